@@ -95,6 +95,18 @@ extern const struct accumulator_kind sdb__accumulate_decimal_sum;
 extern const struct accumulator_kind sdb__accumulate_min, sdb__accumulate_max,
     sdb__accumulate_arg_min, sdb__accumulate_arg_max, sdb__accumulate_first, sdb__accumulate_last,
     sdb__accumulate_any_value;
+/*
+ * Keeps the row that has the minimum or maximum, for bare columns as in SQLite: the last row until
+ * there is a value, and from then on each better one. The arguments are that value, the row's
+ * `width` values, and perhaps a condition. The state is the row's values, and two more. It has no
+ * result: sdb__accumulate_kept_value, at the offset of one of those values, returns that.
+ */
+struct extreme_row {
+    struct accumulator_kind kind; /* a copy of sdb__accumulate_extreme_row, with the size */
+    unsigned width;
+    bool is_min, has_filter;
+};
+extern const struct accumulator_kind sdb__accumulate_extreme_row, sdb__accumulate_kept_value;
 /* Its arguments are each distinct value, its count, and the position of its first row. */
 extern const struct accumulator_kind sdb__accumulate_mode;
 

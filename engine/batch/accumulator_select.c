@@ -219,6 +219,51 @@ const struct accumulator_kind sdb__accumulate_max = BEST_KIND(1);
 const struct accumulator_kind sdb__accumulate_arg_min = BEST_KIND(2);
 const struct accumulator_kind sdb__accumulate_arg_max = BEST_KIND(2);
 
+/* ---- the row of a minimum or maximum ------------------------------------------------------ */
+
+static bool passes(const struct vector *condition, unsigned row)
+{
+    uint8_t text[VECTOR_TEXT_MAX];
+    const struct value truth = sdb__vector_get(condition, row, text);
+
+    return sdb__value_truth(&truth) == 1;
+}
+
+static sdb_status follow_each(const struct accumulator *a, const struct accumulator_input *in,
+                              uint8_t *const *states)
+{
+    const struct extreme_row *e = a->detail;
+
+    for (unsigned i = 0; i < in->selection.count; i++) {
+        const unsigned row = in->selection.rows[i];
+        const struct value key = candidate_at(in->args, row);
+        struct value *kept = state_of(a, states[row]), *best = kept + e->width, *is_set = best + 1;
+        bool is_taken = !e->has_filter || passes(&in->args[1 + e->width], row);
+
+        if (is_taken && best->type != VALUE_NULL)
+            is_taken = key.type != VALUE_NULL &&
+                       sdb__cells_compare(e->is_min ? &key : best, e->is_min ? best : &key,
+                                          a->collation) < 0;
+        if (is_taken) TRY(keep_candidate(in, best, key));
+        for (unsigned k = 0; (is_taken || !is_set->i) && k < e->width; k++)
+            TRY(keep_candidate(in, &kept[k], candidate_at(&in->args[1 + k], row)));
+        is_set->i = 1;
+    }
+    return SDB_OK;
+}
+
+static sdb_status kept_result(const struct accumulator *a,
+                              const struct accumulator_context *context, uint8_t *state,
+                              struct value *out)
+{
+    (void)context;
+    memcpy(out, state_of(a, state), sizeof *out);
+    return SDB_OK;
+}
+
+const struct accumulator_kind sdb__accumulate_extreme_row = {.add_each = follow_each};
+const struct accumulator_kind sdb__accumulate_kept_value = {.finish = kept_result};
+
 /* ---- first, last and any_value ------------------------------------------------------------ */
 
 static inline sdb_status offer_edge(const struct accumulator *a, const struct accumulator_input *in,

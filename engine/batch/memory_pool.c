@@ -8,6 +8,60 @@ struct pool_block {
     size_t unused; /* keeps the payload aligned to 16 bytes */
 };
 
+enum { SPARE_BLOCK_MIN = 8 << 10, SPARE_BLOCK_MAX = 128 << 10, SPARE_BYTES_MAX = 512 << 10 };
+
+static bool may_be_spare(const struct memory_pool *pool, size_t size)
+{
+    return pool->spares && size >= SPARE_BLOCK_MIN && size <= SPARE_BLOCK_MAX;
+}
+
+static struct pool_block *take_memory(struct memory_pool *pool, size_t size)
+{
+    struct spare_blocks *spares = pool->spares;
+    struct pool_block *block = NULL, **link;
+
+    if (may_be_spare(pool, size)) {
+        (void)pthread_mutex_lock(&spares->lock);
+        for (link = &spares->first; *link && (*link)->size != size;) link = &(*link)->next;
+        block = *link;
+        if (block) *link = block->next;
+        if (block) spares->bytes -= size;
+        (void)pthread_mutex_unlock(&spares->lock);
+    }
+    return block ? block : sdb__mem_alloc(pool->parent, sizeof *block + size);
+}
+
+static void free_spares(struct spare_blocks *spares, const sdb_allocator *parent)
+{
+    for (struct pool_block *next; spares->first; spares->first = next) {
+        next = spares->first->next;
+        sdb__mem_free(parent, spares->first);
+    }
+    spares->bytes = 0;
+}
+
+static void return_memory(struct memory_pool *pool, struct pool_block *block)
+{
+    struct spare_blocks *spares = pool->spares;
+
+    if (!may_be_spare(pool, block->size)) {
+        sdb__mem_free(pool->parent, block);
+        return;
+    }
+    (void)pthread_mutex_lock(&spares->lock);
+    if (spares->bytes + block->size > SPARE_BYTES_MAX) free_spares(spares, pool->parent);
+    block->next = spares->first;
+    spares->first = block;
+    spares->bytes += block->size;
+    (void)pthread_mutex_unlock(&spares->lock);
+}
+
+void sdb__spare_blocks_done(struct spare_blocks *spares, const sdb_allocator *parent)
+{
+    free_spares(spares, parent);
+    (void)pthread_mutex_destroy(&spares->lock);
+}
+
 static bool reserve(struct memory_pool *pool, size_t size)
 {
     bool fits;
@@ -27,7 +81,7 @@ static struct pool_block *new_block(struct memory_pool *pool, size_t size)
     struct pool_block *block;
 
     if (size > SIZE_MAX / 2 || !reserve(pool, size)) return NULL;
-    block = sdb__mem_alloc(pool->parent, sizeof *block + size);
+    block = take_memory(pool, size);
     (void)pthread_mutex_lock(&pool->lock);
     if (block) {
         *block = (struct pool_block){.next = pool->blocks, .link = &pool->blocks, .size = size};
@@ -47,7 +101,7 @@ static void free_block(struct memory_pool *pool, struct pool_block *block)
     if (block->next) block->next->link = block->link;
     pool->used_bytes -= block->size;
     (void)pthread_mutex_unlock(&pool->lock);
-    sdb__mem_free(pool->parent, block);
+    return_memory(pool, block);
 }
 
 static void *resize(void *context, void *memory, size_t size)
@@ -72,7 +126,7 @@ void sdb__memory_pool_done(struct memory_pool *pool)
 {
     for (struct pool_block *block = pool->blocks, *next; block; block = next) {
         next = block->next;
-        sdb__mem_free(pool->parent, block);
+        return_memory(pool, block);
     }
     pool->blocks = NULL;
     pool->used_bytes = 0;

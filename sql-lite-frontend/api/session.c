@@ -207,6 +207,7 @@ sdb_status sdb_sql_open(sdb_db *db, const sdb_sql_options *options, sdb_sql **ou
     if (!sql) return SDB_NOMEM;
     sql->own_allocator = *sdb__db_allocator(db);
     sql->allocator = sql->collations.arena.allocator = &sql->own_allocator;
+    sql->spares = SPARE_BLOCKS_INIT;
     sql->cache_spill = true;
     sql->random = sdb__random_seed();
     sdb__limits_init(sql->limits);
@@ -249,6 +250,7 @@ void sdb_sql_close(sdb_sql *sql)
     sdb_ids_free(sql->ids);
     sdb__schema_free(sql->schema, sql->allocator);
     sdb__databases_end(sql);
+    sdb__spare_blocks_done(&sql->spares, sql->allocator);
     sdb__mem_free(sql->allocator, sql);
 }
 

@@ -239,6 +239,7 @@ sdb_status sdb__vector_sorter_load(struct vector_sorter *sorter, const struct so
 
     *sorter = (struct vector_sorter){.plan = plan, .run = child->eval.run, .most = most};
     sdb__memory_pool_init(&sorter->pool, sorter->run->allocator, 0);
+    sorter->pool.spares = &sorter->run->sql->spares;
     status = sdb__open_stream(child, &input);
     if (status == SDB_OK) status = collect_rows(sorter, &input);
     sorter->input = NULL;

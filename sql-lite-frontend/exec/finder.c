@@ -4,6 +4,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/batch/vector_keys.h"
 
 enum { SLOTS_LEAST = 64 };
 
@@ -36,7 +37,7 @@ sdb_status sdb__finder_key(struct finder *f, struct eval *e, struct code **codes
         struct value v = *code_at(codes[i], row);
 
         *out_whole = v.type != VALUE_NULL || f->by->matches_null[i];
-        TRY(sdb__value_apply(&e->texts, (enum affinity)f->by->affinities[i], &v));
+        TRY(convert_for_comparison(&e->texts, f->by->affinities[i], &v));
         TRY(collate_key(e->run, &f->key, &v, f->by->collations[i]));
     }
     return SDB_OK;
@@ -137,8 +138,8 @@ static sdb_status take_number(const struct finder *f, struct eval *e, const stru
     enum affinity affinity = (enum affinity)f->by->affinities[0];
     struct value v = *code_at(code, row);
 
-    if (v.type != VALUE_INT || affinity == AFFINITY_TEXT || affinity == AFFINITY_REAL)
-        TRY(sdb__value_apply(&e->texts, affinity, &v));
+    if (v.type != VALUE_INT || affinity == AFFINITY_TEXT)
+        TRY(convert_for_comparison(&e->texts, affinity, &v));
     *out_is = is_whole_number(&v, out);
     return SDB_OK;
 }

@@ -61,11 +61,6 @@ size_t sdb__keyset_find(const struct keyset *set, const void *data, size_t size)
     return slot->number ? slot->number - 1 : SIZE_MAX;
 }
 
-void sdb__keyset_look(const struct keyset *set, const void *data, size_t size)
-{
-    __builtin_prefetch(&set->slots[place_of(word_of(data, size), size) & (set->slot_count - 1)]);
-}
-
 static struct key_slot *free_slot(const struct keyset *set, const struct key_slot *of)
 {
     uint64_t place = place_of(of->word, of->size);

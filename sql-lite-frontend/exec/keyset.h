@@ -34,8 +34,6 @@ struct keyset {
 void sdb__keyset_init(struct keyset *set, struct run *run);
 /* The number of a key; SIZE_MAX: it is not there. */
 size_t sdb__keyset_find(const struct keyset *set, const void *data, size_t size);
-/* Has the place of a key brought near; the set has some. */
-void sdb__keyset_look(const struct keyset *set, const void *data, size_t size);
 /* The number of a key, entered if need be: *out_new. */
 SDB_MUST_USE sdb_status sdb__keyset_add(struct keyset *set, struct run *run, const void *data,
                                         size_t size, size_t *out_number, bool *out_new);

@@ -134,8 +134,6 @@ struct rowset {
 
 void sdb__rowset_init(struct rowset *set, struct run *run, unsigned width);
 /* Copies row `row` of a batch in. SDB_LIMIT: the statement needs more memory than it may. */
-SDB_MUST_USE sdb_status sdb__rowset_change(struct rowset *set, size_t number,
-                                           const struct binding *bindings, unsigned row);
 SDB_MUST_USE sdb_status sdb__rowset_add(struct rowset *set, struct run *run,
                                         const struct binding *bindings, unsigned row);
 /* The same with a row of another set of that width. */

@@ -29,14 +29,6 @@ static uint64_t next_key(struct rowfile *f)
     return htobe64(f->count++ / f->page_rows);
 }
 
-sdb_status sdb__rowfile_add(struct rowfile *f, const struct value *row)
-{
-    uint64_t key = next_key(f);
-
-    return sdb__spool_add_values(&f->spool, f->run, (sdb_slice){&key, sizeof key}, row,
-                                 f->pages[0].rows.width);
-}
-
 sdb_status sdb__rowfile_add_row(struct rowfile *f, const struct binding *bindings, unsigned row)
 {
     uint64_t key = next_key(f);

@@ -27,8 +27,7 @@ struct rowfile {
 
 /* `row_bytes`: of the largest row, with what it points to. */
 void sdb__rowfile_init(struct rowfile *f, struct run *run, unsigned width, size_t row_bytes);
-SDB_MUST_USE sdb_status sdb__rowfile_add(struct rowfile *f, const struct value *row);
-/* The same of a row of a batch. */
+/* Adds a row of a batch. */
 SDB_MUST_USE sdb_status sdb__rowfile_add_row(struct rowfile *f, const struct binding *bindings,
                                              unsigned row);
 /* One that was added, borrowed until the next call. Nothing may be added any more. */

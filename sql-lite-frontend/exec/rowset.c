@@ -48,24 +48,6 @@ sdb_status sdb__rowset_add(struct rowset *set, struct run *run, const struct bin
     return keep(set, run, values);
 }
 
-sdb_status sdb__rowset_change(struct rowset *set, size_t number, const struct binding *bindings,
-                              unsigned row)
-{
-    struct value *values = set->rows[number];
-
-    for (unsigned i = 0; i < set->width; i++) {
-        struct value v = bindings[i].values[row & bindings[i].mask];
-
-        if (v.type == values[i].type && v.size == values[i].size &&
-            (value_is_bytes(&v) ? v.size == 0 || memcmp(v.data, values[i].data, v.size) == 0
-                                : v.i == values[i].i))
-            continue;
-        TRY(sdb__value_keep(&set->arena, &v));
-        values[i] = v;
-    }
-    return SDB_OK;
-}
-
 sdb_status sdb__rowset_copy(struct rowset *set, struct run *run, const struct value *row)
 {
     struct value *values = sdb__arena_alloc(&set->arena, set->width * sizeof *values + 8);

@@ -86,13 +86,6 @@ static int compare_keys(const void *a, const void *b)
     return order ? order : (x->row > y->row) - (x->row < y->row);
 }
 
-bool sdb__sort_is_before(const struct sort_keys *s, uint32_t number)
-{
-    const struct sort_key made = {s->made.data, (uint32_t)s->made.size, number};
-
-    return compare_keys(&made, &s->keys[0]) < 0;
-}
-
 void sdb__sort_all(struct sort_keys *s)
 {
     if (s->count) qsort(s->keys, s->count, sizeof *s->keys, compare_keys);
@@ -119,9 +112,8 @@ static inline const struct sort_key *key_at(const struct sort_keys *s, size_t pl
 static inline bool is_before(const void *context, size_t a, size_t b)
 {
     const struct sort_keys *s = context;
-    int order = compare_keys(key_at(s, a), key_at(s, b));
 
-    return s->last_first ? order > 0 : order < 0;
+    return compare_keys(key_at(s, a), key_at(s, b)) < 0;
 }
 
 static inline void move_key(void *context, size_t to, size_t from)
@@ -137,14 +129,6 @@ static void settle(struct sort_keys *s, size_t count, size_t at)
     static const struct heap_rules rules = {is_before, move_key};
 
     s->keys[heap_settle(&rules, s, count, at)] = s->held;
-}
-
-void sdb__sort_heap(struct sort_keys *s)
-{
-    for (size_t i = 0; i < s->count; i++) {
-        s->held = s->keys[i];
-        settle(s, i, i);
-    }
 }
 
 sdb_status sdb__sort_push(struct sort_keys *s, struct run *run, uint32_t number)

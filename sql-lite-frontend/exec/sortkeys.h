@@ -16,7 +16,6 @@ struct sort_key {
 struct sort_keys {
     const struct order *orders;
     unsigned order_count;
-    bool last_first;        /* a heap has the last one at place 0 */
     struct arena texts;
     struct sort_key *keys;
     size_t count, capacity;
@@ -41,15 +40,11 @@ SDB_MUST_USE sdb_status sdb__sort_append(struct sort_keys *s, struct run *run,
                                          const struct binding *bindings, unsigned row);
 /* Adds it, as that of row number `number`. */
 SDB_MUST_USE sdb_status sdb__sort_add(struct sort_keys *s, struct run *run, uint32_t number);
-/* Does the one that was made come before the one at place 0? */
-bool sdb__sort_is_before(const struct sort_keys *s, uint32_t number);
 
 void sdb__sort_all(struct sort_keys *s);
 /* Puts the rows whose keys it has into the file, and leaves both empty. */
 SDB_MUST_USE sdb_status sdb__sort_spill(struct sort_keys *s, struct run *run, struct rowset *rows,
                                         struct spool *to);
-/* Makes a heap of what is there. */
-void sdb__sort_heap(struct sort_keys *s);
 /* Adds the one that was made to a heap. */
 SDB_MUST_USE sdb_status sdb__sort_push(struct sort_keys *s, struct run *run, uint32_t number);
 /* Takes the one at place 0 out of a heap, which is not empty: the number of its row. */

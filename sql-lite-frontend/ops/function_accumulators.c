@@ -3,6 +3,7 @@
 #include "sql-lite-frontend/ops/function_accumulators.h"
 
 #include "engine/base/status.h"
+#include "engine/batch/join_index.h"
 #include "sql-lite-frontend/func/analytics/moments.h"
 
 static const struct aggregate *aggregate_of(const struct accumulator *a)
@@ -135,12 +136,12 @@ const struct accumulator_kind sdb__accumulate_moments = {0, 2, moments_of_all, m
 
 struct collected_row {
     struct collected_row *previous;
-    bool is_repeat;
+    struct collected_row *children[2]; /* of a DISTINCT call: a treap, by the arguments */
     struct value values[];
 };
 
 struct collected_rows {
-    struct collected_row *last;
+    struct collected_row *last, *root;
     size_t count;
 };
 
@@ -149,35 +150,11 @@ struct row_order {
     unsigned count, first; /* their columns count from `first` */
 };
 
-static sdb_status collect_each(const struct accumulator *a, const struct accumulator_input *in,
-                               uint8_t *const *states)
-{
-    const unsigned width = aggregate_of(a)->arg_count + aggregate_of(a)->order_count;
-    const struct selection s = in->selection;
-    uint8_t text[VECTOR_TEXT_MAX];
-
-    for (unsigned i = 0; i < s.count; i++) {
-        struct collected_rows *rows = state_of(a, states[s.rows[i]]);
-        struct collected_row *row =
-            sdb__arena_alloc(in->context.arena, sizeof *row + width * sizeof *row->values);
-
-        if (!row) return SDB_NOMEM;
-        *row = (struct collected_row){.previous = rows->last};
-        for (unsigned k = 0; k < width; k++) {
-            row->values[k] = sdb__vector_get(&in->args[k], s.rows[i], text);
-            TRY(sdb__value_keep(in->context.arena, &row->values[k]));
-        }
-        *rows = (struct collected_rows){row, rows->count + 1};
-    }
-    return SDB_OK;
-}
-
-static int compare_collected(const struct row_order *by, const struct collected_row *a,
-                             const struct collected_row *b)
+static int compare_values(const struct row_order *by, const struct value *a, const struct value *b)
 {
     for (const struct order *o = by->orders; o < by->orders + by->count; o++) {
-        const struct value *x = &a->values[by->first + o->column];
-        const struct value *y = &b->values[by->first + o->column];
+        const struct value *x = &a[by->first + o->column];
+        const struct value *y = &b[by->first + o->column];
         const int order = sdb__value_compare(x, y, (enum ordered_text)o->collation);
         const bool has_null = x->type == VALUE_NULL || y->type == VALUE_NULL;
 
@@ -186,6 +163,76 @@ static int compare_collected(const struct row_order *by, const struct collected_
         return o->descending ? -order : order;
     }
     return 0;
+}
+
+static bool is_in_tree(const struct row_order *by, const struct collected_row *root,
+                       const struct value *values)
+{
+    for (int order; root; root = root->children[order > 0])
+        if ((order = compare_values(by, values, root->values)) == 0) return true;
+    return false;
+}
+
+/* Returns the new root. A row's priority is a hash of its address. */
+static struct collected_row *add_to_tree(const struct row_order *by, struct collected_row *root,
+                                         struct collected_row *row)
+{
+    struct collected_row *child;
+    int side;
+
+    if (!root) return row;
+    side = compare_values(by, row->values, root->values) > 0;
+    child = root->children[side] = add_to_tree(by, root->children[side], row);
+    if (key_hash((uintptr_t)child) < key_hash((uintptr_t)root)) return root;
+    root->children[side] = child->children[!side];
+    child->children[!side] = root;
+    return child;
+}
+
+/* `by` compares the arguments. A row whose first one is NULL is never a repeat. */
+static sdb_status collect_row(const struct accumulator *a, const struct accumulator_input *in,
+                              const struct row_order *by, unsigned at, struct collected_rows *rows)
+{
+    const struct aggregate *f = aggregate_of(a);
+    const unsigned width = f->arg_count + f->order_count;
+    uint8_t texts[ARGS_MOST][VECTOR_TEXT_MAX];
+    struct value args[ARGS_MOST];
+    struct collected_row *row;
+    bool is_unique;
+
+    for (unsigned k = 0; k < f->arg_count; k++)
+        args[k] = sdb__vector_get(&in->args[k], at, texts[k]);
+    is_unique = f->distinct && f->arg_count && args->type != VALUE_NULL;
+    if (is_unique && is_in_tree(by, rows->root, args)) return SDB_OK;
+    if (!f->order_count) TRY(sdb__accumulator_step(a, in, at, rows + 1));
+    if (!f->order_count && !is_unique) return SDB_OK;
+    row = sdb__arena_alloc(in->context.arena, sizeof *row + width * sizeof *row->values);
+    if (!row) return SDB_NOMEM;
+    *row = (struct collected_row){.previous = rows->last};
+    for (unsigned k = 0; k < width; k++) {
+        row->values[k] = sdb__vector_get(&in->args[k], at, *texts);
+        TRY(sdb__value_keep(in->context.arena, &row->values[k]));
+    }
+    if (is_unique) rows->root = add_to_tree(by, rows->root, row);
+    rows->last = row;
+    rows->count++;
+    return SDB_OK;
+}
+
+static sdb_status collect_each(const struct accumulator *a, const struct accumulator_input *in,
+                               uint8_t *const *states)
+{
+    const struct aggregate *f = aggregate_of(a);
+    const struct selection s = in->selection;
+    struct order terms[ARGS_MOST];
+
+    for (unsigned i = 0; i < f->arg_count; i++)
+        terms[i] = (struct order){.column = i, .collation = i == f->function->compares_second
+                                                                ? a->collation : ORDERED_BYTES};
+    for (unsigned i = 0; i < s.count; i++)
+        TRY(collect_row(a, in, &(struct row_order){terms, f->arg_count, 0}, s.rows[i],
+                        state_of(a, states[s.rows[i]])));
+    return SDB_OK;
 }
 
 /* A stable merge sort. `spare` has room for half the rows. */
@@ -198,48 +245,34 @@ static void sort_collected(const struct row_order *by, struct collected_row **ro
     if (count < 2) return;
     sort_collected(by, rows, half, spare);
     sort_collected(by, rows + half, count - half, spare);
-    if (compare_collected(by, rows[half], rows[half - 1]) >= 0) return;
+    if (compare_values(by, rows[half]->values, rows[half - 1]->values) >= 0) return;
     memcpy((void *)spare, (void *)rows, half * sizeof(struct collected_row *));
     for (size_t to = 0; left < half; to++)
-        rows[to] = right < count && compare_collected(by, rows[right], spare[left]) < 0
+        rows[to] = right < count && compare_values(by, rows[right]->values, spare[left]->values) < 0
                        ? rows[right++]
                        : spare[left++];
 }
 
-static void list_collected(const struct collected_rows *rows, struct collected_row **out)
+static sdb_status step_in_order(const struct aggregate *f, const struct call *call,
+                                struct collected_rows *rows)
 {
+    struct collected_row **list = (struct collected_row **)sdb__mem_alloc(
+        call->arena->allocator,
+        (rows->count + rows->count / 2 + 1) * sizeof(struct collected_row *));
+    const struct value *args[ARGS_MOST];
+    sdb_status status = SDB_OK;
     size_t at = rows->count;
 
-    for (struct collected_row *row = rows->last; row; row = row->previous) out[--at] = row;
-}
-
-static sdb_status step_collected(const struct accumulator *a, const struct call *call,
-                                 struct collected_rows *rows, struct collected_row **list)
-{
-    const struct aggregate *f = aggregate_of(a);
-    struct order terms[ARGS_MOST];
-    const struct row_order by_value = {terms, f->arg_count, 0};
-    const struct value *args[ARGS_MOST];
-
-    for (unsigned i = 0; i < f->arg_count; i++)
-        terms[i] = (struct order){.column = i, .collation = i == f->function->compares_second
-                                                                ? a->collation : ORDERED_BYTES};
-    if (f->distinct && f->arg_count) {
-        list_collected(rows, list);
-        sort_collected(&by_value, list, rows->count, list + rows->count);
-        for (size_t i = 1; i < rows->count; i++)
-            list[i]->is_repeat = list[i]->values->type != VALUE_NULL &&
-                                 compare_collected(&by_value, list[i - 1], list[i]) == 0;
-    }
-    list_collected(rows, list);
+    if (!list) return SDB_NOMEM;
+    for (struct collected_row *row = rows->last; row; row = row->previous) list[--at] = row;
     sort_collected(&(struct row_order){f->orders, f->order_count, f->arg_count}, list, rows->count,
                    list + rows->count);
-    for (size_t i = 0; i < rows->count; i++) {
-        if (list[i]->is_repeat) continue;
+    for (size_t i = 0; i < rows->count && status == SDB_OK; i++) {
         for (unsigned k = 0; k < f->arg_count; k++) args[k] = &list[i]->values[k];
-        TRY(call->function->step(call, rows + 1, args, f->arg_count));
+        status = call->function->step(call, rows + 1, args, f->arg_count);
     }
-    return SDB_OK;
+    sdb__mem_free(call->arena->allocator, (void *)list);
+    return status;
 }
 
 static sdb_status finish_collected(const struct accumulator *a,
@@ -248,13 +281,8 @@ static sdb_status finish_collected(const struct accumulator *a,
 {
     const struct call call = call_in(a, context);
     struct collected_rows *rows = state_of(a, state);
-    struct collected_row **list = (struct collected_row **)sdb__mem_alloc(
-        context->arena->allocator,
-        (rows->count + rows->count / 2 + 1) * sizeof(struct collected_row *));
-    const sdb_status status = list ? step_collected(a, &call, rows, list) : SDB_NOMEM;
 
-    sdb__mem_free(context->arena->allocator, (void *)list);
-    TRY(status);
+    if (aggregate_of(a)->order_count) TRY(step_in_order(aggregate_of(a), &call, rows));
     *out = value_null();
     return call.function->finish(&call, rows + 1, out);
 }

@@ -41,7 +41,7 @@ static inline struct call call_in(const struct accumulator *a,
 extern const struct accumulator_kind sdb__accumulate_steps, sdb__accumulate_merged_steps;
 /* Variances, covariances and regressions, with loops of their own for numbers. */
 extern const struct accumulator_kind sdb__accumulate_moments;
-/* Collects the rows, and steps the function at the end, after DISTINCT and ORDER BY. */
+/* Collects the values that DISTINCT has seen, and the rows that ORDER BY must sort. */
 extern const struct accumulator_kind sdb__accumulate_collected;
 /* A quantile with a constant fraction, by selection (quantile_accumulator.c). */
 extern const struct accumulator_kind sdb__accumulate_quantile;

@@ -40,6 +40,7 @@ static sdb_status init_grouper(struct grouper *g, struct run *run, const struct 
     g->can_combine = true;
     sdb__memory_pool_init(&g->pool, run->allocator,
                           left < UINT64_MAX - SLACK_BYTES ? left + SLACK_BYTES : left);
+    g->pool.spares = &run->sql->spares;
     for (unsigned i = 0; i < plan->input_count; i++)
         g->can_combine &= plan->inputs[i].accumulator.kind->combine != NULL;
     if (sdb__run_has_file(run))

@@ -17,9 +17,11 @@ struct op *sdb__op_keep(struct planner *planner, struct op *child, struct cells 
 /* Of kept rows, only those are given that fit. by may be NULL. */
 void sdb__keep_by(struct op *keep, const struct hashing *by, struct code **filters,
                   unsigned filter_count);
+/* Which of the matching rows the reader needs. All but the last are in the order of the child. */
+enum keep_need { KEEP_ALL, KEEP_FIRST, KEEP_ANY };
 /* Without keys: finds the candidates for its filters in a range index, if it is opened often. */
-void sdb__keep_search(struct op *keep, const struct join_search *search);
-/* The same as sdb__keep_by, for sdb__keep_find: whoever joins them tells of it. */
+void sdb__keep_search(struct op *keep, const struct join_search *search, enum keep_need need);
+/* The same as sdb__keep_by, for sdb__keep_find. EXPLAIN then shows only the join. */
 void sdb__keep_for_batches(struct op *keep, const struct hashing *by);
 /*
  * Of a query within another, for each row outside: they are read and found by a hash only once it
@@ -27,6 +29,8 @@ void sdb__keep_for_batches(struct op *keep, const struct hashing *by);
  * wants few rows reads few.
  */
 void sdb__keep_late(struct op *keep, bool often);
+/* For a child that may be very long: it is kept only if it has fewer rows than were passed on. */
+void sdb__keep_if_short(struct op *keep);
 
 /*
  * RIGHT JOIN: has it note which rows were given. reset: none was; rest: those that were not, batch

@@ -10,6 +10,7 @@
  */
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
+#include "engine/batch/vector_keys.h"
 #include "sql-lite-frontend/exec/sortkeys.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/plan/plan_asof.h"
@@ -28,8 +29,8 @@ struct asof_op {
     struct since read;
     size_t prefix_size;      /* of the equation values in `made` */
     size_t next;
-    uint32_t *hints;         /* by a hash of the equation values: where their last search ended */
     bool has_null;           /* in `made`, which therefore matches nothing */
+    uint32_t hints[HINT_COUNT]; /* by a hash of the equation values: their last match */
 };
 
 static void asof_free_rows(struct asof_op *a)
@@ -56,7 +57,7 @@ static sdb_status asof_make_key(struct asof_op *a, bool is_probe, uint16_t row)
         TRY(code_run(code, e, &row, 1));
         value = *code_at(code, row);
         a->has_null |= value.type == VALUE_NULL;
-        TRY(sdb__value_apply(&e->texts, (enum affinity)k->affinity, &value));
+        TRY(convert_for_comparison(&e->texts, k->affinity, &value));
         TRY(collate_key(e->run, made, &value, k->collation));
         if (k->op == OP_LT || k->op == OP_LE) sdb__ordered_turn(made, a->prefix_size);
         /* No key is a prefix of another, so one more byte skips exactly the equal keys. */
@@ -198,8 +199,7 @@ struct op *sdb__op_asof(struct planner *planner, struct op *child, struct cells 
                                         asof_describe};
     struct asof_op *a = sdb__op_new(planner, &kind, sizeof *a, child->width, true);
 
-    if (a) a->hints = sdb__plan_alloc(planner, HINT_COUNT, sizeof *a->hints);
-    if (!a || !a->hints) return NULL;
+    if (!a) return NULL;
     sdb__op_name(&a->op, child);
     a->op.rows = 1;
     a->child = child;

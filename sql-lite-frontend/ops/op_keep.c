@@ -10,6 +10,8 @@
  */
 #include "sql-lite-frontend/ops/keep.h"
 
+#include <math.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "engine/base/status.h"
@@ -49,7 +51,11 @@ struct keep_op {
     struct range_cursor cursor;
     uint64_t ranges_counted;
     unsigned opens;                   /* since the rows were read, up to UNINDEXED_OPENS */
-    bool is_searching;
+    bool has_index, is_searching;
+    uint8_t need;                     /* enum keep_need */
+    uint32_t *matches, match_count;   /* of the search, from the last row to the first */
+    bool if_short;
+    uint64_t passed_rows, long_rows;  /* with if_short; the child has more than the second */
 };
 
 static sdb_slice found_key(const struct keep_op *k)
@@ -94,6 +100,7 @@ static void forget_rows(struct keep_op *k)
     if (k->search) sdb__arena_done(&k->ranges.arena);
     run->memory -= k->ranges_counted;
     k->ranges_counted = k->count = k->opens = 0;
+    k->has_index = false;
 }
 
 static sdb_status read_child(struct keep_op *k)
@@ -111,7 +118,8 @@ static sdb_status read_child(struct keep_op *k)
         if (k->by) sdb__finder_look(&k->found, k->by->keys, k->child->count);
         for (unsigned row = 0; row < k->child->count; row++) {
             k->gave_up = k->late && run_is_tight(run) && !sdb__run_has_file(run);
-            if (k->gave_up) {
+            if (k->if_short && k->count > k->passed_rows) k->long_rows = k->count;
+            if (k->gave_up || (k->if_short && k->count > k->passed_rows)) {
                 forget_rows(k);
                 return SDB_OK;
             }
@@ -147,32 +155,79 @@ static void copy_row(struct keep_op *k, size_t number, unsigned to)
     if (k->numbers) k->numbers[to].i = (int64_t)number;
 }
 
-static sdb_status index_ranges(struct keep_op *k)
+/* SDB_END: the index does not fit into the memory that is left. */
+static sdb_status fill_index(struct keep_op *k)
 {
     const struct search_key *keys = k->search->keys;
     struct eval *e = &k->op.eval;
 
-    sdb__range_index_init(&k->ranges, e->run->allocator, (uint32_t)k->rows.count);
-    for (unsigned key = 0; key < RANGE_KEYS_MAX; key++)
-        if (keys[key].own.code) TRY(sdb__range_index_add_key(&k->ranges, key, keys[key].rule));
-    for (uint32_t first = 0; first < k->ranges.rows; first += ROWS) {
-        const unsigned count = k->ranges.rows - first < ROWS ? k->ranges.rows - first : ROWS;
+    for (unsigned key = 0; key < RANGE_KEYS_MAX; key++) {
+        if (!keys[key].own.code) continue;
+        TRY(sdb__range_index_add_key(&k->ranges, key, keys[key].rule));
+        for (uint32_t first = 0; first < k->ranges.rows; first += ROWS) {
+            const unsigned count = k->ranges.rows - first < ROWS ? k->ranges.rows - first : ROWS;
 
-        sdb__arena_reset(&e->texts);
-        for (unsigned row = 0; row < count; row++) copy_row(k, first + row, row);
-        for (unsigned key = 0; key < RANGE_KEYS_MAX; key++) {
-            if (!keys[key].own.code) continue;
+            if (e->run->memory + k->ranges.arena.used_bytes > e->run->memory_most / 4 * 3)
+                return SDB_END;
+            sdb__arena_reset(&e->texts);
+            for (unsigned row = 0; row < count; row++) copy_row(k, first + row, row);
             TRY(code_run(keys[key].own.code, e, sdb__all_rows, count));
             for (unsigned row = 0; row < count; row++)
                 TRY(sdb__range_index_set(&k->ranges, key, first + row,
                                          *code_at(keys[key].own.code, row)));
         }
     }
-    TRY(sdb__range_index_build(&k->ranges));
-    /* The rows took at most half of the memory, and the index must not end the statement. */
-    k->ranges_counted = run_is_tight(e->run) ? 0 : k->ranges.arena.used_bytes / 2;
-    e->run->memory += k->ranges_counted;
-    return SDB_OK;
+    return sdb__range_index_build(&k->ranges);
+}
+
+/* With more matches than this, a scan is faster than sorting them, or soon meets the first. */
+static uint32_t most_matches(const struct keep_op *k)
+{
+    const double rows = (double)k->rows.count;
+
+    return (uint32_t)(k->need == KEEP_FIRST ? fmin(rows / 8, 4 * sqrt(rows)) : rows / 8);
+}
+
+static sdb_status index_ranges(struct keep_op *k)
+{
+    struct run *run = k->op.eval.run;
+    sdb_status status;
+
+    sdb__range_index_init(&k->ranges, run->allocator, (uint32_t)k->rows.count);
+    k->matches = sdb__arena_alloc(&k->ranges.arena, most_matches(k) * sizeof *k->matches);
+    status = k->matches ? fill_index(k) : SDB_NOMEM;
+    k->has_index = status == SDB_OK;
+    if (!k->has_index) sdb__arena_done(&k->ranges.arena);
+    k->ranges_counted = k->has_index ? k->ranges.arena.used_bytes : 0;
+    run->memory += k->ranges_counted;
+    return status == SDB_END ? SDB_OK : status;
+}
+
+static int by_falling_number(const void *a, const void *b)
+{
+    const uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
+
+    return (x < y) - (x > y);
+}
+
+/* False: there are too many. */
+static bool sort_matches(struct keep_op *k)
+{
+    const uint32_t most = most_matches(k);
+
+    k->match_count = 0;
+    for (uint32_t row; (row = sdb__range_cursor_next(&k->ranges, &k->cursor)) != RANGE_END;) {
+        if (k->match_count == most) return false;
+        k->matches[k->match_count++] = row;
+    }
+    qsort(k->matches, k->match_count, sizeof *k->matches, by_falling_number);
+    return true;
+}
+
+static uint32_t next_match(struct keep_op *k)
+{
+    if (k->need == KEEP_ANY) return sdb__range_cursor_next(&k->ranges, &k->cursor);
+    return k->match_count ? k->matches[--k->match_count] : RANGE_END;
 }
 
 static sdb_status begin_search(struct keep_op *k)
@@ -181,10 +236,8 @@ static sdb_status begin_search(struct keep_op *k)
     struct eval *e = &k->op.eval;
 
     if (k->rows.count < RANGE_INDEX_ROWS_MIN) return SDB_OK;
-    if (k->opens < UNINDEXED_OPENS) {
-        if (++k->opens < UNINDEXED_OPENS) return SDB_OK;
-        TRY(index_ranges(k));
-    }
+    if (k->opens < UNINDEXED_OPENS && ++k->opens == UNINDEXED_OPENS) TRY(index_ranges(k));
+    if (!k->has_index) return SDB_OK;
     sdb__arena_reset(&e->texts);
     sdb__range_cursor_init(&k->ranges, &k->cursor);
     for (const struct search_bound *b = search->bounds; b < search->bounds + search->bound_count;
@@ -195,8 +248,21 @@ static sdb_status begin_search(struct keep_op *k)
         TRY(sdb__range_cursor_narrow(&k->ranges, &k->cursor, b->key, (enum range_test)b->test,
                                      *value, &e->texts));
     }
-    k->is_searching = true;
-    k->at = sdb__range_cursor_next(&k->ranges, &k->cursor);
+    k->is_searching = k->need == KEEP_ANY || sort_matches(k);
+    if (k->is_searching) k->at = next_match(k);
+    return SDB_OK;
+}
+
+/* Each attempt to read all rows costs no more than the rows that were passed on since the last. */
+static sdb_status try_to_keep(struct keep_op *k)
+{
+    const uint64_t known = k->long_rows;
+
+    k->passes = k->passed_rows < 2 * known + ROWS;
+    if (!k->passes) TRY(ensure_read(k));
+    if (k->long_rows == known) return SDB_OK;
+    k->passes = true;
+    k->read.run = 0;
     return SDB_OK;
 }
 
@@ -207,7 +273,7 @@ static sdb_status keep_open(struct op *op)
     bool whole;
 
     k->passes = k->late && (k->gave_up || (!k->often && k->passed++ < PASSES));
-    if (!k->passes) TRY(ensure_read(k));
+    if (!k->passes) TRY(k->if_short ? try_to_keep(k) : ensure_read(k));
     if (k->passes || k->gave_up) {
         k->passes = true;
         cells_set(k->cells, 0);
@@ -244,8 +310,10 @@ static sdb_status pass_rows(struct keep_op *k, unsigned want)
     sdb_status status = op_next(k->child, want);
 
     if (status == SDB_END && k->by) k->passed = PASSES; /* all were read: now they are kept */
-    if (status == SDB_OK) sdb__op_copy(&k->op, k->child);
-    return status;
+    if (status != SDB_OK) return status;
+    k->passed_rows += k->child->count;
+    sdb__op_copy(&k->op, k->child);
+    return SDB_OK;
 }
 
 /* The next of those that are kept. */
@@ -257,7 +325,7 @@ static sdb_status take_rows(struct keep_op *k)
         copy_row(k, k->at, op->count);
         k->at = k->rests || (!k->by && !k->is_searching) ? k->at + 1
                 : k->by                                  ? k->found.next[k->at]
-                        : sdb__range_cursor_next(&k->ranges, &k->cursor);
+                                                         : next_match(k);
     }
     return op->count ? SDB_OK : next_more(k);
 }
@@ -380,7 +448,7 @@ static void keep_close(struct op *op)
     k->given = NULL;
     sdb__cells_forget(k->cells);
     k->read.run = 0;
-    k->passed = 0;
+    k->passed_rows = k->long_rows = k->passed = 0;
     k->gave_up = false;
 }
 
@@ -419,9 +487,18 @@ void sdb__keep_for_batches(struct op *keep, const struct hashing *by)
     k->for_batches = true;
 }
 
-void sdb__keep_search(struct op *keep, const struct join_search *search)
+void sdb__keep_search(struct op *keep, const struct join_search *search, enum keep_need need)
 {
-    ((struct keep_op *)keep)->search = search;
+    struct keep_op *k = (struct keep_op *)keep;
+
+    k->search = search;
+    k->need = (uint8_t)need;
+}
+
+void sdb__keep_if_short(struct op *keep)
+{
+    sdb__keep_late(keep, true);
+    ((struct keep_op *)keep)->if_short = true;
 }
 
 void sdb__keep_late(struct op *keep, bool often)

@@ -300,6 +300,7 @@ struct select {
     bool is_part;           /* of a statement that does more: it is not asked for as a SELECT */
     bool is_stored;         /* its results go to the columns of a table */
     bool reads_typed_table; /* one that SQLite cannot have, also through a subquery */
+    bool only_exists;       /* nothing matters but whether it has a row */
     bool is_asof;           /* it finds the right row of an ASOF join (op_asof.c) */
     bool aggregates, windowed;
     bool streams;           /* rows come in the order of their groups; the planner's */

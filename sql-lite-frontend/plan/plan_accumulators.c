@@ -88,10 +88,11 @@ const char *sdb__hash_aggregation_obstacle(const struct grouping *by, bool is_se
     for (const struct aggregate *f = by->aggregates; f < by->aggregates + by->count; f++) {
         if (f->function->drop || (!is_serial && f->function->purity != PURE))
             return "a user-defined aggregate";
-        /* Those columns come from the row that has the minimum or maximum. */
-        if (by->bare_count && is_extreme(own_kind(f))) return "bare columns with min or max";
+        /* Their row cannot be combined between threads, so all rows would have to be kept. */
+        if (!is_serial && by->bare_count && is_extreme(own_kind(f)))
+            return "bare columns with min or max";
         /* The groups of a serial table could not spill those rows. */
-        if (is_serial && collects_rows(f)) return "DISTINCT or ORDER BY in a call";
+        if (is_serial && f->order_count) return "ORDER BY in a call";
         is_collated |= collation_is_own(f->collation);
         for (unsigned i = 0; i < f->order_count; i++)
             is_collated |= collation_is_own(f->orders[i].collation);
@@ -260,18 +261,53 @@ static bool plan_call(struct aggregate_planner *p, const struct expr *call,
     return true;
 }
 
+/* The call whose row supplies the bare columns: the last min or max. NULL: the first row does. */
+static const struct aggregate *followed_call(const struct grouping *by)
+{
+    for (unsigned i = by->count; by->bare_count && i--;)
+        if (is_extreme(own_kind(&by->aggregates[i]))) return &by->aggregates[i];
+    return NULL;
+}
+
+/* Makes the bare columns, which follow the keys in channel 0, results after those of the calls. */
+static bool plan_extreme_row(struct aggregate_planner *p, const struct grouping *by,
+                             const struct aggregate *f)
+{
+    struct group_plan *plan = &p->aggregation->plan;
+    struct extreme_row *own = sdb__plan_alloc(p->planner, 1, sizeof *own);
+    unsigned *args = sdb__plan_alloc(p->planner, by->bare_count + 2, sizeof *args), count = 0;
+    const size_t offset = plan->layout.state_size;
+
+    if (!own || !args) return false;
+    *own = (struct extreme_row){sdb__accumulate_extreme_row, by->bare_count,
+                                own_kind(f) == &sdb__accumulate_min, f->filter != NULL};
+    own->kind.size = (by->bare_count + 2) * sizeof(struct value);
+    args[count++] = add_column(p->aggregation, NULL, f->args[0], false);
+    for (unsigned i = 0; i < by->bare_count; i++) {
+        args[count++] = by->key_count + i;
+        plan->results[plan->result_count++] = (struct accumulator){
+            .kind = &sdb__accumulate_kept_value, .offset = offset + i * sizeof(struct value)};
+    }
+    if (f->filter) args[count++] = add_column(p->aggregation, NULL, f->filter, true);
+    plan->inputs[plan->input_count++] =
+        (struct group_input){{&own->kind, f->collation, offset, own}, 0, args, count, NO_COLUMN};
+    plan->layout.state_size += own->kind.size;
+    plan->layout.value_count = by->key_count;
+    return true;
+}
+
 static bool allocate_aggregation(struct aggregate_planner *p, const struct grouping *by)
 {
     struct planner *planner = p->planner;
     struct hash_aggregation *a = p->aggregation;
-    const size_t columns = grouping_code_count(by);
+    const size_t columns = grouping_code_count(by) + 2; /* for plan_extreme_row */
 
     *a = (struct hash_aggregation){.needs_order = by->bare_count > 0};
     a->plan = (struct group_plan){
         .layout = {by->key_count, by->key_count + by->bare_count, by->collations},
         .channels = sdb__plan_alloc(planner, by->count + 2, sizeof *a->plan.channels),
-        .inputs = sdb__plan_alloc(planner, by->count, sizeof *a->plan.inputs),
-        .results = sdb__plan_alloc(planner, by->count, sizeof *a->plan.results),
+        .inputs = sdb__plan_alloc(planner, by->count + 1, sizeof *a->plan.inputs),
+        .results = sdb__plan_alloc(planner, by->count + by->bare_count, sizeof *a->plan.results),
         .channel_count = 1, .result_count = by->count, .position_column = NO_COLUMN,
         .sets = by->sets, .set_count = by->set_count};
     a->exprs = sdb__plan_alloc(planner, columns, sizeof(struct expr *));
@@ -296,5 +332,5 @@ bool sdb__plan_hash_aggregation(struct planner *planner, const struct grouping *
                        &out->plan.results[i]))
             return false;
     if (by->set_count) out->plan.channels[out->plan.channel_count++].width = by->key_count;
-    return true;
+    return !followed_call(by) || plan_extreme_row(&p, by, followed_call(by));
 }

@@ -17,6 +17,7 @@
 #include "sql-lite-frontend/api/migrate_keys.h"
 #include "sql-lite-frontend/method/table_method.h"
 #include "sql-lite-frontend/ops/rowsource.h"
+#include "sql-lite-frontend/plan/expr_effects.h"
 #include "sql-lite-frontend/plan/key_probe.h"
 #include "sql-lite-frontend/plan/plan_search.h"
 
@@ -410,6 +411,17 @@ void sdb__from_path(const struct from *f, unsigned i, struct index *index, bool 
     (void)consider_key(f, i, index, KEY_ALWAYS | (with_lists && f->lists ? KEY_LISTS : 0), out);
 }
 
+/* Whether another condition of the join with source `i` may keep a term from raising an error. */
+static bool may_be_guarded(const struct from *f, const struct term *term, unsigned i)
+{
+    const uint64_t own = UINT64_C(1) << i;
+
+    for (const struct term *t = f->terms; t < f->terms + f->term_count; t++)
+        if (t != term && (t->needs & own || t->only == (int)i) && (t->needs != own || t->outside))
+            return sdb__expr_may_reject(term->expr);
+    return false;
+}
+
 bool sdb__from_equation(const struct from *f, const struct term *term, unsigned i,
                         struct expr **out_mine, struct expr **out_other)
 {
@@ -417,6 +429,7 @@ bool sdb__from_equation(const struct from *f, const struct term *term, unsigned 
 
     if ((!is_op(x, OP_EQ) && !is_op(x, OP_IS)) || !term_may_lead(f, term, i)) return false;
     if (term->only >= 0 && term->only != (int)i) return false;
+    if (x->op == OP_IS && may_be_guarded(f, term, i)) return false;
     for (int side = 0; side < 2; side++) {
         *out_mine = side ? x->right : x->left;
         *out_other = side ? x->left : x->right;

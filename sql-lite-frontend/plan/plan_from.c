@@ -353,7 +353,14 @@ static void build_search_of_kept(struct from *f, unsigned i, struct op *keep,
         if (k->own.expr) k->own.code = compile(f, k->own.expr, &kept);
     for (struct search_bound *b = search->bounds; b < search->bounds + search->bound_count; b++)
         b->other.code = compile(f, b->other.expr, known);
-    sdb__keep_search(keep, search);
+    sdb__keep_search(keep, search, f->core && f->core->only_exists ? KEEP_ANY
+                                   : f->wanted < INFINITY          ? KEEP_FIRST : KEEP_ALL);
+}
+
+static bool may_be_endless(const struct source *source)
+{
+    return source->is_call && source->function->list != sdb__json_each &&
+           !(source->join & JOIN_RIGHT);
 }
 
 /* Those that go with the row in `outer`. */
@@ -373,7 +380,10 @@ static struct op *build_kept(struct from *f, unsigned i, struct cells *outer, bo
     filters = take_terms(f, i, f->placed | UINT64_C(1) << i, where, &kept, &count);
     if (!filters) return NULL;
     sdb__keep_by(keep, by, filters, count);
-    if (!f->placed) sdb__keep_late(keep, f->planner->runs > RUNS_FEW);
+    if (may_be_endless(f->sources[i]) && f->core && f->core->limit)
+        sdb__keep_if_short(keep);
+    else if (!f->placed)
+        sdb__keep_late(keep, f->planner->runs > RUNS_FEW);
     if (f->sources[i]->join & JOIN_RIGHT && !sdb__keep_marks(f->planner, keep)) return NULL;
     return keep;
 }

@@ -205,6 +205,14 @@ static bool has_pushable_limit(const struct select *core)
            sdb__limit_is_fixed(core->limit) && sdb__limit_is_fixed(core->offset);
 }
 
+/* A costly predicate is evaluated twice only if that may save reading rows. */
+static bool goes_into_arm(const struct select *core, struct substitution *s, const struct expr *x,
+                          bool is_costly)
+{
+    return arm_accepts(s, x) &&
+           (!is_costly || s->has_key || (has_pushable_limit(core) && !s->arm->group.count));
+}
+
 static void push(struct parse *p, const struct select *core, const struct source *source,
                  const struct expr *x)
 {
@@ -221,9 +229,7 @@ static void push(struct parse *p, const struct select *core, const struct source
     for (struct select *arm = source->select; arm; arm = arm->before) {
         struct substitution s = {.p = p, .source = source, .arm = arm};
 
-        /* A costly predicate is evaluated twice only if that may save reading rows. */
-        if (arm_accepts(&s, x) &&
-            (!r.is_costly || s.has_key || (has_pushable_limit(core) && !arm->group.count)))
+        if (goes_into_arm(core, &s, x, r.is_costly))
             arm->where = conjunction(p, arm->where, substitute(&s, x));
     }
 }
@@ -309,15 +315,19 @@ static struct expr *rows_needed(struct parse *p, const struct select *core)
     return x;
 }
 
-/* Whether push has copied all of `x` into all arms. */
-static bool is_applied_inside(const struct source *source, const struct expr *x)
+/* Whether push has copied all of `x` into all arms of the only source of `core`. */
+static bool is_applied_inside(const struct select *core, const struct expr *x)
 {
+    const struct source *source = core->from.first;
+
     if (!x) return true;
     if (is_op(x, OP_AND))
-        return is_applied_inside(source, x->left) && is_applied_inside(source, x->right);
+        return is_applied_inside(core, x->left) && is_applied_inside(core, x->right);
     if (!may_push(source, x)) return false;
     for (const struct select *arm = source->select; arm; arm = arm->before)
-        if (!arm_accepts(&(struct substitution){.source = source, .arm = arm}, x)) return false;
+        if (!goes_into_arm(core, &(struct substitution){.source = source, .arm = arm}, x,
+                           references_of(core, source, x, true).is_costly))
+            return false;
     return true;
 }
 
@@ -343,7 +353,7 @@ void sdb__plan_push_limit(struct planner *planner, const struct select *core)
     struct select *inner;
 
     if (!has_pushable_limit(core) ||
-        (!is_applied_inside(core->from.first, core->where) && !MUTANT(limit_pushed_below_filter)))
+        (!is_applied_inside(core, core->where) && !MUTANT(limit_pushed_below_filter)))
         return;
     inner = core->from.first->select;
     if (core->order.count) {

@@ -159,7 +159,6 @@ bool sdb__from_is_independent(const struct from *f, unsigned i)
         if (sdb__from_needs(f, arg->expr) ||
             (!f->placed && sdb__expr_reads_outer_row(arg->expr, f->cells)))
             return false;
-    /* A series without a stop, or a program's function, may end only because of a LIMIT. */
-    return !f->core || !f->core->limit || source->function->list == sdb__json_each ||
-           (!source->function->own && source->args.count > 1);
+    /* A program's function is not asked for rows that a LIMIT makes needless. */
+    return !f->core || !f->core->limit || !source->function->own;
 }

@@ -283,6 +283,7 @@ void sdb__plan_exists(struct parse *p, struct select *core)
 {
     struct source *s = core->from.first;
 
+    core->only_exists = select_keeps_rows(core);
     if (!select_keeps_rows(core) || core->before || !s || s->next || !s->table) return;
     for (struct item *i = core->result.first; i; i = i->next)
         i->expr = sdb__parse_alloc(p, sizeof *i->expr);

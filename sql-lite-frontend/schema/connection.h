@@ -8,6 +8,7 @@
 #include <sdb/hook.h>
 #include <stdatomic.h>
 
+#include "engine/batch/memory_pool.h"
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/expr/collate.h"
 #include "sql-lite-frontend/schema/schema.h"
@@ -104,6 +105,7 @@ struct sdb_sql {
     struct database databases[DATABASES_MOST];
     sdb_txn *txns[DATABASES_MOST]; /* that BEGIN began: one of each; NULL: see session_is_open */
     const sdb_allocator *allocator;
+    struct spare_blocks spares; /* of sorts and groupings */
     sdb_allocator own_allocator; /* a copy, because the main database can be replaced */
     struct schema *schema;     /* as it was read last; NULL: not yet */
     uint64_t schema_stirred;   /* sdb__schema_stirred when `txns` had this schema; 0: look */

@@ -106,6 +106,18 @@ static sdb_status seek_chunk(void *self, uint64_t chunk)
     return sdb__read_ahead_open(reader->clone, scan->needed, true, &reader->ahead);
 }
 
+/* Other threads abandon their chunks after an error, so the file's first one is sought here. */
+static sdb_status find_first_error(struct chunk_reader *reader)
+{
+    sdb_status status;
+
+    end_chunk(reader);
+    TRY(clone_file(reader->scan, &reader->clone));
+    reader->clone->needed = reader->scan->needed;
+    while ((status = sdb__reader_step(reader->clone)) == SDB_OK) continue;
+    return status == SDB_END ? sdb__reader_fail_changed(reader->clone) : status;
+}
+
 static sdb_status next_batch(void *self, struct selection *out)
 {
     struct chunk_reader *reader = self;
@@ -113,6 +125,7 @@ static sdb_status next_batch(void *self, struct selection *out)
     sdb_status status = sdb__read_ahead_next(reader->ahead, &reader->batch);
 
     if (status == SDB_OK) *out = (struct selection){sdb__vector_all, reader->batch->count};
+    if (status == SDB_CONSTRAINT && reader->chunk) status = find_first_error(reader);
     if (status == SDB_END && scan->chunk_count > 1)
         status = sdb__chunks_finish(scan->file, reader->clone, reader->chunk);
     return sdb__file_watch_status(&scan->watch, status);

@@ -79,7 +79,7 @@ START_TEST(explain_shows_which_operators_run)
 }
 END_TEST
 
-START_TEST(a_join_over_the_budget_is_not_retried)
+START_TEST(a_join_over_the_budget_spills)
 {
 #define GROUPS "SELECT count(*), sum(n) FROM (SELECT count(*) n " \
                "FROM f JOIN f g USING (id) GROUP BY id, f.name, g.name, f.price, g.price)"
@@ -218,7 +218,7 @@ int main(void)
     tcase_set_timeout(cases, 120);
     tcase_add_checked_fixture(cases, open_tables, close_tables);
     tcase_add_test(cases, explain_shows_which_operators_run);
-    tcase_add_test(cases, a_join_over_the_budget_is_not_retried);
+    tcase_add_test(cases, a_join_over_the_budget_spills);
     tcase_add_test(cases, errors_are_those_of_the_row_executor);
     tcase_add_test(cases, parameters_and_own_writes_are_seen_by_each_run);
     tcase_add_test(cases, an_unnested_subquery_without_rows_has_its_usual_value);

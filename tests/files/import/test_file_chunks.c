@@ -143,6 +143,19 @@ static const char *write_numbers(const char *row, unsigned count)
     return scratch_file(file, file_size);
 }
 
+START_TEST(the_first_of_many_errors_is_reported)
+{
+    char query[600];
+
+    (void)write_numbers("1,x\n", 3000);
+    for (int i = 0; i < 3000; i++) add("n/a,x\n");
+    (void)snprintf(query, sizeof query, "SELECT sum(a) FROM read_csv('%s', types = 'a:integer')",
+                   scratch_file(file, file_size));
+    for (int i = 0; i < 20; i++)
+        ck_assert_ptr_nonnull(strstr(sql_rows(connections[1], query), "line 3002:"));
+}
+END_TEST
+
 START_TEST(a_prepared_statement_reads_a_file_that_has_been_rewritten)
 {
     sdb_stmt *stmt = NULL;
@@ -172,6 +185,7 @@ int main(void)
     tcase_set_timeout(chunks, 600);
     tcase_add_checked_fixture(chunks, open_both, close_both);
     tcase_add_loop_test(chunks, chunks_give_the_same_rows_notices_and_errors, 0, 4);
+    tcase_add_test(chunks, the_first_of_many_errors_is_reported);
     tcase_add_test(chunks, a_prepared_statement_reads_a_file_that_has_been_rewritten);
     suite_add_tcase(suite, chunks);
     return suite_run(suite);

@@ -129,6 +129,16 @@ START_TEST(labels_and_indexed_properties_change_without_copying_a_list)
 }
 END_TEST
 
+START_TEST(a_join_on_a_property_sees_writes_and_keeps_its_guards)
+{
+    RUN("UNWIND range(1, 9) AS k CREATE (:A {k: k})");
+    RETURNS("UNWIND [1, 1, 1, 1, 1, 0] AS x MATCH (n:A) WHERE n.z = 1 AND n.k = 1 / x "
+            "RETURN count(*)", "0");
+    RETURNS("UNWIND range(9, 20) AS x CALL (x) { MATCH (n:A {k: x}) CREATE (:A {k: x + 1}) } "
+            "WITH DISTINCT 1 AS one MATCH (n:A) RETURN max(n.k)", "21");
+}
+END_TEST
+
 START_TEST(a_failed_statement_restores_buffered_properties)
 {
     RUN("CREATE INDEX FOR (n:N) ON (n.u)");
@@ -334,6 +344,7 @@ TCase *cypher_lists_case(void)
     tcase_add_loop_test(cases, reduce_takes_linear_work, 0, LINEAR_STEPS);
     tcase_add_loop_test(cases, a_list_is_not_read_for_each_row, 0, COUNT(readers));
     tcase_add_test(cases, labels_and_indexed_properties_change_without_copying_a_list);
+    tcase_add_test(cases, a_join_on_a_property_sees_writes_and_keeps_its_guards);
     tcase_add_test(cases, a_failed_statement_restores_buffered_properties);
     tcase_add_test(cases, decoded_records_follow_changes_and_evictions);
     tcase_add_test(cases, decoded_records_follow_other_statements);

@@ -50,6 +50,7 @@ static const char *const forms[] = {
     ("SELECT count(*) FROM A a WHERE EXISTS "
      "(SELECT 1 FROM (SELECT sum(next) AS total FROM B b WHERE b.k = a.k) WHERE total > a.k)"),
     "SELECT sum((SELECT count(*) FROM B b WHERE b.name = a.name)) FROM A a",
+    "SELECT count((SELECT b.name FROM B b WHERE b.k = a.k)) FROM A a",
     "SELECT count((SELECT b.k FROM B b WHERE b.k = a.k ORDER BY b.name LIMIT 1)) FROM A a",
     "SELECT count(*) FROM A a, json_each(json_array(a.k)) j JOIN B b ON b.k = j.value",
     (", r(k) AS (SELECT min(k) FROM A UNION ALL SELECT b.next FROM B b JOIN r ON b.k = r.k) "
@@ -170,6 +171,53 @@ START_TEST(a_search_finds_what_all_pairs_give)
 }
 END_TEST
 
+START_TEST(a_search_of_row_tables_keeps_their_order)
+{
+    sdb_sql *sql = connections[0];
+
+    ck_assert_str_eq(sql_rows(sql,
+        "SELECT count(*) FROM by_row a WHERE (SELECT b.k FROM by_row b WHERE b.k > a.k) IS "
+        "(SELECT b.k FROM by_row b WHERE +(b.k > a.k)) AND "
+        "(SELECT group_concat(b.k) FROM by_row b WHERE b.k BETWEEN a.k AND a.k + 9) = "
+        "(SELECT group_concat(b.k) FROM by_row b WHERE +(b.k BETWEEN a.k AND a.k + 9))"), "1000");
+}
+END_TEST
+
+START_TEST(a_hash_key_changes_neither_errors_nor_large_integers)
+{
+    ck_assert_str_eq(sql_rows(connections[0],
+        "CREATE TABLE notes(id INTEGER, body, r REAL);"
+        "INSERT INTO notes VALUES (1, '[1]', 9007199254740992), (-1, 'oops', 2);"
+        "SELECT count(*) FROM by_row JOIN notes ON id = k AND body ->> 0 IS k;"
+        "SELECT count(*) FROM by_row CROSS JOIN notes ON r = k + 9007199254740992"), "1;0");
+}
+END_TEST
+
+START_TEST(a_long_series_is_not_kept_for_a_few_rows)
+{
+    sdb_sql *sql = connections[0];
+
+    (void)sql_rows(sql, "PRAGMA soft_heap_limit = 4000000");
+    (void)work_take();
+    ck_assert_str_eq(sql_rows(sql, "SELECT count(*) FROM (SELECT 1 FROM by_row r, "
+                                   "generate_series(1, 1e9) g WHERE g.value >= r.k LIMIT 2)"), "2");
+    ck_assert_str_eq(sql_rows(sql, "SELECT count(*) FROM by_row r WHERE k <= 50 AND EXISTS (SELECT "
+                                   "1 FROM generate_series(1, 1e9) g WHERE g.value = r.k)"), "50");
+    ck_assert_uint_lt(work_take().bytes, 4000000);
+}
+END_TEST
+
+START_TEST(few_groups_need_little_memory)
+{
+    sdb_sql *sql = connections[1];
+
+    (void)sql_rows(sql, "PRAGMA soft_heap_limit = 500000");
+    ck_assert_str_eq(sql_rows(sql, "SELECT max(value), -value, group_concat(DISTINCT value % 3) "
+                                   "FROM generate_series(1, 200000) GROUP BY value % 2"),
+                     "200000|-200000|2,1,0;199999|-199999|1,0,2");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("join scaling");
@@ -179,6 +227,10 @@ int main(void)
     tcase_add_checked_fixture(joins, open_both_sizes, close_both_sizes);
     tcase_add_loop_test(joins, ten_times_the_rows_take_ten_times_the_work, 0, FORM_COUNT);
     tcase_add_loop_test(joins, a_search_finds_what_all_pairs_give, 0, 2);
+    tcase_add_test(joins, a_search_of_row_tables_keeps_their_order);
+    tcase_add_test(joins, a_hash_key_changes_neither_errors_nor_large_integers);
+    tcase_add_test(joins, a_long_series_is_not_kept_for_a_few_rows);
+    tcase_add_test(joins, few_groups_need_little_memory);
     suite_add_tcase(suite, joins);
     return suite_run(suite);
 }

@@ -125,6 +125,7 @@ static sdb_status start_hashed_scan(struct lookup_op *l, struct cy_eval *e)
 {
     struct cy_context *context = e->context;
     struct node_hash *h = &l->hash;
+    sdb_status found;
     struct value v;
     size_t value;
 
@@ -142,7 +143,9 @@ static sdb_status start_hashed_scan(struct lookup_op *l, struct cy_eval *e)
         h->scans = SCANS_BEFORE_HASH + 1;
     }
     if (!h->is_built) return start_scan(l, e);
-    TRY(cy_eval(e, l->lookup.low, &v));
+    /* An earlier condition may guard the key. If not, the filter raises its error again. */
+    ASIDE(found = cy_eval(e, l->lookup.low, &v));
+    if (found != SDB_OK) return start_scan(l, e);
     TRY(make_hash_key(context, &v));
     value = sdb__keyset_find(&h->values, context->scratch.data, context->scratch.size);
     h->at = value == SIZE_MAX ? NO_NODE : h->chains[value].first;
