@@ -2,6 +2,8 @@
 /* join_index.c: a ranked bitmap or a hash table of keys, and row lists made by a counting sort. */
 #include "engine/batch/join_index.h"
 
+#include "engine/base/inline.h"
+
 /* The most bits that a bitmap may take for each entry. A small one may take more. */
 enum { BITS_PER_ENTRY = 128, SMALL_BITMAP_BITS = 1 << 23, SMALL_BITS_PER_ENTRY = 1 << 18 };
 
@@ -44,7 +46,7 @@ static inline struct join_slot *slot_of(const struct join_index *index, int64_t 
     return &index->slots[at];
 }
 
-static inline void prefetch_later_slot(const struct join_index *index, uint32_t entry)
+static INLINE void prefetch_later_slot(const struct join_index *index, uint32_t entry)
 {
     enum { AHEAD = 16 };
 

@@ -147,18 +147,19 @@ static sdb_status concatenate_words(const struct concatenation *c, struct vector
 }
 
 /*
- * Leaves each value once in the dictionary, unless most are distinct. Expressions and groupings
+ * Leaves each value once in the dictionary, unless many are distinct. Expressions and groupings
  * over the column then work on few codes.
  */
 static sdb_status remove_repeated_entries(const sdb_allocator *a, struct table_column *column)
 {
-    enum { TRIAL_ENTRIES = 1024 };
+    enum { TRIAL_ENTRIES = 1024, ENTRIES_MAX = 8192 };
     const uint32_t rows = column->dictionary.count;
     struct value_interner interner = {.texts.allocator = a};
     uint32_t *codes = sdb__mem_alloc(a, rows * sizeof *codes), row = 0;
 
     if (!codes) return SDB_NOMEM;
-    for (; row < rows && interner.count < TRIAL_ENTRIES + row / 4; row++)
+    for (; row < rows && interner.count < TRIAL_ENTRIES + row / 4 && interner.count < ENTRIES_MAX;
+         row++)
         TRY(sdb__value_intern(&interner, &column->dictionary.entries[row], &codes[row]));
     sdb__mem_free(a, interner.slots);
     if (row < rows) {

@@ -92,9 +92,9 @@ static struct expr **add_expr(struct planner *planner, struct expr **list, unsig
 
     if (count == *capacity) {
         *capacity = *capacity ? 2 * *capacity : 8;
-        larger = sdb__plan_alloc(planner, *capacity, sizeof *larger);
+        larger = sdb__plan_alloc(planner, *capacity, sizeof(struct expr *));
         if (!larger) return NULL;
-        if (count) memcpy(larger, list, count * sizeof *larger);
+        if (count) memcpy(larger, list, count * sizeof(struct expr *));
     }
     larger[count] = sdb__plan_alloc(planner, 1, sizeof *x);
     if (!larger[count]) return NULL;
@@ -172,8 +172,8 @@ static bool compile_keys(struct groups *g)
     g->by.key_count = list.count;
     g->by.keys = sdb__plan_codes(planner, &list, 0, g->scope);
     g->by.collations = sdb__plan_alloc(planner, list.count, 1);
-    g->keys = sdb__plan_alloc(planner, list.count, sizeof *g->keys);
-    g->key_places = sdb__plan_alloc(planner, list.count, sizeof *g->key_places);
+    g->keys = sdb__plan_alloc(planner, list.count, sizeof(struct expr *));
+    g->key_places = sdb__plan_alloc(planner, list.count, sizeof(struct expr *));
     if (!g->by.keys || !g->key_places) return false;
     for (const struct item *i = g->core->group.first; i; i = i->next, at++) {
         const struct expr *key = i->expr;
@@ -210,7 +210,7 @@ static bool compile_calls(struct groups *g)
     bool written;
 
     g->by.aggregates = sdb__plan_alloc(planner, g->by.count, sizeof *g->by.aggregates);
-    g->by.bare = sdb__plan_alloc(planner, g->by.bare_count, sizeof *g->by.bare);
+    g->by.bare = sdb__plan_alloc(planner, g->by.bare_count, sizeof(struct code *));
     if (!g->by.aggregates || !g->by.bare) return false;
     for (unsigned i = 0; i < g->by.count; i++) {
         const struct expr *x = g->calls[i];
