@@ -273,6 +273,18 @@ static bool ask_change(const struct resolver *r, const struct statement *s)
     return r->p->status == SDB_OK;
 }
 
+/* An action that is ignored becomes DO NOTHING. */
+static bool ask_merge(const struct resolver *r, const struct change *change)
+{
+    bool has_action = false;
+
+    for (struct merge_clause *c = change->merge; c && r->p->status == SDB_OK; c = c->next) {
+        if (c->action && !ask_change(r, c->action)) c->action = NULL;
+        has_action |= c->action != NULL;
+    }
+    return has_action && r->p->status == SDB_OK;
+}
+
 /* The object of a CREATE, DROP or ALTER, with its declared names if it exists. */
 struct ddl_object {
     const char *name, *on;
@@ -449,7 +461,7 @@ static bool ask_statement(const struct resolver *r, const struct statement *s)
         return r->p->status == SDB_OK;
     case STATEMENT_INSERT:
     case STATEMENT_UPDATE:
-    case STATEMENT_DELETE: return ask_change(r, s);
+    case STATEMENT_DELETE: return s->change->merge ? ask_merge(r, s->change) : ask_change(r, s);
     case STATEMENT_BEGIN: return ask(r, SDB_TRANSACTION, "BEGIN", NULL, NULL, 0);
     case STATEMENT_COMMIT: return ask(r, SDB_TRANSACTION, "COMMIT", NULL, NULL, 0);
     case STATEMENT_ROLLBACK: return ask(r, SDB_TRANSACTION, "ROLLBACK", NULL, NULL, 0);

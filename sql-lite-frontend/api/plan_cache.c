@@ -107,7 +107,7 @@ static bool runs_others(const struct changer *c)
 {
     for (unsigned i = 0; c && i < c->upsert_count; i++)
         if (c->upserts[i].triggers) return true;
-    return c && (c->triggers || c->writer->removal || c->writer->references);
+    return c && (c->merge || c->triggers || c->writer->removal || c->writer->references);
 }
 
 /* Its plan, and what running has left that grows with the values. */

@@ -13,6 +13,8 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/ddl/alter_constraint.h"
+#include "sql-lite-frontend/ddl/column_types.h"
+#include "sql-lite-frontend/ddl/rebuild.h"
 #include "sql-lite-frontend/ddl/rename.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/types/stored_value.h"
@@ -306,9 +308,9 @@ static sdb_status find_row(struct sdb_stmt *stmt, int database, const char *tabl
     return status == SDB_END ? SDB_OK : status;
 }
 
-/* What rows that are there cannot have. */
+/* What rows that are there cannot have. *out_varies: each needs its own value of the DEFAULT. */
 static sdb_status judge_column(struct sdb_stmt *stmt, const struct table *table,
-                               const struct column_definition *column)
+                               const struct column_definition *column, bool *out_varies)
 {
     bool has_rows, needs_value = false, refers = false, is_computed = false;
     const struct expr *standard = NULL;
@@ -326,9 +328,9 @@ static sdb_status judge_column(struct sdb_stmt *stmt, const struct table *table,
     if (is_computed) return SDB_OK; /* rows that are there get what is computed */
     TRY(find_row(stmt, table->database, table->name, NULL, 0, &has_rows));
     if (!has_rows) return SDB_OK;
-    if (standard && !sdb__expr_fold(&stmt->parse, standard, &value))
-        return FAIL(SDB_INVALID, "Cannot add a column with non-constant default");
+    *out_varies = standard && !sdb__expr_fold(&stmt->parse, standard, &value);
     TRY(stmt->parse.status);
+    if (*out_varies) return SDB_OK;
     if (needs_value && value.type == VALUE_NULL)
         return FAIL(SDB_INVALID, "Cannot add a NOT NULL column with default value NULL");
     if (refers && value.type != VALUE_NULL)
@@ -393,19 +395,21 @@ static sdb_status add_column(struct sdb_stmt *stmt, const struct table *table,
     int database = table->database;
     unsigned count = table->column_count;
     sdb_status status;
-    bool broken;
+    bool broken, varies = false;
 
     if (sdb__table_column(table, column->name) >= 0)
         return FAIL(SDB_INVALID, "duplicate column name: %s", column->name);
     for (const struct column_definition *c = column; c; c = c->next) count++;
     TRY(limit_judge(stmt->run.limits, SDB_LIMIT_COLUMNS, count));
-    TRY(judge_column(stmt, table, column));
+    TRY(judge_column(stmt, table, column, &varies));
     sdb__text_add_bytes(&t, old, (size_t)(at - old));
     status = write_columns(stmt, table, column, &t);
     sdb__text_add(&t, at);
     TRY(sdb__text_keep(&t, &stmt->arena, &text));
     TRY(status);
+    if (varies) return sdb__rebuild_table(stmt, table, text, NULL);
     TRY(sdb__parse_statement(&stmt->arena, text, strlen(text), &own, &size));
+    TRY(sdb__column_types_normalize(&own, &text));
     TRY(sdb__table_define(&own, own.statement->definition, &made)); /* will the schema take it? */
     for (unsigned i = table->column_count; i < count; i++) {
         TRY(sdb__ddl_judge_column(stmt->sql, &made->columns[i]));
@@ -535,6 +539,9 @@ sdb_status sdb__alter_run(struct sdb_stmt *stmt)
     if (r.table->spec && (d->old || !d->to)) TRY(sdb__method_allows(r.table, ALLOW_ALTER));
     TRY(sdb__ddl_claim(stmt, r.table));
     if (d->alter != ALTER_LAYOUT) return sdb__alter_constraint(stmt, r.table);
+    if (d->lenient && (d->columns ? sdb__table_column(r.table, d->columns->name) >= 0
+                                  : sdb__table_column(r.table, d->old) < 0))
+        return SDB_OK;
     if (d->columns || (d->old && d->to)) {
         TRY(sdb__rename_texts(stmt, r.table, d->columns ? d->columns->name : d->to));
         TRY(judge_table(stmt->sql, d, &r.table)); /* the schema may have been read anew */

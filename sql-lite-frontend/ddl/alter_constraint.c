@@ -1,19 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * alter_constraint.c: ALTER TABLE with SET NOT NULL, DROP NOT NULL, ADD CHECK and DROP CONSTRAINT.
+ * alter_constraint.c: ALTER TABLE of a column's type or default, and of constraints.
  *
- * Idea: these constraints do not affect how rows are stored, so only the table's CREATE TABLE text
- *   changes. It is edited token by token, with the spacing that SQLite 3.53 produces. CONSTRAINT,
- *   CHECK, NOT and NULL are reserved words, so outside nested parentheses they are unambiguous.
- *   libSQL's ALTER COLUMN ... TO replaces a column's text, under the rules of redefine.c.
+ * Idea: the table's CREATE TABLE text is edited token by token, with the spacing that SQLite 3.53
+ *   produces. The words that begin constraints are reserved, so outside nested parentheses they are
+ *   unambiguous. NOT NULL and CHECK change only that text. Defaults, foreign keys and libSQL's
+ *   ALTER COLUMN ... TO follow the rules of redefine.c. Types and keys need a copy (rebuild.c).
  * Invariant: existing rows satisfy a constraint that is added, because plans rely on NOT NULL.
- * Cost: one scan of the table when a constraint is added.
+ * Cost: one scan of the table when a constraint is added, or that copy.
  */
 #include "sql-lite-frontend/ddl/alter_constraint.h"
 
 #include <string.h>
 
 #include "engine/base/status.h"
+#include "sql-lite-frontend/ddl/column_types.h"
+#include "sql-lite-frontend/ddl/rebuild.h"
 #include "sql-lite-frontend/ddl/rename.h"
 
 /* ---- reading the definition --------------------------------------------------------------- */
@@ -95,6 +97,42 @@ static bool accept_check(struct scanner *s)
     return true;
 }
 
+static void skip_list(struct scanner *s)
+{
+    if (is_word(peek(*s), "(")) skip(s);
+}
+
+/* Reads a PRIMARY KEY or UNIQUE, of a column or of the table. */
+static bool accept_key(struct scanner *s)
+{
+    if (!accept(s, "UNIQUE") && !(accept(s, "PRIMARY") && accept(s, "KEY"))) return false;
+    skip_list(s);
+    if (!accept(s, "ASC")) (void)accept(s, "DESC");
+    skip_conflict_clause(s);
+    (void)accept(s, "AUTOINCREMENT");
+    return true;
+}
+
+static bool accept_foreign_key(struct scanner *s)
+{
+    struct scanner ahead;
+
+    if (accept(s, "FOREIGN") && accept(s, "KEY")) skip_list(s);
+    if (!accept(s, "REFERENCES")) return false;
+    skip(s);
+    skip_list(s);
+    for (bool is_action; (is_action = accept(s, "ON")) || accept(s, "MATCH"); skip(s)) {
+        if (is_action) skip(s); /* DELETE or UPDATE */
+        if (is_action && !accept(s, "SET")) (void)accept(s, "NO");
+    }
+    ahead = *s;
+    (void)accept(&ahead, "NOT");
+    if (!accept(&ahead, "DEFERRABLE")) return true;
+    if (accept(&ahead, "INITIALLY")) skip(&ahead);
+    *s = ahead;
+    return true;
+}
+
 /* Finds the first CONSTRAINT `name`. Returns where it starts, or NULL; `s` ends up after it. */
 static const char *find_name(struct sdb_stmt *stmt, struct scanner *s, const char *name)
 {
@@ -140,16 +178,25 @@ static const char *end_of_constraint(const char *at, const char *end)
     return last;
 }
 
-/* Inserts `separator` and the statement's constraint into *text, before the next token of `s`. */
-static sdb_status insert(struct sdb_stmt *stmt, struct scanner s, const char *separator,
-                         const char **text)
+/* The statement's constraint, default or type, and what follows it. */
+static struct scanner scan_added(const struct sdb_stmt *stmt)
 {
     const char *from = stmt->parse.text + stmt->parse.statement->definition->constraint_at;
+
+    return (struct scanner){from, end_of_constraint(from, stmt->parse.at)};
+}
+
+/* Inserts that into *text, between `before` and `after`, and before the next token of `s`. */
+static sdb_status insert(struct sdb_stmt *stmt, struct scanner s, const char *before,
+                         const char *after, const char **text)
+{
+    const struct scanner added = scan_added(stmt);
     struct sql_text t = {.allocator = stmt->run.allocator};
 
     sdb__text_add_bytes(&t, *text, (size_t)(peek(s).text - *text));
-    sdb__text_add(&t, separator);
-    sdb__text_add_bytes(&t, from, (size_t)(end_of_constraint(from, stmt->parse.at) - from));
+    sdb__text_add(&t, before);
+    sdb__text_add_bytes(&t, added.at, (size_t)(added.end - added.at));
+    sdb__text_add(&t, after);
     sdb__text_add(&t, peek(s).text);
     return sdb__text_keep(&t, &stmt->arena, text);
 }
@@ -173,6 +220,31 @@ static sdb_status remove_not_null(struct sdb_stmt *stmt, int column, const char 
     }
     *out_end = s;
     return SDB_OK;
+}
+
+/* Removes every DEFAULT of a column. The parser knows where its expression ends. */
+static sdb_status remove_default(struct sdb_stmt *stmt, int column, const char **text)
+{
+    for (;;) {
+        struct scanner s = scan_from_column(*text, column);
+        const struct column_definition *d;
+        const struct constraint *c;
+        const char *start = s.at;
+        struct parse p;
+        size_t size;
+
+        TRY(sdb__parse_statement(&stmt->arena, *text, strlen(*text), &p, &size));
+        d = p.statement->definition->columns;
+        for (int i = 0; i < column; i++) d = d->next;
+        for (c = d->constraints.first; c && c->kind != CONSTRAINT_DEFAULT;) c = c->next;
+        if (!c) return SDB_OK;
+        for (; s.at < *text + c->at; skip(&s)) {
+            start = s.at;
+            if (c->name && accept(&s, "CONSTRAINT")) skip(&s);
+        }
+        s.at = *text + c->at + c->size;
+        TRY(cut(stmt, start, s, text));
+    }
 }
 
 /* ---- the statements ----------------------------------------------------------------------- */
@@ -207,7 +279,7 @@ static sdb_status alter_column(struct sdb_stmt *stmt, const struct table *table,
     if (not_null) {
         /* First, while the planner does not yet assume that the column has no NULL. */
         TRY(sdb__redefine_validate_rows(stmt, table, table->columns[column].name, NULL));
-        TRY(insert(stmt, end, " ", &text));
+        TRY(insert(stmt, end, " ", "", &text));
     }
     return store(stmt, table, text, &defined);
 }
@@ -229,8 +301,100 @@ static sdb_status redefine_column(struct sdb_stmt *stmt, const struct table *tab
     return sdb__redefine_table(stmt, table, text);
 }
 
-static sdb_status add_check(struct sdb_stmt *stmt, const struct table *table, const char *name)
+/* For a text that only new rows follow. redefine.c does not know how an engine stores its rows. */
+static sdb_status replace_text(struct sdb_stmt *stmt, const struct table *table, const char *text)
 {
+    return table->spec ? sdb__rebuild_table(stmt, table, text, NULL)
+                       : sdb__redefine_table(stmt, table, text);
+}
+
+static sdb_status alter_default(struct sdb_stmt *stmt, const struct table *table, const char *name,
+                                bool is_set)
+{
+    const int column = sdb__table_column(table, name);
+    const char *text = table->text;
+    struct scanner end, value;
+    bool is_one_term;
+
+    if (column < 0) return FAIL(SDB_INVALID, "no such column: %s", name);
+    TRY(remove_default(stmt, column, &text));
+    if (!is_set) return text == table->text ? SDB_OK : replace_text(stmt, table, text);
+    value = scan_added(stmt);
+    (void)accept(&value, "-");
+    skip(&value);
+    is_one_term = at_list_end(value);
+    for (end = scan_from_column(text, column); !at_item_end(end);) skip(&end);
+    TRY(insert(stmt, end, is_one_term ? " DEFAULT " : " DEFAULT (", is_one_term ? "" : ")", &text));
+    return replace_text(stmt, table, text);
+}
+
+/* The copy runs without the authorizer, and an aggregate would reduce it to one row. */
+static sdb_status check_conversion(struct sdb_stmt *stmt, const struct table *table)
+{
+    struct resolver r = {.p = &stmt->parse, .schema = stmt->sql->schema,
+                         .guard = session_guard(stmt->sql)};
+    struct source source = {.schema = table->schema, .name = table->name};
+    struct expr *x = sdb__expr_copy(r.p, stmt->parse.statement->definition->conversion);
+
+    if (sdb__expr_has_select(x)) return FAIL(SDB_INVALID, "subqueries prohibited in USING");
+    sdb__resolve_over(&r, x, sdb__resolve_table(&r, &source, NULL));
+    return stmt->parse.status;
+}
+
+/* The old value or that of USING, cast to the new type if sdb has one of that name. */
+static sdb_status write_conversion(struct sdb_stmt *stmt, const struct column *column,
+                                   struct scanner using, struct strict type, const char **out)
+{
+    struct sql_text t = {.allocator = stmt->run.allocator};
+    char name[STRICT_NAME_MAX];
+
+    sdb__text_add(&t, "(");
+    if (accept(&using, "USING")) sdb__text_add_bytes(&t, using.at, (size_t)(using.end - using.at));
+    else sdb__text_name(&t, column->name);
+    sdb__text_add(&t, ")");
+    if (type.type != STRICT_NONE && type.type != STRICT_ANY) {
+        sdb__text_add(&t, "::");
+        sdb__text_add(&t, sdb__strict_name(type, name));
+    }
+    return sdb__text_keep(&t, &stmt->arena, out);
+}
+
+static sdb_status alter_type(struct sdb_stmt *stmt, const struct table *table, const char *name)
+{
+    struct conversion conversion = {sdb__table_column(table, name), NULL};
+    const struct scanner added = scan_added(stmt);
+    const struct scanner using = {sdb__column_type_end(added.at, added.end), added.end};
+    const char *text, *type_name =
+        sdb__parse_type(&stmt->parse, (struct token){added.at, (uint32_t)(using.at - added.at)});
+    struct scanner s = scan_from_column(table->text, conversion.column);
+    struct sql_text t = {.allocator = stmt->run.allocator};
+    struct strict type;
+
+    TRY(stmt->parse.status);
+    if (conversion.column < 0) return FAIL(SDB_INVALID, "no such column: %s", name);
+    if (!sdb__strict_find_alias(type_name, &type)) type = strict_of(STRICT_NONE);
+    if (conversion.column == table->rowid && sdb__affinity_of(type_name) == AFFINITY_INTEGER &&
+        sdb__name_compare(type_name, "INTEGER") != 0)
+        return FAIL(SDB_INVALID, "%s is an INTEGER PRIMARY KEY, which has 64 bits; as %s it would "
+                    "no longer number new rows", name, type_name);
+    if (!at_list_end(using) && table->columns[conversion.column].generated)
+        return FAIL(SDB_INVALID, "cannot use USING on a generated column");
+    TRY(check_conversion(stmt, table));
+    TRY(write_conversion(stmt, &table->columns[conversion.column], using, type, &conversion.text));
+    skip(&s); /* the name */
+    sdb__text_add_bytes(&t, table->text, (size_t)(s.at - table->text));
+    sdb__text_add(&t, " ");
+    sdb__text_add_bytes(&t, added.at, (size_t)(using.at - added.at));
+    s.at = sdb__column_type_end(s.at, s.end);
+    if (peek(s).text == s.at && !at_item_end(s)) sdb__text_add(&t, " ");
+    sdb__text_add(&t, s.at);
+    TRY(sdb__text_keep(&t, &stmt->arena, &text));
+    return sdb__rebuild_table(stmt, table, text, &conversion);
+}
+
+static sdb_status add_constraint(struct sdb_stmt *stmt, const struct table *table, const char *name)
+{
+    const enum constraint_kind kind = stmt->parse.statement->definition->constraints.first->kind;
     const char *text = table->text;
     struct scanner s = scan_from_column(text, 0);
     const struct check *check;
@@ -240,18 +404,16 @@ static sdb_status add_check(struct sdb_stmt *stmt, const struct table *table, co
         return FAIL(SDB_INVALID, "constraint %s already exists", name);
     TRY(stmt->parse.status);
     while (!at_list_end(s)) skip(&s);
-    TRY(insert(stmt, s, ", ", &text));
+    TRY(insert(stmt, s, ", ", "", &text));
+    if (kind == CONSTRAINT_REFERENCES) {
+        TRY(replace_text(stmt, table, text));
+        return sdb__check_orphans(stmt, table, NULL, ORPHANS_OF_LAST_KEY);
+    }
+    if (kind != CONSTRAINT_CHECK) return sdb__rebuild_table(stmt, table, text, NULL);
     TRY(store(stmt, table, text, &defined));
     TRY(sdb__ddl_judge_rules(stmt, table->database, table->name));
     for (check = defined->checks; check->next;) check = check->next;
     return sdb__redefine_validate_rows(stmt, table, NULL, check);
-}
-
-/* Does the name before `s` label nothing, or a clause that is no constraint on rows? */
-static bool is_label_only(struct scanner s)
-{
-    return at_item_end(s) || accept(&s, "CONSTRAINT") || accept(&s, "DEFAULT") ||
-           accept(&s, "COLLATE") || accept(&s, "AS");
 }
 
 static sdb_status drop_constraint(struct sdb_stmt *stmt, const struct table *table,
@@ -260,14 +422,22 @@ static sdb_status drop_constraint(struct sdb_stmt *stmt, const struct table *tab
     const char *text = table->text;
     struct scanner s = scan_from_column(text, 0);
     const char *start = find_name(stmt, &s, name);
+    const struct schema *schema = stmt->sql->schema;
     struct table *defined;
 
     TRY(stmt->parse.status);
+    if (!start && stmt->parse.statement->definition->lenient) return SDB_OK;
     if (!start) return FAIL(SDB_INVALID, "no such constraint: %s", name);
-    if (!is_label_only(s) && !accept_check(&s) && !accept_not_null(&s))
-        return FAIL(SDB_INVALID, "constraint may not be dropped: %s; only CHECK and NOT NULL "
-                    "constraints can be dropped",
-                    name);
+    if (accept_key(&s)) {
+        TRY(cut(stmt, start, s, &text));
+        TRY(sdb__rebuild_table(stmt, table, text, NULL));
+        return sdb__check_children(stmt, schema, table, ORPHANS_NONE);
+    }
+    if (accept_foreign_key(&s)) {
+        TRY(cut(stmt, start, s, &text));
+        return replace_text(stmt, table, text);
+    }
+    if (!accept_check(&s)) (void)accept_not_null(&s); /* of anything else, only the name goes */
     TRY(cut(stmt, start, s, &text));
     return store(stmt, table, text, &defined);
 }
@@ -282,7 +452,10 @@ sdb_status sdb__alter_constraint(struct sdb_stmt *stmt, const struct table *tabl
         return FAIL(SDB_INVALID, "table %s may not be altered", table->name);
     schema->uses++; /* keeps `table` valid while nested statements reload the schema */
     switch (d->alter) {
-    case ALTER_ADD_CHECK: status = add_check(stmt, table, d->old); break;
+    case ALTER_ADD_CONSTRAINT: status = add_constraint(stmt, table, d->old); break;
+    case ALTER_SET_DEFAULT: status = alter_default(stmt, table, d->old, true); break;
+    case ALTER_DROP_DEFAULT: status = alter_default(stmt, table, d->old, false); break;
+    case ALTER_TYPE: status = alter_type(stmt, table, d->old); break;
     case ALTER_DROP_CONSTRAINT: status = drop_constraint(stmt, table, d->old); break;
     case ALTER_REDEFINE_COLUMN: status = redefine_column(stmt, table, d->old); break;
     default: status = alter_column(stmt, table, d->old, d->alter == ALTER_SET_NOT_NULL);

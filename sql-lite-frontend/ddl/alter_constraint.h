@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* alter_constraint.h: the forms of ALTER TABLE that add or drop a NOT NULL or CHECK constraint. */
+/* alter_constraint.h: the forms of ALTER TABLE that change a constraint, default or type. */
 #ifndef SDB_SQL_ALTER_CONSTRAINT_H
 #define SDB_SQL_ALTER_CONSTRAINT_H
 

@@ -17,6 +17,7 @@
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/ddl/column_types.h"
 #include "sql-lite-frontend/ddl/create_as.h"
 #include "sql-lite-frontend/ddl/ddl_reload.h"
 #include "sql-lite-frontend/ddl/rename.h"
@@ -113,18 +114,16 @@ sdb_status sdb__ddl_text(const struct parse *p, const char **out)
                            ? "CREATE VIRTUAL TABLE "
                            : heads[p->statement->kind - STATEMENT_CREATE_TABLE];
     const char *from = p->text + d->at, *end = p->at;
-    size_t size;
-    char *text;
+    struct sql_text t = {.allocator = p->arena->allocator};
 
     while (end > from && strchr("; \t\r\n", end[-1])) end--;
-    size = (size_t)(end - from);
-    text = sdb__arena_alloc(p->arena, size + strlen(head) + 1);
-    if (!text) return SDB_NOMEM;
-    memcpy(text, head, strlen(head));
-    memcpy(text + strlen(head), from, size);
-    text[strlen(head) + size] = '\0';
-    *out = text;
-    return SDB_OK;
+    sdb__text_add(&t, head);
+    if (d->is_unnamed) {
+        sdb__text_word(&t, d->name);
+        sdb__text_add(&t, " ");
+    }
+    sdb__text_add_bytes(&t, from, (size_t)(end - from));
+    return sdb__text_keep(&t, p->arena, out);
 }
 
 sdb_status sdb__ddl_claim(struct sdb_stmt *stmt, const struct table *table)
@@ -181,73 +180,15 @@ sdb_status sdb__ddl_own_table(struct sdb_stmt *stmt, int database, const char *n
     return put_entry(stmt, database, "table", name, name, text, SDB_ENGINE_BTREE, text);
 }
 
+sdb_status sdb__ddl_put_trigger(struct sdb_stmt *stmt, int database, const struct entry *old)
+{
+    return put_entry(stmt, database, "trigger", old->name, old->table, old->text, NO_ROWS, NULL);
+}
+
 sdb_status sdb__ddl_sequences(struct sdb_stmt *stmt, int database)
 {
     return sdb__ddl_own_table(stmt, database, "sqlite_sequence",
                               "CREATE TABLE sqlite_sequence(name,seq)");
-}
-
-static struct statement *new_change(struct sdb_stmt *stmt, enum statement_kind kind,
-                                    const char *database, const char *table)
-{
-    struct statement *s = sdb__parse_plain(&stmt->parse, kind, (struct token){0});
-    struct source *target = sdb__parse_alloc(&stmt->parse, sizeof *target);
-
-    target->schema = database;
-    target->name = table;
-    s->change = sdb__parse_alloc(&stmt->parse, sizeof *s->change);
-    s->change->table = target;
-    return s;
-}
-
-/* Does what a definition needs beside its entry, for a schema that may have been read anew. */
-static sdb_status run_change(struct sdb_stmt *stmt, const struct schema *schema,
-                             const struct statement *s)
-{
-    struct resolver r = {.p = &stmt->parse, .schema = schema,
-                         .guard = s->change->select ? session_guard(stmt->sql) : NULL};
-    struct changer *changer;
-    sdb_status status;
-
-    TRY(stmt->parse.status);
-    ((struct schema *)schema)->uses++;
-    sdb__schema_free((struct schema *)stmt->planner.schema, stmt->sql->allocator);
-    stmt->planner.schema = stmt->run.schema = schema;
-    changer = sdb__change_plan(&stmt->planner, &r, s, NULL, NULL);
-    if (!changer) return stmt->parse.status;
-    status = sdb__change_run(changer, &stmt->returned);
-    sdb__change_close(changer);
-    sdb__change_done(changer);
-    sdb__ops_close(stmt->planner.ops);
-    return status;
-}
-
-sdb_status sdb__ddl_pass_apart(const struct run *run, const struct schema *schema,
-                               enum statement_kind kind, const struct table *table)
-{
-    sdb_stmt *stmt;
-    sdb_status status;
-
-    TRY(sdb__nested_text(run->sql, "SELECT 1", 8, &stmt)); /* for its memory and its plan */
-    memcpy(stmt->run.txns, run->txns, sizeof run->txns);
-    stmt->run.runs++;
-    status = run_change(stmt, schema,
-                        new_change(stmt, kind, schema->names[table->database], table->name));
-    memset(stmt->run.txns, 0, sizeof stmt->run.txns);
-    sdb_stmt_free(stmt);
-    return status;
-}
-
-/* Fills a new table with the rows of its SELECT. */
-static sdb_status fill_table(struct sdb_stmt *stmt, const struct definition *d)
-{
-    const struct schema *schema = stmt->sql->schema;
-    struct statement *insert =
-        new_change(stmt, STATEMENT_INSERT, schema->names[d->database], d->name);
-
-    insert->change->select = d->select;
-    insert->change->is_new = true;
-    return run_change(stmt, schema, insert);
 }
 
 sdb_status sdb__ddl_judge_rules(struct sdb_stmt *stmt, int database, const char *table)
@@ -354,6 +295,7 @@ static sdb_status create_table(struct sdb_stmt *stmt, const struct definition *d
         TRY(sdb__ddl_text(&stmt->parse, &text));
     }
     TRY(sdb__parse_statement(&stmt->arena, text, strlen(text), &own, &size));
+    TRY(sdb__column_types_normalize(&own, &text));
     EACH_FEATURE(feature)
         if ((*feature)->adapt_table) TRY((*feature)->adapt_table(&own, &text));
     TRY(sdb__table_define(&own, own.statement->definition, &table));
@@ -373,7 +315,8 @@ static sdb_status create_table(struct sdb_stmt *stmt, const struct definition *d
     if (table->spec) TRY(sdb__engine_create(stmt, d));
     if (!d->select && !has_rules(table)) return SDB_OK;
     TRY(sdb__ddl_reload(stmt));
-    return d->select ? fill_table(stmt, d) : sdb__ddl_judge_rules(stmt, d->database, d->name);
+    return d->select ? sdb__ddl_fill_table(stmt, d)
+                     : sdb__ddl_judge_rules(stmt, d->database, d->name);
 }
 
 /* What is stored names no other database: the next connection may have none of that name. */
@@ -400,15 +343,6 @@ static sdb_status create_view(struct sdb_stmt *stmt, const struct definition *d)
     TRY(sdb__ddl_judge_view(stmt->sql->schema, &stmt->parse));
     TRY(sdb__ddl_text(&stmt->parse, &text));
     return put_entry(stmt, d->database, "view", d->name, d->name, text, NO_ROWS, NULL);
-}
-
-sdb_status sdb__ddl_pass(struct sdb_stmt *stmt, enum statement_kind kind, const char *name,
-                         int database, const char *table)
-{
-    struct statement *fill = new_change(stmt, kind, stmt->sql->schema->names[database], table);
-
-    fill->name = name;
-    return run_change(stmt, stmt->sql->schema, fill);
 }
 
 /* Reports that the table of a new index or trigger does not exist. */
@@ -497,6 +431,23 @@ static sdb_status judge_index(const struct sdb_stmt *stmt, const struct definiti
     TRY(sdb__collate_judge_key(stmt->sql->schema, index->parts, index->count));
     TRY(sdb__database_may_write(&stmt->sql->databases[d->database]));
     return sdb__time_keys_need_feature(stmt->sql->databases[d->database].db, table, index);
+}
+
+/* Appends a number to a generated name that is taken. */
+static sdb_status make_name_unique(struct sdb_stmt *stmt, struct definition *d)
+{
+    const struct schema *schema = stmt->sql->schema;
+    const char *stem = d->name;
+    const size_t size = strlen(stem) + sizeof "4294967295";
+    char *name = sdb__arena_alloc(&stmt->arena, size);
+
+    if (!name) return SDB_NOMEM;
+    for (unsigned number = 1; sdb__schema_index(schema, d->database, d->name) ||
+                              sdb__schema_table(schema, d->database, d->name); number++) {
+        (void)snprintf(name, size, "%s%u", stem, number);
+        d->name = name;
+    }
+    return SDB_OK;
 }
 
 static sdb_status create_index(struct sdb_stmt *stmt, const struct definition *d)
@@ -669,6 +620,7 @@ static sdb_status run_definition(struct sdb_stmt *stmt)
     if (kind == STATEMENT_CREATE_INDEX || kind == STATEMENT_ALTER_TABLE)
         TRY(sdb__ddl_judge_callers(stmt));
     TRY(find_database(stmt->sql->schema, kind, d));
+    if (d->is_unnamed) TRY(make_name_unique(stmt, d));
     if (stmt->parse.params && (stmt->parse.statement->kind != STATEMENT_CREATE_TABLE || !d->select))
         return FAIL(SDB_INVALID, kind == STATEMENT_CREATE_VIEW
                     ? "parameters are not allowed in views"

@@ -27,4 +27,10 @@ SDB_MUST_USE sdb_status sdb__ddl_reindex(struct sdb_sql *sql, const struct index
 bool sdb__reindex_selects(const struct sdb_sql *sql, const struct statement *s,
                           const struct index *index);
 
+/* Creates a trigger again, after its entry was dropped (ddl.c). */
+SDB_MUST_USE sdb_status sdb__ddl_put_trigger(struct sdb_stmt *stmt, int database,
+                                             const struct entry *old);
+/* Fills a new table with the rows of its SELECT (ddl_pass.c). */
+SDB_MUST_USE sdb_status sdb__ddl_fill_table(struct sdb_stmt *stmt, const struct definition *d);
+
 #endif

@@ -348,8 +348,7 @@ static sdb_status read_rows(struct changer *c, struct rowlist *list)
     return status == SDB_END ? SDB_OK : status;
 }
 
-/* Is a row of the batch about another row of the table than `last` is? */
-static bool is_another(const struct changer *c, const struct value *last, unsigned row)
+bool sdb__change_is_other_row(const struct changer *c, const struct value *last, unsigned row)
 {
     const struct table *table = c->writer->table;
     const struct binding *old = c->rows->bindings + c->target_count;
@@ -375,7 +374,7 @@ static sdb_status run_joined(struct changer *c, struct rowset *last, struct rowl
     TRY(op_open(c->rows));
     while ((status = op_next(c->rows, ROWS)) == SDB_OK)
         for (unsigned row = 0; row < c->rows->count; row++) {
-            if (last->count && is_another(c, last->rows[0], row))
+            if (last->count && sdb__change_is_other_row(c, last->rows[0], row))
                 TRY(change_row(c, last->rows[0], returned));
             rowset_empty(last);
             TRY(sdb__rowset_add(last, run, c->rows->bindings, row));
@@ -389,7 +388,7 @@ static sdb_status run_row(struct changer *c, const struct value *row, struct bin
                           struct rowlist *returned)
 {
     if (!from) return change_row(c, row, returned);
-    for (unsigned i = 0; i < c->rows->width; i++)
+    for (unsigned i = 0; i < c->target_count; i++)
         from[i].values = (struct value *)(uintptr_t)&row[i]; /* it only reads them */
     return insert_row(c, from, 0, returned);
 }
@@ -447,7 +446,7 @@ static sdb_status run_kept(struct changer *changer, struct rowlist *returned)
     return status;
 }
 
-static sdb_status run_all(struct changer *changer, struct rowlist *returned)
+static sdb_status begin_run(struct changer *changer)
 {
     struct run *run = changer->writer->eval.run;
     struct table *table = changer->writer->table;
@@ -464,6 +463,23 @@ static sdb_status run_all(struct changer *changer, struct rowlist *returned)
     TRY(sdb__writer_begin(changer->writer, again));
     if (changer->kind == STATEMENT_INSERT && changer->writer->sequences) /* rows or none */
         TRY(sdb__number_use(changer->writer, 0));
+    return SDB_OK;
+}
+
+sdb_status sdb__change_apply(struct changer *c, struct rowlist *rows, bool is_stale,
+                             struct rowlist *returned)
+{
+    TRY(begin_run(c));
+    c->is_stale = is_stale;
+    return run_listed(c, rows, returned);
+}
+
+static sdb_status run_all(struct changer *changer, struct rowlist *returned)
+{
+    struct run *run = changer->writer->eval.run;
+
+    if (changer->merge) return sdb__merge_run(changer, returned);
+    TRY(begin_run(changer));
     if (run->sql->bulk && sdb__bulk_is_for(run->sql->bulk, changer))
         return sdb__bulk_run(run->sql->bulk, changer);
     if (changer->is_all) return delete_all(changer);
@@ -481,7 +497,8 @@ sdb_status sdb__change_run(struct changer *changer, struct rowlist *returned)
 
 void sdb__change_close(struct changer *changer)
 {
-    if (!changer) return;
+    if (changer && changer->merge) sdb__merge_each_action(changer->merge, sdb__change_close);
+    if (!changer || changer->merge) return;
     sdb__writer_rest(changer->writer);
     sdb__triggers_close(changer->triggers);
     sdb__triggers_close(changer->writer->removal);
@@ -491,7 +508,8 @@ void sdb__change_close(struct changer *changer)
 
 void sdb__change_done(struct changer *changer)
 {
-    if (!changer) return;
+    if (changer && changer->merge) sdb__merge_each_action(changer->merge, sdb__change_done);
+    if (!changer || changer->merge) return;
     sdb__writer_done(changer->writer);
     sdb__references_done(changer->writer->references);
     sdb__triggers_done(changer->triggers);

@@ -19,7 +19,7 @@ struct changer {
     unsigned index_number;  /* its number; SHORTEN: the column's */
     struct triggers *triggers;
     struct value *old;      /* the row as it was, for them; then its number */
-    bool is_joined;         /* UPDATE … FROM: a row may come up several times */
+    bool is_joined;         /* FROM or USING: a row may come up several times */
     bool is_stale;          /* others have written since the rows were read */
     bool has_written;       /* false: last_changer may be an earlier one at the same address */
     const struct schema *schema; /* that it was planned with; only compared */
@@ -46,7 +46,38 @@ struct changer {
     } *upserts;
     unsigned upsert_count;
     int64_t upserted;       /* rows that they have changed in this run */
+    /* MERGE has only this, `rows`, and the `writer` and `returning` of its first action. */
+    struct merge *merge;
 };
+
+/* plan_change.c. The columns that `names` mean; NULL: r->p has failed. */
+int *sdb__change_targets(struct planner *planner, struct resolver *r, const struct source *source,
+                         const struct items *names, bool is_insert);
+/* Replaces each DEFAULT among the unresolved values of a SET, or of a row for c->targets. */
+void sdb__change_fill_defaults(struct resolver *r, const struct changer *c,
+                               const struct items *values);
+void sdb__change_type_values(struct parse *p, const struct table *table, const int *targets,
+                             const struct items *values, bool may_promote);
+bool sdb__change_pin_subquery(void *changer, struct expr *x);
+struct op *sdb__change_sort_by_key(struct planner *planner, const struct changer *c);
+/* plan_upsert.c */
+bool sdb__change_plan_upserts(struct planner *planner, struct resolver *r, struct changer *c,
+                              const struct change *change, const struct names *names);
+
+/* change.c. Whether a row of c->rows, which are sorted, has another key than the row `last`. */
+bool sdb__change_is_other_row(const struct changer *c, const struct value *last, unsigned row);
+/*
+ * Runs the action of a MERGE on rows of new values, old values and a rowid. `is_stale`: something
+ * was written after they were read.
+ */
+SDB_MUST_USE sdb_status sdb__change_apply(struct changer *c, struct rowlist *rows, bool is_stale,
+                                          struct rowlist *returned);
+
+/* merge_into.c */
+bool sdb__merge_plan(struct planner *planner, struct resolver *r, const struct change *change,
+                     struct changer *c);
+SDB_MUST_USE sdb_status sdb__merge_run(struct changer *c, struct rowlist *returned);
+void sdb__merge_each_action(const struct merge *merge, void (*visit)(struct changer *action));
 
 /* Inserts one row of a batch that has a binding for each target. The INSERT has no RETURNING. */
 SDB_MUST_USE sdb_status sdb__change_insert(struct changer *changer, const struct binding *from,

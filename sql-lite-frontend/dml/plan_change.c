@@ -10,6 +10,7 @@
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/dml/references.h"
 #include "sql-lite-frontend/method/instance.h"
+#include "sql-lite-frontend/parse/extended.h"
 #include "sql-lite-frontend/schema/connection.h"
 #include "sql-lite-frontend/plan/plan_from.h"
 #include "sql-lite-frontend/schema/vector_column.h"
@@ -37,7 +38,7 @@ static bool find_target(struct resolver *r, const struct source *source, const s
     return false;
 }
 
-static int *find_targets(struct planner *planner, struct resolver *r, const struct source *source,
+int *sdb__change_targets(struct planner *planner, struct resolver *r, const struct source *source,
                          const struct items *names, bool is_insert)
 {
     int *targets = sdb__plan_alloc(planner, names->count, sizeof *targets);
@@ -49,7 +50,7 @@ static int *find_targets(struct planner *planner, struct resolver *r, const stru
 }
 
 /* `may_promote`: no GROUP BY or ORDER BY holds an untyped copy of the values. */
-static void type_assignments(struct parse *p, const struct table *table, const int *targets,
+void sdb__change_type_values(struct parse *p, const struct table *table, const int *targets,
                              const struct items *values, bool may_promote)
 {
     for (struct item *i = values->first; i && targets; i = i->next, targets++) {
@@ -64,6 +65,36 @@ static void type_assignments(struct parse *p, const struct table *table, const i
         if (column) sdb__type_assigned_arithmetic(p, &i->expr, column->strict);
         if (column && !strict_is_own(column->strict)) sdb__type_as_plain_time(p, &i->expr);
         if (column && column->affinity <= AFFINITY_BLOB) sdb__type_as_plain_number(p, &i->expr);
+    }
+}
+
+static bool move_to(void *at, struct expr *x)
+{
+    x->at = *(const uint32_t *)at;
+    return true;
+}
+
+void sdb__change_fill_defaults(struct resolver *r, const struct changer *c,
+                               const struct items *values)
+{
+    const struct table *table = c->writer->table;
+    unsigned place = 0;
+
+    for (struct item *i = values->first; i && r->p->is_extended; i = i->next, place++) {
+        uint32_t at = i->expr->at;
+        struct resolver aside;
+        int column = ROWID;
+
+        if (i->expr->name != sdb__default_value) continue;
+        i->expr->name = NULL;
+        if (i->name) column = sdb__table_column(table, i->name);
+        else if (place < c->target_count) column = c->targets[place];
+        if (column < 0 || column == table->rowid || !table->columns[column].standard) continue;
+        i->expr = sdb__expr_copy(r->p, table->columns[column].standard);
+        if (r->p->status != SDB_OK) return;
+        (void)sdb__expr_walk(i->expr, move_to, &at);
+        aside = resolver_aside(r); /* under the rules for stored SQL */
+        sdb__resolve_over(&aside, i->expr, sdb__parse_alloc(r->p, sizeof(struct select)));
     }
 }
 
@@ -139,7 +170,7 @@ static void materialize_joined_ctes(const struct source *s)
 }
 
 /* Has an uncorrelated subquery run once for each execution, whatever triggers write. */
-static bool pin_subquery(void *changer, struct expr *x)
+bool sdb__change_pin_subquery(void *changer, struct expr *x)
 {
     if (x->select) x->select->epoch = &((struct changer *)changer)->epoch;
     return true;
@@ -154,7 +185,7 @@ static bool is_other_table(void *changer, struct source *source)
 static bool pin_returned_subquery(void *changer, struct expr *x)
 {
     return !x->select || !sdb__select_walk(x->select, is_other_table, NULL, changer) ||
-           pin_subquery(changer, x);
+           sdb__change_pin_subquery(changer, x);
 }
 
 /* ---- plans -------------------------------------------------------------------------------- */
@@ -217,7 +248,7 @@ static struct op *plan_old_rows(struct planner *planner, struct resolver *r,
         sdb__parse_fail(r->p, SDB_INVALID, change->table->at,
                         "misuse of aggregate or window function in SET");
     if (r->p->status != SDB_OK) return NULL;
-    type_assignments(r->p, c->writer->table, c->targets, &core->result, true);
+    sdb__change_type_values(r->p, c->writer->table, c->targets, &core->result, true);
     mark_assigned(c);
     add_old_row(r, core, copy, c, change);
     over->names = names;
@@ -226,7 +257,7 @@ static struct op *plan_old_rows(struct planner *planner, struct resolver *r,
 }
 
 /* UPDATE … FROM: has all that one row could become come together, as it came. */
-static struct op *plan_by_keys(struct planner *planner, const struct changer *c)
+struct op *sdb__change_sort_by_key(struct planner *planner, const struct changer *c)
 {
     const struct table *table = c->writer->table;
     unsigned count = table->without_rowid ? table->key_count : 1;
@@ -264,120 +295,6 @@ static bool plan_returning(struct planner *planner, struct resolver *r, struct c
     return c->returned && c->result;
 }
 
-/* Has a term of ON CONFLICT name an expression of an index as that one does. */
-static void match_part(struct resolver *r, const struct index *index, struct select *over,
-                       struct item *item)
-{
-    for (unsigned k = 0; k < index->count; k++) {
-        struct expr *x = sdb__expr_copy(r->p, index->parts[k].expr), *y = item->expr;
-
-        sdb__resolve_over(r, x, over);
-        if (r->p->status != SDB_OK || !x) continue;
-        if (x->kind == EXPR_COLLATE && y->kind != EXPR_COLLATE) x = x->left;
-        if (y->kind == EXPR_COLLATE && x->kind != EXPR_COLLATE &&
-            y->collation == sdb__collate_part(r->schema, &index->parts[k]))
-            y = y->left;
-        if (!sdb__expr_same(x, y)) continue;
-        item->expr = index->parts[k].expr;
-        return;
-    }
-}
-
-/* The same of all its terms and its WHERE, with the first unique index that has them all. */
-static void match_index(struct resolver *r, const struct writer *w, struct select *over,
-                        struct upsert *upsert)
-{
-    for (const struct index *i = w->table->indexes; i && r->p->status == SDB_OK; i = i->next) {
-        struct upsert tried = *upsert;
-        struct expr *where;
-
-        if (!i->unique || (!i->where && !i->has_expressions)) continue;
-        tried.target = sdb__items_copy(r->p, &upsert->target);
-        where = sdb__expr_copy(r->p, i->where);
-        sdb__resolve_over(r, where, over);
-        for (struct item *k = tried.target.first; k && r->p->status == SDB_OK; k = k->next)
-            match_part(r, i, over, k);
-        if (r->p->status != SDB_OK) return;
-        if (sdb__expr_same(where, tried.target_where)) tried.target_where = i->where;
-        if (!sdb__upsert_is_for(w, &tried, i)) continue;
-        *upsert = tried;
-        return;
-    }
-}
-
-/* What DO UPDATE sets columns to: out of the row that is there, and the one that was to be. */
-static bool plan_upserts(struct planner *planner, struct resolver *r, struct changer *c,
-                         const struct change *change, const struct names *names)
-{
-    struct table *table = c->writer->table;
-    struct source *there = sdb__parse_alloc(r->p, sizeof *there);
-    struct source *excluded = sdb__parse_alloc(r->p, sizeof *excluded);
-    struct binding *bindings;
-    struct select *over;
-    struct scope scope;
-    unsigned width, at = 0;
-
-    for (struct upsert *u = change->upsert; u; u = u->next) c->upsert_count++;
-    if (!c->upsert_count) return true;
-    if (c->is_view)
-        sdb__parse_fail(r->p, SDB_INVALID, change->table->at,
-                        "cannot UPSERT a view");
-    if (table->spec)
-        sdb__parse_fail(r->p, SDB_INVALID, change->table->at,
-                        table_has_engine(table) ? "ON CONFLICT needs a key, and \"%s\" has none"
-                                                : "UPSERT not implemented for virtual table \"%s\"",
-                        table->name);
-    if (r->p->status != SDB_OK) return false;
-    *there = *change->table;
-    *excluded = (struct source){.schema = change->table->schema, .name = change->table->name,
-                                .alias = "excluded"};
-    if (sdb__name_compare(there->alias ? there->alias : there->name, "excluded") == 0)
-        excluded->alias = ""; /* that is the table itself then */
-    over = sdb__resolve_table(r, there, names);
-    (void)sdb__resolve_table(r, excluded, names);
-    if (r->p->status != SDB_OK) return false;
-    there->next = excluded;
-    over->outer = c->outer;
-    width = there->column_count;
-    sdb__resolve_apart(excluded);
-    c->excluded = sdb__plan_alloc(planner, table->column_count + 1, sizeof *c->excluded);
-    c->upserts = sdb__plan_alloc(planner, c->upsert_count, sizeof *c->upserts);
-    bindings = sdb__plan_alloc(planner, 2 * width, sizeof *bindings);
-    if (!c->excluded || !c->upserts || !bindings) return false;
-    for (unsigned i = 0; i < width; i++) {
-        bindings[i] = (struct binding){there->number, (int)i, &c->writer->other[i], 0, false};
-        bindings[width + i] = (struct binding){excluded->number, (int)i, &c->excluded[i], 0, false};
-    }
-    scope = (struct scope){bindings, 2 * width, c->cells};
-    for (struct upsert *u = change->upsert; u; u = u->next, at++) {
-        struct upserting *to = &c->upserts[at];
-        struct resolver aside;
-
-        r->is_definition = true; /* it is an index's, said again */
-        for (struct item *i = u->target.first; i; i = i->next) sdb__resolve_over(r, i->expr, over);
-        sdb__resolve_over(r, u->target_where, over);
-        r->is_definition = false;
-        aside = resolver_aside(r);
-        match_index(&aside, c->writer, over, u);
-        for (struct item *i = u->sets.first; i; i = i->next) sdb__resolve_over(r, i->expr, over);
-        sdb__resolve_over(r, u->where, over);
-        if (r->p->status != SDB_OK) return false;
-        for (struct item *i = u->sets.first; i; i = i->next)
-            (void)sdb__expr_walk(i->expr, pin_subquery, c);
-        (void)sdb__expr_walk(u->where, pin_subquery, c);
-        to->upsert = u;
-        to->targets = find_targets(planner, r, there, &u->sets, false);
-        type_assignments(r->p, table, to->targets, &u->sets, true);
-        planner->next_source = r->next_source;
-        to->codes = sdb__plan_codes(planner, &u->sets, 0, &scope);
-        if (!to->targets || !to->codes ||
-            (u->where && sdb__compile(planner, u->where, &scope, &to->where) != SDB_OK))
-            return false;
-        r->next_source = planner->next_source;
-    }
-    return true;
-}
-
 /* SELECT * of a table whose computed columns stand where these do: they are computed anew. */
 static bool is_copy(const struct select *select, const struct table *table)
 {
@@ -405,8 +322,8 @@ static bool plan_insert(struct planner *planner, struct resolver *r, struct chan
 
     c->target_count = change->columns.count ? change->columns.count : source->table->column_count;
     c->targets = sdb__plan_alloc(planner, c->target_count, sizeof *c->targets);
-    if (change->columns.count) c->targets = find_targets(planner, r, source, &change->columns,
-                                                         true);
+    if (change->columns.count)
+        c->targets = sdb__change_targets(planner, r, source, &change->columns, true);
     if (!c->targets) return false;
     if (!change->columns.count) c->target_count = 0;
     for (unsigned i = 0; !change->columns.count && i < source->table->column_count; i++)
@@ -414,15 +331,18 @@ static bool plan_insert(struct planner *planner, struct resolver *r, struct chan
             c->targets[c->target_count++] = (int)i;
     if (!select) {
         c->target_count = 0;
+        if (change->is_merge_action) return true;
         c->rows = sdb__op_one(planner);
         c->is_direct = true;
         return c->rows;
     }
+    for (const struct rows *row = select->values; row && r->p->is_extended; row = row->next)
+        sdb__change_fill_defaults(r, c, &row->items);
     if (change->is_new) r->unseen = source->table;
     select_mark_stored(select);
-    sdb__resolve_select(r, select, c->outer, names);
+    if (!change->is_merge_action) sdb__resolve_select(r, select, c->outer, names);
     if (r->p->status != SDB_OK) return false;
-    width = select->column_count;
+    width = change->is_merge_action ? select->values->items.count : select->column_count;
     if (!change->columns.count && is_copy(select, source->table))
         for (c->target_count = 0; c->target_count < width; c->target_count++)
             c->targets[c->target_count] = (int)c->target_count;
@@ -432,21 +352,37 @@ static bool plan_insert(struct planner *planner, struct resolver *r, struct chan
     else if (width != c->target_count)
         sdb__parse_fail(r->p, SDB_INVALID, select->at, "%u values for %u columns", width,
                         c->target_count);
-    if (r->p->status != SDB_OK) return false;
+    if (r->p->status != SDB_OK || change->is_merge_action) return r->p->status == SDB_OK;
     for (const struct rows *row = select->values; row; row = row->next)
-        type_assignments(r->p, source->table, c->targets, &row->items, true);
+        sdb__change_type_values(r->p, source->table, c->targets, &row->items, true);
     for (const struct select *arm = select; arm; arm = arm->before)
-        type_assignments(r->p, source->table, c->targets, &arm->result,
-                         !arm->group.count && !select->order.count);
+        sdb__change_type_values(r->p, source->table, c->targets, &arm->result,
+                                !arm->group.count && !select->order.count);
     is_listed = select->values && !select->before;
     c->is_direct = (is_listed && !select->values->next) ||
                    ((is_listed || (!source->table->triggers && !c->outer)) &&
                     !sdb__select_reads(select, source->table) && !shares_rows(source->table));
     c->rows = plan_rows(planner, r, c, select);
     planner->live = true;
-    good = c->rows && plan_upserts(planner, r, c, change, names);
+    good = c->rows && sdb__change_plan_upserts(planner, r, c, change, names);
     planner->live = false;
     return good;
+}
+
+/* UPDATE, DELETE, and the passes of DDL. */
+static bool plan_search(struct planner *planner, struct resolver *r, struct changer *c,
+                        const struct change *change, struct select *over,
+                        const struct names *names)
+{
+    c->target_count = change->columns.count;
+    c->is_joined = change->from.count && !c->is_view;
+    c->targets = sdb__change_targets(planner, r, change->table, &change->columns, false);
+    if (!c->targets) return false;
+    sdb__change_fill_defaults(r, c, &change->columns);
+    if (change->is_merge_action) return true;
+    c->rows = plan_old_rows(planner, r, change, over, names, c);
+    if (c->rows && c->is_joined) c->rows = sdb__change_sort_by_key(planner, c);
+    return c->rows != NULL;
 }
 
 /* Is a trigger for any of the columns that an UPDATE sets? */
@@ -613,6 +549,7 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
     if (!c || !names) return NULL;
     *c = (struct changer){.kind = statement->kind, .schema = planner->schema, .outer = outer,
                           .cells = cells};
+    if (change->merge) return sdb__merge_plan(planner, r, change, c) ? c : NULL;
     c->pins_ctes = change->with && has_late_subquery(change);
     names->with = change->with;
     over = sdb__resolve_table(r, change->table, NULL);
@@ -633,17 +570,9 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
     if (!c->writer) return NULL;
     c->is_direct = c->kind > STATEMENT_DELETE;
     find_named_part(c, statement->name);
-    if (c->kind == STATEMENT_INSERT) {
-        good = plan_insert(planner, r, c, change, names);
-        if (good) mark_assigned(c);
-    } else {
-        c->target_count = change->columns.count;
-        c->is_joined = change->from.count && !c->is_view;
-        c->targets = find_targets(planner, r, change->table, &change->columns, false);
-        c->rows = c->targets ? plan_old_rows(planner, r, change, over, names, c) : NULL;
-        if (c->rows && c->is_joined) c->rows = plan_by_keys(planner, c);
-        good = c->rows != NULL;
-    }
+    good = c->kind == STATEMENT_INSERT ? plan_insert(planner, r, c, change, names)
+                                       : plan_search(planner, r, c, change, over, names);
+    if (good && (c->kind == STATEMENT_INSERT || change->is_merge_action)) mark_assigned(c);
     over->names = names;
     if (!good) return NULL;
     spare_checks(c);
@@ -667,8 +596,8 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
     if (c->writer->references && c->kind == STATEMENT_INSERT && sdb__change_is_wide(c))
         c->is_direct = false; /* rows that go with others may be among those that are read */
     c->is_all = c->kind == STATEMENT_DELETE && !c->is_view && !change->where && !change->limit &&
-                !c->returning && !c->triggers && !c->writer->references &&
-                !planner->run->sql->hooks.before_row &&
+                !change->from.count && !change->is_merge_action && !c->returning && !c->triggers &&
+                !c->writer->references && !planner->run->sql->hooks.before_row &&
                 sdb__method_can_clear(planner->run->sql, c->writer->table);
     return c;
 }

@@ -151,6 +151,16 @@ enum join_match { JOIN_MATCHES_ALL, JOIN_ASOF, JOIN_SEMI, JOIN_ANTI };
 /* A source whose rows describe its `select`, or the schema (inspection.c). */
 enum inspection { INSPECT_NONE, INSPECT_DESCRIBE, INSPECT_SUMMARIZE, INSPECT_TABLES };
 
+/* PIVOT or UNPIVOT over the one source of a `select`. The resolver rewrites it (pivot.c). */
+struct pivot {
+    struct expr *column;     /* after FOR: the one whose values become names, or the reverse */
+    struct items list;       /* after IN: those values, or for UNPIVOT the columns */
+    struct items aggregates; /* PIVOT; none: count(*) */
+    struct items group;      /* PIVOT; none: all other columns */
+    const char *value_name;  /* UNPIVOT; NULL for PIVOT */
+    bool keeps_nulls;        /* UNPIVOT */
+};
+
 /* What stands in FROM: a table, a view, or a SELECT, joined to what stands before it. */
 struct source {
     struct source *next;
@@ -170,6 +180,7 @@ struct source {
     struct expr *on;
     struct items using;         /* names */
     const struct item *column_aliases; /* AS t(a, b) */
+    const struct pivot *pivot;
     uint32_t at;
     /* found out by resolve.c */
     bool is_ignored;            /* by the authorizer: it has no rows */
@@ -281,6 +292,7 @@ struct select {
     struct select *before;  /* of a compound, the selects in front of this one, the last first */
     uint32_t place;         /* how many were written there */
     uint8_t compound;       /* enum compound: how this one joins them */
+    bool by_name;           /* UNION BY NAME: `before` is one select, and both are SELECT * */
     bool distinct;
     struct items result;
     struct sources from;
@@ -352,6 +364,16 @@ struct upsert {
     struct expr *where;
 };
 
+/* WHEN MATCHED, WHEN NOT MATCHED [BY TARGET], WHEN NOT MATCHED BY SOURCE. */
+enum merge_match { MERGE_BOTH, MERGE_SOURCE_ONLY, MERGE_TARGET_ONLY };
+
+struct merge_clause {
+    struct merge_clause *next, *last; /* last: of the first one */
+    uint8_t match;                    /* enum merge_match */
+    struct expr *condition;           /* may be NULL */
+    struct statement *action;         /* NULL: DO NOTHING */
+};
+
 struct change {
     struct with *with;
     struct source *table;  /* that is changed */
@@ -360,7 +382,9 @@ struct change {
     struct select *select; /* INSERT: the rows; NULL: DEFAULT VALUES */
     bool is_new;           /* CREATE TABLE … AS: the table was not there for `select` */
     struct upsert *upsert;
-    struct sources from;   /* UPDATE … FROM */
+    struct merge_clause *merge; /* MERGE is an INSERT with these, `from`, and ON as `where` */
+    bool is_merge_action;  /* a MERGE finds its rows, and computes its values */
+    struct sources from;   /* UPDATE … FROM, DELETE … USING */
     struct expr *where;
     struct items order;
     struct expr *limit, *offset;
@@ -429,8 +453,9 @@ struct column_definition {
 enum trigger_time { TRIGGER_BEFORE, TRIGGER_AFTER, TRIGGER_INSTEAD };
 
 /* ALTER_LAYOUT: RENAME, ADD COLUMN or DROP COLUMN. */
-enum alter_kind { ALTER_LAYOUT, ALTER_SET_NOT_NULL, ALTER_DROP_NOT_NULL, ALTER_ADD_CHECK,
-                  ALTER_DROP_CONSTRAINT, ALTER_REDEFINE_COLUMN };
+enum alter_kind { ALTER_LAYOUT, ALTER_SET_NOT_NULL, ALTER_DROP_NOT_NULL, ALTER_ADD_CONSTRAINT,
+                  ALTER_DROP_CONSTRAINT, ALTER_REDEFINE_COLUMN, ALTER_SET_DEFAULT,
+                  ALTER_DROP_DEFAULT, ALTER_TYPE };
 
 /* USING name(arguments), of a virtual table or an index; or ENGINE = name(arguments). */
 struct method_spec {
@@ -439,6 +464,7 @@ struct method_spec {
     const char *const *args;
     unsigned arg_count;
     const char *keys_text, *where_text; /* of an index; where_text may be NULL */
+    const char *operator_class;         /* after the last key; may be NULL */
 };
 
 /* What follows the columns of CREATE TABLE. */
@@ -456,8 +482,10 @@ struct definition {
     const char *old, *to;           /* ALTER: the column or constraint, or NULL; its new name */
     bool quoted;                    /* that was written in quotes */
     uint8_t alter;                  /* enum alter_kind */
-    uint32_t constraint_at;         /* where the text of the constraint that ALTER adds begins */
+    uint32_t constraint_at;         /* of the constraint, default or type that ALTER adds */
+    struct expr *conversion;        /* ALTER COLUMN … TYPE … USING; may be NULL */
     bool unique, temporary;
+    bool is_unnamed;                /* CREATE INDEX ON t: `name` was generated, and `at` is at ON */
     bool lenient;                   /* IF EXISTS, or IF NOT EXISTS */
     bool without_rowid, strict, is_typed;
     uint8_t engine;                 /* sdb_engine */

@@ -31,6 +31,9 @@ struct join_words sdb__extended_join_words(const struct parse *p);
 enum join_match sdb__join_match_of(struct token word);
 /* Whether `name 'text'` is a typed literal. */
 bool sdb__name_is_literal_type(const char *name);
+bool sdb__name_is_pivot(const char *name);
+/* The function that a spatial or vector operator calls. */
+const char *sdb__operator_function(struct token symbol);
 
 /* ---- errors (syntax_error.c) -------------------------------------------------------------- */
 
@@ -50,6 +53,14 @@ static inline struct items items_with(struct parse *p, struct items list, struct
 static inline struct items items_of_one(struct parse *p, struct expr *x)
 {
     return items_with(p, (struct items){0}, x);
+}
+
+static inline struct items items_with_name(struct parse *p, struct items list, struct expr *x,
+                                           const char *name)
+{
+    list = items_with(p, list, x);
+    list.last->name = name;
+    return list;
 }
 
 /* GROUP BY ALL and ORDER BY ALL are lists of one star. */
@@ -95,7 +106,25 @@ struct source *sdb__parse_column_aliases(struct parse *p, struct source *source,
                                          struct items names);
 /* Adds ASOF, SEMI or ANTI to the result of sdb__parse_join_kind. */
 int sdb__parse_join_match(struct parse *p, struct token word, int kind);
+struct select *sdb__parse_union_by_name(struct parse *p, struct select *left, enum compound how,
+                                        struct select *right);
+struct source *sdb__parse_pivot(struct parse *p, struct source *input, struct pivot pivot,
+                                struct token alias);
+
+/* ---- statements (extended_statements.c) --------------------------------------------------- */
+
 /* `select` is NULL if copy.table is set. */
 struct statement *sdb__parse_copy(struct parse *p, struct copy copy, struct select *select);
+/* DEFAULT as a value is a NULL with this name. The pointer identifies it. */
+extern const char sdb__default_value[];
+struct expr *sdb__parse_default(struct parse *p, struct token word, bool is_in_values);
+/* Allows DEFAULT in the rows of an INSERT, if they are a VALUES list. */
+void sdb__parse_take_defaults(struct parse *p, const struct select *rows);
+/* Checks the clauses of a MERGE, and gives each action its own reference to the target. */
+void sdb__parse_merge(struct parse *p, struct change *change);
+/* Names an index after its table and columns, as PostgreSQL does. */
+void sdb__parse_name_index(struct parse *p, struct definition *d);
+/* `token` is the class and the parenthesis that follows it. */
+void sdb__parse_operator_class(struct parse *p, struct method_spec *spec, struct token token);
 
 #endif

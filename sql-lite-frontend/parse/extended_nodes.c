@@ -149,7 +149,7 @@ struct expr *sdb__parse_quantified(struct parse *p, struct expr *x, enum expr_op
     return sdb__parse_not(p, is_all, any);
 }
 
-/* ---- sources and statements --------------------------------------------------------------- */
+/* ---- sources ------------------------------------------------------------------------------ */
 
 struct select *sdb__parse_select_source(struct parse *p, struct source *source)
 {
@@ -203,22 +203,40 @@ int sdb__parse_join_match(struct parse *p, struct token word, int kind)
     return kind | (int)match << JOIN_MATCH_SHIFT;
 }
 
-struct statement *sdb__parse_copy(struct parse *p, struct copy copy, struct select *select)
+struct select *sdb__parse_union_by_name(struct parse *p, struct select *left, enum compound how,
+                                        struct select *right)
 {
-    struct statement *s = sdb__parse_plain(p, STATEMENT_COPY, (struct token){0});
-    struct items columns = {0};
+    struct select *both = sdb__parse_select_query(p, right, INSPECT_NONE, right->at);
 
-    s->copy = sdb__parse_alloc(p, sizeof *s->copy);
-    *s->copy = copy;
-    s->select = select;
-    if (select || copy.is_from) return s;
-    s->select = sdb__parse_select_source(p, copy.table);
-    for (const struct item *i = copy.columns.first; i; i = i->next) {
-        struct expr *x = sdb__parse_alloc(p, sizeof *x);
+    both->before = sdb__parse_select_query(p, left, INSPECT_NONE, left->at);
+    both->compound = (uint8_t)how;
+    both->by_name = true;
+    both->place = 1;
+    return sdb__parse_select_query(p, both, INSPECT_NONE, left->at);
+}
 
-        *x = (struct expr){.kind = EXPR_NAME, .name = i->name, .at = i->at};
-        columns = items_with(p, columns, x);
-    }
-    if (columns.count) s->select->result = columns;
-    return s;
+static void refuse_pivot_stars(struct parse *p, const struct items *list)
+{
+    for (const struct item *i = list->first; i; i = i->next)
+        if (i->expr->kind == EXPR_NAME && i->expr->star)
+            sdb__parse_fail(p, SDB_INVALID, i->expr->at, "PIVOT and UNPIVOT do not take *");
+}
+
+struct source *sdb__parse_pivot(struct parse *p, struct source *input, struct pivot pivot,
+                                struct token alias)
+{
+    struct source *source = sdb__parse_source(p, (struct token){0}, (struct token){0}, alias);
+    struct pivot *kept = sdb__parse_alloc(p, sizeof *kept);
+
+    if (!pivot.list.count)
+        sdb__parse_fail(p, SDB_INVALID, pivot.column->at, "PIVOT needs its values, because a "
+                        "statement's columns cannot depend on the data: write ON %s IN (...)",
+                        pivot.column->name);
+    refuse_pivot_stars(p, &pivot.list);
+    refuse_pivot_stars(p, &pivot.aggregates);
+    *kept = pivot;
+    source->pivot = kept;
+    source->select = sdb__parse_select_source(p, input);
+    source->at = input->at;
+    return source;
 }

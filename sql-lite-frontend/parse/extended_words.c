@@ -12,7 +12,7 @@
 #include "sql-lite-frontend/parse/extended.h"
 #include "sql-lite-frontend/parse/grammar.h"
 
-enum { PHRASE_TOKENS_MAX = 4, KEYWORD_LOOKAHEAD = 3 };
+enum { PHRASE_TOKENS_MAX = 5, KEYWORD_LOOKAHEAD = 3 };
 
 /* The first phrase that fits is taken. */
 static const struct contextual_keyword {
@@ -48,7 +48,20 @@ static const struct contextual_keyword {
     {"& & &", TK_SPATIAL_OPERATOR}, {"~ =", TK_SPATIAL_OPERATOR},
     {"< ->", TK_SPATIAL_OPERATOR}, {"& &", TK_SPATIAL_OPERATOR}, {"st_asmvt (", TK_ROW_CALL},
     {"copy", TK_COPY}, {"create or replace", TK_CREATE},
-    {"gist_geometry_ops_nd )", TK_OPERATOR_CLASS_RP},
+    {"<= >", TK_SPATIAL_OPERATOR}, {"< # >", TK_SPATIAL_OPERATOR},
+    {"gist_geometry_ops_nd )", TK_OPERATOR_CLASS_RP}, {"bit_hamming_ops )", TK_OPERATOR_CLASS_RP},
+    {"vector_l2_ops )", TK_OPERATOR_CLASS_RP}, {"halfvec_l2_ops )", TK_OPERATOR_CLASS_RP},
+    {"vector_ip_ops )", TK_OPERATOR_CLASS_RP}, {"halfvec_ip_ops )", TK_OPERATOR_CLASS_RP},
+    {"vector_cosine_ops )", TK_OPERATOR_CLASS_RP}, {"halfvec_cosine_ops )", TK_OPERATOR_CLASS_RP},
+    {"by name", TK_BY_NAME}, {"pivot", TK_PIVOT}, {"pivot", TK_PIVOT_CLAUSE},
+    {"unpivot include nulls", TK_UNPIVOT_WITH_NULLS}, {"unpivot exclude nulls", TK_UNPIVOT_CLAUSE},
+    {"unpivot", TK_UNPIVOT}, {"unpivot", TK_UNPIVOT_CLAUSE}, {"into name", TK_INTO_NAME},
+    {"default", TK_DEFAULT_VALUE}, {"truncate table", TK_TRUNCATE}, {"truncate", TK_TRUNCATE},
+    {"merge into", TK_MERGE_INTO}, {"when matched", TK_WHEN_BOTH},
+    {"when not matched by source", TK_WHEN_TARGET_ONLY},
+    {"when not matched by target", TK_WHEN_SOURCE_ONLY}, {"when not matched", TK_WHEN_SOURCE_ONLY},
+    {"type", TK_COLUMN_TYPE}, {"set data type", TK_COLUMN_TYPE},
+    {"if not exists", TK_IF_ABSENT}, {"if exists", TK_IF_PRESENT},
 };
 
 enum { CONTEXTUAL_COUNT = sizeof contextual_keywords / sizeof *contextual_keywords };
@@ -88,6 +101,23 @@ bool sdb__name_is_literal_type(const char *name)
             return k->code == TK_TYPE_NAME || k->code == TK_INTERVAL;
     }
     return false;
+}
+
+bool sdb__name_is_pivot(const char *name)
+{
+    return sdb__name_compare(name, "pivot") == 0 || sdb__name_compare(name, "unpivot") == 0;
+}
+
+const char *sdb__operator_function(struct token symbol)
+{
+    static const char *const functions[][2] = {
+        {"< ->", "<->"}, {"~ =", "~="}, {"& & &", "&&&"}, {"<= >", "cosine_distance"},
+        {"< # >", "vector_negative_inner_product"}};
+
+    for (size_t i = 0; i < sizeof functions / sizeof *functions; i++)
+        if (sdb__phrase_match(symbol.text, symbol.text + symbol.size, functions[i][0]))
+            return functions[i][1];
+    return "&&";
 }
 
 enum join_match sdb__join_match_of(struct token word)
@@ -149,6 +179,17 @@ static bool encloses_compound_arm(const struct parse *p, const char *at)
     return code == TK_UNION || code == TK_EXCEPT || code == TK_INTERSECT;
 }
 
+/* Whether `wanted` follows `at` within `level` parentheses, before those close. */
+static bool token_follows(const struct parse *p, const char *at, int wanted, int level)
+{
+    for (int depth = 0, code; (code = lookahead_code(p, &at)) != TOKEN_END;) {
+        depth += (code == TK_LP) - (code == TK_RP);
+        if (depth < level) return false;
+        if (code == wanted && depth == level) return true;
+    }
+    return false;
+}
+
 /* Whether the phrase from p->last to `end` reads better as `keyword` than as ordinary tokens. */
 static bool reads_as_keyword(const struct parse *p, const void *engine, int keyword,
                              const char *end)
@@ -158,6 +199,12 @@ static bool reads_as_keyword(const struct parse *p, const void *engine, int keyw
     unsigned length = 0, plain_reach, keyword_reach;
 
     if (!sdb__grammar_accepts(engine, &keyword, 1)) return false;
+    /* Otherwise they are a function, or an alias with a list of columns. */
+    if (keyword == TK_PIVOT || keyword == TK_UNPIVOT) {
+        if (!token_follows(p, end, TK_ON, 0)) return false;
+    } else if (keyword == TK_PIVOT_CLAUSE || keyword == TK_UNPIVOT_CLAUSE) {
+        return token_follows(p, end, TK_IN, 1);
+    }
     do {
         codes[length++] = lookahead_code(p, &at);
     } while (at < end && length < PHRASE_TOKENS_MAX);
@@ -189,5 +236,8 @@ int sdb__extended_keyword(struct parse *p, const void *engine, int code)
         p->replaces |= k->code == TK_CREATE;
         return k->code;
     }
+    if (code == TK_ID && sdb__phrase_match(p->at, p->end, "using") &&
+        sdb__grammar_accepts(engine, &(const int){TK_ALIAS_BEFORE_USING}, 1))
+        return TK_ALIAS_BEFORE_USING;
     return code;
 }

@@ -64,6 +64,24 @@ static struct statement *alter_constraint(struct parse *p, struct source *table,
     return s;
 }
 
+static struct token token_after(const struct parse *p, struct token token)
+{
+    const char *at = token.text + token.size;
+
+    (void)sdb__token_next(&at, p->end, &token);
+    return token;
+}
+
+static struct statement *add_constraint(struct parse *p, struct source *table, struct token name,
+                                        struct constraint *constraint, struct token first)
+{
+    struct statement *s = alter_constraint(p, table, ALTER_ADD_CONSTRAINT, name, first);
+
+    if (constraint->kind == CONSTRAINT_NULL) parse_reject(p, p->last); /* only a name */
+    s->definition->constraints = (struct constraints){constraint, constraint};
+    return s;
+}
+
 static struct select *new_core(struct parse *p, struct select *clauses, struct token at,
                                struct items result, struct sources from)
 {
@@ -223,12 +241,15 @@ core(A) ::= VALUES(T) rows(R). {
     A->values = R;
 }
 %type rows {struct rows *}
-rows(A) ::= LP exprs(L) RP. {
+%type row_values {struct items}
+row_values(A) ::= expr(X). { A = items_of_one(p, X); }
+row_values(A) ::= row_values(L) COMMA expr(X). { A = items_with(p, L, X); }
+rows(A) ::= LP row_values(L) RP. {
     A = NEW(struct rows);
     A->items = L;
     A->last = A;
 }
-rows(A) ::= rows(B) COMMA LP exprs(L) RP. {
+rows(A) ::= rows(B) COMMA LP row_values(L) RP. {
     struct rows *row = NEW(struct rows);
 
     A = B;
@@ -272,6 +293,8 @@ from(A) ::= . { A = (struct sources){0}; }
 from(A) ::= FROM sources(L). { A = L; }
 sources(A) ::= source(S) on(X). {
     A = sdb__parse_join(p, (struct sources){0}, S, JOIN_INNER);
+    if (X && S->name && !p->is_extended && sdb__name_is_pivot(S->name))
+        parse_reject(p, p->last); // (PIVOT t ON …) is for the second pass
     if (X) sdb__parse_fail(p, SDB_INVALID, X->at, "a JOIN clause is required before ON");
 }
 sources(A) ::= sources(L) join(J) source(S) on(X) using(U). {
@@ -618,6 +641,7 @@ step(A) ::= with(W) insert(C) INTO full_name(F) alias_as(N) names_opt(L) select(
     A->change->select = S;
     A->change->upsert = U;
     A->change->returning = R;
+    if (p->stray_defaults) sdb__parse_take_defaults(p, S);
 }
 step(A) ::= with(W) insert(C) INTO full_name(F) alias_as(N) names_opt(L) DEFAULT VALUES
             returning(R). {
@@ -875,25 +899,33 @@ option(A) ::= engine(A).
 engine(A) ::= ID(N) EQ ID(E) arguments(R). { A = sdb__parse_engine(p, N, E, R); }
 engine(A) ::= ID(N) EQ ID(E) WITH ARGUMENTS(R). { A = sdb__parse_engine(p, N, E, R); }
 
-statement(A) ::= CREATE unique(Q) INDEX unless(U) full_name(F) ON name(N) LP terms(L) RP
-                 where(X). {
+%type index {struct statement *}
+index(A) ::= CREATE unique(Q) INDEX unless(U) full_name(F) ON name(N). {
     A = sdb__parse_definition(p, STATEMENT_CREATE_INDEX, F, U);
     A->definition->unique = Q;
     A->definition->on = sdb__parse_name(p, N);
+}
+index(A) ::= CREATE unique(Q) INDEX ON(T) name(N). {
+    A = sdb__parse_definition(p, STATEMENT_CREATE_INDEX, &(struct source){.at = PLACE(T)}, false);
+    A->definition->unique = Q;
+    A->definition->is_unnamed = true;
+    A->definition->on = sdb__parse_name(p, N);
+}
+statement(A) ::= index(I) LP terms(L) RP where(X). {
+    A = I;
     A->definition->keys = L;
     A->definition->where = X;
+    if (A->definition->is_unnamed) sdb__parse_name_index(p, A->definition);
 }
-statement(A) ::= CREATE unique(Q) INDEX unless(U) full_name(F) ON name(N) USING name(M) LP(O)
-                 exprs(L) RP|OPERATOR_CLASS_RP(C) index_arguments(R) where(X). {
-    if (*C.text != ')' && !sdb__phrase_match(M.text, p->end, "gist"))
-        sdb__syntax_error(p, C, C);
-    A = sdb__parse_definition(p, STATEMENT_CREATE_INDEX, F, U);
-    A->definition->unique = Q;
-    A->definition->on = sdb__parse_name(p, N);
+statement(A) ::= index(I) USING name(M) LP(O) exprs(L) RP|OPERATOR_CLASS_RP(C) index_arguments(R)
+                 where(X). {
+    A = I;
     A->definition->keys = L;
     A->definition->where = X;
     A->definition->method = sdb__parse_method(p, M, R);
     sdb__parse_index_texts(p, A->definition->method, O, C);
+    if (*C.text != ')') sdb__parse_operator_class(p, A->definition->method, C);
+    if (A->definition->is_unnamed) sdb__parse_name_index(p, A->definition);
 }
 index_arguments(A) ::= . { A = NOTHING; }
 index_arguments(A) ::= WITH ARGUMENTS(R). { A = R; }
@@ -958,11 +990,17 @@ statement(A) ::= ALTER TABLE full_name(F) ALTER column_word name(N) TO column(C)
     A = alter_constraint(p, F, ALTER_REDEFINE_COLUMN, N, NOTHING);
     A->definition->constraint_at = C->at;
 }
-statement(A) ::= ALTER TABLE full_name(F) ADD CHECK(T) LP expr RP on_conflict. {
-    A = alter_constraint(p, F, ALTER_ADD_CHECK, NOTHING, T);
+statement(A) ::= ALTER TABLE full_name(F) ALTER column_word name(N) SET DEFAULT(T) expr. {
+    A = alter_constraint(p, F, ALTER_SET_DEFAULT, N, token_after(p, T));
 }
-statement(A) ::= ALTER TABLE full_name(F) ADD CONSTRAINT(T) name(N) CHECK LP expr RP on_conflict. {
-    A = alter_constraint(p, F, ALTER_ADD_CHECK, N, T);
+statement(A) ::= ALTER TABLE full_name(F) ALTER column_word name(N) DROP DEFAULT. {
+    A = alter_constraint(p, F, ALTER_DROP_DEFAULT, N, NOTHING);
+}
+statement(A) ::= ALTER TABLE full_name(F) ADD(T) table_constraint(C). {
+    A = add_constraint(p, F, NOTHING, C, token_after(p, T));
+}
+statement(A) ::= ALTER TABLE full_name(F) ADD CONSTRAINT(T) name(N) table_constraint(C). {
+    A = add_constraint(p, F, N, C, T);
 }
 statement(A) ::= ALTER TABLE full_name(F) DROP CONSTRAINT name(N). {
     A = alter_constraint(p, F, ALTER_DROP_CONSTRAINT, N, NOTHING);
@@ -1150,10 +1188,8 @@ unit_count(A) ::= VARIABLE(T). { A = sdb__parse_param(p, T); }
 unit_count(A) ::= LP expr(X) RP. { A = X; }
 
 expr(A) ::= expr(X) SPATIAL_OPERATOR(T) expr(Y). {
-    const char *boxes = sdb__phrase_match(T.text, T.text + T.size, "& & &") ? "&&&" : "&&";
-
-    A = sdb__parse_named_call(p, *T.text == '<' ? "<->" : *T.text == '~' ? "~=" : boxes,
-                              items_with(p, items_of_one(p, X), Y), PLACE(T));
+    A = sdb__parse_named_call(p, sdb__operator_function(T), items_with(p, items_of_one(p, X), Y),
+                              PLACE(T));
 }
 // ST_AsMVT(t.*) is ST_AsMVT(t).
 term(A) ::= ROW_CALL(T) row_arguments(L) RP. {
@@ -1276,6 +1312,50 @@ join(A) ::= join_word(X) SEMI_OR_ANTI(W) JOIN. {
     A = sdb__parse_join_match(p, W, sdb__parse_join_kind(p, X, NOTHING, NOTHING));
 }
 
+compound(A) ::= compound(B) compound_word(W) BY_NAME(T) core(S). {
+    if (W != COMPOUND_UNION && W != COMPOUND_UNION_ALL) parse_reject(p, T);
+    A = sdb__parse_union_by_name(p, B, (enum compound)W, S);
+}
+
+source(A) ::= source(S) PIVOT_CLAUSE LP result(G) ARGUMENT_FOR starred(C) IN LP result(L) RP
+              pivot_group(Y) RP alias(N). {
+    A = sdb__parse_pivot(p, S, (struct pivot){C, L, G, Y, NULL, false}, N);
+}
+core(A) ::= PIVOT source(S) ON starred(C) pivot_list(L) pivot_using(G) pivot_group(Y). {
+    A = sdb__parse_select_source(
+        p, sdb__parse_pivot(p, S, (struct pivot){C, L, G, Y, NULL, false}, NOTHING));
+}
+%type pivot_list {struct items}
+%type pivot_using {struct items}
+%type pivot_group {struct items}
+pivot_list(A) ::= . { A = (struct items){0}; }
+pivot_list(A) ::= IN LP result(L) RP. { A = L; }
+pivot_using(A) ::= . { A = (struct items){0}; }
+pivot_using(A) ::= USING result(L). { A = L; }
+pivot_group(A) ::= . { A = (struct items){0}; }
+pivot_group(A) ::= GROUP BY exprs(L). { A = L; }
+source(A) ::= source(S) UNPIVOT_CLAUSE|UNPIVOT_WITH_NULLS(T) LP name(V) FOR starred(C) IN LP
+              result(L) RP RP alias(N). {
+    const struct pivot pivot = {C, L, .value_name = sdb__parse_name(p, V),
+                                .keeps_nulls = @T == TK_UNPIVOT_WITH_NULLS};
+
+    A = sdb__parse_pivot(p, S, pivot, N);
+    (void)T;
+}
+core(A) ::= UNPIVOT source(S) ON result(L) unpivot_names(P). {
+    P.list = L;
+    A = sdb__parse_select_source(p, sdb__parse_pivot(p, S, P, NOTHING));
+}
+%type unpivot_names {struct pivot}
+unpivot_names(A) ::= . {
+    A = (struct pivot){NEW(struct expr), .value_name = "value"};
+    A.column->name = "name";
+}
+unpivot_names(A) ::= INTO_NAME starred(C) ID(W) name(V). {
+    if (!is_word(p, W, "VALUE")) parse_reject(p, W);
+    A = (struct pivot){C, .value_name = sdb__parse_name(p, V)};
+}
+
 // ROLLUP and CUBE are parsed as calls (grouping_sets.c).
 group_by(A) ::= GROUP BY ALL_COLUMNS(T). { A = items_of_one(p, sdb__parse_star(p, NOTHING, T)); }
 %type group_terms {struct items}
@@ -1325,6 +1405,96 @@ select(A) ::= SHOW_TABLES(T). { A = sdb__parse_select_query(p, NULL, INSPECT_TAB
 inspected(A) ::= select(A).
 inspected(A) ::= in_source(F). { A = sdb__parse_select_source(p, F); }
 inspected(A) ::= TABLE full_name(F). { A = sdb__parse_select_source(p, F); }
+
+row_values(A) ::= DEFAULT_VALUE(T). { A = items_of_one(p, sdb__parse_default(p, T, true)); }
+row_values(A) ::= row_values(L) COMMA DEFAULT_VALUE(T). {
+    A = items_with(p, L, sdb__parse_default(p, T, true));
+}
+set(A) ::= name(N) EQ DEFAULT_VALUE(T). {
+    A = sdb__parse_add(p, (struct items){0}, sdb__parse_default(p, T, false), N);
+}
+
+step(A) ::= TRUNCATE full_name(F). { A = sdb__parse_change(p, STATEMENT_DELETE, NULL, F, NOTHING); }
+step(A) ::= with(W) DELETE FROM full_name(F) target_alias(N) USING sources(Y) where(X)
+            returning(R). {
+    A = sdb__parse_change(p, STATEMENT_DELETE, W, F, N);
+    A->change->from = Y;
+    A->change->where = X;
+    A->change->returning = R;
+}
+target_alias(A) ::= alias_as(A).
+target_alias(A) ::= ALIAS_BEFORE_USING(A).
+
+step(A) ::= with(W) MERGE_INTO full_name(F) target_alias(N) USING source(S) ON expr(X)
+            merge_clauses(L) returning(R). {
+    A = sdb__parse_change(p, STATEMENT_INSERT, W, F, N);
+    A->change->from = sdb__parse_join(p, (struct sources){0}, S, JOIN_INNER);
+    A->change->where = X;
+    A->change->merge = L;
+    A->change->returning = R;
+    sdb__parse_merge(p, A->change);
+}
+%type merge_clauses {struct merge_clause *}
+%type merge_clause {struct merge_clause *}
+%type merge_match {uint8_t}
+%type merge_condition {struct expr *}
+%type merge_action {struct statement *}
+merge_clauses(A) ::= merge_clause(A).
+merge_clauses(A) ::= merge_clauses(A) merge_clause(C). {
+    A->last->next = C;
+    A->last = C;
+}
+merge_clause(A) ::= merge_match(M) merge_condition(X) THEN merge_action(S). {
+    A = NEW(struct merge_clause);
+    *A = (struct merge_clause){NULL, A, M, X, S};
+}
+merge_match(A) ::= WHEN_BOTH. { A = MERGE_BOTH; }
+merge_match(A) ::= WHEN_SOURCE_ONLY. { A = MERGE_SOURCE_ONLY; }
+merge_match(A) ::= WHEN_TARGET_ONLY. { A = MERGE_TARGET_ONLY; }
+merge_condition(A) ::= . { A = NULL; }
+merge_condition(A) ::= AND expr(X). { A = X; }
+merge_action(A) ::= DO NOTHING. { A = NULL; }
+merge_action(A) ::= DELETE. { A = sdb__parse_change(p, STATEMENT_DELETE, NULL, NULL, NOTHING); }
+merge_action(A) ::= UPDATE SET sets(S). {
+    A = sdb__parse_change(p, STATEMENT_UPDATE, NULL, NULL, NOTHING);
+    A->change->columns = S;
+}
+merge_action(A) ::= INSERT DEFAULT VALUES. {
+    A = sdb__parse_change(p, STATEMENT_INSERT, NULL, NULL, NOTHING);
+}
+merge_action(A) ::= INSERT names_opt(L) VALUES(T) LP row_values(V) RP. {
+    struct select *select = NEW(struct select);
+
+    select->at = PLACE(T);
+    select->values = NEW(struct rows);
+    select->values->items = V;
+    sdb__parse_take_defaults(p, select);
+    A = sdb__parse_change(p, STATEMENT_INSERT, NULL, NULL, NOTHING);
+    A->change->columns = L;
+    A->change->select = select;
+}
+
+statement(A) ::= ALTER TABLE full_name(F) ALTER column_word name(N) COLUMN_TYPE type(T)
+                 conversion(X). {
+    if (!T.size) parse_reject(p, p->last);
+    A = alter_constraint(p, F, ALTER_TYPE, N, T);
+    A->definition->conversion = X;
+}
+%type conversion {struct expr *}
+conversion(A) ::= . { A = NULL; }
+conversion(A) ::= USING expr(X). { A = X; }
+statement(A) ::= ALTER TABLE full_name(F) ADD column_word IF_ABSENT column(C). {
+    A = sdb__parse_definition(p, STATEMENT_ALTER_TABLE, F, true);
+    A->definition->columns = C;
+}
+statement(A) ::= ALTER TABLE full_name(F) DROP column_word IF_PRESENT name(O). {
+    A = sdb__parse_definition(p, STATEMENT_ALTER_TABLE, F, true);
+    A->definition->old = sdb__parse_name(p, O);
+}
+statement(A) ::= ALTER TABLE full_name(F) DROP CONSTRAINT IF_PRESENT name(N). {
+    A = alter_constraint(p, F, ALTER_DROP_CONSTRAINT, N, NOTHING);
+    A->definition->lenient = true;
+}
 
 statement(A) ::= COPY full_name(F) names_opt(L) TO|FROM(D) STRING(P) copy_options(O). {
     A = sdb__parse_copy(p, (struct copy){F, L, @D == TK_FROM, sdb__parse_name(p, P), O, NULL},
@@ -1569,6 +1739,9 @@ static void run_extended_pass(struct parse *p)
     p->is_extended = true;
     p->join_aliases = (uint8_t)words.qualifiers;
     run_pass(p);
+    if (p->stray_defaults)
+        sdb__parse_fail(p, SDB_INVALID, 0, "DEFAULT is allowed only in the VALUES of an INSERT, "
+                        "or as the value of a SET");
     if (!p->rejected.text) return;
     p->status = SDB_OK;
     sdb__syntax_error(p, first, p->rejected);

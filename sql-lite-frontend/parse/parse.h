@@ -32,6 +32,7 @@ struct parse {
     bool has_join_word;          /* a table before a join has the alias ASOF, SEMI or ANTI */
     uint8_t join_aliases;        /* which of those words qualify a name: 1 << enum join_match */
     bool has_unknown_collation;  /* some expression has `is_unknown` set */
+    unsigned stray_defaults;     /* DEFAULT in a VALUES list that no INSERT has taken */
     const char *constraint_name; /* CONSTRAINT name: of the one that comes next */
     const char *databases[2];    /* two different ones of those that stand before a table's name */
     int params;                  /* the highest number */

@@ -16,15 +16,15 @@ static const char sample_hint[] = "sampling: use ORDER BY random() LIMIT n";
 static const char regex_hint[] = "this operator: use regexp_matches() or regexp_full_match()";
 static const char power_hint[] = "this operator: use pow(x, y)";
 static const char named_hint[] = "named arguments: pass them by position";
-static const char opclass_hint[] = "operator classes: use USING vector(column) WITH (metric = ...)";
+static const char opclass_hint[] = "operator classes except on the key of hnsw or ivfflat";
 
 static const struct syntax_hint {
     const char *phrase;
     unsigned distance; /* it starts at most so many tokens before the rejected one */
     const char *hint;
 } syntax_hints[] = {
-    {"pivot", 3, "PIVOT: use one aggregate with FILTER (WHERE ...) for each column"},
-    {"unpivot", 3, "UNPIVOT: use UNION ALL, with one SELECT for each column"},
+    {"pivot", 3, "this form of PIVOT: use PIVOT (aggregate FOR column IN (values))"},
+    {"unpivot", 3, "this form of UNPIVOT: use UNPIVOT (value FOR name IN (columns))"},
     {"array", 2, list_hint},
     {"{", 0, "structs and maps: use json_object()"},
     {"lambda", 1, "lambdas: use a subquery over json_each()"},
@@ -36,8 +36,6 @@ static const struct syntax_hint {
     {"^", 0, power_hint},
     {"* *", 1, power_hint},
     {"/ /", 1, "//: use /, which truncates if both operands are integers"},
-    {"<= >", 1, "<=>: use cosine_distance(a, b) for vectors, or IS to compare with NULL"},
-    {"< #", 1, "<#>: use vector_negative_inner_product(a, b)"},
     {"vector_l2_ops", 0, opclass_hint},
     {"vector_ip_ops", 0, opclass_hint},
     {"vector_cosine_ops", 0, opclass_hint},
@@ -45,7 +43,7 @@ static const struct syntax_hint {
     {"= >", 1, named_hint},
     {"ignore nulls", 1, "IGNORE NULLS: use arg_max() or arg_min() with FILTER and OVER"},
     {"filter (", 2, "FILTER without WHERE: use FILTER (WHERE condition)"},
-    {"by name", 0, "BY NAME: list the columns in the same order"},
+    {"by name", 0, "BY NAME except after UNION: list the columns in the same order"},
     {"except all", 1, "EXCEPT ALL: use EXCEPT, with row_number() to keep duplicates"},
     {"intersect all", 1, "INTERSECT ALL: use INTERSECT, with row_number() to keep duplicates"},
     {"* except", 3, "* EXCEPT: use * EXCLUDE (columns)"},
@@ -57,12 +55,9 @@ static const struct syntax_hint {
     {"select top", 2, "TOP: use LIMIT"},
     {"for update", 1, "FOR UPDATE: use BEGIN ISOLATION LEVEL SERIALIZABLE"},
     {", from", 1, "a trailing comma: remove it"},
-    {"truncate", 0, "TRUNCATE: use DELETE FROM"},
-    {"merge into", 0, "MERGE: use INSERT ... ON CONFLICT DO UPDATE"},
     {"show", 0, "this form of SHOW: use SHOW TABLES, DESCRIBE or PRAGMA"},
     {"vacuum analyze", 2, "VACUUM ANALYZE: run VACUUM and ANALYZE separately"},
     {"cluster", 0, "CLUSTER: rows are stored in the order of their key"},
-    {"add primary key", 1, "ADD PRIMARY KEY: use CREATE UNIQUE INDEX"},
     {"alter column", 3, "this form of ALTER COLUMN: add a column, fill it, and drop the old one"},
     {"gist_geometry_ops_nd", 0, "gist_geometry_ops_nd except on the key of a gist index"},
     {"set (", 0, "changing the options of a table: copy its rows to a new one"},

@@ -17,6 +17,8 @@
 #include "sql-lite-frontend/method/table_method.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 #include "sql-lite-frontend/schema/connection.h"
+#include "sql-lite-frontend/plan/key_probe.h"
+#include "sql-lite-frontend/plan/plan_from.h"
 
 enum { COUNTED_EACH = 32, SMALL = 10000, HOPS = 12, KEY_PART_MOST = 2000 };
 enum { MAY_BE_SKEWED = 400 }; /* rows of the first HOPS prefixes */
@@ -159,4 +161,19 @@ double sdb__estimate_alike(struct planner *planner, const struct table *table,
     if (last->alike < 1) last->alike = 1;
     last->alike_of = rows + 1;
     return last->alike;
+}
+
+void sdb__planner_note_size(struct planner *planner, struct table *table)
+{
+    const struct sized sized = {table, sdb__estimate_rows(table)};
+
+    if (planner->sized_count < SIZED_MOST) planner->sized[planner->sized_count++] = sized;
+}
+
+bool sdb__planner_outgrown(const struct planner *planner)
+{
+    for (unsigned i = 0; i < planner->sized_count; i++)
+        if (sdb__estimate_rows(planner->sized[i].table) > 10 * planner->sized[i].rows + 1000)
+            return true;
+    return planner->probes && sdb__probes_are_stale(planner, false);
 }

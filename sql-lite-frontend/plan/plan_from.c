@@ -577,21 +577,6 @@ static struct op *build_gate(struct from *f, struct op *op, struct code **once, 
     return count ? sdb__op_filter(f->planner, op, NULL, 0, once, count) : op;
 }
 
-static void take_size(struct planner *planner, struct table *table)
-{
-    const struct sized sized = {table, sdb__estimate_rows(table)};
-
-    if (planner->sized_count < SIZED_MOST) planner->sized[planner->sized_count++] = sized;
-}
-
-bool sdb__planner_outgrown(const struct planner *planner)
-{
-    for (unsigned i = 0; i < planner->sized_count; i++)
-        if (sdb__estimate_rows(planner->sized[i].table) > 10 * planner->sized[i].rows + 1000)
-            return true;
-    return planner->probes && sdb__probes_are_stale(planner, false);
-}
-
 /* Chooses the path of the first source, now that the join order is fixed. */
 static void order_first(struct from *f, struct select *core, bool *out_ordered)
 {
@@ -674,7 +659,7 @@ struct op *sdb__plan_from(struct planner *planner, struct select *core, struct c
     *out_ordered = false;
     if (!sdb__from_read(&f, core)) return NULL;
     for (unsigned i = 0; i < f.count; i++)
-        if (f.sources[i]->table) take_size(planner, f.sources[i]->table);
+        if (f.sources[i]->table) sdb__planner_note_size(planner, f.sources[i]->table);
     for (const struct term *t = f.terms; t && t < f.terms + f.term_count; t++)
         if (t->only >= 0 && t->needs >> t->only > 1)
             sdb__parse_fail(planner->p, SDB_INVALID, t->expr->at,

@@ -413,4 +413,7 @@ static inline double from_rows(const struct source *source)
     return source->among || source->among_rows > 0 ? source->among_rows : ROWS_SUPPOSED;
 }
 
+/* Remembers the size of a table for sdb__planner_outgrown (estimate.c). */
+void sdb__planner_note_size(struct planner *planner, struct table *table);
+
 #endif

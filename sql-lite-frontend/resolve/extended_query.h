@@ -47,7 +47,7 @@ void sdb__resolve_column_aliases(struct resolver *r, struct source *source);
 void sdb__expand_group_all(struct resolver *r, struct select *core);
 void sdb__expand_order_all(struct parse *p, struct select *select, unsigned column_count);
 
-/* ---- grouping_sets.c, qualify.c, special_joins.c, inspection.c ---------------------------- */
+/* ---- grouping_sets.c, qualify.c, special_joins.c, inspection.c, pivot.c ------------------- */
 
 /* Resolves a GROUP BY, which may have ALL, ROLLUP, CUBE and GROUPING SETS. */
 void sdb__resolve_group(struct resolver *r, struct select *core);
@@ -59,6 +59,8 @@ void sdb__resolve_semi_join(struct resolver *r, struct select *core, struct sour
 void sdb__rewrite_special_joins(struct resolver *r, struct select *core);
 /* Replaces source->select with the resolved query for DESCRIBE, SUMMARIZE or SHOW TABLES. */
 void sdb__resolve_inspection(struct resolver *r, struct source *source, struct select *core);
+/* Rewrites source->select for PIVOT or UNPIVOT, before it is resolved. */
+void sdb__expand_pivot(struct resolver *r, struct source *source);
 /* Recognizes FROM (DESCRIBE t), which was parsed as an unknown table with an alias. */
 bool sdb__recognize_inspection(struct resolver *r, struct source *source,
                                const struct select *core);

@@ -257,6 +257,8 @@ void sdb__resolve_source(struct resolver *r, struct source *source, struct selec
         resolve_call(r, source, core);
         return;
     }
+    if (source->pivot) sdb__expand_pivot(r, source);
+    if (r->p->status != SDB_OK) return;
     if (source->inspection) {
         sdb__resolve_inspection(r, source, core);
     } else if (source->select) {

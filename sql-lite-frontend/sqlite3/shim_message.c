@@ -38,7 +38,6 @@ static const struct {
     {"circular reference: ", "; a recursive CTE requires"},
     {"circular reference: ", "; the first SELECT must"},
     {"circular reference: ", "; the recursive SELECTs must"},
-    {"constraint may not be dropped: ", "; only CHECK"},
     {"database ", "; finish the statements"},
     {"default value of column [", "; put a string"},
     {"foreign key mismatch - ", "; the parent columns"},

@@ -238,7 +238,7 @@ START_TEST(rows_that_are_there_get_a_default_with_casts_and_signs)
     GIVES("SELECT b, quote(c), d FROM few", "12|'1'|a;12|'1'|a");
     BALKS("ALTER TABLE few ADD e NOT NULL DEFAULT (CAST(NULL AS INT))",
           "NOT NULL column with default value NULL");
-    BALKS("ALTER TABLE few ADD e DEFAULT (CAST(1 + 1 AS INT))", "non-constant default");
+    GIVES("ALTER TABLE few ADD e DEFAULT (CAST(1 + 1 AS INT)); SELECT e FROM few", "2;2");
 }
 END_TEST
 

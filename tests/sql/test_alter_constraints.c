@@ -147,8 +147,8 @@ START_TEST(invalid_statements_change_nothing)
     BALKS("ALTER TABLE t ADD CHECK((SELECT 1))", "subqueries prohibited in CHECK constraints");
     BALKS("ALTER TABLE t ADD CHECK(count(*))", "aggregate");
     BALKS("ALTER TABLE t ADD CHECK(?)", "parameters are not allowed");
-    BALKS("ALTER TABLE t DROP CONSTRAINT u", "may not be dropped: u");
-    BALKS("ALTER TABLE t DROP CONSTRAINT f", "may not be dropped: f");
+    BALKS("ALTER TABLE t ADD UNIQUE(b)", "no such column: b");
+    BALKS("ALTER TABLE t ADD CONSTRAINT g", "incomplete input");
     BALKS("ALTER TABLE t DROP CONSTRAINT a", "no such constraint: a");
     BALKS("ALTER TABLE v ADD CHECK(a)", "view v may not be altered");
     BALKS("ALTER TABLE sqlite_stat1 ALTER idx SET NOT NULL", "may not be altered");

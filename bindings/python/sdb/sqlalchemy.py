@@ -2,7 +2,9 @@
 # mypy: allow-subclassing-any
 """The dialect for SQLAlchemy 1.4 and 2: create_engine("sdb:///app.sdb")."""
 
+import importlib
 import re
+import sys
 from collections.abc import Callable
 from decimal import Decimal
 from types import ModuleType
@@ -143,6 +145,11 @@ class Dialect(SQLiteDialect_pysqlite):
     ddl_compiler = _DDLCompiler
     # The arguments that begin with sdb_. Those with sqlite_ stay with SQLite's dialect.
     construct_arguments = [(Table, {"options": None}), (Index, {"using": None, "with": None})]
+
+    def __init__(self, *arguments: Any, **keywords: Any) -> None:
+        super().__init__(*arguments, **keywords)
+        if "alembic" in sys.modules:  # importing it would slow down every other program
+            importlib.import_module("sdb._alembic")
 
     @classmethod
     def import_dbapi(cls) -> ModuleType:

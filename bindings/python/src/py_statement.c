@@ -30,7 +30,8 @@ static const char *skip_comments(const char *at)
 /* As in sqlite3, these statements open a transaction and set `rowcount`. */
 static bool is_dml(const char *text)
 {
-    static const char *const verbs[] = {"insert", "update", "delete", "replace"};
+    static const char *const verbs[] = {"insert", "update", "delete", "replace", "merge",
+                                        "truncate"};
 
     text = skip_comments(text);
     for (size_t i = 0; i < sizeof verbs / sizeof *verbs; i++)

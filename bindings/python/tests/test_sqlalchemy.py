@@ -223,6 +223,30 @@ class DialectTest(DatabaseTest):
         self.check_tables_with_options()
 
     @needs("alembic")
+    def test_migrations_need_no_batch_mode(self):
+        from alembic import autogenerate, migration, operations
+
+        metadata = sa.MetaData()
+        sa.Table("m", metadata, sa.Column("id", sa.Integer, primary_key=True),
+                 sa.Column("login", sa.String(40)), sa.Column("age", sa.String(3)),
+                 sa.Column("seen", sa.DateTime), sdb_options="STRICT")
+        with sa.create_engine("sdb://").begin() as connection:
+            metadata.create_all(connection)
+            context = migration.MigrationContext.configure(connection, opts={"compare_type": True})
+            self.assertEqual(autogenerate.compare_metadata(context, metadata), [])
+            connection.exec_driver_sql("INSERT INTO m(login, age) VALUES ('a', '30')")
+            op = operations.Operations(context)
+            op.alter_column("m", "age", type_=sa.BigInteger(), server_default="7", nullable=False)
+            op.create_unique_constraint("one_login", "m", ["login"])
+            op.create_foreign_key("own", "m", "m", ["login"], ["login"])
+            with self.assertRaises(sa.exc.IntegrityError):
+                connection.exec_driver_sql("INSERT INTO m(login) VALUES ('a')")
+            op.drop_constraint("own", "m", type_="foreignkey")
+            op.drop_constraint("one_login", "m", type_="unique")
+            connection.exec_driver_sql("INSERT INTO m(login) VALUES ('a')")
+            self.assertEqual(connection.exec_driver_sql("SELECT age FROM m").all(), [(30,), (7,)])
+
+    @needs("alembic")
     def test_alembic(self):
         from alembic import autogenerate, migration, operations
 

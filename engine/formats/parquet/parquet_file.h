@@ -51,6 +51,7 @@ struct parquet_node {
     uint8_t item_definition;       /* the level from which a list or map is not empty */
     bool has_type_order;           /* a leaf's statistics use the order of its logical type */
     bool has_null_type;            /* a leaf is annotated as always NULL */
+    bool is_vector;                /* set by a reader: this list of reals is returned as a blob */
     uint32_t first_leaf, leaf_count;
 };
 

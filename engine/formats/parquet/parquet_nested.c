@@ -10,8 +10,10 @@
 #include "engine/formats/parquet/parquet_nested.h"
 
 #include "engine/base/status.h"
+#include "engine/formats/parquet/parquet_convert.h"
 #include "engine/formats/parquet/parquet_json.h"
 #include "engine/formats/parquet/parquet_pages.h"
+#include "engine/text/embedding.h"
 
 enum { CURSOR_ENTRIES = 128 };
 
@@ -31,6 +33,7 @@ struct nested_reader {
     const struct parquet_node *column;
     const struct leaf_cursor *active; /* used last, and so the one that an error is about */
     struct buffer metadata;           /* of the variant that is being written */
+    double *numbers;                  /* the elements of a vector; NULL for other columns */
     struct leaf_cursor cursors[];
 };
 
@@ -289,6 +292,34 @@ static sdb_status add_shredded(struct nested_reader *r, const struct parquet_nod
 
 /* ---- rows --------------------------------------------------------------------------------- */
 
+/* `definition` is the level of the row's first entry. */
+static sdb_status read_vector(struct nested_reader *r, unsigned definition, struct arena *texts,
+                              struct value *out)
+{
+    const struct parquet_node *list = r->column, *leaf = list->children;
+    const enum embedding_format format =
+        leaf->type.width == sizeof(double) ? EMBEDDING_FLOAT64 : EMBEDDING_FLOAT32;
+    uint32_t count = 0;
+
+    for (bool has_more = definition >= list->item_definition; has_more;) {
+        struct value element = {0};
+        struct leaf_cursor *c;
+        sdb_status status;
+
+        if (count == EMBEDDING_DIMENSIONS_MAX)
+            return FAIL(SDB_INVALID, "a vector has more than %u elements", count);
+        TRY(take_value(r, leaf, count ? list->repetition : 0, &element));
+        if (element.type != VALUE_NULL) TRY(sdb__parquet_convert(&leaf->type, texts, &element));
+        if (element.type == VALUE_NULL)
+            return FAIL(SDB_INVALID, "vector element %u is NULL or NaN", count + 1);
+        r->numbers[count++] = element.r;
+        status = peek(r, leaf->first_leaf, &c);
+        if (status < SDB_OK) return status;
+        has_more = status == SDB_OK && c->repetitions[c->entry] >= list->repetition;
+    }
+    return sdb__embedding_write_numbers(r->numbers, count, format, texts, out);
+}
+
 static sdb_status read_row(struct nested_reader *r, struct arena *texts, struct value *out)
 {
     unsigned definition = 0;
@@ -296,6 +327,7 @@ static sdb_status read_row(struct nested_reader *r, struct arena *texts, struct 
     TRY(peek_definition(r, r->column, 0, &definition));
     *out = value_null();
     if (definition < r->column->definition) return pass(r, r->column, 0);
+    if (r->numbers) return read_vector(r, definition, texts, out);
     writer_reset(&r->json.out);
     TRY(add_node(r, r->column, 0, false));
     *out = value_text(r->json.out.buffer.data, r->json.out.buffer.size);
@@ -343,6 +375,11 @@ sdb_status sdb__parquet_nested_open(struct parquet_env *env, struct parquet_sour
     json_writer_init(&r->json, env);
     r->column = column;
     r->active = r->cursors;
+    if (column->is_vector) {
+        r->numbers = sdb__mem_alloc(&env->allocator, EMBEDDING_DIMENSIONS_MAX * sizeof *r->numbers);
+        if (!r->numbers)
+            return sdb__parquet_blame(column, sdb__parquet_env_explain(env, SDB_NOMEM));
+    }
     for (uint32_t i = 0; i < column->leaf_count; i++) {
         struct page_reader *pages = &r->cursors[i].pages;
         const sdb_status status = sdb__parquet_pages_start(pages, env, source, file, group,
@@ -366,5 +403,6 @@ void sdb__parquet_nested_close(struct nested_reader *r)
     writer_done(&r->json.out);
     sdb__buffer_done(a, &r->metadata);
     sdb__arena_done(&r->json.scratch);
+    sdb__mem_free(a, r->numbers);
     sdb__mem_free(a, r);
 }

@@ -3,7 +3,7 @@
  * parquet_reader.h: reads one column of a row group as typed vectors.
  *
  * Numbers and dates come as arrays, dictionary pages of other types as codes, and nested columns as
- * JSON text. A reader is for one thread at a time. Its errors name the column and the cause.
+ * JSON text or vectors. A reader is for one thread at a time. Its errors name the column and cause.
  */
 #ifndef SDB_ENGINE_FORMATS_PARQUET_PARQUET_READER_H
 #define SDB_ENGINE_FORMATS_PARQUET_PARQUET_READER_H

@@ -84,6 +84,8 @@ static enum hrana_verb verb_of(sdb_slice sql)
     if (sql_token_is(word, "with")) word = skip_with_clause(sql);
     if (sql_token_is(word, "insert") || sql_token_is(word, "replace")) return HRANA_INSERT;
     if (sql_token_is(word, "update") || sql_token_is(word, "delete")) return HRANA_UPDATE_OR_DELETE;
+    if (sql_token_is(word, "merge") || sql_token_is(word, "truncate"))
+        return HRANA_UPDATE_OR_DELETE;
     if (sql_token_is(word, "explain")) return HRANA_EXPLAIN;
     if (sql_token_is(word, "rollback")) return HRANA_ROLLBACK;
     if (!sql_token_is(word, "begin")) return HRANA_OTHER;

@@ -403,20 +403,42 @@ static bool is_parquet(const struct table_load *load)
     return memcmp(magic, "PAR1\x15", sizeof magic) == 0;
 }
 
-static void add_parquet_call(const struct table_load *load, struct sql_text *text)
+/* `sources`: the file's names for load->names, so that vectors skip their text; or NULL. */
+static void add_parquet_call(const struct table_load *load, const char *const *sources,
+                             struct sql_text *text)
 {
+    struct table *table = NULL;
+
+    if (sources && text->status == SDB_OK)
+        text->status = sdb__schema_use(load->sql->schema, DATABASE_ANY, load->table, &table);
     sdb__text_add(text, "read_parquet(");
     sdb__text_quote(text, load->path, '\'');
+    for (unsigned i = 0; table && table->columns && i < load->count; i++) {
+        const int column = sdb__table_column(table, load->names[i]);
+        struct embedding type;
+
+        /* Only a STRICT table converts: another would keep the blob in place of the text. */
+        if (column < 0 || !column_is_vector(&table->columns[column], &type) ||
+            type.format == EMBEDDING_BIT)
+            continue;
+        sdb__text_add(text, ", vector = ");
+        sdb__text_quote(text, sources[i], '\'');
+    }
     sdb__text_add(text, ")");
 }
 
-static sdb_status take_parquet_columns(struct table_load *load, const sdb_stmt *stmt)
+static sdb_status take_parquet_columns(struct table_load *load, const sdb_stmt *stmt,
+                                       const char ***out_sources)
 {
     load->is_positional = load->copy != NULL;
     TRY(make_room(load, sdb_stmt_columns(stmt)));
+    *out_sources = (const char **)sdb__arena_alloc(&load->arena, load->count * sizeof(char *));
+    if (!*out_sources) return SDB_NOMEM;
     for (unsigned i = 0; i < load->count; i++) {
         const char *name = sdb_stmt_name(stmt, i), *type = sdb_stmt_declared(stmt, i);
 
+        (*out_sources)[i] = sdb__string_keep(&load->arena, name, strlen(name));
+        if (!(*out_sources)[i]) return SDB_NOMEM;
         if (load->copy && i < load->target.count) name = load->target.columns[i].name;
         if (!type) type = "ANY";
         load->names[i] = sdb__string_keep(&load->arena, name, strlen(name));
@@ -428,6 +450,7 @@ static sdb_status take_parquet_columns(struct table_load *load, const sdb_stmt *
 
 static sdb_status load_parquet(struct table_load *load)
 {
+    const char **sources = NULL;
     struct sql_text text;
     sdb_stmt *stmt = NULL;
     sdb_status status;
@@ -435,16 +458,16 @@ static sdb_status load_parquet(struct table_load *load)
     if (!load->path)
         return FAIL(SDB_INVALID, "Parquet cannot be read from standard input; give a file name");
     text = new_text(load, "SELECT * FROM ");
-    add_parquet_call(load, &text);
+    add_parquet_call(load, NULL, &text);
     status = prepare(load, &text, &stmt);
-    if (status == SDB_OK) status = take_parquet_columns(load, stmt);
+    if (status == SDB_OK) status = take_parquet_columns(load, stmt, &sources);
     sdb_stmt_free(stmt);
     /* The leading name tells the caller that the input has failed, and not the database. */
     if (status == SDB_IO) return sdb__status_add(status, "%s", load->path);
     TRY(status);
     TRY(prepare_table(load));
     text = sdb__load_insert_text(load);
-    add_parquet_call(load, &text);
+    add_parquet_call(load, sources, &text);
     TRY(sdb__load_run(load, &text));
     load->rows_read = load->rows_inserted = (uint64_t)sdb_sql_changes(load->sql);
     return SDB_OK;

@@ -129,8 +129,21 @@ static sdb_status put_column(struct file_set *set, struct set_file *file, unsign
     return SDB_OK;
 }
 
+static bool is_read_as_vector(const struct parquet_call *call, const struct parquet_node *node)
+{
+    if (node->shape != SHAPE_LIST || node->children->shape != SHAPE_LEAF ||
+        node->children->type.kind != KIND_REAL)
+        return false;
+    for (size_t i = 0; i < call->option_count; i++)
+        if (strcmp(call->options[2 * i], "vector") == 0 &&
+            ascii_casecmp(call->options[2 * i + 1], node->name) == 0)
+            return true;
+    return false;
+}
+
 /* SQL compares names without case, so a name that the file has used before gets a suffix. */
-static sdb_status add_file_columns(struct file_set *set, struct set_file *file)
+static sdb_status add_file_columns(struct file_set *set, struct set_file *file,
+                                   const struct parquet_call *call)
 {
     enum { SUFFIX_SIZE = 12 };
     unsigned suffix = 0;
@@ -148,8 +161,10 @@ static sdb_status add_file_columns(struct file_set *set, struct set_file *file)
             (void)snprintf(renamed, size, "%s_%u", base, ++suffix);
         }
         sdb__parquet_type_name(node->shape == SHAPE_LEAF ? &node->type : NULL, type);
+        node->is_vector = !renamed && is_read_as_vector(call, node);
         TRY(put_column(set, file, number, renamed ? renamed : base,
-                       (struct file_column){.node = node, .type = type_named(type)}));
+                       (struct file_column){.node = node,
+                                            .type = type_named(node->is_vector ? "BLOB" : type)}));
     }
     return SDB_OK;
 }
@@ -274,7 +289,8 @@ sdb_status sdb__file_set_open(struct file_set *set, const struct parquet_call *c
     }
     for (size_t i = 0; i < set->file_count; i++) {
         if (!set->store) TRY(sdb__file_set_read_footer(set, &set->files[i]));
-        TRY(sdb__file_set_blame(set, set->files[i].path, add_file_columns(set, &set->files[i])));
+        TRY(sdb__file_set_blame(set, set->files[i].path,
+                                add_file_columns(set, &set->files[i], call)));
     }
     status = add_path_columns(set, call);
     for (unsigned i = 0; status == SDB_OK && i < set->column_count; i++)

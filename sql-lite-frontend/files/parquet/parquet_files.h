@@ -19,6 +19,8 @@ struct parquet_call {
     const char *path;
     bool filename, hive_partitioning, binary_as_string, decimal_as_real, verify_checksums;
     bool mixed_types;
+    const char *const *options; /* names and values, of which `vector` may repeat */
+    unsigned option_count;
 };
 
 /* Where one file has a column of the table. */

@@ -120,6 +120,7 @@ const struct distance_function *sdb__vector_find_distance(const char *name)
 struct vector_call {
     struct arena *arena;
     const struct value *const *args;
+    unsigned count;
     int variant;
 };
 
@@ -136,11 +137,20 @@ static sdb_status read_numbers(const struct vector_call *c, unsigned arg, uint32
     return SDB_OK;
 }
 
+/* A second argument is the required dimension. */
 static sdb_status vector_convert(const struct vector_call *c, struct value *out)
 {
+    struct embedding type = {.format = (enum embedding_format)c->variant};
+
+    if (c->count > 1) {
+        const struct value *size = c->args[1];
+
+        if (size->type != VALUE_INT || size->i < 1 || size->i > EMBEDDING_DIMENSIONS_MAX)
+            return FAIL(SDB_INVALID, "the dimension must be 1 to %d", EMBEDDING_DIMENSIONS_MAX);
+        type.dimensions = (uint32_t)size->i;
+    }
     *out = *c->args[0];
-    return sdb__embedding_cast(&(struct embedding){.format = (enum embedding_format)c->variant},
-                               c->arena, out);
+    return sdb__embedding_cast(&type, c->arena, out);
 }
 
 static sdb_status vector_import(const struct vector_call *c, struct value *out)
@@ -269,7 +279,7 @@ static sdb_status call_vector_body(sdb_status (*body)(const struct vector_call *
     *out = result;
     for (unsigned i = 0; i < count; i++)
         if (args[i]->type == VALUE_NULL) return SDB_OK;
-    TRY(body(&(struct vector_call){call->arena, args, variant}, &result));
+    TRY(body(&(struct vector_call){call->arena, args, count, variant}, &result));
     if (value_is_bytes(&result)) TRY(run_judge_size(call->run, result.size));
     *out = result;
     return SDB_OK;
@@ -289,5 +299,7 @@ VECTOR_SCALARS(DEFINE_VECTOR_SCALAR)
     {.name = #id, arguments, arguments, PURE, id##_sql},
 
 const struct function sdb__vector_sql_functions[] = {
+    {.name = "vector", 2, 2, PURE, vector_sql},
+    {.name = "vector16", 2, 2, PURE, vector16_sql},
     DISTANCES(LIST_DISTANCE) VECTOR_SCALARS(LIST_VECTOR_SCALAR){.name = NULL},
 };

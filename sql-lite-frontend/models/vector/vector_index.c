@@ -309,5 +309,6 @@ const struct sql_feature sdb__feature_vector = {
                                &sdb__method_vector_index_stat),
     .functions = sdb__vector_sql_functions,
     .kinds = FEATURE_KINDS(&vector_index_kind),
+    .expand = sdb__pgvector_expand,
     .rewrite = sdb__vector_rewrite_select,
 };

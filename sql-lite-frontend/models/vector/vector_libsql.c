@@ -70,7 +70,8 @@ sdb_status sdb__vector_adopt_index(struct sdb_stmt *stmt, const struct definitio
     const char *metric = "cosine", *rest;
     bool exists = false;
 
-    if (d->method || call->kind != EXPR_CALL ||
+    if (d->method) return sdb__pgvector_adopt_index(stmt, d);
+    if (call->kind != EXPR_CALL ||
         sdb__name_compare(call->name, MARKER_FUNCTION) != 0 ||
         sdb__function_own(schema->functions, call->name, call->list.count, false, &exists))
         return SDB_END;

@@ -85,4 +85,13 @@ bool sdb__vector_rewrite_select(struct planner *planner, struct select *core,
 
 sdb_status sdb__vector_adopt_index(struct sdb_stmt *stmt, const struct definition *definition);
 
+/* ---- pgvector's syntax (vector_pgvector.c) ------------------------------------------------ */
+
+struct resolver;
+
+/* The `expand` of the feature: rewrites <-> between vectors, and casts to vector types. */
+void sdb__pgvector_expand(struct resolver *r, struct expr *x, const struct select *core);
+/* Creates a vector index for USING hnsw or ivfflat. SDB_END: the index is another. */
+sdb_status sdb__pgvector_adopt_index(struct sdb_stmt *stmt, const struct definition *d);
+
 #endif

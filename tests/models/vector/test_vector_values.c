@@ -199,7 +199,7 @@ START_TEST(comparisons_convert_to_the_column_format)
 }
 END_TEST
 
-START_TEST(pgvector_operators_are_refused)
+START_TEST(vector_arithmetic_is_refused)
 {
     DO(_i ? "CREATE TABLE s(v VECTOR(2))" : "CREATE TABLE s(v VECTOR(2)) STRICT");
     BALKS("SELECT v + v FROM s", "arithmetic is not supported for vectors");
@@ -207,9 +207,6 @@ START_TEST(pgvector_operators_are_refused)
     BALKS("SELECT vector(v) + vector('[1,2]') FROM s", "arithmetic is not supported for vectors");
     BALKS("SELECT sum(l2_normalize(v)) FROM s", "sum() is not supported for vectors");
     BALKS("SELECT CAST('[1,2]' AS vector(2))", "use vector(x)");
-    BALKS("SELECT v <=> '[1,2]' FROM s", "use cosine_distance(a, b)");
-    BALKS("SELECT v <#> '[1,2]' FROM s", "use vector_negative_inner_product(a, b)");
-    BALKS("CREATE INDEX h ON s USING hnsw(v vector_l2_ops)", "use USING vector(column)");
     BALKS("SELECT avg(v) FROM s", "avg() is not supported for vectors");
     GIVES("SELECT count(v), sum(vector_norm(v)) FROM s", "0|NULL");
 }
@@ -541,7 +538,7 @@ int main(void)
     tcase_add_test(cases, bad_vectors_are_refused);
     tcase_add_test(cases, strict_columns_check_and_convert);
     tcase_add_test(cases, comparisons_convert_to_the_column_format);
-    tcase_add_loop_test(cases, pgvector_operators_are_refused, 0, 2);
+    tcase_add_loop_test(cases, vector_arithmetic_is_refused, 0, 2);
     tcase_add_loop_test(cases, plain_columns_check_but_do_not_convert, 0, 5);
     tcase_add_test(cases, float_types_with_a_precision_take_numbers);
     tcase_add_test(cases, a_dump_of_an_earlier_release_loads);

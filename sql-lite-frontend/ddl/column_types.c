@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "sql-lite-frontend/ddl/column_types.h"
+
+#include "engine/base/ascii.h"
+#include "engine/base/status.h"
+#include "sql-lite-frontend/ddl/rename.h"
+
+static bool ends_type(struct token word)
+{
+    static const char *const words[] = {",", ")", ";", "CONSTRAINT", "PRIMARY", "UNIQUE", "NOT",
+                                        "NULL", "CHECK", "DEFAULT", "GENERATED", "AS", "COLLATE",
+                                        "REFERENCES", "DEFERRABLE", "USING"};
+
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++)
+        if (is_word(word, words[i])) return true;
+    return false;
+}
+
+const char *sdb__column_type_end(const char *at, const char *end)
+{
+    for (int depth = 0;;) {
+        const char *ahead = at;
+        const struct token word = next_word(&ahead, end);
+
+        if (!word.size || (!depth && ends_type(word))) return at;
+        depth += is_word(word, "(") - is_word(word, ")");
+        at = ahead;
+    }
+}
+
+sdb_status sdb__column_types_normalize(struct parse *p, const char **text)
+{
+    const struct definition *d = p->statement->definition;
+    struct sql_text t = {.allocator = p->arena->allocator};
+    const char *copied = *text;
+    size_t size;
+
+    for (const struct column_definition *c = d->columns; c && d->strict; c = c->next) {
+        const char *at = *text + c->at;
+        char name[STRICT_NAME_MAX];
+        struct strict type;
+
+        if (sdb__strict_find(c->type, &type) || !sdb__strict_find_alias(c->type, &type)) continue;
+        (void)next_word(&at, p->end); /* the column's name */
+        sdb__text_add_bytes(&t, copied, (size_t)(at - copied));
+        sdb__text_add(&t, " ");
+        /* As in other tables, BIGINT PRIMARY KEY is not the rowid. */
+        sdb__text_add(&t, type.type == STRICT_INTEGER ? "INT" : sdb__strict_name(type, name));
+        copied = sdb__column_type_end(at, p->end);
+        if (ascii_is_alnum(*copied)) sdb__text_add(&t, " ");
+    }
+    if (copied == *text) return SDB_OK;
+    sdb__text_add(&t, copied);
+    TRY(sdb__text_keep(&t, p->arena, text));
+    return sdb__parse_statement(p->arena, *text, strlen(*text), p, &size);
+}

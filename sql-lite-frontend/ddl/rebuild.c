@@ -1,0 +1,335 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * rebuild.c: copies a table to a new definition, with the statements that a user would run.
+ *
+ * The old table takes a scratch name and loses its triggers and created indexes. The new one is
+ * created and filled, and gets them back. Views, foreign keys and sqlite_sequence refer to a table
+ * by name, and are not touched. The steps are part of one statement, so a failure undoes them all.
+ */
+#include "sql-lite-frontend/ddl/rebuild.h"
+
+#include "engine/base/status.h"
+#include "sql-lite-frontend/ddl/column_types.h"
+#include "sql-lite-frontend/ddl/ddl_reload.h"
+#include "sql-lite-frontend/ddl/rename.h"
+#include "sql-lite-frontend/schema/schema_entry.h"
+
+#define SCRATCH "sdb table before ALTER"
+
+struct rebuild {
+    struct sdb_stmt *stmt;
+    const struct schema *schema; /* the one before, which has `old` */
+    const struct table *old;
+    struct table *new;
+    const char *text;
+    const struct conversion *conversion;
+    const char *rowid; /* a name under which rowids are copied; NULL: they are not */
+};
+
+static struct sql_text new_text(const struct sdb_stmt *stmt, const char *start)
+{
+    struct sql_text t = {.allocator = stmt->run.allocator};
+
+    sdb__text_add(&t, start);
+    return t;
+}
+
+static sdb_status run_text(const struct sdb_stmt *stmt, struct sql_text *t)
+{
+    const sdb_status status = sdb__nested_run(stmt->sql, t);
+
+    return status == SDB_END ? SDB_OK : status;
+}
+
+static sdb_status has_row(const struct sdb_stmt *stmt, struct sql_text *t, bool *out)
+{
+    const sdb_status status = sdb__nested_run(stmt->sql, t);
+
+    *out = status == SDB_OK;
+    return status == SDB_END ? SDB_OK : status;
+}
+
+/* ---- foreign keys ------------------------------------------------------------------------- */
+
+sdb_status sdb__check_orphans(struct sdb_stmt *stmt, const struct table *child, const char *parent,
+                              enum orphans which)
+{
+    static const char *const conditions[] = {"0", "fkid = 0", "1"};
+    struct sql_text t = new_text(stmt, "SELECT 1 FROM pragma_foreign_key_check(");
+    bool found;
+
+    sdb__text_quote(&t, child->name, '\'');
+    sdb__text_add(&t, ", ");
+    sdb__text_quote(&t, child->schema, '\'');
+    sdb__text_add(&t, ") WHERE ");
+    sdb__text_add(&t, conditions[which]);
+    if (parent) {
+        sdb__text_add(&t, " AND parent COLLATE NOCASE = ");
+        sdb__text_quote(&t, parent, '\'');
+    }
+    TRY(has_row(stmt, &t, &found));
+    if (!found) return SDB_OK;
+    return FAIL(SDB_CONSTRAINT, "FOREIGN KEY constraint failed: a row of %s has no parent",
+                child->name);
+}
+
+sdb_status sdb__check_children(struct sdb_stmt *stmt, const struct schema *schema,
+                               const struct table *parent, enum orphans which)
+{
+    for (struct child_key key = {0}; sdb__schema_next_child(schema, parent, &key);)
+        TRY(sdb__check_orphans(stmt, key.table, parent->name, which));
+    return SDB_OK;
+}
+
+/* ---- before anything changes -------------------------------------------------------------- */
+
+static void add_value(struct sql_text *t, const struct rebuild *r, unsigned column)
+{
+    if (r->conversion && r->conversion->column == (int)column)
+        sdb__text_add(t, r->conversion->text);
+    else
+        sdb__text_name(t, r->old->columns[column].name);
+}
+
+static const char *rowid_name(const struct table *table)
+{
+    static const char *const names[] = {"rowid", "_rowid_", "oid"};
+
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        if (sdb__table_column(table, names[i]) < 0) return names[i];
+    return NULL;
+}
+
+/* A virtual table such as a rollup, or FTS5 with external content, relies on the stored rows. */
+static sdb_status check_dependents(const struct rebuild *r)
+{
+    const bool keeps_rowids =
+        r->rowid || (r->new->rowid >= 0 && r->new->rowid == r->old->rowid &&
+                     !(r->conversion && r->conversion->column == r->new->rowid));
+    struct renaming names = {.stmt = r->stmt};
+
+    for (const struct table *t = r->schema->tables; t && !keeps_rowids; t = t->next)
+        if (t->database == r->old->database && table_is_virtual(t) &&
+            sdb__rename_count(&names, t->text, r->old->name))
+            return sdb__rename_refuse("virtual table", t->name, r->old->name);
+    return r->stmt->parse.status;
+}
+
+/* An INSERT would accept NULL in a new primary key, or put a rowid in its place. */
+static sdb_status check_key_values(const struct rebuild *r)
+{
+    for (unsigned i = 0; i < r->old->column_count; i++) {
+        const bool is_converted = r->conversion && r->conversion->column == (int)i;
+        struct sql_text t;
+        bool found;
+
+        if (!r->new->columns[i].is_key || (r->old->columns[i].is_key && !is_converted)) continue;
+        t = new_text(r->stmt, "SELECT 1 FROM ");
+        sdb__text_table(&t, r->old);
+        sdb__text_add(&t, " WHERE (");
+        add_value(&t, r, i);
+        sdb__text_add(&t, ") IS NULL");
+        TRY(has_row(r->stmt, &t, &found));
+        if (found)
+            return FAIL(SDB_CONSTRAINT, "NOT NULL constraint failed: %s.%s, which is part of the "
+                        "primary key", r->old->name, r->old->columns[i].name);
+    }
+    return SDB_OK;
+}
+
+static sdb_status prepare(struct rebuild *r)
+{
+    struct sdb_stmt *stmt = r->stmt;
+    struct parse p;
+    size_t size;
+
+    if (stmt->sql->doubts || stmt->sql->deferred) /* they know a table by its number */
+        return FAIL(SDB_INVALID, "deferred foreign key checks are pending; COMMIT first");
+    TRY(sdb__schema_parse(r->schema, NULL));
+    TRY(sdb__parse_statement(&stmt->arena, r->text, strlen(r->text), &p, &size));
+    TRY(sdb__column_types_normalize(&p, &r->text));
+    TRY(sdb__table_define(&p, p.statement->definition, &r->new));
+    if (!r->new->spec && !r->new->without_rowid && r->new->rowid < 0) r->rowid = rowid_name(r->new);
+    TRY(sdb__ddl_judge_name(stmt->sql, &(struct definition){.name = SCRATCH,
+                                                            .database = r->old->database}));
+    TRY(check_dependents(r));
+    return check_key_values(r);
+}
+
+/* ---- the steps ---------------------------------------------------------------------------- */
+
+/* The position of the name in a stored CREATE TABLE or CREATE INDEX. */
+static const char *defined_name(const char *text)
+{
+    const char *end = text + strlen(text);
+    struct token word;
+
+    do {
+        word = next_word(&text, end);
+    } while (word.size && !is_word(word, "TABLE") && !is_word(word, "INDEX"));
+    return next_word(&text, end).text;
+}
+
+static sdb_status run_definition(const struct rebuild *r, const char *text)
+{
+    const char *name = defined_name(text);
+    struct sql_text t = new_text(r->stmt, "");
+
+    sdb__text_add_bytes(&t, text, (size_t)(name - text));
+    sdb__text_name(&t, r->old->schema);
+    sdb__text_add(&t, ".");
+    sdb__text_add(&t, name);
+    return run_text(r->stmt, &t);
+}
+
+static sdb_status put_renamed(const struct rebuild *r, const struct entry *entry)
+{
+    const int database = r->old->database;
+
+    return sdb__schema_put(r->stmt->sql->databases[database].db, r->stmt->run.txns[database],
+                           entry);
+}
+
+static sdb_status set_index_aside(const struct rebuild *r, const struct index *index)
+{
+    struct entry entry = {.id = index->id, .kind = "index", .table = SCRATCH};
+    struct sql_text name;
+
+    if (index->text)
+        return sdb__ddl_drop_entry(r->stmt, r->old->database, index->id, index->keyspace);
+    name = new_text(r->stmt, "sqlite_autoindex_" SCRATCH);
+    sdb__text_add(&name, strrchr(index->name, '_'));
+    TRY(sdb__text_keep(&name, &r->stmt->arena, &entry.name));
+    entry.keyspace = sdb_keyspace_name(index->keyspace);
+    return put_renamed(r, &entry);
+}
+
+static sdb_status set_table_aside(const struct rebuild *r)
+{
+    const struct table *old = r->old;
+    struct entry entry = {.id = old->id, .kind = "table", .name = SCRATCH, .table = SCRATCH,
+                          .keyspace = sdb_keyspace_name(old->keyspace)};
+    const char *body = defined_name(old->text);
+    struct sql_text text;
+
+    for (const struct trigger *t = old->triggers; t; t = t->next)
+        TRY(sdb__ddl_drop_entry(r->stmt, t->database, t->id, NULL));
+    for (const struct index *i = old->indexes; i; i = i->next) TRY(set_index_aside(r, i));
+    (void)next_word(&body, body + strlen(body));
+    text = new_text(r->stmt, "CREATE TABLE \"" SCRATCH "\"");
+    sdb__text_add(&text, body);
+    TRY(sdb__text_keep(&text, &r->stmt->arena, &entry.text));
+    return put_renamed(r, &entry);
+}
+
+static void add_copied_columns(struct sql_text *t, const struct rebuild *r, bool as_values)
+{
+    const char *separator = "";
+
+    for (unsigned i = 0; i < r->old->column_count; i++) {
+        if (r->old->columns[i].generated) continue;
+        sdb__text_add(t, separator);
+        if (as_values) add_value(t, r, i);
+        else sdb__text_name(t, r->old->columns[i].name);
+        separator = ", ";
+    }
+    if (!r->rowid) return;
+    sdb__text_add(t, ", ");
+    sdb__text_add(t, r->rowid);
+}
+
+static sdb_status copy_rows(const struct rebuild *r)
+{
+    struct sql_text t = new_text(r->stmt, "INSERT OR ABORT INTO ");
+    bool has_lost_rows;
+
+    sdb__text_table(&t, r->old);
+    sdb__text_add(&t, " (");
+    add_copied_columns(&t, r, false);
+    sdb__text_add(&t, ") SELECT ");
+    add_copied_columns(&t, r, true);
+    sdb__text_add(&t, " FROM ");
+    sdb__text_place(&t, r->old->schema, SCRATCH);
+    sdb__text_add(&t, " AS ");
+    sdb__text_name(&t, r->old->name);
+    TRY(run_text(r->stmt, &t));
+    /* A series table replaces a row with the same tags and time. */
+    t = new_text(r->stmt, "SELECT 1 FROM (SELECT count(*) AS n FROM ");
+    sdb__text_place(&t, r->old->schema, SCRATCH);
+    sdb__text_add(&t, ") WHERE n > (SELECT count(*) FROM ");
+    sdb__text_table(&t, r->old);
+    sdb__text_add(&t, ")");
+    TRY(has_row(r->stmt, &t, &has_lost_rows));
+    if (!has_lost_rows) return SDB_OK;
+    return FAIL(SDB_CONSTRAINT, "rows of %s would replace each other under the new definition",
+                r->old->name);
+}
+
+/* In the order in which they were created, which is the reverse of their list. */
+static sdb_status restore_triggers(const struct rebuild *r)
+{
+    struct sdb_sql *sql = r->stmt->sql;
+
+    TRY(sdb__session_schema(sql, r->stmt->run.txns));
+    sdb__schema_log_clear(sql->schema);
+    for (const struct trigger *done = NULL, *t; done != r->old->triggers; done = t) {
+        for (t = r->old->triggers; t->next != done;) t = t->next;
+        TRY(sdb__ddl_put_trigger(
+            r->stmt, t->database,
+            &sdb__lookup_find(r->schema, t->database, NAME_TRIGGER, t->name)->entry));
+    }
+    return SDB_OK;
+}
+
+static sdb_status run_steps(const struct rebuild *r)
+{
+    const struct table *old = r->old;
+    struct sql_text drop;
+
+    TRY(set_table_aside(r));
+    TRY(run_definition(r, r->text));
+    TRY(copy_rows(r));
+    drop = new_text(r->stmt, "DROP TABLE ");
+    sdb__text_place(&drop, old->schema, SCRATCH);
+    TRY(run_text(r->stmt, &drop));
+    if (old->autoincrement && !r->new->autoincrement)
+        TRY(sdb__ddl_forget(r->stmt->sql, old->database, "sqlite_sequence", "name", old->name));
+    for (const struct index *i = old->indexes; i; i = i->next)
+        if (i->text) TRY(run_definition(r, i->text));
+    return restore_triggers(r);
+}
+
+/* Hooks and foreign keys must not take the copies for new rows. */
+static sdb_status run_unobserved(const struct rebuild *r)
+{
+    struct sdb_sql *sql = r->stmt->sql;
+    const struct hooks hooks = sql->hooks;
+    const bool checks_foreign_keys = sql->references, calls_method = r->stmt->calls_method;
+    sdb_status status;
+
+    sql->hooks.row = NULL;
+    sql->hooks.before_row = NULL;
+    sql->references = false;
+    r->stmt->calls_method = true; /* allows nested definitions */
+    status = run_steps(r);
+    r->stmt->calls_method = calls_method;
+    sql->references = checks_foreign_keys;
+    sql->hooks = hooks;
+    if (status != SDB_OK || !checks_foreign_keys) return status;
+    TRY(sdb__check_orphans(r->stmt, r->old, NULL, ORPHANS_ALL));
+    return sdb__check_children(r->stmt, r->schema, r->old, ORPHANS_ALL);
+}
+
+sdb_status sdb__rebuild_table(struct sdb_stmt *stmt, const struct table *table, const char *text,
+                              const struct conversion *conversion)
+{
+    struct schema *schema = stmt->sql->schema;
+    struct rebuild r = {stmt, schema, table, NULL, text, conversion, NULL};
+    sdb_status status;
+
+    schema->uses++; /* keeps `table` valid while the steps reload the schema */
+    status = prepare(&r);
+    if (status == SDB_OK) status = run_unobserved(&r);
+    sdb__schema_free(schema, stmt->sql->allocator);
+    return status;
+}

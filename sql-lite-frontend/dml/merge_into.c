@@ -1,0 +1,302 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * merge_into.c: MERGE.
+ *
+ * One query joins the source with the target. The first clause that fits a joined row computes its
+ * values, and keeps them with the target's row. Only when all rows are read do the actions run,
+ * each as an ordinary changer, so no condition or value sees what the statement writes. Deletes go
+ * first and inserts last, which lets a unique key pass from one row to another.
+ *
+ * The join is sorted by the target's key, so that a row with two matches is noticed.
+ */
+#include "engine/base/status.h"
+#include "sql-lite-frontend/dml/changer.h"
+#include "sql-lite-frontend/resolve/extended_query.h"
+
+struct merge_step {
+    const struct merge_clause *clause;
+    struct changer *action;    /* NULL: DO NOTHING */
+    struct items values;
+    struct code *condition, **codes;
+    struct binding *row;       /* the values, the target's columns and its rowid */
+    struct rowlist rows;
+};
+
+struct merge {
+    struct merge_step *steps;
+    unsigned step_count;
+    struct value *joined; /* the current row: the target's columns, its rowid, and other columns */
+    unsigned source_mark; /* the one that is NULL without a source row; 0: there always is one */
+};
+
+#define SOURCE_MARK "sdb source row"
+
+/* ---- planning ----------------------------------------------------------------------------- */
+
+static bool has_clause(const struct change *change, enum merge_match match)
+{
+    for (const struct merge_clause *c = change->merge; c; c = c->next)
+        if (c->match == match) return true;
+    return false;
+}
+
+static bool plan_actions(struct planner *planner, struct resolver *r, const struct change *change,
+                         struct changer *c)
+{
+    struct merge *m = c->merge;
+
+    for (const struct item *i = change->returning.first; i && change->with; i = i->next)
+        if (sdb__expr_has_select(i->expr))
+            sdb__parse_fail(r->p, SDB_INVALID, i->at,
+                            "a MERGE with WITH cannot have a subquery in RETURNING");
+    for (const struct merge_clause *k = change->merge; k && r->p->status == SDB_OK; k = k->next) {
+        struct merge_step *step = &m->steps[m->step_count++];
+        struct change *own = k->action ? k->action->change : NULL;
+
+        step->clause = k;
+        if (!own) continue;
+        own->returning = sdb__items_copy(r->p, &change->returning);
+        step->action = sdb__change_plan(planner, r, k->action, c->outer, c->cells);
+        if (!step->action) return false;
+        if (own->select) step->values = own->select->values->items;
+        if (k->action->kind == STATEMENT_UPDATE) step->values = own->columns;
+        if (!c->writer) c->returning = step->action->returning;
+        if (!c->writer) c->writer = step->action->writer;
+        if (step->action->is_view || table_is_virtual(c->writer->table))
+            sdb__parse_fail(r->p, SDB_INVALID, own->table->at,
+                            "MERGE cannot change a view or a virtual table");
+    }
+    return r->p->status == SDB_OK;
+}
+
+/* (SELECT *, 1 AS mark FROM source), under the source's name. */
+static struct source *add_mark(struct parse *p, struct source *source)
+{
+    struct source *marked = sdb__parse_alloc(p, sizeof *marked);
+    struct select *all = sdb__parse_select_source(p, source);
+
+    all->result = items_with_name(p, all->result, sdb__parse_constant(p, value_int(1), source->at),
+                                  SOURCE_MARK);
+    *marked = (struct source){.select = all, .at = source->at,
+                              .alias = source->alias ? source->alias : source->name};
+    return marked;
+}
+
+/* Returns the resolved join of the source and the target, without results. */
+static struct select *resolve_join(struct resolver *r, const struct change *change,
+                                   const struct changer *c)
+{
+    const bool keeps_target = has_clause(change, MERGE_TARGET_ONLY);
+    struct select *core = sdb__parse_alloc(r->p, sizeof *core);
+    struct names *names = sdb__parse_alloc(r->p, sizeof *names);
+    struct source *source = change->from.first, *target = change->table;
+
+    if (keeps_target) source = add_mark(r->p, source);
+    core->result = items_of_one(r->p, sdb__parse_constant(r->p, value_null(), target->at));
+    if (r->p->status != SDB_OK) return NULL;
+    source->next = target;
+    target->schema = c->writer->table->schema; /* so it is no name of WITH */
+    target->on = change->where;
+    target->join = (uint8_t)((keeps_target ? JOIN_RIGHT : 0) |
+                             (has_clause(change, MERGE_SOURCE_ONLY) ? JOIN_LEFT : 0));
+    core->from = (struct sources){source, target, 2};
+    core->is_part = core->is_stored = true;
+    names->with = change->with;
+    sdb__resolve_select(r, core, c->outer, names);
+    core->result = (struct items){0};
+    return r->p->status == SDB_OK ? core : NULL;
+}
+
+/* A clause sees only the sides that have a row. */
+static void resolve_step(struct resolver *r, struct select *core, const struct merge_step *step)
+{
+    const struct sources both = core->from;
+
+    if (step->clause->match == MERGE_SOURCE_ONLY) both.first->next = NULL;
+    if (step->clause->match == MERGE_TARGET_ONLY) core->from.first = both.last;
+    sdb__resolve_over(r, step->clause->condition, core);
+    sdb__resolve_items(r, &step->values, core);
+    core->from = both;
+    both.first->next = both.last;
+    if (r->p->status == SDB_OK && step->action)
+        sdb__change_type_values(r->p, step->action->writer->table, step->action->targets,
+                                &step->values, true);
+}
+
+/* Makes the join return the target's row, and the other columns that the clauses read. */
+static void add_results(struct parse *p, struct select *core, const struct changer *c)
+{
+    const struct source *source = core->from.first, *target = core->from.last;
+    const unsigned width = c->writer->table->column_count + 1;
+
+    for (unsigned i = 0; i < width || i < target->column_count; i++)
+        core->result = items_with(p, core->result,
+                                  i < target->column_count
+                                      ? sdb__source_column(p, target, i)
+                                      : sdb__parse_constant(p, value_null(), target->at));
+    for (unsigned i = 0; i < source->column_count; i++) {
+        const bool is_mark = target->join & JOIN_RIGHT && i + 1 == source->column_count;
+
+        if (is_mark) c->merge->source_mark = core->result.count;
+        if (is_mark || source->columns[i].used)
+            core->result = items_with(p, core->result, sdb__source_column(p, source, i));
+    }
+}
+
+static bool compile_step(struct planner *planner, const struct changer *c, struct merge_step *step,
+                         const struct scope *scope)
+{
+    const unsigned count = step->values.count, width = count + c->writer->table->column_count + 1;
+    const struct expr *condition = step->clause->condition;
+
+    if (condition && sdb__compile(planner, condition, scope, &step->condition) != SDB_OK)
+        return false;
+    step->codes = sdb__plan_codes(planner, &step->values, 1, scope);
+    step->row = sdb__plan_alloc(planner, width, sizeof *step->row);
+    if (!step->codes || !step->row) return false;
+    for (unsigned i = 0; i < width; i++)
+        step->row[i].values = i < count ? step->codes[i]->out : &c->merge->joined[i - count];
+    sdb__rowset_init(&step->rows.rows, planner->run, width);
+    return true;
+}
+
+static bool plan_join(struct planner *planner, struct resolver *r, const struct change *change,
+                      struct changer *c)
+{
+    struct merge *m = c->merge;
+    struct select *core = resolve_join(r, change, c);
+    struct scope scope = {NULL, 0, c->cells};
+    struct binding *bindings;
+    unsigned place = 0;
+
+    if (!core) return false;
+    for (unsigned i = 0; i < m->step_count; i++) resolve_step(r, core, &m->steps[i]);
+    if (r->p->status == SDB_OK) add_results(r->p, core, c);
+    m->joined = sdb__plan_alloc(planner, core->result.count, sizeof *m->joined);
+    bindings = sdb__plan_alloc(planner, core->result.count, sizeof *bindings);
+    if (r->p->status != SDB_OK || !m->joined || !bindings) return false;
+    for (const struct item *i = core->result.first; i; i = i->next, place++)
+        if (i->expr->kind == EXPR_COLUMN)
+            bindings[scope.count++] =
+                (struct binding){i->expr->source, i->expr->column, &m->joined[place], 0, false};
+    scope.bindings = bindings;
+    planner->next_source = r->next_source;
+    c->rows = sdb__plan_select(planner, core, c->cells, planner->next_source++);
+    if (c->rows) c->rows = sdb__change_sort_by_key(planner, c);
+    for (unsigned i = 0; c->rows && i < m->step_count; i++)
+        if (!compile_step(planner, c, &m->steps[i], &scope)) return false;
+    r->next_source = planner->next_source;
+    return c->rows != NULL;
+}
+
+bool sdb__merge_plan(struct planner *planner, struct resolver *r, const struct change *change,
+                     struct changer *c)
+{
+    unsigned count = 0;
+
+    for (const struct merge_clause *k = change->merge; k; k = k->next) count++;
+    c->merge = sdb__plan_alloc(planner, 1, sizeof *c->merge);
+    if (!c->merge) return false;
+    c->merge->steps = sdb__plan_alloc(planner, count, sizeof *c->merge->steps);
+    if (!c->merge->steps) return false;
+    if (plan_actions(planner, r, change, c) && plan_join(planner, r, change, c)) return true;
+    sdb__change_done(c);
+    return false;
+}
+
+void sdb__merge_each_action(const struct merge *merge, void (*visit)(struct changer *action))
+{
+    for (unsigned i = 0; i < merge->step_count; i++) visit(merge->steps[i].action);
+}
+
+/* ---- running ------------------------------------------------------------------------------ */
+
+static enum merge_match match_of(const struct merge *m, const struct table *table)
+{
+    bool has_target = m->joined[table->column_count].type != VALUE_NULL;
+
+    for (unsigned i = 0; table->without_rowid && i < table->key_count; i++)
+        has_target |= m->joined[table->key[i].column].type != VALUE_NULL;
+    if (!has_target) return MERGE_SOURCE_ONLY;
+    return m->source_mark && m->joined[m->source_mark].type == VALUE_NULL ? MERGE_TARGET_ONLY
+                                                                          : MERGE_BOTH;
+}
+
+/* *out is NULL if no clause fits the current row. */
+static sdb_status choose_step(const struct changer *c, struct merge_step **out)
+{
+    const enum merge_match match = match_of(c->merge, c->writer->table);
+    const struct value *value;
+
+    for (unsigned i = 0; i < c->merge->step_count; i++) {
+        *out = &c->merge->steps[i];
+        if ((*out)->clause->match != match) continue;
+        if (!(*out)->condition) return SDB_OK;
+        TRY(sdb__code_value((*out)->condition, &c->writer->eval, &value));
+        if (sdb__value_truth(value) == 1) return SDB_OK;
+    }
+    *out = NULL;
+    return SDB_OK;
+}
+
+/* `last` holds the previous row that was matched and is to be changed. */
+static sdb_status take_row(const struct changer *c, unsigned row, struct rowset *last)
+{
+    struct eval *eval = &c->writer->eval;
+    const struct binding *from = c->rows->bindings;
+    const struct value *value;
+    struct merge_step *step;
+
+    sdb__arena_reset(&eval->texts);
+    for (unsigned i = 0; i < c->rows->width; i++)
+        c->merge->joined[i] = from[i].values[row & from[i].mask];
+    TRY(choose_step(c, &step));
+    if (!step || !step->action) return SDB_OK;
+    if (step->clause->match == MERGE_BOTH) {
+        if (last->count && !sdb__change_is_other_row(c, last->rows[0], row))
+            return FAIL(SDB_CONSTRAINT, "MERGE would change a row of %s twice, because several "
+                        "source rows match it", c->writer->table->name);
+        rowset_empty(last);
+        TRY(sdb__rowset_add(last, eval->run, from, row));
+    }
+    for (unsigned i = 0; i < step->values.count; i++)
+        TRY(sdb__code_value(step->codes[i], eval, &value));
+    return sdb__rowlist_add(&step->rows, eval->run, step->row, 0);
+}
+
+static sdb_status read_join(const struct changer *c)
+{
+    struct run *run = c->writer->eval.run;
+    struct rowset last;
+    sdb_status status = op_open(c->rows);
+
+    sdb__rowset_init(&last, run, c->rows->width);
+    while (status == SDB_OK && (status = op_next(c->rows, ROWS)) == SDB_OK)
+        for (unsigned row = 0; status == SDB_OK && row < c->rows->count; row++)
+            status = take_row(c, row, &last);
+    op_close(c->rows);
+    sdb__rowset_done(&last, run);
+    return status == SDB_END ? SDB_OK : status;
+}
+
+sdb_status sdb__merge_run(struct changer *c, struct rowlist *returned)
+{
+    struct run *run = c->writer->eval.run;
+    struct merge *m = c->merge;
+    sdb_status status = read_join(c);
+    bool is_stale = false;
+    int64_t changes = 0;
+
+    for (int kind = STATEMENT_DELETE; kind >= STATEMENT_INSERT; kind--)
+        for (struct merge_step *s = m->steps; s < m->steps + m->step_count; s++) {
+            if (!s->action || s->action->kind != kind) continue;
+            run->changes = 0;
+            if (status == SDB_OK)
+                status = sdb__change_apply(s->action, &s->rows, is_stale, returned);
+            changes += run->changes;
+            is_stale = true;
+            sdb__rowlist_done(&s->rows, run);
+        }
+    run->changes = changes;
+    return status;
+}
