@@ -17,6 +17,7 @@
 #include "sql-lite-frontend/ddl/column_types.h"
 #include "sql-lite-frontend/ddl/rebuild.h"
 #include "sql-lite-frontend/ddl/rename.h"
+#include "sql-lite-frontend/schema/vector_column.h"
 
 /* ---- reading the definition --------------------------------------------------------------- */
 
@@ -328,11 +329,20 @@ static sdb_status alter_default(struct sdb_stmt *stmt, const struct table *table
     return replace_text(stmt, table, text);
 }
 
+static sdb_verdict deny_ignored(void *context, const sdb_access *access)
+{
+    const struct guard *guard = context;
+    const sdb_verdict verdict = guard->fn(guard->context, access);
+
+    return verdict == SDB_IGNORE ? SDB_DENY : verdict;
+}
+
 /* The copy runs without the authorizer, and an aggregate would reduce it to one row. */
 static sdb_status check_conversion(struct sdb_stmt *stmt, const struct table *table)
 {
+    const struct guard strict = {deny_ignored, &stmt->sql->guard, stmt->sql->guard.is_sqlite};
     struct resolver r = {.p = &stmt->parse, .schema = stmt->sql->schema,
-                         .guard = session_guard(stmt->sql)};
+                         .guard = session_guard(stmt->sql) ? &strict : NULL};
     struct source source = {.schema = table->schema, .name = table->name};
     struct expr *x = sdb__expr_copy(r.p, stmt->parse.statement->definition->conversion);
 
@@ -341,27 +351,47 @@ static sdb_status check_conversion(struct sdb_stmt *stmt, const struct table *ta
     return stmt->parse.status;
 }
 
+/* A cast would keep only 15 digits of a real, and take the bytes of a vector for characters. */
+static void add_exact_text(struct sql_text *t, const struct column *column)
+{
+    const bool is_vector = column_is_vector(column, &(struct embedding){0}) ||
+                           column_checks_vectors(column);
+
+    sdb__text_add(t, "CASE typeof(");
+    sdb__text_name(t, column->name);
+    sdb__text_add(t, is_vector ? ") WHEN 'blob' THEN vector_extract("
+                               : ") WHEN 'real' THEN quote(");
+    sdb__text_name(t, column->name);
+    sdb__text_add(t, ") ELSE ");
+    sdb__text_name(t, column->name);
+    sdb__text_add(t, "::TEXT END");
+}
+
 /* The old value or that of USING, cast to the new type if sdb has one of that name. */
 static sdb_status write_conversion(struct sdb_stmt *stmt, const struct column *column,
-                                   struct scanner using, struct strict type, const char **out)
+                                   struct scanner using, struct strict type, struct conversion *out)
 {
+    char *name = sdb__arena_alloc(&stmt->arena, STRICT_NAME_MAX);
     struct sql_text t = {.allocator = stmt->run.allocator};
-    char name[STRICT_NAME_MAX];
+    const bool has_using = accept(&using, "USING");
 
+    if (!name) return SDB_NOMEM;
     sdb__text_add(&t, "(");
-    if (accept(&using, "USING")) sdb__text_add_bytes(&t, using.at, (size_t)(using.end - using.at));
+    if (has_using) sdb__text_add_bytes(&t, using.at, (size_t)(using.end - using.at));
+    else if (type.type == STRICT_TEXT) add_exact_text(&t, column);
     else sdb__text_name(&t, column->name);
     sdb__text_add(&t, ")");
     if (type.type != STRICT_NONE && type.type != STRICT_ANY) {
         sdb__text_add(&t, "::");
         sdb__text_add(&t, sdb__strict_name(type, name));
+        if (!has_using && !column->generated) out->exact_type = sdb__strict_name(type, name);
     }
-    return sdb__text_keep(&t, &stmt->arena, out);
+    return sdb__text_keep(&t, &stmt->arena, &out->text);
 }
 
 static sdb_status alter_type(struct sdb_stmt *stmt, const struct table *table, const char *name)
 {
-    struct conversion conversion = {sdb__table_column(table, name), NULL};
+    struct conversion conversion = {sdb__table_column(table, name), NULL, NULL};
     const struct scanner added = scan_added(stmt);
     const struct scanner using = {sdb__column_type_end(added.at, added.end), added.end};
     const char *text, *type_name =
@@ -373,14 +403,14 @@ static sdb_status alter_type(struct sdb_stmt *stmt, const struct table *table, c
     TRY(stmt->parse.status);
     if (conversion.column < 0) return FAIL(SDB_INVALID, "no such column: %s", name);
     if (!sdb__strict_find_alias(type_name, &type)) type = strict_of(STRICT_NONE);
-    if (conversion.column == table->rowid && sdb__affinity_of(type_name) == AFFINITY_INTEGER &&
-        sdb__name_compare(type_name, "INTEGER") != 0)
+    if (conversion.column == table->rowid && sdb__name_compare(type_name, "INTEGER") != 0 &&
+        (strict_is_number(type) || sdb__affinity_of(type_name) == AFFINITY_INTEGER))
         return FAIL(SDB_INVALID, "%s is an INTEGER PRIMARY KEY, which has 64 bits; as %s it would "
                     "no longer number new rows", name, type_name);
     if (!at_list_end(using) && table->columns[conversion.column].generated)
         return FAIL(SDB_INVALID, "cannot use USING on a generated column");
     TRY(check_conversion(stmt, table));
-    TRY(write_conversion(stmt, &table->columns[conversion.column], using, type, &conversion.text));
+    TRY(write_conversion(stmt, &table->columns[conversion.column], using, type, &conversion));
     skip(&s); /* the name */
     sdb__text_add_bytes(&t, table->text, (size_t)(s.at - table->text));
     sdb__text_add(&t, " ");

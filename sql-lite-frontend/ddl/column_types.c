@@ -40,7 +40,9 @@ sdb_status sdb__column_types_normalize(struct parse *p, const char **text)
         char name[STRICT_NAME_MAX];
         struct strict type;
 
-        if (sdb__strict_find(c->type, &type) || !sdb__strict_find_alias(c->type, &type)) continue;
+        if (sdb__strict_find(c->type, &type) || !sdb__strict_find_alias(c->type, &type) ||
+            sdb__name_compare(c->type, "STRING") == 0) /* in a series table it differs from TEXT */
+            continue;
         (void)next_word(&at, p->end); /* the column's name */
         sdb__text_add_bytes(&t, copied, (size_t)(at - copied));
         sdb__text_add(&t, " ");

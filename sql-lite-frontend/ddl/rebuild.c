@@ -100,25 +100,55 @@ static const char *rowid_name(const struct table *table)
     return NULL;
 }
 
-/* A virtual table such as a rollup, or FTS5 with external content, relies on the stored rows. */
-static sdb_status check_dependents(const struct rebuild *r)
+/* The table, and the views that read it directly or through others. */
+struct reader_name {
+    const struct reader_name *next;
+    const char *name;
+};
+
+static bool names_reader(const struct rebuild *r, const struct reader_name *list,
+                         const struct table *table)
 {
-    const bool keeps_rowids =
-        r->rowid || (r->new->rowid >= 0 && r->new->rowid == r->old->rowid &&
-                     !(r->conversion && r->conversion->column == r->new->rowid));
     struct renaming names = {.stmt = r->stmt};
 
-    for (const struct table *t = r->schema->tables; t && !keeps_rowids; t = t->next)
-        if (t->database == r->old->database && table_is_virtual(t) &&
-            sdb__rename_count(&names, t->text, r->old->name))
-            return sdb__rename_refuse("virtual table", t->name, r->old->name);
+    if (table->database != r->old->database) return false;
+    for (const struct reader_name *i = list; i; i = i->next)
+        if (i->name == table->name) return false;
+    for (const struct reader_name *i = list; i; i = i->next)
+        if (sdb__rename_count(&names, table->text, i->name)) return true;
+    return false;
+}
+
+/* A virtual table such as a rollup, or FTS5 with external content, relies on rowids and values. */
+static sdb_status check_dependents(const struct rebuild *r)
+{
+    const struct reader_name first = {NULL, r->old->name}, *list = &first, *before = NULL;
+    const struct table *t = r->schema->tables;
+
+    if (!r->conversion && (r->rowid || (r->new->rowid >= 0 && r->new->rowid == r->old->rowid)))
+        return SDB_OK;
+    while (t && !table_is_virtual(t)) t = t->next;
+    if (!t) return SDB_OK;
+    while (list != before)
+        for (before = list, t = r->schema->tables; t; t = t->next) {
+            struct reader_name *view;
+
+            if ((!t->is_view && !table_is_virtual(t)) || !names_reader(r, list, t)) continue;
+            if (!t->is_view)
+                return FAIL(SDB_INVALID, "virtual table \"%s\" reads %s; drop it first and "
+                            "recreate it afterwards", t->name, r->old->name);
+            view = sdb__arena_alloc(&r->stmt->arena, sizeof *view);
+            if (!view) return SDB_NOMEM;
+            *view = (struct reader_name){list, t->name};
+            list = view;
+        }
     return r->stmt->parse.status;
 }
 
 /* An INSERT would accept NULL in a new primary key, or put a rowid in its place. */
 static sdb_status check_key_values(const struct rebuild *r)
 {
-    for (unsigned i = 0; i < r->old->column_count; i++) {
+    for (unsigned i = 0; !r->new->spec && i < r->old->column_count; i++) { /* a tag may be NULL */
         const bool is_converted = r->conversion && r->conversion->column == (int)i;
         struct sql_text t;
         bool found;
@@ -265,6 +295,30 @@ static sdb_status copy_rows(const struct rebuild *r)
                 r->old->name);
 }
 
+/* Outside a STRICT row table, a column may store a number for a text, or a real for a decimal. */
+static sdb_status check_conversion_is_exact(const struct rebuild *r)
+{
+    const char *column = r->old->columns[r->conversion->column].name;
+    struct sql_text t = new_text(r->stmt, "SELECT (");
+    bool differs;
+
+    sdb__text_add(&t, r->conversion->text);
+    sdb__text_add(&t, ")::");
+    sdb__text_add(&t, r->conversion->exact_type);
+    sdb__text_add(&t, " FROM ");
+    sdb__text_place(&t, r->old->schema, SCRATCH);
+    sdb__text_add(&t, " EXCEPT SELECT ");
+    sdb__text_name(&t, column);
+    sdb__text_add(&t, "::");
+    sdb__text_add(&t, r->conversion->exact_type);
+    sdb__text_add(&t, " FROM ");
+    sdb__text_table(&t, r->old);
+    TRY(has_row(r->stmt, &t, &differs));
+    if (!differs) return SDB_OK;
+    return FAIL(SDB_CONSTRAINT, "%s.%s would not store every value exactly under that type; choose "
+                "another, or convert the values with USING", r->old->name, column);
+}
+
 /* In the order in which they were created, which is the reverse of their list. */
 static sdb_status restore_triggers(const struct rebuild *r)
 {
@@ -289,6 +343,7 @@ static sdb_status run_steps(const struct rebuild *r)
     TRY(set_table_aside(r));
     TRY(run_definition(r, r->text));
     TRY(copy_rows(r));
+    if (r->conversion && r->conversion->exact_type) TRY(check_conversion_is_exact(r));
     drop = new_text(r->stmt, "DROP TABLE ");
     sdb__text_place(&drop, old->schema, SCRATCH);
     TRY(run_text(r->stmt, &drop));

@@ -9,6 +9,7 @@
 struct conversion {
     int column;
     const char *text;
+    const char *exact_type; /* as which the column must keep those values; may be NULL */
 };
 
 /*

@@ -384,8 +384,8 @@ static sdb_status run_joined(struct changer *c, struct rowset *last, struct rowl
     return last->count ? change_row(c, last->rows[0], returned) : SDB_OK;
 }
 
-static sdb_status run_row(struct changer *c, const struct value *row, struct binding *from,
-                          struct rowlist *returned)
+sdb_status sdb__change_one(struct changer *c, const struct value *row, struct binding *from,
+                           struct rowlist *returned)
 {
     if (!from) return change_row(c, row, returned);
     for (unsigned i = 0; i < c->target_count; i++)
@@ -405,7 +405,7 @@ static sdb_status run_listed(struct changer *c, struct rowlist *list, struct row
         if (!from) return SDB_NOMEM;
     }
     while (status == SDB_OK && (status = sdb__rowlist_next(list, &row)) == SDB_OK)
-        status = run_row(c, row, from, returned);
+        status = sdb__change_one(c, row, from, returned);
     sdb__mem_free(a, from);
     return status == SDB_END ? SDB_OK : status;
 }
@@ -446,7 +446,7 @@ static sdb_status run_kept(struct changer *changer, struct rowlist *returned)
     return status;
 }
 
-static sdb_status begin_run(struct changer *changer)
+sdb_status sdb__change_begin(struct changer *changer)
 {
     struct run *run = changer->writer->eval.run;
     struct table *table = changer->writer->table;
@@ -466,20 +466,12 @@ static sdb_status begin_run(struct changer *changer)
     return SDB_OK;
 }
 
-sdb_status sdb__change_apply(struct changer *c, struct rowlist *rows, bool is_stale,
-                             struct rowlist *returned)
-{
-    TRY(begin_run(c));
-    c->is_stale = is_stale;
-    return run_listed(c, rows, returned);
-}
-
 static sdb_status run_all(struct changer *changer, struct rowlist *returned)
 {
     struct run *run = changer->writer->eval.run;
 
     if (changer->merge) return sdb__merge_run(changer, returned);
-    TRY(begin_run(changer));
+    TRY(sdb__change_begin(changer));
     if (run->sql->bulk && sdb__bulk_is_for(run->sql->bulk, changer))
         return sdb__bulk_run(run->sql->bulk, changer);
     if (changer->is_all) return delete_all(changer);

@@ -66,12 +66,11 @@ bool sdb__change_plan_upserts(struct planner *planner, struct resolver *r, struc
 
 /* change.c. Whether a row of c->rows, which are sorted, has another key than the row `last`. */
 bool sdb__change_is_other_row(const struct changer *c, const struct value *last, unsigned row);
-/*
- * Runs the action of a MERGE on rows of new values, old values and a rowid. `is_stale`: something
- * was written after they were read.
- */
-SDB_MUST_USE sdb_status sdb__change_apply(struct changer *c, struct rowlist *rows, bool is_stale,
-                                          struct rowlist *returned);
+/* Starts a run, whose changes are counted in run->changes. */
+SDB_MUST_USE sdb_status sdb__change_begin(struct changer *changer);
+/* `row` has the new values, the old ones and the rowid. `from`: an INSERT's scratch; else NULL. */
+SDB_MUST_USE sdb_status sdb__change_one(struct changer *c, const struct value *row,
+                                        struct binding *from, struct rowlist *returned);
 
 /* merge_into.c */
 bool sdb__merge_plan(struct planner *planner, struct resolver *r, const struct change *change,

@@ -18,18 +18,21 @@ struct merge_step {
     struct changer *action;    /* NULL: DO NOTHING */
     struct items values;
     struct code *condition, **codes;
-    struct binding *row;       /* the values, the target's columns and its rowid */
-    struct rowlist rows;
+    struct value number;       /* its own, among the steps */
+    struct binding *row;       /* what it adds to merge->rows */
+    struct binding *inserted;  /* for sdb__change_one */
+    bool has_rows;
 };
 
 struct merge {
     struct merge_step *steps;
     unsigned step_count;
+    /* A step's number, unused columns, its values, and the target's columns and rowid. */
+    struct rowlist rows;
+    unsigned old_at;      /* the position of those columns */
     struct value *joined; /* the current row: the target's columns, its rowid, and other columns */
     unsigned source_mark; /* the one that is NULL without a source row; 0: there always is one */
 };
-
-#define SOURCE_MARK "sdb source row"
 
 /* ---- planning ----------------------------------------------------------------------------- */
 
@@ -60,6 +63,7 @@ static bool plan_actions(struct planner *planner, struct resolver *r, const stru
         if (!step->action) return false;
         if (own->select) step->values = own->select->values->items;
         if (k->action->kind == STATEMENT_UPDATE) step->values = own->columns;
+        if (step->values.count >= m->old_at) m->old_at = step->values.count + 1;
         if (!c->writer) c->returning = step->action->returning;
         if (!c->writer) c->writer = step->action->writer;
         if (step->action->is_view || table_is_virtual(c->writer->table))
@@ -69,17 +73,16 @@ static bool plan_actions(struct planner *planner, struct resolver *r, const stru
     return r->p->status == SDB_OK;
 }
 
-/* (SELECT *, 1 AS mark FROM source), under the source's name. */
-static struct source *add_mark(struct parse *p, struct source *source)
+/* A row that is joined to each of the source, and so is NULL where the source has none. */
+static struct source *new_mark(struct parse *p, uint32_t at)
 {
-    struct source *marked = sdb__parse_alloc(p, sizeof *marked);
-    struct select *all = sdb__parse_select_source(p, source);
+    struct source *mark = sdb__parse_alloc(p, sizeof *mark);
+    struct select *one = sdb__parse_alloc(p, sizeof *one);
 
-    all->result = items_with_name(p, all->result, sdb__parse_constant(p, value_int(1), source->at),
-                                  SOURCE_MARK);
-    *marked = (struct source){.select = all, .at = source->at,
-                              .alias = source->alias ? source->alias : source->name};
-    return marked;
+    one->result = items_with_name(p, (struct items){0}, sdb__parse_constant(p, value_int(1), at),
+                                  "sdb source row");
+    *mark = (struct source){.select = one, .at = at};
+    return mark;
 }
 
 /* Returns the resolved join of the source and the target, without results. */
@@ -89,17 +92,18 @@ static struct select *resolve_join(struct resolver *r, const struct change *chan
     const bool keeps_target = has_clause(change, MERGE_TARGET_ONLY);
     struct select *core = sdb__parse_alloc(r->p, sizeof *core);
     struct names *names = sdb__parse_alloc(r->p, sizeof *names);
-    struct source *source = change->from.first, *target = change->table;
+    struct source *target = change->table;
 
-    if (keeps_target) source = add_mark(r->p, source);
+    core->from = change->from;
+    if (keeps_target)
+        core->from = sdb__parse_join(r->p, core->from, new_mark(r->p, target->at), JOIN_INNER);
     core->result = items_of_one(r->p, sdb__parse_constant(r->p, value_null(), target->at));
     if (r->p->status != SDB_OK) return NULL;
-    source->next = target;
     target->schema = c->writer->table->schema; /* so it is no name of WITH */
     target->on = change->where;
-    target->join = (uint8_t)((keeps_target ? JOIN_RIGHT : 0) |
-                             (has_clause(change, MERGE_SOURCE_ONLY) ? JOIN_LEFT : 0));
-    core->from = (struct sources){source, target, 2};
+    core->from = sdb__parse_join(r->p, core->from, target,
+                                 (keeps_target ? JOIN_RIGHT : 0) |
+                                     (has_clause(change, MERGE_SOURCE_ONLY) ? JOIN_LEFT : 0));
     core->is_part = core->is_stored = true;
     names->with = change->with;
     sdb__resolve_select(r, core, c->outer, names);
@@ -111,13 +115,14 @@ static struct select *resolve_join(struct resolver *r, const struct change *chan
 static void resolve_step(struct resolver *r, struct select *core, const struct merge_step *step)
 {
     const struct sources both = core->from;
+    struct source *second = both.first->next;
 
     if (step->clause->match == MERGE_SOURCE_ONLY) both.first->next = NULL;
     if (step->clause->match == MERGE_TARGET_ONLY) core->from.first = both.last;
     sdb__resolve_over(r, step->clause->condition, core);
     sdb__resolve_items(r, &step->values, core);
     core->from = both;
-    both.first->next = both.last;
+    both.first->next = second;
     if (r->p->status == SDB_OK && step->action)
         sdb__change_type_values(r->p, step->action->writer->table, step->action->targets,
                                 &step->values, true);
@@ -134,30 +139,33 @@ static void add_results(struct parse *p, struct select *core, const struct chang
                                   i < target->column_count
                                       ? sdb__source_column(p, target, i)
                                       : sdb__parse_constant(p, value_null(), target->at));
-    for (unsigned i = 0; i < source->column_count; i++) {
-        const bool is_mark = target->join & JOIN_RIGHT && i + 1 == source->column_count;
-
-        if (is_mark) c->merge->source_mark = core->result.count;
-        if (is_mark || source->columns[i].used)
+    for (unsigned i = 0; i < source->column_count; i++)
+        if (source->columns[i].used)
             core->result = items_with(p, core->result, sdb__source_column(p, source, i));
-    }
+    if (source->next == target) return;
+    c->merge->source_mark = core->result.count;
+    core->result = items_with(p, core->result, sdb__source_column(p, source->next, 0));
 }
 
-static bool compile_step(struct planner *planner, const struct changer *c, struct merge_step *step,
+static bool compile_step(struct planner *planner, const struct merge *m, struct merge_step *step,
                          const struct scope *scope)
 {
-    const unsigned count = step->values.count, width = count + c->writer->table->column_count + 1;
+    const unsigned width = m->rows.rows.width, values_at = m->old_at - step->values.count;
     const struct expr *condition = step->clause->condition;
 
     if (condition && sdb__compile(planner, condition, scope, &step->condition) != SDB_OK)
         return false;
+    step->number = value_int(step - m->steps);
     step->codes = sdb__plan_codes(planner, &step->values, 1, scope);
     step->row = sdb__plan_alloc(planner, width, sizeof *step->row);
     if (!step->codes || !step->row) return false;
     for (unsigned i = 0; i < width; i++)
-        step->row[i].values = i < count ? step->codes[i]->out : &c->merge->joined[i - count];
-    sdb__rowset_init(&step->rows.rows, planner->run, width);
-    return true;
+        step->row[i].values = i < values_at   ? &step->number
+                              : i < m->old_at ? step->codes[i - values_at]->out
+                                              : &m->joined[i - m->old_at];
+    if (!step->action || step->action->kind != STATEMENT_INSERT) return true;
+    step->inserted = sdb__plan_alloc(planner, width, sizeof *step->inserted);
+    return step->inserted != NULL;
 }
 
 static bool plan_join(struct planner *planner, struct resolver *r, const struct change *change,
@@ -180,11 +188,12 @@ static bool plan_join(struct planner *planner, struct resolver *r, const struct 
             bindings[scope.count++] =
                 (struct binding){i->expr->source, i->expr->column, &m->joined[place], 0, false};
     scope.bindings = bindings;
+    sdb__rowset_init(&m->rows.rows, planner->run, m->old_at + c->writer->table->column_count + 1);
     planner->next_source = r->next_source;
     c->rows = sdb__plan_select(planner, core, c->cells, planner->next_source++);
     if (c->rows) c->rows = sdb__change_sort_by_key(planner, c);
     for (unsigned i = 0; c->rows && i < m->step_count; i++)
-        if (!compile_step(planner, c, &m->steps[i], &scope)) return false;
+        if (!compile_step(planner, m, &m->steps[i], &scope)) return false;
     r->next_source = planner->next_source;
     return c->rows != NULL;
 }
@@ -261,7 +270,8 @@ static sdb_status take_row(const struct changer *c, unsigned row, struct rowset 
     }
     for (unsigned i = 0; i < step->values.count; i++)
         TRY(sdb__code_value(step->codes[i], eval, &value));
-    return sdb__rowlist_add(&step->rows, eval->run, step->row, 0);
+    step->has_rows = true;
+    return sdb__rowlist_add(&c->merge->rows, eval->run, step->row, 0);
 }
 
 static sdb_status read_join(const struct changer *c)
@@ -279,6 +289,22 @@ static sdb_status read_join(const struct changer *c)
     return status == SDB_END ? SDB_OK : status;
 }
 
+static sdb_status run_action(struct merge *m, const struct merge_step *step, bool is_stale,
+                             struct rowlist *returned)
+{
+    const struct value *row;
+    sdb_status status;
+
+    TRY(sdb__rowlist_rewind(&m->rows));
+    TRY(sdb__change_begin(step->action));
+    step->action->is_stale = is_stale;
+    while ((status = sdb__rowlist_next(&m->rows, &row)) == SDB_OK)
+        if (row[0].i == step->number.i)
+            TRY(sdb__change_one(step->action, row + m->old_at - step->values.count, step->inserted,
+                                returned));
+    return status == SDB_END ? SDB_OK : status;
+}
+
 sdb_status sdb__merge_run(struct changer *c, struct rowlist *returned)
 {
     struct run *run = c->writer->eval.run;
@@ -289,14 +315,14 @@ sdb_status sdb__merge_run(struct changer *c, struct rowlist *returned)
 
     for (int kind = STATEMENT_DELETE; kind >= STATEMENT_INSERT; kind--)
         for (struct merge_step *s = m->steps; s < m->steps + m->step_count; s++) {
-            if (!s->action || s->action->kind != kind) continue;
+            if (!s->has_rows || s->action->kind != kind) continue;
+            s->has_rows = false;
             run->changes = 0;
-            if (status == SDB_OK)
-                status = sdb__change_apply(s->action, &s->rows, is_stale, returned);
+            if (status == SDB_OK) status = run_action(m, s, is_stale, returned);
             changes += run->changes;
             is_stale = true;
-            sdb__rowlist_done(&s->rows, run);
         }
+    sdb__rowlist_done(&m->rows, run);
     run->changes = changes;
     return status;
 }

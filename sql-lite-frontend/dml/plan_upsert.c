@@ -81,7 +81,7 @@ bool sdb__change_plan_upserts(struct planner *planner, struct resolver *r, struc
     sdb__resolve_apart(excluded);
     c->excluded = sdb__plan_alloc(planner, table->column_count + 1, sizeof *c->excluded);
     c->upserts = sdb__plan_alloc(planner, c->upsert_count, sizeof *c->upserts);
-    bindings = sdb__plan_alloc(planner, 2 * width, sizeof *bindings);
+    bindings = sdb__plan_alloc(planner, 2 * (size_t)width, sizeof *bindings);
     if (!c->excluded || !c->upserts || !bindings) return false;
     for (unsigned i = 0; i < width; i++) {
         bindings[i] = (struct binding){there->number, (int)i, &c->writer->other[i], 0, false};

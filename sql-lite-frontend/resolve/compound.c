@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* compound.c: resolves a SELECT as a compound of one or more arms (resolve.h). */
+#include <assert.h>
+
 #include "sql-lite-frontend/resolve/compound_affinity.h"
 #include "sql-lite-frontend/resolve/extended_query.h"
 #include "sql-lite-frontend/resolve/unknown_collation.h"
@@ -81,6 +83,7 @@ static void align_by_name(struct resolver *r, struct select *right)
     struct select *left = right->before;
     struct items aligned = {0};
 
+    assert(left);
     for (const struct item *i = right->result.first; i && r->p->status == SDB_OK; i = i->next)
         if (!find_named(&left->result, i->name))
             left->result = items_with_name(
@@ -121,7 +124,8 @@ static void resolve_compound(struct resolver *r, struct select *select, struct s
         first = s;
         count++;
     }
-    if (count > 1 && !(chain = sdb__parse_array(r->p, count, sizeof *chain))) return;
+    if (count > 1) chain = (struct select **)sdb__parse_array(r->p, count, sizeof(void *));
+    if (!chain) return;
     for (unsigned i = 0; i < count; i++) chain[i] = i ? chain[i - 1]->before : select;
     arm_count = count;
     while (count-- && r->p->status == SDB_OK) { /* the first one first */

@@ -100,16 +100,33 @@ static bool is_sql_transaction(struct span verb, struct span rest)
     return is_one_of(second, TRANSACTION_WORDS);
 }
 
+/* Whether the text after MERGE is SQL. The shell's `merge` may have the key "into". */
+static bool is_sql_merge(struct span verb, struct span rest)
+{
+    bool is_quoted = false;
+
+    if (*verb.at == 'M' && rest.at == rest.end) return true;
+    if (!is_one_of(take_name(&rest), "into")) return false;
+    for (; *verb.at != 'M' && rest.at < rest.end; rest.at++) {
+        struct span ahead = {rest.at + 1, rest.end};
+
+        is_quoted ^= *rest.at == '"' || *rest.at == '\'';
+        if (!is_quoted && is_space(*rest.at) && is_one_of(take_name(&ahead), "using")) return true;
+    }
+    return *verb.at == 'M';
+}
+
 /* Whether the first words are those of an SQL statement other than EXPLAIN. */
 static bool starts_statement(struct span text, bool ends_line)
 {
     struct span verb = take_name(&text), second;
 
     if (is_one_of(verb, "begin commit rollback savepoint")) return is_sql_transaction(verb, text);
+    if (is_one_of(verb, "merge")) return is_sql_merge(verb, text);
     if (!is_one_of(verb, "create drop alter"))
         return is_one_of(verb, "select insert update delete with values replace pragma release "
                                "reindex end vacuum analyze attach detach prepare copy describe "
-                               "summarize show from pivot unpivot");
+                               "summarize show from pivot unpivot truncate");
     if (text.at == text.end) return ends_line; /* the next line says what */
     if (starts_with_comment(text)) return true;
     second = take_name(&text);

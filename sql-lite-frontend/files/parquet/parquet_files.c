@@ -271,6 +271,18 @@ static sdb_status declare(struct file_set *set)
     return sdb__text_keep(&text, &set->arena, &set->declaration);
 }
 
+static sdb_status check_vector_names(const struct file_set *set, const struct parquet_call *call)
+{
+    for (size_t i = 0; i < call->option_count; i++) {
+        const char *name = call->options[2 * i + 1];
+
+        if (strcmp(call->options[2 * i], "vector") == 0 &&
+            find_column(set, name, 0) == set->column_count)
+            return FAIL(SDB_INVALID, "the option vector names no column: %.100s", name);
+    }
+    return SDB_OK;
+}
+
 sdb_status sdb__file_set_open(struct file_set *set, const struct parquet_call *call)
 {
     sdb_status status;
@@ -292,7 +304,8 @@ sdb_status sdb__file_set_open(struct file_set *set, const struct parquet_call *c
         TRY(sdb__file_set_blame(set, set->files[i].path,
                                 add_file_columns(set, &set->files[i], call)));
     }
-    status = add_path_columns(set, call);
+    status = check_vector_names(set, call);
+    if (status == SDB_OK) status = add_path_columns(set, call);
     for (unsigned i = 0; status == SDB_OK && i < set->column_count; i++)
         status = sdb__file_set_type_column(set, i, call->mixed_types);
     return sdb__file_set_blame(set, call->path, status == SDB_OK ? declare(set) : status);

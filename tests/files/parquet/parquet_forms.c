@@ -18,6 +18,33 @@ START_TEST(lists_tell_null_from_empty)
 }
 END_TEST
 
+static void craft_floats(int64_t rows, const char *repetitions, const char *definitions)
+{
+    static const float numbers[] = {0.5f, -2, 3, 4};
+
+    CRAFT(rows, GROUP("a", OPTIONAL, 1, LIST), GROUP("list", REPEATED, 1, 0),
+          {.name = "element", .repetition = OPTIONAL, .repetitions = repetitions,
+           .definitions = definitions, .physical = PHYSICAL_FLOAT,
+           .values = {numbers, sizeof numbers}});
+}
+
+START_TEST(lists_of_floats_load_as_vectors)
+{
+    craft_floats(3, "01001", "33033");
+    GIVES("SELECT typeof(a), vector_extract(a) FROM read_parquet('f.parquet', vector = 'A')",
+          "blob|[0.5,-2];null|NULL;blob|[3,4]");
+    BALKS("SELECT * FROM read_parquet('f.parquet', vector = 'b')", "names no column: b");
+    DO("CREATE TABLE half(e HALFVEC(2)) STRICT; CREATE TABLE plain(e VECTOR(2));"
+       "COPY half FROM 'f.parquet'; COPY plain FROM 'f.parquet'");
+    GIVES("SELECT vector_extract(e), length(e) FROM half", "[0.5,-2]|5;NULL|NULL;[3,4]|5");
+    GIVES("SELECT e FROM plain LIMIT 1", "[0.5,-2.0]");
+    craft_floats(2, "01011", "33332");
+    BALKS("COPY half FROM 'f.parquet'", "vector element 3 is NULL");
+    craft_floats(3, "01010", "33331");
+    BALKS("COPY half FROM 'f.parquet'", "a vector must have 1 to");
+}
+END_TEST
+
 START_TEST(legacy_lists_follow_the_compatibility_rules)
 {
     CRAFT(2, GROUP("a", OPTIONAL, 1, LIST), LEAF("x", REPEATED, "010", "221"));
@@ -161,6 +188,7 @@ void add_form_tests(Suite *suite)
     TCase *tests = parquet_case(suite, "forms");
 
     tcase_add_test(tests, lists_tell_null_from_empty);
+    tcase_add_test(tests, lists_of_floats_load_as_vectors);
     tcase_add_test(tests, legacy_lists_follow_the_compatibility_rules);
     tcase_add_test(tests, maps_become_objects);
     tcase_add_test(tests, variants_join_their_shredded_fields);

@@ -33,6 +33,9 @@ START_TEST(the_first_clause_that_fits_applies)
           "WHEN NOT MATCHED BY TARGET THEN INSERT (v, k) VALUES ((SELECT count(*) FROM t), k) "
           "WHEN NOT MATCHED BY SOURCE THEN UPDATE SET v = -v; SELECT changes()", "5");
     GIVES("SELECT * FROM t ORDER BY k; PRAGMA integrity_check", "1|71;3|-30;4|3;5|7;ok");
+    GIVES("MERGE INTO t USING (s a JOIN s b ON a.k = b.k) ON t.k = a.k WHEN NOT MATCHED BY SOURCE "
+          "THEN DELETE RETURNING k; MERGE INTO t USING s ON t.k = s.rowid "
+          "WHEN NOT MATCHED BY SOURCE THEN DELETE RETURNING k", "3;5");
 }
 END_TEST
 

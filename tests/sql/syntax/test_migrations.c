@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_migrations.c: ALTER TABLE of types, defaults and keys. */
+#include <sdb/access.h>
 #include <sdb/hook.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "tests/lib/suite.h"
 #include "tests/sql/sql_memory.h"
@@ -134,7 +136,32 @@ START_TEST(searches_follow_the_rows)
        "CREATE VIRTUAL TABLE f USING fts5(body, content = 't');"
        "INSERT INTO f(f) VALUES ('rebuild'); ALTER TABLE t ADD UNIQUE (n)");
     GIVES("SELECT n FROM t WHERE body MATCH 'fox'; SELECT body FROM f('fox')", "1;fox");
-    BALKS("ALTER TABLE t ADD PRIMARY KEY (n)", "virtual table \"f\" uses the name");
+    BALKS("ALTER TABLE t ADD PRIMARY KEY (n)", "virtual table \"f\" reads t");
+    DO("DROP TABLE f; CREATE VIEW v AS SELECT rowid r, body FROM t;"
+       "CREATE VIRTUAL TABLE g USING fts5(body, content = 'v', content_rowid = 'r')");
+    BALKS("ALTER TABLE t ALTER body TYPE TEXT USING upper(body)", "virtual table \"g\" reads t");
+}
+END_TEST
+
+static sdb_verdict hide_secret(void *context, const sdb_access *access)
+{
+    (void)context;
+    return access->action == SDB_READ && strcmp(access->detail, "secret") == 0 ? SDB_IGNORE
+                                                                               : SDB_ALLOW;
+}
+
+START_TEST(a_conversion_loses_and_leaks_nothing)
+{
+    DO("CREATE TABLE t(secret TEXT, d TEXT, r REAL);"
+       "INSERT INTO t VALUES ('007', '12345678901234567.89', 1234567.123456789);"
+       "CREATE TABLE s(e VECTOR(2)) STRICT; INSERT INTO s VALUES ('[1,2]')");
+    BALKS("ALTER TABLE t ALTER secret TYPE STRING", "would not store every value exactly");
+    BALKS("ALTER TABLE t ALTER d TYPE DECIMAL(30, 2)", "would not store every value exactly");
+    GIVES("ALTER TABLE t ALTER r TYPE TEXT; ALTER TABLE t ALTER r TYPE REAL;"
+          "SELECT r = 1234567.123456789 FROM t", "1");
+    GIVES("ALTER TABLE s ALTER e TYPE TEXT; SELECT e FROM s", "[1,2]");
+    sdb_sql_on_access(sql, hide_secret, NULL);
+    BALKS("ALTER TABLE t ALTER d TYPE TEXT USING secret", "access to t.secret is prohibited");
 }
 END_TEST
 
@@ -190,6 +217,7 @@ int main(void)
     tcase_add_test(cases, a_default_applies_to_new_rows);
     tcase_add_test(cases, tables_with_engines_change_too);
     tcase_add_test(cases, searches_follow_the_rows);
+    tcase_add_test(cases, a_conversion_loses_and_leaks_nothing);
     tcase_add_test(cases, a_hook_is_not_told_of_the_copy);
     tcase_add_test(cases, strict_tables_take_the_usual_names);
     tcase_add_test(cases, an_index_gets_a_name);
