@@ -112,9 +112,12 @@ static long count_column_scans(sdb_sql *sql, const char *query)
 
 START_TEST(ten_times_the_rows_take_ten_times_the_work)
 {
+    enum { PAIRS = SOURCE_COUNT * SOURCE_COUNT };
     char query[TEXT_BYTES];
 
-    for (int pair = 0; pair < SOURCE_COUNT * SOURCE_COUNT; pair++) {
+    /* The step reaches every pair. A sanitizer's share has other pairs for each form. */
+    for (unsigned n = 0; n < suite_counts(SOURCE_COUNT, PAIRS, PAIRS); n++) {
+        const unsigned pair = (n * (SOURCE_COUNT + 1) + (unsigned)_i) % PAIRS;
         struct work work[2];
 
         write_query(query, forms[_i], sources[pair / SOURCE_COUNT], sources[pair % SOURCE_COUNT]);
