@@ -39,11 +39,14 @@ enum {
     /* Fixed when the file is created, so it is not among those that a commit may ask for. */
     FEATURE_ENCRYPTED = 1 << 14,
     FEATURE_SQL_GEOGRAPHY = 1 << 15, /* indexes may hold results of semantics version 3 */
+    /* SQL may use the standard dialect, nested types or materialized views */
+    FEATURE_SQL_STANDARD = 1 << 16,
     /* those that this library knows */
     SUPERBLOCK_FEATURES = FEATURE_PACKING | FEATURE_KEPT | FEATURE_EXPIRY | FEATURE_DICTIONARIES |
                           FEATURE_DENSE | FEATURE_LSM | FEATURE_SQL_KEYS | FEATURE_SQL_SEMANTICS |
                           FEATURE_SQL_METHODS | FEATURE_SQL_ENGINES | FEATURE_PREPARED |
-                          FEATURE_SQL_TYPES | FEATURE_SQL_TIME_KEYS | FEATURE_SQL_GEOGRAPHY,
+                          FEATURE_SQL_TYPES | FEATURE_SQL_TIME_KEYS | FEATURE_SQL_GEOGRAPHY |
+                          FEATURE_SQL_STANDARD,
     SUPERBLOCK_KEPT_MOST = 1000,
     PAGE_SIZE_LEAST = 4096,
     PAGE_SIZE_MOST = 65536

@@ -112,6 +112,18 @@ typedef int (*sdb_row_fn)(void *context, sdb_stmt *stmt);
 SDB_API SDB_MUST_USE sdb_status sdb_sql_exec(sdb_sql *sql, const char *text, sdb_row_fn fn,
                                              void *context);
 
+/*
+ * sdb_sql_exec and sdb_stmt_prepare read their text in the dialect that PRAGMA dialect has stored
+ * in the main database. These two read it in SQLite's dialect, for a program or library whose SQL
+ * must work on every file. A dialect comment in the text overrides both (docs/sql-dialect.md).
+ */
+SDB_API SDB_MUST_USE sdb_status sdb_sql_exec_sqlite(sdb_sql *sql, const char *text, sdb_row_fn fn,
+                                                    void *context);
+SDB_API SDB_MUST_USE sdb_status sdb_stmt_prepare_sqlite(sdb_sql *sql, const char *text, size_t size,
+                                                        sdb_stmt **out_stmt, size_t *out_size);
+/* Returns 1 if the statement was read in the standard dialect, and otherwise 0. */
+SDB_API int sdb_stmt_is_standard(const sdb_stmt *stmt);
+
 /* The transaction that BEGIN, or SAVEPOINT, began: for calls of sdb/kv.h in it. NULL: none is. */
 SDB_API sdb_txn *sdb_sql_txn(const sdb_sql *sql);
 /* Rows that the last INSERT, UPDATE or DELETE changed; and all since the connection was opened. */

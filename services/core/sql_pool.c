@@ -33,7 +33,7 @@ static const char readable_pragmas[] =
     "auto_vacuum, encoding, foreign_keys, freelist_count, journal_mode, page_count, page_size, "
     "schema_version";
 /* Setting these is a write like any other. */
-static const char stored_pragmas[] = "application_id, defer_foreign_keys, user_version";
+static const char stored_pragmas[] = "application_id, defer_foreign_keys, dialect, user_version";
 
 static const char needs_write[] = "the token has the read role, which cannot write";
 static const char needs_admin[] = "this statement needs the admin role";

@@ -10,6 +10,19 @@ sdb_status sdb_stmt_prepare(sdb_sql *sql, const char *text, size_t size, sdb_stm
     return sdb__stmt_prepare(sql, NULL, NULL, text, size, out_stmt, out_size);
 }
 
+const struct language sdb__sqlite_dialect = {0};
+
+sdb_status sdb_stmt_prepare_sqlite(sdb_sql *sql, const char *text, size_t size, sdb_stmt **out_stmt,
+                                   size_t *out_size)
+{
+    return sdb__stmt_prepare(sql, &sdb__sqlite_dialect, NULL, text, size, out_stmt, out_size);
+}
+
+int sdb_stmt_is_standard(const sdb_stmt *stmt)
+{
+    return stmt->parse.is_standard;
+}
+
 sdb_status sdb__language_refresh(struct sdb_stmt *s, sdb_status (*replan)(struct sdb_stmt *s))
 {
     sdb_status status = SDB_OK;

@@ -28,6 +28,9 @@ struct language {
     sdb_status (*write)(struct sdb_stmt *s);
 };
 
+/* Stands for SQL in SQLite's dialect, whatever PRAGMA dialect says. It has no callbacks. */
+extern const struct language sdb__sqlite_dialect;
+
 /*
  * sdb_stmt_prepare for any language; NULL is SQL. `options` becomes s->options. It is one
  * allocation, which the statement frees if one is returned.
@@ -44,7 +47,8 @@ static inline sdb_status stmt_parse(struct sdb_stmt *s, const char *text, size_t
                                     uint32_t max_bytes, size_t *out_size)
 {
     if (s->language) return s->language->parse(s, text, size, max_bytes, out_size);
-    return sdb__parse_within(&s->arena, text, size, max_bytes, &s->parse, out_size);
+    return sdb__parse_within(&s->arena, text, size, max_bytes,
+                             !s->ignores_dialect && s->sql->is_standard, &s->parse, out_size);
 }
 
 #endif

@@ -9,7 +9,7 @@ sdb_status sdb__nested_text(struct sdb_sql *sql, const char *text, size_t size, 
     sdb_status status;
 
     sql->depth++;
-    status = sdb_stmt_prepare(sql, text, size, out, NULL);
+    status = sdb_stmt_prepare_sqlite(sql, text, size, out, NULL);
     sql->depth--;
     return status;
 }

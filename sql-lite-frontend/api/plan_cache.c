@@ -62,7 +62,7 @@ static sdb_slice key_of(const char *text, size_t size)
     return (sdb_slice){text, end && text[end - 1] == ';' ? end : size};
 }
 
-sdb_status sdb__plans_take(struct sdb_sql *sql, const char *text, size_t size,
+sdb_status sdb__plans_take(struct sdb_sql *sql, const char *text, size_t size, bool ignores_dialect,
                            struct sdb_stmt **out_stmt)
 {
     sdb_cached *cached;
@@ -78,6 +78,7 @@ sdb_status sdb__plans_take(struct sdb_sql *sql, const char *text, size_t size,
     sdb_cache_unpin(sql->plans.cache, cached);
     status = sdb__session_look(sql);
     if (status == SDB_OK && (!stmt_is_current(s) || sdb__planner_outgrown(&s->planner) ||
+                             s->ignores_dialect != ignores_dialect ||
                              s->run.memory_most != sql->options.memory_bytes))
         status = SDB_NOTFOUND;
     if (status != SDB_OK) {

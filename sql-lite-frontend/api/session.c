@@ -68,6 +68,9 @@ sdb_status sdb__session_schema(struct sdb_sql *sql, sdb_txn *const *txns)
         sdb__schema_free(sql->schema, sql->allocator);
         sql->schema = schema;
         sdb__locking_keep_unread(sql, unread);
+        if (sql->is_standard != schema->is_standard[DATABASE_MAIN] && !sql->has_set_references)
+            sql->references = !sql->is_standard;
+        sql->is_standard = schema->is_standard[DATABASE_MAIN];
     }
     sql->schema->functions = sql->functions;
     sql->schema->collations = &sql->collations;

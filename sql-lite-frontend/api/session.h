@@ -63,6 +63,7 @@ struct sdb_stmt {
     bool calls_method;         /* a definition, whose method may run definitions of its own */
     bool reads_index_keys;     /* its expressions are those of an index definition */
     bool tests_check;          /* its condition is that of a CHECK */
+    bool ignores_dialect;      /* it is in SQLite's dialect unless it has a dialect comment */
     /* Other query languages (language.h). */
     const struct language *language; /* NULL: SQL */
     void *options;
@@ -91,7 +92,7 @@ static inline void session_begin_statement(struct sdb_sql *sql)
 
 /* The one that is all of a text; it is the caller's then. SDB_NOTFOUND: none is kept. */
 SDB_MUST_USE sdb_status sdb__plans_take(struct sdb_sql *sql, const char *text, size_t size,
-                                        struct sdb_stmt **out_stmt);
+                                        bool ignores_dialect, struct sdb_stmt **out_stmt);
 /* Takes one that is stopped, and not in sql->stmts: to keep it, or to destroy it. */
 void sdb__plans_give(struct sdb_stmt *stmt);
 void sdb__plans_done(struct sdb_sql *sql);
@@ -156,6 +157,8 @@ SDB_MUST_USE sdb_status sdb__setting_read(const struct run *run, int64_t place, 
 /* That, or another one that is told when a PRAGMA runs; NULL: there is none (settings.c). */
 SDB_MUST_USE sdb_status sdb__setting_tell(const struct run *run, int64_t place, sdb_slice name,
                                           struct value *out);
+/* PRAGMA dialect = … (pragma/dialect_setting.c). */
+SDB_MUST_USE sdb_status sdb__dialect_set(struct sdb_sql *sql, int place, bool is_standard);
 /* Does a PRAGMA change one that is kept? */
 bool sdb__session_keeps(const struct statement *pragma);
 /* PRAGMA (settings.c) changes a setting of the connection, or of the database; what it answers. */

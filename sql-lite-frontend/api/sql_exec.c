@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* sql_exec.c: sdb_sql_exec, which runs each statement of a script. */
-#include <sdb/sql.h>
-
 #include "engine/base/status.h"
+#include "sql-lite-frontend/api/language.h"
 
-sdb_status sdb_sql_exec(sdb_sql *sql, const char *text, sdb_row_fn fn, void *context)
+static sdb_status run_script(sdb_sql *sql, const struct language *dialect, const char *text,
+                             sdb_row_fn fn, void *context)
 {
     sdb_status status = SDB_OK;
     sdb_stmt *stmt;
@@ -12,7 +12,7 @@ sdb_status sdb_sql_exec(sdb_sql *sql, const char *text, sdb_row_fn fn, void *con
 
     if (!sql || !text) return FAIL(SDB_INVALID, "sdb_sql_exec: an argument is NULL");
     while (*text && status == SDB_OK) {
-        TRY(sdb_stmt_prepare(sql, text, SDB_SQL_WHOLE, &stmt, &size));
+        TRY(sdb__stmt_prepare(sql, dialect, NULL, text, SDB_SQL_WHOLE, &stmt, &size));
         while (stmt && (status = sdb_stmt_step(stmt)) == SDB_OK)
             if (fn && fn(context, stmt)) {
                 status = FAIL(SDB_CANCELLED, "sdb_sql_exec: the row callback aborted the query");
@@ -23,4 +23,14 @@ sdb_status sdb_sql_exec(sdb_sql *sql, const char *text, sdb_row_fn fn, void *con
         text += size;
     }
     return status;
+}
+
+sdb_status sdb_sql_exec(sdb_sql *sql, const char *text, sdb_row_fn fn, void *context)
+{
+    return run_script(sql, NULL, text, fn, context);
+}
+
+sdb_status sdb_sql_exec_sqlite(sdb_sql *sql, const char *text, sdb_row_fn fn, void *context)
+{
+    return run_script(sql, &sdb__sqlite_dialect, text, fn, context);
 }

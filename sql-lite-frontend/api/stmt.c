@@ -48,17 +48,18 @@ static sdb_status prepare(struct sdb_stmt *s, const char *text, size_t size, siz
 {
     struct sdb_sql *sql = s->sql;
     uint32_t most_bytes = sql->depth ? UINT32_MAX : sql->limits[SDB_LIMIT_SQL_BYTES];
-    sdb_status status = size == SDB_SQL_WHOLE
-                            ? sdb__stmt_parse_prefix(s, text, most_bytes, out_size)
-                            : stmt_parse(s, text, size, most_bytes, out_size);
+    sdb_status status = sdb__session_look(sql); /* which finds the dialect */
 
+    s->parse.wrong_at = NOWHERE;
+    if (status == SDB_OK)
+        status = size == SDB_SQL_WHOLE ? sdb__stmt_parse_prefix(s, text, most_bytes, out_size)
+                                       : stmt_parse(s, text, size, most_bytes, out_size);
     if (status == SDB_OK) status = keep_text(s, text, *out_size);
     s->run = (struct run){.sql = sql, .allocator = sql->allocator,
                           .memory_most = sql->options.memory_bytes, .random = &sql->random,
                           .watch = &sql->watch, .limits = sql->limits,
                           .morsel_work = sql->options.morsel_rows};
     if (status == SDB_OK) status = sdb__params_begin(s);
-    if (status == SDB_OK) status = sdb__session_look(sql);
     s->may_be_cached = status == SDB_OK && !sql->depth && !s->parse.statement->explain &&
                        !s->parse.statement->analyze && !s->language &&
                        (s->parse.statement->kind == STATEMENT_SELECT || is_change(s));
@@ -71,6 +72,7 @@ static sdb_status prepare(struct sdb_stmt *s, const char *text, size_t size, siz
 sdb_status sdb__stmt_prepare(struct sdb_sql *sql, const struct language *language, void *options,
                              const char *text, size_t size, sdb_stmt **out_stmt, size_t *out_size)
 {
+    const bool ignores_dialect = language == &sdb__sqlite_dialect;
     struct sdb_stmt *s;
     size_t used;
     sdb_status status;
@@ -78,16 +80,18 @@ sdb_status sdb__stmt_prepare(struct sdb_sql *sql, const struct language *languag
     if (!sql || !text || !out_stmt)
         return FAIL(SDB_INVALID, "sdb_stmt_prepare: an argument is NULL");
     TRY(session_check_process(sql));
+    if (ignores_dialect) language = NULL;
     if (size == SDB_SQL_WHOLE && (language || strnlen(text, PLAN_TEXT_MAX + 1) <= PLAN_TEXT_MAX))
         size = strlen(text);
     sql->wrong_at = SDB_SQL_WHOLE;
-    status = language ? SDB_NOTFOUND : sdb__plans_take(sql, text, size, &s);
+    status = language ? SDB_NOTFOUND : sdb__plans_take(sql, text, size, ignores_dialect, &s);
     if (status < SDB_OK) return status;
     if (status == SDB_NOTFOUND) s = sdb__mem_zalloc(sql->allocator, 1, sizeof *s);
     if (!s) return SDB_NOMEM;
     s->sql = sql;
     s->language = language;
     s->options = options;
+    s->ignores_dialect = ignores_dialect;
     s->arena.allocator = s->texts.allocator = sql->allocator;
     s->before = NULL;
     s->next = sql->stmts;
@@ -181,6 +185,9 @@ static sdb_status plan_anew(struct sdb_stmt *s)
 
     sdb__stmt_unplan(s);
     status = stmt_parse(s, s->text, s->size, UINT32_MAX, &ignored);
+    if (status == SDB_OK && !s->language && (unsigned)s->parse.params != s->run.param_count)
+        status = FAIL(SDB_INVALID, "the dialect has changed, and with it the statement's "
+                      "parameters; prepare it again");
     if (status == SDB_OK) return sdb__stmt_plan(s);
     s->parse.statement = (struct statement *)&unparsed;
     return status;

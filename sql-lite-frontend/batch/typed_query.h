@@ -83,6 +83,7 @@ struct node {
     struct node *next; /* of all in the query; an argument comes after its user */
     unsigned id;
     uint8_t kind;      /* enum node_kind */
+    bool divides_reals; /* / in the standard dialect */
     bool may_fail;     /* it calls a function that may refuse a value */
     bool has_bounds;   /* a comparison or IN that zone maps can decide */
     bool is_decimal;   /* by its static type */

@@ -2,6 +2,7 @@
 /* vector_calls.c: finds and runs the kernel of a node; the kernels of casts and of IS NULL. */
 #include "sql-lite-frontend/batch/vector_calls.h"
 
+#include "sql-lite-frontend/func/analytics/standard_functions.h"
 #include "sql-lite-frontend/types/typed_value.h"
 
 /* ---- arguments and results ---------------------------------------------------------------- */
@@ -196,6 +197,7 @@ call_kernel sdb__vector_kernel_of(const struct node *node)
     if (op == OP_IS_NULL || op == OP_NOT_NULL) return null_test_kernel;
     if (op == OP_NEGATE) return sdb__sign_kernel;
     if (op == OP_CONCAT) return sdb__concat_kernel;
+    if (sdb__function_is_standard(f)) return NULL; /* the kernel of that name is SQLite's */
     for (size_t i = 0; f && i < sizeof lists / sizeof(struct named_kernel *); i++)
         for (const struct named_kernel *each = lists[i]; each->name; each++)
             if (strcmp(each->name, f->name) == 0) return each->kernel;

@@ -222,7 +222,10 @@ static struct node *compile_binary(struct typed_query *q, const struct expr *x, 
     if (op == OP_AND && sdb__vector_merge_ranges(q, args[0], args[1])) return args[0];
     if (op == OP_AND || op == OP_OR) return new_junction(q, op, args[0], args[1]);
     node = new_node(q, op >= OP_ADD && op <= OP_REM ? NODE_ARITHMETIC : NODE_TAGGED, args, 2);
-    if (node) node->tagged = (struct code){.op = x->op, .loop = sdb__eval_binary(op)};
+    if (!node) return NULL;
+    node->tagged = (struct code){.op = x->op, .loop = sdb__eval_operator(x)};
+    node->divides_reals = x->is_standard && op == OP_DIV;
+    node->may_fail |= node->divides_reals;
     return node;
 }
 

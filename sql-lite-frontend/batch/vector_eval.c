@@ -211,7 +211,8 @@ static bool compute_reals(struct worker *w, const struct node *node, enum arithm
     if (!b || op == ARITHMETIC_REM) return false;
     is_plain = sdb__compute_reals(op, a, b, s, state->buffer.reals);
     out->type = VECTOR_REAL;
-    if (state->args[0].type != VECTOR_REAL && state->args[1].type != VECTOR_REAL) {
+    if (state->args[0].type != VECTOR_REAL && state->args[1].type != VECTOR_REAL &&
+        !node->divides_reals) {
         const uint8_t *left = arg_is_int(w, node, 0, s), *right = arg_is_int(w, node, 1, s);
 
         if (left && right) sdb__masks_and(left, right, selection_end(s), state->buffer.is_int);
@@ -252,7 +253,7 @@ static sdb_status eval_arithmetic(struct worker *w, const struct node *node, str
     if (vector_is_tagged(a) || vector_is_tagged(b)) return sdb__vector_memo_call(w, node, s, out);
     valid = sdb__vector_begin_result(state, a, b, s, out);
     w->work += s.count;
-    if (a->type == VECTOR_INT && b->type == VECTOR_INT
+    if (a->type == VECTOR_INT && b->type == VECTOR_INT && !node->divides_reals
             ? sdb__compute_ints(op, a->ints, b->ints, valid, state->buffer.ints)
             : compute_reals(w, node, op, valid, out))
         return SDB_OK;

@@ -37,6 +37,7 @@ sdb_status sdb__like_prepare(struct execution *e, struct node *node)
     struct like_pattern *pattern;
     uint8_t *letters, *folds;
     unsigned count = 1;
+    const bool ignores_case = sdb__pattern_ignores_case(node->tagged.data, e->run);
 
     node->pattern = NULL;
     if (text->type != VALUE_TEXT || text->size > e->run->limits[SDB_LIMIT_PATTERN_BYTES] ||
@@ -51,7 +52,7 @@ sdb_status sdb__like_prepare(struct execution *e, struct node *node)
     for (uint32_t i = 0; i < text->size; i++) {
         const uint8_t lower = text->data[i] | 0x20;
 
-        folds[i] = !e->run->exact_like && lower >= 'a' && lower <= 'z' ? 0x20 : 0;
+        folds[i] = ignores_case && lower >= 'a' && lower <= 'z' ? 0x20 : 0;
         letters[i] = text->data[i] | folds[i];
         if (text->data[i] == '%')
             pattern->pieces[pattern->count++] = (struct piece){letters + i + 1, folds + i + 1, 0};

@@ -32,10 +32,11 @@ sdb_status sdb__column_types_normalize(struct parse *p, const char **text)
 {
     const struct definition *d = p->statement->definition;
     struct sql_text t = {.allocator = p->arena->allocator};
+    const bool renames = d->strict && !d->is_standard;
     const char *copied = *text;
     size_t size;
 
-    for (const struct column_definition *c = d->columns; c && d->strict; c = c->next) {
+    for (const struct column_definition *c = d->columns; c && renames; c = c->next) {
         const char *at = *text + c->at;
         char name[STRICT_NAME_MAX];
         struct strict type;

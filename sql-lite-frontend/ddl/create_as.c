@@ -7,6 +7,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/api/nested.h"
 #include "sql-lite-frontend/method/instance.h"
+#include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/types/typing.h"
 
 /* How long SQLite takes a name to be, when it decides whether a table fits into a line. */
@@ -38,6 +39,18 @@ static void add_derived_type(struct sql_text *text, const struct fact *column, b
     sdb__text_add(text, name);
 }
 
+/* A standard column converts its values, so it gets a type only if all of them have that. */
+static void add_standard_type(struct sql_text *text, const struct fact *column)
+{
+    if (column->strict.flags & TYPE_DOMAINS ||
+        (!strict_is_dynamic(column->strict) && !(column->strict.flags & TYPE_UNCERTAIN))) {
+        struct fact typed = *column;
+
+        if (strict_is_weak(typed.strict)) typed.strict.places = 0;
+        add_derived_type(text, &typed, true);
+    }
+}
+
 sdb_status sdb__create_as_text(struct sdb_stmt *stmt, const char *name, const struct select *s,
                                const char **out)
 {
@@ -52,14 +65,17 @@ sdb_status sdb__create_as_text(struct sdb_stmt *stmt, const char *name, const st
     for (unsigned i = 0; i < s->column_count; i++) is_typed |= strict_is_own(s->columns[i].strict);
     fits = length < 50;
     sdb__text_add(&text, "CREATE TABLE ");
+    sdb__text_add(&text, dialect_comment(definition->is_standard));
     sdb__text_word(&text, name);
     sdb__text_add(&text, "(");
     for (unsigned i = 0; i < s->column_count; i++) {
         sdb__text_add(&text, fits ? i ? "," : "" : i ? ",\n  " : "\n  ");
         sdb__text_word(&text, s->columns[i].name);
-        add_derived_type(&text, &s->columns[i], is_typed);
+        if (definition->is_standard) add_standard_type(&text, &s->columns[i]);
+        else add_derived_type(&text, &s->columns[i], is_typed);
     }
     sdb__text_add(&text, fits ? ")" : "\n)");
+    is_typed &= !definition->is_standard;
     /* The statement declares no types, so the derived ones must not refuse later rows. */
     if (is_typed) sdb__text_add(&text, " TYPED, UNCHECKED");
     if (is_typed && (definition->method || definition->engine)) sdb__text_add(&text, ",");

@@ -25,6 +25,7 @@
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/method/default_option.h"
 #include "sql-lite-frontend/method/instance.h"
+#include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 #include "sql-lite-frontend/schema/time_keys.h"
 
@@ -118,6 +119,8 @@ sdb_status sdb__ddl_text(const struct parse *p, const char **out)
 
     while (end > from && strchr("; \t\r\n", end[-1])) end--;
     sdb__text_add(&t, head);
+    if (d->on || !d->method || d->method->is_engine) /* a module reads its own arguments */
+        sdb__text_add(&t, dialect_comment(d->is_standard));
     if (d->is_unnamed) {
         sdb__text_word(&t, d->name);
         sdb__text_add(&t, " ");
@@ -284,7 +287,8 @@ static sdb_status create_table(struct sdb_stmt *stmt, const struct definition *d
     if (d->select) {
         struct parse first = {.arena = &stmt->arena}; /* it is resolved twice */
 
-        TRY(sdb__parse_statement(&stmt->arena, stmt->text, stmt->size, &first, &size));
+        TRY(sdb__parse_within(&stmt->arena, stmt->text, stmt->size, UINT32_MAX, d->is_standard,
+                              &first, &size));
         r.p = &first;
         first.param_types = stmt->param_types;
         r.at.queries = 1; /* its columns are called as those of a query in FROM */

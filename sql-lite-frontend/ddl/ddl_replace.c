@@ -11,7 +11,8 @@ static sdb_status check_replacing_query(struct sdb_stmt *stmt, const struct tabl
     struct resolver r = {.p = &own, .schema = stmt->sql->schema, .guard = session_guard(stmt->sql)};
     size_t size;
 
-    TRY(sdb__parse_statement(&stmt->arena, stmt->text, stmt->size, &own, &size));
+    TRY(sdb__parse_within(&stmt->arena, stmt->text, stmt->size, UINT32_MAX, stmt->parse.is_standard,
+                          &own, &size));
     sdb__resolve_select(&r, own.statement->definition->select, NULL, NULL);
     TRY(own.status);
     if (!sdb__select_reads(own.statement->definition->select, old)) return SDB_OK;

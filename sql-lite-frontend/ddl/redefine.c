@@ -417,8 +417,8 @@ static sdb_status read_text(struct sdb_stmt *stmt, const struct defined *d, cons
     text = sdb__string_keep(&stmt->arena, v->data, v->size);
     if (!text) return SDB_NOMEM;
     end = text + v->size;
-    TRY(sdb__parse_within(&stmt->arena, text, v->size, stmt->run.limits[SDB_LIMIT_SQL_BYTES], p,
-                          &size));
+    TRY(sdb__parse_within(&stmt->arena, text, v->size, stmt->run.limits[SDB_LIMIT_SQL_BYTES], false,
+                          p, &size));
     sdb__limits_hold(p, stmt->run.limits);
     TRY(p->status);
     s = p->statement;

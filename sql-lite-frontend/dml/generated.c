@@ -123,7 +123,7 @@ static struct code *compile_generated(struct writer *w, struct resolver *r, stru
     const bool has_no_type = column->affinity <= AFFINITY_BLOB;
     struct strict type;
 
-    if (!has_no_type && !strict_is_number(column->strict))
+    if (!has_no_type && (column->converts || !strict_is_number(column->strict)))
         return sdb__writer_compile_rule(w, r, over, x);
     type = generated_type(r, over, x);
     /* `year INT AS (day + 0)` keeps SQLite's meaning, or the table would refuse every row. */
@@ -178,7 +178,8 @@ static sdb_status to_stored_form(struct writer *w, const struct column *column, 
 {
     sdb_status status = sdb__value_apply(&w->eval.texts, (enum affinity)column->affinity, v);
 
-    if (status == SDB_OK && (strict_is_own(column->strict) || column->strict.type == STRICT_BLOB))
+    if (status == SDB_OK &&
+        (column->converts || strict_is_own(column->strict) || column->strict.type == STRICT_BLOB))
         status = column_take(column, &w->eval.texts, v);
     return status == SDB_END ? SDB_OK : status;
 }

@@ -15,6 +15,7 @@
 #include "sql-lite-frontend/plan/plan_from.h"
 #include "sql-lite-frontend/schema/vector_column.h"
 #include "sql-lite-frontend/types/type_param.h"
+#include "sql-lite-frontend/types/type_standard.h"
 
 /* The column that a name means; false: there is none. */
 static bool find_target(struct resolver *r, const struct source *source, const struct item *name,
@@ -57,6 +58,11 @@ void sdb__change_type_values(struct parse *p, const struct table *table, const i
         const struct column *column = *targets >= 0 ? &table->columns[*targets] : NULL;
         struct embedding vector;
 
+        if (table->is_always_numbered && p->is_standard &&
+            (!column || *targets == table->rowid) && !expr_is_null_literal(i->expr))
+            sdb__parse_fail(p, SDB_INVALID, i->expr->at, "column %s is GENERATED ALWAYS AS "
+                            "IDENTITY, and takes only DEFAULT", table->columns[table->rowid].name);
+        if (column && column->converts) sdb__standard_assignment(p, &i->expr, column);
         if (column && may_promote) sdb__type_promote_assigned(p, i->expr, column->strict);
         if (column && (column_is_vector(column, &vector) || column_checks_vectors(column)))
             sdb__type_vector_param(p, i->expr);

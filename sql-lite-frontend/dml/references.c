@@ -73,7 +73,7 @@ static bool find_parent_columns(struct link *l)
     for (const struct item *i = l->reference->target.first; i; i = i->next)
         l->parent_columns[named++] = sdb__table_column(parent, i->name);
     if (named) return is_unique(l);
-    if (parent->rowid >= 0) {
+    if (parent->rowid >= 0 && parent->columns[parent->rowid].is_key) {
         l->parent_columns[0] = parent->rowid;
         return l->reference->count == 1;
     }

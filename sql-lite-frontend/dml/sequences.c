@@ -214,6 +214,7 @@ static sdb_status next_number(struct writer *w, int64_t *out)
     if (!w->table->knows_last) TRY(find_last(w));
     if (w->table->last_number == INT64_MAX) return free_number(w, out);
     *out = w->table->last_number < 0 && w->table->autoincrement ? 0 : w->table->last_number;
+    if (w->table->first_number && *out < w->table->first_number) *out = w->table->first_number - 1;
     *out = sdb__number_next(writer_txn(w), w->table->keyspace, *out);
     return SDB_OK;
 }

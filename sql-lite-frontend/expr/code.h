@@ -271,6 +271,8 @@ SDB_MUST_USE sdb_status sdb__compile(struct planner *planner, const struct expr 
 code_fn sdb__eval_binary(enum expr_op op);
 /* The same as a condition; NULL: it has no loop of its own for that. */
 filter_fn sdb__eval_filter(enum expr_op op);
+/* The same for an EXPR_BINARY, in its dialect. */
+code_fn sdb__eval_operator(const struct expr *x);
 code_fn sdb__eval_unary(enum expr_op op);
 sdb_status sdb__eval_and(struct code *code, struct eval *e, const uint16_t *rows, unsigned count);
 sdb_status sdb__eval_or(struct code *code, struct eval *e, const uint16_t *rows, unsigned count);

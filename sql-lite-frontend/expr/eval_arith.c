@@ -121,6 +121,48 @@ static INLINE sdb_status loop_count(enum expr_op op, struct code *c, struct eval
     return SDB_OK;
 }
 
+static sdb_status require_number(struct value *v)
+{
+    const struct value given = *v;
+
+    if (value_is_number(v) || (given.type == VALUE_TEXT &&
+                               sdb__numeral_read(given.data, given.size, v) == NUMERAL_WHOLE))
+        return SDB_OK;
+    return FAIL(SDB_INVALID, "an operand of arithmetic is %s that is not a number",
+                given.type == VALUE_TEXT ? "text" : "a BLOB");
+}
+
+/* The standard dialect fails where SQLite's takes text for 0, or returns a real or NULL instead. */
+static sdb_status compute_standard(enum expr_op op, struct value a, struct value b,
+                                   struct value *out)
+{
+    *out = value_null();
+    if (a.type == VALUE_NULL || b.type == VALUE_NULL) return SDB_OK;
+    TRY(require_number(&a));
+    TRY(require_number(&b));
+    if (op != OP_DIV && a.type == VALUE_INT && b.type == VALUE_INT) {
+        if (op == OP_REM) *out = remainder_of(&a, &b);
+        if (op == OP_REM || count_ints(op, a.i, b.i, out)) return SDB_OK;
+        return FAIL(SDB_INVALID, "integer overflow");
+    }
+    *out = op == OP_DIV   ? value_real(real_of(&a) / real_of(&b))
+           : op == OP_REM ? value_real(fmod(real_of(&a), real_of(&b)))
+                          : count_reals(op, real_of(&a), real_of(&b));
+    if (out->type != VALUE_NULL) return SDB_OK;
+    return FAIL(SDB_INVALID, "the result of arithmetic is not a number%s",
+                op >= OP_DIV && real_of(&b) == 0 ? ": division by zero; use nullif(x, 0)" : "");
+}
+
+static sdb_status run_standard(struct code *c, struct eval *e, const uint16_t *rows, unsigned n)
+{
+    TRY(code_run(c->args[0], e, rows, n));
+    TRY(code_run(c->args[1], e, rows, n));
+    for (unsigned k = 0; k < n; k++)
+        TRY(compute_standard((enum expr_op)c->op, *code_at(c->args[0], rows[k]),
+                             *code_at(c->args[1], rows[k]), &c->out[rows[k]]));
+    return SDB_OK;
+}
+
 /* ---- comparisons -------------------------------------------------------------------------- */
 
 static inline bool is_so(enum expr_op op, int order)
@@ -456,6 +498,11 @@ code_fn sdb__eval_binary(enum expr_op op)
     };
 
     return loops[op];
+}
+
+code_fn sdb__eval_operator(const struct expr *x)
+{
+    return expr_is_standard_arithmetic(x) ? run_standard : sdb__eval_binary((enum expr_op)x->op);
 }
 
 code_fn sdb__eval_unary(enum expr_op op)

@@ -173,7 +173,8 @@ bool sdb__expr_same(const struct expr *x, const struct expr *y)
     if (!x || !y) return x == y;
     if (x == y) return true;
     if (x->kind != y->kind || x->op != y->op || x->select || y->select ||
-        x->function != y->function)
+        x->function != y->function ||
+        expr_is_standard_arithmetic(x) != expr_is_standard_arithmetic(y))
         return false;
     if (x->kind == EXPR_COLUMN) return x->source == y->source && x->column == y->column;
     if (x->kind == EXPR_PARAM) return x->column == y->column;

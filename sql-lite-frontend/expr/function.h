@@ -159,8 +159,15 @@ struct beginning {
 
 /* Is it the library's own LIKE or GLOB? */
 bool sdb__function_is_pattern(const struct function *function);
+/* LIKE in the standard dialect, which is in no list; whether a pattern function ignores case. */
+extern const struct function sdb__function_exact_like;
+bool sdb__pattern_ignores_case(const struct function *function, const struct run *run);
 /* What all begins with that matches, which is no number then; size 0: that cannot be told. */
 struct beginning sdb__pattern_beginning(const struct pattern *pattern, const struct run *run);
+
+/* Changes the case of the letters beyond ASCII. */
+SDB_MUST_USE sdb_status sdb__text_case_beyond_ascii(const struct call *call, bool is_upper,
+                                                    struct value *text);
 
 /* Appends a text as a JSON string, with its quotes (func/jsonb_write.c). */
 SDB_MUST_USE sdb_status sdb__json_string(const struct call *call, struct grown *g, const void *data,

@@ -506,18 +506,24 @@ static sdb_status match(ARGS, struct marks marks)
 
 static const struct marks glob_marks = {'*', '?', 0, false, true};
 
-static struct marks like_marks(const struct run *run)
+bool sdb__pattern_ignores_case(const struct function *function, const struct run *run)
 {
-    return (struct marks){'%', '_', 0, !run->exact_like, false};
+    return function != &sdb__function_exact_like && !run->exact_like;
+}
+
+static struct marks like_marks(const struct function *function, const struct run *run)
+{
+    return (struct marks){'%', '_', 0, sdb__pattern_ignores_case(function, run), false};
 }
 
 static sdb_status f_like(ARGS)
 {
-    return match(call, args, count, out, like_marks(call->run));
+    return match(call, args, count, out, like_marks(call->function, call->run));
 }
 
-/* Converts the letters beyond ASCII to lower case. The matcher folds the others. */
-static sdb_status lower_wide_letters(const struct call *call, struct value *text)
+const struct function sdb__function_exact_like = {.name = "like", 2, 3, PURE, f_like};
+
+sdb_status sdb__text_case_beyond_ascii(const struct call *call, bool is_upper, struct value *text)
 {
     size_t at = 0;
 
@@ -525,27 +531,28 @@ static sdb_status lower_wide_letters(const struct call *call, struct value *text
     while (at < text->size && text->data[at] < 0x80) at++;
     if (at == text->size) return SDB_OK;
 #ifdef HAVE_UTF8PROC
-    uint8_t *lower = sdb__arena_alloc(call->arena, 2 * (size_t)text->size);
+    uint8_t *changed = sdb__arena_alloc(call->arena, 2 * (size_t)text->size);
     size_t size = 0;
 
-    if (!lower) return SDB_NOMEM;
+    if (!changed) return SDB_NOMEM;
     for (at = 0; at < text->size;) {
         uint32_t code;
         const size_t length = utf8_decode(text->data + at, text->size - at, &code);
 
         if (length < 2) {
-            lower[size++] = text->data[at++];
+            changed[size++] = text->data[at++];
         } else {
-            size += utf8_put(lower + size, (uint32_t)utf8proc_tolower((utf8proc_int32_t)code));
+            code = (uint32_t)(is_upper ? utf8proc_toupper : utf8proc_tolower)((int32_t)code);
+            size += utf8_put(changed + size, code);
             at += length;
         }
     }
-    *text = value_text((const char *)lower, size);
+    *text = value_text((const char *)changed, size);
     return SDB_OK;
 #else
-    (void)call;
-    return FAIL(SDB_INVALID, "ILIKE needs utf8proc for text beyond ASCII, and this build of sdb "
-                "does not have it; use LIKE");
+    (void)is_upper;
+    return FAIL(SDB_INVALID, "%s() needs utf8proc for text beyond ASCII, and this build of sdb "
+                "does not have it", call->function->name);
 #endif
 }
 
@@ -555,7 +562,7 @@ static sdb_status f_ilike(ARGS)
 
     for (unsigned i = 0; i < count; i++) {
         lower[i] = *args[i];
-        TRY(lower_wide_letters(call, &lower[i]));
+        TRY(sdb__text_case_beyond_ascii(call, false, &lower[i])); /* the matcher folds ASCII */
     }
     return match(call, (const struct value *const[]){&lower[0], &lower[1], &lower[2]}, count, out,
                  (struct marks){'%', '_', 0, true, false});
@@ -582,7 +589,8 @@ static bool begins_number(const struct beginning *b)
 
 struct beginning sdb__pattern_beginning(const struct pattern *pattern, const struct run *run)
 {
-    struct marks m = pattern->function->scalar == f_like ? like_marks(run) : glob_marks;
+    struct marks m =
+        pattern->function->scalar == f_like ? like_marks(pattern->function, run) : glob_marks;
     const struct value *text = pattern->text, *escape = pattern->escape;
     struct beginning b = {.nocase = m.nocase};
 

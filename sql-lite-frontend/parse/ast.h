@@ -102,6 +102,7 @@ struct expr {
     bool keeps_fraction;  /* a division with it is not one of integers (types/type_division.c) */
     bool has_only_params; /* it chooses among parameters and literals, or computes with them */
     uint8_t param_type;   /* of the parameters that a subquery passes on (types/type_param.c) */
+    bool is_standard;     /* it was written in the standard dialect (dialect.h) */
     uint16_t depth;     /* of the tree below it */
     union {
         uint16_t among;  /* of a SELECT: how many columns it has, of which this is one; 0: 1 */
@@ -122,6 +123,12 @@ struct expr {
     int source, column;
     struct value value;
 };
+
+/* Whether it is one of the operators that are evaluated differently in the standard dialect. */
+static inline bool expr_is_standard_arithmetic(const struct expr *x)
+{
+    return x->is_standard && x->kind == EXPR_BINARY && x->op >= OP_ADD && x->op <= OP_REM;
+}
 
 /* The arguments of a call. */
 static inline unsigned expr_arg_count(const struct expr *call)
@@ -294,6 +301,7 @@ struct select {
     uint8_t compound;       /* enum compound: how this one joins them */
     bool by_name;           /* UNION BY NAME: `before` is one select, and both are SELECT * */
     bool distinct;
+    bool is_standard;       /* as of an expression */
     struct items result;
     struct sources from;
     struct expr *where, *having;
@@ -413,6 +421,7 @@ enum constraint_kind {
     CONSTRAINT_COLLATE,
     CONSTRAINT_REFERENCES,
     CONSTRAINT_DEFERRABLE, /* it says something of the one before it */
+    CONSTRAINT_IDENTITY,   /* GENERATED … AS IDENTITY; `expr` is its first number */
     CONSTRAINT_GENERATED  /* AS (expr): what the column is computed of */
 };
 
@@ -431,6 +440,7 @@ struct constraint {
     uint8_t conflict;      /* enum conflict */
     bool descending, autoincrement;
     bool stored;           /* GENERATED */
+    bool is_always;        /* IDENTITY */
     struct items columns;  /* of a table's; a column's has none */
     struct expr *expr;     /* CHECK, DEFAULT */
     const char *text;      /* COLLATE: its name; REFERENCES: that of the table */
@@ -475,6 +485,10 @@ struct table_options {
     struct method_spec *method; /* of a table engine */
 };
 
+/* Of CREATE VIEW and DROP VIEW. REFRESH MATERIALIZED VIEW is parsed as the latter. */
+enum materialization { MATERIALIZED_NO, MATERIALIZED_CURRENT, MATERIALIZED_ON_DEMAND,
+                       MATERIALIZED_REFRESH };
+
 struct definition {
     const char *schema, *name, *on; /* on: the table of an index, or a trigger */
     const char *on_schema;
@@ -485,6 +499,8 @@ struct definition {
     uint32_t constraint_at;         /* of the constraint, default or type that ALTER adds */
     struct expr *conversion;        /* ALTER COLUMN … TYPE … USING; may be NULL */
     bool unique, temporary;
+    bool is_standard;               /* as of an expression */
+    uint8_t materialization;        /* enum materialization */
     bool is_unnamed;                /* CREATE INDEX ON t: `name` was generated, and `at` is at ON */
     bool lenient;                   /* IF EXISTS, or IF NOT EXISTS */
     bool without_rowid, strict, is_typed;

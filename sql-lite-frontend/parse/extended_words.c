@@ -62,6 +62,7 @@ static const struct contextual_keyword {
     {"when not matched by target", TK_WHEN_SOURCE_ONLY}, {"when not matched", TK_WHEN_SOURCE_ONLY},
     {"type", TK_COLUMN_TYPE}, {"set data type", TK_COLUMN_TYPE},
     {"if not exists", TK_IF_ABSENT}, {"if exists", TK_IF_PRESENT},
+    {"refresh materialized view", TK_REFRESH_VIEW}, {"refresh on demand", TK_ON_DEMAND},
 };
 
 enum { CONTEXTUAL_COUNT = sizeof contextual_keywords / sizeof *contextual_keywords };

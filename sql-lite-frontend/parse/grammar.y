@@ -25,6 +25,7 @@
 #include <sdb/sql.h>
 
 #include "engine/base/status.h"
+#include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/parse/extended.h"
 #include "sql-lite-frontend/parse/grammar.h"
 
@@ -86,6 +87,7 @@ static struct select *new_core(struct parse *p, struct select *clauses, struct t
                                struct items result, struct sources from)
 {
     clauses->at = PLACE(at);
+    clauses->is_standard = p->is_standard;
     clauses->result = result;
     clauses->from = from;
     return clauses;
@@ -116,12 +118,13 @@ static struct expr *integer(struct parse *p, int value)
 %left OR.
 %left AND.
 %right NOT.
-%left IS LIKE_KW BETWEEN IN ISNULL NOTNULL NE EQ.
+%left IS LIKE_KW REGEX BETWEEN IN ISNULL NOTNULL NE EQ.
 %left GT LE LT GE.
 %right ESCAPE.
-%left BITAND BITOR LSHIFT RSHIFT SPATIAL_OPERATOR.
+%left BITAND BITOR LSHIFT RSHIFT SPATIAL_OPERATOR LOOSE_CONCAT.
 %left PLUS MINUS.
-%left STAR SLASH REM.
+%left STAR SLASH REM INTEGER_SLASH.
+%left POWER.
 %left CONCAT ARROW.
 %left AT_TIME_ZONE.
 %left COLLATE.
@@ -211,10 +214,14 @@ materialized(A) ::= NOT MATERIALIZED. { A = KEEP_NEVER; }
 
 compound(A) ::= core(A).
 compound(A) ::= compound(B) compound_word(W) core(S). {
-    A = S;
-    A->before = B;
-    A->compound = (uint8_t)W;
-    A->place = B->place + 1;
+    if (p->is_standard && W == COMPOUND_INTERSECT && B->before && B->compound != W) {
+        A = sdb__dialect_intersect(p, B, S);
+    } else {
+        A = S;
+        A->before = B;
+        A->compound = (uint8_t)W;
+        A->place = B->place + 1;
+    }
     sdb__parse_count(p, SDB_LIMIT_COMPOUND_TERMS, A->place + 1, A->at);
 }
 %type compound_word {int}
@@ -239,6 +246,7 @@ core(A) ::= VALUES(T) rows(R). {
     A = NEW(struct select);
     A->at = PLACE(T);
     A->values = R;
+    A->is_standard = p->is_standard;
 }
 %type rows {struct rows *}
 %type row_values {struct items}
@@ -305,6 +313,7 @@ sources(A) ::= sources(L) join(J) source(S) on(X) using(U). {
     A = sdb__parse_join(p, L, S, J);
     S->on = X;
     S->using = U;
+    if (p->is_standard) sdb__dialect_check_join(p, &A);
 }
 source(A) ::= full_name(N) alias(L) indexed(I). {
     A = N;
@@ -383,7 +392,7 @@ descending(A) ::= . { A = false; }
 descending(A) ::= ASC. { A = false; }
 descending(A) ::= DESC. { A = true; }
 %type nulls {int}
-nulls(A) ::= . { A = 0; }
+nulls(A) ::= . { A = p->is_standard ? 2 : 0; }
 nulls(A) ::= NULLS FIRST. { A = 1; }
 nulls(A) ::= NULLS LAST. { A = 2; }
 
@@ -946,6 +955,25 @@ statement(A) ::= CREATE temporary(X) VIEW unless(U) full_name(F) names_opt(L) AS
     A->definition->select = S;
 }
 
+statement(A) ::= CREATE MATERIALIZED VIEW unless(U) full_name(F) names_opt(L) materialization(M)
+                 AS select(S). {
+    A = sdb__parse_definition(p, STATEMENT_CREATE_VIEW, F, U);
+    A->definition->materialization = M;
+    A->definition->keys = L;
+    A->definition->select = S;
+}
+%type materialization {uint8_t}
+materialization(A) ::= . { A = MATERIALIZED_CURRENT; }
+materialization(A) ::= ON_DEMAND. { A = MATERIALIZED_ON_DEMAND; }
+statement(A) ::= DROP MATERIALIZED VIEW if_exists(U) full_name(F). {
+    A = sdb__parse_definition(p, STATEMENT_DROP_VIEW, F, U);
+    A->definition->materialization = MATERIALIZED_CURRENT;
+}
+statement(A) ::= REFRESH_VIEW full_name(F). {
+    A = sdb__parse_definition(p, STATEMENT_DROP_VIEW, F, false);
+    A->definition->materialization = MATERIALIZED_REFRESH;
+}
+
 statement(A) ::= DROP TABLE if_exists(U) full_name(F). {
     A = sdb__parse_definition(p, STATEMENT_DROP_TABLE, F, U);
 }
@@ -1235,6 +1263,23 @@ term(A) ::= called(N) LP distinct(D) exprs_opt(L) RP WITHIN_GROUP LP ORDER BY te
     A->filter = F;
     A->window = W;
 }
+
+// ---- the standard dialect (dialect.h) -----------------------------------------------------------
+
+expr(A) ::= expr(X) LOOSE_CONCAT expr(Y). { A = sdb__parse_binary(p, OP_CONCAT, X, Y); }
+expr(A) ::= expr(X) INTEGER_SLASH expr(Y). {
+    A = sdb__parse_named_call(p, "divide", items_with(p, items_of_one(p, X), Y), X->at);
+}
+expr(A) ::= expr(X) POWER expr(Y). {
+    A = sdb__parse_named_call(p, "pow", items_with(p, items_of_one(p, X), Y), X->at);
+}
+expr(A) ::= expr(X) REGEX(T) expr(Y). { A = sdb__dialect_regex(p, T, X, Y); }
+constraint(A) ::= IDENTITY(T). { A = sdb__dialect_identity(p, T, NOTHING); }
+constraint(A) ::= IDENTITY(T) LP(B) identity_options RP(E). {
+    A = sdb__dialect_identity(p, T, sdb__parse_span(B, E));
+}
+identity_options ::= .
+identity_options ::= identity_options ID|INTEGER|MINUS.
 
 // ---- extended syntax: queries -------------------------------------------------------------------
 
@@ -1689,6 +1734,7 @@ static void read_words(struct parse *p)
             code = sdb__token_read(p->at, p->end, &p->last.size);
             p->at += p->last.size;
         } while (code == TOKEN_BLANK);
+        if (p->is_standard) code = sdb__dialect_token(p, &engine, code);
         if (p->is_extended) code = sdb__extended_keyword(p, &engine, code);
         if (!last && (code == TK_ID || code == TK_COMMIT || code == TK_ROLLBACK))
             code = read_two_phase(p, code);
@@ -1730,13 +1776,15 @@ static void run_extended_pass(struct parse *p)
     const struct join_words words = sdb__extended_join_words(p);
     const struct token first = p->rejected;
     const uint32_t most_bytes = p->most_bytes;
+    const bool is_standard = p->is_standard;
     const char *end = p->end;
 
-    if (!first.text && !(words.before_join & ~words.qualifiers)) return;
+    if (!is_standard && !first.text && !(words.before_join & ~words.qualifiers)) return;
     parse_init(p, p->arena, p->text);
     p->end = end;
     p->most_bytes = most_bytes;
     p->is_extended = true;
+    p->is_standard = is_standard;
     p->join_aliases = (uint8_t)words.qualifiers;
     run_pass(p);
     if (p->stray_defaults)
@@ -1749,7 +1797,8 @@ static void run_extended_pass(struct parse *p)
 
 void sdb__grammar_run(struct parse *p)
 {
-    run_pass(p);
-    if (p->rejected.text || (p->has_join_word && p->status == SDB_OK)) run_extended_pass(p);
+    if (!p->is_standard) run_pass(p);
+    if (p->is_standard || p->rejected.text || (p->has_join_word && p->status == SDB_OK))
+        run_extended_pass(p);
 }
 }

@@ -9,6 +9,7 @@
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "engine/text/hex.h"
+#include "sql-lite-frontend/parse/dialect.h"
 
 /* ---- mistakes ----------------------------------------------------------------------------- */
 
@@ -134,6 +135,7 @@ static struct expr *new_expr(struct parse *p, enum expr_kind kind, struct token 
     struct expr *x = sdb__parse_alloc(p, sizeof *x);
 
     x->kind = (uint8_t)kind;
+    x->is_standard = p->is_standard && p->escape;
     x->at = at.text ? (uint32_t)(at.text - p->text) : 0;
     return x;
 }
@@ -267,7 +269,7 @@ struct expr *sdb__parse_param(struct parse *p, struct token token)
     struct value number;
 
     x->column = p->params + 1;
-    if (token.text[0] != '?') {
+    if (token.text[0] != '?' && !(p->is_standard && sdb__dialect_numbers_param(token))) {
         x->column = number_of(p, token);
     } else if (token.size > 1) {
         (void)sdb__numeral_read(token.text + 1, token.size - 1, &number);
@@ -292,7 +294,7 @@ struct expr *sdb__parse_column(struct parse *p, struct token schema, struct toke
     x->schema = sdb__parse_name(p, schema);
     x->table = sdb__parse_name(p, table);
     x->name = sdb__parse_name(p, name);
-    x->quoted = name.size && name.text[0] == '"' && !table.size;
+    x->quoted = name.size && name.text[0] == '"' && !table.size && !x->is_standard;
     return x;
 }
 
@@ -375,6 +377,7 @@ struct expr *sdb__parse_cast(struct parse *p, struct token at, struct expr *x, s
     y->left = x;
     y->name = type.size ? sdb__parse_type(p, type) : "NUMERIC";
     y->affinity = (uint8_t)sdb__affinity_of(y->name);
+    if (y->is_standard) y->op = OP_CAST;
     put_over(p, y, x);
     return y;
 }
@@ -582,6 +585,7 @@ struct statement *sdb__parse_definition(struct parse *p, enum statement_kind kin
     s->definition->schema = name->schema;
     s->definition->name = name->name;
     s->definition->lenient = lenient;
+    s->definition->is_standard = p->is_standard;
     s->definition->at = name->at;
     return s;
 }
@@ -658,17 +662,19 @@ struct expr *sdb__parse_raise(struct parse *p, struct token at, int how, struct 
 sdb_status sdb__parse_statement(struct arena *arena, const char *text, size_t size,
                                 struct parse *parse, size_t *out_size)
 {
-    return sdb__parse_within(arena, text, size, UINT32_MAX, parse, out_size);
+    return sdb__parse_within(arena, text, size, UINT32_MAX, false, parse, out_size);
 }
 
 sdb_status sdb__parse_within(struct arena *arena, const char *text, size_t size,
-                             uint32_t most_bytes, struct parse *parse, size_t *out_size)
+                             uint32_t most_bytes, bool is_standard, struct parse *parse,
+                             size_t *out_size)
 {
     if (size > UINT32_MAX / 2)
         return FAIL(SDB_LIMIT, "statement too long; the limit is 2 GiB, got %zu bytes", size);
     parse_init(parse, arena, text);
     parse->end = text + size;
     parse->most_bytes = most_bytes;
+    parse->is_standard = sdb__dialect_is_standard(text, parse->end, is_standard);
     sdb__grammar_run(parse);
     TRY(parse->status);
     if (!parse->statement) {

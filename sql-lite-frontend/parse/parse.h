@@ -28,6 +28,7 @@ struct parse {
     struct token rejected;       /* the token of a syntax error; its text is NULL without one */
     bool in_trigger, ended;      /* whose steps are ended by semicolons, too */
     bool is_extended;            /* this is the second pass (extended.h) */
+    bool is_standard;            /* the text is in the standard dialect (dialect.h) */
     bool replaces;               /* CREATE OR REPLACE, which is one CREATE token */
     bool has_join_word;          /* a table before a join has the alias ASOF, SEMI or ANTI */
     uint8_t join_aliases;        /* which of those words qualify a name: 1 << enum join_match */
@@ -82,10 +83,13 @@ enum { PARAM_MOST = 250000, DEPTH_MOST = 1000 };
  */
 SDB_MUST_USE sdb_status sdb__parse_statement(struct arena *arena, const char *text, size_t size,
                                              struct parse *parse, size_t *out_size);
-/* The same; SDB_LIMIT as soon as it turns out to be longer than `most_bytes`. */
+/*
+ * The same; SDB_LIMIT as soon as it turns out to be longer than `most_bytes`. `is_standard` is the
+ * dialect of a text without a dialect comment.
+ */
 SDB_MUST_USE sdb_status sdb__parse_within(struct arena *arena, const char *text, size_t size,
-                                          uint32_t most_bytes, struct parse *parse,
-                                          size_t *out_size);
+                                          uint32_t most_bytes, bool is_standard,
+                                          struct parse *parse, size_t *out_size);
 /* Notes that it has so many of something; fails if it is held to fewer (sql_limit.h). */
 void sdb__parse_count(struct parse *p, sdb_limit which, uint32_t count, uint32_t at);
 /*

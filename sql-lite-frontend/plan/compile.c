@@ -118,7 +118,7 @@ static sdb_status compile_binary(struct planner *planner, const struct expr *x,
         code->affinity = (uint8_t)sdb__compare_affinity(x->left, x->right);
         code->collation = (uint8_t)sdb__compare_collation(x->left, x->right);
     }
-    TRY(sdb__code_finish(planner, code, sdb__eval_binary((enum expr_op)x->op), WHEN_PLANNED));
+    TRY(sdb__code_finish(planner, code, sdb__eval_operator(x), WHEN_PLANNED));
     if (code->mask) code->filter = sdb__eval_filter((enum expr_op)x->op);
     return SDB_OK;
 }

@@ -43,6 +43,7 @@ struct subquery {
     uint8_t comparison;   /* of ANY, which is otherwise run as IN; else OP_NONE */
     struct buffer extremes[2]; /* of ANY: the least and the greatest key; empty without one */
     bool has_null, any;
+    bool is_single;       /* a second row is an error */
     bool live;            /* with the same cells it may find something else */
     struct rowlist rows;  /* of IN with several columns, for where one of them is nothing */
     uint8_t *affinities, *collations; /* of IN's columns */
@@ -111,6 +112,12 @@ static sdb_status gather_keys(struct subquery *q, struct eval *e)
     return SDB_OK;
 }
 
+static sdb_status refuse_second_row(const struct subquery *q)
+{
+    if (q->plan->count == 1) TRY(op_read(q->plan, 1, false));
+    return FAIL(SDB_INVALID, "a scalar subquery returned more than one row; add LIMIT 1");
+}
+
 static sdb_status run_plan(struct subquery *q, struct eval *e)
 {
     bool outer = since_begin(&q->since, e->run), all = q->kind == EXPR_IN;
@@ -133,6 +140,7 @@ static sdb_status run_plan(struct subquery *q, struct eval *e)
             p->found = q->kind == EXPR_EXISTS ? value_int(1) : *q->plan->bindings[p->column].values;
             TRY(sdb__value_keep(&q->arena, &p->found));
         }
+        if (q->is_single) status = refuse_second_row(q);
         break;
     }
     if (status < SDB_OK) return status;
@@ -269,6 +277,7 @@ void *sdb__twin_subquery(struct twin *t, const struct code *of, const struct cod
         (original->cells.first ? q->kind == EXPR_IN : !can_lend(original, &t->run)))
         return sdb__twin_refuse(t);
     q->pick = (struct pick){.column = original->pick.column, .out = code->out};
+    q->is_single = original->is_single;
     if (original->cells.first) {
         sdb__twin_cells(t, &original->cells, &q->cells);
         q->plan = sdb__twin_op(t, original->plan);
@@ -350,7 +359,8 @@ sdb_status sdb__compile_subquery(struct planner *planner, const struct expr *x,
     select = sdb__select_copy(planner->p, x->select); /* it may be planned for others, too */
     TRY(planner->p->status);
     if (x->kind == EXPR_EXISTS) sdb__plan_exists(planner->p, select);
-    if (q->kind != EXPR_IN) limit_to_one_row(planner->p, select);
+    q->is_single = x->kind == EXPR_SELECT && x->is_standard;
+    if (q->kind != EXPR_IN && !q->is_single) limit_to_one_row(planner->p, select);
     TRY(planner->p->status);
     group = sdb__group_begin(planner, "", "");
     if (!group) return planner->p->status;

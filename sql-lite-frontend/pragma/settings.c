@@ -34,7 +34,7 @@ enum {
     WHEN_RUN = 1 << 3,    /* it is told when its statement runs: it may change without a new plan */
     KEPT = 1 << 4,        /* in the file */
     LISTS = 1 << 5,       /* catalog.c has its rows */
-    WRITES = 1 << 6       /* it changes the database, and has no value */
+    WRITES = 1 << 6       /* it changes the database, but is not KEPT */
 };
 
 struct pragma;
@@ -98,6 +98,7 @@ static sdb_status set_switch(struct sdb_sql *sql, const struct statement *pragma
 
     /* as others have it: not within a transaction, which may have broken some */
     if (at == &sql->references && session_is_open(sql)) return SDB_OK;
+    sql->has_set_references |= at == &sql->references;
     if (which->flags & PLANS && *at != is_on(pragma->expr)) sql->settings++;
     *at = is_on(pragma->expr);
     return SDB_OK;
@@ -161,6 +162,26 @@ static sdb_status keep_setting(struct sdb_sql *sql, const struct statement *prag
         return FAIL(SDB_INVALID, "PRAGMA %s requires a 32-bit integer", name);
     if (place == DATABASES_MOST || !sql->databases[place].db) return no_database(pragma);
     return put_setting(sql, place, name, htole64((uint64_t)v.i));
+}
+
+static struct value tell_dialect(const struct asking *a)
+{
+    const char *name =
+        a->sql->schema->is_standard[a->database - a->sql->databases] ? "standard" : "sqlite";
+
+    return value_text(name, strlen(name));
+}
+
+static sdb_status set_dialect(struct sdb_sql *sql, const struct statement *pragma)
+{
+    const char *word = word_of(pragma->expr);
+    const bool is_standard = word && sdb__name_compare(word, "standard") == 0;
+    const int place = place_of(sql, pragma);
+
+    if (!is_standard && (!word || sdb__name_compare(word, "sqlite") != 0))
+        return FAIL(SDB_INVALID, "PRAGMA dialect must be sqlite or standard");
+    if (place == DATABASES_MOST || !sql->databases[place].db) return no_database(pragma);
+    return sdb__dialect_set(sql, place, is_standard);
 }
 
 /* ---- durability --------------------------------------------------------------------------- */
@@ -399,6 +420,7 @@ static sdb_status set_locking(struct sdb_sql *sql, const struct statement *pragm
     X(data_version, OF_DATABASE | ANSWERS | WHEN_RUN, .tell = tell_data_version)                   \
     X(database_list, LISTS, .tell = NULL)                                                          \
     X(defer_foreign_keys, 0, SWITCH(defer_references))                                             \
+    X(dialect, OF_DATABASE | WRITES, .tell = tell_dialect, .set = set_dialect)                     \
     X(empty_result_callbacks, 0, FIXED(0))                                                         \
     X(encoding, 0, WORD("UTF-8"))                                                                  \
     X(foreign_key_check, LISTS, .tell = NULL)                                                      \

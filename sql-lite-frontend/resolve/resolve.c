@@ -5,14 +5,16 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "engine/base/inline.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/api/use_guard.h"
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/api/builtin.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/resolve/extended_query.h"
+#include "sql-lite-frontend/resolve/grouped_columns.h"
 #include "sql-lite-frontend/resolve/unknown_collation.h"
-#include "sql-lite-frontend/types/typing.h"
+#include "sql-lite-frontend/types/type_standard.h"
 
 static void resolve_expr(struct resolver *r, struct expr *x, struct select *core);
 
@@ -165,23 +167,60 @@ static bool find_alias(struct parse *p, struct expr *x, const struct select *cor
     return false;
 }
 
-/* Whether `x` is in the SELECT list, and names the alias of an earlier item. */
-static bool reuses_select_alias(const struct expr *x, const struct select *core)
+/* If `x` is in the SELECT list, returns the earlier item whose alias it names. May return NULL. */
+static const struct item *reuses_select_alias(const struct expr *x, const struct select *core)
 {
-    bool is_alias = false;
+    const struct item *alias = NULL;
 
-    if (x->table || !core) return false;
+    if (x->table || !core) return NULL;
     for (const struct item *i = core->result.first; i; i = i->next) {
-        if (x->at >= i->at && x->at - i->at < i->size) return is_alias;
-        if (i->name && sdb__name_compare(i->name, x->name) == 0) is_alias = true;
+        if (x->at >= i->at && x->at - i->at < i->size) return alias;
+        if (!alias && i->name && sdb__name_compare(i->name, x->name) == 0) alias = i;
     }
+    return NULL;
+}
+
+static bool count_node(void *left, struct expr *x)
+{
+    (void)x;
+    return --*(unsigned *)left > 0;
+}
+
+/* Each alias may use the one before it twice, so the copies could grow exponentially. */
+static bool may_copy_alias(struct parse *p, const struct item *alias, uint32_t at)
+{
+    enum { ALIAS_NODES_MAX = 500 };
+
+    if (sdb__expr_walk_deep(alias->expr, count_node, &(unsigned){ALIAS_NODES_MAX})) return true;
+    sdb__parse_fail(p, SDB_LIMIT, at, "alias %s has over %d operations and operands; compute it "
+                    "in a subquery", alias->name, ALIAS_NODES_MAX);
     return false;
+}
+
+/*
+ * In the standard dialect, a SELECT list may use its own aliases. After grouping, an alias also
+ * hides a column that is not grouped.
+ */
+static APART bool find_standard_alias(struct resolver *r, struct expr *x, struct select *core)
+{
+    const struct item *earlier = reuses_select_alias(x, core);
+    struct expr column = *x;
+
+    if (core->resolving_result ? !earlier || !sdb__expr_is_steady(earlier->expr, true)
+                               : !core->may_aggregate)
+        return false;
+    if (find_column(r, &column, core, false) &&
+        (core->resolving_result || sdb__expr_is_group_term(core, &column)))
+        return false;
+    if (core->resolving_result && !may_copy_alias(r->p, earlier, x->at)) return true;
+    return find_alias(r->p, x, core);
 }
 
 static void resolve_name(struct resolver *r, struct expr *x, struct select *core)
 {
     bool truth = sdb__name_compare(x->name, "true") == 0;
 
+    if (x->is_standard && core && find_standard_alias(r, x, core)) return;
     for (struct select *s = core; s; s = s->outer) {
         unsigned count = find_column(r, x, s, false);
 
@@ -208,6 +247,7 @@ static void resolve_name(struct resolver *r, struct expr *x, struct select *core
     } else if (!x->table && (truth || sdb__name_compare(x->name, "false") == 0)) {
         x->kind = EXPR_VALUE;
         x->value = value_int(truth);
+        if (x->is_standard) x->strict = strict_of(STRICT_BOOLEAN);
     } else if (!sdb__resolve_typed_literal(r, x, core)) {
         sdb__watch_miss(r);
         sdb__parse_fail(r->p, SDB_INVALID, x->at, "no such column: %s%s%s%s",
@@ -505,6 +545,7 @@ void sdb__resolve_arm(struct resolver *r, struct select *core)
     if (r->p->status != SDB_OK) return;
     core->may_aggregate = core->may_window = true;
     sdb__resolve_items(r, &core->result, core);
+    if (core->is_standard && !core->is_stored) sdb__standard_literals(r->p, &core->result);
     if (sdb__select_is_returned(r->p, core)) sdb__resolve_result_params(r, core);
     core->may_aggregate = core->may_window = core->resolving_result = false;
     for (struct source *s = core->from.first; s && r->p->status == SDB_OK; s = s->next)
@@ -521,6 +562,7 @@ void sdb__resolve_arm(struct resolver *r, struct select *core)
     core->may_window = true;
     if (!core->before && !core->compound) sdb__resolve_order(r, core);
     core->may_aggregate = core->may_window = false;
+    if (core->is_standard) sdb__check_grouped_columns(r->p, core);
     sdb__type_select_clauses(r->p, core);
     if (r->p->status == SDB_OK) sdb__resolve_facts(r, core);
 }

@@ -14,6 +14,7 @@
 #include "sql-lite-frontend/schema/connection.h"
 #include "sql-lite-frontend/schema/semantics.h"
 #include "sql-lite-frontend/expr/function.h"
+#include "sql-lite-frontend/func/analytics/standard_functions.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/types/typed_expr.h"
 
@@ -125,6 +126,8 @@ void sdb__resolve_call(struct resolver *r, struct expr *x, struct select *core)
     x->function = sdb__function_find(defined, x->name, count, &exists);
     while (defined && &defined->function != x->function) defined = defined->next;
     if (defined) sdb__resolve_direct_only(r, defined, core, x->at);
+    if (x->is_standard && !defined && sdb__standard_function(x->name, count))
+        x->function = sdb__standard_function(x->name, count);
     if (r->is_definition && !r->watch && !defined) check_stored_builtin(r, x);
     EACH_FEATURE(feature)
         if (x->function && (*feature)->bind_function)

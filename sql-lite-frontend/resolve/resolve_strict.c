@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* resolve_strict.c: applies the type rules (types/typing.h) to each resolved operation. */
 #include "engine/base/ascii.h"
+#include "engine/base/inline.h"
 #include "sql-lite-frontend/kinds/kind_list.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/schema/vector_column.h"
 #include "sql-lite-frontend/types/type_param.h"
+#include "sql-lite-frontend/types/type_standard.h"
 #include "sql-lite-frontend/types/type_vector.h"
 
 struct strict sdb__resolve_column_type(const struct table *table, const struct column *column)
@@ -60,6 +62,8 @@ void sdb__resolve_values_types(struct resolver *r, struct select *values)
 {
     const struct typing t = typing_of(r);
 
+    if (values->is_standard && !values->is_stored && !values->before)
+        sdb__standard_columns(r->p, values);
     if (r->p->status == SDB_OK) sdb__type_values(&t, values);
 }
 
@@ -67,6 +71,7 @@ void sdb__resolve_compound_types(struct resolver *r, struct select *last)
 {
     const struct typing t = typing_of(r);
 
+    if (r->p->is_standard && last->before) sdb__standard_columns(r->p, last);
     if (r->p->status == SDB_OK) sdb__type_compound(&t, last);
     if (r->p->status == SDB_OK) sdb__type_param_columns(r->p, last);
 }
@@ -118,10 +123,8 @@ void sdb__resolve_in_scope(struct resolver *r, struct expr *x, struct select *co
     sdb__type_division(&t, x, core);
 }
 
-void sdb__resolve_strict(struct resolver *r, struct expr *x)
+static void apply_type_rules(struct resolver *r, struct typing t, struct expr *x)
 {
-    const struct typing t = typing_of(r);
-
     if (r->p->status != SDB_OK) return;
     sdb__type_param_operands(&t, x);
     sdb__type_condition_operands(r->p, x);
@@ -148,4 +151,20 @@ void sdb__resolve_strict(struct resolver *r, struct expr *x)
     } else if (x->left) {
         type_operator(&t, x);
     }
+}
+
+static APART void apply_standard_rules(struct resolver *r, struct expr *x)
+{
+    const struct typing t = {r->p, resolver_is_stored(r) ? TYPING_STORED : TYPING_STATEMENT, false};
+    const struct expr written = *x;
+
+    sdb__standard_operands(&t, x);
+    apply_type_rules(r, t, x);
+    sdb__standard_result(&t, x, &written);
+}
+
+void sdb__resolve_strict(struct resolver *r, struct expr *x)
+{
+    if (x->is_standard && r->p->status == SDB_OK) apply_standard_rules(r, x);
+    else apply_type_rules(r, typing_of(r), x);
 }

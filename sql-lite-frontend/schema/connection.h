@@ -125,6 +125,8 @@ struct sdb_sql {
     bool cache_spill;          /* changes beyond that go to the file before the commit */
     bool has_quota;            /* one of its databases was given a `pages_most` */
     bool references;           /* PRAGMA foreign_keys */
+    bool has_set_references;   /* otherwise `references` follows the dialect */
+    bool is_standard;          /* the dialect of the main database in `schema` */
     bool loads_dump;           /* from the first line of a dump until a transaction ends */
     unsigned settings;         /* raised when a statement has to be planned anew */
     bool defer_references;     /* PRAGMA defer_foreign_keys: until the transaction ends */

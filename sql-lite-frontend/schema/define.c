@@ -12,6 +12,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/schema/schema.h"
+#include "sql-lite-frontend/schema/standard_table.h"
 #include "sql-lite-frontend/schema/vector_column.h"
 
 static void name_own_collation(const struct table *table, struct part *part)
@@ -177,7 +178,7 @@ static void add_columns(struct parse *p, struct table *table, const struct defin
     if (count > COLUMNS_MOST)
         sdb__parse_fail(p, SDB_LIMIT, d->at, "too many columns on %s; the limit is %d", table->name,
                         COLUMNS_MOST);
-    if (d->is_unchecked && (!d->is_typed || d->strict))
+    if (d->is_unchecked && (!d->is_typed || table->strict))
         sdb__parse_fail(p, SDB_INVALID, d->at, "UNCHECKED needs TYPED, and excludes STRICT");
     table->columns = sdb__parse_array(p, count, sizeof *table->columns);
     for (const struct column_definition *c = d->columns; c && p->status == SDB_OK; c = c->next) {
@@ -189,7 +190,8 @@ static void add_columns(struct parse *p, struct table *table, const struct defin
         column->type = c->type;
         column->is_unchecked = d->is_unchecked;
         column->affinity = (uint8_t)sdb__affinity_of(c->type);
-        if (table->strict || (table->is_typed && names_own_type(c->type)))
+        if (table->is_standard ? !sdb__standard_column_define(column)
+                               : table->strict || (table->is_typed && names_own_type(c->type)))
             take_type(p, table->name, c, column);
         for (const struct constraint *k = c->constraints.first; k; k = k->next)
             constrain_column(p, table, column, k);
@@ -268,7 +270,7 @@ static void add_primary(struct parse *p, struct table *table, struct part *parts
                         const struct constraint *c)
 {
     struct column *first = &table->columns[parts[0].column];
-    bool has_one = table->key_count || table->rowid >= 0;
+    bool has_one = table->key_count || (table->rowid >= 0 && table->columns[table->rowid].is_key);
 
     for (const struct index *i = table->indexes; i; i = i->next)
         has_one = has_one || i->origin == ORIGIN_PRIMARY;
@@ -288,7 +290,9 @@ static void add_primary(struct parse *p, struct table *table, struct part *parts
         table->key_number = 1;
         for (const struct index *i = table->indexes; i; i = i->next) table->key_number++;
         table->rowid_conflict = c->conflict;
-    } else if (count == 1 && (!parts[0].descending || c->columns.count) &&
+    } else if (count == 1 && parts[0].column == table->rowid) { /* a numbered column */
+        table->rowid_conflict = c->conflict;
+    } else if (count == 1 && table->rowid < 0 && (!parts[0].descending || c->columns.count) &&
                sdb__name_compare(first->type, "INTEGER") == 0) {
         table->rowid = parts[0].column;
         table->rowid_conflict = c->conflict;
@@ -468,7 +472,8 @@ sdb_status sdb__table_define(struct parse *p, const struct definition *definitio
     table->name = definition->name;
     table->rowid = ROWID;
     table->without_rowid = definition->without_rowid;
-    table->strict = definition->strict;
+    table->is_standard = definition->is_standard;
+    table->strict = definition->strict || (definition->is_standard && definition->columns);
     table->is_typed = definition->is_typed;
     table->engine = definition->engine;
     table->spec = definition->method;
@@ -478,6 +483,8 @@ sdb_status sdb__table_define(struct parse *p, const struct definition *definitio
         table->names = definition->keys;
     } else if (!table_is_virtual(table)) {
         add_columns(p, table, definition);
+        if (p->status == SDB_OK && table->is_standard)
+            sdb__standard_table_number(p, table, definition);
         if (p->status == SDB_OK) add_keys(p, table, definition);
         if (p->status == SDB_OK && table->spec) take_engine(p, table, definition);
     }

@@ -13,6 +13,7 @@
 #include "index/kv/core/above.h"
 #include "engine/pager/superblock.h"
 #include "engine/value/record.h"
+#include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/schema/semantics.h"
 
 enum {
@@ -31,43 +32,6 @@ static sdb_slice key_of(uint32_t id, uint32_t *room)
 static sdb_status open_keyspace(sdb_db *db, unsigned flags, sdb_keyspace **out)
 {
     return sdb_keyspace_open(db, SCHEMA_KEYSPACE, flags, out);
-}
-
-sdb_status sdb__schema_version(sdb_db *db, sdb_txn *txn, uint64_t *out_version)
-{
-    const bool had_read = sdb__txn_has_read(txn);
-    sdb_keyspace *keyspace;
-    sdb_slice value;
-    uint32_t room;
-    sdb_status status = open_keyspace(db, SDB_KEYSPACE_MUST_EXIST, &keyspace);
-
-    *out_version = 0;
-    if (status == SDB_OK) status = sdb_get(txn, keyspace, key_of(0, &room), &value);
-    if (!had_read) sdb__txn_disregard_reads(txn); /* see api/sql_locking.h */
-    if (status == SDB_NOTFOUND) return SDB_OK;
-    TRY(status);
-    if (value.size != 8) return FAIL(SDB_CORRUPT, "the schema version is corrupt; run sdb check");
-    *out_version = get_u64(value.data);
-    return SDB_OK;
-}
-
-/*
- * The schema is another one from now on. No number is given twice while the database is open: a
- * connection may have read a schema that was rolled back.
- */
-static sdb_status raise_version(sdb_db *db, sdb_txn *txn, sdb_keyspace *keyspace)
-{
-    uint64_t version;
-    uint8_t value[8];
-    uint32_t room;
-
-    TRY(sdb__schema_version(db, txn, &version));
-    if (version >= INT64_MAX)
-        return FAIL(SDB_CORRUPT, "the schema version is corrupt and cannot be incremented; copy "
-                    "the tables into a new database");
-    (void)sdb__schema_stirred(true);
-    put_u64(value, sdb__db_next_schema(db, version));
-    return sdb_put(txn, keyspace, key_of(0, &room), (sdb_slice){value, sizeof value});
 }
 
 sdb_status sdb__schema_write(sdb_db *db, sdb_txn *txn, const struct made *made)
@@ -101,6 +65,8 @@ sdb_status sdb__schema_write(sdb_db *db, sdb_txn *txn, const struct made *made)
     if (!entry->has_time_mark) count = FIELD_TIME_KEYS;
     if (!entry->has_time_mark && !values[FIELD_NOCASE].i)
         count = builtins ? FIELD_NOCASE : is_marked ? FIELD_BUILTINS : FIELD_SEMANTICS;
+    if (entry->text && sdb__dialect_is_standard(entry->text, strchr(entry->text, 0), false))
+        TRY(sdb__db_need_feature(db, FEATURE_SQL_STANDARD));
     if (is_marked) TRY(sdb__db_need_feature(db, FEATURE_SQL_SEMANTICS));
     if (is_marked && needed == SEMANTICS_TYPES) TRY(sdb__db_need_feature(db, FEATURE_SQL_TYPES));
     if (is_marked && needed == SEMANTICS_GEOGRAPHY)
@@ -112,7 +78,7 @@ sdb_status sdb__schema_write(sdb_db *db, sdb_txn *txn, const struct made *made)
     if (status == SDB_OK)
         status = sdb_put(txn, keyspace, key_of(entry->id, &room),
                          (sdb_slice){record.data, record.size});
-    if (status == SDB_OK) status = raise_version(db, txn, keyspace);
+    if (status == SDB_OK) status = sdb__schema_raise_version(db, txn);
     sdb__buffer_done(&sdb__mem_default, &record);
     return status;
 }
@@ -124,7 +90,7 @@ sdb_status sdb__schema_del(sdb_db *db, sdb_txn *txn, uint32_t id)
 
     TRY(open_keyspace(db, 0, &keyspace));
     TRY(sdb_del(txn, keyspace, key_of(id, &room)));
-    return raise_version(db, txn, keyspace);
+    return sdb__schema_raise_version(db, txn);
 }
 
 /* ---- reading ------------------------------------------------------------------------------ */
@@ -557,7 +523,7 @@ static sdb_status read_database(const struct database *from, sdb_txn *txn, struc
     schema->next_ids[number] = 1;
     if (!txn) return SDB_OK;
     TRY(keep_string(&schema->arena, sdb__db_path(from->db), &schema->paths[number]));
-    TRY(sdb__schema_version(from->db, txn, &schema->versions[number]));
+    TRY(sdb__schema_header(from->db, txn, &schema->versions[number], &schema->is_standard[number]));
     /* also without a number: were it taken for empty, all its keyspaces would be dropped (I3) */
     return read_all(from->db, txn, schema, number, before);
 }

@@ -39,6 +39,8 @@ struct column {
     bool not_null, is_key; /* is_key: of the primary key */
     bool is_hidden;        /* of a virtual table: `*` leaves it out */
     bool is_unchecked;     /* of an UNCHECKED table: it keeps what does not fit `strict` */
+    bool converts;         /* of a standard table: it casts what is assigned to it */
+    const struct integer_range *range; /* of SMALLINT and the like in such a table; may be NULL */
     struct expr *generated; /* what it is computed of; NULL: it has values of its own */
     bool stored;           /* that is what it was called: all are */
     struct expr *standard; /* DEFAULT; NULL: nothing */
@@ -161,6 +163,9 @@ struct table {
     int rowid;                /* the column that is the row's number; ROWID: none is */
     bool without_rowid, strict, autoincrement;
     bool is_typed; /* TYPED: only columns of sdb's own types are as in a STRICT table */
+    bool is_standard;         /* it was defined in the standard dialect, and so is also `strict` */
+    bool is_always_numbered;  /* its rowid is GENERATED ALWAYS AS IDENTITY */
+    int64_t first_number;     /* of a SERIAL or identity column; 0: it has none */
     uint8_t rowid_conflict;
     uint8_t engine;           /* sdb_engine: of its keyspace, and those of its indexes */
     struct part *key;         /* WITHOUT ROWID: the primary key */
@@ -254,6 +259,7 @@ struct schema {
     const char *names[DATABASES_MOST];    /* of the databases; NULL: there is none */
     const char *paths[DATABASES_MOST];    /* NULL: it is not there yet */
     uint64_t versions[DATABASES_MOST];
+    bool is_standard[DATABASES_MOST];     /* PRAGMA dialect */
     uint64_t sights[DATABASES_MOST];      /* of the last readers who saw those; 0: none */
     uint32_t next_ids[DATABASES_MOST];    /* 0: the highest one is taken */
     unsigned stale_entries;               /* indexes and tables that need a migration */
@@ -304,6 +310,8 @@ bool sdb__schema_defines(const struct schema *schema, int database, const sdb_ke
                          const char *text);
 /* The number that says which schema `txn` sees; 0: there is none. */
 SDB_MUST_USE sdb_status sdb__schema_version(sdb_db *db, sdb_txn *txn, uint64_t *out_version);
+/* Stores PRAGMA dialect, which counts as a change of the schema. */
+SDB_MUST_USE sdb_status sdb__schema_set_dialect(sdb_db *db, sdb_txn *txn, bool is_standard);
 /*
  * A number that is another one whenever some schema of this process may be: who had looked in a
  * transaction by then need not look again. `stir`: because one may be what it was before.

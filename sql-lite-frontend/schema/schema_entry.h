@@ -40,6 +40,13 @@ SDB_MUST_USE sdb_status sdb__entry_decode(sdb_slice key, sdb_slice value, struct
 /* Stores an entry with the state and marks that `made` has. */
 SDB_MUST_USE sdb_status sdb__schema_write(sdb_db *db, sdb_txn *txn, const struct made *made);
 
+/* ---- schema_header.c ---------------------------------------------------------------------- */
+
+/* Reads the schema's version and the dialect. Without a schema they are 0 and false. */
+SDB_MUST_USE sdb_status sdb__schema_header(sdb_db *db, sdb_txn *txn, uint64_t *out_version,
+                                           bool *out_is_standard);
+SDB_MUST_USE sdb_status sdb__schema_raise_version(sdb_db *db, sdb_txn *txn);
+
 /* ---- schema_update.c ---------------------------------------------------------------------- */
 
 /* Appends a table to those of its database. */

@@ -14,6 +14,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
+#include "sql-lite-frontend/schema/standard_table.h"
 #include "sql-lite-frontend/types/typed_value.h"
 
 #define UNIX_SECONDS_MAX INT64_C(253402300799) /* the end of the year 9999 */
@@ -84,6 +85,22 @@ sdb_status sdb__unchecked_take(struct strict type, struct arena *arena, struct v
     return type.type == STRICT_UUID || sdb__value_is_placeholder(value) ? SDB_OK : SDB_END;
 }
 
+sdb_status sdb__converting_take(const struct column *column, struct arena *arena,
+                                struct value *value)
+{
+    const struct strict type = column->strict;
+    const struct integer_range *range = column->range;
+    const bool is_json = type.type == STRICT_JSON; /* which only a cast validates */
+    sdb_status status = is_json ? SDB_END : sdb__strict_take(type, arena, value);
+
+    if (status == SDB_END && value->type != VALUE_BLOB)
+        ASIDE(status = sdb__typed_cast(arena, strict_of(STRICT_NONE), type, value));
+    if (status == SDB_OK && range && value->type == VALUE_INT &&
+        (value->i < range->min || value->i > range->max))
+        return SDB_END;
+    return status == SDB_INVALID ? SDB_END : status;
+}
+
 sdb_status sdb__column_refuse(const struct table *table, const struct column *column,
                               const struct value *value)
 {
@@ -95,7 +112,10 @@ sdb_status sdb__column_refuse(const struct table *table, const struct column *co
     for (char *at = type; *at; at++) *at = (char)ascii_to_upper(*at);
     if (column_is_vector(column, &(struct embedding){0}))
         return sdb__status_add(SDB_CONSTRAINT, "%s column %s.%s", type, table->name, column->name);
-    if (value->type == VALUE_TEXT && column->affinity == AFFINITY_TEXT) /* such as a DATE */
+    if (value->type == VALUE_INT && column->range)
+        return FAIL(SDB_CONSTRAINT, "%lld is out of range for %s column %s.%s",
+                    (long long)value->i, type, table->name, column->name);
+    if (value->type == VALUE_TEXT && (column->affinity == AFFINITY_TEXT || column->converts))
         return FAIL(SDB_CONSTRAINT, "cannot store '%.*s' in %s column %s.%s",
                     (int)(value->size < SHOWN_BYTES ? value->size : SHOWN_BYTES),
                     (const char *)value->data, type, table->name, column->name);

@@ -9,6 +9,10 @@
 SDB_MUST_USE sdb_status sdb__unchecked_take(struct strict type, struct arena *arena,
                                             struct value *value);
 
+/* Casts a value to the type of a column of a standard table. SDB_END: it does not convert. */
+SDB_MUST_USE sdb_status sdb__converting_take(const struct column *column, struct arena *arena,
+                                             struct value *value);
+
 /* sdb__strict_take for any column. For a vector, SDB_END comes with a message. */
 SDB_MUST_USE static inline sdb_status column_take(const struct column *column, struct arena *arena,
                                                   struct value *value)
@@ -17,6 +21,7 @@ SDB_MUST_USE static inline sdb_status column_take(const struct column *column, s
     sdb_status status;
 
     if (!column_is_vector(column, &type)) {
+        if (column->converts) return sdb__converting_take(column, arena, value);
         status = sdb__strict_take(column->strict, arena, value);
         if (status != SDB_END || !column->is_unchecked) return status;
         return sdb__unchecked_take(column->strict, arena, value);

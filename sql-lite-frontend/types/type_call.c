@@ -145,13 +145,22 @@ static void type_temporal_call(const struct typing *t, struct expr *x)
     }
 }
 
+bool sdb__expr_builds_json(const struct expr *x)
+{
+    return sdb__expr_calls(x, " json_array json_object json_group_array json_group_object json_set "
+                              "json_insert json_replace json_quote jsonb_array jsonb_object "
+                              "jsonb_group_array jsonb_group_object jsonb_set jsonb_insert "
+                              "jsonb_replace ");
+}
+
 /* A computed decimal is a number in JSON, and SQLite's date functions do not read "+00". */
 static void adapt_typed_arguments(const struct typing *t, struct expr *x)
 {
     struct parse *p = t->p;
     unsigned count = expr_arg_count(x);
     bool exists;
-    const bool is_builtin = x->function == sdb__function_find(NULL, x->name, count, &exists);
+    const bool is_builtin = x->function->bind || x->function->returns ||
+                            x->function == sdb__function_find(NULL, x->name, count, &exists);
 
     for (struct item *i = x->list.first; i && count--; i = i->next) {
         const struct strict type = i->expr->strict;
@@ -160,11 +169,7 @@ static void adapt_typed_arguments(const struct typing *t, struct expr *x)
         if (type.type == STRICT_DECIMAL && i == x->list.first->next &&
             sdb__expr_calls(x, PERCENTILE_NAMES))
             i->expr = sdb__expr_plain_cast(p, i->expr, AFFINITY_REAL);
-        if (type.flags == DECIMAL_COMPUTED &&
-            sdb__expr_calls(x, " json_array json_object json_group_array json_group_object "
-                               "json_set json_insert json_replace json_quote jsonb_array "
-                               "jsonb_object jsonb_group_array jsonb_group_object jsonb_set "
-                               "jsonb_insert jsonb_replace "))
+        if (type.flags == DECIMAL_COMPUTED && sdb__expr_builds_json(x))
             sdb__expr_coerce(p, &i->expr, strict_of(STRICT_JSON));
         if (type.type == STRICT_BOOLEAN && !t->has_digit_booleans &&
             sdb__expr_calls(x, " concat concat_ws "))

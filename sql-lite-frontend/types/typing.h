@@ -117,6 +117,8 @@ void sdb__type_choice(const struct typing *t, struct expr *x);
 /* ---- type_call.c -------------------------------------------------------------------------- */
 
 void sdb__type_call(const struct typing *t, struct expr *x);
+/* Whether it calls a function that puts its arguments into JSON. */
+bool sdb__expr_builds_json(const struct expr *x);
 
 /* ---- type_clauses.c ----------------------------------------------------------------------- */
 

@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* standard_table.c: see standard_table.h. */
+#include "sql-lite-frontend/schema/standard_table.h"
+
+#include <stdio.h>
+
+#include "sql-lite-frontend/expr/sql_feature.h"
+
+static const char serial_names[] = "serial serial2 serial4 serial8 smallserial bigserial";
+
+/* Whether a type, without its parenthesis, is one of some blank-separated words. */
+static bool type_is_among(const char *type, const char *words)
+{
+    const size_t size = strcspn(type, " (");
+    const char next = type[size + strspn(type + size, " ")];
+    char word[STRICT_NAME_MAX];
+
+    if (!size || size >= sizeof word || (next && (next != '(' || strchr(type, '[')))) return false;
+    (void)snprintf(word, sizeof word, "%.*s", (int)size, type);
+    return sdb__words_contain(words, word);
+}
+
+const char *sdb__standard_type_name(const char *name, const struct integer_range **out_range)
+{
+    static const struct {
+        const char *names, *type;
+        struct integer_range range;
+    } types[] = {
+        {"tinyint int1", "BIGINT", {"TINYINT", INT8_MIN, INT8_MAX}},
+        {"smallint int2 int16 short", "BIGINT", {"SMALLINT", INT16_MIN, INT16_MAX}},
+        {"int4 int32", "BIGINT", {"INT32", INT32_MIN, INT32_MAX}},
+        {"utinyint uint8", "BIGINT", {"UTINYINT", 0, UINT8_MAX}},
+        {"usmallint uint16", "BIGINT", {"USMALLINT", 0, UINT16_MAX}},
+        {"uinteger uint32", "BIGINT", {"UINTEGER", 0, UINT32_MAX}},
+        {"ubigint uint64 uhugeint", "BIGINT", {"UBIGINT", 0, INT64_MAX}},
+        {"long signed int128", "BIGINT", {0}},
+        {"character nchar nvarchar bpchar clob", "TEXT", {0}},
+        {"binary varbinary", "BLOB", {0}},
+        {"float", "DOUBLE", {0}},
+        {"logical", "BOOLEAN", {0}},
+        {"timestamp_us timestamp_ns", "TIMESTAMP", {0}},
+    };
+
+    *out_range = NULL;
+    for (size_t i = 0; i < sizeof types / sizeof *types; i++) {
+        if (!type_is_among(name, types[i].names)) continue;
+        if (types[i].range.name) *out_range = &types[i].range;
+        return types[i].type;
+    }
+    return sdb__name_compare(name, "timestamp(6)") == 0 ? "TIMESTAMP" : name;
+}
+
+bool sdb__standard_column_define(struct column *column)
+{
+    const char *name = sdb__standard_type_name(column->type, &column->range);
+
+    column->converts = true;
+    /* The values of these are checked by the functions or the engine that read them. */
+    if (!*name || type_is_among(name, "geometry geography tag")) {
+        column->affinity = AFFINITY_BLOB;
+        return true;
+    }
+    if (type_is_among(name, serial_names)) name = "INTEGER";
+    if (!sdb__strict_find_alias(name, &column->strict)) return false;
+    column->affinity = (uint8_t)sdb__strict_affinity(column->strict);
+    column->collation = (uint8_t)sdb__strict_collation(column->strict);
+    return true;
+}
+
+static const struct constraint *identity_of(const struct column_definition *column)
+{
+    const struct constraint *c = column->constraints.first;
+
+    while (c && c->kind != CONSTRAINT_IDENTITY) c = c->next;
+    return c;
+}
+
+bool sdb__column_is_numbered(const struct column_definition *column)
+{
+    return identity_of(column) || type_is_among(column->type, serial_names);
+}
+
+static const char *numbering_obstacle(const struct table *table, const struct column *column)
+{
+    if (table->rowid >= 0) return "a table can have only one";
+    if (table->without_rowid || table->spec) return "it needs a row table with rowids";
+    if (column->standard || column->generated) return "it has a default or generated value";
+    if (column->strict.type != STRICT_INT && column->strict.type != STRICT_INTEGER)
+        return "it is not an integer";
+    return NULL;
+}
+
+void sdb__standard_table_number(struct parse *p, struct table *table, const struct definition *d)
+{
+    int place = 0;
+
+    for (const struct column_definition *c = d->columns; c; c = c->next, place++) {
+        const struct constraint *identity = identity_of(c);
+        const char *obstacle = numbering_obstacle(table, &table->columns[place]);
+
+        if (!sdb__column_is_numbered(c)) continue;
+        if (obstacle)
+            sdb__parse_fail(p, SDB_INVALID, c->at, "%s cannot be a SERIAL or identity column: %s",
+                            c->name, obstacle);
+        table->rowid = place;
+        table->autoincrement = true;
+        table->first_number = identity ? identity->expr->value.i : 1;
+        table->is_always_numbered = identity && identity->is_always;
+    }
+}

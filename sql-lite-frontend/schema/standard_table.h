@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * standard_table.h: the type names and the numbered columns of the standard dialect.
+ *
+ * A SERIAL or identity column is the rowid of an AUTOINCREMENT table, whether or not it is the
+ * primary key.
+ */
+#ifndef SDB_SQL_SCHEMA_STANDARD_TABLE_H
+#define SDB_SQL_SCHEMA_STANDARD_TABLE_H
+
+#include "sql-lite-frontend/schema/schema.h"
+
+struct integer_range {
+    const char *name;
+    int64_t min, max;
+};
+
+/*
+ * Returns a name of the same type that sdb__strict_find_alias() knows, or else `name`. *out_range
+ * is NULL unless the type is an integer that does not have all 64-bit values.
+ */
+const char *sdb__standard_type_name(const char *name, const struct integer_range **out_range);
+/* Gives a column its declared type. False: the rules of STRICT tables must decide. */
+bool sdb__standard_column_define(struct column *column);
+bool sdb__column_is_numbered(const struct column_definition *column);
+/* Makes the numbered column the rowid, if there is one. Call it before the keys are added. */
+void sdb__standard_table_number(struct parse *p, struct table *table, const struct definition *d);
+
+#endif

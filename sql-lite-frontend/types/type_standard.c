@@ -1,0 +1,256 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* type_standard.c: see type_standard.h. */
+#include "sql-lite-frontend/types/type_standard.h"
+
+#include "engine/base/status.h"
+#include "sql-lite-frontend/expr/exprs.h"
+#include "sql-lite-frontend/schema/standard_table.h"
+
+/* ---- exact literals ----------------------------------------------------------------------- */
+
+static bool is_decimal_literal(const struct expr *x)
+{
+    while (x->kind == EXPR_UNARY && (x->op == OP_NEGATE || x->op == OP_PLUS)) x = x->left;
+    return x->kind == EXPR_VALUE && x->value.type == VALUE_REAL && x->is_standard && x->spelling &&
+           !strpbrk(x->spelling, "eE");
+}
+
+static bool is_exact_number(const struct expr *x)
+{
+    const struct strict type = sdb__expr_type(x);
+
+    return is_decimal_literal(x) || expr_is_null_literal(x) ||
+           ((strict_is_integer(type) || type.type == STRICT_DECIMAL) &&
+            !(type.flags & TYPE_UNCERTAIN));
+}
+
+static void make_literal_exact(struct parse *p, struct expr *x)
+{
+    if (!is_decimal_literal(x)) return;
+    sdb__type_promote(&(struct typing){.p = p}, x, strict_of(STRICT_DECIMAL));
+    /* A receiver without types then gets a number, not text. */
+    if (x->strict.type == STRICT_DECIMAL) x->strict.flags = DECIMAL_COMPUTED;
+}
+
+void sdb__standard_literals(struct parse *p, const struct items *list)
+{
+    for (const struct item *i = list->first; i; i = i->next) make_literal_exact(p, i->expr);
+}
+
+/* ---- common types ------------------------------------------------------------------------- */
+
+static unsigned certain_type(const struct expr *x)
+{
+    const struct strict type = sdb__expr_type(x);
+
+    if (type.flags & TYPE_UNCERTAIN || x->kind == EXPR_PARAM) return STRICT_NONE;
+    return type.type == STRICT_INT ? STRICT_INTEGER : type.type;
+}
+
+/* Text beside numbers makes them text in a compound, and becomes a number everywhere else. */
+static struct strict unify_plain_types(struct parse *p, struct expr **const *slots, size_t count,
+                                       bool is_compound)
+{
+    const unsigned numbers = 1U << STRICT_INTEGER | 1U << STRICT_REAL, text = 1U << STRICT_TEXT;
+    unsigned seen = 0;
+    bool is_exact = true;
+    struct strict type;
+
+    for (size_t i = 0; i < count; i++) is_exact = is_exact && is_exact_number(*slots[i]);
+    for (size_t i = 0; i < count; i++) {
+        if (is_exact) make_literal_exact(p, *slots[i]);
+        if (!expr_is_null_literal(*slots[i])) seen |= 1U << certain_type(*slots[i]);
+    }
+    if (!(seen & (seen - 1))) return strict_of(STRICT_NONE);
+    if (is_compound && seen & text) seen &= ~(1U << STRICT_DECIMAL | 1U << STRICT_BOOLEAN);
+    if (seen & ~(numbers | text)) return strict_of(STRICT_NONE);
+    type = strict_of(is_compound && seen & text  ? STRICT_TEXT
+                     : seen & 1U << STRICT_REAL ? STRICT_REAL : STRICT_INTEGER);
+    for (size_t i = 0; i < count; i++) sdb__expr_coerce(p, slots[i], type);
+    return type;
+}
+
+void sdb__standard_columns(struct parse *p, struct select *last)
+{
+    for (unsigned column = 0; column < last->column_count && p->status == SDB_OK; column++) {
+        size_t count = 0;
+        struct expr ***slots = sdb__column_slots(p, last, column, &count);
+        const struct strict type = unify_plain_types(p, slots, count, last->before != NULL);
+
+        if (type.type) sdb__column_set_type(last, column, type);
+    }
+}
+
+static void unify_branches(struct parse *p, struct expr *x)
+{
+    struct expr ***slots = (struct expr ***)sdb__parse_array(p, x->list.count + 1, sizeof *slots);
+    unsigned position = 0;
+    size_t count = 0;
+
+    if (!slots) return;
+    for (struct item *i = x->list.first; i; i = i->next)
+        if (sdb__choice_returns(x, position++)) slots[count++] = &i->expr;
+    if (x->right) slots[count++] = &x->right;
+    (void)unify_plain_types(p, slots, count, false);
+}
+
+/* Text that is compared with a number must be one. */
+static void compare_as_number(struct parse *p, struct expr **at, const struct expr *other)
+{
+    const unsigned type = certain_type(other);
+
+    if ((type == STRICT_INTEGER || type == STRICT_REAL) && certain_type(*at) == STRICT_TEXT)
+        sdb__expr_coerce(p, at, strict_of(type));
+}
+
+static void convert_compared(struct parse *p, struct expr *x)
+{
+    const bool has_results = sdb__expr_is_choice(x);
+
+    if (x->kind == EXPR_BINARY) {
+        compare_as_number(p, &x->left, x->right);
+        compare_as_number(p, &x->right, x->left);
+    }
+    for (struct item *i = x->list.first; i; i = has_results ? i->next->next : i->next)
+        compare_as_number(p, &x->left, i->expr);
+    for (struct item *i = x->list.first; i; i = has_results ? i->next->next : i->next)
+        compare_as_number(p, &i->expr, x->left);
+}
+
+/* ---- before the other rules --------------------------------------------------------------- */
+
+/* floor(n) and the like count as the integers that they are. */
+static void strengthen_integer(struct parse *p, struct expr **at)
+{
+    if (strict_is_weak(sdb__expr_type(*at)) && certain_type(*at) == STRICT_INTEGER)
+        *at = sdb__expr_plain_cast(p, *at, AFFINITY_INTEGER);
+}
+
+static void convert_arithmetic(struct parse *p, struct expr *x)
+{
+    if (x->op == OP_DIV || !is_exact_number(x->left) || !is_exact_number(x->right)) return;
+    make_literal_exact(p, x->left);
+    make_literal_exact(p, x->right);
+    if (x->right->strict.type == STRICT_DECIMAL) strengthen_integer(p, &x->left);
+    if (x->left->strict.type == STRICT_DECIMAL) strengthen_integer(p, &x->right);
+}
+
+static void convert_arguments(const struct typing *t, struct expr *x)
+{
+    struct expr *first = x->list.first->expr;
+
+    if (sdb__expr_calls(x, " abs ceil ceiling floor trunc sum concat concat_ws ") ||
+        (x->function->bind && strcmp(x->function->name, "round") == 0))
+        sdb__standard_literals(t->p, &x->list);
+    if (sdb__expr_calls(x, " group_concat string_agg ") && first->strict.type == STRICT_BOOLEAN)
+        sdb__expr_coerce(t->p, &x->list.first->expr, strict_of(STRICT_TEXT));
+    for (struct item *i = x->list.first; i && sdb__expr_builds_json(x); i = i->next)
+        if (i->expr->strict.type == STRICT_BOOLEAN || i->expr->strict.type == STRICT_DECIMAL)
+            sdb__expr_coerce(t->p, &i->expr, strict_of(STRICT_JSON));
+    if (sdb__expr_calls(x, " sum avg abs ceil ceiling floor trunc sign ") &&
+        certain_type(first) == STRICT_TEXT && !expr_is_text_literal(first))
+        sdb__type_refuse(t, x, "%s() is not defined for TEXT; cast it to a number", x->name);
+    else if (x->function->scalar && sdb__expr_calls(x, " min max "))
+        sdb__type_refuse(t, x, "%s() takes one argument; use least() or greatest()", x->name);
+}
+
+static void make_binary(struct expr *x, enum expr_op op, struct expr *left, struct expr *right)
+{
+    *x = (struct expr){.kind = EXPR_BINARY, .op = (uint8_t)op, .left = left, .right = right,
+                       .is_standard = true, .at = x->at};
+}
+
+void sdb__standard_operands(const struct typing *t, struct expr *x)
+{
+    struct parse *p = t->p;
+    const struct integer_range *range;
+
+    if (sdb__expr_calls(x, " mod "))
+        make_binary(x, OP_REM, x->list.first->expr, x->list.last->expr);
+    if (x->op == OP_NEGATE && !sdb__expr_is_literal(x) && certain_type(x->left) == STRICT_INTEGER)
+        make_binary(x, OP_SUB, sdb__expr_constant(p, value_int(0)), x->left); /* may overflow */
+    if (p->status != SDB_OK) return;
+    if (expr_is_standard_arithmetic(x)) {
+        convert_arithmetic(p, x);
+    } else if (x->kind == EXPR_CAST) {
+        if (x->name) x->name = sdb__standard_type_name(x->name, &range);
+        if (x->affinity == AFFINITY_TEXT) make_literal_exact(p, x->left);
+    } else if (x->op == OP_CONCAT) {
+        make_literal_exact(p, x->left);
+        make_literal_exact(p, x->right);
+    } else if (x->left && (x->list.first || (x->op >= OP_EQ && x->op <= OP_IS_NOT))) {
+        convert_compared(p, x);
+    } else if (x->kind == EXPR_CALL && x->function && x->list.first) {
+        convert_arguments(t, x);
+    }
+    if (p->status == SDB_OK && sdb__expr_is_choice(x)) unify_branches(p, x);
+}
+
+/* ---- after them --------------------------------------------------------------------------- */
+
+/* (value, minimum, maximum, type). Without the type, a value outside the range gives NULL. */
+static sdb_status check_integer_range(const struct call *call, const struct value *const *args,
+                                      unsigned count, struct value *out)
+{
+    (void)call;
+    *out = *args[0];
+    if (out->type != VALUE_INT || (out->i >= args[1]->i && out->i <= args[2]->i)) return SDB_OK;
+    *out = value_null();
+    if (count < 4) return SDB_OK;
+    return FAIL(SDB_INVALID, "%lld is out of range for %.*s", (long long)args[0]->i,
+                (int)args[3]->size, (const char *)args[3]->data);
+}
+
+static void limit_to_range(struct parse *p, struct expr *x, const struct integer_range *range,
+                           bool may_fail)
+{
+    static const struct function f = {.name = "CHECK_RANGE", 3, 4, PURE, check_integer_range};
+    const struct value bounds[] = {value_int(range->min), value_int(range->max),
+                                   value_text(range->name, strlen(range->name))};
+    struct expr *call = sdb__expr_internal_call(p, &f, sdb__expr_clone(p, x), x->strict);
+
+    for (int i = 0; i < 2 + may_fail && p->status == SDB_OK; i++)
+        call->list =
+            sdb__parse_add(p, call->list, sdb__expr_constant(p, bounds[i]), (struct token){0});
+    call = sdb__expr_plain_cast(p, call, AFFINITY_INTEGER);
+    if (p->status == SDB_OK) *x = *call;
+}
+
+static bool is_predicate(const struct expr *x)
+{
+    return x->kind == EXPR_IN || x->kind == EXPR_EXISTS ||
+           (x->op >= OP_AND && x->op <= OP_IS_NOT) ||
+           (x->op >= OP_IS_NULL && x->op <= OP_IS_FALSE) ||
+           x->function == &sdb__function_exact_like ||
+           sdb__expr_calls(x, " ilike glob regexp json_valid ");
+}
+
+void sdb__standard_result(const struct typing *t, struct expr *x, const struct expr *written)
+{
+    const struct integer_range *range = NULL;
+
+    if (t->p->status != SDB_OK) return;
+    if (written->kind == EXPR_CAST && written->name)
+        (void)sdb__standard_type_name(written->name, &range);
+    if (range) limit_to_range(t->p, x, range, written->op != OP_TRY_CAST);
+    if (x->strict.type) return;
+    if (is_predicate(x)) {
+        x->strict = strict_of(STRICT_BOOLEAN);
+    } else if (x->op == OP_DIV) {
+        x->strict = strict_of(STRICT_REAL);
+    } else if (sdb__expr_calls(x, " current_date current_time current_timestamp date ")) {
+        sdb__type_promote(t, x, strict_of(STRICT_DATE));
+    }
+}
+
+void sdb__standard_assignment(struct parse *p, struct expr **at, const struct column *column)
+{
+    const struct strict type = column->strict;
+
+    if (!strict_is_integer(type) && type.type != STRICT_TEXT && type.type != STRICT_DECIMAL) return;
+    if (is_decimal_literal(*at)) make_literal_exact(p, *at = sdb__expr_copy(p, *at));
+    /* The column's affinity would make a real of a decimal, and a digit of a BOOLEAN. */
+    if (strict_is_integer(type) ? (*at)->strict.type == STRICT_DECIMAL
+                                : (*at)->strict.type == STRICT_BOOLEAN)
+        sdb__expr_coerce(p, at, type);
+}
