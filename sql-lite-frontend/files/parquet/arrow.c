@@ -29,7 +29,7 @@
 #include "sql-lite-frontend/types/type_vector.h"
 
 enum { BATCH_ROWS = 65536, TEXT_MOST = 1 << 30 /* bytes of text in a batch */ };
-enum { GROWN_ROWS_MAX = 1 << 30 };
+enum { FIRST_ROWS = 16, GROWN_ROWS_MAX = 1 << 30 };
 enum { FLAG_NANOS = 1 << 30 }; /* an internal flag beside those of sdb_stmt_arrow_resume */
 enum { DECIMAL128_MOST = 38 }; /* digits */
 
@@ -38,7 +38,7 @@ static const sdb_allocator *const memory = &sdb__mem_default;
 struct reader {
     sdb_stmt *stmt;
     uint64_t rows, bytes; /* a batch ends at so many rows, or after so many bytes of text */
-    uint64_t capacity;    /* rows of the current batch; more than `rows` if it has grown */
+    uint64_t capacity;    /* rows that the buffers of the current batch can hold */
     unsigned flags;       /* of sdb_stmt_arrow_resume */
     struct arrow_column *columns;
     unsigned count;
@@ -95,17 +95,18 @@ static sdb_status read_vectors(struct reader *r, bool settled, uint64_t *row)
     return status;
 }
 
-/* Doubles a first batch that has no room left, if later rows could still change a type. */
+/* Doubles a full first batch: up to r->rows, or further if later rows could change a type. */
 static sdb_status grow_first_batch(struct reader *r)
 {
     const uint64_t rows = r->capacity;
+    const uint64_t max = rows < r->rows ? r->rows : GROWN_ROWS_MAX;
     bool is_inferred = false;
 
     assert(!r->has_first);
-    for (unsigned i = 0; i < r->count; i++)
+    for (unsigned i = 0; r->flags & SDB_ARROW_INFER_FROM_ALL && i < r->count; i++)
         is_inferred |= sdb__arrow_column_is_inferred(&r->columns[i]);
-    if (!is_inferred || rows >= GROWN_ROWS_MAX) return SDB_OK;
-    r->capacity = 2 * rows < GROWN_ROWS_MAX ? 2 * rows : GROWN_ROWS_MAX;
+    if (rows >= max || (rows >= r->rows && !is_inferred)) return SDB_OK;
+    r->capacity = 2 * rows < max ? 2 * rows : max;
     for (unsigned i = 0; i < r->count; i++)
         TRY(sdb__arrow_column_grow(&r->columns[i], rows, r->capacity));
     return SDB_OK;
@@ -119,16 +120,16 @@ static sdb_status read_rows(struct reader *r, bool settled, uint64_t *out_rows)
 
     if (r->stmt->state == STMT_READY || r->stmt->run.runs != r->run)
         return FAIL(SDB_INVALID, "the statement was reset while its Arrow stream was being read");
-    for (unsigned i = 0; i < r->count; i++) TRY(sdb__arrow_column_begin(&r->columns[i], r->rows));
-    r->capacity = r->rows;
+    r->capacity = settled || r->rows < FIRST_ROWS ? r->rows : FIRST_ROWS;
+    for (unsigned i = 0; i < r->count; i++)
+        TRY(sdb__arrow_column_begin(&r->columns[i], r->capacity));
     while (row < r->capacity && (status = next_row(r)) == SDB_OK) {
         for (unsigned i = 0; i < r->count; i++)
             TRY(sdb__arrow_column_add(&r->columns[i], *sdb__method_column(r->stmt, i), row,
                                       settled));
         row++;
         if (is_full(r)) break;
-        if (row == r->capacity && !settled && r->flags & SDB_ARROW_INFER_FROM_ALL)
-            TRY(grow_first_batch(r));
+        if (row == r->capacity && !settled) TRY(grow_first_batch(r));
         TRY(read_vectors(r, settled, &row));
     }
     r->is_over = status == SDB_END;
