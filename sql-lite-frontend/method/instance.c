@@ -479,7 +479,7 @@ static sdb_status read_declaration(const struct opened *o, struct arena *arena, 
             return FAIL(SDB_INVALID, "virtual tables cannot use computed columns");
         column->standard = NULL;
         column->not_null = false;
-        if (o->registration) column->strict = (struct strict){0};
+        if (o->registration && !o->instance.method->vectors) column->strict = (struct strict){0};
         column->is_hidden = is_hidden[i];
     }
     return SDB_OK;
