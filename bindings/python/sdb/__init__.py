@@ -9,8 +9,10 @@
 The SQL interface is that of the sqlite3 module. See Connection for the rest.
 """
 
-from . import _native
+from . import _exit, _native
 from ._blob import Blob as Blob
+from ._bucket import Bucket as Bucket, ObjectInfo as ObjectInfo
+from ._changes import Change as Change, ChangeStream as ChangeStream, Commit as Commit
 from ._collection import (
     ASCENDING as ASCENDING,
     DESCENDING as DESCENDING,
@@ -40,6 +42,8 @@ from ._errors import (
     Warning as Warning,
 )
 from ._extended_json import ObjectId as ObjectId
+from ._frames import Batch as Batch
+from ._key_cursor import KeyCursor as KeyCursor
 from ._keyspace import Keyspace as Keyspace
 from ._native import (
     Cursor as Cursor,
@@ -47,6 +51,9 @@ from ._native import (
     enable_callback_tracebacks as enable_callback_tracebacks,
 )
 from ._queue import Message as Message, Queue as Queue, QueueStats as QueueStats
+from ._snapshot import Snapshot as Snapshot, SnapshotInfo as SnapshotInfo
+from ._storage import KeyspaceStats as KeyspaceStats
+from ._topic import Record as Record, Topic as Topic
 from ._values import (
     PARSE_COLNAMES as PARSE_COLNAMES,
     PARSE_DECLTYPES as PARSE_DECLTYPES,
@@ -60,6 +67,7 @@ from ._values import (
 from ._vector import vector as vector
 
 __version__ = _native.version
+_exit.install()
 
 # Tracebacks and pickles use the public names.
 for _value in list(globals().values()):

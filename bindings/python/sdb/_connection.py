@@ -6,16 +6,22 @@ import os
 import random
 import re
 import time
+import weakref
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any, Literal, NoReturn, TypeAlias, TypeVar, overload
 
-from . import _ddl, _errors, _frames, _native
+from . import _ddl, _errors, _frame_names, _frames, _native, _services, _storage, _tasks
 from ._blob import Blob
+from ._bucket import Bucket
+from ._changes import ChangeStream
 from ._collection import Collection
 from ._extended_json import encode
 from ._keyspace import Keyspace
 from ._queue import Queue
+from ._snapshot import Snapshot, SnapshotInfo
+from ._tasks import Block, synchronous
+from ._topic import Topic
 from ._values import Duration, check_range, milliseconds, setting_ms
 
 LEGACY_TRANSACTION_CONTROL = -1
@@ -38,6 +44,25 @@ class CypherResult(list[dict[str, Any]]):
     counters: dict[str, int]
 
 
+class Retries:
+    """When and how a transaction is repeated after a conflict."""
+
+    def __init__(self, timeout: Duration) -> None:
+        self._deadline = time.monotonic() + milliseconds(timeout) / 1000
+        self._conflicts = 0
+
+    @property
+    def locks(self) -> bool:
+        return self._conflicts >= _CONCURRENT_ATTEMPTS
+
+    def pause_after(self, conflict: Exception) -> float:
+        """Return the seconds until the next attempt, or raise the conflict after the timeout."""
+        if time.monotonic() >= self._deadline:
+            raise conflict
+        self._conflicts += 1
+        return _jitter.uniform(0, 0.00025 * 2 ** min(self._conflicts, 9))
+
+
 def _refuse_cypher_value(value: object) -> NoReturn:
     raise TypeError(f"a Cypher parameter must be a JSON value, got {value!r}")
 
@@ -58,14 +83,19 @@ class Connection(_native.Connection):
 
     _isolation_level: str | None = ""
     _autocommit: int = LEGACY_TRANSACTION_CONTROL
+    _is_managed = False
 
     def __init__(
         self, database: Path, timeout: float = 5.0, detect_types: int = 0,
         isolation_level: str | None = "", check_same_thread: bool = True, factory: object = None,
         cached_statements: int = 128, uri: bool = False, *,
         autocommit: int = LEGACY_TRANSACTION_CONTROL, native_types: bool = True,
-        file_access: bool = True, key: str | bytes | None = None,
+        file_access: bool = True, key: str | bytes | None = None, dialect: str | None = None,
     ) -> None:
+        if dialect not in (None, "sqlite", "standard"):
+            raise ValueError(f"dialect must be 'sqlite' or 'standard', got {dialect!r}")
+        self._with_tasks: list[Any] = []  # for each open `with db:`, its asyncio task or None
+        self._variable_frames: dict[str, weakref.ref[_native.Cursor]] = {}
         timeout_ms = int(min(max(timeout, 0) * 1000, 2**31 - 1))
         self._open(
             os.fsencode(database), uri, timeout_ms, check_same_thread, cached_statements,
@@ -75,6 +105,8 @@ class Connection(_native.Connection):
         self.text_factory = str
         if key is not None:
             self._unlock(key)
+        if dialect is not None:
+            self._set_dialect(dialect)
         self.isolation_level = isolation_level
         self.autocommit = autocommit
 
@@ -86,6 +118,20 @@ class Connection(_native.Connection):
                 raise ValueError("key must be a passphrase without NUL, or 32 bytes")
             super().execute("PRAGMA key = '" + key.replace("'", "''") + "'").close()
             super().execute("SELECT 1").close()  # this reports a wrong key
+        except BaseException:
+            Connection.close(self)
+            raise
+
+    @property
+    def dialect(self) -> str:
+        """The SQL dialect that is stored in the file: "sqlite" or "standard"."""
+        name: bytes = _services.read(self, "PRAGMA dialect")[0][0]
+        return name.decode()
+
+    def _set_dialect(self, dialect: str) -> None:
+        try:
+            if self.dialect != dialect:  # setting it is a write
+                _services.read(self, f"PRAGMA dialect = {dialect}")
         except BaseException:
             Connection.close(self)
             raise
@@ -137,6 +183,7 @@ class Connection(_native.Connection):
     def _keep_transaction_open(self) -> None:
         if not self.in_transaction and self._autocommit is False:
             super().execute("BEGIN")
+            self._disown()
 
     def _check_no_block(self) -> None:
         if self._blocks:
@@ -148,6 +195,7 @@ class Connection(_native.Connection):
         self._reserve()  # without the overhead of _hold()
         try:
             self._check_no_block()
+            self._check_control()
             if self._autocommit is not True:
                 self._end(sql)
             self._keep_transaction_open()
@@ -156,6 +204,7 @@ class Connection(_native.Connection):
 
     def _before_script(self) -> None:
         if self._autocommit == LEGACY_TRANSACTION_CONTROL and not self._blocks:
+            self._check_control()
             self._end("COMMIT")
 
     def commit(self) -> None:
@@ -168,19 +217,52 @@ class Connection(_native.Connection):
 
     def __enter__(self: C) -> C:
         self._keep_transaction_open()
+        self._with_tasks.append(_tasks.current_task())
+        self._joins_models = True
         return self
 
     def __exit__(self, kind: type[BaseException] | None, *details: object) -> None:
+        task = _tasks.current_task()
+        if task in self._with_tasks:
+            self._with_tasks.remove(task)
+        elif self._with_tasks:  # a generator can leave its block in another task
+            task = self._with_tasks.pop()
+            if self._owner and self._owner.task is task:
+                self._disown()
+        self._set_managed(self._is_managed)
         try:
             self._finish("ROLLBACK" if kind else "COMMIT")
         except self.Error:
             self._finish("ROLLBACK")
             raise
 
+    def _set_managed(self, is_managed: bool) -> None:
+        """Record whether a framework will call commit() or rollback(), as `with db:` does."""
+        self._is_managed = is_managed
+        self._joins_models = is_managed or bool(self._with_tasks)
+
+    def _is_joining(self) -> bool:
+        """Return whether the caller's writes to all models belong in the implicit transaction."""
+        if not self._joins_models or self._begin is None:
+            return False
+        task = _tasks.current_task()
+        return self._is_managed or not task or task in self._with_tasks or None in self._with_tasks
+
+    def _join(self) -> None:
+        """Before a write to another model, begin the transaction that an INSERT would."""
+        if self._is_joining() and not self.in_transaction:
+            _native.Connection.execute(self, "BEGIN IMMEDIATE")
+
+    def _disown(self) -> None:
+        del self._owner  # unlike None, this lets the next task that writes claim the transaction
+
+    def _check_control(self) -> None:
+        if self._owner and not self._is_managed:
+            self._owner.check_control()
+
     # ---- transaction blocks ----
 
-    @contextmanager
-    def transaction(self: C, *, serializable: bool = False, immediate: bool = False) -> Iterator[C]:
+    def transaction(self: C, *, serializable: bool = False, immediate: bool = False) -> Block[C]:
         """Run a `with` block as one transaction over all models. An exception rolls it back.
 
         Blocks of different connections run concurrently. If two write the same row or key, the
@@ -188,8 +270,14 @@ class Connection(_native.Connection):
         changed. With `immediate`, the block takes the write lock first, and others wait.
         A nested block is a savepoint.
         """
+        return Block(lambda: self._transaction(serializable, immediate))
+
+    @contextmanager
+    def _transaction(self: C, serializable: bool, immediate: bool) -> Iterator[C]:
         with self._hold():
-            is_nested = self.in_transaction
+            self._check_control()
+            # Within `with db:`, an open transaction has the write lock, so any option holds.
+            is_nested = self.in_transaction and (self._blocks or not self._holds_implicit_lock())
             if is_nested and not self._blocks and self._autocommit is not False:
                 raise self.ProgrammingError(
                     "a transaction is already open: call commit() or rollback() first"
@@ -198,10 +286,20 @@ class Connection(_native.Connection):
                 raise self.ProgrammingError("a nested transaction cannot have options")
             yield from self._run_block(serializable, immediate)
 
+    def _holds_implicit_lock(self) -> bool:
+        return self._autocommit is not False and self._is_joining()
+
+    @contextmanager
+    def _consistent(self) -> Iterator[object]:
+        """Make several reads see one state."""
+        with self._hold():
+            yield from self._run_block(serializable=False, immediate=False)
+
     @contextmanager
     def _atomic(self) -> Iterator[object]:
         """Make several calls atomic, within any open transaction or else under the write lock."""
         with self._hold():
+            self._join()
             yield from self._run_block(serializable=False, immediate=True)
 
     @contextmanager
@@ -224,10 +322,15 @@ class Connection(_native.Connection):
             elif not savepoint:
                 self._begin_concurrent(bool(serializable))
             self._blocks = depth + 1
+            task = _tasks.current_task()
+            if task and not self._owner:
+                self._owner = _tasks.Owner(task)
             try:
                 yield self
             finally:
                 self._adopt()
+                if self._owner and self._owner.task is task and not self._owner.includes_caller():
+                    self._disown()  # a generator can leave its block in another task
             _native.Connection.execute(self, f"RELEASE {savepoint}" if savepoint else "COMMIT")
         except BaseException:
             if self._is_usable:
@@ -237,6 +340,8 @@ class Connection(_native.Connection):
             raise
         finally:
             self._blocks = depth
+            if self._is_usable and not depth and not self.in_transaction:
+                self._disown()
 
     def run_transaction(
         self: C, function: Callable[[C], T], *, serializable: bool = False, timeout: Duration = 10
@@ -246,42 +351,46 @@ class Connection(_native.Connection):
         After a conflict it is called again, for up to `timeout` seconds. From the fourth attempt
         on, the transaction takes the write lock, so that faster writers cannot starve it.
         """
-        deadline = time.monotonic() + milliseconds(timeout) / 1000
-        attempt = 0
+        synchronous(function)
         with self._hold():
-            is_nested = self.in_transaction  # then only the outer transaction can start over
+            retries = Retries(0 if self.in_transaction else timeout)  # a savepoint cannot retry
             while True:
-                immediate = attempt >= _CONCURRENT_ATTEMPTS
                 try:
-                    with self.transaction(serializable=serializable, immediate=immediate):
-                        return function(self)
-                except _errors.ConflictError:
-                    if is_nested or time.monotonic() >= deadline:
-                        raise
-                time.sleep(_jitter.uniform(0, 0.0005 * 2 ** min(attempt, 8)))
-                attempt += 1
+                    with self.transaction(serializable=serializable, immediate=retries.locks):
+                        return _tasks.finished(function(self))
+                except _errors.ConflictError as conflict:
+                    time.sleep(retries.pause_after(conflict))
 
     # ---- the other models ----
 
     @overload
     def keyspace(
         self, name: str, *, text: Literal[False] = ..., ttl: Duration | None = ...,
-        create: bool = ...,
+        create: bool = ..., engine: str | None = ..., compression: str | None = ...,
+        level: int | None = ..., filter_prefix: int | None = ...,
     ) -> Keyspace[bytes]: ...
 
     @overload
     def keyspace(
-        self, name: str, *, text: Literal[True], ttl: Duration | None = ..., create: bool = ...
+        self, name: str, *, text: Literal[True], ttl: Duration | None = ..., create: bool = ...,
+        engine: str | None = ..., compression: str | None = ...,
+        level: int | None = ..., filter_prefix: int | None = ...,
     ) -> Keyspace[str]: ...
 
     def keyspace(
-        self, name: str, *, text: bool = False, ttl: Duration | None = None, create: bool = True
+        self, name: str, *, text: bool = False, ttl: Duration | None = None, create: bool = True,
+        engine: str | None = None, compression: str | None = None,
+        level: int | None = None, filter_prefix: int | None = None,
     ) -> Keyspace[Any]:
         """Open or create a keyspace. With `text`, it returns str instead of bytes.
 
         `ttl` is stored as the lifetime of values written from now on; 0 means forever.
         A rollback undoes neither that nor the creation.
+
+        `engine` is "btree", "lsm", "lsm-leveled" or "lsm-tiered". `compression` is "none", "lz4"
+        or "zstd", which has a `level`. An existing keyspace must have the options that are given.
         """
+        _storage.require(self, name, create, engine, compression, level, filter_prefix)
         keyspace: Keyspace[Any] = Keyspace(self, name, create, text)
         if ttl is not None:
             keyspace._set_default_ttl(milliseconds(ttl))
@@ -291,14 +400,44 @@ class Connection(_native.Connection):
         """Return the names of the keyspaces, without those that sdb uses itself."""
         return _native.keyspace_names(self)[0]
 
+    def create_snapshot(self, name: str) -> None:
+        """Keep the committed state of the database in its file, under a name."""
+        _native.named_snapshot_set(self, name, True)
+
+    def drop_snapshot(self, name: str) -> None:
+        """Delete a named snapshot, which must not be open."""
+        _native.named_snapshot_set(self, name, False)
+
+    def snapshot(self, name: str) -> Snapshot:
+        """Open a named snapshot for reading."""
+        return Snapshot(self, name)
+
+    def snapshots(self) -> list[SnapshotInfo]:
+        """Describe the named snapshots."""
+        found: list[SnapshotInfo] = []
+        while fields := _native.named_snapshot_next(self, found[-1].name if found else None):
+            found.append(SnapshotInfo(*fields))
+        return found
+
+    def changes(
+        self, keyspace: str | None = None, *, position: int = 0, wait: Duration | None = None,
+        keep_bytes: int = 64 << 20,
+    ) -> ChangeStream:
+        """Iterate over the commits to one keyspace or all, from now or from an earlier `position`.
+
+        Iteration stops after `wait` seconds without a commit, and can then be continued. The stream
+        keeps up to `keep_bytes` of unread log, and raises OperationalError if it loses its place.
+        """
+        return ChangeStream(self, keyspace, position, wait, keep_bytes)
+
     def collection(self, name: str) -> Collection:
         """Return a collection of documents, which need not exist yet."""
         return Collection(self, name)
 
     def list_collection_names(self) -> list[str]:
         """Return the names of the collections."""
-        tables = _native.Cursor(self).execute(
-            "SELECT CAST(name AS BLOB), CAST(sql AS BLOB) FROM main.sqlite_schema "
+        tables = _services.read(
+            self, "SELECT name, sql FROM main.sqlite_schema "
             "WHERE sql LIKE 'CREATE VIRTUAL TABLE%' ORDER BY name"
         )
         return [name.decode() for name, sql in tables
@@ -328,6 +467,40 @@ class Connection(_native.Connection):
         _native.queue_create(self, name, *([options] if any(options) else []))
         return Queue(self, name)
 
+    def topic(
+        self, name: str, *, partitions: int | None = None, max_message_bytes: int | None = None,
+        retention: Duration | None = None, retention_messages: int | None = None,
+        retention_bytes: int | None = None, compact_after: Duration | None = None,
+        tombstone: Duration | None = None,
+    ) -> Topic:
+        """Open or create a topic. Giving any option resets the others to their defaults."""
+        return Topic(
+            self, name, partitions=partitions, max_message_bytes=max_message_bytes,
+            retention_ms=setting_ms(retention) or None, retention_messages=retention_messages,
+            retention_bytes=retention_bytes, compact_after_ms=setting_ms(compact_after) or None,
+            tombstone_ms=setting_ms(tombstone) or None,
+        )
+
+    def bucket(
+        self, name: str, *, versioning: bool | None = None, storage: str | None = None
+    ) -> Bucket:
+        """Open or create a bucket of objects, and change the settings that are given."""
+        return Bucket(self, name, versioning=versioning, storage=storage)
+
+    # ---- data frames ----
+
+    def register(self, name: str, data: Any) -> None:
+        """Let this connection query a DataFrame or an Arrow table in place, as the table `name`."""
+        _frame_names.register(self, name, data)
+
+    def unregister(self, name: str) -> None:
+        """Remove a name of register(), and release its data."""
+        _frame_names.unregister(self, name)
+
+    def sql(self, query: str, parameters: Any = (), /) -> _native.Cursor:
+        """Like execute(), but an unknown table can be a data frame in a variable of the caller."""
+        return _frame_names.execute(self, query, parameters, _frame_names.caller_variables())
+
     def insert_arrow(
         self, table: str, data: Any, *, create: bool = True, columnar: bool = False
     ) -> int:
@@ -344,35 +517,37 @@ class Connection(_native.Connection):
         self, name: str, narg: int, func: Callable[..., Any] | None, *, deterministic: bool = False
     ) -> None:
         """Define an SQL function of `narg` arguments, or of any number for -1. None removes it."""
-        _native.create_function(self, "scalar", name, narg, func, deterministic)
+        _native.create_function(self, "scalar", name, narg, synchronous(func), deterministic)
 
     def create_aggregate(
         self, name: str, n_arg: int, aggregate_class: Callable[[], Any] | None
     ) -> None:
         """Define an aggregate from a class with the methods step and finalize."""
+        synchronous(getattr(aggregate_class, "step", None))
         _native.create_function(self, "aggregate", name, n_arg, aggregate_class, False)
 
     def create_window_function(
         self, name: str, num_params: int, aggregate_class: Callable[[], Any] | None, /
     ) -> None:
         """Define a window function from a class with step, inverse, value and finalize."""
+        synchronous(getattr(aggregate_class, "step", None))
         _native.create_function(self, "window", name, num_params, aggregate_class, False)
 
     def create_collation(self, name: str, callback: Callable[[str, str], int] | None, /) -> None:
         """Define a collation from a function that returns a negative, zero or positive integer."""
-        _native.create_collation(self, name, callback)
+        _native.create_collation(self, name, synchronous(callback))
 
     def set_authorizer(self, authorizer_callback: Callable[..., int] | None) -> None:
         """Have callback(action, what, detail, database, trigger) allow or deny each SQL access."""
-        _native.set_authorizer(self, authorizer_callback)
+        _native.set_authorizer(self, synchronous(authorizer_callback))
 
     def set_progress_handler(self, progress_handler: Callable[[], Any] | None, n: int) -> None:
         """Call a function about every `n` rows. A true result interrupts the statement."""
-        _native.set_progress_handler(self, progress_handler, n)
+        _native.set_progress_handler(self, synchronous(progress_handler), n)
 
     def set_trace_callback(self, trace_callback: Callable[[str], object] | None) -> None:
         """Call a function with the text of each SQL statement that starts."""
-        _native.set_trace_callback(self, trace_callback)
+        _native.set_trace_callback(self, synchronous(trace_callback))
 
     def getlimit(self, category: int, /) -> int:
         """Return the value of an SQLITE_LIMIT_*."""
@@ -392,7 +567,7 @@ class Connection(_native.Connection):
         """Replace the database of `target` with a copy of this one."""
         if progress is not None and not callable(progress):
             raise TypeError("progress argument must be a callable")
-        _native.backup(self, target, name, progress, pages or -1, milliseconds(sleep))
+        _native.backup(self, target, name, synchronous(progress), pages or -1, milliseconds(sleep))
 
     def serialize(self, *, name: str = "main") -> bytes:
         """Return the database as the bytes of an sdb file."""
@@ -414,7 +589,8 @@ def connect(
     check_same_thread: bool = True, factory: Callable[..., Connection] = Connection,
     cached_statements: int = 128, uri: bool = False, *,
     autocommit: int = LEGACY_TRANSACTION_CONTROL, native_types: bool = True,
-    file_access: bool = True, key: str | bytes | None = None, **extra: Any,
+    file_access: bool = True, key: str | bytes | None = None, dialect: str | None = None,
+    **extra: Any,
 ) -> Connection:
     """Open or create a database file, or ":memory:". The arguments are those of sqlite3.connect.
 
@@ -422,6 +598,7 @@ def connect(
     types, such as the DATE columns of a STRICT table, are Python's dates, Decimals and UUIDs.
     Without `file_access`, SQL cannot use COPY, read_csv or the other file functions.
     `key` is the passphrase or the 32-byte key of an encrypted database, and encrypts a new one.
+    `dialect`, "sqlite" or "standard", is stored in the file. By default the file keeps its own.
     """
     for name, value, default in (
         ("timeout", timeout, 5.0),
@@ -434,6 +611,7 @@ def connect(
         ("native_types", native_types, True),
         ("file_access", file_access, True),
         ("key", key, None),
+        ("dialect", dialect, None),
     ):
         if value != default:  # a factory need not accept every option
             extra[name] = value

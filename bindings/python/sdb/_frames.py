@@ -2,29 +2,78 @@
 """Arrow, pandas and Polars, which are imported only when they are used."""
 
 import sys
+from collections.abc import Iterator
 from importlib import import_module
 from types import SimpleNamespace
 from typing import Any
 
-from ._errors import DataError
-from ._native import Cursor, arrow_calendar_column
+from ._errors import DataError, ProgrammingError
+from ._native import Cursor, Handle, arrow_calendar_column, arrow_read, arrow_unread
 
 _MIN_INFERRED_PRECISION = 18
 
 
-def to_arrow(cursor: Cursor) -> Any:
+class Batch:
+    """Some rows of a result, from Cursor.batches(). They can be converted or exported once."""
+
+    def __init__(self, stream: object, rows: int) -> None:
+        self._stream = stream
+        self._rows = rows
+
+    def __len__(self) -> int:
+        return self._rows
+
+    def __arrow_c_stream__(self, requested_schema: object = None) -> object:
+        if stream := arrow_unread(self._stream):
+            return stream
+        raise ProgrammingError("the rows of this batch have already been read")
+
+    def to_arrow(self) -> Any:
+        """Return the rows as a pyarrow.Table."""
+        return to_arrow(self)
+
+    def to_pandas(self) -> Any:
+        """Return the rows as a pandas.DataFrame."""
+        return to_pandas(self)
+
+    def to_polars(self) -> Any:
+        """Return the rows as a polars.DataFrame."""
+        return to_polars(self)
+
+    df = to_pandas
+    pl = to_polars
+
+
+def _exporter(stream: object) -> object:
+    return SimpleNamespace(__arrow_c_stream__=lambda *_, **__: stream)
+
+
+def batches(reader: Handle) -> Iterator[Batch]:
+    while batch := Batch(*arrow_read(reader, 1)):
+        yield batch
+
+
+def to_arrow_reader(reader: Handle) -> Any:
+    kind = import_module("pyarrow").RecordBatchReader
+    schema = kind.from_stream(_exporter(arrow_read(reader, 0)[0])).schema
+    return kind.from_batches(
+        schema, (kind.from_stream(batch).read_next_batch() for batch in batches(reader))
+    )
+
+
+def to_arrow(cursor: Cursor | Batch) -> Any:
     return import_module("pyarrow").table(cursor)
 
 
-def to_polars(cursor: Cursor) -> Any:
+def to_polars(cursor: Cursor | Batch) -> Any:
     polars = import_module("polars")
     stream = cursor.__arrow_c_stream__()
     if (column := arrow_calendar_column(stream)) is not None:  # on which Polars panics
         raise DataError(f"Polars cannot hold the months in column {column}; cast it to TEXT")
-    return polars.DataFrame(SimpleNamespace(__arrow_c_stream__=lambda *_, **__: stream))
+    return polars.DataFrame(_exporter(stream))
 
 
-def to_pandas(cursor: Cursor) -> Any:
+def to_pandas(cursor: Cursor | Batch) -> Any:
     nullable = {import_module("pyarrow").int64(): import_module("pandas").Int64Dtype()}
     table = to_arrow(cursor)
     frame = table.to_pandas()
@@ -51,10 +100,18 @@ def _from_pandas(frame: Any) -> Any:
     return table
 
 
+def _is_pandas(data: object) -> bool:
+    pandas = sys.modules.get("pandas")
+    return pandas is not None and isinstance(data, pandas.DataFrame)
+
+
+def is_frame(data: object) -> bool:
+    return _is_pandas(data) or hasattr(data, "__arrow_c_stream__")
+
+
 def stream_of(data: Any) -> object:
     """Return the capsule of an Arrow stream."""
-    pandas = sys.modules.get("pandas")
-    if pandas and isinstance(data, pandas.DataFrame):
+    if _is_pandas(data):
         data = _from_pandas(data)
     if not hasattr(data, "__arrow_c_stream__"):
         raise TypeError(

@@ -3,11 +3,13 @@
 
 import sys
 import time
-from collections.abc import ItemsView, Iterator, MutableMapping, ValuesView
+from collections.abc import ItemsView, Iterable, Iterator, MutableMapping, ValuesView
 from typing import TYPE_CHECKING, Any, AnyStr
 
-from . import _native
+from . import _merge, _native, _storage
 from ._errors import ProgrammingError
+from ._key_cursor import KeyCursor
+from ._merge import to_bytes
 from ._values import Bytes, Duration, check_range, expiry_after
 
 if TYPE_CHECKING:
@@ -18,18 +20,19 @@ _MAX_BATCH = 1024
 _MISSING = object()
 
 
-def _encode(key: Bytes) -> bytes:
-    return key.encode() if isinstance(key, str) else memoryview(key).tobytes()
-
-
 class Keyspace(_native.Keyspace, MutableMapping[Any, AnyStr]):
     """A persistent mapping in the order of its keys' bytes, from Connection.keyspace().
 
     Keys and values are bytes, or str for their UTF-8. Outside a transaction, each method commits.
     """
 
-    def __init__(self, connection: "Connection", name: str, create: bool, text: bool) -> None:
-        super().__init__(connection, name, create, text)
+    def __init__(
+        self, connection: "Connection", name: str, create: bool, text: bool,
+        snapshot: _native.Handle | None = None,
+    ) -> None:
+        super().__init__(connection, name, create, text, *([snapshot] if snapshot else []))
+        self._is_text = text
+        self._is_in_snapshot = snapshot is not None
         self.connection = connection
         self.name = name
 
@@ -76,6 +79,47 @@ class Keyspace(_native.Keyspace, MutableMapping[Any, AnyStr]):
         """
         limit = sys.maxsize if limit is None else check_range("limit", limit)
         return self._scan(self._bounds(start, stop, prefix), reverse, limit, with_values=True)
+
+    def cursor(
+        self, start: Bytes | None = None, stop: Bytes | None = None, *, prefix: Bytes = b""
+    ) -> KeyCursor[AnyStr]:
+        """Return a cursor that can seek within a range, and move in both directions."""
+        return KeyCursor(self, self._bounds(start, stop, prefix))
+
+    def get_many(self, keys: Iterable[Bytes], default: Any = None) -> list[Any]:
+        """Return the value of each key or `default`, all from one snapshot."""
+        if isinstance(keys, (str, bytes)):
+            raise TypeError("keys must be a collection of keys, not one string")
+        (found, _), flags = self._get_many(tuple(map(to_bytes, keys)))
+        values = map(bytes.decode, found) if self._is_text else iter(found)
+        return [next(values) if is_found else default for is_found in flags]
+
+    def merge(self, key: Bytes, operand: Any, operator: str) -> None:
+        """Combine an operand with a value at commit, so that concurrent merges do not conflict.
+
+        "add" takes an int, "union" a collection of strings, and "append", "max" and "min" a string.
+        """
+        encoded = _merge.encode_operand(operator, operand)
+        self._merge(_merge.OPERATORS[operator], key, encoded)
+
+    def get_counter(self, key: Bytes) -> int:
+        """Return the sum of a key's "add" merges, or 0 if it does not exist."""
+        (found, _), _ = self._get_many((to_bytes(key),))
+        return _merge.decode_counter(found[0]) if found else 0
+
+    def get_set(self, key: Bytes) -> set[Any]:
+        """Return the members of a key's "union" merges, or none if it does not exist."""
+        (found, _), _ = self._get_many((to_bytes(key),))
+        members = _merge.decode_set(found[0]) if found else []
+        return set(map(bytes.decode, members) if self._is_text else members)
+
+    def stats(self) -> _storage.KeyspaceStats:
+        """Describe how the keyspace is stored."""
+        return _storage.stats(self)
+
+    def compact(self) -> None:
+        """Merge an LSM keyspace into one sorted run, under the write lock."""
+        _native.keyspace_compact(self)
 
     def count(
         self, start: Bytes | None = None, stop: Bytes | None = None, *, prefix: Bytes = b""
@@ -128,18 +172,24 @@ class Keyspace(_native.Keyspace, MutableMapping[Any, AnyStr]):
     def _bounds(
         self, start: Bytes | None = None, stop: Bytes | None = None, prefix: Bytes = b""
     ) -> "_native._Range":
-        lower = None if start is None else _encode(start)
-        upper = None if stop is None else _encode(stop)
-        return self, _encode(prefix), lower, upper
+        lower = None if start is None else to_bytes(start)
+        upper = None if stop is None else to_bytes(stop)
+        return self, to_bytes(prefix), lower, upper
 
     def _scan(
         self, bounds: "_native._Range", reverse: bool = False, limit: int = sys.maxsize,
         with_values: bool = False,
     ) -> Iterator[Any]:
-        connection = self.connection
-        snapshot = _native.snapshot_open(connection)
+        snapshot, serial = self._open_view()
         entries = _read_range(bounds, snapshot, reverse, limit, with_values)
-        return entries if snapshot else _within(connection, connection._txn_serial, entries)
+        return entries if serial is None else _within(self.connection, serial, entries)
+
+    def _open_view(self) -> tuple[_native.Handle | None, int | None]:
+        """Return a new snapshot, or the serial of the open transaction, if reading needs either."""
+        if self._is_in_snapshot:
+            return None, None
+        snapshot = _native.snapshot_open(self.connection)
+        return snapshot, None if snapshot else self.connection._txn_serial
 
 
 def _read_range(
@@ -156,7 +206,7 @@ def _read_range(
         yield from zip(batch[::2], batch[1::2]) if with_values else batch
         if not has_more:
             return
-        last = _encode(batch[-width])
+        last = to_bytes(batch[-width])
         lower, upper = (lower, last) if reverse else (last + b"\0", upper)
         limit -= len(batch) // width
         size = min(4 * size, _MAX_BATCH)

@@ -3,14 +3,16 @@
 
 import enum
 import time
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
-from . import _native
+from . import _native, _waiting
 from ._errors import ProgrammingError
 from ._values import Bytes, Duration, check_range, milliseconds, setting_ms
 
+if TYPE_CHECKING:
+    from ._connection import Connection
+
 _BACKOFF = 2**64 - 1
-_WAIT_SLICE_MS = 50  # between slices, signal handlers and other users of the connection can run
 
 
 class _Change(enum.IntEnum):
@@ -46,7 +48,7 @@ class Queue:
     if the message was already settled, has expired or was delivered again.
     """
 
-    def __init__(self, connection: _native.Connection, name: str) -> None:
+    def __init__(self, connection: "Connection", name: str) -> None:
         self._connection = connection
         self.name = name
 
@@ -67,22 +69,39 @@ class Queue:
         self, max: int = 1, *, visibility: Duration | None = None, wait: Duration = 0
     ) -> list[Message]:
         """Lease up to `max` messages. If none is ready, wait up to `wait` seconds for one."""
-        if wait and self._connection.in_transaction:
-            raise ProgrammingError("cannot wait within a transaction, which sees no new messages")
-        deadline = time.monotonic() + milliseconds(wait) / 1000
-        while True:
-            found = _native.queue_receive(
-                self._connection, self.name, check_range("max", max, 1), setting_ms(visibility)
-            )
-            if found or not self._wait_until(deadline):
-                return [Message(*fields) for fields in found]
+        found = self._receive_now(max, visibility, bool(wait))
+        if found or not wait:
+            return found
+        watcher, _ = _native.watcher_open(self._connection)
+        for timeout_ms in _waiting.slices(wait):
+            if not _native.queue_wait(watcher, self.name, timeout_ms):
+                continue
+            if self._connection.in_transaction:  # another thread's, which must not get the lease
+                time.sleep(timeout_ms / 1000)
+                continue
+            with self._connection._hold():
+                if not self._connection.in_transaction:
+                    found = self._receive_now(max, visibility, True)
+            if found:
+                break
+        return found
 
-    def _wait_until(self, deadline: float) -> bool:
-        while (left := deadline - time.monotonic()) > 0:
-            slice_ms = min(milliseconds(left), _WAIT_SLICE_MS)
-            if _native.queue_wait(self._connection, self.name, slice_ms):
-                return True
-        return False
+    def _receive_now(self, max: int, visibility: Duration | None, waits: bool) -> list[Message]:
+        connection = self._connection
+        with connection._hold():
+            was_open = connection.in_transaction
+            found = []
+            if not (waits and was_open) or connection._joins_models:
+                found = _native.queue_receive(
+                    connection, self.name, check_range("max", max, 1), setting_ms(visibility)
+                )
+            if waits and was_open and not found:
+                raise ProgrammingError(
+                    "cannot wait within a transaction, which sees no new messages"
+                )
+            if not was_open and not found:
+                connection._end("COMMIT")  # that of `with db:` would keep senders out
+        return [Message(*fields) for fields in found]
 
     def ack(self, message: Message | str) -> None:
         """Delete a message that has been processed."""

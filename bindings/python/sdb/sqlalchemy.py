@@ -40,6 +40,12 @@ class _Numeric(types.Numeric):
         return convert
 
 
+def _pad_fraction(text: str) -> str:
+    """A typed column drops trailing zeros, and SQLAlchemy 1.4 reads ".5" as 5 microseconds."""
+    seconds, _, fraction = text.partition(".")
+    return f"{seconds}.{fraction:0<6.6}" if fraction.isdigit() else text
+
+
 class _TypedTime(types.TypeEngine):
     """Binds the text that SQLite's dialect writes for a date or a time, with its SQL type."""
 
@@ -51,6 +57,12 @@ class _TypedTime(types.TypeEngine):
             return write  # the driver adapts the value, or SQL may be unable to read the format
         kind = self.sql_type
         return lambda value: None if value is None else _values.TypedText.of(kind, write(value))
+
+    def result_processor(self, dialect: Any, coltype: Any) -> Any:
+        read = super().result_processor(dialect, coltype)
+        if not read or self._storage_format != type(self)._storage_format:
+            return read
+        return lambda value: read(_pad_fraction(value) if isinstance(value, str) else value)
 
 
 class _Date(_TypedTime, _SQLITE_TYPES[types.Date]):  # type: ignore[misc,valid-type]
@@ -163,9 +175,30 @@ class Dialect(SQLiteDialect_pysqlite):
         return pool.QueuePool if cls._is_url_file_db(url) else super().get_pool_class(url)
 
     def create_connect_args(self, url: Any) -> tuple[list[str], dict[str, Any]]:
-        arguments, options = super().create_connect_args(url)
+        arguments, options = super().create_connect_args(url.difference_update_query(["dialect"]))
+        if "dialect" in url.query:
+            options["dialect"] = url.query["dialect"]
         options.setdefault("check_same_thread", not self._is_url_file_db(url))
         return arguments, {**options, "native_types": False}  # SQLAlchemy's types parse text
+
+    @classmethod
+    def get_async_dialect_cls(cls, url: Any) -> Any:
+        return importlib.import_module("sdb._sqlalchemy_async").AsyncDialect
+
+    def initialize(self, connection: Any) -> None:
+        super().initialize(connection)
+        self.div_is_floordiv = connection.exec_driver_sql("PRAGMA dialect").scalar() == "sqlite"
+
+    def do_begin(self, connection: Any) -> None:
+        connection._set_managed(True)
+
+    def do_commit(self, connection: Any) -> None:
+        super().do_commit(connection)
+        connection._set_managed(False)
+
+    def do_rollback(self, connection: Any) -> None:
+        super().do_rollback(connection)
+        connection._set_managed(False)
 
     def do_savepoint(self, connection: Any, name: str) -> None:
         # Without an outer transaction, releasing the savepoint would commit.
@@ -244,4 +277,5 @@ def _with_method(index: dict[str, Any], sql: str) -> dict[str, Any]:
 
 # An installed wheel also declares these as entry points.
 registry.register("sdb", __name__, "Dialect")
+registry.register("sdb.asyncio", "sdb._sqlalchemy_async", "AsyncDialect")
 registry.register("sqlite.sdb", __name__, "Dialect")

@@ -7,7 +7,7 @@
  *
  * Invariants:
  *   I1 The library is called only between connection_enter and connection_leave. One thread at a
- *      time is inside, and the connection cannot close meanwhile.
+ *      time is inside, and the connection cannot close meanwhile. py_watcher.c is the exception.
  *   I2 Every library object that outlives a call is a `struct resource` of its connection. Closing
  *      the connection releases it and clears its owner's pointer.
  *   I3 The owner of a resource keeps the Connection object alive, even while a cycle is collected.
@@ -23,6 +23,7 @@
 #include <Python.h>
 
 #include <semaphore.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <structmember.h>
@@ -44,14 +45,18 @@ extern struct module_state {
     PyTypeObject *connection_type, *cursor_type, *handle_type, *keyspace_type, *row_type;
     PyObject *programming_error, *operational_error, *make_error; /* of sdb._errors */
     PyObject *adapt_parameter, *adapt_result, *describe, *expiry_after; /* of sdb._values */
+    PyObject *claim;                                                    /* of sdb._tasks */
+    struct connection *connections; /* all that exist */
+    unsigned long exiting_thread;   /* 0 until the program has ended (py_exit.c) */
     bool adapts_base_types, prints_callback_errors;
     unsigned forks;
 } module;
 
 extern PyType_Spec connection_spec, cursor_spec, handle_spec, keyspace_spec, row_spec;
 extern PyMethodDef arrow_functions[], blob_functions[], callback_functions[], copy_functions[],
-    cypher_functions[], document_functions[], function_functions[], queue_functions[],
-    range_functions[];
+    cypher_functions[], document_functions[], exit_functions[], function_functions[],
+    queue_functions[], range_functions[], snapshot_functions[], storage_functions[],
+    watcher_functions[];
 
 /* The last step of every tp_dealloc. */
 void object_free(void *object);
@@ -91,6 +96,7 @@ struct callback {
 
 typedef struct connection {
     PyObject_HEAD
+    struct connection *next, **link; /* in module.connections */
     sqlite3 *db;    /* NULL if it is closed */
     unsigned epoch; /* changes when the main database is replaced; 0 before __init__ */
     unsigned forks; /* module.forks when is_inherited was determined */
@@ -103,6 +109,7 @@ typedef struct connection {
     unsigned reservations; /* the holder keeps the lock between calls, for a transaction block */
     bool is_restricted; /* a callback is running that must not use the connection */
     sem_t handoff;
+    unsigned watchers; /* threads that wait for an event, without the lock */
 
     struct resource *resources;
     bool has_orphans;
@@ -112,12 +119,15 @@ typedef struct connection {
 
     PyObject *begin;     /* the SQL that opens an implicit transaction, or None */
     unsigned blocks;     /* open `with transaction()` blocks */
+    bool joins_models;   /* a write to another model first calls Connection._join */
+    PyObject *owner;     /* of the transaction: a _tasks.Owner, None for no task, NULL if unknown */
     unsigned long txn_serial; /* changes after a transaction ends, and when the connection closes */
 
     struct callback *callbacks;
     PyObject *authorizer, *tracer, *progress;
     int progress_steps, progress_left;
     uint64_t signal_check_ms;
+    atomic_bool is_cancelled; /* interrupts running statements until it is cleared */
     PyThreadState **late_release; /* see statement_step */
     PyObject *callback_error;     /* the cause of the next error */
     bool raises_callback_error;   /* it replaces that error instead */
@@ -140,6 +150,12 @@ bool connection_in_transaction(const Connection *c);
 bool connection_lock(Connection *c);
 bool connection_enter(Connection *c);
 void connection_leave(Connection *c);
+/* Gives the open transaction to the current asyncio task, unless it has an owner. */
+bool connection_claim(Connection *c);
+/* No other thread may be inside the connection. */
+void connection_close_database(Connection *self);
+/* Never returns in a daemon thread once the program has ended (py_exit.c). */
+void stop_if_exiting(void);
 /* Ends a reservation, from any thread. */
 void connection_unreserve(Connection *c);
 /* Raises the connection's last error unless `code` is SQLITE_OK. */
@@ -147,6 +163,8 @@ bool connection_check(Connection *c, int code);
 void raise_error(int code, const char *message);
 /* bridge_call without the GIL. It enters the connection. A negative result has raised. */
 sdb_status connection_call(Connection *c, enum bridge_use use, bridge_fn fn, void *context);
+/* The same for a definition, which like CREATE TABLE begins no implicit transaction. */
+sdb_status connection_define(Connection *c, enum bridge_use use, bridge_fn fn, void *context);
 
 void resource_add(Connection *c, struct resource *resource, struct resource **owner);
 void resource_release(struct resource *resource); /* accepts NULL */
@@ -255,6 +273,7 @@ typedef struct {
     Connection *connection;
     struct resource *statement; /* between calls: on the next row to return, or NULL */
     PyObject *sql, *description, *converters, *row_factory, *weak_references;
+    PyObject *exported; /* the capsule of arrow_export, which has the remaining rows */
     long long rowcount, lastrowid;
     int arraysize;
     bool has_lastrowid, is_closed, is_busy;
@@ -267,13 +286,18 @@ PyObject *cursor_executescript(Cursor *self, PyObject *const *args, Py_ssize_t c
 PyObject *row_new(PyTypeObject *type, const Cursor *cursor, PyObject *values);
 /* Reads the remaining rows into an "arrow_array_stream" capsule. */
 PyObject *arrow_export(Connection *c, sqlite3_stmt *stmt);
+/* Returns another stream of an export. Each batch goes to the stream that reads it first. */
+PyObject *arrow_share(PyObject *capsule);
+/* Moves *statement into a new handle, from which arrow_read takes up to `rows` rows at a time. */
+PyObject *arrow_open_reader(Connection *c, struct resource **statement, uint64_t rows);
 
-/* ---- keyspaces (py_keyspace.c) ------------------------------------------------------------- */
+/* ---- keyspaces (py_keyspace.c, py_snapshot.c) ---------------------------------------------- */
 
 typedef struct {
     PyObject_HEAD
     Connection *connection;
     sdb_keyspace *keyspace;
+    Handle *snapshot; /* the named snapshot that it belongs to, or NULL */
     unsigned epoch; /* the connection's, for which `keyspace` is valid */
     bool is_text;
 } Keyspace;
@@ -281,5 +305,9 @@ typedef struct {
 bool keyspace_enter(const Keyspace *self);
 /* connection_call that also raises if SDB_NOTFOUND is due to a dropped keyspace. */
 sdb_status keyspace_call(const Keyspace *self, enum bridge_use use, bridge_fn fn, void *context);
+/* connection_call on an open named snapshot. The scope has no `sql`, and writes are refused. */
+sdb_status snapshot_call(Handle *snapshot, enum bridge_use use, bridge_fn fn, void *context);
+/* Raises if sdb uses the name itself. */
+bool keyspace_check_name(const char *name);
 
 #endif

@@ -90,7 +90,7 @@ static int on_progress(void *context)
         *c->late_release = PyEval_SaveThread();
         c->late_release = NULL;
     }
-    if (signal_has_raised(c)) return 1;
+    if (c->is_cancelled || signal_has_raised(c)) return 1;
     if (!c->progress) return 0;
     c->progress_left -= POLL_STEPS;
     if (c->progress_left > 0) return 0;

@@ -20,6 +20,10 @@ static PyObject *connection_new(PyTypeObject *type, PyObject *Py_UNUSED(args),
     Connection *self = (Connection *)PyType_GenericAlloc(type, 0);
 
     if (!self) return NULL;
+    self->next = module.connections;
+    if (self->next) self->next->link = &self->next;
+    self->link = &module.connections;
+    module.connections = self;
     self->forks = module.forks;
     (void)sem_init(&self->handoff, 0, 0);
     self->statements = PyDict_New();
@@ -27,7 +31,7 @@ static PyObject *connection_new(PyTypeObject *type, PyObject *Py_UNUSED(args),
     return (PyObject *)self;
 }
 
-static void close_database(Connection *self)
+void connection_close_database(Connection *self)
 {
     sqlite3 *db = self->db;
 
@@ -46,7 +50,7 @@ static bool lock_and_close(Connection *self)
         connection_leave(self);
         return misuse("cannot close a connection from within one of its calls");
     }
-    close_database(self);
+    connection_close_database(self);
     return true;
 }
 
@@ -92,6 +96,7 @@ static PyObject *connection_close(Connection *self, PyObject *Py_UNUSED(args))
 static int connection_traverse(Connection *self, visitproc visit, void *arg)
 {
     Py_VISIT(Py_TYPE((PyObject *)self));
+    Py_VISIT(self->owner);
     Py_VISIT(self->row_factory);
     Py_VISIT(self->text_factory);
     Py_VISIT(self->authorizer);
@@ -104,6 +109,7 @@ static int connection_traverse(Connection *self, visitproc visit, void *arg)
 
 static int connection_clear(Connection *self)
 {
+    Py_CLEAR(self->owner);
     Py_CLEAR(self->row_factory);
     Py_CLEAR(self->text_factory);
     Py_CLEAR(self->authorizer);
@@ -117,8 +123,10 @@ static int connection_clear(Connection *self)
 static void connection_dealloc(Connection *self)
 {
     PyObject_GC_UnTrack(self);
+    *self->link = self->next;
+    if (self->next) self->next->link = self->link;
     if (!connection_is_inherited(self)) { /* otherwise its state may be half-updated */
-        close_database(self);
+        connection_close_database(self);
         Py_CLEAR(self->statements);
     }
     connection_clear(self);
@@ -195,7 +203,7 @@ static PyObject *connection_begin_concurrent(Connection *self, PyObject *is_seri
 
     if (!connection_enter(self)) return NULL;
     WITHOUT_GIL(code = bridge_begin_concurrent(self->db, is_serializable == Py_True));
-    ok = connection_check(self, code);
+    ok = connection_check(self, code) && connection_claim(self);
     connection_leave(self);
     return none_if(ok);
 }
@@ -226,6 +234,13 @@ static PyObject *connection_interrupt(Connection *self, PyObject *Py_UNUSED(args
 {
     if (!connection_check_open(self)) return NULL;
     sqlite3_interrupt(self->db);
+    return Py_NewRef(Py_None);
+}
+
+/* Unlike interrupt(), this leaves the connection's idle cursors usable. Any thread may call it. */
+static PyObject *connection_set_cancelled(Connection *self, PyObject *flag)
+{
+    self->is_cancelled = flag == Py_True;
     return Py_NewRef(Py_None);
 }
 
@@ -294,6 +309,7 @@ static PyMethodDef connection_methods[] = {
     {"_reserve", METHOD(connection_reserve), METH_NOARGS, NULL},
     {"_adopt", METHOD(connection_adopt), METH_NOARGS, NULL},
     {"_unreserve", METHOD(connection_end_reservation), METH_NOARGS, NULL},
+    {"_set_cancelled", METHOD(connection_set_cancelled), METH_O, NULL},
     {"close", METHOD(connection_close), METH_NOARGS,
      "Close the connection. An open transaction is rolled back."},
     {"cursor", METHOD(connection_cursor), METH_VARARGS | METH_KEYWORDS,
@@ -322,6 +338,8 @@ static PyMemberDef connection_members[] = {
      "Converts the bytes of a TEXT value. The default is str."},
     {"_begin", T_OBJECT, offsetof(Connection, begin), 0, NULL},
     {"_blocks", T_UINT, offsetof(Connection, blocks), 0, NULL},
+    {"_joins_models", T_BOOL, offsetof(Connection, joins_models), 0, NULL},
+    {"_owner", T_OBJECT, offsetof(Connection, owner), 0, NULL},
     {"_txn_serial", T_ULONG, offsetof(Connection, txn_serial), READONLY, NULL},
     {0},
 };

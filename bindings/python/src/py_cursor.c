@@ -75,6 +75,7 @@ static PyObject *cursor_close(Cursor *self, PyObject *Py_UNUSED(args))
     ok = connection_check_open(self->connection) && check_idle(self);
     if (ok) {
         self->is_closed = true;
+        Py_CLEAR(self->exported);
         resource_release(self->statement);
     }
     connection_leave(self->connection);
@@ -104,6 +105,7 @@ static void cursor_dealloc(Cursor *self)
     resource_abandon(self->connection, self->statement);
     cursor_clear(self);
     Py_CLEAR(self->sql);
+    Py_CLEAR(self->exported);
     Py_CLEAR(self->description);
     Py_CLEAR(self->connection);
     object_free(self);
@@ -129,6 +131,7 @@ static struct statement *start(Cursor *self, PyObject *sql)
     resource_release(self->statement);
     Py_CLEAR(self->description);
     Py_CLEAR(self->converters);
+    Py_CLEAR(self->exported);
     self->rowcount = -1;
     replace_reference(&self->sql, Py_NewRef(sql));
     return statement_take(self->connection, sql, &self->statement);
@@ -150,15 +153,18 @@ PyObject *cursor_execute(Cursor *self, PyObject *const *args, Py_ssize_t count)
 {
     Connection *c = self->connection;
     int code = SQLITE_ERROR;
+    bool ok, was_in_transaction;
     struct statement *s;
-    bool ok;
 
     if (!check_arguments("execute(sql, parameters=())", args, count, 1, 2) || !cursor_enter(self))
         return NULL;
+    was_in_transaction = connection_in_transaction(c);
     s = start(self, args[0]);
     if (s && bind_parameters(c, s->stmt, count > 1 ? args[1] : NULL) && begin_implicitly(c, s))
         code = statement_step(c, s->stmt, true);
     ok = code != SQLITE_ERROR && statement_describe(c, s);
+    if (ok && !c->owner && (!was_in_transaction || !sqlite3_stmt_readonly(s->stmt)))
+        ok = connection_claim(c);
     if (ok) {
         self->description = Py_XNewRef(s->description);
         self->converters = Py_XNewRef(s->converters);
@@ -180,7 +186,8 @@ static bool execute_row(Cursor *self, PyObject *parameters, bool is_first)
     if (!connection_enter(c)) return false;
     s = statement_of(self);
     if (!s) misuse("the connection was reopened during executemany()");
-    else if (bind_parameters(c, s->stmt, parameters) && begin_implicitly(c, s))
+    else if (bind_parameters(c, s->stmt, parameters) && begin_implicitly(c, s) &&
+             connection_claim(c))
         code = statement_step(c, s->stmt, is_first || !bridge_writing_txn(c->db));
     while (code == SQLITE_ROW) code = statement_step(c, s->stmt, false);
     if (code == SQLITE_DONE && s->is_dml) self->rowcount += sqlite3_changes64(c->db);
@@ -225,7 +232,7 @@ PyObject *cursor_executescript(Cursor *self, PyObject *const *args, Py_ssize_t c
         return NULL;
     resource_release(self->statement);
     ready = PyObject_CallMethod((PyObject *)self->connection, "_before_script", NULL);
-    ok = ready && script_run(self->connection, text);
+    ok = ready && script_run(self->connection, text) && connection_claim(self->connection);
     Py_XDECREF(ready);
     cursor_leave(self);
     return ok ? Py_NewRef((PyObject *)self) : NULL;
@@ -303,7 +310,17 @@ static PyObject *cursor_fetchall(Cursor *self, PyObject *Py_UNUSED(args))
     return fetch_rows(self, -1);
 }
 
-/* The interface allows a producer to ignore the requested schema. */
+/* A statement that has ended is taken again, for the types of its columns. */
+static bool take_result(Cursor *self)
+{
+    if (!self->description) return misuse("the cursor has no result: execute a query first");
+    return self->statement || statement_take(self->connection, self->sql, &self->statement);
+}
+
+/*
+ * The interface allows a producer to ignore the requested schema. Some consumers request one stream
+ * for the schema and another for the rows, so the cursor keeps the batches until they are read.
+ */
 static PyObject *cursor_arrow_stream(Cursor *self, PyObject *args, PyObject *keywords)
 {
     static const char *names[] = {"requested_schema", NULL};
@@ -312,9 +329,9 @@ static PyObject *cursor_arrow_stream(Cursor *self, PyObject *args, PyObject *key
     if (!PyArg_ParseTupleAndKeywords(args, keywords, "|O", (char **)names, &schema) ||
         !cursor_enter(self))
         return NULL;
-    if (!self->description) misuse("the cursor has no result: execute a query first");
-    else if (self->statement || statement_take(self->connection, self->sql, &self->statement))
-        capsule = arrow_export(self->connection, statement_of(self)->stmt);
+    if (!self->exported && take_result(self))
+        self->exported = arrow_export(self->connection, statement_of(self)->stmt);
+    if (self->exported) capsule = arrow_share(self->exported);
     resource_release(self->statement);
     cursor_leave(self);
     return capsule;
@@ -342,6 +359,36 @@ static PyObject *cursor_to_pandas(PyObject *self, PyObject *Py_UNUSED(args))
 static PyObject *cursor_to_polars(PyObject *self, PyObject *Py_UNUSED(args))
 {
     return to_frame(self, "to_polars");
+}
+
+static PyObject *read_in_batches(Cursor *self, PyObject *args, PyObject *keywords,
+                                 const char *function)
+{
+    enum { DEFAULT_ROWS = 65536 };
+    static const char *names[] = {"size", NULL};
+    PyObject *reader = NULL, *result;
+    int size = DEFAULT_ROWS;
+
+    if (!PyArg_ParseTupleAndKeywords(args, keywords, "|i", (char **)names, &size)) return NULL;
+    if (size < 1) return PyErr_Format(PyExc_ValueError, "size must be positive, got %d", size);
+    if (!cursor_enter(self)) return NULL;
+    if (take_result(self))
+        reader = arrow_open_reader(self->connection, &self->statement, (uint64_t)size);
+    resource_release(self->statement);
+    cursor_leave(self);
+    result = reader ? to_frame(reader, function) : NULL;
+    Py_XDECREF(reader);
+    return result;
+}
+
+static PyObject *cursor_batches(Cursor *self, PyObject *args, PyObject *keywords)
+{
+    return read_in_batches(self, args, keywords, "batches");
+}
+
+static PyObject *cursor_to_arrow_reader(Cursor *self, PyObject *args, PyObject *keywords)
+{
+    return read_in_batches(self, args, keywords, "to_arrow_reader");
 }
 
 static PyObject *ignore_hint(PyObject *Py_UNUSED(self), PyObject *Py_UNUSED(args))
@@ -374,6 +421,14 @@ static PyMethodDef cursor_methods[] = {
      "Return the remaining rows as a pandas.DataFrame. This needs pyarrow."},
     {"to_polars", cursor_to_polars, METH_NOARGS,
      "Return the remaining rows as a polars.DataFrame."},
+    {"df", cursor_to_pandas, METH_NOARGS, "The same as to_pandas()."},
+    {"pl", cursor_to_polars, METH_NOARGS, "The same as to_polars()."},
+    {"batches", METHOD(cursor_batches), METH_VARARGS | METH_KEYWORDS,
+     "batches($self, /, size=65536)\n--\n\n"
+     "Iterate over the remaining rows as sdb.Batch objects, which are computed on demand."},
+    {"to_arrow_reader", METHOD(cursor_to_arrow_reader), METH_VARARGS | METH_KEYWORDS,
+     "to_arrow_reader($self, /, size=65536)\n--\n\n"
+     "Return the same batches as a pyarrow.RecordBatchReader."},
     {"close", METHOD(cursor_close), METH_NOARGS, "End the statement and close the cursor."},
     {"setinputsizes", ignore_hint, METH_O, "Do nothing, as DB-API allows."},
     {"setoutputsize", ignore_hint, METH_VARARGS, "Do nothing, as DB-API allows."},

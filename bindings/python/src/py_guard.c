@@ -91,6 +91,7 @@ bool connection_lock(Connection *c)
 {
     const unsigned long thread = PyThread_get_thread_ident();
 
+    if (module.exiting_thread && !(c->depth && c->holder == thread)) stop_if_exiting();
     if (!check_process(c)) return false;
     if (c->creator && c->creator != thread)
         return misuse("a connection can only be used in the thread that created it: open one for "
@@ -111,10 +112,38 @@ bool connection_lock(Connection *c)
     return true;
 }
 
+static bool call_method(PyObject *object, const char *name)
+{
+    PyObject *result = PyObject_CallMethod(object, name, NULL);
+
+    Py_XDECREF(result);
+    return result != NULL;
+}
+
+bool connection_claim(Connection *c)
+{
+    assert(c->depth > 0);
+    if (c->owner || !connection_in_transaction(c)) return true;
+    replace_reference(&c->owner, PyObject_CallNoArgs(module.claim));
+    return c->owner != NULL;
+}
+
+/* The transaction of a task that has finished passes to the next one that writes. */
+static bool check_task(Connection *c)
+{
+    PyObject *is_owned;
+
+    if (!c->owner || c->owner == Py_None || c->depth > 1) return true;
+    is_owned = PyObject_CallMethod(c->owner, "admit", NULL);
+    if (is_owned == Py_False) Py_CLEAR(c->owner);
+    Py_XDECREF(is_owned);
+    return is_owned != NULL;
+}
+
 bool connection_enter(Connection *c)
 {
     if (!connection_lock(c)) return false;
-    if (connection_check_open(c)) {
+    if (connection_check_open(c) && check_task(c)) {
         if (!c->blocks || connection_in_transaction(c)) return true;
         PyErr_SetString(module.operational_error, "the transaction of this block has already "
                         "ended, because of an error or an SQL statement");
@@ -143,8 +172,10 @@ void connection_leave(Connection *c)
         release_orphans(c);
         Py_CLEAR(c->callback_error);
     }
-    c->depth--;
+    if (c->owner && !c->blocks && !(c->db && connection_in_transaction(c))) Py_CLEAR(c->owner);
+    if (--c->depth) return;
     hand_off(c);
+    if (module.exiting_thread) stop_if_exiting();
 }
 
 /* ---- errors -------------------------------------------------------------------------------- */
@@ -178,7 +209,7 @@ bool connection_check(Connection *c, int code)
     return false;
 }
 
-sdb_status connection_call(Connection *c, enum bridge_use use, bridge_fn fn, void *context)
+sdb_status connection_define(Connection *c, enum bridge_use use, bridge_fn fn, void *context)
 {
     sdb_status status = SDB_INVALID;
     int code;
@@ -187,6 +218,19 @@ sdb_status connection_call(Connection *c, enum bridge_use use, bridge_fn fn, voi
     WITHOUT_GIL(code = bridge_call(c->db, use, fn, context, &status));
     if (code != SQLITE_OK && !connection_in_transaction(c)) c->txn_serial++;
     if (!connection_check(c, code)) status = SDB_INVALID;
+    connection_leave(c);
+    return status;
+}
+
+sdb_status connection_call(Connection *c, enum bridge_use use, bridge_fn fn, void *context)
+{
+    sdb_status status = SDB_INVALID;
+
+    if (use == BRIDGE_READ || use == BRIDGE_READ_TXN) return connection_define(c, use, fn, context);
+    if (!connection_enter(c)) return status;
+    if ((!c->joins_models || connection_in_transaction(c) || call_method((PyObject *)c, "_join")) &&
+        connection_claim(c))
+        status = connection_define(c, use, fn, context);
     connection_leave(c);
     return status;
 }
@@ -254,6 +298,15 @@ void *handle_enter(Handle *handle, void (*release)(struct resource *))
     return NULL;
 }
 
+static PyObject *handle_close(Handle *self, PyObject *Py_UNUSED(args))
+{
+    if (!self->resource || connection_is_inherited(self->connection)) return Py_NewRef(Py_None);
+    if (!connection_lock(self->connection)) return NULL;
+    resource_release(self->resource);
+    connection_leave(self->connection);
+    return Py_NewRef(Py_None);
+}
+
 static int handle_traverse(Handle *self, visitproc visit, void *arg)
 {
     Py_VISIT(self->connection);
@@ -268,8 +321,12 @@ static void handle_dealloc(Handle *self)
     object_free(self);
 }
 
-static PyType_Slot handle_slots[] = {
-    {Py_tp_traverse, handle_traverse}, {Py_tp_dealloc, handle_dealloc}, {0}};
+static PyMethodDef handle_methods[] = {{"close", METHOD(handle_close), METH_NOARGS, NULL}, {0}};
+
+static PyType_Slot handle_slots[] = {{Py_tp_traverse, handle_traverse},
+                                     {Py_tp_dealloc, handle_dealloc},
+                                     {Py_tp_methods, handle_methods},
+                                     {0}};
 
 PyType_Spec handle_spec = {
     "sdb._native.Handle", sizeof(Handle), 0,

@@ -11,6 +11,7 @@ struct entry {
     sdb_keyspace *keyspace;
     sdb_slice key, value;
     unsigned long long time_ms;
+    unsigned merge_operator;
     char *small, *large; /* buffers for a value that is read without a transaction */
 };
 
@@ -44,6 +45,8 @@ sdb_status keyspace_call(const Keyspace *self, enum bridge_use use, bridge_fn fn
 {
     struct checked_call call = {self->keyspace, fn, context};
 
+    if (self->snapshot) return snapshot_call(self->snapshot, use, call_checked, &call);
+    if (use == BRIDGE_WRITE) return connection_define(self->connection, use, call_checked, &call);
     return connection_call(self->connection, use, call_checked, &call);
 }
 
@@ -87,30 +90,36 @@ static sdb_status open_by_name(const struct bridge_scope *scope, void *context)
     return sdb_keyspace_open(scope->db, opening->name, opening->flags, &opening->keyspace);
 }
 
+bool keyspace_check_name(const char *name)
+{
+    if (!sdb_keyspace_is_internal(name)) return true;
+    PyErr_Format(module.programming_error, "the keyspace name '%s' is reserved", name);
+    return false;
+}
+
 static int keyspace_init(Keyspace *self, PyObject *args, PyObject *Py_UNUSED(keywords))
 {
     struct opening opening = {.flags = SDB_KEYSPACE_MUST_EXIST};
+    Handle *snapshot = NULL;
     int creates, is_text;
     sdb_status status;
     Connection *c;
 
-    if (!PyArg_ParseTuple(args, "O&spp:keyspace", as_connection, &c, &opening.name, &creates,
-                          &is_text))
+    if (!PyArg_ParseTuple(args, "O&spp|O!:keyspace", as_connection, &c, &opening.name, &creates,
+                          &is_text, module.handle_type, &snapshot) ||
+        !keyspace_check_name(opening.name) || !connection_enter(c))
         return -1;
-    if (sdb_keyspace_is_internal(opening.name)) {
-        PyErr_Format(module.programming_error, "the keyspace name '%s' is reserved", opening.name);
-        return -1;
-    }
-    if (!connection_enter(c)) return -1;
-    status = connection_call(c, BRIDGE_READ, open_by_name, &opening);
-    if (status == SDB_NOTFOUND && creates) {
+    status = snapshot ? snapshot_call(snapshot, BRIDGE_READ, open_by_name, &opening)
+                      : connection_call(c, BRIDGE_READ, open_by_name, &opening);
+    if (status == SDB_NOTFOUND && creates && !snapshot) {
         opening.flags = 0;
-        status = connection_call(c, BRIDGE_WRITE, open_by_name, &opening);
+        status = connection_define(c, BRIDGE_WRITE, open_by_name, &opening);
     }
     if (status > 0) PyErr_Format(module.operational_error, "no such keyspace: %s", opening.name);
     if (status == SDB_OK && (!self->connection || misuse("the keyspace is already open"))) {
         self->connection = (Connection *)Py_NewRef((PyObject *)c);
         self->keyspace = opening.keyspace;
+        self->snapshot = (Handle *)Py_XNewRef((PyObject *)snapshot);
         self->epoch = c->epoch;
         self->is_text = is_text;
     }
@@ -121,6 +130,7 @@ static int keyspace_init(Keyspace *self, PyObject *args, PyObject *Py_UNUSED(key
 static int keyspace_traverse(Keyspace *self, visitproc visit, void *arg)
 {
     Py_VISIT(Py_TYPE((PyObject *)self));
+    Py_VISIT(self->snapshot);
     Py_VISIT(self->connection);
     return 0;
 }
@@ -128,6 +138,7 @@ static int keyspace_traverse(Keyspace *self, visitproc visit, void *arg)
 static void keyspace_dealloc(Keyspace *self)
 {
     PyObject_GC_UnTrack(self);
+    Py_CLEAR(self->snapshot);
     Py_CLEAR(self->connection);
     object_free(self);
 }
@@ -215,6 +226,57 @@ static PyObject *keyspace_get(Keyspace *self, PyObject *const *args, Py_ssize_t 
     return look_up(self, args[0], fallback);
 }
 
+struct lookups {
+    sdb_keyspace *keyspace;
+    sdb_slice *keys;
+    Py_ssize_t count;
+    struct slice_list values;
+    char *is_found; /* by key */
+};
+
+static sdb_status get_values(const struct bridge_scope *scope, void *context)
+{
+    struct lookups *l = context;
+    uint64_t ttl_ms;
+
+    for (Py_ssize_t i = 0; i < l->count; i++) {
+        sdb_slice value;
+        sdb_status status = sdb_get(scope->txn, l->keyspace, l->keys[i], &value);
+
+        l->is_found[i] = (char)(status == SDB_OK);
+        if (status == SDB_OK) status = slices_add(&l->values, value);
+        if (status < 0) return status;
+    }
+    return l->values.size ? SDB_OK : sdb_keyspace_ttl(l->keyspace, &ttl_ms); /* is it dropped? */
+}
+
+/* Takes a tuple of bytes. Returns the values that exist, and for each key a byte of 1 or 0. */
+static PyObject *keyspace_get_many(Keyspace *self, PyObject *keys)
+{
+    struct lookups l = {.keyspace = self->keyspace, .count = PyTuple_Size(keys)};
+    sdb_status status = SDB_INVALID;
+    PyObject *result;
+    bool ok = true;
+
+    l.keys = l.count < 0 ? NULL : allocate((size_t)l.count * (sizeof *l.keys + 1));
+    if (!l.keys) return NULL;
+    l.is_found = (char *)(l.keys + l.count);
+    for (Py_ssize_t i = 0; ok && i < l.count; i++) {
+        Py_ssize_t size = 0;
+        char *data = NULL;
+
+        ok = PyBytes_AsStringAndSize(PyTuple_GetItem(keys, i), &data, &size) == 0;
+        l.keys[i] = (sdb_slice){data, (size_t)size};
+    }
+    if (ok && keyspace_enter(self)) {
+        status = keyspace_call(self, BRIDGE_READ_TXN, get_values, &l);
+        connection_leave(self->connection);
+    }
+    result = Py_BuildValue("Ny#", slices_finish(&l.values, status, false), l.is_found, l.count);
+    PyMem_Free(l.keys);
+    return result;
+}
+
 static sdb_status get_expiry(const struct bridge_scope *scope, void *context)
 {
     struct entry *e = context;
@@ -283,6 +345,22 @@ static PyObject *keyspace_delete(Keyspace *self, PyObject *key)
     return was_found(call_on_entry(self, BRIDGE_WRITE_TXN, delete_key, key, NULL, &entry));
 }
 
+static sdb_status merge_value(const struct bridge_scope *scope, void *context)
+{
+    const struct entry *e = context;
+
+    return sdb_merge(scope->txn, e->keyspace, e->merge_operator, e->key, e->value);
+}
+
+static PyObject *keyspace_merge(Keyspace *self, PyObject *args)
+{
+    struct entry entry = {0};
+    PyObject *key, *operand;
+
+    if (!PyArg_ParseTuple(args, "IOO", &entry.merge_operator, &key, &operand)) return NULL;
+    return none_if(call_on_entry(self, BRIDGE_WRITE_TXN, merge_value, key, operand, &entry) >= 0);
+}
+
 static sdb_status set_expiry(const struct bridge_scope *scope, void *context)
 {
     const struct entry *e = context;
@@ -335,6 +413,8 @@ static PyMethodDef keyspace_methods[] = {
     {"delete", METHOD(keyspace_delete), METH_O, "Delete a key, and return whether it existed."},
     {"drop", METHOD(keyspace_drop), METH_NOARGS,
      "Delete the keyspace itself. This is not possible within a transaction."},
+    {"_get_many", METHOD(keyspace_get_many), METH_O, NULL},
+    {"_merge", METHOD(keyspace_merge), METH_VARARGS, NULL},
     {"_expiry", METHOD(keyspace_expiry), METH_O, NULL},
     {"_set_expiry", METHOD(keyspace_set_expiry), METH_VARARGS, NULL},
     {"_set_default_ttl", METHOD(keyspace_set_default_ttl), METH_O, NULL},

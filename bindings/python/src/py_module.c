@@ -85,7 +85,8 @@ static bool fill_module(PyObject *self)
     PyMethodDef *const tables[] = {
         arrow_functions,    blob_functions,     callback_functions, copy_functions,
         cypher_functions,   document_functions, function_functions, queue_functions,
-        range_functions,    NULL};
+        range_functions,    exit_functions,     snapshot_functions, storage_functions,
+        watcher_functions,  NULL};
 
     for (size_t i = 0; tables[i]; i++)
         if (PyModule_AddFunctions(self, tables[i]) < 0) return false;
@@ -96,6 +97,7 @@ static bool fill_module(PyObject *self)
            import_name("sdb._values", "adapt_result", &module.adapt_result) &&
            import_name("sdb._values", "describe", &module.describe) &&
            import_name("sdb._values", "expiry_after", &module.expiry_after) &&
+           import_name("sdb._tasks", "claim", &module.claim) &&
            add_type(self, &connection_spec, &module.connection_type) &&
            add_type(self, &cursor_spec, &module.cursor_type) &&
            add_type(self, &handle_spec, &module.handle_type) &&

@@ -62,7 +62,8 @@ static PyObject *queue_create(PyObject *Py_UNUSED(self), PyObject *args)
         return NULL;
     if (PyTuple_Size(args) > 2) o->size = sizeof *o;
     else status = connection_call(q.connection, BRIDGE_READ, probe, &q);
-    return none_if(status > 0 ? call_queue(&q, BRIDGE_WRITE_TXN, create) : status == SDB_OK);
+    if (status > 0) status = connection_define(q.connection, BRIDGE_WRITE_TXN, create, &q);
+    return none_if(status >= 0);
 }
 
 static sdb_status send_message(const struct bridge_scope *scope, void *context)
@@ -143,25 +144,6 @@ static PyObject *queue_peek(PyObject *Py_UNUSED(self), PyObject *args)
     return read_messages(args, BRIDGE_READ, peek);
 }
 
-static sdb_status await_message(const struct bridge_scope *scope, void *context)
-{
-    struct queue_call *q = context;
-    const sdb_status status = sdb_mq_wait(scope->db, q->queue, q->number);
-
-    q->result = status == SDB_OK;
-    return status == SDB_TIMEOUT ? SDB_OK : status;
-}
-
-static PyObject *queue_wait(PyObject *Py_UNUSED(self), PyObject *args)
-{
-    struct queue_call q = {0};
-
-    if (!PyArg_ParseTuple(args, "O&sK", as_connection, &q.connection, &q.queue, &q.number) ||
-        !call_queue(&q, BRIDGE_READ, await_message))
-        return NULL;
-    return PyBool_FromLong(q.result != 0);
-}
-
 /* ---- settling and administration ----------------------------------------------------------- */
 
 static sdb_status change(const struct bridge_scope *scope, void *context)
@@ -221,7 +203,6 @@ PyMethodDef queue_functions[] = {
     {"queue_send", queue_send, METH_VARARGS, NULL},
     {"queue_receive", queue_receive, METH_VARARGS, NULL},
     {"queue_peek", queue_peek, METH_VARARGS, NULL},
-    {"queue_wait", queue_wait, METH_VARARGS, NULL},
     {"queue_change", queue_change, METH_VARARGS, NULL},
     {"queue_stats", queue_stats, METH_VARARGS, NULL},
     {0},

@@ -176,12 +176,16 @@ static sdb_status list_names(const struct bridge_scope *scope, void *names)
     return status;
 }
 
-static PyObject *keyspace_names(PyObject *Py_UNUSED(self), PyObject *connection)
+/* `source` is a connection, or the handle of a named snapshot. */
+static PyObject *keyspace_names(PyObject *Py_UNUSED(self), PyObject *source)
 {
     struct slice_list names = {0};
     Connection *c;
 
-    if (!as_connection(connection, &c)) return NULL;
+    if (Py_IS_TYPE(source, module.handle_type))
+        return slices_finish(
+            &names, snapshot_call((Handle *)source, BRIDGE_READ, list_names, &names), true);
+    if (!as_connection(source, &c)) return NULL;
     return slices_finish(&names, connection_call(c, BRIDGE_READ, list_names, &names), true);
 }
 

@@ -36,7 +36,7 @@ run_tests()
 lint()
 (
     cd "$top" && BUILD=$build sh build-aux/lint-strict.sh bindings/python/src/*.[ch] \
-        bindings/python/*.py bindings/python/*/*.py
+        bindings/python/*.py bindings/python/*/*.py bindings/python/sdb/django/*.py
 )
 
 # shellcheck disable=SC2317 # `ok` calls it

@@ -1,0 +1,60 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Data frames as tables: those that are registered, and those that a query names by variable."""
+
+import sys
+import weakref
+from collections import ChainMap
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Any
+
+from . import _frames, _native, _services
+from ._errors import OperationalError
+
+if TYPE_CHECKING:
+    from ._connection import Connection
+
+_MISSING_TABLE = "no such table: "
+
+
+def _fold(text: str) -> str:
+    return text.encode().lower().decode()  # SQL ignores the case of ASCII letters only
+
+
+def caller_variables() -> Mapping[str, Any]:
+    """Return the variables of the code that called this function's caller."""
+    frame = sys._getframe(2)
+    return ChainMap(dict(frame.f_locals), frame.f_globals)
+
+
+def register(connection: "Connection", name: str, data: Any) -> None:
+    if _services.read(connection, "SELECT 1 FROM pragma_table_list WHERE name = ? COLLATE NOCASE",
+                      name):
+        raise OperationalError(f"cannot register {name}: a table or view has that name")
+    _native.arrow_register(connection, name, _frames.stream_of(data))
+    connection._variable_frames.pop(_fold(name), None)
+
+
+def unregister(connection: "Connection", name: str) -> None:
+    _native.arrow_register(connection, name, None)
+    connection._variable_frames.pop(_fold(name), None)
+
+
+def execute(
+    connection: "Connection", query: str, parameters: Any, variables: Mapping[str, Any]
+) -> _native.Cursor:
+    """Run a query, and register each variable that it reports as a missing table."""
+    with connection._hold():
+        found = connection._variable_frames
+        for name, user in list(found.items()):
+            if user() is None or name in _fold(query):  # the variable may have changed
+                unregister(connection, name)
+        cursor = connection.cursor()
+        while True:
+            try:
+                return cursor.execute(query, parameters)
+            except OperationalError as error:
+                name = str(error).removeprefix(_MISSING_TABLE)
+                if _fold(name) in found or not _frames.is_frame(variables.get(name)):
+                    raise
+            register(connection, name, variables[name])
+            found[_fold(name)] = weakref.ref(cursor)

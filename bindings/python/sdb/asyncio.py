@@ -1,0 +1,128 @@
+# SPDX-License-Identifier: Apache-2.0
+"""sdb for asyncio. Tasks can share a connection, and a transaction belongs to its task.
+
+    async with sdb.asyncio.connect("app.sdb") as db:
+        mail = await db.queue("mail")
+        async with db.transaction():
+            await db.execute("INSERT INTO orders(item) VALUES (?)", ["tea"])
+            await mail.send("a new order")
+"""
+
+import asyncio
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
+from contextlib import asynccontextmanager
+from typing import Any, TypeVar
+
+import sdb
+
+from . import _frame_names, _tasks
+from ._async_objects import Call, Cursor, Proxy, Queue
+from ._connection import Path, Retries
+from ._values import Duration
+from ._worker import Worker
+
+__all__ = ["Connection", "Cursor", "Queue", "connect"]
+
+T = TypeVar("T")
+
+
+class Connection(Proxy):
+    """A connection from connect(). It has the methods of sdb.Connection as coroutines.
+
+    Outside transaction(), each call commits. Leaving `async with` closes the connection.
+    """
+
+    __slots__ = ()
+
+    @property
+    def in_transaction(self) -> bool:
+        """Whether the calling task is inside transaction()."""
+        return self._worker.in_block()
+
+    @property
+    def row_factory(self) -> Any:
+        """The row_factory of new cursors."""
+        return self._target.row_factory
+
+    @row_factory.setter
+    def row_factory(self, factory: Any) -> None:
+        self._target.row_factory = factory
+
+    def execute(self, sql: str, parameters: Any = (), /) -> Call[Cursor]:
+        """Run one statement. Cancelling the task interrupts it."""
+        return Call(self._call(self._target.execute, sql, parameters))
+
+    def executemany(self, sql: str, rows: Iterable[Any], /) -> Call[Cursor]:
+        """Run a statement for each set of parameters, atomically."""
+        def run() -> sdb.Cursor:
+            with self._worker.connection._atomic():
+                return self._worker.connection.executemany(sql, rows)
+
+        return Call(self._call(run))
+
+    def sql(self, query: str, parameters: Any = (), /) -> Call[Cursor]:
+        """Run a statement in which the caller's data frames are tables."""
+        variables = _frame_names.caller_variables()
+        return Call(self._call(_frame_names.execute, self._target, query, parameters, variables))
+
+    @asynccontextmanager
+    async def transaction(
+        self, *, serializable: bool = False, immediate: bool = False
+    ) -> AsyncIterator["Connection"]:
+        """Run an `async with` block as one transaction, as sdb.Connection.transaction() does.
+
+        Tasks that the block starts are inside it until it ends. All other tasks wait.
+        """
+        manager = self._target.transaction(serializable=serializable, immediate=immediate)
+        async with self._worker.block(manager):
+            yield self
+
+    async def run_transaction(
+        self, function: Callable[["Connection"], Awaitable[T]], *, serializable: bool = False,
+        timeout: Duration = 10,
+    ) -> T:
+        """Await function(connection) in a transaction, and again after a conflict."""
+        retries = Retries(0 if self.in_transaction else timeout)
+        while True:
+            try:
+                async with self.transaction(serializable=serializable, immediate=retries.locks):
+                    return await function(self)
+            except sdb.ConflictError as conflict:
+                await asyncio.sleep(retries.pause_after(conflict))
+
+    async def run_sync(self, function: Callable[[sdb.Connection], T]) -> T:
+        """Call a function with the synchronous connection, in that connection's thread."""
+        _tasks.synchronous(function)
+        return await self._worker.call(lambda: _tasks.finished(function(self._target)))
+
+    async def rollback(self) -> None:
+        """Refuse to roll back, because calls outside transaction() have already committed."""
+        raise sdb.ProgrammingError(
+            "cannot roll back: raise an exception within `async with db.transaction()` instead"
+        )
+
+    async def interrupt(self) -> None:
+        """Make the running statement of any task raise OperationalError."""
+        self._target.interrupt()
+
+    async def close(self) -> None:
+        """Close the connection, after the calls and transactions that are ahead in line."""
+        await self._worker.close()
+
+
+async def _open(database: Path, timeout: float, options: dict[str, Any]) -> Connection:
+    worker = Worker(timeout, is_shared=True)
+    await worker.open(
+        lambda: sdb.connect(database, timeout, autocommit=True, check_same_thread=False, **options)
+    )
+    return Connection(worker, worker.connection)
+
+
+def connect(database: Path, timeout: float = 5.0, **options: Any) -> Call[Connection]:
+    """Open a database. Await the result, or use it in `async with`.
+
+    The options are those of sdb.connect(), without the ones for transactions and threads.
+    """
+    for name in options.keys() & {"autocommit", "check_same_thread", "isolation_level"}:
+        raise TypeError(f"sdb.asyncio.connect() has no option {name}")
+    return Call(_open(database, timeout, options))

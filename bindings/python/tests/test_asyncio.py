@@ -1,0 +1,146 @@
+# SPDX-License-Identifier: Apache-2.0
+import asyncio
+import contextlib
+import random
+import threading
+import unittest
+
+import sdb.asyncio
+from support import ENDLESS, DatabaseTest
+
+
+class AsyncTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
+    async def asyncSetUp(self):
+        asyncio.get_running_loop().set_debug(False)
+        self.aio = await self.enterAsyncContext(sdb.asyncio.connect(self.path, timeout=60))
+        await self.aio.executescript("PRAGMA synchronous = OFF; CREATE TABLE t(n INTEGER)")
+        self.jobs = await self.aio.queue("jobs")
+
+    def stored(self):
+        return [n for n, in self.db.execute("SELECT n FROM t ORDER BY n")]
+
+    def insert(self, n):
+        return self.aio.execute("INSERT INTO t VALUES (?)", [n])
+
+    async def test_transaction_belongs_to_its_task(self):
+        async def request(n):
+            if n % 3 == 0:
+                return await self.insert(n)
+            with contextlib.suppress(KeyError):
+                async with self.aio.transaction():
+                    await self.insert(n)
+                    await self.jobs.send("")
+                    if n % 3 == 1:
+                        raise KeyError
+
+        await asyncio.gather(*map(request, range(30)))
+        self.assertEqual(self.stored(), [n for n in range(30) if n % 3 != 1])
+        self.assertEqual((await self.jobs.stats()).ready, 10)
+
+    async def test_children_and_savepoints(self):
+        async with self.aio.transaction():
+            await asyncio.gather(self.insert(1), self.insert(2))
+            with self.assertRaisesRegex(sdb.ProgrammingError, "only the task"):
+                await asyncio.create_task(self.aio.run_transaction(lambda db: self.insert(3)))
+            earlier = asyncio.create_task(self.insert(4))
+            with self.assertRaisesRegex(sdb.ProgrammingError, "nested block"):
+                async with self.aio.transaction():
+                    await self.insert(5)
+                    await earlier
+            self.assertEqual(self.stored(), [])
+        self.assertEqual(self.stored(), [1, 2])
+
+    async def test_cancellation_at_any_point_is_atomic(self):
+        async def request(n):
+            async with self.aio.transaction():
+                await self.insert(n)
+                await self.jobs.send(str(n))
+            confirmed.add(n)
+
+        confirmed, generator = set(), random.Random(1)
+        for task in [asyncio.create_task(request(n)) for n in range(100)]:
+            for _ in range(generator.randrange(3)):
+                await asyncio.sleep(generator.choice([0, 0.001]))
+                task.cancel()
+            with contextlib.suppress(asyncio.CancelledError):
+                await task
+        self.assertEqual(sorted(int(m.body) for m in await self.jobs.peek(100)), self.stored())
+        self.assertTrue(confirmed and confirmed <= set(self.stored()))
+
+    async def test_cancellation_interrupts_only_its_own_query(self):
+        running = threading.Event()
+        await self.aio.create_function("mark", 0, running.set)
+        rows = await self.aio.execute("SELECT value FROM generate_series(1, 5000)")
+        task = asyncio.create_task(self.aio.execute(ENDLESS + "SELECT count(mark()) FROM n"))
+        await asyncio.to_thread(running.wait)
+        task.cancel()
+        with self.assertRaises(asyncio.CancelledError):
+            await task
+        async for value, in rows:
+            if value == 10:
+                break
+        self.assertEqual((await rows.fetchone(), len(await rows.fetchall())), ((11,), 4989))
+
+    async def test_open_cursor_does_not_affect_other_tasks(self):
+        added = await self.aio.execute(
+            "INSERT INTO t SELECT value FROM generate_series(1, 999) RETURNING n")
+        self.assertEqual(len(self.stored()), 999)
+        rows = await self.aio.execute("SELECT n FROM t")
+        self.db.executescript("INSERT INTO t VALUES (0)")
+        with self.assertRaises(KeyError):
+            async with self.aio.transaction():
+                self.assertEqual((await self.aio.execute("DELETE FROM t")).rowcount, 1000)
+                raise KeyError
+        self.assertEqual(await rows.fetchall(), await added.fetchall())
+
+    async def test_conflict_is_retried(self):
+        space, attempts = await self.aio.keyspace("k"), []
+
+        async def contested(db):
+            await space.put("a", "ours")
+            if not attempts:
+                self.db.keyspace("k")["a"] = "theirs"
+            attempts.append(None)
+
+        await self.aio.run_transaction(contested, timeout=60)
+        self.assertEqual((len(attempts), await space.get("a")), (2, b"ours"))
+
+    async def test_waits_leave_the_connection_free(self):
+        space = await self.aio.keyspace("k")
+        async with self.aio.changes("k") as stream:
+            waits = asyncio.gather(self.jobs.receive(wait=60), anext(stream))
+            await self.aio.execute("PRAGMA synchronous = FULL")
+            await space.put("a", "1")
+            await self.jobs.send("job")
+            messages, commit = await waits
+        self.assertEqual((messages[0].body, commit.changes[0].key), (b"job", b"a"))
+
+    async def test_other_models(self):
+        space, books = await self.aio.keyspace("k", text=True), await self.aio.collection("books")
+        await space.update(a="1", b="2")
+        self.assertEqual([pair async for pair in space.range("b")], [("b", "2")])
+        self.assertEqual([key async for key in space.keys()], ["a", "b"])
+        async with space.cursor() as cursor:
+            self.assertEqual(await cursor.last(), ("b", "2"))
+        await books.insert_one({"_id": 1})
+        self.assertEqual([book async for book in books.find()], [{"_id": 1}])
+        rows = await self.aio.execute("SELECT * FROM generate_series(1, 5)")
+        self.assertEqual([len(batch) async for batch in rows.batches(2)], [2, 2, 1])
+        frame = self.db.execute("SELECT 7")
+        self.assertEqual([row async for row in self.aio.sql("FROM frame")], [(7,)], frame)
+
+    async def test_refusals(self):
+        with self.assertRaisesRegex(sdb.ProgrammingError, "rolled back"):
+            await self.aio.executescript("BEGIN; INSERT INTO t VALUES (1)")
+        with self.assertRaisesRegex(sdb.ProgrammingError, "another event loop"):
+            await asyncio.to_thread(asyncio.run, self.insert(1))
+        with self.assertRaisesRegex(TypeError, "synchronous"):
+            await self.aio.run_sync(asyncio.sleep)
+        async with sdb.asyncio.connect(self.path, timeout=0) as db:
+            outsider = asyncio.create_task(db.execute("SELECT 1"))
+            with self.assertRaisesRegex(sdb.OperationalError, "another task"):
+                async with db.transaction():
+                    await outsider
+        with self.assertRaisesRegex(sdb.ProgrammingError, "closed"):
+            await db.execute("SELECT 1")
+        self.assertEqual(self.stored(), [])
