@@ -28,6 +28,7 @@ enum model_backlog {
 };
 
 struct model;
+struct read_set;
 
 /* A static description of a model. Every callback may be NULL. */
 struct model_type {
@@ -216,5 +217,11 @@ void sdb__model_track(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice first, sdb
  */
 SDB_MUST_USE sdb_status sdb__model_guard(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice first,
                                          sdb_slice last);
+/*
+ * Guards all keys and ranges that are read between these calls. Pass *out_saved, which may be NULL,
+ * to the second. In between, the transaction must not end or call sdb__model_guard.
+ */
+SDB_MUST_USE sdb_status sdb__model_guarded_begin(sdb_txn *txn, struct read_set **out_saved);
+void sdb__model_guarded_end(sdb_txn *txn, struct read_set *saved);
 
 #endif

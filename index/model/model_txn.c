@@ -5,6 +5,7 @@
  * A lock key is the deletion of a key that does not exist. It leaves nothing in the tree, but the
  * version store records it for open snapshots, so conflicts are detected as for any other write.
  */
+#include <assert.h>
 #include <sdb/replication.h>
 
 #include "engine/base/status.h"
@@ -122,7 +123,7 @@ void sdb__model_track(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice first, sdb
         sdb__reads_add(&txn->reads, keyspace->tree.id, bytes_of(first), READ_WITH, bytes_of(last));
 }
 
-sdb_status sdb__model_guard(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice first, sdb_slice last)
+static sdb_status open_guards(sdb_txn *txn)
 {
     struct read_set *guards = txn->reads.guards;
 
@@ -133,8 +134,41 @@ sdb_status sdb__model_guard(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice firs
         guards->active = true;
         txn->reads.guards = guards;
     }
-    sdb__reads_add(guards, keyspace->tree.id, bytes_of(first), READ_WITH, bytes_of(last));
     return SDB_OK;
+}
+
+sdb_status sdb__model_guard(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice first, sdb_slice last)
+{
+    TRY(open_guards(txn));
+    sdb__reads_add(txn->reads.guards, keyspace->tree.id, bytes_of(first), READ_WITH,
+                   bytes_of(last));
+    return SDB_OK;
+}
+
+static void exchange_read_sets(struct read_set *a, struct read_set *b)
+{
+    const struct read_set first = *a;
+
+    *a = *b;
+    *b = first;
+}
+
+/* The guards take the place of the read set, so the read paths need no second test. */
+sdb_status sdb__model_guarded_begin(sdb_txn *txn, struct read_set **out_saved)
+{
+    *out_saved = NULL;
+    if (txn->reads.active) return SDB_OK; /* its reads are validated anyway */
+    TRY(open_guards(txn));
+    *out_saved = txn->reads.guards;
+    exchange_read_sets(&txn->reads, *out_saved);
+    return SDB_OK;
+}
+
+void sdb__model_guarded_end(sdb_txn *txn, struct read_set *saved)
+{
+    if (!saved) return;
+    assert(saved->guards == saved && !txn->reads.guards);
+    exchange_read_sets(&txn->reads, saved);
 }
 
 sdb_status sdb_txn_guard(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key)

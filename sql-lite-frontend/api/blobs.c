@@ -22,6 +22,7 @@
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/dml/row_hook.h"
 #include "engine/value/record.h"
+#include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 #include "sql-lite-frontend/api/inherited.h"
 #include "sql-lite-frontend/api/session.h"
@@ -106,6 +107,7 @@ static sdb_status find_column(const struct sdb_blob *b, struct found *f)
         return FAIL(SDB_INVALID, "no such column: \"%s\"", b->column);
     if (!b->writes && !b->is_dirty) return SDB_OK;
     TRY(sdb__database_may_write(&b->sql->databases[f->table->database]));
+    TRY(sdb__matviews_allow_blob(schema, f->table, f->column));
     ties = find_ties(b->sql, f);
     return ties ? FAIL(SDB_INVALID, "cannot open %s column for writing", ties) : SDB_OK;
 }

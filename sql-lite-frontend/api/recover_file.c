@@ -115,6 +115,19 @@ static bool has_loss(const struct salvage *s, const char *table)
     return s->has_bad_catalog;
 }
 
+/* Runs after the tables are repaired. A maintained view must follow the rows that they lost. */
+static sdb_status repair_views(struct table_repair *r, const struct saved_entry *entries)
+{
+    for (const struct saved_entry *done = NULL, *e; done != entries; done = e) {
+        for (e = entries; e->next != done;) e = e->next; /* oldest first: one may read another */
+        r->table = e->entry.name;
+        if (e->table && e->table->materialization &&
+            has_loss(r->s, e->table->materialization == MATERIALIZED_CURRENT ? NULL : r->table))
+            TRY(repair_table(r, entries, e));
+    }
+    return SDB_OK;
+}
+
 static sdb_status repair_tables(struct salvage *s, sdb_db *db)
 {
     struct table_repair r = {.s = s};
@@ -131,12 +144,13 @@ static sdb_status repair_tables(struct salvage *s, sdb_db *db)
     TRY(sdb_sql_open(db, NULL, &r.sql));
     for (const struct saved_entry *e = entries; e && status == SDB_OK; e = e->next) {
         r.table = e->entry.name;
-        if (e->table && e->entry.keyspace && has_loss(s, r.table))
+        if (e->table && !e->table->is_view && has_loss(s, r.table))
             status = repair_table(&r, entries, e);
     }
     for (const struct saved_entry *e = entries; e && status == SDB_OK; e = e->next)
         if (e->table && sdb__kind_of_table(e->table)->is_derived)
             status = repair_derived(&r, &e->entry);
+    if (status == SDB_OK) status = repair_views(&r, entries);
     sdb_sql_close(r.sql);
     return status;
 }

@@ -114,7 +114,8 @@ static sdb_status validate_entry(struct schema_repair *r, struct saved_entry *sa
     statement = p.statement;
     if (statement->kind < STATEMENT_CREATE_TABLE || statement->kind > STATEMENT_CREATE_TRIGGER ||
         p.params || strcmp(e->kind, kinds[statement->kind - STATEMENT_CREATE_TABLE]) != 0 ||
-        (e->keyspace != NULL) != (statement->kind <= STATEMENT_CREATE_INDEX))
+        (e->keyspace != NULL) !=
+            (statement->kind <= STATEMENT_CREATE_INDEX || statement->definition->materialization))
         return SDB_CORRUPT;
     if (!statement->definition->on)
         return owner || sdb__name_compare(e->name, e->table) != 0

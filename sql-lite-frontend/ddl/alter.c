@@ -16,6 +16,7 @@
 #include "sql-lite-frontend/ddl/column_types.h"
 #include "sql-lite-frontend/ddl/rebuild.h"
 #include "sql-lite-frontend/ddl/rename.h"
+#include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/types/stored_value.h"
 
@@ -527,6 +528,17 @@ static sdb_status judge_table(const struct sdb_sql *sql, const struct definition
     return FAIL(SDB_INVALID, *out ? "view %s may not be altered" : "no such table: %s", d->name);
 }
 
+/* Constraints and defaults leave the rows as they are, unless the table is rebuilt (rebuild.c). */
+static sdb_status check_materialized_views(const struct schema *schema, const struct table *table,
+                                           const struct definition *d)
+{
+    if (d->alter != ALTER_LAYOUT && d->alter != ALTER_TYPE && d->alter != ALTER_REDEFINE_COLUMN)
+        return SDB_OK;
+    if (d->old && d->to) TRY(sdb__matviews_allow(schema, table, d->to, "alter"));
+    return sdb__matviews_allow(schema, table, d->old || !d->columns ? d->old : d->columns->name,
+                               "alter");
+}
+
 sdb_status sdb__alter_run(struct sdb_stmt *stmt)
 {
     const struct definition *d = stmt->parse.statement->definition;
@@ -538,10 +550,12 @@ sdb_status sdb__alter_run(struct sdb_stmt *stmt)
     TRY(judge_table(stmt->sql, d, &r.table));
     if (r.table->spec && (d->old || !d->to)) TRY(sdb__method_allows(r.table, ALLOW_ALTER));
     TRY(sdb__ddl_claim(stmt, r.table));
-    if (d->alter != ALTER_LAYOUT) return sdb__alter_constraint(stmt, r.table);
-    if (d->lenient && (d->columns ? sdb__table_column(r.table, d->columns->name) >= 0
-                                  : sdb__table_column(r.table, d->old) < 0))
+    if (d->alter == ALTER_LAYOUT && d->lenient &&
+        (d->columns ? sdb__table_column(r.table, d->columns->name) >= 0
+                    : sdb__table_column(r.table, d->old) < 0))
         return SDB_OK;
+    TRY(check_materialized_views(stmt->sql->schema, r.table, d));
+    if (d->alter != ALTER_LAYOUT) return sdb__alter_constraint(stmt, r.table);
     if (d->columns || (d->old && d->to)) {
         TRY(sdb__rename_texts(stmt, r.table, d->columns ? d->columns->name : d->to));
         TRY(judge_table(stmt->sql, d, &r.table)); /* the schema may have been read anew */

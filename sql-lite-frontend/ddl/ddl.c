@@ -23,6 +23,7 @@
 #include "sql-lite-frontend/ddl/rename.h"
 #include "sql-lite-frontend/dml/references.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
+#include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/method/default_option.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/parse/dialect.h"
@@ -111,6 +112,7 @@ sdb_status sdb__ddl_text(const struct parse *p, const char **out)
                                         "CREATE TRIGGER "};
     const struct definition *d = p->statement->definition;
     const char *head = d->unique              ? "CREATE UNIQUE INDEX "
+                       : d->materialization   ? "CREATE MATERIALIZED VIEW "
                        : d->method && !d->on && !d->method->is_engine
                            ? "CREATE VIRTUAL TABLE "
                            : heads[p->statement->kind - STATEMENT_CREATE_TABLE];
@@ -338,6 +340,14 @@ sdb_status sdb__ddl_judge_view(const struct schema *schema, const struct parse *
     return SDB_OK;
 }
 
+static sdb_status refresh_view(struct sdb_stmt *stmt, const struct definition *d)
+{
+    const struct table *view = sdb__schema_table(stmt->sql->schema, d->database, d->name);
+
+    if (view && view->materialization) return sdb__matview_build(stmt, view);
+    return FAIL(SDB_INVALID, "no such materialized view: %s", d->name);
+}
+
 static sdb_status create_view(struct sdb_stmt *stmt, const struct definition *d)
 {
     const char *text;
@@ -346,7 +356,13 @@ static sdb_status create_view(struct sdb_stmt *stmt, const struct definition *d)
     if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
     TRY(sdb__ddl_judge_view(stmt->sql->schema, &stmt->parse));
     TRY(sdb__ddl_text(&stmt->parse, &text));
-    return put_entry(stmt, d->database, "view", d->name, d->name, text, NO_ROWS, NULL);
+    if (!d->materialization)
+        return put_entry(stmt, d->database, "view", d->name, d->name, text, NO_ROWS, NULL);
+    if (d->database == DATABASE_TEMP)
+        return FAIL(SDB_INVALID, "a materialized view cannot be temporary");
+    TRY(put_entry(stmt, d->database, "view", d->name, d->name, text, SDB_ENGINE_BTREE, NULL));
+    TRY(sdb__ddl_reload(stmt));
+    return refresh_view(stmt, d);
 }
 
 /* Reports that the table of a new index or trigger does not exist. */
@@ -539,6 +555,9 @@ static sdb_status drop_table(struct sdb_stmt *stmt, const struct definition *d, 
     }
     if (is_needed(table->name))
         return FAIL(SDB_INVALID, "table %s may not be dropped", table->name);
+    if (d->materialization && !table->materialization)
+        return FAIL(SDB_INVALID, "use DROP VIEW to delete view %s", table->name);
+    TRY(sdb__matviews_allow(stmt->sql->schema, table, NULL, "drop"));
     database = table->database;
     if (table_is_virtual(table)) return sdb__method_drop(stmt, table);
     if (table->autoincrement)
@@ -633,6 +652,7 @@ static sdb_status run_definition(struct sdb_stmt *stmt)
     if (kind == STATEMENT_CREATE_TABLE && stmt->sql->bears_mistakes &&
         strcmp(d->name, "sqlite_sequence") == 0)
         return create_sequences(stmt, d);
+    if (d->materialization == MATERIALIZED_REFRESH) return refresh_view(stmt, d);
     switch (stmt->parse.statement->kind) {
     case STATEMENT_CREATE_TABLE: return create_table(stmt, d);
     case STATEMENT_CREATE_INDEX: return create_index(stmt, d);

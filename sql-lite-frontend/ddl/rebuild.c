@@ -12,6 +12,7 @@
 #include "sql-lite-frontend/ddl/column_types.h"
 #include "sql-lite-frontend/ddl/ddl_reload.h"
 #include "sql-lite-frontend/ddl/rename.h"
+#include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
 
 #define SCRATCH "sdb table before ALTER"
@@ -382,6 +383,7 @@ sdb_status sdb__rebuild_table(struct sdb_stmt *stmt, const struct table *table, 
     struct rebuild r = {stmt, schema, table, NULL, text, conversion, NULL};
     sdb_status status;
 
+    TRY(sdb__matviews_allow(schema, table, NULL, "rebuild"));
     schema->uses++; /* keeps `table` valid while the steps reload the schema */
     status = prepare(&r);
     if (status == SDB_OK) status = run_unobserved(&r);

@@ -17,6 +17,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
+#include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/schema/vector_column.h"
 #include "sql-lite-frontend/api/nested.h"
@@ -453,6 +454,8 @@ static sdb_status set_text(struct sdb_stmt *stmt, int database, const struct def
         return FAIL(SDB_INVALID, "%s cannot be edited; " COPY_IT,
                     (new->method ? new->method : d->table->spec)->is_engine
                         ? "a table with this ENGINE" : "a virtual table");
+    if (d->kind == STATEMENT_CREATE_VIEW && (new->materialization || d->table->materialization))
+        return FAIL(SDB_INVALID, "a materialized view cannot be edited; drop it and recreate it");
     new->database = database;
     TRY(sdb__ddl_text(&p, &entry.text));
     if (d->kind == STATEMENT_CREATE_TABLE) return set_table(stmt, d->table, &entry);
@@ -484,6 +487,8 @@ static sdb_status update(struct sdb_stmt *stmt, int database, const struct value
     TRY(sdb__session_schema(stmt->sql, stmt->run.txns));
     schema = stmt->sql->schema;
     TRY(find_entry(schema, database, row[1].i, &d));
+    if (d.kind == STATEMENT_CREATE_TABLE || d.kind == STATEMENT_CREATE_VIEW)
+        TRY(sdb__matviews_allow(schema, d.table, NULL, "redefine"));
     schema->uses++; /* the connection reads it anew meanwhile */
     status = set_text(stmt, database, &d, &row[0]);
     if (status == SDB_INVALID)
@@ -532,6 +537,8 @@ static sdb_status delete_all(struct sdb_stmt *stmt, int database, const struct r
         if (by)
             return FAIL(SDB_INVALID, "cannot delete %s \"%s\": \"%s\" depends on it",
                         d.entry.kind, d.entry.name, by);
+        if (d.kind == STATEMENT_CREATE_TABLE || d.kind == STATEMENT_CREATE_VIEW)
+            TRY(sdb__matviews_allow(stmt->sql->schema, d.table, NULL, "delete"));
         TRY(sdb__ddl_drop_entry(stmt, database, d.entry.id, d.keyspace));
     }
     return SDB_OK;

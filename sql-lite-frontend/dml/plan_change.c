@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "engine/base/status.h"
+#include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/dml/references.h"
@@ -449,6 +450,18 @@ static bool plan_triggers(struct planner *planner, struct changer *c)
     return true;
 }
 
+static bool plan_materialized_views(struct planner *planner, struct changer *c,
+                                    const struct select *rows)
+{
+    if (!planner->schema->has_materialized || c->kind > STATEMENT_DELETE ||
+        planner->run->sql->is_judging)
+        return true;
+    if (planner->p->status == SDB_OK) planner->p->status = sdb__matviews_plan(c->writer);
+    if (c->writer->views && rows && (!rows->values || rows->values->next || rows->before))
+        c->is_direct = false; /* the rows may come from such a view */
+    return planner->p->status == SDB_OK;
+}
+
 static bool stays_as_it_is(void *changer, struct expr *x)
 {
     const struct changer *c = changer;
@@ -598,13 +611,14 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
                              &c->writer->references) != SDB_OK)
         return NULL;
     if (!c->old || !plan_triggers(planner, c)) return NULL;
+    if (!plan_materialized_views(planner, c, change->select)) return NULL;
     r->next_source = planner->next_source;
     if (c->writer->references && c->kind == STATEMENT_INSERT && sdb__change_is_wide(c))
         c->is_direct = false; /* rows that go with others may be among those that are read */
     c->is_all = c->kind == STATEMENT_DELETE && !c->is_view && !change->where && !change->limit &&
                 !change->from.count && !change->is_merge_action && !c->returning && !c->triggers &&
                 !c->writer->references && !planner->run->sql->hooks.before_row &&
-                sdb__method_can_clear(planner->run->sql, c->writer->table);
+                !c->writer->views && sdb__method_can_clear(planner->run->sql, c->writer->table);
     return c;
 }
 

@@ -10,6 +10,7 @@
 #include "engine/value/record.h"
 #include "sql-lite-frontend/dml/references.h"
 #include "sql-lite-frontend/dml/row_hook.h"
+#include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 #include "sql-lite-frontend/schema/time_keys.h"
@@ -121,6 +122,7 @@ void sdb__writer_done(struct writer *w)
     const sdb_allocator *a;
 
     if (!w) return;
+    if (w->views) sdb__matviews_done(w);
     a = w->eval.run->allocator;
     sdb__arena_done(&w->eval.texts);
     sdb__arena_done(&w->other_texts);
@@ -505,6 +507,7 @@ sdb_status sdb__writer_insert(struct writer *w, enum written *out_written,
     if (is_last) w->table->knows_last = true; /* also if it has replaced the last one */
     TRY(row_hook(w, NULL, w->row));
     TRY(put_row(w, number));
+    if (w->views) TRY(sdb__matviews_add(w, false));
     w->eval.run->last_rowid = w->table->without_rowid ? w->eval.run->last_rowid : number;
     *out_written = WRITTEN_ROW;
     return SDB_OK;
@@ -514,6 +517,7 @@ sdb_status sdb__writer_delete(struct writer *w, sdb_slice key, const struct valu
 {
     int64_t number = w->table->without_rowid ? 0 : get_row_number(key.data);
 
+    if (w->views) TRY(sdb__matviews_remove(w, key, false));
     for (const struct index *i = w->table->indexes; i; i = i->next)
         TRY(sdb__entry_del(w, i, old, number, key));
     sdb__blobs_expire(w->eval.run->sql, w->table, &number);
@@ -547,11 +551,13 @@ static sdb_status replace_row(struct writer *w, sdb_slice key, const struct valu
     if (moved) {
         TRY(sdb__writer_delete(w, key, old));
     } else {
+        if (w->views) TRY(sdb__matviews_remove(w, key, true));
         for (const struct index *i = w->table->indexes; i; i = i->next, at++)
             if (!w->stays[at]) TRY(sdb__entry_del(w, i, old, number, key));
         sdb__blobs_expire(w->eval.run->sql, w->table, &number);
     }
-    return put_row(w, number);
+    TRY(put_row(w, number));
+    return w->views ? sdb__matviews_add(w, !moved) : SDB_OK;
 }
 
 static void note_stays(struct writer *w, const struct value *old)

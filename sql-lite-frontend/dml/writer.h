@@ -35,6 +35,7 @@ struct writer {
     enum conflict conflict;
     struct upsert *upserts;
     struct references *references; /* that its rows may break; NULL: none */
+    struct matviews *views;  /* the materialized views to maintain; NULL: none */
     struct eval eval;
     struct buffer key, record, entry;
     struct buffer old_key;   /* of the row that is updated or deleted */

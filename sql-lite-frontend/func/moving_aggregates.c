@@ -177,6 +177,55 @@ static sdb_status value_avg(const struct call *call, void *state, struct value *
     return SDB_OK;
 }
 
+/* ---- the same state as counters ----------------------------------------------------------- */
+
+enum { COUNTER_ROWS, COUNTER_REALS, COUNTER_INFINITIES, COUNTER_LIMBS = COUNTER_INFINITIES + 2 };
+enum { COUNTED_LIMBS = SUM_COUNTERS - COUNTER_LIMBS };
+static_assert(COUNTED_LIMBS + 2 == LIMBS, "the highest limbs only take carries");
+
+void sdb__sum_to_counters(const struct value *v, int64_t out[SUM_COUNTERS])
+{
+    struct moving_sum s = {0};
+
+    (void)change_sum(NULL, &s, &v, 1, 1);
+    out[COUNTER_ROWS] = s.rows;
+    out[COUNTER_REALS] = s.reals;
+    memcpy(out + COUNTER_INFINITIES, s.infinities, sizeof s.infinities);
+    memcpy(out + COUNTER_LIMBS, s.finite.limbs, COUNTED_LIMBS * sizeof *out);
+}
+
+/* Without reals, three limbs hold the sum. Only whether there is a carry matters. */
+static void restore_integers(struct moving_sum *s)
+{
+    __extension__ __int128 whole = 0;
+
+    for (int i = 2; i >= 0; i--)
+        whole = whole * (INT64_C(1) << LIMB_BITS) + s->finite.limbs[UNIT_BIT / LIMB_BITS + i];
+    whole /= 1 << UNIT_BIT % LIMB_BITS;
+    s->integers = (int64_t)whole;
+    s->carries = whole != s->integers;
+}
+
+sdb_status sdb__sum_of_counters(const int64_t counters[SUM_COUNTERS], enum sum_outcome outcome,
+                                struct value *out)
+{
+    static const finish_fn finish[] = {value_sum, value_avg, value_total};
+    const int64_t limb_max = (int64_t)TERMS_MAX << LIMB_BITS;
+    struct moving_sum s = {.finite.high = COUNTED_LIMBS, .rows = counters[COUNTER_ROWS],
+                           .reals = counters[COUNTER_REALS]};
+
+    if (s.rows > TERMS_MAX)
+        return FAIL(SDB_LIMIT, "a stored sum exceeds the limit of %d values", TERMS_MAX);
+    memcpy(s.infinities, counters + COUNTER_INFINITIES, sizeof s.infinities);
+    for (unsigned i = 0; i < COUNTED_LIMBS; i++) {
+        s.finite.limbs[i] = counters[COUNTER_LIMBS + i];
+        if (s.finite.limbs[i] > limb_max || s.finite.limbs[i] < -limb_max)
+            return FAIL(SDB_CORRUPT, "a stored sum is corrupt");
+    }
+    restore_integers(&s);
+    return finish[outcome](NULL, &s, out);
+}
+
 /* ---- decimal_sum -------------------------------------------------------------------------- */
 
 /* A sum has as many decimal places as the longest of its terms. */

@@ -40,6 +40,17 @@ static inline size_t quantile_discrete_rank(double fraction, size_t count)
     return (size_t)(fraction * (double)count * (1 - 0x1p-50));
 }
 
+/*
+ * The state of sum(), avg() and total() as counters, which materialized views store. The counters
+ * of a set of values are the sums of those of each value.
+ */
+enum { SUM_COUNTERS = 72 };
+enum sum_outcome { OUTCOME_SUM, OUTCOME_AVG, OUTCOME_TOTAL };
+void sdb__sum_to_counters(const struct value *v, int64_t out[SUM_COUNTERS]);
+/* Leaves *out unchanged if the result is NULL. */
+SDB_MUST_USE sdb_status sdb__sum_of_counters(const int64_t counters[SUM_COUNTERS],
+                                             enum sum_outcome outcome, struct value *out);
+
 /* What sum() adds for a value that is not NULL: an integer or a real number (func_aggregate.c). */
 struct value sdb__sum_operand(const struct value *v);
 

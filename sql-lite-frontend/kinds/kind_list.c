@@ -10,6 +10,9 @@ static const char *const no_names[] = {NULL};
 /* With their views, B-tree indexes and triggers. */
 const struct data_kind sdb__kind_tables = {KIND_SQLITE_FACTS("tables"), .methods = no_names};
 static const struct data_kind lsm_tables = {KIND_TABLE_FACTS("lsm-tables"), .methods = no_names};
+static const struct data_kind materialized_views = {
+    KIND_FACTS("materialized-views"), .methods = no_names,
+    .rebuild = "REFRESH MATERIALIZED VIEW main.@"};
 /* Only their definitions: a program's module keeps its data in ordinary tables. */
 const struct data_kind sdb__kind_module_tables = {
     KIND_SQLITE_FACTS("module-tables"), .methods = no_names,
@@ -21,7 +24,7 @@ const struct data_kind sdb__kind_other = {KIND_FACTS("other-internal-keyspaces")
 static const struct data_kind *const kinds[] = {
     &sdb__kind_tables, &lsm_tables, &sdb__kind_module_tables, &sdb__kind_keyspaces,
     &sdb__kind_crdts, &sdb__kind_dictionaries, &sdb__kind_sync_state, &sdb__kind_snapshots,
-    &sdb__kind_prepared, &sdb__kind_other};
+    &sdb__kind_prepared, &materialized_views, &sdb__kind_other};
 
 const struct data_kind *sdb__kind_at(size_t index)
 {
@@ -92,6 +95,7 @@ const struct data_kind *sdb__kind_of_method(const char *name)
 
 const struct data_kind *sdb__kind_of_table(const struct table *table)
 {
+    if (table->materialization) return &materialized_views;
     if (table->spec) return sdb__kind_of_method(table->spec->name);
     return table->engine == SDB_ENGINE_BTREE ? &sdb__kind_tables : &lsm_tables;
 }

@@ -70,7 +70,7 @@ static sdb_status check_methods(struct kind_scope *scope, const struct table *ta
         check->skipped(check->context, check->message);
         return SDB_OK; /* quick_check would report a missing index method as damage */
     }
-    if (!has_method) return SDB_OK;
+    if (!has_method && !table->materialization) return SDB_OK;
     status = run_on_name(scope->sql, "PRAGMA main.quick_check=", table->name, report_lines, check);
     if (status == SDB_CORRUPT) REPORT(check, "%s", sdb_errmsg());
     if (status != SDB_INVALID) return status == SDB_CORRUPT ? SDB_OK : status;

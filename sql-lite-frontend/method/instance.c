@@ -9,6 +9,7 @@
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/api/use_guard.h"
+#include "sql-lite-frontend/dml/matview.h"
 
 /* ---- methods ------------------------------------------------------------------------------ */
 
@@ -48,6 +49,7 @@ const struct method *sdb__method_find(const struct sdb_sql *sql, const char *nam
 const struct method *sdb__method_of(const struct sdb_sql *sql, const struct method_spec *spec,
                                     bool is_index)
 {
+    if (spec->name == sdb__matview_method.name) return &sdb__matview_method;
     return spec->is_engine ? sdb__engine_find(spec->name)
                            : sdb__method_find(sql, spec->name, is_index);
 }

@@ -11,6 +11,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 
@@ -42,9 +43,10 @@ static sdb_status verify_tables(struct run *run, const char *name, struct sql_te
     for (const struct table *i = run->schema->tables; i; i = i->next) {
         sdb_status status;
 
-        if (i->is_view || (*name && sdb__name_compare(i->name, name) != 0)) continue;
+        if (!i->keyspace || (*name && sdb__name_compare(i->name, name) != 0)) continue;
         report_stale(run->sql, i, problems);
-        status = i->spec ? SDB_OK : sdb__ddl_pass_apart(run, run->schema, STATEMENT_VERIFY, i);
+        status = i->is_view ? sdb__matview_check(run, i)
+                 : i->spec  ? SDB_OK : sdb__ddl_pass_apart(run, run->schema, STATEMENT_VERIFY, i);
         if (status == SDB_OK) status = sdb__method_check(run, i);
         if (status == SDB_CORRUPT) add_problem(problems, sdb_errmsg());
         if (status != SDB_OK && status != SDB_CORRUPT) return status;

@@ -480,6 +480,7 @@ sdb_status sdb__table_define(struct parse *p, const struct definition *definitio
     table->method = table->spec ? &sdb__virtual_tables : &sdb__row_tables;
     if (definition->select && !definition->columns) {
         table->is_view = true;
+        table->materialization = definition->materialization;
         table->names = definition->keys;
     } else if (!table_is_virtual(table)) {
         add_columns(p, table, definition);

@@ -384,6 +384,8 @@ static sdb_status take_entry(struct schema *schema, int database, struct made *m
     }
     if (!entry->text) return FAIL(SDB_CORRUPT, "it has no SQL text");
     if (strcmp(entry->kind, "trigger") == 0) return take_trigger(schema, database, made);
+    if (strcmp(entry->kind, "view") == 0 && !entry->keyspace != !made->definition->materialization)
+        return FAIL(SDB_CORRUPT, "a materialized view must have a keyspace, and others must not");
     TRY(take_table(schema, database, &p, made, before));
     made->table->keyspace = made->keyspace;
     made->table->is_stale = made->data_state == INDEX_STALE;
@@ -396,9 +398,9 @@ static sdb_status open_entry(const sdb_txn *txn, struct made *made)
 {
     const struct entry *entry = &made->entry;
 
-    if (!entry->keyspace == (!strcmp(entry->kind, "table") || !strcmp(entry->kind, "index")))
-        return FAIL(SDB_CORRUPT,
-                    "a table or index must have a keyspace, and a view or trigger must not");
+    if (!entry->keyspace == (!strcmp(entry->kind, "table") || !strcmp(entry->kind, "index")) &&
+        strcmp(entry->kind, "view") != 0)
+        return FAIL(SDB_CORRUPT, "a table or index must have a keyspace, and a trigger must not");
     if (strcmp(entry->kind, "index") != 0 && strcmp(entry->kind, "trigger") != 0 &&
         sdb__name_compare(entry->name, entry->table) != 0)
         return FAIL(SDB_CORRUPT, "its name and tbl_name differ");
@@ -447,6 +449,7 @@ static sdb_status read_entry(const sdb_txn *txn, struct schema *schema, int data
                          sizeof *list->items));
     schema->next_ids[database] = made.entry.id + 1;
     status = open_entry(txn, &made);
+    if (made.keyspace && strcmp(made.entry.kind, "view") == 0) schema->has_materialized = true;
     /* one that was dropped and made again may read the same, while its indexes do not */
     if (before && before->keyspace != made.keyspace) before = NULL;
     if (!before && *at < old->count && is_same_constraint(&old->items[*at], &made.entry))

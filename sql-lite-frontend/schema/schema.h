@@ -178,6 +178,7 @@ struct table {
     struct trigger *triggers;
     struct reference *references;
     bool is_view, is_kept;    /* is_kept: it was there in the schema before, and is the same */
+    uint8_t materialization;  /* of a view; unless it is MATERIALIZED_NO, it has a keyspace */
     bool is_stale;            /* its generated columns hold an earlier release's results */
     struct items names;       /* a view's column names, if they are given */
     sdb_keyspace *keyspace;
@@ -252,6 +253,7 @@ struct schema {
     struct table *tables;                 /* that are parsed; temporary ones first: they hide */
     struct table *tails[DATABASES_MOST];  /* the last of each database; NULL: it has none */
     bool is_whole;                        /* all are parsed, and are in `lookup` */
+    bool has_materialized;                /* false: no view is materialized */
     struct name_lookup lookup;
     struct schema_log log;
     struct sdb_trie *used;                /* schema_find.c; NULL: no name has been yet */

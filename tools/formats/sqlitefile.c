@@ -389,6 +389,7 @@ static int copy_object(struct copy *c, struct object *o)
     const char *skipped;
     int done;
 
+    if (strstr(o->sql, "CREATE MATERIALIZED VIEW ") == o->sql) o->is_skipped = true;
     if (o->is_skipped || vtab_is_definition(o->sql)) return STATUS_DONE;
     if (vtab_is_method_index(o->sql)) {
         tool_note("sdb: skipped index %s: SQLite has no CREATE INDEX ... USING", o->name);

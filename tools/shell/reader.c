@@ -126,11 +126,12 @@ static bool starts_statement(struct span text, bool ends_line)
     if (!is_one_of(verb, "create drop alter"))
         return is_one_of(verb, "select insert update delete with values replace pragma release "
                                "reindex end vacuum analyze attach detach prepare copy describe "
-                               "summarize show from pivot unpivot truncate");
+                               "summarize show from pivot unpivot truncate refresh");
     if (text.at == text.end) return ends_line; /* the next line says what */
     if (starts_with_comment(text)) return true;
     second = take_name(&text);
     return is_one_of(second, "table index unique view temp temporary trigger virtual") ||
+           (is_one_of(second, "materialized") && is_one_of(take_name(&text), "view")) ||
            (is_one_of(second, "or") && is_one_of(take_name(&text), "replace"));
 }
 

@@ -363,6 +363,7 @@ static int dump_virtual(struct dumping *d, const char *table, const char *defini
 /* Returns false if the entry needs no special treatment. */
 static bool dump_method(struct dumping *d, const char *name, sdb_stmt *row)
 {
+    static const char matview[] = "CREATE MATERIALIZED VIEW ";
     const sdb_slice sql = sdb_stmt_text(row, 0);
     struct bytebuf text = {0};
     bool is_handled = true;
@@ -374,6 +375,8 @@ static bool dump_method(struct dumping *d, const char *name, sdb_stmt *row)
         d->done = dump_virtual(d, name, bytebuf_text(&text), row);
     else if (d->for_sqlite && vtab_is_method_index(bytebuf_text(&text)))
         tool_note("sdb: skipped index %s: SQLite has no CREATE INDEX ... USING", name);
+    else if (d->for_sqlite && strncmp(bytebuf_text(&text), matview, strlen(matview)) == 0)
+        tool_note("sdb: skipped materialized view %s: SQLite has none", name);
     else
         is_handled = false;
     bytebuf_done(&text);

@@ -22,6 +22,7 @@ Kind = namedtuple("Kind", "item query keyspaces", defaults=("", ()))
 KINDS = {
     "tables": Kind("plain", "SELECT * FROM plain_view; PRAGMA user_version"),
     "lsm-tables": Kind("wide", "SELECT * FROM wide"),
+    "materialized-views": Kind("sales_by_day", "SELECT * FROM sales_by_day"),
     "module-tables": Kind("foreign_table"),
     "keyspaces": Kind("packed", "", ("it's plain", "packed", "expiring", "empty", "large")),
     "keyspace-tables": Kind("entries", "SELECT * FROM entries"),
@@ -77,6 +78,9 @@ CREATE VIEW plain_view AS SELECT * FROM plain;
 INSERT INTO plain SELECT value, 'name ' || value FROM generate_series(1, 50);
 CREATE TABLE wide(id INTEGER PRIMARY KEY, v) ENGINE = LSM;
 INSERT INTO wide VALUES (1, 'one'), (2, x'02');
+CREATE TABLE sales(day, amount);
+CREATE MATERIALIZED VIEW sales_by_day AS SELECT day, sum(amount), max(amount) FROM sales GROUP BY 1;
+INSERT INTO sales VALUES (1, 2), (1, 3.5), (2, 4);
 CREATE TABLE facts(day DATE, amount DECIMAL(9, 2)) ENGINE = COLUMN;
 INSERT INTO facts VALUES ('2024-05-01', 9.5), ('2024-05-02', 20);
 CREATE TABLE cpu(time TIMESTAMP, host TEXT, usage REAL) ENGINE = SERIES;

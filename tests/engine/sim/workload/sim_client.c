@@ -15,7 +15,7 @@ const struct activity *const activities[] = {
     &list_appenders, &quota_keepers,    &keyspace_replacers, &administrators,
     &http_clients,   &number_takers,    &register_users,
     &sql_writers,    &sql_readers,      &schema_changers,    &sql_contenders,
-    &attached_writers,
+    &attached_writers, &sql_view_writers,
     NULL};
 
 _Static_assert(sizeof activities / sizeof(const struct activity *) <= ACTIVITIES_MAX,

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* matview.h: the entry points of materialized views (docs/design/materialized-views.md). */
+#ifndef SDB_SQL_DML_MATVIEW_H
+#define SDB_SQL_DML_MATVIEW_H
+
+#include "sql-lite-frontend/dml/writer.h"
+
+/* ---- reading (matview_query.c, matview_scan.c) -------------------------------------------- */
+
+/* Returns a resolved query of the stored rows. r->p has parsed view->text, and gets any error. */
+struct select *sdb__matview_resolve(struct resolver *r, const struct table *view);
+/* The access method of the table in that query. SQL cannot name it. */
+extern const struct method sdb__matview_method;
+
+/* ---- maintenance (matview_delta.c) -------------------------------------------------------- */
+
+/* Sets w->views if views must follow the writer's table. The other calls require that. */
+SDB_MUST_USE sdb_status sdb__matviews_plan(struct writer *w);
+/* Before a stored row is deleted, or with `is_update` overwritten by w->row. */
+SDB_MUST_USE sdb_status sdb__matviews_remove(struct writer *w, sdb_slice key, bool is_update);
+/* After w->record was stored under w->key, with its index entries. `is_update` is as before. */
+SDB_MUST_USE sdb_status sdb__matviews_add(struct writer *w, bool is_update);
+void sdb__matviews_done(struct writer *w);
+
+/* ---- whole views (matview_build.c) -------------------------------------------------------- */
+
+/* Replaces the stored rows with those of the query, for CREATE and REFRESH. */
+SDB_MUST_USE sdb_status sdb__matview_build(struct sdb_stmt *stmt, const struct table *view);
+/* SDB_CORRUPT: an entry is invalid, or a maintained view differs from its query. */
+SDB_MUST_USE sdb_status sdb__matview_check(const struct run *run, const struct table *view);
+
+/* ---- dependencies (matview_depends.c) ----------------------------------------------------- */
+
+/*
+ * SDB_INVALID, naming the view, if a materialized view reads a table or view. With a `column`,
+ * which need not exist yet, only if that name could matter to it. `verb` is for the message.
+ */
+SDB_MUST_USE sdb_status sdb__matviews_allow(const struct schema *schema, const struct table *table,
+                                            const char *column, const char *verb);
+/* The same if a maintained view reads a column that is to be written without a statement. */
+SDB_MUST_USE sdb_status sdb__matviews_allow_blob(const struct schema *schema,
+                                                 const struct table *table, int column);
+
+#endif

@@ -1,0 +1,242 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * matview_delta.c: applies each changed row of a table to the views that read it.
+ *
+ * A delta plan is the view's input query with the table taken out of FROM, and its columns bound to
+ * the row. It runs while the row is stored: after an insert, and before a delete. If the table is
+ * joined with itself, the input rows that contain the row are counted by inclusion and exclusion
+ * over the subsets of its occurrences.
+ *
+ * What a plan reads of other rows is validated at commit, at any isolation level. So its result is
+ * the one that it would have had after all earlier commits.
+ */
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "engine/value/record.h"
+#include "index/model/model.h"
+#include "sql-lite-frontend/dml/matview_query.h"
+#include "sql-lite-frontend/plan/plan_from.h"
+#include "sql-lite-frontend/schema/rowkey.h"
+
+/* Delta plans count their runs from here, so that they keep no rows and the statement loses none */
+#define FIRST_DELTA_RUN (UINT64_C(1) << 62)
+
+struct delta_plan {
+    struct delta_plan *next;
+    struct op *rows;
+    struct scope scope;
+    struct cells cells;
+    int sign;
+};
+
+struct followed_view {
+    struct followed_view *next;
+    const struct table *view;
+    struct matview_query query;
+    struct delta_plan *plans;
+    bool *reads;        /* by column of the table */
+    bool is_unaffected; /* by the update in progress */
+};
+
+struct matviews {
+    struct followed_view *first;
+    struct value *row, **places, *missing; /* the row is followed by its rowid */
+    uint16_t *numbers;
+    uint64_t runs;
+    struct buffer record;
+    struct matview_encoder encoder;
+    struct matview_writer store;
+};
+
+/* ---- planning ----------------------------------------------------------------------------- */
+
+static sdb_status allocate_views(struct writer *w)
+{
+    const unsigned count = w->table->column_count;
+    struct planner *planner = w->planner;
+    struct matviews *m = sdb__plan_alloc(planner, 1, sizeof *m);
+
+    if (!m) return SDB_NOMEM;
+    m->row = sdb__plan_alloc(planner, count + 1, sizeof *m->row);
+    m->places = sdb__plan_alloc(planner, count, sizeof(struct value *));
+    m->missing = sdb__plan_alloc(planner, count, sizeof *m->missing);
+    m->numbers = sdb__plan_alloc(planner, count, sizeof *m->numbers);
+    TRY(planner->p->status);
+    for (unsigned i = 0; i < count; i++) {
+        m->places[i] = &m->row[i];
+        m->missing[i] = w->table->columns[i].missing;
+        m->numbers[i] = (uint16_t)i;
+    }
+    m->runs = FIRST_DELTA_RUN;
+    m->store.allocator = sdb__db_allocator(planner->run->sql->databases[w->table->database].db);
+    m->encoder = (struct matview_encoder){.arena.allocator = planner->run->allocator,
+                                          .take = sdb__matview_writer_add, .context = &m->store};
+    w->views = m;
+    return SDB_OK;
+}
+
+/* `subset` has a bit for each occurrence of the table that stands for the changed row. */
+static sdb_status plan_delta(struct writer *w, struct followed_view *v, unsigned subset)
+{
+    const unsigned width = w->table->column_count + 1, bound = (unsigned)__builtin_popcount(subset);
+    struct planner *planner = w->planner;
+    struct delta_plan *plan = sdb__plan_alloc(planner, 1, sizeof *plan);
+    struct binding *bindings = sdb__plan_alloc(planner, (size_t)bound * width, sizeof *bindings);
+    struct select *select = sdb__select_copy(planner->p, v->query.input);
+    unsigned occurrence = 0;
+
+    TRY(planner->p->status);
+    *plan = (struct delta_plan){.next = v->plans, .scope = {bindings, bound * width, NULL},
+                                .cells.outside = &plan->scope, .sign = bound % 2 ? 1 : -1};
+    select->from.last = NULL;
+    for (struct source **at = &select->from.first, *s; (s = *at);) {
+        select->where = conjunction(planner->p, select->where, s->on);
+        s->on = NULL;
+        s->join = JOIN_INNER;
+        if (s->table != w->table || !(subset >> occurrence++ & 1)) {
+            select->from.last = s;
+            at = &s->next;
+            continue;
+        }
+        for (unsigned i = 0; i < width; i++)
+            *bindings++ = (struct binding){s->number, (int)i, &w->views->row[i], 0, false};
+        *at = s->next;
+        select->from.count--;
+    }
+    TRY(planner->p->status);
+    plan->rows = sdb__plan_select(planner, select, &plan->cells, planner->next_source++);
+    v->plans = plan;
+    return planner->p->status;
+}
+
+static sdb_status follow_view(struct writer *w, const struct table *view)
+{
+    struct planner *planner = w->planner;
+    struct followed_view *v = sdb__plan_alloc(planner, 1, sizeof *v);
+    bool *reads = sdb__plan_alloc(planner, w->table->column_count, sizeof *reads);
+    unsigned occurrences = 0;
+    struct group *group;
+
+    TRY(planner->p->status);
+    if (!w->views) TRY(allocate_views(w));
+    *v = (struct followed_view){.next = w->views->first, .view = view, .reads = reads};
+    TRY(sdb__matview_query(planner->p->arena, planner->schema, view, NULL, planner->next_source,
+                           &v->query));
+    planner->next_source = v->query.next_source;
+    for (const struct source *s = v->query.input->from.first; s; s = s->next) {
+        if (s->table != w->table) continue;
+        occurrences++;
+        for (unsigned i = 0; i < w->table->column_count; i++) reads[i] |= s->columns[i].used;
+    }
+    assert(occurrences && occurrences <= MATVIEW_SELF_JOINS_MAX);
+    group = sdb__group_begin(planner, "MAINTAIN VIEW ", view->name);
+    for (unsigned subset = 1; subset < 1U << occurrences; subset++) TRY(plan_delta(w, v, subset));
+    sdb__group_end(planner, group);
+    w->views->first = v;
+    return SDB_OK;
+}
+
+sdb_status sdb__matviews_plan(struct writer *w)
+{
+    struct planner *planner = w->planner;
+    const bool exact_like = planner->run->exact_like;
+    const double runs = planner->runs;
+    const struct table *view;
+    size_t position = 0;
+    sdb_status status;
+
+    planner->runs = 1;
+    planner->run->exact_like = false;
+    do {
+        status = sdb__matviews_next(planner->schema, w->table, &position, &view);
+        if (status == SDB_OK) status = matview_named(follow_view(w, view), view);
+    } while (status == SDB_OK);
+    planner->run->exact_like = exact_like;
+    planner->runs = runs;
+    return status == SDB_END ? SDB_OK : status;
+}
+
+/* ---- running ------------------------------------------------------------------------------ */
+
+static sdb_status run_deltas(struct writer *w, const struct followed_view *v, int sign)
+{
+    struct matviews *m = w->views;
+    struct run *run = w->eval.run;
+    const bool exact_like = run->exact_like;
+    const uint64_t runs = run->runs;
+    struct read_set *guarding = NULL;
+    sdb_status status = SDB_OK;
+
+    TRY(sdb__matview_writer_begin(&m->store, writer_txn(w), v->view->keyspace));
+    if (v->query.input->from.count > 1 && !MUTANT(view_join_reads_not_validated))
+        TRY(sdb__model_guarded_begin(writer_txn(w), &guarding));
+    run->exact_like = false;
+    run->runs = ++m->runs;
+    for (struct delta_plan *plan = v->plans; plan && status == SDB_OK; plan = plan->next) {
+        cells_set(&plan->cells, 0);
+        status = sdb__matview_encode(&m->encoder, &v->query.layout, plan->rows, sign * plan->sign);
+    }
+    run->runs = runs;
+    run->exact_like = exact_like;
+    sdb__model_guarded_end(writer_txn(w), guarding);
+    return status;
+}
+
+/* The plans get the row as a scan would return it, whatever the statement has read or computed. */
+static sdb_status decode_changed_row(const struct writer *w, sdb_slice key,
+                                     const struct buffer *record)
+{
+    const struct table *table = w->table;
+    const struct matviews *m = w->views;
+
+    if (!sdb__record_get(record->data, record->size, m->numbers, table->column_count, m->missing,
+                         m->places))
+        return FAIL(SDB_CORRUPT, "table \"%s\" has a corrupt row; run sdb check and restore a "
+                    "backup", table->name);
+    if (!table->without_rowid) m->row[table->column_count] = value_int(get_row_number(key.data));
+    if (table->rowid >= 0) m->row[table->rowid] = m->row[table->column_count];
+    return SDB_OK;
+}
+
+static bool update_affects(const struct writer *w, const struct followed_view *v)
+{
+    for (unsigned i = 0; i < w->table->column_count; i++) {
+        const struct value *old = &w->views->row[i];
+
+        if (v->reads[i] && (old->type != w->row[i].type ||
+                            sdb__value_compare(old, &w->row[i], ORDERED_BYTES) != 0))
+            return true;
+    }
+    return false;
+}
+
+sdb_status sdb__matviews_remove(struct writer *w, sdb_slice key, bool is_update)
+{
+    struct matviews *m = w->views;
+    const sdb_status found = sdb__model_get(writer_txn(w), w->table->keyspace, key, &m->record);
+
+    if (found != SDB_NOTFOUND) { /* a hook may have deleted it */
+        TRY(found);
+        TRY(decode_changed_row(w, key, &m->record));
+    }
+    for (struct followed_view *v = m->first; v; v = v->next) {
+        v->is_unaffected = found == SDB_OK && is_update && !update_affects(w, v);
+        if (found == SDB_OK && !v->is_unaffected) TRY(matview_named(run_deltas(w, v, -1), v->view));
+    }
+    return SDB_OK;
+}
+
+sdb_status sdb__matviews_add(struct writer *w, bool is_update)
+{
+    TRY(decode_changed_row(w, matview_slice(&w->key), &w->record));
+    for (const struct followed_view *v = w->views->first; v; v = v->next)
+        if (!is_update || !v->is_unaffected) TRY(matview_named(run_deltas(w, v, 1), v->view));
+    return SDB_OK;
+}
+
+void sdb__matviews_done(struct writer *w)
+{
+    sdb__buffer_done(w->views->store.allocator, &w->views->record);
+    sdb__matview_writer_done(&w->views->store);
+    sdb__matview_encoder_done(&w->views->encoder);
+}

@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* matview_query.h: splits the query of a view into what writers and what readers compute. */
+#ifndef SDB_SQL_DML_MATVIEW_QUERY_H
+#define SDB_SQL_DML_MATVIEW_QUERY_H
+
+#include "engine/base/status.h"
+#include "sql-lite-frontend/dml/matview.h"
+#include "sql-lite-frontend/dml/matview_layout.h"
+
+/* How often a maintained view may read one table. A write runs 2^n - 1 plans. */
+enum { MATVIEW_SELF_JOINS_MAX = 4 };
+
+/* Both queries are resolved. */
+struct matview_query {
+    struct matview_layout layout;
+    struct select *input;  /* the keys and the aggregates' arguments, from the base tables */
+    struct select *output; /* the view's rows, from the store; it has no FROM yet */
+    int store;             /* the source number of the store */
+    int next_source;
+};
+
+/* Parses and splits a view. Its sources are numbered from `first_source`. `guard` may be NULL. */
+SDB_MUST_USE sdb_status sdb__matview_query(struct arena *arena, const struct schema *schema,
+                                           const struct table *view, const struct guard *guard,
+                                           int first_source, struct matview_query *out);
+
+/* Adds the name of the view to an error. */
+static inline sdb_status matview_named(sdb_status status, const struct table *view)
+{
+    if (status == SDB_OK || status == SDB_NOMEM) return status;
+    return sdb__status_add(status, "materialized view \"%s\"", view->name);
+}
+
+/* ---- matview_rules.c: these fail `p` unless a query can be maintained ---------------------- */
+
+void sdb__matview_check_syntax(struct parse *p, struct select *select);
+void sdb__matview_check_resolved(struct parse *p, struct select *select);
+void sdb__matview_check_split(struct parse *p, struct matview_query *query);
+/* `what` and `name`, which may be "", complete "it uses". */
+void sdb__matview_refuse(struct parse *p, const char *what, const char *name);
+
+/* ---- matview_depends.c -------------------------------------------------------------------- */
+
+/* Lists the maintained views that read a table. Set *position to 0 first. SDB_END at the end. */
+SDB_MUST_USE sdb_status sdb__matviews_next(const struct schema *schema, const struct table *table,
+                                           size_t *position, const struct table **out);
+
+#endif

@@ -1,0 +1,34 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# matview_files.sh: materialized views in imports, dumps, attached files and recovery.
+. "${srcdir:-.}/tests/lib/tap.sh"
+
+"$sdb" t.sdb "CREATE TABLE t(k TEXT, x INT, note);
+    CREATE MATERIALIZED VIEW z AS SELECT k, sum(x) AS s FROM t GROUP BY k;
+    CREATE VIEW y AS SELECT max(s) FROM z;
+    CREATE MATERIALIZED VIEW a REFRESH ON DEMAND AS SELECT * FROM y"
+printf 'k,x\na,1\na,2\n' >rows.csv
+"$sdb" import t.sdb --table t rows.csv >import.log 2>&1
+run "$sdb" t.sdb "SELECT * FROM z, a"
+is "$out" "a|3|" "an import maintains the current view only"
+
+run "$sdb" other.sdb "ATTACH 't.sdb' AS d; CREATE TABLE t(k, x); INSERT INTO t VALUES ('b', 9);
+    INSERT INTO d.t(k, x) VALUES ('a', 4); REFRESH MATERIALIZED VIEW d.a; SELECT * FROM d.z, a"
+is "$out" "a|7|7" "views follow the tables of their own file"
+
+"$sdb" t.sdb .dump | "$sdb" copy.sdb
+run "$sdb" copy.sdb "DELETE FROM t WHERE x = 1; SELECT * FROM z, a"
+is "$out" "a|6|7" "a dump creates views in the order of their dependencies"
+
+run "$sdb" copy.sdb "create materialized view n as select count(*) from t" \
+    "refresh materialized view a" "select * from n, a" "drop materialized view n"
+is "$status:$out" "0:2|6" "the shell takes the statements in lower case"
+
+"$sdb" t.sdb "INSERT INTO t SELECT 'a', 1, 'row' || value || '.' FROM generate_series(1, 2000)"
+grep -abo 'row1000\.' t.sdb | while IFS=: read -r offset _; do
+    printf 'damaged!' | dd of=t.sdb bs=1 seek="$offset" conv=notrunc 2>dd.log
+done
+run "$sdb" recover t.sdb recovered.sdb
+run "$sdb" recovered.sdb "SELECT s < 2007, s = (SELECT sum(x) FROM t), a.* FROM z, a"
+is "$out" "1|1|7" "recovery removes lost rows from the current view"
+done_testing
