@@ -156,6 +156,7 @@ sdb_status sdb__ordered_text(const sdb_allocator *a, struct buffer *to, const vo
     uint8_t key[DECIMAL_KEY];
     struct decimal d;
 
+    if (how == ORDERED_NESTED) return sdb__ordered_nested(a, to, text, size);
     if (how == ORDERED_DECIMAL && sdb__decimal_read(data, size, &d)) {
         size = sdb__decimal_key(&d, key);
         text = key;

@@ -34,7 +34,8 @@ enum ordered_text {
     ORDERED_RTRIM,     /* without the blanks at their ends */
     ORDERED_DECIMAL,   /* as the numbers that they are (decimal.h), behind those that are none */
     ORDERED_INTERVAL,  /* SQL intervals by their length, with 30 days a month */
-    ORDERED_TIMESTAMP  /* SQL timestamps, without the trailing zeros of a fraction */
+    ORDERED_TIMESTAMP, /* SQL timestamps, without the trailing zeros of a fraction */
+    ORDERED_NESTED     /* SQL lists and structs, member by member */
 };
 
 /* How many bytes of a text count under ORDERED_TIMESTAMP. */
@@ -51,6 +52,11 @@ enum { ORDERED_INTERVAL_SIZE = 16 };
 
 /* The key of an interval in its stored form: its microseconds plus 2^127, big-endian. */
 void sdb__ordered_interval(const uint8_t *text, size_t size, uint8_t to[ORDERED_INTERVAL_SIZE]);
+
+/* ORDERED_NESTED, in ordered_nested.c: compares two texts, or appends the key of one. */
+int sdb__ordered_nested_compare(const uint8_t *a, size_t a_size, const uint8_t *b, size_t b_size);
+SDB_MUST_USE sdb_status sdb__ordered_nested(const sdb_allocator *a, struct buffer *to,
+                                            const uint8_t *text, size_t size);
 
 enum { ORDERED_NUMBER_MOST = 17, ORDERED_TAG_TEXT = 0x40, ORDERED_TAG_BYTES = 0x50 };
 

@@ -238,6 +238,8 @@ int sdb__value_compare(const struct value *a, const struct value *b, enum ordere
     if (a->type == VALUE_TEXT && how == ORDERED_TIMESTAMP)
         return compare_bytes(a->data, ordered_timestamp_size(a->data, a->size), b->data,
                              ordered_timestamp_size(b->data, b->size));
+    if (a->type == VALUE_TEXT && how == ORDERED_NESTED)
+        return sdb__ordered_nested_compare(a->data, a->size, b->data, b->size);
     if (a->type == VALUE_TEXT && how == ORDERED_RTRIM)
         return compare_bytes(a->data, trimmed(a), b->data, trimmed(b));
     return compare_bytes(a->data, a->size, b->data, b->size);

@@ -25,6 +25,7 @@
  *   - Of STRICT tables BOOLEAN is boolean, DATE date32, TIMESTAMP timestamp[us], and DECIMAL(p, s)
  *     decimal128 if p is at most 38. Other decimals, and UUID, are utf8. A TIMESTAMP column is
  *     timestamp[ns] if its first batch needs that.
+ *   - Lists and structs are list and struct arrays of those types.
  *   - The stream reads the statement, and belongs to its thread. Release it before the statement is
  *     freed. Batches are on their own: any thread may keep one for as long as it likes.
  */
@@ -106,7 +107,8 @@ enum {
  * Inserts all rows of a stream into `table`, as one INSERT in the connection's transaction or in
  * one of its own. The stream's fields are matched to the table's columns by name; the other columns
  * get their defaults. A column table reads int64 and float64 buffers, and the bytes of strings, in
- * place. docs/files/parquet.md lists the types; lists, maps and structs become JSON text.
+ * place. docs/files/parquet.md lists the types; maps become JSON text, and so do lists and
+ * structs unless the column has such a type, as a new one does in the standard dialect.
  *
  * The stream is read on the calling thread, and stays the caller's to release. `out_rows` may be
  * NULL. A failure changes nothing, but the stream may have been consumed, so a conflict is not

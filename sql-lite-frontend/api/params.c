@@ -49,7 +49,9 @@ void sdb__params_clear(struct sdb_stmt *stmt)
 void sdb__params_begin_plan(struct sdb_stmt *stmt)
 {
     for (unsigned i = 0; i < stmt->run.param_count; i++)
-        stmt->param_types[i] = (struct param_type){.bound = stmt->param_types[i].bound};
+        stmt->param_types[i] = (struct param_type){
+            .bound = stmt->param_types[i].bound,
+            .planned.nested = stmt->param_types[i].bound.nested};
     stmt->parse.param_types = stmt->language ? NULL : stmt->param_types;
 }
 
@@ -136,8 +138,10 @@ sdb_status sdb__stmt_copy_binding(const struct sdb_stmt *from, struct sdb_stmt *
     const struct value *plain = &from->run.params[number - 1];
 
     assert(number >= 1 && number <= from->run.param_count);
-    return sdb__stmt_bind_typed(to, number, *plain, plain[from->run.param_count],
-                                from->param_types[number - 1].bound.type);
+    TRY(sdb__stmt_bind_typed(to, number, *plain, plain[from->run.param_count],
+                             from->param_types[number - 1].bound.type));
+    to->param_types[number - 1].bound.nested = from->param_types[number - 1].bound.nested;
+    return SDB_OK;
 }
 
 sdb_status sdb__stmt_bind(struct sdb_stmt *stmt, unsigned number, struct value value)

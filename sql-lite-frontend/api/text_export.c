@@ -265,7 +265,8 @@ static sdb_status describe_export(struct export_run *e)
 
         if (!declared) declared = sdb_stmt_result_type(e->stmt, i).name;
         column->is_boolean = declared && ascii_ncasecmp(declared, "BOOL", 4) == 0;
-        column->is_json = declared && ascii_ncasecmp(declared, "JSON", 4) == 0;
+        column->is_json = (declared && ascii_ncasecmp(declared, "JSON", 4) == 0) ||
+                          strict_is_nested(e->stmt->columns[i].strict);
         column->name = export_name(e, i);
         if (!column->name) return SDB_NOMEM;
         if (e->job->keeps_byte_types && has_base64_sibling(e, column->name))

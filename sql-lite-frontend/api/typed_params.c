@@ -6,6 +6,8 @@
 #include "engine/base/status.h"
 #include "engine/text/embedding.h"
 #include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/parse/nested_syntax.h"
+#include "sql-lite-frontend/schema/nested_type.h"
 #include "sql-lite-frontend/types/type_param.h"
 #include "sql-lite-frontend/types/typed_value.h"
 
@@ -37,19 +39,33 @@ static sdb_status bind_text_as(sdb_stmt *stmt, unsigned number, struct strict ty
                                 strict_is_own(type) && base != STRICT_JSON ? base : STRICT_NONE);
 }
 
+static sdb_status bind_nested(sdb_stmt *stmt, unsigned number, const char *name, struct value text,
+                              struct arena *arena)
+{
+    struct strict type;
+
+    TRY(sdb__nested_type_parse(arena, name, &type));
+    TRY(sdb__typed_cast(arena, strict_of(STRICT_TEXT), type, &text));
+    TRY(sdb__stmt_bind_typed(stmt, number, text, text, STRICT_NONE));
+    stmt->param_types[number - 1].bound.nested = type;
+    return SDB_OK;
+}
+
 sdb_status sdb_stmt_bind_typed(sdb_stmt *stmt, unsigned number, const char *type, const char *text,
                                size_t size)
 {
     struct arena arena = {.allocator = stmt->sql->allocator};
-    struct strict found;
+    const bool is_nested = type && sdb__type_name_is_nested(type, true);
+    struct strict found = {0};
     sdb_status status;
 
     if (!type || !text) return FAIL(SDB_INVALID, "sdb_stmt_bind_typed: an argument is NULL");
-    if (!sdb__strict_find(type, &found))
+    if (!is_nested && !sdb__strict_find(type, &found))
         return FAIL(SDB_INVALID, "no such type: %s; the types are " STRICT_TYPE_NAMES, type);
     if (size == SDB_SQL_WHOLE) size = strlen(text);
     TRY(run_judge_size(&stmt->run, size));
-    status = bind_text_as(stmt, number, found, value_text(text, size), &arena);
+    status = is_nested ? bind_nested(stmt, number, type, value_text(text, size), &arena)
+                       : bind_text_as(stmt, number, found, value_text(text, size), &arena);
     sdb__arena_done(&arena);
     return status;
 }

@@ -8,6 +8,7 @@
 #include "sql-lite-frontend/api/nested.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/parse/dialect.h"
+#include "sql-lite-frontend/schema/nested_type.h"
 #include "sql-lite-frontend/types/typing.h"
 
 /* How long SQLite takes a name to be, when it decides whether a table fits into a line. */
@@ -19,7 +20,8 @@ static size_t length_of(const char *name)
     return size;
 }
 
-static void add_derived_type(struct sql_text *text, const struct fact *column, bool is_typed)
+static void add_derived_type(struct sql_text *text, const struct fact *column, bool is_typed,
+                             bool is_standard)
 {
     static const char *const by_affinity[] = {"", "", "TEXT", "NUM", "INT", "REAL"};
     const struct strict type = strict_unless_weak(column->strict);
@@ -36,6 +38,11 @@ static void add_derived_type(struct sql_text *text, const struct fact *column, b
     else if (type.hint && (type.type || column->affinity == AFFINITY_NUMERIC))
         name = sdb__strict_name(strict_of(type.hint), buffer);
     sdb__text_add(text, *name ? " " : "");
+    if (type.type == STRICT_LIST && !is_standard) { /* there, INT[] is SQLite's INT */
+        sdb__text_add(text, "ARRAY<");
+        sdb__text_add_bytes(text, name, strlen(name) - strlen("[]"));
+        name = ">";
+    }
     sdb__text_add(text, name);
 }
 
@@ -47,7 +54,7 @@ static void add_standard_type(struct sql_text *text, const struct fact *column)
         struct fact typed = *column;
 
         if (strict_is_weak(typed.strict)) typed.strict.places = 0;
-        add_derived_type(text, &typed, true);
+        add_derived_type(text, &typed, true, true);
     }
 }
 
@@ -61,6 +68,10 @@ sdb_status sdb__create_as_text(struct sdb_stmt *stmt, const char *name, const st
 
     sdb__facts_tell_apart(&stmt->parse, s->columns, s->column_count);
     TRY(stmt->parse.status);
+    for (unsigned i = 0; i < s->column_count; i++) /* refuses fields without names */
+        if (strict_is_nested(s->columns[i].strict))
+            TRY(sdb__nested_type_parse(&stmt->arena, sdb__strict_base_name(s->columns[i].strict),
+                                       &(struct strict){0}));
     for (unsigned i = 0; i < s->column_count; i++) length += length_of(s->columns[i].name) + 5;
     for (unsigned i = 0; i < s->column_count; i++) is_typed |= strict_is_own(s->columns[i].strict);
     fits = length < 50;
@@ -72,7 +83,7 @@ sdb_status sdb__create_as_text(struct sdb_stmt *stmt, const char *name, const st
         sdb__text_add(&text, fits ? i ? "," : "" : i ? ",\n  " : "\n  ");
         sdb__text_word(&text, s->columns[i].name);
         if (definition->is_standard) add_standard_type(&text, &s->columns[i]);
-        else add_derived_type(&text, &s->columns[i], is_typed);
+        else add_derived_type(&text, &s->columns[i], is_typed, false);
     }
     sdb__text_add(&text, fits ? ")" : "\n)");
     is_typed &= !definition->is_standard;

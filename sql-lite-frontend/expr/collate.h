@@ -15,7 +15,7 @@
 
 #include "sql-lite-frontend/expr/code.h"
 
-enum { COLLATION_FIRST_OWN = ORDERED_TIMESTAMP + 1 };
+enum { COLLATION_FIRST_OWN = ORDERED_NESTED + 1 };
 
 /* Those that a connection has met, by their numbers from that on. */
 struct collations {

@@ -65,7 +65,8 @@ enum ordered_text sdb__expr_collation(const struct expr *x, bool *out_written)
     const enum ordered_text how = declared_collation(x, out_written);
 
     if (x->strict.flags & TIME_PADDED) return time_collation(how);
-    return x->kind == EXPR_CAST && how == ORDERED_TIMESTAMP ? ORDERED_BYTES : how;
+    return x->kind == EXPR_CAST && (how == ORDERED_TIMESTAMP || how == ORDERED_NESTED)
+               ? ORDERED_BYTES : how;
 }
 
 enum affinity sdb__compare_affinity(const struct expr *x, const struct expr *y)
@@ -168,6 +169,9 @@ static bool same_lists(const struct items *a, const struct items *b)
     return !x && !y;
 }
 
+/* The impure function with a loop is a lambda's parameter, which its arguments identify. */
+static bool calls_differ(const struct function *f) { return f->purity == IMPURE && !f->loop; }
+
 bool sdb__expr_same(const struct expr *x, const struct expr *y)
 {
     if (!x || !y) return x == y;
@@ -185,7 +189,7 @@ bool sdb__expr_same(const struct expr *x, const struct expr *y)
     if (x->kind == EXPR_COLLATE && (x->collation != y->collation || x->was_column != y->was_column))
         return false;
     if (x->kind == EXPR_CALL &&
-        (x->window != y->window || x->function->purity == IMPURE || x->distinct != y->distinct ||
+        (x->window != y->window || calls_differ(x->function) || x->distinct != y->distinct ||
          x->sorted != y->sorted || x->star != y->star || !sdb__expr_same(x->filter, y->filter)))
         return false;
     return sdb__expr_same(x->left, y->left) && sdb__expr_same(x->right, y->right) &&

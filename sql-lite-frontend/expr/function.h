@@ -193,6 +193,9 @@ extern const struct function sdb__functions_verify[];
 /* The lists of the functions from DuckDB and PostgreSQL (func/analytics), then NULL. */
 extern const struct function *const sdb__analytic_lists[];
 bool sdb__function_is_analytic(const struct function *function);
+/* The same for the list and struct functions. */
+extern const struct function *const sdb__nested_lists[];
+bool sdb__function_is_nested(const struct function *function);
 /* strftime(time, format), which is in no list: the type of the first argument selects it. */
 extern const struct function sdb__function_typed_strftime;
 /* Each of those lists, then that of each feature, then NULL. */

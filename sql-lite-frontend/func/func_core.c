@@ -295,6 +295,8 @@ const struct function *sdb__function_list(size_t index)
     if (index < core_count) return core_lists[index];
     for (size_t i = 0; sdb__analytic_lists[i]; i++)
         if (index-- == core_count) return sdb__analytic_lists[i];
+    for (size_t i = 0; sdb__nested_lists[i]; i++)
+        if (index-- == core_count) return sdb__nested_lists[i];
     EACH_FEATURE(feature)
         if ((*feature)->functions && index-- == core_count) return (*feature)->functions;
     return NULL;

@@ -9,7 +9,7 @@
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/parse/token.h"
 
-enum { FUNCTION_SLOTS = 1024 };
+enum { FUNCTION_SLOTS = 2048 };
 
 static const struct function *function_slots[FUNCTION_SLOTS];
 
@@ -54,10 +54,20 @@ const struct function *sdb__function_find(const struct own_function *own, const 
     return NULL;
 }
 
-bool sdb__function_is_analytic(const struct function *function)
+static bool is_listed_in(const struct function *const *lists, const struct function *function)
 {
-    for (size_t i = 0; sdb__analytic_lists[i]; i++)
-        for (const struct function *f = sdb__analytic_lists[i]; f->name; f++)
+    for (size_t i = 0; lists[i]; i++)
+        for (const struct function *f = lists[i]; f->name; f++)
             if (f == function) return true;
     return false;
+}
+
+bool sdb__function_is_analytic(const struct function *function)
+{
+    return is_listed_in(sdb__analytic_lists, function);
+}
+
+bool sdb__function_is_nested(const struct function *function)
+{
+    return is_listed_in(sdb__nested_lists, function);
 }

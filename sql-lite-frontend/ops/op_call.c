@@ -258,6 +258,7 @@ void sdb__resolve_call_source(struct resolver *r, struct source *source)
     if (r->p->status != SDB_OK) return;
     if (!f) f = find_function(source->name);
     if (!f && sdb__name_compare(source->name, "range") == 0) f = &sdb__range_function.base;
+    if (!f && sdb__name_compare(source->name, "unnest") == 0) f = &sdb__unnest_function.base;
     if (!f || source->schema) {
         sdb__fail_unknown_table_function(r->p, source);
         return;

@@ -150,18 +150,28 @@ static enum strict_type range_value_type(const struct source *source)
     return type;
 }
 
+static void resolve_arguments_early(struct resolver *r, struct source *source, struct select *core)
+{
+    core->resolving_args = source->has_resolved_args = true;
+    sdb__resolve_items(r, &source->args, core);
+    core->resolving_args = false;
+}
+
 void sdb__resolve_range(struct resolver *r, struct source *source, struct select *core)
 {
     const bool is_range = source->function == &sdb__range_function.base;
     enum strict_type type = STRICT_INTEGER;
 
+    if (source->function == &sdb__unnest_function.base && source->args.count) {
+        source->column_count = 0; /* its arguments cannot name its own column */
+        resolve_arguments_early(r, source, core);
+        sdb__unnest_set_columns(r->p, source);
+    }
     if (r->p->status != SDB_OK || (!is_range && !is_integer_series(source->function))) return;
     /* Arguments are normally resolved last, because they may name a later table. */
     if (source->args.count == 3 &&
         !sdb__expr_walk(source->args.last->expr, cannot_be_interval, NULL)) {
-        core->resolving_args = source->has_resolved_args = true;
-        sdb__resolve_items(r, &source->args, core);
-        core->resolving_args = false;
+        resolve_arguments_early(r, source, core);
         type = range_value_type(source);
     }
     if (r->p->status != SDB_OK || (!is_range && type == STRICT_INTEGER)) return;

@@ -29,12 +29,15 @@ struct planned_function {
 };
 
 extern const struct planned_function sdb__range_function; /* op_range.c */
+extern const struct planned_function sdb__unnest_function; /* resolve/unnest_source.c */
+/* Gives unnest() a column for each of its arguments, which are resolved. */
+void sdb__unnest_set_columns(struct parse *p, struct source *source);
 
 /* One that the connection has of its own; NULL: there is none, or p has failed (func_rows.c). */
 struct resolver;
 const struct row_function *sdb__own_source(struct resolver *r, const struct source *source);
 
-/* Gives range() and generate_series() their column type, and leaves other functions unchanged. */
+/* Gives range(), generate_series() and unnest() their column types. Others stay unchanged. */
 void sdb__resolve_range(struct resolver *r, struct source *source, struct select *core);
 /* Refuses times among the resolved arguments of a generate_series() of integers. */
 void sdb__check_integer_series(struct parse *p, const struct source *source);

@@ -456,6 +456,7 @@ struct constraints {
 struct column_definition {
     struct column_definition *next;
     const char *name, *type; /* the type as written, or "" */
+    bool has_quoted_type;
     struct constraints constraints;
     uint32_t at;
 };

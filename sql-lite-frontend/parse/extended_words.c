@@ -11,6 +11,7 @@
 #include "engine/base/ascii.h"
 #include "sql-lite-frontend/parse/extended.h"
 #include "sql-lite-frontend/parse/grammar.h"
+#include "sql-lite-frontend/parse/nested_syntax.h"
 
 enum { PHRASE_TOKENS_MAX = 5, KEYWORD_LOOKAHEAD = 3 };
 
@@ -163,7 +164,10 @@ static int lookahead_code(const struct parse *p, const char **at)
 {
     struct token token;
     const int code = sdb__token_next(at, p->end, &token);
+    const int bracket = sdb__bracket_code(p, token);
 
+    if (bracket) *at = token.text + 1;
+    if (bracket) return bracket;
     return code == TK_SEMI && !p->in_trigger ? TOKEN_END : code;
 }
 

@@ -28,6 +28,7 @@
 #include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/parse/extended.h"
 #include "sql-lite-frontend/parse/grammar.h"
+#include "sql-lite-frontend/parse/nested_syntax.h"
 
 #define NOTHING ((struct token){NULL, 0})
 #define NEW(type) ((type *)sdb__parse_alloc(p, sizeof(type)))
@@ -93,6 +94,12 @@ static struct select *new_core(struct parse *p, struct select *clauses, struct t
     return clauses;
 }
 
+/* SQLite accepts any text as such a type, so it declares no list or struct. */
+static bool is_quoted_type(struct token type)
+{
+    return type.size && strchr("\"'`[", *type.text);
+}
+
 static struct expr *integer(struct parse *p, int value)
 {
     return sdb__parse_constant(p, value_int(value), PLACE(p->last));
@@ -129,7 +136,7 @@ static struct expr *integer(struct parse *p, int value)
 %left AT_TIME_ZONE.
 %left COLLATE.
 %right BITNOT.
-%left DOUBLE_COLON.
+%left DOUBLE_COLON LBRACKET FIELD_DOT.
 
 // ---- the whole ----------------------------------------------------------------------------------
 
@@ -431,7 +438,10 @@ term(A) ::= EXISTS(T) LP select(S) RP. { A = sdb__parse_select(p, EXPR_EXISTS, T
 term(A) ::= LP(T) exprs(L) COMMA expr(X) RP. {
     A = sdb__parse_list(p, EXPR_ROW, T, NULL, sdb__parse_add(p, L, X, NOTHING));
 }
-term(A) ::= CAST(T) LP expr(X) AS type(Y) RP. { A = sdb__parse_cast(p, T, X, Y); }
+term(A) ::= CAST(T) LP expr(X) AS type(Y) RP. {
+    A = sdb__parse_cast(p, T, X, Y);
+    if (!is_quoted_type(Y) && sdb__type_name_is_nested(A->name, false)) A->op = OP_CAST;
+}
 %type called {struct token}
 called(A) ::= ID(A).
 called(A) ::= INDEXED(A).
@@ -741,6 +751,7 @@ column(A) ::= name(N) type(T) constraints(L). {
     A = NEW(struct column_definition);
     A->name = sdb__parse_name(p, N);
     A->type = sdb__parse_type(p, T);
+    A->has_quoted_type = is_quoted_type(T);
     A->at = PLACE(N);
     A->constraints = L;
     p->constraint_name = NULL;
@@ -1194,8 +1205,8 @@ pragma_value(A) ::= ON|DELETE|DEFAULT(T). { A = sdb__parse_column(p, NOTHING, NO
 // ---- extended syntax: expressions ---------------------------------------------------------------
 
 expr(A) ::= expr(X) DOUBLE_COLON cast_type(T). {
-    if (p->last.text == T.text + T.size && p->last.size && *p->last.text == '[')
-        parse_reject(p, p->last); // a list type, which would be taken for an alias
+    if (!p->is_standard && p->last.text == T.text + T.size && p->last.size && *p->last.text == '[')
+        parse_reject(p, p->last); // a subscript, which would be taken for an alias
     A = sdb__parse_cast_to(p, OP_CAST, X, T);
 }
 cast_type(A) ::= ID|TYPE_NAME(A).
@@ -1280,6 +1291,55 @@ constraint(A) ::= IDENTITY(T) LP(B) identity_options RP(E). {
 }
 identity_options ::= .
 identity_options ::= identity_options ID|INTEGER|MINUS.
+
+// ---- lists, structs and lambdas (nested_syntax.h) -----------------------------------------------
+
+type_words(A) ::= NESTED_TYPE(A).
+cast_type(A) ::= NESTED_TYPE(A).
+
+%type list {struct expr *}
+%type elements {struct items}
+term(A) ::= list(A).
+term(A) ::= ARRAY list(X). { A = X; }
+term(A) ::= ARRAY(T) LP select(S) RP. { A = sdb__parse_array_query(p, T, S); }
+list(A) ::= LBRACKET(T) elements(L) RBRACKET. { A = sdb__parse_list_literal(p, L, PLACE(T)); }
+elements(A) ::= exprs_opt(A).
+elements(A) ::= exprs(A) COMMA.
+list(A) ::= LBRACKET expr(X) ARGUMENT_FOR ID(N) IN expr(L) list_condition(C) RBRACKET. {
+    if (C) L = sdb__parse_call_of_two(p, "list_filter", L, sdb__parse_lambda(p, N, C));
+    A = sdb__parse_call_of_two(p, "list_transform", L, sdb__parse_lambda(p, N, X));
+}
+%type list_condition {struct expr *}
+list_condition(A) ::= . { A = NULL; }
+list_condition(A) ::= LIST_IF expr(X). { A = X; }
+expr(A) ::= expr(X) in(W) list(L). [IN] {
+    A = sdb__parse_not(p, W.negated, sdb__parse_call_of_two(p, "list_contains", L, X));
+}
+
+%type fields {struct items}
+term(A) ::= LBRACE(T) fields(L) comma_opt RBRACE. {
+    A = sdb__parse_named_call(p, "struct_pack", L, PLACE(T));
+}
+fields(A) ::= name(N) COLON expr(X). { A = sdb__parse_add(p, (struct items){0}, X, N); }
+fields(A) ::= fields(L) COMMA name(N) COLON expr(X). { A = sdb__parse_add(p, L, X, N); }
+exprs(A) ::= FIELD_NAME(N) expr(X). { A = sdb__parse_add(p, (struct items){0}, X, N); }
+exprs(A) ::= exprs(L) COMMA FIELD_NAME(N) expr(X). { A = sdb__parse_add(p, L, X, N); }
+exprs(A) ::= exprs(L) COMMA LAMBDA(T) expr(X). { A = items_with(p, L, sdb__parse_lambda(p, T, X)); }
+
+expr(A) ::= expr(X) FIELD_DOT name(N). { A = sdb__parse_field(p, X, sdb__parse_name(p, N)); }
+expr(A) ::= expr(X) LBRACKET expr(Y) RBRACKET. {
+    A = sdb__parse_call_of_two(p, "list_extract", X, Y);
+}
+expr(A) ::= expr(X) LBRACKET slice_bound(F) COLON slice_bound(T) RBRACKET. {
+    A = sdb__parse_slice(p, X, F, T, NULL);
+}
+expr(A) ::= expr(X) LBRACKET slice_bound(F) COLON slice_bound(T) COLON(C) expr(S) RBRACKET. {
+    if (!F || !T) parse_reject(p, C); // its meaning would depend on the sign of the step
+    A = sdb__parse_slice(p, X, F, T, S);
+}
+%type slice_bound {struct expr *}
+slice_bound(A) ::= . { A = NULL; }
+slice_bound(A) ::= expr(A).
 
 // ---- extended syntax: queries -------------------------------------------------------------------
 
@@ -1724,6 +1784,7 @@ static void read_words(struct parse *p)
     yyParser engine;
     enum method_clause clause = CLAUSE_NONE;
     struct engine_clause options = {0};
+    struct nested_tokens nested = {0};
     int code, last = 0;
     bool ended;
 
@@ -1735,7 +1796,7 @@ static void read_words(struct parse *p)
             p->at += p->last.size;
         } while (code == TOKEN_BLANK);
         if (p->is_standard) code = sdb__dialect_token(p, &engine, code);
-        if (p->is_extended) code = sdb__extended_keyword(p, &engine, code);
+        if (p->is_extended) code = sdb__nested_token(p, &engine, &nested, code);
         if (!last && (code == TK_ID || code == TK_COMMIT || code == TK_ROLLBACK))
             code = read_two_phase(p, code);
         if (clause || last == TK_CREATE || last == TK_UNIQUE)

@@ -5,7 +5,13 @@
 
 #include "sql-lite-frontend/parse/parse.h"
 
-/* The next word of a text; its size is 0 at the end. */
+/*
+ * The size of the list or struct literal that a token with [ or { begins, with all that is nested
+ * in it. For one of SQLite's names in brackets, it is the token's own size. In nested_syntax.c.
+ */
+uint32_t sdb__bracketed_size(struct token token, const char *end);
+
+/* The next word of a text; its size is 0 at the end. A list or struct literal is one word. */
 static inline struct token next_word(const char **at, const char *end)
 {
     struct token word = {*at, 0};
@@ -14,6 +20,7 @@ static inline struct token next_word(const char **at, const char *end)
         int code = sdb__token_read(*at, end, &word.size);
 
         word.text = *at;
+        if (**at == '[' || **at == '{') word.size = sdb__bracketed_size(word, end);
         *at += word.size;
         if (code != TOKEN_BLANK) return word;
     }

@@ -10,7 +10,7 @@
 enum strict_type {
     STRICT_NONE, STRICT_INT, STRICT_INTEGER, STRICT_REAL, STRICT_TEXT, STRICT_BLOB, STRICT_ANY,
     STRICT_BOOLEAN, STRICT_DATE, STRICT_TIMESTAMP, STRICT_DECIMAL, STRICT_UUID, STRICT_JSON,
-    STRICT_TIME, STRICT_TIMESTAMPTZ, STRICT_INTERVAL
+    STRICT_TIME, STRICT_TIMESTAMPTZ, STRICT_INTERVAL, STRICT_LIST, STRICT_STRUCT
 };
 
 enum { STRICT_PRECISION_MAX = 100, STRICT_PRECISION_PORTABLE = 38, STRICT_NAME_MAX = 20 };
@@ -28,6 +28,7 @@ struct strict {
     uint8_t precision, places; /* of DECIMAL; precision 0: any */
     uint8_t flags;             /* enum strict_flag */
     uint8_t hint;              /* without a type: the time type that arithmetic converts it to */
+    unsigned nested : 24;      /* of a LIST or STRUCT: its number (schema/nested_type.h) */
 };
 
 static inline struct strict strict_of(unsigned type)
@@ -43,6 +44,8 @@ static inline struct strict strict_decimal(unsigned precision, unsigned places)
 
 /* Whether SQLite lacks the type. */
 static inline bool strict_is_own(struct strict t) { return t.type >= STRICT_BOOLEAN; }
+
+static inline bool strict_is_nested(struct strict t) { return t.type >= STRICT_LIST; }
 
 static inline bool strict_is_dynamic(struct strict t) { return !t.type || t.type == STRICT_ANY; }
 

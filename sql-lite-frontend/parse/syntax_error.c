@@ -11,7 +11,7 @@
 
 enum { HINT_DISTANCE_MAX = 3 };
 
-static const char list_hint[] = "lists: use json_array(), and -> or json_each() to read one";
+static const char list_hint[] = "this list syntax: brackets need PRAGMA dialect = standard";
 static const char sample_hint[] = "sampling: use ORDER BY random() LIMIT n";
 static const char regex_hint[] = "this operator: use regexp_matches() or regexp_full_match()";
 static const char power_hint[] = "this operator: use pow(x, y)";
@@ -26,8 +26,8 @@ static const struct syntax_hint {
     {"pivot", 3, "this form of PIVOT: use PIVOT (aggregate FOR column IN (values))"},
     {"unpivot", 3, "this form of UNPIVOT: use UNPIVOT (value FOR name IN (columns))"},
     {"array", 2, list_hint},
-    {"{", 0, "structs and maps: use json_object()"},
-    {"lambda", 1, "lambdas: use a subquery over json_each()"},
+    {"{", 0, "maps: use a struct, or json_object()"},
+    {"lambda", 1, "lambdas except in list_transform(), list_filter() and list_reduce()"},
     {"using sample", 1, sample_hint},
     {"tablesample", 1, sample_hint},
     {"similar to", 1, "SIMILAR TO: use regexp_full_match()"},

@@ -50,7 +50,7 @@ struct expr *sdb__parse_typed_cast(struct parse *p, enum expr_op op, struct expr
 
 /* By enum ordered_text. The last name is one that no program has registered. */
 static const char *const collations[] = {"BINARY", "NOCASE", "RTRIM", "DECIMAL", "SDB_INTERVAL",
-                                         "SDB_TIMESTAMP"};
+                                         "SDB_TIMESTAMP", "SDB_NESTED"};
 
 const char *sdb__collation_name(enum ordered_text collation)
 {

@@ -176,7 +176,9 @@ static sdb_status compile_call(struct planner *planner, const struct expr *x,
         return planner->p->status;
     }
     TRY(compile_list(planner, &x->list, scope, code->args));
-    if (x->function->loop) return sdb__code_finish(planner, code, x->function->loop, WHEN_PLANNED);
+    if (x->function->loop)
+        return sdb__code_finish(planner, code, x->function->loop,
+                                x->function->purity == IMPURE ? WHEN_EACH_ROW : WHEN_PLANNED);
     code->data = sdb__function_is_method(x->function) ? sdb__method_call_site(planner, x->function)
                  : planner->outlined                  ? sdb__outline_function(planner, x)
                                                       : x->function;

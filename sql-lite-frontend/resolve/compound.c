@@ -41,13 +41,15 @@ static void resolve_part(struct resolver *r, struct select *core, unsigned behin
 {
     const struct nesting before = sdb__nesting_begin(r);
     const bool is_qualified = core->qualify || core->distinct_on;
+    const bool has_unnest = !is_qualified && sdb__select_has_unnest(r, core);
     /* A join has much on the stack, and so have the subqueries of qualify.c. */
-    const uint32_t steps = behind + 2 * core->from.count + (is_qualified ? 16 : 0);
+    const uint32_t steps = behind + 2 * core->from.count + (is_qualified || has_unnest ? 16 : 0);
     struct nesting height;
 
     r->at.steps += steps;
     if (sdb__nesting_reach(r, (struct nesting){0}, core->at))
-        (is_qualified ? sdb__resolve_qualified : sdb__resolve_arm)(r, core);
+        (is_qualified ? sdb__resolve_qualified
+         : has_unnest ? sdb__resolve_unnested : sdb__resolve_arm)(r, core);
     if (core->from.count > 1) sdb__rewrite_special_joins(r, core);
     r->at.steps -= steps;
     height = sdb__nesting_end(r, before);

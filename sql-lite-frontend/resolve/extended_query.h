@@ -53,6 +53,13 @@ void sdb__expand_order_all(struct parse *p, struct select *select, unsigned colu
 void sdb__resolve_group(struct resolver *r, struct select *core);
 /* Resolves and rewrites an arm that has QUALIFY or DISTINCT ON. */
 void sdb__resolve_qualified(struct resolver *r, struct select *core);
+/* Moves the clauses from SELECT to WINDOW into a new query, and ORDER BY unless a compound's. */
+struct select *sdb__select_split(struct parse *p, struct select *core);
+/* Resolves that query, with a QUALIFY that may be NULL, and the keys of DISTINCT ON. */
+void sdb__resolve_lowest_level(struct resolver *r, struct select *inner, struct expr *qualify,
+                               const struct items *keys);
+/* Returns the position of `x` in the result, to which it is added if necessary. */
+unsigned sdb__select_expose(struct parse *p, struct select *inner, struct expr *x);
 /* Resolves a SEMI or ANTI join, and hides its right side from the rest of the query. */
 void sdb__resolve_semi_join(struct resolver *r, struct select *core, struct source *right);
 /* Rewrites ASOF, SEMI and ANTI joins, once all names of `core` are resolved. */
@@ -64,6 +71,38 @@ void sdb__expand_pivot(struct resolver *r, struct source *source);
 /* Recognizes FROM (DESCRIBE t), which was parsed as an unknown table with an alias. */
 bool sdb__recognize_inspection(struct resolver *r, struct source *source,
                                const struct select *core);
+
+/* ---- resolve_nested.c, select_unnest.c ---------------------------------------------------- */
+
+/* Sees each operation before its operands are resolved. Returns true if it has resolved it. */
+bool sdb__resolve_nested(struct resolver *r, struct expr *x, struct select *core);
+/* Resolves an unknown name such as s.a, if `s` is a struct. */
+bool sdb__resolve_field(struct resolver *r, struct expr *x, struct select *core);
+/* The unresolved fields of s.*, or none if `s` is not a struct. */
+struct items sdb__expand_struct_star(struct parse *p, const struct expr *star,
+                                     const struct select *core);
+/* Whether `x` is a plain call of that name, which the program has not defined. */
+bool sdb__calls_builtin(const struct resolver *r, const struct expr *x, const char *name,
+                        unsigned count);
+bool sdb__is_unnest_call(const struct resolver *r, const struct expr *x);
+void sdb__resolve_unnest_call(struct resolver *r, struct expr *x, struct select *core);
+bool sdb__select_has_unnest(const struct resolver *r, const struct select *core);
+/* Resolves and rewrites an arm for which that is true. */
+void sdb__resolve_unnested(struct resolver *r, struct select *core);
+
+/* In the standard dialect, (a, b) is row(a, b) where one value is expected. `x` may be NULL. */
+static inline void expr_row_to_struct(struct expr *x)
+{
+    if (!x || x->kind != EXPR_ROW || !x->is_standard) return;
+    x->kind = EXPR_CALL;
+    x->name = "row";
+}
+
+/* Both halves of a BETWEEN share an operand. A walk that visits it twice can be exponential. */
+static inline bool expr_is_written_between(const struct expr *x)
+{
+    return x->op == OP_AND && x->right && x->left->left && x->left->left == x->right->left;
+}
 
 static inline bool resolver_defines(const struct resolver *r, const struct expr *call)
 {

@@ -13,8 +13,7 @@
 #include "sql-lite-frontend/resolve/extended_query.h"
 #include "sql-lite-frontend/resolve/unknown_collation.h"
 
-/* Returns the position of `x` in the result, to which it is added if necessary. */
-static unsigned expose_term(struct parse *p, struct select *inner, struct expr *x)
+unsigned sdb__select_expose(struct parse *p, struct select *inner, struct expr *x)
 {
     unsigned position = 0;
 
@@ -30,7 +29,7 @@ static const unsigned *expose_terms(struct parse *p, struct select *inner, struc
     unsigned *positions = sdb__parse_array(p, terms.count, sizeof *positions), count = 0;
 
     for (const struct item *i = terms.first; positions && i; i = i->next)
-        positions[count++] = expose_term(p, inner, i->expr);
+        positions[count++] = sdb__select_expose(p, inner, i->expr);
     return positions;
 }
 
@@ -65,8 +64,7 @@ static bool select_from_level(struct resolver *r, struct select *outer, struct s
     return r->p->status == SDB_OK;
 }
 
-/* Moves the clauses from SELECT to WINDOW into a new query, and ORDER BY unless a compound's. */
-static struct select *split_off_clauses(struct parse *p, struct select *core)
+struct select *sdb__select_split(struct parse *p, struct select *core)
 {
     struct select *inner = sdb__parse_alloc(p, sizeof *inner);
 
@@ -81,8 +79,8 @@ static struct select *split_off_clauses(struct parse *p, struct select *core)
     return inner;
 }
 
-static void resolve_lowest_level(struct resolver *r, struct select *inner, struct expr *qualify,
-                                 const struct items *keys)
+void sdb__resolve_lowest_level(struct resolver *r, struct select *inner, struct expr *qualify,
+                               const struct items *keys)
 {
     /* Both systems that have DISTINCT ON prefer a value to NULL in ascending order. */
     for (struct item *i = inner->order.first; keys->count && i; i = i->next)
@@ -117,7 +115,7 @@ static void keep_first_rows(struct resolver *r, struct select *core, struct sele
     rank->owner = ranked;
     rank->function = sdb__function_find(NULL, "row_number", 0, &exists);
     ranked->windowed = true;
-    position = expose_term(p, ranked, rank);
+    position = sdb__select_expose(p, ranked, rank);
     if (!select_from_level(r, core, ranked, width)) return;
     core->where = sdb__parse_binary(p, OP_EQ, sdb__source_column(p, core->from.first, position),
                                     sdb__parse_constant(p, value_int(1), core->at));
@@ -128,20 +126,20 @@ void sdb__resolve_qualified(struct resolver *r, struct select *core)
     struct parse *p = r->p;
     struct expr *qualify = core->qualify;
     const struct items keys = core->distinct_on ? core->distinct_on->list : (struct items){0};
-    struct select *inner = split_off_clauses(p, core);
+    struct select *inner = sdb__select_split(p, core);
     struct select *filtered = keys.count ? sdb__parse_alloc(p, sizeof *filtered) : core;
     const unsigned *order_positions, *key_positions;
     unsigned width, condition;
     struct items order;
 
     if (p->status != SDB_OK) return;
-    resolve_lowest_level(r, inner, qualify, &keys);
+    sdb__resolve_lowest_level(r, inner, qualify, &keys);
     width = inner->result.count;
     order = inner->order;
     inner->order = (struct items){0};
     order_positions = expose_terms(p, inner, order);
     key_positions = expose_terms(p, inner, keys);
-    condition = qualify ? expose_term(p, inner, qualify) : 0;
+    condition = qualify ? sdb__select_expose(p, inner, qualify) : 0;
     if (!select_from_level(r, filtered, inner, keys.count ? inner->result.count : width)) return;
     if (qualify) filtered->where = sdb__source_column(p, filtered->from.first, condition);
     if (keys.count)

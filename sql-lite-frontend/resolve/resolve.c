@@ -14,6 +14,7 @@
 #include "sql-lite-frontend/resolve/extended_query.h"
 #include "sql-lite-frontend/resolve/grouped_columns.h"
 #include "sql-lite-frontend/resolve/unknown_collation.h"
+#include "sql-lite-frontend/types/type_param.h"
 #include "sql-lite-frontend/types/type_standard.h"
 
 static void resolve_expr(struct resolver *r, struct expr *x, struct select *core);
@@ -248,7 +249,7 @@ static void resolve_name(struct resolver *r, struct expr *x, struct select *core
         x->kind = EXPR_VALUE;
         x->value = value_int(truth);
         if (x->is_standard) x->strict = strict_of(STRICT_BOOLEAN);
-    } else if (!sdb__resolve_typed_literal(r, x, core)) {
+    } else if (!sdb__resolve_field(r, x, core) && !sdb__resolve_typed_literal(r, x, core)) {
         sdb__watch_miss(r);
         sdb__parse_fail(r->p, SDB_INVALID, x->at, "no such column: %s%s%s%s",
                         x->table ? x->table : "", x->table ? "." : "", x->name,
@@ -268,7 +269,10 @@ void sdb__resolve_column_name(struct resolver *r, struct expr *x, struct select 
 
 void sdb__resolve_items(struct resolver *r, const struct items *items, struct select *core)
 {
-    for (struct item *i = items->first; i; i = i->next) resolve_expr(r, i->expr, core);
+    for (struct item *i = items->first; i; i = i->next) {
+        expr_row_to_struct(i->expr);
+        resolve_expr(r, i->expr, core);
+    }
 }
 
 static void resolve_operation(struct resolver *r, struct expr *x, struct select *core)
@@ -276,6 +280,7 @@ static void resolve_operation(struct resolver *r, struct expr *x, struct select 
     bool may = core && core->may_aggregate, may_window = core && core->may_window, is_aggregate;
     const struct expr *truth;
 
+    if (sdb__resolve_nested(r, x, core)) return;
     if (x->kind == EXPR_BINARY || x->kind == EXPR_IN) {
         sdb__resolve_subquery_width(r, x->left, core);
         sdb__resolve_subquery_width(r, x->right, core);
@@ -326,6 +331,7 @@ static void resolve_operation(struct resolver *r, struct expr *x, struct select 
 
 static void resolve_expr(struct resolver *r, struct expr *x, struct select *core)
 {
+    if (x && x->kind == EXPR_PARAM) sdb__type_nested_param(r->p, x);
     if (!x || r->p->status != SDB_OK || x->kind == EXPR_VALUE || x->kind == EXPR_PARAM) return;
     /* it was resolved: BETWEEN has its left side twice */
     if (x->strict.type || x->function == &sdb__function_plain) return;
@@ -500,6 +506,7 @@ static struct items expand(struct resolver *r, const struct expr *star, struct s
             x = sdb__expr_copy(r->p, &own); /* table.name is not what the join made of it */
             list = add_starred(r->p, list, x, fact->name, true);
         }
+    if (!list.count && !star->list.first) list = sdb__expand_struct_star(r->p, star, core);
     if (star->list.first)
         sdb__star_check_modifiers(r, star);
     else if (!list.count && star->table)

@@ -109,6 +109,7 @@ void sdb__resolve_direct_only(struct resolver *r, const struct own_function *fun
 static void check_stored_builtin(struct resolver *r, const struct expr *x)
 {
     const char *caller = sdb__function_is_analytic(x->function) ||
+                                 sdb__function_is_nested(x->function) ||
                                  sdb__semantics_is_vector_name(x->name)
                              ? sdb__semantics_find_caller(r->schema, x->name) : NULL;
 

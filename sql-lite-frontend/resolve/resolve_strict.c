@@ -6,6 +6,7 @@
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/schema/vector_column.h"
+#include "sql-lite-frontend/types/type_nested.h"
 #include "sql-lite-frontend/types/type_param.h"
 #include "sql-lite-frontend/types/type_standard.h"
 #include "sql-lite-frontend/types/type_vector.h"
@@ -125,7 +126,7 @@ void sdb__resolve_in_scope(struct resolver *r, struct expr *x, struct select *co
 
 static void apply_type_rules(struct resolver *r, struct typing t, struct expr *x)
 {
-    if (r->p->status != SDB_OK) return;
+    if (r->p->status != SDB_OK || sdb__type_nested(&t, x)) return;
     sdb__type_param_operands(&t, x);
     sdb__type_condition_operands(r->p, x);
     if (r->p->status == SDB_OK) sdb__type_vector_operands(&t, x);

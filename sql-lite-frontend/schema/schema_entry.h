@@ -59,7 +59,8 @@ SDB_MUST_USE sdb_status sdb__semantics_stored(sdb_db *db, sdb_txn *txn, const st
                                               int *out);
 int sdb__semantics_loaded(const struct made_list *list, const struct entry *entry);
 /* The groups of names that were not built in in version 0.2.0. These bits are stored. */
-enum { NEW_NAMES_ANALYTIC = 1, NEW_NAMES_VECTOR = 2, NEW_NAMES_VECTOR_TYPE = 4 };
+enum { NEW_NAMES_ANALYTIC = 1, NEW_NAMES_VECTOR = 2, NEW_NAMES_VECTOR_TYPE = 4,
+       NEW_NAMES_NESTED = 8 };
 /* The groups whose names its stored expressions call, or its columns have as types. */
 uint8_t sdb__semantics_calls_new_name(const struct entry *entry);
 /* The text of the table that `entry` is or belongs to, or NULL. */

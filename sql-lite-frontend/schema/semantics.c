@@ -152,6 +152,15 @@ static int is_call_of_new_name(const void *context, struct token token, struct t
     return 0;
 }
 
+static int is_call_of_nested_name(const void *context, struct token token, struct token next)
+{
+    (void)context;
+    for (size_t i = 0; is_word(next, "(") && !is_word(token, "||") && sdb__nested_lists[i]; i++)
+        for (const struct function *f = sdb__nested_lists[i]; f->name; f++)
+            if (is_call_of(f->name, token, next)) return NEW_NAMES_NESTED;
+    return 0;
+}
+
 /* They are listed here because a build without them must mark its entries in the same way. */
 static const char *const vector_names[] = {
     "binary_quantize", "cosine_distance", "hamming_distance", "inner_product", "jaccard_distance",
@@ -183,12 +192,15 @@ uint8_t sdb__semantics_calls_new_name(const struct entry *entry)
 
     return (uint8_t)((has_vector_type ? NEW_NAMES_VECTOR_TYPE : 0) |
                      highest_score(entry->kind, entry->text, is_call_of_new_name, NULL) |
+                     highest_score(entry->kind, entry->text, is_call_of_nested_name, NULL) |
                      highest_score(entry->kind, entry->text, is_call_of_vector_name, NULL));
 }
 
 const char *sdb__semantics_find_caller(const struct schema *schema, const char *function)
 {
+    const struct token name = {function, (uint32_t)strlen(function)}, open = {"(", 1};
     const int group = sdb__semantics_is_vector_name(function) ? NEW_NAMES_VECTOR
+                      : is_call_of_nested_name(NULL, name, open) ? NEW_NAMES_NESTED
                                                               : NEW_NAMES_ANALYTIC;
 
     for (int database = 0; database < DATABASES_MOST; database++)

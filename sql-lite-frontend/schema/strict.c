@@ -14,6 +14,7 @@
 #include "engine/text/calendar.h"
 #include "engine/text/timestamp.h"
 #include "sql-lite-frontend/parse/token.h"
+#include "sql-lite-frontend/schema/nested_type.h"
 
 enum { DATE_SIZE = 10, MINUTE_SIZE = 16, SECOND_SIZE = 19, TIMESTAMP_MOST = 29 };
 
@@ -189,7 +190,9 @@ static const struct {
     {"JSON", AFFINITY_TEXT, VALUE_TEXT, VALUE_TEXT, NULL},
     {"TIME", AFFINITY_TEXT, VALUE_TEXT, VALUE_TEXT, take_time_of_day},
     {"TIMESTAMPTZ", AFFINITY_TEXT, VALUE_TEXT, VALUE_TEXT, take_instant},
-    {"INTERVAL", AFFINITY_TEXT, VALUE_TEXT, VALUE_TEXT, take_interval}};
+    {"INTERVAL", AFFINITY_TEXT, VALUE_TEXT, VALUE_TEXT, take_interval},
+    {"LIST", AFFINITY_TEXT, VALUE_TEXT, VALUE_TEXT, NULL},
+    {"STRUCT", AFFINITY_TEXT, VALUE_TEXT, VALUE_TEXT, NULL}};
 
 /* (10, 2) or (10), behind DECIMAL. */
 static bool read_digits(const char *text, struct strict *out)
@@ -219,7 +222,7 @@ bool sdb__strict_find(const char *name, struct strict *out)
     size_t size = strcspn(name, " (");
 
     *out = (struct strict){0};
-    for (uint8_t i = 1; i < sizeof types / sizeof *types; i++)
+    for (uint8_t i = 1; i < STRICT_LIST; i++)
         if (strlen(types[i].name) == size && ascii_ncasecmp(name, types[i].name, size) == 0)
             out->type = i;
     if (!out->type || !name[size]) return out->type;
@@ -252,7 +255,7 @@ bool sdb__strict_find_alias(const char *name, struct strict *out)
     for (size_t i = 0; i < sizeof aliases / sizeof *aliases; i++) {
         if (!spells_type(name, aliases[i].name)) continue;
         *out = strict_of(aliases[i].type);
-        return !digits || out->type == STRICT_TEXT ||
+        return !digits || (out->type == STRICT_TEXT && !strchr(digits, '[')) ||
                (out->type == STRICT_DECIMAL && read_digits(digits, out));
     }
     return false;
@@ -260,12 +263,12 @@ bool sdb__strict_find_alias(const char *name, struct strict *out)
 
 const char *sdb__strict_base_name(struct strict type)
 {
-    return types[type.type].name;
+    return type.nested ? sdb__nested_type(type)->name : types[type.type].name;
 }
 
 const char *sdb__strict_name(struct strict type, char buffer[STRICT_NAME_MAX])
 {
-    if (!type.precision) return types[type.type].name;
+    if (!type.precision) return sdb__strict_base_name(type);
     (void)snprintf(buffer, STRICT_NAME_MAX, "DECIMAL(%d,%d)", type.precision, type.places);
     return buffer;
 }
@@ -277,6 +280,7 @@ enum affinity sdb__strict_affinity(struct strict type)
 
 enum ordered_text sdb__strict_collation(struct strict type)
 {
+    if (strict_is_nested(type)) return ORDERED_NESTED;
     if (type.type == STRICT_INTERVAL) return ORDERED_INTERVAL;
     return types[type.type].take == take_decimal ? ORDERED_DECIMAL : ORDERED_BYTES;
 }

@@ -101,6 +101,13 @@ sdb_status sdb__converting_take(const struct column *column, struct arena *arena
     return status == SDB_INVALID ? SDB_END : status;
 }
 
+sdb_status sdb__nested_take(struct strict type, struct arena *arena, struct value *value)
+{
+    const sdb_status status = sdb__typed_cast(arena, strict_of(STRICT_NONE), type, value);
+
+    return status == SDB_INVALID ? SDB_END : status;
+}
+
 sdb_status sdb__column_refuse(const struct table *table, const struct column *column,
                               const struct value *value)
 {
@@ -110,7 +117,7 @@ sdb_status sdb__column_refuse(const struct table *table, const struct column *co
 
     (void)snprintf(type, sizeof type, "%s", column->type);
     for (char *at = type; *at; at++) *at = (char)ascii_to_upper(*at);
-    if (column_is_vector(column, &(struct embedding){0}))
+    if (column->strict.nested || column_is_vector(column, &(struct embedding){0}))
         return sdb__status_add(SDB_CONSTRAINT, "%s column %s.%s", type, table->name, column->name);
     if (value->type == VALUE_INT && column->range)
         return FAIL(SDB_CONSTRAINT, "%lld is out of range for %s column %s.%s",

@@ -13,6 +13,10 @@ SDB_MUST_USE sdb_status sdb__unchecked_take(struct strict type, struct arena *ar
 SDB_MUST_USE sdb_status sdb__converting_take(const struct column *column, struct arena *arena,
                                              struct value *value);
 
+/* Casts text to a list or struct type. SDB_END comes with a message. */
+SDB_MUST_USE sdb_status sdb__nested_take(struct strict type, struct arena *arena,
+                                         struct value *value);
+
 /* sdb__strict_take for any column. For a vector, SDB_END comes with a message. */
 SDB_MUST_USE static inline sdb_status column_take(const struct column *column, struct arena *arena,
                                                   struct value *value)
@@ -21,6 +25,7 @@ SDB_MUST_USE static inline sdb_status column_take(const struct column *column, s
     sdb_status status;
 
     if (!column_is_vector(column, &type)) {
+        if (column->strict.nested) return sdb__nested_take(column->strict, arena, value);
         if (column->converts) return sdb__converting_take(column, arena, value);
         status = sdb__strict_take(column->strict, arena, value);
         if (status != SDB_END || !column->is_unchecked) return status;

@@ -232,6 +232,7 @@ void sdb__type_assigned_arithmetic(struct parse *p, struct expr **at, struct str
     const struct strict type = (*at)->strict;
     struct expr *call, *places;
 
+    if (type.nested && column.nested) sdb__expr_coerce(p, at, column);
     if (column.type != STRICT_DECIMAL || !column.precision || type.type != STRICT_DECIMAL ||
         !(type.flags & DECIMAL_COMPUTED) || (type.precision && type.places <= column.places))
         return;

@@ -6,6 +6,7 @@
  * 'none'). Such values stay as they are, and the result is untyped.
  */
 #include "sql-lite-frontend/types/type_operand.h"
+#include "sql-lite-frontend/types/type_nested.h"
 #include "sql-lite-frontend/types/type_param.h"
 
 static struct strict common_number_type(struct parse *p, struct expr **const *slots, size_t count)
@@ -124,7 +125,7 @@ struct strict sdb__type_unify(const struct typing *t, struct expr **const *slots
     struct strict type = leading_type(slots, count);
     bool has_own = false, converts;
 
-    if (!type.type) return type;
+    if (!type.type || sdb__nested_unify(p, slots, count, &type)) return type;
     for (size_t i = 0; i < count; i++) has_own |= strict_is_own((*slots[i])->strict);
     for (size_t i = 0; i < count && has_own; i++) {
         sdb__type_promote(t, *slots[i], type);
@@ -194,6 +195,7 @@ static void unify_ordered(const struct typing *t, struct expr **const *slots, si
 
     for (size_t i = 0; i < count && !all.type; i++)
         if (strict_is_own((*slots[i])->strict)) all = (*slots[i])->strict;
+    if (sdb__nested_unify(t->p, slots, count, &all)) return;
     if (!all.type || all.flags & TYPE_UNCERTAIN || t->origin == TYPING_DEFINITION) return;
     for (size_t i = 0; i < count; i++) {
         struct strict common;

@@ -21,6 +21,8 @@ struct comparison {
 
 void sdb__type_condition(struct parse *p, struct expr **at)
 {
+    if (*at && strict_is_nested((*at)->strict))
+        sdb__parse_fail(p, SDB_INVALID, (*at)->at, "a list or struct is not a condition");
     if (*at && (*at)->strict.flags & TEXT_OF_FILE)
         sdb__operand_convert(p, at, strict_of(STRICT_BOOLEAN), false);
 }

@@ -62,7 +62,8 @@ static void set_fact_type(struct fact *fact, struct strict type)
 
     fact->strict = type;
     if (!strict_is_own(type) && !strict_is_own(old)) return;
-    if (old.type != type.type || old.precision != type.precision || old.places != type.places)
+    if (old.type != type.type || old.precision != type.precision || old.places != type.places ||
+        old.nested != type.nested)
         fact->type = NULL;
     if (!type.type) return;
     fact->affinity = fact->own_affinity = (uint8_t)sdb__strict_affinity(type);
@@ -93,6 +94,13 @@ static struct strict unify_column(const struct typing *t, const struct column_wa
     return all.type;
 }
 
+static bool has_nested_slot(const struct column_walk *walk)
+{
+    for (size_t i = 0; i < walk->count; i++)
+        if (strict_is_nested((*walk->slots[i])->strict)) return true;
+    return false;
+}
+
 void sdb__type_values(const struct typing *t, struct select *values)
 {
     struct column_walk walk;
@@ -100,7 +108,10 @@ void sdb__type_values(const struct typing *t, struct select *values)
     if (!values->values->next || !begin_column_walk(t->p, values, values->before, &walk)) return;
     for (unsigned i = 0; i < values->column_count && t->p->status == SDB_OK; i++) {
         walk_to_next_column(&walk);
-        set_fact_type(&values->columns[i], unify_column(t, &walk, false));
+        if (values->is_stored && has_nested_slot(&walk)) /* each is cast to the target's type */
+            set_fact_type(&values->columns[i], strict_of(STRICT_NONE));
+        else
+            set_fact_type(&values->columns[i], unify_column(t, &walk, false));
     }
 }
 
@@ -173,7 +184,7 @@ static struct expr *with_limited_places(struct parse *p, struct expr *x, struct 
 static void conform_to_first_arm(struct parse *p, const struct column_walk *walk,
                                  struct strict type)
 {
-    const bool is_binding = strict_is_temporal(type) || type.type == STRICT_DECIMAL;
+    const bool is_binding = strict_is_temporal(type) || type.type == STRICT_DECIMAL || type.nested;
 
     for (size_t i = 0; i < walk->count; i++) {
         struct expr **at = walk->slots[i];

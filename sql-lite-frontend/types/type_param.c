@@ -68,6 +68,13 @@ void sdb__type_param(struct parse *p, struct expr *x)
     if (p->status == SDB_OK) *x = *cast;
 }
 
+void sdb__type_nested_param(struct parse *p, struct expr *x)
+{
+    const struct param_type *param = find_param(p, x);
+
+    if (param && param->planned.nested.type) sdb__expr_set_type(p, x, param->planned.nested);
+}
+
 bool sdb__param_is_number(struct parse *p, const struct expr *x)
 {
     struct param_type *param = find_param(p, x);

@@ -20,6 +20,7 @@ struct bound_type {
     uint8_t type;    /* enum strict_type, or a vector; STRICT_NONE for a plain value */
     uint8_t storage; /* enum value_type of the plain value; VALUE_REAL for any DECIMAL but text */
     bool has_letter_t; /* a timestamp as in ISO 8601, which does not sort among SQLite's */
+    struct strict nested; /* instead of `type`; the plain value of a list or struct is typed */
 };
 
 struct param_type {
@@ -29,13 +30,16 @@ struct param_type {
 
 static inline bool param_type_has_changed(const struct param_type *param)
 {
-    return (param->plan_needs_type && (param->bound.type != param->planned.type ||
+    return param->bound.nested.nested != param->planned.nested.nested ||
+           (param->plan_needs_type && (param->bound.type != param->planned.type ||
                                        param->bound.has_letter_t != param->planned.has_letter_t)) ||
            (param->plan_needs_storage && param->bound.storage != param->planned.storage);
 }
 
 /* Gives `x` its type if it is a parameter that has one, other than a vector, or passes one on. */
 void sdb__type_param(struct parse *p, struct expr *x);
+/* A list or struct has its type wherever it is used. */
+void sdb__type_nested_param(struct parse *p, struct expr *x);
 /* The same for a vector, which also may be a branch of a CASE or coalesce(). */
 void sdb__type_vector_param(struct parse *p, struct expr *x);
 /* Beside a value of `type` in a CASE or a compound, a plain number or NULL takes that type. */

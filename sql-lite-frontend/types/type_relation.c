@@ -4,7 +4,7 @@
 
 enum type_family {
     FAMILY_UNKNOWN, FAMILY_TEXT, FAMILY_NUMBER, FAMILY_DATETIME, FAMILY_TIME, FAMILY_INTERVAL,
-    FAMILY_UUID, FAMILY_BLOB
+    FAMILY_UUID, FAMILY_BLOB, FAMILY_NESTED
 };
 
 /* Within a family, a type converts to any of a higher rank. */
@@ -18,7 +18,8 @@ static const struct type_place {
     [STRICT_REAL] = {FAMILY_NUMBER, 4},         [STRICT_DATE] = {FAMILY_DATETIME, 0},
     [STRICT_TIMESTAMP] = {FAMILY_DATETIME, 1},  [STRICT_TIMESTAMPTZ] = {FAMILY_DATETIME, 2},
     [STRICT_TIME] = {FAMILY_TIME, 0},           [STRICT_INTERVAL] = {FAMILY_INTERVAL, 0},
-    [STRICT_UUID] = {FAMILY_UUID, 0},           [STRICT_BLOB] = {FAMILY_BLOB, 0}};
+    [STRICT_UUID] = {FAMILY_UUID, 0},           [STRICT_BLOB] = {FAMILY_BLOB, 0},
+    [STRICT_LIST] = {FAMILY_NESTED, 0},         [STRICT_STRUCT] = {FAMILY_NESTED, 0}};
 
 /* A result stays within the 38 digits of Arrow and Parquet if its operands do. */
 struct strict sdb__decimal_result_type(struct strict a, struct strict b, int precision, int places)
@@ -72,6 +73,10 @@ enum type_relation sdb__type_relate(struct strict a, struct strict b, struct str
 
     if (!out) out = &ignored;
     if (first > second) return sdb__type_relate(b, a, out);
+    if (second == FAMILY_NESTED) { /* type_nested.h has cast those that differ */
+        *out = a.nested == b.nested ? b : strict_of(STRICT_NONE);
+        return out->type ? TYPES_COMMON : TYPES_UNRELATED;
+    }
     if (first == second && first != FAMILY_UNKNOWN) {
         *out = wider_type(a, b);
         return TYPES_COMMON;

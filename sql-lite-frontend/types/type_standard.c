@@ -181,6 +181,7 @@ void sdb__standard_operands(const struct typing *t, struct expr *x)
     } else if (x->left && (x->list.first || (x->op >= OP_EQ && x->op <= OP_IS_NOT))) {
         convert_compared(p, x);
     } else if (x->kind == EXPR_CALL && x->function && x->list.first) {
+        if (sdb__function_is_nested(x->function)) sdb__standard_literals(p, &x->list);
         convert_arguments(t, x);
     }
     if (p->status == SDB_OK && sdb__expr_is_choice(x)) unify_branches(p, x);
@@ -248,6 +249,7 @@ void sdb__standard_assignment(struct parse *p, struct expr **at, const struct co
     const struct strict type = column->strict;
 
     if (!strict_is_integer(type) && type.type != STRICT_TEXT && type.type != STRICT_DECIMAL) return;
+    if ((*at)->strict.nested) sdb__expr_coerce(p, at, type);
     if (is_decimal_literal(*at)) make_literal_exact(p, *at = sdb__expr_copy(p, *at));
     /* The column's affinity would make a real of a decimal, and a digit of a BOOLEAN. */
     if (strict_is_integer(type) ? (*at)->strict.type == STRICT_DECIMAL

@@ -5,7 +5,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/types/typed_value.h"
-#include "sql-lite-frontend/types/typing.h"
+#include "sql-lite-frontend/types/type_nested.h"
 
 struct expr *sdb__expr_clone(struct parse *p, const struct expr *x)
 {
@@ -112,6 +112,10 @@ void sdb__expr_coerce(struct parse *p, struct expr **at, struct strict to)
 
     if (p->status != SDB_OK || strict_is_dynamic(to)) return;
     from = sdb__expr_type(*at);
+    if (from.nested || to.nested) {
+        sdb__nested_coerce(p, at, to, false);
+        return;
+    }
     if (has_form_of(from, to)) return;
     made = sdb__expr_constant(p, value_int(typed_cast_code(from, to)));
     to.flags &= DECIMAL_COMPUTED;

@@ -10,10 +10,11 @@
 #include "engine/base/status.h"
 #include "engine/text/json.h"
 #include "sql-lite-frontend/types/decimal_math.h"
+#include "sql-lite-frontend/types/nested_value.h"
 
 enum { CAST_SHOWN_MAX = 60 };
 
-static sdb_status fail_conversion(const struct value *v, struct strict to)
+sdb_status sdb__fail_conversion(const struct value *v, struct strict to)
 {
     char buffer[STRICT_NAME_MAX], number[NUMERAL_MOST];
     const char *name = sdb__strict_name(to, buffer);
@@ -53,13 +54,13 @@ static sdb_status copy_as_text(struct arena *arena, const char *text, size_t siz
 sdb_status sdb__datetime_from_value(const struct value *v, struct datetime *out)
 {
     if (sdb__time_literal_read(v, out)) return SDB_OK;
-    return fail_conversion(v, strict_of(STRICT_TIMESTAMP));
+    return sdb__fail_conversion(v, strict_of(STRICT_TIMESTAMP));
 }
 
 sdb_status sdb__time_from_value(const struct value *v, struct datetime *out)
 {
     if (v->type == VALUE_TEXT && sdb__time_of_day_parse(v->data, v->size, out)) return SDB_OK;
-    if (!sdb__time_literal_read(v, out)) return fail_conversion(v, strict_of(STRICT_TIME));
+    if (!sdb__time_literal_read(v, out)) return sdb__fail_conversion(v, strict_of(STRICT_TIME));
     out->seconds = datetime_second_of_day(*out);
     return SDB_OK;
 }
@@ -77,7 +78,7 @@ sdb_status sdb__interval_from_value(const struct value *v, struct interval *out)
 {
     *out = (struct interval){0};
     if (v->type == VALUE_TEXT && sdb__interval_parse(v->data, v->size, out)) return SDB_OK;
-    return fail_conversion(v, strict_of(STRICT_INTERVAL));
+    return sdb__fail_conversion(v, strict_of(STRICT_INTERVAL));
 }
 
 sdb_status sdb__interval_to_value(struct arena *arena, struct interval span, struct value *out)
@@ -93,7 +94,7 @@ sdb_status sdb__decimal_from_value(struct arena *arena, const struct value *v, s
 
     if (value_is_number(v)) TRY(sdb__value_to_text(arena, v, &text));
     if (sdb__decimal_read(text.data, text.type == VALUE_TEXT ? text.size : 0, out)) return SDB_OK;
-    return fail_conversion(v, strict_of(STRICT_DECIMAL));
+    return sdb__fail_conversion(v, strict_of(STRICT_DECIMAL));
 }
 
 sdb_status sdb__decimal_to_value(struct arena *arena, const struct decimal *d, struct value *out)
@@ -258,7 +259,8 @@ sdb_status sdb__typed_cast(struct arena *arena, struct strict from, struct stric
     sdb_status status;
 
     if (v->type == VALUE_NULL || strict_is_dynamic(to)) return SDB_OK;
+    if (from.nested || to.nested) return sdb__nested_cast(arena, from, to, false, v);
     status = sdb__typed_can_cast(from, to) ? cast_by_target(arena, from, to, &result) : SDB_END;
     if (status == SDB_OK) *v = result;
-    return status == SDB_END ? fail_conversion(v, to) : status;
+    return status == SDB_END ? sdb__fail_conversion(v, to) : status;
 }

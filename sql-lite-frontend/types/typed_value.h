@@ -34,6 +34,8 @@ SDB_MUST_USE sdb_status sdb__decimal_to_value(struct arena *arena, const struct 
  */
 bool sdb__value_is_placeholder(const struct value *v);
 
+/* Reports that a value does not convert. */
+SDB_MUST_USE sdb_status sdb__fail_conversion(const struct value *v, struct strict to);
 /* Whether some values of one type can be cast to the other. */
 bool sdb__typed_can_cast(struct strict from, struct strict to);
 /* The `::` operator. It rounds numbers, and leaves *v unchanged if it fails. */

@@ -4,14 +4,19 @@
 
 const { types } = require('node:util');
 const { isPlainObject } = require('./check');
+const { wrapNested } = require('./nested');
 const { VECTOR_ARRAYS, checkParameter, elementOf } = require('./wire');
 
 /** @param {unknown} value */
 const isScalar = value => typeof value !== 'object' || value === null || ArrayBuffer.isView(value);
 
 class Parameters {
-  /** @param {(string | null)[]} names With their prefixes; null for `?`. */
-  constructor(names) {
+  /**
+   * @param {(string | null)[]} names With their prefixes; null for `?`.
+   * @param {boolean} takesNested Whether arrays and objects are values: in the standard dialect.
+   */
+  constructor(names, takesNested = false) {
+    this.takesNested = takesNested;
     this.keys = names.map(name => name && name.slice(1));
     this.hasNames = names.some(name => name !== null);
   }
@@ -52,7 +57,7 @@ class Parameters {
     if (used < anonymous.length) throw new RangeError('Too many parameter values were provided');
     if (this.hasNames && !named) throw new TypeError('Missing named parameters');
     if (used > anonymous.length) throw new RangeError('Too few parameter values were provided');
-    return values;
+    return this.takesNested ? values.map(wrapNested) : values;
   }
 }
 

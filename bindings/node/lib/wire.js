@@ -7,6 +7,7 @@
 
 const { types } = require('node:util');
 const { native } = require('./native');
+const { NestedParameter, parseNested } = require('./nested');
 
 /** @typedef {null | number | bigint | string | Buffer} Value */
 
@@ -42,6 +43,7 @@ function checkValue(value) {
  * @param {unknown} value
  */
 function checkParameter(value) {
+  if (value instanceof NestedParameter) return;
   if (typeof value !== 'boolean' && !types.isDate(value)) checkValue(value);
 }
 
@@ -183,6 +185,8 @@ class Writer {
       this.#withType(TYPED, 'BOOLEAN', value ? '1' : '0');
     } else if (typeof value === 'object' && types.isDate(value)) {
       this.#withType(TYPED, 'TIMESTAMPTZ', Date.prototype.toISOString.call(value));
+    } else if (value instanceof NestedParameter) {
+      this.#withType(TYPED, value.type, value.text);
     } else {
       this.value(value);
     }
@@ -252,6 +256,9 @@ class Reader {
   #otherValue(tag, bigints) {
     const { bytes, view } = this, at = ++this.at;
     if (tag === NULL) return null;
+    if (tag === TYPED) { // only in rows, whose values callers pass on unread
+      return /** @type {Value} */ (parseNested(this.string(), this.string(), bigints));
+    }
     if (tag === INT64) {
       this.at += 8;
       if (bigints) return view.getBigInt64(at, true);

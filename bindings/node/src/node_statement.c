@@ -60,7 +60,10 @@ static sdb_status prepare_next(struct session *s, sdb_slice *text, sqlite3_stmt 
     return SDB_OK;
 }
 
-/* slot, SQL -> the remaining text (NULL: it has no statement), columns, readonly, parameters... */
+/*
+ * slot, SQL -> the remaining text (NULL: it has no statement), columns, readonly, parameters...,
+ * whether it is in the standard dialect
+ */
 static sdb_status prepare(struct session *s, struct wire_reader *in)
 {
     const uint64_t slot = take_count(in);
@@ -80,6 +83,7 @@ static sdb_status prepare(struct session *s, struct wire_reader *in)
     for (unsigned i = 1; i <= sdb_stmt_params(stmt); i++)
         put_string(&s->reply, sqlite3_bind_parameter_name(statement->stmt, (int)i));
     put_tag(&s->reply, TAG_END);
+    put_int(&s->reply, sdb_stmt_is_standard(stmt));
     return SDB_OK;
 }
 
@@ -207,16 +211,38 @@ static void put_names(struct session *s, struct statement *statement, bool with_
     }
 }
 
+/* The type of a column if it is a list or struct, and otherwise NULL. */
+static const char *nested_type_name(const sdb_stmt *stmt, unsigned column)
+{
+    const char *name = sdb_stmt_result_type(stmt, column).name;
+
+    return name && strpbrk(name, "[(") ? name : NULL;
+}
+
+static void put_nested_type(struct wire_writer *out, const sdb_stmt *stmt, unsigned column)
+{
+    const char *name = nested_type_name(stmt, column);
+
+    if (!name || sdb_stmt_type(stmt, column) != SDB_TEXT) return;
+    put_tag(out, TAG_TYPED);
+    put_string(out, name);
+}
+
 /* -> the values of some rows..., whether more may follow. `code` is the result of a step. */
 static sdb_status put_rows(struct session *s, struct statement *statement, enum fetch fetch,
                            int code)
 {
     sdb_stmt *stmt = bridge_stmt(statement->stmt);
     const unsigned columns = sdb_stmt_columns(stmt);
-    bool has_more;
+    bool has_more, has_nested = false;
 
+    for (unsigned i = 0; code == SQLITE_ROW && i < columns; i++)
+        has_nested |= nested_type_name(stmt, i) != NULL;
     for (; code == SQLITE_ROW; code = sqlite3_step(statement->stmt)) {
-        for (unsigned i = 0; i < columns; i++) put_column(&s->reply, stmt, i);
+        for (unsigned i = 0; i < columns; i++) {
+            if (has_nested) put_nested_type(&s->reply, stmt, i);
+            put_column(&s->reply, stmt, i);
+        }
         if (fetch != FETCH_BATCH || session_reply_is_full(s)) break;
     }
     has_more = code == SQLITE_ROW && fetch != FETCH_FIRST && !s->reply.bytes.is_short;

@@ -31,7 +31,7 @@ enum wire_tag {
     TAG_BLOB,   /* a 32-bit size and bytes */
     TAG_POOLED, /* an 8-bit size: that many further characters of the pool */
     TAG_END,    /* ends a list */
-    TAG_TYPED,  /* of a parameter; two values follow: the name of its SQL type, and its text */
+    TAG_TYPED,  /* a parameter, list or struct; two values follow: its SQL type, and its text */
     TAG_VECTOR  /* of a parameter; two values follow: the type of its elements, and their bytes */
 };
 

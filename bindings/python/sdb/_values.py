@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Conversions between Python's values and SQL's."""
 
+import json
 import math
 import operator
 import re
@@ -9,7 +10,7 @@ import time as clock
 from collections.abc import Callable
 from datetime import UTC, date, datetime, time, timedelta
 from decimal import Decimal
-from functools import partial
+from functools import lru_cache, partial
 from typing import Any, NamedTuple, TypeAlias
 from uuid import UUID
 
@@ -29,6 +30,8 @@ _LAST_INSTANT = datetime.max.replace(tzinfo=UTC)
 _ELEMENTS = {"f": "float32", "d": "float64", "e": "float16", "b": "int8"}
 _MAX_DIMENSIONS = 16000
 _MAX_DIGITS = 1000
+_MAX_DEPTH = 32
+_JSON_TYPES = {bool: "BOOLEAN", int: "INTEGER", float: "REAL", str: "TEXT"}
 
 
 class PrepareProtocol:
@@ -180,9 +183,59 @@ def adapt_result(value: Any) -> Any:
     return _plain_value(_normalize(value), 0)
 
 
-def adapt_parameter(value: Any, number: int) -> Any:
+class _NestedParameter:
+    """A list, tuple or dict as JSON.
+
+    Only a list with one type of scalar has an SQL type. Others stay JSON, which converts where a
+    type is expected, so that varying keys create no types.
+    """
+
+    def __init__(self, value: Any, number: int) -> None:
+        self._number = number
+        self._depth = 0
+        self._kinds: set[str] = set()  # the type of the whole that each scalar implies
+        self.text = self._write(value, 0)
+        suffix = "[]" * self._depth
+        if self._kinds & {"REAL" + suffix, "DECIMAL" + suffix}:
+            self._kinds.discard("INTEGER" + suffix)
+        kind, *others = self._kinds or {"ANY" + suffix}
+        self.kind = kind if not others and kind.endswith(suffix) else "JSON"
+
+    def _write(self, value: Any, depth: int) -> str:
+        if depth > _MAX_DEPTH:
+            raise DataError(f"parameter {self._number} is nested over {_MAX_DEPTH} deep")
+        if isinstance(value, (list, tuple)):
+            self._depth = max(self._depth, depth + 1)
+            return f"[{','.join(self._write(_normalize(item), depth + 1) for item in value)}]"
+        if isinstance(value, dict):
+            if not all(isinstance(key, str) for key in value):
+                raise ProgrammingError(f"the keys of parameter {self._number} must be strings")
+            self._kinds.add("JSON")
+            fields = (
+                f"{self._write(key, depth)}:{self._write(_normalize(item), depth + 1)}"
+                for key, item in value.items()
+            )
+            return "{" + ",".join(fields) + "}"
+        plain = _plain_value(value, self._number)
+        if plain is None or (isinstance(plain, float) and math.isnan(plain)):
+            return "null"
+        if isinstance(value, Decimal):
+            kind, text = "DECIMAL", _decimal_text(value)
+        elif isinstance(plain, (bytes, memoryview)):
+            kind, text = "BLOB", json.dumps("".join(f"\\x{byte:02X}" for byte in bytes(plain)))
+        else:
+            kind = next(name for base, name in _JSON_TYPES.items() if isinstance(plain, base))
+            text = json.dumps(plain, ensure_ascii=False)
+        self._kinds.add((_type_of(value) or kind) + "[]" * depth)
+        return text.replace("Infinity", "9e999") if kind == "REAL" else text
+
+
+def adapt_parameter(value: Any, number: int, takes_nested: bool = False) -> Any:
     """Return a value of one of SQLite's five types, or a pair: (type, text) or (element, bytes)."""
     value = _normalize(value)
+    if takes_nested and isinstance(value, (list, tuple, dict)):
+        nested = _NestedParameter(value, number)
+        return nested.kind, nested.text
     if isinstance(value, TypedText):
         return value.kind, value
     if isinstance(value, Decimal):
@@ -247,6 +300,55 @@ def parse(column: str | None, kind: str, value: Any) -> Any:
         ) from error
 
 
+_TYPE_TOKEN = re.compile(r'(?:"[^"]*")+ |\w+ |DECIMAL\(\d+,\d+\)|\w+|\[\]|\)')
+_NESTED_JSON = json.JSONDecoder(parse_float=Decimal, object_pairs_hook=list)
+_Reader: TypeAlias = Callable[[Any], Any]
+
+
+def _read_scalar(kind: str, value: Any) -> Any:
+    if kind in _PARSERS:
+        return parse(None, kind, value)
+    if kind == "BLOB":
+        return bytes.fromhex(value.replace("\\x", ""))
+    return float(value) if isinstance(value, Decimal) else value
+
+
+def _read_list(read: _Reader, elements: list[Any]) -> list[Any]:
+    return [None if element is None else read(element) for element in elements]
+
+
+def _read_struct(readers: list[_Reader], pairs: list[tuple[str, Any]]) -> Any:
+    fields = [
+        (name, None if value is None else read(value))
+        for read, (name, value) in zip(readers, pairs, strict=True)
+    ]
+    return dict(fields) if fields[0][0] else tuple(value for _, value in fields)
+
+
+def _take_reader(tokens: list[str]) -> _Reader:
+    """Consume one type from tokens in reverse order."""
+    if tokens[-1].endswith(" "):  # the name of a field
+        tokens.pop()
+    kind = tokens.pop().partition("(")[0]
+    read: _Reader = partial(_read_scalar, kind)
+    if kind == "STRUCT":
+        fields = []
+        while tokens[-1] != ")":
+            fields.append(_take_reader(tokens))
+        tokens.pop()
+        read = partial(_read_struct, fields)
+    while tokens and tokens[-1] == "[]":
+        tokens.pop()
+        read = partial(_read_list, read)
+    return read
+
+
+@lru_cache
+def _nested_parser(kind: str) -> Callable[[str], Any]:
+    read = _take_reader(_TYPE_TOKEN.findall(kind)[::-1])
+    return lambda text: read(_NESTED_JSON.decode(text))
+
+
 def _find_converter(name: str, declared: str, static: str | None, flags: int) -> _Converter | None:
     declared = declared.partition("(")[0].partition(" ")[0].upper()
     if flags & PARSE_COLNAMES and (match := re.search(r"\[([^][]*)\]", name)):
@@ -254,6 +356,8 @@ def _find_converter(name: str, declared: str, static: str | None, flags: int) ->
             return converter, True
     if flags & PARSE_DECLTYPES and declared in converters:
         return converters[declared], True
+    if static and static.endswith(("]", ")")):
+        return _nested_parser(static), False
     if static in _PARSERS:
         return partial(parse, name, static), False
     if flags & PARSE_SQLTYPES and declared in _PARSERS:

@@ -150,7 +150,8 @@ static bool bind_new(Connection *c, sqlite3_stmt *stmt, int number, PyObject *va
     bool ok;
 
     if (value && (module.adapts_base_types || !is_base_type(value)))
-        value = PyObject_CallFunction(module.adapt_parameter, "Ni", value, number);
+        value = PyObject_CallFunction(module.adapt_parameter, "Nii", value, number,
+                                      sdb_stmt_is_standard(bridge_stmt(stmt)));
     ok = value && bind_adapted(c, stmt, number, value);
     Py_XDECREF(value);
     return ok;

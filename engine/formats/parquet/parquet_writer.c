@@ -20,6 +20,8 @@ struct chunk {
     const struct parquet_type *type;
     const uint8_t *validity;
     const struct value *values;
+    const struct parquet_level *levels; /* instead of `validity`; `rows` then counts these */
+    struct parquet_level max;
     size_t rows, count;
     enum parquet_encoding encoding;
     size_t dictionary_count;
@@ -30,6 +32,7 @@ struct chunk {
 struct page {
     enum parquet_page_type type;
     size_t rows, count, levels_size;
+    size_t repeats, repetition_size; /* the levels that continue a row; bytes of `levels_size` */
 };
 
 static sdb_status emit(struct parquet_writer *w, const void *data, size_t size)
@@ -142,10 +145,10 @@ static void put_page_details(struct thrift_writer *t, const struct chunk *c, con
         put_i32(t, V1_REPETITION_ENCODING, ENCODING_RLE);
     } else {
         put_i32(t, V2_NULLS, p->rows - p->count);
-        put_i32(t, V2_ROWS, p->rows);
+        put_i32(t, V2_ROWS, p->rows - p->repeats);
         put_i32(t, V2_ENCODING, c->encoding);
-        put_i32(t, V2_DEFINITION_BYTES, p->levels_size);
-        put_i32(t, V2_REPETITION_BYTES, 0);
+        put_i32(t, V2_DEFINITION_BYTES, p->levels_size - p->repetition_size);
+        put_i32(t, V2_REPETITION_BYTES, p->repetition_size);
     }
     sdb__thrift_end(t);
 }
@@ -172,6 +175,29 @@ static sdb_status write_page(struct parquet_writer *w, struct chunk *c, const st
     return emit(w, w->compressed.data, w->compressed.size);
 }
 
+static struct parquet_level level_at(const struct chunk *c, size_t i)
+{
+    return c->levels ? c->levels[i] : (struct parquet_level){0, c->validity[i / 8] >> i % 8 & 1};
+}
+
+static sdb_status encode_levels(struct parquet_writer *w, const struct chunk *c, size_t first,
+                                struct page *p)
+{
+    uint32_t *levels;
+
+    TRY(sdb__buffer_reserve(w->allocator, &w->levels, p->rows * sizeof *levels));
+    levels = (void *)w->levels.data;
+    if (c->max.repetition) {
+        for (size_t i = 0; i < p->rows; i++) levels[i] = level_at(c, first + i).repetition;
+        TRY(sdb__parquet_encode_rle(w->allocator, &w->page, levels, p->rows,
+                                    bitpack_width(c->max.repetition), !w->is_version_2));
+        p->repetition_size = w->page.size;
+    }
+    for (size_t i = 0; i < p->rows; i++) levels[i] = level_at(c, first + i).definition;
+    return sdb__parquet_encode_rle(w->allocator, &w->page, levels, p->rows,
+                                   bitpack_width(c->max.definition), !w->is_version_2);
+}
+
 /* Writes one data page from row *row and value *value, and moves both past it. */
 static sdb_status write_data_page(struct parquet_writer *w, struct chunk *c, size_t *row,
                                   size_t *value)
@@ -179,18 +205,19 @@ static sdb_status write_data_page(struct parquet_writer *w, struct chunk *c, siz
     const size_t rows_max = w->page_rows ? w->page_rows : PAGE_ROWS;
     const bool has_codes = c->encoding == ENCODING_RLE_DICTIONARY;
     struct page p = {.type = w->is_version_2 ? PAGE_TYPE_DATA_V2 : PAGE_TYPE_DATA};
-    uint32_t *levels;
 
-    TRY(sdb__buffer_reserve(w->allocator, &w->levels, rows_max * sizeof *levels));
-    levels = (void *)w->levels.data;
-    for (size_t size = 0; *row < c->rows && p.rows < rows_max && size < PAGE_BYTES; ++*row) {
-        const uint32_t level = c->validity[*row / 8] >> *row % 8 & 1u;
+    for (size_t size = 0; *row < c->rows; ++*row, p.rows++) {
+        const struct parquet_level level = level_at(c, *row);
 
-        levels[p.rows++] = level;
-        if (level && !has_codes) size += plain_size(c->type, &c->values[*value + p.count]);
-        p.count += level;
+        if (!level.repetition && (p.rows >= rows_max || size >= PAGE_BYTES)) break;
+        p.repeats += level.repetition != 0;
+        if (level.definition < c->max.definition) continue;
+        if (!has_codes) size += plain_size(c->type, &c->values[*value + p.count]);
+        if (size > INT32_MAX - INT32_MAX / 4)
+            return FAIL(SDB_LIMIT, "a row is too large for a Parquet page of 1.5 GiB");
+        p.count++;
     }
-    TRY(sdb__parquet_encode_rle(w->allocator, &w->page, levels, p.rows, 1, !w->is_version_2));
+    TRY(encode_levels(w, c, *row - p.rows, &p));
     p.levels_size = w->is_version_2 ? w->page.size : 0;
     if (has_codes) {
         const uint8_t width = (uint8_t)bitpack_width((c->dictionary_count - 1) | 1);
@@ -252,7 +279,14 @@ static void put_statistics(struct thrift_writer *t, const struct chunk *c)
     sdb__thrift_end(t);
 }
 
-static void put_chunk(struct parquet_writer *w, const struct chunk *c, const char *name)
+static void put_path(struct thrift_writer *t, const struct parquet_parent *parent, const char *name)
+{
+    if (parent) put_path(t, parent->parent, parent->name);
+    sdb__thrift_put_binary(t, 0, name, strlen(name));
+}
+
+static void put_chunk(struct parquet_writer *w, const struct chunk *c,
+                      const struct parquet_field *field)
 {
     const bool has_dictionary = c->encoding == ENCODING_RLE_DICTIONARY;
     struct thrift_writer *t = &w->groups;
@@ -266,8 +300,8 @@ static void put_chunk(struct parquet_writer *w, const struct chunk *c, const cha
     if (has_dictionary) put_i32(t, 0, ENCODING_PLAIN);
     put_i32(t, 0, ENCODING_RLE);
     if (c->encoding != ENCODING_RLE) put_i32(t, 0, c->encoding);
-    sdb__thrift_put_list(t, META_PATH, THRIFT_BINARY, 1);
-    sdb__thrift_put_binary(t, 0, name, strlen(name));
+    sdb__thrift_put_list(t, META_PATH, THRIFT_BINARY, c->max.definition);
+    put_path(t, field->parent, field->name);
     put_i32(t, META_CODEC, w->codec);
     put_i64(t, META_VALUES, c->rows);
     put_i64(t, META_UNCOMPRESSED, c->uncompressed_size);
@@ -279,26 +313,31 @@ static void put_chunk(struct parquet_writer *w, const struct chunk *c, const cha
     sdb__thrift_end(t);
 }
 
-sdb_status sdb__parquet_writer_add(struct parquet_writer *w, size_t rows, const uint8_t *validity,
-                                   const struct value *values, size_t count)
+static sdb_status write_chunk(struct parquet_writer *w, size_t rows, struct chunk c)
 {
     const struct parquet_field *field = &w->fields[w->next_field];
-    struct chunk c = {.type = &field->type, .validity = validity, .values = values, .rows = rows,
-                      .count = count, .offset = w->offset};
 
+    assert(!field->parent == !c.levels);
+    c.type = &field->type;
+    c.offset = w->offset;
+    c.max.definition = 1;
+    for (const struct parquet_parent *group = field->parent; group; group = group->parent) {
+        c.max.definition++;
+        if (group->is_repeated) c.max.repetition++;
+    }
     TRY(choose_encoding(w, &c));
     if (c.encoding == ENCODING_RLE_DICTIONARY) {
         TRY(sdb__parquet_encode(w->allocator, &w->page, c.type, ENCODING_PLAIN,
                                 (void *)w->dictionary.data, c.dictionary_count));
-        TRY(write_page(w, &c, &(struct page){PAGE_TYPE_DICTIONARY, c.dictionary_count, 0, 0}));
+        TRY(write_page(w, &c, &(struct page){.type = PAGE_TYPE_DICTIONARY, c.dictionary_count}));
     }
     c.data_offset = w->offset;
-    for (size_t row = 0, value = 0; row < rows;) TRY(write_data_page(w, &c, &row, &value));
+    for (size_t row = 0, value = 0; row < c.rows;) TRY(write_data_page(w, &c, &row, &value));
     if (!w->next_field) {
         sdb__thrift_begin(&w->groups, 0);
         sdb__thrift_put_list(&w->groups, GROUP_CHUNKS, THRIFT_STRUCT, w->field_count);
     }
-    put_chunk(w, &c, field->name);
+    put_chunk(w, &c, field);
     w->group_bytes += c.uncompressed_size;
     if (++w->next_field == w->field_count) {
         put_i64(&w->groups, GROUP_BYTES, w->group_bytes);
@@ -309,6 +348,21 @@ sdb_status sdb__parquet_writer_add(struct parquet_writer *w, size_t rows, const 
         w->group_bytes = w->next_field = 0;
     }
     return w->groups.status;
+}
+
+sdb_status sdb__parquet_writer_add(struct parquet_writer *w, size_t rows, const uint8_t *validity,
+                                   const struct value *values, size_t count)
+{
+    return write_chunk(w, rows, (struct chunk){.validity = validity, .values = values, .rows = rows,
+                                               .count = count});
+}
+
+sdb_status sdb__parquet_writer_add_nested(struct parquet_writer *w, size_t rows,
+                                          const struct parquet_level *levels, size_t level_count,
+                                          const struct value *values, size_t count)
+{
+    return write_chunk(w, rows, (struct chunk){.levels = levels, .values = values,
+                                               .rows = level_count, .count = count});
 }
 
 /* ---- the footer --------------------------------------------------------------------------- */
@@ -352,16 +406,42 @@ static void put_annotation(struct thrift_writer *t, const struct parquet_type *t
     sdb__thrift_end(t);
 }
 
+/* Writes the groups that begin with a field, outermost first. */
+static void put_parents(struct thrift_writer *t, const struct parquet_parent *group, unsigned field)
+{
+    if (!group || group->first_field != field) return;
+    put_parents(t, group->parent, field);
+    sdb__thrift_begin(t, 0);
+    put_i32(t, ELEMENT_REPETITION, group->is_repeated ? REPETITION_REPEATED : REPETITION_OPTIONAL);
+    sdb__thrift_put_binary(t, ELEMENT_NAME, group->name, strlen(group->name));
+    put_i32(t, ELEMENT_CHILDREN, group->child_count);
+    if (group->is_list) {
+        put_i32(t, ELEMENT_CONVERTED, CONVERTED_LIST);
+        sdb__thrift_begin(t, ELEMENT_LOGICAL);
+        put_empty(t, LOGICAL_LIST);
+        sdb__thrift_end(t);
+    }
+    sdb__thrift_end(t);
+}
+
 static void put_schema(struct thrift_writer *t, const struct parquet_writer *w)
 {
     static const char root[] = "schema";
+    size_t elements = w->field_count + (size_t)1, columns = 0;
 
-    sdb__thrift_put_list(t, FOOTER_SCHEMA, THRIFT_STRUCT, w->field_count + (size_t)1);
+    for (unsigned i = 0; i < w->field_count; i++) {
+        const struct parquet_parent *group = w->fields[i].parent;
+
+        for (; group && group->first_field == i; group = group->parent) elements++;
+        columns += !group;
+    }
+    sdb__thrift_put_list(t, FOOTER_SCHEMA, THRIFT_STRUCT, elements);
     sdb__thrift_begin(t, 0);
     sdb__thrift_put_binary(t, ELEMENT_NAME, root, sizeof root - 1);
-    put_i32(t, ELEMENT_CHILDREN, w->field_count);
+    put_i32(t, ELEMENT_CHILDREN, columns);
     sdb__thrift_end(t);
     for (const struct parquet_field *f = w->fields; f < w->fields + w->field_count; f++) {
+        put_parents(t, f->parent, (unsigned)(f - w->fields));
         sdb__thrift_begin(t, 0);
         put_i32(t, ELEMENT_TYPE, f->type.physical);
         if (f->type.physical == PHYSICAL_FIXED) put_i32(t, ELEMENT_LENGTH, f->type.width);

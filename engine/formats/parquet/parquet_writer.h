@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * parquet_writer.h: writes a Parquet file of flat, optional columns, one column chunk at a time.
+ * parquet_writer.h: writes a Parquet file of optional columns, one column chunk at a time.
  *
  * Pages go to the output as they are made. Only the footer grows with the file, by about 100 bytes
  * for each chunk. After a failure, the writer can only be freed.
@@ -10,11 +10,24 @@
 
 #include "engine/formats/parquet/parquet_file.h"
 
-/* Its kind is any but UINT32 and UINT64. */
+/* A struct, or one of the two groups of a list: the annotated one, and its repeated child. */
+struct parquet_parent {
+    const char *name;
+    const struct parquet_parent *parent; /* NULL at the top */
+    unsigned first_field, child_count;
+    bool is_list, is_repeated;
+};
+
+struct parquet_level {
+    uint8_t repetition, definition;
+};
+
+/* A leaf of the schema. Its kind is any but UINT32 and UINT64. */
 struct parquet_field {
     const char *name;
     struct parquet_type type;
     bool is_utc; /* a timestamp is an instant */
+    const struct parquet_parent *parent; /* NULL for a flat column */
 };
 
 /* Set the first group of members, and zero the rest. */
@@ -43,6 +56,11 @@ SDB_MUST_USE sdb_status sdb__parquet_writer_begin(struct parquet_writer *w);
 SDB_MUST_USE sdb_status sdb__parquet_writer_add(struct parquet_writer *w, size_t rows,
                                                 const uint8_t *validity,
                                                 const struct value *values, size_t count);
+/* The same for a field with a parent. It has a value for each fully defined level. */
+SDB_MUST_USE sdb_status sdb__parquet_writer_add_nested(struct parquet_writer *w, size_t rows,
+                                                       const struct parquet_level *levels,
+                                                       size_t level_count,
+                                                       const struct value *values, size_t count);
 /* Writes the footer. */
 SDB_MUST_USE sdb_status sdb__parquet_writer_finish(struct parquet_writer *w);
 void sdb__parquet_writer_done(struct parquet_writer *w);

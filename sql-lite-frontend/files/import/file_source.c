@@ -19,6 +19,7 @@
 #include "sql-lite-frontend/files/import/file_rows.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/resolve/resolve.h"
+#include "sql-lite-frontend/schema/nested_type.h"
 
 enum { SERIAL_MARK = '#', DIGEST_BYTES = 17 };
 
@@ -143,7 +144,7 @@ static const char **take_arguments(struct resolver *r, const struct source *sour
                                    unsigned *out_count)
 {
     const struct item *first = source->args.first;
-    const char **args = sdb__parse_array(r->p, 2 * source->args.count + 1, sizeof *args);
+    const char **args = sdb__parse_array(r->p, 2 * source->args.count + 3, sizeof *args);
     unsigned count = 0;
 
     if (!args) return NULL;
@@ -152,6 +153,10 @@ static const char **take_arguments(struct resolver *r, const struct source *sour
         sdb__parse_fail(r->p, SDB_INVALID, source->at, "the first argument of %s() must be a file "
                         "name in single quotes, because the file determines its columns",
                         source->name);
+    if (r->p->is_standard && sdb__name_compare(source->name, "read_parquet") == 0) {
+        args[count++] = "nested"; /* a later option overrides it */
+        args[count++] = "true";
+    }
     for (const struct item *i = first ? first->next : NULL; i && r->p->status == SDB_OK;
          i = i->next) {
         const struct expr *x = i->expr;
@@ -249,7 +254,8 @@ struct table *sdb__file_resolve(struct resolver *r, struct source *source)
     args[spec->arg_count++] = digest;
     /* A method that is registered, as for notices, would lose its STRICT types. */
     for (unsigned i = 0; i < table->column_count; i++)
-        (void)sdb__strict_find(table->columns[i].type, &table->columns[i].strict);
+        if (!sdb__nested_column_define(r->p, &table->columns[i], true))
+            (void)sdb__strict_find(table->columns[i].type, &table->columns[i].strict);
     if (!source->alias) source->alias = source->name;
     source->is_call = false;
     source->args = (struct items){0};

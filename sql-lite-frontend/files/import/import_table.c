@@ -96,6 +96,13 @@ static uint8_t reader_type_of(const char *declared)
     return ascii_ncasecmp(declared, "numeric", 7) == 0 ? SDB_READER_DECIMAL : TYPE_INFERRED;
 }
 
+static bool is_nested_column(const struct table *table, const char *name)
+{
+    const int number = table->columns ? sdb__table_column(table, name) : -1;
+
+    return number >= 0 && strict_is_nested(table->columns[number].strict);
+}
+
 static struct target_column describe_column(const char *name, const char *declared, bool is_strict)
 {
     const uint8_t type = reader_type_of(declared);
@@ -161,6 +168,9 @@ static sdb_status find_target(struct table_load *load)
             columns[load->target.count++] =
                 (struct target_column){.name = name, .type = SDB_READER_TEXT, .is_embedding = true};
             load->uses_vectors = false; /* add_source_rows must see the cells */
+        } else if (status == SDB_OK && table && is_nested_column(table, name)) {
+            columns[load->target.count++] =
+                (struct target_column){.name = name, .type = SDB_READER_TEXT, .is_json = true};
         } else {
             columns[load->target.count++] = describe_column(name, type, is_strict);
         }

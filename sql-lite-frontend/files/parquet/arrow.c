@@ -26,6 +26,7 @@
 #include "sql-lite-frontend/method/method.h"
 #include "sql-lite-frontend/files/parquet/arrow_column.h"
 #include "sql-lite-frontend/batch/vector_plan.h"
+#include "sql-lite-frontend/schema/nested_type.h"
 #include "sql-lite-frontend/types/type_vector.h"
 
 enum { BATCH_ROWS = 65536, TEXT_MOST = 1 << 30 /* bytes of text in a batch */ };
@@ -172,13 +173,18 @@ static sdb_status end_column(struct arrow_column *c, uint64_t rows, struct Arrow
 {
     bool texts = c->format == 'u' || c->format == 'z';
 
-    TRY(begin_array(out, rows, texts ? 3 : 2, 0));
+    TRY(begin_array(out, rows, texts ? 3 : c->format == 'S' ? 1 : 2, c->child_count));
+    for (unsigned i = 0; i < c->child_count; i++)
+        TRY(end_column(&c->children[i], c->children[i].length, out->children[i]));
     out->null_count = c->nulls;
     out->buffers[0] = c->there;
-    out->buffers[1] = texts ? (void *)c->ends : (void *)c->numbers;
-    if (texts) out->buffers[2] = c->bytes;
     c->there = NULL;
-    if (texts) {
+    if (c->format == 'S') return SDB_OK;
+    out->buffers[1] = texts || c->format == 'L' ? (void *)c->ends : (void *)c->numbers;
+    if (c->format == 'L') {
+        c->ends = NULL;
+    } else if (texts) {
+        out->buffers[2] = c->bytes;
         c->ends = NULL;
         c->bytes = NULL;
     } else {
@@ -252,25 +258,33 @@ static int answer(struct reader *r, sdb_status status)
     return status == SDB_NOMEM ? ENOMEM : status == SDB_INVALID ? EINVAL : EIO;
 }
 
+static sdb_status write_column_schema(const struct arrow_column *c, struct ArrowSchema *out)
+{
+    char own[16] = {c->format};
+
+    if (c->format == 'd')
+        (void)snprintf(own, sizeof own, "d:%d,%d", c->strict.precision, c->strict.places);
+    if (c->format == 'D') (void)snprintf(own, sizeof own, "tdD");
+    if (c->format == 'i') (void)snprintf(own, sizeof own, c->is_duration ? "tDu" : "tin");
+    if (c->format == 'T') (void)snprintf(own, sizeof own, c->has_nanos ? "ttn" : "ttu");
+    if (c->format == 't')
+        (void)snprintf(own, sizeof own, "ts%c:%s", c->has_nanos ? 'n' : 'u',
+                       c->strict.type == STRICT_TIMESTAMPTZ ? "UTC" : "");
+    if (c->child_count) (void)snprintf(own, sizeof own, c->format == 'L' ? "+l" : "+s");
+    TRY(begin_schema(out, own, c->name, c->child_count));
+    out->flags = ARROW_FLAG_NULLABLE;
+    for (unsigned i = 0; i < c->child_count; i++)
+        TRY(write_column_schema(&c->children[i], out->children[i]));
+    return SDB_OK;
+}
+
 static int get_schema(struct ArrowArrayStream *stream, struct ArrowSchema *out)
 {
     struct reader *r = stream->private_data;
     sdb_status status = begin_schema(out, "+s", "", r->count);
 
-    for (unsigned i = 0; i < r->count && status == SDB_OK; i++) {
-        const struct arrow_column *c = &r->columns[i];
-        char own[16] = {c->format};
-
-        if (c->format == 'd')
-            (void)snprintf(own, sizeof own, "d:%d,%d", c->strict.precision, c->strict.places);
-        if (c->format == 'D') (void)snprintf(own, sizeof own, "tdD");
-        if (c->format == 'i') (void)snprintf(own, sizeof own, c->is_duration ? "tDu" : "tin");
-        if (c->format == 'T') (void)snprintf(own, sizeof own, c->has_nanos ? "ttn" : "ttu");
-        if (c->format == 't')
-            (void)snprintf(own, sizeof own, "ts%c:%s", c->has_nanos ? 'n' : 'u',
-                           c->strict.type == STRICT_TIMESTAMPTZ ? "UTC" : "");
-        status = begin_schema(out->children[i], own, c->name, 0);
-    }
+    for (unsigned i = 0; i < r->count && status == SDB_OK; i++)
+        status = write_column_schema(&r->columns[i], out->children[i]);
     if (status != SDB_OK) release_schema(out);
     return answer(r, status);
 }
@@ -291,11 +305,19 @@ static const char *get_last_error(struct ArrowArrayStream *stream)
     return r->error[0] ? r->error : NULL;
 }
 
+static void free_arrow_columns(struct arrow_column *columns, unsigned count)
+{
+    for (unsigned i = 0; columns && i < count; i++) {
+        sdb__mem_free(memory, columns[i].name);
+        free_arrow_columns(columns[i].children, columns[i].child_count);
+    }
+    sdb__mem_free(memory, columns);
+}
+
 static void free_reader(struct reader *r)
 {
     if (r->has_first && r->first.release) r->first.release(&r->first);
-    for (unsigned i = 0; r->columns && i < r->count; i++) sdb__mem_free(memory, r->columns[i].name);
-    sdb__mem_free(memory, r->columns);
+    free_arrow_columns(r->columns, r->count);
     sdb__mem_free(memory, r);
 }
 
@@ -326,7 +348,7 @@ static void take_strict(struct arrow_column *c, const struct fact *fact)
     static const char formats[] = {
         [STRICT_BOOLEAN] = 'b', [STRICT_DATE] = 'D', [STRICT_TIMESTAMP] = 't',
         [STRICT_DECIMAL] = 'd', [STRICT_TIME] = 'T', [STRICT_TIMESTAMPTZ] = 't',
-        [STRICT_INTERVAL] = 'i'};
+        [STRICT_INTERVAL] = 'i', [STRICT_LIST] = 'L', [STRICT_STRUCT] = 'S'};
     const struct strict type = fact->strict;
 
     if (type.type == STRICT_UUID || type.type == STRICT_JSON) c->format = 'u';
@@ -349,6 +371,34 @@ static char expected_format(struct strict type)
 
     if (type.type >= sizeof formats) return 0;
     return formats[type.type];
+}
+
+/* Fields without names are called v1, v2 and so on. */
+static sdb_status describe_children(struct arrow_column *c)
+{
+    const struct nested_type *type;
+
+    if (!strict_is_nested(c->strict)) return SDB_OK;
+    type = sdb__nested_type(c->strict);
+    if (!sdb__parquet_is_utf8(type->name, strlen(type->name)))
+        return FAIL(SDB_INVALID, "a field name in column \"%s\" is not valid UTF-8", c->name);
+    c->children = sdb__mem_zalloc(memory, type->count, sizeof *c->children);
+    if (!c->children) return SDB_NOMEM;
+    while (c->child_count < type->count) {
+        const struct nested_field *field = &type->fields[c->child_count];
+        struct arrow_column *child = &c->children[c->child_count++];
+        char name[16] = "item";
+
+        if (c->format == 'S') (void)snprintf(name, sizeof name, "v%u", c->child_count);
+        child->name = sdb__mem_strdup(memory, *field->name ? field->name : name);
+        if (!child->name) return SDB_NOMEM;
+        child->format = expected_format(field->type);
+        take_strict(child, &(struct fact){.strict = field->type});
+        child->is_declared = child->format != 0;
+        child->has_nanos = c->has_nanos;
+        TRY(describe_children(child));
+    }
+    return SDB_OK;
 }
 
 static sdb_status begin(struct reader *r, bool resumes)
@@ -378,6 +428,7 @@ static sdb_status begin(struct reader *r, bool resumes)
         if (!sdb__parquet_is_utf8(r->columns[i].name, strlen(r->columns[i].name)))
             return FAIL(SDB_INVALID, "the name of column %u is not valid UTF-8; rename it with AS",
                         i + 1);
+        TRY(describe_children(&r->columns[i]));
     }
     TRY(read_batch(r, false, &r->first));
     r->has_first = true;

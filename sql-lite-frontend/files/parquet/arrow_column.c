@@ -8,6 +8,7 @@
 #include "engine/base/c_locale.h"
 #include "engine/base/status.h"
 #include "engine/formats/parquet/parquet_convert.h"
+#include "sql-lite-frontend/types/nested_value.h"
 #include "sql-lite-frontend/types/typed_value.h"
 
 __extension__ typedef __int128 int128;
@@ -21,9 +22,11 @@ void sdb__arrow_column_clear(struct arrow_column *c)
     sdb__mem_free(memory, c->ends);
     sdb__mem_free(memory, c->bytes);
     if (c->texts.allocator) sdb__arena_done(&c->texts);
+    for (unsigned i = 0; i < c->child_count; i++) sdb__arrow_column_clear(&c->children[i]);
     *c = (struct arrow_column){.format = c->format, .strict = c->strict, .name = c->name,
                                .is_declared = c->is_declared, .has_nanos = c->has_nanos,
-                               .is_duration = c->is_duration, .expected = c->expected};
+                               .is_duration = c->is_duration, .expected = c->expected,
+                               .children = c->children, .child_count = c->child_count};
 }
 
 static bool has_bytes(const struct arrow_column *c) { return c->format == 'u' || c->format == 'z'; }
@@ -35,7 +38,7 @@ struct buffer_sizes {
 /* A column whose type is still unknown gets the buffers of both layouts. */
 static struct buffer_sizes buffer_sizes_for(const struct arrow_column *c, uint64_t rows)
 {
-    const bool may_have_bytes = !c->format || has_bytes(c);
+    const bool may_have_bytes = !c->format || has_bytes(c) || c->format == 'L';
     const size_t width = c->format == 'd' || c->format == 'i' ? sizeof(int128) : sizeof(int64_t);
 
     return (struct buffer_sizes){rows / 8 + 1, (has_bytes(c) ? 1 : rows + 1) * width,
@@ -50,7 +53,9 @@ sdb_status sdb__arrow_column_begin(struct arrow_column *c, uint64_t rows)
     c->numbers = sdb__mem_zalloc(memory, sizes.numbers, 1);
     c->ends = sdb__mem_zalloc(memory, sizes.ends, 1);
     c->texts.allocator = memory;
+    c->room = rows;
     if (!c->there || !c->numbers || !c->ends) return SDB_NOMEM;
+    for (unsigned i = 0; i < c->child_count; i++) TRY(sdb__arrow_column_begin(&c->children[i], 1));
     return sdb__mem_reserve(memory, (void *)&c->bytes, &c->capacity, 64, 1);
 }
 
@@ -73,11 +78,14 @@ sdb_status sdb__arrow_column_grow(struct arrow_column *c, uint64_t rows, uint64_
     c->there = enlarge_buffer(c->there, used.validity, sizes.validity);
     c->numbers = enlarge_buffer(c->numbers, used.numbers, sizes.numbers);
     c->ends = enlarge_buffer(c->ends, used.ends, sizes.ends);
+    c->room = capacity;
     return c->there && c->numbers && c->ends ? SDB_OK : SDB_NOMEM;
 }
 
 bool sdb__arrow_column_is_inferred(const struct arrow_column *c)
 {
+    for (unsigned i = 0; i < c->child_count; i++)
+        if (sdb__arrow_column_is_inferred(&c->children[i])) return true;
     if (c->format == 't' || c->format == 'T') return !c->has_nanos;
     return !c->format || (c->format == 'l' && !c->is_declared) || c->is_duration;
 }
@@ -119,6 +127,8 @@ static sdb_status widen_to_reals(struct arrow_column *c, uint64_t rows)
 
 sdb_status sdb__arrow_column_settle(struct arrow_column *c, uint64_t rows)
 {
+    for (unsigned i = 0; i < c->child_count; i++)
+        TRY(sdb__arrow_column_settle(&c->children[i], c->children[i].length));
     if (!c->format) c->format = c->expected;
     if (!c->format) c->format = 'u';
     if (c->format != 'l' || c->expected != 'g') return SDB_OK;
@@ -260,6 +270,48 @@ static sdb_status add_strict(struct arrow_column *c, struct value v, uint64_t ro
     return SDB_OK;
 }
 
+/* ---- lists and structs -------------------------------------------------------------------- */
+
+static sdb_status add_to_child(struct arrow_column *c, unsigned number, struct json member,
+                               bool is_settled)
+{
+    struct arrow_column *child = &c->children[number];
+    struct value v;
+
+    if (child->length == INT32_MAX)
+        return FAIL(SDB_LIMIT, "column \"%s\" has 2^31 elements in one Arrow batch", c->name);
+    if (child->length == child->room)
+        TRY(sdb__arrow_column_grow(child, child->length, 2 * child->length));
+    sdb__arena_reset(&c->texts);
+    TRY(sdb__member_read(&c->texts, member, sdb__nested_type(c->strict)->fields[number].type, &v));
+    return sdb__arrow_column_add(child, v, child->length++, is_settled);
+}
+
+/* The fields of a NULL struct are NULL, and a NULL list has no elements. */
+static sdb_status add_nested(struct arrow_column *c, struct value v, uint64_t row, bool is_settled)
+{
+    struct json_steps steps;
+    bool has_more = true;
+
+    TRY(sdb__nested_open(&v, &steps));
+    if (v.type == VALUE_NULL) {
+        c->nulls++;
+    } else {
+        c->there[row / 8] |= (uint8_t)(1u << row % 8);
+        c->size += v.size; /* which limits the batch */
+    }
+    if (c->format == 'L') {
+        while (sdb__json_next(&steps)) TRY(add_to_child(c, 0, steps.value, is_settled));
+        c->ends[row + 1] = (int32_t)c->children->length;
+        return SDB_OK;
+    }
+    for (unsigned i = 0; i < c->child_count; i++) {
+        has_more = has_more && sdb__json_next(&steps);
+        TRY(add_to_child(c, i, has_more ? steps.value : null_member(), is_settled));
+    }
+    return SDB_OK;
+}
+
 /* ---- adding rows -------------------------------------------------------------------------- */
 
 sdb_status sdb__arrow_column_add(struct arrow_column *c, struct value v, uint64_t row,
@@ -268,6 +320,7 @@ sdb_status sdb__arrow_column_add(struct arrow_column *c, struct value v, uint64_
     static const char formats[] = {[VALUE_INT] = 'l', [VALUE_REAL] = 'g', [VALUE_TEXT] = 'u',
                                    [VALUE_BLOB] = 'z'};
 
+    if (c->child_count) return add_nested(c, v, row, is_settled);
     if (v.type == VALUE_NULL) {
         if (has_bytes(c)) c->ends[row + 1] = (int32_t)c->size;
         c->nulls++;

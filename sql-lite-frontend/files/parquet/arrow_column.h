@@ -16,8 +16,8 @@
 /* The buffers come from sdb__mem_default, because a batch may outlive the database. */
 struct arrow_column {
     /*
-     * Arrow's l, g, u, z, b or d; D for a date, T a time, t a timestamp and i an interval; 0 until
-     * a value is not NULL.
+     * Arrow's l, g, u, z, b or d; D for a date, T a time, t a timestamp, i an interval, L a list
+     * and S a struct; 0 until a value is not NULL.
      */
     char format;
     char expected;        /* l, g, u or z: the static type of an expression, or 0 */
@@ -28,11 +28,14 @@ struct arrow_column {
     char *name;
     uint8_t *there;       /* the validity bitmap */
     int64_t *numbers;     /* or reals, bits, days; two for a decimal or an interval */
-    int32_t *ends;        /* offsets into `bytes`, one more than rows */
+    int32_t *ends;        /* offsets into `bytes` or the elements, one more than rows */
     char *bytes;
     size_t size, capacity;
     int64_t nulls;
     struct arena texts;   /* scratch */
+    struct arrow_column *children; /* the elements of a list, or the fields of a struct */
+    unsigned child_count;
+    uint64_t length, room; /* of a child: its rows in this batch, and what its buffers hold */
 };
 
 /* Allocates the buffers for a batch. Clear the column afterwards, also after a failure. */

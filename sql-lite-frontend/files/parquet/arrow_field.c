@@ -409,6 +409,8 @@ sdb_status sdb__arrow_field_read(struct arrow_reading *reading, const struct arr
 
     if (read_numbers(c, count, buffer, out)) return SDB_OK;
     for (unsigned i = 0; i < count; i++, c.index++) TRY(read_value(reading, c, &buffer->values[i]));
+    for (unsigned i = 0; i < count && field->nested.type; i++)
+        TRY(sdb__typed_cast(&reading->texts, field->nested, field->nested, &buffer->values[i]));
     sdb__vector_from_values(buffer->values, (struct selection){sdb__vector_all, count}, buffer,
                             out);
     return SDB_OK;

@@ -11,6 +11,7 @@
 #include <sdb/arrow.h>
 
 #include "engine/formats/parquet/parquet_json.h"
+#include "sql-lite-frontend/parse/sql_type.h"
 
 enum { ARROW_DEPTH_MAX = 64 };
 
@@ -27,6 +28,7 @@ struct arrow_field {
     bool is_duration; /* `type.scale` is its unit */
     struct arrow_field *children, *dictionary;
     unsigned child_count;
+    struct strict nested; /* if the caller sets it, values have that list or struct type */
 };
 
 /* SDB_INVALID: the type is not supported. */

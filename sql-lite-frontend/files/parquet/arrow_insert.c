@@ -3,7 +3,7 @@
 #include "engine/base/status.h"
 #include "engine/formats/parquet/parquet_convert.h"
 #include "sql-lite-frontend/dml/bulk_insert.h"
-#include "sql-lite-frontend/files/parquet/arrow_field.h"
+#include "sql-lite-frontend/files/parquet/file_nested_type.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/schema/connection.h"
 
@@ -80,12 +80,15 @@ static sdb_status create_table(sdb_sql *sql, struct feeder *f, const char *table
     sdb__text_name(&text, table);
     for (unsigned i = 0; i < f->root.child_count; i++) {
         char type[PARQUET_TYPE_NAME_SIZE];
+        struct strict nested = {0};
 
+        if (sql->is_standard && text.status == SDB_OK)
+            text.status = sdb__arrow_nested_type(&f->arena, &f->root.children[i], &nested);
         sdb__parquet_type_name(sdb__arrow_field_type(&f->root.children[i]), type);
         sdb__text_add(&text, i ? ", " : "(");
         sdb__text_name(&text, f->root.children[i].name);
         sdb__text_add(&text, " ");
-        sdb__text_add(&text, type);
+        sdb__text_add(&text, nested.type ? sdb__strict_base_name(nested) : type);
     }
     sdb__text_add(&text,
                   flags & SDB_ARROW_CREATE_COLUMN ? ") STRICT, ENGINE = COLUMN" : ") STRICT");

@@ -11,6 +11,7 @@
 #include "engine/formats/parquet/parquet_writer.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/files/parquet/arrow_column.h"
+#include "sql-lite-frontend/files/parquet/arrow_levels.h"
 
 enum { GROUP_ROWS_DEFAULT = 122880, GROUP_ROWS_MAX = 1 << 24 };
 enum { GROUP_MEMORY = 32 << 20 }; /* of numbers, and as much again of text */
@@ -23,6 +24,7 @@ struct exporter {
     bool uses_nanos;
     struct arena arena;
     struct buffer values, wide; /* the raw values of one column, and their bytes if not Arrow's */
+    struct buffer fields, levels; /* of struct parquet_field, and struct parquet_level */
 };
 
 struct caller_output {
@@ -69,7 +71,7 @@ static sdb_status apply_options(struct exporter *e, const sdb_parquet_options *g
 
 /* ---- the schema --------------------------------------------------------------------------- */
 
-static struct parquet_type type_of(const struct arrow_column *c, const struct fact *fact)
+static struct parquet_type type_of(const struct arrow_column *c, struct strict type)
 {
     const uint8_t precision = c->strict.precision, scale = c->strict.places;
 
@@ -90,12 +92,47 @@ static struct parquet_type type_of(const struct arrow_column *c, const struct fa
         return (struct parquet_type){PHYSICAL_FIXED, KIND_DECIMAL, precision, scale, WIDE_SIZE};
     case 'z': return (struct parquet_type){PHYSICAL_BYTE_ARRAY, KIND_BLOB, 0, 0, 0};
     default:
-        if (fact->strict.type == STRICT_UUID)
+        if (type.type == STRICT_UUID)
             return (struct parquet_type){PHYSICAL_FIXED, KIND_UUID, 0, 0, WIDE_SIZE};
-        if (fact->strict.type == STRICT_JSON)
+        if (type.type == STRICT_JSON)
             return (struct parquet_type){PHYSICAL_BYTE_ARRAY, KIND_JSON, 0, 0, 0};
         return (struct parquet_type){PHYSICAL_BYTE_ARRAY, KIND_TEXT, 0, 0, 0};
     }
+}
+
+/* Adds a group below *parent, and makes it the parent. */
+static sdb_status enter_group(struct exporter *e, struct parquet_parent group,
+                              const struct parquet_parent **parent)
+{
+    struct parquet_parent *kept = sdb__arena_alloc(&e->arena, sizeof *kept);
+
+    if (!kept) return SDB_NOMEM;
+    *kept = group;
+    kept->parent = *parent;
+    kept->first_field = e->writer.field_count;
+    *parent = kept;
+    return SDB_OK;
+}
+
+static sdb_status describe_leaves(struct exporter *e, const struct arrow_column *c,
+                                  struct strict type, const struct parquet_parent *parent)
+{
+    static const struct parquet_parent items = {"list", .child_count = 1, .is_repeated = true};
+    const char *name = parent && parent->is_repeated ? "element" : c->name;
+
+    if (!c->child_count) {
+        const struct parquet_field leaf = {name, type_of(c, type),
+                                           c->strict.type == STRICT_TIMESTAMPTZ, parent};
+
+        e->writer.field_count++;
+        return sdb__buffer_append(e->arena.allocator, &e->fields, &leaf, sizeof leaf);
+    }
+    TRY(enter_group(e, (struct parquet_parent){name, .child_count = c->child_count,
+                                               .is_list = type.type == STRICT_LIST}, &parent));
+    if (type.type == STRICT_LIST) TRY(enter_group(e, items, &parent));
+    for (unsigned i = 0; i < c->child_count; i++)
+        TRY(describe_leaves(e, &c->children[i], sdb__nested_type(type)->fields[i].type, parent));
+    return SDB_OK;
 }
 
 /* Many readers cannot open a file in which two columns have one name. */
@@ -103,20 +140,15 @@ static sdb_status describe_fields(struct exporter *e)
 {
     const struct arrow_column *columns = sdb__arrow_columns(&e->stream);
     const unsigned count = sdb_stmt_columns(e->stmt);
-    struct parquet_field *fields = sdb__arena_alloc(&e->arena, count * sizeof *fields);
 
-    if (!fields) return SDB_NOMEM;
     for (unsigned i = 0; i < count; i++) {
         for (unsigned k = 0; k < i; k++)
             if (strcmp(columns[k].name, columns[i].name) == 0)
                 return FAIL(SDB_INVALID, "columns %u and %u are both named \"%s\"; rename one with "
                             "AS", k + 1, i + 1, columns[i].name);
-        fields[i] = (struct parquet_field){columns[i].name,
-                                           type_of(&columns[i], &e->stmt->columns[i]),
-                                           columns[i].strict.type == STRICT_TIMESTAMPTZ};
+        TRY(describe_leaves(e, &columns[i], e->stmt->columns[i].strict, NULL));
     }
-    e->writer.fields = fields;
-    e->writer.field_count = count;
+    e->writer.fields = (const void *)e->fields.data;
     return SDB_OK;
 }
 
@@ -179,15 +211,16 @@ static int64_t number_at(const struct parquet_type *type, const void *data, size
 }
 
 static sdb_status write_column(struct exporter *e, const struct parquet_field *field,
-                               const struct ArrowArray *array)
+                               const struct arrow_path *path)
 {
+    const struct ArrowArray *array = path->arrays[path->count - 1];
     const struct parquet_type *type = &field->type;
     const uint8_t *validity = array->buffers[0];
     const size_t rows = (size_t)array->length;
     struct value *values;
     size_t count = 0;
 
-    TRY(sdb__buffer_reserve(e->arena.allocator, &e->values, rows * sizeof *values));
+    TRY(sdb__buffer_reserve(e->arena.allocator, &e->values, (rows + 1) * sizeof *values));
     if (type->physical == PHYSICAL_FIXED)
         TRY(sdb__buffer_reserve(e->arena.allocator, &e->wide, rows * WIDE_SIZE));
     values = (void *)e->values.data;
@@ -202,7 +235,25 @@ static sdb_status write_column(struct exporter *e, const struct parquet_field *f
                                   : value_int(number_at(type, array->buffers[1], row));
         }
     }
-    return sdb__parquet_writer_add(&e->writer, rows, validity, values, count);
+    if (!field->parent) return sdb__parquet_writer_add(&e->writer, rows, validity, values, count);
+    TRY(sdb__arrow_levels(e->arena.allocator, path, &e->levels));
+    return sdb__parquet_writer_add_nested(&e->writer, (size_t)path->arrays[0]->length,
+                                          (const void *)e->levels.data,
+                                          e->levels.size / sizeof(struct parquet_level), values,
+                                          count);
+}
+
+/* Writes the leaves below `array`, which is a batch or the end of `path`. */
+static sdb_status write_leaves(struct exporter *e, const struct ArrowArray *array,
+                               struct arrow_path *path)
+{
+    if (!array->n_children) return write_column(e, &e->writer.fields[e->writer.next_field], path);
+    for (int64_t i = 0; i < array->n_children; i++) {
+        path->arrays[path->count++] = array->children[i];
+        TRY(write_leaves(e, array->children[i], path));
+        path->count--;
+    }
+    return SDB_OK;
 }
 
 static sdb_status write_file(struct exporter *e)
@@ -211,12 +262,11 @@ static sdb_status write_file(struct exporter *e)
     TRY(sdb__parquet_writer_begin(&e->writer));
     for (;;) {
         struct ArrowArray batch;
-        sdb_status status = SDB_OK;
+        sdb_status status;
 
         TRY(sdb__arrow_next(&e->stream, &batch));
         if (!batch.release) return sdb__parquet_writer_finish(&e->writer);
-        for (unsigned i = 0; i < e->writer.field_count && status == SDB_OK; i++)
-            status = write_column(e, &e->writer.fields[i], batch.children[i]);
+        status = write_leaves(e, &batch, &(struct arrow_path){0});
         batch.release(&batch);
         TRY(status);
     }
@@ -243,6 +293,8 @@ sdb_status sdb__parquet_export(sdb_stmt *stmt, const sdb_parquet_options *option
     sdb__parquet_writer_done(&e.writer);
     sdb__buffer_done(e.arena.allocator, &e.values);
     sdb__buffer_done(e.arena.allocator, &e.wide);
+    sdb__buffer_done(e.arena.allocator, &e.fields);
+    sdb__buffer_done(e.arena.allocator, &e.levels);
     sdb__arena_done(&e.arena);
     return status;
 }

@@ -8,6 +8,7 @@
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "engine/formats/tabular/hive_path.h"
+#include "sql-lite-frontend/files/parquet/file_nested_type.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/schema/strict.h"
 
@@ -165,6 +166,8 @@ static sdb_status add_file_columns(struct file_set *set, struct set_file *file,
         TRY(put_column(set, file, number, renamed ? renamed : base,
                        (struct file_column){.node = node,
                                             .type = type_named(node->is_vector ? "BLOB" : type)}));
+        if (call->nested && !node->is_vector)
+            TRY(sdb__parquet_nested_type(&set->arena, node, &file->columns[number].type));
     }
     return SDB_OK;
 }

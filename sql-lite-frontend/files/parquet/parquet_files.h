@@ -18,7 +18,7 @@
 struct parquet_call {
     const char *path;
     bool filename, hive_partitioning, binary_as_string, decimal_as_real, verify_checksums;
-    bool mixed_types;
+    bool mixed_types, nested;
     const char *const *options; /* names and values, of which `vector` may repeat */
     unsigned option_count;
 };
@@ -76,7 +76,7 @@ static inline struct file_column file_column_at(const struct set_file *file, uns
 static inline bool file_column_needs_cast(struct file_column where, const struct set_column *column)
 {
     return column->type.type != STRICT_ANY &&
-           (where.type.type != column->type.type ||
+           (where.type.type != column->type.type || strict_is_nested(where.type) ||
             (column->type.precision && where.type.places != column->type.places));
 }
 

@@ -43,6 +43,7 @@ static sdb_status read_options(const struct instance *instance, struct parquet_c
                    {"binary_as_string", &call->binary_as_string},
                    {"decimal_as_real", &call->decimal_as_real},
                    {"mixed_types", &call->mixed_types},
+                   {"nested", &call->nested},
                    {"verify_checksums", &call->verify_checksums}};
     const char *name, *value;
 
@@ -61,7 +62,7 @@ static sdb_status read_options(const struct instance *instance, struct parquet_c
         if (i == sizeof options / sizeof *options)
             return FAIL(SDB_INVALID, "read_parquet has no option %s=%s; the options are filename, "
                         "hive_partitioning, binary_as_string, decimal_as_real, mixed_types, "
-                        "vector and verify_checksums", name, value);
+                        "nested, vector and verify_checksums", name, value);
         if (!is_true && strcmp(value, "0") != 0 && ascii_casecmp(value, "false") != 0)
             return FAIL(SDB_INVALID, "read_parquet: %s must be true or false, got %s", name, value);
         *options[i].value = is_true;

@@ -279,7 +279,7 @@ START_TEST(unknown_functions_get_a_suggestion)
     BALKS("SELECT LENGHT('a')", "no such function: LENGHT; did you mean length()?");
     BALKS("SELECT to_char(day, 'YYYY') FROM t", "did you mean strftime(time, format)?");
     BALKS("SELECT datediff(day, day) FROM t", "did you mean date_diff('day', start, end)?");
-    BALKS("SELECT * FROM unnest(1)", "did you mean FROM json_each(array)?");
+    BALKS("SELECT * FROM json_array_elements(1)", "did you mean FROM json_each(array)?");
 }
 END_TEST
 

@@ -160,10 +160,10 @@ static const char *const errors[][2] = {
     {"SELECT count(DISTINCT (a, b)) FROM t", "SELECT DISTINCT a, b"},
     {"SELECT string_agg(b) FROM t", "string_agg(x, separator)"},
     {"SELECT * FROM information_schema.tables", "SHOW TABLES"},
-    {"SELECT [1, 2]", "json_array"},
-    {"SELECT a::int[] FROM t", "json_array"},
-    {"SELECT {'a': 1}", "json_object"},
-    {"SELECT f(b, lambda x: x) FROM t", "json_each"},
+    {"SELECT [1, 2]", "list_value"},
+    {"SELECT a::int[3] FROM t", "fixed size"},
+    {"SELECT MAP {'a': 1}", "json_object"},
+    {"SELECT f(b, lambda x: x) FROM t", "list_transform"},
     {"SELECT * FROM t USING SAMPLE 1", "random()"},
 };
 

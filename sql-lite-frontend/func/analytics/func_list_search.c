@@ -1,0 +1,203 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* func_list_search.c: list functions that compare elements. None costs more than a sort. */
+#include <stdlib.h>
+
+#include "engine/base/ascii.h"
+#include "sql-lite-frontend/func/analytics/list_members.h"
+
+static sdb_status f_list_position(SCALAR_PARAMS)
+{
+    struct json_steps steps;
+
+    TRY(sdb__nested_open(args[0], &steps));
+    for (int64_t position = 1; out->type == VALUE_NULL && sdb__json_next(&steps); position++)
+        if (member_compare(steps.value, member_of_text(args[1])) == 0) *out = value_int(position);
+    return SDB_OK;
+}
+
+static sdb_status f_list_contains(SCALAR_PARAMS)
+{
+    if (args[0]->type == VALUE_NULL || member_is_null(member_of_text(args[1]))) return SDB_OK;
+    TRY(f_list_position(call, args, count, out));
+    *out = value_int(out->type != VALUE_NULL);
+    return SDB_OK;
+}
+
+static bool order_satisfies(int order, int64_t op)
+{
+    if (order == 0) return op == OP_EQ || op == OP_LE || op == OP_GE;
+    return op == OP_NE || (order < 0 ? op == OP_LT || op == OP_LE : op == OP_GT || op == OP_GE);
+}
+
+/* x op ANY(list): (x, list, enum expr_op, whether it is ALL) */
+static sdb_status f_quantified(SCALAR_PARAMS)
+{
+    const struct json x = member_of_text(args[0]);
+    const bool is_all = sdb__value_truth(args[3]) > 0;
+    struct json_steps steps;
+
+    TRY(sdb__nested_open(args[1], &steps));
+    for (*out = value_int(is_all); sdb__json_next(&steps);) {
+        if (member_is_null(x) || member_is_null(steps.value)) {
+            *out = value_null();
+        } else if (order_satisfies(member_compare(x, steps.value), args[2]->i) != is_all) {
+            *out = value_int(!is_all);
+            break;
+        }
+    }
+    return SDB_OK;
+}
+
+/* ---- sets --------------------------------------------------------------------------------- */
+
+/* The first occurrence of each element but NULL, sorted. */
+static sdb_status read_member_set(const struct call *call, const struct value *v,
+                                  struct members *out)
+{
+    size_t count = 0;
+
+    TRY(sdb__members_read(call, v, out));
+    sdb__members_sort(*out);
+    for (size_t i = 0; i < out->count && !member_is_null(out->items[i]); i++)
+        if (!count || member_compare(out->items[count - 1], out->items[i]) != 0)
+            out->items[count++] = out->items[i];
+    out->count = count;
+    return SDB_OK;
+}
+
+/* The members are those of args[0]. *out_is_all: none of args[1] is missing. */
+static sdb_status intersect_members(const struct call *call, const struct value *const *args,
+                                    struct members *out, bool *out_is_all)
+{
+    struct members other;
+    size_t count = 0;
+
+    TRY(read_member_set(call, args[0], out));
+    TRY(read_member_set(call, args[1], &other));
+    for (size_t i = 0, k = 0; i < out->count && k < other.count;) {
+        const int order = member_compare(out->items[i], other.items[k]);
+
+        if (order == 0) out->items[count++] = out->items[i];
+        i += order <= 0;
+        k += order >= 0;
+    }
+    out->count = count;
+    *out_is_all = count == other.count;
+    return SDB_OK;
+}
+
+static int compare_member_places(const void *first, const void *second)
+{
+    const struct json *a = first, *b = second;
+
+    return (a->from > b->from) - (a->from < b->from);
+}
+
+/* list_distinct() of one list, and list_intersect() of two. */
+static sdb_status f_list_common(SCALAR_PARAMS)
+{
+    struct members set;
+    bool is_all;
+
+    if (args[0]->type == VALUE_NULL) return SDB_OK;
+    TRY(count == 1 ? read_member_set(call, args[0], &set)
+                   : intersect_members(call, args, &set, &is_all));
+    qsort(set.items, set.count, sizeof *set.items, compare_member_places);
+    return sdb__members_to_list(call, set, out);
+}
+
+static sdb_status f_list_unique(SCALAR_PARAMS)
+{
+    struct members set;
+
+    if (args_have_null(args, count)) return SDB_OK;
+    TRY(read_member_set(call, args[0], &set));
+    *out = value_int((int64_t)set.count);
+    return SDB_OK;
+}
+
+static sdb_status list_overlaps(SCALAR_PARAMS, bool needs_all)
+{
+    struct members set;
+    bool is_all;
+
+    if (args_have_null(args, count)) return SDB_OK;
+    TRY(intersect_members(call, args, &set, &is_all));
+    *out = value_int(needs_all ? is_all : set.count > 0);
+    return SDB_OK;
+}
+
+static sdb_status f_has_any(SCALAR_PARAMS) { return list_overlaps(call, args, count, out, false); }
+static sdb_status f_has_all(SCALAR_PARAMS) { return list_overlaps(call, args, count, out, true); }
+
+/* ---- sorting ------------------------------------------------------------------------------ */
+
+static bool text_is_option(struct value v, const char *option)
+{
+    return v.size == strlen(option) && ascii_ncasecmp((const char *)v.data, option, v.size) == 0;
+}
+
+static sdb_status read_sort_option(const struct call *call, const struct value *v, const char *off,
+                                   const char *on, bool *out)
+{
+    struct value text;
+
+    TRY(sdb__args_texts(call, &v, 1, &text));
+    *out = text_is_option(text, on);
+    if (*out || text_is_option(text, off)) return SDB_OK;
+    return FAIL_CALL(call, "expected '%s' or '%s', got '%.*s'", off, on, TEXT_SHOWN(text));
+}
+
+static sdb_status f_list_sort(SCALAR_PARAMS)
+{
+    bool descends = false, has_nulls_first = false;
+    struct grown sorted = {0};
+    struct members list;
+    size_t values;
+
+    if (args_have_null(args, count)) return SDB_OK;
+    if (count > 1) TRY(read_sort_option(call, args[1], "ASC", "DESC", &descends));
+    if (count > 2)
+        TRY(read_sort_option(call, args[2], "NULLS LAST", "NULLS FIRST", &has_nulls_first));
+    TRY(sdb__members_read(call, args[0], &list));
+    sdb__members_sort(list);
+    for (values = list.count; values && member_is_null(list.items[values - 1]);) values--;
+    for (size_t i = 0; i < list.count; i++) {
+        const size_t k = has_nulls_first ? (i + values) % list.count : i;
+
+        TRY(sdb__list_add(call, &sorted, list.items[descends && k < values ? values - 1 - k : k]));
+    }
+    return sdb__list_end(call, &sorted, out);
+}
+
+static sdb_status f_list_reverse_sort(SCALAR_PARAMS)
+{
+    const struct value order = value_text("DESC", 4);
+    const struct value *const all[] = {args[0], &order, args[count - 1]};
+
+    return f_list_sort(call, all, count > 1 ? 3 : 2, out);
+}
+
+LIST_BINDER(bind_position, "i:Le")
+LIST_BINDER(bind_contains, "b:Le")
+LIST_BINDER(bind_quantified, "b:eLi")
+LIST_BINDER(bind_set, "L:L")
+LIST_BINDER(bind_unique, "i:L")
+LIST_BINDER(bind_overlap, "b:L")
+LIST_BINDER(bind_sort, "L:Lt")
+
+const struct function sdb__functions_list_search[] = {
+    LIST_AND_ARRAY("position", 2, 2, f_list_position, bind_position),
+    LIST_AND_ARRAY("indexof", 2, 2, f_list_position, bind_position),
+    LIST_AND_ARRAY("contains", 2, 2, f_list_contains, bind_contains),
+    LIST_AND_ARRAY("has", 2, 2, f_list_contains, bind_contains),
+    NESTED_SCALAR("any or all", 4, 4, f_quantified, bind_quantified),
+    LIST_AND_ARRAY("distinct", 1, 1, f_list_common, bind_set),
+    LIST_AND_ARRAY("intersect", 2, 2, f_list_common, bind_set),
+    LIST_AND_ARRAY("unique", 1, 1, f_list_unique, bind_unique),
+    LIST_AND_ARRAY("has_any", 2, 2, f_has_any, bind_overlap),
+    LIST_AND_ARRAY("has_all", 2, 2, f_has_all, bind_overlap),
+    LIST_AND_ARRAY("sort", 1, 3, f_list_sort, bind_sort),
+    LIST_AND_ARRAY("reverse_sort", 1, 2, f_list_reverse_sort, bind_sort),
+    {.name = NULL},
+};

@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * nested_type.h: list and struct types.
+ *
+ * Each distinct type is interned once per process, is immutable, and is never freed. So a
+ * `struct strict` refers to it by number, equal types have equal numbers, and its name is a
+ * constant, as sdb_stmt_result_type promises. Numbers are never stored. Any thread may call these.
+ */
+#ifndef SDB_SQL_SCHEMA_NESTED_TYPE_H
+#define SDB_SQL_SCHEMA_NESTED_TYPE_H
+
+#include "sql-lite-frontend/schema/strict.h"
+
+enum { NESTED_DEPTH_MAX = 32, NESTED_FIELDS_MAX = 1000, NESTED_NAME_MAX = 65536 };
+
+struct nested_field {
+    const char *name;   /* empty for the element of a list, and for the fields of row() */
+    struct strict type; /* STRICT_NONE: it is always NULL, as in [] */
+};
+
+struct nested_type {
+    const char *name;
+    unsigned depth, count; /* a list has one field */
+    struct nested_field fields[];
+};
+
+const struct nested_type *sdb__nested_type(struct strict type);
+/* `kind` is STRICT_LIST or STRICT_STRUCT. The fields are copied. SDB_INVALID, SDB_LIMIT. */
+SDB_MUST_USE sdb_status sdb__nested_type_make(unsigned kind, const struct nested_field *fields,
+                                              unsigned count, struct strict *out);
+/* Reads INT[], ARRAY<INT> or STRUCT(a INT). `scratch` holds nothing that *out needs. */
+SDB_MUST_USE sdb_status sdb__nested_type_parse(struct arena *scratch, const char *name,
+                                               struct strict *out);
+/*
+ * Gives a column its declared type if that is a list or struct, and then returns true. Unless
+ * `is_strict`, INT[] keeps the meaning that it has in SQLite.
+ */
+struct column;
+struct parse;
+bool sdb__nested_column_define(struct parse *p, struct column *column, bool is_strict);
+/* The position of a field, ignoring case. It is `count` if there is none. */
+unsigned sdb__nested_field_find(const struct nested_field *fields, unsigned count,
+                                const char *name);
+
+SDB_MUST_USE static inline sdb_status list_type_make(struct strict element, struct strict *out)
+{
+    return sdb__nested_type_make(STRICT_LIST, &(struct nested_field){"", element}, 1, out);
+}
+
+static inline struct strict list_element_type(struct strict list)
+{
+    assert(list.type == STRICT_LIST);
+    return sdb__nested_type(list)->fields[0].type;
+}
+
+/* A type without its flags, as a constant argument of a call. */
+static inline int64_t strict_to_code(struct strict t)
+{
+    return (int64_t)t.nested << 24 | (t.precision ? t.places << 16 | t.precision << 8 : 0) | t.type;
+}
+
+static inline struct strict strict_from_code(int64_t code)
+{
+    return (struct strict){.type = (uint8_t)code, (uint8_t)(code >> 8), (uint8_t)(code >> 16),
+                           .nested = (uint32_t)(code >> 24) & 0xffffff};
+}
+
+#endif

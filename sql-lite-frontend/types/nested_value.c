@@ -1,0 +1,121 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* nested_value.c: converts between SQL values and the members of lists and structs. */
+#include "sql-lite-frontend/types/nested_value.h"
+
+#include "engine/base/status.h"
+#include "engine/text/hex.h"
+#include "sql-lite-frontend/types/typed_value.h"
+
+sdb_status sdb__nested_open(const struct value *v, struct json_steps *out)
+{
+    const struct value text = v->type == VALUE_NULL ? value_text("[]", 2) : *v;
+
+    *out = (struct json_steps){0};
+    if (text.type == VALUE_TEXT && text.size && sdb__json_whole(text.data, text.size, &out->of) &&
+        (*out->of.from == '[' || *out->of.from == '{'))
+        return SDB_OK;
+    return FAIL(SDB_INVALID, "malformed list or struct");
+}
+
+sdb_status sdb__nested_finish(struct text_writer *w, sdb_status status, struct arena *arena,
+                              struct value *out)
+{
+    struct value text = value_text(w->buffer.size ? w->buffer.data : (const void *)"",
+                                   w->buffer.size);
+
+    if (status == SDB_OK && w->is_too_long)
+        status = FAIL(SDB_LIMIT, "a list or struct exceeds the limit of %zu bytes", w->max_size);
+    if (status == SDB_OK) status = w->failed ? SDB_NOMEM : sdb__value_keep(arena, &text);
+    if (status == SDB_OK) *out = text;
+    sdb__buffer_done(w->allocator, &w->buffer);
+    return status;
+}
+
+/* Replaces each \xHH with its byte, and returns the new size. */
+static size_t decode_blob_escapes(uint8_t *bytes, size_t size)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < size; i++) {
+        const bool is_escape = size - i >= 4 && bytes[i] == '\\' && bytes[i + 1] == 'x';
+        const int byte = is_escape ? hex_byte(bytes + i + 2) : -1;
+
+        bytes[count++] = byte < 0 ? bytes[i] : (uint8_t)byte;
+        if (byte >= 0) i += 3;
+    }
+    return count;
+}
+
+static sdb_status read_string_member(struct arena *arena, struct json member, bool is_blob,
+                                     struct value *out)
+{
+    *out = value_text(member.from + 1, member_size(member) - 2);
+    if (memchr(out->data, '\\', out->size)) {
+        uint8_t *bytes = sdb__arena_alloc(arena, member_size(member));
+        size_t size;
+
+        if (!bytes) return SDB_NOMEM;
+        size = sdb__json_unescape(member, bytes);
+        *out = value_text(bytes, is_blob ? decode_blob_escapes(bytes, size) : size);
+    }
+    if (is_blob) out->type = VALUE_BLOB;
+    return SDB_OK;
+}
+
+sdb_status sdb__member_read(struct arena *arena, struct json member, struct strict type,
+                            struct value *out)
+{
+    const uint8_t first = *member.from;
+
+    if (first == '"') return read_string_member(arena, member, type.type == STRICT_BLOB, out);
+    if (first == 'n')
+        *out = value_null();
+    else if (first == 't' || first == 'f')
+        *out = value_int(first == 't');
+    else if (first == '[' || first == '{' || type.type == STRICT_DECIMAL)
+        *out = member_text(member);
+    else
+        (void)sdb__numeral_read(member.from, member_size(member), out);
+    return SDB_OK;
+}
+
+/* Every byte is escaped, so that the text has the order of the bytes. */
+static void write_blob_member(struct text_writer *w, struct value v)
+{
+    char escape[] = "\\\\xHH";
+
+    write_text(w, "\"");
+    for (uint32_t i = 0; i < v.size && !w->failed; i++) {
+        hex_encode_with(HEX_UPPER, &v.data[i], 1, escape + 3);
+        write_text(w, escape);
+    }
+    write_text(w, "\"");
+}
+
+sdb_status sdb__member_write(struct text_writer *w, struct arena *arena, struct strict type,
+                             struct value v)
+{
+    if (v.type == VALUE_NULL) {
+        write_text(w, "null");
+        return SDB_OK;
+    }
+    if ((v.type == VALUE_BLOB) != (type.type == STRICT_BLOB) ||
+        (strict_is_integer(type) && v.type != VALUE_INT) ||
+        (strict_is_nested(type) && v.type != VALUE_TEXT))
+        return FAIL(SDB_INVALID, "a value does not fit a list element or struct field of type %s; "
+                    "cast it", sdb__strict_base_name(type));
+    if (!strict_is_nested(type)) TRY(sdb__typed_cast(arena, type, strict_of(type.type), &v));
+    if (type.type == STRICT_BOOLEAN)
+        write_text(w, v.i ? "true" : "false");
+    else if (v.type == VALUE_INT)
+        sdb__write_int(w, v.i);
+    else if (v.type == VALUE_REAL)
+        sdb__write_real(w, v.r);
+    else if (v.type == VALUE_BLOB)
+        write_blob_member(w, v);
+    else if (type.type == STRICT_DECIMAL || strict_is_nested(type))
+        sdb__write_bytes(w, v.data, v.size);
+    else
+        sdb__write_string_replacing(w, v.data, v.size, NULL);
+    return SDB_OK;
+}

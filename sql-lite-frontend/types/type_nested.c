@@ -1,0 +1,165 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * type_nested.c: operators, casts and general functions with a list or struct as an operand.
+ *
+ * What would treat the value as its JSON text is refused, with a few exceptions for SQLite's tools.
+ */
+#include "sql-lite-frontend/types/type_nested.h"
+
+#include "sql-lite-frontend/parse/extended.h"
+#include "sql-lite-frontend/parse/nested_syntax.h"
+#include "sql-lite-frontend/schema/semantics.h"
+
+bool sdb__nested_unify(struct parse *p, struct expr **const *slots, size_t count,
+                       struct strict *out)
+{
+    size_t first = 0;
+
+    while (first < count && !strict_is_nested((*slots[first])->strict)) first++;
+    if (first == count) return false;
+    *out = sdb__member_type_common(p, (*slots[first])->strict, slots, count);
+    for (size_t i = 0; i < count; i++) sdb__nested_coerce(p, slots[i], *out, false);
+    return true;
+}
+
+static const struct expr *nested_operand(const struct expr *x)
+{
+    if (x->left && strict_is_nested(x->left->strict)) return x->left;
+    if (x->right && strict_is_nested(x->right->strict)) return x->right;
+    for (const struct item *i = x->list.first; i; i = i->next)
+        if (strict_is_nested(i->expr->strict)) return i->expr;
+    return NULL;
+}
+
+static bool type_nested_cast(struct parse *p, struct expr *x)
+{
+    const bool is_from_nested = strict_is_nested(x->left->strict);
+    struct expr *made = x->left;
+    struct strict to = {0};
+
+    if (!x->name || (!x->op && !is_from_nested)) return false;
+    if (!x->op && !x->is_standard && x->affinity <= AFFINITY_TEXT && !strchr(x->name, '['))
+        return true; /* SQLite's CAST returns the stored text */
+    if (sdb__type_name_is_nested(x->name, true))
+        p->status = sdb__nested_type_parse(p->arena, x->name, &to);
+    else if (!is_from_nested)
+        return false;
+    else if (!sdb__strict_find_alias(x->name, &to))
+        sdb__parse_fail(p, SDB_INVALID, x->at, "no such type: %s", x->name);
+    sdb__nested_coerce(p, &made, to, x->op == OP_TRY_CAST);
+    if (p->status == SDB_OK) *x = *made;
+    return true;
+}
+
+static void redirect_call(struct expr *x, const char *name)
+{
+    bool exists;
+
+    x->function = sdb__function_find(NULL, name, x->list.count, &exists);
+    assert(x->function);
+}
+
+static void type_call_of_nested(struct parse *p, struct expr *x)
+{
+    const char *name = x->function->name;
+    unsigned count = expr_arg_count(x);
+    bool exists;
+
+    if (x->function != sdb__function_find(NULL, name, count, &exists) && !x->function->returns &&
+        !x->function->bind && x->function != &sdb__function_exact_like)
+        return; /* a user-defined function gets JSON */
+    if (sdb__names_include(name, " length ")) redirect_call(x, "array_length");
+    if (sdb__names_include(name, " contains ")) redirect_call(x, "list_contains");
+    if (sdb__names_include(name, " concat ") && nested_operand(x)->strict.type == STRICT_LIST)
+        redirect_call(x, "list_concat");
+    if (sdb__function_is_nested(x->function) || sdb__expr_is_choice(x) ||
+        sdb__semantics_is_vector_name(name) ||
+        sdb__names_include(name, " count first last any_value arg_min arg_max min_by max_by mode "
+                                 "approx_count_distinct grouping quote typeof <-> "))
+        return;
+    /* Tools that are written for SQLite, such as .dump, apply these to every column. */
+    if (!x->is_standard &&
+        sdb__names_include(name, " instr replace substr hex like glob octet_length "))
+        return;
+    for (struct item *i = x->list.first; count--; i = i->next) {
+        if (!strict_is_nested(i->expr->strict)) continue;
+        if (strncmp(name, "json", 4) == 0 || sdb__names_include(name, " -> ->> "))
+            sdb__nested_coerce(p, &i->expr, strict_of(STRICT_JSON), false);
+        else if (sdb__names_include(name, " concat string_agg group_concat printf format "))
+            sdb__nested_coerce(p, &i->expr, strict_of(STRICT_TEXT), false);
+        else
+            sdb__parse_fail(p, SDB_INVALID, x->at, "%s() is not defined for %s", name,
+                            sdb__nested_type(i->expr->strict)->name);
+    }
+}
+
+/* A comparison, IN with a list, or the tests of a CASE with an operand. */
+static void unify_compared(struct parse *p, struct expr *x)
+{
+    struct expr ***slots = (struct expr ***)sdb__parse_array(p, x->list.count + 2, sizeof *slots);
+    const bool has_results = sdb__expr_is_choice(x);
+    struct strict type;
+    size_t count = 0;
+
+    if (!slots) return;
+    slots[count++] = &x->left;
+    if (x->kind == EXPR_BINARY) slots[count++] = &x->right;
+    for (struct item *i = x->list.first; i; i = has_results ? i->next->next : i->next)
+        slots[count++] = &i->expr;
+    (void)sdb__nested_unify(p, slots, count, &type);
+}
+
+static void unify_searched(struct parse *p, struct expr **left, struct select *select,
+                           unsigned column)
+{
+    struct expr ***slots;
+    struct strict type;
+    size_t count;
+
+    if (column >= select->column_count ||
+        (!strict_is_nested((*left)->strict) && !strict_is_nested(select->columns[column].strict)))
+        return;
+    slots = sdb__column_slots(p, select, column, &count);
+    type = sdb__member_type_common(p, sdb__member_type_of(*left), slots, count);
+    sdb__nested_coerce(p, left, type, false);
+    for (size_t i = 0; i < count; i++) sdb__nested_coerce(p, slots[i], type, false);
+    if (p->status == SDB_OK) sdb__column_set_type(select, column, type);
+}
+
+static void type_nested_operator(struct parse *p, struct expr *x, struct strict type)
+{
+    if (x->kind == EXPR_IN || x->kind == EXPR_CASE || (x->op >= OP_EQ && x->op <= OP_IS_NOT)) {
+        if (x->left) unify_compared(p, x);
+    } else if (x->op == OP_CONCAT && expr_is_text_literal(x->right) &&
+               (!x->is_standard || type.type == STRICT_STRUCT)) {
+        sdb__nested_coerce(p, &x->left, strict_of(STRICT_TEXT), false);
+    } else if (x->op == OP_CONCAT && type.type == STRICT_LIST) {
+        *x = (struct expr){.kind = EXPR_CALL, .name = "||", .at = x->at,
+                           .list = items_with(p, items_of_one(p, x->left), x->right)};
+        if (p->status == SDB_OK) redirect_call(x, "||");
+    } else if (x->op != OP_IS_NULL && x->op != OP_NOT_NULL && x->kind != EXPR_ROW &&
+               (x->is_standard || x->kind != EXPR_COLLATE)) {
+        sdb__parse_fail(p, SDB_INVALID, x->at, "this operator is not defined for %s",
+                        sdb__nested_type(type)->name);
+    }
+}
+
+bool sdb__type_nested(const struct typing *t, struct expr *x)
+{
+    const struct expr *operand = nested_operand(x);
+    unsigned column = 0;
+
+    if (operand && x->op == OP_PLUS && !x->is_standard) return true;
+    if (x->kind == EXPR_CAST) return type_nested_cast(t->p, x);
+    if (x->kind == EXPR_IN && x->select && x->left->kind == EXPR_ROW) {
+        for (struct item *i = x->left->list.first; i; i = i->next)
+            unify_searched(t->p, &i->expr, x->select, column++);
+    } else if (x->kind == EXPR_IN && x->select) {
+        unify_searched(t->p, &x->left, x->select, 0);
+    } else if (operand && x->kind == EXPR_CALL) {
+        if (x->function) type_call_of_nested(t->p, x);
+    } else if (operand) {
+        type_nested_operator(t->p, x, operand->strict);
+    }
+    return t->p->status != SDB_OK;
+}

@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * type_nested.h: the type rules for lists and structs. Errors go to `p`, and a function that
+ * returns a type then returns STRICT_NONE.
+ */
+#ifndef SDB_SQL_TYPES_TYPE_NESTED_H
+#define SDB_SQL_TYPES_TYPE_NESTED_H
+
+#include "sql-lite-frontend/types/nested_value.h"
+#include "sql-lite-frontend/types/typing.h"
+
+/* ---- nested_expr.c ------------------------------------------------------------------------ */
+
+/* The type of `x` as a member: STRICT_NONE for NULL, and STRICT_ANY if it is unknown. */
+struct strict sdb__member_type_of(const struct expr *x);
+struct strict sdb__list_type_of(struct parse *p, struct strict element);
+/* The type that holds the values of both. `at` is the place of an error. */
+struct strict sdb__member_type_union(struct parse *p, struct strict a, struct strict b,
+                                     uint32_t at);
+/* The type that holds `known` and all the expressions. A string literal adapts to the others. */
+struct strict sdb__member_type_common(struct parse *p, struct strict known,
+                                      struct expr **const *slots, size_t count);
+
+/* A cast from or to a nested type. */
+void sdb__nested_coerce(struct parse *p, struct expr **at, struct strict to, bool is_try);
+/* Requires a list, and returns the type of its elements. An untyped value is read as JSON. */
+struct strict sdb__expr_require_list(struct parse *p, struct expr **at, const char *function);
+/* Casts *at to `type`, and makes it return its text as a member, which is never SQL's NULL. */
+void sdb__expr_to_member(struct parse *p, struct expr **at, struct strict type);
+/* The reverse, for a resolved call that returns a member of `type`, or NULL. */
+void sdb__expr_from_member(struct parse *p, struct expr *x, struct strict type);
+/* Appends a constant to the arguments of a call. */
+void sdb__call_append(struct parse *p, struct expr *call, struct value v);
+
+/* ---- type_nested.c ------------------------------------------------------------------------ */
+
+/* Applies to any node with resolved operands. Returns true if no other rule may see it. */
+bool sdb__type_nested(const struct typing *t, struct expr *x);
+/* If any expression is nested, casts all to their common type, *out, and returns true. */
+bool sdb__nested_unify(struct parse *p, struct expr **const *slots, size_t count,
+                       struct strict *out);
+
+#endif
