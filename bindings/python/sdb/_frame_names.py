@@ -5,6 +5,7 @@ import sys
 import weakref
 from collections import ChainMap
 from collections.abc import Mapping
+from contextlib import ExitStack
 from typing import TYPE_CHECKING, Any
 
 from . import _frames, _native, _services
@@ -43,18 +44,22 @@ def execute(
     connection: "Connection", query: str, parameters: Any, variables: Mapping[str, Any]
 ) -> _native.Cursor:
     """Run a query, and register each variable that it reports as a missing table."""
-    with connection._hold():
+    with connection._hold(), ExitStack() as afterwards:
         found = connection._variable_frames
         for name, user in list(found.items()):
             if user() is None or name in _fold(query):  # the variable may have changed
                 unregister(connection, name)
         cursor = connection.cursor()
+        own = weakref.ref(cursor)
         while True:
             try:
-                return cursor.execute(query, parameters)
+                cursor.execute(query, parameters)
+                break
             except OperationalError as error:
                 name = str(error).removeprefix(_MISSING_TABLE)
-                if _fold(name) in found or not _frames.is_frame(variables.get(name)):
+                if found.get(_fold(name)) is own or not _frames.is_frame(variables.get(name)):
                     raise
             register(connection, name, variables[name])
-            found[_fold(name)] = weakref.ref(cursor)
+            found[_fold(name)] = own
+            afterwards.callback(_native.arrow_hide, connection, name)
+    return cursor

@@ -132,7 +132,10 @@ class AsyncDialect(Dialect):
     supports_statement_cache = True
     supports_server_side_cursors = True
     execution_ctx_cls = _ExecutionContext
-    import_dbapi = Dialect.import_dbapi  # SQLAlchemy looks for it in the class itself
+
+    @classmethod
+    def import_dbapi(cls) -> Any:  # SQLAlchemy warns unless the class itself has this
+        return sdb
 
     @classmethod
     def get_pool_class(cls, url: Any) -> Any:

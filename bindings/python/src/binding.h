@@ -102,6 +102,7 @@ typedef struct connection {
     unsigned forks; /* module.forks when is_inherited was determined */
     unsigned long creator; /* the only thread that may use it, or 0 */
     bool is_inherited;
+    unsigned watchers; /* threads that wait for an event, without the lock */
 
     /* The recursive lock of I1. The GIL protects it; a waiter receives it through `handoff`. */
     unsigned long holder;
@@ -109,7 +110,6 @@ typedef struct connection {
     unsigned reservations; /* the holder keeps the lock between calls, for a transaction block */
     bool is_restricted; /* a callback is running that must not use the connection */
     sem_t handoff;
-    unsigned watchers; /* threads that wait for an event, without the lock */
 
     struct resource *resources;
     bool has_orphans;
@@ -127,10 +127,10 @@ typedef struct connection {
     PyObject *authorizer, *tracer, *progress;
     int progress_steps, progress_left;
     uint64_t signal_check_ms;
-    atomic_bool is_cancelled; /* interrupts running statements until it is cleared */
     PyThreadState **late_release; /* see statement_step */
     PyObject *callback_error;     /* the cause of the next error */
     bool raises_callback_error;   /* it replaces that error instead */
+    atomic_bool is_cancelled;     /* interrupts running statements until it is cleared */
 } Connection;
 
 /* Raises ProgrammingError. */

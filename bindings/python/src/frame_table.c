@@ -36,7 +36,8 @@ struct data_frame {
     struct frame_morsel *morsels;
     size_t batch_count, batch_capacity, morsel_count, morsel_capacity;
     int64_t rows;
-    unsigned settings; /* the connection's counter after the registration */
+    /* Values of the connection's `settings`, which each statement records when it is planned. */
+    unsigned added_at, hidden_at; /* the second is 0 while the frame is visible */
 };
 
 struct frame_reader {
@@ -56,12 +57,18 @@ static const struct data_frame *frame_of(const struct instance *instance)
 }
 
 /* A statement finds its tables by name as each scan starts, perhaps after it has returned rows. */
-static sdb_status check_not_replaced(const struct instance *instance)
+static sdb_status check_visible(const struct instance *instance)
 {
-    for (const sdb_stmt *stmt = instance->sql->stmts; stmt; stmt = stmt->next)
-        if (stmt->steps && stmt->settings < frame_of(instance)->settings)
+    const struct data_frame *frame = frame_of(instance);
+
+    for (const sdb_stmt *stmt = instance->sql->stmts; stmt; stmt = stmt->next) {
+        if (!stmt->steps) continue;
+        if (frame->hidden_at && stmt->settings >= frame->hidden_at)
+            return FAIL(SDB_INVALID, "no such table: %s", instance->name);
+        if (stmt->settings < frame->added_at)
             return FAIL(SDB_INVALID, "the data frame %s was replaced while a query was reading it",
                         instance->name);
+    }
     return SDB_OK;
 }
 
@@ -72,7 +79,7 @@ static sdb_status open_scan(const struct vector_request *request, void **out_sca
 {
     const struct data_frame *frame = frame_of(request->instance);
 
-    TRY(check_not_replaced(request->instance));
+    TRY(check_visible(request->instance));
     *out_scan = request->instance;
     *out_info = (struct vector_scan_info){frame->morsel_count, (uint64_t)frame->rows, true};
     return SDB_OK;
@@ -196,7 +203,7 @@ static sdb_status start_cursor(struct instance *instance, const struct method_sc
     struct frame_reader *r;
 
     if (!*cursor) {
-        TRY(check_not_replaced(instance));
+        TRY(check_visible(instance));
         TRY(open_reader(instance, scan->txn, cursor));
     }
     r = *cursor;
@@ -319,16 +326,23 @@ sdb_status frame_table_register(sdb_sql *sql, const char *name, struct ArrowArra
         return status;
     }
     TRY(sdb__method_register(sql, &frame->method, release_frame));
-    frame->settings = sql->settings;
+    frame->added_at = sql->settings;
     return SDB_OK;
 }
 
-sdb_status frame_table_unregister(sdb_sql *sql, const char *name)
+sdb_status frame_table_hide(sdb_sql *sql, const char *name)
 {
     const struct method *method = sdb__method_find(sql, name, false);
 
     if (!method || method->vectors != &frame_vectors)
         return FAIL(SDB_INVALID, "no such data frame: %s", name);
+    ((struct data_frame *)method)->hidden_at = ++sql->settings;
+    return SDB_OK;
+}
+
+sdb_status frame_table_unregister(sdb_sql *sql, const char *name)
+{
+    TRY(frame_table_hide(sql, name));
     sdb__method_unregister(sql, name);
     return SDB_OK;
 }

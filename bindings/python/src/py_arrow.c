@@ -15,6 +15,7 @@
 #include <sdb/function.h>
 
 #include "bindings/python/src/frame_table.h"
+#include "sql-lite-frontend/files/parquet/arrow_column.h"
 
 static const char capsule_name[] = "arrow_array_stream";
 
@@ -222,6 +223,7 @@ PyObject *arrow_export(Connection *c, sqlite3_stmt *stmt)
 struct reader {
     struct resource resource, *statement;
     struct export export;
+    bool *is_untyped; /* by column, from the first batch on */
 };
 
 static void release_reader(struct resource *resource)
@@ -231,6 +233,7 @@ static void release_reader(struct resource *resource)
     assert(reader->statement);
     if (reader->export.source.release) reader->export.source.release(&reader->export.source);
     resource_release(reader->statement);
+    PyMem_Free(reader->is_untyped);
     PyMem_Free(reader);
 }
 
@@ -248,7 +251,27 @@ PyObject *arrow_open_reader(Connection *c, struct resource **statement, uint64_t
     return handle;
 }
 
-/* Returns a stream of the next batches, and their number of rows. Calls must not overlap. */
+/* A column that has neither a type nor a value becomes utf8, which makes later numbers text. */
+static bool check_types(struct reader *reader, const struct ArrowArray *batch)
+{
+    const struct arrow_column *columns = sdb__arrow_columns(&reader->export.source);
+    const bool is_first = !reader->is_untyped;
+
+    if (is_first) reader->is_untyped = allocate((size_t)batch->n_children * sizeof(bool));
+    for (int64_t i = 0; reader->is_untyped && i < batch->n_children; i++) {
+        const bool has_values = batch->children[i]->null_count < batch->length;
+
+        if (is_first)
+            reader->is_untyped[i] = !has_values && !columns[i].is_declared && !columns[i].expected;
+        if (!has_values || !reader->is_untyped[i]) continue;
+        PyErr_Format(module.operational_error, "column \"%s\" has no type, and only NULLs in its "
+                     "first batch; use CAST", columns[i].name);
+        return false;
+    }
+    return reader->is_untyped != NULL;
+}
+
+/* Returns a stream of 0 or 1 batches, and its number of rows. Calls must not overlap. */
 static PyObject *arrow_read(PyObject *Py_UNUSED(self), PyObject *args)
 {
     PyObject *capsule, *result = NULL;
@@ -260,6 +283,9 @@ static PyObject *arrow_read(PyObject *Py_UNUSED(self), PyObject *args)
     reader = handle_enter(handle, release_reader);
     if (!reader) return NULL;
     capsule = export_batches(handle->connection, &reader->export, count);
+    if (capsule && reader->export.rows &&
+        !check_types(reader, &reader->export.result->batches->array))
+        Py_CLEAR(capsule);
     if (capsule) result = Py_BuildValue("NL", capsule, reader->export.rows);
     if (!result || (count && !reader->export.rows)) resource_release(handle->resource);
     connection_leave(handle->connection);
@@ -372,8 +398,23 @@ static PyObject *arrow_register(PyObject *Py_UNUSED(self), PyObject *args)
     return none_if(import_stream(&import, capsule, BRIDGE_READ, register_stream));
 }
 
+static sdb_status hide_frame(const struct bridge_scope *scope, void *name)
+{
+    return frame_table_hide(scope->sql, name);
+}
+
+static PyObject *arrow_hide(PyObject *Py_UNUSED(self), PyObject *args)
+{
+    Connection *c;
+    char *name;
+
+    return none_if(PyArg_ParseTuple(args, "O&s", as_connection, &c, &name) &&
+                   connection_call(c, BRIDGE_READ, hide_frame, name) >= 0);
+}
+
 PyMethodDef arrow_functions[] = {
     {"arrow_calendar_column", arrow_calendar_column, METH_O, NULL},
+    {"arrow_hide", arrow_hide, METH_VARARGS, NULL},
     {"arrow_insert", arrow_insert, METH_VARARGS, NULL},
     {"arrow_read", arrow_read, METH_VARARGS, NULL},
     {"arrow_register", arrow_register, METH_VARARGS, NULL},

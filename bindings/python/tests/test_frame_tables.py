@@ -49,6 +49,10 @@ class FrameTableTest(DatabaseTest):
             a, b = self.numbers(count), self.numbers(5)
             rows = self.db.sql("SELECT count(*) * ? FROM a, b", [10])
             self.assertEqual(rows.fetchall(), [(50 * count,)], (a, b))
+        a = self.numbers(9000)
+        rows = self.db.sql("SELECT * FROM a UNION ALL SELECT * FROM a")
+        self.assertRaisesRegex(sdb.OperationalError, "no such table", self.db.execute, "FROM a")
+        self.assertEqual(len(rows.fetchall()), 18000)
         self.assertRaisesRegex(sdb.OperationalError, "no such table", self.db.sql, "FROM count")
         self.assertRaisesRegex(sdb.OperationalError, "no such table", self.db.execute, "FROM rows")
 
@@ -67,6 +71,13 @@ class FrameTableTest(DatabaseTest):
         self.assertRaises(ValueError, self.numbers(1).batches, 0)
         self.db.close()
         self.assertRaisesRegex(sdb.ProgrammingError, "closed", next, batches)
+
+    def test_batches_do_not_guess_a_type(self):
+        self.db.executescript("CREATE TABLE t(late); INSERT INTO t VALUES (NULL), (1)")
+        with self.assertRaisesRegex(sdb.OperationalError, "late.*CAST"):
+            list(self.db.execute("FROM t").batches(1))
+        typed = self.db.execute("SELECT CAST(late AS INT) FROM t")
+        self.assertEqual(len(list(typed.batches(1))), 2)
 
     def test_small_results_take_little_memory(self):
         grown = self.python("""
