@@ -55,7 +55,7 @@ static sdb_status run_on_table(struct table_repair *r, const char *pattern)
     TRY(sdb__text_keep(&text, &r->s->arena, &statement));
     TRY(sdb__salvage_progress(r->s, 0));
     r->problem[0] = '\0';
-    status = sdb_sql_exec(r->sql, statement, note_check_result, r);
+    status = sdb_sql_exec_sqlite(r->sql, statement, note_check_result, r);
     if (status == SDB_OK || ends_recovery(status)) return status;
     set_problem(r, sdb_errmsg(), strlen(sdb_errmsg()));
     return SDB_OK;
@@ -98,7 +98,7 @@ static sdb_status repair_derived(struct table_repair *r, const struct entry *ent
     TRY(run_on_table(r, "SELECT 'ok' FROM @ LIMIT 1"));
     if (!r->problem[0]) return SDB_OK;
     TRY(run_on_table(r, "DROP TABLE @"));
-    TRY(sdb_sql_exec(r->sql, entry->text, NULL, NULL));
+    TRY(sdb_sql_exec_sqlite(r->sql, entry->text, NULL, NULL));
     return sdb__salvage_report(r->s, (sdb_finding){SDB_FINDING_UNCERTAIN,
         "it was computed again from the remaining rows", .table = r->table});
 }
@@ -142,6 +142,7 @@ static sdb_status repair_tables(struct salvage *s, sdb_db *db)
         if (owner) s->findings[i].table = owner->table;
     }
     TRY(sdb_sql_open(db, NULL, &r.sql));
+    status = sdb_sql_exec(r.sql, "PRAGMA foreign_keys = 0", NULL, NULL);
     for (const struct saved_entry *e = entries; e && status == SDB_OK; e = e->next) {
         r.table = e->entry.name;
         if (e->table && !e->table->is_view && has_loss(s, r.table))

@@ -8,6 +8,7 @@
 #include "sql-lite-frontend/api/nested.h"
 #include "sql-lite-frontend/api/recover_schema.h"
 #include "sql-lite-frontend/kinds/kind_list.h"
+#include "sql-lite-frontend/parse/dialect.h"
 
 sdb_status sdb__reload_run(struct table_reload *r, struct sql_text *text)
 {
@@ -15,7 +16,7 @@ sdb_status sdb__reload_run(struct table_reload *r, struct sql_text *text)
 
     TRY(sdb__text_keep(text, &r->s->arena, &statement));
     TRY(sdb__salvage_progress(r->s, 0));
-    return sdb_sql_exec(r->sql, statement, NULL, NULL);
+    return sdb_sql_exec_sqlite(r->sql, statement, NULL, NULL);
 }
 
 /* Returns the text after the name, quoted or not, that starts at `at`. */
@@ -31,8 +32,10 @@ static const char *skip_table_name(const char *at)
 
 static sdb_status create_staging(struct table_reload *r)
 {
-    const char *head =
-        r->saved->table->spec->is_engine ? "CREATE TABLE " : "CREATE VIRTUAL TABLE ";
+    const struct table *table = r->saved->table;
+    const char *head = !table->spec->is_engine ? "CREATE VIRTUAL TABLE "
+                       : table->is_standard    ? "CREATE TABLE " DIALECT_STANDARD " "
+                                               : "CREATE TABLE ";
     struct sql_text text = {.allocator = r->s->options.allocator};
 
     if (strncmp(r->saved->entry.text, head, strlen(head)) != 0) return SDB_INVALID;
@@ -40,7 +43,7 @@ static sdb_status create_staging(struct table_reload *r)
     sdb__text_add(&text, STAGING_TABLE " ");
     sdb__text_add(&text, skip_table_name(r->saved->entry.text + strlen(head)));
     TRY(sdb__text_keep(&text, &r->s->arena, &r->staging.text));
-    return sdb_sql_exec(r->sql, r->staging.text, NULL, NULL);
+    return sdb_sql_exec_sqlite(r->sql, r->staging.text, NULL, NULL);
 }
 
 /* An empty table has only its header, without which the damaged one does not open. */
@@ -81,8 +84,8 @@ static sdb_status fill_staging(struct table_reload *r)
     const struct data_kind *kind = sdb__kind_of_table(r->saved->table);
     const struct table *table;
 
-    TRY(sdb_sql_exec(r->sql, "SELECT group_concat(printf('\"%w\"', name)) "
-                     "FROM pragma_table_info('" STAGING_TABLE "')", keep_columns, r));
+    TRY(sdb_sql_exec_sqlite(r->sql, "SELECT group_concat(printf('\"%w\"', name)) "
+                            "FROM pragma_table_info('" STAGING_TABLE "')", keep_columns, r));
     TRY(sdb__schema_parse(r->sql->schema, NULL));
     table = sdb__schema_table(r->sql->schema, DATABASE_MAIN, STAGING_TABLE);
     if (!r->columns) return SDB_NOMEM;

@@ -18,6 +18,8 @@
 #include "sql-lite-frontend/ddl/rename.h"
 #include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/method/instance.h"
+#include "sql-lite-frontend/parse/dialect.h"
+#include "sql-lite-frontend/schema/standard_table.h"
 #include "sql-lite-frontend/types/stored_value.h"
 
 /* ---- words -------------------------------------------------------------------------------- */
@@ -297,6 +299,7 @@ static sdb_status find_row(struct sdb_stmt *stmt, int database, const char *tabl
     struct sql_text t = {.allocator = stmt->run.allocator};
     sdb_status status;
 
+    sdb__text_add(&t, dialect_comment(stmt->parse.is_standard));
     sdb__text_add(&t, "SELECT 1 FROM ");
     sdb__text_place(&t, stmt->sql->schema->names[database], table);
     if (condition) {
@@ -408,7 +411,8 @@ static sdb_status add_column(struct sdb_stmt *stmt, const struct table *table,
     sdb__text_add(&t, at);
     TRY(sdb__text_keep(&t, &stmt->arena, &text));
     TRY(status);
-    if (varies) return sdb__rebuild_table(stmt, table, text, NULL);
+    if (varies || (table->is_standard && sdb__column_is_numbered(column)))
+        return sdb__rebuild_table(stmt, table, text, NULL);
     TRY(sdb__parse_statement(&stmt->arena, text, strlen(text), &own, &size));
     TRY(sdb__column_types_normalize(&own, &text));
     TRY(sdb__table_define(&own, own.statement->definition, &made)); /* will the schema take it? */
@@ -549,6 +553,7 @@ sdb_status sdb__alter_run(struct sdb_stmt *stmt)
 
     TRY(judge_table(stmt->sql, d, &r.table));
     if (r.table->spec && (d->old || !d->to)) TRY(sdb__method_allows(r.table, ALLOW_ALTER));
+    TRY(sdb__standard_table_may_alter(r.table, d));
     TRY(sdb__ddl_claim(stmt, r.table));
     if (d->alter == ALTER_LAYOUT && d->lenient &&
         (d->columns ? sdb__table_column(r.table, d->columns->name) >= 0

@@ -13,6 +13,7 @@
 #include "sql-lite-frontend/ddl/ddl_reload.h"
 #include "sql-lite-frontend/ddl/rename.h"
 #include "sql-lite-frontend/dml/matview.h"
+#include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
 
 #define SCRATCH "sdb table before ALTER"
@@ -30,6 +31,16 @@ struct rebuild {
 static struct sql_text new_text(const struct sdb_stmt *stmt, const char *start)
 {
     struct sql_text t = {.allocator = stmt->run.allocator};
+
+    sdb__text_add(&t, start);
+    return t;
+}
+
+/* Begins a statement that has the conversion. That of USING is in the dialect of the ALTER. */
+static struct sql_text converting_text(const struct rebuild *r, const char *start)
+{
+    const struct definition *alter = r->stmt->parse.statement->definition;
+    struct sql_text t = new_text(r->stmt, dialect_comment(alter->conversion && alter->is_standard));
 
     sdb__text_add(&t, start);
     return t;
@@ -155,7 +166,7 @@ static sdb_status check_key_values(const struct rebuild *r)
         bool found;
 
         if (!r->new->columns[i].is_key || (r->old->columns[i].is_key && !is_converted)) continue;
-        t = new_text(r->stmt, "SELECT 1 FROM ");
+        t = converting_text(r, "SELECT 1 FROM ");
         sdb__text_table(&t, r->old);
         sdb__text_add(&t, " WHERE (");
         add_value(&t, r, i);
@@ -247,7 +258,9 @@ static sdb_status set_table_aside(const struct rebuild *r)
         TRY(sdb__ddl_drop_entry(r->stmt, t->database, t->id, NULL));
     for (const struct index *i = old->indexes; i; i = i->next) TRY(set_index_aside(r, i));
     (void)next_word(&body, body + strlen(body));
-    text = new_text(r->stmt, "CREATE TABLE \"" SCRATCH "\"");
+    text = new_text(r->stmt, "CREATE TABLE ");
+    sdb__text_add(&text, dialect_comment(old->is_standard));
+    sdb__text_name(&text, SCRATCH);
     sdb__text_add(&text, body);
     TRY(sdb__text_keep(&text, &r->stmt->arena, &entry.text));
     return put_renamed(r, &entry);
@@ -271,7 +284,7 @@ static void add_copied_columns(struct sql_text *t, const struct rebuild *r, bool
 
 static sdb_status copy_rows(const struct rebuild *r)
 {
-    struct sql_text t = new_text(r->stmt, "INSERT OR ABORT INTO ");
+    struct sql_text t = converting_text(r, "INSERT OR ABORT INTO ");
     bool has_lost_rows;
 
     sdb__text_table(&t, r->old);

@@ -24,6 +24,7 @@
 #include "sql-lite-frontend/ddl/alter_constraint.h"
 #include "sql-lite-frontend/ddl/ddl_reload.h"
 #include "sql-lite-frontend/ddl/rename.h"
+#include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 
 /* ---- planning ----------------------------------------------------------------------------- */
@@ -304,6 +305,7 @@ sdb_status sdb__redefine_validate_rows(struct sdb_stmt *stmt, const struct table
     struct sql_text t = {.allocator = stmt->run.allocator};
     sdb_status status;
 
+    sdb__text_add(&t, dialect_comment(table->is_standard));
     sdb__text_add(&t, "SELECT 1 FROM ");
     sdb__text_table(&t, table);
     sdb__text_add(&t, " WHERE NOT (");

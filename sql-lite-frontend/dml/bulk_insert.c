@@ -274,8 +274,9 @@ static sdb_status prepare_insert(sdb_sql *sql, const struct bulk_insert *insert,
     for (unsigned i = 0; i < insert->column_count; i++) sdb__text_add(&t, i ? ", NULL" : "NULL");
     sdb__text_add(&t, ")");
     status = t.status != SDB_OK ? t.status
-                                : sdb_stmt_prepare(sql, (const char *)t.buffer.data, t.buffer.size,
-                                                   out, NULL);
+                                : sdb_stmt_prepare_sqlite(sql, (const char *)t.buffer.data,
+                                                          t.buffer.size,
+                                                          out, NULL);
     sdb__buffer_done(sql->allocator, &t.buffer);
     return status;
 }

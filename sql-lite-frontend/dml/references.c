@@ -7,6 +7,7 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/schema/time_keys.h"
 
 /* One REFERENCES, with the tables that it is between. */
@@ -447,6 +448,8 @@ static sdb_status prepare_action(struct references *r, uint8_t action, bool chan
     struct sql_text t = {.allocator = r->run->sql->allocator};
 
     if (action > ACTION_RESTRICT && (action != ACTION_CASCADE || changed)) {
+        if (action == ACTION_SET_DEFAULT)
+            sdb__text_add(&t, dialect_comment(r->link.child->is_standard));
         add_update(&t, &r->link, action);
     } else {
         sdb__text_add(&t, action == ACTION_CASCADE ? "DELETE FROM " : "SELECT 1 FROM ");

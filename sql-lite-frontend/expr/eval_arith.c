@@ -143,7 +143,7 @@ static sdb_status compute_standard(enum expr_op op, struct value a, struct value
     if (op != OP_DIV && a.type == VALUE_INT && b.type == VALUE_INT) {
         if (op == OP_REM) *out = remainder_of(&a, &b);
         if (op == OP_REM || count_ints(op, a.i, b.i, out)) return SDB_OK;
-        return FAIL(SDB_INVALID, "integer overflow");
+        return FAIL(SDB_LIMIT, "integer overflow");
     }
     *out = op == OP_DIV   ? value_real(real_of(&a) / real_of(&b))
            : op == OP_REM ? value_real(fmod(real_of(&a), real_of(&b)))

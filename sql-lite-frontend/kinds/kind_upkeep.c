@@ -17,7 +17,8 @@ static sdb_status run_on_name(sdb_sql *sql, const char *head, const char *name, 
     sdb__text_add(&text, head);
     sdb__text_name(&text, name);
     sdb__text_add_bytes(&text, "", 1);
-    status = text.status ? text.status : sdb_sql_exec(sql, (char *)text.buffer.data, fn, context);
+    status = text.status ? text.status : sdb_sql_exec_sqlite(sql, (char *)text.buffer.data, fn,
+                                                             context);
     sdb__buffer_done(sql->allocator, &text.buffer);
     return status;
 }

@@ -5,6 +5,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/api/nested.h"
 #include "sql-lite-frontend/method/instance.h"
+#include "sql-lite-frontend/parse/dialect.h"
 
 sdb_status sdb__method_prepare(struct instance *instance, const char *text, sdb_stmt **out)
 {
@@ -51,6 +52,8 @@ sdb_status sdb__method_plan_queries(struct opened *opened, const struct index *i
                     "_rowid_ and oid", index->name, index->table->name);
     opened->key_values = sdb__arena_alloc(&opened->arena, index->count * sizeof(struct value));
     if (!opened->key_values) return SDB_NOMEM;
+    sdb__text_add(&t, dialect_comment(
+                          sdb__dialect_is_standard(index->text, strchr(index->text, 0), false)));
     sdb__text_add(&t, "SELECT ");
     sdb__text_add(&t, opened->rowid_name);
     sdb__text_add(&t, ", ");

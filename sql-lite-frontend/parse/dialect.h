@@ -12,7 +12,12 @@
 #ifndef SDB_SQL_PARSE_DIALECT_H
 #define SDB_SQL_PARSE_DIALECT_H
 
-#include "sql-lite-frontend/parse/parse.h"
+#include <stdbool.h>
+
+#include "sql-lite-frontend/parse/token.h"
+
+struct parse;
+struct sources;
 
 #define DIALECT_STANDARD "/* sdb:standard */"
 #define DIALECT_SQLITE "/* sdb:sqlite */"

@@ -1029,8 +1029,9 @@ statement(A) ::= ALTER TABLE full_name(F) ALTER column_word name(N) TO column(C)
     A = alter_constraint(p, F, ALTER_REDEFINE_COLUMN, N, NOTHING);
     A->definition->constraint_at = C->at;
 }
-statement(A) ::= ALTER TABLE full_name(F) ALTER column_word name(N) SET DEFAULT(T) expr. {
+statement(A) ::= ALTER TABLE full_name(F) ALTER column_word name(N) SET DEFAULT(T) expr(X). {
     A = alter_constraint(p, F, ALTER_SET_DEFAULT, N, token_after(p, T));
+    A->definition->where = X;
 }
 statement(A) ::= ALTER TABLE full_name(F) ALTER column_word name(N) DROP DEFAULT. {
     A = alter_constraint(p, F, ALTER_DROP_DEFAULT, N, NOTHING);

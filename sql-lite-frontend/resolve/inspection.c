@@ -9,6 +9,7 @@
 
 #include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/resolve/extended_query.h"
+#include "sql-lite-frontend/schema/standard_table.h"
 
 #define INSPECTED "sdb inspected"
 
@@ -23,13 +24,13 @@ static void add_text_or_null(struct sql_text *t, const char *text, const char *a
     sdb__text_add(t, after);
 }
 
-static void add_name_and_type(struct sql_text *t, const struct fact *fact)
+static void add_name_and_type(const struct parse *p, struct sql_text *t, const struct fact *fact)
 {
     static const char *const affinities[] = {"ANY", "ANY", "TEXT", "NUMERIC", "INTEGER", "REAL"};
     char name[STRICT_NAME_MAX];
-    const char *type =
-        fact->type && *fact->type ? fact->type : sdb__strict_name(fact->strict, name);
+    const char *type = p->is_standard ? sdb__standard_name(fact->strict, fact->type, name) : NULL;
 
+    if (!type) type = fact->type && *fact->type ? fact->type : sdb__strict_name(fact->strict, name);
     add_text_or_null(t, fact->name, ", ");
     add_text_or_null(t, *type ? type : affinities[fact->affinity], ", ");
 }
@@ -43,7 +44,7 @@ static const char *key_kind_of(const struct table *table, int column)
     return NULL;
 }
 
-static void write_description(struct sql_text *t, const struct with *input)
+static void write_description(const struct parse *p, struct sql_text *t, const struct with *input)
 {
     sdb__text_add(t, "SELECT * FROM (VALUES ");
     for (unsigned i = 0; i < input->fact_count; i++) {
@@ -53,7 +54,7 @@ static void write_description(struct sql_text *t, const struct with *input)
         const bool is_required = column && (column->not_null || fact->of_column == fact->of->rowid);
 
         sdb__text_add(t, i ? ", (" : "(");
-        add_name_and_type(t, fact);
+        add_name_and_type(p, t, fact);
         add_text_or_null(t, is_required ? "NO" : "YES", ", ");
         add_text_or_null(t, column ? key_kind_of(fact->of, fact->of_column) : NULL, ", ");
         add_text_or_null(t, column ? column->standard_text : NULL, ", NULL)");
@@ -62,9 +63,12 @@ static void write_description(struct sql_text *t, const struct with *input)
 }
 
 /* The mean, the deviation and the quartiles, over the values `v` and the numbers `n` among them. */
-static const char *distribution_of(const struct fact *fact)
+static const char *distribution_of(const struct parse *p, const struct fact *fact)
 {
     if (fact->strict.type == STRICT_BOOLEAN) return "NULL, NULL, NULL, NULL, NULL";
+    if (p->is_standard && strict_is_integer(fact->strict))
+        return "avg(n), stddev_samp(n), quantile_cont(n, 0.25)::INT, quantile_cont(n, 0.5)::INT, "
+               "quantile_cont(n, 0.75)::INT";
     if (strict_is_datetime(fact->strict))
         return "avg(v) || '', NULL, quantile_cont(v, 0.25) || '', "
                "quantile_cont(v, 0.5) || '', quantile_cont(v, 0.75) || ''";
@@ -84,11 +88,11 @@ static void write_summary(struct parse *p, struct sql_text *t, struct with *inpu
         struct fact *fact = &input->facts[i];
 
         sdb__text_add(t, i ? " UNION ALL SELECT " : "SELECT ");
-        add_name_and_type(t, fact);
+        add_name_and_type(p, t, fact);
         (void)snprintf(name, INSPECTED_NAME_MAX, "c%u", i); /* its own name may not be unique */
         fact->name = name;
         sdb__text_add(t, "min(v) || '', max(v) || '', approx_count_distinct(v), ");
-        sdb__text_add(t, distribution_of(fact));
+        sdb__text_add(t, distribution_of(p, fact));
         sdb__text_add(t, ", count(*), (100.0 * (count(*) - count(v)) / nullif(count(*), 0))"
                          "::DECIMAL(9, 2) FROM (SELECT v, ");
         sdb__text_add(t, fact->strict.type == STRICT_DECIMAL ? "CAST(v AS REAL)"
@@ -115,6 +119,7 @@ static void resolve_written_query(struct resolver *r, struct source *source, str
     struct resolver inner = *r;
 
     own.limits = NULL;
+    own.is_standard = false;
     inner.p = &own;
     inner.watch = NULL;
     inner.builtins_only = true;
@@ -142,7 +147,7 @@ void sdb__resolve_inspection(struct resolver *r, struct source *source, struct s
                             &(struct select){.names = names});
     if (r->p->status != SDB_OK) return;
     switch (source->inspection) {
-    case INSPECT_DESCRIBE: write_description(&t, input); break;
+    case INSPECT_DESCRIBE: write_description(r->p, &t, input); break;
     case INSPECT_SUMMARIZE: write_summary(r->p, &t, input); break;
     default: sdb__text_add(&t, tables_query);
     }

@@ -125,6 +125,10 @@ void sdb__resolve_call(struct resolver *r, struct expr *x, struct select *core)
     bool exists;
 
     x->function = sdb__function_find(defined, x->name, count, &exists);
+    if (!x->function && x->is_standard) {
+        x->name = sdb__standard_synonym(x->name, count);
+        x->function = sdb__function_find(defined, x->name, count, &exists);
+    }
     while (defined && &defined->function != x->function) defined = defined->next;
     if (defined) sdb__resolve_direct_only(r, defined, core, x->at);
     if (x->is_standard && !defined && sdb__standard_function(x->name, count))

@@ -293,6 +293,7 @@ static void add_primary(struct parse *p, struct table *table, struct part *parts
     } else if (count == 1 && parts[0].column == table->rowid) { /* a numbered column */
         table->rowid_conflict = c->conflict;
     } else if (count == 1 && table->rowid < 0 && (!parts[0].descending || c->columns.count) &&
+               !(table->is_standard && first->standard) && /* a rowid ignores its DEFAULT */
                sdb__name_compare(first->type, "INTEGER") == 0) {
         table->rowid = parts[0].column;
         table->rowid_conflict = c->conflict;

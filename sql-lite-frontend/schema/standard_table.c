@@ -4,7 +4,10 @@
 
 #include <stdio.h>
 
+#include "engine/base/status.h"
+#include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
+#include "sql-lite-frontend/parse/dialect.h"
 
 static const char serial_names[] = "serial serial2 serial4 serial8 smallserial bigserial";
 
@@ -48,6 +51,25 @@ const char *sdb__standard_type_name(const char *name, const struct integer_range
         return types[i].type;
     }
     return sdb__name_compare(name, "timestamp(6)") == 0 ? "TIMESTAMP" : name;
+}
+
+const char *sdb__standard_name(struct strict type, const char *declared,
+                               char buffer[STRICT_NAME_MAX])
+{
+    const struct integer_range *range = NULL;
+
+    if (declared) (void)sdb__standard_type_name(declared, &range);
+    if (type.flags & TYPE_UNCERTAIN) return NULL;
+    switch (type.type) {
+    case STRICT_INT:
+    case STRICT_INTEGER:
+        if (range) return range->max == INT32_MAX ? "INTEGER" : range->name;
+        return declared && !type_is_among(declared, "int integer serial") ? "BIGINT" : "INTEGER";
+    case STRICT_REAL: return "DOUBLE";
+    case STRICT_TEXT: return "VARCHAR";
+    case STRICT_TIMESTAMPTZ: return "TIMESTAMP WITH TIME ZONE";
+    default: return strict_is_own(type) ? sdb__strict_name(type, buffer) : NULL;
+    }
 }
 
 bool sdb__standard_column_define(struct column *column)
@@ -107,4 +129,33 @@ void sdb__standard_table_number(struct parse *p, struct table *table, const stru
         table->first_number = identity ? identity->expr->value.i : 1;
         table->is_always_numbered = identity && identity->is_always;
     }
+}
+
+static bool depends_on_dialect(const struct expr *x)
+{
+    return x && x->kind != EXPR_NAME && !sdb__expr_is_literal(x);
+}
+
+static bool constraints_depend_on_dialect(const struct constraint *c)
+{
+    while (c && !depends_on_dialect(c->expr)) c = c->next;
+    return c != NULL;
+}
+
+sdb_status sdb__standard_table_may_alter(const struct table *table, const struct definition *alter)
+{
+    bool depends = alter->alter == ALTER_REDEFINE_COLUMN || depends_on_dialect(alter->where) ||
+                   constraints_depend_on_dialect(alter->constraints.first);
+
+    if (alter->alter == ALTER_TYPE && table->first_number &&
+        sdb__table_column(table, alter->old) == table->rowid)
+        return FAIL(SDB_INVALID, "cannot change the type of %s, which is a SERIAL or identity "
+                    "column and has 64 bits", alter->old);
+    for (const struct column_definition *c = alter->columns; c; c = c->next)
+        depends |=
+            sdb__column_is_numbered(c) || constraints_depend_on_dialect(c->constraints.first);
+    if (!depends || table->is_standard == alter->is_standard) return SDB_OK;
+    return FAIL(SDB_INVALID, "table %s was created in the other dialect, which this change would "
+                "have too; begin the statement with %s", table->name,
+                table->is_standard ? DIALECT_STANDARD : DIALECT_SQLITE);
 }

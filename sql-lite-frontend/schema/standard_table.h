@@ -20,10 +20,16 @@ struct integer_range {
  * is NULL unless the type is an integer that does not have all 64-bit values.
  */
 const char *sdb__standard_type_name(const char *name, const struct integer_range **out_range);
+/* DuckDB's name of a type, or NULL if it is a BLOB or not known. `declared` may be NULL. */
+const char *sdb__standard_name(struct strict type, const char *declared,
+                               char buffer[STRICT_NAME_MAX]);
 /* Gives a column its declared type. False: the rules of STRICT tables must decide. */
 bool sdb__standard_column_define(struct column *column);
 bool sdb__column_is_numbered(const struct column_definition *column);
 /* Makes the numbered column the rowid, if there is one. Call it before the keys are added. */
 void sdb__standard_table_number(struct parse *p, struct table *table, const struct definition *d);
+/* Refuses an ALTER TABLE that would have another meaning once it is part of the table's text. */
+SDB_MUST_USE sdb_status sdb__standard_table_may_alter(const struct table *table,
+                                                      const struct definition *alter);
 
 #endif

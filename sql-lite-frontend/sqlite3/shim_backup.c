@@ -329,6 +329,17 @@ static int copy_pragma(const sqlite3_backup *b, sqlite3 *db, const char *schema,
     return report(b, b->writer, code);
 }
 
+static int copy_dialect(const sqlite3_backup *b)
+{
+    sqlite3_int64 is_standard;
+    const int code = shim_run_internal(
+        b->from, &is_standard, "SELECT dialect = 'standard' FROM pragma_dialect(%Q)", b->schema);
+
+    if (code != SQLITE_OK) return report(b, b->from, code);
+    return report(b, b->writer, shim_run_internal(b->writer, NULL, "PRAGMA dialect = %s",
+                                                  is_standard ? "standard" : "sqlite"));
+}
+
 /* ---- the destination's transaction -------------------------------------------------------- */
 
 /* Opens the writer, with those settings of the destination that affect what is stored, and how. */
@@ -348,6 +359,7 @@ static int open_writer(sqlite3_backup *b)
     code = shim_run_internal(b->writer, NULL, "PRAGMA case_sensitive_like = %d", !folds_case);
     if (code == SQLITE_OK)
         code = shim_run_internal(b->writer, NULL, "PRAGMA ignore_check_constraints = ON");
+    if (code == SQLITE_OK) code = shim_run_internal(b->writer, NULL, "PRAGMA foreign_keys = 0");
     return report(b, b->writer, code);
 }
 
@@ -389,6 +401,7 @@ static int copy_snapshot(sqlite3_backup *b)
     if (code == SQLITE_OK) code = copy_other_kinds(b);
     if (code == SQLITE_OK) code = copy_pragma(b, b->from, b->schema, "user_version");
     if (code == SQLITE_OK) code = copy_pragma(b, b->from, b->schema, "application_id");
+    if (code == SQLITE_OK) code = copy_dialect(b);
     if (begins && !sqlite3_get_autocommit(b->from)) {
         const int ended = shim_run_internal(b->from, NULL, "COMMIT");
 

@@ -91,15 +91,17 @@ static bool ask_for_collation(sqlite3 *db)
 static int prepare(sqlite3 *db, const char *text, size_t size, sqlite3_stmt **out,
                    const char **tail)
 {
+    sdb_status (*const compile)(sdb_sql *, const char *, size_t, sdb_stmt **, size_t *) =
+        db->internal ? sdb_stmt_prepare_sqlite : sdb_stmt_prepare;
     size_t used = 0;
     sdb_stmt *stmt;
     int code;
 
     if (db->database->copy_stamp && shim_refresh_copy(db) != SQLITE_OK) return shim_code(db);
     db->ignored = false;
-    code = shim_note(db, sdb_stmt_prepare(db->sql, text, size, &stmt, &used));
+    code = shim_note(db, compile(db->sql, text, size, &stmt, &used));
     for (int asked = 0; code != SQLITE_OK && asked < ASKED_MOST && ask_for_collation(db); asked++)
-        code = shim_note(db, sdb_stmt_prepare(db->sql, text, size, &stmt, &used));
+        code = shim_note(db, compile(db->sql, text, size, &stmt, &used));
     if (code != SQLITE_OK) {
         size_t at = sdb_sql_wrong_at(db->sql);
 

@@ -460,7 +460,8 @@ static bool can_read(struct builder *b, const char *suffix)
     add(b, "SELECT 1 FROM ");
     add_table(b, suffix);
     is_readable = !b->failed &&
-                  sdb_stmt_prepare(b->copy->source, select, SDB_SQL_WHOLE, &stmt, NULL) == SDB_OK;
+                  sdb_stmt_prepare_sqlite(b->copy->source, select, SDB_SQL_WHOLE, &stmt,
+                                          NULL) == SDB_OK;
     sdb_stmt_free(stmt);
     free(select);
     b->text = NULL;
@@ -561,7 +562,7 @@ sdb_status vtab_create_without_module(sdb_sql *sql, const struct vtab_copy *copy
 {
     sdb_status status = sdb_convert_placeholder(sql, copy->module);
 
-    if (status == SDB_OK) status = sdb_sql_exec(sql, definition, NULL, NULL);
+    if (status == SDB_OK) status = sdb_sql_exec_sqlite(sql, definition, NULL, NULL);
     sdb_module_unregister(sql, copy->module);
     return status;
 }

@@ -90,8 +90,9 @@ sdb_status sdb__converting_take(const struct column *column, struct arena *arena
 {
     const struct strict type = column->strict;
     const struct integer_range *range = column->range;
-    const bool is_json = type.type == STRICT_JSON; /* which only a cast validates */
-    sdb_status status = is_json ? SDB_END : sdb__strict_take(type, arena, value);
+    /* Only a cast validates JSON, and drops the trailing zeros of a fraction. */
+    const bool needs_cast = type.type == STRICT_JSON || type.type == STRICT_TIMESTAMP;
+    sdb_status status = needs_cast ? SDB_END : sdb__strict_take(type, arena, value);
 
     if (status == SDB_END && value->type != VALUE_BLOB)
         ASIDE(status = sdb__typed_cast(arena, strict_of(STRICT_NONE), type, value));

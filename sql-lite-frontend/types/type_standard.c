@@ -2,9 +2,14 @@
 /* type_standard.c: see type_standard.h. */
 #include "sql-lite-frontend/types/type_standard.h"
 
+#include <stdio.h>
+
+#include "engine/base/ascii.h"
 #include "engine/base/status.h"
+#include "engine/text/hex.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/schema/standard_table.h"
+#include "sql-lite-frontend/schema/vector_column.h"
 
 /* ---- exact literals ----------------------------------------------------------------------- */
 
@@ -117,6 +122,65 @@ static void convert_compared(struct parse *p, struct expr *x)
         compare_as_number(p, &i->expr, x->left);
 }
 
+/* ---- blobs as text, with \xAB for a byte -------------------------------------------------- */
+
+static sdb_status unescape_blob(const struct call *call, const struct value *const *args,
+                                unsigned count, struct value *out)
+{
+    const struct value text = *out = *args[0];
+    uint8_t *bytes;
+    size_t size = 0;
+
+    (void)count;
+    if (text.type != VALUE_TEXT) return SDB_OK;
+    bytes = sdb__arena_alloc(call->arena, text.size + 1);
+    if (!bytes) return SDB_NOMEM;
+    for (uint32_t i = 0; i < text.size; i++) {
+        const uint8_t *at = &text.data[i];
+
+        bytes[size++] = *at;
+        if (*at != '\\') continue;
+        if (text.size - i < 4 || at[1] != 'x' || !ascii_is_xdigit(at[2]) || !ascii_is_xdigit(at[3]))
+            return FAIL(SDB_INVALID, "cannot convert text to BLOB: a backslash must begin \\xHH");
+        hex_decode((const char *)at + 2, 2, &bytes[size - 1]);
+        i += 3;
+    }
+    *out = value_blob(bytes, size);
+    return SDB_OK;
+}
+
+static sdb_status escape_blob(const struct call *call, const struct value *const *args,
+                              unsigned count, struct value *out)
+{
+    const struct value blob = *out = *args[0];
+    struct grown text = {0};
+
+    (void)count;
+    for (uint32_t i = 0; blob.type == VALUE_BLOB && i < blob.size; i++) {
+        const uint8_t byte = blob.data[i];
+        const bool is_plain = byte >= ' ' && byte <= '~' && !strchr("\\'\"", byte);
+        char shown[sizeof "\\xHH"];
+        const int size = snprintf(shown, sizeof shown, is_plain ? "%c" : "\\x%02X", byte);
+
+        TRY(sdb__grown_add(call, &text, shown, (size_t)size));
+        *out = value_text(text.data, text.size);
+    }
+    return SDB_OK;
+}
+
+/* Prepares text that becomes a BLOB, and a BLOB that becomes text. */
+static void convert_escapes(struct parse *p, struct expr **at, struct strict to)
+{
+    static const struct function unescape = {.name = "UNESCAPE_BLOB", 1, 1, PURE, unescape_blob};
+    static const struct function escape = {.name = "ESCAPE_BLOB", 1, 1, PURE, escape_blob};
+    const unsigned from = certain_type(*at);
+
+    if (from == STRICT_TEXT && to.type == STRICT_BLOB)
+        *at = sdb__expr_internal_call(p, &unescape, *at, strict_of(STRICT_BLOB));
+    else if (from == STRICT_BLOB && to.type == STRICT_TEXT)
+        *at = sdb__expr_internal_call(p, &escape, *at, strict_of(STRICT_ANY));
+}
+
 /* ---- before the other rules --------------------------------------------------------------- */
 
 /* floor(n) and the like count as the integers that they are. */
@@ -140,13 +204,19 @@ static void convert_arguments(const struct typing *t, struct expr *x)
     struct expr *first = x->list.first->expr;
 
     if (sdb__expr_calls(x, " abs ceil ceiling floor trunc sum concat concat_ws ") ||
-        (x->function->bind && strcmp(x->function->name, "round") == 0))
+        (x->function->bind && sdb__words_contain("round typeof", x->function->name)))
         sdb__standard_literals(t->p, &x->list);
     if (sdb__expr_calls(x, " group_concat string_agg ") && first->strict.type == STRICT_BOOLEAN)
         sdb__expr_coerce(t->p, &x->list.first->expr, strict_of(STRICT_TEXT));
     for (struct item *i = x->list.first; i && sdb__expr_builds_json(x); i = i->next)
         if (i->expr->strict.type == STRICT_BOOLEAN || i->expr->strict.type == STRICT_DECIMAL)
             sdb__expr_coerce(t->p, &i->expr, strict_of(STRICT_JSON));
+    for (const struct item *i = x->list.first; i; i = i->next)
+        if (i->expr->kind == EXPR_COLLATE && !i->expr->was_column &&
+            (x->function == &sdb__function_exact_like ||
+             sdb__expr_calls(x, " contains instr strpos starts_with ends_with ")))
+            sdb__parse_fail(t->p, SDB_INVALID, i->expr->at, "%s does not support COLLATE; use "
+                            "lower() or ILIKE", x->name);
     if (sdb__expr_calls(x, " sum avg abs ceil ceiling floor trunc sign ") &&
         certain_type(first) == STRICT_TEXT && !expr_is_text_literal(first))
         sdb__type_refuse(t, x, "%s() is not defined for TEXT; cast it to a number", x->name);
@@ -164,6 +234,7 @@ void sdb__standard_operands(const struct typing *t, struct expr *x)
 {
     struct parse *p = t->p;
     const struct integer_range *range;
+    struct strict to;
 
     if (sdb__expr_calls(x, " mod "))
         make_binary(x, OP_REM, x->list.first->expr, x->list.last->expr);
@@ -174,7 +245,9 @@ void sdb__standard_operands(const struct typing *t, struct expr *x)
         convert_arithmetic(p, x);
     } else if (x->kind == EXPR_CAST) {
         if (x->name) x->name = sdb__standard_type_name(x->name, &range);
-        if (x->affinity == AFFINITY_TEXT) make_literal_exact(p, x->left);
+        if (!x->name || !sdb__strict_find_alias(x->name, &to)) return;
+        if (to.type == STRICT_TEXT) make_literal_exact(p, x->left);
+        convert_escapes(p, &x->left, to);
     } else if (x->op == OP_CONCAT) {
         make_literal_exact(p, x->left);
         make_literal_exact(p, x->right);
@@ -248,6 +321,7 @@ void sdb__standard_assignment(struct parse *p, struct expr **at, const struct co
 {
     const struct strict type = column->strict;
 
+    if (!column_is_vector(column, &(struct embedding){0})) convert_escapes(p, at, type);
     if (!strict_is_integer(type) && type.type != STRICT_TEXT && type.type != STRICT_DECIMAL) return;
     if ((*at)->strict.nested) sdb__expr_coerce(p, at, type);
     if (is_decimal_literal(*at)) make_literal_exact(p, *at = sdb__expr_copy(p, *at));

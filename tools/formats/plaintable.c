@@ -19,6 +19,7 @@
 #include <strings.h>
 
 #include "engine/text/embedding.h"
+#include "sql-lite-frontend/parse/dialect.h"
 
 /* ---- words -------------------------------------------------------------------------------- */
 
@@ -209,6 +210,11 @@ void plaintable_write(struct bytebuf *out, const char *definition)
     }
     replace(&r, close.end, close.end, keyed ? " WITHOUT ROWID" : "");
     if (strict) bytebuf_add_text(out, keyed ? ", STRICT" : " STRICT");
+}
+
+bool plaintable_is_standard(const char *definition)
+{
+    return sdb__dialect_is_standard(definition, strchr(definition, 0), false);
 }
 
 bool plaintable_has_vector_column(const char *definition)

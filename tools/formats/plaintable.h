@@ -14,5 +14,9 @@ void plaintable_write_entry(struct bytebuf *out, const char *name, const char *d
  * releases such a column holds any value, so its rows are copied under ignore_check_constraints.
  */
 bool plaintable_has_vector_column(const char *definition);
+/* Whether a definition is in the standard dialect, and so would mean something else in SQLite. */
+bool plaintable_is_standard(const char *definition);
+#define PLAINTABLE_STANDARD_MESSAGE                                                                \
+    "%s is defined in the standard dialect, which SQLite lacks; export tables as CSV or Parquet"
 
 #endif

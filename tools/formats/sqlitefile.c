@@ -74,7 +74,7 @@ static int read_lite(struct copy *c, const char *select, unsigned columns, take_
 static int read_sdb(struct copy *c, const char *select, unsigned columns, take_fn take)
 {
     sdb_stmt *stmt;
-    sdb_status status = sdb_stmt_prepare(c->sql, select, SDB_SQL_WHOLE, &stmt, NULL);
+    sdb_status status = sdb_stmt_prepare_sqlite(c->sql, select, SDB_SQL_WHOLE, &stmt, NULL);
     bool good = true;
 
     if (status != SDB_OK) return tool_fail_status(c->tool, status);
@@ -108,7 +108,7 @@ static int run(const struct copy *c, const char *text)
     if (!c->import)
         return sqlite3_exec(c->lite, text, NULL, NULL, NULL) == SQLITE_OK ? STATUS_DONE
                                                                           : sqlitefile_fail(c);
-    status = sdb_sql_exec(c->sql, text, NULL, NULL);
+    status = sdb_sql_exec_sqlite(c->sql, text, NULL, NULL);
     return status == SDB_OK ? STATUS_DONE : tool_fail_status(c->tool, status);
 }
 
@@ -192,7 +192,7 @@ static int copy_in(struct copy *c, const char *select, const char *insert)
 {
     sqlite3_stmt *from = NULL;
     sdb_stmt *to = NULL;
-    sdb_status status = sdb_stmt_prepare(c->sql, insert, SDB_SQL_WHOLE, &to, NULL);
+    sdb_status status = sdb_stmt_prepare_sqlite(c->sql, insert, SDB_SQL_WHOLE, &to, NULL);
     int answer = SQLITE_DONE, done = STATUS_DONE;
 
     if (status == SDB_OK && sqlite3_prepare_v2(c->lite, select, -1, &from, NULL) != SQLITE_OK)
@@ -249,7 +249,7 @@ static int copy_out(struct copy *c, const char *select, const char *insert)
 {
     sqlite3_stmt *to = NULL;
     sdb_stmt *from = NULL;
-    sdb_status status = sdb_stmt_prepare(c->sql, select, SDB_SQL_WHOLE, &from, NULL);
+    sdb_status status = sdb_stmt_prepare_sqlite(c->sql, select, SDB_SQL_WHOLE, &from, NULL);
     int done = status == SDB_OK ? STATUS_DONE : tool_fail_status(c->tool, status);
 
     if (!done && sqlite3_prepare_v2(c->lite, insert, -1, &to, NULL) != SQLITE_OK)
@@ -274,7 +274,8 @@ static bool is_sound(const struct copy *c, const char *select)
     sqlite3_stmt *lite = NULL;
     sdb_stmt *stmt = NULL;
     bool sound = c->import ? sqlite3_prepare_v2(c->lite, select, -1, &lite, NULL) == SQLITE_OK
-                           : sdb_stmt_prepare(c->sql, select, SDB_SQL_WHOLE, &stmt, NULL) == SDB_OK;
+                           : sdb_stmt_prepare_sqlite(c->sql, select, SDB_SQL_WHOLE, &stmt,
+                                                     NULL) == SDB_OK;
 
     (void)sqlite3_finalize(lite);
     sdb_stmt_free(stmt);
@@ -395,6 +396,8 @@ static int copy_object(struct copy *c, struct object *o)
         tool_note("sdb: skipped index %s: SQLite has no CREATE INDEX ... USING", o->name);
         return STATUS_DONE;
     }
+    if (!c->import && plaintable_is_standard(o->sql))
+        return tool_fail(c->tool, PLAINTABLE_STANDARD_MESSAGE, o->name);
     skipped = table ? NULL : needs_skipped(c, o);
     if (skipped) {
         tool_note("sdb: skipped %s %s, which depends on %s", o->type, o->name, skipped);
@@ -424,7 +427,7 @@ static int copy_all(struct copy *c)
 {
     int done = read_texts(c, SCHEMA, 3, take_object);
 
-    if (!done) done = run(c, "BEGIN");
+    if (!done) done = run(c, "PRAGMA foreign_keys = 0; BEGIN");
     for (size_t i = 0; i < c->count && !done; i++)
         if (vtab_is_definition(c->objects[i].sql))
             done = sqlitefile_copy_virtual(c, &c->objects[i]);

@@ -35,7 +35,8 @@ static int64_t ask_source(const struct copy *c, const char *select)
     if (c->import && sqlite3_prepare_v2(c->lite, select, -1, &lite, NULL) == SQLITE_OK &&
         sqlite3_step(lite) == SQLITE_ROW)
         value = sqlite3_column_int64(lite, 0);
-    if (!c->import && sdb_stmt_prepare(c->sql, select, SDB_SQL_WHOLE, &stmt, NULL) == SDB_OK &&
+    if (!c->import && sdb_stmt_prepare_sqlite(c->sql, select, SDB_SQL_WHOLE, &stmt,
+                                              NULL) == SDB_OK &&
         sdb_stmt_step(stmt) == SDB_OK)
         value = sdb_stmt_int(stmt, 0);
     (void)sqlite3_finalize(lite);
@@ -81,7 +82,7 @@ static int import_virtual(struct copy *c, struct object *o, const struct vtab_co
 {
     const sdb_status status = vtab->kind == VTAB_OF_PROGRAM
                                   ? vtab_create_without_module(c->sql, vtab, o->sql)
-                                  : sdb_sql_exec(c->sql, o->sql, NULL, NULL);
+                                  : sdb_sql_exec_sqlite(c->sql, o->sql, NULL, NULL);
 
     /* sdb lacks its module, its tokenizer or an option. A name that is taken is an error. */
     o->is_skipped = status == SDB_INVALID && !strstr(sdb_errmsg(), "already");

@@ -62,11 +62,21 @@ void sheet_choose(struct sheet_style *style, enum sheet_mode mode)
 
 /* ---- cells -------------------------------------------------------------------------------- */
 
+/* In SQLite's dialect, a BOOLEAN is shown as 0 or 1. */
+static bool is_standard_boolean(sdb_stmt *stmt, unsigned column)
+{
+    const char *type = sdb_stmt_is_standard(stmt) ? sdb_stmt_result_type(stmt, column).name : NULL;
+
+    return type && strcmp(type, "BOOLEAN") == 0 && sdb_stmt_type(stmt, column) == SDB_INTEGER;
+}
+
 sdb_slice sheet_cell(const struct sheet *sheet, unsigned column)
 {
     const char *null = sheet->style->null;
 
     if (sdb_stmt_type(sheet->stmt, column) == SDB_NULL) return (sdb_slice){null, strlen(null)};
+    if (is_standard_boolean(sheet->stmt, column))
+        return sdb_stmt_int(sheet->stmt, column) ? (sdb_slice){"true", 4} : (sdb_slice){"false", 5};
     return sdb_stmt_text(sheet->stmt, column);
 }
 
@@ -185,7 +195,7 @@ void sheet_add_json_member(struct bytebuf *to, sdb_stmt *stmt, unsigned column)
 {
     const char *name = sdb_stmt_name(stmt, column);
     sdb_type type = sdb_stmt_type(stmt, column);
-    enum value_form form = form_of(stmt, column);
+    enum value_form form = is_standard_boolean(stmt, column) ? FORM_BOOLEAN : form_of(stmt, column);
     sdb_slice text = sdb_stmt_text(stmt, column);
 
     if (form == FORM_SQL && (type == SDB_TEXT || type == SDB_BLOB)) {

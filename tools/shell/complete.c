@@ -98,7 +98,7 @@ static void offer_names(struct shell *shell, struct candidates *out, const char 
         begin--;
     (void)snprintf(typed, sizeof typed, "%.*s", (int)(size - begin), line + begin);
     if (shell_sql_open(shell) ||
-        sdb_stmt_prepare(shell->sql, select, SDB_SQL_WHOLE, &stmt, NULL) != SDB_OK)
+        sdb_stmt_prepare_sqlite(shell->sql, select, SDB_SQL_WHOLE, &stmt, NULL) != SDB_OK)
         return;
     while (sdb_stmt_step(stmt) == SDB_OK) {
         sdb_slice text = sdb_stmt_text(stmt, 0);

@@ -14,6 +14,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "sql-lite-frontend/parse/dialect.h"
 #include "tools/shell/shell.h"
 
 #define BYTE_ORDER_MARK "\357\273\277"
@@ -140,6 +141,7 @@ bool reader_starts_with_keyword(const char *text)
     struct span rest = {reader_skip_comments(text), text + strlen(text)};
 
     return features_language(rest.at, span_size(rest)) || starts_statement(rest, false) ||
+           starts_with(rest, "/*") /* a dialect comment */ ||
            is_one_of(take_name(&rest), "explain");
 }
 
@@ -411,6 +413,13 @@ void reader_done(struct reader *reader)
     words_done(&reader->words);
 }
 
+/* Such a comment is part of its statement. */
+static bool is_dialect_comment(const char *text)
+{
+    return strncmp(text, DIALECT_STANDARD, strlen(DIALECT_STANDARD)) == 0 ||
+           strncmp(text, DIALECT_SQLITE, strlen(DIALECT_SQLITE)) == 0;
+}
+
 const char *reader_skip_comments(const char *text)
 {
     for (;;) {
@@ -418,7 +427,7 @@ const char *reader_skip_comments(const char *text)
             text++;
         } else if (strncmp(text, "--", 2) == 0) {
             text += strcspn(text, "\n");
-        } else if (strncmp(text, "/*", 2) == 0) {
+        } else if (strncmp(text, "/*", 2) == 0 && !is_dialect_comment(text)) {
             const char *closer = strstr(text + 2, "*/");
 
             text = closer ? closer + 2 : text + strlen(text);

@@ -126,11 +126,12 @@ static sdb_status copy_pieces(const struct expert *e, struct bytebuf *select, co
 
     bytebuf_add_text(&ends, "SELECT min(rowid), max(rowid) FROM ");
     bytebuf_add_quoted_text(&ends, table, '"');
-    status = sdb_stmt_prepare(e->shell->sql, bytebuf_text(&ends), ends.size, &from, NULL);
+    status = sdb_stmt_prepare_sqlite(e->shell->sql, bytebuf_text(&ends), ends.size, &from, NULL);
     bytebuf_done(&ends);
     if (status != SDB_OK) { /* they have none */
         bytebuf_add_format(select, " LIMIT %d", PIECES * PIECE);
-        status = sdb_stmt_prepare(e->shell->sql, bytebuf_text(select), select->size, &from, NULL);
+        status = sdb_stmt_prepare_sqlite(e->shell->sql, bytebuf_text(select), select->size, &from,
+                                         NULL);
         if (status == SDB_OK) status = copy_rows(from, to);
         sdb_stmt_free(from);
         return status;
@@ -141,7 +142,8 @@ static sdb_status copy_pieces(const struct expert *e, struct bytebuf *select, co
     }
     sdb_stmt_free(from);
     bytebuf_add_format(select, " WHERE rowid BETWEEN ? AND ? LIMIT %d", PIECE);
-    status = sdb_stmt_prepare(e->shell->sql, bytebuf_text(select), select->size, &from, NULL);
+    status = sdb_stmt_prepare_sqlite(e->shell->sql, bytebuf_text(select), select->size, &from,
+                                     NULL);
     for (uint64_t i = 0, step = ((uint64_t)last - (uint64_t)first) / PIECES + 1;
          i < PIECES && status == SDB_OK && i * step <= (uint64_t)last - (uint64_t)first; i++) {
         status = sdb_stmt_bind_int(from, 1, (int64_t)((uint64_t)first + i * step));
@@ -197,10 +199,11 @@ static sdb_status make_copy(struct expert *e)
 
     if (status == SDB_OK) status = sdb_sql_open(e->db, NULL, &e->sql);
     if (status == SDB_OK)
-        status = sdb_sql_exec(e->shell->sql,
-                              "SELECT sql FROM sqlite_schema WHERE sql NOT NULL AND "
-                              "name NOT LIKE 'sqlite\\_%' ESCAPE '\\' AND type <> 'trigger' "
-                              "ORDER BY instr('table index view', type)", copy_definition, e);
+        status = sdb_sql_exec_sqlite(e->shell->sql,
+                                     "SELECT sql FROM sqlite_schema WHERE sql NOT NULL AND "
+                                     "name NOT LIKE 'sqlite\\_%' ESCAPE '\\' AND type <> 'trigger' "
+                                     "ORDER BY instr('table index view', type)", copy_definition,
+                                     e);
     if (status != SDB_OK) return status;
     sdb_sql_on_access(e->sql, note_read, e);
     status = sdb_stmt_prepare(e->sql, e->text, SDB_SQL_WHOLE, &stmt, NULL);

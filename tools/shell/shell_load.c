@@ -33,9 +33,9 @@ struct load {
 static sdb_status count_columns(struct load *l)
 {
     sdb_stmt *stmt = NULL;
-    sdb_status status = sdb_stmt_prepare(l->shell->sql,
-                                         "SELECT count(*) FROM pragma_table_info(?, ?)",
-                                         SDB_SQL_WHOLE, &stmt, NULL);
+    sdb_status status = sdb_stmt_prepare_sqlite(l->shell->sql,
+                                                "SELECT count(*) FROM pragma_table_info(?, ?)",
+                                                SDB_SQL_WHOLE, &stmt, NULL);
 
     if (status == SDB_OK) status = sdb_stmt_bind_text(stmt, 1, l->table, strlen(l->table));
     if (status == SDB_OK && l->schema)
@@ -71,8 +71,9 @@ static sdb_status make_table(struct load *l)
     }
     bytebuf_add_text(&text, ")");
     status = text.failed ? SDB_NOMEM
-                         : sdb_stmt_prepare(l->shell->sql, bytebuf_text(&text), text.size, &create,
-                                            NULL);
+                         : sdb_stmt_prepare_sqlite(l->shell->sql, bytebuf_text(&text), text.size,
+                                                   &create,
+                                                   NULL);
     if (status == SDB_OK) status = shell_lock(l->shell, create);
     if (status == SDB_OK) status = sdb_stmt_step(create);
     sdb_stmt_free(create);
@@ -90,8 +91,8 @@ static sdb_status prepare_insert(struct load *l)
     for (unsigned i = 0; i < l->columns; i++) bytebuf_add_text(&text, i ? ",?" : " VALUES(?");
     bytebuf_add_text(&text, ")");
     status = text.failed ? SDB_NOMEM
-                         : sdb_stmt_prepare(l->shell->sql, bytebuf_text(&text), text.size,
-                                            &l->insert, NULL);
+                         : sdb_stmt_prepare_sqlite(l->shell->sql, bytebuf_text(&text), text.size,
+                                                   &l->insert, NULL);
     bytebuf_done(&text);
     return status;
 }

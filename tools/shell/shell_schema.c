@@ -62,7 +62,7 @@ static int run(struct shell *shell, const struct bytebuf *text, sdb_row_fn fn, v
     if (shell_sql_open(shell)) return STATUS_FAILED;
     if (shell->tool->backend)
         return shell->tool->backend->query(shell, bytebuf_text(text), fn, context);
-    status = sdb_sql_exec(shell->sql, bytebuf_text(text), fn, context);
+    status = sdb_sql_exec_sqlite(shell->sql, bytebuf_text(text), fn, context);
     /* `fn` stopped it: after reporting an error, or at a failed write, which is reported later. */
     if (status == SDB_CANCELLED && !tool_interrupted()) return STATUS_FAILED;
     shell->met_damage = status == SDB_CORRUPT;
@@ -323,7 +323,7 @@ static int dump_builtin(struct dumping *d, const struct vtab_copy *copy, sdb_stm
 
     /* If the content table cannot be read, the tokens still can. */
     if (copy->can_rebuild)
-        (void)!sdb_sql_exec(d->shell->sql, copy->can_rebuild, read_truth, &rebuilds);
+        (void)!sdb_sql_exec_sqlite(d->shell->sql, copy->can_rebuild, read_truth, &rebuilds);
     if (d->for_sqlite && copy->rows_are_tokens && !rebuilds && copy->fts3_version)
         return tool_fail(d->shell->tool, "the index of FTS4 table %s cannot be rebuilt from text, "
                          "so SQLite cannot load it", copy->name);
@@ -377,6 +377,8 @@ static bool dump_method(struct dumping *d, const char *name, sdb_stmt *row)
         tool_note("sdb: skipped index %s: SQLite has no CREATE INDEX ... USING", name);
     else if (d->for_sqlite && strncmp(bytebuf_text(&text), matview, strlen(matview)) == 0)
         tool_note("sdb: skipped materialized view %s: SQLite has none", name);
+    else if (d->for_sqlite && plaintable_is_standard(bytebuf_text(&text)))
+        d->done = tool_fail(d->shell->tool, PLAINTABLE_STANDARD_MESSAGE, name);
     else
         is_handled = false;
     bytebuf_done(&text);
@@ -455,7 +457,7 @@ static void note_damage(void *context, const char *problem)
 static int dump_rest(struct dumping *d)
 {
     struct shell *shell = d->shell;
-    sdb_status status = sdb_sql_exec(
+    sdb_status status = sdb_sql_exec_sqlite(
         shell->sql, "SELECT 'PRAGMA user_version=' || user_version FROM pragma_user_version WHERE "
         "user_version; SELECT 'PRAGMA application_id=' || application_id FROM "
         "pragma_application_id WHERE application_id", print_line, statement_end);
@@ -473,6 +475,18 @@ static int dump_rest(struct dumping *d)
                                 d->for_sqlite ? SDB_COPY_SQLITE : SDB_COPY_LOGICAL);
 }
 
+/* A dump is in SQLite's dialect, but for the definitions that have a dialect comment. */
+static int dump_dialect(const struct dumping *d, const struct args *args, const char *name)
+{
+    bool is_standard = false;
+    const sdb_status status = sdb_sql_exec(
+        d->shell->sql, "SELECT dialect = 'standard' FROM pragma_dialect", read_truth, &is_standard);
+
+    if (status != SDB_OK) return tool_fail_status(d->shell->tool, status);
+    if (is_standard && !args->count && !d->for_sqlite) (void)printf("PRAGMA dialect=%s;\n", name);
+    return STATUS_DONE;
+}
+
 int shell_dump_run(struct shell *shell, const struct args *args)
 {
     struct dumping d = {.shell = shell, .for_sqlite = args_has(args, OPTION_SQLITE)};
@@ -486,11 +500,14 @@ int shell_dump_run(struct shell *shell, const struct args *args)
     shell->met_damage = false;
     if (!shell->output.redirected) keys_note_plain_export(shell->tool); /* .output says it too */
     (void)puts("PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;");
-    done = run_of(shell, "SELECT sql, name, type FROM every WHERE sql NOT NULL AND place = 0",
-                  IN_ORDER ", name = 'sqlite_sequence'", args, dump_one, &d);
+    done = dump_dialect(&d, args, "sqlite");
+    if (!done)
+        done = run_of(shell, "SELECT sql, name, type FROM every WHERE sql NOT NULL AND place = 0",
+                      IN_ORDER ", name = 'sqlite_sequence'", args, dump_one, &d);
     if (!done && d.last.failed) done = tool_fail(shell->tool, "out of memory");
     if (!done) (void)escape_write(stdout, d.last.data, d.last.size);
     if (!done && !args->count) done = dump_rest(&d);
+    if (!done) done = dump_dialect(&d, args, "standard");
     if (!done && d.is_damaged)
         done = tool_fail(shell->tool, "the dump is incomplete, so it ends with ROLLBACK; "
                          ".recover writes all that is readable, with COMMIT");

@@ -252,7 +252,8 @@ int shell_sql(struct shell *shell, const char *text)
         } else if (stmt) {
             if (shell->plans) done = explain_first(shell, text, size);
             if (!done) done = run_one(shell, stmt);
-            if (!done) shell_warn_of_serial(shell, query_file, text, size);
+            if (!done && !sdb_stmt_is_standard(stmt))
+                shell_warn_of_serial(shell, query_file, text, size);
         }
         sdb_stmt_free(stmt);
         shell->txn = sdb_sql_txn(shell->sql);

@@ -104,7 +104,7 @@ int shell_vtab_defer(struct shell *shell, const char *text, size_t *out_size)
     int done;
 
     if (!table) return tool_fail(shell->tool, "out of memory");
-    status = sdb_stmt_prepare(shell->sql, values, SDB_SQL_WHOLE, &row, out_size);
+    status = sdb_stmt_prepare_sqlite(shell->sql, values, SDB_SQL_WHOLE, &row, out_size);
     if (status == SDB_OK) status = sdb_stmt_step(row);
     if (status == SDB_OK) {
         *out_size += (size_t)(values - text);
@@ -241,8 +241,8 @@ static sdb_status convert(sdb_sql *sql, struct pending_vtab *table)
     if (copy->kind >= VTAB_TEXT_STORED) write_full_text(&script, copy);
     write_drops(&script, copy);
     status = script.failed ? SDB_NOMEM : sdb_sql_define(sql, &decoder);
-    if (status == SDB_OK) status = sdb_sql_exec(sql, table->definition, NULL, NULL);
-    if (status == SDB_OK) status = sdb_sql_exec(sql, bytebuf_text(&script), NULL, NULL);
+    if (status == SDB_OK) status = sdb_sql_exec_sqlite(sql, table->definition, NULL, NULL);
+    if (status == SDB_OK) status = sdb_sql_exec_sqlite(sql, bytebuf_text(&script), NULL, NULL);
     bytebuf_done(&script);
     decoder.each = NULL;
     removed = sdb_sql_define(sql, &decoder);

@@ -19,6 +19,7 @@ static const struct {
     {"bail", NULL, ".bail on", "stop after an error (the default for scripts)"},
     {"echo", NULL, ".echo on", "print commands before running them"},
     {"guard", NULL, ".guard on", "guard csv and tabs cells that look like formulas"},
+    {"dialect", "NAME", "PRAGMA dialect =", "store the SQL dialect: sqlite or standard"},
     {"ascii", NULL, ".mode ascii", NULL},
     {"box", NULL, ".mode box", NULL},
     {"column", NULL, ".mode column", NULL},

@@ -62,7 +62,7 @@ static sdb_status find_tables(struct feed_reader *reader)
     sdb_sql *sql;
 
     TRY(sdb_sql_open(reader->db, NULL, &sql));
-    status = sdb_stmt_prepare(sql, text, sizeof text - 1, &query, NULL);
+    status = sdb_stmt_prepare_sqlite(sql, text, sizeof text - 1, &query, NULL);
     for (size_t i = 0; status == SDB_OK && i < reader->table_count; i++)
         status = find_table(query, &reader->tables[i]);
     sdb_stmt_free(query);

@@ -273,7 +273,7 @@ static sdb_status drop_measurement(struct iql_query *q, const struct iql_measure
     sdb__metrics_write_name(&sql, m->table);
     sdb__write_terminated(&sql, "", 0);
     if (sql.failed) return SDB_NOMEM;
-    return sdb_sql_exec(q->job->connection->sql, (const char *)sql.buffer.data, NULL, NULL);
+    return sdb_sql_exec_sqlite(q->job->connection->sql, (const char *)sql.buffer.data, NULL, NULL);
 }
 
 static sdb_status run_on_measurement(struct iql_query *q, struct iql_measurement *m)

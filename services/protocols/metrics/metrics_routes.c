@@ -26,8 +26,9 @@ void sdb__metrics_write_name(struct text_writer *sql, const char *name)
 sdb_status sdb__metrics_prepare(struct api_job *job, const struct text_writer *sql, sdb_stmt **out)
 {
     if (sql->failed) return SDB_NOMEM;
-    return sdb_stmt_prepare(job->connection->sql, (const char *)sql->buffer.data, sql->buffer.size,
-                            out, NULL);
+    return sdb_stmt_prepare_sqlite(job->connection->sql, (const char *)sql->buffer.data,
+                                   sql->buffer.size,
+                                   out, NULL);
 }
 
 sdb_status sdb__metrics_bind_time(sdb_stmt *stmt, unsigned number, int64_t time)

@@ -63,7 +63,7 @@ sdb_status sdb__link_sql(sdb_sql *sql, const char *text, const struct link_param
     sdb_stmt *stmt;
     sdb_status status;
 
-    TRY(sdb_stmt_prepare(sql, text, SDB_SQL_WHOLE, &stmt, NULL));
+    TRY(sdb_stmt_prepare_sqlite(sql, text, SDB_SQL_WHOLE, &stmt, NULL));
     status = run_statement(stmt, params, on_row, context);
     sdb_stmt_free(stmt);
     return status;
@@ -101,7 +101,7 @@ sdb_status sdb__link_schema_ensure(sdb_sql *sql)
     const sdb_status status = sdb__link_schema_check(sql);
 
     if (status != SDB_NOTFOUND) return status;
-    TRY(sdb_sql_exec(sql, schema, NULL, NULL));
+    TRY(sdb_sql_exec_sqlite(sql, schema, NULL, NULL));
     return execute(sql, "INSERT INTO short_link_state VALUES (?, 0)",
                    PARAMS(PARAM_INT(SCHEMA_VERSION)));
 }
@@ -111,7 +111,8 @@ sdb_status sdb__link_look_up(sdb_sql *sql, sdb_stmt **stmt, const char *code, li
 {
     static const char query[] = "SELECT id, url, status, expires_ms FROM short_links "
                                 "WHERE code = ? AND (SELECT version FROM short_link_state) = ?";
-    sdb_status status = *stmt ? SDB_OK : sdb_stmt_prepare(sql, query, SDB_SQL_WHOLE, stmt, NULL);
+    sdb_status status = *stmt ? SDB_OK : sdb_stmt_prepare_sqlite(sql, query, SDB_SQL_WHOLE, stmt,
+                                                                 NULL);
 
     if (status == SDB_OK) {
         status = run_statement(*stmt, PARAMS(PARAM_TEXT(code), PARAM_INT(SCHEMA_VERSION)), on_row,
@@ -214,7 +215,8 @@ static sdb_status run_step(struct batch_writer *writer, enum row_step step,
 {
     sdb_stmt **stmt = &writer->statements[step];
 
-    if (!*stmt) TRY(sdb_stmt_prepare(writer->sql, row_statements[step], SDB_SQL_WHOLE, stmt, NULL));
+    if (!*stmt) TRY(sdb_stmt_prepare_sqlite(writer->sql, row_statements[step], SDB_SQL_WHOLE, stmt,
+                                            NULL));
     return run_statement(*stmt, params, out_number ? sdb__link_read_int : NULL, out_number);
 }
 
@@ -276,7 +278,7 @@ static sdb_status prepare_countries(sdb_sql *sql, const char *batch)
 {
     const sdb_status status = strstr(batch, "\"]") ? sdb__link_find_countries(sql) : SDB_OK;
 
-    return status == SDB_NOTFOUND ? sdb_sql_exec(sql, countries_schema, NULL, NULL) : status;
+    return status == SDB_NOTFOUND ? sdb_sql_exec_sqlite(sql, countries_schema, NULL, NULL) : status;
 }
 
 sdb_status sdb__link_add_clicks(sdb_sql *sql, const char *batch)

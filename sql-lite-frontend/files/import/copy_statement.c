@@ -14,6 +14,7 @@
 #include "sql-lite-frontend/files/import/file_source.h"
 #include "sql-lite-frontend/files/import/output_file.h"
 #include "sql-lite-frontend/files/import/table_load.h"
+#include "sql-lite-frontend/parse/dialect.h"
 
 struct copy_job {
     sdb_stmt *stmt;
@@ -148,9 +149,12 @@ static sdb_status prepare_copied_query(struct copy_job *job, sdb_stmt **out_quer
 
     if (job->copy->table) {
         add_table_query(&text, job);
-        TRY(sdb__text_keep(&text, &job->stmt->texts, &query));
+    } else {
+        sdb__text_add(&text, dialect_comment(job->stmt->parse.is_standard));
+        sdb__text_add(&text, query);
     }
-    TRY(sdb_stmt_prepare(job->stmt->sql, query, SDB_SQL_WHOLE, out_query, NULL));
+    TRY(sdb__text_keep(&text, &job->stmt->texts, &query));
+    TRY(sdb_stmt_prepare_sqlite(job->stmt->sql, query, SDB_SQL_WHOLE, out_query, NULL));
     assert(sdb_stmt_params(*out_query) <= sdb_stmt_params(job->stmt));
     for (unsigned i = 0; i < sdb_stmt_params(*out_query); i++)
         TRY(sdb__stmt_copy_binding(job->stmt, *out_query, i + 1));

@@ -17,6 +17,7 @@
 #include "sql-lite-frontend/files/import/file_rows.h"
 #include "sql-lite-frontend/files/import/table_load.h"
 #include "sql-lite-frontend/method/instance.h"
+#include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/schema/strict.h"
 #include "sql-lite-frontend/schema/vector_column.h"
 
@@ -37,8 +38,9 @@ static sdb_status prepare(struct table_load *load, struct sql_text *text, sdb_st
     sdb_status status = text->status;
 
     if (status == SDB_OK)
-        status = sdb_stmt_prepare(load->sql, (const char *)text->buffer.data, text->buffer.size,
-                                  out, NULL);
+        status = sdb_stmt_prepare_sqlite(load->sql, (const char *)text->buffer.data,
+                                         text->buffer.size,
+                                         out, NULL);
     sdb__buffer_done(text->allocator, &text->buffer);
     return status;
 }
@@ -214,6 +216,7 @@ static sdb_status create_table(struct table_load *load)
 {
     struct sql_text text = new_text(load, "CREATE TABLE ");
 
+    sdb__text_add(&text, dialect_comment(load->sql->is_standard));
     sdb__text_word(&text, load->table);
     for (unsigned i = 0; i < load->count; i++) {
         sdb__text_add(&text, i ? ", " : "(");

@@ -93,7 +93,7 @@ static sdb_status create_table(sdb_sql *sql, struct feeder *f, const char *table
     sdb__text_add(&text,
                   flags & SDB_ARROW_CREATE_COLUMN ? ") STRICT, ENGINE = COLUMN" : ") STRICT");
     TRY(sdb__text_keep(&text, &f->arena, &statement));
-    return sdb_sql_exec(sql, statement, NULL, NULL);
+    return sdb_sql_exec_sqlite(sql, statement, NULL, NULL);
 }
 
 static sdb_status create_and_insert(sdb_sql *sql, const struct bulk_insert *insert, unsigned flags,

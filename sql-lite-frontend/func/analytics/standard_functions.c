@@ -3,9 +3,11 @@
 #include "sql-lite-frontend/func/analytics/standard_functions.h"
 
 #include <math.h>
+#include <stdio.h>
 
 #include "engine/base/clock.h"
 #include "sql-lite-frontend/func/analytics/analytics.h"
+#include "sql-lite-frontend/schema/standard_table.h"
 #include "sql-lite-frontend/types/typing.h"
 
 static const struct function *sqlite_function(const char *name, unsigned count)
@@ -39,7 +41,7 @@ static sdb_status round_integer(int64_t x, int64_t places, struct value *out)
     x -= rest;
     if (2 * (rest < 0 ? -rest : rest) >= unit &&
         __builtin_add_overflow(x, rest < 0 ? -unit : unit, &x))
-        return FAIL(SDB_INVALID, "integer overflow");
+        return FAIL(SDB_LIMIT, "integer overflow");
     *out = value_int(x);
     return SDB_OK;
 }
@@ -98,7 +100,7 @@ static sdb_status f_divide(SCALAR_PARAMS)
     if (b == 0) return SDB_OK;
     *out = value_real(a / b);
     if (args[0]->type != VALUE_INT || args[1]->type != VALUE_INT) return SDB_OK;
-    if (args[0]->i == INT64_MIN && args[1]->i == -1) return FAIL(SDB_INVALID, "integer overflow");
+    if (args[0]->i == INT64_MIN && args[1]->i == -1) return FAIL(SDB_LIMIT, "integer overflow");
     *out = value_int(args[0]->i / args[1]->i);
     return SDB_OK;
 }
@@ -106,6 +108,33 @@ static sdb_status f_divide(SCALAR_PARAMS)
 static sdb_status f_random_fraction(SCALAR_PARAMS)
 {
     *out = value_real((double)(random_next(call->run->random) >> 11) * 0x1p-53);
+    return SDB_OK;
+}
+
+/* Defines f_NAME, a function of one real `x`. */
+#define OF_REAL(name, result)                                                                      \
+    static sdb_status f_##name(SCALAR_PARAMS)                                                      \
+    {                                                                                              \
+        double x;                                                                                  \
+                                                                                                   \
+        if (args_have_null(args, count)) return SDB_OK;                                            \
+        TRY(sdb__arg_real(call, args[0], &x));                                                     \
+        *out = (result);                                                                           \
+        return SDB_OK;                                                                             \
+    }
+
+OF_REAL(cbrt, value_real(cbrt(x)))
+OF_REAL(isfinite, value_int(isfinite(x) != 0))
+OF_REAL(isinf, value_int(isinf(x) != 0))
+
+static sdb_status f_xor(SCALAR_PARAMS)
+{
+    int64_t a, b;
+
+    if (args_have_null(args, count)) return SDB_OK;
+    TRY(sdb__arg_integer(call, args[0], &a));
+    TRY(sdb__arg_integer(call, args[1], &b));
+    *out = value_int(a ^ b);
     return SDB_OK;
 }
 
@@ -117,23 +146,155 @@ static sdb_status f_change_case(SCALAR_PARAMS)
     return sdb__text_case_beyond_ascii(call, *call->function->name == 'u', out);
 }
 
+static sdb_status f_standard_hex(SCALAR_PARAMS)
+{
+    char digits[NUMERAL_MOST];
+    struct grown text = {0};
+
+    if (args_have_null(args, count)) return SDB_OK;
+    if (args[0]->type != VALUE_INT) return call_sqlite(call, args, count, out);
+    (void)snprintf(digits, sizeof digits, "%llX", (unsigned long long)args[0]->i);
+    TRY(sdb__grown_add(call, &text, digits, strlen(digits)));
+    *out = grown_as_text(&text);
+    return SDB_OK;
+}
+
+/* SQLite's printf() would stop at a conversion that it does not know. */
+static sdb_status f_standard_printf(SCALAR_PARAMS)
+{
+    struct value format;
+
+    if (args_have_null(args, count)) return SDB_OK;
+    TRY(sdb__args_texts(call, args, 1, &format));
+    for (uint32_t i = 0; i < format.size; i++) {
+        if (format.data[i] != '%') continue;
+        while (++i < format.size && strchr("-+ #,.*l0123456789", format.data[i])) {}
+        if (i == format.size || !strchr("%diuxXofeEgGs", format.data[i]))
+            return FAIL_CALL(call, "'%.*s' has an unsupported conversion", TEXT_SHOWN(format));
+    }
+    return call_sqlite(call, args, count, out);
+}
+
+static sdb_status f_format_braces(SCALAR_PARAMS)
+{
+    struct value format, piece;
+    struct grown text = {0};
+    unsigned next = 1;
+
+    if (args_have_null(args, count)) return SDB_OK;
+    TRY(sdb__args_texts(call, args, 1, &format));
+    for (uint32_t i = 0; i < format.size; i++) {
+        const uint8_t c = format.data[i], after = i + 1 < format.size ? format.data[i + 1] : 0;
+        const bool is_brace = c == '{' || c == '}';
+
+        piece = value_text(&format.data[i], 1);
+        if (c == '{' && after == '}' && next < count)
+            TRY(sdb__args_texts(call, &args[next++], 1, &piece));
+        else if (is_brace && after != c)
+            return FAIL_CALL(call, "%s", "only {} is supported, once for each argument");
+        TRY(sdb__grown_add(call, &text, piece.data, piece.size));
+        i += is_brace;
+    }
+    if (next < count) return FAIL_CALL(call, "%s", "an argument has no {}; for %s, use printf()");
+    *out = grown_as_text(&text);
+    return SDB_OK;
+}
+
+static void bind_as_texts(struct parse *p, struct expr *x)
+{
+    for (struct item *i = x->list.first; i; i = i->next)
+        sdb__expr_coerce(p, &i->expr, strict_of(STRICT_TEXT));
+}
+
+/* The edit distance in bytes, from one row of the usual table at a time. */
+static sdb_status f_levenshtein(SCALAR_PARAMS)
+{
+    struct value texts[2];
+    uint32_t *row;
+
+    if (args_have_null(args, count)) return SDB_OK;
+    TRY(sdb__args_texts(call, args, 2, texts));
+    TRY(sdb__state_array(call, (size_t)texts[1].size + 1, sizeof *row, (void **)&row));
+    for (uint32_t j = 0; j <= texts[1].size; j++) row[j] = j;
+    for (uint32_t i = 0; i < texts[0].size; i++) {
+        uint32_t diagonal = row[0]++;
+
+        TRY(sdb__call_poll(call));
+        for (uint32_t j = 0; j < texts[1].size; j++) {
+            const uint32_t replaced = diagonal + (texts[0].data[i] != texts[1].data[j]);
+            const uint32_t shifted = 1 + (row[j] < row[j + 1] ? row[j] : row[j + 1]);
+
+            diagonal = row[j + 1];
+            row[j + 1] = replaced < shifted ? replaced : shifted;
+        }
+    }
+    *out = value_int(row[texts[1].size]);
+    return SDB_OK;
+}
+
+/* ---- types -------------------------------------------------------------------------------- */
+
+/* (value [, the name of its static type]) */
+static sdb_status f_standard_typeof(SCALAR_PARAMS)
+{
+    static const char *const names[] = {"\"NULL\"", "INTEGER", "DOUBLE", "VARCHAR", "BLOB"};
+
+    *out = count > 1 ? *args[1] : value_text(names[args[0]->type], strlen(names[args[0]->type]));
+    return SDB_OK;
+}
+
+static void bind_typeof(struct parse *p, struct expr *x)
+{
+    char *buffer = sdb__parse_array(p, STRICT_NAME_MAX, 1);
+    const struct strict type = sdb__expr_type(x->list.first->expr);
+    const char *name = type.type == STRICT_BLOB ? "BLOB"
+                       : buffer                 ? sdb__standard_name(type, NULL, buffer) : NULL;
+
+    if (name)
+        x->list = sdb__parse_add(p, x->list, sdb__expr_constant(p, value_text(name, strlen(name))),
+                                 (struct token){0});
+}
+
 /* ---- the list ----------------------------------------------------------------------------- */
 
 static const struct function standard_functions[] = {
     {PURE_SCALAR("acos", 1, 1, f_checked_math, STRICT_REAL)},
     {PURE_SCALAR("asin", 1, 1, f_checked_math, STRICT_REAL)},
+    {PURE_SCALAR("cbrt", 1, 1, f_cbrt, STRICT_REAL)},
     {PURE_SCALAR("divide", 2, 2, f_divide, 0), .bind = bind_divide},
+    {PURE_SCALAR("format", 1, ARGS_MOST, f_format_braces, STRICT_TEXT), .bind = bind_as_texts},
+    {PURE_SCALAR("hex", 1, 1, f_standard_hex, STRICT_TEXT)},
+    {PURE_SCALAR("isfinite", 1, 1, f_isfinite, STRICT_BOOLEAN)},
+    {PURE_SCALAR("isinf", 1, 1, f_isinf, STRICT_BOOLEAN)},
+    {PURE_SCALAR("levenshtein", 2, 2, f_levenshtein, STRICT_INTEGER)},
     {PURE_SCALAR("ln", 1, 1, f_checked_math, STRICT_REAL)},
     {PURE_SCALAR("log", 1, 2, f_checked_math, STRICT_REAL)},
     {PURE_SCALAR("log10", 1, 1, f_checked_math, STRICT_REAL)},
     {PURE_SCALAR("log2", 1, 1, f_checked_math, STRICT_REAL)},
     {PURE_SCALAR("lower", 1, 1, f_change_case, STRICT_TEXT)},
+    {PURE_SCALAR("printf", 1, ARGS_MOST, f_standard_printf, STRICT_TEXT)},
     {.name = "random", 0, 0, IMPURE, f_random_fraction, .returns = STRICT_REAL},
     {PURE_SCALAR("round", 1, 2, f_standard_round, 0), .bind = bind_round},
     {PURE_SCALAR("sqrt", 1, 1, f_checked_math, STRICT_REAL)},
+    {PURE_SCALAR("typeof", 1, 1, f_standard_typeof, STRICT_TEXT), .bind = bind_typeof},
     {PURE_SCALAR("upper", 1, 1, f_change_case, STRICT_TEXT)},
+    {PURE_SCALAR("xor", 2, 2, f_xor, STRICT_INTEGER)},
     {.name = NULL},
 };
+
+const char *sdb__standard_synonym(const char *name, unsigned count)
+{
+    static const char *const synonyms[][2] = {
+        {"arbitrary", "first"}, {"argmax", "arg_max"}, {"argmin", "arg_min"},
+        {"countif", "count_if"}, {"gen_random_uuid", "uuid"}, {"lcase", "lower"},
+        {"listagg", "group_concat"}, {"mean", "avg"}, {"prefix", "starts_with"},
+        {"suffix", "ends_with"}, {"to_hex", "hex"}, {"ucase", "upper"}, {"uuidv4", "uuid"},
+        {"uuidv7", "uuid7"}};
+
+    for (size_t i = 0; i < sizeof synonyms / sizeof *synonyms; i++)
+        if (sdb__name_compare(name, synonyms[i][0]) == 0) return synonyms[i][1];
+    return count == 1 && sdb__name_compare(name, "string_agg") == 0 ? "group_concat" : name;
+}
 
 const struct function *sdb__standard_function(const char *name, unsigned count)
 {

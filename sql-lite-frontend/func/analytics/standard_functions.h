@@ -5,6 +5,8 @@
 
 #include "sql-lite-frontend/expr/function.h"
 
+/* The usual name of a function that has several. */
+const char *sdb__standard_synonym(const char *name, unsigned count);
 /* NULL: the name means what it does in SQLite's dialect. */
 const struct function *sdb__standard_function(const char *name, unsigned count);
 bool sdb__function_is_standard(const struct function *function);

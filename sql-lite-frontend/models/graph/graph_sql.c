@@ -78,7 +78,8 @@ static sdb_status create_graph(struct sdb_sql *sql, const char *name)
     sdb__text_add(&text, " USING graph");
     sdb__text_add_bytes(&text, "", 1);
     status = text.status;
-    if (status == SDB_OK) status = sdb_sql_exec(sql, (const char *)text.buffer.data, NULL, NULL);
+    if (status == SDB_OK) status = sdb_sql_exec_sqlite(sql, (const char *)text.buffer.data, NULL,
+                                                       NULL);
     sdb__buffer_done(sql->allocator, &text.buffer);
     return status;
 }

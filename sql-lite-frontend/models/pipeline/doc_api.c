@@ -61,7 +61,8 @@ static sdb_status prepare_with_name(struct sdb_sql *sql, const char *head, const
     sdb__text_name(&t, name);
     sdb__text_add(&t, tail);
     if (t.status == SDB_OK)
-        t.status = sdb_stmt_prepare(sql, (const char *)t.buffer.data, t.buffer.size, out, NULL);
+        t.status = sdb_stmt_prepare_sqlite(sql, (const char *)t.buffer.data, t.buffer.size, out,
+                                           NULL);
     sdb__buffer_done(sql->allocator, &t.buffer);
     return t.status;
 }
@@ -349,7 +350,7 @@ static sdb_status compile_definitions(sdb_doc_cursor *cursor, const char *query,
     const char *name = cursor->collection->name;
 
     (void)options;
-    TRY(sdb_stmt_prepare(cursor->query.sql, query, SDB_SQL_WHOLE, &cursor->indexes, NULL));
+    TRY(sdb_stmt_prepare_sqlite(cursor->query.sql, query, SDB_SQL_WHOLE, &cursor->indexes, NULL));
     return sdb_stmt_bind_text(cursor->indexes, 1, name, strlen(name));
 }
 

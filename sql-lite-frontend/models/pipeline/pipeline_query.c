@@ -475,7 +475,7 @@ static sdb_status prepare(struct pipeline_query *q, const char *head, const char
         sdb_stmt_free(q->stmt);
         q->stmt = NULL;
         TRY(q->caller ? sdb__nested_text(q->sql, text, q->text.size, &q->stmt)
-                      : sdb_stmt_prepare(q->sql, text, q->text.size, &q->stmt, NULL));
+                      : sdb_stmt_prepare_sqlite(q->sql, text, q->text.size, &q->stmt, NULL));
     }
     for (unsigned i = 0; i < q->parameters.size / sizeof(struct value); i++) {
         struct value v;

@@ -119,7 +119,7 @@ static sdb_status execute(struct measurement *m, struct sql_text *text)
     const char *statement;
 
     TRY(sdb__text_keep(text, &m->texts, &statement));
-    return sdb_sql_exec(m->import->sql, statement, NULL, NULL);
+    return sdb_sql_exec_sqlite(m->import->sql, statement, NULL, NULL);
 }
 
 static void write_column(struct measurement *m, struct sql_text *text, const struct line_item *item)
@@ -162,7 +162,7 @@ static sdb_status find_table(struct measurement *m, struct table **out)
     sdb__text_add(&text, "SELECT 1 FROM ");
     sdb__text_name(&text, m->name);
     TRY(sdb__text_keep(&text, &m->texts, &query));
-    status = sdb_stmt_prepare(sql, query, SDB_SQL_WHOLE, &stmt, NULL);
+    status = sdb_stmt_prepare_sqlite(sql, query, SDB_SQL_WHOLE, &stmt, NULL);
     sdb_stmt_free(stmt);
     if (status == SDB_NOMEM || !sql->schema) return status;
     return sdb__schema_use(sql->schema, DATABASE_ANY, m->name, out);
@@ -441,8 +441,8 @@ static sdb_status prepare(const struct measurement *m, struct sql_text *text, sd
     sdb_status status = text->status;
 
     if (status == SDB_OK)
-        status = sdb_stmt_prepare(m->import->sql, (const char *)text->buffer.data,
-                                  text->buffer.size, out, NULL);
+        status = sdb_stmt_prepare_sqlite(m->import->sql, (const char *)text->buffer.data,
+                                         text->buffer.size, out, NULL);
     sdb__buffer_done(text->allocator, &text->buffer);
     return status;
 }

@@ -48,6 +48,9 @@ static void define_column(struct parse *p, const struct table *table, struct col
 {
     const uint32_t at = place_of(p);
 
+    if (table->is_standard && column->strict.type == STRICT_DECIMAL)
+        sdb__parse_fail(p, SDB_INVALID, at, "ENGINE = SERIES has no DECIMAL; declare %s as DOUBLE",
+                        column->name);
     column->strict = (struct strict){.type = (uint8_t)stored_type(column)};
     column->affinity = (uint8_t)sdb__strict_affinity(column->strict);
     if (column->strict.type == STRICT_NONE)

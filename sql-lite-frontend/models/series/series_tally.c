@@ -52,7 +52,8 @@ static sdb_status prepare_count(sdb_sql *sql, const char *table, sdb_stmt **out)
     sdb__text_name(&text, table);
     if (text.status == SDB_OK)
         text.status =
-            sdb_stmt_prepare(sql, (const char *)text.buffer.data, text.buffer.size, out, NULL);
+            sdb_stmt_prepare_sqlite(sql, (const char *)text.buffer.data, text.buffer.size, out,
+                                    NULL);
     sdb__buffer_done(text.allocator, &text.buffer);
     return text.status;
 }

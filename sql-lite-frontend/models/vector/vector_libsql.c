@@ -8,6 +8,7 @@
 #include "sql-lite-frontend/api/nested.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/models/vector/vector_model.h"
+#include "sql-lite-frontend/parse/dialect.h"
 
 #define MARKER_FUNCTION "libsql_vector_idx"
 
@@ -85,6 +86,7 @@ sdb_status sdb__vector_adopt_index(struct sdb_stmt *stmt, const struct definitio
         metric = "hamming";
     rest = after_index_keys(stmt->parse.text + d->at, stmt->parse.at);
     sdb__text_add(&t, "CREATE INDEX ");
+    sdb__text_add(&t, dialect_comment(d->is_standard));
     sdb__text_place(&t, schema->names[d->database], d->name);
     sdb__text_add(&t, " ON ");
     sdb__text_word(&t, d->on);

@@ -11,6 +11,7 @@
 #include "sql-lite-frontend/api/nested.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/models/vector/vector_model.h"
+#include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/parse/extended.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 
@@ -105,6 +106,7 @@ sdb_status sdb__pgvector_adopt_index(struct sdb_stmt *stmt, const struct definit
 
     if (!metric) return SDB_END;
     sdb__text_add(&t, d->unique ? "CREATE UNIQUE INDEX " : "CREATE INDEX ");
+    sdb__text_add(&t, dialect_comment(d->is_standard));
     sdb__text_place(&t, stmt->sql->schema->names[d->database], d->name);
     sdb__text_add(&t, " ON ");
     sdb__text_word(&t, d->on);

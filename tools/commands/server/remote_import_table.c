@@ -94,8 +94,8 @@ static sdb_status read_remote_traits(struct table_upload *upload, bool *out_is_s
 
     TRY(ask_about_table(upload, upload->is_scoped
         ? "PRAGMA table_list("
-        : "SELECT *, wr AND (SELECT sql LIKE '%)%engine%series%' AND "
-          "sql NOT LIKE '%)%engine%series%(%duplicates%=%' FROM sqlite_schema s WHERE "
+        : "SELECT *, wr AND (SELECT lower(sql) LIKE '%)%engine%series%' AND "
+          "lower(sql) NOT LIKE '%)%engine%series%(%duplicates%=%' FROM sqlite_schema s WHERE "
           "s.name = pragma_table_list.name AND s.type = 'table') FROM pragma_table_list("));
     TRY(sdb_client_next_row(client));
     type = sdb_client_column(client, TYPE).bytes;

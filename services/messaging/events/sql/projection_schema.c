@@ -230,7 +230,7 @@ sdb_status sdb__generation_create(struct projector *projector, const char *defin
     (void)snprintf(view, sizeof view, "CREATE VIEW %s(position, version, time_ms, stream, type, "
                    "data, metadata, id) AS SELECT 0, 0, 0, '', '', '', '', '' WHERE 0",
                    builder.prefix.text);
-    TRY(sdb_sql_exec(builder.sql, view, NULL, NULL));
+    TRY(sdb_sql_exec_sqlite(builder.sql, view, NULL, NULL));
     for (size_t i = 0; i < builder.count; i++) {
         status = create_trigger(&builder, i);
         if (status != SDB_OK) return sdb__status_add(status, "handler \"%s\"", builder.types[i]);
@@ -247,7 +247,7 @@ sdb_status sdb__generation_prepare(sdb_sql *sql, uint64_t generation, sdb_stmt *
 
     (void)snprintf(text, sizeof text, "INSERT INTO main.%s VALUES (?, ?, ?, ?, ?, ?, ?, ?)",
                    prefix_of(generation).text);
-    return sdb_stmt_prepare(sql, text, SDB_SQL_WHOLE, out_input, NULL);
+    return sdb_stmt_prepare_sqlite(sql, text, SDB_SQL_WHOLE, out_input, NULL);
 }
 
 /* ---- publishing and dropping -------------------------------------------------------------- */
@@ -266,7 +266,7 @@ static sdb_status query_schema(struct projector *projector, const char *query,
     sdb_status status = SDB_OK;
     sdb_stmt *stmt;
 
-    TRY(sdb_stmt_prepare(projector->sql, query, SDB_SQL_WHOLE, &stmt, NULL));
+    TRY(sdb_stmt_prepare_sqlite(projector->sql, query, SDB_SQL_WHOLE, &stmt, NULL));
     for (unsigned i = 0; status == SDB_OK && i < 2 && i < sdb_stmt_params(stmt); i++) {
         const struct name_prefix prefix = prefix_of(generations[i]);
 
@@ -287,7 +287,7 @@ static sdb_status run_generated(struct projector *projector, uint64_t generation
     const char *script;
 
     TRY(query_schema(projector, query, (uint64_t[2]){generation}, &script));
-    return sdb_sql_exec(projector->sql, script, NULL, NULL);
+    return sdb_sql_exec_sqlite(projector->sql, script, NULL, NULL);
 }
 
 sdb_status sdb__generation_check_names(struct projector *projector, uint64_t generation,

@@ -32,7 +32,8 @@ static bool is_plain_column_table(sdb_sql *sql, const char *schema, const char *
         "WHERE tbl_name = ?1 COLLATE NOCASE";
     sdb_stmt *stmt = NULL;
     const bool is_plain = (!schema || strcmp(schema, "main") == 0) &&
-                          sdb_stmt_prepare(sql, query, SDB_SQL_WHOLE, &stmt, NULL) == SDB_OK &&
+                          sdb_stmt_prepare_sqlite(sql, query, SDB_SQL_WHOLE, &stmt,
+                                                  NULL) == SDB_OK &&
                           sdb_stmt_bind_text(stmt, 1, table, strlen(table)) == SDB_OK &&
                           sdb_stmt_step(stmt) == SDB_OK && sdb_stmt_int(stmt, 0);
 

@@ -87,7 +87,7 @@ void column_stat_show(sdb_db *db, struct render *render)
 
     if (sdb_keyspace_open(db, "sql/schema", SDB_KEYSPACE_MUST_EXIST, &schema) != SDB_OK) return;
     if (sdb_sql_open(db, NULL, &sql) != SDB_OK ||
-        sdb_sql_exec(sql, query, show_row, &output) != SDB_OK)
+        sdb_sql_exec_sqlite(sql, query, show_row, &output) != SDB_OK)
         tool_note("sdb: column tables are not shown: %s", sdb_errmsg());
     sdb_sql_close(sql);
 }

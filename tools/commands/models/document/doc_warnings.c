@@ -27,7 +27,7 @@ static bool operands_mention(const struct args *args, const char *text)
 static bool query_has_row(const struct doc_session *s, const char *collection, const char *query)
 {
     sdb_stmt *stmt = NULL;
-    sdb_status status = sdb_stmt_prepare(s->sql, query, SDB_SQL_WHOLE, &stmt, NULL);
+    sdb_status status = sdb_stmt_prepare_sqlite(s->sql, query, SDB_SQL_WHOLE, &stmt, NULL);
 
     if (status == SDB_OK) status = sdb_stmt_bind_text(stmt, 1, collection, strlen(collection));
     if (status == SDB_OK) status = sdb_stmt_step(stmt);

@@ -201,7 +201,7 @@ static int run_query(struct export *x, const char *query,
                      sdb_status (*fn)(struct export *x, sdb_stmt *row))
 {
     sdb_stmt *stmt = NULL;
-    sdb_status status = sdb_stmt_prepare(x->sql, query, SDB_SQL_WHOLE, &stmt, NULL);
+    sdb_status status = sdb_stmt_prepare_sqlite(x->sql, query, SDB_SQL_WHOLE, &stmt, NULL);
     int done = STATUS_DONE;
 
     if (status == SDB_OK) status = sdb_stmt_bind_text(stmt, 1, x->graph, strlen(x->graph));

@@ -282,7 +282,7 @@ static sdb_status find_old_spaces(struct import *im)
     bytebuf_add_text(&query, " WHERE kind = 'index' AND properties ->> 'on' = 'node' AND "
                              "properties ->> 'unique' ORDER BY properties ->> 'key' <> 'id'");
     status = query.failed ? SDB_NOMEM
-                          : sdb_stmt_prepare(im->sql, query.data, query.size, &stmt, NULL);
+                          : sdb_stmt_prepare_sqlite(im->sql, query.data, query.size, &stmt, NULL);
     while (status == SDB_OK && (status = sdb_stmt_step(stmt)) == SDB_OK) {
         const sdb_slice label = sdb_stmt_text(stmt, 0), key = sdb_stmt_text(stmt, 1);
         struct id_space *space;

@@ -171,7 +171,7 @@ static int add_time(struct line_export *e, sdb_sql *sql)
     sdb_stmt_free(e->rows);
     e->rows = NULL;
     status = query.failed ? SDB_NOMEM
-                          : sdb_stmt_prepare(sql, query.data, query.size, &e->rows, NULL);
+                          : sdb_stmt_prepare_sqlite(sql, query.data, query.size, &e->rows, NULL);
     bytebuf_done(&query);
     return status == SDB_OK ? STATUS_DONE : tool_fail_status(e->tool, status);
 }
@@ -179,7 +179,7 @@ static int add_time(struct line_export *e, sdb_sql *sql)
 static int read_roles(struct line_export *e, sdb_sql *sql)
 {
     sdb_stmt *stmt = NULL;
-    sdb_status status = sdb_stmt_prepare(
+    sdb_status status = sdb_stmt_prepare_sqlite(
         sql, "SELECT pk > 0 FROM pragma_table_xinfo(?1) WHERE EXISTS (SELECT 1 FROM sqlite_schema "
              "WHERE name = ?1 COLLATE NOCASE AND type = 'table' AND sql LIKE '%)%ENGINE%SERIES%')",
         SDB_SQL_WHOLE, &stmt, NULL);

@@ -21,7 +21,7 @@ static sdb_status read_would_merge(sdb_sql *sql, const char *schema, const char 
     bytebuf_add_text(&text, ".sqlite_master WHERE name = ? COLLATE NOCASE AND "
                             "sql NOT LIKE '%)%engine%series%(%duplicates%=%'");
     status = text.failed ? SDB_NOMEM
-                         : sdb_stmt_prepare(sql, text.data, text.size, &stmt, NULL);
+                         : sdb_stmt_prepare_sqlite(sql, text.data, text.size, &stmt, NULL);
     if (status == SDB_OK) status = sdb_stmt_bind_text(stmt, 1, table, strlen(table));
     if (status == SDB_OK) status = sdb_stmt_step(stmt);
     if (status == SDB_OK) *out_message = "a row has the same tags and time, or a constraint failed";
@@ -40,7 +40,7 @@ static sdb_status find_merging(sdb_sql *sql, const char *database, const char *t
 
     if (status != SDB_OK || !facts.engine || strcasecmp(facts.engine, "series") != 0)
         return status == SDB_NOTFOUND ? SDB_OK : status;
-    status = sdb_stmt_prepare(
+    status = sdb_stmt_prepare_sqlite(
         sql, "SELECT schema FROM pragma_table_list(?) WHERE schema = "
         "coalesce(?, schema) COLLATE NOCASE ORDER BY schema <> 'temp'", SDB_SQL_WHOLE, &stmt, NULL);
     if (status == SDB_OK) status = sdb_stmt_bind_text(stmt, 1, table, strlen(table));

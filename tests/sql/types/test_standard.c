@@ -1,0 +1,181 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* test_standard.c: PRAGMA dialect = standard. The expected results are DuckDB's. */
+#include "tests/sql/sql_memory.h"
+
+static void open_standard(void)
+{
+    open_memory();
+    DO("PRAGMA dialect = standard");
+}
+
+START_TEST(casts_and_literals_mean_what_they_say)
+{
+    GIVES("SELECT CAST('2024-03-01' AS DATE) + 1, CAST(1.9 AS INTEGER), CAST('true' AS BOOLEAN), "
+          "CAST(5 AS DECIMAL(9, 2)) / 2", "2024-03-02|2|1|2.5");
+    GIVES("SELECT CURRENT_DATE - 7 = today() - 7, (1 = 1) || '', 1 = '1'", "1|true|1");
+    GIVES("SELECT 0.1 + 0.2 = 0.3, 1.50, -1.50 * 2, 1e-1 + 2e-1 = 0.3", "1|1.50|-3.00|0");
+    GIVES("SELECT sum(x) FROM (VALUES (0.1), (0.25), (1)) t(x)", "1.35");
+    GIVES("SELECT TRY_CAST(300 AS TINYINT), 300::SMALLINT, json_array(true, 1.5)",
+          "NULL|300|[true,1.5]");
+    BALKS("SELECT CAST('x' AS INTEGER)", "cannot convert 'x'");
+    BALKS("SELECT (-1)::UINTEGER", "out of range for UINTEGER");
+    BALKS("SELECT \"word\"", "no such column");
+}
+END_TEST
+
+START_TEST(operators_agree_on_rows_and_columns)
+{
+    DO(_i ? "CREATE TABLE t(a BIGINT, b INT, x DOUBLE, s VARCHAR) ENGINE = COLUMN"
+          : "CREATE TABLE t(a BIGINT, b INT, x DOUBLE, s VARCHAR)");
+    DO("INSERT INTO t VALUES (7, 2, 9.5, 'Äb'), (0, 0, NULL, 'ab'), (85, 0, 1.25, 'AB')");
+    GIVES("SELECT a / b, a // b, x % 2, a || b + 1, b ^ 3 FROM t WHERE b <> 0 AND a / b > 3",
+          "3.5|3|1.5|73|8.0");
+    GIVES("SELECT a / b, a % b, round(a, -1), round(x, 1) FROM t WHERE a = 85", "Inf|NULL|90|1.3");
+    GIVES("SELECT lower(s), s LIKE 'a%', s ~ '.b' FROM t ORDER BY x", "ab|0|0;äb|0|1;ab|1|1");
+    GIVES("SELECT a, rank() OVER (ORDER BY x) FROM t ORDER BY x DESC", "7|2;85|1;0|3");
+    BALKS("SELECT a / b FROM t", "division by zero");
+    BALKS("SELECT sum(a * 9223372036854775807) FROM t", "integer overflow");
+    BALKS("SELECT s + 1 FROM t", "not a number");
+    BALKS("SELECT sqrt(-a) FROM t", "outside its domain");
+}
+END_TEST
+
+START_TEST(functions_give_the_results_of_duckdb)
+{
+    GIVES("SELECT format('{} {{}} {}', 1, true), printf('%s', NULL), hex(255), ucase('é'), "
+          "levenshtein('kitten', 'sitting'), xor(6, 3), isinf(1 / 0), random() < 1",
+          "1 {} true|NULL|FF|É|3|5|1|1");
+    GIVES("SELECT typeof(1.50), typeof(NULL::DATE), typeof('a'), FROM (SELECT 1)",
+          "DECIMAL(3,2)|DATE|VARCHAR");
+    GIVES("SELECT hex('a\\x00'::BLOB), x'61ff'::TEXT", "6100|a\\xFF");
+    BALKS("SELECT 'a\\'::BLOB", "backslash");
+    BALKS("SELECT format('%s', 1)", "use printf()");
+    BALKS("SELECT printf('%hd', 1)", "unsupported conversion");
+    BALKS("SELECT 'a' COLLATE NOCASE LIKE 'A'", "does not support COLLATE");
+}
+END_TEST
+
+START_TEST(queries_follow_the_standard)
+{
+    DO("CREATE TABLE t(id INT PRIMARY KEY, g INT, n INT); INSERT INTO t VALUES (1, 1, 6), "
+       "(2, 1, 6), (3, 2, 1)");
+    GIVES("SELECT g, sum(n) AS n FROM t GROUP BY g HAVING n > 9", "1|12");
+    GIVES("SELECT n * 2 AS twice, twice + 1 FROM t GROUP BY id HAVING id = 3", "2|3");
+    GIVES("SELECT 1 UNION SELECT 2 INTERSECT SELECT 3 INTERSECT SELECT 3", "1");
+    GIVES("SELECT 10 UNION SELECT '9' ORDER BY 1", "10;9");
+    GIVES("SELECT (SELECT n FROM t WHERE g = 2)", "1");
+    GIVES("SELECT column_type FROM (DESCRIBE SELECT n, n / 2, 'a' FROM t)",
+          "INTEGER;DOUBLE;VARCHAR");
+    BALKS("SELECT (SELECT n FROM t WHERE g = 1)", "more than one row");
+    BALKS("SELECT n FROM t GROUP BY g", "n must be in GROUP BY");
+    BALKS("SELECT (SELECT t.n), count(*) FROM t", "n must be in GROUP BY");
+    BALKS("SELECT * FROM t POSITIONAL JOIN t u", "POSITIONAL JOIN");
+    BALKS("SELECT * FROM t, t u RIGHT JOIN t v ON false", "cannot follow a comma");
+}
+END_TEST
+
+START_TEST(assignment_converts_or_fails)
+{
+    DO("CREATE TABLE t(n SMALLINT, p NUMERIC(5, 2), s VARCHAR(9), d DATE, b BOOL, j JSON)");
+    GIVES("INSERT INTO t VALUES (2.5, 1.005, true, '2024-1-2 10:00', 'yes', '[]') RETURNING *",
+          "3|1.01|true|2024-01-02|1|[]");
+    GIVES("UPDATE t SET p = p / 3, n = '7' RETURNING n, p", "7|0.34");
+    BALKS("UPDATE t SET n = 40000", "40000 is out of range for SMALLINT");
+    BALKS("UPDATE t SET n = 'x'", "cannot store 'x'");
+    BALKS("UPDATE t SET p = 1000", "cannot store");
+    BALKS("UPDATE t SET j = '['", "cannot store");
+    BALKS("CREATE TABLE u(a MONEY)", "unknown datatype");
+    DO("CREATE TABLE u AS SELECT p, n > 1 AS b, n / 2 AS h FROM t");
+    GIVES("SELECT type FROM pragma_table_info('u')", "DECIMAL(5,2);BOOLEAN;REAL");
+}
+END_TEST
+
+START_TEST(serial_and_identity_columns_count)
+{
+    DO("CREATE TABLE a(id SERIAL PRIMARY KEY, s TEXT); INSERT INTO a(s) VALUES ('x'), ('y');"
+       "DELETE FROM a");
+    GIVES("INSERT INTO a VALUES (DEFAULT, 'z') RETURNING id", "3");
+    DO("CREATE TABLE b(k INTEGER PRIMARY KEY, id INT GENERATED ALWAYS AS IDENTITY (START WITH 10));"
+       "CREATE TABLE c(k INT REFERENCES b)");
+    GIVES("INSERT INTO b(k) VALUES (7), (5) RETURNING *", "7|10;5|11");
+    BALKS("INSERT INTO b VALUES (1, 1)", "takes only DEFAULT");
+    BALKS("INSERT INTO c VALUES (10)", "FOREIGN KEY");
+    GIVES("INSERT INTO c VALUES (7), (5); ALTER TABLE c ADD id BIGSERIAL; FROM c", "7|1;5|2");
+    GIVES("DROP TABLE c; ALTER TABLE b ALTER k TYPE DOUBLE USING k / 2; FROM b ORDER BY id",
+          "3.5|10;2.5|11");
+    BALKS("CREATE TABLE d(a SERIAL, b SERIAL)", "only one");
+    BALKS("CREATE TABLE d(a INT GENERATED ALWAYS AS IDENTITY (INCREMENT BY 2))", "INCREMENT BY 1");
+}
+END_TEST
+
+START_TEST(definitions_keep_their_dialect)
+{
+    DO("CREATE TABLE t(a INT, half DOUBLE AS (a / 2)); CREATE TABLE log(x);"
+       "CREATE VIEW new_view AS SELECT a / 2 AS x FROM t; CREATE INDEX new_index ON t(a / 2);"
+       "CREATE TRIGGER new_trigger AFTER INSERT ON t BEGIN INSERT INTO log VALUES (new.a / 2); END;"
+       "PRAGMA dialect = sqlite;"
+       "CREATE VIEW old_view AS SELECT a / 2 AS x FROM t; CREATE INDEX old_index ON t(a / 2);"
+       "CREATE TRIGGER old_trigger AFTER INSERT ON t BEGIN INSERT INTO log SELECT new.a / 2; END");
+    if (_i) DO("PRAGMA dialect = standard");
+    DO("ALTER TABLE t RENAME a TO n; ALTER TABLE t ALTER n TYPE BIGINT; INSERT INTO t VALUES (7)");
+    GIVES("SELECT half, new_view.x, old_view.x FROM t, new_view, old_view", "3.5|3.5|3");
+    GIVES("SELECT x FROM log ORDER BY x; PRAGMA integrity_check", "3;3.5;ok");
+    GIVES("SELECT count(*) FROM t WHERE n / 2 = 3; SELECT count(*) FROM t WHERE n / 2 = 3.5",
+          _i ? "0;1" : "1;0");
+    GIVES("/* sdb:sqlite */ SELECT 7 / 2; /* sdb:standard */ SELECT 7 / 2", "3;3.5");
+    BALKS("/* sdb:sqlite */ ALTER TABLE t ADD CHECK (n / 2 = 3)", "other dialect");
+}
+END_TEST
+
+START_TEST(the_setting_is_transactional_and_shared)
+{
+    sdb_stmt *follows, *fixed;
+    sdb_sql *other;
+
+    OK(sdb_sql_open(db, NULL, &other));
+    ck_assert_str_eq(sql_rows(other, "PRAGMA dialect; PRAGMA foreign_keys"), "standard;1");
+    OK(sdb_stmt_prepare(other, "SELECT 7 / 2", SDB_SQL_WHOLE, &follows, NULL));
+    OK(sdb_stmt_prepare_sqlite(other, "SELECT 7 / 2", SDB_SQL_WHOLE, &fixed, NULL));
+    ck_assert(sdb_stmt_is_standard(follows) && !sdb_stmt_is_standard(fixed));
+    GIVES("BEGIN; PRAGMA dialect = sqlite; SELECT 7 / 2; ROLLBACK; SELECT 7 / 2", "3;3.5");
+    GIVES("PRAGMA dialect = sqlite; PRAGMA foreign_keys", "0");
+    OK(sdb_stmt_step(follows));
+    ck_assert_int_eq(sdb_stmt_type(follows, 0), SDB_INTEGER);
+    BALKS("PRAGMA dialect = oracle", "sqlite or standard");
+    sdb_stmt_free(follows);
+    sdb_stmt_free(fixed);
+    sdb_sql_close(other);
+}
+END_TEST
+
+START_TEST(dollar_parameters_have_their_number)
+{
+    sdb_stmt *stmt;
+
+    OK(sdb_stmt_prepare(sql, "SELECT $2::int - $1", SDB_SQL_WHOLE, &stmt, NULL));
+    OK(sdb_stmt_bind_int(stmt, 1, 1));
+    OK(sdb_stmt_bind_text(stmt, 2, "10", 2));
+    OK(sdb_stmt_step(stmt));
+    ck_assert_int_eq(sdb_stmt_int(stmt, 0), 9);
+    sdb_stmt_free(stmt);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("standard");
+    TCase *cases = tcase_create("standard");
+
+    tcase_add_checked_fixture(cases, open_standard, close_memory);
+    tcase_add_test(cases, casts_and_literals_mean_what_they_say);
+    tcase_add_loop_test(cases, operators_agree_on_rows_and_columns, 0, 2);
+    tcase_add_test(cases, functions_give_the_results_of_duckdb);
+    tcase_add_test(cases, queries_follow_the_standard);
+    tcase_add_test(cases, assignment_converts_or_fails);
+    tcase_add_test(cases, serial_and_identity_columns_count);
+    tcase_add_loop_test(cases, definitions_keep_their_dialect, 0, 2);
+    tcase_add_test(cases, the_setting_is_transactional_and_shared);
+    tcase_add_test(cases, dollar_parameters_have_their_number);
+    suite_add_tcase(suite, cases);
+    return suite_run(suite);
+}
