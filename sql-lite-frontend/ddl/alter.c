@@ -28,10 +28,14 @@
 static unsigned count_name(struct sdb_stmt *stmt, const char *text, const char *name)
 {
     const char *end = text + strlen(text);
+    const bool has_lists = sdb__dialect_is_standard(text, end, false);
     unsigned count = 0;
 
     for (struct token word; (word = next_word(&text, end)).size;)
-        count += sdb__name_compare(sdb__parse_name(&stmt->parse, word), name) == 0;
+        if (*word.text == '{' || (has_lists && *word.text == '['))
+            text = word.text + 1;
+        else
+            count += sdb__name_compare(sdb__parse_name(&stmt->parse, word), name) == 0;
     return count;
 }
 
@@ -45,12 +49,26 @@ sdb_status sdb__rename_note(struct renaming *r, uint32_t at)
     return SDB_OK;
 }
 
+static bool is_struct_column(const struct table *table, const char *name)
+{
+    const int column = name ? sdb__table_column(table, name) : -1;
+
+    return column >= 0 && table->columns[column].strict.type == STRICT_STRUCT &&
+           sdb__name_compare(name, table->name) != 0;
+}
+
 static bool visit(void *context, struct expr *x)
 {
     struct renaming *r = context;
     const char *name = x->kind == EXPR_NAME ? r->of_table ? x->table : x->name : NULL;
 
     if (x->kind == EXPR_VALUE && x->value.type == VALUE_TEXT && !r->of_table) return true;
+    if (name && !r->of_table && is_struct_column(r->table, x->table)) name = x->table;
+    if (name && is_struct_column(r->table, x->schema)) { /* x->at is that of the first field */
+        if (!r->of_table && sdb__name_compare(x->schema, r->old) == 0)
+            r->status = sdb__rename_refuse("a constraint or index of", r->table->name, r->old);
+        return r->status == SDB_OK;
+    }
     if (!name || sdb__name_compare(name, r->old) != 0) return true;
     r->status = r->is_alone ? FAIL(SDB_INVALID, "a CHECK constraint or index refers to %s.%s; set "
                                    "PRAGMA legacy_alter_table = OFF to rename that reference",
@@ -118,8 +136,11 @@ sdb_status sdb__rename_write(struct renaming *r, const char *text, const char **
 
         if (i && r->places[i] == r->places[i - 1]) continue;
         for (more = at; !r->of_table && is_word(next_word(&more, end), "."); more = at) {
+            const struct token next = next_word(&more, end);
+
             at = more;
-            word = next_word(&at, end);
+            if (sdb__name_compare(sdb__parse_name(&r->stmt->parse, next), r->old) == 0)
+                word = next; /* a field of the column may follow */
         }
         sdb__text_add_bytes(&to, from, (size_t)(word.text - from));
         if (r->of_table || r->quoted || strchr("\"'`[", *word.text))
@@ -130,6 +151,7 @@ sdb_status sdb__rename_write(struct renaming *r, const char *text, const char **
         if (*from == '"') sdb__text_add(&to, " "); /* two quotes would be one, within the name */
     }
     sdb__text_add_bytes(&to, from, (size_t)(end - from));
+    if (to.status == SDB_OK) to.status = r->stmt->parse.status;
     r->count = 0;
     return sdb__text_keep(&to, &r->stmt->arena, out);
 }

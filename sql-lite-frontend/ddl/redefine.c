@@ -192,7 +192,7 @@ static const char *column_differs(const struct shape *old, const struct shape *n
 
     if (sdb__name_compare(a->name, b->name) != 0) return "name or position";
     if ((a->affinity != b->affinity && (!new->converts_rows || a->is_key)) ||
-        stored_type_of(a) != stored_type_of(b) ||
+        stored_type_of(a) != stored_type_of(b) || a->strict.nested != b->strict.nested ||
         a->strict.precision != b->strict.precision || a->strict.places != b->strict.places)
         return "type";
     if (sdb__name_compare(column_collation(a), column_collation(b)) != 0) return "collation";

@@ -11,6 +11,7 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/exprs.h"
+#include "sql-lite-frontend/schema/nested_type.h"
 #include "sql-lite-frontend/schema/schema.h"
 #include "sql-lite-frontend/schema/standard_table.h"
 #include "sql-lite-frontend/schema/vector_column.h"
@@ -190,8 +191,10 @@ static void add_columns(struct parse *p, struct table *table, const struct defin
         column->type = c->type;
         column->is_unchecked = d->is_unchecked;
         column->affinity = (uint8_t)sdb__affinity_of(c->type);
-        if (table->is_standard ? !sdb__standard_column_define(column)
-                               : table->strict || (table->is_typed && names_own_type(c->type)))
+        if (!((table->strict || !c->has_quoted_type) &&
+              sdb__nested_column_define(p, column, table->strict)) &&
+            (table->is_standard ? !sdb__standard_column_define(column)
+                                : table->strict || (table->is_typed && names_own_type(c->type))))
             take_type(p, table->name, c, column);
         for (const struct constraint *k = c->constraints.first; k; k = k->next)
             constrain_column(p, table, column, k);

@@ -69,7 +69,7 @@ class Plans {
     }
     plan.returnsRows = reply.number() > 0;
     plan.isReadonly = reply.number() !== 0;
-    plan.parameters = new Parameters(reply.strings());
+    plan.parameters = new Parameters(reply.strings(), reply.number() !== 0);
   }
 
   /** A plan that was used since its last turn gets a second chance. */

@@ -14,7 +14,7 @@
 #include "engine/formats/parquet/parquet_convert.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/batch/vector_source.h"
-#include "sql-lite-frontend/files/parquet/arrow_field.h"
+#include "sql-lite-frontend/files/parquet/file_nested_type.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 
@@ -254,7 +254,8 @@ static sdb_status fail_stream(struct ArrowArrayStream *stream)
     return FAIL(SDB_INVALID, "the Arrow stream failed: %s", message ? message : "no message");
 }
 
-static sdb_status read_schema(struct data_frame *frame, struct ArrowArrayStream *stream)
+static sdb_status read_schema(struct data_frame *frame, struct ArrowArrayStream *stream,
+                              bool has_nested_types)
 {
     struct sql_text text = {.allocator = &sdb__mem_default};
     struct ArrowSchema schema = {0};
@@ -266,13 +267,16 @@ static sdb_status read_schema(struct data_frame *frame, struct ArrowArrayStream 
     if (frame->root.layout != LAYOUT_STRUCT || !frame->root.child_count)
         return FAIL(SDB_INVALID, "a data frame must be a table with at least one column");
     for (unsigned i = 0; i < frame->root.child_count; i++) {
+        struct strict *nested = &frame->root.children[i].nested;
         char type[PARQUET_TYPE_NAME_SIZE];
 
+        if (has_nested_types && text.status == SDB_OK)
+            text.status = sdb__arrow_nested_type(&frame->arena, &frame->root.children[i], nested);
         sdb__parquet_type_name(sdb__arrow_field_type(&frame->root.children[i]), type);
         sdb__text_add(&text, i ? ", " : "CREATE TABLE x(");
         sdb__text_name(&text, frame->root.children[i].name);
         sdb__text_add(&text, " ");
-        sdb__text_add(&text, type);
+        sdb__text_add(&text, nested->type ? sdb__strict_base_name(*nested) : type);
     }
     sdb__text_add(&text, ") STRICT");
     return sdb__text_keep(&text, &frame->arena, &frame->declaration);
@@ -319,7 +323,7 @@ sdb_status frame_table_register(sdb_sql *sql, const char *name, struct ArrowArra
         .is_eponymous_only = true, .vectors = &frame_vectors, .open = open_table,
         .close = close_table, .estimate = estimate_rows, .plan = plan_scan, .start = start_cursor,
         .next = next_rows, .close_cursor = close_reader};
-    status = frame->method.name ? read_schema(frame, stream) : SDB_NOMEM;
+    status = frame->method.name ? read_schema(frame, stream, sql->is_standard) : SDB_NOMEM;
     while (status == SDB_OK) status = add_batch(frame, stream);
     if (status != SDB_END) {
         release_frame(&frame->method);

@@ -1,0 +1,53 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Lists and structs as parameters, as results, and through Arrow and Parquet."""
+
+import importlib.util
+import os
+import unittest
+from datetime import date
+from decimal import Decimal
+
+import sdb
+from support import DatabaseTest
+
+ROWS = [
+    ([[2**62, None], [], None], {"a b": [date(2024, 2, 29)], "d": Decimal("1.50"), "z": b"\0\\x"}),
+    ([], {"a b": None, "d": None, "z": None}),
+    (None, None),
+]
+
+
+class NestedTest(DatabaseTest):
+    def setUp(self) -> None:
+        super().setUp()
+        self.db.execute("PRAGMA dialect = standard")
+        self.db.execute('CREATE TABLE t(l INT[][], s STRUCT("a b" DATE[], d DECIMAL(5,2), z BLOB))')
+        self.db.executemany("INSERT INTO t VALUES (?, ?)", ROWS)
+
+    def test_values_keep_their_types(self) -> None:
+        self.assertEqual(self.db.execute("FROM t").fetchall(), ROWS)
+        for value in [1, None], [0.1, float("inf")], ['"é'], [True], [[date(2024, 1, 1)]], []:
+            self.assertEqual(repr(self.value("SELECT ?", value)), repr(value))
+        self.assertEqual(self.value("SELECT row(1, 'x')"), (1, "x"))
+        self.assertEqual(self.value("SELECT sum(x) FROM unnest(?) u(x)", (1, 2)), 3)
+        self.assertEqual(self.value("SELECT count(*) FROM t WHERE s = ?", ROWS[0][1]), 1)
+
+    def test_bad_parameters_are_refused(self) -> None:
+        cycle: list[object] = []
+        cycle.append(cycle)
+        self.assertRaises(sdb.DataError, self.value, "SELECT ?", cycle)
+        self.assertRaises(sdb.ProgrammingError, self.value, "SELECT ?", {1: 2})
+        self.assertRaises(sdb.ProgrammingError, self.value, "/* sdb:sqlite */ SELECT ?", [1])
+
+    @unittest.skipUnless(importlib.util.find_spec("pyarrow"), "needs pyarrow")
+    def test_arrow_and_parquet_have_nested_columns(self) -> None:
+        table = importlib.import_module("pyarrow").table(self.db.execute("FROM t"))
+        table.validate(full=True)
+        self.assertEqual([tuple(row.values()) for row in table.to_pylist()], ROWS)
+        self.db.register("frame", table)
+        self.assertEqual(self.db.execute("FROM frame").fetchall(), ROWS)
+        self.db.commit()
+        path = os.path.join(self.folder, "t.parquet")
+        self.connect(file_access=True).execute(f"COPY t TO '{path}'")
+        written = importlib.import_module("pyarrow.parquet").read_table(path)
+        self.assertEqual(written.to_pylist(), table.to_pylist())
