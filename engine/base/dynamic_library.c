@@ -6,6 +6,35 @@
 #include <stdio.h>
 #include <string.h>
 
+/* Debian 12's packages, by the start of the soname. GEOS, PROJ and Lua's modules name their own. */
+static const struct {
+    const char *prefix, *package;
+} library_packages[] = {
+    {"libbrotli", "libbrotli1"},        {"libcrypto.", "libssl3"},
+    {"libcurl.", "libcurl4"},           {"libexpat.", "libexpat1"},
+    {"libgumbo.", "libgumbo1"},         {"libidn2.", "libidn2-0"},
+    {"libisal.", "libisal2"},           {"libmaxminddb.", "libmaxminddb0"},
+    {"libnghttp2.", "libnghttp2-14"},   {"libpng16.", "libpng16-16"},
+    {"librados.", "librados2"},         {"libsnappy.", "libsnappy1v5"},
+    {"libsodium.so.23", "libsodium23"}, {"libsodium.so.26", "libsodium26"},
+    {"libturbojpeg.", "libturbojpeg0"}, {"libzip.", "libzip4"},
+};
+
+static void describe_missing_library(const char *soname, const char *reason,
+                                     struct library_problem *out)
+{
+    for (size_t i = 0; i < sizeof library_packages / sizeof *library_packages; i++) {
+        const char *prefix = library_packages[i].prefix;
+
+        if (strncmp(soname, prefix, strlen(prefix)) != 0) continue;
+        (void)snprintf(out->text, sizeof out->text,
+                       "cannot load %s: install the package %s on Debian, or its equivalent (%s)",
+                       soname, library_packages[i].package, reason);
+        return;
+    }
+    (void)snprintf(out->text, sizeof out->text, "cannot load %s: %s", soname, reason);
+}
+
 void sdb__library_load(const char *soname, const struct library_symbol *symbols, size_t count,
                        struct library_problem *out_problem)
 {
@@ -13,15 +42,22 @@ void sdb__library_load(const char *soname, const struct library_symbol *symbols,
     void *address = dlsym(RTLD_DEFAULT, "dlopen"), *library;
     __typeof__(dlopen) *open_library;
     char *const text = out_problem->text;
+    char bundled[64]; /* as bindings/packaging/bundle-libraries.sh names it */
 
     text[0] = '\0';
     memcpy((void *)&open_library, (const void *)&address, sizeof address);
-    library = address ? open_library(soname, RTLD_NOW | RTLD_LOCAL) : NULL;
+    if (!address) {
+        (void)snprintf(text, sizeof out_problem->text,
+                       "cannot load %s: the program is statically linked", soname);
+        return;
+    }
+    (void)snprintf(bundled, sizeof bundled, "sdb-%s", soname);
+    library = open_library(bundled, RTLD_NOW | RTLD_LOCAL);
+    if (!library) library = open_library(soname, RTLD_NOW | RTLD_LOCAL);
     if (!library) {
-        const char *reason = address ? dlerror() : "the program is statically linked";
+        const char *reason = dlerror();
 
-        (void)snprintf(text, sizeof out_problem->text, "cannot load %s: %s", soname,
-                       reason ? reason : "unknown error");
+        describe_missing_library(soname, reason ? reason : "unknown error", out_problem);
         return;
     }
     for (size_t i = 0; i < count; i++) {

@@ -13,10 +13,14 @@ struct library_symbol {
 };
 
 struct library_problem {
-    char text[200]; /* empty if the library was loaded */
+    char text[320]; /* empty if the library was loaded */
 };
 
-/* Loads a library for the life of the process, and resolves `count` symbols. */
+/*
+ * Loads a library for the life of the process, and resolves `count` symbols. A copy that the wheel
+ * or the npm package bundles comes before the system's. If there is none, the problem names the
+ * package to install.
+ */
 void sdb__library_load(const char *soname, const struct library_symbol *symbols, size_t count,
                        struct library_problem *out_problem);
 

@@ -7,7 +7,6 @@
  */
 #include "engine/formats/parquet/parquet_codec.h"
 
-#include <dlfcn.h>
 #include <lz4.h>
 #include <pthread.h>
 #include <zstd.h>
@@ -24,6 +23,7 @@
 #endif
 
 #include "engine/base/bytes.h"
+#include "engine/base/dynamic_library.h"
 #include "engine/base/status.h"
 
 /* On entry *to_size is the room at `to`; on success it is the size of the result. */
@@ -37,32 +37,17 @@ struct transfer {
 
 /* ---- libraries that are loaded at first use ----------------------------------------------- */
 
-#if defined(HAVE_SNAPPY) || defined(HAVE_BROTLI)
-/* Leaves *out_function NULL on failure. Naming dlopen() would make static links warn. */
-static void resolve(const char *library_name, const char *name, void *out_function)
-{
-    void *address = dlsym(RTLD_DEFAULT, "dlopen"), *library = NULL;
-    __typeof__(dlopen) *open_library;
-
-    memcpy(&open_library, &address, sizeof address);
-    if (address) library = open_library(library_name, RTLD_NOW | RTLD_LOCAL);
-    address = library ? dlsym(library, name) : NULL;
-    memcpy(out_function, &address, sizeof address);
-}
-#endif
-
-#define SNAPPY_LIBRARY "libsnappy.so.1"
-#define BROTLI_DECODER "libbrotlidec.so.1"
-#define BROTLI_ENCODER "libbrotlienc.so.1"
-
 #ifdef HAVE_SNAPPY
 static __typeof__(snappy_compress) *snappy_encode;
 static __typeof__(snappy_uncompress) *snappy_decode;
+static struct library_problem snappy_problem;
 
 static void load_snappy(void)
 {
-    resolve(SNAPPY_LIBRARY, "snappy_compress", (void *)&snappy_encode);
-    resolve(SNAPPY_LIBRARY, "snappy_uncompress", (void *)&snappy_decode);
+    const struct library_symbol symbols[] = {{"snappy_compress", (void *)&snappy_encode, false},
+                                             {"snappy_uncompress", (void *)&snappy_decode, false}};
+
+    sdb__library_load("libsnappy.so.1", symbols, sizeof symbols / sizeof *symbols, &snappy_problem);
 }
 
 static const char *missing_snappy(bool is_writing)
@@ -70,7 +55,7 @@ static const char *missing_snappy(bool is_writing)
     static pthread_once_t once = PTHREAD_ONCE_INIT;
 
     (void)pthread_once(&once, load_snappy);
-    return (is_writing ? snappy_encode : snappy_decode) ? NULL : SNAPPY_LIBRARY;
+    return (is_writing ? snappy_encode : snappy_decode) ? NULL : snappy_problem.text;
 }
 
 static bool compress_snappy(struct transfer *t)
@@ -87,11 +72,15 @@ static bool decompress_snappy(struct transfer *t)
 #ifdef HAVE_BROTLI
 static __typeof__(BrotliEncoderCompress) *brotli_encode;
 static __typeof__(BrotliDecoderDecompress) *brotli_decode;
+static struct library_problem brotli_encoder_problem, brotli_decoder_problem;
 
 static void load_brotli(void)
 {
-    resolve(BROTLI_ENCODER, "BrotliEncoderCompress", (void *)&brotli_encode);
-    resolve(BROTLI_DECODER, "BrotliDecoderDecompress", (void *)&brotli_decode);
+    const struct library_symbol encode = {"BrotliEncoderCompress", (void *)&brotli_encode, false};
+    const struct library_symbol decode = {"BrotliDecoderDecompress", (void *)&brotli_decode, false};
+
+    sdb__library_load("libbrotlienc.so.1", &encode, 1, &brotli_encoder_problem);
+    sdb__library_load("libbrotlidec.so.1", &decode, 1, &brotli_decoder_problem);
 }
 
 static const char *missing_brotli(bool is_writing)
@@ -99,8 +88,8 @@ static const char *missing_brotli(bool is_writing)
     static pthread_once_t once = PTHREAD_ONCE_INIT;
 
     (void)pthread_once(&once, load_brotli);
-    if (is_writing) return brotli_encode ? NULL : BROTLI_ENCODER;
-    return brotli_decode ? NULL : BROTLI_DECODER;
+    if (is_writing) return brotli_encode ? NULL : brotli_encoder_problem.text;
+    return brotli_decode ? NULL : brotli_decoder_problem.text;
 }
 
 static bool compress_brotli(struct transfer *t)
@@ -234,7 +223,7 @@ static const char *const names[] = {"uncompressed", "Snappy", "gzip", "LZO",
 
 static const struct codec {
     bool (*compress)(struct transfer *t), (*decompress)(struct transfer *t);
-    const char *(*missing_library)(bool is_writing);
+    const char *(*missing_library)(bool is_writing); /* NULL, or why it cannot be loaded */
 } codecs[] = {
     [PARQUET_UNCOMPRESSED] = {copy_bytes, copy_bytes, NULL},
 #ifdef HAVE_SNAPPY
@@ -252,7 +241,7 @@ static const struct codec {
 
 sdb_status sdb__parquet_codec_check(int64_t codec, int is_writing)
 {
-    const char *library;
+    const char *problem;
 
     if (codec < 0 || codec > PARQUET_LZ4_RAW)
         return FAIL(SDB_INVALID, "unknown compression codec %lld", (long long)codec);
@@ -260,10 +249,9 @@ sdb_status sdb__parquet_codec_check(int64_t codec, int is_writing)
         return FAIL(SDB_INVALID, "%s compression is not supported", names[codec]);
     if (!codecs[codec].decompress)
         return FAIL(SDB_INVALID, "sdb was built without %s compression", names[codec]);
-    library = codecs[codec].missing_library ? codecs[codec].missing_library(is_writing) : NULL;
-    if (!library) return SDB_OK;
-    return FAIL(SDB_INVALID, "%s compression needs %s, which cannot be loaded", names[codec],
-                library);
+    problem = codecs[codec].missing_library ? codecs[codec].missing_library(is_writing) : NULL;
+    if (!problem) return SDB_OK;
+    return FAIL(SDB_INVALID, "%s compression is not available: %s", names[codec], problem);
 }
 
 sdb_status sdb__parquet_decompress(enum parquet_codec codec, const uint8_t *from, size_t size,
