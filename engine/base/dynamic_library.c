@@ -35,6 +35,15 @@ static void describe_missing_library(const char *soname, const char *reason,
     (void)snprintf(out->text, sizeof out->text, "cannot load %s: %s", soname, reason);
 }
 
+static int isolating_dlopen_flag;
+
+void sdb__library_isolate_from_host(void)
+{
+#ifdef RTLD_DEEPBIND
+    isolating_dlopen_flag = RTLD_DEEPBIND;
+#endif
+}
+
 void sdb__library_load(const char *soname, const struct library_symbol *symbols, size_t count,
                        struct library_problem *out_problem)
 {
@@ -43,6 +52,7 @@ void sdb__library_load(const char *soname, const struct library_symbol *symbols,
     __typeof__(dlopen) *open_library;
     char *const text = out_problem->text;
     char bundled[64]; /* as bindings/packaging/bundle-libraries.sh names it */
+    int flags = RTLD_NOW | RTLD_LOCAL;
 
     text[0] = '\0';
     memcpy((void *)&open_library, (const void *)&address, sizeof address);
@@ -51,9 +61,12 @@ void sdb__library_load(const char *soname, const struct library_symbol *symbols,
                        "cannot load %s: the program is statically linked", soname);
         return;
     }
+    /* Only on a clash, because the flag also bypasses a preloaded allocator. */
+    if (isolating_dlopen_flag && count && dlsym(RTLD_DEFAULT, symbols[0].name))
+        flags |= isolating_dlopen_flag;
     (void)snprintf(bundled, sizeof bundled, "sdb-%s", soname);
-    library = open_library(bundled, RTLD_NOW | RTLD_LOCAL);
-    if (!library) library = open_library(soname, RTLD_NOW | RTLD_LOCAL);
+    library = open_library(bundled, flags);
+    if (!library) library = open_library(soname, flags);
     if (!library) {
         const char *reason = dlerror();
 

@@ -24,4 +24,11 @@ struct library_problem {
 void sdb__library_load(const char *soname, const struct library_symbol *symbols, size_t count,
                        struct library_problem *out_problem);
 
+/*
+ * For a host that exports its own versions of some libraries, as Node.js does with Brotli and
+ * OpenSSL. Such a library then calls its own functions and not the host's, whose structures differ.
+ * Call it before any library is loaded. It has no effect with musl.
+ */
+void sdb__library_isolate_from_host(void);
+
 #endif
