@@ -15,14 +15,17 @@ quietly()
     is "${status:?}" 0 "$name" || tap_show output "${out?}${err?}"
 }
 
+must "Express and the linters are installed" sh "$source/install-tools.sh" "$build" tools
 if [ "$package" = git ]; then
     require git npm autoreconf lemon
     [ -e "$top/.git" ] || { skip "the source tree is not a git checkout"; done_testing; }
     package=git+file://$top#$(git -C "$top" rev-parse HEAD)
-    git -C "$top" archive HEAD:bindings/node test | tar -x
+    git -C "$top" archive HEAD:bindings/node test examples | tar -x
+    # A compiler that records its arguments.
+    printf '#!/bin/sh\necho "$*" >>"%s"\nexec %s "$@"\n' "${work:?}/compiled" "$compiler" >compiler
+    chmod +x compiler && compiler=$work/compiler
 else
-    cp -R "$source/test" . && chmod -R u+w test
-    must "the linters are installed" sh "$source/install-tools.sh" "$build" tools
+    cp -R "$source/test" "$source/examples" . && chmod -R u+w test examples
     quietly "ESLint finds nothing" env -C "$source" NODE_PATH="$tools" "$tools/.bin/eslint" \
         --max-warnings 0
     quietly "tsc --strict finds nothing" "$tools/.bin/tsc" -p "$source" --typeRoots "$tools/@types"
@@ -41,8 +44,17 @@ else
 fi
 
 echo '{}' >package.json
-must "npm installs the package" env CC="$compiler" CFLAGS=-O0 \
+must "npm installs the package" env CC="$compiler" CFLAGS='-O0 -g1' \
     npm install --no-audit --no-fund --offline --cache "${work:?}/cache" "$package"
+case $package in
+git+*)
+    is "$(grep -c '/dynamic_library\.c' compiled) $(grep -c '/node_addon\.c' compiled)" '1 1' \
+        "the library and the addon are compiled once"
+    is "$(grep -cE ' -o (tools|bench|tests|engine/net|services/server)/' compiled)" 0 \
+        "the server and the sdb command are not compiled"
+    ;;
+esac
+ln -s "$tools/express" node_modules/express
 version=$(sed -n 's/^Version: //p' "$build/sdb.pc")
 for folder in "$top" "$source"; do
     is "$(node -p 'require(process.argv[1]).version' "$folder/package.json")" "$version" \

@@ -24,6 +24,9 @@ declare class Connection {
   transaction<F extends (...args: any[]) => unknown>(body: F): Database.Transaction<F>;
   /** Runs `body` in a transaction now, and again after a conflict, for up to `timeout` (10 s). */
   runTransaction<T>(body: () => T, options?: { timeout?: number }): T;
+  /** Runs `body` in a transaction, or a savepoint, that only its own calls can use. */
+  transactionAsync<T>(body: () => T, options?: { mode?: 'immediate' | 'deferred' }):
+    Promise<Awaited<T>>;
 
   function(name: string, fn: (...args: any[]) => unknown): this;
   function(name: string, options: Database.RegistrationOptions, fn: (...args: any[]) => unknown):
@@ -41,6 +44,15 @@ declare class Connection {
   backup(destination: string, options?: Database.BackupOptions): Promise<Database.BackupMetadata>;
   serialize(options?: Database.SerializeOptions): Buffer;
 
+  /** Keeps the committed state under a name. Not allowed in a transaction. */
+  createSnapshot(name: string): this;
+  openSnapshot(name: string): Database.Snapshot;
+  dropSnapshot(name: string): this;
+  snapshots(): { name: string; commit: number; created: Date }[];
+  /** Opens a stream of the durable commits to keyspaces. */
+  changes(options: Database.ChangeOptions & Text): Database.ChangeStream<string>;
+  changes(options?: Database.ChangeOptions & Binary): Database.ChangeStream;
+
   /** Opens or creates a keyspace. */
   keyspace(name: string, options: Database.KeyspaceOptions & Text): Database.Keyspace<string>;
   keyspace(name: string, options?: Database.KeyspaceOptions & Binary): Database.Keyspace;
@@ -51,6 +63,15 @@ declare class Connection {
   /** Opens or creates a queue. Giving any setting replaces all of them. */
   queue(name: string, options: Database.QueueOptions & Text): Database.Queue<string>;
   queue(name: string, options?: Database.QueueOptions & Binary): Database.Queue;
+  /** Opens or creates a topic. Giving any setting replaces all of them. */
+  topic(name: string, options: Database.TopicOptions & Text): Database.Topic<string>;
+  topic(name: string, options?: Database.TopicOptions & Binary): Database.Topic;
+  topicNames(): string[];
+  /** Opens or creates a bucket. `versioning: false` suspends versioning. */
+  bucket(name: string, options?: { versioning?: boolean }): Database.Bucket;
+  bucketNames(): string[];
+  /** Frees the data of objects removed over `grace` (15 minutes) ago, and returns their number. */
+  reclaimObjects(options?: { grace?: number }): number;
   /** Runs one Cypher statement. */
   cypher<Row = Database.Document>(query: string, parameters?: object, options?: { graph?: string }):
     Database.CypherResult<Row>;
@@ -83,11 +104,15 @@ declare namespace Database {
   interface Options {
     readonly?: boolean;
     fileMustExist?: boolean;
+    /** Sets the SQL dialect, which is stored in the file. */
+    dialect?: 'sqlite' | 'standard';
+    /** Whether BEGIN or SAVEPOINT may leave a transaction open, which all tasks share; true. */
+    manualTransactions?: boolean;
     /** Whether SQL may use COPY, read_csv and the other file functions; true. */
     fileAccess?: boolean;
     /** The passphrase or the 32-byte key of an encrypted database. It encrypts a new one. */
     key?: string | Buffer;
-    /** How long a writer waits for another before SQLITE_BUSY; 5 s. */
+    /** How long a call waits for another writer or task before SQLITE_BUSY; 5 s. */
     timeout?: number;
     /** Called with each SQL statement, with its parameters filled in, before it runs. */
     verbose?: ((sql: string) => void) | null;
@@ -129,6 +154,8 @@ declare namespace Database {
     runAsync(...params: Abortable<Params>): Promise<RunResult>;
     getAsync(...params: Abortable<Params>): Promise<Row | undefined>;
     allAsync(...params: Abortable<Params>): Promise<Row[]>;
+    /** Reads batches in the background. The statement must not write. */
+    iterateAsync(...params: Abortable<Params>): AsyncIterableIterator<Row>;
     /** Sets the parameters permanently. */
     bind(...params: Params): this;
     /** Returns each row's first value. */
@@ -189,6 +216,8 @@ declare namespace Database {
   }
 
   interface BackupOptions extends SerializeOptions {
+    /** Copies this named snapshot instead of the current state. */
+    snapshot?: string;
     /** Return 0 to pause, or throw to cancel. */
     progress?: (state: BackupMetadata) => number | void;
   }
@@ -198,7 +227,15 @@ declare namespace Database {
   /** A string stands for its UTF-8. */
   type Bytes = string | ArrayBufferView;
 
-  interface KeyspaceOptions {
+  /** Chosen at creation. Asking for other values later is an error. */
+  interface Storage {
+    engine: 'btree' | 'lsm' | 'lsm-leveled' | 'lsm-tiered';
+    compression: 'none' | 'lz4' | 'zstd';
+    /** Of zstd: 1 to 19; 3. */
+    level: number;
+  }
+
+  interface KeyspaceOptions extends Partial<Storage> {
     /** With false, a missing keyspace is an error. */
     create?: boolean;
     /** Stores the default TTL of later values; null removes it. */
@@ -220,6 +257,17 @@ declare namespace Database {
   interface Keyspace<T = Buffer> extends Iterable<[T, T]> {
     readonly name: string;
     get(key: Bytes): T | undefined;
+    /** Reads all keys from one snapshot, and returns the values in their order. */
+    getMany(keys: readonly Bytes[]): (T | undefined)[];
+    getManyAsync(keys: readonly Bytes[], signal?: AbortSignal): Promise<(T | undefined)[]>;
+    /** Changes a value without reading it. `max` and `min` compare bytes. */
+    merge(key: Bytes, operator: 'append' | 'max' | 'min', operand: Bytes): this;
+    merge(key: Bytes, operator: 'add', operand: number | bigint): this;
+    merge(key: Bytes, operator: 'union', operand: readonly Bytes[]): this;
+    /** Reads a value of the `add` operator. */
+    getInteger(key: Bytes): bigint | undefined;
+    /** Reads a value of the `union` operator, in byte order. */
+    getSet(key: Bytes): T[] | undefined;
     has(key: Bytes): boolean;
     /** Without `ttl` the keyspace's default applies; with null the value does not expire. */
     put(key: Bytes, value: Bytes, options?: { ttl?: number | null }): this;
@@ -234,12 +282,80 @@ declare namespace Database {
     range(options?: RangeOptions): IterableIterator<[T, T]>;
     keys(options?: RangeOptions): IterableIterator<T>;
     values(options?: RangeOptions): IterableIterator<T>;
+    rangeAsync(options?: RangeOptions & { signal?: AbortSignal }): AsyncIterableIterator<[T, T]>;
+    cursor(bounds?: Bounds): KeyCursor<T>;
+    /** `storedBytes` counts only the pages that have been written to the file. */
+    stats(): Storage & { pageBytes: number; storedBytes: number; compactions: number };
+    /** Compacts an LSM keyspace into one run. The connection stays usable. */
+    compactAsync(signal?: AbortSignal): Promise<void>;
     count(bounds?: Bounds): number;
     /** Needs at least one bound. */
     deleteRange(bounds: Bounds): void;
     clear(): void;
     /** Not allowed in a transaction. */
     drop(): void;
+  }
+
+  /** Each move returns an entry, or undefined beyond an end. A new cursor starts at either end. */
+  interface KeyCursor<T = Buffer> {
+    first(): [T, T] | undefined;
+    last(): [T, T] | undefined;
+    /** Moves to the first key at or after `key`. */
+    seek(key: Bytes): [T, T] | undefined;
+    /** Moves to the last key at or before `key`. */
+    seekBack(key: Bytes): [T, T] | undefined;
+    next(): [T, T] | undefined;
+    prev(): [T, T] | undefined;
+    close(): void;
+  }
+
+  // ---- snapshots and changes
+
+  /** Read-only. Up to 16 can be open. */
+  interface Snapshot {
+    readonly name: string;
+    keyspace(name: string, options: Text): Keyspace<string>;
+    keyspace(name: string, options?: Binary): Keyspace;
+    keyspaceNames(): string[];
+    close(): void;
+  }
+
+  interface ChangeOptions {
+    /** The `position` of the last commit that was processed. By default the stream starts now. */
+    from?: bigint;
+    /** Reports only this keyspace. */
+    keyspace?: string;
+    /** How much unread log is kept for the stream; 64 MiB. */
+    keepBytes?: number;
+    /** Cancels `for await`. */
+    signal?: AbortSignal;
+  }
+
+  /** `keyspace` is '' for one that was dropped before the database was opened. */
+  type Change<T = Buffer> = { keyspace: string; keyspaceId: number } & (
+    | { type: 'put'; key: T; value: T; expires: Date | null }
+    | { type: 'delete'; key: T }
+    | { type: 'merge'; key: T; operator: string | number; operand: T | T[] | bigint }
+    | { type: 'deleteRange'; start: T; stop: T | null }
+    | { type: 'ttl'; ttl: number | null }
+    | { type: 'create'; name: string }
+    | { type: 'drop' | 'load' | 'unknown' });
+
+  /** A commit of over 8,192 changes or about 1 MiB comes in parts, from `first` to `last`. */
+  interface Commit<T = Buffer> {
+    commit: number;
+    time: Date;
+    /** Where to resume. Before the last part, that is the start of this commit. */
+    position: bigint;
+    first: boolean;
+    last: boolean;
+    changes: Change<T>[];
+  }
+
+  /** `for` ends at the newest commit. `for await` waits, and closes the stream when it is left. */
+  interface ChangeStream<T = Buffer> extends Iterable<Commit<T>>, AsyncIterable<Commit<T>> {
+    readonly position: bigint;
+    close(): void;
   }
 
   // ---- collections
@@ -299,6 +415,7 @@ declare namespace Database {
     forEach(visit: (document: T) => unknown): void;
     toArray(): T[];
     toArrayAsync(signal?: AbortSignal): Promise<T[]>;
+    iterateAsync(signal?: AbortSignal): AsyncIterableIterator<T>;
     /** The plan; null if the collection does not exist. */
     explain(): Document | null;
     close(): void;
@@ -419,6 +536,129 @@ declare namespace Database {
     purge(options?: { dead?: boolean }): void;
     /** Counts above 10,000 are estimates. */
     stats(): { ready: number; delayed: number; leased: number; dead: number };
+    drop(): void;
+  }
+
+  // ---- topics
+
+  interface TopicOptions {
+    /** 1 to 256; 1. It cannot change later. */
+    partitions?: number;
+    /** 1 MiB by default, and at most 16 MiB. */
+    maxMessageBytes?: number;
+    /** A partition drops its oldest messages beyond this age, number or size. */
+    retention?: number;
+    retentionMessages?: number;
+    retentionBytes?: number;
+    /** A message of this age replaces the earlier ones with its key. */
+    compactAfter?: number;
+    /** The age at which compaction removes a tombstone; 1 day. */
+    tombstoneRetention?: number;
+  }
+
+  interface PublishOptions {
+    /** Equal keys go to the same partition. */
+    key?: Bytes;
+    partition?: number;
+    headers?: Record<string, Bytes>;
+  }
+
+  interface Position {
+    partition: number;
+    offset: number;
+  }
+
+  interface TopicMessage<T = Buffer> extends Position {
+    time: Date;
+    key: T | null;
+    value: T | null;
+    /** Of a repeated name, the last value. */
+    headers: Record<string, T>;
+  }
+
+  type Partition =
+    Record<'partition' | 'firstOffset' | 'nextOffset' | 'messages' | 'bytes', number>;
+
+  /** `max` is 100 by default. A call takes or returns at most 10,000 messages. */
+  interface Topic<T = Buffer> {
+    readonly name: string;
+    /** A null value with a key is a tombstone. */
+    publish(value: Bytes | null, options?: PublishOptions): Position;
+    /** Atomic. If the producer has already used this sequence number, it returns []. */
+    publishMany(
+      messages: readonly (PublishOptions & { value: Bytes | null })[],
+      options?: { producer: string; sequence: number },
+    ): Position[];
+    /** Reads one partition (0) from an offset (0), without a group. */
+    read(options?: Partial<Position> & { max?: number }): TopicMessage<T>[];
+    offsetAt(time: Date | number, partition?: number): number;
+    /** Does not wait. A member reads only its partitions, and keeps them for `session` (30 s). */
+    poll(group: string, options?: { member?: string; session?: number; max?: number }):
+      TopicMessage<T>[];
+    /** Throws unless the message is the group's next in its partition. */
+    commit(group: string, message: Position): void;
+    seek(group: string, position: Position): void;
+    leave(group: string, member: string): void;
+    groups(): string[];
+    dropGroup(group: string): void;
+    partitions(): Partition[];
+    partitions(group: string): (Partition & { groupOffset: number; member: string | null })[];
+    drop(): void;
+  }
+
+  // ---- objects
+
+  interface PutOptions {
+    contentType?: string;
+    metadata?: Record<string, string>;
+    /** The write throws unless the object has this ETag. */
+    ifMatch?: string;
+    ifAbsent?: boolean;
+  }
+
+  interface GetOptions {
+    version?: string;
+    offset?: number;
+    length?: number;
+  }
+
+  interface ObjectVersion {
+    /** 'null' without versioning. */
+    version: string;
+    etag: string;
+    size: number;
+    modified: Date;
+  }
+
+  interface ObjectInfo extends ObjectVersion {
+    key: string;
+    /** A common prefix in a listing, of which only `key` has a meaning. */
+    isPrefix: boolean;
+    isDeleteMarker: boolean;
+    contentType: string | null;
+    metadata: Record<string, string>;
+  }
+
+  interface Bucket {
+    readonly name: string;
+    /** `put` and `get` take up to 2 GiB, and the streams any size. */
+    put(key: string, data: Bytes, options?: PutOptions): ObjectVersion;
+    get(key: string, options?: GetOptions): Buffer | undefined;
+    /** The object appears when the source has ended. */
+    putStream(key: string, source: AsyncIterable<Bytes> | Iterable<Bytes>, options?: PutOptions):
+      Promise<ObjectVersion>;
+    /** Yields blocks of up to 1 MiB. A missing object is an error. */
+    getStream(key: string, options?: GetOptions): AsyncIterableIterator<Buffer>;
+    head(key: string, options?: { version?: string }): ObjectInfo | undefined;
+    /** The copy shares the data. */
+    copy(from: string, to: string): ObjectVersion;
+    /** Returns whether it removed something or added a delete marker. */
+    delete(key: string, options?: { version?: string }): boolean;
+    list(options?: { prefix?: string; delimiter?: string; after?: string; versions?: boolean }):
+      IterableIterator<ObjectInfo>;
+    /** Counts all versions. */
+    stats(): { objects: number; bytes: number };
+    /** The bucket must be empty. */
     drop(): void;
   }
 }

@@ -5,7 +5,8 @@ set -eu
 folder=$1/node-$2
 case $2 in
 tools)
-    set -- eslint@9.39.5 @eslint/js@9.39.5 globals@16.5.0 typescript@5.9.3 @types/node@18.19.130
+    set -- eslint@9.39.5 @eslint/js@9.39.5 globals@16.5.0 typescript@5.9.3 @types/node@18.19.130 \
+        express@5.1.0
     ;;
 peer) set -- better-sqlite3@12 ;;
 *) echo 'usage: install-tools.sh BUILDDIR tools|peer' >&2; exit 2 ;;

@@ -57,7 +57,8 @@ async function backup(connection, destination, options) {
   const name = check.name(check.string(destination, 'the destination').trim(), 'the destination');
   const given = check.options(options);
   const schema = check.name(given.attached ?? 'main', 'the option "attached"');
-  const progress = check.optional(check.callable, given.progress, 'the option "progress"');
+  const progress = check.optional(check.synchronous, given.progress, 'the option "progress"');
+  const snapshot = check.optional(check.name, given.snapshot, 'the option "snapshot"');
   if (name === ':memory:') throw new TypeError('the destination must be a file');
   const absolute = path.resolve(name), target = await fs.realpath(absolute).catch(() => absolute);
   await fs.access(path.dirname(target)).catch(cause => {
@@ -65,7 +66,12 @@ async function backup(connection, destination, options) {
   });
   const clone = await connection.clone(schema);
   clone.onProgress = () => report(clone, progress).catch(error => clone.close(error));
-  return copyTo(clone, target).finally(() => clone.close());
+  try {
+    if (snapshot) await clone.callAsync(Op.enterSnapshot, [snapshot]);
+    return await copyTo(clone, target);
+  } finally {
+    clone.close();
+  }
 }
 
 module.exports = { backup };

@@ -2,6 +2,8 @@
 // Checks of arguments. Each returns the value, or throws an error that names it as `what`.
 'use strict';
 
+const { isAsyncFunction } = require('node:util').types;
+
 /** @param {unknown} value @param {string} what */
 function string(value, what) {
   if (typeof value !== 'string') throw new TypeError(`${what} must be a string`);
@@ -48,6 +50,47 @@ function callable(value, what) {
   return value;
 }
 
+/** For a callback whose promise nothing would wait for. @param {unknown} value */
+function synchronous(value, /** @type {string} */ what) {
+  if (isAsyncFunction(value)) throw new TypeError(`${what} must not be an async function`);
+  return callable(value, what);
+}
+
+/** Bytes as a Buffer, which may share their memory. @param {unknown} value @param {string} what */
+function buffer(value, what) {
+  const data = bytes(value, what);
+  if (typeof data === 'string') return Buffer.from(data);
+  return Buffer.from(data.buffer, data.byteOffset, data.byteLength);
+}
+
+/** @param {unknown} value @param {string} what @param {readonly string[]} choices */
+function choice(value, what, choices) {
+  if (typeof value === 'string' && choices.includes(value)) return value;
+  throw new TypeError(`${what} must be one of ${choices.join(', ')}`);
+}
+
+/**
+ * @template T
+ * @param {(value: unknown, what: string) => T} rule @param {unknown} value @param {string} what
+ */
+function list(rule, value, what) {
+  if (!Array.isArray(value)) throw new TypeError(`${what} must be an array`);
+  const each = `each of ${what}`;
+  return Array.from(value, item => rule(item, each));
+}
+
+/**
+ * The entries of an optional object.
+ * @template T
+ * @param {(value: unknown, what: string) => T} rule @param {unknown} value @param {string} what
+ */
+function pairs(rule, value, what) {
+  value ??= {};
+  if (!isPlainObject(value)) throw new TypeError(`${what} must be a plain object`);
+  return Object.entries(value).map(
+    ([key, item]) => [string(key, `a name in ${what}`), rule(item, `a value in ${what}`)]);
+}
+
 /**
  * @template T
  * @param {(value: unknown, what: string) => T} rule @param {unknown} value @param {string} what
@@ -87,4 +130,5 @@ function flag(given, key, fallback = false) {
 
 module.exports = {
   string, name, bytes, boolean, count, positive, callable, optional, isPlainObject, options, flag,
+  synchronous, buffer, choice, list, pairs,
 };

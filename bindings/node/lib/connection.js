@@ -4,9 +4,11 @@
 // Requests run in the order in which they are made, so a synchronous one first finishes all jobs.
 'use strict';
 
+const { AsyncResource } = require('node:async_hooks');
 const { Callbacks } = require('./callbacks');
 const { errorOf } = require('./errors');
 const { native, handlers, Op } = require('./native');
+const { Ownership } = require('./ownership');
 const { Kind, reader, writer } = require('./wire');
 
 /**
@@ -17,6 +19,8 @@ const { Kind, reader, writer } = require('./wire');
 /**
  * @typedef {object} Job
  * @property {Task<unknown>} task
+ * @property {AsyncResource} context The caller's, in which the task and its callbacks run.
+ * @property {boolean} [hasStarted]
  * @property {(value: any) => void} resolve
  * @property {(error: unknown) => void} reject
  * @property {{error: unknown}} [cancelled]
@@ -25,6 +29,10 @@ const { Kind, reader, writer } = require('./wire');
 const CLOSED = 'The database connection is not open';
 const BUSY = 'This database connection is busy executing a query';
 const TRANSACTION_ENDED = 'the transaction has already ended, because of an error or a statement';
+const MANUAL_TRANSACTION = 'SQL cannot leave a transaction open while manualTransactions is ' +
+  'false; use transaction() or transactionAsync()';
+const NOT_OWNER = "another task's transaction is open on this connection; " +
+  'make this call in transactionAsync(), or use an asynchronous method or another connection';
 
 /** @type {Connection | null} The connection of the innermost synchronous request. */
 let calling = null;
@@ -54,6 +62,12 @@ class Connection {
   #isInCallback = false;
 
   callbacks = new Callbacks();
+  ownership = new Ownership();
+  /** How long a job waits for another task's transaction. */
+  timeout = 0;
+  allowsManualTransactions = true;
+  /** Whether the current request begins the transaction of a function. */
+  isBeginning = false;
   isOpen = true;
   isUnsafe = false;
   bigints = false;
@@ -83,17 +97,48 @@ class Connection {
     if (this.iterators.size) throw new TypeError(BUSY);
   }
 
+  /** The iterators of another task's transaction end before the caller gets its turn. */
   checkMayWrite() {
-    if (!this.isUnsafe) this.checkNotIterating();
+    if (this.iterators.size && !this.isUnsafe && this.ownership.callerHolds) {
+      throw new TypeError(BUSY);
+    }
+  }
+
+  /** @param {Set<unknown> | null} spared */
+  expireIterators(spared) {
+    for (const iterator of this.iterators) {
+      if (!spared?.has(iterator)) iterator.expire();
+    }
+  }
+
+  get callerInTransaction() {
+    return this.inTransaction && this.ownership.callerHolds;
+  }
+
+  #checkNotFailed() {
+    if (this.ownership.callerHasFailed(this.inTransaction)) throw new TypeError(TRANSACTION_ENDED);
+  }
+
+  #checkOwner() {
+    this.checkOpen();
+    this.#checkNotFailed();
+    if (!this.ownership.callerHolds) throw new TypeError(NOT_OWNER);
   }
 
   /** Must precede a synchronous request. */
   ready() {
+    if (this.ownership.isUsed) this.#checkOwner();
+    this.finishJobs();
+    if (this.ownership.isUsed) this.#checkOwner(); // a job may have ended the transaction
+  }
+
+  /** Enough for a request that reads and writes no data, which any task may make. */
+  finishJobs() {
     this.checkOpen();
     this.checkNotBusy();
     if (this.needsTransaction && !this.inTransaction) throw new TypeError(TRANSACTION_ENDED);
     while (this.#jobs.length) this.collect(true);
-    if (this.#staleSlots.length) this.#clearStaleSlots();
+    if (this.#staleSlots.length) this.clearStaleSlots();
   }
 
   /** Begins a request. @param {number} operation */
@@ -118,6 +163,11 @@ class Connection {
 
   /** @param {number} operation @param {unknown[]} values */
   call(operation, ...values) {
+    return this.callWith(operation, values);
+  }
+
+  /** For more values than fit on the stack. @param {number} operation @param {unknown[]} values */
+  callWith(operation, values) {
     this.ready();
     this.request(operation).values(values);
     return this.send();
@@ -139,12 +189,15 @@ class Connection {
   /** Returns the failure, if it is one. @param {number} kind */
   #readReply(kind) {
     const thrown = this.callbacks.takeThrown();
-    if (this.inTransaction !== reader.inTransaction) {
-      if (this.inTransaction) this.epoch++;
-      this.inTransaction = !this.inTransaction;
-    }
-    if (kind === Kind.RESULT) return null;
-    return thrown ?? { error: errorOf(reader.number(), reader.string()) };
+    const failure = kind === Kind.RESULT ? null
+      : thrown ?? { error: errorOf(reader.number(), reader.string()) };
+    if (this.inTransaction === reader.inTransaction) return failure;
+    if (this.inTransaction) this.epoch++;
+    this.inTransaction = !this.inTransaction;
+    if (!this.inTransaction || this.allowsManualTransactions || this.isBeginning) return failure;
+    this.request(Op.rollBack);
+    this.send();
+    return failure ?? { error: new TypeError(MANUAL_TRANSACTION) };
   }
 
   /** Runs the callback that is being read, and writes its answer. @param {boolean} withId */
@@ -180,10 +233,11 @@ class Connection {
   /** May be called at any time, but overwrites the current reply. @param {number} slot */
   releaseSlot(slot) {
     this.#staleSlots.push(slot);
-    if (this.isOpen && !this.#isInCallback && !this.#jobs.length) this.#clearStaleSlots();
+    if (this.isOpen && !this.#isInCallback && !this.#jobs.length) this.clearStaleSlots();
   }
 
-  #clearStaleSlots() {
+  /** No request may be running. */
+  clearStaleSlots() {
     for (let slot; (slot = this.#staleSlots.pop());) {
       this.request(Op.release).int(slot);
       this.send();
@@ -193,23 +247,33 @@ class Connection {
 
   // ---- jobs
 
-  /**
-   * Runs a task's requests on the connection's thread.
-   * @template T
-   * @param {Task<T>} task @param {unknown} [abortSignal]
-   * @returns {Promise<T>}
-   */
-  async submit(task, abortSignal) {
-    const signal = checkSignal(abortSignal);
+  checkMaySubmit() {
     this.checkOpen();
     this.checkNotBusy();
     if (this.transactionFunctions) {
       throw new TypeError('a transaction function cannot wait for an asynchronous call');
     }
+  }
+
+  /**
+   * Runs a task's requests on the connection's thread, outside the transactions of other callers.
+   * @template T
+   * @param {Task<T>} task @param {unknown} [abortSignal]
+   * @returns {Promise<T>}
+   */
+  async submit(task, abortSignal, timeout = this.timeout) {
+    const signal = checkSignal(abortSignal);
+    this.checkMaySubmit();
+    return this.ownership.whenHeld(() => this.#enqueue(task, signal), timeout, signal);
+  }
+
+  /** @template T @param {Task<T>} task @param {AbortSignal} [signal] @returns {Promise<T>} */
+  async #enqueue(task, signal) {
+    this.checkOpen();
     let abort = () => {};
     try {
       return await new Promise((resolve, reject) => {
-        const job = { task, resolve, reject };
+        const job = { task, resolve, reject, context: new AsyncResource('sdb') };
         abort = () => this.#cancel(job, signal?.reason);
         signal?.addEventListener('abort', abort);
         working.add(this);
@@ -222,8 +286,21 @@ class Connection {
 
   /** For a request without results. @param {number} operation @param {unknown[]} values */
   callAsync(operation, values, /** @type {unknown} */ signal = undefined) {
+    return this.ask(operation, values, () => {}, signal);
+  }
+
+  /**
+   * Runs one request in the background, and returns what `read` makes of its reply.
+   * @template T
+   * @param {number} operation @param {unknown[]} values @param {() => T} read
+   * @param {unknown} [signal]
+   */
+  ask(operation, values, read, signal) {
     const write = () => this.request(operation).values(values);
-    return this.submit((function* () { yield write(); })(), signal);
+    return this.submit((function* () {
+      yield write();
+      return read();
+    })(), signal);
   }
 
   /** A running write may still commit, and its job then succeeds. @param {Job} job */
@@ -244,17 +321,24 @@ class Connection {
     if (cancelled) throw cancelled.error;
   }
 
+  /** @param {Job} job @param {{error: unknown} | null} failure */
+  #step(job, failure) {
+    if (!job.hasStarted) this.#checkNotFailed();
+    job.hasStarted = true;
+    return failure ? job.task.throw((job.cancelled ?? failure).error) : job.task.next();
+  }
+
   /** Resumes jobs until one has submitted a request. @param {{error: unknown} | null} failure */
   #advance(failure) {
     for (let job; (job = this.#jobs[0]); failure = null) {
       try {
-        const step = failure ? job.task.throw((job.cancelled ?? failure).error) : job.task.next();
+        const step = job.context.runInAsyncScope(this.#step, this, job, failure);
         if (!step.done) return native.submit(writer.end());
         job.resolve(step.value);
       } catch (error) {
         job.reject(error);
       }
-      this.#clearStaleSlots();
+      this.clearStaleSlots();
       this.#jobs.shift();
     }
     working.delete(this);
@@ -267,8 +351,8 @@ class Connection {
     if (delivery === null) return;
     const kind = reader.open(delivery);
     if (kind !== Kind.CALLBACK) this.#advance(this.#readReply(kind));
-    else if (this.onProgress) this.onProgress();
-    else native.answer(this.answer(true));
+    else if (this.onProgress) this.#jobs[0].context.runInAsyncScope(this.onProgress);
+    else native.answer(this.#jobs[0].context.runInAsyncScope(this.answer, this, true));
   }
 
   /** @type {(() => void) | null} A clone's handler of callbacks. The thread waits for `resume`. */
@@ -285,11 +369,30 @@ class Connection {
    * @param {string} schema @param {unknown} [signal]
    */
   clone(schema, signal) {
-    return this.submit(this.#cloneTask(schema), signal);
+    this.checkMaySubmit();
+    return this.#enqueue(this.#cloneTask(schema), checkSignal(signal));
+  }
+
+  /** Opens a clone now, and runs its first request. @param {number} operation */
+  cloneWith(operation, /** @type {unknown[]} */ ...values) {
+    this.finishJobs();
+    const clone = this.#openClone('main');
+    try {
+      clone.callWith(operation, values);
+    } catch (error) {
+      clone.close();
+      throw error;
+    }
+    return clone;
   }
 
   /** @param {string} schema @returns {Task<Connection>} */
   *#cloneTask(schema) { // eslint-disable-line require-yield -- C clones only on this thread
+    return this.#openClone(schema);
+  }
+
+  /** @param {string} schema */
+  #openClone(schema) {
     const clone = new Connection();
     try {
       this.request(Op.clone).int(clone.#id).value(schema);
@@ -317,6 +420,7 @@ class Connection {
     working.delete(this);
     unreachable.unregister(this);
     disconnect(this.#id);
+    this.ownership.close();
   }
 }
 
@@ -340,4 +444,4 @@ handlers.onMessage = () => {
   }
 };
 
-module.exports = { Connection };
+module.exports = { Connection, checkSignal };

@@ -1,66 +1,52 @@
 // SPDX-License-Identifier: Apache-2.0
-// An iterator that reads its items in batches, for ranges of keys and for documents.
+// Iterators that read their items in batches, for ranges of keys, documents and objects.
 'use strict';
 
-/** @import { Connection } from './connection' */
+const { checkSignal } = require('./connection');
+const { Slot } = require('./slot');
 
-/** @type {FinalizationRegistry<{connection: WeakRef<Connection>, slot: number}>} */
-const abandoned = new FinalizationRegistry(
-  ({ connection, slot }) => connection.deref()?.releaseSlot(slot));
+/** @import { Connection, Task } from './connection' */
+/**
+ * @template T
+ * @typedef {(slot: number, isFirst: boolean) => Task<{items: T[], hasMore: boolean}>} Fetch
+ */
 
 /** @template T */
 class BatchIterator {
   #connection;
   #fetch;
   #slot;
-  /** The transaction that it reads, or null if it has its own snapshot. */
-  #epoch;
   /** @type {T[]} */
   #items = [];
   #index = 0;
-  #isTracked = false;
+  #isDone = false;
 
-  /**
-   * Reads the first batch at once.
-   * @param {Connection} connection
-   * @param {(slot: number, isFirst: boolean) => {items: T[], hasMore: boolean}} fetch
-   */
+  /** Reads the first batch at once. @param {Connection} connection @param {Fetch<T>} fetch */
   constructor(connection, fetch) {
     connection.ready();
     this.#connection = connection;
     this.#fetch = fetch;
-    this.#slot = connection.takeSlot();
-    this.#epoch = connection.inTransaction ? connection.epoch : null;
+    this.#slot = new Slot(connection).joinTransaction();
     this.#refill(true);
-    if (!this.#slot) return;
-    abandoned.register(this, { connection: new WeakRef(connection), slot: this.#slot }, this);
-    this.#isTracked = true;
+    if (this.#slot.number) this.#slot.track();
   }
 
   /** @param {boolean} isFirst */
   #refill(isFirst) {
     let hasMore = false;
     try {
-      ({ items: this.#items, hasMore } = this.#fetch(this.#slot, isFirst));
+      const task = this.#fetch(this.#slot.number, isFirst);
+      ({ items: this.#items, hasMore } = this.#connection.run(task));
       this.#index = 0;
     } finally {
-      if (!hasMore) this.#release();
+      if (!hasMore) this.#slot.release();
     }
-  }
-
-  #release() {
-    if (this.#isTracked) abandoned.unregister(this);
-    if (this.#slot) this.#connection.releaseSlot(this.#slot);
-    this.#slot = 0;
   }
 
   hasNext() {
     this.#connection.ready();
-    if (this.#epoch !== null && this.#epoch !== this.#connection.epoch) {
-      this.#release();
-      throw new TypeError("the iterator's transaction has ended");
-    }
-    while (this.#index === this.#items.length && this.#slot) this.#refill(false);
+    if (!this.#isDone) this.#slot.checkTransaction();
+    while (this.#index === this.#items.length && this.#slot.number) this.#refill(false);
     return this.#index < this.#items.length;
   }
 
@@ -71,9 +57,9 @@ class BatchIterator {
 
   /** @returns {IteratorResult<T, undefined>} */
   return() {
-    this.#release();
+    this.#slot.release();
     this.#index = this.#items.length = 0;
-    this.#epoch = null;
+    this.#isDone = true;
     return { value: undefined, done: true };
   }
 
@@ -82,4 +68,32 @@ class BatchIterator {
   }
 }
 
-module.exports = { BatchIterator };
+/**
+ * Reads each batch in the background, when the previous one has been consumed.
+ * @template T
+ * @param {Connection} connection @param {Fetch<T>} fetch @param {unknown} signal
+ */
+async function* iterateBatches(connection, fetch, signal) {
+  const slot = new Slot(connection).track();
+  /** @param {boolean} isFirst */
+  function* task(isFirst) {
+    if (isFirst) slot.joinTransaction();
+    slot.checkTransaction();
+    return yield* fetch(slot.number, isFirst);
+  }
+  try {
+    for (let isFirst = true; ; isFirst = false) {
+      const { items, hasMore } = await connection.submit(task(isFirst), signal);
+      for (const item of items) {
+        slot.checkTransaction();
+        yield item;
+        checkSignal(signal);
+      }
+      if (!hasMore) return;
+    }
+  } finally {
+    slot.release();
+  }
+}
+
+module.exports = { BatchIterator, iterateBatches };

@@ -4,7 +4,10 @@
 
 const fs = require('node:fs');
 const path = require('node:path');
+const { transactionAsync } = require('./async-transaction');
 const { backup } = require('./backup');
+const { Bucket } = require('./bucket');
+const { ChangeStream } = require('./changes');
 const check = require('./check');
 const { Collection, isCollection } = require('./collection');
 const { Connection } = require('./connection');
@@ -14,12 +17,16 @@ const { Keyspace, keyspaceNames } = require('./keyspace');
 const { Op } = require('./native');
 const { Plans } = require('./plans');
 const { Queue } = require('./queue');
+const { Snapshot, checkSnapshotName, listSnapshots } = require('./snapshot');
 const { Statement } = require('./statement');
 const { defineTable } = require('./tables');
+const { Topic } = require('./topic');
 const { Transactions } = require('./transactions');
 
 const BUSY_TIMEOUT_MS = 5000;
 const RETRY_TIMEOUT_MS = 10000;
+const OBJECT_GRACE_MS = 15 * 60_000;
+const DIALECTS = ['sqlite', 'standard'];
 const VIRTUAL_TABLES = `SELECT name FROM pragma_table_list
   WHERE schema = 'main' AND type = 'virtual' ORDER BY name`;
 
@@ -46,11 +53,20 @@ function readSettings(source, options) {
   }
   return {
     name, file, image, memory, readonly, key: readKey(given.key),
+    dialect: given.dialect == null ? null
+      : check.choice(given.dialect, 'the option "dialect"', DIALECTS),
+    manualTransactions: check.flag(given, 'manualTransactions', true),
     mustExist: check.flag(given, 'fileMustExist'),
     fileAccess: !('fileAccess' in given) || check.flag(given, 'fileAccess'),
     timeout: check.count(timeout, 'the option "timeout"', 2 ** 31 - 1),
     logger: check.optional(check.callable, given.verbose, 'the option "verbose"'),
   };
+}
+
+/** Writes only if the file has another dialect. @param {Plans} plans @param {string} dialect */
+function setDialect(plans, dialect) {
+  if (new Statement(null, plans, 'PRAGMA dialect').pluck().get() === dialect) return;
+  plans.connection.call(Op.exec, `PRAGMA dialect = ${dialect}`);
 }
 
 // Not private fields, because programs wrap a Database in a Proxy to open it lazily.
@@ -60,17 +76,20 @@ class Database {
   /** @param {unknown} [source] @param {unknown} [options] */
   constructor(source, options) {
     const settings = readSettings(source, options), connection = new Connection();
+    this[PLANS] = new Plans(connection);
     try {
       connection.call(Op.open, settings.file, Number(settings.readonly), Number(settings.mustExist),
         Number(settings.fileAccess), settings.timeout, settings.logger && 1, settings.image,
         settings.key);
+      if (settings.dialect) setDialect(this[PLANS], settings.dialect);
     } catch (error) {
       connection.close();
       throw error;
     }
     connection.callbacks.logger = settings.logger;
+    connection.allowsManualTransactions = settings.manualTransactions;
+    connection.timeout = settings.timeout;
     this[CONNECTION] = connection;
-    this[PLANS] = new Plans(connection);
     this[TRANSACTIONS] = new Transactions(this[PLANS]);
     for (const key of [CONNECTION, PLANS, TRANSACTIONS]) {
       Object.defineProperty(this, key, { enumerable: false });
@@ -85,7 +104,7 @@ class Database {
   }
 
   get inTransaction() {
-    return this[CONNECTION].inTransaction;
+    return this[CONNECTION].callerInTransaction;
   }
 
   close() {
@@ -138,11 +157,16 @@ class Database {
       check.count(timeout, 'the option "timeout"'));
   }
 
+  /** @param {unknown} body @param {unknown} [options] */
+  transactionAsync(body, options) {
+    return transactionAsync(this[CONNECTION], body, options);
+  }
+
   /** @param {unknown} name @param {unknown} options @param {unknown} [fn] */
   function(name, options, fn) {
     if (typeof options === 'function') [options, fn] = [null, options];
     defineScalar(this[CONNECTION], name, check.options(options),
-      check.callable(fn, 'the last argument'));
+      check.synchronous(fn, 'the last argument'));
     return this;
   }
 
@@ -191,6 +215,34 @@ class Database {
     return this[CONNECTION].call(Op.serialize, schema).value();
   }
 
+  // ---- snapshots and changes
+
+  /** @param {unknown} name */
+  createSnapshot(name) {
+    this[CONNECTION].call(Op.createSnapshot, checkSnapshotName(name));
+    return this;
+  }
+
+  /** @param {unknown} name */
+  openSnapshot(name) {
+    return new Snapshot(this[CONNECTION], name);
+  }
+
+  /** @param {unknown} name */
+  dropSnapshot(name) {
+    this[CONNECTION].call(Op.dropSnapshot, checkSnapshotName(name));
+    return this;
+  }
+
+  snapshots() {
+    return listSnapshots(this[CONNECTION]);
+  }
+
+  /** @param {unknown} [options] */
+  changes(options) {
+    return new ChangeStream(this[CONNECTION], options);
+  }
+
   // ---- other data models
 
   /** @param {unknown} name @param {unknown} [options] */
@@ -215,6 +267,30 @@ class Database {
   /** @param {unknown} name @param {unknown} [options] */
   queue(name, options) {
     return new Queue(this[CONNECTION], name, options);
+  }
+
+  /** @param {unknown} name @param {unknown} [options] */
+  topic(name, options) {
+    return new Topic(this[CONNECTION], name, options);
+  }
+
+  topicNames() {
+    return this[CONNECTION].call(Op.listTopics).strings();
+  }
+
+  /** @param {unknown} name @param {unknown} [options] */
+  bucket(name, options) {
+    return new Bucket(this[CONNECTION], name, options);
+  }
+
+  bucketNames() {
+    return this[CONNECTION].call(Op.listBuckets).strings();
+  }
+
+  /** @param {unknown} [options] */
+  reclaimObjects(options) {
+    const { grace = OBJECT_GRACE_MS } = check.options(options, ['grace']);
+    return this[CONNECTION].call(Op.collectObjects, check.count(grace, '"grace"')).number();
   }
 
   /** @param {unknown} query @param {unknown} [parameters] @param {unknown} [options] */

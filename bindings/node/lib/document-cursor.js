@@ -3,7 +3,7 @@
 'use strict';
 
 const check = require('./check');
-const { BatchIterator } = require('./cursor');
+const { BatchIterator, iterateBatches } = require('./cursor');
 const { parseExtended, stringifyExtended } = require('./json');
 const { Op } = require('./native');
 const { reader } = require('./wire');
@@ -43,6 +43,7 @@ class DocumentCursor {
   /** @type {BatchIterator<Document> | null} */
   #iterator = null;
   #isClosed = false;
+  #isReadAsync = false;
 
   /** @param {Connection} connection @param {[string, number, string | null]} query */
   constructor(connection, ...query) {
@@ -51,7 +52,9 @@ class DocumentCursor {
   }
 
   #checkUnread() {
-    if (this.#iterator || this.#isClosed) throw new TypeError('the cursor has already been read');
+    if (this.#iterator || this.#isClosed || this.#isReadAsync) {
+      throw new TypeError('the cursor has already been read');
+    }
   }
 
   /** @param {string} option @param {unknown} value */
@@ -114,13 +117,23 @@ class DocumentCursor {
     }
   }
 
+  /** @param {number} slot @param {boolean} isFirst */
+  *#fetch(slot, isFirst) {
+    if (this.#isClosed) return { items: [], hasMore: false };
+    yield this.#request(slot, isFirst);
+    return readBatch();
+  }
+
   [Symbol.iterator]() {
-    return this.#iterator ??= new BatchIterator(this.#connection, (slot, isFirst) => {
-      if (this.#isClosed) return { items: [], hasMore: false };
-      this.#request(slot, isFirst);
-      this.#connection.send();
-      return readBatch();
-    });
+    if (this.#isReadAsync) throw new TypeError('the cursor has already been read');
+    return this.#iterator ??= new BatchIterator(this.#connection, this.#fetch.bind(this));
+  }
+
+  /** @param {unknown} [signal] */
+  iterateAsync(signal) {
+    this.#checkUnread();
+    this.#isReadAsync = true;
+    return iterateBatches(this.#connection, this.#fetch.bind(this), signal);
   }
 
   hasNext() {
@@ -133,6 +146,7 @@ class DocumentCursor {
 
   /** @param {(document: Document) => unknown} visit */
   forEach(visit) {
+    check.synchronous(visit, 'the callback');
     for (const document of this) {
       if (visit(document) === false) break;
     }

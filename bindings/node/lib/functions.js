@@ -45,9 +45,10 @@ function defineScalar(connection, name, options, fn) {
 /** @param {Connection} connection @param {unknown} name @param {Record<string, unknown>} options */
 function defineAggregate(connection, name, options) {
   const start = 'start' in options ? options.start : null;
-  const step = check.callable(options.step, 'the option "step"');
-  const inverse = check.optional(check.callable, options.inverse, 'the option "inverse"');
-  const result = check.optional(check.callable, options.result, 'the option "result"');
+  if (typeof start === 'function') check.synchronous(start, 'the option "start"');
+  const step = check.synchronous(options.step, 'the option "step"');
+  const inverse = check.optional(check.synchronous, options.inverse, 'the option "inverse"');
+  const result = check.optional(check.synchronous, options.result, 'the option "result"');
   const bigints = check.flag(options, 'safeIntegers', connection.bigints);
   /** @type {Map<number, unknown>} */
   const totals = new Map();

@@ -3,16 +3,24 @@
 'use strict';
 
 const check = require('./check');
-const { BatchIterator } = require('./cursor');
+const { BatchIterator, iterateBatches } = require('./cursor');
 const { SqliteError } = require('./errors');
+const { KeyCursor } = require('./key-cursor');
+const { decodeInteger, decodeSet, encodeMerge } = require('./merge');
 const { Op } = require('./native');
 const { retain } = require('./parameters');
+const { reader } = require('./wire');
 
 /** @import { Connection } from './connection' */
 
 const BOUNDS = ['prefix', 'start', 'stop'];
 const SCAN_OPTIONS = [...BOUNDS, 'reverse', 'limit'];
 const FIRST_BATCH = 32;
+/** In the order of sdb_engine and sdb_compression. */
+const ENGINES = ['btree', 'lsm', 'lsm-leveled', 'lsm-tiered'];
+const COMPRESSIONS = ['none', 'lz4', 'zstd'];
+const STORAGE_OPTIONS = /** @type {const} */ (['engine', 'compression', 'level']);
+const LEVEL_MAX = 19;
 
 /** @param {string} name */
 const isInternal = name => /^(sql|sdb)\//.test(name);
@@ -22,6 +30,14 @@ const checkKey = key => check.bytes(key, 'a key');
 const expiryOf = ttl => ttl === null ? 0 : Date.now() + check.positive(ttl, 'a TTL');
 /** @param {Record<string, unknown>} range */
 const boundsOf = range => BOUNDS.map(key => check.optional(check.bytes, range[key], `"${key}"`));
+
+/** @param {Record<string, unknown>} given */
+const storageOf = ({ engine, compression, level }) => [
+  ENGINES.indexOf(check.choice(engine ?? 'btree', '"engine"', ENGINES)),
+  COMPRESSIONS.indexOf(check.choice(compression ?? 'none', '"compression"', COMPRESSIONS)),
+  check.count(check.optional(check.positive, level, '"level"') ?? 0, '"level"', LEVEL_MAX),
+];
+const readValues = () => reader.list().map(value => value ?? undefined);
 
 /** @param {Connection} connection */
 function keyspaceNames(connection) {
@@ -35,7 +51,8 @@ class Keyspace {
 
   /** @param {Connection} connection @param {unknown} name @param {unknown} options */
   constructor(connection, name, options) {
-    const given = check.options(options, ['create', 'text', 'ttl']);
+    const given = check.options(options, ['create', 'text', 'ttl', ...STORAGE_OPTIONS]);
+    const storage = storageOf(given);
     const ttl = check.optional(check.positive, given.ttl, 'a TTL') ?? 0;
     this.#connection = connection;
     this.#name = check.name(name, "a keyspace's name");
@@ -45,10 +62,19 @@ class Keyspace {
     if (!check.flag(given, 'create', true) && currentTtl === null) {
       throw new SqliteError(`no such keyspace: ${name}`, 'SQLITE_ERROR');
     }
-    const setsTtl = given.ttl !== undefined && ttl !== currentTtl;
-    if (currentTtl === null || setsTtl) {
-      connection.call(Op.createKeyspace, name, Number(setsTtl), ttl);
-    }
+    if (currentTtl === null) connection.call(Op.createKeyspace, name, ...storage);
+    this.#checkStorage(given);
+    if (given.ttl !== undefined && ttl !== currentTtl) connection.call(Op.setDefaultTtl, name, ttl);
+  }
+
+  /** @param {Record<string, unknown>} given */
+  #checkStorage(given) {
+    const keys = STORAGE_OPTIONS.filter(key => given[key] != null);
+    if (!keys.length) return;
+    const stats = this.stats(), key = keys.find(other => given[other] !== stats[other]);
+    if (!key) return;
+    throw new SqliteError(`the keyspace ${this.#name} exists with ${key} ${stats[key]}, ` +
+      `not ${given[key]}`, 'SQLITE_ERROR');
   }
 
   get name() {
@@ -63,6 +89,39 @@ class Keyspace {
   /** @param {unknown} key */
   get(key) {
     return this.#ask(Op.getValue, checkKey(key), this.#asText) ?? undefined;
+  }
+
+  /** @param {unknown} keys */
+  getMany(keys) {
+    this.#connection.callWith(Op.getValues,
+      [this.#name, this.#asText, ...check.list(check.bytes, keys, 'the keys')]);
+    return readValues();
+  }
+
+  /** @param {unknown} keys @param {unknown} [signal] */
+  async getManyAsync(keys, signal) {
+    const values = [this.#name, this.#asText, ...retain(check.list(check.bytes, keys, 'the keys'))];
+    return this.#connection.ask(Op.getValues, values, readValues, signal);
+  }
+
+  /** @param {unknown} key @param {unknown} operator @param {unknown} operand */
+  merge(key, operator, operand) {
+    this.#connection.call(Op.mergeValue, this.#name, checkKey(key),
+      ...encodeMerge(operator, operand));
+    return this;
+  }
+
+  /** @param {unknown} key */
+  getInteger(key) {
+    const bytes = this.#ask(Op.getValue, checkKey(key));
+    return Buffer.isBuffer(bytes) ? decodeInteger(bytes) : undefined;
+  }
+
+  /** @param {unknown} key */
+  getSet(key) {
+    const bytes = this.#ask(Op.getValue, checkKey(key));
+    if (!Buffer.isBuffer(bytes)) return undefined;
+    return this.#asText ? decodeSet(bytes).map(String) : decodeSet(bytes);
   }
 
   /** @param {unknown} key */
@@ -122,9 +181,33 @@ class Keyspace {
     this.#connection.call(Op.dropKeyspace, this.#name);
   }
 
-  /** @param {unknown} options @param {'keys' | 'values' | 'entries'} part */
-  #scan(options, part) {
-    const connection = this.#connection, given = check.options(options, SCAN_OPTIONS);
+  stats() {
+    const reply = this.#connection.call(Op.measureKeyspace, this.#name);
+    return {
+      engine: ENGINES[reply.number()], compression: COMPRESSIONS[reply.number()],
+      level: reply.number(), pageBytes: reply.number(), storedBytes: reply.number(),
+      compactions: reply.number(),
+    };
+  }
+
+  /** @param {unknown} [signal] */
+  async compactAsync(signal) {
+    const clone = await this.#connection.clone('main', signal);
+    await clone.callAsync(Op.compactKeyspace, [this.#name], signal).finally(() => clone.close());
+  }
+
+  /** @param {unknown} [range] */
+  cursor(range) {
+    const bounds = retain(boundsOf(check.options(range, BOUNDS)));
+    return new KeyCursor(this.#connection, this.#name, bounds, this.#asText);
+  }
+
+  /**
+   * @param {Record<string, unknown>} given @param {'keys' | 'values' | 'entries'} part
+   * @returns {import('./cursor').Fetch<unknown>}
+   */
+  #fetcher(given, part) {
+    const connection = this.#connection, name = this.#name;
     const fixed = [
       ...retain(boundsOf(given)), Number(check.flag(given, 'reverse')), Number(part !== 'keys'),
       this.#asText,
@@ -132,19 +215,31 @@ class Keyspace {
     let left = check.optional(check.count, given.limit, '"limit"') ?? Number.MAX_SAFE_INTEGER;
     /** @type {unknown} */
     let nextKey = null;
-    return new BatchIterator(connection, (slot, isFirst) => {
-      if (isFirst && !connection.inTransaction) connection.call(Op.openSnapshot, slot);
+    return function* (slot, isFirst) {
+      if (isFirst && !connection.inTransaction) yield connection.request(Op.openSnapshot).int(slot);
       const limit = isFirst ? Math.min(left, FIRST_BATCH) : left, items = [];
-      const reply = connection.call(Op.scanRange, this.#name, slot, ...fixed, limit, nextKey);
-      while (reply.more()) {
-        const key = reply.value();
+      yield connection.request(Op.scanRange).values([name, slot, ...fixed, limit, nextKey]);
+      while (reader.more()) {
+        const key = reader.value();
         if (part === 'keys') items.push(key);
-        else items.push(part === 'values' ? reply.value() : [key, reply.value()]);
+        else items.push(part === 'values' ? reader.value() : [key, reader.value()]);
       }
-      nextKey = reply.value();
+      nextKey = reader.value();
       left -= items.length;
       return { items, hasMore: nextKey !== null && left > 0 };
-    });
+    };
+  }
+
+  /** @param {unknown} options @param {'keys' | 'values' | 'entries'} part */
+  #scan(options, part) {
+    const fetch = this.#fetcher(check.options(options, SCAN_OPTIONS), part);
+    return new BatchIterator(this.#connection, fetch);
+  }
+
+  /** @param {unknown} [options] */
+  rangeAsync(options) {
+    const given = check.options(options, [...SCAN_OPTIONS, 'signal']);
+    return iterateBatches(this.#connection, this.#fetcher(given, 'entries'), given.signal);
   }
 
   /** @param {unknown} [options] */
@@ -167,4 +262,4 @@ class Keyspace {
   }
 }
 
-module.exports = { Keyspace, keyspaceNames };
+module.exports = { Keyspace, isInternal, keyspaceNames };

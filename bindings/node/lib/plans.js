@@ -95,6 +95,12 @@ class Plans {
     if (!plan.isRunning) this.stop(plan);
   }
 
+  /** Frees a plan that an iterator has left running. @param {Plan} plan */
+  discard(plan) {
+    if (this.#cached.get(plan.source) === plan) this.#evict(plan);
+    this.stop(plan);
+  }
+
   /** Notes that an iterator has ended, and frees its plan if that was evicted. */
   stop(/** @type {Plan} */ plan) {
     plan.isRunning = false;

@@ -79,7 +79,7 @@ class Queue {
 
   /** @param {Connection} connection @param {number} deadline @returns {Task<void>} */
   *#waitTask(connection, deadline) {
-    if (this.#connection.inTransaction) {
+    if (this.#connection.callerInTransaction) {
       throw new TypeError('cannot wait for a message in a transaction, which would not see it');
     }
     for (let left; (left = Math.ceil(deadline - performance.now())) > 0;) {

@@ -3,6 +3,7 @@
 'use strict';
 
 const check = require('./check');
+const { checkSignal } = require('./connection');
 const { Op } = require('./native');
 const { retain } = require('./parameters');
 const { Plans } = require('./plans');
@@ -116,15 +117,83 @@ class RowIterator {
 
   /** @returns {IteratorResult<unknown, undefined>} */
   return() {
-    if (this.#state === 'open') {
-      this.#plans.connection.ready();
-      this.#end('done');
-    }
+    if (this.#state === 'open') this.#plans.connection.finishJobs(); // which may expire it
+    if (this.#state === 'open') this.#end('done');
     return { value: undefined, done: true };
   }
 
   [Symbol.iterator]() {
     return this;
+  }
+}
+
+/** The state of an asynchronous iteration. It has a plan to itself, so others can run meanwhile. */
+class RowBatches {
+  #plans;
+  #mode;
+  #bigints;
+  /** @type {Plan | null} While the statement has more rows. */
+  #plan = null;
+  #isExpired = false;
+
+  /** @param {Plans} plans @param {Mode} mode @param {boolean} bigints */
+  constructor(plans, mode, bigints) {
+    this.#plans = plans;
+    this.#mode = mode;
+    this.#bigints = bigints;
+  }
+
+  /** May be called at any time. Freeing the plan ends its query. */
+  expire() {
+    this.#isExpired = true;
+    this.#plans.connection.iterators.delete(this);
+    if (this.#plan) this.#plans.discard(this.#plan);
+    this.#plan = null;
+  }
+
+  #checkNotExpired() {
+    if (this.#isExpired) throw new TypeError("the iterator's transaction has ended");
+  }
+
+  /** @param {() => Plan} takePlan @param {unknown[]} values @returns {Task<unknown[]>} */
+  *#fetch(takePlan, values) {
+    this.#checkNotExpired();
+    const { connection } = this.#plans, plan = this.#plan ?? takePlan();
+    /** @type {unknown[]} */
+    const rows = [];
+    if (this.#plan) {
+      yield connection.request(Op.fetch).int(plan.slot).int(Fetch.BATCH);
+    } else {
+      check.count(connection.iterators.size + 1, 'the number of iterators', ITERATORS_MAX);
+      connection.iterators.add(this);
+      this.#plan = plan;
+      plan.isRunning = true;
+      yield requestRows(connection, plan, Fetch.BATCH, this.#mode, values);
+      readShape(plan, this.#mode);
+    }
+    this.#checkNotExpired();
+    if (!readRows(plan, this.#mode, this.#bigints, rows)) {
+      this.#plan = null;
+      this.#plans.stop(plan);
+    }
+    return rows;
+  }
+
+  /** @param {() => Plan} takePlan @param {unknown[]} values @param {unknown} signal */
+  async *iterate(takePlan, values, signal) {
+    try {
+      do {
+        const rows = await this.#plans.connection.submit(this.#fetch(takePlan, values), signal);
+        for (const row of rows) {
+          yield row;
+          checkSignal(signal);
+          this.#checkNotExpired();
+        }
+      } while (this.#plan);
+      this.#checkNotExpired();
+    } finally {
+      this.expire();
+    }
   }
 }
 
@@ -144,7 +213,7 @@ class Statement {
     if (!(plans instanceof Plans)) throw new TypeError('use db.prepare() to create a statement');
     this.#plans = plans;
     this.#connection = plans.connection;
-    this.#connection.ready();
+    this.#connection.finishJobs();
     this.#plan = plans.prepare(source);
     this.#bigints = this.#connection.bigints;
     this.database = database;
@@ -267,6 +336,15 @@ class Statement {
   async allAsync(...args) {
     const signal = takeSignal(args), values = retain(this.#valuesFor(args, true));
     return this.#connection.submit(this.#rowsTask(Fetch.BATCH, values), signal);
+  }
+
+  /** @param {unknown[]} args */
+  iterateAsync(...args) {
+    const signal = takeSignal(args), values = retain(this.#valuesFor(args, true));
+    // A write that is left early would commit where nothing can report its failure.
+    if (!this.readonly) throw new TypeError('a statement that writes needs allAsync()');
+    return new RowBatches(this.#plans, this.#mode, this.#bigints)
+      .iterate(() => this.#idlePlan(), values, signal);
   }
 
   /** @param {unknown[]} args */

@@ -81,6 +81,7 @@ function openTable({ callbacks }, definition) {
 /** @param {Connection} connection @param {unknown} name @param {unknown} source */
 function defineTable(connection, name, source) {
   check.name(name, "a virtual table's name");
+  if (typeof source === 'function') check.synchronous(source, "a virtual table's factory");
   const { bigints } = connection;
   const fixed = typeof source === 'function' ? null : readDefinition(source, bigints);
   const call = () => {

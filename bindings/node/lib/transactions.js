@@ -31,6 +31,18 @@ class Transactions {
     statement.run();
   }
 
+  /** @param {string | null} sql */
+  #begin(sql) {
+    const { connection } = this.#plans;
+    connection.isBeginning = true;
+    try {
+      if (sql) this.#execute(sql);
+      else connection.call(Op.beginConcurrent);
+    } finally {
+      connection.isBeginning = false;
+    }
+  }
+
   /**
    * Calls `body`, and ends the iterators that it leaves open.
    * @param {Function} body @param {unknown} self @param {unknown[]} args
@@ -45,9 +57,7 @@ class Transactions {
       return result;
     } finally {
       connection.transactionFunctions--;
-      for (const iterator of connection.iterators) {
-        if (!earlier?.has(iterator)) iterator.expire();
-      }
+      connection.expireIterators(earlier);
     }
   }
 
@@ -63,8 +73,7 @@ class Transactions {
     const isNested = connection.inTransaction;
     connection.checkMayWrite();
     if (isNested) this.#execute(`SAVEPOINT ${SAVEPOINT}`);
-    else if (begin) this.#execute(begin);
-    else connection.call(Op.beginConcurrent);
+    else this.#begin(begin);
     try {
       const result = this.#callBody(body, self, args);
       this.#execute(isNested ? `RELEASE ${SAVEPOINT}` : 'COMMIT');

@@ -12,8 +12,9 @@
 #include <unistd.h>
 
 #include "bindings/node/src/node_link.h"
+#include "engine/base/dynamic_library.h"
 
-enum { OPERATIONS_MAX = 64, POLLS_PER_CHECK = 64 };
+enum { OPERATIONS_MAX = 128, POLLS_PER_CHECK = 64 };
 
 /* One for each thread or context that loads the addon. */
 struct addon {
@@ -280,6 +281,7 @@ static sdb_status clone_session(struct session *s, struct wire_reader *in)
     struct link *clone = !s->is_in_background && id < addon->link_count ? addon->links[id] : NULL;
 
     if (!clone || clone->session.db) return sdb_call_fail(NULL, SDB_INVALID, "no such new link");
+    if (s->snapshot) return sdb_call_fail(NULL, SDB_READONLY, "a snapshot is read-only");
     PROPAGATE(session_check(s, bridge_clone(s->db, take_string(in), &clone->session.db)));
     clone->session.sql = bridge_sql(clone->session.db);
     return SDB_OK;
@@ -331,6 +333,7 @@ static void close_at_exit(void)
 static void initialize_process(void)
 {
     bridge_init();
+    sdb__library_isolate_from_host();
     (void)atexit(close_at_exit);
 }
 
@@ -353,7 +356,7 @@ static bool export_operations(struct addon *addon, napi_value exports)
     static const struct operation *const lists[] = {
         database_operations, statement_operations, function_operations, table_operations,
         keyspace_operations, document_operations, cypher_operations, queue_operations,
-        link_operations, NULL,
+        history_operations, topic_operations, bucket_operations, link_operations, NULL,
     };
     napi_value numbers, number;
     uint32_t count = 0;

@@ -52,6 +52,13 @@ static sdb_status begin_concurrent(struct session *s, struct wire_reader *in)
     return session_check(s, bridge_begin_concurrent(s->db, true));
 }
 
+/* Unlike exec, it does not call the logger, which could throw. */
+static sdb_status roll_back(struct session *s, struct wire_reader *in)
+{
+    (void)in;
+    return session_check(s, sqlite3_exec(s->db, "ROLLBACK", NULL, NULL, NULL));
+}
+
 /* slot */
 static sdb_status release_slot(struct session *s, struct wire_reader *in)
 {
@@ -127,6 +134,7 @@ const struct operation database_operations[] = {
     {"open", open_database, ACCESS_NONE},
     {"allowSchemaWrites", allow_schema_writes, ACCESS_NONE},
     {"beginConcurrent", begin_concurrent, ACCESS_NONE},
+    {"rollBack", roll_back, ACCESS_NONE},
     {"release", release_slot, ACCESS_NONE},
     {"loadExtension", load_extension, ACCESS_NONE},
     {"serialize", serialize, ACCESS_NONE},

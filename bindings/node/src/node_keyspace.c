@@ -33,8 +33,7 @@ static void put_stored(struct session *s, sdb_slice bytes, bool as_text)
     else put_blob(&s->reply, bytes);
 }
 
-/* -> `value`, or NULL after SDB_NOTFOUND */
-static sdb_status put_if_found(struct session *s, sdb_status status, uint64_t value)
+sdb_status put_if_found(struct session *s, sdb_status status, uint64_t value)
 {
     if (status == SDB_OK) put_int(&s->reply, (int64_t)value);
     else put_tag(&s->reply, TAG_NULL);
@@ -65,13 +64,63 @@ static sdb_status find_keyspace(struct session *s, struct wire_reader *in)
     return put_if_found(s, status, ttl_ms);
 }
 
-/* name, whether to set the default TTL, that TTL */
+/* name, engine, compression, level. Another connection may just have created it. */
 static sdb_status create_keyspace(struct session *s, struct wire_reader *in)
+{
+    sdb_keyspace_options options = SDB_KEYSPACE_OPTIONS_INIT;
+    const char *name = take_string(in);
+    sdb_keyspace *keyspace;
+    sdb_status status;
+
+    options.engine = (sdb_engine)take_count(in);
+    options.compression = (sdb_compression)take_count(in);
+    options.level = (unsigned)take_count(in);
+    status = sdb_keyspace_make(session_database(s), name, &options, &keyspace);
+    return status == SDB_EXISTS ? SDB_OK : status;
+}
+
+/* name, TTL */
+static sdb_status set_default_ttl(struct session *s, struct wire_reader *in)
 {
     sdb_keyspace *keyspace;
 
-    PROPAGATE(sdb_keyspace_open(session_database(s), take_string(in), 0, &keyspace));
-    return take_flag(in) ? sdb_keyspace_set_ttl(keyspace, take_count(in)) : SDB_OK;
+    PROPAGATE(take_keyspace(s, in, &keyspace));
+    return sdb_keyspace_set_ttl(keyspace, take_count(in));
+}
+
+/* name -> engine, compression, level, page bytes, stored bytes, compactions */
+static sdb_status measure_keyspace(struct session *s, struct wire_reader *in)
+{
+    sdb_keyspace_stats stats = {.size = sizeof stats};
+    sdb_keyspace *keyspace;
+
+    PROPAGATE(take_keyspace(s, in, &keyspace));
+    PROPAGATE(sdb_keyspace_stat(keyspace, &stats));
+    put_int(&s->reply, stats.engine);
+    put_int(&s->reply, stats.compression);
+    put_int(&s->reply, stats.level);
+    put_int(&s->reply, (int64_t)stats.page_bytes);
+    put_int(&s->reply, (int64_t)stats.stored_bytes);
+    put_int(&s->reply, (int64_t)stats.merges);
+    return SDB_OK;
+}
+
+static int poll_cancellation(void *session, uint64_t done, uint64_t total)
+{
+    (void)done;
+    (void)total;
+    return ((struct session *)session)->is_cancelled(session);
+}
+
+/* name. It changes no entry, so it does not take the write lock. */
+static sdb_status compact_keyspace(struct session *s, struct wire_reader *in)
+{
+    sdb_keyspace *keyspace;
+
+    if (sqlite3_db_readonly(s->db, "main"))
+        return sdb_call_fail(NULL, SDB_READONLY, sqlite3_errstr(SQLITE_READONLY));
+    PROPAGATE(take_keyspace(s, in, &keyspace));
+    return sdb_compact(keyspace, 0, poll_cancellation, s);
 }
 
 static sdb_status drop_keyspace(struct session *s, struct wire_reader *in)
@@ -83,18 +132,54 @@ static sdb_status drop_keyspace(struct session *s, struct wire_reader *in)
     return sdb_keyspace_drop(keyspace);
 }
 
+static sdb_status look_up(struct session *s, sdb_keyspace *keyspace, sdb_slice key, bool as_text)
+{
+    sdb_slice value;
+    const sdb_status status = sdb_get(s->txn, keyspace, key, &value);
+
+    if (status != SDB_OK) return put_if_found(s, status, 0);
+    put_stored(s, value, as_text);
+    return SDB_OK;
+}
+
 /* name, key, as text -> the value or NULL */
 static sdb_status get_value(struct session *s, struct wire_reader *in)
 {
     sdb_keyspace *keyspace;
-    sdb_status status;
-    sdb_slice value;
+    sdb_slice key;
 
     PROPAGATE(take_keyspace(s, in, &keyspace));
-    status = sdb_get(s->txn, keyspace, take_bytes(in), &value);
-    if (status != SDB_OK) return put_if_found(s, status, 0);
-    put_stored(s, value, take_flag(in));
+    key = take_bytes(in);
+    return look_up(s, keyspace, key, take_flag(in));
+}
+
+/* name, as text, keys... -> each value or NULL... */
+static sdb_status get_values(struct session *s, struct wire_reader *in)
+{
+    sdb_keyspace *keyspace;
+    bool as_text;
+
+    PROPAGATE(take_keyspace(s, in, &keyspace));
+    as_text = take_flag(in);
+    while (in->at < in->end && !s->reply.bytes.is_short) {
+        if (s->is_cancelled(s)) return sdb_call_fail(NULL, SDB_CANCELLED, "interrupted");
+        PROPAGATE(look_up(s, keyspace, take_bytes(in), as_text));
+    }
+    put_tag(&s->reply, TAG_END);
     return SDB_OK;
+}
+
+/* name, key, operator, operand */
+static sdb_status merge_value(struct session *s, struct wire_reader *in)
+{
+    sdb_keyspace *keyspace;
+    unsigned merge_operator;
+    sdb_slice key;
+
+    PROPAGATE(take_keyspace(s, in, &keyspace));
+    key = take_bytes(in);
+    merge_operator = (unsigned)take_count(in);
+    return sdb_merge(s->txn, keyspace, merge_operator, key, take_bytes(in));
 }
 
 /* name, key, value, whether it has an expiry of its own, that expiry */
@@ -179,6 +264,41 @@ static sdb_status open_snapshot(struct session *s, struct wire_reader *in)
     return slot_set(s, take_count(in), txn, end_snapshot);
 }
 
+sdb_txn *take_reading_txn(const struct session *s, struct wire_reader *in)
+{
+    sdb_txn *snapshot = slot_get(s, take_count(in), end_snapshot);
+
+    return snapshot ? snapshot : s->txn;
+}
+
+/* Without `start`, it goes to an end of the range. */
+static sdb_status position(sdb_cursor *cursor, bool reverse, sdb_slice start, sdb_slice *out_key,
+                           sdb_slice *out_value)
+{
+    if (!start.data)
+        return (reverse ? sdb_cursor_last : sdb_cursor_first)(cursor, out_key, out_value);
+    return (reverse ? sdb_cursor_seek_back : sdb_cursor_seek)(cursor, start, out_key, out_value);
+}
+
+/* reverse, exclusive, as text, the key to start at or NULL -> the key's bytes or NULL, entry */
+static sdb_status put_nearest(struct session *s, sdb_cursor *cursor, struct wire_reader *in)
+{
+    const bool reverse = take_flag(in), is_exclusive = take_flag(in), as_text = take_flag(in);
+    const sdb_slice start = take_bytes(in);
+    sdb_slice key, value;
+    sdb_status status = position(cursor, reverse, start, &key, &value);
+
+    if (status == SDB_OK && is_exclusive && start.data && key.size == start.size &&
+        (!key.size || memcmp(key.data, start.data, key.size) == 0))
+        status = (reverse ? sdb_cursor_prev : sdb_cursor_next)(cursor, &key, &value);
+    if (status == SDB_END) return put_if_found(s, SDB_NOTFOUND, 0);
+    PROPAGATE(status);
+    put_blob(&s->reply, key);
+    put_stored(s, key, as_text);
+    put_stored(s, value, as_text);
+    return SDB_OK;
+}
+
 /* reverse, with values, as text, limit, the key to start at or NULL -> entries..., the next key */
 static sdb_status put_entries(struct session *s, sdb_cursor *cursor, struct wire_reader *in)
 {
@@ -186,9 +306,7 @@ static sdb_status put_entries(struct session *s, sdb_cursor *cursor, struct wire
     uint64_t limit = take_count(in);
     const sdb_slice start = take_bytes(in);
     sdb_slice key, stored, *value = with_values ? &stored : NULL;
-    sdb_status status =
-        start.data ? (reverse ? sdb_cursor_seek_back : sdb_cursor_seek)(cursor, start, &key, value)
-                   : (reverse ? sdb_cursor_last : sdb_cursor_first)(cursor, &key, value);
+    sdb_status status = position(cursor, reverse, start, &key, value);
 
     for (; status == SDB_OK && limit && !session_reply_is_full(s); limit--) {
         put_stored(s, key, as_text);
@@ -202,24 +320,35 @@ static sdb_status put_entries(struct session *s, sdb_cursor *cursor, struct wire
 }
 
 /*
- * name, the slot of a snapshot or NULL, range, as put_entries. No cursor stays open between
- * batches, so a transaction can end at any time.
+ * name, as take_reading_txn, range, the arguments of `visit`. No cursor stays open between
+ * requests, so a transaction can end at any time.
  */
-static sdb_status scan_range(struct session *s, struct wire_reader *in)
+static sdb_status with_cursor(struct session *s, struct wire_reader *in,
+                              sdb_status (*visit)(struct session *, sdb_cursor *,
+                                                  struct wire_reader *))
 {
     sdb_keyspace *keyspace;
     struct bounds bounds;
     sdb_cursor *cursor;
     sdb_status status;
-    sdb_txn *snapshot;
+    sdb_txn *txn;
 
     PROPAGATE(take_keyspace(s, in, &keyspace));
-    snapshot = slot_get(s, take_count(in), end_snapshot);
-    PROPAGATE(sdb_cursor_open(snapshot ? snapshot : s->txn, keyspace, take_range(in, &bounds),
-                              &cursor));
-    status = put_entries(s, cursor, in);
+    txn = take_reading_txn(s, in);
+    PROPAGATE(sdb_cursor_open(txn, keyspace, take_range(in, &bounds), &cursor));
+    status = visit(s, cursor, in);
     sdb_cursor_close(cursor);
     return status;
+}
+
+static sdb_status scan_range(struct session *s, struct wire_reader *in)
+{
+    return with_cursor(s, in, put_entries);
+}
+
+static sdb_status seek_entry(struct session *s, struct wire_reader *in)
+{
+    return with_cursor(s, in, put_nearest);
 }
 
 const struct operation keyspace_operations[] = {
@@ -236,5 +365,11 @@ const struct operation keyspace_operations[] = {
     {"deleteRange", delete_range, ACCESS_WRITE},
     {"openSnapshot", open_snapshot, ACCESS_SQL_READ},
     {"scanRange", scan_range, ACCESS_READ},
+    {"seekEntry", seek_entry, ACCESS_READ},
+    {"getValues", get_values, ACCESS_READ},
+    {"mergeValue", merge_value, ACCESS_WRITE},
+    {"setDefaultTtl", set_default_ttl, ACCESS_SQL_WRITE},
+    {"measureKeyspace", measure_keyspace, ACCESS_NONE},
+    {"compactKeyspace", compact_keyspace, ACCESS_NONE},
     {0},
 };

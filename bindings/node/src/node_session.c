@@ -49,9 +49,9 @@ sdb_status fail_missing(const char *kind, const char *name)
 
 sdb_db *session_database(const struct session *s)
 {
-    sdb_db *db = NULL;
+    sdb_db *db = s->snapshot;
 
-    (void)sdb_sql_database(s->sql, 0, &db);
+    if (!db) (void)sdb_sql_database(s->sql, 0, &db);
     return db;
 }
 
@@ -76,12 +76,28 @@ static sdb_status attempt(const struct bridge_scope *scope, void *context)
     return status;
 }
 
+/* A named snapshot never changes, so it needs no locks. */
+static sdb_status run_on_snapshot(struct locked_call *call)
+{
+    const enum access access = call->operation->access;
+    struct bridge_scope scope = {.db = call->session->snapshot};
+    sdb_status status;
+
+    if (access == ACCESS_WRITE || access == ACCESS_SQL_WRITE)
+        return sdb_call_fail(NULL, SDB_READONLY, "a snapshot is read-only");
+    PROPAGATE(sdb_txn_begin(scope.db, SDB_TXN_READ, &scope.txn));
+    status = attempt(&scope, call);
+    sdb_txn_abort(scope.txn);
+    return status;
+}
+
 static sdb_status run_with_locks(struct session *s, const struct operation *operation,
                                  const struct wire_reader *in)
 {
     struct locked_call call = {s, operation, *in};
     sdb_status status = SDB_OK;
 
+    if (s->snapshot) return run_on_snapshot(&call);
     PROPAGATE(session_check(
         s, bridge_call(s->db, (enum bridge_use)operation->access, attempt, &call, &status)));
     return status;
@@ -110,6 +126,7 @@ void session_close(struct session *s)
     s->is_closing = true;
     for (size_t i = 0; i < s->slot_count; i++) slot_clear(s, i);
     free(s->slots);
+    if (s->snapshot) (void)!sdb_close(s->snapshot);
     (void)sqlite3_close_v2(s->db);
     s->db = NULL;
 }

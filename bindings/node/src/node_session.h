@@ -43,6 +43,7 @@ struct session {
     sqlite3 *db; /* NULL before it is opened and after it is closed */
     sdb_sql *sql;
     sdb_txn *txn; /* during an operation with ACCESS_READ or ACCESS_WRITE */
+    sdb_db *snapshot; /* if set, this named snapshot replaces the database for all but SQL */
     struct slot *slots;
     size_t slot_count;
     bool is_verbose, is_closing, has_failed;
@@ -69,7 +70,8 @@ struct operation {
 
 extern const struct operation database_operations[], statement_operations[],
     function_operations[], table_operations[], keyspace_operations[], document_operations[],
-    cypher_operations[], queue_operations[];
+    cypher_operations[], queue_operations[], history_operations[], topic_operations[],
+    bucket_operations[];
 
 /* Runs an operation, and leaves its results or its error in s->reply. */
 void session_serve(struct session *s, const struct operation *operation, struct wire_reader *in);
@@ -84,6 +86,11 @@ sdb_status session_note(struct session *s, sdb_status status);
 /* These only set sdb_errmsg(). */
 sdb_status out_of_memory(void);
 sdb_status fail_missing(const char *kind, const char *name);
+
+/* Replies with `value`, or with NULL if `status` is SDB_NOTFOUND. Returns any other failure. */
+sdb_status put_if_found(struct session *s, sdb_status status, uint64_t value);
+/* Takes a slot. Returns the transaction that openSnapshot has put there, or else s->txn. */
+sdb_txn *take_reading_txn(const struct session *s, struct wire_reader *in);
 
 /* Whether a list of results should end here, and continue in the next reply. */
 bool session_reply_is_full(const struct session *s);

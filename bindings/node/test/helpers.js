@@ -31,4 +31,19 @@ function runNode(args, cwd) {
   return spawnSync(process.execPath, args, { cwd, encoding: 'utf8', timeout: 60000 });
 }
 
-module.exports = { ENDLESS, PRELUDE, newFolder, newPath, open, runNode, scalar };
+async function collect(iterable) {
+  const items = [];
+  for await (const item of iterable) items.push(item);
+  return items;
+}
+
+// Returns a function that draws an integer below its argument. SEED repeats a run.
+function randomSource(t) {
+  let state = Number(process.env.SEED) || 1 + Date.now() % 1e9;
+  t.diagnostic(`SEED=${state}`);
+  return limit => (state = state * 48271 % 0x7fffffff) % limit;
+}
+
+module.exports = {
+  ENDLESS, PRELUDE, collect, newFolder, newPath, open, randomSource, runNode, scalar,
+};

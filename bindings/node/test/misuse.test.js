@@ -75,7 +75,8 @@ test('every method survives arguments of the wrong type', async t => {
   const db = open(t), samples = [undefined, null, -1, NaN, 2n ** 70n, '\0', {}, [[]], Symbol()];
   const makers = [
     () => db, () => db.prepare('SELECT ?'), () => db.keyspace('k'), () => db.collection('c'),
-    () => db.queue('q'), () => db.collection('c').find(),
+    () => db.queue('q'), () => db.collection('c').find(), () => db.keyspace('k').cursor(),
+    () => db.topic('t'), () => db.bucket('files'),
   ];
   const attempt = async call => (await call())?.return?.();
   for (const make of makers) {

@@ -1,17 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 // Only compiled: index.d.ts accepts typical programs, and declares exactly the members that exist.
 import Database, { Database as Named, ObjectId, SqliteError } from '../index.js';
+import type { Bucket } from '../lib/bucket.js';
+import type { ChangeStream } from '../lib/changes.js';
 import type { Collection } from '../lib/collection.js';
 import type { Database as Implementation } from '../lib/database.js';
 import type { DocumentCursor } from '../lib/document-cursor.js';
+import type { KeyCursor } from '../lib/key-cursor.js';
 import type { Keyspace } from '../lib/keyspace.js';
 import type { Queue } from '../lib/queue.js';
+import type { Snapshot } from '../lib/snapshot.js';
 import type { Statement } from '../lib/statement.js';
+import type { Topic } from '../lib/topic.js';
 
 type Unmatched<A, B> = Exclude<keyof A | keyof B, (keyof A & keyof B) | symbol>;
 declare const unmatched:
   | Unmatched<Implementation, Database> | Unmatched<Statement, Database.Statement>
   | Unmatched<Keyspace, Database.Keyspace> | Unmatched<Collection, Database.Collection>
+  | Unmatched<KeyCursor, Database.KeyCursor> | Unmatched<Snapshot, Database.Snapshot>
+  | Unmatched<ChangeStream, Database.ChangeStream> | Unmatched<Topic, Database.Topic>
+  | Unmatched<Bucket, Database.Bucket>
   | Unmatched<Queue, Database.Queue> | Unmatched<DocumentCursor, Database.FindCursor<object>>;
 unmatched satisfies never;
 
@@ -28,4 +36,8 @@ db.collection<{ title: string }>('c').find().sort({ title: 1 }).toArray()[0]._id
 db.collection('c').insertOne({ a: 1 }).insertedId.toHexString();
 // @ts-expect-error: a value is a string or bytes
 db.keyspace('k').put('a', 1);
+(await db.transactionAsync(async () => 1)) satisfies number;
+for await (const { changes: [change] } of db.changes({ text: true })) {
+  if (change.type === 'put') change.value satisfies string;
+}
 new SqliteError('', '').code satisfies string;

@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+// Runs an async function in a transaction. ownership.js keeps other tasks out of it.
+'use strict';
+
+const check = require('./check');
+const { Op } = require('./native');
+
+/** @import { Connection, Task } from './connection' */
+/** @import { Scope } from './ownership' */
+
+const SAVEPOINT = '"sdb async transaction"';
+
+class AsyncTransaction {
+  #connection;
+  #scope;
+  #isNested;
+  /** @type {Set<unknown>} The iterators that were open before it, which unsafeMode() allows. */
+  #earlier = new Set();
+
+  /** @param {Connection} connection @param {Scope} scope */
+  constructor(connection, scope) {
+    this.#connection = connection;
+    this.#scope = scope;
+    this.#isNested = Boolean(scope.parent?.parent);
+  }
+
+  /** @param {string} sql */
+  #request(sql) {
+    this.#connection.request(Op.exec).value(sql);
+  }
+
+  /** @param {string} mode @returns {Task<void>} */
+  *#begin(mode) {
+    const connection = this.#connection;
+    if (this.#isNested && (this.#scope.parent?.state !== 'open' || !connection.inTransaction)) {
+      throw new TypeError('the enclosing transaction has already ended');
+    }
+    if (!this.#isNested && connection.inTransaction) {
+      throw new TypeError('transactionAsync() cannot join a transaction that BEGIN has opened');
+    }
+    connection.checkMayWrite();
+    this.#earlier = new Set(connection.iterators);
+    connection.isBeginning = true;
+    try {
+      yield this.#request(this.#isNested ? `SAVEPOINT ${SAVEPOINT}` : `BEGIN ${mode}`);
+    } finally {
+      connection.isBeginning = false;
+    }
+    this.#scope.state = 'open';
+  }
+
+  /** One job, so that no call can run between a failed commit and the rollback. */
+  *#end(/** @type {boolean} */ commits) {
+    try {
+      this.#connection.expireIterators(this.#earlier);
+      this.#connection.clearStaleSlots(); // COMMIT would read their queries to the end
+      if (!commits) return;
+      yield this.#request(this.#isNested ? `RELEASE ${SAVEPOINT}` : 'COMMIT');
+      this.#scope.state = 'committed';
+    } finally {
+      if (this.#scope.state !== 'committed') yield* this.#rollBack();
+    }
+  }
+
+  *#rollBack() {
+    this.#scope.state = 'failed';
+    if (!this.#connection.inTransaction) return;
+    if (this.#isNested) yield this.#request(`ROLLBACK TO ${SAVEPOINT}; RELEASE ${SAVEPOINT}`);
+    else yield this.#connection.request(Op.rollBack);
+  }
+
+  /** @param {Function} body @param {string} mode */
+  async run(body, mode) {
+    const connection = this.#connection;
+    let result;
+    await connection.submit(this.#begin(mode));
+    try {
+      result = await body();
+    } catch (error) {
+      await this.#finish(false).catch(failure => {
+        // Otherwise the transaction was already gone, and `error` tells why.
+        if (connection.inTransaction) throw new AggregateError([error, failure], 'rollback failed');
+      });
+      throw error;
+    }
+    await this.#finish(true);
+    return result;
+  }
+
+  /** Waits for the savepoints that the function has left running. @param {boolean} commits */
+  async #finish(commits) {
+    const connection = this.#connection;
+    try {
+      await connection.submit(this.#end(commits), undefined, Infinity);
+    } catch (error) {
+      if (connection.isOpen) connection.expireIterators(this.#earlier);
+      throw error;
+    }
+  }
+}
+
+/** @param {Connection} connection @param {unknown} body @param {unknown} options */
+async function transactionAsync(connection, body, options) {
+  const fn = check.callable(body, 'the transaction'), { ownership } = connection;
+  const mode = check.choice(check.options(options, ['mode']).mode ?? 'immediate',
+    'the option "mode"', ['immediate', 'deferred']);
+  connection.checkMaySubmit();
+  return ownership.whenHeld(
+    () => ownership.hold(scope => new AsyncTransaction(connection, scope).run(fn, mode)),
+    connection.timeout);
+}
+
+module.exports = { transactionAsync };
