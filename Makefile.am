@@ -368,7 +368,7 @@ check-area: valid-area
 STEPS = tests suites mutants fuzz \
   $(if $(AREA),asan tsan,instructions clang distcheck upgrade $(PACKAGE_STEPS))
 PACKAGE_STEPS = install-tarball install-deb install-clone install-node python-full \
-  install-python musl aarch64
+  install-python install-prebuilt musl aarch64
 check-all: valid-area
 	@AREA='$(AREA)' sh $(srcdir)/build-aux/run-steps.sh . check-all.dir $(STEPS)
 

@@ -102,7 +102,7 @@ run_step()
         count_tap run_make fuzz-smoke FUZZ_SECONDS="${FUZZ_SECONDS:-10}" FUZZ_SEED="${FUZZ_SEED:-1}"
         ;;
     sim) count_tap run_make check-sim ;;
-    node | install-node) count_tap run_make "check-$1" ;;
+    node | install-node | install-prebuilt) count_tap run_make "check-$1" ;;
     python | install-python) count_tap run_make "check-$1" ;;
     python-full) count_tap run_make check-python SDB_TEST_FULL=1 ;;
     clang) count_one run_make check-clang ;;

@@ -1,12 +1,12 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 # prepare.sh: builds bindings/node/sdb.node. npm runs it to install from a git URL or a folder.
+# It does so twice for a git URL, so the build directory is kept for the second run.
 set -eu
 cd "$(dirname "$0")/../.."
 top=$PWD
-build=$(mktemp -d)
-trap 'rm -rf "$build"' EXIT
-trap 'exit 1' INT TERM
+build=$top/build-npm
+mkdir -p "$build"
 
 fail()
 {
@@ -15,11 +15,16 @@ fail()
     exit 1
 }
 
+if [ ! -f "$build/bindings/node/sdb.node" ]; then
+    notice="sdb: compiling the library, which takes several minutes; the log is $build/log"
+    # npm hides the output of scripts.
+    (echo "$notice" >/dev/tty) 2>/dev/null || echo "$notice" >&2
+fi
 {
     sh build-aux/binding-cflags.sh node &&
         { [ -f configure ] || autoreconf -i; } &&
         cd "$build" &&
-        "$top/configure" --disable-tests &&
+        { [ -f Makefile ] || ../configure --disable-tests; } &&
         make -j"$(nproc)" node-addon
 } >"$build/log" 2>&1 || fail
 cp bindings/node/sdb.node "$top/bindings/node/"

@@ -3,11 +3,13 @@
 
 It uses only the standard library, so that pip needs no package index to build sdb. As a script,
 `sdb_build.py LIB DIST` packs the package that `make` has assembled in LIB as a wheel in DIST.
+That wheel bundles its shared libraries. One that pip builds for this machine uses the system's.
 """
 
 import base64
 import hashlib
 import os
+import platform
 import re
 import shutil
 import subprocess
@@ -26,9 +28,14 @@ VERSION = re.findall(r"AC_INIT\(\[sdb\], \[(.*?)\]", (ROOT / "configure.ac").rea
 STEM = f"{PROJECT['name']}-{VERSION}"
 DIST_INFO = f"{STEM}.dist-info"
 TAG = "cp311-abi3-" + re.sub(r"[-.]", "_", sysconfig.get_platform())
+CANNOT_BUNDLE = 3  # an exit status of bundle-libraries.sh
+# What the sdb command loads on demand, beyond the libraries of both packages. The system's libcurl
+# would mix its own version of OpenSSL with the bundled one.
+COMMAND_LIBRARIES = r"libcurl|libgumbo|libidn2|libnghttp2|liblua5\.1-(cjson|bitop)"
+CONSOLE_LIBRARIES = ("codemirror/lib/codemirror.js", "chart.js/chart.min.js")
 
 
-def _metadata_files() -> dict[str, str]:
+def _metadata_files(tag: str = TAG) -> dict[str, str]:
     groups = {"console_scripts": PROJECT["scripts"], **PROJECT["entry-points"]}
     return {
         "METADATA": (
@@ -37,7 +44,7 @@ def _metadata_files() -> dict[str, str]:
             f"Requires-Python: {PROJECT['requires-python']}\n"
             "Description-Content-Type: text/markdown\n\n"
         ) + (ROOT / PROJECT["readme"]).read_text("utf-8"),
-        "WHEEL": f"Wheel-Version: 1.0\nGenerator: sdb_build\nRoot-Is-Purelib: false\nTag: {TAG}\n",
+        "WHEEL": f"Wheel-Version: 1.0\nGenerator: sdb_build\nRoot-Is-Purelib: false\nTag: {tag}\n",
         "LICENSE": (ROOT / "LICENSE").read_text("utf-8"),
         "entry_points.txt": "\n".join(
             f"[{group}]\n" + "".join(f"{name} = {target}\n" for name, target in entries.items())
@@ -51,7 +58,7 @@ def _record_line(name: str, data: bytes) -> str:
     return f"{name},sha256={digest},{len(data)}\n"
 
 
-def pack(lib: Path, dist: Path) -> Path:
+def pack(lib: Path, dist: Path, tag: str = TAG) -> Path:
     # Linking a module does not report undefined symbols, but loading it does.
     if subprocess.run([sys.executable, "-EB", "-c", "import sdb._native"], cwd=lib).returncode:
         sys.exit("the module does not load; it needs a build with all features")
@@ -59,17 +66,41 @@ def pack(lib: Path, dist: Path) -> Path:
         str(path.relative_to(lib)): path.read_bytes()
         for path in sorted(lib.rglob("*")) if path.is_file() and path.suffix != ".pyc"
     }
-    files |= {f"{DIST_INFO}/{name}": text.encode() for name, text in _metadata_files().items()}
+    files |= {f"{DIST_INFO}/{name}": text.encode() for name, text in _metadata_files(tag).items()}
     record = "".join(_record_line(name, data) for name, data in files.items())
     files[f"{DIST_INFO}/RECORD"] = f"{record}{DIST_INFO}/RECORD,,\n".encode()
     dist.mkdir(parents=True, exist_ok=True)
-    wheel = dist / f"{STEM}-{TAG}.whl"
+    wheel = dist / f"{STEM}-{tag}.whl"
     with zipfile.ZipFile(wheel, "w") as archive:
         for name, data in files.items():
             entry = zipfile.ZipInfo(name)
             entry.external_attr = (0o100755 if data.startswith(b"\x7fELF") else 0o100644) << 16
             archive.writestr(entry, data, zipfile.ZIP_DEFLATED)
     return wheel
+
+
+def _bundle(lib: Path) -> str:
+    """Add the shared libraries and their licences, and return the wheel's tag."""
+    programs = [path for path in (lib / "sdb/bin").rglob("*") if path.is_file()]
+    embedded = [Path("/usr/share/javascript", name) for name in CONSOLE_LIBRARIES]
+    status = subprocess.run([
+        "sh", ROOT / "bindings/packaging/bundle-libraries.sh", "-l", COMMAND_LIBRARIES,
+        *(f"-e{path}" for path in embedded if path.exists()),
+        lib / "sdb.libs", lib / DIST_INFO / "licenses", *lib.rglob("*.so"), *programs,
+    ]).returncode
+    if status == CANNOT_BUNDLE:
+        return TAG
+    if status:
+        sys.exit("cannot bundle the libraries; `pip wheel .` builds a wheel without them")
+    major, minor = platform.libc_ver()[1].split(".")[:2]
+    return TAG.replace("linux", f"manylinux_{major}_{minor}")
+
+
+def pack_self_contained(lib: Path, dist: Path) -> Path:
+    with tempfile.TemporaryDirectory(prefix="sdb-wheel-") as folder:
+        copy = Path(folder, "lib")
+        shutil.copytree(lib, copy)
+        return pack(copy, dist, _bundle(copy))
 
 
 def _run(folder: Path, *command: str) -> None:
@@ -116,4 +147,4 @@ def build_sdist(sdist_directory: str, config_settings: object = None) -> str:
 
 
 if __name__ == "__main__":
-    print(pack(Path(sys.argv[1]), Path(sys.argv[2])).resolve())
+    print(pack_self_contained(Path(sys.argv[1]), Path(sys.argv[2])).resolve())

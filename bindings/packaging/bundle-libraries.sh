@@ -1,0 +1,99 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# bundle-libraries.sh [-l SONAME_PATTERN]... [-e FILE]... LIBRARIES LICENSES BINARY...
+#
+# Makes ELF files self-contained, as auditwheel does: copies their shared libraries into the folder
+# LIBRARIES under private names, and patches the files in place to use those. Unlike auditwheel, it
+# also serves an npm package, includes libraries that sdb loads with dlopen(), and adds licences.
+#
+#   -l   also bundle this library, if a binary names it and it is installed
+#   -e   also include the licence of this file, which a binary embeds
+#
+# A private name is "sdb-" and the soname, which engine/base/dynamic_library.c tries first. Other
+# code in the process therefore never gets a bundled library in place of its own. As in manylinux,
+# glibc and the C++ runtime come from the system.
+#
+# Exit status 3: this machine lacks the tools, and nothing was changed.
+set -eu
+export LC_ALL=C PATH="$PATH:/sbin:/usr/sbin"
+loaded='libsodium|libcrypto|libsnappy|libbrotli(enc|dec)|libexpat|libzip'
+system='^(ld-linux.*|ld64|libc|libm|libdl|libpthread|librt|libresolv|libgcc_s|libstdc\+\+)\.so'
+embedded=
+while getopts l:e: option; do
+    case $option in
+    l) loaded="$loaded|$OPTARG" ;;
+    e) embedded="$embedded $OPTARG" ;;
+    *) exit 2 ;;
+    esac
+done
+shift $((OPTIND - 1))
+libraries=$1 licenses=$2
+shift 2
+
+fail()
+{
+    echo "bundle-libraries.sh: $*" >&2
+    exit 1
+}
+
+# needed_by FILE: prints the sonames to bundle.
+needed_by()
+{
+    patchelf --print-needed "$1" | sed -E "/$system/d"
+}
+
+# copy_license FILE: copies the copyright file of its package, and the texts that it refers to.
+copy_license()
+{
+    path=$(realpath "$1")
+    package=$(dpkg-query -S "$path" "${path#/usr}" 2>/dev/null |
+        sed -n '/^diversion/!{s/: .*//p;q}')
+    [ -n "$package" ] || fail "cannot find the licence of $1: no Debian package owns it"
+    copyright=/usr/share/doc/${package%:*}/copyright
+    cp "$copyright" "$licenses/${package%:*}.copyright"
+    for text in /usr/share/common-licenses/*; do
+        if grep -qw "common-licenses/${text##*/}" "$copyright"; then cp "$text" "$licenses"; fi
+    done
+    printf '%s\t%s\t%s\n' "${1##*/}" "${package%:*}.copyright" \
+        "$(dpkg-query -W -f '${source:Package} ${source:Version}' "$package")" >>"$licenses/INDEX"
+}
+
+# relink FILE: bundles what it needs, and points it there. Old versions of patchelf can damage a
+# file when one call makes several kinds of change.
+relink()
+(
+    resolved=$(ldd "$1")
+    replacements=
+    for soname in $(needed_by "$1"); do
+        bundle "$soname" "$(echo "$resolved" | awk -v name="$soname" '$1 == name { print $3 }')"
+        replacements="$replacements --replace-needed $soname sdb-$soname"
+    done
+    # shellcheck disable=SC2086 # a list
+    [ -z "$replacements" ] || patchelf $replacements "$1"
+    patchelf --set-rpath "\$ORIGIN/$(realpath --relative-to="$(dirname "$1")" "$libraries")" "$1"
+)
+
+# bundle SONAME PATH
+bundle()
+{
+    [ ! -e "$libraries/sdb-$1" ] || return 0
+    [ -f "$2" ] || fail "cannot find $1"
+    install -m 755 "$2" "$libraries/sdb-$1"
+    copy_license "$2"
+    relink "$libraries/sdb-$1"
+    patchelf --set-soname "sdb-$1" "$libraries/sdb-$1"
+}
+
+for tool in patchelf dpkg-query ldconfig; do
+    command -v $tool >/dev/null && continue
+    echo "warning: $tool is missing, so this package will need the libraries of this machine" >&2
+    exit 3
+done
+mkdir -p "$libraries" "$licenses"
+printf 'file\tlicence\tsource package\n' >"$licenses/INDEX"
+grep -aohE "($loaded)\\.so\\.[0-9]+" "$@" | sort -u | while read -r name; do
+    found=$(ldconfig -p | awk -v name="$name" '$1 == name && $2 ~ /64/ && !n++ { print $NF }')
+    [ -z "$found" ] || bundle "$name" "$found"
+done
+for binary; do relink "$binary"; done
+for file in $embedded; do copy_license "$file"; done
