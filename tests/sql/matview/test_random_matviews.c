@@ -21,13 +21,13 @@ static const char *const queries[] = {
     "SELECT rowid, n, json_array(typeof(y)) FROM c ORDER BY y",
     "SELECT DISTINCT g, x, 1 FROM a",
     "SELECT count(*), avg(r), max(r) - min(r) FROM b",
-    "SELECT g, count(x) FILTER (WHERE u > 3), lower(min(k) FILTER (WHERE id > 1)) FROM a "
-    "GROUP BY 1 HAVING count(*) > 1",
+    ("SELECT g, count(x) FILTER (WHERE u > 3), lower(min(k) FILTER (WHERE id > 1)) FROM a "
+     "GROUP BY 1 HAVING count(*) > 1"),
     "SELECT g, sum(d * 3), avg(d) FROM a JOIN b ON b.a = a.id GROUP BY g",
     "SELECT a.k, b.d, c.y FROM a, b, c WHERE b.a = a.id AND c.n = b.id",
     "SELECT p.id, q.x, q.k FROM a p JOIN a q ON p.k = q.k AND p.id <= q.u",
-    "SELECT p.g, total(q.x), max(r.u) FROM a p JOIN a q USING (g) CROSS JOIN a r "
-    "WHERE r.id = q.u GROUP BY 1",
+    ("SELECT p.g, total(q.x), max(r.u) FROM a p JOIN a q USING (g) CROSS JOIN a r "
+     "WHERE r.id = q.u GROUP BY 1"),
     "SELECT n, count(*), max(k = y) FROM c JOIN a ON k = y OR x = n GROUP BY n"};
 
 /* # stands for a small integer, and ? for any value. */
@@ -42,8 +42,8 @@ static const char *const writes[] = {
     "DELETE FROM a WHERE u = #",
     "REPLACE INTO b VALUES (#, #, # / 4.0 - 1, # / 8.0), (#, #, NULL, -#)",
     "UPDATE OR IGNORE b SET id = #, d = d + 1 WHERE a > #",
-    "MERGE INTO b USING a ON a.id = b.id WHEN MATCHED AND u = # THEN DELETE WHEN MATCHED THEN "
-    "UPDATE SET r = u WHEN NOT MATCHED THEN INSERT VALUES (a.id, a.id, u, #)",
+    ("MERGE INTO b USING a ON a.id = b.id WHEN MATCHED AND u = # THEN DELETE WHEN MATCHED THEN "
+     "UPDATE SET r = u WHEN NOT MATCHED THEN INSERT VALUES (a.id, a.id, u, #)"),
     "INSERT INTO c SELECT #, c2 FROM v2 LIMIT 3",
     "DELETE FROM c WHERE n > #",
     "TRUNCATE c",
@@ -121,21 +121,21 @@ static void compare_view(sdb_sql *connection, unsigned view)
 START_TEST(views_equal_their_queries)
 {
     const unsigned steps = suite_counts(300, 1000, 30000);
-    sdb_sql *connections[] = {sql, sql, NULL};
+    sdb_sql *other;
     unsigned done = 0;
 
     random_state = suite_seed("views_equal_their_queries", 1);
     create_views();
-    OK(sdb_sql_open(db, NULL, &connections[2]));
+    OK(sdb_sql_open(db, NULL, &other));
     for (unsigned step = 0; step < steps; step++) {
-        sdb_sql *connection = connections[below(COUNT(connections))];
+        sdb_sql *connection = below(3) < 2 ? sql : other;
 
         done += write_at_random(connection);
         compare_view(connection, below(COUNT(queries)));
         if (step % 20 == 0) GIVES("PRAGMA quick_check", "ok");
     }
     ck_assert_uint_gt(done, steps / 2);
-    sdb_sql_close(connections[2]);
+    sdb_sql_close(other);
 }
 END_TEST
 
