@@ -122,7 +122,7 @@ const struct planned_function sdb__range_function = {
     {"range", 1, 3, (const char *const[]){"range", "value"}, 2, NULL, ROW_FUNCTION_PLANNED, NULL},
     plan_range};
 static const struct planned_function time_series_function = {
-    {"generate_series", 3, 3, (const char *const[]){"generate_series", "value"}, 2, NULL,
+    {"generate_series", 1, 3, (const char *const[]){"generate_series", "value"}, 2, NULL,
      ROW_FUNCTION_PLANNED, NULL}, plan_range};
 
 static bool is_integer_series(const struct row_function *f)
@@ -174,7 +174,8 @@ void sdb__resolve_range(struct resolver *r, struct source *source, struct select
         resolve_arguments_early(r, source, core);
         type = range_value_type(source);
     }
-    if (r->p->status != SDB_OK || (!is_range && type == STRICT_INTEGER)) return;
+    if (r->p->status != SDB_OK || (!is_range && type == STRICT_INTEGER && !r->p->is_standard))
+        return;
     for (struct item *i = source->args.first; type != STRICT_INTEGER && i; i = i->next)
         sdb__type_promote(&(struct typing){r->p, .origin = TYPING_STATEMENT}, i->expr,
                           strict_of(STRICT_NONE));

@@ -80,6 +80,10 @@ bool sdb__resolve_with(struct resolver *r, struct source *source, const struct s
     for (const struct names *names = core->names; names && !source->schema; names = names->outer)
         for (struct with *w = names->with; w; w = w->next)
             if (sdb__name_compare(w->name, source->name) == 0) {
+                /* Each step sees one row, where the standard shows it all of the last step. */
+                if (r->p->is_standard && w->busy && core->of && core->of != w)
+                    sdb__parse_fail(r->p, SDB_INVALID, source->at, "recursive table %s cannot be "
+                                    "read by an inner WITH", w->name);
                 resolve(r, source, w, names);
                 (void)sdb__nesting_reach(r, w->height, source->at);
                 if (w->reaches) sdb__with_reaches(core, names->around);

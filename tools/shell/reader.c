@@ -72,6 +72,12 @@ static bool is_one_of(struct span name, const char *keywords)
 
 /* ---- SQL or shell command ----------------------------------------------------------------- */
 
+/* Such a comment is part of its statement. */
+static bool is_dialect_comment(struct span text)
+{
+    return starts_with(text, DIALECT_STANDARD) || starts_with(text, DIALECT_SQLITE);
+}
+
 /* Whether `text` starts with an SQL comment and not with an option such as --force. */
 static bool starts_with_comment(struct span text)
 {
@@ -141,8 +147,7 @@ bool reader_starts_with_keyword(const char *text)
     struct span rest = {reader_skip_comments(text), text + strlen(text)};
 
     return features_language(rest.at, span_size(rest)) || starts_statement(rest, false) ||
-           starts_with(rest, "/*") /* a dialect comment */ ||
-           is_one_of(take_name(&rest), "explain");
+           is_dialect_comment(rest) || is_one_of(take_name(&rest), "explain");
 }
 
 /* The shell's own commands are lowercase, so a word with a capital letter can only be SQL. */
@@ -235,6 +240,7 @@ static bool scan_to_token(struct reader *reader)
         } else if (starts_with(rest, BYTE_ORDER_MARK)) {
             scan->at += strlen(BYTE_ORDER_MARK);
         } else if (starts_with(rest, "/*")) {
+            if (reader->kind == KIND_UNDECIDED && is_dialect_comment(rest)) return true;
             scan->at += 2;
             scan->closer = "*/";
         } else if (starts_with(rest, scan->language ? scan->language->line_comment : "--") ||
@@ -413,13 +419,6 @@ void reader_done(struct reader *reader)
     words_done(&reader->words);
 }
 
-/* Such a comment is part of its statement. */
-static bool is_dialect_comment(const char *text)
-{
-    return strncmp(text, DIALECT_STANDARD, strlen(DIALECT_STANDARD)) == 0 ||
-           strncmp(text, DIALECT_SQLITE, strlen(DIALECT_SQLITE)) == 0;
-}
-
 const char *reader_skip_comments(const char *text)
 {
     for (;;) {
@@ -427,9 +426,10 @@ const char *reader_skip_comments(const char *text)
             text++;
         } else if (strncmp(text, "--", 2) == 0) {
             text += strcspn(text, "\n");
-        } else if (strncmp(text, "/*", 2) == 0 && !is_dialect_comment(text)) {
+        } else if (strncmp(text, "/*", 2) == 0) {
             const char *closer = strstr(text + 2, "*/");
 
+            if (closer && is_dialect_comment((struct span){text, closer + 2})) return text;
             text = closer ? closer + 2 : text + strlen(text);
         } else {
             return text;

@@ -67,6 +67,8 @@ START_TEST(queries_follow_the_standard)
     GIVES("SELECT column_type FROM (DESCRIBE SELECT n, n / 2, 'a' FROM t)",
           "INTEGER;DOUBLE;VARCHAR");
     BALKS("SELECT (SELECT n FROM t WHERE g = 1)", "more than one row");
+    GIVES("SELECT generate_series * 0.10 FROM generate_series(2)", "0.00;0.10;0.20");
+    BALKS("WITH r AS (SELECT 1 UNION (WITH i AS (FROM r) FROM i)) FROM r", "inner WITH");
     BALKS("SELECT n FROM t GROUP BY g", "n must be in GROUP BY");
     BALKS("SELECT (SELECT t.n), count(*) FROM t", "n must be in GROUP BY");
     BALKS("SELECT * FROM t POSITIONAL JOIN t u", "POSITIONAL JOIN");
