@@ -8,6 +8,7 @@
  */
 #include "sql-lite-frontend/func/analytics/list_members.h"
 #include "sql-lite-frontend/ops/rowsource.h"
+#include "sql-lite-frontend/parse/nested_syntax.h"
 #include "sql-lite-frontend/resolve/extended_query.h"
 
 #define MISPLACED_UNNEST                                                                           \
@@ -92,12 +93,27 @@ static bool take_recursive_option(struct resolver *r, struct expr *x, struct sel
     return option->expr->value.i != 0;
 }
 
+/* generate_subscripts(l, d) is unnest(generate_series(1, array_length(l, d))). */
+static void expand_subscripts(struct parse *p, struct expr *x)
+{
+    struct expr *length = sdb__parse_named_call(p, "array_length", x->list, x->at);
+    struct expr *one = sdb__parse_constant(p, value_int(1), x->at);
+
+    if (p->status != SDB_OK) return;
+    x->list = items_of_one(p, sdb__parse_call_of_two(p, "generate_series", one, length));
+    x->name = "unnest";
+}
+
 void sdb__resolve_unnest_call(struct resolver *r, struct expr *x, struct select *core)
 {
-    struct expr **list = &x->list.first->expr;
-    const bool is_recursive = take_recursive_option(r, x, core);
+    struct expr **list;
     struct strict type;
+    bool is_recursive;
 
+    if (sdb__name_compare(x->name, "generate_subscripts") == 0) expand_subscripts(r->p, x);
+    if (r->p->status != SDB_OK) return;
+    list = &x->list.first->expr;
+    is_recursive = take_recursive_option(r, x, core);
     /* The parameters that it has before it is resolved are those of a lambda around it. */
     if (!core || !core->may_window || !sdb__expr_walk(*list, is_not_parameter, NULL)) {
         sdb__parse_fail(r->p, SDB_INVALID, x->at, MISPLACED_UNNEST);
@@ -123,7 +139,8 @@ void sdb__resolve_unnest_call(struct resolver *r, struct expr *x, struct select 
 
 bool sdb__is_unnest_call(const struct resolver *r, const struct expr *x)
 {
-    return sdb__calls_builtin(r, x, "unnest", 1) || sdb__calls_builtin(r, x, "unnest", 2);
+    return sdb__calls_builtin(r, x, "unnest", 1) || sdb__calls_builtin(r, x, "unnest", 2) ||
+           sdb__calls_builtin(r, x, "generate_subscripts", 2);
 }
 
 static bool calls_unnest(const struct resolver *r, const struct expr *x)

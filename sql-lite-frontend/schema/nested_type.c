@@ -55,13 +55,14 @@ static sdb_status fail_too_deep(void)
 }
 
 static sdb_status write_type_name(unsigned kind, const struct nested_field *fields, unsigned count,
-                                  struct sql_text *to)
+                                  bool is_standard, struct sql_text *to)
 {
     char buffer[STRICT_NAME_MAX];
 
     for (unsigned i = 0; i < count; i++) {
         const struct strict type = member_type(fields[i].type);
         const char *name = fields[i].name;
+        const char *spelling = is_standard ? sdb__standard_name(type, NULL, buffer) : NULL;
 
         if (type.type == STRICT_INTERVAL) /* ORDERED_NESTED would order it as text */
             return FAIL(SDB_INVALID, "a list or struct cannot hold an INTERVAL; cast it to TEXT");
@@ -72,8 +73,9 @@ static sdb_status write_type_name(unsigned kind, const struct nested_field *fiel
         if (kind == STRICT_STRUCT) sdb__text_add(to, i ? ", " : "STRUCT(");
         if (*name) sdb__text_word(to, name);
         if (*name) sdb__text_add(to, " ");
-        sdb__text_add(to, type.type ? sdb__strict_name(type, buffer) : "NULL");
-        if (to->buffer.size > NESTED_NAME_MAX)
+        if (!type.type) spelling = is_standard ? "\"NULL\"" : "NULL";
+        sdb__text_add(to, spelling ? spelling : sdb__strict_name(type, buffer));
+        if (!is_standard && to->buffer.size > NESTED_NAME_MAX)
             return FAIL(SDB_LIMIT, "a type name exceeds the limit of %d bytes", NESTED_NAME_MAX);
     }
     sdb__text_add(to, kind == STRICT_STRUCT ? ")" : "[]");
@@ -81,12 +83,13 @@ static sdb_status write_type_name(unsigned kind, const struct nested_field *fiel
     return to->status;
 }
 
-/* Another thread may fill the slot first. */
+/* The standard name follows the NUL of `name`. Another thread may fill the slot first. */
 static sdb_status fill_type_slot(size_t slot, const char *name, const struct nested_field *fields,
                                  unsigned count)
 {
     struct nested_type *made, *none = NULL;
-    size_t size = sizeof *made + count * sizeof *fields + strlen(name) + 1;
+    const char *standard = name + strlen(name) + 1;
+    size_t size = sizeof *made + count * sizeof *fields + strlen(name) + strlen(standard) + 2;
     char *text;
 
     for (unsigned i = 0; i < count; i++) size += strlen(fields[i].name) + 1;
@@ -96,8 +99,8 @@ static sdb_status fill_type_slot(size_t slot, const char *name, const struct nes
     made = sdb__mem_alloc(&sdb__mem_default, size);
     if (!made) return SDB_NOMEM;
     text = (char *)&made->fields[count];
-    *made = (struct nested_type){text, nesting_depth(fields, count), count};
-    text = stpcpy(text, name) + 1;
+    *made = (struct nested_type){text, text + (standard - name), nesting_depth(fields, count), count};
+    text = stpcpy(stpcpy(text, name) + 1, standard) + 1;
     for (unsigned i = 0; i < count; i++) {
         made->fields[i] = (struct nested_field){text, member_type(fields[i].type)};
         text = stpcpy(text, fields[i].name) + 1;
@@ -137,7 +140,8 @@ sdb_status sdb__nested_type_make(unsigned kind, const struct nested_field *field
     if (!count || count > NESTED_FIELDS_MAX)
         return FAIL(SDB_LIMIT, "a struct must have between 1 and %d fields", NESTED_FIELDS_MAX);
     if (nesting_depth(fields, count) > NESTED_DEPTH_MAX) return fail_too_deep();
-    status = write_type_name(kind, fields, count, &name);
+    status = write_type_name(kind, fields, count, false, &name);
+    if (status == SDB_OK) status = write_type_name(kind, fields, count, true, &name);
     if (status == SDB_OK)
         status = intern_type(kind, (const char *)name.buffer.data, fields, count, out);
     sdb__buffer_done(name.allocator, &name.buffer);

@@ -19,7 +19,7 @@ struct nested_field {
 };
 
 struct nested_type {
-    const char *name;
+    const char *name, *standard_name; /* the second has VARCHAR for TEXT, and so on */
     unsigned depth, count; /* a list has one field */
     struct nested_field fields[];
 };

@@ -8,6 +8,7 @@
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/parse/dialect.h"
+#include "sql-lite-frontend/schema/nested_type.h"
 
 static const char serial_names[] = "serial serial2 serial4 serial8 smallserial bigserial";
 
@@ -65,6 +66,8 @@ const char *sdb__standard_name(struct strict type, const char *declared,
     case STRICT_INTEGER:
         if (range) return range->max == INT32_MAX ? "INTEGER" : range->name;
         return declared && !type_is_among(declared, "int integer serial") ? "BIGINT" : "INTEGER";
+    case STRICT_LIST:
+    case STRICT_STRUCT: return sdb__nested_type(type)->standard_name;
     case STRICT_REAL: return "DOUBLE";
     case STRICT_TEXT: return "VARCHAR";
     case STRICT_TIMESTAMPTZ: return "TIMESTAMP WITH TIME ZONE";

@@ -175,7 +175,7 @@ sdb_status sdb__nested_cast(struct arena *arena, struct strict from, struct stri
 {
     struct arena scratch = {.allocator = arena->allocator};
     struct nested_caster c = {nested_writer(arena, NESTED_BYTES_MAX), &scratch, is_try};
-    struct json_steps steps;
+    struct json_steps steps = {0};
     sdb_status status;
 
     assert(strict_is_nested(from) || strict_is_nested(to));

@@ -79,8 +79,6 @@ static bool has_name(const char *names, const char *name)
     return false;
 }
 
-bool sdb__names_include(const char *name, const char *names) { return has_name(names, name); }
-
 bool sdb__expr_calls(const struct expr *x, const char *names)
 {
     bool exists;

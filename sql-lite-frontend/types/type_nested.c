@@ -68,24 +68,24 @@ static void type_call_of_nested(struct parse *p, struct expr *x)
     if (x->function != sdb__function_find(NULL, name, count, &exists) && !x->function->returns &&
         !x->function->bind && x->function != &sdb__function_exact_like)
         return; /* a user-defined function gets JSON */
-    if (sdb__names_include(name, " length ")) redirect_call(x, "array_length");
-    if (sdb__names_include(name, " contains ")) redirect_call(x, "list_contains");
-    if (sdb__names_include(name, " concat ") && nested_operand(x)->strict.type == STRICT_LIST)
+    if (sdb__words_contain("length", name)) redirect_call(x, "array_length");
+    if (sdb__words_contain("contains", name)) redirect_call(x, "list_contains");
+    if (sdb__words_contain("concat", name) && nested_operand(x)->strict.type == STRICT_LIST)
         redirect_call(x, "list_concat");
     if (sdb__function_is_nested(x->function) || sdb__expr_is_choice(x) ||
         sdb__semantics_is_vector_name(name) ||
-        sdb__names_include(name, " count first last any_value arg_min arg_max min_by max_by mode "
-                                 "approx_count_distinct grouping quote typeof <-> "))
+        sdb__words_contain("count first last any_value arg_min arg_max min_by max_by mode "
+                           "approx_count_distinct grouping quote typeof <->", name))
         return;
     /* Tools that are written for SQLite, such as .dump, apply these to every column. */
     if (!x->is_standard &&
-        sdb__names_include(name, " instr replace substr hex like glob octet_length "))
+        sdb__words_contain("instr replace substr hex like glob octet_length", name))
         return;
     for (struct item *i = x->list.first; count--; i = i->next) {
         if (!strict_is_nested(i->expr->strict)) continue;
-        if (strncmp(name, "json", 4) == 0 || sdb__names_include(name, " -> ->> "))
+        if (strncmp(name, "json", 4) == 0 || sdb__words_contain("-> ->>", name))
             sdb__nested_coerce(p, &i->expr, strict_of(STRICT_JSON), false);
-        else if (sdb__names_include(name, " concat string_agg group_concat printf format "))
+        else if (sdb__words_contain("concat string_agg group_concat printf format", name))
             sdb__nested_coerce(p, &i->expr, strict_of(STRICT_TEXT), false);
         else
             sdb__parse_fail(p, SDB_INVALID, x->at, "%s() is not defined for %s", name,

@@ -32,8 +32,6 @@ struct strict sdb__expr_type(const struct expr *x);
 struct strict sdb__expr_strong_type(const struct expr *x);
 /* INTEGER, REAL or TEXT with `flags`; no type for the other affinities. */
 struct strict sdb__type_of_affinity(enum affinity affinity, uint8_t flags);
-/* Whether `name` is among `names`, which are each between spaces. */
-bool sdb__names_include(const char *name, const char *names);
 /* Whether `x` calls a built-in function among `names`, which are each between spaces. */
 bool sdb__expr_calls(const struct expr *x, const char *names);
 

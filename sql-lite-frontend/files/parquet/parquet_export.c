@@ -247,6 +247,7 @@ static sdb_status write_column(struct exporter *e, const struct parquet_field *f
 static sdb_status write_leaves(struct exporter *e, const struct ArrowArray *array,
                                struct arrow_path *path)
 {
+    assert(array->n_children || path->count);
     if (!array->n_children) return write_column(e, &e->writer.fields[e->writer.next_field], path);
     for (int64_t i = 0; i < array->n_children; i++) {
         path->arrays[path->count++] = array->children[i];

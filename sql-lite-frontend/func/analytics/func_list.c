@@ -183,6 +183,7 @@ static void bind_concat(struct parse *p, struct expr *call)
 {
     const struct item *arg = call->list.first;
 
+    assert(arg);
     while (arg && expr_is_null_literal(arg->expr)) arg = arg->next;
     if (arg) sdb__list_bind(p, call, "L:L");
     else *call = *call->list.first->expr;

@@ -24,6 +24,7 @@ START_TEST(literals_subscripts_and_casts)
           "{'a': [x, 'y,z', '', NULL]}|[\"a\",\"b]\",null]|[1,null]|{\"a\":null,\"b\":2}");
     GIVES("SELECT json_object('k', [1]), '{\"a\":[2]}'::JSON::STRUCT(a INT[]).a[1]",
           "{\"k\":[1]}|2");
+    GIVES("SELECT typeof({a: ['x'], b: 1e0})", "STRUCT(a VARCHAR[], b DOUBLE)");
     BALKS("SELECT [1, DATE '2024-01-01']", "cannot combine INTEGER with DATE");
     BALKS("SELECT {a: 1}.b", "no such field: b");
     BALKS("SELECT {a: 1, A: 2}", "duplicate struct field");
@@ -72,6 +73,7 @@ START_TEST(unnest_and_lambdas_see_each_row)
           "[4,3,2,1]|[]");
     GIVES("SELECT unnest([[{a: 1, s: {b: 2}}], NULL], recursive := true), unnest({c: 3, d: 4})",
           "1|2|3|4");
+    GIVES("SELECT generate_subscripts(l, 1) FROM t WHERE k = 1", "1;2");
     BALKS("SELECT k FROM t WHERE unnest(l) = 1", "unnest() is allowed only");
     BALKS("SELECT list_transform([1], x -> sum(x))", "aggregate of its parameters");
 }
@@ -86,6 +88,16 @@ START_TEST(alter_table_sees_through_literals_and_fields)
        "ALTER TABLE t RENAME s TO z; ALTER TABLE t DROP c; INSERT INTO t DEFAULT VALUES");
     GIVES("FROM v", "1|[2,3]|[[\"],\"],[]]");
     BALKS("ALTER TABLE t DROP n", "index \"i\" uses");
+}
+END_TEST
+
+START_TEST(a_materialized_view_groups_by_a_list)
+{
+    DO("CREATE TABLE t(l INT[], s STRUCT(a INT)); CREATE MATERIALIZED VIEW v AS "
+       "SELECT l, sum(s.a) AS total, max(s) AS top FROM t GROUP BY l");
+    DO("INSERT INTO t VALUES ([10], {a: 9}), ([9], {a: 1}), ([10], {a: 10}), ([10], {a: 11}); "
+       "DELETE FROM t WHERE s.a = 11");
+    GIVES("SELECT l[1], total, top.a FROM v ORDER BY l", "9|1|1;10|19|10");
 }
 END_TEST
 
@@ -262,6 +274,7 @@ int main(void)
     tcase_add_loop_test(cases, columns_compare_by_their_members, 0, 2);
     tcase_add_loop_test(cases, unnest_and_lambdas_see_each_row, 0, 2);
     tcase_add_test(cases, alter_table_sees_through_literals_and_fields);
+    tcase_add_test(cases, a_materialized_view_groups_by_a_list);
     tcase_add_test(cases, list_functions);
     tcase_add_test(cases, the_default_dialect_keeps_its_meanings);
     tcase_add_test(cases, keys_have_the_documented_bytes);
