@@ -90,8 +90,7 @@ static bool skip_list_suffix(const char **at, const char *end)
     return true;
 }
 
-/* The end of the nested type at `at`, or NULL. *out_is_new: SQLite would refuse its spelling. */
-static const char *nested_type_end(const char *at, const char *end, bool *out_is_new)
+const char *sdb__nested_type_end(const char *at, const char *end, bool *out_is_new)
 {
     struct token first, word;
     bool is_nested = false, has_arguments = false;
@@ -116,7 +115,7 @@ bool sdb__type_name_is_nested(const char *name, bool any_spelling)
 {
     bool is_new;
 
-    return strpbrk(name, "[(<") && nested_type_end(name, name + strlen(name), &is_new) &&
+    return strpbrk(name, "[(<") && sdb__nested_type_end(name, name + strlen(name), &is_new) &&
            (any_spelling || is_new);
 }
 
@@ -197,7 +196,7 @@ static int nested_word_code(struct parse *p, const void *engine, const struct ne
         return TK_FIELD_NAME;
     }
     if ((code == TK_ID || code == TK_ROW) && parser_accepts(engine, TK_NESTED_TYPE)) {
-        end = nested_type_end(p->last.text, p->end, &is_new);
+        end = sdb__nested_type_end(p->last.text, p->end, &is_new);
         if (end) return end_token_at(p, end, TK_NESTED_TYPE);
     }
     if (token_is_among(p->last, "array") && parser_accepts(engine, TK_ARRAY)) {

@@ -26,6 +26,8 @@ int sdb__bracket_code(const struct parse *p, struct token token);
  * which count only with `any_spelling`.
  */
 bool sdb__type_name_is_nested(const char *name, bool any_spelling);
+/* The end of the nested type at `at`, or NULL. *out_is_new: SQLite would refuse its spelling. */
+const char *sdb__nested_type_end(const char *at, const char *end, bool *out_is_new);
 
 /* A lambda is a call of this name. `left` is its body, and its items are named for parameters. */
 extern const char sdb__lambda[];

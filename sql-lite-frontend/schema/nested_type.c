@@ -99,7 +99,8 @@ static sdb_status fill_type_slot(size_t slot, const char *name, const struct nes
     made = sdb__mem_alloc(&sdb__mem_default, size);
     if (!made) return SDB_NOMEM;
     text = (char *)&made->fields[count];
-    *made = (struct nested_type){text, text + (standard - name), nesting_depth(fields, count), count};
+    *made = (struct nested_type){text, text + (standard - name), nesting_depth(fields, count),
+                                 count};
     text = stpcpy(stpcpy(text, name) + 1, standard) + 1;
     for (unsigned i = 0; i < count; i++) {
         made->fields[i] = (struct nested_field){text, member_type(fields[i].type)};

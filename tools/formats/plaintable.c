@@ -20,6 +20,7 @@
 
 #include "engine/text/embedding.h"
 #include "sql-lite-frontend/parse/dialect.h"
+#include "sql-lite-frontend/parse/nested_syntax.h"
 
 /* ---- words -------------------------------------------------------------------------------- */
 
@@ -172,6 +173,19 @@ static void write_strict_part(struct rewriting *r, struct piece open, struct pie
         if (is(p, "check")) write_check(r, open, p);
 }
 
+/* A list or struct becomes its JSON text. Returns false for any other part. */
+static bool write_nested_part(struct rewriting *r, struct piece before, bool is_checked)
+{
+    const char *type = after(after(before)).begin, *end;
+    bool is_new;
+
+    if (!is_of_name(*type) || is(after(before), "constraint")) return false;
+    end = sdb__nested_type_end(type, end_of_part(before).begin, &is_new);
+    if (!end || (!is_checked && !is_new)) return false;
+    replace(r, type, end, "TEXT ");
+    return true;
+}
+
 /* Under these two names, SQLite would store the text '007' as the number 7. */
 static void write_series_part(struct rewriting *r, struct piece before)
 {
@@ -201,6 +215,7 @@ void plaintable_write(struct bytebuf *out, const char *definition)
     keyed = has_option(close, "without");
     is_series = has_option(close, "series");
     for (struct piece p = open; p.begin < close.begin; p = end_of_part(p)) {
+        if (write_nested_part(&r, p, strict || plaintable_is_standard(definition))) continue;
         if (is_series) write_series_part(&r, p);
         if (strict || typed) write_strict_part(&r, open, p, strict);
     }
