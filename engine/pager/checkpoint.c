@@ -192,6 +192,7 @@ sdb_status sdb__pager_checkpoint_write(struct pager *p)
 
     if (status == SDB_OK) status = write_pages(p, ids, count);
     sdb__mem_free(p->allocator, ids);
+    if (status == SDB_OK) status = sdb__dirty_extents_flush(p);
     if (status == SDB_OK && atomic_load(&p->spoiled)) {
         status = (sdb_status)atomic_load(&p->spoiled);
         status = FAIL(status,

@@ -5,8 +5,9 @@
  * Idea: bytes too large for a page are written once, in one run, before anything refers to them;
  * afterwards they only change owner. Nobody but the writer knows an extent until it is adopted, so
  * a crash or a refused commit leaves nothing behind.
- * Invariants: I1 an extent's blocks are written before its map entry exists. I2 they are given back
- *   only by release or discard, or by the map when an adopted one is dropped.
+ * Invariants: I1 an extent's blocks are written before its map entry exists, unless it is dirty
+ *   (dirty_extents.c). I2 they are given back only by release or discard, or by the map when an
+ *   adopted one is dropped.
  * Costs: one write or read of the whole length, in pieces of EXTENT_PIECE that are in flight
  * together.
  * Not here: caching (extent_cache.c), compression.
@@ -83,17 +84,17 @@ static sdb_status move_data(struct pager *p, enum io_kind kind, const struct ext
     const struct sealed_run run = {transfer_sealed, p, p->options.file, place_offset(extent->place),
                                    place_bytes(extent->place), extent->checksum};
 
+    if (kind == IO_READ && sdb__dirty_extents_read(p, extent, at, memory, size)) return SDB_OK;
     if (!cipher) return move(p, kind, run.offset + at, memory, size);
     if (kind == IO_WRITE) return cipher->write_run(cipher, &run, at, memory, (size_t)size);
     return cipher->read_run(cipher, &run, at, memory, (size_t)size);
 }
 
-sdb_status sdb__pager_extent_write(struct pager *p, const void *data, uint64_t size,
-                                   struct extent *out_extent)
+sdb_status sdb__extent_allocate(struct pager *p, const void *data, uint64_t size,
+                                struct extent *out_extent)
 {
     const struct cipher *cipher = sdb__io_cipher(p->options.file);
     struct extent extent = {.size = size};
-    sdb_status status;
 
     if (size == 0) return FAIL(SDB_INVALID, "an extent cannot be empty");
     if (size > run_capacity(cipher, EXTENT_MOST))
@@ -102,7 +103,23 @@ sdb_status sdb__pager_extent_write(struct pager *p, const void *data, uint64_t s
                     (unsigned long long)run_capacity(cipher, EXTENT_MOST));
     extent.checksum = cipher ? sdb__random_seed() : sdb__digest(data, size, 0);
     TRY(sdb__pool_take(p, run_stored_bytes(cipher, size), PLACE_EXTENT, &extent.place));
-    status = move_data(p, IO_WRITE, &extent, 0, (void *)(uintptr_t)data, size);
+    *out_extent = extent;
+    return SDB_OK;
+}
+
+sdb_status sdb__extent_store(struct pager *p, const struct extent *extent, const void *data)
+{
+    return move_data(p, IO_WRITE, extent, 0, (void *)(uintptr_t)data, extent->size);
+}
+
+sdb_status sdb__pager_extent_write(struct pager *p, const void *data, uint64_t size,
+                                   struct extent *out_extent)
+{
+    struct extent extent = {0};
+    sdb_status status;
+
+    TRY(sdb__extent_allocate(p, data, size, &extent));
+    status = sdb__extent_store(p, &extent, data);
     if (status != SDB_OK) {
         sdb__pool_untake(p, extent.place);
         return status;
@@ -193,6 +210,7 @@ void sdb__pager_extent_release(struct pager *p, const struct extent *extent)
 
 void sdb__pager_extent_discard(struct pager *p, const struct extent *extent)
 {
+    sdb__dirty_extents_forget(p, extent->place);
     sdb__pool_untake(p, extent->place);
 }
 

@@ -18,10 +18,12 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/digest.h"
+#include "engine/base/invariant.h"
 #include "engine/base/mem.h"
 #include "engine/base/status.h"
+#include "engine/pager/block_copy.h"
 
-enum { PIECE = 1024 * 1024 };
+enum { PIECE = BLOCK_COPY_BYTES };
 
 void sdb__pager_place(struct pager *p, enum pager_placing placing)
 {
@@ -119,10 +121,10 @@ static bool is_checksum(const struct digest *before, const uint8_t *last, uint64
 }
 
 /* Reads a piece; the file may end in the last block. */
-static sdb_status read_piece(struct pager *p, struct io_queue *queue, uint8_t *memory, size_t size,
-                             uint64_t offset)
+static sdb_status read_piece(struct io_file *file, struct io_queue *queue, uint8_t *memory,
+                             size_t size, uint64_t offset)
 {
-    struct io_op op = {.file = p->options.file, .kind = IO_READ, .memory = memory, .size = size,
+    struct io_op op = {.file = file, .kind = IO_READ, .memory = memory, .size = size,
                        .offset = offset};
 
     TRY(sdb__io_run(queue, &op, 1));
@@ -130,17 +132,17 @@ static sdb_status read_piece(struct pager *p, struct io_queue *queue, uint8_t *m
     return SDB_OK;
 }
 
-/* Copies the blocks of an extent to a place. SDB_END: they are not what the checksum says. */
-static sdb_status copy_extent(struct pager *p, struct io_queue *queue, uint8_t *memory,
-                              struct map_entry from, uint64_t to)
+sdb_status sdb__block_copy(const struct block_copy *copy, struct map_entry from, uint64_t to)
 {
     uint64_t bytes = place_bytes(from.place);
-    const struct cipher *cipher = sdb__io_cipher(p->options.file);
+    /* The checksum of an encrypted page is that of its ciphertext. */
+    const struct cipher *cipher = place_is_page(from.place) ? NULL : sdb__io_cipher(copy->source);
+    uint8_t *memory = copy->memory;
     struct digest digest;
     bool good = cipher != NULL;
 
     if (cipher) { /* a sealed run is valid at any place, so it is verified and then copied */
-        const sdb_status status = sdb__stored_read(queue, p->options.file, from, NULL,
+        const sdb_status status = sdb__stored_read(copy->in, copy->source, from, NULL,
                                                    (size_t)run_capacity(cipher, bytes));
 
         TRY(status == SDB_CORRUPT ? SDB_END : status);
@@ -150,28 +152,50 @@ static sdb_status copy_extent(struct pager *p, struct io_queue *queue, uint8_t *
         size_t piece = bytes - at < PIECE ? (size_t)(bytes - at) : PIECE;
         size_t sure = at + piece < bytes ? piece : piece - SPACE_BLOCK;
 
-        TRY(read_piece(p, queue, memory, piece, place_offset(from.place) + at));
+        TRY(read_piece(copy->source, copy->in, memory, piece, place_offset(from.place) + at));
         sdb__digest_add(&digest, memory, sure);
         if (sure < piece && !cipher) good = is_checksum(&digest, memory + sure, from.checksum);
-        TRY(sdb__io_write(queue, p->options.file, memory, piece, place_offset(to) + at));
+        TRY(sdb__io_write(copy->out, copy->target, memory, piece, place_offset(to) + at));
     }
     return good ? SDB_OK : SDB_END;
+}
+
+/* False if the extent was replaced, perhaps by an equal, dirty one in the same blocks. */
+static bool is_still_stored(struct pager *p, uint64_t id, struct map_entry from)
+{
+    const struct map_entry now = sdb__map_get(&p->map, id);
+
+    ASSERT_HELD(&p->map_lock);
+    return now.place == from.place && now.checksum == from.checksum &&
+           !sdb__dirty_extents_has_locked(p, from.place);
+}
+
+static bool was_replaced(struct pager *p, uint64_t id, struct map_entry from)
+{
+    bool is_stored;
+
+    (void)pthread_mutex_lock(&p->dirty_extents.lock);
+    (void)pthread_mutex_lock(&p->map_lock);
+    is_stored = is_still_stored(p, id, from);
+    (void)pthread_mutex_unlock(&p->map_lock);
+    (void)pthread_mutex_unlock(&p->dirty_extents.lock);
+    return !is_stored;
 }
 
 /* Enters the copy, unless the extent has gone meanwhile. */
 static sdb_status enter_copy(struct pager *p, uint64_t id, struct map_entry from,
                              struct map_entry to)
 {
-    struct map_entry now;
     sdb_status status = SDB_END;
 
+    (void)pthread_mutex_lock(&p->dirty_extents.lock);
     (void)pthread_mutex_lock(&p->map_lock);
-    now = sdb__map_get(&p->map, id);
-    if (now.place == from.place && now.checksum == from.checksum)
+    if (is_still_stored(p, id, from))
         status = sdb__map_set(&p->map, id, to, p->map.epoch, false);
     if (status != SDB_OK)
         sdb__space_give(&p->map.space, place_first(to.place), place_blocks(to.place));
     (void)pthread_mutex_unlock(&p->map_lock);
+    (void)pthread_mutex_unlock(&p->dirty_extents.lock);
     return status == SDB_END ? SDB_OK : status;
 }
 
@@ -194,6 +218,7 @@ sdb_status sdb__pager_move_extent(struct pager *p, uint64_t id)
     sdb_status status;
 
     if (from.place == 0 || place_is_page(from.place)) return SDB_OK;
+    TRY(sdb__dirty_extents_flush(p));
     memory = sdb__mem_alloc(p->allocator, PIECE);
     if (!memory) return SDB_NOMEM;
     status = sdb__pool_queue_get(p, &queue);
@@ -203,7 +228,10 @@ sdb_status sdb__pager_move_extent(struct pager *p, uint64_t id)
             if (is_backwards(p, from.place, to.place)) {
                 sdb__pool_untake(p, to.place);
             } else {
-                status = copy_extent(p, queue, memory, from, to.place);
+                struct io_file *file = p->options.file;
+
+                status = sdb__block_copy(&(struct block_copy){file, file, queue, queue, memory},
+                                         from, to.place);
                 if (status == SDB_OK) status = enter_copy(p, id, from, to);
                 else sdb__pool_untake(p, to.place);
             }
@@ -212,7 +240,7 @@ sdb_status sdb__pager_move_extent(struct pager *p, uint64_t id)
     }
     sdb__mem_free(p->allocator, memory);
     if (status != SDB_END) return status;
-    if (sdb__pool_entry(p, id).place != from.place) return SDB_OK; /* it went while it was read */
+    if (was_replaced(p, id, from)) return SDB_OK; /* it went while it was read */
     return FAIL(
         SDB_CORRUPT,
         "%s: extent %llu at byte %llu is corrupt (checksum): run sdb check, then restore a backup",
@@ -231,7 +259,8 @@ bool sdb__pager_is_unreadable(struct pager *p, uint64_t id)
 
     if (memory && sdb__pool_queue_get(p, &queue) == SDB_OK) {
         for (uint64_t at = 0; status == SDB_OK && at < bytes; at += PIECE)
-            status = read_piece(p, queue, memory, bytes - at < PIECE ? (size_t)(bytes - at) : PIECE,
+            status = read_piece(p->options.file, queue, memory,
+                                bytes - at < PIECE ? (size_t)(bytes - at) : PIECE,
                                 place_offset(place) + at);
         sdb__pool_queue_put(p, queue);
     }

@@ -32,6 +32,7 @@ static sdb_status pager_new(const struct pager_options *options, uint32_t page_s
     (void)pthread_mutex_init(&p->pool_lock, NULL);
     (void)pthread_mutex_init(&p->map_lock, NULL);
     (void)pthread_mutex_init(&p->queue_lock, NULL);
+    (void)pthread_mutex_init(&p->dirty_extents.lock, NULL);
     sdb__extent_cache_init(&p->extents);
     status = sdb__map_init(&p->map, p->allocator, page_size);
     p->map.has_seals = sdb__io_cipher(options->file) != NULL;
@@ -188,6 +189,7 @@ void sdb__pager_close(struct pager *p)
     sdb__mem_free(p->allocator, p->free_ids);
     sdb__change_buffer_done(p);
     sdb__extent_cache_done(p);
+    sdb__dirty_extents_done(p);
     sdb__pool_done(p);
     sdb__map_done(&p->map);
     (void)pthread_mutex_destroy(&p->queue_lock);

@@ -17,6 +17,7 @@
 #include <stddef.h>
 
 #include "engine/base/policy.h"
+#include "engine/pager/dirty_extents.h"
 #include "engine/pager/extent_cache.h"
 #include "engine/pager/kept.h"
 #include "engine/pager/map.h"
@@ -136,6 +137,7 @@ struct pager {
     _Atomic uint32_t fetching; /* frames of fetches that have begun and not ended */
     struct counters counters[POOL_SHARDS];
     struct extent_cache extents;
+    struct dirty_extents dirty_extents;
 };
 
 static_assert(offsetof(struct pager, at) == 0, "a pager begins with it");

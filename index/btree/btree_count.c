@@ -21,6 +21,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "index/btree/btree_inner.h"
+#include "index/btree/btree_size.h"
 
 enum { LEAVES_IN_LAYER = 4, LAYERS_FOLLOWED = 4 };
 
@@ -29,6 +30,8 @@ struct counting {
     uint64_t random;
     unsigned leaves;
     unsigned layers; /* latched: those that a path has gone into */
+    unsigned depth;  /* of the layer in which that path began */
+    bool counts_bytes;
 };
 
 static sdb_status count_tree(struct counting *c, uint64_t root, double *sum);
@@ -48,6 +51,25 @@ static sdb_status latch_below(struct counting *c, const struct page *page, unsig
     return status;
 }
 
+/* The bytes of the keys and values in cells [from, to), except those that lead to layers. */
+static double measure_cells(const struct counting *c, struct node n, unsigned from, unsigned to)
+{
+    const uint64_t prefix =
+        (uint64_t)(c->depth + c->layers) * btree_key_most(n.size) + node_prefix_size(n);
+    double bytes = 0;
+
+    for (unsigned i = from; i < to; i++) {
+        enum node_kind kind;
+        struct bytes payload = node_payload(n, i, &kind);
+
+        (void)node_take_expiry(&kind, &payload);
+        if (kind == NODE_LAYER) continue;
+        bytes += (double)(prefix + node_suffix(n, i).size +
+                          (kind == NODE_EXTENT ? get_u64(payload.data + 8) : payload.size));
+    }
+    return bytes;
+}
+
 /* Adds the cells [from, to) of a leaf; of those that lead to layers, one is followed. */
 static sdb_status count_cells(struct counting *c, struct node n, unsigned from, unsigned to,
                               double *sum)
@@ -64,12 +86,14 @@ static sdb_status count_cells(struct counting *c, struct node n, unsigned from, 
         if (random_below(&c->random, ++layers) == 0)
             layer = get_u64(node_payload(n, i, &kind).data);
     }
-    *sum += (double)(to - from - layers);
+    *sum += c->counts_bytes ? measure_cells(c, n, from, to) : (double)(to - from - layers);
     if (layers == 0) return SDB_OK;
     if (c->layers < LAYERS_FOLLOWED) { /* not as many pages as there are layers at once */
         c->layers++;
         status = count_tree(c, layer, &keys);
         c->layers--;
+    } else if (c->counts_bytes) { /* a lower bound */
+        keys = (double)(c->depth + c->layers + 1) * (double)btree_key_most(n.size);
     }
     *sum += (keys < 1 ? 1 : keys) * (double)layers;
     return status;
@@ -173,6 +197,7 @@ static sdb_status count_layer(struct counting *c, unsigned depth, const struct b
     struct page page, held;
     sdb_status status;
 
+    c->depth = depth;
     if (lower) low = local_bound(key_most, *lower, depth, true, lower_room);
     if (upper) high = local_bound(key_most, *upper, depth, false, upper_room);
     for (unsigned at = 0; at < depth; at++) {
@@ -203,13 +228,14 @@ static sdb_status count_layer(struct counting *c, unsigned depth, const struct b
     return status;
 }
 
-sdb_status sdb__btree_estimate(const struct btree *tree, struct bytes lower,
-                               const struct bytes *upper, unsigned leaves, uint64_t *out_count)
+static sdb_status estimate_range(const struct btree *tree, struct bytes lower,
+                                 const struct bytes *upper, unsigned leaves, bool counts_bytes,
+                                 uint64_t *out_count)
 {
     size_t key_most = btree_key_most(sdb__pager_page_size(tree->pager));
     unsigned low = layers_of(key_most, lower), high = upper ? layers_of(key_most, *upper) : 0;
     unsigned common = common_layers(key_most, lower, upper);
-    struct counting c = {tree, 1, leaves, 0};
+    struct counting c = {tree, 1, leaves, 0, 0, counts_bytes};
     double sum = 0;
 
     *out_count = 0;
@@ -222,4 +248,17 @@ sdb_status sdb__btree_estimate(const struct btree *tree, struct bytes lower,
         TRY(count_layer(&c, depth, NULL, upper, &sum));
     *out_count = sum < 1e18 ? (uint64_t)(sum + 0.5) : UINT64_C(1000000000000000000);
     return SDB_OK;
+}
+
+sdb_status sdb__btree_estimate(const struct btree *tree, struct bytes lower,
+                               const struct bytes *upper, unsigned leaves, uint64_t *out_count)
+{
+    return estimate_range(tree, lower, upper, leaves, false, out_count);
+}
+
+sdb_status sdb__btree_estimate_bytes(const struct btree *tree, struct bytes lower,
+                                     const struct bytes *upper, unsigned leaves,
+                                     uint64_t *out_bytes)
+{
+    return estimate_range(tree, lower, upper, leaves, true, out_bytes);
 }

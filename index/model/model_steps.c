@@ -17,6 +17,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/kv/core/background_error.h"
 #include "index/kv/core/replicating.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/txn_state.h"
@@ -99,7 +100,8 @@ static sdb_status call_own_step(struct model *model, sdb_txn *txn, void *out_bac
 static sdb_status run_step(struct model *model, enum model_backlog *out_backlog)
 {
     *out_backlog = MODEL_IDLE;
-    return try_as_step(model, call_own_step, out_backlog);
+    return sdb__background_result(model->db, SDB_BACKGROUND_MODEL,
+                                  try_as_step(model, call_own_step, out_backlog));
 }
 
 static sdb_status run_requested_step(struct model *model, enum model_backlog *out_backlog)

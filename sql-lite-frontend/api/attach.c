@@ -21,6 +21,7 @@
 #include "index/kv/core/handle_state.h"
 #include "index/kv/core/turns.h"
 #include "index/kv/db/remove_unused.h"
+#include "sql-lite-frontend/api/attach_key.h"
 #include "sql-lite-frontend/api/inherited.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/kinds/kind_list.h"
@@ -36,13 +37,41 @@ static const sdb_encryption_key *main_key(const struct sdb_sql *sql)
     return sdb__db_options(sql->databases[DATABASE_MAIN].db)->encryption_key;
 }
 
-static sdb_status open_memory(const struct sdb_sql *sql, uint64_t cache_bytes, sdb_db **out)
+/* The KEY of an ATTACH. */
+struct key_clause {
+    const struct sdb_sql *sql;
+    const sdb_encryption_key *key; /* NULL: no encryption */
+};
+
+/* While this thread runs an attach callback, whose signature has no room for it; or NULL. */
+static _Thread_local const struct key_clause *callback_clause;
+
+int sdb_sql_attach_key(const sdb_sql *sql, const sdb_encryption_key **out_key)
+{
+    if (!callback_clause || callback_clause->sql != sql) return 0;
+    if (out_key) *out_key = callback_clause->key;
+    return 1;
+}
+
+static sdb_status open_through_callback(const sdb_sql_options *options, const char *path,
+                                        const struct key_clause *clause, sdb_db **out)
+{
+    const struct key_clause *outer = callback_clause;
+    sdb_status status;
+
+    callback_clause = clause;
+    status = options->attach(options->context, path, out);
+    callback_clause = outer;
+    return status;
+}
+
+static sdb_status open_memory(const sdb_encryption_key *key, uint64_t cache_bytes, sdb_db **out)
 {
     sdb_options options = SDB_OPTIONS_INIT;
 
     options.flags = SDB_OPEN_NO_THREADS;
     options.cache_bytes = cache_bytes;
-    options.encryption_key = main_key(sql);
+    options.encryption_key = key;
     return sdb_open(":memory:", &options, out);
 }
 
@@ -54,27 +83,30 @@ static sdb_status refuse_uri_key(const char *path)
                              "use the key of the main database");
 }
 
-static sdb_status open_database(const struct sdb_sql *sql, const char *path, sdb_db **out)
+/* `clause` may be NULL. */
+static sdb_status open_database(const struct sdb_sql *sql, const char *path,
+                                const struct key_clause *clause, sdb_db **out)
 {
+    const sdb_encryption_key *key = clause ? clause->key : main_key(sql);
     const sdb_sql_options *o = &sql->options;
     sdb_options options = SDB_OPTIONS_INIT;
     sdb_status opened;
 
     TRY(refuse_uri_key(path));
-    if (o->attach) return o->attach(o->context, path, out);
-    if (!*path || strcmp(path, ":memory:") == 0) return open_memory(sql, 0, out);
+    if (o->attach) return open_through_callback(o, path, clause, out);
+    if (!*path || strcmp(path, ":memory:") == 0) return open_memory(key, 0, out);
     EACH_FEATURE(feature) {
         const sdb_status status =
-            (*feature)->open_file ? (*feature)->open_file(path, main_key(sql), out) : SDB_END;
+            (*feature)->open_file ? (*feature)->open_file(path, key, out) : SDB_END;
 
         if (status != SDB_END) return status;
     }
     options.flags = SDB_OPEN_READONLY_FALLBACK | SDB_OPEN_EMPTY_OK |
                     (sdb__db_options(sql->databases[DATABASE_MAIN].db)->flags &
                      (SDB_OPEN_SHARED | SDB_OPEN_TAKE_TURNS));
-    options.encryption_key = main_key(sql);
+    options.encryption_key = key;
     opened = sdb_open(path, &options, out);
-    if (opened != SDB_WRONG_KEY || !main_key(sql) || sdb_file_is_encrypted(path)) return opened;
+    if (opened != SDB_WRONG_KEY || !key || clause || sdb_file_is_encrypted(path)) return opened;
     options.encryption_key = NULL;
     options.flags |= SDB_OPEN_READONLY; /* so that nothing is written as plain text */
     return sdb_open(path, &options, out);
@@ -141,8 +173,8 @@ static void report_sql_counters(const void *state, sdb_stats *stats)
     stats->scan_parts = counters->morsels;
 }
 
-static const struct handle_state_type sql_counters_type = {sizeof(struct sql_counters),
-                                                           report_sql_counters};
+static const struct handle_state_type sql_counters_type = {.size = sizeof(struct sql_counters),
+                                                           .stat = report_sql_counters};
 
 /*
  * What else is to be done with a database that has its place. Others may be within a definition:
@@ -246,7 +278,7 @@ sdb_status sdb__attach_temporary(struct sdb_sql *sql)
     sql->temporaries++;
     TRY(renew_temporary(sql));
     if (sql->databases[DATABASE_TEMP].db) return join(sql, DATABASE_TEMP);
-    TRY(open_memory(sql, TEMPORARY_CACHE, &db));
+    TRY(open_memory(main_key(sql), TEMPORARY_CACHE, &db));
     sql->databases[DATABASE_TEMP].db = db;
     status = enter(sql, DATABASE_TEMP);
     if (status == SDB_OK) return SDB_OK;
@@ -283,7 +315,8 @@ static bool is_same_database(const sdb_db *a, const sdb_db *b)
                       strcmp(sdb_path(a), sdb_path(b)) == 0);
 }
 
-sdb_status sdb__attach(struct sdb_sql *sql, const char *path, const char *name)
+static sdb_status attach_database(struct sdb_sql *sql, const char *path, const char *name,
+                                  const struct key_clause *clause)
 {
     int place = find_place(sql, name);
     sdb_status status;
@@ -294,8 +327,10 @@ sdb_status sdb__attach(struct sdb_sql *sql, const char *path, const char *name)
                     name);
     TRY(limit_judge(sql->limits, SDB_LIMIT_ATTACHED, count_attached(sql) + 1));
     assert(place < DATABASES_MOST);
-    TRY(open_database(sql, path, &db));
+    TRY(open_database(sql, path, clause, &db));
     status = sdb_is_inherited(db) ? fail_inherited() : SDB_OK;
+    if (status == SDB_OK && clause && sql->options.attach) /* the callback may ignore the key */
+        status = sdb_encryption_key_check(db, clause->key);
     for (int i = 0; i < DATABASES_MOST; i++)
         if (sql->databases[i].db && is_same_database(sql->databases[i].db, db))
             status = FAIL(SDB_INVALID, "database is already attached; %s is open as \"%s\"", path,
@@ -305,6 +340,17 @@ sdb_status sdb__attach(struct sdb_sql *sql, const char *path, const char *name)
     if (status == SDB_OK) status = enter(sql, place);
     if (status != SDB_OK) ASIDE(leave(sql, place));
     return status;
+}
+
+sdb_status sdb__attach(struct sdb_sql *sql, const char *path, const char *name)
+{
+    return attach_database(sql, path, name, NULL);
+}
+
+sdb_status sdb__attach_with_key(sdb_sql *sql, const char *path, const char *name,
+                                const sdb_encryption_key *key)
+{
+    return attach_database(sql, path, name, &(struct key_clause){sql, key});
 }
 
 sdb_status sdb__detach(struct sdb_sql *sql, const char *name)
@@ -386,7 +432,7 @@ static sdb_status find_target(const struct sdb_sql *sql, const char *path, char 
     sdb_db *db;
 
     TRY(limit_judge(sql->limits, SDB_LIMIT_ATTACHED, count_attached(sql) + 1));
-    TRY(open_database(sql, path, &db));
+    TRY(open_database(sql, path, NULL, &db));
     status = judge_target(db, path);
     if (status == SDB_OK) {
         *out_path = sdb__mem_strdup(sql->allocator, sdb_path(db));

@@ -16,6 +16,7 @@
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/txn_base.h"
+#include "sql-lite-frontend/api/attach_key.h"
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/ddl/ddl_replace.h"
 #include "sql-lite-frontend/dml/changer.h"
@@ -491,11 +492,30 @@ static sdb_status read_word(struct sdb_stmt *s, unsigned column, char **out)
     return SDB_OK;
 }
 
+/* As in SQLCipher, KEY NULL is the same as no KEY, and an empty key means no encryption. */
+static sdb_status read_attach_key(struct sdb_stmt *s, bool *out_has_key, sdb_encryption_key **out)
+{
+    enum { KEY_COLUMN = 2 };
+
+    if (s->parse.statement->select->result.count <= KEY_COLUMN) return SDB_OK;
+    const struct value *value = &s->databases->bindings[KEY_COLUMN].values[0];
+
+    if (value->type == VALUE_NULL) return SDB_OK;
+    if (value->type != VALUE_TEXT && value->type != VALUE_BLOB)
+        return FAIL(SDB_INVALID, "the KEY of ATTACH must be text or a blob");
+    const sdb_slice text = sdb__value_slice(&s->texts, value);
+
+    *out_has_key = true;
+    return text.size ? sdb_encryption_key_from_text(text.data, text.size, out) : SDB_OK;
+}
+
 /* Reads it, and then does it: by then nothing of the statement reads a database any more. */
 static sdb_status run_attachment(struct sdb_stmt *s)
 {
     bool attaches = s->parse.statement->kind == STATEMENT_ATTACH;
     char *first = NULL, *name = NULL;
+    sdb_encryption_key *key = NULL;
+    bool has_key = false;
     sdb_status status = begin_reading(s);
 
     if (status == SDB_OK && s->is_ignored) {
@@ -509,12 +529,16 @@ static sdb_status run_attachment(struct sdb_stmt *s)
     if (status == SDB_OK) status = op_next(s->databases, 1);
     if (status == SDB_OK) status = read_word(s, 0, &first);
     if (status == SDB_OK && attaches) status = read_word(s, 1, &name);
+    if (status == SDB_OK && attaches) status = read_attach_key(s, &has_key, &key);
     sdb__stmt_stop(s, false);
     if (status == SDB_OK && is_copy(s))
         status = sdb__vacuum_into(&s->run, s->parse.statement->name ? s->parse.statement->name
                                                                     : "main", first);
+    else if (status == SDB_OK && has_key)
+        status = sdb__attach_with_key(s->sql, first, name, key);
     else if (status == SDB_OK)
         status = attaches ? sdb__attach(s->sql, first, name) : sdb__detach(s->sql, first);
+    sdb_encryption_key_free(key);
     sdb__mem_free(s->sql->allocator, first);
     sdb__mem_free(s->sql->allocator, name);
     return status;

@@ -20,6 +20,7 @@
 #include <sdb/kinds.h>
 
 #include "sql-lite-frontend/sqlite3/shim.h"
+#include "sql-lite-frontend/sqlite3/shim_key.h"
 #include "sql-lite-frontend/sqlite3/vtab_copy.h"
 
 struct sqlite3_backup {
@@ -31,6 +32,7 @@ struct sqlite3_backup {
     int left;         /* pages */
     uint64_t commits; /* of the source's main database, when it was copied */
     int code;
+    bool is_export;   /* for sqlcipher_export: `to` is `from`, and nothing is replaced */
 };
 
 /* Reports the result `code` of a call on `db` on the destination, where the program looks. */
@@ -251,6 +253,22 @@ static int drop_objects(const sqlite3_backup *b)
     return finish_query(b, s, report(b, b->writer, code));
 }
 
+static int require_empty(const sqlite3_backup *b)
+{
+    char name[SDB_KEYSPACE_NAME_MAX + 1] = "";
+    sqlite3_int64 objects = 0;
+    sdb_status status;
+    int code = shim_run_internal(b->writer, &objects, "SELECT count(*) FROM main.sqlite_schema");
+
+    if (code != SQLITE_OK) return report(b, b->writer, code);
+    while ((status = sdb_keyspace_next(b->writer->database->db, name, name)) == SDB_OK)
+        objects += strncmp(name, "sql/", 4) != 0;
+    if (status != SDB_END) return shim_note(b->to, status);
+    if (!objects) return SQLITE_OK;
+    return shim_failf(b->to, SQLITE_ERROR, "sqlcipher_export: database %s is not empty",
+                      b->to_schema);
+}
+
 static int copy_object(const sqlite3_backup *b, const char *type, const char *name,
                        const char *text)
 {
@@ -396,11 +414,13 @@ static int copy_snapshot(sqlite3_backup *b)
     b->commits = source_commits(b);
     if (code == SQLITE_OK && begins)
         code = report(b, b->from, shim_run_internal(b->from, NULL, "BEGIN"));
-    if (code == SQLITE_OK) code = drop_objects(b);
+    if (code == SQLITE_OK) code = b->is_export ? require_empty(b) : drop_objects(b);
     if (code == SQLITE_OK) code = copy_schema(b);
     if (code == SQLITE_OK) code = copy_other_kinds(b);
-    if (code == SQLITE_OK) code = copy_pragma(b, b->from, b->schema, "user_version");
-    if (code == SQLITE_OK) code = copy_pragma(b, b->from, b->schema, "application_id");
+    if (code == SQLITE_OK && !b->is_export)
+        code = copy_pragma(b, b->from, b->schema, "user_version");
+    if (code == SQLITE_OK && !b->is_export)
+        code = copy_pragma(b, b->from, b->schema, "application_id");
     if (code == SQLITE_OK) code = copy_dialect(b);
     if (begins && !sqlite3_get_autocommit(b->from)) {
         const int ended = shim_run_internal(b->from, NULL, "COMMIT");
@@ -540,6 +560,18 @@ int sqlite3_backup_finish(sqlite3_backup *backup)
     shim_let_go(backup->from);
     free_backup(backup);
     return code;
+}
+
+int shim_export(sqlite3 *db, const char *target, const char *source)
+{
+    sqlite3_backup b = {.to = db, .from = db, .schema = sqlite3_mprintf("%s", source),
+                        .to_schema = sqlite3_mprintf("%s", target), .left = 2, .is_export = true};
+    const int code =
+        b.schema && b.to_schema ? sqlite3_backup_step(&b, -1) : shim_note(db, SDB_NOMEM);
+
+    sqlite3_free(b.schema);
+    sqlite3_free(b.to_schema);
+    return code == SQLITE_DONE ? SQLITE_OK : code;
 }
 
 int sqlite3_backup_remaining(sqlite3_backup *backup)

@@ -166,7 +166,7 @@ static int give_key(sqlite3 *db, const char *schema, const void *text, int size,
     if (!db || !db->sql || shim_refuses(db)) return SQLITE_MISUSE;
     shim_lock(db);
     if (schema && sqlite3_stricmp(schema, "main") != 0)
-        code = shim_fail(db, SQLITE_ERROR, "attached databases use the key of the main one");
+        code = shim_fail(db, SQLITE_ERROR, "an attached database gets its key from ATTACH ... KEY");
     else if (db->database->temporary || db->database->copy_stamp || !db->filename)
         code = shim_fail(db, SQLITE_ERROR, "only a file in sdb's format on the default VFS can "
                                            "have a key");

@@ -42,6 +42,11 @@ int shim_encrypt_new_file(sqlite3 *db);
 /* Sets db->database. If the place has a key, a plain file without a commit is encrypted first. */
 int shim_open_main(sqlite3 *db, const struct place *place);
 
+/* Opens the file of an ATTACH, with its KEY or else the connection's (ext/shim_export.c). */
+int shim_open_attached(sqlite3 *db, struct place *place, struct database **out);
+/* Copies one database of a connection into another, which must be empty (shim_backup.c). */
+int shim_export(sqlite3 *db, const char *target, const char *source);
+
 /* These two are in shim_open.c. The second replaces the main database. */
 int shim_find_database(sqlite3 *db, const struct place *place, struct database **out);
 int shim_reopen(sqlite3 *db, const struct place *place);

@@ -306,13 +306,7 @@ static sdb_status attach(void *context, const char *path, sdb_db **out_db)
 
     place.is_attached = true;
     place.readonly = place.readonly && !place.memory;
-    place.key = db->key;
-    if (code == SQLITE_OK) code = shim_find_database(db, &place, &a->database);
-    if (code == SQLITE_NOTADB && db->key && !sdb_file_is_encrypted(place.name)) {
-        place.key = NULL;
-        place.readonly = true; /* so that nothing is written as plain text */
-        code = shim_find_database(db, &place, &a->database);
-    }
+    if (code == SQLITE_OK) code = shim_open_attached(db, &place, &a->database);
     if (code == SQLITE_OK) code = name_database(db, &place, a->database, &a->filename);
     free(place.name);
     if (code != SQLITE_OK) {

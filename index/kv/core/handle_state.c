@@ -30,6 +30,13 @@ sdb_status sdb__handle_state(sdb_db *db, const struct handle_state_type *type, v
     return SDB_OK;
 }
 
+void *sdb__handle_state_find(sdb_db *db, const struct handle_state_type *type)
+{
+    for (struct handle_state *state = atomic_load(&db->states); state; state = state->next)
+        if (state->type == type) return state->data;
+    return NULL;
+}
+
 void sdb__handle_states_stat(sdb_db *db, sdb_stats *stats)
 {
     for (const struct handle_state *state = atomic_load(&db->states); state; state = state->next)
@@ -40,6 +47,7 @@ void sdb__handle_states_free(sdb_db *db)
 {
     for (struct handle_state *state = atomic_load(&db->states), *next; state; state = next) {
         next = state->next;
+        if (state->type->done) state->type->done(state->data, db->allocator);
         sdb__mem_free(db->allocator, state);
     }
 }

@@ -13,6 +13,8 @@ struct handle_state_type {
     size_t size;
     /* Sets this layer's fields of sdb_stat. Any thread calls it. May be NULL. */
     void (*stat)(const void *state, sdb_stats *stats);
+    /* Frees what the state refers to, when the handle is closed. May be NULL. */
+    void (*done)(void *state, const sdb_allocator *allocator);
 };
 
 /*
@@ -21,6 +23,8 @@ struct handle_state_type {
  */
 SDB_MUST_USE sdb_status sdb__handle_state(sdb_db *db, const struct handle_state_type *type,
                                           void **out_state);
+/* The same, but NULL if it has not been allocated. */
+void *sdb__handle_state_find(sdb_db *db, const struct handle_state_type *type);
 void sdb__handle_states_stat(sdb_db *db, sdb_stats *stats);
 void sdb__handle_states_free(sdb_db *db);
 

@@ -2,7 +2,7 @@
 /*
  * keyspace.c: the catalog: names, and the trees they stand for.
  *
- * Idea: a keyspace is made and dropped by a commit of its own, logged like any other change. The
+ * Idea: a keyspace is made and dropped by a commit, logged like any other change. The
  * catalog is read once, when the database is opened; afterwards the table of handles answers, and
  * the tree only keeps.
  * Invariants: I1 a keyspace's id is never given again.
@@ -14,6 +14,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
+#include "index/kv/core/catalog_change.h"
 #include "index/kv/core/database.h"
 #include "index/kv/core/dict.h"
 #include "index/kv/core/edit_stamp.h"
@@ -92,6 +93,9 @@ sdb_keyspace *sdb__keyspace_by_id(sdb_db *db, uint32_t id)
 
 sdb_status sdb__keyspace_gone(const sdb_keyspace *keyspace)
 {
+    if (id_is_provisional(keyspace->tree.id))
+        return FAIL(SDB_NOTFOUND, "this handle of keyspace \"%s\" works only in the transaction "
+                    "that creates it: open the keyspace by name after the commit", keyspace->name);
     return FAIL(SDB_NOTFOUND, "keyspace \"%s\" has been dropped", keyspace->name);
 }
 

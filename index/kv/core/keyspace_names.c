@@ -12,6 +12,7 @@
 #include "engine/base/thread.h"
 #include "engine/text/utf8.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/catalog_change.h"
 #include "index/kv/core/leaked_trees.h"
 #include "index/kv/core/packing.h"
 #include "index/kv/core/sharing.h"
@@ -39,7 +40,7 @@ const char *sdb__keyspace_judge_name(struct bytes name)
     return NULL;
 }
 
-static sdb_status check_name(const char *name)
+sdb_status sdb__keyspace_check_name(const char *name)
 {
     const char *wrong = sdb__keyspace_judge_name(text(name ? name : ""));
 
@@ -157,6 +158,21 @@ static sdb_status commit_op(sdb_db *db, enum op_code code, uint32_t id, struct b
     return status;
 }
 
+sdb_status sdb__keyspace_take_id(sdb_db *db, uint32_t *out_id)
+{
+    uint32_t id;
+
+    (void)pthread_mutex_lock(&db->keyspace_lock);
+    id = db->next_keyspace; /* the loser of a race for the name wastes a number */
+    if (id < UINT32_MAX) db->next_keyspace++;
+    (void)pthread_mutex_unlock(&db->keyspace_lock);
+    if (id >= CATALOG_REQUESTS)
+        return FAIL(SDB_LIMIT, "%s has run out of keyspace ids: copy its data to a new database",
+                    db->path);
+    *out_id = id;
+    return SDB_OK;
+}
+
 static sdb_status make_as_owner(sdb_db *db, const char *name, uint32_t packing, uint64_t ttl_ms,
                                 sdb_durability durability)
 {
@@ -164,20 +180,14 @@ static sdb_status make_as_owner(sdb_db *db, const char *name, uint32_t packing, 
     uint32_t id;
 
     put_u32(options, packing);
-    (void)pthread_mutex_lock(&db->keyspace_lock);
-    id = db->next_keyspace; /* the loser of a race for the name wastes a number */
-    if (id < UINT32_MAX) db->next_keyspace++;
-    (void)pthread_mutex_unlock(&db->keyspace_lock);
-    if (id >= LSM_LARGE - 1)
-        return FAIL(SDB_LIMIT, "%s has run out of keyspace ids: copy its data to a new database",
-                    db->path);
+    TRY(sdb__keyspace_take_id(db, &id));
     return commit_op(db, OP_MAKE, id, text(name),
                      (struct bytes){options, packing ? sizeof options : 0}, ttl_ms, durability);
 }
 
 /*
  * SDB_EXISTS if another thread or process was first. The owner must stay the owner from choosing
- * the id to the commit, because a guest's commit cannot create or drop a keyspace.
+ * the id to the commit, because a guest cannot send OP_MAKE or OP_DROP.
  */
 static sdb_status make(sdb_db *db, const char *name, uint32_t packing, uint64_t ttl_ms,
                        sdb_durability durability)
@@ -251,7 +261,7 @@ static sdb_status open_or_make(sdb_db *db, const char *name, unsigned flags, uin
             *out_keyspace = keyspace;
             return SDB_OK;
         }
-        TRY(check_name(name)); /* one that is found was validated when it was created */
+        TRY(sdb__keyspace_check_name(name)); /* one that is found has been validated */
         TRY(check_not_sharded(db, name));
         if (flags & SDB_KEYSPACE_MUST_EXIST)
             return FAIL(SDB_NOTFOUND, "there is no keyspace \"%s\" in %s", name, db->path);
@@ -278,8 +288,7 @@ sdb_status sdb_keyspace_open(sdb_db *db, const char *name, unsigned flags,
     return open_or_make(db, name, flags, 0, 0, SDB_DURABILITY_DEFAULT, out_keyspace);
 }
 
-/* The time to live in options, whose size has been judged. */
-static uint64_t ttl_of(const sdb_keyspace_options *options)
+uint64_t sdb__keyspace_options_ttl(const sdb_keyspace_options *options)
 {
     const size_t end = offsetof(sdb_keyspace_options, ttl_ms) + sizeof options->ttl_ms;
 
@@ -293,7 +302,8 @@ sdb_status sdb__keyspace_make(sdb_db *db, const char *name, const sdb_keyspace_o
 
     if (!db || !out_keyspace) return FAIL(SDB_INVALID, "sdb_keyspace_make: an argument is NULL");
     TRY(sdb__packing_of_options(options, &packing));
-    return sdb__keyspace_create(db, name, packing, ttl_of(options), durability, out_keyspace);
+    return sdb__keyspace_create(db, name, packing, sdb__keyspace_options_ttl(options), durability,
+                                out_keyspace);
 }
 
 sdb_status sdb_keyspace_make(sdb_db *db, const char *name, const sdb_keyspace_options *options,

@@ -172,7 +172,7 @@ SDB_MUST_USE sdb_status sdb__guest_read(sdb_keyspace *keyspace, struct bytes key
 SDB_MUST_USE sdb_status sdb__guest_get_copy(sdb_keyspace *keyspace, struct bytes key, void *buffer,
                                             size_t capacity, size_t *out_size);
 SDB_MUST_USE sdb_status sdb__guest_count(sdb_keyspace *keyspace, const sdb_range *range,
-                                         uint64_t *out_count);
+                                         bool counts_bytes, uint64_t *out_count);
 
 struct scan;
 enum seek { SEEK_AT_OR_AFTER, SEEK_AFTER, SEEK_BEFORE /* key NULL: the last entry */ };
@@ -238,9 +238,9 @@ struct admin {
 SDB_MUST_USE sdb_status sdb__guest_admin(sdb_db *db, const struct admin *call);
 #define GUEST_ADMIN(db, ...) sdb__guest_admin((db), &(const struct admin){.op = __VA_ARGS__})
 
+struct backup_job;
 /* These two read the file themselves, at a checkpoint that the owner keeps for them. */
-SDB_MUST_USE sdb_status sdb__guest_backup(sdb_db *db, const char *path, sdb_progress_fn progress,
-                                          void *context);
+SDB_MUST_USE sdb_status sdb__guest_backup(sdb_db *db, const struct backup_job *job);
 SDB_MUST_USE sdb_status sdb__guest_check(sdb_db *db, sdb_problem_fn report,
                                          sdb_progress_fn progress, void *context,
                                          sdb_check_result *out_result);

@@ -133,7 +133,6 @@ void sdb__db_free(sdb_db *db)
     sdb__share_stop(db);
     sdb__replication_free(db);
     sdb__maintenance_done(&db->maintenance);
-    sdb__handle_states_free(db);
     sdb_workers_free(db->mergers);
     sdb_workers_free(db->scanners);
     sdb_limiter_free(db->merge_pace);
@@ -147,6 +146,7 @@ void sdb__db_free(sdb_db *db)
     sdb__pager_close(db->pager);
     sdb__dicts_done(db);
     sdb__share_done(db);
+    sdb__handle_states_free(db); /* a guest's engine may report to its callback until here */
     sdb__range_lock_free(db->name_lock);
     if (!parent) sdb__io_close(db->file);
     if (db->owns_io) sdb__io_free(db->io);

@@ -10,6 +10,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/kv/core/background_error.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/lsm/lsm.h"
 
@@ -198,8 +199,10 @@ static sdb_status settle(sdb_db *db)
 
 static sdb_status tend(void *context, bool woken)
 {
-    TRY(sdb__lsm_work(context));
-    return woken ? SDB_OK : settle(context);
+    sdb_status status = sdb__lsm_work(context);
+
+    if (status == SDB_OK && !woken) status = settle(context);
+    return sdb__background_result(context, SDB_BACKGROUND_COMPACTION, status);
 }
 
 /* Starts or wakes the thread that merges. False: there is none. */
@@ -219,7 +222,7 @@ static bool wake_tender(sdb_db *db)
 void sdb__lsm_tend(sdb_db *db)
 {
     if (atomic_load_explicit(&db->lsm_due, memory_order_relaxed) && !wake_tender(db))
-        (void)!sdb__lsm_work(db);
+        (void)sdb__background_result(db, SDB_BACKGROUND_COMPACTION, sdb__lsm_work(db));
 }
 
 /*

@@ -8,6 +8,7 @@
  */
 #include "engine/base/status.h"
 #include "engine/platform/tunable.h"
+#include "index/kv/core/catalog_change.h"
 #include "index/kv/core/merge.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/replicating.h"
@@ -271,6 +272,8 @@ sdb_status sdb__phase_begin(sdb_txn *txn, const struct phase_request *request)
 {
     TRY(check_id(request->id));
     if (db_is_follower(txn->db)) return sdb__replication_refuse(txn->db);
+    if (writes_change_catalog(&txn->writes))
+        return catalog_refuse("it is prepared for a two-phase commit");
     return request->phase == PHASE_PREPARE ? begin_prepare(txn, request)
                                            : begin_finish(txn, request);
 }

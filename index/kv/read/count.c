@@ -8,7 +8,10 @@
  * Costs: some dozens of pages of a tree at most. An LSM keyspace's trees are added up, with what is
  * deleted or replaced in them. Not here: what a transaction sees, exactly (sdb_count).
  */
+#include <sdb/monitor.h>
+
 #include "engine/base/status.h"
+#include "index/btree/btree_size.h"
 #include "index/kv/core/above.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/core/range.h"
@@ -20,6 +23,7 @@ struct estimate {
     struct bytes lower;
     const struct bytes *upper;
     unsigned leaves;
+    bool counts_bytes;
     uint64_t count;
 };
 
@@ -28,7 +32,8 @@ static sdb_status add_tree(void *context, const struct btree *tree)
     struct estimate *e = context;
     uint64_t count;
 
-    TRY(sdb__btree_estimate(tree, e->lower, e->upper, e->leaves, &count));
+    TRY((e->counts_bytes ? sdb__btree_estimate_bytes
+                         : sdb__btree_estimate)(tree, e->lower, e->upper, e->leaves, &count));
     e->count += count;
     return SDB_OK;
 }
@@ -39,17 +44,18 @@ uint64_t sdb__keyspace_commits(const sdb_keyspace *keyspace)
 }
 
 static sdb_status estimate_count(sdb_keyspace *keyspace, const sdb_range *range, unsigned leaves,
-                                 uint64_t *out_count)
+                                 bool counts_bytes, uint64_t *out_count)
 {
     struct bounds bounds = {0};
-    struct estimate e = {.leaves = leaves};
+    struct estimate e = {.leaves = leaves, .counts_bytes = counts_bytes};
     struct bytes upper;
     sdb_status status;
 
     if (!keyspace || !out_count)
         return FAIL(SDB_INVALID, "sdb_count_approx: an argument is NULL");
     TRY(sdb__db_alive(keyspace->db));
-    if (db_is_guest(keyspace->db)) return sdb__guest_count(keyspace, range, out_count);
+    if (db_is_guest(keyspace->db))
+        return sdb__guest_count(keyspace, range, counts_bytes, out_count);
     status = sdb__bounds_set(&bounds, keyspace->db->allocator, range);
     upper = view(&bounds.upper);
     e.lower = view(&bounds.lower);
@@ -64,10 +70,16 @@ static sdb_status estimate_count(sdb_keyspace *keyspace, const sdb_range *range,
 
 sdb_status sdb_count_approx(sdb_keyspace *keyspace, const sdb_range *range, uint64_t *out_count)
 {
-    return estimate_count(keyspace, range, SAMPLE_LEAVES, out_count);
+    return estimate_count(keyspace, range, SAMPLE_LEAVES, false, out_count);
 }
 
 sdb_status sdb__count_roughly(sdb_keyspace *keyspace, uint64_t *out_count)
 {
-    return estimate_count(keyspace, NULL, ROUGH_SAMPLE_LEAVES, out_count);
+    return estimate_count(keyspace, NULL, ROUGH_SAMPLE_LEAVES, false, out_count);
+}
+
+sdb_status sdb_size_approx(sdb_keyspace *keyspace, const sdb_range *range, uint64_t *out_bytes)
+{
+    if (!keyspace || !out_bytes) return FAIL(SDB_INVALID, "sdb_size_approx: an argument is NULL");
+    return estimate_count(keyspace, range, SAMPLE_LEAVES, true, out_bytes);
 }

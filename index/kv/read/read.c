@@ -16,6 +16,7 @@
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/catalog_change.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/core/merge.h"
 #include "index/kv/core/range.h"
@@ -238,6 +239,7 @@ sdb_status sdb__read_entry(sdb_keyspace *keyspace, struct bytes key,
     struct snapshot own;
     sdb_status status;
 
+    if (id_is_provisional(keyspace->tree.id)) return SDB_NOTFOUND;
     if (reads_as_guest(keyspace, snapshot))
         return sdb__guest_read(keyspace, key, snapshot, value, out_expiry);
     status = locate(&keyspace, &r);
@@ -262,6 +264,7 @@ sdb_status sdb__read_pinned(sdb_keyspace *keyspace, struct bytes key,
     sdb_status status;
 
     assert(!value->pinned);
+    if (id_is_provisional(keyspace->tree.id)) return SDB_NOTFOUND;
     if (reads_as_guest(keyspace, snapshot))
         return sdb__guest_read(keyspace, key, snapshot, &value->copy, out_expiry);
     status = locate(&keyspace, &r);
@@ -289,7 +292,12 @@ sdb_status sdb__txn_may_read(sdb_txn *txn, const sdb_keyspace *keyspace)
         return FAIL(SDB_INVALID,
                     "keyspace \"%s\" belongs to a different database than the transaction",
                     keyspace->name);
-    if (dropped && txn->snapshot.commit >= dropped)
+    if (writes_change_catalog(&txn->writes)) {
+        const sdb_status status = sdb__txn_keyspace_state(txn, keyspace);
+
+        if (status != SDB_END) return status;
+    }
+    if (dropped && (txn->snapshot.commit >= dropped || id_is_provisional(keyspace->tree.id)))
         return sdb__keyspace_gone(keyspace);
     if (txn->flags && !txn->has_read) txn->has_read = true; /* only writers are renewed */
     return SDB_OK;

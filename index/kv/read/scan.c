@@ -33,6 +33,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/kv/core/catalog_change.h"
 #include "index/kv/core/range.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/lsm/lsm.h"
@@ -606,6 +607,7 @@ static bool seeks_as_guest(struct scan *scan)
 
 sdb_status sdb__scan_seek(struct scan *scan, struct bytes key, bool behind)
 {
+    if (id_is_provisional(scan->keyspace->tree.id)) return SDB_END;
     if (seeks_as_guest(scan))
         return sdb__guest_seek(scan, behind ? SEEK_AFTER : SEEK_AT_OR_AFTER, &key);
     return complete(scan, false, seek_forward(scan, key, behind));
@@ -613,6 +615,7 @@ sdb_status sdb__scan_seek(struct scan *scan, struct bytes key, bool behind)
 
 sdb_status sdb__scan_seek_before(struct scan *scan, const struct bytes *key)
 {
+    if (id_is_provisional(scan->keyspace->tree.id)) return SDB_END;
     if (seeks_as_guest(scan)) return sdb__guest_seek(scan, SEEK_BEFORE, key);
     return complete(scan, true, seek_backward(scan, key));
 }

@@ -23,7 +23,7 @@
  *   file.
  * Costs: one read and one write of everything; 18 bytes of memory a page.
  * Not here: named snapshots, which a copy has none of; copying the log (a checkpoint is whole
- *   without it); copies that only take what changed.
+ *   without it); copies that only take what changed (backup_incremental.c).
  */
 #include "index/kv/recovery/backup.h"
 
@@ -382,32 +382,28 @@ static sdb_status copy_to(struct copy *c, const char *path)
     return status;
 }
 
-sdb_status sdb_backup(sdb_db *db, const char *path, sdb_progress_fn progress, void *context)
+/* job->state is a struct copy with `fresh` and `key`, or NULL for the source's id and key. */
+static sdb_status copy_checkpoint(const struct backup_job *job, const struct backup_source *source)
 {
-    sdb_status status;
+    sdb_db *db = source->db;
+    const struct copy *how = job->state;
+    struct copy c = {.db = db, .superblock = source->superblock, .fresh = how && how->fresh,
+                     .key = how ? how->key : db->options.encryption_key, .io = source->io,
+                     .progress = job->progress, .context = job->context};
+    const sdb_status status = copy_to(&c, source->path);
 
-    if (!db || db->inherited) return sdb__backup(db, path, false, progress, context);
-    if (!sdb__share_stay_local(db)) return sdb__guest_backup(db, path, progress, context);
-    status = sdb__backup(db, path, false, progress, context);
-    db_leave(db);
-    if (status == SDB_BUSY && db_is_guest(db)) /* it was deposed before its checkpoint */
-        return sdb__guest_backup(db, path, progress, context);
+    sdb__io_queue_free(c.in);
+    sdb__map_done(&c.map);
+    sdb__pack_room_free(c.room);
+    sdb__mem_free(db->allocator, c.unused);
+    sdb__mem_free(db->allocator, c.memory);
     return status;
 }
 
-sdb_status sdb__backup(sdb_db *db, const char *path, bool fresh, sdb_progress_fn progress,
-                       void *context)
+static sdb_status run_on_checkpoint(sdb_db *db, const struct backup_job *job)
 {
-    return sdb__backup_with_key(db, path, fresh, db ? db->options.encryption_key : NULL, progress,
-                                context);
-}
-
-sdb_status sdb__backup_with_key(sdb_db *db, const char *path, bool fresh,
-                                const sdb_encryption_key *key, sdb_progress_fn progress,
-                                void *context)
-{
-    struct copy c = {
-        .db = db, .fresh = fresh, .key = key, .progress = progress, .context = context};
+    struct backup_source c = {.db = db};
+    const char *path = job->path;
     char *target = NULL;
     sdb_status status;
 
@@ -425,15 +421,47 @@ sdb_status sdb__backup_with_key(sdb_db *db, const char *path, bool fresh,
     if (status == SDB_OK && !db->readonly) status = sdb__db_checkpoint(db, false);
     if (status == SDB_OK) {
         sdb__pager_pin(db->pager, &c.superblock);
-        status = copy_to(&c, target);
+        c.path = target;
+        status = job->copy(job, &c);
         sdb__pager_unpin(db->pager);
     }
-    sdb__io_queue_free(c.in);
-    sdb__map_done(&c.map);
-    sdb__pack_room_free(c.room);
-    sdb__mem_free(db->allocator, c.unused);
-    sdb__mem_free(db->allocator, c.memory);
     sdb__mem_free(db->allocator, target);
     if (c.io != db->io) sdb__io_free(c.io);
     return status;
+}
+
+sdb_status sdb__backup_run(sdb_db *db, const struct backup_job *job)
+{
+    sdb_status status;
+
+    if (!db || db->inherited) return run_on_checkpoint(db, job);
+    if (!sdb__share_stay_local(db)) return sdb__guest_backup(db, job);
+    status = run_on_checkpoint(db, job);
+    db_leave(db);
+    if (status == SDB_BUSY && db_is_guest(db)) /* it was deposed before its checkpoint */
+        return sdb__guest_backup(db, job);
+    return status;
+}
+
+sdb_status sdb_backup(sdb_db *db, const char *path, sdb_progress_fn progress, void *context)
+{
+    return sdb__backup_run(db,
+                           &(struct backup_job){copy_checkpoint, path, progress, context, NULL});
+}
+
+sdb_status sdb__backup(sdb_db *db, const char *path, bool fresh, sdb_progress_fn progress,
+                       void *context)
+{
+    return sdb__backup_with_key(db, path, fresh, db ? db->options.encryption_key : NULL, progress,
+                                context);
+}
+
+sdb_status sdb__backup_with_key(sdb_db *db, const char *path, bool fresh,
+                                const sdb_encryption_key *key, sdb_progress_fn progress,
+                                void *context)
+{
+    struct copy how = {.fresh = fresh, .key = key};
+
+    return run_on_checkpoint(db,
+                             &(struct backup_job){copy_checkpoint, path, progress, context, &how});
 }

@@ -7,6 +7,7 @@
  */
 #include "engine/base/status.h"
 #include "index/kv/core/unlock.h"
+#include "index/kv/recovery/backup.h"
 #include "index/kv/share/share_guest.h"
 
 /* ---- the catalog -------------------------------------------------------------------------- */
@@ -265,12 +266,12 @@ static sdb_status begin_view(sdb_db *db, struct file_view *view)
                 db->path, TRIES_MAX);
 }
 
-sdb_status sdb__guest_backup(sdb_db *db, const char *path, sdb_progress_fn progress, void *context)
+sdb_status sdb__guest_backup(sdb_db *db, const struct backup_job *job)
 {
     struct file_view view;
     sdb_status status = begin_view(db, &view);
 
-    if (status == SDB_OK) status = sdb_backup(view.db, path, progress, context);
+    if (status == SDB_OK) status = sdb__backup_run(view.db, job);
     end_view(db, &view);
     return status;
 }

@@ -122,13 +122,14 @@ sdb_status sdb__guest_get_copy(sdb_keyspace *keyspace, struct bytes key, void *b
     return SDB_NOTFOUND;
 }
 
-sdb_status sdb__guest_count(sdb_keyspace *keyspace, const sdb_range *range, uint64_t *out_count)
+sdb_status sdb__guest_count(sdb_keyspace *keyspace, const sdb_range *range, bool counts_bytes,
+                            uint64_t *out_count)
 {
     struct bounds bounds = {0};
     struct call call;
     sdb_status status;
 
-    TRY(sdb__call_begin(keyspace->db, NULL, REQUEST_COUNT, &call));
+    TRY(sdb__call_begin(keyspace->db, NULL, counts_bytes ? REQUEST_SIZE : REQUEST_COUNT, &call));
     status = sdb__bounds_set(&bounds, keyspace->db->allocator, range);
     sdb__wire_put(call.out, keyspace->tree.id);
     wire_put_bound(call.out, view(&bounds.lower));

@@ -6,6 +6,8 @@
  * its owner, so it is shown only commits that have been flushed. No commit number or keyspace id
  * that a guest knows can then mean something else under the next owner.
  */
+#include <sdb/monitor.h>
+
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/platform/tunable.h"
@@ -289,7 +291,9 @@ sdb_status sdb__serve_scan(struct request *r)
     return SDB_OK;
 }
 
-sdb_status sdb__serve_count(struct request *r)
+typedef sdb_status (*estimate_fn)(sdb_keyspace *keyspace, const sdb_range *range, uint64_t *out);
+
+static sdb_status serve_estimate(struct request *r, estimate_fn estimate)
 {
     sdb_keyspace *keyspace;
     sdb_slice lower, upper;
@@ -301,9 +305,18 @@ sdb_status sdb__serve_count(struct request *r)
     has_upper = sdb__wire_get(&r->in, 1);
     upper = slice_of(sdb__wire_get_bytes(&r->in, BOUND_MAX));
     TRY(sdb__wire_finish(&r->in));
-    TRY(sdb_count_approx(keyspace,
-                         &(sdb_range){.lower = &lower, .upper = has_upper ? &upper : NULL},
-                         &count));
+    TRY(estimate(keyspace, &(sdb_range){.lower = &lower, .upper = has_upper ? &upper : NULL},
+                 &count));
     sdb__wire_put(r->out, count);
     return SDB_OK;
+}
+
+sdb_status sdb__serve_count(struct request *r)
+{
+    return serve_estimate(r, sdb_count_approx);
+}
+
+sdb_status sdb__serve_size(struct request *r)
+{
+    return serve_estimate(r, sdb_size_approx);
 }

@@ -209,6 +209,16 @@ void sdb__host_end_orphans(struct host *host, uint64_t before, const uint64_t *k
     sdb__host_drop_orphans(host, ORPHANS_ENDED);
 }
 
+void sdb__host_each_orphan(struct host *host,
+                           void (*fn)(void *context, uint64_t ticket, uint64_t commit),
+                           void *context)
+{
+    (void)pthread_mutex_lock(&host->orphan_mutex);
+    for (const struct orphan *orphan = host->orphans; orphan; orphan = orphan->next)
+        fn(context, orphan->ticket, orphan->snapshot.commit);
+    (void)pthread_mutex_unlock(&host->orphan_mutex);
+}
+
 bool sdb__host_has_fenced_orphan(struct host *host)
 {
     const struct orphan *orphan;

@@ -14,6 +14,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/catalog_change.h"
 #include "index/kv/core/edit_stamp.h"
 #include "index/kv/core/merge.h"
 #include "index/kv/core/replicating.h"
@@ -48,6 +49,15 @@ sdb_status sdb__host_add_op(sdb_txn *txn, sdb_keyspace *keyspace, const struct k
                            op->time);
 }
 
+/* A stand-in for the handle gives it the usual checks. The commit checks the id. */
+static sdb_status add_provisional_op(sdb_txn *txn, const struct kv_op *op)
+{
+    sdb_keyspace stand_in = {.db = txn->db, .tree.id = op->keyspace};
+
+    if (!txn->has_snapshot || op->code == OP_MERGE) return sdb__wire_fail();
+    return sdb__host_add_op(txn, &stand_in, op);
+}
+
 sdb_status sdb__serve_write(struct request *r)
 {
     sdb_keyspace *keyspace = NULL;
@@ -60,6 +70,10 @@ sdb_status sdb__serve_write(struct request *r)
         if (size == 0) return sdb__wire_fail();
         r->in.at += size;
         if (op.superseded) continue;
+        if (id_is_provisional(op.keyspace)) {
+            TRY(add_provisional_op(r->served->txn, &op));
+            continue;
+        }
         if (!keyspace || keyspace->tree.id != op.keyspace)
             TRY(sdb__request_find(r, op.keyspace, &keyspace));
         TRY(sdb__host_add_op(r->served->txn, keyspace, &op));
@@ -80,6 +94,7 @@ static sdb_status take_ranges(struct request *r, struct read_set *reads)
         const struct bytes upper = sdb__wire_get_bytes(&r->in, BOUND_MAX);
         sdb_keyspace *keyspace;
 
+        if (id_is_provisional((uint32_t)id)) continue;
         TRY(sdb__request_find(r, id, &keyspace));
         sdb__reads_add(reads, (uint32_t)id, lower, has_upper ? READ_WITHOUT : READ_TO_END, upper);
     }

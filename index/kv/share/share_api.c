@@ -4,6 +4,7 @@
 
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/background_error.h"
 #include "index/kv/core/two_phase.h"
 #include "index/kv/share/share_guest.h"
 
@@ -175,4 +176,9 @@ sdb_status sdb__share_is_fenced(sdb_txn *txn, bool *out_fenced)
     if (txn->db->guest) return ask_fence(txn, false, out_fenced);
     *out_fenced = (txn->db->host && sdb__host_is_fenced(txn)) || sdb__prepared_is_fenced(txn);
     return SDB_OK;
+}
+
+sdb_db *sdb__share_public_handle(sdb_db *db)
+{
+    return db->host && db->host->member ? db->host->member->db : db;
 }

@@ -249,6 +249,8 @@ static const struct {
     [REQUEST_FENCE] = {sdb__serve_fence, NEEDS_TXN | NEEDS_WRITER},
     [REQUEST_FLUSH] = {sdb__serve_flush, 0},
     [REQUEST_ADMIN] = {sdb__serve_admin, 0},
+    [REQUEST_SIZE] = {sdb__serve_size, 0},
+    [REQUEST_READERS] = {sdb__serve_readers, 0},
 };
 
 /* Waits until the request may run, and takes the transaction that it names, if that is free. */

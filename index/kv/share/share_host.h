@@ -269,6 +269,10 @@ enum orphan_sweep {
     ORPHANS_ALL
 };
 void sdb__host_drop_orphans(struct host *host, enum orphan_sweep which);
+/* Calls `fn` under orphan_mutex. */
+void sdb__host_each_orphan(struct host *host,
+                           void (*fn)(void *context, uint64_t ticket, uint64_t commit),
+                           void *context);
 bool sdb__host_copy_orphan(struct host *host, const struct resumption *wanted, sdb_txn *txn);
 /* Gives a new transaction the snapshot that is wanted, if it can. */
 bool sdb__host_resume(struct host *host, const struct resumption *wanted, sdb_txn *txn);
@@ -296,6 +300,8 @@ sdb_status sdb__serve_get(struct request *r);
 sdb_status sdb__serve_part(struct request *r);
 sdb_status sdb__serve_scan(struct request *r);
 sdb_status sdb__serve_count(struct request *r);
+sdb_status sdb__serve_size(struct request *r);
+sdb_status sdb__serve_readers(struct request *r); /* open_readers.c */
 sdb_status sdb__serve_write(struct request *r);
 sdb_status sdb__serve_commit(struct request *r);
 sdb_status sdb__serve_receipt(struct request *r);

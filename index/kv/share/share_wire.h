@@ -17,7 +17,7 @@
 #include "index/btree/node.h"
 
 /* Processes share a database only if this is the same. Raise it with any change of a message. */
-enum { PROTOCOL_VERSION = 12 };
+enum { PROTOCOL_VERSION = 13 };
 
 /* The comments give the arguments, and after the arrow the results. */
 enum request_op {
@@ -39,6 +39,8 @@ enum request_op {
     REQUEST_FENCE,   /* sets -> is fenced */
     REQUEST_FLUSH,   /* puts all commits into a checkpoint */
     REQUEST_ADMIN,   /* enum admin_op, keyspace, has name, name, a, b, durability -> result */
+    REQUEST_SIZE,    /* as REQUEST_COUNT -> bytes */
+    REQUEST_READERS, /* -> the newest commit, {pid, commit}... */
     REQUEST_OPS
 };
 

@@ -14,6 +14,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/pager/dirty_extents.h"
 #include "index/btree/btree_append.h"
 #include "index/btree/btree_buffered.h"
 #include "index/btree/btree_prefetch.h"
@@ -127,7 +128,7 @@ static sdb_status apply_reap(sdb_keyspace *keyspace, struct change *change)
 
 /* The form of a value in the tree: inline, or an extent, prepared or written now. */
 static sdb_status place_value(sdb_db *db, const struct kv_op *op, struct prepared *prepared,
-                              struct btree_value *out)
+                              extent_write_fn write_value, struct btree_value *out)
 {
     struct extent extent;
 
@@ -138,7 +139,7 @@ static sdb_status place_value(sdb_db *db, const struct kv_op *op, struct prepare
     if (prepared)
         extent = prepared->extents[prepared->next++];
     else
-        TRY(sdb__pager_extent_write(db->pager, op->value.data, op->value.size, &extent));
+        TRY(write_value(db->pager, op->value.data, op->value.size, &extent));
     *out = (struct btree_value){.is_extent = true, .size = op->value.size, .expiry = op->time};
     return sdb__pager_extent_adopt(db->pager, &extent, &out->extent);
 }
@@ -185,7 +186,8 @@ static sdb_status apply_merge(sdb_keyspace *keyspace, const struct kv_op *op, st
     put.value = (struct bytes){merged.data, merged.size};
     if (status == SDB_OK && put.time) status = sdb__apply_cell(db, &put, &cell);
     if (status == SDB_OK && put.time) status = sdb__keyspace_note_expiry(keyspace, put.time);
-    if (status == SDB_OK) status = place_value(db, &put, NULL, &value);
+    if (status == SDB_OK)
+        status = place_value(db, &put, NULL, sdb__pager_extent_write_back, &value);
     if (status == SDB_OK)
         status = keyspace->lsm
                      ? put_lsm(keyspace, &value, change, NULL)
@@ -238,7 +240,7 @@ apply_one(sdb_db *db, const struct kv_op *op, uint64_t commit, bool keep, struct
         (!keep || MUTANT(buffered_put_leaves_no_version)) &&
         sdb__btree_put_buffered(&keyspace->tree, op->key, op->value, run))
         return SDB_OK;
-    TRY(place_value(db, op, prepared, &value));
+    TRY(place_value(db, op, prepared, sdb__pager_extent_write, &value));
     if (keyspace->lsm) return put_lsm(keyspace, &value, &change, run);
     return sdb__btree_put_run(&keyspace->tree, op->key, &value, leave_old, &change, run);
 }

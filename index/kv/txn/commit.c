@@ -39,7 +39,8 @@
  *
  * commit_route.c takes a transaction's commit (struct commit_options) to the right place.
  *
- *   local     The owner runs the stages on the caller's thread.
+ *   local     The owner runs the stages on the caller's thread. If the transaction creates or drops
+ *             keyspaces, it first translates the write set (core/catalog_change.h).
  *   guest     A guest runs no stage, and holds none of the engine's locks. It sends its write set
  *             and read set to the owner, which holds its snapshot. The owner's sdb-guest thread
  *             adds a *receipt*, a put of a number that is unique to this commit, and runs a local
@@ -93,6 +94,7 @@
  *   page latches             from the root down
  *   lsm.gap_lock             the empty ranges of an LSM keyspace
  *   versions.run_lock, versions.lock   spilled versions, and those in memory
+ *   dirty_extents.lock       results of merges that are not written yet
  *   pool_lock, map_lock, queue_lock    the pager's (engine/pager/pool.h)
  *   lsm.lock                 the views of an LSM keyspace
  *
@@ -104,6 +106,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/invariant.h"
 #include "engine/base/mutant.h"
+#include "engine/pager/dirty_extents.h"
 #include "index/kv/core/latest_commit.h"
 #include "index/kv/core/merge.h"
 #include "index/kv/core/optional_log.h"
@@ -127,6 +130,7 @@ struct pipeline {
 struct extent_writer {
     struct pager *pager;
     struct prepared *extents;
+    extent_write_fn write_value;
 };
 
 static sdb_status write_extent(void *context, const struct kv_op *op)
@@ -137,19 +141,21 @@ static sdb_status write_extent(void *context, const struct kv_op *op)
     if (op->code != OP_PUT || op->superseded ||
         sdb__op_is_inline(sdb__pager_page_size(writer->pager), op))
         return SDB_OK;
-    TRY(sdb__pager_extent_write(writer->pager, op->value.data, op->value.size,
-                                &extents->extents[extents->count]));
+    TRY(writer->write_value(writer->pager, op->value.data, op->value.size,
+                            &extents->extents[extents->count]));
     extents->count++;
     return SDB_OK;
 }
 
-static sdb_status write_extents(sdb_db *db, const struct write_set *w, struct prepared *extents)
+static sdb_status write_extents(sdb_db *db, const struct write_set *w, extent_write_fn write_value,
+                                struct prepared *extents)
 {
     if (!w->large) return SDB_OK;
     TRY(sdb__db_alive(db));
     TRY(sdb__mem_reserve(db->allocator, &extents->extents, &extents->capacity, w->large,
                          sizeof *extents->extents));
-    return sdb__commit_each_op(w, write_extent, &(struct extent_writer){db->pager, extents});
+    return sdb__commit_each_op(w, write_extent,
+                               &(struct extent_writer){db->pager, extents, write_value});
 }
 
 /* Gives up those that no tree has taken. */
@@ -179,7 +185,7 @@ static sdb_status admit(struct pipeline *p)
     if (!writes) return SDB_OK;
     if (writes->count > QUIET_MOST && !db->shared && sdb__share_has_others(db))
         db_expect_readers(db);
-    TRY(write_extents(db, writes, &p->extents));
+    TRY(write_extents(db, writes, sdb__pager_extent_write, &p->extents));
     sdb__commit_bring(db, writes);
     return SDB_OK;
 }
@@ -212,7 +218,7 @@ static sdb_status validate(struct pipeline *p)
     if (writes && !MUTANT(damaged_page_applied)) TRY(sdb__writes_probe(db, writes));
     if (c->merged && c->merged->count) {
         TRY(sdb__writes_probe(db, c->merged));
-        TRY(write_extents(db, c->merged, &p->merged_extents));
+        TRY(write_extents(db, c->merged, sdb__pager_extent_write_back, &p->merged_extents));
     }
     if (db->log_is_optional && !c->is_step) TRY(db_set_log_optional(db, false));
     return sdb__pager_reserve(db->pager, RESERVE_PAGES * (body->op_count + 2) +

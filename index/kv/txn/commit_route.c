@@ -5,6 +5,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/thread.h"
+#include "index/kv/core/catalog_change.h"
 #include "index/kv/core/replicating.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/two_phase.h"
@@ -45,15 +46,20 @@ static sdb_status validate_local(struct commit *c)
     if (db_is_replicated(c->db))
         return FAIL(SDB_CONFLICT, "replication was started during this commit: retry it");
     TRY(sdb__commit_validate(c->db, options->writes, options->reads, options->snapshot, &c->keys));
+    if (c->catalog) {
+        TRY(sdb__catalog_validate(c->db, c->catalog, options->snapshot));
+        c->keys = UINT64_MAX;
+    }
     TRY(sdb__commit_check_versions(c->db, options->writes));
     return c->merged ? sdb__commit_resolve_merges(c->db, options->writes, c->merged) : SDB_OK;
 }
 
-static sdb_status commit_locally(sdb_db *db, struct commit_options *options)
+static sdb_status commit_locally(sdb_db *db, struct commit_options *options,
+                                 struct write_set *catalog)
 {
     static const struct commit_kind local = {
         .enter = pause_maintenance, .validate = validate_local, .leave = resume_maintenance};
-    struct local_commit c = {{db, &local, options,
+    struct local_commit c = {{db, &local, options, catalog,
                               .is_step = maintenance_in_step(&db->maintenance)}, false};
     struct write_set merged;
     sdb_status status;
@@ -64,6 +70,23 @@ static sdb_status commit_locally(sdb_db *db, struct commit_options *options)
     }
     status = sdb__commit_run(&c.commit);
     if (c.commit.merged) sdb__writes_done(&merged);
+    return status;
+}
+
+static sdb_status commit_with_catalog(sdb_db *db, struct commit_options *options)
+{
+    struct write_set catalog;
+    sdb_status status;
+
+    sdb__writes_init(&catalog, db->allocator, false);
+    status = sdb__catalog_translate(db, options->writes, &catalog);
+    if (status == SDB_OK && (catalog.count || options->writes->count)) {
+        status = commit_locally(db, options, &catalog);
+    } else if (status == SDB_OK) { /* it has dropped all that it created */
+        status = sdb__commit_reads(db, options);
+        options->is_done = status == SDB_OK;
+    }
+    sdb__writes_done(&catalog);
     return status;
 }
 
@@ -86,18 +109,21 @@ static bool pause_before_retry(uint64_t *deadline_ns)
  */
 static sdb_status commit_as_owner(sdb_db *db, struct commit_options *options)
 {
+    const bool has_catalog = writes_change_catalog(options->writes) && options->snapshot;
     uint64_t deadline_ns = 0;
 
     if (options->writes->spill) TRY(sdb__db_alive(db));
     TRY(sdb__writes_settle(options->writes));
     while (!db_is_replicated(db)) {
-        const sdb_status status = commit_locally(db, options);
+        const sdb_status status =
+            has_catalog ? commit_with_catalog(db, options) : commit_locally(db, options, NULL);
 
         if (status != SDB_CONFLICT) return status;
         sdb__attached_recover(db);
         if (options->snapshot) return status;
         if (!pause_before_retry(&deadline_ns)) return SDB_BUSY;
     }
+    if (has_catalog) return catalog_refuse("the database is replicated");
     return sdb__replication_commit(db, options);
 }
 

@@ -2,6 +2,7 @@
 /* commit_validate.c: checks a transaction against the commits since its snapshot. */
 #include "engine/base/invariant.h"
 #include "engine/base/mutant.h"
+#include "index/kv/core/catalog_change.h"
 #include "index/kv/core/merge.h"
 #include "index/kv/core/replicating.h"
 #include "index/kv/core/two_phase.h"
@@ -66,6 +67,7 @@ struct validation {
     const struct snapshot *snapshot; /* the same, or NULL if nothing was committed since */
     uint64_t keys;                   /* for commit.keys */
     const sdb_keyspace *last;        /* known to exist, which is all that a put in a batch needs */
+    const struct write_set *writes;
 };
 
 /* The name may have been taken while the commit waited for the lock. */
@@ -106,7 +108,9 @@ static sdb_status validate_op(void *context, const struct kv_op *op)
     if (v->last && v->last->tree.id == op->keyspace && !v->own && op->code == OP_PUT) return SDB_OK;
     v->last = keyspace = sdb__keyspace_by_id(v->db, op->keyspace);
     if (op->code == OP_MAKE) return validate_name(v->db, op->key);
-    if (op->code == OP_TTL && !keyspace) return SDB_OK; /* the previous operation creates it */
+    if (!keyspace && !id_is_provisional(op->keyspace) &&
+        (op->code == OP_TTL || writes_change_catalog(v->writes)))
+        return SDB_OK; /* this commit creates it */
     if (keyspace && v->own) TRY(sdb__claim_judge_locked(keyspace, v->own));
     if (!keyspace || atomic_load(&keyspace->dropped))
         return FAIL(SDB_NOTFOUND, "keyspace \"%s\" has been dropped",
@@ -134,7 +138,7 @@ static sdb_status validate_reads(sdb_db *db, const struct read_set *reads, uint6
     while ((range = sdb__reads_next(reads, range, &v)) != NULL) {
         const sdb_keyspace *keyspace = sdb__keyspace_by_id(db, v.keyspace);
 
-        if (MUTANT(read_ranges_not_validated)) continue;
+        if (id_is_provisional(v.keyspace) || MUTANT(read_ranges_not_validated)) continue;
         if (sdb__keyspace_touched(keyspace, v.lower, v.has_upper ? &v.upper : NULL, snapshot)) {
             atomic_fetch_add_explicit(&db->conflicts, 1, memory_order_relaxed);
             return FAIL(SDB_CONFLICT,
@@ -164,7 +168,8 @@ sdb_status sdb__commit_validate(sdb_db *db, const struct write_set *w, const str
 {
     const bool has_any_key =
         w->count > FILTERED_KEYS_MAX || (w->range_ops && !MUTANT(range_counts_as_one_key));
-    struct validation v = {db, reads, snapshot, snapshot, .keys = has_any_key ? UINT64_MAX : 0};
+    struct validation v = {db, reads, snapshot, snapshot, .keys = has_any_key ? UINT64_MAX : 0,
+                           .writes = w};
 
     ASSERT_HELD(&db->commit_lock);
     if (snapshot && snapshot->commit == db->last_commit) v.snapshot = NULL;

@@ -24,6 +24,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/catalog_change.h"
 #include "index/kv/core/merge.h"
 #include "index/kv/core/replicating.h"
 #include "index/kv/txn/commit.h"
@@ -321,8 +322,11 @@ sdb_status sdb_merge(sdb_txn *txn, sdb_keyspace *keyspace, unsigned number, sdb_
     }
     value[0] = (uint8_t)number;
     if (operand.size) memcpy(value + 1, operand.data, operand.size);
-    status = sdb__txn_change(txn, keyspace, OP_MERGE, key, (sdb_slice){value, operand.size + 1},
-                             0);
+    const struct bytes encoded = {value, operand.size + 1};
+
+    status = id_is_provisional(keyspace->tree.id)
+                 ? sdb__txn_merge_provisional(txn, keyspace, key, encoded)
+                 : sdb__txn_change(txn, keyspace, OP_MERGE, key, slice_of(encoded), 0);
     if (value != few) sdb__mem_free(keyspace->db->allocator, value);
     return status;
 }

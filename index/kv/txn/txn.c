@@ -38,6 +38,7 @@
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/catalog_change.h"
 #include "index/kv/core/edit_stamp.h"
 #include "index/kv/core/merge.h"
 #include "index/kv/core/replicating.h"
@@ -569,8 +570,12 @@ sdb_status sdb__txn_may_change(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice k
     if ((!key.data && key.size) || (!value.data && value.size))
         return FAIL(SDB_INVALID, "a slice has a size but no data");
     if (db_is_deferred(keyspace->db)) TRY(sdb__recover_store(keyspace->db));
+    if (txn && writes_change_catalog(&txn->writes) &&
+        (status = sdb__txn_keyspace_state(txn, keyspace)) != SDB_END)
+        return status;
     status = sdb__keyspace_alive(keyspace);
-    if (status != SDB_OK && txn && txn->has_snapshot) TRY(sdb__claim_judge(txn, keyspace));
+    if (status != SDB_OK && txn && txn->has_snapshot && !id_is_provisional(keyspace->tree.id))
+        TRY(sdb__claim_judge(txn, keyspace));
     return status;
 }
 

@@ -21,6 +21,7 @@
 #include "engine/base/status.h"
 #include "engine/pager/change_buffer.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/background_error.h"
 #include "index/kv/core/optional_log.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/two_phase.h"
@@ -79,8 +80,10 @@ static sdb_status ship_log(void *db)
     options.within_ns = SDB_SECOND_NS;
     options.is_passing = is_passing;
     options.context = db;
+    const sdb_status status = sdb_retry_call(&options, (sdb_call){trim_log, db});
+
     /* whatever it is, a folder that may not be written too, it is the other side that has failed */
-    return sdb_retry_call(&options, (sdb_call){trim_log, db}) == SDB_OK ? SDB_OK : SDB_PEER;
+    return sdb__background_result(db, SDB_BACKGROUND_ARCHIVE, status) == SDB_OK ? SDB_OK : SDB_PEER;
 }
 
 /* One of the two. The background notes what has failed, and goes on. Under checkpoint_lock. */
@@ -313,7 +316,7 @@ sdb_status sdb__db_maybe_checkpoint(sdb_db *db)
     if (!is_due(db) || (db->has_workers && sdb__worker_wake(&db->checkpointer))) return SDB_OK;
     status = sdb__db_checkpoint(db, false);
     /* The commit itself succeeded; a full disk only puts the checkpoint off. */
-    (void)status;
+    (void)sdb__background_result(db, SDB_BACKGROUND_CHECKPOINT, status);
     return sdb__db_alive(db) != SDB_OK ? SDB_IO : SDB_OK;
 }
 
@@ -367,6 +370,12 @@ sdb_status sdb__db_wait_for_log(sdb_db *db)
     return SDB_OK;
 }
 
+static sdb_status checkpoint_in_background(sdb_db *db)
+{
+    return sdb__background_result(db, SDB_BACKGROUND_CHECKPOINT,
+                                  sdb__db_checkpoint_kind(db, CHECKPOINT_BACKGROUND, NULL));
+}
+
 /* Failures show in the handle (dead), or are put off to the next round. */
 static sdb_status make_checkpoint(void *context, bool woken)
 {
@@ -376,17 +385,17 @@ static sdb_status make_checkpoint(void *context, bool woken)
 
     if (woken) {
         TRY(sdb__db_alive(db));
-        return sdb__db_checkpoint_kind(db, CHECKPOINT_BACKGROUND, NULL);
+        return checkpoint_in_background(db);
     }
     if (sdb__db_alive(db) != SDB_OK) return SDB_OK;
     if (pthread_mutex_trylock(&db->checkpoint_lock) == 0) {
-        ASIDE(catch_up(db, CHECKPOINT_BACKGROUND));
+        (void)catch_up(db, CHECKPOINT_BACKGROUND);
         is_behind = db->archive_is_behind;
         (void)pthread_mutex_unlock(&db->checkpoint_lock);
     }
-    ASIDE(sdb__keyspaces_tidy(db));
+    (void)sdb__background_result(db, SDB_BACKGROUND_RECLAIM, sdb__keyspaces_tidy(db));
     changes = db->readonly ? CHANGES_NONE : sdb__change_buffer_poll(db->pager);
-    if (changes == CHANGES_IDLE) ASIDE(sdb__db_checkpoint_kind(db, CHECKPOINT_BACKGROUND, NULL));
+    if (changes == CHANGES_IDLE) (void)checkpoint_in_background(db);
     if (is_behind || (atomic_load(&db->unfreed) && db_is_writable(db)) ||
         atomic_load(&db->tender.running) || changes != CHANGES_NONE)
         sdb__worker_repeat(&db->checkpointer, db->options.group_interval_ms);
@@ -406,12 +415,12 @@ static sdb_status keep_ready(void *context, bool woken)
     for (unsigned step = 0; step < KEEPER_STEPS; step++) {
         /* a full disk is told to the commit that needs it */
         if (wal && sdb__wal_wants_more(wal) && sdb__wal_prepare(wal) == SDB_IO)
-            return sdb__db_kill(db, SDB_IO);
+            return sdb__background_result(db, SDB_BACKGROUND_LOG, sdb__db_kill(db, SDB_IO));
         if (!sdb__pager_wants_memory(db->pager)) break;
         sdb__pager_prepare_memory(db->pager);
         if (atomic_load(&db->group_waiting)) break;
     }
-    return sync_group(db);
+    return sdb__background_result(db, SDB_BACKGROUND_LOG, sync_group(db));
 }
 
 sdb_status sdb__workers_start(sdb_db *db)

@@ -28,6 +28,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/kv/core/background_error.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/core/range.h"
 #include "index/kv/core/replicating.h"
@@ -278,6 +279,7 @@ static sdb_status reap(void *context, bool woken)
         (void)pthread_mutex_unlock(&db->reap_lock);
     } while (status == SDB_OK && step.removed * 4 >= step.looked && step.looked &&
              sdb__clock_now_ns() - begun < INTERVAL_MS * ms_ns / 2);
+    (void)sdb__background_result(db, SDB_BACKGROUND_EXPIRY, status);
     if (begun >= db->stale_after_ns && db_is_writable(db) && sdb__lsm_is_stale(db)) {
         db->stale_after_ns = begun + STALE_EACH_MS * ms_ns; /* it may fail, on a full disk */
         atomic_store(&db->lsm_due, true);

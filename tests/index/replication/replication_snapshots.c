@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* replication_snapshots.c: sending and installing snapshots, and following a plain log. */
+#include <sdb/backup.h>
+#include <sdb/monitor.h>
+#include <sdb/txn.h>
+
 #include "tests/index/replication/replication_fixture.h"
 #include "wal/wal.h"
 
@@ -162,6 +166,45 @@ static void follow_log(sdb_db *source, uint64_t from_lsn)
                              follow_part, NULL, g.follower->replication, &replay));
 }
 
+static sdb_status rotate_keyspace(sdb_txn *txn, void *keyspace)
+{
+    sdb_keyspace *fresh;
+    sdb_status status = sdb_txn_keyspace_rename(txn, keyspace, "renamed", NULL);
+
+    if (status == SDB_OK)
+        status = sdb_txn_keyspace_create(txn, sdb_keyspace_name(keyspace), NULL, &fresh);
+    return status == SDB_OK ? sdb_put(txn, fresh, TEXT("k"), TEXT("v")) : status;
+}
+
+static int count_reader(void *count, const sdb_open_reader *reader)
+{
+    *(uint64_t *)count += reader->commits_behind == 0;
+    return 0;
+}
+
+START_TEST(members_are_measured_and_backed_up_but_refuse_a_rename)
+{
+    struct member *m = _i ? g.follower : g.leader;
+    uint64_t bytes, readers = 0;
+    sdb_db *copy;
+
+    OK(sdb_backup_incremental(m->db, "copy.sdb", NULL, NULL, NULL));
+    kv_put_text(kv_keyspace(g.leader->db, "a"), "key", "value");
+    member_apply(g.follower);
+    sdb_txn *txn = kv_begin(m->db, SDB_TXN_WRITE);
+
+    SAYS(rotate_keyspace(txn, kv_keyspace(m->db, "a")), SDB_INVALID, "replicated");
+    OK(sdb_readers_list(m->db, count_reader, &readers));
+    sdb_txn_abort(txn);
+    OK(sdb_size_approx(kv_keyspace(m->db, "a"), NULL, &bytes));
+    ck_assert(readers == 1 && bytes == 8);
+    OK(sdb_backup_incremental(m->db, "copy.sdb", NULL, NULL, NULL));
+    OK(sdb__db_open(m->io, "copy.sdb", &m->options, &copy));
+    ck_assert_uint_eq(content_digest(copy), content_digest(m->db));
+    OK(sdb_close(copy));
+}
+END_TEST
+
 /* The source becomes a primary before the backup, after it, or never. */
 START_TEST(a_follower_applies_the_log_of_another_database)
 {
@@ -185,6 +228,8 @@ START_TEST(a_follower_applies_the_log_of_another_database)
     fill(source, "new", 0, 300);
     OK(sdb_merge(NULL, kv_keyspace(source, "kept"), SDB_MERGE_APPEND, TEXT("k"), TEXT("a")));
     OK(sdb_merge(NULL, kv_keyspace(source, "kept"), SDB_MERGE_APPEND, TEXT("k"), TEXT("b")));
+    IS(sdb_txn_run(source, SDB_TXN_WRITE, rotate_keyspace, kv_keyspace(source, "new"), 0),
+       primary ? SDB_INVALID : SDB_OK);
     follow_log(source, lsn);
     ck_assert_uint_eq(member_info(m).applied.index, kv_stats(source).commit_sequence);
     lsn = sdb__wal_end(source->wal);
@@ -209,5 +254,6 @@ TCase *snapshot_cases(void)
     tcase_add_test(cases, an_install_is_atomic_across_a_crash);
     tcase_add_test(cases, a_transfer_resumes_and_detects_damage);
     tcase_add_loop_test(cases, a_follower_applies_the_log_of_another_database, 0, 3);
+    tcase_add_loop_test(cases, members_are_measured_and_backed_up_but_refuse_a_rename, 0, 2);
     return cases;
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_replication.c: pending commits, their outcomes, roles, and the protection of the file. */
+#include <sdb/txn.h>
 #include <sdb/changes.h>
 #include <sdb/locking.h>
 
@@ -85,6 +86,9 @@ START_TEST(transactions_conflict_with_pending_commits)
     IS(sdb_txn_commit_async(txn, note_outcome, &other), SDB_CONFLICT);
     txn = writing(SDB_TXN_WRITE, "b", "2");
     OK(sdb_txn_guard(txn, data, TEXT("a")));
+    IS(sdb_txn_commit_async(txn, note_outcome, &other), SDB_CONFLICT);
+    txn = writing(SDB_TXN_WRITE, "b", "2");
+    IS(sdb_get_for_update(txn, data, TEXT("a"), &value), SDB_NOTFOUND);
     IS(sdb_txn_commit_async(txn, note_outcome, &other), SDB_CONFLICT);
     txn = kv_begin(g.leader->db, SDB_TXN_WRITE);
     OK(sdb_del_range(txn, data, &range));

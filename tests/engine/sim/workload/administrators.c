@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* administrators.c: maintenance beside the other activities. Each copy is verified. */
 #include <inttypes.h>
+#include <sdb/backup.h>
+#include <sdb/monitor.h>
 #include <sdb/prepared.h>
 #include <stdio.h>
 
@@ -22,6 +24,27 @@ static bool back_up(struct worker *worker)
     (void)snprintf(path, sizeof path, "/backup/copy%" PRIu64, ++world->last_name);
     is_ok = SUCCEEDS(worker->client, sdb_backup(worker->client->db, path, NULL, NULL)) &&
             verify_file("a backup", path, sim_one_in(2) ? SDB_OPEN_READONLY : 0, moment);
+    sim_machine_remove(sim_machine_self(), path);
+    return is_ok;
+}
+
+/* After a failed update, the backup must still have what it had. */
+static bool back_up_incrementally(struct worker *worker)
+{
+    struct client *client = worker->client;
+    uint64_t moment = 0;
+    char path[40];
+    bool is_ok;
+
+    (void)snprintf(path, sizeof path, "/backup/copy%" PRIu64, ++world->last_name);
+    for (unsigned i = 0; i < 3; i++) {
+        const uint64_t begun = next_moment();
+
+        if (!SUCCEEDS(client, sdb_backup_incremental(client->db, path, NULL, NULL, NULL))) break;
+        moment = begun;
+        client_sleep(client, sim_scale(SIM_MS, SIM_SECOND));
+    }
+    is_ok = moment && verify_file("an incremental backup", path, SDB_OPEN_READONLY, moment);
     sim_machine_remove(sim_machine_self(), path);
     return is_ok;
 }
@@ -95,6 +118,13 @@ static bool check(struct worker *worker)
     return true;
 }
 
+static int check_reader_order(void *last_commit, const sdb_open_reader *reader)
+{
+    if (reader->commit < *(uint64_t *)last_commit) sim_fail("the readers are out of order");
+    *(uint64_t *)last_commit = reader->commit;
+    return 0;
+}
+
 /* These have no exact answer, but they read state that other threads change. */
 static bool survey(struct worker *worker)
 {
@@ -108,6 +138,8 @@ static bool survey(struct worker *worker)
 
     return keyspace && SUCCEEDS(client, sdb_stat(client->db, &stats)) &&
            SUCCEEDS(client, sdb_count_approx(keyspace, NULL, &count)) &&
+           SUCCEEDS(client, sdb_size_approx(keyspace, NULL, &count)) &&
+           SUCCEEDS(client, sdb_readers_list(client->db, check_reader_order, &(uint64_t){0})) &&
            SUCCEEDS(client, sdb_keyspace_next(client->db, NULL, name)) &&
            CALL(client, sdb_keyspace_level(keyspace, (unsigned)sim_below(3), &level)) >= 0 &&
            CALL(client, sdb_prepared_next(client->db, NULL, &prepared)) >= 0;
@@ -118,6 +150,7 @@ static const struct task tasks[] = {
     {"syncs", false, make_durable},      {"vacuums", true, vacuum},
     {"compactions", true, tend_keyspace}, {"expiry_rounds", true, expire},
     {"checks", false, check},            {"surveys", false, survey},
+    {"incremental_backups", false, back_up_incrementally},
 };
 
 static void administer(struct worker *worker)
