@@ -32,7 +32,7 @@ const char *sdb__column_hint(const struct resolver *r, const struct expr *x)
     if ((has_text && r->p->text[x->at] == '[' &&
          (strchr("0123456789'", *x->name) || strchr(x->name, ','))) ||
         sdb__name_compare(x->name, "array") == 0)
-        return "; sdb does not support lists in this dialect: use list_value(), or the standard one";
+        return "; sdb does not support lists here: use list_value(), or PRAGMA dialect = standard";
     return "";
 }
 
