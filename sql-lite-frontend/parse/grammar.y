@@ -1129,6 +1129,12 @@ statement(A) ::= ATTACH database attached(L) AS expr(Y). {
     A->select = NEW(struct select);
     A->select->result = sdb__parse_add(p, L, sdb__parse_word(Y), NOTHING);
 }
+statement(A) ::= ATTACH database attached(L) AS expr(Y) KEY expr(K). {
+    A = sdb__parse_plain(p, STATEMENT_ATTACH, NOTHING);
+    A->select = NEW(struct select);
+    L = sdb__parse_add(p, L, sdb__parse_word(Y), NOTHING);
+    A->select->result = sdb__parse_add(p, L, sdb__parse_word(K), NOTHING);
+}
 statement(A) ::= DETACH database attached(L). {
     A = sdb__parse_plain(p, STATEMENT_DETACH, NOTHING);
     A->select = NEW(struct select);

@@ -104,6 +104,7 @@ rm rekey
 
 check "the passphrase is asked for, twice if it is new, and not echoed" prompts
 check "sdb recover corrects a flipped bit, and its copy is encrypted" recovery
+check "ATTACH with a KEY creates and opens an encrypted file" attach_with_key
 check "no spilled sort, transaction or undo file has the marker" spills
 check "nor has the temporary copy of an SQLite file" sqlite_copies
 if grep -q "define WITH_SERVER 1" "$build/config.h"; then

@@ -44,6 +44,17 @@ def prompts():
         assert re.findall("kept|hidden|users", history.read_text()) == ["kept"]
 
 
+def attach_with_key():
+    attach = "ATTACH 'b.sdb' AS b KEY "
+    key = "\"x'" + "a5" * 32 + "'\""
+    with new_folder(False):
+        sdb("a.sdb", attach + key, "CREATE TABLE b.t AS SELECT 'confidential' AS a")
+        assert b"confidential" not in pathlib.Path("b.sdb").read_bytes()
+        assert b"confidential" in sdb("a.sdb", attach + key, "SELECT a FROM b.t")
+        for wrong in "''", key.replace("5", "6"):
+            assert "key" in errors_of("a.sdb", attach + wrong, status=1)
+
+
 def recovery():
     with new_folder(True):
         sdb("a.sdb", f"CREATE TABLE t AS {ROWS}", "CREATE TABLE big AS SELECT zeroblob(50000) AS b")

@@ -480,7 +480,7 @@ START_TEST(a_key_in_a_uri_is_never_ignored_or_quoted)
     ck_assert_int_eq(sqlite3_vfs_unregister(&wrapper), SQLITE_OK);
     RUNS(plain, "ATTACH 'file:a.db?key=secret' AS a", SQLITE_ERROR);
     ck_assert_ptr_null(strstr(sqlite3_errmsg(plain), "secret"));
-    RUNS(plain, "ATTACH 'a.db' AS a KEY 'secret'", SQLITE_ERROR);
+    RUNS(plain, "ATTACH 'file:a.db?key=secret' AS a KEY 'secret'", SQLITE_ERROR);
     RUNS(plain, "VACUUM INTO 'file:a.db?hexkey=61'", SQLITE_ERROR);
     ck_assert(stat("a.db", &facts) != 0 || facts.st_size == 0);
     ck_assert_int_eq(sqlite3_close(plain), SQLITE_OK);
@@ -511,6 +511,54 @@ START_TEST(copies_that_stay_plain_log_a_warning)
 }
 END_TEST
 
+/* abs() fails for the smallest integer. */
+#define HOLDS(condition) "SELECT abs(-9223372036854775807 - ((" condition ") IS NOT 1));"
+#define HAS_EXPORTED_DATA                                                                          \
+    HOLDS("SELECT a = 'secret' FROM v") HOLDS("SELECT count(*) FROM f('word')")                    \
+    HOLDS("SELECT seq = 7 FROM sqlite_sequence") HOLDS("SELECT count(*) FROM log")
+
+START_TEST(sqlcipher_export_encrypts_and_decrypts)
+{
+    run_and_close("a.db",
+                  "CREATE TABLE t(id INTEGER PRIMARY KEY AUTOINCREMENT, a UNIQUE);"
+                  "CREATE TABLE log(a); CREATE VIEW v AS SELECT a FROM t;"
+                  "CREATE TRIGGER r AFTER INSERT ON t BEGIN INSERT INTO log VALUES (1); END;"
+                  "CREATE VIRTUAL TABLE f USING fts5(a); INSERT INTO f VALUES ('a word');"
+                  "INSERT INTO t VALUES (7, 'secret'); PRAGMA user_version = 3;"
+                  "ATTACH 'b.db' AS b KEY " KEY_B "; PRAGMA b.user_version = 4;"
+                  "SELECT sqlcipher_export('b');" HOLDS("SELECT count(*) FROM b.t") "DETACH b");
+    expect_locked("b.db", "", "no key was given");
+    run_and_close("b.db", "PRAGMA key = " KEY_B ";" HAS_EXPORTED_DATA
+                          HOLDS("SELECT user_version = 4 FROM pragma_user_version")
+                          "ATTACH 'c.db' AS c KEY ''; SELECT sqlcipher_export('c')");
+    run_and_close("c.db", HAS_EXPORTED_DATA);
+    run_and_close(":memory:", "ATTACH 'b.db' AS b KEY " KEY_B ";"
+                              "SELECT sqlcipher_export('main', 'b'); DETACH b;" HAS_EXPORTED_DATA);
+}
+END_TEST
+
+START_TEST(attach_never_ignores_a_key_and_export_replaces_nothing)
+{
+    sqlite3 *db = open_and_run("a.db", "ATTACH 'b.db' AS b KEY " KEY_B "; CREATE TABLE b.t(a);"
+                                       "DETACH b; CREATE TABLE own(a)");
+
+    run_and_close("c.db", "CREATE TABLE t(a)");
+    RUNS(db, "ATTACH 'b.db' AS b KEY " KEY_A, SQLITE_NOTADB);
+    RUNS(db, "ATTACH 'b.db' AS b KEY ''", SQLITE_NOTADB);
+    RUNS(db, "ATTACH 'b.db' AS b KEY 5", SQLITE_ERROR);
+    RUNS(db, "ATTACH 'c.db' AS c KEY " KEY_A, SQLITE_NOTADB);
+    RUNS(db, "ATTACH 'c.db' AS c KEY NULL; SELECT sqlcipher_export('c')", SQLITE_ERROR);
+    ck_assert_str_eq(sqlite3_errmsg(db), "sqlcipher_export: database c is not empty");
+    RUNS(db, "SELECT * FROM c.t; ATTACH '' AS empty KEY " KEY_A, SQLITE_OK);
+    RUNS(db, "SELECT sqlcipher_export('missing')", SQLITE_ERROR);
+    RUNS(db, "SELECT sqlcipher_export('temp')", SQLITE_ERROR);
+    RUNS(db, "SELECT sqlcipher_export('main')", SQLITE_ERROR);
+    RUNS(db, "SELECT sqlcipher_export(NULL)", SQLITE_ERROR);
+    RUNS(db, "BEGIN; SELECT sqlcipher_export('empty')", SQLITE_ERROR);
+    ck_assert_int_eq(sqlite3_close(db), SQLITE_OK);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("sqlcipher_api");
@@ -537,6 +585,8 @@ int main(void)
     tcase_add_test(cases, a_key_in_a_uri_encrypts_and_is_not_kept_in_the_name);
     tcase_add_test(cases, a_key_in_a_uri_is_never_ignored_or_quoted);
     tcase_add_loop_test(cases, copies_that_stay_plain_log_a_warning, 0, 2);
+    tcase_add_test(cases, sqlcipher_export_encrypts_and_decrypts);
+    tcase_add_test(cases, attach_never_ignores_a_key_and_export_replaces_nothing);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
