@@ -222,7 +222,7 @@ struct dumping {
 /*
  * The next column: || ',' || quote("name"); but not of texts with a zero byte, which quote() cuts,
  * or with CR LF, of which SQLite's shell reads only the second. Nor of -0.0, whose sign quote()
- * drops and atan2() shows.
+ * drops and atan2() shows. The + makes a list or struct plain text.
  */
 static void add_quoted_value(struct dumping *d, sdb_slice name, bool is_first)
 {
@@ -230,7 +230,7 @@ static void add_quoted_value(struct dumping *d, sdb_slice name, bool is_first)
     static const char *const around[] = {
         "iif(typeof(", ") = 'text' AND instr(", ", char(0)) + instr(",
         ", char(13, 10)), 'CAST(' || quote(CAST(", " AS BLOB)) || ' AS TEXT)', iif(typeof(",
-        ") = 'real' AND NOT ", " AND atan2(", ", -1) < 0, '-0.0', quote(", ")))"};
+        ") = 'real' AND NOT +", " AND atan2(+", ", -1) < 0, '-0.0', quote(", ")))"};
     const size_t count = sizeof around / sizeof *around;
 
     bytebuf_add(&text, name.data, name.size);

@@ -34,4 +34,9 @@ for copy in dumped copied; do
     gives $copy.sdb "SELECT * FROM t" "$rows" "$copy rows are equal"
     gives $copy.sdb "SELECT list(k ORDER BY l) FROM t" "[2,4,1,3]" "and keep their order"
 done
+
+"$sdb" plain.sdb "CREATE TABLE p(l INT[], s STRUCT(a INT)) STRICT;
+    INSERT INTO p VALUES ('[1]', {a: 2})"
+"$sdb" plain.sdb .dump | "$sdb" reloaded.sdb
+gives reloaded.sdb "SELECT list_sum(l) + s.a FROM p" 3 "a dump in the default dialect keeps types"
 done_testing
