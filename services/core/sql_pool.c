@@ -33,7 +33,7 @@ static const char readable_pragmas[] =
     "auto_vacuum, encoding, foreign_keys, freelist_count, journal_mode, page_count, page_size, "
     "schema_version";
 /* Setting these is a write like any other. */
-static const char stored_pragmas[] = "application_id, defer_foreign_keys, dialect, user_version";
+static const char stored_pragmas[] = "application_id, defer_foreign_keys, user_version";
 
 static const char needs_write[] = "the token has the read role, which cannot write";
 static const char needs_admin[] = "this statement needs the admin role";
@@ -50,6 +50,8 @@ static const char *check_pragma(struct sql_connection *connection, const sdb_acc
         connection->is_maintenance = true;
         return connection->role < SDB_ROLE_ADMIN ? needs_admin : NULL;
     }
+    if (sdb__http_has_token("dialect", name)) /* it changes the meaning of all clients' SQL */
+        return access->detail && connection->role < SDB_ROLE_ADMIN ? needs_admin : NULL;
     /* An argument that is not a literal is reported as none, so a setting may still change. */
     if (sdb__http_has_token("foreign_keys, defer_foreign_keys", name))
         connection->must_close = true;

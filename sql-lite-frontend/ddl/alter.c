@@ -339,6 +339,7 @@ static sdb_status judge_column(struct sdb_stmt *stmt, const struct table *table,
                                const struct column_definition *column, bool *out_varies)
 {
     bool has_rows, needs_value = false, refers = false, is_computed = false;
+    const enum affinity affinity = sdb__affinity_of(column->type);
     const struct expr *standard = NULL;
     struct value value = value_null();
 
@@ -356,6 +357,11 @@ static sdb_status judge_column(struct sdb_stmt *stmt, const struct table *table,
     if (!has_rows) return SDB_OK;
     *out_varies = standard && !sdb__expr_fold(&stmt->parse, standard, &value);
     TRY(stmt->parse.status);
+    /* Only an INSERT casts the literal as it was written. */
+    *out_varies |= table->is_standard && value.type != VALUE_NULL &&
+                   (value.type == VALUE_REAL   ? affinity != AFFINITY_REAL
+                    : value.type == VALUE_TEXT ? affinity != AFFINITY_TEXT
+                                               : affinity == AFFINITY_TEXT);
     if (*out_varies) return SDB_OK;
     if (needs_value && value.type == VALUE_NULL)
         return FAIL(SDB_INVALID, "Cannot add a NOT NULL column with default value NULL");

@@ -275,8 +275,7 @@ static sdb_status prepare_insert(sdb_sql *sql, const struct bulk_insert *insert,
     sdb__text_add(&t, ")");
     status = t.status != SDB_OK ? t.status
                                 : sdb_stmt_prepare_sqlite(sql, (const char *)t.buffer.data,
-                                                          t.buffer.size,
-                                                          out, NULL);
+                                                          t.buffer.size, out, NULL);
     sdb__buffer_done(sql->allocator, &t.buffer);
     return status;
 }

@@ -11,7 +11,7 @@
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/dml/writer.h"
-#include "sql-lite-frontend/types/typed_expr.h"
+#include "sql-lite-frontend/types/type_standard.h"
 #include "sql-lite-frontend/types/stored_value.h"
 
 struct needing {
@@ -119,7 +119,7 @@ static struct code *compile_without_times(struct writer *w, struct resolver *r, 
 static struct code *compile_generated(struct writer *w, struct resolver *r, struct select *over,
                                       const struct column *column)
 {
-    struct expr *x = column->generated;
+    struct expr *x = sdb__standard_cast_for(r->p, column->generated, column);
     const bool has_no_type = column->affinity <= AFFINITY_BLOB;
     struct strict type;
 

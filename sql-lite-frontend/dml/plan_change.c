@@ -506,9 +506,13 @@ static void plan_standards(struct resolver *r, struct changer *c, struct select 
 {
     struct writer *w = c->writer;
 
-    for (unsigned i = 0; i < w->table->column_count; i++)
+    for (unsigned i = 0; i < w->table->column_count; i++) {
+        const struct column *column = &w->table->columns[i];
+
         if (needs_standard(c, i))
-            w->standards[i] = sdb__writer_compile(w, r, over, w->table->columns[i].standard);
+            w->standards[i] = sdb__writer_compile(
+                w, r, over, sdb__standard_cast_for(r->p, column->standard, column));
+    }
 }
 
 static void refuse_target(struct resolver *r, const struct source *target)

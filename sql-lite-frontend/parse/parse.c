@@ -612,6 +612,7 @@ struct expr *sdb__parse_word(struct expr *x)
     x->kind = EXPR_VALUE;
     x->value = truth || sdb__name_compare(x->name, "false") == 0
                    ? value_int(truth) : value_text(x->name, strlen(x->name));
+    if (x->is_standard && x->value.type == VALUE_INT) x->strict = strict_of(STRICT_BOOLEAN);
     return x;
 }
 

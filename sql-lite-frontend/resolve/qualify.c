@@ -71,7 +71,7 @@ struct select *sdb__select_split(struct parse *p, struct select *core)
     *inner = (struct select){.result = core->result, .from = core->from, .where = core->where,
                              .group = core->group, .having = core->having, .at = core->at,
                              .windows = core->windows, .outer = core->outer, .of = core->of,
-                             .names = core->names};
+                             .names = core->names, .is_standard = core->is_standard};
     if (!core->before) inner->order = core->order;
     core->result = core->group = (struct items){0};
     core->where = core->having = core->qualify = core->distinct_on = NULL;

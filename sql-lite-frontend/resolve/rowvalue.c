@@ -3,6 +3,15 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 
+/* An operator in the dialect of its operands. */
+static struct expr *combine(struct parse *p, enum expr_op op, struct expr *a, struct expr *b)
+{
+    struct expr *x = sdb__parse_binary(p, op, a, b);
+
+    x->is_standard = a->is_standard;
+    return x;
+}
+
 /* (a, b) = (c, d): a = c AND b = d; (a, b) < (c, d): a < c OR (a = c AND b < d) */
 static struct expr *compare_rows(struct parse *p, enum expr_op op, const struct item *a,
                                  const struct item *b)
@@ -11,14 +20,13 @@ static struct expr *compare_rows(struct parse *p, enum expr_op op, const struct 
     enum expr_op strict = op == OP_LE ? OP_LT : op == OP_GE ? OP_GT : op;
     struct expr *first, *rest, *same;
 
-    if (!a->next) return sdb__parse_binary(p, op, a->expr, b->expr);
-    first = sdb__parse_binary(p, strict, a->expr, b->expr);
+    if (!a->next) return combine(p, op, a->expr, b->expr);
+    first = combine(p, strict, a->expr, b->expr);
     rest = compare_rows(p, op, a->next, b->next);
     if (!ordered)
-        return sdb__parse_binary(p, op == OP_NE || op == OP_IS_NOT ? OP_OR : OP_AND, first,
-                                 rest);
-    same = sdb__parse_binary(p, OP_EQ, a->expr, b->expr);
-    return sdb__parse_binary(p, OP_OR, first, sdb__parse_binary(p, OP_AND, same, rest));
+        return combine(p, op == OP_NE || op == OP_IS_NOT ? OP_OR : OP_AND, first, rest);
+    same = combine(p, OP_EQ, a->expr, b->expr);
+    return combine(p, OP_OR, first, combine(p, OP_AND, same, rest));
 }
 
 /* How many values it has, as far as that is written. */
@@ -67,10 +75,10 @@ static struct expr *is_one_of(struct parse *p, struct expr *row, const struct it
 
     if (count == 1) {
         *next = (*next)->next;
-        return sdb__parse_binary(p, OP_EQ, row, x);
+        return combine(p, OP_EQ, row, x);
     }
     x = is_one_of(p, row, next, count / 2);
-    return sdb__parse_binary(p, OP_OR, x, is_one_of(p, row, next, count - count / 2));
+    return combine(p, OP_OR, x, is_one_of(p, row, next, count - count / 2));
 }
 
 /* (a, b) IN ((1, 2), (3, 4)): (a, b) = (1, 2) OR (a, b) = (3, 4) */
@@ -89,7 +97,7 @@ static void compare_each(struct parse *p, struct expr *x)
 {
     if (!x->left || width_of(x->left) == 1) return;
     for (struct item *i = x->list.first; i; i = i->next ? i->next->next : NULL)
-        i->expr = sdb__parse_binary(p, OP_EQ, x->left, i->expr);
+        i->expr = combine(p, OP_EQ, x->left, i->expr);
     x->left = NULL;
 }
 

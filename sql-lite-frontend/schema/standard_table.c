@@ -150,10 +150,10 @@ sdb_status sdb__standard_table_may_alter(const struct table *table, const struct
     bool depends = alter->alter == ALTER_REDEFINE_COLUMN || depends_on_dialect(alter->where) ||
                    constraints_depend_on_dialect(alter->constraints.first);
 
-    if (alter->alter == ALTER_TYPE && table->first_number &&
-        sdb__table_column(table, alter->old) == table->rowid)
-        return FAIL(SDB_INVALID, "cannot change the type of %s, which is a SERIAL or identity "
-                    "column and has 64 bits", alter->old);
+    if (table->first_number && alter->old && sdb__table_column(table, alter->old) == table->rowid &&
+        (alter->alter >= ALTER_REDEFINE_COLUMN || (alter->alter == ALTER_LAYOUT && !alter->to)))
+        return FAIL(SDB_INVALID, "cannot drop %s, or change its type or default: a SERIAL or "
+                    "identity column is the rowid of its table", alter->old);
     for (const struct column_definition *c = alter->columns; c; c = c->next)
         depends |=
             sdb__column_is_numbered(c) || constraints_depend_on_dialect(c->constraints.first);

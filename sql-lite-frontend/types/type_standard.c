@@ -108,11 +108,25 @@ static void compare_as_number(struct parse *p, struct expr **at, const struct ex
         sdb__expr_coerce(p, at, strict_of(type));
 }
 
+/* A shorter literal compares correctly as a real. */
+static void keep_all_digits(struct parse *p, struct expr **at)
+{
+    const struct expr *x = *at;
+
+    if (!is_decimal_literal(x)) return;
+    while (x->left) x = x->left;
+    if (strlen(x->spelling) > REAL_EXACT_DIGITS) make_literal_exact(p, *at);
+}
+
 static void convert_compared(struct parse *p, struct expr *x)
 {
     const bool has_results = sdb__expr_is_choice(x);
 
     if (x->kind == EXPR_BINARY) {
+        if (is_exact_number(x->left) && is_exact_number(x->right)) {
+            keep_all_digits(p, &x->left);
+            keep_all_digits(p, &x->right);
+        }
         compare_as_number(p, &x->left, x->right);
         compare_as_number(p, &x->right, x->left);
     }
@@ -149,6 +163,16 @@ static sdb_status unescape_blob(const struct call *call, const struct value *con
     return SDB_OK;
 }
 
+static sdb_status try_unescape_blob(const struct call *call, const struct value *const *args,
+                                    unsigned count, struct value *out)
+{
+    sdb_status status;
+
+    ASIDE(status = unescape_blob(call, args, count, out));
+    if (status == SDB_INVALID) *out = value_null();
+    return status == SDB_INVALID ? SDB_OK : status;
+}
+
 static sdb_status escape_blob(const struct call *call, const struct value *const *args,
                               unsigned count, struct value *out)
 {
@@ -168,16 +192,20 @@ static sdb_status escape_blob(const struct call *call, const struct value *const
     return SDB_OK;
 }
 
-/* Prepares text that becomes a BLOB, and a BLOB that becomes text. */
-static void convert_escapes(struct parse *p, struct expr **at, struct strict to)
+/*
+ * Prepares text that becomes a BLOB, and a BLOB that becomes text. The literal x'0d0a' is SQLite's,
+ * and keeps its bytes: dumps write text that way.
+ */
+static void convert_escapes(struct parse *p, struct expr **at, struct strict to, bool may_fail)
 {
+    static const struct function try = {.name = "TRY_UNESCAPE_BLOB", 1, 1, PURE, try_unescape_blob};
     static const struct function unescape = {.name = "UNESCAPE_BLOB", 1, 1, PURE, unescape_blob};
     static const struct function escape = {.name = "ESCAPE_BLOB", 1, 1, PURE, escape_blob};
     const unsigned from = certain_type(*at);
 
     if (from == STRICT_TEXT && to.type == STRICT_BLOB)
-        *at = sdb__expr_internal_call(p, &unescape, *at, strict_of(STRICT_BLOB));
-    else if (from == STRICT_BLOB && to.type == STRICT_TEXT)
+        *at = sdb__expr_internal_call(p, may_fail ? &unescape : &try, *at, strict_of(STRICT_BLOB));
+    else if (from == STRICT_BLOB && to.type == STRICT_TEXT && (*at)->kind != EXPR_VALUE)
         *at = sdb__expr_internal_call(p, &escape, *at, strict_of(STRICT_ANY));
 }
 
@@ -230,6 +258,30 @@ static void make_binary(struct expr *x, enum expr_op op, struct expr *left, stru
                        .is_standard = true, .at = x->at};
 }
 
+static sdb_status shift_left(const struct call *call, const struct value *const *args,
+                             unsigned count, struct value *out)
+{
+    const int64_t x = sdb__value_integer(args[0]), by = sdb__value_integer(args[1]);
+
+    (void)call;
+    (void)count;
+    if (args[0]->type == VALUE_NULL || args[1]->type == VALUE_NULL) return SDB_OK;
+    if (x < 0 || by < 0) return FAIL(SDB_INVALID, "the operands of << must not be negative");
+    if (x && (by >= 63 || x > INT64_MAX >> by)) return FAIL(SDB_LIMIT, "integer overflow");
+    *out = value_int(x ? x << by : 0);
+    return SDB_OK;
+}
+
+static void make_checked_shift(struct parse *p, struct expr *x)
+{
+    static const struct function f = {.name = "SHIFT_LEFT", 2, 2, PURE, shift_left};
+    struct expr *call = sdb__expr_internal_call(p, &f, x->left, strict_of(STRICT_INTEGER));
+
+    if (p->status != SDB_OK) return;
+    call->list = sdb__parse_add(p, call->list, x->right, (struct token){0});
+    *x = *call;
+}
+
 void sdb__standard_operands(const struct typing *t, struct expr *x)
 {
     struct parse *p = t->p;
@@ -238,6 +290,7 @@ void sdb__standard_operands(const struct typing *t, struct expr *x)
 
     if (sdb__expr_calls(x, " mod "))
         make_binary(x, OP_REM, x->list.first->expr, x->list.last->expr);
+    if (x->op == OP_SHIFT_LEFT) make_checked_shift(p, x);
     if (x->op == OP_NEGATE && !sdb__expr_is_literal(x) && certain_type(x->left) == STRICT_INTEGER)
         make_binary(x, OP_SUB, sdb__expr_constant(p, value_int(0)), x->left); /* may overflow */
     if (p->status != SDB_OK) return;
@@ -247,7 +300,7 @@ void sdb__standard_operands(const struct typing *t, struct expr *x)
         if (x->name) x->name = sdb__standard_type_name(x->name, &range);
         if (!x->name || !sdb__strict_find_alias(x->name, &to)) return;
         if (to.type == STRICT_TEXT) make_literal_exact(p, x->left);
-        convert_escapes(p, &x->left, to);
+        convert_escapes(p, &x->left, to, x->op != OP_TRY_CAST);
     } else if (x->op == OP_CONCAT) {
         make_literal_exact(p, x->left);
         make_literal_exact(p, x->right);
@@ -321,7 +374,7 @@ void sdb__standard_assignment(struct parse *p, struct expr **at, const struct co
 {
     const struct strict type = column->strict;
 
-    if (!column_is_vector(column, &(struct embedding){0})) convert_escapes(p, at, type);
+    if (!column_is_vector(column, &(struct embedding){0})) convert_escapes(p, at, type, true);
     if (!strict_is_integer(type) && type.type != STRICT_TEXT && type.type != STRICT_DECIMAL) return;
     if ((*at)->strict.nested) sdb__expr_coerce(p, at, type);
     if (is_decimal_literal(*at)) make_literal_exact(p, *at = sdb__expr_copy(p, *at));
@@ -329,4 +382,17 @@ void sdb__standard_assignment(struct parse *p, struct expr **at, const struct co
     if (strict_is_integer(type) ? (*at)->strict.type == STRICT_DECIMAL
                                 : (*at)->strict.type == STRICT_BOOLEAN)
         sdb__expr_coerce(p, at, type);
+}
+
+struct expr *sdb__standard_cast_for(struct parse *p, struct expr *x, const struct column *column)
+{
+    const struct integer_range *range;
+    struct strict type;
+
+    if (!column->converts || strict_is_dynamic(column->strict) ||
+        !sdb__strict_find_alias(sdb__standard_type_name(column->type, &range), &type))
+        return x;
+    return sdb__expr_clone(p, &(struct expr){.kind = EXPR_CAST, .op = OP_CAST, .left = x,
+                                             .name = column->type, .affinity = column->affinity,
+                                             .is_standard = true, .at = x->at});
 }

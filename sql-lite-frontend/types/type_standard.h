@@ -22,5 +22,7 @@ void sdb__standard_literals(struct parse *p, const struct items *list);
 void sdb__standard_columns(struct parse *p, struct select *last);
 /* The conversions for a column of a standard table that need the static type of the value. */
 void sdb__standard_assignment(struct parse *p, struct expr **at, const struct column *column);
+/* The same for its unresolved DEFAULT or generated value. Returns `x` for any other table. */
+struct expr *sdb__standard_cast_for(struct parse *p, struct expr *x, const struct column *column);
 
 #endif

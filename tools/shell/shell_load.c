@@ -72,8 +72,7 @@ static sdb_status make_table(struct load *l)
     bytebuf_add_text(&text, ")");
     status = text.failed ? SDB_NOMEM
                          : sdb_stmt_prepare_sqlite(l->shell->sql, bytebuf_text(&text), text.size,
-                                                   &create,
-                                                   NULL);
+                                                   &create, NULL);
     if (status == SDB_OK) status = shell_lock(l->shell, create);
     if (status == SDB_OK) status = sdb_stmt_step(create);
     sdb_stmt_free(create);

@@ -12,6 +12,7 @@
 #include <sdb/connection.h>
 
 #include "sql-lite-frontend/sqlite3/vtab_copy.h"
+#include "sql-lite-frontend/parse/dialect.h"
 #include "tools/common/bytebuf.h"
 #include "tools/common/keys.h"
 #include "tools/commands/commands.h"
@@ -211,6 +212,7 @@ int shell_schema_run(struct shell *shell, const struct args *args)
 /* ---- a dump ------------------------------------------------------------------------------- */
 
 struct dumping {
+    bool names_dialects; /* each definition says its own; a later comment in it wins */
     struct shell *shell;
     struct bytebuf select;
     const char *table;
@@ -419,7 +421,7 @@ static int dump_one(void *context, sdb_stmt *row)
         (void)puts("ANALYZE sqlite_schema;"); /* which does no more than to make it */
     else if (is_table && d->for_sqlite)
         d->done = print_plain(d, sql);
-    else
+    else if (!d->names_dialects || fputs(DIALECT_SQLITE " ", stdout) >= 0)
         (void)print_definition(NULL, row);
     if (is_table && uses_autoincrement(d->shell->sql, bytebuf_text(&table)))
         d->has_autoincrement = true;
@@ -476,13 +478,14 @@ static int dump_rest(struct dumping *d)
 }
 
 /* A dump is in SQLite's dialect, but for the definitions that have a dialect comment. */
-static int dump_dialect(const struct dumping *d, const struct args *args, const char *name)
+static int dump_dialect(struct dumping *d, const struct args *args, const char *name)
 {
     bool is_standard = false;
     const sdb_status status = sdb_sql_exec(
         d->shell->sql, "SELECT dialect = 'standard' FROM pragma_dialect", read_truth, &is_standard);
 
     if (status != SDB_OK) return tool_fail_status(d->shell->tool, status);
+    d->names_dialects = is_standard && args->count && !d->for_sqlite;
     if (is_standard && !args->count && !d->for_sqlite) (void)printf("PRAGMA dialect=%s;\n", name);
     return STATUS_DONE;
 }

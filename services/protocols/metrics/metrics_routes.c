@@ -27,8 +27,7 @@ sdb_status sdb__metrics_prepare(struct api_job *job, const struct text_writer *s
 {
     if (sql->failed) return SDB_NOMEM;
     return sdb_stmt_prepare_sqlite(job->connection->sql, (const char *)sql->buffer.data,
-                                   sql->buffer.size,
-                                   out, NULL);
+                                   sql->buffer.size, out, NULL);
 }
 
 sdb_status sdb__metrics_bind_time(sdb_stmt *stmt, unsigned number, int64_t time)

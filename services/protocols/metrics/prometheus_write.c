@@ -100,8 +100,7 @@ static sdb_status need_sample_table(struct api_job *job, const char *table)
     sdb__write_terminated(&sql, "", 0);
     return sql.failed ? SDB_NOMEM
                       : sdb_sql_exec_sqlite(job->connection->sql, (const char *)sql.buffer.data,
-                                            NULL,
-                                            NULL);
+                                            NULL, NULL);
 }
 
 static sdb_status flush_samples(struct api_job *job, struct remote_write *w)

@@ -39,8 +39,7 @@ static sdb_status prepare(struct table_load *load, struct sql_text *text, sdb_st
 
     if (status == SDB_OK)
         status = sdb_stmt_prepare_sqlite(load->sql, (const char *)text->buffer.data,
-                                         text->buffer.size,
-                                         out, NULL);
+                                         text->buffer.size, out, NULL);
     sdb__buffer_done(text->allocator, &text->buffer);
     return status;
 }

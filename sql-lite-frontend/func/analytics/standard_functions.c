@@ -163,6 +163,7 @@ static sdb_status f_standard_hex(SCALAR_PARAMS)
 static sdb_status f_standard_printf(SCALAR_PARAMS)
 {
     struct value format;
+    unsigned needed = 1;
 
     if (args_have_null(args, count)) return SDB_OK;
     TRY(sdb__args_texts(call, args, 1, &format));
@@ -171,8 +172,17 @@ static sdb_status f_standard_printf(SCALAR_PARAMS)
         while (++i < format.size && strchr("-+ #,.*l0123456789", format.data[i])) {}
         if (i == format.size || !strchr("%diuxXofeEgGs", format.data[i]))
             return FAIL_CALL(call, "'%.*s' has an unsupported conversion", TEXT_SHOWN(format));
+        needed += format.data[i] != '%';
     }
+    if (count < needed) return FAIL_CALL(call, "'%.*s' needs more arguments", TEXT_SHOWN(format));
     return call_sqlite(call, args, count, out);
+}
+
+static void bind_printf(struct parse *p, struct expr *x)
+{
+    for (const struct item *i = x->list.first; i; i = i->next)
+        if (i->expr->strict.type == STRICT_BOOLEAN)
+            sdb__parse_fail(p, SDB_INVALID, x->at, "printf(): cast a BOOLEAN to TEXT or INTEGER");
 }
 
 static sdb_status f_format_braces(SCALAR_PARAMS)
@@ -272,7 +282,9 @@ static const struct function standard_functions[] = {
     {PURE_SCALAR("log10", 1, 1, f_checked_math, STRICT_REAL)},
     {PURE_SCALAR("log2", 1, 1, f_checked_math, STRICT_REAL)},
     {PURE_SCALAR("lower", 1, 1, f_change_case, STRICT_TEXT)},
-    {PURE_SCALAR("printf", 1, ARGS_MOST, f_standard_printf, STRICT_TEXT)},
+    {PURE_SCALAR("pow", 2, 2, f_checked_math, STRICT_REAL)},
+    {PURE_SCALAR("power", 2, 2, f_checked_math, STRICT_REAL)},
+    {PURE_SCALAR("printf", 1, ARGS_MOST, f_standard_printf, STRICT_TEXT), .bind = bind_printf},
     {.name = "random", 0, 0, IMPURE, f_random_fraction, .returns = STRICT_REAL},
     {PURE_SCALAR("round", 1, 2, f_standard_round, 0), .bind = bind_round},
     {PURE_SCALAR("sqrt", 1, 1, f_checked_math, STRICT_REAL)},

@@ -27,6 +27,9 @@ for copy in loaded preset backup recovered; do
     run "$sdb" $copy.sdb "$query"
     is "$out$err" "$rows" "$copy copy: the file and each definition keep their dialect"
 done
+"$sdb" t.sdb ".dump old new" | "$sdb" -dialect standard part.sdb
+run "$sdb" part.sdb "FROM old, new"
+is "$out$err" "3|3.5" "a partial dump names the dialects"
 run "$sdb" t.sdb ".dump --sqlite"
 like "$err" "*child is defined in the standard dialect*" "SQLite is not given another meaning"
 

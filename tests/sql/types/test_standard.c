@@ -17,6 +17,9 @@ START_TEST(casts_and_literals_mean_what_they_say)
     GIVES("SELECT sum(x) FROM (VALUES (0.1), (0.25), (1)) t(x)", "1.35");
     GIVES("SELECT TRY_CAST(300 AS TINYINT), 300::SMALLINT, json_array(true, 1.5)",
           "NULL|300|[true,1.5]");
+    GIVES("SELECT (1, 2) = ('1', '2'), 0.10000000000000000001 > 0.1, TRY_CAST('a\\b' AS BLOB)",
+          "1|1|NULL");
+    BALKS("SELECT 1 << 64", "integer overflow");
     BALKS("SELECT CAST('x' AS INTEGER)", "cannot convert 'x'");
     BALKS("SELECT (-1)::UINTEGER", "out of range for UINTEGER");
     BALKS("SELECT \"word\"", "no such column");
@@ -47,7 +50,7 @@ START_TEST(functions_give_the_results_of_duckdb)
           "1 {} true|NULL|FF|É|3|5|1|1");
     GIVES("SELECT typeof(1.50), typeof(NULL::DATE), typeof('a'), FROM (SELECT 1)",
           "DECIMAL(3,2)|DATE|VARCHAR");
-    GIVES("SELECT hex('a\\x00'::BLOB), x'61ff'::TEXT", "6100|a\\xFF");
+    GIVES("SELECT hex('a\\x00'::BLOB), 'a\\xff'::BLOB::TEXT", "6100|a\\xFF");
     BALKS("SELECT 'a\\'::BLOB", "backslash");
     BALKS("SELECT format('%s', 1)", "use printf()");
     BALKS("SELECT printf('%hd', 1)", "unsupported conversion");
@@ -69,6 +72,7 @@ START_TEST(queries_follow_the_standard)
     BALKS("SELECT (SELECT n FROM t WHERE g = 1)", "more than one row");
     GIVES("SELECT generate_series * 0.10 FROM generate_series(2)", "0.00;0.10;0.20");
     BALKS("WITH r AS (SELECT 1 UNION (WITH i AS (FROM r) FROM i)) FROM r", "inner WITH");
+    BALKS("SELECT n FROM t GROUP BY g QUALIFY rank() OVER () = 1", "n must be in GROUP BY");
     BALKS("SELECT n FROM t GROUP BY g", "n must be in GROUP BY");
     BALKS("SELECT (SELECT t.n), count(*) FROM t", "n must be in GROUP BY");
     BALKS("SELECT * FROM t POSITIONAL JOIN t u", "POSITIONAL JOIN");
@@ -89,6 +93,15 @@ START_TEST(assignment_converts_or_fails)
     BALKS("CREATE TABLE u(a MONEY)", "unknown datatype");
     DO("CREATE TABLE u AS SELECT p, n > 1 AS b, n / 2 AS h FROM t");
     GIVES("SELECT type FROM pragma_table_info('u')", "DECIMAL(5,2);BOOLEAN;REAL");
+}
+END_TEST
+
+START_TEST(defaults_are_converted_like_assigned_values)
+{
+    DO("CREATE TABLE t(a INT DEFAULT 2.5, b TEXT DEFAULT true, c TEXT AS (a > 0), "
+       "d DECIMAL(20, 2) DEFAULT 12345678901234567.89); INSERT INTO t DEFAULT VALUES;"
+       "ALTER TABLE t ADD e DECIMAL(20, 2) DEFAULT 12345678901234567.89");
+    GIVES("SELECT a, b, c, d, e = d FROM t WHERE b", "3|true|true|12345678901234567.89|1");
 }
 END_TEST
 
@@ -174,6 +187,7 @@ int main(void)
     tcase_add_test(cases, functions_give_the_results_of_duckdb);
     tcase_add_test(cases, queries_follow_the_standard);
     tcase_add_test(cases, assignment_converts_or_fails);
+    tcase_add_test(cases, defaults_are_converted_like_assigned_values);
     tcase_add_test(cases, serial_and_identity_columns_count);
     tcase_add_loop_test(cases, definitions_keep_their_dialect, 0, 2);
     tcase_add_test(cases, the_setting_is_transactional_and_shared);
