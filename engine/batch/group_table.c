@@ -373,6 +373,27 @@ static sdb_status find_by_runs(struct group_table *table, const struct group_row
     return SDB_OK;
 }
 
+/* SDB_END: the cache does not apply. */
+static sdb_status index_cache(struct group_table *table, const struct group_rows *rows)
+{
+    struct vector keys[GROUP_CACHED_KEYS_MAX];
+    unsigned count = 0;
+
+    for (unsigned k = 0; k < table->layout.key_count; k++) {
+        const bool is_replaced = rows->surrogates && rows->surrogates[k].type == VECTOR_DICTIONARY;
+        bool is_known = false;
+
+        for (unsigned i = 0; is_replaced && i < k; i++)
+            is_known |= rows->surrogates[i].dictionary == rows->surrogates[k].dictionary;
+        if (is_known) continue;
+        if (count == GROUP_CACHED_KEYS_MAX) return SDB_END;
+        keys[count++] = is_replaced ? rows->surrogates[k] : rows->vectors[k];
+    }
+    if (!count) return SDB_END;
+    return sdb__group_cache_index(&table->cache, table->arena.allocator, keys, count,
+                                  rows->selection, table->scratch->indexes);
+}
+
 static sdb_status find_by_cache(struct group_table *table, const struct group_rows *rows,
                                 uint32_t *out_numbers)
 {
@@ -434,9 +455,7 @@ sdb_status sdb__group_table_find(struct group_table *table, const struct group_r
 
     if (!rows->selection.count) return SDB_OK;
     is_ordered = continues_order(table, keys, rows->selection);
-    if (!is_ordered)
-        status = sdb__group_cache_index(&table->cache, table->arena.allocator, keys, key_count,
-                                        rows->selection, table->scratch->indexes);
+    if (!is_ordered) status = index_cache(table, rows);
     table->used_cache = status == SDB_OK;
     if (status == SDB_OK)
         status = find_by_cache(table, rows, out_numbers);

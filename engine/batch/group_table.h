@@ -61,6 +61,11 @@ struct group_rows {
     struct selection selection;
     uint64_t rank;
     const uint32_t *hashes; /* by position, from sdb__group_table_hash; NULL: not known yet */
+    /*
+     * By key, or NULL: dictionary codes that determine the key, and replace it in the cache. Keys
+     * may share them. A vector of another type is ignored.
+     */
+    const struct vector *surrogates;
 };
 
 /* The hashes from `first` to `last`. */

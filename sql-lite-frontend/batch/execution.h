@@ -24,7 +24,7 @@
 #include "sql-lite-frontend/exec/twin.h"
 #include "sql-lite-frontend/batch/typed_query.h"
 
-enum { WORKERS_MAX = STREAM_SEATS_MAX, JOIN_KEYS_MAX = 4, TABLE_MORSEL_ROWS = 16 * VECTOR_ROWS };
+enum { WORKERS_MAX = STREAM_SEATS_MAX, JOIN_KEYS_MAX = 8, TABLE_MORSEL_ROWS = 16 * VECTOR_ROWS };
 
 /* The rows of a loaded relation, indexed by one key or by a hash of several. */
 struct build_side {
@@ -50,6 +50,7 @@ struct input {
     struct spilled_rows *spilled; /* not NULL: it has been read, and did not fit into a table */
     struct build_side *builds;
     struct key_filter *key_filters;
+    struct vector_dictionary row_codes; /* if it has an id, row numbers stand for GROUP BY keys */
     double estimate; /* rows that pass its filters; negative: unknown */
 };
 
@@ -71,6 +72,7 @@ struct join_step {
     struct join_key probes[JOIN_KEYS_MAX];
     const struct build_side *build; /* of a spilled relation, only its keys are set */
     const struct range_index *ranges; /* not NULL: it finds the candidates, in place of `build` */
+    const struct node *asof;          /* as in struct relation; otherwise NULL */
     struct spilled_rows *spilled;   /* the partitions of such a relation; otherwise NULL */
     struct node_list equalities; /* needed only if equal keys do not prove them */
     struct node_list residuals;  /* further conditions of a match */
@@ -181,6 +183,7 @@ struct worker {
     struct vector *vectors; /* room for what a sink reads */
     struct table_builder *builder;
     struct worker_groups *groups;
+    struct vector *surrogates; /* by GROUP BY key; NULL: there are none */
     struct worker_sets *sets; /* NULL: it has added no rows to grouping sets */
 };
 

@@ -175,6 +175,8 @@ static void vector_describe(const struct op *op, struct sql_text *to)
     const struct typed_query *q = ((const struct vector_op *)op)->query;
 
     if (q->from.count > 1) sdb__text_add(to, "VECTOR HASH JOIN");
+    for (unsigned i = 0; i < q->from.count; i++)
+        if (q->relations[i].asof.expr) sdb__text_add(to, ", ASOF SEARCH");
     if (!q->aggregation) return;
     sdb__text_add(to, q->from.count > 1 ? ", " : "VECTOR ");
     sdb__text_add(to, q->aggregation->plan.layout.key_count ? "HASH FOR GROUP BY" : "AGGREGATE");

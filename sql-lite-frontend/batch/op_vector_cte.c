@@ -36,6 +36,7 @@ struct cte_seat {
 struct vector_cte {
     struct op op;
     struct op *select;
+    unsigned ordered_uses; /* whose readers depend on the order of the rows */
     bool is_loaded;
     uint64_t run_number; /* for which it was loaded */
     struct memory_pool pool;
@@ -51,6 +52,7 @@ struct vector_cte {
 struct cte_use {
     struct stream_op base;
     struct vector_cte *cte;
+    bool ignores_order;
 };
 
 /* ---- loading ------------------------------------------------------------------------------ */
@@ -63,7 +65,7 @@ static void cte_close(struct op *op)
     sdb__spill_file_free(cte->file);
     sdb__memory_pool_done(&cte->pool);
     op->eval.run->memory -= cte->counted;
-    *cte = (struct vector_cte){.op = *op, .select = cte->select};
+    *cte = (struct vector_cte){.op = *op, .select = cte->select, .ordered_uses = cte->ordered_uses};
 }
 
 static sdb_status begin_cte_seats(void *context, unsigned count)
@@ -165,6 +167,7 @@ static sdb_status load_cte(struct vector_cte *cte)
     sdb_status status;
 
     cte_close(&cte->op);
+    if (!cte->ordered_uses) sdb__vector_ignore_order(cte->select);
     TRY(sdb__open_stream(cte->select, &input));
     status = read_cte(cte, &input);
     op_close(cte->select);
@@ -258,6 +261,16 @@ static sdb_status cte_use_open(struct op *op)
     return SDB_OK;
 }
 
+void sdb__vector_cte_ignore_order(struct op *op)
+{
+    struct cte_use *use = (struct cte_use *)op;
+
+    if (op->kind->open != cte_use_open || use->ignores_order) return;
+    assert(use->cte->ordered_uses);
+    use->ignores_order = true;
+    use->cte->ordered_uses--;
+}
+
 struct op *sdb__op_vector_cte(struct planner *planner, struct op *select, struct vector_cte **cte)
 {
     static const struct op_kind owner = {.name = "vector CTE rows", .close = cte_close};
@@ -269,6 +282,7 @@ struct op *sdb__op_vector_cte(struct planner *planner, struct op *select, struct
     use = *cte ? sdb__op_new(planner, &kind, sizeof *use, select->width, true) : NULL;
     if (!use) return NULL;
     (*cte)->select = select;
+    (*cte)->ordered_uses++;
     use->cte = *cte;
     return &use->base.op;
 }

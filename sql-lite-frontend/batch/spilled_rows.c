@@ -153,7 +153,7 @@ static sdb_status load_chunk(struct worker *w, const struct join_step *step)
 void sdb__spilled_merge_matches(struct worker *w, struct selection s, uint8_t *is_matched)
 {
     const struct spilled_scan *scan = w->spilled;
-    const bool is_semi = w->pipeline->steps->role == ROLE_SEMI;
+    const bool is_semi = w->pipeline->steps->role == ROLE_SEMI || w->pipeline->steps->asof;
 
     if (!spilled_has_chunks(scan)) return;
     for (unsigned i = 0; i < s.count; i++) {
@@ -165,6 +165,19 @@ void sdb__spilled_merge_matches(struct worker *w, struct selection s, uint8_t *i
         *byte |= (uint8_t)(*own << row % 8);
         *own = is_semi ? *own && !had_match : *own || had_match || !scan->is_last_chunk;
     }
+}
+
+struct selection sdb__spilled_unmatched(const struct worker *w, struct selection s, uint16_t *room)
+{
+    unsigned count = 0;
+
+    for (unsigned i = 0; i < s.count; i++) {
+        const uint64_t row = w->spilled->first_row + s.rows[i];
+
+        room[count] = s.rows[i];
+        count += !(w->spilled->matched.data[row / 8] >> row % 8 & 1);
+    }
+    return (struct selection){room, count};
 }
 
 /* Gives each row of the current batch a bit. */

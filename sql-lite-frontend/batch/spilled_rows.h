@@ -95,9 +95,12 @@ static inline bool spilled_has_chunks(const struct spilled_scan *scan)
 
 /*
  * Takes the matches of some scanned rows in the current chunk, and changes them so that the step
- * returns each row once: a semi join at its first match, the others at the last chunk if unmatched.
+ * returns each row once: a semi or ASOF join at its first match, the others at the last chunk if
+ * unmatched.
  */
 void sdb__spilled_merge_matches(struct worker *w, struct selection s, uint8_t *is_matched);
+/* For an ASOF join: the rows of `s` that no earlier chunk has matched. They go to `room`. */
+struct selection sdb__spilled_unmatched(const struct worker *w, struct selection s, uint16_t *room);
 
 /* ---- vector_join_spill.c ------------------------------------------------------------------ */
 

@@ -37,6 +37,8 @@ struct relation {
     struct node **stored;      /* the columns that are needed after its scan */
     unsigned stored_count;
     const struct join_search *search; /* if no equality joins it; may be NULL */
+    /* The inequality of an ASOF join: a left join that keeps the first match in row order. */
+    struct search_operand asof;
     struct op *line;           /* only for EXPLAIN */
 };
 
@@ -266,6 +268,8 @@ struct op *sdb__vector_order_by_keys(struct planner *planner, struct op *input,
                                      const uint8_t *collations, unsigned count);
 /* Tells the operator of a SELECT that its only reader does not depend on the order of its rows. */
 void sdb__vector_ignore_order(struct op *op);
+/* The same if the operator is a use of a CTE (op_vector_cte.c). Any other is left as it is. */
+void sdb__vector_cte_ignore_order(struct op *op);
 
 /* ---- ops/op_hash_group.c, ops/op_union_all.c ------------------------------------------------ */
 

@@ -2,8 +2,11 @@
 /*
  * vector_aggregate.c: passes the batches of a query's main pipeline to a grouper.
  *
- * With grouping sets, a batch is passed once for each set, with NULL for the keys that it lacks.
- * Its expressions are computed only once.
+ * With grouping sets, a batch is passed once for each set that the grouper does not derive, with
+ * NULL for the keys that it lacks. Its expressions are computed only once.
+ *
+ * Keys that are columns of one loaded relation depend only on its row number. The grouper's cache
+ * uses that in their place, if it has fewer values than their combinations.
  */
 #include "sql-lite-frontend/batch/spilled_rows.h"
 
@@ -37,6 +40,54 @@ static sdb_status compute_column(const void *worker, unsigned column, struct vec
 
     if (a->is_filter[column]) return compute_filter(w, column, out);
     return sdb__vector_eval(w, a->values[column], w->batch->selection, out);
+}
+
+/* NULL: the key is no plain column. */
+static const struct slot *key_slot(const struct aggregation *a, unsigned key)
+{
+    return a->values[key] && a->values[key]->kind == NODE_COLUMN ? a->values[key]->slot : NULL;
+}
+
+static void choose_surrogates(struct execution *e)
+{
+    const struct aggregation *a = e->query->aggregation;
+
+    for (unsigned i = 0; !e->main.spilled && i < e->main.step_count; i++) {
+        const unsigned relation = e->main.steps[i].relation;
+        struct input *input = &e->inputs[relation];
+        const uint32_t rows = input->table.rows + 1; /* with the NULL row of a left join */
+        double combinations = 1;
+
+        assert(input->is_loaded);
+        for (unsigned k = 0; k < a->plan.layout.key_count; k++) {
+            const struct slot *slot = key_slot(a, k);
+
+            if (slot && slot->relation == relation)
+                combinations *= fmax(input->table.columns[slot->stored].dictionary.count, 1);
+        }
+        if (combinations > rows)
+            input->row_codes = (struct vector_dictionary){NULL, rows, sdb__vector_dictionary_id()};
+    }
+}
+
+static sdb_status set_surrogates(struct worker *w)
+{
+    const struct aggregation *a = w->execution->query->aggregation;
+    const unsigned count = a->plan.layout.key_count;
+
+    for (unsigned k = 0; k < count; k++) {
+        const struct slot *slot = key_slot(a, k);
+        const struct input *input = slot ? &w->execution->inputs[slot->relation] : NULL;
+
+        if (!input || !input->row_codes.id) continue;
+        if (!w->surrogates)
+            w->surrogates = sdb__mem_zalloc(w->arena.allocator, count, sizeof *w->surrogates);
+        if (!w->surrogates) return SDB_NOMEM;
+        w->surrogates[k] = (struct vector){.type = VECTOR_DICTIONARY,
+                                           .codes = w->batch->rows[slot->relation],
+                                           .dictionary = &input->row_codes};
+    }
+    return SDB_OK;
 }
 
 /* A worker's room for grouping sets. */
@@ -87,7 +138,7 @@ static sdb_status add_set(struct worker *w, unsigned set, struct group_batch bat
 {
     w->sets->set = set;
     for (unsigned i = 0; i < selection_end(batch.selection); i++) w->sets->numbers[i] = set;
-    batch.seat = (unsigned)(w->builder - w->execution->builders);
+    batch.surrogates = w->surrogates;
     batch.read = compute_set_column;
     batch.context = w->sets;
     return sdb__grouper_add(w->execution->grouper, &batch);
@@ -96,13 +147,17 @@ static sdb_status add_set(struct worker *w, unsigned set, struct group_batch bat
 static sdb_status add_to_sets(struct worker *w)
 {
     const struct aggregation *a = w->execution->query->aggregation;
+    const struct group_batch batch = {.seat = (unsigned)(w->builder - w->execution->builders),
+                                      .morsel = w->morsel, .selection = w->batch->selection};
+    bool derives;
 
     TRY(need_sets(w));
+    TRY(set_surrogates(w));
+    TRY(sdb__grouper_begin_sets(w->execution->grouper, batch.seat, &derives));
     for (unsigned i = 0; i < a->plan.channels->width; i++) w->sets->columns[i].is_computed = false;
     for (unsigned set = 0; set < a->plan.set_count; set++) {
         TRY(sdb__vector_check(w));
-        TRY(add_set(w, set,
-                    (struct group_batch){.morsel = w->morsel, .selection = w->batch->selection}));
+        if (!derives || a->plan.set_parents[set] == set) TRY(add_set(w, set, batch));
     }
     return SDB_OK;
 }
@@ -111,10 +166,12 @@ static sdb_status add_batch(struct worker *w)
 {
     const struct execution *e = w->execution;
 
+    TRY(set_surrogates(w));
     return sdb__grouper_add(e->grouper, &(struct group_batch){
                                             .seat = (unsigned)(w->builder - e->builders),
                                             .morsel = w->morsel, .selection = w->batch->selection,
-                                            .read = compute_column, .context = w});
+                                            .read = compute_column, .context = w,
+                                            .surrogates = w->surrogates});
 }
 
 sdb_status sdb__vector_aggregate(struct execution *e, struct vector_stream *out)
@@ -124,6 +181,7 @@ sdb_status sdb__vector_aggregate(struct execution *e, struct vector_stream *out)
     /* The relations are loaded, and the grouper has the rest of the budget. */
     e->is_streaming = true;
     e->main.sink = e->query->aggregation->plan.set_count ? add_to_sets : add_batch;
+    choose_surrogates(e);
     TRY(sdb__vector_run(&e->main));
     sdb__vector_end_spills(e);
     sdb__vector_end_workers(e);

@@ -2,18 +2,23 @@
 /*
  * vector_analyze.c: decides whether typed pipelines run a SELECT, and finds its relations.
  *
- * They run it if FROM has a vector source and only inner and left joins, and if it does not depend
- * on an outer row. A RIGHT JOIN of the first two sources counts as a left join with its sides
- * swapped. Row tables, subqueries and table functions may take part, but they are read in full. So
+ * They run it if FROM has a vector source, and if it does not depend on an outer row. A RIGHT JOIN
+ * of the first two sources counts as a left join with its sides swapped. Other RIGHT joins, FULL
+ * joins and ASOF joins are first rewritten (plan_full_join.c, plan_asof.c).
+ *
+ * Row tables, subqueries and table functions may take part, but they are read in full. So
  * if there are large row tables, the join planner's cost for row operators decides.
  */
 #include "sql-lite-frontend/method/table_method.h"
 #include "sql-lite-frontend/batch/typed_query.h"
 #include "sql-lite-frontend/ops/rowsource.h"
 #include "sql-lite-frontend/plan/expr_effects.h"
+#include "sql-lite-frontend/plan/join_rewrites.h"
+#include "sql-lite-frontend/plan/plan_asof.h"
 #include "sql-lite-frontend/plan/window_limit.h"
 
 enum {
+    SEARCHED_CTES_MAX = 32,   /* any further ones count as row sources */
     SMALL_ROW_TABLES = 10000, /* so many rows of row tables may always be read */
     SEARCH_ADVANTAGE = 100    /* a method's own path wins if it reads this much less than a scan */
 };
@@ -34,18 +39,32 @@ const struct vector_source *sdb__vector_source_of(const struct planner *planner,
     return method ? method->vectors : NULL;
 }
 
-static bool has_no_vectors(void *planner, struct source *source)
+/* A search for a vector source. It visits each CTE once, however many others read it. */
+struct source_search {
+    const struct planner *planner;
+    const struct with *visited[SEARCHED_CTES_MAX];
+    unsigned count;
+};
+
+static bool has_no_vectors(void *context, struct source *source)
 {
-    return !sdb__vector_source_of(planner, source);
+    struct source_search *search = context;
+    const struct with *with = source->with;
+
+    if (!with) return !sdb__vector_source_of(search->planner, source);
+    if (with->recursive || with->reaches || search->count == SEARCHED_CTES_MAX) return true;
+    for (unsigned i = 0; i < search->count; i++)
+        if (search->visited[i] == with) return true;
+    search->visited[search->count++] = with;
+    return sdb__select_walk(with->select, has_no_vectors, NULL, search);
 }
 
 bool sdb__vector_reads_source(const struct planner *planner, const struct source *source)
 {
     if (source->is_call || source->among) return false;
-    /* The walk visits each CTE once, however many others read it. */
     if (source->with && with_is_kept(source->with))
-        return !source->with->recursive && !source->with->reaches &&
-               !sdb__select_walk(source->with->select, has_no_vectors, NULL, (void *)planner);
+        return !has_no_vectors(&(struct source_search){.planner = planner},
+                               (struct source *)source);
     for (const struct select *s = source->with ? source->with->select : source->select; s;
          s = s->before)
         if (sdb__vector_has_source(planner, s)) return true;
@@ -107,17 +126,16 @@ static const char *obstacle_in_call(const struct select *core, const struct sour
 static const char *obstacle_in_sources(struct planner *planner, const struct select *core,
                                        struct cells *cells)
 {
+    const char *in_full_join = sdb__full_join_obstacle(planner, core);
     uint64_t row_table_rows = 0;
 
+    if (in_full_join) return in_full_join;
     for (const struct source *s = core->from.first; s; s = s->next) {
         const bool has_vectors = sdb__vector_source_of(planner, s) != NULL;
         const char *obstacle = s->is_call ? obstacle_in_call(core, s) : NULL;
 
         if (obstacle) return obstacle;
-        if ((s->join & JOIN_FULL) == JOIN_FULL) return "a FULL JOIN";
-        if (s->join & JOIN_RIGHT && s != core->from.first->next)
-            return "a RIGHT JOIN after another join";
-        if (s->lateral) return "a LATERAL join";
+        if (s->lateral && !sdb__asof_can_unnest(planner, s)) return "a LATERAL join";
         /* A recursion may be endless, if only a LIMIT stops it. */
         if (s->with && (s->with->busy || (s->with->recursive && core->limit)))
             return "a recursive CTE";
@@ -291,18 +309,22 @@ static bool prefers_search(struct typed_query *q)
 static void add_terms(struct typed_query *q)
 {
     struct from *f = &q->from;
-    struct expr *where = q->core->where;
+    struct expr *where;
     bool is_swapped;
 
     for (struct source *s = q->core->from.first; s; s = s->next) {
+        const struct expr *asof = s->lateral ? sdb__asof_unnest(q->planner->p, q->core, s) : NULL;
+
+        if (q->planner->p->status != SDB_OK) return;
         q->relations[f->count] =
             (struct relation){.source = s, .role = s->join & JOIN_LEFT ? ROLE_LEFT : ROLE_INNER,
-                              .vectors = sdb__vector_source_of(q->planner, s)};
+                              .vectors = sdb__vector_source_of(q->planner, s), .asof.expr = asof};
         f->sources[f->count++] = s;
     }
     f->named = f->count;
     is_swapped = f->named > 1 && f->sources[1]->join & JOIN_RIGHT;
     if (is_swapped) q->relations[0].role = ROLE_LEFT;
+    where = q->core->where;
     q->core->where = NULL;
     sdb__vector_add_where(q, where);
     for (unsigned i = 0; i < f->named; i++) {
@@ -338,6 +360,7 @@ struct typed_query *sdb__vector_analyze(struct planner *planner, struct select *
     core->before = NULL;
     q->core = sdb__select_copy(planner->p, core);
     core->before = before;
+    if (planner->p->status == SDB_OK) sdb__rewrite_full_joins(planner, q->core);
     if (planner->p->status != SDB_OK) return NULL;
     q->reads_cte = !sdb__select_walk(q->core, is_not_cte, NULL, NULL);
     add_terms(q);

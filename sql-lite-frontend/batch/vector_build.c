@@ -164,8 +164,13 @@ static bool decides_matches(const struct from *f, const struct term *t, unsigned
 
 static bool plan_search(struct typed_query *q, unsigned relation)
 {
+    struct search_operand *asof = &q->relations[relation].asof;
     struct join_search found, *search;
 
+    if (asof->expr) {
+        asof->node = sdb__vector_compile(q, asof->expr);
+        return asof->node != NULL;
+    }
     if (!sdb__find_join_search(&q->from, relation, ~relation_bit(relation), decides_matches, q,
                                &found))
         return true;

@@ -331,6 +331,56 @@ static sdb_status mark_first_matches(struct worker *w, const struct join_step *s
     return SDB_OK;
 }
 
+/*
+ * Skips the candidates that fail the inequality of an ASOF join. They come first in each list, so
+ * this is a binary search, of which each round takes one step for all rows.
+ */
+static sdb_status seek_nearest(struct worker *w, const struct join_step *step,
+                               struct step_state *state)
+{
+    const uint32_t *candidates = side_of(w, step)->index.rows;
+    uint32_t *rows = w->batch->rows[step->relation], *lows = state->cursors, highs[VECTOR_ROWS];
+    uint16_t *open = state->parents;
+    struct selection s = state->found;
+    unsigned count;
+
+    /* A condition on the left side alone would otherwise fail for each candidate in turn. */
+    for (unsigned i = 0; i < step->residuals.count; i++)
+        if (!(step->residuals.items[i]->relations & relation_bit(step->relation)))
+            TRY(sdb__vector_filter(w, step->residuals.items[i], true, &s, state->found_rows));
+    for (count = 0; count < s.count; count++) {
+        open[count] = s.rows[count];
+        highs[open[count]] = state->ends[open[count]];
+    }
+    while (count) {
+        struct selection passed = {open, count};
+        const unsigned tried = count;
+
+        for (unsigned i = 0; i < tried; i++)
+            rows[open[i]] = candidates[((uint64_t)lows[open[i]] + highs[open[i]]) / 2];
+        sdb__arena_reset(&w->eval.texts);
+        TRY(sdb__vector_filter(w, step->asof, true, &passed, state->checked_rows));
+        memset(state->is_matched, 0, sizeof state->is_matched);
+        for (unsigned i = 0; i < passed.count; i++) state->is_matched[passed.rows[i]] = 1;
+        count = 0;
+        for (unsigned i = 0; i < tried; i++) {
+            const uint16_t row = open[i];
+            const uint32_t middle = lows[row] + (highs[row] - lows[row]) / 2;
+            const uint32_t passes = -(uint32_t)state->is_matched[row]; /* a mask, not a branch */
+
+            highs[row] -= (highs[row] - middle) & passes;
+            lows[row] += (middle + 1 - lows[row]) & ~passes;
+            open[count] = row;
+            count += lows[row] < highs[row];
+        }
+    }
+    state->found.count = 0;
+    for (unsigned i = 0; i < s.count; i++)
+        if (lows[s.rows[i]] < state->ends[s.rows[i]])
+            state->found_rows[state->found.count++] = s.rows[i];
+    return SDB_OK;
+}
+
 /* Sets state->codes if the only key comes as dictionary codes. SDB_END: it does not. */
 static sdb_status find_probe_codes(struct worker *w, const struct join_step *step,
                                    struct step_state *state)
@@ -393,7 +443,9 @@ static sdb_status join_in_place(struct worker *w, const struct join_step *step,
     const struct join_index *index = &side_of(w, step)->index;
     const bool has_chunks = step->spilled && step->role != ROLE_INNER &&
                             spilled_has_chunks(w->spilled);
-    const bool keeps_matches = step->role == ROLE_INNER || step->role == ROLE_SEMI;
+    /* Until its last chunk, an ASOF join cannot know that a row is unmatched. */
+    const bool keeps_matches = step->role == ROLE_INNER || step->role == ROLE_SEMI ||
+                               (step->asof && has_chunks && !w->spilled->is_last_chunk);
     struct batch *batch = w->batch;
     uint32_t *rows = batch->rows[step->relation];
     sdb_status status;
@@ -405,9 +457,13 @@ static sdb_status join_in_place(struct worker *w, const struct join_step *step,
         batch->selection.count = 0;
         return SDB_OK;
     }
+    if (step->asof && has_chunks)
+        batch->selection = sdb__spilled_unmatched(w, batch->selection, batch_room(batch));
+    if (!batch->selection.count) return SDB_OK;
     status = find_probe_codes(w, step, state);
     if (status == SDB_END) {
         TRY(probe(w, step, state));
+        if (step->asof) TRY(seek_nearest(w, step, state));
         if (keeps_matches) set_selection(batch, state->found);
         if (step->role == ROLE_NOT_IN) set_selection(batch, w->keys.selection);
         if (keeps_matches && !needs_check(step, state) && !has_chunks) {
@@ -420,7 +476,7 @@ static sdb_status join_in_place(struct worker *w, const struct join_step *step,
     } else {
         TRY(status == SDB_OK ? match_by_codes(w, step, state) : status);
     }
-    if (step->role == ROLE_LEFT) {
+    if (step->role == ROLE_LEFT && !keeps_matches) {
         for (unsigned i = 0; i < batch->selection.count; i++)
             if (!state->is_matched[batch->selection.rows[i]])
                 rows[batch->selection.rows[i]] = null_row(w, step);

@@ -156,7 +156,7 @@ struct partitioning {
     struct spilled_rows *target;
     const struct join_key *keys;
     unsigned key_count;
-    bool is_build, keeps_null_keys;
+    bool is_build, keeps_null_keys, keeps_order;
 };
 
 static sdb_status partition_batch(struct worker *w)
@@ -190,7 +190,8 @@ static sdb_status partition_batch(struct worker *w)
     assert(k->key_class < 64);
     seat->key_classes |= UINT64_C(1) << k->key_class;
     seat->rows += s.count;
-    return sdb__row_partitions_add(seat->partitions, seat->vectors, s, seat->hashes, 0);
+    return sdb__row_partitions_add(seat->partitions, seat->vectors, s, seat->hashes,
+                                   p->keeps_order ? w->morsel : 0);
 }
 
 /* Runs a pipeline into p->target, and frees the spilled rows that it has read. */
@@ -212,9 +213,9 @@ static sdb_status divide_pipeline(struct execution *e, unsigned number)
 {
     struct join_step *step = &e->main.steps[number];
     struct partitioning build = {sdb__vector_pipeline(e, step->relation), NULL, step->build->keys,
-                                 step->build->key_count, true, false};
+                                 step->build->key_count, true, false, step->asof != NULL};
     struct partitioning probe = {e->main, NULL, step->probes, step->build->key_count, false,
-                                 step->role == ROLE_LEFT || step->role == ROLE_ANTI};
+                                 step->role == ROLE_LEFT || step->role == ROLE_ANTI, false};
 
     TRY(run_partitioning(e, &build, relation_bit(step->relation)));
     probe.pipeline.step_count = number;

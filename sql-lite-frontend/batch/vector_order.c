@@ -16,6 +16,7 @@ enum {
     SAMPLED_MORSELS = 3,
     SAMPLED_BATCHES = 2, /* of each morsel */
     SELECTIVE_SHARE = 16,
+    SELECTIVE_KEYS = 8,
     SPILLED_FAN_OUT = 9 /* assumed, so that its step comes late and uses all keys */
 };
 
@@ -164,6 +165,12 @@ static bool has_filters(const struct execution *e, unsigned relation)
     return e->inputs[relation].key_filters != NULL;
 }
 
+/* A stream that cannot be sampled counts as selective: it waits only for far smaller relations. */
+static uint64_t assumed_rows(const struct input *input)
+{
+    return input->info.rows + input->unsized_rows / SELECTIVE_SHARE;
+}
+
 static sdb_status estimate(struct execution *e, unsigned relation)
 {
     const struct pipeline p = sdb__vector_pipeline(e, relation);
@@ -174,8 +181,8 @@ static sdb_status estimate(struct execution *e, unsigned relation)
     sdb_status status;
 
     if (input->estimate >= 0) return SDB_OK;
-    /* A subquery that takes filters waits for them. Any other cannot be estimated, and is first. */
-    input->estimate = child ? INFINITY : (double)input->info.rows;
+    /* A subquery that takes filters waits for them. */
+    input->estimate = child ? INFINITY : (double)assumed_rows(input);
     if (input->info.rows < SAMPLED_ROWS_MIN || !has_filters(e, relation)) return SDB_OK;
     if (e->query->is_volatile) return SDB_OK; /* a sample would repeat the calls */
     for (uint64_t morsel = 0; morsel < p.morsel_count; morsel++)
@@ -194,10 +201,10 @@ static sdb_status find_smallest(struct execution *e, uint64_t pending, unsigned 
     for (uint64_t left = pending; left; left &= left - 1) {
         const unsigned r = (unsigned)__builtin_ctzll(left);
 
-        if (e->inputs[r].info.rows < e->inputs[*out].info.rows) *out = r;
+        if (assumed_rows(&e->inputs[r]) < assumed_rows(&e->inputs[*out])) *out = r;
     }
     if (only_relation(pending) >= 0 ||
-        (e->inputs[*out].info.rows < SAMPLED_ROWS_MIN && !e->inputs[*out].relation->child))
+        (assumed_rows(&e->inputs[*out]) < SAMPLED_ROWS_MIN && !e->inputs[*out].relation->child))
         return SDB_OK;
     for (uint64_t left = pending; left; left &= left - 1)
         TRY(estimate(e, (unsigned)__builtin_ctzll(left)));
@@ -222,8 +229,13 @@ static sdb_status should_load_driver(struct execution *e, unsigned relation, boo
     for (unsigned r = 0; r < q->from.count; r++)
         *out |= e->inputs[r].spilled && q->relations[r].role == ROLE_INNER &&
                 input_rows(&e->inputs[r]) / 2 > input_rows(input);
-    for (unsigned i = 0; i < 2 * q->condition_count; i++)
-        filters_others |= filter_target(e, &q->conditions[i / 2], i % 2, relation) >= 0;
+    for (unsigned i = 0; i < 2 * q->condition_count; i++) {
+        const int target = filter_target(e, &q->conditions[i / 2], i % 2, relation);
+
+        filters_others |= target >= 0;
+        /* That relation has to be loaded, and far fewer keys may leave little of it. */
+        *out |= target >= 0 && input_rows(input) < e->inputs[target].info.rows / SELECTIVE_KEYS;
+    }
     if (*out || (!filters_others && (is_drained || e->may_stop_early))) return SDB_OK;
     /* Rows are returned by one thread, so a selective scan gains from being run in advance. */
     TRY(estimate(e, relation));
@@ -401,7 +413,7 @@ static void add_conditions(const struct execution *e, struct join_step *step,
 {
     const struct typed_query *q = e->query;
     const uint64_t after = step->earlier | relation_bit(step->relation);
-    const bool needs_more = best->fan_out > (step->role == ROLE_INNER ? 1.25 : 8);
+    const bool needs_more = step->asof || best->fan_out > (step->role == ROLE_INNER ? 1.25 : 8);
     unsigned count = 0;
 
     for (const struct condition *c = q->conditions; c < q->conditions + q->condition_count; c++) {
@@ -437,6 +449,7 @@ static sdb_status add_step(struct execution *e, unsigned relation, uint64_t plac
 
     if (!items) return SDB_NOMEM;
     *step = (struct join_step){.relation = relation, .role = q->relations[relation].role,
+                               .asof = q->relations[relation].asof.node,
                                .earlier = placed, .equalities.items = items,
                                .residuals.items = items + most,
                                .filters.items = items + 2 * (size_t)most};
@@ -444,12 +457,12 @@ static sdb_status add_step(struct execution *e, unsigned relation, uint64_t plac
     TRY(sdb__vector_build_side(e, relation, keys, count, &b));
     step->build = b;
     if (e->inputs[relation].spilled) {
-        step->expands = step->role <= ROLE_LEFT;
+        step->expands = step->role <= ROLE_LEFT && !step->asof;
         return SDB_OK;
     }
     if (best->has_search) TRY(sdb__vector_build_ranges(e, relation, &step->ranges));
     step->expands = step->role <= ROLE_LEFT && b->index.distinct < b->index.count &&
-                    !q->relations[relation].is_decorrelated;
+                    !q->relations[relation].is_decorrelated && !step->asof;
     return sdb__join_index_list(&b->index, &e->pool.allocator, b->rows);
 }
 

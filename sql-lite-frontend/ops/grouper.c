@@ -197,7 +197,7 @@ static void judge_table(struct grouper *g, struct group_seat *seat, unsigned row
     struct group_table *table = &seat->updater.table;
     const uint64_t bytes = group_table_bytes(table), limit = seat_share(g) / 4;
 
-    if (!table->layout.key_count) return;
+    if (!table->layout.key_count || seat->defers_sets) return;
     /* A group in the table must get all its rows, unless states can be combined. */
     if (!g->can_combine) {
         table->is_frozen |= g->file && bytes > limit;
@@ -243,7 +243,8 @@ static sdb_status add_to_table(struct grouper *g, struct group_seat *seat, unsig
 static sdb_status add_group_batch(struct grouper *g, const struct group_batch *batch)
 {
     const struct group_plan *plan = g->plan;
-    struct group_rows rows = {.selection = batch->selection, .rank = 2 * batch->morsel};
+    struct group_rows rows = {.selection = batch->selection, .rank = 2 * batch->morsel,
+                              .surrogates = batch->surrogates};
     struct group_seat *seat;
 
     if (!g->seats[batch->seat]) TRY(new_seat(g, batch->seat));
@@ -266,6 +267,28 @@ sdb_status sdb__grouper_add(struct grouper *g, const struct group_batch *batch)
     return batch->selection.count ? sdb__grouper_status(g, add_group_batch(g, batch)) : SDB_OK;
 }
 
+/* Whether the table would fit after one more batch, even if no derived set had fewer groups. */
+static bool has_room_for_sets(struct grouper *g, const struct group_table *table)
+{
+    return group_table_bytes(table) + VECTOR_ROWS * table->record_size <
+           seat_share(g) / 2 / g->plan->set_count;
+}
+
+sdb_status sdb__grouper_begin_sets(struct grouper *g, unsigned seat_number, bool *out_derives)
+{
+    struct group_seat *seat = g->seats[seat_number];
+
+    if (!seat) {
+        TRY(sdb__grouper_status(g, new_seat(g, seat_number)));
+        seat = g->seats[seat_number];
+        seat->defers_sets = g->plan->set_parents && has_room_for_sets(g, &seat->updater.table);
+    } else if (seat->defers_sets && !has_room_for_sets(g, &seat->updater.table)) {
+        TRY(sdb__grouper_status(g, sdb__derive_grouping_sets(g, seat)));
+    }
+    *out_derives = seat->defers_sets;
+    return SDB_OK;
+}
+
 /* ---- streams ------------------------------------------------------------------------------ */
 
 struct channel_sink {
@@ -286,7 +309,7 @@ static sdb_status take_stream_batch(void *context, struct stream_batch *batch)
     return sdb__grouper_add(
         sink->grouper, &(struct group_batch){batch->seat, sink->channel,
                                              sink->first_morsel + batch->morsel, batch->selection,
-                                             read_stream_column, batch});
+                                             read_stream_column, batch, NULL});
 }
 
 sdb_status sdb__grouper_drain(struct grouper *g, const struct vector_stream *stream,
@@ -331,6 +354,8 @@ static sdb_status add_empty_totals(struct grouper *g)
 static sdb_status finish_grouper(struct grouper *g, struct vector_stream *out)
 {
     if (g->plan->set_count && !g->seat_count) TRY(add_empty_totals(g));
+    for (unsigned i = 0; i < STREAM_SEATS_MAX; i++)
+        if (g->seats[i] && g->seats[i]->defers_sets) TRY(sdb__derive_grouping_sets(g, g->seats[i]));
     for (unsigned i = 1; i < g->plan->channel_count; i++) {
         struct vector_stream stream;
 

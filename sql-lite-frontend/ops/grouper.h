@@ -55,6 +55,8 @@ struct group_plan {
      */
     const bool *sets;
     unsigned set_count;
+    /* By set: the one that it can be derived from, or itself. NULL: no set can be derived. */
+    const unsigned *set_parents;
     /* Only the connection's thread adds rows and reads groups, so no states are combined. */
     bool is_serial;
 };
@@ -67,6 +69,7 @@ struct group_batch {
     /* Computes a column for `selection`. It is called at most once for a column. */
     sdb_status (*read)(const void *context, unsigned column, struct vector *out);
     const void *context;
+    const struct vector *surrogates; /* as in struct group_rows */
 };
 
 struct grouper;
@@ -78,6 +81,12 @@ SDB_MUST_USE sdb_status sdb__grouper_new(struct run *run, const struct group_pla
 void sdb__grouper_free(struct grouper *g);
 /* One thread at a time may use each seat. */
 SDB_MUST_USE sdb_status sdb__grouper_add(struct grouper *g, const struct group_batch *batch);
+/*
+ * Called before a seat adds a batch to its grouping sets. If *out_derives is set, the caller must
+ * leave out the sets that have a parent.
+ */
+SDB_MUST_USE sdb_status sdb__grouper_begin_sets(struct grouper *g, unsigned seat_number,
+                                                bool *out_derives);
 /* Adds all rows of a stream to a channel. Its morsels are numbered from `first_morsel`. */
 SDB_MUST_USE sdb_status sdb__grouper_drain(struct grouper *g, const struct vector_stream *stream,
                                            unsigned channel, uint64_t first_morsel);

@@ -35,6 +35,7 @@ struct group_seat {
     struct group_columns columns;
     struct row_partitions **partitions; /* by channel; NULL: none of its rows went there */
     bool skips_table;                   /* all rows are partitioned */
+    bool defers_sets;                   /* its table lacks the grouping sets that have a parent */
     uint64_t recent_rows, recent_hits, partitioned_rows;
     uint64_t morsel, position;
     struct group_updater updater;       /* what comes before it starts zeroed */
@@ -83,6 +84,11 @@ struct group_combiner sdb__group_combiner(const struct group_plan *plan);
 
 /* Returns `status`, or SDB_LIMIT if it stands for an allocation beyond the budget. */
 sdb_status sdb__grouper_status(struct grouper *g, sdb_status status);
+
+/* ---- derived_sets.c ----------------------------------------------------------------------- */
+
+/* Adds the sets that a seat has deferred to its table. */
+SDB_MUST_USE sdb_status sdb__derive_grouping_sets(struct grouper *g, struct group_seat *seat);
 
 /* ---- group_reader.c ----------------------------------------------------------------------- */
 

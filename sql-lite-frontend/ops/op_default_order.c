@@ -82,7 +82,11 @@ void sdb__vector_ignore_order(struct op *op)
     const struct select *core = root ? root->core : NULL; /* NULL for a compound */
 
     for (unsigned i = 0; sides && i < 2; i++) sdb__vector_ignore_order(sides[i]);
+    sdb__vector_cte_ignore_order(op);
     if (!root) return;
+    if (core && !sdb__vector_feeds_operator(core) && !core->limit && !root->is_volatile)
+        for (unsigned i = 0; i < root->from.count; i++)
+            if (root->relations[i].rows) sdb__vector_ignore_order(root->relations[i].rows);
     if (!core || (!core->windowed && !core->distinct)) root->is_unordered = true;
     if (core && (!core->order.count || core->before)) root->is_distinct_unordered = true;
 }

@@ -296,6 +296,43 @@ static bool plan_extreme_row(struct aggregate_planner *p, const struct grouping 
     return true;
 }
 
+/* The smallest set that has all keys of `set` and more, or else `set` itself. */
+static unsigned find_parent_set(const struct group_plan *plan, unsigned set)
+{
+    const size_t terms = plan->layout.key_count - 1;
+    const bool *own = &plan->sets[set * terms];
+    size_t fewest = SIZE_MAX;
+    unsigned parent = set;
+
+    for (unsigned other = 0; other < plan->set_count; other++) {
+        const bool *keys = &plan->sets[other * terms];
+        size_t k = 0, extra = 0;
+
+        for (; k < terms && (keys[k] || !own[k]); k++) extra += keys[k] != own[k];
+        if (k < terms || !extra || extra >= fewest) continue;
+        fewest = extra;
+        parent = other;
+    }
+    return parent;
+}
+
+/* Sets are derived only for counts and sums, which ignore row order and share no memory. */
+static bool plan_set_parents(struct planner *planner, struct group_plan *plan)
+{
+    enum { DERIVED_SETS_MAX = 256 }; /* finding the parents takes quadratic time */
+    unsigned *parents;
+
+    if (!plan->set_count || plan->set_count > DERIVED_SETS_MAX) return true;
+    for (unsigned i = 0; i < plan->input_count; i++)
+        if (plan->inputs[i].channel || !is_additive(plan->inputs[i].accumulator.kind)) return true;
+    parents = sdb__plan_alloc(planner, plan->set_count, sizeof *parents);
+    for (unsigned set = 0; parents && set < plan->set_count; set++) {
+        parents[set] = find_parent_set(plan, set);
+        if (parents[set] != set) plan->set_parents = parents;
+    }
+    return parents != NULL;
+}
+
 static bool allocate_aggregation(struct aggregate_planner *p, const struct grouping *by)
 {
     struct planner *planner = p->planner;
@@ -332,5 +369,6 @@ bool sdb__plan_hash_aggregation(struct planner *planner, const struct grouping *
                        &out->plan.results[i]))
             return false;
     if (by->set_count) out->plan.channels[out->plan.channel_count++].width = by->key_count;
+    if (!plan_set_parents(planner, &out->plan)) return false;
     return !followed_call(by) || plan_extreme_row(&p, by, followed_call(by));
 }

@@ -8,7 +8,8 @@
  */
 #include "sql-lite-frontend/plan/plan_asof.h"
 
-#include "sql-lite-frontend/method/instance.h"
+#include "sql-lite-frontend/batch/typed_query.h"
+#include "sql-lite-frontend/plan/expr_effects.h"
 #include "sql-lite-frontend/resolve/extended_query.h"
 
 enum { READS_RIGHT = 1, READS_OTHERS = 2 };
@@ -63,7 +64,8 @@ struct items sdb__asof_columns(struct parse *p, const struct source *source)
 struct asof_condition {
     struct asof_term equations[PARTS_MOST], bound;
     unsigned equation_count;
-    struct expr *right_only;
+    struct expr *right_only, *inequality;
+    struct expr *joining; /* all terms but those in `right_only` */
     struct items left_only, residual;
 };
 
@@ -76,9 +78,13 @@ static void split_asof_condition(struct parse *p, struct expr *x, int right,
     if (is_op(x, OP_AND)) {
         split_asof_condition(p, x->left, right, c);
         split_asof_condition(p, x->right, right, c);
-    } else if (is_term && term.op != OP_EQ) {
+        return;
+    }
+    if (sides_read_by(x, right) & READS_OTHERS) c->joining = conjunction(p, c->joining, x);
+    if (is_term && term.op != OP_EQ) {
         assert(!c->bound.probe); /* the resolver has counted the inequalities */
         c->bound = term;
+        c->inequality = x;
     } else if (is_term && c->equation_count < PARTS_MOST) {
         c->equations[c->equation_count++] = term;
     } else if (sides_read_by(x, right) == READS_OTHERS) {
@@ -192,4 +198,61 @@ struct op *sdb__plan_asof(struct planner *planner, struct select *core, struct c
     if (!filters || !once || !results) return NULL;
     op = sdb__op_filter(planner, op, filters, c.residual.count, once, c.left_only.count);
     return op ? sdb__op_project(planner, op, results, core->result.count) : NULL;
+}
+
+/* ---- in a typed pipeline ------------------------------------------------------------------ */
+
+/* Whether ORDER BY of the key gives the order in which the term compares it. */
+static bool sorts_as_compared(const struct asof_term *term)
+{
+    const enum affinity own = sdb__expr_affinity(term->key);
+    bool is_written;
+
+    return term->collation == sdb__expr_collation(term->key, &is_written) &&
+           (term->affinity <= AFFINITY_BLOB || own >= AFFINITY_NUMERIC || own == term->affinity);
+}
+
+bool sdb__asof_can_unnest(struct planner *planner, const struct source *source)
+{
+    const struct select *select = source->select;
+    struct asof_condition c = {0};
+    struct source right;
+
+    if (!select || !select->is_asof || source->on) return false;
+    right = *select->from.first;
+    if (right.lateral || right.is_call || (right.with && right.with->recursive) ||
+        (right.table && right.table->spec && !sdb__vector_source_of(planner, &right)))
+        return false;
+    split_asof_condition(planner->p, select->where, right.number, &c);
+    if (planner->p->status != SDB_OK || !c.inequality) return false;
+    return sorts_as_compared(&c.bound) &&
+           sdb__expr_is_null(c.bound.key, (struct absent){NULL, right.number}) &&
+           !sdb__expr_has_select(c.joining) && sdb__expr_is_steady(c.joining, false) &&
+           !sdb__expr_may_reject(c.joining) && sdb__vector_can_evaluate(c.joining) &&
+           sdb__expr_walk(c.joining, is_no_method_call, NULL) && !choose_asof_index(&c, &right);
+}
+
+struct expr *sdb__asof_unnest(struct parse *p, struct select *core, struct source *source)
+{
+    struct select *select = source->select;
+    struct source right = *select->from.first;
+    struct asof_condition c = {0};
+
+    split_asof_condition(p, select->where, right.number, &c);
+    select->where =
+        conjunction(p, c.right_only, expr_unary(p, OP_NOT_NULL, sdb__expr_copy(p, c.bound.key)));
+    select->result = sdb__asof_columns(p, &right);
+    select->limit = NULL;
+    select->is_asof = false;
+    if (p->status != SDB_OK) return NULL;
+    sdb__select_renumber(&(struct select){.where = c.joining}, &right, source->number);
+    /* The key is NULL exactly if there is no match. */
+    if (!(source->join & JOIN_LEFT))
+        core->where = conjunction(p, expr_unary(p, OP_NOT_NULL, sdb__expr_copy(p, c.bound.key)),
+                                  core->where);
+    source->columns = right.columns;
+    source->on = c.joining;
+    source->join = JOIN_LEFT;
+    source->lateral = false;
+    return c.inequality;
 }

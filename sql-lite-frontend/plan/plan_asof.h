@@ -19,6 +19,14 @@ struct items sdb__asof_columns(struct parse *p, const struct source *source);
 /* Plans all but the LIMIT. NULL: planning has failed, or an index serves the query as it is. */
 struct op *sdb__plan_asof(struct planner *planner, struct select *core, struct cells *cells);
 
+/* Whether a source is the right side of an ASOF join that a typed pipeline should run. */
+bool sdb__asof_can_unnest(struct planner *planner, const struct source *source);
+/*
+ * Turns such a source of `core` into the LEFT JOIN of an uncorrelated subquery, whose rows come
+ * nearest first. The caller must keep only the first match of each row. Returns the inequality.
+ */
+struct expr *sdb__asof_unnest(struct parse *p, struct select *core, struct source *source);
+
 /* A compiled term. Only the last key is not an equation, and only it may lack a probe. */
 struct asof_key {
     struct code *key, *probe;

@@ -20,7 +20,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/function.h"
-#include "sql-lite-frontend/plan/plan_from.h"
+#include "sql-lite-frontend/plan/join_rewrites.h"
 
 enum { NODES_MOST = 64 }; /* of what is copied for each use: views of views multiply it */
 
@@ -297,7 +297,8 @@ bool sdb__plan_views(struct planner *planner, struct select *core)
     if (core->having && !core->rolled) sdb__push_having(p, core);
     if (p->status == SDB_OK) sdb__plan_flatten(planner, core);
     if (p->status == SDB_OK) sdb__plan_outer(core); /* those that have come with views, too */
-    for (const struct source *s = core->from.first; s && p->status == SDB_OK; s = s->next) {
+    for (struct source *s = core->from.first; s && p->status == SDB_OK; s = s->next) {
+        if (s->with && !has_join(core, JOIN_RIGHT)) sdb__push_into_cte(planner, core, s);
         if (!s->select || s->with || has_join(core, JOIN_RIGHT)) continue;
         sdb__push_predicates(p, core, s);
         prune(p, s);

@@ -33,6 +33,10 @@ static const char *const queries[] = {
     "FROM @",
     "SELECT id, sum(#) OVER (ORDER BY id ROWS 2 PRECEDING EXCLUDE CURRENT ROW) FROM @",
     "SELECT id, b.n FROM @ JOIN (SELECT id AS i, name AS n FROM @) b ON i = id + 1 WHERE # > 5",
+    "SELECT #, i FROM @ FULL JOIN (SELECT id AS i FROM @ WHERE k = 1) ON i = id + 9",
+    "SELECT #, i FROM @ ASOF JOIN (SELECT id AS i FROM @ WHERE k = 1) ON i > id",
+    "WITH w AS (SELECT k, sum(#) FROM @ GROUP BY k) SELECT a.* FROM w a, w b "
+    "WHERE a.k < 2 AND b.k > 1",
     "SELECT id, label FROM @ LEFT JOIN labels ON code = k % 2 + 1 AND (# + code) % 3",
     "SELECT id, label FROM (SELECT # AS id, k FROM @) FULL JOIN labels ON code = k",
     "SELECT id, value FROM @, generate_series(1, # % 2)",

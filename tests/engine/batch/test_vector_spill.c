@@ -56,6 +56,10 @@ START_TEST(joins_over_the_budget_agree_with_row_tables)
         SUMS "log l JOIN other o ON l.id = o.id LEFT JOIN other p ON p.hot = o.id AND "
              "p.path > o.path LEFT JOIN few ON n = p.hot",
         SUMS "(SELECT * FROM log WHERE who > 3 LIMIT 900000) l JOIN other o USING (id)",
+        SUMS "log l FULL JOIN other o ON l.id = o.id AND l.who < o.hot",
+        SUMS "log l ASOF JOIN other o ON iif(l.id % 2, 7, l.id) = o.hot AND l.id > o.id",
+        "SELECT l.id, o.* FROM log l ASOF LEFT JOIN other o ON l.at < o.at AND "
+        "(l.id + o.hot) % 5 > 0 ORDER BY 1",
         ALONE "EXISTS (SELECT 1 FROM other o WHERE o.hot = l.id AND o.path < l.path)",
         ALONE "NOT EXISTS (SELECT 1 FROM other o WHERE o.hot = l.id AND o.path < l.path)",
         ALONE "upper(path) || (who % 3) IN (SELECT path FROM other)",

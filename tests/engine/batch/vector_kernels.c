@@ -292,7 +292,7 @@ static void count_keys(struct group_table *table, uint64_t *random, bool is_hash
         for (; count < VECTOR_ROWS && key < end; key += (int64_t)random_below(random, 3))
             keys[count++] = key;
         MUST(sdb__group_table_find(
-            table, &(struct group_rows){&v, 1, {sdb__vector_all, count}, 0, NULL}, numbers));
+            table, &(struct group_rows){&v, 1, {sdb__vector_all, count}, 0, NULL, NULL}, numbers));
         for (unsigned i = 0; i < count; i++) {
             ++*(int64_t *)(void *)group_state(&table->layout, group_at(table, numbers[i]));
             counts[keys[i]]++;
