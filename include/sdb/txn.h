@@ -14,12 +14,13 @@
  *
  * A new keyspace has a *provisional* handle, which works only in calls that take its transaction.
  * Other calls with it return SDB_NOTFOUND, also after the commit: open the keyspace by name then.
- * The memory of every handle is kept until sdb_close.
+ * If the transaction is aborted or its commit fails, the handle is freed and must not be used.
  *
  * Create, drop and rename need a SDB_TXN_WRITE transaction. If they fail, it is unchanged.
  *   SDB_INVALID  The database is replicated, or the keyspace belongs to SQL, a data model, a
  *                service or multi-leader sync. The commit may report this instead. Preparing the
- *                transaction (sdb/prepared.h) is refused in the same way.
+ *                transaction (sdb/prepared.h) is refused in the same way, even if the change
+ *                was rolled back to a savepoint.
  *   SDB_LIMIT    It has made SDB_TXN_KEYSPACE_CHANGES_MAX changes, including those that were rolled
  *                back. A rename counts as 2.
  */

@@ -12,6 +12,7 @@ struct model_entry {
     _Atomic uint64_t id_epoch; /* in which the id counter was raised above the stored ids */
     _Atomic bool due; /* the background thread should run a step */
     _Atomic bool expects_runs;
+    _Atomic int step_status; /* of its last background step */
 };
 
 static inline struct model_entry *entry_of_attachment(struct attachment *attachment)

@@ -100,8 +100,12 @@ static sdb_status call_own_step(struct model *model, sdb_txn *txn, void *out_bac
 static sdb_status run_step(struct model *model, enum model_backlog *out_backlog)
 {
     *out_backlog = MODEL_IDLE;
-    return sdb__background_result(model->db, SDB_BACKGROUND_MODEL,
-                                  try_as_step(model, call_own_step, out_backlog));
+    const sdb_status status = try_as_step(model, call_own_step, out_backlog);
+
+    /* All models are one job, so the steps of a healthy one must not renew another's report. */
+    if (atomic_exchange(&entry_of_model(model)->step_status, status) == status && !model->db->dead)
+        return status;
+    return sdb__background_result(model->db, SDB_BACKGROUND_MODEL, status);
 }
 
 static sdb_status run_requested_step(struct model *model, enum model_backlog *out_backlog)

@@ -79,8 +79,8 @@ static sdb_status open_memory(const sdb_encryption_key *key, uint64_t cache_byte
 static sdb_status refuse_uri_key(const char *path)
 {
     if (!uri_has_key(path) || access(path, F_OK) == 0) return SDB_OK;
-    return FAIL(SDB_INVALID, "a URI in a statement cannot have a key; attached files and copies "
-                             "use the key of the main database");
+    return FAIL(SDB_INVALID, "a URI in a statement cannot have a key; use ATTACH ... KEY. "
+                             "VACUUM INTO keeps the key of its source");
 }
 
 /* `clause` may be NULL. */

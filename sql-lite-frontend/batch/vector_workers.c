@@ -10,6 +10,7 @@
 
 #include "engine/base/clock.h"
 #include "sql-lite-frontend/batch/spilled_rows.h"
+#include "sql-lite-frontend/exec/spill_policy.h"
 #include "sql-lite-frontend/schema/connection.h"
 
 /* What a pipeline may allocate beyond the budget for its buffers of fixed size. */
@@ -48,7 +49,8 @@ sdb_status sdb__vector_memory_failure(const struct run *run, struct memory_pool 
     (void)pthread_mutex_unlock(&pool->lock);
     if (!was_exceeded) return SDB_NOMEM;
     return FAIL(SDB_LIMIT, "the statement needs more than %llu bytes of memory; raise "
-                "memory_bytes (PRAGMA soft_heap_limit)", (unsigned long long)run->memory_most);
+                "memory_bytes (PRAGMA soft_heap_limit)%s", (unsigned long long)run->memory_most,
+                spill_refusal_note(run->sql));
 }
 
 sdb_status sdb__vector_check(struct worker *w)

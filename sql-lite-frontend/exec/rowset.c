@@ -6,6 +6,7 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/exec/op.h"
+#include "sql-lite-frontend/exec/spill_policy.h"
 
 sdb_status sdb__run_hold(struct run *run, uint64_t *counted, uint64_t bytes)
 {
@@ -17,8 +18,8 @@ sdb_status sdb__run_hold(struct run *run, uint64_t *counted, uint64_t bytes)
 sdb_status sdb__run_fail_memory(const struct run *run)
 {
     return FAIL(SDB_LIMIT, "the statement needs more than %llu bytes of memory; sort, group or "
-                "join fewer rows, or raise memory_bytes (PRAGMA soft_heap_limit)",
-                (unsigned long long)run->memory_most);
+                "join fewer rows, or raise memory_bytes (PRAGMA soft_heap_limit)%s",
+                (unsigned long long)run->memory_most, spill_refusal_note(run->sql));
 }
 
 void sdb__rowset_init(struct rowset *set, struct run *run, unsigned width)

@@ -9,20 +9,31 @@
  */
 #include "sql-lite-frontend/exec/spool.h"
 
+#include <sdb/encryption.h>
 #include <string.h>
 
 #include "engine/base/bytes.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/extras/sorter.h"
+#include "sql-lite-frontend/exec/spill_policy.h"
 #include "sql-lite-frontend/schema/connection.h"
 
 enum { MEMORY_LEAST = 65536 }; /* bytes that a sorter gathers */
 enum { BATCH_MOST = 1 << 20 }; /* bytes of a batch, unless a row is larger */
 
+bool sdb__spill_would_expose(const sdb_sql *sql)
+{
+    for (int i = DATABASE_ATTACHED; i < DATABASES_MOST; i++)
+        if (sql->databases[i].db && sdb_is_encrypted(sql->databases[i].db))
+            return !sdb_is_encrypted(sql->databases[DATABASE_MAIN].db);
+    return false;
+}
+
 bool sdb__run_has_file(const struct run *run)
 {
-    return sdb__sorter_has_file(run->sql->databases[DATABASE_MAIN].db);
+    return sdb__sorter_has_file(run->sql->databases[DATABASE_MAIN].db) &&
+           !sdb__spill_would_expose(run->sql);
 }
 
 static sdb_status ensure_sorter(struct spool *s, struct run *run)

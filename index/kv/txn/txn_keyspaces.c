@@ -42,21 +42,27 @@ static void free_provisionals(void *state, const sdb_allocator *allocator)
     }
 }
 
+/* Programs tend to use a handle after its commit, which must give an error and not a crash. */
+static void keep_provisionals(struct provisional_list *from, struct provisional_list *kept)
+{
+    for (struct provisional *p = atomic_exchange(&from->first, NULL), *next; p; p = next) {
+        next = p->next;
+        p->next = atomic_exchange(&kept->first, p);
+    }
+}
+
 static const struct handle_state_type provisional_list_type = {
     .size = sizeof(struct provisional_list), .done = free_provisionals};
 
-static sdb_status new_provisional(sdb_db *db, const char *name, sdb_keyspace **out_keyspace)
+static sdb_status new_provisional(sdb_db *db, struct provisional_list *list, const char *name,
+                                  sdb_keyspace **out_keyspace)
 {
     const size_t name_size = strlen(name) + 1;
-    struct provisional_list *list;
     struct provisional *p;
     sdb_keyspace *keyspace;
-    void *state;
 
-    TRY(sdb__handle_state(db, &provisional_list_type, &state));
     p = sdb__mem_zalloc(db->allocator, 1, sizeof *p + sizeof *keyspace + name_size);
     if (!p) return SDB_NOMEM;
-    list = state;
     p->next = atomic_exchange(&list->first, p);
     keyspace = (sdb_keyspace *)(p + 1);
     keyspace->db = db;
@@ -79,6 +85,7 @@ struct keyspace_changes {
     struct txn_hook hook; /* stays first */
     const sdb_txn *txn;
     const sdb_allocator *allocator;
+    struct provisional_list handles, *kept_handles; /* its own, and the database's */
     struct keyspace_change *items;
     size_t count, capacity;
     uint32_t total; /* including those that were rolled back, whose ids are not reused */
@@ -96,6 +103,8 @@ static sdb_status notify_changes(struct txn_hook *hook, enum txn_hook_event even
                changes->items[changes->count - 1].savepoint >= w->marks[w->mark_count - 1].serial)
             changes->count--;
     } else if (event == TXN_COMMITTED || event == TXN_ABORTED) {
+        if (event == TXN_COMMITTED) keep_provisionals(&changes->handles, changes->kept_handles);
+        free_provisionals(&changes->handles, changes->allocator);
         sdb__mem_free(changes->allocator, changes->items);
         sdb__mem_free(changes->allocator, changes);
     }
@@ -120,10 +129,14 @@ static sdb_status reserve_change(sdb_txn *txn, struct keyspace_changes **out_cha
         return catalog_refuse("the database is replicated");
     if (db_is_deferred(db)) TRY(sdb__recover_store(db));
     if (!changes) {
+        void *kept;
+
+        TRY(sdb__handle_state(db, &provisional_list_type, &kept));
         changes = sdb__mem_alloc(db->allocator, sizeof *changes);
         if (!changes) return SDB_NOMEM;
         *changes = (struct keyspace_changes){.hook = {&provisional_list_type, notify_changes, NULL},
-                                             .txn = txn, .allocator = db->allocator};
+                                             .txn = txn, .allocator = db->allocator,
+                                             .kept_handles = kept};
         sdb__txn_hook_add(txn, &changes->hook);
     }
     if (changes->total == SDB_TXN_KEYSPACE_CHANGES_MAX)
@@ -219,7 +232,7 @@ static sdb_status create_in_txn(sdb_txn *txn, const char *name, uint32_t packing
     status = sdb_txn_keyspace_open(txn, name, &keyspace);
     if (status == SDB_OK) return FAIL(SDB_EXISTS, "keyspace \"%s\" already exists", name);
     if (status != SDB_NOTFOUND) return status;
-    TRY(new_provisional(txn->db, name, &keyspace));
+    TRY(new_provisional(txn->db, &changes->handles, name, &keyspace));
     keyspace->tree.id = CATALOG_REQUESTS + 1 + changes->total;
     keyspace->packing = packing; /* with the engine, unlike that of a real handle */
     keyspace->ttl_ms = ttl_ms;

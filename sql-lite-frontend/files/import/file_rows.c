@@ -13,6 +13,7 @@
 #include "engine/formats/tabular/file_list.h"
 #include "engine/formats/tabular/memory_copy.h"
 #include "index/kv/core/above.h"
+#include "sql-lite-frontend/exec/spill_policy.h"
 #include "sql-lite-frontend/files/import/file_source.h"
 #include "sql-lite-frontend/method/instance.h"
 
@@ -95,7 +96,7 @@ static bool is_builtin_reader(const struct method *method)
 
 bool sdb__file_is_for_encrypted(const sdb_sql *sql)
 {
-    return sdb_is_encrypted(sql->databases[DATABASE_MAIN].db);
+    return sdb_is_encrypted(sql->databases[DATABASE_MAIN].db) || sdb__spill_would_expose(sql);
 }
 
 static sdb_status take_options(struct file_table *table, sdb_import_options *options)

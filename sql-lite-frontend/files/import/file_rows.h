@@ -41,7 +41,7 @@ struct file_cursor {
 SDB_MUST_USE sdb_status sdb__file_cursor_next(struct file_cursor *cursor, struct method_batch *out);
 sdb_status sdb__file_rows_plan(struct instance *instance, struct method_path *path);
 
-/* Whether the connection that reads or writes a file has an encrypted main database. */
+/* Whether the connection that reads or writes a file has an encrypted database open. */
 bool sdb__file_is_for_encrypted(const sdb_sql *sql);
 /* Gives the options the callback of sdb_import_on_notice, and the connection's interrupt. */
 void sdb__file_route_notices(sdb_sql *sql, sdb_import_options *options);

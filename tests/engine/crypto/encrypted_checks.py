@@ -53,6 +53,11 @@ def attach_with_key():
         assert b"confidential" in sdb("a.sdb", attach + key, "SELECT a FROM b.t")
         for wrong in "''", key.replace("5", "6"):
             assert "key" in errors_of("a.sdb", attach + wrong, status=1)
+        limit = "PRAGMA soft_heap_limit = 4000000"
+        rows = "SELECT a || hex(zeroblob(500)) || value FROM t, generate_series(1, 9000) "
+        for query in rows + "ORDER BY 1", rows + "GROUP BY 1", rows + "UNION SELECT 1":
+            assert "cannot spill" in errors_of("a.sdb", attach + key, limit, query, status=1)
+            assert b"confidential" not in pathlib.Path("a.sdb").read_bytes()
 
 
 def recovery():

@@ -256,6 +256,26 @@ START_TEST(a_fault_leaves_all_changes_or_none)
 }
 END_TEST
 
+START_TEST(aborted_creates_keep_no_memory)
+{
+    struct kv_ledger ledger = {.left = -1};
+    const sdb_allocator allocator = kv_ledger_allocator(&ledger);
+    long allocations = 0;
+    sdb_db *db;
+
+    OK(sdb_open(":memory:", &(sdb_options){sizeof(sdb_options), .allocator = &allocator}, &db));
+    for (int i = 0; i < 10; i++) {
+        sdb_txn *txn = kv_begin(db, SDB_TXN_WRITE);
+
+        (void)create_in(txn, "a");
+        sdb_txn_abort(txn);
+        if (i == 0) allocations = ledger.out;
+    }
+    ck_assert_int_eq(ledger.out, allocations);
+    OK(sdb_close(db));
+}
+END_TEST
+
 START_TEST(a_change_stream_shows_drops_then_creates_then_data)
 {
     sdb_committed commit;
@@ -309,6 +329,7 @@ void add_keyspace_cases(TCase *cases)
     tcase_add_loop_test(cases, concurrent_changes_conflict, 0, 2);
     tcase_add_loop_test(cases, what_is_unsupported_is_refused_by_name, 0, 2);
     tcase_add_loop_test(cases, a_fault_leaves_all_changes_or_none, 0, 2);
+    tcase_add_test(cases, aborted_creates_keep_no_memory);
     tcase_add_loop_test(cases, a_change_stream_shows_drops_then_creates_then_data, 0, 2);
     tcase_add_loop_test(cases, a_locking_read_conflicts_only_on_its_key, 0, MODES);
 }
