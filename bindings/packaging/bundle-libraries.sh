@@ -6,7 +6,7 @@
 # LIBRARIES under private names, and patches the files in place to use those. Unlike auditwheel, it
 # also serves an npm package, includes libraries that sdb loads with dlopen(), and adds licences.
 #
-#   -l   also bundle this library, if a binary names it and it is installed
+#   -l   also bundle this library, if a binary names it
 #   -e   also include the licence of this file, which a binary embeds
 #
 # A private name is "sdb-" and the soname, which engine/base/dynamic_library.c tries first. Other
@@ -84,6 +84,22 @@ bundle()
     patchelf --set-soname "sdb-$1" "$libraries/sdb-$1"
 }
 
+# architecture FILE: prints the class, byte order and machine of an ELF file.
+architecture()
+{
+    od -An -tx1 -j4 -N2 "$1" && od -An -tx1 -j18 -N2 "$1"
+}
+
+# find_library SONAME BINARY: prints the path of the library that the binary can load, if any.
+find_library()
+{
+    ldconfig -p | awk -v name="$1" '$1 == name { print $NF }' | while read -r candidate; do
+        [ "$(architecture "$candidate")" = "$(architecture "$2")" ] || continue
+        echo "$candidate"
+        break
+    done
+}
+
 for tool in patchelf dpkg-query ldconfig; do
     command -v $tool >/dev/null && continue
     echo "warning: $tool is missing, so this package will need the libraries of this machine" >&2
@@ -91,9 +107,20 @@ for tool in patchelf dpkg-query ldconfig; do
 done
 mkdir -p "$libraries" "$licenses"
 printf 'file\tlicence\tsource package\n' >"$licenses/INDEX"
-grep -aohE "($loaded)\\.so\\.[0-9]+" "$@" | sort -u | while read -r name; do
-    found=$(ldconfig -p | awk -v name="$name" '$1 == name && $2 ~ /64/ && !n++ { print $NF }')
-    [ -z "$found" ] || bundle "$name" "$found"
+names=$(grep -aohE "($loaded)\\.so\\.[0-9]+" "$@" | sort -u)
+bundled=
+for name in $names; do
+    found=$(find_library "$name" "$1")
+    [ -n "$found" ] || continue
+    bundle "$name" "$found"
+    bundled="$bundled ${name%.so.*} "
+done
+# A binary may name several versions of a library, and needs one of them.
+for name in $names; do
+    case $bundled in
+    *" ${name%.so.*} "*) ;;
+    *) fail "cannot bundle $name: ldconfig lists none for this architecture; install its package" ;;
+    esac
 done
 for binary; do relink "$binary"; done
 for file in $embedded; do copy_license "$file"; done
