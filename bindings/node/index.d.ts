@@ -25,8 +25,10 @@ declare class Connection {
   /** Runs `body` in a transaction now, and again after a conflict, for up to `timeout` (10 s). */
   runTransaction<T>(body: () => T, options?: { timeout?: number }): T;
   /** Runs `body` in a transaction, or a savepoint, that only its own calls can use. */
-  transactionAsync<T>(body: () => T, options?: { mode?: 'immediate' | 'deferred' }):
-    Promise<Awaited<T>>;
+  transactionAsync<T>(body: (transaction: Database.AsyncTransaction) => T,
+    options?: { mode?: 'immediate' | 'deferred' }): Promise<Awaited<T>>;
+  /** Calls `body` now, as a task that is independent of the caller's transactionAsync(). */
+  outsideTransaction<T>(body: () => T): T;
 
   function(name: string, fn: (...args: any[]) => unknown): this;
   function(name: string, options: Database.RegistrationOptions, fn: (...args: any[]) => unknown):
@@ -116,6 +118,11 @@ declare namespace Database {
     timeout?: number;
     /** Called with each SQL statement, with its parameters filled in, before it runs. */
     verbose?: ((sql: string) => void) | null;
+  }
+
+  interface AsyncTransaction {
+    /** Returns a function that calls `listener` in this transaction, from any task. */
+    bind<F extends (...args: any[]) => unknown>(listener: F): F;
   }
 
   interface PragmaOptions {

@@ -18,12 +18,15 @@ const SCHEMA = `
 
 class BadRequest extends Error {}
 
+/** @param {unknown} value */
+const fitsFloat32 = value => typeof value === 'number' && Number.isFinite(Math.fround(value));
+
 /** @param {unknown} numbers */
 function vectorOf(numbers) {
-  if (Array.isArray(numbers) && numbers.length === DIMENSIONS && numbers.every(Number.isFinite)) {
+  if (Array.isArray(numbers) && numbers.length === DIMENSIONS && numbers.every(fitsFloat32)) {
     return Float32Array.from(numbers);
   }
-  throw new BadRequest(`an embedding is an array of ${DIMENSIONS} numbers`);
+  throw new BadRequest(`an embedding is an array of ${DIMENSIONS} numbers in the range of float32`);
 }
 
 /** All requests share the connection. @param {Database.Database} db */

@@ -2,6 +2,7 @@
 // Runs an async function in a transaction. ownership.js keeps other tasks out of it.
 'use strict';
 
+const { AsyncResource } = require('node:async_hooks');
 const check = require('./check');
 const { Op } = require('./native');
 
@@ -71,11 +72,14 @@ class AsyncTransaction {
 
   /** @param {Function} body @param {string} mode */
   async run(body, mode) {
-    const connection = this.#connection;
+    const connection = this.#connection, context = new AsyncResource('sdb');
+    /** @param {unknown} listener */
+    const bind = listener =>
+      context.bind(/** @type {() => unknown} */ (check.callable(listener, 'the listener')));
     let result;
     await connection.submit(this.#begin(mode));
     try {
-      result = await body();
+      result = await body({ bind });
     } catch (error) {
       await this.#finish(false).catch(failure => {
         // Otherwise the transaction was already gone, and `error` tells why.
@@ -110,4 +114,14 @@ async function transactionAsync(connection, body, options) {
     connection.timeout);
 }
 
-module.exports = { transactionAsync };
+/** @param {Connection} connection @param {unknown} body */
+function outsideTransaction(connection, body) {
+  const fn = check.callable(body, 'the argument');
+  connection.checkOpen();
+  if (connection.transactionFunctions) {
+    throw new TypeError('a synchronous transaction function cannot leave its transaction');
+  }
+  return connection.ownership.runInRoot(() => fn());
+}
+
+module.exports = { outsideTransaction, transactionAsync };

@@ -78,8 +78,10 @@ class Connection {
   transactionFunctions = 0;
   /** Whether a function of runTransaction() is running, whose calls must not commit singly. */
   needsTransaction = false;
-  /** @type {Set<{expire(): void}>} The open iterators of statements. */
+  /** @type {Set<{expire(): void}>} The open iterators of statements that exclude writes. */
   iterators = new Set();
+  /** @type {Set<{expire(): void}>} The others: asynchronous, and begun outside a transaction. */
+  snapshotIterators = new Set();
 
   constructor() {
     unreachable.register(this, this.#id, this);
@@ -93,7 +95,16 @@ class Connection {
     if (this.#isInCallback) throw new TypeError(BUSY);
   }
 
+  get iteratorCount() {
+    return this.iterators.size + this.snapshotIterators.size;
+  }
+
   checkNotIterating() {
+    if (this.iteratorCount) throw new TypeError(BUSY);
+  }
+
+  checkMayClose() {
+    this.checkNotBusy();
     if (this.iterators.size) throw new TypeError(BUSY);
   }
 
@@ -115,13 +126,9 @@ class Connection {
     return this.inTransaction && this.ownership.callerHolds;
   }
 
-  #checkNotFailed() {
-    if (this.ownership.callerHasFailed(this.inTransaction)) throw new TypeError(TRANSACTION_ENDED);
-  }
-
   #checkOwner() {
     this.checkOpen();
-    this.#checkNotFailed();
+    this.ownership.checkNotFailed(this.inTransaction);
     if (!this.ownership.callerHolds) throw new TypeError(NOT_OWNER);
   }
 
@@ -323,7 +330,7 @@ class Connection {
 
   /** @param {Job} job @param {{error: unknown} | null} failure */
   #step(job, failure) {
-    if (!job.hasStarted) this.#checkNotFailed();
+    if (!job.hasStarted) this.ownership.checkNotFailed(this.inTransaction);
     job.hasStarted = true;
     return failure ? job.task.throw((job.cancelled ?? failure).error) : job.task.next();
   }

@@ -4,7 +4,7 @@
 
 const fs = require('node:fs');
 const path = require('node:path');
-const { transactionAsync } = require('./async-transaction');
+const { outsideTransaction, transactionAsync } = require('./async-transaction');
 const { backup } = require('./backup');
 const { Bucket } = require('./bucket');
 const { ChangeStream } = require('./changes');
@@ -108,8 +108,7 @@ class Database {
   }
 
   close() {
-    this[CONNECTION].checkNotBusy();
-    this[CONNECTION].checkNotIterating();
+    this[CONNECTION].checkMayClose();
     this[CONNECTION].close();
     return this;
   }
@@ -160,6 +159,11 @@ class Database {
   /** @param {unknown} body @param {unknown} [options] */
   transactionAsync(body, options) {
     return transactionAsync(this[CONNECTION], body, options);
+  }
+
+  /** @param {unknown} body */
+  outsideTransaction(body) {
+    return outsideTransaction(this[CONNECTION], body);
   }
 
   /** @param {unknown} name @param {unknown} options @param {unknown} [fn] */

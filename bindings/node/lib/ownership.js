@@ -11,29 +11,40 @@
 
 const { AsyncLocalStorage, AsyncResource } = require('node:async_hooks');
 const { SqliteError } = require('./errors');
+const { callerWasRefused, leaveRefusedCall } = require('./synchronous-call');
+
+const ROLLED_BACK = "this task's transaction has already ended; " +
+  'start work that does not depend on it with outsideTransaction()';
 
 /**
  * @typedef {object} Scope
  * @property {Scope | null} parent
  * @property {'starting' | 'open' | 'committed' | 'failed'} state
  * @property {Set<() => void>} waiters
+ * @property {number} childBeganAt When the latest scope directly inside it began.
  */
 
 /** @type {AsyncLocalStorage<Map<Ownership, Scope>>} */
 const scopes = new AsyncLocalStorage();
 
+/** @param {Scope | null} parent @param {Scope['state']} state @returns {Scope} */
+const newScope = (parent, state) => ({ parent, state, waiters: new Set(), childBeganAt: 0 });
+/** The scope of work that a refused synchronous transaction function has started. */
+const REFUSED = newScope(null, 'failed');
+
 /** @param {Scope} scope */
 const hasEnded = ({ state }) => state === 'committed' || state === 'failed';
 
 class Ownership {
-  /** @type {Scope} */
-  #root = { parent: null, state: 'open', waiters: new Set() };
+  #root = newScope(null, 'open');
   #holder = this.#root;
   /** False until the first scope, so that other programs pay for no lookup. */
   isUsed = false;
 
   #callerScope() {
-    let scope = (this.isUsed && scopes.getStore()?.get(this)) || this.#root;
+    if (!this.isUsed) return this.#root;
+    if (callerWasRefused(this)) return REFUSED;
+    let scope = scopes.getStore()?.get(this) ?? this.#root;
     while (scope.parent && scope.state === 'committed') scope = scope.parent;
     return scope;
   }
@@ -42,14 +53,23 @@ class Ownership {
     return this.#callerScope() === this.#holder;
   }
 
-  /** Whether the caller's transaction was rolled back. @param {boolean} inTransaction */
-  callerHasFailed(inTransaction) {
+  /** Throws if the caller's transaction was rolled back. @param {boolean} inTransaction */
+  checkNotFailed(inTransaction) {
     const { state, parent } = this.#callerScope();
-    return state === 'failed' || (parent !== null && state === 'open' && !inTransaction);
+    if (state === 'failed' || (parent !== null && state === 'open' && !inTransaction)) {
+      throw new TypeError(ROLLED_BACK);
+    }
+  }
+
+  /** Runs `body` in the root scope. @template T @param {() => T} body */
+  runInRoot(body) {
+    const run = () => leaveRefusedCall(this, body), current = scopes.getStore();
+    return current ? scopes.run(new Map(current).set(this, this.#root), run) : run();
   }
 
   /**
-   * Calls `start` as soon as the caller holds the connection, which may be at once.
+   * Calls `start` as soon as the caller holds the connection, which may be at once. The timeout
+   * applies to each transaction ahead of the caller.
    * @template T
    * @param {() => Promise<T>} start @param {number} timeout @param {AbortSignal} [signal]
    * @returns {Promise<T>}
@@ -57,9 +77,7 @@ class Ownership {
   whenHeld(start, timeout, signal) {
     const scope = this.#callerScope();
     if (scope === this.#holder) return start();
-    if (scope.state === 'failed') {
-      return Promise.reject(new TypeError("this task's transaction has already ended"));
-    }
+    if (scope.state === 'failed') return Promise.reject(new TypeError(ROLLED_BACK));
     return new Promise((resolve, reject) => {
       const leave = () => {
         scope.waiters.delete(resume);
@@ -75,7 +93,12 @@ class Ownership {
         reject(signal?.aborted ? signal.reason : new SqliteError(
           `another task's transaction has held the connection for ${timeout} ms`, 'SQLITE_BUSY'));
       };
-      const timer = timeout === Infinity ? undefined : setTimeout(giveUp, timeout);
+      const checkHolder = () => {
+        const remaining = scope.childBeganAt + timeout - performance.now();
+        if (remaining > 0) timer = setTimeout(checkHolder, remaining);
+        else giveUp();
+      };
+      let timer = timeout === Infinity ? undefined : setTimeout(checkHolder, timeout);
       signal?.addEventListener('abort', giveUp);
       scope.waiters.add(resume);
     });
@@ -87,8 +110,8 @@ class Ownership {
    */
   async hold(body) {
     if (!this.callerHolds) throw new Error('only the holder of a connection can begin a scope');
-    /** @type {Scope} */
-    const scope = { parent: this.#holder, state: 'starting', waiters: new Set() };
+    const scope = newScope(this.#holder, 'starting');
+    this.#holder.childBeganAt = performance.now();
     this.#holder = scope;
     this.isUsed = true;
     try {

@@ -54,7 +54,8 @@ function reset(connection, plan) {
 }
 
 /** Removes a trailing AbortSignal from the arguments. @param {unknown[]} args */
-const takeSignal = args => args.at(-1) instanceof AbortSignal ? args.pop() : undefined;
+const takeSignal = args =>
+  args.at(-1) instanceof AbortSignal ? /** @type {AbortSignal} */ (args.pop()) : undefined;
 
 /** Reads one row for each call, so that the query does no more work than its caller asks for. */
 class RowIterator {
@@ -127,7 +128,13 @@ class RowIterator {
   }
 }
 
-/** The state of an asynchronous iteration. It has a plan to itself, so others can run meanwhile. */
+/** @type {FinalizationRegistry<WeakRef<RowBatches>>} */
+const abandoned = new FinalizationRegistry(batches => batches.deref()?.expire());
+
+/**
+ * The state of an asynchronous iteration. It has a plan to itself, so others can run meanwhile.
+ * Outside a transaction, the query also has its own snapshot, so others can write.
+ */
 class RowBatches {
   #plans;
   #mode;
@@ -135,9 +142,14 @@ class RowBatches {
   /** @type {Plan | null} While the statement has more rows. */
   #plan = null;
   #isExpired = false;
+  #signal;
+  #onAbort = () => this.expire();
 
-  /** @param {Plans} plans @param {Mode} mode @param {boolean} bigints */
-  constructor(plans, mode, bigints) {
+  /**
+   * @param {Plans} plans @param {Mode} mode @param {boolean} bigints @param {AbortSignal} [signal]
+   */
+  constructor(plans, mode, bigints, signal) {
+    this.#signal = signal;
     this.#plans = plans;
     this.#mode = mode;
     this.#bigints = bigints;
@@ -147,11 +159,15 @@ class RowBatches {
   expire() {
     this.#isExpired = true;
     this.#plans.connection.iterators.delete(this);
+    this.#plans.connection.snapshotIterators.delete(this);
+    this.#signal?.removeEventListener('abort', this.#onAbort);
     if (this.#plan) this.#plans.discard(this.#plan);
     this.#plan = null;
   }
 
   #checkNotExpired() {
+    checkSignal(this.#signal);
+    this.#plans.connection.checkOpen();
     if (this.#isExpired) throw new TypeError("the iterator's transaction has ended");
   }
 
@@ -164,8 +180,9 @@ class RowBatches {
     if (this.#plan) {
       yield connection.request(Op.fetch).int(plan.slot).int(Fetch.BATCH);
     } else {
-      check.count(connection.iterators.size + 1, 'the number of iterators', ITERATORS_MAX);
-      connection.iterators.add(this);
+      check.count(connection.iteratorCount + 1, 'the number of iterators', ITERATORS_MAX);
+      (connection.inTransaction ? connection.iterators : connection.snapshotIterators).add(this);
+      this.#signal?.addEventListener('abort', this.#onAbort);
       this.#plan = plan;
       plan.isRunning = true;
       yield requestRows(connection, plan, Fetch.BATCH, this.#mode, values);
@@ -179,14 +196,14 @@ class RowBatches {
     return rows;
   }
 
-  /** @param {() => Plan} takePlan @param {unknown[]} values @param {unknown} signal */
-  async *iterate(takePlan, values, signal) {
+  /** @param {() => Plan} takePlan @param {unknown[]} values */
+  async *iterate(takePlan, values) {
+    const signal = this.#signal;
     try {
       do {
         const rows = await this.#plans.connection.submit(this.#fetch(takePlan, values), signal);
         for (const row of rows) {
           yield row;
-          checkSignal(signal);
           this.#checkNotExpired();
         }
       } while (this.#plan);
@@ -284,7 +301,7 @@ class Statement {
   /** @param {unknown[]} args */
   iterate(...args) {
     const values = retain(this.#valuesFor(args, true)), plan = this.#readyPlan();
-    check.count(this.#connection.iterators.size + 1, 'the number of iterators', ITERATORS_MAX);
+    check.count(this.#connection.iteratorCount + 1, 'the number of iterators', ITERATORS_MAX);
     this.#isIterating = true;
     return new RowIterator(this, this.#plans, plan, this.#mode, this.#bigints, values,
       () => this.#isIterating = false);
@@ -343,8 +360,10 @@ class Statement {
     const signal = takeSignal(args), values = retain(this.#valuesFor(args, true));
     // A write that is left early would commit where nothing can report its failure.
     if (!this.readonly) throw new TypeError('a statement that writes needs allAsync()');
-    return new RowBatches(this.#plans, this.#mode, this.#bigints)
-      .iterate(() => this.#idlePlan(), values, signal);
+    const batches = new RowBatches(this.#plans, this.#mode, this.#bigints, signal);
+    const iterator = batches.iterate(() => this.#idlePlan(), values);
+    abandoned.register(iterator, new WeakRef(batches));
+    return iterator;
   }
 
   /** @param {unknown[]} args */

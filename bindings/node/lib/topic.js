@@ -128,7 +128,7 @@ class Topic {
   /** @param {number} operation @param {unknown} group @param {unknown} position */
   #moveGroup(operation, group, position) {
     const { partition, offset } = check.options(position);
-    this.#call(operation, checkGroup(group), checkPartition(partition),
+    this.#call(operation, checkGroup(group), check.count(partition, '"partition"', PARTITION_MAX),
       check.count(offset, '"offset"'));
   }
 

@@ -2,14 +2,13 @@
 // Runs functions in transactions, and in savepoints if a transaction is open.
 'use strict';
 
-const { isAsyncFunction } = require('node:util').types;
 const { SqliteError } = require('./errors');
 const { Op } = require('./native');
 const { Statement } = require('./statement');
+const { callSynchronous, checkNotAsync } = require('./synchronous-call');
 
 const SAVEPOINT = '"sdb transaction"';
 const PAUSE_MAX_MS = 100;
-const RETURNS_PROMISE = 'Transaction function cannot return a promise';
 
 /** @param {number} ms */
 const sleep = ms => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
@@ -52,9 +51,7 @@ class Transactions {
     const earlier = connection.iterators.size ? new Set(connection.iterators) : null;
     connection.transactionFunctions++;
     try {
-      const result = Reflect.apply(body, self, args);
-      if (typeof result?.then === 'function') throw new TypeError(RETURNS_PROMISE);
-      return result;
+      return callSynchronous(connection.ownership, body, self, args);
     } finally {
       connection.transactionFunctions--;
       connection.expireIterators(earlier);
@@ -67,8 +64,7 @@ class Transactions {
    */
   run(begin, body, self, args = []) {
     const { connection } = this.#plans;
-    // Refused before it starts, because the code after its first `await` would autocommit.
-    if (isAsyncFunction(body)) throw new TypeError(RETURNS_PROMISE);
+    checkNotAsync(body);
     connection.ready();
     const isNested = connection.inTransaction;
     connection.checkMayWrite();
@@ -101,7 +97,7 @@ class Transactions {
   /** Only the outermost transaction can get a newer snapshot. @param {Function} body */
   runWithRetries(body, /** @type {number} */ timeout) {
     const deadline = performance.now() + timeout;
-    if (isAsyncFunction(body)) throw new TypeError(RETURNS_PROMISE);
+    checkNotAsync(body);
     this.#plans.connection.ready();
     const isNested = this.#plans.connection.inTransaction;
     for (let attempt = 0; ; attempt++) {

@@ -164,6 +164,7 @@ test('a topic keeps messages, and its groups move with transactions', t => {
   deepEqual(topic.partitions('g').map(p => [p.messages, p.groupOffset, p.member]),
     [[0, 0, 'm'], [3, 1, 'm']]);
   topic.leave('g', 'm');
+  throws(() => topic.seek('g', { offset: 0 }), /partition/);
   topic.seek('g', { partition: 1, offset: topic.offsetAt(messages[0].time, 1) });
   deepEqual([topic.poll('g'), topic.groups(), db.topicNames()], [messages, ['g'], ['orders']]);
   topic.dropGroup('g');

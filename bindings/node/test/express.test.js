@@ -23,4 +23,5 @@ test('concurrent requests commit or roll back their rows, vectors and job togeth
   equal(scalar(db, 'SELECT count(*) FROM passage'), 20);
   deepEqual(db.queue('summaries').receive({ max: 99 }).map(job => JSON.parse(job.body).note), ids);
   equal((await (await post('/search', { embedding: [1, 2, 0] })).json())[0], 'note 2');
+  equal((await post('/search', { embedding: [1e300, 0, 0] })).status, 400);
 });

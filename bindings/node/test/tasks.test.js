@@ -4,8 +4,9 @@
 
 const { deepEqual, equal, ok, rejects, throws } = require('node:assert/strict');
 const { AsyncLocalStorage } = require('node:async_hooks');
+const { EventEmitter, once } = require('node:events');
 const { test } = require('node:test');
-const { setImmediate } = require('node:timers/promises');
+const { setImmediate, setTimeout } = require('node:timers/promises');
 const { ENDLESS, collect, newPath, open, randomSource, scalar } = require('./helpers');
 
 const ROWS = ENDLESS.replace('count(*)', 'i');
@@ -156,7 +157,7 @@ test('rows stream in batches, and every way out frees the connection', async t =
   deepEqual(await Promise.all([0, 500, 700].map(n => collect(wide.iterateAsync(n)))),
     [0, 500, 700].map(n => wide.all(n)));
   for await (const i of endless.iterateAsync()) {
-    throws(() => db.exec('DROP TABLE t'), /busy/);
+    throws(() => db.function('f', () => 1), /busy/);
     if (i === 2) break;
   }
   await rejects(async () => {
@@ -167,7 +168,8 @@ test('rows stream in batches, and every way out frees the connection', async t =
   const left = endless.iterateAsync();
   await db.transactionAsync(() => add(db, 1).then(() => left.next()));
   await rejects(left.next(), /transaction has ended/);
-  deepEqual(await rowsOf(db.exec('INSERT INTO t VALUES (2)')), [1, 2]);
+  db.function('f', () => 2);
+  deepEqual(await rowsOf(db.exec('INSERT INTO t VALUES (f())')), [1, 2]);
 });
 
 test('keys and documents stream from one snapshot', async t => {
@@ -180,4 +182,135 @@ test('keys and documents stream from one snapshot', async t => {
   keys.clear();
   documents.deleteMany({});
   deepEqual(await Promise.all(iterators.map(collect)), [entries.slice(1), items.slice(1)]);
+});
+
+test('a synchronous transaction that returns a promise commits nothing', async t => {
+  const db = openTable(t), other = openTable(t), keys = db.keyspace('k');
+  const insert = db.prepare('INSERT INTO t VALUES (random())');
+  for (const run of [
+    fn => db.runTransaction(fn), fn => db.transaction(fn)(),
+    fn => db.runTransaction(() => db.transaction(() => [fn()])()[0]),
+    fn => db.runTransaction(() => other.runTransaction(() => [fn()])[0]),
+  ]) {
+    for (const write of [
+      () => insert.run(), () => insert.runAsync(), () => keys.put('a', ''),
+      () => db.transactionAsync(() => insert.run()),
+    ]) {
+      let stray;
+      const work = async () => {
+        insert.run();
+        await setTimeout(15);
+        await write();
+      };
+      throws(() => run(() => stray = work()), /promise; use transactionAsync/);
+      await setTimeout(20); // an unhandled rejection would fail the test here
+      await rejects(stray, /already ended/);
+    }
+  }
+  deepEqual([await rowsOf(db), [...keys]], [[], []]);
+});
+
+test('work that any other synchronous transaction starts runs by itself', async t => {
+  const db = openTable(t), later = [];
+  const start = db.transaction(value => {
+    later.push(setImmediate().then(() => add(db, value)));
+    if (value === 2) throw new Error('undo');
+  });
+  start(1);
+  throws(() => start(2), /undo/);
+  await Promise.all(later);
+  deepEqual(await rowsOf(db), [1, 2]);
+});
+
+test('outsideTransaction() starts work that survives a rollback', async t => {
+  const db = openTable(t), later = [];
+  const recover = async value => {
+    await rejects(add(db, 0), /outsideTransaction/);
+    await db.outsideTransaction(() => db.transactionAsync(() => add(db, value)));
+  };
+  const failed = rejects(db.transactionAsync(() => {
+    later.push(db.outsideTransaction(() => add(db, 1)), failed.then(() => recover(2)));
+    throw new Error('undo');
+  }), /undo/);
+  await failed;
+  await Promise.all(later);
+  throws(db.transaction(() => later[0] = setImmediate(3).then(recover)), /promise/);
+  await later[0];
+  throws(db.transaction(() => db.outsideTransaction(() => {})), /cannot leave/);
+  deepEqual(await rowsOf(db), [1, 2, 3]);
+});
+
+test('a bound listener writes in its transaction', async t => {
+  const db = openTable(t), source = new EventEmitter(), writes = [];
+  const failed = rejects(db.transactionAsync(async ({ bind }) => {
+    throws(() => bind(1), /listener/);
+    source.on('data', bind(value => writes.push(add(db, value)))).emit('ready');
+    await once(source, 'data');
+    deepEqual(await rowsOf(db), [1]);
+    throw new Error('undo');
+  }), /undo/);
+  await once(source, 'ready');
+  source.emit('data', 1);
+  await failed;
+  source.emit('data', 2);
+  await rejects(writes[1], /already ended/);
+  deepEqual(await rowsOf(db), []);
+});
+
+test('the timeout applies to each transaction in the queue', async t => {
+  const db = openTable(t, 5), values = [1, 2, 3, 4];
+  let now = 0;
+  t.mock.method(performance, 'now', () => now);
+  await Promise.all(values.map(value => db.transactionAsync(async () => {
+    now += 4;
+    await setTimeout(4);
+    await add(db, value);
+  })));
+  deepEqual(await rowsOf(db), values);
+});
+
+test('rows stream from one snapshot while the connection writes', async t => {
+  for (const table of ['TABLE t(a UNIQUE)', 'TEMP TABLE t(a)', 'VIRTUAL TABLE t USING fts5(a)']) {
+    const db = open(t).exec(`CREATE ${table}; INSERT INTO t SELECT * FROM generate_series(1, 600)`);
+    const half = 'SELECT a, zeroblob(2000) FROM t';
+    const query = db.prepare(`${half} UNION ALL ${half}`).pluck(), expected = query.all();
+    const iterators = [query.iterateAsync(), query.iterateAsync(), query.iterateAsync()];
+    for (const iterator of iterators) await iterator.next();
+    await (await hold(db))();
+    await db.transactionAsync(() => db.execAsync('DELETE FROM t'));
+    await add(db, -1);
+    db.runTransaction(() => db.exec('INSERT INTO t VALUES (-2)'));
+    deepEqual(await collect(iterators[0]), expected.slice(1), table);
+    deepEqual(await db.transactionAsync(() => add(db, -3).then(() => collect(iterators[1]))),
+      expected.slice(1), table);
+    deepEqual(await rowsOf(db), [-3, -2, -1]);
+    db.close();
+    await rejects(iterators[2].next(), /not open/);
+  }
+});
+
+test("cancelling a query does not interrupt another task's iterator", async t => {
+  const db = openTable(t);
+  const rows = db.prepare('SELECT zeroblob(999) FROM generate_series(0, 900)').iterateAsync();
+  await rows.next();
+  await rejects(db.prepare(ENDLESS).getAsync(AbortSignal.timeout(20)), { name: 'TimeoutError' });
+  await add(db, 1);
+  equal((await collect(rows)).length, 900);
+});
+
+test('an abort or garbage collection ends a suspended iterator', async t => {
+  const db = openTable(t).exec('BEGIN'), stop = new AbortController();
+  const endless = db.prepare(ROWS), aborted = endless.iterateAsync(stop.signal);
+  await aborted.next();
+  await rejects(add(db, 1), /busy/);
+  stop.abort(new Error('stop'));
+  await add(db, 1);
+  await rejects(aborted.next(), /stop/);
+  await (() => endless.iterateAsync().next())();
+  for (let attempt = 0; attempt < 100 && (await rowsOf(db)).length < 2; attempt++) {
+    globalThis.gc();
+    await setImmediate();
+    await add(db, 2).catch(error => ok(/busy/.test(error.message)));
+  }
+  deepEqual(await rowsOf(db), [1, 2]);
 });

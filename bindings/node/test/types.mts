@@ -37,6 +37,8 @@ db.collection('c').insertOne({ a: 1 }).insertedId.toHexString();
 // @ts-expect-error: a value is a string or bytes
 db.keyspace('k').put('a', 1);
 (await db.transactionAsync(async () => 1)) satisfies number;
+(await db.transactionAsync(({ bind }) => bind((id: number) => id)(1))) satisfies number;
+db.outsideTransaction(() => 1) satisfies number;
 for await (const { changes: [change] } of db.changes({ text: true })) {
   if (change.type === 'put') change.value satisfies string;
 }
