@@ -144,17 +144,53 @@ static sdb_status add_set(struct worker *w, unsigned set, struct group_batch bat
     return sdb__grouper_add(w->execution->grouper, &batch);
 }
 
+static uint64_t selected_text_bytes(const struct vector *v, struct selection s)
+{
+    uint64_t bytes = 0;
+
+    if (vector_has_words(v)) return 0;
+    for (unsigned i = 0; i < s.count; i++) {
+        const unsigned row = s.rows[i];
+
+        if (v->type != VECTOR_MIXED && v->nulls && v->nulls[row]) continue;
+        const struct value *cell =
+            v->type == VECTOR_DICTIONARY ? &v->dictionary->entries[v->codes[row]] : &v->values[row];
+
+        if (value_is_bytes(cell)) bytes += cell->size;
+    }
+    return bytes;
+}
+
+/* Computes the keys and bare columns, and sums the sizes of their texts and blobs. */
+static sdb_status compute_group_values(struct worker *w, uint64_t *out_bytes)
+{
+    const struct group_layout *layout = &w->execution->query->aggregation->plan.layout;
+
+    *out_bytes = 0;
+    for (unsigned k = 0; k < layout->value_count; k++) {
+        struct set_column *own = &w->sets->columns[k];
+
+        if (k == layout->key_count - 1) continue; /* the number of the set */
+        TRY(compute_column(w, k, &own->vector));
+        own->is_computed = true;
+        *out_bytes += selected_text_bytes(&own->vector, w->batch->selection);
+    }
+    return SDB_OK;
+}
+
 static sdb_status add_to_sets(struct worker *w)
 {
     const struct aggregation *a = w->execution->query->aggregation;
     const struct group_batch batch = {.seat = (unsigned)(w->builder - w->execution->builders),
                                       .morsel = w->morsel, .selection = w->batch->selection};
+    uint64_t bytes;
     bool derives;
 
     TRY(need_sets(w));
     TRY(set_surrogates(w));
-    TRY(sdb__grouper_begin_sets(w->execution->grouper, batch.seat, &derives));
     for (unsigned i = 0; i < a->plan.channels->width; i++) w->sets->columns[i].is_computed = false;
+    TRY(compute_group_values(w, &bytes));
+    TRY(sdb__grouper_begin_sets(w->execution->grouper, batch.seat, bytes, &derives));
     for (unsigned set = 0; set < a->plan.set_count; set++) {
         TRY(sdb__vector_check(w));
         if (!derives || a->plan.set_parents[set] == set) TRY(add_set(w, set, batch));

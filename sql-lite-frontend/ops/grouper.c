@@ -268,21 +268,24 @@ sdb_status sdb__grouper_add(struct grouper *g, const struct group_batch *batch)
 }
 
 /* Whether the table would fit after one more batch, even if no derived set had fewer groups. */
-static bool has_room_for_sets(struct grouper *g, const struct group_table *table)
+static bool has_room_for_sets(struct grouper *g, const struct group_seat *seat, uint64_t text_bytes)
 {
-    return group_table_bytes(table) + VECTOR_ROWS * table->record_size <
+    const struct group_table *table = &seat->updater.table;
+
+    return group_table_bytes(table) + VECTOR_ROWS * table->record_size + text_bytes <
            seat_share(g) / 2 / g->plan->set_count;
 }
 
-sdb_status sdb__grouper_begin_sets(struct grouper *g, unsigned seat_number, bool *out_derives)
+sdb_status sdb__grouper_begin_sets(struct grouper *g, unsigned seat_number, uint64_t text_bytes,
+                                   bool *out_derives)
 {
     struct group_seat *seat = g->seats[seat_number];
 
     if (!seat) {
         TRY(sdb__grouper_status(g, new_seat(g, seat_number)));
         seat = g->seats[seat_number];
-        seat->defers_sets = g->plan->set_parents && has_room_for_sets(g, &seat->updater.table);
-    } else if (seat->defers_sets && !has_room_for_sets(g, &seat->updater.table)) {
+        seat->defers_sets = g->plan->set_parents && has_room_for_sets(g, seat, text_bytes);
+    } else if (seat->defers_sets && !has_room_for_sets(g, seat, text_bytes)) {
         TRY(sdb__grouper_status(g, sdb__derive_grouping_sets(g, seat)));
     }
     *out_derives = seat->defers_sets;

@@ -83,10 +83,10 @@ void sdb__grouper_free(struct grouper *g);
 SDB_MUST_USE sdb_status sdb__grouper_add(struct grouper *g, const struct group_batch *batch);
 /*
  * Called before a seat adds a batch to its grouping sets. If *out_derives is set, the caller must
- * leave out the sets that have a parent.
+ * leave out the sets that have a parent. `text_bytes` counts its keys and bare columns.
  */
 SDB_MUST_USE sdb_status sdb__grouper_begin_sets(struct grouper *g, unsigned seat_number,
-                                                bool *out_derives);
+                                                uint64_t text_bytes, bool *out_derives);
 /* Adds all rows of a stream to a channel. Its morsels are numbered from `first_morsel`. */
 SDB_MUST_USE sdb_status sdb__grouper_drain(struct grouper *g, const struct vector_stream *stream,
                                            unsigned channel, uint64_t first_morsel);

@@ -225,7 +225,7 @@ bool sdb__asof_can_unnest(struct planner *planner, const struct source *source)
         return false;
     split_asof_condition(planner->p, select->where, right.number, &c);
     if (planner->p->status != SDB_OK || !c.inequality) return false;
-    return sorts_as_compared(&c.bound) &&
+    return sorts_as_compared(&c.bound) && !sdb__expr_may_reject(c.right_only) &&
            sdb__expr_is_null(c.bound.key, (struct absent){NULL, right.number}) &&
            !sdb__expr_has_select(c.joining) && sdb__expr_is_steady(c.joining, false) &&
            !sdb__expr_may_reject(c.joining) && sdb__vector_can_evaluate(c.joining) &&

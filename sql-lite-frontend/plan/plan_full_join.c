@@ -71,6 +71,8 @@ const char *sdb__full_join_obstacle(const struct planner *planner, const struct 
                                    !sdb__expr_is_steady(last->on, false) ||
                                    sdb__expr_may_reject(last->on)))
         return "a FULL JOIN on a subquery, or on a call that may fail or is not deterministic";
+    if (last->join & JOIN_LEFT && core->limit && !sdb__vector_feeds_operator(core))
+        return "a FULL JOIN that LIMIT can end early";
     return NULL;
 }
 

@@ -158,6 +158,27 @@ START_TEST(derived_grouping_sets_agree_with_row_tables)
 }
 END_TEST
 
+START_TEST(grouping_sets_with_long_keys_spill)
+{
+    fill_log(2000);
+    MUST(sdb_sql_exec(sides[TYPED], "PRAGMA soft_heap_limit = 16000000", NULL, NULL));
+    ck_assert(agrees(sides[TYPED],
+                     "SELECT count(*), sum(length(s)) FROM (SELECT printf('%3000d', id) s, "
+                     "count(*) FROM log GROUP BY s, CUBE(id % 2, id % 3, id % 5, id % 7))"));
+}
+END_TEST
+
+START_TEST(joins_do_not_evaluate_rows_that_nothing_needs)
+{
+    fill_tables();
+    ck_assert(agrees(sides[TYPED],
+                     "SELECT v FROM (SELECT value v FROM generate_series(1, 1e15) CROSS JOIN a "
+                     "WHERE a.id = 1 LIMIT -1) FULL JOIN b ON v = b.id LIMIT 1"));
+    ck_assert(agrees(sides[TYPED], "SELECT a.id FROM a ASOF JOIN b ON a.id >= b.id AND "
+                                   "json('{' || b.id) WHERE a.id + 0 < -1"));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("vector_rewrites");
@@ -167,6 +188,8 @@ int main(void)
     tcase_add_test(cases, asof_joins_agree_with_row_tables);
     tcase_add_test(cases, shared_cte_is_filtered_by_all_its_uses);
     tcase_add_test(cases, derived_grouping_sets_agree_with_row_tables);
+    tcase_add_test(cases, grouping_sets_with_long_keys_spill);
+    tcase_add_test(cases, joins_do_not_evaluate_rows_that_nothing_needs);
     tcase_set_timeout(cases, 600);
     tcase_add_checked_fixture(cases, open_sides, close_sides);
     suite_add_tcase(suite, cases);

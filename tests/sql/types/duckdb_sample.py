@@ -129,8 +129,8 @@ def are_equal(query, kinds, expected, actual):
     if sorted(a) != sorted(b):
         return False
     # Rows that tie may come in any order, but then their sort column is the same in both.
-    return (not re.search(r"order by [^()]*$", query, re.I) or not a or
-            any(x == y for x, y in zip(zip(*a), zip(*b))))
+    return (not re.search(r"order by [^()]*$", query, re.I) or a == b or
+            any(x == y and len(set(x)) > 1 for x, y in zip(zip(*a), zip(*b))))
 
 
 def statements_of(path, peer):

@@ -66,6 +66,11 @@ START_TEST(appends_survive_eviction_vacuum_and_power_loss)
         if (size / step % 3 == 1) OK(sdb_vacuum(db, 0, NULL, NULL));
         if (size / step % 2 == 0 || _i) db = kv_lose_power(io, &options, db);
     }
+    sdb_txn *last = kv_begin(db, SDB_TXN_READ);
+
+    for (const char *key = "abcde"; *key; key++)
+        expect_list(last, kv_keyspace(db, "a"), *key, LIST_BYTES);
+    sdb_txn_abort(last);
     kv_check_sound(db);
     OK(sdb_close(db));
     sdb__io_free(io);
