@@ -392,14 +392,17 @@ static sdb_status run_unobserved(const struct rebuild *r)
 sdb_status sdb__rebuild_table(struct sdb_stmt *stmt, const struct table *table, const char *text,
                               const struct conversion *conversion)
 {
+    const struct definition *d = stmt->parse.statement->definition;
     struct schema *schema = stmt->sql->schema;
     struct rebuild r = {stmt, schema, table, NULL, text, conversion, NULL};
     sdb_status status;
 
-    TRY(sdb__matviews_allow(schema, table, NULL, "rebuild"));
+    if (d->alter != ALTER_ADD_CONSTRAINT || d->constraints.first->kind != CONSTRAINT_UNIQUE)
+        TRY(sdb__matviews_allow(schema, table, NULL, "rebuild"));
     schema->uses++; /* keeps `table` valid while the steps reload the schema */
     status = prepare(&r);
     if (status == SDB_OK) status = run_unobserved(&r);
+    if (status == SDB_OK && schema->has_materialized) status = sdb__matviews_rebuild(stmt, table);
     sdb__schema_free(schema, stmt->sql->allocator);
     return status;
 }

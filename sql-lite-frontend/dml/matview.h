@@ -24,7 +24,9 @@ void sdb__matviews_done(struct writer *w);
 
 /* ---- whole views (matview_build.c) -------------------------------------------------------- */
 
-/* Replaces the stored rows with those of the query, for CREATE and REFRESH. */
+/* Recomputes the maintained views of a table that ALTER TABLE has copied. */
+SDB_MUST_USE sdb_status sdb__matviews_rebuild(struct sdb_stmt *stmt, const struct table *table);
+/* Stores the rows of the query, or those that the statement has, for CREATE and REFRESH. */
 SDB_MUST_USE sdb_status sdb__matview_build(struct sdb_stmt *stmt, const struct table *view);
 /* SDB_CORRUPT: an entry is invalid, or a maintained view differs from its query. */
 SDB_MUST_USE sdb_status sdb__matview_check(const struct run *run, const struct table *view);

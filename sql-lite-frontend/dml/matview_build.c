@@ -6,6 +6,8 @@
  * which gives the same number for the input rows as for the entries that they add up to.
  */
 #include "engine/base/bytes.h"
+#include "engine/pager/superblock.h"
+#include "index/kv/core/above.h"
 #include "sql-lite-frontend/api/nested.h"
 #include "sql-lite-frontend/dml/matview_query.h"
 #include "sql-lite-frontend/plan/plan_from.h"
@@ -47,8 +49,69 @@ static sdb_status encode_input(sdb_stmt *host, const struct matview_query *query
     return status;
 }
 
-static sdb_status fill_view(sdb_stmt *host, const struct table *view, struct matview_writer *store)
+/* ---- rows from a dump or a backup --------------------------------------------------------- */
+
+/* Stops at a subquery. */
+static bool inline_parameter(void *context, struct expr *x)
 {
+    const struct run *run = context;
+
+    if (x->kind == EXPR_PARAM)
+        *x = (struct expr){.kind = EXPR_VALUE, .value = run->params[x->column - 1], .at = x->at};
+    return !x->select;
+}
+
+/* Makes the VALUES of the statement the input of the view. */
+static sdb_status resolve_given_rows(sdb_stmt *stmt, sdb_stmt *host, struct matview_query *query)
+{
+    struct parse p = stmt->parse;
+    struct resolver r = {.p = &p, .schema = host->run.schema, .next_source = query->next_source,
+                         .guard = session_guard(stmt->sql)};
+
+    if (*query->layout.shape != MATVIEW_SNAPSHOT)
+        return FAIL(SDB_INVALID, "INSERT VALUES requires a view that is REFRESH ON DEMAND");
+    p.arena = &host->arena;
+    query->input = sdb__select_copy(&p, p.statement->select);
+    TRY(p.status);
+    if (!sdb__select_walk(query->input, NULL, inline_parameter, &stmt->run))
+        return FAIL(SDB_INVALID, "INSERT VALUES cannot have a subquery");
+    sdb__resolve_select(&r, query->input, NULL, NULL);
+    TRY(p.status);
+    query->next_source = r.next_source;
+    if (query->input->column_count == query->layout.key_count) return SDB_OK;
+    return FAIL(SDB_INVALID, "expected %u values but got %u", query->layout.key_count,
+                query->input->column_count);
+}
+
+/* The position after the last stored row. */
+static sdb_status find_end_position(const struct run *run, const struct table *view, int64_t *out)
+{
+    static const uint8_t tag = MATVIEW_GROUP;
+    struct matview_reader reader = {.allocator = run->allocator};
+    struct ordered_value last = {.whole = -1};
+    struct matview_entry entry;
+    sdb_status status = sdb__matview_reader_start(&reader, table_txn(run, view), view->keyspace,
+                                                  (sdb_slice){&tag, 1}, true);
+
+    if (status == SDB_OK) status = sdb__matview_reader_next(&reader, &entry);
+    if (status == SDB_OK &&
+        (entry.key.size < 2 ||
+         !sdb__ordered_number((const uint8_t *)entry.key.data + 1, entry.key.size - 1, false,
+                              &last) || last.whole < 0 || last.whole > INT64_MAX / 2))
+        status = sdb__matview_corrupt();
+    sdb__matview_reader_done(&reader);
+    if (status != SDB_END) TRY(status);
+    *out = last.whole + 1;
+    return SDB_OK;
+}
+
+/* ---- filling ------------------------------------------------------------------------------ */
+
+static sdb_status fill_view(sdb_stmt *stmt, sdb_stmt *host, const struct table *view,
+                            struct matview_writer *store)
+{
+    struct matview_encoder encoder = {.take = sdb__matview_writer_add, .context = store};
+    const struct select *given = stmt->parse.statement->select;
     struct matview_query query;
 
     TRY(sdb__matview_query(&host->arena, host->run.schema, view, session_guard(host->sql),
@@ -57,13 +120,21 @@ static sdb_status fill_view(sdb_stmt *host, const struct table *view, struct mat
         for (const struct source *s = query.input->from.first; s; s = s->next)
             TRY(sdb__ddl_claim(host, s->table));
     TRY(sdb__matview_writer_begin(store, table_txn(&host->run, view), view->keyspace));
-    TRY(sdb__matview_writer_clear(store));
-    return encode_input(host, &query, (struct matview_encoder){.take = sdb__matview_writer_add,
-                                                               .context = store});
+    if (!given) {
+        TRY(sdb__matview_writer_clear(store));
+        return encode_input(host, &query, encoder);
+    }
+    if (!given->values) return SDB_OK; /* CREATE DEFERRED */
+    TRY(resolve_given_rows(stmt, host, &query));
+    TRY(sdb__ddl_claim(host, view));
+    TRY(find_end_position(&host->run, view, &encoder.position));
+    store->writes_bases = true;
+    return encode_input(host, &query, encoder);
 }
 
 sdb_status sdb__matview_build(struct sdb_stmt *stmt, const struct table *view)
 {
+    const bool is_new = stmt->parse.statement->kind == STATEMENT_CREATE_VIEW;
     const struct database *database = &stmt->sql->databases[view->database];
     struct matview_writer store = {.allocator = sdb__db_allocator(database->db)};
     sdb_status status;
@@ -71,11 +142,26 @@ sdb_status sdb__matview_build(struct sdb_stmt *stmt, const struct table *view)
 
     TRY(sdb__database_may_write(database));
     TRY(sdb__ddl_judge_callers(stmt));
+    if (is_new && view->materialization == MATERIALIZED_CURRENT && !stmt->sql->bears_mistakes)
+        TRY(matview_named(sdb__matview_check_connection(stmt), view));
     TRY(open_host(&stmt->run, stmt->sql->schema, &host));
-    status = matview_named(fill_view(host, view, &store), view);
+    status = matview_named(fill_view(stmt, host, view, &store), view);
     sdb__matview_writer_done(&store);
     sdb_stmt_free(host);
-    return status;
+    TRY(status);
+    return is_new ? sdb__db_need_feature(database->db, FEATURE_SQL_STANDARD) : SDB_OK;
+}
+
+sdb_status sdb__matviews_rebuild(struct sdb_stmt *stmt, const struct table *table)
+{
+    const struct table *view;
+    size_t position = 0;
+    sdb_status status;
+
+    TRY(sdb__session_schema(stmt->sql, stmt->run.txns));
+    while ((status = sdb__matviews_next(stmt->sql->schema, table, &position, &view)) == SDB_OK)
+        TRY(sdb__matview_build(stmt, view));
+    return status == SDB_END ? SDB_OK : status;
 }
 
 /* ---- checking ----------------------------------------------------------------------------- */

@@ -14,6 +14,7 @@
 #include "engine/base/status.h"
 #include "engine/value/record.h"
 #include "index/model/model.h"
+#include "sql-lite-frontend/api/nested.h"
 #include "sql-lite-frontend/dml/matview_query.h"
 #include "sql-lite-frontend/plan/plan_from.h"
 #include "sql-lite-frontend/schema/rowkey.h"
@@ -90,8 +91,7 @@ static sdb_status plan_delta(struct writer *w, struct followed_view *v, unsigned
                                 .cells.outside = &plan->scope, .sign = bound % 2 ? 1 : -1};
     select->from.last = NULL;
     for (struct source **at = &select->from.first, *s; (s = *at);) {
-        select->where = conjunction(planner->p, select->where, s->on);
-        s->on = NULL;
+        assert(!s->on);
         s->join = JOIN_INNER;
         if (s->table != w->table || !(subset >> occurrence++ & 1)) {
             select->from.last = s;
@@ -136,6 +136,17 @@ static sdb_status follow_view(struct writer *w, const struct table *view)
     return SDB_OK;
 }
 
+/* Whether ALTER TABLE is copying the rows. It calls sdb__matviews_rebuild afterwards. */
+static bool is_being_copied(const struct writer *w)
+{
+    for (const struct sdb_stmt *s = w->planner->run->sql->stmts; s; s = s->next)
+        if (s->calls_method && s->parse.statement->kind == STATEMENT_ALTER_TABLE &&
+            s->parse.statement->definition->alter == ALTER_ADD_CONSTRAINT &&
+            sdb__name_compare(s->parse.statement->definition->name, w->table->name) == 0)
+            return true;
+    return false;
+}
+
 sdb_status sdb__matviews_plan(struct writer *w)
 {
     struct planner *planner = w->planner;
@@ -145,6 +156,7 @@ sdb_status sdb__matviews_plan(struct writer *w)
     size_t position = 0;
     sdb_status status;
 
+    if (!planner->schema->has_materialized || is_being_copied(w)) return SDB_OK;
     planner->runs = 1;
     planner->run->exact_like = false;
     do {

@@ -6,6 +6,8 @@
  * that query reads must keep its name and its type.
  */
 #include "sql-lite-frontend/dml/matview_query.h"
+#include "sql-lite-frontend/parse/dialect.h"
+#include "sql-lite-frontend/parse/extended.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
 
 /* Parses the next materialized view of a database, which a lazily loaded schema may not have. */
@@ -38,52 +40,97 @@ sdb_status sdb__matviews_next(const struct schema *schema, const struct table *t
 static bool text_has_name(struct arena *arena, const char *text, const char *name)
 {
     const char *end = text + strlen(text);
+    const bool has_lists = sdb__dialect_is_standard(text, end, false);
     struct parse p;
 
     parse_init(&p, arena, text);
-    for (struct token word; (word = next_word(&text, end)).size;) {
-        const char *unquoted = sdb__parse_name(&p, word);
+    for (struct token word; sdb__token_next(&text, end, &word) != TOKEN_END;) {
+        const char *unquoted;
 
+        /* The tokenizer takes [x, y] for a quoted name, and the :x of {a:x} for a parameter. */
+        if (*word.text == ':' || *word.text == '{' || (has_lists && *word.text == '[')) {
+            text = word.text + 1;
+            continue;
+        }
+        unquoted = sdb__parse_name(&p, word);
         if (p.status != SDB_OK || sdb__name_compare(unquoted, name) == 0) return true;
     }
     return false;
 }
 
-/* For sdb__select_walk. It empties each CTE that it enters, to enter it only once. */
-static bool lacks_source(void *name, struct source *source)
-{
-    struct select *body;
+struct dependence {
+    struct arena arena;
+    const struct schema *schema;
+    const struct table *table;
+    const char *column;
+    bool reads_table, needs_column;
+};
 
-    if (!source->with) return !source->name || sdb__name_compare(source->name, name) != 0;
-    body = source->with->select;
-    source->with->select = NULL;
-    return sdb__select_walk(body, lacks_source, NULL, name);
+static void note_view_text(struct dependence *d, const char *text)
+{
+    const char *const words[] = {d->column, "pivot", "unpivot", "describe", "summarize"};
+
+    for (size_t i = 0; i < sizeof words / sizeof *words && !d->needs_column; i++)
+        d->needs_column = text_has_name(&d->arena, text, words[i]);
 }
 
-static bool reads_unnamed_columns(const struct matview_query *query)
+static void note_stars(struct dependence *d, const struct select *select)
 {
-    if (*query->layout.shape == MATVIEW_SNAPSHOT) return true; /* perhaps, through other views */
-    for (const struct item *i = query->output->result.first; i; i = i->next)
-        if (i->is_star) return true;
-    for (const struct source *s = query->input->from.first; s; s = s->next)
-        if (s->natural || s->column_aliases) return true;
-    return false;
+    for (; select; select = select->before)
+        for (const struct item *i = select->result.first; i; i = i->next)
+            d->needs_column |= i->is_star;
+}
+
+static bool note_subquery_stars(void *dependence, struct expr *x)
+{
+    note_stars(dependence, x->select);
+    return true;
+}
+
+/* For sdb__select_walk. It empties each CTE that it enters, to enter it only once. */
+static bool note_view_source(void *context, struct source *source)
+{
+    struct dependence *d = context;
+    const struct table *named;
+
+    d->needs_column |= source->natural || source->column_aliases;
+    if (source->with) {
+        struct select *body = source->with->select;
+
+        source->with->select = NULL;
+        note_stars(d, body);
+        return sdb__select_walk(body, note_view_source, note_subquery_stars, d);
+    }
+    note_stars(d, source->select);
+    if (!source->name) return true;
+    named = sdb__schema_table(d->schema, d->table->database, source->name);
+    if (named && named->is_view) note_view_text(d, named->text);
+    if (sdb__name_compare(source->name, d->table->name) != 0) return true;
+    d->reads_table = true;
+    for (unsigned i = 0; i < source->column_count && !d->needs_column; i++)
+        d->needs_column =
+            source->columns[i].used && sdb__name_compare(source->columns[i].name, d->column) == 0;
+    return true;
 }
 
 static sdb_status find_dependence(const struct schema *schema, const struct table *view,
                                   const struct table *table, const char *column, bool *out)
 {
-    struct arena arena = {.allocator = schema->arena.allocator};
+    struct dependence d = {{.allocator = schema->arena.allocator}, schema, table, column,
+                           .needs_column = !column};
     struct matview_query query;
-    const sdb_status status = sdb__matview_query(&arena, schema, view, NULL, 0, &query);
+    const sdb_status status = sdb__matview_query(&d.arena, schema, view, NULL, 0, &query);
 
-    if (status != SDB_OK) /* it may need a function that this connection lacks */
-        *out = text_has_name(&arena, view->text, table->name);
-    else
-        *out = !sdb__select_walk(query.input, lacks_source, NULL, (void *)table->name) &&
-               (!column || reads_unnamed_columns(&query) ||
-                text_has_name(&arena, view->text, column));
-    sdb__arena_done(&arena);
+    if (status == SDB_OK) {
+        note_view_text(&d, view->text);
+        note_stars(&d, query.input);
+        note_stars(&d, query.output);
+        (void)sdb__select_walk(query.input, note_view_source, note_subquery_stars, &d);
+        *out = d.reads_table && d.needs_column;
+    } else { /* it may need a function that this connection lacks */
+        *out = text_has_name(&d.arena, view->text, table->name);
+    }
+    sdb__arena_done(&d.arena);
     return status == SDB_INVALID ? SDB_OK : status;
 }
 

@@ -153,11 +153,52 @@ static bool split_grouped(void *context, struct expr *x)
     return s->p->status == SDB_OK;
 }
 
+/* Whether a group has only one row of a source. SQLite lets other primary keys repeat NULL. */
+static bool is_row_grouped(const struct items *keys, const struct source *source)
+{
+    const struct table *table = source->table;
+    const bool forbids_null = table->without_rowid || table->strict;
+    bool has_key = false;
+
+    for (int i = 0; i < (int)table->column_count; i++) {
+        const struct expr column = {.kind = EXPR_COLUMN, .source = source->number, .column = i};
+
+        if (!table->columns[i].is_key) continue;
+        if (i != table->rowid && !forbids_null) return false;
+        /* The key may have a collation that is finer than its column's. */
+        if (!items_have(keys, &column) || source->columns[i].collation == ORDERED_NOCASE ||
+            source->columns[i].collation == ORDERED_RTRIM)
+            return false;
+        has_key = true;
+    }
+    return has_key;
+}
+
+/* A column that a grouped primary key determines becomes a key too, which splits no group. */
+static void add_determined_keys(struct splitter *s, const struct select *select, struct expr *x)
+{
+    if (!x || s->p->status != SDB_OK || items_have(&s->keys, x) ||
+        (x->kind == EXPR_CALL && !x->function->scalar))
+        return;
+    for (const struct source *t = select->from.first; t && x->kind == EXPR_COLUMN; t = t->next)
+        if (t->number == x->source && is_row_grouped(&select->group, t))
+            add_input(s->p, &s->keys, sdb__expr_copy(s->p, x));
+    add_determined_keys(s, select, x->left);
+    for (const struct item *i = x->list.first; i; i = i->next)
+        add_determined_keys(s, select, i->expr);
+    add_determined_keys(s, select, x->right);
+}
+
 static void split_groups(struct splitter *s, struct select *select, const struct items *keys)
 {
     *s->query->layout.shape = MATVIEW_GROUPS;
     for (const struct item *i = keys->first; i; i = i->next)
         add_input(s->p, &s->keys, sdb__expr_copy(s->p, i->expr));
+    for (const struct item *i = select->result.first; i; i = i->next)
+        add_determined_keys(s, select, i->expr);
+    add_determined_keys(s, select, select->having);
+    for (const struct item *i = select->order.first; i; i = i->next)
+        add_determined_keys(s, select, i->expr);
     for (const struct item *i = select->result.first; i; i = i->next)
         (void)sdb__expr_walk(i->expr, split_grouped, s);
     (void)sdb__expr_walk(select->having, split_grouped, s);
@@ -274,7 +315,7 @@ static sdb_status split_view(struct resolver *r, struct matview_query *out)
 
     *out = (struct matview_query){.store = r->next_source++};
     r->builtins_only = is_maintained;
-    if (is_maintained) sdb__matview_check_syntax(r->p, d->select);
+    if (is_maintained) sdb__matview_check_syntax(r, d->select);
     TRY(r->p->status);
     resolve_definition(r, d->select);
     TRY(r->p->status);
@@ -303,7 +344,9 @@ sdb_status sdb__matview_query(struct arena *arena, const struct schema *schema,
     size_t size;
 
     TRY(sdb__parse_statement(arena, view->text, strlen(view->text), &p, &size));
-    return split_view(&r, out);
+    TRY(split_view(&r, out));
+    if (*out->layout.shape != MATVIEW_SNAPSHOT) sdb__matview_order_filters(&p, out->input);
+    return p.status;
 }
 
 /* ---- the store as a source ---------------------------------------------------------------- */

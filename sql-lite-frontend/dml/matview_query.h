@@ -33,11 +33,18 @@ static inline sdb_status matview_named(sdb_status status, const struct table *vi
 
 /* ---- matview_rules.c: these fail `p` unless a query can be maintained ---------------------- */
 
-void sdb__matview_check_syntax(struct parse *p, struct select *select);
+void sdb__matview_check_syntax(const struct resolver *r, struct select *select);
 void sdb__matview_check_resolved(struct parse *p, struct select *select);
 void sdb__matview_check_split(struct parse *p, struct matview_query *query);
+/* For CREATE: the unresolved query must mean on this connection what it means on any other. */
+SDB_MUST_USE sdb_status sdb__matview_check_connection(struct sdb_stmt *stmt);
 /* `what` and `name`, which may be "", complete "it uses". */
 void sdb__matview_refuse(struct parse *p, const char *what, const char *name);
+
+/* ---- matview_filters.c -------------------------------------------------------------------- */
+
+/* Moves ON into WHERE, and has filters that can fail see only joined rows, in any plan. */
+void sdb__matview_order_filters(struct parse *p, struct select *input);
 
 /* ---- matview_depends.c -------------------------------------------------------------------- */
 

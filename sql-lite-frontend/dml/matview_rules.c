@@ -6,9 +6,12 @@
  * connection and at any time. Otherwise a delete could not subtract what the insert has added.
  */
 #include "engine/base/ascii.h"
+#include "sql-lite-frontend/api/nested.h"
 #include "sql-lite-frontend/dml/matview_query.h"
+#include "sql-lite-frontend/func/analytics/list_members.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/plan/plan_from.h"
+#include "sql-lite-frontend/resolve/extended_query.h"
 
 void sdb__matview_refuse(struct parse *p, const char *what, const char *name)
 {
@@ -36,11 +39,38 @@ static const char *unsupported_clause(const struct select *select)
     return NULL;
 }
 
-void sdb__matview_check_syntax(struct parse *p, struct select *select)
+void sdb__matview_check_syntax(const struct resolver *r, struct select *select)
 {
-    const char *clause = unsupported_clause(select);
+    const char *clause = sdb__select_has_unnest(r, select) ? "unnest" : unsupported_clause(select);
 
-    if (clause) sdb__matview_refuse(p, clause, "");
+    if (clause) sdb__matview_refuse(r->p, clause, "");
+}
+
+struct connection_check {
+    struct parse p;
+    const struct sdb_sql *sql;
+};
+
+static bool check_connection_call(void *context, struct expr *x)
+{
+    struct connection_check *c = context;
+    bool exists;
+
+    if (x->kind != EXPR_CALL || !x->name) return true;
+    if (sdb__function_own(c->sql->schema->functions, x->name, expr_arg_count(x), false, &exists))
+        sdb__matview_refuse(&c->p, "a function that this connection defines", x->name);
+    if (c->sql->exact_like && !x->is_standard && sdb__name_compare(x->name, "like") == 0)
+        sdb__matview_refuse(&c->p, "LIKE under PRAGMA case_sensitive_like", "");
+    return c->p.status == SDB_OK;
+}
+
+sdb_status sdb__matview_check_connection(struct sdb_stmt *stmt)
+{
+    struct connection_check c = {.sql = stmt->sql};
+
+    (void)sdb__select_walk(stmt->parse.statement->definition->select, NULL, check_connection_call,
+                           &c);
+    return c.p.status;
 }
 
 static void check_base_table(struct parse *p, const struct source *source)
@@ -93,6 +123,7 @@ static const char *clock_dependence(const struct expr *call)
 
 static const char *unsupported_call(const struct expr *call)
 {
+    if (call->function == &sdb__function_lambda_parameter) return NULL;
     if (call->window) return "a window function";
     if (sdb__function_is_method(call->function)) return "a function of an index";
     if (call->function->purity == IMPURE) return "a non-deterministic function";
@@ -113,7 +144,9 @@ static bool check_view_expr(void *context, struct expr *x)
 
 void sdb__matview_check_resolved(struct parse *p, struct select *select)
 {
-    sdb__matview_check_syntax(p, select); /* the resolver may have rewritten it */
+    const char *clause = unsupported_clause(select); /* the resolver may have rewritten it */
+
+    if (clause) sdb__matview_refuse(p, clause, "");
     for (const struct source *s = select->from.first; s && p->status == SDB_OK; s = s->next)
         check_base_table(p, s);
     if (p->status == SDB_OK) (void)sdb__select_walk(select, NULL, check_view_expr, p);

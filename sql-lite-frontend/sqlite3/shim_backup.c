@@ -236,6 +236,37 @@ static int drop_virtual(const sqlite3_backup *b, const char *name, const char *t
     return code;
 }
 
+/* ---- views -------------------------------------------------------------------------------- */
+
+static int copy_on_demand_view(const sqlite3_backup *b, const char *name, const char *text)
+{
+    sqlite3_stmt *select, *insert = NULL;
+    sqlite3_str *parameters;
+    int code = shim_run_internal(b->writer, NULL, "CREATE DEFERRED%s", text + strlen("CREATE"));
+
+    if (code != SQLITE_OK) return report(b, b->writer, code);
+    code = shim_prepare_internal(b->from, &select, "SELECT * FROM \"%w\".\"%w\"", b->schema, name);
+    if (code != SQLITE_OK) return report(b, b->from, code);
+    parameters = sqlite3_str_new(NULL);
+    for (int i = 1; i < sqlite3_column_count(select); i++) sqlite3_str_appendall(parameters, ",?");
+    code = sqlite3_str_errcode(parameters) != SQLITE_OK
+               ? shim_note(b->writer, SDB_NOMEM)
+               : shim_prepare_internal(b->writer, &insert, "REFRESH MATERIALIZED VIEW main.\"%w\" "
+                                       "INSERT VALUES(?%s)", name, sqlite3_str_value(parameters));
+    sqlite3_free(sqlite3_str_finish(parameters));
+    return transfer(b, select, insert, code);
+}
+
+/* The view goes on using built-in functions, even if the writer has borrowed overrides of them. */
+static int copy_current_view(const sqlite3_backup *b, const char *text)
+{
+    int code = shim_run_internal(b->writer, NULL, "PRAGMA writable_schema = ON");
+
+    if (code == SQLITE_OK) code = shim_run_internal(b->writer, NULL, "%s", text);
+    if (code == SQLITE_OK) code = shim_run_internal(b->writer, NULL, "PRAGMA writable_schema = 0");
+    return report(b, b->writer, code);
+}
+
 /* ---- schema ------------------------------------------------------------------------------- */
 
 static int drop_objects(const sqlite3_backup *b)
@@ -276,6 +307,8 @@ static int copy_object(const sqlite3_backup *b, const char *type, const char *na
 
     if (!type || !name || !text) return shim_note(b->to, SDB_NOMEM);
     if (vtab_is_definition(text)) return copy_virtual(b, name, text);
+    if (vtab_is_on_demand_view(text)) return copy_on_demand_view(b, name, text);
+    if (sqlite3_strglob("CREATE MATERIALIZED *", text) == 0) return copy_current_view(b, text);
     /* CREATE refuses the names of the system tables. */
     if (strcmp(name, "sqlite_sequence") == 0) {
         code = shim_run_internal(b->writer, NULL, "DELETE FROM main.sqlite_sequence");

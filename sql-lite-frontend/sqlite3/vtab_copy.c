@@ -107,6 +107,15 @@ bool vtab_is_definition(const char *sql)
     return is_word(token_at(sql), "create") && is_word(next(token_at(sql)), "virtual");
 }
 
+bool vtab_is_on_demand_view(const char *sql)
+{
+    struct token token = next(token_at(sql));
+
+    if (!is_word(token, "materialized")) return false;
+    while (*token.begin && !is_word(token, "as") && !is_word(token, "on")) token = next(token);
+    return is_word(token, "on");
+}
+
 bool vtab_is_method_index(const char *sql)
 {
     const struct token second = next(token_at(sql)), method = method_of(sql);

@@ -57,6 +57,8 @@ struct vtab_copy {
 /* Both take a text of sqlite_schema. */
 bool vtab_is_definition(const char *sql);
 bool vtab_is_method_index(const char *sql);
+/* Whether it defines a REFRESH ON DEMAND view, whose rows cannot be computed again. */
+bool vtab_is_on_demand_view(const char *sql);
 
 /* Fills in the rest of `copy`. Returns false if there is no memory. Free it in either case. */
 bool vtab_copy_init(struct vtab_copy *copy, const char *definition);

@@ -36,14 +36,12 @@ static int print_line(void *context, sdb_stmt *row)
 }
 
 /* Prints a definition with its semicolon, behind the comment that it may end in. */
-static int print_definition(void *context, sdb_stmt *row)
+static int print_terminated(sdb_slice sql)
 {
     static const char *const ends[] = {";", "\n;", "*/;"};
-    sdb_slice sql = sdb_stmt_text(row, 0);
     struct bytebuf text = {0};
     size_t i = 0;
 
-    (void)context;
     for (; i < 2; i++) {
         text.size = 0;
         bytebuf_add(&text, sql.data, sql.size);
@@ -52,6 +50,12 @@ static int print_definition(void *context, sdb_stmt *row)
     }
     bytebuf_done(&text);
     return !escape_write(stdout, sql.data, sql.size) || puts(ends[i]) < 0 || tool_interrupted();
+}
+
+static int print_definition(void *context, sdb_stmt *row)
+{
+    (void)context;
+    return print_terminated(sdb_stmt_text(row, 0));
 }
 
 /* Runs what was written; there may have been no memory to write it. */
@@ -250,7 +254,7 @@ static int add_column(void *context, sdb_stmt *row)
     return 0;
 }
 
-static int dump_rows(struct dumping *d, const char *table)
+static int dump_rows(struct dumping *d, const char *table, bool is_view)
 {
     struct bytebuf text = {0}, head = {0};
     int done;
@@ -258,9 +262,9 @@ static int dump_rows(struct dumping *d, const char *table)
     bytebuf_add_text(&text, "PRAGMA table_info(");
     bytebuf_add_quoted_text(&text, table, '"');
     bytebuf_add_text(&text, ")");
-    bytebuf_add_text(&head, "INSERT INTO ");
+    bytebuf_add_text(&head, is_view ? "REFRESH MATERIALIZED VIEW " : "INSERT INTO ");
     bytebuf_add_quoted_text(&head, table, '"');
-    bytebuf_add_text(&head, " VALUES(");
+    bytebuf_add_text(&head, is_view ? " INSERT VALUES(" : " VALUES(");
     d->select.size = 0;
     bytebuf_add_text(&d->select, "SELECT ");
     bytebuf_add_quoted_text(&d->select, bytebuf_text(&head), '\'');
@@ -362,6 +366,15 @@ static int dump_virtual(struct dumping *d, const char *table, const char *defini
     return done;
 }
 
+static int dump_on_demand_view(struct dumping *d, const char *name, const char *definition)
+{
+    const char *rest = definition + strlen("CREATE");
+
+    (void)printf("%sCREATE DEFERRED", d->names_dialects ? DIALECT_SQLITE " " : "");
+    (void)print_terminated((sdb_slice){rest, strlen(rest)});
+    return dump_rows(d, name, true);
+}
+
 /* Returns false if the entry needs no special treatment. */
 static bool dump_method(struct dumping *d, const char *name, sdb_stmt *row)
 {
@@ -381,6 +394,8 @@ static bool dump_method(struct dumping *d, const char *name, sdb_stmt *row)
         tool_note("sdb: skipped materialized view %s: SQLite has none", name);
     else if (d->for_sqlite && plaintable_is_standard(bytebuf_text(&text)))
         d->done = tool_fail(d->shell->tool, PLAINTABLE_STANDARD_MESSAGE, name);
+    else if (vtab_is_on_demand_view(bytebuf_text(&text)))
+        d->done = dump_on_demand_view(d, name, bytebuf_text(&text));
     else
         is_handled = false;
     bytebuf_done(&text);
@@ -425,7 +440,7 @@ static int dump_one(void *context, sdb_stmt *row)
         (void)print_definition(NULL, row);
     if (is_table && uses_autoincrement(d->shell->sql, bytebuf_text(&table)))
         d->has_autoincrement = true;
-    if (is_table && !d->done) d->done = dump_rows(d, bytebuf_text(&table));
+    if (is_table && !d->done) d->done = dump_rows(d, bytebuf_text(&table), false);
     if (d->done && d->shell->met_damage) {
         tool_note("sdb: table %s is damaged; the dump continues with the next one",
                   bytebuf_text(&table));

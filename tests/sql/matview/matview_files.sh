@@ -7,6 +7,8 @@
     CREATE MATERIALIZED VIEW z AS SELECT k, sum(x) AS s FROM t GROUP BY k;
     CREATE VIEW y AS SELECT max(s) FROM z;
     CREATE MATERIALIZED VIEW a REFRESH ON DEMAND AS SELECT * FROM y"
+is "$((($(od -An -tu1 -j14 -N1 t.sdb) | $(od -An -tu1 -j4110 -N1 t.sdb)) & 1))" 1 \
+    "a materialized view sets feature bit 16"
 printf 'k,x\na,1\na,2\n' >rows.csv
 "$sdb" import t.sdb --table t rows.csv >import.log 2>&1
 run "$sdb" t.sdb "SELECT * FROM z, a"
@@ -19,6 +21,16 @@ is "$out" "a|7|7" "views follow the tables of their own file"
 "$sdb" t.sdb .dump | "$sdb" copy.sdb
 run "$sdb" copy.sdb "DELETE FROM t WHERE x = 1; SELECT * FROM z, a"
 is "$out" "a|6|7" "a dump creates views in the order of their dependencies"
+
+"$sdb" stale.sdb "PRAGMA dialect = standard" "CREATE TABLE t(x TEXT); INSERT INTO t VALUES ('1');
+    CREATE MATERIALIZED VIEW \"o n\" REFRESH ON DEMAND AS SELECT json(x), x, x, -value, value > 1,
+        [x, 'it''s'], {a: value}, 1.50::DECIMAL(5, 2), value / 3, INTERVAL 1 DAY, x'41', NULL,
+        TIMESTAMPTZ '2000-01-02 03:04:05+01' FROM t, generate_series(1, 300) g(value) -- end" \
+    "UPDATE t SET x = 'bad'" >stale.log
+"$sdb" stale.sdb .dump | "$sdb" loaded.sdb >loaded.log
+run "$sdb" loaded.sdb 'SELECT * FROM "o n"; SELECT sql FROM sqlite_schema'
+is "$status:$out" "0:$("$sdb" stale.sdb 'SELECT * FROM "o n"; SELECT sql FROM sqlite_schema')" \
+    "a dump has the stored rows of an on-demand view, and does not run its query"
 
 run "$sdb" copy.sdb "create materialized view n as select count(*) from t" \
     "refresh materialized view a" "select * from n, a" "drop materialized view n"

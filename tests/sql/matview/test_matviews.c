@@ -260,6 +260,115 @@ START_TEST(a_hidden_column_does_not_leak)
 }
 END_TEST
 
+static void use_standard_dialect(void)
+{
+    OK(sdb_sql_exec(sql, "PRAGMA dialect = standard", NULL, NULL));
+}
+
+START_TEST(names_in_lists_and_structs_are_dependencies)
+{
+    sdb_blob *blob;
+
+    DO("CREATE TABLE u(z); INSERT INTO t VALUES (1, 'a', 'b')");
+    DO(VIEW "v AS SELECT {a:hex(x), b:\"y\"} FROM t, u");
+    BALKS("ALTER TABLE t RENAME x TO j", "depends on it");
+    BALKS("ALTER TABLE u ADD x", "depends on it");
+    BALKS("ALTER TABLE t ADD y DEFAULT 5", "depends on it");
+    SAYS(sdb_blob_open(sql, NULL, "t", "x", 1, SDB_BLOB_WRITE, &blob), SDB_INVALID, "use UPDATE");
+    use_standard_dialect();
+    DO(VIEW "w AS SELECT [']', k::TEXT] FROM t, u");
+    BALKS("ALTER TABLE u ADD k TEXT", "depends on it");
+}
+END_TEST
+
+START_TEST(a_filter_sees_only_joined_rows)
+{
+    DO("CREATE INDEX i ON t(k); CREATE TABLE u(j PRIMARY KEY) WITHOUT ROWID; CREATE TABLE e(z)");
+    DO("INSERT INTO t VALUES (1, 2, 'bad'), (2, 3, 'bad'); INSERT INTO u VALUES (9)");
+    DO(VIEW "v AS SELECT k FROM u CROSS JOIN t ON k = j WHERE json_extract(x, '$[0]')");
+    DO(VIEW "w AS SELECT k FROM e CROSS JOIN t WHERE json_extract(x, '$[0]')");
+    DO(VIEW "g AS SELECT k FROM t JOIN u ON j = x ->> 0 WHERE json_valid(x)");
+    DO(VIEW "s AS SELECT k FROM t WHERE x ->> 0 AND k = 7");
+    BALKS("INSERT INTO u VALUES (2)", "malformed JSON");
+    DO("DELETE FROM t WHERE id = 1; UPDATE t SET x = '[9]'; INSERT INTO u VALUES (2), (3)");
+    GIVES("INSERT INTO e VALUES (NULL); SELECT * FROM v, w, g", "3|3|3");
+}
+END_TEST
+
+START_TEST(create_refuses_case_sensitive_like)
+{
+    DO("PRAGMA case_sensitive_like = ON; INSERT INTO t(x) VALUES ('a')");
+    BALKS(VIEW "v AS SELECT count(*) FROM t WHERE x LIKE 'A'", "case_sensitive_like");
+    use_standard_dialect();
+    DO(VIEW "v AS SELECT x LIKE 'A', x ILIKE 'A' FROM t");
+    GIVES("SELECT * FROM v EXCEPT SELECT x LIKE 'A', x ILIKE 'A' FROM t", "");
+}
+END_TEST
+
+START_TEST(rows_are_loaded_only_into_on_demand_views)
+{
+    DO("INSERT INTO t(x) VALUES (1); " VIEW "w AS SELECT x FROM t");
+    DO("CREATE DEFERRED MATERIALIZED VIEW v REFRESH ON DEMAND AS SELECT x FROM t");
+    DO("REFRESH MATERIALIZED VIEW v INSERT VALUES (7), (7)");
+    GIVES("REFRESH MATERIALIZED VIEW v INSERT VALUES (-2); SELECT * FROM v", "7;7;-2");
+    BALKS("REFRESH MATERIALIZED VIEW v INSERT VALUES (1, 2)", "expected 1 values");
+    BALKS("REFRESH MATERIALIZED VIEW v INSERT VALUES ((SELECT x FROM v))", "subquery");
+    BALKS("REFRESH MATERIALIZED VIEW w INSERT VALUES (1)", "REFRESH ON DEMAND");
+    BALKS("REFRESH MATERIALIZED VIEW w v", "SDB_INVALID");
+    GIVES("REFRESH MATERIALIZED VIEW CONCURRENTLY v; SELECT * FROM v", "1");
+}
+END_TEST
+
+START_TEST(unrelated_migrations_succeed)
+{
+    static const char *const affected[] = {
+        "FROM t", "SELECT * FROM t QUALIFY rank() OVER () = 1", "SELECT q FROM named",
+        "WITH c AS (SELECT DISTINCT * FROM t) SELECT k FROM c", "SELECT DISTINCT ON (k) * FROM t",
+        "SELECT 1 WHERE (1, 2, 3) IN t", "SELECT 1 FROM t NATURAL JOIN t b",
+        "PIVOT t ON k IN (1) USING sum(x)"};
+    char text[200];
+
+    DO("CREATE VIEW named(q) AS SELECT \"note\" FROM t; INSERT INTO t VALUES (1, 2, 3), (2, 2, 4)");
+    for (size_t i = 0; i < sizeof affected / sizeof *affected; i++) {
+        (void)snprintf(text, sizeof text, VIEW "d REFRESH ON DEMAND AS %s", affected[i]);
+        DO(text);
+        BALKS("ALTER TABLE t ADD note TEXT", "depends on it");
+        DO("DROP VIEW d");
+    }
+    DO(VIEW "d REFRESH ON DEMAND AS SELECT count(*) FROM t; " VIEW "v AS SELECT sum(x) FROM t");
+    DO("INSERT INTO t(x) VALUES (10); ALTER TABLE t ADD note TEXT");
+    BALKS("ALTER TABLE t ADD CONSTRAINT c UNIQUE (k)", "UNIQUE constraint failed");
+    GIVES("ALTER TABLE t ADD CONSTRAINT c UNIQUE (x); SELECT * FROM d, v", "2|17");
+    GIVES("DELETE FROM t WHERE x = 3; SELECT * FROM v", "14");
+}
+END_TEST
+
+START_TEST(lists_and_lambdas_are_maintained)
+{
+    use_standard_dialect();
+    DO("CREATE TABLE s(a INT, l INT[]); INSERT INTO s VALUES (1, [1, 2]), (5, [1, 2])");
+    DO(VIEW "v(m) AS SELECT list_transform(l, y -> y + a) FROM s");
+    DO(VIEW "w(m, n) AS SELECT list_filter(l, y -> y > 1), count(*) FROM s GROUP BY 1");
+    DO("INSERT INTO s VALUES (2, [7]); DELETE FROM s WHERE a = 1");
+    GIVES("SELECT m[1] FROM v ORDER BY 1; SELECT m[1], n FROM w ORDER BY 1", "6;9;2|1;7|1");
+    BALKS(VIEW "u AS SELECT unnest(l) FROM s", "it uses unnest");
+}
+END_TEST
+
+START_TEST(a_primary_key_determines_its_row)
+{
+    DO("CREATE TABLE n(p TEXT PRIMARY KEY, g)");
+    BALKS(VIEW "v AS SELECT g, count(*) FROM n GROUP BY p", "neither grouped");
+    use_standard_dialect();
+    DO("CREATE TABLE s(p TEXT PRIMARY KEY, g INT); INSERT INTO s VALUES ('a', 1)");
+    DO(VIEW "v AS SELECT count(*), g + 1 FROM s JOIN t ON k = p GROUP BY p");
+    DO(VIEW "w AS SELECT id, x, count(*) FROM t GROUP BY id");
+    BALKS(VIEW "u AS SELECT x FROM s, t GROUP BY p", "GROUP BY");
+    DO("INSERT INTO t VALUES (1, 'a', 5), (2, 'a', 6); UPDATE s SET g = 8");
+    GIVES("SELECT * FROM v; SELECT * FROM w", "2|9;1|5|1;2|6|1");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("materialized views");
@@ -281,6 +390,13 @@ int main(void)
     tcase_add_test(cases, deltas_and_empty_groups_do_not_accumulate);
     tcase_add_test(cases, check_finds_a_wrong_counter);
     tcase_add_test(cases, a_hidden_column_does_not_leak);
+    tcase_add_test(cases, names_in_lists_and_structs_are_dependencies);
+    tcase_add_test(cases, a_filter_sees_only_joined_rows);
+    tcase_add_test(cases, create_refuses_case_sensitive_like);
+    tcase_add_test(cases, rows_are_loaded_only_into_on_demand_views);
+    tcase_add_test(cases, unrelated_migrations_succeed);
+    tcase_add_test(cases, lists_and_lambdas_are_maintained);
+    tcase_add_test(cases, a_primary_key_determines_its_row);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

@@ -392,6 +392,33 @@ static void move_one(sqlite3_context *context, int count, sqlite3_value **values
     sqlite3_result_int(context, 0);
 }
 
+START_TEST(a_backup_has_the_stored_rows_of_materialized_views)
+{
+    sqlite3 *from;
+
+    OK(sqlite3_open(":memory:", &from));
+    OK(sqlite3_exec(from, "CREATE TABLE m(x); INSERT INTO m VALUES ('2'), ('1');"
+                    "CREATE MATERIALIZED VIEW d REFRESH ON DEMAND AS SELECT json(x), x / 2.0, "
+                    "x::BOOLEAN FROM m WHERE x = '1' UNION ALL SELECT x'41', NULL, NULL;"
+                    "CREATE MATERIALIZED VIEW c AS SELECT sum(length(x)) FROM m;"
+                    "UPDATE m SET x = 'bad'", NULL, NULL, NULL));
+    OK(sqlite3_create_function(db, "length", 1, SQLITE_UTF8, NULL, move_one, NULL, NULL));
+    for (int i = 0; i < 2; i++) {
+        sqlite3_backup *backup = sqlite3_backup_init(db, "main", from, "main");
+
+        ck_assert_int_eq(sqlite3_backup_step(backup, -1), SQLITE_DONE);
+        OK(sqlite3_backup_finish(backup));
+        gives("WITH r(a, b, c) AS (FROM d) SELECT group_concat(quote(a) || quote(b)) || sum(c = 1) "
+              "FROM r", "'1'0.5,X'41'NULL1");
+        gives("SELECT * FROM c", "6");
+    }
+    ck_assert_int_eq(sqlite3_exec(db, "CREATE MATERIALIZED VIEW o AS SELECT length(x) FROM m", NULL,
+                                  NULL, NULL), SQLITE_ERROR);
+    ck_assert(strstr(sqlite3_errmsg(db), "this connection defines: length"));
+    OK(sqlite3_close(from));
+}
+END_TEST
+
 START_TEST(a_backup_has_all_tables_as_of_one_instant)
 {
     sqlite3 *from, *writer;
@@ -534,6 +561,7 @@ int main(void)
     tcase_add_test(cases, extensions_of_the_program_start_once_for_each_connection_in_their_order);
     tcase_add_test(cases, functions_read_and_give_both_orders_of_bytes);
     tcase_add_loop_test(cases, a_collation_gets_texts_in_the_encoding_that_it_asked_for, 0, 2);
+    tcase_add_test(cases, a_backup_has_the_stored_rows_of_materialized_views);
     tcase_add_test(cases, a_backup_has_all_tables_as_of_one_instant);
     tcase_add_loop_test(cases, a_backup_has_the_statistics_and_the_numbers_of_the_program, 0, 2);
     tcase_add_loop_test(cases, an_attached_database_has_one_writer_too, 0,
