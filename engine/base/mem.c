@@ -10,6 +10,7 @@
  * Not here: page frames (engine/pager maps them), alignment above 16 bytes.
  */
 #include "engine/base/mem.h"
+#include "engine/base/arena_cleanup.h"
 #include "engine/base/inline.h"
 #include "engine/base/memory_limit.h"
 #include "engine/base/status.h"
@@ -29,6 +30,7 @@ struct arena_block {
     struct arena_block *next;
     size_t capacity; /* of data */
     size_t used;
+    struct arena_cleanup *cleanups; /* added while this block was the head */
     alignas(16) unsigned char data[];
 };
 
@@ -144,12 +146,35 @@ sdb_status sdb__mem_grow(const sdb_allocator *a, void *array_pointer, size_t *ca
     return SDB_OK;
 }
 
+void sdb__arena_add_cleanup(struct arena *arena, struct arena_cleanup *cleanup)
+{
+    cleanup->next = arena->head->cleanups;
+    arena->head->cleanups = cleanup;
+}
+
+struct arena_cleanup *sdb__arena_find_cleanup(const struct arena *arena,
+                                              void (*run)(struct arena_cleanup *self))
+{
+    for (const struct arena_block *block = arena->head; block; block = block->next)
+        for (struct arena_cleanup *c = block->cleanups; c; c = c->next)
+            if (c->run == run) return c;
+    return NULL;
+}
+
+static void run_cleanups(const struct arena *arena)
+{
+    for (struct arena_block *block = arena->head; block; block = block->next)
+        for (; block->cleanups; block->cleanups = block->cleanups->next)
+            block->cleanups->run(block->cleanups);
+}
+
 static struct arena_block *block_new(struct arena *arena, size_t capacity)
 {
     struct arena_block *block = sdb__mem_alloc(arena->allocator, sizeof *block + capacity);
 
     if (!block) return NULL;
     block->next = NULL;
+    block->cleanups = NULL;
     block->capacity = capacity;
     block->used = 0;
     arena->used_bytes += sizeof *block + capacity;
@@ -190,6 +215,7 @@ void sdb__arena_empty(struct arena *arena)
 {
     struct arena_block *block = arena->head, *kept = NULL, *next;
 
+    run_cleanups(arena);
     for (; block; block = next) {
         next = block->next;
         if (!kept && block->capacity <= ARENA_MOST) {

@@ -284,8 +284,8 @@ typedef struct sdb_result_type {
  * is BOOLEAN, DATE, TIME, TIMESTAMP, TIMESTAMPTZ, INTERVAL, DECIMAL, UUID, JSON, INTEGER, REAL,
  * TEXT or BLOB. A list ends with [], as in INTEGER[], and a struct with a parenthesis, as in
  * STRUCT(a INTEGER); their values are JSON text, and sdb_stmt_bind_typed accepts these names too.
- * As in SQLite, INTEGER arithmetic that overflows gives a real. The type can depend
- * on the types of the parameters, so ask after binding them.
+ * They are not constants, and last until the next bind, step or reset. As in SQLite, INTEGER
+ * arithmetic that overflows gives a real. The type can depend on parameters, so bind them first.
  */
 SDB_API sdb_result_type sdb_stmt_result_type(const sdb_stmt *stmt, unsigned column);
 /*

@@ -24,6 +24,7 @@ sdb_status sdb__params_begin(struct sdb_stmt *stmt)
     stmt->bound = sdb__mem_zalloc(a, 2 * count, sizeof *stmt->bound);
     stmt->param_types = sdb__mem_zalloc(a, count, sizeof *stmt->param_types);
     if (!stmt->run.params || !stmt->bound || !stmt->param_types) return SDB_NOMEM;
+    for (size_t i = 0; i < count; i++) stmt->param_types[i].owner.allocator = a;
     stmt->run.param_count = (unsigned)count;
     return SDB_OK;
 }
@@ -33,6 +34,8 @@ void sdb__params_done(struct sdb_stmt *stmt)
     const sdb_allocator *a = stmt->sql->allocator;
 
     for (unsigned i = 0; i < run_param_slots(&stmt->run); i++) sdb__buffer_done(a, &stmt->bound[i]);
+    for (unsigned i = 0; i < stmt->run.param_count; i++)
+        sdb__arena_done(&stmt->param_types[i].owner);
     sdb__mem_free(a, stmt->bound);
     sdb__mem_free(a, stmt->param_types);
     sdb__mem_free(a, stmt->run.params);
@@ -51,6 +54,7 @@ void sdb__params_begin_plan(struct sdb_stmt *stmt)
     for (unsigned i = 0; i < stmt->run.param_count; i++)
         stmt->param_types[i] = (struct param_type){
             .bound = stmt->param_types[i].bound,
+            .owner = stmt->param_types[i].owner,
             .planned.nested = stmt->param_types[i].bound.nested};
     stmt->parse.param_types = stmt->language ? NULL : stmt->param_types;
 }
@@ -140,8 +144,8 @@ sdb_status sdb__stmt_copy_binding(const struct sdb_stmt *from, struct sdb_stmt *
     assert(number >= 1 && number <= from->run.param_count);
     TRY(sdb__stmt_bind_typed(to, number, *plain, plain[from->run.param_count],
                              from->param_types[number - 1].bound.type));
-    to->param_types[number - 1].bound.nested = from->param_types[number - 1].bound.nested;
-    return SDB_OK;
+    return sdb__param_set_nested(&to->param_types[number - 1],
+                                 from->param_types[number - 1].bound.nested);
 }
 
 sdb_status sdb__stmt_bind(struct sdb_stmt *stmt, unsigned number, struct value value)

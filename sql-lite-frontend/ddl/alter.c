@@ -19,6 +19,7 @@
 #include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/parse/dialect.h"
+#include "sql-lite-frontend/parse/nested_syntax.h"
 #include "sql-lite-frontend/schema/standard_table.h"
 #include "sql-lite-frontend/types/stored_value.h"
 
@@ -31,11 +32,8 @@ static unsigned count_name(struct sdb_stmt *stmt, const char *text, const char *
     const bool has_lists = sdb__dialect_is_standard(text, end, false);
     unsigned count = 0;
 
-    for (struct token word; (word = next_word(&text, end)).size;)
-        if (*word.text == '{' || (has_lists && *word.text == '['))
-            text = word.text + 1;
-        else
-            count += sdb__name_compare(sdb__parse_name(&stmt->parse, word), name) == 0;
+    for (struct token word; (word = sdb__next_word_in(&text, end, has_lists)).size;)
+        count += sdb__name_compare(sdb__parse_name(&stmt->parse, word), name) == 0;
     return count;
 }
 
@@ -123,12 +121,29 @@ static int compare_places(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
+static sdb_status check_nested_names(const struct renaming *r, const char *text, const char *end)
+{
+    struct parse p;
+
+    parse_init(&p, &r->stmt->arena, text);
+    p.end = end;
+    p.is_standard = sdb__dialect_is_standard(text, end, false);
+    if (sdb__has_lambda_parameter(&p, r->old) || sdb__has_lambda_parameter(&p, r->new))
+        return FAIL(SDB_INVALID, "cannot rename %s to %s: a lambda parameter has one of these "
+                    "names in %.200s", r->old, r->new, text);
+    if (!r->of_table && sdb__has_implicit_field(&p, r->old))
+        return FAIL(SDB_INVALID, "cannot rename %s: it names a struct field; write name := value "
+                    "in %.200s", r->old, text);
+    return p.status;
+}
+
 /* The text with the new name at all places. Of t.a a column is the last word, a table the first. */
 sdb_status sdb__rename_write(struct renaming *r, const char *text, const char **out)
 {
     struct sql_text to = {.allocator = r->stmt->run.allocator};
     const char *from = text, *end = text + strlen(text);
 
+    if (r->count) TRY(check_nested_names(r, text, end));
     if (r->count) qsort(r->places, r->count, sizeof *r->places, compare_places);
     for (size_t i = 0; i < r->count; i++) {
         const char *at = text + r->places[i], *more;
@@ -301,9 +316,10 @@ static const char *end_of_columns(const char *text)
 {
     static const char *const words[] = {"CONSTRAINT", "PRIMARY", "UNIQUE", "CHECK", "FOREIGN"};
     const char *at = text, *end = text + strlen(text), *comma = NULL;
+    const bool has_lists = sdb__dialect_is_standard(text, end, false);
     int depth = 0;
 
-    for (struct token word; (word = next_word(&at, end)).size;) {
+    for (struct token word; (word = sdb__next_term(&at, end, has_lists)).size;) {
         if (comma)
             for (size_t i = 0; i < sizeof words / sizeof *words; i++)
                 if (is_word(word, words[i])) return comma;
@@ -371,11 +387,11 @@ static sdb_status judge_column(struct sdb_stmt *stmt, const struct table *table,
 }
 
 /* Where a text ends without what is no part of it: blanks, comments, the semicolon. */
-static const char *end_of_words(const char *text, const char *end)
+static const char *end_of_words(const char *text, const char *end, bool has_lists)
 {
     const char *last = text;
 
-    for (struct token word; (word = next_word(&text, end)).size;)
+    for (struct token word; (word = sdb__next_term(&text, end, has_lists)).size;)
         if (!is_word(word, ";")) last = word.text + word.size;
     return last;
 }
@@ -409,7 +425,8 @@ static sdb_status write_columns(struct sdb_stmt *stmt, const struct table *table
         for (struct token word; c->next && (word = next_word(&at, end)).size;)
             if (is_word(word, ",")) comma = word.text;
         sdb__text_add(t, ", ");
-        sdb__text_add_bytes(t, from, (size_t)(end_of_words(from, comma) - from));
+        sdb__text_add_bytes(t, from,
+                            (size_t)(end_of_words(from, comma, stmt->parse.is_standard) - from));
     }
     return SDB_OK;
 }
@@ -512,7 +529,8 @@ static sdb_status write_shorter(struct renaming *r, const char **out)
 
     TRY(parse(r->stmt, text, &d));
     for (c = d->columns; sdb__name_compare(c->name, r->old) != 0;) c = c->next;
-    while ((word = next_word(&at, end)).size && word.text < text + c->at)
+    while ((word = sdb__next_term(&at, end, r->table->is_standard)).size &&
+           word.text < text + c->at)
         if (is_word(word, ",")) comma = word.text;
     at = c->next ? text + c->next->at : end_of_columns(text);
     copy = sdb__arena_alloc(&r->stmt->arena, (size_t)(end - text) + 1);

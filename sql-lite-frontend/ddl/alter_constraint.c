@@ -17,6 +17,7 @@
 #include "sql-lite-frontend/ddl/column_types.h"
 #include "sql-lite-frontend/ddl/rebuild.h"
 #include "sql-lite-frontend/ddl/rename.h"
+#include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/schema/vector_column.h"
 
 /* ---- reading the definition --------------------------------------------------------------- */
@@ -24,6 +25,7 @@
 /* A position in the list of columns and constraints of a CREATE TABLE text. */
 struct scanner {
     const char *at, *end; /* `at` is the end of the token that was read last */
+    bool is_standard;
 };
 
 static struct token peek(struct scanner s)
@@ -38,7 +40,7 @@ static void skip(struct scanner *s)
     int depth = 0;
 
     do {
-        token = next_word(&s->at, s->end);
+        token = sdb__next_term(&s->at, s->end, s->is_standard);
         depth += is_word(token, "(") - is_word(token, ")");
     } while (depth > 0 && token.size);
 }
@@ -64,7 +66,8 @@ static bool at_item_end(struct scanner s)
 /* Returns a scanner before the name of the column with that index. */
 static struct scanner scan_from_column(const char *text, int column)
 {
-    struct scanner s = {text, text + strlen(text)};
+    const char *end = text + strlen(text);
+    struct scanner s = {text, end, sdb__dialect_is_standard(text, end, false)};
 
     while (peek(s).size && !accept(&s, "(")) skip(&s);
     for (; column > 0; column--) {
@@ -167,15 +170,17 @@ static sdb_status cut(struct sdb_stmt *stmt, const char *start, struct scanner r
 }
 
 /* The end of the statement's last token or complete block comment, ignoring the semicolon. */
-static const char *end_of_constraint(const char *at, const char *end)
+static const char *end_of_constraint(const char *at, const struct parse *p)
 {
-    const char *last = at;
+    const char *last = at, *end = p->at;
     uint32_t size;
 
-    for (int code; (code = sdb__token_read(at, end, &size)) != TOKEN_END; at += size)
+    for (int code; (code = sdb__token_read(at, end, &size)) != TOKEN_END; at += size) {
+        if (p->is_standard && *at == '[') size = 1;
         if (code == TOKEN_BLANK ? *at == '/' && size >= 4 && memcmp(at + size - 2, "*/", 2) == 0
                                 : *at != ';')
             last = at + size;
+    }
     return last;
 }
 
@@ -184,7 +189,7 @@ static struct scanner scan_added(const struct sdb_stmt *stmt)
 {
     const char *from = stmt->parse.text + stmt->parse.statement->definition->constraint_at;
 
-    return (struct scanner){from, end_of_constraint(from, stmt->parse.at)};
+    return (struct scanner){from, end_of_constraint(from, &stmt->parse), stmt->parse.is_standard};
 }
 
 /* Inserts that into *text, between `before` and `after`, and before the next token of `s`. */
@@ -295,7 +300,7 @@ static sdb_status redefine_column(struct sdb_stmt *stmt, const struct table *tab
 
     if (column < 0) return FAIL(SDB_INVALID, "no such column: %s", name);
     sdb__text_add_bytes(&t, table->text, (size_t)(peek(s).text - table->text));
-    sdb__text_add_bytes(&t, from, (size_t)(end_of_constraint(from, stmt->parse.at) - from));
+    sdb__text_add_bytes(&t, from, (size_t)(end_of_constraint(from, &stmt->parse) - from));
     while (!at_item_end(s)) skip(&s);
     sdb__text_add(&t, s.at);
     TRY(sdb__text_keep(&t, &stmt->arena, &text));
@@ -393,7 +398,8 @@ static sdb_status alter_type(struct sdb_stmt *stmt, const struct table *table, c
 {
     struct conversion conversion = {sdb__table_column(table, name), NULL, NULL};
     const struct scanner added = scan_added(stmt);
-    const struct scanner using = {sdb__column_type_end(added.at, added.end), added.end};
+    const struct scanner using = {sdb__column_type_end(added.at, added.end), added.end,
+                                  added.is_standard};
     const char *text, *type_name =
         sdb__parse_type(&stmt->parse, (struct token){added.at, (uint32_t)(using.at - added.at)});
     struct scanner s = scan_from_column(table->text, conversion.column);

@@ -172,7 +172,8 @@ static bool is_computed_alike(const struct shape *old, const struct shape *new, 
 
     if (!a || !b) return a == b;
     do {
-        struct token x = next_word(&a, old->parse.end), y = next_word(&b, new->parse.end);
+        struct token x = sdb__next_word_in(&a, old->parse.end, old->parse.is_standard);
+        struct token y = sdb__next_word_in(&b, new->parse.end, new->parse.is_standard);
 
         if (!x.size || x.size != y.size || memcmp(x.text, y.text, x.size) != 0) return false;
         depth += (*x.text == '(') - (*x.text == ')');

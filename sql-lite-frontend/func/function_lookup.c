@@ -7,6 +7,7 @@
 
 #include "engine/base/ascii.h"
 #include "sql-lite-frontend/expr/function.h"
+#include "sql-lite-frontend/func/analytics/list_members.h"
 #include "sql-lite-frontend/parse/token.h"
 
 enum { FUNCTION_SLOTS = 2048 };
@@ -69,5 +70,5 @@ bool sdb__function_is_analytic(const struct function *function)
 
 bool sdb__function_is_nested(const struct function *function)
 {
-    return is_listed_in(sdb__nested_lists, function);
+    return function == &sdb__function_quantified || is_listed_in(sdb__nested_lists, function);
 }

@@ -5,6 +5,7 @@
 #include "engine/base/ascii.h"
 #include "sql-lite-frontend/parse/extended.h"
 #include "sql-lite-frontend/parse/grammar.h"
+#include "sql-lite-frontend/parse/nested_syntax.h"
 
 static bool is_exactly(const char *at, uint32_t size, const char *text)
 {
@@ -36,12 +37,6 @@ bool sdb__dialect_is_standard(const char *text, const char *end, bool otherwise)
 
 /* ---- tokens ------------------------------------------------------------------------------- */
 
-static void end_token_at(struct parse *p, const char *end)
-{
-    p->at = end;
-    p->last.size = (uint32_t)(end - p->last.text);
-}
-
 int sdb__dialect_token(struct parse *p, const void *engine, int code)
 {
     static const struct {
@@ -56,14 +51,13 @@ int sdb__dialect_token(struct parse *p, const void *engine, int code)
     const char *end;
 
     if (code == TK_VARIABLE && (end = memchr(p->last.text + 1, ':', p->last.size - 1)) != NULL)
-        end_token_at(p, end); /* a cast follows */
+        return sdb__end_token_at(p, end, code); /* a cast follows */
     if (initial == 'p' && sdb__phrase_match(p->last.text, p->end, "positional join"))
         return TOKEN_WRONG; /* it would be an alias */
     if (initial == '~' && p->at < p->end && (*p->at == '~' || *p->at == '=')) return code;
     if (code == TK_COMMA && (end = sdb__phrase_match(p->at, p->end, "from")) != NULL &&
         sdb__grammar_accepts(engine, &(const int){TK_FROM}, 1)) { /* a trailing comma */
-        end_token_at(p, end);
-        return TK_FROM;
+        return sdb__end_token_at(p, end, TK_FROM);
     }
     for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
         if (*words[i].phrase != initial) continue;
@@ -71,8 +65,7 @@ int sdb__dialect_token(struct parse *p, const void *engine, int code)
         if (!end || !sdb__grammar_accepts(engine, &words[i].code, 1)) continue;
         if (words[i].code == TK_BEGIN && sdb__grammar_accepts(engine, &code, 1)) continue;
         if (initial == '!' && end < p->end && *end == '~') return TOKEN_WRONG;
-        end_token_at(p, end);
-        return words[i].code;
+        return sdb__end_token_at(p, end, words[i].code);
     }
     return code;
 }

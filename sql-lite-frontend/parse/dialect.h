@@ -13,6 +13,7 @@
 #define SDB_SQL_PARSE_DIALECT_H
 
 #include <stdbool.h>
+#include <stddef.h>
 
 #include "sql-lite-frontend/parse/token.h"
 
@@ -30,6 +31,8 @@ static inline const char *dialect_comment(bool is_standard)
 
 /* The dialect of the last comment before the first word, or before the name in a CREATE. */
 bool sdb__dialect_is_standard(const char *text, const char *end, bool otherwise);
+/* As sdb_sql_is_whole, with the dialect of statements that have no dialect comment. */
+bool sdb__sql_is_whole(const char *text, size_t size, bool is_standard);
 
 /* ---- for the grammar ---------------------------------------------------------------------- */
 

@@ -8,6 +8,8 @@
 #include "sql-lite-frontend/parse/sql_text.h"
 
 const char sdb__lambda[] = "lambda";
+static const char lambda_functions[] = "list_transform array_transform list_apply array_apply "
+                                       "list_filter array_filter list_reduce array_reduce";
 
 /* `words` are separated by spaces. */
 static bool token_is_among(struct token token, const char *words)
@@ -32,26 +34,26 @@ static bool skip_sign(const char **at, const char *end, char sign)
     return true;
 }
 
-/* The size of a string that may hide brackets, or else 1. [it's] has no string. */
-static uint32_t opaque_size(const char *at, const char *end)
+struct token sdb__next_word_in(const char **at, const char *end, bool is_standard)
 {
-    uint32_t size;
+    struct token word = next_word(at, end);
 
-    if (!strchr("'\"", *at) || (ascii_is_alnum(at[-1]) && ascii_to_lower(at[-1]) != 'x')) return 1;
-    if (sdb__token_read(at, end, &size) == TOKEN_WRONG) return 1;
-    return at + size < end && ascii_is_alnum(at[size]) ? 1 : size;
+    if (is_standard && word.size && *word.text == '[') word.size = 1;
+    *at = word.text + word.size;
+    return word;
 }
 
-uint32_t sdb__bracketed_size(struct token token, const char *end)
+struct token sdb__next_term(const char **at, const char *end, bool is_standard)
 {
-    enum { BRACKETS_MAX = 300 }; /* as many as the parser's stack holds */
-    const char open = *token.text, close = open == '[' ? ']' : '}', *at = token.text + 1;
-    unsigned depth = 1;
+    const struct token first = sdb__next_word_in(at, end, is_standard);
+    int depth = 0;
 
-    for (; depth && depth < BRACKETS_MAX && at < end && *at; at += opaque_size(at, end))
-        depth = depth + (*at == open) - (*at == close);
-    if (depth || (at < end && *at == ']')) return token.size; /* in a name, ]] is one bracket */
-    return (uint32_t)(at - token.text);
+    for (struct token word = first; word.size; word = sdb__next_word_in(at, end, is_standard)) {
+        depth += (*word.text == '{') - (*word.text == '}');
+        if (is_standard) depth += (*word.text == '[') - (*word.text == ']');
+        if (depth <= 0) break;
+    }
+    return (struct token){first.text, (uint32_t)(*at - first.text)};
 }
 
 /* ---- types -------------------------------------------------------------------------------- */
@@ -119,6 +121,25 @@ bool sdb__type_name_is_nested(const char *name, bool any_spelling)
            (any_spelling || is_new);
 }
 
+bool sdb__declares_nested_column(const char *text)
+{
+    const char *end = text + strlen(text);
+    bool begins_column = false, has_nested = false, is_new = false;
+    int depth = 0;
+
+    for (struct token word; (word = sdb__next_term(&text, end, false)).size;) {
+        if (!depth && token_is_among(word, "using")) return false; /* a module's arguments */
+        if (!depth && has_nested && token_is_among(word, "strict")) return true;
+        if (begins_column && sdb__nested_type_end(text, end, &is_new)) {
+            if (is_new) return true;
+            has_nested = true;
+        }
+        depth += (*word.text == '(') - (*word.text == ')');
+        begins_column = depth == 1 && (*word.text == '(' || *word.text == ',');
+    }
+    return false;
+}
+
 /* ---- tokens ------------------------------------------------------------------------------- */
 
 static bool parser_accepts(const void *engine, int code)
@@ -126,7 +147,7 @@ static bool parser_accepts(const void *engine, int code)
     return sdb__grammar_accepts(engine, &code, 1) != 0;
 }
 
-static int end_token_at(struct parse *p, const char *end, int code)
+int sdb__end_token_at(struct parse *p, const char *end, int code)
 {
     p->at = end;
     p->last.size = (uint32_t)(end - p->last.text);
@@ -197,7 +218,7 @@ static int nested_word_code(struct parse *p, const void *engine, const struct ne
     }
     if ((code == TK_ID || code == TK_ROW) && parser_accepts(engine, TK_NESTED_TYPE)) {
         end = sdb__nested_type_end(p->last.text, p->end, &is_new);
-        if (end) return end_token_at(p, end, TK_NESTED_TYPE);
+        if (end) return sdb__end_token_at(p, end, TK_NESTED_TYPE);
     }
     if (token_is_among(p->last, "array") && parser_accepts(engine, TK_ARRAY)) {
         end = p->at;
@@ -224,11 +245,11 @@ static int nested_token_code(struct parse *p, const void *engine,
     const char *head_end = state->takes_lambda & 1 && state->previous_code == TK_COMMA
                                ? lambda_head_end(p, code) : NULL;
 
-    if (bracket) return end_token_at(p, second, bracket);
-    if (head_end) return end_token_at(p, head_end, TK_LAMBDA);
+    if (bracket) return sdb__end_token_at(p, second, bracket);
+    if (head_end) return sdb__end_token_at(p, head_end, TK_LAMBDA);
     if (*p->last.text == ':' && second < p->end && *second != ':' &&
         parser_accepts(engine, TK_COLON))
-        return end_token_at(p, second, omits_slice_end(p, second) ? TOKEN_WRONG : TK_COLON);
+        return sdb__end_token_at(p, second, omits_slice_end(p, second) ? TOKEN_WRONG : TK_COLON);
     if (code == TK_DOT && p->is_standard && !parser_accepts(engine, TK_DOT)) return TK_FIELD_DOT;
     return token_can_be_name(p->last) ? nested_word_code(p, engine, state, code) : 0;
 }
@@ -243,9 +264,7 @@ int sdb__nested_token(struct parse *p, const void *engine, struct nested_tokens 
         state->takes_fields = state->takes_fields << 1 |
                               token_is_among(state->previous, "struct_pack struct_insert unnest");
         state->takes_lambda =
-            state->takes_lambda << 1 |
-            token_is_among(state->previous, "list_transform array_transform list_apply array_apply "
-                                            "list_filter array_filter list_reduce array_reduce");
+            state->takes_lambda << 1 | token_is_among(state->previous, lambda_functions);
     } else if (code == TK_RP || code == TK_RBRACKET || code == TK_RBRACE) {
         state->takes_fields >>= 1;
         state->takes_lambda >>= 1;
@@ -253,6 +272,72 @@ int sdb__nested_token(struct parse *p, const void *engine, struct nested_tokens 
     state->previous = p->last;
     state->previous_code = code;
     return code;
+}
+
+/* ---- names that a rename must not change -------------------------------------------------- */
+
+static bool read_word(struct parse *p)
+{
+    p->last = sdb__next_word_in(&p->at, p->end, p->is_standard);
+    return p->last.size != 0;
+}
+
+static bool token_spells(struct parse *p, struct token token, const char *name)
+{
+    const char *unquoted = sdb__parse_name(p, token);
+
+    return unquoted && sdb__name_compare(unquoted, name) == 0;
+}
+
+bool sdb__has_lambda_parameter(struct parse *p, const char *name)
+{
+    struct token previous = {"", 0};
+    const char *head_end = NULL;
+    bool has_call = false;
+
+    for (p->at = p->text; read_word(p); previous = p->last) {
+        if (head_end && p->last.text >= head_end) head_end = NULL;
+        if (has_call && !head_end && *previous.text == ',')
+            head_end = lambda_head_end(p, *p->last.text == '(' ? TK_LP : TK_ID);
+        if (p->is_standard && token_is_among(previous, "for"))
+            head_end = sdb__phrase_match(p->at, p->end, "in");
+        if (head_end && token_spells(p, p->last, name)) return true;
+        has_call |= token_is_among(p->last, lambda_functions);
+    }
+    return false;
+}
+
+/* Reads the arguments of a call, after its parenthesis. The first `skipped` are not fields. */
+static bool has_unnamed_argument(struct parse *p, const char *at, int skipped, const char *name)
+{
+    bool is_named = false, is_found = false;
+    struct token word;
+
+    for (int depth = 1; depth && (word = sdb__next_term(&at, p->end, p->is_standard)).size;) {
+        depth += (*word.text == '(') - (*word.text == ')');
+        if (!depth || (depth == 1 && *word.text == ',')) {
+            if (skipped-- <= 0 && is_found) return true;
+            is_named = is_found = false;
+        }
+        is_named |= sdb__phrase_match(at, p->end, ": =") != NULL;
+        is_found |= !is_named && token_spells(p, word, name);
+    }
+    return false;
+}
+
+bool sdb__has_implicit_field(struct parse *p, const char *name)
+{
+    for (p->at = p->text; read_word(p);) {
+        const char *at = p->at;
+        bool extends;
+
+        if (!skip_sign(&at, p->end, '(')) continue;
+        extends = token_spells(p, p->last, "struct_insert");
+        if ((extends || token_spells(p, p->last, "struct_pack")) &&
+            has_unnamed_argument(p, at, extends, name))
+            return true;
+    }
+    return false;
 }
 
 /* ---- nodes -------------------------------------------------------------------------------- */

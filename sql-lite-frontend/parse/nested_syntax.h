@@ -19,6 +19,8 @@ struct nested_tokens {
 
 /* As sdb__extended_keyword, which it calls for all other tokens. */
 int sdb__nested_token(struct parse *p, const void *engine, struct nested_tokens *state, int code);
+/* Makes p->last end at `end`, and returns `code`. */
+int sdb__end_token_at(struct parse *p, const char *end, int code);
 /* The code of the bracket or brace that starts a token, or 0. */
 int sdb__bracket_code(const struct parse *p, struct token token);
 /*
@@ -26,8 +28,14 @@ int sdb__bracket_code(const struct parse *p, struct token token);
  * which count only with `any_spelling`.
  */
 bool sdb__type_name_is_nested(const char *name, bool any_spelling);
+/* Whether a CREATE TABLE in SQLite's dialect has a list or struct column. */
+bool sdb__declares_nested_column(const char *text);
 /* The end of the nested type at `at`, or NULL. *out_is_new: SQLite would refuse its spelling. */
 const char *sdb__nested_type_end(const char *at, const char *end, bool *out_is_new);
+
+/* These scan all of p->text, and move p->at. An implicit field is the a of struct_pack(a). */
+bool sdb__has_lambda_parameter(struct parse *p, const char *name);
+bool sdb__has_implicit_field(struct parse *p, const char *name);
 
 /* A lambda is a call of this name. `left` is its body, and its items are named for parameters. */
 extern const char sdb__lambda[];

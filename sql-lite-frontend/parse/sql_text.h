@@ -5,13 +5,7 @@
 
 #include "sql-lite-frontend/parse/parse.h"
 
-/*
- * The size of the list or struct literal that a token with [ or { begins, with all that is nested
- * in it. For one of SQLite's names in brackets, it is the token's own size. In nested_syntax.c.
- */
-uint32_t sdb__bracketed_size(struct token token, const char *end);
-
-/* The next word of a text; its size is 0 at the end. A list or struct literal is one word. */
+/* The next word of a text in SQLite's dialect; its size is 0 at the end. */
 static inline struct token next_word(const char **at, const char *end)
 {
     struct token word = {*at, 0};
@@ -20,12 +14,16 @@ static inline struct token next_word(const char **at, const char *end)
         int code = sdb__token_read(*at, end, &word.size);
 
         word.text = *at;
-        if (**at == '[' || **at == '{') word.size = sdb__bracketed_size(word, end);
         *at += word.size;
         if (code != TOKEN_BLANK) return word;
     }
     return (struct token){end, 0};
 }
+
+/* The same in either dialect. In the standard one, [ is a word. In nested_syntax.c. */
+struct token sdb__next_word_in(const char **at, const char *end, bool is_standard);
+/* The same, but a whole list or struct literal is one word. */
+struct token sdb__next_term(const char **at, const char *end, bool is_standard);
 
 /* A text that is being written; `status`: of the first part for which there was no memory. */
 struct sql_text {

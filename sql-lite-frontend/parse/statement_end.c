@@ -15,6 +15,7 @@
 #include <sdb/sql.h>
 
 #include "engine/base/ascii.h"
+#include "sql-lite-frontend/parse/dialect.h"
 
 enum lexeme {
     LEX_SPACE, /* white space or a comment */
@@ -68,7 +69,7 @@ static bool skip_past(const char **at, const char *end, const char *closer)
 }
 
 /* Reads the lexeme at *at, which is before `end`. A doubled quote reads as two adjacent strings. */
-static enum lexeme next_lexeme(const char **at, const char *end)
+static enum lexeme next_lexeme(const char **at, const char *end, bool has_lists)
 {
     const char *start = (*at)++;
     bool has_next = *at < end;
@@ -83,6 +84,7 @@ static enum lexeme next_lexeme(const char **at, const char *end)
         (*at)++;
         return skip_past(at, end, "*/") ? LEX_SPACE : LEX_UNTERMINATED;
     }
+    if (*start == '[' && has_lists) return LEX_OTHER;
     if (strchr("'\"`[", *start)) {
         const char quote[] = {*start, '\0'};
 
@@ -117,18 +119,27 @@ static enum position advance(enum position position, enum lexeme lexeme)
     }
 }
 
-int sdb_sql_is_whole(const char *text, size_t size)
+bool sdb__sql_is_whole(const char *text, size_t size, bool is_standard)
 {
     enum position position = BETWEEN_STATEMENTS;
     const char *end;
+    bool has_lists;
 
     if (!size) return true;
     end = text + (size == SDB_SQL_WHOLE ? strlen(text) : strnlen(text, size));
+    has_lists = sdb__dialect_is_standard(text, end, is_standard);
     while (text < end) {
-        enum lexeme lexeme = next_lexeme(&text, end);
+        enum lexeme lexeme = next_lexeme(&text, end, has_lists);
 
         if (lexeme == LEX_UNTERMINATED) return false;
         position = advance(position, lexeme);
+        if (lexeme == LEX_SEMICOLON && position == BETWEEN_STATEMENTS)
+            has_lists = sdb__dialect_is_standard(text, end, is_standard);
     }
     return position == BETWEEN_STATEMENTS;
+}
+
+int sdb_sql_is_whole(const char *text, size_t size)
+{
+    return sdb__sql_is_whole(text, size, false);
 }

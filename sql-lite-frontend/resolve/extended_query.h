@@ -110,5 +110,7 @@ static inline bool resolver_defines(const struct resolver *r, const struct expr 
 
     return sdb__function_own(r->schema->functions, call->name, call->list.count, false, &exists);
 }
+/* Whether a resolved SELECT list unnests a list, so that one row becomes several. */
+bool sdb__select_multiplies_rows(const struct select *core);
 
 #endif

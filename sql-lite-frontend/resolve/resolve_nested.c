@@ -170,23 +170,33 @@ bool sdb__calls_builtin(const struct resolver *r, const struct expr *x, const ch
            !resolver_defines(r, x);
 }
 
-static void expand_quantified_list(struct resolver *r, struct expr *x)
+static bool resolve_quantified_list(struct resolver *r, struct expr *x, struct select *core)
 {
     const bool is_all = sdb__calls_builtin(r, x->right, "all", 1);
     struct expr *call;
 
     if (!is_all && !sdb__calls_builtin(r, x->right, "any", 1) &&
         !sdb__calls_builtin(r, x->right, "some", 1))
-        return;
+        return false;
     call = sdb__parse_call_of_two(r->p, "any or all", x->left, x->right->list.first->expr);
     sdb__call_append(r->p, call, value_int(x->op));
     sdb__call_append(r->p, call, value_int(is_all));
-    if (r->p->status == SDB_OK) *x = *call;
+    if (r->p->status != SDB_OK) return true;
+    *x = *call;
+    x->function = &sdb__function_quantified;
+    for (const struct item *i = x->list.first; i; i = i->next) {
+        expr_row_to_struct(i->expr);
+        sdb__resolve_over(r, i->expr, core);
+    }
+    sdb__resolve_strict(r, x);
+    return true;
 }
 
 bool sdb__resolve_nested(struct resolver *r, struct expr *x, struct select *core)
 {
-    if (x->kind == EXPR_BINARY && x->op >= OP_EQ && x->op <= OP_GE) expand_quantified_list(r, x);
+    if (x->kind == EXPR_BINARY && x->op >= OP_EQ && x->op <= OP_GE &&
+        resolve_quantified_list(r, x, core))
+        return true;
     if (x->kind == EXPR_CAST) expr_row_to_struct(x->left);
     if (x->kind == EXPR_BINARY && x->left->kind != EXPR_ROW && x->left->kind != EXPR_SELECT)
         expr_row_to_struct(x->right);

@@ -159,6 +159,18 @@ bool sdb__select_has_unnest(const struct resolver *r, const struct select *core)
     return false;
 }
 
+static bool is_not_unnest(void *context MAY_BE_UNUSED, struct expr *x)
+{
+    return x->function != &unnest_marker;
+}
+
+bool sdb__select_multiplies_rows(const struct select *core)
+{
+    for (const struct item *i = core->result.first; i; i = i->next)
+        if (!sdb__expr_walk(i->expr, is_not_unnest, NULL)) return true;
+    return false;
+}
+
 /* The columns of both sources exist only after all terms are known, so there are two passes. */
 struct unnest_rewrite {
     struct parse *p;

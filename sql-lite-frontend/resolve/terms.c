@@ -133,7 +133,9 @@ static void place_null_distances(struct item *term)
 
 void sdb__resolve_order(struct resolver *r, struct select *core)
 {
-    bool is_decided = has_one_row(core);
+    const bool unnests =
+        core->order.first && r->p->status == SDB_OK && sdb__select_multiplies_rows(core);
+    bool is_decided = !unnests && has_one_row(core);
     struct item *rest;
 
     if (items_are_all(&core->order)) sdb__expand_order_all(r->p, core, core->result.count);
@@ -148,7 +150,7 @@ void sdb__resolve_order(struct resolver *r, struct select *core)
         sdb__resolve_terms(r, core, &one, true);
         if (r->p->status == SDB_OK) place_null_distances(one.first);
         core->order = sdb__parse_append(core->order, one);
-        is_decided = r->p->status == SDB_OK && tells_all_apart(core, one.first->expr);
+        is_decided = !unnests && r->p->status == SDB_OK && tells_all_apart(core, one.first->expr);
     }
     if (rest) resolve_idle(r, core, rest);
 }

@@ -1,13 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * nested_type.c: interns list and struct types, and reads their names.
- *
- * The hash table is keyed by the canonical name, and a type's number is its slot plus 1. A slot is
- * set once, by compare-and-swap, so there is no lock that a fork could leave held.
- */
+/* nested_type.c: builds list and struct types, and reads their names. */
 #include "sql-lite-frontend/schema/nested_type.h"
-
-#include <stdatomic.h>
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
@@ -15,16 +8,7 @@
 #include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/schema/standard_table.h"
 
-enum { TYPE_SLOTS = 1 << 18, TYPES_MAX = 200000, TYPES_MIB_MAX = 64 };
-
-static _Atomic(struct nested_type *) type_slots[TYPE_SLOTS];
-static atomic_size_t type_count, type_bytes;
-
-const struct nested_type *sdb__nested_type(struct strict type)
-{
-    assert(strict_is_nested(type) && type.nested);
-    return atomic_load(&type_slots[type.nested - 1]);
-}
+enum { STATEMENT_TYPES_MIB_MAX = 64 };
 
 unsigned sdb__nested_field_find(const struct nested_field *fields, unsigned count, const char *name)
 {
@@ -32,11 +16,6 @@ unsigned sdb__nested_field_find(const struct nested_field *fields, unsigned coun
 
     while (i < count && sdb__name_compare(fields[i].name, name) != 0) i++;
     return i;
-}
-
-static struct strict member_type(struct strict type)
-{
-    return strict_from_code(type.type == STRICT_INT ? STRICT_INTEGER : strict_to_code(type));
 }
 
 static unsigned nesting_depth(const struct nested_field *fields, unsigned count)
@@ -62,7 +41,8 @@ static sdb_status write_type_name(unsigned kind, const struct nested_field *fiel
     for (unsigned i = 0; i < count; i++) {
         const struct strict type = member_type(fields[i].type);
         const char *name = fields[i].name;
-        const char *spelling = is_standard ? sdb__standard_name(type, NULL, buffer) : NULL;
+        const char *narrow = fields[i].range ? fields[i].range->name : NULL;
+        const char *spelling = is_standard ? sdb__standard_name(type, narrow, buffer) : narrow;
 
         if (type.type == STRICT_INTERVAL) /* ORDERED_NESTED would order it as text */
             return FAIL(SDB_INVALID, "a list or struct cannot hold an INTERVAL; cast it to TEXT");
@@ -83,57 +63,11 @@ static sdb_status write_type_name(unsigned kind, const struct nested_field *fiel
     return to->status;
 }
 
-/* The standard name follows the NUL of `name`. Another thread may fill the slot first. */
-static sdb_status fill_type_slot(size_t slot, const char *name, const struct nested_field *fields,
-                                 unsigned count)
+static sdb_status build_nested_type(struct arena *owner, unsigned kind,
+                                    const struct nested_field *fields, unsigned count,
+                                    struct strict *out)
 {
-    struct nested_type *made, *none = NULL;
-    const char *standard = name + strlen(name) + 1;
-    size_t size = sizeof *made + count * sizeof *fields + strlen(name) + strlen(standard) + 2;
-    char *text;
-
-    for (unsigned i = 0; i < count; i++) size += strlen(fields[i].name) + 1;
-    if (type_count >= TYPES_MAX || (type_bytes + size) >> 20 >= TYPES_MIB_MAX)
-        return FAIL(SDB_LIMIT, "a process can use at most %d distinct list and struct types, or "
-                    "%d MiB of them; use JSON for keys that vary", TYPES_MAX, TYPES_MIB_MAX);
-    made = sdb__mem_alloc(&sdb__mem_default, size);
-    if (!made) return SDB_NOMEM;
-    text = (char *)&made->fields[count];
-    *made = (struct nested_type){text, text + (standard - name), nesting_depth(fields, count),
-                                 count};
-    text = stpcpy(stpcpy(text, name) + 1, standard) + 1;
-    for (unsigned i = 0; i < count; i++) {
-        made->fields[i] = (struct nested_field){text, member_type(fields[i].type)};
-        text = stpcpy(text, fields[i].name) + 1;
-    }
-    if (atomic_compare_exchange_strong(&type_slots[slot], &none, made)) {
-        type_count++;
-        type_bytes += size;
-    } else {
-        sdb__mem_free(&sdb__mem_default, made);
-    }
-    return SDB_OK;
-}
-
-static sdb_status intern_type(unsigned kind, const char *name, const struct nested_field *fields,
-                              unsigned count, struct strict *out)
-{
-    uint32_t hash = 0;
-
-    for (const char *at = name; *at; at++) hash = (hash ^ (uint8_t)*at) * UINT32_C(0x9e3779b1);
-    for (uint32_t slot = hash / (UINT32_MAX / TYPE_SLOTS + 1);; slot = (slot + 1) % TYPE_SLOTS) {
-        const struct strict type = strict_from_code((int64_t)(slot + 1) << 24 | kind);
-
-        if (!sdb__nested_type(type)) TRY(fill_type_slot(slot, name, fields, count));
-        if (strcmp(sdb__nested_type(type)->name, name) != 0) continue;
-        *out = type;
-        return SDB_OK;
-    }
-}
-
-sdb_status sdb__nested_type_make(unsigned kind, const struct nested_field *fields, unsigned count,
-                                 struct strict *out)
-{
+    struct strict type = strict_of(kind);
     struct sql_text name = {.allocator = &sdb__mem_default};
     sdb_status status;
 
@@ -143,15 +77,32 @@ sdb_status sdb__nested_type_make(unsigned kind, const struct nested_field *field
     if (nesting_depth(fields, count) > NESTED_DEPTH_MAX) return fail_too_deep();
     status = write_type_name(kind, fields, count, false, &name);
     if (status == SDB_OK) status = write_type_name(kind, fields, count, true, &name);
-    if (status == SDB_OK)
-        status = intern_type(kind, (const char *)name.buffer.data, fields, count, out);
+    if (status == SDB_OK) {
+        const char *text = (const char *)name.buffer.data;
+        const struct nested_type head = {text, text + strlen(text) + 1,
+                                         nesting_depth(fields, count), count};
+
+        status = sdb__nested_type_intern(owner, &head, fields, &type);
+    }
+    if (status == SDB_OK) *out = type;
     sdb__buffer_done(name.allocator, &name.buffer);
     return status;
 }
 
+/* A few words of SQL can derive a large type. A declared one needs no limit beyond its text's. */
+sdb_status sdb__nested_type_make(struct arena *owner, unsigned kind,
+                                 const struct nested_field *fields, unsigned count,
+                                 struct strict *out)
+{
+    if (sdb__nested_type_bytes(owner) >> 20 >= STATEMENT_TYPES_MIB_MAX)
+        return FAIL(SDB_LIMIT, "a statement can create at most %d MiB of list and struct types",
+                    STATEMENT_TYPES_MIB_MAX);
+    return build_nested_type(owner, kind, fields, count, out);
+}
+
 /* ---- names: each reader returns SDB_END for a malformed one ------------------------------- */
 
-static sdb_status read_type(struct parse *p, unsigned depth, struct strict *out);
+static sdb_status read_type(struct parse *p, unsigned depth, struct nested_field *out);
 
 static char peek_type_sign(struct parse *p)
 {
@@ -169,9 +120,8 @@ static bool accept_type_text(struct parse *p, const char *text)
     return true;
 }
 
-static sdb_status read_scalar_type(struct parse *p, struct strict *out)
+static sdb_status read_scalar_type(struct parse *p, struct nested_field *out)
 {
-    const struct integer_range *range;
     size_t size = strcspn(p->at, "([,)>");
     const char *name, *close = p->at[size] == '(' ? strchr(p->at, ')') : NULL;
 
@@ -181,7 +131,16 @@ static sdb_status read_scalar_type(struct parse *p, struct strict *out)
     if (!name) return SDB_NOMEM;
     p->at += size;
     if (strcmp(name, "NULL") == 0) name = "ANY";
-    return sdb__strict_find_alias(sdb__standard_type_name(name, &range), out) ? SDB_OK : SDB_END;
+    name = sdb__standard_type_name(name, &out->range);
+    return sdb__strict_find_alias(name, &out->type) ? SDB_OK : SDB_END;
+}
+
+static sdb_status wrap_in_list(struct parse *p, struct nested_field *field)
+{
+    const struct nested_field element = {"", field->type, field->range};
+
+    field->range = NULL;
+    return build_nested_type(p->arena, STRICT_LIST, &element, 1, &field->type);
 }
 
 static sdb_status read_struct_fields(struct parse *p, unsigned depth, struct buffer *fields)
@@ -193,7 +152,7 @@ static sdb_status read_struct_fields(struct parse *p, unsigned depth, struct buf
         if (!field.name || !*field.name) return SDB_END;
         if (strchr(",)[(", peek_type_sign(p)))
             return FAIL(SDB_INVALID, "each field of a declared struct needs a name and a type");
-        TRY(read_type(p, depth + 1, &field.type));
+        TRY(read_type(p, depth + 1, &field));
         TRY(sdb__buffer_append(p->arena->allocator, fields, &field, sizeof field));
     } while (accept_type_text(p, ","));
     return accept_type_text(p, ")") ? SDB_OK : SDB_END;
@@ -205,20 +164,20 @@ static sdb_status read_struct_type(struct parse *p, unsigned depth, struct stric
     sdb_status status = accept_type_text(p, "(") ? read_struct_fields(p, depth, &fields) : SDB_END;
 
     if (status == SDB_OK)
-        status = sdb__nested_type_make(STRICT_STRUCT, (const void *)fields.data,
-                                       (unsigned)(fields.size / sizeof(struct nested_field)), out);
+        status = build_nested_type(p->arena, STRICT_STRUCT, (const void *)fields.data,
+                                   (unsigned)(fields.size / sizeof(struct nested_field)), out);
     sdb__buffer_done(p->arena->allocator, &fields);
     return status;
 }
 
-static sdb_status read_type(struct parse *p, unsigned depth, struct strict *out)
+static sdb_status read_type(struct parse *p, unsigned depth, struct nested_field *out)
 {
     if (depth > NESTED_DEPTH_MAX) return fail_too_deep();
     if (accept_type_text(p, "struct") || accept_type_text(p, "row")) {
-        TRY(read_struct_type(p, depth, out));
+        TRY(read_struct_type(p, depth, &out->type));
     } else if (accept_type_text(p, "array")) {
         TRY(accept_type_text(p, "<") ? read_type(p, depth + 1, out) : SDB_END);
-        TRY(accept_type_text(p, ">") ? list_type_make(*out, out) : SDB_END);
+        TRY(accept_type_text(p, ">") ? wrap_in_list(p, out) : SDB_END);
     } else {
         TRY(read_scalar_type(p, out));
     }
@@ -226,26 +185,26 @@ static sdb_status read_type(struct parse *p, unsigned depth, struct strict *out)
         if (ascii_is_digit(peek_type_sign(p)))
             return FAIL(SDB_INVALID, "sdb does not support arrays of a fixed size: use a list "
                         "such as REAL[], or VECTOR(n)");
-        TRY(accept_type_text(p, "]") ? list_type_make(*out, out) : SDB_END);
+        TRY(accept_type_text(p, "]") ? wrap_in_list(p, out) : SDB_END);
     }
     return SDB_OK;
 }
 
-sdb_status sdb__nested_type_parse(struct arena *scratch, const char *name, struct strict *out)
+sdb_status sdb__nested_type_parse(struct arena *owner, const char *name, struct strict *out)
 {
-    struct strict type = {0};
+    struct nested_field whole = {0};
     struct parse p;
     sdb_status status;
 
-    parse_init(&p, scratch, name);
+    parse_init(&p, owner, name);
     p.end = name + strlen(name);
     if (p.end - name > NESTED_NAME_MAX)
         return FAIL(SDB_LIMIT, "a type name exceeds the limit of %d bytes", NESTED_NAME_MAX);
-    status = read_type(&p, 0, &type);
+    status = read_type(&p, 0, &whole);
     if (status < SDB_OK) return status;
-    if (status == SDB_END || peek_type_sign(&p) || !strict_is_nested(type))
+    if (status == SDB_END || peek_type_sign(&p) || !strict_is_nested(whole.type))
         return FAIL(SDB_INVALID, "no such type: %.200s", name);
-    *out = type;
+    *out = whole.type;
     return SDB_OK;
 }
 

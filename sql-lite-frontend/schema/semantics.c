@@ -11,6 +11,7 @@
 #include "engine/text/embedding.h"
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/expr/function.h"
+#include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
 
@@ -97,12 +98,14 @@ static int highest_score(const char *kind, const char *text, token_score_fn scor
     int needed = 0;
     size_t depth = 0; /* of parentheses within stored expressions; 0: outside of them */
     bool begins = is_index; /* the next parenthesis opens them */
+    bool has_lists;
 
     if (!text || (!is_index && (strcmp(kind, "table") != 0 || !may_have_generated_column(text))))
         return 0;
     end = text + strlen(text);
+    has_lists = sdb__dialect_is_standard(text, end, false);
     for (token = next_word(&text, end); token.size; token = next) {
-        next = next_word(&text, end);
+        next = sdb__next_word_in(&text, end, has_lists);
         if (!depth) {
             depth = begins && is_word(token, "(");
             begins = is_index || is_word(token, "as");
@@ -276,11 +279,12 @@ static bool uses_typed_column(const char *kind, const char *text, const char *ta
                               bool (*is_type_word)(struct token word))
 {
     const char *end = table_text + strlen(table_text);
+    const bool has_lists = sdb__dialect_is_standard(table_text, end, false);
     bool is_typed[NAME_SLOTS] = {false}, keeps_types = false, begins_column = false;
     int depth = 0;
 
     for (struct token token = next_word(&table_text, end), next; token.size; token = next) {
-        next = next_word(&table_text, end);
+        next = sdb__next_term(&table_text, end, has_lists);
         if (begins_column && is_type_word(without_quotes(next))) is_typed[name_slot(token)] = true;
         depth += is_word(token, "(") - is_word(token, ")");
         begins_column = depth == 1 && (is_word(token, "(") || is_word(token, ","));
@@ -300,9 +304,10 @@ static int is_geo_call(const void *context, struct token token, struct token nex
 static bool may_measure_geography(const char *kind, const char *text, const char *table_text)
 {
     const char *end = table_text + strlen(table_text);
+    const bool has_lists = sdb__dialect_is_standard(table_text, end, false);
     struct token token;
 
-    do token = next_word(&table_text, end);
+    do token = sdb__next_word_in(&table_text, end, has_lists);
     while (token.size && !is_word(token, "geography"));
     return token.size && highest_score(kind, text, is_geo_call, NULL);
 }

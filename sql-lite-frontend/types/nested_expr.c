@@ -4,13 +4,13 @@
 #include "sql-lite-frontend/parse/extended.h"
 #include "sql-lite-frontend/types/type_nested.h"
 
-/* SQLite's truth values are integers without a static type. */
-static bool is_truth_value(const struct expr *x)
+bool sdb__expr_is_predicate(const struct expr *x)
 {
-    if (x->kind == EXPR_VALUE) return x->name && x->value.type == VALUE_INT;
     return x->kind == EXPR_IN || x->kind == EXPR_EXISTS || x->kind == EXPR_ANY ||
            (x->op >= OP_AND && x->op <= OP_IS_NOT) ||
-           (x->op >= OP_IS_NULL && x->op <= OP_IS_FALSE) || sdb__expr_calls(x, " like ilike glob ");
+           (x->op >= OP_IS_NULL && x->op <= OP_IS_FALSE) ||
+           x->function == &sdb__function_exact_like ||
+           sdb__expr_calls(x, " like ilike glob regexp json_valid ");
 }
 
 struct strict sdb__member_type_of(const struct expr *x)
@@ -18,7 +18,8 @@ struct strict sdb__member_type_of(const struct expr *x)
     const struct strict type = sdb__expr_type(x);
 
     if (expr_is_null_literal(x) && !type.type) return strict_of(STRICT_NONE);
-    if (is_truth_value(x)) return strict_of(STRICT_BOOLEAN);
+    if (x->kind == EXPR_VALUE ? x->name && x->value.type == VALUE_INT : sdb__expr_is_predicate(x))
+        return strict_of(STRICT_BOOLEAN);
     if (!type.type) return strict_of(type.hint ? type.hint : STRICT_ANY);
     return strict_from_code(type.type == STRICT_INT ? STRICT_INTEGER : strict_to_code(type));
 }
@@ -27,7 +28,7 @@ struct strict sdb__list_type_of(struct parse *p, struct strict element)
 {
     struct strict list = {0};
 
-    if (p->status == SDB_OK) p->status = list_type_make(element, &list);
+    if (p->status == SDB_OK) p->status = list_type_make(p->arena, element, &list);
     return list;
 }
 
@@ -49,9 +50,11 @@ static struct strict nested_type_union(struct parse *p, struct strict first, str
 
         if (k == count || !*fields[k].name) fields[k].name = b->fields[i].name;
         fields[k].type = sdb__member_type_union(p, fields[k].type, b->fields[i].type, at);
+        fields[k].range = NULL;
         count += k == count;
     }
-    if (p->status == SDB_OK) p->status = sdb__nested_type_make(first.type, fields, count, &both);
+    if (p->status == SDB_OK)
+        p->status = sdb__nested_type_make(p->arena, first.type, fields, count, &both);
     return both;
 }
 

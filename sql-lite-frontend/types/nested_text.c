@@ -3,7 +3,6 @@
 #include <math.h>
 
 #include "engine/base/status.h"
-#include "engine/text/hex.h"
 #include "sql-lite-frontend/types/nested_value.h"
 
 static bool spells_null(const uint8_t *text, size_t size)
@@ -29,28 +28,13 @@ static void display_quoted(struct text_writer *w, struct value v)
     write_text(w, "'");
 }
 
-static sdb_status blob_as_display_text(struct arena *arena, struct value *v)
-{
-    struct text_writer w = nested_writer(arena, NESTED_BYTES_MAX);
-    char escape[] = "\\xHH";
-
-    for (const uint8_t *at = v->data; at < v->data + v->size; at++) {
-        hex_encode_with(HEX_UPPER, at, 1, escape + 2);
-        if (ascii_is_print(*at) && !strchr("\\'\"", *at))
-            sdb__write_bytes(&w, at, 1);
-        else
-            write_text(&w, escape);
-    }
-    return sdb__nested_finish(&w, SDB_OK, arena, v);
-}
-
 static sdb_status display_scalar(struct text_writer *w, struct arena *arena, struct strict type,
                                  struct json member)
 {
     struct value v;
 
     TRY(sdb__member_read(arena, member, type, &v));
-    if (v.type == VALUE_BLOB) TRY(blob_as_display_text(arena, &v));
+    TRY(sdb__blob_escape(arena, NESTED_BYTES_MAX, &v));
     if (v.type == VALUE_NULL)
         write_text(w, "NULL");
     else if (v.type == VALUE_REAL && isinf(v.r))

@@ -24,26 +24,52 @@ sdb_status sdb__nested_finish(struct text_writer *w, sdb_status status, struct a
                                    w->buffer.size);
 
     if (status == SDB_OK && w->is_too_long)
-        status = FAIL(SDB_LIMIT, "a list or struct exceeds the limit of %zu bytes", w->max_size);
+        status = FAIL(SDB_LIMIT, "a value exceeds the limit of %zu bytes", w->max_size);
     if (status == SDB_OK) status = w->failed ? SDB_NOMEM : sdb__value_keep(arena, &text);
     if (status == SDB_OK) *out = text;
     sdb__buffer_done(w->allocator, &w->buffer);
     return status;
 }
 
-/* Replaces each \xHH with its byte, and returns the new size. */
-static size_t decode_blob_escapes(uint8_t *bytes, size_t size)
+sdb_status sdb__blob_escape(struct arena *arena, size_t max_size, struct value *v)
 {
-    size_t count = 0;
+    struct text_writer w = nested_writer(arena, max_size);
+    char escape[] = "\\xHH";
 
-    for (size_t i = 0; i < size; i++) {
-        const bool is_escape = size - i >= 4 && bytes[i] == '\\' && bytes[i + 1] == 'x';
-        const int byte = is_escape ? hex_byte(bytes + i + 2) : -1;
+    if (v->type != VALUE_BLOB) return SDB_OK;
+    for (uint32_t i = 0; i < v->size && !w.failed; i++) {
+        const uint8_t *at = &v->data[i];
 
-        bytes[count++] = byte < 0 ? bytes[i] : (uint8_t)byte;
-        if (byte >= 0) i += 3;
+        hex_encode_with(HEX_UPPER, at, 1, escape + 2);
+        if (ascii_is_print(*at) && !strchr("\\'\"", *at))
+            sdb__write_bytes(&w, at, 1);
+        else
+            write_text(&w, escape);
     }
-    return count;
+    return sdb__nested_finish(&w, SDB_OK, arena, v);
+}
+
+sdb_status sdb__blob_unescape(struct arena *arena, struct value *v)
+{
+    uint8_t *bytes;
+    size_t size = 0;
+
+    if (v->type != VALUE_TEXT) return SDB_OK;
+    bytes = sdb__arena_alloc(arena, (size_t)v->size + 1);
+    if (!bytes) return SDB_NOMEM;
+    for (uint32_t i = 0; i < v->size; i++) {
+        int byte = v->data[i];
+
+        if (byte == '\\') {
+            byte = v->size - i >= 4 && v->data[i + 1] == 'x' ? hex_byte(v->data + i + 2) : -1;
+            i += 3;
+        }
+        if (byte < 0)
+            return FAIL(SDB_INVALID, "cannot convert text to BLOB: a backslash must begin \\xHH");
+        bytes[size++] = (uint8_t)byte;
+    }
+    *v = value_blob(bytes, size);
+    return SDB_OK;
 }
 
 static sdb_status read_string_member(struct arena *arena, struct json member, bool is_blob,
@@ -52,14 +78,11 @@ static sdb_status read_string_member(struct arena *arena, struct json member, bo
     *out = value_text(member.from + 1, member_size(member) - 2);
     if (memchr(out->data, '\\', out->size)) {
         uint8_t *bytes = sdb__arena_alloc(arena, member_size(member));
-        size_t size;
 
         if (!bytes) return SDB_NOMEM;
-        size = sdb__json_unescape(member, bytes);
-        *out = value_text(bytes, is_blob ? decode_blob_escapes(bytes, size) : size);
+        *out = value_text(bytes, sdb__json_unescape(member, bytes));
     }
-    if (is_blob) out->type = VALUE_BLOB;
-    return SDB_OK;
+    return is_blob ? sdb__blob_unescape(arena, out) : SDB_OK;
 }
 
 sdb_status sdb__member_read(struct arena *arena, struct json member, struct strict type,

@@ -42,6 +42,10 @@ SDB_MUST_USE sdb_status sdb__member_read(struct arena *arena, struct json member
 SDB_MUST_USE sdb_status sdb__member_write(struct text_writer *w, struct arena *arena,
                                           struct strict type, struct value v);
 
+/* The standard casts between a blob and text, which has \xHH for a byte. Other values stay. */
+SDB_MUST_USE sdb_status sdb__blob_escape(struct arena *arena, size_t max_size, struct value *v);
+SDB_MUST_USE sdb_status sdb__blob_unescape(struct arena *arena, struct value *v);
+
 static inline struct text_writer nested_writer(const struct arena *arena, size_t max_size)
 {
     return (struct text_writer){.allocator = arena->allocator, .has_max_size = true,

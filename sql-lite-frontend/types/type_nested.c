@@ -68,6 +68,8 @@ static void type_call_of_nested(struct parse *p, struct expr *x)
     if (x->function != sdb__function_find(NULL, name, count, &exists) && !x->function->returns &&
         !x->function->bind && x->function != &sdb__function_exact_like)
         return; /* a user-defined function gets JSON */
+    if (strcmp(name, "<->") == 0 && sdb__function_find(NULL, "l2_distance", count, &exists))
+        redirect_call(x, name = x->name = "l2_distance");
     if (sdb__words_contain("length", name)) redirect_call(x, "array_length");
     if (sdb__words_contain("contains", name)) redirect_call(x, "list_contains");
     if (sdb__words_contain("concat", name) && nested_operand(x)->strict.type == STRICT_LIST)
@@ -75,7 +77,7 @@ static void type_call_of_nested(struct parse *p, struct expr *x)
     if (sdb__function_is_nested(x->function) || sdb__expr_is_choice(x) ||
         sdb__semantics_is_vector_name(name) ||
         sdb__words_contain("count first last any_value arg_min arg_max min_by max_by mode "
-                           "approx_count_distinct grouping quote typeof <->", name))
+                           "approx_count_distinct grouping quote typeof", name))
         return;
     /* Tools that are written for SQLite, such as .dump, apply these to every column. */
     if (!x->is_standard &&

@@ -11,6 +11,8 @@
 
 /* ---- nested_expr.c ------------------------------------------------------------------------ */
 
+/* Whether `x` computes a truth value, which in SQLite's dialect has no static type. */
+bool sdb__expr_is_predicate(const struct expr *x);
 /* The type of `x` as a member: STRICT_NONE for NULL, and STRICT_ANY if it is unknown. */
 struct strict sdb__member_type_of(const struct expr *x);
 struct strict sdb__list_type_of(struct parse *p, struct strict element);

@@ -14,6 +14,7 @@
 #include "engine/base/status.h"
 #include "engine/text/embedding.h"
 #include "sql-lite-frontend/expr/exprs.h"
+#include "sql-lite-frontend/schema/nested_type.h"
 #include "sql-lite-frontend/types/type_operand.h"
 #include "sql-lite-frontend/schema/schema.h"
 
@@ -72,7 +73,17 @@ void sdb__type_nested_param(struct parse *p, struct expr *x)
 {
     const struct param_type *param = find_param(p, x);
 
-    if (param && param->planned.nested.type) sdb__expr_set_type(p, x, param->planned.nested);
+    if (!param || !param->planned.nested.type || p->status != SDB_OK) return;
+    p->status = sdb__nested_type_keep(p->arena, param->planned.nested);
+    sdb__expr_set_type(p, x, param->planned.nested);
+}
+
+sdb_status sdb__param_set_nested(struct param_type *param, struct strict type)
+{
+    sdb__arena_reset(&param->owner);
+    if (type.nested) TRY(sdb__nested_type_keep(&param->owner, type));
+    param->bound.nested = type;
+    return SDB_OK;
 }
 
 bool sdb__param_is_number(struct parse *p, const struct expr *x)

@@ -25,6 +25,7 @@ struct bound_type {
 
 struct param_type {
     struct bound_type bound, planned;
+    struct arena owner; /* of bound.nested */
     bool plan_needs_type, plan_needs_storage;
 };
 
@@ -36,6 +37,8 @@ static inline bool param_type_has_changed(const struct param_type *param)
            (param->plan_needs_storage && param->bound.storage != param->planned.storage);
 }
 
+/* Records that the bound value has a list or struct type, and keeps that type alive. */
+SDB_MUST_USE sdb_status sdb__param_set_nested(struct param_type *param, struct strict type);
 /* Gives `x` its type if it is a parameter that has one, other than a vector, or passes one on. */
 void sdb__type_param(struct parse *p, struct expr *x);
 /* A list or struct has its type wherever it is used. */

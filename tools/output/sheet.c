@@ -184,7 +184,8 @@ static void add_html(struct bytebuf *to, sdb_slice text, const char *tag)
 
 static enum value_form form_of(const sdb_stmt *stmt, unsigned column)
 {
-    enum value_form form = FORM_SQL;
+    const char *type = sdb_stmt_result_type(stmt, column).name;
+    enum value_form form = type && strpbrk(type, "])") ? FORM_JSON : FORM_SQL; /* list or struct */
 
     EACH_TOOL_WITH(feature, value_form)
         if (form == FORM_SQL) form = (*feature)->value_form(stmt, column);

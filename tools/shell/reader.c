@@ -261,9 +261,13 @@ static void scan_semicolon(struct reader *reader)
     if (scan->language) scan->pending = false;
     scan->language = NULL;
     if (scan->pending && (!scan->in_trigger || scan->after_end)) {
-        scan->pending = !sdb_sql_is_whole(bytebuf_text(&reader->text) + scan->statement,
-                                          scan->at - scan->statement);
+        scan->pending = !sdb__sql_is_whole(bytebuf_text(&reader->text) + scan->statement,
+                                           scan->at - scan->statement, scan->is_standard);
         scan->in_trigger = scan->pending;
+    }
+    if (!scan->pending) {
+        scan->head = scan->at;
+        scan->knows_dialect = false;
     }
     scan->after_semicolon = true;
     scan->after_end = false;
@@ -278,6 +282,20 @@ static const char *closer_of(char opener)
     case '[': return "]";
     default: return NULL;
     }
+}
+
+static bool bracket_opens_name(struct reader *reader)
+{
+    struct sql_scan *scan = &reader->scan;
+    const char *text = bytebuf_text(&reader->text);
+
+    if (scan->language) return scan->language->has_bracket_quotes;
+    if (!scan->knows_dialect)
+        scan->is_standard = sdb__dialect_is_standard(
+            text + (scan->head ? scan->head : reader->start), text + scan->at,
+            reader->is_standard && reader->is_standard(reader->context));
+    scan->knows_dialect = true;
+    return !scan->is_standard;
 }
 
 /* Scans the text that was added. Returns whether it ends between two statements. */
@@ -301,8 +319,7 @@ static bool scan_sql(struct reader *reader)
         scan->after_end = scan->after_semicolon && is_one_of(name, "end");
         scan->after_semicolon = false;
         scan->closer = closer_of(*rest.at);
-        if (*rest.at == '[' && scan->language && !scan->language->has_bracket_quotes)
-            scan->closer = NULL;
+        if (*rest.at == '[' && !bracket_opens_name(reader)) scan->closer = NULL;
         scan->at += span_size(name) ? span_size(name) : 1;
     }
     return !scan->pending && !scan->closer;

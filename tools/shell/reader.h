@@ -34,6 +34,8 @@ struct sql_scan {
     const char *closer; /* what ends the open comment or quote, or NULL */
     bool pending;       /* a statement has started and not ended */
     const struct tool_language *language; /* of that statement; NULL for SQL */
+    size_t head;        /* offset after the previous statement, where a dialect comment can be */
+    bool knows_dialect, is_standard; /* of the statement; looked up at its first [ */
     bool in_trigger;    /* it is known to be CREATE TRIGGER */
     bool after_semicolon, after_end; /* the last tokens were ";", or "; END" */
     bool comment_has_cr;             /* a line comment continues after a carriage return */
@@ -49,6 +51,9 @@ struct reader {
      * The caller lists, separated by spaces, the words that may wait for that line. NULL: none.
      */
     const char *lone_verbs;
+    /* The dialect of a statement that has no dialect comment. NULL: SQLite's. */
+    bool (*is_standard)(void *context);
+    void *context;
     enum reader_kind kind;
     struct sql_scan scan;
     struct words words;

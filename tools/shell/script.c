@@ -154,6 +154,8 @@ int shell_script(struct shell *shell, FILE *file)
     script->shell = shell;
     script->file = file;
     script->reader.lone_verbs = lone_verbs_for(file);
+    script->reader.is_standard = shell_is_standard;
+    script->reader.context = shell;
     status = run_lines(script);
     reader_done(&script->reader);
     free(script->line);

@@ -275,6 +275,8 @@ static int talk(struct shell *shell)
         free(reader);
         return tool_fail(shell->tool, "out of memory");
     }
+    reader->is_standard = shell_is_standard;
+    reader->context = shell;
     (void)printf("sdb %s, %s. Type .help for the commands, .quit to leave.\n", sdb_version(),
                  shell->path);
     if (strcmp(shell->path, ":memory:") == 0)

@@ -181,6 +181,8 @@ int shell_sql_open(struct shell *shell);
 sdb_status shell_functions(sdb_sql *sql);
 /* Opens it for statements, which `begin read` has no room for. */
 int shell_sql_ready(struct shell *shell);
+/* For struct reader: whether the local database of a shell is in the standard dialect. */
+bool shell_is_standard(void *context);
 void shell_sql_close(struct shell *shell);
 /* BEGIN, COMMIT or ROLLBACK, for the commands of these names. */
 sdb_status shell_sql_run(struct shell *shell, const char *statement);

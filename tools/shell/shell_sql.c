@@ -65,6 +65,21 @@ int shell_sql_open(struct shell *shell)
     return STATUS_DONE;
 }
 
+/* If the schema cannot be read, the statement that is being scanned reports why. */
+bool shell_is_standard(void *context)
+{
+    struct shell *shell = context;
+    sdb_stmt *stmt = NULL;
+    bool is_standard;
+
+    if (!shell->db || shell_sql_open(shell) != STATUS_DONE ||
+        sdb_stmt_prepare(shell->sql, "SELECT 1", SDB_SQL_WHOLE, &stmt, NULL) != SDB_OK)
+        return false;
+    is_standard = sdb_stmt_is_standard(stmt);
+    sdb_stmt_free(stmt);
+    return is_standard;
+}
+
 int shell_sql_ready(struct shell *shell)
 {
     int done = shell_sql_open(shell);

@@ -10,7 +10,8 @@ const { isPlainObject } = require('./check');
 const DEPTH_MAX = 32;
 const TYPE_TOKEN = /(?:"[^"]*")+ |\w+ |DECIMAL\(\d+,\d+\)|\w+|\[\]|\)/g;
 const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{}]|[^,:[\]{}]+/g;
-/** @type {Map<string, Type>} The library limits the number of types. */
+const KNOWN_TYPES_MAX = 256;
+/** @type {Map<string, Type>} */
 const knownTypes = new Map();
 
 /** @param {string[]} tokens In reverse order. @returns {Type} */
@@ -62,6 +63,7 @@ function takeValue(tokens, type, bigints) {
 /** @param {string} typeName @param {string} text @param {boolean} bigints */
 function parseNested(typeName, text, bigints) {
   const type = knownTypes.get(typeName) ?? takeType((typeName.match(TYPE_TOKEN) ?? []).reverse());
+  if (knownTypes.size >= KNOWN_TYPES_MAX) knownTypes.clear();
   knownTypes.set(typeName, type);
   return takeValue((text.match(JSON_TOKEN) ?? []).reverse(), type, bigints);
 }
@@ -79,40 +81,51 @@ function describeScalar(value) {
   return ['BLOB', JSON.stringify(Buffer.from(value).toString('hex').replace(/../g, '\\x$&'))];
 }
 
+/** @param {unknown} value */
+const isMissing = value => value == null || Number.isNaN(value);
+
+/** @param {unknown} value @param {number} depth @returns {string} */
+function toJson(value, depth) {
+  if (depth > DEPTH_MAX) throw new RangeError(`a parameter is nested over ${DEPTH_MAX} deep`);
+  if (isMissing(value)) return 'null';
+  if (Array.isArray(value)) return `[${Array.from(value, one => toJson(one, depth + 1)).join()}]`;
+  if (!isPlainObject(value)) return describeScalar(value)[1];
+  return `{${Object.entries(value).map(
+    ([key, field]) => `${JSON.stringify(key)}:${toJson(field, depth + 1)}`).join()}}`;
+}
+
+/** @param {unknown} value Its scalar type, LIST, or its keys as JSON. */
+function shapeOf(value) {
+  if (Array.isArray(value)) return 'LIST';
+  return isPlainObject(value) ? JSON.stringify(Object.keys(value)) : describeScalar(value)[0];
+}
+
+/** @param {unknown[]} all @returns {string | null} The SQL type that they share, if any. */
+function commonType(all) {
+  const values = all.filter(value => !isMissing(value)), shapes = new Set(values.map(shapeOf));
+  if (shapes.has('REAL')) shapes.delete('INTEGER');
+  if (shapes.size > 1) return null;
+  const [shape = 'ANY'] = shapes, objects = values.filter(isPlainObject);
+  if (shape === 'LIST') return commonType(values.flat())?.concat('[]') ?? null;
+  if (objects.length === 0) return shape;
+  const keys = Object.keys(objects[0]), names = new Set(keys.map(key => key.toLowerCase()));
+  const kinds = keys.map(key => commonType(objects.map(object => object[key])));
+  if (!names.size || names.size < keys.length || names.has('') || kinds.includes(null)) return null;
+  return `STRUCT(${keys.map((key, i) => `"${key.replaceAll('"', '""')}" ${kinds[i]}`).join()})`;
+}
+
 /**
- * An array or object as a parameter. Only an array with one type of scalar has an SQL type. Others
- * are JSON, which converts where a type is expected, so that varying keys create no types.
+ * An array or object as a parameter. An array has the type that its elements share, or else
+ * JSON[]. An object is JSON, which converts where a type is expected.
  */
 class NestedParameter {
-  /** @type {Set<string>} The type of the whole that each scalar implies. */
-  #types = new Set();
-  #depth = 0;
-
   /** @param {unknown} value */
   constructor(value) {
-    this.text = this.#write(value, 0);
-    const suffix = '[]'.repeat(this.#depth);
-    if (this.#types.has(`REAL${suffix}`)) this.#types.delete(`INTEGER${suffix}`);
-    const [only = `ANY${suffix}`] = this.#types;
-    this.type = this.#types.size <= 1 && only.endsWith(suffix) ? only : 'JSON';
-  }
-
-  /** @param {unknown} value @param {number} depth @returns {string} */
-  #write(value, depth) {
-    if (depth > DEPTH_MAX) throw new RangeError(`a parameter is nested over ${DEPTH_MAX} deep`);
-    if (value == null || Number.isNaN(value)) return 'null';
-    if (Array.isArray(value)) {
-      this.#depth = Math.max(this.#depth, depth + 1);
-      return `[${Array.from(value, element => this.#write(element, depth + 1)).join()}]`;
+    this.text = toJson(value, 0);
+    this.type = Array.isArray(value) ? commonType([value]) ?? 'JSON[]' : 'JSON';
+    if (Array.isArray(value) && this.type === 'JSON[]') {
+      this.text = JSON.stringify(value.map(one => (isMissing(one) ? null : toJson(one, 1))));
     }
-    if (isPlainObject(value)) {
-      this.#types.add('JSON');
-      return `{${Object.entries(value).map(
-        ([key, field]) => `${JSON.stringify(key)}:${this.#write(field, depth + 1)}`).join()}}`;
-    }
-    const [type, text] = describeScalar(value);
-    this.#types.add(type + '[]'.repeat(depth));
-    return text;
   }
 }
 

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "bindings/node/src/node_session.h"
+#include "sql-lite-frontend/parse/dialect.h"
 
 enum fetch { FETCH_FIRST, FETCH_NEXT, FETCH_BATCH }; /* as `Fetch` in lib/statement.js */
 enum { KEPT_PARAMETER_BYTES = 4096, SHORT_SCRIPT_BYTES = 16384 };
@@ -42,7 +43,9 @@ static size_t leading_statements(const char *text, size_t size)
         if (!semicolon) break;
         at = (size_t)(semicolon + 1 - text);
         /* A semicolon in a comment changes nothing. */
-        if (sdb_sql_is_whole(text, at) && !sdb_sql_is_whole(text, at - 1)) return at;
+        if (sdb_sql_is_whole(text, at) && !sdb_sql_is_whole(text, at - 1) &&
+            sdb__sql_is_whole(text, at, true) && !sdb__sql_is_whole(text, at - 1, true))
+            return at;
     }
     return size;
 }

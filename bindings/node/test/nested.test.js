@@ -17,6 +17,8 @@ test('lists and structs are arrays and objects', async t => {
 
   const echo = db.prepare('SELECT ? AS x').pluck();
   for (const list of [[1, 0.5, Infinity], ['x'], [[true]], []]) deepEqual(echo.get([list]), list);
+  deepEqual(echo.get([[{ a: 1 }, null]]), [{ a: 1 }, null]);
+  equal(db.prepare('SELECT len(?)').pluck().get([[{ a: 1 }, 'x']]), 2);
   deepEqual(await echo.getAsync([[1]]), [1]);
   deepEqual(echo.safeIntegers().get([[2n ** 62n + 1n]]), [2n ** 62n + 1n]);
   deepEqual(db.prepare("SELECT row(1, 'x')").pluck().get(), [1, 'x']);

@@ -7,6 +7,7 @@ import operator
 import re
 import sys
 import time as clock
+from collections import defaultdict
 from collections.abc import Callable
 from datetime import UTC, date, datetime, time, timedelta
 from decimal import Decimal
@@ -31,6 +32,7 @@ _ELEMENTS = {"f": "float32", "d": "float64", "e": "float16", "b": "int8"}
 _MAX_DIMENSIONS = 16000
 _MAX_DIGITS = 1000
 _MAX_DEPTH = 32
+_Path: TypeAlias = tuple[str, ...]
 _JSON_TYPES = {bool: "BOOLEAN", int: "INTEGER", float: "REAL", str: "TEXT"}
 
 
@@ -186,34 +188,53 @@ def adapt_result(value: Any) -> Any:
 class _NestedParameter:
     """A list, tuple or dict as JSON.
 
-    Only a list with one type of scalar has an SQL type. Others stay JSON, which converts where a
-    type is expected, so that varying keys create no types.
+    A list has the type that its elements share, or else JSON[]. A dict is JSON, which converts
+    where a type is expected.
     """
 
     def __init__(self, value: Any, number: int) -> None:
         self._number = number
-        self._depth = 0
-        self._kinds: set[str] = set()  # the type of the whole that each scalar implies
-        self.text = self._write(value, 0)
-        suffix = "[]" * self._depth
-        if self._kinds & {"REAL" + suffix, "DECIMAL" + suffix}:
-            self._kinds.discard("INTEGER" + suffix)
-        kind, *others = self._kinds or {"ANY" + suffix}
-        self.kind = kind if not others and kind.endswith(suffix) else "JSON"
+        # What occurs at each path: the type of a scalar, "[]", or the keys of a dict.
+        self._shapes: defaultdict[_Path, set[str | _Path]] = defaultdict(set)
+        self.text = self._write(value, ())
+        kind = "JSON" if isinstance(value, dict) else self._type_at(())
+        self.kind = kind or "JSON[]"
+        if not kind:
+            texts = (self._write(_normalize(item), ()) for item in value)
+            self.text = json.dumps([None if text == "null" else text for text in texts])
 
-    def _write(self, value: Any, depth: int) -> str:
-        if depth > _MAX_DEPTH:
+    def _type_at(self, path: _Path) -> str | None:
+        shapes = self._shapes[path]
+        if shapes & {"REAL", "DECIMAL"}:
+            shapes.discard("INTEGER")
+        shape, *others = shapes or {"ANY"}
+        if others:
+            return None
+        if shape == "[]":
+            element = self._type_at((*path, ""))
+            return element and element + "[]"
+        if isinstance(shape, str):
+            return shape
+        kinds = [self._type_at((*path, key)) for key in shape]
+        if not (shape and all(kinds)) or len({key.lower() for key in shape if key}) < len(shape):
+            return None
+        names = (key.replace('"', '""') for key in shape)
+        fields = (f'"{name}" {kind}' for name, kind in zip(names, kinds, strict=True))
+        return f"STRUCT({', '.join(fields)})"
+
+    def _write(self, value: Any, path: _Path) -> str:
+        if len(path) > _MAX_DEPTH:
             raise DataError(f"parameter {self._number} is nested over {_MAX_DEPTH} deep")
         if isinstance(value, (list, tuple)):
-            self._depth = max(self._depth, depth + 1)
-            return f"[{','.join(self._write(_normalize(item), depth + 1) for item in value)}]"
+            self._shapes[path].add("[]")
+            return f"[{','.join(self._write(_normalize(item), (*path, '')) for item in value)}]"
         if isinstance(value, dict):
             if not all(isinstance(key, str) for key in value):
                 raise ProgrammingError(f"the keys of parameter {self._number} must be strings")
-            self._kinds.add("JSON")
+            self._shapes[path].add(tuple(value))
             fields = (
-                f"{self._write(key, depth)}:{self._write(_normalize(item), depth + 1)}"
-                for key, item in value.items()
+                f"{json.dumps(key, ensure_ascii=False)}:{self._write(_normalize(v), (*path, key))}"
+                for key, v in value.items()
             )
             return "{" + ",".join(fields) + "}"
         plain = _plain_value(value, self._number)
@@ -226,7 +247,7 @@ class _NestedParameter:
         else:
             kind = next(name for base, name in _JSON_TYPES.items() if isinstance(plain, base))
             text = json.dumps(plain, ensure_ascii=False)
-        self._kinds.add((_type_of(value) or kind) + "[]" * depth)
+        self._shapes[path].add(_type_of(value) or kind)
         return text.replace("Infinity", "9e999") if kind == "REAL" else text
 
 

@@ -3,10 +3,11 @@
 #include "bindings/python/src/binding.h"
 
 #include "engine/base/ascii.h"
+#include "sql-lite-frontend/parse/dialect.h"
 
 struct column_key {
     char *name;
-    const char *type; /* a constant of sdb_stmt_result_type */
+    const char *type; /* in the allocation of `name`; empty if there is no static type */
 };
 
 /* ---- preparing ----------------------------------------------------------------------------- */
@@ -173,8 +174,8 @@ bool statement_run(Connection *c, PyObject *sql)
 }
 
 /*
- * Returns a length that covers the first statement. sqlite3_prepare_v2 measures all the text that
- * it is given, which would take quadratic time over a long script.
+ * Returns a length that covers the first statement in either dialect. sqlite3_prepare_v2 measures
+ * all the text that it is given, which would take quadratic time over a long script.
  */
 static int script_window(const char *text, size_t size)
 {
@@ -182,7 +183,8 @@ static int script_window(const char *text, size_t size)
         const char *end = memchr(text + least, ';', size - least);
         const size_t length = end ? (size_t)(end - text) + 1 : size;
 
-        if (sdb_sql_is_whole(text, length)) return (int)length;
+        if (sdb_sql_is_whole(text, length) && sdb__sql_is_whole(text, length, true))
+            return (int)length;
         least = 2 * length;
     }
     return (int)size;
@@ -207,11 +209,18 @@ bool script_run(Connection *c, const char *text)
 
 /* ---- columns ------------------------------------------------------------------------------- */
 
+static const char *static_type_name(const sdb_stmt *stmt, unsigned column)
+{
+    const char *name = sdb_stmt_result_type(stmt, column).name;
+
+    return name ? name : "";
+}
+
 static bool has_same_columns(const struct statement *s, const sdb_stmt *stmt, unsigned count)
 {
     if (count != s->column_count || !s->description) return false;
     for (unsigned i = 0; i < count; i++)
-        if (s->columns[i].type != sdb_stmt_result_type(stmt, i).name ||
+        if (strcmp(s->columns[i].type, static_type_name(stmt, i)) != 0 ||
             strcmp(s->columns[i].name, sqlite3_column_name(s->stmt, (int)i)) != 0)
             return false;
     return true;
@@ -225,12 +234,14 @@ static PyObject *list_columns(struct statement *s, const sdb_stmt *stmt, unsigne
     s->columns = allocate(count * sizeof *s->columns);
     list = s->columns ? PyList_New(0) : NULL;
     for (unsigned i = 0; list && i < count; i++) {
+        const char *type = static_type_name(stmt, i), *name = sqlite3_column_name(s->stmt, (int)i);
+        const size_t type_size = strlen(type) + 1;
         const char *declared = sqlite3_column_decltype(s->stmt, (int)i);
         struct column_key *key = &s->columns[s->column_count++];
 
-        key->name = strdup(sqlite3_column_name(s->stmt, (int)i));
-        key->type = sdb_stmt_result_type(stmt, i).name;
-        if (!append_new(list, key->name ? Py_BuildValue("szz", key->name, declared, key->type)
+        key->name = malloc(strlen(name) + 1 + type_size);
+        if (key->name) key->type = memcpy(stpcpy(key->name, name) + 1, type, type_size);
+        if (!append_new(list, key->name ? Py_BuildValue("szz", name, declared, *type ? type : NULL)
                                         : PyErr_NoMemory()))
             Py_CLEAR(list);
     }

@@ -32,6 +32,35 @@ class NestedTest(DatabaseTest):
         self.assertEqual(self.value("SELECT sum(x) FROM unnest(?) u(x)", (1, 2)), 3)
         self.assertEqual(self.value("SELECT count(*) FROM t WHERE s = ?", ROWS[0][1]), 1)
 
+    def test_a_list_of_dicts_is_a_list(self) -> None:
+        for value in [{"a": 1}], [{"a": b"x"}], [{"a": 1, 'b"': [date(2024, 1, 1)]}]:
+            self.assertEqual(self.value("SELECT len(?)", value), 1)
+            self.assertEqual(self.value("SELECT unnest(?)", value), value[0])
+            rows = self.db.execute("SELECT unnest(?, recursive := true)", [value]).fetchall()
+            self.assertEqual(rows, [tuple(value[0].values())])
+        self.assertEqual(self.value("SELECT len(?)", [{"a": 1}, "x", None]), 3)
+        self.assertEqual(self.value("SELECT ?::JSON::TEXT", [{"a": 1}, "x"]), '[{"a":1},"x"]')
+        cast = self.value("SELECT ?::STRUCT(a INT)[]", [{"a": 1}, {}])
+        self.assertEqual(cast, [{"a": 1}, {"a": None}])
+
+    @unittest.skipUnless(importlib.util.find_spec("pyarrow"), "needs pyarrow")
+    def test_parquet_members_that_would_change_are_refused(self) -> None:
+        arrow = importlib.import_module("pyarrow")
+        kind = arrow.struct({"m": arrow.map_(arrow.string(), arrow.int8())})
+        table = arrow.table({"n": [[float("nan")]], "s": arrow.array([{"m": [("k", 1)]}], kind)})
+        path = os.path.join(self.folder, "t.parquet")
+        importlib.import_module("pyarrow.parquet").write_table(table, path)
+        self.db.commit()
+        db = self.connect(file_access=True)
+        self.assertRaisesRegex(sdb.Error, "cannot hold NaN", db.execute, f"SELECT n FROM '{path}'")
+        self.assertRaisesRegex(sdb.Error, "holds a map", db.execute, f"SELECT s FROM '{path}'")
+        rows = db.execute(f"FROM read_parquet('{path}', nested=false)").fetchall()
+        self.assertEqual(rows, [("[null]", '{"m":{"k":1}}')])
+
+    def test_a_script_does_not_end_within_a_list(self) -> None:
+        self.db.executescript("CREATE TABLE u AS SELECT ['a];'] AS l;")
+        self.assertEqual(self.value("FROM u"), ["a];"])
+
     def test_bad_parameters_are_refused(self) -> None:
         cycle: list[object] = []
         cycle.append(cycle)

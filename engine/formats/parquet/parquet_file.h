@@ -52,6 +52,7 @@ struct parquet_node {
     bool has_type_order;           /* a leaf's statistics use the order of its logical type */
     bool has_null_type;            /* a leaf is annotated as always NULL */
     bool is_vector;                /* set by a reader: this list of reals is returned as a blob */
+    bool is_typed;                 /* set by a reader: wants a list or struct, and refuses NaN */
     uint32_t first_leaf, leaf_count;
 };
 

@@ -200,7 +200,11 @@ static sdb_status add_node(struct nested_reader *r, const struct parquet_node *n
     if (node->shape == SHAPE_LEAF) {
         TRY(take_value(r, node, repetition, &raw));
         if (raw.type == VALUE_NULL) return add_null(r);
-        return sdb__parquet_json_value(&r->json, &node->type, raw);
+        TRY(sdb__parquet_json_value(&r->json, &node->type, raw));
+        if (r->column->is_typed && r->json.out.buffer.data[start] == 'n')
+            return FAIL(SDB_INVALID, "a list or struct cannot hold NaN; read_parquet(..., "
+                        "nested=false) reads the column as JSON text, with null for NaN");
+        return SDB_OK;
     }
     TRY(peek_definition(r, node, repetition, &definition));
     if (definition < node->definition) {

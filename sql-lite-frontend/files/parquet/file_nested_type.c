@@ -15,18 +15,19 @@ static sdb_status type_of_leaf(const struct parquet_type *type, struct strict *o
     return sdb__strict_find(name, out) ? SDB_OK : SDB_END;
 }
 
-static sdb_status type_of_group(bool is_struct, const struct nested_field *fields, unsigned count,
+static sdb_status type_of_group(struct arena *owner, bool is_struct,
+                                const struct nested_field *fields, unsigned count,
                                 struct strict *out)
 {
     if (!count) return SDB_END;
-    if (!is_struct) return list_type_make(fields->type, out);
+    if (!is_struct) return list_type_make(owner, fields->type, out);
     for (unsigned i = 0; i < count && i < NESTED_FIELDS_MAX; i++)
         if (!*fields[i].name || sdb__nested_field_find(fields, i, fields[i].name) < i)
             return SDB_END;
-    return sdb__nested_type_make(STRICT_STRUCT, fields, count, out);
+    return sdb__nested_type_make(owner, STRICT_STRUCT, fields, count, out);
 }
 
-static sdb_status type_of_parquet_node(struct arena *scratch, const struct parquet_node *node,
+static sdb_status type_of_parquet_node(struct arena *owner, const struct parquet_node *node,
                                        struct strict *out)
 {
     struct nested_field *fields;
@@ -34,26 +35,26 @@ static sdb_status type_of_parquet_node(struct arena *scratch, const struct parqu
 
     if (node->shape == SHAPE_LEAF) return type_of_leaf(&node->type, out);
     if (node->shape != SHAPE_LIST && node->shape != SHAPE_STRUCT) return SDB_END;
-    fields = sdb__arena_alloc(scratch, node->leaf_count * sizeof *fields);
+    fields = sdb__arena_alloc(owner, node->leaf_count * sizeof *fields);
     if (!fields) return SDB_NOMEM;
     for (const struct parquet_node *child = node->children; child; child = child->next) {
         assert(count < node->leaf_count);
-        fields[count].name = child->name;
-        TRY(type_of_parquet_node(scratch, child, &fields[count++].type));
+        fields[count] = (struct nested_field){.name = child->name};
+        TRY(type_of_parquet_node(owner, child, &fields[count++].type));
     }
-    return type_of_group(node->shape == SHAPE_STRUCT, fields, count, out);
+    return type_of_group(owner, node->shape == SHAPE_STRUCT, fields, count, out);
 }
 
-sdb_status sdb__parquet_nested_type(struct arena *scratch, const struct parquet_node *node,
+sdb_status sdb__parquet_nested_type(struct arena *owner, const struct parquet_node *node,
                                     struct strict *out)
 {
     const sdb_status status =
-        node->shape == SHAPE_LEAF ? SDB_END : type_of_parquet_node(scratch, node, out);
+        node->shape == SHAPE_LEAF ? SDB_END : type_of_parquet_node(owner, node, out);
 
     return status == SDB_END ? SDB_OK : status;
 }
 
-static sdb_status type_of_arrow_field(struct arena *scratch, const struct arrow_field *field,
+static sdb_status type_of_arrow_field(struct arena *owner, const struct arrow_field *field,
                                       struct strict *out)
 {
     struct nested_field *fields;
@@ -61,20 +62,20 @@ static sdb_status type_of_arrow_field(struct arena *scratch, const struct arrow_
     while (field->dictionary) field = field->dictionary;
     if (field->layout < LAYOUT_LIST) return type_of_leaf(&field->type, out);
     if (field->layout == LAYOUT_MAP) return SDB_END;
-    fields = sdb__arena_alloc(scratch, (field->child_count + 1) * sizeof *fields);
+    fields = sdb__arena_alloc(owner, (field->child_count + 1) * sizeof *fields);
     if (!fields) return SDB_NOMEM;
     for (unsigned i = 0; i < field->child_count; i++) {
-        fields[i].name = field->children[i].name;
-        TRY(type_of_arrow_field(scratch, &field->children[i], &fields[i].type));
+        fields[i] = (struct nested_field){.name = field->children[i].name};
+        TRY(type_of_arrow_field(owner, &field->children[i], &fields[i].type));
     }
-    return type_of_group(field->layout == LAYOUT_STRUCT, fields, field->child_count, out);
+    return type_of_group(owner, field->layout == LAYOUT_STRUCT, fields, field->child_count, out);
 }
 
-sdb_status sdb__arrow_nested_type(struct arena *scratch, const struct arrow_field *field,
+sdb_status sdb__arrow_nested_type(struct arena *owner, const struct arrow_field *field,
                                   struct strict *out)
 {
     const sdb_status status =
-        sdb__arrow_field_type(field) ? SDB_END : type_of_arrow_field(scratch, field, out);
+        sdb__arrow_field_type(field) ? SDB_END : type_of_arrow_field(owner, field, out);
 
     return status == SDB_END ? SDB_OK : status;
 }

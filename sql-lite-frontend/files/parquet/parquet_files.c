@@ -166,7 +166,9 @@ static sdb_status add_file_columns(struct file_set *set, struct set_file *file,
         TRY(put_column(set, file, number, renamed ? renamed : base,
                        (struct file_column){.node = node,
                                             .type = type_named(node->is_vector ? "BLOB" : type)}));
-        if (call->nested && !node->is_vector)
+        node->is_typed = call->nested && !node->is_vector &&
+                         (node->shape == SHAPE_LIST || node->shape == SHAPE_STRUCT);
+        if (node->is_typed)
             TRY(sdb__parquet_nested_type(&set->arena, node, &file->columns[number].type));
     }
     return SDB_OK;

@@ -365,6 +365,10 @@ static sdb_status read_column(void *self, int column, struct selection s,
         sdb__vector_from_values(buffer->values, s, buffer, out);
         return SDB_OK;
     }
+    if (where.node->is_typed && !strict_is_nested(where.type))
+        return FAIL(SDB_INVALID, "column %.100s holds a map, variant, JSON or interval, or fields "
+                    "without distinct names; read_parquet(..., nested=false) reads it as JSON text",
+                    where.node->name);
     state = &r->columns[r->scan->places[column]];
     status = state->is_started ? SDB_OK : start_column(r, state, where.node);
     if (status == SDB_OK)

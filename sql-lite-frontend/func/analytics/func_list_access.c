@@ -39,12 +39,19 @@ static sdb_status narrow_members(const struct call *call, const struct value *fi
 
 static sdb_status f_member_at(SCALAR_PARAMS)
 {
-    struct members list;
+    struct json_steps steps;
+    int64_t position;
 
     if (args_have_null(args, count)) return SDB_OK;
-    TRY(sdb__members_read(call, args[0], &list));
-    TRY(narrow_members(call, args[1], args[1], &list));
-    if (list.count) *out = member_text(*list.items);
+    TRY(sdb__nested_open(args[0], &steps));
+    TRY(sdb__arg_integer(call, args[1], &position));
+    if (position < 0) {
+        struct json_steps counting = steps;
+
+        for (position++; sdb__json_next(&counting);) position++;
+    }
+    while (position > 0 && sdb__json_next(&steps))
+        if (!--position) *out = member_text(steps.value);
     return SDB_OK;
 }
 

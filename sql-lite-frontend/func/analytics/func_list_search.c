@@ -186,12 +186,14 @@ LIST_BINDER(bind_unique, "i:L")
 LIST_BINDER(bind_overlap, "b:L")
 LIST_BINDER(bind_sort, "L:Lt")
 
+const struct function sdb__function_quantified =
+    NESTED_SCALAR("any or all", 4, 4, f_quantified, bind_quantified);
+
 const struct function sdb__functions_list_search[] = {
     LIST_AND_ARRAY("position", 2, 2, f_list_position, bind_position),
     LIST_AND_ARRAY("indexof", 2, 2, f_list_position, bind_position),
     LIST_AND_ARRAY("contains", 2, 2, f_list_contains, bind_contains),
     LIST_AND_ARRAY("has", 2, 2, f_list_contains, bind_contains),
-    NESTED_SCALAR("any or all", 4, 4, f_quantified, bind_quantified),
     LIST_AND_ARRAY("distinct", 1, 1, f_list_common, bind_set),
     LIST_AND_ARRAY("intersect", 2, 2, f_list_common, bind_set),
     LIST_AND_ARRAY("unique", 1, 1, f_list_unique, bind_unique),

@@ -56,7 +56,7 @@ static void bind_fields(struct parse *p, struct expr *call, const struct nested_
         sdb__expr_to_member(p, &i->expr, fields[count++].type);
     }
     if (p->status == SDB_OK)
-        p->status = sdb__nested_type_make(STRICT_STRUCT, fields, count, &call->strict);
+        p->status = sdb__nested_type_make(p->arena, STRICT_STRUCT, fields, count, &call->strict);
     sdb__call_append(p, call, value_int(strict_to_code(call->strict)));
 }
 
@@ -124,8 +124,9 @@ static void bind_zip(struct parse *p, struct expr *call)
 
     for (struct item *i = call->list.first; fields && i; i = i->next)
         fields[count++] =
-            (struct nested_field){"", sdb__expr_require_list(p, &i->expr, "list_zip")};
-    if (p->status == SDB_OK) p->status = sdb__nested_type_make(STRICT_STRUCT, fields, count, &row);
+            (struct nested_field){"", sdb__expr_require_list(p, &i->expr, "list_zip"), NULL};
+    if (p->status == SDB_OK)
+        p->status = sdb__nested_type_make(p->arena, STRICT_STRUCT, fields, count, &row);
     call->strict = sdb__list_type_of(p, row);
 }
 
@@ -142,7 +143,10 @@ static void bind_to_json(struct parse *p, struct expr *call)
 {
     const struct strict type = sdb__member_type_of(call->list.first->expr);
 
-    if (type.type != STRICT_JSON) sdb__expr_to_member(p, &call->list.first->expr, type);
+    if (strict_is_nested(type))
+        sdb__nested_coerce(p, &call->list.first->expr, strict_of(STRICT_JSON), false);
+    else if (type.type != STRICT_JSON)
+        sdb__expr_to_member(p, &call->list.first->expr, type);
     call->strict = strict_of(STRICT_JSON);
 }
 

@@ -39,4 +39,21 @@ done
     INSERT INTO p VALUES ('[1]', {a: 2})"
 "$sdb" plain.sdb .dump | "$sdb" reloaded.sdb
 gives reloaded.sdb "SELECT list_sum(l) + s.a FROM p" 3 "a dump in the default dialect keeps types"
+
+cat >lists.sql <<'END'
+CREATE TABLE d(l TEXT[] DEFAULT ['a]', ';'], b BLOB[]);
+ALTER TABLE d ADD m TEXT[] DEFAULT ['b]'];
+ALTER TABLE d ALTER m SET DEFAULT ['c]'];
+.print one
+/* sdb:sqlite */ SELECT 2 AS [it's];
+.print three
+END
+"$sdb" script.sdb "PRAGMA dialect = standard"
+is "$("$sdb" script.sdb <lists.sql 2>&1 | xargs)" "one 2 three" "a script is split by its dialect"
+"$sdb" script.sdb .dump | "$sdb" again.sdb
+gives again.sdb "INSERT INTO d DEFAULT VALUES RETURNING l || m" '["a]",";","c]"]' "and so is a dump"
+is "$("$sdb" -json t.sdb "SELECT [1] AS l, {a: 2} AS s")" '[{"l":[1],"s":{"a":2}}]' "-json nests"
+if "$sdb" :memory: "SELECT l2_distance('[1]', '[1]')" >/dev/null 2>&1; then
+    gives t.sdb "SELECT [0, 0] <-> [3, 4]" 5.0 "<-> is the distance of two lists"
+fi
 done_testing

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_nested.c: lists and structs. The expected values are DuckDB's, written as JSON. */
 #include "engine/base/clock.h"
+#include "engine/pager/superblock.h"
 #include "sql-lite-frontend/types/nested_value.h"
 #include "tests/sql/sql_memory.h"
 
@@ -141,6 +142,115 @@ START_TEST(keys_have_the_documented_bytes)
 }
 END_TEST
 
+START_TEST(names_in_brackets_may_hold_quotes)
+{
+    DO("PRAGMA dialect = sqlite; CREATE TABLE t([size (\")] int, c int, [len (\")] int, [{ '], "
+       "[' }]); INSERT INTO t VALUES (1, 2, 3, 4, 5); ALTER TABLE t RENAME [size (\")] TO z; "
+       "ALTER TABLE t DROP [' }]; ALTER TABLE t ALTER c SET NOT NULL; ALTER TABLE t ADD e");
+    GIVES("SELECT z, * FROM t", "1|1|2|3|4|NULL");
+    ck_assert(sdb_sql_is_whole("/* sdb:standard */ SELECT ['a]']; SELECT [it's];", SDB_SQL_WHOLE));
+    ck_assert(!sdb_sql_is_whole("/* sdb:standard */ SELECT ['a];", SDB_SQL_WHOLE));
+}
+END_TEST
+
+START_TEST(unnested_rows_are_sorted)
+{
+    DO("CREATE TABLE t(id INTEGER PRIMARY KEY, l INT[]); INSERT INTO t VALUES (1, [3, 1, 2])");
+    GIVES("SELECT id, unnest(l) x FROM t ORDER BY id, x", "1|1;1|2;1|3");
+    GIVES("SELECT unnest([1, 3, 2]) x ORDER BY x DESC LIMIT 1", "3");
+    GIVES("SELECT unnest(max(l)) + 1 FROM t ORDER BY 1", "2;3;4");
+    GIVES("SELECT unnest([{a: 2}, {a: 1}], recursive := true) ORDER BY 1", "1;2");
+}
+END_TEST
+
+START_TEST(a_rename_keeps_lambdas_and_fields)
+{
+    DO("CREATE TABLE t(a INT, b INT, g TEXT AS (struct_pack(k := a, b)::TEXT)); "
+       "INSERT INTO t VALUES (1, 2); CREATE VIEW v AS SELECT list_transform([100], lambda q: q+a), "
+       "list_filter([1], (x, i) -> x = a), [a FOR e IN [7]] FROM t");
+    BALKS("ALTER TABLE t RENAME a TO q", "a lambda parameter");
+    BALKS("ALTER TABLE t RENAME a TO i", "a lambda parameter");
+    BALKS("ALTER TABLE t RENAME a TO e", "a lambda parameter");
+    BALKS("ALTER TABLE t RENAME b TO c", "names a struct field");
+    DO("ALTER TABLE t RENAME a TO z");
+    GIVES("FROM v", "[101]|[1]|[1]");
+}
+END_TEST
+
+START_TEST(members_convert_as_scalars_do)
+{
+    GIVES("SELECT to_json({j: '{\"a\":1}'::JSON}), ['2'::JSON]::JSON, ['\"3\"'::JSON]::INT[], "
+          "'[\"a\",1]'::JSON::JSON[]::JSON", "{\"j\":{\"a\":1}}|[2]|[3]|[\"a\",1]");
+    GIVES("SELECT hex((['\\xFF']::BLOB[])[1]), (['\\xFF'::BLOB]::TEXT[])[1]", "FF|\\xFF");
+    BALKS("SELECT ['\\q']::BLOB[]", "a backslash must begin");
+    DO("CREATE TABLE t(l DOUBLE[], e TEXT[] DEFAULT '{}', s STRUCT(a UTINYINT[]), j JSON); "
+       "INSERT INTO t(l, s, j) VALUES ([1234567890123456], {a: [255]}, ['{}'::JSON]); "
+       "ALTER TABLE t ALTER l TYPE TEXT[]");
+    GIVES("SELECT l[1], e, s.a || [256], s.a < [256], typeof(s), j FROM t",
+          "1234567890123456.0|[]|[255,256]|1|STRUCT(a UTINYINT[])|[{}]");
+    BALKS("UPDATE t SET s = {a: [256]}", "256 is out of range for UTINYINT");
+    GIVES("SELECT TRY_CAST([1, 128] AS TINYINT[]), (1, 2) = ANY([{a: 1, b: 2}])", "[1,null]|1");
+    BALKS("SELECT \"any or all\"(1, [1], 'x', NULL)", "no such function");
+}
+END_TEST
+
+START_TEST(a_nested_column_sets_the_feature_bit)
+{
+    static const char *const changes[] = {"CREATE TABLE n(l INT[]) STRICT",
+                                          "ALTER TABLE t ADD s STRUCT(a INT)",
+                                          "CREATE TABLE n AS SELECT list_value(1) AS l"};
+
+    close_memory();
+    open_memory();
+    DO("CREATE TABLE t(a INT[], b STRUCT(1), strict, CHECK (a < 1))");
+    ck_assert(!(sdb__pager_superblock(db->pager)->features & FEATURE_SQL_STANDARD));
+    DO(changes[_i]);
+    ck_assert(sdb__pager_superblock(db->pager)->features & FEATURE_SQL_STANDARD);
+}
+END_TEST
+
+START_TEST(types_are_freed_with_their_owners)
+{
+    struct arena first = {.allocator = &sdb__mem_default}, second = first;
+    static char text[NESTED_NAME_MAX];
+    struct strict type;
+
+    OK(sdb__nested_type_parse(&first, "STRUCT(owned INT)[]", &type));
+    OK(sdb__nested_type_keep(&second, type));
+    ck_assert_uint_eq(sdb__nested_type_bytes(&second), 0);
+    sdb__arena_done(&first);
+    ck_assert_str_eq(sdb__strict_base_name(list_element_type(type)), "STRUCT(owned INTEGER)");
+    sdb__arena_done(&second);
+    OK(sdb__nested_type_parse(&first, "STRUCT(owned INT)", &type));
+    ck_assert_uint_gt(sdb__nested_type_bytes(&first), 0); /* it is new again */
+    sdb__arena_done(&first);
+    for (int i = 0; i < 100; i++) { /* over 64 MiB in all */
+        (void)snprintf(text, sizeof text, "SELECT [[[[[{\"%60000d\": 1}]]]]] LIMIT 0", i);
+        DO(text);
+    }
+}
+END_TEST
+
+START_TEST(a_subscript_allocates_no_array)
+{
+    enum { PLENTY = 1000000 };
+    static struct kv_ledger ledger = {.left = -1};
+    const sdb_allocator allocator = kv_ledger_allocator(&ledger);
+    sdb_options options = SDB_OPTIONS_INIT;
+
+    close_memory();
+    options.allocator = &allocator;
+    OK(sdb_open(":memory:", &options, &db));
+    OK(sdb_sql_open(db, NULL, &sql));
+    DO("PRAGMA dialect = standard");
+    ledger.left = PLENTY;
+    GIVES("SELECT list_sum([l[x] FOR x IN range(400)]) FROM (SELECT range(2) AS l)", "1");
+    ledger.left = PLENTY - ledger.left + 100; /* each of 400 arrays would need its own block */
+    GIVES("SELECT list_sum([l[x] FOR x IN range(400)]) FROM (SELECT range(5000) AS l)", "79401");
+    ledger.left = -1;
+}
+END_TEST
+
 /* ---- random input ------------------------------------------------------------------------- */
 
 enum { RANDOM_TEXT_MAX = 400 };
@@ -182,13 +292,13 @@ START_TEST(mutated_types_and_values_round_trip_or_are_refused)
     static const char name[] = "STRUCT(a TEXT[], \"b c\" ARRAY<DECIMAL(20, 1)>)";
     static const char *const seeds[] = {"{a: [x, 'y\\'z', NULL], 'b c': [1.5]}",
                                         "{\"a\":[\"x\\n\",null],\"b c\":[-10,2]}"};
-    struct arena arena = {.allocator = &sdb__mem_default};
+    struct arena arena = {.allocator = &sdb__mem_default}, owner = arena;
     const struct strict text = strict_of(STRICT_TEXT);
     char buffer[RANDOM_TEXT_MAX], other[RANDOM_TEXT_MAX];
     struct strict type, first, second;
     uint64_t state = 1;
 
-    OK(sdb__nested_type_parse(&arena, name, &type));
+    OK(sdb__nested_type_parse(&owner, name, &type));
     for (int i = 0; i < 5000; i++, sdb__arena_reset(&arena)) {
         struct value v = mutated(&state, seeds[i % 2], buffer), back;
 
@@ -205,6 +315,7 @@ START_TEST(mutated_types_and_values_round_trip_or_are_refused)
         ck_assert_msg(sdb__value_compare(&v, &back, ORDERED_BYTES) == 0, "%s", buffer);
     }
     sdb__arena_done(&arena);
+    sdb__arena_done(&owner);
 }
 END_TEST
 
@@ -278,6 +389,13 @@ int main(void)
     tcase_add_test(cases, list_functions);
     tcase_add_test(cases, the_default_dialect_keeps_its_meanings);
     tcase_add_test(cases, keys_have_the_documented_bytes);
+    tcase_add_test(cases, names_in_brackets_may_hold_quotes);
+    tcase_add_test(cases, unnested_rows_are_sorted);
+    tcase_add_test(cases, a_rename_keeps_lambdas_and_fields);
+    tcase_add_test(cases, members_convert_as_scalars_do);
+    tcase_add_loop_test(cases, a_nested_column_sets_the_feature_bit, 0, 3);
+    tcase_add_test(cases, types_are_freed_with_their_owners);
+    tcase_add_test(cases, a_subscript_allocates_no_array);
     tcase_add_test(cases, mutated_types_and_values_round_trip_or_are_refused);
     tcase_add_test(cases, mutated_statements_run_or_are_refused);
     tcase_add_test(cases, running_out_of_memory_is_an_error);
