@@ -27,7 +27,6 @@
 #include "sql-lite-frontend/api/stmt_plan.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/method/instance.h"
-#include "sql-lite-frontend/schema/nested_type.h"
 #include "sql-lite-frontend/types/type_param.h"
 
 enum { SIZED_EACH = 64 }; /* runs, behind which a plan is held against the sizes of its tables */
@@ -196,17 +195,6 @@ static sdb_status plan_anew(struct sdb_stmt *s)
     return status;
 }
 
-static bool has_struct_param(const struct sdb_stmt *s)
-{
-    for (unsigned i = 0; i < s->run.param_count; i++) {
-        struct strict type = s->param_types[i].bound.nested;
-
-        while (type.type == STRICT_LIST) type = list_element_type(type);
-        if (type.type == STRICT_STRUCT) return true;
-    }
-    return false;
-}
-
 /* Plans again for the same schema. Column names that the caller has obtained stay valid. */
 static sdb_status reoptimize(struct sdb_stmt *s)
 {
@@ -217,7 +205,8 @@ static sdb_status reoptimize(struct sdb_stmt *s)
         s->has_first_arena = true;
     }
     TRY(plan_anew(s));
-    if (has_struct_param(s)) return SDB_OK; /* unnest() may have made columns of its fields */
+    if (sdb__params_have_struct(s->param_types, s->run.param_count))
+        return SDB_OK; /* unnest() may have made columns of its fields */
     for (unsigned i = 0; i < s->column_count; i++)
         s->first_columns[i].strict = s->columns[i].strict;
     s->columns = s->first_columns;

@@ -198,6 +198,8 @@ extern const struct function *const sdb__nested_lists[];
 bool sdb__function_is_nested(const struct function *function);
 /* strftime(time, format), which is in no list: the type of the first argument selects it. */
 extern const struct function sdb__function_typed_strftime;
+/* x op ANY(list): (x, list, op, whether it is ALL). SQL cannot call it by name. */
+extern const struct function sdb__function_quantified;
 /* Each of those lists, then that of each feature, then NULL. */
 const struct function *sdb__function_list(size_t index);
 

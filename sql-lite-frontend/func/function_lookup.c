@@ -7,7 +7,6 @@
 
 #include "engine/base/ascii.h"
 #include "sql-lite-frontend/expr/function.h"
-#include "sql-lite-frontend/func/analytics/list_members.h"
 #include "sql-lite-frontend/parse/token.h"
 
 enum { FUNCTION_SLOTS = 2048 };

@@ -58,7 +58,5 @@ extern const struct function sdb__functions_list[], sdb__functions_list_access[]
 
 /* A parameter in the body of a lambda: (the lambda's number, its own position). */
 extern const struct function sdb__function_lambda_parameter;
-/* x op ANY(list): (x, list, op, whether it is ALL). SQL cannot call it by name. */
-extern const struct function sdb__function_quantified;
 
 #endif
