@@ -541,6 +541,17 @@ static bool is_needed(const char *table)
            strcmp(table, "sqlite_parameters") != 0;
 }
 
+/* In SQLite's dialect, dropping a table deletes its rows first, and that cascades. */
+static sdb_status refuse_referenced(const struct sdb_stmt *stmt, const struct table *table)
+{
+    if (!stmt->parse.is_standard || !stmt->sql->references) return SDB_OK;
+    for (struct child_key key = {0}; sdb__schema_next_child(stmt->sql->schema, table, &key);)
+        if (key.table != table)
+            return FAIL(SDB_CONSTRAINT, "cannot drop %s: a foreign key of %s refers to it",
+                        table->name, key.table->name);
+    return SDB_OK;
+}
+
 static sdb_status drop_table(struct sdb_stmt *stmt, const struct definition *d, bool is_view)
 {
     const struct table *table = sdb__schema_table(stmt->sql->schema, d->database, d->name);
@@ -558,6 +569,7 @@ static sdb_status drop_table(struct sdb_stmt *stmt, const struct definition *d, 
     if (d->materialization && !table->materialization)
         return FAIL(SDB_INVALID, "use DROP VIEW to delete view %s", table->name);
     TRY(sdb__matviews_allow(stmt->sql->schema, table, NULL, "drop"));
+    TRY(refuse_referenced(stmt, table));
     database = table->database;
     if (table_is_virtual(table)) return sdb__method_drop(stmt, table);
     if (table->autoincrement)
@@ -643,6 +655,7 @@ static sdb_status run_definition(struct sdb_stmt *stmt)
     if (kind == STATEMENT_CREATE_INDEX || kind == STATEMENT_ALTER_TABLE)
         TRY(sdb__ddl_judge_callers(stmt));
     TRY(find_database(stmt->sql->schema, kind, d));
+    if (d->materialization == MATERIALIZED_REFRESH) return refresh_view(stmt, d);
     if (d->is_unnamed) TRY(make_name_unique(stmt, d));
     if (stmt->parse.params && (stmt->parse.statement->kind != STATEMENT_CREATE_TABLE || !d->select))
         return FAIL(SDB_INVALID, kind == STATEMENT_CREATE_VIEW
@@ -652,7 +665,6 @@ static sdb_status run_definition(struct sdb_stmt *stmt)
     if (kind == STATEMENT_CREATE_TABLE && stmt->sql->bears_mistakes &&
         strcmp(d->name, "sqlite_sequence") == 0)
         return create_sequences(stmt, d);
-    if (d->materialization == MATERIALIZED_REFRESH) return refresh_view(stmt, d);
     switch (stmt->parse.statement->kind) {
     case STATEMENT_CREATE_TABLE: return create_table(stmt, d);
     case STATEMENT_CREATE_INDEX: return create_index(stmt, d);

@@ -576,6 +576,7 @@ expr(A) ::= expr(X) REM expr(Y). { A = sdb__parse_binary(p, OP_REM, X, Y); }
 expr(A) ::= expr(X) ARROW(T) expr(Y). {
     A = sdb__parse_call(p, T, sdb__parse_add(p, sdb__parse_add(p, (struct items){0}, X, NOTHING),
                                              Y, NOTHING));
+    if (p->is_standard && T.size == strlen("->>")) A->name = "json_extract_string";
 }
 expr(A) ::= expr(X) CONCAT expr(Y). { A = sdb__parse_binary(p, OP_CONCAT, X, Y); }
 expr(A) ::= NOT(T) expr(X). { A = sdb__parse_unary(p, OP_NOT, T, X); }
@@ -789,6 +790,12 @@ constraint(A) ::= DEFAULT(T) term(X). {
     A->at += T.size;
     A->size = PLACE(p->last) - A->at;
 }
+constraint(A) ::= DEFAULT(T) term(X) DOUBLE_COLON cast_type(Y). {
+    A = sdb__parse_constraint(p, CONSTRAINT_DEFAULT, T, CONFLICT_DEFAULT);
+    A->expr = sdb__parse_cast_to(p, OP_CAST, sdb__parse_word(X), Y);
+    A->at += T.size;
+    A->size = PLACE(Y) + Y.size - A->at;
+}
 constraint(A) ::= DEFAULT(T) MINUS|PLUS(S) term(X). {
     A = sdb__parse_constraint(p, CONSTRAINT_DEFAULT, T, CONFLICT_DEFAULT);
     A->expr = sdb__parse_unary(p, *S.text == '-' ? OP_NEGATE : OP_PLUS, S, X);
@@ -972,6 +979,28 @@ statement(A) ::= CREATE MATERIALIZED VIEW unless(U) full_name(F) names_opt(L) ma
     A->definition->materialization = M;
     A->definition->keys = L;
     A->definition->select = S;
+}
+// The `select` of these two statements has the rows to store in place of the query's.
+statement(A) ::= CREATE DEFERRED MATERIALIZED VIEW unless(U) full_name(F) names_opt(L) ON_DEMAND
+                 AS select(S). {
+    A = sdb__parse_definition(p, STATEMENT_CREATE_VIEW, F, U);
+    A->definition->materialization = MATERIALIZED_ON_DEMAND;
+    A->definition->keys = L;
+    A->definition->select = S;
+    A->select = NEW(struct select);
+}
+statement(A) ::= REFRESH_VIEW full_name(F) INSERT VALUES(T) rows(R). {
+    A = sdb__parse_definition(p, STATEMENT_DROP_VIEW, F, false);
+    A->definition->materialization = MATERIALIZED_REFRESH;
+    A->select = NEW(struct select);
+    A->select->at = PLACE(T);
+    A->select->values = R;
+}
+statement(A) ::= REFRESH_VIEW ID(W) full_name(F). {
+    if (!sdb__phrase_match(W.text, W.text + W.size, "concurrently"))
+        sdb__parse_fail(p, SDB_INVALID, PLACE(W), "expected one view name, or CONCURRENTLY");
+    A = sdb__parse_definition(p, STATEMENT_DROP_VIEW, F, false);
+    A->definition->materialization = MATERIALIZED_REFRESH;
 }
 %type materialization {uint8_t}
 materialization(A) ::= . { A = MATERIALIZED_CURRENT; }

@@ -2,14 +2,17 @@
 /* type_standard.c: see type_standard.h. */
 #include "sql-lite-frontend/types/type_standard.h"
 
+#include <math.h>
+#include <stdlib.h>
 #include <stdio.h>
 
 #include "engine/base/ascii.h"
+#include "engine/base/c_locale.h"
 #include "engine/base/status.h"
-#include "engine/text/hex.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/schema/standard_table.h"
 #include "sql-lite-frontend/schema/vector_column.h"
+#include "sql-lite-frontend/types/type_nested.h"
 
 /* ---- exact literals ----------------------------------------------------------------------- */
 
@@ -104,8 +107,10 @@ static void compare_as_number(struct parse *p, struct expr **at, const struct ex
 {
     const unsigned type = certain_type(other);
 
-    if ((type == STRICT_INTEGER || type == STRICT_REAL) && certain_type(*at) == STRICT_TEXT)
-        sdb__expr_coerce(p, at, strict_of(type));
+    if ((type != STRICT_INTEGER && type != STRICT_REAL) || certain_type(*at) != STRICT_TEXT) return;
+    /* As in DuckDB, only a literal is rounded to an integer. */
+    sdb__expr_coerce(p, at, strict_of(type == STRICT_INTEGER && !expr_is_text_literal(*at)
+                                          ? STRICT_DECIMAL : type));
 }
 
 /* A shorter literal compares correctly as a real. */
@@ -141,26 +146,9 @@ static void convert_compared(struct parse *p, struct expr *x)
 static sdb_status unescape_blob(const struct call *call, const struct value *const *args,
                                 unsigned count, struct value *out)
 {
-    const struct value text = *out = *args[0];
-    uint8_t *bytes;
-    size_t size = 0;
-
     (void)count;
-    if (text.type != VALUE_TEXT) return SDB_OK;
-    bytes = sdb__arena_alloc(call->arena, text.size + 1);
-    if (!bytes) return SDB_NOMEM;
-    for (uint32_t i = 0; i < text.size; i++) {
-        const uint8_t *at = &text.data[i];
-
-        bytes[size++] = *at;
-        if (*at != '\\') continue;
-        if (text.size - i < 4 || at[1] != 'x' || !ascii_is_xdigit(at[2]) || !ascii_is_xdigit(at[3]))
-            return FAIL(SDB_INVALID, "cannot convert text to BLOB: a backslash must begin \\xHH");
-        hex_decode((const char *)at + 2, 2, &bytes[size - 1]);
-        i += 3;
-    }
-    *out = value_blob(bytes, size);
-    return SDB_OK;
+    *out = *args[0];
+    return sdb__blob_unescape(call->arena, out);
 }
 
 static sdb_status try_unescape_blob(const struct call *call, const struct value *const *args,
@@ -176,20 +164,9 @@ static sdb_status try_unescape_blob(const struct call *call, const struct value 
 static sdb_status escape_blob(const struct call *call, const struct value *const *args,
                               unsigned count, struct value *out)
 {
-    const struct value blob = *out = *args[0];
-    struct grown text = {0};
-
     (void)count;
-    for (uint32_t i = 0; blob.type == VALUE_BLOB && i < blob.size; i++) {
-        const uint8_t byte = blob.data[i];
-        const bool is_plain = byte >= ' ' && byte <= '~' && !strchr("\\'\"", byte);
-        char shown[sizeof "\\xHH"];
-        const int size = snprintf(shown, sizeof shown, is_plain ? "%c" : "\\x%02X", byte);
-
-        TRY(sdb__grown_add(call, &text, shown, (size_t)size));
-        *out = value_text(text.data, text.size);
-    }
-    return SDB_OK;
+    *out = *args[0];
+    return sdb__blob_escape(call->arena, call->run->limits[SDB_LIMIT_VALUE_BYTES], out);
 }
 
 /*
@@ -207,6 +184,45 @@ static void convert_escapes(struct parse *p, struct expr **at, struct strict to,
         *at = sdb__expr_internal_call(p, may_fail ? &unescape : &try, *at, strict_of(STRICT_BLOB));
     else if (from == STRICT_BLOB && to.type == STRICT_TEXT && (*at)->kind != EXPR_VALUE)
         *at = sdb__expr_internal_call(p, &escape, *at, strict_of(STRICT_ANY));
+}
+
+/* ---- numbers as text ---------------------------------------------------------------------- */
+
+/* The fewest digits that read back as the same real, with an exponent below 1e-4 and from 1e16. */
+static sdb_status real_as_text(const struct call *call, const struct value *const *args,
+                               unsigned count, struct value *out)
+{
+    enum { DIGITS_MAX = 17 };
+    struct value back = value_null();
+    char *text;
+    int digits = 0, size = 0;
+    long power;
+
+    (void)count;
+    *out = *args[0];
+    if (out->type != VALUE_REAL) return SDB_OK;
+    text = sdb__arena_alloc(call->arena, NUMERAL_MOST);
+    if (!text) return SDB_NOMEM;
+    while (digits < DIGITS_MAX && (!digits || sdb__value_double(&back) != out->r)) {
+        size = c_snprintf(text, NUMERAL_MOST, "%.*e", digits++, out->r);
+        (void)sdb__numeral_read(text, (size_t)size, &back);
+    }
+    power = isfinite(out->r) ? strtol(strchr(text, 'e') + 1, NULL, 10) : DIGITS_MAX;
+    if (power >= -4 && power < 16)
+        size = c_snprintf(text, NUMERAL_MOST, "%.*f",
+                          digits - power > 1 ? digits - (int)power - 1 : 1, out->r);
+    *out = value_text(text, (size_t)size);
+    return SDB_OK;
+}
+
+/* For a value that becomes text. SQLite's conversion would keep 15 digits. */
+static void keep_digits_in_text(struct parse *p, struct expr **at)
+{
+    static const struct function f = {.name = "REAL_AS_TEXT", 1, 1, PURE, real_as_text};
+
+    make_literal_exact(p, *at);
+    if (sdb__expr_type(*at).type == STRICT_REAL)
+        *at = sdb__expr_internal_call(p, &f, *at, strict_of(STRICT_ANY));
 }
 
 /* ---- before the other rules --------------------------------------------------------------- */
@@ -231,9 +247,11 @@ static void convert_arguments(const struct typing *t, struct expr *x)
 {
     struct expr *first = x->list.first->expr;
 
-    if (sdb__expr_calls(x, " abs ceil ceiling floor trunc sum concat concat_ws ") ||
+    if (sdb__expr_calls(x, " abs ceil ceiling floor trunc sum ") ||
         (x->function->bind && sdb__words_contain("round typeof", x->function->name)))
         sdb__standard_literals(t->p, &x->list);
+    for (struct item *i = x->list.first; i && sdb__expr_calls(x, " concat concat_ws "); i = i->next)
+        keep_digits_in_text(t->p, &i->expr);
     if (sdb__expr_calls(x, " group_concat string_agg ") && first->strict.type == STRICT_BOOLEAN)
         sdb__expr_coerce(t->p, &x->list.first->expr, strict_of(STRICT_TEXT));
     for (struct item *i = x->list.first; i && sdb__expr_builds_json(x); i = i->next)
@@ -246,10 +264,15 @@ static void convert_arguments(const struct typing *t, struct expr *x)
             sdb__parse_fail(t->p, SDB_INVALID, i->expr->at, "%s does not support COLLATE; use "
                             "lower() or ILIKE", x->name);
     if (sdb__expr_calls(x, " sum avg abs ceil ceiling floor trunc sign ") &&
-        certain_type(first) == STRICT_TEXT && !expr_is_text_literal(first))
+        certain_type(first) == STRICT_TEXT)
         sdb__type_refuse(t, x, "%s() is not defined for TEXT; cast it to a number", x->name);
     else if (x->function->scalar && sdb__expr_calls(x, " min max "))
         sdb__type_refuse(t, x, "%s() takes one argument; use least() or greatest()", x->name);
+}
+
+static void require_integer(struct parse *p, struct expr **at)
+{
+    if (*at && certain_type(*at) == STRICT_TEXT) sdb__expr_coerce(p, at, strict_of(STRICT_INTEGER));
 }
 
 static void make_binary(struct expr *x, enum expr_op op, struct expr *left, struct expr *right)
@@ -290,6 +313,13 @@ void sdb__standard_operands(const struct typing *t, struct expr *x)
 
     if (sdb__expr_calls(x, " mod "))
         make_binary(x, OP_REM, x->list.first->expr, x->list.last->expr);
+    if (x->list.count == 1 && sdb__expr_calls(x, " date "))
+        *x = (struct expr){.kind = EXPR_CAST, .op = OP_CAST, .name = "DATE", .is_standard = true,
+                           .left = x->list.first->expr, .at = x->at};
+    if (x->op >= OP_BIT_AND && x->op <= OP_BIT_NOT) {
+        require_integer(p, &x->left);
+        require_integer(p, &x->right);
+    }
     if (x->op == OP_SHIFT_LEFT) make_checked_shift(p, x);
     if (x->op == OP_NEGATE && !sdb__expr_is_literal(x) && certain_type(x->left) == STRICT_INTEGER)
         make_binary(x, OP_SUB, sdb__expr_constant(p, value_int(0)), x->left); /* may overflow */
@@ -299,11 +329,11 @@ void sdb__standard_operands(const struct typing *t, struct expr *x)
     } else if (x->kind == EXPR_CAST) {
         if (x->name) x->name = sdb__standard_type_name(x->name, &range);
         if (!x->name || !sdb__strict_find_alias(x->name, &to)) return;
-        if (to.type == STRICT_TEXT) make_literal_exact(p, x->left);
+        if (to.type == STRICT_TEXT) keep_digits_in_text(p, &x->left);
         convert_escapes(p, &x->left, to, x->op != OP_TRY_CAST);
     } else if (x->op == OP_CONCAT) {
-        make_literal_exact(p, x->left);
-        make_literal_exact(p, x->right);
+        keep_digits_in_text(p, &x->left);
+        keep_digits_in_text(p, &x->right);
     } else if (x->left && (x->list.first || (x->op >= OP_EQ && x->op <= OP_IS_NOT))) {
         convert_compared(p, x);
     } else if (x->kind == EXPR_CALL && x->function && x->list.first) {
@@ -343,15 +373,6 @@ static void limit_to_range(struct parse *p, struct expr *x, const struct integer
     if (p->status == SDB_OK) *x = *call;
 }
 
-static bool is_predicate(const struct expr *x)
-{
-    return x->kind == EXPR_IN || x->kind == EXPR_EXISTS ||
-           (x->op >= OP_AND && x->op <= OP_IS_NOT) ||
-           (x->op >= OP_IS_NULL && x->op <= OP_IS_FALSE) ||
-           x->function == &sdb__function_exact_like ||
-           sdb__expr_calls(x, " ilike glob regexp json_valid ");
-}
-
 void sdb__standard_result(const struct typing *t, struct expr *x, const struct expr *written)
 {
     const struct integer_range *range = NULL;
@@ -361,7 +382,7 @@ void sdb__standard_result(const struct typing *t, struct expr *x, const struct e
         (void)sdb__standard_type_name(written->name, &range);
     if (range) limit_to_range(t->p, x, range, written->op != OP_TRY_CAST);
     if (x->strict.type) return;
-    if (is_predicate(x)) {
+    if (sdb__expr_is_predicate(x)) {
         x->strict = strict_of(STRICT_BOOLEAN);
     } else if (x->op == OP_DIV) {
         x->strict = strict_of(STRICT_REAL);
@@ -375,9 +396,11 @@ void sdb__standard_assignment(struct parse *p, struct expr **at, const struct co
     const struct strict type = column->strict;
 
     if (!column_is_vector(column, &(struct embedding){0})) convert_escapes(p, at, type, true);
+    if ((*at)->strict.nested && type.type == STRICT_JSON) sdb__expr_coerce(p, at, type);
     if (!strict_is_integer(type) && type.type != STRICT_TEXT && type.type != STRICT_DECIMAL) return;
     if ((*at)->strict.nested) sdb__expr_coerce(p, at, type);
     if (is_decimal_literal(*at)) make_literal_exact(p, *at = sdb__expr_copy(p, *at));
+    if (type.type == STRICT_TEXT) keep_digits_in_text(p, at);
     /* The column's affinity would make a real of a decimal, and a digit of a BOOLEAN. */
     if (strict_is_integer(type) ? (*at)->strict.type == STRICT_DECIMAL
                                 : (*at)->strict.type == STRICT_BOOLEAN)

@@ -52,6 +52,11 @@ START_TEST(functions_give_the_results_of_duckdb)
           "DECIMAL(3,2)|DATE|VARCHAR");
     GIVES("SELECT hex('a\\x00'::BLOB), 'a\\xff'::BLOB::TEXT", "6100|a\\xFF");
     BALKS("SELECT 'a\\'::BLOB", "backslash");
+    GIVES("SELECT j ->> 0 = '5.4', j ->> 0 > 5, j ->> 1, j ->> 2, j ->> 3 "
+          "FROM (SELECT '[5.4, true, null, \"a\"]' AS j)", "1|1|true|NULL|a");
+    GIVES("SELECT 1234567890123456::DOUBLE::TEXT, (1 / 3) || '', concat(1e16, ' ', 1e2, ' ', 1e-5)",
+          "1234567890123456.0|0.3333333333333333|1e+16 100.0 1e-05");
+    BALKS("SELECT date('2024-02-30')", "cannot convert");
     BALKS("SELECT format('%s', 1)", "use printf()");
     BALKS("SELECT printf('%hd', 1)", "unsupported conversion");
     BALKS("SELECT 'a' COLLATE NOCASE LIKE 'A'", "does not support COLLATE");
@@ -102,6 +107,7 @@ START_TEST(defaults_are_converted_like_assigned_values)
        "d DECIMAL(20, 2) DEFAULT 12345678901234567.89); INSERT INTO t DEFAULT VALUES;"
        "ALTER TABLE t ADD e DECIMAL(20, 2) DEFAULT 12345678901234567.89");
     GIVES("SELECT a, b, c, d, e = d FROM t WHERE b", "3|true|true|12345678901234567.89|1");
+    GIVES("ALTER TABLE t ADD j JSONB DEFAULT '{}'::jsonb NOT NULL; SELECT j FROM t", "{}");
 }
 END_TEST
 
@@ -114,6 +120,7 @@ START_TEST(serial_and_identity_columns_count)
        "CREATE TABLE c(k INT REFERENCES b)");
     GIVES("INSERT INTO b(k) VALUES (7), (5) RETURNING *", "7|10;5|11");
     BALKS("INSERT INTO b VALUES (1, 1)", "takes only DEFAULT");
+    BALKS("CREATE OR REPLACE TABLE b(k INT)", "a foreign key of c refers to it");
     BALKS("INSERT INTO c VALUES (10)", "FOREIGN KEY");
     GIVES("INSERT INTO c VALUES (7), (5); ALTER TABLE c ADD id BIGSERIAL; FROM c", "7|1;5|2");
     GIVES("DROP TABLE c; ALTER TABLE b ALTER k TYPE DOUBLE USING k / 2; FROM b ORDER BY id",
