@@ -94,18 +94,29 @@ class Proxy:
 class Items(Proxy):
     """An iterator. It reads ahead only where no other method depends on its position."""
 
-    __slots__ = "_ahead", "_step"
+    __slots__ = "_ahead", "_step", "_is_incomplete"
 
     def __init__(self, worker: Worker, target: Any) -> None:
         super().__init__(worker, iter(target))
         self._ahead: deque[Any] = deque()
         self._step = 1
+        self._is_incomplete = False
 
     def __aiter__(self) -> Self:
         return self
 
+    def _check_complete(self) -> None:
+        if self._is_incomplete:
+            raise sdb.ProgrammingError("the result is incomplete, because an earlier call was "
+                                       "cancelled or failed: run the query again")
+
     def _fill(self, count: int | None) -> None:
-        self._ahead.extend(islice(self._target, count))
+        self._check_complete()
+        try:
+            self._ahead.extend(islice(self._target, count))
+        except BaseException:
+            self._is_incomplete = not isinstance(self._target, sdb.KeyCursor)  # it keeps its place
+            raise
 
     async def __anext__(self) -> Any:
         if not self._ahead:
@@ -135,11 +146,19 @@ class Cursor(Items):
     __slots__ = ()
 
     async def _call(self, method: Callable[..., Any], /, *arguments: Any, **keywords: Any) -> Any:
-        if self._ahead and not method.__name__.startswith("execute"):
+        executes = method.__name__.startswith("execute")
+        if not executes:
+            self._check_complete()
+        if self._ahead and not executes:
             raise sdb.ProgrammingError(f"{method.__name__}() would miss the rows that `async for` "
                                        "has read ahead: fetch the remaining rows instead")
         self._ahead.clear()
-        return await super()._call(method, *arguments, **keywords)
+        self._is_incomplete = False
+        try:
+            return await super()._call(method, *arguments, **keywords)
+        except asyncio.CancelledError:
+            self._is_incomplete = True
+            raise
 
     async def fetchone(self) -> Any:
         """Return the next row, or None."""
@@ -182,6 +201,22 @@ class Queue(Proxy):
         return found
 
 
+class Topic(Proxy):
+    """A topic whose consume() loses no message when it is cancelled."""
+
+    __slots__ = ()
+
+    async def consume(
+        self, group: str, *, limit: int = 100, member: str | None = None
+    ) -> list[sdb.Record]:
+        """Return the group's next messages, and commit them."""
+        topic: sdb.Topic = self._target
+        return await self._worker.call_or_undo(
+            lambda: topic.consume(group, limit=limit, member=member),
+            lambda records: topic._rewind(group, records),
+        )
+
+
 class ChangeStream(Proxy):
     """A change stream that waits in a thread of its own. A cancellation loses no commit."""
 
@@ -209,7 +244,7 @@ class ChangeStream(Proxy):
 
 
 _PROXIES: list[tuple[Any, type[Proxy]]] = [
-    (sdb.Cursor, Cursor), (sdb.Queue, Queue), (sdb.ChangeStream, ChangeStream),
-    ((sdb.Blob, sdb.Bucket, sdb.Collection, sdb.Keyspace, sdb.Snapshot, sdb.Topic), Proxy),
+    (sdb.Cursor, Cursor), (sdb.Queue, Queue), (sdb.Topic, Topic), (sdb.ChangeStream, ChangeStream),
+    ((sdb.Blob, sdb.Bucket, sdb.Collection, sdb.Keyspace, sdb.Snapshot), Proxy),
     ((Iterator, MappingView), Items),
 ]

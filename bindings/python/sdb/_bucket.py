@@ -5,7 +5,7 @@ import builtins
 from typing import TYPE_CHECKING, NamedTuple
 
 from ._merge import to_bytes
-from ._services import options, read, write
+from ._services import define, options, read, write
 from ._values import Bytes, check_range
 
 if TYPE_CHECKING:
@@ -35,7 +35,7 @@ class Bucket:
         self.name = name
         if (any(value is not None for value in settings.values())
                 or not read(connection, "SELECT 1 FROM bucket_list() WHERE name = ?", name)):
-            read(connection, "SELECT bucket_create(?, ?)", name, options(**settings))
+            define(connection, "SELECT bucket_create(?, ?)", name, options(**settings))
 
     def __repr__(self) -> str:
         return f"<sdb.Bucket {self.name!r}>"

@@ -94,7 +94,8 @@ class Connection(_native.Connection):
     ) -> None:
         if dialect not in (None, "sqlite", "standard"):
             raise ValueError(f"dialect must be 'sqlite' or 'standard', got {dialect!r}")
-        self._with_tasks: list[Any] = []  # for each open `with db:`, its asyncio task or None
+        self._scopes: list[_tasks.Scope] = []
+        self._rolled_back: weakref.WeakSet[_tasks.Membership] = weakref.WeakSet()
         self._variable_frames: dict[str, weakref.ref[_native.Cursor]] = {}
         timeout_ms = int(min(max(timeout, 0) * 1000, 2**31 - 1))
         self._open(
@@ -213,45 +214,89 @@ class Connection(_native.Connection):
 
     def rollback(self) -> None:
         """Roll back the open transaction, if there is one."""
+        owner = self._owner
+        if owner and owner.has_failed() and not self._blocks:
+            self._end("ROLLBACK")
         self._finish("ROLLBACK")
+        # A pool lends a managed connection to unrelated transactions. A scope is still open.
+        if (owner and owner is not self._owner and not self._is_managed
+                and all(scope.owner is not owner for scope in self._scopes) and owner.leave()):
+            self._refuse_tasks_of(owner)
 
     def __enter__(self: C) -> C:
         self._keep_transaction_open()
-        self._with_tasks.append(_tasks.current_task())
+        scope = _tasks.Scope()
+        if scope.owner and not self._owner:
+            self._disown()
+        self._scopes.append(scope)
         self._joins_models = True
         return self
 
     def __exit__(self, kind: type[BaseException] | None, *details: object) -> None:
-        task = _tasks.current_task()
-        if task in self._with_tasks:
-            self._with_tasks.remove(task)
-        elif self._with_tasks:  # a generator can leave its block in another task
-            task = self._with_tasks.pop()
-            if self._owner and self._owner.task is task:
+        scope = self._scope()
+        if scope:
+            self._scopes.remove(scope)
+        elif self._scopes:  # a generator can leave its block in another task or thread
+            scope = self._scopes.pop()
+            if self._owner and scope.owner and self._owner.task is scope.owner.task:
                 self._disown()
         self._set_managed(self._is_managed)
+        has_failed = kind is not None
         try:
-            self._finish("ROLLBACK" if kind else "COMMIT")
+            if not has_failed:
+                self._finish("COMMIT")
         except self.Error:
-            self._finish("ROLLBACK")
+            has_failed = True
             raise
+        finally:
+            if has_failed:
+                Connection.rollback(self)
+                if self._begin and scope and scope.owner and scope.owner.leave():
+                    self._refuse_tasks_of(scope.owner)
+
+    def _scope(self) -> _tasks.Scope | None:
+        """Return the caller's innermost `with db:`."""
+        return next((scope for scope in self._scopes[::-1] if scope.covers_caller()), None)
+
+    def _commit_scope(self) -> _tasks.Scope | None:
+        """If `with db:` alone controls the caller's transaction, commit, and return the scope."""
+        if self._blocks or self._is_managed or not self._holds_implicit_lock():
+            return None
+        self._finish("COMMIT")
+        return self._scope()
 
     def _set_managed(self, is_managed: bool) -> None:
         """Record whether a framework will call commit() or rollback(), as `with db:` does."""
         self._is_managed = is_managed
-        self._joins_models = is_managed or bool(self._with_tasks)
+        self._joins_models = is_managed or bool(self._scopes)
 
     def _is_joining(self) -> bool:
         """Return whether the caller's writes to all models belong in the implicit transaction."""
         if not self._joins_models or self._begin is None:
             return False
-        task = _tasks.current_task()
-        return self._is_managed or not task or task in self._with_tasks or None in self._with_tasks
+        return self._is_managed or self._scope() is not None
 
     def _join(self) -> None:
         """Before a write to another model, begin the transaction that an INSERT would."""
         if self._is_joining() and not self.in_transaction:
             _native.Connection.execute(self, "BEGIN IMMEDIATE")
+            if (scope := self._scope()) and not (scope.owner and self._owner):
+                self._owner = scope.owner  # the caller is a task of its thread, or the reverse
+
+    def _admit(self) -> None:
+        """Refuse a call that must not use the connection now. See check_task in py_guard.c."""
+        self._has_refused_tasks = False  # first, because another thread may be setting it
+        if self._rolled_back:
+            self._has_refused_tasks = True
+            _tasks.refuse_members(self._rolled_back)
+        if self._owner and not self._owner.admit():
+            self._disown()
+
+    def _refuse_tasks_of(self, owner: _tasks.Owner) -> None:
+        """Keep the tasks that a rolled-back transaction started from committing the rest of it."""
+        owner.membership.is_rolled_back = True
+        self._rolled_back.add(owner.membership)
+        self._has_refused_tasks = True
 
     def _disown(self) -> None:
         del self._owner  # unlike None, this lets the next task that writes claim the transaction
@@ -276,6 +321,7 @@ class Connection(_native.Connection):
     def _transaction(self: C, serializable: bool, immediate: bool) -> Iterator[C]:
         with self._hold():
             self._check_control()
+            self._join()
             # Within `with db:`, an open transaction has the write lock, so any option holds.
             is_nested = self.in_transaction and (self._blocks or not self._holds_implicit_lock())
             if is_nested and not self._blocks and self._autocommit is not False:
@@ -312,7 +358,7 @@ class Connection(_native.Connection):
             self._unreserve()
 
     def _run_block(self: C, serializable: bool, immediate: bool) -> Iterator[C]:
-        depth = self._blocks
+        depth, outer, owner = self._blocks, self._owner, None
         savepoint = f"sdb_block_{depth}" if depth or self.in_transaction else None
         if savepoint:
             _native.Connection.execute(self, f"SAVEPOINT {savepoint}")
@@ -322,14 +368,13 @@ class Connection(_native.Connection):
             elif not savepoint:
                 self._begin_concurrent(bool(serializable))
             self._blocks = depth + 1
-            task = _tasks.current_task()
-            if task and not self._owner:
-                self._owner = _tasks.Owner(task)
+            if task := _tasks.current_task():
+                owner = self._owner = _tasks.Owner(task, outer)
             try:
                 yield self
             finally:
                 self._adopt()
-                if self._owner and self._owner.task is task and not self._owner.includes_caller():
+                if owner and not owner.includes_caller():
                     self._disown()  # a generator can leave its block in another task
             _native.Connection.execute(self, f"RELEASE {savepoint}" if savepoint else "COMMIT")
         except BaseException:
@@ -337,11 +382,17 @@ class Connection(_native.Connection):
                 self._end(f"ROLLBACK TO {savepoint}" if savepoint else "ROLLBACK")
                 if savepoint:
                     self._end(f"RELEASE {savepoint}")
+            if owner:
+                self._disown()
+                if owner.leave():
+                    self._refuse_tasks_of(owner)
             raise
         finally:
             self._blocks = depth
             if self._is_usable and not depth and not self.in_transaction:
                 self._disown()
+            elif owner and (outer or ((scope := self._scope()) and not scope.owner)):
+                self._owner = outer
 
     def run_transaction(
         self: C, function: Callable[[C], T], *, serializable: bool = False, timeout: Duration = 10
@@ -353,6 +404,7 @@ class Connection(_native.Connection):
         """
         synchronous(function)
         with self._hold():
+            self._join()
             retries = Retries(0 if self.in_transaction else timeout)  # a savepoint cannot retry
             while True:
                 try:
@@ -390,6 +442,10 @@ class Connection(_native.Connection):
         `engine` is "btree", "lsm", "lsm-leveled" or "lsm-tiered". `compression` is "none", "lz4"
         or "zstd", which has a `level`. An existing keyspace must have the options that are given.
         """
+        if self._is_dropping(name) and not (create and self._commit_scope()):
+            raise self.OperationalError(
+                f"keyspace {name} has been dropped: commit before creating it again"
+            )
         _storage.require(self, name, create, engine, compression, level, filter_prefix)
         keyspace: Keyspace[Any] = Keyspace(self, name, create, text)
         if ttl is not None:
@@ -398,7 +454,12 @@ class Connection(_native.Connection):
 
     def keyspace_names(self) -> list[str]:
         """Return the names of the keyspaces, without those that sdb uses itself."""
-        return _native.keyspace_names(self)[0]
+        return [name for name in _native.keyspace_names(self)[0] if not self._is_dropping(name)]
+
+    def _is_dropping(self, name: str) -> bool:
+        """Return whether the open transaction has dropped a keyspace."""
+        return (self._txn_serial < self._drops_until and name in _native.keyspace_names(self)[0]
+                and Keyspace(self, name, False, False)._is_dropped())
 
     def create_snapshot(self, name: str) -> None:
         """Keep the committed state of the database in its file, under a name."""
@@ -509,7 +570,8 @@ class Connection(_native.Connection):
         Columns are matched by name. A missing table is created as STRICT, or as a column table
         with `columnar`. Outside a transaction, the call commits.
         """
-        return _native.arrow_insert(self, table, _frames.stream_of(data), create, columnar)
+        with _frames.reading(data) as stream:
+            return _native.arrow_insert(self, table, stream, create, columnar)
 
     # ---- the rest of sqlite3's interface ----
 

@@ -21,6 +21,13 @@ def _outer_tokens(sql: str) -> Iterator[re.Match[str]]:
         depth += token[0] == "("
 
 
+def tokens(sql: str) -> Iterator[str]:
+    """Yield the tokens of any statement, with identifiers unquoted."""
+    for token in _TOKEN.finditer(sql):
+        text, quote = token[0], token[0][0]
+        yield text[1:-1].replace(2 * quote, quote) if quote in '"`[' else text
+
+
 def split(sql: str) -> tuple[str, str, str]:
     """Return the text before the first list in parentheses, that list, and the text after it."""
     start = 0
@@ -36,6 +43,11 @@ def method(sql: str) -> str | None:
     """Return the name after USING, in lowercase: an index's method, or a virtual table's module."""
     words = [token[0].lower() for token in _outer_tokens(split(sql)[0])]
     return words[-1].strip("\"'`[]") if words[-2:-1] == ["using"] else None
+
+
+def is_other_model(sql: str) -> bool:
+    """Return whether a table is a collection or a graph, which an ORM should leave alone."""
+    return sql.startswith("CREATE VIRTUAL TABLE") and method(sql) in ("collection", "graph")
 
 
 def index_parameters(sql: str) -> str | None:

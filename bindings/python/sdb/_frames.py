@@ -2,15 +2,18 @@
 """Arrow, pandas and Polars, which are imported only when they are used."""
 
 import sys
+import weakref
 from collections.abc import Iterator
+from contextlib import contextmanager
 from importlib import import_module
 from types import SimpleNamespace
 from typing import Any
 
-from ._errors import DataError, ProgrammingError
+from ._errors import DataError, Error, ProgrammingError
 from ._native import Cursor, Handle, arrow_calendar_column, arrow_read, arrow_unread
 
 _MIN_INFERRED_PRECISION = 18
+_used_readers: weakref.WeakSet[Any] = weakref.WeakSet()
 
 
 class Batch:
@@ -86,7 +89,11 @@ def to_pandas(cursor: Cursor | Batch) -> Any:
 def _from_pandas(frame: Any) -> Any:
     pyarrow = import_module("pyarrow")
     is_named = any(name is not None for name in frame.index.names)
-    table = pyarrow.Table.from_pandas(frame, preserve_index=is_named)
+    try:
+        table = pyarrow.Table.from_pandas(frame, preserve_index=is_named)
+    except (pyarrow.ArrowInvalid, pyarrow.ArrowTypeError) as error:
+        raise DataError("; ".join(map(str, error.args))
+                        + "; give the column one type, as with astype(str)") from error
     for position, field in enumerate(table.schema):
         if getattr(field.type, "extension_name", None) == "pandas.period":
             raise TypeError(f"SQL has no type for the periods in column {field.name}; "
@@ -100,18 +107,37 @@ def _from_pandas(frame: Any) -> Any:
     return table
 
 
-def _is_pandas(data: object) -> bool:
-    pandas = sys.modules.get("pandas")
-    return pandas is not None and isinstance(data, pandas.DataFrame)
+def _is_a(data: object, module: str, name: str) -> bool:
+    return isinstance(data, getattr(sys.modules.get(module), name, ()))
 
 
 def is_frame(data: object) -> bool:
-    return _is_pandas(data) or hasattr(data, "__arrow_c_stream__")
+    return (_is_a(data, "pandas", "DataFrame") or _is_a(data, "polars", "LazyFrame")
+            or hasattr(data, "__arrow_c_stream__"))
 
 
-def stream_of(data: Any) -> object:
-    """Return the capsule of an Arrow stream."""
-    if _is_pandas(data):
+@contextmanager
+def reading(data: Any) -> Iterator[object]:
+    """Provide the capsule of an Arrow stream to a block that reads it to its end."""
+    is_reader = _is_a(data, "pyarrow", "RecordBatchReader")
+    if is_reader and data in _used_readers:
+        raise ProgrammingError("this RecordBatchReader has already been read: use register() or "
+                               "read_all() to query its rows more than once")
+    try:
+        yield _stream_of(data)
+    except Error as error:
+        if "cannot use the connection" in str(error):  # Arrow passes on only the text
+            error.args = ("a stream cannot use the connection that is reading it: use to_arrow(), "
+                          "or another connection",)
+        raise
+    if is_reader:
+        _used_readers.add(data)
+
+
+def _stream_of(data: Any) -> object:
+    if _is_a(data, "polars", "LazyFrame"):
+        raise TypeError("a LazyFrame has no rows yet: call collect() first")
+    if _is_a(data, "pandas", "DataFrame"):
         data = _from_pandas(data)
     if not hasattr(data, "__arrow_c_stream__"):
         raise TypeError(

@@ -3,10 +3,12 @@
 
 import enum
 import time
+from contextlib import nullcontext
 from typing import TYPE_CHECKING, NamedTuple
 
 from . import _native, _waiting
 from ._errors import ProgrammingError
+from ._services import without_joining
 from ._values import Bytes, Duration, check_range, milliseconds, setting_ms
 
 if TYPE_CHECKING:
@@ -68,7 +70,10 @@ class Queue:
     def receive(
         self, max: int = 1, *, visibility: Duration | None = None, wait: Duration = 0
     ) -> list[Message]:
-        """Lease up to `max` messages. If none is ready, wait up to `wait` seconds for one."""
+        """Lease up to `max` messages. If none is ready, wait up to `wait` seconds for one.
+
+        Within `with db:`, a call with `wait` commits the block's work so far, and its own lease.
+        """
         found = self._receive_now(max, visibility, bool(wait))
         if found or not wait:
             return found
@@ -88,13 +93,15 @@ class Queue:
 
     def _receive_now(self, max: int, visibility: Duration | None, waits: bool) -> list[Message]:
         connection = self._connection
+        limits = check_range("max", max, 1), setting_ms(visibility)
         with connection._hold():
+            if scope := connection._commit_scope() if waits else None:
+                scope.has_waited = True
             was_open = connection.in_transaction
             found = []
-            if not (waits and was_open) or connection._joins_models:
-                found = _native.queue_receive(
-                    connection, self.name, check_range("max", max, 1), setting_ms(visibility)
-                )
+            if not (waits and was_open) or connection._is_managed:
+                with without_joining(connection) if scope else nullcontext():
+                    found = _native.queue_receive(connection, self.name, *limits)
             if waits and was_open and not found:
                 raise ProgrammingError(
                     "cannot wait within a transaction, which sees no new messages"
@@ -126,7 +133,9 @@ class Queue:
         self, change: _Change, message: Message | str, ms: int = 0, error: str | None = None
     ) -> None:
         receipt = message.receipt if isinstance(message, Message) else message
-        _native.queue_change(self._connection, self.name, change, ms, receipt, error)
+        scope = self._connection._scope()
+        with without_joining(self._connection) if scope and scope.has_waited else nullcontext():
+            _native.queue_change(self._connection, self.name, change, ms, receipt, error)
 
     def peek(self, max: int = 10, *, after: int = 0, dead: bool = False) -> list[Message]:
         """Return messages, or only dead letters, with ids above `after`, without leasing them."""

@@ -2,6 +2,8 @@
 """Runs the package's own SQL, such as the functions of topics and objects."""
 
 import json
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
 from . import _native
@@ -20,11 +22,28 @@ def read(connection: "Connection", sql: str, *parameters: object) -> list[Any]:
             connection.text_factory = factory
 
 
+def define(connection: "Connection", sql: str, *parameters: object) -> None:
+    """Create or configure an object. Like CREATE TABLE, this begins no transaction."""
+    with without_joining(connection):
+        read(connection, sql, *parameters)
+
+
 def write(connection: "Connection", sql: str, *parameters: object) -> list[Any]:
-    """The same for a statement that writes, which joins `with connection:`."""
+    """Like read(), for a statement that writes, which joins `with connection:`."""
     with connection._hold():
         connection._join()
         return read(connection, sql, *parameters)
+
+
+@contextmanager
+def without_joining(connection: "Connection") -> Iterator[None]:
+    """Let writes commit by themselves within `with connection:`, unless a transaction is open."""
+    with connection._hold():
+        connection._joins_models = False
+        try:
+            yield
+        finally:
+            connection._set_managed(connection._is_managed)
 
 
 def options(**values: object) -> str:

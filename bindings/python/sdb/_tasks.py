@@ -2,6 +2,7 @@
 """Keeps the asyncio tasks that share a connection out of each other's transactions."""
 
 import sys
+import threading
 import weakref
 from collections.abc import Awaitable, Callable, Coroutine
 from contextlib import AbstractContextManager
@@ -16,7 +17,7 @@ R = TypeVar("R")
 P = ParamSpec("P")
 
 _ASYNC_CODE_FLAGS = 0x80 | 0x200  # CO_COROUTINE and CO_ASYNC_GENERATOR; inspect is slow to import
-_owners: ContextVar[tuple["weakref.ref[Owner]", ...]] = ContextVar("sdb_owners", default=())
+_memberships: ContextVar[tuple["Membership", ...]] = ContextVar("sdb_memberships", default=())
 
 
 def _running_loop() -> Any:
@@ -29,26 +30,57 @@ def current_task() -> Any:
     return sys.modules["asyncio"].current_task() if _running_loop() else None
 
 
-class Owner:
-    """The task of one transaction. Tasks that it starts meanwhile are inside the transaction."""
+class Membership:
+    """What a task inherits from the transaction that it starts in. It outlives the Owner."""
 
-    def __init__(self, task: Any) -> None:
+    def __init__(self, owner: "Owner") -> None:
+        self.owner = weakref.ref(owner)
+        self.is_rolled_back = False
+
+
+def refuse_members(rolled_back: weakref.WeakSet[Membership]) -> None:
+    if any(membership in rolled_back for membership in _memberships.get()):
+        raise ProgrammingError("this task was started in a transaction that has been rolled back")
+
+
+class Owner:
+    """The task of a transaction or savepoint. Tasks that it starts meanwhile are inside it."""
+
+    def __init__(self, task: Any, outer: "Owner | None" = None) -> None:
         self.task = task
-        _owners.set((*(owner for owner in _owners.get() if owner()), weakref.ref(self)))
+        self.membership = Membership(self)
+        self._outer = outer
+        kept = (m for m in _memberships.get() if m.owner() or m.is_rolled_back)
+        _memberships.set((*kept, self.membership))
 
     def includes_caller(self) -> bool:
-        return current_task() is self.task or any(owner() is self for owner in _owners.get())
+        return current_task() is self.task or self.membership in _memberships.get()
+
+    def leave(self) -> bool:
+        """End the caller's membership. Return False if the owner can still pass its own on."""
+        _memberships.set(tuple(m for m in _memberships.get() if m is not self.membership))
+        return current_task() is self.task or bool(self.task.done())
+
+    def has_failed(self) -> bool:
+        return bool(self.task.done() and (self.task.cancelled() or self.task.exception()))
 
     def admit(self) -> bool:
-        """Refuse a task that is outside the transaction. Return False if the owner has finished."""
+        """Refuse a caller outside the transaction. Return False if the owner has returned."""
+        if self.has_failed():
+            raise ProgrammingError(
+                f"the asyncio task {self.task.get_name()} failed or was cancelled with a "
+                "transaction open on this connection: call rollback()"
+            ) from (None if self.task.cancelled() else self.task.exception())
         if self.task.done():
             return False
-        if _running_loop() and not self.includes_caller():
-            raise ProgrammingError(
-                f"another asyncio task, {self.task.get_name()}, has a transaction open on this "
-                "connection: use sdb.asyncio, or a connection for each task"
-            )
-        return True
+        if self.includes_caller():
+            return True
+        if self._outer and self._outer.admit():
+            raise ProgrammingError("another task has a nested block open in this transaction")
+        raise ProgrammingError(
+            f"another asyncio task, {self.task.get_name()}, has a transaction open on this "
+            "connection: use sdb.asyncio, or a connection for each task"
+        )
 
     def check_control(self) -> None:
         """Refuse any other task that would end the transaction or nest one in it."""
@@ -61,6 +93,20 @@ class Owner:
 def claim() -> Owner | None:
     task = current_task()
     return Owner(task) if task else None
+
+
+class Scope:
+    """An open `with db:`. It covers its task, or its thread if it is outside any task."""
+
+    def __init__(self) -> None:
+        self.owner = claim()
+        self.has_waited = False  # for a message, which makes the block a worker loop
+        self._thread = threading.get_ident()
+
+    def covers_caller(self) -> bool:
+        if not self.owner:
+            return self._thread == threading.get_ident()
+        return current_task() in (None, self.owner.task) and self.owner.includes_caller()
 
 
 def is_async(function: object) -> bool:

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ._merge import to_bytes
-from ._services import options, read, write
+from ._services import define, options, read, write
 from ._values import Bytes, check_range
 
 if TYPE_CHECKING:
@@ -53,9 +53,9 @@ class Topic:
         self._connection = connection
         self.name = name
         if any(value is not None for value in settings.values()):
-            read(connection, "SELECT topic_create(?, ?)", name, options(**settings))
+            define(connection, "SELECT topic_create(?, ?)", name, options(**settings))
         elif not self.partitions():
-            read(connection, "SELECT topic_create(?)", name)
+            define(connection, "SELECT topic_create(?)", name)
 
     def __repr__(self) -> str:
         return f"<sdb.Topic {self.name!r}>"
@@ -88,6 +88,14 @@ class Topic:
         """Return the group's next messages, and commit them."""
         return _records(write(self._connection, _RECORDS + "topic_consume(?, ?, ?, ?)",
                               self.name, group, check_range("limit", limit, 1), member))
+
+    def _rewind(self, group: str, records: list[Record]) -> None:
+        """Move a group back to consumed messages that never reached the caller."""
+        first = {record.partition: record.offset for record in reversed(records)}
+        with self._connection._atomic():
+            for at in self.groups():
+                if at.group == group and first.get(at.partition, at.offset) < at.offset:
+                    self.seek(group, offset=first[at.partition], partition=at.partition)
 
     def commit(self, group: str, records: Iterable[Record]) -> None:
         """Move a group past messages from poll(), in their order. Each must be the group's next."""

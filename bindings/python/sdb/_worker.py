@@ -129,12 +129,32 @@ class Worker:
                 if self._running is cancelled:
                     self.connection._set_cancelled(True)
 
-        if not is_inside:
-            await self._take_turn()
+        if await self._enter():
             self._turn.release()  # the thread keeps the order from here on
-        elif self._innermost and not self._innermost.includes_caller():
-            raise ProgrammingError("another task has a nested block open in this transaction")
         return await complete(self._submit(run), cancel)
+
+    async def call_or_undo(self, function: Callable[[], T], undo: Callable[[T], None]) -> T:
+        """Run a function to its end. If a cancellation discards its result, pass that to `undo`."""
+        has_turn = await self._enter()
+        try:
+            running = self._submit(function)
+            return await complete(running)
+        except asyncio.CancelledError:
+            if not running.exception() and (result := running.result()):
+                await complete(self._submit(lambda: undo(result)))
+            raise
+        finally:
+            if has_turn:
+                self._turn.release()
+
+    async def _enter(self) -> bool:
+        """Take the turn and return True, unless the caller is inside the open transaction."""
+        if not self.in_block():
+            await self._take_turn()
+            return True
+        if self._innermost and not self._innermost.includes_caller():
+            raise ProgrammingError("another task has a nested block open in this transaction")
+        return False
 
     def _set_running(self, call: object) -> None:
         with self._running_lock:
@@ -154,7 +174,8 @@ class Worker:
             self._owner.check_control()
         else:
             await self._take_turn()
-        outer, self._innermost = self._innermost, Owner(current_task())
+        owner = Owner(current_task())
+        outer, self._innermost = self._innermost, owner
         self._owner = self._owner or self._innermost
         entering, failure = None, None
         try:
@@ -170,5 +191,16 @@ class Worker:
                 self._owner = None
                 self._turn.release()  # no other task runs before the end is submitted
             if entering and entering.done() and not entering.exception():
-                kind = InterruptedError if failure else None  # any exception rolls back
-                await complete(self._submit(lambda: manager.__exit__(kind, None, None)))
+                left = owner if owner.leave() else None
+                await complete(self._submit(lambda: self._exit(manager, left, failure is None)))
+
+    def _exit(
+        self, manager: AbstractContextManager[object], owner: Owner | None, commits: bool
+    ) -> None:
+        is_committed = False
+        try:
+            manager.__exit__(None if commits else InterruptedError, None, None)
+            is_committed = commits
+        finally:
+            if owner and not is_committed:
+                self.connection._refuse_tasks_of(owner)

@@ -10,7 +10,7 @@ from decimal import Decimal
 from types import ModuleType
 from typing import Any
 
-from sqlalchemy import Index, Table, pool, types
+from sqlalchemy import Index, Table, engine, pool, types
 from sqlalchemy.dialects import registry
 from sqlalchemy.dialects.sqlite.base import DATETIME, TIME, SQLiteDDLCompiler
 from sqlalchemy.dialects.sqlite.pysqlite import SQLiteDialect_pysqlite
@@ -21,6 +21,8 @@ from . import _ddl, _values
 
 _SQLITE_TYPES = SQLiteDialect_pysqlite.colspecs
 _HAS_SQLITE_STRICT = "strict" in dict(SQLiteDialect_pysqlite.construct_arguments)[Table]
+_HAS_MATERIALIZED_VIEWS = hasattr(engine.Inspector, "get_materialized_view_names")  # since 2.0
+_NESTED_TYPE = re.compile(r"STRUCT\s*\(.*|.*\]", re.DOTALL)
 
 
 class _Numeric(types.Numeric):
@@ -113,6 +115,35 @@ class UUID(_NativeType):
     cache_ok = True
 
 
+class Nested(types.UserDefinedType):
+    """A list or a struct of the standard dialect. `spec` is its type as DESCRIBE prints it."""
+
+    cache_ok = True
+    hashable = False
+
+    def __init__(self, spec: str) -> None:
+        self.spec = spec
+
+    def get_col_spec(self, **_: Any) -> str:
+        return self.spec
+
+    def result_processor(self, dialect: Any, coltype: Any) -> Callable[[Any], Any]:
+        read = _values._nested_parser(self.spec)
+        return lambda value: read(value) if isinstance(value, str) else value
+
+
+class _DialectName:
+    """Alembic reads the name to choose its implementation, so ours is registered then.
+
+    Importing Alembic unconditionally would slow down every other program.
+    """
+
+    def __get__(self, dialect: object, kind: object = None) -> str:
+        if "sdb._alembic" not in sys.modules and "alembic" in sys.modules:
+            importlib.import_module("sdb._alembic")
+        return "sqlite"
+
+
 class _DDLCompiler(SQLiteDDLCompiler):
     def post_create_table(self, table: Any) -> str:
         standard: str = super().post_create_table(table)
@@ -143,6 +174,7 @@ class _DDLCompiler(SQLiteDDLCompiler):
 class Dialect(SQLiteDialect_pysqlite):
     """SQLite's dialect on sdb. It keeps the name "sqlite", by which Alembic and others know it."""
 
+    name = _DialectName()
     driver = "sdb"
     supports_statement_cache = True
     colspecs = {
@@ -152,16 +184,12 @@ class Dialect(SQLiteDialect_pysqlite):
     }
     ischema_names = {
         **SQLiteDialect_pysqlite.ischema_names, "INTERVAL": INTERVAL, "UUID": UUID,
-        "TIMESTAMPTZ": TIMESTAMPTZ, "TIMESTAMP WITH TIME ZONE": TIMESTAMPTZ,
+        "TIMESTAMPTZ": TIMESTAMPTZ, "TIMESTAMP WITH TIME ZONE": TIMESTAMPTZ, "BYTEA": types.BLOB,
+        "SERIAL": types.INTEGER, "BIGSERIAL": types.INTEGER, "SMALLSERIAL": types.INTEGER,
     }
     ddl_compiler = _DDLCompiler
     # The arguments that begin with sdb_. Those with sqlite_ stay with SQLite's dialect.
     construct_arguments = [(Table, {"options": None}), (Index, {"using": None, "with": None})]
-
-    def __init__(self, *arguments: Any, **keywords: Any) -> None:
-        super().__init__(*arguments, **keywords)
-        if "alembic" in sys.modules:  # importing it would slow down every other program
-            importlib.import_module("sdb._alembic")
 
     @classmethod
     def import_dbapi(cls) -> ModuleType:
@@ -231,10 +259,44 @@ class Dialect(SQLiteDialect_pysqlite):
         if kw.get("sqlite_include_internal"):
             return names
         virtual = self._definitions(connection, schema, "sql LIKE 'CREATE VIRTUAL TABLE%'")
-        hidden = {
-            name for name, sql in virtual.items() if _ddl.method(sql) in ("collection", "graph")
-        }
-        return [name for name in names if name not in hidden]
+        return [name for name in names if not _ddl.is_other_model(virtual.get(name, ""))]
+
+    def get_materialized_view_names(
+        self, connection: Any, schema: str | None = None, **kw: Any
+    ) -> list[str]:
+        return sorted(self._definitions(connection, schema, "sql LIKE 'CREATE MATERIALIZED VIEW%'"))
+
+    def get_view_names(self, connection: Any, schema: str | None = None, **kw: Any) -> list[str]:
+        names: list[str] = super().get_view_names(connection, schema=schema, **kw)
+        if not _HAS_MATERIALIZED_VIEWS:
+            return names
+        return sorted({*names} - {*self.get_materialized_view_names(connection, schema)})
+
+    def _resolve_type_affinity(self, declared: str) -> Any:
+        if _NESTED_TYPE.fullmatch(declared):
+            return types.NullType()  # get_columns() asks for the exact type
+        return super()._resolve_type_affinity(declared)
+
+    def get_columns(
+        self, connection: Any, table_name: str, schema: str | None = None, **kw: Any
+    ) -> list[dict[str, Any]]:
+        """Add the types that SQLite's PRAGMA lacks: lists, structs and a view's expressions."""
+        columns = [dict(c) for c in super().get_columns(connection, table_name, schema, **kw)]
+        untyped = {c["name"]: c for c in columns if isinstance(c["type"], types.NullType)}
+        if not untyped or not self._definitions(
+            connection, schema, "name = ? COLLATE NOCASE AND (sql LIKE 'CREATE MATERIALIZED VIEW%' "
+            "OR sql LIKE 'CREATE % /* sdb:standard */%')", table_name,
+        ):
+            return columns
+        quote = self.identifier_preparer.quote_identifier
+        table = ".".join(quote(part) for part in (schema, table_name) if part)
+        for name, spec, *_ in connection.exec_driver_sql(f"DESCRIBE {table}"):
+            if name in untyped and spec:
+                if _NESTED_TYPE.fullmatch(spec):
+                    untyped[name]["type"] = Nested(spec)
+                elif spec.partition("(")[0] in self.ischema_names:
+                    untyped[name]["type"] = self._resolve_type_affinity(spec)
+        return columns
 
     def _get_table_sql(self, *arguments: Any, **keywords: Any) -> str | None:
         # SQLite's dialect fails on table options that it does not know.

@@ -122,6 +122,8 @@ typedef struct connection {
     bool joins_models;   /* a write to another model first calls Connection._join */
     PyObject *owner;     /* of the transaction: a _tasks.Owner, None for no task, NULL if unknown */
     unsigned long txn_serial; /* changes after a transaction ends, and when the connection closes */
+    unsigned long drops_until; /* exceeds txn_serial if the transaction has dropped a keyspace */
+    bool has_refused_tasks;    /* tasks of a rolled-back transaction may still be running */
 
     struct callback *callbacks;
     PyObject *authorizer, *tracer, *progress;
@@ -152,6 +154,8 @@ bool connection_enter(Connection *c);
 void connection_leave(Connection *c);
 /* Gives the open transaction to the current asyncio task, unless it has an owner. */
 bool connection_claim(Connection *c);
+/* Before a write, begins the transaction of the caller's `with db:`, if there is one. */
+bool connection_join(Connection *c);
 /* No other thread may be inside the connection. */
 void connection_close_database(Connection *self);
 /* Never returns in a daemon thread once the program has ended (py_exit.c). */
@@ -250,7 +254,7 @@ struct statement {
     struct resource resource; /* while it is in use */
     PyObject *capsule;        /* owns this struct; the cache and the user each hold a reference */
     sqlite3_stmt *stmt;       /* NULL for empty SQL */
-    bool is_dml, is_in_use;
+    bool is_dml, is_query, is_in_use;
     PyObject *description, *converters;
     struct column_key *columns; /* from which those two were computed */
     unsigned column_count;

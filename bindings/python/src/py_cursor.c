@@ -142,6 +142,7 @@ static bool begin_implicitly(Connection *c, const struct statement *s)
     PyObject *begin = c->begin;
     bool ok;
 
+    if (s->is_query && !sqlite3_stmt_readonly(s->stmt)) return connection_join(c);
     if (!s->is_dml || !begin || begin == Py_None || connection_in_transaction(c)) return true;
     Py_INCREF(begin);
     ok = statement_run(c, begin);

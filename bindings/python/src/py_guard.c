@@ -128,16 +128,18 @@ bool connection_claim(Connection *c)
     return c->owner != NULL;
 }
 
-/* The transaction of a task that has finished passes to the next one that writes. */
+bool connection_join(Connection *c)
+{
+    assert(c->depth > 0);
+    return !c->joins_models || connection_in_transaction(c) || call_method((PyObject *)c, "_join");
+}
+
+/* A program without asyncio tasks does not pay for the call. */
 static bool check_task(Connection *c)
 {
-    PyObject *is_owned;
+    const bool has_tasks = c->has_refused_tasks || (c->owner && c->owner != Py_None);
 
-    if (!c->owner || c->owner == Py_None || c->depth > 1) return true;
-    is_owned = PyObject_CallMethod(c->owner, "admit", NULL);
-    if (is_owned == Py_False) Py_CLEAR(c->owner);
-    Py_XDECREF(is_owned);
-    return is_owned != NULL;
+    return !has_tasks || c->depth > 1 || call_method((PyObject *)c, "_admit");
 }
 
 bool connection_enter(Connection *c)
@@ -228,9 +230,7 @@ sdb_status connection_call(Connection *c, enum bridge_use use, bridge_fn fn, voi
 
     if (use == BRIDGE_READ || use == BRIDGE_READ_TXN) return connection_define(c, use, fn, context);
     if (!connection_enter(c)) return status;
-    if ((!c->joins_models || connection_in_transaction(c) || call_method((PyObject *)c, "_join")) &&
-        connection_claim(c))
-        status = connection_define(c, use, fn, context);
+    if (connection_join(c) && connection_claim(c)) status = connection_define(c, use, fn, context);
     connection_leave(c);
     return status;
 }

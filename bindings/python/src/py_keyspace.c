@@ -4,6 +4,7 @@
 
 #include <sdb/function.h>
 #include <sdb/kinds.h>
+#include <sdb/txn.h>
 
 enum { SMALL_VALUE_BYTES = 4096 };
 
@@ -28,22 +29,39 @@ struct checked_call {
     sdb_keyspace *keyspace;
     bridge_fn fn;
     void *context;
+    bool txn_has_drops;
 };
+
+/* Returns SDB_NOTFOUND if the open transaction has dropped the keyspace. */
+static sdb_status find_in_txn(const struct bridge_scope *scope, void *keyspace)
+{
+    sdb_cursor *cursor = NULL;
+    const sdb_status status =
+        scope->txn ? sdb_cursor_open(scope->txn, keyspace, NULL, &cursor) : SDB_OK;
+
+    if (cursor) sdb_cursor_close(cursor);
+    return status;
+}
 
 static sdb_status call_checked(const struct bridge_scope *scope, void *context)
 {
     const struct checked_call *call = context;
-    const sdb_status status = call->fn(scope, call->context);
+    sdb_status status = call->txn_has_drops ? find_in_txn(scope, call->keyspace) : SDB_OK;
     uint64_t ttl_ms;
 
-    if (status != SDB_NOTFOUND || sdb_keyspace_ttl(call->keyspace, &ttl_ms) != SDB_NOTFOUND)
-        return status;
+    if (status == SDB_OK) {
+        status = call->fn(scope, call->context);
+        if (status == SDB_NOTFOUND && sdb_keyspace_ttl(call->keyspace, &ttl_ms) != SDB_NOTFOUND)
+            return status;
+    }
+    if (status != SDB_NOTFOUND) return status;
     return sdb_call_fail(NULL, SDB_INVALID, "the keyspace has been dropped");
 }
 
 sdb_status keyspace_call(const Keyspace *self, enum bridge_use use, bridge_fn fn, void *context)
 {
-    struct checked_call call = {self->keyspace, fn, context};
+    struct checked_call call = {self->keyspace, fn, context,
+                                self->connection->txn_serial < self->connection->drops_until};
 
     if (self->snapshot) return snapshot_call(self->snapshot, use, call_checked, &call);
     if (use == BRIDGE_WRITE) return connection_define(self->connection, use, call_checked, &call);
@@ -145,14 +163,32 @@ static void keyspace_dealloc(Keyspace *self)
 
 static sdb_status drop(const struct bridge_scope *scope, void *context)
 {
-    if (scope->txn)
-        return sdb_call_fail(NULL, SDB_INVALID, "cannot drop a keyspace within a transaction");
-    return sdb_keyspace_drop(((struct entry *)context)->keyspace);
+    sdb_keyspace *keyspace = ((struct entry *)context)->keyspace;
+
+    return scope->txn ? sdb_txn_keyspace_drop(scope->txn, keyspace) : sdb_keyspace_drop(keyspace);
 }
 
 static PyObject *keyspace_drop(Keyspace *self, PyObject *Py_UNUSED(args))
 {
-    return none_if(call_on_entry(self, BRIDGE_WRITE, drop, NULL, NULL, &(struct entry){0}) >= 0);
+    Connection *c = self->connection;
+    bool ok;
+
+    if (!keyspace_enter(self)) return NULL;
+    ok = connection_claim(c) &&
+         call_on_entry(self, BRIDGE_WRITE, drop, NULL, NULL, &(struct entry){0}) >= 0;
+    if (ok && connection_in_transaction(c)) c->drops_until = c->txn_serial + 1;
+    connection_leave(c);
+    return none_if(ok);
+}
+
+static PyObject *keyspace_is_dropped(Keyspace *self, PyObject *Py_UNUSED(args))
+{
+    sdb_status status;
+
+    if (!keyspace_enter(self)) return NULL;
+    status = connection_call(self->connection, BRIDGE_READ, find_in_txn, self->keyspace);
+    connection_leave(self->connection);
+    return status < 0 ? NULL : PyBool_FromLong(status == SDB_NOTFOUND);
 }
 
 /* ---- reading ------------------------------------------------------------------------------- */
@@ -412,7 +448,8 @@ static PyMethodDef keyspace_methods[] = {
      "Store a value. It expires after `ttl` seconds, or else after the keyspace's TTL."},
     {"delete", METHOD(keyspace_delete), METH_O, "Delete a key, and return whether it existed."},
     {"drop", METHOD(keyspace_drop), METH_NOARGS,
-     "Delete the keyspace itself. This is not possible within a transaction."},
+     "Delete the keyspace itself, as part of the open transaction if there is one."},
+    {"_is_dropped", METHOD(keyspace_is_dropped), METH_NOARGS, NULL},
     {"_get_many", METHOD(keyspace_get_many), METH_O, NULL},
     {"_merge", METHOD(keyspace_merge), METH_VARARGS, NULL},
     {"_expiry", METHOD(keyspace_expiry), METH_O, NULL},

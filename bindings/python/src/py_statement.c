@@ -29,14 +29,16 @@ static const char *skip_comments(const char *at)
 }
 
 /* As in sqlite3, these statements open a transaction and set `rowcount`. */
-static bool is_dml(const char *text)
-{
-    static const char *const verbs[] = {"insert", "update", "delete", "replace", "merge",
-                                        "truncate"};
+static const char *const dml_verbs[] = {"insert", "update", "delete", "replace", "merge",
+                                        "truncate", NULL};
+/* These can write too, as through queue_send(). */
+static const char *const query_verbs[] = {"select", "with", "values", "from", "(", NULL};
 
+static bool starts_with_any(const char *text, const char *const *verbs)
+{
     text = skip_comments(text);
-    for (size_t i = 0; i < sizeof verbs / sizeof *verbs; i++)
-        if (ascii_ncasecmp(text, verbs[i], strlen(verbs[i])) == 0) return true;
+    for (; *verbs; verbs++)
+        if (ascii_ncasecmp(text, *verbs, strlen(*verbs)) == 0) return true;
     return false;
 }
 
@@ -84,7 +86,8 @@ static bool compile(Connection *c, PyObject *sql, struct statement *s)
 
     if (!text || !check_length(c, (size_t)size)) return false;
     if (strlen(text) != (size_t)size) return misuse("the query contains a null character");
-    s->is_dml = is_dml(text);
+    s->is_dml = starts_with_any(text, dml_verbs);
+    s->is_query = starts_with_any(text, query_verbs);
     WITHOUT_GIL(code = sqlite3_prepare_v2(c->db, text, -1, &s->stmt, &tail));
     return connection_check(c, code) &&
            (!*skip_comments(tail) || misuse("You can only execute one statement at a time."));

@@ -50,6 +50,48 @@ class AsyncTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
             self.assertEqual(self.stored(), [])
         self.assertEqual(self.stored(), [1, 2])
 
+    async def test_children_of_a_rolled_back_block_are_refused(self) -> None:
+        for outer in contextlib.nullcontext(), self.aio.transaction():
+            async with outer:
+                with self.assertRaises(KeyError):
+                    async with self.aio.transaction():
+                        await self.insert(1)
+                        children = [asyncio.create_task(self.insert(2)), asyncio.create_task(
+                            self.aio.run_transaction(lambda db: self.insert(2)))]
+                        raise KeyError
+                for child in children:
+                    with self.assertRaisesRegex(sdb.ProgrammingError, "rolled back|only the task"):
+                        await child
+                await asyncio.create_task(self.insert(3))
+        self.assertEqual(self.stored(), [3, 3])
+
+    async def test_cancelled_consume_loses_nothing(self) -> None:
+        log = await self.aio.topic("log", partitions=2)
+        for n in range(4):
+            await log.publish("", partition=n % 2)
+        for group, member in ("g", None), ("h", "ann"):
+            task = asyncio.create_task(log.consume(group, member=member))
+            await asyncio.sleep(0)
+            self.aio._worker._executor.submit(int).result()  # the call has committed
+            task.cancel()
+            with self.assertRaises(asyncio.CancelledError):
+                await task
+            self.assertEqual(len(await log.consume(group, member=member)), 4)
+
+    async def test_cancelled_fetch_gives_no_partial_result(self) -> None:
+        running = threading.Event()
+        await self.aio.create_function("mark", 1, lambda i: i > 9 and running.set())
+        rows = await self.aio.execute(ENDLESS + "SELECT mark(i) FROM n")
+        task = asyncio.create_task(rows.fetchall())
+        await asyncio.to_thread(running.wait)
+        task.cancel()
+        await asyncio.wait([task])
+        for fetch in rows.fetchall, rows.batches:
+            with self.assertRaisesRegex(sdb.ProgrammingError, "incomplete"):
+                await fetch()
+        await rows.execute("SELECT 1")
+        self.assertEqual(await rows.fetchall(), [(1,)])
+
     async def test_cancellation_at_any_point_is_atomic(self):
         async def request(n):
             async with self.aio.transaction():

@@ -56,6 +56,36 @@ class FrameTableTest(DatabaseTest):
         self.assertRaisesRegex(sdb.OperationalError, "no such table", self.db.sql, "FROM count")
         self.assertRaisesRegex(sdb.OperationalError, "no such table", self.db.execute, "FROM rows")
 
+    def test_unrelated_query_leaves_a_variable_readable(self) -> None:
+        f = self.numbers(9000)
+        rows = self.db.sql("SELECT * FROM f UNION ALL SELECT * FROM f")
+        self.db.sql("SELECT 'f' FROM (SELECT 1)")
+        self.assertEqual(len(rows.fetchall()), 18000)
+        f = self.db.execute("SELECT 7 AS other")
+        self.assertEqual(self.db.sql('SELECT other FROM "f"').fetchall(), [(7,)], f)
+        self.db.sql("CREATE VIEW v AS SELECT * FROM f")
+        f = self.numbers(1)
+        with self.assertRaisesRegex(sdb.OperationalError, "TEMP"):
+            self.db.sql("FROM v")
+
+    @needs("pandas", "polars", "pyarrow")
+    def test_unreadable_frames_get_advice(self) -> None:
+        import pandas
+        import polars
+
+        frame = self.numbers(2).to_arrow().to_reader()
+        self.assertEqual(self.db.sql("SELECT count(*) FROM frame").fetchall(), [(2,)])
+        for frame, error, advice in (
+            (frame, sdb.ProgrammingError, "already been read"),
+            (self.numbers(2).to_arrow_reader(), sdb.OperationalError, "use to_arrow"),
+            (polars.LazyFrame({"x": [1]}), TypeError, "collect"),
+            (pandas.DataFrame({"x": [1, "a"]}), sdb.DataError, "column x.*astype"),
+        ):
+            with self.assertRaisesRegex(error, advice):
+                self.db.sql("FROM frame")
+        with self.assertRaisesRegex(sdb.OperationalError, "use to_arrow"):
+            self.db.insert_arrow("t", self.numbers(2).to_arrow_reader())
+
     def test_unread_stream_leaves_its_rows(self):
         rows = self.numbers(9)
         rows.__arrow_c_stream__()

@@ -6,6 +6,7 @@ import contextlib
 import os
 import pathlib
 import runpy
+import warnings
 from datetime import datetime, timedelta
 from decimal import Decimal
 from unittest import mock
@@ -46,6 +47,8 @@ Sale.objects.bulk_create([Sale(user=ann, **row), Sale(user=ann, **row)])
 assert list(Sale.objects.filter(**row).values(*row)) == [row, row]
 sales = Sale.objects.filter(user__username__icontains="ann", at__month=6, extra__a__0=1)
 assert sales.aggregate(total=models.Sum("price")) == {"total": decimal.Decimal("2.20")}
+connection.sdb.collection("docs").insert_one({})
+assert {"docs", "auth_sale"} & {*connection.introspection.table_names()} == {"auth_sale"}
 print(ann.delete()[0], connection.sdb.queue("mail").stats().ready)
 """
 
@@ -82,6 +85,40 @@ class FrameworkTest(DatabaseTest):
             self.assertEqual(tuple(connection.execute(query.offset(1)).one()), tuple(row.values()))
             if hasattr(table.c.c0, "__floordiv__"):  # since 2.0
                 self.assertEqual(connection.scalar(sa.select(table.c.c0 // 2)), 3)
+
+    @needs("sqlalchemy")
+    def test_reflection_of_standard_types_and_materialized_views(self) -> None:
+        import sqlalchemy as sa
+
+        self.db.executescript("""PRAGMA dialect = standard;
+            CREATE TABLE t(id SERIAL, b BYTEA, l INT[], s STRUCT("a b" REAL, d DECIMAL(5, 2)[]));
+            CREATE VIEW v AS SELECT l FROM t;
+            CREATE MATERIALIZED VIEW m AS SELECT count(*) AS n, avg(id) AS a FROM t""")
+        self.enterContext(warnings.catch_warnings(action="error", category=sa.exc.SAWarning))
+        engine, metadata = sa.create_engine("sdb:///" + self.path), sa.MetaData()
+        self.addCleanup(engine.dispose)
+        metadata.reflect(engine, views=True)
+        t, v, m = (metadata.tables[name] for name in "tvm")
+        row = {"b": b"x", "l": [1, None], "s": {"a b": 0.5, "d": [Decimal("1.50")]}}
+        with engine.begin() as connection:
+            connection.execute(t.insert().values(row))
+            self.assertEqual(repr(connection.execute(t.select()).one()), repr((1, *row.values())))
+            self.assertEqual(connection.scalar(v.select()), row["l"])
+        self.assertEqual([column.type.python_type for column in m.c], [int, float])
+        if hasattr(inspector := sa.inspect(engine), "get_materialized_view_names"):  # since 2.0
+            self.assertEqual(inspector.get_materialized_view_names(), ["m"])
+            self.assertEqual(inspector.get_view_names(), ["v"])
+
+    @needs("alembic")
+    def test_alembic_can_be_imported_last(self) -> None:
+        self.assertEqual(self.python("""
+            import sqlalchemy as sa
+            with sa.create_engine("sdb://").begin() as connection:
+                connection.exec_driver_sql("CREATE TABLE q(n INT)")
+                from alembic import migration, operations
+                op = operations.Operations(migration.MigrationContext.configure(connection))
+                op.create_unique_constraint("uq", "q", ["n"])
+                print(sa.inspect(connection).get_unique_constraints("q")[0]["name"])"""), "uq\n")
 
     @needs("sqlalchemy", "greenlet")
     def test_async_sqlalchemy(self):

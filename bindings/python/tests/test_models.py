@@ -145,8 +145,9 @@ class KeyspaceTest(DatabaseTest):
         space = self.db.keyspace("k")
         self.assertEqual(self.db.keyspace_names(), ["k"])
         self.assertRaises(sdb.ProgrammingError, self.db.keyspace, "sql/t")
-        with self.db.transaction():
-            self.assertRaises(sdb.OperationalError, space.drop)
+        with self.assertRaisesRegex(sdb.OperationalError, "commit before"), self.db.transaction():
+            space.drop()
+            self.db.keyspace("k")
         self.connect().keyspace("k").drop()
         self.assertRaises(sdb.OperationalError, self.db.keyspace, "k", create=False)
         for use in lambda: space.get("a"), lambda: space.put("a", ""), lambda: list(space.range()):

@@ -19,7 +19,10 @@ WRITES = {
     "documents": lambda db: db.collection("c").insert_many([{}]),
     "node": lambda db: db.cypher("CREATE ()"),
     "send": lambda db: db.queue("q").send(""),
-    "receive": lambda db: db.queue("q").receive(wait=60),
+    "receive": lambda db: db.queue("q").receive(),
+    "function": lambda db: db.execute("SELECT queue_send('q', '')").fetchall(),
+    "block": lambda db: db.transaction()(WRITES["send"])(db),
+    "retried block": lambda db: db.run_transaction(WRITES["send"], serializable=True),
     "publish": lambda db: db.topic("log").publish(""),
     "consume": lambda db: db.topic("log").consume("g"),
     "object": lambda db: db.bucket("files").put("a", ""),
@@ -66,13 +69,16 @@ class SharingTest(DatabaseTest):
     def test_with_db_allows_definitions_waits_and_blocks(self):
         with self.db:
             self.db.keyspace("old", ttl=1).drop()
+            self.db.topic("log"), self.db.bucket("files")
+            self.assertFalse(self.db.in_transaction)
             jobs = self.db.queue("jobs")
             self.assertEqual((jobs.receive(wait=0.01), self.db.in_transaction), ([], False))
             jobs.send("a")
             with self.db.transaction(immediate=True):
                 jobs.send("b")
             self.assertEqual(len(jobs.receive(2, wait=1)), 2)
-            self.assertRaisesRegex(sdb.ProgrammingError, "cannot wait", jobs.receive, wait=1)
+            with self.db.transaction():
+                self.assertRaisesRegex(sdb.ProgrammingError, "cannot wait", jobs.receive, wait=1)
 
     def test_another_task_is_refused(self):
         async def owner(db, block):

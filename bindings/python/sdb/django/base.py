@@ -12,11 +12,12 @@ from typing import Any
 
 from django.core.exceptions import ImproperlyConfigured
 from django.db import NotSupportedError
-from django.db.backends.sqlite3 import _functions, base, client, creation, features
+from django.db.backends.sqlite3 import _functions, base, client, creation, features, introspection
 from django.utils.asyncio import async_unsafe
 
 import sdb
 
+from .._ddl import is_other_model
 from .._program import PROGRAM
 
 for _type in "BOOL", "DATE", "TIME", "DATETIME", "TIMESTAMP":
@@ -65,6 +66,14 @@ class DatabaseFeatures(features.DatabaseFeatures):
     supports_aggregate_order_by_clause = True
 
 
+class DatabaseIntrospection(introspection.DatabaseIntrospection):
+    def get_table_list(self, cursor: Any) -> list[Any]:
+        """Omit collections and graphs."""
+        cursor.execute("SELECT name, sql FROM sqlite_master WHERE sql IS NOT NULL")
+        hidden = {name for name, sql in cursor.fetchall() if is_other_model(sql)}
+        return [table for table in super().get_table_list(cursor) if table.name not in hidden]
+
+
 class DatabaseCreation(creation.DatabaseCreation):
     """Gives each process of a parallel test run a copy of the test database's file."""
 
@@ -100,6 +109,7 @@ class DatabaseWrapper(base.DatabaseWrapper):
     client_class = DatabaseClient
     creation_class = DatabaseCreation
     features_class = DatabaseFeatures
+    introspection_class = DatabaseIntrospection
 
     @async_unsafe
     def get_new_connection(self, options: dict[str, Any]) -> Any:
