@@ -262,6 +262,8 @@ class Connection(_native.Connection):
         """If `with db:` alone controls the caller's transaction, commit, and return the scope."""
         if self._blocks or self._is_managed or not self._holds_implicit_lock():
             return None
+        if self.in_transaction and self._txn_serial >= self._join_until:
+            return None  # as in sqlite3, only the end of the block may commit its DML
         self._finish("COMMIT")
         return self._scope()
 
@@ -280,6 +282,7 @@ class Connection(_native.Connection):
         """Before a write to another model, begin the transaction that an INSERT would."""
         if self._is_joining() and not self.in_transaction:
             _native.Connection.execute(self, "BEGIN IMMEDIATE")
+            self._join_until = self._txn_serial + 1
             if (scope := self._scope()) and not (scope.owner and self._owner):
                 self._owner = scope.owner  # the caller is a task of its thread, or the reverse
 

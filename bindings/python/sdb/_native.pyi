@@ -28,6 +28,7 @@ class Connection:
     _joins_models: bool
     _has_refused_tasks: bool
     _drops_until: int
+    _join_until: int
     _owner: Owner | None
     _txn_serial: int
     _is_usable: bool

@@ -73,6 +73,7 @@ class Queue:
         """Lease up to `max` messages. If none is ready, wait up to `wait` seconds for one.
 
         Within `with db:`, a call with `wait` commits the block's work so far, and its own lease.
+        It raises instead if that work includes an INSERT, UPDATE or DELETE outside transaction().
         """
         found = self._receive_now(max, visibility, bool(wait))
         if found or not wait:

@@ -340,6 +340,7 @@ static PyMemberDef connection_members[] = {
     {"_blocks", T_UINT, offsetof(Connection, blocks), 0, NULL},
     {"_joins_models", T_BOOL, offsetof(Connection, joins_models), 0, NULL},
     {"_has_refused_tasks", T_BOOL, offsetof(Connection, has_refused_tasks), 0, NULL},
+    {"_join_until", T_ULONG, offsetof(Connection, join_until), 0, NULL},
     {"_drops_until", T_ULONG, offsetof(Connection, drops_until), READONLY, NULL},
     {"_owner", T_OBJECT, offsetof(Connection, owner), 0, NULL},
     {"_txn_serial", T_ULONG, offsetof(Connection, txn_serial), READONLY, NULL},

@@ -106,6 +106,17 @@ class TaskTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
             raise KeyError
         self.assertEqual((jobs.peek(), self.stored()), ([], ["a", "b"]))
 
+    def test_waiting_receive_does_not_commit_sql(self) -> None:
+        self.db.execute("CREATE TABLE debit(x)")
+        jobs = self.db.queue("jobs")
+        for bodies in [], ["first"]:
+            with self.assertRaisesRegex(sdb.ProgrammingError, "cannot wait"), self.db:
+                for body in bodies:
+                    jobs.send(body)
+                self.db.execute("INSERT INTO debit VALUES (1)")
+                jobs.receive(wait=0.01)
+        self.assertEqual((jobs.peek(), self.db.execute("FROM debit").fetchall()), ([], []))
+
     def test_drop_is_part_of_the_transaction(self) -> None:
         space = self.space
         space["a"] = ""
