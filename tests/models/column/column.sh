@@ -37,10 +37,11 @@ is "$("$sdb" zeros_again.sdb "SELECT group_concat(typeof(a) || (atan2(a, -1) < 0
 is "$("$sdb" copy.sdb VACUUM "$query")" "$answer" "a backup has the rows, also after VACUUM"
 like "$("$sdb" check copy.sdb)" "sound:*" "and is sound"
 
-# A FULL JOIN is left to the row operators, which go by the estimated size of the table.
+# A FULL JOIN with a LIMIT is left to the row operators, which go by the estimated table size.
 for change in "ADD note TEXT" "DROP day"; do
     run "$sdb" copy.sdb "BEGIN; ALTER TABLE sales $change" \
-        "EXPLAIN QUERY PLAN SELECT 1 FROM sales FULL JOIN sales b USING (price)" ROLLBACK
+        "EXPLAIN QUERY PLAN SELECT 1 FROM sales FULL JOIN sales b USING (price) LIMIT 99999999" \
+        ROLLBACK
     like "$out" "*HASH FOR JOIN*" "a join is hashed after an uncommitted $change"
 done
 
