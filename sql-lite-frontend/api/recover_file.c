@@ -121,8 +121,10 @@ static sdb_status repair_views(struct table_repair *r, const struct saved_entry 
     for (const struct saved_entry *done = NULL, *e; done != entries; done = e) {
         for (e = entries; e->next != done;) e = e->next; /* oldest first: one may read another */
         r->table = e->entry.name;
-        if (e->table && e->table->materialization &&
-            has_loss(r->s, e->table->materialization == MATERIALIZED_CURRENT ? NULL : r->table))
+        if (!e->table || !e->table->materialization) continue;
+        TRY(run_on_table(r, "PRAGMA integrity_check(@)"));
+        if (has_loss(r->s, r->table) ||
+            (r->problem[0] && e->table->materialization == MATERIALIZED_CURRENT))
             TRY(repair_table(r, entries, e));
     }
     return SDB_OK;
