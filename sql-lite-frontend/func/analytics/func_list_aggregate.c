@@ -13,13 +13,12 @@ static const struct list_aggregate {
     {"min", STRICT_NONE, STRICT_NONE},            {"max", STRICT_NONE, STRICT_NONE},
     {"first", STRICT_NONE, STRICT_NONE},          {"last", STRICT_NONE, STRICT_NONE},
     {"any_value", STRICT_NONE, STRICT_NONE},      {"avg", STRICT_REAL, STRICT_REAL},
-    {"median", STRICT_REAL, STRICT_REAL},         {"product", STRICT_REAL, STRICT_REAL},
+    {"median", STRICT_REAL, STRICT_REAL},         {"group_concat", STRICT_TEXT, STRICT_TEXT},
     {"stddev_pop", STRICT_REAL, STRICT_REAL},     {"stddev_samp", STRICT_REAL, STRICT_REAL},
     {"var_pop", STRICT_REAL, STRICT_REAL},        {"var_samp", STRICT_REAL, STRICT_REAL},
     {"bool_and", STRICT_BOOLEAN, STRICT_BOOLEAN}, {"bool_or", STRICT_BOOLEAN, STRICT_BOOLEAN},
     {"bit_and", STRICT_NONE, STRICT_INTEGER},     {"bit_or", STRICT_NONE, STRICT_INTEGER},
-    {"bit_xor", STRICT_NONE, STRICT_INTEGER},     {"mode", STRICT_NONE, STRICT_NONE},
-    {"group_concat", STRICT_TEXT, STRICT_TEXT}};
+    {"bit_xor", STRICT_NONE, STRICT_INTEGER},     {"mode", STRICT_NONE, STRICT_NONE}};
 
 enum { LIST_AGGREGATES = sizeof list_aggregates / sizeof *list_aggregates };
 
@@ -123,9 +122,8 @@ const struct function sdb__functions_list_aggregate[] = {
     NESTED_SCALAR("array_to_string", 2, 2, f_array_to_string, bind_to_string),
     OF_LIST("any_value"),  OF_LIST("avg"),         OF_LIST("bool_and"),   OF_LIST("bool_or"),
     OF_LIST("count"),      OF_LIST("first"),       OF_LIST("last"),       OF_LIST("max"),
-    OF_LIST("median"),     OF_LIST("min"),         OF_LIST("product"),    OF_LIST("stddev_pop"),
+    OF_LIST("median"),     OF_LIST("min"),         OF_LIST("mode"),       OF_LIST("stddev_pop"),
     OF_LIST("string_agg"), OF_LIST("stddev_samp"), OF_LIST("sum"),        OF_LIST("var_pop"),
     OF_LIST("var_samp"),   OF_LIST("bit_and"),     OF_LIST("bit_or"),     OF_LIST("bit_xor"),
-    OF_LIST("mode"),
     {.name = NULL},
 };

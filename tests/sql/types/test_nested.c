@@ -111,6 +111,12 @@ START_TEST(list_functions)
     GIVES("SELECT range(5, 0, -2), generate_series(2), string_split('a,,b', ','), "
           "flatten([[1], NULL, [2]]), list_concat([1], NULL), [1] || NULL, list_sum([0.1, 0.2])",
           "[5,3,1]|[0,1,2]|[\"a\",\"\",\"b\"]|[1,2]|[1]|NULL|0.3");
+    GIVES("SELECT list_any_value(l), list_avg(l), list_bool_and(l), list_bool_or(l), "
+          "list_count(l), list_first(l), list_last(l), list_median(l), list_min(l), list_mode(l), "
+          "list_stddev_pop(l), round(list_stddev_samp(l), 1), list_var_pop(l), list_var_samp(l), "
+          "list_bit_and(l), list_bit_or(l), list_bit_xor(l) FROM (SELECT [1, 3] AS l)",
+          "1|2.0|1|1|2|1|3|2.0|1|1|1.0|1.4|1.0|2.0|1|3|2");
+    BALKS("SELECT list_aggregate([1], 'product')", "does not support");
     BALKS("SELECT range(9223372036854775807)", "too many values");
 }
 END_TEST
@@ -296,6 +302,7 @@ START_TEST(mutated_types_and_values_round_trip_or_are_refused)
     const struct strict text = strict_of(STRICT_TEXT);
     char buffer[RANDOM_TEXT_MAX], other[RANDOM_TEXT_MAX];
     struct strict type, first, second;
+    unsigned accepted = 0;
     uint64_t state = 1;
 
     OK(sdb__nested_type_parse(&owner, name, &type));
@@ -309,11 +316,13 @@ START_TEST(mutated_types_and_values_round_trip_or_are_refused)
             ck_assert_msg(first.nested == second.nested, "%s", other);
         }
         if (sdb__nested_cast(&arena, text, type, false, &v) != SDB_OK) continue;
+        accepted++;
         back = v;
         OK(sdb__nested_cast(&arena, type, text, false, &back));
         OK(sdb__nested_cast(&arena, text, type, false, &back));
         ck_assert_msg(sdb__value_compare(&v, &back, ORDERED_BYTES) == 0, "%s", buffer);
     }
+    ck_assert_uint_gt(accepted, 100);
     sdb__arena_done(&arena);
     sdb__arena_done(&owner);
 }
