@@ -177,7 +177,7 @@ static sdb_status make_as_owner(sdb_db *db, const char *name, uint32_t packing, 
                                 sdb_durability durability)
 {
     uint8_t options[PACKING_SIZE];
-    uint32_t id;
+    uint32_t id = 0;
 
     put_u32(options, packing);
     TRY(sdb__keyspace_take_id(db, &id));
