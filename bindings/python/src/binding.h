@@ -123,7 +123,8 @@ typedef struct connection {
     PyObject *owner;     /* of the transaction: a _tasks.Owner, None for no task, NULL if unknown */
     unsigned long txn_serial; /* changes after a transaction ends, and when the connection closes */
     unsigned long drops_until; /* exceeds txn_serial if the transaction has dropped a keyspace */
-    unsigned long join_until;  /* likewise if _join began it, and DML has run only in blocks */
+    /* Exceeds txn_serial if _join began the transaction, and no DML ran outside transaction(). */
+    unsigned long join_until;
     bool has_refused_tasks;    /* tasks of a rolled-back transaction may still be running */
 
     struct callback *callbacks;

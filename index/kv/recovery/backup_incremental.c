@@ -27,7 +27,7 @@ struct backup_update {
     const char *path;
     struct block_copy files;
     struct superblock superblock; /* of the source, and in the end of the backup */
-    struct map map;               /* likewise */
+    struct map map;               /* the page map of the source, rewritten for the backup */
     struct superblock_pair old;   /* zeros for a new file */
     struct map old_map;           /* its space map also has the new blocks (I1) */
     uint64_t total_bytes;
