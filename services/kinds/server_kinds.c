@@ -46,6 +46,10 @@ static sdb_status check_redis_key(struct kind_scope *scope, sdb_slice key, sdb_s
     if (!entry.id || entry.type == RESP_STRING) return SDB_OK;
     if (entry.type == RESP_SORTED_SET)
         TRY(check_redis_section(scope, entry.id, RESP_SECTION_SCORES, entry.count));
+    if (entry.type == RESP_HASH) {
+        TRY(check_redis_section(scope, entry.id, RESP_SECTION_EXPIRIES, entry.expiring_fields));
+        TRY(check_redis_section(scope, entry.id, RESP_SECTION_DEADLINES, entry.expiring_fields));
+    }
     if (entry.height) TRY(check_redis_section(scope, entry.id, entry.height, entry.first));
     return check_redis_section(scope, entry.id, RESP_SECTION_MEMBERS, entry.count);
 }

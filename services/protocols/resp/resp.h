@@ -254,7 +254,8 @@ extern const struct resp_command sdb__resp_string_commands[], sdb__resp_counter_
     sdb__resp_algebra_commands[], sdb__resp_sampling_commands[], sdb__resp_sort_commands[],
     sdb__resp_bitmap_commands[], sdb__resp_hyperloglog_commands[], sdb__resp_geo_commands[],
     sdb__resp_geo_search_commands[], sdb__resp_copy_commands[], sdb__resp_script_commands[],
-    sdb__resp_config_commands[], sdb__resp_client_commands[], sdb__resp_tracking_commands[];
+    sdb__resp_config_commands[], sdb__resp_client_commands[], sdb__resp_tracking_commands[],
+    sdb__resp_field_expiry_commands[], sdb__resp_xinfo_commands[];
 
 static inline bool resp_is_stream_command(const struct resp_command *command)
 {

@@ -9,7 +9,7 @@
  */
 #include "engine/base/clock.h"
 #include "index/kv/core/txn_state.h"
-#include "services/protocols/resp/resp_store.h"
+#include "services/protocols/resp/types/resp_field_expiry.h"
 
 enum { DUE_DIGEST_AT = 17, NOTE_SIZE = 9 };
 
@@ -38,15 +38,16 @@ static sdb_status drop_record(struct resp_call *call, sdb_slice key)
 
 sdb_status sdb__expiry_record(struct resp_call *call, const struct resp_entry *entry, bool adds)
 {
+    const uint64_t due_ms = resp_earlier_expiry(entry->expiry_ms, entry->first_field_ms);
     uint8_t bytes[RESP_DUE_SIZE];
     sdb_keyspace *keyspace;
     sdb_slice due;
 
-    if (!entry->id || !entry->expiry_ms) return SDB_OK;
+    if (!entry->id || !due_ms) return SDB_OK;
     TRY(sdb__resp_open_to_write(call, RESP_PRIVATE, &keyspace));
-    due = due_key(bytes, entry->expiry_ms, entry->id, entry->key);
+    due = due_key(bytes, due_ms, entry->id, entry->key);
     if (!adds) return drop_record(call, due);
-    resp_expect_expiry(call->service, entry->expiry_ms);
+    resp_expect_expiry(call->service, due_ms);
     return sdb_put(call->txn, keyspace, due, entry->key);
 }
 
@@ -151,11 +152,28 @@ static sdb_status forget_note(struct resp_call *call, sdb_slice key, uint64_t ex
     return now.type == RESP_NONE ? SDB_OK : SDB_END;
 }
 
+static sdb_status end_expired_key(struct resp_call *call, sdb_slice key, uint64_t id,
+                                  uint64_t expiry_ms)
+{
+    uint64_t field_ms = 0;
+    sdb_status status;
+
+    if (id) TRY(sdb__field_first_expiry(call, id, &field_ms));
+    status = id ? drop_expired(call, key, id) : forget_note(call, key, expiry_ms);
+    if (status != SDB_OK) return topic_errors_only(status);
+    sdb__resp_touch(call, key);
+    if (field_ms != expiry_ms) return sdb__resp_notify(call, 'x', "expired", key);
+    TRY(sdb__resp_notify(call, 'h', "hexpired", key));
+    return sdb__resp_notify(call, 'g', "del", key);
+}
+
 sdb_status sdb__expiry_sweep(struct resp_call *call, unsigned *budget)
 {
     const uint64_t now_ms = txn_now_ms(call->txn);
 
-    for (; *budget; --*budget) {
+    while (*budget) {
+        struct resp_entry hash = {0};
+        uint64_t left = *budget;
         uint8_t due[RESP_DUE_SIZE] = {0};
         sdb_slice key = RESP_EMPTY;
         sdb_status status = sdb__expiry_first(call, 1, due, &key);
@@ -163,11 +181,14 @@ sdb_status sdb__expiry_sweep(struct resp_call *call, unsigned *budget)
                        id = resp_get_ordered(due + RESP_DUE_ID_AT);
 
         if (status != SDB_OK || expiry_ms > now_ms) return status == SDB_END ? SDB_OK : status;
-        TRY(drop_record(call, (sdb_slice){due, sizeof due}));
-        status = id ? drop_expired(call, key, id) : forget_note(call, key, expiry_ms);
-        if (status < 0) return status;
-        if (status == SDB_OK) sdb__resp_touch(call, key);
-        if (status == SDB_OK) TRY(sdb__resp_notify(call, 'x', "expired", key));
+        if (id) TRY(sdb__resp_find_header(call, key, &hash));
+        if (hash.id == id && hash.first_field_ms == expiry_ms) {
+            TRY(sdb__field_remove_expired(call, &hash, &left));
+        } else {
+            TRY(drop_record(call, (sdb_slice){due, sizeof due}));
+            TRY(end_expired_key(call, key, id, expiry_ms));
+        }
+        *budget = left < *budget ? (unsigned)left : *budget - 1;
     }
     return SDB_OK;
 }

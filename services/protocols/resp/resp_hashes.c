@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* resp_hashes.c: the commands on hashes. Fields are returned in byte order. */
 #include "services/protocols/resp/resp_eviction.h"
-#include "services/protocols/resp/resp_store.h"
+#include "services/protocols/resp/types/resp_field_expiry.h"
 
 enum { WITH_FIELDS = 1 << 0, WITH_VALUES = 1 << 1 };
 enum { SET_AND_COUNT, SET_AND_CONFIRM, SET_IF_MISSING };
@@ -32,19 +32,14 @@ sdb_status sdb__hash_give_id(struct resp_call *call, struct resp_entry *hash)
 }
 
 /* The fields of a small hash each carry its expiry. */
-static sdb_status open_hash_to_write(struct resp_call *call, struct resp_entry *out_hash)
+sdb_status sdb__hash_open_to_write(struct resp_call *call, struct resp_entry *out_hash)
 {
     TRY(sdb__resp_open_key(call, call->args[1], RESP_HASH, out_hash));
+    TRY(sdb__field_remove_expired(call, out_hash, &(uint64_t){UINT64_MAX}));
     return out_hash->count ? sdb__resp_get_expiry(call, out_hash, &out_hash->expiry_ms) : SDB_OK;
 }
 
-static sdb_status find_field(struct resp_call *call, const struct resp_entry *hash,
-                             sdb_slice field, sdb_slice *out_value)
-{
-    return sdb__member_get(call, hash, RESP_SECTION_MEMBERS, field, out_value);
-}
-
-/* `old` is the result of find_field. */
+/* `old` is the result of sdb__field_get. */
 static sdb_status put_field(struct resp_call *call, struct resp_entry *hash, sdb_slice field,
                             sdb_slice old, sdb_slice value)
 {
@@ -69,12 +64,13 @@ static sdb_status hset(struct resp_call *call)
     sdb_slice old;
 
     if (call->count % 2) return sdb__resp_wrong_arity(call);
-    TRY(open_hash_to_write(call, &hash));
+    TRY(sdb__hash_open_to_write(call, &hash));
     old_count = hash.count;
     for (size_t i = 2; i < call->count; i += 2) {
-        TRY(find_field(call, &hash, call->args[i], &old));
+        TRY(sdb__field_get(call, &hash, call->args[i], &old));
         if (old.data && variant == SET_IF_MISSING) return sdb__reply_integer(call->reply, 0);
         TRY(put_field(call, &hash, call->args[i], old, call->args[i + 1]));
+        if (old.data) TRY(sdb__field_set_expiry(call, &hash, call->args[i], 0));
     }
     TRY(sdb__resp_save_event(call, &hash, "hset"));
     if (variant == SET_AND_CONFIRM) return sdb__reply_simple(call->reply, "OK");
@@ -91,7 +87,7 @@ static sdb_status hget(struct resp_call *call)
     TRY(sdb__resp_open_key(call, call->args[1], RESP_HASH, &hash));
     if (variant == GET_VALUES) TRY(sdb__reply_begin(reply, RESP_ARRAY, call->count - 2));
     for (size_t i = 2; i < call->count; i++) {
-        TRY(find_field(call, &hash, call->args[i], &value));
+        TRY(sdb__field_get(call, &hash, call->args[i], &value));
         if (variant == GET_PRESENCE) return sdb__reply_integer(reply, value.data != NULL);
         if (variant == GET_SIZE) return sdb__reply_integer(reply, (int64_t)value.size);
         TRY(value.data ? sdb__reply_bulk(reply, value) : sdb__reply_null(reply));
@@ -105,11 +101,11 @@ static sdb_status hdel(struct resp_call *call)
     uint64_t old_count;
     sdb_slice old;
 
-    TRY(open_hash_to_write(call, &hash));
+    TRY(sdb__hash_open_to_write(call, &hash));
     old_count = hash.count;
     for (size_t i = 2; i < call->count; i++) {
-        TRY(find_field(call, &hash, call->args[i], &old));
-        if (old.data) TRY(sdb__rank_remove(call, &hash, call->args[i], old.size));
+        TRY(sdb__field_get(call, &hash, call->args[i], &old));
+        if (old.data) TRY(sdb__field_remove(call, &hash, call->args[i], old.size));
     }
     if (hash.count != old_count) TRY(sdb__resp_save_event(call, &hash, "hdel"));
     return sdb__reply_integer(call->reply, (int64_t)(old_count - hash.count));
@@ -127,17 +123,18 @@ static sdb_status hgetall(struct resp_call *call)
 {
     const unsigned variant = call->command->variant;
     const bool is_map = variant == (WITH_FIELDS | WITH_VALUES);
-    uint64_t count = 0;
+    uint64_t count = 0, live;
     const struct resp_walk walk = {
         .needs_values = variant & WITH_VALUES, .visit = reply_field, .context = &count};
     struct resp_entry hash;
 
     TRY(sdb__resp_open_key(call, call->args[1], RESP_HASH, &hash));
-    TRY(sdb__reply_begin(call->reply, is_map ? RESP_MAP : RESP_ARRAY, hash.count));
+    TRY(sdb__field_count_live(call, &hash, &live));
+    TRY(sdb__reply_begin(call->reply, is_map ? RESP_MAP : RESP_ARRAY, live));
     TRY(sdb__resp_walk_names(call, &hash, &walk));
-    if (count == hash.count) return SDB_OK;
+    if (count == live) return SDB_OK;
     return FAIL(SDB_CORRUPT, "a hash has %llu fields, but its header says %llu",
-                (unsigned long long)count, (unsigned long long)hash.count);
+                (unsigned long long)count, (unsigned long long)live);
 }
 
 static sdb_status hincrby(struct resp_call *call)
@@ -150,8 +147,8 @@ static sdb_status hincrby(struct resp_call *call)
     const char *error = sdb__resp_add(NULL, call->args[3], form, &sum);
 
     if (error) return REFUSE(call, "%s", error);
-    TRY(open_hash_to_write(call, &hash));
-    TRY(find_field(call, &hash, call->args[2], &old));
+    TRY(sdb__hash_open_to_write(call, &hash));
+    TRY(sdb__field_get(call, &hash, call->args[2], &old));
     if (old.data) error = sdb__resp_add(&old, call->args[3], form, &sum);
     if (sum.is_value_wrong)
         error = is_float ? "ERR hash value is not a float" : "ERR hash value is not an integer";

@@ -2,6 +2,7 @@
 /* resp_keys.c: the commands for keys of any type: deletion, renaming and expiry. */
 #include "engine/base/clock.h"
 #include "services/protocols/resp/resp_stream.h"
+#include "services/protocols/resp/types/resp_field_expiry.h"
 
 enum { IF_NONE = 1 << 0, IF_ANY = 1 << 1, IF_GREATER = 1 << 2, IF_LESS = 1 << 3 };
 
@@ -43,9 +44,11 @@ static sdb_status run_type(struct resp_call *call)
 static sdb_status length_of(struct resp_call *call)
 {
     struct resp_entry entry;
+    uint64_t count;
 
     TRY(sdb__resp_open_key(call, call->args[1], (enum resp_type)call->command->variant, &entry));
-    return sdb__reply_integer(call->reply, (int64_t)entry.count);
+    TRY(sdb__field_count_live(call, &entry, &count));
+    return sdb__reply_integer(call->reply, (int64_t)count);
 }
 
 RESP_COMMAND(length_of)
@@ -78,21 +81,32 @@ bool sdb__resp_deadline(int64_t time, unsigned form, int64_t *out_ms)
            !__builtin_add_overflow(time, base_ms, out_ms);
 }
 
+unsigned sdb__resp_expiry_condition(sdb_slice word)
+{
+    static const char *const words[] = {"nx", "xx", "gt", "lt"};
+
+    for (unsigned bit = 0; bit < 4; bit++)
+        if (sdb__resp_is_word(word, words[bit])) return 1U << bit;
+    return 0;
+}
+
 /* Returns false after replying with an error. */
 static bool parse_conditions(struct resp_call *call, unsigned *out_conditions)
 {
-    static const char *const words[] = {"nx", "xx", "gt", "lt"};
     unsigned conditions = 0;
     const char *error = NULL;
 
-    for (size_t i = 3; i < call->count && !error; i++) {
-        unsigned bit = 0;
+    for (size_t i = 3; i < call->count; i++) {
+        const unsigned condition = sdb__resp_expiry_condition(call->args[i]);
 
-        while (bit < 4 && !sdb__resp_is_word(call->args[i], words[bit])) bit++;
-        if (bit == 4) error = "Unsupported option";
-        conditions |= 1U << bit;
+        if (!condition) {
+            (void)sdb__reply_error(call->reply, "ERR Unsupported option %.*s",
+                                   QUOTE(call->args[i]));
+            return false;
+        }
+        conditions |= condition;
     }
-    if (!error && conditions & IF_NONE && conditions != IF_NONE)
+    if (conditions & IF_NONE && conditions != IF_NONE)
         error = "NX and XX, GT or LT options at the same time are not compatible";
     if (!error && conditions & IF_GREATER && conditions & IF_LESS)
         error = "GT and LT options at the same time are not compatible";
@@ -102,7 +116,7 @@ static bool parse_conditions(struct resp_call *call, unsigned *out_conditions)
 }
 
 /* A key without an expiry counts as expiring last. */
-static bool conditions_hold(unsigned conditions, uint64_t old_ms, int64_t new_ms)
+bool sdb__resp_conditions_hold(unsigned conditions, uint64_t old_ms, int64_t new_ms)
 {
     if (!old_ms) return !(conditions & (IF_ANY | IF_GREATER));
     if (conditions & IF_GREATER) return new_ms > 0 && (uint64_t)new_ms > old_ms;
@@ -135,7 +149,7 @@ static sdb_status run_expire(struct resp_call *call)
         return sdb__reply_error(call->reply, RESP_BAD_EXPIRY, call->command->name);
     TRY(sdb__resp_find(call, key, &entry));
     TRY(sdb__resp_get_expiry(call, &entry, &old_ms));
-    if (entry.type == RESP_NONE || !conditions_hold(conditions, old_ms, new_ms))
+    if (entry.type == RESP_NONE || !sdb__resp_conditions_hold(conditions, old_ms, new_ms))
         return sdb__reply_integer(call->reply, 0);
     TRY(sdb__resp_expire(call, &entry, new_ms));
     return sdb__reply_integer(call->reply, 1);

@@ -11,6 +11,7 @@
 #include "index/kv/core/above.h"
 #include "index/model/model.h"
 #include "services/protocols/resp/resp_stream.h"
+#include "services/protocols/resp/types/resp_field_expiry.h"
 
 /* Beyond so many members, a range deletion is cheaper than deleting each. */
 enum { SINGLE_DELETES_MAX = 64 };
@@ -167,18 +168,35 @@ static sdb_status walk_range(struct resp_call *call, sdb_keyspace *keyspace, sdb
     return status == SDB_END && !is_stopped ? SDB_OK : status;
 }
 
+struct live_walk {
+    const struct resp_entry *hash;
+    const struct resp_walk *walk;
+};
+
+static sdb_status visit_if_live(struct resp_call *call, sdb_slice field, sdb_slice value,
+                                void *context)
+{
+    const struct live_walk *live = context;
+    bool is_live;
+
+    TRY(sdb__field_is_live(call, live->hash, field, &is_live));
+    return is_live ? live->walk->visit(call, field, value, live->walk->context) : SDB_OK;
+}
+
 sdb_status sdb__resp_walk_names(struct resp_call *call, const struct resp_entry *entry,
                                 const struct resp_walk *walk)
 {
     const unsigned section =
         entry->type == RESP_SORTED_SET ? RESP_SECTION_SCORES : RESP_SECTION_MEMBERS;
+    const struct resp_walk filter = {walk->prefix, walk->from, walk->needs_values, visit_if_live,
+                                     &(struct live_walk){entry, walk}};
     sdb_keyspace *keyspace;
     sdb_slice start;
 
     if (!entry->count) return SDB_OK;
     TRY(sdb__resp_open(call, RESP_PRIVATE, &keyspace));
     TRY(sdb__member_key(call, entry, section, RESP_EMPTY, &start));
-    return walk_range(call, keyspace, start, walk);
+    return walk_range(call, keyspace, start, entry->expiring_fields ? &filter : walk);
 }
 
 sdb_status sdb__resp_walk_keys(struct resp_call *call, enum resp_type type,

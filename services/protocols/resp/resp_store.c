@@ -10,6 +10,7 @@
 #include "services/protocols/resp/resp_eviction.h"
 #include "services/protocols/resp/resp_rank_cache.h"
 #include "services/protocols/resp/resp_stream.h"
+#include "services/protocols/resp/types/resp_field_expiry.h"
 
 enum { RANGE_DELETE_FIELDS = 256 };
 
@@ -209,7 +210,7 @@ sdb_status sdb__resp_get_expiry(struct resp_call *call, const struct resp_entry 
 
 static sdb_status store_header(struct resp_call *call, const struct resp_entry *entry)
 {
-    uint8_t header[RESP_HEADER_SIZE];
+    uint8_t header[RESP_EXTENDED_HEADER_SIZE];
     sdb_keyspace *keyspace;
     sdb_slice key;
 
@@ -217,7 +218,7 @@ static sdb_status store_header(struct resp_call *call, const struct resp_entry *
     TRY(sdb__resp_private_key(call, RESP_TAG_HEADER, entry->key, RESP_EMPTY, &key));
     return sdb_put_expiring(call->txn, keyspace, key,
                             (sdb_slice){header, resp_encode_header(entry, header)},
-                            entry->expiry_ms);
+                            resp_header_expiry(entry));
 }
 
 /* A held key that its own commands created has no stored header yet. */
@@ -237,6 +238,7 @@ sdb_status sdb__resp_save(struct resp_call *call, struct resp_entry *entry)
 {
     sdb__resp_touch(call, entry->key);
     if (!entry->count) return delete_empty_key(call, entry);
+    if (entry->expiring_fields || entry->first_field_ms) TRY(sdb__field_update_header(call, entry));
     if (entry->type == RESP_LIST || entry->type == RESP_SORTED_SET)
         call->service->may_unblock = true;
     /* WATCH must tell a new key from an earlier one of its name, which had as many changes. */

@@ -157,6 +157,8 @@ struct resp_span sdb__rank_span(const struct resp_entry *entry, int64_t start, i
 
 /* ---- resp_hashes.c ------------------------------------------------------------------------ */
 
+/* Opens the hash in args[1], and removes its expired fields. */
+sdb_status sdb__hash_open_to_write(struct resp_call *call, struct resp_entry *out_hash);
 /* Stores the fields of a saved hash under a new id. */
 sdb_status sdb__hash_give_id(struct resp_call *call, struct resp_entry *hash);
 
@@ -186,6 +188,9 @@ enum { RESP_IN_MS = 1 << 0, RESP_ABSOLUTE = 1 << 1 };
 
 /* Converts a time in the given form to Unix milliseconds. Returns false on overflow. */
 bool sdb__resp_deadline(int64_t time, unsigned form, int64_t *out_ms);
+/* Returns the bit of NX, XX, GT or LT, or 0 for any other word. */
+unsigned sdb__resp_expiry_condition(sdb_slice word);
+bool sdb__resp_conditions_hold(unsigned conditions, uint64_t old_ms, int64_t new_ms);
 /* Sets the expiry of an existing key, or deletes it if that has passed. Reports the event. */
 sdb_status sdb__resp_expire(struct resp_call *call, struct resp_entry *entry, int64_t expiry_ms);
 

@@ -66,6 +66,9 @@ struct entry_range {
 /* Writes the entries without an array header. The limit must not be 0. */
 sdb_status sdb__xstream_write_range(struct resp_reply *reply, const struct topic_log *log,
                                     struct entry_range range, size_t *out_count);
+/* The number of entries that were ever added. */
+sdb_status sdb__xstream_get_added(const struct topic_log *log, uint64_t *out_count);
+sdb_status sdb__xstream_set_added(const struct topic_log *log, uint64_t count);
 /* SDB_END if there is no entry with this id. */
 sdb_status sdb__xstream_find_entry(const struct topic_log *log, struct entry_id id,
                                    struct topic_entry *out_entry);
@@ -76,6 +79,7 @@ struct stream_group_record {
     struct entry_id last_id;
     uint64_t offset;                /* no entry before it is above last_id */
     struct entry_id max_pending_id; /* no higher one has ever been pending */
+    uint64_t next_read;             /* entries-read plus 1; if 0, the offsets give that count */
 };
 
 struct stream_consumer_record {
@@ -131,6 +135,17 @@ typedef sdb_status pending_entry_fn(void *context, struct pending_entry *pending
 /* Visits the pending entries in the range, of one consumer or of all (NULL), until SDB_END. */
 sdb_status sdb__xgroup_walk_pending(struct stream_group *group, struct entry_range range,
                                     const sdb_slice *consumer, pending_entry_fn *fn, void *context);
+
+/* ---- resp_stream_groups.c ----------------------------------------------------------------- */
+
+/* Opens the group args[3] of the key args[2], or refuses. `without_key` is one of the errors. */
+sdb_status sdb__xgroup_open_existing(struct resp_call *call, const char *without_key,
+                                     struct stream_group *out_group);
+
+/* ---- types/resp_stream_info.c ------------------------------------------------------------- */
+
+/* The lag is -1 if it is unknown. */
+sdb_status sdb__xgroup_progress(struct stream_group *group, uint64_t *out_read, int64_t *out_lag);
 
 /* ---- resp_stream_read.c ------------------------------------------------------------------- */
 

@@ -222,19 +222,62 @@ static sdb_status xdel(struct resp_call *call)
     return reply_deleted(call, &log, length);
 }
 
+/* The record has the difference to the next offset, so that an append need not update it. */
+sdb_status sdb__xstream_get_added(const struct topic_log *log, uint64_t *out_count)
+{
+    struct topic_key key;
+    const sdb_status status = sdb__topic_get(
+        log->store, sdb__topic_log_key(&key, log, TOPIC_REDIS_ADDED), out_count, sizeof *out_count);
+
+    *out_count += log->head.next_offset;
+    return topic_errors_only(status);
+}
+
+sdb_status sdb__xstream_set_added(const struct topic_log *log, uint64_t count)
+{
+    const uint64_t difference = count - log->head.next_offset;
+    struct topic_key key;
+
+    return sdb__topic_put(log->store, sdb__topic_log_key(&key, log, TOPIC_REDIS_ADDED), &difference,
+                          sizeof difference);
+}
+
+static sdb_status read_setid_options(struct resp_call *call, uint64_t *added,
+                                     struct entry_id *max_deleted)
+{
+    if (call->count % 2 == 0) return REFUSE(call, RESP_SYNTAX_ERROR);
+    for (size_t i = 3; i < call->count; i += 2) {
+        if (resp_arg_is(call, i, "entriesadded"))
+            TRY(sdb__resp_count_arg(call, i + 1, 0, "ERR entries_added must be positive", added));
+        else if (resp_arg_is(call, i, "maxdeletedid"))
+            TRY(sdb__xstream_id_arg(call, i + 1, max_deleted));
+        else return REFUSE(call, RESP_SYNTAX_ERROR);
+    }
+    return SDB_OK;
+}
+
 /* Ids never go back here, because readers and groups rely on their order. */
 static sdb_status xsetid(struct resp_call *call)
 {
     struct topic_log log;
-    struct entry_id id;
+    struct entry_id id, max_deleted = {0, 0};
+    uint64_t added = UINT64_MAX;
 
-    if (call->count > 3) return REFUSE(call, "ERR sdb lacks the options of XSETID");
     TRY(sdb__xstream_id_arg(call, 2, &id));
+    TRY(read_setid_options(call, &added, &max_deleted));
+    if (entry_id_less(id, max_deleted))
+        return REFUSE(call, "ERR The ID specified in XSETID is smaller than the provided "
+                            "max_deleted_entry_id");
     TRY(sdb__xstream_open(call, call->args[1], &log));
     if (!log.topic.id) return REFUSE(call, "ERR no such key");
     if (entry_id_less(id, log.head.last_id))
         return REFUSE(call, "ERR The ID specified in XSETID is smaller than the target stream top "
                             "item");
+    if (added < log.head.messages)
+        return REFUSE(call, "ERR The entries_added specified in XSETID is smaller than the target "
+                            "stream length");
+    if (added != UINT64_MAX) TRY(sdb__xstream_set_added(&log, added));
+    if (max_deleted.ms || max_deleted.sequence) log.head.max_deleted_id = max_deleted;
     log.head.last_id = id;
     TRY(sdb__topic_save_head(&log));
     sdb__resp_touch(call, call->args[1]);

@@ -99,6 +99,10 @@ static sdb_status deliver_new(void *context, const struct topic_entry *entry)
     struct pending_entry pending;
 
     TRY(sdb__reply_entry(reply, entry));
+    /* After a gap, and at the end of the stream, only the offsets give the right count. */
+    if (entry->offset != group->record.offset || !entry_id_less(entry->id, group->log.head.last_id))
+        group->record.next_read = 0;
+    if (group->record.next_read) group->record.next_read++;
     group->record.last_id = entry->id;
     group->record.offset = entry->offset + 1;
     if (!read->skips_ack) {

@@ -7,7 +7,7 @@
  */
 #include "services/protocols/resp/resp_stream.h"
 
-enum { ID_BYTES = 16 };
+enum { ID_BYTES = 16, SHORT_GROUP_SIZE = offsetof(struct stream_group_record, next_read) };
 
 sdb_slice sdb__xgroup_key(struct topic_key *key, const struct stream_group *group,
                           enum topic_section section)
@@ -24,6 +24,18 @@ static sdb_status check_name_size(sdb_slice name)
     return FAIL(SDB_LIMIT, "a group or consumer name may have at most %d bytes", TOPIC_PART_MAX);
 }
 
+static sdb_status read_group_record(const struct topic_store *store, sdb_slice key,
+                                    struct stream_group_record *out)
+{
+    sdb_slice value;
+
+    *out = (struct stream_group_record){0};
+    if (!store->keyspace) return SDB_NOTFOUND;
+    TRY(sdb_get(store->txn, store->keyspace, key, &value));
+    TRY(sdb__topic_decode(&value, out, SHORT_GROUP_SIZE));
+    return value.size ? sdb__topic_decode(&value, &out->next_read, sizeof out->next_read) : SDB_OK;
+}
+
 sdb_status sdb__xgroup_open(struct resp_call *call, sdb_slice key, sdb_slice name,
                             struct stream_group *out_group)
 {
@@ -37,8 +49,8 @@ sdb_status sdb__xgroup_open(struct resp_call *call, sdb_slice key, sdb_slice nam
     out_group->is_consumer_changed = out_group->has_new_consumer = false;
     TRY(check_name_size(name));
     TRY(sdb__xstream_open(call, key, &out_group->log));
-    status = sdb__topic_get(&call->topics, sdb__xgroup_key(&stored, out_group, TOPIC_REDIS_GROUPS),
-                            &out_group->record, sizeof out_group->record);
+    status = read_group_record(
+        &call->topics, sdb__xgroup_key(&stored, out_group, TOPIC_REDIS_GROUPS), &out_group->record);
     out_group->stored_record = out_group->record;
     out_group->exists = status == SDB_OK;
     return topic_errors_only(status);
@@ -67,7 +79,8 @@ sdb_status sdb__xgroup_save(struct stream_group *group)
     if (group->exists && !memcmp(&group->record, &group->stored_record, sizeof group->record))
         return SDB_OK;
     return sdb__topic_put(group->log.store, sdb__xgroup_key(&key, group, TOPIC_REDIS_GROUPS),
-                          &group->record, sizeof group->record);
+                          &group->record,
+                          group->record.next_read ? sizeof group->record : SHORT_GROUP_SIZE);
 }
 
 sdb_status sdb__xgroup_destroy(struct stream_group *group)

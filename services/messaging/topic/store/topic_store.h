@@ -29,6 +29,7 @@ enum topic_table {
 
 /* In TOPIC_DATA, the byte after the topic's id. */
 enum topic_section {
+    TOPIC_REDIS_ADDED = 'A',
     TOPIC_REDIS_CONSUMERS = 'C',
     TOPIC_REDIS_GROUPS = 'G',
     TOPIC_REDIS_PENDING = 'P',

@@ -300,6 +300,7 @@ void sdb__tracking_look_up(struct resp_call *call, const struct buffer *keys)
             entry.type == RESP_STREAM ||
             (entry.type != RESP_NONE && sdb__resp_get_expiry(call, &entry, &expiry_ms) != SDB_OK))
             expiry_ms = UNTRACKABLE;
+        else expiry_ms = resp_earlier_expiry(expiry_ms, entry.first_field_ms);
         put_u64(result, expiry_ms);
     }
 }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "engine/base/clock.h"
+#include "services/protocols/resp/types/resp_field_expiry.h"
 #include "services/protocols/resp/types/resp_zset.h"
 
 /* For more than this part of the members, one pass over all is cheaper than seeking each. */
@@ -12,6 +13,8 @@ struct sample {
     struct resp_entry entry;
     enum zset_reply form; /* for a hash, its values stand for the scores */
     uint64_t wanted, left;
+    uint64_t *live_ranks; /* of a hash that has expired fields; otherwise NULL */
+    uint64_t size, visited;
 };
 
 static sdb_status take_member(struct resp_call *call, sdb_slice name, sdb_slice value,
@@ -28,8 +31,34 @@ static sdb_status take_member(struct resp_call *call, sdb_slice name, sdb_slice 
                                              : SDB_OK;
 }
 
+static sdb_status note_live_rank(struct resp_call *call, sdb_slice name, sdb_slice value,
+                                 void *context)
+{
+    struct sample *sample = context;
+    bool is_live;
+
+    (void)value;
+    TRY(sdb__field_is_live(call, &sample->entry, name, &is_live));
+    if (is_live) sample->live_ranks[sample->size++] = sample->visited;
+    sample->visited++;
+    return SDB_OK;
+}
+
+/* Sets sample->size to the number of members that can be drawn. */
+static sdb_status find_population(struct resp_call *call, struct sample *sample)
+{
+    const struct resp_span all = {0, sample->entry.count};
+
+    TRY(sdb__field_count_live(call, &sample->entry, &sample->size));
+    if (sample->size == all.end) return SDB_OK;
+    sample->size = 0;
+    TRY(sdb__resp_alloc(call, all.end, sizeof *sample->live_ranks, &sample->live_ranks));
+    return sdb__rank_walk(call, &sample->entry, all, 0, note_live_rank, sample);
+}
+
 static sdb_status take_rank(struct resp_call *call, struct sample *sample, uint64_t rank)
 {
+    if (sample->live_ranks) rank = sample->live_ranks[rank];
     return sdb__rank_walk(call, &sample->entry, (struct resp_span){rank, rank + 1}, WALK_COPIES,
                           take_member, sample);
 }
@@ -39,7 +68,10 @@ static sdb_status offer_member(struct resp_call *call, sdb_slice name, sdb_slice
                                void *context)
 {
     struct sample *sample = context;
+    bool is_live;
 
+    TRY(sdb__field_is_live(call, &sample->entry, name, &is_live));
+    if (!is_live) return SDB_OK;
     if (random_below(&call->service->random, sample->left--) >= sample->wanted) return SDB_OK;
     TRY(take_member(call, name, value, sample));
     return --sample->wanted ? SDB_OK : SDB_END;
@@ -57,10 +89,10 @@ static sdb_status take_distinct(struct resp_call *call, struct sample *sample)
 {
     uint64_t *ranks, distinct = 0;
 
-    sample->left = sample->entry.count;
+    sample->left = sample->size;
     if (!sample->wanted) return SDB_OK;
     if (sample->wanted > 1 && sample->wanted > sample->left / DENSE_SAMPLE_DIVISOR)
-        return sdb__rank_walk(call, &sample->entry, (struct resp_span){0, sample->left},
+        return sdb__rank_walk(call, &sample->entry, (struct resp_span){0, sample->entry.count},
                               WALK_COPIES, offer_member, sample);
     TRY(sdb__resp_alloc(call, sample->wanted, sizeof *ranks, &ranks));
     while (distinct < sample->wanted) {
@@ -100,7 +132,8 @@ static sdb_status draw_members(struct resp_call *call)
     uint64_t size;
 
     TRY(read_sample_args(call, &sample, &count));
-    size = sample.entry.count;
+    TRY(find_population(call, &sample));
+    size = sample.size;
     sample.wanted = count < 0 && size ? -(uint64_t)count
                                       : (uint64_t)count < size ? (uint64_t)count : size;
     if (call->count > 2)
@@ -110,7 +143,7 @@ static sdb_status draw_members(struct resp_call *call)
     if (count >= 0) TRY(take_distinct(call, &sample));
     for (uint64_t i = 0; count < 0 && size && i < sample.wanted; i++)
         TRY(take_rank(call, &sample, random_below(&call->service->random, size)));
-    return sample.entry.count == size ? SDB_OK : sdb__resp_save_event(call, &sample.entry, "spop");
+    return sample.entry.count >= size ? SDB_OK : sdb__resp_save_event(call, &sample.entry, "spop");
 }
 
 RESP_COMMAND(draw_members)

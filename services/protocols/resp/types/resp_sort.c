@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "services/protocols/resp/resp_eviction.h"
+#include "services/protocols/resp/types/resp_field_expiry.h"
 #include "services/protocols/resp/types/resp_list.h"
 #include "services/protocols/resp/types/resp_zset.h"
 
@@ -91,7 +92,7 @@ static sdb_status follow_pattern(struct resp_call *call, sdb_slice pattern, sdb_
     if (!field.data && entry.type == RESP_STRING)
         TRY(sdb__string_read(call, &entry, 0, entry.count, out_value));
     if (field.data && entry.type == RESP_HASH)
-        TRY(sdb__member_get(call, &entry, RESP_SECTION_MEMBERS, field, out_value));
+        TRY(sdb__field_get(call, &entry, field, out_value));
     return out_value->data ? sdb__resp_copy_text(call, out_value) : SDB_OK;
 }
 
