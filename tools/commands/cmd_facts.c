@@ -156,81 +156,82 @@ int cmd_check(struct tool *tool, const struct args *args)
 
 /* ---- stat --------------------------------------------------------------------------------- */
 
-enum unit { UNIT_NUMBER, UNIT_BYTES, UNIT_MS, UNIT_TEXT };
+/* Ratios and percentages are stored per mille. */
+enum unit { UNIT_NUMBER, UNIT_BYTES, UNIT_MS, UNIT_TEXT, UNIT_RATIO, UNIT_PERCENT };
 
 /* One line of `sdb stat`: where in sdb_stats it stands, and how people read it. */
 struct fact {
     const char *name; /* as in sdb_stats, and in JSON */
-    const char *label;
+    const char *label; /* which scripts read */
+    const char *title; /* on a terminal; NULL: the label */
     size_t offset;
     size_t width; /* bytes: 4 or 8; 0 for text */
     enum unit unit;
 };
 
-#define FACT(name, label, unit)                                                                    \
-    {                                                                                              \
-#name, label, offsetof(sdb_stats, name), sizeof((sdb_stats *)0)->name, unit                \
-    }
+#define TITLED(name, label, title, unit)                                                           \
+    {#name, label, title, offsetof(sdb_stats, name), sizeof((sdb_stats *)0)->name, unit}
+#define FACT(name, label, unit) TITLED(name, label, NULL, unit)
 
 static const struct fact facts[] = {
     FACT(backend, "I/O backend", UNIT_TEXT),
-    FACT(backend_note, "why not io_uring", UNIT_TEXT),
+    TITLED(backend_note, "why not io_uring", "io_uring status", UNIT_TEXT),
     FACT(page_size, "page size", UNIT_BYTES),
     FACT(keyspaces, "keyspaces", UNIT_NUMBER),
-    FACT(file_bytes, "file", UNIT_BYTES),
-    FACT(used_bytes, "of it in use", UNIT_BYTES),
-    FACT(hole_bytes, "holes in it", UNIT_BYTES),
-    FACT(space_per_mille, "file to 1000 used", UNIT_NUMBER),
-    FACT(leaked_trees, "leaked by damage", UNIT_NUMBER),
+    TITLED(file_bytes, "file", "file size", UNIT_BYTES),
+    TITLED(used_bytes, "of it in use", "used space", UNIT_BYTES),
+    TITLED(hole_bytes, "holes in it", "sparse holes", UNIT_BYTES),
+    TITLED(space_per_mille, "file to 1000 used", "space amplification", UNIT_RATIO),
+    TITLED(leaked_trees, "leaked by damage", "leaked trees", UNIT_NUMBER),
     FACT(log_bytes, "log to replay", UNIT_BYTES),
-    FACT(log_kept_bytes, "log kept beyond", UNIT_BYTES),
-    FACT(log_waits, "waits for the log", UNIT_NUMBER),
-    FACT(merge_waits, "waits for merges", UNIT_NUMBER),
-    FACT(merge_helpers, "threads that help", UNIT_NUMBER),
-    FACT(merge_parts, "parts they merged", UNIT_NUMBER),
-    FACT(scan_helpers, "threads that scan", UNIT_NUMBER),
-    FACT(scan_parts, "parts they scanned", UNIT_NUMBER),
-    FACT(plan_hits, "plans used again", UNIT_NUMBER),
-    FACT(plan_misses, "plans made anew", UNIT_NUMBER),
+    TITLED(log_kept_bytes, "log kept beyond", "retained log", UNIT_BYTES),
+    TITLED(log_waits, "waits for the log", "log write stalls", UNIT_NUMBER),
+    TITLED(merge_waits, "waits for merges", "compaction stalls", UNIT_NUMBER),
+    TITLED(merge_helpers, "threads that help", "compaction workers", UNIT_NUMBER),
+    TITLED(merge_parts, "parts they merged", "subcompactions", UNIT_NUMBER),
+    TITLED(scan_helpers, "threads that scan", "scan workers", UNIT_NUMBER),
+    TITLED(scan_parts, "parts they scanned", "parallel scan tasks", UNIT_NUMBER),
+    TITLED(plan_hits, "plans used again", "plan cache hits", UNIT_NUMBER),
+    TITLED(plan_misses, "plans made anew", "plan cache misses", UNIT_NUMBER),
     FACT(archive_outages, "archive outages", UNIT_NUMBER),
     FACT(pages, "tree pages", UNIT_NUMBER),
     FACT(extents, "large values", UNIT_NUMBER),
     FACT(cache_bytes, "cache in use", UNIT_BYTES),
     FACT(cache_limit_bytes, "cache limit", UNIT_BYTES),
-    FACT(cache_other_bytes, "page map, tables", UNIT_BYTES),
-    FACT(dirty_pages, "changed pages", UNIT_NUMBER),
+    TITLED(cache_other_bytes, "page map, tables", "cache metadata", UNIT_BYTES),
+    TITLED(dirty_pages, "changed pages", "dirty pages", UNIT_NUMBER),
     FACT(page_hits, "page hits", UNIT_NUMBER),
     FACT(page_misses, "page misses", UNIT_NUMBER),
-    FACT(page_hit_per_mille, "hits in 1000", UNIT_NUMBER),
-    FACT(pages_read_ahead, "read ahead", UNIT_NUMBER),
+    TITLED(page_hit_per_mille, "hits in 1000", "page hit rate", UNIT_PERCENT),
+    TITLED(pages_read_ahead, "read ahead", "pages read ahead", UNIT_NUMBER),
     FACT(pages_evicted, "pages evicted", UNIT_NUMBER),
     FACT(pages_written, "pages written", UNIT_NUMBER),
-    FACT(bytes_read, "read", UNIT_BYTES),
-    FACT(bytes_written, "written", UNIT_BYTES),
+    TITLED(bytes_read, "read", "data read", UNIT_BYTES),
+    TITLED(bytes_written, "written", "data written", UNIT_BYTES),
     FACT(syncs, "syncs", UNIT_NUMBER),
     FACT(commits, "commits", UNIT_NUMBER),
     FACT(conflicts, "conflicts", UNIT_NUMBER),
     FACT(log_records, "log records", UNIT_NUMBER),
     FACT(log_batches, "log writes", UNIT_NUMBER),
-    FACT(log_body_bytes, "log, uncompressed", UNIT_BYTES),
-    FACT(log_written_bytes, "log, written", UNIT_BYTES),
+    TITLED(log_body_bytes, "log, uncompressed", "log before compression", UNIT_BYTES),
+    TITLED(log_written_bytes, "log, written", "log written", UNIT_BYTES),
     FACT(checkpoints, "checkpoints", UNIT_NUMBER),
-    FACT(last_checkpoint_ms, "the last one took", UNIT_MS),
-    FACT(checkpoint_age_ms, "its age", UNIT_MS),
+    TITLED(last_checkpoint_ms, "the last one took", "last checkpoint duration", UNIT_MS),
+    TITLED(checkpoint_age_ms, "its age", "time since checkpoint", UNIT_MS),
     FACT(open_snapshots, "open snapshots", UNIT_NUMBER),
-    FACT(version_entries, "old versions", UNIT_NUMBER),
-    FACT(version_bytes, "their memory", UNIT_BYTES),
-    FACT(spilled_bytes, "spilled", UNIT_BYTES),
+    TITLED(version_entries, "old versions", "MVCC versions", UNIT_NUMBER),
+    TITLED(version_bytes, "their memory", "MVCC memory", UNIT_BYTES),
+    TITLED(spilled_bytes, "spilled", "spilled to disk", UNIT_BYTES),
     FACT(recovered_commits, "recovered commits", UNIT_NUMBER),
-    FACT(recovery_ms, "recovery", UNIT_MS),
+    TITLED(recovery_ms, "recovery", "recovery time", UNIT_MS),
     FACT(commit_sequence, "commit number", UNIT_NUMBER),
     FACT(named_snapshots, "named snapshots", UNIT_NUMBER),
-    FACT(snapshot_bytes, "only they need", UNIT_BYTES),
+    TITLED(snapshot_bytes, "only they need", "snapshot space", UNIT_BYTES),
     FACT(compressed_pages, "compressed pages", UNIT_NUMBER),
-    FACT(compressed_bytes, "they take", UNIT_BYTES),
-    FACT(expiring_keyspaces, "with expiries", UNIT_NUMBER),
-    FACT(expired_removed, "expired, removed", UNIT_NUMBER),
-    FACT(expiry_rounds, "walks to find them", UNIT_NUMBER),
+    TITLED(compressed_bytes, "they take", "compressed size", UNIT_BYTES),
+    TITLED(expiring_keyspaces, "with expiries", "keyspaces with TTL", UNIT_NUMBER),
+    TITLED(expired_removed, "expired, removed", "expired keys removed", UNIT_NUMBER),
+    TITLED(expiry_rounds, "walks to find them", "expiry scans", UNIT_NUMBER),
 };
 
 #define FACT_COUNT (sizeof facts / sizeof *facts)
@@ -310,7 +311,8 @@ static sdb_status show_lifetimes(sdb_db *db, struct render *render)
             const char *text = lifetime_text(ttl_ms);
             sdb_slice cells[2];
 
-            (void)snprintf(label, sizeof label, "lifetime in %s", name);
+            (void)snprintf(label, sizeof label, "%s %s",
+                           render_label(render, "lifetime in", "default TTL of"), name);
             cells[0] = (sdb_slice){label, strlen(label)};
             cells[1] = (sdb_slice){text, strlen(text)};
             (void)render_row(render, cells);
@@ -362,9 +364,26 @@ static const char *fact_text(const sdb_stats *stats, const struct fact *fact)
     case UNIT_BYTES: return tool_bytes(fact_number(stats, fact));
     case UNIT_MS: return tool_duration((double)fact_number(stats, fact) / 1e3);
     case UNIT_TEXT: return (const char *)stats + fact->offset;
+    case UNIT_RATIO:
+    case UNIT_PERCENT:
     case UNIT_NUMBER: break;
     }
     return tool_number(fact_number(stats, fact));
+}
+
+static bool show_fact(struct render *render, const sdb_stats *stats, const struct fact *fact)
+{
+    const char *label = render_label(render, fact->label, fact->title);
+    const char *text = fact_text(stats, fact);
+    char scaled[32] = "";
+
+    if (fact->unit == UNIT_RATIO)
+        (void)snprintf(scaled, sizeof scaled, "%.2f", (double)fact_number(stats, fact) / 1000);
+    if (fact->unit == UNIT_PERCENT)
+        (void)snprintf(scaled, sizeof scaled, "%.1f %%", (double)fact_number(stats, fact) / 10);
+    if (*scaled) text = render_label(render, text, scaled);
+    return !*text ||
+           render_row(render, (sdb_slice[]){{label, strlen(label)}, {text, strlen(text)}});
 }
 
 int stat_show(struct tool *tool, sdb_db *db, enum render_mode mode)
@@ -380,12 +399,8 @@ int stat_show(struct tool *tool, sdb_db *db, enum render_mode mode)
         return status == SDB_OK ? STATUS_DONE : tool_fail_status(tool, status);
     }
     render_begin(&render, mode, columns, 2, NULL, stdout);
-    for (size_t i = 0; i < FACT_COUNT; i++) {
-        const char *text = fact_text(&stats, &facts[i]);
-        sdb_slice cells[2] = {{facts[i].label, strlen(facts[i].label)}, {text, strlen(text)}};
-
-        if (*text && !render_row(&render, cells)) break;
-    }
+    for (size_t i = 0; i < FACT_COUNT; i++)
+        if (!show_fact(&render, &stats, &facts[i])) break;
     EACH_TOOL_WITH(feature, stat) (*feature)->stat(db, &render);
     status = show_compressed(db, &render);
     if (status == SDB_OK) status = show_lifetimes(db, &render);

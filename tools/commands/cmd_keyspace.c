@@ -107,15 +107,19 @@ static int show_table(const sdb_keyspace_stats *s, const struct levels *levels)
     (void)row(&render, "engine", data_engine(s->engine));
     (void)row(&render, "compression", data_compression(s));
     (void)row(&render, "tree pages", tool_number(s->pages));
-    (void)row(&render, "in the file", tool_bytes(s->stored_bytes));
+    (void)row(&render, render_label(&render, "in the file", "stored size"),
+              tool_bytes(s->stored_bytes));
     if (s->engine != SDB_ENGINE_BTREE) {
-        (void)row(&render, "merges", tool_number(s->merges));
-        (void)snprintf(text, sizeof text, "%.1f times what was put",
-                       s->put_bytes ? (double)s->merged_bytes / (double)s->put_bytes : 0.0);
-        (void)row(&render, "they wrote", text);
+        (void)row(&render, render_label(&render, "merges", "compactions"), tool_number(s->merges));
+        (void)snprintf(text, sizeof text, "%.1f%s",
+                       s->put_bytes ? (double)s->merged_bytes / (double)s->put_bytes : 0.0,
+                       render_label(&render, " times what was put", ""));
+        (void)row(&render, render_label(&render, "they wrote", "write amplification"), text);
         (void)snprintf(text, sizeof text, "commits, for %.1f s in all",
                        (double)s->held_up_ms / 1000.0);
-        (void)row(&render, "held up", s->held_up_ms ? text : "never");
+        (void)row(&render, render_label(&render, "held up", "write stall time"),
+                  render_label(&render, s->held_up_ms ? text : "never",
+                               tool_duration((double)s->held_up_ms / 1000.0)));
     }
     for (unsigned i = 0; i < levels->count; i++) draw_level(&render, levels, i);
     return render_end(&render, false) ? STATUS_DONE : STATUS_FAILED;
@@ -144,9 +148,10 @@ static void add_step(void *context, const sdb_step *step)
 {
     static const char *const answers[] = {"looked into in vain", "not there, by the filter",
                                           "deleted", "has the value"};
+    static const char *const labels[] = {"not found", "excluded by the filter", "deleted", "found"};
+    const char *answer = render_label(context, answers[step->answer], labels[step->answer]);
     char level[16], bytes[24], read[24], us[24];
-    const char *texts[STEP_COLUMNS] = {step->part, level, bytes,
-                                             answers[step->answer], read, us};
+    const char *texts[STEP_COLUMNS] = {step->part, level, bytes, answer, read, us};
     sdb_slice cells[STEP_COLUMNS];
 
     (void)snprintf(level, sizeof level, "%u", step->level);
@@ -184,7 +189,7 @@ int compact_show(struct tool *tool, sdb_db *db, const char *name, bool json)
     int done = data_keyspace(tool, db, name, &keyspace);
 
     if (done) return done;
-    progress_begin(&progress, "merging", PROGRESS_BYTES);
+    progress_begin(&progress, "compacting", PROGRESS_BYTES);
     status = sdb_compact(keyspace, 0, progress_report, &progress);
     seconds = progress_end(&progress);
     if (status == SDB_CANCELLED)

@@ -14,6 +14,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 #include <wchar.h>
 
 #include "engine/text/utf8.h"
@@ -85,6 +86,18 @@ static void put_padded(struct render *render, size_t column, const char *text)
     (void)fputs(last ? "\n" : "  ", render->out);
 }
 
+/* Programs read a column by its name, so a clearer title is for the terminal only. */
+static const char *column_title(const struct render *render, size_t column)
+{
+    static const char *const titles[][2] = {
+        {"what", "statistic"}, {"made", "created"}, {"answer", "result"}, {"holds", "contents"}};
+    const char *name = render->columns[column].name;
+
+    for (size_t i = 0; i < sizeof titles / sizeof *titles; i++)
+        if (strcmp(name, titles[i][0]) == 0) return render_label(render, name, titles[i][1]);
+    return name;
+}
+
 /* Learns the widths from what is held, and prints the head. */
 static void begin_table(struct render *render)
 {
@@ -95,7 +108,7 @@ static void begin_table(struct render *render)
 
     render->widths_known = true;
     for (size_t i = 0; i < render->column_count; i++)
-        render->widths[i] = text_columns(render->columns[i].name);
+        render->widths[i] = text_columns(column_title(render, i));
     for (size_t i = 0; i < render->held_rows * render->column_count; i++) {
         size_t column = i % render->column_count, columns = text_columns(text);
 
@@ -103,7 +116,7 @@ static void begin_table(struct render *render)
         text += strlen(text) + 1;
     }
     for (size_t i = 0; i < render->column_count; i++)
-        put_padded(render, i, render->columns[i].name);
+        put_padded(render, i, column_title(render, i));
     for (size_t i = 0; i < render->column_count; i++)
         (void)fprintf(render->out, "%.*s%s", (int)render->widths[i], dashes,
                       i + 1 == render->column_count ? "\n" : "  ");
@@ -188,6 +201,11 @@ void render_begin(struct render *render, enum render_mode mode, const struct ren
     for (size_t i = 0; i < column_count; i++)
         (void)fprintf(out, "%s%s", i ? "," : "", columns[i].name);
     (void)fputc('\n', out);
+}
+
+const char *render_label(const struct render *render, const char *key, const char *label)
+{
+    return label && render->mode == RENDER_TABLE && isatty(fileno(render->out)) ? label : key;
 }
 
 bool render_row(struct render *render, const sdb_slice *cells)
