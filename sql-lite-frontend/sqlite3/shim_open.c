@@ -480,7 +480,7 @@ void shim_init_mutex(sqlite3 *db)
     (void)pthread_mutexattr_destroy(&how);
 }
 
-static sqlite3 *new_connection(void)
+sqlite3 *shim_new_connection(void)
 {
     sqlite3 *db = shim_new(sizeof *db);
 
@@ -495,7 +495,7 @@ static sqlite3 *new_connection(void)
 int shim_open_private(sqlite3 *db, const char *schema, sqlite3 **out)
 {
     struct database *database = shim_database_named(db, schema);
-    sqlite3 *own = database ? new_connection() : NULL;
+    sqlite3 *own = database ? shim_new_connection() : NULL;
     int code;
 
     if (!database) return shim_failf(db, SQLITE_ERROR, "unknown database %s", schema);
@@ -526,7 +526,7 @@ int sqlite3_open_v2(const char *name, sqlite3 **out, int flags, const char *vfs)
     sqlite3 *db;
 
     if (!out) return SQLITE_MISUSE;
-    *out = db = new_connection();
+    *out = db = shim_new_connection();
     if (!db) return SQLITE_NOMEM;
     db->extended = flags & SQLITE_OPEN_EXRESCODE;
     if (access != SQLITE_OPEN_READONLY && (access & ~SQLITE_OPEN_CREATE) != SQLITE_OPEN_READWRITE)

@@ -52,4 +52,7 @@ void shim_explain_copy(sqlite3 *db, const char *path);
 /* A number that changes when the SQLite file or its log does. Never 0. */
 uint64_t shim_file_stamp(const char *path);
 
+/* Returns a connection without a database, or NULL if there is no memory. */
+sqlite3 *shim_new_connection(void);
+
 #endif

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* fuzz_shell_text.c: any text as a file: URI, a CSV cell and a Markdown cell. */
+/* fuzz_shell_text.c: any text as a file: URI, a CSV cell, a Markdown cell and edited input. */
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "tools/common/escape.h"
+#include "tools/shell/edit_view.h"
 #include "tools/shell/file_uri.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -51,10 +52,30 @@ static void escape_cell(const uint8_t *data, size_t size)
     bytebuf_done(&cell);
 }
 
+/* A first drawing without color has no escape sequence, and the cursor stays on the screen. */
+static void draw_input(const uint8_t *data, size_t size)
+{
+    struct edit_view view = {.screen = {.width = 12 + size % 9, .height = 3}, .prompt = "sdb> "};
+    struct bytebuf out = {0};
+
+    bytebuf_add(&view.text, data, size);
+    edit_view_finish(&view, &out);
+    if (strpbrk(out.data, "\033\a\016\177")) abort();
+    view.screen.has_color = true;
+    for (size_t part = 1; part <= 3; part++) {
+        view.cursor = size / part;
+        edit_view_draw(&view, &out);
+        if (view.cursor_row >= view.screen.height) abort();
+    }
+    bytebuf_done(&view.text);
+    bytebuf_done(&out);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     parse_uri(data, size);
     guard_cells(data, size);
     escape_cell(data, size);
+    draw_input(data, size);
     return 0;
 }

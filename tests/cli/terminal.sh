@@ -104,9 +104,7 @@ like "$out" "*
 1
 *left with 0" "the history comes back"
 typed t.sdb 'SELECT 6\n' '* 7;\n' '\020\n' '.quit\n'
-like "$out" "*
-42 *
-42 *left with 0" "a statement of several lines is one history entry"
+like "$out" "* 42* 42*left with 0" "a statement of several lines is one history entry"
 mkdir folder
 echo "SELECT 'from the script';" >folder/script.sql
 typed t.sdb '.read fol\tscr\t\n' "SELECT length(readfile('fol\\tscr\\t)) + 100;\\n" '.quit\n'

@@ -7,6 +7,7 @@
 . "${srcdir:-.}/tests/lib/tap.sh"
 
 need_terminal
+TERM=dumb # no colors or redrawing; tests/cli/screen.sh covers those
 prompt='^(sdb[*]?|[.][.][.])> '
 
 awk '/^```/ { inside = $0 == "```console"; next }

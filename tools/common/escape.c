@@ -35,10 +35,16 @@ static size_t printable_prefix(const uint8_t *text, size_t size)
 
 bool escape_write(FILE *out, const void *text, size_t size)
 {
+    if (printable_prefix(text, size) == size || !isatty(fileno(out)))
+        return !size || fwrite(text, 1, size, out) == size;
+    return escape_write_visible(out, text, size);
+}
+
+bool escape_write_visible(FILE *out, const void *text, size_t size)
+{
     const uint8_t *at = text;
     size_t plain = printable_prefix(at, size);
 
-    if (plain == size || !isatty(fileno(out))) return !size || fwrite(text, 1, size, out) == size;
     for (;;) {
         (void)fwrite(at, 1, plain, out);
         if (plain == size) return !ferror(out);

@@ -13,6 +13,8 @@
  * tab and line ends appear as ^[ or \x9b. Returns false if the write failed.
  */
 bool escape_write(FILE *out, const void *text, size_t size);
+/* The same for a stream that is known to reach a terminal, as that of a pager does. */
+bool escape_write_visible(FILE *out, const void *text, size_t size);
 
 /* Guards the cells of the CSV row that starts at row->data[from] and extends to the end. */
 void escape_guard_row(struct bytebuf *row, size_t from, char separator);

@@ -15,6 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <unistd.h>
 
 #include "sql-lite-frontend/sqlite3/keyword_list.h"
 #include "tools/common/encode.h"
@@ -53,6 +54,7 @@ const char *sheet_mode_name(enum sheet_mode mode) { return modes[mode].name; }
 void sheet_choose(struct sheet_style *style, enum sheet_mode mode)
 {
     style->mode = mode;
+    style->fits = false;
     if (mode == SHEET_COLUMN && !style->headers_set) style->headers = true; /* from now on */
     if (modes[mode].between)
         (void)snprintf(style->between, sizeof style->between, "%s", modes[mode].between);
@@ -70,11 +72,28 @@ static bool is_standard_boolean(sdb_stmt *stmt, unsigned column)
     return type && strcmp(type, "BOOLEAN") == 0 && sdb_stmt_type(stmt, column) == SDB_INTEGER;
 }
 
-sdb_slice sheet_cell(const struct sheet *sheet, unsigned column)
+/* Whether a blob is shown as text. Markdown is read by people, wherever it is written. */
+static bool formats_blob(const struct sheet *sheet, unsigned column)
+{
+    const enum sheet_mode mode = sheet->style->mode;
+
+    if (sheet->is_on_screen) return sheet_is_grid(mode) || mode == SHEET_LINE;
+    return mode == SHEET_MARKDOWN && sheet_is_vector(sheet->stmt, column);
+}
+
+sdb_slice sheet_cell(struct sheet *sheet, unsigned column)
 {
     const char *null = sheet->style->null;
+    const sdb_type type = sdb_stmt_type(sheet->stmt, column);
 
-    if (sdb_stmt_type(sheet->stmt, column) == SDB_NULL) return (sdb_slice){null, strlen(null)};
+    if (type == SDB_NULL) return (sdb_slice){null, strlen(null)};
+    if (type == SDB_BLOB && formats_blob(sheet, column)) {
+        bytebuf_clear(&sheet->blob);
+        sheet_add_blob(&sheet->blob, sdb_stmt_text(sheet->stmt, column),
+                       sheet_is_vector(sheet->stmt, column));
+        if (sheet->blob.failed) sheet->text.failed = sheet->blob.failed;
+        return (sdb_slice){sheet->blob.data, sheet->blob.size};
+    }
     if (is_standard_boolean(sheet->stmt, column))
         return sdb_stmt_int(sheet->stmt, column) ? (sdb_slice){"true", 4} : (sdb_slice){"false", 5};
     return sdb_stmt_text(sheet->stmt, column);
@@ -94,13 +113,6 @@ void sheet_add_real(struct bytebuf *to, double real)
     if (!strpbrk(text, ".e")) bytebuf_add_text(to, ".0");
 }
 
-static void add_blob(struct bytebuf *to, sdb_slice blob)
-{
-    bytebuf_add_text(to, "X'");
-    encode_hex(to, blob.data, blob.size);
-    bytebuf_add_byte(to, '\'');
-}
-
 /* Adds a value as SQL writes it. */
 static void add_literal(struct bytebuf *to, sdb_stmt *stmt, unsigned column)
 {
@@ -111,12 +123,12 @@ static void add_literal(struct bytebuf *to, sdb_stmt *stmt, unsigned column)
         sheet_add_real(to, sdb_stmt_real(stmt, column));
     } else if (type == SDB_TEXT && text.size && memchr(text.data, '\0', text.size)) {
         bytebuf_add_text(to, "CAST("); /* for no text of SQL has a zero byte */
-        add_blob(to, text);
+        sheet_add_blob(to, text, false);
         bytebuf_add_text(to, " AS TEXT)");
     } else if (type == SDB_TEXT) {
         bytebuf_add_quoted(to, text.data, text.size, '\'');
     } else if (type == SDB_BLOB) {
-        add_blob(to, text);
+        sheet_add_blob(to, text, false);
     } else {
         bytebuf_add(to, text.data, text.size);
     }
@@ -331,7 +343,9 @@ void sheet_begin(struct sheet *sheet, const struct sheet_style *style, sdb_stmt 
     *sheet = (struct sheet){.style = style, .stmt = stmt, .out = out, .name_width = 5};
     sheet->columns = calloc(count + 1, sizeof *sheet->columns);
     sheet->text.limit = (size_t)16 << 30; /* the largest value, each byte escaped */
-    sheet->held.limit = sheet->text.limit;
+    sheet->held.limit = sheet->blob.limit = sheet->text.limit;
+    sheet->is_on_screen = isatty(fileno(out));
+    sheet->fits = sheet->is_on_screen && style->fits && !*style->pager;
     for (unsigned i = 0; i < count; i++)
         if (strlen(sdb_stmt_name(stmt, i)) > sheet->name_width)
             sheet->name_width = strlen(sdb_stmt_name(stmt, i));
@@ -340,12 +354,13 @@ void sheet_begin(struct sheet *sheet, const struct sheet_style *style, sdb_stmt 
 bool sheet_row(struct sheet *sheet)
 {
     enum sheet_mode mode = sheet->style->mode;
-    size_t size;
 
     if (!sheet->columns) return false;
     sheet->rows++;
     bytebuf_clear(&sheet->text);
-    if (sheet_is_grid(mode)) {
+    if (sheet->fits) {
+        sheet_fit_row(sheet);
+    } else if (sheet_is_grid(mode)) {
         sheet_grid_row(sheet);
     } else if (mode == SHEET_JSON) {
         add_object(sheet);
@@ -358,19 +373,24 @@ bool sheet_row(struct sheet *sheet)
         add_row(sheet, false);
     }
     if (sheet->text.failed || sheet->held.failed) return false;
-    size = sheet->text.size;
-    if (escape_write(sheet->out, bytebuf_text(&sheet->text), size)) return true;
-    tool_output_failed();
-    return false;
+    return sheet_write(sheet, sheet->text.data, sheet->text.size);
 }
 
 bool sheet_end(struct sheet *sheet)
 {
+    bool good = true;
+
     bytebuf_clear(&sheet->text);
-    if (sheet->style->mode == SHEET_JSON && sheet->rows) (void)fputs("]\n", sheet->out);
-    if (sheet_is_grid(sheet->style->mode)) sheet_grid_end(sheet);
+    if (sheet->fits) {
+        good = sheet_fit_end(sheet);
+    } else if (!sheet->is_on_screen || !tool_interrupted()) {
+        if (sheet->style->mode == SHEET_JSON && sheet->rows) bytebuf_add_text(&sheet->text, "]\n");
+        if (sheet_is_grid(sheet->style->mode)) sheet_grid_end(sheet);
+        good = sheet_write(sheet, sheet->text.data, sheet->text.size);
+    }
+    bytebuf_done(&sheet->blob);
     bytebuf_done(&sheet->text);
     bytebuf_done(&sheet->held);
     free(sheet->columns);
-    return !ferror(sheet->out);
+    return sheet_close_output(sheet) && good;
 }

@@ -51,6 +51,11 @@ struct sheet_style {
     int widths[SHEET_WIDTHS]; /* of columns side by side; 0: by themselves; below 0: to the right */
     size_t wrap;              /* the width at which their cells wrap; 0: SHEET_WRAP */
     char table[SDB_KEYSPACE_NAME_MAX + 1]; /* that `insert` puts into */
+    /* The rest applies only on a terminal. */
+    bool fits;       /* .mode fit; `mode` is then SHEET_COLUMN */
+    size_t max_rows; /* that it shows; at least 2 */
+    char pager[256]; /* a command, or "" */
+    FILE *(*start_program)(const char *command, const char *way); /* as popen */
 };
 
 /* Appends a real with enough digits to read it back unchanged. */
@@ -80,6 +85,12 @@ struct sheet {
     struct sheet_column *columns; /* side by side; owned */
     bool widths_known;
     bool parted; /* cells have several lines: then something stands between rows */
+    bool is_on_screen, fits;
+    bool has_failed;       /* set by the caller if the statement ended with an error */
+    bool pager_has_quit;   /* further rows are discarded, so the caller may stop */
+    FILE *pager;           /* started by the first write */
+    struct sheet_fit *fit; /* owned */
+    struct bytebuf blob;   /* the text of the last blob from sheet_cell */
 };
 
 /* For the rows of a statement that gives some. sheet_row after each step; sheet_end. */
@@ -93,6 +104,18 @@ bool sheet_is_grid(enum sheet_mode mode);
 void sheet_grid_row(struct sheet *sheet);
 void sheet_grid_end(struct sheet *sheet);
 /* The cell's text, or what stands for none. */
-sdb_slice sheet_cell(const struct sheet *sheet, unsigned column);
+sdb_slice sheet_cell(struct sheet *sheet, unsigned column);
+
+/* sheet_fit.c. A row that cannot be kept sets held.failed. */
+void sheet_fit_row(struct sheet *sheet);
+bool sheet_fit_end(struct sheet *sheet);
+
+/* sheet_blob.c. Appends a vector as [1,2], and any other blob as X'0102'. */
+void sheet_add_blob(struct bytebuf *to, sdb_slice blob, bool is_vector);
+bool sheet_is_vector(const sdb_stmt *stmt, unsigned column);
+
+/* sheet_output.c. Both return false after a failure. Closing waits for the pager. */
+bool sheet_write(struct sheet *sheet, const char *text, size_t size);
+bool sheet_close_output(struct sheet *sheet);
 
 #endif

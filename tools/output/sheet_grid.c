@@ -259,5 +259,4 @@ void sheet_grid_end(struct sheet *sheet)
     release(sheet);
     if (!sheet->text.failed)
         put_rule(sheet, frame->bottom.left, frame->bottom.middle, frame->bottom.right);
-    (void)escape_write(sheet->out, bytebuf_text(&sheet->text), sheet->text.size);
 }

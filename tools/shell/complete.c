@@ -80,38 +80,9 @@ static void offer_options(struct candidates *out, const char *typed, const struc
     }
 }
 
-/* Offers the tables that there are, and their columns, for the name that the line ends with. */
-static void offer_names(struct shell *shell, struct candidates *out, const char *line, size_t size)
-{
-    /* The columns of a virtual table are unknown without its module. */
-    static const char select[] =
-        "SELECT name FROM sqlite_schema WHERE type IN ('table', 'view') UNION SELECT c.name "
-        "FROM sqlite_schema s, pragma_table_info(s.name) c WHERE s.type IN ('table', 'view') AND "
-        "(s.sql NOT LIKE 'CREATE VIRTUAL%' OR s.sql LIKE '%fts%' OR s.sql LIKE '%rtree%')";
-    char typed[SDB_KEYSPACE_NAME_MAX + 1];
-    size_t begin = size;
-    sdb_stmt *stmt;
-
-    while (begin && (line[begin - 1] & 0x80 || strchr("_$", line[begin - 1]) ||
-                     ((line[begin - 1] | 0x20) >= 'a' && (line[begin - 1] | 0x20) <= 'z') ||
-                     (line[begin - 1] >= '0' && line[begin - 1] <= '9')))
-        begin--;
-    (void)snprintf(typed, sizeof typed, "%.*s", (int)(size - begin), line + begin);
-    if (shell_sql_open(shell) ||
-        sdb_stmt_prepare_sqlite(shell->sql, select, SDB_SQL_WHOLE, &stmt, NULL) != SDB_OK)
-        return;
-    while (sdb_stmt_step(stmt) == SDB_OK) {
-        sdb_slice text = sdb_stmt_text(stmt, 0);
-        char name[SDB_KEYSPACE_NAME_MAX + 1];
-
-        (void)snprintf(name, sizeof name, "%.*s", (int)text.size, (const char *)text.data);
-        candidates_offer(out, typed, name);
-    }
-    sdb_stmt_free(stmt);
-}
-
 static void offer_modes(struct candidates *out, const char *typed)
 {
+    candidates_offer(out, typed, "fit");
     for (int i = 0; i < SHEET_MODES; i++)
         candidates_offer(out, typed, sheet_mode_name((enum sheet_mode)i));
 }
@@ -179,20 +150,19 @@ void shell_complete(void *context, const char *line, size_t size, struct candida
     size_t index = word_index(line, size);
     const struct shell_command *command;
     const char *quote = open_quote(line, size), *word = line + size;
+    const size_t indent = strspn(line, " \t\n");
+    const bool is_sql = ((struct shell *)context)->in_sql ||
+                        (indent < size && reader_is_sql(line + indent, size - indent));
 
     while (word > line && word[-1] != ' ' && word[-1] != '\t') word--;
     copy_word(line, size, 0, first, sizeof first);
     copy_word(line, size, index, typed, sizeof typed);
-    if (quote && (*quote == '\'' || shell_find(first))) {
-        offer_files(out, quote + 1, (size_t)(line + size - quote - 1), *quote);
-        return;
-    }
-    if (((struct shell *)context)->in_sql || (reader_is_sql(line, size) && !shell_find(first))) {
-        offer_names(context, out, line, size);
-        return;
-    }
+    if (is_sql) quote = shell_complete_sql(context, line, size, out);
+    if (quote) offer_files(out, quote + 1, (size_t)(line + size - quote - 1), *quote);
+    if (quote || is_sql) return;
     if (index == 0) {
         offer_commands(out, typed);
+        if (!out->count) shell_offer_keywords(out, typed, strlen(typed));
         return;
     }
     command = shell_find(first);

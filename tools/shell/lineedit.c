@@ -6,6 +6,9 @@
  *   over. While a line is edited Ctrl-C is a key and no signal: it gives the line up wherever the
  *   shell runs, also under a parent that ignores or blocks SIGINT, or without a controlling
  *   terminal.
+ *   libedit has the buffer, the keys and the history. It cannot draw colors, continuation prompts
+ *   or text taller than the screen, so its output is discarded, and edit_view.h draws the buffer
+ *   whenever no input is waiting.
  * Invariants: I1 the terminal is in its normal mode whenever this is not within lineedit_read. I2
  *   the history is a file of mode 0600, at most HISTORY_LINES lines.
  * Source: editline(3).
@@ -14,7 +17,9 @@
 #include "tools/shell/lineedit.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -24,39 +29,38 @@
 #include <unistd.h>
 #include <wchar.h>
 
-#include "tools/common/escape.h"
+#include "engine/text/utf8.h"
 #include "tools/common/tool.h"
-
-#ifdef HAVE_LIBEDIT
-#include <histedit.h>
-#endif
+#include "tools/shell/lineedit_state.h"
 
 #define HISTORY_LINES 2000
+#define BRACKETED_PASTE_ON "\033[?2004h"
+#define BRACKETED_PASTE_OFF "\033[?2004l"
 
-void candidates_offer(struct candidates *candidates, const char *typed, const char *word)
+void candidates_add(struct candidates *candidates, size_t typed_size, const char *word)
 {
-    size_t size = strlen(typed);
-
-    if (candidates->count == CANDIDATES_MAX || strncmp(typed, word, size) != 0) return;
-    candidates->size = size;
+    if (candidates->count == CANDIDATES_MAX) return;
+    for (size_t i = 0; i < candidates->count; i++)
+        if (strcmp(candidates->list[i], word) == 0) return;
+    candidates->size = typed_size;
     candidates->list[candidates->count] = strdup(word);
     if (candidates->list[candidates->count]) candidates->count++;
 }
 
-#ifdef HAVE_LIBEDIT
+void candidates_offer(struct candidates *candidates, const char *typed, const char *word)
+{
+    if (strncmp(typed, word, strlen(typed)) == 0) candidates_add(candidates, strlen(typed), word);
+}
 
-struct lineedit {
-    EditLine *el;
-    History *history;
-    lineedit_complete_fn complete;
-    void *context;
-    const char *prompt;
-    char *path;     /* of the history, or NULL */
-    bool begun;     /* a character of the line that is edited was asked for */
-    cc_t interrupt; /* the key that gives the line up; _POSIX_VDISABLE: none */
-    char pending[MB_LEN_MAX]; /* bytes that were read and are not yet part of a character */
-    size_t pending_size;
-};
+const char *lineedit_check_text(const struct bytebuf *text)
+{
+    if (text->failed == BYTEBUF_FULL) return "is longer than 4 MiB; run it with .read";
+    if (text->failed) return "does not fit in memory";
+    if (strlen(bytebuf_text(text)) < text->size) return "contains a NUL byte";
+    return utf8_is_valid(bytebuf_text(text), text->size) ? NULL : "is not UTF-8";
+}
+
+#ifdef HAVE_LIBEDIT
 
 static volatile sig_atomic_t resized;
 
@@ -71,7 +75,45 @@ static char *prompt_of(EditLine *el)
     struct lineedit *edit = NULL;
 
     (void)el_get(el, EL_CLIENTDATA, &edit);
-    return (char *)(uintptr_t)edit->prompt;
+    return (char *)(uintptr_t)edit->view.prompt;
+}
+
+void lineedit_sync(struct lineedit *edit)
+{
+    const LineInfoW *line = el_wline(edit->el);
+    struct edit_view *view = &edit->view;
+
+    bytebuf_clear(&view->text);
+    view->cursor = 0;
+    for (const wchar_t *at = line->buffer; at < line->lastchar; at++) {
+        char bytes[MB_LEN_MAX];
+        const int size = wctomb(bytes, *at);
+
+        if (size > 0) bytebuf_add(&view->text, bytes, (size_t)size);
+        if (at < line->cursor) view->cursor = view->text.size;
+    }
+}
+
+static void show_view(struct lineedit *edit, void (*draw)(struct edit_view *, struct bytebuf *),
+                      const char *after)
+{
+    struct bytebuf out = {0};
+
+    draw(&edit->view, &out);
+    bytebuf_add_text(&out, after);
+    (void)fputs(bytebuf_text(&out), edit->terminal);
+    (void)fflush(edit->terminal);
+    bytebuf_done(&out);
+}
+
+FILE *lineedit_step_aside(struct lineedit *edit)
+{
+    lineedit_sync(edit);
+    if (edit->terminal)
+        show_view(edit, edit_view_finish, "\n");
+    else
+        (void)fputc('\n', stdout);
+    return edit->terminal ? edit->terminal : stdout;
 }
 
 /*
@@ -83,11 +125,59 @@ static void take_interrupt_key(struct lineedit *edit)
     struct termios mode;
 
     edit->begun = true;
-    edit->interrupt = _POSIX_VDISABLE;
+    edit->interrupt = edit->suspend = _POSIX_VDISABLE;
     if (tcgetattr(STDIN_FILENO, &mode) != 0) return;
     edit->interrupt = mode.c_cc[VINTR];
     mode.c_cc[VINTR] = _POSIX_VDISABLE;
+    if (edit->terminal) {
+        edit->suspend = mode.c_cc[VSUSP];
+        mode.c_cc[VSUSP] = mode.c_cc[VQUIT] = _POSIX_VDISABLE;
+        mode.c_iflag &= ~(tcflag_t)(INLCR | ICRNL | IXON); /* a paste arrives unchanged */
+        if (edit->has_paste_key) (void)fputs(BRACKETED_PASTE_ON, edit->terminal);
+    }
     (void)tcsetattr(STDIN_FILENO, TCSANOW, &mode);
+}
+
+/* Ctrl-Z leaves the terminal in its normal mode while the shell is stopped. */
+static void suspend_shell(struct lineedit *edit)
+{
+    show_view(edit, edit_view_finish, BRACKETED_PASTE_OFF "\n");
+    (void)el_set(edit->el, EL_PREP_TERM, 0);
+    (void)kill(0, SIGTSTP);
+    (void)el_set(edit->el, EL_PREP_TERM, 1);
+    take_interrupt_key(edit);
+    resized = 1;
+}
+
+static bool input_arrives(int timeout_ms)
+{
+    struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
+
+    return poll(&input, 1, timeout_ms) > 0;
+}
+
+/* In a paste, such a byte is data. It is a key only if the paste has stalled. */
+static bool is_signal_key(const struct lineedit *edit, cc_t key, char byte)
+{
+    enum { PASTE_STALL_MS = 1000 };
+
+    return key != _POSIX_VDISABLE && (cc_t)byte == key &&
+           !(edit->is_pasting && input_arrives(PASTE_STALL_MS));
+}
+
+static void refresh_view(struct lineedit *edit)
+{
+    if (resized) {
+        resized = 0;
+        el_resize(edit->el);
+        if (edit->terminal) edit_view_resize(&edit->view, screen_of(fileno(edit->terminal)));
+    }
+    if (!edit->terminal || edit->is_pasting) return;
+    if (edit->proposal.size) (void)el_insertstr(edit->el, edit->proposal.data);
+    bytebuf_done(&edit->proposal);
+    if (input_arrives(0)) return;
+    lineedit_sync(edit);
+    show_view(edit, edit_view_draw, "");
 }
 
 /* One byte from the terminal. 1, 0 at the end, -1 when interrupted or failed. */
@@ -98,18 +188,20 @@ static int read_byte(EditLine *el, char *out)
     (void)el_get(el, EL_CLIENTDATA, &edit);
     if (!edit->begun) take_interrupt_key(edit);
     for (;;) {
-        ssize_t got = read(STDIN_FILENO, out, 1);
+        ssize_t got;
 
-        if (got == 1 && edit->interrupt != _POSIX_VDISABLE && (cc_t)*out == edit->interrupt) {
+        refresh_view(edit);
+        got = read(STDIN_FILENO, out, 1);
+        if (got == 1 && is_signal_key(edit, edit->suspend, *out)) {
+            suspend_shell(edit);
+            continue;
+        }
+        if (got == 1 && is_signal_key(edit, edit->interrupt, *out)) {
             tool_interrupt();
             return -1;
         }
         if (got >= 0) return (int)got;
         if (errno != EINTR || tool_interrupted()) return -1;
-        if (resized) {
-            resized = 0;
-            el_resize(el);
-        }
     }
 }
 
@@ -144,59 +236,6 @@ static int read_char(EditLine *el, wchar_t *out)
     return 1;
 }
 
-/* How many bytes all candidates have in common. */
-static size_t common_size(const struct candidates *candidates)
-{
-    size_t size = strlen(candidates->list[0]);
-
-    for (size_t i = 1; i < candidates->count; i++) {
-        size_t same = 0;
-
-        while (same < size && candidates->list[i][same] == candidates->list[0][same]) same++;
-        size = same;
-    }
-    /* Never half a character. */
-    while (size && (candidates->list[0][size] & 0xc0) == 0x80) size--;
-    return size;
-}
-
-static void print_candidates(const struct candidates *candidates)
-{
-    (void)fputc('\n', stdout);
-    for (size_t i = 0; i < candidates->count; i++) {
-        (void)escape_write(stdout, candidates->list[i], strlen(candidates->list[i]));
-        (void)fputs(i + 1 == candidates->count ? "\n" : "  ", stdout);
-    }
-    (void)fflush(stdout);
-}
-
-static unsigned char on_tab(EditLine *el, int key)
-{
-    struct lineedit *edit = NULL;
-    struct candidates found = {.count = 0};
-    const LineInfo *line = el_line(el);
-    unsigned char answer = CC_REFRESH;
-    size_t size;
-
-    (void)key;
-    (void)el_get(el, EL_CLIENTDATA, &edit);
-    edit->complete(edit->context, line->buffer, (size_t)(line->cursor - line->buffer), &found);
-    size = found.count ? common_size(&found) : 0;
-    if (!found.count) {
-        answer = CC_ERROR;
-    } else if (size > found.size || found.count == 1) {
-        found.list[0][size] = '\0';
-        if (size > found.size) (void)el_insertstr(el, found.list[0] + found.size);
-        if (found.count == 1 && size && found.list[0][size - 1] != '/' && !found.is_quoted)
-            (void)el_insertstr(el, " ");
-    } else {
-        print_candidates(&found);
-        answer = CC_REDISPLAY;
-    }
-    for (size_t i = 0; i < found.count; i++) free(found.list[i]);
-    return answer;
-}
-
 /* $XDG_STATE_HOME/sdb/history, or ~/.sdb_history. Owned; NULL if there is no place. */
 static char *history_path(void)
 {
@@ -217,20 +256,47 @@ static char *history_path(void)
     return copy;
 }
 
+/* The terminal gets a descriptor of its own, because .output replaces standard output. */
+static bool open_editor(struct lineedit *edit)
+{
+    int fd;
+
+    edit->view.screen = screen_of(STDOUT_FILENO);
+    if (!isatty(STDIN_FILENO) || !edit->view.screen.has_cursor) {
+        edit->el = el_init("sdb", stdin, stdout, stderr);
+        return true;
+    }
+    edit->discard = fopen("/dev/null", "we");
+    if (!edit->discard) return false;
+    fd = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+    edit->terminal = fd < 0 ? NULL : fdopen(fd, "w");
+    if (!edit->terminal) {
+        if (fd >= 0) (void)close(fd);
+        return false;
+    }
+    (void)setvbuf(edit->terminal, NULL, _IOFBF, BUFSIZ);
+    edit->el = el_init_fd("sdb", stdin, edit->discard, stderr, STDIN_FILENO, fd, STDERR_FILENO);
+    return true;
+}
+
+/* With `edit off` in ~/.editrc, libedit prompts and the terminal itself echoes the line. */
+static void follow_edit_mode(struct lineedit *edit)
+{
+    int is_editing = 1;
+
+    (void)el_get(edit->el, EL_EDITMODE, &is_editing);
+    if (is_editing || !edit->terminal) return;
+    (void)el_set(edit->el, EL_SETFP, 1, stdout);
+    (void)fclose(edit->terminal);
+    edit->terminal = NULL;
+}
+
 static bool begin(struct lineedit *edit)
 {
-    /* Ctrl and Alt with the arrows in xterm and rxvt; Home, End and Delete; Ctrl-W. */
-    static const char *const keys[][2] = {
-        {"\033[1;5C", "em-next-word"}, {"\033[1;5D", "ed-prev-word"},
-        {"\033[1;3C", "em-next-word"}, {"\033[1;3D", "ed-prev-word"},
-        {"\033[5C", "em-next-word"},   {"\033[5D", "ed-prev-word"},
-        {"\033Oc", "em-next-word"},    {"\033Od", "ed-prev-word"},
-        {"\033[1~", "ed-move-to-beg"}, {"\033[4~", "ed-move-to-end"},
-        {"\033[3~", "ed-delete-next-char"}, {"^W", "ed-delete-prev-word"}};
     struct sigaction action;
     HistEvent event;
 
-    edit->el = el_init("sdb", stdin, stdout, stderr);
+    if (!open_editor(edit)) return false;
     edit->history = history_init();
     if (!edit->el || !edit->history) return false;
     (void)history(edit->history, &event, H_SETSIZE, HISTORY_LINES);
@@ -243,12 +309,8 @@ static bool begin(struct lineedit *edit)
     (void)el_set(edit->el, EL_SIGNAL, 0);
     (void)el_set(edit->el, EL_HIST, history, edit->history);
     (void)el_set(edit->el, EL_GETCFN, read_char);
-    (void)el_set(edit->el, EL_ADDFN, "sdb-complete", "complete a word", on_tab);
-    (void)el_set(edit->el, EL_BIND, "^I", "sdb-complete", NULL);
-    (void)el_set(edit->el, EL_BIND, "^R", "em-inc-search-prev", NULL);
-    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
-        (void)el_set(edit->el, EL_BIND, keys[i][0], keys[i][1], NULL);
-    (void)el_source(edit->el, NULL);
+    lineedit_bind_keys(edit);
+    follow_edit_mode(edit);
     memset(&action, 0, sizeof action);
     action.sa_handler = on_resize;
     (void)sigemptyset(&action.sa_mask);
@@ -256,17 +318,53 @@ static bool begin(struct lineedit *edit)
     return true;
 }
 
-struct lineedit *lineedit_new(lineedit_complete_fn complete, void *context)
+struct lineedit *lineedit_new(lineedit_complete_fn complete, lineedit_is_whole_fn is_whole,
+                              void *context)
 {
     struct lineedit *edit = calloc(1, sizeof *edit);
 
     if (!edit) return NULL;
     edit->complete = complete;
+    edit->is_whole = is_whole;
     edit->context = context;
-    edit->prompt = "";
+    edit->view.prompt = "";
     if (begin(edit)) return edit;
     lineedit_free(edit);
     return NULL;
+}
+
+bool lineedit_is_multiline(const struct lineedit *edit)
+{
+    return edit->terminal != NULL;
+}
+
+void lineedit_propose(struct lineedit *edit, struct bytebuf *text)
+{
+    bytebuf_done(&edit->proposal);
+    edit->proposal = *text;
+    *text = (struct bytebuf){0};
+}
+
+static enum lineedit_answer read_multiline(struct lineedit *edit, struct bytebuf *out)
+{
+    struct bytebuf *text = &edit->view.text;
+    bool is_given;
+    int size = 0;
+
+    tool_flush_output();
+    edit->history_depth = 0;
+    edit->view.screen = screen_of(fileno(edit->terminal));
+    is_given = el_wgets(edit->el, &size) && size > 0;
+    lineedit_sync(edit);
+    if (text->size && text->data[text->size - 1] == '\n') text->data[--text->size] = '\0';
+    edit->view.cursor = text->size;
+    show_view(edit, edit_view_finish, BRACKETED_PASTE_OFF "\n");
+    bytebuf_add(out, text->data, text->size);
+    if (is_given || text->size) bytebuf_add_byte(out, '\n');
+    if (text->failed) out->failed = text->failed;
+    if (is_given) return LINE_GIVEN;
+    el_reset(edit->el);
+    return tool_interrupted() ? LINE_INTERRUPTED : LINE_END;
 }
 
 enum lineedit_answer lineedit_read(struct lineedit *edit, const char *prompt, struct bytebuf *out)
@@ -274,8 +372,9 @@ enum lineedit_answer lineedit_read(struct lineedit *edit, const char *prompt, st
     const char *line;
     int size = 0;
 
-    edit->prompt = prompt;
+    edit->view.prompt = prompt;
     edit->begun = false;
+    if (edit->terminal) return read_multiline(edit, out);
     line = el_gets(edit->el, &size);
     if (!line || size <= 0) {
         (void)fputc('\n', stdout);
@@ -314,6 +413,11 @@ void lineedit_free(struct lineedit *edit)
     }
     if (edit->history) history_end(edit->history);
     if (edit->el) el_end(edit->el);
+    if (edit->terminal) (void)fclose(edit->terminal);
+    if (edit->discard) (void)fclose(edit->discard);
+    bytebuf_done(&edit->view.text);
+    bytebuf_done(&edit->proposal);
+    bytebuf_done(&edit->draft);
     free(edit->path);
     free(edit);
 }
@@ -325,11 +429,25 @@ struct lineedit {
     size_t capacity;
 };
 
-struct lineedit *lineedit_new(lineedit_complete_fn complete, void *context)
+struct lineedit *lineedit_new(lineedit_complete_fn complete, lineedit_is_whole_fn is_whole,
+                              void *context)
 {
     (void)complete;
+    (void)is_whole;
     (void)context;
     return calloc(1, sizeof(struct lineedit));
+}
+
+bool lineedit_is_multiline(const struct lineedit *edit)
+{
+    (void)edit;
+    return false;
+}
+
+void lineedit_propose(struct lineedit *edit, struct bytebuf *text)
+{
+    (void)edit;
+    bytebuf_done(text);
 }
 
 enum lineedit_answer lineedit_read(struct lineedit *edit, const char *prompt, struct bytebuf *out)

@@ -19,6 +19,7 @@
 
 #include "tools/commands/data.h"
 #include "tools/common/keys.h"
+#include "tools/shell/edit_view.h"
 #include "tools/shell/file_uri.h"
 #include "tools/shell/reader.h"
 
@@ -26,7 +27,8 @@ const struct shell_command *shell_find(const char *name)
 {
     /* What an ambiguous abbreviation means, as in sqlite3. */
     static const char *const preferred[] = {".dump", ".exit", ".headers", ".output", ".print",
-                                            ".schema", ".tables", ".indexes"};
+                                            ".schema", ".tables", ".indexes", ".mode",
+                                            ".parameter"};
     const struct shell_command *command = name[0] == '.' ? shell_dot_commands : shell_data_commands;
     const struct shell_command *found = NULL, *favourite = NULL;
     size_t size = strlen(name), matches = 0;
@@ -37,7 +39,7 @@ const struct shell_command *shell_find(const char *name)
         if (name[0] != '.' || size < 2 || strncmp(command->command.name, name, size) != 0) continue;
         found = command;
         matches++;
-        for (size_t i = 0; i < sizeof preferred / sizeof *preferred; i++)
+        for (size_t i = 0; !favourite && i < sizeof preferred / sizeof *preferred; i++)
             if (strcmp(preferred[i], command->command.name) == 0) favourite = command;
     }
     return matches == 1 ? found : favourite;
@@ -51,7 +53,7 @@ static int open_deferred(struct shell *shell, const char *command)
 {
     static const char *const settings[] = {".timeout", ".mode", ".headers", ".separator", ".guard",
                                            ".nullvalue", ".width", ".bail", ".echo", ".timer",
-                                           ".recover"};
+                                           ".recover", ".maxrows", ".pager"};
     const char *path = shell->deferred;
     struct tool *tool = shell->tool;
 
@@ -259,15 +261,71 @@ static void run_typed(struct shell *shell, struct lineedit *edit, struct reader 
 
     if (result == READER_MORE) return;
     remember(shell, edit, &reader->text);
+    if (result == READER_SQL && !keys_may_be_in(bytebuf_text(&reader->text))) {
+        bytebuf_clear(&shell->last_sql);
+        bytebuf_add(&shell->last_sql, reader->text.data, reader->text.size);
+    }
     done = shell_run_command(shell, reader, result);
     if (done == STATUS_FAILED || done == STATUS_MISUSED) after_failure(shell);
     tool_flush_output();
     reader_reset(reader);
 }
 
+/* Gives the reader the line at *text, and moves *text past it. */
+static enum reader_result scan_next_line(struct reader *reader, const char **text, const char *end)
+{
+    const char *newline = memchr(*text, '\n', (size_t)(end - *text));
+
+    bytebuf_add(&reader->text, *text, (size_t)((newline ? newline : end) - *text));
+    bytebuf_add_byte(&reader->text, '\n');
+    *text = newline ? newline + 1 : end;
+    return reader_scan(reader);
+}
+
+static bool ends_command(void *context, const char *text)
+{
+    const struct shell *shell = context;
+    const char *end = text + strlen(text);
+    struct reader reader = {.is_standard = shell_is_standard, .context = context};
+    enum reader_result result;
+
+    bytebuf_add(&reader.text, shell->typed->text.data, shell->typed->text.size);
+    do {
+        result = scan_next_line(&reader, &text, end);
+        if (result != READER_MORE) reader_reset(&reader);
+    } while (text < end);
+    reader_done(&reader);
+    return result != READER_MORE;
+}
+
+/* Reads one input, which may hold several commands, and runs it. Returns false at the end. */
+static bool take_input(struct shell *shell, struct reader *reader, const char *prompt)
+{
+    struct bytebuf input = {0};
+    const enum lineedit_answer answer = lineedit_read(shell->editor, prompt, &input);
+    const char *text = bytebuf_text(&input), *end = text + input.size;
+
+    if (input.failed) {
+        (void)tool_fail(shell->tool, "the input does not fit in memory");
+        reader_reset(reader);
+    } else if (answer == LINE_INTERRUPTED) {
+        bytebuf_add(&reader->text, text, input.size);
+        remember(shell, shell->editor, &reader->text);
+    } else if (answer == LINE_GIVEN || isatty(STDIN_FILENO)) {
+        /* Ctrl-D ends the last statement. After a hangup, isatty fails and nothing runs. */
+        while (text < end && !shell->leave && !tool_interrupted())
+            run_typed(shell, shell->editor, reader, scan_next_line(reader, &text, end));
+        if (answer == LINE_END && reader->kind == KIND_SQL && !tool_interrupted())
+            run_typed(shell, shell->editor, reader, reader_finish(reader));
+    }
+    if (tool_interrupted()) reader_reset(reader);
+    bytebuf_done(&input);
+    return answer != LINE_END;
+}
+
 static int talk(struct shell *shell)
 {
-    struct lineedit *edit = lineedit_new(shell_complete, shell);
+    struct lineedit *edit = lineedit_new(shell_complete, ends_command, shell);
     struct reader *reader = calloc(1, sizeof *reader);
 
     if (!edit || !reader) {
@@ -277,6 +335,8 @@ static int talk(struct shell *shell)
     }
     reader->is_standard = shell_is_standard;
     reader->context = shell;
+    shell->editor = edit;
+    shell->typed = reader;
     (void)printf("sdb %s, %s. Type .help for the commands, .quit to leave.\n", sdb_version(),
                  shell->path);
     if (strcmp(shell->path, ":memory:") == 0)
@@ -285,24 +345,14 @@ static int talk(struct shell *shell)
     while (!shell->leave && !tool_told_to_end()) {
         const bool in_txn =
             shell->txn || (shell->tool->backend && shell->tool->backend->in_transaction);
-        const char *prompt = reader->text.size ? "...> " : in_txn ? "sdb*> " : "sdb> ";
-        enum lineedit_answer answer;
+        const char *prompt = reader->text.size ? CONTINUATION_PROMPT : in_txn ? "sdb*> " : "sdb> ";
 
         shell->in_sql = reader->kind == KIND_SQL;
-        answer = lineedit_read(edit, prompt, &reader->text);
-        if (answer == LINE_INTERRUPTED) {
-            remember(shell, edit, &reader->text);
-            reader_reset(reader);
-        } else if (answer == LINE_END) {
-            /* Ctrl-D ends the last statement. After a hangup, isatty fails and nothing runs. */
-            if (shell->in_sql && isatty(STDIN_FILENO))
-                run_typed(shell, edit, reader, reader_finish(reader));
-            break;
-        } else {
-            run_typed(shell, edit, reader, reader_scan(reader));
-        }
+        if (!take_input(shell, reader, prompt)) break;
         tool_forget_interrupt();
     }
+    shell->editor = NULL;
+    bytebuf_done(&shell->last_sql);
     lineedit_free(edit);
     reader_done(reader);
     free(reader);

@@ -60,6 +60,11 @@ struct shell {
     bool met_damage; /* the last query of .dump failed with SDB_CORRUPT */
     const char *deferred; /* the database, while it is not open: .timeout or .recover may follow */
     bool has_recovered;   /* the shell need not open `deferred` before it ends */
+    struct lineedit *editor;    /* NULL unless the shell is prompting */
+    const struct reader *typed; /* the unfinished command that the editor continues */
+    struct bytebuf last_sql;    /* for .edit */
+    const struct extension_host *host;
+    struct hosted_connection *hosted; /* NULL until the first .load */
 };
 
 /* Runs the shell's SQL elsewhere (tool->backend). shell->db is then empty, and in memory. */
@@ -68,6 +73,7 @@ struct shell_backend {
     int (*query)(struct shell *shell, const char *text, sdb_row_fn fn, void *context);
     /* Returns true, with a status, if it has run or refused this shell command itself. */
     bool (*take_command)(struct shell *shell, const struct args *args, int *out_status);
+    bool (*is_standard)(struct shell *shell); /* the dialect of its database */
     bool in_transaction;
 };
 
@@ -109,6 +115,28 @@ int shell_system_run(struct shell *shell, const struct args *args);
 int shell_save_run(struct shell *shell, const struct args *args);
 int shell_restore_run(struct shell *shell, const struct args *args);
 void shell_scratch_remove(struct shell *shell);
+/* Runs a command with sh; `argument`, which may be NULL, is its $1. Returns 0 or an errno value. */
+int shell_spawn(char *command, char *argument, int *out_status);
+/* Returns the path of `name` in a new private directory, or NULL after a message. */
+char *shell_temporary_path(const struct shell *shell, const char *name);
+/* Removes that file and its directory, and frees the path. */
+void shell_temporary_remove(char *path);
+
+/* shell_edit.c */
+int shell_edit_run(struct shell *shell, const struct args *args);
+
+/* shell_extension.c. Once an extension is loaded, shell_extensions_close closes shell->sql. */
+int shell_extension_run(struct shell *shell, const struct args *args);
+/* Call it after each statement. Returns `done`, or the status of a failure. */
+int shell_extensions_after(const struct shell *shell, int done);
+void shell_extensions_close(struct shell *shell);
+
+/* shell_names.c. If the cursor is in a string, this offers nothing and returns its quote. */
+const char *shell_complete_sql(struct shell *shell, const char *text, size_t size,
+                               struct candidates *out);
+void shell_offer_keywords(struct candidates *out, const char *typed, size_t size);
+/* Prints a similar name if `message` reports an unknown table or column in the SQL `text`. */
+void shell_suggest_name(struct shell *shell, const char *message, const char *text);
 
 /* shell_parameters.c */
 int shell_parameter_run(struct shell *shell, const struct args *args);
@@ -162,6 +190,7 @@ int shell_guard_run(struct shell *shell, const struct args *args);
 int shell_separator_run(struct shell *shell, const struct args *args);
 int shell_nullvalue_run(struct shell *shell, const struct args *args);
 int shell_width_run(struct shell *shell, const struct args *args);
+int shell_pager_run(struct shell *shell, const struct args *args);
 int shell_show_run(struct shell *shell, const struct args *args);
 
 /*
@@ -181,7 +210,7 @@ int shell_sql_open(struct shell *shell);
 sdb_status shell_functions(sdb_sql *sql);
 /* Opens it for statements, which `begin read` has no room for. */
 int shell_sql_ready(struct shell *shell);
-/* For struct reader: whether the local database of a shell is in the standard dialect. */
+/* For struct reader: whether the database of a shell is in the standard dialect. */
 bool shell_is_standard(void *context);
 void shell_sql_close(struct shell *shell);
 /* BEGIN, COMMIT or ROLLBACK, for the commands of these names. */

@@ -236,6 +236,20 @@ static int run_timeout(struct shell *shell, const struct args *args)
     return take_integer(shell, args, INT_MAX, &shell->tool->busy_ms);
 }
 
+static int run_maxrows(struct shell *shell, const struct args *args)
+{
+    enum { ROWS_MIN = 2, ROWS_MAX = 10000 };
+    uint64_t rows = shell->style.max_rows;
+
+    if (!args->count)
+        (void)printf("%zu\n", shell->style.max_rows);
+    else if (!tool_parse_size(args->operand[0].text, &rows) || rows < ROWS_MIN || rows > ROWS_MAX)
+        return tool_misuse(shell->tool, ".maxrows must be from %d to %d, got '%s'; .mode box "
+                           "prints all rows", ROWS_MIN, ROWS_MAX, args->operand[0].text);
+    shell->style.max_rows = (size_t)rows;
+    return STATUS_DONE;
+}
+
 static int run_quit(struct shell *shell, const struct args *args)
 {
     int done = take_integer(shell, args, 255, &shell->exit_status);
@@ -283,7 +297,8 @@ const struct shell_command shell_dot_commands[] = {
       "Set or show the output mode",
       "ascii, csv, list, quote, tabs and tcl print one line per row; insert prints INSERT\n"
       "statements; box, column, markdown and table align columns; line prints one value per\n"
-      "line; html and json print those formats. Output other than SQL uses the closest mode.",
+      "line; html and json print those formats. Output other than SQL uses the closest mode.\n"
+      "fit, the default on a terminal, shortens a table to the screen's width and to .maxrows.",
       0, 0, 2, NULL},
      shell_mode_run, false},
     {{".headers", "[on|off]",
@@ -302,6 +317,16 @@ const struct shell_command shell_dot_commands[] = {
     {{".width", "[N...]",
       "Set column widths: 0 is automatic, negative right-aligns",
       NULL, 0, 0, -1, NULL}, shell_width_run, false},
+    {{".maxrows", "[N]", "Set or show how many rows .mode fit prints", NULL, 0, 0, 1, NULL},
+     run_maxrows, false},
+    {{".pager", "[on|off|COMMAND]", "Show whole SQL results in a pager",
+      "on uses $PAGER, or else less. Quote a COMMAND that has arguments.", 0, 0, 1, NULL},
+     shell_pager_run, false},
+    {{".edit", "", "Open the last SQL statement in an editor",
+      "Runs $VISUAL, $EDITOR or vi. The saved text returns to the prompt, where Enter runs it.",
+      0, 0, 0, NULL}, shell_edit_run, false},
+    {{".load", "FILE [ENTRY]", "Load an SQLite extension",
+      "It stays loaded until the database is closed.", 0, 1, 2, NULL}, shell_extension_run, false},
     {{".show", "", "Show the current output settings", NULL, 0, 0, 0, NULL}, shell_show_run, false},
     {{".output", "[FILE]",
       "Send output to a file, a pipe (|COMMAND) or standard output",

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <unistd.h>
 
 #include "tools/commands/commands.h"
 #include "tools/common/tool_feature.h"
@@ -70,10 +71,12 @@ bool shell_is_standard(void *context)
 {
     struct shell *shell = context;
     sdb_stmt *stmt = NULL;
+    const struct shell_backend *backend = shell->tool->backend;
     bool is_standard;
 
-    if (!shell->db || shell_sql_open(shell) != STATUS_DONE ||
-        sdb_stmt_prepare(shell->sql, "SELECT 1", SDB_SQL_WHOLE, &stmt, NULL) != SDB_OK)
+    if (!shell->db || shell_sql_open(shell) != STATUS_DONE) return false;
+    if (backend) return backend->is_standard(shell);
+    if (sdb_stmt_prepare(shell->sql, "SELECT 1", SDB_SQL_WHOLE, &stmt, NULL) != SDB_OK)
         return false;
     is_standard = sdb_stmt_is_standard(stmt);
     sdb_stmt_free(stmt);
@@ -92,6 +95,7 @@ void shell_sql_close(struct shell *shell)
 {
     if (shell->sql && !shell->txn_reads) shell->txn = NULL; /* it was the connection's */
     shell_vtab_forget(shell);
+    shell_extensions_close(shell);
     sdb_sql_close(shell->sql);
     shell->sql = NULL;
 }
@@ -112,7 +116,7 @@ sdb_status shell_sql_run(struct shell *shell, const char *statement)
 static int run_one(struct shell *shell, sdb_stmt *stmt)
 {
     sdb_status status = shell_lock(shell, stmt);
-    struct sheet sheet;
+    struct sheet sheet = {0};
     bool good = true;
 
     if (status != SDB_OK) return tool_fail_status(shell->tool, status);
@@ -121,11 +125,13 @@ static int run_one(struct shell *shell, sdb_stmt *stmt)
     shell->worked = 0;
     shell->waits = shell->interactive;
     while (good && !tool_interrupted() && (status = sdb_stmt_step(stmt)) == SDB_OK) {
-        end_waiting(shell);
+        if (!sheet.fits) end_waiting(shell); /* a fitted table appears after its last row */
         good = sheet_row(&sheet);
+        if (sheet.pager_has_quit && sdb_stmt_reads_only(stmt)) break;
     }
     end_waiting(shell);
     shell_unlock(shell);
+    sheet.has_failed = status < SDB_OK;
     if (sdb_stmt_columns(stmt)) good = sheet_end(&sheet) && good;
     if (status < SDB_OK) return tool_fail_status(shell->tool, status);
     return good && !tool_interrupted() ? STATUS_DONE : STATUS_FAILED;
@@ -188,6 +194,7 @@ int shell_fail_at(struct shell *shell, sdb_status status, const char *all, const
         done = tool_fail_status(shell->tool, status);
     }
     point_at(all, (size_t)(text - all) + at);
+    if (isatty(STDERR_FILENO)) shell_suggest_name(shell, message, text);
     return done;
 }
 
@@ -271,6 +278,7 @@ int shell_sql(struct shell *shell, const char *text)
                 shell_warn_of_serial(shell, query_file, text, size);
         }
         sdb_stmt_free(stmt);
+        done = shell_extensions_after(shell, done);
         shell->txn = sdb_sql_txn(shell->sql);
         text = move_to(shell->tool, text, text + size);
     }

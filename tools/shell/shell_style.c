@@ -8,6 +8,13 @@
 
 #include "tools/shell/shell.h"
 
+enum { DEFAULT_MAX_ROWS = 40 };
+
+static const char *style_name(const struct sheet_style *style)
+{
+    return style->fits ? "fit" : sheet_mode_name(style->mode);
+}
+
 static enum render_mode facts_like(const struct sheet_style *style)
 {
     if (style->mode == SHEET_JSON) return RENDER_JSON;
@@ -22,18 +29,22 @@ void shell_style_begin(struct shell *shell, bool terminal)
         sheet_choose(&shell->style, SHEET_COLUMN);
         (void)snprintf(shell->style.null, sizeof shell->style.null, "NULL");
     }
+    shell->style.fits = terminal;
+    shell->style.max_rows = DEFAULT_MAX_ROWS;
+    shell->style.start_program = shell_program;
     shell->mode = facts_like(&shell->style);
 }
 
 int shell_mode_run(struct shell *shell, const struct args *args)
 {
     const char *name = args->count ? args->operand[0].text : "", *table;
-    enum sheet_mode mode = sheet_mode_named(name);
+    const bool fits = strcmp(name, "fit") == 0;
+    enum sheet_mode mode = fits ? SHEET_COLUMN : sheet_mode_named(name);
     struct bytebuf list = {0};
     int done;
 
     if (!args->count) {
-        (void)printf("%s\n", sheet_mode_name(shell->style.mode));
+        (void)printf("%s\n", style_name(&shell->style));
         return STATUS_DONE;
     }
     if (mode == SHEET_MODES) {
@@ -51,6 +62,7 @@ int shell_mode_run(struct shell *shell, const struct args *args)
         return tool_misuse(shell->tool, "table name too long: %zu bytes", strlen(table));
     (void)snprintf(shell->style.table, sizeof shell->style.table, "%s", table);
     sheet_choose(&shell->style, mode);
+    shell->style.fits = fits;
     shell->mode = facts_like(&shell->style);
     return STATUS_DONE;
 }
@@ -112,6 +124,33 @@ int shell_nullvalue_run(struct shell *shell, const struct args *args)
     return take_text(shell, args, 0, shell->style.null, sizeof shell->style.null);
 }
 
+static int choose_default_pager(struct shell *shell)
+{
+    const char *command = getenv("PAGER");
+
+    if (!command || !*command) command = "less -FSX";
+    if (strlen(command) >= sizeof shell->style.pager)
+        return tool_fail(shell->tool, "$PAGER is longer than %zu bytes",
+                         sizeof shell->style.pager - 1);
+    memcpy(shell->style.pager, command, strlen(command) + 1);
+    return STATUS_DONE;
+}
+
+int shell_pager_run(struct shell *shell, const struct args *args)
+{
+    struct sheet_style *style = &shell->style;
+
+    if (!args->count)
+        (void)puts(*style->pager ? style->pager : "off");
+    else if (strcmp(args->operand[0].text, "off") == 0)
+        *style->pager = '\0';
+    else if (strcmp(args->operand[0].text, "on") == 0)
+        return choose_default_pager(shell);
+    else
+        return take_text(shell, args, 0, style->pager, sizeof style->pager);
+    return STATUS_DONE;
+}
+
 int shell_width_run(struct shell *shell, const struct args *args)
 {
     int widths[SHEET_WIDTHS] = {0};
@@ -128,6 +167,7 @@ int shell_width_run(struct shell *shell, const struct args *args)
         widths[i] = (int)width;
     }
     memcpy(shell->style.widths, widths, sizeof widths);
+    if (args->count) shell->style.fits = false;
     return STATUS_DONE;
 }
 
@@ -153,7 +193,7 @@ int shell_show_run(struct shell *shell, const struct args *args)
     (void)printf("%12s: %s\n", "echo", shell->echo ? "on" : "off");
     (void)printf("%12s: %s\n", "eqp", shell->plans ? "on" : "off");
     (void)printf("%12s: %s\n", "headers", style->headers ? "on" : "off");
-    (void)printf("%12s: %s\n", "mode", sheet_mode_name(style->mode));
+    (void)printf("%12s: %s\n", "mode", style_name(style));
     show_text("nullvalue", style->null);
     show_text("colseparator", style->between);
     show_text("rowseparator", style->behind);

@@ -50,11 +50,10 @@ int shell_cd_run(struct shell *shell, const struct args *args)
 
 /* ---- .shell ------------------------------------------------------------------------------- */
 
-/* Runs the command with sh. Returns 0 or an errno value. */
-static int run_system(char *command, int *out_status)
+int shell_spawn(char *command, char *argument, int *out_status)
 {
     char sh[] = "sh", option[] = "-c";
-    char *const argv[] = {sh, option, command, NULL};
+    char *const argv[] = {sh, option, command, sh, argument, NULL};
     posix_spawnattr_t attributes;
     sigset_t defaults;
     pid_t child = 0;
@@ -95,7 +94,7 @@ int shell_system_run(struct shell *shell, const struct args *args)
     }
     bytebuf_add_byte(&command, '\n');
     tool_flush_output();
-    error = command.failed ? ENOMEM : run_system(command.data, &status);
+    error = command.failed ? ENOMEM : shell_spawn(command.data, NULL, &status);
     bytebuf_done(&command);
     if (error) return tool_fail(shell->tool, "cannot run the command: %s", strerror(error));
     /* As in sqlite3, a failed command does not stop a script. */
@@ -168,34 +167,48 @@ int shell_save_run(struct shell *shell, const struct args *args)
     return done ? done : kinds_report_omitted(shell->tool, shell->db, SDB_COPY_BACKUP);
 }
 
+char *shell_temporary_path(const struct shell *shell, const char *name)
+{
+    const char *temporary = getenv("TMPDIR");
+    char *path, *slash;
+
+    if (asprintf(&path, "%s/sdb-XXXXXX/%s", temporary && *temporary == '/' ? temporary : "/tmp",
+                 name) < 0) {
+        (void)tool_fail(shell->tool, "out of memory");
+        return NULL;
+    }
+    slash = strrchr(path, '/');
+    *slash = '\0';
+    if (!mkdtemp(path)) {
+        (void)tool_fail(shell->tool, "cannot create %s: %s", path, strerror(errno));
+        free(path);
+        return NULL;
+    }
+    *slash = '/';
+    return path;
+}
+
+void shell_temporary_remove(char *path)
+{
+    (void)unlink(path);
+    *strrchr(path, '/') = '\0';
+    (void)rmdir(path);
+    free(path);
+}
+
 void shell_scratch_remove(struct shell *shell)
 {
-    if (!shell->scratch) return;
-    (void)unlink(shell->scratch);
-    *strrchr(shell->scratch, '/') = '\0';
-    (void)rmdir(shell->scratch);
-    free(shell->scratch);
+    if (shell->scratch) shell_temporary_remove(shell->scratch);
     shell->scratch = NULL;
 }
 
 /* An in-memory database is replaced by a private temporary file, which is removed on close. */
 static int restore_to_scratch(struct shell *shell, const char *backup)
 {
-    const char *temporary = getenv("TMPDIR");
-    char *path, *slash;
+    char *path = shell_temporary_path(shell, "restored.sdb");
     int done;
 
-    if (asprintf(&path, "%s/sdb-XXXXXX/restored.sdb",
-                 temporary && *temporary == '/' ? temporary : "/tmp") < 0)
-        return tool_fail(shell->tool, "out of memory");
-    slash = strrchr(path, '/');
-    *slash = '\0';
-    if (!mkdtemp(path)) {
-        done = tool_fail(shell->tool, "cannot create %s: %s", path, strerror(errno));
-        free(path);
-        return done;
-    }
-    *slash = '/';
+    if (!path) return STATUS_FAILED;
     done = restore_file(shell->tool, backup, path, false);
     if (!done) done = shell_open(shell, path);
     shell->scratch = path;

@@ -8,6 +8,7 @@
 static const struct {
     const char *name, *value, *line, *help;
 } table[] = {
+    {"c", "COMMAND", NULL, "run a command and exit; may be repeated"},
     {"cmd", "COMMAND", NULL, "run a command before reading input"},
     {"batch", NULL, NULL, "read a script, even from a terminal"},
     {"interactive", NULL, NULL, "prompt, even if the input is not a terminal"},
@@ -64,6 +65,7 @@ int startup_take(const struct tool *tool, const struct command *command, struct 
                  size_t *count, struct bytebuf *out, bool *interactive)
 {
     size_t kept = 0, operands = 0, at = 0;
+    struct bytebuf last = {0}; /* the commands of -c run after all other options */
 
     for (; at < *count && operands < 2; at++) {
         size_t option = words[at].size > 1 && *words[at].text == '-' ? find(&words[at]) : COUNT;
@@ -79,14 +81,23 @@ int startup_take(const struct tool *tool, const struct command *command, struct 
         } else if (!table[option].value) {
             add_line(out, option, NULL);
         } else if (at + 1 == *count) {
+            bytebuf_done(&last);
             return tool_misuse(tool, "missing argument to -%s", table[option].name);
         } else {
-            add_line(out, option, &words[++at]);
+            add_line(strcmp(table[option].name, "c") == 0 ? &last : out, option, &words[++at]);
         }
     }
+    if (at < *count) operands += *count - at - 1; /* those after -- */
     while (at < *count) words[kept++] = words[at++];
     *count = kept;
-    return STATUS_DONE;
+    if (!last.size && !last.failed) return STATUS_DONE;
+    *interactive = false;
+    bytebuf_add(out, last.data, last.size);
+    bytebuf_add(out, ".quit\n", sizeof ".quit\n");
+    if (last.failed) out->failed = last.failed;
+    bytebuf_done(&last);
+    if (out->failed) return tool_fail(tool, "out of memory");
+    return operands > 1 ? tool_misuse(tool, "with -c, each command needs its own -c") : STATUS_DONE;
 }
 
 void startup_help(FILE *out)

@@ -8,6 +8,17 @@ if ! cc -shared -fPIC -o libTwice2.so "$top/tests/sql/sqlite3/extension_fixture.
     skip "there is no compiler or no sqlite3ext.h"
     done_testing
 fi
+run "$sdb" shell.sdb '.load ./libTwice2' 'CREATE TABLE t AS SELECT twice(4) AS a' 'SELECT a FROM t'
+case $err in
+*".load needs"*) skip "$err" ;;
+*)
+    is "$status:$out" "0:8 main" "the shell loads it"
+    run "$sdb" shell.sdb '.load ./libTwice2 failing_init'
+    like "$status:$err" "1:*not today" "and reports a failure"
+    run "$sdb" shell.sdb '.load ./libTwice2' '.open other.sdb' 'SELECT twice(1)'
+    like "$status:$err" "1:*no such function*" ".open unloads it"
+    ;;
+esac
 # shellcheck source=tests/sql/sqlite3/shim.sh
 . "$top/tests/sql/sqlite3/shim.sh"
 if ! python3 -c 'import sqlite3; sqlite3.Connection.load_extension' 2>/dev/null; then

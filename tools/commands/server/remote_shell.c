@@ -24,6 +24,7 @@ struct remote_shell {
     struct remote_statement *pending;
     size_t count, capacity;
     bool is_interactive;
+    bool knows_dialect, is_standard;
 };
 
 static struct remote_shell *remote_of(const struct shell *shell)
@@ -84,6 +85,7 @@ static int consume_rows(struct shell *shell, sdb_row_fn fn, void *context)
     while (is_good && !tool_interrupted() &&
            (status = step_mirror(remote_of(shell)->client, mirror)) == SDB_OK)
         is_good = fn ? !fn(context, mirror) : sheet_row(&sheet);
+    sheet.has_failed = status < SDB_OK;
     if (!fn) is_good = sheet_end(&sheet) && is_good;
     if (status != SDB_OK && status != SDB_END) (void)tool_fail_status(shell->tool, status);
     sdb_stmt_free(mirror);
@@ -190,6 +192,7 @@ static int send_pending(struct shell *shell)
     for (size_t i = 0; statements && i < remote->count; i++) {
         const struct remote_statement *pending = &remote->pending[i];
 
+        if (tool_has_word(bytebuf_text(&pending->text), "dialect")) remote->knows_dialect = false;
         statements[i] = (sdb_client_statement){bytebuf_text(&pending->text),
                                                pending->params.size ? pending->params.data : NULL};
     }
@@ -291,6 +294,24 @@ static int query_rows(struct shell *shell, const char *text, sdb_row_fn fn, void
     return consume_rows(shell, fn, context);
 }
 
+/* Asks how the server reads brackets. If that fails, the statement being scanned reports why. */
+static bool has_lists(struct shell *shell)
+{
+    const sdb_client_statement probe = {"SELECT [1] FROM (SELECT 0 AS \"1\") AS t", NULL};
+    const sdb_client_query query = {.size = sizeof query, .statements = &probe, .count = 1};
+    struct remote_shell *remote = remote_of(shell);
+
+    if (remote->knows_dialect || sdb_client_send(remote->client, &query) != SDB_OK)
+        return remote->is_standard;
+    while (sdb_client_next_result(remote->client) == SDB_OK) {
+        while (sdb_client_next_row(remote->client) == SDB_OK) {
+            remote->is_standard = sdb_client_column(remote->client, 0).type != SDB_INTEGER;
+            remote->knows_dialect = true;
+        }
+    }
+    return remote->is_standard;
+}
+
 static bool take_command(struct shell *shell, const struct args *args, int *out_status)
 {
     /* These use only the client's state and files, or go through query_rows. */
@@ -298,7 +319,7 @@ static bool take_command(struct shell *shell, const struct args *args, int *out_
         ".bail",  ".cd",    ".echo",   ".exit",      ".explain", ".guard",  ".headers", ".help",
         ".indexes", ".mode", ".nullvalue", ".once",  ".output",  ".parameter", ".print", ".quit",
         ".read",  ".schema", ".separator", ".shell", ".show",    ".system", ".tables",  ".timer",
-        ".width"};
+        ".width", ".edit",  ".maxrows", ".pager"};
     const char *name = args->command->name;
 
     for (size_t i = 0; i < sizeof usable / sizeof *usable; i++)
@@ -324,7 +345,7 @@ int remote_shell_open(struct tool *tool, const struct args *args)
         free(remote);
         return STATUS_FAILED;
     }
-    remote->backend = (struct shell_backend){run_sql, query_rows, take_command, false};
+    remote->backend = (struct shell_backend){run_sql, query_rows, take_command, has_lists, false};
     tool->backend = &remote->backend;
     return STATUS_DONE;
 }

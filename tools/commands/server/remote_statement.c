@@ -13,6 +13,7 @@
 #include <strings.h>
 
 #include "engine/text/utf8.h"
+#include "sql-lite-frontend/parse/dialect.h"
 #include "tools/common/encode.h"
 #include "tools/commands/models/cypher/cypher_tool.h"
 
@@ -155,13 +156,19 @@ int remote_statement_read(struct shell *shell, const char **text, const char *en
     struct remote_statement *statement = out_statement;
     const char *start = *text, *at;
     unsigned long parameters = 0, highest_number = 0;
-    bool is_whole = false, has_numbers = false;
+    bool is_whole = false, has_numbers = false, knows_dialect = is_cypher, is_standard = false;
 
     *statement = (struct remote_statement){.line = shell->tool->line};
     if (is_cypher) start = skip_cypher_prefix(start, &statement->graph);
     for (at = start; *at && !is_whole;) {
-        size_t size = token_size(at, is_cypher);
+        size_t size;
 
+        /* A bracket opens a list in the standard dialect, and a quoted name in SQLite's. */
+        if (*at == '[' && !knows_dialect) {
+            is_standard = sdb__dialect_is_standard(start, at, shell_is_standard(shell));
+            knows_dialect = true;
+        }
+        size = *at == '[' && is_standard ? 1 : token_size(at, is_cypher);
         if (*at == '?' && !is_cypher) {
             const unsigned long number =
                 isdigit((unsigned char)at[1]) ? strtoul(at + 1, NULL, 10) : 0;
@@ -175,7 +182,8 @@ int remote_statement_read(struct shell *shell, const char **text, const char *en
             if (add_parameter(shell, at, size, &statement->params)) return STATUS_FAILED;
         }
         /* A trigger has semicolons inside. */
-        is_whole = *at == ';' && (is_cypher || sdb_sql_is_whole(start, (size_t)(at + 1 - start)));
+        is_whole = *at == ';' &&
+                   (is_cypher || sdb__sql_is_whole(start, (size_t)(at + 1 - start), is_standard));
         at += size;
     }
     *text = at;
