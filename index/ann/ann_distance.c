@@ -10,6 +10,7 @@
 #include <math.h>
 #include <stdatomic.h>
 #ifdef ANN_AVX2
+#include <cpuid.h>
 #include <immintrin.h>
 #endif
 
@@ -43,20 +44,34 @@ const char *sdb__ann_metric_name(enum ann_metric metric)
     return metric_names[metric];
 }
 
-static _Atomic bool is_simd_disabled;
+enum { SIMD_UNKNOWN, SIMD_OFF, SIMD_ON };
 
-bool sdb__ann_has_simd(void)
+static _Atomic int simd_state;
+
+/* A virtual machine can hide each feature. Older compilers have no built-in test for F16C. */
+static bool processor_has_simd(void)
 {
 #ifdef ANN_AVX2
-    /* Every processor with these two also has F16C and POPCNT. */
+    unsigned eax = 0, ebx = 0, ecx = 0, edx = 0;
+
     return __builtin_cpu_supports("avx2") && __builtin_cpu_supports("fma") &&
-           !atomic_load_explicit(&is_simd_disabled, memory_order_relaxed);
+           __get_cpuid(1, &eax, &ebx, &ecx, &edx) && (ecx & bit_F16C) && (ecx & bit_POPCNT);
 #else
     return false;
 #endif
 }
 
-void sdb__ann_disable_simd(bool is_disabled) { atomic_store(&is_simd_disabled, is_disabled); }
+bool sdb__ann_has_simd(void)
+{
+    if (atomic_load_explicit(&simd_state, memory_order_relaxed) == SIMD_UNKNOWN)
+        sdb__ann_disable_simd(false);
+    return atomic_load_explicit(&simd_state, memory_order_relaxed) == SIMD_ON;
+}
+
+void sdb__ann_disable_simd(bool is_disabled)
+{
+    atomic_store(&simd_state, !is_disabled && processor_has_simd() ? SIMD_ON : SIMD_OFF);
+}
 
 /* ---- floats ------------------------------------------------------------------------------- */
 
