@@ -20,7 +20,7 @@
     X(sodium_hex2bin) X(randombytes_buf) X(crypto_pwhash) X(crypto_generichash)                    \
     X(crypto_generichash_init) X(crypto_generichash_update) X(crypto_generichash_final)            \
     X(crypto_aead_aes256gcm_is_available) X(crypto_aead_aes256gcm_beforenm)                        \
-    X(crypto_aead_aes256gcm_encrypt_detached_afternm)                                              \
+    X(crypto_aead_aes256gcm_encrypt_detached_afternm) X(sodium_mlock)                              \
     X(crypto_aead_xchacha20poly1305_ietf_encrypt) X(crypto_aead_xchacha20poly1305_ietf_decrypt)
 #define OPENSSL_FUNCTIONS(X)                                                                       \
     X(OPENSSL_init_crypto) X(ERR_clear_error) X(EVP_CIPHER_fetch) X(EVP_CIPHER_get0_provider)      \

@@ -20,6 +20,7 @@
 #include <string.h>
 
 #include "engine/base/bytes.h"
+#include "engine/base/fork_watch.h"
 #include "engine/base/mem.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
@@ -56,6 +57,7 @@ struct data_cipher {
     struct cipher base;
     struct user_key *user_key;
     uint8_t *data_key; /* in guarded memory */
+    struct fork_watch watch;
     uint8_t salt[SALT_BYTES];
     _Atomic uint64_t counter;
     struct context contexts[2][CONTEXTS]; /* by direction */
@@ -305,6 +307,7 @@ static void close_cipher(struct cipher *base)
         free_subkeys(&cipher->contexts[DECRYPTING][i]);
         free_subkeys(&cipher->contexts[ENCRYPTING][i]);
     }
+    sdb__fork_watch_remove(&cipher->watch);
     sdb__crypto.sodium_free(cipher->data_key);
     sdb__user_key_release(cipher->user_key);
     sdb__mem_free(&sdb__mem_default, cipher);
@@ -322,6 +325,12 @@ static sdb_status open_with_data_key(const sdb_encryption_key *key, const uint8_
                                 out_cipher);
 }
 
+/* The child of a fork inherits no memory locks. */
+static void lock_data_key(void *data_key)
+{
+    (void)sdb__crypto.sodium_mlock(data_key, DATA_KEY_BYTES);
+}
+
 sdb_status sdb__data_cipher_new(struct user_key *user_key, const uint8_t *data_key,
                                 const uint8_t *header, struct cipher **out_cipher)
 {
@@ -333,6 +342,7 @@ sdb_status sdb__data_cipher_new(struct user_key *user_key, const uint8_t *data_k
         sdb__mem_free(&sdb__mem_default, cipher);
         return FAIL(SDB_NOMEM, "out of memory for a key");
     }
+    sdb__fork_watch_add(&cipher->watch, lock_data_key, cipher->data_key);
     cipher->base = (struct cipher){.key = {open_with_data_key}, .close = close_cipher,
                                    .encrypt = encrypt_message, .decrypt = decrypt_message,
                                    .sign = sign_data, .verify = verify_data,

@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include "engine/base/bytes.h"
+#include "engine/base/fork_watch.h"
 #include "engine/base/mem.h"
 #include "engine/base/status.h"
 #include "engine/crypto/crypto_library.h"
@@ -52,6 +53,7 @@ struct user_key {
     uint32_t kdf;
     size_t size;
     struct secrets *secrets; /* in guarded memory */
+    struct fork_watch watch;
 
     pthread_mutex_t lock;          /* for the wrapping key, and: */
     uint8_t derived_for[AT_NONCE]; /* zeros: there is none */
@@ -66,6 +68,7 @@ struct user_key *sdb__user_key_retain(struct user_key *key)
 void sdb__user_key_release(struct user_key *key)
 {
     if (!key || atomic_fetch_sub(&key->references, 1) > 1) return;
+    sdb__fork_watch_remove(&key->watch);
     sdb__crypto.sodium_free(key->secrets);
     (void)pthread_mutex_destroy(&key->lock);
     sdb__mem_free(&sdb__mem_default, key);
@@ -192,6 +195,12 @@ sdb_status sdb__user_key_rewrap(const sdb_encryption_key *key, struct cipher *ci
 
 /* ---- creating keys ------------------------------------------------------------------------ */
 
+/* The child of a fork inherits no memory locks. */
+static void lock_secrets(void *secrets)
+{
+    (void)sdb__crypto.sodium_mlock(secrets, sizeof(struct secrets));
+}
+
 static sdb_status new_key(uint32_t kdf, const void *secret, size_t size,
                           sdb_encryption_key **out_key)
 {
@@ -203,6 +212,7 @@ static sdb_status new_key(uint32_t kdf, const void *secret, size_t size,
         sdb__mem_free(&sdb__mem_default, key);
         return FAIL(SDB_NOMEM, "out of memory for a key");
     }
+    sdb__fork_watch_add(&key->watch, lock_secrets, key->secrets);
     assert(size <= sizeof key->secrets->secret);
     memcpy(key->secrets->secret, secret, size);
     key->base.open = open_with_user_key;
