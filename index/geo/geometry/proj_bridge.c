@@ -25,7 +25,7 @@
     X(proj_context_create) X(proj_context_destroy) X(proj_context_set_enable_network)              \
     X(proj_log_func) X(proj_create) X(proj_create_from_database) X(proj_context_get_database_path) \
     X(proj_create_crs_to_crs_from_pj) X(proj_normalize_for_visualization) X(proj_destroy)          \
-    X(proj_trans) X(proj_errno_reset) X(geod_init) X(geod_inverse) X(geod_direct)
+    X(proj_trans) X(proj_errno_reset) X(proj_get_type) X(geod_init) X(geod_inverse) X(geod_direct)
 
 /* Written once, by load_proj(). */
 static struct {
@@ -42,6 +42,8 @@ struct transformation {
     PJ_CONTEXT *context;
     PJ *operation;
     PJ_DIRECTION direction;
+    bool has_z;
+    bool converts_heights; /* it has Z, and one of the systems has a vertical datum */
 };
 
 enum { POOL_SIZE = 16 };
@@ -98,6 +100,9 @@ static sdb_status find_system(PJ_CONTEXT *context, uint32_t srid, PJ **out)
     *out = proj.proj_create_from_database(context, "EPSG", code, PJ_CATEGORY_CRS, 0, NULL);
     if (!*out)
         *out = proj.proj_create_from_database(context, "ESRI", code, PJ_CATEGORY_CRS, 0, NULL);
+    if (*out && proj.proj_get_type(*out) == PJ_TYPE_VERTICAL_CRS)
+        return FAIL(SDB_INVALID, "SRID %s is a vertical system, which has no X and Y; use a "
+                    "compound system", code);
     if (*out) return SDB_OK;
     if (!proj.proj_context_get_database_path(context))
         return FAIL(SDB_INVALID, "PROJ cannot open its database proj.db; install the package "
@@ -105,20 +110,34 @@ static sdb_status find_system(PJ_CONTEXT *context, uint32_t srid, PJ **out)
     return FAIL(SDB_INVALID, "SRID %s is not an EPSG or ESRI code that PROJ knows", code);
 }
 
+static sdb_status fail_heights(const struct transformation *t)
+{
+    return FAIL(SDB_INVALID, "PROJ cannot convert this height from SRID %u to %u; install a geoid "
+                "grid that covers the position, or drop Z with ST_Force2D()", (unsigned)t->from,
+                (unsigned)t->to);
+}
+
 static sdb_status connect_systems(struct transformation *t)
 {
+    /* Without a grid, PROJ's "ballpark" operation would return the height unchanged. */
+    static const char *const no_ballpark[] = {"ALLOW_BALLPARK=NO", NULL};
     PJ *from = NULL, *to = NULL, *operation = NULL;
     sdb_status status = find_system(t->context, t->from, &from);
 
     if (status == SDB_OK) status = find_system(t->context, t->to, &to);
-    if (status == SDB_OK)
-        operation = proj.proj_create_crs_to_crs_from_pj(t->context, from, to, NULL, NULL);
+    if (status == SDB_OK) {
+        t->converts_heights = t->has_z && (proj.proj_get_type(from) == PJ_TYPE_COMPOUND_CRS ||
+                                           proj.proj_get_type(to) == PJ_TYPE_COMPOUND_CRS);
+        operation = proj.proj_create_crs_to_crs_from_pj(t->context, from, to, NULL,
+                                                        t->converts_heights ? no_ballpark : NULL);
+    }
     /* This puts the longitude or easting first, whatever the authority says. */
     if (operation) t->operation = proj.proj_normalize_for_visualization(t->context, operation);
     (void)proj.proj_destroy(operation);
     (void)proj.proj_destroy(from);
     (void)proj.proj_destroy(to);
     if (status != SDB_OK || t->operation) return status;
+    if (t->converts_heights) return fail_heights(t);
     return FAIL(SDB_INVALID, "PROJ has no transformation from SRID %u to %u", (unsigned)t->from,
                 (unsigned)t->to);
 }
@@ -145,7 +164,7 @@ static void take_from_pool(struct transformation *t)
     (void)pthread_mutex_lock(&pool.lock);
     for (size_t i = pool.count; i-- && !t->operation;)
         if (pool.idle[i].from == t->from && pool.idle[i].to == t->to &&
-            strcmp(pool.idle[i].definition, t->definition) == 0)
+            pool.idle[i].has_z == t->has_z && strcmp(pool.idle[i].definition, t->definition) == 0)
             remove_idle(i, t);
     (void)pthread_mutex_unlock(&pool.lock);
 }
@@ -172,6 +191,7 @@ static sdb_status transform_vertex(const void *context, struct geo_vertex *verte
     c = proj.proj_trans(t->operation, t->direction, c);
     if (!isfinite(c.v[0]) || !isfinite(c.v[1])) {
         (void)proj.proj_errno_reset(t->operation);
+        if (t->converts_heights) return fail_heights(t);
         return FAIL(SDB_INVALID, "PROJ cannot transform a position, which is outside the range of "
                     "one of the systems; is X the longitude or easting?");
     }
@@ -204,8 +224,10 @@ static sdb_status run_transformation(struct geo_env *env, struct geo_writer *w,
 sdb_status sdb__proj_transform(struct geo_env *env, struct geo_writer *w, const struct geometry *g,
                                uint32_t srid)
 {
-    return run_transformation(env, w, g,
-                              &(struct transformation){g->srid, srid, .direction = PJ_FWD});
+    struct transformation t = {g->srid, srid, .direction = PJ_FWD,
+                               .has_z = (g->ordinates & GEO_HAS_Z) != 0};
+
+    return run_transformation(env, w, g, &t);
 }
 
 sdb_status sdb__proj_project(struct geo_env *env, struct geo_writer *w, const struct geometry *g,

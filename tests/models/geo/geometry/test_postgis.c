@@ -99,6 +99,8 @@ static const char *const results[][2] = {
 #endif
 #endif
 #ifdef HAVE_PROJ
+    {"ST_AsText(ST_Transform('SRID=4979;POINT(-1 52)', 9518)), "
+     "ST_Z(ST_Transform('SRID=7405;POINT(400000 200000 9)', 4326))", "POINT(-1 52)|9.0"},
     {"ST_AsEWKT(ST_Transform(" OSLO "::geometry, 25832), 1), "
      "ST_AsText(ST_Transform(ST_Point(583571, 4506714, 26918), 4326), 5)",
      "SRID=25832;POINT(597868.4 6642681.5)|POINT(-74.01068 40.7071)"},
@@ -152,6 +154,8 @@ static const char *const errors[][2] = {
 #endif
 #ifdef HAVE_PROJ
     {"ST_Transform(ST_Point(0, 95, 4326), 25832)", "outside the range"},
+    {"ST_Transform('SRID=4979;POINT(-100 40 9)', 5703)", "vertical system"},
+    {"ST_Transform('SRID=4979;POINT(20 40 9)', 7405)", "geoid grid"},
 #endif
 };
 
