@@ -111,7 +111,8 @@ static int exec_module(PyObject *self)
 {
     /* Callbacks use PyGILState_Ensure, which knows only the main interpreter. */
     if (PyInterpreterState_GetID(PyInterpreterState_Get()) != 0) {
-        PyErr_SetString(PyExc_ImportError, "sdb does not support subinterpreters");
+        PyErr_SetString(PyExc_ImportError, "sdb does not support subinterpreters; with mod_wsgi, "
+                                           "set WSGIApplicationGroup %{GLOBAL}");
         return -1;
     }
     if (pthread_atfork(NULL, NULL, count_fork) != 0) {
