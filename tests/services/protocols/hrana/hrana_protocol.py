@@ -22,6 +22,7 @@ def statements(server, connect):
     for value in (None, -2**63, 2**63 - 1, 0.1, 1.0, 5e-324, "", "a\0\n\"é😀", "x" * 99999,
                   b"", b"\0", b"\xff\xfe", b"abc"):
         assert repr(s.rows("SELECT ?", value)) == repr([[value]])
+    assert s.rows("SELECT 1e999, -1e999") == [[float("inf"), float("-inf")]]
     assert s.rows("SELECT ?, :a, @b, $a; -- end", 1, a=2, **{"@b": 3}) == [[1, 2, 3, 2]]
     for sql, count, rowid in (("INSERT INTO t(v) VALUES (1), (2)", 2, "2"), ("SELECT 1", 0, None),
                               ("WITH w(x) AS (SELECT (7)) INSERT INTO t SELECT x,x FROM w", 1, "7"),
