@@ -29,9 +29,9 @@ else
     quietly "ESLint finds nothing" env -C "$source" NODE_PATH="$tools" "$tools/.bin/eslint" \
         --max-warnings 0
     quietly "tsc --strict finds nothing" "$tools/.bin/tsc" -p "$source" --typeRoots "$tools/@types"
-    echo 'declare const Chart: any;' >libraries.d.ts
+    echo 'declare const Chart: any, CodeMirror: any;' >libraries.d.ts
     set -- libraries.d.ts
-    for module in panel_documents panel_graph panel_keys panel_statements row_editor; do
+    for module in panel_documents panel_graph panel_keys panel_sql panel_statements row_editor; do
         set -- "$@" "$top/services/console/assets/$module.js"
     done
     # The server puts these files into one folder.

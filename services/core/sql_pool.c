@@ -283,11 +283,30 @@ void sdb__sql_cache_plans(struct sql_connection *connection)
     connection->guard.caches_plans = true;
 }
 
-static sdb_status reset(struct sql_connection *connection, sdb_role role, bool foreign_keys)
+static sdb_status set_role(struct sql_connection *connection, sdb_role role)
 {
     const bool query_only = role < SDB_ROLE_WRITE;
 
     connection->role = role;
+    if (connection->query_only == query_only) return SDB_OK;
+    TRY(sdb__sql_run(connection, query_only ? "PRAGMA query_only = 1" : "PRAGMA query_only = 0"));
+    connection->query_only = query_only;
+    return SDB_OK;
+}
+
+sdb_status sdb__sql_forbid_writes(struct sql_connection *connection)
+{
+    return connection->role > SDB_ROLE_READ ? set_role(connection, SDB_ROLE_READ) : SDB_OK;
+}
+
+bool sdb__sql_lacks_role(const struct sql_connection *connection, sdb_status status)
+{
+    return status == SDB_READONLY ||
+           (status < 0 && (connection->denial == needs_write || connection->denial == needs_admin));
+}
+
+static sdb_status reset(struct sql_connection *connection, sdb_role role, bool foreign_keys)
+{
     connection->guard.caches_plans = false;
     connection->lacks_scope = false;
     *connection->scope.text = '\0';
@@ -298,10 +317,7 @@ static sdb_status reset(struct sql_connection *connection, sdb_role role, bool f
     connection->is_maintenance = connection->needs_transaction = connection->has_committed = false;
     connection->earlier_changes = sdb_sql_total_changes(connection->sql);
     if (!MUTANT(server_leaks_last_rowid)) sdb_sql_set_last_rowid(connection->sql, 0);
-    if (connection->query_only != query_only)
-        TRY(sdb__sql_run(connection,
-                         query_only ? "PRAGMA query_only = 1" : "PRAGMA query_only = 0"));
-    connection->query_only = query_only;
+    TRY(set_role(connection, role));
     return sdb__sql_set_foreign_keys(connection, foreign_keys);
 }
 

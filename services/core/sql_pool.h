@@ -53,6 +53,10 @@ void sdb__sql_cache_plans(struct sql_connection *connection);
 
 /* Outside a transaction: overrides the setting sql.foreign_keys until the connection is given. */
 sdb_status sdb__sql_set_foreign_keys(struct sql_connection *connection, bool enforce);
+/* Before the first statement: lowers the role to read until the connection is given. */
+sdb_status sdb__sql_forbid_writes(struct sql_connection *connection);
+/* Whether a statement that ended with `status` was refused as a write, or for needing an admin. */
+bool sdb__sql_lacks_role(const struct sql_connection *connection, sdb_status status);
 
 /* Clients cannot begin or end transactions; the server does it with these. */
 sdb_status sdb__sql_begin(struct sql_connection *connection, bool is_serializable);

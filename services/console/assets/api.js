@@ -14,7 +14,7 @@ export function setToken(token) {
 
 /**
  * Returns a successful response. Otherwise it throws an Error that has the server's message, and
- * its `status` and `offset`. A refused token also raises the window event "signedout".
+ * its `status`, `code` and `offset`. A refused token also raises the window event "signedout".
  * @param {string} method
  * @param {string} path relative, so that the console works under a proxy's prefix
  * @param {object|Blob} [body] a Blob is sent as it is, and anything else as JSON
@@ -35,7 +35,7 @@ export async function request(method, path, body, signal, headers = {}) {
   if (response.ok) return response;
   const details = await response.json().catch(() => ({}));
   const error = new Error(details.error || `HTTP status ${response.status}`);
-  Object.assign(error, {status: response.status, offset: details.offset});
+  Object.assign(error, {status: response.status, code: details.code, offset: details.offset});
   if (response.status === 401)
     window.dispatchEvent(new CustomEvent("signedout", {detail: token ? error.message : ""}));
   throw error;
@@ -61,7 +61,7 @@ export async function getItems(member, path) {
 
 function parseReply(text) {
   const reply = JSON.parse(text);
-  if (reply.error) throw new Error(reply.error);
+  if (reply.error) throw Object.assign(new Error(reply.error), {code: reply.code});
   return reply;
 }
 
@@ -102,6 +102,13 @@ export async function exactQuery(path, json, signal) {
   return {...parseReply(text),
     rows: splitJson(membersOf(text).get("rows")).map((row) => splitJson(row).map(fromJson))};
 }
+
+/**
+ * Like exactQuery, but the server refuses any write, with the code "readonly".
+ * @param {string} sql @param {string[]} params @param {AbortSignal} [signal]
+ */
+export const readQuery = (sql, params, signal) =>
+  exactQuery("v1/sql", JSON.stringify({sql, params, read_only: true}), signal);
 
 /** @param {string} sql @param {Array} values exact values @returns {string} */
 export const statementJson = (sql, values) =>

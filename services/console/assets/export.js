@@ -32,12 +32,13 @@ function jsonLines({columns, rows}) {
 
 const csvLines = ({columns, rows}) => [columns, ...rows].map((row) => row.map(csvField).join());
 
-/** @param {object} result @param {{guard: Function}} error an errorLine */
-export function exportButtons(result, error) {
+/** @param {function(): Promise<object>} load @param {{guard: Function}} error an errorLine */
+export function exportButtons(load, error) {
   /** @type {[string, string, Function][]} */
   const formats = [["CSV", "csv", csvLines], ["JSON Lines", "jsonl", jsonLines]];
   return formats.map(
-    ([title, extension, format]) => button(`Export ${title}`, error.guard(() => {
+    ([title, extension, format]) => button(`Export ${title}`, error.guard(async () => {
+      const result = await load();
       if (result.truncated)
         throw new Error("The result exceeds 100,000 rows or 16 MiB. Use sdb export URL instead.");
       saveLines(`result.${extension}`, format(result));

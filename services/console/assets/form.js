@@ -1,6 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* form.js: a modal form. It stays open, with its input, if an action fails. */
+/* form.js: modal dialogs. A form stays open, with its input, if an action fails. */
 import {button, element, errorLine, labelled, toolbar} from "./dom.js";
+
+/** @param {Element} opener @param {string} title @param {Node} content to be read, not edited */
+export function openViewer(opener, title, content) {
+  const dialog = element("dialog",
+    {className: "viewer", ariaLabel: title, onclose: () => dialog.remove()},
+    toolbar(element("h2", {}, title), button("Close", () => dialog.close())), content);
+  dialog.setAttribute("closedby", "any");
+  opener.closest("section").append(dialog);
+  dialog.showModal();
+}
 
 /**
  * @param {HTMLElement} section @param {string} title

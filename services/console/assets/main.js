@@ -52,7 +52,7 @@ const byId = (id) => document.getElementById(id);
 let tabs = [];
 
 function showPanel() {
-  const chosen = tabs.find((tab) => location.hash === `#${tab.panel.id}`) || tabs[0];
+  const chosen = tabs.find((tab) => location.hash.split("?")[0] === `#${tab.panel.id}`) || tabs[0];
   if (!chosen) return;
   document.querySelectorAll("dialog").forEach((dialog) => dialog.close());
   for (const tab of tabs) {

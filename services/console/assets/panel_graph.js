@@ -2,10 +2,13 @@
 /* panel_graph.js: runs Cypher, and shows the result as a drawing and a table. */
 import {exactQuery} from "./api.js";
 import {button, element, errorLine, labelled, setChoices, toolbar} from "./dom.js";
-import {exportButtons} from "./export.js";
 import {drawGraph} from "./graph_drawing.js";
-import {SHOWN_ROWS, resultTable, summary} from "./results.js";
+import {Grid} from "./grid.js";
+import {loadedSource} from "./grid_loaded.js";
+import {summary} from "./results.js";
 import {virtualTables} from "./schema.js";
+
+const DRAWN_ROWS = 1000;
 
 function create(section) {
   const [error, output, choice] = [errorLine(), element("div"), element("select")];
@@ -26,8 +29,8 @@ function create(section) {
         JSON.stringify({query: text.value, graph: choice.value || undefined}), running.signal);
       status.textContent = summary(result, performance.now() - started);
       if (result.columns.length)
-        output.append(...drawGraph(result.rows.slice(0, SHOWN_ROWS)),
-          toolbar(...exportButtons(result, error)), element("div", {}, resultTable(result)));
+        output.append(...drawGraph(result.rows.slice(0, DRAWN_ROWS)),
+          new Grid(result.columns, loadedSource(result)));
     } catch (failure) {
       if (failure.name !== "AbortError") throw failure;
       status.textContent = "Cancelled. A change may already have been committed.";

@@ -5,6 +5,7 @@ import {button, element, errorLine, labelled, searchBar, setChoices, toolbar} fr
 import {saveLines} from "./export.js";
 import {openForm} from "./form.js";
 import {importButton, readObjects} from "./import.js";
+import {redisKeyGrid, redisKeyspaces} from "./redis_keys.js";
 import {resultTable} from "./results.js";
 import {grantedPrefix, isScoped} from "./scope.js";
 import {formatBytes, fromHex, toHex, utf8} from "./values.js";
@@ -45,6 +46,12 @@ function openEntry(section, keyspace, entry, done) {
     } : {Save: action(() => request("PUT", path(), body(), null, {"If-None-Match": "*"}))});
 }
 
+/** @param {string} keyspace @param {string} key bytes @returns {Promise<object|undefined>} */
+async function findEntry(keyspace, key) {
+  const {entries} = await getJson(`${pathOf(keyspace)}?prefix=${toHex(key, "%")}&limit=1`);
+  return entries.find((entry) => bytesOf(entry, "key") === key);
+}
+
 function create(section) {
   const [error, list] = [errorLine(), element("div")];
   const [choice, prefix] = [element("select"), element("input", {name: "prefix"})];
@@ -52,22 +59,40 @@ function create(section) {
     `${pathOf(choice.value)}?prefix=${toHex(parseBytes(prefix.value), "%")}${options}`);
   const save = button("Export JSON Lines",
     error.guard(async () => saveLines(`${choice.value}.jsonl`, await scan(""))));
+  const types = setChoices(element("select", {name: "types", onchange: () => load()}),
+    [["all", "All Redis types"], ["strings", "Strings and their values"]]);
+  const typesField = Object.assign(labelled("Show", types), {hidden: true});
   let latest = 0;
+
+  function showRedisKeys(keyspace, hasStrings) {
+    const grid = redisKeyGrid(keyspace, parseBytes(prefix.value), async (key) => {
+      const entry = hasStrings && await findEntry(keyspace, key);
+      if (entry) openEntry(section, keyspace, entry, () => grid.reload());
+      return Boolean(entry);
+    }, error);
+    list.replaceChildren(grid);
+  }
 
   const load = error.guard(async (wanted, after = "") => {
     const turn = ++latest;
-    setChoices(choice, (await getJson("v1/kv")).keyspaces);
+    const [{keyspaces}, withTypes] = await Promise.all([getJson("v1/kv"), redisKeyspaces()]);
+    if (turn !== latest) return;
+    setChoices(choice, [...new Set([...keyspaces, ...withTypes])].sort());
     const keyspace = choice.value = wanted || choice.value;
     if (!prefix.value)
       prefix.value = show({key_base64: btoa(grantedPrefix("keyspace", keyspace))}, "key");
-    const items = keyspace ? await scan(`&limit=${PAGE + 1}${after}`) : [];
+    const hasStrings = keyspaces.includes(keyspace);
+    typesField.hidden = !withTypes.includes(keyspace);
+    save.hidden = !typesField.hidden && types.value === "all";
+    if (save.hidden) return showRedisKeys(keyspace, hasStrings);
+    const items = hasStrings ? await scan(`&limit=${PAGE + 1}${after}`) : [];
     if (turn !== latest) return;
     const entries = items.slice(0, PAGE).map((item) => JSON.parse(item));
     const rows = entries.map((entry) => [show(entry, "key"), show(entry, "value"),
       {json: formatBytes(bytesOf(entry, "value").length)}]);
     const edit = (i) => openEntry(section, keyspace, entries[i], () => load(keyspace, after));
     const next = () => load(keyspace, `&after=${toHex(bytesOf(entries[PAGE - 1], "key"), "%")}`);
-    save.disabled = !keyspace;
+    save.disabled = !hasStrings;
     list.replaceChildren(rows.length ? resultTable({columns: ["Key", "Value", "Size"], rows},
       (i) => button("Edit", () => edit(i))) : "No keys.",
     items.length > PAGE ? button("Next page", next) : "");
@@ -77,12 +102,15 @@ function create(section) {
     if (isScoped()) prefix.value = "";
     load();
   };
-  section.append(searchBar("Find", load, labelled("Keyspace", choice), labelled("Prefix", prefix)),
+  section.append(
+    searchBar("Find", load, labelled("Keyspace", choice), typesField, labelled("Prefix", prefix)),
     toolbar(button("New key", () => openEntry(section, choice.value, null, load)),
       importButton(section, "Keyspace", async (name, text) => {
         await postText(pathOf(name), `{"entries":[${readObjects(text)}]}`);
         await load(name);
-      }), save), error, list);
+      }), save), error, list,
+    element("p", {className: "muted"},
+      isScoped() ? "With a scoped token, this panel shows no Redis types but strings." : ""));
   return load;
 }
 

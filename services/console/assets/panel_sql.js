@@ -1,28 +1,51 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* panel_sql.js: the SQL editor, with the schema browser, results and plans. */
-import {exactQuery} from "./api.js";
+import {exactQuery, readQuery} from "./api.js";
 import {element, errorLine, toolbar} from "./dom.js";
-import {exportButtons} from "./export.js";
+import {Grid} from "./grid.js";
+import {loadedSource} from "./grid_loaded.js";
+import {querySource} from "./grid_query.js";
 import {importButton, importTable} from "./import.js";
-import {planTree, resultTable, summary} from "./results.js";
+import {linkButton, takeLinkedQuery} from "./query_link.js";
+import {planTree, summary} from "./results.js";
 import {rowEditor} from "./row_editor.js";
 import {schemaBrowser} from "./schema.js";
+import {soleQuery, statementAt} from "./sql_text.js";
 
-/* A semicolon, or any token that can contain one. */
-const TOKENS = /;|'[^']*'?|"[^"]*"?|`[^`]*`?|\[[^\]]*\]?|--.*|\/\*[^]*?(?:\*\/|$)/g;
+/** @typedef {{result: object, view: Node|string}} Outcome */
 
-/* The statement around `cursor`. EXPLAIN applies to one statement only, and the rest would run. */
-function statementAt(text, cursor) {
-  const ends = Array.from(text.matchAll(TOKENS)).filter((m) => m[0] === ";").map((m) => m.index);
-  let found = "";
-  let start = 0;
-  for (const end of [...ends, text.length]) {
-    const statement = text.slice(start, end);
-    if (/\w/.test(statement.replace(TOKENS, ""))) found = statement;
-    if (found && end + 1 >= cursor) break;
-    start = end + 1;
-  }
-  return found;
+/** @param {string} sql @param {AbortSignal} signal */
+const send = (sql, signal) => exactQuery("v1/sql", JSON.stringify({sql}), signal);
+
+/**
+ * Returns null, with nothing changed, unless the text is one query that does not write.
+ * @param {string} text @param {AbortSignal} signal @returns {Promise<?Outcome>}
+ */
+async function runReadOnly(text, signal) {
+  const sql = soleQuery(text);
+  const result = sql && await readQuery(text, [], signal).catch((failure) => {
+    if (failure.code !== "readonly") throw failure;
+  });
+  if (!result) return null;
+  return {result, view: new Grid(result.columns, querySource(sql, result.columns, result))};
+}
+
+/** @param {string} text @param {AbortSignal} signal @returns {Promise<Outcome>} */
+async function runAny(text, signal) {
+  const outcome = await runReadOnly(text, signal);
+  if (outcome) return outcome;
+  const result = await send(text, signal);
+  const {columns} = result;
+  return {result, view: columns.length ? new Grid(columns, loadedSource(result)) : ""};
+}
+
+/**
+ * EXPLAIN applies to one statement only, and any others would run.
+ * @param {string} statement @param {AbortSignal} signal @returns {Promise<Outcome>}
+ */
+async function explain(statement, signal) {
+  const result = await send(`EXPLAIN QUERY PLAN ${statement}`, signal);
+  return {result, view: planTree(result)};
 }
 
 function create(section) {
@@ -35,6 +58,7 @@ function create(section) {
   const planButton = element("button", {}, "Explain");
   const cancelButton = element("button", {disabled: true}, "Cancel");
   let running = null;
+  let lastRun = ""; /* for a link, until the editor is used again */
 
   function setRunning(controller) {
     running = controller;
@@ -42,20 +66,24 @@ function create(section) {
     cancelButton.disabled = !controller;
   }
 
-  const execute = error.guard(async (text, isPlan) => {
+  const execute = error.guard(async (text, runner) => {
     const started = performance.now();
     if (running || !text.trim()) return;
+    lastRun = text;
     setRunning(new AbortController());
     status.textContent = "Running…";
     error.textContent = "";
     output.replaceChildren();
     try {
-      const result = await exactQuery("v1/sql",
-        JSON.stringify({sql: isPlan ? `EXPLAIN QUERY PLAN ${text}` : text}), running.signal);
-      if (isPlan) output.append(planTree(result));
-      else if (result.columns.length)
-        output.append(toolbar(...exportButtons(result, error)), resultTable(result));
-      status.textContent = isPlan ? "Plan" : summary(result, performance.now() - started);
+      const outcome = await runner(text, running.signal);
+      if (!outcome) {
+        status.textContent = "Not run: this link may change data. Read it, then press Run.";
+        return;
+      }
+      const {result, view} = outcome;
+      output.append(view);
+      status.textContent =
+        runner === explain ? "Plan" : summary(result, performance.now() - started);
       if (result.changes !== undefined || result.truncated) schema.refresh();
     } catch (failure) {
       status.textContent = "";
@@ -68,7 +96,7 @@ function create(section) {
 
   const schema = schemaBrowser({
     completions,
-    run: (text) => execute(text, false),
+    run: (text) => execute(text, runAny),
     async edit(table) {
       output.replaceChildren(...await rowEditor(section, table));
       status.textContent = `Rows of ${table}`;
@@ -82,10 +110,12 @@ function create(section) {
     status.textContent = `Rows imported into ${table}: ${await importTable(table, text, file)}`;
     await schema.refresh();
   });
+  const chosenText = () => editor.getSelection() || editor.getValue();
+  const linker = linkButton(section, () => lastRun || chosenText());
   section.append(schema.node, element("div", {className: "workspace"}, holder,
-    toolbar(runButton, planButton, cancelButton, importer, status), error, output));
+    toolbar(runButton, planButton, cancelButton, linker, importer, status), error, output));
 
-  const run = () => execute(editor.getSelection() || editor.getValue(), false);
+  const run = () => execute(chosenText(), runAny);
   const editor = CodeMirror(holder, {
     mode: "text/x-sqlite",
     value: "-- Ctrl-Enter runs the selection, or everything. Ctrl-Space completes a name.\n",
@@ -95,12 +125,18 @@ function create(section) {
     extraKeys: {"Ctrl-Enter": run, "Cmd-Enter": run, "Ctrl-Space": "autocomplete", "Tab": false},
   });
   editor.setCursor(1, 0);
+  editor.on("cursorActivity", () => lastRun = "");
   runButton.onclick = run;
   planButton.onclick = () =>
-    execute(statementAt(editor.getValue(), editor.indexFromPos(editor.getCursor("to"))), true);
+    execute(statementAt(editor.getValue(), editor.indexFromPos(editor.getCursor("to"))), explain);
   cancelButton.onclick = () => running.abort();
 
   return () => {
+    const linked = takeLinkedQuery();
+    if (linked) {
+      editor.setValue(linked);
+      execute(linked, runReadOnly);
+    }
     editor.refresh();
     editor.focus();
     schema.refresh();

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* row_editor.js: lists the rows of a table, and edits one by its primary key or rowid. */
 import {exactQuery, quoted, statementJson} from "./api.js";
-import {button, element, errorLine, labelled, searchBar, setChoices} from "./dom.js";
+import {button, element, labelled, searchBar, setChoices} from "./dom.js";
 import {openForm} from "./form.js";
-import {resultTable} from "./results.js";
+import {Grid} from "./grid.js";
+import {querySource} from "./grid_query.js";
 import {columnsOf} from "./schema.js";
 import {checkedJson, fromHex, isInteger, toJson, toText} from "./values.js";
 
-const PAGE = 100;
 const run = (sql, values = []) => exactQuery("v1/sql", statementJson(sql, values));
 
 /* Each returns false if the text is not of its type. */
@@ -57,7 +57,6 @@ function keyOf(columns) {
 export async function rowEditor(section, table) {
   const columns = await columnsOf(table);
   const [names, key] = [columns.map((column) => column.name), keyOf(columns)];
-  const [error, list] = [errorLine(), element("div")];
   const filter = element("input", {name: "where", placeholder: "id = 7"});
 
   /* The old values are part of the condition, so that another client's change is not lost. */
@@ -66,7 +65,7 @@ export async function rowEditor(section, table) {
       ...checked.map(({name}) => `${quoted(name)} IS ? COLLATE BINARY`)].join(" AND ");
     const {changes} = await run(`${sql} WHERE ${where}`,
       [...values, ...row.slice(names.length), ...checked.map(({old}) => old)]);
-    await refresh();
+    await grid.reload();
     if (!changes) throw new Error("The row has changed since it was read, or its key is NULL.");
   }
 
@@ -83,14 +82,14 @@ export async function rowEditor(section, table) {
     });
   }
 
-  const refresh = error.guard(async () => {
-    const {rows, truncated} = await run(`SELECT ${names.map(quoted)}, ${key} ` +
-      `FROM ${quoted(table)} WHERE (${filter.value.trim() || 1}\n) LIMIT ${PAGE}`);
-    list.replaceChildren(
-      resultTable({columns: names, rows: rows.map((row) => row.slice(0, names.length))},
-        (i) => button("Edit", () => edit(rows[i]))),
-      rows.length === PAGE || truncated ? `These are the first ${rows.length} rows.` : "");
-  });
-  await refresh();
-  return [searchBar("Filter", refresh, labelled("WHERE", filter)), error, list];
+  function newGrid() {
+    const sql = `SELECT ${names.map(quoted)}, ${key} FROM ${quoted(table)} ` +
+      `WHERE (${filter.value.trim() || 1}\n)`;
+    return new Grid(names, querySource(sql, [...names, ...key]),
+      (row) => button("Edit", () => edit(row)));
+  }
+
+  let grid = newGrid();
+  const applyFilter = () => grid.replaceWith(grid = newGrid());
+  return [searchBar("Filter", applyFilter, labelled("WHERE", filter)), grid];
 }

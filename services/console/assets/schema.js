@@ -61,7 +61,7 @@ export function schemaBrowser(editor) {
       ...attached.map((other) =>
         element("li", {}, link(other.name, () => editor.show(other.sql)), note(other.type))),
       element("li", {},
-        link("Rows", () => editor.run(`SELECT * FROM ${quoted(object.name)} LIMIT 100;`)),
+        link("Rows", () => editor.run(`SELECT * FROM ${quoted(object.name)};`)),
         ...object.type === "table"
           ? [" · ", link("Edit", error.guard(() => editor.edit(object.name)))] : [],
         ...object.sql ? [" · ", link("Definition", () => editor.show(object.sql))] : []));

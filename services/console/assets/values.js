@@ -11,6 +11,10 @@
 /** Text that gets a leading apostrophe in CSV. A spreadsheet may trim white space first. */
 export const FORMULA = /^'*(\s*[=+\-@]|[\t\r])/;
 
+/** A number as JSON writes it. */
+export const NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?(e[-+]?\d+)?$/i;
+
+const INDENTED_LEVELS = 16;
 const TOKENS = /"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{},:]/g;
 
 /** @param {string} json a valid array or object @returns {string[]} items, or names and values */
@@ -31,6 +35,16 @@ export function splitJson(json) {
 export function membersOf(json) {
   return new Map(splitJson(json).flatMap((part, i, all) =>
     i % 2 ? [] : [[JSON.parse(part), all[i + 1]]]));
+}
+
+/** @param {string} json valid and trimmed @param {number} [level] @returns {string} */
+export function indentJson(json, level = 0) {
+  const parts = /^[[{]/.test(json) && level < INDENTED_LEVELS ? splitJson(json) : [];
+  if (!parts.length) return json;
+  const margin = `\n${"  ".repeat(level)}`;
+  const before = (i) => json[0] === "{" && i % 2 ? ": " : `${i ? "," : ""}${margin}  `;
+  return json[0] + parts.map((part, i) => before(i) + indentJson(part, level + 1)).join("") +
+    margin + json.at(-1);
 }
 
 /** @param {string} json @returns {Value} */

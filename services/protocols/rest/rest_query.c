@@ -17,7 +17,7 @@
 #include "services/protocols/rest/rest.h"
 
 struct query {
-    bool is_cypher, tags_integers;
+    bool is_cypher, tags_integers, is_read_only;
     const char *graph;
     const char *text; /* of a request that is not a batch */
     struct json params, batch;
@@ -396,13 +396,13 @@ static bool is_plain_sql(const struct api_job *job)
 
 static sdb_status read_request(struct api_job *job)
 {
-    enum { TEXT, PARAMS, BATCH, TIMEOUT, TAG_INTEGERS, PREPARE, OWN_OPTION, FIELDS };
+    enum { TEXT, PARAMS, BATCH, TIMEOUT, TAG_INTEGERS, PREPARE, READ_ONLY, OWN_OPTION, FIELDS };
     struct query *query = job->data;
     const struct http_request *http = job->request->http;
     struct json_field fields[FIELDS] = {
         {.name = text_member(query)}, {.name = "params"},       {.name = "batch"},
         {.name = "timeout_ms"},       {.name = "tag_integers"}, {.name = "prepare"},
-        {.name = query->is_cypher ? "graph" : "foreign_keys"}};
+        {.name = "read_only"},        {.name = query->is_cypher ? "graph" : "foreign_keys"}};
     uint64_t timeout_ms = job->timeout_ms;
     bool foreign_keys = false;
 
@@ -426,6 +426,8 @@ static sdb_status read_request(struct api_job *job)
     if (timeout_ms < job->timeout_ms) job->timeout_ms = timeout_ms;
     TRY(sdb__field_flag(&fields[TAG_INTEGERS], &query->tags_integers));
     TRY(sdb__field_text(&fields[PREPARE], &job->arena, &job->prepare_id));
+    TRY(sdb__field_flag(&fields[READ_ONLY], &query->is_read_only));
+    if (query->is_read_only) TRY(sdb__sql_forbid_writes(job->connection));
     if (query->is_cypher) return sdb__field_text(&fields[OWN_OPTION], &job->arena, &query->graph);
     if (!fields[OWN_OPTION].value.from) return SDB_OK;
     TRY(sdb__field_flag(&fields[OWN_OPTION], &foreign_keys));
@@ -487,6 +489,12 @@ static sdb_status step_query(struct api_job *job)
         status = run_request(job);
     }
     if (status == SDB_END) write_text(&job->out, "\n");
+    /* The pool's message would blame the token. */
+    if (query->is_read_only && sdb__sql_lacks_role(job->connection, status)) {
+        job->connection->denial = NULL;
+        return FAIL(SDB_READONLY, "the request is read_only, and this statement needs more than "
+                                  "the read role");
+    }
     /* A limit of the engine, such as integer overflow, is an error in the query. */
     if (status == SDB_LIMIT && !job->http_status) job->http_status = 400;
     return status;
@@ -517,6 +525,7 @@ static const struct api_job_type cypher_job = {step_cypher, release_query, sizeo
     "{\"type\":\"object\",\"properties\":{" STATEMENT_MEMBERS(text) ","                            \
     "\"batch\":{\"type\":\"array\",\"items\":{\"type\":[\"string\",\"object\"],\"properties\":{"   \
     STATEMENT_MEMBERS(text) "}}},\"timeout_ms\":{\"type\":\"integer\"},"                           \
+    "\"read_only\":{\"type\":\"boolean\"},"                                                        \
     "\"tag_integers\":{\"type\":\"boolean\"},\"prepare\":{\"type\":\"string\"}," own_option "}}"
 
 static const char reply_schema[] =

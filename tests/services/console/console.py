@@ -9,6 +9,7 @@ import shutil
 import sys
 
 from data_panels import MARKUP, use_data_panels, use_scoped_token
+from grid_checks import CELLS, check_read_only, use_grid, use_redis_keys
 from sdb_server import serve
 
 REPORT = """SELECT c.country, count(*) AS orders, round(sum(o.total), 2) AS revenue
@@ -38,6 +39,7 @@ def check_files():
         assert {"codemirror.js", "chart.min.js", "panel_tokens.js"} <= set(names)
         assert get("/console/..%2f..%2fetc%2fpasswd")[0].status == 404
         connection.close()
+        check_read_only(server)
 
 
 def fill(server):
@@ -107,15 +109,14 @@ def use_sql_panel(page, server):
     page.submit(REPORT)
     page.find("[role=status]", "7 rows")
     assert page.texts(".output th") == ["country", "orders", "revenue"]
-    page.screenshot("console")
     page.submit("SELECT * FROM orders WHERE placed = ';'; DELETE FROM orders", "Explain")
     page.find(".plan li", "orders_by_date")
     assert server.sql("SELECT count(*) FROM orders") == [[5000]]
     page.submit(f"SELECT '{MARKUP}' AS \"{MARKUP}\", 9223372036854775807, NULL, x'00ff', 0")
     page.find("td", MARKUP)
-    assert page.texts(".output td") == [MARKUP, "9223372036854775807", "NULL", "x'00ff'", "0"]
+    assert page.texts(CELLS) == [MARKUP, "9223372036854775807", "NULL", "x'00ff'", "0"]
     page.submit("SELECT * FROM generate_series(1, 1000000000)")
-    page.find("[role=status]", "First 1,000 rows")
+    page.find("[role=status]", "More than 100,000 rows")
     page.submit("SELECT count(*) FROM generate_series(1, 100000000000)")
     page.find("button:enabled", "Cancel").click()
     page.find("[role=status]", "Cancelled")
@@ -405,6 +406,10 @@ def check_browser(*_):
     with webdriver.Chrome(service=service, options=options) as driver:
         with serve(sys.argv[1]) as server:
             hides_services_that_are_off(Page(driver), server)
+        with serve(sys.argv[1], database="grid.sdb") as server:
+            fill(server)
+            use_grid(Page(driver), server)
+            use_redis_keys(Page(driver), server)
         with serve(sys.argv[1], "--links", "127.0.0.1:0", "--gateway", "127.0.0.1:0") as server:
             fill(server)
             use_console(Page(driver), server)

@@ -9,7 +9,8 @@ if ! grep -q '^JAVASCRIPT_DIR = .' "${build:?}/Makefile" || [ ! -x /usr/bin/pyth
     skip "needs a build with the console, and python3"
     done_testing
 fi
-python_check "every file that the page names is embedded" tests/services/console/console.py files
+python_check "every file that the page names is embedded, and read_only refuses writes" \
+    tests/services/console/console.py files
 if [ "${SDB_TEST_FULL:-}" != 1 ]; then
     skip "the browser test needs SDB_TEST_FULL=1"
 elif ! /usr/bin/python3 -c 'import selenium' 2>/dev/null || ! command -v chromedriver >/dev/null
