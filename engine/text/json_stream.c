@@ -99,6 +99,19 @@ static bool scan_word(struct scanner *s, char first)
     return json_take_word(&s->at, s->end, "null");
 }
 
+/* After any sign. Python's json module writes these words. */
+static bool scan_nonfinite(struct scanner *s, struct text_cell *out)
+{
+    const bool is_nan = peek(s) == 'N';
+
+    if (!s->record->allows_nonfinite || s->at == s->end ||
+        position(s) != out->text + (!is_nan && *out->text == '-'))
+        return false;
+    out->kind = is_nan ? CELL_NULL : CELL_NUMBER;
+    s->record->has_nonfinite = true;
+    return json_take_word(&s->at, s->end, is_nan ? "NaN" : "Infinity");
+}
+
 static bool scan_scalar(struct scanner *s, struct text_cell *out)
 {
     const char first = peek(s);
@@ -107,8 +120,9 @@ static bool scan_scalar(struct scanner *s, struct text_cell *out)
     *out = (struct text_cell){.text = position(s), .kind = first == 'n' ? CELL_NULL : CELL_TRUTH};
     if (first == '-' || ascii_is_digit(first)) {
         out->kind = CELL_NUMBER;
-        if (!json_take_number(&s->at, s->end)) return fail(s, "invalid number");
-    } else if (!scan_word(s, first)) {
+        if (!json_take_number(&s->at, s->end) && !scan_nonfinite(s, out))
+            return fail(s, "invalid number");
+    } else if (!scan_word(s, first) && !scan_nonfinite(s, out)) {
         return fail_in(s, out->text, "expected a value");
     }
     out->size = (uint32_t)(position(s) - out->text);
@@ -187,7 +201,8 @@ __attribute__((flatten)) enum scan_result sdb__json_scan(const char *at, const c
     struct scanner s;
     bool is_valid;
 
-    *record = (struct json_record){.members = record->members};
+    *record = (struct json_record){.members = record->members,
+                                   .allows_nonfinite = record->allows_nonfinite};
     s.at = (const uint8_t *)at;
     s.end = (const uint8_t *)end;
     s.record = record;

@@ -14,6 +14,8 @@ struct json_member {
 struct json_record {
     /* Set by the caller: NULL, or room for the SDB_IMPORT_COLUMNS_MAX members of an object. */
     struct json_member *members;
+    bool allows_nonfinite; /* set by the caller: NaN is null, and [-]Infinity is a number */
+    bool has_nonfinite;
     unsigned count;
     struct text_cell value;   /* the whole value */
     size_t size;         /* of its text; after a failure, the offset of the byte at fault */

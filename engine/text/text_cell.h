@@ -7,6 +7,9 @@
 #include <stdint.h>
 #include <string.h>
 
+/* JSON has no word for infinity, so exports write it as SQLite does. */
+#define CELL_INFINITY "9.0e+999"
+
 enum cell_kind {
     CELL_NULL,   /* JSON null, or a missing cell */
     CELL_PLAIN,  /* CSV, unquoted */
@@ -15,7 +18,8 @@ enum cell_kind {
     CELL_NUMBER, /* JSON */
     CELL_TRUTH,  /* JSON true or false */
     CELL_NESTED, /* JSON array or object */
-    CELL_BLOB    /* JSON, decoded from base64 */
+    CELL_BLOB,   /* JSON, decoded from base64 */
+    CELL_LITERAL /* xlsx: a string from which no other type is inferred */
 };
 
 struct text_cell {

@@ -87,7 +87,8 @@ enum {
     SDB_IMPORT_HIVE = 1 << 18,
     SDB_IMPORT_NO_HIVE = 1 << 19,
     /* Also infer SDB_READER_TIME and SDB_READER_TIMESTAMPTZ, as SQL and new tables always do. */
-    SDB_IMPORT_TIME_TYPES = 1 << 20
+    SDB_IMPORT_TIME_TYPES = 1 << 20,
+    SDB_IMPORT_ALL_VARCHAR = 1 << 21 /* a column that `types` does not name is text */
 };
 
 typedef enum sdb_import_notice {
@@ -127,14 +128,15 @@ typedef struct sdb_import_options {
     int (*progress)(void *context, uint64_t done, uint64_t total);
     void *context;
     const char *sheet; /* xlsx: its name, or its number from 1; default: the first visible one */
+    const char *range; /* xlsx: the cells to read, such as "B2:E10" or "B:E"; default: all */
 } sdb_import_options;
 
 /*
  * Sets an option from text, by the name of its flag in `sdb import`: format, separator, quote,
  * line-end, encoding, decompress, skip, skip-footer, header, trim, decimal, date-order, null,
- * types, records, sheet, raw, pad-rows, keep-empty-rows, keep-going, max-row-size, filename or
- * hive-partitioning. '_' may stand for '-'. A switch takes "true" or "false". `value` is not
- * copied.
+ * types, all-varchar, records, sheet, range, raw, pad-rows, keep-empty-rows, keep-going,
+ * max-row-size, filename or hive-partitioning. '_' may stand for '-'. A switch takes "true" or
+ * "false". `value` is not copied.
  * SDB_INVALID: no such option or value; the message lists the choices.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_import_set(sdb_import_options *options, const char *name,

@@ -1,29 +1,37 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * text_export.c: the text formats of COPY TO and `sdb export`.
+ * text_export.c: the CSV, JSON and xlsx of COPY TO and `sdb export`.
  *
  * The output is meant to load again with the same types: booleans are true and false, reals keep
- * all their digits, and in CSV an empty cell is NULL while "" is empty text. Memory holds one row.
+ * all their digits, and in CSV an empty cell is NULL while "" is empty text.
+ * Memory holds one row, except for xlsx.
  */
 #include "sql-lite-frontend/api/text_export.h"
 
+#include <inttypes.h>
 #include <math.h>
 #include <stdio.h>
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
+#include "engine/formats/xlsx/xlsx_writer.h"
 #include "engine/text/formula_guard.h"
 #include "engine/text/json.h"
 #include "engine/text/text_cell.h"
 #include "engine/text/text_writer.h"
 #include "engine/text/utf8.h"
 #include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/types/nested_value.h"
 
 enum { EXPORT_FLUSH_BYTES = 256 << 10 };
 
 struct export_column {
     const char *name; /* unique in JSON */
     bool is_boolean, is_json;
+    bool has_json_members; /* it is a list or struct with the type JSON inside */
+    bool has_loss;
+    enum xlsx_form text_form;
+    sdb_type first_type; /* of its values; a real counts as an integer */
 };
 
 struct export_run {
@@ -33,6 +41,8 @@ struct export_run {
     unsigned count;
     struct arena arena;
     struct text_writer out;
+    struct arena row_arena;
+    struct xlsx_writer sheet;
 };
 
 bool sdb__export_choose(struct text_export *job, const char *format)
@@ -43,7 +53,7 @@ bool sdb__export_choose(struct text_export *job, const char *format)
         char separator;
     } formats[] = {{"csv", EXPORT_CSV, ','},        {"tsv", EXPORT_CSV, '\t'},
                    {"json", EXPORT_JSON, 0},        {"jsonl", EXPORT_JSON_LINES, 0},
-                   {"ndjson", EXPORT_JSON_LINES, 0}};
+                   {"ndjson", EXPORT_JSON_LINES, 0}, {"xlsx", EXPORT_XLSX, 0}};
 
     for (size_t i = 0; i < sizeof formats / sizeof *formats; i++) {
         if (ascii_casecmp(formats[i].name, format) != 0) continue;
@@ -96,7 +106,7 @@ static bool export_number(struct export_run *e, unsigned column, sdb_type type)
         const double value = sdb_stmt_real(e->stmt, column);
 
         if (isinf(value))
-            write_text(&e->out, value < 0 ? "-9.0e+999" : "9.0e+999");
+            write_text(&e->out, value < 0 ? "-" CELL_INFINITY : CELL_INFINITY);
         else
             sdb__write_real(&e->out, value);
     } else if (type == SDB_INTEGER) {
@@ -148,6 +158,34 @@ static bool export_nested_json(struct text_writer *out, sdb_slice text)
     return true;
 }
 
+/* A list or struct stores a JSON member as a string. It is written as a JSON column would be. */
+static void export_nested_member(struct export_run *e, struct strict type, struct json member)
+{
+    struct json_steps steps = {.of = member};
+    struct value v = value_null();
+
+    if (type.type == STRICT_JSON && *member.from == '"') {
+        e->out.failed |= sdb__member_read(&e->row_arena, member, type, &v) != SDB_OK;
+        if (e->out.failed || export_nested_json(&e->out, (sdb_slice){v.data, v.size})) return;
+    }
+    if (!strict_is_nested(type) || !strchr("[{", *member.from)) {
+        sdb__write_bytes(&e->out, member.from, member_size(member));
+        return;
+    }
+    sdb__write_bytes(&e->out, member.from, 1);
+    for (unsigned i = 0; sdb__json_next(&steps); i++) {
+        const struct nested_type *nested = sdb__nested_type(type);
+
+        if (i) write_text(&e->out, ",");
+        if (*member.from == '{') {
+            sdb__write_bytes(&e->out, steps.key.from, member_size(steps.key));
+            write_text(&e->out, ":");
+        }
+        export_nested_member(e, nested->fields[i % nested->count].type, steps.value);
+    }
+    sdb__write_bytes(&e->out, member.to - 1, 1);
+}
+
 /* Adds a suffix to the name that was just written, and writes the value. */
 static void export_base64(struct export_run *e, const char *suffix, sdb_slice bytes)
 {
@@ -176,6 +214,7 @@ static void export_json_member(struct export_run *e, unsigned column)
     const sdb_type type = sdb_stmt_type(e->stmt, column);
     const bool has_bytes = type == SDB_TEXT || type == SDB_BLOB;
     const sdb_slice text = has_bytes ? sdb_stmt_text(e->stmt, column) : (sdb_slice){"", 0};
+    struct json whole;
 
     write_cstring(&e->out, e->columns[column].name);
     if (type == SDB_BLOB && e->job->writes_hex_blobs) {
@@ -190,6 +229,12 @@ static void export_json_member(struct export_run *e, unsigned column)
         return;
     }
     write_text(&e->out, ":");
+    if (type == SDB_TEXT && e->columns[column].has_json_members &&
+        sdb__json_whole(text.data, text.size, &whole)) {
+        export_nested_member(e, e->stmt->columns[column].strict, whole);
+        sdb__arena_reset(&e->row_arena);
+        return;
+    }
     if (type == SDB_TEXT && e->columns[column].is_json && export_nested_json(&e->out, text)) return;
     if (has_bytes)
         sdb__write_string(&e->out, text.data, text.size);
@@ -206,6 +251,80 @@ static void export_json_row(struct export_run *e)
         export_json_member(e, i);
     }
     write_text(&e->out, e->job->format == EXPORT_JSON ? "}" : "}\n");
+}
+
+static sdb_status export_sheet_cell(struct export_run *e, unsigned column)
+{
+    const sdb_type type = sdb_stmt_type(e->stmt, column);
+    const struct buffer *text = &e->out.buffer;
+
+    if (type == SDB_NULL) {
+        sdb__xlsx_add_null(&e->sheet);
+        return SDB_OK;
+    }
+    writer_reset(&e->out);
+    if (!export_number(e, column, type)) {
+        const sdb_slice bytes = sdb_stmt_text(e->stmt, column);
+
+        if (type == SDB_TEXT)
+            return sdb__xlsx_add_cell(&e->sheet, e->columns[column].text_form, bytes);
+        write_text(&e->out, "\\x");
+        sdb__write_hex(&e->out, bytes.data, bytes.size);
+    }
+    if (e->out.failed) return SDB_NOMEM;
+    if (!ascii_is_alpha(*text->data))
+        return sdb__xlsx_add_cell(&e->sheet, XLSX_NUMBER, (sdb_slice){text->data, text->size});
+    sdb__xlsx_add_boolean(&e->sheet, *text->data == 't');
+    return SDB_OK;
+}
+
+/* ---- values that an import would change --------------------------------------------------- */
+
+static sdb_status name_exported_cell(const struct export_run *e, unsigned column, sdb_status status)
+{
+    if (status != SDB_INVALID && status != SDB_LIMIT) return status;
+    return sdb__status_add(status, "column \"%.100s\", row %" PRIu64, e->columns[column].name,
+                           e->job->rows + 1);
+}
+
+/* Returns the cause, or NULL. */
+static const char *find_export_loss(struct export_run *e, unsigned column)
+{
+    const struct text_export *job = e->job;
+    const bool is_csv = job->format == EXPORT_CSV;
+    const bool marks_blobs = job->writes_hex_blobs || job->keeps_byte_types;
+    sdb_type type = sdb_stmt_type(e->stmt, column), *first = &e->columns[column].first_type;
+    sdb_slice text;
+
+    if (type == SDB_NULL)
+        return is_csv && e->count == 1 && !job->allows_blank_lines && *first != SDB_INTEGER
+                   ? "a row of one NULL may load again as empty text; add a column" : NULL;
+    if (type == SDB_REAL) type = SDB_INTEGER;
+    if (type == SDB_BLOB && job->keeps_byte_types) return NULL;
+    if (*first == SDB_NULL) *first = type;
+    if (type != *first) return "values of mixed types may load again as one type; use .dump";
+    if (type == SDB_INTEGER || job->format == EXPORT_XLSX) return NULL;
+    text = sdb_stmt_text(e->stmt, column);
+    if (is_csv && type == SDB_TEXT && !utf8_is_valid(text.data, text.size))
+        return "text that is not UTF-8 would not load again unchanged; CAST it AS BLOB";
+    if (!is_csv && type == SDB_BLOB && !marks_blobs && utf8_is_valid(text.data, text.size))
+        return "a blob would load again as text; use --exact-blobs";
+    return NULL;
+}
+
+static sdb_status report_export_losses(struct export_run *e)
+{
+    for (unsigned i = 0; i < e->count; i++) {
+        const char *cause = e->columns[i].has_loss ? NULL : find_export_loss(e, i);
+        sdb_status status;
+
+        if (!cause) continue;
+        e->columns[i].has_loss = true;
+        status = name_exported_cell(e, i, FAIL(SDB_INVALID, "%s", cause));
+        if (e->job->is_exact) return status;
+        if (e->job->on_loss) e->job->on_loss(e->job->context, sdb_errmsg());
+    }
+    return SDB_OK;
 }
 
 /* ---- columns ------------------------------------------------------------------------------ */
@@ -254,6 +373,17 @@ static bool has_base64_sibling(const struct export_run *e, const char *name)
     return false;
 }
 
+/* What the text of a column with this type stands for in a workbook. */
+static enum xlsx_form sheet_form_of(const char *declared)
+{
+    struct strict type;
+
+    if (!declared || !sdb__strict_find_alias(declared, &type)) return XLSX_TEXT;
+    if (type.type == STRICT_TIMESTAMP || type.type == STRICT_TIMESTAMPTZ) return XLSX_TIMESTAMP;
+    if (type.type == STRICT_DECIMAL) return XLSX_NUMBER;
+    return type.type == STRICT_DATE ? XLSX_DATE : type.type == STRICT_TIME ? XLSX_TIME : XLSX_TEXT;
+}
+
 static sdb_status describe_export(struct export_run *e)
 {
     e->count = sdb_stmt_columns(e->stmt);
@@ -264,6 +394,9 @@ static sdb_status describe_export(struct export_run *e)
         struct export_column *column = &e->columns[i];
 
         if (!declared) declared = sdb_stmt_result_type(e->stmt, i).name;
+        *column = (struct export_column){
+            .text_form = sheet_form_of(declared), .first_type = SDB_NULL,
+            .has_json_members = sdb__nested_has_json(e->stmt->columns[i].strict)};
         column->is_boolean = declared && ascii_ncasecmp(declared, "BOOL", 4) == 0;
         column->is_json = (declared && ascii_ncasecmp(declared, "JSON", 4) == 0) ||
                           strict_is_nested(e->stmt->columns[i].strict);
@@ -298,14 +431,48 @@ static sdb_status flush_export(struct export_run *e)
     return e->job->write(e->job->context, text.size ? (const char *)text.data : "", text.size);
 }
 
+static sdb_status write_workbook_bytes(void *run, const void *data, size_t size)
+{
+    const struct text_export *job = ((struct export_run *)run)->job;
+
+    return job->write(job->context, data, size);
+}
+
+static sdb_status poll_workbook_export(void *run)
+{
+    const struct export_run *e = run;
+
+    return atomic_load(&e->stmt->sql->watch.interrupted) ? FAIL(SDB_CANCELLED, "interrupted")
+                                                         : SDB_OK;
+}
+
+/* `status` is that of the first step. */
+static sdb_status export_sheet(struct export_run *e, sdb_status status)
+{
+    TRY(sdb__xlsx_writer_init(&e->sheet, e->count));
+    TRY(sdb__xlsx_add_row(&e->sheet));
+    for (const struct export_column *c = e->columns; c < e->columns + e->count; c++)
+        TRY(sdb__xlsx_add_cell(&e->sheet, XLSX_TEXT, (sdb_slice){c->name, strlen(c->name)}));
+    for (; status == SDB_OK; status = sdb_stmt_step(e->stmt)) {
+        TRY(report_export_losses(e));
+        TRY(sdb__xlsx_add_row(&e->sheet));
+        for (unsigned i = 0; i < e->count; i++)
+            TRY(name_exported_cell(e, i, export_sheet_cell(e, i)));
+        e->job->rows++;
+    }
+    return status == SDB_END ? sdb__xlsx_writer_finish(&e->sheet) : status;
+}
+
 static sdb_status export_rows(struct export_run *e)
 {
     sdb_status status = sdb_stmt_step(e->stmt); /* which may plan again, with other columns */
 
     if (status != SDB_END) TRY(status);
     TRY(describe_export(e));
+    if (e->job->format == EXPORT_XLSX) return export_sheet(e, status);
     export_header(e);
     for (; status == SDB_OK; status = sdb_stmt_step(e->stmt)) {
+        TRY(report_export_losses(e));
         (e->job->format == EXPORT_CSV ? export_csv_row : export_json_row)(e);
         e->job->rows++;
         if (e->out.buffer.size >= EXPORT_FLUSH_BYTES || e->out.failed) TRY(flush_export(e));
@@ -318,9 +485,14 @@ static sdb_status export_rows(struct export_run *e)
 sdb_status sdb__export_text(struct text_export *job, sdb_stmt *stmt)
 {
     const sdb_allocator *allocator = stmt->sql->allocator;
-    struct export_run e = {job, stmt, .arena.allocator = allocator, .out.allocator = allocator};
+    struct export_run e = {
+        job, stmt, .arena.allocator = allocator, .out.allocator = allocator,
+        .row_arena.allocator = allocator,
+        .sheet = {allocator, write_workbook_bytes, poll_workbook_export, .context = &e}};
     const sdb_status status = export_rows(&e);
 
+    if (e.sheet.xml.allocator) sdb__xlsx_writer_done(&e.sheet);
+    sdb__arena_done(&e.row_arena);
     writer_done(&e.out);
     sdb__arena_done(&e.arena);
     return status;

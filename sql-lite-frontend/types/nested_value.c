@@ -6,6 +6,18 @@
 #include "engine/text/hex.h"
 #include "sql-lite-frontend/types/typed_value.h"
 
+bool sdb__nested_has_json(struct strict type)
+{
+    const struct nested_type *nested = strict_is_nested(type) ? sdb__nested_type(type) : NULL;
+
+    for (unsigned i = 0; nested && i < nested->count; i++) {
+        const struct strict member = nested->fields[i].type;
+
+        if (member.type == STRICT_JSON || sdb__nested_has_json(member)) return true;
+    }
+    return false;
+}
+
 sdb_status sdb__nested_open(const struct value *v, struct json_steps *out)
 {
     const struct value text = v->type == VALUE_NULL ? value_text("[]", 2) : *v;

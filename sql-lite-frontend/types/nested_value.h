@@ -33,6 +33,8 @@ static inline int member_compare(struct json a, struct json b)
     return sdb__ordered_nested_compare(a.from, member_size(a), b.from, member_size(b));
 }
 
+/* Whether a member at any depth has the type JSON. Such a member is stored as a string. */
+bool sdb__nested_has_json(struct strict type);
 /* Starts an iteration with sdb__json_next. NULL has no members. */
 SDB_MUST_USE sdb_status sdb__nested_open(const struct value *v, struct json_steps *out);
 /* The SQL value of a member, which may point into it. */

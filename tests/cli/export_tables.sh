@@ -46,8 +46,8 @@ done
 run "$sdb" export t.sdb x.csv --query "SELECT json(note) FROM t"
 is "$status" 1 "a query that fails halfway"
 ok "leaves no file" test -z "$(find . -name 'x.csv*')"
-run "$sdb" export t.sdb x.xlsx --table t
-like "$status $err" "2 *xlsx*--format*" "an unknown format"
+run "$sdb" export t.sdb x.ods --table t
+like "$status $err" "2 *ods*--format*" "an unknown format"
 
 "$sdb" kv put t.sdb k -- '=k' '+v,w'
 is "$("$sdb" export t.sdb k - --format csv --no-header)" '=k,"+v,w"' "a keyspace is not guarded"

@@ -355,8 +355,9 @@ static int take_options(struct export *job, const char *keyspace)
         return tool_misuse(job->tool,
                            "--separator, --key, --no-header and --columns apply only to csv and "
                            "tsv");
-    if (args_given(args, "exact-blobs"))
-        return tool_misuse(job->tool, "--exact-blobs applies only to a table or query");
+    if (args_any(args, "exact,exact-blobs"))
+        return tool_misuse(job->tool, "--%s applies only to a table or query",
+                           args_given(args, "exact") ? "exact" : "exact-blobs");
     if (job->format != FORMAT_JSONL && args_has(args, OPTION_DOCUMENTS))
         return tool_misuse(job->tool, "--documents applies only to jsonl");
     if (args_has(args, OPTION_COLUMNS) &&

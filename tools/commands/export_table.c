@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* export_table.c: `sdb export --table` and `--query`, as CSV, TSV, JSON or JSON Lines. */
+/* export_table.c: `sdb export --table` and `--query`, as CSV, TSV, JSON, JSON Lines or xlsx. */
 #include <string.h>
 #include <strings.h>
+#include <unistd.h>
 
 #include "sql-lite-frontend/api/text_export.h"
 #include "tools/commands/commands.h"
@@ -37,10 +38,19 @@ static void note_renamed_column(void *context, unsigned column, const char *name
               sdb_stmt_name(job->stmt, column), name);
 }
 
+static void note_export_loss(void *context, const char *message)
+{
+    (void)context;
+    tool_note("sdb: %s", message);
+}
+
 static int write_rows(struct table_export *job)
 {
-    const sdb_status status = sdb__export_text(&job->text, job->stmt);
+    sdb_status status;
 
+    if (job->text.format == EXPORT_XLSX && job->target.file && isatty(fileno(job->target.file)))
+        return tool_misuse(job->tool, "xlsx is binary, and is not written to a terminal");
+    status = sdb__export_text(&job->text, job->stmt);
     return status == SDB_OK || job->done ? job->done : tool_fail_status(job->tool, status);
 }
 
@@ -50,11 +60,12 @@ static int take_table_options(struct table_export *job, const char *target)
                                             OPTION_DOCUMENTS};
     const struct args *args = job->args;
     const char *name = transfer_format(args, target);
+    bool is_json;
 
     if (!*name && (strcmp(target, "-") == 0 || strncmp(target, "/dev/", 5) == 0)) name = "csv";
     if (!sdb__export_choose(&job->text, name))
         return tool_misuse(job->tool, "cannot export a table as '%s'; use --format csv, tsv, json, "
-                           "jsonl or parquet", *name ? name : target);
+                           "jsonl, xlsx or parquet", *name ? name : target);
     for (size_t i = 0; i < sizeof others / sizeof *others; i++)
         if (args_has(args, others[i]))
             return tool_misuse(job->tool, "--%s does not apply to a table or query",
@@ -68,8 +79,10 @@ static int take_table_options(struct table_export *job, const char *target)
                            "--parquet-version apply only to parquet");
     if (args_has(args, OPTION_GUARD) && args_has(args, OPTION_RAW))
         return tool_misuse(job->tool, "--guard and --raw cannot be used together");
-    job->text.keeps_byte_types = args_given(args, "exact-blobs");
-    if (job->text.keeps_byte_types && job->text.format == EXPORT_CSV)
+    is_json = job->text.format == EXPORT_JSON || job->text.format == EXPORT_JSON_LINES;
+    job->text.is_exact = args_given(args, "exact");
+    job->text.keeps_byte_types = args_given(args, "exact-blobs") || (job->text.is_exact && is_json);
+    if (job->text.keeps_byte_types && !is_json)
         return tool_misuse(job->tool, "--exact-blobs applies only to json and jsonl");
     job->text.omits_header = args_has(args, OPTION_NO_HEADER);
     job->text.is_raw = args_has(args, OPTION_RAW);
@@ -110,7 +123,8 @@ int export_table(struct tool *tool, sdb_db *db, const struct args *args, const c
 {
     struct table_export job = {
         .tool = tool, .args = args,
-        .text = {.write = write_exported_text, .on_rename = note_renamed_column, .context = &job}};
+        .text = {.write = write_exported_text, .on_rename = note_renamed_column, .context = &job,
+                 .on_loss = note_export_loss}};
     sdb_sql *sql = NULL;
     int done;
 

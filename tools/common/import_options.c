@@ -47,6 +47,7 @@ int import_options_from_args(const struct tool *tool, const struct args *args,
     *out = (sdb_import_options){.size = sizeof *out, .notice = import_print_notice,
                                 .progress = show_progress, .context = feedback,
                                 .temp_folder = getenv("TMPDIR")};
+    out->range = args_value(args, "range");
     if (keys_is_encrypted(tool)) out->temp_folder = MEMORY_COPY_FOLDER;
     if (args_has(args, OPTION_HEADER) && args_has(args, OPTION_NO_HEADER))
         return tool_misuse(tool, "--header and --no-header cannot be used together");

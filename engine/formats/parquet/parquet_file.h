@@ -53,6 +53,7 @@ struct parquet_node {
     bool has_null_type;            /* a leaf is annotated as always NULL */
     bool is_vector;                /* set by a reader: this list of reals is returned as a blob */
     bool is_typed;                 /* set by a reader: wants a list or struct, and refuses NaN */
+    bool quotes_json;              /* set by a reader: wants its JSON leaves as strings */
     uint32_t first_leaf, leaf_count;
 };
 

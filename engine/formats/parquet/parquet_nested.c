@@ -198,9 +198,12 @@ static sdb_status add_node(struct nested_reader *r, const struct parquet_node *n
     struct value raw = {0};
 
     if (node->shape == SHAPE_LEAF) {
+        struct parquet_type type = node->type;
+
         TRY(take_value(r, node, repetition, &raw));
         if (raw.type == VALUE_NULL) return add_null(r);
-        TRY(sdb__parquet_json_value(&r->json, &node->type, raw));
+        if (type.kind == KIND_JSON && r->column->quotes_json) type.kind = KIND_TEXT;
+        TRY(sdb__parquet_json_value(&r->json, &type, raw));
         if (r->column->is_typed && r->json.out.buffer.data[start] == 'n')
             return FAIL(SDB_INVALID, "a list or struct cannot hold NaN; read_parquet(..., "
                         "nested=false) reads the column as JSON text, with null for NaN");

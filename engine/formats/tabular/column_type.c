@@ -110,8 +110,11 @@ static enum cell_class parse(const struct reader_column *c, const struct text_ce
     const bool is_inferred = c->wanted == TYPE_INFERRED;
     const bool expects_moment = c->profile.counts[CLASS_MOMENT] > 0;
 
-    if (cell->kind >= CELL_STRING && (is_inferred || cell->kind != CELL_STRING))
+    if (cell->kind == CELL_LITERAL) {
+        if (is_inferred) return CLASS_TEXT;
+    } else if (cell->kind >= CELL_STRING && (is_inferred || cell->kind != CELL_STRING)) {
         return parse_json(c, cell, order, out);
+    }
     if (c->wanted == SDB_READER_BOOLEAN && parse_truth(cell, true, out)) return CLASS_TRUTH;
     /* No text is both a number and a date, so the order of these attempts affects only speed. */
     if (expects_moment && sdb__moment_parse(cell->text, cell->size, order, &out->moment))

@@ -150,6 +150,7 @@ static sdb_status set_switch(const struct setting *s)
                     {"hive-partitioning", SDB_IMPORT_HIVE, SDB_IMPORT_NO_HIVE},
                     {"filename", SDB_IMPORT_FILENAME, 0},
                     {"union-by-name", 0, 0}, /* columns are always matched by name */
+                    {"all-varchar", SDB_IMPORT_ALL_VARCHAR, 0},
                     {"raw", SDB_IMPORT_RAW, 0},
                     {"pad-rows", SDB_IMPORT_RAGGED, 0},
                     {"keep-empty-rows", SDB_IMPORT_KEEP_EMPTY_ROWS, 0},
@@ -228,11 +229,14 @@ sdb_status sdb_import_set(sdb_import_options *options, const char *name, const c
         options->records = value;
     } else if (is_word(name, "sheet")) {
         options->sheet = value;
+    } else if (is_word(name, "range") &&
+               options->size >= offsetof(sdb_import_options, range) + sizeof options->range) {
+        options->range = value;
     } else {
         return FAIL(SDB_INVALID, "unknown option %s; the options are format, separator, quote, "
                     "line_end, encoding, decompress, skip, skip_footer, header, trim, decimal, "
-                    "date_order, null, types, records, sheet, raw, pad_rows, keep_empty_rows, "
-                    "keep_going, max_row_size, filename and hive_partitioning",
+                    "date_order, null, types, all_varchar, records, sheet, range, raw, pad_rows, "
+                    "keep_empty_rows, keep_going, max_row_size, filename and hive_partitioning",
                     EXCERPT(name, strlen(name)));
     }
     return SDB_OK;

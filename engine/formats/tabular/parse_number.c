@@ -15,6 +15,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/c_locale.h"
+#include "engine/text/text_cell.h"
 #include "engine/value/value.h"
 
 enum {
@@ -185,7 +186,10 @@ static bool parse_any(const char *text, size_t size, struct number *n)
         const double r = sdb__number_real(n, text, size, n->marks & MARK_POINT ? MARK_POINT
                                                                                : MARK_COMMA);
 
-        if (isinf(r) || (r == 0 && n->digits)) n->traits |= NUMBER_CODE;
+        if (is_word(first, (size_t)(l.end - first), CELL_INFINITY))
+            n->traits |= NUMBER_INFINITE;
+        else if (isinf(r) || (r == 0 && n->digits))
+            n->traits |= NUMBER_CODE;
     }
     return true;
 }

@@ -127,6 +127,7 @@ static void set_wanted(sdb_reader *r, unsigned column)
     bool is_named = false;
 
     c->wanted = target ? target->type : TYPE_INFERRED;
+    if (o->flags & SDB_IMPORT_ALL_VARCHAR) c->wanted = SDB_READER_TEXT;
     for (const char *at = o->types; at && *at && !is_named;) {
         struct text_cell name;
         const struct column_format format = next_type(&at, &name);

@@ -80,6 +80,7 @@ static sdb_status guess_layout(sdb_reader *r, struct csv_guess *guess)
         options.quote = '"';
         options.line_end = '\n';
         options.flags &= ~(unsigned)SDB_IMPORT_NO_QUOTES;
+        if (options.range) options.flags |= SDB_IMPORT_SKIP_IS_EXACT;
     }
     for (;;) {
         sdb__csv_sniff(&options, in->data + in->at, in->data + in->end, in->is_last, r->cells,
@@ -151,6 +152,13 @@ static bool contradicts_target(const sdb_reader *r, const struct csv_row *row)
     return has_word;
 }
 
+/* The mark is described in xlsx.h. */
+static bool is_sheet_literal(const sdb_reader *r, const struct text_cell *cell)
+{
+    return r->input.stream.is_sheet && cell->kind == CELL_QUOTED &&
+           memcmp(cell->text + cell->size, "\" ", 2) == 0;
+}
+
 static bool has_header(const sdb_reader *r, const struct csv_guess *guess,
                        const struct csv_row *row)
 {
@@ -158,6 +166,7 @@ static bool has_header(const sdb_reader *r, const struct csv_guess *guess,
 
     if (flags & SDB_IMPORT_NO_HEADER) return false;
     if (flags & (SDB_IMPORT_HEADER | SDB_IMPORT_TEXT)) return true;
+    if (r->line == 1 && is_sheet_literal(r, row->cells)) return true; /* an export has one */
     if (!guess->looks_like_data && (!r->target.is_positional || contradicts_target(r, row)))
         return true;
     for (unsigned i = 0; i < row->count; i++) {
@@ -259,7 +268,8 @@ static sdb_status read_first_row(sdb_reader *r, const struct csv_guess *guess)
         IMPORT_WARN(&in->options, "a space follows each separator, so spaces around cells are "
                     "dropped (%s)", OPTION(&in->options, "no-trim", NULL));
     }
-    layout->quotes_all = status == SDB_OK && is_all_quoted(&row) && !guess->has_unquoted_empty_cell;
+    layout->quotes_all = status == SDB_OK && !in->stream.is_sheet && is_all_quoted(&row) &&
+                         !guess->has_unquoted_empty_cell;
     if (!layout->has_header) return count_columns(r, status, &row);
     layout->header_digest = sdb__digest(in->data + in->at - row.size, row.size, 0);
     layout->data_offset = in->offset + in->at;
@@ -424,7 +434,11 @@ static void type_sheet_cells(const sdb_reader *r, const struct csv_row *row)
     const char *null_text = reader_options(r)->null_text;
 
     for (struct text_cell *cell = row->cells; cell < row->cells + row->count; cell++) {
-        if (!cell->size || (null_text && cell_equals(cell, null_text))) cell->kind = CELL_NULL;
+        const bool is_literal = is_sheet_literal(r, cell);
+
+        if ((!cell->size && !is_literal) || (null_text && cell_equals(cell, null_text)))
+            cell->kind = CELL_NULL;
+        else if (is_literal) cell->kind = CELL_LITERAL;
         else if (cell->kind == CELL_QUOTED) cell->kind = CELL_STRING;
         else cell->kind = ascii_is_alpha(*cell->text) ? CELL_TRUTH : CELL_NUMBER;
     }

@@ -129,7 +129,7 @@ sdb_status sdb__geojson_flatten(sdb_reader *r, struct json_record *record)
     if (properties && properties->kind != CELL_NULL && !cell_equals(properties, "[]")) {
         const char *text = properties->text;
 
-        *record = (struct json_record){.members = record->members};
+        *record = (struct json_record){.members = record->members, .allows_nonfinite = true};
         if (properties->kind != CELL_NESTED || *text != '{' ||
             sdb__json_scan(text, text + properties->size, true, record) != SCAN_DONE ||
             record->count + count > SDB_IMPORT_COLUMNS_MAX)

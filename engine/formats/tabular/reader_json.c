@@ -8,6 +8,7 @@
  */
 #include "engine/formats/tabular/row_reader.h"
 #include "engine/text/json.h"
+#include "engine/text/text_writer.h"
 
 bool sdb__json_is_likely(const struct sdb_input *in)
 {
@@ -130,6 +131,30 @@ static void minify(sdb_reader *r, struct text_cell *cell)
     cell->size = size;
 }
 
+/* Rewrites NaN and Infinity in an array or object, so that the value is valid JSON. */
+static sdb_status replace_nonfinite(sdb_reader *r, struct text_cell *cell)
+{
+    struct text_writer out = {.arena = &r->texts};
+    bool is_in_string = false;
+    uint32_t copied = 0;
+
+    for (uint32_t i = 0; i < cell->size; i++) {
+        const char c = cell->text[i];
+
+        is_in_string ^= c == '"';
+        i += c == '\\';
+        if (is_in_string || i < copied || (c != 'N' && c != 'I')) continue;
+        sdb__write_bytes(&out, cell->text + copied, i - copied);
+        write_text(&out, c == 'N' ? "null" : CELL_INFINITY);
+        copied = i + (uint32_t)strlen(c == 'N' ? "NaN" : "Infinity");
+    }
+    if (!copied) return SDB_OK;
+    sdb__write_terminated(&out, cell->text + copied, cell->size - copied);
+    cell->text = (const char *)out.buffer.data;
+    cell->size = (uint32_t)out.buffer.size;
+    return out.failed ? SDB_NOMEM : SDB_OK;
+}
+
 /* ---- the start of the file ---------------------------------------------------------------- */
 
 /* Moves to the value of a member of the object at the start of the window. */
@@ -140,7 +165,7 @@ static sdb_status enter_member(sdb_reader *r, const char *name, size_t size)
 
     TRY(peek_more(r, &next));
     for (char opener = '{'; next == opener; opener = ',') {
-        struct json_record record = {0};
+        struct json_record record = {.allows_nonfinite = true};
         bool is_wanted;
 
         in->at++;
@@ -167,7 +192,7 @@ static sdb_status enter_member(sdb_reader *r, const char *name, size_t size)
 static bool has_array_lines(const struct sdb_input *in)
 {
     const char *at = in->data + in->at, *end = in->data + in->end;
-    struct json_record record = {0};
+    struct json_record record = {.allows_nonfinite = true};
 
     return sdb__json_scan(at, end, in->is_last, &record) == SCAN_DONE && !record.lines &&
            *json_skip_spaces(at + 1, end) != '{' && json_skip_spaces(at + record.size, end) < end;
@@ -268,7 +293,8 @@ static sdb_status find_column(sdb_reader *r, const struct text_cell *key, unsign
     return status;
 }
 
-static sdb_status place_members(sdb_reader *r, struct json_member *members, unsigned count)
+static sdb_status place_members(sdb_reader *r, struct json_member *members, unsigned count,
+                                bool has_nonfinite)
 {
     unsigned column = 0;
 
@@ -279,6 +305,7 @@ static sdb_status place_members(sdb_reader *r, struct json_member *members, unsi
         if (m->key.is_escaped) TRY(unescape(r, &m->key));
         if (m->value.is_escaped) TRY(unescape(r, &m->value));
         if (m->value.kind == CELL_NESTED && r->phase != PHASE_INFERRING) minify(r, &m->value);
+        if (m->value.kind == CELL_NESTED && has_nonfinite) TRY(replace_nonfinite(r, &m->value));
         if (r->layout.crs && cell_equals(&m->key, "geometry"))
             TRY(sdb__geojson_add_crs(r, &m->value));
         if (r->target.count) TRY(sdb__json_decode_bytes(r, m, &is_renamed));
@@ -297,14 +324,17 @@ static sdb_status place_members(sdb_reader *r, struct json_member *members, unsi
 
 sdb_status sdb__json_next_record(sdb_reader *r)
 {
-    struct json_record record = {.members = r->members};
+    const bool is_documents = reader_options(r)->flags & SDB_IMPORT_DOCUMENTS;
+    struct json_record record = {.members = r->members, .allows_nonfinite = !is_documents};
     struct json_member only = {.key = {"value", 5, CELL_STRING, false}};
+    bool has_nonfinite;
     char next = 0;
 
     TRY(r->layout.is_array ? find_element(r) : peek(&r->input, &next));
     if (reader_is_at_stop(r)) return SDB_END;
     TRY(scan(r, &record));
-    if (reader_options(r)->flags & SDB_IMPORT_DOCUMENTS) {
+    has_nonfinite = record.has_nonfinite;
+    if (is_documents) {
         r->cells[0] = (struct text_cell){r->input.data + r->input.at - record.size,
                                     (uint32_t)record.size, CELL_NESTED, false};
         r->cell_count = 1;
@@ -312,7 +342,7 @@ sdb_status sdb__json_next_record(sdb_reader *r)
     }
     if (r->layout.is_geojson) TRY(sdb__geojson_flatten(r, &record));
     if (record.value.kind == CELL_NESTED && *record.value.text == '{')
-        return place_members(r, record.members, record.count);
+        return place_members(r, record.members, record.count, has_nonfinite);
     only.value = record.value;
-    return place_members(r, &only, 1);
+    return place_members(r, &only, 1, has_nonfinite);
 }

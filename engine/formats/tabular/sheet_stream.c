@@ -44,7 +44,7 @@ static sdb_status convert_sheet(const struct byte_stream *archive, struct byte_s
     const struct xlsx_request request = {
         .fd = archive->fd, .size = archive->size, .sheet = o->sheet, .skip = o->skip,
         .skip_footer = o->skip_footer, .allocator = o->allocator, .write = append_sheet_text,
-        .poll = poll_sheet, .context = text};
+        .poll = poll_sheet, .context = text, .range = o->range};
     struct xlsx_report report;
     sdb_status status;
 

@@ -150,8 +150,9 @@ static sdb_status read_block(struct sdb_input *in)
         const char *format = sdb__decoder_foreign_format(in->block, size);
 
         if (format && !o->encoding) return IMPORT_FAIL(o, SDB_INVALID, "the file is %s", format);
-        if (o->sheet && !in->stream.is_sheet)
-            return IMPORT_FAIL(o, SDB_INVALID, "a sheet is given, but the file is not a workbook");
+        if ((o->sheet || o->range) && !in->stream.is_sheet)
+            return IMPORT_FAIL(o, SDB_INVALID, "a %s is given, but the file is not a workbook",
+                               o->sheet ? "sheet" : "range");
         mark = sdb__decoder_start(&in->decoder, in->block, size);
         in->has_started = true;
     }

@@ -4,6 +4,7 @@
  *
  * Row N of the sheet becomes row N of the text. Numbers and booleans are unquoted. Text, and dates
  * and times in ISO 8601, are quoted. A formula gives the result that was saved with it.
+ * A space follows the closing quote of text that is known to be text, whatever it looks like.
  */
 #ifndef SDB_ENGINE_FORMATS_XLSX_XLSX_H
 #define SDB_ENGINE_FORMATS_XLSX_XLSX_H
@@ -14,6 +15,7 @@ struct xlsx_request {
     int fd; /* of a regular file; it stays open */
     uint64_t size;
     const char *sheet;          /* a name, or a number from 1; NULL: the first visible one */
+    const char *range;          /* such as B2:E10; NULL: all cells */
     uint64_t skip, skip_footer; /* first rows to leave blank; last filled rows to leave out */
     const sdb_allocator *allocator;
     sdb_status (*write)(void *context, const void *text, size_t size);

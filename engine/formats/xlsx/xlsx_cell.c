@@ -7,10 +7,13 @@
 
 #include "engine/base/ascii.h"
 #include "engine/text/calendar.h"
+#include "engine/text/datetime.h"
 #include "engine/text/hex.h"
+#include "engine/text/timestamp.h"
 #include "engine/text/utf8.h"
+#include "engine/value/value.h"
 
-enum { SHEET_DAY_MS = 86400000 };
+enum { SHEET_DAY_MS = 86400000, SERIAL_DAYS_MAX = 10000000 };
 
 enum xlsx_form sdb__xlsx_builtin_form(uint64_t format_id)
 {
@@ -21,7 +24,7 @@ enum xlsx_form sdb__xlsx_builtin_form(uint64_t format_id)
                   {27, 31, XLSX_DATE}, {32, 33, XLSX_TIME}, {34, 36, XLSX_DATE},
                   {45, 47, XLSX_TIME}, {50, 58, XLSX_DATE}, {71, 74, XLSX_DATE},
                   {75, 76, XLSX_TIME}, {77, 77, XLSX_TIMESTAMP}, {78, 80, XLSX_TIME},
-                  {81, 81, XLSX_DATE}};
+                  {81, 81, XLSX_DATE}, {49, 49, XLSX_TEXT}};
 
     for (size_t i = 0; i < sizeof ranges / sizeof *ranges; i++)
         if (format_id >= ranges[i].first && format_id <= ranges[i].last) return ranges[i].form;
@@ -56,19 +59,24 @@ enum xlsx_form sdb__xlsx_custom_form(const char *code)
 
 static void write_clock(struct text_writer *out, int64_t ms)
 {
+    if (ms < 0) {
+        write_text(out, "-");
+        ms = -ms;
+    }
     sdb__write_format(out, "%02d:%02d:%02d", (int)(ms / 3600000), (int)(ms / 60000 % 60),
                       (int)(ms / 1000 % 60));
     if (ms % 1000) sdb__write_format(out, ".%03d", (int)(ms % 1000));
 }
 
-/* Excel counts a February 29 in 1900, which is day 60. */
+/* Excel counts a February 29 in 1900, which is day 60. Negative days are as in LibreOffice. */
 static bool write_serial(struct text_writer *out, int64_t ms, enum xlsx_form form,
                          bool counts_from_1904)
 {
     enum { MISSING_LEAP_DAY = 60, DURATION_DAYS_MAX = 10000 };
-    const int64_t day = ms / SHEET_DAY_MS;
+    const int64_t day = ms / SHEET_DAY_MS - (ms % SHEET_DAY_MS < 0);
+    const bool precedes_leap_day = day >= 0 && day < MISSING_LEAP_DAY;
     const int64_t first = counts_from_1904 ? days_of(1904, 1, 1)
-                                           : days_of(1899, 12, 30) + (day < MISSING_LEAP_DAY);
+                                           : days_of(1899, 12, 30) + precedes_leap_day;
     const time_t seconds = (time_t)((first + day) * (SHEET_DAY_MS / 1000));
     struct tm t;
 
@@ -77,12 +85,12 @@ static bool write_serial(struct text_writer *out, int64_t ms, enum xlsx_form for
         write_clock(out, ms);
     } else {
         if ((day == MISSING_LEAP_DAY && !counts_from_1904) || !gmtime_r(&seconds, &t) ||
-            t.tm_year + 1900 > 9999)
+            t.tm_year + 1900 > 9999 || t.tm_year + 1900 < 1)
             return false;
         sdb__write_format(out, "\"%04d-%02d-%02d", t.tm_year + 1900, t.tm_mon + 1, t.tm_mday);
         if (form != XLSX_DATE || ms % SHEET_DAY_MS) {
             write_text(out, " ");
-            write_clock(out, ms % SHEET_DAY_MS);
+            write_clock(out, ms - day * SHEET_DAY_MS);
         }
     }
     write_text(out, "\"");
@@ -92,13 +100,75 @@ static bool write_serial(struct text_writer *out, int64_t ms, enum xlsx_form for
 void sdb__xlsx_write_number(struct text_writer *out, double number, enum xlsx_form form,
                             bool counts_from_1904)
 {
-    if (form != XLSX_NUMBER && number >= 0 && number < 1e7 &&
+    if (form != XLSX_NUMBER && form != XLSX_TEXT && fabs(number) < SERIAL_DAYS_MAX &&
         write_serial(out, llround(number * SHEET_DAY_MS), form, counts_from_1904))
         return;
     if (fabs(number) <= 0x1p53 && number == trunc(number))
         sdb__write_int(out, (int64_t)number);
     else
         sdb__write_real(out, number);
+}
+
+/* Reads [-]P[nD][T[nH][nM][n.nS]]. Years and months have no fixed length, and do not match. */
+static bool parse_iso_duration(const char *text, int64_t *out_ms)
+{
+    static const struct {
+        char letter;
+        int ms;
+    } units[] = {{'D', SHEET_DAY_MS}, {'H', 3600000}, {'M', 60000}, {'S', 1000}};
+    const char *at = text + (*text == '-');
+    bool has_amount = false;
+    double ms = 0;
+
+    if (*at++ != 'P') return false;
+    for (size_t i = 0; i < sizeof units / sizeof *units && *at; i++) {
+        struct value amount;
+        size_t size;
+
+        if (units[i].letter == 'H' && *at++ != 'T') return false;
+        size = strspn(at, "0123456789.");
+        if (at[size] != units[i].letter) continue;
+        if (sdb__numeral_read(at, size, &amount) != NUMERAL_WHOLE) return false;
+        ms += sdb__value_double(&amount) * units[i].ms;
+        has_amount = true;
+        at += size + 1;
+    }
+    if (*at || !has_amount || ms / SHEET_DAY_MS >= SERIAL_DAYS_MAX) return false;
+    *out_ms = llround(*text == '-' ? -ms : ms);
+    return true;
+}
+
+/* Digits beyond nanoseconds are the error of a serial number, so they are rounded like one. */
+void sdb__xlsx_write_iso_time(struct text_writer *out, const char *text)
+{
+    enum { NANOSECOND_DIGITS = 9, MILLISECOND_NS = 1000000 };
+    const char *point = strchr(text, '.');
+    char date[DATETIME_TEXT_MAX];
+    struct timestamp stamp;
+    struct datetime t;
+    int64_t ms = 0;
+
+    if (parse_iso_duration(text, &ms)) {
+        write_clock(out, ms);
+        return;
+    }
+    if (point && strspn(point + 1, "0123456789") > NANOSECOND_DIGITS) {
+        if (!point[1 + strspn(point + 1, "0123456789")] &&
+            sdb__time_of_day_parse(text, (size_t)(point + 1 - text) + NANOSECOND_DIGITS, &t)) {
+            write_clock(out, t.seconds * 1000 + (t.nanos + MILLISECOND_NS / 2) / MILLISECOND_NS);
+            return;
+        }
+        if (sdb__timestamp_parse(text, strlen(text), TIMESTAMP_LENIENT, &stamp)) {
+            ms = (stamp.nanoseconds + MILLISECOND_NS / 2) / MILLISECOND_NS;
+            t = (struct datetime){stamp.seconds + ms / 1000, (int32_t)(ms % 1000 * MILLISECOND_NS)};
+            if (datetime_in_range(t)) {
+                sdb__write_bytes(out, date, sdb__datetime_write(t, date));
+                if (stamp.has_offset) write_text(out, "Z");
+                return;
+            }
+        }
+    }
+    sdb__xlsx_write_text(out, text);
 }
 
 enum { XLSX_ESCAPE_BYTES = sizeof "_x000D_" - 1 };

@@ -2,21 +2,21 @@
 /*
  * xlsx_package.c: streams a part from libzip into expat. Both are loaded at first use.
  *
- * A document type declaration is rejected, so no entity is ever expanded or fetched.
+ * A document type declaration is rejected, so no entity is ever expanded or fetched. The reader
+ * knows no extensions, so it takes only the fallback of mc:AlternateContent (ECMA-376, part 3).
  */
 #include "engine/formats/xlsx/xlsx_package.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <pthread.h>
 #include <unistd.h>
 
-#include "engine/base/dynamic_library.h"
 #include "engine/base/status.h"
+#include "engine/formats/xlsx/zip_library.h"
 #include "engine/text/expat_library.h"
 #include "engine/text/text_writer.h"
 
-enum { EXPANSION_MAX = 200, EXPANSION_ALLOWANCE = 64 << 20 };
+enum { EXPANSION_MAX = 200, PART_ALLOWANCE = 64 << 20, SHEET_ALLOWANCE = 1 << 30 };
 
 static const char *without_prefix(const char *name)
 {
@@ -33,9 +33,11 @@ const char *sdb__xlsx_attribute(const char **attributes, const char *name)
     return "";
 }
 
-sdb_status sdb__xlsx_check_expansion(const struct xlsx_request *request, uint64_t bytes)
+sdb_status sdb__xlsx_check_expansion(uint64_t file_size, uint64_t bytes, bool is_sheet)
 {
-    if (bytes <= EXPANSION_ALLOWANCE || bytes / EXPANSION_MAX <= request->size) return SDB_OK;
+    const uint64_t allowance = is_sheet ? SHEET_ALLOWANCE : PART_ALLOWANCE;
+
+    if (bytes <= allowance || bytes / EXPANSION_MAX <= file_size) return SDB_OK;
     return FAIL(SDB_LIMIT, "the workbook expands to more than %d times its size; save the sheet as "
                 "CSV", EXPANSION_MAX);
 }
@@ -46,51 +48,33 @@ sdb_status sdb__xlsx_fail_damaged(const char *reason)
 }
 
 #if defined HAVE_ZIP && defined HAVE_EXPAT
-#include <zip.h>
 
 enum { XML_BLOCK_BYTES = 16 << 10, XML_DEPTH_MAX = 64, BYTES_BETWEEN_TAGS_MAX = 2 << 20 };
 
-#define ZIP_FUNCTIONS(X)                                                                           \
-    X(fdopen) X(discard) X(name_locate) X(fopen) X(fread) X(fclose) X(strerror) X(file_strerror)
-
-static struct {
-#define X(name) __typeof__(zip_##name) *zip_##name;
-    ZIP_FUNCTIONS(X)
-#undef X
-} libzip;
-static struct library_problem libzip_problem;
-
-static void load_libzip(void)
+/* Some Windows programs write backslashes in the archive's names. Returns -1 for no such part. */
+static zip_int64_t locate_part(const struct xlsx_package *package, const char *part)
 {
-#define X(name) {"zip_" #name, (void *)&libzip.zip_##name, false},
-    static const struct library_symbol symbols[] = {ZIP_FUNCTIONS(X)};
-#undef X
-    const size_t count = sizeof symbols / sizeof *symbols;
+    const zip_int64_t index = sdb__zip()->zip_name_locate(package->archive, part, ZIP_FL_NOCASE);
+    const size_t size = strlen(part);
+    char name[XLSX_PART_NAME_MAX];
 
-    sdb__library_load("libzip.so.5", symbols, count, &libzip_problem);
-    if (!*libzip_problem.text) return;
-    /* Debian 12 and Ubuntu 24.04 ship the same interface under this name. */
-    libzip_problem = (struct library_problem){""};
-    sdb__library_load("libzip.so.4", symbols, count, &libzip_problem);
+    if (index >= 0 || size >= sizeof name) return index;
+    for (size_t i = 0; i <= size; i++) name[i] = (char)(part[i] == '/' ? '\\' : part[i]);
+    return sdb__zip()->zip_name_locate(package->archive, name, ZIP_FL_NOCASE);
 }
 
 sdb_status sdb__xlsx_open(struct xlsx_package *package)
 {
-    static pthread_once_t once = PTHREAD_ONCE_INIT;
     int fd, error = 0;
 
     TRY(sdb__expat_load("reading xlsx"));
-    (void)pthread_once(&once, load_libzip);
-    if (*libzip_problem.text)
-        return FAIL(SDB_INVALID, "reading xlsx needs libzip: %s", libzip_problem.text);
+    TRY(sdb__zip_load("reading xlsx"));
     fd = fcntl(package->request->fd, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
     if (fd < 0) return FAIL(SDB_IO, "cannot be read: %s", strerror(errno));
-    package->archive = libzip.zip_fdopen(fd, 0, &error); /* which closes `fd` if it succeeds */
+    package->archive = sdb__zip()->zip_fdopen(fd, 0, &error); /* which then owns `fd` */
     if (!package->archive) (void)close(fd);
     if (error == ZIP_ER_MEMORY) return SDB_NOMEM;
-    if (package->archive &&
-        libzip.zip_name_locate(package->archive, "_rels/.rels", ZIP_FL_NOCASE) >= 0)
-        return SDB_OK;
+    if (package->archive && locate_part(package, "_rels/.rels") >= 0) return SDB_OK;
     return FAIL(SDB_INVALID, "the file is %s; unpack it, or save the sheet as CSV or xlsx",
                 package->archive ? "a ZIP archive, but not an xlsx workbook"
                                  : "a damaged or truncated ZIP archive");
@@ -98,7 +82,7 @@ sdb_status sdb__xlsx_open(struct xlsx_package *package)
 
 void sdb__xlsx_close(struct xlsx_package *package)
 {
-    if (package->archive) libzip.zip_discard(package->archive);
+    if (package->archive) sdb__zip()->zip_discard(package->archive);
     package->archive = NULL;
 }
 
@@ -110,6 +94,7 @@ struct part_parser {
     void *context;
     struct text_writer text;
     unsigned depth;
+    unsigned choice_depth; /* of the mc:Choice that is being skipped; 0: none */
     size_t since_tag; /* bytes given to expat, which buffers a whole token */
     sdb_status status;
 };
@@ -128,9 +113,13 @@ static void on_part_start(void *context, const char *name, const char **attribut
     struct part_parser *p = context;
 
     if (p->status != SDB_OK) return;
-    end_event(p, ++p->depth > XML_DEPTH_MAX
-                     ? sdb__xlsx_fail_damaged("its XML is nested too deeply")
-                     : p->handler->start(p->context, without_prefix(name), attributes));
+    name = without_prefix(name);
+    p->depth++;
+    if (!p->choice_depth && strcmp(name, "Choice") == 0) p->choice_depth = p->depth;
+    if (p->depth > XML_DEPTH_MAX)
+        end_event(p, sdb__xlsx_fail_damaged("its XML is nested too deeply"));
+    else
+        end_event(p, p->choice_depth ? SDB_OK : p->handler->start(p->context, name, attributes));
 }
 
 static void on_part_end(void *context, const char *name)
@@ -140,9 +129,9 @@ static void on_part_end(void *context, const char *name)
     sdb_status status = p->text.failed ? SDB_NOMEM : SDB_OK;
 
     if (p->status != SDB_OK) return;
-    p->depth--;
-    if (status == SDB_OK && p->handler->end)
+    if (status == SDB_OK && p->handler->end && !p->choice_depth)
         status = p->handler->end(p->context, without_prefix(name), text);
+    if (p->depth-- == p->choice_depth) p->choice_depth = 0;
     end_event(p, status);
 }
 
@@ -173,11 +162,11 @@ static sdb_status feed_part(const struct xlsx_request *request, zip_file_t *file
     expat->SetStartDoctypeDeclHandler(p->parser, on_part_doctype);
     do {
         TRY(request->poll(request->context));
-        size = libzip.zip_fread(file, block, sizeof block);
-        if (size < 0) return sdb__xlsx_fail_damaged(libzip.zip_file_strerror(file));
+        size = sdb__zip()->zip_fread(file, block, sizeof block);
+        if (size < 0) return sdb__xlsx_fail_damaged(sdb__zip()->zip_file_strerror(file));
         total += (uint64_t)size;
         p->since_tag += (size_t)size;
-        TRY(sdb__xlsx_check_expansion(request, total));
+        TRY(sdb__xlsx_check_expansion(request->size, total, p->handler->is_sheet));
         if (p->since_tag > BYTES_BETWEEN_TAGS_MAX)
             return FAIL(SDB_LIMIT, "the workbook has a value of more than 2 MiB");
         if (expat->Parse(p->parser, block, (int)size, !size) != XML_STATUS_OK &&
@@ -192,17 +181,21 @@ sdb_status sdb__xlsx_parse(struct xlsx_package *package, const char *part,
 {
     struct part_parser p = {.handler = handler, .context = context,
                             .text.allocator = package->request->allocator};
-    zip_file_t *file = libzip.zip_fopen(package->archive, part, ZIP_FL_NOCASE);
+    const zip_int64_t index = locate_part(package, part);
+    zip_file_t *file;
     sdb_status status;
 
+    if (index < 0)
+        return handler->is_optional ? SDB_OK : sdb__xlsx_fail_damaged("a listed part is missing");
+    file = sdb__zip()->zip_fopen_index(package->archive, (zip_uint64_t)index, 0);
     if (!file)
         return FAIL(SDB_INVALID, "a part of the workbook cannot be opened: %s",
-                    libzip.zip_strerror(package->archive));
+                    sdb__zip()->zip_strerror(package->archive));
     p.parser = sdb__expat()->ParserCreate(NULL);
     status = p.parser ? feed_part(package->request, file, &p) : SDB_NOMEM;
     sdb__expat()->ParserFree(p.parser);
     writer_done(&p.text);
-    (void)libzip.zip_fclose(file);
+    (void)sdb__zip()->zip_fclose(file);
     return status;
 }
 

@@ -31,18 +31,38 @@ uint64_t sdb__xlsx_index(const char *text)
 
 /* ---- relationships ------------------------------------------------------------------------ */
 
+/* Resolves "." and ".." in place, as in RFC 3986, 5.2.4, and drops a leading slash. */
+static void normalize_part_name(char *name)
+{
+    size_t used = 0;
+
+    for (const char *at = name; *at;) {
+        const size_t size = strcspn(at, "/\\");
+
+        if (size == 2 && memcmp(at, "..", 2) == 0) {
+            while (used && name[--used] != '/') continue;
+        } else if (size > 1 || (size && *at != '.')) {
+            if (used) name[used++] = '/';
+            memmove(name + used, at, size);
+            used += size;
+        }
+        at += size + (at[size] != '\0');
+    }
+    name[used] = '\0';
+}
+
 static sdb_status keep_target(struct workbook_load *load, const char *target, const char **out)
 {
     struct text_writer path = {.arena = &load->book->arena};
 
     if (*out) return SDB_OK;
-    if (*target == '/')
-        target++;
-    else if (load->folder_size)
+    if (*target != '/' && *target != '\\' && load->folder_size)
         sdb__write_bytes(&path, load->main_part, load->folder_size);
     sdb__write_terminated(&path, target, strlen(target));
+    if (path.failed) return SDB_NOMEM;
+    normalize_part_name((char *)path.buffer.data);
     *out = (const char *)path.buffer.data;
-    return path.failed ? SDB_NOMEM : SDB_OK;
+    return SDB_OK;
 }
 
 static sdb_status on_relationship(void *context, const char *name, const char **attributes)
@@ -93,6 +113,7 @@ static sdb_status on_workbook_element(void *context, const char *element, const 
     int rank;
 
     load->book->counts_from_1904 |= *system == '1' || *system == 't';
+    load->book->is_export |= strcmp(sdb__xlsx_attribute(attributes, "appName"), XLSX_APP_NAME) == 0;
     if (strcmp(element, "sheet") != 0) return SDB_OK;
     append_sheet_name(report->sheet_list, sizeof report->sheet_list, name);
     rank = rank_sheet(load->book->package.request->sheet, name,
@@ -107,12 +128,12 @@ static sdb_status on_workbook_element(void *context, const char *element, const 
 
 static sdb_status find_parts(struct workbook_load *load)
 {
-    static const struct xlsx_handler relationships = {on_relationship, NULL};
-    static const struct xlsx_handler workbook = {on_workbook_element, NULL};
+    static const struct xlsx_handler relationships = {.start = on_relationship};
+    static const struct xlsx_handler workbook = {.start = on_workbook_element};
     struct xlsx_package *package = &load->book->package;
     const struct xlsx_report *report = load->report;
     const char *slash;
-    char part[1024];
+    char part[XLSX_PART_NAME_MAX];
 
     TRY(sdb__xlsx_parse(package, "_rels/.rels", &relationships, load));
     if (load->main_part && !strstr(load->main_part, ".bin"))
@@ -138,6 +159,7 @@ static sdb_status on_style_start(void *context, const char *name, const char **a
     struct workbook_load *load = context;
     const uint64_t id = sdb__xlsx_index(sdb__xlsx_attribute(attributes, "numFmtId"));
 
+    load->book->lacks_styles = false;
     load->is_in_formats |= strcmp(name, "numFmts") == 0;
     load->is_in_cell_styles |= strcmp(name, "cellXfs") == 0;
     if (load->is_in_formats && strcmp(name, "numFmt") == 0) {
@@ -162,7 +184,7 @@ static sdb_status on_style_end(void *context, const char *name, const char *text
 
 static sdb_status read_styles(struct workbook_load *load)
 {
-    static const struct xlsx_handler styles = {on_style_start, on_style_end};
+    static const struct xlsx_handler styles = {on_style_start, on_style_end, .is_optional = true};
     enum { BUILTIN_FORMATS = 164 };
 
     load->format_forms = sdb__arena_alloc(&load->book->arena, FORMAT_IDS);
@@ -170,6 +192,7 @@ static sdb_status read_styles(struct workbook_load *load)
     memset(load->format_forms, XLSX_NUMBER, FORMAT_IDS);
     for (unsigned id = 0; id < BUILTIN_FORMATS; id++)
         load->format_forms[id] = (uint8_t)sdb__xlsx_builtin_form(id);
+    load->book->lacks_styles = true; /* until their first element */
     return sdb__xlsx_parse(&load->book->package, load->styles_part, &styles, load);
 }
 
@@ -207,7 +230,8 @@ static sdb_status on_string_end(void *context, const char *name, const char *tex
 sdb_status sdb__xlsx_workbook_open(struct xlsx_workbook *book, const struct xlsx_request *request,
                                    struct xlsx_report *report)
 {
-    static const struct xlsx_handler strings = {on_string_start, on_string_end};
+    static const struct xlsx_handler strings = {on_string_start, on_string_end,
+                                                .is_optional = true};
     struct workbook_load load = {.book = book, .report = report};
 
     *book = (struct xlsx_workbook){.package.request = request};

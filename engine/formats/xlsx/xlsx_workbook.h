@@ -11,6 +11,8 @@ struct xlsx_workbook {
     struct arena arena;
     const char *sheet_part; /* of the sheet that was asked for */
     bool counts_from_1904;
+    bool is_export;             /* it follows the conventions of xlsx_writer.h */
+    bool lacks_styles;          /* they are listed, but missing */
     struct text_writer forms;   /* one byte, an enum xlsx_form, for each cell style */
     struct text_writer strings; /* as sdb__xlsx_write_text gives them, one after the other */
     uint32_t *string_ends;

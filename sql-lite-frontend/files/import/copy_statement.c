@@ -22,7 +22,7 @@ struct copy_job {
     sdb_import_options options; /* those of COPY TO are a subset */
     const char *format, *compression;
     const char *csv_option; /* the name of one that was given */
-    bool is_array;
+    bool is_array, is_exact;
     uint64_t rows;
 };
 
@@ -55,17 +55,20 @@ static sdb_status take_copy_option(struct copy_job *job, const struct item *opti
 {
     const char *name = option->name, *value;
 
-    if (IS_ONE_OF(name, "header", "delimiter", "delim", "sep", "separator", "null", "nullstr",
-                  "raw"))
+    if (IS_ONE_OF(name, "header"))
+        job->csv_option = job->csv_option ? job->csv_option : name;
+    else if (IS_ONE_OF(name, "delimiter", "delim", "sep", "separator", "null", "nullstr", "raw"))
         job->csv_option = name;
-    else if (!job->copy->is_from && !IS_ONE_OF(name, "format", "compression", "array"))
+    else if (!job->copy->is_from && !IS_ONE_OF(name, "format", "compression", "array", "exact"))
         return FAIL(SDB_INVALID, "COPY TO has no option %s; the options are FORMAT, HEADER, "
-                    "DELIMITER, NULL, RAW, ARRAY and COMPRESSION", name);
+                    "DELIMITER, NULL, RAW, ARRAY, EXACT and COMPRESSION", name);
     TRY(copy_option_text(job, option, &value));
-    if (IS_ONE_OF(name, "array")) {
-        job->is_array = IS_ONE_OF(value, "true", "1");
-        return job->is_array || IS_ONE_OF(value, "false", "0")
-                   ? SDB_OK : FAIL(SDB_INVALID, "ARRAY must be true or false");
+    if (IS_ONE_OF(name, "array") || (IS_ONE_OF(name, "exact") && !job->copy->is_from)) {
+        bool *is_on = IS_ONE_OF(name, "array") ? &job->is_array : &job->is_exact;
+
+        *is_on = IS_ONE_OF(value, "true", "1");
+        return *is_on || IS_ONE_OF(value, "false", "0")
+                   ? SDB_OK : FAIL(SDB_INVALID, "%s must be true or false", name);
     }
     if (IS_ONE_OF(name, "compression")) {
         job->compression = IS_ONE_OF(value, "uncompressed") ? "none" : value;
@@ -161,6 +164,15 @@ static sdb_status prepare_copied_query(struct copy_job *job, sdb_stmt **out_quer
     return SDB_OK;
 }
 
+static void warn_of_copy_loss(void *output_file, const char *message)
+{
+    const struct output_file *file = output_file;
+    sdb_import_options options = {.name = "COPY"};
+
+    sdb__file_route_notices(file->sql, &options);
+    IMPORT_WARN(&options, "%s", message);
+}
+
 static sdb_status copy_to_text(struct copy_job *job, sdb_stmt *query, struct text_export *text)
 {
     const char *path = job->copy->path, *extension = strrchr(path, '.');
@@ -177,7 +189,8 @@ static sdb_status copy_to_text(struct copy_job *job, sdb_stmt *query, struct tex
         return FAIL(SDB_INVALID, "the delimiter must not be a letter, a digit or one of +-.\\'");
     if (o->null_text && (strpbrk(o->null_text, "\"\r\n") || strchr(o->null_text, text->separator)))
         return FAIL(SDB_INVALID, "the NULL text must not have a quote, a delimiter or a line end");
-    if (text->format != EXPORT_CSV) text->format = job->is_array ? EXPORT_JSON : EXPORT_JSON_LINES;
+    if (text->format == EXPORT_JSON || text->format == EXPORT_JSON_LINES)
+        text->format = job->is_array ? EXPORT_JSON : EXPORT_JSON_LINES;
     text->omits_header = o->flags & SDB_IMPORT_NO_HEADER;
     text->is_raw = o->flags & SDB_IMPORT_RAW;
     text->null_text = o->null_text;
@@ -193,9 +206,14 @@ static sdb_status write_copy(struct copy_job *job, sdb_stmt *query)
 {
     const char *format = job->format ? job->format : format_of_path(job->copy->path);
     struct text_export text = {.write = sdb__output_write, .allows_blank_lines = true,
-                               .writes_hex_blobs = true};
+                               .writes_hex_blobs = true, .is_exact = job->is_exact,
+                               .on_loss = warn_of_copy_loss};
     char reader[32];
 
+    /* A workbook always has a header, but statements written for DuckDB ask for it. */
+    if (IS_ONE_OF(format, "xlsx") && job->options.flags & SDB_IMPORT_HEADER && job->csv_option &&
+        IS_ONE_OF(job->csv_option, "header"))
+        job->csv_option = NULL;
     if (job->csv_option && !IS_ONE_OF(format, "csv", "tsv"))
         return FAIL(SDB_INVALID, "the option %s applies only to CSV", job->csv_option);
     if (sdb__export_choose(&text, format)) return copy_to_text(job, query, &text);

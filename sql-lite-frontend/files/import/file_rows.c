@@ -112,7 +112,8 @@ static sdb_status take_options(struct file_table *table, sdb_import_options *opt
                                     .notice = is_builtin ? NULL : forward_notice,
                                     .progress = check_preparation};
     if (sdb__file_is_for_encrypted(instance->sql)) options->temp_folder = MEMORY_COPY_FOLDER;
-    if (strcmp(instance->method->name, "read_json") == 0) options->format = SDB_IMPORT_JSON;
+    if (strncmp(instance->method->name, "read_json", strlen("read_json")) == 0)
+        options->format = SDB_IMPORT_JSON;
     if (strcmp(instance->method->name, "read_geojson") == 0) options->format = SDB_IMPORT_GEOJSON;
     for (unsigned i = 0; sdb__file_option(instance, i, &name, &value); i++)
         TRY(sdb_import_set(options, name, value));
@@ -280,6 +281,8 @@ static void close_cursor(void *cursor)
      .vectors = &sdb__file_vectors}
 
 const struct method sdb__method_read_csv = FILE_METHOD("read_csv");
+const struct method sdb__method_read_csv_auto = FILE_METHOD("read_csv_auto");
+const struct method sdb__method_read_json_auto = FILE_METHOD("read_json_auto");
 const struct method sdb__method_read_json = FILE_METHOD("read_json");
 const struct method sdb__method_read_geojson = FILE_METHOD("read_geojson");
 const struct method sdb__method_read_xlsx = FILE_METHOD("read_xlsx");

@@ -49,7 +49,7 @@ void sdb__file_route_notices(sdb_sql *sql, sdb_import_options *options);
 /* The `open` of these methods. */
 sdb_status sdb__file_rows_open(struct instance *instance, bool is_new);
 extern const struct method sdb__method_read_csv, sdb__method_read_json, sdb__method_read_geojson,
-    sdb__method_read_xlsx;
+    sdb__method_read_xlsx, sdb__method_read_csv_auto, sdb__method_read_json_auto;
 extern const struct vector_source sdb__file_vectors;
 
 #endif

@@ -8,7 +8,7 @@
 
 static const struct method *const import_methods[] = {
     &sdb__method_read_csv, &sdb__method_read_json, &sdb__method_read_geojson,
-    &sdb__method_read_xlsx, NULL};
+    &sdb__method_read_xlsx, &sdb__method_read_csv_auto, &sdb__method_read_json_auto, NULL};
 
 static struct table *find_data_file(struct resolver *r, struct source *source)
 {

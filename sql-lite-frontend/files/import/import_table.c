@@ -20,6 +20,7 @@
 #include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/schema/strict.h"
 #include "sql-lite-frontend/schema/vector_column.h"
+#include "sql-lite-frontend/types/nested_value.h"
 
 enum { SAMPLE_ROWS = 10000 };
 
@@ -429,6 +430,10 @@ static void add_parquet_call(const struct table_load *load, const char *const *s
         const int column = sdb__table_column(table, load->names[i]);
         struct embedding type;
 
+        if (column >= 0 && sdb__nested_has_json(table->columns[column].strict)) {
+            sdb__text_add(text, ", quote_json = ");
+            sdb__text_quote(text, sources[i], '\'');
+        }
         /* Only a STRICT table converts: another would keep the blob in place of the text. */
         if (column < 0 || !column_is_vector(&table->columns[column], &type) ||
             type.format == EMBEDDING_BIT)

@@ -15,6 +15,7 @@
 #endif
 
 #include "engine/base/status.h"
+#include "engine/formats/tabular/import_config.h"
 #include "engine/io/descriptor.h"
 #include "sql-lite-frontend/api/session.h"
 
@@ -45,6 +46,7 @@ static bool is_replaceable(const char *path)
     const ssize_t size = fd < 0 ? -1 : read(fd, head, sizeof head);
 
     if (fd >= 0) (void)close(fd);
+    if (memcmp(head, "PK\3\4", 4) == 0) return sdb__path_has_extension(path, ".xlsx");
     return size >= 0 && (!memchr(head, 0, (size_t)size) || memcmp(head, "PAR1", 4) == 0 ||
                          memcmp(head, "\x1f\x8b", 2) == 0 || memcmp(head, "\x28\xb5", 2) == 0);
 }

@@ -130,16 +130,20 @@ static sdb_status put_column(struct file_set *set, struct set_file *file, unsign
     return SDB_OK;
 }
 
-static bool is_read_as_vector(const struct parquet_call *call, const struct parquet_node *node)
+static bool is_named_by_option(const struct parquet_call *call, const char *option,
+                               const struct parquet_node *node)
 {
-    if (node->shape != SHAPE_LIST || node->children->shape != SHAPE_LEAF ||
-        node->children->type.kind != KIND_REAL)
-        return false;
     for (size_t i = 0; i < call->option_count; i++)
-        if (strcmp(call->options[2 * i], "vector") == 0 &&
+        if (strcmp(call->options[2 * i], option) == 0 &&
             ascii_casecmp(call->options[2 * i + 1], node->name) == 0)
             return true;
     return false;
+}
+
+static bool is_read_as_vector(const struct parquet_call *call, const struct parquet_node *node)
+{
+    return node->shape == SHAPE_LIST && node->children->shape == SHAPE_LEAF &&
+           node->children->type.kind == KIND_REAL && is_named_by_option(call, "vector", node);
 }
 
 /* SQL compares names without case, so a name that the file has used before gets a suffix. */
@@ -162,6 +166,7 @@ static sdb_status add_file_columns(struct file_set *set, struct set_file *file,
             (void)snprintf(renamed, size, "%s_%u", base, ++suffix);
         }
         sdb__parquet_type_name(node->shape == SHAPE_LEAF ? &node->type : NULL, type);
+        node->quotes_json = !renamed && is_named_by_option(call, "quote_json", node);
         node->is_vector = !renamed && is_read_as_vector(call, node);
         TRY(put_column(set, file, number, renamed ? renamed : base,
                        (struct file_column){.node = node,

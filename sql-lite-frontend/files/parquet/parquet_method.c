@@ -56,13 +56,13 @@ static sdb_status read_options(const struct instance *instance, struct parquet_c
         size_t i = 0;
 
         call->option_count = number + 1;
-        if (strcmp(name, "vector") == 0) continue;
+        if (strcmp(name, "vector") == 0 || strcmp(name, "quote_json") == 0) continue;
         if (strcmp(name, "union_by_name") == 0 && is_true) continue; /* it is the only way */
         while (i < sizeof options / sizeof *options && strcmp(options[i].name, name) != 0) i++;
         if (i == sizeof options / sizeof *options)
             return FAIL(SDB_INVALID, "read_parquet has no option %s=%s; the options are filename, "
                         "hive_partitioning, binary_as_string, decimal_as_real, mixed_types, "
-                        "nested, vector and verify_checksums", name, value);
+                        "nested, vector, quote_json and verify_checksums", name, value);
         if (!is_true && strcmp(value, "0") != 0 && ascii_casecmp(value, "false") != 0)
             return FAIL(SDB_INVALID, "read_parquet: %s must be true or false, got %s", name, value);
         *options[i].value = is_true;

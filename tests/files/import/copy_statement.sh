@@ -46,7 +46,7 @@ COPY missing FROM 'words.csv'|no such table
 COPY t(missing) TO 'one.csv'|no such column
 COPY (SELECT json(note) FROM t) TO 'one.csv'|malformed JSON
 COPY t TO 't.sdb'|is a database
-COPY t TO 'o.xlsx'|cannot write xlsx
+COPY t TO 'o.geojson'|cannot write geojson
 COPY t TO 'o' (PARTITION_BY (id))|no option PARTITION_BY
 COPY t TO '/dev/full' (FORMAT parquet)|No space
 END

@@ -6,7 +6,10 @@
  */
 #include <sdb/import.h>
 
+#include "engine/formats/xlsx/xlsx_cell.h"
+#include "engine/formats/xlsx/xlsx_range.h"
 #include "engine/text/text_writer.h"
+#include "engine/value/value.h"
 #include "tests/files/import/scratch_file.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -64,6 +67,21 @@ static int limit_blocks(void *context, uint64_t done, uint64_t total)
     return ++*(unsigned *)context > 64;
 }
 
+/* The input is also tried as a range, and as the text of an ISO cell. */
+static void parse_short_texts(struct arena *arena, const uint8_t *data, size_t size)
+{
+    const char *text = sdb__string_keep(arena, data, size);
+    struct xlsx_range range, corner;
+
+    if (!text) return;
+    sdb__xlsx_write_iso_time(&(struct text_writer){.arena = arena}, text);
+    if (sdb__xlsx_range_parse(text, &range) != SDB_OK) return;
+    if (sdb__xlsx_range_parse(sdb__xlsx_cell_name(range.last_row, range.last_column).text,
+                              &corner) != SDB_OK ||
+        corner.first_row != range.last_row || corner.first_column != range.last_column)
+        abort();
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct arena arena = {.allocator = &sdb__mem_default};
@@ -76,6 +94,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     sdb_status status;
 
     if (!size) return 0;
+    parse_short_texts(&arena, data, size);
     put_archive(&zip, data, data + size);
     status = sdb_reader_open(scratch_file(zip.buffer.data, zip.buffer.size), &options, &reader);
     while (status == SDB_OK) status = sdb_reader_next(reader, &row);

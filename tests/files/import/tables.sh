@@ -73,4 +73,14 @@ printf '[{"id":1,"n":0},\n {"id":2}]' >array.json
 run "$sdb" :memory: "import k array.json --key id --json" "get k 2" ".import array.json t" \
     "SELECT typeof(id) FROM t LIMIT 1" ".import array.json t"
 like "$out:$err" '*"rows":2*id*2*text:*array.json is JSON*' "a JSON array"
+
+printf '%s\n' '{"a":NaN,"b":[NaN,"\"NaN",-Infinity]}' '{"a":-Infinity}' '{"a":1}' >nan.jsonl
+run "$sdb" :memory: "SELECT typeof(a), a < -1e308, b FROM read_json_auto('nan.jsonl')"
+is "$out" 'null||[null,"\"NaN",-9.0e+999]
+real|1|
+real|0|' "NaN is NULL, and Infinity is a real"
+printf 'a,b,c\n1.50,2,\n' >varchar.csv
+run "$sdb" :memory: '.mode quote' \
+    "FROM read_csv_auto('varchar.csv', all_varchar=true, types='b:integer')"
+is "$out" "'1.50',2,NULL" "all_varchar applies to the columns without a given type"
 done_testing

@@ -49,3 +49,31 @@ write_rows("string.xlsx", ['<c t="s"><v>999</v></c>'])
 write_rows("order.xlsx", ['<c r="B1"><v>1</v></c><c r="A1"><v>1</v></c>'])
 write_rows("doctype.xlsx", [HEADER], '<!DOCTYPE a [<!ENTITY b "c">]>')
 write_rows("long.xlsx", [f'<c t="str"><v>{"x" * 3000000}</v></c>'])
+write_rows("iso.xlsx", [HEADER] + [f'<c t="d"><v>{text}</v></c>' for text in (
+    "2024-02-29T23:59:59.99999979045242400", "12:29:59.9999999999968050", "PT36H0M1.500S",
+    "-P1DT2M", "P1M")])
+for stem, text in ("stray", " "), ("wide", "x"):
+    write_rows(f"{stem}.xlsx", [HEADER, f'<c><v>1</v></c><c r="XFD2" t="str"><v>{text}</v></c>'])
+
+
+def write_edited(name: str, old: str = "", new: str = "", slash: str = "/", omit: str = "") -> None:
+    """A copy of inline.xlsx, with one replacement in its XML."""
+    with zipfile.ZipFile("inline.xlsx") as source, zipfile.ZipFile(name, "w") as target:
+        parts = {part: source.read(part).decode() for part in source.namelist() if part != omit}
+        assert any(old in xml for xml in parts.values())
+        for part, xml in parts.items():
+            target.writestr(part.replace("/", slash), xml.replace(old, new))
+
+
+PLAIN = '<xf numFmtId="0" fontId="0" fillId="0" borderId="0" xfId="0"/>'
+write_edited("alternate.xlsx", PLAIN, f'<m:AlternateContent><m:Choice Requires="e">{PLAIN}'
+             f"</m:Choice><m:Fallback>{PLAIN}</m:Fallback></m:AlternateContent>")
+write_edited("dots.xlsx", 'Target="worksheets', 'Target="./../xl/worksheets')
+write_edited("backslash.xlsx", slash="\\")
+write_edited("unused.xlsx", '/theme" Target="', '/sharedStrings" Target="missing')
+write_edited("unstyled.xlsx", omit="xl/styles.xml")
+with xlsxwriter.Workbook("negative.xlsx", {"date_1904": True}) as negative:
+    cells = negative.add_worksheet()
+    cells.write_row("A1", ["took", "day"])
+    cells.write("A2", -0.25, negative.add_format({"num_format": "[h]:mm"}))
+    cells.write("B2", -400.25, negative.add_format({"num_format": 22}))

@@ -10,7 +10,7 @@ if [ "$(grep -cE 'define HAVE_(ZIP|EXPAT) 1' "$build/config.h")" != 2 ] ||
 fi
 ok "the workbooks are written" /usr/bin/python3 "$top/tests/files/import/workbooks.py"
 
-for name in report mac inline; do
+for name in report mac inline alternate dots backslash unused; do
     run "$sdb" import t.sdb $name.xlsx --table $name --skip-footer 1
     like "$status:$err" '0:*only sheet "Sales & more" of "lookup", *skipped 1 title row*' \
         "$name: the first visible sheet, below its title"
@@ -33,11 +33,25 @@ is "$out" "1.1|
 |9007199254740993" "formulas give their saved results"
 like "$err" "*1 cell with an error*row 2*no saved result*row 3*" "or a warning"
 
+run "$sdb" :memory: "SELECT group_concat(ab) FROM 'iso.xlsx'" "FROM 'negative.xlsx', 'stray.xlsx'"
+is "$out" "2024-03-01 00:00:00,12:30:00,36:00:01.500,-24:02:00,P1M
+-06:00:00|1902-11-26 18:00:00|1" "ISO times, negative times, and a stray space in column XFD"
+run "$sdb" :memory: "FROM read_xlsx('report.xlsx', range='e3:F4')" \
+    "SELECT sum(amount) FROM read_xlsx('report.xlsx', range='E:E')" \
+    "SELECT typeof(amount) FROM read_xlsx('report.xlsx', range='3:4', all_varchar=true)"
+is "$(echo "$out" | xargs)" "1.234|123 4.234 text" "range and all_varchar"
+run "$sdb" import t.sdb report.xlsx --table part --range B3:C5
+like "$out" "imported 2 rows*" "--range"
+for range in C3:B4 A0 A1:XFE2 'A1;B2' Y1:Z9; do
+    run "$sdb" import t.sdb report.xlsx --table t --range "$range"
+    like "$status:$err" "1:*the range*" "refused: the range $range"
+done
+
 run "$sdb" import t.sdb report.xlsx --table t --sheet 3
 like "$status:$err" '1:*no such sheet; the workbook has "lookup", "Sales & more"' "a missing sheet"
 head -c 2000 report.xlsx >cut.xlsx
 for case in cut:truncated 'string:text is missing' 'order:out of order' \
-    'doctype:document type' 'long:more than 2 MiB'; do
+    'doctype:document type' 'long:more than 2 MiB' 'wide:cell XFD2' 'unstyled:its styles'; do
     run "$sdb" import t.sdb "${case%%:*}.xlsx" --table t
     like "$status:$err" "1:*nothing was imported*${case#*:}*" "refused: ${case#*:}"
 done

@@ -22,10 +22,14 @@ rows "FROM 'semi.csv.gz' AS r FIELDTERMINATOR ';'"
 is "$out$err" '{"r":[["a","b,c"],["d","e","f"]]}' "without a header, a row is a list"
 printf 'Report\na,b\n1,2\n' >titled.csv
 rows "WITH HEADERS FROM 'titled.csv' AS r"
+is "$out" '{"r":[{"a":"1","b":"2"}]}' "a title is skipped"
+like "$err" "*skipped 1 title row*" "with a notice"
+printf 'a,b\n1,2,3\n' >long.csv
+rows "WITH HEADERS FROM 'long.csv' AS r"
 like "$status:$err" "1:*line 2 has more cells than the header*" "no cell is dropped"
 printf 'a;b\n1;2\n' >semi.csv
 rows "WITH HEADERS FROM 'semi.csv' AS r"
-like "$status:$err" "1:*add FIELDTERMINATOR*" "another separator is noticed"
+is "$out" '{"r":[{"a":"1","b":"2"}]}' "another separator is detected"
 : >empty.csv
 rows "WITH HEADERS FROM 'empty.csv' AS r"
 is "$out$err" '{"r":[]}' "an empty file has no rows"

@@ -254,9 +254,11 @@ int remote_export(struct remote_transfer *transfer)
     const struct args *args = transfer->args;
     const char *table = args_text(args, OPTION_TABLE), *query = args_text(args, OPTION_QUERY);
     const char *format = transfer_format(args, transfer->file);
+    struct text_export text = {0};
 
+    /* A workbook needs the types of dates and decimals, which the copied result lacks. */
     if ((table || query) && args->count == 2 && !args_any(args, "collection,graph,precision") &&
-        (!*format || sdb__export_choose(&(struct text_export){0}, format)))
+        (!*format || (sdb__export_choose(&text, format) && text.format != EXPORT_XLSX)))
         return export_result(transfer, table, query);
     tool_note("sdb: this export reads a temporary backup of the whole database");
     return run_on_download(transfer);

@@ -2,14 +2,16 @@
 /*
  * cypher_op_csv.c: LOAD CSV, which streams a file through the reader of <sdb/import.h>.
  *
- * Nothing about the file is guessed but its compression and its encoding. As in Neo4j, every cell
+ * WITH HEADERS lets the reader find the header and the separator. As in Neo4j, every cell
  * is a string, an empty cell without quotes is null, and file:/// begins a relative path.
  */
 #include <sdb/import.h>
 
 #include "engine/base/ascii.h"
+#include "engine/formats/tabular/memory_copy.h"
 #include "engine/formats/tabular/row_reader.h"
 #include "engine/text/percent.h"
+#include "sql-lite-frontend/files/import/file_rows.h"
 #include "sql-lite-frontend/files/import/file_source.h"
 #include "sql-lite-frontend/models/cypher/plan/cypher_generator.h"
 
@@ -77,29 +79,17 @@ static sdb_status csv_authorize(const struct cy_eval *e, const char *path)
     return SDB_OK;
 }
 
-static struct value csv_cell(const sdb_reader *reader, const sdb_reader_row *row, size_t column)
+static struct value csv_cell(const struct text_cell *cell)
 {
-    if (column >= row->count || row->values[column].type == SDB_NULL) return value_null();
-    if (row->values[column].size)
-        return value_text(row->values[column].as.text, row->values[column].size);
-    return reader->cells[column].kind == CELL_QUOTED ? value_text("", 0) : value_null();
+    return cell->size || cell->kind == CELL_QUOTED ? value_text(cell->text, cell->size)
+                                                   : value_null();
 }
 
-/* Either mistake would leave the query with nulls where it expects values. */
+/* A map has no name for such a cell. */
 static sdb_status csv_check_row(const struct csv_load *load, const struct cy_eval *e,
                                 const sdb_reader_row *row)
 {
-    if (!load->clause->has_headers) return SDB_OK;
-    if (cy_is_null(&load->names)) {
-        if (row->count != 1 || load->clause->separator != ',' || !row->values->size ||
-            load->reader->cells->kind == CELL_QUOTED)
-            return SDB_OK;
-        if (memchr(row->values->as.text, ';', row->values->size) ||
-            memchr(row->values->as.text, '\t', row->values->size))
-            return CY_FAIL(e, CY_E_VALUE, "LOAD CSV: the header has semicolons or tabs, and no "
-                           "comma; add FIELDTERMINATOR ';' or '\\t'");
-        return SDB_OK;
-    }
+    if (cy_is_null(&load->names)) return SDB_OK;
     for (size_t i = cy_count(&load->names); i < row->count; i++)
         if (row->values[i].size)
             return CY_FAIL(e, CY_E_VALUE, "LOAD CSV: line %llu has more cells than the header; "
@@ -125,19 +115,55 @@ static sdb_status csv_read(struct csv_load *load, struct cy_eval *e, struct valu
             if (cy_is_null(&name)) continue;
             TRY(sdb__cy_array_add(e, &items, name));
         }
-        TRY(sdb__cy_array_add(e, &items, csv_cell(load->reader, &row, i)));
+        TRY(sdb__cy_array_add(e, &items,
+                              i < row.count ? csv_cell(&load->reader->cells[i]) : value_null()));
     }
     return sdb__cy_pack(e, is_map ? CY_MAP : CY_LIST, items.items, items.count, out);
+}
+
+/* A header of one column with a semicolon or tab shows that the comma is not the separator. */
+static bool csv_has_other_separator(const sdb_reader *reader)
+{
+    return sdb_reader_columns(reader) == 1 && reader->cells->kind != CELL_QUOTED &&
+           strpbrk(sdb_reader_name(reader, 0), ";\t");
+}
+
+static sdb_status csv_open(struct csv_load *load, const struct run *run, const char *path)
+{
+    const struct cy_clause *clause = load->clause;
+    sdb_import_options options = {
+        .size = sizeof options, .format = SDB_IMPORT_CSV, .allocator = run->allocator,
+        .separator = (char)(clause->separator ? clause->separator : ','),
+        .flags = SDB_IMPORT_TEXT | SDB_IMPORT_RAGGED | SDB_IMPORT_RAW | SDB_IMPORT_NO_TRIM};
+
+    if (!clause->has_headers) options.flags |= SDB_IMPORT_NO_HEADER | SDB_IMPORT_SKIP_IS_EXACT;
+    if (sdb__file_is_for_encrypted(run->sql)) options.temp_folder = MEMORY_COPY_FOLDER;
+    sdb__file_route_notices(run->sql, &options);
+    TRY(sdb_reader_open(path, &options, &load->reader));
+    if (!clause->separator && csv_has_other_separator(load->reader)) {
+        if (load->reader->input.stream.is_pipe)
+            return FAIL(SDB_INVALID, "the header has semicolons or tabs, and no comma; add "
+                        "FIELDTERMINATOR ';' or '\\t'");
+        csv_close(&load->generator);
+        options.separator = 0;
+        TRY(sdb_reader_open(path, &options, &load->reader));
+    }
+    return SDB_OK;
+}
+
+/* The keys are the header's cells, which the reader still holds, and not its names for SQL. */
+static sdb_status csv_take_names(struct csv_load *load, struct cy_eval *e)
+{
+    struct cy_array items = {0};
+
+    for (unsigned i = 0; i < sdb_reader_columns(load->reader); i++)
+        TRY(sdb__cy_array_add(e, &items, csv_cell(&load->reader->cells[i])));
+    return sdb__cy_pack(e, CY_LIST, items.items, items.count, &load->names);
 }
 
 static sdb_status csv_start(struct cy_generator *g, struct cy_eval *e)
 {
     struct csv_load *load = (struct csv_load *)g;
-    const sdb_import_options options = {
-        .size = sizeof options, .format = SDB_IMPORT_CSV, .separator = load->clause->separator,
-        .flags = SDB_IMPORT_TEXT | SDB_IMPORT_NO_HEADER | SDB_IMPORT_RAGGED | SDB_IMPORT_RAW |
-                 SDB_IMPORT_NO_TRIM | SDB_IMPORT_SKIP_IS_EXACT,
-        .quote = '"', .allocator = e->context->run->allocator};
     struct value source;
     char *path = NULL;
 
@@ -147,10 +173,8 @@ static sdb_status csv_start(struct cy_generator *g, struct cy_eval *e)
     e->at = load->source->at;
     TRY(csv_path(e, &source, &path));
     TRY(csv_authorize(e, path));
-    TRY(csv_locate(e, sdb_reader_open(path, &options, &load->reader)));
-    if (load->clause->has_headers) TRY(csv_read(load, e, &source));
-    if (load->clause->has_headers) load->names = source;
-    return SDB_OK;
+    TRY(csv_locate(e, csv_open(load, e->context->run, path)));
+    return load->clause->has_headers ? csv_take_names(load, e) : SDB_OK;
 }
 
 static sdb_status csv_next(struct cy_generator *g, struct cy_eval *e, struct value out[CY_OUTPUTS])

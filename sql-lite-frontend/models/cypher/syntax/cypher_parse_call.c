@@ -90,7 +90,7 @@ void sdb__cy_parse_load(struct cy_parser *p, struct cy_query *query, uint32_t at
 {
     struct cy_clause *clause = sdb__cy_add_clause(p, query, C_LOAD, at);
     struct cy_expr *source;
-    struct value separator = value_text(",", 1);
+    struct value separator;
 
     sdb__cy_expect_word(p, "CSV");
     clause->has_headers = sdb__cy_accept_word(p, "WITH");
@@ -99,14 +99,14 @@ void sdb__cy_parse_load(struct cy_parser *p, struct cy_query *query, uint32_t at
     source = sdb__cy_parse_expr(p);
     sdb__cy_expect_word(p, "AS");
     sdb__cy_add_item(p, clause, source, sdb__cy_parse_name(p, "a variable")->text);
-    if (sdb__cy_accept_word(p, "FIELDTERMINATOR")) {
-        at = cy_peek(p, 0)->at;
-        if (cy_peek(p, 0)->kind != TK_STRING) sdb__cy_unexpected(p, "a string");
-        separator = sdb__cy_parse_string(p);
-    }
+    p->c->reads_files = true;
+    clause->separator = 0;
+    if (!sdb__cy_accept_word(p, "FIELDTERMINATOR")) return;
+    at = cy_peek(p, 0)->at;
+    if (cy_peek(p, 0)->kind != TK_STRING) sdb__cy_unexpected(p, "a string");
+    separator = sdb__cy_parse_string(p);
     if (separator.size != 1 || strchr("\"\r\n", separator.data[0]))
         sdb__cy_stop(p->c, at, CY_E_SYNTAX, "FIELDTERMINATOR must be one ASCII character, and "
                      "not a quote or a line break");
     clause->separator = (char)separator.data[0];
-    p->c->reads_files = true;
 }

@@ -151,7 +151,16 @@ static sdb_status report_file_notices(sdb_sql *sql)
     return sdb_import_on_notice(sql, file_notice, NULL);
 }
 
+static const struct tool_option import_tool_options[] = {
+    {"range", "CELLS", "xlsx: the cells to read, such as B2:E10 or B:E", .commands = "import",
+     .after = OPTION_SHEET},
+    {"exact", NULL, "a table: fail if a value would not load again unchanged",
+     .commands = "export,shell:export"},
+    {0},
+};
+
 const struct tool_feature tool_feature_import = {
+    .options = import_tool_options,
     .import_table = import_table,
     .load_table = sdb_import_table,
     .connect = report_file_notices,

@@ -194,6 +194,9 @@ static int run_all(struct job *job, sdb_db *db)
     status = sdb_sql_open(db, &options, &job->sql);
     if (status != SDB_OK) return tool_fail_status(job->tool, status);
     sdb_sql_on_progress(job->sql, tool_poll_interrupt, NULL);
+    EACH_TOOL_WITH(feature, connect) /* for the notices of LOAD CSV */
+        if (status == SDB_OK) status = (*feature)->connect(job->sql);
+    if (status != SDB_OK) done = tool_fail_status(job->tool, status);
     for (size_t size = 0; !done && text < end; text += size) {
         sdb_stmt *stmt = NULL;
 

@@ -1,0 +1,69 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# round_trip.sh: each export of a table loads again unchanged, or names the value that would not.
+. "${srcdir:-.}/tests/lib/tap.sh"
+
+formats='csv tsv json jsonl parquet'
+[ "$(grep -cE 'define HAVE_(ZIP|EXPAT) 1' "$build/config.h")" = 2 ] && formats="$formats xlsx"
+"$sdb" t.sdb 'PRAGMA dialect = standard'
+run "$sdb" t.sdb "$(cat <<'END'
+CREATE TABLE t(i BIGINT, r DOUBLE, s TEXT, b BLOB, f BOOLEAN, d DATE, c TIME, m TIMESTAMP,
+    z TIMESTAMPTZ, p INTERVAL, n DECIMAL(30, 3), u UUID, j JSON, l TEXT[],
+    o STRUCT(a BLOB, j JSON[]));
+INSERT INTO t(i) VALUES (0), (9223372036854775807), (-9223372036854775808);
+INSERT INTO t(r) VALUES (3.0000000000000004e-1), (5e-324), (1e300), (2e0), (9e999), (-9e999);
+INSERT INTO t(s) VALUES (''), (' a '), ('007'), ('=1+1'), (char(39, 61)), ('a,"b" <&]]>'), ('\x00'),
+    (char(13, 10, 9, 1, 65535)), ('01/02/2024'), ('_x0041_x0042' || char(1)), ('é😀');
+INSERT INTO t(b, f) VALUES (x'', true), (x'00ff', false), (x'41', NULL);
+INSERT INTO t(d) VALUES ('0001-01-01'), ('1900-02-28'), ('1900-03-01'), ('9999-12-31');
+INSERT INTO t(c, m, z) VALUES ('00:00:00', '2024-01-02 00:00:00', '2024-01-02 03:04:05.12+02'),
+    ('23:59:59.999999', '2024-01-02 03:04:05.123456', NULL),
+    ('01:02:03.004', '9999-12-31 23:59:59.999', NULL);
+INSERT INTO t(p, u) VALUES ('1 month 2 days 03:00:00', '00000000-0000-0000-0000-000000000001');
+INSERT INTO t(n) VALUES ('1.234'), ('-9.5'), ('123456789012345678901234.567');
+INSERT INTO t(j) VALUES ('{"a":[1]}'), ('"s"'), ('1'), ('null');
+INSERT INTO t(l, o) VALUES (['a,b', '"', NULL], (x'00', ['{"x":[1]}', '"1"', '1', 'null', NULL]));
+INSERT INTO t DEFAULT VALUES;
+CREATE TABLE u AS FROM t LIMIT 0;
+END
+)"
+is "$status$err" 0 "a table of all types"
+rows=$("$sdb" t.sdb '.mode quote' 'FROM t')
+
+for format in $formats; do
+    run "$sdb" t.sdb "COPY t TO 'c.$format' (EXACT); DELETE FROM u; COPY u FROM 'c.$format'" \
+        '.mode quote' 'FROM u' 'DELETE FROM u'
+    is "$status:$out" "0:$rows" "$format: COPY"
+    "$sdb" export t.sdb "e.$format" --table t --exact >.log 2>&1 || cat .log
+    "$sdb" import t.sdb "e.$format" --table u --keep-empty-rows >.log 2>&1 || cat .log
+    is "$("$sdb" t.sdb '.mode quote' 'FROM u')" "$rows" "$format: sdb export and sdb import"
+done
+ok "a JSON member of a struct is nested" grep -qF '"j":[{"x":[1]},' e.jsonl
+"$sdb" export t.sdb all.dump >.log && "$sdb" import dumped.sdb all.dump >.log
+is "$("$sdb" dumped.sdb '.mode quote' 'FROM t')" "$rows" "a dump"
+
+while IFS='|' read -r format value message; do
+    case $formats in *$format*) ;; *) continue ;; esac
+    run "$sdb" :memory: "COPY (SELECT 'a' AS v UNION ALL SELECT $value) TO 'no.$format' (EXACT)"
+    like "$status:$err" "1:*column \"v\"*$message*" "$format refuses $value"
+done <<'END'
+csv|CAST(x'e4' AS TEXT)|row 2*UTF-8
+parquet|CAST(x'e4' AS TEXT)|UTF-8
+xlsx|CAST(x'e4' AS TEXT)|row 2*UTF-8
+xlsx|hex(zeroblob(16384))|32,767 characters
+csv|1|mixed types
+jsonl|x'00'|mixed types
+END
+ok "and leaves no file" test -z "$(find . -name 'no.*')"
+run "$sdb" export t.sdb loose.jsonl --table t
+like "$status:$err" '0:*column "b"*use --exact-blobs' "without --exact, a loss is a warning"
+
+case $formats in *xlsx) ;; *) done_testing ;; esac
+run "$sdb" :memory: "COPY (SELECT 1) TO 'c.xlsx' (HEADER);
+    COPY (SELECT '1.2.24' AS \"1\", 2.0 AS \"2\", 1 << 60 AS \"3\") TO 'c.xlsx'" \
+    '.mode quote' "FROM 'c.xlsx'"
+is "$out$err" "'1.2.24',2.0,1152921504606846976" "a workbook keeps its types without a table"
+run "$sdb" :memory: "COPY (SELECT value AS n, hex(zeroblob(500)) FROM generate_series(1, 2500))
+    TO 'c.xlsx'; SELECT sum(n) FROM 'c.xlsx'"
+is "$out$err" 3126250 "a sheet of several megabytes"
+done_testing
