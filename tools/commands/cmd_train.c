@@ -6,6 +6,8 @@
  * which is an answer too, and then nothing has changed.
  * Not here: training (sdb_keyspace_train).
  */
+#include <unistd.h>
+
 #include "tools/commands/commands.h"
 #include "tools/commands/data.h"
 #include "tools/common/progress.h"
@@ -21,7 +23,9 @@ static void show(const sdb_train_result *r, bool kept, bool json)
                      (unsigned long long)r->tried_pages, (unsigned long long)r->bytes_before,
                      (unsigned long long)r->bytes_after);
     else if (kept)
-        (void)printf("a dictionary of %s: pages take %.0f %% of what they took\n",
+        (void)printf(isatty(STDOUT_FILENO)
+                         ? "trained a dictionary of %s: pages shrink to %.0f %% of their size\n"
+                         : "a dictionary of %s: pages take %.0f %% of what they took\n",
                      tool_bytes(r->dictionary_bytes), part);
 }
 

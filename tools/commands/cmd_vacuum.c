@@ -8,6 +8,7 @@
  * Costs: those of sdb_vacuum.
  */
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "tools/commands/commands.h"
 #include "tools/common/progress.h"
@@ -46,6 +47,11 @@ static int vacuum(struct tool *tool, sdb_db *db, const char *path, bool holes, b
                      (unsigned long long)before.file_bytes, (unsigned long long)after.file_bytes,
                      (unsigned long long)after.used_bytes, (unsigned long long)disk_before,
                      (unsigned long long)disk_after, seconds);
+    else if (isatty(STDOUT_FILENO))
+        (void)printf("vacuumed in %s: %s went from %s to %s\n", tool_duration(seconds),
+                     holes ? "disk usage" : "the file size",
+                     tool_bytes(holes ? disk_before : before.file_bytes),
+                     tool_bytes(holes ? disk_after : after.file_bytes));
     else if (holes)
         (void)printf("holes made: %s on the disk, %s before: %s\n", tool_bytes(disk_after),
                      tool_bytes(disk_before), tool_duration(seconds));
