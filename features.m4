@@ -63,7 +63,8 @@ SDB_FEATURE([server], [archive document graph parquet series], [engine/net servi
 SDB_FEATURE([redis], [server topics geo], [services/protocols/resp services/protocols/resp/types
   services/protocols/resp/admin services/protocols/resp/script services/protocols/resp/import
   services/protocols/resp/sql tools/commands/protocols/resp],
-  [sql:redis service:resp tool:resp], [redis_keys redis_members], [serve:--resp])
+  [sql:redis service:resp tool:resp],
+  [redis_keys redis_members redis_streams redis_entries redis_keyspaces], [serve:--resp])
 SDB_FEATURE([libsql], [server], [services/protocols/hrana], [service:hrana])
 SDB_FEATURE([sync], [], [services/replication/multileader/store
   services/replication/multileader/http tools/commands/replication/multileader], [service:sync
