@@ -15,6 +15,7 @@
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "engine/formats/xlsx/xlsx_writer.h"
+#include "engine/text/embedding.h"
 #include "engine/text/formula_guard.h"
 #include "engine/text/json.h"
 #include "engine/text/text_cell.h"
@@ -27,7 +28,7 @@ enum { EXPORT_FLUSH_BYTES = 256 << 10 };
 
 struct export_column {
     const char *name; /* unique in JSON */
-    bool is_boolean, is_json;
+    bool is_boolean, is_json, is_vector;
     bool has_json_members; /* it is a list or struct with the type JSON inside */
     bool has_loss;
     enum xlsx_form text_form;
@@ -223,7 +224,9 @@ static void export_json_member(struct export_run *e, unsigned column)
         write_text(&e->out, "\"");
         return;
     }
-    if (!utf8_is_valid(text.data, text.size)) {
+    /* An import would parse a vector whose bytes happen to be UTF-8 as text. */
+    if ((type == SDB_BLOB && e->columns[column].is_vector) ||
+        !utf8_is_valid(text.data, text.size)) {
         export_base64(e, "_base64", text);
         if (type == SDB_TEXT) export_typed_copy(e, column, "_text_base64", text);
         return;
@@ -292,7 +295,8 @@ static const char *find_export_loss(struct export_run *e, unsigned column)
 {
     const struct text_export *job = e->job;
     const bool is_csv = job->format == EXPORT_CSV;
-    const bool marks_blobs = job->writes_hex_blobs || job->keeps_byte_types;
+    const bool marks_blobs =
+        job->writes_hex_blobs || job->keeps_byte_types || e->columns[column].is_vector;
     sdb_type type = sdb_stmt_type(e->stmt, column), *first = &e->columns[column].first_type;
     sdb_slice text;
 
@@ -400,6 +404,8 @@ static sdb_status describe_export(struct export_run *e)
         column->is_boolean = declared && ascii_ncasecmp(declared, "BOOL", 4) == 0;
         column->is_json = (declared && ascii_ncasecmp(declared, "JSON", 4) == 0) ||
                           strict_is_nested(e->stmt->columns[i].strict);
+        column->is_vector =
+            declared && sdb__embedding_find_checked_type(declared, &(struct embedding){0});
         column->name = export_name(e, i);
         if (!column->name) return SDB_NOMEM;
         if (e->job->keeps_byte_types && has_base64_sibling(e, column->name))

@@ -15,6 +15,11 @@ run "$sdb" :memory: '.m list' '.pa set :a 1' '.p text' "SELECT :a, x'41'" .e
 is "$status:$out" "0:text
 1|A" "abbreviations and piped blobs keep their meaning"
 
+"$sdb" v.sdb "CREATE TABLE t(e VECTOR(2)) STRICT; INSERT INTO t VALUES('[0.5,2]')"
+"$sdb" export v.sdb t.jsonl --table t >/dev/null && "$sdb" import v.sdb t.jsonl --table t >/dev/null
+is "$("$sdb" -markdown v.sdb 'SELECT e FROM t' | grep -cF '[0.5,2]')" 2 \
+    "a vector whose bytes are UTF-8 loads again from JSON, and is readable in Markdown"
+
 need_terminal
 if ! "$sdb" version --json | grep -q '"line_editing":true' ||
     ! /usr/bin/python3 -c 'import pyte' 2>/dev/null; then
