@@ -39,6 +39,11 @@ bool sdb__server_is_joining(const sdb_server *server);
 /* Any thread. Fails with SDB_READONLY and a message that says why this server does not write. */
 sdb_status sdb__server_refuse_write(const sdb_server *server);
 
+/* A position that includes every commit of the local database. */
+uint64_t sdb__server_position(const sdb_server *server);
+/* Counts the copies beyond the first that are known to have a position on disk. */
+size_t sdb__server_count_copies(const sdb_server *server, uint64_t position);
+
 /* A request to a ROUTE_PEER route of the leader. The caller owns the memory until `done`. */
 struct leader_call {
     const char *path;
@@ -76,6 +81,9 @@ struct replicator {
     sdb_status (*call)(void *context, struct leader_call *call);
     /* Any thread. Tells a client why this server does not write, and where to go. Borrowed. */
     const char *(*refusal)(void *context);
+    /* With local commits: see sdb__server_position and sdb__server_count_copies. */
+    uint64_t (*position)(void *context);
+    size_t (*count_copies)(void *context, uint64_t position);
 };
 
 /*

@@ -27,6 +27,30 @@ bool sdb__server_forwards(const sdb_server *server)
     return server->parts->leadership.replicator->call != NULL;
 }
 
+uint64_t sdb__server_position(const sdb_server *server)
+{
+    const struct leadership *leadership = &server->parts->leadership;
+    const struct replicator *replicator = leadership->replicator;
+
+    if (server->node) return sdb__node_status(server->node)->commit_index;
+    /* A server gets its replicator with its first replica, whose copy has all earlier commits. */
+    return replicator->position ? replicator->position(leadership->context) : 0;
+}
+
+size_t sdb__server_count_copies(const sdb_server *server, uint64_t position)
+{
+    const struct leadership *leadership = &server->parts->leadership;
+    const struct node_member *members;
+    size_t count, copies = 0;
+
+    if (leadership->replicator->count_copies)
+        return leadership->replicator->count_copies(leadership->context, position);
+    if (!server->node) return 0;
+    members = sdb__node_members(server->node, &count);
+    for (size_t i = 0; i < count; i++) copies += members[i].match_index >= position;
+    return copies ? copies - 1 : 0;
+}
+
 bool sdb__outcome_is_unknown(sdb_status status)
 {
     return status == SDB_IN_DOUBT || status == SDB_IO;

@@ -41,6 +41,8 @@ struct server_write {
      */
     void (*done)(void *context, sdb_status status);
     void *context;
+    /* For `done`: the commit's number, if it is known and all its writes have this `run`; or 0. */
+    uint64_t own_commit;
 
     enum write_state state; /* private from here on */
     struct server_write *next;

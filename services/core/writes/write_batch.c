@@ -164,11 +164,21 @@ static void finish_write(sdb_server *server, struct server_write *write, sdb_sta
     write->done(write->context, status);
 }
 
+/* The number is known if no other commit has followed the batch's snapshot. */
+static uint64_t find_own_commit(const sdb_server *server, const struct write_batch *batch)
+{
+    for (const struct server_write *write = batch->first; write; write = write->next)
+        if (write->run != batch->first->run) return 0;
+    if (batch->outcome != BATCH_COMMITTED) return 0;
+    return sdb__snapshot_visible(server->db) == batch->snapshot + 1 ? batch->snapshot + 1 : 0;
+}
+
 static void finish_batch(void *context, sdb_status status)
 {
     sdb_server *server = context;
     struct batcher *batcher = &server->parts->batcher;
     struct server_write *write = batcher->batch.first;
+    const uint64_t commit = status == SDB_OK ? find_own_commit(server, &batcher->batch) : 0;
     char message[512] = "";
 
     if (status != SDB_OK) (void)snprintf(message, sizeof message, "%s", sdb_errmsg());
@@ -176,6 +186,7 @@ static void finish_batch(void *context, sdb_status status)
     batcher->batch.first = NULL;
     for (struct server_write *next; write; write = next) {
         next = write->next;
+        write->own_commit = commit;
         finish_write(server, write, status, message);
     }
     schedule_batch(server);

@@ -47,6 +47,16 @@ struct resp_read;    /* resp_read.h */
 struct resp_scans;   /* resp_scan.c */
 struct resp_write;   /* resp_write.c */
 
+/* admin/resp_wait.c: the state of WAIT. */
+struct resp_copies {
+    struct net_timer timer;
+    uint64_t position, timeout_ms;
+    int64_t wanted;
+    size_t found;
+};
+
+enum resp_reply_mode { RESP_REPLY_ON, RESP_REPLY_OFF, RESP_REPLY_SKIP };
+
 struct resp_connection {
     struct resp_service *service;
     struct resp_connection *next, **link;
@@ -58,11 +68,14 @@ struct resp_connection {
     char *space; /* the selected keyspace; NULL for database 0 */
     struct credential credential;
     bool is_resp3;
+    enum resp_reply_mode reply_mode; /* for the next command */
+    bool is_muted;                   /* the running commands get no reply */
 
     struct resp_progress progress;
     struct net_timer timer;
     bool is_waiting, is_quitting, has_hung_up;
     struct resp_blocked *blocked;
+    struct resp_copies copies;
     struct resp_write *write; /* in flight, or the rest of it while the output is full */
     struct resp_read *read;   /* in flight, or the rest of it while the output is full */
 
@@ -154,6 +167,7 @@ struct resp_service {
     uint64_t script_flushes;   /* a Lua state from before the last one is replaced */
     struct buffer changed;     /* keys, for the size limit */
     struct buffer invalidated; /* keys, for tracking */
+    bool is_invalidated_incomplete;
 
     /* Only in a context. */
     struct resp_eviction *eviction; /* of the upkeep, on a leader that has a size limit */
@@ -255,7 +269,8 @@ extern const struct resp_command sdb__resp_string_commands[], sdb__resp_counter_
     sdb__resp_bitmap_commands[], sdb__resp_hyperloglog_commands[], sdb__resp_geo_commands[],
     sdb__resp_geo_search_commands[], sdb__resp_copy_commands[], sdb__resp_script_commands[],
     sdb__resp_config_commands[], sdb__resp_client_commands[], sdb__resp_tracking_commands[],
-    sdb__resp_field_expiry_commands[], sdb__resp_xinfo_commands[];
+    sdb__resp_field_expiry_commands[], sdb__resp_xinfo_commands[], sdb__resp_dump_commands[],
+    sdb__resp_wait_commands[], sdb__resp_lcs_commands[];
 
 static inline bool resp_is_stream_command(const struct resp_command *command)
 {
@@ -296,6 +311,8 @@ static inline bool resp_arity_fits(const struct resp_command *command, size_t co
 void sdb__resp_wake(struct resp_connection *connection);
 /* Queues the reply unless the connection has closed. If the reply is incomplete, it must close. */
 void sdb__resp_send_reply(struct resp_connection *connection, const struct resp_reply *reply);
+/* The same for complete replies. CLIENT REPLY can turn both off. */
+void sdb__resp_send_bytes(struct resp_connection *connection, sdb_slice replies);
 
 /* Fails unless the keyspace of database 0 has a usable name. */
 sdb_status sdb__resp_check_keyspace(const struct resp_service *service);
@@ -316,7 +333,7 @@ struct resp_call sdb__resp_begin_call(struct resp_service *context, sdb_txn *txn
 /* Each write calls these: in its `prepare`, at the start of its `run`, and in its `done`. */
 void sdb__resp_before_write(struct resp_service *service);
 sdb_status sdb__resp_begin_write(struct resp_call *call);
-void sdb__resp_after_write(struct resp_service *service);
+void sdb__resp_after_write(struct resp_service *service, const struct server_write *write);
 
 /* resp_upkeep.c */
 
@@ -360,6 +377,8 @@ sdb_status sdb__resp_get_cached(struct resp_call *call, char value[RESP_CACHED_V
 sdb_status sdb__resp_check_scope(struct resp_call *call);
 /* The same for a key that only the running command knows. It replies, and returns RESP_REFUSED. */
 sdb_status sdb__resp_require_key(struct resp_call *call, sdb_slice key, bool writes);
+/* The same for the contents of a stream, which may be a topic. */
+sdb_status sdb__resp_require_stream(struct resp_call *call, sdb_slice key, bool writes);
 
 /* resp_strings.c */
 
@@ -401,7 +420,7 @@ bool sdb__resp_keeps_blocking(struct resp_connection *connection, sdb_slice repl
 /* Ends a wait as if it had timed out. It may call sdb__resp_wake. */
 void sdb__resp_unblock(struct resp_connection *connection);
 /* The same in a later task. */
-void sdb__resp_time_out(struct resp_connection *connection);
+void sdb__resp_time_out(struct resp_connection *connection, bool with_error);
 /* For a pop: refuses a wrong timeout if it is a blocking one. */
 sdb_status sdb__resp_check_timeout(struct resp_call *call);
 /* The context is the service. */
@@ -478,6 +497,11 @@ void sdb__resp_free_scans(struct resp_service *service);
 /* admin/resp_clients.c */
 
 struct resp_connection *sdb__resp_find_connection(const struct resp_service *service, uint64_t id);
+
+/* admin/resp_wait.c */
+
+/* Answers a WAIT that is counting copies. It may call sdb__resp_wake. */
+void sdb__resp_end_wait(struct resp_connection *connection);
 
 /* admin/resp_info.c */
 

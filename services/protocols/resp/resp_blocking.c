@@ -25,6 +25,7 @@ struct resp_blocked {
     struct net_timer timeout;
     bool writes;
     bool is_over;   /* the next null reply is final */
+    bool fails;     /* an error replaces that reply */
     bool is_polled; /* the poll has the fields below */
 
     struct resp_blocked *next_polled;
@@ -71,7 +72,7 @@ bool sdb__resp_keeps_blocking(struct resp_connection *connection, sdb_slice repl
     struct resp_service *service = connection->service;
 
     if (!blocked) return false;
-    if (!blocked->is_over && is_null_reply(reply)) return true;
+    if ((!blocked->is_over || blocked->fails) && is_null_reply(reply)) return true;
     link_remove(&blocked->link);
     sdb__timer_stop(service->server->loop, &blocked->timeout);
     sdb__mem_free(service->server->allocator, blocked);
@@ -89,12 +90,18 @@ void sdb__resp_unblock(struct resp_connection *connection)
 {
     const char *reply = connection->is_resp3 ? "_\r\n" : "*-1\r\n";
 
-    if (!connection->blocked) return;
+    if (!connection->blocked) {
+        sdb__resp_end_wait(connection);
+        return;
+    }
     connection->blocked->is_over = true;
+    /* The error needs one more poll, which a server that is stopping may not run. */
+    if (connection->service->server->is_draining) connection->blocked->fails = false;
     sdb__timer_stop(connection->service->server->loop, &connection->blocked->timeout);
     if (has_running_attempt(connection)) return; /* its reply ends the wait */
+    if (connection->blocked->fails) reply = "-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n";
     (void)sdb__resp_keeps_blocking(connection, topic_text(reply));
-    if (connection->stream) sdb__stream_write(connection->stream, reply, strlen(reply));
+    sdb__resp_send_bytes(connection, topic_text(reply));
     sdb__resp_wake(connection);
 }
 
@@ -103,8 +110,9 @@ static void on_block_timeout(void *connection)
     sdb__resp_unblock(connection);
 }
 
-void sdb__resp_time_out(struct resp_connection *connection)
+void sdb__resp_time_out(struct resp_connection *connection, bool with_error)
 {
+    connection->blocked->fails = with_error;
     sdb__timer_start(connection->service->server->loop, &connection->blocked->timeout, 0);
 }
 

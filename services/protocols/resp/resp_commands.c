@@ -19,8 +19,8 @@ static const struct resp_command *const groups[] = {
     sdb__resp_geo_commands,      sdb__resp_hyperloglog_commands, sdb__resp_geo_search_commands,
     sdb__resp_copy_commands,     sdb__resp_script_commands,      sdb__resp_config_commands,
     sdb__resp_client_commands,   sdb__resp_tracking_commands,    table_commands,
-    sdb__resp_xinfo_commands,    sdb__resp_field_expiry_commands,
-    NULL};
+    sdb__resp_xinfo_commands,    sdb__resp_dump_commands,        sdb__resp_field_expiry_commands,
+    sdb__resp_wait_commands,     sdb__resp_lcs_commands,         NULL};
 
 enum { COMMAND_NAME_MAX = 32, COMMAND_SLOTS = 1024 };
 

@@ -95,6 +95,9 @@ void sdb__resp_before_write(struct resp_service *service)
     sdb__resp_update_context(writer);
     writer->is_full = service->is_full;
     writer->has_trackers = service->tracking != NULL;
+    writer->invalidated.size = 0;
+    writer->is_invalidated_incomplete = !writer->has_trackers;
+    if (service->tracking) sdb__tracking_expect_changes(service);
     writer->is_config_stale |= service->is_config_stale;
     service->is_config_stale = false;
 }
@@ -117,7 +120,7 @@ sdb_status sdb__resp_begin_write(struct resp_call *call)
     return SDB_OK;
 }
 
-void sdb__resp_after_write(struct resp_service *service)
+void sdb__resp_after_write(struct resp_service *service, const struct server_write *write)
 {
     struct resp_service *writer = service->writer;
     const sdb_allocator *allocator = service->server->allocator;
@@ -130,7 +133,7 @@ void sdb__resp_after_write(struct resp_service *service)
                                                                   writer->changed.data,
                                                                   writer->changed.size) != SDB_OK);
     if (service->must_remeasure) service->is_full = false;
-    if (service->tracking) sdb__tracking_adopt_changes(service);
+    if (service->tracking) sdb__tracking_adopt_changes(service, write->own_commit);
     if (writer->may_unblock && service->blocked_count.value)
         sdb__timer_start(service->server->loop, &service->block_timer, 0);
     if (has_changes || writer->has_set_config || service->must_remeasure)

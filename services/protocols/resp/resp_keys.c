@@ -2,6 +2,7 @@
 /* resp_keys.c: the commands for keys of any type: deletion, renaming and expiry. */
 #include "engine/base/clock.h"
 #include "services/protocols/resp/resp_stream.h"
+#include "services/protocols/resp/resp_tracking.h"
 #include "services/protocols/resp/types/resp_field_expiry.h"
 
 enum { IF_NONE = 1 << 0, IF_ANY = 1 << 1, IF_GREATER = 1 << 2, IF_LESS = 1 << 3 };
@@ -218,6 +219,7 @@ static sdb_status run_flush(struct resp_call *call)
     /* No commit can pass this one until the streams are deleted, so they go first. */
     TRY(call->command->variant ? flush_all(call, sdb__xstream_flush) : sdb__xstream_flush(call));
     TRY(call->command->variant ? flush_all(call, flush_keyspaces) : flush_keyspaces(call));
+    if (call->service->has_trackers) sdb__tracking_note_change(call, (sdb_slice){NULL, 0}, 0);
     return sdb__reply_simple(call->reply, "OK");
 }
 

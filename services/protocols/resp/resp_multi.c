@@ -33,7 +33,7 @@ void sdb__resp_touch(struct resp_call *call, sdb_slice key)
 
     if (!service->origin) return; /* an import has no clients */
     if (service->config.max_bytes) sdb__eviction_note_change(call, key);
-    if (service->has_trackers) sdb__tracking_note_change(call, key);
+    if (service->has_trackers) sdb__tracking_note_change(call, key.size ? key : RESP_EMPTY, 0);
     id = key_id(call, key);
     if (sdb__buffer_append(service->server->allocator, &service->touched, &id, sizeof id) != SDB_OK)
         service->is_touched_incomplete = true;

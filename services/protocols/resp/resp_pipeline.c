@@ -114,6 +114,7 @@ sdb_status sdb__resp_run_pipeline(struct resp_call *call, sdb_slice commands, si
     while (goes_on(call, &pipeline) && (!pipeline.at || sdb__clock_now_ns() < end_ns)) {
         const size_t reply_size = call->reply->bytes.size, published = call->service->messages.size;
         const size_t start = pipeline.at, touched = call->service->touched.size;
+        const size_t invalidated = call->service->invalidated.size;
         size_t joined = 0;
         uint64_t savepoint = 0;
         sdb_status status;
@@ -129,6 +130,7 @@ sdb_status sdb__resp_run_pipeline(struct resp_call *call, sdb_slice commands, si
             return status;
         call->service->messages.size = published;
         call->service->touched.size = touched;
+        call->service->invalidated.size = invalidated;
         sdb__resp_truncate_reply(call->reply, reply_size);
         if (is_run) {
             singly_until = pipeline.at > start ? pipeline.at : start + 1;

@@ -79,6 +79,7 @@ static sdb_status run_subscribe(struct resp_call *call)
     struct topics *topics = topics_of(call);
     size_t new_topics = 0;
 
+    call->connection->is_muted = false; /* its confirmations are messages, not replies */
     for (size_t i = 1; i < call->count; i++) {
         TRY(check_name(call->args[i]));
         new_topics += !sdb__topics_find(topics, call->args[i]);
@@ -107,6 +108,7 @@ static sdb_status run_unsubscribe(struct resp_call *call)
     struct subscriber *subscriber = subscriber_of(call);
     struct topics *topics = topics_of(call);
 
+    call->connection->is_muted = false; /* its confirmations are messages, not replies */
     if (call->count == 1 && !subscriber->count)
         return confirm(call, NULL, resp_subscription_count(c));
     while (call->count == 1 && subscriber->first) {

@@ -316,6 +316,10 @@ static size_t run_next(struct resp_call *call, const uint8_t *data, size_t size)
         start_barrier(c, size);
         return 0;
     }
+    if (c->reply_mode == RESP_REPLY_SKIP) {
+        c->reply_mode = RESP_REPLY_ON;
+        size = call->service->request.size; /* so that no other command joins this one */
+    }
     /* Tracking must register a key, and learn its expiry, before the read. */
     used = c->in_multi || c->tracker ? 0 : run_cached_gets(call, data, size);
     return used ? used : run_one(call, data, size);
@@ -333,6 +337,7 @@ size_t sdb__resp_run(struct resp_connection *connection, const uint8_t *data, si
     service->messages.size = 0;
     sdb__resp_truncate_reply(reply, 0);
     reply->is_resp3 = connection->is_resp3;
+    connection->is_muted = connection->reply_mode != RESP_REPLY_ON;
     used = run_next(&call, data, size);
     connection->confirmed_bytes -= used < connection->confirmed_bytes ? used
                                                                       : connection->confirmed_bytes;

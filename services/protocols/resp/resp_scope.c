@@ -10,7 +10,7 @@
 
 static const char commands_without_data[] =
     "client* command config|get discard echo exec info multi ping readonly readwrite role "
-    "script|exists script|load time unwatch";
+    "script|exists script|load time unwatch wait";
 /* These write the key in their first argument, and only read the others. */
 static const char commands_storing_first[] =
     "geosearchstore pfmerge sdiffstore sinterstore sunionstore zdiffstore zinterstore zrangestore "
@@ -78,14 +78,28 @@ static sdb_status check_scoped_keys(struct resp_call *call, const struct token_s
     return SDB_OK;
 }
 
-sdb_status sdb__resp_require_key(struct resp_call *call, sdb_slice key, bool writes)
+static sdb_status require_need(struct resp_call *call, struct scope_need need)
 {
-    const struct scope_need need = {SCOPE_KEYSPACE, scope_name(call->space), writes, key, false};
     const struct credential credential = call->connection->credential;
     const sdb_status status =
         credential.is_scoped ? sdb__auth_require(call->service->server, credential, need) : SDB_OK;
 
     return status == SDB_DENIED ? REFUSE(call, "NOPERM %s", sdb_errmsg()) : status;
+}
+
+sdb_status sdb__resp_require_key(struct resp_call *call, sdb_slice key, bool writes)
+{
+    const struct scope_need need = {SCOPE_KEYSPACE, scope_name(call->space), writes, key, false};
+
+    return require_need(call, need);
+}
+
+sdb_status sdb__resp_require_stream(struct resp_call *call, sdb_slice key, bool writes)
+{
+    struct scope_need need = {SCOPE_KEYSPACE, scope_name(call->space), writes, key, false};
+
+    if (sdb__xstream_names_topic(call, key, &need.name)) need.kind = SCOPE_TOPIC;
+    return require_need(call, need);
 }
 
 sdb_status sdb__resp_check_scope(struct resp_call *call)

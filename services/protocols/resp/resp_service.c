@@ -87,12 +87,17 @@ static void update_timer(struct resp_connection *c, bool has_advanced, bool is_i
     }
 }
 
+void sdb__resp_send_bytes(struct resp_connection *connection, sdb_slice replies)
+{
+    if (connection->stream && replies.size && !connection->is_muted)
+        sdb__stream_write(connection->stream, replies.data, replies.size);
+}
+
 void sdb__resp_send_reply(struct resp_connection *connection, const struct resp_reply *reply)
 {
     /* Without a reply, the client would take the next one for it. */
     if (reply->status != SDB_OK) connection->is_quitting = true;
-    else if (connection->stream && reply->bytes.size)
-        sdb__stream_write(connection->stream, reply->bytes.data, reply->bytes.size);
+    else sdb__resp_send_bytes(connection, resp_bytes_of(&reply->bytes));
 }
 
 void sdb__resp_wake(struct resp_connection *connection)

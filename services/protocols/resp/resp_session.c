@@ -146,7 +146,8 @@ static sdb_status run_reset(struct resp_call *call)
 
     sdb__resp_clear_session(c);
     c->credential = auth_anonymous(call->service->server);
-    c->is_resp3 = c->reads_stale = false;
+    c->is_resp3 = c->reads_stale = c->is_muted = false;
+    c->reply_mode = RESP_REPLY_ON;
     return sdb__reply_simple(call->reply, "RESET");
 }
 

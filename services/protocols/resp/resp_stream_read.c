@@ -252,6 +252,10 @@ sdb_status sdb__xread_predict(struct resp_call *call)
     for (size_t i = read.keys_at; i < read.ids_at; i++) {
         sdb_status status = select_stream(&read, i);
 
+        if (status == RESP_REFUSED && !read.names) { /* XREAD waits until it is a stream again */
+            sdb__resp_truncate_reply(call->reply, 0);
+            continue;
+        }
         if (status == SDB_OK && read.names) status = sdb__xgroup_find_new(&group);
         else if (status == SDB_OK && !entry_id_less(read.after, group.log.head.last_id))
             status = SDB_END;

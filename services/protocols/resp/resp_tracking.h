@@ -11,10 +11,17 @@ void sdb__tracking_note_read(struct resp_call *call, sdb_slice key);
 void sdb__tracking_note_long_read(struct resp_call *call);
 /* For each command of such a connection, after its keys. */
 void sdb__tracking_note_command(struct resp_call *call);
-/* On the writer, for a change that is about to be committed. */
-void sdb__tracking_note_change(struct resp_call *call, sdb_slice key);
-/* After a write: invalidates the keys that the writer has noted. It needs service->tracking. */
-void sdb__tracking_adopt_changes(struct resp_service *service);
+/*
+ * On the writer, for a change that is about to be committed. A key without data means all. With an
+ * expiry, the change happens at that time.
+ */
+void sdb__tracking_note_change(struct resp_call *call, sdb_slice key, uint64_t expiry_ms);
+/*
+ * Before and after a write; both need service->tracking. The second invalidates the keys that the
+ * writer has noted. `commit` is server_write.own_commit.
+ */
+void sdb__tracking_expect_changes(struct resp_service *service);
+void sdb__tracking_adopt_changes(struct resp_service *service, uint64_t commit);
 
 /*
  * The expiry of a noted key must be looked up before its command runs, because afterwards an

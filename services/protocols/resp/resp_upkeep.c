@@ -107,7 +107,7 @@ static void after_removal(void *context, sdb_status status)
                    LOG_TEXT("error", sdb_errmsg()));
     }
     sdb__buffer_done(service->server->allocator, &upkeep->messages);
-    sdb__resp_after_write(service);
+    sdb__resp_after_write(service, &upkeep->write);
     if (status != SDB_OK) upkeep->due_ms = UINT64_MAX; /* its own changes must not repeat it */
     rest_upkeep(service, status == SDB_OK ? 0 : UINT64_MAX);
 }

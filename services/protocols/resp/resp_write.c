@@ -129,6 +129,7 @@ static sdb_status run_write(void *context, sdb_txn *txn)
     struct resp_write *write = context;
     struct resp_service *writer = write->service->writer;
     struct resp_call call = sdb__resp_begin_call(writer, txn);
+    const size_t invalidated = writer->invalidated.size;
     sdb_status status;
 
     if (write->has_killed_script)
@@ -139,6 +140,7 @@ static sdb_status run_write(void *context, sdb_txn *txn)
     writer->sender = write->connection;
     status = run_write_commands(write, &call);
     writer->sender = NULL;
+    if (status != SDB_OK) writer->invalidated.size = invalidated;
     write->has_killed_script = writer->has_killed_script;
     sdb__resp_drop_snapshot(writer);
     sdb__resp_trim_scratch(writer, RESP_SCRATCH_KEPT_BYTES);
@@ -182,7 +184,7 @@ static void report_failure(struct resp_write *write, sdb_status status)
     write->commands.size = 0;
     if (!stream) return;
     if (!count || reply->status != SDB_OK || status == SDB_IO) sdb__stream_abort(stream);
-    while (count--) sdb__stream_write(stream, reply->bytes.data, reply->bytes.size);
+    while (count--) sdb__resp_send_bytes(write->connection, resp_bytes_of(&reply->bytes));
 }
 
 /* Sends the replies and messages, and removes the commands that they answer from the message. */
@@ -208,7 +210,7 @@ static sdb_status take_result(struct resp_write *write, sdb_slice result)
     text_end = result.size - get_u32(bytes + 9);
     if (sdb__resp_keeps_blocking(c, (sdb_slice){bytes + text_at, text_end - text_at}))
         return SDB_OK;
-    if (c->stream) sdb__stream_write(c->stream, bytes + text_at, text_end - text_at);
+    sdb__resp_send_bytes(c, (sdb_slice){bytes + text_at, text_end - text_at});
     sdb__resp_deliver(write->service, (sdb_slice){bytes + text_end, result.size - text_end});
     if (!c->stream) return SDB_OK;
     if (bytes[8] && sdb__resp_select(c, (sdb_slice){bytes + RESULT_HEAD, bytes[8]}) != SDB_OK)
@@ -234,7 +236,7 @@ static void after_local_write(void *context, sdb_status status)
     struct resp_write *write = context;
     sdb_server *server = write->service->server;
 
-    ASIDE((sdb__resp_after_write(write->service), SDB_OK));
+    ASIDE((sdb__resp_after_write(write->service, &write->local), SDB_OK));
     if (status == SDB_READONLY && sdb__server_forwards(server)) {
         write->remote.body = (sdb_slice){write->message, write->size};
         status = sdb__leader_call(server, &write->remote);
@@ -354,7 +356,7 @@ static void after_peer_write(void *context, sdb_status status)
 {
     struct resp_write *write = context;
 
-    ASIDE((sdb__resp_after_write(write->service), SDB_OK));
+    ASIDE((sdb__resp_after_write(write->service, &write->local), SDB_OK));
     reply_to_peer(write, status);
 }
 

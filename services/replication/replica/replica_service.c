@@ -159,10 +159,26 @@ sdb_status sdb__replica_service_load(struct replica_service *s, sdb_replication 
     return sdb__replicas_list(s->server->db, remember_replica, &s->stored);
 }
 
+static uint64_t newest_sequence(void *service)
+{
+    return replication_info(service).sequence;
+}
+
+static size_t count_confirming_replicas(void *service, uint64_t sequence)
+{
+    const struct replica_service *s = service;
+    size_t count = 0;
+
+    for (size_t i = 0; i < s->replica_count; i++)
+        count += s->replicas[i].confirmed && s->replicas[i].confirmed >= sequence;
+    return count;
+}
+
 sdb_status sdb__replica_service_adopt(struct replica_service *s, sdb_replication *replication)
 {
     static const struct replicator replicator = {
-        .acknowledge = sdb__confirm_wait, .forward = hold_or_refuse, .refusal = refusal};
+        .acknowledge = sdb__confirm_wait, .forward = hold_or_refuse, .refusal = refusal,
+        .position = newest_sequence, .count_copies = count_confirming_replicas};
 
     s->replication = replication;
     if (s->server->is_draining) return FAIL(SDB_BUSY, "the server is shutting down");

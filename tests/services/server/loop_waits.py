@@ -159,13 +159,16 @@ def tracked_log() -> None:
         sizes = {"a": 1, "b": 200000, "c": 1, "d": 100000}
         Path("cold-log").touch()
         for key, size in sizes.items():
-            writer.call("SET", key, os.urandom(size).hex())
-        assert [listener.read()[2] for _ in sizes] == [[key] for key in sizes]
+            admin.call("PUT", f"/v1/kv/redis/{key}", os.urandom(size).hex())
+        keys = []
+        while len(keys) < len(sizes):
+            keys += listener.read()[2]
+        assert keys == list(sizes)
         # All keys are invalidated when the stream fails, and again when it has reopened.
         Path("bad-log").touch()
-        writer.call("SET", "e", 1)
+        admin.call("PUT", "/v1/kv/redis/e", 1)
         assert [listener.read()[2] for _ in range(2)] == [None, None]
-        writer.call("SET", "e", 2)
+        admin.call("PUT", "/v1/kv/redis/e", 2)
         assert listener.read()[2] == ["e"]
 
 

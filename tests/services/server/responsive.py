@@ -461,7 +461,10 @@ def long_tracking() -> None:
         listener("SUBSCRIBE", "__redis__:invalidate")
         writer("MSET", *(word for key in "abc" for word in (key, os.urandom(1000000).hex())))
         writer("SET", "d", 1)
-        assert [listener.read()[2] for _ in range(4)] == [[key] for key in "abcd"]
+        keys = []
+        while len(keys) < 4:
+            keys += listener.read()[2]
+        assert sorted(keys) == list("abcd")
         assert tracker.pipeline([("SET", "e", os.urandom(2000000).hex()),
                                  ("CLIENT", "TRACKING", "OFF")]) == ["OK", "OK"]
         assert writer("STRLEN", "e") == 4000000

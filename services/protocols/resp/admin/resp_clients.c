@@ -141,17 +141,30 @@ static sdb_status client_kill(struct resp_call *call)
 
 static sdb_status client_unblock(struct resp_call *call)
 {
+    const bool with_error = resp_arg_is(call, 3, "error");
     struct resp_connection *c;
     bool is_blocked;
     int64_t id;
 
-    if (call->count > 4 || (call->count == 4 && !resp_arg_is(call, 3, "timeout")))
-        return REFUSE(call, "ERR CLIENT UNBLOCK supports only the reason TIMEOUT");
+    if (call->count > 4 || (call->count == 4 && !with_error && !resp_arg_is(call, 3, "timeout")))
+        return REFUSE(call, "ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
     TRY(sdb__resp_integer_arg(call, 2, &id));
     c = sdb__resp_find_connection(call->service, (uint64_t)id);
     is_blocked = c && c->blocked && resp_may_manage(call->connection, c);
-    if (is_blocked) sdb__resp_time_out(c);
+    if (is_blocked) sdb__resp_time_out(c, with_error);
     return sdb__reply_integer(call->reply, is_blocked);
+}
+
+static sdb_status run_client_reply(struct resp_call *call)
+{
+    struct resp_connection *c = call->connection;
+
+    if (resp_arg_is(call, 2, "on")) c->reply_mode = RESP_REPLY_ON;
+    else if (resp_arg_is(call, 2, "off")) c->reply_mode = RESP_REPLY_OFF;
+    else if (!resp_arg_is(call, 2, "skip")) return sdb__reply_error(call->reply, RESP_SYNTAX_ERROR);
+    else if (c->reply_mode != RESP_REPLY_OFF) c->reply_mode = RESP_REPLY_SKIP;
+    c->is_muted = c->reply_mode != RESP_REPLY_ON;
+    return sdb__reply_simple(call->reply, "OK");
 }
 
 RESP_COMMAND(client_kill)
@@ -162,5 +175,6 @@ const struct resp_command sdb__resp_client_commands[] = {
     {"client|info", run_client_list, 2, RESP_SESSION, 0, 0, 0, true},
     {"client|kill", run_client_kill, -3, RESP_SESSION, 0, 0, 0, 0},
     {"client|list", run_client_list, -2, RESP_SESSION, 0, 0, 0, false},
+    {"client|reply", run_client_reply, 3, RESP_SESSION, 0, 0, 0, 0},
     {"client|unblock", run_client_unblock, -3, RESP_SESSION, 0, 0, 0, 0},
     {0}};

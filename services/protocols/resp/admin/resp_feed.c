@@ -27,7 +27,8 @@ struct resp_feed {
     void *context;
     struct net_timer timer;
     struct buffer waiters; /* pointers to connections */
-    bool is_open, has_gap, is_closed;
+    bool is_open, has_gap, is_closed, has_more, is_delayed;
+    bool is_holding; /* the next poll only reports the collected changes */
     bool is_busy; /* the read is running, or its result is being reported */
 
     /* While the read runs, these belong to it. */
@@ -68,19 +69,20 @@ static void collect_change(struct resp_feed *feed, const sdb_change *change)
     const bool is_private = strncmp(space, RESP_PRIVATE_PREFIX, prefix) == 0;
     const int tag = change->key.size ? *key : 0;
     const sdb_allocator *allocator = feed->server->allocator;
+    struct resp_change found = {feed->part.commit, .space = is_private ? space + prefix : space};
 
     if (!is_private && !sdb__keyspace_is_public(space)) return;
     if (change->kind == SDB_CHANGE_PUT || change->kind == SDB_CHANGE_DEL ||
         change->kind == SDB_CHANGE_MERGE) {
-        if (!is_private)
-            feed->changes_all |= !resp_append_key(allocator, &feed->keys, space, change->key);
-        else if (tag == RESP_TAG_HEADER)
-            feed->changes_all |= !resp_append_key(allocator, &feed->keys, space + prefix,
-                                                  (sdb_slice){key + 1, change->key.size - 1});
+        if (is_private && tag != RESP_TAG_HEADER) return;
+        found.key = (sdb_slice){change->key.size ? key + is_private : "",
+                                change->key.size - is_private};
+        if (change->kind == SDB_CHANGE_PUT) found.expiry_ms = change->time_ms;
+        feed->changes_all |= !resp_append_change(allocator, &feed->keys, found);
     } else if (change->kind != SDB_CHANGE_KEYSPACE_MAKE &&
                change->kind != SDB_CHANGE_KEYSPACE_TTL &&
                !(is_private && (tag == RESP_TAG_MEMBER || tag == RESP_TAG_FIELD))) {
-        feed->changes_all = true;
+        feed->changes_all |= !resp_append_change(allocator, &feed->keys, found);
     }
 }
 
@@ -155,6 +157,22 @@ void sdb__resp_feed_close(struct resp_feed *feed)
     if (!feed->is_busy) start_feed_read(feed, close_feed_stream, free_feed);
 }
 
+static void report_feed_changes(struct resp_feed *feed)
+{
+    for (size_t at = 0; at < feed->keys.size;)
+        feed->handler->changed(feed->context, resp_next_change(&feed->keys, &at));
+    if (feed->changes_all) feed->handler->changed(feed->context, (struct resp_change){.space = ""});
+    feed->changes_all = feed->is_holding = false;
+    sdb__buffer_done(feed->server->allocator, &feed->keys);
+    feed->handler->polled(feed->context);
+    sdb__timer_start(feed->server->loop, &feed->timer, feed->has_more ? 0 : FEED_POLL_MS * NET_MS);
+}
+
+void sdb__resp_feed_delay(struct resp_feed *feed, bool is_delayed)
+{
+    feed->is_delayed = is_delayed;
+}
+
 /* `status` is that of the last call on the stream. After a failure, the next poll reopens it. */
 static void finish_feed_read(void *context, sdb_status status)
 {
@@ -169,17 +187,10 @@ static void finish_feed_read(void *context, sdb_status status)
         feed->is_open = false;
         feed->has_gap = feed->changes_all = true;
     }
-    for (size_t at = 0; at < feed->keys.size;) {
-        const char *space = resp_next_text(&feed->keys, &at).data;
-
-        feed->handler->changed(feed->context, space, resp_next_text(&feed->keys, &at));
-    }
-    if (feed->changes_all) feed->handler->changed(feed->context, NULL, (sdb_slice){NULL, 0});
-    feed->changes_all = false;
-    sdb__buffer_done(feed->server->allocator, &feed->keys);
-    feed->handler->polled(feed->context);
-    sdb__timer_start(feed->server->loop, &feed->timer,
-                     status == SDB_OK ? 0 : FEED_POLL_MS * NET_MS);
+    feed->has_more = status == SDB_OK;
+    feed->is_holding = feed->is_delayed && feed->keys.size && !feed->has_more;
+    if (feed->is_holding) sdb__timer_start(feed->server->loop, &feed->timer, FEED_POLL_MS * NET_MS);
+    else report_feed_changes(feed);
 }
 
 static void after_feed_open(void *context, sdb_status status)
@@ -199,7 +210,8 @@ void sdb__resp_feed_poll(struct resp_feed *feed)
 {
     assert(!feed->is_closed);
     if (feed->is_busy) return;
-    if (feed->is_open) start_feed_read(feed, read_feed_parts, finish_feed_read);
+    if (feed->is_holding) report_feed_changes(feed);
+    else if (feed->is_open) start_feed_read(feed, read_feed_parts, finish_feed_read);
     else start_feed_read(feed, open_feed_stream, after_feed_open);
 }
 

@@ -15,6 +15,7 @@
 #include "services/protocols/resp/resp_store.h"
 
 enum { TRACKED_KEYS_MAX = 1000000, PREFIXES_MAX = 64, NOTED_BYTES_MAX = 1024 * 1024 };
+enum { REPORTED_COMMITS = 4096 };
 enum { OPT_IN = 1 << 0, OPT_OUT = 1 << 1, BROADCAST = 1 << 2, NO_LOOP = 1 << 3 };
 
 #define UNTRACKABLE UINT64_MAX /* as the expiry of a new key */
@@ -25,6 +26,8 @@ struct resp_tracking {
     struct topics keys; /* named by a keyspace, a NUL and a key */
     struct buffer name;
     struct resp_feed *feed;
+    uint64_t reported[REPORTED_COMMITS]; /* commits that the feed need not report, by remainder */
+    uint64_t fed_commit;                 /* the last one that it has reported */
 };
 
 struct resp_tracker {
@@ -49,13 +52,51 @@ struct expiry_watch {
 
 /* ---- sending ------------------------------------------------------------------------------ */
 
-static void encode_invalidation(struct resp_reply *reply, sdb_slice key)
+/* Returns the first of the tracker's prefixes that the key has, or NULL. */
+static const void *find_prefix(const struct resp_tracker *tracker, sdb_slice key)
 {
+    for (size_t at = 0; key.data && at < tracker->prefixes.size;) {
+        const sdb_slice prefix = resp_next_text(&tracker->prefixes, &at);
+
+        if (prefix.size <= key.size && resp_is_same(prefix, (sdb_slice){key.data, prefix.size}))
+            return prefix.data;
+    }
+    return NULL;
+}
+
+/* One message takes a run of pending keys that are equal, or have the same BCAST prefix. */
+static void encode_invalidation(struct resp_reply *reply, const struct resp_tracker *tracker,
+                                size_t *at)
+{
+    sdb_slice key = resp_next_text(&tracker->pending, at);
+    const void *prefix = find_prefix(tracker, key);
+    size_t start, count = 1;
+
     (void)sdb__reply_begin(reply, RESP_PUSH, reply->is_resp3 ? 2 : 3);
     if (!reply->is_resp3) (void)sdb__reply_text(reply, "message");
     (void)sdb__reply_text(reply, reply->is_resp3 ? "invalidate" : "__redis__:invalidate");
-    if (key.data) (void)sdb__reply_begin(reply, RESP_ARRAY, 1);
+    start = reply->bytes.size;
     (void)(key.data ? sdb__reply_bulk(reply, key) : sdb__reply_null(reply));
+    for (size_t end = *at; end < tracker->pending.size; *at = end) {
+        const sdb_slice next = resp_next_text(&tracker->pending, &end);
+
+        if (!next.data == !key.data && resp_is_same(next, key)) continue;
+        if (!prefix || find_prefix(tracker, next) != prefix) break;
+        key = next;
+        count++;
+        (void)sdb__reply_bulk(reply, key);
+    }
+    if (key.data) (void)sdb__reply_end(reply, RESP_ARRAY, count, start);
+}
+
+/* Returns NULL if the connection that receives the messages has gone. */
+static struct resp_connection *find_receiver(const struct resp_tracker *tracker)
+{
+    struct resp_connection *c = tracker->connection;
+
+    if (!tracker->redirect_id) return c;
+    c = sdb__resp_find_connection(c->service, tracker->redirect_id);
+    return c && !c->is_quitting ? c : NULL;
 }
 
 /* A client that would miss a message is disconnected, so that it drops its cache. */
@@ -64,12 +105,13 @@ void sdb__tracking_flush(struct resp_connection *connection)
     const struct resp_service *service = connection->service;
     struct resp_reply reply = {service->server->allocator, .max_size = SIZE_MAX};
     struct resp_tracker *tracker = connection->tracker;
-    struct resp_connection *target = connection;
+    struct resp_connection *target;
 
     if (!tracker || !tracker->pending.size || connection->in_multi || connection->write ||
-        connection->read || (connection->is_waiting && !connection->blocked))
+        connection->read ||
+        (connection->is_waiting && !connection->blocked && !connection->copies.timer.active))
         return;
-    if (tracker->redirect_id) target = sdb__resp_find_connection(service, tracker->redirect_id);
+    target = find_receiver(tracker);
     reply.is_resp3 = (target ? target : connection)->is_resp3;
     if (!target && reply.is_resp3) {
         target = connection;
@@ -77,8 +119,7 @@ void sdb__tracking_flush(struct resp_connection *connection)
         (void)sdb__reply_text(&reply, "tracking-redir-broken");
         (void)sdb__reply_integer(&reply, (int64_t)tracker->redirect_id);
     } else if (target && (reply.is_resp3 || resp_subscription_count(target))) {
-        for (size_t at = 0; at < tracker->pending.size;)
-            encode_invalidation(&reply, resp_next_text(&tracker->pending, &at));
+        for (size_t at = 0; at < tracker->pending.size;) encode_invalidation(&reply, tracker, &at);
     }
     if (reply.status != SDB_OK ||
         (reply.bytes.size && sdb__stream_queued(target->stream) > service->max_backlog))
@@ -116,20 +157,27 @@ static sdb_slice key_of_topic(const struct topic *topic)
     return (sdb_slice){(const char *)topic->name.data + skipped, topic->name.size - skipped};
 }
 
-/* Frees the topic. */
-static void invalidate_topic(struct resp_tracking *tracking, struct topic *topic, bool sends)
+static bool ignores_author(const struct resp_tracker *tracker, uint64_t author_id)
 {
-    for (size_t left = topic->count; left; left--) {
-        struct subscriber *subscriber = topic->first->subscriber;
+    return tracker->options & NO_LOOP && tracker->connection->id == author_id;
+}
+
+/* Frees the topic, unless a NOLOOP author keeps it, which may have read the key in its write. */
+static void invalidate_topic(struct resp_tracking *tracking, struct topic *topic,
+                             uint64_t author_id)
+{
+    for (struct subscription *s = topic->first, *next; s; s = next) {
+        struct subscriber *subscriber = s->subscriber;
         struct resp_tracker *tracker = subscriber->context;
 
+        next = s->next_in_topic;
         if (!tracker) {
             free_expiry_watch(NET_CONTAINER(subscriber, struct expiry_watch, subscriber));
             continue;
         }
+        if (ignores_author(tracker, author_id)) continue;
         queue_invalidation(tracker, key_of_topic(topic));
-        sdb__topics_unsubscribe(&tracking->keys, topic->first);
-        if (sends) sdb__tracking_flush(tracker->connection);
+        sdb__topics_unsubscribe(&tracking->keys, s);
     }
 }
 
@@ -156,68 +204,34 @@ static void invalidate_all(struct resp_tracking *tracking)
     }
 }
 
-static void invalidate_key(struct resp_tracking *tracking, const char *space, sdb_slice key)
-{
-    struct topic *topic = NULL;
-    sdb_slice name;
-
-    if (name_topic(tracking, space, key, &name)) topic = sdb__topics_find(&tracking->keys, name);
-    else invalidate_all(tracking);
-    if (topic) invalidate_topic(tracking, topic, true);
-}
-
 static bool wants_broadcast(const struct resp_tracker *tracker, const char *space, sdb_slice key)
 {
     const struct resp_connection *c = tracker->connection;
 
-    for (size_t at = 0; at < tracker->prefixes.size;) {
-        const sdb_slice prefix = resp_next_text(&tracker->prefixes, &at);
-
-        if (prefix.size <= key.size && resp_is_same(prefix, (sdb_slice){key.data, prefix.size}))
-            return sdb__resp_database_number(c->service, space) >= 0 ||
-                   (c->space && strcmp(c->space, space) == 0);
-    }
-    return false;
+    return find_prefix(tracker, key) && (sdb__resp_database_number(c->service, space) >= 0 ||
+                                         (c->space && strcmp(c->space, space) == 0));
 }
 
-static void report_key(struct resp_tracking *tracking, const char *space, sdb_slice key)
+/* The caller then flushes the trackers. */
+static void report_key(struct resp_tracking *tracking, const char *space, sdb_slice key,
+                       uint64_t author_id, bool broadcasts)
 {
-    if (!key.size) key = RESP_EMPTY;
+    struct topic *topic;
+    sdb_slice name;
+
+    if (!key.data || !name_topic(tracking, space, key, &name)) {
+        invalidate_all(tracking);
+        return;
+    }
     for (struct net_link *at = tracking->trackers.next; at != &tracking->trackers; at = at->next) {
         struct resp_tracker *tracker = NET_CONTAINER(at, struct resp_tracker, link);
 
-        if (wants_broadcast(tracker, space, key)) queue_invalidation(tracker, key);
+        if (broadcasts && wants_broadcast(tracker, space, key) &&
+            !ignores_author(tracker, author_id))
+            queue_invalidation(tracker, key);
     }
-    invalidate_key(tracking, space, key);
-}
-
-/* ---- changes ------------------------------------------------------------------------------ */
-
-/* The change stream reports every key again, but only when its commit is durable. */
-void sdb__tracking_note_change(struct resp_call *call, sdb_slice key)
-{
-    struct buffer *noted = &call->service->invalidated;
-
-    if (noted->size < NOTED_BYTES_MAX)
-        (void)resp_append_key(call->service->server->allocator, noted, call->space, key);
-}
-
-void sdb__tracking_adopt_changes(struct resp_service *service)
-{
-    const struct buffer *noted = &service->writer->invalidated;
-
-    for (size_t at = 0; at < noted->size;) {
-        const char *space = resp_next_text(noted, &at).data;
-
-        invalidate_key(service->tracking, space, resp_next_text(noted, &at));
-    }
-    sdb__resp_feed_poll(service->tracking->feed);
-}
-
-static void report_change(void *tracking, const char *space, sdb_slice key)
-{
-    if (space) report_key(tracking, space, key);
-    else invalidate_all(tracking);
+    topic = sdb__topics_find(&tracking->keys, name);
+    if (topic) invalidate_topic(tracking, topic, author_id);
 }
 
 static void flush_trackers(void *context)
@@ -234,8 +248,10 @@ static void on_key_expired(void *context)
 {
     const struct expiry_watch *watch = context;
     const struct topic *topic = watch->subscriber.first->topic;
+    struct resp_tracking *tracking = watch->tracking;
 
-    report_key(watch->tracking, topic->name.data, key_of_topic(topic));
+    report_key(tracking, topic->name.data, key_of_topic(topic), 0, true);
+    flush_trackers(tracking);
 }
 
 static bool has_earlier_timer(const struct topic *topic, uint64_t expiry_ms)
@@ -362,7 +378,7 @@ void sdb__tracking_note_read(struct resp_call *call, sdb_slice key)
     if (!caches_reply(tracker)) return;
     if (tracker->options & BROADCAST && !wants_broadcast(tracker, call->space, key)) return;
     if (tracking->keys.count >= TRACKED_KEYS_MAX)
-        invalidate_topic(tracking, tracking->keys.first, false);
+        invalidate_topic(tracking, tracking->keys.first, 0);
     if (resp_is_stream_command(call->command) || !name_topic(tracking, call->space, key, &name) ||
         !add_new_key(call, key))
         status = SDB_END;
@@ -373,8 +389,84 @@ void sdb__tracking_note_read(struct resp_call *call, sdb_slice key)
 
 void sdb__tracking_note_command(struct resp_call *call)
 {
-    if (!call->connection->in_multi && strcmp(call->command->name, "multi") != 0)
+    if (!call->connection->in_multi && strcmp(call->command->name, "multi") != 0 &&
+        strcmp(call->command->name, "client|trackinginfo") != 0)
         call->connection->tracker->is_exception = false;
+}
+
+/* ---- changes ------------------------------------------------------------------------------ */
+
+static bool keeps_own_key(struct resp_tracker *tracker, const char *space, sdb_slice key)
+{
+    struct resp_tracking *tracking = tracker->connection->service->tracking;
+    sdb_slice name;
+
+    return tracker->options & NO_LOOP &&
+           (!name_topic(tracking, space, key, &name) ||
+            sdb__topics_subscription(&tracking->keys, name, &tracker->keys));
+}
+
+/* With BCAST or NOLOOP, a key is cached without a read, so a new expiry gets its timer here. */
+static void watch_new_expiry(struct resp_tracking *tracking, struct resp_change change)
+{
+    for (struct net_link *at = tracking->trackers.next; at != &tracking->trackers; at = at->next) {
+        struct resp_tracker *tracker = NET_CONTAINER(at, struct resp_tracker, link);
+
+        if ((wants_broadcast(tracker, change.space, change.key) ||
+             keeps_own_key(tracker, change.space, change.key)) &&
+            (tracking->keys.count >= TRACKED_KEYS_MAX ||
+             watch_expiry(tracking, change.space, change.key, change.expiry_ms) != SDB_OK))
+            queue_invalidation(tracker, change.key);
+    }
+}
+
+static void report_change(void *context, struct resp_change change)
+{
+    struct resp_tracking *tracking = context;
+
+    tracking->fed_commit = change.commit;
+    if (change.commit && tracking->reported[change.commit % REPORTED_COMMITS] == change.commit)
+        return;
+    report_key(tracking, change.space, change.key, 0, true);
+    if (change.expiry_ms) watch_new_expiry(tracking, change);
+}
+
+void sdb__tracking_note_change(struct resp_call *call, sdb_slice key, uint64_t expiry_ms)
+{
+    struct resp_service *writer = call->service;
+    const struct resp_change change = {0, expiry_ms, writer->sender ? writer->sender->id : 0,
+                                       call->space, key};
+
+    if (writer->invalidated.size >= NOTED_BYTES_MAX ||
+        !resp_append_change(writer->server->allocator, &writer->invalidated, change))
+        writer->is_invalidated_incomplete = true;
+}
+
+void sdb__tracking_expect_changes(struct resp_service *service)
+{
+    sdb__resp_feed_delay(service->tracking->feed, true);
+}
+
+/* Unless the notes cover a whole commit, the feed reports its keys too, and serves BCAST. */
+void sdb__tracking_adopt_changes(struct resp_service *service, uint64_t commit)
+{
+    const struct buffer *noted = &service->writer->invalidated;
+    struct resp_tracking *tracking = service->tracking;
+    const bool is_whole =
+        commit > tracking->fed_commit && !service->writer->is_invalidated_incomplete;
+
+    if (is_whole) tracking->reported[commit % REPORTED_COMMITS] = commit;
+    for (size_t at = 0; at < noted->size;) {
+        const struct resp_change change = resp_next_change(noted, &at);
+
+        assert(change.space);
+        if (change.expiry_ms) watch_new_expiry(tracking, change);
+        else if (is_whole || change.key.data)
+            report_key(tracking, change.space, change.key, change.author_id, is_whole);
+    }
+    if (noted->size) flush_trackers(tracking);
+    sdb__resp_feed_delay(tracking->feed, false);
+    sdb__resp_feed_poll(tracking->feed);
 }
 
 /* ---- commands ----------------------------------------------------------------------------- */
@@ -495,9 +587,10 @@ static sdb_status enable_tracking(struct resp_call *call, const struct resp_trac
 {
     struct resp_connection *c = call->connection;
     const bool is_new = !c->tracker;
+    const unsigned switched = is_new ? 0 : c->tracker->options ^ wanted->options;
     sdb_status status = SDB_OK;
 
-    if (c->tracker && (c->tracker->options ^ wanted->options) & ~(unsigned)NO_LOOP)
+    if (switched & BROADCAST || (switched & OPT_IN && switched & OPT_OUT))
         return REFUSE(call, "ERR You can't switch the mode before disabling tracking for this "
                             "client, and then re-enabling it with a different mode.");
     if (c->tracker && c->tracker->prefixes.size > (size_t)PREFIXES_MAX * RESP_NAME_MAX)
@@ -552,6 +645,44 @@ static sdb_status run_client_getredir(struct resp_call *call)
     return sdb__reply_integer(call->reply, tracker ? (int64_t)tracker->redirect_id : -1);
 }
 
+static sdb_status reply_tracking_flags(struct resp_reply *reply, const struct resp_tracker *tracker)
+{
+    const char *caching = tracker->options & OPT_IN ? "caching-yes" : "caching-no";
+    const char *const flags[] = {
+        tracker->connection ? "on" : "off",
+        tracker->options & BROADCAST ? "bcast" : NULL,
+        tracker->options & OPT_IN ? "optin" : NULL,
+        tracker->options & OPT_OUT ? "optout" : NULL,
+        tracker->is_exception ? caching : NULL,
+        tracker->options & NO_LOOP ? "noloop" : NULL,
+        tracker->connection && !find_receiver(tracker) ? "broken_redirect" : NULL};
+    const size_t start = reply->bytes.size;
+    size_t count = 0;
+
+    for (size_t i = 0; i < sizeof flags / sizeof *flags; i++) {
+        if (flags[i]) TRY(sdb__reply_text(reply, flags[i]));
+        count += flags[i] != NULL;
+    }
+    return sdb__reply_end(reply, RESP_SET, count, start);
+}
+
+static sdb_status run_client_trackinginfo(struct resp_call *call)
+{
+    const struct resp_tracker off = {0}, *tracker = call->connection->tracker;
+    size_t start, count = 0;
+
+    TRY(sdb__reply_begin(call->reply, RESP_MAP, 3));
+    TRY(sdb__reply_text(call->reply, "flags"));
+    TRY(reply_tracking_flags(call->reply, tracker ? tracker : &off));
+    TRY(sdb__reply_text(call->reply, "redirect"));
+    TRY(run_client_getredir(call));
+    TRY(sdb__reply_text(call->reply, "prefixes"));
+    start = call->reply->bytes.size;
+    for (size_t at = 0; tracker && at < tracker->prefixes.size; count++)
+        TRY(sdb__reply_bulk(call->reply, resp_next_text(&tracker->prefixes, &at)));
+    return sdb__reply_end(call->reply, RESP_ARRAY, count, start);
+}
+
 RESP_COMMAND(client_caching)
 RESP_COMMAND(client_tracking)
 
@@ -559,4 +690,5 @@ const struct resp_command sdb__resp_tracking_commands[] = {
     {"client|caching", run_client_caching, 3, RESP_SESSION, 0, 0, 0, 0},
     {"client|getredir", run_client_getredir, 2, RESP_SESSION, 0, 0, 0, 0},
     {"client|tracking", run_client_tracking, -3, RESP_SESSION, 0, 0, 0, 0},
+    {"client|trackinginfo", run_client_trackinginfo, 2, RESP_SESSION, 0, 0, 0, 0},
     {0}};

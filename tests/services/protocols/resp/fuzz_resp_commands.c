@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * fuzz_resp_commands.c: any commands on keys, scripts included, give exactly one well-formed reply
- * each, and never find the stored data damaged. The input is also parsed as a reply.
+ * each, and never find the stored data damaged. The input is also parsed as a reply, and given
+ * to RESTORE with a valid checksum.
  */
 #include <stdlib.h>
 
 #include "services/protocols/resp/resp_store.h"
 #include "services/protocols/resp/resp_value.h"
+#include "services/protocols/resp/types/rdb.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -24,15 +26,15 @@ static bool is_one_value(sdb_slice text)
     return !text.size;
 }
 
-static void run_in_txn(struct resp_service *service, const struct resp_command *command)
+static void run_in_txn(struct resp_service *service, const sdb_slice *args, size_t count)
 {
+    const struct resp_command *command = sdb__resp_resolve(args, count);
     sdb_status status = SDB_CONFLICT;
 
     for (int attempt = 0; attempt < 8 && status == SDB_CONFLICT; attempt++) {
         struct resp_call call = {.service = service, .connection = &service->stand_in,
                                  .reply = &service->reply, .command = command,
-                                 .args = service->request.args, .count = service->request.count,
-                                 .txn_flags = SDB_TXN_WRITE};
+                                 .args = args, .count = count, .txn_flags = SDB_TXN_WRITE};
 
         sdb__resp_truncate_reply(call.reply, 0);
         sdb__resp_use_database(&call, 0);
@@ -45,6 +47,19 @@ static void run_in_txn(struct resp_service *service, const struct resp_command *
     }
     require(status != SDB_OK ||
             is_one_value((sdb_slice){service->reply.bytes.data, service->reply.bytes.size}));
+}
+
+static void restore_and_dump(struct resp_service *service, const uint8_t *data, size_t size)
+{
+    const size_t total = size + RDB_FOOTER_SIZE;
+    uint8_t *payload = calloc(1, total);
+
+    require(payload);
+    if (size) memcpy(payload, data, size);
+    put_u64(payload + total - 8, sdb__rdb_checksum((sdb_slice){payload, total - 8}));
+    run_in_txn(service, (sdb_slice[]){{"restore", 7}, {"k", 1}, {"0", 1}, {payload, total}}, 4);
+    run_in_txn(service, (sdb_slice[]){{"dump", 4}, {"k", 1}}, 2);
+    free(payload);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -61,6 +76,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                                     .script_timeout_ns = 25 * NET_MS, .script_memory = 1 << 22,
                                     .reply = {.max_size = 1 << 20}};
     sdb__resp_init_scratch(&service);
+    restore_and_dump(&service, data, size);
     while (sdb__resp_parse(&service.request, &progress, data, size, size) == SDB_OK) {
         const struct resp_request *request = &service.request;
         const struct resp_command *command =
@@ -69,7 +85,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         service.reply.is_resp3 = size % 2;
         if (command && command->flags & (RESP_READ | RESP_WRITE) &&
             strncmp(command->name, "config", 6) != 0 && resp_arity_fits(command, request->count))
-            run_in_txn(&service, command);
+            run_in_txn(&service, request->args, request->count);
         data += request->size;
         size -= request->size;
     }

@@ -152,7 +152,8 @@ TEMPLATES = """get $k|set $k $v $o $o|set $k $v $o exat $t|setnx $k $v|getset $k
 |hmset $k $f $v|hsetnx $k $f $v|hget $k $f|hmget $k $f $f|hdel $k $f $f|hlen $k|hexists $k $f
 |hstrlen $k $f|hgetall $k|hkeys $k|hvals $k|hincrby $k $f $i|hincrbyfloat $k $f $d|echo $v|ping
 |select $s|get|hset $k $f|nosuch $k|publish $k $v|xadd $k 1-* $f $v
-|xlen $k""".replace("\n", "").split("|")
+|xlen $k|lcs $k $k|lcs $k $k len
+|lcs $k $k idx minmatchlen $s withmatchlen""".replace("\n", "").split("|")
 STREAM_TEMPLATES = ["xadd $S $A $f $v"] * 20 + """xgroup create $S $G $I mkstream
 |xreadgroup group $G $f count $N streams $S >|xadd $S maxlen $N $A $f $v $f $v|xlen $S
 |xadd $S nomkstream minid = $I $A $f $v|xrange $S $B $B|xrevrange $S $B $B count $N|xdel $S $I $I

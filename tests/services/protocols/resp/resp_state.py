@@ -3,13 +3,14 @@
 
 usage: resp_state.py SDB CHECK; it runs in an empty folder, and exits 1 on a failure.
 """
+import os
 import subprocess
 import sys
 
 import redis
 
-from cluster_harness import Cluster, wait_for
-from resp_clients import serve
+from cluster_harness import Cluster, free_address, wait_for
+from resp_clients import real_redis, serve
 
 LATER = 4102444800000
 
@@ -71,13 +72,16 @@ def check_field_expiry():
     assert output("backup.sdb", "SELECT length FROM redis_keys()").split() == ["4", "4"]
 
 
+def scoped_client(leader, node):
+    grant = leader.call("POST", "/v1/tokens", {"name": "app", "scope": "write:keyspace:redis:app/"})
+    return Client(node.resp.split(":")[1], password=grant["token"])
+
+
 def check_unremoved_fields():
     """Without a leader, nothing removes expired fields."""
     with Cluster(sys.argv[1]) as cluster:
         leader, follower, third = cluster.roles()
-        token = leader.call("POST", "/v1/tokens", {"name": "app", "scope":
-                                                   "write:keyspace:redis:app/"})["token"]
-        call = Client(follower.resp.split(":")[1], password=token)
+        call = scoped_client(leader, follower)
         assert "scope" in call("HEXPIRE other 1 FIELDS 1 a")
         for command in ("MULTI", "HSET app/h a 1 b 2 c 3", "HSET app/all a 1", "RPUSH app/l h",
                         "HPEXPIRE app/h 900 FIELDS 2 a c", "HPEXPIRE app/all 900 FIELDS 1 a",
@@ -115,6 +119,152 @@ def check_stream_counters():
         call("XREADGROUP GROUP g ann STREAMS t >")
         assert facts(call("XINFO GROUPS t")[0])["entries-read"] == 71
     output("check", "test.sdb")
+
+
+def fill(call):
+    """Returns the command that reads each key. Redis packs the small ones."""
+    numbers = [0, 127, -1, 4095, -4097, 2**15, -2**23, 2**31 - 1, -2**63]
+    reads = {"text": "GET {}", "number": "GET {}", "stream": "XINFO STREAM {} FULL COUNT 0"}
+    call("MSET text", "abc" * 9000, "number", -300)
+    for name, items in (("numbers", numbers), ("small", ["", "a", "x" * 64, 7]),
+                        ("large", [*range(600), "y" * 200, "z" * 20000])):
+        pairs = [word for i, item in enumerate(items) for word in (i / 2, item)]
+        for write, words, read in (("RPUSH", items, "LRANGE {} 0 -1"),
+                                   ("SADD", items, "SORT {} ALPHA"), ("HSET", pairs, "HGETALL {}"),
+                                   ("ZADD", pairs, "ZRANGE {} 0 -1 WITHSCORES")):
+            call(write, write + name, *words)
+            reads[write + name] = read
+    for i in range(1, 130):
+        call(f"XADD stream {i * 1000}-{i % 3} f{i % 2}", "v" * (20000 if i == 9 else i))
+    call("XGROUP CREATE stream g 0")
+    for consumer in "ann", "bob":
+        call(f"XREADGROUP GROUP g {consumer} COUNT 2 STREAMS stream >")
+    call("XDEL stream 2000-2")
+    return reads
+
+
+def contents(call, command):
+    reply = call(command)
+    if command.startswith(("HGETALL", "XINFO")):
+        return {name: value for name, value in facts(reply).items() if "radix" not in name}
+    return sorted(reply) if command.startswith("SORT") else reply
+
+
+def check_dump():
+    peer_port = free_address().split(":")[1]
+    with serve("--no-auth") as (_, port), real_redis(
+            "--port", peer_port, "--bind", "127.0.0.1", "--sanitize-dump-payload", "yes") as wait:
+        wait().close()
+        ours, theirs = Client(port), Client(peer_port)
+        for key, read in fill(theirs).items():
+            assert ours("RESTORE", key, LATER, theirs("DUMP", key), "ABSTTL") == b"OK", key
+            assert theirs("RESTORE back 0", ours("DUMP", key), "REPLACE") == b"OK", key
+            assert ours("PEXPIRETIME", key) == LATER
+            assert (contents(theirs, read.format(key)) == contents(ours, read.format(key))
+                    == contents(theirs, read.format("back"))), key
+        assert theirs("XREVRANGE stream + -") == ours("XREVRANGE stream + -")
+        ours("HSET h a 1 b 2")
+        ours(f"HPEXPIREAT h {LATER} FIELDS 1 b")
+        ours("RESTORE copy 0", ours("DUMP h"))
+        assert ours("HPEXPIRETIME copy FIELDS 2 a b") == [-1, LATER] and ours("DUMP none") is None
+    output("check", "test.sdb")
+
+
+def sealed(body):
+    body, crc = body + b"\x09\0", 0
+    for byte in body:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ (crc & 1) * 0x95ac9329ac4bc9b5
+    return body + crc.to_bytes(8, "little")
+
+
+def check_damaged_payloads():
+    with serve("--no-auth") as (_, port):
+        call = Client(port)
+        ziplist = bytes.fromhex("0e0114 14000000 0f000000 0300 000161 03f8 02c0d4fe ff")
+        assert call("RESTORE k 0", sealed(ziplist)) == b"OK"
+        assert call("RESTORE k 0", sealed(ziplist)).startswith("BUSYKEY")
+        assert "checksum" in call("RESTORE k 0", sealed(ziplist)[1:], "REPLACE")
+        assert "type 7" in call("RESTORE k 0", sealed(b"\7"), "REPLACE")
+        repeated_member, huge_string = b"\2\2\1a\1a", b"\0\xc3\1\x80\xff\xff\xff\xffa"
+        for body in repeated_member, huge_string, ziplist[:-1], ziplist + b"x", b"\1\0":
+            assert call("RESTORE k 0", sealed(body), "REPLACE") == "Bad data format"
+        assert call("LRANGE k 0 -1") == [b"a", b"7", b"-300"]
+
+
+def check_cluster():
+    with Cluster(sys.argv[1]) as cluster:
+        leader, follower, third = cluster.roles()
+        call = scoped_client(leader, follower)
+        leader.redis().call("XADD", "app/stream", "*", "f", "v")
+        assert "scope" in call("DUMP app/stream")
+        call("SADD app/set a")
+        assert call("RESTORE app/copy 0", call("DUMP app/set")) == b"OK" and call("WAIT 2 0") == 2
+        third.stop()
+        wait_for(lambda: isinstance(call("INCR app/n"), int) and call("WAIT 1 0") == 1, "a write")
+        assert call("WAIT 2 20") != 2
+
+
+def check_replica_wait():
+    with serve() as (primary, port):
+        call = Client(port, password=primary.token)
+        assert call("WAIT 0 0") == call("WAIT 1 1") == 0
+        with subprocess.Popen([sys.argv[1], "serve", "copy.sdb", "--listen", "127.0.0.1:0",
+                               "--replica-of", f"http://{primary.address}"],
+                              env=dict(os.environ, SDB_TOKEN=primary.token)) as replica:
+            try:
+                for number in 1, 2:
+                    assert call("INCR n") == number and call("WAIT 1 0") == 1
+            finally:
+                replica.kill()
+        assert call("INCR n") == 3 and call("WAIT 1 20") == 0
+        call.send("WAIT 1 0")  # the server must stop in spite of it
+
+
+def check_reply_modes():
+    with serve("--no-auth") as (_, port):
+        call, other = Client(port), Client(port)
+        call.link.send_packed_command([
+            b"CLIENT REPLY SKIP\nINCR n\nINCR n\nCLIENT REPLY SKIP\nGET n\nGET n\n"
+            b"CLIENT REPLY OFF\nINCR n\nNOSUCH\nBLPOP l 0.001\nCLIENT REPLY SKIP\nPING\nPING\n"
+            b"CLIENT REPLY ON\nGET n\n"])
+        assert [call.read() for _ in range(4)] == [2, b"2", b"OK", b"3"]
+        number = call("CLIENT ID")
+        call.send("BLPOP l 0")
+        wait_for(lambda: other(f"CLIENT UNBLOCK {number} ERROR"), "the client to block")
+        assert call.read().startswith("UNBLOCKED")
+
+
+def check_broadcast():
+    """An invalidation may be repeated, so each step waits for the expected one."""
+    with serve("--no-auth") as (_, port):
+        call, listener, other = Client(port), Client(port), Client(port)
+        call("SET first 1")
+        receiver = listener("CLIENT ID")
+        call("CLIENT TRACKING ON BCAST NOLOOP PREFIX a PREFIX b REDIRECT", receiver)
+        listener("SUBSCRIBE __redis__:invalidate")
+        assert facts(call("CLIENT TRACKINGINFO"))["flags"] == [b"on", b"bcast", b"noloop"]
+        other("MSET a1 1 a2 1 c 1 b1 1")
+        assert [listener.read()[2] for _ in range(2)] == [[b"a1", b"a2"], [b"b1"]]
+
+        def hides_own_write():
+            call("SET a-own 1")
+            marker, keys = b"b%d" % other("INCR n"), []
+            other("SET", marker, 1)
+            while marker not in keys:
+                keys += listener.read()[2]
+            return b"a-own" not in keys
+
+        wait_for(hides_own_write, "NOLOOP to take effect")
+        call("SET brief 1 PX 1")
+        wait_for(lambda: b"brief" in listener.read()[2], "the expiry")
+        call("CLIENT TRACKING OFF")
+        call("CLIENT TRACKING ON NOLOOP REDIRECT", receiver)
+        for command in "MULTI", "SET own 1", "GET own", "EXEC":
+            call(command)
+        other("SET own 2")
+        wait_for(lambda: b"own" in listener.read()[2], "a key that a write has read")
 
 
 globals()["check_" + sys.argv[2]]()

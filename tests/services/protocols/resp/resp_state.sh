@@ -12,4 +12,10 @@ script=tests/services/protocols/resp/resp_state.py
 python_check "fields of a hash expire, and are then removed" $script field_expiry
 python_check "reads skip expired fields before their removal" $script unremoved_fields
 python_check "the counters of a stream can be set, and go on" $script stream_counters
+python_check "DUMP and RESTORE exchange every type with Redis" $script dump
+python_check "a damaged payload leaves the old key" $script damaged_payloads
+python_check "WAIT counts the copies in a cluster, and DUMP keeps to a scope" $script cluster
+python_check "WAIT counts read replicas" $script replica_wait
+python_check "CLIENT REPLY drops replies, and CLIENT UNBLOCK can fail a wait" $script reply_modes
+python_check "BCAST groups keys by prefix, and reports their expiry" $script broadcast
 done_testing

@@ -53,7 +53,7 @@ END_TEST
 static void assert_stored(const char *name, sdb_slice key, sdb_slice value)
 {
     sdb_keyspace *keyspace;
-    char buffer[64];
+    char buffer[128];
     size_t size;
 
     OK(sdb_keyspace_open(db, name, SDB_KEYSPACE_MUST_EXIST, &keyspace));
@@ -114,6 +114,15 @@ START_TEST(members_are_stored_in_format_1)
     assert_stored(space, TEXT(MEMBER_OF("\2") "sw"), TEXT("\277\360\0\0\0\0\0\0"));
     assert_stored(space, TEXT(MEMBER_OF("\3") "\0\200\0\0\0\0\0\0\0"), TEXT("e"));
     assert_stored(space, TEXT("n"), TEXT(ID("\4")));
+    expect(client, "HSET h f v\nHPEXPIREAT h 4398046511104 FIELDS 1 f", ":1|*1|:1");
+    assert_stored(space, TEXT("hh"),
+                  TEXT(U64("\1") ID("\7") ID("\5") U64("\1") U64("\2") U64("\0") "\2\0" U64("\1")
+                       "\0\0\0\0\0\4\0\0" "\0\0\0\0\0\4\0\0"));
+    assert_stored(space, TEXT(MEMBER_OF("\5") "ef"), TEXT("\0\0\4\0\0\0\0\0"));
+    assert_stored(space, TEXT(MEMBER_OF("\5") "d\0\0\4\0\0\0\0\0f"), TEXT(""));
+    expect(client, "HPERSIST h FIELDS 1 f", "*1|:1");
+    assert_stored(space, TEXT("hh"),
+                  TEXT(U64("\1") ID("\10") ID("\5") U64("\1") U64("\2") U64("\0") "\2\0"));
     expect(client, "CONFIG SET maxmemory 1gb", "+OK");
     assert_stored("sdb/resp-shared", TEXT("cmaxmemory"), TEXT("1gb"));
     server_finish();
