@@ -43,14 +43,72 @@ bool sdb__s3_is_region(const char *text)
            consists_of(text, HOST_LABEL "_ABCDEFGHIJKLMNOPQRSTUVWXYZ");
 }
 
-void sdb__s3_amazon_endpoint(const char *service, const char *region,
-                             struct s3_endpoint *out_endpoint)
+/* A group of regions with its own domains. */
+struct aws_partition {
+    const char *prefix, *domain, *dual_stack_domain;
+    bool has_fips, is_sts_always_fips;
+};
+
+static const struct aws_partition *partition_of(const char *region)
 {
+    static const struct aws_partition partitions[] = {
+        {"cn-", "amazonaws.com.cn", "api.amazonwebservices.com.cn", false, false},
+        {"eusc-", "amazonaws.eu", "api.amazonwebservices.eu", true, false},
+        {"us-gov-", "amazonaws.com", "api.aws", true, true},
+        {"", "amazonaws.com", "api.aws", true, false}};
+    const struct aws_partition *partition = partitions;
+
+    while (strncmp(region, partition->prefix, strlen(partition->prefix)) != 0) partition++;
+    return partition;
+}
+
+static struct s3_endpoint regional_endpoint(const char *service, const char *variant,
+                                            const char *region, const char *domain)
+{
+    struct s3_endpoint endpoint = {.is_secure = true};
+
     assert(sdb__s3_is_region(region));
-    *out_endpoint = (struct s3_endpoint){.is_secure = true};
-    (void)snprintf(out_endpoint->host, sizeof out_endpoint->host, "%s.%s.amazonaws.com%s", service,
-                   region, strncmp(region, "cn-", 3) != 0 ? "" : ".cn");
-    for (char *at = out_endpoint->host; *at; at++) *at = (char)ascii_to_lower(*at);
+    (void)snprintf(endpoint.host, sizeof endpoint.host, "%s%s.%s.%s", service, variant, region,
+                   domain);
+    for (char *at = endpoint.host; *at; at++) *at = (char)ascii_to_lower(*at);
+    return endpoint;
+}
+
+struct s3_endpoint sdb__s3_amazon_endpoint(const struct s3_config *config)
+{
+    return regional_endpoint(config->uses_fips ? "s3-fips" : "s3",
+                             config->s3_uses_dual_stack ? ".dualstack" : "", config->region,
+                             partition_of(config->region)->domain);
+}
+
+struct s3_endpoint sdb__s3_sts_endpoint(const struct s3_config *config)
+{
+    const struct aws_partition *partition = partition_of(config->region);
+    const bool is_dual = config->sts_uses_dual_stack;
+    const bool names_fips = config->uses_fips && (is_dual || !partition->is_sts_always_fips);
+
+    return regional_endpoint("sts", names_fips ? "-fips" : "", config->region,
+                             is_dual ? partition->dual_stack_domain : partition->domain);
+}
+
+sdb_status sdb__s3_choose_flag(const char *variable, const char *text, bool *out_flag)
+{
+    text = s3_first(s3_variable(variable), s3_first(text, "false"));
+    *out_flag = !ascii_casecmp(text, "true");
+    if (*out_flag || !ascii_casecmp(text, "false") || !strcmp(text, "0")) return SDB_OK;
+    return FAIL(SDB_INVALID, "%s, or its setting in the profile, must be true or false", variable);
+}
+
+static sdb_status choose_variants(const struct s3_profile *profile, struct s3_config *config)
+{
+    static const char dual_stack[] = "AWS_USE_DUALSTACK_ENDPOINT";
+
+    TRY(sdb__s3_choose_flag("AWS_USE_FIPS_ENDPOINT", profile->fips, &config->uses_fips));
+    TRY(sdb__s3_choose_flag(dual_stack, profile->dual_stack, &config->sts_uses_dual_stack));
+    TRY(sdb__s3_choose_flag(dual_stack, s3_first(profile->s3_dual_stack, profile->dual_stack),
+                            &config->s3_uses_dual_stack));
+    return sdb__s3_choose_flag("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS",
+                               profile->ignores_endpoint_urls, &config->ignores_endpoint_urls);
 }
 
 static sdb_status choose_endpoint(struct arena *arena, const sdb_s3_options *options,
@@ -65,14 +123,16 @@ static sdb_status choose_endpoint(struct arena *arena, const sdb_s3_options *opt
         return FAIL(SDB_INVALID, "AWS_REGION must be at most %d letters, digits and hyphens",
                     S3_REGION_MAX);
     TRY(s3_copy_setting(arena, region, &config->region));
-    url = s3_first(options->endpoint, s3_first(url, profile->s3_service_endpoint));
+    url = s3_first(url, profile->s3_service_endpoint);
     url = s3_first(url, s3_first(profile->s3_endpoint, profile->endpoint));
+    url = s3_first(options->endpoint, config->ignores_endpoint_urls ? NULL : url);
     /* Amazon's wildcard certificate does not cover a bucket whose name has a dot. */
     TRY(choose_addressing(options, profile, !url && consists_of(bucket, HOST_LABEL), config));
     if (url) return sdb__s3_parse_endpoint(url, &config->endpoint);
     config->is_amazon = true;
-    sdb__s3_amazon_endpoint("s3", region, &config->endpoint);
-    return SDB_OK;
+    config->endpoint = sdb__s3_amazon_endpoint(config);
+    if (!config->uses_fips || partition_of(region)->has_fips) return SDB_OK;
+    return FAIL(SDB_INVALID, "AWS_USE_FIPS_ENDPOINT is set, but %s has no FIPS endpoint", region);
 }
 
 sdb_status sdb__s3_choose_number(const char *name, unsigned option, const char *text, unsigned max,
@@ -160,19 +220,34 @@ static sdb_status choose_retries(const sdb_s3_options *options, const struct s3_
     return sdb__s3_choose_number("SDB_S3_THROTTLE_MS", 0, throttle, 86400000, &config->throttle_ms);
 }
 
+static sdb_status choose_profile(struct arena *arena, const sdb_s3_options *options,
+                                 struct s3_profile *profile, struct s3_config *config)
+{
+    const char *order = s3_first(s3_variable("SDB_S3_CREDENTIAL_ORDER"), "sdb");
+    const char *name = s3_variable("AWS_PROFILE"), *older = s3_variable("AWS_DEFAULT_PROFILE");
+
+    profile->takes_last_section = config->follows_botocore = !strcmp(order, "botocore");
+    if (!config->follows_botocore && strcmp(order, "sdb") != 0)
+        return FAIL(SDB_INVALID, "SDB_S3_CREDENTIAL_ORDER must be sdb or botocore");
+    name = config->follows_botocore ? s3_first(older, name) : s3_first(name, older);
+    name = s3_first(options->profile, name);
+    TRY(s3_copy_setting(arena, s3_first(name, "default"), &config->source.profile));
+    TRY(sdb__s3_load_profile(arena, config->source.profile, profile));
+    if (!name || profile->is_found || (!config->follows_botocore && !strcmp(name, "default")))
+        return SDB_OK;
+    return FAIL(SDB_INVALID, "the AWS profile \"%.100s\" is in neither the credentials file "
+                             "nor the config file", name);
+}
+
 sdb_status sdb__s3_config_load(struct arena *arena, const sdb_s3_options *options,
                                const char *bucket, struct s3_config *out_config)
 {
-    const char *name = s3_first(options->profile, s3_first(s3_variable("AWS_PROFILE"), "default"));
     const char *bundle = s3_first(options->ca_bundle, s3_variable("AWS_CA_BUNDLE"));
     struct s3_profile profile = {0};
 
     *out_config = (struct s3_config){.timeout_ms = 10000, .max_attempts = 5};
-    TRY(sdb__s3_load_profile(arena, name, &profile));
-    if (strcmp(name, "default") != 0 && !profile.is_found)
-        return FAIL(SDB_INVALID, "the AWS profile \"%.100s\" is in neither the credentials file "
-                                 "nor the config file", name);
-    TRY(s3_copy_setting(arena, name, &out_config->source.profile));
+    TRY(choose_profile(arena, options, &profile, out_config));
+    TRY(choose_variants(&profile, out_config));
     TRY(choose_endpoint(arena, options, &profile, bucket, out_config));
     TRY(choose_retries(options, &profile, out_config));
     TRY(choose_provider(out_config));

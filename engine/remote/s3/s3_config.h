@@ -32,6 +32,7 @@ enum s3_source_kind {
 struct s3_source {
     enum s3_source_kind kind;
     unsigned timeout_ms;
+    bool has_shared_keys, requires_imdsv2;
     const char *profile, *command;
     const char *role_arn, *session_name;
     const char *token, *token_file, *path;
@@ -51,6 +52,8 @@ struct s3_config {
     unsigned throttle_ms; /* how long a throttled request is retried; 0: like other failures */
     unsigned part_mib;    /* the size of all parts; 0: they grow */
     bool is_virtual_host, is_requester_pays;
+    bool uses_fips, s3_uses_dual_stack, sts_uses_dual_stack, ignores_endpoint_urls;
+    bool follows_botocore; /* SDB_S3_CREDENTIAL_ORDER */
     bool is_amazon; /* no endpoint is set, so it follows from the region */
     struct s3_endpoint endpoint;
 };
@@ -60,9 +63,11 @@ SDB_MUST_USE sdb_status sdb__s3_config_load(struct arena *arena, const sdb_s3_op
                                             const char *bucket, struct s3_config *out_config);
 /* Whether the text can be part of a host name and of a signature. */
 bool sdb__s3_is_region(const char *text);
-/* The region must be valid. */
-void sdb__s3_amazon_endpoint(const char *service, const char *region,
-                             struct s3_endpoint *out_endpoint);
+/* The endpoints of S3 and STS in config->region, which must be valid. */
+struct s3_endpoint sdb__s3_amazon_endpoint(const struct s3_config *config);
+struct s3_endpoint sdb__s3_sts_endpoint(const struct s3_config *config);
+/* Reads the variable, or else the profile's `text`, which may be NULL. The default is false. */
+SDB_MUST_USE sdb_status sdb__s3_choose_flag(const char *variable, const char *text, bool *out_flag);
 /* Leaves *value, the default, unchanged if neither the option nor the text is set. */
 SDB_MUST_USE sdb_status sdb__s3_choose_number(const char *name, unsigned option, const char *text,
                                               unsigned max, unsigned *value);
@@ -93,10 +98,14 @@ static inline sdb_status s3_copy_setting(struct arena *arena, const char *value,
 struct s3_profile {
     bool is_found;
     bool has_shared_keys; /* `keys` are from the credentials file */
+    bool takes_last_section; /* in: of [default] and [profile default], instead of both */
+    const char *unexpanded_path; /* of a missing file, with $NAME or ~USER */
     struct s3_keys keys;
+    const char *security_token; /* the older name of keys.token */
+    const char *fips, *dual_stack, *s3_dual_stack, *ignores_endpoint_urls;
     const char *region, *endpoint, *s3_endpoint, *ca_bundle, *addressing, *max_attempts;
-    const char *role_arn, *session_name, *token_file, *process, *sso;
-    const char *instance_endpoint, *instance_mode;
+    const char *role_arn, *session_name, *token_file, *process, *sso, *login;
+    const char *instance_endpoint, *instance_mode, *requires_imdsv2;
     const char *services, *s3_service_endpoint, *sts_service_endpoint;
 };
 
@@ -115,6 +124,8 @@ SDB_MUST_USE sdb_status sdb__s3_parse_profile(char *text, size_t size, const cha
 /* Reads a profile and its services section from both files, either of which may be missing. */
 SDB_MUST_USE sdb_status sdb__s3_load_profile(struct arena *arena, const char *name,
                                              struct s3_profile *profile);
+/* SDB_INVALID if botocore would take keys from a file of the EC2 tools or of Boto 2. */
+SDB_MUST_USE sdb_status sdb__s3_refuse_legacy_files(struct arena *arena);
 /* Reads a file of up to 1 MiB, and adds a NUL. SDB_NOTFOUND has no message. */
 SDB_MUST_USE sdb_status sdb__s3_read_text(struct arena *arena, const char *path, char **out_text,
                                           size_t *out_size);
@@ -128,7 +139,7 @@ SDB_MUST_USE sdb_status sdb__s3_choose_source(struct arena *arena, const sdb_s3_
 /* SDB_INVALID if they are incomplete, or cannot be sent in a header. */
 SDB_MUST_USE sdb_status sdb__s3_copy_keys(struct arena *arena, const struct s3_keys *keys,
                                           struct s3_keys *out_copy);
-SDB_MUST_USE sdb_status sdb__s3_reread_keys(struct arena *arena, const char *name,
+SDB_MUST_USE sdb_status sdb__s3_reread_keys(struct arena *arena, const struct s3_config *config,
                                             struct s3_keys *out_keys);
 
 #endif

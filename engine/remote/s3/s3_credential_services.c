@@ -162,22 +162,39 @@ sdb_status sdb__s3_ask_container(struct s3_lookup *lookup)
     return status ? sdb__status_add(status, "cannot get the container's credentials") : SDB_OK;
 }
 
-/* IMDSv2: a session token, the name of the instance's role, and then that role's keys. */
+/*
+ * Gets the header for IMDSv2, or leaves it NULL for IMDSv1. Some proxies of the service refuse the
+ * request, and its reply does not reach a container that is beyond the instance's hop limit.
+ */
+static sdb_status open_instance_session(struct s3_lookup *lookup, const char **header,
+                                        bool *out_has_service)
+{
+    struct service_call call = {.method = "PUT", .path = "/latest/api/token",
+                                .header = "x-aws-ec2-metadata-token-ttl-seconds: 60"};
+    const sdb_status status = call_service(lookup, &call);
+    const bool lacks_v2 = (status == SDB_TIMEOUT && lookup->is_transient) ||
+                          (call.http_status >= 403 && call.http_status <= 405);
+
+    *out_has_service = call.http_status != 0;
+    if (lacks_v2 && !lookup->config->source.requires_imdsv2) return SDB_OK;
+    TRY(status);
+    TRY(check_token(call.text));
+    *header = sdb__s3_format(lookup->arena, "x-aws-ec2-metadata-token: %s", call.text);
+    return *header ? SDB_OK : SDB_NOMEM;
+}
+
+/* Asks for the name of the instance's role, and then for that role's keys. */
 static sdb_status fetch_instance_keys(struct s3_lookup *lookup, bool *out_has_service)
 {
-    struct service_call session = {.method = "PUT", .path = "/latest/api/token",
-                                   .header = "x-aws-ec2-metadata-token-ttl-seconds: 60"};
     struct service_call roles = {.method = "GET", .path = ROLES_PATH}, keys = {.method = "GET"};
-    const sdb_status status = call_service(lookup, &session);
+    sdb_status status;
     size_t size;
 
-    *out_has_service = session.http_status != 0;
+    TRY(open_instance_session(lookup, &roles.header, out_has_service));
+    keys.header = roles.header;
+    status = call_service(lookup, &roles);
+    *out_has_service |= roles.http_status != 0;
     TRY(status);
-    TRY(check_token(session.text));
-    keys.header = roles.header =
-        sdb__s3_format(lookup->arena, "x-aws-ec2-metadata-token: %s", session.text);
-    if (!roles.header) return SDB_NOMEM;
-    TRY(call_service(lookup, &roles));
     size = strspn(roles.text, NAME_CHARACTERS);
     if (!size || size > ROLE_NAME_MAX || !strchr("\r\n", roles.text[size]))
         return FAIL(SDB_IO, "the reply is not the name of a role");

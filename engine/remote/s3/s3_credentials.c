@@ -31,7 +31,7 @@ static sdb_status ask_source(struct s3_lookup *lookup)
     const struct s3_source *source = &lookup->config->source;
 
     switch (source->kind) {
-    case S3_SOURCE_FILES: return sdb__s3_reread_keys(lookup->arena, source->profile, &lookup->keys);
+    case S3_SOURCE_FILES: return sdb__s3_reread_keys(lookup->arena, lookup->config, &lookup->keys);
     case S3_SOURCE_WEB_IDENTITY: return sdb__s3_ask_sts(lookup);
     case S3_SOURCE_PROCESS: return sdb__s3_ask_process(lookup);
     case S3_SOURCE_CONTAINER: return sdb__s3_ask_container(lookup);

@@ -282,7 +282,7 @@ static sdb_status sign(struct s3_call *call)
     call->config = store->config;
     if (*call->learned.region) call->config.region = call->learned.region;
     if (*call->learned.region && call->config.is_amazon)
-        sdb__s3_amazon_endpoint("s3", call->learned.region, &call->config.endpoint);
+        call->config.endpoint = sdb__s3_amazon_endpoint(&call->config);
     TRY(load_keys(call, NULL, &call->config.keys));
     if (call->learned.needs_md5 && !strcmp(request->method, "PUT")) {
         uint8_t digest[MD5_SIZE];

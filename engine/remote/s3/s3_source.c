@@ -3,8 +3,8 @@
  * s3_source.c: selects where the keys come from. It sends no request.
  *
  * The first source that is configured is the only one: if it fails, a later one could act under
- * another identity. The order is that of AWS's SDKs, except that keys in a profile precede a web
- * identity in the environment, so that a setup with both keeps the identity it had in sdb 0.2.0.
+ * another identity. The order is botocore's, with the exceptions in docs/files/s3.md that keep
+ * existing setups on their identity. SDB_S3_CREDENTIAL_ORDER=botocore removes those.
  */
 #include "engine/base/ascii.h"
 #include "engine/base/clock.h"
@@ -26,9 +26,9 @@ static sdb_status check_credential(const char *what, const char *value)
 sdb_status sdb__s3_copy_keys(struct arena *arena, const struct s3_keys *keys,
                              struct s3_keys *out_copy)
 {
-    if (!keys->id || !keys->secret)
+    if (!keys->id || !*keys->id || !keys->secret)
         return FAIL(SDB_INVALID, "incomplete credentials: %s is missing",
-                    keys->id ? "AWS_SECRET_ACCESS_KEY" : "AWS_ACCESS_KEY_ID");
+                    keys->id && *keys->id ? "AWS_SECRET_ACCESS_KEY" : "AWS_ACCESS_KEY_ID");
     TRY(check_credential("access key ID", keys->id));
     TRY(check_credential("secret access key", keys->secret));
     TRY(check_credential("session token", keys->token));
@@ -38,11 +38,14 @@ sdb_status sdb__s3_copy_keys(struct arena *arena, const struct s3_keys *keys,
     return s3_copy_setting(arena, keys->token, &out_copy->token);
 }
 
-sdb_status sdb__s3_reread_keys(struct arena *arena, const char *name, struct s3_keys *out_keys)
+sdb_status sdb__s3_reread_keys(struct arena *arena, const struct s3_config *config,
+                               struct s3_keys *out_keys)
 {
-    struct s3_profile profile = {0};
+    struct s3_profile profile = {.takes_last_section = config->follows_botocore};
 
-    TRY(sdb__s3_load_profile(arena, name, &profile));
+    TRY(sdb__s3_load_profile(arena, config->source.profile, &profile));
+    if (profile.role_arn || (config->source.has_shared_keys && !profile.has_shared_keys))
+        return FAIL(SDB_INVALID, "the AWS profile no longer has the same source of keys");
     return sdb__s3_copy_keys(arena, &profile.keys, out_keys);
 }
 
@@ -61,7 +64,8 @@ static sdb_status use_web_identity(struct arena *arena, const struct s3_profile 
         s3_first(s3_variable("AWS_ENDPOINT_URL_STS"), s3_variable("AWS_ENDPOINT_URL"));
     struct s3_source *source = &config->source;
 
-    if (!role) return FAIL(SDB_INVALID, "a web identity token needs AWS_ROLE_ARN or role_arn");
+    if (!role || !*role)
+        return FAIL(SDB_INVALID, "a web identity token needs AWS_ROLE_ARN or role_arn");
     source->kind = S3_SOURCE_WEB_IDENTITY;
     if (!session)
         session = sdb__s3_format(arena, "sdb-%llu", (unsigned long long)sdb__clock_unix_ms());
@@ -70,8 +74,9 @@ static sdb_status use_web_identity(struct arena *arena, const struct s3_profile 
     TRY(s3_copy_setting(arena, role, &source->role_arn));
     TRY(s3_copy_setting(arena, session, &source->session_name));
     url = s3_first(url, s3_first(profile->sts_service_endpoint, profile->endpoint));
-    if (url) return parse_source_url(url, "AWS_ENDPOINT_URL_STS", source);
-    sdb__s3_amazon_endpoint("sts", config->region, &source->endpoint);
+    if (url && !config->ignores_endpoint_urls)
+        return parse_source_url(url, "AWS_ENDPOINT_URL_STS", source);
+    source->endpoint = sdb__s3_sts_endpoint(config);
     return SDB_OK;
 }
 
@@ -129,6 +134,8 @@ static sdb_status use_instance(const struct s3_profile *profile, struct s3_sourc
     if (!is_v6 && ascii_casecmp(mode, "IPv4") != 0)
         return FAIL(SDB_INVALID, "%s_MODE must be IPv4 or IPv6", setting);
     source->kind = S3_SOURCE_INSTANCE;
+    TRY(sdb__s3_choose_flag("AWS_EC2_METADATA_V1_DISABLED", profile->requires_imdsv2,
+                            &source->requires_imdsv2));
     TRY(sdb__s3_choose_number("AWS_METADATA_SERVICE_TIMEOUT", 0,
                               s3_first(s3_variable("AWS_METADATA_SERVICE_TIMEOUT"), "1"), 3600,
                               &source->timeout_ms));
@@ -137,37 +144,61 @@ static sdb_status use_instance(const struct s3_profile *profile, struct s3_sourc
     return parse_source_url(url, setting, source);
 }
 
+static sdb_status use_platform(struct arena *arena, const struct s3_profile *profile,
+                               struct s3_source *source)
+{
+    const char *relative = s3_variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI");
+    const char *full = s3_variable("AWS_CONTAINER_CREDENTIALS_FULL_URI");
+
+    TRY(sdb__s3_refuse_legacy_files(arena));
+    if (relative || full) return use_container(arena, relative, full, source);
+    return use_instance(profile, source);
+}
+
+static sdb_status refuse_source(const char *name)
+{
+    return FAIL(SDB_INVALID, "the AWS profile uses %s, which is not supported; use a profile with "
+                "'credential_process = aws configure export-credentials --profile NAME'", name);
+}
+
+static const char *identity_setting(bool reads_variable, const char *variable, const char *value)
+{
+    return reads_variable ? s3_first(s3_variable(variable), value) : value;
+}
+
 static sdb_status use_profile_or_platform(struct arena *arena, const struct s3_profile *profile,
                                           bool ignores_variables, struct s3_config *config)
 {
-    const char *token_file = ignores_variables ? NULL : s3_variable("AWS_WEB_IDENTITY_TOKEN_FILE");
-    const char *relative = s3_variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI");
-    const char *full = s3_variable("AWS_CONTAINER_CREDENTIALS_FULL_URI");
     const bool has_keys = profile->has_shared_keys ||
                           ((profile->keys.id || profile->keys.secret) && !profile->process &&
-                           !profile->sso);
+                           !profile->sso && !profile->login);
+    const bool reads_variables =
+        !ignores_variables && (config->follows_botocore || (!has_keys && !profile->token_file));
+    const char *token_file =
+        identity_setting(reads_variables, "AWS_WEB_IDENTITY_TOKEN_FILE", profile->token_file);
+    const bool needs_sign_in = config->follows_botocore || (!has_keys && !profile->process);
 
-    if (profile->token_file)
-        return use_web_identity(arena, profile, profile->token_file, profile->role_arn,
-                                profile->session_name, config);
-    if (has_keys && !profile->role_arn) {
+    if (profile->unexpanded_path)
+        return FAIL(SDB_INVALID, "%.200s does not exist; $NAME and ~USER are not supported in the "
+                                 "path of an AWS file", profile->unexpanded_path);
+    if (profile->role_arn && !profile->token_file) return refuse_source("role_arn");
+    if (token_file)
+        return use_web_identity(
+            arena, profile, token_file,
+            identity_setting(reads_variables, "AWS_ROLE_ARN", profile->role_arn),
+            identity_setting(reads_variables, "AWS_ROLE_SESSION_NAME", profile->session_name),
+            config);
+    if (profile->sso && needs_sign_in) return refuse_source("SSO");
+    if (has_keys) {
         config->source.kind = S3_SOURCE_FILES;
+        config->source.has_shared_keys = profile->has_shared_keys;
         return sdb__s3_copy_keys(arena, &profile->keys, &config->keys);
     }
-    if (token_file && !profile->role_arn)
-        return use_web_identity(arena, profile, token_file, s3_variable("AWS_ROLE_ARN"),
-                                s3_variable("AWS_ROLE_SESSION_NAME"), config);
-    if (profile->role_arn || (profile->sso && !profile->process))
-        return FAIL(SDB_INVALID, "the AWS profile uses %s, which is not supported; use a profile "
-                    "with 'credential_process = aws configure export-credentials --profile NAME'",
-                    profile->role_arn ? "role_arn" : "SSO");
-    if (profile->process) {
-        config->source.kind = S3_SOURCE_PROCESS;
-        config->source.command = profile->process;
-        return SDB_OK;
-    }
-    if (relative || full) return use_container(arena, relative, full, &config->source);
-    return use_instance(profile, &config->source);
+    if (profile->login && needs_sign_in) return refuse_source("login_session");
+    if (!profile->process) return use_platform(arena, profile, &config->source);
+    config->source.kind = S3_SOURCE_PROCESS;
+    config->source.command = profile->process;
+    return SDB_OK;
 }
 
 sdb_status sdb__s3_choose_source(struct arena *arena, const sdb_s3_options *options,
@@ -185,7 +216,8 @@ sdb_status sdb__s3_choose_source(struct arena *arena, const sdb_s3_options *opti
     if (!keys.id && !keys.secret && !names_profile)
         keys = (struct s3_keys){s3_variable("AWS_ACCESS_KEY_ID"),
                                 s3_variable("AWS_SECRET_ACCESS_KEY"),
-                                s3_variable("AWS_SESSION_TOKEN"), 0};
+                                s3_first(s3_variable("AWS_SESSION_TOKEN"),
+                                         s3_variable("AWS_SECURITY_TOKEN")), 0};
     if (keys.id || keys.secret) return sdb__s3_copy_keys(arena, &keys, &config->keys);
     return use_profile_or_platform(arena, profile, names_profile, config);
 }

@@ -190,11 +190,13 @@ def instance() -> None:
     assert run(using(metadata.url + '/'), PUT, PUT) == ['OK'] * 2
     assert store.ids() == ['ec2'] * 2 and len(metadata.log) == 3
     metadata.faults = [always((403, '', {}))]
-    has(run(using(metadata.url), PUT)[0], 'DENIED', 'instance metadata', 'HTTP 403')
+    has(run({**using(metadata.url), 'AWS_EC2_METADATA_V1_DISABLED': 'true'}, PUT)[0],
+        'DENIED', 'instance metadata', 'HTTP 403')
     assert len(metadata.log) == 4, 'IMDSv1 is not tried'
     metadata.faults = [answer, always((200, '../../user-data', {}))]
     has(run(using(metadata.url), PUT)[0], 'not the name of a role')
     has(run(using(closed.url), PUT)[0], 'INVALID', 'no credentials', 'unreachable')
 
 
-globals()[sys.argv[2]]()
+if __name__ == '__main__':
+    globals()[sys.argv[2]]()

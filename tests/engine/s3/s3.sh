@@ -58,6 +58,14 @@ credentials "credential_process is run, and run again before its keys expire" pr
 credentials "a web identity token is exchanged at STS" web_identity
 credentials "a container's agent gives keys" container
 credentials "an instance gives keys through IMDSv2, unless that is disabled" instance
+if /usr/bin/python3 -c 'import botocore' 2>/dev/null; then
+    for check in identities metadata_versions hosts; do
+        python_check "the client agrees with botocore: $check" \
+            tests/engine/s3/botocore_checks.py $check "$build/tests/engine/s3/s3_tool"
+    done
+else
+    skip "needs python3-botocore"
+fi
 provider "the region, the clock and a need for Content-MD5 are learned from refusals" corrections
 provider "throttling is outlasted" throttling
 provider "encryption, the storage class and requester pays are sent where they belong" headers

@@ -129,6 +129,9 @@ static sdb_status run(const char *command, char **argv, int count)
     if (IS("provider", 0))
         printf("%d %zu\n", (int)((struct s3_store *)store)->config.provider,
                store->equal_part_size);
+    else if (IS("hosts", 0))
+        printf("%s %s\n", ((struct s3_store *)store)->config.endpoint.host,
+               ((struct s3_store *)store)->config.source.endpoint.host);
     else if (IS("sleep-ms", 1))
         sdb__clock_sleep_ns(number(argv[0]) * 1000000);
     else if (IS("cancel-after-ms", 1))
