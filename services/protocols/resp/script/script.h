@@ -33,6 +33,7 @@ struct resp_scripts {
     unsigned steps;
     bool is_readonly, reads_resp3;
     bool is_in_cjson; /* which leaks its buffer if an allocation fails */
+    bool has_cjson_settings; /* the next script needs a new instance of cjson */
     int error_line;
     sdb_status failure; /* that has aborted it */
     char message[256];
@@ -71,6 +72,11 @@ void sdb__script_check_limits(lua_State *lua);
 
 /* Builds the globals. */
 int sdb__script_build_sandbox(lua_State *lua);
+
+/* ---- script_views.c ----------------------------------------------------------------------- */
+
+/* `readonly`, `refuse`, and versions of next, pairs, rawget and type that accept a view. */
+extern const luaL_Reg sdb__script_views[];
 
 /* ---- script_redis.c ----------------------------------------------------------------------- */
 

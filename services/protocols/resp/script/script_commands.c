@@ -185,6 +185,11 @@ static int run_script(lua_State *lua)
     scripts->reads_resp3 = false;
     scripts->error_line = 1;
     lua_rawgeti(lua, LUA_REGISTRYINDEX, scripts->globals);
+    if (scripts->has_cjson_settings) {
+        lua_pushnil(lua);
+        lua_setfield(lua, -2, "cjson");
+        scripts->has_cjson_settings = false;
+    }
     set_list(lua, "KEYS", job->args, job->key_count);
     set_list(lua, "ARGV", job->args + job->key_count, job->count - job->key_count);
     lua_pushcfunction(lua, note_error_line);

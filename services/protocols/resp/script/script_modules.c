@@ -6,6 +6,7 @@
 #include "services/protocols/resp/script/script.h"
 
 enum { JSON_DEPTH_MAX = 1000, JSON_NUMBER_BYTES = 32, JSON_ESCAPE_BYTES = 6 };
+enum { JSON_HOLE_BYTES = sizeof "null," - 1 };
 enum { DECODED_VALUE_BYTES = 64 }; /* in Lua, about */
 
 struct lua_module {
@@ -34,8 +35,8 @@ static int call_wrapped(lua_State *lua)
 {
     lua_pushvalue(lua, lua_upvalueindex(1));
     lua_insert(lua, 1);
-    lua_call(lua, lua_gettop(lua) - 1, 1);
-    return 1;
+    lua_call(lua, lua_gettop(lua) - 1, LUA_MULTRET);
+    return lua_gettop(lua);
 }
 
 /*
@@ -74,6 +75,28 @@ static int decode_json(lua_State *lua)
     return call_cjson(lua);
 }
 
+static void take_room(lua_State *lua, double size, size_t *room)
+{
+    if (size > (double)*room) (void)luaL_error(lua, "the JSON text may exceed resp.script_memory");
+    if (size > 0) *room -= (size_t)size;
+}
+
+/* cjson fills the holes of an array with null, up to a length that its settings give. */
+static void reserve_holes(lua_State *lua, double items, double length, size_t *room)
+{
+    double longest, safe;
+
+    if (length <= items) return;
+    lua_getfield(lua, lua_upvalueindex(2), "encode_sparse_array");
+    lua_call(lua, 0, 3); /* convert, ratio, safe */
+    longest = items * lua_tonumber(lua, -2);
+    safe = lua_tonumber(lua, -1);
+    if (longest > 0 && length > longest && length > safe) length = longest > safe ? longest : safe;
+    lua_pop(lua, 3);
+    /* An array does not use the room that was reserved for its keys. */
+    take_room(lua, (length - items) * JSON_HOLE_BYTES - items * JSON_NUMBER_BYTES, room);
+}
+
 /* Pops a value, and takes an upper bound of its JSON text from *room. */
 static void reserve_json(lua_State *lua, int depth, size_t *room)
 {
@@ -81,16 +104,21 @@ static void reserve_json(lua_State *lua, int depth, size_t *room)
 
     sdb__script_step(lua);
     if (lua_type(lua, -1) == LUA_TSTRING) size += JSON_ESCAPE_BYTES * lua_objlen(lua, -1);
-    if (size > *room) (void)luaL_error(lua, "the JSON text may exceed resp.script_memory");
-    *room -= size;
+    take_room(lua, (double)size, room);
     if (lua_istable(lua, -1)) {
+        double items = 0, length = 0;
+
         if (depth > JSON_DEPTH_MAX) (void)luaL_error(lua, "Cannot serialise, excessive nesting");
         luaL_checkstack(lua, 4, "excessive nesting");
         for (lua_pushnil(lua); lua_next(lua, -2);) {
             reserve_json(lua, depth + 1, room);
+            if (lua_type(lua, -1) == LUA_TNUMBER && lua_tonumber(lua, -1) > length)
+                length = lua_tonumber(lua, -1);
+            items++;
             lua_pushvalue(lua, -1);
             reserve_json(lua, depth + 1, room);
         }
+        reserve_holes(lua, items, length, room);
     }
     lua_pop(lua, 1);
 }
@@ -106,25 +134,67 @@ static int encode_json(lua_State *lua)
     return call_cjson(lua);
 }
 
-/* Its settings are left out, because they would outlast the script. */
+static int configure_json(lua_State *lua)
+{
+    scripts_of(lua)->has_cjson_settings = true;
+    return call_wrapped(lua);
+}
+
+/* cjson recurses on the thread's stack. */
+static int configure_depth(lua_State *lua)
+{
+    const double depth = luaL_optnumber(lua, 1, 1);
+
+    if (depth >= 1 && depth <= JSON_DEPTH_MAX) return configure_json(lua);
+    return luaL_error(lua, "the depth of JSON must be between 1 and %d", JSON_DEPTH_MAX);
+}
+
+/* A buffer that is kept would not count toward resp.script_memory. */
+static void release_json_buffer(lua_State *lua, int instance)
+{
+    lua_getfield(lua, instance, "encode_keep_buffer");
+    lua_pushboolean(lua, false);
+    lua_call(lua, 1, 0);
+}
+
+static int configure_buffer(lua_State *lua)
+{
+    const int results = configure_json(lua);
+
+    release_json_buffer(lua, lua_upvalueindex(2));
+    return results;
+}
+
+/* Each call creates an instance. A wrapper's upvalues are cjson's function and that instance. */
 int sdb__script_load_cjson(lua_State *lua)
 {
     static struct lua_module module = {"liblua5.1-cjson.so.0", "luaopen_cjson", "lua-cjson", NULL};
+    static const luaL_Reg wrappers[] = {{"encode", encode_json},
+                                        {"decode", decode_json},
+                                        {"new", sdb__script_load_cjson},
+                                        {"encode_sparse_array", configure_json},
+                                        {"encode_number_precision", configure_json},
+                                        {"encode_invalid_numbers", configure_json},
+                                        {"decode_invalid_numbers", configure_json},
+                                        {"encode_max_depth", configure_depth},
+                                        {"decode_max_depth", configure_depth},
+                                        {"encode_keep_buffer", configure_buffer}};
+    static const char *const constants[] = {"null", "_NAME", "_VERSION"};
 
     lua_settop(lua, 0);
     push_module(lua, &module);
-    lua_getfield(lua, 1, "encode_keep_buffer");
-    lua_pushboolean(lua, false);
-    lua_call(lua, 1, 0);
+    release_json_buffer(lua, 1);
     lua_newtable(lua);
-    lua_getfield(lua, 1, "encode");
-    lua_pushcclosure(lua, encode_json, 1);
-    lua_setfield(lua, 2, "encode");
-    lua_getfield(lua, 1, "decode");
-    lua_pushcclosure(lua, decode_json, 1);
-    lua_setfield(lua, 2, "decode");
-    lua_getfield(lua, 1, "null");
-    lua_setfield(lua, 2, "null");
+    for (size_t i = 0; i < sizeof wrappers / sizeof *wrappers; i++) {
+        lua_getfield(lua, 1, wrappers[i].name);
+        lua_pushvalue(lua, 1);
+        lua_pushcclosure(lua, wrappers[i].func, 2);
+        lua_setfield(lua, 2, wrappers[i].name);
+    }
+    for (size_t i = 0; i < sizeof constants / sizeof *constants; i++) {
+        lua_getfield(lua, 1, constants[i]);
+        lua_setfield(lua, 2, constants[i]);
+    }
     return 1;
 }
 

@@ -88,6 +88,38 @@ static void reply_pairs(lua_State *lua, struct resp_reply *reply, int depth,
     }
 }
 
+/* A big number is framed like a double, with another type byte. */
+static void reply_big_number(struct resp_reply *reply, sdb_slice digits)
+{
+    const size_t start = reply->bytes.size;
+    uint8_t *end;
+
+    if (sdb__reply_real(reply, digits) != SDB_OK) return;
+    if (reply->is_resp3) reply->bytes.data[start] = '(';
+    end = reply->bytes.data + reply->bytes.size - strlen("\r\n");
+    for (uint8_t *at = end - digits.size; at < end; at++)
+        if (*at == '\r' || *at == '\n') *at = ' ';
+}
+
+/* The script's format replaces "txt", and is cut or padded to that size. */
+static void reply_verbatim(lua_State *lua, struct resp_reply *reply)
+{
+    char format[sizeof "txt"];
+    sdb_slice text;
+
+    if (!push_field(lua, "format", LUA_TSTRING))
+        (void)luaL_error(lua, "a verbatim_string needs the field 'format'");
+    (void)snprintf(format, sizeof format, "%-3.3s", lua_tostring(lua, -1));
+    lua_pop(lua, 1);
+    if (!push_field(lua, "string", LUA_TSTRING))
+        (void)luaL_error(lua, "a verbatim_string needs the field 'string'");
+    text = script_string(lua, -1);
+    if (sdb__reply_verbatim(reply, text) == SDB_OK && reply->is_resp3)
+        memcpy(reply->bytes.data + reply->bytes.size - text.size - strlen("txt:\r\n"), format,
+               sizeof format - 1);
+    lua_pop(lua, 1);
+}
+
 /* An array ends at its first nil. Leaves one more value on the stack. */
 static void reply_table(lua_State *lua, struct resp_reply *reply, int depth)
 {
@@ -102,6 +134,10 @@ static void reply_table(lua_State *lua, struct resp_reply *reply, int depth)
         (void)sdb__reply_status(reply, script_string(lua, -1));
     } else if (push_field(lua, "double", LUA_TNUMBER)) {
         (void)sdb__reply_double(reply, lua_tonumber(lua, -1));
+    } else if (push_field(lua, "big_number", LUA_TSTRING)) {
+        reply_big_number(reply, script_string(lua, -1));
+    } else if (push_field(lua, "verbatim_string", LUA_TTABLE)) {
+        reply_verbatim(lua, reply);
     } else if (push_field(lua, "map", LUA_TTABLE)) {
         reply_pairs(lua, reply, depth, RESP_MAP);
     } else if (push_field(lua, "set", LUA_TTABLE)) {

@@ -13,8 +13,8 @@
 #include "services/protocols/resp/script/script.h"
 
 static const char prelude[] =
-    "local native, redis, cmsgpack, struct = ...\n"
-    "local readonly = native.readonly\n"
+    "local native, views, redis, cmsgpack, struct = ...\n"
+    "local readonly = views.readonly\n"
     "local function index(n)\n"
     "  n = tonumber(n)\n"
     "  if not (n and n > -2^30 and n < 2^30) then error('index out of range', 3) end\n"
@@ -40,12 +40,19 @@ static const char prelude[] =
     "  return value\n"
     "end\n"
     "function string.rep(s, n) return s == '' and s or rep(s, n) end\n"
-    "string.dump, string.gfind, table.foreach, table.foreachi = nil\n"
+    "string.dump, string.gfind = nil, string.gmatch\n"
+    "function table.foreach(t, f)\n"
+    "  for k, v in views.pairs(t) do local r = f(k, v) if r ~= nil then return r end end\n"
+    "end\n"
+    "function table.foreachi(t, f)\n"
+    "  for i = 1, #t do local r = f(i, rawget(t, i)) if r ~= nil then return r end end\n"
+    "end\n"
     "math.random, math.randomseed = native.random, native.randomseed\n"
     "getmetatable('').__metatable = false\n"
     "redis.LOG_DEBUG, redis.LOG_VERBOSE, redis.LOG_NOTICE, redis.LOG_WARNING = 0, 1, 2, 3\n"
     "redis.REDIS_VERSION, redis.REDIS_VERSION_NUM = '" RESP_REDIS_VERSION "', 0x70000\n"
-    "redis.REPL_ALL = 3\n"
+    "redis.REPL_NONE, redis.REPL_AOF, redis.REPL_REPLICA, redis.REPL_ALL = 0, 1, 2, 3\n"
+    "redis.REPL_SLAVE = redis.REPL_REPLICA\n"
     "local function handle(handler, ok, ...)\n"
     "  if ok then return ok, ... end\n"
     "  return ok, handler((...))\n"
@@ -54,14 +61,15 @@ static const char prelude[] =
     "local globals = {\n"
     "  redis = readonly(redis), cmsgpack = readonly(cmsgpack), struct = readonly(struct),\n"
     "  string = readonly(string), table = readonly(table), math = readonly(math),\n"
+    "  next = views.next, pairs = views.pairs, rawget = views.rawget, type = views.type,\n"
     "  unpack = function(t, i, j) return list(t, index(i or 1), index(j or #t)) end,\n"
     "  pcall = function(...) return handle(as_text, pcall(...)) end,\n"
     "  xpcall = function(f, handler) return handle(handler, pcall(f)) end,\n"
     "  collectgarbage = function(option) return option == 'count' and gcinfo() or 0 end}\n"
-    "for _, name in ipairs{'assert', 'error', 'getmetatable', 'ipairs', 'next', 'pairs',\n"
-    "  'rawequal', 'rawget', 'rawset', 'select', 'setmetatable', 'tonumber', 'tostring', 'type',\n"
+    "for _, name in ipairs{'assert', 'error', 'getmetatable', 'ipairs', 'gcinfo',\n"
+    "  'rawequal', 'rawset', 'select', 'setmetatable', 'tonumber', 'tostring',\n"
     "  '_VERSION'} do globals[name] = _G[name] end\n"
-    "globals._G = readonly(globals)\n"
+    "globals._G, globals.server = readonly(globals), globals.redis\n"
     "setmetatable(globals, {__index = function(_, name)\n"
     "  if name ~= 'cjson' and name ~= 'bit' then\n"
     "    error(\"Script attempted to access nonexistent global variable '\" .. tostring(name) ..\n"
@@ -71,26 +79,7 @@ static const char prelude[] =
     "  rawset(globals, name, library)\n"
     "  return library\n"
     "end})\n"
-    "return globals, setmetatable({}, {__index = globals, __newindex = native.refuse})\n";
-
-static int refuse_assignment(lua_State *lua)
-{
-    return luaL_error(lua, "Attempt to modify a readonly table");
-}
-
-static int make_readonly(lua_State *lua)
-{
-    (void)lua_newuserdata(lua, 0);
-    lua_createtable(lua, 0, 3);
-    lua_pushvalue(lua, 1);
-    lua_setfield(lua, -2, "__index");
-    lua_pushcfunction(lua, refuse_assignment);
-    lua_setfield(lua, -2, "__newindex");
-    lua_pushboolean(lua, false);
-    lua_setfield(lua, -2, "__metatable");
-    (void)lua_setmetatable(lua, -2);
-    return 1;
-}
+    "return globals, setmetatable({}, {__index = globals, __newindex = views.refuse})\n";
 
 /* Lua's own would use the process's rand(). */
 static int draw_random(lua_State *lua)
@@ -116,14 +105,14 @@ static int seed_random(lua_State *lua)
 int sdb__script_build_sandbox(lua_State *lua)
 {
     static const luaL_Reg native[] = {
-        {"readonly", make_readonly},       {"refuse", refuse_assignment},
         {"random", draw_random},           {"randomseed", seed_random},
         {"cjson", sdb__script_load_cjson}, {"bit", sdb__script_load_bit},
         {NULL, NULL}};
-    static const luaL_Reg *const libraries[] = {native, sdb__script_redis, sdb__script_msgpack,
-                                                sdb__script_struct};
+    static const luaL_Reg *const libraries[] = {native, sdb__script_views, sdb__script_redis,
+                                                sdb__script_msgpack, sdb__script_struct};
     static const lua_CFunction openers[] = {luaopen_base, luaopen_table, luaopen_string,
                                             luaopen_math};
+    const int library_count = sizeof libraries / sizeof(const luaL_Reg *);
     struct resp_scripts *scripts = scripts_of(lua);
 
     for (size_t i = 0; i < sizeof openers / sizeof *openers; i++) {
@@ -132,11 +121,11 @@ int sdb__script_build_sandbox(lua_State *lua)
     }
     luaL_register(lua, LUA_STRLIBNAME, sdb__script_patterns);
     if (luaL_loadbuffer(lua, prelude, sizeof prelude - 1, "=library") != 0) return lua_error(lua);
-    for (size_t i = 0; i < 4; i++) {
+    for (int i = 0; i < library_count; i++) {
         lua_newtable(lua);
         luaL_register(lua, NULL, libraries[i]);
     }
-    lua_call(lua, 4, 2);
+    lua_call(lua, library_count, 2);
     scripts->sandbox = luaL_ref(lua, LUA_REGISTRYINDEX);
     scripts->globals = luaL_ref(lua, LUA_REGISTRYINDEX);
     lua_newtable(lua);
