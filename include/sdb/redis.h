@@ -4,6 +4,7 @@
 #define SDB_REDIS_H
 
 #include <sdb/db.h>
+#include <sdb/kv.h>
 
 #ifdef __cplusplus
 extern "C" {
@@ -15,12 +16,17 @@ typedef struct sdb_redis_import_options {
     const char *keyspace;     /* of database 0, as the server's setting resp.keyspace; "redis" */
     const char *password;     /* used if the URL has none */
     sdb_progress_fn progress; /* gets numbers of keys */
-    void *context;
+    void *context;            /* for all callbacks */
+    const sdb_slice *skip;    /* glob patterns, as for SCAN, of the keys to leave out */
+    size_t skip_count;
+    void (*skipped)(void *context, sdb_slice key); /* gets each such key at least once */
+    void (*warning)(void *context, const char *message); /* names something else that is left out */
 } sdb_redis_import_options;
 
 /*
  * Copies the keys at redis://[[USER]:PASSWORD@]HOST[:PORT][/DATABASE] or rediss://, in one
  * transaction. Each key is copied as it was at one moment, but the keys at different moments.
+ * valkey://, valkeys:// and ?db=DATABASE are also accepted.
  * `options` and `out_keys` may be NULL. Any thread may call it.
  *
  * After a failure no key was stored. SDB_EXISTS: a destination already has keys. SDB_CONFLICT: a

@@ -11,60 +11,11 @@
 #include <unistd.h>
 
 #include "engine/base/status.h"
-#include "engine/net/url.h"
-#include "services/protocols/resp/resp_parse.h"
+#include "services/protocols/resp/import/redis_url.h"
 
-enum { URL_MAX = 2048, DEFAULT_PORT = 6379, TIMEOUT_SECONDS = 60, READ_BYTES = 64 * 1024 };
+enum { TIMEOUT_SECONDS = 60, READ_BYTES = 64 * 1024 };
 
 #define REPLY_MAX ((size_t)1 << 30)
-#define BAD_URL "expected redis://[[USER]:PASSWORD@]HOST[:PORT][/DATABASE], or rediss://"
-
-struct source_url {
-    struct url parts;
-    char credentials[URL_MAX];
-    sdb_slice user, password;
-};
-
-static sdb_status decode_credential(char *text, size_t size, sdb_slice *out_text)
-{
-    out_text->data = text;
-    return sdb__url_decode(text, size, false, text, &out_text->size);
-}
-
-/* No message quotes the URL, because it may hold a password. */
-static sdb_status parse_source_url(const char *text, struct source_url *url, int *out_database)
-{
-    const bool is_secure = strncmp(text, "rediss://", 9) == 0;
-    const char *host = text + 8 + is_secure, *at, *bracket;
-    char http[URL_MAX + 8], *colon;
-    int64_t database = -1;
-
-    if ((!is_secure && strncmp(text, "redis://", 8) != 0) || strlen(text) >= URL_MAX)
-        return FAIL(SDB_INVALID, BAD_URL);
-    at = strrchr(host, '@');
-    if (at) {
-        memcpy(url->credentials, host, (size_t)(at - host));
-        colon = strchr(url->credentials, ':');
-        if (colon)
-            TRY(decode_credential(url->credentials, (size_t)(colon - url->credentials),
-                                  &url->user));
-        colon = colon ? colon + 1 : url->credentials;
-        TRY(decode_credential(colon, strlen(colon), &url->password));
-        host = at + 1;
-    }
-    (void)snprintf(http, sizeof http, "http://%s", host);
-    if (sdb__url_parse(http, &url->parts) != SDB_OK ||
-        (url->parts.target_size > 1 &&
-         (!sdb__resp_parse_integer((sdb_slice){url->parts.target + 1, url->parts.target_size - 1},
-                                   &database) || database < 0 || database > INT32_MAX)))
-        return FAIL(SDB_INVALID, BAD_URL);
-    bracket = strchr(host, ']');
-    if (!strchr(bracket ? bracket : host, ':')) url->parts.port = DEFAULT_PORT;
-    url->parts.is_secure = is_secure;
-    url->parts.target = NULL;
-    *out_database = (int)database;
-    return SDB_OK;
-}
 
 static sdb_status connect_socket(struct redis_source *source, const struct url *url)
 {
@@ -117,11 +68,12 @@ static sdb_status start_tls(struct redis_source *source, char *host)
 sdb_status sdb__source_open(struct redis_source *source, const sdb_allocator *allocator,
                             const char *url, const char *password)
 {
-    struct source_url parsed = {0};
+    struct redis_url parsed;
     sdb_slice reply;
 
     *source = (struct redis_source){-1, .output = {allocator, .max_size = REPLY_MAX}};
-    TRY(parse_source_url(url, &parsed, &source->database));
+    TRY(sdb__redis_url_parse(url, &parsed));
+    source->database = parsed.database;
     if (!parsed.password.size && password)
         parsed.password = (sdb_slice){password, strlen(password)};
     TRY(connect_socket(source, &parsed.parts));
@@ -206,7 +158,7 @@ static sdb_status read_more(struct redis_source *source)
     return SDB_OK;
 }
 
-sdb_status sdb__source_receive(struct redis_source *source, sdb_slice *out_reply)
+sdb_status sdb__source_receive_any(struct redis_source *source, sdb_slice *out_reply)
 {
     const struct buffer *input = &source->input;
     struct resp_value value;
@@ -222,16 +174,36 @@ sdb_status sdb__source_receive(struct redis_source *source, sdb_slice *out_reply
 
         TRY(status == SDB_END ? read_more(source) : status);
         if (status == SDB_END) continue;
-        if (!size && value.kind == '-')
-            return FAIL(SDB_INVALID, "the Redis server says: %.*s",
-                        (int)(value.text.size < 200 ? value.text.size : 200),
-                        (const char *)value.text.data);
         size = input->size - source->consumed - rest.size;
         missing += value.children - 1;
     }
     *out_reply = (sdb_slice){input->data + source->consumed, size};
     source->consumed += size;
     return SDB_OK;
+}
+
+sdb_status sdb__source_check(sdb_slice reply)
+{
+    struct resp_value error;
+
+    if (!source_reply_begins(reply, "-")) return SDB_OK;
+    TRY(sdb__source_take(&reply, "-", &error));
+    return FAIL(SDB_INVALID, "the Redis server says: %.*s",
+                (int)(error.text.size < 200 ? error.text.size : 200),
+                (const char *)error.text.data);
+}
+
+sdb_status sdb__source_receive(struct redis_source *source, sdb_slice *out_reply)
+{
+    TRY(sdb__source_receive_any(source, out_reply));
+    return sdb__source_check(*out_reply);
+}
+
+sdb_status sdb__source_try(struct redis_source *source, sdb_slice *out_reply,
+                           const sdb_slice *args, size_t count)
+{
+    sdb__source_queue(source, args, count);
+    return sdb__source_receive_any(source, out_reply);
 }
 
 sdb_status sdb__source_call(struct redis_source *source, sdb_slice *out_reply,

@@ -33,6 +33,17 @@ sdb_status sdb__source_receive(struct redis_source *source, sdb_slice *out_reply
 /* Both of those. */
 sdb_status sdb__source_call(struct redis_source *source, sdb_slice *out_reply,
                             const sdb_slice *args, size_t count);
+/* The same two, for which an error is a reply like any other. */
+sdb_status sdb__source_receive_any(struct redis_source *source, sdb_slice *out_reply);
+sdb_status sdb__source_try(struct redis_source *source, sdb_slice *out_reply,
+                           const sdb_slice *args, size_t count);
+/* Fails with the message of an error reply. */
+sdb_status sdb__source_check(sdb_slice reply);
+
+static inline bool source_reply_begins(sdb_slice reply, const char *prefix)
+{
+    return reply.size >= strlen(prefix) && !memcmp(reply.data, prefix, strlen(prefix));
+}
 
 /* Takes a value of one of these kinds from a reply. */
 sdb_status sdb__source_take(sdb_slice *reply, const char *kinds, struct resp_value *out_value);

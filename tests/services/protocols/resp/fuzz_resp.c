@@ -2,6 +2,7 @@
 /* fuzz_resp.c: a request parses the same whether it arrives at once or byte by byte. */
 #include <stdlib.h>
 
+#include "services/protocols/resp/import/redis_url.h"
 #include "services/protocols/resp/resp_parse.h"
 
 enum { MAX_SIZE = 2048, PATTERN_MAX = 64 };
@@ -39,11 +40,22 @@ static void try_arguments(const struct resp_request *request)
     if (sdb__resp_parse_integer(text, &number)) require(text.size <= 20);
 }
 
+static void try_url(const uint8_t *data, size_t size)
+{
+    char *text = strndup(size ? (const char *)data : "", size);
+    struct redis_url url;
+
+    if (text && sdb__redis_url_parse(text, &url) == SDB_OK)
+        require(*url.parts.host && url.database >= -1 && url.user.size + url.password.size < size);
+    free(text);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct resp_request whole = {.allocator = &sdb__mem_default}, pieces = whole;
     sdb_status status = SDB_OK;
 
+    try_url(data, size);
     while (status == SDB_OK) {
         struct resp_progress progress = {0};
         sdb_status piecewise = SDB_END;
