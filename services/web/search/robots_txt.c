@@ -3,6 +3,7 @@
 #include "services/web/search/robots_txt.h"
 
 #include <math.h>
+#include <stdio.h>
 
 #include "engine/text/percent.h"
 
@@ -58,19 +59,44 @@ static const char *escape_specials(const char *target, char *out, size_t capacit
     return out;
 }
 
+/*
+ * In a query, a reserved character equals its encoded form (section 2.2.2). This decodes them in
+ * place, except for the two that are special in a rule, and returns the new size.
+ */
+static size_t decode_reserved(uint8_t *text, size_t size)
+{
+    bool is_query = false;
+    size_t kept = 0;
+
+    for (size_t i = 0; i < size; i++) {
+        const int escaped = is_query ? percent_escape_at(text + i, size - i) : -1;
+        const bool is_reserved = escaped > 0 && strchr(":/?[]@!&'()+,;=", escaped);
+
+        is_query |= text[i] == '?';
+        text[kept++] = is_reserved ? (uint8_t)escaped : text[i];
+        if (is_reserved) i += 2;
+    }
+    return kept;
+}
+
+/* A rule without a question mark keeps its escapes, so both forms of the target are tried. */
 bool sdb__robots_allow(const struct robots *robots, const char *target)
 {
-    char escaped[3 * SEARCH_ID_MAX + 1];
+    char escaped[3 * SEARCH_ID_MAX + 1], decoded[sizeof escaped];
     const sdb_slice rules = written(&robots->rules);
     size_t best = 1; /* twice the length, plus 1 for Allow */
 
     if (!strcmp(target, "/robots.txt")) return true;
     target = escape_specials(target, escaped, sizeof escaped);
+    (void)snprintf(decoded, sizeof decoded, "%s", target);
+    decoded[decode_reserved((uint8_t *)decoded, strlen(decoded))] = '\0';
     for (size_t at = 0; at < rules.size;) {
         const char *rule = (const char *)rules.data + at;
         const size_t size = strlen(rule), merit = 2 * size + (*rule == '+');
 
-        if (merit > best && sdb__robots_match(rule + 1, target)) best = merit;
+        if (merit > best && (sdb__robots_match(rule + 1, target) ||
+                             sdb__robots_match(rule + 1, decoded)))
+            best = merit;
         at += size + 1;
     }
     return best % 2;
@@ -126,6 +152,7 @@ static void read_agent(int agent, struct group_state *group, struct robots *robo
 static void add_rule(bool is_allow, sdb_slice pattern, struct text_writer *rules)
 {
     const char *at = pattern.data, *end = at + pattern.size, *dollar;
+    const size_t start = rules->buffer.size;
 
     write_text(rules, is_allow ? "+" : "-");
     for (; (dollar = memchr(at, '$', (size_t)(end - at))) && dollar + 1 < end; at = dollar + 1) {
@@ -133,6 +160,9 @@ static void add_rule(bool is_allow, sdb_slice pattern, struct text_writer *rules
         write_text(rules, "%24");
     }
     sdb__robots_normalize((sdb_slice){at, (size_t)(end - at)}, rules);
+    if (rules->failed) return;
+    rules->buffer.size =
+        start + decode_reserved(rules->buffer.data + start, rules->buffer.size - start);
     sdb__write_bytes(rules, "", 1);
 }
 

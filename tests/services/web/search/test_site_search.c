@@ -39,6 +39,11 @@ START_TEST(robots_rules_follow_rfc_9309)
         {"User-agent: sdbbot-news\nDisallow: /a\nUser-agent: *\nDisallow: /b", "/a", "/b"},
         {"User-agent: *\nDisallow: /a-%2A.html", "/a-b.html", "/a-*.html"},
         {"User-agent: *\nDisallow: /a$b\nDisallow: /c%24", "/a", "/c$"},
+        {"User-agent: *\nDisallow: /?to=https://a", "/?to=https%253A", "/?to=https%3A%2F%2Fa"},
+        {"User-agent: *\nDisallow: /*?to=a%3a%2fb$", "/go?to=a:/bc", "/go?to=a:/b"},
+        {"User-agent: *\nDisallow: /*%2F", "/a/b", "/go?to=%2F"},
+        {"User-agent: *\nDisallow: /?a=%2A", "/?a=b", "/?a=*"},
+        {"User-agent: *\nDisallow: /?a=%2F\nAllow: /?a=/b", "/?a=%2Fb", "/?a=/c"},
         {"User-agent: *\nDisallow: /a$b", "/ab", "/a$b"},
         {"User-agent: *\nDisallow: /", "/robots.txt", "/robots.txt2"}};
     struct robots robots = {.rules.allocator = &sdb__mem_default};
