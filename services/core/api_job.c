@@ -23,7 +23,9 @@
 #define HANGUP_GRACE_NS (250 * NET_MS)
 
 /* In increasing order of precedence. */
-enum interruption { NOT_INTERRUPTED, HUNG_UP, REVOKED, TOO_MANY_STREAMS, DISCONNECTED };
+enum interruption {
+    NOT_INTERRUPTED, HUNG_UP, REVOKED, TOO_MANY_STREAMS, OUT_OF_MEMORY, DISCONNECTED
+};
 
 struct running_job {
     struct api_job job; /* first, so that the public part leads here */
@@ -65,6 +67,7 @@ sdb_status sdb__api_job_check(struct api_job *job)
     if (interruption == DISCONNECTED || (interruption == HUNG_UP && step_ns > HANGUP_GRACE_NS))
         return FAIL(SDB_CANCELLED, "the client has closed the connection");
     if (interruption == REVOKED) return FAIL(SDB_DENIED, "the token was revoked");
+    if (interruption == OUT_OF_MEMORY) return FAIL(SDB_NOMEM, "out of memory");
     if (interruption == TOO_MANY_STREAMS)
         return FAIL(SDB_BUSY, "the server is busy: it already streams %zu replies (max_streams)",
                     job->server->parts->queries.max_streams);
@@ -295,14 +298,21 @@ static int success_status(const struct running_job *running)
     return running->job.http_status ? running->job.http_status : usual;
 }
 
+static bool add_content_encoding(const struct running_job *running)
+{
+    const char *encoding = running->job.content_encoding;
+
+    return !encoding ||
+           sdb__http_add_header(running->request->http, "Content-Encoding", encoding) == SDB_OK;
+}
+
 static void reply_with_success(struct running_job *running)
 {
     struct api_job *job = &running->job;
     struct http_request *http = running->request->http;
 
     if (job->is_replayed) sdb__api_mark_replayed(running->request);
-    if (job->content_encoding &&
-        sdb__http_add_header(http, "Content-Encoding", job->content_encoding) != SDB_OK) {
+    if (!job->is_streaming && !add_content_encoding(running)) {
         sdb__api_fail(running->request, SDB_NOMEM);
         return;
     }
@@ -335,7 +345,7 @@ static void reply_with_error(struct running_job *running)
     write_text(&job->out, job->is_streaming ? "}\n" : "}");
     if (!job->is_streaming) {
         sdb__api_reply(running->request, status, &job->out);
-    } else if (job->out.failed || job->length != HTTP_UNKNOWN_LENGTH) {
+    } else if (job->out.failed || job->length != HTTP_UNKNOWN_LENGTH || job->content_encoding) {
         sdb__http_abort(http);
     } else {
         (void)sdb__http_write(http, job->out.buffer.data, job->out.buffer.size);
@@ -421,6 +431,10 @@ static void send_part(struct running_job *running)
     if (!job->is_streaming) {
         if (queries->streams >= queries->max_streams) {
             interrupt(running, TOO_MANY_STREAMS);
+            return;
+        }
+        if (!add_content_encoding(running)) {
+            interrupt(running, OUT_OF_MEMORY);
             return;
         }
         queries->streams++;

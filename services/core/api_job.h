@@ -34,7 +34,7 @@ struct api_job {
     uint64_t timeout_ms;   /* at first query_timeout; counts waiting for a worker and running */
     int http_status;       /* of the reply, or of a failure; 0 selects the usual one */
     uint64_t length;       /* of a streamed reply; at first HTTP_UNKNOWN_LENGTH */
-    const char *content_encoding; /* of a reply that is not streamed */
+    const char *content_encoding; /* with it, a failure cuts a streamed reply off */
     bool has_committed;    /* outside `connection`: the reply waits until that is durable */
     const char *prepare_id; /* sdb__api_job_transaction prepares under it, and does not commit */
     /* Runs on the loop before a successful reply, which then waits for wait->done. */

@@ -4,6 +4,12 @@
 #define SDB_SERVICES_PROTOCOLS_METRICS_METRICS_H
 
 #include "services/core/api_job.h"
+#include "services/core/metrics.h"
+
+struct series_service {
+    const sdb_allocator *allocator;
+    struct metric dropped_exemplars;
+};
 
 extern const struct api_job_type sdb__influxql_job;
 extern const struct api_job_type sdb__prometheus_write_job, sdb__prometheus_read_job;

@@ -253,5 +253,24 @@ static const struct route routes[] = {
     {.method = NULL},
 };
 
+static sdb_status start_series(sdb_server *server, void **out_state)
+{
+    struct series_service *service = sdb__mem_zalloc(server->allocator, 1, sizeof *service);
+
+    if (!service) return SDB_NOMEM;
+    service->allocator = server->allocator;
+    sdb__metric_register(server, &service->dropped_exemplars, METRIC_COUNTER,
+                         "sdb_prometheus_dropped_exemplars_total",
+                         "Exemplars that remote write has accepted but not stored.");
+    *out_state = service;
+    return SDB_OK;
+}
+
+static void free_series(void *service)
+{
+    sdb__mem_free(((struct series_service *)service)->allocator, service);
+}
+
 const struct service sdb__service_series = {
-    .name = "series", .routes = routes, .accepts_fences = true};
+    .name = "series", .routes = routes, .accepts_fences = true, .start = start_series,
+    .free = free_series};

@@ -21,6 +21,10 @@ enum { PROM_LABEL_NAME = 1, PROM_LABEL_VALUE = 2 };
 enum { PROM_SAMPLE_VALUE = 1, PROM_SAMPLE_TIME = 2 };
 enum { PROM_SERIES_LABEL = 1, PROM_SERIES_SAMPLE, PROM_SERIES_EXEMPLAR, PROM_SERIES_HISTOGRAM };
 
+struct series_label {
+    sdb_slice name, value;
+};
+
 struct prometheus_request {
     const char *table;
     sdb_slice message; /* decompressed, in the job's arena */
@@ -28,6 +32,8 @@ struct prometheus_request {
 
 sdb_status sdb__prometheus_open(struct api_job *job, bool writes, struct prometheus_request *out);
 sdb_status sdb__prometheus_has_table(struct api_job *job, const char *table, bool *out_has);
+/* Sorts by name. */
+void sdb__prometheus_sort_labels(struct series_label *labels, size_t count);
 /* Returns SDB_INVALID. */
 sdb_status sdb__prometheus_malformed(void);
 

@@ -8,6 +8,7 @@
 #include <inttypes.h>
 #include <math.h>
 #include <sdb/series.h>
+#include <stdlib.h>
 
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
@@ -18,6 +19,7 @@
 #include "services/protocols/metrics/prometheus.h"
 
 enum { SAMPLE_BATCH = 1024, WRITE_SERIES = 1, TABLE_NAME_MAX = 255, TAG_OVERHEAD = 5 };
+enum { LABELS_MAX = SERIES_KEY_MAX / 2 }; /* more would not fit as JSON */
 
 struct sample_batch {
     int64_t times[SAMPLE_BATCH], bits[SAMPLE_BATCH];
@@ -31,6 +33,8 @@ struct remote_write {
     struct prometheus_request request;
     struct sample_batch *batch;
     struct arena labels;
+    struct series_label *sorted; /* of one series; room for LABELS_MAX + 1 */
+    int64_t exemplars;
     const char *problem; /* the first, with the metric that has it */
     sdb_slice metric;
 };
@@ -84,6 +88,18 @@ sdb_status sdb__prometheus_has_table(struct api_job *job, const char *table, boo
     return status == SDB_END ? SDB_OK : status;
 }
 
+static int compare_labels(const void *left, const void *right)
+{
+    const struct series_label *a = left, *b = right;
+
+    return compare_bytes(a->name.data, a->name.size, b->name.data, b->name.size);
+}
+
+void sdb__prometheus_sort_labels(struct series_label *labels, size_t count)
+{
+    qsort(labels, count, sizeof *labels, compare_labels);
+}
+
 /* ---- writing ------------------------------------------------------------------------------ */
 
 static sdb_status need_sample_table(struct api_job *job, const char *table)
@@ -125,26 +141,41 @@ static void note_problem(struct remote_write *w, const char *problem, sdb_slice 
     w->metric = metric;
 }
 
+/* Sets w->sorted. Senders should sort the labels, but Prometheus accepts any order. */
+static sdb_status gather_labels(struct remote_write *w, sdb_slice series, size_t *out_count)
+{
+    struct pb_reader reader = {.rest = series};
+
+    while (*out_count <= LABELS_MAX && sdb__pb_next(&reader)) {
+        const sdb_slice label = pb_bytes(reader.record);
+
+        if (reader.record.number != PROM_SERIES_LABEL) continue;
+        w->sorted[(*out_count)++] =
+            (struct series_label){pb_bytes(sdb__pb_last(label, PROM_LABEL_NAME, PB_LEN)),
+                                  pb_bytes(sdb__pb_last(label, PROM_LABEL_VALUE, PB_LEN))};
+    }
+    sdb__prometheus_sort_labels(w->sorted, *out_count);
+    return reader.is_malformed ? sdb__prometheus_malformed() : SDB_OK;
+}
+
 /* SDB_END: the labels cannot be stored, and that was noted. */
 static sdb_status read_labels(struct remote_write *w, sdb_slice series, sdb_slice *out_name,
                               sdb_slice *out_labels)
 {
     struct text_writer json = {.arena = &w->labels};
-    struct pb_reader reader = {.rest = series};
     sdb_slice previous = {"", 0};
     const char *problem = NULL;
+    size_t count = 0;
 
     *out_name = previous;
+    TRY(gather_labels(w, series, &count));
     write_text(&json, "{");
-    while (sdb__pb_next(&reader)) {
-        sdb_slice name, value;
+    for (size_t i = 0; i < count; i++) {
+        const sdb_slice name = w->sorted[i].name, value = w->sorted[i].value;
 
-        if (reader.record.number != PROM_SERIES_LABEL) continue;
-        name = pb_bytes(sdb__pb_last(pb_bytes(reader.record), PROM_LABEL_NAME, PB_LEN));
-        value = pb_bytes(sdb__pb_last(pb_bytes(reader.record), PROM_LABEL_VALUE, PB_LEN));
         if (compare_bytes(previous.data, previous.size, name.data, name.size) >= 0 ||
             !utf8_is_valid(name.data, name.size) || !utf8_is_valid(value.data, value.size))
-            problem = "a series whose labels are not sorted, distinct and valid UTF-8";
+            problem = "a series with a label that is unnamed, repeated or not valid UTF-8";
         previous = name;
         if (!compare_bytes(name.data, name.size, PROMETHEUS_NAME_LABEL,
                            strlen(PROMETHEUS_NAME_LABEL))) {
@@ -157,11 +188,10 @@ static sdb_status read_labels(struct remote_write *w, sdb_slice series, sdb_slic
         }
     }
     write_text(&json, "}");
-    if (reader.is_malformed) return sdb__prometheus_malformed();
     if (json.failed) return SDB_NOMEM;
     *out_labels = (sdb_slice){json.buffer.data, json.buffer.size};
     if (memchr(out_name->data, 0, out_name->size)) problem = "a series whose name has a NUL";
-    if (out_name->size + out_labels->size + TAG_OVERHEAD > SERIES_KEY_MAX)
+    if (count > LABELS_MAX || out_name->size + out_labels->size + TAG_OVERHEAD > SERIES_KEY_MAX)
         problem = "a series whose name and labels exceed the limit of 4091 bytes as JSON";
     if (problem) note_problem(w, problem, *out_name);
     return problem ? SDB_END : SDB_OK;
@@ -206,8 +236,7 @@ static sdb_status add_time_series(struct api_job *job, struct remote_write *w, s
     while (sdb__pb_next(&reader)) {
         if (reader.record.number == PROM_SERIES_SAMPLE)
             TRY(add_sample(job, w, name, labels, pb_bytes(reader.record)));
-        if (reader.record.number == PROM_SERIES_EXEMPLAR)
-            note_problem(w, "exemplars, which are not supported", name);
+        if (reader.record.number == PROM_SERIES_EXEMPLAR) w->exemplars++;
         if (reader.record.number == PROM_SERIES_HISTOGRAM)
             note_problem(w, "native histograms, which are not supported", name);
     }
@@ -220,6 +249,7 @@ static sdb_status write_samples(struct api_job *job)
     struct pb_reader reader = {.rest = w->request.message};
 
     w->batch->count = 0;
+    w->exemplars = 0;
     TRY(need_sample_table(job, w->request.table));
     while (sdb__pb_next(&reader)) {
         if (reader.record.number != WRITE_SERIES) continue; /* the metadata of metrics */
@@ -233,6 +263,7 @@ static sdb_status write_samples(struct api_job *job)
 static sdb_status step_remote_write(struct api_job *job)
 {
     const char *type = http_request_header(job->request->http, "content-type");
+    struct series_service *service = job->request->state;
     struct remote_write *w = job->data;
 
     if (type && strstr(type, "proto=") && !strstr(type, "proto=prometheus.WriteRequest")) {
@@ -242,8 +273,10 @@ static sdb_status step_remote_write(struct api_job *job)
     TRY(sdb__prometheus_open(job, true, &w->request));
     w->labels.allocator = job->server->allocator;
     w->batch = sdb__arena_alloc(&job->arena, sizeof *w->batch);
-    if (!w->batch) return SDB_NOMEM;
+    w->sorted = sdb__arena_alloc(&job->arena, (LABELS_MAX + 1) * sizeof *w->sorted);
+    if (!w->batch || !w->sorted) return SDB_NOMEM;
     TRY(sdb__api_job_transaction(job, false, write_samples));
+    metric_add(&service->dropped_exemplars, w->exemplars);
     if (!w->problem) return SDB_END;
     return FAIL(SDB_INVALID, "partial write: all valid samples were stored, but metric \"%.*s\" "
                 "has %s", w->metric.size < 100 ? (int)w->metric.size : 100,

@@ -121,7 +121,8 @@ def unsnappy(data):
         number, at = int.from_bytes(data[at + 1:at + 1 + width], "little"), at + 1 + width
         if kind == 0:
             length = (number if width else length) + 1
-            out, at = out + data[at:at + length], at + length
+            out += data[at:at + length]
+            at += length
             continue
         if kind == 1:
             number, length = number + length // 8 * 256, length % 8 + 3

@@ -6,6 +6,7 @@ import json
 import math
 import struct
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
 from metrics_client import SNAPPY, Client, bits, check_answers, field, snappy, varint
 from sdb_server import serve
@@ -158,13 +159,41 @@ def samples(server, client):
     assert client.remote_read([("host", "=~", "(")])[0] == 400
 
 
+def lenient_writes(server, client):
+    labels = {"job": "app", "__name__": "up", "dc": "east"}
+    assert client.remote_write([(labels, [(1, 1)], field(3, b"")),
+                                (dict(sorted(labels.items())), [(2, 1)])]) == (204, b"")
+    assert server.sql("SELECT labels, count(*) FROM prometheus GROUP BY 1") == \
+        [['{"dc":"east","job":"app"}', 2]]
+    assert b"\nsdb_prometheus_dropped_exemplars_total 1\n" in client.send("GET", "/metrics")[1]
+
+
+def long_reads(server, client):
+    series = [({"__name__": "m", "k": str(size)}, [(t, bits(t / 7)) for t in range(size)])
+              for size in (1, 5000, 70000, 9)]
+    assert client.remote_write(series) == (204, b"")
+    with ThreadPoolExecutor() as pool:
+        reading, time = pool.submit(client.remote_read, [("__name__", "=", "m")], -2**30), 0
+        while not reading.done() and time > -50:
+            time -= 1
+            assert client.remote_write([(labels, [(time, 0)]) for labels, _ in series])[0] == 204
+    status, found = reading.result()
+    assert status == 200, found
+    added = [(time, bits(0)) for time in range(found[0][1][0][0], 0)]
+    assert sorted(found, key=lambda one: one[0]["k"]) == \
+        [(labels, added + points) for labels, points in series]
+    assert client.remote_write([({"wide": f"{i:4000}"}, [(1, 1)]) for i in range(300)])[0] == 204
+    status, body = client.remote_read([("wide", "!=", "")])
+    assert status == 413 and b"labels" in body, body
+
+
 def bad_samples(server, client):
     good = ({"__name__": "good"}, [(1, 1)])
     for bad, text in [
-            (({"__name__": "bad"}, [], field(3, b"")), b"exemplars"),
             (({"__name__": "bad"}, [], field(4, b"")), b"native histograms"),
             (({"__name__": "bad", "k": "x" * 5000}, [(1, 1)]), b"limit"),
-            (({"z": "1", "a": "2"}, [(1, 1)]), b"sorted"),
+            (({"z": "1", "a": "2"}, [(1, 1)], field(1, field(1, b"z"))), b"repeated"),
+            (({f"k{i}": "x" for i in range(3000)}, [(1, 1)]), b"limit"),
             (({"__name__": "bad"}, [(2**62, 1)]), b"2199")]:
         status, body = client.remote_write([bad, good])
         assert status == 400 and text in body and b"partial write" in body, body
