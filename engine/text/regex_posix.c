@@ -21,7 +21,7 @@ struct regex_posix {
     char *pattern;               /* NULL: there is none yet */
     struct text_writer expanded; /* the pattern without SQLite's escapes */
     regex_t posix;
-    bool has_posix;
+    bool has_posix, is_bounded;
     bool is_translated; /* `compiled` is up to date, even if it is NULL */
     struct translation translation;
     struct block_set blocks; /* that subjects have used */
@@ -44,6 +44,9 @@ static sdb_status search_with_libc(struct regex_posix *r, const char *subject, b
         }
         r->has_posix = true;
     }
+    if (r->is_bounded)
+        return FAIL(SDB_LIMIT, "on a server, REGEXP needs valid UTF-8 text, a UTF-8 locale, and a "
+                               "pattern that the PCRE2 library can run");
     *out_found = regexec(&r->posix, subject, 0, NULL, 0) == 0;
     return SDB_OK;
 }
@@ -95,6 +98,11 @@ struct regex_posix *sdb__regex_posix_new(void)
 
     if (r) r->expanded.allocator = r->translation.text.allocator = &sdb__mem_default;
     return r;
+}
+
+void sdb__regex_posix_bound(struct regex_posix *r)
+{
+    r->is_bounded = true;
 }
 
 void sdb__regex_posix_free(struct regex_posix *r)

@@ -11,6 +11,8 @@ struct regex_posix;
 
 struct regex_posix *sdb__regex_posix_new(void); /* NULL: out of memory */
 void sdb__regex_posix_free(struct regex_posix *r);
+/* From now on, a search that needs regexec(3), which has no limit, fails with SDB_LIMIT. */
+void sdb__regex_posix_bound(struct regex_posix *r);
 
 /*
  * Fails with SDB_INVALID, SDB_LIMIT or SDB_NOMEM. The result depends on LC_CTYPE, so this is for

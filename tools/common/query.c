@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "tools/common/bytebuf.h"
+#include "tools/common/regexp_function.h"
 
 static bool has_table(sdb_sql *sql, const char *name)
 {
@@ -67,6 +68,7 @@ int query_open(const struct tool *tool, sdb_db *db, const char *table, const cha
     *out_stmt = NULL;
     if (table && query) return tool_misuse(tool, "give a table or --query, not both");
     status = sdb_sql_open(db, NULL, out_sql);
+    if (status == SDB_OK) status = regexp_define(NULL, *out_sql);
     if (status != SDB_OK) return tool_fail_status(tool, status);
     sdb_sql_on_progress(*out_sql, tool_poll_interrupt, NULL);
     return table ? prepare_scan(tool, *out_sql, table, out_stmt)

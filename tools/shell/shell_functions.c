@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * shell_functions.c: functions of SQL that only the shell has, since they read files or are the
- * system's: csv('file'), readfile, writefile, and x REGEXP 'pattern'.
+ * shell_functions.c: functions of SQL that only the shell has, since they read files:
+ * csv('file'), readfile and writefile.
  *
  * Idea: they are what any program may define (sdb/function.h). A program that takes SQL from others
  *   has none of them unless it wants to.
- * Costs: a pattern is compiled once while it stays the same.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -15,7 +14,7 @@
 #include <unistd.h>
 #include <sdb/function.h>
 
-#include "engine/text/regex_posix.h"
+#include "tools/common/regexp_function.h"
 #include "tools/common/source.h"
 #include "tools/common/import_options.h"
 #include "tools/common/tool_feature.h"
@@ -90,41 +89,6 @@ static sdb_status write_file(sdb_call *call)
                  : sdb_call_fail(call, SDB_INVALID, "writefile() requires a file name");
     bytebuf_done(&path);
     return status;
-}
-
-/* ---- REGEXP ------------------------------------------------------------------------------- */
-
-struct pattern {
-    struct regex_posix *regexp; /* NULL: not used yet */
-    struct bytebuf asked, subject;
-};
-
-static void free_pattern(void *context)
-{
-    struct pattern *p = context;
-
-    if (!p) return;
-    sdb__regex_posix_free(p->regexp);
-    bytebuf_done(&p->asked);
-    bytebuf_done(&p->subject);
-    free(p);
-}
-
-/* x REGEXP y is regexp(y, x) */
-static sdb_status match(sdb_call *call)
-{
-    struct pattern *p = sdb_call_context(call);
-    sdb_status status;
-    bool found;
-
-    if (!take_string(call, 0, &p->asked) || !take_string(call, 1, &p->subject)) return SDB_OK;
-    if (!p->regexp) p->regexp = sdb__regex_posix_new();
-    if (!p->regexp) return SDB_NOMEM;
-    status = sdb__regex_posix_search(p->regexp, bytebuf_text(&p->asked), bytebuf_text(&p->subject),
-                                     &found);
-    if (status != SDB_OK) return status;
-    sdb_give_int(call, found);
-    return SDB_OK;
 }
 
 /* ---- csv('file') -------------------------------------------------------------------------- */
@@ -270,15 +234,13 @@ sdb_status shell_functions(sdb_sql *sql)
 {
     /* A server's clients can store views and triggers, which must not reach local files. */
     const unsigned flags = SDB_FUNCTION_DIRECT_ONLY_IF_SERVED;
-    struct pattern *pattern = calloc(1, sizeof *pattern);
     const sdb_function functions[] = {
-        {.name = "regexp", .args = 2, .each = match, .context = pattern, .done = free_pattern},
         {.name = "readfile", .args = 1, .each = read_file, .flags = flags},
         {.name = "writefile", .args = 2, .each = write_file, .flags = flags},
         {.name = "csv", .args = SDB_ARGS_ANY, .rows = csv_rows, .head = csv_head,
          .finish = csv_finish, .flags = flags},
     };
-    sdb_status status = pattern ? SDB_OK : SDB_NOMEM;
+    sdb_status status = regexp_define(NULL, sql);
 
     for (size_t i = 0; status == SDB_OK && i < sizeof functions / sizeof *functions; i++) {
         sdb_function function = functions[i];

@@ -150,6 +150,18 @@ def statements():
         assert run("cancel", "x").returncode == 2
 
 
+def regexp():
+    subprocess.run([SDB, "test.sdb", "CREATE TABLE codes(c CHECK (c REGEXP '^[[:upper:]]+$'))"],
+                   check=True)
+    with serve(SDB, "--no-auth") as server:
+        server.sql("INSERT INTO codes VALUES ('AB'), ('ÉA'), (NULL)")
+        assert server.sql("SELECT c FROM codes WHERE c REGEXP '^.A'") == [["ÉA"]]
+        for sql, cause in (("INSERT INTO codes VALUES ('ab')", "CHECK"),
+                           ("SELECT 'a' REGEXP '('", "not a valid regular expression"),
+                           ("SELECT x'ff' REGEXP 'a'", "valid UTF-8")):
+            assert cause in call(server.address, "/v1/sql", {"sql": sql}).json()["error"]
+
+
 def issue(file, name):
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
                     "ec_paramgen_curve:P-256", "-nodes", "-keyout", f"{file}.key", "-out",

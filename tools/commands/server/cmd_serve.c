@@ -14,6 +14,7 @@
 #include "tools/commands/server/serve_tool.h"
 #include "tools/commands/server/supervision.h"
 #include "tools/common/tool_feature.h"
+#include "tools/common/regexp_function.h"
 
 /* ---- settings ----------------------------------------------------------------------------- */
 
@@ -183,7 +184,8 @@ static void announce(const sdb_server *server, bool is_tls, bool has_chat, bool 
 static int serve(struct tool *tool, const struct args *args, const sdb_server_config *config)
 {
     const sdb_server_options options = {.size = sizeof options, .config = config,
-                                        .log = write_log_line};
+                                        .log = write_log_line,
+                                        .prepare_sql = regexp_define_bounded};
     struct serve_command command = {tool, args};
     struct args opening = *args;
     sdb_server *server = NULL;

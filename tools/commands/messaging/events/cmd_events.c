@@ -7,6 +7,7 @@
 #include "tools/commands/messaging/events/events_tool.h"
 #include "tools/commands/server/sql_command.h"
 #include "tools/common/tool_feature.h"
+#include "tools/common/regexp_function.h"
 
 enum { MAX_PARAMETERS = 5 };
 
@@ -82,6 +83,7 @@ int cmd_events_project(struct tool *tool, const struct args *args)
 
     if (done) return done;
     status = sdb_sql_open(db, NULL, &sql);
+    if (status == SDB_OK) status = regexp_define(NULL, sql);
     if (status == SDB_OK) {
         sdb_sql_on_progress(sql, tool_poll_interrupt, NULL);
         status = sdb_projections_run(sql);

@@ -7,6 +7,7 @@
 #include "tools/commands/messaging/scheduler/jobs_tool.h"
 #include "tools/commands/server/sql_command.h"
 #include "tools/common/tool_feature.h"
+#include "tools/common/regexp_function.h"
 
 #define UTC(name) "strftime('%Y-%m-%dT%H:%M:%SZ', " name "_ms / 1000, 'unixepoch') AS " name
 #define SUMMARY                                                                                    \
@@ -81,7 +82,9 @@ static int run_due_jobs(struct tool *tool, const char *path)
     if (tool_is_url(path)) return tool_misuse(tool, "a server runs its jobs itself; give a file");
     done = tool_open(tool, path, TOOL_WRITE, &db);
     if (done) return done;
-    status = sdb_job_runner_open(db, NULL, &runner);
+    const sdb_job_runner_options options = {.size = sizeof options, .prepare_sql = regexp_define};
+
+    status = sdb_job_runner_open(db, &options, &runner);
     done = status == SDB_OK ? drain(tool, runner) : tool_fail_status(tool, status);
     sdb_job_runner_close(runner);
     return tool_close(tool, db, done);
