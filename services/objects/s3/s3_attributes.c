@@ -146,6 +146,9 @@ sdb_status sdb__s3api_read_attributes(struct s3api_request *r)
         sdb_object_pair pair = {r->headers[i].name, r->headers[i].value};
 
         if (!is_stored_header(pair.name)) continue;
+        if (i >= r->query_header_count &&
+            sdb__http_find_header(r->headers, r->query_header_count, pair.name))
+            continue; /* the signed value in the query takes precedence */
         if (s3_equals(pair.name, "content-encoding")) {
             pair.value = stored_encoding(r, pair.value);
             if (!*pair.value) continue;

@@ -311,6 +311,18 @@ static sdb_status refresh_source(struct s3api_request *r, sdb_object_name *out_s
     return S3_FAIL(r, 503, "SlowDown", "the object was overwritten during the copy; try again");
 }
 
+/* For a copy that keeps the metadata and the tags: whether it asks for no other change either. */
+static bool is_idle_copy(const struct s3api_request *r, const sdb_object_name *source)
+{
+    const sdb_object *object = sdb_object_info(r->reader);
+    const char *label = object->attributes.label;
+
+    return s3_equals(source->bucket, r->name.bucket) && s3_equals(source->key, r->name.key) &&
+           !source->version && !s3_header(r, "x-amz-acl") && !r->options.attributes.label &&
+           (!label || !*label || s3_equals(label, "STANDARD")) &&
+           (object->storage == r->options.storage || object->size <= SDB_OBJECT_INLINE_MAX);
+}
+
 /* The ACL and the storage class are never inherited. */
 static sdb_status copy_object(struct s3api_request *r)
 {
@@ -324,6 +336,9 @@ static sdb_status copy_object(struct s3api_request *r)
     TRY(read_directive(r, "x-amz-metadata-directive", &copies_metadata));
     TRY(read_directive(r, "x-amz-tagging-directive", &copies_tags));
     TRY(refresh_source(r, &source));
+    if (copies_metadata && copies_tags && is_idle_copy(r, &source))
+        return S3_BAD_REQUEST(r, "this copy of an object onto itself changes nothing; to replace "
+                                 "its metadata, send x-amz-metadata-directive: REPLACE");
     from = &sdb_object_info(r->reader)->attributes;
     to->checksum = from->checksum;
     if (copies_tags) to->tags = from->tags;

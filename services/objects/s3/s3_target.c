@@ -6,6 +6,7 @@
 #include "engine/net/url.h"
 #include "engine/text/ascii_text.h"
 #include "engine/text/utf8.h"
+#include "engine/net/http_parser.h"
 #include "services/objects/s3/s3_api.h"
 
 bool sdb__s3api_is_listed(const char *list, char separator, const char *name)
@@ -65,12 +66,15 @@ static void parse_virtual_host(struct s3api_request *r)
     r->name.key = r->path + 1;
 }
 
-/* Presigners move x-amz-* headers into the query. Those of Signature Version 2 move two more. */
+/* Presigners move headers into the query. Signature Version 2 covers fewer of them. */
 static bool is_moved_header(const struct s3api_request *r, const char *name)
 {
-    return ascii_ncasecmp(name, "x-amz-", 6) == 0 ||
-           (sdb__s3api_is_listed("content-md5 content-type", ' ', name) &&
-            s3_query(r, "AWSAccessKeyId"));
+    if (ascii_ncasecmp(name, "x-amz-", 6) == 0) return true;
+    if (s3_query(r, "AWSAccessKeyId"))
+        return sdb__http_has_token("content-md5, content-type", name);
+    return r->is_write && s3_query(r, "X-Amz-Signature") &&
+           sdb__http_has_token("cache-control, content-disposition, content-encoding, "
+                               "content-language, content-md5, content-type", name);
 }
 
 static sdb_status merge_headers(struct s3api_request *r)
@@ -87,6 +91,8 @@ static sdb_status merge_headers(struct s3api_request *r)
         name = sdb__s3_format(&r->arena, "%s", r->query[i].name);
         if (!name) return SDB_NOMEM;
         for (char *at = name; *at; at++) *at = (char)ascii_to_lower(*at);
+        if (!s3_after(name, "x-amz-") && !sdb__http_is_field_value(r->query[i].value))
+            return S3_BAD_ARGUMENT(r, "the parameter %s has a control character", name);
         r->headers[r->header_count++] = (struct http_header){name, r->query[i].value};
     }
     r->query_header_count = r->header_count;
