@@ -13,32 +13,9 @@
 #include "engine/base/status.h"
 #include "engine/net/net_backend.h"
 #include "engine/net/tls.h"
+#include "engine/net/tls_parts.h"
 
 enum { RECORD_SIZE = 16 * 1024 };
-
-/* A context for each certificate. Sessions hold a reference, as a reload may replace the set. */
-struct tls_identities {
-    const sdb_allocator *allocator;
-    atomic_size_t references;
-    SSL_CTX **contexts; /* the first is the default */
-    size_t count, capacity;
-};
-
-struct net_tls {
-    const sdb_allocator *allocator;
-    pthread_mutex_t lock; /* guards the pointer below */
-    struct tls_identities *identities;
-    bool is_server;
-};
-
-struct tls_session {
-    struct tls_identities *identities;
-    SSL *ssl;
-    const uint8_t *input; /* received bytes that OpenSSL has not read yet */
-    size_t input_size;
-    bool sent_close_notify, accepts_http2;
-    struct net_poller *unlocked; /* while the handshake runs without the loop's lock */
-};
 
 /* Returns the first queued error as a static string, and clears the queue. */
 static const char *take_error(void)
@@ -214,7 +191,7 @@ sdb_status sdb__tls_add_certificate(struct net_tls *tls, const struct net_tls_op
     return SDB_OK;
 }
 
-static struct tls_identities *hold_identities(struct net_tls *tls)
+struct tls_identities *sdb__tls_hold_identities(struct net_tls *tls)
 {
     struct tls_identities *set;
 
@@ -225,7 +202,7 @@ static struct tls_identities *hold_identities(struct net_tls *tls)
     return set;
 }
 
-static void release_identities(struct tls_identities *set)
+void sdb__tls_release_identities(struct tls_identities *set)
 {
     if (!set || --set->references) return;
     for (size_t i = 0; i < set->count; i++) SSL_CTX_free(set->contexts[i]);
@@ -274,7 +251,7 @@ static sdb_status new_context(const sdb_allocator *allocator, const struct net_t
 void sdb__tls_free(struct net_tls *tls)
 {
     if (!tls) return;
-    release_identities(tls->identities);
+    sdb__tls_release_identities(tls->identities);
     (void)pthread_mutex_destroy(&tls->lock);
     sdb__mem_free(tls->allocator, tls);
 }
@@ -299,7 +276,7 @@ sdb_status sdb__tls_attach(struct net_stream *stream, struct net_tls *tls, const
         return FAIL(SDB_INVALID, "a TLS server context cannot be used by a client, or the reverse");
     session = stream->tls = sdb__mem_zalloc(stream->loop->allocator, 1, sizeof *session);
     if (!session) return SDB_NOMEM;
-    session->identities = hold_identities(tls);
+    session->identities = sdb__tls_hold_identities(tls);
     session->ssl = SSL_new(session->identities->contexts[0]);
     bio = session->ssl ? BIO_new(bio_method) : NULL;
     if (!bio) return FAIL(SDB_NOMEM, "cannot start a TLS session: %s", take_error());
@@ -333,7 +310,7 @@ void sdb__tls_accept_http2(struct net_stream *stream)
 void sdb__tls_detach(struct net_stream *stream)
 {
     SSL_free(stream->tls->ssl);
-    release_identities(stream->tls->identities);
+    sdb__tls_release_identities(stream->tls->identities);
     sdb__mem_free(stream->loop->allocator, stream->tls);
     stream->tls = NULL;
 }

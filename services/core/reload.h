@@ -19,5 +19,10 @@ sdb_status sdb__server_tls_new(sdb_server *server, const struct tls_settings *se
 /* The same for both ends of the connections between nodes, from the settings cluster.tls_*. */
 sdb_status sdb__server_peer_tls_new(sdb_server *server, struct net_tls **out_server,
                                     struct net_tls **out_client);
+/* For service.start. A reload keeps the certificate of `tls` valid for one of these two names. */
+void sdb__server_tls_keep_names(sdb_server *server, const struct net_tls *tls, const char *first,
+                                const char *second);
+/* Writes the gauge with the expiry of each context's certificates. */
+void sdb__server_tls_metrics(const sdb_server *server, struct text_writer *out);
 
 #endif

@@ -2,6 +2,7 @@
 /* server_metrics.c: the registry of metrics, and the text of /metrics. */
 #include <inttypes.h>
 
+#include "services/core/reload.h"
 #include "services/core/server_parts.h"
 
 /* Upper bounds of the latency histograms. */
@@ -166,6 +167,7 @@ void sdb__metrics_write_loop(sdb_server *server, struct text_writer *out)
                     "Time to sync the log, or in a cluster to write and sync the Raft log.");
     sdb__server_loop_metrics(server, out);
     write_http(server, out);
+    sdb__server_tls_metrics(server, out);
     for (const struct metric *metric = parts->metrics; metric; metric = metric->next) {
         write_head(out, metric->name, type_name(metric->type), metric->help);
         sdb__write_format(out, "%s %" PRId64 "\n", metric->name,

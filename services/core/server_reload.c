@@ -5,10 +5,12 @@
  * A reload runs on the caller's thread, so the loop reads no files. It first does everything that
  * can fail, and then publishes each value atomically.
  */
+#include <inttypes.h>
 #include <limits.h>
+#include <stdio.h>
 
 #include "engine/base/status.h"
-#include "engine/net/tls.h"
+#include "engine/net/tls_certificate.h"
 #include "services/core/reload.h"
 #include "services/core/server_parts.h"
 #include "services/core/settings.h"
@@ -23,7 +25,11 @@ struct watched_tls {
     bool is_server;
     struct net_tls *tls;
     struct net_tls *renewed; /* during a reload */
+    char names[2][TLS_NAME_SIZE]; /* of sdb__server_tls_keep_names, or empty */
 };
+
+static const struct tls_settings peer_tls_settings = {
+    .certificate = "cluster.tls_certificate", .key = "cluster.tls_key", .ca = "cluster.tls_ca"};
 
 /* ---- certificates ------------------------------------------------------------------------- */
 
@@ -95,6 +101,9 @@ sdb_status sdb__server_tls_new(sdb_server *server, const struct tls_settings *se
         sdb__tls_free(watched.renewed);
         return status;
     }
+    if (is_server && sdb__tls_check_dates(watched.renewed, NULL) != SDB_OK)
+        SERVER_LOG(server, LEVEL_WARN, "clients will refuse a certificate",
+                   LOG_TEXT("setting", settings->certificate), LOG_TEXT("problem", sdb_errmsg()));
     *out_tls = watched.tls = watched.renewed;
     watched.renewed = NULL;
     reloader->contexts[reloader->count++] = watched;
@@ -104,11 +113,69 @@ sdb_status sdb__server_tls_new(sdb_server *server, const struct tls_settings *se
 sdb_status sdb__server_peer_tls_new(sdb_server *server, struct net_tls **out_server,
                                     struct net_tls **out_client)
 {
-    static const struct tls_settings names = {
-        .certificate = "cluster.tls_certificate", .key = "cluster.tls_key", .ca = "cluster.tls_ca"};
+    TRY(sdb__server_tls_new(server, &peer_tls_settings, true, out_server));
+    return sdb__server_tls_new(server, &peer_tls_settings, false, out_client);
+}
 
-    TRY(sdb__server_tls_new(server, &names, true, out_server));
-    return sdb__server_tls_new(server, &names, false, out_client);
+void sdb__server_tls_keep_names(sdb_server *server, const struct net_tls *tls, const char *first,
+                                const char *second)
+{
+    const struct reloader *reloader = &server->parts->reloader;
+
+    for (size_t i = 0; i < reloader->count; i++) {
+        if (reloader->contexts[i].tls != tls) continue;
+        (void)snprintf(reloader->contexts[i].names[0], TLS_NAME_SIZE, "%s", first);
+        (void)snprintf(reloader->contexts[i].names[1], TLS_NAME_SIZE, "%s", second);
+    }
+}
+
+static const char *find_kept_name(const struct watched_tls *watched, struct net_tls *tls)
+{
+    for (size_t i = 0; i < sizeof watched->names / sizeof *watched->names; i++)
+        if (sdb__tls_has_name(tls, watched->names[i])) return watched->names[i];
+    return NULL;
+}
+
+/* A fault that the current certificate already has does not block the reload of other settings. */
+static sdb_status check_renewal(const struct watched_tls *watched)
+{
+    const char *name = find_kept_name(watched, watched->tls);
+
+    TRY(sdb__tls_check_dates(watched->renewed, watched->tls));
+    if (name && !find_kept_name(watched, watched->renewed))
+        return FAIL(SDB_INVALID, "the certificate is not for %s, which other nodes verify", name);
+    if (watched->settings != &peer_tls_settings || sdb__tls_check_chain(watched->tls) != SDB_OK)
+        return SDB_OK;
+    return sdb__tls_check_chain(watched->renewed);
+}
+
+static sdb_status renew_watched_tls(const sdb_server *server, const sdb_server_config *config,
+                                    struct watched_tls *watched)
+{
+    sdb_status status;
+
+    TRY(load_watched_tls(server, config, watched));
+    status = check_renewal(watched);
+    if (status == SDB_OK) return SDB_OK;
+    return sdb__status_add(status, "%s", watched->settings->certificate);
+}
+
+void sdb__server_tls_metrics(const sdb_server *server, struct text_writer *out)
+{
+    static const char name[] = "sdb_tls_certificate_expiry_timestamp_seconds";
+    const struct reloader *reloader = &server->parts->reloader;
+
+    if (reloader->count)
+        sdb__write_format(out, "# HELP %s Unix time at which the certificate in use expires.\n"
+                               "# TYPE %s gauge\n", name, name);
+    for (size_t i = 0; i < reloader->count; i++) {
+        const struct watched_tls *watched = &reloader->contexts[i], *first = reloader->contexts;
+
+        while (first->settings != watched->settings) first++; /* contexts may share their files */
+        if (first == watched)
+            sdb__write_format(out, "%s{setting=\"%s\"} %" PRId64 "\n", name,
+                              watched->settings->certificate, sdb__tls_expiry(watched->tls));
+    }
 }
 
 /* ---- settings ----------------------------------------------------------------------------- */
@@ -194,7 +261,7 @@ static sdb_status reload_from(sdb_server *server, sdb_server_config *fresh)
     sdb_status status = check_reloadable(fresh);
 
     for (size_t i = 0; i < reloader->count && status == SDB_OK; i++)
-        status = load_watched_tls(server, fresh, &reloader->contexts[i]);
+        status = renew_watched_tls(server, fresh, &reloader->contexts[i]);
     for (size_t i = 0; i < reloader->count; i++) {
         struct watched_tls *watched = &reloader->contexts[i];
 

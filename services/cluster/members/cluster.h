@@ -7,6 +7,7 @@
 #include "services/core/leadership.h"
 #include "services/core/metrics.h"
 #include "services/core/settings.h"
+#include "services/cluster/members/cluster_master_key.h"
 #include "services/cluster/node/node.h"
 
 extern const struct service sdb__service_cluster;
@@ -35,6 +36,7 @@ struct forwarder {
 /* cluster.join, as it was last resolved. A worker owns it during a lookup. */
 struct seed_lookup {
     struct net_address seeds[NODE_MAX_SEEDS];
+    struct peer_name names[NODE_MAX_SEEDS]; /* the unused ones have port 0 */
     size_t count;
     bool has_names;
     char problem[256]; /* of a name that is left out, or "" */
@@ -46,6 +48,9 @@ struct cluster {
     struct peer_transport *peers;
     struct net_tls *tls_server, *tls_client;
     struct net_address seeds[NODE_MAX_SEEDS]; /* as of the start */
+    struct peer_name seed_names[NODE_MAX_SEEDS]; /* as of the last lookup */
+    char host[PEER_HOST_SIZE];                   /* this node's name, or "" */
+    struct master_key_keeper master_key;
     struct seed_lookup lookup;
     struct net_timer seed_timer;
     uint64_t election_timeout_ms, request_timeout_ms;
@@ -68,14 +73,16 @@ extern const struct setting sdb__cluster_settings[];
 
 /* Completes the node's options from the settings, and opens the node and its transport. */
 sdb_status sdb__cluster_open(struct cluster *cluster, struct node_options *node);
+/* Makes reloads refuse a certificate without the name that other nodes expect of this transport. */
+void sdb__cluster_keep_tls_names(sdb_server *server, const struct peer_options *options);
 /* True for 0.0.0.0 and [::]. */
 bool sdb__cluster_is_wildcard(const struct net_address *address);
 
 /* cluster_seeds.c */
 
-/* Reads HOST:PORT, where HOST may be a name. It may block. */
+/* Reads HOST:PORT, where HOST may be a name, which goes to `out_host`. It may block. */
 sdb_status sdb__cluster_resolve(const char *setting, const char *text,
-                                struct net_address *out_address);
+                                struct net_address *out_address, char out_host[PEER_HOST_SIZE]);
 /* Sets `seeds`. An unknown name fails only the start of a new node that has no other seed. */
 sdb_status sdb__cluster_read_seeds(struct cluster *cluster, size_t *out_count);
 /* From now on, resolves the names again whenever the node has no leader. */

@@ -17,16 +17,16 @@
 
 enum { HOST_PORT_MAX = 272 };
 
-/* Sets *out_is_name if the text is a name and a port, whether or not that name is known. */
+/* Sets `out_host` if the text is a name and a port, whether or not that name is known. */
 static sdb_status resolve_address(const char *setting, const char *text, size_t size,
-                                  struct net_address *out_address, bool *out_is_name)
+                                  struct net_address *out_address, char out_host[PEER_HOST_SIZE])
 {
     char copy[HOST_PORT_MAX], *colon;
     int64_t port = 0;
     size_t count;
     sdb_status status;
 
-    *out_is_name = false;
+    *out_host = '\0';
     while (size && ascii_is_space(*text)) text++, size--;
     while (size && ascii_is_space(text[size - 1])) size--;
     if (size >= sizeof copy) return FAIL(SDB_INVALID, "%s: the address is too long", setting);
@@ -36,22 +36,21 @@ static sdb_status resolve_address(const char *setting, const char *text, size_t 
                     setting);
     status = sdb__address_parse(copy, out_address);
     colon = strchr(copy, ':');
-    if (status != SDB_OK && colon && ascii_is_alpha(*copy) &&
+    if (colon && ascii_is_alpha(*copy) &&
         sdb__fields_decode_integer(colon + 1, strlen(colon + 1), &port) && port >= 0 &&
         port <= UINT16_MAX) {
         *colon = '\0';
-        *out_is_name = true;
-        status = sdb__address_resolve(copy, (uint16_t)port, out_address, 1, &count);
+        (void)snprintf(out_host, PEER_HOST_SIZE, "%.*s", PEER_HOST_SIZE - 1, copy);
+        if (status != SDB_OK) /* "localhost" needs no lookup */
+            status = sdb__address_resolve(copy, (uint16_t)port, out_address, 1, &count);
     }
     return status == SDB_OK ? SDB_OK : sdb__status_add(status, "%s", setting);
 }
 
 sdb_status sdb__cluster_resolve(const char *setting, const char *text,
-                                struct net_address *out_address)
+                                struct net_address *out_address, char out_host[PEER_HOST_SIZE])
 {
-    bool is_name;
-
-    return resolve_address(setting, text, strlen(text), out_address, &is_name);
+    return resolve_address(setting, text, strlen(text), out_address, out_host);
 }
 
 /* An unknown name is left out, and noted as the problem. */
@@ -60,16 +59,19 @@ static sdb_status resolve_seeds(const sdb_server *server, struct seed_lookup *ou
     const char *list = sdb__setting_text(server, "cluster.join");
 
     out->count = 0;
+    memset(out->names, 0, sizeof out->names);
     *out->problem = '\0';
     for (size_t listed = 0; *list; listed++) {
         const size_t size = strcspn(list, ",");
-        bool is_name;
+        struct peer_name *name = &out->names[out->count];
 
         if (listed == NODE_MAX_SEEDS)
             return FAIL(SDB_LIMIT, "cluster.join may list at most %d addresses", NODE_MAX_SEEDS);
         const sdb_status status =
-            resolve_address("cluster.join", list, size, &out->seeds[out->count], &is_name);
+            resolve_address("cluster.join", list, size, &out->seeds[out->count], name->host);
+        const bool is_name = *name->host != '\0';
 
+        if (status == SDB_OK) name->node.address = out->seeds[out->count];
         out->has_names |= is_name;
         list += list[size] ? size + 1 : size;
         if (status != SDB_OK && !is_name) return status;
@@ -91,6 +93,7 @@ sdb_status sdb__cluster_read_seeds(struct cluster *cluster, size_t *out_count)
         SERVER_LOG(cluster->server, LEVEL_WARN, "a name does not resolve yet",
                    LOG_TEXT("problem", lookup->problem));
     memcpy(cluster->seeds, lookup->seeds, lookup->count * sizeof *lookup->seeds);
+    memcpy(cluster->seed_names, lookup->names, sizeof lookup->names);
     *out_count = lookup->count;
     return SDB_OK;
 }
@@ -107,6 +110,7 @@ static void after_seed_lookup(void *context)
     struct cluster *cluster = context;
 
     if (!cluster->peers) return;
+    memcpy(cluster->seed_names, cluster->lookup.names, sizeof cluster->seed_names);
     sdb__node_set_seeds(cluster->node, cluster->lookup.seeds, cluster->lookup.count);
     sdb__cluster_watch_seeds(cluster);
 }

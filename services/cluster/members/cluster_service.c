@@ -35,6 +35,11 @@ static void on_changed(void *context)
     sdb__forwarder_refresh(context);
 }
 
+static void on_leadership(void *state, bool is_leader)
+{
+    sdb__master_key_lead(&((struct cluster *)state)->master_key, is_leader);
+}
+
 static void on_log(void *context, enum node_log_level level, const char *message)
 {
     static const enum log_level levels[] = {
@@ -136,6 +141,7 @@ static void stop(void *state)
 
     sdb__timer_stop(cluster->server->loop, &cluster->linger_timer);
     sdb__timer_stop(cluster->server->loop, &cluster->seed_timer);
+    sdb__master_key_lead(&cluster->master_key, false);
     sdb__forwarder_stop(cluster);
     cluster->peers = cluster->server->peers = NULL;
     if (cluster->node) sdb__node_stop(cluster->node);
@@ -326,6 +332,7 @@ const struct service sdb__service_cluster = {.name = "cluster",
                                              .start = start,
                                              .listening = listening,
                                              .metrics = sdb__cluster_write_metrics,
+                                             .leadership = on_leadership,
                                              .drain = drain,
                                              .stop = stop,
                                              .free = free_cluster};

@@ -47,7 +47,7 @@ const struct setting sdb__cluster_settings[] = {
     {"cluster.tls_key", SETTING_TEXT, "",
      "PEM file with its private key; default: tls.key", 0, 0, NULL},
     {"cluster.tls_name", SETTING_TEXT, "",
-     "Name that the nodes' certificates must have; default: their IP addresses", 0, 0, NULL},
+     "Name that the nodes' certificates must have; default: their name or address", 0, 0, NULL},
     {NULL, SETTING_TEXT, NULL, NULL, 0, 0, NULL},
 };
 /* clang-format on */
@@ -111,14 +111,15 @@ static sdb_status choose_addresses(struct cluster *cluster, struct peer_options 
     const char *advertise = sdb__setting_text(cluster->server, "cluster.advertise");
     const struct net_address last =
         cluster->node ? sdb__node_status(cluster->node)->address : (struct net_address){0};
+    char *host = cluster->host;
 
-    if (*advertise)
-        TRY(sdb__cluster_resolve("cluster.advertise", advertise, &options->advertise));
     if (!*listen && !last.port)
         return FAIL(SDB_INVALID, "this database is a member of a cluster; give its address with "
                                  "--cluster HOST:PORT");
     options->listen = last;
-    if (*listen) TRY(sdb__cluster_resolve("cluster.listen", listen, &options->listen));
+    if (*listen) TRY(sdb__cluster_resolve("cluster.listen", listen, &options->listen, host));
+    if (*advertise)
+        TRY(sdb__cluster_resolve("cluster.advertise", advertise, &options->advertise, host));
     if (!options->listen.port && !*advertise) options->listen.port = last.port;
     if (!*advertise && sdb__cluster_is_wildcard(&options->listen))
         return FAIL(SDB_INVALID, "other nodes cannot connect to %s; give this machine's address, "
@@ -151,7 +152,23 @@ static sdb_status start_tls(struct cluster *cluster, struct peer_options *option
     options->tls_server = cluster->tls_server;
     options->tls_client = cluster->tls_client;
     options->tls_name = *name ? name : NULL;
+    options->host = cluster->host;
+    options->names = cluster->seed_names;
+    options->name_count = NODE_MAX_SEEDS;
     return SDB_OK;
+}
+
+void sdb__cluster_keep_tls_names(sdb_server *server, const struct peer_options *options)
+{
+    const struct net_address *own =
+        options->advertise.port ? &options->advertise : &options->listen;
+    char ip[NET_ADDRESS_TEXT_MAX];
+
+    if (options->tls_name)
+        sdb__server_tls_keep_names(server, options->tls_server, options->tls_name, "");
+    else if (options->tls_server)
+        sdb__server_tls_keep_names(server, options->tls_server, options->host,
+                                   sdb__peer_format_ip(own, ip));
 }
 
 /* A node that joins on this machine may have started before the first node has created the file. */
@@ -187,6 +204,8 @@ static sdb_status open_parts(struct cluster *cluster, struct peer_options *peer,
     TRY(choose_addresses(cluster, peer));
     TRY(find_secret(cluster, &peer->listen, secret, &peer->secret_size));
     TRY(sdb__cluster_load_accepted_secret(cluster->server, secret + PEER_SECRET_MAX, peer));
+    TRY(sdb__master_key_init(&cluster->master_key, cluster->server, peer));
+    sdb__cluster_keep_tls_names(cluster->server, peer);
     TRY(sdb__cluster_settle_node(cluster, peer, node));
     peer->node_id = sdb__node_status(cluster->node)->id;
     peer->cluster_id = sdb__node_status(cluster->node)->cluster_id;

@@ -53,6 +53,7 @@ enum peer_channel {
 enum {
     PEER_MESSAGE_MAX = 1024 * 1024 * 1024,
     PEER_SECRET_MAX = 1024,
+    PEER_HOST_SIZE = 256,
     PEER_HANDSHAKES_MAX = 256,  /* incoming connections that are not yet authenticated */
     PEER_CONNECTIONS_MAX = 8192 /* all connections */
 };
@@ -62,6 +63,12 @@ struct peer_node {
     uint64_t id; /* as a destination, 0 means whichever node listens at `address` */
     struct net_address address;
     bool is_joining; /* of a sender: it had no cluster id when the connection was established */
+};
+
+/* The host name that the operator gave for a destination, which has this id and address. */
+struct peer_name {
+    struct peer_node node;
+    char host[PEER_HOST_SIZE]; /* "" if only an IP address was given */
 };
 
 struct peer_options {
@@ -79,6 +86,13 @@ struct peer_options {
     /* Both or neither; borrowed. A peer's certificate must have `tls_name`, or if NULL its IP. */
     struct net_tls *tls_server, *tls_client;
     const char *tls_name;
+    /*
+     * Optional and borrowed: this node's host name, or "". Without `tls_name`, it lets certificates
+     * have a host name instead of the IP address (peer_identity.c).
+     */
+    const char *host;
+    const struct peer_name *names; /* the loop's thread may change the items */
+    size_t name_count;
     /*
      * The limit for a handshake, and for silence on a connection, which carries pings. A connection
      * uses the lower value of its two ends, and at least 40 ms. 0 means 5 seconds.
@@ -124,6 +138,9 @@ const struct peer_node *sdb__peer_self(const struct peer_transport *transport);
 uint64_t sdb__peer_cluster_id(const struct peer_transport *transport);
 /* Sets the id, once, when the node has joined. Existing connections stay open. */
 void sdb__peer_set_cluster_id(struct peer_transport *transport, uint64_t cluster_id);
+
+/* Formats the IP address as certificates have it, without port and brackets. */
+const char *sdb__peer_format_ip(const struct net_address *address, char room[NET_ADDRESS_TEXT_MAX]);
 
 /* Channels */
 

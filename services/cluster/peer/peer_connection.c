@@ -388,10 +388,7 @@ sdb_status sdb__peer_connect(struct peer_transport *transport, enum peer_channel
     if (transport->connection_count >= PEER_CONNECTIONS_MAX)
         return FAIL(SDB_LIMIT, "the limit of %d cluster connections is reached",
                     PEER_CONNECTIONS_MAX);
-    if (!options.server_name) { /* the IP address, without port and brackets */
-        *(strrchr(sdb__address_format(&options.address, host), ':') - options.address.is_v6) = '\0';
-        options.server_name = host + options.address.is_v6;
-    }
+    if (!options.server_name) options.server_name = sdb__peer_format_ip(&to->address, host);
     connection = new_connection(transport);
     if (!connection) return SDB_NOMEM;
     connection->is_outgoing = true;
@@ -403,6 +400,7 @@ sdb_status sdb__peer_connect(struct peer_transport *transport, enum peer_channel
         free_connection(connection);
         return status;
     }
+    if (peer_accepts_host_names(&transport->options)) sdb__tls_defer_name_check(connection->stream);
     link_append(&channel_of(connection)->connections, &connection->link);
     sdb__peer_send_hello(connection);
     *out_connection = connection;

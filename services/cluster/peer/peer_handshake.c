@@ -56,7 +56,7 @@ static size_t read_hello(struct peer_connection *connection, const uint8_t *data
     memcpy(connection->is_outgoing ? transcript->server : transcript->client, data,
            PEER_HELLO_SIZE);
     connection->state = connection->is_outgoing ? PEER_AWAITS_VERDICT : PEER_AWAITS_PROOF;
-    if (!connection->is_outgoing) return PEER_HELLO_SIZE;
+    if (!connection->is_outgoing || !sdb__peer_identify_server(connection)) return PEER_HELLO_SIZE;
     if (sdb__peer_derive(connection_secret(connection), transcript, LABEL_CLIENT_PROOF, proof))
         sdb__stream_write(connection->stream, proof, sizeof proof);
     else
@@ -114,7 +114,12 @@ static enum peer_loss explain(const struct peer_connection *connection, unsigned
         (void)snprintf(out, PEER_REASON_SIZE, "is node %016" PRIx64 ", not %016" PRIx64,
                        remote->sender.id, connection->target.id);
         return PEER_REFUSED;
-    case VERDICT_WRONG_SECRET: text = "has a different cluster secret"; break;
+    case VERDICT_WRONG_SECRET:
+        text = connection->is_outgoing && connection->transcript.is_bound
+                   ? "has a different cluster secret, or a certificate for neither its IP address "
+                     "nor the host name in its --cluster"
+                   : "has a different cluster secret";
+        break;
     case VERDICT_SAME_ID: text = "has this node's id: it is this node, or a copy of it"; break;
     case VERDICT_NOT_JOINED:
         loss = PEER_UNREACHABLE;
@@ -141,10 +146,20 @@ static void report_if_misdirected(const struct peer_connection *connection, cons
                              is_valid_proof(connection, LABEL_CLIENT_PROOF, proof));
 }
 
+/* Selects the secret that the client has used. Returns false if its proof fits neither. */
+static bool select_secret(struct peer_connection *connection, const uint8_t *proof)
+{
+    connection->uses_accepted_secret = false;
+    if (is_valid_proof(connection, LABEL_CLIENT_PROOF, proof)) return true;
+    if (!connection->transport->accepted_secret.size) return false;
+    connection->uses_accepted_secret = true;
+    return is_valid_proof(connection, LABEL_CLIENT_PROOF, proof);
+}
+
 static void answer_proof(struct peer_connection *connection, const uint8_t *proof)
 {
-    if (connection->transport->accepted_secret.size)
-        connection->uses_accepted_secret = !is_valid_proof(connection, LABEL_CLIENT_PROOF, proof);
+    if (!select_secret(connection, proof) && sdb__peer_bind_own_certificate(connection))
+        (void)select_secret(connection, proof);
     enum peer_verdict verdict = check_peer(connection, LABEL_CLIENT_PROOF, proof);
     uint8_t reply[PEER_VERDICT_SIZE] = {(uint8_t)verdict};
     char why[PEER_REASON_SIZE];

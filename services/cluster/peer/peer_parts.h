@@ -90,6 +90,18 @@ static inline const struct peer_secret *connection_secret(const struct peer_conn
                                             : &connection->transport->secret;
 }
 
+/* peer_identity.c */
+
+static inline bool peer_accepts_host_names(const struct peer_options *options)
+{
+    return options->tls_client && !options->tls_name && options->host;
+}
+
+/* For a client, before its proof. After false, the connection has failed. */
+bool sdb__peer_identify_server(struct peer_connection *connection);
+/* For a server. Binds the transcript if the certificate has this node's host name. */
+bool sdb__peer_bind_own_certificate(struct peer_connection *connection);
+
 /* peer_transport.c */
 
 /* Passes a line to `warn`, within its rate limit. */

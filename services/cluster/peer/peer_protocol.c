@@ -92,12 +92,14 @@ sdb_status sdb__peer_hello_decode(const uint8_t *data, size_t size, struct peer_
 bool sdb__peer_derive(const struct peer_secret *secret, const struct peer_transcript *transcript,
                       enum peer_label label, uint8_t out[PEER_PROOF_SIZE])
 {
-    uint8_t input[1 + 2 * PEER_HELLO_SIZE] = {(uint8_t)label};
+    uint8_t input[1 + 2 * PEER_HELLO_SIZE + TLS_DIGEST_SIZE] = {(uint8_t)label};
+    const size_t size = sizeof input - (transcript->is_bound ? 0 : TLS_DIGEST_SIZE);
 
     memcpy(input + 1, transcript->client, PEER_HELLO_SIZE);
     if (!MUTANT(peer_proof_ignores_the_challenge))
         memcpy(input + 1 + PEER_HELLO_SIZE, transcript->server, PEER_HELLO_SIZE);
-    return HMAC(EVP_sha256(), secret->bytes, (int)secret->size, input, sizeof input, out, NULL);
+    memcpy(input + sizeof input - TLS_DIGEST_SIZE, transcript->certificate, TLS_DIGEST_SIZE);
+    return HMAC(EVP_sha256(), secret->bytes, (int)secret->size, input, size, out, NULL);
 }
 
 bool sdb__peer_signer_init(struct peer_signer *signer, const struct peer_secret *secret,

@@ -3,6 +3,7 @@
 #ifndef SDB_SERVICES_CLUSTER_PEER_PEER_PROTOCOL_H
 #define SDB_SERVICES_CLUSTER_PEER_PEER_PROTOCOL_H
 
+#include "engine/net/tls_certificate.h"
 #include "services/cluster/peer/peer.h"
 
 enum {
@@ -48,6 +49,8 @@ sdb_status sdb__peer_hello_decode(const uint8_t *data, size_t size, struct peer_
 /* The two hellos of a connection, from which its proofs and keys are derived. */
 struct peer_transcript {
     uint8_t client[PEER_HELLO_SIZE], server[PEER_HELLO_SIZE];
+    bool is_bound; /* proofs and keys also cover the digest of the server's certificate */
+    uint8_t certificate[TLS_DIGEST_SIZE];
 };
 
 enum peer_label { LABEL_CLIENT_PROOF = 1, LABEL_SERVER_PROOF, LABEL_CLIENT_KEY, LABEL_SERVER_KEY };

@@ -397,6 +397,7 @@ sdb_status sdb__peer_open_sender(struct net_loop *loop, const struct peer_transp
     transport->loop = loop;
     transport->options = model->options;
     transport->options.warn = NULL;
+    transport->options.name_count = 0; /* the names belong to the other thread */
     transport->self = model->self;
     transport->secret = model->secret;
     init_lists(transport);

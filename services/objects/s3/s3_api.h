@@ -7,6 +7,7 @@
 #include "engine/net/list.h"
 #include "engine/remote/s3/s3_text.h"
 #include "engine/remote/s3/sigv4.h"
+#include "services/cluster/members/cluster_master_key.h"
 #include "services/core/auth.h"
 #include "services/core/durable.h"
 #include "services/core/jobs.h"
@@ -28,7 +29,7 @@
 /* From a follower to the leader: "http://" or "https://", and the address of the client. */
 #define S3_CLIENT_HEADER "sdb-forwarded-client"
 
-enum { S3_PAGE_MAX = 1000, S3_CHUNK_LINE_MAX = 256, S3_MASTER_KEY_BYTES = 32 };
+enum { S3_PAGE_MAX = 1000, S3_CHUNK_LINE_MAX = 256 };
 enum { S3_CORS_HEADERS_MAX = 6 };
 
 struct s3_service {
@@ -40,7 +41,8 @@ struct s3_service {
     uint64_t max_put_size, min_part_size, last_request_id;
     size_t admissions; /* that readers have */
     sdb_storage_class cold_storage;
-    uint8_t master_key[S3_MASTER_KEY_BYTES];
+    struct master_key_source master_key;
+    bool has_key_file; /* s3.key_file is set, so the cluster secret has no part in the key */
     struct metric reads, writes, client_errors, server_errors, denied, received, sent, forwarded;
 };
 

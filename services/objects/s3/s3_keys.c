@@ -3,11 +3,10 @@
  * s3_keys.c: derives the access key of a token.
  *
  * SigV4 needs the secret itself on the server, so it cannot be stored as a hash. It is instead an
- * HMAC of the token's stored hash, under a master key that is kept outside the database.
+ * HMAC of the token's stored hash, under a master key that the database alone does not reveal.
  */
 #include <limits.h>
 #include <openssl/crypto.h>
-#include <openssl/hmac.h>
 #include <openssl/rand.h>
 #include <sdb/rados.h>
 #include <stdio.h>
@@ -28,7 +27,7 @@ struct key_text {
 
 static sdb_status generate_key(struct key_text *out_key)
 {
-    uint8_t random[S3_MASTER_KEY_BYTES];
+    uint8_t random[MASTER_KEY_SIZE];
 
     if (RAND_bytes(random, sizeof random) != 1)
         return FAIL(SDB_IO, "OpenSSL cannot generate random bytes");
@@ -85,13 +84,12 @@ static sdb_status find_key(sdb_server *server, struct key_text *out_key)
 
 sdb_status sdb__s3api_load_master_key(struct s3_service *service)
 {
-    static const uint8_t label[] = "sdb s3 master key";
     struct key_text key = {0};
     sdb_status status = find_key(service->server, &key);
 
-    if (status == SDB_OK && !HMAC(EVP_sha256(), key.bytes, (int)key.size, label, sizeof label - 1,
-                                  service->master_key, NULL))
-        status = FAIL(SDB_NOMEM, "OpenSSL cannot compute an HMAC");
+    service->has_key_file = *sdb__setting_text(service->server, "s3.key_file") != '\0';
+    if (status == SDB_OK)
+        status = sdb__master_key_derive((sdb_slice){key.bytes, key.size}, &service->master_key);
     OPENSSL_cleanse(&key, sizeof key);
     return status == SDB_OK ? SDB_OK : sdb__status_add(status, "s3.key_file");
 }
@@ -112,7 +110,8 @@ sdb_status sdb__s3api_load_key(const struct s3_service *service, const char *acc
     *out_credential = (struct credential){record.info.role, strtoull(access_key, NULL, 16),
                                           *record.scope.text != '\0'};
     hex_encode(record.hash, SHA256_SIZE, hash);
-    memcpy(signer.key, service->master_key, sizeof signer.key);
+    if (service->has_key_file) memcpy(signer.key, service->master_key.initial, sizeof signer.key);
+    else TRY(sdb__master_key_load(service->server->db, &service->master_key, signer.key));
     sdb__sigv4_sign_next(&signer, hash);
     memcpy(out_secret, signer.signature, SIGV4_HEX_SIZE);
     return SDB_OK;

@@ -37,6 +37,7 @@ struct leaderless {
     unsigned keyspace_count;
     struct peer_transport *peers; /* NULL once the service has stopped */
     struct net_tls *tls_server, *tls_client;
+    struct peer_name hosts[SDB_QUORUM_MEMBERS_MAX];
     struct leaderless_backups *backups;
     struct leaderless_steps *steps;
 };

@@ -101,6 +101,9 @@ static sdb_status add_member(struct leaderless *service, char *name)
     if (strcmp(name, sdb__setting_text(service->server, "leaderless.self")) == 0)
         service->self = service->member_count;
     service->member_names[service->member_count] = name;
+    (void)snprintf(service->hosts[service->member_count].host, PEER_HOST_SIZE, "%.*s",
+                   (int)(colon - name), name);
+    service->hosts[service->member_count].node = member;
     service->members[service->member_count++] = member;
     return SDB_OK;
 }
@@ -199,6 +202,10 @@ static sdb_status open_transport(struct leaderless *service)
     TRY(load_certificates(service, &options.listen));
     options.tls_server = service->tls_server;
     options.tls_client = service->tls_client;
+    options.host = service->hosts[service->self].host;
+    options.names = service->hosts;
+    options.name_count = service->member_count;
+    sdb__cluster_keep_tls_names(server, &options);
     if (*path || server->requires_auth || !is_local)
         TRY(sdb__cluster_load_secret(server, path, is_local || service->self == 0, secret,
                                      &options.secret_size));

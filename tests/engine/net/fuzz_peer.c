@@ -41,7 +41,7 @@ static struct peer_transport *open_transport(struct net_loop *loop)
 static void authenticate(struct raw_peer *peer, const struct peer_transport *transport)
 {
     const struct peer_hello hello = {.cluster_id = 1, .sender = {.id = 2}};
-    struct peer_transcript transcript;
+    struct peer_transcript transcript = {0};
     uint8_t proof[PEER_PROOF_SIZE];
 
     sdb__peer_hello_encode(&hello, transcript.client);

@@ -114,6 +114,29 @@ def check_objects(s3):
     s3.send("GET", "/box/%ff%00", expect="InvalidURI")
 
 
+def check_query_headers(s3):
+    moved = {"Content-Type": "image/jpeg", "Cache-Control": "no-cache", "x-amz-meta-a": "1"}
+    digest = {"Content-MD5": b64(hashlib.md5(b"data").hexdigest())}
+    url = s3.presign("PUT", "/box/typed", **moved, **digest)
+    for headers in {}, moved, {"Content-Type": "text/html", "Cache-Control": "public"}:
+        s3.send("PUT", url, b"data", {k: v for k, v in headers.items() if "amz" not in k})
+        stored = s3("HEAD", "/box/typed").headers
+        assert all(stored.get_all(name) == [value] for name, value in moved.items()), stored
+    s3.send("PUT", url, b"other", expect="BadDigest")
+    s3.send("PUT", url.replace("jpeg", "png"), b"data", expect="SignatureDoesNotMatch")
+    s3.send("PUT", s3.presign("PUT", "/box/typed", **{"Cache-Control": "a\r\nb: c"}),
+            expect="InvalidArgument")
+
+
+def check_self_copies(s3):
+    s3("PUT", "/box/self", "a")
+    s3("PUT", "/box/self", x_amz_copy_source="box/self", content_type="text/html",
+       expect="InvalidRequest")
+    for change in (dict(x_amz_storage_class="STANDARD_IA"), {}, dict(x_amz_acl="private"),
+                   dict(x_amz_tagging_directive="REPLACE")):  # the second resets the class
+        s3("PUT", "/box/self", x_amz_copy_source="box/self", **change)
+
+
 def check_payloads(s3):
     for name, value in CHECKS.items():
         header = f"x-amz-checksum-{name}"
@@ -375,7 +398,8 @@ def alone():
         key = s3.key, s3.secret
         start_upload(s3).close()
         for check in (check_buckets, check_objects, check_payloads, check_listings, check_versions,
-                      check_multipart, check_cors, check_lifecycle):
+                      check_multipart, check_cors, check_lifecycle, check_query_headers,
+                      check_self_copies):
             check(s3)
         check_access(s3, server)
         server.process.kill()
@@ -506,6 +530,32 @@ def cluster():
         assert connect(other.call).secret == s3.secret
         metrics = node.call("GET", "/metrics").decode()
         assert int(metrics.split("\nsdb_s3_forwarded_total ")[1].split()[0]) > 10
+
+
+def rotation():
+    """The only voter does not serve S3, and each new node knows only the latest secret."""
+    def install(own, accepted):
+        for file, letter in ("own", own), ("accepted", accepted):
+            pathlib.Path(file).touch(0o600)
+            pathlib.Path(file).write_text(letter * 32)
+
+    def key_of_new_node(*options):
+        node = group.add(*OPTIONS, "--set=cluster.learner=on", *options)
+        secret = node.call("GET", "/v1/s3/credentials")["secret_access_key"]
+        node.stop()
+        return secret
+
+    install("a", "a")
+    with Cluster(SDB, (*FAST_TIMERS, "--secret-file=own"), size=1) as group:
+        leader, first = group.nodes[0], key_of_new_node()
+        leader.command.append("--set=cluster.accepted_secret_file=accepted")
+        for count, step in enumerate(("ab", "ba", "bc", "cb"), 1):
+            leader.stop()
+            install(*step)
+            assert leader.start()
+            wait_for(lambda: leader.log().count("S3 keys are valid") >= count, "the stored key")
+            assert key_of_new_node() == first, step
+        assert key_of_new_node("--set=s3.key_file=own") != first
 
 
 globals()[sys.argv[2]]()
