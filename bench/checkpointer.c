@@ -24,11 +24,11 @@ static const uint64_t pause_min_ns = 10000000;
 /* Waits, or until it is stopped. */
 static void pause_locked(bench_checkpointer *checkpointer, uint64_t ns)
 {
-    uint64_t until = bench_now_ns() + ns;
+    uint64_t until = bench_clock(CLOCK_REALTIME) + ns;
     struct timespec t = {.tv_sec = (time_t)(until / 1000000000u),
                          .tv_nsec = (long)(until % 1000000000u)};
 
-    while (!checkpointer->stop && bench_now_ns() < until)
+    while (!checkpointer->stop && bench_clock(CLOCK_REALTIME) < until)
         (void)pthread_cond_timedwait(&checkpointer->stopped, &checkpointer->lock, &t);
 }
 
@@ -60,19 +60,14 @@ static void *checkpointer_main(void *context)
 
 bench_answer bench_checkpointer_start(bench_checkpointer *checkpointer, const bench_stage *stage)
 {
-    pthread_condattr_t attributes;
-
     memset(checkpointer, 0, sizeof *checkpointer);
     if (stage->engine->checkpoint == NULL)
         return bench_fail("%s does not support explicit checkpoints", stage->engine->name);
     checkpointer->stage = stage;
     checkpointer->answer = BENCH_OK;
     atomic_init(&checkpointer->epoch, 0);
-    pthread_condattr_init(&attributes);
-    pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
     pthread_mutex_init(&checkpointer->lock, NULL);
-    pthread_cond_init(&checkpointer->stopped, &attributes);
-    pthread_condattr_destroy(&attributes);
+    pthread_cond_init(&checkpointer->stopped, NULL);
     if (pthread_create(&checkpointer->thread, NULL, checkpointer_main, checkpointer) == 0)
         return BENCH_OK;
     pthread_mutex_destroy(&checkpointer->lock);

@@ -81,6 +81,32 @@ static bench_action action_of(const bench_mix *mix, uint64_t random)
     return percent < mix->scan ? BENCH_SCAN : BENCH_MODIFY;
 }
 
+/*
+ * Z. Cao et al., "Characterizing, Modeling, and Benchmarking RocksDB Key-Value Workloads at
+ * Facebook" (FAST 2020): a power law for keys, a generalized Pareto distribution for scan lengths.
+ */
+static bench_roll graph_roll(const bench_dice *dice, uint64_t index)
+{
+    const bench_graph *g = dice->graph;
+    double count = (double)dice->generator->count;
+    double action = unit(bench_generator_random(dice->generator, STREAM_ACTION, index)) *
+                    (g->get_ratio + g->put_ratio + g->seek_ratio);
+    double u = unit(bench_generator_random(dice->generator, STREAM_ENTRY, index));
+    double rank = g->key_dist_a > 0 && g->key_dist_b != 0
+                      ? fmin(pow(u / g->key_dist_a, 1 / g->key_dist_b), 0x1p53) : u * count;
+    bench_roll roll = {.action = action < g->get_ratio ? BENCH_READ : BENCH_UPDATE,
+                       .number = bench_order_at(&dice->scattered, (uint64_t)fmod(rank, count))};
+    double length;
+
+    if (action < g->get_ratio + g->put_ratio) return roll;
+    u = 1 - unit(bench_generator_random(dice->generator, STREAM_LENGTH, index));
+    length = g->iter_theta +
+             g->iter_sigma * (g->iter_k == 0 ? -log(u) : (pow(u, -g->iter_k) - 1) / g->iter_k);
+    roll.action = BENCH_SCAN;
+    roll.length = (unsigned)fmax(1, fmod(ceil(length), (double)g->max_scan_len));
+    return roll;
+}
+
 bench_roll bench_dice_roll(const bench_dice *dice, uint64_t index)
 {
     const bench_generator *generator = dice->generator;
@@ -88,6 +114,7 @@ bench_roll bench_dice_roll(const bench_dice *dice, uint64_t index)
         .action = action_of(dice->mix, bench_generator_random(generator, STREAM_ACTION, index))};
     double u;
 
+    if (dice->graph) return graph_roll(dice, index);
     if (roll.action == BENCH_INSERT) {
         roll.number = bench_order_at(&dice->inserts, index);
         return roll;

@@ -38,11 +38,12 @@ typedef enum bench_action {
 typedef struct bench_roll {
     bench_action action;
     uint64_t number; /* of the entry; INSERT: the new key is behind it; LATEST: see below */
-    unsigned length; /* SCAN: entries, 1 … BENCH_SCAN_MAX */
+    unsigned length; /* SCAN: entries, 1 … BENCH_SCAN_MAX or the graph's max_scan_len */
 } bench_roll;
 
 typedef struct bench_dice {
     const bench_mix *mix;
+    const bench_graph *graph; /* replaces `mix` unless it is NULL */
     const bench_generator *generator;
     bench_zipf zipf;       /* not for BENCH_UNIFORM */
     bench_order scattered; /* which number each rank of BENCH_ZIPFIAN is */

@@ -56,6 +56,7 @@ static bench_answer file_write(disk *d)
 
             memcpy(d->buffer + i, &random, 8);
         }
+        if (d->config->cancelled()) return bench_fail("interrupted");
         if (pwrite(d->cached, d->buffer, CHUNK_BYTES, (off_t)at) != CHUNK_BYTES)
             return failed("pwrite");
     }
@@ -89,6 +90,7 @@ static bench_answer sync_loop(disk *d, bench_result *result)
         uint64_t at = i * SYNC_BYTES % d->size;
         uint64_t now;
 
+        if (d->config->cancelled()) return bench_fail("interrupted");
         if (pwrite(d->cached, d->buffer, SYNC_BYTES, (off_t)at) != SYNC_BYTES)
             return failed("pwrite");
         if (fdatasync(d->cached) != 0) return failed("fdatasync");
@@ -114,6 +116,7 @@ static bench_answer read_loop(disk *d, bench_result *result)
     for (uint64_t i = 0; i < d->config->reads; i++) {
         uint64_t now;
 
+        if (d->config->cancelled()) return bench_fail("interrupted");
         if (pread(d->direct, d->buffer, d->block, place(d, i)) != (ssize_t)d->block)
             return failed("pread");
         now = bench_now_ns();
@@ -128,14 +131,14 @@ static bench_answer read_loop(disk *d, bench_result *result)
 static bench_answer ring_loop(disk *d, struct io_uring *ring, bench_result *result)
 {
     uint64_t since[BENCH_DISK_DEPTH];
-    uint64_t begun = 0;
+    uint64_t begun = 0, reads = d->config->reads;
 
-    while (result->operations < d->config->reads) {
+    while (result->operations < reads) {
         struct io_uring_cqe *cqe;
         unsigned slot = (unsigned)begun;
 
         /* A slot for each of the first; then that of the one that has come back. */
-        if (begun >= BENCH_DISK_DEPTH || begun == d->config->reads) {
+        if (begun >= BENCH_DISK_DEPTH || begun == reads) {
             if (io_uring_submit_and_wait(ring, 1) < 0 || io_uring_peek_cqe(ring, &cqe) != 0)
                 return failed("io_uring_submit_and_wait");
             if (cqe->res != (int)d->block) {
@@ -147,7 +150,7 @@ static bench_answer ring_loop(disk *d, struct io_uring *ring, bench_result *resu
             bench_histogram_add(&result->latency, bench_now_ns() - since[slot]);
             result->operations++;
         }
-        if (begun < d->config->reads) {
+        if (begun < reads) {
             struct io_uring_sqe *sqe = io_uring_get_sqe(ring);
 
             since[slot] = bench_now_ns();
@@ -155,8 +158,9 @@ static bench_answer ring_loop(disk *d, struct io_uring *ring, bench_result *resu
                                (__u64)place(d, begun++));
             sqe->user_data = slot;
         }
+        if (d->config->cancelled()) reads = begun; /* those in flight still use the buffer */
     }
-    return BENCH_OK;
+    return d->config->cancelled() ? bench_fail("interrupted") : BENCH_OK;
 }
 
 static bench_answer deep_loop(disk *d, bench_result *result)

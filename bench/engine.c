@@ -8,7 +8,6 @@
  */
 #include "bench/engine.h"
 
-#include <dlfcn.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -31,19 +30,4 @@ bench_answer bench_fail(const char *format, ...)
 const char *bench_errmsg(void)
 {
     return message;
-}
-
-void bench_library_version(void *function, char *out, size_t size)
-{
-    Dl_info info;
-    char *path;
-    const char *version;
-
-    snprintf(out, size, "?");
-    if (dladdr(function, &info) == 0 || info.dli_fname == NULL) return;
-    path = realpath(info.dli_fname, NULL);
-    if (path == NULL) return;
-    version = strstr(path, ".so.");
-    if (version != NULL) snprintf(out, size, "%s", version + 4);
-    free(path);
 }

@@ -63,7 +63,22 @@ typedef struct bench_setup {
     bench_durability durability;
     bool direct; /* O_DIRECT where the engine can; for data that is larger than the cache */
     bool zstd;   /* compress with zstd; false: not at all. Only of engines that can */
+    uint64_t write_buffer_bytes; /* 0: the engine's default */
+    const uint64_t *bloom_bits;  /* NULL: the engine's default */
+    bool disable_wal;
 } bench_setup;
+
+enum { BENCH_COUNTERS_MAX = 24 };
+
+typedef struct bench_counter {
+    const char *name; /* static; NULL ends the list */
+    uint64_t value;
+    bool is_total; /* it counts events since the database was opened */
+} bench_counter;
+
+typedef struct bench_counters {
+    bench_counter at[BENCH_COUNTERS_MAX];
+} bench_counters;
 
 /* Each engine's own. */
 typedef struct bench_db bench_db;
@@ -89,6 +104,8 @@ typedef struct bench_queue_calls {
 typedef struct bench_engine {
     const char *name;
     const char *settings; /* how it is opened and used, in a line, for the head of the output */
+    const char *files;    /* patterns for the names of its files, separated by spaces */
+    const char *tunables; /* which of write_buffer_size, bloom_bits and disable_wal it has */
     bool can_direct;      /* it heeds bench_setup.direct */
     bool can_zstd;        /* it heeds bench_setup.zstd */
     const bench_queue_calls *queue; /* NULL: its reads come one after the other */
@@ -105,6 +122,11 @@ typedef struct bench_engine {
 
     /* Writes a checkpoint while sessions go on, in a thread of its own. NULL: it has none. */
     bench_answer (*checkpoint)(bench_db *db);
+
+    /* Each of these is NULL if the engine lacks it. merge's operator keeps the operand. */
+    bench_answer (*compact)(bench_db *db);
+    bench_answer (*counters)(bench_db *db, bench_counters *out_counters);
+    bench_answer (*merge)(bench_session *session, bench_bytes key, bench_bytes operand);
 
     bench_answer (*session_open)(bench_db *db, bench_session **out_session);
     void (*session_close)(bench_session *session);
@@ -138,16 +160,10 @@ typedef struct bench_engine_place {
 extern const bench_engine_place bench_engines[];
 extern const size_t bench_engines_count;
 
-/* The place of that name[0…length), or NULL. */
-const bench_engine_place *bench_engine_find(const char *name, size_t length);
-
 /* Leaves a sentence for bench_errmsg and answers BENCH_FAILED. */
 bench_answer bench_fail(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 /* The last sentence that this thread left, or "". Borrowed until its next bench_fail. */
 const char *bench_errmsg(void);
-
-/* The version in the name of the shared library that holds `function`: "7.8.3", or "?". */
-void bench_library_version(void *function, char *out, size_t size);
 
 #endif

@@ -237,6 +237,7 @@ static bench_answer cursor_move(bench_session *session, bench_move move, bench_b
 extern const bench_engine bench_engine_leveldb;
 const bench_engine bench_engine_leveldb = {
     .name = "leveldb",
+    .files = "[0-9]*.log [0-9]*.ldb CURRENT LOCK LOG LOG.old MANIFEST-*",
     .settings = "no compression, block cache --cache_mb, bloom filter of 10 bits, memtable 64 MiB, "
                 "10000 open files, log on, sync in fillsync only; tables are mapped, also with "
                 "--direct, so that the cache does not bound them, and reads verify no checksums",

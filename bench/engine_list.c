@@ -3,9 +3,6 @@
  * engine_list.c
  *
  * Idea: the only place that knows which engines were found when this was configured.
- *
- * Source: dladdr(3), for libraries whose C interface does not tell its version: the name of the
- * file behind the links does.
  */
 #include "bench/engine.h"
 
@@ -62,13 +59,3 @@ const bench_engine_place bench_engines[] = {
 };
 
 const size_t bench_engines_count = sizeof bench_engines / sizeof bench_engines[0];
-
-const bench_engine_place *bench_engine_find(const char *name, size_t length)
-{
-    for (size_t i = 0; i < bench_engines_count; i++) {
-        const char *known = bench_engines[i].name;
-
-        if (strlen(known) == length && memcmp(known, name, length) == 0) return &bench_engines[i];
-    }
-    return NULL;
-}

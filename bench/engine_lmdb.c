@@ -260,6 +260,7 @@ static void cursor_close(bench_session *session)
 extern const bench_engine bench_engine_lmdb;
 const bench_engine bench_engine_lmdb = {
     .name = "lmdb",
+    .files = "data.mdb lock.mdb",
     .settings = "WRITEMAP, NOSYNC, NOMETASYNC, NOTLS; fillsync: only the last; the map is the "
                 "operating system's, --cache_mb does not bound it; a session renews one reading "
                 "transaction; APPEND for fillseq in one thread; --direct: NORDAHEAD",

@@ -10,9 +10,11 @@
  */
 #include "bench/engine.h"
 
+#include <dlfcn.h>
 #include <rocksdb/c.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 enum { FILTER_BITS = 10, BACKGROUND_JOBS = 2, MEMTABLE_BYTES = 64 << 20 };
@@ -44,9 +46,20 @@ static bench_answer failed(const char *call, char *error)
     return answer;
 }
 
+/* The C interface has no version, but the name of the shared library has. */
 static void version(char *out, size_t size)
 {
-    bench_library_version((void *)(uintptr_t)rocksdb_open, out, size);
+    Dl_info info;
+    char *path;
+    const char *version;
+
+    snprintf(out, size, "?");
+    if (dladdr((void *)(uintptr_t)rocksdb_open, &info) == 0 || info.dli_fname == NULL) return;
+    path = realpath(info.dli_fname, NULL);
+    if (path == NULL) return;
+    version = strstr(path, ".so.");
+    if (version != NULL) snprintf(out, size, "%s", version + 4);
+    free(path);
 }
 
 static void db_free(bench_db *db)
@@ -71,7 +84,8 @@ static bench_answer db_open(const bench_setup *setup, bench_db **out_db)
     db->cache = rocksdb_cache_create_lru((size_t)setup->cache_bytes);
     rocksdb_block_based_options_set_block_cache(table, db->cache);
     rocksdb_block_based_options_set_filter_policy(
-        table, rocksdb_filterpolicy_create_bloom_full(FILTER_BITS));
+        table, rocksdb_filterpolicy_create_bloom_full(setup->bloom_bits ? (double)*setup->bloom_bits
+                                                                        : FILTER_BITS));
     db->options = rocksdb_options_create();
     rocksdb_options_set_create_if_missing(db->options, 1);
     rocksdb_options_set_compression(db->options, setup->zstd ? rocksdb_zstd_compression
@@ -82,11 +96,13 @@ static bench_answer db_open(const bench_setup *setup, bench_db **out_db)
     }
     rocksdb_options_set_block_based_table_factory(db->options, table);
     rocksdb_options_set_level_compaction_dynamic_level_bytes(db->options, 1);
-    rocksdb_options_set_write_buffer_size(db->options, MEMTABLE_BYTES);
+    rocksdb_options_set_write_buffer_size(
+        db->options, setup->write_buffer_bytes ? setup->write_buffer_bytes : MEMTABLE_BYTES);
     rocksdb_options_set_max_background_jobs(db->options, BACKGROUND_JOBS);
     rocksdb_block_based_options_destroy(table);
     db->write_options = rocksdb_writeoptions_create();
     rocksdb_writeoptions_set_sync(db->write_options, setup->durability == BENCH_DURABILITY_FULL);
+    rocksdb_writeoptions_disable_WAL(db->write_options, setup->disable_wal);
     db->db = rocksdb_open(db->options, setup->directory, &error);
     if (error != NULL) {
         db->db = NULL;
@@ -112,6 +128,12 @@ static bench_answer settle(bench_db *db)
     rocksdb_flush(db->db, options, &error);
     rocksdb_flushoptions_destroy(options);
     return error == NULL ? BENCH_OK : failed("rocksdb_flush", error);
+}
+
+static bench_answer compact(bench_db *db)
+{
+    rocksdb_compact_range(db->db, NULL, 0, NULL, 0);
+    return BENCH_OK;
 }
 
 static bench_answer session_open(bench_db *db, bench_session **out_session)
@@ -251,16 +273,19 @@ static bench_answer cursor_move(bench_session *session, bench_move move, bench_b
 extern const bench_engine bench_engine_rocksdb;
 const bench_engine bench_engine_rocksdb = {
     .name = "rocksdb",
+    .files = "[0-9]*.log [0-9]*.sst CURRENT IDENTITY LOCK LOG LOG.old.* MANIFEST-* OPTIONS-*",
     .settings =
         "no compression (zstd if asked), block cache --cache_mb, bloom filter of 10 bits, "
         "dynamic level sizes, memtable 64 MiB, 2 background jobs, WAL on, sync in fillsync only; "
         "reads are pinned; --direct: use_direct_reads, and for flush and compaction",
+    .tunables = "write_buffer_size bloom_bits disable_wal",
     .can_direct = true,
     .can_zstd = true,
     .version = version,
     .open = db_open,
     .close = db_close,
     .settle = settle,
+    .compact = compact,
     .session_open = session_open,
     .session_close = session_close,
     .write_begin = write_begin,

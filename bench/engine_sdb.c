@@ -85,6 +85,17 @@ static sdb_status keyspace_open(sdb_db *db, const bench_setup *setup, sdb_engine
     return sdb_keyspace_make(db, name, &options, out);
 }
 
+/* RocksDB's merge operator "put". */
+static sdb_status keep_operand(void *context, const sdb_slice *old_value, const sdb_slice *operand,
+                               sdb_merge_result *result)
+{
+    (void)context;
+    (void)old_value;
+    return sdb_merge_emit(result, operand->data, operand->size);
+}
+
+static const sdb_merge_operator put_operator = {.number = SDB_MERGE_USER, .merge = keep_operand};
+
 static bench_answer open_as(const bench_setup *setup, sdb_engine engine, bench_db **out_db)
 {
     static const sdb_durability levels[] = {
@@ -105,6 +116,9 @@ static bench_answer open_as(const bench_setup *setup, sdb_engine engine, bench_d
     if (db == NULL) return bench_fail("out of memory");
     snprintf(path, sizeof path, "%s/bench.sdb", setup->directory);
     options.cache_bytes = setup->cache_bytes;
+    options.lsm_memory_bytes = engine == SDB_ENGINE_LSM ? setup->write_buffer_bytes : 0;
+    options.merge_operators = &put_operator;
+    options.merge_operator_count = 1;
     options.direct_io = setup->direct;
     options.durability = levels[setup->durability];
     db->value_size = setup->value_size;
@@ -156,6 +170,49 @@ static bench_answer lsm_settle(bench_db *db)
     sdb_status status = sdb_compact(db->keyspace, SDB_COMPACT_DUE, NULL, NULL);
 
     return status == SDB_OK ? settle(db) : failed("sdb_compact", status);
+}
+
+static bench_answer vacuum(bench_db *db)
+{
+    sdb_status status = sdb_vacuum(db->db, 0, NULL, NULL);
+
+    return status == SDB_OK ? BENCH_OK : failed("sdb_vacuum", status);
+}
+
+static bench_answer lsm_compact(bench_db *db)
+{
+    sdb_status status = sdb_compact(db->keyspace, 0, NULL, NULL);
+
+    return status == SDB_OK ? settle(db) : failed("sdb_compact", status);
+}
+
+static bench_answer counters(bench_db *db, bench_counters *out_counters)
+{
+    sdb_stats s = {.size = sizeof s};
+    sdb_status status = sdb_stat(db->db, &s);
+
+    if (status != SDB_OK) return failed("sdb_stat", status);
+    *out_counters = (bench_counters){{
+        {"file.bytes", s.file_bytes, false},
+        {"file.used.bytes", s.used_bytes, false},
+        {"pages", s.pages, false},
+        {"pages.compressed", s.compressed_pages, false},
+        {"cache.used.bytes", s.cache_bytes, false},
+        {"cache.hit", s.page_hits, true},
+        {"cache.miss", s.page_misses, true},
+        {"cache.evictions", s.pages_evicted, true},
+        {"pages.written", s.pages_written, true},
+        {"bytes.read", s.bytes_read, true},
+        {"bytes.written", s.bytes_written, true},
+        {"commits", s.commits, true},
+        {"syncs", s.syncs, true},
+        {"checkpoints", s.checkpoints, true},
+        {"wal.bytes", s.log_written_bytes, true},
+        {"wal.writes", s.log_batches, true},
+        {"stalls.wal", s.log_waits, true},
+        {"stalls.compaction", s.merge_waits, true},
+    }};
+    return BENCH_OK;
 }
 
 static bench_answer session_open(bench_db *db, bench_session **out_session)
@@ -263,6 +320,14 @@ static bench_answer put(bench_session *session, bench_bytes key, bench_bytes val
     return status == SDB_OK ? BENCH_OK : failed("sdb_put", status);
 }
 
+static bench_answer merge(bench_session *session, bench_bytes key, bench_bytes operand)
+{
+    sdb_status status = sdb_merge(session->writer, session->keyspace, put_operator.number,
+                                  slice(key), slice(operand));
+
+    return status == SDB_OK ? BENCH_OK : failed("sdb_merge", status);
+}
+
 static bench_answer del(bench_session *session, bench_bytes key)
 {
     sdb_status status = sdb_del(session->writer, session->keyspace, slice(key));
@@ -351,6 +416,7 @@ static void cursor_close(bench_session *session)
 /* What both engines are, but for their name and what they make. */
 #define CALLS                                                                                      \
     .can_direct = true, .can_zstd = true, .queue = &queue_calls, .version = version,               \
+    .files = "bench.sdb bench.sdb-wal bench.sdb-new", .counters = counters, .merge = merge,        \
     .close = db_close, .checkpoint = settle, .session_open = session_open,                         \
     .session_close = session_close, .write_begin = write_begin, .write_commit = write_commit,      \
     .put = put, .del = del, .read_begin = read_begin, .read_end = read_end, .get = get,            \
@@ -358,9 +424,10 @@ static void cursor_close(bench_session *session)
 
 extern const bench_engine bench_engine_sdb;
 const bench_engine bench_engine_sdb = {
-    .name = "sdb", .settings = SETTINGS, .open = db_open, .settle = settle, CALLS};
+    .name = "sdb", .settings = SETTINGS, .open = db_open, .settle = settle, .compact = vacuum,
+    CALLS};
 
 extern const bench_engine bench_engine_sdb_lsm;
 const bench_engine bench_engine_sdb_lsm = {
     .name = "sdb-lsm", .settings = "SDB_ENGINE_LSM, else as sdb: " SETTINGS, .open = lsm_open,
-    .settle = lsm_settle, CALLS};
+    .settle = lsm_settle, .compact = lsm_compact, .tunables = "write_buffer_size", CALLS};

@@ -280,6 +280,7 @@ static void cursor_close(bench_session *session)
 extern const bench_engine bench_engine_sqlite;
 const bench_engine bench_engine_sqlite = {
     .name = "sqlite",
+    .files = "bench.sqlite bench.sqlite-wal bench.sqlite-shm bench.sqlite-journal",
     .settings = "journal_mode WAL, synchronous OFF (group: NORMAL, fillsync: FULL), mmap_size "
                 "--cache_mb, cache_size --cache_mb over the sessions, table WITHOUT ROWID, one "
                 "connection a thread, statements prepared once; --direct: mmap_size 0",

@@ -266,6 +266,7 @@ static void cursor_close(bench_session *session)
 extern const bench_engine bench_engine_wiredtiger;
 const bench_engine bench_engine_wiredtiger = {
     .name = "wiredtiger",
+    .files = "WiredTiger* *.wt",
     .settings = "cache --cache_mb, log on, sync in fillsync only (elsewhere commits may be lost "
                 "with the process), checkpoint every 60 s or 2 GB of log, no compression, pages "
                 "and preallocated log files as by default; a session and a cursor a thread; "

@@ -34,7 +34,7 @@
 
 #include <string.h>
 
-enum { PIECE = 100, PIECE_HALF = PIECE / 2 };
+enum { PIECE = 100 };
 
 static inline uint64_t mix(uint64_t z)
 {
@@ -96,19 +96,19 @@ void bench_generator_missing(const bench_generator *generator, uint64_t number, 
     key_put(generator, 2 * number + 1, out);
 }
 
-/* One piece: `size` bytes, at most PIECE, the first half from the random sequence at *state. */
-static inline void piece_put(uint64_t *state, unsigned char *out, size_t size)
+/* One piece: `size` bytes, at most PIECE, `percent` of them from the sequence at *state. */
+static inline void piece_put(uint64_t *state, unsigned char *out, size_t size, unsigned percent)
 {
-    unsigned char random[PIECE_HALF + 8];
-    size_t half = size - size / 2;
+    unsigned char random[PIECE + 8];
+    size_t period = (size * percent + 99) / 100;
 
-    for (size_t at = 0; at < half; at += 8) {
+    for (size_t at = 0; at < period; at += 8) {
         uint64_t word = mix((*state)++);
 
         memcpy(random + at, &word, 8);
     }
-    memcpy(out, random, half);
-    memcpy(out + half, random, size / 2);
+    for (size_t at = 0; at < size; at += period)
+        memcpy(out + at, random, size - at < period ? size - at : period);
 }
 
 void bench_generator_value(const bench_generator *generator, uint64_t number, uint64_t generation,
@@ -118,21 +118,35 @@ void bench_generator_value(const bench_generator *generator, uint64_t number, ui
     uint64_t state = mix(head);
     size_t size = generator->value_size;
     unsigned char *start = out;
+    unsigned percent = generator->random_percent;
 
-    for (; size >= PIECE; size -= PIECE, out += PIECE) piece_put(&state, out, PIECE);
-    if (size > 0) piece_put(&state, out, size);
+    for (; size >= PIECE; size -= PIECE, out += PIECE) {
+        /* This runs in the measured time, and a constant lets the compiler unroll it. */
+        if (percent == 0)
+            piece_put(&state, out, PIECE, 50);
+        else
+            piece_put(&state, out, PIECE, percent);
+    }
+    if (size > 0) piece_put(&state, out, size, percent ? percent : 50);
     memcpy(start, &head, sizeof head);
+}
+
+uint64_t bench_generator_generation(const bench_generator *generator, uint64_t number,
+                                    const void *value)
+{
+    uint64_t head;
+
+    memcpy(&head, value, sizeof head);
+    return head ^ stamp(generator, number);
 }
 
 bool bench_generator_valid(const bench_generator *generator, uint64_t number, uint64_t oldest,
                            uint64_t newest, const void *value, size_t size, unsigned char *scratch)
 {
-    uint64_t head;
     uint64_t generation;
 
     if (size != generator->value_size) return false;
-    memcpy(&head, value, sizeof head);
-    generation = head ^ stamp(generator, number);
+    generation = bench_generator_generation(generator, number, value);
     if (generation < oldest || generation > newest) return false;
     bench_generator_value(generator, number, generation, scratch);
     return memcmp(scratch, value, size) == 0;

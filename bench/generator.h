@@ -29,6 +29,7 @@ typedef struct bench_generator {
     uint64_t count; /* entries in a full database */
     size_t key_size;
     size_t value_size;
+    unsigned random_percent; /* of a value, 1 to 100; the rest repeats it. 0 means 50 */
 } bench_generator;
 
 /*
@@ -52,7 +53,7 @@ void bench_generator_key(const bench_generator *generator, uint64_t number, unsi
 /* Writes a key that no entry has, just behind that of entry `number`. */
 void bench_generator_missing(const bench_generator *generator, uint64_t number, unsigned char *out);
 
-/* Writes the value of entry `number` in `generation`, value_size bytes; half can be compressed. */
+/* Writes the value of entry `number` in `generation`, value_size bytes. */
 void bench_generator_value(const bench_generator *generator, uint64_t number, uint64_t generation,
                            unsigned char *out);
 
@@ -62,6 +63,10 @@ void bench_generator_value(const bench_generator *generator, uint64_t number, ui
  */
 bool bench_generator_valid(const bench_generator *generator, uint64_t number, uint64_t oldest,
                            uint64_t newest, const void *value, size_t size, unsigned char *scratch);
+
+/* The generation that a value of at least 8 bytes claims. The value is not validated. */
+uint64_t bench_generator_generation(const bench_generator *generator, uint64_t number,
+                                    const void *value);
 
 /* 64 random bits: number `index` of the sequence `stream`. */
 uint64_t bench_generator_random(const bench_generator *generator, uint64_t stream, uint64_t index);

@@ -90,9 +90,10 @@ bench_answer bench_worker_queue(bench_worker *worker)
         f.idle[f.idle_count] = f.idle_count;
         f.idle_count++;
     }
-    for (uint64_t i = worker->from; answer == BENCH_OK && i < worker->to; i++) {
-        if (f.idle_count == 0) answer = take(worker, &f);
-        if (answer == BENCH_OK) answer = begin(worker, &f, i);
+    for (uint64_t i = 0; answer == BENCH_OK && bench_worker_continues(worker, i); i++) {
+        answer = bench_stage_poll(worker->job->stage, i);
+        if (answer == BENCH_OK && f.idle_count == 0) answer = take(worker, &f);
+        if (answer == BENCH_OK) answer = begin(worker, &f, worker->from + i);
     }
     while (answer == BENCH_OK && f.idle_count < depth) answer = take(worker, &f);
     queue->close(worker->session);

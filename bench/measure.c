@@ -8,9 +8,9 @@
  *   I1  bench_directory_remove is only given directories that this program named (workload.c).
  *   I2  A counter that the system hides reads as 0; it is not an error.
  *
- * Costs: a point takes about 12 µs (files of /proc are not free), so it stands outside loops.
+ * Costs: a point takes two system calls, so it stands outside loops.
  *
- * Source: proc(5) for write_bytes: bytes that this process made the kernel send to the storage
+ * Source: getrusage(2) on Linux: bytes that this process made the kernel send to the storage
  * layer, counted when a page becomes dirty. That includes pages dirtied through a mapping, which is
  * how LMDB with WRITEMAP writes, and O_DIRECT, and the threads of io_uring.
  * Not here: latencies (histogram.c).
@@ -24,33 +24,29 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
-#include <sys/statfs.h>
 #include <sys/utsname.h>
 #include <unistd.h>
 
 enum { OPEN_DIRECTORIES = 16, QUIET_STEP_MS = 50 };
 
-static void disk_bytes(uint64_t *out_read, uint64_t *out_written)
-{
-    FILE *file = fopen("/proc/self/io", "re");
-    char line[128];
-
-    *out_read = 0;
-    *out_written = 0;
-    if (file == NULL) return;
-    while (fgets(line, sizeof line, file) != NULL) {
-        (void)sscanf(line, "read_bytes: %" SCNu64, out_read);
-        (void)sscanf(line, "write_bytes: %" SCNu64, out_written);
-    }
-    fclose(file);
-}
+/* Other systems count I/O requests of any size, which cannot be converted to bytes. */
+#ifdef __linux__
+enum { USAGE_BLOCK_BYTES = 512 };
+#else
+enum { USAGE_BLOCK_BYTES = 0 };
+#endif
 
 bench_point bench_measure_point(void)
 {
-    bench_point point;
+    bench_point point = {0};
+    struct rusage usage;
 
-    disk_bytes(&point.read_bytes, &point.written_bytes);
+    if (getrusage(RUSAGE_SELF, &usage) == 0) {
+        point.read_bytes = (uint64_t)usage.ru_inblock * USAGE_BLOCK_BYTES;
+        point.written_bytes = (uint64_t)usage.ru_oublock * USAGE_BLOCK_BYTES;
+    }
     point.cpu_ns = bench_clock(CLOCK_PROCESS_CPUTIME_ID);
     point.wall_ns = bench_now_ns();
     return point;
@@ -74,16 +70,24 @@ uint64_t bench_measure_disk(const char *directory)
     return disk_sum;
 }
 
-void bench_measure_sync(const char *directory)
+static int sync_one(const char *path, const struct stat *info, int kind, struct FTW *where)
 {
-    int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int fd = kind == FTW_D || (kind == FTW_F && S_ISREG(info->st_mode))
+                 ? open(path, O_RDONLY | O_CLOEXEC) : -1;
 
-    if (fd < 0) return;
-    (void)syncfs(fd);
+    (void)where;
+    if (fd < 0) return 0;
+    (void)fsync(fd);
     close(fd);
+    return 0;
 }
 
-static void sleep_ms(unsigned ms)
+void bench_measure_sync(const char *directory)
+{
+    (void)nftw(directory, sync_one, OPEN_DIRECTORIES, FTW_PHYS);
+}
+
+void bench_sleep_ms(unsigned ms)
 {
     struct timespec t = {.tv_sec = ms / 1000, .tv_nsec = (long)(ms % 1000) * 1000000};
 
@@ -98,7 +102,7 @@ void bench_measure_quiet(unsigned limit_ms)
         uint64_t before = bench_clock(CLOCK_PROCESS_CPUTIME_ID);
         uint64_t used;
 
-        sleep_ms(QUIET_STEP_MS);
+        bench_sleep_ms(QUIET_STEP_MS);
         used = bench_clock(CLOCK_PROCESS_CPUTIME_ID) - before;
         quiet = used < QUIET_STEP_MS * 100000u ? quiet + 1 : 0;
     }
@@ -138,60 +142,15 @@ bool bench_directory_make(const char *directory)
     return errno == EEXIST && stat(path, &info) == 0 && S_ISDIR(info.st_mode);
 }
 
-/* The text after "name : " in a file of /proc, or "?". */
-static void proc_text(const char *path, const char *name, char *out, size_t size)
+void bench_measure_machine(const char *processor, char *out, size_t size)
 {
-    FILE *file = fopen(path, "re");
-    char line[512];
-
-    snprintf(out, size, "?");
-    if (file == NULL) return;
-    while (fgets(line, sizeof line, file) != NULL) {
-        char *text = strchr(line, ':');
-
-        if (text == NULL || strncmp(line, name, strlen(name)) != 0) continue;
-        text += 1 + strspn(text + 1, " \t");
-        text[strcspn(text, "\n")] = '\0';
-        snprintf(out, size, "%s", text);
-        break;
-    }
-    fclose(file);
-}
-
-void bench_measure_machine(char *out, size_t size)
-{
-    char cpu[128];
-    char memory[64];
+    double memory = (double)sysconf(_SC_PHYS_PAGES) * (double)sysconf(_SC_PAGESIZE);
     struct utsname system;
-    unsigned long long kib = 0;
 
-    proc_text("/proc/cpuinfo", "model name", cpu, sizeof cpu);
-    proc_text("/proc/meminfo", "MemTotal", memory, sizeof memory);
-    (void)sscanf(memory, "%llu", &kib);
-    if (uname(&system) != 0) memset(&system, 0, sizeof system);
-    snprintf(out, size, "%s, %ld processors, %.1f GiB of memory, %s %s", cpu,
-             sysconf(_SC_NPROCESSORS_ONLN), (double)kib / 1048576.0, system.sysname,
-             system.release);
-}
-
-void bench_measure_filesystem(const char *directory, char *out, size_t size)
-{
-    static const struct {
-        unsigned long magic;
-        const char *name;
-    } known[] = {
-        {0xef53, "ext4"},      {0x58465342, "xfs"},       {0x9123683e, "btrfs"},
-        {0x01021994, "tmpfs"}, {0x794c7630, "overlayfs"}, {0x6969, "nfs"},
-        {0x2fc12fc1, "zfs"},   {0xf2f52010, "f2fs"},
-    };
-    struct statfs info;
-
-    snprintf(out, size, "?");
-    if (statfs(directory, &info) != 0) return;
-    snprintf(out, size, "0x%lx", (unsigned long)info.f_type);
-    for (size_t i = 0; i < sizeof known / sizeof known[0]; i++) {
-        if (known[i].magic == (unsigned long)info.f_type) snprintf(out, size, "%s", known[i].name);
-    }
+    if (uname(&system) < 0) memset(&system, 0, sizeof system);
+    snprintf(out, size, "%s, %ld processors, %.1f GiB of memory, %s %s",
+             processor ? processor : system.machine, sysconf(_SC_NPROCESSORS_ONLN),
+             memory / (1 << 30), system.sysname, system.release);
 }
 
 static int compare_measurements(const void *a, const void *b)

@@ -17,8 +17,8 @@
 typedef struct bench_point {
     uint64_t wall_ns;
     uint64_t cpu_ns;        /* all threads, those of the engine included, user and system */
-    uint64_t written_bytes; /* to the disk: write_bytes of /proc/self/io; 0 if hidden */
-    uint64_t read_bytes;    /* from the disk: read_bytes of it */
+    uint64_t written_bytes; /* to the disk; 0 if the system does not count bytes */
+    uint64_t read_bytes;    /* from the disk, likewise */
 } bench_point;
 
 static inline uint64_t bench_clock(clockid_t id)
@@ -41,7 +41,7 @@ bench_point bench_measure_point(void);
 /* What a directory and all in it takes on disk: allocated blocks, so holes do not count. */
 uint64_t bench_measure_disk(const char *directory);
 
-/* Writes to disk what the file system of `directory` still holds back. */
+/* Writes to disk what the kernel still holds back of the files in `directory`. */
 void bench_measure_sync(const char *directory);
 
 /*
@@ -59,10 +59,9 @@ bool bench_directory_remove(const char *directory);
 /* Makes the directory, and those above it. True when it is there. */
 bool bench_directory_make(const char *directory);
 
-/* One line about this machine: processor, number of them, memory, kernel. */
-void bench_measure_machine(char *out, size_t size);
+/* One line about this machine. A NULL `processor` is replaced with the architecture. */
+void bench_measure_machine(const char *processor, char *out, size_t size);
 
-/* The name of the file system that `directory` lies on ("ext4"), or its number. */
-void bench_measure_filesystem(const char *directory, char *out, size_t size);
+void bench_sleep_ms(unsigned ms);
 
 #endif

@@ -167,10 +167,10 @@ bench_answer bench_worker_mix(bench_worker *worker)
         own.numbers = malloc((worker->to - worker->from + 1) * sizeof *own.numbers);
         if (own.numbers == NULL) return bench_fail("out of memory");
     }
-    for (uint64_t i = worker->from; i < worker->to && answer == BENCH_OK; i++) {
+    while (answer == BENCH_OK && bench_worker_continues(worker, worker->done)) {
         answer = bench_stage_poll(worker->job->stage, worker->done);
         if (answer != BENCH_OK) break;
-        answer = roll_one(worker, &own, i);
+        answer = roll_one(worker, &own, worker->from + worker->done);
         bench_worker_lap(worker, &since);
         worker->done++;
     }
@@ -178,24 +178,24 @@ bench_answer bench_worker_mix(bench_worker *worker)
     return answer;
 }
 
-bench_answer bench_mix_content(bench_stage *stage, const bench_job *job)
+bench_answer bench_mix_content(bench_stage *stage, const bench_worker *worker)
 {
+    const bench_job *job = worker->job;
     bench_content *content = &stage->content;
 
-    if (content->marks == NULL) {
-        content->marks = calloc(stage->config->generator.count, 1);
-        if (content->marks == NULL) return bench_fail("out of memory");
-    }
-    content->spread++;
-    for (uint64_t i = 0; i < job->operations; i++) {
-        bench_roll roll = bench_dice_roll(&job->dice, i);
-        unsigned char *mark = &content->marks[roll.number];
+    content->spread = job->generation - content->generation;
+    for (uint64_t i = 0; i < worker->done; i++) {
+        bench_roll roll = bench_dice_roll(&job->dice, worker->from + i);
+        bool updates = roll.action == BENCH_UPDATE || roll.action == BENCH_MODIFY;
+        uint64_t generation =
+            updates ? job->generation : bench_stage_generation(stage, roll.number);
 
+        if (bench_stage_poll(stage, i) != BENCH_OK ||
+            bench_stage_mark(stage, roll.number, generation) != BENCH_OK)
+            return BENCH_FAILED;
         if (roll.action == BENCH_INSERT) {
-            *mark |= BENCH_MARK_INSERTED;
+            content->marks[roll.number] |= BENCH_MARK_INSERTED;
             content->inserted++;
-        } else if (roll.action == BENCH_UPDATE || roll.action == BENCH_MODIFY) {
-            *mark = (unsigned char)((*mark & BENCH_MARK_INSERTED) | content->spread);
         }
     }
     return BENCH_OK;

@@ -10,7 +10,7 @@
 /* The worker's share of a MIX workload. */
 bench_answer bench_worker_mix(bench_worker *worker);
 
-/* Makes stage->content what it is after all operations of the job. */
-bench_answer bench_mix_content(bench_stage *stage, const bench_job *job);
+/* Makes stage->content what it is after the operations of this worker. */
+bench_answer bench_mix_content(bench_stage *stage, const bench_worker *worker);
 
 #endif

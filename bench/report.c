@@ -82,8 +82,10 @@ static void head_text(const bench_config *config, const char *date, const char *
 
     printf("# sdb_bench, %s\n# %s; %s on %s\n", date, machine, config->root, filesystem);
     printf("# %" PRIu64
-           " entries, keys of %zu bytes, values of %zu (half compressible): %.1f MiB\n",
-           generator->count, generator->key_size, generator->value_size, (double)size / 1048576.0);
+           " entries, keys of %zu bytes, values of %zu (%s): %.1f MiB\n",
+           generator->count, generator->key_size, generator->value_size,
+           generator->random_percent ? "with --compression_ratio" : "half compressible",
+           (double)size / 1048576.0);
     printf("# threads %u, batch %" PRIu64 ", reads %" PRIu64 ", syncs %" PRIu64 ", nexts %" PRIu64
            ", cache %" PRIu64 " MiB, durability %s, seed %" PRIu64 "\n",
            config->threads, config->batch, config->reads, config->syncs, config->nexts,
@@ -98,14 +100,18 @@ void bench_report_head(const bench_report *report, const bench_config *config,
 {
     char date[TEXT_SIZE] = "?";
     char machine[TEXT_SIZE];
-    char filesystem[TEXT_SIZE];
+    char filesystem[TEXT_SIZE] = "?";
+    char processor[TEXT_SIZE / 2];
     time_t now = time(NULL);
     struct tm calendar;
 
     if (gmtime_r(&now, &calendar) != NULL)
         (void)strftime(date, sizeof date, "%Y-%m-%dT%H:%MZ", &calendar);
-    bench_measure_machine(machine, sizeof machine);
-    bench_measure_filesystem(config->root, filesystem, sizeof filesystem);
+    if (config->host) {
+        config->host->processor(processor, sizeof processor);
+        config->host->filesystem(config->root, filesystem, sizeof filesystem);
+    }
+    bench_measure_machine(config->host ? processor : NULL, machine, sizeof machine);
     (report->json ? head_json : head_text)(config, date, machine, filesystem);
     for (size_t i = 0; i < count; i++) {
         char version[TEXT_SIZE];
@@ -121,12 +127,12 @@ void bench_report_head(const bench_report *report, const bench_config *config,
             printf("# %s %s: %s\n", engines[i]->name, version, engines[i]->settings);
         }
     }
-    for (size_t i = 0; i < bench_engines_count; i++) {
-        if (bench_engines[i].engine != NULL) continue;
+    for (size_t i = 0; i < report->place_count; i++) {
+        if (report->places[i].engine != NULL) continue;
         if (report->json)
-            printf("{\"kind\":\"not_built\",\"engine\":\"%s\"}\n", bench_engines[i].name);
+            printf("{\"kind\":\"not_built\",\"engine\":\"%s\"}\n", report->places[i].name);
         else
-            printf("# %s: not built\n", bench_engines[i].name);
+            printf("# %s: not built\n", report->places[i].name);
     }
     fflush(stdout);
 }
@@ -176,6 +182,26 @@ void bench_report_result(const bench_report *report, const char *engine, unsigne
     fflush(stdout);
 }
 
+void bench_report_counters(const bench_report *report, const bench_stage *stage, bool as_table)
+{
+    const char *engine = stage->engine->name;
+
+    if (report->json)
+        printf("{\"kind\":\"%s\",\"engine\":\"%s\"", as_table ? "stats" : "statistics", engine);
+    else
+        puts(as_table ? "\n** DB Stats **" : "STATISTICS:");
+    for (const bench_counter *counter = stage->totals.at; counter->name; counter++) {
+        if (report->json)
+            printf(",\"%s\":%" PRIu64, counter->name, counter->value);
+        else if (as_table)
+            printf("%-20s %15" PRIu64 "\n", counter->name, counter->value);
+        else if (counter->is_total)
+            printf("%s.%s COUNT : %" PRIu64 "\n", engine, counter->name, counter->value);
+    }
+    puts(report->json ? "}" : "");
+    fflush(stdout);
+}
+
 void bench_report_failure(const bench_report *report, const char *engine,
                           const bench_config *config, const char *workload, const char *why)
 {
@@ -191,7 +217,7 @@ void bench_report_failure(const bench_report *report, const char *engine,
                workload, config->threads, config->batch, config->label, why);
     }
     fflush(stdout);
-    fprintf(stderr, "sdb_bench: %s failed in %s: %s\n", engine, workload, why);
+    fprintf(stderr, "%s: %s failed in %s: %s\n", report->program, engine, workload, why);
 }
 
 void bench_report_sum(bench_report *report, size_t at, const char *engine,
@@ -206,8 +232,9 @@ void bench_report_sum(bench_report *report, size_t at, const char *engine,
     }
     if (sum->checksum == result->checksum) return;
     report->differences++;
-    fprintf(stderr, "sdb_bench: checksums differ in %s: %s %016" PRIx64 ", %s %016" PRIx64 "\n",
-            result->workload, sum->engine, sum->checksum, engine, result->checksum);
+    fprintf(stderr, "%s: checksums differ in %s: %s %016" PRIx64 ", %s %016" PRIx64 "\n",
+            report->program, result->workload, sum->engine, sum->checksum, engine,
+            result->checksum);
 }
 
 bool bench_report_end(const bench_report *report)

@@ -18,6 +18,9 @@ typedef struct bench_sum {
 
 typedef struct bench_report {
     bool json;
+    const char *program;
+    const bench_engine_place *places; /* the engines that the program knows */
+    size_t place_count;
     unsigned differences;
     bench_sum sums[BENCH_LIST_MAX];
 } bench_report;
@@ -33,6 +36,9 @@ void bench_report_filled(const bench_report *report, const char *engine, const c
 /* One line for one side of a workload. */
 void bench_report_result(const bench_report *report, const char *engine, unsigned run,
                          const bench_config *config, const bench_result *result);
+
+/* The engine's counters: as a table for `stats`, or in the format of --statistics. */
+void bench_report_counters(const bench_report *report, const bench_stage *stage, bool as_table);
 
 /* The workload failed: `why` is the sentence. */
 void bench_report_failure(const bench_report *report, const char *engine,

@@ -6,8 +6,7 @@
  * bringing it to rest, and proving that it holds what it was given.
  *
  * Invariants:
- *   I1  Only `root`/sdb_bench-ENGINE is ever removed, and nothing but this program names anything
- *       so.
+ *   I1  Files are removed only through driver/ownership.h.
  *   I2  stage->content describes the database between workloads, provided that no call failed.
  *   I3  Every engine goes through the same calls in the same order.
  *
@@ -18,8 +17,8 @@
  */
 #include "bench/stage.h"
 
+#include "bench/driver/ownership.h"
 #include "bench/measure.h"
-#include "bench/pagecache.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -37,15 +36,14 @@ void bench_stage_init(bench_stage *stage, const bench_config *config, const benc
     memset(stage, 0, sizeof *stage);
     stage->config = config;
     stage->engine = engine;
-    snprintf(stage->directory, sizeof stage->directory, "%s/sdb_bench-%s", config->root,
-             engine->name);
+    stage->manifest = -1;
 }
 
 bench_answer bench_stage_poll(const bench_stage *stage, uint64_t count)
 {
     const bench_config *config = stage->config;
 
-    if (stage->keeper != NULL) bench_pagecache_wait(stage->keeper);
+    if (stage->keeper != NULL) config->host->cache_wait(stage->keeper);
     if (count % POLL_EVERY != 0 || config->cancelled == NULL || !config->cancelled())
         return BENCH_OK;
     return bench_fail("interrupted");
@@ -62,8 +60,68 @@ static bench_answer stage_close(bench_stage *stage)
 void bench_stage_done(bench_stage *stage)
 {
     (void)stage_close(stage);
-    (void)bench_directory_remove(stage->directory);
+    bench_ownership_release(stage, true);
     bench_stage_content(stage, (bench_content){.generation = 0});
+}
+
+bench_answer bench_stage_keep(bench_stage *stage)
+{
+    bench_answer answer = stage_close(stage);
+
+    bench_ownership_release(stage, false);
+    bench_stage_content(stage, (bench_content){.generation = 0});
+    return answer;
+}
+
+bench_answer bench_stage_count_begin(bench_stage *stage)
+{
+    return stage->engine->counters ? stage->engine->counters(stage->db, &stage->before) : BENCH_OK;
+}
+
+bench_answer bench_stage_count_end(bench_stage *stage)
+{
+    bench_counters now;
+
+    if (stage->before.at[0].name == NULL) return BENCH_OK;
+    if (stage->engine->counters(stage->db, &now) != BENCH_OK) return BENCH_FAILED;
+    for (size_t i = 0; now.at[i].name; i++) {
+        if (now.at[i].is_total)
+            now.at[i].value += stage->totals.at[i].value - stage->before.at[i].value;
+    }
+    stage->totals = now;
+    stage->before.at[0].name = NULL;
+    return BENCH_OK;
+}
+
+uint64_t bench_stage_generation(const bench_stage *stage, uint64_t number)
+{
+    const bench_content *content = &stage->content;
+
+    if (content->marks) return content->marks[number] & BENCH_GENERATION_MAX;
+    return content->count > 0 ? content->generation : 0;
+}
+
+bench_answer bench_stage_mark(bench_stage *stage, uint64_t number, uint64_t generation)
+{
+    bench_content *content = &stage->content;
+    uint64_t total = stage->config->generator.count;
+
+    assert(number < total);
+    if (generation > BENCH_GENERATION_MAX)
+        return bench_fail("a key was overwritten more than %d times", BENCH_GENERATION_MAX);
+    if (content->marks == NULL) {
+        assert(content->count == 0 || content->count == total);
+        content->marks = calloc(total, sizeof *content->marks);
+        if (content->marks == NULL) return bench_fail("out of memory");
+        for (uint64_t i = 0; i < content->count; i++)
+            content->marks[i] = (uint32_t)content->generation;
+    }
+    content->count -= bench_stage_generation(stage, number) != 0;
+    content->count += generation != 0;
+    content->marks[number] = (content->marks[number] & BENCH_MARK_INSERTED) | (uint32_t)generation;
+    if (generation > content->generation + content->spread)
+        content->spread = generation - content->generation;
+    return BENCH_OK;
 }
 
 void bench_stage_content(bench_stage *stage, bench_content content)
@@ -87,6 +145,9 @@ static bench_answer stage_open(bench_stage *stage, bench_durability durability, 
         .durability = durability,
         .direct = direct && config->direct,
         .zstd = config->zstd,
+        .write_buffer_bytes = config->write_buffer_bytes,
+        .bloom_bits = config->bloom_bits,
+        .disable_wal = config->disable_wal,
     };
 
     if (config->zstd && !stage->engine->can_zstd)
@@ -98,11 +159,7 @@ static bench_answer stage_fresh(bench_stage *stage, bench_durability durability,
                                 uint64_t cache_bytes)
 {
     if (stage_close(stage) != BENCH_OK) return BENCH_FAILED;
-    if (!bench_directory_remove(stage->directory))
-        return bench_fail("cannot remove the existing %s; delete it or change --db",
-                          stage->directory);
-    if (!bench_directory_make(stage->directory))
-        return bench_fail("cannot create %s; choose another directory with --db", stage->directory);
+    if (bench_ownership_reset(stage) != BENCH_OK) return BENCH_FAILED;
     stage->passes = 0;
     bench_stage_content(stage, (bench_content){.generation = 0});
     return stage_open(stage, durability, direct, cache_bytes);
@@ -117,7 +174,7 @@ bench_answer bench_stage_cold(bench_stage *stage)
 {
     if (stage_close(stage) != BENCH_OK) return BENCH_FAILED;
     bench_measure_sync(stage->directory);
-    bench_pagecache_drop(stage->directory);
+    if (stage->config->host) stage->config->host->cache_drop(stage->directory);
     return stage_open(stage, stage->config->durability, true, stage->config->cache_bytes);
 }
 
@@ -140,13 +197,14 @@ bool bench_stage_full(const bench_stage *stage)
 
 bool bench_stage_even(const bench_stage *stage)
 {
-    return bench_stage_full(stage) && stage->content.spread == 0;
+    return bench_stage_full(stage) && stage->content.marks == NULL;
 }
 
 bench_answer bench_stage_settle(bench_stage *stage, uint64_t *out_disk_bytes)
 {
     if (stage->engine->settle(stage->db) != BENCH_OK) return BENCH_FAILED;
     bench_measure_quiet(QUIET_MS);
+    if (bench_stage_count_end(stage) != BENCH_OK) return BENCH_FAILED;
     if (stage_close(stage) != BENCH_OK) return BENCH_FAILED;
     bench_measure_sync(stage->directory);
     *out_disk_bytes = bench_measure_disk(stage->directory);
@@ -172,8 +230,9 @@ static bench_answer change_once(const bench_stage *stage, bench_session *session
             answer = engine->del(session, k);
         } else {
             bench_generator_value(generator, number, change->generation, value);
-            answer = change->appends && engine->append ? engine->append(session, k, v)
-                                                       : engine->put(session, k, v);
+            answer = change->merges                      ? engine->merge(session, k, v)
+                     : change->appends && engine->append ? engine->append(session, k, v)
+                                                         : engine->put(session, k, v);
         }
     }
     if (answer == BENCH_OK && change->batch > 1) answer = engine->write_commit(session);
@@ -257,8 +316,11 @@ uint64_t bench_stage_digest(const bench_stage *stage, uint64_t from, uint64_t to
     uint64_t sum = 0;
 
     if (value == NULL) return 0; /* which no engine's digest will equal */
-    for (uint64_t i = from; i < to; i++)
-        sum += bench_generator_digest(generator, i, stage->content.generation, key, value);
+    for (uint64_t i = from; i < to; i++) {
+        uint64_t generation = bench_stage_generation(stage, i);
+
+        if (generation != 0) sum += bench_generator_digest(generator, i, generation, key, value);
+    }
     free(value);
     return sum;
 }
@@ -268,15 +330,10 @@ static uint64_t content_digest(const bench_stage *stage, unsigned char *key, uns
 {
     const bench_generator *generator = &stage->config->generator;
     const bench_content *content = &stage->content;
-    uint64_t sum = 0;
+    uint64_t sum = bench_stage_digest(stage, 0, generator->count);
 
-    for (uint64_t at = 0; at < content->count; at++) {
-        uint64_t generation = content->generation + (at < content->ahead ? 1 : 0);
-        uint64_t number = bench_order_at(&content->order, at);
-
-        if (content->marks != NULL) generation += content->marks[number] & BENCH_SPREAD_MAX;
-        sum += bench_generator_digest(generator, number, generation, key, value);
-        if (content->marks == NULL || (content->marks[number] & BENCH_MARK_INSERTED) == 0) continue;
+    for (uint64_t number = 0; content->inserted > 0 && number < generator->count; number++) {
+        if ((content->marks[number] & BENCH_MARK_INSERTED) == 0) continue;
         bench_generator_missing(generator, number, key);
         bench_generator_value(generator, generator->count + number,
                               content->generation + content->spread, value);
@@ -285,9 +342,24 @@ static uint64_t content_digest(const bench_stage *stage, unsigned char *key, uns
     return sum;
 }
 
+/* Adds an entry of an earlier run to the content. The digest then validates its bytes. */
+static bench_answer adopt(bench_stage *stage, const bench_entry *entry)
+{
+    const bench_generator *generator = &stage->config->generator;
+    uint64_t code, generation = 0;
+
+    if (bench_generator_code(generator, entry->key.data, entry->key.size, &code) && code % 2 == 0 &&
+        code / 2 < generator->count && entry->value.size == generator->value_size)
+        generation = bench_generator_generation(generator, code / 2, entry->value.data);
+    if (generation == 0 || generation > BENCH_GENERATION_MAX)
+        return bench_fail("the database has an entry from ycsbd, ycsbe or another program; "
+                          "run a fill workload without --use_existing_db");
+    return bench_stage_mark(stage, code / 2, generation);
+}
+
 /* Reads all entries; they must ascend. Outputs their number and digest. */
-static bench_answer read_all(bench_stage *stage, bench_session *session, uint64_t *out_count,
-                             uint64_t *out_digest)
+static bench_answer read_all(bench_stage *stage, bench_session *session, bool adopts,
+                             uint64_t *out_count, uint64_t *out_digest)
 {
     unsigned char last[BENCH_KEY_MAX];
     size_t key_size = stage->config->generator.key_size;
@@ -308,6 +380,8 @@ static bench_answer read_all(bench_stage *stage, bench_session *session, uint64_
         else if (*out_count > 0 && memcmp(last, entry.key.data, key_size) >= 0)
             answer = bench_fail("the scan is out of order at \"%.*s\"", (int)key_size,
                                 (const char *)entry.key.data);
+        else if (adopts)
+            answer = adopt(stage, &entry);
         if (answer != BENCH_OK) break;
         memcpy(last, entry.key.data, key_size);
         *out_digest +=
@@ -319,7 +393,7 @@ static bench_answer read_all(bench_stage *stage, bench_session *session, uint64_
     return answer == BENCH_END ? BENCH_OK : answer;
 }
 
-bench_answer bench_stage_verify(bench_stage *stage, uint64_t *out_digest)
+static bench_answer verify(bench_stage *stage, bool adopts, uint64_t *out_digest)
 {
     unsigned char *key = malloc(BENCH_KEY_MAX);
     unsigned char *value = malloc(stage->config->generator.value_size);
@@ -337,7 +411,7 @@ bench_answer bench_stage_verify(bench_stage *stage, uint64_t *out_digest)
                                         stage->config->cache_bytes) != BENCH_OK)
         goto out;
     if (stage->engine->session_open(stage->db, &session) != BENCH_OK) goto out;
-    if (read_all(stage, session, &count, &digest) != BENCH_OK) goto out;
+    if (read_all(stage, session, adopts, &count, &digest) != BENCH_OK) goto out;
     want = content_digest(stage, key, value);
     if (count != stage->content.count + stage->content.inserted) {
         answer = bench_fail("the database has %" PRIu64 " entries, expected %" PRIu64, count,
@@ -355,4 +429,19 @@ out:
     free(key);
     free(value);
     return answer;
+}
+
+bench_answer bench_stage_verify(bench_stage *stage, uint64_t *out_digest)
+{
+    return verify(stage, false, out_digest);
+}
+
+bench_answer bench_stage_resume(bench_stage *stage)
+{
+    uint64_t digest;
+
+    assert(stage->manifest >= 0 && stage->db == NULL);
+    bench_stage_content(stage, (bench_content){.generation = 1, .is_timed = true});
+    bench_stage_order(stage, false, &stage->content.order);
+    return verify(stage, true, &digest);
 }

@@ -9,11 +9,20 @@
 #ifndef SDB_BENCH_STAGE_H
 #define SDB_BENCH_STAGE_H
 
+#include "bench/driver/host.h"
 #include "bench/engine.h"
 #include "bench/generator.h"
 
 enum { BENCH_DIRECTORY_SIZE = 2048, BENCH_RETRY_MAX = 1000 };
-enum { BENCH_MARK_INSERTED = 0x80, BENCH_SPREAD_MAX = 0x7f };
+enum { BENCH_MARK_INSERTED = 1 << 30, BENCH_GENERATION_MAX = BENCH_MARK_INSERTED - 1 };
+
+/* The parameters of mixgraph, named after db_bench's flags. */
+typedef struct bench_graph {
+    double get_ratio, put_ratio, seek_ratio;
+    double key_dist_a, key_dist_b;
+    double iter_theta, iter_k, iter_sigma;
+    uint64_t max_scan_len;
+} bench_graph;
 
 /* What the command line asks, the same for every engine. */
 typedef struct bench_config {
@@ -23,6 +32,17 @@ typedef struct bench_config {
     uint64_t nexts; /* entries that a seek reads behind the first */
     uint64_t seconds; /* that overwritesustained lasts at least */
     uint64_t batch; /* changes in a commit, reads in a snapshot */
+    uint64_t writes;     /* of a write workload, over all threads; 0: one for each entry */
+    uint64_t duration_s; /* of a random workload, in place of its count; 0: none */
+    uint64_t progress_s; /* between progress lines; 0: none */
+    uint64_t write_buffer_bytes;
+    const uint64_t *bloom_bits;
+    bench_graph graph;
+    const bench_host *host; /* or NULL */
+    bool disable_wal;
+    bool progress_bar;
+    bool in_place;     /* a workload runs on what the last one left, wherever it can */
+    bool use_existing; /* the database is never emptied */
     unsigned threads;
     unsigned inflight; /* reads that readrandom keeps in flight in each thread; 1: it waits */
     bool direct;       /* O_DIRECT; of engines without it the page cache is held down */
@@ -36,18 +56,18 @@ typedef struct bench_config {
 } bench_config;
 
 typedef struct bench_content {
-    bench_order order; /* the entries at its positions 0 … count-1 are there */
-    uint64_t count;
-    uint64_t generation; /* of all of them … */
-    uint64_t ahead;      /* … but those at the first `ahead` positions are one newer */
+    bench_order order;   /* of the last write workload */
+    uint64_t count;      /* entries that exist, without inserted ones */
+    uint64_t generation; /* no entry is older */
     /*
-     * Of entry n, after workloads of a mix; NULL: none ran. The lower bits are how much newer it
-     * is; BENCH_MARK_INSERTED: behind it stands an inserted entry, with the key of
+     * The generation of each entry, or 0 if it is absent. NULL if the database is empty or even.
+     * BENCH_MARK_INSERTED: behind entry n stands an inserted entry, with the key of
      * bench_generator_missing(n), and the value of the number count + n in the newest generation.
      */
-    unsigned char *marks;
+    uint32_t *marks;
     uint64_t inserted; /* how many such */
-    uint64_t spread;   /* the newest generation less `generation`; 0: all are alike */
+    uint64_t spread;   /* the newest generation less `generation` */
+    bool is_timed;     /* it depends on the engine's speed, so engines cannot be compared by it */
 } bench_content;
 
 typedef struct bench_stage {
@@ -57,6 +77,9 @@ typedef struct bench_stage {
     bench_content content;
     uint64_t passes; /* orders used so far: each pass has another */
     struct bench_pagecache *keeper; /* borrowed while a workload runs that it bounds; or NULL */
+    int manifest;          /* its descriptor while the directory is claimed, or -1 */
+    bench_counters totals; /* of the measured workloads */
+    bench_counters before; /* while a workload is being counted; otherwise empty */
     char directory[BENCH_DIRECTORY_SIZE + 64];
 } bench_stage;
 
@@ -71,6 +94,22 @@ bench_answer bench_stage_poll(const bench_stage *stage, uint64_t count);
 
 /* Closes the database and removes it. */
 void bench_stage_done(bench_stage *stage);
+
+/* Closes the database and leaves it for a later run. */
+bench_answer bench_stage_keep(bench_stage *stage);
+
+/* Opens the database of an earlier run, validates every entry and takes them as the content. */
+bench_answer bench_stage_resume(bench_stage *stage);
+
+/* What the engine counts between these calls is added to stage->totals. */
+bench_answer bench_stage_count_begin(bench_stage *stage);
+bench_answer bench_stage_count_end(bench_stage *stage);
+
+/* The generation of an entry, or 0 if it is absent. */
+uint64_t bench_stage_generation(const bench_stage *stage, uint64_t number);
+
+/* Records that an entry now has `generation`, or with 0 that it was deleted. */
+bench_answer bench_stage_mark(bench_stage *stage, uint64_t number, uint64_t generation);
 
 /* Makes the database fresh and opens it, with config->direct. */
 bench_answer bench_stage_fresh(bench_stage *stage, bench_durability durability);
@@ -111,7 +150,7 @@ void bench_stage_content(bench_stage *stage, bench_content content);
  */
 bench_answer bench_stage_verify(bench_stage *stage, uint64_t *out_digest);
 
-/* The digest of the entries from…to-1 of an even database. */
+/* The digest of the entries from…to-1 that exist. */
 uint64_t bench_stage_digest(const bench_stage *stage, uint64_t from, uint64_t to);
 
 /*
@@ -123,6 +162,7 @@ typedef struct bench_change {
     uint64_t generation;
     uint64_t batch;
     bool remove;
+    bool merges;
     bool appends; /* each key is greater than all keys in the database */
 } bench_change;
 

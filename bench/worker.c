@@ -10,7 +10,7 @@
  * that: there every 32nd step is timed alone, between two readings.
  *
  * Invariants:
- *   I1  Every worker passes the barrier exactly once, whatever failed before.
+ *   I1  Every worker passes the start lock exactly once, whatever failed before.
  *   I2  Which keys are read or written depends on the seed and the operation's index only, not on
  *       the number of threads: shares are ranges of indexes.
  *
@@ -60,22 +60,29 @@ static bench_answer loop_write(bench_worker *worker)
         .generation = job->generation,
         .batch = job->batch,
         .remove = job->workload->remove,
+        .merges = job->workload->merges,
         .appends = job->workload->fresh && job->workload->ascending &&
-                   job->stage->config->threads == 1,
+                   job->stage->config->threads == 1 && worker->quota == worker->to,
     };
     bool checkpoints = job->workload->checkpoints;
     uint64_t since = bench_now_ns();
 
-    for (uint64_t at = worker->from; at < worker->to;) {
+    for (uint64_t at = worker->from, done = 0; bench_worker_continues(worker, done);) {
         uint64_t count = worker->to - at < change.batch ? worker->to - at : change.batch;
         unsigned epoch = checkpoints ? atomic_load(&job->checkpointer.epoch) : 0;
-        bench_answer answer = bench_stage_poll(job->stage, at);
+        bench_answer answer = bench_stage_poll(job->stage, worker->latency.count);
 
         if (answer != BENCH_OK) return answer;
+        if (count > worker->quota - done) count = worker->quota - done;
         answer = bench_stage_change(job->stage, worker->session, &change, at, count, worker->key,
                                     worker->value);
         if (answer != BENCH_OK) return answer;
         at += count;
+        done += count;
+        if (at == worker->to) {
+            at = worker->from;
+            change.generation++;
+        }
         if (checkpoints && bench_checkpointer_ran(&job->checkpointer, epoch)) {
             lap(&worker->beside, &since);
             worker->done_beside += count;
@@ -129,6 +136,7 @@ static bench_answer loop_write_while(bench_worker *worker)
         bench_worker_lap(worker, &since);
         count_seconds(worker, &seconds, since);
         worker->done += count;
+        atomic_store_explicit(&worker->published, worker->done, memory_order_relaxed);
     } while (job->workload->lasts
                  ? worker->done < total || seconds.count < job->stage->config->seconds
                  : atomic_load_explicit(&job->reading, memory_order_relaxed) > 0);
@@ -141,12 +149,16 @@ bench_answer bench_worker_check(bench_worker *worker, uint64_t number, bench_ans
     const bench_workload *workload = worker->job->workload;
     const bench_stage *stage = worker->job->stage;
     const bench_generator *generator = &stage->config->generator;
+    bool absent = workload->missing || (stage->content.count < generator->count &&
+                                        bench_stage_generation(stage, number) == 0);
 
     if (answer != BENCH_OK && answer != BENCH_END) return answer;
-    if ((answer == BENCH_END) != workload->missing)
+    if ((answer == BENCH_END) != absent)
         return bench_fail("entry %" PRIu64 " was %s", number,
                           answer == BENCH_END ? "not found" : "found but never written");
-    if (workload->missing) value.size = 0;
+    worker->absent += absent;
+    if (absent && !workload->missing) return BENCH_OK;
+    if (absent) value.size = 0;
     if (workload->kind != BENCH_KIND_MIXED) {
         worker->digest += bench_digest(worker->key, generator->key_size, value.data, value.size);
         return BENCH_OK;
@@ -169,7 +181,8 @@ static bench_answer loop_get(bench_worker *worker)
     uint64_t since = bench_now_ns();
     bench_answer answer = BENCH_OK;
 
-    for (uint64_t i = worker->from; i < worker->to && answer == BENCH_OK; i++) {
+    for (uint64_t i = worker->from;
+         answer == BENCH_OK && bench_worker_continues(worker, worker->done); i++) {
         uint64_t number = bench_generator_draw(generator, i);
         bench_bytes value = {.size = 0};
 
@@ -212,6 +225,7 @@ static bench_answer loop_scan(bench_worker *worker)
         uint64_t since = timed ? bench_now_ns() : 0;
         bench_entry entry;
 
+        if (timed) atomic_store_explicit(&worker->published, i, memory_order_relaxed);
         answer = bench_stage_poll(worker->job->stage, i);
         if (answer != BENCH_OK) break;
         answer = engine->cursor_move(worker->session, move, none, &entry);
@@ -274,7 +288,7 @@ static bench_answer loop_seek(bench_worker *worker)
     uint64_t batch = stage->config->batch;
     uint64_t since = bench_now_ns();
 
-    for (uint64_t at = worker->from; at < worker->to;) {
+    for (uint64_t at = worker->from; bench_worker_continues(worker, worker->done);) {
         uint64_t end = worker->to - at < batch ? worker->to : at + batch;
         bench_answer answer = bench_stage_poll(stage, worker->latency.count);
 
@@ -296,6 +310,17 @@ static bench_answer loop_seek(bench_worker *worker)
     return BENCH_OK;
 }
 
+static bench_answer compact(bench_worker *worker)
+{
+    const bench_stage *stage = worker->job->stage;
+    uint64_t since = bench_now_ns();
+    bench_answer answer = stage->engine->compact(stage->db);
+
+    bench_worker_lap(worker, &since);
+    worker->done++;
+    return answer;
+}
+
 static bench_answer loop(bench_worker *worker)
 {
     switch (worker->job->workload->kind) {
@@ -306,6 +331,8 @@ static bench_answer loop(bench_worker *worker)
                                                       : loop_get(worker);
     case BENCH_KIND_SCAN: return loop_scan(worker);
     case BENCH_KIND_SEEK: return loop_seek(worker);
+    case BENCH_KIND_COMPACT: return compact(worker);
+    case BENCH_KIND_STATS: break;
     case BENCH_KIND_MIX: return bench_worker_mix(worker);
     case BENCH_KIND_MIXED:
         if (!worker->writer) return loop_get(worker);
@@ -333,16 +360,21 @@ void *bench_worker_main(void *argument)
     bench_histogram_init(&worker->latency);
     bench_histogram_init(&worker->beside);
     worker->answer = prepare(worker);
-    pthread_barrier_wait(&job->start);
+    atomic_fetch_add(&job->running, 1);
+    pthread_rwlock_rdlock(&job->start);
+    pthread_rwlock_unlock(&job->start);
     cpu = bench_clock(CLOCK_THREAD_CPUTIME_ID);
     if (worker->answer == BENCH_OK) worker->answer = loop(worker);
     worker->end_ns = bench_now_ns();
     worker->cpu_ns = bench_clock(CLOCK_THREAD_CPUTIME_ID) - cpu;
     if (!worker->writer) atomic_fetch_sub(&job->reading, 1);
-    if (worker->answer != BENCH_OK)
+    if (worker->answer != BENCH_OK) {
         snprintf(worker->error, sizeof worker->error, "%s", bench_errmsg());
+        atomic_store(&job->stop, true);
+    }
     job->stage->engine->session_close(worker->session);
     free(worker->key);
     free(worker->value);
+    atomic_fetch_sub(&job->running, 1);
     return NULL;
 }

@@ -20,7 +20,11 @@ typedef struct bench_job {
     uint64_t batch;          /* WRITE: changes in a commit */
     bench_dice dice;         /* MIX */
     uint64_t operations;     /* over all threads; of a scan: entries, for each thread */
-    pthread_barrier_t start; /* the workers and the one who measures */
+    uint64_t duration_s;     /* 0: `operations` ends the job */
+    pthread_rwlock_t start;  /* write-locked until all workers are ready */
+    atomic_uint running;     /* workers that are ready and have not ended */
+    atomic_bool stop;
+    bench_timeline timeline;
     atomic_uint reading;     /* MIXED: readers that are not done */
     atomic_ullong newest;    /* MIXED: the newest generation that a reader may see */
     bench_checkpointer checkpointer; /* WRITE with checkpoints beside it */
@@ -32,6 +36,9 @@ typedef struct bench_worker {
     uint64_t from; /* its share: operations from … to-1 */
     uint64_t to;
     uint64_t done;
+    uint64_t quota;          /* operations to do; a writer cycles through its share */
+    uint64_t absent;         /* bench_result */
+    atomic_ullong published; /* a recent count of operations, for the monitor */
     uint64_t least_per_sec; /* bench_result */
     uint64_t digest; /* of what it read */
     uint64_t end_ns; /* when it was done */
@@ -46,6 +53,13 @@ typedef struct bench_worker {
     uint64_t done_beside;       /* … and their operations; neither is in `latency` or `done` */
     pthread_t thread;
 } bench_worker;
+
+/* Publishes that `count` operations are done, and returns whether to begin another. */
+static inline bool bench_worker_continues(bench_worker *worker, uint64_t count)
+{
+    atomic_store_explicit(&worker->published, count, memory_order_relaxed);
+    return count < worker->quota && !atomic_load_explicit(&worker->job->stop, memory_order_relaxed);
+}
 
 /* How many reads each reader of the job keeps in flight: 1 where the engine cannot have more. */
 unsigned bench_worker_inflight(const bench_job *job);

@@ -17,9 +17,9 @@
  */
 #include "bench/workload.h"
 
+#include "bench/driver/supervisor.h"
 #include "bench/measure.h"
 #include "bench/mix.h"
-#include "bench/pagecache.h"
 #include "bench/worker.h"
 
 #include <inttypes.h>
@@ -52,6 +52,15 @@ const bench_workload bench_workloads[] = {
      .kind = BENCH_KIND_WRITE,
      .fresh = true,
      .sync = true},
+    {.name = "fill100K",
+     .text = "fill an empty database with --num / 1000 values of 100,000 bytes",
+     .kind = BENCH_KIND_WRITE,
+     .fresh = true,
+     .large = true},
+    {.name = "mergerandom",
+     .text = "merge a new value into every entry in random order",
+     .kind = BENCH_KIND_WRITE,
+     .merges = true},
     {.name = "overwrite",
      .text = "overwrite every entry in random order",
      .kind = BENCH_KIND_WRITE},
@@ -64,6 +73,9 @@ const bench_workload bench_workloads[] = {
      .kind = BENCH_KIND_WRITE,
      .checkpoints = true},
     {.name = "readrandom", .text = "read --reads random entries", .kind = BENCH_KIND_GET},
+    {.name = "multireadrandom",
+     .text = "read --reads random entries, --batch_size from each snapshot",
+     .kind = BENCH_KIND_GET},
     {.name = "readmissing",
      .text = "look up --reads random missing keys",
      .kind = BENCH_KIND_GET,
@@ -130,6 +142,12 @@ const bench_workload bench_workloads[] = {
      .text = "YCSB F: 50% reads, 50% read-modify-writes, zipfian",
      .kind = BENCH_KIND_MIX,
      .mix = {.read = 50, .modify = 50, .chooser = BENCH_ZIPFIAN}},
+    {.name = "mixgraph",
+     .text = "gets, puts and seeks in the proportions of the --mix flags",
+     .kind = BENCH_KIND_MIX,
+     .graph = true},
+    {.name = "compact", .text = "compact the whole database", .kind = BENCH_KIND_COMPACT},
+    {.name = "stats", .text = "print the engine's sizes and counters", .kind = BENCH_KIND_STATS},
 };
 
 const size_t bench_workloads_count = sizeof bench_workloads / sizeof bench_workloads[0];
@@ -144,22 +162,38 @@ const bench_workload *bench_workload_find(const char *name, size_t length)
     return NULL;
 }
 
+bool bench_workload_is_timed(const bench_workload *workload, const bench_config *config)
+{
+    return config->duration_s > 0 && !workload->ascending && !workload->lasts &&
+           workload->mix.insert == 0 && workload->kind != BENCH_KIND_SCAN &&
+           workload->kind != BENCH_KIND_COMPACT;
+}
+
 /* Changes begin with any full database; what must be read must be known. */
+static bool is_ready(const bench_stage *stage, bench_kind kind)
+{
+    bool in_place = stage->config->in_place;
+
+    if (kind == BENCH_KIND_COMPACT) return stage->db != NULL;
+    if (in_place && (kind == BENCH_KIND_WRITE || kind == BENCH_KIND_GET))
+        return stage->db != NULL && stage->content.inserted == 0;
+    if (in_place || kind == BENCH_KIND_WRITE) return bench_stage_full(stage);
+    if (kind == BENCH_KIND_MIX) return bench_stage_full(stage) && !stage->content.is_timed;
+    return bench_stage_even(stage);
+}
+
 static bench_answer precondition(bench_stage *stage, const bench_workload *workload,
                                  bool *out_filled)
 {
-    bool ready = bench_stage_even(stage);
-
-    if (workload->kind == BENCH_KIND_WRITE)
-        ready = bench_stage_full(stage) && stage->content.spread < BENCH_SPREAD_MAX;
-    if (workload->kind == BENCH_KIND_MIX)
-        ready = bench_stage_full(stage) && stage->content.spread < BENCH_SPREAD_MAX &&
-                stage->content.ahead == 0;
     *out_filled = false;
     if (workload->fresh)
         return bench_stage_fresh(stage, workload->sync ? BENCH_DURABILITY_FULL
                                                        : stage->config->durability);
-    if (!ready) {
+    if (!is_ready(stage, workload->kind)) {
+        if (stage->config->use_existing)
+            return bench_fail("it needs exactly %" PRIu64 " entries, but the existing database has "
+                              "%" PRIu64, stage->config->generator.count,
+                              stage->content.count + stage->content.inserted);
         *out_filled = true;
         if (bench_stage_fill(stage) != BENCH_OK) return BENCH_FAILED;
     }
@@ -181,52 +215,42 @@ static void job_init(bench_job *job, bench_stage *stage, const bench_workload *w
     bench_stage_order(stage, workload->ascending, &job->order);
     job->operations = config->reads;
     if (workload->kind == BENCH_KIND_WRITE)
-        job->operations = workload->sync ? config->syncs : total;
+        job->operations = config->writes ? config->writes : workload->sync ? config->syncs : total;
+    if (workload->kind == BENCH_KIND_COMPACT) job->operations = 1;
+    if (bench_workload_is_timed(workload, config)) job->duration_s = config->duration_s;
     if (workload->kind == BENCH_KIND_SCAN && job->operations > total) job->operations = total;
     if (workload->kind == BENCH_KIND_MIX) {
-        if (job->operations > total) job->operations = total; /* as many can be inserted */
+        bool is_capped = workload->mix.insert > 0 || !(config->in_place || workload->graph);
+
+        if (is_capped && job->operations > total) job->operations = total;
         bench_dice_init(&job->dice, &workload->mix, &config->generator, &job->order);
+        if (workload->graph) job->dice.graph = &config->graph;
     }
 }
 
 /* Deals the operations out to the workers; a scan is everybody's whole. */
 static void job_deal(bench_job *job, bench_worker *workers, unsigned readers, unsigned count)
 {
+    uint64_t total = job->stage->config->generator.count;
+    uint64_t operations = job->duration_s ? UINT64_C(1) << 53 : job->operations;
+    /* Writers share out the keys, so that the last value of each key is known. */
+    uint64_t span =
+        job->workload->kind == BENCH_KIND_WRITE && operations > total ? total : operations;
+
     for (unsigned i = 0; i < count; i++) {
         bench_worker *worker = &workers[i];
 
         worker->job = job;
         worker->writer = job->workload->kind == BENCH_KIND_WRITE || i >= readers;
-        worker->from = job->operations * i / readers;
-        worker->to = job->operations * (i + 1) / readers;
+        worker->from = span * i / readers;
+        worker->to = span * (i + 1) / readers;
+        worker->quota = (uint64_t)((unsigned __int128)operations * worker->to / span -
+                                   (unsigned __int128)operations * worker->from / span);
         if (job->workload->kind == BENCH_KIND_SCAN) {
             worker->from = 0;
             worker->to = job->operations;
         }
     }
-}
-
-/* Starts all threads, or none that would wait for one that is missing. */
-static bench_answer job_run(bench_job *job, bench_worker *workers, unsigned count,
-                            bench_point *out_start)
-{
-    bench_answer answer = BENCH_OK;
-
-    pthread_barrier_init(&job->start, NULL, count + 1);
-    for (unsigned i = 0; i < count; i++) {
-        if (pthread_create(&workers[i].thread, NULL, bench_worker_main, &workers[i]) != 0) {
-            fprintf(stderr, "bench: cannot start thread %u of %u\n", i + 1, count);
-            exit(1); /* the others wait at the barrier, and cannot be told */
-        }
-    }
-    *out_start = bench_measure_point();
-    pthread_barrier_wait(&job->start);
-    for (unsigned i = 0; i < count; i++) pthread_join(workers[i].thread, NULL);
-    pthread_barrier_destroy(&job->start);
-    for (unsigned i = 0; i < count && answer == BENCH_OK; i++) {
-        if (workers[i].answer != BENCH_OK) answer = bench_fail("%s", workers[i].error);
-    }
-    return answer;
 }
 
 /* Adds up what workers[from…to) did. */
@@ -244,6 +268,7 @@ static void collect(bench_result *result, const bench_job *job, const bench_work
     result->io = bench_stage_io(job->stage);
     for (unsigned i = from; i < to; i++) {
         result->operations += workers[i].done;
+        result->absent += workers[i].absent;
         result->least_per_sec += workers[i].least_per_sec;
         result->cpu_ns += workers[i].cpu_ns;
         result->checksum += workers[i].digest;
@@ -278,100 +303,105 @@ static void collect_beside(bench_result results[BENCH_SIDES_MAX], const bench_wo
                                                      (between->operations + during->operations);
 }
 
-/* What the content is after the changes of a job. */
-static bench_answer content_change(bench_stage *stage, const bench_job *job, uint64_t written)
+/* Records `written` changes that cycled through the positions from…to-1 of the job's order. */
+static bench_answer mark_share(const bench_job *job, uint64_t from, uint64_t to, uint64_t written)
 {
-    bench_content content = {.order = job->order};
-    uint64_t total = stage->config->generator.count;
+    for (uint64_t i = 0; i < to - from && i < written; i++) {
+        uint64_t generation = job->generation + (written - 1 - i) / (to - from);
 
-    if (job->workload->kind == BENCH_KIND_MIX) return bench_mix_content(stage, job);
-    if (job->workload->kind == BENCH_KIND_MIXED || job->workload->lasts) {
-        content.count = total;
-        content.generation = job->generation - 1 + written / total;
-        content.ahead = written % total;
-        content.spread = content.ahead > 0 ? 1 : 0;
-    } else {
-        content.count = job->workload->remove ? 0 : written;
-        content.generation = job->generation;
+        if (bench_stage_mark(job->stage, bench_order_at(&job->order, from + i),
+                             job->workload->remove ? 0 : generation) != BENCH_OK)
+            return BENCH_FAILED;
     }
-    bench_stage_content(stage, content);
     return BENCH_OK;
 }
 
-/* The digest of one seek of `nexts` entries behind each draw, all of them. */
-static uint64_t seeks_digest(const bench_stage *stage)
+/* What the content is after the changes of a job. */
+static bench_answer content_change(const bench_job *job, const bench_worker *workers,
+                                   unsigned threads)
 {
-    const bench_config *config = stage->config;
-    uint64_t sum = 0;
-
-    for (uint64_t i = 0; i < config->reads; i++) {
-        uint64_t from = bench_generator_draw(&config->generator, i);
-        uint64_t left = config->generator.count - from;
-        uint64_t count = left < config->nexts + 1 ? left : config->nexts + 1;
-
-        sum += bench_stage_digest(stage, from, from + count);
-    }
-    return sum;
-}
-
-/* What the workers' digests must add up to. */
-static uint64_t reads_digest(const bench_stage *stage, const bench_job *job)
-{
-    const bench_config *config = stage->config;
+    bench_stage *stage = job->stage;
     const bench_workload *workload = job->workload;
-    uint64_t total = config->generator.count;
-    unsigned char key[BENCH_KEY_MAX];
-    uint64_t sum = 0;
+    uint64_t total = stage->config->generator.count;
+    bool cycles = workload->kind == BENCH_KIND_MIXED || workload->lasts;
+    bench_answer answer = BENCH_OK;
 
-    if (workload->kind == BENCH_KIND_SEEK) return seeks_digest(stage);
-    if (workload->kind == BENCH_KIND_SCAN) {
-        uint64_t first = workload->backward ? total - job->operations : 0;
-
-        return config->threads * bench_stage_digest(stage, first, first + job->operations);
+    if (workload->kind == BENCH_KIND_COMPACT) return BENCH_OK;
+    stage->content.is_timed |= cycles || job->duration_s;
+    if (cycles) return mark_share(job, 0, total, workers[workload->lasts ? 0 : threads].done);
+    if (workload->kind == BENCH_KIND_WRITE) stage->content.order = job->order;
+    if (workload->kind == BENCH_KIND_WRITE && !job->duration_s && job->operations == total) {
+        bench_stage_content(stage, (bench_content){.order = job->order,
+                                                   .count = workload->remove ? 0 : total,
+                                                   .generation = job->generation,
+                                                   .is_timed = stage->content.is_timed});
+        return BENCH_OK;
     }
-    for (uint64_t i = 0; i < config->reads; i++) {
-        uint64_t number = bench_generator_draw(&config->generator, i);
-
-        if (workload->missing) {
-            bench_generator_missing(&config->generator, number, key);
-            sum += bench_digest(key, config->generator.key_size, NULL, 0);
-        } else {
-            sum += bench_stage_digest(stage, number, number + 1);
-        }
-    }
-    return sum;
+    for (const bench_worker *w = workers; w < workers + threads && answer == BENCH_OK; w++)
+        answer = workload->kind == BENCH_KIND_MIX
+                     ? bench_mix_content(stage, w)
+                     : mark_share(job, w->from, w->to, w->done + w->done_beside);
+    return answer;
 }
 
-static bench_answer reads_check(const bench_stage *stage, const bench_job *job,
+/* The digest of the get or seek with this index. */
+static uint64_t read_digest(const bench_job *job, uint64_t index)
+{
+    const bench_config *config = job->stage->config;
+    uint64_t number = bench_generator_draw(&config->generator, index);
+    uint64_t left = config->generator.count - number;
+    uint64_t nexts = job->workload->kind == BENCH_KIND_SEEK ? config->nexts : 0;
+    unsigned char key[BENCH_KEY_MAX];
+
+    if (!job->workload->missing)
+        return bench_stage_digest(job->stage, number, number + (nexts < left ? nexts + 1 : left));
+    bench_generator_missing(&config->generator, number, key);
+    return bench_digest(key, config->generator.key_size, NULL, 0);
+}
+
+static bench_answer reads_check(const bench_job *job, const bench_worker *workers,
                                 const bench_result *result)
 {
-    uint64_t want = reads_digest(stage, job);
+    const bench_stage *stage = job->stage;
+    uint64_t want = 0;
 
+    if (job->workload->kind == BENCH_KIND_SCAN) {
+        uint64_t first = job->workload->backward ? stage->content.count - job->operations : 0;
+
+        want = result->threads * bench_stage_digest(stage, first, first + job->operations);
+    } else {
+        for (const bench_worker *w = workers; w < workers + result->threads; w++) {
+            for (uint64_t i = 0; i < w->done; i++) {
+                if (bench_stage_poll(stage, i) != BENCH_OK) return BENCH_FAILED;
+                want += read_digest(job, w->from + i);
+            }
+        }
+    }
     if (result->checksum == want) return BENCH_OK;
     return bench_fail("the data read has checksum %016" PRIx64 ", expected %016" PRIx64,
                       result->checksum, want);
 }
 
 /* Fills in what is known only when the database is at rest, and verifies. */
-static bench_answer finish(bench_job *job, bench_result *results, unsigned sides,
-                           const bench_point *start, bench_point end)
+static bench_answer finish(bench_job *job, const bench_worker *workers, bench_result *results,
+                           unsigned sides, const bench_point *start, bench_point end)
 {
     bench_stage *stage = job->stage;
     bench_result *last = &results[sides - 1];
     bool scans = job->workload->scans;
     bool checkpoints = job->workload->checkpoints;
     bool changes = job->workload->kind == BENCH_KIND_WRITE ||
+                   job->workload->kind == BENCH_KIND_COMPACT ||
                    job->workload->kind == BENCH_KIND_MIX || (sides > 1 && !scans);
     uint64_t disk_bytes;
     uint64_t digest;
 
     if (changes) {
-        uint64_t written = last->operations + (checkpoints ? results[0].operations : 0);
-
-        if (content_change(stage, job, written) != BENCH_OK) return BENCH_FAILED;
+        if (content_change(job, workers, results[0].threads) != BENCH_OK) return BENCH_FAILED;
         if (bench_stage_settle(stage, &disk_bytes) != BENCH_OK) return BENCH_FAILED;
         end = bench_measure_point();
     } else {
+        if (bench_stage_count_end(stage) != BENCH_OK) return BENCH_FAILED;
         disk_bytes = bench_measure_disk(stage->directory);
     }
     last->written_bytes = end.written_bytes - start->written_bytes;
@@ -388,9 +418,10 @@ static bench_answer finish(bench_job *job, bench_result *results, unsigned sides
                  : scans     ? "scan"
                              : "write");
     }
-    last->has_checksum = sides == 1 && !job->workload->lasts;
+    last->has_checksum = sides == 1 && !job->duration_s &&
+                         (!stage->content.is_timed || stage->content.count == 0);
     if (scans) return BENCH_OK; /* every get and every pass was verified */
-    if (!changes) return reads_check(stage, job, last);
+    if (!changes) return reads_check(job, workers, last);
     if (bench_stage_verify(stage, &digest) != BENCH_OK) return BENCH_FAILED;
     last->checksum = digest;
     return BENCH_OK;
@@ -402,23 +433,25 @@ static bench_answer run_beside(bench_job *job, bench_worker *workers, unsigned c
 {
     bench_stage *stage = job->stage;
     bool checkpoints = job->workload->checkpoints;
+    const bench_host *host = stage->config->host;
     bench_pagecache keeper = {.running = false};
     bench_answer answer;
 
-    if (stage->config->direct) {
-        if (!bench_pagecache_hold(&keeper, stage->directory, stage->config->cache_bytes))
+    if (bench_stage_count_begin(stage) != BENCH_OK) return BENCH_FAILED;
+    if (stage->config->direct && host) {
+        if (!host->cache_hold(&keeper, stage->directory, stage->config->cache_bytes))
             return bench_fail("cannot start the thread that limits the page cache");
         stage->keeper = &keeper;
     }
     answer = checkpoints ? bench_checkpointer_start(&job->checkpointer, stage) : BENCH_OK;
     if (answer == BENCH_OK) {
-        answer = job_run(job, workers, count, out_start);
+        answer = bench_supervise(job, workers, count, out_start);
         if (checkpoints && bench_checkpointer_stop(&job->checkpointer) != BENCH_OK)
             answer = BENCH_FAILED;
         *out_end = bench_measure_point();
     }
     stage->keeper = NULL;
-    bench_pagecache_release(&keeper);
+    if (host) host->cache_release(&keeper);
     return answer;
 }
 
@@ -426,7 +459,8 @@ bench_answer bench_workload_run(bench_stage *stage, const bench_workload *worklo
                                 bench_result results[BENCH_SIDES_MAX], unsigned *out_sides,
                                 bool *out_filled)
 {
-    unsigned threads = workload->lasts ? 1 : stage->config->threads;
+    unsigned threads =
+        workload->lasts || workload->kind == BENCH_KIND_COMPACT ? 1 : stage->config->threads;
     bool mixed = workload->kind == BENCH_KIND_MIXED;
     unsigned sides = mixed || workload->checkpoints ? 2 : 1;
     unsigned count = threads + (mixed ? 1 : 0);
@@ -446,7 +480,8 @@ bench_answer bench_workload_run(bench_stage *stage, const bench_workload *worklo
         collect(&results[0], &job, workers, 0, threads, start.wall_ns);
         if (mixed) collect(&results[1], &job, workers, threads, count, start.wall_ns);
         if (workload->checkpoints) collect_beside(results, workers, count);
-        answer = finish(&job, results, sides, &start, end);
+        results[0].timeline = job.timeline;
+        answer = finish(&job, workers, results, sides, &start, end);
         *out_sides = sides;
     }
     free(workers);

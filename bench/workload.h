@@ -13,6 +13,8 @@ typedef enum bench_kind {
     BENCH_KIND_GET,
     BENCH_KIND_SCAN,
     BENCH_KIND_SEEK,
+    BENCH_KIND_COMPACT,
+    BENCH_KIND_STATS, /* measures nothing; the caller prints the stage's totals */
     BENCH_KIND_MIXED, /* threads that get, and one that overwrites or scans */
     BENCH_KIND_MIX    /* threads that each do what a mix says (mix.h) */
 } bench_kind;
@@ -45,6 +47,9 @@ typedef struct bench_workload {
     bool remove;    /* WRITE: deletes */
     bool lasts;     /* WRITE: one thread, pass after pass, until the time is over */
     bool checkpoints; /* WRITE: one more thread has checkpoints written, half of the time */
+    bool merges;    /* WRITE: through the merge operator */
+    bool large;     /* WRITE: the caller configures 1/1000 of the entries, of 100,000 bytes */
+    bool graph;     /* MIX: config->graph replaces `mix` */
     bool missing;   /* GET: keys that are not there */
     bool backward;  /* SCAN */
     bool scans;     /* MIXED: the other thread scans; the gets are of the first sixteenth */
@@ -57,12 +62,26 @@ extern const size_t bench_workloads_count;
 /* The workload of that name[0…length), or NULL. */
 const bench_workload *bench_workload_find(const char *name, size_t length);
 
+/* Whether --duration ends this workload. */
+bool bench_workload_is_timed(const bench_workload *workload, const bench_config *config);
+
+enum { BENCH_SAMPLES_MAX = 128 };
+
+/* Operations completed so far, at roughly even intervals from the start to the end. */
+typedef struct bench_timeline {
+    size_t count;
+    struct bench_sample {
+        uint64_t elapsed_ns, operations;
+    } at[BENCH_SAMPLES_MAX];
+} bench_timeline;
+
 /* What one side of a workload did. */
 typedef struct bench_result {
     char workload[64]; /* its name; if it has two sides, with ".read", ".between" and so on */
     unsigned threads;
     uint64_t batch;
     uint64_t operations;
+    uint64_t absent;        /* reads that found no key */
     uint64_t least_per_sec; /* in the slowest whole second of a writer who goes on; otherwise 0 */
     uint64_t wall_ns;
     uint64_t cpu_ns;
@@ -74,6 +93,7 @@ typedef struct bench_result {
     bool has_checksum; /* false where the outcome depends on timing */
     uint64_t checksum;
     bench_histogram latency; /* nanoseconds; of a scan every 32nd step only */
+    bench_timeline timeline; /* empty for a second side */
 } bench_result;
 
 enum { BENCH_SIDES_MAX = 2 };

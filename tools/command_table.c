@@ -65,7 +65,11 @@ static const char bench_details[] =
     "and random fills, overwrites, random reads, reads of missing keys, forward and reverse\n"
     "scans, seeks and deletes. fillsync then writes 1% of the entries, one durable commit each.\n"
     "Every result is verified. CPU time is per operation, for the whole process including\n"
-    "checkpoints. A scan step counts as one operation, as does a seek plus the next 10 entries.";
+    "checkpoints. A scan step counts as one operation, as does a seek plus the next 10 entries.\n"
+    "\n"
+    "It also takes the command lines of RocksDB's db_bench, and then prints that format:\n"
+    "    sdb bench --benchmarks=fillseq,readrandom,stats --db=DIR --report=report.html\n"
+    "'sdb bench --helpfull' lists those flags and the workloads.";
 static const char restore_details[] =
     "For point-in-time restore, --archive replays the archived log and --log the log left by a\n"
     "crash, up to --until or the end of the log. FILE must then not exist. If part of the log\n"

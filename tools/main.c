@@ -290,6 +290,8 @@ static int run(struct tool *tool, struct word *words, size_t count)
     }
     if (!command) return run_shell(tool, words, count);
     tool->command = command->name;
+    if (command->run == cmd_bench && cmd_bench_has_flags(command, words + used, count - used))
+        return cmd_bench_flags(tool, words + used, count - used);
     done = args_parse(tool, command, words + used, count - used, &args);
     if (done) return done;
     if (args_has(&args, OPTION_HELP)) {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_pagecache.c: claims about holding the page cache down (bench/pagecache.h). */
+#include "bench/driver/host.h"
 #include "bench/measure.h"
 #include "bench/pagecache.h"
 #include "tests/lib/suite.h"
@@ -59,7 +60,7 @@ static bool can_measure(void)
     uint64_t before = bench_measure_point().written_bytes;
     char filesystem[32];
 
-    bench_measure_filesystem(directory, filesystem, sizeof filesystem);
+    bench_host_linux.filesystem(directory, filesystem, sizeof filesystem);
     dirty(NULL, MIB, 1);
     return strcmp(filesystem, "tmpfs") != 0 && bench_measure_point().written_bytes > before;
 }

@@ -13,11 +13,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "bench/driver/bench_main.h"
 #include "bench/measure.h"
 #include "bench/workload.h"
 #include "tools/commands/commands.h"
 
-extern const bench_engine bench_engine_sdb;
+extern const bench_engine bench_engine_sdb, bench_engine_sdb_lsm;
 
 static const char *const workloads[] = {
     "fillseq", "fillrandom",  "overwrite",  "readrandom",   "readmissing",
@@ -67,6 +68,7 @@ static int config_read(struct tool *tool, const struct args *args, bench_config 
         .label = "-",
         .cache_bytes = tool->options.cache_bytes,
         .cancelled = tool_interrupted,
+        .progress_bar = isatty(STDERR_FILENO),
     };
     return STATUS_DONE;
 }
@@ -75,13 +77,11 @@ static void head_print(const bench_config *config)
 {
     const bench_generator *generator = &config->generator;
     char machine[256];
-    char filesystem[64];
 
-    bench_measure_machine(machine, sizeof machine);
-    bench_measure_filesystem(config->root, filesystem, sizeof filesystem);
-    (void)printf("sdb %s; %s; %s\n%s entries of %zu + %zu bytes\n\n"
+    bench_measure_machine(NULL, machine, sizeof machine);
+    (void)printf("sdb %s; %s\n%s entries of %zu + %zu bytes\n\n"
                  "%-12s %14s %12s %12s %12s %12s\n",
-                 sdb_version(), machine, filesystem, tool_number(generator->count),
+                 sdb_version(), machine, tool_number(generator->count),
                  generator->key_size, generator->value_size, "workload", "operations/s", "p50",
                  "p99", "CPU each", "on disk");
     if (fflush(stdout) != 0) tool_output_failed();
@@ -144,4 +144,39 @@ int cmd_bench(struct tool *tool, const struct args *args)
     if (!bench_directory_remove(config.root))
         done = tool_fail(tool, "cannot remove %s; delete it manually", config.root);
     return done;
+}
+
+bool cmd_bench_has_flags(const struct command *command, const struct word *words, size_t count)
+{
+    const struct tool_option *options[ARGS_OPTIONS_MAX];
+    size_t option_count = args_options(command, options);
+
+    for (size_t i = 0; i < count && strcmp(words[i].text, "--") != 0; i++) {
+        const char *name = words[i].text + strspn(words[i].text, "-");
+        size_t size = strcspn(name, "=");
+        bool is_flag = name != words[i].text && size > 1 && *name >= 'a' && *name <= 'z';
+
+        for (size_t k = 0; k < option_count && is_flag; k++)
+            is_flag = strlen(options[k]->name) != size || memcmp(options[k]->name, name, size) != 0;
+        if (is_flag) return true;
+    }
+    return false;
+}
+
+int cmd_bench_flags(struct tool *tool, const struct word *words, size_t count)
+{
+    static const bench_engine_place engines[] = {{"sdb", &bench_engine_sdb},
+                                                 {"sdb-lsm", &bench_engine_sdb_lsm}};
+    static const bench_program program = {.name = "sdb bench",
+                                          .engines = engines,
+                                          .engine_count = sizeof engines / sizeof *engines,
+                                          .cancelled = tool_interrupted};
+    const char **arguments = calloc(count + 1, sizeof *arguments);
+    int status;
+
+    if (!arguments) return tool_fail(tool, "out of memory");
+    for (size_t i = 0; i < count; i++) arguments[i] = words[i].text;
+    status = bench_main(&program, arguments);
+    free(arguments);
+    return status;
 }

@@ -33,6 +33,9 @@ int cmd_export(struct tool *tool, const struct args *args);
 int cmd_backup(struct tool *tool, const struct args *args);
 int cmd_restore(struct tool *tool, const struct args *args);
 int cmd_bench(struct tool *tool, const struct args *args);
+/* Whether the words have an option that `command` lacks; cmd_bench_flags then runs them. */
+bool cmd_bench_has_flags(const struct command *command, const struct word *words, size_t count);
+int cmd_bench_flags(struct tool *tool, const struct word *words, size_t count);
 int cmd_check(struct tool *tool, const struct args *args);
 int cmd_kinds(struct tool *tool, const struct args *args);
 int cmd_stat(struct tool *tool, const struct args *args);

@@ -1,0 +1,418 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * bench_flags.c: one table of flags, for both parsing and the help.
+ *
+ * As in gflags, a flag has one or two dashes, its value follows "=" or is the next argument, "-"
+ * and "_" in a name are the same, and --noNAME clears a Boolean.
+ */
+#include "bench/driver/bench_flags.h"
+
+#include <errno.h>
+#include <fnmatch.h>
+#include <inttypes.h>
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define COUNT_MAX (UINT64_C(1) << 53)
+#define MIB       (UINT64_C(1) << 20)
+
+struct flag {
+    const char *names; /* separated by spaces */
+    const char *value; /* its name in the help; NULL for a Boolean */
+    /* On failure, the message continues "--NAME ". */
+    bench_answer (*take)(bench_flags *flags, const struct flag *flag, const char *text);
+    size_t offset;
+    uint64_t min, max;
+    const char *help;
+};
+
+static const char standard_workloads[] =
+    "fillseq,fillrandom,overwrite,readrandom,readmissing,readseq,readreverse,seekrandom,"
+    "readwhilewriting,deleterandom,fillsync";
+
+/* Flags of db_bench that are reported as having no effect. Any other unknown flag is an error. */
+static const char rocksdb_only[] =
+    "*compaction* *memtable* *blob* *bytes_per_sync *write_buffer_number* *filter* *readahead* "
+    "*pipelined_write *rate_limit* max_background_* max_bytes_for_level_* target_file_size_* "
+    "level0_* num_levels min_level_to_compress universal_* open_files mmap_read mmap_write "
+    "cache_numshardbits cache_high_pri_pool_ratio compressed_cache_size row_cache_size "
+    "compression_level compression_max_dict_bytes verify_checksum checksum_type format_version "
+    "block_restart_interval arena_block_size bloom_locality db_write_buffer_size wal_* "
+    "max_total_wal_size delayed_write_rate delete_obsolete_files_period_micros use_fsync "
+    "num_*_pri_threads prefix_size keys_per_prefix use_plain_table perf_level stats_level "
+    "stats_interval stats_per_interval stats_dump_period_sec report_file report_interval_seconds "
+    "multiread_batched keyrange_* value_k value_sigma value_theta mix_max_value_size sine_*";
+
+bool bench_name_matches(const char *patterns, const char *name)
+{
+    while (patterns && *patterns) {
+        const size_t size = strcspn(patterns, " ");
+        char pattern[BENCH_FLAG_NAME_SIZE];
+
+        (void)snprintf(pattern, sizeof pattern, "%.*s", (int)size, patterns);
+        if (fnmatch(pattern, name, 0) == 0) return true;
+        patterns += size + (patterns[size] == ' ');
+    }
+    return false;
+}
+
+static void *field_of(bench_flags *flags, const struct flag *flag)
+{
+    return (char *)flags + flag->offset;
+}
+
+static bench_answer parse_boolean(const char *text, bool *out)
+{
+    *out = bench_name_matches("1 [tT]rue TRUE t yes y", text);
+    if (*out || bench_name_matches("0 [fF]alse FALSE f no n", text)) return BENCH_OK;
+    return bench_fail("must be 0, 1, false or true");
+}
+
+static bench_answer take_boolean(bench_flags *flags, const struct flag *flag, const char *text)
+{
+    return parse_boolean(text, field_of(flags, flag));
+}
+
+static bench_answer take_number(bench_flags *flags, const struct flag *flag, const char *text)
+{
+    static const char units[] = "KMG";
+    const char *unit;
+    unsigned shift = 0;
+    uint64_t number;
+    char *end;
+
+    errno = 0;
+    number = strtoull(text, &end, 10);
+    unit = *end && strcmp(flag->value, "SIZE") == 0 ? strchr(units, *end) : NULL;
+    if (unit) shift = 10 * (unsigned)(unit - units + 1);
+    if (*text < '0' || *text > '9' || errno || end[unit != NULL] || number > flag->max >> shift ||
+        number << shift < flag->min)
+        return bench_fail("must be between %" PRIu64 " and %" PRIu64, flag->min, flag->max);
+    *(uint64_t *)field_of(flags, flag) = number << shift;
+    return BENCH_OK;
+}
+
+static bench_answer take_mib(bench_flags *flags, const struct flag *flag, const char *text)
+{
+    if (take_number(flags, flag, text) != BENCH_OK) return BENCH_FAILED;
+    *(uint64_t *)field_of(flags, flag) *= MIB;
+    return BENCH_OK;
+}
+
+static bench_answer parse_real(const char *text, double min, double max, double *out)
+{
+    char *end;
+
+    *out = strtod(text, &end);
+    if (end != text && !*end && *out >= min && *out <= max) return BENCH_OK;
+    return bench_fail("must be between %g and %g", min, max);
+}
+
+static bench_answer take_real(bench_flags *flags, const struct flag *flag, const char *text)
+{
+    return parse_real(text, -1e9, 1e9, field_of(flags, flag));
+}
+
+static bench_answer take_weight(bench_flags *flags, const struct flag *flag, const char *text)
+{
+    return parse_real(text, 0, 1e9, field_of(flags, flag));
+}
+
+static bench_answer take_percent(bench_flags *flags, const struct flag *flag, const char *text)
+{
+    double ratio;
+
+    if (parse_real(text, 0, 1, &ratio) != BENCH_OK) return BENCH_FAILED;
+    *(unsigned *)field_of(flags, flag) = (unsigned)fmax(1, round(ratio * 100));
+    return BENCH_OK;
+}
+
+static bench_answer take_text(bench_flags *flags, const struct flag *flag, const char *text)
+{
+    if (!*text || strlen(text) >= BENCH_DIRECTORY_SIZE)
+        return bench_fail("must have 1 to %d bytes", BENCH_DIRECTORY_SIZE - 1);
+    *(const char **)field_of(flags, flag) = text;
+    return BENCH_OK;
+}
+
+/* A label is printed without quoting. */
+static bench_answer take_label(bench_flags *flags, const struct flag *flag, const char *text)
+{
+    if (text[strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.")])
+        return bench_fail("may contain only letters, digits, '-', '_' and '.'");
+    return take_text(flags, flag, text);
+}
+
+static bench_answer take_policy(bench_flags *flags, const struct flag *flag, const char *text)
+{
+    if (strlen(text) >= sizeof flags->config.cache_policy) return bench_fail("is unknown");
+    memcpy(field_of(flags, flag), text, strlen(text) + 1);
+    return BENCH_OK;
+}
+
+static bench_answer take_codec(bench_flags *flags, const struct flag *flag, const char *text)
+{
+    *(bool *)field_of(flags, flag) = strcmp(text, "zstd") == 0;
+    return bench_name_matches("none zstd", text) ? BENCH_OK : bench_fail("must be none or zstd");
+}
+
+static bench_answer take_durability(bench_flags *flags, const struct flag *flag, const char *text)
+{
+    static const char *const names[] = {"none", "group", "full"};
+
+    for (unsigned i = 0; i < sizeof names / sizeof *names; i++) {
+        if (strcmp(text, names[i]) != 0) continue;
+        *(bench_durability *)field_of(flags, flag) = (bench_durability)i;
+        return BENCH_OK;
+    }
+    return bench_fail("must be none, group or full");
+}
+
+static bench_answer take_sync(bench_flags *flags, const struct flag *flag, const char *text)
+{
+    bool syncs;
+
+    if (parse_boolean(text, &syncs) != BENCH_OK) return BENCH_FAILED;
+    return take_durability(flags, flag, syncs ? "full" : "none");
+}
+
+static bench_answer add_engine(bench_flags *flags, const char *name, size_t size)
+{
+    for (size_t i = 0; i < flags->program->engine_count; i++) {
+        const bench_engine_place *place = &flags->program->engines[i];
+
+        if (strlen(place->name) != size || memcmp(place->name, name, size) != 0) continue;
+        if (!place->engine)
+            return bench_fail("has %s, which was not built; install it and rerun configure",
+                              place->name);
+        flags->engines[flags->engine_count++] = place->engine;
+        return BENCH_OK;
+    }
+    return bench_fail("has the unknown engine \"%.*s\"", (int)size, name);
+}
+
+static bench_answer add_workload(bench_flags *flags, const char *name, size_t size)
+{
+    const bench_workload *workload = bench_workload_find(name, size);
+
+    if (!workload) return bench_fail("has the unknown workload \"%.*s\"", (int)size, name);
+    flags->workloads[flags->workload_count++] = workload;
+    return BENCH_OK;
+}
+
+static bench_answer take_list(bench_flags *flags, const struct flag *flag, const char *text)
+{
+    const size_t *count = field_of(flags, flag);
+
+    for (text += strspn(text, ","); *text; text += strspn(text, ",")) {
+        const size_t size = strcspn(text, ",");
+
+        if (*count == BENCH_LIST_MAX) return bench_fail("takes at most %d names", BENCH_LIST_MAX);
+        if ((count == &flags->engine_count ? add_engine : add_workload)(flags, text, size))
+            return BENCH_FAILED;
+        text += size;
+    }
+    return BENCH_OK;
+}
+
+#define AT(field)               offsetof(bench_flags, field), 0, 0
+#define BOOLEAN(field)          NULL, take_boolean, AT(field)
+#define NUMBER(field, min, max) "N", take_number, offsetof(bench_flags, field), min, max
+#define SIZE(field, min, max)   "SIZE", take_number, offsetof(bench_flags, field), min, max
+
+static const struct flag table[] = {
+    {"engine", "LIST", take_list, AT(engine_count), "engines to run, of those built:"},
+    {"benchmarks", "LIST", take_list, AT(workload_count), "workloads to run, in order"},
+    {"db", "DIR", take_text, AT(db), "directory for the databases (in $TMPDIR)"},
+    {"use_existing_db", BOOLEAN(config.use_existing), "use the database of an earlier run"},
+    {"keep_db", BOOLEAN(keep_db), "leave the database for a later run"},
+    {"num", NUMBER(config.generator.count, 1, COUNT_MAX), "entries in a full database (1000000)"},
+    {"reads", NUMBER(config.reads, 0, COUNT_MAX), "operations per read workload (--num)"},
+    {"writes", NUMBER(config.writes, 1, COUNT_MAX), "operations per write workload (--num)"},
+    {"duration", NUMBER(config.duration_s, 0, INT32_MAX), "seconds per random workload"},
+    {"syncs", NUMBER(config.syncs, 0, UINT64_MAX), "writes in fillsync (--num / 100, min 1000)"},
+    {"seconds", NUMBER(config.seconds, 0, UINT64_MAX), "duration of overwritesustained (300)"},
+    {"seek_nexts nexts", NUMBER(config.nexts, 0, COUNT_MAX), "entries read after a seek (10)"},
+    {"key_size", SIZE(key_size, BENCH_KEY_MIN, BENCH_KEY_MAX), "bytes in a key (16)"},
+    {"value_size", SIZE(value_size, BENCH_VALUE_MIN, BENCH_VALUE_MAX), "bytes in a value (100)"},
+    {"compression_ratio", "X", take_percent, AT(config.generator.random_percent),
+     "fraction that a value compresses to (0.5)"},
+    {"seed", NUMBER(config.generator.seed, 0, UINT64_MAX), "random seed of the data set (1)"},
+    {"threads", NUMBER(threads, 1, 512), "worker threads (1)"},
+    {"batch_size batch", NUMBER(config.batch, 1, UINT64_MAX),
+     "writes per commit, reads per snapshot (1)"},
+    {"inflight", NUMBER(inflight, 1, 1024), "concurrent point reads per thread (1)"},
+    {"repeat", NUMBER(repeat, 1, INT32_MAX), "runs, alternating between engines (1)"},
+    {"sync", NULL, take_sync, AT(config.durability), "the same as --durability=full"},
+    {"durability", "LEVEL", take_durability, AT(config.durability), "none, group or full (none)"},
+    {"compression_type compression", "NAME", take_codec, AT(config.zstd), "none or zstd (none)"},
+    {"cache_size cache", SIZE(config.cache_bytes, MIB, MIB << 24), "bytes of cache (1G)"},
+    {"cache_mb", "N", take_mib, offsetof(bench_flags, config.cache_bytes), 1, 1 << 24,
+     "the same in MiB"},
+    {"cache_policy", "NAME", take_policy, AT(config.cache_policy),
+     "s3fifo, sieve, clock, lru, lfu, fifo or tinylfu"},
+    {"use_direct_reads direct", BOOLEAN(config.direct), "start cold, and use direct I/O"},
+    {"write_buffer_size", SIZE(config.write_buffer_bytes, 4096, MIB << 24),
+     "bytes of the memtable (sdb-lsm, RocksDB)"},
+    {"bloom_bits", NUMBER(bloom_bits, 0, 100), "filter bits per key (RocksDB only)"},
+    {"disable_wal", BOOLEAN(config.disable_wal), "write no log (RocksDB only)"},
+    {"merge_operator", "NAME", take_text, AT(merge_operator), "mergerandom always uses put"},
+    {"mix_get_ratio", "X", take_weight, AT(config.graph.get_ratio), "mixgraph: share of gets (1)"},
+    {"mix_put_ratio", "X", take_weight, AT(config.graph.put_ratio), "mixgraph: share of puts (0)"},
+    {"mix_seek_ratio", "X", take_weight, AT(config.graph.seek_ratio),
+     "mixgraph: share of seeks (0)"},
+    {"mix_max_scan_len", NUMBER(config.graph.max_scan_len, 1, INT32_MAX),
+     "mixgraph: limit of a scan's length (10000)"},
+    {"key_dist_a", "X", take_weight, AT(config.graph.key_dist_a),
+     "mixgraph: a in the key distribution a*x^b"},
+    {"key_dist_b", "X", take_real, AT(config.graph.key_dist_b), "mixgraph: its b (0: uniform)"},
+    {"iter_k", "X", take_real, AT(config.graph.iter_k),
+     "mixgraph: Pareto shape of scan lengths (2.517)"},
+    {"iter_sigma", "X", take_weight, AT(config.graph.iter_sigma), "mixgraph: its scale (14.236)"},
+    {"iter_theta", "X", take_real, AT(config.graph.iter_theta), "mixgraph: its location (0)"},
+    {"histogram", BOOLEAN(histogram), "print latency percentiles"},
+    {"statistics", BOOLEAN(statistics), "print the engine's counters at the end"},
+    {"progress_reports", BOOLEAN(progress), "show a progress bar on a terminal (1)"},
+    {"stats_interval_seconds", NUMBER(config.progress_s, 0, INT32_MAX),
+     "print a progress line every N seconds"},
+    {"report", "FILE", take_text, AT(report), "write an HTML report with plots"},
+    {"json", BOOLEAN(json), "print one JSON object per line"},
+    {"label", "WORD", take_label, AT(config.label), "label of each result (-)"},
+    {"disk", BOOLEAN(disk), "measure raw syncs and direct reads instead"},
+    {"block_size", SIZE(block_size, 1, COUNT_MAX), "bytes per read of --disk (8192)"},
+    {"helpfull help", BOOLEAN(help), "print this list"},
+    {0},
+};
+
+static bool is_available(const bench_program *program, const struct flag *flag)
+{
+    return program->measure_disk || !bench_name_matches("disk block_size", flag->names);
+}
+
+static const struct flag *find_flag(const char *name)
+{
+    for (const struct flag *flag = table; flag->names; flag++)
+        if (bench_name_matches(flag->names, name)) return flag;
+    return NULL;
+}
+
+/* Takes the flag at **cursor, and advances past it and its value. */
+static bench_answer take_flag(bench_flags *flags, const char *const **cursor)
+{
+    const char *argument = *(*cursor)++, *next = **cursor, *value = strchr(argument, '=');
+    char *name = flags->given[flags->given_count].name, reason[256];
+    const struct flag *flag;
+
+    if (*argument != '-')
+        return bench_fail("unexpected argument \"%s\"; name a directory with --db", argument);
+    argument += 1 + (argument[1] == '-');
+    (void)snprintf(name, BENCH_FLAG_NAME_SIZE, "%.*s", (int)strcspn(argument, "="), argument);
+    for (char *dash = strchr(name, '-'); dash; dash = strchr(dash, '-')) *dash = '_';
+    if (value)
+        value++;
+    else if (next && (*next != '-' || (next[1] >= '0' && next[1] <= '9')))
+        value = *(*cursor)++;
+    flag = find_flag(name);
+    if (!flag && !value && strncmp(name, "no", 2) == 0) {
+        flag = find_flag(name + 2);
+        if (flag && flag->value) flag = NULL;
+        value = "0";
+    }
+    if (!flag && !bench_name_matches(rocksdb_only, name))
+        return bench_fail("unknown or unsupported flag --%s; see %s --helpfull", name,
+                          flags->program->name);
+    if (value && strcmp(value, "-1") == 0 && bench_name_matches("reads writes bloom_bits", name))
+        return BENCH_OK;
+    flags->given[flags->given_count++].lacks_counterpart = !flag;
+    if (!flag) return BENCH_OK;
+    if (!value && flag->value) return bench_fail("--%s needs a value", name);
+    if (flag->take(flags, flag, value ? value : "1") == BENCH_OK) return BENCH_OK;
+    (void)snprintf(reason, sizeof reason, "%s", bench_errmsg());
+    return bench_fail("--%s %s", name, reason);
+}
+
+/* Checks the flags against each other, and derives the defaults that depend on other flags. */
+static bench_answer complete(bench_flags *flags)
+{
+    bench_config *config = &flags->config;
+    const uint64_t num = config->generator.count;
+
+    if (num > bench_generator_limit(flags->key_size))
+        return bench_fail("--num must be at most %" PRIu64 " with this --key_size",
+                          bench_generator_limit(flags->key_size));
+    if (flags->disk && !flags->program->measure_disk) return bench_fail("--disk needs sdb_bench");
+    if (flags->disk && flags->report) return bench_fail("--disk cannot write a --report");
+    if (flags->disk && (flags->block_size > 65536 || flags->block_size % 4096 != 0))
+        return bench_fail("--block_size must be a multiple of 4096, at most 65536");
+    if (flags->inflight > 1 && config->batch > 1)
+        return bench_fail("--inflight and --batch_size cannot be used together");
+    if (config->graph.get_ratio + config->graph.put_ratio + config->graph.seek_ratio <= 0)
+        return bench_fail("--mix_get_ratio, --mix_put_ratio and --mix_seek_ratio are all 0");
+    if (config->use_existing && !flags->keep_db && bench_flags_given(flags, "*keep_db"))
+        return bench_fail("--use_existing_db always keeps the database; remove --keep_db=0");
+    flags->keep_db |= config->use_existing;
+    config->in_place =
+        !flags->program->compares || flags->keep_db || config->duration_s || config->writes;
+    config->generator.key_size = flags->key_size;
+    config->generator.value_size = flags->value_size;
+    config->threads = (unsigned)flags->threads;
+    config->inflight = (unsigned)flags->inflight;
+    config->cache_bytes -= config->cache_bytes % MIB;
+    if (bench_flags_given(flags, "bloom_bits")) config->bloom_bits = &flags->bloom_bits;
+    if (config->reads == 0) config->reads = num;
+    if (config->syncs == 0) config->syncs = num / 100 > 1000 ? num / 100 : 1000;
+    if (config->syncs > num) config->syncs = num;
+    if (flags->engine_count == 0)
+        flags->engines[flags->engine_count++] = flags->program->engines[0].engine;
+    if (flags->workload_count > 0) return BENCH_OK;
+    return take_list(flags, find_flag("benchmarks"), standard_workloads);
+}
+
+bench_answer bench_flags_parse(const bench_program *program, const char *const *arguments,
+                               bench_flags *out_flags)
+{
+    *out_flags = (bench_flags){
+        .program = program,
+        .config = {.generator = {.seed = 1, .count = 1000000},
+                   .graph = {.get_ratio = 1, .iter_k = 2.517, .iter_sigma = 14.236,
+                             .max_scan_len = 10000},
+                   .batch = 1, .nexts = 10, .seconds = 300, .label = "-", .cache_bytes = 1024 * MIB,
+                   .host = program->host, .cancelled = program->cancelled},
+        .key_size = 16, .value_size = 100, .threads = 1, .inflight = 1, .repeat = 1,
+        .block_size = 8192, .keep_db = !program->compares, .progress = true};
+    while (*arguments) {
+        if (out_flags->given_count == BENCH_FLAGS_MAX)
+            return bench_fail("a command line may have at most %d flags", BENCH_FLAGS_MAX);
+        if (take_flag(out_flags, &arguments) != BENCH_OK) return BENCH_FAILED;
+    }
+    return complete(out_flags);
+}
+
+bool bench_flags_given(const bench_flags *flags, const char *patterns)
+{
+    for (size_t i = 0; i < flags->given_count; i++)
+        if (bench_name_matches(patterns, flags->given[i].name)) return true;
+    return false;
+}
+
+void bench_flags_help(const bench_program *program)
+{
+    printf("usage: %s [--NAME=VALUE]...\n\n", program->name);
+    for (const struct flag *flag = table; flag->names; flag++) {
+        const int size = (int)strcspn(flag->names, " ");
+        int width;
+
+        if (!is_available(program, flag)) continue;
+        width = printf("  --%.*s=%s", size, flag->names, flag->value ? flag->value : "0|1");
+        printf("%*s%s", 30 - width, "", flag->help);
+        if (flag->names[size]) printf("; also --%s", flag->names + size + 1);
+        for (size_t i = 0; flag == find_flag("engine") && i < program->engine_count; i++)
+            if (program->engines[i].engine) printf(" %s", program->engines[i].name);
+        printf("\n");
+    }
+    printf("\nworkloads:\n");
+    for (size_t i = 0; i < bench_workloads_count; i++)
+        printf("  %-21s  %s\n", bench_workloads[i].name, bench_workloads[i].text);
+}

@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* differences.c: what a user must know before comparing a result with db_bench's. */
+#include "bench/driver/differences.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <string.h>
+
+void bench_note(FILE *notes, const char *format, ...)
+{
+    char text[512];
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    (void)fflush(stdout);
+    (void)fprintf(stderr, "note: %s\n", text);
+    (void)fprintf(notes, "%s\n", text);
+}
+
+static bool runs(const bench_flags *flags, const char *patterns)
+{
+    for (size_t i = 0; i < flags->workload_count; i++)
+        if (bench_name_matches(patterns, flags->workloads[i]->name)) return true;
+    return false;
+}
+
+static void note_engine(FILE *notes, const bench_flags *flags, const bench_engine *engine)
+{
+    const struct {
+        const char *name, *hint;
+        bool is_set;
+    } tunables[] = {
+        {"write_buffer_size", "it applies to --engine=sdb-lsm", flags->config.write_buffer_bytes},
+        {"bloom_bits", "sdb-lsm sizes its own filters, and a B+tree has none",
+         flags->config.bloom_bits != NULL},
+        {"disable_wal", "commits are still logged", flags->config.disable_wal}};
+
+    for (size_t i = 0; i < sizeof tunables / sizeof *tunables; i++)
+        if (tunables[i].is_set && !bench_name_matches(engine->tunables, tunables[i].name))
+            bench_note(notes, "--%s has no effect on engine %s: %s", tunables[i].name, engine->name,
+                       tunables[i].hint);
+    if (flags->statistics && !engine->counters)
+        bench_note(notes, "--statistics has no effect on engine %s", engine->name);
+}
+
+static void note_workloads(FILE *notes, const bench_flags *flags)
+{
+    const bench_config *config = &flags->config;
+
+    if (runs(flags, "seekrandom") && !bench_flags_given(flags, "*nexts"))
+        bench_note(notes, "--seek_nexts defaults to %" PRIu64 "; in db_bench it defaults to 0",
+                   config->nexts);
+    if (runs(flags, "fillrandom") && runs(flags, "*read* seek* mix*"))
+        bench_note(notes, "fillrandom takes each key once per pass; db_bench omits some keys");
+    if (runs(flags, "multireadrandom"))
+        bench_note(notes, "multireadrandom reads a batch key by key, from one snapshot");
+    if (runs(flags, "mixgraph") && config->graph.put_ratio > 0)
+        bench_note(notes, "mixgraph puts values of --value_size bytes; db_bench varies the size");
+    if (flags->merge_operator && strcmp(flags->merge_operator, "put") != 0)
+        bench_note(notes, "--merge_operator=%s has no effect: mergerandom uses the operator put",
+                   flags->merge_operator);
+    for (size_t i = 0; config->duration_s && i < flags->workload_count; i++)
+        if (!bench_workload_is_timed(flags->workloads[i], config))
+            bench_note(notes, "--duration does not apply to %s", flags->workloads[i]->name);
+}
+
+void bench_note_differences(FILE *notes, const bench_flags *flags)
+{
+    for (size_t i = 0; i < flags->given_count; i++)
+        if (flags->given[i].lacks_counterpart || strcmp(flags->given[i].name, "block_size") == 0)
+            bench_note(notes, "--%s has no counterpart and no effect", flags->given[i].name);
+    for (size_t i = 0; i < flags->engine_count; i++) note_engine(notes, flags, flags->engines[i]);
+    if (flags->threads > 1 && !flags->config.duration_s)
+        bench_note(notes, "--num, --reads and --writes are totals over the %" PRIu64 " threads; in "
+                          "db_bench each thread does that many", flags->threads);
+    note_workloads(notes, flags);
+}
