@@ -103,8 +103,9 @@ const struct data_kind sdb__kind_search = {
 const struct data_kind sdb__kind_chat = {
     KIND_FACTS("chats"), .keyspaces = KIND_NAMES("sdb/chat", "sdb/chat/"), .is_cached = true};
 const struct data_kind sdb__kind_server = {
-    KIND_FACTS("server-records"), .keyspaces = KIND_NAMES("sdb/requests", "sdb/replicas"),
-    .drop_advice = "the server needs them to recognize repeated requests and its replicas"};
+    KIND_FACTS("server-records"),
+    .keyspaces = KIND_NAMES("sdb/requests", "sdb/replicas", "sdb/s3-master-key"),
+    .drop_advice = "the server needs them to recognize repeated requests, replicas and S3 keys"};
 
 const struct sql_feature sdb__feature_server_data = {
     .kinds = FEATURE_KINDS(&sdb__kind_redis, &sdb__kind_shards, &sdb__kind_tokens,

@@ -16,6 +16,7 @@
 
 #include "tools/common/bytebuf.h"
 #include "tools/common/import_options.h"
+#include "tools/common/regexp_function.h"
 #include "tools/common/tool_feature.h"
 
 enum { BATCH_ROWS = 20000 };
@@ -36,6 +37,7 @@ static int load(struct table_import *job, sdb_db *db)
     sdb_status status = sdb_sql_open(db, NULL, &sql);
     int done = STATUS_DONE;
 
+    if (status == SDB_OK) status = regexp_define(NULL, sql);
     if (status == SDB_OK)
         status = sdb_import_table(sql, path, args_text(job->args, OPTION_TABLE),
                                   args_text(job->args, OPTION_ENGINE), &job->options, &job->result);
