@@ -12,6 +12,7 @@
 #include "engine/base/status.h"
 #include "engine/text/utf8.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/txn_state.h"
 #include "services/kinds/redis_format.h"
 #include "services/messaging/topic/store/topic_store.h"
 #include "sql-lite-frontend/exec/op.h"
@@ -250,13 +251,33 @@ static sdb_status describe_key(struct redis_scan *scan, sdb_slice key, sdb_slice
     if (scan->is_at_strings != (status == SDB_OK)) return SDB_NOTFOUND;
     if (!scan->is_at_strings && !resp_decode_header(name, header, &entry))
         return FAIL(SDB_CORRUPT, "the header of a Redis key is damaged");
-    TRY(sdb_expiry_get(scan->txn, scan->is_at_strings ? scan->strings : scan->private, key,
-                       &entry.expiry_ms));
+    if (!entry.id)
+        TRY(sdb_expiry_get(scan->txn, scan->is_at_strings ? scan->strings : scan->private, key,
+                           &entry.expiry_ms));
+    TRY(resp_count_live(scan->txn, scan->private, &entry, txn_now_ms(scan->txn), &entry.count));
     row[0] = bytes_value(name);
     row[1] = value_text(resp_type_name(entry.type), strlen(resp_type_name(entry.type)));
     row[2] = value_int((int64_t)entry.count);
     if (entry.expiry_ms) row[3] = value_int((int64_t)entry.expiry_ms);
     return SDB_OK;
+}
+
+/* SDB_NOTFOUND: the member is a field that has expired, and awaits its removal. */
+static sdb_status check_field_expiry(const struct redis_scan *scan, sdb_slice key)
+{
+    const uint64_t now_ms = txn_now_ms(scan->txn);
+    struct buffer name = {0};
+    sdb_status status;
+    sdb_slice time;
+
+    if (!resp_has_expired_fields(&scan->entry, now_ms)) return SDB_OK;
+    TRY(sdb__buffer_append(scan->allocator, &name, key.data, key.size));
+    resp_put_member_prefix(name.data, scan->entry.id, RESP_SECTION_EXPIRIES);
+    status = sdb_get(scan->txn, scan->private, (sdb_slice){name.data, name.size}, &time);
+    sdb__buffer_done(scan->allocator, &name);
+    if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
+    if (time.size != RESP_TIME_SIZE) return FAIL(SDB_CORRUPT, "the expiry of a field is damaged");
+    return resp_get_ordered(time.data) > now_ms ? SDB_OK : SDB_NOTFOUND;
 }
 
 static sdb_status describe_member(const struct redis_scan *scan, sdb_slice key, sdb_slice value,
@@ -268,6 +289,7 @@ static sdb_status describe_member(const struct redis_scan *scan, sdb_slice key, 
 
     if (size < 8 && (type == RESP_SORTED_SET || type == RESP_STRING))
         return FAIL(SDB_CORRUPT, "a member of a Redis key is damaged");
+    TRY(check_field_expiry(scan, key));
     row[0] = value_int(type == RESP_STRING ? (int64_t)(resp_get_ordered(name) * RESP_CHUNK_SIZE)
                                            : scan->rows);
     if (type == RESP_STRING) {

@@ -95,6 +95,9 @@ def check_unremoved_fields():
         assert call("HRANDFIELD app/h -9") == call("HRANDFIELD app/h 3") * 9 == [b"b"] * 9
         assert call("HTTL app/h FIELDS 2 a b") == [-2, -1]
         assert call("SORT_RO app/l BY nosort GET app/*->a") == [None]
+        query = "SELECT length, member, expires_ms IS NULL FROM redis_keys(), redis_members(key)"
+        follower.stop()
+        assert output(f"{follower.name}.sdb", query + " WHERE type = 'hash'") == "1|b|1"
 
 
 def check_stream_counters():
