@@ -9,7 +9,7 @@
  */
 #include "engine/base/clock.h"
 #include "index/kv/core/txn_state.h"
-#include "services/protocols/resp/types/resp_field_expiry.h"
+#include "services/protocols/resp/resp_field_expiry.h"
 
 enum { DUE_DIGEST_AT = 17, NOTE_SIZE = 9 };
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* resp_hashes.c: the commands on hashes. Fields are returned in byte order. */
 #include "services/protocols/resp/resp_eviction.h"
-#include "services/protocols/resp/types/resp_field_expiry.h"
+#include "services/protocols/resp/resp_field_expiry.h"
 
 enum { WITH_FIELDS = 1 << 0, WITH_VALUES = 1 << 1 };
 enum { SET_AND_COUNT, SET_AND_CONFIRM, SET_IF_MISSING };

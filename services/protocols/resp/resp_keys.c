@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* resp_keys.c: the commands for keys of any type: deletion, renaming and expiry. */
 #include "engine/base/clock.h"
+#include "services/protocols/resp/resp_field_expiry.h"
 #include "services/protocols/resp/resp_stream.h"
 #include "services/protocols/resp/resp_tracking.h"
-#include "services/protocols/resp/types/resp_field_expiry.h"
 
 enum { IF_NONE = 1 << 0, IF_ANY = 1 << 1, IF_GREATER = 1 << 2, IF_LESS = 1 << 3 };
 

@@ -10,8 +10,8 @@
 #include "engine/base/clock.h"
 #include "index/kv/core/above.h"
 #include "index/model/model.h"
+#include "services/protocols/resp/resp_field_expiry.h"
 #include "services/protocols/resp/resp_stream.h"
-#include "services/protocols/resp/types/resp_field_expiry.h"
 
 /* Beyond so many members, a range deletion is cheaper than deleting each. */
 enum { SINGLE_DELETES_MAX = 64 };

@@ -8,9 +8,9 @@
 #include "index/kv/core/above.h"
 #include "index/kv/read/keyspace_lookup.h"
 #include "services/protocols/resp/resp_eviction.h"
+#include "services/protocols/resp/resp_field_expiry.h"
 #include "services/protocols/resp/resp_rank_cache.h"
 #include "services/protocols/resp/resp_stream.h"
-#include "services/protocols/resp/types/resp_field_expiry.h"
 
 enum { RANGE_DELETE_FIELDS = 256 };
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* rdb_dump.c: DUMP, which serializes a key in the oldest RDB version that holds all of it. */
+#include "services/protocols/resp/resp_field_expiry.h"
 #include "services/protocols/resp/resp_stream.h"
 #include "services/protocols/resp/types/rdb.h"
-#include "services/protocols/resp/types/resp_field_expiry.h"
 
 enum { VERSION_OF_REDIS_5 = 9, VERSION_OF_REDIS_7_0 = 10, VERSION_OF_REDIS_7_4 = 12 };
 enum { NODE_ENTRIES = 100, NODE_BYTES = 4096 };

@@ -9,8 +9,8 @@
 
 #include "engine/base/clock.h"
 #include "services/protocols/resp/resp_eviction.h"
+#include "services/protocols/resp/resp_field_expiry.h"
 #include "services/protocols/resp/types/rdb.h"
-#include "services/protocols/resp/types/resp_field_expiry.h"
 #include "services/protocols/resp/types/resp_list.h"
 #include "services/protocols/resp/types/resp_zset.h"
 

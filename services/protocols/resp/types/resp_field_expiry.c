@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* resp_field_expiry.c: stores the expiries of a hash's fields, both by field and by time. */
-#include "services/protocols/resp/types/resp_field_expiry.h"
+#include "services/protocols/resp/resp_field_expiry.h"
 
 #include <assert.h>
 

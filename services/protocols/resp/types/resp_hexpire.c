@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* resp_hexpire.c: HEXPIRE, HTTL, HPERSIST and their variants, as in Redis 7.4. */
 #include "engine/base/clock.h"
-#include "services/protocols/resp/types/resp_field_expiry.h"
+#include "services/protocols/resp/resp_field_expiry.h"
 
 /* The replies for one field. */
 enum { FIELD_MISSING = -2, FIELD_PERSISTENT, FIELD_UNCHANGED, FIELD_CHANGED, FIELD_DELETED };

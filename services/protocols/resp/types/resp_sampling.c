@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "engine/base/clock.h"
-#include "services/protocols/resp/types/resp_field_expiry.h"
+#include "services/protocols/resp/resp_field_expiry.h"
 #include "services/protocols/resp/types/resp_zset.h"
 
 /* For more than this part of the members, one pass over all is cheaper than seeking each. */

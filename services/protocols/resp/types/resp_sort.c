@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "services/protocols/resp/resp_eviction.h"
-#include "services/protocols/resp/types/resp_field_expiry.h"
+#include "services/protocols/resp/resp_field_expiry.h"
 #include "services/protocols/resp/types/resp_list.h"
 #include "services/protocols/resp/types/resp_zset.h"
 

@@ -5,8 +5,8 @@
  * An expired field stays stored until the upkeep or a write to its hash removes it, and reads skip
  * it until then. The header expires with the last field, so a visible hash has a live field.
  */
-#ifndef SDB_SERVICES_PROTOCOLS_RESP_TYPES_RESP_FIELD_EXPIRY_H
-#define SDB_SERVICES_PROTOCOLS_RESP_TYPES_RESP_FIELD_EXPIRY_H
+#ifndef SDB_SERVICES_PROTOCOLS_RESP_RESP_FIELD_EXPIRY_H
+#define SDB_SERVICES_PROTOCOLS_RESP_RESP_FIELD_EXPIRY_H
 
 #include "services/protocols/resp/resp_store.h"
 
