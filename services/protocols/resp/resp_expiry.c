@@ -8,7 +8,7 @@
  * the key's digest, tells which record a later change has to remove.
  */
 #include "engine/base/clock.h"
-#include "index/kv/core/txn_state.h"
+#include "services/kinds/redis_clock.h"
 #include "services/protocols/resp/resp_field_expiry.h"
 
 enum { DUE_DIGEST_AT = 17, NOTE_SIZE = 9 };
@@ -169,7 +169,7 @@ static sdb_status end_expired_key(struct resp_call *call, sdb_slice key, uint64_
 
 sdb_status sdb__expiry_sweep(struct resp_call *call, unsigned *budget)
 {
-    const uint64_t now_ms = txn_now_ms(call->txn);
+    const uint64_t now_ms = resp_txn_ms(call->txn);
 
     while (*budget) {
         struct resp_entry hash = {0};

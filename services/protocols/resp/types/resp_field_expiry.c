@@ -4,7 +4,7 @@
 
 #include <assert.h>
 
-#include "index/kv/core/txn_state.h"
+#include "services/kinds/redis_clock.h"
 
 #define EXPIRIES_DAMAGED() FAIL(SDB_CORRUPT, "the field expiries of a Redis hash are damaged")
 
@@ -76,7 +76,7 @@ sdb_status sdb__field_remove(struct resp_call *call, struct resp_entry *hash, sd
 
 static bool has_due_fields(const struct resp_call *call, const struct resp_entry *entry)
 {
-    return entry->expiring_fields && resp_has_expired_fields(entry, txn_now_ms(call->txn));
+    return entry->expiring_fields && resp_has_expired_fields(entry, resp_txn_ms(call->txn));
 }
 
 sdb_status sdb__field_is_live(struct resp_call *call, const struct resp_entry *entry,
@@ -86,7 +86,7 @@ sdb_status sdb__field_is_live(struct resp_call *call, const struct resp_entry *e
 
     *out_is_live = true;
     if (has_due_fields(call, entry)) TRY(sdb__field_get_expiry(call, entry, field, &expiry_ms));
-    if (expiry_ms) *out_is_live = expiry_ms > txn_now_ms(call->txn);
+    if (expiry_ms) *out_is_live = expiry_ms > resp_txn_ms(call->txn);
     return SDB_OK;
 }
 
@@ -105,7 +105,7 @@ sdb_status sdb__field_count_live(struct resp_call *call, const struct resp_entry
 {
     *out_count = entry->count;
     if (!entry->expiring_fields) return SDB_OK;
-    return resp_count_live(call->txn, call->keyspaces[RESP_PRIVATE], entry, txn_now_ms(call->txn),
+    return resp_count_live(call->txn, call->keyspaces[RESP_PRIVATE], entry, resp_txn_ms(call->txn),
                            out_count);
 }
 
@@ -176,7 +176,7 @@ static sdb_status remove_next_expired(struct resp_call *call, struct resp_entry 
     uint64_t expiry_ms;
 
     TRY(read_deadline(cursor, false, &expiry_ms, &field));
-    if (expiry_ms > txn_now_ms(call->txn)) return SDB_END;
+    if (expiry_ms > resp_txn_ms(call->txn)) return SDB_END;
     TRY(sdb__resp_keep(call, &call->service->value, &field));
     TRY(sdb__member_get(call, hash, RESP_SECTION_MEMBERS, field, &value));
     return value.data ? sdb__field_remove(call, hash, field, value.size) : EXPIRIES_DAMAGED();

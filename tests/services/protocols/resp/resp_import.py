@@ -9,7 +9,7 @@ import sys
 import threading
 from typing import Callable, Iterator
 
-from cluster_harness import Redis, free_address
+from cluster_harness import Redis, free_address, wait_for
 from resp_clients import RawClient, real_redis, serve
 
 USERS = {"reader": "", "unwatched": "+multi +exec", "watcher": "+@transaction"}
@@ -114,6 +114,11 @@ def check_fields() -> None:
             return words
         return [b"EVAL_RO", script, b"1", *words[1:2], *words[4:]]
 
+    with serve("--no-auth") as (_, port):
+        client = Redis(f"127.0.0.1:{port}", None)
+        run(client, "HSET h a 1 b 2", "HPEXPIRE h 100 FIELDS 1 a")
+        wait_for(lambda: client.call("HKEYS", "h") == ["b"], "the only expiry of a database")
+        client.call("DEL", "h")
     times = [4 * 10**12 + i if i % 2 else -1 for i in range(1500)]
     with source_server() as (source, address):
         source.call("HSET", "large", *itertools.chain(*enumerate(times)))
