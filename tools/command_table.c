@@ -11,7 +11,7 @@ static const char bytes_details[] =
     "KEY and VALUE are literal text. @NAME reads raw bytes from a file, and - from standard\n"
     "input; @@x is the text @x. Put -- before a KEY that starts with a dash.";
 static const char import_details[] =
-    "With --table NAME, loads CSV, TSV, JSON, JSON Lines or Parquet into an SQL table. A new\n"
+    "With --table NAME, loads CSV, TSV, JSON, JSON Lines, xlsx or Parquet into a table. A new\n"
     "table gets inferred types; an existing one is appended to, by column name. The separator,\n"
     "encoding, compression and header are detected and reported; options override each guess.\n"
     "With --collection NAME, loads JSON or JSON Lines as documents.\n"
@@ -45,9 +45,9 @@ static const char export_details[] =
     "--collection writes Extended JSON, as json or jsonl.\n"
     "A graph is written as graphml or dot; --graph names it, unless it is the default one.\n"
     "--table with .lp or --format influx writes InfluxDB line protocol.\n"
-    "--table and --query write csv, tsv, json or jsonl. In csv and tsv, NULL is an empty cell,\n"
-    "a blob is \\x and hex digits, and text that a spreadsheet would run as a formula gets a\n"
-    "leading apostrophe, unless --raw is given. They also write parquet, whose --compression\n"
+    "--table and --query write csv, tsv, json, jsonl or xlsx. In csv and tsv, NULL is an empty\n"
+    "cell, a blob is \\x and hex digits, and text that a spreadsheet would run as a formula gets\n"
+    "a leading apostrophe, unless --raw is given. They also write parquet, whose --compression\n"
     "is zstd (the default), none, snappy, gzip, lz4 or brotli.\n\n"
     "A KEYSPACE, or the whole database, is written as:\n"
     "  csv, tsv  Columns key (or --key NAME) and value. --columns expands JSON objects into\n"
