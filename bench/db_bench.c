@@ -59,6 +59,9 @@ void bench_db_bench_result(const bench_config *config, const bench_result *resul
     if (is_reader || workload->kind == BENCH_KIND_GET || workload->kind == BENCH_KIND_SEEK)
         printf(" (%" PRIu64 " of %" PRIu64 " found)", result->operations - result->absent,
                result->operations);
+    if (workload->graph)
+        printf(" ( Gets:%" PRIu64 " Puts:%" PRIu64 " Seek:%" PRIu64 ")", result->gets,
+               result->operations - result->gets - result->seeks, result->seeks);
     printf("\n");
     if (with_histogram) print_histogram(&result->latency, workload->kind == BENCH_KIND_WRITE);
 }

@@ -144,6 +144,8 @@ static bench_answer roll_one(bench_worker *worker, inserts *own, uint64_t index)
         return write_one(worker, code + 1);
     }
     if (job->dice.mix->chooser == BENCH_LATEST) code = code_by_age(worker, own, roll.number);
+    worker->gets += roll.action == BENCH_READ;
+    worker->seeks += roll.action == BENCH_SCAN;
     switch (roll.action) {
     case BENCH_READ: return read_one(worker, code);
     case BENCH_SCAN: return scan_one(worker, code, roll.length);

@@ -37,6 +37,7 @@ typedef struct bench_worker {
     uint64_t to;
     uint64_t done;
     uint64_t quota;          /* operations to do; a writer cycles through its share */
+    uint64_t gets, seeks;    /* bench_result */
     uint64_t absent;         /* bench_result */
     atomic_ullong published; /* a recent count of operations, for the monitor */
     uint64_t least_per_sec; /* bench_result */

@@ -269,6 +269,8 @@ static void collect(bench_result *result, const bench_job *job, const bench_work
     for (unsigned i = from; i < to; i++) {
         result->operations += workers[i].done;
         result->absent += workers[i].absent;
+        result->gets += workers[i].gets;
+        result->seeks += workers[i].seeks;
         result->least_per_sec += workers[i].least_per_sec;
         result->cpu_ns += workers[i].cpu_ns;
         result->checksum += workers[i].digest;

@@ -81,6 +81,7 @@ typedef struct bench_result {
     unsigned threads;
     uint64_t batch;
     uint64_t operations;
+    uint64_t gets, seeks;   /* of a mix, whose other operations write */
     uint64_t absent;        /* reads that found no key */
     uint64_t least_per_sec; /* in the slowest whole second of a writer who goes on; otherwise 0 */
     uint64_t wall_ns;

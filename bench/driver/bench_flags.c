@@ -382,6 +382,9 @@ bench_answer bench_flags_parse(const bench_program *program, const char *const *
                    .host = program->host, .cancelled = program->cancelled},
         .key_size = 16, .value_size = 100, .threads = 1, .inflight = 1, .repeat = 1,
         .block_size = 8192, .keep_db = !program->compares, .progress = true};
+    if (!program->compares && *arguments && **arguments != '-' &&
+        take_text(out_flags, find_flag("db"), *arguments++) != BENCH_OK)
+        return bench_fail("DIR must have 1 to %d bytes", BENCH_DIRECTORY_SIZE - 1);
     while (*arguments) {
         if (out_flags->given_count == BENCH_FLAGS_MAX)
             return bench_fail("a command line may have at most %d flags", BENCH_FLAGS_MAX);

@@ -8,11 +8,16 @@
 #include <sdb/db.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "bench/measure.h"
 
 /* Write errors are checked once, when the file is closed. */
 #define PUT(...) ((void)fprintf(file, __VA_ARGS__))
+
+#define REPORT_START                                                                               \
+    "<!DOCTYPE html>\n<html lang='en'><meta charset='utf-8'><title>sdb benchmark</title>\n"
 
 /* The plot area, in a picture of 480 by 220 units. */
 enum { LEFT = 56, WIDTH = 400, BOTTOM = 180, HEIGHT = 165 };
@@ -166,16 +171,22 @@ static void put_summary(FILE *file, const bench_html *html)
     PUT("</table></div>\n");
 }
 
-bench_answer bench_html_open(bench_html *html, const char *path, const char *program,
-                             const char *const *arguments)
+static bool is_report(const char *path)
 {
-    FILE *file = fopen(path, "w");
+    FILE *file = fopen(path, "r");
+    char start[sizeof REPORT_START] = "";
+
+    if (!file) return false;
+    start[fread(start, 1, sizeof start - 1, file)] = '\0';
+    (void)fclose(file);
+    return strcmp(start, REPORT_START) == 0;
+}
+
+static void put_head(FILE *file, const char *program, const char *const *arguments)
+{
     char machine[256];
 
-    *html = (bench_html){.file = file};
-    if (!file) return bench_fail("cannot create %s: %s", path, strerror(errno));
-    PUT("<!DOCTYPE html>\n<html lang='en'><meta charset='utf-8'><title>sdb benchmark</title>\n"
-        "<meta name='viewport' content='width=device-width'><style>%s</style>\n"
+    PUT(REPORT_START "<meta name='viewport' content='width=device-width'><style>%s</style>\n"
         "<h1>sdb benchmark</h1><p>sdb %s on ", style, sdb_version());
     bench_measure_machine(NULL, machine, sizeof machine);
     put_text(file, machine);
@@ -185,7 +196,19 @@ bench_answer bench_html_open(bench_html *html, const char *path, const char *pro
         put_text(file, *arguments);
     }
     PUT("</pre>\n");
-    return BENCH_OK;
+}
+
+bench_answer bench_html_open(bench_html *html, const char *path, const char *program,
+                             const char *const *arguments)
+{
+    struct stat info;
+
+    *html = (bench_html){.program = program, .arguments = arguments};
+    html->replaces = stat(path, &info) == 0 && S_ISREG(info.st_mode) && info.st_size > 0;
+    if (html->replaces && !is_report(path))
+        return bench_fail("%s is not a benchmark report; remove it or change --report", path);
+    html->file = fopen(path, "a");
+    return html->file ? BENCH_OK : bench_fail("cannot create %s: %s", path, strerror(errno));
 }
 
 bench_answer bench_html_add(bench_html *html, const char *engine, const bench_result *result)
@@ -206,6 +229,13 @@ bench_answer bench_html_close(bench_html *html, const char *notes)
     FILE *file = html->file;
     bool has_failed;
 
+    if (html->replaces && html->count == 0) {
+        (void)fclose(file);
+        *html = (bench_html){0};
+        return BENCH_OK;
+    }
+    has_failed = html->replaces && ftruncate(fileno(file), 0) != 0;
+    put_head(file, html->program, html->arguments);
     put_summary(file, html);
     if (*notes) {
         PUT("<h2>Notes</h2><pre>");
@@ -227,7 +257,7 @@ bench_answer bench_html_close(bench_html *html, const char *notes)
     }
     PUT("</html>\n");
     *html = (bench_html){0};
-    has_failed = ferror(file);
+    has_failed |= ferror(file) != 0;
     if (fclose(file) == 0 && !has_failed) return BENCH_OK;
     return bench_fail("cannot write the report: %s", strerror(errno));
 }

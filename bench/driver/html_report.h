@@ -11,11 +11,17 @@ enum { BENCH_HTML_RESULTS_MAX = 1024 };
 
 typedef struct bench_html {
     FILE *file;
+    const char *program;
+    const char *const *arguments;
+    bool replaces; /* the file holds an earlier report, which stays if there is no result */
     struct bench_html_row *rows[BENCH_HTML_RESULTS_MAX];
     size_t count;
 } bench_html;
 
-/* Creates or replaces the file. NULL ends `arguments`. On failure html->file is NULL. */
+/*
+ * Opens the file, unless it holds something other than a report. `program` and `arguments`, which
+ * end with NULL, are borrowed. On failure html->file is NULL.
+ */
 bench_answer bench_html_open(bench_html *html, const char *path, const char *program,
                              const char *const *arguments);
 

@@ -40,6 +40,16 @@ unlike "$err" '*size has no effect on engine sdb-lsm*' "the LSM tree has a write
 is "$(grep -c '<polyline' report.html)" 20 "two plots for each result of several operations"
 like "$(cat report.html)" '*--db=&#60;i&#62;*--disable_wal has no*' "with escaped flags and notes"
 is "$(grep -cwE 'nan|inf' report.html)" 0 "and finite numbers"
+like "$out" '*mixgraph *( Gets:[67]?? Puts:[12]?? Seek:[4-9]?)*' "mixgraph prints its mix"
+cp report.html earlier.html
+bench --db=absent --use_existing_db --report=report.html
+ok "a run without a result keeps the earlier report" cmp report.html earlier.html
+run "$sdb" bench first --num=100 --benchmarks=fillseq --report=report.html
+is "$(grep -c '<polyline' report.html):$(ls first)" 2:sdb_bench-sdb "another, in DIR, replaces it"
+"$sdb" kv put mine.sdb k key value
+bench --benchmarks=fillseq --report=mine.sdb
+like "$status:$("$sdb" kv get mine.sdb k key):$err" '1:value:*not a benchmark report*' \
+    "a report does not replace a database"
 
 bench --benchmarks=fillrandom,readrandom,stats --writes=300
 like "$status:$(counter commits):$out" '0:300:*([23]?? of 1000 found)*' "--writes fills a part"
