@@ -22,11 +22,10 @@ rows "FROM 'semi.csv.gz' AS r FIELDTERMINATOR ';'"
 is "$out$err" '{"r":[["a","b,c"],["d","e","f"]]}' "without a header, a row is a list"
 printf 'Report\na,b\n1,2\n' >titled.csv
 rows "WITH HEADERS FROM 'titled.csv' AS r"
-is "$out" '{"r":[{"a":"1","b":"2"}]}' "a title is skipped"
-like "$err" "*skipped 1 title row*" "with a notice"
-printf 'a,b\n1,2,3\n' >long.csv
-rows "WITH HEADERS FROM 'long.csv' AS r"
 like "$status:$err" "1:*line 2 has more cells than the header*" "no cell is dropped"
+printf 'a,,,\nx,y,z,w\n1,2,3,4\n' >sparse.csv
+rows "WITH HEADERS FROM 'sparse.csv' AS r"
+is "$out$err" '{"r":[{"a":"x"},{"a":"1"}]}' "a header that looks like a title is the header"
 printf 'a;b\n1;2\n' >semi.csv
 rows "WITH HEADERS FROM 'semi.csv' AS r"
 is "$out" '{"r":[{"a":"1","b":"2"}]}' "another separator is detected"

@@ -2,7 +2,7 @@
 /*
  * cypher_op_csv.c: LOAD CSV, which streams a file through the reader of <sdb/import.h>.
  *
- * WITH HEADERS lets the reader find the header and the separator. As in Neo4j, every cell
+ * A header can reveal another separator. As in Neo4j, the header is the first row, every cell
  * is a string, an empty cell without quotes is null, and file:/// begins a relative path.
  */
 #include <sdb/import.h>
@@ -124,57 +124,49 @@ static sdb_status csv_read(struct csv_load *load, struct cy_eval *e, struct valu
 /* A header of one column with a semicolon or tab shows that the comma is not the separator. */
 static bool csv_has_other_separator(const sdb_reader *reader)
 {
-    return sdb_reader_columns(reader) == 1 && reader->cells->kind != CELL_QUOTED &&
-           strpbrk(sdb_reader_name(reader, 0), ";\t");
+    const struct text_cell *cell = reader->cells;
+
+    return reader->cell_count == 1 && cell->kind != CELL_QUOTED &&
+           (memchr(cell->text, ';', cell->size) || memchr(cell->text, '\t', cell->size));
 }
 
-static sdb_status csv_open(struct csv_load *load, const struct run *run, const char *path)
+/* The header is read as a row, because the reader would rename its cells for SQL. */
+static sdb_status csv_open(struct csv_load *load, struct cy_eval *e, const char *path,
+                           char separator)
 {
-    const struct cy_clause *clause = load->clause;
+    const struct run *run = e->context->run;
     sdb_import_options options = {
         .size = sizeof options, .format = SDB_IMPORT_CSV, .allocator = run->allocator,
-        .separator = (char)(clause->separator ? clause->separator : ','),
-        .flags = SDB_IMPORT_TEXT | SDB_IMPORT_RAGGED | SDB_IMPORT_RAW | SDB_IMPORT_NO_TRIM};
+        .separator = separator,
+        .flags = SDB_IMPORT_TEXT | SDB_IMPORT_NO_HEADER | SDB_IMPORT_RAGGED | SDB_IMPORT_RAW |
+                 SDB_IMPORT_NO_TRIM | SDB_IMPORT_SKIP_IS_EXACT};
 
-    if (!clause->has_headers) options.flags |= SDB_IMPORT_NO_HEADER | SDB_IMPORT_SKIP_IS_EXACT;
+    csv_close(&load->generator);
+    load->names = value_null();
     if (sdb__file_is_for_encrypted(run->sql)) options.temp_folder = MEMORY_COPY_FOLDER;
     sdb__file_route_notices(run->sql, &options);
-    TRY(sdb_reader_open(path, &options, &load->reader));
-    if (!clause->separator && csv_has_other_separator(load->reader)) {
-        if (load->reader->input.stream.is_pipe)
-            return FAIL(SDB_INVALID, "the header has semicolons or tabs, and no comma; add "
-                        "FIELDTERMINATOR ';' or '\\t'");
-        csv_close(&load->generator);
-        options.separator = 0;
-        TRY(sdb_reader_open(path, &options, &load->reader));
-    }
-    return SDB_OK;
-}
-
-/* The keys are the header's cells, which the reader still holds, and not its names for SQL. */
-static sdb_status csv_take_names(struct csv_load *load, struct cy_eval *e)
-{
-    struct cy_array items = {0};
-
-    for (unsigned i = 0; i < sdb_reader_columns(load->reader); i++)
-        TRY(sdb__cy_array_add(e, &items, csv_cell(&load->reader->cells[i])));
-    return sdb__cy_pack(e, CY_LIST, items.items, items.count, &load->names);
+    TRY(csv_locate(e, sdb_reader_open(path, &options, &load->reader)));
+    return load->clause->has_headers ? csv_read(load, e, &load->names) : SDB_OK;
 }
 
 static sdb_status csv_start(struct cy_generator *g, struct cy_eval *e)
 {
     struct csv_load *load = (struct csv_load *)g;
+    const struct cy_clause *clause = load->clause;
     struct value source;
     char *path = NULL;
 
-    csv_close(g);
-    load->names = value_null();
     TRY(cy_eval(e, load->source, &source));
     e->at = load->source->at;
     TRY(csv_path(e, &source, &path));
     TRY(csv_authorize(e, path));
-    TRY(csv_locate(e, csv_open(load, e->context->run, path)));
-    return load->clause->has_headers ? csv_take_names(load, e) : SDB_OK;
+    TRY(csv_open(load, e, path, (char)(clause->separator ? clause->separator : ',')));
+    if (clause->separator || !clause->has_headers || !csv_has_other_separator(load->reader))
+        return SDB_OK;
+    if (load->reader->input.stream.is_pipe)
+        return CY_FAIL(e, CY_E_VALUE, "LOAD CSV: the header has semicolons or tabs, and no comma; "
+                       "add FIELDTERMINATOR ';' or '\\t'");
+    return csv_open(load, e, path, 0);
 }
 
 static sdb_status csv_next(struct cy_generator *g, struct cy_eval *e, struct value out[CY_OUTPUTS])
