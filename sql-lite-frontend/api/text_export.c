@@ -14,6 +14,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
+#include "engine/formats/tabular/column_type.h"
 #include "engine/formats/xlsx/xlsx_writer.h"
 #include "engine/text/embedding.h"
 #include "engine/text/formula_guard.h"
@@ -31,8 +32,11 @@ struct export_column {
     bool is_boolean, is_json, is_vector;
     bool has_json_members; /* it is a list or struct with the type JSON inside */
     bool has_loss;
+    bool is_loose;        /* its values need not have its declared type */
+    uint8_t reader_type;  /* from sdb__reader_type_of */
+    uint8_t guessed_type; /* what an import would infer from its first time, or TYPE_INFERRED */
     enum xlsx_form text_form;
-    sdb_type first_type; /* of its values; a real counts as an integer */
+    sdb_type first_type; /* of its values; a real may count as an integer */
 };
 
 struct export_run {
@@ -40,6 +44,7 @@ struct export_run {
     sdb_stmt *stmt;
     struct export_column *columns;
     unsigned count;
+    bool has_skipped_row; /* one that an import would skip has been reported */
     struct arena arena;
     struct text_writer out;
     struct arena row_arena;
@@ -121,8 +126,32 @@ static bool export_number(struct export_run *e, unsigned column, sdb_type type)
     return type == SDB_REAL || type == SDB_INTEGER;
 }
 
+/* `sdb import` skips a CSV row of only separators, unlike COPY FROM. */
+static bool import_skips_row(const struct export_run *e)
+{
+    if (e->job->format != EXPORT_CSV || e->job->allows_blank_lines || e->job->null_text)
+        return false;
+    for (unsigned i = 0; i < e->count; i++)
+        if (sdb_stmt_type(e->stmt, i) != SDB_NULL) return false;
+    return e->count > 1;
+}
+
+/* An exact export keeps such a row with "" in a column that reads it as NULL. e->count: none. */
+static unsigned quoted_null_column(const struct export_run *e)
+{
+    for (unsigned i = 0; e->job->is_exact && i < e->count; i++) {
+        const uint8_t type = e->columns[i].reader_type;
+
+        if (type != SDB_READER_TEXT && type != TYPE_INFERRED && !e->columns[i].is_json &&
+            !e->columns[i].is_vector)
+            return i;
+    }
+    return e->count;
+}
+
 static void export_csv_row(struct export_run *e)
 {
+    const unsigned quoted_null = import_skips_row(e) ? quoted_null_column(e) : e->count;
     const size_t from = e->out.buffer.size;
 
     for (unsigned i = 0; i < e->count; i++) {
@@ -130,6 +159,7 @@ static void export_csv_row(struct export_run *e)
         sdb_slice text;
 
         if (i) sdb__write_bytes(&e->out, &e->job->separator, 1);
+        if (i == quoted_null) write_text(&e->out, "\"\"");
         if (type == SDB_NULL && e->job->null_text) write_text(&e->out, e->job->null_text);
         if (type == SDB_NULL || export_number(e, i, type)) continue;
         text = sdb_stmt_text(e->stmt, i);
@@ -290,6 +320,80 @@ static sdb_status name_exported_cell(const struct export_run *e, unsigned column
                            e->job->rows + 1);
 }
 
+uint8_t sdb__reader_type_of(const char *declared, bool is_strict)
+{
+    static const uint8_t by_strict_type[] = {
+        [STRICT_INT] = SDB_READER_INTEGER,     [STRICT_INTEGER] = SDB_READER_INTEGER,
+        [STRICT_REAL] = SDB_READER_REAL,       [STRICT_TEXT] = SDB_READER_TEXT,
+        [STRICT_BLOB] = TYPE_INFERRED,         [STRICT_ANY] = TYPE_INFERRED,
+        [STRICT_BOOLEAN] = SDB_READER_BOOLEAN, [STRICT_DATE] = SDB_READER_DATE,
+        [STRICT_TIMESTAMP] = SDB_READER_TIMESTAMP, [STRICT_DECIMAL] = SDB_READER_DECIMAL,
+        [STRICT_UUID] = SDB_READER_TEXT,       [STRICT_JSON] = SDB_READER_TEXT,
+        [STRICT_TIME] = SDB_READER_TIME,       [STRICT_TIMESTAMPTZ] = SDB_READER_TIMESTAMPTZ,
+        [STRICT_INTERVAL] = TYPE_INFERRED};
+    const enum affinity affinity = sdb__affinity_of(declared);
+    struct strict strict;
+
+    if (sdb__strict_find(declared, &strict) && strict.type && strict.type < sizeof by_strict_type)
+        return is_strict || (strict.type != STRICT_TIME && strict.type != STRICT_TIMESTAMPTZ)
+                   ? by_strict_type[strict.type] : TYPE_INFERRED;
+    if (affinity == AFFINITY_TEXT) return SDB_READER_TEXT;
+    if (affinity == AFFINITY_REAL) return SDB_READER_REAL;
+    /* POINT has integer affinity, too. */
+    if (affinity == AFFINITY_INTEGER && ascii_casecmp(declared, "point") != 0)
+        return SDB_READER_INTEGER;
+    if (ascii_casecmp(declared, "datetime") == 0) return SDB_READER_TIMESTAMP;
+    if (ascii_casecmp(declared, "bool") == 0) return SDB_READER_BOOLEAN;
+    return ascii_ncasecmp(declared, "numeric", 7) == 0 ? SDB_READER_DECIMAL : TYPE_INFERRED;
+}
+
+/* Reads the text as an import would. Only words, dates and times can stay text. */
+static bool import_keeps_text(struct export_run *e, struct export_column *c, sdb_slice text)
+{
+    const struct text_cell cell = cell_trimmed((struct text_cell){
+        text.data, (uint32_t)text.size, e->job->format == EXPORT_CSV ? CELL_QUOTED : CELL_STRING,
+        false});
+    struct column_format format = {.type = c->reader_type, .mark = MARK_POINT, .order = ORDER_YMD};
+    struct parsed_cell parsed = {.class = CLASS_TEXT};
+    struct value v = value_null();
+    bool is_kept;
+
+    if (cell.size)
+        sdb__cell_parse(&(struct reader_column){.wanted = c->reader_type}, &cell, 0, &parsed);
+    if (format.type == TYPE_INFERRED) {
+        if (parsed.class == CLASS_TEXT || e->job->format == EXPORT_XLSX) return true;
+        if (c->guessed_type == TYPE_INFERRED)
+            c->guessed_type = parsed.class != CLASS_MOMENT         ? SDB_READER_TIME
+                              : parsed.moment.traits & MOMENT_TIME ? SDB_READER_TIMESTAMP
+                                                                   : SDB_READER_DATE;
+        format.type = c->guessed_type;
+    }
+    is_kept = sdb__cell_convert(format, &cell, &parsed, &e->row_arena, &v) == SDB_OK &&
+              v.type == VALUE_TEXT && v.size == text.size && memcmp(v.data, text.data, v.size) == 0;
+    sdb__arena_reset(&e->row_arena);
+    return is_kept;
+}
+
+/* An import converts a cell to the column's declared type, or refuses it. */
+static bool import_keeps_value(struct export_run *e, unsigned column)
+{
+    struct export_column *c = &e->columns[column];
+    const sdb_type type = sdb_stmt_type(e->stmt, column);
+
+    if (type == SDB_TEXT)
+        return c->reader_type == SDB_READER_TEXT ||
+               import_keeps_text(e, c, sdb_stmt_text(e->stmt, column));
+    switch (c->reader_type) {
+    case TYPE_INFERRED: return true;
+    case SDB_READER_INTEGER: return type == SDB_INTEGER;
+    case SDB_READER_BOOLEAN:
+        return type == SDB_INTEGER && (uint64_t)sdb_stmt_int(e->stmt, column) <= 1;
+    case SDB_READER_DATE:
+    case SDB_READER_TIMESTAMP: return false;
+    default: return type != SDB_BLOB;
+    }
+}
+
 /* Returns the cause, or NULL. */
 static const char *find_export_loss(struct export_run *e, unsigned column)
 {
@@ -297,17 +401,25 @@ static const char *find_export_loss(struct export_run *e, unsigned column)
     const bool is_csv = job->format == EXPORT_CSV;
     const bool marks_blobs =
         job->writes_hex_blobs || job->keeps_byte_types || e->columns[column].is_vector;
+    const bool is_inferred = e->columns[column].reader_type == TYPE_INFERRED;
+    /* Most results of expressions have no type, and a warning about each would be noise. */
+    const bool checks_type = e->columns[column].is_loose && (job->is_exact || !is_inferred);
     sdb_type type = sdb_stmt_type(e->stmt, column), *first = &e->columns[column].first_type;
     sdb_slice text;
 
     if (type == SDB_NULL)
-        return is_csv && e->count == 1 && !job->allows_blank_lines && *first != SDB_INTEGER
+        return is_csv && e->count == 1 && !job->allows_blank_lines && *first != SDB_INTEGER &&
+                       *first != SDB_REAL
                    ? "a row of one NULL may load again as empty text; add a column" : NULL;
-    if (type == SDB_REAL) type = SDB_INTEGER;
+    if (type == SDB_REAL && !(checks_type && is_inferred)) type = SDB_INTEGER;
     if (type == SDB_BLOB && job->keeps_byte_types) return NULL;
     if (*first == SDB_NULL) *first = type;
     if (type != *first) return "values of mixed types may load again as one type; use .dump";
-    if (type == SDB_INTEGER || job->format == EXPORT_XLSX) return NULL;
+    if (checks_type && !import_keeps_value(e, column))
+        return is_inferred ? "an import may infer another type for this text; use .dump"
+                           : "an import would convert this value to the column's declared type, or "
+                             "refuse it; use .dump";
+    if (type == SDB_INTEGER || type == SDB_REAL || job->format == EXPORT_XLSX) return NULL;
     text = sdb_stmt_text(e->stmt, column);
     if (is_csv && type == SDB_TEXT && !utf8_is_valid(text.data, text.size))
         return "text that is not UTF-8 would not load again unchanged; CAST it AS BLOB";
@@ -316,19 +428,28 @@ static const char *find_export_loss(struct export_run *e, unsigned column)
     return NULL;
 }
 
+/* `status` is a failure, with its message. */
+static sdb_status report_export_loss(const struct text_export *job, sdb_status status)
+{
+    if (job->is_exact) return status;
+    if (job->on_loss) job->on_loss(job->context, sdb_errmsg());
+    return SDB_OK;
+}
+
 static sdb_status report_export_losses(struct export_run *e)
 {
     for (unsigned i = 0; i < e->count; i++) {
         const char *cause = e->columns[i].has_loss ? NULL : find_export_loss(e, i);
-        sdb_status status;
 
         if (!cause) continue;
         e->columns[i].has_loss = true;
-        status = name_exported_cell(e, i, FAIL(SDB_INVALID, "%s", cause));
-        if (e->job->is_exact) return status;
-        if (e->job->on_loss) e->job->on_loss(e->job->context, sdb_errmsg());
+        TRY(report_export_loss(e->job, name_exported_cell(e, i, FAIL(SDB_INVALID, "%s", cause))));
     }
-    return SDB_OK;
+    if (e->has_skipped_row || !import_skips_row(e) || quoted_null_column(e) < e->count)
+        return SDB_OK;
+    e->has_skipped_row = true;
+    return report_export_loss(e->job, FAIL(SDB_INVALID, "row %" PRIu64 " has only NULLs, so an "
+                                           "import needs --keep-empty-rows", e->job->rows + 1));
 }
 
 /* ---- columns ------------------------------------------------------------------------------ */
@@ -395,17 +516,22 @@ static sdb_status describe_export(struct export_run *e)
     if (!e->columns) return SDB_NOMEM;
     for (unsigned i = 0; i < e->count; i++) {
         const char *declared = sdb_stmt_declared(e->stmt, i);
+        const struct strict strict = e->stmt->columns[i].strict;
         struct export_column *column = &e->columns[i];
 
         if (!declared) declared = sdb_stmt_result_type(e->stmt, i).name;
         *column = (struct export_column){
             .text_form = sheet_form_of(declared), .first_type = SDB_NULL,
-            .has_json_members = sdb__nested_has_json(e->stmt->columns[i].strict)};
+            .reader_type = declared ? sdb__reader_type_of(declared, strict.type) : TYPE_INFERRED,
+            .guessed_type = TYPE_INFERRED, .has_json_members = sdb__nested_has_json(strict)};
         column->is_boolean = declared && ascii_ncasecmp(declared, "BOOL", 4) == 0;
         column->is_json = (declared && ascii_ncasecmp(declared, "JSON", 4) == 0) ||
-                          strict_is_nested(e->stmt->columns[i].strict);
+                          strict_is_nested(strict);
         column->is_vector =
             declared && sdb__embedding_find_checked_type(declared, &(struct embedding){0});
+        column->is_loose = !column->is_vector &&
+                           (strict_is_dynamic(strict) ||
+                            (strict.flags & TYPE_UNCERTAIN && sdb_stmt_declared(e->stmt, i)));
         column->name = export_name(e, i);
         if (!column->name) return SDB_NOMEM;
         if (e->job->keeps_byte_types && has_base64_sibling(e, column->name))

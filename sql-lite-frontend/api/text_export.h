@@ -29,6 +29,8 @@ struct text_export {
 
 /* Sets the format and separator for csv, tsv, json, jsonl, ndjson or xlsx; otherwise false. */
 bool sdb__export_choose(struct text_export *job, const char *format);
+/* How an import reads a column with this declared type: an sdb_reader_type, or TYPE_INFERRED. */
+uint8_t sdb__reader_type_of(const char *declared, bool is_strict);
 /* Runs the statement to its end. Errors: those of the statement and of `write`. */
 SDB_MUST_USE sdb_status sdb__export_text(struct text_export *job, sdb_stmt *stmt);
 

@@ -4,6 +4,7 @@
 #include "engine/base/bytes.h"
 #include "engine/formats/tabular/csv_sniff.h"
 #include "engine/formats/tabular/row_reader.h"
+#include "engine/formats/xlsx/xlsx_range.h"
 
 /* Scans the next row and moves past it. The result is SDB_CONSTRAINT if it is malformed. */
 static sdb_status scan(sdb_reader *r, struct csv_row *row)
@@ -121,12 +122,17 @@ static void skip_titles(sdb_reader *r, const struct csv_guess *guess)
 
     while (guess->title_offset + size < guess->offset && title[size] != '\n' && title[size] != '\r')
         size++;
+    if (in->stream.is_sheet) { /* these quotes and commas are not in the workbook */
+        while (size && strchr(",\"", title[size - 1])) size--;
+        for (; size && strchr(",\"", *title); title++) size--;
+    }
     in->line += in->stream.is_sheet ? count_sheet_rows(in->data + in->at, guess->offset)
                                     : guess->lines;
     in->at += guess->offset;
     if (guess->titles)
-        IMPORT_WARN(&in->options, "skipped %u title row%s above the header on line %llu, starting "
+        IMPORT_WARN(&in->options, "skipped %u title row%s above the header %s %llu, starting "
                     "with %s (%s)", guess->titles, plural(guess->titles),
+                    in->stream.is_sheet ? "in row" : "on line",
                     (unsigned long long)in->line, EXCERPT(title, size),
                     OPTION(&in->options, "skip", "N"));
 }
@@ -159,6 +165,11 @@ static bool is_sheet_literal(const sdb_reader *r, const struct text_cell *cell)
            memcmp(cell->text + cell->size, "\" ", 2) == 0;
 }
 
+static bool is_exported_header(const sdb_reader *r, const struct csv_row *row)
+{
+    return r->line == 1 && is_sheet_literal(r, row->cells);
+}
+
 static bool has_header(const sdb_reader *r, const struct csv_guess *guess,
                        const struct csv_row *row)
 {
@@ -166,7 +177,7 @@ static bool has_header(const sdb_reader *r, const struct csv_guess *guess,
 
     if (flags & SDB_IMPORT_NO_HEADER) return false;
     if (flags & (SDB_IMPORT_HEADER | SDB_IMPORT_TEXT)) return true;
-    if (r->line == 1 && is_sheet_literal(r, row->cells)) return true; /* an export has one */
+    if (is_exported_header(r, row)) return true;
     if (!guess->looks_like_data && (!r->target.is_positional || contradicts_target(r, row)))
         return true;
     for (unsigned i = 0; i < row->count; i++) {
@@ -259,6 +270,9 @@ static sdb_status read_first_row(sdb_reader *r, const struct csv_guess *guess)
 
     if (status != SDB_OK && (status != SDB_CONSTRAINT || !(flags & SDB_IMPORT_NO_HEADER)))
         return status;
+    /* An exported workbook has no rows that were only formatted. */
+    if (status == SDB_OK && is_exported_header(r, &row))
+        in->options.flags |= SDB_IMPORT_KEEP_EMPTY_ROWS;
     layout->has_header = has_header(r, guess, &row);
     layout->has_extra_cell = guess->has_extra_cell && layout->has_header;
     layout->trims = flags & SDB_IMPORT_TRIM;
@@ -290,6 +304,19 @@ static bool looks_binary(const struct sdb_input *in)
     return false;
 }
 
+/* The rows above those that were asked for are blank lines, which keep the row numbers right. */
+static sdb_status skip_unwanted_sheet_rows(struct sdb_input *in)
+{
+    struct xlsx_range range;
+
+    TRY(sdb__xlsx_range_parse(in->options.range, &range));
+    for (; in->line < range.first_row || in->line <= in->options.skip; in->at++, in->line++) {
+        while (in->at == in->end && !in->is_last) TRY(sdb__input_extend(in));
+        if (in->at == in->end || in->data[in->at] != '\n') break;
+    }
+    return SDB_OK;
+}
+
 sdb_status sdb__csv_begin(sdb_reader *r)
 {
     struct sdb_input *in = &r->input;
@@ -302,6 +329,7 @@ sdb_status sdb__csv_begin(sdb_reader *r)
         return IMPORT_FAIL(&in->options, SDB_INVALID, "the file has NUL bytes, so it does not look "
                            "like text; to read it anyway, use %s",
                            OPTION(&in->options, "encoding", "utf-8"));
+    if (in->stream.is_sheet) TRY(skip_unwanted_sheet_rows(in));
     TRY(guess_layout(r, &guess));
     layout->dialect = guess.dialect;
     layout->data_offset = in->offset + in->at;

@@ -17,6 +17,7 @@
 #include "sql-lite-frontend/files/import/file_rows.h"
 #include "sql-lite-frontend/files/import/table_load.h"
 #include "sql-lite-frontend/method/instance.h"
+#include "sql-lite-frontend/api/text_export.h"
 #include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/schema/strict.h"
 #include "sql-lite-frontend/schema/vector_column.h"
@@ -71,33 +72,6 @@ struct sql_text sdb__load_insert_text(const struct table_load *load)
 
 /* ---- the table ---------------------------------------------------------------------------- */
 
-/* How cells are read for a column with this declared type. */
-static uint8_t reader_type_of(const char *declared)
-{
-    static const uint8_t by_strict_type[] = {
-        [STRICT_INT] = SDB_READER_INTEGER,     [STRICT_INTEGER] = SDB_READER_INTEGER,
-        [STRICT_REAL] = SDB_READER_REAL,       [STRICT_TEXT] = SDB_READER_TEXT,
-        [STRICT_BLOB] = TYPE_INFERRED,         [STRICT_ANY] = TYPE_INFERRED,
-        [STRICT_BOOLEAN] = SDB_READER_BOOLEAN, [STRICT_DATE] = SDB_READER_DATE,
-        [STRICT_TIMESTAMP] = SDB_READER_TIMESTAMP, [STRICT_DECIMAL] = SDB_READER_DECIMAL,
-        [STRICT_UUID] = SDB_READER_TEXT,       [STRICT_JSON] = SDB_READER_TEXT,
-        [STRICT_TIME] = SDB_READER_TIME,       [STRICT_TIMESTAMPTZ] = SDB_READER_TIMESTAMPTZ,
-        [STRICT_INTERVAL] = TYPE_INFERRED};
-    const enum affinity affinity = sdb__affinity_of(declared);
-    struct strict strict;
-
-    if (sdb__strict_find(declared, &strict) && strict.type && strict.type < sizeof by_strict_type)
-        return by_strict_type[strict.type];
-    if (affinity == AFFINITY_TEXT) return SDB_READER_TEXT;
-    if (affinity == AFFINITY_REAL) return SDB_READER_REAL;
-    /* POINT has integer affinity, too. */
-    if (affinity == AFFINITY_INTEGER && ascii_casecmp(declared, "point") != 0)
-        return SDB_READER_INTEGER;
-    if (ascii_casecmp(declared, "datetime") == 0) return SDB_READER_TIMESTAMP;
-    if (ascii_casecmp(declared, "bool") == 0) return SDB_READER_BOOLEAN;
-    return ascii_ncasecmp(declared, "numeric", 7) == 0 ? SDB_READER_DECIMAL : TYPE_INFERRED;
-}
-
 static bool is_nested_column(const struct table *table, const char *name)
 {
     const int number = table->columns ? sdb__table_column(table, name) : -1;
@@ -107,12 +81,10 @@ static bool is_nested_column(const struct table *table, const char *name)
 
 static struct target_column describe_column(const char *name, const char *declared, bool is_strict)
 {
-    const uint8_t type = reader_type_of(declared);
+    const uint8_t type = sdb__reader_type_of(declared, is_strict);
     /* Only a STRICT table stores a DECIMAL as text. */
     const bool is_numeric = type == SDB_READER_DECIMAL && !is_strict;
 
-    if (!is_strict && (type == SDB_READER_TIME || type == SDB_READER_TIMESTAMPTZ))
-        return (struct target_column){.name = name, .type = TYPE_INFERRED};
     return (struct target_column){name, is_numeric ? SDB_READER_REAL : type, is_numeric,
                                   .refuses_blobs = is_strict && type != TYPE_INFERRED,
                                   .is_blob = ascii_casecmp(declared, "blob") == 0 ||

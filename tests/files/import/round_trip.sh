@@ -35,7 +35,7 @@ for format in $formats; do
         '.mode quote' 'FROM u' 'DELETE FROM u'
     is "$status:$out" "0:$rows" "$format: COPY"
     "$sdb" export t.sdb "e.$format" --table t --exact >.log 2>&1 || cat .log
-    "$sdb" import t.sdb "e.$format" --table u --keep-empty-rows >.log 2>&1 || cat .log
+    "$sdb" import t.sdb "e.$format" --table u >.log 2>&1 || cat .log
     is "$("$sdb" t.sdb '.mode quote' 'FROM u')" "$rows" "$format: sdb export and sdb import"
 done
 ok "a JSON member of a struct is nested" grep -qF '"j":[{"x":[1]},' e.jsonl
@@ -54,7 +54,29 @@ xlsx|hex(zeroblob(16384))|32,767 characters
 csv|1|mixed types
 jsonl|x'00'|mixed types
 END
-ok "and leaves no file" test -z "$(find . -name 'no.*')"
+while IFS='|' read -r format type values; do
+    run "$sdb" :memory: "CREATE TABLE t(v $type); INSERT INTO t VALUES $values;
+        COPY t TO 'no.$format' (EXACT)"
+    like "$status:$err" '1:*column "v"*use .dump' "$format refuses $values as ${type:-no type}"
+done <<'END'
+csv|DATETIME|('2024-01-01T10:00:00')
+jsonl|DATETIME|('2024-01-01')
+csv|DATETIME|(1700000000)
+csv|DATE|('2024-01-01 10:00:00')
+jsonl|BOOLEAN|('t')
+csv|INTEGER|(1.5)
+csv|TEXT|(x'00')
+csv||('12')
+jsonl||(1), (2.5)
+END
+run "$sdb" :memory: "CREATE TABLE t(m DATETIME, d DATE, f BOOLEAN, n NUMERIC, c TIME, s TEXT, v);
+    INSERT INTO t VALUES ('2024-01-01 10:00:00', '2024-01-01', 1, 1.5, 'noon', '1', '2024-01-01');
+    COPY t TO 'yes.csv' (EXACT); COPY t FROM 'yes.csv'; SELECT count(*) FROM t
+    GROUP BY m, d, f, n, c, s, v"
+is "$out$err" 2 "but takes the values that an import keeps"
+run "$sdb" export t.sdb no.csv --query 'SELECT s, j FROM t' --exact
+like "$status:$err" '1:*row 1*--keep-empty-rows*' "csv refuses a row of NULLs in text columns"
+ok "a refusal leaves no file" test -z "$(find . -name 'no.*')"
 run "$sdb" export t.sdb loose.jsonl --table t
 like "$status:$err" '0:*column "b"*use --exact-blobs' "without --exact, a loss is a warning"
 

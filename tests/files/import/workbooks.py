@@ -77,3 +77,5 @@ with xlsxwriter.Workbook("negative.xlsx", {"date_1904": True}) as negative:
     cells.write_row("A1", ["took", "day"])
     cells.write("A2", -0.25, negative.add_format({"num_format": "[h]:mm"}))
     cells.write("B2", -400.25, negative.add_format({"num_format": 22}))
+with xlsxwriter.Workbook("repeated.xlsx") as repeated:
+    repeated.add_worksheet().write_column("A1", ["note"] + ["x" * 32000] * 2200)

@@ -42,6 +42,11 @@ run "$sdb" :memory: "FROM read_xlsx('report.xlsx', range='e3:F4')" \
 is "$(echo "$out" | xargs)" "1.234|123 4.234 text" "range and all_varchar"
 run "$sdb" import t.sdb report.xlsx --table part --range B3:C5
 like "$out" "imported 2 rows*" "--range"
+run "$sdb" :memory: "CREATE TABLE z(zip); COPY z FROM 'report.xlsx' (RANGE 'F4:F5', HEADER false);
+    COPY z FROM 'report.xlsx' (RANGE 'F:F', SKIP 4, HEADER false)" '.mode quote' 'FROM z'
+is "$(echo "$out" | xargs)" "123 7 7" "rows above a range, and skipped rows, are not NULLs"
+run "$sdb" :memory: "SELECT sum(length(note)) FROM 'repeated.xlsx'"
+is "$out$err" 70400000 "a shared text may expand a small workbook past 64 MiB"
 for range in C3:B4 A0 A1:XFE2 'A1;B2' Y1:Z9; do
     run "$sdb" import t.sdb report.xlsx --table t --range "$range"
     like "$status:$err" "1:*the range*" "refused: the range $range"

@@ -256,8 +256,9 @@ int remote_export(struct remote_transfer *transfer)
     const char *format = transfer_format(args, transfer->file);
     struct text_export text = {0};
 
-    /* A workbook needs the types of dates and decimals, which the copied result lacks. */
-    if ((table || query) && args->count == 2 && !args_any(args, "collection,graph,precision") &&
+    /* A workbook and --exact need the declared types, which the copied result lacks. */
+    if ((table || query) && args->count == 2 &&
+        !args_any(args, "collection,graph,precision,exact") &&
         (!*format || (sdb__export_choose(&text, format) && text.format != EXPORT_XLSX)))
         return export_result(transfer, table, query);
     tool_note("sdb: this export reads a temporary backup of the whole database");
