@@ -104,8 +104,8 @@ def check_expiry():
         while not events >= set(names):
             events.add(listener.read()[2])
         assert client.call("KEYS", "*") == ["kept"] and events <= {*names, "kept"}
-    # Only the last id is left.
-    assert sdb("test.sdb", "count sdb/resp1/redis").stdout.strip() == "1"
+        # The members of a large key are removed after its event. Only the last id is left.
+        wait_for(lambda: private_entries() == 1, "the removal of the members")
 
 
 def private_entries(file: str = "test.sdb") -> int:
