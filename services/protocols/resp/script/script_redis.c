@@ -238,6 +238,7 @@ static int call_command(lua_State *lua, bool raises)
     text = (sdb_slice){call->reply->bytes.data + start, call->reply->bytes.size - start};
     call->reply->bytes.size = start;
     raises = raises && *(const char *)text.data == '-';
+    lua_settop(lua, 0); /* the arguments may have filled the stack */
     push_reply(lua, &text);
     return raises ? lua_error(lua) : 1;
 }

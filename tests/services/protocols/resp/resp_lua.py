@@ -19,6 +19,7 @@ return {rawget(_G, 'absent') == nil, rawget(_G, 'bit') == bit, type(_G), type(cj
 for name, value in pairs(_G) do if value == cjson then return name end end
 return table.foreach({a = 1}, function(k, v) return k .. v end)
 return table.foreachi({5, 6, 7}, function(i, v) if v == 6 then return i end end)
+local t = {} for i = 1, 7999 do t[i] = i end return #redis.call('mget', unpack(t))
 return {string.gfind('one two', '%a+')(), type(gcinfo())}
 return {redis.REPL_NONE, redis.REPL_AOF, redis.REPL_SLAVE, redis.REPL_REPLICA, redis.REPL_ALL}
 return {{big_number = '123456789012345678901234567890'}, {big_number = '1\r\n2'}}
