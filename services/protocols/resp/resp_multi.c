@@ -14,6 +14,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/mutant.h"
 #include "services/protocols/resp/resp_eviction.h"
+#include "services/protocols/resp/resp_field_expiry.h"
 #include "services/protocols/resp/resp_read.h"
 #include "services/protocols/resp/resp_store.h"
 #include "services/protocols/resp/resp_tracking.h"
@@ -68,13 +69,14 @@ sdb_status sdb__resp_fail_watchers(const struct resp_service *writer,
 static sdb_status state_digest(struct resp_call *call, sdb_slice key, uint64_t *out_digest)
 {
     struct resp_entry entry;
-    uint64_t expiry_ms;
+    uint64_t expiry_ms, count;
     uint8_t parts[5 * 8];
 
     TRY(sdb__resp_lookup(call, key, &entry));
+    TRY(sdb__field_count_live(call, &entry, &count));
     put_u64(parts, entry.type);
     put_u64(parts + 8, sdb__digest(entry.value.data, entry.value.size, 0));
-    put_u64(parts + 16, resp_is_plain_string(&entry) ? 0 : entry.count);
+    put_u64(parts + 16, resp_is_plain_string(&entry) ? 0 : count);
     put_u64(parts + 24, entry.changes + (entry.id << 32));
     TRY(sdb__resp_get_expiry(call, &entry, &expiry_ms));
     put_u64(parts + 32, expiry_ms);

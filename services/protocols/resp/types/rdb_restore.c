@@ -38,7 +38,9 @@ static const struct rdb_layout {
                    [RDB_SET_LISTPACK] = {RESP_UNSORTED_SET, RDB_IN_LISTPACK},
                    [RDB_STREAM_3] = {RESP_STREAM, RDB_IN_LISTPACK},
                    [RDB_EXPIRING_HASH] = {RESP_HASH, RDB_UNPACKED},
-                   [RDB_EXPIRING_HASH_LISTPACK] = {RESP_HASH, RDB_IN_LISTPACK}};
+                   [RDB_EXPIRING_HASH_LISTPACK] = {RESP_HASH, RDB_IN_LISTPACK},
+                   [RDB_STREAM_4] = {RESP_STREAM, RDB_IN_LISTPACK},
+                   [RDB_STREAM_5] = {RESP_STREAM, RDB_IN_LISTPACK}};
 
 struct restore {
     struct resp_call *call;
@@ -93,7 +95,7 @@ static sdb_status restore_member(struct restore *r, struct rdb_pack *pack)
     double score = 1, old;
     sdb_slice name;
 
-    /* Compression must not let a small payload cost more than a large request. */
+    /* A small compressed payload can hold many members, which need no memory here. */
     if (r->entry.count > r->call->reply->max_size / RESP_MEMBER_PREFIX_SIZE)
         return FAIL(SDB_LIMIT, "the restored key is larger than resp.max_reply (%zu bytes)",
                     r->call->reply->max_size);
@@ -122,7 +124,7 @@ static sdb_status restore_part(struct restore *r, enum rdb_packing packing)
 static sdb_status restore_value(struct restore *r)
 {
     const struct rdb_layout layout = rdb_layouts[r->type];
-    const bool has_expiries = r->type >= RDB_EXPIRING_HASH;
+    const bool has_expiries = r->type == RDB_EXPIRING_HASH || r->type == RDB_EXPIRING_HASH_LISTPACK;
     struct resp_call *call = r->call;
     uint64_t parts = 1;
     sdb_slice text;

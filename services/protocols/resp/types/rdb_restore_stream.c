@@ -130,15 +130,10 @@ static sdb_status read_pending_list(struct stream_restore *r, struct group_resto
     return SDB_OK;
 }
 
-static sdb_status restore_consumer(struct stream_restore *r, struct group_restore *g)
+static sdb_status assign_listed(struct stream_restore *r, struct group_restore *g, sdb_slice name)
 {
-    uint64_t seen_ms, active_ms, count;
-    sdb_slice name;
+    uint64_t count;
 
-    TRY(sdb__rdb_take_string(r->call, r->input, &name));
-    TRY(sdb__rdb_take_fixed(r->input, 8, &seen_ms));
-    if (r->type == RDB_STREAM_3) TRY(sdb__rdb_take_fixed(r->input, 8, &active_ms));
-    TRY(sdb__xgroup_see_consumer(&g->group, name));
     TRY(sdb__rdb_take_length(r->input, &count));
     for (; count; count--, g->assigned++) {
         struct pending_entry *pending;
@@ -150,6 +145,19 @@ static sdb_status restore_consumer(struct stream_restore *r, struct group_restor
         TRY(sdb__xgroup_assign(&g->group, pending, name));
         pending->consumer = name;
     }
+    return SDB_OK;
+}
+
+static sdb_status restore_consumer(struct stream_restore *r, struct group_restore *g)
+{
+    uint64_t seen_ms, active_ms;
+    sdb_slice name;
+
+    TRY(sdb__rdb_take_string(r->call, r->input, &name));
+    TRY(sdb__rdb_take_fixed(r->input, 8, &seen_ms));
+    if (r->type >= RDB_STREAM_3) TRY(sdb__rdb_take_fixed(r->input, 8, &active_ms));
+    TRY(sdb__xgroup_see_consumer(&g->group, name));
+    TRY(assign_listed(r, g, name));
     if (seen_ms) g->group.consumer.seen_ms = seen_ms;
     return SDB_OK;
 }
@@ -169,8 +177,22 @@ static sdb_status restore_group(struct stream_restore *r)
     TRY(read_pending_list(r, &g));
     TRY(sdb__rdb_take_length(r->input, &consumers));
     for (; consumers; consumers--) TRY(restore_consumer(r, &g));
+    /* The entries that XNACK has released. XPENDING shows them with an empty consumer name. */
+    if (r->type >= RDB_STREAM_5) TRY(assign_listed(r, &g, RESP_EMPTY));
     g.group.has_new_consumer = false;
     return g.assigned == g.count ? sdb__xgroup_save(&g.group) : rdb_fail_malformed();
+}
+
+/* The state of XADD's option IDMP: two settings, the producers with their ids, and two counters. */
+static sdb_status check_no_producers(sdb_slice *input)
+{
+    uint64_t producers, unused;
+
+    for (int i = 0; i < 2; i++) TRY(sdb__rdb_take_length(input, &unused));
+    TRY(sdb__rdb_take_length(input, &producers));
+    if (producers) return FAIL(SDB_INVALID, "sdb cannot restore the idempotency IDs of a stream");
+    for (int i = 0; i < 2; i++) TRY(sdb__rdb_take_length(input, &unused));
+    return SDB_OK;
 }
 
 sdb_status sdb__rdb_restore_stream(struct resp_call *call, sdb_slice *input, enum rdb_type type)
@@ -201,5 +223,5 @@ sdb_status sdb__rdb_restore_stream(struct resp_call *call, sdb_slice *input, enu
     TRY(sdb__topic_save_head(&r.log));
     TRY(sdb__rdb_take_length(input, &count));
     for (; count; count--) TRY(restore_group(&r));
-    return SDB_OK;
+    return type >= RDB_STREAM_4 ? check_no_producers(input) : SDB_OK;
 }

@@ -65,7 +65,7 @@ static sdb_status take_score(struct resp_call *call, sdb_slice item, sdb_slice v
     return SDB_OK;
 }
 
-/* Redis defines ranges of names only if all scores are equal. Here they use the lowest score. */
+/* A name is looked up among the members with the lowest score. */
 static sdb_status rank_of_bound(struct resp_call *call, const struct zset_range *range,
                                 struct zset_bound bound, bool is_upper, uint64_t *out_rank)
 {
@@ -80,6 +80,58 @@ static sdb_status rank_of_bound(struct resp_call *call, const struct zset_range 
     TRY(sdb__zset_item(call, bound.score, bound.name, &item));
     item.size += counts_equal;
     return sdb__rank_of(call, &range->zset, item, out_rank);
+}
+
+struct name_range {
+    struct zset_bound low, high;
+    struct resp_span *span;
+};
+
+static bool is_within_bound(sdb_slice name, struct zset_bound bound, bool is_upper)
+{
+    const int order = compare_bytes(name.data, name.size, bound.name.data, bound.name.size);
+
+    if (isinf(bound.score)) return (bound.score > 0) == is_upper;
+    return order ? (order < 0) == is_upper : !bound.is_exclusive;
+}
+
+static sdb_status skip_lower_name(struct resp_call *call, sdb_slice item, sdb_slice value,
+                                  void *context)
+{
+    const struct name_range *names = context;
+
+    (void)call;
+    (void)value;
+    if (is_within_bound(zset_item_name(item), names->low, false)) return SDB_END;
+    names->span->first++;
+    return SDB_OK;
+}
+
+static sdb_status include_name(struct resp_call *call, sdb_slice item, sdb_slice value,
+                               void *context)
+{
+    const struct name_range *names = context;
+    const sdb_slice name = zset_item_name(item);
+
+    (void)call;
+    (void)value;
+    if (!is_within_bound(name, names->low, false) || !is_within_bound(name, names->high, true))
+        return SDB_END;
+    names->span->end++;
+    return SDB_OK;
+}
+
+/* Moves both ends on into the higher scores. With equal scores, each walk reads one member. */
+static sdb_status follow_names(struct resp_call *call, const struct resp_entry *zset,
+                               struct name_range names)
+{
+    struct resp_span *span = names.span;
+
+    TRY(sdb__rank_walk(call, zset, (struct resp_span){span->first, zset->count}, 0, skip_lower_name,
+                       &names));
+    if (span->end < span->first) span->end = span->first;
+    return sdb__rank_walk(call, zset, (struct resp_span){span->end, zset->count}, 0, include_name,
+                          &names);
 }
 
 static void apply_limit(struct zset_range *range)
@@ -115,6 +167,8 @@ static sdb_status open_range(struct resp_call *call, size_t at, struct zset_rang
     }
     TRY(rank_of_bound(call, range, low, false, &range->span.first));
     TRY(rank_of_bound(call, range, high, true, &range->span.end));
+    if (range->form & BY_NAME)
+        TRY(follow_names(call, &range->zset, (struct name_range){low, high, &range->span}));
     apply_limit(range);
     return SDB_OK;
 }

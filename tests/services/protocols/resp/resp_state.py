@@ -87,9 +87,12 @@ def check_unremoved_fields():
                         "HPEXPIRE app/h 900 FIELDS 2 a c", "HPEXPIRE app/all 900 FIELDS 1 a",
                         "EXEC", "HLEN app/h", "READONLY"):
             assert not isinstance(call(command), str)
+        call("WATCH app/h")
+        was_whole = call("HLEN app/h") == 3
         leader.stop()
         third.stop()
         wait_for(lambda: not call("EXISTS app/all"), "the fields to expire")
+        assert call("MULTI") == b"OK" and (call("EXEC") is None or not was_whole)
         assert call("HLEN app/h") == 1 and call("HMGET app/h a b") == [None, b"2"]
         assert call("HGETALL app/h") == call("HSCAN app/h 0")[1] == [b"b", b"2"]
         assert call("HRANDFIELD app/h -9") == call("HRANDFIELD app/h 3") * 9 == [b"b"] * 9
@@ -173,6 +176,20 @@ def check_dump():
     output("check", "test.sdb")
 
 
+def check_name_ranges():
+    bounds = ["-", "+", *(kind + name for kind in "[(" for name in "abcdefg")]
+    peer_port = free_address().split(":")[1]
+    with serve("--no-auth") as (_, port), real_redis(
+            "--port", peer_port, "--bind", "127.0.0.1") as wait:
+        wait().close()
+        ours, theirs = Client(port), Client(peer_port)
+        for command in ("ZADD z 1 b 1 c 2 d 3 f",
+                        *(f"ZRANGEBYLEX z {low} {high}" for low in bounds for high in bounds),
+                        "ZREVRANGEBYLEX z [f (b LIMIT 1 2", "ZREMRANGEBYLEX z [f +",
+                        "ZRANGE z 0 -1"):
+            assert ours(command) == theirs(command), command
+
+
 def sealed(body):
     body, crc = body + b"\x09\0", 0
     for byte in body:
@@ -194,6 +211,24 @@ def check_damaged_payloads():
         for body in repeated_member, huge_string, ziplist[:-1], ziplist + b"x", b"\1\0":
             assert call("RESTORE k 0", sealed(body), "REPLACE") == "Bad data format"
         assert call("LRANGE k 0 -1") == [b"a", b"7", b"-300"]
+
+
+def check_released_entry():
+    """A stream of Redis 8.8, whose group has one entry that XNACK has released."""
+    entry = "0000000000000001 0000000000000000"
+    stream = bytes.fromhex(
+        f"1b 01 10{entry} 1d 1d0000000a00 0101 0001 0101 816102 0001 0201 0001 0001 816202 0401 ff"
+        f"01 0100 0100 0000 01 01 0167 0100 01 01{entry} 0000000000000000 01 00 01{entry} 40644064")
+    with serve("--no-auth") as (_, port):
+        call = Client(port)
+        assert "idempotency" in call("RESTORE s 0", sealed(stream + b"\1\1p\1\1i\1\0\1\0"))
+        whole = stream + bytes(3)
+        for size in range(1, len(whole)):
+            assert call("RESTORE s 0", sealed(whole[:size])) == "Bad data format"
+        assert call("RESTORE s 0", sealed(whole)) == b"OK"
+        assert call("XPENDING s g")[0] == 1
+        assert call("XAUTOCLAIM s g ann 60000 0")[1] == [[b"1-0", [b"a", b"b"]]]
+    output("check", "test.sdb")
 
 
 def check_cluster():

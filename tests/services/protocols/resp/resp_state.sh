@@ -13,6 +13,8 @@ python_check "fields of a hash expire, and are then removed" $script field_expir
 python_check "reads skip expired fields before their removal" $script unremoved_fields
 python_check "the counters of a stream can be set, and go on" $script stream_counters
 python_check "DUMP and RESTORE exchange every type with Redis" $script dump
+python_check "a range of names can span several scores" $script name_ranges
+python_check "RESTORE reads the streams of Redis 8" $script released_entry
 python_check "a damaged payload leaves the old key" $script damaged_payloads
 python_check "WAIT counts the copies in a cluster, and DUMP keeps to a scope" $script cluster
 python_check "WAIT counts read replicas" $script replica_wait
