@@ -11,7 +11,7 @@ run "$sdb" compact t.sdb s
 like "$status:$out" "0:compacted: *" "compact says how long it took"
 run "$sdb" stat t.sdb s
 like "$out" "*level 0*0 bytes*level 1*1 run in *" "stat draws its levels"
-like "$out" "*merges*[1-9]*they wrote*[1-9].[0-9] times what was put*" \
+like "$out" "*compactions*[1-9]*write amplification*[1-9].[0-9]*write stall*" \
     "and what merges came to in the process before"
 run "$sdb" t.sdb .stat s
 like "$status:$out" "0:*engine*lsm*level 1*1 run in *" "as does the shell"

@@ -94,7 +94,7 @@ run "$sdb" t.sdb "put sessions a 1"
 run "$sdb" t.sdb "ttl sessions a"
 is "$out" "1 h 59 m" "a keyspace gives its lifetime"
 run "$sdb" stat t.sdb
-like "$out" "*lifetime in sessions*2 h 0 m*" "stat tells it"
+like "$out" "*default TTL of sessions*2 h 0 m*" "stat tells it"
 run "$sdb" stat t.sdb --json
 like "$out" '*"expiring_keyspaces":2*"lifetimes":[[]{"keyspace":"sessions","ttl_ms":7200000}[]]*' \
     "and as JSON"

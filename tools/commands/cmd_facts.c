@@ -162,8 +162,8 @@ enum unit { UNIT_NUMBER, UNIT_BYTES, UNIT_MS, UNIT_TEXT, UNIT_RATIO, UNIT_PERCEN
 /* One line of `sdb stat`: where in sdb_stats it stands, and how people read it. */
 struct fact {
     const char *name; /* as in sdb_stats, and in JSON */
-    const char *label; /* which scripts read */
-    const char *title; /* on a terminal; NULL: the label */
+    const char *label; /* the key in list and CSV output */
+    const char *title; /* in a table; NULL: the label */
     size_t offset;
     size_t width; /* bytes: 4 or 8; 0 for text */
     enum unit unit;
@@ -312,7 +312,7 @@ static sdb_status show_lifetimes(sdb_db *db, struct render *render)
             sdb_slice cells[2];
 
             (void)snprintf(label, sizeof label, "%s %s",
-                           render_label(render, "lifetime in", "default TTL of"), name);
+                           render->mode == RENDER_TABLE ? "default TTL of" : "lifetime in", name);
             cells[0] = (sdb_slice){label, strlen(label)};
             cells[1] = (sdb_slice){text, strlen(text)};
             (void)render_row(render, cells);
@@ -373,7 +373,8 @@ static const char *fact_text(const sdb_stats *stats, const struct fact *fact)
 
 static bool show_fact(struct render *render, const sdb_stats *stats, const struct fact *fact)
 {
-    const char *label = render_label(render, fact->label, fact->title);
+    const bool is_table = render->mode == RENDER_TABLE;
+    const char *label = is_table && fact->title ? fact->title : fact->label;
     const char *text = fact_text(stats, fact);
     char scaled[32] = "";
 
@@ -381,14 +382,15 @@ static bool show_fact(struct render *render, const sdb_stats *stats, const struc
         (void)snprintf(scaled, sizeof scaled, "%.2f", (double)fact_number(stats, fact) / 1000);
     if (fact->unit == UNIT_PERCENT)
         (void)snprintf(scaled, sizeof scaled, "%.1f %%", (double)fact_number(stats, fact) / 10);
-    if (*scaled) text = render_label(render, text, scaled);
+    if (is_table && *scaled) text = scaled;
     return !*text ||
            render_row(render, (sdb_slice[]){{label, strlen(label)}, {text, strlen(text)}});
 }
 
 int stat_show(struct tool *tool, sdb_db *db, enum render_mode mode)
 {
-    static const struct render_column columns[2] = {{"what", false}, {"value", false}};
+    const struct render_column columns[2] = {{mode == RENDER_TABLE ? "statistic" : "what", false},
+                                             {"value", false}};
     sdb_stats stats = {.size = sizeof stats};
     struct render render;
     sdb_status status = sdb_stat(db, &stats);

@@ -99,7 +99,7 @@ static void show_json(const char *name, const sdb_keyspace_stats *s, const struc
 
 static int show_table(const sdb_keyspace_stats *s, const struct levels *levels)
 {
-    static const struct render_column columns[2] = {{"what", false}, {"value", false}};
+    static const struct render_column columns[2] = {{"statistic", false}, {"value", false}};
     struct render render;
     char text[LINE];
 
@@ -107,19 +107,13 @@ static int show_table(const sdb_keyspace_stats *s, const struct levels *levels)
     (void)row(&render, "engine", data_engine(s->engine));
     (void)row(&render, "compression", data_compression(s));
     (void)row(&render, "tree pages", tool_number(s->pages));
-    (void)row(&render, render_label(&render, "in the file", "stored size"),
-              tool_bytes(s->stored_bytes));
+    (void)row(&render, "stored size", tool_bytes(s->stored_bytes));
     if (s->engine != SDB_ENGINE_BTREE) {
-        (void)row(&render, render_label(&render, "merges", "compactions"), tool_number(s->merges));
-        (void)snprintf(text, sizeof text, "%.1f%s",
-                       s->put_bytes ? (double)s->merged_bytes / (double)s->put_bytes : 0.0,
-                       render_label(&render, " times what was put", ""));
-        (void)row(&render, render_label(&render, "they wrote", "write amplification"), text);
-        (void)snprintf(text, sizeof text, "commits, for %.1f s in all",
-                       (double)s->held_up_ms / 1000.0);
-        (void)row(&render, render_label(&render, "held up", "write stall time"),
-                  render_label(&render, s->held_up_ms ? text : "never",
-                               tool_duration((double)s->held_up_ms / 1000.0)));
+        (void)row(&render, "compactions", tool_number(s->merges));
+        (void)snprintf(text, sizeof text, "%.1f",
+                       s->put_bytes ? (double)s->merged_bytes / (double)s->put_bytes : 0.0);
+        (void)row(&render, "write amplification", text);
+        (void)row(&render, "write stall time", tool_duration((double)s->held_up_ms / 1000.0));
     }
     for (unsigned i = 0; i < levels->count; i++) draw_level(&render, levels, i);
     return render_end(&render, false) ? STATUS_DONE : STATUS_FAILED;

@@ -90,7 +90,7 @@ static void put_padded(struct render *render, size_t column, const char *text)
 static const char *column_title(const struct render *render, size_t column)
 {
     static const char *const titles[][2] = {
-        {"what", "statistic"}, {"made", "created"}, {"answer", "result"}, {"holds", "contents"}};
+        {"made", "created"}, {"answer", "result"}, {"holds", "contents"}};
     const char *name = render->columns[column].name;
 
     for (size_t i = 0; i < sizeof titles / sizeof *titles; i++)
@@ -205,7 +205,7 @@ void render_begin(struct render *render, enum render_mode mode, const struct ren
 
 const char *render_label(const struct render *render, const char *key, const char *label)
 {
-    return label && render->mode == RENDER_TABLE && isatty(fileno(render->out)) ? label : key;
+    return render->mode == RENDER_TABLE && isatty(fileno(render->out)) ? label : key;
 }
 
 bool render_row(struct render *render, const sdb_slice *cells)

@@ -52,7 +52,7 @@ struct render {
 
 void render_begin(struct render *render, enum render_mode mode, const struct render_column *columns,
                   size_t column_count, const char *noun, FILE *out);
-/* Returns `label` for a table on a terminal. Elsewhere, or if it is NULL, returns `key`. */
+/* Returns `label` for a table on a terminal, and `key` elsewhere. */
 const char *render_label(const struct render *render, const char *key, const char *label);
 /* False when a row is too large for memory, or the output cannot be written. */
 bool render_row(struct render *render, const sdb_slice *cells);
