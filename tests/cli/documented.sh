@@ -55,6 +55,9 @@ if command -v bash >/dev/null; then
     bash -c '. "$1"; COMP_WORDS=("$2" kv get t.sdb ""); COMP_CWORD=4; _sdb
         echo "${COMPREPLY[*]}"' bash "$completion" "$sdb" >completed
     is "$(cat completed)" "users" "and a keyspace"
+    bash -c '. "$1"; COMP_WORDS=("$2" import --range B:E t.sdb us); COMP_CWORD=5; _sdb
+        echo "${COMPREPLY[*]}"' bash "$completion" "$sdb" >completed
+    is "$(cat completed)" "users" "also after an option's value"
 else
     skip "there is no bash"
 fi
