@@ -612,3 +612,17 @@ sdb_status sdb__embedding_to_json(const struct embedding *vector, struct arena *
     *out = value_text(to.buffer.data, to.buffer.size);
     return SDB_OK;
 }
+
+sdb_status sdb__embedding_column_json(const char *declared, sdb_slice blob, struct arena *arena,
+                                      struct value *out)
+{
+    const struct value value = value_blob(blob.data, blob.size);
+    struct embedding type, vector = {0};
+
+    if (!declared || !sdb__embedding_find_type(declared, &type))
+        return FAIL(SDB_INVALID, "the column does not have a vector type");
+    TRY(sdb__embedding_read(&value, arena, &vector));
+    TRY(sdb__embedding_check_size(&vector, type.dimensions));
+    TRY(sdb__embedding_check(&vector));
+    return sdb__embedding_to_json(&vector, arena, out);
+}

@@ -53,6 +53,9 @@ SDB_MUST_USE sdb_status sdb__embedding_read_raw(sdb_slice bytes, enum embedding_
 SDB_MUST_USE sdb_status sdb__embedding_check(const struct embedding *vector);
 SDB_MUST_USE sdb_status sdb__embedding_check_size(const struct embedding *vector,
                                                   uint32_t dimensions);
+/* The JSON of a blob in a column. SDB_INVALID unless `declared` is a vector type that it fits. */
+SDB_MUST_USE sdb_status sdb__embedding_column_json(const char *declared, sdb_slice blob,
+                                                   struct arena *arena, struct value *out);
 
 double sdb__embedding_at(const struct embedding *vector, uint32_t index);
 /* Copies `count` elements, from number `first` on. */

@@ -19,6 +19,12 @@ is "$status:$out" "0:text
 "$sdb" export v.sdb t.jsonl --table t >/dev/null && "$sdb" import v.sdb t.jsonl --table t >/dev/null
 is "$("$sdb" -markdown v.sdb 'SELECT e FROM t' | grep -cF '[0.5,2]')" 2 \
     "a vector whose bytes are UTF-8 loads again from JSON, and is readable in Markdown"
+is "$("$sdb" -echo -c '.print a')" ".print a
+a" "-echo shows only the commands of -c"
+
+like "$("$sdb" stat c.sdb)" "statistic*space amplification*plan cache misses*" "stat has labels"
+like "$("$sdb" stat c.sdb --json)" '*"plan_misses":*' "and keys in JSON"
+like "$("$sdb" -csv c.sdb .stat)" "what,value*plans made anew,*" "and in CSV"
 
 need_terminal
 if ! "$sdb" version --json | grep -q '"line_editing":true' ||
@@ -28,12 +34,12 @@ if ! "$sdb" version --json | grep -q '"line_editing":true' ||
 fi
 checks=tests/cli/screen_checks.py
 python_check "several lines are edited as one" $checks editing
+python_check "also with the key maps of editrc" $checks key_maps
 python_check "a paste is text, and waits for Enter" $checks pasting
 python_check "Tab completes SQL, and errors suggest names" $checks names
 python_check "results fit the screen" $checks fitting
 python_check "Ctrl-C stops a long table" $checks interrupting
 python_check "an editor and a pager take over" $checks programs
-python_check "statistics have labels on a terminal, and keys in a pipe" $checks labels
 if "$sdb" help serve >/dev/null 2>&1; then
     python_check "a server's names and dialect are used" $checks remote
 fi

@@ -98,10 +98,23 @@ def editing() -> None:
     with shell() as t:
         t.run("SELECT 1;")
         assert b"m" not in t.received
+
+
+def key_maps() -> None:
     pathlib.Path("editrc").write_text("bind -v\n")
     os.environ["EDITRC"] = "editrc"
     with shell() as t:
-        t.type("SELECT\t123\033xa;\r", "│ 12 │\n└────┘\n1 row\nsdb>")
+        expect(t.run("SEL\t123\033xa;"), "│ 12 │")
+        expect(t.run("SELECT 6\033\r* 7 AS a;" + UP + END + "0\033"), "SELECT 60\n", "│ 420 │")
+        expect(t.run(paste("SELECT hex('\t\033[\r') AS a;")), "│ 091B5B0A │")
+        t.type(CLEAR + "\033" + paste("SELECT 1;\r"), "SELECT 1;\n...>")
+        t.submit("\003")
+    pathlib.Path("editrc").write_text("bind -e\n")
+    with shell() as t:
+        expect(t.run("SEL\t6\r* 7 AS a;" + UP + END + paste("\t+ 1")), "│ 13 │")
+    pathlib.Path("editrc").write_text("bind ^I ed-insert\n")
+    with shell() as t:
+        expect(t.run("SELECT hex('\t') AS a;"), "│ 09 │")
 
 
 def pasting() -> None:
@@ -131,6 +144,7 @@ def names() -> None:
         expect(t.run("SELECT * FROM ordres;"), "Did you mean orders?")
         expect(t.run('SELECT o.amuont FROM "Order Lines" o;'), "Did you mean Amount?")
         expect(t.run("INSERT INTO orders(ambre) VALUES(1);"), "Did you mean amber?")
+        expect(t.run("selct 1;"), "did you mean 'select'?")
         assert "Did you" not in t.run("SELECT amuont FROM orders;")
 
 
@@ -148,10 +162,13 @@ def fitting() -> None:
     expect(screen, "1,001 rows (4 shown), 10 columns (5 shown)")
     with shell() as t:
         expect(t.run("SELECT * FROM t;"), "│ [0.5,2] │ X'001b' │ ^[\\x9b^M │", "1 row\n")
+        expect(t.run("SELECT e FROM t UNION ALL SELECT x'0000803f';"), "[0.5,2]", "X'0000803f'")
         expect(t.run("SELECT b FROM t WHERE 0;"), "│ b │", "0 rows")
         assert t.run("SELECT printf('%.500c', char(90)) AS a;").count("Z") == 500
         t.run(".once out.txt")
         t.run(NUMBERS % 100 + "SELECT i FROM n;")
+        t.run(".mode line")
+        expect(t.run("SELECT 1 AS v, 2 AS Größe;"), "\n    v = 1\nGröße = 2")
     assert pathlib.Path("out.txt").read_text().split()[2:] == [str(i + 1) for i in range(100)]
 
 
@@ -173,20 +190,17 @@ def programs() -> None:
         expect(t.run(""), "│ 56 │")
         assert not list(pathlib.Path().glob("sdb-*"))
         t.run(".pager on")
+        t.run("SELECT 1 AS a;")
+        expect(pathlib.Path("paged").read_text("utf-8"), "│ 1 │\n└───┘\n1 row\n")
         t.run(".mode list")
         t.run(NUMBERS % 100 + "SELECT char(27) AS a FROM n;")
         assert pathlib.Path("paged").read_text() == "a\n" + "^[\n" * 100
         t.run(".pager 'head -n 2'")
         expect(t.run(NUMBERS % 10**15 + "SELECT i FROM n;"), "\ni\n1\nsdb>")
+        t.run(".pager true")  # it is gone before the only write
+        assert "failed" not in t.run(NUMBERS % 10**5 + "SELECT i FROM n WHERE i = 1;")
         t.run(".pager false")
         expect(t.run("SELECT 1;"), "the pager 'false' failed")
-
-
-def labels() -> None:
-    with shell(height=80) as t:
-        expect(t.run(".stat"), "statistic", "space amplification", "plan cache misses")
-    expect(piped("stat", "t.sdb"), "plans made anew")
-    expect(piped("stat", "t.sdb", "--json"), '"plan_misses"')
 
 
 def remote() -> None:

@@ -21,6 +21,7 @@
 #include "tools/common/encode.h"
 #include "tools/common/escape.h"
 #include "tools/common/tool.h"
+#include "tools/output/screen.h"
 #include "tools/common/tool_feature.h"
 
 static const struct {
@@ -90,7 +91,7 @@ sdb_slice sheet_cell(struct sheet *sheet, unsigned column)
     if (type == SDB_BLOB && formats_blob(sheet, column)) {
         bytebuf_clear(&sheet->blob);
         sheet_add_blob(&sheet->blob, sdb_stmt_text(sheet->stmt, column),
-                       sheet_is_vector(sheet->stmt, column));
+                       sdb_stmt_declared(sheet->stmt, column));
         if (sheet->blob.failed) sheet->text.failed = sheet->blob.failed;
         return (sdb_slice){sheet->blob.data, sheet->blob.size};
     }
@@ -123,12 +124,12 @@ static void add_literal(struct bytebuf *to, sdb_stmt *stmt, unsigned column)
         sheet_add_real(to, sdb_stmt_real(stmt, column));
     } else if (type == SDB_TEXT && text.size && memchr(text.data, '\0', text.size)) {
         bytebuf_add_text(to, "CAST("); /* for no text of SQL has a zero byte */
-        sheet_add_blob(to, text, false);
+        sheet_add_blob(to, text, NULL);
         bytebuf_add_text(to, " AS TEXT)");
     } else if (type == SDB_TEXT) {
         bytebuf_add_quoted(to, text.data, text.size, '\'');
     } else if (type == SDB_BLOB) {
-        sheet_add_blob(to, text, false);
+        sheet_add_blob(to, text, NULL);
     } else {
         bytebuf_add(to, text.data, text.size);
     }
@@ -313,13 +314,22 @@ static void add_insert(struct sheet *sheet)
     bytebuf_add_text(to, ");\n");
 }
 
+/* In a file or pipe, names are aligned by their bytes, as in sqlite3. */
+static size_t width_of_name(const struct sheet *sheet, unsigned column)
+{
+    const char *name = sdb_stmt_name(sheet->stmt, column);
+
+    return sheet->is_on_screen ? screen_text_width(name, strlen(name)) : strlen(name);
+}
+
 static void add_lines(struct sheet *sheet)
 {
     if (sheet->rows > 1) bytebuf_add_text(&sheet->text, sheet->style->behind);
     for (unsigned i = 0; i < sdb_stmt_columns(sheet->stmt); i++) {
         sdb_slice cell = sheet_cell(sheet, i);
+        const int padding = (int)sheet->name_width - (int)width_of_name(sheet, i);
 
-        bytebuf_add_format(&sheet->text, "%*s = ", (int)sheet->name_width,
+        bytebuf_add_format(&sheet->text, "%*s%s = ", padding > 0 ? padding : 0, "",
                            sdb_stmt_name(sheet->stmt, i));
         bytebuf_add(&sheet->text, cell.data, cell.size);
         bytebuf_add_text(&sheet->text, sheet->style->behind);
@@ -346,9 +356,14 @@ void sheet_begin(struct sheet *sheet, const struct sheet_style *style, sdb_stmt 
     sheet->held.limit = sheet->blob.limit = sheet->text.limit;
     sheet->is_on_screen = isatty(fileno(out));
     sheet->fits = sheet->is_on_screen && style->fits && !*style->pager;
+    if (sheet->is_on_screen && style->fits && *style->pager) {
+        sheet->boxed = *style;
+        sheet->boxed.mode = SHEET_BOX;
+        sheet->style = &sheet->boxed;
+    }
     for (unsigned i = 0; i < count; i++)
-        if (strlen(sdb_stmt_name(stmt, i)) > sheet->name_width)
-            sheet->name_width = strlen(sdb_stmt_name(stmt, i));
+        if (width_of_name(sheet, i) > sheet->name_width)
+            sheet->name_width = width_of_name(sheet, i);
 }
 
 bool sheet_row(struct sheet *sheet)
@@ -386,6 +401,10 @@ bool sheet_end(struct sheet *sheet)
     } else if (!sheet->is_on_screen || !tool_interrupted()) {
         if (sheet->style->mode == SHEET_JSON && sheet->rows) bytebuf_add_text(&sheet->text, "]\n");
         if (sheet_is_grid(sheet->style->mode)) sheet_grid_end(sheet);
+        if (sheet->style == &sheet->boxed && (sheet->rows || !sheet->has_failed)) {
+            sheet_add_row_count(&sheet->text, sheet);
+            bytebuf_add_byte(&sheet->text, '\n');
+        }
         good = sheet_write(sheet, sheet->text.data, sheet->text.size);
     }
     bytebuf_done(&sheet->blob);

@@ -86,6 +86,7 @@ struct sheet {
     bool widths_known;
     bool parted; /* cells have several lines: then something stands between rows */
     bool is_on_screen, fits;
+    struct sheet_style boxed; /* `style` points here if fit mode writes to a pager */
     bool has_failed;       /* set by the caller if the statement ended with an error */
     bool pager_has_quit;   /* further rows are discarded, so the caller may stop */
     FILE *pager;           /* started by the first write */
@@ -109,9 +110,10 @@ sdb_slice sheet_cell(struct sheet *sheet, unsigned column);
 /* sheet_fit.c. A row that cannot be kept sets held.failed. */
 void sheet_fit_row(struct sheet *sheet);
 bool sheet_fit_end(struct sheet *sheet);
+void sheet_add_row_count(struct bytebuf *to, const struct sheet *sheet);
 
-/* sheet_blob.c. Appends a vector as [1,2], and any other blob as X'0102'. */
-void sheet_add_blob(struct bytebuf *to, sdb_slice blob, bool is_vector);
+/* sheet_blob.c. Appends [1,2] if the blob fits the `declared` vector type, or else X'0102'. */
+void sheet_add_blob(struct bytebuf *to, sdb_slice blob, const char *declared);
 bool sheet_is_vector(const sdb_stmt *stmt, unsigned column);
 
 /* sheet_output.c. Both return false after a failure. Closing waits for the pager. */

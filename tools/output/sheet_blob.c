@@ -12,26 +12,22 @@ bool sheet_is_vector(const sdb_stmt *stmt, unsigned column)
     return declared && sdb__embedding_find_type(declared, &type);
 }
 
-static bool add_vector_text(struct bytebuf *to, sdb_slice blob)
+static bool add_vector_text(struct bytebuf *to, sdb_slice blob, const char *declared)
 {
-    const struct value value = value_blob(blob.data, blob.size);
     struct arena arena = {.allocator = &sdb__mem_default};
-    struct embedding vector;
     struct value json;
-    sdb_status status = sdb__embedding_read(&value, &arena, &vector);
+    const sdb_status status = sdb__embedding_column_json(declared, blob, &arena, &json);
 
-    if (status == SDB_OK) status = sdb__embedding_check(&vector);
-    if (status == SDB_OK) status = sdb__embedding_to_json(&vector, &arena, &json);
     if (status == SDB_OK) bytebuf_add(to, json.data, json.size);
     if (status == SDB_NOMEM) to->failed = BYTEBUF_NOMEM;
     sdb__arena_done(&arena);
     return status == SDB_OK;
 }
 
-void sheet_add_blob(struct bytebuf *to, sdb_slice blob, bool is_vector)
+void sheet_add_blob(struct bytebuf *to, sdb_slice blob, const char *declared)
 {
     /* The vector column of an old table can hold any blob. */
-    if (is_vector && add_vector_text(to, blob)) return;
+    if (declared && add_vector_text(to, blob, declared)) return;
     bytebuf_add_text(to, "X'");
     encode_hex(to, blob.data, blob.size);
     bytebuf_add_byte(to, '\'');

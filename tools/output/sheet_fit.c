@@ -31,7 +31,8 @@ struct fit_cell {
 
 struct fit_column {
     size_t width, full_width;
-    bool has_text, has_number, is_vector, is_shown;
+    const char *vector_type; /* the statement's; NULL for another type */
+    bool has_text, has_number, is_shown;
 };
 
 struct sheet_fit {
@@ -86,7 +87,8 @@ static bool fit_start(struct sheet *sheet)
     for (unsigned i = 0; i < fit->count; i++) {
         const char *name = sdb_stmt_name(sheet->stmt, i);
 
-        fit->columns[i].is_vector = sheet_is_vector(sheet->stmt, i);
+        if (sheet_is_vector(sheet->stmt, i))
+            fit->columns[i].vector_type = sdb_stmt_declared(sheet->stmt, i);
         if (!fit_keep(&fit->rows[0][i], SDB_TEXT, (sdb_slice){name, strlen(name)}, FIT_CELL_BYTES))
             return false;
     }
@@ -104,7 +106,7 @@ void sheet_fit_row(struct sheet *sheet)
 
         is_kept = fit_keep(&cells[i], type,
                            type == SDB_BLOB ? sdb_stmt_text(sheet->stmt, i) : sheet_cell(sheet, i),
-                           sheet->fit->columns[i].is_vector ? FIT_VECTOR_BYTES : FIT_CELL_BYTES);
+                           sheet->fit->columns[i].vector_type ? FIT_VECTOR_BYTES : FIT_CELL_BYTES);
     }
     if (!is_kept) sheet->held.failed = BYTEBUF_NOMEM;
 }
@@ -135,7 +137,7 @@ static void fit_measure(struct sheet_fit *fit, size_t row, size_t index)
         struct bytebuf text = {0};
 
         sheet_add_blob(&text, (sdb_slice){cell->text.data, cell->text.size},
-                       column->is_vector && !cell->is_cut);
+                       cell->is_cut ? NULL : column->vector_type);
         if (text.failed) fit->out->failed = text.failed;
         bytebuf_done(&cell->text);
         cell->text = text;
@@ -269,14 +271,18 @@ static void fit_draw_row(struct sheet_fit *fit, uint64_t number)
     }
 }
 
+void sheet_add_row_count(struct bytebuf *to, const struct sheet *sheet)
+{
+    bytebuf_add_format(to, "%s %s%s", tool_number(sheet->rows), sheet->rows == 1 ? "row" : "rows",
+                       sheet->has_failed ? " before the error" : "");
+}
+
 static void fit_footer(const struct sheet_fit *fit, const struct sheet *sheet)
 {
     const bool hides_rows = sheet->rows > fit->kept_rows, hides_columns = fit->gap < fit->count;
 
     fit_color(fit, COLOR_GRAY);
-    bytebuf_add_format(fit->out, "%s %s%s", tool_number(sheet->rows),
-                       sheet->rows == 1 ? "row" : "rows",
-                       sheet->has_failed ? " before the error" : "");
+    sheet_add_row_count(fit->out, sheet);
     if (hides_rows) bytebuf_add_format(fit->out, " (%s shown)", tool_number(fit->kept_rows));
     if (hides_columns)
         bytebuf_add_format(fit->out, ", %zu columns (%zu shown)", fit->count, fit->shown_columns);

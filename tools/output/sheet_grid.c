@@ -17,7 +17,7 @@
 #include "tools/common/escape.h"
 #include "tools/output/sheet.h"
 
-enum { HELD_BYTES = 16 << 20, TAB = 8 };
+enum { HELD_BYTES = 16 << 20, PAGER_HELD_BYTES = 1 << 20, TAB = 8 };
 
 /* What stands around cells; a rule is made of `dash`, which may be of several bytes. */
 struct frame {
@@ -241,6 +241,8 @@ static void release(struct sheet *sheet)
 
 void sheet_grid_row(struct sheet *sheet)
 {
+    const size_t most = sheet->is_on_screen && *sheet->style->pager ? PAGER_HELD_BYTES : HELD_BYTES;
+
     for (unsigned i = 0; i < sdb_stmt_columns(sheet->stmt); i++) {
         int width = abs(asked_width(sheet, i));
         size_t wrap = sheet->style->wrap ? sheet->style->wrap : SHEET_WRAP;
@@ -248,7 +250,7 @@ void sheet_grid_row(struct sheet *sheet)
         hold_cell(sheet, &sheet->held, sheet_cell(sheet, i), width ? (size_t)width : wrap);
     }
     sheet->held_rows++;
-    if (sheet->widths_known || sheet->held.size > HELD_BYTES) release(sheet);
+    if (sheet->widths_known || sheet->held.size > most) release(sheet);
 }
 
 void sheet_grid_end(struct sheet *sheet)

@@ -52,6 +52,7 @@ bool sheet_write(struct sheet *sheet, const char *text, size_t size)
 
 bool sheet_close_output(struct sheet *sheet)
 {
+    if (sheet->pager) (void)fflush(sheet->pager); /* it may quit before it has read everything */
     if (sheet->pager && pclose(sheet->pager) != 0 && !tool_interrupted()) {
         tool_note("sdb: the pager '%s' failed; choose another, or use .pager off",
                   sheet->style->pager);

@@ -133,7 +133,7 @@ static void take_interrupt_key(struct lineedit *edit)
         edit->suspend = mode.c_cc[VSUSP];
         mode.c_cc[VSUSP] = mode.c_cc[VQUIT] = _POSIX_VDISABLE;
         mode.c_iflag &= ~(tcflag_t)(INLCR | ICRNL | IXON); /* a paste arrives unchanged */
-        if (edit->has_paste_key) (void)fputs(BRACKETED_PASTE_ON, edit->terminal);
+        (void)fputs(BRACKETED_PASTE_ON, edit->terminal);
     }
     (void)tcsetattr(STDIN_FILENO, TCSANOW, &mode);
 }
@@ -205,6 +205,22 @@ static int read_byte(EditLine *el, char *out)
     }
 }
 
+/* After Escape: takes a bracket that the terminal sent with it. Returns what read_byte does. */
+static int join_vi_sequence(struct lineedit *edit, wchar_t *key)
+{
+    enum { SEQUENCE_GAP_MS = 25 };
+    int got;
+
+    if (edit->pending_size || !input_arrives(SEQUENCE_GAP_MS)) return 1;
+    got = read_byte(edit->el, edit->pending);
+    if (got <= 0) return got;
+    if (*edit->pending == '[')
+        *key = *VI_CSI;
+    else
+        edit->pending_size = 1;
+    return 1;
+}
+
 /*
  * One character: libedit's own reader would try again after Ctrl-C. Bytes that are not UTF-8 are
  * read as Latin-1, which is what the terminal is then most likely to send.
@@ -233,6 +249,8 @@ static int read_char(EditLine *el, wchar_t *out)
     if (length == (size_t)-1 || !length) length = 1;
     edit->pending_size -= length;
     memmove(edit->pending, edit->pending + length, edit->pending_size);
+    if (*out == L'\033' && edit->has_vi_keys && !edit->is_pasting)
+        return join_vi_sequence(edit, out);
     return 1;
 }
 

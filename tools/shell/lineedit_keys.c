@@ -135,6 +135,14 @@ static unsigned char on_enter(EditLine *el, wint_t key)
     return el_insertstr(el, "\n") == 0 ? CC_NEWLINE : CC_ERROR;
 }
 
+/* In vi's command mode, the cursor is on a character, which must not move to the new line. */
+static unsigned char on_vi_enter(EditLine *el, wint_t key)
+{
+    (void)key;
+    el_wpush(el, L"A\r");
+    return CC_NORM;
+}
+
 static unsigned char on_delete_or_end(EditLine *el, wint_t key)
 {
     const LineInfoW *text = el_wline(el);
@@ -287,18 +295,58 @@ struct key_binding {
     const wchar_t *keys[5];
 };
 
+static void bind_keys_of(EditLine *el, const struct key_binding *binding)
+{
+    for (const wchar_t *const *key = binding->keys; *key; key++)
+        (void)el_wset(el, EL_BIND, *key, binding->name, NULL);
+}
+
 static void add_binding(const struct lineedit *edit, const struct key_binding *binding)
 {
     if (binding->needs_view && !edit->terminal) return;
     if (binding->function)
         (void)el_wset(edit->el, EL_ADDFN, binding->name, binding->name, binding->function);
-    for (const wchar_t *const *key = binding->keys; *key; key++)
-        (void)el_wset(edit->el, EL_BIND, *key, binding->name, NULL);
+    bind_keys_of(edit->el, binding);
+}
+
+/* Whether `bind -e` has restored libedit's keys. libedit reports a binding only by printing it. */
+static bool keys_were_reset(const struct lineedit *edit)
+{
+    char printed[128] = "";
+    FILE *out = fmemopen(printed, sizeof printed - 1, "w");
+
+    if (!out) return true;
+    (void)el_set(edit->el, EL_SETFP, 1, out);
+    (void)el_wset(edit->el, EL_BIND, L"^J", NULL);
+    (void)el_set(edit->el, EL_SETFP, 1, edit->discard);
+    (void)fclose(out);
+    return strstr(printed, "ed-newline") != NULL;
+}
+
+/* `bind -v` has reset all keys. These work in insert mode, and with -a in command mode. */
+static void add_vi_bindings(EditLine *el)
+{
+    static const wchar_t *const keys[][2] = {
+        {VI_CSI L"A", L"sdb-up"},          {VI_CSI L"B", L"sdb-down"},
+        {VI_CSI L"C", L"ed-next-char"},    {VI_CSI L"D", L"ed-prev-char"},
+        {VI_CSI L"H", L"sdb-home"},        {VI_CSI L"F", L"sdb-end"},
+        {VI_CSI L"1~", L"sdb-home"},       {VI_CSI L"4~", L"sdb-end"},
+        {VI_CSI L"1;5C", L"em-next-word"}, {VI_CSI L"1;5D", L"ed-prev-word"},
+        {VI_CSI L"200~", L"sdb-paste"},    {VI_CSI L"3~", L"ed-delete-next-char"},
+        {L"^M", L"sdb-enter"},             {L"^J", L"sdb-enter"},
+        {L"^I", L"sdb-complete"},          {L"^D", L"sdb-delete-or-end"},
+        {L"^L", L"sdb-clear-screen"}};
+
+    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
+        (void)el_wset(el, EL_BIND, keys[i][0], keys[i][1], NULL);
+        (void)el_wset(el, EL_BIND, L"-a", keys[i][0], keys[i][1], NULL);
+    }
+    (void)el_wset(el, EL_BIND, L"-a", L"^M", L"sdb-vi-enter", NULL);
+    (void)el_wset(el, EL_BIND, L"-a", L"^J", L"sdb-vi-enter", NULL);
 }
 
 void lineedit_bind_keys(struct lineedit *edit)
 {
-    static const struct key_binding paste = {L"sdb-paste", on_paste, true, {L"\033[200~"}};
     static const struct key_binding bindings[] = {
         /* Ctrl and Alt with the arrows, in xterm and rxvt. */
         {L"em-next-word", NULL, false, {L"\033[1;5C", L"\033[1;3C", L"\033[5C", L"\033Oc"}},
@@ -314,6 +362,8 @@ void lineedit_bind_keys(struct lineedit *edit)
         {L"sdb-older", on_older, true, {L"^P"}},
         {L"sdb-newer", on_newer, true, {L"^N"}},
         {L"sdb-enter", on_enter, true, {L"^M", L"^J"}},
+        {L"sdb-vi-enter", on_vi_enter, true, {NULL}},
+        {L"sdb-paste", on_paste, true, {L"\033[200~"}},
         {L"sdb-line-break", on_line_break, true, {L"\033^M", L"\033^J"}},
         {L"sdb-delete-or-end", on_delete_or_end, true, {L"^D"}},
         {L"sdb-clear-screen", on_clear_screen, true, {L"^L"}}};
@@ -321,10 +371,15 @@ void lineedit_bind_keys(struct lineedit *edit)
 
     for (size_t i = 0; i < sizeof bindings / sizeof *bindings; i++) add_binding(edit, &bindings[i]);
     (void)el_source(edit->el, NULL);
-    /* In vi mode, Escape must stay a key of its own, and Tab inserts itself anyway. */
+    if (!edit->terminal) return;
     (void)el_wget(edit->el, EL_EDITOR, &editor);
-    edit->has_paste_key = wcscmp(editor, L"vi") != 0;
-    if (edit->has_paste_key) add_binding(edit, &paste); /* last: `bind -e` resets all keys */
+    edit->has_vi_keys = wcscmp(editor, L"vi") == 0;
+    if (edit->has_vi_keys) {
+        add_vi_bindings(edit->el);
+    } else if (keys_were_reset(edit)) {
+        for (size_t i = 0; i < sizeof bindings / sizeof *bindings; i++)
+            if (bindings[i].function) bind_keys_of(edit->el, &bindings[i]);
+    }
 }
 
 #endif

@@ -12,6 +12,9 @@
 #ifdef HAVE_LIBEDIT
 #include <histedit.h>
 
+/* With vi keys, Escape is a key of its own, so libedit gets this character in place of ESC [. */
+#define VI_CSI L"\233"
+
 struct lineedit {
     EditLine *el;
     History *history;
@@ -29,7 +32,7 @@ struct lineedit {
     struct bytebuf proposal; /* the text that the next input starts with */
     struct bytebuf draft;    /* the new input, while a history entry is shown */
     int history_depth;       /* of that entry; 0 for the draft */
-    bool has_paste_key, is_pasting;
+    bool has_vi_keys, is_pasting;
 };
 
 /* Copies libedit's text and cursor into edit->view. */

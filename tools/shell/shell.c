@@ -22,6 +22,7 @@
 #include "tools/shell/edit_view.h"
 #include "tools/shell/file_uri.h"
 #include "tools/shell/reader.h"
+#include "tools/shell/startup.h"
 
 const struct shell_command *shell_find(const char *name)
 {
@@ -69,6 +70,7 @@ static int open_deferred(struct shell *shell, const char *command)
 
 static int unknown_command(const struct shell *shell, const char *name)
 {
+    static const char *const verbs[] = {"select", "insert", "update", "delete", "pragma", NULL};
     const char *names[128];
     const char *meant;
     struct bytebuf longer = {0};
@@ -83,6 +85,7 @@ static int unknown_command(const struct shell *shell, const char *name)
     }
     names[count] = NULL;
     meant = tool_nearest(name, names);
+    if (!meant) meant = tool_nearest(name, verbs);
     if (longer.size)
         (void)tool_fail(shell->tool, "ambiguous command '%s': %s", name, bytebuf_text(&longer));
     else if (meant)
@@ -368,8 +371,11 @@ static int run_startup(struct shell *shell, const char *startup)
 
     shell->tool->script = "options";
     for (; *startup && !shell->leave && (!done || !shell->bail); startup += strlen(startup) + 1) {
-        FILE *file = fmemopen((void *)(uintptr_t)startup, strlen(startup), "r");
+        FILE *file;
 
+        shell->leave = strcmp(startup, STARTUP_EXIT) == 0;
+        if (shell->leave) break;
+        file = fmemopen((void *)(uintptr_t)startup, strlen(startup), "r");
         if (!file) {
             done = tool_fail(shell->tool, "out of memory");
             break;

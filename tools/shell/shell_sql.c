@@ -133,6 +133,10 @@ static int run_one(struct shell *shell, sdb_stmt *stmt)
     shell_unlock(shell);
     sheet.has_failed = status < SDB_OK;
     if (sdb_stmt_columns(stmt)) good = sheet_end(&sheet) && good;
+    if (status == SDB_CANCELLED && shell->interactive && tool_interrupted()) {
+        if (!sheet.is_on_screen) (void)fputc('\n', stderr); /* after the terminal's ^C */
+        return tool_fail(shell->tool, "interrupted");
+    }
     if (status < SDB_OK) return tool_fail_status(shell->tool, status);
     return good && !tool_interrupted() ? STATUS_DONE : STATUS_FAILED;
 }

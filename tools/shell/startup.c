@@ -93,7 +93,7 @@ int startup_take(const struct tool *tool, const struct command *command, struct 
     if (!last.size && !last.failed) return STATUS_DONE;
     *interactive = false;
     bytebuf_add(out, last.data, last.size);
-    bytebuf_add(out, ".quit\n", sizeof ".quit\n");
+    bytebuf_add(out, STARTUP_EXIT, sizeof STARTUP_EXIT);
     if (last.failed) out->failed = last.failed;
     bytebuf_done(&last);
     if (out->failed) return tool_fail(tool, "out of memory");

@@ -9,6 +9,9 @@
 #include "tools/common/args.h"
 #include "tools/common/bytebuf.h"
 
+/* Follows the commands of -c. Unlike a command, it has no newline, and is not echoed or timed. */
+#define STARTUP_EXIT "exit"
+
 /*
  * Takes such options out of words[0…*count) and adds their commands to `out`, each ended by a
  * NUL; up to the second operand, for then come statements. STATUS_DONE, or STATUS_MISUSED after a
