@@ -108,7 +108,7 @@ export async function exactQuery(path, json, signal) {
  * @param {string} sql @param {string[]} params @param {AbortSignal} [signal]
  */
 export const readQuery = (sql, params, signal) =>
-  exactQuery("v1/sql", JSON.stringify({sql, params, read_only: true}), signal);
+  exactQuery("v1/sql", JSON.stringify({sql, params, read_only: true, tag_vectors: true}), signal);
 
 /** @param {string} sql @param {Array} values exact values @returns {string} */
 export const statementJson = (sql, values) =>

@@ -3,7 +3,7 @@
  * grid_loaded.js: a grid's source for a result that cannot be requested again, such as that of a
  * write. It sends no requests. Numbers sort before text, and text before blobs, as in SQL.
  */
-import {NUMBER, toText, utf8} from "./values.js";
+import {NUMBER, toHex, toText, utf8} from "./values.js";
 
 /** @typedef {import("./values.js").Value} Value */
 /** @typedef {{rank: number, text: string, number?: number}} Key */
@@ -11,6 +11,8 @@ import {NUMBER, toText, utf8} from "./values.js";
 const [NUMBERS, TEXTS, BLOBS] = [0, 1, 2];
 /** @type {Record<string, number[]>} the results of a comparison that satisfy each operator */
 const ACCEPTED = {"=": [0], "!=": [-1, 1], "<": [-1], "<=": [-1, 0], ">": [1], ">=": [0, 1]};
+/** Text that SQL can cast to a number. */
+const CASTABLE = /^[-+]?(\d+(\.\d*)?|\.\d+)(e[-+]?\d+)?$/i;
 
 /** @template T @param {T} a @param {T} b @returns {number} */
 const compare = (a, b) => a < b ? -1 : Number(a > b);
@@ -51,10 +53,16 @@ function testOf({operator, operand}, inNumericColumn) {
   if (operand === null) return (key) => !key === (operator === "IS");
   const wanted = keyOf(operand, inNumericColumn);
   const part = lowerAscii(wanted.text);
-  if (operator === "contains") return (key) => key && lowerAscii(key.text).includes(part);
-  const converted = (key) =>
-    operand.json && key.rank === TEXTS ? keyOf(key.text.trim(), true) : key;
-  return (key) => key && ACCEPTED[operator].includes(compareKeys(converted(key), wanted));
+  if (operator === "contains")
+    return (key) => key && (key.rank === BLOBS ? toHex : lowerAscii)(key.text).includes(part);
+  const accepts = (key) => key && ACCEPTED[operator].includes(compareKeys(key, wanted));
+  if (!operand.json) return accepts;
+  return (key) => {
+    if (!key) return false;
+    const text = key.text.trim();
+    if (key.rank === BLOBS || !CASTABLE.test(text)) return operator === "!=";
+    return accepts({rank: NUMBERS, text, number: Number(text)});
+  };
 }
 
 /** @param {{value: Value, key: ?Key}[]} cells @returns {Value[]} */

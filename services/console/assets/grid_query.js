@@ -10,12 +10,15 @@ import {readQuery} from "./api.js";
 /** @param {import("./grid_filter.js").Filter} filter @returns {string} */
 function condition({column, operator, operand}) {
   const [name, text] = [`c${column}`, `CAST(c${column} AS TEXT)`];
-  if (operator === "contains") return `instr(lower(${text}), lower(?)) > 0`;
+  const type = `lower(typeof(${name}))`;
+  const shown = `CASE ${type} WHEN 'blob' THEN hex(${name}) ELSE ${text} END`;
+  if (operator === "contains") return `instr(lower(${shown}), lower(?)) > 0`;
   if (!operand?.json) return `${name} ${operator} ${operand === null ? "NULL" : "?"}`;
   /* A literal is exact beside a decimal. Text that is a number, as in Redis, compares as one. */
   const test = `${operator} ${operand.json}`;
-  return `coalesce(CASE WHEN typeof(${name}) IN ('text', 'VARCHAR') AND json_valid(${text}) ` +
-    `THEN TRY_CAST(${text} AS DECIMAL) ${test} END, ${name} ${test})`;
+  const otherwise = operator === "!=" ? `${name} IS NOT NULL` : "FALSE";
+  return `CASE WHEN ${type} = 'blob' THEN ${otherwise} WHEN ${type} IN ('text', 'varchar') ` +
+    `THEN coalesce(TRY_CAST(${text} AS DECIMAL) ${test}, ${otherwise}) ELSE ${name} ${test} END`;
 }
 
 /** @param {string} name @returns {string[]} in the order of SUMMARY_LABELS in grid.js */

@@ -15,7 +15,8 @@ import {soleQuery, statementAt} from "./sql_text.js";
 /** @typedef {{result: object, view: Node|string}} Outcome */
 
 /** @param {string} sql @param {AbortSignal} signal */
-const send = (sql, signal) => exactQuery("v1/sql", JSON.stringify({sql}), signal);
+const send = (sql, signal) =>
+  exactQuery("v1/sql", JSON.stringify({sql, tag_vectors: true}), signal);
 
 /**
  * Returns null, with nothing changed, unless the text is one query that does not write.

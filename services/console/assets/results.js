@@ -19,7 +19,7 @@ function describeBytes(base64) {
 /** @param {Value} value @returns {string} its start, on one line */
 export function cellText(value) {
   if (value === null) return "NULL";
-  const text = value.json ?? value;
+  const text = value.vector ?? value.json ?? value;
   if (typeof text !== "string") return describeBytes(Object.values(value)[0]);
   return text.slice(0, CELL_CHARACTERS).replace(/\r\n?|\n/g, "↵") +
     (text.length > CELL_CHARACTERS ? "…" : "");
@@ -37,7 +37,9 @@ function isJsonContainer(text) {
 /** @param {Value} value @returns {string} its type, and its size if that varies */
 function describeType(value) {
   if (value === null) return "NULL";
-  if (typeof value === "string") return `text, ${formatBytes(utf8(value).length)}`;
+  /* A decimal or a date also arrives as a string. */
+  if (typeof value === "string") return `${formatBytes(utf8(value).length)} as text`;
+  if (value.vector) return `vector of length ${value.vector.split(",").length}`;
   if (value.json) return NUMBER.test(value.json) ? "number" : "JSON";
   const size = formatBytes(atob(Object.values(value)[0]).length);
   return `${value.text_base64 ? "text that is not UTF-8" : "blob"}, ${size}, in hexadecimal`;
@@ -45,11 +47,11 @@ function describeType(value) {
 
 /** @param {string} name @param {Value} value @returns {HTMLElement} */
 function detailOf(name, value) {
-  const whole = toText(value);
+  const whole = value?.vector ?? toText(value);
   const text = whole.slice(0, DETAIL_CHARACTERS);
   return element("div", {className: "detail"},
     element("h3", {}, name, " ", element("span", {className: "muted"}, describeType(value))),
-    element("pre", {}, isJsonContainer(text) ? indentJson(text.trim()) : text),
+    element("pre", {}, isJsonContainer(text) && !value.vector ? indentJson(text.trim()) : text),
     text === whole ? "" : "This is the start of the value. Export the result to get all of it.");
 }
 

@@ -5,6 +5,7 @@
  */
 /**
  * null, a string, {json}, {base64} or {text_base64}. Callers test for a member of any of these.
+ * A blob may also have `vector`, the text of its numbers, which is only for display.
  * @typedef {any} Value
  */
 
@@ -48,8 +49,12 @@ export function indentJson(json, level = 0) {
 }
 
 /** @param {string} json @returns {Value} */
-export const fromJson = (json) =>
-  /^("|null$|\{"(text_)?base64":"[A-Za-z\d+/=]*"\}$)/.test(json) ? JSON.parse(json) : {json};
+export function fromJson(json) {
+  const [, vector, blob] =
+    /^\{"vector":(\[[^\]"]*\]),"blob":(\{"base64":"[A-Za-z\d+/=]*"\})\}$/.exec(json) ?? [];
+  if (vector) return Object.defineProperty(JSON.parse(blob), "vector", {value: vector});
+  return /^("|null$|\{"(text_)?base64":"[A-Za-z\d+/=]*"\}$)/.test(json) ? JSON.parse(json) : {json};
+}
 
 /** @param {Value} value @returns {string} */
 export const toJson = (value) => value?.json ?? JSON.stringify(value);

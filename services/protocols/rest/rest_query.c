@@ -10,6 +10,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
+#include "engine/text/embedding.h"
 #include "engine/text/json_fields.h"
 #include "engine/text/utf8.h"
 #include "services/core/api_job.h"
@@ -17,7 +18,7 @@
 #include "services/protocols/rest/rest.h"
 
 struct query {
-    bool is_cypher, tags_integers, is_read_only;
+    bool is_cypher, tags_integers, tags_vectors, is_read_only;
     const char *graph;
     const char *text; /* of a request that is not a batch */
     struct json params, batch;
@@ -161,6 +162,30 @@ static void write_head(struct api_job *job)
     write_text(&job->out, "],\"rows\":[");
 }
 
+/* With tag_vectors, a blob that is a vector of its column's type also gets its numbers. */
+static sdb_status write_cell(struct api_job *job, unsigned column)
+{
+    const struct query *query = job->data;
+    sdb_status status = SDB_INVALID;
+
+    if (query->tags_vectors && sdb_stmt_type(query->stmt, column) == SDB_BLOB) {
+        struct arena arena = {.allocator = job->server->allocator};
+        struct value json;
+
+        status = sdb__embedding_column_json(sdb_stmt_declared(query->stmt, column),
+                                            sdb_stmt_text(query->stmt, column), &arena, &json);
+        if (status == SDB_OK) {
+            write_text(&job->out, "{\"vector\":");
+            sdb__write_bytes(&job->out, json.data, json.size);
+            write_text(&job->out, ",\"blob\":");
+        }
+        sdb__arena_done(&arena);
+    }
+    sdb__query_value_write(&job->out, query->stmt, column, query->tags_integers);
+    if (status == SDB_OK) write_text(&job->out, "}");
+    return status == SDB_NOMEM ? status : SDB_OK;
+}
+
 /* The output from `counted_from` on must fit in max_result. */
 static sdb_status write_row(struct api_job *job, size_t counted_from)
 {
@@ -174,7 +199,7 @@ static sdb_status write_row(struct api_job *job, size_t counted_from)
 
         TRY(sdb__api_job_check_size(job, job->out.buffer.size - counted_from + size));
         if (i) write_text(&job->out, ",");
-        sdb__query_value_write(&job->out, query->stmt, i, query->tags_integers);
+        TRY(write_cell(job, i));
     }
     write_text(&job->out, "]");
     return SDB_OK;
@@ -396,13 +421,17 @@ static bool is_plain_sql(const struct api_job *job)
 
 static sdb_status read_request(struct api_job *job)
 {
-    enum { TEXT, PARAMS, BATCH, TIMEOUT, TAG_INTEGERS, PREPARE, READ_ONLY, OWN_OPTION, FIELDS };
+    enum {
+        TEXT, PARAMS, BATCH, TIMEOUT, TAG_INTEGERS, PREPARE, READ_ONLY, TAG_VECTORS, OWN_OPTION,
+        FIELDS
+    };
     struct query *query = job->data;
     const struct http_request *http = job->request->http;
     struct json_field fields[FIELDS] = {
         {.name = text_member(query)}, {.name = "params"},       {.name = "batch"},
         {.name = "timeout_ms"},       {.name = "tag_integers"}, {.name = "prepare"},
-        {.name = "read_only"},        {.name = query->is_cypher ? "graph" : "foreign_keys"}};
+        {.name = "read_only"},        {.name = "tag_vectors"},
+        {.name = query->is_cypher ? "graph" : "foreign_keys"}};
     uint64_t timeout_ms = job->timeout_ms;
     bool foreign_keys = false;
 
@@ -425,6 +454,7 @@ static sdb_status read_request(struct api_job *job)
     TRY(sdb__field_number(&fields[TIMEOUT], 1, INT64_MAX, &timeout_ms));
     if (timeout_ms < job->timeout_ms) job->timeout_ms = timeout_ms;
     TRY(sdb__field_flag(&fields[TAG_INTEGERS], &query->tags_integers));
+    TRY(sdb__field_flag(&fields[TAG_VECTORS], &query->tags_vectors));
     TRY(sdb__field_text(&fields[PREPARE], &job->arena, &job->prepare_id));
     TRY(sdb__field_flag(&fields[READ_ONLY], &query->is_read_only));
     if (query->is_read_only) TRY(sdb__sql_forbid_writes(job->connection));
@@ -525,7 +555,7 @@ static const struct api_job_type cypher_job = {step_cypher, release_query, sizeo
     "{\"type\":\"object\",\"properties\":{" STATEMENT_MEMBERS(text) ","                            \
     "\"batch\":{\"type\":\"array\",\"items\":{\"type\":[\"string\",\"object\"],\"properties\":{"   \
     STATEMENT_MEMBERS(text) "}}},\"timeout_ms\":{\"type\":\"integer\"},"                           \
-    "\"read_only\":{\"type\":\"boolean\"},"                                                        \
+    "\"read_only\":{\"type\":\"boolean\"},\"tag_vectors\":{\"type\":\"boolean\"},"                 \
     "\"tag_integers\":{\"type\":\"boolean\"},\"prepare\":{\"type\":\"string\"}," own_option "}}"
 
 static const char reply_schema[] =

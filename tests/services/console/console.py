@@ -9,7 +9,7 @@ import shutil
 import sys
 
 from data_panels import MARKUP, use_data_panels, use_scoped_token
-from grid_checks import CELLS, check_read_only, use_grid, use_redis_keys
+from grid_checks import CELLS, check_read_only, check_stream_tables, use_grid, use_redis_keys
 from sdb_server import serve
 
 REPORT = """SELECT c.country, count(*) AS orders, round(sum(o.total), 2) AS revenue
@@ -39,6 +39,7 @@ def check_files():
         assert {"codemirror.js", "chart.min.js", "panel_tokens.js"} <= set(names)
         assert get("/console/..%2f..%2fetc%2fpasswd")[0].status == 404
         connection.close()
+        check_stream_tables(server)
         check_read_only(server)
 
 

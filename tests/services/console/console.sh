@@ -9,7 +9,7 @@ if ! grep -q '^JAVASCRIPT_DIR = .' "${build:?}/Makefile" || [ ! -x /usr/bin/pyth
     skip "needs a build with the console, and python3"
     done_testing
 fi
-python_check "every file that the page names is embedded, and read_only refuses writes" \
+python_check "the page's files are embedded, SQL reads streams, and read_only refuses writes" \
     tests/services/console/console.py files
 if [ "${SDB_TEST_FULL:-}" != 1 ]; then
     skip "the browser test needs SDB_TEST_FULL=1"

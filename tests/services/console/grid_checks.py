@@ -3,6 +3,7 @@
 import json
 import os
 import socket
+import unittest
 import urllib.error
 import urllib.parse
 
@@ -132,6 +133,24 @@ def use_details(page) -> None:
     finish(page, "Close")
 
 
+def use_mixed_values(page, server) -> None:
+    server.sql(f"""CREATE TABLE mixed(name TEXT, big INT, b BLOB, e VECTOR(2)) STRICT;
+                   INSERT INTO mixed VALUES ('007', {BIG}, x'00ff', '[1,2]'),
+                                            ('word', 1, x'6666', '[0.5,3]')""")
+    for text in "SELECT 1; FROM mixed", "FROM mixed":
+        page.submit(text)
+        summarize(page)
+        assert page.script("return [...document.querySelectorAll('.summary dl')]"
+                           ".every((list) => list.scrollWidth <= list.clientWidth)")
+        for name, condition, vectors in [("name", "> 5", ["[1,2]"]), ("name", "!= 7", ["[0.5,3]"]),
+                                         ("b", "FF", ["[1,2]"])]:
+            set_filter(page, name, condition)
+            assert column(page, 3) == vectors, (text, condition, column(page, 3))
+            set_filter(page, name, "")
+    assert '"e":{"base64":"AACAPwAAAEA="}' in export(page, "JSON Lines", "result.jsonl")
+    os.remove("saved/result.jsonl")
+
+
 def use_links_and_writes(page, server) -> None:
     server.sql(CREATE_LOGS)
     for done, sql in enumerate(WRITES):
@@ -198,6 +217,7 @@ def use_grid(page, server) -> None:
     page.sign_in(server.token)
     for use in use_report, use_large_result, use_types, use_details, fuzz_sources:
         use(page)
+    use_mixed_values(page, server)
     use_links_and_writes(page, server)
 
 
@@ -208,6 +228,27 @@ def send_redis(server, *commands: str) -> None:
     assert b"\n-" not in replies, replies
 
 
+def check_stream_tables(server) -> None:
+    send_redis(server, "XADD feed 1-1 a 1 a 2", "XADD feed 2-0 gone 1", "XADD feed 3-7 b 3",
+               "XDEL feed 2-0", "XADD hidden 1-1 a b", "SELECT 1", "HSET h a b", "SELECT 2",
+               "XADD s 1-1 a b", "XADD t 1-1 a b")
+    server.request("PUT", "/v1/kv/redis/hidden", "a string hides a stream")
+    expected = {
+        "FROM redis_keyspaces() ORDER BY 1": [["redis"], ["redis-1"], ["redis-2"]],
+        "FROM redis_streams()": [["feed", "stream", 2, None]],
+        "FROM redis_entries('feed')": [[0, "1-1", "a", "1"], [0, "1-1", "a", "2"],
+                                       [1, "3-7", "b", "3"]],
+        "FROM redis_entries('hidden')": [],
+        "FROM redis_entries('feed', 'redis-2')": []}
+    assert {sql: server.sql(sql) for sql in expected} == expected
+    grants = {"name": "other", "scope": "read:table:other"}
+    admin, server.token = server.token, server.request("POST", "/v1/tokens", grants)["token"]
+    for sql in expected:
+        with unittest.TestCase().assertRaisesRegex(urllib.error.HTTPError, "403"):
+            server.sql(sql)
+    server.token = admin
+
+
 def use_redis_keys(page, server) -> None:
     """Runs after use_grid, whose topic is not a key."""
     send_redis(server, "SET greeting hello", f'HSET "it\'s" name "{MARKUP}"', "RPUSH jobs b a",
@@ -215,7 +256,6 @@ def use_redis_keys(page, server) -> None:
                "XADD feed 1-1 a 1 a 2", "XADD feed 2-0 gone 1", "XADD feed 3-7 b 3",
                "XDEL feed 2-0", "SETBIT bits 524288 1", "SELECT 1", "HSET h a b", "SELECT 2",
                "XADD s 1-1 a b", "XADD t 1-1 a b")
-    assert server.sql("FROM redis_keyspaces() ORDER BY 1") == [["redis"], ["redis-1"], ["redis-2"]]
     page.find("nav a", "Keys").click()
     settle(page, "of 7")
     page.find("td", "2100-01-01 00:00:00")
@@ -239,3 +279,6 @@ def use_redis_keys(page, server) -> None:
     page.find("#panel-keys select").send_keys("redis-2")
     settle(page, "1–2 of 2")
     assert column(page, 1) == ["stream", "stream"]
+    for name, condition in ("Length", "> 0"), ("Type", "!= 1"), ("Key", "T"):
+        set_filter(page, name, condition)
+    assert column(page, 0) == ["t"]

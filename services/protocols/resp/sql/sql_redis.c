@@ -388,11 +388,15 @@ static sdb_status start_entries(struct redis_scan *scan)
 {
     const sdb_slice key = {scan->arguments[0].data, scan->arguments[0].size};
     struct topic_key name;
+    sdb_status status;
+    uint64_t size;
 
     if (scan->arguments[0].type == VALUE_NULL) return SDB_OK;
     TRY(check_key_argument(scan));
     TRY(sdb__topic_store_open(scan->db, scan->txn, &scan->topics));
     if (!scan->topics.keyspace || key.size > TOPIC_PART_MAX) return SDB_OK;
+    status = find_string(scan, key, &size);
+    if (status != SDB_NOTFOUND) return status;
     return topic_errors_only(select_stream(scan, stream_name_key(scan, &name, key)));
 }
 
