@@ -26,6 +26,8 @@ sdb_status sdb__xstream_create(struct resp_call *call, sdb_slice key, struct top
 /* Builds the key of a stream's record in `name`. `key` has at most TOPIC_PART_MAX bytes. */
 sdb_slice sdb__xstream_name_key(struct topic_key *name, const struct resp_call *call,
                                 sdb_slice key);
+/* Its inverse. Returns false for any other key of the topics' keyspace. */
+bool sdb__xstream_split_name_key(sdb_slice name, const char **out_space, sdb_slice *out_key);
 
 /* For the commands on keys of any type. The first changes `entry` only if it finds a stream. */
 sdb_status sdb__xstream_lookup(struct resp_call *call, sdb_slice key, struct resp_entry *entry);

@@ -24,6 +24,17 @@ sdb_slice sdb__xstream_name_key(struct topic_key *name, const struct resp_call *
     return sdb__topic_name_key(name, strcmp(call->space, SHARED_SPACE) ? call->space : "", key);
 }
 
+bool sdb__xstream_split_name_key(sdb_slice name, const char **out_space, sdb_slice *out_key)
+{
+    const char *bytes = name.data;
+    const char *end = name.size && *bytes == TOPIC_NAMES ? memchr(bytes, 0, name.size) : NULL;
+
+    if (!end) return false;
+    *out_space = bytes[1] ? bytes + 1 : SHARED_SPACE;
+    *out_key = (sdb_slice){end + 1, name.size - (size_t)(end + 1 - bytes)};
+    return true;
+}
+
 static sdb_status find_topic(struct resp_call *call, sdb_slice key, struct topic_log *out_log)
 {
     struct topic_key name;

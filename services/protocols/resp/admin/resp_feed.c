@@ -16,6 +16,7 @@
 
 #include "index/model/model.h"
 #include "services/kinds/redis_format.h"
+#include "services/protocols/resp/resp_stream.h"
 
 enum { FEED_POLL_MS = 10, PARTS_PER_POLL = 256, KEY_BYTES_PER_POLL = 256 * 1024 };
 
@@ -71,6 +72,10 @@ static void collect_change(struct resp_feed *feed, const sdb_change *change)
     const sdb_allocator *allocator = feed->server->allocator;
     struct resp_change found = {feed->part.commit, .space = is_private ? space + prefix : space};
 
+    /* A client can cache only the absence of a stream, so its entries do not matter. */
+    if (strcmp(space, TOPIC_KEYSPACE) == 0 &&
+        sdb__xstream_split_name_key(change->key, &found.space, &found.key))
+        feed->changes_all |= !resp_append_change(allocator, &feed->keys, found);
     if (!is_private && !sdb__keyspace_is_public(space)) return;
     if (change->kind == SDB_CHANGE_PUT || change->kind == SDB_CHANGE_DEL ||
         change->kind == SDB_CHANGE_MERGE) {

@@ -305,4 +305,21 @@ def check_broadcast():
         wait_for(lambda: b"own" in listener.read()[2], "a key that a write has read")
 
 
+def check_follower_tracking():
+    """No whole key has an expiry here."""
+    with Cluster(sys.argv[1]) as cluster:
+        leader, follower, _ = cluster.roles()
+        writer, reader, listener = leader.redis(), follower.redis(), follower.redis()
+        reader.call("CLIENT", "TRACKING", "ON", "BCAST", "REDIRECT", listener.call("CLIENT", "ID"))
+        listener.call("SUBSCRIBE", "__redis__:invalidate")
+        for database in 1, 0:
+            writer.call("SELECT", database)
+            writer.call("XADD", f"s{database}", "*", "f", "v")
+            assert listener.read()[2] == [f"s{database}"]
+        writer.call("HSET", "h", "a", 1, "b", 2)
+        writer.call("HPEXPIRE", "h", 200, "FIELDS", 1, "a")
+        other = follower.redis()
+        wait_for(lambda: listener.read()[2] == ["h"] and other.call("HLEN", "h") == 1, "the expiry")
+
+
 globals()["check_" + sys.argv[2]]()

@@ -20,4 +20,5 @@ python_check "WAIT counts the copies in a cluster, and DUMP keeps to a scope" $s
 python_check "WAIT counts read replicas" $script replica_wait
 python_check "CLIENT REPLY drops replies, and CLIENT UNBLOCK can fail a wait" $script reply_modes
 python_check "BCAST groups keys by prefix, and reports their expiry" $script broadcast
+python_check "a follower reports new streams and expired fields" $script follower_tracking
 done_testing
