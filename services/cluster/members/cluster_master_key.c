@@ -3,7 +3,7 @@
  * cluster_master_key.c: carries the S3 master key over from one cluster secret to the next.
  *
  * The key is derived from the first secret. A leader that accepts a second secret stores the key in
- * the database, wrapped under that one (RFC 3394). A node that has only the new secret thus finds
+ * the database, wrapped under both (RFC 3394). A node that has only the new secret thus finds
  * the same key, and a copy of the database does not reveal it. The cluster service does this,
  * because the leader need not serve S3 itself. docs/format/raft.md has the record.
  */
@@ -51,40 +51,70 @@ static bool run_key_wrap(const struct master_key_source *source, bool wraps, con
     return is_done && size == (wraps ? WRAPPED_SIZE : MASTER_KEY_SIZE);
 }
 
-sdb_status sdb__master_key_load(sdb_db *db, const struct master_key_source *source,
-                                uint8_t out_key[MASTER_KEY_SIZE])
+/* SDB_NOTFOUND: the database has no record for this secret. */
+static sdb_status read_key_record(sdb_db *db, const struct master_key_source *source,
+                                  uint8_t out_key[MASTER_KEY_SIZE])
 {
     uint8_t wrapped[WRAPPED_SIZE];
-    sdb_keyspace *keys = NULL;
+    sdb_keyspace *keys;
     size_t size = 0;
-    sdb_status status = sdb_keyspace_open(db, MASTER_KEY_KEYSPACE, SDB_KEYSPACE_MUST_EXIST, &keys);
+    sdb_status status;
 
-    if (status == SDB_OK)
-        status = sdb_get_copy(keys, (sdb_slice){source->record_id, MASTER_KEY_SIZE}, wrapped,
-                              sizeof wrapped, &size);
-    if (status == SDB_NOTFOUND) {
-        memcpy(out_key, source->initial, MASTER_KEY_SIZE);
-        return SDB_OK;
-    }
+    TRY(sdb_keyspace_open(db, MASTER_KEY_KEYSPACE, SDB_KEYSPACE_MUST_EXIST, &keys));
+    status = sdb_get_copy(keys, (sdb_slice){source->record_id, MASTER_KEY_SIZE}, wrapped,
+                          sizeof wrapped, &size);
     if (status != SDB_OK && status != SDB_LIMIT) return status;
     if (size == WRAPPED_SIZE && run_key_wrap(source, false, wrapped, out_key)) return SDB_OK;
     return FAIL(SDB_CORRUPT, "cannot decrypt the S3 master key in " MASTER_KEY_KEYSPACE);
 }
 
+sdb_status sdb__master_key_load(sdb_db *db, const struct master_key_source *source,
+                                uint8_t out_key[MASTER_KEY_SIZE])
+{
+    const sdb_status status = read_key_record(db, source, out_key);
+
+    if (status != SDB_NOTFOUND) return status;
+    memcpy(out_key, source->initial, MASTER_KEY_SIZE);
+    return SDB_OK;
+}
+
+/* A record may be the only copy of its key, so it is never replaced: that is SDB_EXISTS. */
+static sdb_status add_key_record(sdb_server *server, sdb_txn *txn,
+                                 const struct master_key_source *source,
+                                 const uint8_t key[MASTER_KEY_SIZE])
+{
+    const sdb_slice id = {source->record_id, MASTER_KEY_SIZE};
+    uint8_t wrapped[WRAPPED_SIZE];
+    sdb_keyspace *keys;
+    sdb_slice stored;
+    sdb_status status;
+
+    TRY(sdb__write_keyspace(server, MASTER_KEY_KEYSPACE, &keys));
+    if (!run_key_wrap(source, true, key, wrapped))
+        return FAIL(SDB_NOMEM, "OpenSSL cannot encrypt a key");
+    status = sdb_get(txn, keys, id, &stored);
+    if (status == SDB_NOTFOUND) return sdb_put(txn, keys, id, (sdb_slice){wrapped, sizeof wrapped});
+    TRY(status);
+    if (stored.size == sizeof wrapped && memcmp(stored.data, wrapped, sizeof wrapped) == 0)
+        return SDB_OK;
+    return FAIL(SDB_EXISTS, "the two cluster secrets have been used with different S3 keys; "
+                            "choose a new secret that this cluster has never had");
+}
+
+/* If only the accepted secret has a record, it is the older one, whatever the settings say. */
 static sdb_status store_master_key(void *context, sdb_txn *txn)
 {
     const struct master_key_keeper *keeper = context;
-    uint8_t key[MASTER_KEY_SIZE], wrapped[WRAPPED_SIZE];
-    sdb_keyspace *keys;
-    bool is_wrapped;
+    sdb_server *server = keeper->server;
+    uint8_t key[MASTER_KEY_SIZE];
+    sdb_status status = read_key_record(server->db, &keeper->own, key);
 
-    TRY(sdb__write_keyspace(keeper->server, MASTER_KEY_KEYSPACE, &keys));
-    TRY(sdb__master_key_load(keeper->server->db, &keeper->own, key));
-    is_wrapped = run_key_wrap(&keeper->accepted, true, key, wrapped);
+    if (status == SDB_NOTFOUND) status = read_key_record(server->db, &keeper->accepted, key);
+    if (status == SDB_NOTFOUND) status = sdb__master_key_load(server->db, &keeper->own, key);
+    if (status == SDB_OK) status = add_key_record(server, txn, &keeper->own, key);
+    if (status == SDB_OK) status = add_key_record(server, txn, &keeper->accepted, key);
     OPENSSL_cleanse(key, sizeof key);
-    if (!is_wrapped) return FAIL(SDB_NOMEM, "OpenSSL cannot encrypt a key");
-    return sdb_put(txn, keys, (sdb_slice){keeper->accepted.record_id, MASTER_KEY_SIZE},
-                   (sdb_slice){wrapped, sizeof wrapped});
+    return status;
 }
 
 static void after_key_stored(void *context, sdb_status status)
@@ -94,6 +124,9 @@ static void after_key_stored(void *context, sdb_status status)
     keeper->is_writing = false;
     if (status == SDB_OK) {
         sdb__log(keeper->server, LEVEL_INFO, "S3 keys are valid with both cluster secrets", NULL);
+    } else if (status == SDB_EXISTS || status == SDB_CORRUPT) {
+        SERVER_LOG(keeper->server, LEVEL_ERROR, "S3 keys will change with the cluster secret",
+                   LOG_TEXT("error", sdb_errmsg()));
     } else if (keeper->is_leader) {
         SERVER_LOG(keeper->server, LEVEL_WARN, "cannot store the S3 master key yet",
                    LOG_TEXT("error", sdb_errmsg()));

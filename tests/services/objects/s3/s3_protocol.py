@@ -545,16 +545,24 @@ def rotation():
         node.stop()
         return secret
 
+    def restart(own, accepted, message="S3 keys are valid"):
+        leader.stop()
+        start = len(leader.log())
+        install(own, accepted)
+        assert leader.start()
+        wait_for(lambda: message in leader.log()[start:], message)
+
     install("a", "a")
     with Cluster(SDB, (*FAST_TIMERS, "--secret-file=own"), size=1) as group:
         leader, first = group.nodes[0], key_of_new_node()
         leader.command.append("--set=cluster.accepted_secret_file=accepted")
-        for count, step in enumerate(("ab", "ba", "bc", "cb"), 1):
-            leader.stop()
-            install(*step)
-            assert leader.start()
-            wait_for(lambda: leader.log().count("S3 keys are valid") >= count, "the stored key")
+        for step in "ab", "ba", "cb":  # the second replacement skips its first step
+            restart(*step)
             assert key_of_new_node() == first, step
+        restart("x", "y")  # unrelated secrets get a key of their own, and leave the first alone
+        restart("x", "c", "different S3 keys")
+        restart("c", "d")
+        assert key_of_new_node() == first
         assert key_of_new_node("--set=s3.key_file=own") != first
 
 
