@@ -77,6 +77,15 @@ sdb_status sdb__tls_check_dates(struct net_tls *tls, struct net_tls *current)
 
 /* ---- chains ------------------------------------------------------------------------------- */
 
+/* The leaf's dates are left to sdb__tls_check_dates, which can exempt a certificate. */
+static int ignore_leaf_dates(int is_valid, X509_STORE_CTX *verifier)
+{
+    const int error = X509_STORE_CTX_get_error(verifier);
+
+    if (is_valid || X509_STORE_CTX_get_error_depth(verifier) > 0) return is_valid;
+    return error == X509_V_ERR_CERT_HAS_EXPIRED || error == X509_V_ERR_CERT_NOT_YET_VALID;
+}
+
 static sdb_status verify_own_chain(X509_STORE_CTX *verifier, SSL_CTX *context, bool is_server)
 {
     STACK_OF(X509) *chain = NULL;
@@ -87,10 +96,11 @@ static sdb_status verify_own_chain(X509_STORE_CTX *verifier, SSL_CTX *context, b
                              SSL_CTX_get0_certificate(context), chain) ||
         !X509_STORE_CTX_set_default(verifier, is_server ? "ssl_server" : "ssl_client"))
         return FAIL(SDB_NOMEM, "OpenSSL cannot verify a certificate");
-    X509_STORE_CTX_set_flags(verifier, X509_V_FLAG_NO_CHECK_TIME);
+    X509_STORE_CTX_set_verify_cb(verifier, ignore_leaf_dates);
     if (is_server) X509_STORE_CTX_set_flags(verifier, X509_V_FLAG_PARTIAL_CHAIN);
     if (X509_verify_cert(verifier) == 1) return SDB_OK;
-    return FAIL(SDB_INVALID, "a peer with this CA file would refuse the certificate of a %s: %s",
+    return FAIL(SDB_INVALID, "a peer with this CA file would refuse the %s of a %s: %s",
+                X509_STORE_CTX_get_error_depth(verifier) ? "authority" : "certificate",
                 is_server ? "server" : "client",
                 X509_verify_cert_error_string(X509_STORE_CTX_get_error(verifier)));
 }

@@ -16,7 +16,7 @@ int64_t sdb__tls_expiry(struct net_tls *tls);
  * `current`, which may be NULL, also has.
  */
 sdb_status sdb__tls_check_dates(struct net_tls *tls, struct net_tls *current);
-/* Fails with SDB_INVALID if a peer with the same CA file would refuse the chain, dates aside. */
+/* SDB_INVALID if a peer with the same CA file would refuse the chain, the leaf's dates aside. */
 sdb_status sdb__tls_check_chain(struct net_tls *tls);
 /* Whether the context's default certificate is for this host name or IP address. */
 bool sdb__tls_has_name(struct net_tls *tls, const char *name);

@@ -23,15 +23,16 @@ def openssl(words: str) -> None:
 
 
 def issue(file: str, names: str, ca: str = "ca", start: str = PAST, end: str = FUTURE,
-          usage: str = "serverAuth,clientAuth") -> list[str]:
+          usage: str = "serverAuth,clientAuth", is_ca: bool = False) -> list[str]:
     """Returns the options of a node that uses the certificate."""
     if not Path(f"{ca}.pem").exists():
         openssl(f"{NEW_KEY} -x509 -subj /CN={ca} -keyout {ca}.key -out {ca}.pem")
     Path("index").write_text("")
     Path("ca.conf").write_text("[ca]\ndatabase=index\nserial=serial\npolicy=any\n"
                                "[any]\ncommonName=supplied\n"
-                               f"[leaf]\nsubjectAltName={names}\nextendedKeyUsage={usage}\n")
-    openssl(f"{NEW_KEY} -subj /CN=node -keyout {file}.key -out request")
+                               f"[leaf]\nsubjectAltName={names}\nextendedKeyUsage={usage}\n"
+                               f"basicConstraints=CA:{str(is_ca).lower()}\n")
+    openssl(f"{NEW_KEY} -subj /CN={file} -keyout {file}.key -out request")
     openssl(f"ca -batch -config ca.conf -name ca -extensions leaf -md sha256 -rand_serial "
             f"-cert {ca}.pem -keyfile {ca}.key -startdate {start} -enddate {end} -in request "
             f"-outdir . -out {file}.pem")
@@ -154,6 +155,10 @@ def renewals(sdb: str) -> None:
                              ("issuer", {"ca": "stranger"}), ("purpose", {"usage": "serverAuth"})):
             issue("n", **{"names": own, **fault})
             assert cause in reload() and expiry() == 3818448000, cause
+        issue("middle", own, end=PAST, is_ca=True)
+        issue("n", own, ca="middle")
+        Path("n.pem").write_text(Path("n.pem").read_text() + Path("middle.pem").read_text())
+        assert re.search("authority.*expired", reload()) and expiry() == 3818448000
         issue("n", own)
         cluster.add()
 
