@@ -152,6 +152,8 @@ enum {
     HEAP_MAX_KIB = 256 * 1024,  /* for backtracking points */
     QUICK_HEAP_KIB = 4 * 1024,
     DFA_STATES_MAX = 256,
+    DFA_STATES_MIN = 16,
+    DFA_BOUNDED_WORK = 1 << 27, /* bytes times pairs of states */
     DFA_WORKSPACE = 2 + 6 * DFA_STATES_MAX /* ints: two lists of states */
 };
 
@@ -165,13 +167,16 @@ static int backtrack(struct regex *r, PCRE2_SPTR subject, size_t size, uint32_t 
     return pcre2_match(r->code, subject, size, 0, PCRE2_NO_UTF_CHECK, r->match, r->limits);
 }
 
-static int run_dfa(struct regex *r, PCRE2_SPTR subject, size_t size)
+static int run_dfa(struct regex *r, PCRE2_SPTR subject, size_t size, bool is_bounded)
 {
     int workspace[DFA_WORKSPACE];
+    size_t states = DFA_STATES_MAX;
 
+    while (is_bounded && states > DFA_STATES_MIN && size > DFA_BOUNDED_WORK / (states * states))
+        states /= 2;
     (void)pcre2_set_match_limit(r->limits, UINT32_MAX); /* here it counts lookarounds */
     return pcre2_dfa_match(r->code, subject, size, 0, PCRE2_NO_UTF_CHECK | PCRE2_DFA_SHORTEST,
-                           r->match, r->limits, workspace, DFA_WORKSPACE);
+                           r->match, r->limits, workspace, 2 + 6 * states);
 }
 
 static bool is_decided(int result)
@@ -186,23 +191,25 @@ static bool is_decided(int result)
  *    gives up beyond DFA_STATES_MAX simultaneous states, because it compares them in pairs.
  * 3. Backtracking again, with STEPS_MAX more steps. Beyond that the search fails with an error.
  */
-sdb_status sdb__regex_test(struct regex *regex, sdb_slice subject, bool *out_found)
+sdb_status sdb__regex_test(struct regex *regex, sdb_slice subject, bool is_bounded, bool *out_found)
 {
+    const uint32_t steps = is_bounded ? (uint32_t)REGEX_STEPS_MAX : (uint32_t)STEPS_MAX;
+    const uint32_t heap_kib = is_bounded ? (uint32_t)REGEX_HEAP_MAX : (uint32_t)HEAP_MAX_KIB;
     int result = backtrack(regex, subject.data, subject.size, QUICK_STEPS, QUICK_HEAP_KIB);
 
     if (!is_decided(result)) {
         uint32_t backrefs = 0;
 
         (void)pcre2_pattern_info(regex->code, PCRE2_INFO_BACKREFMAX, &backrefs);
-        if (!backrefs) result = run_dfa(regex, subject.data, subject.size);
+        if (!backrefs) result = run_dfa(regex, subject.data, subject.size, is_bounded);
     }
     if (!is_decided(result))
-        result = backtrack(regex, subject.data, subject.size, STEPS_MAX, HEAP_MAX_KIB);
+        result = backtrack(regex, subject.data, subject.size, steps, heap_kib);
     *out_found = result >= 0;
     if (is_decided(result)) return SDB_OK;
     if (result == PCRE2_ERROR_NOMEMORY) return SDB_NOMEM;
-    return FAIL(SDB_LIMIT, "the REGEXP match exceeds the limit of %d backtracking steps or %d MiB; "
-                "simplify the pattern", STEPS_MAX, HEAP_MAX_KIB / 1024);
+    return FAIL(SDB_LIMIT, "the REGEXP match exceeds the limit of %u backtracking steps or %u MiB; "
+                "simplify the pattern", steps, heap_kib / 1024);
 }
 
 #else
@@ -223,8 +230,9 @@ sdb_status sdb__regex_match(struct regex *regex, sdb_slice subject, size_t start
     return sdb__regex_new(NULL, subject, 0, &regex);
 }
 
-sdb_status sdb__regex_test(struct regex *regex, sdb_slice subject, bool *out_found)
+sdb_status sdb__regex_test(struct regex *regex, sdb_slice subject, bool is_bounded, bool *out_found)
 {
+    (void)is_bounded;
     return sdb__regex_match(regex, subject, 0, out_found);
 }
 

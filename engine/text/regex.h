@@ -48,9 +48,11 @@ SDB_MUST_USE sdb_status sdb__regex_match(struct regex *regex, sdb_slice subject,
                                          bool *out_found);
 /*
  * Matches a REGEX_TRANSLATED pattern against valid UTF-8, in linear time where possible. It sets no
- * groups. Returns SDB_LIMIT beyond 50 million backtracking steps or 256 MiB.
+ * groups. Returns SDB_LIMIT beyond 50 million backtracking steps or 256 MiB. For patterns from
+ * untrusted clients, `is_bounded` selects REGEX_STEPS_MAX and REGEX_HEAP_MAX instead.
  */
-SDB_MUST_USE sdb_status sdb__regex_test(struct regex *regex, sdb_slice subject, bool *out_found);
+SDB_MUST_USE sdb_status sdb__regex_test(struct regex *regex, sdb_slice subject, bool is_bounded,
+                                        bool *out_found);
 /* The number of capture groups, not counting the whole match. */
 unsigned sdb__regex_group_count(const struct regex *regex);
 /* The byte range of a group in the last match; 0 is the whole match. False if it is unset. */

@@ -44,9 +44,6 @@ static sdb_status search_with_libc(struct regex_posix *r, const char *subject, b
         }
         r->has_posix = true;
     }
-    if (r->is_bounded)
-        return FAIL(SDB_LIMIT, "on a server, REGEXP needs valid UTF-8 text, a UTF-8 locale, and a "
-                               "pattern that the PCRE2 library can run");
     *out_found = regexec(&r->posix, subject, 0, NULL, 0) == 0;
     return SDB_OK;
 }
@@ -117,13 +114,24 @@ sdb_status sdb__regex_posix_search(struct regex_posix *r, const char *pattern, c
                                    bool *out_found)
 {
     if (!r->pattern || strcmp(r->pattern, pattern) != 0) {
+        if (r->is_bounded && strlen(pattern) > REGEX_PATTERN_MAX)
+            return FAIL(SDB_LIMIT, "on a server, a REGEXP pattern may have at most %d bytes",
+                        REGEX_PATTERN_MAX);
         forget_pattern(r);
         sdb__regex_expand_escapes(pattern, &r->expanded);
         if (!r->expanded.failed) r->pattern = sdb__mem_strdup(&sdb__mem_default, pattern);
         if (!r->pattern) return SDB_NOMEM;
     }
-    if (MB_CUR_MAX == 1 || !note_blocks(r, subject)) return search_with_libc(r, subject, out_found);
+    if (MB_CUR_MAX == 1 || !note_blocks(r, subject)) {
+        if (!r->is_bounded) return search_with_libc(r, subject, out_found);
+        return FAIL(SDB_INVALID, "on a server, REGEXP needs %s",
+                    MB_CUR_MAX == 1 ? "the locale C.UTF-8" : "text that is valid UTF-8");
+    }
     if (!r->is_translated) TRY(compile(r));
+    if (!r->compiled && r->is_bounded)
+        return FAIL(SDB_INVALID, "%.150s is not a valid regular expression, or the server cannot "
+                                 "run it with the PCRE2 library", r->pattern);
     if (!r->compiled) return search_with_libc(r, subject, out_found);
-    return sdb__regex_test(r->compiled, (sdb_slice){subject, strlen(subject)}, out_found);
+    return sdb__regex_test(r->compiled, (sdb_slice){subject, strlen(subject)}, r->is_bounded,
+                           out_found);
 }

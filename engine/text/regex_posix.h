@@ -11,7 +11,7 @@ struct regex_posix;
 
 struct regex_posix *sdb__regex_posix_new(void); /* NULL: out of memory */
 void sdb__regex_posix_free(struct regex_posix *r);
-/* From now on, a search that needs regexec(3), which has no limit, fails with SDB_LIMIT. */
+/* From now on, searches have lower limits, and fail where they would need regcomp(3). */
 void sdb__regex_posix_bound(struct regex_posix *r);
 
 /*

@@ -22,6 +22,7 @@
 #include "engine/text/regex_limits.h"
 
 enum { REPEAT_MAX = 32767, TRANSLATION_MAX = 1 << 20, BACKREFS = 10, STACKED_REPEATS_MAX = 8 };
+enum { CLASS_STEPS_MAX = 1 << 25 };
 
 struct translator {
     const char *at;
@@ -29,6 +30,7 @@ struct translator {
     struct translation *out;
     struct text_writer *text;
     unsigned groups;
+    size_t class_steps; /* blocks and code points that add_class has visited */
     bool is_closed[BACKREFS]; /* \N may refer to the group */
 };
 
@@ -107,7 +109,8 @@ void sdb__regex_expand_escapes(const char *pattern, struct text_writer *out)
 
 static bool is_full(const struct translator *t)
 {
-    return t->text->failed || t->text->buffer.size > TRANSLATION_MAX;
+    return t->text->failed || t->text->buffer.size > TRANSLATION_MAX ||
+           t->class_steps > CLASS_STEPS_MAX;
 }
 
 static void add_range(struct translator *t, uint32_t first, uint32_t last)
@@ -124,9 +127,10 @@ static void add_class(struct translator *t, wctype_t class)
     bool is_open = false;
 
     t->out->has_classes = true;
-    for (uint32_t block = 0; blocks_left; block++) {
+    for (uint32_t block = 0; blocks_left && !is_full(t); block++, t->class_steps++) {
         if (block && !t->blocks->has[block]) continue;
         blocks_left--;
+        t->class_steps += BLOCK_SIZE;
         for (uint32_t c = block * BLOCK_SIZE; c < (block + 1) * BLOCK_SIZE; c++) {
             const bool is_member = iswctype(c, class);
 

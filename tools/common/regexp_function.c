@@ -10,6 +10,7 @@
 #include "tools/common/bytebuf.h"
 
 enum { REGEXP_PATTERN, REGEXP_SUBJECT, REGEXP_ARGS };
+enum { KEPT_ARG_MAX = 1 << 20 }; /* bytes; a pooled connection outlives its statements */
 
 struct regexp_state {
     struct regex_posix *regex; /* NULL until the first call */
@@ -46,6 +47,8 @@ static sdb_status call_regexp(sdb_call *call)
     if (state->is_bounded) sdb__regex_posix_bound(state->regex);
     status = sdb__regex_posix_search(state->regex, bytebuf_text(&state->args[REGEXP_PATTERN]),
                                      bytebuf_text(&state->args[REGEXP_SUBJECT]), &found);
+    for (unsigned i = 0; i < REGEXP_ARGS; i++)
+        if (state->args[i].size > KEPT_ARG_MAX) bytebuf_done(&state->args[i]);
     if (status == SDB_OK) sdb_give_int(call, found);
     return status;
 }

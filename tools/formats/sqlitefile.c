@@ -24,6 +24,7 @@
 #include "tools/formats/plaintable.h"
 #include "tools/common/files.h"
 #include "tools/common/progress.h"
+#include "tools/common/regexp_function.h"
 
 #if HAVE_SQLITE_FILES
 #include "tools/formats/sqlitefile_copy.h"
@@ -461,6 +462,7 @@ static int copy_file(struct copy *c, sdb_db *db, bool json)
     double seconds;
     int done;
 
+    if (status == SDB_OK) status = regexp_define(NULL, c->sql);
     /* An export reads all tables in one snapshot. */
     if (status == SDB_OK && !c->import) status = sdb_sql_exec(c->sql, "BEGIN", NULL, NULL);
     progress_begin(&c->progress, c->import ? "importing" : "exporting", PROGRESS_ROWS);

@@ -156,7 +156,13 @@ def regexp():
     with serve(SDB, "--no-auth") as server:
         server.sql("INSERT INTO codes VALUES ('AB'), ('ÉA'), (NULL)")
         assert server.sql("SELECT c FROM codes WHERE c REGEXP '^.A'") == [["ÉA"]]
-        for sql, cause in (("INSERT INTO codes VALUES ('ab')", "CHECK"),
+        long = "printf('%.*c', 50000, 'a')"
+        assert server.sql(f"SELECT {long} REGEXP '.*a.*[bc]'") == [[0]]
+        every_block = "(SELECT group_concat(char(value)) FROM generate_series(65536, 1114111, 128))"
+        for sql, cause in ((f"SELECT {long} REGEXP '(a|b)*(a|b){{30}}[cd]'", "10000000"),
+                           (f"SELECT 'a' REGEXP {long}", "32768 bytes"),
+                           (f"SELECT {every_block} REGEXP '{'[[:digit:]]' * 1000}'", "PCRE2"),
+                           ("INSERT INTO codes VALUES ('ab')", "CHECK"),
                            ("SELECT 'a' REGEXP '('", "not a valid regular expression"),
                            ("SELECT x'ff' REGEXP 'a'", "valid UTF-8")):
             assert cause in call(server.address, "/v1/sql", {"sql": sql}).json()["error"]

@@ -8,6 +8,7 @@
 
 #include "engine/text/utf8.h"
 #include "tools/common/encode.h"
+#include "tools/common/regexp_function.h"
 #include "tools/output/render.h"
 #include "tools/commands/server/remote.h"
 
@@ -28,6 +29,7 @@ static sdb_status start_local(struct result *result, sdb_db *db, const char *sql
 {
     sdb_status status = sdb_sql_open(db, NULL, &result->sql);
 
+    if (status == SDB_OK) status = regexp_define(NULL, result->sql);
     if (status == SDB_OK)
         status = sdb_stmt_prepare(result->sql, sql, SDB_SQL_WHOLE, &result->stmt, NULL);
     for (unsigned i = 0; status == SDB_OK && i < count; i++)
