@@ -99,6 +99,7 @@ struct s3_profile {
     bool is_found;
     bool has_shared_keys; /* `keys` are from the credentials file */
     bool takes_last_section; /* in: of [default] and [profile default], instead of both */
+    bool lacks_home;         /* a file under ~/ was not read, because HOME is not set */
     const char *unexpanded_path; /* of a missing file, with $NAME or ~USER */
     struct s3_keys keys;
     const char *security_token; /* the older name of keys.token */

@@ -223,6 +223,7 @@ static sdb_status load_from_path(struct arena *arena, const char *path, const ch
     size_t size = 0;
 
     if (!strncmp(path, "~/", 2)) {
+        profile->lacks_home = !home;
         if (!home) return SDB_OK;
         path = sdb__s3_format(arena, "%s%s", home, path + 1);
         if (!path) return SDB_NOMEM;

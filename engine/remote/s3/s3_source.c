@@ -181,6 +181,9 @@ static sdb_status use_profile_or_platform(struct arena *arena, const struct s3_p
     if (profile->unexpanded_path)
         return FAIL(SDB_INVALID, "%.200s does not exist; $NAME and ~USER are not supported in the "
                                  "path of an AWS file", profile->unexpanded_path);
+    if (profile->lacks_home && config->follows_botocore) /* botocore asks the user database */
+        return FAIL(SDB_INVALID, "HOME is not set, so the AWS files cannot be found; set it, or "
+                                 "both AWS_CONFIG_FILE and AWS_SHARED_CREDENTIALS_FILE");
     if (profile->role_arn && !profile->token_file) return refuse_source("role_arn");
     if (token_file)
         return use_web_identity(

@@ -141,6 +141,7 @@ def identities() -> None:
     for source, message in ((SOURCES['login'], 'login_session'),
                             (dict(shared=pair('')), 'AWS_ACCESS_KEY_ID is missing'),
                             (dict(AWS_CONFIG_FILE='$HOME/.aws/config'), '$NAME'),
+                            (dict(HOME='', SDB_S3_CREDENTIAL_ORDER='botocore'), 'HOME is not set'),
                             (dict(SDB_S3_CREDENTIAL_ORDER='aws'), 'sdb or botocore')):
         has(our_identity(configure(source)), 'INVALID', message)
 
