@@ -220,19 +220,35 @@ static sdb_status choose_retries(const sdb_s3_options *options, const struct s3_
     return sdb__s3_choose_number("SDB_S3_THROTTLE_MS", 0, throttle, 86400000, &config->throttle_ms);
 }
 
+/* botocore acts on these settings, which the default order ignores. */
+static sdb_status refuse_ignored_settings(const struct s3_profile *profile)
+{
+    static const char *const selectors[] = {"AWS_PROFILE", "AWS_DEFAULT_PROFILE", "AWS_CONFIG_FILE",
+                                            "AWS_SHARED_CREDENTIALS_FILE"};
+
+    for (size_t i = 0; i < sizeof selectors / sizeof *selectors; i++)
+        if (secure_getenv(selectors[i]) && !s3_variable(selectors[i]))
+            return FAIL(SDB_INVALID, "%s is empty; give it a value or unset it", selectors[i]);
+    if (!ascii_casecmp(s3_first(profile->accelerates, "false"), "true"))
+        return FAIL(SDB_INVALID, "use_accelerate_endpoint is not supported");
+    if (!strcmp(s3_first(profile->signature_version, "s3v4"), "s3v4")) return SDB_OK;
+    return FAIL(SDB_INVALID, "a signature_version other than s3v4 is not supported");
+}
+
 static sdb_status choose_profile(struct arena *arena, const sdb_s3_options *options,
                                  struct s3_profile *profile, struct s3_config *config)
 {
     const char *order = s3_first(s3_variable("SDB_S3_CREDENTIAL_ORDER"), "sdb");
     const char *name = s3_variable("AWS_PROFILE"), *older = s3_variable("AWS_DEFAULT_PROFILE");
 
-    profile->takes_last_section = config->follows_botocore = !strcmp(order, "botocore");
+    profile->follows_botocore = config->follows_botocore = !strcmp(order, "botocore");
     if (!config->follows_botocore && strcmp(order, "sdb") != 0)
         return FAIL(SDB_INVALID, "SDB_S3_CREDENTIAL_ORDER must be sdb or botocore");
     name = config->follows_botocore ? s3_first(older, name) : s3_first(name, older);
     name = s3_first(options->profile, name);
     TRY(s3_copy_setting(arena, s3_first(name, "default"), &config->source.profile));
     TRY(sdb__s3_load_profile(arena, config->source.profile, profile));
+    if (config->follows_botocore) TRY(refuse_ignored_settings(profile));
     if (!name || profile->is_found || (!config->follows_botocore && !strcmp(name, "default")))
         return SDB_OK;
     return FAIL(SDB_INVALID, "the AWS profile \"%.100s\" is in neither the credentials file "

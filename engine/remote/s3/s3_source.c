@@ -41,7 +41,7 @@ sdb_status sdb__s3_copy_keys(struct arena *arena, const struct s3_keys *keys,
 sdb_status sdb__s3_reread_keys(struct arena *arena, const struct s3_config *config,
                                struct s3_keys *out_keys)
 {
-    struct s3_profile profile = {.takes_last_section = config->follows_botocore};
+    struct s3_profile profile = {.follows_botocore = config->follows_botocore};
 
     TRY(sdb__s3_load_profile(arena, config->source.profile, &profile));
     if (profile.role_arn || (config->source.has_shared_keys && !profile.has_shared_keys))
@@ -181,6 +181,9 @@ static sdb_status use_profile_or_platform(struct arena *arena, const struct s3_p
     if (profile->unexpanded_path)
         return FAIL(SDB_INVALID, "%.200s does not exist; $NAME and ~USER are not supported in the "
                                  "path of an AWS file", profile->unexpanded_path);
+    if (profile->has_stray_key && (config->follows_botocore || (!has_keys && !profile->process)))
+        return FAIL(SDB_INVALID, "an AWS file has keys before its first section; add a line such "
+                                 "as [default] above them");
     if (profile->lacks_home && config->follows_botocore) /* botocore asks the user database */
         return FAIL(SDB_INVALID, "HOME is not set, so the AWS files cannot be found; set it, or "
                                  "both AWS_CONFIG_FILE and AWS_SHARED_CREDENTIALS_FILE");

@@ -144,6 +144,17 @@ def identities() -> None:
                             (dict(HOME='', SDB_S3_CREDENTIAL_ORDER='botocore'), 'HOME is not set'),
                             (dict(SDB_S3_CREDENTIAL_ORDER='aws'), 'sdb or botocore')):
         has(our_identity(configure(source)), 'INVALID', message)
+    strict = dict(SDB_S3_CREDENTIAL_ORDER='botocore')
+    for source, message in ((dict(AWS_PROFILE=''), 'is empty'),
+                            (dict(shared=pair('a') + pair('b')), 'second key ID'),
+                            (dict(shared='aws_access_key_id = a', config=pair('b')), 'is missing'),
+                            (dict(config='s3 =\n  signature_version = s3'), 's3v4'),
+                            (dict(config='s3 =\n  use_accelerate_endpoint = true'), 'accelerate')):
+        has(our_identity(configure(source, strict)), 'INVALID', message)
+    env = configure(dict(shared='[ default ]\n' + pair('spaced')), strict)
+    assert our_identity(env) == their_identity(env)
+    write('.aws/credentials', pair('stray'))
+    has(our_identity(BASE), 'INVALID', 'before its first section')
 
 
 def metadata_versions() -> None:
