@@ -130,9 +130,13 @@ static sdb_status configure(SSL_CTX *context, const struct net_tls_options *opti
     if (options->certificate_file) {
         if (SSL_CTX_use_certificate_chain_file(context, options->certificate_file) != 1)
             return fail_to_load("certificate", options->certificate_file);
-        if (SSL_CTX_use_PrivateKey_file(context, options->key_file, SSL_FILETYPE_PEM) != 1 ||
-            SSL_CTX_check_private_key(context) != 1)
+        if (SSL_CTX_use_PrivateKey_file(context, options->key_file, SSL_FILETYPE_PEM) != 1)
             return fail_to_load("key", options->key_file);
+        if (SSL_CTX_check_private_key(context) != 1) {
+            ERR_clear_error();
+            return FAIL(SDB_INVALID, "cannot load the TLS key %s: it does not match %s",
+                        options->key_file, options->certificate_file);
+        }
     }
     if (options->ca_file) {
         if (SSL_CTX_load_verify_locations(context, options->ca_file, NULL) != 1)

@@ -21,8 +21,9 @@ static X509 *leaf_at(const struct tls_identities *set, size_t index)
 /* ---- dates -------------------------------------------------------------------------------- */
 
 /* A malformed time counts as 1970. */
-static int64_t certificate_seconds(const ASN1_TIME *time)
+static int64_t expiry_of(const X509 *certificate)
 {
+    const ASN1_TIME *time = X509_get0_notAfter(certificate);
     const struct tm epoch = {.tm_year = 70, .tm_mday = 1};
     struct tm parts;
     int days, seconds;
@@ -32,31 +33,52 @@ static int64_t certificate_seconds(const ASN1_TIME *time)
     return (int64_t)days * 24 * 60 * 60 + seconds;
 }
 
+/*
+ * The leaf's issuer with the latest expiry in the same file, or else the leaf. Clients often bypass
+ * the rest of a chain, such as an expired cross-signature of a root.
+ */
+static X509 *issuer_at(const struct tls_identities *set, size_t index)
+{
+    X509 *leaf = leaf_at(set, index), *best = NULL;
+    STACK_OF(X509) *chain = NULL;
+
+    (void)SSL_CTX_get0_chain_certs(set->contexts[index], (void *)&chain);
+    for (int i = 0; i < sk_X509_num(chain); i++) {
+        X509 *issuer = sk_X509_value(chain, i);
+
+        if (X509_check_issued(issuer, leaf) != X509_V_OK) continue;
+        if (!best || expiry_of(issuer) > expiry_of(best)) best = issuer;
+    }
+    return best ? best : leaf;
+}
+
 int64_t sdb__tls_expiry(struct net_tls *tls)
 {
     struct tls_identities *set = sdb__tls_hold_identities(tls);
     int64_t first = INT64_MAX;
 
     for (size_t i = 0; i < set->count; i++) {
-        const int64_t expiry = certificate_seconds(X509_get0_notAfter(leaf_at(set, i)));
+        const int64_t leaf = expiry_of(leaf_at(set, i)), issuer = expiry_of(issuer_at(set, i));
 
-        if (expiry < first) first = expiry;
+        if (leaf < first) first = leaf;
+        if (issuer < first) first = issuer;
     }
     sdb__tls_release_identities(set);
     return first;
 }
 
-static sdb_status check_leaf_dates(const X509 *leaf, const struct tls_identities *exempt)
+static sdb_status check_validity(const X509 *cert, const struct tls_identities *exempt)
 {
-    const bool is_early = X509_cmp_current_time(X509_get0_notBefore(leaf)) > 0;
+    const bool is_early = X509_cmp_current_time(X509_get0_notBefore(cert)) > 0;
     char subject[128] = "";
     struct tm at = {0};
 
-    if (!is_early && X509_cmp_current_time(X509_get0_notAfter(leaf)) > 0) return SDB_OK;
+    if (!is_early && X509_cmp_current_time(X509_get0_notAfter(cert)) > 0) return SDB_OK;
     for (size_t i = 0; exempt && i < exempt->count; i++)
-        if (X509_cmp(leaf, leaf_at(exempt, i)) == 0) return SDB_OK;
-    (void)X509_NAME_oneline(X509_get_subject_name(leaf), subject, sizeof subject);
-    (void)ASN1_TIME_to_tm(is_early ? X509_get0_notBefore(leaf) : X509_get0_notAfter(leaf), &at);
+        if (!X509_cmp(cert, leaf_at(exempt, i)) || !X509_cmp(cert, issuer_at(exempt, i)))
+            return SDB_OK;
+    (void)X509_NAME_oneline(X509_get_subject_name(cert), subject, sizeof subject);
+    (void)ASN1_TIME_to_tm(is_early ? X509_get0_notBefore(cert) : X509_get0_notAfter(cert), &at);
     return FAIL(SDB_INVALID, "the certificate %s %s %d-%02d-%02d %02d:%02d:%02d UTC", subject,
                 is_early ? "is not valid until" : "expired on", at.tm_year + 1900, at.tm_mon + 1,
                 at.tm_mday, at.tm_hour, at.tm_min, at.tm_sec);
@@ -68,8 +90,10 @@ sdb_status sdb__tls_check_dates(struct net_tls *tls, struct net_tls *current)
     struct tls_identities *exempt = current ? sdb__tls_hold_identities(current) : NULL;
     sdb_status status = SDB_OK;
 
-    for (size_t i = 0; i < set->count && status == SDB_OK; i++)
-        status = check_leaf_dates(leaf_at(set, i), exempt);
+    for (size_t i = 0; i < set->count && status == SDB_OK; i++) {
+        status = check_validity(leaf_at(set, i), exempt);
+        if (status == SDB_OK) status = check_validity(issuer_at(set, i), exempt);
+    }
     sdb__tls_release_identities(exempt);
     sdb__tls_release_identities(set);
     return status;

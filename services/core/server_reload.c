@@ -117,6 +117,13 @@ sdb_status sdb__server_peer_tls_new(sdb_server *server, struct net_tls **out_ser
     return sdb__server_tls_new(server, &peer_tls_settings, false, out_client);
 }
 
+static const char *find_kept_name(const struct watched_tls *watched, struct net_tls *tls)
+{
+    for (size_t i = 0; i < sizeof watched->names / sizeof *watched->names; i++)
+        if (sdb__tls_has_name(tls, watched->names[i])) return watched->names[i];
+    return NULL;
+}
+
 void sdb__server_tls_keep_names(sdb_server *server, const struct net_tls *tls, const char *first,
                                 const char *second)
 {
@@ -126,14 +133,10 @@ void sdb__server_tls_keep_names(sdb_server *server, const struct net_tls *tls, c
         if (reloader->contexts[i].tls != tls) continue;
         (void)snprintf(reloader->contexts[i].names[0], TLS_NAME_SIZE, "%s", first);
         (void)snprintf(reloader->contexts[i].names[1], TLS_NAME_SIZE, "%s", second);
+        if (!find_kept_name(&reloader->contexts[i], reloader->contexts[i].tls))
+            SERVER_LOG(server, LEVEL_WARN, "peers will refuse a certificate without this name",
+                       LOG_TEXT("name", *first ? first : second));
     }
-}
-
-static const char *find_kept_name(const struct watched_tls *watched, struct net_tls *tls)
-{
-    for (size_t i = 0; i < sizeof watched->names / sizeof *watched->names; i++)
-        if (sdb__tls_has_name(tls, watched->names[i])) return watched->names[i];
-    return NULL;
 }
 
 /* A fault that the current certificate already has does not block the reload of other settings. */

@@ -101,6 +101,7 @@ def wrong_names(sdb: str) -> None:
         first = start_named(cluster, "DNS:localhost", "--bootstrap")
         wrong = start_named(cluster, "DNS:other.test", "--join", first.address)
         await_refusal(wrong.address)
+        assert "without this name" in wrong.log() and "without this name" not in first.log()
         node = start_named(cluster, "DNS:localhost", "--join", wrong.address)
         assert node.process.wait() == 1 and "is not for localhost" in node.log()
         wrong.stop()
@@ -157,8 +158,9 @@ def renewals(sdb: str) -> None:
             assert cause in reload() and expiry() == 3818448000, cause
         issue("middle", own, end=PAST, is_ca=True)
         issue("n", own, ca="middle")
-        Path("n.pem").write_text(Path("n.pem").read_text() + Path("middle.pem").read_text())
-        assert re.search("authority.*expired", reload()) and expiry() == 3818448000
+        for file, cause in ("ca.pem", "authority.*expired"), ("n.pem", "middle expired"):
+            Path(file).write_text(Path(file).read_text() + Path("middle.pem").read_text())
+            assert re.search(cause, reload()) and expiry() == 3818448000, cause
         issue("n", own)
         cluster.add()
 
