@@ -101,6 +101,24 @@ static sdb_status add_key_record(sdb_server *server, sdb_txn *txn,
                             "choose a new secret that this cluster has never had");
 }
 
+/* The first secret gets a record too, so that a backup shows which of two secrets is the older. */
+static sdb_status store_first_key(void *context, sdb_txn *txn)
+{
+    const struct master_key_keeper *keeper = context;
+    sdb_keyspace *keys;
+    sdb_slice stored;
+    uint64_t count;
+    sdb_status status;
+
+    TRY(sdb__write_keyspace(keeper->server, MASTER_KEY_KEYSPACE, &keys));
+    status = sdb_get(txn, keys, (sdb_slice){keeper->own.record_id, MASTER_KEY_SIZE}, &stored);
+    if (status != SDB_NOTFOUND) return status;
+    TRY(sdb_count(txn, keys, NULL, &count));
+    if (!count) return add_key_record(keeper->server, txn, &keeper->own, keeper->own.initial);
+    return FAIL(SDB_EXISTS, "this database had another cluster secret; to keep its S3 keys, "
+                            "restart with that secret in cluster.accepted_secret_file");
+}
+
 /* If only the accepted secret has a record, it is the older one, whatever the settings say. */
 static sdb_status store_master_key(void *context, sdb_txn *txn)
 {
@@ -123,9 +141,11 @@ static void after_key_stored(void *context, sdb_status status)
 
     keeper->is_writing = false;
     if (status == SDB_OK) {
-        sdb__log(keeper->server, LEVEL_INFO, "S3 keys are valid with both cluster secrets", NULL);
+        if (keeper->has_accepted)
+            sdb__log(keeper->server, LEVEL_INFO, "S3 keys are valid with both cluster secrets",
+                     NULL);
     } else if (status == SDB_EXISTS || status == SDB_CORRUPT) {
-        SERVER_LOG(keeper->server, LEVEL_ERROR, "S3 keys will change with the cluster secret",
+        SERVER_LOG(keeper->server, LEVEL_WARN, "S3 keys change with the cluster secret",
                    LOG_TEXT("error", sdb_errmsg()));
     } else if (keeper->is_leader) {
         SERVER_LOG(keeper->server, LEVEL_WARN, "cannot store the S3 master key yet",
@@ -142,29 +162,33 @@ static void submit_master_key(void *context)
     assert(keeper->is_leader && !keeper->is_writing);
     keeper->is_writing = true;
     keeper->write =
-        (struct server_write){.run = store_master_key, .done = after_key_stored, .context = keeper};
+        (struct server_write){.run = keeper->has_accepted ? store_master_key : store_first_key,
+                              .done = after_key_stored, .context = keeper};
     sdb__server_hold(keeper->server);
     sdb__write_submit(keeper->server, &keeper->write);
 }
 
-/* A build without the S3 API does not declare the setting. */
-static bool has_s3_key_file(const sdb_server *server)
+/* A build without the S3 API does not declare its settings. */
+static bool has_s3_setting(const sdb_server *server, const char *wanted)
 {
     const char *name, *value;
 
     for (unsigned i = 0; (name = sdb_server_config_at(server->parts->config, i, &value, NULL)); i++)
-        if (strcmp(name, "s3.key_file") == 0) return *value != '\0';
+        if (strcmp(name, wanted) == 0) return *value != '\0';
     return false;
 }
 
 sdb_status sdb__master_key_init(struct master_key_keeper *keeper, sdb_server *server,
                                 const struct peer_options *secrets)
 {
-    if (!secrets->accepted_secret_size || !server->requires_auth || has_s3_key_file(server))
+    keeper->has_accepted = secrets->accepted_secret_size != 0;
+    if (!server->requires_auth || has_s3_setting(server, "s3.key_file") ||
+        (!keeper->has_accepted && !has_s3_setting(server, "s3.listen")))
         return SDB_OK;
     keeper->server = server;
     keeper->retry = (struct net_timer){.run = submit_master_key, .context = keeper};
     TRY(sdb__master_key_derive((sdb_slice){secrets->secret, secrets->secret_size}, &keeper->own));
+    if (!keeper->has_accepted) return SDB_OK;
     return sdb__master_key_derive(
         (sdb_slice){secrets->accepted_secret, secrets->accepted_secret_size}, &keeper->accepted);
 }

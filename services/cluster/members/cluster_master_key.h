@@ -19,13 +19,13 @@ sdb_status sdb__master_key_derive(sdb_slice secret, struct master_key_source *ou
 sdb_status sdb__master_key_load(sdb_db *db, const struct master_key_source *source,
                                 uint8_t out_key[MASTER_KEY_SIZE]);
 
-/* Stores the key for cluster.accepted_secret_file. It starts zeroed, and its fields are private. */
+/* Stores the key while this node is the leader. It starts zeroed, and its fields are private. */
 struct master_key_keeper {
     sdb_server *server; /* NULL if there is nothing to store */
     struct master_key_source own, accepted;
     struct server_write write;
     struct net_timer retry;
-    bool is_leader, is_writing;
+    bool has_accepted, is_leader, is_writing;
 };
 
 sdb_status sdb__master_key_init(struct master_key_keeper *keeper, sdb_server *server,

@@ -319,6 +319,7 @@ static bool is_idle_copy(const struct s3api_request *r, const sdb_object_name *s
 
     return s3_equals(source->bucket, r->name.bucket) && s3_equals(source->key, r->name.key) &&
            !source->version && !s3_header(r, "x-amz-acl") && !r->options.attributes.label &&
+           !s3_header(r, "x-amz-checksum-algorithm") &&
            (!label || !*label || s3_equals(label, "STANDARD")) &&
            (object->storage == r->options.storage || object->size <= SDB_OBJECT_INLINE_MAX);
 }

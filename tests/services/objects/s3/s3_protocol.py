@@ -133,6 +133,7 @@ def check_self_copies(s3):
     s3("PUT", "/box/self", x_amz_copy_source="box/self", content_type="text/html",
        expect="InvalidRequest")
     for change in (dict(x_amz_storage_class="STANDARD_IA"), {}, dict(x_amz_acl="private"),
+                   dict(x_amz_checksum_algorithm="SHA256"),
                    dict(x_amz_tagging_directive="REPLACE")):  # the second resets the class
         s3("PUT", "/box/self", x_amz_copy_source="box/self", **change)
 
@@ -564,6 +565,27 @@ def rotation():
         restart("c", "d")
         assert key_of_new_node() == first
         assert key_of_new_node("--set=s3.key_file=own") != first
+
+
+def lost_secret():
+    """As when a backup is restored after the first replacement of the secret."""
+    def restart(option, message):
+        node.stop()
+        pathlib.Path("own").write_text("b" * 32)
+        node.command.append(option)
+        assert node.start()
+        wait_for(lambda: message in node.log(), message)
+        return node.call("GET", "/v1/s3/credentials")["secret_access_key"]
+
+    for file in "own", "old":
+        pathlib.Path(file).touch(0o600)
+        pathlib.Path(file).write_text("a" * 32)
+    with Cluster(SDB, (*FAST_TIMERS, *OPTIONS, "--secret-file=own"), size=1) as group:
+        node = group.nodes[0]
+        first = node.call("GET", "/v1/s3/credentials")["secret_access_key"]
+        setting = "--set=cluster.accepted_secret_file="
+        assert restart(setting, "had another cluster secret") != first
+        assert restart(setting + "old", "S3 keys are valid") == first
 
 
 globals()[sys.argv[2]]()
