@@ -11,9 +11,9 @@ SYSTEM_CFLAGS = $(XXHASH_CFLAGS) $(ZSTD_CFLAGS) $(LZ4_CFLAGS) $(MD_CFLAGS) $(URI
 
 # config.h comes first in every file, so that no file can forget it.
 AM_CPPFLAGS = -include config.h -I$(top_srcdir) -I$(top_builddir) \
-  -I$(top_srcdir)/include -DSDB_BUILDING $(SYSTEM_CFLAGS)
+  -I$(top_srcdir)/include -DSDB_BUILDING $(PLATFORM_CPPFLAGS) $(SYSTEM_CFLAGS)
 AM_CFLAGS = $(WARNING_CFLAGS) $(CALL_CFLAGS) $(PTHREAD_CFLAGS) $(MODE_CFLAGS)
-AM_LDFLAGS = $(MODE_LDFLAGS) -Wl,--as-needed
+AM_LDFLAGS = $(MODE_LDFLAGS) $(LINK_AS_NEEDED)
 # Most programs here are tests, which call internal functions. -Wl,--wrap has no effect on a shared
 # library, so a test that uses it links with STATIC_LDADD.
 LDADD = -L. -lsdb-test $(SYSTEM_LIBS) $(TEST_LIBS)
@@ -35,8 +35,9 @@ dependency_flags = -MT $@ -MMD -MP -MF $(@D)/$(DEPDIR)/$(*F).$(1)
 	$(AM_V_CC)$(LTCOMPILE) $(call dependency_flags,Plo) -c -o $@ $<
 endif
 # Tests spend their time in these folders, so the sanitizer builds optimize only them.
-CORE_FOLDERS = engine/base engine/sync engine/value engine/text engine/io engine/pager wal \
-  index/btree index/lsm index/kv $(addprefix sql-lite-frontend/,parse schema expr exec ops dml)
+CORE_FOLDERS = engine/platform engine/base engine/sync engine/value engine/text engine/io \
+  engine/pager wal index/btree index/lsm index/kv \
+  $(addprefix sql-lite-frontend/,parse schema expr exec ops dml)
 CORE_OBJECTS = $(addsuffix /%.lo,$(CORE_FOLDERS))
 $(eval $(CORE_OBJECTS): CFLAGS += $$(CORE_CFLAGS))
 # ASan's default quarantine of 256 MB makes nearly every allocation touch new pages.
@@ -56,7 +57,7 @@ unexport AWS_CONTAINER_CREDENTIALS_FULL_URI AWS_CONTAINER_CREDENTIALS_RELATIVE_U
 unexport AWS_WEB_IDENTITY_TOKEN_FILE
 # Check gives a case 4 s; a machine may be slow or busy, and sanitizers are.
 AM_TESTS_ENVIRONMENT = srcdir='$(srcdir)' builddir='$(builddir)'; export srcdir builddir; \
-  CK_TIMEOUT_MULTIPLIER=@TEST_PATIENCE@; export CK_TIMEOUT_MULTIPLIER; $(UNFORKED) \
+  CK_TIMEOUT_MULTIPLIER=$(TEST_PATIENCE); export CK_TIMEOUT_MULTIPLIER; $(UNFORKED) \
   ASAN_OPTIONS=handle_sigill=1:$(QUICK_ASAN)$$ASAN_OPTIONS; export ASAN_OPTIONS; \
   AWS_EC2_METADATA_DISABLED=true; export AWS_EC2_METADATA_DISABLED; \
   UBSAN_OPTIONS=print_stacktrace=1; export UBSAN_OPTIONS; \
@@ -73,7 +74,7 @@ SH_LOG_COMPILER = $(SHELL)
 # configure prefers bash, which starts and forks more slowly.
 $(eval tests/%.log: private SHELL = /bin/sh)
 # Check cannot time a case that it has not forked.
-LOG_COMPILER = $(if $(UNFORKED),timeout 600)
+LOG_COMPILER = $(if $(UNFORKED),timeout 600) $(EMULATOR)
 FLOORS =
 SERVER_FLOORS =
 sdb_SOURCES =
@@ -109,10 +110,10 @@ EXTRA_DIST = $(SHELL_TESTS) LAYERS bootstrap .clang-format .ci/run CHANGELOG.md 
 lib_LTLIBRARIES = libsdb.la
 libsdb_la_SOURCES =
 libsdb_la_LIBADD = $(FLOORS) $(SYSTEM_LIBS)
-# nodelete: an idle background thread detaches itself, and may still be exiting after sdb_close.
-libsdb_la_LDFLAGS = $(AM_LDFLAGS) $(DEFS_LDFLAGS) -version-info 0:0:0 \
-  -Wl,--version-script=libsdb.exports -Wl,-Bsymbolic-functions -Wl,-z,nodelete
+libsdb_la_LDFLAGS = $(AM_LDFLAGS) $(DEFS_LDFLAGS) -version-info 0:0:0 $(LINK_LIBSDB)
+if !HOST_DARWIN
 EXTRA_libsdb_la_DEPENDENCIES = libsdb.exports
+endif
 libsdb_internal_la_SOURCES =
 libsdb_internal_la_LIBADD = $(FLOORS) engine/io/libsimdisk.la $(SYSTEM_LIBS)
 libsdb_sqlite3_la_CFLAGS = $(AM_CFLAGS) -fvisibility=hidden
@@ -129,8 +130,8 @@ libsdb.exports: $(FLOORS) $(SERVER_FLOORS) $(sdb_OBJECTS) $(srcdir)/build-aux/li
 # script. The dependency is order-only: a change in the library relinks no test.
 libsdb-test.so: $(FLOORS) engine/io/libsimdisk.la
 	$(AM_V_CCLD)$(CC) $(CFLAGS) $(AM_LDFLAGS) $(LDFLAGS) -shared -o $@ \
-	  -Wl,-soname,'$(abs_builddir)/$@' \
-	  -Wl,--whole-archive $(call archives_of,$^) -Wl,--no-whole-archive $(SYSTEM_LIBS) $(CXX_RUNTIME)
+	  $(call LINK_SONAME,'$(abs_builddir)/$@') \
+	  $(call LINK_WHOLE,$(call archives_of,$^)) $(SYSTEM_LIBS) $(CXX_RUNTIME)
 # GEOS and librados throw exceptions, which AddressSanitizer supports only if this is preloaded.
 CXX_RUNTIME = $(if $(findstring address,$(MODE_LDFLAGS)),$(LINK_LIBSTDCXX))
 LINK_LIBSTDCXX = -Wl,--no-as-needed -lstdc++
@@ -158,11 +159,11 @@ $(filter $(SERVER_TEST_FOLDERS),$(TEST_LIBRARY_USERS)): | libsdb-server-test.so
 
 # Under the name by which programs look for SQLite, in a folder of its own.
 install-exec-hook:
-	if test -f '$(DESTDIR)$(libdir)/libsdb-sqlite3.so'; then \
+	if test -f '$(DESTDIR)$(libdir)/libsdb-sqlite3$(SHARED_SUFFIX)'; then \
 	  $(MKDIR_P) '$(DESTDIR)$(pkglibdir)' && \
-	  ln -sf ../libsdb-sqlite3.so '$(DESTDIR)$(pkglibdir)/libsqlite3.so.0'; fi
+	  ln -sf ../libsdb-sqlite3$(SHARED_SUFFIX) '$(DESTDIR)$(pkglibdir)/$(SQLITE_SONAME)'; fi
 uninstall-hook:
-	-rm -f '$(DESTDIR)$(pkglibdir)/libsqlite3.so.0'
+	-rm -f '$(DESTDIR)$(pkglibdir)/$(SQLITE_SONAME)'
 	-rmdir '$(DESTDIR)$(pkglibdir)'
 
 pkgincludedir = $(includedir)/sdb
@@ -246,6 +247,7 @@ include docs/local.am
 include debian/local.am
 # Included even without libcheck, because `make dist` takes its list of files from them.
 include tests/lib/local.am
+include tests/engine/platform/local.am
 include tests/engine/base/local.am
 include tests/engine/guard/local.am
 include tests/engine/codecs/local.am
@@ -368,7 +370,7 @@ check-area: valid-area
 STEPS = tests suites mutants fuzz \
   $(if $(AREA),asan tsan,instructions clang distcheck upgrade $(PACKAGE_STEPS))
 PACKAGE_STEPS = install-tarball install-deb install-clone install-node python-full \
-  install-python install-prebuilt musl aarch64
+  install-python install-prebuilt musl posix aarch64 macos
 check-all: valid-area
 	@AREA='$(AREA)' sh $(srcdir)/build-aux/run-steps.sh . check-all.dir $(STEPS)
 

@@ -9,15 +9,32 @@ AM_INIT_AUTOMAKE([1.16 foreign subdir-objects parallel-tests dist-xz no-dist-gzi
   -Wno-portability])
 AM_SILENT_RULES([yes])
 
-# The code uses futexes, open file description locks, /proc and 128-bit integers. It has never run
-# on a big-endian processor.
+# The code uses 128-bit integers, and has never run on a big-endian processor.
 AC_CANONICAL_HOST
-sdb_supported="sdb needs 64-bit little-endian Linux, such as x86_64 or aarch64"
+sdb_supported="sdb needs 64-bit little-endian Linux, such as x86_64 or aarch64, or macOS"
 AS_CASE([$host_cpu-$host_os],
   [x86_64-linux* | aarch64-linux*], [],
+  [x86_64-darwin* | aarch64-darwin* | arm64-darwin*],
+    [AC_MSG_WARN([sdb compiles for macOS, but its tests have not been run there])],
   [powerpc64le-linux* | riscv64-linux* | loongarch64-linux* | mips64el-linux*],
     [AC_MSG_WARN([sdb is not tested on $host_cpu; run make check before you rely on it])],
   [AC_MSG_ERROR([unsupported target $host: $sdb_supported])])
+AS_CASE([$host_os], [darwin*], [sdb_system=darwin], [sdb_system=linux])
+AM_CONDITIONAL([HOST_DARWIN], [test $sdb_system = darwin])
+AC_ARG_WITH([platform],
+  [AS_HELP_STRING([--with-platform=NAME], [linux (the default on Linux), or posix, which uses
+    portable system calls and has no server])], [], [with_platform=auto])
+AS_CASE([$sdb_system/$with_platform],
+  [linux/auto | linux/linux], [with_platform=linux],
+  [*/auto | */posix], [with_platform=posix with_liburing=no
+    AC_DEFINE([SDB_PLATFORM_POSIX], [1], [Define to 1 for the portable platform.])],
+  [AC_MSG_ERROR([there is no platform "$with_platform" for $host; use posix, or linux on Linux])])
+AM_CONDITIONAL([PLATFORM_POSIX], [test $with_platform = posix])
+AM_CONDITIONAL([RECORD_LOCKS], [test $sdb_system/$with_platform = linux/posix])
+# On arm64, the compiler does not search Homebrew's folders. Apple's libedit is too old.
+AS_IF([test $sdb_system = darwin && sdb_brew=`brew --prefix 2>/dev/null`],
+  [CPPFLAGS="$CPPFLAGS -isystem $sdb_brew/include" LDFLAGS="$LDFLAGS -L$sdb_brew/lib"
+   export PKG_CONFIG_PATH="$PKG_CONFIG_PATH:$sdb_brew/opt/libedit/lib/pkgconfig"])
 
 # The default debug information is enough for stack traces; -g would add 45 % to the compile time.
 # Test programs get less optimization than the library. CFLAGS from the user apply to everything.
@@ -28,7 +45,7 @@ AC_USE_SYSTEM_EXTENSIONS
 AC_PROG_CC
 AS_IF([test "$ac_cv_prog_cc_c11" = no], [AC_MSG_ERROR([sdb needs a compiler for C11])])
 AC_COMPILE_IFELSE([AC_LANG_SOURCE([[
-    #if !defined __linux__ || __SIZEOF_POINTER__ != 8 || __BYTE_ORDER__ != __ORDER_LITTLE_ENDIAN__
+    #if __SIZEOF_POINTER__ != 8 || __BYTE_ORDER__ != __ORDER_LITTLE_ENDIAN__
     #error unsupported target
     #endif
   ]])], [], [AC_MSG_ERROR([unsupported target of $CC $CFLAGS: $sdb_supported])])
@@ -161,6 +178,7 @@ SDB_OPTIONAL([MAXMINDDB], [maxminddb], [libmaxminddb >= 1.3], [], [], [], [libma
 SDB_OPTIONAL([LUA], [lua], [lua5.1], [], [], [], [liblua5.1-0-dev],
   [scripts in the Redis protocol])
 have_server=no
+AS_IF([test $with_platform = posix], [SDB_DROP_FEATURE([server], [the Linux platform])])
 AS_IF([test "$have_OPENSSL$have_ZLIB" != yesyes], [SDB_DROP_FEATURE([server], [OpenSSL and zlib])])
 SDB_OUTPUT_FEATURES
 AS_IF([sdb_has_feature server], [have_server=yes
@@ -186,7 +204,7 @@ AC_SUBST([REQUIRED_MODULES])
 
 have_libedit=no
 AS_IF([test "$with_libedit" != no], [
-  PKG_CHECK_MODULES([LIBEDIT], [libedit], [have_libedit=yes], [have_libedit=no])
+  PKG_CHECK_MODULES([LIBEDIT], [libedit >= 3.1], [have_libedit=yes], [have_libedit=no])
   AS_IF([test "$with_libedit$have_libedit" = yesno],
     [AC_MSG_ERROR([libedit is missing (Debian: apt-get install libedit-dev)])])
 ])
@@ -239,6 +257,10 @@ WARNING_CFLAGS=
 m4_foreach_w([flag], [-Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-prototypes
   -Wpointer-arith -Wwrite-strings -Wvla -Wno-format-truncation],
   [SDB_FLAG(m4_defn([flag]), [WARNING_CFLAGS])])
+# In C an enumerator is an int, but newer versions of clang apply the rule of C++ to it.
+AC_CHECK_DECL([__clang__], [sdb_is_gcc=no], [sdb_is_gcc=$GCC])
+AS_IF([test "$sdb_is_gcc" = no], [SDB_FLAG([-Wno-enum-enum-conversion], [WARNING_CFLAGS])
+  SDB_FLAG([-Wno-enum-float-conversion], [WARNING_CFLAGS])])
 AS_IF([test "$enable_werror" = yes], [WARNING_CFLAGS="$WARNING_CFLAGS -Werror"])
 # A unity build would give false warnings. Without them and macro tracking, it is a tenth faster.
 AS_IF([test "$enable_unity_build" = yes], [
@@ -252,6 +274,8 @@ AC_SUBST([WARNING_CFLAGS])
 CALL_CFLAGS=
 SDB_FLAG([-fno-semantic-interposition], [CALL_CFLAGS])
 SDB_FLAG([-fno-plt], [CALL_CFLAGS])
+# A fused multiply-add rounds differently, so results would depend on the processor.
+AS_IF([test "$host_cpu" != x86_64], [SDB_FLAG([-ffp-contract=off], [CALL_CFLAGS])])
 AC_SUBST([CALL_CFLAGS])
 # make does not notice new flags, but every object depends on config.h.
 AC_DEFINE([SDB_FLAGS_REVISION], [2], [Increased when old objects must be recompiled.])
@@ -305,6 +329,7 @@ AM_CONDITIONAL([WITH_FUZZERS], [test "$enable_fuzzers" = yes])
 # The simulator switches threads at atomic operations, which must therefore be calls. It also
 # provides thread-local variables, and walks stacks.
 AS_IF([test "$enable_simulator" = yes], [
+  AS_IF([test $with_platform = posix], [AC_MSG_ERROR([the simulator needs the Linux platform])])
   SIMULATOR_CFLAGS=
   SDB_FLAG([-fno-inline-atomics], [SIMULATOR_CFLAGS])
   AS_IF([test -z "$SIMULATOR_CFLAGS"], [AC_MSG_ERROR([the simulator needs gcc])])
@@ -316,7 +341,7 @@ AS_IF([test "$enable_simulator" = yes], [
 
 # A shared library that lacks a symbol must not link. Sanitizers leave theirs to the program.
 DEFS_LDFLAGS=
-AS_IF([test "x$MODE_CFLAGS" = x], [DEFS_LDFLAGS=-Wl,-z,defs])
+AS_IF([test "x$MODE_CFLAGS" = x && test $sdb_system = linux], [DEFS_LDFLAGS=-Wl,-z,defs])
 AC_SUBST([DEFS_LDFLAGS])
 
 # gold links the hundreds of test programs three times as fast as GNU ld. Nothing installed uses it.
@@ -330,7 +355,6 @@ AS_IF([test -z "${TEST_LDFLAGS+set}"], [
 ])
 
 # Other compilers have other rules for precompiled headers.
-AC_CHECK_DECL([__clang__], [sdb_is_gcc=no], [sdb_is_gcc=$GCC])
 AM_CONDITIONAL([PRECOMPILED_HEADER], [test "$sdb_is_gcc" = yes])
 
 # Automake would create the empty dependency files one by one, with three processes for each.
@@ -357,6 +381,7 @@ sdb $VERSION
   install in        $prefix
   shared, static    $enable_shared, $enable_static
   features          $FEATURES
+  platform          $with_platform
   io_uring          $with_liburing
   line editing      $have_libedit
   utf8proc          $have_UTF8PROC
@@ -369,7 +394,7 @@ sdb $VERSION
   S3                $have_CURL, $have_EXPAT (libcurl, expat)
   xlsx              $have_ZIP, $have_EXPAT (libzip, expat)
   Ceph RADOS        $have_RADOS
-  server            $have_server (needs OpenSSL and zlib)
+  server            $have_server (needs the Linux platform, OpenSSL and zlib)
   erasure coding    $have_ISAL (ISA-L)
   gRPC              $have_NGHTTP2 (nghttp2)
   HTML              $have_GUMBO (gumbo)

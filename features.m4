@@ -26,7 +26,8 @@ SDB_FEATURE([vector], [], [index/ann sql-lite-frontend/models/vector], [sql:vect
   l1_distance l2_* cosine_distance inner_product hamming_distance jaccard_distance binary_quantize
   subvector libsql_vector_idx])
 SDB_FEATURE([import], [], [sql-lite-frontend/files/import tools/commands/files/import],
-  [sql:import tool:import], [read_csv read_json read_geojson read_xlsx copy], [import:table])
+  [sql:import tool:import], [read_csv read_json read_geojson read_xlsx copy read_csv_auto
+  read_json_auto], [import:table import:--range export:--exact shell:export:--exact])
 SDB_FEATURE([column], [], [index/column sql-lite-frontend/models/column
   tools/commands/models/column], [sql:column tool:column], [column column_stats])
 SDB_FEATURE([parquet], [import], [engine/formats/parquet sql-lite-frontend/files/parquet

@@ -29,14 +29,9 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
-enum { OPEN_DIRECTORIES = 16, QUIET_STEP_MS = 50 };
+#include "engine/platform/os.h"
 
-/* Other systems count I/O requests of any size, which cannot be converted to bytes. */
-#ifdef __linux__
-enum { USAGE_BLOCK_BYTES = 512 };
-#else
-enum { USAGE_BLOCK_BYTES = 0 };
-#endif
+enum { OPEN_DIRECTORIES = 16, QUIET_STEP_MS = 50 };
 
 bench_point bench_measure_point(void)
 {
@@ -44,8 +39,8 @@ bench_point bench_measure_point(void)
     struct rusage usage;
 
     if (getrusage(RUSAGE_SELF, &usage) == 0) {
-        point.read_bytes = (uint64_t)usage.ru_inblock * USAGE_BLOCK_BYTES;
-        point.written_bytes = (uint64_t)usage.ru_oublock * USAGE_BLOCK_BYTES;
+        point.read_bytes = (uint64_t)usage.ru_inblock * OS_USAGE_BLOCK_BYTES;
+        point.written_bytes = (uint64_t)usage.ru_oublock * OS_USAGE_BLOCK_BYTES;
     }
     point.cpu_ns = bench_clock(CLOCK_PROCESS_CPUTIME_ID);
     point.wall_ns = bench_now_ns();

@@ -135,6 +135,9 @@ sub check_lines {
         my $width = length $line;
         finding('columns', $path, $i + 1, "$width columns, at most $limit{columns}")
             if $width > $limit{columns};
+        finding('platform', $path, $i + 1, 'a test for a system belongs in engine/platform')
+            if $line =~ /^\s*#\s*(?:el)?if.*(?:__linux|__APPLE__|__GLIBC__|SDB_PLATFORM_)/
+            && $path !~ m{^engine/platform/};
         finding('blanks', $path, $i + 1, 'a tab') if $line =~ /\t/;
         finding('blanks', $path, $i + 1, 'blanks at the end') if $line =~ /[ \r]$/;
     }
@@ -180,6 +183,8 @@ sub check_calls {
         }
         while ($line =~ /$not_in_library/g) {
             next if $1 eq 'getenv' && $path eq 'engine/base/mutant.h';
+            # This file defines secure_getenv.
+            next if $1 eq 'getenv' && $path eq 'engine/platform/darwin/darwin_names.h';
             finding('banned', $path, $i + 1, "$1(): the library does not print, exit, or touch "
                 . 'what belongs to the process', $1);
         }

@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "tools/commands/about.h"
+#include "engine/platform/os.h"
 #include "tools/commands/commands.h"
 #include "tools/common/keys.h"
 #include "tools/common/lifetime.h"
@@ -310,7 +311,7 @@ static bool fill_standard_files(void)
 {
     for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++) {
         if (fcntl(fd, F_GETFD) >= 0) continue;
-        if (open("/dev/null", O_RDONLY) != fd && open("/", O_PATH) != fd) return false;
+        if (open("/dev/null", O_RDONLY) != fd && open("/", OS_OPEN_PATH) != fd) return false;
     }
     return true;
 }

@@ -283,7 +283,8 @@ static bool is_staged_name(const char *name, uint64_t *out_number)
     char final[WAL_NAME_SIZE];
 
     if (strlen(name) != sizeof final - 1 || strcmp(name + DIGITS, ".new") != 0) return false;
-    memcpy(mempcpy(final, name, DIGITS), ".log", sizeof ".log");
+    memcpy(final, name, DIGITS);
+    memcpy(final + DIGITS, ".log", sizeof ".log");
     return sdb__wal_format_number(final, out_number);
 }
 

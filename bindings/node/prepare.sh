@@ -7,6 +7,8 @@ cd "$(dirname "$0")/../.."
 top=$PWD
 build=$top/build-npm
 mkdir -p "$build"
+MAKE=$(command -v gmake || echo make) # the make of macOS is too old
+export MAKE
 
 fail()
 {
@@ -25,6 +27,6 @@ fi
         { [ -f configure ] || autoreconf -i; } &&
         cd "$build" &&
         { [ -f Makefile ] || ../configure --disable-tests; } &&
-        make -j"$(nproc)" node-addon
+        "$MAKE" -j"$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN)" node-addon
 } >"$build/log" 2>&1 || fail
 cp bindings/node/sdb.node "$top/bindings/node/"

@@ -8,17 +8,15 @@
 #include "engine/base/clock.h"
 
 #include <errno.h>
-#include <sys/random.h>
 #include <time.h>
+
+#include "engine/platform/os.h"
 
 enum { NAP_NS = 10000000 };
 
 uint64_t sdb__clock_now_ns(void)
 {
-    struct timespec now;
-
-    (void)clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
+    return os_clock_ns(CLOCK_MONOTONIC);
 }
 
 uint64_t sdb__clock_unix_ms(void)
@@ -31,7 +29,7 @@ uint64_t sdb__clock_unix_ms(void)
 
 void sdb__clock_sleep_ns(uint64_t ns)
 {
-    struct timespec left = {(time_t)(ns / 1000000000u), (long)(ns % 1000000000u)};
+    struct timespec left = os_timespec(ns);
 
     while (nanosleep(&left, &left) != 0 && errno == EINTR) continue;
 }
@@ -54,7 +52,7 @@ void sdb__random_fill(void *to, size_t size)
     uint64_t state;
 
     for (; size && got >= 0; size -= (size_t)got, at += got) { /* a signal may end it early */
-        got = getrandom(at, size, 0);
+        got = sdb__os_random(at, size);
         if (got < 0 && errno == EINTR) got = 0;
         if (got < 0) break;
     }

@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "engine/platform/os.h"
+
 /* Debian 12's packages, by the start of the soname. GEOS, PROJ and Lua's modules name their own. */
 static const struct {
     const char *prefix, *package;
@@ -39,19 +41,17 @@ static int isolating_dlopen_flag;
 
 void sdb__library_isolate_from_host(void)
 {
-#ifdef RTLD_DEEPBIND
-    isolating_dlopen_flag = RTLD_DEEPBIND;
-#endif
+    isolating_dlopen_flag = sdb__os_library_isolation();
 }
 
 void sdb__library_load(const char *soname, const struct library_symbol *symbols, size_t count,
                        struct library_problem *out_problem)
 {
     /* Naming dlopen() would make the linker warn about every static program. */
-    void *address = dlsym(RTLD_DEFAULT, "dlopen"), *library;
+    void *address = dlsym(RTLD_DEFAULT, "dlopen"), *library = NULL;
     __typeof__(dlopen) *open_library;
     char *const text = out_problem->text;
-    char bundled[64]; /* as bindings/packaging/bundle-libraries.sh names it */
+    char file[PATH_MAX];
     int flags = RTLD_NOW | RTLD_LOCAL;
 
     text[0] = '\0';
@@ -64,9 +64,8 @@ void sdb__library_load(const char *soname, const struct library_symbol *symbols,
     /* Only on a clash, because the flag also bypasses a preloaded allocator. */
     if (isolating_dlopen_flag && count && dlsym(RTLD_DEFAULT, symbols[0].name))
         flags |= isolating_dlopen_flag;
-    (void)snprintf(bundled, sizeof bundled, "sdb-%s", soname);
-    library = open_library(bundled, flags);
-    if (!library) library = open_library(soname, flags);
+    for (unsigned i = 0; !library && sdb__os_library_file(soname, i, file); i++)
+        library = open_library(file, flags);
     if (!library) {
         const char *reason = dlerror();
 

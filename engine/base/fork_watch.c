@@ -4,7 +4,7 @@
  *
  * The handlers are installed when the library is loaded. They therefore run inside the
  * application's own handlers, which may close a database before a fork and open one after it.
- * Lock order: `gate`, then `list_lock`.
+ * Lock order: `gate`, `list_lock`, and the platform's table of file locks.
  */
 #include "engine/base/fork_watch.h"
 
@@ -13,6 +13,7 @@
 #include <stddef.h>
 
 #include "engine/base/clock.h"
+#include "engine/platform/os.h"
 
 enum { SECTION_POLL_NS = 50000 };
 
@@ -27,6 +28,7 @@ static void before_fork(void)
     (void)pthread_mutex_lock(&gate);
     while (atomic_load(&open_sections)) sdb__clock_sleep_ns(SECTION_POLL_NS);
     (void)pthread_mutex_lock(&list_lock);
+    sdb__os_locks_before_fork();
 }
 
 static void after_fork(void)
@@ -35,8 +37,15 @@ static void after_fork(void)
     (void)pthread_mutex_unlock(&gate);
 }
 
+static void in_parent(void)
+{
+    sdb__os_locks_after_fork(false);
+    after_fork();
+}
+
 static void in_child(void)
 {
+    sdb__os_locks_after_fork(true);
     depth++;
     for (struct fork_watch *watch = list.next; watch != &list; watch = watch->next)
         watch->in_child(watch->context);
@@ -45,7 +54,7 @@ static void in_child(void)
 
 __attribute__((constructor(101))) static void install_handlers(void)
 {
-    (void)pthread_atfork(before_fork, after_fork, in_child);
+    (void)pthread_atfork(before_fork, in_parent, in_child);
 }
 
 void sdb__fork_watch_add(struct fork_watch *watch, void (*callback)(void *context), void *context)

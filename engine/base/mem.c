@@ -14,12 +14,11 @@
 #include "engine/base/inline.h"
 #include "engine/base/memory_limit.h"
 #include "engine/base/status.h"
+#include "engine/platform/os.h"
 
-#include <malloc.h>
 #include <stdalign.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 enum { ARENA_FIRST = 992 }; /* a KiB with its head: malloc has no larger ones at a thread's hand */
@@ -41,7 +40,7 @@ static APART void *resize_huge(void *memory, size_t size)
     /* All its pages: a mapping that is advised in part is split, and realloc would copy it. */
     const size_t before = (uintptr_t)result % (size_t)sysconf(_SC_PAGESIZE);
 
-    if (result) (void)madvise(result - before, before + size, MADV_HUGEPAGE);
+    if (result) (void)sdb__os_advise(result - before, before + size, OS_ADVISE_HUGE_PAGES);
     return result;
 }
 
@@ -95,17 +94,13 @@ void sdb__mem_discard(const sdb_allocator *a, void *memory, size_t size)
     size_t page = (size_t)sysconf(_SC_PAGESIZE), skip = (0 - (uintptr_t)memory) % page;
 
     if (a->resize == resize_malloc && memory && size >= skip + page)
-        (void)madvise((char *)memory + skip, (size - skip) / page * page, MADV_DONTNEED);
+        (void)sdb__os_advise((char *)memory + skip, (size - skip) / page * page, OS_ADVISE_DISCARD);
     sdb__mem_free(a, memory);
 }
 
 void sdb__mem_trim(const sdb_allocator *a)
 {
-#ifdef __GLIBC__
-    if (a->resize == resize_malloc) (void)malloc_trim(0);
-#else
-    (void)a;
-#endif
+    if (a->resize == resize_malloc) sdb__os_heap_trim();
 }
 
 void sdb__mem_give(void *out, const void *full, size_t size)

@@ -7,6 +7,7 @@
 
 #include "engine/base/cgroup.h"
 #include "engine/base/clock.h"
+#include "engine/platform/os.h"
 
 enum { DEFAULT_MIN_BYTES = 1024 * 1024 };
 
@@ -43,7 +44,7 @@ static uint64_t cached_cgroup_limit(void)
 
 uint64_t sdb__memory_limit(void)
 {
-    uint64_t limit = cached_cgroup_limit();
+    uint64_t limit = OS_HAS_CONTAINERS ? cached_cgroup_limit() : UINT64_MAX;
     struct rlimit resource;
 
     if (getrlimit(RLIMIT_AS, &resource) == 0 && resource.rlim_cur != RLIM_INFINITY)

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "engine/base/processors.h"
 
-#include <sched.h>
 #include <stdatomic.h>
 #include <unistd.h>
 
 #include "engine/base/cgroup.h"
 #include "engine/base/clock.h"
+#include "engine/platform/os.h"
 
 enum { QUOTA_REFRESH_NS = 1000000000 };
 
@@ -29,12 +29,10 @@ unsigned sdb__processor_count(void)
 {
     static _Atomic uint64_t cached_quota, quota_valid_until_ns;
     const uint64_t now = sdb__clock_now_ns();
-    cpu_set_t allowed;
-    /* The call fails on a machine with more processors than a cpu_set_t holds. */
-    const long count = sched_getaffinity(getpid(), sizeof allowed, &allowed) == 0
-                           ? CPU_COUNT(&allowed) : sysconf(_SC_NPROCESSORS_ONLN);
+    const long count = sdb__os_processor_count(getpid());
     uint64_t quota;
 
+    if (!OS_HAS_CONTAINERS) return count < 1 ? 1 : (unsigned)count;
     if (now >= atomic_load(&quota_valid_until_ns)) {
         atomic_store(&cached_quota, sdb__cgroup_processor_limit(""));
         atomic_store(&quota_valid_until_ns, now + QUOTA_REFRESH_NS);

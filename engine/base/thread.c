@@ -4,12 +4,9 @@
 #include <errno.h>
 #include <signal.h>
 #include <time.h>
-#ifdef __linux__
-#include <sys/prctl.h>
-#include <unistd.h>
-#endif
 
 #include "engine/base/status.h"
+#include "engine/platform/os.h"
 
 static _Thread_local bool is_internal, is_low_priority, must_not_wait;
 
@@ -34,12 +31,9 @@ static bool create_thread(pthread_t *out_thread, size_t stack_bytes, void *(*bod
                                   : EINVAL;
 
     if (error != EINVAL) return error == 0; /* EINVAL: the program's thread-locals do not fit */
-#ifdef __GLIBC__
-    return pthread_create(out_thread, NULL, body, context) == 0;
-#else
-    /* musl's default of 128 KiB is too small for a deeply nested query. Use glibc's default. */
-    return create_with_stack(out_thread, (size_t)8 << 20, body, context) == 0;
-#endif
+    stack_bytes = sdb__os_thread_stack_bytes();
+    return (stack_bytes ? create_with_stack(out_thread, stack_bytes, body, context)
+                        : pthread_create(out_thread, NULL, body, context)) == 0;
 }
 
 bool sdb__thread_start(pthread_t *out_thread, void *(*body)(void *context), void *context)
@@ -95,34 +89,17 @@ bool sdb__thread_gives_way(void)
 
 void sdb__thread_introduce(const char *name, bool gives_way)
 {
-#ifdef __linux__
-    enum { NICE_TENTH = 10 }; /* each step is a factor of 1.25 */
-
-    (void)prctl(PR_SET_NAME, name);
-    if (gives_way) (void)!nice(NICE_TENTH); /* on Linux that is the thread's alone */
-#else
-    (void)name;
-#endif
+    sdb__os_thread_describe(name, gives_way);
     is_internal = true;
     is_low_priority = gives_way;
 }
 
 bool sdb__cond_init(pthread_cond_t *cond)
 {
-    pthread_condattr_t monotonic;
-    bool done;
-
-    if (pthread_condattr_init(&monotonic) != 0) return false;
-    done = pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC) == 0 &&
-           pthread_cond_init(cond, &monotonic) == 0;
-    (void)pthread_condattr_destroy(&monotonic);
-    return done;
+    return sdb__os_cond_init(cond);
 }
 
 bool sdb__cond_wait_until(pthread_cond_t *cond, pthread_mutex_t *mutex, uint64_t deadline_ns)
 {
-    const struct timespec until = {(time_t)(deadline_ns / 1000000000u),
-                                   (long)(deadline_ns % 1000000000u)};
-
-    return pthread_cond_timedwait(cond, mutex, &until) == 0;
+    return sdb__os_cond_wait(cond, mutex, os_timespec(deadline_ns));
 }

@@ -14,6 +14,8 @@
 #include <stdint.h>
 #include <sdb/status.h>
 
+#include "engine/platform/thread_self.h"
+
 /* False if there can be no more threads. Join it; it is not detached. */
 bool sdb__thread_start(pthread_t *out_thread, void *(*body)(void *context), void *context);
 /* The same for a thread that needs only a small stack. */
@@ -45,19 +47,6 @@ bool sdb__thread_may_wait(void);
 bool sdb__cond_init(pthread_cond_t *cond);
 /* pthread_cond_wait. False: the deadline, of sdb__clock_now_ns, has come. */
 bool sdb__cond_wait_until(pthread_cond_t *cond, pthread_mutex_t *mutex, uint64_t deadline_ns);
-
-/* A number, not 0, that no other thread has while this one lives. */
-static inline uintptr_t thread_self(void)
-{
-#if defined(__x86_64__) && defined(__linux__) && !defined(SDB_SIMULATED)
-    uintptr_t self;
-
-    __asm__("mov %%fs:0, %0" : "=r"(self)); /* without a call */
-    return self;
-#else
-    return (uintptr_t)pthread_self();
-#endif
-}
 
 /*
  * How often a thread that waits for another looks in place before it sleeps: for some microseconds,

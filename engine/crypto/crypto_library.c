@@ -70,7 +70,8 @@ static void load_libraries(void)
     sdb__library_load(SODIUM_LIBRARY_VERSION_MAJOR < 26 ? "libsodium.so.23" : "libsodium.so.26",
                       sodium, sizeof sodium / sizeof *sodium, &load_problem);
     if (load_problem.text[0]) return;
-    sdb__library_load("libcrypto.so.3", openssl, sizeof openssl / sizeof *openssl, &load_problem);
+    sdb__library_load("libcrypto.so." OPENSSL_MSTR(OPENSSL_SHLIB_VERSION), openssl,
+                      sizeof openssl / sizeof *openssl, &load_problem);
     if (load_problem.text[0]) return;
     if (sdb__crypto.sodium_init() < 0) {
         load_problem = (struct library_problem){"libsodium cannot be initialized"};

@@ -10,6 +10,7 @@
 #ifndef SDB_ENGINE_IO_BACKEND_H
 #define SDB_ENGINE_IO_BACKEND_H
 
+#include <limits.h>
 #include <sys/types.h>
 
 #include "engine/io/descriptor.h"
@@ -19,7 +20,7 @@
 #include <stdatomic.h>
 
 /* Paths and names longer than these are refused with SDB_INVALID. */
-enum { IO_PATH_MAX = 4096, IO_NAME_MAX = 255 };
+enum { IO_PATH_MAX = PATH_MAX, IO_NAME_MAX = 255 };
 
 enum io_counter { COUNT_READS, COUNT_READ_BYTES, COUNT_WRITES, COUNT_WRITTEN_BYTES, COUNT_SYNCS };
 enum { IO_COUNTERS = COUNT_SYNCS + 1 };

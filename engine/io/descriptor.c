@@ -3,8 +3,9 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <sys/syscall.h>
 #include <unistd.h>
+
+#include "engine/platform/os.h"
 
 int sdb__fd_raise(int fd)
 {
@@ -23,7 +24,7 @@ int sdb__fd_open(int folder, const char *path, int flags, mode_t mode)
     int fd;
 
     do {
-        fd = openat(folder, path, flags | O_CLOEXEC | O_NOCTTY, mode);
+        fd = sdb__os_open(folder, path, flags | O_NOCTTY, mode);
     } while (fd < 0 && errno == EINTR);
     return sdb__fd_raise(fd);
 }
@@ -55,6 +56,18 @@ int sdb__descriptor_open(struct descriptor *descriptor, int folder, const char *
     return error;
 }
 
+int sdb__descriptor_finish(struct descriptor *out, int fd)
+{
+    int error = 0;
+
+    *out = (struct descriptor){.fd = -1};
+    fd = sdb__fd_raise(fd);
+    if (fd >= 0) sdb__descriptor_adopt(out, fd);
+    else error = errno;
+    sdb__fork_unblock();
+    return error;
+}
+
 void sdb__descriptor_close(struct descriptor *descriptor)
 {
     sdb__fork_block();
@@ -63,15 +76,13 @@ void sdb__descriptor_close(struct descriptor *descriptor)
     sdb__fork_unblock();
 }
 
-/* NFS has only link, and FAT only renameat2. */
+/* NFS has only link, and FAT only an exclusive rename. */
 int sdb__rename_new(const char *from, const char *to)
 {
-    enum { NO_REPLACE = 1 }; /* RENAME_NOREPLACE, which musl does not define */
-
     if (link(from, to) == 0) {
         (void)unlink(from);
         return 0;
     }
     if (errno == EEXIST) return -1;
-    return (int)syscall(SYS_renameat2, AT_FDCWD, from, AT_FDCWD, to, NO_REPLACE);
+    return sdb__os_rename_exclusive(from, to);
 }

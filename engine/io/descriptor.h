@@ -32,6 +32,11 @@ int sdb__descriptor_open(struct descriptor *descriptor, int folder, const char *
                          mode_t mode);
 /* Takes over `fd`. Call it in the sdb__fork_block section in which `fd` was created. */
 void sdb__descriptor_adopt(struct descriptor *descriptor, int fd);
+/*
+ * Takes over the result of a call that returns a descriptor or -1, and ends the sdb__fork_block
+ * section in which it ran. Returns 0 or an errno.
+ */
+int sdb__descriptor_finish(struct descriptor *out, int fd);
 void sdb__descriptor_close(struct descriptor *descriptor);
 
 /* rename(2) that never replaces `to`. Returns 0, or -1 with errno set: EEXIST if `to` exists. */

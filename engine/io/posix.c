@@ -17,30 +17,18 @@
 #include "engine/base/clock.h"
 #include "engine/base/mem.h"
 #include "engine/base/mutant.h"
+#include "engine/platform/os.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/magic.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
-#include <sys/vfs.h>
 #include <unistd.h>
 
 enum { PIECES_MOST = 8192 };         /* of IO_BURST; a larger file has larger ones */
 enum { FLUSH_NS = 2 * 1000 * 1000 }; /* of writing: clean pieces are not worth a flush each */
+enum { CALL_MAX = 1 << 30 };         /* bytes; macOS refuses more than INT_MAX */
 enum { PASSES_MOST = 6, SHORT_PASS_NS = 30 * 1000 * 1000 };
-
-/*
- * A full btrfs tries to write into preallocated space instead. If that range is being written back
- * just then, a blocking write fails with EAGAIN, although the cause is the lack of space.
- */
-static int write_error(int fd, int error)
-{
-    struct statfs about;
-
-    if (error != EAGAIN || fstatfs(fd, &about) != 0) return error;
-    return (uint32_t)about.f_type == BTRFS_SUPER_MAGIC ? ENOSPC : error;
-}
 
 /* Reads or writes what is missing of the operation; returns an errno, or 0. */
 static int transfer(struct io_op *op, int fd)
@@ -50,12 +38,13 @@ static int transfer(struct io_op *op, int fd)
     if (op->flags & IO_UNCACHED) sdb__posix_try_uncached(op);
     while (op->done < op->size) {
         off_t offset = (off_t)(op->offset + op->done);
+        const size_t size = op->size - op->done < CALL_MAX ? op->size - op->done : CALL_MAX;
         ssize_t moved;
 
         if (op->kind == IO_READ)
-            moved = pread(fd, memory + op->done, op->size - op->done, offset);
+            moved = pread(fd, memory + op->done, size, offset);
         else
-            moved = pwrite(fd, memory + op->done, op->size - op->done, offset);
+            moved = pwrite(fd, memory + op->done, size, offset);
         if (moved > 0) {
             op->done += (size_t)moved;
             if (sdb__direct_is_cut(op)) return op->kind == IO_READ ? 0 : EIO;
@@ -63,18 +52,18 @@ static int transfer(struct io_op *op, int fd)
             /* The end of the file; or nothing was written, without a reason. */
             return op->kind == IO_READ ? 0 : EIO;
         } else if (errno != EINTR) {
-            return op->kind == IO_WRITE ? write_error(fd, errno) : errno;
+            return op->kind == IO_WRITE ? sdb__os_write_error(fd, errno) : errno;
         }
     }
     return 0;
 }
 
-static int allocate(const struct io_op *op, int fd, int mode)
+static int allocate(const struct io_op *op, int fd)
 {
     int result;
 
     do {
-        result = fallocate(fd, mode, (off_t)op->offset, (off_t)op->size);
+        result = sdb__os_allocate(fd, op->offset, op->size, op->kind == IO_PUNCH);
     } while (result != 0 && errno == EINTR);
     return result == 0 ? 0 : errno;
 }
@@ -112,7 +101,7 @@ static int write_back(int fd)
     if (fstat(fd, &about) != 0) return errno;
     piece = (about.st_size / IO_BURST / PIECES_MOST + 1) * IO_BURST;
     for (off_t at = 0; at < about.st_size && !error; at += piece) {
-        if (sync_file_range(fd, at, piece, SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER) != 0)
+        if (sdb__os_write_back(fd, (uint64_t)at, (uint64_t)piece, OS_WRITEBACK_WAIT) != 0)
             return errno;
         if (sdb__clock_now_ns() - flushed < FLUSH_NS) continue;
         error = flush_disk(fd, at);
@@ -127,8 +116,8 @@ static int sync_paced(int fd)
     uint64_t took = UINT64_MAX;
     int error = 0;
 
-    /* Sandboxes lack the call, or forbid it. Without flags it does nothing, and hears nothing. */
-    if (sync_file_range(fd, 0, 0, 0) != 0) return sync_data(fd);
+    /* A platform or a sandbox may lack the call. A probe consumes no error of an earlier write. */
+    if (sdb__os_write_back(fd, 0, 0, OS_WRITEBACK_PROBE) != 0) return sync_data(fd);
     for (unsigned pass = 0; pass < PASSES_MOST && took > SHORT_PASS_NS && !error; pass++) {
         uint64_t begun = sdb__clock_now_ns();
 
@@ -147,8 +136,8 @@ void sdb__posix_run(struct io_op *op)
     case IO_READ:
     case IO_WRITE: error = transfer(op, fd); break;
     case IO_SYNC: error = op->flags & IO_PACED ? sync_paced(fd) : sync_data(fd); break;
-    case IO_ALLOCATE: error = allocate(op, fd, 0); break;
-    case IO_PUNCH: error = allocate(op, fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE); break;
+    case IO_ALLOCATE:
+    case IO_PUNCH: error = allocate(op, fd); break;
     }
     sdb__io_end(op, error);
 }
@@ -161,10 +150,7 @@ void sdb__posix_free(struct io *io)
 
 uint64_t sdb__posix_free_space(struct io_file *file)
 {
-    struct statfs about;
-
-    if (fstatfs(posix_fd(file), &about) != 0 || !about.f_blocks) return UINT64_MAX;
-    return (uint64_t)about.f_bavail * (uint64_t)about.f_frsize;
+    return sdb__os_free_space(posix_fd(file));
 }
 
 static const struct io_backend posix_backend = {

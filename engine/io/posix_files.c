@@ -7,7 +7,7 @@
  *
  * Two kinds of lock keep two writers apart and still name the one that was there first:
  *
- *     bytes 0 … TAG-1   an open-file-description lock (fcntl(2), F_OFD_SETLK). It belongs to the
+ *     bytes 0 … TAG-1   an open-file-description lock (sdb__os_lock). It belongs to the
  *                       open file, so it excludes a second handle of the same process, and
  *                       closing some other descriptor of the file does not drop it. But the
  *                       kernel reports no owner for it (l_pid is -1).
@@ -15,8 +15,8 @@
  *                       tells its process id. It excludes nobody; only the message depends on it.
  *
  * They must not overlap, since the two kinds conflict with each other even inside one process. A
- * process never conflicts with its own tag, so that case is recognised by the "lock:" lines that
- * the kernel shows in /proc/self/fdinfo. The tag is lost when its process closes any descriptor of
+ * process never conflicts with its own tag, so that case is recognised by asking the platform
+ * (sdb__os_is_locked_by_process). The tag is lost when its process closes any descriptor of
  * the file (that is what classic locks do); then the holder is reported as unknown, and the
  * exclusion still stands.
  *
@@ -32,20 +32,19 @@
 #include "engine/base/clock.h"
 #include "engine/base/mem.h"
 #include "engine/base/status.h"
+#include "engine/platform/os.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/sysmacros.h>
 #include <unistd.h>
 
 enum { LOCK_PAUSE_MS = 5, LOCK_PATIENCE_MS = 3000 };
 
-#define LOCK_TAG ((off_t)1 << 62) /* beyond the data of any file */
+#define LOCK_TAG OS_ACCESS_LOCKS_END /* beyond the data of any file */
 
 /* ---- failing ---- */
 
@@ -78,6 +77,10 @@ static sdb_status judge_name(int error, const char **out_advice)
     case EXDEV: *out_advice = "use another path"; return SDB_INVALID;
     case EBUSY:
     case ETXTBSY: *out_advice = "close the program that uses it"; return SDB_BUSY;
+    case ENOTRECOVERABLE:
+        *out_advice = "a writer has lost its lock by opening and closing the file outside sdb, or "
+                      "another program has locked it with flock; close it there first";
+        return SDB_BUSY;
     case ENOMEM: *out_advice = "the system is low on memory"; return SDB_NOMEM;
     case EMFILE:
     case ENFILE:
@@ -116,26 +119,17 @@ static DIR *open_folder(struct posix_name name)
  */
 static sdb_status make_direct(const char *path, int fd)
 {
-#ifdef STATX_DIOALIGN
-    struct statx about;
+    unsigned alignment;
 
-    if (statx(fd, "", AT_EMPTY_PATH, STATX_DIOALIGN, &about) == 0 &&
-        (about.stx_mask & STATX_DIOALIGN) &&
-        (about.stx_dio_offset_align > IO_BLOCK || about.stx_dio_mem_align > IO_BLOCK))
+    if (sdb__os_set_direct(fd, &alignment) != 0)
+        return FAIL(SDB_INVALID,
+                    "cannot open %s for direct I/O: %s; the %s does not support it: open "
+                    "it without direct I/O",
+                    path, strerror(errno), errno == EOPNOTSUPP ? "platform" : "file system");
+    if (alignment > IO_BLOCK)
         return FAIL(SDB_INVALID,
                     "cannot open %s for direct I/O: the disk requires blocks of %u bytes, but sdb "
-                    "uses %d; open it without direct I/O",
-                    path,
-                    about.stx_dio_offset_align > about.stx_dio_mem_align
-                        ? about.stx_dio_offset_align
-                        : about.stx_dio_mem_align,
-                    IO_BLOCK);
-#endif
-    if (fcntl(fd, F_SETFL, O_DIRECT) != 0)
-        return FAIL(SDB_INVALID,
-                    "cannot open %s for direct I/O: %s; the file system does not support it: open "
-                    "it without direct I/O",
-                    path, strerror(errno));
+                    "uses %d; open it without direct I/O", path, alignment, IO_BLOCK);
     return SDB_OK;
 }
 
@@ -199,7 +193,7 @@ void sdb__posix_close(struct io_file *base)
      * Closing drops the locks, unless a child has inherited the file: its end would be waited for.
      * A child that closes it leaves them alone. What was not synced was not promised either.
      */
-    if (file->locker == getpid()) (void)fcntl(posix_fd(base), F_OFD_SETLK, &none);
+    if (file->locker == getpid()) (void)sdb__os_lock_access(posix_fd(base), &none);
     if (file->has_direct) sdb__descriptor_close(&file->direct);
     sdb__descriptor_close(&file->descriptor);
     sdb__mem_free(base->io->allocator, file);
@@ -229,56 +223,6 @@ sdb_status sdb__posix_truncate(struct io_file *base, uint64_t bytes)
 
 /* ---- locks ---- */
 
-/* True if a line of /proc/self/fdinfo describes an OFD lock on this inode. */
-static bool is_lock_line(const char *line, const struct stat *about)
-{
-    unsigned int major_number, minor_number;
-    uint64_t inode;
-
-    /* lock:   1: OFDLCK ADVISORY  WRITE -1 fe:00:1234 0 4611686018427387903 */
-    if (sscanf(line, "lock: %*d: OFDLCK %*s %*s %*d %x:%x:%" SCNu64, &major_number, &minor_number,
-               &inode) != 3)
-        return false;
-    return inode == (uint64_t)about->st_ino && major_number == major(about->st_dev) &&
-           minor_number == minor(about->st_dev);
-}
-
-/* True if descriptor `name` of this process holds an OFD lock on the inode. */
-static bool holds_lock(const char *name, const struct stat *about)
-{
-    char path[64], text[1024], *line, *rest = text;
-    ssize_t size;
-    int fd;
-
-    if (snprintf(path, sizeof path, "/proc/self/fdinfo/%s", name) >= (int)sizeof path) return false;
-    fd = sdb__fd_open(AT_FDCWD, path, O_RDONLY, 0);
-    if (fd < 0) return false;
-    size = read(fd, text, sizeof text - 1);
-    (void)close(fd);
-    if (size <= 0) return false;
-    text[size] = 0;
-    while ((line = strsep(&rest, "\n"))) {
-        if (is_lock_line(line, about)) return true;
-    }
-    return false;
-}
-
-/* True if some handle of this process holds the lock on the file. */
-static bool is_ours(int fd)
-{
-    struct stat about;
-    struct dirent *entry;
-    DIR *folder;
-    bool found = false;
-
-    if (fstat(fd, &about) != 0) return false;
-    folder = open_folder((struct posix_name){AT_FDCWD, "/proc/self/fdinfo"});
-    if (!folder) return false;
-    while (!found && (entry = readdir(folder))) found = holds_lock(entry->d_name, &about);
-    (void)closedir(folder);
-    return found;
-}
-
 /* The process that holds the lock, or 0. */
 static int64_t find_holder(int fd)
 {
@@ -286,7 +230,7 @@ static int64_t find_holder(int fd)
 
     if (fcntl(fd, F_GETLK, &tag) == 0 && tag.l_type != F_UNLCK && tag.l_pid > 0)
         return (int64_t)tag.l_pid;
-    return is_ours(fd) ? (int64_t)getpid() : 0;
+    return sdb__os_is_locked_by_process(fd) ? (int64_t)getpid() : 0;
 }
 
 static sdb_status fail_busy(const char *path, int64_t holder)
@@ -307,14 +251,14 @@ sdb_status sdb__posix_lock(struct io_file *base, enum io_lock lock, int64_t *out
     struct flock data = {.l_type = type, .l_whence = SEEK_SET, .l_start = 0, .l_len = LOCK_TAG};
     struct flock tag = {.l_type = type, .l_whence = SEEK_SET, .l_start = LOCK_TAG, .l_len = 1};
 
-    for (unsigned waited_ms = 0; fcntl(fd, F_OFD_SETLK, &data) != 0; waited_ms += LOCK_PAUSE_MS) {
+    for (unsigned waited_ms = 0; sdb__os_lock_access(fd, &data) != 0; waited_ms += LOCK_PAUSE_MS) {
         if (errno != EAGAIN && errno != EACCES) return sdb__posix_fail("lock", base->path, errno);
         *out_holder = find_holder(fd);
         if (*out_holder || waited_ms >= LOCK_PATIENCE_MS)
             return fail_busy(base->path, *out_holder);
         sdb__clock_sleep_ns(LOCK_PAUSE_MS * UINT64_C(1000000));
     }
-    (void)fcntl(fd, F_SETLK, &tag); /* only for the message of others */
+    (void)sdb__os_lock_showing_pid(fd, &tag); /* only for the message of others */
     ((struct posix_file *)base)->locker = getpid();
     return SDB_OK;
 }
@@ -383,30 +327,14 @@ sdb_status sdb__posix_folder_list(struct io *io, const char *path, io_name_fn fn
     return error ? sdb__posix_fail("list the directory", path, error) : status;
 }
 
-/*
- * fsync needs read permission on a folder. Without it (mode 0300) the whole file system is synced,
- * through an unnamed file in that folder.
- */
-static sdb_status sync_unreadable_folder(struct posix_name name, const char *path)
-{
-    int fd = sdb__fd_open(name.folder, name.path, O_TMPFILE | O_WRONLY, 0600), error;
-
-    if (fd < 0 && errno == EOPNOTSUPP) {
-        sync();
-        return SDB_OK;
-    }
-    if (fd < 0) return sdb__posix_fail("open the directory", path, errno);
-    error = syncfs(fd) != 0 ? errno : 0;
-    (void)close(fd);
-    return error ? sdb__posix_fail("sync the directory", path, error) : SDB_OK;
-}
-
 sdb_status sdb__posix_folder_sync(struct io *io, const char *path)
 {
     struct posix_name name = sdb__posix_name(io, path);
     int fd = sdb__fd_open(name.folder, name.path, O_RDONLY | O_DIRECTORY, 0), result, error;
 
-    if (fd < 0 && errno == EACCES) return sync_unreadable_folder(name, path);
+    if (fd < 0 && errno == EACCES) /* fsync needs read permission, which mode 0300 lacks */
+        return sdb__os_sync_unreadable_folder(name.folder, name.path) == 0
+                   ? SDB_OK : sdb__posix_fail("sync the directory", path, errno);
     if (fd < 0) return sdb__posix_fail("open the directory", path, errno);
     do {
         result = fsync(fd);

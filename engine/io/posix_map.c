@@ -12,23 +12,15 @@
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/fs.h>
-#include <linux/magic.h>
 #include <stdatomic.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/syscall.h>
-#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "engine/base/status.h"
 #include "engine/io/prefault.h"
 #include "engine/io/backend.h"
-
-#ifndef MADV_POPULATE_WRITE
-#define MADV_POPULATE_READ 22
-#define MADV_POPULATE_WRITE 23 /* missing from older C libraries */
-#endif
+#include "engine/platform/os.h"
 
 /*
  * Writes to each page what is there. Under some hypervisors a page that the system has is still
@@ -50,7 +42,7 @@ static sdb_status fetch(const struct io_file *file, void *memory, size_t size)
 {
     int error;
 
-    if (madvise(memory, size, MADV_POPULATE_WRITE) == 0) return SDB_OK;
+    if (sdb__os_advise(memory, size, OS_ADVISE_POPULATE_WRITE) == 0) return SDB_OK;
     error = errno;
     if (error == ENOMEM || error == EAGAIN)
         return FAIL(SDB_NOMEM, "%s: out of memory for mapped pages", file->path);
@@ -60,16 +52,7 @@ static sdb_status fetch(const struct io_file *file, void *memory, size_t size)
 
 bool sdb__io_overwrites_in_place(const struct io_file *file)
 {
-    struct statfs about;
-    int flags = 0;
-
-    if (!sdb__io_is_native(file->io)) return true;
-    if (fstatfs(posix_fd(file), &about) != 0) return false;
-    if (about.f_type == EXT4_SUPER_MAGIC || about.f_type == TMPFS_MAGIC) return true;
-    /* overlayfs passes on the flags of the file below it, and only ext4 sets this one. */
-    return about.f_type == OVERLAYFS_SUPER_MAGIC &&
-           syscall(SYS_ioctl, posix_fd(file), FS_IOC_GETFLAGS, &flags) == 0 &&
-           (flags & FS_EXTENT_FL);
+    return !sdb__io_is_native(file->io) || sdb__os_overwrites_in_place(posix_fd(file));
 }
 
 /* A mapping keeps its file open and locked, so a forked child must not inherit it. */
@@ -79,7 +62,7 @@ static void *map_unforked(int fd, uint64_t offset, size_t size)
 
     sdb__fork_block();
     memory = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, fd, (off_t)offset);
-    if (memory != MAP_FAILED && madvise(memory, size, MADV_DONTFORK) != 0) {
+    if (memory != MAP_FAILED && sdb__os_advise(memory, size, OS_ADVISE_NO_FORK) != 0) {
         (void)munmap(memory, size);
         memory = MAP_FAILED;
     }
@@ -119,7 +102,7 @@ void sdb__io_will_map(struct io_file *file, uint64_t size)
     enum { PIECE = 128 * 1024 }; /* of a longer one Linux may read only so much */
 
     for (uint64_t at = 0; at < size && file->io->backend->map == sdb__posix_map; at += PIECE)
-        (void)posix_fadvise(posix_fd(file), (off_t)at, PIECE, POSIX_FADV_WILLNEED);
+        sdb__os_will_read(posix_fd(file), at, PIECE);
 }
 
 /* Unlike POSIX_FADV_WILLNEED, a fault gets large folios, which are faster to write to. */
@@ -131,7 +114,7 @@ void sdb__io_prefault(struct io_file *file, uint64_t offset, size_t size)
         void *memory = map_unforked(posix_fd(file), offset + at, PIECE);
 
         if (memory == MAP_FAILED) return;
-        (void)madvise(memory, PIECE, MADV_POPULATE_READ);
+        (void)sdb__os_advise(memory, PIECE, OS_ADVISE_POPULATE_READ);
         (void)munmap(memory, PIECE);
     }
 }
@@ -140,7 +123,7 @@ void sdb__io_prefault(struct io_file *file, uint64_t offset, size_t size)
 void sdb__io_will_sync(struct io_file *file, uint64_t offset, uint64_t size)
 {
     if (file->io->backend->map == sdb__posix_map)
-        (void)sync_file_range(posix_fd(file), (off_t)offset, (off_t)size, SYNC_FILE_RANGE_WRITE);
+        (void)sdb__os_write_back(posix_fd(file), offset, size, OS_WRITEBACK_START);
 }
 
 void sdb__io_unmap(uint8_t *memory, size_t size)

@@ -7,7 +7,6 @@
  * opened relative to that descriptor. Such names stay valid when the folder is renamed, after
  * chroot(), and when the process may not search the folders above.
  */
-#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -20,10 +19,9 @@
 #include "engine/base/mem.h"
 #include "engine/base/status.h"
 #include "engine/io/backend.h"
+#include "engine/platform/os.h"
 
 enum { LINKS_MAX = 40 }; /* the kernel's own limit */
-
-static_assert(IO_PATH_MAX == PATH_MAX, "realpath fills a buffer of IO_PATH_MAX bytes");
 
 struct io_anchor {
     struct io_anchor *next;
@@ -96,10 +94,11 @@ static sdb_status add_anchor(struct io *io, const char *folder, const char *path
     int error;
 
     if (!anchor) return SDB_NOMEM;
-    error = sdb__descriptor_open(&anchor->folder, AT_FDCWD, folder, O_PATH | O_DIRECTORY, 0);
+    error = sdb__descriptor_open(&anchor->folder, AT_FDCWD, folder, OS_OPEN_PATH | O_DIRECTORY, 0);
     if (error) {
         sdb__mem_free(io->allocator, anchor);
-        return sdb__posix_fail("open", path, error);
+        /* Without O_PATH, a folder that may only be searched is used by its name. */
+        return error == EACCES ? SDB_OK : sdb__posix_fail("open", path, error);
     }
     memcpy(anchor->path, path, size);
     anchor->name_at = name_offset(path);

@@ -8,26 +8,19 @@
  */
 #include <fcntl.h>
 #include <stdalign.h>
-#include <stdio.h>
 #include <string.h>
-#include <sys/syscall.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
 #include "engine/io/backend.h"
-
-#ifndef RWF_DONTCACHE
-#define RWF_DONTCACHE 0x80 /* missing from older C libraries */
-#endif
+#include "engine/platform/os.h"
 
 /* Returns -1 if there is none, or while another thread opens it. */
 static int direct_fd(struct posix_file *file)
 {
     if (!atomic_exchange(&file->has_tried_direct, true)) {
-        char path[32];
-
-        (void)snprintf(path, sizeof path, "/proc/self/fd/%d", file->descriptor.fd);
-        if (sdb__descriptor_open(&file->direct, AT_FDCWD, path, O_RDONLY | O_DIRECT, 0) == 0)
+        sdb__fork_block();
+        if (sdb__descriptor_finish(&file->direct, sdb__os_reopen_direct(file->descriptor.fd)) == 0)
             atomic_store(&file->has_direct, true);
     }
     return atomic_load(&file->has_direct) ? file->direct.fd : -1;
@@ -52,9 +45,8 @@ static size_t read_direct(const struct io_op *op)
 
 static size_t write_and_drop(const struct io_op *op)
 {
-    const struct iovec data = {op->memory, op->size};
-    const long written = syscall(SYS_pwritev2, (long)posix_fd(op->file), &data, 1L,
-                                 (long)op->offset, (long)(op->offset >> 32), (long)RWF_DONTCACHE);
+    const ssize_t written =
+        sdb__os_write_uncached(posix_fd(op->file), op->memory, op->size, op->offset);
 
     return written > 0 ? (size_t)written : 0;
 }

@@ -29,6 +29,7 @@
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
 #include "engine/io/uring_ring.h"
+#include "engine/platform/linux/linux_calls.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -37,13 +38,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/uio.h>
-
-#ifndef __GLIBC__ /* musl has no preadv2 before 1.2.5 */
-#include <sys/syscall.h>
-#include <unistd.h>
-#define preadv2(fd, parts, count, offset, flags)                                                   \
-    syscall(SYS_preadv2, fd, parts, (long)(count), offset, 0L, flags)
-#endif
 
 /* The most that one entry of the ring moves; its length field has 32 bits. */
 enum { PIECE = 64 * 1024 * 1024 };
@@ -177,9 +171,8 @@ static void push_window(struct uring_queue *queue, unsigned index)
 /* Completes a read from the page cache. Returns false if it would have to wait for the disk. */
 static bool read_if_cached(struct io_op *op)
 {
-    struct iovec into = {op->memory, op->size};
-
-    if (preadv2(posix_fd(op->file), &into, 1, (off_t)op->offset, RWF_NOWAIT) != (ssize_t)op->size)
+    if (sdb__linux_read_cached(posix_fd(op->file), op->memory, op->size, op->offset) !=
+        (ssize_t)op->size)
         return false;
     op->done = op->size;
     return true;

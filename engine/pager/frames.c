@@ -27,6 +27,7 @@
 #include "engine/base/status.h"
 #include "engine/pager/optimistic.h"
 #include "engine/pager/pool.h"
+#include "engine/platform/os.h"
 
 static const uint64_t words_max = UINT64_C(1) << 30;
 
@@ -37,8 +38,7 @@ static size_t round_up(size_t bytes, size_t unit)
 
 bool sdb__pool_map(struct mapping *mapping, size_t bytes)
 {
-    void *memory = mmap(NULL, bytes, PROT_READ | PROT_WRITE,
-                        MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    void *memory = sdb__os_map_private(bytes);
 
     if (memory == MAP_FAILED) return false;
     *mapping = (struct mapping){memory, bytes};
@@ -113,7 +113,7 @@ static bool map_frames(struct pager *p, uint32_t first)
         return false;
     memory = p->frame_maps[chunk].memory;
     head = round_up((uintptr_t)memory + head, alignment) - (uintptr_t)memory;
-    if (huge) (void)madvise(memory + head, page_bytes, MADV_HUGEPAGE);
+    if (huge) (void)sdb__os_advise(memory + head, page_bytes, OS_ADVISE_HUGE_PAGES);
     p->at.pages[chunk] = (uintptr_t)memory + head - (uintptr_t)first * p->at.page_size;
     p->descriptors[chunk] = (uintptr_t)memory - first * sizeof(struct frame);
     uses = (policy_uses *)(void *)(memory + descriptors);
@@ -182,12 +182,15 @@ void sdb__pool_done(struct pager *p)
 void sdb__pool_discard_frames(struct pager *p, uint32_t first, uint32_t count)
 {
     /* The system takes back pages of its own size, which may be larger than a frame. */
-    if (p->at.page_size % (uint64_t)sysconf(_SC_PAGESIZE) != 0) return;
+    const size_t unit = (size_t)sysconf(_SC_PAGESIZE);
+
     while (count) {
         const uint64_t left = chunk_end(chunk_of(first, FIRST_FRAMES)) - first;
         const uint32_t part = count < left ? count : (uint32_t)left;
+        const uintptr_t from = (uintptr_t)frame_data(p, first), start = round_up(from, unit);
+        const uintptr_t end = (from + (size_t)part * p->at.page_size) / unit * unit;
 
-        (void)madvise(frame_data(p, first), (size_t)part * p->at.page_size, MADV_DONTNEED);
+        if (start < end) (void)sdb__os_advise((void *)start, end - start, OS_ADVISE_DISCARD);
         first += part;
         count -= part;
     }
@@ -212,13 +215,7 @@ sdb_status sdb__pager_grow(struct pager *p, uint64_t cache_bytes)
 
 static bool populate(void *memory, size_t bytes)
 {
-#ifdef MADV_POPULATE_WRITE
-    return madvise(memory, bytes, MADV_POPULATE_WRITE) == 0;
-#else
-    (void)memory;
-    (void)bytes;
-    return false;
-#endif
+    return sdb__os_advise(memory, bytes, OS_ADVISE_POPULATE_WRITE) == 0;
 }
 
 /*

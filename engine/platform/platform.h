@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * platform.h: the platform interface, which is every call by which the libraries reach the system.
+ * platform.h: the platform interface, which is every call by which the libraries reach Linux.
  *
  * The calls keep their usual names and prototypes, so a normal build binds them to the C library at
  * no cost. The simulator (tests/engine/sim) renames them in the compiled objects, and implements
@@ -60,7 +60,7 @@
 #define PLATFORM_PROCESS(X)                                                                        \
     X(getpid) X(geteuid) X(getenv) X(secure_getenv) X(sysconf) X(getrlimit) X(setrlimit)           \
     X(getrusage) X(setitimer) X(sigtimedwait) X(pthread_atfork) X(fork) X(posix_spawn) X(kill)     \
-    X(waitpid) X(wait4) X(dlsym) X(dlopen) X(dlclose)
+    X(getauxval) X(waitpid) X(wait4) X(dlsym) X(dlopen) X(dlclose)
 
 #define PLATFORM_CALLS(X)                                                                          \
     PLATFORM_THREADS(X) PLATFORM_LOCKS(X) PLATFORM_CLOCKS(X) PLATFORM_RANDOM(X) PLATFORM_MEMORY(X) \

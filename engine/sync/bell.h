@@ -18,7 +18,7 @@
 #define SDB_ENGINE_SYNC_BELL_H
 
 #include "engine/base/mutant.h"
-#include "engine/sync/futex.h"
+#include "engine/platform/futex.h"
 
 struct bell {
     futex rings;

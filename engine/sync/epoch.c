@@ -32,7 +32,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
-#include "engine/sync/futex.h"
+#include "engine/platform/futex.h"
 
 #ifndef SLOTS
 #define SLOTS 64

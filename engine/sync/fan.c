@@ -22,7 +22,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "engine/sync/futex.h"
+#include "engine/platform/futex.h"
 #include "engine/sync/workers.h"
 
 enum { SEATS_MOST = 64, WINDOW = 4 * SEATS_MOST, WHY = 512 };

@@ -24,7 +24,7 @@
 #include "engine/base/mem.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "engine/sync/futex.h"
+#include "engine/platform/futex.h"
 #include "engine/sync/promise.h"
 
 enum { PENDING, ENDING, ENDED };

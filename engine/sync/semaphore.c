@@ -16,7 +16,7 @@
 #include "engine/base/mem.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "engine/sync/futex.h"
+#include "engine/platform/futex.h"
 #include "engine/sync/semaphore.h"
 
 struct waiter {

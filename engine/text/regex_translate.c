@@ -132,7 +132,7 @@ static void add_class(struct translator *t, wctype_t class)
         blocks_left--;
         t->class_steps += BLOCK_SIZE;
         for (uint32_t c = block * BLOCK_SIZE; c < (block + 1) * BLOCK_SIZE; c++) {
-            const bool is_member = iswctype(c, class);
+            const bool is_member = iswctype((wint_t)c, class);
 
             if (is_member && !is_open) first = c;
             if (is_member) last = c;

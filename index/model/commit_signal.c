@@ -5,7 +5,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/fork_watch.h"
 #include "engine/base/status.h"
-#include "engine/sync/futex.h"
+#include "engine/platform/futex.h"
 #include "index/kv/txn/txn.h"
 
 #define MS_NS UINT64_C(1000000)

@@ -10,13 +10,13 @@
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <sys/time.h>
 #include <unistd.h>
 
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "engine/net/loop.h"
+#include "engine/platform/linux/linux_calls.h"
 #include "services/core/parser_process.h"
 
 /* For the libraries that a parser loads, and for its stack. */
@@ -27,9 +27,7 @@ static void close_inherited_descriptors(void)
 {
     enum { MAX_CLOSED = 65536 };
 
-#ifdef SYS_close_range
-    if (syscall(SYS_close_range, STDERR_FILENO + 1, ~0U, 0) == 0) return;
-#endif
+    if (sdb__linux_close_from(STDERR_FILENO + 1)) return;
     for (int fd = STDERR_FILENO + 1; fd < MAX_CLOSED; fd++) (void)close(fd);
 }
 

@@ -297,7 +297,7 @@ static sdb_status write_freely(struct sdb_stmt *s)
 }
 
 /* The same, as far as its databases may grow. */
-static sdb_status write(struct sdb_stmt *s)
+static sdb_status write_rows(struct sdb_stmt *s)
 {
     struct quota quota;
     sdb_status status, judged;
@@ -354,7 +354,7 @@ static sdb_status write_alone(void *context, bool *out_again)
     base = sdb__txn_base(sql->txns[DATABASE_MAIN]);
     take_txns(s);
     sql->last_changer = NULL;
-    status = write(s);
+    status = write_rows(s);
     sdb__ops_close(s->planner.ops);
     status = settle(s, true, status);
     if (sql->methods.writers && stays(s, status)) status = sync_methods(s, status);
@@ -390,7 +390,7 @@ static sdb_status write_within(struct sdb_stmt *s)
         sdb__methods_end_statement(s->sql, true); /* nothing was written */
         return status;
     }
-    status = write(s);
+    status = write_rows(s);
     sdb__ops_close(s->planner.ops);
     if (is_definition(s)) s->sql->last_changer = NULL;
     if (stays(s, status)) {

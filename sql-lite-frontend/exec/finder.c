@@ -139,7 +139,7 @@ static sdb_status take_number(const struct finder *f, struct eval *e, const stru
     struct value v = *code_at(code, row);
 
     if (v.type != VALUE_INT || affinity == AFFINITY_TEXT)
-        TRY(convert_for_comparison(&e->texts, affinity, &v));
+        TRY(convert_for_comparison(&e->texts, (uint8_t)affinity, &v));
     *out_is = is_whole_number(&v, out);
     return SDB_OK;
 }

@@ -12,7 +12,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
-#include "engine/sync/futex.h"
+#include "engine/platform/futex.h"
 #include "engine/sync/workers.h"
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/schema/connection.h"

@@ -11,7 +11,7 @@
     const struct call *call, const struct value *const *args, unsigned count, struct value *out
 
 /* END: it is none. */
-static sdb_status read(const struct call *call, const struct value *arg, struct decimal *out)
+static sdb_status load(const struct call *call, const struct value *arg, struct decimal *out)
 {
     struct value text;
 
@@ -38,7 +38,7 @@ static sdb_status too_long(const struct call *call)
 static sdb_status f_decimal(ARGS)
 {
     struct decimal d;
-    sdb_status status = read(call, args[0], &d);
+    sdb_status status = load(call, args[0], &d);
 
     (void)count;
     return status == SDB_OK ? give(call, &d, out) : status == SDB_END ? SDB_OK : status;
@@ -49,10 +49,10 @@ enum operation { ADD, SUBTRACT, MULTIPLY, COMPARE };
 static sdb_status operate(ARGS, enum operation what)
 {
     struct decimal a, b;
-    sdb_status status = read(call, args[0], &a);
+    sdb_status status = load(call, args[0], &a);
 
     (void)count;
-    if (status == SDB_OK) status = read(call, args[1], &b);
+    if (status == SDB_OK) status = load(call, args[1], &b);
     if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
     if (what == COMPARE) {
         int order = sdb__decimal_compare(&a, &b);
@@ -80,7 +80,7 @@ static sdb_status step_sum(const struct call *call, void *state, const struct va
 {
     struct total *t = state;
     struct decimal d;
-    sdb_status status = read(call, args[0], &d);
+    sdb_status status = load(call, args[0], &d);
 
     (void)count;
     if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;

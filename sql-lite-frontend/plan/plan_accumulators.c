@@ -204,7 +204,8 @@ static bool plan_source(struct aggregate_planner *p, struct group_input *input, 
     *count = (struct group_input){{.kind = &sdb__accumulate_rows}, .filter = NO_COLUMN};
     channel->width = keys + 1 + is_mode;
     *source = (struct group_plan){
-        .layout = {keys + 1, channel->width, collations, is_mode * sdb__accumulate_rows.size},
+        .layout = {keys + 1, channel->width, collations, is_mode * sdb__accumulate_rows.size,
+                   false},
         .channels = channel, .inputs = count, .results = &count->accumulator, .channel_count = 1,
         .input_count = is_mode, .result_count = is_mode,
         .position_column = is_mode ? (int)keys + 1 : NO_COLUMN};
@@ -341,7 +342,7 @@ static bool allocate_aggregation(struct aggregate_planner *p, const struct group
 
     *a = (struct hash_aggregation){.needs_order = by->bare_count > 0};
     a->plan = (struct group_plan){
-        .layout = {by->key_count, by->key_count + by->bare_count, by->collations},
+        .layout = {by->key_count, by->key_count + by->bare_count, by->collations, 0, false},
         .channels = sdb__plan_alloc(planner, by->count + 2, sizeof *a->plan.channels),
         .inputs = sdb__plan_alloc(planner, by->count + 1, sizeof *a->plan.inputs),
         .results = sdb__plan_alloc(planner, by->count + by->bare_count, sizeof *a->plan.results),

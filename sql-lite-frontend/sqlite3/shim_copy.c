@@ -11,11 +11,11 @@
 #include <sdb/kinds.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "sql-lite-frontend/sqlite3/shim_key.h"
+#include "engine/platform/os.h"
 
 const char *shim_temporary_folder(void)
 {
@@ -243,12 +243,12 @@ static int write_encrypted_image(sqlite3 *db, const struct image_source *image, 
                                  const char *path)
 {
     const sqlite3_int64 head = image->size < IMAGE_PART_BYTES ? image->size : IMAGE_PART_BYTES;
-    const int memory = shim_above_standard(memfd_create("sdb-image", MFD_CLOEXEC));
+    const int memory = shim_above_standard(sdb__os_memory_file("sdb-image"));
     char name[32];
     int code;
 
     if (memory < 0) return fail_temporary(db, errno);
-    (void)sqlite3_snprintf(sizeof name, name, "/proc/self/fd/%d", memory);
+    (void)sqlite3_snprintf(sizeof name, name, OS_FD_PATH, memory);
     code = chmod(name, S_IRUSR | S_IWUSR) == 0 /* the copy inherits this mode */
                ? append_image(db, image, 0, head, memory)
                : shim_failf(db, SQLITE_CANTOPEN, "loading an image with a key needs /proc: %s",

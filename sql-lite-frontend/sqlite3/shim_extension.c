@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "engine/base/ascii.h"
+#include "engine/platform/os.h"
 #include "sql-lite-frontend/sqlite3/shim.h"
 
 enum { LOAD_PERMANENTLY = 256, ENTRY_MAX = 300 };
@@ -44,7 +45,7 @@ static void derive_entry(const char *file, char out[ENTRY_MAX])
 static void *open_library(const char *file)
 {
     void *library = dlopen(file, RTLD_NOW | RTLD_GLOBAL);
-    char *suffixed = library ? NULL : sqlite3_mprintf("%s.so", file);
+    char *suffixed = library ? NULL : sqlite3_mprintf("%s" OS_LIBRARY_SUFFIX, file);
 
     if (suffixed) library = dlopen(suffixed, RTLD_NOW | RTLD_GLOBAL);
     sqlite3_free(suffixed);

@@ -2,13 +2,12 @@
 /* shim_library.c: what programs ask of the library itself. */
 #include <errno.h>
 #include <limits.h>
-#include <malloc.h>
 #include <string.h>
-#include <sys/random.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "sql-lite-frontend/sqlite3/shim.h"
+#include "engine/platform/os.h"
 
 /* The version whose dialect sdb was compared with: programs look for features by it. */
 int sqlite3_libversion_number(void)
@@ -31,7 +30,7 @@ const char *sqlite3_libversion(void)
  */
 const char *sqlite3_sourceid(void)
 {
-    if (strcmp(program_invocation_short_name, "sqlite3") == 0)
+    if (strcmp(sdb__os_program_name(), "sqlite3") == 0)
         return "2022-12-28 14:03:47 df5c253c0b3dd24916e4ec7cf77d3db5294cc9fd-" SDB_SQL_SOURCE;
     return SDB_SQL_SOURCE;
 }
@@ -117,7 +116,7 @@ void sqlite3_randomness(int size, void *to)
     char *at = to;
 
     while (at && size > 0) {
-        ssize_t got = getrandom(at, (size_t)size, 0);
+        ssize_t got = sdb__os_random(at, (size_t)size);
 
         if (got < 0 && errno == EINTR) continue;
         if (got <= 0) got = fill_from_clock(at, size);
@@ -130,11 +129,7 @@ void sqlite3_randomness(int size, void *to)
 /* Of the whole program: its memory and the library's are the same. */
 sqlite3_int64 sqlite3_memory_used(void)
 {
-#if defined __GLIBC__ && (__GLIBC__ > 2 || __GLIBC_MINOR__ >= 33)
-    return (sqlite3_int64)mallinfo2().uordblks;
-#else
-    return 0;
-#endif
+    return (sqlite3_int64)sdb__os_heap_used();
 }
 
 sqlite3_int64 sqlite3_memory_highwater(int reset)

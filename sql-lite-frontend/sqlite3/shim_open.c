@@ -16,6 +16,7 @@
 #include <sdb/share.h>
 
 #include "sql-lite-frontend/sqlite3/shim_key.h"
+#include "engine/platform/os.h"
 
 /* PRAGMA cache_size may ask for so much: there are addresses for a thousand such databases. */
 #define CACHE_MOST_BYTES (UINT64_C(64) << 30)
@@ -53,14 +54,10 @@ static void free_database(struct database *d)
 static struct database *new_database(void)
 {
     struct database *d = shim_new(sizeof *d);
-    pthread_condattr_t how;
 
     if (!d) return NULL;
     (void)pthread_mutex_init(&d->mutex, NULL);
-    (void)pthread_condattr_init(&how);
-    (void)pthread_condattr_setclock(&how, CLOCK_MONOTONIC);
-    (void)pthread_cond_init(&d->freed, &how);
-    (void)pthread_condattr_destroy(&how);
+    (void)sdb__os_cond_init(&d->freed);
     d->uses = 1;
     d->process = getpid();
     return d;
@@ -90,7 +87,7 @@ static sdb_status open_handle(const struct place *place, const char *path, sdb_o
     const sdb_status status = sdb_open(place->memory ? ":memory:" : path, options, out);
     const int error = status == SDB_OK ? 0 : sdb_errno();
 
-    if (!place->may_skip_locks || (error != ENOLCK && error != ENOSYS && error != EOPNOTSUPP))
+    if (!place->may_skip_locks || (error != ENOLCK && !os_is_unsupported(error)))
         return status;
     options->flags |= SDB_OPEN_NO_LOCKS | (place->readonly ? SDB_OPEN_READONLY : 0);
     return sdb_open(path, options, out);

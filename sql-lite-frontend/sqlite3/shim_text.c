@@ -4,12 +4,12 @@
  *
  * shim_number.c formats numbers. Memory is that of malloc: sqlite3_free and free are the same.
  */
-#include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "engine/base/ascii.h"
+#include "engine/platform/os.h"
 #include "sql-lite-frontend/sqlite3/shim_number.h"
 
 /* ---- memory ------------------------------------------------------------------------------- */
@@ -43,7 +43,7 @@ void sqlite3_free(void *memory)
 
 sqlite3_uint64 sqlite3_msize(void *memory)
 {
-    return memory ? malloc_usable_size(memory) : 0;
+    return memory ? sdb__os_heap_block_size(memory) : 0;
 }
 
 /* ---- printf ------------------------------------------------------------------------------- */

@@ -20,6 +20,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/inline.h"
+#include "engine/platform/os.h"
 #include "sql-lite-frontend/sqlite3/shim.h"
 #include "sql-lite-frontend/sqlite3/shim_place.h"
 
@@ -125,12 +126,12 @@ static struct timespec in_ms(int ms)
 }
 
 /* A wait for the right to write, as the program has asked for it. */
-struct wait {
+struct busy_wait {
     struct timespec until; /* all 0 before it has had to wait */
     int tries;
 };
 
-static const struct timespec *deadline_of(const sqlite3 *db, struct wait *wait)
+static const struct timespec *deadline_of(const sqlite3 *db, struct busy_wait *wait)
 {
     if (!wait->until.tv_sec && !wait->until.tv_nsec) wait->until = in_ms(db->busy_ms);
     return &wait->until;
@@ -151,7 +152,7 @@ static bool would_deadlock(const sqlite3 *db, const struct database *d)
 }
 
 /* Waits as the program said; false: it does not want to wait longer. */
-static bool wait_for_writer(sqlite3 *db, const struct hold *hold, struct wait *wait)
+static bool wait_for_writer(sqlite3 *db, const struct hold *hold, struct busy_wait *wait)
 {
     struct database *d = hold->database;
     bool again;
@@ -159,15 +160,14 @@ static bool wait_for_writer(sqlite3 *db, const struct hold *hold, struct wait *w
     set_awaited(db, d);
     if (would_deadlock(db, d)) return false;
     if (!db->busy)
-        return db->busy_ms > 0 &&
-               pthread_cond_timedwait(&d->freed, &d->mutex, deadline_of(db, wait)) != ETIMEDOUT;
+        return db->busy_ms > 0 && sdb__os_cond_wait(&d->freed, &d->mutex, *deadline_of(db, wait));
     (void)pthread_mutex_unlock(&d->mutex); /* the program sleeps */
     again = db->busy(db->busy_context, wait->tries++) != 0;
     (void)pthread_mutex_lock(&d->mutex);
     return again;
 }
 
-static unsigned ms_left(const sqlite3 *db, const struct wait *wait)
+static unsigned ms_left(const sqlite3 *db, const struct busy_wait *wait)
 {
     struct timespec now;
     int64_t ms;
@@ -180,7 +180,7 @@ static unsigned ms_left(const sqlite3 *db, const struct wait *wait)
 }
 
 /* Waits for the writers of other processes. */
-static int lock_file(sqlite3 *db, const struct hold *hold, struct wait *wait)
+static int lock_file(sqlite3 *db, const struct hold *hold, struct busy_wait *wait)
 {
     for (;;) {
         const sdb_status status = sdb_share_lock(hold->database->db, ms_left(db, wait));
@@ -194,7 +194,7 @@ static int lock_file(sqlite3 *db, const struct hold *hold, struct wait *wait)
 
 /* Waits for connections in exclusive locking mode. */
 static int await_admission(sqlite3 *db, sdb_sql *sql, const sdb_db *handle, sdb_use use,
-                           struct wait *wait)
+                           struct busy_wait *wait)
 {
     for (;;) {
         const sdb_status status = sdb_sql_admit(sql, handle, use);
@@ -250,7 +250,7 @@ static void free_writer(struct hold *hold, bool committed)
 static int take_writer(sqlite3 *db, struct hold *hold)
 {
     struct database *d = hold->database;
-    struct wait wait = {{0, 0}, 0};
+    struct busy_wait wait = {{0, 0}, 0};
     int code = await_admission(db, locking_connection(db), d->db, SDB_USE_WRITE, &wait);
 
     if (code != SQLITE_OK) return code;
@@ -272,7 +272,7 @@ static int take_writer(sqlite3 *db, struct hold *hold)
 static int join_committers(sqlite3 *db, struct hold *hold)
 {
     struct database *d = hold->database;
-    struct wait wait = {{0, 0}, 0};
+    struct busy_wait wait = {{0, 0}, 0};
     const int code = await_admission(db, db->sql, d->db, SDB_USE_WRITE, &wait);
 
     if (code != SQLITE_OK) return code;
@@ -307,7 +307,7 @@ static bool is_called(const sqlite3 *db, const struct hold *hold, const char *sc
 
 static int lock_for_use(sqlite3 *db, struct hold *hold, sdb_use use)
 {
-    struct wait wait = {{0, 0}, 0};
+    struct busy_wait wait = {{0, 0}, 0};
 
     if (use == SDB_USE_NONE) return SQLITE_OK;
     if (use == SDB_USE_WRITE && !(hold == &db->own && db->readonly)) {

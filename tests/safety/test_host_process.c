@@ -2,12 +2,16 @@
 /* test_host_process.c: the library leaves its host alone, and names the limits that it meets. */
 #include <errno.h>
 #include <fcntl.h>
+#include <sdb/replace.h>
+#include <sdb/share.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
 #include "tests/safety/safety_fixture.h"
+#include "engine/platform/os.h"
 
 static void fill(sdb_db *db)
 {
@@ -33,7 +37,10 @@ static void run_without_standard_streams(void)
     OK(status);
     fill(db);
     OK(sdb_checkpoint(db));
-    for (int fd = 0; fd <= STDERR_FILENO; fd++) ck_assert_int_eq(fcntl(fd, F_GETFD), -1);
+    for (int fd = 0; fd <= STDERR_FILENO; fd++) {
+        if (OS_IS_LINUX_PLATFORM) ck_assert_int_eq(fcntl(fd, F_GETFD), -1);
+        ck_assert(write(fd, "x", 1) < 0 && errno == EBADF);
+    }
     OK(sdb_close(db));
 }
 
@@ -121,6 +128,34 @@ START_TEST(closing_does_not_interrupt_epoll_wait)
 }
 END_TEST
 
+static void expect_no_second_engine(void)
+{
+    sdb_options options = SDB_OPTIONS_INIT;
+    sdb_replace_lock *lock;
+    sdb_status status;
+    sdb_db *db;
+
+    options.flags = SDB_OPEN_SHARED;
+    status = sdb_open("a.sdb", &options, &db);
+    ck_assert(status == SDB_BUSY || (status == SDB_OK && sdb_share_is_guest(db)));
+    if (status == SDB_OK) OK(sdb_close(db));
+    IS(sdb_replace_lock_take("a.sdb", &lock), SDB_BUSY);
+}
+
+/* fclose() drops all POSIX record locks. The writer has no log yet. */
+START_TEST(closing_the_file_elsewhere_admits_no_second_writer)
+{
+    sdb_db *db = safety_open("a.sdb", _i ? 0 : SDB_OPEN_SHARED);
+    FILE *file = fopen("a.sdb", "r");
+
+    ck_assert(file && fclose(file) == 0);
+    safety_in_child(expect_no_second_engine);
+    safety_put(db, "a", "kept");
+    OK(sdb_close(db));
+    safety_expect("a.sdb", "a", "kept");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("host process");
@@ -130,5 +165,6 @@ int main(void)
     tcase_add_test(tests, running_out_of_descriptors_is_named);
     tcase_add_test(tests, a_database_works_without_threads);
     tcase_add_test(tests, closing_does_not_interrupt_epoll_wait);
+    tcase_add_loop_test(tests, closing_the_file_elsewhere_admits_no_second_writer, 0, 2);
     return kv_main(suite);
 }

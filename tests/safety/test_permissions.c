@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "tests/safety/safety_fixture.h"
+#include "engine/platform/os.h"
 
 static const struct {
     mode_t file, folder, umask;
@@ -81,6 +82,10 @@ static void use_unlistable_folder(void)
 
     safety_drop_privileges();
     SYSTEM_OK(mkdir("drop", 0300));
+    if (!OS_IS_LINUX_PLATFORM) {
+        SAYS(sdb_open("drop/a.sdb", NULL, &db), SDB_READONLY, "cannot sync the directory");
+        return;
+    }
     db = safety_open("drop/a.sdb", 0);
     safety_put(db, "a", "kept");
     safety_crash(db);

@@ -9,6 +9,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
 #include "engine/base/mem.h"
+#include "engine/platform/os.h"
 #include "tests/lib/suite.h"
 #include "tests/wal/wal_fixture.h"
 #include "wal/wal_internal.h"
@@ -494,7 +495,8 @@ int main(void)
     tcase_add_test(t, eight_threads_and_a_trimmer);
     tcase_add_test(t, eight_threads_on_real_files);
     tcase_add_test(t, windows_fetched_ahead_lose_nothing);
-    tcase_add_test(t, nothing_goes_to_the_map_ahead_of_what_a_leader_writes);
+    if (OS_IS_LINUX_PLATFORM) /* the other does not map the log */
+        tcase_add_test(t, nothing_goes_to_the_map_ahead_of_what_a_leader_writes);
     tcase_add_test(t, a_window_is_not_used_for_the_next_segment);
     suite_add_tcase(suite, t);
     return suite_run(suite);

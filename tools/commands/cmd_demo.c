@@ -3,7 +3,7 @@
  * cmd_demo.c: `sdb demo` runs the tour, tools/tour.sh.
  *
  * The script is compiled into the program, so the command works wherever sdb is installed. It
- * needs /bin/sh and /proc.
+ * needs /bin/sh.
  */
 #include <errno.h>
 #include <limits.h>
@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "tools/commands/commands.h"
+#include "engine/platform/os.h"
 
 /* The bytes of tools/tour.sh and a NUL. tools/local.am generates the definition. */
 extern const unsigned char tour_script[];
@@ -20,10 +21,9 @@ int cmd_demo(struct tool *tool, const struct args *args)
 {
     const char *directory = args->count ? args->operand[0].text : NULL;
     char program[PATH_MAX];
-    ssize_t size = readlink("/proc/self/exe", program, sizeof program - 1);
 
-    if (size < 0) return tool_fail(tool, "cannot read /proc/self/exe: %s", strerror(errno));
-    program[size] = '\0';
+    if (!sdb__os_program_path(program))
+        return tool_fail(tool, "cannot find this program's file: %s", strerror(errno));
     /* An ignored signal stays ignored across exec, and the script could not trap it. */
     (void)signal(SIGPIPE, SIG_DFL);
     (void)execl("/bin/sh", "sh", "-c", (const char *)tour_script, "sdb demo", program, directory,

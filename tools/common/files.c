@@ -33,7 +33,7 @@ static mode_t allowed_mode(const struct stat *database, bool same_group)
     mode_t everyone = database->st_mode & (database->st_mode >> 3) & S_IRWXO;
 
     return S_IRWXU | (same_group ? database->st_mode & (S_IRWXG | S_IRWXO)
-                                 : everyone << 3 | everyone);
+                                 : (mode_t)(everyone << 3 | everyone));
 }
 
 /* Creates a file that must not exist yet. */

@@ -20,6 +20,7 @@
 #include <unistd.h>
 
 #include "engine/formats/tabular/memory_copy.h"
+#include "engine/platform/os.h"
 #include "tools/common/tool.h"
 
 #define BLOCK_BYTES ((size_t)256 << 10)
@@ -145,7 +146,7 @@ bool source_open_for_import(struct source *source, const char *path, bool rewind
     source->block = malloc(BLOCK_BYTES);
     if (!source->block) return fail(source, "cannot be read");
     if (sdb_s3_is_url(path)) return open_object(source, path);
-    source->fd = strcmp(path, "-") == 0 ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
+    source->fd = strcmp(path, "-") == 0 ? STDIN_FILENO : sdb__os_open(AT_FDCWD, path, O_RDONLY, 0);
     if (source->fd < 0 || fstat(source->fd, &facts) != 0) return fail(source, "cannot open file");
     if (S_ISDIR(facts.st_mode)) {
         errno = EISDIR;

@@ -384,7 +384,7 @@ static bool output_is_closed(void)
 {
     struct pollfd out = {.fd = STDOUT_FILENO, .events = POLLOUT};
 
-    return poll(&out, 1, 0) == 1 && (out.revents & POLLERR);
+    return poll(&out, 1, 0) == 1 && (out.revents & (POLLERR | POLLHUP));
 }
 
 int tool_finish(const struct tool *tool, int status)

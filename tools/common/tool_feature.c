@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* tool_feature.c: the features of the sdb program, and the refusal of those that it lacks. */
 #include "tools/common/tool_feature.h"
+#include "engine/platform/os.h"
 
 #include <assert.h>
 #include <feature_lists.h>
@@ -66,8 +67,9 @@ int features_require(const struct tool *tool, const char *prefix, const char *na
     const char *missing = missing_for(prefix, name);
 
     if (!missing || !*missing) return STATUS_DONE;
-    return tool_fail(tool, "cannot use %s; this build of sdb lacks the feature \"%s\"", what,
-                     missing);
+    return tool_fail(tool, "cannot use %s; this build of sdb lacks the feature \"%s\"%s", what,
+                     missing, strcmp(missing, "server") == 0 && !OS_IS_LINUX_PLATFORM
+                                  ? ", which needs the Linux platform" : "");
 }
 
 const char *transfer_format(const struct args *args, const char *path)

@@ -5,11 +5,13 @@
 #include <string.h>
 
 #include "sql-lite-frontend/sqlite3/extension_host.h"
+#include "engine/platform/os.h"
 #include "tools/shell/shell.h"
 
 static int start_hosting(struct shell *shell)
 {
-    void *const library = dlopen("libsdb-sqlite3.so", RTLD_NOW | RTLD_LOCAL);
+    void *const library =
+        dlopen(OS_RUN_PATH "libsdb-sqlite3" OS_LIBRARY_SUFFIX, RTLD_NOW | RTLD_LOCAL);
     const struct extension_host *host = library ? dlsym(library, "sdb__extension_host") : NULL;
 
     if (!host) return tool_fail(shell->tool, ".load needs libsdb-sqlite3: %s", dlerror());

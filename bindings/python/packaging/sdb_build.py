@@ -28,6 +28,8 @@ VERSION = re.findall(r"AC_INIT\(\[sdb\], \[(.*?)\]", (ROOT / "configure.ac").rea
 STEM = f"{PROJECT['name']}-{VERSION}"
 DIST_INFO = f"{STEM}.dist-info"
 TAG = "cp311-abi3-" + re.sub(r"[-.]", "_", sysconfig.get_platform())
+EXECUTABLE = (b"\x7fELF", b"\xcf\xfa\xed\xfe")  # how ELF and Mach-O files begin
+MAKE = shutil.which("gmake") or "make"  # the make of macOS is too old
 CANNOT_BUNDLE = 3  # an exit status of bundle-libraries.sh
 # What the sdb command loads on demand, beyond the libraries of both packages. The system's libcurl
 # would mix its own version of OpenSSL with the bundled one.
@@ -74,7 +76,7 @@ def pack(lib: Path, dist: Path, tag: str = TAG) -> Path:
     with zipfile.ZipFile(wheel, "w") as archive:
         for name, data in files.items():
             entry = zipfile.ZipInfo(name)
-            entry.external_attr = (0o100755 if data.startswith(b"\x7fELF") else 0o100644) << 16
+            entry.external_attr = (0o100755 if data.startswith(EXECUTABLE) else 0o100644) << 16
             archive.writestr(entry, data, zipfile.ZIP_DEFLATED)
     return wheel
 
@@ -116,9 +118,9 @@ def _make(target: str) -> Iterator[Path]:
         _run(ROOT, "autoreconf", "-i")
     with tempfile.TemporaryDirectory(prefix="sdb-build-") as folder:
         build = Path(folder)
-        jobs = len(os.sched_getaffinity(0))
-        _run(build, str(ROOT / "configure"), "--disable-tests", "--disable-shared")
-        _run(build, "make", f"-j{jobs}", f"PYTHON={sys.executable}", target)
+        jobs = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count()
+        _run(build, str(ROOT / "configure"), "--disable-tests", "--disable-shared", f"MAKE={MAKE}")
+        _run(build, MAKE, f"-j{jobs}", f"PYTHON={sys.executable}", target)
         yield build
 
 

@@ -22,13 +22,13 @@
 #define Py_LIMITED_API 0x030b0000
 #include <Python.h>
 
-#include <semaphore.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <structmember.h>
 
 #include "sql-lite-frontend/sqlite3/bridge.h"
+#include "engine/platform/futex.h"
 
 #define METHOD(function) ((PyCFunction)(void (*)(void))(function))
 #define BASE_TYPE_FLAGS (Py_TPFLAGS_DEFAULT | Py_TPFLAGS_HAVE_GC | Py_TPFLAGS_BASETYPE)
@@ -109,7 +109,7 @@ typedef struct connection {
     unsigned depth, waiters;
     unsigned reservations; /* the holder keeps the lock between calls, for a transaction block */
     bool is_restricted; /* a callback is running that must not use the connection */
-    sem_t handoff;
+    futex handoff; /* 1 from a handoff until a waiter takes it */
 
     struct resource *resources;
     bool has_orphans;

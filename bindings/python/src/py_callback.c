@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* py_callback.c: calls from a running statement to Python: signals, progress, access, tracing. */
 #include "bindings/python/src/binding.h"
+#include "engine/platform/os.h"
 
 #include <time.h>
 
@@ -60,7 +61,7 @@ static bool signal_has_raised(Connection *c)
     uint64_t now_ms;
     bool has_raised;
 
-    (void)clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
+    (void)clock_gettime(OS_COARSE_CLOCK, &now);
     now_ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
     if (now_ms < c->signal_check_ms) return false;
     c->signal_check_ms = now_ms + SIGNAL_CHECK_MS;

@@ -25,7 +25,6 @@ static PyObject *connection_new(PyTypeObject *type, PyObject *Py_UNUSED(args),
     self->link = &module.connections;
     module.connections = self;
     self->forks = module.forks;
-    (void)sem_init(&self->handoff, 0, 0);
     self->statements = PyDict_New();
     if (!self->statements) Py_CLEAR(self);
     return (PyObject *)self;
@@ -132,7 +131,6 @@ static void connection_dealloc(Connection *self)
     connection_clear(self);
     Py_CLEAR(self->begin);
     Py_CLEAR(self->callback_error);
-    (void)sem_destroy(&self->handoff);
     object_free(self);
 }
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* py_guard.c: a connection's lock, errors and resources, which uphold I1 to I3 of binding.h. */
 #include "bindings/python/src/binding.h"
+#include "engine/base/clock.h"
 
 #include <assert.h>
 #include <time.h>
@@ -37,21 +38,18 @@ bool connection_in_transaction(const Connection *c)
     return !sqlite3_get_autocommit(c->db);
 }
 
-static bool await_slice(sem_t *semaphore)
+static bool await_slice(futex *handoff, uint64_t until_ns)
 {
-    struct timespec until;
-
-    (void)clock_gettime(CLOCK_REALTIME, &until);
-    until.tv_nsec += WAIT_SLICE_MS * 1000000L;
-    until.tv_sec += until.tv_nsec / 1000000000;
-    until.tv_nsec %= 1000000000;
-    return sem_timedwait(semaphore, &until) == 0;
+    while (!atomic_exchange(handoff, 0))
+        if (!sdb__futex_wait(handoff, 0, until_ns)) return false;
+    return true;
 }
 
 /* Waits for another thread's call without limit, but for its transaction only up to the timeout. */
 static bool await_handoff(Connection *c)
 {
     for (int64_t waited_ms = 0; PyErr_CheckSignals() == 0;) {
+        const uint64_t until_ns = sdb__clock_now_ns() + WAIT_SLICE_MS * UINT64_C(1000000);
         bool has_lock;
 
         if (!c->depth && !c->reservations) {
@@ -64,8 +62,8 @@ static bool await_handoff(Connection *c)
             break;
         }
         c->waiters++;
-        WITHOUT_GIL(has_lock = await_slice(&c->handoff));
-        if (has_lock || sem_trywait(&c->handoff) == 0) return true;
+        WITHOUT_GIL(has_lock = await_slice(&c->handoff, until_ns));
+        if (has_lock || atomic_exchange(&c->handoff, 0)) return true;
         c->waiters--;
         if (c->reservations) waited_ms += WAIT_SLICE_MS;
     }
@@ -78,7 +76,8 @@ static void hand_off(Connection *c)
     c->waiters--;
     c->depth = 1;
     c->holder = 0;
-    (void)sem_post(&c->handoff);
+    c->handoff = 1;
+    sdb__futex_wake(&c->handoff, 1);
 }
 
 void connection_unreserve(Connection *c)

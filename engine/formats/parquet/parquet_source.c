@@ -9,6 +9,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
+#include "engine/platform/os.h"
 
 struct local_file {
     struct parquet_source source;
@@ -72,7 +73,7 @@ sdb_status sdb__parquet_source_open(const sdb_allocator *a, const char *path,
     if (!file) return SDB_NOMEM;
     /* O_NONBLOCK keeps a named pipe from blocking until it is rejected. */
     *file = (struct local_file){{.read = read_local, .close = close_local}, a,
-                                open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY)};
+                                sdb__os_open(AT_FDCWD, path, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0)};
     if (file->fd < 0) {
         status = fail_system("open");
         sdb__mem_free(a, file);

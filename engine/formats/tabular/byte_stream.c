@@ -12,7 +12,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -24,6 +23,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/formats/tabular/memory_copy.h"
+#include "engine/platform/os.h"
 
 enum { STORED_BYTES = 64 << 10, MAGIC_BYTES = 4, POLL_MS = 100 };
 
@@ -111,7 +111,7 @@ sdb_status sdb__stream_open(struct byte_stream *s, const char *path,
     *s = (struct byte_stream){.options = options, .fd = -1, .pipe_fd = -1};
     if (sdb_s3_is_url(path)) return open_object(s, path);
     /* Opening a FIFO waits for its writer. */
-    while ((s->fd = path ? open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY)
+    while ((s->fd = path ? sdb__os_open(AT_FDCWD, path, O_RDONLY | O_NOCTTY, 0)
                          : duplicate(STDIN_FILENO)) < 0 && errno == EINTR)
         TRY(sdb__stream_poll(s));
     if (s->fd < 0 || fstat(s->fd, &facts) != 0) return fail_system(s, "cannot open file");
@@ -220,8 +220,7 @@ static sdb_status read_pipe(struct byte_stream *s, uint8_t *to, size_t capacity,
     ssize_t size = -1;
 
     while (size < 0) {
-        struct pollfd wanted = {.fd = s->pipe_fd, .events = POLLIN};
-        const int ready = poll(&wanted, 1, POLL_MS);
+        const int ready = sdb__os_wait_readable(s->pipe_fd, POLL_MS);
 
         if (ready > 0) size = read(s->pipe_fd, to, capacity);
         if (size < 0 && ready && errno != EINTR && errno != EAGAIN)

@@ -8,7 +8,8 @@
 
 #include <stdbool.h>
 #include <string.h>
-#include <sys/mman.h>
+
+#include "engine/platform/os.h"
 
 #define MEMORY_COPY_FOLDER ":memory:" /* as `temp_folder` in sdb_import_options */
 #define MEMORY_COPY_TOO_LARGE                                                                      \
@@ -25,7 +26,7 @@ static inline bool memory_copy_is_wanted(const char *temp_folder)
 /* Returns a descriptor, or -1 with errno set. */
 static inline int memory_copy_create(void)
 {
-    return memfd_create("sdb-import", MFD_CLOEXEC);
+    return sdb__os_memory_file("sdb-import");
 }
 
 #endif

@@ -8,6 +8,7 @@
 
 #include "engine/base/dynamic_library.h"
 #include "engine/base/status.h"
+#include "engine/platform/os.h"
 
 #if defined(HAVE_CURL)
 
@@ -54,7 +55,7 @@ static void block_sigpipe(struct signal_guard *guard)
 static void restore_sigpipe(const struct signal_guard *guard)
 {
     if (sigismember(&guard->previous, SIGPIPE)) return;
-    (void)sigtimedwait(&guard->pipe, NULL, &(struct timespec){0});
+    sdb__os_discard_sigpipe();
     (void)pthread_sigmask(SIG_UNBLOCK, &guard->pipe, NULL);
 }
 

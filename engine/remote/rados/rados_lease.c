@@ -19,6 +19,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
+#include "engine/platform/os.h"
 #include "engine/remote/rados/rados_volume.h"
 #include "engine/text/ascii_text.h"
 
@@ -31,6 +32,7 @@ struct holder_process {
 
 static uint64_t this_machine(void)
 {
+    if (!OS_HAS_CONTAINERS) return 0;
     const int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
     char boot[64];
     const ssize_t size = fd < 0 ? 0 : read(fd, boot, sizeof boot);

@@ -16,12 +16,12 @@
 
 #ifdef HAVE_GEOS
 
-#include <dlfcn.h>
 #include <pthread.h>
 #include <stdio.h>
 #define GEOS_USE_ONLY_R_API
 #include <geos_c.h>
 
+#include "engine/base/dynamic_library.h"
 #include "index/geo/geometry/wkb.h"
 
 #define GEOS_LIBRARY "libgeos_c.so.1"
@@ -56,7 +56,7 @@ static struct {
                                       unsigned);
     GEOSInterruptCallback *previous_callback;
     bool is_loaded;
-    char problem[256];
+    struct library_problem problem;
 } geos;
 
 enum { ATTEMPTS_MAX = 8, POLL_INTERVAL = 16 };
@@ -86,40 +86,19 @@ static void poll_interruption(void)
     if (env->geos->stopped != SDB_OK) geos.GEOS_interruptRequest();
 }
 
-static bool load_function(void *library, const char *name, void *out_pointer)
-{
-    void *address = dlsym(library, name);
-
-    memcpy(out_pointer, &address, sizeof address);
-    return address != NULL;
-}
-
-/* dlopen() is looked up, because naming it makes the linker warn about every static program. */
 static void load_library(void)
 {
-    __typeof__(dlopen) *open_library;
-    void *library;
-    bool complete;
+#define GEOS_SYMBOL(name) {#name, (void *)&geos.name, false},
+    const struct library_symbol symbols[] = {
+        GEOS_FUNCTIONS(GEOS_SYMBOL)
+        {"GEOSConcaveHull_r", (void *)&geos.concave_hull, true},
+        {"GEOSConcaveHullOfPolygons_r", (void *)&geos.hull_of_polygons, true}};
+#undef GEOS_SYMBOL
 
-    if (!load_function(RTLD_DEFAULT, "dlopen", (void *)&open_library)) {
-        (void)snprintf(geos.problem, sizeof geos.problem, "the program is linked statically");
-        return;
-    }
-    library = open_library(GEOS_LIBRARY, RTLD_NOW | RTLD_LOCAL);
-    complete = library != NULL;
-#define LOAD(name) complete = complete && load_function(library, #name, (void *)&geos.name);
-    GEOS_FUNCTIONS(LOAD)
-#undef LOAD
-    if (complete) {
-        (void)load_function(library, "GEOSConcaveHull_r", (void *)&geos.concave_hull);
-        (void)load_function(library, "GEOSConcaveHullOfPolygons_r", (void *)&geos.hull_of_polygons);
-        geos.previous_callback = geos.GEOS_interruptRegisterCallback(poll_interruption);
-        geos.is_loaded = true;
-    } else {
-        const char *problem = dlerror();
-
-        (void)snprintf(geos.problem, sizeof geos.problem, "%s", problem ? problem : GEOS_LIBRARY);
-    }
+    sdb__library_load(GEOS_LIBRARY, symbols, sizeof symbols / sizeof *symbols, &geos.problem);
+    if (*geos.problem.text) return;
+    geos.previous_callback = geos.GEOS_interruptRegisterCallback(poll_interruption);
+    geos.is_loaded = true;
 }
 
 /* GEOS stays loaded, and must not keep a callback into sdb if sdb is unloaded. */
@@ -160,7 +139,8 @@ static sdb_status open_context(struct geo_env *env)
     (void)pthread_once(&once, load_library);
     if (!geos.is_loaded) {
         (void)FAIL(SDB_INVALID, "this operation needs the GEOS library; install the package "
-                   "libgeos-c1t64 or libgeos-c1v5 on Debian, or geos elsewhere (%s)", geos.problem);
+                   "libgeos-c1t64 or libgeos-c1v5 on Debian, or geos elsewhere (%s)",
+                   geos.problem.text);
         return SDB_INVALID;
     }
     c = env->geos = sdb__mem_zalloc(env->allocator, 1, sizeof *c);

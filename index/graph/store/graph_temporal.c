@@ -3,6 +3,7 @@
 #include "index/graph/store/graph_temporal.h"
 
 #include <assert.h>
+#include <float.h>
 #include <math.h>
 #include <string.h>
 
@@ -79,9 +80,10 @@ bool sdb__temporal_add_months(int64_t *days, int64_t months)
     return sdb__temporal_is_valid_day(*days);
 }
 
+/* Where a long double is a double, larger integers would have been rounded. */
 static bool fits_part(long double part)
 {
-    return fabsl(part) < 0x1p63L;
+    return fabsl(part) < (LDBL_MANT_DIG < 64 ? 0x1p53L : 0x1p63L);
 }
 
 bool sdb__temporal_duration(long double months, long double days, long double seconds,
@@ -91,6 +93,7 @@ bool sdb__temporal_duration(long double months, long double days, long double se
     const long double whole_days = truncl(days + of_month / TEMPORAL_DAY_S);
     long double carry;
 
+    if (LDBL_MANT_DIG < 64 && !fits_part(nanos)) return false;
     seconds += (days - whole_days) * TEMPORAL_DAY_S + of_month;
     nanos = truncl(nanos + roundl((seconds - truncl(seconds)) * TEMPORAL_SECOND_NS));
     carry = floorl(nanos / TEMPORAL_SECOND_NS);

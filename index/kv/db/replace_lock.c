@@ -21,6 +21,7 @@
 #include "engine/base/status.h"
 #include "engine/io/backend.h"
 #include "engine/pager/superblock.h"
+#include "engine/platform/os.h"
 #include "index/kv/core/database.h"
 #include "index/kv/share/file_locks.h"
 
@@ -116,7 +117,7 @@ static int try_lock(sdb_replace_lock *lock, const char *path, bool locks_data, p
 
 static sdb_status explain_failure(const char *path, int error, pid_t holder)
 {
-    if (error == ENOENT || error == ENOLCK || error == ENOSYS || error == EOPNOTSUPP) return SDB_OK;
+    if (error == ENOENT || error == ENOLCK || os_is_unsupported(error)) return SDB_OK;
     if (error != EAGAIN) return sdb__posix_fail("lock", path, error);
     if (holder)
         return FAIL(SDB_BUSY, "%s is open in process %ld: close it there first", path,

@@ -5,6 +5,7 @@
 
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
+#include "engine/platform/os.h"
 #include "index/kv/core/replicating.h"
 #include "index/kv/recovery/change_stream.h"
 #include "index/kv/recovery/shared_log.h"
@@ -72,14 +73,9 @@ static bool describe_log_before_large_commit(sdb_db *db, struct log_state *out)
 /* Gives up after a moment, because a large commit may take the lock first. */
 static bool lock_commits_briefly(sdb_db *db)
 {
-    enum { WAIT_NS = 2000000, NS_PER_SECOND = 1000000000 };
-    struct timespec deadline;
+    enum { WAIT_NS = 2000000 };
 
-    (void)clock_gettime(CLOCK_REALTIME, &deadline);
-    deadline.tv_nsec += WAIT_NS;
-    deadline.tv_sec += deadline.tv_nsec / NS_PER_SECOND;
-    deadline.tv_nsec %= NS_PER_SECOND;
-    return pthread_mutex_timedlock(&db->commit_lock, &deadline) == 0;
+    return sdb__os_mutex_lock_within(&db->commit_lock, WAIT_NS);
 }
 
 sdb_status sdb__log_state(sdb_db *db, bool awaits_commit, struct log_state *out)

@@ -6,9 +6,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "engine/base/bytes.h"
 #include "engine/base/clock.h"
+#include "engine/base/sha256.h"
 #include "engine/base/status.h"
 #include "engine/io/backend.h"
+#include "engine/platform/os.h"
 #include "index/kv/core/sharing.h"
 
 #define SEAT_BYTES (2 * LOCK_NUMBERS)
@@ -19,7 +22,15 @@ static int set_range(int fd, short type, int64_t start, int64_t size)
 {
     struct flock lock = {.l_type = type, .l_start = start, .l_len = size};
 
-    if (fcntl(fd, F_OFD_SETLK, &lock) == 0) return 0;
+    if (sdb__os_lock(fd, &lock) == 0) return 0;
+    return errno == EACCES ? EAGAIN : errno;
+}
+
+static int set_access(int fd, short type, int64_t start, int64_t size)
+{
+    const struct flock lock = {.l_type = type, .l_start = start, .l_len = size};
+
+    if (sdb__os_lock_access(fd, &lock) == 0) return 0;
     return errno == EACCES ? EAGAIN : errno;
 }
 
@@ -28,7 +39,7 @@ static bool find_range(int fd, short type, int64_t start, int64_t end, struct fl
 {
     *out = (struct flock){.l_type = type, .l_start = start, .l_len = end - start};
     if (start >= end) return false;
-    if (fcntl(fd, F_OFD_GETLK, out) != 0) out->l_start = out->l_len = 0;
+    if (sdb__os_lock_find(fd, out) != 0) out->l_start = out->l_len = 0;
     return out->l_type != F_UNLCK;
 }
 
@@ -61,7 +72,7 @@ void sdb__file_lock_show_pid(int fd, short type)
 {
     struct flock lock = {.l_type = type, .l_start = LOCKS_PID, .l_len = 1};
 
-    (void)fcntl(fd, F_SETLK, &lock);
+    (void)sdb__os_lock_showing_pid(fd, &lock);
 }
 
 pid_t sdb__file_lock_find_pid(int fd)
@@ -82,12 +93,57 @@ bool sdb__file_lock_is_in_use(int fd)
 
 int sdb__file_lock_data(int fd, short type)
 {
-    return set_range(fd, type, 0, LOCKS_PID);
+    return set_access(fd, type, 0, LOCKS_PID);
 }
 
 void sdb__file_lock_vacate(int fd)
 {
-    (void)set_range(fd, F_UNLCK, 0, LOCKS_PID);
+    (void)set_access(fd, F_UNLCK, 0, LOCKS_PID);
+}
+
+/* ---- proofs ------------------------------------------------------------------------------- */
+
+static uint64_t proof_number(const struct rights_proof *proof)
+{
+    uint8_t hash[SHA256_SIZE];
+
+    sdb__sha256(proof, sizeof *proof, "", 0, hash);
+    return get_u64(hash) % LOCK_NUMBERS;
+}
+
+int sdb__rights_prove(int fd, bool may_write, struct rights_proof *out)
+{
+    struct stat about;
+    int error;
+
+    if (fstat(fd, &about) != 0) return errno;
+    *out = (struct rights_proof){.device = (uint64_t)about.st_dev, .inode = about.st_ino};
+    sdb__random_fill(out->secret, sizeof out->secret);
+    error = sdb__file_lock_set(fd, F_RDLCK, LOCKS_MAY_READ, proof_number(out));
+    if (error || !may_write) return error;
+    return sdb__file_lock_set(fd, F_WRLCK, LOCKS_MAY_WRITE, proof_number(out));
+}
+
+void sdb__rights_withdraw(int fd, const struct rights_proof *proof)
+{
+    (void)sdb__file_lock_set(fd, F_UNLCK, LOCKS_MAY_READ, proof_number(proof));
+    (void)sdb__file_lock_set(fd, F_UNLCK, LOCKS_MAY_WRITE, proof_number(proof));
+}
+
+/* A longer lock, of another program for example, proves nothing. */
+static bool has_exact_lock(int fd, short type, int64_t byte)
+{
+    struct flock lock;
+
+    return find_range(fd, F_WRLCK, byte, byte + 1, &lock) && lock.l_type == type && lock.l_len == 1;
+}
+
+bool sdb__rights_verify(int fd, bool may_write, const struct rights_proof *proof)
+{
+    const int64_t number = (int64_t)proof_number(proof);
+
+    return has_exact_lock(fd, F_RDLCK, LOCKS_MAY_READ + number) &&
+           (!may_write || has_exact_lock(fd, F_WRLCK, LOCKS_MAY_WRITE + number));
 }
 
 /* ---- seats -------------------------------------------------------------------------------- */
@@ -117,7 +173,7 @@ int sdb__seat_take(int fd, unsigned seat, uint64_t token)
 {
     const int64_t uid = geteuid();
 
-    return set_range(fd, F_WRLCK, seat_start(seat) + SEAT_MIDDLE - uid, uid + (int64_t)token + 1);
+    return set_access(fd, F_WRLCK, seat_start(seat) + SEAT_MIDDLE - uid, uid + (int64_t)token + 1);
 }
 
 /* ---- holds -------------------------------------------------------------------------------- */
@@ -135,7 +191,7 @@ uint64_t sdb__hold_longest(int fd)
 
 bool sdb__hold_take(struct io_file *file)
 {
-    return set_range(posix_fd(file), F_RDLCK, LOCKS_HOLDS, HOLD_BYTES) == 0;
+    return set_access(posix_fd(file), F_RDLCK, LOCKS_HOLDS, HOLD_BYTES) == 0;
 }
 
 bool sdb__hold_meets_owner(struct io_file *file)

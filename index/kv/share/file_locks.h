@@ -2,8 +2,8 @@
 /*
  * file_locks.h: what processes tell each other by locking bytes far beyond the end of the file.
  *
- * They are open-file-description locks. So a crash leaves nothing behind, and neither paths nor
- * namespaces play a part. Only a process that may write the file can take a write lock.
+ * They belong to a descriptor (sdb__os_lock). So a crash leaves nothing behind, and neither paths
+ * nor namespaces play a part. Only a process that may write the file can take a write lock.
  *
  * Holds and seats lie in the range that a handle which does not share locks as a whole, as every
  * handle of version 0.2 does. Such handles and sharing ones therefore refuse each other.
@@ -41,9 +41,12 @@ enum { SEATS_MAX = 64, SLOTS_MAX = 65536 };
 #define LOCKS_BOARDS (LOCKS_PID + 2 * LOCK_NUMBERS)
 /* Write lock on byte n + token: the socket file with inode n is that owner's. */
 #define LOCKS_SOCKETS (LOCKS_PID + 3 * LOCK_NUMBERS)
+/* Read lock, and write lock, on the hash of a secret: a guest's proof of its rights. */
+#define LOCKS_MAY_READ (LOCKS_PID + 4 * LOCK_NUMBERS)
+#define LOCKS_MAY_WRITE (LOCKS_PID + 5 * LOCK_NUMBERS)
 
 struct address {
-    uint64_t token; /* names the abstract socket */
+    uint64_t token; /* names the socket */
     uid_t uid;
     unsigned seat;
 };
@@ -67,6 +70,19 @@ bool sdb__file_lock_is_in_use(int fd);
 int sdb__file_lock_data(int fd, short type);
 /* Releases this open file's seat or hold. */
 void sdb__file_lock_vacate(int fd);
+
+/*
+ * A guest proves that it may read the file, or also write it, by locking the hash of a secret. Any
+ * reader can see the locks, but only the guest can tell the owner the secret. A descriptor would
+ * not do as proof, because with POSIX locks the owner could never close it.
+ */
+struct rights_proof {
+    uint64_t device, inode, secret[2];
+};
+/* Withdraw the proof also after a failure. */
+int sdb__rights_prove(int fd, bool may_write, struct rights_proof *out);
+void sdb__rights_withdraw(int fd, const struct rights_proof *proof);
+bool sdb__rights_verify(int fd, bool may_write, const struct rights_proof *proof);
 
 /* Finds the lowest seat from `first` on that another open file has. */
 bool sdb__seat_find(int fd, unsigned first, struct address *out);

@@ -255,7 +255,10 @@ static sdb_status fail_refused(const struct lane *lane, uint32_t code)
                 lane->guest->db->path,
                 code == WELCOME_EXHAUSTED ? "lacks the memory, threads or descriptors for another "
                                             "guest, or has the maximum of 4096 channels"
-                : code == WELCOME_DENIED  ? "did not accept this process's descriptor of the file"
+                : code == WELCOME_DENIED  ? "did not accept this process's rights to the file"
+                : code == WELCOME_NO_SHARED_MEMORY
+                                          ? "may not create shared memory: its system or sandbox "
+                                            "refuses " OS_SHARED_MEMORY_CALL
                                           : "runs an incompatible version of sdb");
 }
 
@@ -355,17 +358,19 @@ static sdb_status exchange_proofs(struct lane *lane, struct welcome *welcome)
 }
 
 /*
- * The descriptor of the file is given only to a process that is known to be the owner: the lock
+ * The proof is given only to a process that is known to be the owner: the lock
  * still names its socket after the connection was made, and its user is the one in the lock.
  * SDB_END: look for the owner again. SDB_NOTFOUND: no process listens at the address.
  */
-static sdb_status greet(struct lane *lane, enum hello_kind kind, struct welcome *welcome)
+static sdb_status greet(struct lane *lane, enum hello_kind kind, const struct rights_proof *proof,
+                        struct welcome *welcome)
 {
     const struct guest *guest = lane->guest;
     struct link *link = &lane->link;
     const struct hello hello = {PROTOCOL_VERSION, kind, guest->slot,
                                 {link->secret[0], link->secret[1]},
-                                kind == HELLO_OPEN ? link->ticket->id : 0, guest->member.id};
+                                kind == HELLO_OPEN ? link->ticket->id : 0, guest->member.id,
+                                *proof};
     struct address now;
     int error = reach_owner(guest, link, &lane->channel.socket);
 
@@ -373,7 +378,7 @@ static sdb_status greet(struct lane *lane, enum hello_kind kind, struct welcome 
     if (error == ECONNREFUSED || error == EAGAIN) return SDB_NOTFOUND;
     if (error) return fail_system(guest, error);
     if (!sdb__guest_sees_owner(guest, &now) || now.token != link->address.token) return SDB_END;
-    error = sdb__rendezvous_send(lane->channel.socket.fd, &hello, sizeof hello, guest->member.fd);
+    error = sdb__rendezvous_send(lane->channel.socket.fd, &hello, sizeof hello, -1);
     if (error == EPIPE || error == ECONNRESET) return SDB_END;
     if (error) return fail_system(guest, error);
     TRY(await_welcome(lane, welcome));
@@ -389,12 +394,16 @@ static sdb_status greet(struct lane *lane, enum hello_kind kind, struct welcome 
 
 static sdb_status open_channel(struct lane *lane, enum hello_kind kind, struct welcome *welcome)
 {
+    const struct guest *guest = lane->guest;
+    struct rights_proof proof = {0};
+    const int error = sdb__rights_prove(guest->member.fd, guest->slot != 0, &proof);
     sdb_status status;
 
     sdb__channel_close(&lane->channel);
     lane->epoch = 0;
     lane->owes_reply = false;
-    status = greet(lane, kind, welcome);
+    status = error ? fail_system(guest, error) : greet(lane, kind, &proof, welcome);
+    sdb__rights_withdraw(guest->member.fd, &proof);
     if (status != SDB_OK) sdb__channel_close(&lane->channel);
     return status;
 }
@@ -476,7 +485,7 @@ static sdb_status open_session(struct lane *lane, struct welcome *welcome)
         if (link->address.token != token) silent_ns = 0;
         token = link->address.token;
         /* An owner that is exiting refuses connections too, but only for a moment. */
-        link->uses_socket_file = silent_ns >= PAUSE_MAX_NS;
+        link->uses_socket_file = OS_HAS_CONTAINERS && silent_ns >= PAUSE_MAX_NS;
         status = open_channel(lane, HELLO_OPEN, welcome);
         if (status != SDB_END && status != SDB_NOTFOUND) return status;
         if (welcome->code == WELCOME_SLOT_IN_USE && atomic_load(&guest->epoch) == 0)

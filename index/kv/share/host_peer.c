@@ -5,6 +5,7 @@
  * A channel is closed only after its last request has finished. So a guest that sees the end of
  * the connection knows that nothing it has sent can still take effect.
  */
+#include <errno.h>
 #include <poll.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -160,7 +161,9 @@ static bool send_welcome(struct peer *peer)
     int error = sdb__channel_create(&peer->channel, &memory);
 
     (void)snprintf(welcome.path, sizeof welcome.path, "%s", db->real_path);
-    if (error)
+    if (error == ENOSYS || error == EPERM || error == EACCES || error == ENOENT || error == EROFS)
+        sdb__peer_refuse(peer, WELCOME_NO_SHARED_MEMORY, -1);
+    else if (error)
         sdb__peer_refuse(peer, WELCOME_EXHAUSTED, -1);
     else
         error = sdb__rendezvous_send(peer->channel.socket.fd, &welcome,

@@ -7,11 +7,11 @@
  */
 #include <sdb/monitor.h>
 #include <stdlib.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include "engine/base/invariant.h"
 #include "engine/base/status.h"
+#include "engine/platform/os.h"
 #include "index/kv/share/share_guest.h"
 
 struct reader_list {
@@ -52,12 +52,12 @@ static uint64_t session_pid(const struct session *session)
     ASSERT_HELD(&session->host->mutex);
     if (session->is_local) return (uint64_t)getpid();
     for (const struct peer *peer = session->host->peers; peer; peer = peer->next) {
-        struct ucred credentials;
-        socklen_t size = sizeof credentials;
+        pid_t pid;
+        uid_t uid;
 
         if (!peer->has_ended && peer->hello.ticket == session->ticket &&
-            getsockopt(peer->channel.socket.fd, SOL_SOCKET, SO_PEERCRED, &credentials, &size) == 0)
-            return (uint64_t)credentials.pid;
+            sdb__os_local_peer(peer->channel.socket.fd, &pid, &uid) == 0)
+            return (uint64_t)pid;
     }
     return 0;
 }

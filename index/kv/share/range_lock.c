@@ -6,6 +6,7 @@
 
 #include "engine/base/status.h"
 #include "engine/io/backend.h"
+#include "engine/platform/os.h"
 #include "index/kv/core/database.h"
 #include "index/kv/share/rendezvous.h"
 
@@ -36,7 +37,7 @@ sdb_status sdb__range_lock(sdb_db *db, struct range_lock **lock, short type, int
         fresh->db = db;
         *lock = fresh;
     }
-    if (fcntl((*lock)->file.fd, F_OFD_SETLK, &range) == 0) return SDB_OK;
+    if (sdb__os_lock((*lock)->file.fd, &range) == 0) return SDB_OK;
     return errno == EAGAIN || errno == EACCES ? SDB_BUSY : sdb__posix_fail("lock", db->path, errno);
 }
 
@@ -51,8 +52,8 @@ void sdb__range_lock_free(struct range_lock *lock)
 sdb_status sdb__range_lock_find(sdb_db *db, int64_t start, int64_t size, struct flock *out_found)
 {
     *out_found = (struct flock){.l_type = F_WRLCK, .l_start = start, .l_len = size};
-    if (fcntl(posix_fd(db->file), F_OFD_GETLK, out_found) == 0) return SDB_OK;
-    if (errno != ENOLCK && errno != ENOSYS && errno != EOPNOTSUPP && errno != EINVAL)
+    if (sdb__os_lock_find(posix_fd(db->file), out_found) == 0) return SDB_OK;
+    if (errno != ENOLCK && !os_is_unsupported(errno) && errno != EINVAL)
         return sdb__posix_fail("test the locks of", db->path, errno);
     out_found->l_type = F_UNLCK; /* the file system has no such locks */
     return SDB_OK;

@@ -3,51 +3,28 @@
 #include "index/kv/share/read_cache.h"
 
 #include <assert.h>
-#include <fcntl.h>
 #include <sys/mman.h>
 
 #include "engine/base/mutant.h"
 #include "index/kv/core/range.h"
 #include "index/kv/share/share_channel.h"
 
-#ifndef F_SEAL_FUTURE_WRITE
-#define F_SEAL_FUTURE_WRITE 0x10
-#endif
-
 enum { CACHE_TAG_BITS = 8, CACHE_ALIGN = 8, CACHE_STAMPED_OPS_MAX = CACHE_HASHES / 16 };
-
-static struct read_cache *map_read_cache(int memory, int protection)
-{
-    void *cache;
-
-    sdb__fork_block();
-    cache = mmap(NULL, sizeof(struct read_cache), protection, MAP_SHARED, memory, 0);
-    if (cache != MAP_FAILED) (void)madvise(cache, sizeof(struct read_cache), MADV_DONTFORK);
-    sdb__fork_unblock();
-    return cache == MAP_FAILED ? NULL : cache;
-}
 
 struct read_cache *sdb__read_cache_create(struct descriptor *out_memory)
 {
-    const int seals = F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_FUTURE_WRITE | F_SEAL_SEAL;
-    struct read_cache *cache = NULL;
+    struct read_cache *cache =
+        sdb__shared_memory_create("sdb-cache", sizeof *cache, false, out_memory);
 
-    if (sdb__shared_memory_create("sdb-cache", sizeof *cache, out_memory) == 0)
-        cache = map_read_cache(out_memory->fd, PROT_READ | PROT_WRITE);
-    if (cache && fcntl(out_memory->fd, F_ADD_SEALS, seals) == 0) {
-        cache->floor = CACHE_DISABLED;
-        cache->head = CACHE_ALIGN; /* position 0 means no record */
-        return cache;
-    }
-    sdb__read_cache_detach(cache);
-    sdb__rendezvous_close(out_memory);
-    return NULL;
+    if (!cache) return NULL;
+    cache->floor = CACHE_DISABLED;
+    cache->head = CACHE_ALIGN; /* position 0 means no record */
+    return cache;
 }
 
 struct read_cache *sdb__read_cache_attach(int memory)
 {
-    return sdb__shared_memory_is_sealed(memory, sizeof(struct read_cache))
-               ? map_read_cache(memory, PROT_READ) : NULL;
+    return sdb__shared_memory_map(memory, sizeof(struct read_cache), false);
 }
 
 void sdb__read_cache_detach(struct read_cache *cache)

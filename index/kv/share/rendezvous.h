@@ -2,7 +2,7 @@
 /*
  * rendezvous.h: how processes find each other and prove their rights.
  *
- * Each process that owns a shared database listens on one abstract unix socket, named after a
+ * Each process that owns a shared database listens on one local socket, named after a
  * random token. Its seat (file_locks.h) publishes the token.
  */
 #ifndef SDB_INDEX_KV_SHARE_RENDEZVOUS_H
@@ -14,14 +14,15 @@
 #include <sys/types.h>
 
 #include "engine/io/descriptor.h"
+#include "engine/platform/os.h"
 #include "index/kv/share/file_locks.h"
 
-enum { SOCKET_NAME_MAX = 64 };
+enum { SOCKET_NAME_MAX = OS_SOCKET_NAME_MAX };
 
 /* The first packet on a connection. */
 enum hello_kind {
-    HELLO_OPEN,  /* a new session; comes with the guest's descriptor of the file */
-    HELLO_JOIN,  /* another channel of a session; also comes with that descriptor */
+    HELLO_OPEN,  /* a new session */
+    HELLO_JOIN,  /* another channel of a session */
     HELLO_PROBE  /* asks only for a sign of life */
 };
 struct hello {
@@ -29,6 +30,7 @@ struct hello {
     uint64_t slot;          /* + 1; 0 for a guest that only reads */
     uint64_t secret[2];     /* identifies the session */
     uint64_t ticket, member; /* the ids of the session and of the handle (LOCKS_ALIVE) */
+    struct rights_proof proof;
 };
 
 /*
@@ -42,7 +44,8 @@ enum welcome_code {
     WELCOME_DENIED,
     WELCOME_VERSION,
     WELCOME_EXHAUSTED,
-    WELCOME_CHALLENGE /* only for an encrypted database; see key_proof.h */
+    WELCOME_CHALLENGE, /* only for an encrypted database; see key_proof.h */
+    WELCOME_NO_SHARED_MEMORY
 };
 struct welcome {
     uint32_t code; /* stays first */
@@ -50,7 +53,7 @@ struct welcome {
     char path[PATH_MAX]; /* by which the owner opened the file; only its used part is sent */
 };
 
-/* Functions that return an int return 0 or an errno. A name without a leading / is abstract. */
+/* Functions that return an int return 0 or an errno. engine/platform/os.h describes the names. */
 
 void sdb__rendezvous_name(uint64_t token, char out_name[SOCKET_NAME_MAX]);
 int sdb__rendezvous_listen(const char *name, struct descriptor *out);

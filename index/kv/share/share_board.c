@@ -4,17 +4,14 @@
 #include "index/kv/share/share_board.h"
 
 #include <errno.h>
-#include <linux/fs.h>
-#include <linux/magic.h>
 #include <stdio.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
-#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "engine/base/clock.h"
 #include "engine/io/backend.h"
+#include "engine/platform/os.h"
 #include "index/kv/core/range_lock.h"
 #include "index/kv/share/share_host.h"
 
@@ -57,7 +54,7 @@ static int map_board(struct member *member, int fd)
     if (board == MAP_FAILED) {
         error = errno;
     } else if (member->board) {
-        (void)dup3(copy, member->file.fd, O_CLOEXEC);
+        (void)sdb__os_replace_descriptor(copy, member->file.fd);
     } else {
         sdb__descriptor_adopt(&member->file, copy);
         member->board = board;
@@ -101,21 +98,11 @@ void sdb__board_find(struct member *member, const char *path)
     (void)close(fd);
 }
 
-/* btrfs otherwise needs new space for a store after each writeback. The file must be empty. */
-static void disable_copy_on_write(int fd)
-{
-    int flags = 0;
-
-    if (syscall(SYS_ioctl, fd, FS_IOC_GETFLAGS, &flags) != 0) return;
-    flags = (flags & ~FS_COMPR_FL & ~FS_NOCOMP_FL) | FS_NOCOW_FL;
-    (void)syscall(SYS_ioctl, fd, FS_IOC_SETFLAGS, &flags); /* other file systems refuse the flag */
-}
-
 /* The space is reserved, because a store into a hole of a full disk would raise SIGBUS. */
 static int fill_board(struct member *member, int fd)
 {
     const uint64_t head[2] = {PROTOCOL_VERSION, sdb__file_lock_token()};
-    int error = posix_fallocate(fd, 0, sizeof(struct board));
+    int error = sdb__os_reserve_for_mapping(fd, sizeof(struct board)) == 0 ? 0 : errno;
 
     if (!error && pwrite(fd, head, sizeof head, 0) != sizeof head) error = ENOSPC;
     if (!error) error = sdb__board_adopt(member, fd);
@@ -132,13 +119,12 @@ int sdb__board_create(struct member *member, const char *path)
 
     remove_sidecars(member, path);
     if (sdb__posix_create(member->db->io, name, O_RDWR | O_EXCL, &file) == 0) {
-        disable_copy_on_write(file.fd);
         error = fill_board(member, file.fd);
         sdb__descriptor_close(&file);
         if (!error) return 0;
         remove_sidecars(member, path);
     }
-    fd = sdb__fd_raise(memfd_create("sdb-board", MFD_CLOEXEC));
+    fd = sdb__fd_raise(sdb__os_memory_file("sdb-board"));
     if (fd < 0) return errno;
     error = fill_board(member, fd);
     (void)close(fd);
@@ -215,7 +201,7 @@ bool sdb__board_depose(struct member *member, const struct address *owner)
 {
     struct seat *seat = seat_of(member, owner);
 
-    if (!seat || seat->has_role || member->db->readonly || !sdb__board_is_coherent(member->fd))
+    if (!seat || seat->has_role || member->db->readonly || !sdb__os_is_local_file(member->fd))
         return false;
     member->board->has_deposed = true;
     return sdb__write_lease_revoke(&seat->lease);
@@ -225,7 +211,7 @@ bool sdb__board_give_up_on(struct member *member, const struct address *owner)
 {
     const struct seat *seat = seat_of(member, owner);
 
-    if (!seat || !sdb__board_is_coherent(member->fd)) return false;
+    if (!seat || !sdb__os_is_local_file(member->fd)) return false;
     if (sdb__board_depose(member, owner)) return true;
     member->silent_has_role = seat->has_role;
     member->silent_token = owner->token;
@@ -250,22 +236,9 @@ sdb_status sdb__board_take_over(struct member *member, const struct address *own
     if (obstacle)
         return FAIL(SDB_BUSY, "cannot take over %s: only its owner has %s", member->db->path,
                     obstacle);
-    if (!sdb__board_is_coherent(member->fd))
+    if (!sdb__os_is_local_file(member->fd))
         return FAIL(SDB_BUSY, "cannot take over %s on this type of file system", member->db->path);
     if (!seat) return SDB_END;
     member->board->has_deposed = true;
     return sdb__write_lease_revoke(&seat->lease) ? SDB_OK : SDB_END;
-}
-
-bool sdb__board_is_coherent(int fd)
-{
-    static const uint32_t local_types[] = {
-        EXT4_SUPER_MAGIC, XFS_SUPER_MAGIC, BTRFS_SUPER_MAGIC, F2FS_SUPER_MAGIC, TMPFS_MAGIC,
-        OVERLAYFS_SUPER_MAGIC, 0x2fc12fc1 /* ZFS */, 0xca451a4e /* bcachefs */};
-    struct statfs about;
-
-    if (fstatfs(fd, &about) != 0) return false;
-    for (size_t i = 0; i < sizeof local_types / sizeof *local_types; i++)
-        if ((uint32_t)about.f_type == local_types[i]) return true;
-    return false;
 }

@@ -148,8 +148,6 @@ bool sdb__board_give_up_on(struct member *member, const struct address *owner);
 /* Deposes an owner, also one that responds, for a handle with these traits. SDB_END: wait. */
 SDB_MUST_USE sdb_status sdb__board_take_over(struct member *member, const struct address *owner,
                                              uint32_t traits);
-/* False if processes of other machines may use the file, whose mappings are not coherent. */
-bool sdb__board_is_coherent(int fd);
 
 /* ---- host_snapshots.c ---- */
 /* NULL if there is no board, or it has no room. */

@@ -10,16 +10,15 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <sched.h>
 #include <stdatomic.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
 #include <sys/time.h>
 #include <unistd.h>
 
 #include "engine/base/clock.h"
 #include "engine/base/thread.h"
+#include "engine/platform/os.h"
 
 enum { SIDE_OWNER, SIDE_GUEST };
 enum { OFFER_NONE, OFFER_OPEN, OFFER_ACCEPTED };
@@ -42,19 +41,9 @@ struct mailbox {
 
 /* ---- setting up --------------------------------------------------------------------------- */
 
-static int map(struct channel *channel, int memory, unsigned side)
+static int start_channel(struct channel *channel, struct mailbox *mailbox, unsigned side)
 {
-    void *mailbox;
-    int error = 0;
-
-    sdb__fork_block();
-    mailbox = mmap(NULL, sizeof(struct mailbox), PROT_READ | PROT_WRITE, MAP_SHARED, memory, 0);
-    if (mailbox == MAP_FAILED)
-        error = errno;
-    else
-        (void)madvise(mailbox, sizeof(struct mailbox), MADV_DONTFORK);
-    sdb__fork_unblock();
-    if (error) return error;
+    if (!mailbox) return errno;
     channel->mailbox = mailbox;
     channel->side = side;
     channel->has_lost_peer = false;
@@ -62,44 +51,42 @@ static int map(struct channel *channel, int memory, unsigned side)
     return fcntl(channel->socket.fd, F_SETFL, 0) == 0 ? 0 : errno; /* waits block from now on */
 }
 
-int sdb__shared_memory_create(const char *name, size_t size, struct descriptor *out_memory)
+void *sdb__shared_memory_create(const char *label, size_t size, bool peer_writes,
+                                struct descriptor *out_memory)
 {
-    int fd, error;
+    void *mapping;
+    int fd;
 
-    *out_memory = (struct descriptor){.fd = -1};
     sdb__fork_block();
-    fd = sdb__fd_raise(memfd_create(name, MFD_CLOEXEC | MFD_ALLOW_SEALING));
-    error = errno;
-    if (fd >= 0) sdb__descriptor_adopt(out_memory, fd);
-    sdb__fork_unblock();
-    if (fd < 0) return error;
-    return ftruncate(fd, (off_t)size) == 0 ? 0 : errno;
+    fd = sdb__os_shared_create(label, size, peer_writes, &mapping);
+    if (sdb__descriptor_finish(out_memory, fd) == 0) return mapping;
+    if (fd >= 0) (void)munmap(mapping, size);
+    return NULL;
 }
 
-bool sdb__shared_memory_is_sealed(int memory, size_t size)
+void *sdb__shared_memory_map(int memory, size_t size, bool writes)
 {
-    const int seals = fcntl(memory, F_GET_SEALS);
-    struct stat about;
+    void *mapping;
 
-    return seals >= 0 && (seals & F_SEAL_SHRINK) && fstat(memory, &about) == 0 &&
-           about.st_size == (off_t)size;
+    sdb__fork_block();
+    mapping = sdb__os_shared_map(memory, size, writes);
+    sdb__fork_unblock();
+    return mapping;
 }
 
 int sdb__channel_create(struct channel *channel, struct descriptor *out_memory)
 {
-    const int error = sdb__shared_memory_create("sdb-channel", sizeof(struct mailbox), out_memory);
+    struct mailbox *mailbox =
+        sdb__shared_memory_create("sdb-channel", sizeof *mailbox, true, out_memory);
 
-    if (error) return error;
-    /* Sealed, because a peer that truncated it would kill this process with SIGBUS. */
-    if (fcntl(out_memory->fd, F_ADD_SEALS, F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_SEAL) != 0)
-        return errno;
-    return map(channel, out_memory->fd, SIDE_OWNER);
+    return start_channel(channel, mailbox, SIDE_OWNER);
 }
 
 int sdb__channel_attach(struct channel *channel, int memory)
 {
-    if (!sdb__shared_memory_is_sealed(memory, sizeof(struct mailbox))) return EPROTO;
-    return map(channel, memory, SIDE_GUEST);
+    struct mailbox *mailbox = sdb__shared_memory_map(memory, sizeof *mailbox, true);
+
+    return start_channel(channel, mailbox, SIDE_GUEST);
 }
 
 void sdb__channel_close(struct channel *channel)
@@ -122,9 +109,9 @@ void sdb__channel_watch(struct channel *channel, bool (*keep_waiting)(struct cha
 
 bool sdb__channel_is_closed(const struct channel *channel)
 {
-    struct pollfd socket = {.fd = channel->socket.fd};
+    struct pollfd socket = {.fd = channel->socket.fd, .events = POLLHUP}; /* macOS needs that */
 
-    return poll(&socket, 1, 0) > 0;
+    return poll(&socket, 1, 0) > 0 && socket.revents;
 }
 
 /* ---- waiting ------------------------------------------------------------------------------ */
@@ -145,10 +132,10 @@ static bool has_frame(const struct channel *channel)
  */
 static bool spin(struct channel *channel)
 {
+    const int peer_cpu = atomic_load_explicit(&peer_of(channel)->cpu, memory_order_relaxed);
     uint64_t until;
 
-    if (channel->is_slow ||
-        atomic_load_explicit(&peer_of(channel)->cpu, memory_order_relaxed) == sched_getcpu() ||
+    if (channel->is_slow || (peer_cpu >= 0 && peer_cpu == sdb__os_current_processor()) ||
         ++channel->skipped < 1u << channel->misses)
         return false;
     channel->skipped = 0;
@@ -213,7 +200,7 @@ static bool put_frame(struct channel *channel, const uint8_t *data, size_t size,
     if (size) memcpy(channel->mailbox->frame, data, size);
     atomic_store_explicit(&own->size, (uint32_t)size, memory_order_relaxed);
     atomic_store_explicit(&own->has_more, has_more, memory_order_relaxed);
-    atomic_store_explicit(&own->cpu, sched_getcpu(), memory_order_relaxed);
+    atomic_store_explicit(&own->cpu, sdb__os_current_processor(), memory_order_relaxed);
     atomic_store(&own->sent, ++channel->sent);
     return !atomic_load(&peer->is_asleep) || !atomic_exchange(&peer->is_asleep, 0) ||
            send(channel->socket.fd, "", 1, MSG_NOSIGNAL | MSG_DONTWAIT) >= 0 || errno != EPIPE;

@@ -37,10 +37,10 @@ struct channel {
     bool (*keep_waiting)(struct channel *channel);
 };
 
-/* Creates a file in memory that can be sealed. Returns 0 or an errno. Close it in any case. */
-int sdb__shared_memory_create(const char *name, size_t size, struct descriptor *out_memory);
-/* Whether it has this size and cannot shrink. */
-bool sdb__shared_memory_is_sealed(int memory, size_t size);
+/* sdb__os_shared_create and sdb__os_shared_map, fork-safe. NULL with errno on failure. */
+void *sdb__shared_memory_create(const char *label, size_t size, bool peer_writes,
+                                struct descriptor *out_memory);
+void *sdb__shared_memory_map(int memory, size_t size, bool writes);
 
 /* The owner creates the memory, and passes `out_memory` to the guest. Returns 0 or an errno. */
 int sdb__channel_create(struct channel *channel, struct descriptor *out_memory);

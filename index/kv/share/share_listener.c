@@ -4,7 +4,7 @@
  *
  * It runs while the process owns a database, and sleeps while nothing comes. Any local process can
  * connect, so a connection costs only a slot in a small table until it has proved its rights with
- * a descriptor of the database file. When the table is full, the oldest connection is dropped.
+ * a lock on the database file. When the table is full, the oldest connection is dropped.
  *
  * A process that cannot reach the abstract socket asks for a socket file (socket_file.c), and wakes
  * the listener through inotify. Closing an inotify descriptor takes milliseconds, so it is created
@@ -13,14 +13,11 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <sys/epoll.h>
-#include <sys/inotify.h>
-#include <sys/socket.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
+#include "engine/platform/os.h"
 #include "index/kv/share/share_host.h"
 
 enum { PENDING_MAX = 64, STACK_BYTES = 64 * 1024, EXHAUSTED_PAUSE_MS = 10, TICK_MS = 100 };
@@ -30,6 +27,7 @@ struct listener {
     struct descriptor notify, socket_files; /* inotify and epoll; under hosts_mutex */
     _Atomic uint64_t next_tick_ns;          /* 0: every host is watched */
     uint64_t token;
+    char name[SOCKET_NAME_MAX];
     pthread_t thread;
     _Atomic bool stops;
     struct peer *pending[PENDING_MAX]; /* oldest first */
@@ -57,16 +55,6 @@ __attribute__((constructor(101))) static void watch_forks(void)
 
 /* ---- answering a hello -------------------------------------------------------------------- */
 
-/* True if the descriptor gives the access that the guest asks for. Describes its file. */
-static bool proves_rights(int fd, const struct hello *hello, struct stat *out_file)
-{
-    const int flags = fd >= 0 ? fcntl(fd, F_GETFL) : -1;
-    const int mode = flags & (O_ACCMODE | O_PATH);
-
-    if (flags < 0 || fstat(fd, out_file) != 0) return false;
-    return mode == O_RDWR || (mode == O_RDONLY && (!hello->slot || MUTANT(guest_rights_unchecked)));
-}
-
 /* For a read-only guest, which must not be sent the board, and may not find it by its name. */
 static void show_deposition(const struct host *host)
 {
@@ -77,29 +65,33 @@ static void show_deposition(const struct host *host)
 }
 
 /* True if a host has taken the peer over. */
-static bool answer(struct peer *peer, struct descriptor *proof)
+static bool answer(struct peer *peer)
 {
     const struct hello hello = peer->hello;
-    struct stat file = {0};
     const bool is_guest = hello.kind == HELLO_OPEN || hello.kind == HELLO_JOIN;
-    const bool has_rights = proves_rights(proof->fd, &hello, &file);
+    const bool writes = hello.slot && !MUTANT(guest_rights_unchecked);
     enum welcome_code code = is_guest ? WELCOME_AGAIN : WELCOME_OK;
     const struct host *deposed = NULL;
 
-    sdb__rendezvous_close(proof);
     if (hello.kind > HELLO_PROBE || hello.version != PROTOCOL_VERSION) code = WELCOME_VERSION;
-    else if (is_guest && (!has_rights || hello.slot > SLOTS_MAX)) code = WELCOME_DENIED;
+    else if (is_guest && hello.slot > SLOTS_MAX) code = WELCOME_DENIED;
     (void)pthread_mutex_lock(&hosts_mutex);
-    for (struct host *host = hosts; host; host = host->next) {
-        if (host->db->device != file.st_dev || host->db->inode != file.st_ino || !host->has_place)
+    for (struct host *host = hosts; host && code == WELCOME_AGAIN; host = host->next) {
+        bool has_rights;
+
+        if (host->db->device != hello.proof.device || host->db->inode != hello.proof.inode ||
+            !host->has_place)
             continue;
-        if (host_is_deposed(host)) {
-            if (code == WELCOME_AGAIN && hello.slot) deposed = host;
-            else if (code == WELCOME_AGAIN) show_deposition(host);
-            continue;
+        /* The guest may have lied about its file, but the locks are read from the host's. */
+        has_rights = sdb__rights_verify(host->fd, writes, &hello.proof);
+        if (!host_is_deposed(host)) {
+            sdb__file_lock_show_pid(host->fd, F_WRLCK);
+            code = has_rights ? sdb__host_admit(host, peer) : WELCOME_DENIED;
+        } else if (has_rights && hello.slot) {
+            deposed = host;
+        } else if (has_rights) {
+            show_deposition(host);
         }
-        sdb__file_lock_show_pid(host->fd, F_WRLCK);
-        if (code == WELCOME_AGAIN) code = sdb__host_admit(host, peer);
     }
     /* A board that was created on a full disk has no name, and only it shows who was deposed. */
     if (!is_guest || code != WELCOME_OK)
@@ -119,13 +111,13 @@ static void drop_peer(struct peer *peer)
 static bool take_hello(struct peer *peer)
 {
     size_t size = sizeof peer->hello;
-    struct descriptor proof;
-    const int error = sdb__rendezvous_receive(peer->channel.socket.fd, &peer->hello, &size, &proof);
+    struct descriptor none;
+    const int error = sdb__rendezvous_receive(peer->channel.socket.fd, &peer->hello, &size, &none);
 
+    sdb__rendezvous_close(&none);
     if (error == EAGAIN || error == EINTR) return false;
-    if (error == EMFILE) sdb__peer_refuse(peer, WELCOME_EXHAUSTED, -1);
     if (size != sizeof peer->hello) peer->hello.version = 0;
-    if (error || !answer(peer, &proof)) drop_peer(peer);
+    if (error || !answer(peer)) drop_peer(peer);
     return true;
 }
 
@@ -154,22 +146,18 @@ static void accept_peer(struct listener *l, int socket)
     l->pending[l->pending_count++] = peer;
 }
 
-static void create_descriptor(struct descriptor *out, int (*create)(int flags), int flags)
+static void create_descriptor(struct descriptor *out, int (*create)(void))
 {
-    int fd;
-
     if (out->fd >= 0) return;
     sdb__fork_block();
-    fd = sdb__fd_raise(create(flags));
-    if (fd >= 0) sdb__descriptor_adopt(out, fd);
-    sdb__fork_unblock();
+    (void)sdb__descriptor_finish(out, create());
 }
 
 /* Under hosts_mutex. False if the host has to be polled. */
 static bool watch_host(const struct listener *l, struct host *host)
 {
     if (host->watch <= 0)
-        host->watch = inotify_add_watch(l->notify.fd, host->db->real_path, IN_OPEN);
+        host->watch = sdb__os_open_watch_add(l->notify.fd, host->db->real_path);
     return host->watch > 0 || errno == ENOENT;
 }
 
@@ -190,15 +178,14 @@ static void tend_socket_files(struct listener *l)
     bool are_watched = true;
 
     (void)pthread_mutex_lock(&hosts_mutex);
-    create_descriptor(&l->notify, inotify_init1, IN_CLOEXEC | IN_NONBLOCK);
+    create_descriptor(&l->notify, sdb__os_open_watch_create);
     (void)!read(l->notify.fd, events, sizeof events);
     for (struct host *host = hosts; host; host = host->next) {
         are_watched &= watch_host(l, host);
         if (needs_socket_file(host)) {
-            create_descriptor(&l->socket_files, epoll_create1, EPOLL_CLOEXEC);
+            create_descriptor(&l->socket_files, sdb__os_poll_set_create);
             if (l->socket_files.fd >= 0 && sdb__socket_file_listen(host) &&
-                epoll_ctl(l->socket_files.fd, EPOLL_CTL_ADD, host->socket.fd,
-                          &(struct epoll_event){.events = EPOLLIN}) != 0)
+                sdb__os_poll_set_add(l->socket_files.fd, host->socket.fd) != 0)
                 sdb__socket_file_close(host);
         }
         if (host->socket.fd >= 0) accept_peer(l, host->socket.fd);
@@ -220,7 +207,8 @@ static void *run_listener(void *context)
         inputs[FILES] = (struct pollfd){l->socket_files.fd, POLLIN, 0};
         for (unsigned i = 0; i < l->pending_count; i++)
             inputs[PEERS + i] = (struct pollfd){l->pending[i]->channel.socket.fd, POLLIN, 0};
-        if (poll(inputs, PEERS + l->pending_count, l->next_tick_ns ? TICK_MS : -1) < 0) {
+        if (poll(inputs, PEERS + l->pending_count,
+                 l->next_tick_ns ? TICK_MS : OS_LISTEN_POLL_MS) < 0) {
             sdb__clock_sleep_ns(EXHAUSTED_PAUSE_MS * SDB_MS_NS);
             continue;
         }
@@ -241,21 +229,21 @@ static void *run_listener(void *context)
 static int start(void)
 {
     struct listener *l = sdb__mem_zalloc(&sdb__mem_default, 1, sizeof *l);
-    char name[SOCKET_NAME_MAX];
     int error;
 
     if (!l) return ENOMEM;
     l->token = sdb__file_lock_token();
     l->notify.fd = l->socket_files.fd = -1;
-    l->next_tick_ns = sdb__clock_now_ns() + TICK_MS * SDB_MS_NS;
-    sdb__rendezvous_name(l->token, name);
-    error = sdb__rendezvous_listen(name, &l->socket);
+    if (OS_HAS_CONTAINERS) l->next_tick_ns = sdb__clock_now_ns() + TICK_MS * SDB_MS_NS;
+    sdb__rendezvous_name(l->token, l->name);
+    error = sdb__rendezvous_listen(l->name, &l->socket);
     if (!error && !sdb__thread_start_small(&l->thread, STACK_BYTES, run_listener, l))
         error = EAGAIN;
     if (!error) {
         running = l;
         return 0;
     }
+    if (l->socket.fd >= 0) sdb__os_local_unlisten(l->socket.fd, l->name);
     sdb__rendezvous_close(&l->socket);
     sdb__mem_free(&sdb__mem_default, l);
     return error;
@@ -264,7 +252,7 @@ static int start(void)
 static void stop(void)
 {
     atomic_store(&running->stops, true);
-    (void)shutdown(running->socket.fd, SHUT_RDWR);
+    sdb__os_local_unlisten(running->socket.fd, running->name);
     (void)pthread_join(running->thread, NULL);
     sdb__rendezvous_close(&running->socket);
     sdb__rendezvous_close(&running->notify);
@@ -304,7 +292,7 @@ void sdb__listener_remove(struct host *host)
     *link = host->next;
     sdb__socket_file_close(host);
     for (link = &hosts; *link && (*link)->watch != host->watch;) link = &(*link)->next;
-    if (host->watch > 0 && !*link) (void)inotify_rm_watch(running->notify.fd, host->watch);
+    if (host->watch > 0 && !*link) sdb__os_open_watch_remove(running->notify.fd, host->watch);
     (void)pthread_mutex_unlock(&hosts_mutex);
     if (!hosts) stop();
     (void)pthread_mutex_unlock(&life_mutex);

@@ -285,7 +285,7 @@ sdb_status sdb__share_join(sdb_db *db)
     if (!sdb__io_is_native(db->io)) return sdb__db_lock_file(db);
     TRY(sdb__replace_mark_open(db));
     if (fstat(posix_fd(db->file), &about) != 0) return sdb__posix_fail("examine", db->path, errno);
-    db->device = about.st_dev;
+    db->device = (uint64_t)about.st_dev;
     db->inode = about.st_ino;
     if (guest)
         return guest->db->device == db->device && guest->db->inode == db->inode
@@ -341,7 +341,7 @@ bool sdb__share_was_overtaken(const sdb_db *db)
 
 bool sdb__share_may_be_deposed(const sdb_db *db)
 {
-    return db->host->board && !db->recovers_in_memory && sdb__board_is_coherent(db->host->fd);
+    return db->host->board && !db->recovers_in_memory && sdb__os_is_local_file(db->host->fd);
 }
 
 void sdb__share_ready(sdb_db *db)

@@ -17,7 +17,7 @@
 #include "index/btree/node.h"
 
 /* Processes share a database only if this is the same. Raise it with any change of a message. */
-enum { PROTOCOL_VERSION = 13 };
+enum { PROTOCOL_VERSION = 14 };
 
 /* The comments give the arguments, and after the arrow the results. */
 enum request_op {

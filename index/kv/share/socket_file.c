@@ -4,8 +4,8 @@
  *
  * Tools that copy a folder stumble over sockets, so an owner creates it only when a process asks
  * for it. The owner vouches for it with a write lock that names its inode (file_locks.h), because a
- * guest passes its descriptor of the database to whatever listens there. Addresses go through
- * /proc/self/fd, so the length of the path does not matter.
+ * guest tells the proof of its rights to whatever listens there. Addresses go through
+ * /proc/self/fd, so the length of the path does not matter. Only OS_HAS_CONTAINERS needs it.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -19,7 +19,7 @@
 static int open_socket_file(struct posix_name name, char address[SOCKET_NAME_MAX],
                             uint64_t *out_inode)
 {
-    const int fd = sdb__fd_open(name.folder, name.path, O_PATH | O_NOFOLLOW, 0);
+    const int fd = sdb__fd_open(name.folder, name.path, OS_OPEN_PATH | O_NOFOLLOW, 0);
     struct stat about;
 
     if (fd < 0) return -1;
@@ -27,7 +27,7 @@ static int open_socket_file(struct posix_name name, char address[SOCKET_NAME_MAX
         (void)close(fd);
         return -1;
     }
-    (void)snprintf(address, SOCKET_NAME_MAX, "/proc/self/fd/%d", fd);
+    (void)snprintf(address, SOCKET_NAME_MAX, OS_FD_PATH, fd);
     *out_inode = about.st_ino;
     return fd;
 }
@@ -45,7 +45,7 @@ static bool bind_socket_file(struct host *host, int folder, const char *name)
     int fd;
 
     (void)snprintf(first_name, sizeof first_name, "sdb-%" PRIx64, sdb__file_lock_token());
-    (void)snprintf(address, sizeof address, "/proc/self/fd/%d/%s", folder, first_name);
+    (void)snprintf(address, sizeof address, OS_FD_PATH "/%s", folder, first_name);
     if (sdb__rendezvous_listen(address, &host->socket) != 0) return false;
     fd = open_socket_file((struct posix_name){folder, first_name}, address, &host->socket_inode);
     is_ready = fd >= 0 && chmod(address, 0666) == 0 &&
@@ -71,7 +71,7 @@ bool sdb__socket_file_listen(struct host *host)
     sdb__socket_file_close(host); /* it may have been deleted */
     *slash = 0;
     name = sdb__posix_name(host->db->io, slash == path ? "/" : path);
-    folder = sdb__fd_open(name.folder, name.path, O_PATH | O_DIRECTORY, 0);
+    folder = sdb__fd_open(name.folder, name.path, OS_OPEN_PATH | O_DIRECTORY, 0);
     if (folder < 0) return false;
     if (!bind_socket_file(host, folder, slash + 1)) sdb__socket_file_close(host);
     (void)close(folder);

@@ -17,14 +17,13 @@
  * Only the holder adds an entry to `long_turns`. So a holder that finds none of another member
  * knows that there will be none until it releases the lock.
  */
-#include <linux/futex.h>
 #include <sched.h>
-#include <sys/syscall.h>
-#include <unistd.h>
 
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/platform/futex.h"
+#include "engine/platform/os.h"
 #include "index/kv/share/share_board.h"
 
 enum { HOLDER_NONE, HOLDER_RESERVED };
@@ -38,14 +37,8 @@ static bool sleep_on(_Atomic uint32_t *word, uint32_t seen, uint64_t us, uint64_
 {
     const uint64_t now_ns = sdb__clock_now_ns();
     const uint64_t left_ns = deadline_ns > now_ns ? deadline_ns - now_ns : 0;
-    const long pause[2] = {0, (long)(left_ns < us * 1000 ? left_ns : us * 1000)};
 
-    return syscall(SYS_futex, word, FUTEX_WAIT, seen, pause, NULL, 0) == 0;
-}
-
-static bool wake_one(_Atomic uint32_t *word)
-{
-    return syscall(SYS_futex, word, FUTEX_WAKE, 1, NULL, NULL, 0) > 0;
+    return sdb__futex_wait_shared(word, seen, left_ns < us * 1000 ? left_ns : us * 1000);
 }
 
 /* The owner may be making a commit that a dead holder had sent. It starts no further one. */
@@ -98,8 +91,7 @@ static bool become_head(struct board *board, uint64_t deadline_ns)
  */
 static void sleep_for_quantum(struct board *board, uint64_t deadline_ns)
 {
-    cpu_set_t cpus;
-    const int pairs = sched_getaffinity(0, sizeof cpus, &cpus) == 0 ? CPU_COUNT(&cpus) / 2 : 1;
+    const int pairs = (int)(sdb__os_processor_count(0) / 2);
 
     for (int us = QUANTUM_MAX_US / (pairs > 1 ? pairs * pairs : 1);
          us > 0 && !board->lock.holder_syncs; us -= QUANTUM_STEP_US) {
@@ -128,9 +120,9 @@ static bool wait_as_head(const struct member *member, uint64_t deadline_ns)
         (void)sleep_on(&board->lock.bell, bell, HEAD_POLL_US, deadline_ns);
     }
     board->lock.is_wanted = false;
-    if (!wake_one(&board->lock.has_head)) {
+    if (!sdb__futex_wake_shared(&board->lock.has_head)) {
         board->lock.has_head = false;
-        (void)wake_one(&board->lock.has_head); /* one that has come in between */
+        (void)sdb__futex_wake_shared(&board->lock.has_head); /* one that has come in between */
     }
     return has_lock;
 }
@@ -185,7 +177,7 @@ void sdb__write_lock_end_hold(struct board *board, uint64_t hold)
         !board->lock.is_wanted)
         return;
     board->lock.bell++;
-    (void)wake_one(&board->lock.bell);
+    (void)sdb__futex_wake_shared(&board->lock.bell);
 }
 
 /* ---- long turns --------------------------------------------------------------------------- */

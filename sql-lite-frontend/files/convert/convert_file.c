@@ -19,7 +19,6 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/file.h>
-#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "engine/base/mutant.h"
@@ -27,6 +26,7 @@
 #include "engine/io/backend.h"
 #include "engine/io/descriptor.h"
 #include "engine/pager/superblock.h"
+#include "engine/platform/os.h"
 #include "sql-lite-frontend/files/convert/conversion.h"
 #include "sql-lite-frontend/files/convert/convert_folder.h"
 
@@ -75,24 +75,6 @@ static sdb_status write_all(const struct replacement *r, int fd, const uint8_t *
 
 /* ---- permissions -------------------------------------------------------------------------- */
 
-/* An ACL is a permission, so it must be kept. Other attributes are copied where that is allowed. */
-static sdb_status copy_attributes(const struct replacement *r, int fd)
-{
-    static const char acl[] = "system.posix_acl_access";
-    char *names = (char *)r->chunk, *value = names + CHUNK_BYTES;
-    const ssize_t size = flistxattr(r->file.fd, names, CHUNK_BYTES);
-
-    (void)fremovexattr(fd, acl); /* inherited from the folder */
-    for (ssize_t at = 0; at < size; at += (ssize_t)strlen(names + at) + 1) {
-        const ssize_t length = fgetxattr(r->file.fd, names + at, value, CHUNK_BYTES);
-
-        if ((length < 0 || fsetxattr(fd, names + at, value, (size_t)length, 0) != 0) &&
-            strcmp(names + at, acl) == 0)
-            return sdb__posix_fail("keep the ACL of", r->file.path, errno);
-    }
-    return SDB_OK;
-}
-
 /* Gives a new file the original's owner, mode and attributes, and makes it durable. */
 static sdb_status finish_file(const struct replacement *r, int fd)
 {
@@ -103,7 +85,8 @@ static sdb_status finish_file(const struct replacement *r, int fd)
         ((now.st_uid != original->st_uid || now.st_gid != original->st_gid) &&
          fchown(fd, original->st_uid, original->st_gid) != 0))
         return sdb__posix_fail("keep the owner of", r->file.path, errno);
-    TRY(copy_attributes(r, fd));
+    if (sdb__os_copy_attributes(r->file.fd, fd, r->chunk, (size_t)2 * CHUNK_BYTES) != 0)
+        return sdb__posix_fail("keep the ACL of", r->file.path, errno);
     /* vfat and CIFS give all files one mode, and may refuse to set even that. */
     if (fchmod(fd, original->st_mode & 07777) != 0 && now.st_mode != original->st_mode)
         return sdb__posix_fail("keep the mode of", r->file.path, errno);
@@ -137,7 +120,7 @@ static sdb_status build_merged(struct replacement *r)
     struct sqlite_file *file = &r->file;
 
     TRY(create_file(r, "merged", &r->merged));
-    if (fcntl(r->merged, F_OFD_SETLK, &lock) != 0)
+    if (sdb__os_lock(r->merged, &lock) != 0)
         return sdb__posix_fail("lock", file->path, errno);
     for (uint64_t page = 1; page <= file->page_count; page++) {
         if (page == SQLITE_PENDING_BYTE / file->page_size + 1) memset(r->chunk, 0, file->page_size);
@@ -188,7 +171,7 @@ static sdb_status keep_file(struct replacement *r, const char *sidecar)
     if (fd < 0) return SDB_OK;
     if (linkat(AT_FDCWD, sdb__sqlite_name(&r->file, sidecar, source), AT_FDCWD, target,
                AT_SYMLINK_FOLLOW) != 0)
-        status = errno == EPERM || errno == EOPNOTSUPP || errno == EMLINK || errno == EXDEV
+        status = errno == EPERM || os_is_unsupported(errno) || errno == EMLINK || errno == EXDEV
                      ? keep_by_copying(r, fd, target) : sdb__posix_fail("create", target, errno);
     (void)close(fd);
     return status;

@@ -14,6 +14,7 @@
 #include "engine/base/status.h"
 #include "engine/io/backend.h"
 #include "engine/io/descriptor.h"
+#include "engine/platform/os.h"
 
 static const char magic[16] = "SQLite format 3";
 enum {
@@ -33,7 +34,7 @@ int sdb_convert_is_sqlite(const char *path)
 
     if (!path || stat(path, &about) != 0 || !S_ISREG(about.st_mode)) return 0;
     /* A new access time would cost the sync in sdb_open a write. Only the owner may avoid it. */
-    fd = sdb__fd_open(AT_FDCWD, path, O_RDONLY | O_NOATIME, 0);
+    fd = sdb__fd_open(AT_FDCWD, path, O_RDONLY | OS_OPEN_NO_ATIME, 0);
     if (fd < 0 && errno == EPERM) fd = sdb__fd_open(AT_FDCWD, path, O_RDONLY, 0);
     if (fd < 0) return 0;
     matches = pread(fd, start, sizeof start, 0) == sizeof start &&

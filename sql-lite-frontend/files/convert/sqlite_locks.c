@@ -6,21 +6,18 @@
  * (sqlite.org/walformat.html). The locks here belong to the descriptor, so they also conflict with
  * those of a SQLite in this process.
  *
- * An idle connection in rollback mode holds no lock. It is found through /proc, or through a write
- * lease, which the kernel refuses while anyone else has the file open. Neither sees other machines.
+ * An idle connection in rollback mode holds no lock. sdb__os_find_opener looks for it, but only on
+ * this machine.
  */
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <signal.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/io/backend.h"
+#include "engine/platform/os.h"
 #include "sql-lite-frontend/files/convert/sqlite_file.h"
 
 enum {
@@ -52,12 +49,12 @@ static sdb_status fail_in_use(const struct sqlite_file *file, long pid)
 /* Is there a conflicting lock? Its holder's pid, if known, is then in range->l_pid. */
 static bool is_locked(int fd, struct flock *range)
 {
-    return fcntl(fd, F_OFD_GETLK, range) == 0 && range->l_type != F_UNLCK;
+    return sdb__os_lock_find(fd, range) == 0 && range->l_type != F_UNLCK;
 }
 
 static sdb_status take_lock(const struct sqlite_file *file, int fd, struct flock range, int wait_ms)
 {
-    for (; fcntl(fd, F_OFD_SETLK, &range) != 0; wait_ms -= PAUSE_MS) {
+    for (; sdb__os_lock(fd, &range) != 0; wait_ms -= PAUSE_MS) {
         if (errno != EAGAIN && errno != EACCES) return sdb__posix_fail("lock", file->path, errno);
         if (wait_ms <= 0) return fail_in_use(file, is_locked(fd, &range) ? range.l_pid : 0);
         pause_briefly();
@@ -70,7 +67,7 @@ void sdb__sqlite_close_locked(int fd)
     struct flock all = range_of(F_UNLCK, 0, 0);
 
     if (fd < 0) return;
-    (void)fcntl(fd, F_OFD_SETLK, &all);
+    (void)sdb__os_lock(fd, &all);
     (void)close(fd);
 }
 
@@ -100,68 +97,13 @@ static bool is_same_file(const struct stat *a, const struct stat *b)
     return a->st_dev == b->st_dev && a->st_ino == b->st_ino;
 }
 
-/* Compares names first: stat() on another process's file could hang on a dead network mount. */
-static unsigned count_descriptors(const struct sqlite_file *file, long pid)
-{
-    const char *base = strrchr(file->path, '/');
-    char text[SQLITE_PATH_MAX];
-    unsigned count = 0;
-    DIR *folder;
-
-    (void)snprintf(text, sizeof text, "/proc/%ld/fd", pid);
-    folder = opendir(text);
-    if (!folder) return 0;
-    for (const struct dirent *entry; (entry = readdir(folder));) {
-        const ssize_t size = readlinkat(dirfd(folder), entry->d_name, text, sizeof text - 1);
-        struct stat about;
-
-        if (size <= 0 || *text != '/') continue;
-        text[size] = '\0';
-        if (file->about.st_nlink == 1 && strcmp(strrchr(text, '/'), base) != 0) continue;
-        count += fstatat(dirfd(folder), entry->d_name, &about, 0) == 0 &&
-                 is_same_file(&about, &file->about);
-    }
-    (void)closedir(folder);
-    return count;
-}
-
-static long find_in_proc(const struct sqlite_file *file)
-{
-    DIR *folder = opendir("/proc");
-    long found = 0;
-
-    if (!folder) return 0;
-    for (const struct dirent *entry; !found && (entry = readdir(folder));) {
-        const long pid = strtol(entry->d_name, NULL, 10);
-
-        if (pid > 0 && pid != getpid() && count_descriptors(file, pid)) found = pid;
-    }
-    (void)closedir(folder);
-    return found;
-}
-
-/* Returns 0, EAGAIN if the file is open elsewhere, or another errno if leases are unavailable. */
-static int try_lease(int fd)
-{
-    /* An open() during the lease raises a signal. SIGURG is ignored by default; SIGIO kills. */
-    if (fcntl(fd, F_SETSIG, SIGURG) != 0 || fcntl(fd, F_SETLEASE, F_WRLCK) != 0) return errno;
-    (void)fcntl(fd, F_SETLEASE, F_UNLCK);
-    return 0;
-}
-
 /* Returns the pid of another process that has the file open, -1 if it is unknown, or 0. */
 static long find_opener(const struct sqlite_file *file)
 {
     struct flock all = range_of(F_WRLCK, SQLITE_PENDING_BYTE, LOCK_BYTES);
-    int error;
-    long pid;
 
     if (is_locked(file->fd, &all)) return all.l_pid > 0 ? all.l_pid : -1;
-    error = try_lease(file->fd);
-    if (!error || MUTANT(convert_ignores_idle_connections)) return 0;
-    pid = find_in_proc(file);
-    /* This process may hold a descriptor of its own, from mkstemp() for example. */
-    return !pid && error == EAGAIN && count_descriptors(file, getpid()) <= 1 ? -1 : pid;
+    return MUTANT(convert_ignores_idle_connections) ? 0 : sdb__os_find_opener(file->fd, file->path);
 }
 
 /* Waits a moment, because each process that is about to convert the file looks at its header. */

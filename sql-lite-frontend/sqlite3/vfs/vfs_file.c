@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "sql-lite-frontend/sqlite3/vfs/shim_vfs.h"
+#include "engine/platform/os.h"
 
 enum { PENDING_BYTE = 0x40000000, RESERVED_BYTE, SHARED_FIRST, SHARED_BYTES = 510 };
 
@@ -77,7 +78,7 @@ static int lock_bytes(const struct unix_file *file, short type, off_t start, off
 {
     struct flock range = {.l_type = type, .l_whence = SEEK_SET, .l_start = start, .l_len = count};
 
-    if (fcntl(file->descriptor, F_OFD_SETLK, &range) == 0) return SQLITE_OK;
+    if (sdb__os_lock(file->descriptor, &range) == 0) return SQLITE_OK;
     return errno == EAGAIN || errno == EACCES ? SQLITE_BUSY : SQLITE_IOERR_LOCK;
 }
 
@@ -127,7 +128,7 @@ static int unix_is_reserved(sqlite3_file *base, int *out)
     struct flock range = {.l_type = F_WRLCK, .l_whence = SEEK_SET, .l_start = RESERVED_BYTE,
                           .l_len = 1};
 
-    if (fcntl(file->descriptor, F_OFD_GETLK, &range) != 0) return SQLITE_IOERR_LOCK;
+    if (sdb__os_lock_find(file->descriptor, &range) != 0) return SQLITE_IOERR_LOCK;
     *out = file->lock > SQLITE_LOCK_SHARED || range.l_type != F_UNLCK;
     return SQLITE_OK;
 }
@@ -173,12 +174,12 @@ int shim_vfs_open(sqlite3_vfs *vfs, const char *name, void *file, int flags, int
     const int how = O_CLOEXEC | (flags & SQLITE_OPEN_READWRITE ? O_RDWR : O_RDONLY) |
                     (flags & SQLITE_OPEN_CREATE ? O_CREAT : 0) |
                     (flags & SQLITE_OPEN_EXCLUSIVE ? O_EXCL : 0);
-    int descriptor = name ? open(name, how, 0644) : open_nameless();
+    int descriptor = name ? sdb__os_open(AT_FDCWD, name, how, 0644) : open_nameless();
 
     (void)vfs;
     if (descriptor < 0 && name && (errno == EACCES || errno == EROFS)) {
         flags = (flags & ~(SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE)) | SQLITE_OPEN_READONLY;
-        descriptor = open(name, O_CLOEXEC | O_RDONLY);
+        descriptor = sdb__os_open(AT_FDCWD, name, O_RDONLY, 0);
     }
     descriptor = shim_above_standard(descriptor);
     ((sqlite3_file *)file)->pMethods = NULL;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "engine/base/invariant.h"
+#include "engine/platform/os.h"
 #include "index/kv/core/database.h"
 #include "tests/lib/suite.h"
 
@@ -138,11 +139,8 @@ int main(void)
     tcase_add_test(tcase, handler_gets_file_line_and_condition);
     tcase_add_test(tcase, nothing_is_evaluated_without_a_handler);
     tcase_add_test(tcase, library_assertions_follow_the_switch);
-#ifdef __GLIBC__
-    tcase_add_test(tcase, only_the_locking_thread_holds_a_mutex);
-#else
-    (void)only_the_locking_thread_holds_a_mutex;
-#endif
+    if (!sdb__os_mutex_is_held(&(pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER, true)) /* it can tell */
+        tcase_add_test(tcase, only_the_locking_thread_holds_a_mutex);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

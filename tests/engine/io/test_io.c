@@ -4,6 +4,7 @@
  * once a backend, numbered by _i: io_uring, posix, memory, simulated.
  */
 #include "tests/engine/io/io_fixture.h"
+#include "engine/platform/os.h"
 #include "tests/lib/suite.h"
 
 #include <errno.h>
@@ -280,10 +281,11 @@ static sdb_status walk(struct io *io, const char *folder, const char *path, cons
     if (status == SDB_OK) status = sdb__io_write(queue, file, bytes, sizeof bytes, 0);
     if (status == SDB_OK) status = sdb__io_write(queue, file, bytes, sizeof bytes, 1000000);
     if (status == SDB_OK) {
+        const size_t scale = OS_IS_LINUX_PLATFORM || !sdb__io_is_native(io); /* 0: no such calls */
         struct io_op ops[] = {op_of(file, IO_WRITE, bytes, 9000, 5000, IO_LINK),
-                              op_of(file, IO_ALLOCATE, NULL, 90000, 40000, IO_LINK),
+                              op_of(file, IO_ALLOCATE, NULL, 90000 * scale, 40000, IO_LINK),
                               op_of(file, IO_WRITE, bytes, 100, 50000, IO_LINK),
-                              op_of(file, IO_PUNCH, NULL, 9000, 7000, IO_LINK),
+                              op_of(file, IO_PUNCH, NULL, 9000 * scale, 7000, IO_LINK),
                               op_of(file, IO_SYNC, NULL, 0, 0, IO_LINK),
                               op_of(file, IO_READ, bytes, 9000, 0, 0)};
         status = sdb__io_run(queue, ops, 6);

@@ -14,6 +14,7 @@
 
 #include "engine/io/simulated.h"
 #include "engine/pager/pool.h"
+#include "engine/platform/os.h"
 #include "index/kv/core/database.h"
 
 enum { LARGE_MOST = 40000 };
@@ -168,7 +169,7 @@ START_TEST(a_closed_file_takes_hardly_more_than_what_is_in_it)
         OK(sdb_checkpoint(db));
     }
     used = kv_stats(db).used_bytes;
-    holeless = db->pager->holeless;
+    holeless = db->pager->holeless || !OS_IS_LINUX_PLATFORM;
     OK(sdb_close(db));
     if (kept || holeless)
         ck_assert_uint_gt(taken_bytes(&folder), used / 2 * 3);

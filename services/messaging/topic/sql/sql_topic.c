@@ -110,7 +110,7 @@ static char *append_json_string(char *to, sdb_slice text)
 
         if (length <= 0) to = stpcpy(to, "\\ufffd");
         else if (escaped) to += escaped;
-        else to = mempcpy(to, at, (size_t)length);
+        else to = (char *)memcpy(to, at, (size_t)length) + length;
         at += length > 0 ? length : 1;
     }
     *to++ = '"';

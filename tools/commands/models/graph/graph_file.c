@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "engine/formats/tabular/memory_copy.h"
+#include "engine/platform/os.h"
 
 sdb_status graph_file_reject(struct graph_file *file, const char *format, ...)
 {
@@ -191,7 +192,7 @@ static int copy_pipe_to_memory(struct graph_file *file)
 
     if (!source_open_for_import(&file->in_memory, file->path, true, MEMORY_COPY_FOLDER))
         return tool_fail(file->tool, "%s: %s", file->path, file->in_memory.problem);
-    (void)snprintf(name, sizeof name, "/proc/self/fd/%d", file->in_memory.fd);
+    (void)snprintf(name, sizeof name, OS_FD_PATH, file->in_memory.fd);
     file->copy = strdup(name);
     return file->copy ? STATUS_DONE : tool_fail(file->tool, "out of memory");
 }

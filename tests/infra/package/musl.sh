@@ -1,23 +1,20 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# portability.sh musl|aarch64: builds sdb without warnings for that target and runs a smoke test.
-#
-# Both builds link the dependencies statically. The musl build uses the host's archives. The
-# aarch64 build uses those in $SDB_AARCH64_SYSROOT (see build-aux/aarch64-sysroot.sh), and runs
-# under qemu.
+# musl.sh: builds sdb without warnings for musl, with the host's static libraries, and runs a smoke
+# test.
 . "${srcdir:-.}/tests/infra/package/common.sh"
 : "${top:?}" "${build:?}" "${work:?}"
 
-# link_dependencies ROOT TRIPLET: fills ./deps with only the headers and archives that sdb needs.
+# link_dependencies TRIPLET: fills ./deps with only the headers and archives that sdb needs.
 link_dependencies()
 {
     mkdir -p deps/include deps/lib
     for header in xxhash.h zstd.h zstd_errors.h zdict.h lz4.h lz4hc.h md5.h sha1.h sha2.h sha.h \
         liburing.h liburing; do
-        ln -s "$1/usr/include/$header" deps/include
+        ln -s "/usr/include/$header" deps/include
     done
     for library in xxhash zstd lz4 md uring; do
-        archive=$1/usr/lib/$2/lib$library.a
+        archive=/usr/lib/$1/lib$library.a
         if [ ! -f "$archive" ]; then
             skip "$archive is missing; ./bootstrap deps all installs it"
             done_testing
@@ -38,10 +35,10 @@ build_sdb()
     must "it builds without warnings" make -k -j"$(nproc)"
 }
 
-# smoke_test [RUNNER...]: also checks that the files are interchangeable with the native build's.
+# Also checks that the files are interchangeable with the native build's.
 smoke_test()
 {
-    run "$@" ./sdb t.sdb "CREATE TABLE t(a INTEGER PRIMARY KEY, b TEXT, c REAL);
+    run ./sdb t.sdb "CREATE TABLE t(a INTEGER PRIMARY KEY, b TEXT, c REAL);
         WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 5000)
         INSERT INTO t SELECT i, 'é' || i, i / 4.0 FROM n;
         CREATE INDEX by_b ON t(b); SELECT count(*), sum(c), max(b) FROM t"
@@ -49,33 +46,21 @@ smoke_test()
     is "$("${sdb:?}" t.sdb "SELECT a FROM t WHERE b = 'é77'")" 77 "the native build reads the file"
     for golden in "$top"/tests/golden/*.sdb; do
         cp "$golden" golden.sdb
-        must "${golden##*/} passes sdb check" "$@" ./sdb check golden.sdb
+        must "${golden##*/} passes sdb check" ./sdb check golden.sdb
     done
     check_examples static "-I$top/include $work/.libs/libsdb.a -L$work/deps/lib
-        -lxxhash -lzstd -llz4 -lmd -luring ${extra_libs:-} -pthread -lm" "$@"
+        -lxxhash -lzstd -llz4 -lmd -luring ${extra_libs:-} -pthread -lm"
 }
 
-case ${1:-} in
-musl)
-    cc=musl-gcc
-    require $cc
-    triplet=$(gcc -print-multiarch)
-    link_dependencies '' "$triplet"
-    ln -s /usr/include/linux /usr/include/asm-generic "/usr/include/$triplet/asm" deps/include
-    must "the glibc stand-ins compile" $cc -c "$top/tests/infra/package/glibc_compat.c"
-    ar rc deps/lib/libglibc_compat.a glibc_compat.o
-    extra_libs=-lglibc_compat
-    build_sdb LIBS=$extra_libs
-    smoke_test
-    must "sdb demo runs" ./sdb demo
-    ;;
-aarch64)
-    cc=aarch64-linux-gnu-gcc
-    require $cc qemu-aarch64-static
-    link_dependencies "${SDB_AARCH64_SYSROOT:-$top/build/aarch64-sysroot}" aarch64-linux-gnu
-    build_sdb --host=aarch64-linux-gnu
-    smoke_test qemu-aarch64-static -L /usr/aarch64-linux-gnu
-    ;;
-*) echo 'usage: portability.sh musl|aarch64' >&2; exit 2 ;;
-esac
+cc=musl-gcc
+require $cc
+triplet=$(gcc -print-multiarch)
+link_dependencies "$triplet"
+ln -s /usr/include/linux /usr/include/asm-generic "/usr/include/$triplet/asm" deps/include
+must "the glibc stand-ins compile" $cc -c "$top/tests/infra/package/glibc_compat.c"
+ar rc deps/lib/libglibc_compat.a glibc_compat.o
+extra_libs=-lglibc_compat
+build_sdb LIBS=$extra_libs
+smoke_test
+must "sdb demo runs" ./sdb demo
 done_testing

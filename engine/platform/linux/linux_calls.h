@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* linux_calls.h: calls that some C libraries lack, for the code that only this platform builds. */
+#ifndef SDB_ENGINE_PLATFORM_LINUX_LINUX_CALLS_H
+#define SDB_ENGINE_PLATFORM_LINUX_LINUX_CALLS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+/* pread(2) that fails instead of waiting for the disk. */
+ssize_t sdb__linux_read_cached(int fd, void *to, size_t size, uint64_t offset);
+/* Closes every descriptor from `first` on. False if the kernel is too old. */
+bool sdb__linux_close_from(int first);
+
+#endif
