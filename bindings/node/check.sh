@@ -65,6 +65,8 @@ is "$(find node_modules -name sdb.node -exec nm -D --defined-only -j {} +)" \
 
 awk '/^```/ { inside = $0 == "```js"; next } inside' "$top/README.md" >hello.mjs
 is "$(node hello.mjs)" "$(sed -n 's|.*// ||p' hello.mjs)" "the main README's example runs"
+awk '/^```/ { inside = $0 == "```js"; next } inside' "$top/docs/guide/09-programs.md" >guide.mjs
+is "$(node guide.mjs)" food "the guide's example runs"
 
 for file in test/*.test.js; do
     timeout 120 node --expose-gc "$file" >log 2>&1

@@ -3,8 +3,8 @@
 # untested.sh: every command in a code block of the README or a walk-through is run by a test.
 #
 # readme.sh and guide.sh run the "sh run" blocks, and transcript.sh runs the one "console" block of
-# docs/sql.md. The checks of the two packages run the README's Python and JavaScript. Apart from C
-# and expected output, any other line of code must be listed below.
+# docs/sql.md. The checks of the two packages run the Python and JavaScript of the README and the
+# guide. Apart from C and expected output, any other line of code must be listed below.
 . "${srcdir:-.}/tests/lib/tap.sh"
 slow_under_sanitizers
 
@@ -14,7 +14,9 @@ cat >exceptions <<'END'
 ./bootstrap run	tests/examples/bootstrap.sh
 END
 
-# A language of the README's blocks, and the check that extracts and runs all of them.
+programs=docs/guide/09-programs.md
+
+# A language of the blocks in that page and the README, and the check that runs all of them.
 cat >languages <<'END'
 python bindings/python/tests/check.sh
 js bindings/node/check.sh
@@ -25,6 +27,7 @@ END
 untested()
 {
     awk -v needs='aws|cc|ceph|graphql|grpc|libcurl|minio|python|redis|server|sqlite|websockets' \
+        -v programs="$top/$programs" \
         -v readme="$top/README.md" -v languages="$(cut -d' ' -f1 languages | paste -sd'|')" '
         NR == FNR { split($0, cells, "\t"); excepted[cells[1]] = 1; next }
         FNR == 1 { inside = indented = consoles = walked = reference = 0; last = previous = "" }
@@ -34,7 +37,7 @@ untested()
         /^ *(```|~~~)/ {
             inside = 1
             covered = $0 ~ ("^```(c|sh run( (" needs "))?)$") ||
-                (FILENAME == readme && $0 ~ ("^```(" languages ")$")) ||
+                ((FILENAME == readme || FILENAME == programs) && $0 ~ ("^```(" languages ")$")) ||
                 (/^```output$/ && previous ~ /^```sh run/) ||
                 (/^```console$/ && FILENAME ~ /sql[.]md$/ && ++consoles == 1)
             previous = $0
@@ -64,6 +67,9 @@ while read -r language runner; do
     ok "$runner extracts the README's $language" \
         grep -q "^[^#]*\"\`\`\`$language\".*\"\$top/README.md\" >hello" "$top/$runner"
     ok "$runner compares its output" grep -q '^ *is "[$](.* hello[.]' "$top/$runner"
+    ok "$runner extracts the guide's $language" \
+        grep -q "^[^#]*\"\$top/$programs\" >guide" "$top/$runner"
+    ok "$runner compares that output too" grep -q '^ *is "[$](.* guide[.]' "$top/$runner"
 done <languages
 
 for fence in '' sh bash console text output 'sh run unknown' python js; do

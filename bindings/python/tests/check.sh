@@ -61,6 +61,9 @@ from_wheel()
     awk '/^```/ { inside = $0 == "```python"; next } inside' "$top/README.md" >hello.py
     is "$(debian/bin/python hello.py)" "$(sed -n 's/.*# //p' hello.py)" \
         "the main README's example runs"
+    awk '/^```/ { inside = $0 == "```python"; next } inside' \
+        "$top/docs/guide/09-programs.md" >guide.py
+    is "$(debian/bin/python guide.py)" travel "the guide's example runs"
     [ "${SDB_TEST_FULL:-}" = 1 ] || return 0
     peers=${SDB_TEST_PYTHON:-$build/python-peers/bin/python}
     require "$peers"
