@@ -90,7 +90,7 @@ run_step()
     bootstrap-check) count_logs "$build" list-tests run "$src/bootstrap" check ;;
     warnings) count_one no_warnings ;;
     tests) count_logs "$build" list-tests run_make check-area SDB_TEST_FULL=1 ;;
-    lint) count_one run_make lint ;;
+    lint | site) count_one run_make "$1" ;;
     suites | suites-sample)
         count_tap run_make "check-$1"
         sed -n 's/^# check-suites:/  /p' "$log"
