@@ -79,7 +79,8 @@ case $out in
 *failure=*O_DIRECT* | *failure=*irect*) skip "there is no direct I/O here: $err" ;;
 *) is "$status" 0 "reads in flight, on data that is not in memory" ;;
 esac
-is "$(lines '^engine=sdb .* inflight=16 io=[a-z]* .* label=cold$')" 2 "sdb's are in flight"
+is_configured SDB_PLATFORM_POSIX ||
+    is "$(lines '^engine=sdb .* inflight=16 io=[a-z]* .* label=cold$')" 2 "sdb's are in flight"
 is "$(lines ' io=cached ')" 0 "nothing is read as if it were in memory"
 like "$(printf '%s\n' "$out" | tail -n 1)" "checksums agree: *" "and the same is read"
 

@@ -27,6 +27,7 @@ for option in $(printf '%s\n' "$options" | sort -u); do
 done
 for option in $(sed -n 's/^\.It Fl -\(.*\)/\1/p' "$page" | sed 's/ , Fl -/\n/g' |
     cut -d ' ' -f 1); do
+    is_configured WITH_SERVER || { skip "the page also has the server's options"; break; }
     like " $(printf '%s' "$options" | tr '\n' ' ') " "* $option *" "a command takes --$option"
 done
 for command in $subcommands "kv get" "kv put" "kv merge" "kv del" "kv ttl" "kv scan" "kv count" \

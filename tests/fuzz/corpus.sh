@@ -7,6 +7,10 @@ for folder in $(cd "$top" && find tests -type d -path '*/corpus/fuzz_*' | sort);
     folder=$top/$folder/
     target=$(basename "$folder")
     program=$(find "$build/tests" -name "run_$target" ! -path '*/.libs/*')
+    if [ -z "$program" ] && ! is_configured WITH_SERVER; then
+        skip "$target needs the server"
+        continue
+    fi
     files=0
     # One process reads them all. If it fails, each file is run alone to find the cause.
     run timeout 300 "$program" "$folder"*

@@ -8,6 +8,7 @@
 #   ok "leaves one file" test ! -e t.sdb-wal    the command succeeds
 #   skip "why"                              counts as skipped, not as passed
 #   $(test_count 100 5000)                  the second number if SDB_TEST_FULL=1, else the first
+#   is_configured WITH_SERVER               config.h defines this macro
 #   need_terminal                           for those that type into the shell
 #   done_testing
 #
@@ -66,6 +67,11 @@ tap_claim()
 tap_show()
 {
     printf '%s\n' "$2" | tail -n 30 | sed "s/^/#   $1: /"
+}
+
+is_configured()
+{
+    grep -q "^#define $1 1" "$build/config.h"
 }
 
 run()

@@ -2,11 +2,20 @@
 /* portable_files.c: file operations for which Linux has calls of its own. */
 #include "engine/platform/os_internal.h"
 
+#ifdef __linux__
+#include <linux/fs.h>
+#include <sys/ioctl.h>
+#endif
+
 /* macOS has no posix_fallocate. */
 int sdb__os_reserve_for_mapping(int fd, size_t size)
 {
     static char zeros[64 * 1024]; /* not const, so that it takes no space in the library */
 
+#ifdef __linux__
+    /* On a full btrfs, a store would otherwise raise SIGBUS. Other file systems refuse the flag. */
+    (void)ioctl(fd, FS_IOC_SETFLAGS, &(int){FS_NOCOW_FL});
+#endif
     for (size_t at = 0; at < size;) {
         const size_t part = size - at < sizeof zeros ? size - at : sizeof zeros;
         const ssize_t written = pwrite(fd, zeros, part, (off_t)at);

@@ -3,6 +3,10 @@
 # direct.sh: what holds for databases holds for those that are open for direct I/O.
 . "${srcdir:-.}/tests/lib/tap.sh"
 slow_under_sanitizers
+if is_configured SDB_PLATFORM_POSIX; then
+    skip "the POSIX platform has no direct I/O"
+    done_testing
+fi
 
 SDB_TEST_DIRECT=1
 export SDB_TEST_DIRECT

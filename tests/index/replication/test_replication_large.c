@@ -18,10 +18,16 @@ static struct scene {
     atomic_bool lacks_memory; /* under commit_lock */
 } scene;
 
+/* Not every platform knows the owner of a mutex. */
+static bool holds(pthread_mutex_t *mutex)
+{
+    return sdb__mutex_may_be_held(mutex) &&
+           (pthread_mutex_trylock(mutex) != 0 || pthread_mutex_unlock(mutex) != 0);
+}
+
 static void *resize(void *context, void *memory, size_t size)
 {
-    if (!memory && scene.lacks_memory && sdb__mutex_may_be_held(&scene.held->db->commit_lock))
-        return NULL;
+    if (!memory && scene.lacks_memory && holds(&scene.held->db->commit_lock)) return NULL;
     return slow_resize(context, memory, size);
 }
 

@@ -68,7 +68,8 @@ if python3 -c 'import _sqlite3' 2>/dev/null; then
         like "$out" "*stopped owner: ?(3,)?*" "a stopped owner is deposed"
     if unshare -Urnpf true 2>/dev/null; then
         run python3 "$top/tests/index/share/namespaces.py" volume.db
-        is "$out$err" "90 rows; socket: False, True; left: volume.db" "containers share a volume"
+        if is_configured SDB_PLATFORM_POSIX; then socket=False; else socket=True; fi
+        is "$out$err" "90 rows; socket: False, $socket; left: volume.db" "containers share a volume"
     else
         skip "namespaces are not available"
     fi

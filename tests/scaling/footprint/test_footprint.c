@@ -11,6 +11,7 @@
 #include "engine/base/memory_limit.h"
 #include "engine/base/processors.h"
 #include "engine/pager/pool.h"
+#include "engine/platform/os.h"
 #include "tests/safety/safety_fixture.h"
 
 /* Sanitizers have threads and address space of their own. */
@@ -349,7 +350,7 @@ int main(void)
     tcase_add_test(tests, work_that_arrives_in_the_last_round_is_not_lost);
     tcase_add_test(tests, the_lowest_cgroup_limit_counts);
     tcase_add_test(tests, the_lowest_processor_quota_counts);
-    tcase_add_test(tests, the_processor_count_follows_the_affinity);
+    if (OS_IS_LINUX_PLATFORM) tcase_add_test(tests, the_processor_count_follows_the_affinity);
     if (!HAS_SANITIZER) {
         tcase_add_test(tests, commits_do_the_work_of_threads_that_are_refused);
         tcase_add_test(tests, a_small_database_takes_under_2_mib_of_address_space);
