@@ -3,6 +3,7 @@
 # The first file has the figures (medians.awk), the second what sdb is held to, the third the head
 # lines of sdb_bench and what failed. Goals are judged only with goal_num entries or more.
 # summary=1 prints the shorter form for docs/performance.md, with tail latencies in place of goals.
+# That form gives ratios only for rates, so that a higher ratio is always better.
 
 function scaled(v) {
     if (v >= 1e7) return sprintf("%.1fM", v / 1e6)
@@ -100,8 +101,9 @@ function goal_line(line, label, workload, kind, against, goal,    part, other, w
     ratio = w > 0 ? v / w : 0
     if (summary) {
         if (who == "limit") printf "| %s | %s | - | - | - |\n", line, mine
-        else printf "| %s | %s | %s %s | %.2f | %s |\n", line, mine, who,
-            shown(kind, w, best_of[other, held, who, "cpu"]), ratio,
+        else printf "| %s | %s | %s %s | %s | %s |\n", line, mine, who,
+            shown(kind, w, best_of[other, held, who, "cpu"]),
+            is_rate(kind) ? sprintf("%.2f", ratio) : "-",
             kind == "rate" && other == label ? tail_latency(label, workload) : "-"
         return
     }

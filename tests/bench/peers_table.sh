@@ -46,6 +46,8 @@ like "$(cat copy/docs/performance.md)" \
     "*performance begin*| 1.50 | 2.00 (2.00) |*NUM=10 RUNS=1\` on a machine; lmdb 1.2.*## SQL*" \
     "a full-size run replaces the table in the docs"
 is "$(grep -Eicw 'goals?|met|missed' copy/docs/performance.md)" 0 "which judge no goals"
+like "$(grep '^| bytes on disk after fillrandom |' copy/docs/performance.md | head -n 1)" \
+    "* MB | * MB | - | - |" "a size has no ratio in the docs"
 
 run env OUT=out GOAL_NUM=10 sh "$top/bench/peers.sh" none table
 is "$status" 0 "what was measured is tabulated again"

@@ -1,0 +1,15 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# overview_plot.sh: the plot on the performance page shows the page's first table.
+. "${srcdir:-.}/tests/lib/tap.sh"
+
+run awk -f "$top/bench/overview.awk" "$top/docs/performance.md"
+is "$status:$out" "0:$(cat "$top/docs/performance-overview.svg")" "the plot is up to date"
+
+printf '| Work | Peer | Ratio |\n|---|---|---|\n| scan | other | 11 |\n' >page.md
+run awk -f "$top/bench/overview.awk" page.md
+like "$status:$err" "1:*line 3*got 11" "a ratio beyond the axis is refused"
+
+run awk -f "$top/bench/overview.awk" /dev/null
+like "$status:$err" "1:*no table" "a page without a table is refused"
+done_testing
