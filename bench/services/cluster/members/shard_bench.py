@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Measures commits across shards, and the stall of a move. usage: shard_bench.py SDB
 
-docs/cluster/sharding.md describes the method. It needs wrk.
+docs/performance.md describes the method. It needs wrk.
 """
 import concurrent.futures
 import http.client
