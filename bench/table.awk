@@ -53,7 +53,7 @@ function opponent(label, workload, kind, against,    e, name, v, most, who) {
 }
 
 function shown(kind, v, cpu) {
-    if (kind == "rate") return scaled(v) sprintf(" (%.2f µs)", cpu)
+    if (kind == "rate") return scaled(v) (summary ? "" : sprintf(" (%.2f µs)", cpu))
     if (kind == "least") return scaled(v)
     if (kind == "max") return sprintf("%.0f", v)
     if (kind == "size") return sprintf("%.1f MB", v / 1e6)
@@ -61,17 +61,22 @@ function shown(kind, v, cpu) {
     return sprintf("%.2f", v)
 }
 
-# The 99th percentile of a workload, beside the lowest of the peers.
+# Two cells: the 99th percentile of a workload, and the lowest of the peers.
 function tail_latency(label, workload,    who) {
     who = opponent(label, workload, "p99", "peers")
-    if (who == "") return "-"
-    return sprintf("%.2f (%.2f)", best_of[label, workload, ours, "p99"],
+    if (who == "") return "- | -"
+    return sprintf("%.2f | %.2f", best_of[label, workload, ours, "p99"],
         best_of[label, workload, who, "p99"])
+}
+
+function cpu_time(label, workload, name, kind) {
+    if (kind != "rate" || !has(label, workload, name, kind)) return "-"
+    return sprintf("%.2f", best_of[label, workload, name, "cpu"])
 }
 
 # One line of goals.txt against what was measured.
 function goal_line(line, label, workload, kind, against, goal,    part, other, who, v, w, ratio,
-    held, met, mine) {
+    held, met, mine, cpu) {
     other = label
     if (split(against, part, "@") == 2) { against = part[1]; other = part[2] }
     if (split(against, part, " ") == 3) {
@@ -91,20 +96,22 @@ function goal_line(line, label, workload, kind, against, goal,    part, other, w
         v = best_of[label, workload, ours, kind]
         mine = shown(kind, v, best_of[label, workload, ours, "cpu"])
     }
+    cpu = cpu_time(label, workload, ours, kind)
     if (goal != "-") goals++
     if (mine == "-" || who == "" || !has(other, held, who, kind)) {
         missing++
-        printf "| %s | %s | - | - | %snot measured |\n", line, mine, summary ? "" : goal " | "
+        if (summary) printf "| %s | - | not measured | %s | - | %s | - | - | - |\n", line, mine, cpu
+        else printf "| %s | %s | - | - | %s | not measured |\n", line, mine, goal
         return
     }
     w = best_of[other, held, who, kind]
     ratio = w > 0 ? v / w : 0
     if (summary) {
-        if (who == "limit") printf "| %s | %s | - | - | - |\n", line, mine
-        else printf "| %s | %s | %s %s | %s | %s |\n", line, mine, who,
-            shown(kind, w, best_of[other, held, who, "cpu"]),
-            is_rate(kind) ? sprintf("%.2f", ratio) : "-",
-            kind == "rate" && other == label ? tail_latency(label, workload) : "-"
+        if (who == "limit") printf "| %s | - | - | %s | - | %s | - | - | - |\n", line, mine, cpu
+        else printf "| %s | %s | %s | %s | %s | %s | %s | %s |\n", line, who,
+            is_rate(kind) ? sprintf("%.2f", ratio) : "-", mine, shown(kind, w),
+            cpu, cpu_time(other, held, who, kind),
+            kind == "rate" && other == label ? tail_latency(label, workload) : "- | -"
         return
     }
     met = ""
@@ -264,9 +271,15 @@ file == 3 && /^failure=/ {
 END {
     how = (runs > 1) ? "medians of " runs " runs, engines taking turns" : "one run"
     if (least < runs) how = "medians of " least " to " runs " runs, engines taking turns"
-    printf "%d entries, %s. CPU time per operation is in parentheses.\n", num, how
-    printf "\n| workload | %s | best peer | ratio | %s |\n|---|--:|--:|--:|--:|%s\n", ours,
-        summary ? "99th percentile, µs (lowest peer)" : "goal |", summary ? "" : "---|"
+    printf "%d entries, %s. ", num, how
+    if (summary) {
+        print "CPU time is per operation, and p99 is the 99th percentile of latency.\n"
+        print "| workload | best peer | ratio | " ours " | peer | CPU, µs | peer's CPU, µs |",
+            "p99, µs | lowest p99 of a peer, µs |\n|---|---|--:|--:|--:|--:|--:|--:|--:|"
+    } else {
+        print "CPU time per operation is in parentheses.\n"
+        print "| workload | " ours " | best peer | ratio | goal | |\n|---|--:|--:|--:|--:|---|"
+    }
     for (g = 1; g <= goal_lines; g++) {
         split(goal_text[g], part, ";")
         for (p = 1; p <= 6; p++) part[p] = trimmed(part[p])

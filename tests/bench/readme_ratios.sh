@@ -1,0 +1,24 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# readme_ratios.sh: each ratio in the README is in the section of the performance page it links to.
+. "${srcdir:-.}/tests/lib/tap.sh"
+
+# Prints the text from the heading with this anchor to the next heading.
+section()
+{
+    awk -v wanted="$1" '/^#+ / {
+        anchor = tolower(substr($0, length($1) + 2))
+        gsub(/[^a-z0-9 -]/, "", anchor)
+        gsub(/ /, "-", anchor)
+    } anchor == wanted' "$top/docs/performance.md"
+}
+
+sed -n '/^## Speed/,/^## /{/^|/p;}' "$top/README.md" | tail -n +3 >rows
+ok "the README has a table of ratios" test -s rows
+while IFS='|' read -r _ link _ ratio _; do
+    anchor=${link#*performance.md#}
+    anchor=${anchor%%)*}
+    section "$anchor" >text
+    ok "the ratio${ratio}is in the section $anchor" grep -qF "|$ratio|" text
+done <rows
+done_testing
