@@ -244,6 +244,16 @@ static sdb_status fail_busy(const char *path, int64_t holder)
     return FAIL(SDB_BUSY, "%s is in use by another process; close it there first", path);
 }
 
+static sdb_status fail_lock(const char *path, int error)
+{
+    const sdb_status status = sdb__posix_fail("lock", path, error);
+
+    if (!OS_IS_LINUX_PLATFORM || (error != EPERM && error != EINVAL)) return status;
+    (void)FAIL(status, "cannot lock %s: %s; if a sandbox refuses open-file-description locks, "
+               "build sdb with --with-platform=posix", path, strerror(error));
+    return sdb__status_system(error, status);
+}
+
 sdb_status sdb__posix_lock(struct io_file *base, enum io_lock lock, int64_t *out_holder)
 {
     int fd = posix_fd(base);
@@ -252,7 +262,7 @@ sdb_status sdb__posix_lock(struct io_file *base, enum io_lock lock, int64_t *out
     struct flock tag = {.l_type = type, .l_whence = SEEK_SET, .l_start = LOCK_TAG, .l_len = 1};
 
     for (unsigned waited_ms = 0; sdb__os_lock_access(fd, &data) != 0; waited_ms += LOCK_PAUSE_MS) {
-        if (errno != EAGAIN && errno != EACCES) return sdb__posix_fail("lock", base->path, errno);
+        if (errno != EAGAIN && errno != EACCES) return fail_lock(base->path, errno);
         *out_holder = find_holder(fd);
         if (*out_holder || waited_ms >= LOCK_PATIENCE_MS)
             return fail_busy(base->path, *out_holder);

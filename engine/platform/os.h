@@ -187,6 +187,8 @@ int sdb__os_lock_find(int fd, struct flock *range);
  */
 #define OS_ACCESS_LOCKS_END (INT64_C(1) << 62)
 int sdb__os_lock_access(int fd, const struct flock *range);
+/* On the Linux platform: whether the file has the mark of a writer of the POSIX platform. */
+bool sdb__os_has_foreign_writer(int fd);
 /* Sets a lock whose pid F_GETLK reports. Closing any descriptor of the file may drop it. */
 int sdb__os_lock_showing_pid(int fd, const struct flock *range);
 /* Whether some descriptor of this process is known to have a lock on the file. */

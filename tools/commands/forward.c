@@ -124,7 +124,7 @@ int restore_forward(struct tool *tool, const struct args *args)
     status = restore(source, file, &options, &result);
     seconds = progress_end(&progress);
     if (status != SDB_OK) return tool_fail_status(tool, status);
-    report(&result, file, is_s3 ? "after the checkpoint" : "behind the backup", seconds,
+    report(&result, file, is_s3 ? "after the checkpoint" : "after the backup", seconds,
            args_has(args, OPTION_JSON));
     if (result.log_ends_early)
         tool_note("sdb: warning: the archived log ends with commit %s, before %s; any later "

@@ -95,16 +95,16 @@ int sdb__os_poll_set_add(int fd, int member)
     return os_fail(EOPNOTSUPP);
 }
 
-#ifndef __APPLE__ /* darwin_host.c has these */
+bool sdb__os_has_foreign_writer(int fd)
+{
+    (void)fd;
+    return false;
+}
+
+#ifndef __APPLE__ /* darwin_host.c has it */
 int sdb__os_rename_exclusive(const char *from, const char *to)
 {
     (void)from, (void)to;
     return os_fail(EOPNOTSUPP);
-}
-
-long sdb__os_find_opener(int fd, const char *absolute_path)
-{
-    (void)fd, (void)absolute_path;
-    return 0;
 }
 #endif

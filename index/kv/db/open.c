@@ -319,7 +319,7 @@ sdb_status sdb__db_lock_file(sdb_db *db)
                                          ? IO_LOCK_SHARED : IO_LOCK_EXCLUSIVE, &holder);
 
     if (status == SDB_OK) return sdb__replace_check_current(db);
-    if (status != SDB_BUSY) return status;
+    if (status != SDB_BUSY || sdb_errno() == ENOTRECOVERABLE) return status;
     if (holder > 0)
         return FAIL(SDB_BUSY,
                     "%s is open in process %" PRId64

@@ -117,6 +117,9 @@ int sdb__board_create(struct member *member, const char *path)
     struct descriptor file;
     int fd, error;
 
+    /* A board that no lock vouches for is left by a crash, or by an owner that lost its locks. */
+    if (faccessat(name.folder, name.path, F_OK, 0) == 0 && sdb__os_has_foreign_writer(member->fd))
+        return ENOTRECOVERABLE;
     remove_sidecars(member, path);
     if (sdb__posix_create(member->db->io, name, O_RDWR | O_EXCL, &file) == 0) {
         error = fill_board(member, file.fd);

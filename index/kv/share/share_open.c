@@ -223,6 +223,7 @@ static sdb_status become_host(sdb_db *db, struct guest *guest)
     sdb__file_lock_vacate(fd);
     if (error == ENOMEM && guest->db != db)
         return FAIL(SDB_NOMEM, "cannot take over %s: no memory or thread is left", db->path);
+    if (error == ENOTRECOVERABLE) return sdb__posix_fail("lock", db->path, error);
     if (error != EAGAIN)
         return guest->db == db ? sdb__db_lock_file(db) : sdb__posix_fail("share", db->path, error);
     drop_host(db);

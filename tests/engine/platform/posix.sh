@@ -15,6 +15,20 @@ for file in libsdb.so libsdb-sqlite3.so sdb; do
 done
 run ./sdb serve "${work:?}/served.sdb"
 like "${status:?}:${err?}" '[12]:*needs the Linux platform*' "sdb serve says why it is missing"
+
+# The shell's .read closes the file with fclose(), which drops its locks.
+mkfifo "$work/input" "$work/output"
+./sdb "$work/lost.sdb" <"$work/input" >"$work/output" 2>/dev/null &
+exec 3>"$work/input" 4<"$work/output"
+printf '%s\n' '.bail off' 'CREATE TABLE t(a);' ".read $work/lost.sdb" 'SELECT 1;' >&3
+read -r _ <&4
+for program in ./sdb "${sdb:?}"; do
+    run "$program" "$work/lost.sdb" 'INSERT INTO t VALUES(1)'
+    like "$status:$err" '[12]:*has lost its lock*' "$program notices an owner without locks"
+done
+exec 3>&- 4<&-
+wait
+
 check_interchange env
 check_variant "$(make -s list-tests)" check
 done_testing

@@ -14,7 +14,6 @@
 #include <unistd.h>
 
 #include "tests/files/convert/convert_fixture.h"
-#include "engine/platform/os.h"
 
 enum { CRASHED = 40, NOT_REACHED, FAILED, CONVERTED };
 
@@ -164,7 +163,7 @@ START_TEST(concurrent_conversions_convert_once)
 }
 END_TEST
 
-/* In rollback mode, the idle connection holds no lock, and only /proc shows it. */
+/* In rollback mode, the idle connection holds no lock. */
 START_TEST(a_file_that_sqlite_has_open_is_refused)
 {
     sqlite3 *lite = lite_open("a.db");
@@ -213,7 +212,6 @@ void add_fault_cases(Suite *suite)
     tcase_add_test(cases, a_full_disk_changes_nothing);
     tcase_add_test(cases, the_original_is_copied_without_hard_links_and_replaces_no_file);
     tcase_add_test(cases, concurrent_conversions_convert_once);
-    tcase_add_loop_test(cases, a_file_that_sqlite_has_open_is_refused, !OS_IS_LINUX_PLATFORM,
-                        (int)suite_count(1 + !OS_IS_LINUX_PLATFORM, 2));
+    tcase_add_loop_test(cases, a_file_that_sqlite_has_open_is_refused, 0, (int)suite_count(1, 2));
     tcase_add_test(cases, cancelled_and_damaged_files_stay_as_they_are);
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * glibc_compat.c: the _FORTIFY_SOURCE entry points that Debian's static libraries call and musl
- * lacks. Only portability.sh links this file; a musl system has libraries that do not need it.
+ * lacks. Only musl.sh links this file; a musl system has libraries that do not need it.
  */
 #include <stdarg.h>
 #include <stdio.h>

@@ -397,6 +397,13 @@ int sys_fstatfs(int fd, struct statfs *out)
     return 0;
 }
 
+/* The simulated code only probes for such a lock, and never holds one. */
+int sys_flock(int fd, int operation)
+{
+    (void)operation;
+    return inode_of(fd) ? 0 : -1;
+}
+
 int sys_fchmod(int fd, mode_t mode)
 {
     struct inode *inode = inode_of(fd);
