@@ -18,7 +18,7 @@ sleep 1.1
 for n in 4 5; do "$sdb" kv put t.sdb a n "$n" --archive kept; done
 
 run "$sdb" restore b.sdb r1.sdb --archive kept --until commit:4
-like "$status:$out" "0:restored r1.sdb as of commit 4: 2 commits behind *, the last of *Z: *" \
+like "$status:$out" "0:restored r1.sdb as of commit 4: 2 commits after *, the last of *Z: *" \
     "restores to a commit"
 is "$(value r1.sdb)" 2 "which was the last"
 run "$sdb" restore b.sdb r2.sdb --archive kept --until "$now"
