@@ -9,6 +9,7 @@ from pathlib import Path
 
 FILE_COMMENT = re.compile(r'\A(\s*)sdb/\w+\.h: ')
 LIST_ITEM = re.compile(r' *(-|\d+\.) ')
+FUNCTIONS = re.compile(r'(?<=\*/\n)(?:SDB_API [^;]*;\n){2,}')
 
 
 def escape(text: str) -> str:
@@ -48,8 +49,17 @@ def convert(comment: re.Match[str], name: str) -> str:
     return opening + text.replace('\n', '\n * ') + ' */'
 
 
+def share_comment(functions: re.Match[str]) -> str:
+    """The comment above a run of functions describes each of them."""
+    comment = functions.string[:functions.start()].rpartition('/*')[2]
+    if not comment.startswith(('* ', '*\n')):
+        return functions[0]
+    first = re.findall(r'(\w+)\(', functions[0])[0]
+    return functions[0].replace('\nSDB_API', f'\n/** \\copydoc {first}() */ SDB_API')
+
+
 if __name__ == '__main__':
     header = Path(sys.argv[1])
     converted = re.sub(r'/\*(.*?)\*/', lambda comment: convert(comment, header.name),
                        header.read_text(encoding='utf-8'), flags=re.S)
-    sys.stdout.buffer.write(converted.encode())
+    sys.stdout.buffer.write(FUNCTIONS.sub(share_comment, converted).encode())
