@@ -187,10 +187,11 @@ void sdb__pool_discard_frames(struct pager *p, uint32_t first, uint32_t count)
     while (count) {
         const uint64_t left = chunk_end(chunk_of(first, FIRST_FRAMES)) - first;
         const uint32_t part = count < left ? count : (uint32_t)left;
-        const uintptr_t from = (uintptr_t)frame_data(p, first), start = round_up(from, unit);
-        const uintptr_t end = (from + (size_t)part * p->at.page_size) / unit * unit;
+        uint8_t *const from = frame_data(p, first);
+        const size_t skip = -(uintptr_t)from % unit, size = (size_t)part * p->at.page_size;
 
-        if (start < end) (void)sdb__os_advise((void *)start, end - start, OS_ADVISE_DISCARD);
+        if (size >= skip + unit)
+            (void)sdb__os_advise(from + skip, (size - skip) / unit * unit, OS_ADVISE_DISCARD);
         first += part;
         count -= part;
     }

@@ -111,8 +111,8 @@ typedef struct connection {
     bool is_restricted; /* a callback is running that must not use the connection */
     futex handoff; /* 1 from a handoff until a waiter takes it */
 
-    struct resource *resources;
     bool has_orphans;
+    struct resource *resources;
     PyObject *statements; /* the cache: SQL text to the capsule of a `struct statement` */
     int cache_size, detect_types, native_types, timeout_ms;
     PyObject *row_factory, *text_factory;

@@ -57,6 +57,7 @@ const char *sdb__os_program_name(void)
 
 bool sdb__os_program_path(char out[PATH_MAX])
 {
+    /* NOLINTNEXTLINE(performance-no-int-to-ptr): the entry is an address */
     return realpath((const char *)getauxval(AT_EXECFN), out) != NULL;
 }
 

@@ -27,7 +27,7 @@ create_sdk()
 (
     mkdir -p "$sdk/lib" "$sdk/include" "$sdk/pkgconfig" || return
     for name in xxhash zstd lz4 md utf8proc stemmer z pcre2-8 edit sqlite3 snappy; do
-        stub $name >"$sdk/lib/lib$name.tbd"
+        stub "$name" >"$sdk/lib/lib$name.tbd"
     done
     (cd /usr/include && cp -RL xxhash.h zstd*.h zdict.h lz4*.h md5.h sha*.h utf8proc.h \
         libstemmer.h pcre2.h editline histedit.h sqlite3*.h snappy-c.h sodium* openssl brotli \
@@ -42,9 +42,12 @@ create_sdk()
     done
 )
 
-[ -f Makefile ] || { rm -rf "$sdk" && must "the headers and stubs are there" create_sdk; }
-build_variant --build="$triplet" --host=aarch64-apple-darwin23 --disable-tests \
-    CC='zig cc -target aarch64-macos.14.0' CFLAGS='-O0 -g0 -fno-sanitize=undefined' \
+if [ ! -f Makefile ]; then
+    rm -rf "$sdk" && create_sdk
+    is $? 0 "the headers and stubs are there"
+fi
+build_variant --build="$triplet" --host=aarch64-apple-darwin22 --disable-tests \
+    CC='zig cc -target aarch64-macos.13.0' CFLAGS='-O0 -g0 -fno-sanitize=undefined' \
     CPPFLAGS="-isystem $sdk/include" LDFLAGS="-L$sdk/lib" AR='zig ar' RANLIB='zig ranlib' \
     LD=false NM=llvm-nm PKG_CONFIG_LIBDIR="$sdk/pkgconfig"
 must "both packages build without warnings" make -s -k -j"${jobs:?}" python-package node-addon

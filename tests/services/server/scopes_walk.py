@@ -16,7 +16,7 @@ TESTED_APART = {"/v1/sql", "/v1/ws", "/v2/pipeline", "/v3/pipeline", "/v3/cursor
                 "/v1/statements/{id}/cancel", "/v1/series", "/api/v2/write", "/write", "/query",
                 "/api/v1/prom/write", "/api/v1/prom/read"}
 DATALESS_COMMANDS = ("auth client command discard echo exec hello info multi ping quit readonly "
-                     "readwrite reset role select time unwatch").split()
+                     "readwrite reset role select time unwatch wait").split()
 DATALESS_FUNCTIONS = ("changes total_changes last_insert_rowid random randomblob uuid uuid7 "
                       "sqlite_version sqlite_source_id generate_series json_each json_tree "
                       "jsonb_each jsonb_tree").split()
