@@ -43,12 +43,12 @@ $(eval $(CORE_OBJECTS): CFLAGS += $$(CORE_CFLAGS))
 # ASan's default quarantine of 256 MB makes nearly every allocation touch new pages.
 QUICK_ASAN = $(if $(filter 1,$(SDB_TEST_FULL)),,quarantine_size_mb=16:malloc_context_size=8:)
 IS_QUICK_ASAN = $(and $(findstring address,$(MODE_CFLAGS)),$(QUICK_ASAN))
-# Forking a sanitized process for each case can cost more than the case. The cases in these folders
-# keep no state from one to the next, so that they can share a process.
+# Forking a sanitized or emulated process for each case can cost more than the case. The cases in
+# these folders keep no state from one to the next, so that they can share a process.
 UNFORKED_FOLDERS = $(addprefix engine/,base batch pager) $(addprefix index/,btree kv prop) \
   $(addprefix models/,column cypher document geo graph series text) files/import files/parquet \
   sql wal
-UNFORKED = $(and $(IS_QUICK_ASAN),\
+UNFORKED = $(and $(or $(IS_QUICK_ASAN),$(EMULATOR)),\
   $(filter $(UNFORKED_FOLDERS:%=tests/%/%),$(filter-out tests/sql/method/%,$@)),CK_FORK=no; export \
   CK_FORK;)
 # No test, example or benchmark may ask a cloud's services for credentials.
