@@ -303,13 +303,14 @@ SDB_API void sdb_txn_abort(sdb_txn *txn);
 /* Chooses this commit's durability instead of the database's. */
 SDB_API void sdb_txn_set_durability(sdb_txn *txn, sdb_durability durability);
 
+/* The body of a transaction, for sdb_txn_run. */
+typedef sdb_status (*sdb_txn_fn)(sdb_txn *txn, void *context);
 /*
  * Runs `fn` in a new transaction (flags as above) and commits it; on SDB_CONFLICT runs it again
  * with growing, jittered pauses until `timeout_ms` (0: 10 s) have gone, then answers SDB_CONFLICT.
  * If fn returns anything but SDB_OK the transaction is aborted and that is the answer. fn must be
  * fit to run twice, and must close its cursors.
  */
-typedef sdb_status (*sdb_txn_fn)(sdb_txn *txn, void *context);
 SDB_API SDB_MUST_USE sdb_status sdb_txn_run(sdb_db *db, unsigned flags, sdb_txn_fn fn,
                                             void *context, unsigned timeout_ms);
 

@@ -132,8 +132,8 @@ SDB_API SDB_MUST_USE sdb_status sdb_mq_receive(sdb_db *db, sdb_txn *txn, const c
 SDB_API SDB_MUST_USE sdb_status sdb_mq_wait(sdb_db *db, const char *queue, uint64_t timeout_ms);
 
 /*
- * The next four return SDB_NOTFOUND for a stale receipt: the delivery was already settled, or the
- * message has expired or was delivered again.
+ * sdb_mq_ack, sdb_mq_nack, sdb_mq_reject and sdb_mq_extend return SDB_NOTFOUND for a stale receipt:
+ * the delivery was already settled, or the message has expired or was delivered again.
  */
 
 /*

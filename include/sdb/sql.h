@@ -100,7 +100,7 @@ typedef struct sdb_sql_options {
 /* options NULL: defaults. *out_sql is owned: sdb_sql_close, before sdb_close. */
 SDB_API SDB_MUST_USE sdb_status sdb_sql_open(sdb_db *db, const sdb_sql_options *options,
                                              sdb_sql **out_sql);
-/* Rolls back what is open. Its statements have been freed, its blobs closed. NULL is allowed. */
+/* Rolls back any transaction. Free its statements and close its blobs first. NULL is allowed. */
 SDB_API void sdb_sql_close(sdb_sql *sql);
 
 /*
@@ -124,7 +124,11 @@ SDB_API SDB_MUST_USE sdb_status sdb_stmt_prepare_sqlite(sdb_sql *sql, const char
 /* Returns 1 if the statement was read in the standard dialect, and otherwise 0. */
 SDB_API int sdb_stmt_is_standard(const sdb_stmt *stmt);
 
-/* The transaction that BEGIN, or SAVEPOINT, began: for calls of sdb/kv.h in it. NULL: none is. */
+/*
+ * Returns the transaction that BEGIN or SAVEPOINT began, or NULL if none is open. Pass it to calls
+ * on keys, queues and other models. The connection owns it: end it with SQL's COMMIT or ROLLBACK,
+ * never with sdb_txn_commit or sdb_txn_abort.
+ */
 SDB_API sdb_txn *sdb_sql_txn(const sdb_sql *sql);
 /* Rows that the last INSERT, UPDATE or DELETE changed; and all since the connection was opened. */
 SDB_API int64_t sdb_sql_changes(const sdb_sql *sql);
