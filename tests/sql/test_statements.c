@@ -288,11 +288,11 @@ START_TEST(more_than_its_time_is_an_error)
 {
     sdb_sql_options how = SDB_SQL_OPTIONS_INIT;
 
+    DO("CREATE TABLE t(a); WITH RECURSIVE n(i) AS (VALUES(1) UNION ALL SELECT i + 1 FROM n)"
+       "INSERT INTO t SELECT i FROM n LIMIT 999");
     sdb_sql_close(sql);
     how.time_ms = 20;
     OK(sdb_sql_open(db, &how, &sql));
-    DO("CREATE TABLE t(a); WITH RECURSIVE n(i) AS (VALUES(1) UNION ALL SELECT i + 1 FROM n)"
-       "INSERT INTO t SELECT i FROM n LIMIT 999");
     GIVES("SELECT count(*) FROM t a, t b, t c, t d",
           "SDB_TIMEOUT: interrupted; the statement exceeded its time limit");
     GIVES("SELECT count(*) FROM t", "999");

@@ -24,7 +24,9 @@ build_variant --build="$(gcc -print-multiarch)" --host=aarch64-linux-gnu --enabl
 check_interchange qemu-aarch64-static
 check_interchange qemu-aarch64-static -p 16384 # the page size of Apple processors
 folders='engine/(platform|pager|batch)|wal|golden|index/(btree|lsm|kv)|sql|models/vector'
-check_variant "$(make -s list-tests | tr ' ' '\n' | grep -E "^tests/($folders)/[^.]*\$" | xargs)" \
-    check-TESTS check_PROGRAMS= check_LTLIBRARIES= check_SCRIPTS= EMULATOR=qemu-aarch64-static \
-    TEST_PATIENCE=100
+# test_kv_budget measures resident memory, which here includes the emulator's.
+selected=$(make -s list-tests | tr ' ' '\n' | grep -E "^tests/($folders)/[^.]*\$" |
+    grep -v test_kv_budget | xargs)
+check_variant "$selected" check-TESTS check_PROGRAMS= check_LTLIBRARIES= check_SCRIPTS= \
+    EMULATOR=qemu-aarch64-static TEST_PATIENCE=100
 done_testing
