@@ -18,7 +18,7 @@ typedef struct bench_point {
     uint64_t wall_ns;
     uint64_t cpu_ns;        /* all threads, those of the engine included, user and system */
     uint64_t written_bytes; /* to the disk; 0 if the system does not count bytes */
-    uint64_t read_bytes;    /* from the disk, likewise */
+    uint64_t read_bytes;    /* from the disk; 0 if the system does not count bytes */
 } bench_point;
 
 static inline uint64_t bench_clock(clockid_t id)
