@@ -134,8 +134,8 @@ static const struct command transfer_subcommands[] = {
      import_details, ACCEPT_IMPORT | ACCEPT_OPENING | ACCEPT_CLIENT, 1, 3, cmd_import_any},
     {"export", "FILE [KEYSPACE] TARGET",
      "Export a table, a query, a keyspace or the whole database",
-     export_details, ACCEPT_EXPORT | ACCEPT_READING | ACCEPT(SNAPSHOT) | ACCEPT_CLIENT, 2, 3,
-     cmd_export_any},
+     export_details, ACCEPT_EXPORT | ACCEPT_READING | ACCEPT(SNAPSHOT) | ACCEPT_CLIENT |
+     ACCEPT(COMPATIBILITY), 2, 3, cmd_export_any},
     {"encrypt", "FILE",
      "Encrypt a database",
      ENCRYPT_DETAILS, ACCEPT(JSON) | ACCEPT(KEY_FILE), 1, 1, cmd_encrypt},
@@ -202,7 +202,7 @@ static const struct command maintenance_subcommands[] = {
      ACCEPT(JSON) | ACCEPT(CACHE) | ACCEPT(BACKEND) | ACCEPT(KEY_FILE), 1, 1, cmd_check},
     {"stat", "FILE [KEYSPACE]",
      "Print statistics for the database or one keyspace",
-     NULL, ACCEPT(JSON) | ACCEPT_READING, 1, 2, cmd_stat},
+     NULL, ACCEPT(JSON) | ACCEPT_READING | ACCEPT(COMPATIBILITY), 1, 2, cmd_stat},
     {"kinds", "[FILE [KIND]]",
      "List a database's tables, keyspaces, queues and other data by kind",
      "Without FILE, lists all kinds of data, and which ways of copying hold them.\n"

@@ -40,7 +40,8 @@ static const struct command shell_command = {"",
                                              "Open a database in the SQL shell",
                                              shell_details,
                                              ACCEPT_OPENING | ACCEPT(TIME_LIMIT) | ACCEPT(FORCE) |
-                                                 ACCEPT_CLIENT | ACCEPT(FENCE) | ACCEPT(VERSION),
+                                                 ACCEPT_CLIENT | ACCEPT(FENCE) | ACCEPT(VERSION) |
+                                                 ACCEPT(COMPATIBILITY),
                                              1,
                                              -1,
                                              NULL};
@@ -254,6 +255,7 @@ static int run_shell(struct tool *tool, struct word *words, size_t count)
         done = cmd_version(tool, &args);
     } else if (!done) {
         done = args_opening(tool, &args);
+        if (!done) done = args_compatibility(tool, &args);
         if (!done) done = keys_take(tool, &args);
         if (!done) done = lifetime_duration(tool, &args, OPTION_TIME_LIMIT, &tool->statement_ms);
         tool->force_sql = args_has(&args, OPTION_FORCE);
@@ -299,7 +301,8 @@ static int run(struct tool *tool, struct word *words, size_t count)
         args_help(command, "sdb ", stdout);
         return STATUS_DONE;
     }
-    done = keys_take(tool, &args);
+    done = args_compatibility(tool, &args);
+    if (!done) done = keys_take(tool, &args);
     return done ? done : command->run(tool, &args);
 }
 

@@ -83,12 +83,17 @@ typedef struct sdb_sql_options {
      */
     int (*reads_only)(void *context, const sdb_db *db);
     int asks_about_main; /* nonzero: `reads_only` is asked about the main database too */
+    /*
+     * "0.3": where release 0.4.0 changed a correct behavior of 0.3.0, keep the earlier one
+     * (docs/sql.md). Default: "0.4". Any other text is SDB_INVALID. It need not outlive the call.
+     */
+    const char *compatibility;
 } sdb_sql_options;
 
 #ifdef __cplusplus
 #define SDB_SQL_OPTIONS_INIT                                                                     \
     sdb_sql_options{sizeof(sdb_sql_options), 0, 0, nullptr, nullptr, nullptr, 0, 0, nullptr, 0,  \
-                    nullptr, 0}
+                    nullptr, 0, nullptr}
 #else
 #define SDB_SQL_OPTIONS_INIT ((sdb_sql_options){.size = sizeof(sdb_sql_options)})
 #endif
@@ -102,6 +107,8 @@ SDB_API SDB_MUST_USE sdb_status sdb_sql_open(sdb_db *db, const sdb_sql_options *
                                              sdb_sql **out_sql);
 /* Rolls back any transaction. Free its statements and close its blobs first. NULL is allowed. */
 SDB_API void sdb_sql_close(sdb_sql *sql);
+/* Returns the static text "0.3" or "0.4", as the options or PRAGMA compatibility have set it. */
+SDB_API const char *sdb_sql_compatibility(const sdb_sql *sql);
 
 /*
  * Called for each row, with its statement, whose values are good until it returns. Not 0: no more

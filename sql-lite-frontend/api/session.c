@@ -224,7 +224,10 @@ sdb_status sdb_sql_open(sdb_db *db, const sdb_sql_options *options, sdb_sql **ou
     if (!sql->options.file_bytes) sql->options.file_bytes = UINT64_C(64) << 30;
     if (!sql->options.morsel_rows) sql->options.morsel_rows = WORK_MORSEL;
     if (!sql->options.plan_bytes) sql->options.plan_bytes = PLAN_BYTES;
-    status = sdb__databases_begin(sql, db);
+    status = sql->options.compatibility ? sdb__compatibility_set(sql, sql->options.compatibility)
+                                        : SDB_OK;
+    sql->options.compatibility = NULL; /* the caller owns the text */
+    if (status == SDB_OK) status = sdb__databases_begin(sql, db);
     if (status != SDB_OK) {
         sdb__schema_free(sql->schema, sql->allocator);
         sdb__mem_free(sql->allocator, sql);

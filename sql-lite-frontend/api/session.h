@@ -157,6 +157,8 @@ SDB_MUST_USE sdb_status sdb__setting_read(const struct run *run, int64_t place, 
 /* That, or another one that is told when a PRAGMA runs; NULL: there is none (settings.c). */
 SDB_MUST_USE sdb_status sdb__setting_tell(const struct run *run, int64_t place, sdb_slice name,
                                           struct value *out);
+/* Sets the option `compatibility` (pragma/compatibility_setting.c). `name` may be NULL. */
+SDB_MUST_USE sdb_status sdb__compatibility_set(struct sdb_sql *sql, const char *name);
 /* PRAGMA dialect = … (pragma/dialect_setting.c). */
 SDB_MUST_USE sdb_status sdb__dialect_set(struct sdb_sql *sql, int place, bool is_standard);
 /* Does a PRAGMA change one that is kept? */

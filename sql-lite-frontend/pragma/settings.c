@@ -104,6 +104,25 @@ static sdb_status set_switch(struct sdb_sql *sql, const struct statement *pragma
     return SDB_OK;
 }
 
+static struct value tell_compatibility(const struct asking *a)
+{
+    const char *name = sdb_sql_compatibility(a->sql);
+
+    return value_text(name, strlen(name));
+}
+
+/* Without quotes, the release is a real literal. */
+static sdb_status set_compatibility(struct sdb_sql *sql, const struct statement *pragma)
+{
+    const struct expr *x = pragma->expr;
+    char text[NUMERAL_MOST + 1];
+
+    if (x->kind != EXPR_VALUE || x->value.type != VALUE_REAL)
+        return sdb__compatibility_set(sql, word_of(x));
+    text[sdb__numeral_write(text, x->value.r)] = 0;
+    return sdb__compatibility_set(sql, text);
+}
+
 sdb_status sdb__session_may_write(const struct sdb_sql *sql)
 {
     if (sql->query_only && !sql->depth)
@@ -415,6 +434,7 @@ static sdb_status set_locking(struct sdb_sql *sql, const struct statement *pragm
     X(case_sensitive_like, PLANS, .set = set_switch, .number = AT(exact_like))                     \
     X(checkpoint_fullfsync, 0, FIXED(0))                                                           \
     X(collation_list, LISTS, .tell = NULL)                                                         \
+    X(compatibility, WHEN_RUN, .tell = tell_compatibility, .set = set_compatibility)               \
     X(compile_options, LISTS, .tell = NULL)                                                        \
     X(count_changes, PLANS, SWITCH(count_changes))                                                 \
     X(data_version, OF_DATABASE | ANSWERS | WHEN_RUN, .tell = tell_data_version)                   \

@@ -127,6 +127,7 @@ struct sdb_sql {
     bool references;           /* PRAGMA foreign_keys */
     bool has_set_references;   /* otherwise `references` follows the dialect */
     bool is_standard;          /* the dialect of the main database in `schema` */
+    bool is_0_3;               /* PRAGMA compatibility = '0.3' */
     bool loads_dump;           /* from the first line of a dump until a transaction ends */
     unsigned settings;         /* raised when a statement has to be planned anew */
     bool defer_references;     /* PRAGMA defer_foreign_keys: until the transaction ends */
@@ -172,6 +173,12 @@ static inline bool session_is_open(const struct sdb_sql *sql)
 static inline bool session_has(const struct sdb_sql *sql, sdb_feature feature)
 {
     return !sql || !(sql->disabled & 1u << feature);
+}
+
+/* Whether the connection keeps the behavior of 0.3.0. Stored results must not depend on it. */
+static inline bool session_is_0_3(const struct sdb_sql *sql)
+{
+    return sql && sql->is_0_3;
 }
 
 /* The statement that is being planned reads a database. DATABASE_ANY stands for main. */

@@ -237,6 +237,28 @@ START_TEST(without_memory_they_fail)
 }
 END_TEST
 
+START_TEST(compatibility_is_set_for_one_connection)
+{
+    sdb_sql_options options = SDB_SQL_OPTIONS_INIT;
+    sdb_sql *other;
+
+    options.compatibility = "0.2";
+    ck_assert_int_eq(sdb_sql_open(db, &options, &other), SDB_INVALID);
+    options.compatibility = "0.3";
+    OK(sdb_sql_open(db, &options, &other));
+    ck_assert_str_eq(sql_rows(other, "PRAGMA compatibility"), "0.3");
+    sdb_sql_close(other);
+    GIVES("PRAGMA compatibility", "0.4");
+    DO("PRAGMA compatibility = 0.3");
+    GIVES("PRAGMA compatibility", "0.3");
+    ck_assert_int_eq(sdb_sql_exec(sql, "PRAGMA compatibility = '3'", NULL, NULL), SDB_INVALID);
+    ck_assert_int_eq(sdb_sql_exec(sql, "PRAGMA compatibility = 3", NULL, NULL), SDB_INVALID);
+    ck_assert_str_eq(sdb_sql_compatibility(sql), "0.3");
+    DO("PRAGMA compatibility = '0.4'");
+    GIVES("SELECT * FROM pragma_compatibility", "0.4");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("pragmas");
@@ -253,6 +275,7 @@ int main(void)
     tcase_add_test(cases, compile_options_have_the_limits_that_hold);
     tcase_add_test(cases, tables_are_described_as_sqlite_does);
     tcase_add_test(cases, checks_are_tables_too);
+    tcase_add_test(cases, compatibility_is_set_for_one_connection);
     tcase_add_test(cases, without_memory_they_fail);
     suite_add_tcase(suite, cases);
     return suite_run(suite);

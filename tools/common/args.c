@@ -133,6 +133,8 @@ static const struct tool_option table[OPTION_TOTAL] = {
                        .help = "certificates to trust for servers and nodes, in PEM"},
     [OPTION_TIME_LIMIT] = {"time-limit", "DURATION|none",
                            .help = "time limit per statement, such as 500ms or 30s"},
+    [OPTION_COMPATIBILITY] = {"compatibility", "0.3|0.4",
+                              .help = "0.3: keep the results and output of release 0.3.0"},
     [OPTION_VERSION] = {"version", NULL, .help = "print the version"},
     [OPTION_HELP] = {"help", NULL, .help = "print this help"},
 };
@@ -460,6 +462,16 @@ static int take_size(const struct tool *tool, const struct args *args, enum opti
     if (!text || tool_parse_size(text, out_bytes)) return STATUS_DONE;
     return tool_misuse(tool, "--%s must be a size such as 8K or 64M, got '%s'",
                        table[id].name, text);
+}
+
+int args_compatibility(struct tool *tool, const struct args *args)
+{
+    static const char *const releases[] = {"0.3", "0.4", NULL};
+
+    if (!args_has(args, OPTION_COMPATIBILITY)) return STATUS_DONE;
+    if (one_of(tool, args, OPTION_COMPATIBILITY, releases) < 0) return STATUS_MISUSED;
+    tool->compatibility = args_text(args, OPTION_COMPATIBILITY);
+    return STATUS_DONE;
 }
 
 int args_opening(struct tool *tool, const struct args *args)

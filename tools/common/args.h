@@ -105,6 +105,7 @@ enum option_id {
     OPTION_TLS_KEY,
     OPTION_TLS_CA,
     OPTION_TIME_LIMIT,
+    OPTION_COMPATIBILITY,
     OPTION_VERSION,
     OPTION_HELP,
     OPTION_TOTAL
@@ -226,6 +227,9 @@ int args_named_number(const struct tool *tool, const struct args *args, const ch
                       uint64_t least, uint64_t *out_number);
 /* Puts the options of ACCEPT_OPENING into tool->options. */
 int args_opening(struct tool *tool, const struct args *args);
+
+/* Puts --compatibility into tool->compatibility. */
+int args_compatibility(struct tool *tool, const struct args *args);
 
 /* The name of an option, without its dashes. */
 const char *args_option_name(enum option_id id);

@@ -32,6 +32,7 @@ struct tool {
     sdb_archive_options archive; /* if options.archive_folder is a URL; zeroed: the defaults */
     tool_open_fn *open_archived; /* opens the database in that case */
     uint64_t statement_ms; /* that one of SQL may take in the shell; 0: any time */
+    const char *compatibility; /* for sdb_sql_options; NULL: the default */
     const char *snapshot; /* the one to read; NULL: the database as it is */
     bool force_sql;       /* the shell was started with --force: sql/ keyspaces may change */
     int busy_ms;          /* how long tool_open waits for another process */

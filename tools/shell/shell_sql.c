@@ -53,6 +53,7 @@ int shell_sql_open(struct shell *shell)
     sdb_status status = SDB_OK;
 
     options.time_ms = shell->tool->statement_ms;
+    options.compatibility = shell->tool->compatibility;
     options.busy_timeout = busy_timeout;
     options.context = shell->tool;
     if (!shell->sql) {
