@@ -25,9 +25,15 @@ uint64_t sdb__db_next_schema(sdb_db *db, uint64_t after);
 
 /*
  * From now on only those who know `feature` (engine/pager/superblock.h) open the file: for what
- * the log does not show to be new. The first time that takes a checkpoint.
+ * the log does not show to be new. The first time that takes a checkpoint. It fails, and changes
+ * nothing, while a member or a replica has not confirmed the feature (format_level.h).
  */
 SDB_MUST_USE sdb_status sdb__db_need_feature(sdb_db *db, uint32_t feature);
+/*
+ * False while that would fail, so that the caller can keep an older form. On a follower, it is also
+ * false for a new feature that the leader has not used yet. In a guest, it asks the owner.
+ */
+bool sdb__db_may_use_feature(sdb_db *db, uint32_t feature);
 
 /* The size of all that is committed, written to the file or not, and of `more_bytes`, in pages. */
 uint64_t sdb__db_content_pages(sdb_db *db, uint64_t more_bytes);

@@ -8,6 +8,7 @@
 #ifndef SDB_INDEX_KV_REPLICATION_STATE_H
 #define SDB_INDEX_KV_REPLICATION_STATE_H
 
+#include "index/kv/core/format_level.h"
 #include "index/kv/core/replicating.h"
 #include "index/kv/replication/replication_entry.h"
 #include "index/kv/replication/replication_join.h"
@@ -112,6 +113,7 @@ struct sdb_replication {
     pthread_cond_t finished;
     struct replication_record record; /* under all three locks */
     char hint[HINT_MAX + 1];
+    struct format_limit limits[READERS_END]; /* one without a reader is not set */
     uint64_t last_serial, finished_serial, pending_bytes; /* also under commit_lock */
     uint64_t abandoned_serial; /* the newest commit whose caller has stopped waiting */
     uint64_t pieces;           /* applied entries of large commits, and of those with several */

@@ -6,6 +6,7 @@
  */
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/format_level.h"
 #include "index/kv/core/keyspace_settings.h"
 #include "index/kv/core/packing.h"
 #include "index/kv/share/share_host.h"
@@ -17,6 +18,7 @@ static const struct {
     [ADMIN_SYNC] = {true, 0},
     [ADMIN_STAT] = {true, sizeof(sdb_stats)},
     [ADMIN_CONTENT_PAGES] = {true, sizeof(uint64_t)},
+    [ADMIN_NEED_FEATURE] = {false, sizeof(uint64_t)},
     [ADMIN_NEXT_SCHEMA] = {false, sizeof(uint64_t)},
     [ADMIN_EXPIRE] = {false, sizeof(uint64_t)},
     [ADMIN_SNAPSHOT_NEXT] = {true, sizeof(sdb_snapshot_info)},
@@ -61,6 +63,11 @@ static sdb_status run_on_database(struct request *r, const struct admin *call,
     case ADMIN_CONTENT_PAGES: result->number = sdb__db_content_pages(db, call->a); return SDB_OK;
     case ADMIN_TIDY: return sdb__db_tidy(db);
     case ADMIN_NEED_FEATURE:
+        if (call->a & ADMIN_FEATURE_QUERY) {
+            result->number = call->a & ~(ADMIN_FEATURE_QUERY | SUPERBLOCK_FEATURES) ||
+                             !sdb__db_may_use_feature(db, (uint32_t)call->a);
+            return SDB_OK;
+        }
         if (call->a % FEATURE_SQL_KEYS) return sdb__wire_fail(); /* those are the engine's */
         return call->a & ~(uint64_t)SUPERBLOCK_FEATURES
                    ? FAIL(SDB_INVALID, "the process that owns %s runs an older version of sdb, "

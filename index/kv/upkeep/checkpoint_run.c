@@ -22,6 +22,7 @@
 #include "engine/pager/change_buffer.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/background_error.h"
+#include "index/kv/core/format_level.h"
 #include "index/kv/core/optional_log.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/two_phase.h"
@@ -232,7 +233,28 @@ sdb_status sdb__db_checkpoint_kind(sdb_db *db, enum checkpoint_kind kind, const 
     return status;
 }
 
+bool sdb__db_may_use_feature(sdb_db *db, uint32_t feature)
+{
+    const bool was_aside = sdb__status_aside(true);
+    uint64_t is_refused = 0;
+
+    /* If the owner cannot answer, as one of an older release, sdb__db_need_feature decides. */
+    if (db_is_guest(db))
+        (void)!GUEST_ADMIN(db, ADMIN_NEED_FEATURE, .a = ADMIN_FEATURE_QUERY | feature,
+                           .result = &is_refused);
+    else
+        is_refused = sdb__db_check_feature(db, feature, false) != SDB_OK;
+    (void)sdb__status_aside(was_aside);
+    return !is_refused;
+}
+
 sdb_status sdb__db_need_feature(sdb_db *db, uint32_t feature)
+{
+    if (!db_is_guest(db)) TRY(sdb__db_check_feature(db, feature, true));
+    return sdb__db_mark_feature(db, feature);
+}
+
+sdb_status sdb__db_mark_feature(sdb_db *db, uint32_t feature)
 {
     bool has;
 

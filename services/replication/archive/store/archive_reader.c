@@ -8,6 +8,7 @@
 #include "engine/base/status.h"
 #include "engine/pager/superblock.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/format_level.h"
 #include "index/kv/core/unlock.h"
 #include "services/replication/archive/store/archive_cipher.h"
 
@@ -79,7 +80,7 @@ static sdb_status take_features(struct log_reader *reader, uint32_t features)
         return FAIL(SDB_INVALID, "its database has features %#" PRIx32 ": use a newer sdb",
                     features);
     for (uint32_t bit = 1; bit <= needed; bit <<= 1)
-        if (needed & bit) TRY(sdb__db_need_feature(reader->db, bit));
+        if (needed & bit) TRY(sdb__db_mark_feature(reader->db, bit));
     reader->features |= needed;
     return SDB_OK;
 }

@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* replication_formats.c: the format limits of a database. See index/kv/core/format_level.h. */
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "index/kv/replication/replication_state.h"
+
+void sdb__db_set_format_limit(sdb_db *db, enum format_readers readers,
+                              const struct format_limit *limit)
+{
+    sdb_replication *r = atomic_load(&db->replication_memory);
+
+    if (!r) return;
+    (void)pthread_mutex_lock(&r->lock);
+    r->limits[readers] = limit ? *limit : (struct format_limit){0};
+    (void)pthread_mutex_unlock(&r->lock);
+}
+
+/* Under r->lock. */
+static void lower_to(struct format_limit *lowest, const struct format_limit *limit)
+{
+    if (*limit->reader && limit->level < lowest->level) *lowest = *limit;
+}
+
+struct format_limit sdb__db_format_limit(sdb_db *db, enum format_readers readers)
+{
+    sdb_replication *r = atomic_load(&db->replication);
+    struct format_limit lowest = {.level = sdb__format_level_own()};
+
+    if (!r) return lowest;
+    (void)pthread_mutex_lock(&r->lock);
+    lower_to(&lowest, &r->limits[readers]);
+    (void)pthread_mutex_unlock(&r->lock);
+    return lowest;
+}
+
+unsigned sdb__db_format_level_in_use(const sdb_db *db)
+{
+    return sdb__format_level_of(atomic_load(&db->needed_features));
+}
+
+/* Under r->lock. */
+static struct format_limit find_version(const sdb_replication *r)
+{
+    const unsigned in_use = sdb__db_format_level_in_use(r->db);
+    struct format_limit version = {.level = sdb__format_level_own()};
+
+    for (size_t i = 0; i < READERS_END && !MUTANT(format_ignores_old_reader); i++)
+        lower_to(&version, &r->limits[i]);
+    /* A reader below that level has stopped already, so waiting for it would protect nothing. */
+    if (version.level < in_use && in_use > FORMAT_LEVEL_0_2) version.level = in_use;
+    if (version.level >= sdb__format_level_own()) *version.reader = '\0';
+    return version;
+}
+
+struct format_limit sdb__db_format_version(sdb_db *db)
+{
+    sdb_replication *r = atomic_load(&db->replication);
+    struct format_limit version = {.level = sdb__format_level_own()};
+
+    if (!r) return version;
+    (void)pthread_mutex_lock(&r->lock);
+    version = find_version(r);
+    (void)pthread_mutex_unlock(&r->lock);
+    return version;
+}
+
+static sdb_status refuse_level(unsigned level, const struct format_limit *version)
+{
+    const char *release = sdb__format_level_release(level);
+
+    if (version->level == FORMAT_LEVEL_UNKNOWN)
+        return FAIL(SDB_INVALID, "this needs the storage format of sdb %s, but %s has not "
+                    "confirmed any: start or remove it, and try again", release, version->reader);
+    return FAIL(SDB_INVALID, "this needs the storage format of sdb %s, but %s has confirmed only "
+                "that of %s: upgrade or remove it, and try again", release,
+                *version->reader ? version->reader : "this server",
+                sdb__format_level_release(version->level));
+}
+
+sdb_status sdb__db_check_feature(sdb_db *db, uint32_t feature, bool will_use)
+{
+    sdb_replication *r = atomic_load(&db->replication);
+    const unsigned level = sdb__format_level_of(feature);
+    struct format_limit version;
+
+    if (!r || level == FORMAT_LEVEL_0_2 || !(feature & ~atomic_load(&db->needed_features)))
+        return SDB_OK;
+    /* The write would fail, but the feature would stay, and be stated after a promotion. */
+    if (db_is_follower(db)) return sdb__replication_refuse(db);
+    (void)pthread_mutex_lock(&r->lock);
+    version = find_version(r);
+    if (will_use && level <= version.level) atomic_fetch_or(&db->needed_features, feature);
+    (void)pthread_mutex_unlock(&r->lock);
+    return level <= version.level ? SDB_OK : refuse_level(level, &version);
+}
