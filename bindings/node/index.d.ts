@@ -44,6 +44,11 @@ declare class Connection {
 
   /** Copies one snapshot of all committed data to a file. The connection stays usable. */
   backup(destination: string, options?: Database.BackupOptions): Promise<Database.BackupMetadata>;
+  /** Creates a backup of the committed data, or copies only the changes into an earlier one. */
+  backupIncremental(destination: string): Database.BackupUpdate;
+  /** The same in the background. The connection stays usable. */
+  backupIncrementalAsync(
+    destination: string, options?: Database.BackupUpdateOptions): Promise<Database.BackupUpdate>;
   serialize(options?: Database.SerializeOptions): Buffer;
 
   /** Keeps the committed state under a name. Not allowed in a transaction. */
@@ -108,6 +113,8 @@ declare namespace Database {
     fileMustExist?: boolean;
     /** Sets the SQL dialect, which is stored in the file. */
     dialect?: 'sqlite' | 'standard';
+    /** '0.3' selects the behavior of release 0.3.0 where later releases contradict it; '0.4'. */
+    compatibility?: '0.3' | '0.4';
     /** Whether BEGIN or SAVEPOINT may leave a transaction open, which all tasks share; true. */
     manualTransactions?: boolean;
     /** Whether SQL may use COPY, read_csv and the other file functions; true. */
@@ -227,6 +234,20 @@ declare namespace Database {
     snapshot?: string;
     /** Return 0 to pause, or throw to cancel. */
     progress?: (state: BackupMetadata) => number | void;
+  }
+
+  interface BackupUpdate {
+    /** The last commit in the backup. */
+    commit: number;
+    copiedBytes: number;
+    /** What the backup already had. */
+    reusedBytes: number;
+  }
+
+  interface BackupUpdateOptions {
+    /** Counts the bytes to copy. Throw to cancel, which keeps an earlier backup. */
+    progress?: (state: { doneBytes: number; totalBytes: number }) => void;
+    signal?: AbortSignal;
   }
 
   // ---- keyspaces

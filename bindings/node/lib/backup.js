@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // Online backups. A clone of the connection writes the copy, which is then renamed into place.
+// An incremental backup is updated in place instead.
 'use strict';
 
 const fs = require('node:fs/promises');
 const path = require('node:path');
 const timers = require('node:timers/promises');
 const check = require('./check');
+const { checkSignal } = require('./connection');
 const { Op } = require('./native');
 const { reader } = require('./wire');
 
@@ -52,14 +54,20 @@ async function copyTo(clone, target) {
   }
 }
 
+/** @param {unknown} destination */
+function checkDestination(destination) {
+  const name = check.name(check.string(destination, 'the destination').trim(), 'the destination');
+  if (name === ':memory:') throw new TypeError('the destination must be a file');
+  return name;
+}
+
 /** @param {Connection} connection @param {unknown} destination @param {unknown} options */
 async function backup(connection, destination, options) {
-  const name = check.name(check.string(destination, 'the destination').trim(), 'the destination');
+  const name = checkDestination(destination);
   const given = check.options(options);
   const schema = check.name(given.attached ?? 'main', 'the option "attached"');
   const progress = check.optional(check.synchronous, given.progress, 'the option "progress"');
   const snapshot = check.optional(check.name, given.snapshot, 'the option "snapshot"');
-  if (name === ':memory:') throw new TypeError('the destination must be a file');
   const absolute = path.resolve(name), target = await fs.realpath(absolute).catch(() => absolute);
   await fs.access(path.dirname(target)).catch(cause => {
     throw new TypeError(`the directory of ${name} does not exist`, { cause });
@@ -74,4 +82,33 @@ async function backup(connection, destination, options) {
   }
 }
 
-module.exports = { backup };
+const readUpdate = () =>
+  ({ commit: reader.number(), copiedBytes: reader.number(), reusedBytes: reader.number() });
+
+/** @param {Connection} connection @param {unknown} destination */
+function backupIncremental(connection, destination) {
+  connection.call(Op.updateBackup, checkDestination(destination), 0);
+  return readUpdate();
+}
+
+/** @param {Connection} connection @param {unknown} destination @param {unknown} options */
+async function backupIncrementalAsync(connection, destination, options) {
+  const target = path.resolve(checkDestination(destination));
+  const given = check.options(options, ['progress', 'signal']);
+  const progress = check.optional(check.synchronous, given.progress, 'the option "progress"');
+  const clone = await connection.clone('main', given.signal);
+  clone.onProgress = () => {
+    const [doneBytes, totalBytes] = reader.list().slice(-2).map(Number);
+    try {
+      progress?.({ doneBytes, totalBytes });
+      checkSignal(given.signal);
+      clone.resume();
+    } catch (error) {
+      clone.close(error);
+    }
+  };
+  return clone.ask(Op.updateBackup, [target, 1], readUpdate, given.signal)
+    .finally(() => clone.close());
+}
+
+module.exports = { backup, backupIncremental, backupIncrementalAsync };

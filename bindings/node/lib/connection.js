@@ -66,6 +66,8 @@ class Connection {
   /** How long a job waits for another task's transaction. */
   timeout = 0;
   allowsManualTransactions = true;
+  /** The option compatibility is '0.3'. */
+  follows03 = false;
   /** Whether the current request begins the transaction of a function. */
   isBeginning = false;
   isOpen = true;
@@ -124,6 +126,11 @@ class Connection {
 
   get callerInTransaction() {
     return this.inTransaction && this.ownership.callerHolds;
+  }
+
+  /** Whether the caller is in the function of a transaction, which ends when that returns. */
+  get callerInTransactionFunction() {
+    return this.transactionFunctions > 0 || this.ownership.callerIsInScope;
   }
 
   #checkOwner() {

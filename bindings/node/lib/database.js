@@ -5,7 +5,7 @@
 const fs = require('node:fs');
 const path = require('node:path');
 const { outsideTransaction, transactionAsync } = require('./async-transaction');
-const { backup } = require('./backup');
+const { backup, backupIncremental, backupIncrementalAsync } = require('./backup');
 const { Bucket } = require('./bucket');
 const { ChangeStream } = require('./changes');
 const check = require('./check');
@@ -27,6 +27,7 @@ const BUSY_TIMEOUT_MS = 5000;
 const RETRY_TIMEOUT_MS = 10000;
 const OBJECT_GRACE_MS = 15 * 60_000;
 const DIALECTS = ['sqlite', 'standard'];
+const COMPATIBILITY_LEVELS = ['0.3', '0.4'];
 const VIRTUAL_TABLES = `SELECT name FROM pragma_table_list
   WHERE schema = 'main' AND type = 'virtual' ORDER BY name`;
 
@@ -55,6 +56,8 @@ function readSettings(source, options) {
     name, file, image, memory, readonly, key: readKey(given.key),
     dialect: given.dialect == null ? null
       : check.choice(given.dialect, 'the option "dialect"', DIALECTS),
+    compatibility: given.compatibility == null ? null
+      : check.choice(given.compatibility, 'the option "compatibility"', COMPATIBILITY_LEVELS),
     manualTransactions: check.flag(given, 'manualTransactions', true),
     mustExist: check.flag(given, 'fileMustExist'),
     fileAccess: !('fileAccess' in given) || check.flag(given, 'fileAccess'),
@@ -81,6 +84,9 @@ class Database {
       connection.call(Op.open, settings.file, Number(settings.readonly), Number(settings.mustExist),
         Number(settings.fileAccess), settings.timeout, settings.logger && 1, settings.image,
         settings.key);
+      if (settings.compatibility) {
+        connection.call(Op.exec, `PRAGMA compatibility = '${settings.compatibility}'`);
+      }
       if (settings.dialect) setDialect(this[PLANS], settings.dialect);
     } catch (error) {
       connection.close();
@@ -88,6 +94,7 @@ class Database {
     }
     connection.callbacks.logger = settings.logger;
     connection.allowsManualTransactions = settings.manualTransactions;
+    connection.follows03 = settings.compatibility === '0.3';
     connection.timeout = settings.timeout;
     this[CONNECTION] = connection;
     this[TRANSACTIONS] = new Transactions(this[PLANS]);
@@ -210,6 +217,16 @@ class Database {
   /** @param {unknown} destination @param {unknown} [options] */
   backup(destination, options) {
     return backup(this[CONNECTION], destination, options);
+  }
+
+  /** @param {unknown} destination */
+  backupIncremental(destination) {
+    return backupIncremental(this[CONNECTION], destination);
+  }
+
+  /** @param {unknown} destination @param {unknown} [options] */
+  backupIncrementalAsync(destination, options) {
+    return backupIncrementalAsync(this[CONNECTION], destination, options);
   }
 
   /** @param {unknown} [options] */

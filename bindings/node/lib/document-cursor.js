@@ -146,7 +146,9 @@ class DocumentCursor {
 
   /** @param {(document: Document) => unknown} visit */
   forEach(visit) {
-    check.synchronous(visit, 'the callback');
+    // The rest of an async callback would run after the transaction.
+    const rule = this.#connection.callerInTransactionFunction ? check.synchronous : check.callable;
+    rule(visit, 'the callback');
     for (const document of this) {
       if (visit(document) === false) break;
     }

@@ -53,6 +53,10 @@ class Ownership {
     return this.#callerScope() === this.#holder;
   }
 
+  get callerIsInScope() {
+    return this.#callerScope() !== this.#root;
+  }
+
   /** Throws if the caller's transaction was rolled back. @param {boolean} inTransaction */
   checkNotFailed(inTransaction) {
     const { state, parent } = this.#callerScope();

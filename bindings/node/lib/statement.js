@@ -23,7 +23,7 @@ const ITERATORS_MAX = 65535;
  */
 function requestRows(connection, plan, fetch, mode, values) {
   connection.request(Op.query).int(plan.slot).int(fetch).int(mode === 'expand' ? 1 : 0)
-    .parameters(values);
+    .parameters(values, connection.follows03);
 }
 
 /** Reads the reply to requestRows up to its rows. @param {Plan} plan @param {Mode} mode */
@@ -279,7 +279,7 @@ class Statement {
   /** @param {unknown[]} args */
   run(...args) {
     const values = this.#valuesFor(args, false), { slot } = this.#readyPlan();
-    this.#connection.request(Op.run).int(slot).parameters(values);
+    this.#connection.request(Op.run).int(slot).parameters(values, this.#connection.follows03);
     this.#connection.send();
     return readChanges(this.#bigints);
   }
@@ -333,7 +333,7 @@ class Statement {
   /** @param {unknown[]} values @returns {Task<ReturnType<typeof readChanges>>} */
   *#runTask(values, bigints = this.#bigints) {
     const { slot } = this.#idlePlan();
-    yield this.#connection.request(Op.run).int(slot).parameters(values);
+    yield this.#connection.request(Op.run).int(slot).parameters(values, this.#connection.follows03);
     return readChanges(bigints);
   }
 

@@ -49,6 +49,8 @@ function checkParameter(value) {
 
 /** The arrays that are bound as vectors, in the order of `elements` in src/node_statement.c. */
 const VECTOR_ARRAYS = ['Float32Array', 'Float64Array', 'Float16Array', 'Int8Array'];
+/** Those that compatibility '0.3' binds as blobs. Other floats would give wrong distances. */
+const BLOB_ARRAYS_0_3 = ['Float32Array', 'Int8Array'];
 const DIMENSIONS_MAX = 16000;
 const typedArrayPrototype = Object.getPrototypeOf(Uint8Array.prototype);
 
@@ -176,10 +178,10 @@ class Writer {
     this.value(value);
   }
 
-  /** @param {unknown} value */
-  #parameter(value) {
+  /** @param {unknown} value @param {boolean} follows03 */
+  #parameter(value, follows03) {
     const element = elementOf(value);
-    if (element >= 0) {
+    if (element >= 0 && !(follows03 && BLOB_ARRAYS_0_3.includes(VECTOR_ARRAYS[element]))) {
       this.#withType(VECTOR, element, value);
     } else if (typeof value === 'boolean') {
       this.#withType(TYPED, 'BOOLEAN', value ? '1' : '0');
@@ -192,9 +194,12 @@ class Writer {
     }
   }
 
-  /** Writes the parameters of a statement, with their types. @param {readonly unknown[]} values */
-  parameters(values) {
-    for (let i = 0; i < values.length; i++) this.#parameter(values[i]);
+  /**
+   * Writes the parameters of a statement, with their types.
+   * @param {readonly unknown[]} values @param {boolean} follows03
+   */
+  parameters(values, follows03) {
+    for (let i = 0; i < values.length; i++) this.#parameter(values[i], follows03);
     return this;
   }
 }

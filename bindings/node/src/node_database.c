@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* node_database.c: opening, configuring and copying a database. */
+#include <sdb/backup.h>
 #include <sdb/connection.h>
 #include <sdb/encryption.h>
 
@@ -114,6 +115,20 @@ static sdb_status back_up(struct session *s, struct wire_reader *in)
     return sdb_backup(session_database(s), take_string(in), report_progress, s);
 }
 
+/* path, whether to report progress -> commit, copied bytes, reused bytes */
+static sdb_status update_backup(struct session *s, struct wire_reader *in)
+{
+    const char *path = take_string(in);
+    const sdb_progress_fn progress = take_flag(in) ? report_progress : NULL;
+    sdb_backup_result result = {.size = sizeof result};
+
+    PROPAGATE(sdb_backup_incremental(session_database(s), path, progress, s, &result));
+    put_int(&s->reply, (int64_t)result.commit);
+    put_int(&s->reply, (int64_t)result.copied_bytes);
+    put_int(&s->reply, (int64_t)result.reused_bytes);
+    return SDB_OK;
+}
+
 /*
  * path. Fails unless it is a database that no process has open, and leaves it without a log. An
  * encrypted one is locked before its key is missed. It keeps any log, which a backup does not name.
@@ -139,6 +154,7 @@ const struct operation database_operations[] = {
     {"loadExtension", load_extension, ACCESS_NONE},
     {"serialize", serialize, ACCESS_NONE},
     {"backup", back_up, ACCESS_NONE},
+    {"updateBackup", update_backup, ACCESS_NONE},
     {"checkReplaceable", check_replaceable, ACCESS_NONE},
     {0},
 };

@@ -129,7 +129,7 @@ test('synchronous helpers refuse an async function', t => {
   const db = open(t), fn = async () => {}, step = () => {};
   for (const call of [
     () => db.function('f', fn), () => db.table('f', fn), db.transaction(fn),
-    () => db.runTransaction(fn), () => db.collection('c').find().forEach(fn),
+    () => db.runTransaction(fn), db.transaction(() => db.collection('c').find().forEach(fn)),
     ...['start', 'step', 'inverse', 'result'].map(
       key => () => db.aggregate('f', { step, [key]: fn })),
   ]) throws(call, /async function|promise/);

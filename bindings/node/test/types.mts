@@ -42,4 +42,6 @@ db.outsideTransaction(() => 1) satisfies number;
 for await (const { changes: [change] } of db.changes({ text: true })) {
   if (change.type === 'put') change.value satisfies string;
 }
+new Database('old.sdb', { compatibility: '0.3' }).backupIncremental('copy').commit satisfies number;
+(await db.backupIncrementalAsync('copy', { progress: s => s.doneBytes })).commit satisfies number;
 new SqliteError('', '').code satisfies string;

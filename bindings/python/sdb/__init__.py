@@ -20,11 +20,12 @@ from ._collection import (
     DocumentCursor as DocumentCursor,
     ReturnDocument as ReturnDocument,
 )
+from ._connect import connect as connect
 from ._connection import (
+    BackupResult as BackupResult,
     LEGACY_TRANSACTION_CONTROL as LEGACY_TRANSACTION_CONTROL,
     Connection as Connection,
     CypherResult as CypherResult,
-    connect as connect,
 )
 from ._constants import *
 from ._dbapi import *

@@ -3,13 +3,12 @@
 
 import json
 import os
-import random
 import re
 import time
 import weakref
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
-from typing import Any, Literal, NoReturn, TypeAlias, TypeVar, overload
+from typing import Any, Literal, NamedTuple, NoReturn, TypeAlias, TypeVar, overload
 
 from . import _ddl, _errors, _frame_names, _frames, _native, _services, _storage, _tasks
 from ._blob import Blob
@@ -19,10 +18,12 @@ from ._collection import Collection
 from ._extended_json import encode
 from ._keyspace import Keyspace
 from ._queue import Queue
+from ._retries import Retries
 from ._snapshot import Snapshot, SnapshotInfo
 from ._tasks import Block, synchronous
 from ._topic import Topic
 from ._values import Duration, check_range, milliseconds, setting_ms
+from ._writers import Writers
 
 LEGACY_TRANSACTION_CONTROL = -1
 
@@ -30,12 +31,10 @@ T = TypeVar("T")
 C = TypeVar("C", bound="Connection")
 Path: TypeAlias = str | bytes | os.PathLike[str] | os.PathLike[bytes]
 
-_CONCURRENT_ATTEMPTS = 3
 _CYPHER_COUNTERS = (
     "nodes_created", "nodes_deleted", "relationships_created", "relationships_deleted",
     "properties_set", "labels_added", "labels_removed", "indexes_created", "indexes_dropped",
 )
-_jitter = random.SystemRandom()  # leaves the program's own random sequence alone
 
 
 class CypherResult(list[dict[str, Any]]):
@@ -44,23 +43,12 @@ class CypherResult(list[dict[str, Any]]):
     counters: dict[str, int]
 
 
-class Retries:
-    """When and how a transaction is repeated after a conflict."""
+class BackupResult(NamedTuple):
+    """The last commit in a backup, and how many bytes an update copied and left as they were."""
 
-    def __init__(self, timeout: Duration) -> None:
-        self._deadline = time.monotonic() + milliseconds(timeout) / 1000
-        self._conflicts = 0
-
-    @property
-    def locks(self) -> bool:
-        return self._conflicts >= _CONCURRENT_ATTEMPTS
-
-    def pause_after(self, conflict: Exception) -> float:
-        """Return the seconds until the next attempt, or raise the conflict after the timeout."""
-        if time.monotonic() >= self._deadline:
-            raise conflict
-        self._conflicts += 1
-        return _jitter.uniform(0, 0.00025 * 2 ** min(self._conflicts, 9))
+    commit: int
+    copied_bytes: int
+    reused_bytes: int
 
 
 def _refuse_cypher_value(value: object) -> NoReturn:
@@ -84,6 +72,7 @@ class Connection(_native.Connection):
     _isolation_level: str | None = ""
     _autocommit: int = LEGACY_TRANSACTION_CONTROL
     _is_managed = False
+    _writers: Writers | None = None  # until a task writes
 
     def __init__(
         self, database: Path, timeout: float = 5.0, detect_types: int = 0,
@@ -91,7 +80,10 @@ class Connection(_native.Connection):
         cached_statements: int = 128, uri: bool = False, *,
         autocommit: int = LEGACY_TRANSACTION_CONTROL, native_types: bool = True,
         file_access: bool = True, key: str | bytes | None = None, dialect: str | None = None,
+        compatibility: str | None = None,
     ) -> None:
+        if compatibility not in (None, "0.3", "0.4"):
+            raise ValueError(f"compatibility must be '0.3' or '0.4', got {compatibility!r}")
         if dialect not in (None, "sqlite", "standard"):
             raise ValueError(f"dialect must be 'sqlite' or 'standard', got {dialect!r}")
         self._scopes: list[_tasks.Scope] = []
@@ -104,38 +96,33 @@ class Connection(_native.Connection):
         )
         self.row_factory = None
         self.text_factory = str
-        if key is not None:
-            self._unlock(key)
-        if dialect is not None:
-            self._set_dialect(dialect)
+        self._follows_0_3 = compatibility == "0.3"
+        try:
+            if key is not None:
+                self._unlock(key)
+            if compatibility is not None:
+                _services.read(self, f"PRAGMA compatibility = '{compatibility}'")
+            if dialect is not None and self.dialect != dialect:  # setting it is a write
+                _services.read(self, f"PRAGMA dialect = {dialect}")
+        except BaseException:
+            Connection.close(self)
+            raise
         self.isolation_level = isolation_level
         self.autocommit = autocommit
 
     def _unlock(self, key: str | bytes) -> None:
-        try:
-            if isinstance(key, bytes) and len(key) == 32:
-                key = f"x'{key.hex()}'"
-            if not isinstance(key, str) or not key or "\0" in key:
-                raise ValueError("key must be a passphrase without NUL, or 32 bytes")
-            super().execute("PRAGMA key = '" + key.replace("'", "''") + "'").close()
-            super().execute("SELECT 1").close()  # this reports a wrong key
-        except BaseException:
-            Connection.close(self)
-            raise
+        if isinstance(key, bytes) and len(key) == 32:
+            key = f"x'{key.hex()}'"
+        if not isinstance(key, str) or not key or "\0" in key:
+            raise ValueError("key must be a passphrase without NUL, or 32 bytes")
+        super().execute("PRAGMA key = '" + key.replace("'", "''") + "'").close()
+        super().execute("SELECT 1").close()  # this reports a wrong key
 
     @property
     def dialect(self) -> str:
         """The SQL dialect that is stored in the file: "sqlite" or "standard"."""
         name: bytes = _services.read(self, "PRAGMA dialect")[0][0]
         return name.decode()
-
-    def _set_dialect(self, dialect: str) -> None:
-        try:
-            if self.dialect != dialect:  # setting it is a write
-                _services.read(self, f"PRAGMA dialect = {dialect}")
-        except BaseException:
-            Connection.close(self)
-            raise
 
     # ---- the transactions of DB-API ----
 
@@ -192,25 +179,35 @@ class Connection(_native.Connection):
                 "cannot commit or roll back within transaction(): leave the block, or raise"
             )
 
-    def _finish(self, sql: str) -> None:
+    def _finish(self, sql: str, needs_control: bool = True) -> None:
         self._reserve()  # without the overhead of _hold()
         try:
             self._check_no_block()
-            self._check_control()
+            if needs_control:
+                self._check_control()
             if self._autocommit is not True:
-                self._end(sql)
+                self._end_shared(sql)
             self._keep_transaction_open()
         finally:
             self._unreserve()
 
+    def _end_shared(self, sql: str) -> None:
+        """End a transaction in which several tasks may have written."""
+        writers, serial, commits = self._writers, self._txn_serial, sql == "COMMIT"
+        if writers and commits:
+            writers.check_not_rolled_back()
+        self._end(sql)
+        if writers:
+            writers.record_end(serial, commits)
+            (writers.forget_commits if commits else writers.forget_rollbacks)()
+
     def _before_script(self) -> None:
         if self._autocommit == LEGACY_TRANSACTION_CONTROL and not self._blocks:
-            self._check_control()
-            self._end("COMMIT")
+            self._end_shared("COMMIT")
 
     def commit(self) -> None:
         """Commit the open transaction, if there is one."""
-        self._finish("COMMIT")
+        self._finish("COMMIT", needs_control=False)
 
     def rollback(self) -> None:
         """Roll back the open transaction, if there is one."""
@@ -222,9 +219,15 @@ class Connection(_native.Connection):
         if (owner and owner is not self._owner and not self._is_managed
                 and all(scope.owner is not owner for scope in self._scopes) and owner.leave()):
             self._refuse_tasks_of(owner)
+        if self._writers and not (self._is_managed or self._follows_0_3):
+            self._writers.check_not_committed()
 
     def __enter__(self: C) -> C:
         self._keep_transaction_open()
+        if self._follows_0_3:
+            return self
+        if self._writers:
+            self._writers.forget_commits()  # they precede the block
         scope = _tasks.Scope()
         if scope.owner and not self._owner:
             self._disown()
@@ -270,7 +273,7 @@ class Connection(_native.Connection):
     def _set_managed(self, is_managed: bool) -> None:
         """Record whether a framework will call commit() or rollback(), as `with db:` does."""
         self._is_managed = is_managed
-        self._joins_models = is_managed or bool(self._scopes)
+        self._joins_models = not self._follows_0_3 and (is_managed or bool(self._scopes))
 
     def _is_joining(self) -> bool:
         """Return whether the caller's writes to all models belong in the implicit transaction."""
@@ -286,9 +289,28 @@ class Connection(_native.Connection):
             if (scope := self._scope()) and not (scope.owner and self._owner):
                 self._owner = scope.owner  # the caller is a task of its thread, or the reverse
 
+    def _claim(self, is_explicit_begin: bool) -> None:
+        """Give a transaction without an owner to the caller's block, or let tasks share it."""
+        task = _tasks.current_task()
+        if not task and not (self._writers and self._writers.exist_in(self._txn_serial)):
+            self._owner = None
+            return
+        if not is_explicit_begin:
+            self._note_writer()
+        if task and not self._follows_0_3:
+            if is_explicit_begin or ((scope := self._scope()) and scope.owner):
+                self._owner = _tasks.Owner(task)
+
+    def _note_writer(self) -> None:
+        if self.in_transaction and not self._owner and _tasks.current_task():
+            self._writers = self._writers or Writers()
+            self._writers.add_caller(self._txn_serial)
+
     def _admit(self) -> None:
         """Refuse a call that must not use the connection now. See check_task in py_guard.c."""
         self._has_refused_tasks = False  # first, because another thread may be setting it
+        if self._follows_0_3:
+            return
         if self._rolled_back:
             self._has_refused_tasks = True
             _tasks.refuse_members(self._rolled_back)
@@ -305,7 +327,9 @@ class Connection(_native.Connection):
         del self._owner  # unlike None, this lets the next task that writes claim the transaction
 
     def _check_control(self) -> None:
-        if self._owner and not self._is_managed:
+        if self._owner and self._follows_0_3:
+            self._owner.admit()  # a savepoint in a stranger's block could be lost after its end
+        elif self._owner and not self._is_managed:
             self._owner.check_control()
 
     # ---- transaction blocks ----
@@ -318,7 +342,10 @@ class Connection(_native.Connection):
         changed. With `immediate`, the block takes the write lock first, and others wait.
         A nested block is a savepoint.
         """
-        return Block(lambda: self._transaction(serializable, immediate))
+        return Block(lambda: self._transaction(serializable, immediate), self._finished)
+
+    def _finished(self, result: T) -> T:
+        return result if self._follows_0_3 else _tasks.finished(result)
 
     @contextmanager
     def _transaction(self: C, serializable: bool, immediate: bool) -> Iterator[C]:
@@ -333,6 +360,7 @@ class Connection(_native.Connection):
                 )
             if is_nested and (serializable or immediate):
                 raise self.ProgrammingError("a nested transaction cannot have options")
+            self._note_writer()
             yield from self._run_block(serializable, immediate)
 
     def _holds_implicit_lock(self) -> bool:
@@ -349,6 +377,7 @@ class Connection(_native.Connection):
         """Make several calls atomic, within any open transaction or else under the write lock."""
         with self._hold():
             self._join()
+            self._note_writer()
             yield from self._run_block(serializable=False, immediate=True)
 
     @contextmanager
@@ -396,6 +425,8 @@ class Connection(_native.Connection):
                 self._disown()
             elif owner and (outer or ((scope := self._scope()) and not scope.owner)):
                 self._owner = outer
+            elif owner and not self._scope():
+                self._disown()  # tasks share the implicit transaction again
 
     def run_transaction(
         self: C, function: Callable[[C], T], *, serializable: bool = False, timeout: Duration = 10
@@ -412,7 +443,7 @@ class Connection(_native.Connection):
             while True:
                 try:
                     with self.transaction(serializable=serializable, immediate=retries.locks):
-                        return _tasks.finished(function(self))
+                        return self._finished(function(self))
                 except _errors.ConflictError as conflict:
                     time.sleep(retries.pause_after(conflict))
 
@@ -573,7 +604,7 @@ class Connection(_native.Connection):
         Columns are matched by name. A missing table is created as STRICT, or as a column table
         with `columnar`. Outside a transaction, the call commits.
         """
-        with _frames.reading(data) as stream:
+        with _frames.reading(data, may_be_drained=self._follows_0_3) as stream:
             return _native.arrow_insert(self, table, stream, create, columnar)
 
     # ---- the rest of sqlite3's interface ----
@@ -634,6 +665,18 @@ class Connection(_native.Connection):
             raise TypeError("progress argument must be a callable")
         _native.backup(self, target, name, synchronous(progress), pages or -1, milliseconds(sleep))
 
+    def backup_incremental(
+        self, path: Path, *, progress: Callable[[int, int], object] | None = None
+    ) -> BackupResult:
+        """Create a backup file of the committed data, or copy only the changes into an earlier one.
+
+        progress(done, total) counts the bytes to copy. If it raises, an earlier backup is kept.
+        """
+        if progress is not None and not callable(progress):
+            raise TypeError("progress argument must be a callable")
+        counts = _native.backup_incremental(self, os.fsencode(path), synchronous(progress))
+        return BackupResult(*counts)
+
     def serialize(self, *, name: str = "main") -> bytes:
         """Return the database as the bytes of an sdb file."""
         return _native.serialize(self, name)
@@ -647,37 +690,3 @@ class Connection(_native.Connection):
         from ._program import dump  # its imports are slow, and rarely needed
 
         return dump(self)
-
-
-def connect(
-    database: Path, timeout: float = 5.0, detect_types: int = 0, isolation_level: str | None = "",
-    check_same_thread: bool = True, factory: Callable[..., Connection] = Connection,
-    cached_statements: int = 128, uri: bool = False, *,
-    autocommit: int = LEGACY_TRANSACTION_CONTROL, native_types: bool = True,
-    file_access: bool = True, key: str | bytes | None = None, dialect: str | None = None,
-    **extra: Any,
-) -> Connection:
-    """Open or create a database file, or ":memory:". The arguments are those of sqlite3.connect.
-
-    `timeout` is the seconds to wait for another writer. With `native_types`, results of sdb's
-    types, such as the DATE columns of a STRICT table, are Python's dates, Decimals and UUIDs.
-    Without `file_access`, SQL cannot use COPY, read_csv or the other file functions.
-    `key` is the passphrase or the 32-byte key of an encrypted database, and encrypts a new one.
-    `dialect`, "sqlite" or "standard", is stored in the file. By default the file keeps its own.
-    """
-    for name, value, default in (
-        ("timeout", timeout, 5.0),
-        ("detect_types", detect_types, 0),
-        ("isolation_level", isolation_level, ""),
-        ("check_same_thread", check_same_thread, True),
-        ("cached_statements", cached_statements, 128),
-        ("uri", uri, False),
-        ("autocommit", autocommit, LEGACY_TRANSACTION_CONTROL),
-        ("native_types", native_types, True),
-        ("file_access", file_access, True),
-        ("key", key, None),
-        ("dialect", dialect, None),
-    ):
-        if value != default:  # a factory need not accept every option
-            extra[name] = value
-    return factory(database, **extra)

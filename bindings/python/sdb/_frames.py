@@ -92,8 +92,10 @@ def _from_pandas(frame: Any) -> Any:
     try:
         table = pyarrow.Table.from_pandas(frame, preserve_index=is_named)
     except (pyarrow.ArrowInvalid, pyarrow.ArrowTypeError) as error:
-        raise DataError("; ".join(map(str, error.args))
-                        + "; give the column one type, as with astype(str)") from error
+        # Programs also catch it as pyarrow's exception.
+        kind = type("DataError", (DataError, type(error)), {"__module__": "sdb"})
+        raise kind("; ".join(map(str, error.args))
+                   + "; give the column one type, as with astype(str)") from error
     for position, field in enumerate(table.schema):
         if getattr(field.type, "extension_name", None) == "pandas.period":
             raise TypeError(f"SQL has no type for the periods in column {field.name}; "
@@ -117,10 +119,10 @@ def is_frame(data: object) -> bool:
 
 
 @contextmanager
-def reading(data: Any) -> Iterator[object]:
+def reading(data: Any, may_be_drained: bool = False) -> Iterator[object]:
     """Provide the capsule of an Arrow stream to a block that reads it to its end."""
     is_reader = _is_a(data, "pyarrow", "RecordBatchReader")
-    if is_reader and data in _used_readers:
+    if is_reader and data in _used_readers and not may_be_drained:
         raise ProgrammingError("this RecordBatchReader has already been read: use register() or "
                                "read_all() to query its rows more than once")
     try:

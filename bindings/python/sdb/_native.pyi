@@ -26,6 +26,7 @@ class Connection:
     _begin: str | None
     _blocks: int
     _joins_models: bool
+    _follows_0_3: bool
     _has_refused_tasks: bool
     _drops_until: int
     _join_until: int
@@ -130,6 +131,9 @@ def backup(
     source: Connection, target: Connection, schema: str, progress: _Callback | None, pages: int,
     sleep_ms: int, /,
 ) -> None: ...
+def backup_incremental(
+    c: Connection, path: bytes, progress: _Callback | None, /
+) -> tuple[int, int, int]: ...
 def serialize(c: Connection, schema: str, /) -> bytes: ...
 def deserialize(c: Connection, schema: str, data: bytes, /) -> None: ...
 def arrow_calendar_column(stream: object, /) -> str | None: ...

@@ -90,16 +90,12 @@ class Owner:
             )
 
 
-def claim() -> Owner | None:
-    task = current_task()
-    return Owner(task) if task else None
-
-
 class Scope:
     """An open `with db:`. It covers its task, or its thread if it is outside any task."""
 
     def __init__(self) -> None:
-        self.owner = claim()
+        task = current_task()
+        self.owner = Owner(task) if task else None
         self.has_waited = False  # for a message, which makes the block a worker loop
         self._thread = threading.get_ident()
 
@@ -140,8 +136,11 @@ def finished(result: T) -> T:
 class Block(Generic[T]):
     """A context manager that can also decorate a synchronous function."""
 
-    def __init__(self, create: Callable[[], AbstractContextManager[T]]) -> None:
+    def __init__(
+        self, create: Callable[[], AbstractContextManager[T]], check_result: Callable[[Any], Any]
+    ) -> None:
         self._create = create
+        self._check_result = check_result
         self._manager = create()
 
     def __enter__(self) -> T:
@@ -154,6 +153,7 @@ class Block(Generic[T]):
         @wraps(synchronous(function))
         def run(*arguments: P.args, **keywords: P.kwargs) -> R:
             with self._create():
-                return finished(function(*arguments, **keywords))
+                result: R = self._check_result(function(*arguments, **keywords))
+                return result
 
         return run

@@ -17,7 +17,8 @@ import sdb
 
 from . import _frame_names, _tasks
 from ._async_objects import Call, Cursor, Proxy, Queue
-from ._connection import Path, Retries
+from ._connection import Path
+from ._retries import Retries
 from ._values import Duration
 from ._worker import Worker
 

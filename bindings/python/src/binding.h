@@ -45,7 +45,6 @@ extern struct module_state {
     PyTypeObject *connection_type, *cursor_type, *handle_type, *keyspace_type, *row_type;
     PyObject *programming_error, *operational_error, *make_error; /* of sdb._errors */
     PyObject *adapt_parameter, *adapt_result, *describe, *expiry_after; /* of sdb._values */
-    PyObject *claim;                                                    /* of sdb._tasks */
     struct connection *connections; /* all that exist */
     unsigned long exiting_thread;   /* 0 until the program has ended (py_exit.c) */
     bool adapts_base_types, prints_callback_errors;
@@ -115,12 +114,14 @@ typedef struct connection {
     struct resource *resources;
     PyObject *statements; /* the cache: SQL text to the capsule of a `struct statement` */
     int cache_size, detect_types, native_types, timeout_ms;
+    bool follows_0_3; /* compatibility="0.3" */
     PyObject *row_factory, *text_factory;
 
     PyObject *begin;     /* the SQL that opens an implicit transaction, or None */
     unsigned blocks;     /* open `with transaction()` blocks */
     bool joins_models;   /* a write to another model first calls Connection._join */
-    PyObject *owner;     /* of the transaction: a _tasks.Owner, None for no task, NULL if unknown */
+    /* Of the transaction: a _tasks.Owner, None for no task, NULL if unknown or shared by tasks. */
+    PyObject *owner;
     unsigned long txn_serial; /* changes after a transaction ends, and when the connection closes */
     unsigned long drops_until; /* exceeds txn_serial if the transaction has dropped a keyspace */
     /* Exceeds txn_serial if _join began the transaction, and no DML ran outside transaction(). */
@@ -154,8 +155,8 @@ bool connection_in_transaction(const Connection *c);
 bool connection_lock(Connection *c);
 bool connection_enter(Connection *c);
 void connection_leave(Connection *c);
-/* Gives the open transaction to the current asyncio task, unless it has an owner. */
-bool connection_claim(Connection *c);
+/* After the caller's own BEGIN or for a write, calls Connection._claim unless there is an owner. */
+bool connection_claim(Connection *c, bool is_explicit_begin);
 /* Before a write, begins the transaction of the caller's `with db:`, if there is one. */
 bool connection_join(Connection *c);
 /* No other thread may be inside the connection. */

@@ -201,7 +201,7 @@ static PyObject *connection_begin_concurrent(Connection *self, PyObject *is_seri
 
     if (!connection_enter(self)) return NULL;
     WITHOUT_GIL(code = bridge_begin_concurrent(self->db, is_serializable == Py_True));
-    ok = connection_check(self, code) && connection_claim(self);
+    ok = connection_check(self, code) && connection_claim(self, true);
     connection_leave(self);
     return none_if(ok);
 }
@@ -337,6 +337,7 @@ static PyMemberDef connection_members[] = {
     {"_begin", T_OBJECT, offsetof(Connection, begin), 0, NULL},
     {"_blocks", T_UINT, offsetof(Connection, blocks), 0, NULL},
     {"_joins_models", T_BOOL, offsetof(Connection, joins_models), 0, NULL},
+    {"_follows_0_3", T_BOOL, offsetof(Connection, follows_0_3), 0, NULL},
     {"_has_refused_tasks", T_BOOL, offsetof(Connection, has_refused_tasks), 0, NULL},
     {"_join_until", T_ULONG, offsetof(Connection, join_until), 0, NULL},
     {"_drops_until", T_ULONG, offsetof(Connection, drops_until), READONLY, NULL},

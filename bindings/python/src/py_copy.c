@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* py_copy.c: backup(), serialize() and deserialize(). */
+/* py_copy.c: backup(), backup_incremental(), serialize() and deserialize(). */
 #include "bindings/python/src/binding.h"
 
+#include <sdb/backup.h>
 #include <sdb/encryption.h>
 
 struct backup_request {
@@ -75,6 +76,48 @@ static PyObject *backup(PyObject *Py_UNUSED(self), PyObject *args)
     return none_if(ok);
 }
 
+struct backup_update {
+    Connection *connection;
+    const char *path;
+    PyObject *progress;
+    sdb_backup_result result;
+};
+
+/* An exception of a signal handler or of `progress` cancels the update, and reaches the caller. */
+static int report_update(void *context, uint64_t done, uint64_t total)
+{
+    const struct backup_update *u = context;
+    const struct callback_frame frame = callback_enter(u->connection, u->progress, true);
+    bool has_raised;
+
+    if (PyErr_CheckSignals() == 0 && u->progress != Py_None)
+        Py_XDECREF(PyObject_CallFunction(u->progress, "KK", (unsigned long long)done,
+                                         (unsigned long long)total));
+    has_raised = PyErr_Occurred() != NULL;
+    if (has_raised) callback_keep_error(&frame, true);
+    callback_leave(&frame);
+    return has_raised || u->connection->is_cancelled;
+}
+
+static sdb_status update_backup(const struct bridge_scope *scope, void *context)
+{
+    struct backup_update *u = context;
+
+    return sdb_backup_incremental(scope->db, u->path, report_update, u, &u->result);
+}
+
+static PyObject *backup_incremental(PyObject *Py_UNUSED(self), PyObject *args)
+{
+    struct backup_update u = {.result.size = sizeof u.result};
+
+    if (!PyArg_ParseTuple(args, "O&yO", as_connection, &u.connection, &u.path, &u.progress) ||
+        connection_call(u.connection, BRIDGE_READ, update_backup, &u) < 0)
+        return NULL;
+    return Py_BuildValue("KKK", (unsigned long long)u.result.commit,
+                         (unsigned long long)u.result.copied_bytes,
+                         (unsigned long long)u.result.reused_bytes);
+}
+
 static PyObject *serialize(PyObject *Py_UNUSED(self), PyObject *args)
 {
     PyObject *result = NULL;
@@ -126,6 +169,7 @@ static PyObject *deserialize(PyObject *Py_UNUSED(self), PyObject *args)
 
 PyMethodDef copy_functions[] = {
     {"backup", backup, METH_VARARGS, NULL},
+    {"backup_incremental", backup_incremental, METH_VARARGS, NULL},
     {"serialize", serialize, METH_VARARGS, NULL},
     {"deserialize", deserialize, METH_VARARGS, NULL},
     {0},

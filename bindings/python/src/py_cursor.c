@@ -166,7 +166,7 @@ PyObject *cursor_execute(Cursor *self, PyObject *const *args, Py_ssize_t count)
         code = statement_step(c, s->stmt, true);
     ok = code != SQLITE_ERROR && statement_describe(c, s);
     if (ok && !c->owner && (!was_in_transaction || !sqlite3_stmt_readonly(s->stmt)))
-        ok = connection_claim(c);
+        ok = connection_claim(c, !was_in_transaction && !s->is_dml && !s->is_query);
     if (ok) {
         self->description = Py_XNewRef(s->description);
         self->converters = Py_XNewRef(s->converters);
@@ -189,7 +189,7 @@ static bool execute_row(Cursor *self, PyObject *parameters, bool is_first)
     s = statement_of(self);
     if (!s) misuse("the connection was reopened during executemany()");
     else if (bind_parameters(c, s->stmt, parameters) && begin_implicitly(c, s) &&
-             connection_claim(c))
+             connection_claim(c, false))
         code = statement_step(c, s->stmt, is_first || !bridge_writing_txn(c->db));
     while (code == SQLITE_ROW) code = statement_step(c, s->stmt, false);
     if (code == SQLITE_DONE && s->is_dml) self->rowcount += sqlite3_changes64(c->db);
@@ -234,7 +234,13 @@ PyObject *cursor_executescript(Cursor *self, PyObject *const *args, Py_ssize_t c
         return NULL;
     resource_release(self->statement);
     ready = PyObject_CallMethod((PyObject *)self->connection, "_before_script", NULL);
-    ok = ready && script_run(self->connection, text) && connection_claim(self->connection);
+    ok = ready != NULL;
+    if (ok) {
+        const bool was_in_transaction = connection_in_transaction(self->connection);
+
+        ok = script_run(self->connection, text) &&
+             connection_claim(self->connection, !was_in_transaction);
+    }
     Py_XDECREF(ready);
     cursor_leave(self);
     return ok ? Py_NewRef((PyObject *)self) : NULL;

@@ -119,12 +119,15 @@ static bool call_method(PyObject *object, const char *name)
     return result != NULL;
 }
 
-bool connection_claim(Connection *c)
+bool connection_claim(Connection *c, bool is_explicit_begin)
 {
+    PyObject *result;
+
     assert(c->depth > 0);
     if (c->owner || !connection_in_transaction(c)) return true;
-    replace_reference(&c->owner, PyObject_CallNoArgs(module.claim));
-    return c->owner != NULL;
+    result = PyObject_CallMethod((PyObject *)c, "_claim", "i", is_explicit_begin);
+    Py_XDECREF(result);
+    return result != NULL;
 }
 
 bool connection_join(Connection *c)
@@ -229,7 +232,8 @@ sdb_status connection_call(Connection *c, enum bridge_use use, bridge_fn fn, voi
 
     if (use == BRIDGE_READ || use == BRIDGE_READ_TXN) return connection_define(c, use, fn, context);
     if (!connection_enter(c)) return status;
-    if (connection_join(c) && connection_claim(c)) status = connection_define(c, use, fn, context);
+    if (connection_join(c) && connection_claim(c, false))
+        status = connection_define(c, use, fn, context);
     connection_leave(c);
     return status;
 }

@@ -174,7 +174,7 @@ static PyObject *keyspace_drop(Keyspace *self, PyObject *Py_UNUSED(args))
     bool ok;
 
     if (!keyspace_enter(self)) return NULL;
-    ok = connection_claim(c) &&
+    ok = connection_claim(c, false) &&
          call_on_entry(self, BRIDGE_WRITE, drop, NULL, NULL, &(struct entry){0}) >= 0;
     if (ok && connection_in_transaction(c)) c->drops_until = c->txn_serial + 1;
     connection_leave(c);

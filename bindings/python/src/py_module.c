@@ -97,7 +97,6 @@ static bool fill_module(PyObject *self)
            import_name("sdb._values", "adapt_result", &module.adapt_result) &&
            import_name("sdb._values", "describe", &module.describe) &&
            import_name("sdb._values", "expiry_after", &module.expiry_after) &&
-           import_name("sdb._tasks", "claim", &module.claim) &&
            add_type(self, &connection_spec, &module.connection_type) &&
            add_type(self, &cursor_spec, &module.cursor_type) &&
            add_type(self, &handle_spec, &module.handle_type) &&

@@ -2,10 +2,10 @@
 """Synchronous connections among tasks and threads, `with db:`, and the end of a program."""
 
 import asyncio
-import contextlib
 import os
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 from unittest import mock
 
 import sdb
@@ -36,8 +36,9 @@ def contents(db):
             db.topic("log").groups(), db.bucket("files").list(), list(db.execute("FROM t")))
 
 
-@contextlib.contextmanager
+@contextmanager
 def by_hand(db):
+    db.execute("BEGIN")
     try:
         yield
     except KeyError:
@@ -99,8 +100,10 @@ class SharingTest(DatabaseTest):
             await asyncio.gather(owner(*case), other(*case))
 
         for db in self.db, self.connect(autocommit=False):
-            for block in sdb.Connection.transaction, lambda db: db, by_hand:
+            for block in sdb.Connection.transaction, lambda db: db:
                 asyncio.run(main(db, block))
+        for db in self.db, self.connect(isolation_level=None):
+            asyncio.run(main(db, by_hand))
         self.assertEqual(self.value("SELECT sum(n) FROM t"), 60)
 
     def test_child_task_joins_but_cannot_nest(self):

@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+// Programs written for release 0.3.0: what works by default, and what needs the option.
+'use strict';
+
+const { deepEqual, equal, rejects, throws } = require('node:assert/strict');
+const { test } = require('node:test');
+const { newPath, open, scalar } = require('./helpers');
+
+test('forEach takes an async function unless a transaction would end before it', async t => {
+  const db = open(t), books = db.collection('books'), seen = [];
+  const visit = async ({ _id }) => seen.push(_id);
+  books.insertMany([{ _id: 1 }, { _id: 2 }]);
+  books.find().forEach(visit);
+  db.exec('BEGIN');
+  books.find().forEach(visit);
+  db.exec('COMMIT');
+  throws(() => db.runTransaction(() => books.find().forEach(visit)), /async function/);
+  await rejects(db.transactionAsync(async () => books.find().forEach(visit)), /async function/);
+  deepEqual(seen, [1, 2, 1, 2]);
+});
+
+test('the option compatibility reaches SQL', t => {
+  for (const [compatibility, reported] of [[undefined, '0.4'], ['0.4', '0.4'], ['0.3', '0.3']]) {
+    const db = open(t, newPath(), { compatibility });
+    equal(db.pragma('compatibility', { simple: true }), reported);
+  }
+  for (const compatibility of ['0.2', 0.3]) {
+    throws(() => open(t, newPath(), { compatibility }), /one of 0.3, 0.4/);
+  }
+});
+
+test('with 0.3, an Int8Array is bytes, and other floats keep their size', async t => {
+  const db = open(t, newPath(), { compatibility: '0.3' }), floats = Float32Array.of(3, 4);
+  const sql = "SELECT l2_distance(?, '[0,0]')";
+  for (const vector of [floats, new Int8Array(floats.buffer), Float64Array.of(3, 4)]) {
+    equal(scalar(db, sql, vector), 5);
+    equal(await db.prepare(sql).pluck().getAsync(vector), 5);
+  }
+});
