@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include "engine/base/status.h"
+#include "index/kv/core/above.h"
+#include "index/kv/core/format_level.h"
 #include "sql-lite-frontend/api/nested.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/parse/dialect.h"
@@ -58,8 +60,8 @@ static void add_standard_type(struct sql_text *text, const struct fact *column)
     }
 }
 
-sdb_status sdb__create_as_text(struct sdb_stmt *stmt, const char *name, const struct select *s,
-                               const char **out)
+sdb_status sdb__create_as_text(struct sdb_stmt *stmt, sdb_db *db, const char *name,
+                               const struct select *s, const char **out)
 {
     const struct definition *definition = stmt->parse.statement->definition;
     struct sql_text text = {.allocator = stmt->run.allocator};
@@ -87,8 +89,10 @@ sdb_status sdb__create_as_text(struct sdb_stmt *stmt, const char *name, const st
     }
     sdb__text_add(&text, fits ? ")" : "\n)");
     is_typed &= !definition->is_standard;
-    /* The statement declares no types, so the derived ones must not refuse later rows. */
-    if (is_typed) sdb__text_add(&text, " TYPED, UNCHECKED");
+    if (is_typed) sdb__text_add(&text, " TYPED");
+    /* The statement declares no types, so the derived ones should not refuse later rows. */
+    if (is_typed && sdb__db_may_use_feature(db, FEATURE_UNCHECKED_TABLES))
+        sdb__text_add(&text, ", UNCHECKED");
     if (is_typed && (definition->method || definition->engine)) sdb__text_add(&text, ",");
     sdb__engine_text(&text, definition);
     return sdb__text_keep(&text, &stmt->arena, out);

@@ -296,7 +296,8 @@ static sdb_status create_table(struct sdb_stmt *stmt, const struct definition *d
         r.at.queries = 1; /* its columns are called as those of a query in FROM */
         sdb__resolve_select(&r, first.statement->definition->select, NULL, NULL);
         TRY(first.status);
-        TRY(sdb__create_as_text(stmt, d->name, first.statement->definition->select, &text));
+        TRY(sdb__create_as_text(stmt, stmt->sql->databases[d->database].db, d->name,
+                                first.statement->definition->select, &text));
     } else {
         TRY(sdb__ddl_text(&stmt->parse, &text));
     }

@@ -28,6 +28,7 @@
 #include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/parse/extended.h"
 #include "sql-lite-frontend/parse/grammar.h"
+#include "sql-lite-frontend/parse/later_syntax.h"
 #include "sql-lite-frontend/parse/nested_syntax.h"
 
 #define NOTHING ((struct token){NULL, 0})
@@ -1815,7 +1816,7 @@ static int read_two_phase(struct parse *p, int code)
     return code == TK_COMMIT ? TK_COMMIT_PREPARED : TK_ROLLBACK_PREPARED;
 }
 
-static void read_words(struct parse *p)
+static void read_words(struct parse *p, struct later_syntax *watch)
 {
     yyParser engine;
     enum method_clause clause = CLAUSE_NONE;
@@ -1853,22 +1854,23 @@ static void read_words(struct parse *p)
         if (code == TK_SEMI && (!p->in_trigger || p->ended)) code = TOKEN_END;
         p->ended = ended;
         last = code;
+        if (watch) sdb__later_syntax_note(watch, p, code);
         sdb__grammar(&engine, code, p->last, p);
     } while (code != TOKEN_END && p->status == SDB_OK);
     sdb__grammarFinalize(&engine);
 }
 
 /* A rule cannot stop the rules behind it. They own nothing but the arena: so they are just left. */
-static void run_pass(struct parse *p)
+static void run_pass(struct parse *p, struct later_syntax *watch)
 {
     jmp_buf escape;
 
     p->escape = &escape;
-    if (setjmp(escape) == 0) read_words(p);
+    if (setjmp(escape) == 0) read_words(p, watch);
     p->escape = NULL;
 }
 
-static void run_extended_pass(struct parse *p)
+static void run_extended_pass(struct parse *p, struct later_syntax *watch)
 {
     const struct join_words words = sdb__extended_join_words(p);
     const struct token first = p->rejected;
@@ -1883,7 +1885,7 @@ static void run_extended_pass(struct parse *p)
     p->is_extended = true;
     p->is_standard = is_standard;
     p->join_aliases = (uint8_t)words.qualifiers;
-    run_pass(p);
+    run_pass(p, watch);
     if (p->stray_defaults)
         sdb__parse_fail(p, SDB_INVALID, 0, "DEFAULT is allowed only in the VALUES of an INSERT, "
                         "or as the value of a SET");
@@ -1892,10 +1894,15 @@ static void run_extended_pass(struct parse *p)
     sdb__syntax_error(p, first, p->rejected);
 }
 
+void sdb__grammar_watch(struct parse *p, struct later_syntax *watch)
+{
+    if (!p->is_standard) run_pass(p, watch);
+    if (p->is_standard || p->rejected.text || (p->has_join_word && p->status == SDB_OK))
+        run_extended_pass(p, watch);
+}
+
 void sdb__grammar_run(struct parse *p)
 {
-    if (!p->is_standard) run_pass(p);
-    if (p->is_standard || p->rejected.text || (p->has_join_word && p->status == SDB_OK))
-        run_extended_pass(p);
+    sdb__grammar_watch(p, NULL);
 }
 }

@@ -14,6 +14,7 @@
 #include "engine/pager/superblock.h"
 #include "engine/value/record.h"
 #include "sql-lite-frontend/parse/dialect.h"
+#include "sql-lite-frontend/parse/later_syntax.h"
 #include "sql-lite-frontend/parse/nested_syntax.h"
 #include "sql-lite-frontend/schema/semantics.h"
 
@@ -35,11 +36,17 @@ static sdb_status open_keyspace(sdb_db *db, unsigned flags, sdb_keyspace **out)
     return sdb_keyspace_open(db, SCHEMA_KEYSPACE, flags, out);
 }
 
-static bool needs_standard_feature(const struct entry *entry)
+/* For a definition that release 0.3.0 cannot read. */
+static sdb_status need_standard_feature(sdb_db *db, const struct entry *entry, int builtins)
 {
-    if (!entry->text) return false;
-    return sdb__dialect_is_standard(entry->text, strchr(entry->text, 0), false) ||
-           (strcmp(entry->kind, "table") == 0 && sdb__declares_nested_column(entry->text));
+    bool is_needed;
+
+    if (!entry->text) return SDB_OK;
+    is_needed = builtins & NEW_NAMES_NESTED ||
+                sdb__dialect_is_standard(entry->text, strchr(entry->text, 0), false) ||
+                (strcmp(entry->kind, "table") == 0 && sdb__declares_nested_column(entry->text));
+    if (!is_needed) TRY(sdb__has_later_syntax(entry->text, &is_needed));
+    return is_needed ? sdb__db_need_feature(db, FEATURE_SQL_STANDARD) : SDB_OK;
 }
 
 sdb_status sdb__schema_write(sdb_db *db, sdb_txn *txn, const struct made *made)
@@ -73,7 +80,7 @@ sdb_status sdb__schema_write(sdb_db *db, sdb_txn *txn, const struct made *made)
     if (!entry->has_time_mark) count = FIELD_TIME_KEYS;
     if (!entry->has_time_mark && !values[FIELD_NOCASE].i)
         count = builtins ? FIELD_NOCASE : is_marked ? FIELD_BUILTINS : FIELD_SEMANTICS;
-    if (needs_standard_feature(entry)) TRY(sdb__db_need_feature(db, FEATURE_SQL_STANDARD));
+    TRY(need_standard_feature(db, entry, builtins));
     if (is_marked) TRY(sdb__db_need_feature(db, FEATURE_SQL_SEMANTICS));
     if (is_marked && needed == SEMANTICS_TYPES) TRY(sdb__db_need_feature(db, FEATURE_SQL_TYPES));
     if (is_marked && needed == SEMANTICS_GEOGRAPHY)

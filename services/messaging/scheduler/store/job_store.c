@@ -4,7 +4,9 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
+#include "index/kv/core/above.h"
 #include "index/kv/core/database.h"
+#include "index/kv/core/format_level.h"
 #include "index/model/data_kind.h"
 #include "index/model/model_transact.h"
 #include "index/model/commit_signal.h"
@@ -288,12 +290,14 @@ sdb_status sdb__job_load(struct job_store *store, const char *name, struct store
     return infer_day_rule(store, out_job);
 }
 
-static uint8_t version_of_job(const struct stored_job *job)
+/* While a reader of the database lacks the third version, the rule goes on being inferred. */
+static uint8_t version_of_job(sdb_db *db, const struct stored_job *job)
 {
     if (job->day_rule == CRON_LEADING_STAR)
         return *job->spec.headers || job->stores_day_rule ? HEADERS_VERSION : FORMAT_VERSION;
     assert(!*job->spec.headers);
-    return LONE_STAR_VERSION;
+    return job->stores_day_rule || sdb__db_may_use_feature(db, FEATURE_JOB_DAY_RULE)
+               ? LONE_STAR_VERSION : FORMAT_VERSION;
 }
 
 static sdb_slice index_key_of(const struct stored_job *job)
@@ -303,15 +307,18 @@ static sdb_slice index_key_of(const struct stored_job *job)
 
 sdb_status sdb__job_save(struct job_store *store, struct stored_job *job)
 {
+    const uint8_t version = version_of_job(store->db, job);
     struct job_key key;
 
+    if (version == LONE_STAR_VERSION && !job->stores_day_rule)
+        TRY(sdb__db_need_feature(store->db, FEATURE_JOB_DAY_RULE));
     TRY(delete_key(store, index_key_of(job)));
     make_index_key(job);
     if (job->index_key.size) {
         TRY(sdb_put(store->txn, store->keyspace, index_key_of(job), (sdb_slice){"", 0}));
         if (!job->lease_ms) TRY(sdb__signal_on_commit(store->txn, JOB_KEYSPACE));
     }
-    return put_record(store, record_key(&key, job->name), job_members, job, version_of_job(job),
+    return put_record(store, record_key(&key, job->name), job_members, job, version,
                       job_has_ended(job) ? store->now_ms + job->spec.retention_ms : 0);
 }
 

@@ -4,6 +4,8 @@
 
 #include <assert.h>
 
+#include "index/kv/core/above.h"
+#include "index/kv/core/format_level.h"
 #include "services/kinds/redis_clock.h"
 
 #define EXPIRIES_DAMAGED() FAIL(SDB_CORRUPT, "the field expiries of a Redis hash are damaged")
@@ -43,6 +45,15 @@ static sdb_status deadline_name(struct resp_call *call, uint64_t expiry_ms, sdb_
     return SDB_OK;
 }
 
+/* The database keeps a feature for good, and asking for it waits for a running checkpoint. */
+static sdb_status need_field_expiry(struct resp_service *service)
+{
+    if (service->has_field_expiry) return SDB_OK;
+    TRY(sdb__db_need_feature(service->server->db, FEATURE_FIELD_EXPIRY));
+    service->has_field_expiry = true;
+    return SDB_OK;
+}
+
 sdb_status sdb__field_set_expiry(struct resp_call *call, struct resp_entry *hash, sdb_slice field,
                                  uint64_t expiry_ms)
 {
@@ -52,6 +63,7 @@ sdb_status sdb__field_set_expiry(struct resp_call *call, struct resp_entry *hash
     TRY(sdb__field_get_expiry(call, hash, field, &old_ms));
     if (old_ms == expiry_ms) return SDB_OK;
     assert(hash->type == RESP_HASH && hash->id);
+    if (!hash->expiring_fields) TRY(need_field_expiry(call->service));
     if (old_ms) {
         TRY(deadline_name(call, old_ms, field, &name));
         TRY(sdb__member_delete(call, hash, RESP_SECTION_DEADLINES, name));
