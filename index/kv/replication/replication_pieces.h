@@ -18,10 +18,6 @@
 /* From now on, a blocking commit of at least `min_bytes` is sent in pieces. With 0, none is. */
 void sdb__replication_use_pieces(sdb_replication *replication, uint64_t min_bytes);
 
-/* Notes whether an observer passes entries on to a program that does not know pieces. */
-void sdb__replication_set_old_follower(sdb_replication *replication, bool has_old_follower);
-bool sdb__replication_has_old_follower(sdb_replication *replication);
-
 /* Whether an entry belongs to a join, which takes long to apply although it is short. */
 bool sdb__replication_entry_joins(sdb_slice entry);
 

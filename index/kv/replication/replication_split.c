@@ -19,16 +19,6 @@ void sdb__replication_use_pieces(sdb_replication *r, uint64_t min_bytes)
     atomic_store(&r->piece_min_bytes, min_bytes);
 }
 
-void sdb__replication_set_old_follower(sdb_replication *r, bool has_old_follower)
-{
-    atomic_store(&r->has_old_follower, has_old_follower);
-}
-
-bool sdb__replication_has_old_follower(sdb_replication *r)
-{
-    return atomic_load(&r->has_old_follower);
-}
-
 bool sdb__replication_entry_joins(sdb_slice entry)
 {
     return entry.size > 1 && ((const uint8_t *)entry.data)[1] & ENTRY_JOIN;

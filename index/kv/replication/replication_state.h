@@ -80,8 +80,7 @@ struct sdb_replication {
     _Atomic uintptr_t loop_thread;
     _Atomic uint64_t min_time_ms; /* this and ignores_clock: sdb__replication_set_time */
     _Atomic uint64_t piece_ids;   /* transactions that were sent in pieces */
-    _Atomic uint64_t piece_min_bytes; /* this and the next are from replication_pieces.h */
-    _Atomic bool has_old_follower;
+    _Atomic uint64_t piece_min_bytes; /* from replication_pieces.h */
     _Atomic bool ignores_clock;
     bool is_applying_piece; /* under `lock` */
     sdb_replication_options options; /* changed under all three locks */

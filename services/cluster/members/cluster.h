@@ -42,6 +42,18 @@ struct seed_lookup {
     char problem[256]; /* of a name that is left out, or "" */
 };
 
+/* Only releases that state their format level have this route. */
+#define CLUSTER_LEVELS_PATH "/v1/cluster/states-level"
+
+struct release_probe {
+    struct net_timer timer; /* the next probe, which ends the running one */
+    uint64_t id;
+    struct peer_connection *dial; /* until it has a stream */
+    struct net_stream *stream;
+    size_t examined;
+    bool is_old_release;
+};
+
 struct cluster {
     sdb_server *server;
     struct raft_node *node;
@@ -65,6 +77,7 @@ struct cluster {
     struct node_wait handover;
     struct net_timer linger_timer;
     struct forwarder forwarder;
+    struct release_probe probe;
 };
 
 /* cluster_settings.c */
@@ -123,6 +136,11 @@ sdb_status sdb__forward_call(void *cluster, struct leader_call *call);
 void sdb__forwarder_refresh(struct cluster *cluster);
 /* Fails all forwarded requests, and those that follow. */
 void sdb__forwarder_stop(struct cluster *cluster);
+
+/* cluster_release_probe.c */
+
+void sdb__release_probe_start(struct cluster *cluster);
+void sdb__release_probe_stop(struct cluster *cluster);
 
 /* cluster_routes.c */
 

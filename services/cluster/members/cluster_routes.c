@@ -6,6 +6,7 @@
 #include "engine/base/status.h"
 #include "engine/text/json_fields.h"
 #include "services/cluster/members/cluster.h"
+#include "services/core/format_json.h"
 #include "services/core/sharded.h"
 
 enum { ID_TEXT = 17, MIN_ID_PREFIX = 4 };
@@ -45,6 +46,7 @@ static void write_member(struct text_writer *out, const struct node_status *node
     sdb__write_format(out, ",\"role\":\"%s\",\"address\":\"%s\",\"url\":", role_of(node, member),
                       sdb__address_format(&member->peer.address, address));
     write_cstring(out, member->client_address);
+    write_format_level(out, "format", member->format_level);
     if (!node->leader) {
         write_text(out, ",\"health\":\"unknown\",\"match_index\":null,\"lag\":null,"
                         "\"silence_ms\":null}");
@@ -78,10 +80,12 @@ static void get_status(struct api_request *request)
     write_id(&out, "leader", node->leader);
     sdb__write_format(&out, ",\"state\":\"%s\",\"role\":\"%s\",\"term\":%" PRIu64
                       ",\"commit_index\":%" PRIu64 ",\"applied_index\":%" PRIu64
-                      ",\"interleaves\":%s,\"members\":[",
+                      ",\"interleaves\":%s",
                       states[node->state], sdb__node_role_name(node->role), node->term,
                       node->commit_index, node->applied_index,
                       node->uses_pieces ? "true" : "false");
+    write_format_version(&out, request->server->db);
+    write_text(&out, ",\"members\":[");
     for (size_t i = 0; i < count; i++) {
         if (i) write_text(&out, ",");
         write_member(&out, node, &members[i]);
@@ -235,6 +239,11 @@ static void transfer_leadership(struct api_request *request)
     if (status != SDB_OK) sdb__api_fail(request, status);
 }
 
+static void confirm_route(struct api_request *request)
+{
+    sdb__http_reply(request->http, 204, NULL, NULL, 0);
+}
+
 #define TEXT(name) "\"" name "\":{\"type\":[\"string\",\"null\"]}"
 #define NUMBER(name) "\"" name "\":{\"type\":[\"integer\",\"null\"]}"
 #define OBJECT(members) "{\"type\":\"object\",\"properties\":{" members "}}"
@@ -242,10 +251,10 @@ static void transfer_leadership(struct api_request *request)
 static const char status_schema[] = OBJECT(
     TEXT("cluster") "," TEXT("id") "," TEXT("leader") "," TEXT("state") "," TEXT("role") ","
     NUMBER("term") "," NUMBER("commit_index") "," NUMBER("applied_index") ","
-    "\"interleaves\":{\"type\":\"boolean\"},"
+    "\"interleaves\":{\"type\":\"boolean\"}," TEXT("format") "," TEXT("format_limited_by") ","
     "\"members\":{\"type\":\"array\",\"items\":" OBJECT(
         TEXT("id") "," TEXT("role") "," TEXT("address") "," TEXT("url") "," TEXT("health") ","
-        NUMBER("match_index") "," NUMBER("lag") "," NUMBER("silence_ms")) "}");
+        NUMBER("match_index") "," NUMBER("lag") "," NUMBER("silence_ms") "," TEXT("format")) "}");
 
 const struct route sdb__cluster_routes[] = {
     {"GET", "/v1/cluster", SDB_ROLE_READ, ROUTE_LOCAL, get_status, NULL,
@@ -257,5 +266,7 @@ const struct route sdb__cluster_routes[] = {
     {"POST", "/v1/cluster/transfer", SDB_ROLE_ADMIN, ROUTE_LEADER, transfer_leadership, NULL,
      .summary = "Hand the leadership to a member, or else to the most current one",
      .body = {CONTENT_JSON, OBJECT(TEXT("to"))}, .reply = {CONTENT_JSON, OBJECT(TEXT("leader"))}},
+    {"GET", CLUSTER_LEVELS_PATH, SDB_ROLE_ADMIN, ROUTE_PEER | ROUTE_LOCAL, confirm_route, NULL,
+     .summary = "For other members: this node states its format level", .status = 204},
     {.method = NULL},
 };

@@ -95,6 +95,8 @@ struct node_options {
      */
     sdb_status (*send)(void *context, enum peer_channel channel, const struct peer_node *to,
                        const struct peer_part parts[2]);
+    /* With `send`, optional: the database whose members limit this group's formats too. */
+    sdb_db *main_db;
 
     /* Optional: the state, role, leader, `is_writable` or the members have changed. */
     void (*changed)(void *context);
@@ -171,6 +173,8 @@ struct node_member {
     char client_address[NODE_CLIENT_ADDRESS_MAX];
     bool is_voter;
     bool is_permanent_learner;
+    /* The last level that it and its replicas have confirmed (index/kv/core/format_level.h). */
+    unsigned format_level;
     /* The rest is as the leader sees it. Other members receive it with the leader's heartbeats. */
     uint64_t match_index;  /* the last entry that it has on disk */
     uint64_t lag;          /* committed entries that it lacks */
@@ -204,6 +208,12 @@ const struct node_member *sdb__node_member(struct raft_node *node, uint64_t id);
 /* The member with this peer address, or NULL. */
 const struct peer_node *sdb__node_member_at(const struct raft_node *node,
                                             const struct net_address *address);
+/*
+ * Releases up to 0.4.0 state no format level, so the caller finds out which one a member runs. The
+ * first function returns false if no member is due. Call the second only for such a release.
+ */
+bool sdb__node_take_probe(struct raft_node *node, struct peer_node *out_peer);
+void sdb__node_note_probe(struct raft_node *node, uint64_t id, bool is_release_0_4);
 /* The options, with their defaults filled in. */
 const struct node_options *sdb__node_options(const struct raft_node *node);
 /* "follower", "candidate", "leader" or "learner". */

@@ -130,6 +130,22 @@ sdb_status sdb__node_metadata_decode(sdb_slice bytes, struct node_metadata *out_
 
 /* ---- Messages ---- */
 
+bool sdb__level_list_decode(sdb_slice bytes, struct level_list *out_list)
+{
+    const uint8_t *count = take(&bytes, 1);
+
+    if (!count || *count > NODE_MAX_MEMBERS) return false;
+    *out_list = (struct level_list){*count, take(&bytes, (size_t)*count * LEVEL_ITEM_BYTES), ""};
+    if (!out_list->items || bytes.size > LEVELS_NAME_MAX) return false;
+    for (size_t i = 0; i < bytes.size; i++) {
+        const char letter = ((const char *)bytes.data)[i];
+
+        if (letter < ' ' || letter > '~') return false;
+        out_list->replica[i] = letter;
+    }
+    return true;
+}
+
 static bool has_table(enum node_message_type type)
 {
     return type == MESSAGE_JOIN || type == MESSAGE_JOIN_REPLY || type == MESSAGE_ANNOUNCE ||
@@ -161,11 +177,15 @@ static bool is_well_formed(const struct node_message *message, const struct memb
     case MESSAGE_DUPLICATE:
         return message->code <= ANNOUNCE_HINT && table->count == 1 && !message->data.size;
     case MESSAGE_JOIN_REPLY:
-        return message->code <= JOIN_ADDRESS_IN_USE && message->id && !message->data.size &&
+        return message->code <= JOIN_TOO_OLD && message->id && !message->data.size &&
                (message->code != JOIN_REDIRECT || table->count == 1);
     case MESSAGE_PROGRESS:
         return message->data.size % PROGRESS_ITEM_BYTES == 0 &&
                message->data.size / PROGRESS_ITEM_BYTES <= NODE_MAX_MEMBERS;
+    case MESSAGE_FEATURES:
+        return message->id <= UINT8_MAX && message->offset <= message->id &&
+               (!message->data.size ||
+                sdb__level_list_decode(message->data, &(struct level_list){0}));
     case MESSAGE_SNAPSHOT_OFFER:
     case MESSAGE_SNAPSHOT_CHUNK:
         return message->id && message->data.size;

@@ -47,8 +47,8 @@ size_t sdb__member_table_find(const struct member_table *table, uint64_t id);
 /* The numbers are part of the protocol. Each type has the fields in its comment. */
 enum node_message_type {
     MESSAGE_RAFT = 1,       /* data: a message of the core */
-    MESSAGE_JOIN,           /* id: the cluster of the sender's database, or 0; member */
-    MESSAGE_JOIN_REPLY,     /* code: a join_result; id: the cluster; table */
+    MESSAGE_JOIN,           /* id: its database's cluster, or 0; offset: its level; member */
+    MESSAGE_JOIN_REPLY,     /* code: a join_result; id: the cluster; offset; table */
     MESSAGE_ANNOUNCE,       /* code: an announce_kind; member */
     MESSAGE_NOT_MEMBER,     /* offset: the index of a membership without the receiver */
     MESSAGE_PROGRESS,       /* id: the term; offset: the commit index; data: progress items */
@@ -57,12 +57,28 @@ enum node_message_type {
     MESSAGE_SNAPSHOT_REPLY, /* code: a snapshot_result; id; offset: where to continue */
     MESSAGE_KEEPALIVE,      /* code: 1 from a leader; id: the term */
     MESSAGE_DUPLICATE,      /* member: the recorded one of two that run with the receiver's id */
-    MESSAGE_FEATURES,       /* code: FEATURES_* bits; the reply to PROGRESS_ASKS */
+    MESSAGE_FEATURES,       /* code: FEATURES_* bits; id and offset: levels; data: a level list */
     MESSAGE_TYPE_END
 };
 
 enum { PROGRESS_ASKS = 1, PROGRESS_USES_PIECES = 2 }; /* bits in the code of a progress message */
-enum { FEATURES_PIECES = 1 };
+enum {
+    FEATURES_PIECES = 1,
+    FEATURES_PROVISIONAL = 2 /* the sender has just restarted, and may not know its replicas */
+};
+
+enum { LEVEL_ITEM_BYTES = 9, LEVELS_NAME_MAX = 110 };
+enum { LEVELS_MAX_BYTES = 1 + NODE_MAX_MEMBERS * LEVEL_ITEM_BYTES + LEVELS_NAME_MAX };
+
+/* One node's view of the format levels. */
+struct level_list {
+    size_t count;
+    const uint8_t *items;              /* borrowed; each is an id and a level */
+    char replica[LEVELS_NAME_MAX + 1]; /* describes the one that lowers that node's level */
+};
+
+/* Returns false if it is malformed. */
+bool sdb__level_list_decode(sdb_slice bytes, struct level_list *out_list);
 
 enum join_result {
     JOIN_ACCEPTED,
@@ -71,7 +87,8 @@ enum join_result {
     JOIN_REDIRECT,      /* the table has only the leader */
     JOIN_OTHER_CLUSTER, /* the database is of another cluster */
     JOIN_FULL,
-    JOIN_ADDRESS_IN_USE /* by a member that cannot be replaced now */
+    JOIN_ADDRESS_IN_USE, /* by a member that cannot be replaced now */
+    JOIN_TOO_OLD         /* offset: the level in use; only for a node that has stated its own */
 };
 
 /* A hint has the leader instead of the sender. Only a request is answered. */

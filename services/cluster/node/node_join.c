@@ -36,8 +36,10 @@ static void send_record(struct raft_node *node, const struct peer_node *to,
 
 static void request_join(struct raft_node *node, const struct peer_node *to)
 {
-    send_record(node, to, (struct node_message){.type = MESSAGE_JOIN, .id = node->join.label},
-                &node->self);
+    const struct node_message request = {.type = MESSAGE_JOIN, .id = node->join.label,
+                                         .offset = sdb__format_level_own()};
+
+    send_record(node, to, request, &node->self);
 }
 
 void sdb__node_set_seeds(struct raft_node *node, const struct net_address *seeds, size_t count)
@@ -105,6 +107,10 @@ static sdb_status follow_reply(struct raft_node *node, const struct node_message
     case JOIN_FULL:
         return FAIL(SDB_LIMIT, "cannot join: a cluster may have at most %d members",
                     NODE_MAX_MEMBERS);
+    case JOIN_TOO_OLD:
+        return FAIL(SDB_INVALID, "cannot join: the cluster uses format level %" PRIu64 ", and this "
+                    "version of sdb reads only up to level %u; upgrade this node", reply->offset,
+                    sdb__format_level_own());
     case JOIN_ADDRESS_IN_USE:
         note_problem(node, "another member has this address, and cannot be replaced now");
         break;
@@ -151,9 +157,12 @@ static enum join_result replace_member(struct raft_node *node, const struct memb
     return JOIN_PENDING;
 }
 
-static enum join_result add_learner(struct raft_node *node, const struct member_record *record)
+static enum join_result add_learner(struct raft_node *node, const struct member_record *record,
+                                    uint64_t level)
 {
     if (!sdb__node_may_change(node)) return JOIN_PENDING;
+    if (level > UINT8_MAX) level = UINT8_MAX;
+    if (!sdb__node_admits_level(node, &record->peer, (unsigned)level)) return JOIN_TOO_OLD;
     for (size_t i = 0; i < node->table.count; i++)
         if (address_equals(&node->members[i].peer.address, &record->peer.address))
             return replace_member(node, &node->table.records[i]);
@@ -176,9 +185,10 @@ void sdb__node_on_join(struct raft_node *node, const struct peer_node *from,
     if (message->id && message->id != node->status.cluster_id)
         reply.code = JOIN_OTHER_CLUSTER;
     else if (node->status.leader == node->status.id)
-        reply.code = (uint8_t)add_learner(node, record);
+        reply.code = (uint8_t)add_learner(node, record, message->offset);
     else
         reply.code = leader ? JOIN_REDIRECT : JOIN_NO_LEADER;
+    if (reply.code == JOIN_TOO_OLD) reply.offset = sdb__db_format_level_in_use(node->options.db);
     send_record(node, from, reply,
                 reply.code == JOIN_REDIRECT ? &(struct member_record){.peer = *leader} : NULL);
 }

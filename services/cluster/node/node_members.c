@@ -94,6 +94,8 @@ void sdb__node_set_table(struct raft_node *node, const struct member_table *tabl
     memcpy(node->members, members, table->count * sizeof *members);
     node->table = *table;
     node->has_changed = true;
+    if (old_count && table->count + removed_count > old_count) node->levels.is_unsaved = true;
+    sdb__node_levels_apply(node);
     for (size_t i = 0; i < removed_count; i++) {
         sdb__node_log(node, NODE_LOG_INFO, "member " NODE_ID " was removed", removed[i].id);
         sdb__node_send_not_member(node, &removed[i]);

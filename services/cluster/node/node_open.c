@@ -326,6 +326,7 @@ static sdb_status resume(struct raft_node *node, const sdb_replication_info *inf
     if (!base.index && !label) TRY(check_no_data(node));
     TRY(open_replication(node));
     if (is_forced) return force_new_cluster(node);
+    sdb__node_levels_load(node);
     return label ? SDB_OK : set_label(node, metadata.cluster_id);
 }
 

@@ -11,6 +11,7 @@
 #include <inttypes.h>
 #include <sdb/replication.h>
 
+#include "index/kv/core/format_level.h"
 #include "services/cluster/node/node_codec.h"
 #include "services/cluster/node/node_export.h"
 #include "services/cluster/node/node_keepalive.h"
@@ -193,6 +194,31 @@ struct node_join {
     char problem[NODE_ERROR_MAX - 64];
 };
 
+/* What this node knows of the format level of another one. Times are 0 for never. */
+struct member_level {
+    uint64_t id;    /* 0: unused */
+    unsigned level; /* the lowest of the member and its replicas */
+    char replica[LEVELS_NAME_MAX + 1]; /* that has this level, or "" */
+    bool is_first_hand;                /* it was heard from the member since this node started */
+    bool is_old_release;               /* it states no level */
+    bool lacks_pieces;                 /* it has said so, without stating a level */
+    uint64_t stated_ms, pieces_ms;     /* of its last statement, and confirmation of pieces */
+    uint64_t probe_ms;                 /* when the next probe is due */
+};
+
+enum { NODE_MAX_LEVELS = NODE_MAX_MEMBERS + 1 }; /* with a node that asks to join */
+
+struct node_levels {
+    struct member_level records[NODE_MAX_LEVELS];
+    struct peer_node joiner; /* that this leader is adding; id 0: none */
+    unsigned stated_level;   /* the last one that this member has sent to all */
+    uint64_t stated_ms, started_ms, retry_ms;
+    bool has_resumed, is_unsaved;
+    struct node_job job; /* stores and owns the next two fields */
+    size_t size;
+    uint8_t bytes[LEVELS_MAX_BYTES + sizeof(uint64_t)];
+};
+
 struct raft_node {
     struct node_options options; /* with defaults */
     const sdb_allocator *allocator;
@@ -217,9 +243,7 @@ struct raft_node {
     uint64_t reported_commit, reported_ns; /* of the last progress message */
     uint64_t elected_ns;                   /* when the current leader became known */
     uint64_t promotion_index;              /* a learner that has this entry has caught up */
-    struct piece_confirmation {
-        uint64_t id, time_ms;
-    } confirmations[NODE_MAX_MEMBERS]; /* when members last said that they understand pieces */
+    struct node_levels levels;
     bool has_changed;
     uint64_t warned_ns;
 
@@ -394,14 +418,27 @@ void sdb__node_members_tick(struct raft_node *node);
 void sdb__node_on_progress(struct raft_node *node, const struct node_message *message);
 
 /* node_features.c */
-/* Decides whether commits are sent in pieces. A leader has just updated the members' silences. */
+/* States this member's level, and decides whether commits are sent in pieces. */
 void sdb__node_features_tick(struct raft_node *node, bool is_leader);
+/* Gives the database the lowest level of the current members. */
+void sdb__node_levels_apply(struct raft_node *node);
+/* Writes a level list (node_codec.h) of the current members. */
+sdb_slice sdb__node_levels_encode(struct raft_node *node, const char *replica,
+                                  uint8_t room[LEVELS_MAX_BYTES]);
+/* On the leader, before it adds a node. False if its level is below the one in use. */
+bool sdb__node_admits_level(struct raft_node *node, const struct peer_node *joiner, unsigned level);
 /* The code of the progress message to a member. */
-uint8_t sdb__node_features_code(const struct raft_node *node, uint64_t id);
+uint8_t sdb__node_features_code(struct raft_node *node, uint64_t id);
 void sdb__node_features_on_progress(struct raft_node *node, const struct peer_node *from,
                                     const struct node_message *message);
 void sdb__node_on_features(struct raft_node *node, const struct peer_node *from,
                            const struct node_message *message);
+
+/* node_levels_file.c */
+/* For a member that is opened again, before it has a table. */
+void sdb__node_levels_load(struct raft_node *node);
+/* Starts to store the levels if they have changed. */
+void sdb__node_levels_save(struct raft_node *node);
 
 /* node_join.c */
 void sdb__node_join_tick(struct raft_node *node);

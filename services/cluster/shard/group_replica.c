@@ -56,6 +56,7 @@ static void describe_new_member(struct file_work *work, struct group_replica *re
     const struct shard_group *group = &host->catalog->groups[replica->group];
     struct node_options options = *host->main;
 
+    options.main_db = options.db;
     options.db = replica->db;
     options.group = replica->group;
     options.bootstrap = !group->raft_id;

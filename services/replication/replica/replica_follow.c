@@ -16,6 +16,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
+#include "index/kv/core/format_level.h"
 
 enum { RETRY_MS = 200 };
 enum { WRONG_KEY_RETRY_MS = 10 * 60 * 1000 }; /* each attempt downloads a whole snapshot */
@@ -109,10 +110,16 @@ static sdb_status call(sdb_replica *r, const char *target, const struct pull *pu
 static struct pull describe(const sdb_replica *r)
 {
     const sdb_replication_info info = info_of(r);
+    const struct format_limit limit = sdb__db_format_limit(r->db, READERS_REPLICAS);
+    const unsigned level = limit.level ? limit.level : FORMAT_LEVEL_0_2;
     struct pull pull = {.term = info.applied.term, .sequence = info.sequence,
                         .checksum = info.checksum, .part = r->part};
 
-    pull.flags = PULL_PIECES | (strcmp(sdb_path(r->db), ":memory:") == 0 ? PULL_TRANSIENT : 0);
+    _Static_assert(FORMAT_LEVEL_CURRENT << PULL_LEVEL_SHIFT <= UINT8_MAX, "the flags are a byte");
+    pull.flags = level << PULL_LEVEL_SHIFT;
+    if (level >= FORMAT_LEVEL_PIECES) pull.flags |= PULL_PIECES;
+    if (*limit.reader) pull.flags |= PULL_FEEDS_OLDER;
+    if (strcmp(sdb_path(r->db), ":memory:") == 0) pull.flags |= PULL_TRANSIENT;
     memcpy(pull.database_id, info.label, DATABASE_ID_BYTES);
     memcpy(pull.name, r->status.name, sizeof pull.name);
     return pull;

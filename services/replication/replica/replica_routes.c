@@ -7,6 +7,7 @@
 #include "engine/base/status.h"
 #include "engine/text/json_fields.h"
 #include "index/kv/core/replicating.h"
+#include "services/core/format_json.h"
 #include "services/core/metrics.h"
 #include "services/replication/replica/replica_state.h"
 
@@ -80,6 +81,7 @@ static void reply_status(struct api_request *request)
     if (s->role == SERVER_FENCED && !s->is_fencing && s->is_fence_unsaved)
         write_text(&out, ",\"error\":\"the fence could not be written to the disk\"");
     write_upstream(s, &out);
+    if (s->role != SERVER_STANDALONE) write_format_version(&out, s->server->db);
     write_text(&out, ",\"replicas\":[");
     for (size_t i = 0; i < s->replica_count; i++) {
         const struct downstream *replica = &s->replicas[i];
@@ -88,9 +90,11 @@ static void reply_status(struct api_request *request)
 
         sdb__write_format(&out, "%s{\"name\":\"%s\",\"state\":\"%s\",\"sequence\":%" PRIu64
                           ",\"lag_commits\":%" PRIu64 ",\"lag_ms\":%" PRIu64 ",\"contact_ms\":%"
-                          PRIu64 "}", i ? "," : "", replica->pull.name,
+                          PRIu64, i ? "," : "", replica->pull.name,
                           replica->is_copying ? "copying" : state, replica->confirmed, lag.commits,
                           lag.ms, lag.contact_ms);
+        write_format_level(&out, "format", replica->format.level);
+        write_text(&out, "}");
     }
     write_text(&out, "]}");
     sdb__api_reply(request, 200, &out);

@@ -139,12 +139,13 @@ sdb_status sdb__primary_open(sdb_db *db, sdb_replication **out_replication)
     return status;
 }
 
-static sdb_status remember_replica(void *context, const char *name)
+static sdb_status remember_replica(void *context, const char *name, unsigned level)
 {
     struct primary_record *stored = context;
 
-    if (stored->name_count < REPLICAS_MAX)
-        (void)snprintf(stored->names[stored->name_count++], sizeof *stored->names, "%s", name);
+    if (stored->name_count == REPLICAS_MAX) return SDB_OK;
+    stored->levels[stored->name_count] = level;
+    (void)snprintf(stored->names[stored->name_count++], sizeof *stored->names, "%s", name);
     return SDB_OK;
 }
 
@@ -186,8 +187,12 @@ sdb_status sdb__replica_service_adopt(struct replica_service *s, sdb_replication
     for (size_t i = 0; i < s->stored.name_count; i++) {
         struct downstream *replica = sdb__source_find(s, s->stored.names[i], true);
 
-        if (replica) replica->is_registered = true;
+        if (!replica) continue;
+        replica->is_registered = true;
+        replica->format.stored_level = s->stored.levels[i];
+        if (!replica->contact_ns) replica->format.level = s->stored.levels[i];
     }
+    sdb__formats_apply(s);
     if (replication_info(s).role == SDB_ROLE_PRIMARY)
         s->role = SERVER_PRIMARY;
     else
@@ -322,8 +327,9 @@ static sdb_status follow(struct replica_service *s, const char *url, bool is_for
     return SDB_OK;
 }
 
-static sdb_status note_any(void *out_has_any, const char *name)
+static sdb_status note_any(void *out_has_any, const char *name, unsigned level)
 {
+    (void)level;
     *(bool *)out_has_any = *name;
     return SDB_OK;
 }
@@ -413,10 +419,11 @@ static sdb_status start(sdb_server *server, void **out_state)
     return SDB_OK;
 }
 
+/* One that has not confirmed its format level would have statements refused needlessly. */
 static bool has_silent_replica(const struct replica_service *s)
 {
     for (size_t i = 0; i < s->replica_count; i++)
-        if (s->replicas[i].is_registered && !s->replicas[i].contact_ns) return true;
+        if (s->replicas[i].is_registered && !s->replicas[i].format.is_confirmed) return true;
     return false;
 }
 

@@ -10,7 +10,6 @@
 
 #include "engine/base/status.h"
 #include "engine/platform/tunable.h"
-#include "index/kv/replication/replication_pieces.h"
 #include "index/kv/core/database.h"
 #include "services/core/log.h"
 #include "services/replication/replica/replica_state.h"
@@ -61,6 +60,7 @@ void sdb__source_remove(struct replica_service *s, struct downstream *replica)
 {
     if (replica->request) sdb__http_abort(take_request(replica)->http);
     *replica = s->replicas[--s->replica_count];
+    sdb__formats_apply(s);
 }
 
 /* ---- work for the workers ----------------------------------------------------------------- */
@@ -162,7 +162,8 @@ static void store_name(void *service)
 {
     struct replica_service *s = service;
 
-    replica_job_note(&s->registering, sdb__replica_register(s->server->db, s->registered_name));
+    replica_job_note(&s->registering,
+                     sdb__replica_register(s->server->db, s->registered_name, s->registered_level));
 }
 
 static void after_store_name(void *service)
@@ -170,10 +171,27 @@ static void after_store_name(void *service)
     struct replica_service *s = service;
     struct downstream *replica = sdb__source_find(s, s->registered_name, false);
 
-    if (!finish(s, &s->registering, "cannot register a replica")) return;
-    if (replica) replica->is_registered = true;
-    SERVER_LOG(s->server, LEVEL_INFO, "registered a replica", LOG_TEXT("name", s->registered_name));
+    if (replica) replica->format.stored_level = s->registered_level;
+    if (replica && replica->is_registered) { /* no pull has waited for this */
+        s->registering.is_running = false;
+        if (s->registering.status != SDB_OK)
+            SERVER_LOG(s->server, LEVEL_WARN, "cannot store the format level of a replica",
+                       LOG_TEXT("error", s->registering.error));
+    } else {
+        if (!finish(s, &s->registering, "cannot register a replica")) return;
+        if (replica) replica->is_registered = true;
+        SERVER_LOG(s->server, LEVEL_INFO, "registered a replica",
+                   LOG_TEXT("name", s->registered_name));
+    }
     pump(s);
+}
+
+static void register_replica(struct replica_service *s, const struct downstream *replica)
+{
+    if (s->registering.is_running) return;
+    memcpy(s->registered_name, replica->pull.name, sizeof s->registered_name);
+    s->registered_level = replica->format.level;
+    submit(s, &s->registering, store_name, after_store_name);
 }
 
 /* ---- answering ---------------------------------------------------------------------------- */
@@ -232,6 +250,7 @@ static bool write_batch(struct replica_service *s, struct downstream *replica,
     }
     sdb__batch_head_write(out, &head);
     if (head.kind != BATCH_ENTRIES) return !replica->is_copying || head.snapshot_id;
+    if (sdb__formats_write_probe(s, replica, out)) return true;
     size = out->buffer.size;
     sdb__backlog_write(&s->backlog, &replica->pull, s->durable_sequence, BATCH_BYTES, out);
     if (out->buffer.size < BATCH_BYTES && out->buffer.size > size)
@@ -269,14 +288,23 @@ static void answer(struct replica_service *s, struct downstream *replica, bool i
         sdb__api_error(take_request(replica), 503, SDB_BUSY, "this server has no data to send yet");
         return;
     }
-    if (lacks_registration(s, replica) && !s->server->is_draining &&
-        classify(s, &replica->pull, &info) == BATCH_ENTRIES) {
-        if (!s->registering.is_running)
-            memcpy(s->registered_name, replica->pull.name, sizeof s->registered_name);
-        submit(s, &s->registering, store_name, after_store_name);
+    if (sdb__formats_check(s, replica) != SDB_OK) {
+        sdb__api_fail(take_request(replica), SDB_INVALID);
         return;
     }
-    if (write_batch(s, replica, &out) || is_due || out.failed) {
+    if (lacks_registration(s, replica) && !s->server->is_draining &&
+        classify(s, &replica->pull, &info) == BATCH_ENTRIES) {
+        register_replica(s, replica);
+        return;
+    }
+    if (s->role == SERVER_PRIMARY && replica->is_registered &&
+        replica->format.level != replica->format.stored_level)
+        register_replica(s, replica);
+    is_due |= write_batch(s, replica, &out);
+    /* A feature is in use before its first commit is in the backlog, so this covers the batch. */
+    if (sdb__formats_check(s, replica) != SDB_OK) {
+        sdb__api_fail(take_request(replica), SDB_INVALID);
+    } else if (is_due || out.failed) {
         struct api_request *request = take_request(replica);
 
         replica->contact_ns = now_ns(s);
@@ -391,6 +419,7 @@ void sdb__source_pull(struct api_request *request)
     replica->contact_ns = now_ns(s);
     request->revoked = drop_pull;
     sdb__http_watch(request->http, on_pull_event);
+    sdb__formats_note_pull(s, replica);
     note_pull(s, replica);
     pump(s);
 }
@@ -414,19 +443,13 @@ sdb_status sdb__source_start(struct replica_service *s)
 
 void sdb__source_tick(struct replica_service *s)
 {
-    bool has_old_replica = false;
-
     for (size_t i = s->replica_count; i--;) {
         struct downstream *replica = &s->replicas[i];
 
         if (!replica->is_registered && !replica->request &&
             now_ns(s) > replica->contact_ns + SNAPSHOT_IDLE_NS)
             sdb__source_remove(s, replica);
-        else if (!(replica->pull.flags & PULL_PIECES))
-            has_old_replica = true;
     }
-    if (s->role == SERVER_MEMBER && s->is_observing)
-        sdb__replication_set_old_follower(s->replication, has_old_replica);
     if (s->snapshot && now_ns(s) > s->snapshot_used_ns + SNAPSHOT_IDLE_NS)
         sdb__source_close_snapshot(s);
     pump(s);

@@ -6,6 +6,7 @@
 #include <stdatomic.h>
 #include <stdio.h>
 
+#include "index/kv/core/format_level.h"
 #include "services/core/api.h"
 #include "services/core/jobs.h"
 #include "services/core/leadership.h"
@@ -26,6 +27,17 @@ enum server_role {
 
 enum replication_mode { MODE_ASYNC, MODE_SEMI_SYNC, MODE_SYNC };
 
+/* What a server knows of the format level of a replica. Times are 0 for none. */
+struct replica_format {
+    unsigned level, stored_level;
+    bool is_confirmed;         /* since this server started */
+    uint64_t raise_ns;         /* from when a higher level that it states counts */
+    uint64_t awaited_sequence; /* of the last reply to a pull that did not wait */
+    uint64_t probed_ns;
+    uint64_t probe_checksum; /* of a probe whose outcome is in the next pull, or 0 */
+    struct net_address probed_peer;
+};
+
 /* A replica of this server. */
 struct downstream {
     struct pull pull;            /* its last request */
@@ -33,6 +45,7 @@ struct downstream {
     uint64_t contact_ns;         /* 0: none since this server started */
     uint64_t confirmed;          /* the last commit that it has durably */
     bool is_registered, is_copying;
+    struct replica_format format;
 };
 
 /* Replies that wait for replicas. */
@@ -61,6 +74,7 @@ struct primary_record {
     struct promotion promotion;
     size_t name_count;
     char names[REPLICAS_MAX][SDB_REPLICA_NAME_MAX + 1]; /* of its registered replicas */
+    unsigned levels[REPLICAS_MAX];
 };
 
 struct replica_service {
@@ -93,7 +107,8 @@ struct replica_service {
     struct downstream replicas[REPLICAS_MAX];
     size_t replica_count;
     struct replica_job attaching, copying, registering;
-    char registered_name[SDB_REPLICA_NAME_MAX + 1]; /* the argument of `registering` */
+    char registered_name[SDB_REPLICA_NAME_MAX + 1]; /* the arguments of `registering` */
+    unsigned registered_level;
     sdb_replication *attached;                      /* the results of `attaching` */
     struct primary_record stored;
     sdb_transfer *snapshot, *new_snapshot;
@@ -146,6 +161,17 @@ struct downstream *sdb__source_find(struct replica_service *s, const char *name,
 void sdb__source_remove(struct replica_service *s, struct downstream *replica);
 bool sdb__source_is_connected(const struct replica_service *s, const struct downstream *replica);
 void sdb__source_pull(struct api_request *request);
+
+/* ---- replica_formats.c ---- */
+/* Gives the database the lowest format level of the replicas. */
+void sdb__formats_apply(struct replica_service *s);
+/* The rest is for a replica whose pull is waiting. */
+void sdb__formats_note_pull(struct replica_service *s, struct downstream *replica);
+/* Fails with SDB_INVALID if it is known not to read a format that the database uses. */
+sdb_status sdb__formats_check(const struct replica_service *s, const struct downstream *replica);
+/* For each reply with entries. Returns true if it has written a probe in their place. */
+bool sdb__formats_write_probe(struct replica_service *s, struct downstream *replica,
+                              struct text_writer *out);
 
 /* ---- replica_chunks.c ---- */
 void sdb__source_chunk(struct api_request *request);

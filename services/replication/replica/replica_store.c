@@ -77,9 +77,9 @@ static sdb_status write_name(sdb_db *db, const char *name, const sdb_slice *valu
     return write_key(db, NULL, (sdb_slice){key, strlen(key)}, value);
 }
 
-sdb_status sdb__replica_register(sdb_db *db, const char *name)
+sdb_status sdb__replica_register(sdb_db *db, const char *name, unsigned level)
 {
-    return write_name(db, name, &(sdb_slice){NULL, 0});
+    return write_name(db, name, &(sdb_slice){&(uint8_t){(uint8_t)level}, 1});
 }
 
 sdb_status sdb__replica_unregister(sdb_db *db, const char *name)
@@ -87,24 +87,26 @@ sdb_status sdb__replica_unregister(sdb_db *db, const char *name)
     return write_name(db, name, NULL);
 }
 
-sdb_status sdb__replicas_list(sdb_db *db, sdb_status (*fn)(void *context, const char *name),
+sdb_status sdb__replicas_list(sdb_db *db,
+                              sdb_status (*fn)(void *context, const char *name, unsigned level),
                               void *context)
 {
     sdb_keyspace *keyspace;
     sdb_cursor *cursor = NULL;
     sdb_txn *txn = NULL;
-    sdb_slice key;
+    sdb_slice key, value;
     sdb_status status = sdb_keyspace_open(db, KEYSPACE, SDB_KEYSPACE_MUST_EXIST, &keyspace);
 
     if (status == SDB_NOTFOUND) return SDB_OK;
     if (status == SDB_OK) status = sdb_txn_begin(db, SDB_TXN_READ, &txn);
     if (status == SDB_OK) status = sdb_cursor_open(txn, keyspace, &replica_keys, &cursor);
-    while (status == SDB_OK && (status = sdb_cursor_next(cursor, &key, NULL)) == SDB_OK) {
+    while (status == SDB_OK && (status = sdb_cursor_next(cursor, &key, &value)) == SDB_OK) {
         char name[SDB_REPLICA_NAME_MAX + 2];
 
         (void)snprintf(name, sizeof name, "%.*s", (int)key.size - 1, (const char *)key.data + 1);
         status = sdb__replica_name_is_valid(name)
-                     ? fn(context, name) : FAIL(SDB_CORRUPT, "a replica's stored name is corrupt");
+                     ? fn(context, name, value.size ? *(const uint8_t *)value.data : 0)
+                     : FAIL(SDB_CORRUPT, "a replica's stored name is corrupt");
     }
     sdb_cursor_close(cursor);
     sdb_txn_abort(txn);

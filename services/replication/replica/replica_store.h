@@ -24,10 +24,12 @@ sdb_status sdb__promotion_load(sdb_db *db, struct promotion *out_promotion);
 /* `is_new` also forgets the old primary's replicas. */
 sdb_status sdb__promotion_store(sdb_db *db, const struct promotion *promotion, bool is_new);
 
-sdb_status sdb__replica_register(sdb_db *db, const char *name);
+/* Also replaces the format level of a replica that is registered. */
+sdb_status sdb__replica_register(sdb_db *db, const char *name, unsigned level);
 sdb_status sdb__replica_unregister(sdb_db *db, const char *name);
-/* Calls `fn` with the name of each registered replica, until it fails. */
-sdb_status sdb__replicas_list(sdb_db *db, sdb_status (*fn)(void *context, const char *name),
+/* Calls `fn` with the name and the format level of each registered replica, until it fails. */
+sdb_status sdb__replicas_list(sdb_db *db,
+                              sdb_status (*fn)(void *context, const char *name, unsigned level),
                               void *context);
 
 #endif

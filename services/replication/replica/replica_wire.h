@@ -15,7 +15,9 @@
 enum { DATABASE_ID_BYTES = 16, PULL_WAIT_MS = 1000 };
 enum {
     PULL_TRANSIENT = 1, /* the replica keeps nothing across a restart, so it never counts */
-    PULL_PIECES = 2     /* it understands transactions in pieces */
+    PULL_PIECES = 2,    /* it understands transactions in pieces */
+    PULL_FEEDS_OLDER = 4, /* the level is that of a replica that follows it */
+    PULL_LEVEL_SHIFT = 3  /* the higher bits are its format level, or 0 */
 };
 
 /* What a replica has on disk. As a request to fence, `term` is that of the new primary. */
@@ -26,6 +28,11 @@ struct pull {
     uint64_t part; /* the checksum of its last entry of an unfinished commit, or 0 */
     char name[SDB_REPLICA_NAME_MAX + 1];
 };
+
+static inline unsigned pull_level(const struct pull *pull)
+{
+    return pull->flags >> PULL_LEVEL_SHIFT;
+}
 
 enum batch_kind {
     BATCH_ENTRIES,

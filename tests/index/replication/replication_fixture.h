@@ -66,6 +66,7 @@ uint64_t content_digest(sdb_db *db);
 uint64_t keyspace_digest(sdb_txn *txn, sdb_keyspace *keyspace);
 
 TCase *damage_cases(void);
+TCase *format_cases(void);
 TCase *piece_cases(void);
 TCase *random_cases(void);
 TCase *snapshot_cases(void);

@@ -496,6 +496,7 @@ int main(void)
     tcase_add_loop_test(commits, first_autoincrement_rows_do_not_conflict, 0, 4);
     suite_add_tcase(suite, commits);
     suite_add_tcase(suite, damage_cases());
+    suite_add_tcase(suite, format_cases());
     suite_add_tcase(suite, piece_cases());
     suite_add_tcase(suite, random_cases());
     suite_add_tcase(suite, snapshot_cases());

@@ -1,15 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """Changes to a cluster under load. usage: change_scenarios.py SDB NAME"""
-import contextlib
 import os
 import signal
 import subprocess
 import sys
 import uuid
 from pathlib import Path
-from typing import Callable, Iterator
+from typing import Callable
 
-from operation_steps import Bank, expect, found_cluster, run_scenario, run_sdb, settle
+from operation_steps import (Bank, expect, found_cluster, read_replica, run_scenario, run_sdb,
+                             settle)
 from cluster_harness import FAST_TIMERS, Cluster, Node, wait_for
 
 
@@ -148,22 +148,8 @@ def names(sdb: str) -> None:
         bank.check(cluster.nodes)
 
 
-@contextlib.contextmanager
-def old_replica(cluster: Cluster, source: Node) -> Iterator[Node]:
-    node = Node(cluster, "replica", ())
-    Path("token").touch(0o600)
-    Path("token").write_text(cluster.token or "")
-    node.command = [os.environ["SDB_PREVIOUS"], "serve", "replica.sdb", "--listen", node.http,
-                    "--replica-of", source.url, "--token-file", "token"]
-    try:
-        assert node.start(), node.log()
-        yield node
-    finally:
-        node.stop()
-
-
 def upgrade(sdb: str) -> None:
-    """A transaction in pieces would stop a member or a read replica of the earlier release."""
+    """A transaction in pieces would stop a member or a read replica of release 0.2.0."""
     def replace_program(node: Node) -> None:
         node.command[0] = sdb
 
@@ -181,18 +167,19 @@ def upgrade(sdb: str) -> None:
 
     with Cluster(os.environ["SDB_PREVIOUS"]) as cluster:
         members = cluster.nodes[:]
+        has_pieces = "interleaves" in members[0].status()
         with MixedBank(members) as bank:
             bank.advance()
             restart_each(cluster, bank, replace_program, members[:2])
             expect(200, members, "POST", "/v1/cluster/transfer", {"to": members[0].id})
             bank.advance()
             insert_large("mixed")
-            assert not members[0].status()["interleaves"]
+            assert members[0].status()["interleaves"] == has_pieces
             wait_for(lambda: has_large(members[2], "mixed"), "the old member to apply it")
             restart_each(cluster, bank, replace_program, members[2:])
             wait_for(interleaves, "the members to confirm pieces")
-            with old_replica(cluster, members[1]) as replica:
-                wait_for(lambda: not interleaves(), "the old replica to be noticed")
+            with read_replica(cluster, members[1], os.environ["SDB_PREVIOUS"]) as replica:
+                wait_for(lambda: interleaves() == has_pieces, "the old replica to be noticed")
                 insert_large("followed")
                 wait_for(lambda: has_large(replica, "followed"), "the old replica to apply it")
             expect(200, cluster.nodes, "POST", "/v1/shards/rebalance", {"groups": 4})

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """What the scenarios of cluster operations share: commands, files, and a bank under load."""
+import contextlib
 import glob
 import http.client
 import os
@@ -9,7 +10,8 @@ import subprocess
 import sys
 import threading
 import uuid
-from typing import Any, Callable
+from pathlib import Path
+from typing import Any, Callable, Iterator
 
 sys.path.append(os.path.join(os.path.dirname(__file__), "../../../lib"))
 from cluster_harness import Cluster, Node, Reply, wait_for
@@ -86,6 +88,22 @@ def found_cluster(old: Cluster, name: str, size: int, *options: str) -> Cluster:
     cluster = Cluster(old.sdb, (*old.options, *options), size, name=name)
     cluster.token = old.token
     return cluster
+
+
+@contextlib.contextmanager
+def read_replica(cluster: Cluster, source: Node, program: str) -> Iterator[Node]:
+    """Runs a read replica with the name "copy"."""
+    node = Node(cluster, "replica", ())
+    node.command = [program, "serve", "replica.sdb", "--listen", node.http, "--resp", node.resp,
+                    "--replica-of", source.url, "--set", "replica.name=copy"]
+    Path("token").touch(0o600)
+    Path("token").write_text(cluster.token or "")
+    node.command += ["--token-file", "token"] if cluster.token else ["--no-auth"]
+    try:
+        assert node.start(), node.log()
+        yield node
+    finally:
+        node.stop()
 
 
 class Bank:

@@ -9,13 +9,13 @@
 #include "tools/commands/server/remote.h"
 #include "tools/common/tool_feature.h"
 
-enum { ID_TEXT = 17, MEMBER_COLUMNS = 6 };
+enum { ID_TEXT = 17, MEMBER_COLUMNS = 7 };
 
 /* The node at URL, and its reply to GET /v1/cluster, which lasts until the next call. */
 struct contact {
     sdb_client *client;
     sdb_slice status;
-    char id[ID_TEXT], leader[ID_TEXT], cluster[ID_TEXT], state[16];
+    char id[ID_TEXT], leader[ID_TEXT], cluster[ID_TEXT], state[16], format[16];
     int64_t term;
 };
 
@@ -28,6 +28,7 @@ static int read_summary(void *context, sdb_stmt *row)
     remote_copy_column(contact->cluster, sizeof contact->cluster, row, 2);
     remote_copy_column(contact->state, sizeof contact->state, row, 3);
     contact->term = sdb_stmt_int(row, 4);
+    remote_copy_column(contact->format, sizeof contact->format, row, 5);
     return 0;
 }
 
@@ -64,7 +65,8 @@ static int open_contact(struct tool *tool, const struct args *args, struct conta
     if (status == SDB_OK)
         status = remote_query_reply(out_contact->status,
                                     "SELECT ?1 ->> 'id', ?1 ->> 'leader', ?1 ->> 'cluster', "
-                                    "?1 ->> 'state', ?1 ->> 'term'", read_summary, out_contact);
+                                    "?1 ->> 'state', ?1 ->> 'term', ?1 ->> 'format'",
+                                    read_summary, out_contact);
     return status == SDB_OK ? STATUS_DONE : finish(tool, out_contact, status);
 }
 
@@ -89,19 +91,21 @@ static sdb_status print_members(const struct contact *contact)
 {
     static const struct render_column columns[MEMBER_COLUMNS] = {
         {"id", false},  {"role", false},    {"health", false},
-        {"lag", true},  {"cluster", false}, {"url", false}};
+        {"lag", true},  {"cluster", false}, {"url", false}, {"format", false}};
     struct render render;
     sdb_status status;
 
     print_text("cluster ", *contact->cluster ? contact->cluster : "unknown");
     (void)printf(", term %lld", (long long)contact->term);
     print_text(", as seen by ", contact->id);
+    if (*contact->format) print_text(", format ", contact->format);
     (void)putchar('\n');
     render_begin(&render, RENDER_TABLE, columns, MEMBER_COLUMNS, NULL, stdout);
     status = remote_query_reply(contact->status,
                                 "SELECT value ->> 'id', value ->> 'role', value ->> 'health', "
                                 "ifnull(value ->> 'lag', '?') || '', value ->> 'address', "
-                                "value ->> 'url' FROM json_each(?, '$.members')",
+                                "value ->> 'url', ifnull(value ->> 'format', '?') "
+                                "FROM json_each(?, '$.members')",
                                 print_member, &render);
     (void)render_end(&render, false);
     return status;

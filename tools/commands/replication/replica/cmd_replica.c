@@ -7,7 +7,7 @@
 #include "tools/commands/replication/replica/replica_tool.h"
 #include "tools/commands/server/remote.h"
 
-enum { REPLICA_COLUMNS = 6 };
+enum { REPLICA_COLUMNS = 7 };
 
 /* The text comes from the server, so it must not reach the terminal as it is. */
 static int print_line(void *context, sdb_stmt *row)
@@ -23,7 +23,7 @@ static int print_replica(void *context, sdb_stmt *row)
 {
     static const struct render_column columns[REPLICA_COLUMNS] = {
         {"replica", false},    {"state", false}, {"sequence", true},
-        {"lag_commits", true}, {"lag_ms", true}, {"contact_ms", true}};
+        {"lag_commits", true}, {"lag_ms", true}, {"contact_ms", true}, {"format", false}};
     struct render *render = context;
     sdb_slice cells[REPLICA_COLUMNS];
 
@@ -43,8 +43,8 @@ static sdb_status print_status(sdb_slice reply)
     if (status == SDB_OK)
         status = remote_query_reply(
             reply, "SELECT value ->> 'name', value ->> 'state', value -> 'sequence', value -> "
-                   "'lag_commits', value -> 'lag_ms', value -> 'contact_ms' FROM json_each(?, "
-                   "'$.replicas')", print_replica, &render);
+                   "'lag_commits', value -> 'lag_ms', value -> 'contact_ms', ifnull(value ->> "
+                   "'format', '?') FROM json_each(?, '$.replicas')", print_replica, &render);
     if (render.out) (void)render_end(&render, false);
     return status;
 }

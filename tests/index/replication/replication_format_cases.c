@@ -1,0 +1,151 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* replication_format_cases.c: a database uses only the formats that its readers have confirmed. */
+#include "index/kv/core/above.h"
+#include "index/kv/core/format_level.h"
+#include "index/kv/replication/replication_entry.h"
+#include "index/kv/replication/replication_probe.h"
+#include "tests/index/replication/replication_fixture.h"
+
+static struct group g;
+
+static void limit_to(enum format_readers readers, unsigned level)
+{
+    sdb__db_set_format_limit(g.leader->db, readers, &(struct format_limit){level, "member seven"});
+}
+
+static void set_up(void)
+{
+    group_open(&g);
+    limit_to(READERS_MEMBERS, FORMAT_LEVEL_0_3);
+    ck_assert_str_eq(sql_rows(g.leader->sql, "CREATE TABLE t(a, b); CREATE TABLE u(a, b); "
+                                             "CREATE TABLE e(v VECTOR(2)) STRICT"), "");
+}
+
+static void tear_down(void)
+{
+    sdb__format_level_set_own(FORMAT_LEVEL_CURRENT);
+    group_close(&g);
+}
+
+static unsigned level_of_file(const struct member *m)
+{
+    return sdb__format_level_of(sdb__pager_superblock(m->db->pager)->features);
+}
+
+static unsigned level_of_last_entry(void)
+{
+    struct entry_head head;
+    struct bytes payload;
+
+    OK(sdb__entry_parse(g.log[g.last_index].bytes, &head, &payload));
+    return sdb__format_level_of(head.features);
+}
+
+static const char *const new_statements[] = {
+    "CREATE TABLE n(a INT[]) STRICT",
+    "CREATE TABLE n(a DATE) TYPED, UNCHECKED",
+    "CREATE TABLE n(a DEFAULT '1'::INT)",
+    "CREATE MATERIALIZED VIEW n AS SELECT count(*) FROM t",
+    "CREATE VIEW n AS SELECT a FROM t UNION BY NAME SELECT b FROM u",
+    "CREATE VIEW n AS SELECT * FROM t PIVOT (count(*) FOR a IN (1, 2))",
+    "CREATE VIEW n AS SELECT {x: a} FROM t",
+    "CREATE VIEW n AS SELECT v <=> '[1, 2]' FROM e",
+    "CREATE TRIGGER n AFTER INSERT ON t BEGIN TRUNCATE u; END",
+    "CREATE TRIGGER n AFTER INSERT ON t BEGIN DELETE FROM u USING e; END",
+    "CREATE TRIGGER n AFTER INSERT ON t BEGIN UPDATE u SET a = DEFAULT; END"};
+
+START_TEST(a_new_format_waits_for_the_oldest_reader)
+{
+    sdb_sql *sql = g.leader->sql;
+
+    BALKS(new_statements[_i], "member seven has confirmed only that of 0.3.0");
+    DO("INSERT INTO t VALUES (1, 2)");
+    ck_assert_uint_lt(level_of_file(g.leader), FORMAT_LEVEL_0_4);
+    ck_assert_uint_lt(level_of_last_entry(), FORMAT_LEVEL_0_4);
+    limit_to(READERS_MEMBERS, FORMAT_LEVEL_0_4);
+    DO(new_statements[_i]);
+    member_apply(g.follower);
+    ck_assert_uint_eq(level_of_file(g.follower), FORMAT_LEVEL_0_4);
+}
+END_TEST
+
+START_TEST(what_the_old_release_accepted_keeps_its_form)
+{
+    sdb_sql *sql = g.leader->sql;
+
+    DO("CREATE VIEW words AS SELECT a::INT AS pivot, b AS truncate FROM t JOIN u USING (a, b); "
+       "CREATE TABLE early AS SELECT DATE '2026-01-01' AS day");
+    GIVES("SELECT sql FROM sqlite_schema WHERE name = 'early'",
+          "CREATE TABLE early(day DATE) TYPED");
+    ck_assert_uint_lt(level_of_file(g.leader), FORMAT_LEVEL_0_4);
+    sdb__db_set_format_limit(g.leader->db, READERS_MEMBERS, NULL);
+    DO("CREATE TABLE later AS SELECT DATE '2026-01-01' AS day");
+    GIVES("SELECT sql FROM sqlite_schema WHERE name = 'later'",
+          "CREATE TABLE later(day DATE) TYPED, UNCHECKED");
+    ck_assert_uint_eq(level_of_file(g.leader), FORMAT_LEVEL_0_4);
+}
+END_TEST
+
+START_TEST(a_level_in_use_stays_usable_and_is_stated_after_a_restart)
+{
+    limit_to(READERS_MEMBERS, FORMAT_LEVEL_0_4);
+    limit_to(READERS_REPLICAS, FORMAT_LEVEL_UNKNOWN);
+    ck_assert(!sdb__db_may_use_feature(g.leader->db, FEATURE_SQL_TYPES));
+    ck_assert(sdb__db_may_use_feature(g.leader->db, FEATURE_SQL_ENGINES));
+    limit_to(READERS_REPLICAS, FORMAT_LEVEL_0_4);
+    ck_assert_str_eq(sql_rows(g.leader->sql, new_statements[0]), "");
+    member_apply(g.follower);
+    member_close(g.follower);
+    member_open(g.follower);
+    group_switch(&g);
+    limit_to(READERS_MEMBERS, FORMAT_LEVEL_UNKNOWN);
+    ck_assert(sdb__db_may_use_feature(g.leader->db, FEATURE_SQL_TIME_KEYS));
+    ck_assert_str_eq(sql_rows(g.leader->sql, "INSERT INTO t VALUES (1, 2)"), "");
+    ck_assert_uint_eq(level_of_last_entry(), FORMAT_LEVEL_0_4);
+}
+END_TEST
+
+START_TEST(a_refused_write_does_not_mark_a_follower)
+{
+    sdb_sql *sql = g.follower->sql;
+
+    member_apply(g.follower);
+    BALKS(new_statements[0], "not the leader");
+    ck_assert_int_eq(sdb__db_need_feature(g.follower->db, FEATURE_SQL_STANDARD), SDB_READONLY);
+    ck_assert_uint_lt(level_of_file(g.follower), FORMAT_LEVEL_0_4);
+}
+END_TEST
+
+START_TEST(a_probe_leaves_no_trace)
+{
+    uint8_t room[PROBE_ENTRY_BYTES];
+    uint64_t checksum;
+
+    member_apply(g.follower);
+    const sdb_replication_info info = member_info(g.follower);
+    const struct probe_entry probe = {info.applied.term, info.sequence, info.checksum,
+                                      sdb__format_level_features(FORMAT_LEVEL_0_4)};
+
+    OK(sdb_replication_apply(g.follower->replication, (sdb_position){probe.term, INT64_MAX},
+                             sdb__replication_probe_entry(&probe, room, &checksum)));
+    ck_assert_str_eq(sql_rows(g.leader->sql, "INSERT INTO t VALUES (1, 2)"), "");
+    member_apply(g.follower);
+    ck_assert_uint_eq(content_digest(g.follower->db), content_digest(g.leader->db));
+    ck_assert_uint_lt(level_of_file(g.follower), FORMAT_LEVEL_0_4);
+}
+END_TEST
+
+TCase *format_cases(void)
+{
+    TCase *cases = tcase_create("formats");
+
+    tcase_add_checked_fixture(cases, set_up, tear_down);
+    tcase_set_timeout(cases, 30);
+    tcase_add_loop_test(cases, a_new_format_waits_for_the_oldest_reader, 0,
+                        sizeof new_statements / sizeof *new_statements);
+    tcase_add_test(cases, what_the_old_release_accepted_keeps_its_form);
+    tcase_add_test(cases, a_level_in_use_stays_usable_and_is_stated_after_a_restart);
+    tcase_add_test(cases, a_refused_write_does_not_mark_a_follower);
+    tcase_add_test(cases, a_probe_leaves_no_trace);
+    return cases;
+}

@@ -1,0 +1,161 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A rolling upgrade from the program $SDB_PREVIOUS. usage: upgrade_scenarios.py SDB NAME"""
+import contextlib
+import os
+import signal
+import subprocess
+
+from operation_steps import Bank, expect, read_replica, run_scenario, send
+from upgrade_data import STALE, Load, call_redis
+from cluster_harness import Cluster, Node, RedisError, wait_for
+
+PREVIOUS = os.environ["SDB_PREVIOUS"]
+NEW_STATEMENT = "CREATE MATERIALIZED VIEW IF NOT EXISTS total AS SELECT count(*) FROM note"
+# Release 0.3.0 accepts these, and later releases store them in another form.
+OLD_STATEMENTS = ("CREATE TABLE days AS SELECT day FROM sale",
+                  "CREATE TABLE visit(at TIMESTAMP UNIQUE, until TIMESTAMP) STRICT",
+                  "CREATE INDEX visit_end ON visit(coalesce(until, at))",
+                  "INSERT INTO visit(at) VALUES ('2026-01-01 10:00:00.500')")
+
+
+def previous_format() -> str:
+    result = subprocess.run([PREVIOUS, ":memory:", f"CREATE TABLE note(a); {NEW_STATEMENT}"],
+                            capture_output=True)
+    return "0.3.0" if result.returncode else "0.4.0"
+
+
+def replace_program(node: Node, program: str, load: Load) -> None:
+    assert node.stop(signal.SIGTERM) == 0, node.log()
+    if "--replica-of" not in node.command and len(load.nodes) > 1:
+        load.advance()
+    node.command[0] = program
+    assert node.start(), node.log()
+    expect(200, [node], "GET", "/v1/kv")
+
+
+def lead(cluster: Cluster, node: Node) -> None:
+    wait_for(lambda: send(cluster.nodes, "POST", "/v1/cluster/transfer", {"to": node.id}).status ==
+             200 and cluster.leader() is node, f"{node.name} to lead")
+
+
+def expect_refusal(node: Node, *readers: str) -> None:
+    reply = send([node], "POST", "/v1/sql", {"sql": NEW_STATEMENT})
+    assert reply.status == 400 and any(name in reply.json()["error"] for name in readers), reply
+    try:
+        call_redis(node, "HEXPIRE", "hash", 9999, "FIELDS", 1, call_redis(node, "HKEYS", "hash")[0])
+    except RedisError as error:
+        assert any(name in str(error) for name in readers), error
+    else:
+        raise AssertionError("a field got an expiry")
+
+
+def run_old_statements(nodes: list[Node], readers: list[Node]) -> None:
+    for statement in OLD_STATEMENTS:
+        expect(200, nodes, "POST", "/v1/sql", {"sql": statement})
+    query = {"sql": "SELECT count(*) FROM visit WHERE at = '2026-01-01 10:00:00.500' AND "
+                    "EXISTS (SELECT 1 FROM days)"}
+    for node in readers:
+        wait_for(lambda: node.request("POST", f"/v1/sql{STALE}", query).json().get("rows") == [[1]],
+                 f"{node.name} to read the new tables")
+
+
+def use_new_format(nodes: list[Node], readers: list[Node]) -> None:
+    expect(200, nodes, "POST", "/v1/sql", {"sql": NEW_STATEMENT})
+    for node in readers:
+        wait_for(lambda: node.request("POST", f"/v1/sql{STALE}",
+                                      {"sql": "SELECT * FROM total"}).status == 200,
+                 f"{node.name} to read the view")
+
+
+def report(load: Load, transfers: int) -> None:
+    print(f"from {previous_format()}: {len(load.acknowledged)} writes and {transfers} transfers "
+          f"acknowledged, none lost, {len(load.failures)} failed, {load.retries} attempts repeated")
+
+
+def rolling(sdb: str) -> None:
+    """The replica follows the member that is upgraded second, and is itself upgraded last."""
+    old = previous_format()
+    with Cluster(PREVIOUS) as cluster, contextlib.ExitStack() as stack:
+        first, second, third = members = cluster.nodes
+        replica = stack.enter_context(read_replica(cluster, second, PREVIOUS))
+        everyone = [*members, replica]
+        with Bank(members) as bank, Load(members) as load:
+            load.advance()
+            replace_program(first, sdb, load)
+            lead(cluster, first)
+            load.advance()
+            wait_for(lambda: first.status()["format"] == old, "the members' formats")
+            if old == "0.3.0":
+                expect_refusal(first, second.id, third.id)
+                run_old_statements([first], everyone)
+            load.check(everyone)
+            lead(cluster, third)
+            load.advance()
+            replace_program(second, sdb, load)
+            lead(cluster, second)
+            wait_for(lambda: [r["format"] for r in second.call("GET", "/v1/replica")["replicas"]] ==
+                     [old], "the replica's format")
+            if old == "0.4.0":
+                use_new_format([second], everyone)
+                run_old_statements([second], everyone)
+            load.advance()
+            load.check(everyone)
+            lead(cluster, third)
+            replace_program(third, sdb, load)
+            lead(cluster, first)
+            if old == "0.3.0":
+                wait_for(lambda: "replica" in first.status().get("format_limited_by", ""),
+                         "the replica to be the oldest reader")
+                expect_refusal(first, f"replica copy of member {second.id}")
+            load.advance()
+            load.check([replica])
+            replace_program(replica, sdb, load)
+            wait_for(lambda: first.status()["format"] == "0.4.0", "the cluster's version to rise")
+            use_new_format(members, everyone)
+            load.advance()
+            bank.advance()
+        load.check(everyone)
+        assert bank.audit(members) == set(bank.acknowledged)
+        assert all(node.is_running() for node in everyone)
+        report(load, len(bank.acknowledged))
+        if old == "0.3.0":
+            expect_late_join_to_fail(cluster)
+
+
+def expect_late_join_to_fail(cluster: Cluster) -> None:
+    late = cluster.new_node("--join", cluster.nodes[0].address)
+    late.start()
+    assert late.process.wait(120) == 1 and "newer" in late.log(), late.log()
+    expect(200, cluster.nodes[:3], "POST", "/v1/sql", {"sql": "CREATE TABLE late(a INT[]) STRICT"})
+
+
+def primary(sdb: str) -> None:
+    """The primary is upgraded before its replica."""
+    old = previous_format()
+    cluster = Cluster(PREVIOUS, ("--no-auth",))
+    with cluster.without_waiting(), contextlib.ExitStack() as stack:
+        source = cluster.new_node()
+        source.command = [PREVIOUS, "serve", "primary.sdb", "--no-auth", "--listen", source.http,
+                          "--resp", source.resp]
+        assert source.start(), source.log()
+        replica = stack.enter_context(read_replica(cluster, source, PREVIOUS))
+        with Load([source]) as load:
+            load.advance()
+            replace_program(source, sdb, load)
+            load.advance()
+            wait_for(lambda: source.call("GET", "/v1/replica")["format"] == old, "the format")
+            if old == "0.3.0":
+                expect_refusal(source, "replica copy")
+            else:
+                use_new_format([source], [replica])
+            run_old_statements([source], [replica])
+            load.check([source, replica])
+            replace_program(replica, sdb, load)
+            wait_for(lambda: source.call("GET", "/v1/replica")["format"] == "0.4.0", "the upgrade")
+            use_new_format([source], [replica])
+            load.advance()
+        load.check([source, replica])
+        report(load, 0)
+
+
+run_scenario(rolling, primary)
