@@ -1,5 +1,5 @@
 -- SPDX-License-Identifier: Apache-2.0
--- The data models, and the SQL types and row formats that are new in 0.3.0.
+-- The data models, and the SQL types and row formats that are new in 0.3.0 and later.
 CREATE TABLE typed(
     id INTEGER PRIMARY KEY, day DATE, clock TIME, instant TIMESTAMPTZ, span INTERVAL,
     price DECIMAL(8, 2), flag BOOLEAN, note TEXT,
@@ -57,6 +57,31 @@ INSERT INTO shops(doc)
 SELECT * FROM cypher('CREATE INDEX person_name FOR (p:Person) ON (p.first, p.last)');
 SELECT * FROM cypher('CREATE (:Person {first: "Ann", last: "Lee", born: date("1990-05-17")})
     -[:KNOWS {length: duration("P2Y")}]->(:Person {first: "Bob", last: "Ray"})');
+
+-- From 0.4.0 on: keys that ignore the trailing zeros of a TIMESTAMP, and an UNCHECKED table.
+CREATE TABLE readings(at TIMESTAMP PRIMARY KEY, seen TIMESTAMP, n INTEGER) STRICT, WITHOUT ROWID;
+CREATE INDEX readings_seen ON readings(seen DESC);
+CREATE INDEX readings_later ON readings(max(at, seen));
+INSERT INTO readings VALUES('2024-01-31 10:00:00.000', '2024-01-31 10:00:00.50', 1),
+    ('2024-01-31 11:00:00', '2024-01-31 10:00:00.5', 2);
+CREATE TABLE report AS SELECT day, price FROM typed;
+INSERT INTO report VALUES('total', '9.25');
+
+-- Materialized views that are kept current, and refreshed on demand.
+CREATE MATERIALIZED VIEW flag_totals AS
+    SELECT flag, count(*) AS n, sum(price) AS total, max(price) AS highest FROM typed GROUP BY flag;
+CREATE MATERIALIZED VIEW typed_count REFRESH ON DEMAND AS SELECT count(*) AS n FROM typed;
+
+-- Definitions in the standard dialect, with lists and structs.
+PRAGMA dialect = standard;
+CREATE TABLE posts(id SERIAL PRIMARY KEY, score NUMERIC(4, 1), tags TEXT[],
+    author STRUCT(name TEXT, born DATE));
+CREATE VIEW halves AS SELECT id, id / 2 AS half, tags[1] AS tag, author.born AS born FROM posts;
+CREATE TABLE samples(id INT, points INT[]) ENGINE = COLUMN;
+INSERT INTO posts(score, tags, author)
+    VALUES(1.25, ['sql', 'c'], {'name': 'a', 'born': '1990-04-01'});
+INSERT INTO samples VALUES(1, [1, 2, NULL]), (2, []), (3, NULL);
+PRAGMA dialect = sqlite;
 
 -- Moves the new rows of column and series tables into their compact formats.
 VACUUM;

@@ -10,9 +10,17 @@ DELETE FROM mail WHERE rowid = 1;
 INSERT INTO places VALUES('Orly', ST_Point(2.39, 48.74));
 INSERT INTO shops(doc) VALUES('{"_id": 3, "name": "Cafe Est"}');
 SELECT first FROM cypher('CREATE (p:Person {first: "Di", last: "Orr"}) RETURN p.first AS first');
+UPDATE readings SET seen = '2024-02-01 00:00:00.0' WHERE at = '2024-01-31 12:00:00.1';
+INSERT INTO report VALUES('average', '4.625');
+REFRESH MATERIALIZED VIEW typed_count;
+PRAGMA dialect = standard;
+INSERT INTO posts(score, tags) VALUES(3.75, ['new']) RETURNING id;
+UPDATE samples SET points = [7] WHERE id = 2;
+PRAGMA dialect = sqlite;
 
 -- Each of these violates a stored constraint.
 INSERT INTO typed(id, clock) VALUES(9, 'never');
+INSERT INTO readings VALUES('2024-01-31 11:00:00.000', NULL, 9);
 INSERT INTO names VALUES('a' || char(0) || 'c', NULL);
 INSERT INTO notes VALUES(9, 'short', '[1, 2]');
 INSERT INTO shops(doc) VALUES('{"_id": 9, "name": 9}');

@@ -12,3 +12,7 @@ INSERT INTO places VALUES('Versailles', ST_Point(2.13, 48.8));
 INSERT INTO shops(doc)
     VALUES('{"_id": 2, "name": "Cafe Sud", "at": {"type": "Point", "coordinates": [5, 43]}}');
 SELECT * FROM cypher('CREATE (:Person {first: "Cy", last: "Lee", born: date("2001-02-03")})');
+INSERT INTO readings VALUES('2024-01-31 12:00:00.10', NULL, 3);
+PRAGMA dialect = standard;
+INSERT INTO posts(score, tags) VALUES(2, ['log']);
+PRAGMA dialect = sqlite;

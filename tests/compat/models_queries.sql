@@ -23,3 +23,13 @@ SELECT first, born FROM cypher('MATCH (p:Person) RETURN p.first AS first, toStri
     ORDER BY first;
 SELECT * FROM cypher('MATCH (:Person {first: "Ann", last: "Lee"})-[k]->(p)
                       RETURN p.first AS first, toString(k.length) AS length');
+SELECT * FROM readings ORDER BY at;
+SELECT n FROM readings WHERE at = '2024-01-31 10:00:00';
+SELECT n FROM readings INDEXED BY readings_seen WHERE seen = '2024-01-31 10:00:00.500' ORDER BY n;
+SELECT n FROM readings INDEXED BY readings_later WHERE max(at, seen) = '2024-01-31 11:00:00';
+SELECT * FROM report ORDER BY rowid;
+SELECT * FROM flag_totals ORDER BY flag;
+SELECT * FROM typed_count;
+SELECT * FROM posts ORDER BY id;
+SELECT * FROM halves ORDER BY id;
+SELECT * FROM samples ORDER BY id;
