@@ -72,4 +72,6 @@ for file in test/*.test.js; do
     timeout 120 node --expose-gc "$file" >log 2>&1
     is $? 0 "$file: $(grep -c '^ok ' log) cases" || grep -v '^ok ' log | sed 's/^/# /'
 done
+. "$top/tests/compat/corpus_lib.sh"
+replays node node_modules
 done_testing
