@@ -2,6 +2,7 @@
 /* command_table.c: the subcommands that every build has, with their options and help. */
 #include "tools/commands/cmd_recover.h"
 #include "tools/commands/cmd_rekey.h"
+#include "tools/commands/cmd_upgrade.h"
 #include "tools/commands/commands.h"
 #include "tools/common/tool_feature.h"
 
@@ -220,12 +221,22 @@ static const struct command maintenance_subcommands[] = {
     {"expire", "FILE",
      "Remove expired values from the file",
      NULL, ACCEPT(LIMIT) | ACCEPT(JSON) | (ACCEPT_READING & ~ACCEPT(READONLY)), 1, 1, cmd_expire},
+    {"upgrade", "FILE",
+     "Migrate the tables of an earlier release to the current format",
+     UPGRADE_DETAILS, ACCEPT(JSON) | (ACCEPT_READING & ~ACCEPT(READONLY)), 1, 1, cmd_upgrade},
+    {0},
+};
+
+static const struct tool_option maintenance_tool_options[] = {
+    {"dry-run", NULL, "list the tables that have an old format, and change nothing",
+     .commands = "upgrade"},
     {0},
 };
 
 const struct tool_feature tool_feature_maintenance = {
     .commands = maintenance_subcommands,
     .group = HELP_MAINTENANCE,
+    .options = maintenance_tool_options,
 };
 
 static const struct command about_subcommands[] = {

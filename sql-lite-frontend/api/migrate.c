@@ -2,47 +2,46 @@
 /*
  * migrate.c: recomputes indexes and generated columns that hold an earlier release's results.
  *
- * Idea: the schema marks such entries as stale (schema/semantics.h). The migration runs before a
- *   statement, not at open, so that the program has registered its functions by then. Each table is
- *   one transaction: its generated columns, its indexes and their new marks commit together.
- * Invariants: I1 correctness does not depend on success. The planner ignores a stale index, and a
- *   failed migration is tried again after the schema or the connection's functions have changed.
+ * Idea: the schema marks such entries as stale (schema/semantics.h), and migrate.h says when they
+ *   are migrated. Each table is one transaction: its generated columns, its indexes and their new
+ *   marks commit together.
+ * Invariants: I1 correctness does not depend on success. A stale index is read only after it has
+ *   been verified (stale_results.h), and the next write tries a failed migration again.
  *   I2 no row is deleted. A UNIQUE index whose keys now collide keeps all of them
  *   (INDEX_DUPLICATES).
  * Costs: one scan of the table for its generated columns, and one for each index.
  */
+#include "sql-lite-frontend/api/migrate.h"
+
+#include <assert.h>
 #include <string.h>
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
+#include "engine/pager/superblock.h"
 #include "sql-lite-frontend/api/migrate_keys.h"
 #include "sql-lite-frontend/api/nested.h"
 #include "sql-lite-frontend/ddl/ddl_reload.h"
 #include "sql-lite-frontend/method/instance.h"
+#include "sql-lite-frontend/schema/schema_entry.h"
+#include "sql-lite-frontend/schema/semantics.h"
+#include "sql-lite-frontend/schema/time_keys.h"
 
 struct migration {
     struct sdb_sql *sql;
     bool is_explicit; /* REINDEX: also rebuilds indexes with duplicates, and returns errors */
     bool checks_keys;   /* this is the first pass, which may find more stale entries */
     bool is_batched;    /* that pass takes all tables of a database in one transaction */
-    const struct statement *statement; /* the REINDEX */
+    const struct statement *statement; /* the REINDEX, or NULL */
+    struct table_request request;      /* unless it is TABLE_UNCHANGED, the only table */
     int database;     /* the table that is being migrated */
     uint32_t table_id;
 };
 
 static bool needs_rebuild(const struct migration *m, const struct index *index)
 {
-    const struct table *table = index->table;
-
-    if (index->state == INDEX_STALE || (m->is_explicit && index->state == INDEX_DUPLICATES))
-        return true;
-    if (!table->is_stale) return false;
-    for (unsigned i = 0; i < index->count; i++) {
-        int column = index->parts[i].column;
-
-        if (column >= 0 && table->columns[column].generated) return true;
-    }
-    return index->has_expressions || index->where; /* they may name a generated column */
+    if (m->request.change == KEY_HAS_DUPLICATES && index->id == m->request.index_id) return true;
+    return index_is_stale(index) || (m->is_explicit && index->state == INDEX_DUPLICATES);
 }
 
 static const char *part_collation(const struct table *table, const struct part *part)
@@ -67,14 +66,47 @@ bool sdb__reindex_selects(const struct sdb_sql *sql, const struct statement *s,
 
 static bool is_selected(const struct migration *m, const struct index *index)
 {
-    return m->is_explicit && sdb__reindex_selects(m->sql, m->statement, index) &&
+    return m->statement && sdb__reindex_selects(m->sql, m->statement, index) &&
            !sdb__ask_has_ignored(m->statement, index->table->database, index->id);
+}
+
+/* Whether TIMESTAMP keys are migrated too. They wait for the old members of a cluster. */
+static bool converts_times(const struct migration *m, int database)
+{
+    return m->is_explicit && (!m->statement || sdb__db_may_use_feature(
+                                  m->sql->databases[database].db, FEATURE_SQL_TIME_KEYS));
+}
+
+/* Whether an entry is marked as stale, and needs no feature that 0.3.0 lacks to be rebuilt. */
+static bool is_left_unbuilt(const struct made *made)
+{
+    return made->data_state == INDEX_STALE && made->semantics < 0 &&
+           made->semantics_needed < SEMANTICS_COMPARISONS;
+}
+
+/* Whether a table has stale indexes, and all of them were left unbuilt. */
+static bool awaits_only_builds(const struct schema *schema, const struct table *table)
+{
+    bool has_unbuilt = false;
+
+    for (const struct index *i = table->indexes; i; i = i->next) {
+        if (i->state != INDEX_STALE) continue;
+        if (!is_left_unbuilt(sdb__lookup_entry(schema, table, i))) return false;
+        has_unbuilt = true;
+    }
+    return has_unbuilt && !table->is_stale;
 }
 
 static bool needs_migration(const struct migration *m, const struct schema *schema,
                             const struct table *table)
 {
-    if (m->checks_keys) return sdb__keys_are_unchecked(schema, table);
+    if (!m->is_explicit && !m->request.change) return awaits_only_builds(schema, table);
+    if (!m->is_explicit &&
+        (table->database != m->request.database || table->id != m->request.table_id))
+        return false;
+    if (m->checks_keys)
+        return m->request.change == KEY_KEEPS_ZEROS ||
+               sdb__keys_are_unchecked(schema, table, converts_times(m, table->database));
     for (const struct index *i = table->indexes; i; i = i->next)
         if (needs_rebuild(m, i) || is_selected(m, i)) return true;
     return table->is_stale;
@@ -112,9 +144,12 @@ static sdb_status refill(struct sdb_sql *sql, struct index *index, enum index_st
     return run_pass(sql, STATEMENT_CREATE_INDEX, index->table, index->name);
 }
 
-static sdb_status rebuild_index(struct sdb_sql *sql, struct index *index)
+static sdb_status rebuild_index(const struct migration *m, struct index *index)
 {
-    sdb_status status = refill(sql, index, INDEX_FILLING);
+    struct sdb_sql *sql = m->sql;
+    const bool is_flagged =
+        m->request.change == KEY_HAS_DUPLICATES && index->id == m->request.index_id;
+    sdb_status status = is_flagged ? SDB_CONSTRAINT : refill(sql, index, INDEX_FILLING);
 
     if (status == SDB_CONSTRAINT && index->unique) status = refill(sql, index, INDEX_DUPLICATES);
     if (status == SDB_OK) return SDB_OK;
@@ -141,7 +176,7 @@ static sdb_status rebuild_table(const struct migration *m, const struct schema *
                                    table->name);
     }
     for (struct index *i = table->indexes; i; i = i->next)
-        if (i->state == INDEX_STALE) TRY(rebuild_index(sql, i));
+        if (i->state == INDEX_STALE) TRY(rebuild_index(m, i));
     /* Last, because a pass that follows a mark would read the schema again. */
     for (const struct index *i = table->indexes; i; i = i->next)
         if (i->state != INDEX_READY)
@@ -154,9 +189,16 @@ static sdb_status rebuild_table(const struct migration *m, const struct schema *
 static sdb_status check_keys_from(const struct migration *m, const struct schema *schema,
                                   const struct table *first)
 {
+    if (m->request.change == KEY_KEEPS_ZEROS) {
+        const struct index *index = first->indexes;
+
+        while (index && index->id != m->request.index_id) index = index->next;
+        assert(index || !m->request.index_id);
+        return sdb__keys_restore_zeros(m->sql, schema, first, index);
+    }
     for (const struct table *t = first; t; t = m->is_batched ? t->next : NULL)
-        if (t->database == m->database && sdb__keys_are_unchecked(schema, t))
-            TRY(sdb__keys_check(m->sql, schema, t, m->is_explicit));
+        if (t->database == m->database && needs_migration(m, schema, t))
+            TRY(sdb__keys_check(m->sql, schema, t, converts_times(m, t->database)));
     return SDB_OK;
 }
 
@@ -245,7 +287,6 @@ static sdb_status migrate_tables(struct migration *m)
 
     TRY(sdb__session_look(sql));
     schema = sql->schema;
-    if (!schema->stale_entries && !m->is_explicit) return SDB_OK;
     TRY(sdb__schema_parse(schema, NULL));
     schema->uses++;
     for (const struct table *t = schema->tables; t && !ends_statement(result); t = t->next) {
@@ -301,19 +342,61 @@ static bool may_migrate_before(const struct sdb_stmt *stmt)
            ascii_casecmp(s->name, "quick_check") == 0;
 }
 
+static bool has_unbuilt_index(const struct schema *schema)
+{
+    for (int database = 0; database < DATABASES_MOST; database++)
+        for (size_t i = 0; i < schema->made[database].count; i++)
+            if (is_left_unbuilt(&schema->made[database].items[i])) return true;
+    return false;
+}
+
 sdb_status sdb__migrate_before(const struct sdb_stmt *stmt)
 {
     struct sdb_sql *sql = stmt->sql;
     struct migration m = {.sql = sql};
-    sdb_status status;
 
     if (sql->schema->migration_tried == sql->settings + 1 || !may_migrate_before(stmt))
         return SDB_OK;
-    status = migrate_all(&m);
-    if (ends_statement(status)) return status;
-    TRY(sdb__session_look(sql));
+    if (has_unbuilt_index(sql->schema)) {
+        const sdb_status status = migrate_tables(&m);
+
+        if (ends_statement(status)) return status;
+        TRY(sdb__session_look(sql));
+    }
     sql->schema->migration_tried = sql->settings + 1;
     return SDB_OK; /* I1; PRAGMA integrity_check lists what is left, and REINDEX says why */
+}
+
+sdb_status sdb__migrate_table(struct sdb_sql *sql, struct table_request request)
+{
+    assert(request.change != TABLE_UNCHANGED);
+    return migrate_all(&(struct migration){.sql = sql, .request = request});
+}
+
+static unsigned pending_in(const struct schema *schema, const struct table *table)
+{
+    unsigned pending = (table_has_old_time_key(table) ? PENDING_TIME_KEYS : 0) |
+                       (table->is_stale ? PENDING_RESULTS : 0);
+
+    if (sdb__keys_are_unchecked(schema, table, false)) pending |= PENDING_NOCASE_KEYS;
+    for (const struct index *i = table->indexes; i; i = i->next) {
+        if (index_has_old_time_key(i)) pending |= PENDING_TIME_KEYS;
+        if (i->state == INDEX_STALE) pending |= PENDING_RESULTS;
+        if (i->state == INDEX_DUPLICATES) pending |= PENDING_DUPLICATES;
+    }
+    return pending;
+}
+
+sdb_status sdb__migrate_list(struct sdb_sql *sql, pending_fn fn, void *context)
+{
+    TRY(sdb__session_look(sql));
+    TRY(sdb__schema_parse(sql->schema, NULL));
+    for (const struct table *t = sql->schema->tables; t; t = t->next) {
+        const unsigned pending = pending_in(sql->schema, t);
+
+        if (pending) TRY(fn(context, t->name, pending));
+    }
+    return SDB_OK;
 }
 
 sdb_status sdb__migrate_reindex(struct sdb_sql *sql, const struct statement *s)

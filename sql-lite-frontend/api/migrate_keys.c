@@ -46,7 +46,7 @@ static bool is_nocase_part(const struct part *part)
 
 static bool is_checked_part(const struct key_check *c, const struct part *part)
 {
-    return c->collation == ORDERED_NOCASE ? is_nocase_part(part) : part_is_old_time(c->table, part);
+    return c->collation == ORDERED_NOCASE ? is_nocase_part(part) : part->is_old_time;
 }
 
 /* Builds the current encoding of a key in c->key. */
@@ -182,24 +182,6 @@ static bool may_store_comparisons(const struct table *table)
     return stores_generated_values(table);
 }
 
-static int compare_id_with_entry(const void *id, const void *made)
-{
-    const uint32_t a = *(const uint32_t *)id, b = ((const struct made *)made)->entry.id;
-
-    return (a > b) - (a < b);
-}
-
-/* The entry of an index, or of the table if that is NULL. NULL: it is not stored. */
-static struct made *entry_to_check(const struct schema *schema, const struct table *table,
-                                   const struct index *index)
-{
-    const struct made_list *list = &schema->made[table->database];
-    const uint32_t id = index ? index->id : table->id;
-
-    if (!list->count) return NULL;
-    return bsearch(&id, list->items, list->count, sizeof *list->items, compare_id_with_entry);
-}
-
 static bool is_unchecked_entry(const struct made *made, enum ordered_text collation)
 {
     return made &&
@@ -210,76 +192,60 @@ static bool is_unchecked_table(const struct schema *schema, const struct table *
                                enum ordered_text collation)
 {
     for (const struct index *i = table->indexes; i; i = i->next)
-        if (is_unchecked_entry(entry_to_check(schema, table, i), collation)) return true;
-    return is_unchecked_entry(entry_to_check(schema, table, NULL), collation);
+        if (is_unchecked_entry(sdb__lookup_entry(schema, table, i), collation)) return true;
+    return is_unchecked_entry(sdb__lookup_entry(schema, table, NULL), collation);
 }
 
-bool sdb__keys_are_unchecked(const struct schema *schema, const struct table *table)
+bool sdb__keys_are_unchecked(const struct schema *schema, const struct table *table,
+                             bool with_times)
 {
     return is_unchecked_table(schema, table, ORDERED_NOCASE) ||
-           is_unchecked_table(schema, table, ORDERED_TIMESTAMP);
+           (with_times && is_unchecked_table(schema, table, ORDERED_TIMESTAMP));
 }
 
 /* Stores the result for an index, or for the table if that is NULL. */
 static sdb_status record_check(const struct key_check *c, const struct schema *schema,
-                               const struct index *index, bool is_stale, bool keeps_old_times)
+                               const struct index *index, bool is_stale, bool with_times)
 {
-    struct made made = *entry_to_check(schema, c->table, index);
-    const bool marks_times = made.is_time_unchecked && !keeps_old_times;
+    struct made made = *sdb__lookup_entry(schema, c->table, index);
+    const bool marks_times = made.is_time_unchecked && with_times;
 
     if (!is_stale && !made.is_nocase_unchecked && !marks_times) return SDB_OK;
     if (marks_times) TRY(sdb__time_keys_need_feature(c->db, c->table, index));
-    if (is_stale) made.data_state = INDEX_STALE;
+    if (is_stale) {
+        made.data_state = INDEX_STALE;
+        made.semantics = -1;
+    }
     made.is_nocase_unchecked = false;
     made.entry.has_time_mark |= marks_times;
     return sdb__schema_write(c->db, c->txn, &made);
 }
 
-/* Rewrites all old TIMESTAMP primary keys, or none if it returns SDB_CONSTRAINT. */
-static sdb_status move_rows_of_old_times(struct key_check *c, bool *out_moved)
-{
-    uint64_t savepoint;
-    sdb_status status;
-
-    *out_moved = false;
-    if (!select_old_parts(c, NULL, ORDERED_TIMESTAMP)) return SDB_OK;
-    TRY(sdb_savepoint_set(c->txn, &savepoint));
-    status = visit_keyspace(c, c->table->keyspace, move_row_of_old_key, out_moved);
-    if (status == SDB_CONSTRAINT) {
-        *out_moved = false;
-        TRY(sdb_savepoint_rollback(c->txn, savepoint));
-    }
-    sdb__savepoint_release(c->txn, savepoint);
-    return status;
-}
-
 static sdb_status check_table_keys(struct key_check *c, const struct schema *schema,
-                                   bool is_explicit)
+                                   bool with_times)
 {
     const struct table *table = c->table;
     const bool checks_nocase = is_unchecked_table(schema, table, ORDERED_NOCASE);
     bool has_moved_texts = false, has_moved_times = false, has_nul = false;
-    sdb_status times;
 
     if (checks_nocase && select_old_parts(c, NULL, ORDERED_NOCASE))
         TRY(visit_keyspace(c, table->keyspace, move_row_of_old_key, &has_moved_texts));
     if (checks_nocase && !table->spec && may_store_comparisons(table))
         TRY(visit_keyspace(c, table->keyspace, find_text_with_nul, &has_nul));
     if (has_moved_texts || has_nul) TRY(sdb__db_need_feature(c->db, FEATURE_SQL_TYPES));
-    times = move_rows_of_old_times(c, &has_moved_times);
-    if (times != SDB_CONSTRAINT || is_explicit) TRY(times);
+    if (with_times && select_old_parts(c, NULL, ORDERED_TIMESTAMP))
+        TRY(visit_keyspace(c, table->keyspace, move_row_of_old_key, &has_moved_times));
     for (const struct index *i = table->indexes; i; i = i->next) {
         bool is_stale =
             has_moved_texts || has_moved_times || (has_nul && (i->has_expressions || i->where));
 
         if (!is_stale && checks_nocase && select_old_parts(c, i, ORDERED_NOCASE))
             TRY(visit_keyspace(c, i->keyspace, find_old_key, &is_stale));
-        if (!is_stale && select_old_parts(c, i, ORDERED_TIMESTAMP))
+        if (!is_stale && with_times && select_old_parts(c, i, ORDERED_TIMESTAMP))
             TRY(visit_keyspace(c, i->keyspace, find_old_key, &is_stale));
-        TRY(record_check(c, schema, i, is_stale, false));
+        TRY(record_check(c, schema, i, is_stale, with_times));
     }
-    return record_check(c, schema, NULL, has_nul && stores_generated_values(table),
-                        times != SDB_OK);
+    return record_check(c, schema, NULL, has_nul && stores_generated_values(table), with_times);
 }
 
 /* Needs c->table. */
@@ -299,7 +265,7 @@ static void end_key_check(struct key_check *c)
 }
 
 sdb_status sdb__keys_check(struct sdb_sql *sql, const struct schema *schema,
-                           const struct table *table, bool is_explicit)
+                           const struct table *table, bool with_times)
 {
     struct key_check c = {.txn = sql->txns[table->database], .table = table};
     sdb_status status;
@@ -307,7 +273,65 @@ sdb_status sdb__keys_check(struct sdb_sql *sql, const struct schema *schema,
     TRY(sdb__database_may_write(&sql->databases[table->database]));
     TRY(sdb__txn_claim(c.txn, table->keyspace));
     TRY(init_key_check(&c, sql));
-    status = check_table_keys(&c, schema, is_explicit);
+    status = check_table_keys(&c, schema, with_times);
+    end_key_check(&c);
+    return status;
+}
+
+/* Moves a row to the key that spells its timestamps as the row does. */
+static sdb_status move_row_to_spelled_key(struct key_check *c, sdb_slice key, sdb_slice row)
+{
+    const struct table *table = c->table;
+    const uint8_t *at = key.data, *end = at + key.size;
+
+    c->key.size = c->scratch.size = 0;
+    for (const struct part *part = table->key; part < table->key + table->key_count; part++) {
+        const size_t size = sdb__ordered_size(at, (size_t)(end - at), part->descending);
+        struct value time, *const out = &time;
+
+        if (size > (size_t)(end - at) ||
+            !sdb__record_get(row.data, row.size, &(uint16_t){(uint16_t)part->column}, 1, c->nulls,
+                             &out))
+            return FAIL(SDB_CORRUPT, "table \"%s\" has a corrupt row", table->name);
+        TRY(sdb__part_is_time(table, part)
+                ? key_add(c->allocator, &c->key, &(struct part){.descending = part->descending},
+                          &time)
+                : sdb__buffer_append(c->allocator, &c->key, at, size));
+        at += size;
+    }
+    if (compare_bytes(key.data, key.size, c->key.data, c->key.size) == 0) return SDB_OK;
+    c->is_found = true;
+    TRY(sdb__buffer_append(c->allocator, &c->scratch, key.data, key.size));
+    TRY(sdb__buffer_append(c->allocator, &c->scratch, row.data, row.size));
+    TRY(sdb_del(c->txn, table->keyspace, (sdb_slice){c->scratch.data, key.size}));
+    return sdb_put(c->txn, table->keyspace, (sdb_slice){c->key.data, c->key.size},
+                   (sdb_slice){c->scratch.data + key.size, row.size});
+}
+
+static sdb_status restore_zeros(struct key_check *c, const struct schema *schema,
+                                const struct index *index)
+{
+    struct made made = *sdb__lookup_entry(schema, c->table, index);
+    bool has_moved = false;
+
+    assert(made.entry.has_time_mark);
+    if (!index) TRY(visit_keyspace(c, c->table->keyspace, move_row_to_spelled_key, &has_moved));
+    for (const struct index *i = c->table->indexes; i && has_moved; i = i->next)
+        TRY(record_check(c, schema, i, true, false));
+    made.entry.has_time_mark = false;
+    made.semantics = -1;
+    if (index) made.data_state = INDEX_STALE;
+    return sdb__schema_write(c->db, c->txn, &made);
+}
+
+sdb_status sdb__keys_restore_zeros(struct sdb_sql *sql, const struct schema *schema,
+                                   const struct table *table, const struct index *index)
+{
+    struct key_check c = {.txn = sql->txns[table->database], .table = table};
+    sdb_status status;
+
+    TRY(init_key_check(&c, sql));
+    status = restore_zeros(&c, schema, index);
     end_key_check(&c);
     return status;
 }
@@ -362,7 +386,7 @@ bool sdb__nocase_has_old_order(const struct schema *schema, const struct table *
 
     if (!is_nocase_part(part) || !awaits_nocase_check(schema, table)) return false;
     index = index_with_part(table, part);
-    made = entry_to_check(schema, table, index);
+    made = sdb__lookup_entry(schema, table, index);
     if (!made || !select_old_parts(&c, index, ORDERED_NOCASE)) return false;
     if (made->old_keys == NOCASE_UNREAD)
         made->old_keys = may_find_in_keyspace(&c, schema, made->keyspace, find_old_key)
@@ -379,7 +403,7 @@ bool sdb__nocase_has_old_results(const struct schema *schema, const struct index
     if ((!index->has_expressions && !index->where) || index->spec || table->spec ||
         !awaits_nocase_check(schema, table))
         return false;
-    made = entry_to_check(schema, table, NULL);
+    made = sdb__lookup_entry(schema, table, NULL);
     assert(made);
     if (made->nul_texts == NOCASE_UNREAD)
         made->nul_texts = may_find_in_keyspace(&c, schema, table->keyspace, find_text_with_nul)

@@ -5,16 +5,23 @@
 
 #include "sql-lite-frontend/schema/schema.h"
 
-/* May the table or one of its indexes follow an earlier release's rule for keys? */
-bool sdb__keys_are_unchecked(const struct schema *schema, const struct table *table);
+/*
+ * May the table or one of its indexes follow an earlier release's rule for keys? TIMESTAMP keys
+ * count only `with_times`.
+ */
+bool sdb__keys_are_unchecked(const struct schema *schema, const struct table *table,
+                             bool with_times);
 
 /*
  * In sql->txns, rewrites the table's old primary keys, marks what else is affected as stale, and
  * records the check. Roll back after a failure. SDB_CONSTRAINT: two primary keys are now equal.
- * Unless `is_explicit`, equal TIMESTAMP keys are no error: the table keeps its old primary key.
  */
 SDB_MUST_USE sdb_status sdb__keys_check(struct sdb_sql *sql, const struct schema *schema,
-                                        const struct table *table, bool is_explicit);
+                                        const struct table *table, bool with_times);
+/* The reverse, for the TIMESTAMP parts of one index, or of the primary key if that is NULL. */
+SDB_MUST_USE sdb_status sdb__keys_restore_zeros(struct sdb_sql *sql, const struct schema *schema,
+                                                const struct table *table,
+                                                const struct index *index);
 
 /*
  * For planning on a table that has not had its NOCASE check. The first call may scan it, and the

@@ -173,19 +173,6 @@ void sdb__session_rollback(struct sdb_sql *sql);
 /* The connection ends: so do its functions (func_own.c). */
 void sdb__functions_free(struct sdb_sql *sql);
 
-/* ---- stale indexes and generated columns (migrate.c) -------------------------------------- */
-
-/*
- * Called before a statement runs, if sql->schema has stale entries. Migrates what it can. Returns
- * an error only if the statement could not run either.
- */
-SDB_MUST_USE sdb_status sdb__migrate_before(const struct sdb_stmt *stmt);
-/*
- * REINDEX: the same, with errors. It also rebuilds the indexes that s->name selects;
- * NULL selects all. SDB_CONSTRAINT: a UNIQUE index has duplicate keys.
- */
-SDB_MUST_USE sdb_status sdb__migrate_reindex(struct sdb_sql *sql, const struct statement *s);
-
 /* ---- definitions (ddl.c) ------------------------------------------------------------------ */
 
 /* CREATE and DROP, in stmt->run.txns. */
@@ -199,6 +186,12 @@ SDB_MUST_USE sdb_status sdb__ddl_judge_name(const struct sdb_sql *sql, const str
  */
 SDB_MUST_USE sdb_status sdb__ddl_pass_apart(const struct run *run, const struct schema *schema,
                                             enum statement_kind kind, const struct table *table);
+/*
+ * The same for stored results. SDB_CORRUPT: an index, or the generated columns if it is NULL, have
+ * other results than the current release computes.
+ */
+SDB_MUST_USE sdb_status sdb__ddl_compare_results(const struct run *run, const struct table *table,
+                                                 const struct index *index);
 /* Enters all rows of a table into index `name`, which is new; or SHORTEN: has them without it. */
 SDB_MUST_USE sdb_status sdb__ddl_pass(struct sdb_stmt *stmt, enum statement_kind kind,
                                       const char *name, int database, const char *table);

@@ -16,7 +16,9 @@
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/txn_base.h"
-#include "sql-lite-frontend/api/attach_key.h"
+#include "sql-lite-frontend/api/migrate.h"
+#include "sql-lite-frontend/api/stale_results.h"
+#include "sql-lite-frontend/dml/dump_rows.h"
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/ddl/ddl_replace.h"
 #include "sql-lite-frontend/dml/changer.h"
@@ -231,7 +233,7 @@ sdb_status sdb__stmt_replan(struct sdb_stmt *s)
 }
 
 /* Has the plan be one for the schema that its transaction sees. */
-static sdb_status refresh(struct sdb_stmt *s)
+static sdb_status follow_schema(struct sdb_stmt *s)
 {
     if (s->language) return sdb__language_refresh(s, plan_anew);
     TRY(sdb__session_schema(s->sql, s->run.txns));
@@ -241,6 +243,16 @@ static sdb_status refresh(struct sdb_stmt *s)
     return !sdb__params_change_plan(s) && !sdb__planner_misled(&s->planner) &&
                    ((s->run.runs + 1) % SIZED_EACH || !sdb__planner_outgrown(&s->planner))
                ? SDB_OK : reoptimize(s);
+}
+
+static sdb_status refresh(struct sdb_stmt *s)
+{
+    sdb_status status = follow_schema(s);
+
+    while (status == SDB_OK && s->run.assumptions &&
+           (status = sdb__results_verify(&s->run)) == SDB_END)
+        status = reoptimize(s);
+    return status;
 }
 
 /* Does what a statement did stay, though it may have failed? */
@@ -416,9 +428,20 @@ static bool is_temporary(const struct definition *d)
     return d->temporary || (d->schema && sdb__name_compare(d->schema, "temp") == 0);
 }
 
+static sdb_status write_once(struct sdb_stmt *s)
+{
+    sdb_status status;
+
+    if (session_is_open(s->sql)) return write_within(s);
+    status = sdb__txn_try(write_alone, s, 0);
+    sdb__session_settle(s->sql);
+    return status;
+}
+
 static sdb_status run_writing(struct sdb_stmt *s)
 {
     struct sdb_sql *sql = s->sql;
+    const bool is_alone = !session_is_open(sql);
     const int64_t told[] = {sql->changes, sql->total_changes, sql->last_rowid};
     sdb_status status;
 
@@ -426,13 +449,8 @@ static sdb_status run_writing(struct sdb_stmt *s)
     s->failed = false;
     if (is_definition(s) && is_temporary(s->parse.statement->definition))
         TRY(sdb__attach_temporary(sql));
-    if (session_is_open(sql)) {
-        status = write_within(s);
-    } else {
-        status = sdb__txn_try(write_alone, s, 0);
-        sdb__session_settle(sql);
-        if (status != SDB_OK) sdb__session_tell_rollback(sql);
-    }
+    status = sdb__migrate_around(s, write_once);
+    if (is_alone && status != SDB_OK) sdb__session_tell_rollback(sql);
     forget_txns(s);
     if (s->failed && status == SDB_OK) status = SDB_CONSTRAINT;
     if (is_definition(s) || is_writing_select(s)) { /* what it ran does not count */
@@ -479,74 +497,6 @@ static sdb_status begin_reading(struct sdb_stmt *s)
     return op_open(s->rows);
 }
 
-/* What ATTACH, DETACH or VACUUM INTO is told, as a text of its own: sdb__mem_free. */
-static sdb_status read_word(struct sdb_stmt *s, unsigned column, char **out)
-{
-    const struct binding *b = &s->databases->bindings[column];
-    sdb_slice text = sdb__value_slice(&s->texts, &b->values[0]);
-
-    if (is_copy(s) && b->values[0].type != VALUE_TEXT)
-        return FAIL(SDB_INVALID, "non-text filename; VACUUM INTO requires a file name");
-    if (b->values[0].type == VALUE_NULL)
-        return FAIL(SDB_INVALID, "the file name and schema name of a database must not be NULL");
-    *out = sdb__mem_zalloc(s->sql->allocator, 1, text.size + 1);
-    if (!*out) return SDB_NOMEM;
-    memcpy(*out, text.data, text.size);
-    return SDB_OK;
-}
-
-/* As in SQLCipher, KEY NULL is the same as no KEY, and an empty key means no encryption. */
-static sdb_status read_attach_key(struct sdb_stmt *s, bool *out_has_key, sdb_encryption_key **out)
-{
-    enum { KEY_COLUMN = 2 };
-
-    if (s->parse.statement->select->result.count <= KEY_COLUMN) return SDB_OK;
-    const struct value *value = &s->databases->bindings[KEY_COLUMN].values[0];
-
-    if (value->type == VALUE_NULL) return SDB_OK;
-    if (value->type != VALUE_TEXT && value->type != VALUE_BLOB)
-        return FAIL(SDB_INVALID, "the KEY of ATTACH must be text or a blob");
-    const sdb_slice text = sdb__value_slice(&s->texts, value);
-
-    *out_has_key = true;
-    return text.size ? sdb_encryption_key_from_text(text.data, text.size, out) : SDB_OK;
-}
-
-/* Reads it, and then does it: by then nothing of the statement reads a database any more. */
-static sdb_status run_attachment(struct sdb_stmt *s)
-{
-    bool attaches = s->parse.statement->kind == STATEMENT_ATTACH;
-    char *first = NULL, *name = NULL;
-    sdb_encryption_key *key = NULL;
-    bool has_key = false;
-    sdb_status status = begin_reading(s);
-
-    if (status == SDB_OK && s->is_ignored) {
-        sdb__stmt_stop(s, false);
-        return SDB_OK;
-    }
-    if (status == SDB_OK && sdb__session_is_called(s->sql))
-        status = FAIL(SDB_BUSY,
-                      "cannot run ATTACH, DETACH or VACUUM INTO from within an SQL function");
-    if (status == SDB_OK) status = op_open(s->databases);
-    if (status == SDB_OK) status = op_next(s->databases, 1);
-    if (status == SDB_OK) status = read_word(s, 0, &first);
-    if (status == SDB_OK && attaches) status = read_word(s, 1, &name);
-    if (status == SDB_OK && attaches) status = read_attach_key(s, &has_key, &key);
-    sdb__stmt_stop(s, false);
-    if (status == SDB_OK && is_copy(s))
-        status = sdb__vacuum_into(&s->run, s->parse.statement->name ? s->parse.statement->name
-                                                                    : "main", first);
-    else if (status == SDB_OK && has_key)
-        status = sdb__attach_with_key(s->sql, first, name, key);
-    else if (status == SDB_OK)
-        status = attaches ? sdb__attach(s->sql, first, name) : sdb__detach(s->sql, first);
-    sdb_encryption_key_free(key);
-    sdb__mem_free(s->sql->allocator, first);
-    sdb__mem_free(s->sql->allocator, name);
-    return status;
-}
-
 /* COPY holds nothing itself, so the statements that it runs do not count as nested. */
 static sdb_status run_copy(struct sdb_stmt *s)
 {
@@ -583,7 +533,7 @@ static sdb_status begin(struct sdb_stmt *s)
     if (s->sql->schema->stale_entries && !s->caller) TRY(sdb__migrate_before(s));
     if (statement->explain) return begin_reading(s); /* it is no SELECT if planning has failed */
     if (is_change(s) || is_definition(s) || is_writing_select(s)) return run_writing(s);
-    if (is_attachment(s)) return run_attachment(s);
+    if (is_attachment(s)) return sdb__stmt_attach(s, begin_reading(s));
     /* what a PRAGMA tells is in its plan */
     if ((statement->kind != STATEMENT_SELECT &&
          (!s->is_planned || s->settings != s->sql->settings)) ||
@@ -595,7 +545,7 @@ static sdb_status begin(struct sdb_stmt *s)
     if (statement->kind == STATEMENT_COPY) return run_copy(s);
     if (statement->kind == STATEMENT_PRAGMA) {
         TRY(sdb__session_set(s->sql, statement));
-        sdb__type_checks_note_pragma(s->sql, s->text);
+        sdb__dump_note_pragma(s->sql, s->text);
     }
     if (statement->kind == STATEMENT_SELECT || statement->kind == STATEMENT_PRAGMA)
         return begin_reading(s);

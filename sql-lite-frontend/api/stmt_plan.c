@@ -19,6 +19,7 @@ void sdb__stmt_unplan(struct sdb_stmt *s)
     s->arena = (struct arena){.allocator = s->sql->allocator};
     sdb__schema_free((struct schema *)s->planner.schema, s->sql->allocator);
     s->planner = (struct planner){0};
+    s->run.assumptions = NULL;
     s->changer = NULL;
     s->rows = s->databases = s->entries = NULL;
     s->columns = NULL;
@@ -151,10 +152,13 @@ sdb_status sdb__stmt_plan(struct sdb_stmt *s)
     struct sdb_sql *sql = s->sql;
     const struct database_uses outer = sql->locking.planned;
     const unsigned unread = sdb__locking_unread(sql);
+    const bool outer_may_assume = sql->migration.may_assume;
     sdb_status status;
 
     sql->locking.planned = (struct database_uses){0};
+    sql->migration.may_assume = !s->language;
     status = plan_by_kind(s);
+    sql->migration.may_assume = outer_may_assume;
     s->uses = sql->locking.planned;
     sql->locking.planned = outer;
     sdb__locking_keep_unread(sql, unread);

@@ -45,6 +45,8 @@ SDB_MUST_USE sdb_status sdb__stmt_plan(struct sdb_stmt *s);
 SDB_MUST_USE sdb_status sdb__stmt_replan(struct sdb_stmt *s);
 /* Plans it again if it is not running and the types of its parameters have changed (stmt.c). */
 SDB_MUST_USE sdb_status sdb__stmt_follow_params(struct sdb_stmt *stmt);
+/* Runs a statement of which is_attachment is true. `status` is that of beginning to read. */
+SDB_MUST_USE sdb_status sdb__stmt_attach(struct sdb_stmt *s, sdb_status status);
 /* Frees the plan and the syntax tree. */
 void sdb__stmt_unplan(struct sdb_stmt *s);
 

@@ -9,6 +9,7 @@
  * Row tables, subqueries and table functions may take part, but they are read in full. So
  * if there are large row tables, the join planner's cost for row operators decides.
  */
+#include "sql-lite-frontend/api/stale_results.h"
 #include "sql-lite-frontend/method/table_method.h"
 #include "sql-lite-frontend/batch/typed_query.h"
 #include "sql-lite-frontend/ops/rowsource.h"
@@ -33,7 +34,8 @@ const struct vector_source *sdb__vector_source_of(const struct planner *planner,
     const struct table *table = source->table;
     const struct method *method;
 
-    if (!table || source->select || source->is_call) return NULL;
+    if (!table || source->select || source->is_call || source_recomputes(planner, source))
+        return NULL;
     if (!table->spec) return table->method ? table->method->vectors : NULL;
     method = sdb__method_of(planner->run->sql, table->spec, false);
     return method ? method->vectors : NULL;

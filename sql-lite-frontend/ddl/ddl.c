@@ -16,6 +16,7 @@
 #include "engine/pager/superblock.h"
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/expr/function.h"
+#include "sql-lite-frontend/api/migrate.h"
 #include "sql-lite-frontend/api/nested.h"
 #include "sql-lite-frontend/ddl/column_types.h"
 #include "sql-lite-frontend/ddl/create_as.h"
@@ -143,7 +144,7 @@ enum { NO_ROWS = -1 };
 
 /*
  * `engine`: where its rows, or entries, go; NO_ROWS: it has none.
- * `table_text`: the text of the table that the entry is or indexes; NULL for a view or trigger.
+ * `table_text`: of the table that the entry is or indexes; NULL if it has no keys, or old ones.
  */
 static sdb_status put_entry(struct sdb_stmt *stmt, int database, const char *kind, const char *name,
                             const char *table, const char *text, int engine, const char *table_text)
@@ -280,7 +281,7 @@ static sdb_status create_table(struct sdb_stmt *stmt, const struct definition *d
     struct resolver r = {.p = &stmt->parse, .schema = stmt->sql->schema,
                          .guard = session_guard(stmt->sql)};
     struct table *table;
-    const char *text;
+    const char *text, *keys_text;
     size_t size;
     sdb_status status = sdb__ddl_judge_name(stmt->sql, d);
 
@@ -310,13 +311,15 @@ static sdb_status create_table(struct sdb_stmt *stmt, const struct definition *d
     for (unsigned i = 0; i < table->column_count; i++)
         TRY(sdb__ddl_judge_column(stmt->sql, &table->columns[i]));
     TRY(sdb__collate_judge_table(stmt->sql->schema, table));
-    TRY(put_entry(stmt, d->database, "table", d->name, d->name, text, table->engine, text));
-    TRY(sdb__time_keys_need_feature(stmt->sql->databases[d->database].db, table, NULL));
+    table->text = text;
+    TRY(sdb__migrate_new_key(stmt->sql, d->database, table, NULL, &keys_text));
+    TRY(put_entry(stmt, d->database, "table", d->name, d->name, text, table->engine, keys_text));
     if (counts_key(table))
         TRY(sdb__db_need_feature(stmt->sql->databases[d->database].db, FEATURE_SQL_KEYS));
     for (const struct index *i = table->indexes; i; i = i->next) {
-        TRY(put_entry(stmt, d->database, "index", i->name, d->name, NULL, table->engine, text));
-        TRY(sdb__time_keys_need_feature(stmt->sql->databases[d->database].db, table, i));
+        TRY(sdb__migrate_new_key(stmt->sql, d->database, table, i, &keys_text));
+        TRY(put_entry(stmt, d->database, "index", i->name, d->name, NULL, table->engine,
+                      keys_text));
     }
     if (table->autoincrement) TRY(sdb__ddl_sequences(stmt, d->database));
     if (table->spec) TRY(sdb__engine_create(stmt, d));
@@ -439,9 +442,9 @@ static sdb_status unsteady(const char *name, const char *where)
                 where, name);
 }
 
-/* Will the schema be able to read it? Also sets the feature bit that its keys need. */
+/* Will the schema be able to read it? Also chooses the form of its keys. */
 static sdb_status judge_index(const struct sdb_stmt *stmt, const struct definition *d,
-                              const struct table *table)
+                              const struct table *table, const char **out_keys_text)
 {
     struct parse own = stmt->parse;
     struct table alone = *table;
@@ -450,8 +453,7 @@ static sdb_status judge_index(const struct sdb_stmt *stmt, const struct definiti
     alone.indexes = NULL;
     TRY(sdb__index_define(&own, d, &alone, &index));
     TRY(sdb__collate_judge_key(stmt->sql->schema, index->parts, index->count));
-    TRY(sdb__database_may_write(&stmt->sql->databases[d->database]));
-    return sdb__time_keys_need_feature(stmt->sql->databases[d->database].db, table, index);
+    return sdb__migrate_new_key(stmt->sql, d->database, table, index, out_keys_text);
 }
 
 /* Appends a number to a generated name that is taken. */
@@ -474,7 +476,7 @@ static sdb_status make_name_unique(struct sdb_stmt *stmt, struct definition *d)
 static sdb_status create_index(struct sdb_stmt *stmt, const struct definition *d)
 {
     const struct table *table = sdb__schema_table(stmt->sql->schema, d->database, d->on);
-    const char *text, *name;
+    const char *text, *name, *keys_text;
     sdb_status status = sdb__ddl_judge_name(stmt->sql, d);
 
     if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
@@ -491,14 +493,15 @@ static sdb_status create_index(struct sdb_stmt *stmt, const struct definition *d
         if (!sdb__expr_walk(i->expr, is_steady, stmt->sql))
             return unsteady(d->name, "index expressions");
     TRY(limit_judge(stmt->run.limits, SDB_LIMIT_COLUMNS, d->keys.count));
-    TRY(judge_index(stmt, d, table));
+    TRY(judge_index(stmt, d, table, &keys_text));
     TRY(sdb__ddl_claim(stmt, table));
     if (d->method) return sdb__method_create(stmt, d, table->name);
     TRY(sdb__ddl_text(&stmt->parse, &text));
     name = table->name; /* the schema is read anew */
     TRY(keep_name(stmt, &name));
-    TRY(put_entry(stmt, d->database, "index", d->name, name, text, table->engine, table->text));
+    TRY(put_entry(stmt, d->database, "index", d->name, name, text, table->engine, keys_text));
     TRY(sdb__ddl_reload(stmt));
+    TRY(sdb__migrate_new_index(stmt, d));
     return sdb__ddl_pass(stmt, STATEMENT_CREATE_INDEX, d->name, d->database, name);
 }
 
@@ -683,6 +686,7 @@ static sdb_status run_definition(struct sdb_stmt *stmt)
 sdb_status sdb__ddl_run(struct sdb_stmt *stmt)
 {
     sdb__schema_log_clear(stmt->sql->schema);
+    if (stmt->parse.statement->kind == STATEMENT_ALTER_TABLE) sdb__migrate_note_alter(stmt->sql);
     TRY(run_definition(stmt));
     return stmt->sql->schema->log.changes.size ? sdb__ddl_reload(stmt) : SDB_OK;
 }

@@ -42,20 +42,35 @@ static sdb_status run_change(struct sdb_stmt *stmt, const struct schema *schema,
     return status;
 }
 
-sdb_status sdb__ddl_pass_apart(const struct run *run, const struct schema *schema,
-                               enum statement_kind kind, const struct table *table)
+static sdb_status run_apart(const struct run *run, const struct schema *schema,
+                            enum statement_kind kind, const struct table *table, const char *name)
 {
+    struct statement *pass;
     sdb_stmt *stmt;
     sdb_status status;
 
     TRY(sdb__nested_text(run->sql, "SELECT 1", 8, &stmt)); /* for its memory and its plan */
     memcpy(stmt->run.txns, run->txns, sizeof run->txns);
     stmt->run.runs++;
-    status = run_change(stmt, schema,
-                        new_change(stmt, kind, schema->names[table->database], table->name));
+    pass = new_change(stmt, kind, schema->names[table->database], table->name);
+    pass->name = name;
+    status = run_change(stmt, schema, pass);
     memset(stmt->run.txns, 0, sizeof stmt->run.txns);
     sdb_stmt_free(stmt);
     return status;
+}
+
+sdb_status sdb__ddl_pass_apart(const struct run *run, const struct schema *schema,
+                               enum statement_kind kind, const struct table *table)
+{
+    return run_apart(run, schema, kind, table, NULL);
+}
+
+sdb_status sdb__ddl_compare_results(const struct run *run, const struct table *table,
+                                    const struct index *index)
+{
+    TRY(sdb__schema_parse(run->schema, NULL));
+    return run_apart(run, run->schema, STATEMENT_VERIFY, table, index ? index->name : table->name);
 }
 
 sdb_status sdb__ddl_fill_table(struct sdb_stmt *stmt, const struct definition *d)

@@ -15,6 +15,7 @@
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/dml/quota.h"
 #include "sql-lite-frontend/dml/row_hook.h"
+#include "sql-lite-frontend/api/migrate.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/exec/spool.h"
 #include "sql-lite-frontend/method/instance.h"
@@ -297,6 +298,20 @@ static sdb_status change_row(struct changer *c, const struct value *row, struct 
     return note_row(c, old, NULL, returned);
 }
 
+/* SDB_CORRUPT: the table's one index, or else its generated columns, differ for the row. */
+static sdb_status compare_results(struct writer *w)
+{
+    const int64_t number = w->table->without_rowid ? 0 : w->number.i;
+    bool has_changed;
+
+    if (w->table->indexes) {
+        TRY(sdb__writer_key(w, w->row, number, &w->key));
+        return sdb__entry_verify(w, w->table->indexes, 0, number);
+    }
+    TRY(sdb__writer_regenerate(w, &has_changed));
+    return has_changed ? FAIL(SDB_CORRUPT, "table %s has old results", w->table->name) : SDB_OK;
+}
+
 /* CREATE INDEX: enters a row that is there. */
 static sdb_status enter_row(struct changer *c, unsigned row)
 {
@@ -310,7 +325,7 @@ static sdb_status enter_row(struct changer *c, unsigned row)
     }
     take_row(w, w->other);
     switch (c->kind) {
-    case STATEMENT_VERIFY: return sdb__writer_verify(w);
+    case STATEMENT_VERIFY: return c->compares_results ? compare_results(w) : sdb__writer_verify(w);
     case STATEMENT_SHORTEN: return sdb__writer_shorten(w, c->index_number);
     case STATEMENT_WIDEN: return sdb__writer_widen(w);
     default: return sdb__writer_enter(w, c->index, c->index_number);
@@ -453,6 +468,7 @@ sdb_status sdb__change_begin(struct changer *changer)
     const uint64_t rollbacks = sdb__txn_rollbacks(table_txn(run, table));
     bool again;
 
+    if (run->schema->stale_entries) TRY(sdb__migrate_for_write(run, table, changer->kind));
     if (table->rollbacks != rollbacks) run->sql->last_changer = NULL; /* through sdb/kv.h */
     table->rollbacks = rollbacks;
     again = take_turn(changer);

@@ -19,6 +19,7 @@ struct changer {
     unsigned index_number;  /* its number; SHORTEN: the column's */
     struct triggers *triggers;
     struct value *old;      /* the row as it was, for them; then its number */
+    bool compares_results;  /* VERIFY of only the index, or else the generated columns */
     bool is_joined;         /* FROM or USING: a row may come up several times */
     bool is_stale;          /* others have written since the rows were read */
     bool has_written;       /* false: last_changer may be an earlier one at the same address */
@@ -103,8 +104,6 @@ SDB_MUST_USE sdb_status sdb__bulk_drain(struct changer *changer);
 
 /* Sets c->writer->type_checks, once the targets are known (type_checks.c). */
 void sdb__type_checks_plan(const struct changer *c);
-/* Sets sql->loads_dump if the PRAGMA is the first line of a dump. */
-void sdb__type_checks_note_pragma(struct sdb_sql *sql, const char *pragma);
 
 /* Whether the plan has to read a column of the row as it was; the last one is the rowid. */
 bool sdb__change_needs_old_value(const struct changer *c, const struct change *change,

@@ -7,6 +7,7 @@
 #include "sql-lite-frontend/schema/row_name.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 #include "sql-lite-frontend/schema/time_keys.h"
+#include "sql-lite-frontend/dml/dump_rows.h"
 #include "sql-lite-frontend/dml/writer.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/exec/stored_key.h"
@@ -82,6 +83,21 @@ static sdb_status add_parts(struct writer *w, const struct index *index, const s
         *out_alone = *out_alone && v.type != VALUE_NULL;
         TRY(stored_key_add(w->eval.run, w->table, index->keyspace, &w->entry, part, &v));
     }
+    return SDB_OK;
+}
+
+sdb_status sdb__entry_value(struct writer *w, const struct index *index, unsigned part,
+                            int64_t number, struct value *out)
+{
+    const int column = index->parts[part].column;
+    const struct value *value;
+
+    if (!index->parts[part].expr) {
+        *out = column == ROWID || column == w->table->rowid ? value_int(number) : w->row[column];
+        return SDB_OK;
+    }
+    TRY(compute(w, index, w->parts[number_of(w, index)][part], &value));
+    *out = *value;
     return SDB_OK;
 }
 
@@ -259,7 +275,9 @@ sdb_status sdb__entry_collides(struct writer *w, const struct trial *t, int64_t 
                     "be enforced until it is rebuilt: run REINDEX", index->name);
     TRY(sdb__entry_has(w, index, t->at, &has));
     if (has) TRY(make_key(w, index, w->row, number, &must_be_unique));
-    if (!must_be_unique) return SDB_OK;
+    if (!must_be_unique || dump_has_row_of(w)) return SDB_OK;
+    if (index_has_old_time_key(index))
+        return sdb__old_time_key_collides(w, index, number, own, out);
     if (own.size) { /* a row that keeps its key adds no duplicate */
         sdb_slice ignored;
         sdb_status status;
@@ -282,7 +300,10 @@ static sdb_status verify_no_duplicate(struct writer *w, const struct index *inde
     struct row_name names[2];
 
     TRY(make_key(w, index, w->row, number, &must_be_unique));
-    if (must_be_unique) TRY(find_duplicate(w, index, slice(&w->key), &found));
+    if (must_be_unique)
+        TRY(index_has_old_time_key(index)
+                ? sdb__old_time_key_find(w, index, number, slice(&w->key), &found)
+                : find_duplicate(w, index, slice(&w->key), &found));
     if (!found) return SDB_OK;
     TRY(sdb__row_name(writer_txn(w), w->table, slice(&w->key), &names[0]));
     TRY(sdb__row_name(writer_txn(w), w->table, slice(&w->other_key), &names[1]));
@@ -302,7 +323,9 @@ sdb_status sdb__entry_verify(struct writer *w, const struct index *index, unsign
     TRY(sdb__entry_has(w, index, at, &has));
     if (!has) return SDB_OK;
     w->entries[at]++;
-    if (index->state == INDEX_DUPLICATES) TRY(verify_no_duplicate(w, index, number));
+    if (index->state == INDEX_DUPLICATES ||
+        (index->unique && index_has_old_time_key(index) && !index_is_stale(index)))
+        TRY(verify_no_duplicate(w, index, number));
     TRY(sdb__entry_key(w, index, w->row, number, &alone));
     if (!alone)
         TRY(sdb__buffer_append(w->eval.run->allocator, &w->entry, w->key.data, w->key.size));
@@ -350,8 +373,8 @@ sdb_status sdb__writer_verify(struct writer *w)
     int64_t number = w->table->without_rowid ? 0 : w->number.i;
     unsigned at = 0;
 
-    if (table_has_old_time_key(w->table)) TRY(sdb__old_time_key_verify(w));
     TRY(sdb__writer_key(w, w->row, number, &w->key));
+    if (table_has_old_time_key(w->table)) TRY(sdb__old_time_key_verify(w));
     if (parts_have_labels(w->table->key, w->table->key_count))
         TRY(expect_key(w, w->table->keyspace, &w->key, w->table->name));
     for (unsigned i = 0; i < w->table->column_count; i++)

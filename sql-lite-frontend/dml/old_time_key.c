@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * old_time_key.c: uniqueness in a WITHOUT ROWID table with an old TIMESTAMP key (time_keys.h).
+ * old_time_key.c: uniqueness in a primary key or an index with an old TIMESTAMP (time_keys.h).
  *
- * Such a table cannot be migrated while two of its rows have equal primary keys. It stays
- * writable, and accepts no further duplicates: a writer looks for its key with each number of
- * trailing zeros. That costs up to 10 seeks for each TIMESTAMP part and stored prefix.
+ * Such a key may hold an instant in several spellings, and accepts no further ones: a writer looks
+ * for its key under each stored spelling. That costs one seek if there is none.
  */
 #include <string.h>
 
@@ -14,111 +13,210 @@
 #include "sql-lite-frontend/schema/row_name.h"
 #include "sql-lite-frontend/schema/time_keys.h"
 
-#define LONGEST_TIME "0000-00-00 00:00:00.000000000"
+enum { SPELLING_KEY_MAX = TIME_SPELLING_MAX + 3 }; /* with the tag and the end of a text */
 
-enum { POINT_AT = sizeof "0000-00-00 00:00:00" - 1 };
-
-static bool is_key_of_row(const struct buffer *key, sdb_slice row)
-{
-    return compare_bytes(key->data, key->size, row.data, row.size) == 0;
-}
-
-/* SDB_END: no row's key begins with w->key. */
-static sdb_status seek_key_prefix(const struct writer *w, sdb_cursor *cursor)
-{
-    sdb_slice key;
-
-    TRY(sdb_cursor_seek(cursor, (sdb_slice){w->key.data, w->key.size}, &key, NULL));
-    return key.size >= w->key.size && memcmp(key.data, w->key.data, w->key.size) == 0 ? SDB_OK
-                                                                                      : SDB_END;
-}
-
-/* Completes w->key from part `at` on, to that of an equal row other than `own`. SDB_END: none. */
-/* NOLINTNEXTLINE(misc-no-recursion): one level for each part of the key */
-static sdb_status complete_equal_key(struct writer *w, sdb_cursor *cursor, unsigned at,
-                                     sdb_slice own)
-{
-    const struct table *table = w->table;
-    const size_t prefix_size = w->key.size;
-    char padded[] = LONGEST_TIME;
-    sdb_status status = SDB_END;
-    struct value v;
-    bool is_time;
-
-    if (at == table->key_count) return is_key_of_row(&w->key, own) ? SDB_END : SDB_OK;
-    v = w->row[table->key[at].column];
-    is_time = part_is_old_time(table, &table->key[at]) && v.type == VALUE_TEXT &&
-              v.size >= POINT_AT && v.size < sizeof padded;
-    if (is_time)
-        v = value_text(memcpy(padded, v.data, v.size), ordered_timestamp_size(v.data, v.size));
-    do {
-        w->key.size = prefix_size;
-        TRY(stored_key_add(w->eval.run, table, table->keyspace, &w->key, &table->key[at], &v));
-        status = seek_key_prefix(w, cursor);
-        if (status == SDB_OK) status = complete_equal_key(w, cursor, at + 1, own);
-        v.size += v.size == POINT_AT ? 2 : 1;
-    } while (status == SDB_END && is_time && v.size < sizeof padded);
-    return status;
-}
-
-/* Leaves the key of that row in w->key, which is undefined after SDB_END. */
-static sdb_status find_equal_row(struct writer *w, sdb_slice own)
-{
+/* A search for a row, other than `own`, whose key equals that of w->row. */
+struct time_search {
+    struct writer *w;
+    const struct index *index; /* NULL: the primary key */
+    const struct part *parts;
+    unsigned count;
+    sdb_keyspace *keyspace;
+    int64_t number;
+    sdb_slice own;
     sdb_cursor *cursor;
+    struct buffer *key;
+};
+
+static struct time_search time_search_for(struct writer *w, const struct index *index,
+                                          int64_t number, sdb_slice own)
+{
+    return (struct time_search){w, index, index ? index->parts : w->table->key,
+                                index ? index->count : w->table->key_count,
+                                index ? index->keyspace : w->table->keyspace, number, own, NULL,
+                                &w->record};
+}
+
+static bool begins_with_bytes(sdb_slice key, const uint8_t *prefix, size_t size)
+{
+    return key.size >= size && (!size || memcmp(key.data, prefix, size) == 0);
+}
+
+static bool is_own_row(const struct time_search *s, sdb_slice row)
+{
+    return compare_bytes(s->own.data, s->own.size, row.data, row.size) == 0;
+}
+
+static sdb_status part_value(const struct time_search *s, unsigned at, struct value *out)
+{
+    if (s->index) return sdb__entry_value(s->w, s->index, at, s->number, out);
+    *out = s->w->row[s->parts[at].column];
+    return SDB_OK;
+}
+
+static sdb_status add_key_part(const struct time_search *s, unsigned at, const struct value *v)
+{
+    return stored_key_add(s->w->eval.run, s->w->table, s->keyspace, s->key, &s->parts[at], v);
+}
+
+/* Finds another row among the keys that begin with s->key. SDB_END: there is none. */
+static sdb_status find_other_row(const struct time_search *s)
+{
+    sdb_slice key, value;
+
+    TRY(sdb_cursor_seek(s->cursor, (sdb_slice){s->key->data, s->key->size}, &key, &value));
+    while (begins_with_bytes(key, s->key->data, s->key->size)) {
+        const sdb_slice row = s->index ? entry_row_key(key, value) : key;
+
+        if (!is_own_row(s, row)) {
+            s->w->other_key.size = 0;
+            return sdb__buffer_append(s->w->eval.run->allocator, &s->w->other_key, row.data,
+                                      row.size);
+        }
+        TRY(sdb_cursor_next(s->cursor, &key, &value));
+    }
+    return SDB_END;
+}
+
+/* Replaces s->key from byte `from` on with the next stored spelling of `time`. SDB_END: none. */
+static sdb_status next_spelling(const struct time_search *s, const struct part *part, size_t from,
+                                const struct value *time)
+{
+    uint8_t text[SPELLING_KEY_MAX];
+    struct ordered_value read;
+    struct value stored;
+    const uint8_t *at;
+    sdb_slice key;
+    size_t size;
+
+    TRY(sdb_cursor_seek(s->cursor, (sdb_slice){s->key->data, s->key->size}, &key, NULL));
+    if (key.size == from || !begins_with_bytes(key, s->key->data, from)) return SDB_END;
+    at = (const uint8_t *)key.data + from;
+    size = sdb__ordered_size(at, key.size - from, part->descending);
+    if (size > sizeof text || size > key.size - from ||
+        sdb__ordered_read(at, size, part->descending, text, &read) != ORDERED_TEXT)
+        return SDB_END;
+    stored = value_text(text, read.size);
+    if (sdb__value_compare(&stored, time, ORDERED_TIMESTAMP) != 0) return SDB_END;
+    s->key->size = from;
+    return sdb__buffer_append(s->w->eval.run->allocator, s->key, at, size);
+}
+
+/* Completes s->key from part `at` on, until it leads to another row. SDB_END: it does not. */
+/* NOLINTNEXTLINE(misc-no-recursion): one level for each part of the key */
+static sdb_status complete_equal_key(const struct time_search *s, unsigned at)
+{
+    const size_t from = s->key->size;
+    uint8_t room[TIME_SPELLING_MAX + 1];
+    struct value v, first;
+
+    if (at == s->count) return find_other_row(s);
+    TRY(part_value(s, at, &v));
+    if (!s->parts[at].is_old_time || v.type != VALUE_TEXT) {
+        TRY(add_key_part(s, at, &v));
+        return complete_equal_key(s, at + 1);
+    }
+    first = sdb__time_spelling(&s->parts[at], &v, false, room);
+    TRY(add_key_part(s, at, &first));
+    for (;;) {
+        size_t size;
+        sdb_status status;
+
+        TRY(next_spelling(s, &s->parts[at], from, &v));
+        size = s->key->size;
+        status = complete_equal_key(s, at + 1);
+        if (status != SDB_END) return status;
+        s->key->size = size;
+        s->key->data[size - 1]++; /* a text ends with 01 or fe, so this is just past the spelling */
+    }
+}
+
+sdb_status sdb__old_time_key_find(struct writer *w, const struct index *index, int64_t number,
+                                  sdb_slice own, bool *out_found)
+{
+    struct time_search s = time_search_for(w, index, number, own);
     sdb_status status;
 
-    w->key.size = 0;
-    TRY(sdb_cursor_open(writer_txn(w), w->table->keyspace, NULL, &cursor));
-    status = complete_equal_key(w, cursor, 0, own);
-    sdb_cursor_close(cursor);
-    return status;
+    s.key->size = 0;
+    TRY(sdb_cursor_open(writer_txn(w), s.keyspace, NULL, &s.cursor));
+    status = complete_equal_key(&s, 0);
+    sdb_cursor_close(s.cursor);
+    *out_found = status == SDB_OK;
+    return status == SDB_END ? SDB_OK : status;
+}
+
+/* Whether the row is stored with the key `spelled` already, and so adds no duplicate. */
+static sdb_status keeps_its_key(const struct time_search *s, sdb_slice spelled, bool *out)
+{
+    const sdb_allocator *a = s->w->eval.run->allocator;
+    sdb_slice value;
+    sdb_status status;
+
+    *out = !s->index && is_own_row(s, spelled);
+    if (!s->index || !s->own.size) return SDB_OK;
+    s->key->size = 0;
+    TRY(sdb__buffer_append(a, s->key, spelled.data, spelled.size));
+    if (s->index->state == INDEX_DUPLICATES)
+        TRY(sdb__buffer_append(a, s->key, s->own.data, s->own.size));
+    status = sdb_get(writer_txn(s->w), s->keyspace, (sdb_slice){s->key->data, s->key->size},
+                     &value);
+    *out = status == SDB_OK && (s->index->state == INDEX_DUPLICATES || is_own_row(s, value));
+    return status == SDB_NOTFOUND ? SDB_OK : status;
 }
 
 /* Writes and deletes the key without zeros, so that two transactions that add it conflict. */
-static sdb_status lock_trimmed_key(struct writer *w, sdb_slice own)
+static sdb_status lock_trimmed_key(const struct time_search *s, sdb_slice spelled)
 {
-    const struct table *table = w->table;
-
-    w->key.size = 0;
-    for (const struct part *part = table->key; part < table->key + table->key_count; part++) {
-        struct value v = w->row[part->column];
-
-        if (v.type == VALUE_TEXT && sdb__part_is_time(table, part))
-            v.size = (uint32_t)ordered_timestamp_size(v.data, v.size);
-        TRY(stored_key_add(w->eval.run, table, table->keyspace, &w->key, part, &v));
-    }
-    if (is_key_of_row(&w->key, own)) return SDB_OK;
-    TRY(sdb_put(writer_txn(w), table->keyspace, (sdb_slice){w->key.data, w->key.size},
-                (sdb_slice){NULL, 0}));
-    return sdb_del(writer_txn(w), table->keyspace, (sdb_slice){w->key.data, w->key.size});
-}
-
-sdb_status sdb__old_time_key_find(struct writer *w, sdb_slice own, bool *out_found)
-{
+    sdb_txn *txn = writer_txn(s->w);
+    sdb_slice key;
     sdb_status status;
 
-    *out_found = false;
-    TRY(sdb__writer_key(w, w->row, 0, &w->key));
-    if (is_key_of_row(&w->key, own)) return SDB_OK; /* a row that keeps its key adds no duplicate */
-    status = sdb_get(writer_txn(w), w->table->keyspace, (sdb_slice){w->key.data, w->key.size},
-                     &(sdb_slice){0});
-    if (status == SDB_NOTFOUND) status = find_equal_row(w, own);
-    *out_found = status == SDB_OK;
-    return status == SDB_END ? lock_trimmed_key(w, own) : status;
+    s->key->size = 0;
+    for (unsigned at = 0; at < s->count; at++) {
+        struct value v;
+
+        TRY(part_value(s, at, &v));
+        if (v.type == VALUE_TEXT && s->parts[at].is_old_time)
+            v.size = (uint32_t)ordered_timestamp_size(v.data, v.size);
+        TRY(add_key_part(s, at, &v));
+    }
+    key = (sdb_slice){s->key->data, s->key->size};
+    if (compare_bytes(key.data, key.size, spelled.data, spelled.size) == 0 &&
+        (!s->index || s->index->state != INDEX_DUPLICATES))
+        return SDB_OK; /* the row itself writes it */
+    status = sdb_get(txn, s->keyspace, key, &(sdb_slice){0});
+    if (status != SDB_NOTFOUND) return status; /* the row has it now, and deletes it */
+    TRY(sdb_put(txn, s->keyspace, key, (sdb_slice){NULL, 0}));
+    return sdb_del(txn, s->keyspace, key);
+}
+
+sdb_status sdb__old_time_key_collides(struct writer *w, const struct index *index, int64_t number,
+                                      sdb_slice own, bool *out)
+{
+    const struct time_search s = time_search_for(w, index, number, own);
+    const struct buffer *key = index ? &w->entry : &w->key;
+    bool keeps_key;
+
+    *out = false;
+    if (!index) TRY(sdb__writer_key(w, w->row, 0, &w->key));
+    TRY(keeps_its_key(&s, (sdb_slice){key->data, key->size}, &keeps_key));
+    if (keeps_key) return SDB_OK;
+    TRY(sdb__old_time_key_find(w, index, number, own, out));
+    if (*out) sdb__arena_reset(&w->other_texts);
+    return *out ? SDB_OK : lock_trimmed_key(&s, (sdb_slice){key->data, key->size});
 }
 
 sdb_status sdb__old_time_key_verify(struct writer *w)
 {
+    const sdb_slice own = {w->key.data, w->key.size};
     struct row_name names[2];
-    sdb_slice own;
-    sdb_status status;
+    bool is_found;
 
-    TRY(sdb__writer_key(w, w->row, 0, &w->other_key));
-    own = (sdb_slice){w->other_key.data, w->other_key.size};
-    status = find_equal_row(w, own);
-    if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
+    TRY(sdb__old_time_key_find(w, NULL, 0, own, &is_found));
+    if (!is_found) return SDB_OK;
     TRY(sdb__row_name(writer_txn(w), w->table, own, &names[0]));
-    TRY(sdb__row_name(writer_txn(w), w->table, (sdb_slice){w->key.data, w->key.size}, &names[1]));
+    TRY(sdb__row_name(writer_txn(w), w->table, (sdb_slice){w->other_key.data, w->other_key.size},
+                      &names[1]));
     return FAIL(SDB_CORRUPT, "table %s has equal primary keys %s and %s; change or delete such "
                 "rows, then run REINDEX", w->table->name, names[0].text, names[1].text);
 }

@@ -540,23 +540,39 @@ static void find_named_part(struct changer *c, const char *name)
         c->index_number++;
 }
 
-/* CREATE INDEX plans for a copy of the table with the new index alone: there may be thousands. */
-static void hide_other_indexes(struct planner *planner, struct source *target, const char *name)
+/* Plans for a copy of the table with one index or none: there may be thousands. */
+static void hide_other_indexes(struct planner *planner, struct source *target,
+                               const struct index *index)
 {
-    const struct index *index = sdb__schema_index(planner->schema, target->table->database, name);
-    struct table *table;
+    struct table *table = sdb__plan_alloc(planner, 1, sizeof *table);
 
-    if (!index || index->state != INDEX_READY || index->spec || target->table->spec) return;
-    table = sdb__plan_alloc(planner, 1, sizeof *table);
     if (!table) return;
     *table = *target->table;
-    table->indexes = sdb__plan_alloc(planner, 1, sizeof *index);
+    table->indexes = index ? sdb__plan_alloc(planner, 1, sizeof *index) : NULL;
+    target->table = table;
+    target->not_indexed = true;
     if (!table->indexes) return;
     *table->indexes = *index;
     table->indexes->next = NULL;
     table->indexes->table = table;
-    target->table = table;
-    target->not_indexed = true;
+    table->indexes->state = INDEX_READY;
+}
+
+/* Prepares the target. `name` is that of the index, or of the table, that a pass is for. */
+static void narrow_target(struct planner *planner, struct changer *c, struct source *target,
+                          const char *name)
+{
+    const struct index *index = NULL;
+
+    c->compares_results = c->kind == STATEMENT_VERIFY && name;
+    if (c->compares_results || c->kind == STATEMENT_CREATE_INDEX)
+        index = sdb__schema_index(planner->schema, target->table->database, name);
+    if (c->compares_results ||
+        (index && index->state == INDEX_READY && !index->spec && !target->table->spec))
+        hide_other_indexes(planner, target, index);
+    if (c->compares_results && planner->p->status == SDB_OK) target->table->checks = NULL;
+    if (c->kind == STATEMENT_WIDEN) target->not_indexed = true; /* indexes may be stale */
+    target->reads_stored = !c->compares_results || !index;
 }
 
 struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
@@ -586,9 +602,7 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
         refuse_target(r, change->table);
         return NULL;
     }
-    if (c->kind == STATEMENT_CREATE_INDEX)
-        hide_other_indexes(planner, change->table, statement->name);
-    if (c->kind == STATEMENT_WIDEN) change->table->not_indexed = true; /* indexes may be stale */
+    narrow_target(planner, c, change->table, statement->name);
     c->writer = sdb__writer_new(planner, r, over, (enum conflict)change->conflict, change->upsert);
     if (!c->writer) return NULL;
     c->is_direct = c->kind > STATEMENT_DELETE;

@@ -13,7 +13,7 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/dml/changer.h"
-#include "sql-lite-frontend/schema/connection.h"
+#include "sql-lite-frontend/dml/dump_rows.h"
 #include "sql-lite-frontend/types/stored_value.h"
 
 static bool may_change_column(const struct changer *c, unsigned column)
@@ -37,19 +37,6 @@ void sdb__type_checks_plan(const struct changer *c)
     }
 }
 
-void sdb__type_checks_note_pragma(struct sdb_sql *sql, const char *pragma)
-{
-    if (strstr(pragma, "PRAGMA foreign_keys=OFF")) sql->loads_dump = true;
-}
-
-static bool is_table_of_dump(const struct sdb_sql *sql, const struct table *table)
-{
-    if (!sql->loads_dump || !sql->is_explicit) return false;
-    for (const struct loose *created = sql->loose; created; created = created->next)
-        if (created->keyspace == table->keyspace) return true;
-    return false;
-}
-
 static sdb_status refuse_checked_value(struct writer *w, const struct column *column)
 {
     char cause[200];
@@ -63,7 +50,7 @@ static sdb_status refuse_checked_value(struct writer *w, const struct column *co
 
 sdb_status sdb__type_checks_run(struct writer *w)
 {
-    if (is_table_of_dump(w->eval.run->sql, w->table)) return SDB_OK;
+    if (sdb__dump_has_table(w->eval.run->sql, w->table)) return SDB_OK;
     for (unsigned i = 0; i < w->table->column_count; i++) {
         const struct column *column = &w->table->columns[i];
         sdb_status status;

@@ -8,6 +8,7 @@
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "engine/value/record.h"
+#include "sql-lite-frontend/dml/dump_rows.h"
 #include "sql-lite-frontend/dml/references.h"
 #include "sql-lite-frontend/dml/row_hook.h"
 #include "sql-lite-frontend/dml/matview.h"
@@ -206,7 +207,7 @@ static sdb_status judge(struct writer *w, bool *out_skip)
     for (unsigned i = 0; check; i++, check = check->next) {
         if (!w->checks[i]) continue;
         TRY(sdb__code_value(w->checks[i], &w->eval, &value));
-        if (sdb__value_truth(value) != 0) continue;
+        if (sdb__value_truth(value) != 0 || sdb__dump_excuses_check(w, check)) continue;
         *out_skip = w->conflict == CONFLICT_IGNORE;
         if (*out_skip) return SDB_OK;
         w->eval.run->broken = (uint8_t)policy(w, CONFLICT_DEFAULT);
@@ -308,6 +309,7 @@ static sdb_status clear_way(struct writer *w, const struct index *index, uint8_t
     sdb_status status;
     bool skip;
 
+    TRY(sdb__dump_meets_key(w, index));
     if (upsert) {
         *out_upsert = upsert;
         return SDB_END;
@@ -362,7 +364,8 @@ static sdb_status look_for_other(struct writer *w, const struct trial *t, int64_
     bool alone = false, has = false;
 
     *out_found = false;
-    if (t->index->state != INDEX_READY) return sdb__entry_collides(w, t, number, own, out_found);
+    if (t->index->state != INDEX_READY || (index_has_old_time_key(t->index) && !dump_has_row_of(w)))
+        return sdb__entry_collides(w, t, number, own, out_found);
     if (!w->stays[t->at]) TRY(sdb__entry_has(w, t->index, t->at, &has));
     if (has) TRY(sdb__entry_key(w, t->index, w->row, number, &alone));
     if (!alone) return SDB_OK;
@@ -410,10 +413,11 @@ static sdb_status try_keys(struct writer *w, int64_t number, sdb_slice own, bool
 
         if (t->index) {
             TRY(look_for_other(w, t, number, own, &found));
-        } else if (taken || table_has_old_time_key(w->table)) {
-            TRY(table_has_old_time_key(w->table) ? sdb__old_time_key_find(w, own, &found)
-                                                 : sdb__writer_key(w, w->row, number, &w->key));
-            if (found) TRY(note_other(w, slice(&w->key)));
+        } else if (taken) {
+            TRY(sdb__writer_key(w, w->row, number, &w->key));
+            TRY(note_other(w, slice(&w->key)));
+        } else if (table_has_old_time_key(w->table) && !dump_has_row_of(w)) {
+            TRY(sdb__old_time_key_collides(w, NULL, number, own, &found));
         }
         if (found)
             TRY(clear_way(w, t->index, t->index ? t->index->conflict : w->table->rowid_conflict,
@@ -653,7 +657,10 @@ sdb_status sdb__writer_enter(struct writer *w, const struct index *index, unsign
     if (!has) return SDB_OK;
     TRY(sdb__entry_key(w, index, w->row, number, &alone));
     if (alone) {
-        TRY(is_entered(w, index, &has));
+        TRY(index_has_old_time_key(index) && index->state == INDEX_READY && !dump_has_row_of(w) &&
+                    !w->eval.run->sql->migration.keeps_duplicates
+                ? sdb__old_time_key_find(w, index, number, (sdb_slice){NULL, 0}, &has)
+                : is_entered(w, index, &has));
         if (has) return clear_way(w, index, CONFLICT_ABORT, &ignored);
     }
     TRY(sdb__writer_key(w, w->row, number, &w->key));

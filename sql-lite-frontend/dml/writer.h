@@ -145,14 +145,19 @@ bool sdb__upsert_is_for(const struct writer *w, const struct upsert *upsert,
 /* The ON CONFLICT that is for a key; NULL: none is. */
 struct upsert *sdb__upsert_for(const struct writer *w, const struct index *index);
 
-/* ---- old TIMESTAMP primary keys (old_time_key.c) ------------------------------------------- */
+/* ---- old TIMESTAMP keys (old_time_key.c) --------------------------------------------------- */
 
 /*
- * Does a row other than that with key `own` have a primary key that equals that of w->row? Then
- * w->key is its key. Otherwise w->key is undefined.
+ * Does writing w->row, whose key is `own` if it exists, add a duplicate to a unique key? Then
+ * w->other_key is the key of a row that it collides with. `index` NULL: the primary key. Otherwise
+ * w->entry must be the row's key in it, without a NULL.
  */
-SDB_MUST_USE sdb_status sdb__old_time_key_find(struct writer *w, sdb_slice own, bool *out_found);
-/* SDB_CORRUPT, with a message that names both: the stored w->row equals another in its key. */
+SDB_MUST_USE sdb_status sdb__old_time_key_collides(struct writer *w, const struct index *index,
+                                                   int64_t number, sdb_slice own, bool *out);
+/* The same for any row but `own`, also if that is stored with this key already. It only reads. */
+SDB_MUST_USE sdb_status sdb__old_time_key_find(struct writer *w, const struct index *index,
+                                               int64_t number, sdb_slice own, bool *out_found);
+/* SDB_CORRUPT, with a message that names both: the row w->key equals another in its primary key. */
 SDB_MUST_USE sdb_status sdb__old_time_key_verify(struct writer *w);
 
 /* ---- numbers of new rows (sequences.c) ---------------------------------------------------- */
@@ -172,14 +177,17 @@ sdb_status sdb__number_mismatch(const struct writer *w);
  */
 SDB_MUST_USE sdb_status sdb__entry_key(struct writer *w, const struct index *index,
                                        const struct value *row, int64_t number, bool *out_alone);
+/* The value that w->row has in a part of an index. */
+SDB_MUST_USE sdb_status sdb__entry_value(struct writer *w, const struct index *index, unsigned part,
+                                         int64_t number, struct value *out);
 /* Has the row in w->row an entry in an index, whose number is `at`? */
 SDB_MUST_USE sdb_status sdb__entry_has(struct writer *w, const struct index *index, unsigned at,
                                        bool *out);
 SDB_MUST_USE sdb_status sdb__entry_put(struct writer *w, const struct index *index,
                                        const struct value *row, int64_t number, sdb_slice key);
 /*
- * The uniqueness check of an index that is not READY: does writing w->row, whose key is `own` if
- * it exists, add a duplicate? Then w->other_key is the key of a row that it collides with.
+ * The uniqueness check of an index that is old or not READY: does writing w->row, whose key is
+ * `own` if it exists, add a duplicate? Then w->other_key is the key of a row that it collides with.
  */
 SDB_MUST_USE sdb_status sdb__entry_collides(struct writer *w, const struct trial *t, int64_t number,
                                             sdb_slice own, bool *out);

@@ -170,13 +170,15 @@ struct path {
     bool not_null;             /* that part is something, though it may have no bounds */
     bool one;                  /* it leads to one row at most */
     bool covers;               /* the index has all that is wanted */
+    unsigned spelled;          /* not 0: the last of so many equal parts is an old TIMESTAMP, and
+                                * the rest of the path applies to each of its spellings */
     unsigned distinct;         /* not 0: return one row for each prefix of this many key parts */
 };
 
 /* Do its keys lie apart? */
 static inline bool path_jumps(const struct path *path)
 {
-    return path->skipped || path->pattern || path->distinct;
+    return path->skipped || path->spelled || path->pattern || path->distinct;
 }
 
 /* A trigger that is being planned, and the one whose step fires it. */
@@ -390,7 +392,9 @@ static inline const struct part *key_part_at(const struct table *table, const st
 /* Does an index have all columns that are used of a table (covering.c)? */
 bool sdb__index_covers(const struct source *source, const struct index *index);
 /* The part of an index out of which a column can be read; -1: there is none. */
-int sdb__index_part(const struct index *index, int column);
+int sdb__index_part(const struct source *source, const struct index *index, int column);
+/* Sets `is_only_compared` in the columns of a SELECT's tables, before its paths are chosen. */
+void sdb__index_note_compared(const struct select *core);
 /*
  * Reads the part with which the rest of a key begins, and returns its size; texts go to the arena.
  * 0: the row has to tell.

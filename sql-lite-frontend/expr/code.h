@@ -64,6 +64,7 @@ struct run {
     bool ignored;                 /* a trigger has said that the row is to be left alone */
     struct watch *watch;
     bool measures;                /* EXPLAIN ANALYZE: each operator notes what it does */
+    struct assumption *assumptions; /* stale results that its plan reads (api/stale_results.h) */
     const struct quota *quota;    /* NULL: it may write as much as it likes */
     uint64_t work, morsel_work;   /* so far; and after which others help (parallel.h) */
     uint64_t rows_read;           /* by table and index scans on this thread, before any filter */

@@ -10,6 +10,8 @@
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "engine/value/record.h"
+#include "sql-lite-frontend/api/stale_results.h"
+#include "sql-lite-frontend/dml/current_values.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 
@@ -25,6 +27,7 @@ struct method_op {
     uint16_t *stored;
     struct value **stored_columns, **stored_at, *missing;
     unsigned stored_count;
+    struct writer *generator; /* recomputes stale generated columns; may be NULL */
     /* One run. */
     struct opened *opened;
     void *cursor;
@@ -44,6 +47,7 @@ static void method_close(struct op *op)
     void *cursor = m->cursor;
 
     m->is_over = true;
+    sdb__writer_done(m->generator);
     if (!opened) return;
     m->opened = NULL;
     m->cursor = NULL;
@@ -147,7 +151,10 @@ static sdb_status fetch_row(struct method_op *m, unsigned row)
                     "backup", table->name);
     for (unsigned i = 0; i < m->stored_count; i++)
         TRY(sdb__value_keep(&m->op.eval.texts, m->stored_at[i]));
-    return SDB_OK;
+    if (!m->generator) return SDB_OK;
+    TRY(sdb__current_values_of_record(m->generator, (sdb_slice){key, sizeof key}, record,
+                                      m->missing));
+    return sdb__current_values_put(m->generator, &m->op, row);
 }
 
 /* Lists in `rows` those that exist. The transaction may have deleted some since the scan began. */
@@ -188,6 +195,10 @@ static sdb_status read_batch(struct method_op *m, unsigned want)
         m->rowid_column[row] = value_int(m->rowids[row]);
     memcpy(rows, sdb__all_rows, batch.count * sizeof *rows);
     if (m->stored_count) TRY(fetch_rows(m, rows, &batch.count));
+    for (unsigned row = 0; m->generator && !m->plan.ref.index && row < batch.count; row++) {
+        TRY(sdb__current_values_of_batch(m->generator, op, row));
+        TRY(sdb__current_values_put(m->generator, op, row));
+    }
     if (m->plan.threshold && batch.count) {
         const uint16_t *last = &rows[batch.count - 1];
 
@@ -292,5 +303,8 @@ struct op *sdb__op_method(struct planner *planner, const struct source *source,
     for (unsigned t = 0; t < plan->path.term_count; t++)
         if (plan->lists[t]) sdb__rowset_init(&m->lists[t], planner->run, 1);
     place_columns(m, source);
+    if (plan->ref.index && index_is_stale(plan->ref.index))
+        sdb__results_assume(planner, plan->ref.index);
+    m->generator = sdb__current_values_plan(planner, source);
     return &m->op;
 }

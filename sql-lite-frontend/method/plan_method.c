@@ -11,6 +11,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "sql-lite-frontend/api/stale_results.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/method/method_order.h"
@@ -395,7 +396,8 @@ static struct method_choice *ask(const struct from *f, unsigned i, struct index 
     sdb_status status;
 
     if (planner->p->status != SDB_OK) return NULL;
-    collect_terms(&o);
+    if (index || !source_recomputes(planner, f->sources[i])) collect_terms(&o);
+    else if (core) return NULL; /* the engine would sort by old values */
     if (core) collect_orders(&o, core);
     if (core ? !o.orders : index && !o.terms) return NULL;
     while (c && !is_same_request(c, &o)) c = c->next;

@@ -14,6 +14,8 @@
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "engine/value/record.h"
+#include "sql-lite-frontend/api/stale_results.h"
+#include "sql-lite-frontend/dml/current_values.h"
 #include "sql-lite-frontend/ops/row_outline.h"
 #include "sql-lite-frontend/ops/scan.h"
 
@@ -33,6 +35,7 @@ static void scan_close(struct op *op)
     sdb__buffer_done(op->eval.run->allocator, &s->upper);
     sdb__buffer_done(op->eval.run->allocator, &s->target);
     if (s->head.data) sdb__buffer_done(op->eval.run->allocator, &s->head);
+    if (s->generator) sdb__writer_done(s->generator);
 }
 
 static sdb_status scan_open(struct op *op)
@@ -85,7 +88,7 @@ static bool take_entry(struct scan_op *s, sdb_slice entry, sdb_slice key)
         if (key.size != ROW_NUMBER_SIZE) return false;
         op->bindings[s->number].values[op->count] = value_int(get_row_number(key.data));
     }
-    if (op->count++ == 0) s->has_entry = !s->path.skipped;
+    if (op->count++ == 0) s->has_entry = !s->path.skipped && !s->spans_spellings;
     return true;
 }
 
@@ -214,6 +217,10 @@ static sdb_status take_row(void *scan, sdb_slice key, sdb_slice record)
 
     TRY(read_row(s, record));
     TRY(keep_texts(s, record.data));
+    if (s->generator) {
+        TRY(sdb__current_values_of_record(s->generator, key, record, s->missing));
+        TRY(sdb__current_values_put(s->generator, &s->op, s->op.count));
+    }
     return end_row(s, key);
 }
 
@@ -308,7 +315,7 @@ static sdb_status read_records(struct scan_op *s)
         return status == SDB_NOTFOUND ? damaged(s) : status;
     }
     TRY(take_row(s, key, record));
-    if (!scan_is_plain(s) || s->op.count == s->size || s->full) return SDB_OK;
+    if (!scan_is_plain(s) || s->op.count == s->size || s->full || s->generator) return SDB_OK;
     return s->op.width ? take_rows(s) : skip_rows(s);
 }
 
@@ -450,14 +457,14 @@ struct binding *sdb__scan_bindings(struct planner *planner, const struct source 
 }
 
 /* Has an index that covers what is wanted be read alone. */
-static void find_parts(struct planner *planner, struct scan_op *s)
+static void find_parts(struct planner *planner, const struct source *source, struct scan_op *s)
 {
     const struct index *index = s->path.index;
 
     s->parts = sdb__plan_alloc(planner, index->count, sizeof *s->parts);
     for (unsigned i = 0; s->parts && i < index->count; i++) s->parts[i] = -1;
     for (unsigned i = 0; s->parts && i < s->wanted_count; i++) {
-        int part = sdb__index_part(index, s->wanted[i]);
+        int part = sdb__index_part(source, index, s->wanted[i]);
 
         s->parts[part] = s->places[i];
         if (s->part_count <= (unsigned)part) s->part_count = (unsigned)part + 1;
@@ -527,10 +534,13 @@ struct op *sdb__op_scan(struct planner *planner, struct source *source, const st
     }
     for (unsigned i = 0; i < table->column_count; i++) s->missing[i] = table->columns[i].missing;
     s->path.covers = path->index && sdb__index_covers(source, path->index);
-    if (s->path.covers) find_parts(planner, s);
+    if (s->path.covers) find_parts(planner, source, s);
     outlined = planner->outlined ? sdb__outline_of(planner, source->number) : NULL;
     s->outlines = outlined || (!s->wanted_count && !path->index) ||
                   ((!path->index || path->one) && skips_large_column(source, path));
+    if (path->index && index_is_stale(path->index)) sdb__results_assume(planner, path->index);
+    if (table->is_stale) s->generator = sdb__current_values_plan(planner, source);
+    if (s->generator) s->outlines = false;
     s->sized = outlined ? outlined->sized : 0;
     s->valued = outlined ? outlined->valued : UINT64_MAX;
     return &s->op;

@@ -40,6 +40,8 @@ struct scan_op {
     struct buffer target;      /* of a jump */
     struct buffer head;        /* the skipped parts for which `lower` and `upper` were computed, */
     bool has_searched_bounds;  /* if they depend on stored keys (exec/stored_key.h) */
+    bool spans_spellings;      /* an equal part is an old TIMESTAMP, so its bytes may vary */
+    struct writer *generator;  /* recomputes stale generated columns (dml/current_values.h) */
     bool is_estimate;          /* there is no transaction to search in */
     bool has_index_columns;    /* which are NULL here (method/method.h) */
     bool outlines;             /* of large rows, only outlines are read (row_outline.h) */

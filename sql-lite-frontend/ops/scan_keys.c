@@ -16,6 +16,7 @@
  * Source: Leslie et al., Efficient search of multidimensional B-trees, VLDB 1995.
  * Not here: jumps backwards.
  */
+#include <assert.h>
 #include <math.h>
 
 #include "engine/base/mutant.h"
@@ -24,6 +25,7 @@
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/ops/scan.h"
 #include "sql-lite-frontend/exec/stored_key.h"
+#include "sql-lite-frontend/schema/time_keys.h"
 
 /* ---- ranges ------------------------------------------------------------------------------- */
 
@@ -155,7 +157,7 @@ static inline sdb_status add_bound(struct scan_op *s, struct buffer *to, const s
                                    const struct value *value, enum key_use use)
 {
     /* Until a skip scan has found its first key, the bounds only need to exist. */
-    if (key_needs_search(part, value) && s->path.skipped && !s->head.size)
+    if (key_needs_search(part, value) && (s->path.skipped || s->path.spelled) && !s->head.size)
         s->has_searched_bounds = true;
     else if (key_needs_search(part, value))
         return add_searched_bound(s, to, part, value, use);
@@ -170,11 +172,13 @@ static sdb_status set_end(struct scan_op *s, struct buffer *to, const struct par
                           struct code *code, bool behind)
 {
     struct value v = value_null();
+    uint8_t room[TIME_SPELLING_MAX + 1];
 
     if (code) {
         TRY(bound_value(s, code, affinity_of(s, part), &v));
         s->done = s->done || v.type == VALUE_NULL;
     }
+    if (part->is_old_time) v = sdb__time_spelling(part, &v, behind, room);
     TRY(add_bound(s, to, part, &v, KEY_TO_END_RANGE));
     if (behind) go_behind(to);
     return SDB_OK;
@@ -211,6 +215,21 @@ static sdb_status open_rowid_range(struct scan_op *s)
     return SDB_OK;
 }
 
+/* Ends the range with all spellings of an old TIMESTAMP. s->lower has the parts before it. */
+static sdb_status open_spellings(struct scan_op *s, const struct part *part, const struct value *v)
+{
+    const sdb_allocator *a = s->op.eval.run->allocator;
+    uint8_t room[TIME_SPELLING_MAX + 1];
+    struct value end = sdb__time_spelling(part, v, true, room);
+
+    TRY(sdb__buffer_append(a, &s->upper, s->lower.data, s->lower.size));
+    TRY(key_add(a, &s->upper, part, &end));
+    go_behind(&s->upper);
+    end = sdb__time_spelling(part, v, false, room);
+    s->spans_spellings = s->has_lower = s->has_upper = true;
+    return key_add(a, &s->lower, part, &end);
+}
+
 /* By an index, or by the primary key of a table without row numbers. */
 static sdb_status open_keys(struct scan_op *s, const struct part *parts)
 {
@@ -220,9 +239,15 @@ static sdb_status open_keys(struct scan_op *s, const struct part *parts)
     struct value v;
 
     prefix->size = s->upper.size = 0;
-    for (unsigned i = 0; i < path->equal_count; i++) {
+    for (unsigned i = path->spelled; i < path->equal_count; i++) {
         TRY(bound_value(s, path->equal[i], affinity_of(s, &parts[i]), &v));
         s->done = s->done || (v.type == VALUE_NULL && !(path->is >> i & 1));
+        if (parts[i].is_old_time && v.type == VALUE_TEXT) {
+            const bool is_last = i + 1 == path->equal_count && !path->lower && !path->upper;
+
+            assert(is_last || s->is_estimate);
+            return is_last ? open_spellings(s, &parts[i], &v) : SDB_END;
+        }
         TRY(add_bound(s, prefix, &parts[i], &v, KEY_TO_MATCH));
     }
     if (path->one) return SDB_OK;
@@ -315,7 +340,7 @@ static sdb_status aim_at_spelling(struct scan_op *s, sdb_slice key, size_t head)
 /* Has s->target be where to go on behind a key; empty: the key fits. END. */
 static sdb_status judge(struct scan_op *s, sdb_slice key)
 {
-    size_t head = key_parts_size(key, parts_of(s), s->path.skipped);
+    size_t head = key_parts_size(key, parts_of(s), s->path.skipped + s->path.spelled);
     const uint8_t *rest = (const uint8_t *)key.data + head;
 
     s->target.size = 0;
@@ -408,14 +433,34 @@ double sdb__scan_estimate(struct run *run, const struct table *table, const stru
     return status == SDB_OK ? (double)rows : -1;
 }
 
+/* Opens the cursor on the first path.spelled parts. Within them, the scan is a skip scan. */
+static sdb_status open_spelled_parts(struct scan_op *s)
+{
+    const struct path whole = s->path;
+    sdb_status status;
+
+    assert(!whole.skipped && !whole.backwards && !whole.one);
+    s->path = (struct path){.index = whole.index, .equal = whole.equal,
+                            .equal_count = whole.spelled, .is = whole.is};
+    status = find_range(s);
+    if (status == SDB_OK && !s->done) status = open_cursor(s);
+    s->path = whole;
+    s->spans_spellings = true;
+    return status;
+}
+
 sdb_status sdb__scan_begin(struct scan_op *s)
 {
     const struct path *path = &s->path;
 
     s->target.size = s->head.size = 0;
+    if (path->spelled) {
+        TRY(open_spelled_parts(s));
+        if (s->done) return SDB_OK;
+    }
     TRY(find_range(s));
     if (path->pattern) spell(s, parts_of(s) + path->skipped + path->equal_count);
-    return s->done || path->one ? SDB_OK : open_cursor(s);
+    return s->done || path->one || path->spelled ? SDB_OK : open_cursor(s);
 }
 
 sdb_status sdb__scan_between(struct scan_op *s, int64_t low, int64_t high)

@@ -183,6 +183,7 @@ struct source {
     uint8_t match, inspection;  /* enum join_match, enum inspection */
     bool natural, not_indexed;
     bool insists; /* on `indexed_by`: the table is not read in its place */
+    bool reads_stored; /* the target of a change: stale generated columns are not recomputed */
     const char *indexed_by;
     struct expr *on;
     struct items using;         /* names */
@@ -226,6 +227,7 @@ struct fact {
     bool drops_json;    /* what a function of JSON has made is read of it as a text like another */
     bool merged;        /* the same as one before it: by USING, or NATURAL */
     bool used;          /* something needs it */
+    bool is_only_compared; /* a TIMESTAMP whose trailing zeros do not matter (covering.c) */
     bool is_carried;    /* only an UPDATE does, to write it back unchanged */
     bool asked, ignored; /* whether it may be read, and that it may not: it gives NULL */
 };

@@ -15,6 +15,7 @@
 #include "engine/base/inline.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/api/migrate_keys.h"
+#include "sql-lite-frontend/api/stale_results.h"
 #include "sql-lite-frontend/method/table_method.h"
 #include "sql-lite-frontend/ops/rowsource.h"
 #include "sql-lite-frontend/plan/expr_effects.h"
@@ -207,7 +208,7 @@ bool sdb__from_has_rows(const struct from *f, unsigned i, const struct index *in
     if (source->indexed_by && (!index || sdb__name_compare(index->name, source->indexed_by) != 0))
         return false;
     if (!index) return true;
-    if (index->state != INDEX_READY) return false;
+    if (!index_is_readable(f->planner->schema, index)) return false;
     where = index->where ? sdb__from_over(f, source, index->where) : NULL;
     return !source->not_indexed && (!index->where || (where && sdb__from_says(f, i, where))) &&
            !sdb__nocase_has_old_results(f->planner->schema, index);
@@ -239,6 +240,7 @@ static bool look_at_parts(const struct from *f, unsigned i, unsigned count, bool
         look_at_part(f, i, c->parts ? &c->parts[c->skipped + c->equal_count] : NULL, with_lists, c,
                      &equal);
         c->equal_count += equal;
+        if (equal && !choice_note_spellings(c)) return true;
     }
     if (c->equal_count == count && c->index && !c->index->unique && f->term_count > count)
         look_at_row_key(f, i, c);
@@ -395,7 +397,7 @@ static bool consider_key(const struct from *f, unsigned i, struct index *index, 
         if (!c.skipped && !partial) return false;
     }
     /* nothing may be there twice, but no row is without a number */
-    c.one = unique && c.equal_count == count && (!c.is || !parts);
+    c.one = unique && c.equal_count == count && (!c.is || !parts) && !c.spelled;
     estimate_path(f, i, rows, skips, how, &c);
     if (c.cost < best->cost ||
         (c.cost <= best->cost && best->by_key && count_known(&c) > count_known(best)))

@@ -188,7 +188,9 @@ static struct op *build_path(struct from *f, unsigned i, const struct choice *c,
     if (c->upper) path.upper = compile(f, c->upper, &known);
     filters = scan_filters(f, i, c, place, &count);
     if (!filters) return NULL;
-    if (!count) path.distinct = c->distinct; /* a filter might reject the row that is read */
+    if (c->equal_count > c->spelled || c->lower || c->upper || c->pattern || path.not_null)
+        path.spelled = c->spelled;
+    if (!count && !path.spelled) path.distinct = c->distinct; /* a filter might reject a row */
     op = c->nulls ? build_apart(f, source, &path, (enum nulls)c->nulls, filters, count)
                   : sdb__op_scan(f->planner, source, &path, filters, count);
     return c->limits_each ? sdb__plan_first_rows(f->planner, op, f->core, place.outer) : op;

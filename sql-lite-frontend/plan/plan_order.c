@@ -113,7 +113,7 @@ static bool is_row_key(const struct index *index)
     for (unsigned k = 0; k < index->count; k++)
         if (index->parts[k].column < 0 || !index->table->columns[index->parts[k].column].not_null)
             return false;
-    return index->unique && index->state == INDEX_READY;
+    return index->unique && index->state == INDEX_READY && !index_is_stale(index);
 }
 
 /* How far the rows for one key of a path have an order. */
@@ -125,6 +125,7 @@ static struct match match_each(const struct from *f, unsigned i, const struct ch
     const unsigned count = own + (table->without_rowid ? table->key_count : 0);
     struct match m = {.parts = c->equal_count};
     unsigned at = c->equal_count;
+    bool starts_over = c->spelled; /* with each spelling of an old TIMESTAMP */
 
     if (c->skipped || c->method) return m;
     if (c->one) return whole_if(m, is_own(f, i, order->first));
@@ -135,6 +136,7 @@ static struct match match_each(const struct from *f, unsigned i, const struct ch
         for (unsigned k = 0; k < c->equal_count && !same; k++)
             same = is_item(f, i, key_part_at(table, c->index, k), o);
         if (same) continue; /* I1 */
+        if (starts_over) return m;
         while (own && at >= own && at < count && is_repeated(c->index, &table->key[at - own])) at++;
         if ((at == count && table->without_rowid) || (own && at >= own && is_row_key(c->index)))
             return whole_if(m, is_own(f, i, o));
@@ -146,6 +148,7 @@ static struct match match_each(const struct from *f, unsigned i, const struct ch
         m.backwards = turned;
         m.parts++;
         at++;
+        starts_over = part && part->is_old_time;
         if (part) continue;
         m.terms++;
         return whole_if(m, is_own(f, i, o->next)); /* there is but one row with each number */
@@ -385,7 +388,7 @@ static bool has_parts(const struct from *f, unsigned i, const struct items *list
         const struct item *x = list->first;
 
         while (x && !is_item(f, i, parts ? &parts[k] : NULL, x)) x = x->next;
-        if (!x) return false;
+        if (!x || (parts && parts[k].is_old_time)) return false;
     }
     return true;
 }

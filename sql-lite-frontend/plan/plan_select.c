@@ -234,6 +234,7 @@ static struct op *plan_core(struct planner *planner, struct select *core, struct
         const struct outlined *outer = planner->outlined;
 
         sdb__outline_sources(planner, core);
+        sdb__index_note_compared(core);
         op = plan_clauses(planner, core, cells, skips_offset, out_ordered, NULL);
         planner->outlined = outer;
         return op;

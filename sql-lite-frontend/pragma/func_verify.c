@@ -11,6 +11,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/api/stale_results.h"
 #include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/parse/sql_text.h"
@@ -23,18 +24,20 @@ static void add_problem(void *context, const char *problem)
     sdb__text_add(t, problem);
 }
 
-/* Reports a table that should have been migrated (api/migrate.c), and was not. */
-static void report_stale(const struct sdb_sql *sql, const struct table *table,
-                         struct sql_text *problems)
+/* Reports a stale table that a migration (api/migrate.h) would fail on. */
+static sdb_status report_stale(struct run *run, const struct table *table,
+                               struct sql_text *problems)
 {
-    bool is_stale = table->is_stale;
+    const struct sdb_sql *sql = run->sql;
+    bool is_computable;
 
-    for (const struct index *i = table->indexes; i; i = i->next)
-        is_stale = is_stale || i->state == INDEX_STALE;
-    if (!is_stale || sql->query_only || sql->databases[table->database].is_readonly) return;
+    if (sql->query_only || sql->databases[table->database].is_readonly) return SDB_OK;
+    TRY(sdb__results_are_computable(run, table, &is_computable));
+    if (is_computable) return SDB_OK;
     add_problem(problems, "indexes or generated columns of ");
     sdb__text_add(problems, table->name);
     sdb__text_add(problems, " were computed by an earlier release: run REINDEX");
+    return SDB_OK;
 }
 
 static sdb_status verify_tables(struct run *run, const char *name, struct sql_text *problems)
@@ -44,7 +47,7 @@ static sdb_status verify_tables(struct run *run, const char *name, struct sql_te
         sdb_status status;
 
         if (!i->keyspace || (*name && sdb__name_compare(i->name, name) != 0)) continue;
-        report_stale(run->sql, i, problems);
+        TRY(report_stale(run, i, problems));
         status = i->is_view ? sdb__matview_check(run, i)
                  : i->spec  ? SDB_OK : sdb__ddl_pass_apart(run, run->schema, STATEMENT_VERIFY, i);
         if (status == SDB_OK) status = sdb__method_check(run, i);

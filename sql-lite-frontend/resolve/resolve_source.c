@@ -11,6 +11,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/api/migrate_keys.h"
+#include "sql-lite-frontend/api/stale_results.h"
 #include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/ops/rowsource.h"
@@ -141,7 +142,7 @@ static void find_index(struct resolver *r, struct source *source, const struct t
     source->insists = !resolver_is_stored(r);
     for (const struct index *i = table->indexes; i; i = i->next) {
         if (sdb__name_compare(i->name, source->indexed_by) != 0) continue;
-        if (i->state == INDEX_READY && !sdb__nocase_has_old_results(r->schema, i)) return;
+        if (index_is_readable(r->schema, i) && !sdb__nocase_has_old_results(r->schema, i)) return;
         source->indexed_by = NULL; /* the table is scanned until the index is rebuilt */
         source->insists = false;
         source->not_indexed = true;

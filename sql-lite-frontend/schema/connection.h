@@ -98,7 +98,32 @@ struct sql_locking {
     struct database_uses planned; /* by the statement that is being planned */
 };
 
+/* What a table needs before a statement can write to it. */
+enum table_change {
+    TABLE_UNCHANGED,
+    TABLE_MIGRATES,    /* its stored results are recomputed */
+    KEY_KEEPS_ZEROS,   /* a TIMESTAMP key takes the old form, for the rows of a dump */
+    KEY_HAS_DUPLICATES /* a UNIQUE index gets the duplicates flag, likewise */
+};
+
+/* Old formats, and the statement that is running (api/migrate.h). */
+struct migration_state {
+    struct table_request {
+        enum table_change change;
+        int database;
+        uint32_t table_id, index_id; /* index_id 0: the primary key */
+    } request;
+    unsigned new_index_changes;  /* a bit for each table_change that CREATE INDEX has asked for */
+    unsigned old_time_databases; /* a bit for each that had only old keys when ALTER TABLE began */
+    bool may_restart;            /* the statement can be undone and run again for a request */
+    bool may_assume;             /* what is planned has its stale indexes verified before it runs */
+    bool keeps_duplicates;       /* an old index that is filled again keeps all its spellings */
+    bool is_dump_statement;      /* it has a form that .dump writes (dml/dump_rows.h) */
+    bool has_left_dump;          /* an earlier one of the transaction has not */
+};
+
 struct sdb_sql {
+    struct migration_state migration;
     struct hooks hooks;
     struct methods methods;
     struct sql_locking locking;

@@ -49,6 +49,14 @@ static sdb_status need_standard_feature(sdb_db *db, const struct entry *entry, i
     return is_needed ? sdb__db_need_feature(db, FEATURE_SQL_STANDARD) : SDB_OK;
 }
 
+sdb_status sdb__schema_need_semantics(sdb_db *db, int version)
+{
+    if (version == SEMANTICS_COMPARISONS) TRY(sdb__db_need_feature(db, FEATURE_SQL_TIME_KEYS));
+    if (version == SEMANTICS_GEOGRAPHY) TRY(sdb__db_need_feature(db, FEATURE_SQL_GEOGRAPHY));
+    if (version == SEMANTICS_TYPES) TRY(sdb__db_need_feature(db, FEATURE_SQL_TYPES));
+    return sdb__db_need_feature(db, FEATURE_SQL_SEMANTICS);
+}
+
 sdb_status sdb__schema_write(sdb_db *db, sdb_txn *txn, const struct made *made)
 {
     const struct entry *entry = &made->entry;
@@ -57,7 +65,7 @@ sdb_status sdb__schema_write(sdb_db *db, sdb_txn *txn, const struct made *made)
     const char *const fields[FIELD_SEMANTICS] = {entry->kind, entry->name, entry->table,
                                                  entry->keyspace, entry->text};
     bool is_marked;
-    int needed;
+    int version = made->semantics;
     unsigned count = FIELDS;
     struct value values[FIELDS];
     struct buffer record = {0};
@@ -65,28 +73,22 @@ sdb_status sdb__schema_write(sdb_db *db, sdb_txn *txn, const struct made *made)
     uint32_t room;
     sdb_status status;
 
-    TRY(sdb__semantics_stored(db, txn, entry, &needed));
-    is_marked = state == INDEX_DUPLICATES || (state == INDEX_READY) == (needed != 0);
+    if (state != INDEX_STALE) TRY(sdb__semantics_stored(db, txn, entry, &version));
+    is_marked = state == INDEX_DUPLICATES || version || builtins;
     for (int i = 0; i < FIELD_SEMANTICS; i++)
         values[i] = fields[i] ? value_text(fields[i], strlen(fields[i])) : value_null();
-    values[FIELD_SEMANTICS] = value_int(needed ? needed : SEMANTICS_FUNCTIONS);
-    if (state == INDEX_STALE) values[FIELD_SEMANTICS] = value_int(-1);
+    values[FIELD_SEMANTICS] =
+        value_int(version || state == INDEX_STALE ? version : SEMANTICS_FUNCTIONS);
     values[FIELD_DUPLICATES] = value_int(state == INDEX_DUPLICATES);
     values[FIELD_BUILTINS] = builtins ? value_int(builtins) : value_null();
     values[FIELD_NOCASE] = value_int(!made->is_nocase_unchecked && entry_names_nocase(entry));
     values[FIELD_TIME_KEYS] = value_int(1);
-    is_marked |= builtins != 0;
     if (!is_marked) values[FIELD_SEMANTICS] = value_null();
     if (!entry->has_time_mark) count = FIELD_TIME_KEYS;
     if (!entry->has_time_mark && !values[FIELD_NOCASE].i)
         count = builtins ? FIELD_NOCASE : is_marked ? FIELD_BUILTINS : FIELD_SEMANTICS;
     TRY(need_standard_feature(db, entry, builtins));
-    if (is_marked) TRY(sdb__db_need_feature(db, FEATURE_SQL_SEMANTICS));
-    if (is_marked && needed == SEMANTICS_TYPES) TRY(sdb__db_need_feature(db, FEATURE_SQL_TYPES));
-    if (is_marked && needed == SEMANTICS_GEOGRAPHY)
-        TRY(sdb__db_need_feature(db, FEATURE_SQL_GEOGRAPHY));
-    if (is_marked && needed == SEMANTICS_COMPARISONS)
-        TRY(sdb__db_need_feature(db, FEATURE_SQL_TIME_KEYS));
+    if (is_marked) TRY(sdb__schema_need_semantics(db, version));
     TRY(open_keyspace(db, 0, &keyspace));
     status = sdb__record_put(&sdb__mem_default, &record, values, count);
     if (status == SDB_OK)
@@ -201,7 +203,7 @@ static sdb_status stored_state(sdb_db *db, sdb_txn *txn, struct made *made)
     sdb_slice value;
     uint32_t room;
     const sdb_slice key = key_of(made->entry.id, &room);
-    int needed;
+    int needed, needed_now = 0;
     sdb_status status;
 
     TRY(open_keyspace(db, 0, &keyspace));
@@ -210,8 +212,12 @@ static sdb_status stored_state(sdb_db *db, sdb_txn *txn, struct made *made)
     TRY(read_fields(key, value, &entry.id, fields));
     status = keep_entry(&arena, fields, &entry);
     if (status == SDB_OK) status = sdb__semantics_stored(db, txn, &entry, &needed);
+    /* After a rename, only one of an index's two texts fits the stored text of its table. */
+    if (status == SDB_OK && strcmp(entry.kind, "index") == 0)
+        status = sdb__semantics_stored(db, txn, &made->entry, &needed_now);
     if (status == SDB_OK) {
-        made->data_state = (uint8_t)state_of(fields, needed);
+        made->data_state = (uint8_t)state_of(fields, needed > needed_now ? needed : needed_now);
+        made->semantics = (int)sdb__value_integer(&fields[FIELD_SEMANTICS]);
         made->needs_program = calls_program(&entry, fields);
         made->is_nocase_unchecked = lacks_nocase_check(&entry, fields);
         made->entry.has_time_mark = entry.has_time_mark;
@@ -236,6 +242,7 @@ sdb_status sdb__schema_mark(sdb_db *db, sdb_txn *txn, const struct schema *schem
 
     while (made->entry.id != id) made++;
     marked = *made;
+    marked.semantics = -1;
     marked.data_state = (uint8_t)(state == INDEX_FILLING ? INDEX_READY : state);
     return sdb__schema_write(db, txn, &marked);
 }
@@ -393,6 +400,7 @@ static sdb_status take_entry(struct schema *schema, int database, struct made *m
         TRY(take_index(schema, database, &p, made, before));
         made->index->id = entry->id;
         made->index->state = made->data_state;
+        made->index->verdict.results = RESULTS_UNKNOWN;
         made->index->keyspace = made->keyspace;
         return sdb__time_keys_collate(p.arena, made);
     }
@@ -403,6 +411,7 @@ static sdb_status take_entry(struct schema *schema, int database, struct made *m
     TRY(take_table(schema, database, &p, made, before));
     made->table->keyspace = made->keyspace;
     made->table->is_stale = made->data_state == INDEX_STALE;
+    made->table->verdict.results = RESULTS_UNKNOWN;
     TRY(sdb__time_keys_collate(p.arena, made));
     return sdb__vector_columns_mark(&p, made);
 }
@@ -453,6 +462,7 @@ static sdb_status read_entry(const sdb_txn *txn, struct schema *schema, int data
     made.semantics_needed = before ? before->semantics_needed
                                    : sdb__semantics_loaded(list, &made.entry);
     made.data_state = (uint8_t)state_of(fields, made.semantics_needed);
+    made.semantics = (int)sdb__value_integer(&fields[FIELD_SEMANTICS]);
     made.needs_program = !before || before->needs_program ? calls_program(&made.entry, fields) : 0;
     made.is_nocase_unchecked =
         (!before || before->is_nocase_unchecked) && lacks_nocase_check(&made.entry, fields);

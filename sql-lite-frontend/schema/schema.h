@@ -63,6 +63,7 @@ struct part {
     const char *own_collation;  /* the name, if `collation` is COLLATION_OWN; otherwise NULL */
     uint8_t collation;
     bool descending;
+    bool is_old_time; /* a TIMESTAMP that keeps its trailing zeros (time_keys.h) */
     double alike, alike_of; /* rows with the same key up to here, of how many (estimate.c); 0: ? */
     bool is_typed_text; /* an expression that has text affinity once it is typed */
 };
@@ -90,12 +91,18 @@ static inline bool parts_have_labels(const struct part *parts, unsigned count)
 enum { ROWID = -1, EXPRESSION = -2, REFERENCE_MOST = 32 };
 enum origin { ORIGIN_CREATED, ORIGIN_UNIQUE, ORIGIN_PRIMARY };
 
-/* The planner reads only an index that is READY. The other states come from api/migrate.c. */
+/* The planner reads a READY index, and a STALE one that api/stale_results.c finds to be right. */
 enum index_state {
     INDEX_READY,
     INDEX_STALE,      /* holds an earlier release's results; writers do not maintain it */
     INDEX_DUPLICATES, /* UNIQUE, but existing keys collide: it is stored like a non-unique index */
     INDEX_FILLING     /* is being rebuilt; never stored */
+};
+
+/* Whether results that an earlier release stored equal the current ones (api/stale_results.c). */
+struct verdict {
+    enum { RESULTS_UNKNOWN, RESULTS_CURRENT, RESULTS_DIFFER } results;
+    uint64_t commits; /* sdb__keyspace_commits before they were compared */
 };
 
 struct index {
@@ -107,6 +114,7 @@ struct index {
     bool unique;
     uint8_t conflict, origin;
     uint8_t state;            /* enum index_state */
+    struct verdict verdict;
     uint32_t id;
     struct expr *where;       /* of a partial one */
     bool has_expressions;     /* some of its parts are */
@@ -180,6 +188,7 @@ struct table {
     bool is_view, is_kept;    /* is_kept: it was there in the schema before, and is the same */
     uint8_t materialization;  /* of a view; unless it is MATERIALIZED_NO, it has a keyspace */
     bool is_stale;            /* its generated columns hold an earlier release's results */
+    struct verdict verdict;   /* on those, if it has a table engine */
     struct items names;       /* a view's column names, if they are given */
     sdb_keyspace *keyspace;
     uint64_t rows;            /* about */
@@ -212,6 +221,24 @@ static inline bool table_has_engine(const struct table *table)
 static inline bool table_is_virtual(const struct table *table)
 {
     return table->spec && !table->spec->is_engine;
+}
+
+/* Whether an index may hold the values of generated columns, or results that depend on them. */
+static inline bool index_may_use_generated(const struct index *index)
+{
+    for (unsigned i = 0; i < index->count; i++) {
+        const int column = index->parts[i].column;
+
+        if (column >= 0 && index->table->columns[column].generated) return true;
+    }
+    return index->has_expressions || index->where;
+}
+
+/* Whether an index may hold an earlier release's results. */
+static inline bool index_is_stale(const struct index *index)
+{
+    return index->state == INDEX_STALE ||
+           (index->table->is_stale && index_may_use_generated(index));
 }
 
 /* The primary key of a WITHOUT ROWID table as the index that it is. */
@@ -264,7 +291,7 @@ struct schema {
     bool is_standard[DATABASES_MOST];     /* PRAGMA dialect */
     uint64_t sights[DATABASES_MOST];      /* of the last readers who saw those; 0: none */
     uint32_t next_ids[DATABASES_MOST];    /* 0: the highest one is taken */
-    unsigned stale_entries;               /* indexes and tables that need a migration */
+    unsigned stale_entries;               /* indexes and tables that may be in an old form */
     unsigned migration_tried;             /* 1 + the connection's `settings` at the last attempt */
     unsigned attached; /* that its connection had when it was read */
     unsigned uses; /* of the connection, and of statements that were planned for it */

@@ -16,6 +16,7 @@ struct made {
     struct trigger *trigger;
     struct name_node *names;             /* its nodes in schema->lookup */
     int semantics_needed;                /* sdb__semantics_loaded() of the entry */
+    int semantics;                       /* the version that a stale one has; -1: marked stale */
     uint8_t data_state;                  /* enum index_state, also for a table */
     uint8_t needs_program;               /* NEW_NAMES that it calls, and is older than */
     bool is_nocase_unchecked;            /* its data may follow the old rule (migrate_keys.c) */
@@ -37,6 +38,8 @@ SDB_MUST_USE sdb_status sdb__schema_append(sdb_db *db, sdb_txn *txn, struct sche
                                            int database, uint32_t id);
 SDB_MUST_USE sdb_status sdb__entry_decode(sdb_slice key, sdb_slice value, struct arena *arena,
                                           struct entry *out);
+/* Sets the feature bits that results of a semantics version need. */
+SDB_MUST_USE sdb_status sdb__schema_need_semantics(sdb_db *db, int version);
 /* Stores an entry with the state and marks that `made` has. */
 SDB_MUST_USE sdb_status sdb__schema_write(sdb_db *db, sdb_txn *txn, const struct made *made);
 
@@ -89,6 +92,9 @@ SDB_MUST_USE sdb_status sdb__vector_columns_mark(struct parse *p, const struct m
 
 enum name_kind { NAME_TABLE, NAME_INDEX, NAME_TRIGGER, NAME_KEYSPACE, NAME_PARENT };
 
+/* The entry of an index, or of the table if that is NULL. NULL: it is not stored. */
+struct made *sdb__lookup_entry(const struct schema *schema, const struct table *table,
+                               const struct index *index);
 /* Adds the names of the parsed entry at `position`. Entries are added in their order. */
 SDB_MUST_USE sdb_status sdb__lookup_add(struct schema *schema, int database, size_t position);
 void sdb__lookup_remove(struct schema *schema, struct made *made);

@@ -8,6 +8,7 @@
  * Cost: expected constant time. Nodes live in the schema's arena.
  */
 #include <assert.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "engine/base/ascii.h"
@@ -202,4 +203,21 @@ bool sdb__schema_defines(const struct schema *schema, int database, const sdb_ke
         if (list->items[i].keyspace == keyspace)
             return list->items[i].entry.text && strcmp(list->items[i].entry.text, text) == 0;
     return false;
+}
+
+static int compare_id_with_entry(const void *id, const void *made)
+{
+    const uint32_t a = *(const uint32_t *)id, b = ((const struct made *)made)->entry.id;
+
+    return (a > b) - (a < b);
+}
+
+struct made *sdb__lookup_entry(const struct schema *schema, const struct table *table,
+                               const struct index *index)
+{
+    const struct made_list *list = &schema->made[table->database];
+    const uint32_t id = index ? index->id : table->id;
+
+    if (!list->count) return NULL;
+    return bsearch(&id, list->items, list->count, sizeof *list->items, compare_id_with_entry);
 }

@@ -13,6 +13,7 @@
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/parse/sql_text.h"
+#include "sql-lite-frontend/schema/comparisons.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
 
 enum { NAME_SLOTS = 4093 };
@@ -334,7 +335,8 @@ static int version_in_table(const struct entry *entry, const char *table_text)
 
     if (!table_text) return sdb__semantics_needed(kind, text);
     if (uses_typed_column(kind, text, table_text, is_compared_type_word) &&
-        highest_score(kind, text, is_comparison_token, NULL))
+        highest_score(kind, text, is_comparison_token, NULL) &&
+        sdb__comparisons_changed(&sdb__mem_default, table_text, text == table_text ? NULL : text))
         return SEMANTICS_COMPARISONS;
     if (may_measure_geography(kind, text, table_text)) return SEMANTICS_GEOGRAPHY;
     if (uses_typed_column(kind, text, table_text, is_own_type_word)) return SEMANTICS_TYPES;

@@ -4,8 +4,8 @@
  *
  * Indexes and generated columns store the results of expressions. The semantics version counts the
  * releases in which a built-in function changed a result. A schema entry that uses such a function
- * records the version that computed its data (docs/format/sql.md), and api/migrate.c brings it up
- * to date.
+ * records the version that computed its data (docs/format/sql.md), and api/migrate.h says when it
+ * is brought up to date.
  *
  * To change a function's result: add a version below, list the function in semantics.c with
  * that version, and add a feature bit so that earlier releases stop writing to migrated files.

@@ -2,8 +2,11 @@
 /* time_keys.c: finds the TIMESTAMP parts of keys and gives them their collation (time_keys.h). */
 #include "sql-lite-frontend/schema/time_keys.h"
 
+#include <assert.h>
 #include <string.h>
 
+#include "engine/base/ascii.h"
+#include "engine/base/bytes.h"
 #include "engine/pager/superblock.h"
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
@@ -99,13 +102,75 @@ sdb_status sdb__time_keys_collate(struct arena *arena, const struct made *made)
     const uint8_t collation = made->is_time_unchecked ? ORDERED_BYTES : ORDERED_TIMESTAMP;
 
     for (unsigned i = 0; i < count && !(index ? index->spec : table->spec); i++) {
-        if ((*parts)[i].collation == collation || !sdb__part_is_time(table, &(*parts)[i])) continue;
+        const struct part *part = &(*parts)[i];
+
+        if ((part->collation == collation && part->is_old_time == made->is_time_unchecked) ||
+            !sdb__part_is_time(table, part))
+            continue;
         if (!copy) { /* an earlier schema may share the parts */
             copy = sdb__arena_alloc(arena, count * sizeof *copy);
             if (!copy) return SDB_NOMEM;
             *parts = memcpy(copy, *parts, count * sizeof *copy);
         }
         copy[i].collation = collation;
+        copy[i].is_old_time = made->is_time_unchecked;
     }
     return SDB_OK;
+}
+
+bool sdb__key_has_current_time(const struct table *table, const struct index *index)
+{
+    const struct part *parts = index ? index->parts : table->key;
+    const unsigned count = index ? index->count : table->key_count;
+
+    for (unsigned i = 0; i < count && !(index ? index->spec : table->spec); i++)
+        if (!parts[i].is_old_time && sdb__part_is_time(table, &parts[i])) return true;
+    return false;
+}
+
+bool sdb__time_keys_may_be_old(const struct table *table)
+{
+    return sdb__time_keys_are_possible(table->text, true) && !table->columns->is_unchecked;
+}
+
+bool sdb__time_keys_are_all_old(const struct schema *schema, int database)
+{
+    bool has_old = false;
+
+    assert(schema->is_whole);
+    for (const struct table *t = schema->tables; t && schema->stale_entries; t = t->next) {
+        if (t->database != database) continue;
+        if (sdb__key_has_current_time(t, NULL)) return false;
+        has_old |= table_has_old_time_key(t);
+        for (const struct index *i = t->indexes; i; i = i->next) {
+            if (sdb__key_has_current_time(t, i)) return false;
+            has_old |= index_has_old_time_key(i);
+        }
+    }
+    return has_old;
+}
+
+struct value sdb__time_spelling(const struct part *part, const struct value *value, bool is_last,
+                                uint8_t room[TIME_SPELLING_MAX + 1])
+{
+    enum { POINT_AT = sizeof "2024-01-31 23:59:00" - 1 };
+    const uint8_t *text = value->data;
+    size_t size, time_size = POINT_AT;
+
+    assert(part->is_old_time);
+    if (value->type != VALUE_TEXT || value->size < POINT_AT) return *value;
+    size = ordered_timestamp_size(text, value->size);
+    if (size > POINT_AT && text[POINT_AT] == '.')
+        do time_size++;
+        while (time_size < size && time_size < TIME_SPELLING_MAX &&
+               ascii_is_digit((char)text[time_size]));
+    memset(room, '0', TIME_SPELLING_MAX + 1);
+    room[POINT_AT] = '.';
+    memcpy(room, text, time_size);
+    if (time_size == size)
+        return is_last == part->descending ? value_text(text, size)
+                                           : value_text(room, TIME_SPELLING_MAX);
+    /* Other text follows all spellings of the timestamp with which it begins. */
+    return compare_bytes(text, size, room, TIME_SPELLING_MAX) > 0
+               ? value_text(text, size) : value_text(room, TIME_SPELLING_MAX + 1);
 }

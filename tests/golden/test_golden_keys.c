@@ -93,6 +93,7 @@ START_TEST(old_nocase_keys_are_migrated)
     open_golden("nocase1.sdb");
     if (_i == 1) DO("BEGIN; DELETE FROM e; ROLLBACK");
     if (_i == 2) DO("BEGIN; ALTER TABLE w ADD more; COMMIT");
+    DO("DELETE FROM t WHERE 0; DELETE FROM w WHERE 0");
     for (int round = 0; round < 2; round++) {
         GIVES("SELECT count(*) FROM t INDEXED BY by_a GROUP BY a ORDER BY a", "2;1");
         GIVES("SELECT b FROM t INDEXED BY by_a WHERE a > char(97, 0, 109)", "x");
@@ -139,9 +140,9 @@ START_TEST(nocase_keys_without_a_nul_are_checked_once_and_need_no_feature)
 
     open_golden("sql1.sdb");
     features = sdb__pager_superblock(db->pager)->features;
-    version = strdup(sql_rows(sql, "SELECT 1; PRAGMA schema_version"));
+    version = strdup(sql_rows(sql, "DELETE FROM t WHERE 0; PRAGMA schema_version"));
     lose_power();
-    GIVES("SELECT 1; PRAGMA schema_version", version);
+    GIVES("DELETE FROM t WHERE 0; PRAGMA schema_version", version);
     ck_assert_uint_eq(sdb__pager_superblock(db->pager)->features, features);
     free(version);
 }
@@ -171,7 +172,6 @@ START_TEST(old_timestamp_keys_give_right_results_without_a_migration)
 {
     if (_i) options.flags |= SDB_OPEN_READONLY;
     open_golden("times1.sdb");
-    if (!_i) DO("PRAGMA query_only = 1");
     expect_times_are_found();
     ck_assert(!has_time_keys());
 }
@@ -181,9 +181,10 @@ START_TEST(old_timestamp_keys_are_migrated)
 {
     open_golden("times1.sdb");
     if (_i) { /* the migration joins a transaction, and is rolled back with it */
-        DO("PRAGMA query_only = 1; BEGIN; PRAGMA query_only = 0");
+        BALKS("BEGIN; REINDEX", "equal primary keys");
         DO("DELETE FROM w WHERE at = " TEN "'; ALTER TABLE meter RENAME TO m; ROLLBACK");
     }
+    BALKS("REINDEX", "equal primary keys");
     for (int round = 0; round < 2; round++) {
         expect_times_are_found();
         BALKS("INSERT INTO meter VALUES (" TEN "', 3)", "UNIQUE constraint failed: meter.at");
@@ -235,8 +236,11 @@ START_TEST(old_comparisons_are_ignored_without_a_migration)
 {
     if (_i) options.flags |= SDB_OPEN_READONLY;
     open_golden("times2.sdb");
-    if (!_i) DO("PRAGMA query_only = 1");
+    if (!_i) DO("ALTER TABLE t RENAME a TO z; ALTER TABLE t RENAME TO x; ALTER TABLE x RENAME TO t;"
+                "ALTER TABLE t RENAME z TO a");
     expect_current_comparisons();
+    GIVES("SELECT is_same FROM g", "1;0");
+    GIVES("SELECT rowid FROM g INDEXED BY by_same WHERE is_same = 1", "1");
     ck_assert(!has_time_keys());
 }
 END_TEST
@@ -244,6 +248,7 @@ END_TEST
 START_TEST(old_comparisons_are_migrated)
 {
     open_golden("times2.sdb");
+    DO(_i ? "REINDEX" : "UPDATE t SET s = s; DELETE FROM g WHERE 0");
     for (int round = 0; round < 2; round++) {
         expect_current_comparisons();
         GIVES("SELECT rowid FROM g INDEXED BY by_same WHERE is_same = 1", "1");
@@ -279,13 +284,14 @@ START_TEST(only_timestamp_keys_need_their_feature)
     static const char *const keys[] = {
         "CREATE INDEX by_time ON note(at)", "CREATE TABLE t(at TIMESTAMP UNIQUE) STRICT",
         "CREATE TABLE t(at TIMESTAMP PRIMARY KEY) TYPED, WITHOUT ROWID",
-        "CREATE INDEX recent ON note(id) WHERE at > '2024-01-01'",
+        "CREATE INDEX recent ON note(id) WHERE at > trim(name)",
         "CREATE TABLE t(a TIMESTAMP, b TIMESTAMP, later ANY AS (max(a, b))) STRICT"};
     char *version;
 
     open_golden("times0.sdb");
     DO("CREATE INDEX by_day ON note(at::DATE); CREATE TABLE plain(at TIMESTAMP PRIMARY KEY)");
     DO("CREATE INDEX dated ON note(id) WHERE at IS NOT NULL");
+    DO("CREATE INDEX later ON note(id) WHERE at > '2024-01-01'");
     version = strdup(sql_rows(sql, "PRAGMA schema_version"));
     lose_power();
     DO("DELETE FROM note");
@@ -358,7 +364,7 @@ int main(void)
     tcase_add_loop_test(cases, old_timestamp_keys_are_migrated, 0, 2);
     tcase_add_test(cases, timestamp_keys_that_became_equal_keep_their_rows_and_are_named);
     tcase_add_loop_test(cases, old_comparisons_are_ignored_without_a_migration, 0, 2);
-    tcase_add_test(cases, old_comparisons_are_migrated);
+    tcase_add_loop_test(cases, old_comparisons_are_migrated, 0, 2);
     tcase_add_test(cases, a_definition_compares_a_decimal_with_a_blob_as_before);
     tcase_add_loop_test(cases, greatest_and_least_give_one_key_for_one_instant, 0, 2);
     tcase_add_loop_test(cases, only_timestamp_keys_need_their_feature, 0, 5);

@@ -78,7 +78,10 @@ static bool has_feature(void)
     return sdb__pager_superblock(db->pager)->features & FEATURE_SQL_SEMANTICS;
 }
 
-static void expect_migrated(void)
+/* Writes that change no row. */
+#define MIGRATE "DELETE FROM price WHERE 0; DELETE FROM due WHERE 0; DELETE FROM clash WHERE 0"
+
+static void expect_current_results(void)
 {
     GIVES(BY_ROUND, "1");
     GIVES(BY_LIKE, "1;2");
@@ -86,16 +89,58 @@ static void expect_migrated(void)
     GIVES("SELECT id FROM clash WHERE round(x, 1) = 1.3 ORDER BY 1", "1;2");
     GIVES("SELECT count(*) FROM clash_column WHERE r = 1.3", "2");
     GIVES("PRAGMA integrity_check(price); PRAGMA integrity_check(due)", "ok;ok");
+}
+
+static void expect_migrated(void)
+{
+    expect_current_results();
     ck_assert(uses_index());
     ck_assert(has_feature());
 }
 
-START_TEST(first_statement_migrates_and_later_opens_do_not)
+START_TEST(reads_have_current_results_and_write_nothing)
+{
+    char *version = strdup(sql_rows(sql, "PRAGMA schema_version"));
+
+    expect_current_results();
+    GIVES("SELECT count(*) FROM due WHERE made = made_copy", "2");
+    GIVES("PRAGMA schema_version", version);
+    free(version);
+    DO("CREATE TABLE other(a); INSERT INTO other SELECT next FROM due");
+    ck_assert(!has_feature());
+}
+END_TEST
+
+START_TEST(a_write_migrates_only_the_tables_that_it_reaches)
+{
+    DO("CREATE TABLE other(a); CREATE TRIGGER copy AFTER INSERT ON other WHEN new.a "
+       "BEGIN INSERT INTO clash(x) VALUES (new.a); END; INSERT INTO other VALUES (0)");
+    ck_assert(!has_feature());
+    if (_i) DO("BEGIN");
+    GIVES("INSERT INTO other VALUES (0), (9) RETURNING a", "0;9");
+    BALKS("INSERT INTO other VALUES (9.01)", "UNIQUE");
+    GIVES("SELECT count(*), total_changes() FROM other", "3|4");
+    expect_current_results();
+    ck_assert(has_feature() && !uses_index());
+}
+END_TEST
+
+START_TEST(columns_of_a_table_engine_are_recomputed_for_a_read)
+{
+    teardown();
+    open_golden("../types/untyped.db", _i ? SDB_OPEN_READONLY : 0);
+    GIVES("SELECT due FROM c WHERE due > '2024-02-15' ORDER BY due; SELECT max(due) FROM c",
+          "2024-03-01;2024-03-01");
+}
+END_TEST
+
+START_TEST(first_write_migrates_and_later_opens_do_not)
 {
     uint64_t steps;
 
     DO("PRAGMA foreign_keys = ON");
     ck_assert(!has_feature());
+    DO(MIGRATE);
     expect_migrated();
     GIVES("SELECT count(*) FROM due WHERE made = made_copy", "2");
     GIVES("SELECT changes(), total_changes()", "0|0");
@@ -131,6 +176,7 @@ END_TEST
 
 START_TEST(colliding_keys_keep_their_rows_and_admit_no_more)
 {
+    DO(MIGRATE);
     ck_assert(strstr(sql_rows(sql, "PRAGMA integrity_check(clash)"),
                      "non-unique entry in index clash_rounded"));
     BALKS("INSERT INTO clash(x) VALUES(1.31)", "UNIQUE");
@@ -154,6 +200,7 @@ START_TEST(concurrent_writers_add_no_duplicate)
 {
     sdb_sql *other;
 
+    DO(MIGRATE);
     OK(sdb_sql_open(db, NULL, &other));
     DO("BEGIN; INSERT INTO clash VALUES(10, 9, NULL)");
     ck_assert_str_eq(sql_rows(other, "INSERT INTO clash VALUES(11, 9, NULL)"), "");
@@ -177,6 +224,7 @@ END_TEST
 START_TEST(failed_rebuild_is_reported_and_can_be_repaired)
 {
     define_one(refuse);
+    DO(MIGRATE);
     expect_migrated();
     DO("ALTER TABLE custom RENAME x TO y"); /* it stays stale */
     ck_assert(strstr(sql_rows(sql, "PRAGMA integrity_check(custom)"), "run REINDEX"));
@@ -209,6 +257,7 @@ START_TEST(attached_database_is_migrated)
     OK(sdb_open(":memory:", NULL, &memory));
     OK(sdb_sql_open(memory, &how, &sql));
     DO("ATTACH 'old' AS old");
+    DO(MIGRATE);
     expect_migrated();
     sdb_sql_close(sql);
     sql = NULL;
@@ -222,7 +271,7 @@ START_TEST(power_failure_at_any_step_loses_nothing)
 
     for (uint64_t step = 1; was_cut; step++) {
         sdb__sim_power_off_at(io, sdb__sim_steps(io) + step);
-        (void)sql_rows(sql, "SELECT 1");
+        (void)sql_rows(sql, MIGRATE);
         was_cut = sdb__sim_is_off(io);
         ck_assert(was_cut || step > 4);
         sdb_sql_close(sql);
@@ -230,6 +279,8 @@ START_TEST(power_failure_at_any_step_loses_nothing)
         sdb__sim_power_off_at(io, 0);
         OK(sdb__sim_restart(io, step));
         open_sql();
+        expect_current_results();
+        DO(MIGRATE);
         expect_migrated();
         teardown();
         setup();
@@ -240,12 +291,14 @@ END_TEST
 START_TEST(full_disk_postpones_the_migration)
 {
     sdb__sim_set_faults(io, &(struct sim_faults){.capacity = 1});
+    BALKS(MIGRATE, "");
     GIVES(BY_ROUND, "1");
     GIVES(BY_LIKE, "1;2");
     sdb__sim_set_faults(io, &(struct sim_faults){0});
     sdb_sql_close(sql);
     db = kv_lose_power(io, &options, db);
     OK(sdb_sql_open(db, NULL, &sql));
+    DO(MIGRATE);
     expect_migrated();
 }
 END_TEST
@@ -285,6 +338,7 @@ START_TEST(parent_keys_and_local_times_keep_their_values)
     teardown();
     open_golden("semantics0_kept.db", 0);
     ck_assert_int_eq(setenv("TZ", "UTC0", 1), 0);
+    if (_i) DO("REINDEX");
     GIVES("SELECT g, h FROM parent ORDER BY x", "1.2|1.3;1.3|1.3");
     GIVES("SELECT shown FROM zoned", "2020-01-01 09:00:00");
     DO("PRAGMA foreign_keys = ON; DELETE FROM parent WHERE x = 1.25");
@@ -349,14 +403,17 @@ int main(void)
     TCase *cases = tcase_create("semantics");
 
     tcase_add_checked_fixture(cases, setup, teardown);
-    tcase_add_test(cases, first_statement_migrates_and_later_opens_do_not);
+    tcase_add_test(cases, reads_have_current_results_and_write_nothing);
+    tcase_add_loop_test(cases, a_write_migrates_only_the_tables_that_it_reaches, 0, 2);
+    tcase_add_loop_test(cases, columns_of_a_table_engine_are_recomputed_for_a_read, 0, 2);
+    tcase_add_test(cases, first_write_migrates_and_later_opens_do_not);
     tcase_add_test(cases, read_only_connection_ignores_stale_indexes);
     tcase_add_test(cases, migrated_golden_file_is_trusted_as_it_is);
     tcase_add_test(cases, colliding_keys_keep_their_rows_and_admit_no_more);
     tcase_add_test(cases, concurrent_writers_add_no_duplicate);
     tcase_add_loop_test(cases, index_waits_for_its_user_defined_function, 0, 2);
     tcase_add_test(cases, failed_rebuild_is_reported_and_can_be_repaired);
-    tcase_add_test(cases, parent_keys_and_local_times_keep_their_values);
+    tcase_add_loop_test(cases, parent_keys_and_local_times_keep_their_values, 0, 2);
     tcase_add_test(cases, attached_database_is_migrated);
     tcase_add_test(cases, power_failure_at_any_step_loses_nothing);
     tcase_add_test(cases, full_disk_postpones_the_migration);

@@ -1,0 +1,225 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* comparisons.c: classifies the operands of stored comparisons and choices (comparisons.h). */
+#include "sql-lite-frontend/schema/comparisons.h"
+
+#include <string.h>
+
+#include "engine/base/ascii.h"
+#include "engine/base/status.h"
+#include "sql-lite-frontend/expr/exprs.h"
+#include "sql-lite-frontend/schema/schema.h"
+
+/* What an expression returns. Those of several operands are ORed. */
+enum {
+    IS_TEXT_LITERAL = 1,
+    IS_TIME = 2,      /* a stored TIMESTAMP, as it is spelled */
+    IS_NUMBER = 4,
+    IS_COMPUTED = 8,  /* anything else that is not a literal */
+    USES_TYPES = 16,  /* it names a TIMESTAMP, BOOLEAN or DECIMAL column */
+    USES_TIME = 32,   /* it names a TIMESTAMP column */
+    HAS_CHANGED = 64,
+    INHERITED = USES_TYPES | USES_TIME | HAS_CHANGED
+};
+
+/* The operands that one operation compares, or chooses from. */
+struct operand_set {
+    unsigned all;
+    unsigned variables; /* how many are not literals */
+};
+
+static unsigned classify(const struct definition *table, const struct expr *x);
+
+static bool is_one_of(const char *name, const char *const *names)
+{
+    for (; *names; names++)
+        if (sdb__name_compare(name, *names) == 0) return true;
+    return false;
+}
+
+static bool type_begins_with(const struct column_definition *column, const char *word)
+{
+    return ascii_ncasecmp(column->type, word, strlen(word)) == 0;
+}
+
+static unsigned classify_name(const struct definition *table, const char *name)
+{
+    static const char *const numbers[] = {"int", "integer", "real", NULL};
+    static const char *const truths[] = {"true", "false", NULL};
+
+    for (const struct column_definition *c = table->columns; c; c = c->next) {
+        if (sdb__name_compare(c->name, name) != 0) continue;
+        if (sdb__name_compare(c->type, "timestamp") == 0) return IS_TIME | USES_TYPES | USES_TIME;
+        if (type_begins_with(c, "timestamp")) return IS_COMPUTED | USES_TYPES | USES_TIME;
+        if (type_begins_with(c, "boolean") || type_begins_with(c, "decimal"))
+            return IS_NUMBER | USES_TYPES;
+        return is_one_of(c->type, numbers) ? IS_NUMBER : IS_COMPUTED;
+    }
+    return is_one_of(name, truths) ? 0 : IS_COMPUTED;
+}
+
+/* NOLINTBEGIN(misc-no-recursion): the parser limits the depth of an expression */
+
+static void add_operand(const struct definition *table, struct operand_set *set,
+                        const struct expr *x)
+{
+    const unsigned own = classify(table, x);
+
+    set->all |= own;
+    set->variables += (own & (IS_TIME | IS_NUMBER | IS_COMPUTED)) != 0;
+}
+
+static struct operand_set all_operands(const struct definition *table, const struct expr *x)
+{
+    struct operand_set set = {0};
+
+    add_operand(table, &set, x->left);
+    add_operand(table, &set, x->right);
+    for (const struct item *i = x->list.first; i; i = i->next) add_operand(table, &set, i->expr);
+    return set;
+}
+
+/* The inherited flags of a set whose operands meet, with HAS_CHANGED if that may differ now. */
+static unsigned meet_operands(struct operand_set set)
+{
+    const unsigned kinds = set.all & (IS_TIME | IS_NUMBER | IS_COMPUTED);
+    const bool is_alike = set.variables <= 1 || kinds == IS_TIME || kinds == IS_NUMBER;
+
+    return (set.all & INHERITED) | (set.all & USES_TYPES && !is_alike ? HAS_CHANGED : 0);
+}
+
+/* The result of a choice. A comparison with a chosen timestamp has changed. */
+static unsigned choose_among(struct operand_set set)
+{
+    const unsigned kinds = set.all & (IS_TEXT_LITERAL | IS_TIME | IS_NUMBER | IS_COMPUTED);
+
+    if (!(kinds & ~(unsigned)IS_NUMBER)) return meet_operands(set) | IS_NUMBER;
+    return meet_operands(set) | IS_COMPUTED | (set.all & USES_TYPES ? kinds & IS_TIME : 0);
+}
+
+static unsigned compare_among(struct operand_set set)
+{
+    const bool has_chosen_time = set.all & IS_TIME && set.all & IS_COMPUTED;
+
+    return meet_operands(set) | (has_chosen_time ? HAS_CHANGED : 0);
+}
+
+/* CASE, if() and iif(): tests and results alternate. */
+static unsigned classify_branches(const struct definition *table, const struct expr *x)
+{
+    struct operand_set tests = {0}, results = {0};
+    unsigned position = 0;
+
+    add_operand(table, &tests, x->left);
+    add_operand(table, &results, x->right);
+    for (const struct item *i = x->list.first; i; i = i->next, position++)
+        add_operand(table, position % 2 == 0 && i->next ? &tests : &results, i->expr);
+    if (x->left && tests.all & USES_TIME) return INHERITED;
+    return choose_among(results) | (x->left ? compare_among(tests) : tests.all & INHERITED);
+}
+
+static unsigned classify_call(const struct definition *table, const struct expr *x)
+{
+    static const char *const branches[] = {"if", "iif", NULL};
+    static const char *const defaults[] = {"coalesce", "ifnull", NULL};
+    static const char *const orders[] = {"greatest", "least", "max", "min", "nullif", NULL};
+    struct operand_set set;
+
+    if (is_one_of(x->name, branches)) return classify_branches(table, x);
+    set = all_operands(table, x);
+    if (is_one_of(x->name, defaults)) return choose_among(set);
+    if (!is_one_of(x->name, orders)) return (set.all & INHERITED) | IS_COMPUTED;
+    return set.all & USES_TIME ? INHERITED : choose_among(set);
+}
+
+static unsigned classify_operator(const struct definition *table, const struct expr *x)
+{
+    const struct operand_set set = all_operands(table, x);
+    const unsigned inherited = set.all & INHERITED;
+
+    if (x->op >= OP_EQ && x->op <= OP_IS_NOT) return compare_among(set) | IS_NUMBER;
+    if (x->op <= OP_NOT || x->op >= OP_IS_NULL) return inherited | IS_NUMBER;
+    if (x->op == OP_NEGATE && !set.all) return 0; /* a literal */
+    if (x->op == OP_CONCAT || set.all & (IS_TEXT_LITERAL | IS_TIME | IS_COMPUTED))
+        return inherited | IS_COMPUTED | (x->op == OP_PLUS ? set.all & IS_TIME : 0);
+    return inherited | IS_NUMBER;
+}
+
+static unsigned classify(const struct definition *table, const struct expr *x)
+{
+    if (!x) return 0;
+    switch (x->kind) {
+    case EXPR_VALUE:
+        return x->value.type == VALUE_BLOB   ? IS_COMPUTED
+               : x->value.type == VALUE_TEXT ? IS_TEXT_LITERAL : 0;
+    case EXPR_NAME: return classify_name(table, x->name);
+    case EXPR_UNARY:
+    case EXPR_BINARY: return classify_operator(table, x);
+    case EXPR_IN: return compare_among(all_operands(table, x)) | IS_NUMBER;
+    case EXPR_CASE:
+        return x->op == OP_AND ? compare_among(all_operands(table, x)) | IS_NUMBER
+                               : classify_branches(table, x);
+    case EXPR_CALL: return classify_call(table, x);
+    case EXPR_CAST:
+    case EXPR_COLLATE: return (classify(table, x->left) & (INHERITED | IS_TIME)) | IS_COMPUTED;
+    default: return (all_operands(table, x).all & INHERITED) | IS_COMPUTED | HAS_CHANGED;
+    }
+}
+
+/* NOLINTEND(misc-no-recursion) */
+
+/* NULL: it cannot be parsed. */
+static const struct definition *parse_definition(struct arena *arena, const char *text)
+{
+    struct parse p;
+    size_t size;
+    sdb_status status;
+
+    ASIDE(status = sdb__parse_statement(arena, text, strlen(text), &p, &size));
+    return status == SDB_OK && (p.statement->kind == STATEMENT_CREATE_TABLE ||
+                                p.statement->kind == STATEMENT_CREATE_INDEX)
+               ? p.statement->definition : NULL;
+}
+
+static unsigned classify_generated(const struct definition *table)
+{
+    unsigned all = 0;
+
+    for (const struct column_definition *c = table->columns; c; c = c->next)
+        for (const struct constraint *k = c->constraints.first; k; k = k->next)
+            if (k->kind == CONSTRAINT_GENERATED) all |= classify(table, k->expr);
+    return all;
+}
+
+static unsigned classify_index(const struct definition *table, const struct definition *index)
+{
+    unsigned all;
+
+    if (!index) return HAS_CHANGED;
+    all = classify(table, index->where);
+    for (const struct item *i = index->keys.first; i; i = i->next) all |= classify(table, i->expr);
+    return all;
+}
+
+bool sdb__comparisons_changed(const sdb_allocator *allocator, const char *table_text,
+                              const char *index_text)
+{
+    struct arena arena = {.allocator = allocator};
+    const struct definition *table = parse_definition(&arena, table_text);
+    const unsigned all = !table       ? HAS_CHANGED
+                         : index_text ? classify_index(table, parse_definition(&arena, index_text))
+                                      : classify_generated(table);
+
+    sdb__arena_done(&arena);
+    return all & HAS_CHANGED;
+}
+
+bool sdb__comparisons_changed_in_check(const sdb_allocator *allocator, const char *table_text,
+                                       const struct expr *check)
+{
+    struct arena arena = {.allocator = allocator};
+    const struct definition *table = parse_definition(&arena, table_text);
+    const unsigned all = table && (table->strict || table->is_typed) ? classify(table, check) : 0;
+
+    sdb__arena_done(&arena);
+    return all & HAS_CHANGED && all & USES_TYPES;
+}

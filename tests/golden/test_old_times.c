@@ -1,0 +1,333 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* test_old_times.c: old TIMESTAMP keys (times3.sql) against a migrated copy, and text dumps. */
+#include "engine/pager/superblock.h"
+#include "sql-lite-frontend/api/session.h"
+#include "tests/golden/golden_file.h"
+#include "tests/sql/sql_fixture.h"
+
+#define TEN "'2024-05-01 10:00:00"
+#define DUMP "PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n"
+
+static struct golden_copy {
+    struct io *io;
+    sdb_db *db;
+    sdb_sql *sql;
+} old, migrated;
+static sdb_sql *sql;
+static uint64_t state;
+
+static void open_copy(struct golden_copy *copy)
+{
+    static uint8_t bytes[ROOM];
+    sdb_options options = kv_options(0);
+
+    copy->io = kv_disk(1);
+    place(copy->io, KV_PATH, bytes, read_golden("times3.sdb", bytes));
+    copy->db = kv_open(copy->io, &options);
+    OK(sdb_sql_open(copy->db, NULL, &copy->sql));
+    sql = copy->sql;
+}
+
+static bool has_time_feature(const struct golden_copy *copy)
+{
+    return sdb__pager_superblock(copy->db->pager)->features & FEATURE_SQL_TIME_KEYS;
+}
+
+static void setup(void)
+{
+    open_copy(&migrated);
+    DO("REINDEX");
+    ck_assert(has_time_feature(&migrated));
+    open_copy(&old);
+}
+
+static void close_copy(struct golden_copy *copy)
+{
+    sdb_sql_close(copy->sql);
+    OK(sdb_close(copy->db));
+    sdb__io_free(copy->io);
+}
+
+static void teardown(void)
+{
+    ck_assert(!has_time_feature(&old));
+    close_copy(&old);
+    close_copy(&migrated);
+}
+
+static unsigned below(unsigned count)
+{
+    state = state * 6364136223846793005U + 1442695040888963407U;
+    return (unsigned)(state >> 33) % count;
+}
+
+#define PICK(list) (list)[below(sizeof(list) / sizeof *(list))]
+
+/* Expands @ (a timestamp), ~ (any bound), # (a number), $ (a table), ^ (an operator), ! (DESC). */
+static void expand(const char *form, char *to)
+{
+    static const char *const fractions[] = {"",   ".0",  ".000",       ".000000000", ".000000001",
+                                            ".5", ".50", ".500000000", ".501",       ".05"};
+    static const char *const odd[] = {"NULL", "'2024-05-01'", "'2024-05-01 10:00'", "''",
+                                      TEN ".0 '", TEN ".5000000000'", TEN ".50000000001'",
+                                      TEN "+00:00'", TEN ".'", "'2024-05-01T10:00:01'"};
+    static const char *const tables[] = {"r", "w", "u"}, *const orders[] = {"", "DESC"};
+    static const char *const operators[] = {"=", "=", "IS", "<", "<=", ">", ">="};
+
+    for (; *form; form++) {
+        if (*form == '~' && !below(4)) to += sprintf(to, "%s", PICK(odd));
+        else if (*form == '@' || *form == '~')
+            to += sprintf(to, "'2024-05-01 10:00:0%u%s'", below(3), PICK(fractions));
+        else if (*form == '#') to += sprintf(to, "%u", below(5));
+        else if (*form == '$') to += sprintf(to, "%s", PICK(tables));
+        else if (*form == '^') to += sprintf(to, "%s", PICK(operators));
+        else if (*form == '!') to += sprintf(to, "%s", PICK(orders));
+        else *to++ = *form;
+    }
+    *to = '\0';
+}
+
+static void expect_same(const char *form)
+{
+    char text[600], *wanted;
+    const char *got;
+
+    expand(form, text);
+    wanted = strdup(sql_rows(migrated.sql, text));
+    got = sql_rows(old.sql, text);
+    ck_assert_msg(!strstr(wanted, "syntax") && !strstr(wanted, "no such"), "%s: %s", text, wanted);
+    ck_assert_msg(strcmp(got, wanted) == 0, "%s\n%.900s\n%.900s", text, got, wanted);
+    free(wanted);
+}
+
+static const char *const writes[] = {
+    "INSERT INTO r VALUES (NULL, #, @, #, # > 2), (NULL, #, ~, #, NULL)",
+    "INSERT INTO w VALUES (#, #, @, #)",
+    "INSERT INTO w VALUES (#, #, @, #) ON CONFLICT (at, g) DO UPDATE SET at = excluded.at",
+    "REPLACE INTO w VALUES (#, #, @, #)",
+    "INSERT INTO u VALUES (NULL, # % 2, @, #, @)",
+    "INSERT INTO u VALUES (NULL, 0, @, #, nullif(" TEN ".0', @)) "
+    "ON CONFLICT (at, until, g) DO UPDATE SET at = excluded.at, v = v + 1",
+    "REPLACE INTO u VALUES (NULL, 0, @, #, " TEN ".00')",
+    "UPDATE w SET at = @ WHERE at = @ AND g = #",
+    "UPDATE u SET at = @ WHERE id = (SELECT max(id) - # FROM u)",
+    "UPDATE $ SET v = # WHERE at ^ @ AND g = #",
+    "DELETE FROM $ WHERE at = @ AND v = #",
+    "INSERT INTO p VALUES (@)",
+    "INSERT INTO c VALUES (@)",
+    "DELETE FROM p WHERE at = @ AND # = 0",
+};
+
+/* Each has one right answer. Where the order of equal times is open, it shows no spelling. */
+static const char *const reads[] = {
+    "SELECT at, v FROM $ WHERE at ^ ~ ORDER BY at || '', v",
+    "SELECT at, v FROM $ WHERE at ^ ~ AND v ^ # ORDER BY at || '', v",
+    "SELECT at, g FROM $ WHERE at ^ ~ AND g ^ # ORDER BY at || '', g",
+    "SELECT count(*) FROM $ WHERE at BETWEEN ~ AND ~",
+    "SELECT count(*) FROM $ WHERE at ^ (SELECT ~) AND g IN (#, #)",
+    "SELECT count(*) FROM $ WHERE at IN (@, @, ~) AND v ^ #",
+    "SELECT count(*) FROM $ WHERE at = @ OR v = # OR at ^ @ AND g = #",
+    "SELECT count(*) FROM $ WHERE at LIKE '2024-05-01 10:00:01.50%'",
+    "SELECT v FROM $ WHERE at ^ ~ ORDER BY at !, v ! LIMIT 7",
+    "SELECT g FROM $ WHERE at ^ ~ ORDER BY at !, g ! LIMIT 7",
+    "SELECT v FROM $ WHERE at = @ ORDER BY v !",
+    "SELECT g FROM $ WHERE at = @ ORDER BY g ! LIMIT 2",
+    "SELECT id FROM r WHERE g = # AND at ^ @ ORDER BY at !, id ! LIMIT 5",
+    "SELECT id FROM r WHERE g = # AND at = @ AND id > # * 9 ORDER BY id",
+    "SELECT g FROM w WHERE v = # AND at ^ @ ORDER BY at !, g LIMIT 5",
+    "SELECT id FROM u WHERE at = @ AND until ^ @ AND g ^ # ORDER BY id",
+    "SELECT strftime('%f', at) FROM $ WHERE g = # ORDER BY at ! NULLS LAST LIMIT 9",
+    "SELECT strftime('%f', min(at)) FROM $ WHERE at > ~",
+    "SELECT strftime('%f', max(at)) FROM $ WHERE at < ~",
+    "SELECT count(*) FROM $ GROUP BY at ORDER BY at !",
+    "SELECT count(*) FROM $ GROUP BY at, v ORDER BY at, v LIMIT 20",
+    "SELECT count(*) FROM (SELECT DISTINCT at FROM $)",
+    "SELECT count(*) FROM (SELECT DISTINCT v FROM r WHERE at = @)",
+    "SELECT count(*) FROM (SELECT DISTINCT at, v FROM $ ORDER BY at, v)",
+    "SELECT count(*), sum(b.v) FROM $ a JOIN $ b ON a.at = b.at AND a.g = b.g",
+    "SELECT count(*), count(b.v) FROM p LEFT JOIN $ b ON p.at = b.at AND b.v ^ #",
+    "SELECT count(*) FROM $ a JOIN r b ON a.v = b.v WHERE a.at = @ AND b.at = @",
+    "SELECT count(b.at) FROM p ASOF LEFT JOIN $ b ON p.at > b.at",
+    "SELECT count(*) FROM r WHERE active = 1 AND v ^ #",
+    "SELECT count(*) FROM c",
+};
+
+START_TEST(old_keys_answer_as_migrated_ones_do)
+{
+    state = suite_seed("old_keys_answer_as_migrated_ones_do", 1);
+    expect_same("PRAGMA foreign_keys = ON; BEGIN");
+    for (unsigned step = 0; step < suite_count(1200, 20000); step++) {
+        expect_same(PICK(writes));
+        expect_same(PICK(reads));
+        if (step % 100 == 99) expect_same("COMMIT; DELETE FROM r WHERE id % 5 = #; BEGIN");
+    }
+    GIVES("COMMIT; PRAGMA integrity_check; PRAGMA foreign_key_check", "ok");
+}
+END_TEST
+
+static uint64_t rows_visited(const char *text)
+{
+    sdb_stmt *stmt;
+    sdb_status status;
+    uint64_t rows;
+
+    OK(sdb_stmt_prepare(sql, text, strlen(text), &stmt, NULL));
+    while ((status = sdb_stmt_step(stmt)) == SDB_OK) continue;
+    ck_assert_int_eq(status, SDB_END);
+    rows = stmt->run.rows_read;
+    sdb_stmt_free(stmt);
+    return rows;
+}
+
+START_TEST(old_keys_are_searched)
+{
+    static const char *const queries[] = {
+        "SELECT * FROM r WHERE at = " TEN "' AND v = 1000",
+        "SELECT * FROM r WHERE at IN (" TEN "', " TEN ".5') AND v BETWEEN 1000 AND 1003",
+        "SELECT * FROM w WHERE at = " TEN ".0' AND g = 1000",
+        "SELECT * FROM r WHERE g = 1 ORDER BY at DESC LIMIT 1",
+        "SELECT * FROM r WHERE active = 1 AND v = 8",
+        "SELECT * FROM u WHERE at = '2024-05-01 10:00:07'",
+        "SELECT * FROM u WHERE at > '2024-05-01 10:00:07' AND at <= '2024-05-01 10:00:09'",
+        "SELECT * FROM u ORDER BY at DESC, id LIMIT 2",
+        "SELECT max(at) FROM u",
+        "SELECT * FROM u a JOIN u b ON a.at = b.at WHERE a.id = 9",
+        "UPDATE w SET v = 0 WHERE at = " TEN "' AND g = 1001"};
+
+    DO("INSERT INTO r SELECT value, value % 2, iif(value % 2, " TEN ".0', " TEN "'), value, 1 "
+       "FROM generate_series(1, 2000); INSERT INTO w SELECT id, id, at, v FROM r;"
+       "INSERT INTO u SELECT id, g, datetime(at, id || ' seconds') || '.00', v, NULL FROM r");
+    for (size_t i = 0; i < sizeof queries / sizeof *queries; i++)
+        ck_assert_msg(rows_visited(queries[i]) <= 25, "%s", queries[i]);
+    ck_assert(strstr(sql_rows(sql, "EXPLAIN QUERY PLAN SELECT at, v FROM r WHERE at = ?"),
+                     "COVERING"));
+}
+END_TEST
+
+START_TEST(a_stale_index_is_searched_if_its_results_are_current)
+{
+    static const char *const queries[] = {
+        "SELECT a FROM stale WHERE later = '1970-01-01 00:00:30'",
+        "SELECT a FROM stale INDEXED BY stale_other WHERE (nullif(a, b) IS NULL) = 1"};
+
+    for (size_t i = 0; i < sizeof queries / sizeof *queries; i++)
+        ck_assert_uint_eq(rows_visited(queries[i]), 1);
+    GIVES(queries[0], "1970-01-01 00:00:30");
+    GIVES(queries[1], "1970-01-01 00:00:09");
+}
+END_TEST
+
+START_TEST(a_current_key_covers_a_time_that_is_only_compared)
+{
+    sql = migrated.sql;
+    DO("INSERT INTO r VALUES (1, 1, " TEN ".50', 7, 1)");
+    ck_assert(strstr(sql_rows(sql, "EXPLAIN QUERY PLAN SELECT v FROM r "
+                                   "WHERE at BETWEEN ? AND ? ORDER BY at"), "COVERING"));
+    GIVES("SELECT v FROM r WHERE at > " TEN "' AND at <> " TEN ".6' ORDER BY at", "7");
+    GIVES("SELECT v FROM r WHERE at > " TEN "' AND at LIKE '%.50'", "7");
+    GIVES("SELECT (SELECT substr(at, 20)) FROM r WHERE at > " TEN "'", ".50");
+    GIVES("SELECT substr(max(at), 20) FROM r WHERE at > " TEN "'", ".50");
+}
+END_TEST
+
+START_TEST(definitions_keep_the_old_form)
+{
+    DO("INSERT INTO u VALUES (1, 1, " TEN "', 1, NULL), (2, 2, " TEN ".0', 1, NULL)");
+    BALKS("CREATE UNIQUE INDEX once ON u(at)", "UNIQUE constraint failed: u.at");
+    DO("CREATE TABLE n(at TIMESTAMP PRIMARY KEY, flag BOOLEAN) STRICT, WITHOUT ROWID;"
+       "CREATE INDEX flagged ON n(at) WHERE flag = 1 AND at > '2024-01-01';"
+       "INSERT INTO n VALUES (" TEN ".0', 1); ALTER TABLE r RENAME TO s;"
+       "ALTER TABLE s RENAME active TO is_on; ALTER TABLE n ADD note TEXT;"
+       "ALTER TABLE n ALTER note TYPE INTEGER");
+    BALKS("INSERT INTO n VALUES (" TEN "', 0, 0)", "UNIQUE constraint failed: n.at");
+    GIVES("PRAGMA integrity_check", "ok");
+}
+END_TEST
+
+START_TEST(concurrent_writers_cannot_add_two_spellings)
+{
+    static const char *const inserts[][2] = {
+        {"INSERT INTO p(rowid, at) VALUES (1, " TEN "')",
+         "INSERT INTO p(rowid, at) VALUES (2, " TEN ".0')"},
+        {"INSERT INTO w VALUES (1, 1, " TEN ".00', 1)",
+         "INSERT INTO w VALUES (2, 1, " TEN ".0', 2)"}};
+    sdb_sql *other;
+
+    OK(sdb_sql_open(old.db, NULL, &other));
+    DO("BEGIN");
+    DO(inserts[_i][0]);
+    ck_assert_str_eq(sql_rows(other, inserts[_i][1]), "");
+    BALKS("COMMIT", "CONFLICT");
+    sdb_sql_close(other);
+}
+END_TEST
+
+START_TEST(a_dump_loads_rows_that_are_refused_now)
+{
+    static const struct {
+        const char *table, *index;
+    } cases[] = {
+        {"(a TIMESTAMP PRIMARY KEY, b TIMESTAMP) STRICT", ""},
+        {"(a TIMESTAMP UNIQUE ON CONFLICT ABORT, b TIMESTAMP) TYPED", ""},
+        {"(a TIMESTAMP PRIMARY KEY DESC, b TIMESTAMP UNIQUE) STRICT, WITHOUT ROWID", ""},
+        {"(a TIMESTAMP, b TIMESTAMP) STRICT", "CREATE UNIQUE INDEX i ON t(a);"},
+        {"(a TIMESTAMP, b TIMESTAMP) STRICT", "CREATE UNIQUE INDEX i ON t(nullif(a, b) IS NULL);"},
+        {"(a TIMESTAMP, b TIMESTAMP, same INT AS (nullif(a, b) IS NULL) UNIQUE) STRICT", ""},
+        {"(a TIMESTAMP, b TIMESTAMP, CHECK (nullif(a, b) IS NOT NULL)) STRICT", ""}};
+    static const char *const forms[] = {
+        "BEGIN; CREATE TABLE t%s; INSERT INTO \"t\" VALUES(%s); INSERT INTO \"t\" VALUES(%s); %s",
+        DUMP "CREATE TABLE t%s; INSERT INTO t VALUES(%s); INSERT INTO t VALUES(%s); %s",
+        DUMP "CREATE TABLE t%s; INSERT INTO \"t\" SELECT %s UNION ALL SELECT %s; %s",
+        DUMP "CREATE TABLE t%s;\nINSERT INTO \"t\" VALUES(%s);\nINSERT INTO \"t\" VALUES(%s);\n%s"};
+    char text[600];
+
+    sql = migrated.sql;
+    for (unsigned form = 0; form < 4; form++) {
+        (void)snprintf(text, sizeof text, forms[form], cases[_i].table, TEN ".00', " TEN "'",
+                       TEN ".0', " TEN ".0'", cases[_i].index);
+        if (form == 3) break;
+        BALKS(text, "constraint failed");
+        DO("ROLLBACK");
+    }
+    DO(text);
+    GIVES("COMMIT; SELECT substr(a, 20) FROM t WHERE a = " TEN "' ORDER BY 1", ".0;.00");
+    BALKS("INSERT INTO \"t\" VALUES(" TEN "', " TEN "')", "constraint failed");
+    ck_assert_str_ne(sql_rows(sql, "PRAGMA integrity_check"), "ok");
+    GIVES("DELETE FROM t WHERE a = " TEN "'; PRAGMA integrity_check", "ok");
+}
+END_TEST
+
+START_TEST(a_dump_has_no_other_exceptions)
+{
+    static const char *const dumps[] = {
+        "(a TIMESTAMP PRIMARY KEY) STRICT", "(a TIMESTAMP PRIMARY KEY) STRICT, WITHOUT ROWID",
+        "(a TEXT UNIQUE)", "(a TIMESTAMP CHECK (a > '2025-01-01')) STRICT",
+        "(a TIMESTAMP) STRICT"};
+    char text[400];
+
+    sql = migrated.sql;
+    (void)snprintf(text, sizeof text, DUMP "CREATE TABLE t%s; INSERT INTO \"t\" VALUES(" TEN ".0');"
+                   "INSERT INTO \"t\" VALUES(" TEN ".0'); CREATE UNIQUE INDEX i ON t(a)",
+                   dumps[_i]);
+    BALKS(text, "constraint failed");
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("old times");
+    TCase *cases = tcase_create("keys");
+
+    tcase_add_checked_fixture(cases, setup, teardown);
+    tcase_set_timeout(cases, suite_count(60, 1200));
+    tcase_add_test(cases, old_keys_answer_as_migrated_ones_do);
+    tcase_add_test(cases, old_keys_are_searched);
+    tcase_add_test(cases, a_stale_index_is_searched_if_its_results_are_current);
+    tcase_add_test(cases, a_current_key_covers_a_time_that_is_only_compared);
+    tcase_add_test(cases, definitions_keep_the_old_form);
+    tcase_add_loop_test(cases, concurrent_writers_cannot_add_two_spellings, 0, 2);
+    tcase_add_loop_test(cases, a_dump_loads_rows_that_are_refused_now, 0, 7);
+    tcase_add_loop_test(cases, a_dump_has_no_other_exceptions, 0, 5);
+    suite_add_tcase(suite, cases);
+    return suite_run(suite);
+}

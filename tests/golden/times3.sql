@@ -1,0 +1,18 @@
+-- Release 0.3.0 made times3.sdb from this.
+CREATE TABLE r(id INTEGER PRIMARY KEY, g INTEGER, at TIMESTAMP, v INTEGER, active BOOLEAN) STRICT;
+CREATE INDEX r_at ON r(at, v);
+CREATE INDEX r_g ON r(g, at DESC);
+CREATE INDEX r_active ON r(v) WHERE active = 1;
+CREATE TABLE w(id INTEGER, g INTEGER, at TIMESTAMP, v INTEGER, PRIMARY KEY (at DESC, g))
+    WITHOUT ROWID, STRICT;
+CREATE INDEX w_v ON w(v);
+CREATE TABLE u(id INTEGER PRIMARY KEY, g INTEGER, at TIMESTAMP, v INTEGER, until TIMESTAMP,
+               UNIQUE (at, until, g)) STRICT;
+CREATE TABLE p(at TIMESTAMP PRIMARY KEY) STRICT;
+CREATE TABLE c(at TIMESTAMP REFERENCES p ON DELETE CASCADE) STRICT;
+CREATE INDEX c_at ON c(at);
+CREATE TABLE stale(a TIMESTAMP, b TIMESTAMP, later ANY AS (max(a, b))) STRICT;
+INSERT INTO stale SELECT datetime(value, 'unixepoch'), '1970-01-01 00:00:09'
+    FROM generate_series(1, 100);
+CREATE INDEX stale_later ON stale(later);
+CREATE INDEX stale_other ON stale(nullif(a, b) IS NULL);
