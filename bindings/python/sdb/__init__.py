@@ -25,9 +25,9 @@ from ._connection import (
     BackupResult as BackupResult,
     LEGACY_TRANSACTION_CONTROL as LEGACY_TRANSACTION_CONTROL,
     Connection as Connection,
-    CypherResult as CypherResult,
 )
 from ._constants import *
+from ._cypher import CypherResult as CypherResult
 from ._dbapi import *
 from ._errors import (
     ConflictError as ConflictError,

@@ -1,21 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
 """Connections, and the transactions that all models share."""
 
-import json
 import os
 import re
 import time
 import weakref
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
-from typing import Any, Literal, NamedTuple, NoReturn, TypeAlias, TypeVar, overload
+from typing import Any, Literal, NamedTuple, TypeAlias, TypeVar, overload
 
-from . import _ddl, _errors, _frame_names, _frames, _native, _services, _storage, _tasks
+from . import _cypher, _ddl, _errors, _frame_names, _frames, _native, _services, _storage, _tasks
 from ._blob import Blob
 from ._bucket import Bucket
 from ._changes import ChangeStream
 from ._collection import Collection
-from ._extended_json import encode
+from ._cypher import CypherResult
 from ._keyspace import Keyspace
 from ._queue import Queue
 from ._retries import Retries
@@ -31,17 +30,6 @@ T = TypeVar("T")
 C = TypeVar("C", bound="Connection")
 Path: TypeAlias = str | bytes | os.PathLike[str] | os.PathLike[bytes]
 
-_CYPHER_COUNTERS = (
-    "nodes_created", "nodes_deleted", "relationships_created", "relationships_deleted",
-    "properties_set", "labels_added", "labels_removed", "indexes_created", "indexes_dropped",
-)
-
-
-class CypherResult(list[dict[str, Any]]):
-    """The rows of a Cypher statement. `counters` has nodes_created, properties_set and so on."""
-
-    counters: dict[str, int]
-
 
 class BackupResult(NamedTuple):
     """The last commit in a backup, and how many bytes an update copied and left as they were."""
@@ -49,10 +37,6 @@ class BackupResult(NamedTuple):
     commit: int
     copied_bytes: int
     reused_bytes: int
-
-
-def _refuse_cypher_value(value: object) -> NoReturn:
-    raise TypeError(f"a Cypher parameter must be a JSON value, got {value!r}")
 
 
 class Connection(_native.Connection):
@@ -193,13 +177,20 @@ class Connection(_native.Connection):
 
     def _end_shared(self, sql: str) -> None:
         """End a transaction in which several tasks may have written."""
-        writers, serial, commits = self._writers, self._txn_serial, sql == "COMMIT"
-        if writers and commits:
-            writers.check_not_rolled_back()
+        if self._writers and sql == "COMMIT":
+            self._check_commit()
+        elif self._writers:
+            self._writers.forget_rollbacks()
         self._end(sql)
-        if writers:
-            writers.record_end(serial, commits)
-            (writers.forget_commits if commits else writers.forget_rollbacks)()
+
+    def _check_commit(self) -> None:
+        assert self._writers
+        self._writers.check_not_rolled_back()
+        self._writers.forget_commits()
+
+    def _record_end(self, has_committed: bool) -> None:
+        assert self._writers
+        self._writers.record_end(has_committed)
 
     def _before_script(self) -> None:
         if self._autocommit == LEGACY_TRANSACTION_CONTROL and not self._blocks:
@@ -292,19 +283,20 @@ class Connection(_native.Connection):
     def _claim(self, is_explicit_begin: bool) -> None:
         """Give a transaction without an owner to the caller's block, or let tasks share it."""
         task = _tasks.current_task()
-        if not task and not (self._writers and self._writers.exist_in(self._txn_serial)):
+        if not task and not self._has_task_writers:
             self._owner = None
             return
-        if not is_explicit_begin:
+        if not (is_explicit_begin or (self._writers and self._writers.has_just_added(task))):
             self._note_writer()
         if task and not self._follows_0_3:
-            if is_explicit_begin or ((scope := self._scope()) and scope.owner):
+            if is_explicit_begin or (self._scopes and (scope := self._scope()) and scope.owner):
                 self._owner = _tasks.Owner(task)
 
     def _note_writer(self) -> None:
         if self.in_transaction and not self._owner and _tasks.current_task():
             self._writers = self._writers or Writers()
-            self._writers.add_caller(self._txn_serial)
+            self._writers.add_caller()
+            self._has_task_writers = True
 
     def _admit(self) -> None:
         """Refuse a call that must not use the connection now. See check_task in py_guard.c."""
@@ -542,14 +534,7 @@ class Connection(_native.Connection):
         self, query: str, parameters: Mapping[str, Any] | None = None, *, graph: str | None = None
     ) -> CypherResult:
         """Run a Cypher statement, and return its rows as dicts. `parameters` binds $name."""
-        bound = {
-            name: encode(value, _refuse_cypher_value)
-            for name, value in dict(parameters or {}).items()
-        }
-        result = CypherResult()
-        counts = _native.cypher(self, query, graph, bound, json.loads, result)
-        result.counters = dict(zip(_CYPHER_COUNTERS, counts))
-        return result
+        return _cypher.run(self, query, parameters, graph)
 
     def queue(
         self, name: str, *, max_attempts: int | None = None, visibility: Duration | None = None,

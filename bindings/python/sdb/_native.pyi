@@ -27,6 +27,7 @@ class Connection:
     _blocks: int
     _joins_models: bool
     _follows_0_3: bool
+    _has_task_writers: bool
     _has_refused_tasks: bool
     _drops_until: int
     _join_until: int

@@ -17,16 +17,16 @@ _last_writer: ContextVar[weakref.ref[Any] | None] = ContextVar("sdb_last_writer"
 
 
 class Writers:
-    """`serial` identifies a transaction, as Connection._txn_serial does."""
+    """The tasks that have written in the open transaction, and those that have yet to be told."""
 
     def __init__(self) -> None:
-        self._serial = -1
+        self._latest: weakref.ref[Any] | None = None  # the task that last called add_caller()
         self._tasks: weakref.WeakSet[Any] = weakref.WeakSet()
         self._rolled_back: weakref.WeakSet[Any] = weakref.WeakSet()
         self._committed: weakref.WeakSet[Any] = weakref.WeakSet()
 
-    def exist_in(self, serial: int) -> bool:
-        return serial == self._serial
+    def has_just_added(self, task: Any) -> bool:
+        return self._latest is not None and self._latest() is task
 
     def _caller(self) -> Any:
         """A task or thread that a writer starts, as with wait_for, acts for that writer."""
@@ -34,17 +34,13 @@ class Writers:
         inherited = reference() if reference else None
         return inherited if inherited in self._tasks else current_task()
 
-    def add_caller(self, serial: int) -> None:
-        if not self.exist_in(serial):
-            self._serial = serial
-            self._tasks.clear()
+    def add_caller(self) -> None:
+        self._latest = weakref.ref(current_task())
         if (task := self._caller()) and task not in self._tasks:
             self._tasks.add(task)
             _last_writer.set(weakref.ref(task))
 
-    def record_end(self, serial: int, has_committed: bool) -> None:
-        if not self.exist_in(serial):
-            return
+    def record_end(self, has_committed: bool) -> None:
         caller = self._caller()
         others = (task for task in self._tasks if task is not caller)
         if caller and not has_committed:
@@ -52,6 +48,9 @@ class Writers:
         elif caller in self._tasks:  # a task without writes of its own means to commit theirs
             self._committed.update(others)
         self._tasks.clear()
+        self._latest = None
+        if not has_committed:
+            self.forget_rollbacks()
 
     def check_not_rolled_back(self) -> None:
         if _take_caller(self._rolled_back):

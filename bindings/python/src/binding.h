@@ -126,6 +126,8 @@ typedef struct connection {
     unsigned long drops_until; /* exceeds txn_serial if the transaction has dropped a keyspace */
     /* Exceeds txn_serial if _join began the transaction, and no DML ran outside transaction(). */
     unsigned long join_until;
+    bool has_task_writers;     /* Connection._writers has tasks that wrote in the transaction */
+    bool has_rolled_back;      /* the transaction, during the current call */
     bool has_refused_tasks;    /* tasks of a rolled-back transaction may still be running */
 
     struct callback *callbacks;
@@ -159,6 +161,8 @@ void connection_leave(Connection *c);
 bool connection_claim(Connection *c, bool is_explicit_begin);
 /* Before a write, begins the transaction of the caller's `with db:`, if there is one. */
 bool connection_join(Connection *c);
+/* Before a COMMIT statement, raises if another task has rolled back writes of the caller. */
+bool connection_check_commit(Connection *c);
 /* No other thread may be inside the connection. */
 void connection_close_database(Connection *self);
 /* Never returns in a daemon thread once the program has ended (py_exit.c). */
@@ -257,7 +261,7 @@ struct statement {
     struct resource resource; /* while it is in use */
     PyObject *capsule;        /* owns this struct; the cache and the user each hold a reference */
     sqlite3_stmt *stmt;       /* NULL for empty SQL */
-    bool is_dml, is_query, is_in_use;
+    bool is_dml, is_query, is_commit, is_in_use;
     PyObject *description, *converters;
     struct column_key *columns; /* from which those two were computed */
     unsigned column_count;

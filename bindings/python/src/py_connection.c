@@ -42,6 +42,11 @@ void connection_close_database(Connection *self)
     WITHOUT_GIL((void)sqlite3_close_v2(db));
 }
 
+static void note_rollback(void *connection)
+{
+    ((Connection *)connection)->has_rolled_back = true;
+}
+
 static bool lock_and_close(Connection *self)
 {
     if (!connection_lock(self)) return false;
@@ -74,6 +79,7 @@ static PyObject *connection_open(Connection *self, PyObject *args)
         self->creator = checks_thread ? PyThread_get_thread_ident() : 0;
         (void)sqlite3_busy_timeout(db, timeout_ms);
         (void)sdb_sql_feature(bridge_sql(db), SDB_FEATURE_FILES, has_file_access);
+        (void)sqlite3_rollback_hook(db, note_rollback, self);
         watch_progress(self);
     } else {
         raise_error(sqlite3_extended_errcode(db), sqlite3_errmsg(db));
@@ -338,6 +344,7 @@ static PyMemberDef connection_members[] = {
     {"_blocks", T_UINT, offsetof(Connection, blocks), 0, NULL},
     {"_joins_models", T_BOOL, offsetof(Connection, joins_models), 0, NULL},
     {"_follows_0_3", T_BOOL, offsetof(Connection, follows_0_3), 0, NULL},
+    {"_has_task_writers", T_BOOL, offsetof(Connection, has_task_writers), 0, NULL},
     {"_has_refused_tasks", T_BOOL, offsetof(Connection, has_refused_tasks), 0, NULL},
     {"_join_until", T_ULONG, offsetof(Connection, join_until), 0, NULL},
     {"_drops_until", T_ULONG, offsetof(Connection, drops_until), READONLY, NULL},

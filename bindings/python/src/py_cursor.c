@@ -162,7 +162,8 @@ PyObject *cursor_execute(Cursor *self, PyObject *const *args, Py_ssize_t count)
         return NULL;
     was_in_transaction = connection_in_transaction(c);
     s = start(self, args[0]);
-    if (s && bind_parameters(c, s->stmt, count > 1 ? args[1] : NULL) && begin_implicitly(c, s))
+    if (s && bind_parameters(c, s->stmt, count > 1 ? args[1] : NULL) && begin_implicitly(c, s) &&
+        (!s->is_commit || connection_check_commit(c)))
         code = statement_step(c, s->stmt, true);
     ok = code != SQLITE_ERROR && statement_describe(c, s);
     if (ok && !c->owner && (!was_in_transaction || !sqlite3_stmt_readonly(s->stmt)))

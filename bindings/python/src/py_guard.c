@@ -136,6 +136,25 @@ bool connection_join(Connection *c)
     return !c->joins_models || connection_in_transaction(c) || call_method((PyObject *)c, "_join");
 }
 
+bool connection_check_commit(Connection *c)
+{
+    assert(c->depth > 0);
+    return !c->has_task_writers || call_method((PyObject *)c, "_check_commit");
+}
+
+/* A statement or an error can end a transaction too. An exception of the call is kept. */
+static void report_end(Connection *c)
+{
+    PyObject *type, *value, *traceback, *result;
+
+    c->has_task_writers = false;
+    PyErr_Fetch(&type, &value, &traceback);
+    result = PyObject_CallMethod((PyObject *)c, "_record_end", "i", !c->has_rolled_back);
+    if (!result) PyErr_WriteUnraisable((PyObject *)c);
+    Py_XDECREF(result);
+    PyErr_Restore(type, value, traceback);
+}
+
 /* A program without asyncio tasks does not pay for the call. */
 static bool check_task(Connection *c)
 {
@@ -177,6 +196,8 @@ void connection_leave(Connection *c)
         Py_CLEAR(c->callback_error);
     }
     if (c->owner && !c->blocks && !(c->db && connection_in_transaction(c))) Py_CLEAR(c->owner);
+    if (c->has_task_writers && c->db && !connection_in_transaction(c)) report_end(c);
+    c->has_rolled_back = false;
     if (--c->depth) return;
     hand_off(c);
     if (module.exiting_thread) stop_if_exiting();

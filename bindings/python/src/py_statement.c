@@ -33,6 +33,7 @@ static const char *const dml_verbs[] = {"insert", "update", "delete", "replace",
                                         "truncate", NULL};
 /* These can write too, as through queue_send(). */
 static const char *const query_verbs[] = {"select", "with", "values", "from", "(", NULL};
+static const char *const commit_verbs[] = {"commit", "end", NULL};
 
 static bool starts_with_any(const char *text, const char *const *verbs)
 {
@@ -88,6 +89,7 @@ static bool compile(Connection *c, PyObject *sql, struct statement *s)
     if (strlen(text) != (size_t)size) return misuse("the query contains a null character");
     s->is_dml = starts_with_any(text, dml_verbs);
     s->is_query = starts_with_any(text, query_verbs);
+    s->is_commit = starts_with_any(text, commit_verbs);
     WITHOUT_GIL(code = sqlite3_prepare_v2(c->db, text, -1, &s->stmt, &tail));
     return connection_check(c, code) &&
            (!*skip_comments(tail) || misuse("You can only execute one statement at a time."));

@@ -75,20 +75,26 @@ class ImplicitTransactionTest(TableTest):
         self.assertEqual(self.take_stored(), [1])
 
     async def test_commit_reports_writes_that_another_task_rolled_back(self):
-        async def fail(db):
-            await self.insert(db, 1)
-            db.rollback()
+        def violate(db):
+            self.assertRaises(sdb.IntegrityError, db.execute,
+                              "INSERT OR ROLLBACK INTO t(rowid) VALUES (9), (9)")
 
-        async def succeed(db):
+        async def fail(db, roll_back):
+            await self.insert(db, 1)
+            roll_back(db)
+
+        async def succeed(db, commit):
             await self.insert(db, 2, 3)
-            self.assertRaisesRegex(sdb.ProgrammingError, "has rolled back", db.commit)
+            self.assertRaisesRegex(sdb.ProgrammingError, "has rolled back", commit, db)
             db.rollback()
             await self.insert(db, 4)
             db.commit()
 
         for db in self.db, self.connect(autocommit=False), self.connect(compatibility="0.3"):
-            await asyncio.gather(fail(db), succeed(db))
-            self.assertEqual(self.take_stored(), [4])
+            for roll_back in sdb.Connection.rollback, lambda db: db.execute("ROLLBACK"), violate:
+                for commit in sdb.Connection.commit, lambda db: db.execute("COMMIT"):
+                    await asyncio.gather(fail(db, roll_back), succeed(db, commit))
+                    self.assertEqual(self.take_stored(), [4])
 
     async def test_rollback_reports_writes_that_another_writer_committed(self):
         async def succeed():
