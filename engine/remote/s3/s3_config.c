@@ -103,6 +103,7 @@ static sdb_status choose_variants(const struct s3_profile *profile, struct s3_co
 {
     static const char dual_stack[] = "AWS_USE_DUALSTACK_ENDPOINT";
 
+    if (config->follows_0_3) return SDB_OK;
     TRY(sdb__s3_choose_flag("AWS_USE_FIPS_ENDPOINT", profile->fips, &config->uses_fips));
     TRY(sdb__s3_choose_flag(dual_stack, profile->dual_stack, &config->sts_uses_dual_stack));
     TRY(sdb__s3_choose_flag(dual_stack, s3_first(profile->s3_dual_stack, profile->dual_stack),
@@ -235,19 +236,31 @@ static sdb_status refuse_ignored_settings(const struct s3_profile *profile)
     return FAIL(SDB_INVALID, "a signature_version other than s3v4 is not supported");
 }
 
+static sdb_status choose_rules(struct s3_config *config)
+{
+    const char *order = s3_first(s3_variable("SDB_S3_CREDENTIAL_ORDER"), "sdb");
+    const char *release = s3_first(s3_variable("SDB_S3_COMPATIBILITY"), "0.4");
+
+    config->follows_botocore = !strcmp(order, "botocore");
+    config->follows_0_3 = !strcmp(release, "0.3");
+    if (!config->follows_botocore && strcmp(order, "sdb") != 0)
+        return FAIL(SDB_INVALID, "SDB_S3_CREDENTIAL_ORDER must be sdb or botocore");
+    if (!config->follows_0_3 && strcmp(release, "0.4") != 0)
+        return FAIL(SDB_INVALID, "SDB_S3_COMPATIBILITY must be 0.3 or 0.4");
+    if (!config->follows_0_3 || !config->follows_botocore) return SDB_OK;
+    return FAIL(SDB_INVALID, "SDB_S3_COMPATIBILITY=0.3 excludes SDB_S3_CREDENTIAL_ORDER=botocore");
+}
+
 static sdb_status choose_profile(struct arena *arena, const sdb_s3_options *options,
                                  struct s3_profile *profile, struct s3_config *config)
 {
-    const char *order = s3_first(s3_variable("SDB_S3_CREDENTIAL_ORDER"), "sdb");
-    const char *name = s3_variable("AWS_PROFILE"), *older = s3_variable("AWS_DEFAULT_PROFILE");
+    const char *name = s3_variable("AWS_PROFILE");
+    const char *older = config->follows_0_3 ? NULL : s3_variable("AWS_DEFAULT_PROFILE");
 
-    profile->follows_botocore = config->follows_botocore = !strcmp(order, "botocore");
-    if (!config->follows_botocore && strcmp(order, "sdb") != 0)
-        return FAIL(SDB_INVALID, "SDB_S3_CREDENTIAL_ORDER must be sdb or botocore");
     name = config->follows_botocore ? s3_first(older, name) : s3_first(name, older);
     name = s3_first(options->profile, name);
     TRY(s3_copy_setting(arena, s3_first(name, "default"), &config->source.profile));
-    TRY(sdb__s3_load_profile(arena, config->source.profile, profile));
+    TRY(sdb__s3_load_profile(arena, config, profile));
     if (config->follows_botocore) TRY(refuse_ignored_settings(profile));
     if (!name || profile->is_found || (!config->follows_botocore && !strcmp(name, "default")))
         return SDB_OK;
@@ -262,6 +275,7 @@ sdb_status sdb__s3_config_load(struct arena *arena, const sdb_s3_options *option
     struct s3_profile profile = {0};
 
     *out_config = (struct s3_config){.timeout_ms = 10000, .max_attempts = 5};
+    TRY(choose_rules(out_config));
     TRY(choose_profile(arena, options, &profile, out_config));
     TRY(choose_variants(&profile, out_config));
     TRY(choose_endpoint(arena, options, &profile, bucket, out_config));

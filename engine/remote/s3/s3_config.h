@@ -54,6 +54,7 @@ struct s3_config {
     bool is_virtual_host, is_requester_pays;
     bool uses_fips, s3_uses_dual_stack, sts_uses_dual_stack, ignores_endpoint_urls;
     bool follows_botocore; /* SDB_S3_CREDENTIAL_ORDER */
+    bool follows_0_3;      /* SDB_S3_COMPATIBILITY */
     bool is_amazon; /* no endpoint is set, so it follows from the region */
     struct s3_endpoint endpoint;
 };
@@ -99,6 +100,7 @@ struct s3_profile {
     bool is_found;
     bool has_shared_keys; /* `keys` are from the credentials file */
     bool follows_botocore;   /* in: SDB_S3_CREDENTIAL_ORDER */
+    bool follows_0_3;        /* in: SDB_S3_COMPATIBILITY */
     bool has_stray_key;      /* a key ID precedes the first section of a file */
     bool lacks_home;         /* a file under ~/ was not read, because HOME is not set */
     const char *unexpanded_path; /* of a missing file, with $NAME or ~USER */
@@ -124,8 +126,8 @@ enum s3_section {
  */
 SDB_MUST_USE sdb_status sdb__s3_parse_profile(char *text, size_t size, const char *name,
                                               enum s3_section kind, struct s3_profile *profile);
-/* Reads a profile and its services section from both files, either of which may be missing. */
-SDB_MUST_USE sdb_status sdb__s3_load_profile(struct arena *arena, const char *name,
+/* Reads the config's profile and its services section from both files, which may be missing. */
+SDB_MUST_USE sdb_status sdb__s3_load_profile(struct arena *arena, const struct s3_config *config,
                                              struct s3_profile *profile);
 /* SDB_INVALID if botocore would take keys from a file of the EC2 tools or of Boto 2. */
 SDB_MUST_USE sdb_status sdb__s3_refuse_legacy_files(struct arena *arena);

@@ -38,7 +38,7 @@ static bool spells_name(const char *word, const char *name)
     return !quote && !*name;
 }
 
-static bool names_section(char *section, const char *name, enum s3_section kind)
+static bool names_section(char *section, const char *name, enum s3_section kind, bool unquotes)
 {
     const char *word = kind == S3_SERVICES_SECTION ? "services" : "profile";
     const size_t size = strlen(word);
@@ -46,7 +46,7 @@ static bool names_section(char *section, const char *name, enum s3_section kind)
     if (kind == S3_CREDENTIALS_SECTION) return !strcmp(section, name);
     if (!strncmp(section, word, size) && ascii_is_space(section[size])) {
         section = trim(section + size);
-        return !strcmp(section, name) || spells_name(section, name);
+        return !strcmp(section, name) || (unquotes && spells_name(section, name));
     }
     return kind == S3_PROFILE_SECTION && !strcmp(section, name) && !strcmp(name, "default");
 }
@@ -110,7 +110,10 @@ static void set_value(struct s3_profile *profile, enum s3_section kind, const ch
     }
 }
 
-/* A key ID, its secret and its token belong together, so they all come from one file. */
+/*
+ * A key ID, its secret and its token belong together, so they all come from one file. Release 0.3.0
+ * took each from the last file that has it.
+ */
 static void merge_section(struct s3_profile *profile, struct s3_profile *section,
                           struct s3_profile *defaults)
 {
@@ -122,7 +125,9 @@ static void merge_section(struct s3_profile *profile, struct s3_profile *section
         if (!*field) *field = *field_of(defaults, setting);
         if (*field) *field_of(profile, setting) = *field;
     }
-    if (section->keys.id || (section->keys.secret && !keys.id)) {
+    if (profile->follows_0_3) {
+        keys = profile->keys;
+    } else if (section->keys.id || (section->keys.secret && !keys.id)) {
         keys = section->keys;
         keys.token = s3_first(keys.token, section->security_token);
     }
@@ -130,6 +135,12 @@ static void merge_section(struct s3_profile *profile, struct s3_profile *section
     if (!profile->follows_botocore) keys.secret = s3_first(keys.secret, profile->keys.secret);
     profile->keys = keys;
     profile->is_found = true;
+}
+
+/* Release 0.3.0 ignored a blank value, a line in [DEFAULT], and one above the first section. */
+static bool is_ignored(const struct s3_profile *profile, bool is_in_section, const char *value)
+{
+    return profile->follows_0_3 && (!is_in_section || !*value);
 }
 
 sdb_status sdb__s3_parse_profile(char *text, size_t size, const char *name, enum s3_section kind,
@@ -159,7 +170,7 @@ sdb_status sdb__s3_parse_profile(char *text, size_t size, const char *name, enum
         if (*line == '[') {
             line = profile->follows_botocore ? line + 1 : trim(line + 1);
             target = !strcmp(line, "DEFAULT") ? &defaults : NULL;
-            if (!names_section(line, name, kind)) continue;
+            if (!names_section(line, name, kind, !profile->follows_0_3)) continue;
             if (profile->follows_botocore) section = (struct s3_profile){0};
             if (kind != S3_CREDENTIALS_SECTION) key_ids = 0;
             section.is_found = true;
@@ -170,7 +181,8 @@ sdb_status sdb__s3_parse_profile(char *text, size_t size, const char *name, enum
             key_ids++;
         if (key_ids > 1 && profile->follows_botocore)
             return FAIL(SDB_INVALID, "line %u gives the profile a second key ID", number);
-        if (target) set_value(target, kind, group, trim(line), trim(mark + 1));
+        if (target && !is_ignored(profile, target == &section, trim(mark + 1)))
+            set_value(target, kind, group, trim(line), trim(mark + 1));
         if (!group && !*trim(mark + 1)) {
             group = trim(line);
             group_indent = indent;
@@ -238,7 +250,8 @@ static sdb_status load_from_path(struct arena *arena, const char *path, const ch
         if (!path) return SDB_NOMEM;
     }
     status = sdb__s3_read_text(arena, path, &text, &size);
-    if (status == SDB_NOTFOUND && needs_shell) profile->unexpanded_path = path;
+    if (status == SDB_NOTFOUND && needs_shell && !profile->follows_0_3)
+        profile->unexpanded_path = path;
     if (status == SDB_OK) status = sdb__s3_parse_profile(text, size, name, kind, profile);
     return status < 0 ? sdb__status_add(status, "cannot read %.200s", path) : SDB_OK;
 }
@@ -276,14 +289,18 @@ sdb_status sdb__s3_refuse_legacy_files(struct arena *arena)
     return refuse_boto_file(arena, s3_first(path, "~/.boto"));
 }
 
-sdb_status sdb__s3_load_profile(struct arena *arena, const char *name, struct s3_profile *profile)
+sdb_status sdb__s3_load_profile(struct arena *arena, const struct s3_config *config,
+                                struct s3_profile *profile)
 {
-    const char *configured_id;
+    const char *name = config->source.profile, *configured_id;
 
+    profile->follows_botocore = config->follows_botocore;
+    profile->follows_0_3 = config->follows_0_3;
     TRY(load_section(arena, name, S3_PROFILE_SECTION, profile));
     configured_id = profile->keys.id;
     TRY(load_section(arena, name, S3_CREDENTIALS_SECTION, profile));
     profile->has_shared_keys = profile->keys.id != configured_id;
+    if (profile->follows_0_3) profile->login = NULL;
     if (!profile->services) return SDB_OK;
     profile->is_found = false;
     TRY(load_section(arena, profile->services, S3_SERVICES_SECTION, profile));
