@@ -152,7 +152,7 @@ static sdb_status check_renewal(const struct watched_tls *watched)
     return sdb__tls_check_chain(watched->renewed);
 }
 
-static sdb_status renew_watched_tls(const sdb_server *server, const sdb_server_config *config,
+static sdb_status renew_watched_tls(sdb_server *server, const sdb_server_config *config,
                                     struct watched_tls *watched)
 {
     sdb_status status;
@@ -160,7 +160,12 @@ static sdb_status renew_watched_tls(const sdb_server *server, const sdb_server_c
     TRY(load_watched_tls(server, config, watched));
     status = check_renewal(watched);
     if (status == SDB_OK) return SDB_OK;
-    return sdb__status_add(status, "%s", watched->settings->certificate);
+    if (!sdb__setting_follows_0_3(server))
+        return sdb__status_add(status, "%s", watched->settings->certificate);
+    SERVER_LOG(server, LEVEL_WARN, "a new certificate may be refused",
+               LOG_TEXT("setting", watched->settings->certificate),
+               LOG_TEXT("problem", sdb_errmsg()));
+    return SDB_OK;
 }
 
 void sdb__server_tls_metrics(const sdb_server *server, struct text_writer *out)

@@ -40,6 +40,8 @@ static const struct setting core_settings[] = {
      "Origins, separated by commas, whose web pages may call the server", 0, 0, NULL},
     {"durability", SETTING_CHOICE, "always",
      "Sync before each reply to a write, or once a second", 0, 0, "always|everysec"},
+    {"compatibility", SETTING_CHOICE, "0.4",
+     "The release to follow where releases contradict each other", 0, 0, "0.3|0.4"},
     {"event_loop", SETTING_CHOICE, "auto",
      "Back end of the event loop", 0, 0, "auto|io_uring|epoll"},
     {"io_threads", SETTING_COUNT, "0",
@@ -387,6 +389,11 @@ const char *sdb__setting_text(const sdb_server *server, const char *name)
 uint64_t sdb__setting_number(const sdb_server *server, const char *name)
 {
     return number_of(declared_entry(server->parts->config, name));
+}
+
+bool sdb__setting_follows_0_3(const sdb_server *server)
+{
+    return strcmp(sdb__setting_text(server, "compatibility"), "0.3") == 0;
 }
 
 /* ---- the config file ---------------------------------------------------------------------- */

@@ -29,6 +29,8 @@ struct setting {
  */
 const char *sdb__setting_text(const sdb_server *server, const char *name);
 uint64_t sdb__setting_number(const sdb_server *server, const char *name);
+/* Whether the setting `compatibility` is 0.3. */
+bool sdb__setting_follows_0_3(const sdb_server *server);
 
 /* Creates a config with the settings of the core and of `services`, which ends with NULL. */
 sdb_status sdb__config_new(const sdb_allocator *allocator, const struct service *const *services,

@@ -30,8 +30,8 @@ static const char listing_pragmas[] =
     "table_info, table_list, table_xinfo";
 /* These may be read but not set. */
 static const char readable_pragmas[] =
-    "auto_vacuum, encoding, foreign_keys, freelist_count, journal_mode, page_count, page_size, "
-    "schema_version";
+    "auto_vacuum, compatibility, encoding, foreign_keys, freelist_count, journal_mode, "
+    "page_count, page_size, schema_version";
 /* Setting these is a write like any other. */
 static const char stored_pragmas[] = "application_id, defer_foreign_keys, user_version";
 
@@ -215,6 +215,8 @@ static sdb_status set_up(sdb_server *server, struct sql_connection *connection)
 
     sql_options.memory_bytes = sdb__setting_number(server, "sql.memory");
     TRY(sdb_sql_open(server->db, &sql_options, &connection->sql));
+    if (sdb__setting_follows_0_3(server))
+        TRY(sdb__sql_run(connection, "PRAGMA compatibility = '0.3'"));
     if (options->prepare_sql) TRY(options->prepare_sql(options->context, connection->sql));
     TRY(sdb_sql_define(connection->sql, &functions[0]));
     TRY(sdb_sql_define(connection->sql, &functions[1]));

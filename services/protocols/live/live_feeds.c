@@ -8,7 +8,8 @@
  *
  * Checkpoints remove the log that no stream needs. So that a client can reconnect, two anchor
  * streams stay open at earlier positions, and the older is replaced every ws.feed_resume. A
- * replicated database has them even without a feed, because a client may come from another node.
+ * replicated database has them even without a feed, because a client may come from another node,
+ * unless the setting `compatibility` is 0.3.
  */
 #include <sdb/replication.h>
 
@@ -124,7 +125,7 @@ static bool shares_positions(const struct live_service *service)
 {
     sdb_db *db = service->server->db;
 
-    return service->feeds.max_count && sdb_replication_of(db) &&
+    return service->feeds.keeps_log_for_others && sdb_replication_of(db) &&
            strcmp(sdb_path(db), ":memory:") != 0;
 }
 
@@ -334,6 +335,7 @@ void sdb__feeds_init(struct live_service *service)
     feeds->max_count = sdb__setting_number(service->server, "ws.max_feeds");
     feeds->keep_bytes = sdb__setting_number(service->server, "ws.feed_log");
     feeds->resume_ns = sdb__setting_number(service->server, "ws.feed_resume") * NET_MS;
+    feeds->keeps_log_for_others = feeds->max_count && !sdb__setting_follows_0_3(service->server);
     feeds->job = (struct job){.run = read_batch, .done = finish_batch, .context = service};
     feeds->timer = (struct net_timer){.run = start_batch, .context = service};
     schedule(service, 0);

@@ -533,6 +533,17 @@ def cluster():
         assert int(metrics.split("\nsdb_s3_forwarded_total ")[1].split()[0]) > 10
 
 
+def release_0_3():
+    for release, expect in ("0.4", "InvalidRequest"), ("0.3", 200):
+        with serve(SDB, *OPTIONS, "--set", f"compatibility={release}") as server:
+            s3 = connect(server.request)
+            s3("PUT", "/box/self", "a")
+            s3("PUT", "/box/self", x_amz_copy_source="box/self", expect=expect)
+            assert s3("GET", "/box/self").body == b"a"
+            reply = server.request("POST", "/v1/sql", {"sql": "PRAGMA compatibility"})
+            assert reply["rows"] == [[release]], reply
+
+
 def rotation():
     """The only voter does not serve S3, and each new node knows only the latest secret."""
     def install(own, accepted):

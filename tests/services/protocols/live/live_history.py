@@ -10,7 +10,7 @@ import sys
 
 import websockets
 
-from cluster_harness import Cluster
+from cluster_harness import FAST_TIMERS, Cluster
 from sdb_server import serve
 
 SDB = sys.argv[1]
@@ -92,6 +92,19 @@ def check_nodes():
         cluster.leader()
         for node in others:
             assert feed(node.http, cluster.token, late[1][1], count=4)[1:] == late[2:]
+
+
+def check_unkept():
+    """Without a feed, checkpoints remove the log only with compatibility=0.3."""
+    def keeps_first_segment(node):
+        node.sql("CREATE TABLE IF NOT EXISTS t(b); INSERT INTO t VALUES (zeroblob(1000000))")
+        node.sql("PRAGMA wal_checkpoint")
+        return os.path.exists(f"{node.name}.sdb-wal/{1:016}.log")
+
+    with Cluster(SDB, (*FAST_TIMERS, "--set=compatibility=0.3"), size=1, name="old") as cluster:
+        assert not all(keeps_first_segment(cluster.nodes[0]) for _ in range(8))
+    with Cluster(SDB, size=1) as cluster:
+        assert all(keeps_first_segment(cluster.nodes[0]) for _ in range(8))
 
 
 def check_cluster_restore():
