@@ -334,10 +334,7 @@ class Connection(_native.Connection):
         changed. With `immediate`, the block takes the write lock first, and others wait.
         A nested block is a savepoint.
         """
-        return Block(lambda: self._transaction(serializable, immediate), self._finished)
-
-    def _finished(self, result: T) -> T:
-        return result if self._follows_0_3 else _tasks.finished(result)
+        return Block(lambda: self._transaction(serializable, immediate), self._follows_0_3)
 
     @contextmanager
     def _transaction(self: C, serializable: bool, immediate: bool) -> Iterator[C]:
@@ -428,14 +425,14 @@ class Connection(_native.Connection):
         After a conflict it is called again, for up to `timeout` seconds. From the fourth attempt
         on, the transaction takes the write lock, so that faster writers cannot starve it.
         """
-        synchronous(function)
+        checked = function if self._follows_0_3 else _tasks.refusing_async(function)
         with self._hold():
             self._join()
             retries = Retries(0 if self.in_transaction else timeout)  # a savepoint cannot retry
             while True:
                 try:
                     with self.transaction(serializable=serializable, immediate=retries.locks):
-                        return self._finished(function(self))
+                        return checked(self)
                 except _errors.ConflictError as conflict:
                     time.sleep(retries.pause_after(conflict))
 

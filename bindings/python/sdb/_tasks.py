@@ -133,14 +133,21 @@ def finished(result: T) -> T:
     return result
 
 
+def refusing_async(function: Callable[P, R]) -> Callable[P, R]:
+    """Refuse an async function now, and an awaitable result when the function is called."""
+    def call(*arguments: P.args, **keywords: P.kwargs) -> R:
+        return finished(function(*arguments, **keywords))
+
+    synchronous(function)
+    return call
+
+
 class Block(Generic[T]):
     """A context manager that can also decorate a synchronous function."""
 
-    def __init__(
-        self, create: Callable[[], AbstractContextManager[T]], check_result: Callable[[Any], Any]
-    ) -> None:
+    def __init__(self, create: Callable[[], AbstractContextManager[T]], allows_async: bool) -> None:
         self._create = create
-        self._check_result = check_result
+        self._allows_async = allows_async
         self._manager = create()
 
     def __enter__(self) -> T:
@@ -150,10 +157,11 @@ class Block(Generic[T]):
         self._manager.__exit__(*exception)
 
     def __call__(self, function: Callable[P, R]) -> Callable[P, R]:
-        @wraps(synchronous(function))
+        checked = function if self._allows_async else refusing_async(function)
+
+        @wraps(function)
         def run(*arguments: P.args, **keywords: P.kwargs) -> R:
             with self._create():
-                result: R = self._check_result(function(*arguments, **keywords))
-                return result
+                return checked(*arguments, **keywords)
 
         return run

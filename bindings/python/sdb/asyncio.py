@@ -93,8 +93,7 @@ class Connection(Proxy):
 
     async def run_sync(self, function: Callable[[sdb.Connection], T]) -> T:
         """Call a function with the synchronous connection, in that connection's thread."""
-        _tasks.synchronous(function)
-        return await self._worker.call(lambda: _tasks.finished(function(self._target)))
+        return await self._worker.call(_tasks.refusing_async(function), self._target)
 
     async def rollback(self) -> None:
         """Refuse to roll back, because calls outside transaction() have already committed."""

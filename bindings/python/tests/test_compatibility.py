@@ -7,6 +7,7 @@ import importlib
 import unittest
 from datetime import date, datetime, timedelta
 from decimal import Decimal
+from functools import partial
 from uuid import UUID
 
 import sdb
@@ -206,15 +207,21 @@ class OptionTest(TableTest):
         await asyncio.gather(owner(), stranger())
         self.assertEqual(self.take_stored(), [1])
 
-    async def test_synchronous_function_may_return_an_awaitable(self):
+    async def test_function_of_a_transaction_may_return_an_awaitable(self):
         def work(db):
             db.execute("INSERT INTO t VALUES (1)")
             return asyncio.sleep(0, "later")
 
         self.assertEqual(await self.db.run_transaction(work), "later")
         self.assertEqual(await self.db.transaction()(work)(self.db), "later")
-        self.assertRaisesRegex(TypeError, "synchronous", self.db.run_transaction, self.insert)
+        await self.db.run_transaction(partial(self.put_later, "a"))
+        await self.db.transaction()(self.put_later)("b", self.db)
         self.assertEqual(self.take_stored(), [1, 1])
+        self.assertEqual(list(self.connect().keyspace("k")), [b"a", b"b"])
+
+    async def put_later(self, key, db):
+        self.assertFalse(db.in_transaction)
+        db.keyspace("k").put(key, "")
 
     @needs("pyarrow")
     def test_drained_reader_inserts_nothing(self):
