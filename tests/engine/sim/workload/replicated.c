@@ -99,6 +99,10 @@ void run_replicated(void)
         p->machine = DATABASE_MACHINE + i;
         (void)snprintf(p->name, sizeof p->name, "member%u", p->machine);
         members[i] = (struct member){world, .participant = p};
+        if (has_old_releases() && !sim_one_in(3)) {
+            world->old_members |= 1U << p->machine;
+            members[i].upgrade_step = sim_scale(5, 400);
+        }
         if (world->loses_power) sim_machine_track_syncs(p->machine);
     }
     await_process(sim_process_start("creator", DATABASE_MACHINE, create_database, world));

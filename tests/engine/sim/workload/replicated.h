@@ -21,6 +21,7 @@ struct member {
     struct participant *participant;
     /* Set when the work has ended. All that was seen before it must reach this member. */
     uint64_t goal_moment;
+    uint64_t upgrade_step; /* of the world, at which it stops being old */
     bool has_joined, has_converged;
 };
 

@@ -13,7 +13,7 @@ enum { FOLLOWER_POLLS = 40 };
 const struct activity *const activities[] = {
     &range_writers,  &snapshot_readers, &point_readers,      &change_streams,
     &list_appenders, &quota_keepers,    &keyspace_replacers, &administrators,
-    &keyspace_swappers,
+    &keyspace_swappers, &format_users,
     &http_clients,   &number_takers,    &register_users,
     &sql_writers,    &sql_readers,      &schema_changers,    &sql_contenders,
     &attached_writers, &sql_view_writers,

@@ -11,6 +11,7 @@
 #include <sdb/replica.h>
 #include <string.h>
 
+#include "index/kv/core/format_level.h"
 #include "tests/engine/sim/workload/replicated.h"
 
 #define POLL_NS (50 * SIM_MS)
@@ -60,11 +61,14 @@ static void configure_cluster(sdb_server_config *config)
 }
 
 /* The second replica may follow the first. */
+static bool is_chained(void)
+{
+    return !sim_flag("bare_replicas", 30) && sim_flag("chained_replicas", 25);
+}
+
 static char *upstream_url(char out_url[ADDRESS_BYTES])
 {
-    const bool is_chained = !sim_flag("bare_replicas", 30) && sim_flag("chained_replicas", 25);
-
-    return format_address("http://", is_chained ? sim_machine_self() - 1 : DATABASE_MACHINE,
+    return format_address("http://", is_chained() ? sim_machine_self() - 1 : DATABASE_MACHINE,
                           HTTP_PORT, out_url);
 }
 
@@ -98,6 +102,58 @@ static sdb_server_config *new_config(void)
     return config;
 }
 
+/* ---- older releases ---- */
+
+static struct member *self; /* of this process */
+
+static unsigned own_bit(void)
+{
+    return 1U << sim_machine_self();
+}
+
+static bool is_old(void)
+{
+    return sdb__format_level_own() < FORMAT_LEVEL_CURRENT;
+}
+
+static void choose_release(struct member *member)
+{
+    self = member;
+    if (world->old_members & own_bit() && world->steps >= member->upgrade_step) {
+        world->old_members &= ~own_bit();
+        sim_count("upgrades");
+    }
+    if (world->old_members & own_bit()) sdb__format_level_set_own(FORMAT_LEVEL_0_3);
+}
+
+/* The next process has the current release. */
+static void leave_to_upgrade(void)
+{
+    self->upgrade_step = 0;
+    self->participant->client.is_leaving = true;
+    world->faults |= FAULT_PROCESS;
+}
+
+/* An old member that comes after the first use of a format is turned away, and is sent nothing. */
+static bool is_turned_away(const char *message)
+{
+    if (strstr(message, "needs a newer version"))
+        sim_fail("%s was sent a format above its level: %s", self->participant->name, message);
+    if (!is_old() ||
+        (!strstr(message, "upgrade this node") && !strstr(message, "upgrade the replica")))
+        return false;
+    sim_count("old members that were turned away");
+    leave_to_upgrade();
+    return true;
+}
+
+static bool goes_well(struct client *client, const char *call, sdb_status status)
+{
+    return (status == SDB_OK || !is_turned_away(sdb_errmsg())) && succeeds(client, call, status);
+}
+
+#define GOES_WELL(client, call) goes_well(client, #call, call)
+
 /* ---- starting and stopping ---- */
 
 static void log_line(void *context, const char *line)
@@ -105,6 +161,9 @@ static void log_line(void *context, const char *line)
     (void)context;
     sim_trace("%s", line);
     if (strstr(line, "installed a snapshot")) sim_count("snapshots of members");
+    /* A primary registers a replica before it streams. A replica does not register its own. */
+    if (strstr(line, "streaming") && !is_chained()) world->known_members |= own_bit();
+    (void)is_turned_away(line);
     if (strstr(line, "copying")) sim_count("snapshots of replicas");
 }
 
@@ -118,7 +177,7 @@ static void *run_server(void *context)
 {
     struct running_member *m = context;
 
-    if (!SUCCEEDS(m->client, sdb_server_run(m->server))) sim_count("failed servers");
+    if (!GOES_WELL(m->client, sdb_server_run(m->server))) sim_count("failed servers");
     else if (client_goes_on(m->client)) sim_fail("%s: the server has stopped", m->client->name);
     m->client->is_leaving = true;
     return NULL;
@@ -134,7 +193,7 @@ static bool start_replication(struct running_member *m, const sdb_server_config 
     if (client->is_readonly && sim_flag("bare_replicas", 30))
         return SUCCEEDS(client,
                         sdb_replica_open(client->db, upstream_url(url), &replica, &m->replica));
-    if (!SUCCEEDS(client, sdb_server_open(client->db, &options, &m->server))) return false;
+    if (!GOES_WELL(client, sdb_server_open(client->db, &options, &m->server))) return false;
     if (world->topology == TOPOLOGY_CLUSTER) client->cluster_server = m->server;
     m->server_thread = sim_thread_start("server", run_server, m);
     return true;
@@ -206,7 +265,7 @@ static void check_catching_up(struct running_member *m)
     const uint64_t moment = next_moment();
     const sdb_status status = sdb_replica_wait(m->replica, CATCH_UP_MS);
 
-    if (status == SDB_TIMEOUT || !SUCCEEDS(m->client, status)) return;
+    if (status == SDB_TIMEOUT || !GOES_WELL(m->client, status)) return;
     note_caught_up(moment);
     sim_count("waits of replicas");
 }
@@ -220,6 +279,7 @@ static void work(struct running_member *m)
     for (; client_goes_on(client); wait_a_little()) {
         if (client->is_readonly && sim_one_in(10)) check_write_is_refused(client);
         if (m->replica && sim_one_in(4)) check_catching_up(m);
+        if (is_old() && world->steps >= m->member->upgrade_step) leave_to_upgrade();
     }
     if (!stays(client)) stop_server(m);
     sim_thread_join(activities_thread);
@@ -262,6 +322,7 @@ static void serve(struct running_member *m)
 
     for (; client_goes_on(m->client); wait_a_little()) {
         if (!has_data(m->client)) continue;
+        if (world->topology == TOPOLOGY_CLUSTER) world->known_members |= own_bit();
         if (!world->is_forming) work(m);
         else if (!member->has_joined) member->has_joined = is_ready();
     }
@@ -281,6 +342,7 @@ void *run_member(void *context)
     const bool is_first = sim_machine_self() == DATABASE_MACHINE;
 
     world_enter(member->world);
+    choose_release(member);
     sim_progress();
     *client = (struct client){.name = member->participant->name, .is_live = true,
                               .is_readonly = world->topology == TOPOLOGY_REPLICAS && !is_first};

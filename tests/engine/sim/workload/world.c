@@ -24,6 +24,11 @@ void world_enter(struct world *shared)
         REQUIRE(sdb_encryption_key_from_bytes(key, SDB_RAW_KEY_BYTES, &secret));
 }
 
+bool has_old_releases(void)
+{
+    return world->topology != TOPOLOGY_ONE_FILE && sim_flag("old_releases", 30);
+}
+
 void world_leave(void)
 {
     sdb_encryption_key_free(secret);

@@ -3,7 +3,9 @@
 #include <pthread.h>
 #include <sdb/function.h>
 #include <sdb/message_queue.h>
+#include <sdb/replication.h>
 
+#include "index/kv/core/format_level.h"
 #include "services/messaging/scheduler/store/job_spec.h"
 #include "services/messaging/scheduler/store/job_store.h"
 #include "tests/index/kv/kv_fixture.h"
@@ -458,6 +460,34 @@ START_TEST(history_of_an_earlier_definition_does_not_change_the_days)
 }
 END_TEST
 
+static unsigned stored_version(void)
+{
+    uint8_t record[256];
+    size_t size;
+
+    OK(sdb_get_copy(kv_keyspace(db, JOB_KEYSPACE), TEXT("jj\0"), record, sizeof record, &size));
+    return record[0];
+}
+
+START_TEST(the_day_rule_is_stored_once_every_replica_reads_it)
+{
+    const sdb_replication_options primary = {.size = sizeof primary, .is_primary = 1};
+    sdb_replication *replication;
+
+    OK(sdb_replication_open(db, &primary, &replication));
+    sdb__db_set_format_limit(db, READERS_REPLICAS, &(struct format_limit){FORMAT_LEVEL_0_3, "old"});
+    OK(sdb_put(NULL, kv_keyspace(db, JOB_KEYSPACE), TEXT("jj\0"), STEPPED_JOB(OCTOBER_3, "\0")));
+    query("SELECT job_pause('j')");
+    ck_assert_uint_eq(stored_version(), 1);
+    ck_assert_uint_lt(sdb__db_format_level_in_use(db), FORMAT_LEVEL_0_4);
+    sdb__db_set_format_limit(db, READERS_REPLICAS, NULL);
+    query("SELECT job_resume('j')");
+    ck_assert_uint_eq(stored_version(), 3);
+    ck_assert_uint_eq(sdb__db_format_level_in_use(db), FORMAT_LEVEL_0_4);
+    sdb_replication_close(replication);
+}
+END_TEST
+
 /* ---- exactly once ------------------------------------------------------------------------- */
 
 static sdb_status send_and_complete(sdb_txn *txn, void *call)
@@ -606,6 +636,7 @@ int main(void)
     tcase_add_loop_test(jobs, stored_cron_job_keeps_the_days_of_its_release, 0, 4);
     tcase_add_loop_test(jobs, history_shows_the_days_of_a_job_that_runs_often, 0, 2);
     tcase_add_test(jobs, history_of_an_earlier_definition_does_not_change_the_days);
+    tcase_add_test(jobs, the_day_rule_is_stored_once_every_replica_reads_it);
     tcase_add_test(jobs, jobs_locked_by_a_prepared_transaction_do_not_block_others);
     tcase_add_test(jobs, each_job_runs_once_after_a_power_cut_at_any_step);
     tcase_add_test(jobs, each_job_runs_once_after_any_allocation_fails);
