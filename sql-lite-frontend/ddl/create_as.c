@@ -60,12 +60,25 @@ static void add_standard_type(struct sql_text *text, const struct fact *column)
     }
 }
 
+/*
+ * The statement declares no types, so the derived ones should not refuse later rows. They do, as in
+ * release 0.3.0, while a reader of the database lacks the option. Asking first would be a race.
+ */
+static sdb_status choose_typed_options(sdb_db *db, const char **out_options)
+{
+    const sdb_status status = sdb__db_need_feature(db, FEATURE_UNCHECKED_TABLES);
+
+    *out_options = status == SDB_OK ? " TYPED, UNCHECKED" : " TYPED";
+    return status == SDB_INVALID ? SDB_OK : status;
+}
+
 sdb_status sdb__create_as_text(struct sdb_stmt *stmt, sdb_db *db, const char *name,
                                const struct select *s, const char **out)
 {
     const struct definition *definition = stmt->parse.statement->definition;
     struct sql_text text = {.allocator = stmt->run.allocator};
     size_t length = length_of(name);
+    const char *options = "";
     bool fits, is_typed = false;
 
     sdb__facts_tell_apart(&stmt->parse, s->columns, s->column_count);
@@ -76,6 +89,7 @@ sdb_status sdb__create_as_text(struct sdb_stmt *stmt, sdb_db *db, const char *na
                                        &(struct strict){0}));
     for (unsigned i = 0; i < s->column_count; i++) length += length_of(s->columns[i].name) + 5;
     for (unsigned i = 0; i < s->column_count; i++) is_typed |= strict_is_own(s->columns[i].strict);
+    if (is_typed && !definition->is_standard) TRY(choose_typed_options(db, &options));
     fits = length < 50;
     sdb__text_add(&text, "CREATE TABLE ");
     sdb__text_add(&text, dialect_comment(definition->is_standard));
@@ -88,12 +102,8 @@ sdb_status sdb__create_as_text(struct sdb_stmt *stmt, sdb_db *db, const char *na
         else add_derived_type(&text, &s->columns[i], is_typed, false);
     }
     sdb__text_add(&text, fits ? ")" : "\n)");
-    is_typed &= !definition->is_standard;
-    if (is_typed) sdb__text_add(&text, " TYPED");
-    /* The statement declares no types, so the derived ones should not refuse later rows. */
-    if (is_typed && sdb__db_may_use_feature(db, FEATURE_UNCHECKED_TABLES))
-        sdb__text_add(&text, ", UNCHECKED");
-    if (is_typed && (definition->method || definition->engine)) sdb__text_add(&text, ",");
+    sdb__text_add(&text, options);
+    if (*options && (definition->method || definition->engine)) sdb__text_add(&text, ",");
     sdb__engine_text(&text, definition);
     return sdb__text_keep(&text, &stmt->arena, out);
 }

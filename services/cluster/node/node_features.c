@@ -287,6 +287,23 @@ bool sdb__node_admits_level(struct raft_node *node, const struct peer_node *join
     return !level || level >= sdb__db_format_level_in_use(node->options.db);
 }
 
+/* An old release cannot be probed before it has joined, and would fetch snapshots without end. */
+void sdb__node_remove_if_too_old(struct raft_node *node, uint64_t id)
+{
+    const unsigned in_use = sdb__db_format_level_in_use(node->options.db);
+    const struct node_member *member = sdb__node_member(node, id);
+    const struct member_level *record;
+
+    if (!member || member->is_voter || member->match_index || !sdb__node_may_change(node)) return;
+    record = record_of(node, id);
+    if (!record->is_old_release || !record->is_first_hand || record->level >= in_use ||
+        sdb__node_change(node, &(struct member_record){.peer = member->peer}, 0, NULL) != SDB_OK)
+        return;
+    sdb__node_log(node, NODE_LOG_WARN, "removing member " NODE_ID ": the cluster uses the storage "
+                  "format of sdb %s, which it cannot read; upgrade it, and join again", id,
+                  sdb__format_level_release(in_use));
+}
+
 /* ---- The tick ---- */
 
 static void state_level_to_all(struct raft_node *node)

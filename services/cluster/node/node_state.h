@@ -427,6 +427,8 @@ sdb_slice sdb__node_levels_encode(struct raft_node *node, const char *replica,
                                   uint8_t room[LEVELS_MAX_BYTES]);
 /* On the leader, before it adds a node. False if its level is below the one in use. */
 bool sdb__node_admits_level(struct raft_node *node, const struct peer_node *joiner, unsigned level);
+/* A member has failed to install a snapshot. Removes a learner that never will. */
+void sdb__node_remove_if_too_old(struct raft_node *node, uint64_t id);
 /* The code of the progress message to a member. */
 uint8_t sdb__node_features_code(struct raft_node *node, uint64_t id);
 void sdb__node_features_on_progress(struct raft_node *node, const struct peer_node *from,

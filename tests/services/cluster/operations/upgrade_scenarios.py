@@ -125,7 +125,10 @@ def rolling(sdb: str) -> None:
 def expect_late_join_to_fail(cluster: Cluster) -> None:
     late = cluster.new_node("--join", cluster.nodes[0].address)
     late.start()
-    assert late.process.wait(120) == 1 and "newer" in late.log(), late.log()
+    late.process.wait(60)
+    assert "use a newer sdb" in late.log(), late.log()
+    assert "which it cannot read" in cluster.leader().log()
+    assert len(cluster.leader().status()["members"]) == 3
     expect(200, cluster.nodes[:3], "POST", "/v1/sql", {"sql": "CREATE TABLE late(a INT[]) STRICT"})
 
 
