@@ -22,8 +22,10 @@
 
 static sdb_status run_own(struct sdb_call *call, sdb_call_fn fn)
 {
-    sdb_status status = fn(call);
+    sdb_status status;
 
+    call->call->run->sql->effects += call->call->function->purity == IMPURE;
+    status = fn(call);
     if (status > 0)
         return FAIL(SDB_INVALID, "%s() returned %s; it must return SDB_OK or an error",
                     own_of(call->call)->name, sdb_status_name(status));

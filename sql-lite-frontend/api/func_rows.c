@@ -55,6 +55,7 @@ sdb_status sdb__own_rows(struct own_rows *o, struct run *run, struct rowset *row
     sdb_status status = SDB_NOMEM;
 
     o->state.begun = true;
+    run->sql->effects += !(own_of(&outer)->flags & SDB_FUNCTION_PURE);
     giving.row = sdb__mem_zalloc(run->allocator, giving.width + 1, sizeof *giving.row);
     if (giving.row) status = own_of(&outer)->rows(&call);
     *out_over = status == SDB_END;

@@ -241,6 +241,7 @@ static sdb_status follow_schema(struct sdb_stmt *s)
         return reoptimize(s); /* the last parameters had a type that it could not plan for */
     if (!stmt_is_current(s) || s->parse.status != SDB_OK) return sdb__stmt_replan(s);
     return !sdb__params_change_plan(s) && !sdb__planner_misled(&s->planner) &&
+                   !s->avoids_vectors && !s->planner.avoids_vectors &&
                    ((s->run.runs + 1) % SIZED_EACH || !sdb__planner_outgrown(&s->planner))
                ? SDB_OK : reoptimize(s);
 }
@@ -288,6 +289,7 @@ static sdb_status buffer_rows(struct sdb_stmt *s)
 /* What a statement that writes does, in run.txns. */
 static sdb_status write_freely(struct sdb_stmt *s)
 {
+    const uint64_t effects = s->sql->effects;
     sdb_status status;
 
     s->run.runs++;
@@ -304,6 +306,8 @@ static sdb_status write_freely(struct sdb_stmt *s)
     if (s->parse.statement->kind == STATEMENT_SELECT) return buffer_rows(s);
     status = sdb__change_run(s->changer, &s->returned);
     sdb__change_close(s->changer);
+    if (!s->changer->has_begun_row && sdb__stmt_should_retry(s, status, effects))
+        return write_freely(s);
     if (status == SDB_OK) status = sdb__spool_open(&s->returned.rest); /* while it can be undone */
     return s->sql->depth ? status : settle(s, false, status);
 }
@@ -594,11 +598,14 @@ static sdb_status first_row(struct sdb_stmt *s)
 /* An autocommit query restarts if the owner of a shared database goes before its first row. */
 static sdb_status start(struct sdb_stmt *s)
 {
-    for (;;) {
-        const uint64_t losses = sdb__guest_losses();
+    for (bool is_first = true;; is_first = false) {
+        const uint64_t losses = sdb__guest_losses(), effects = s->sql->effects;
         const sdb_status status = first_row(s);
 
-        if (status != SDB_CONFLICT || !s->own_txns || losses == sdb__guest_losses()) return status;
+        if (status == SDB_CONFLICT ? !s->own_txns || losses == sdb__guest_losses()
+                                   : status >= SDB_OK || !is_first || !sdb_stmt_reads_only(s) ||
+                                         !sdb__stmt_should_retry(s, status, effects))
+            return status;
         sdb__stmt_stop(s, false);
     }
 }

@@ -96,13 +96,16 @@ static sdb_status plan_by_kind(struct sdb_stmt *s)
                          .guard = session_guard(s->sql), .is_definition = s->reads_index_keys,
                          .has_digit_booleans = s->tests_check};
     const unsigned heads = s->sql->plans.heads;
+    const uint64_t effects = s->sql->effects;
     struct select *pragma;
 
     sdb__params_begin_plan(s);
     s->settings = s->sql->settings;
     s->run.exact_like = s->sql->exact_like;
     s->run.schema = s->sql->schema;
-    s->planner = (struct planner){.p = &s->parse, .schema = s->sql->schema, .run = &s->run};
+    s->planner = (struct planner){.p = &s->parse, .schema = s->sql->schema, .run = &s->run,
+                                  .avoids_vectors = s->avoids_vectors};
+    s->avoids_vectors = false;
     s->sql->schema->uses++; /* it has the tables that the plan reads */
     if (!s->sql->depth) sdb__limits_hold(&s->parse, s->sql->limits);
     if (is_definition(s) || is_copy(s) || (is_change(s) && s->sql->references))
@@ -143,6 +146,8 @@ static sdb_status plan_by_kind(struct sdb_stmt *s)
     sdb__rowset_init(&s->returned.rows, &s->run, s->column_count);
     if (statement->analyze && s->parse.status == SDB_OK) name_plan(s);
     if (s->sql->plans.heads != heads) s->may_be_cached = false;
+    if (s->sql->effects != effects) /* it has opened a pipe, which a second plan cannot read */
+        s->planner.holds_rows = s->planner.computes_ahead = false;
     s->is_planned = s->parse.status == SDB_OK;
     return s->parse.status;
 }

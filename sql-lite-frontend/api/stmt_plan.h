@@ -54,4 +54,10 @@ void sdb__stmt_unplan(struct sdb_stmt *s);
 SDB_MUST_USE sdb_status sdb__stmt_parse_prefix(struct sdb_stmt *s, const char *text,
                                                uint32_t most_bytes, size_t *out_size);
 
+/*
+ * Whether a statement that has just failed should start again. If so, its next plan avoids vectors.
+ * `effects` is sql->effects as of its start.
+ */
+bool sdb__stmt_should_retry(struct sdb_stmt *s, sdb_status status, uint64_t effects);
+
 #endif

@@ -205,6 +205,8 @@ bool sdb__vector_reads_source(const struct planner *planner, const struct source
 bool sdb__vector_has_source(const struct planner *planner, const struct select *core);
 /* Whether an operator reads all rows of FROM: to group, sort, remove duplicates or for a window. */
 bool sdb__vector_feeds_operator(const struct select *core);
+/* Whether the rows of its joins must come in the order that release 0.3.0 gave them. */
+bool sdb__vector_keeps_join_order(const struct planner *planner, const struct select *core);
 
 /* ---- vector_explain.c --------------------------------------------------------------------- */
 

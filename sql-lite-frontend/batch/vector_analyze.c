@@ -17,6 +17,7 @@
 #include "sql-lite-frontend/plan/join_rewrites.h"
 #include "sql-lite-frontend/plan/plan_asof.h"
 #include "sql-lite-frontend/plan/window_limit.h"
+#include "sql-lite-frontend/schema/connection.h"
 
 enum {
     SEARCHED_CTES_MAX = 32,   /* any further ones count as row sources */
@@ -125,6 +126,11 @@ static const char *obstacle_in_call(const struct select *core, const struct sour
                ? "a table-valued function that may have no end" : NULL;
 }
 
+bool sdb__vector_keeps_join_order(const struct planner *planner, const struct select *core)
+{
+    return !core->order.count && session_is_0_3(planner->run->sql);
+}
+
 static const char *obstacle_in_sources(struct planner *planner, const struct select *core,
                                        struct cells *cells)
 {
@@ -138,6 +144,11 @@ static const char *obstacle_in_sources(struct planner *planner, const struct sel
 
         if (obstacle) return obstacle;
         if (s->lateral && !sdb__asof_can_unnest(planner, s)) return "a LATERAL join";
+        if (sdb__vector_keeps_join_order(planner, core) &&
+            (s->lateral || (s->is_call && core->from.count > 1) ||
+             (s->join & JOIN_FULL) == JOIN_FULL ||
+             (s->join & JOIN_RIGHT && s != core->from.first->next)))
+            return "the row order of release 0.3.0";
         /* A recursion may be endless, if only a LIMIT stops it. */
         if (s->with && (s->with->busy || (s->with->recursive && core->limit)))
             return "a recursive CTE";
@@ -181,6 +192,7 @@ static const char *obstacle_in_select(struct planner *planner, const struct sele
     struct expr whole = {.kind = EXPR_EXISTS, .select = &alone};
 
     alone.before = NULL;
+    if (planner->avoids_vectors) return "the vectorized plan has failed";
     if (planner->live || planner->firing) return "a trigger or a correlated write";
     if (core->from.count > RELATIONS_MAX) return "a join of more than 32 tables";
     if (may_write(planner) && !only_inserts(planner) && !core->aggregates && !core->group.count)
@@ -338,6 +350,18 @@ static void add_terms(struct typed_query *q)
     if (f->named > 2) sdb__from_conclude(f);
 }
 
+static bool has_rejecting_subquery(const struct select *core)
+{
+    for (const struct source *s = core->from.first; s; s = s->next) {
+        struct select *select = s->with ? s->with->select : s->select;
+
+        if (select && !(s->with && s->with->recursive) &&
+            sdb__expr_may_reject(&(struct expr){.kind = EXPR_EXISTS, .select = select}))
+            return true;
+    }
+    return false;
+}
+
 struct typed_query *sdb__vector_analyze(struct planner *planner, struct select *core,
                                         struct cells *cells, struct select **out_copy)
 {
@@ -373,6 +397,8 @@ struct typed_query *sdb__vector_analyze(struct planner *planner, struct select *
     obstacle = obstacle_in_terms(q);
     if (obstacle) sdb__vector_explain_rows(planner, "SELECT", obstacle);
     if (obstacle) return NULL;
+    planner->holds_rows = true;
+    planner->computes_ahead |= has_rejecting_subquery(core);
     q->core->before = before;
     *out_copy = q->core;
     return q;

@@ -64,11 +64,15 @@ static void add_standard_type(struct sql_text *text, const struct fact *column)
  * The statement declares no types, so the derived ones should not refuse later rows. They do, as in
  * release 0.3.0, while a reader of the database lacks the option. Asking first would be a race.
  */
-static sdb_status choose_typed_options(sdb_db *db, const char **out_options)
+static sdb_status choose_typed_options(const struct sdb_sql *sql, sdb_db *db,
+                                       const char **out_options)
 {
-    const sdb_status status = sdb__db_need_feature(db, FEATURE_UNCHECKED_TABLES);
+    sdb_status status;
 
-    *out_options = status == SDB_OK ? " TYPED, UNCHECKED" : " TYPED";
+    *out_options = " TYPED";
+    if (session_is_0_3(sql)) return SDB_OK;
+    status = sdb__db_need_feature(db, FEATURE_UNCHECKED_TABLES);
+    if (status == SDB_OK) *out_options = " TYPED, UNCHECKED";
     return status == SDB_INVALID ? SDB_OK : status;
 }
 
@@ -89,7 +93,7 @@ sdb_status sdb__create_as_text(struct sdb_stmt *stmt, sdb_db *db, const char *na
                                        &(struct strict){0}));
     for (unsigned i = 0; i < s->column_count; i++) length += length_of(s->columns[i].name) + 5;
     for (unsigned i = 0; i < s->column_count; i++) is_typed |= strict_is_own(s->columns[i].strict);
-    if (is_typed && !definition->is_standard) TRY(choose_typed_options(db, &options));
+    if (is_typed && !definition->is_standard) TRY(choose_typed_options(stmt->sql, db, &options));
     fits = length < 50;
     sdb__text_add(&text, "CREATE TABLE ");
     sdb__text_add(&text, dialect_comment(definition->is_standard));

@@ -246,6 +246,7 @@ static sdb_status insert_row(struct changer *c, const struct binding *from, unsi
     enum written written;
     bool skip;
 
+    c->has_begun_row = true;
     sdb__arena_reset(&w->eval.texts);
     TRY(sdb__writer_standard(w));
     for (unsigned i = c->target_count; i--;) /* of a column that is named twice, the first counts */
@@ -282,6 +283,7 @@ static sdb_status change_row(struct changer *c, const struct value *row, struct 
     sdb_slice key;
     bool skip;
 
+    c->has_begun_row = true;
     sdb__arena_reset(&w->eval.texts);
     for (unsigned i = 0; i < c->found_count; i++) c->found[i] = old[w->table->column_count + 1 + i];
     if (c->kind == STATEMENT_UPDATE)
@@ -338,6 +340,7 @@ static sdb_status run_direct(struct changer *c, struct rowlist *returned)
 
     TRY(op_open(c->rows));
     while ((status = op_next(c->rows, ROWS)) == SDB_OK) {
+        c->has_begun_row = true;
         for (unsigned row = 0; row < c->rows->count; row++)
             TRY(c->kind == STATEMENT_INSERT ? insert_row(c, c->rows->bindings, row, returned)
                                             : enter_row(c, row));
@@ -486,6 +489,7 @@ static sdb_status run_all(struct changer *changer, struct rowlist *returned)
 {
     struct run *run = changer->writer->eval.run;
 
+    changer->has_begun_row = changer->merge || run->sql->bulk || changer->is_all;
     if (changer->merge) return sdb__merge_run(changer, returned);
     TRY(sdb__change_begin(changer));
     if (run->sql->bulk && sdb__bulk_is_for(run->sql->bulk, changer))

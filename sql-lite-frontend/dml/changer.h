@@ -22,6 +22,7 @@ struct changer {
     bool compares_results;  /* VERIFY of only the index, or else the generated columns */
     bool is_joined;         /* FROM or USING: a row may come up several times */
     bool is_stale;          /* others have written since the rows were read */
+    bool has_begun_row;     /* false: this execution has so far only read */
     bool has_written;       /* false: last_changer may be an earlier one at the same address */
     const struct schema *schema; /* that it was planned with; only compared */
     struct select *outer;   /* of a trigger whose step this is */

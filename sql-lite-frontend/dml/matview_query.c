@@ -314,6 +314,7 @@ static sdb_status split_view(struct resolver *r, struct matview_query *out)
     struct splitter s = {r->p, out, .states = sdb__parse_array(r->p, STATES_MAX + 1, 1)};
 
     *out = (struct matview_query){.store = r->next_source++};
+    r->is_materialized = true;
     r->builtins_only = is_maintained;
     if (is_maintained) sdb__matview_check_syntax(r, d->select);
     TRY(r->p->status);

@@ -166,6 +166,9 @@ struct path {
     uint32_t is;               /* of those, a bit each: what is nothing is looked for, too */
     struct code *lower, *upper; /* of the part behind them; NULL: open */
     const struct pattern *pattern; /* which that part matches; NULL: none is known */
+    /* Not 0: the bounds apply to what that part converts to (enum spelling, spelled_keys.h). */
+    uint8_t converts;
+    bool is_converted_equal;   /* it must equal `lower` */
     bool lower_included, upper_included, backwards;
     bool not_null;             /* that part is something, though it may have no bounds */
     bool one;                  /* it leads to one row at most */
@@ -178,7 +181,7 @@ struct path {
 /* Do its keys lie apart? */
 static inline bool path_jumps(const struct path *path)
 {
-    return path->skipped || path->spelled || path->pattern || path->distinct;
+    return path->skipped || path->spelled || path->pattern || path->distinct || path->converts;
 }
 
 /* A trigger that is being planned, and the one whose step fires it. */
@@ -211,6 +214,9 @@ struct planner {
     unsigned groups;      /* that there are */
     double runs;          /* how often a query within is run, about; 0: nobody knows */
     bool live;            /* what is planned runs while the statement changes rows, and sees them */
+    bool avoids_vectors;  /* the plan that had them has failed (api/stmt_retry.c) */
+    bool holds_rows;      /* such a plan may need less memory than this one */
+    bool computes_ahead;  /* or may not compute a value that fails in this one */
 };
 
 /* What is planned from here on stands under a line of its own, until it is ended. May be NULL. */
@@ -333,6 +339,7 @@ struct grouping {
     bool streams;        /* rows come in the order of their keys */
     const bool *sets;    /* as in struct select; then the last key is the number of a set */
     unsigned set_count;
+    bool holds_all;      /* all groups stay in memory, so their rows need not be adjacent */
 };
 /* Aggregates an input without keys, or one in which the rows of each group are adjacent. */
 struct op *sdb__op_stream_group(struct planner *planner, struct op *child,

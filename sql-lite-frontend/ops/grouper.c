@@ -54,6 +54,7 @@ static sdb_status init_grouper(struct grouper *g, struct run *run, const struct 
         g->sources[i] = sdb__mem_zalloc(run->allocator, 1, sizeof *g);
         if (!g->sources[i]) return SDB_NOMEM;
         g->sources[i]->is_serial = g->is_serial;
+        g->sources[i]->keeps_table = g->keeps_table;
         TRY(init_grouper(g->sources[i], run, plan->channels[i].source, budget));
     }
     return SDB_OK;
@@ -70,6 +71,7 @@ sdb_status sdb__grouper_new(struct run *run, const struct group_plan *plan, stru
     assert(channels > 0);
     for (unsigned i = 0; i < plan->channel_count; i++) channels += plan->channels[i].source != NULL;
     g->is_serial = plan->is_serial;
+    g->keeps_table = plan->keeps_table && !sdb__run_has_file(run);
     status = init_grouper(g, run, plan, left / 4 * 3 / channels);
     if (status == SDB_OK)
         *out = g;
@@ -197,7 +199,7 @@ static void judge_table(struct grouper *g, struct group_seat *seat, unsigned row
     struct group_table *table = &seat->updater.table;
     const uint64_t bytes = group_table_bytes(table), limit = seat_share(g) / 4;
 
-    if (!table->layout.key_count || seat->defers_sets) return;
+    if (!table->layout.key_count || seat->defers_sets || g->keeps_table) return;
     /* A group in the table must get all its rows, unless states can be combined. */
     if (!g->can_combine) {
         table->is_frozen |= g->file && bytes > limit;

@@ -59,6 +59,7 @@ struct group_plan {
     const unsigned *set_parents;
     /* Only the connection's thread adds rows and reads groups, so no states are combined. */
     bool is_serial;
+    bool keeps_table; /* unless they can spill, rows are not partitioned: that takes more memory */
 };
 
 /* Rows of a channel. Each seat must pass its morsels in increasing order, also across channels. */

@@ -51,6 +51,7 @@ struct grouper {
     uint64_t budget, counted; /* the first is for each channel, over all seats */
     unsigned max_width;
     bool can_combine, is_serial; /* the second also if it is the source of a serial one */
+    bool keeps_table;            /* no table is ever frozen */
     _Atomic unsigned seat_count;
     struct group_seat *seats[STREAM_SEATS_MAX];
     struct grouper **sources; /* by channel */

@@ -57,7 +57,7 @@ void sdb__explain_scan(struct sql_text *t, const char *name, const struct table 
         if (!bounded[upper]) continue;
         sdb__text_add(t, at || (upper && bounded[0]) ? " AND " : " (");
         sdb__text_add(t, column_name(table, path, at));
-        sdb__text_add(t, upper ? "<?" : ">?");
+        sdb__text_add(t, path->is_converted_equal ? "=?" : upper ? "<?" : ">?");
     }
     sdb__text_add(t, ")");
 }

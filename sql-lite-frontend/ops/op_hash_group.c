@@ -8,6 +8,7 @@
  */
 #include "engine/base/status.h"
 #include "sql-lite-frontend/batch/typed_query.h"
+#include "sql-lite-frontend/exec/spool.h"
 #include "sql-lite-frontend/ops/sort_input.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 
@@ -89,7 +90,9 @@ static struct set_op *new_set_op(struct planner *planner, struct op *left,
     s->sides[0] = left;
     s->channels[0].width = s->channels[1].width = layout.value_count;
     s->plan = (struct group_plan){.layout = layout, .channels = s->channels, .channel_count = 1,
-                                  .inputs = s->counts, .position_column = NO_COLUMN};
+                                  .inputs = s->counts, .position_column = NO_COLUMN,
+                                  .keeps_table = planner->avoids_vectors};
+    planner->holds_rows |= !planner->avoids_vectors && !sdb__run_has_file(planner->run);
     return s;
 }
 
@@ -115,6 +118,7 @@ struct op *sdb__op_hash_group(struct planner *planner, struct op *input,
     if (!s) return NULL;
     s->name = "HASH FOR GROUP BY";
     s->plan = *plan;
+    s->plan.keeps_table = planner->avoids_vectors;
     s->base.op.rows = input->rows / 10 + 1;
     return sdb__vector_order_by_keys(planner, &s->base.op, plan->layout.collations,
                                      plan->layout.key_count);

@@ -5,6 +5,9 @@
  * It holds one group at a time, on the connection's thread, and so can run any aggregate function.
  * Without keys there is one group, even if there are no rows. The values of a DISTINCT call and the
  * rows of a call with ORDER BY can spill. A function's own state, as that of group_concat, cannot.
+ *
+ * With `holds_all`, the input is in any order. All groups then stay in memory, and each row first
+ * makes its own group the current one.
  */
 #include <string.h>
 
@@ -26,7 +29,7 @@ struct group_op {
     struct arena arena;    /* the text of those, and what the states point to */
     struct eval input;     /* for the codes */
     uint64_t counted;
-    struct spillset seen;  /* for DISTINCT: an aggregate's number and a value */
+    struct spillset seen;  /* for DISTINCT: a number for group and aggregate, and a value */
     struct value *waiting; /* a call that may be put off: that number, the arguments, ORDER BY */
     struct binding *waiting_columns;
     unsigned waiting_width;
@@ -35,7 +38,48 @@ struct group_op {
     bool has_group;        /* the states have rows, or are those of a query without keys */
     bool has_read_rows, is_over;
     unsigned next_set;     /* of the totals of an empty input */
+    struct held_groups {
+        struct keyset keys;
+        struct buffer key;
+        uint8_t **blocks; /* by number in `keys`: the values, and then the states */
+        size_t count, capacity, current;
+        uint32_t *order;  /* by their keys; NULL until all rows have been read */
+        size_t returned;
+        uint8_t *spare;   /* the block of a group that is not held */
+    } held;
 };
+
+static size_t state_bytes(const struct aggregate *f)
+{
+    const size_t bytes = (f->function->state + 7u) & ~7u;
+
+    return bytes < sizeof(struct value) ? sizeof(struct value) : bytes; /* for step_and_follow */
+}
+
+static size_t block_bytes(const struct grouping *by)
+{
+    size_t bytes = (by->key_count + by->bare_count) * sizeof(struct value);
+
+    for (unsigned i = 0; i < by->count; i++) bytes += state_bytes(&by->aggregates[i]);
+    return bytes;
+}
+
+static void use_block(struct group_op *g, uint8_t *block)
+{
+    g->values = (struct value *)(void *)block;
+    block += (g->by.key_count + g->by.bare_count) * sizeof *g->values;
+    for (unsigned i = 0; i < g->by.count; i++) {
+        g->states[i] = block;
+        block += state_bytes(&g->by.aggregates[i]);
+    }
+}
+
+static void use_held_group(struct group_op *g, size_t number)
+{
+    assert(number < g->held.count);
+    g->held.current = number;
+    use_block(g, g->held.blocks[number]);
+}
 
 static struct call call_of(struct group_op *g, unsigned i)
 {
@@ -44,16 +88,39 @@ static struct call call_of(struct group_op *g, unsigned i)
     return (struct call){g->op.eval.run, &g->arena, f->collation, f->function};
 }
 
-static void forget_group(struct group_op *g)
+static void drop_states(struct group_op *g)
 {
-    struct run *run = g->op.eval.run;
-
-    for (unsigned i = 0; g->has_group && i < g->by.count; i++) {
+    for (unsigned i = 0; i < g->by.count; i++) {
         const struct call call = call_of(g, i);
 
         if (call.function->drop) call.function->drop(&call, g->states[i]);
         memset(g->states[i], 0, call.function->state);
     }
+}
+
+static void forget_held_groups(struct group_op *g)
+{
+    struct run *run = g->op.eval.run;
+    struct held_groups *h = &g->held;
+
+    for (size_t i = 0; i < h->count; i++) {
+        use_held_group(g, i);
+        drop_states(g);
+    }
+    sdb__keyset_done(&h->keys, run);
+    sdb__buffer_done(run->allocator, &h->key);
+    sdb__mem_free(run->allocator, (void *)h->blocks);
+    sdb__mem_free(run->allocator, h->order);
+    *h = (struct held_groups){.keys = h->keys, .spare = h->spare};
+    use_block(g, h->spare);
+}
+
+static void forget_group(struct group_op *g)
+{
+    struct run *run = g->op.eval.run;
+
+    if (g->has_group && !g->held.count) drop_states(g);
+    if (g->by.holds_all) forget_held_groups(g);
     if (g->has_group && g->waiting_width) {
         sdb__spillset_done(&g->seen, run);
         sdb__ordered_done(&g->ordered, run);
@@ -78,7 +145,8 @@ static void group_close(struct op *op)
 
 static sdb_status hold(struct group_op *g)
 {
-    return sdb__run_hold(g->op.eval.run, &g->counted, g->arena.used_bytes);
+    return sdb__run_hold(g->op.eval.run, &g->counted,
+                         g->arena.used_bytes + g->held.capacity * sizeof *g->held.blocks);
 }
 
 /* ---- adding rows -------------------------------------------------------------------------- */
@@ -101,11 +169,12 @@ static sdb_status keep_bare(struct group_op *g, unsigned row)
 /* Passes g->waiting to its aggregate, or keeps it until the group can be sorted. */
 static sdb_status step_waiting(struct group_op *g)
 {
-    const unsigned number = (unsigned)g->waiting[0].i;
+    const unsigned number = (unsigned)(g->waiting[0].i % g->by.count);
     const struct aggregate *f = &g->by.aggregates[number];
     const struct call call = call_of(g, number);
     const struct value *args[ARGS_MOST];
 
+    if (g->held.count) use_held_group(g, (size_t)(g->waiting[0].i / g->by.count));
     if (f->order_count)
         return sdb__ordered_wait(&g->ordered, call.run, number, f, g->waiting_columns);
     for (unsigned k = 0; k < f->arg_count; k++) args[k] = &g->waiting[1 + k];
@@ -161,7 +230,7 @@ static sdb_status step_row(struct group_op *g, unsigned number, unsigned row)
         for (unsigned k = 0; k < f->arg_count; k++) args[k] = code_at(f->args[k], row);
         return f->function->step(&call, g->states[number], args, f->arg_count);
     }
-    g->waiting[0] = value_int(number);
+    g->waiting[0] = value_int((int64_t)(g->held.current * g->by.count + number));
     for (unsigned k = 0; 1 + k < g->waiting_width; k++)
         g->waiting[1 + k] = k < f->arg_count + f->order_count ? *code_at(f->args[k], row)
                                                               : value_null();
@@ -288,7 +357,7 @@ static sdb_status finish_group(struct group_op *g)
         if (keys && value_is_bytes(out)) TRY(sdb__value_keep(&op->eval.texts, out));
     }
     op->count++;
-    if (keys) forget_group(g);
+    if (keys && !g->held.count) forget_group(g);
     return SDB_OK;
 }
 
@@ -312,6 +381,66 @@ static sdb_status finish_empty_totals(struct group_op *g)
     return SDB_OK;
 }
 
+/* ---- input in any order ------------------------------------------------------------------- */
+
+static sdb_status find_held_group(struct group_op *g, unsigned row)
+{
+    struct run *run = g->op.eval.run;
+    struct held_groups *h = &g->held;
+    uint8_t *block;
+    size_t number;
+    bool is_new;
+
+    h->key.size = 0;
+    for (unsigned i = 0; i < g->by.key_count; i++)
+        TRY(collate_key(run, &h->key, code_at(g->by.keys[i], row), g->by.collations[i]));
+    TRY(sdb__keyset_add(&h->keys, run, h->key.data, h->key.size, &number, &is_new));
+    if (!is_new) {
+        use_held_group(g, number);
+        return SDB_OK;
+    }
+    TRY(sdb__mem_reserve(run->allocator, (void *)&h->blocks, &h->capacity, number + 1,
+                         sizeof *h->blocks));
+    block = sdb__arena_alloc(&g->arena, block_bytes(&g->by));
+    if (!block) return SDB_NOMEM;
+    h->blocks[h->count++] = memset(block, 0, block_bytes(&g->by));
+    use_held_group(g, number);
+    g->has_group = g->has_read_rows = true;
+    TRY(keep_values(g, g->values, g->by.keys, g->by.key_count, row));
+    return keep_bare(g, row);
+}
+
+static sdb_status hold_groups(struct group_op *g)
+{
+    sdb_status status;
+
+    while ((status = read_batch(g)) == SDB_OK) {
+        for (unsigned row = 0; row < g->child->count; row++) {
+            TRY(find_held_group(g, row));
+            if (g->follows_extreme) TRY(step_and_follow(g, row));
+            for (unsigned i = 0; !g->follows_extreme && i < g->by.count; i++)
+                TRY(step_row(g, i, row));
+        }
+        TRY(hold(g));
+    }
+    if (status != SDB_END) return status;
+    g->is_over = true;
+    if (g->seen.more.sorter) TRY(add_spilled_values(g));
+    return sdb__keyset_order(&g->held.keys, g->op.eval.run->allocator, &g->held.order);
+}
+
+static sdb_status finish_held_groups(struct group_op *g, unsigned want)
+{
+    if (!g->is_over) TRY(hold_groups(g));
+    while (g->held.returned < g->held.count && g->op.count < want) {
+        use_held_group(g, g->held.order[g->held.returned++]);
+        TRY(finish_group(g));
+    }
+    return hold(g);
+}
+
+/* ---- the operator ------------------------------------------------------------------------- */
+
 static sdb_status group_open(struct op *op)
 {
     struct group_op *g = (struct group_op *)op;
@@ -329,6 +458,7 @@ static sdb_status group_next(struct op *op, unsigned want)
 
     op->count = 0;
     sdb__arena_reset(&op->eval.texts);
+    if (g->by.holds_all) TRY(finish_held_groups(g, want));
     while (!g->is_over && op->count < want) {
         sdb_status status = SDB_OK;
 
@@ -350,8 +480,10 @@ static sdb_status group_next(struct op *op, unsigned want)
 
 static void group_describe(const struct op *op, struct sql_text *to)
 {
-    sdb__text_add(to, ((const struct group_op *)op)->by.key_count ? "STREAM FOR GROUP BY"
-                                                                  : "AGGREGATE");
+    const struct grouping *by = &((const struct group_op *)op)->by;
+
+    sdb__text_add(to, by->holds_all ? "HASH FOR GROUP BY"
+                      : by->key_count ? "STREAM FOR GROUP BY" : "AGGREGATE");
 }
 
 /* Only a single group whose states do not grow can be computed by another thread. */
@@ -382,13 +514,12 @@ static bool plan_states(struct planner *planner, struct group_op *g)
 
     g->states = sdb__plan_alloc(planner, by->count, sizeof(void *));
     g->is_extreme = sdb__plan_alloc(planner, by->count, sizeof *g->is_extreme);
-    g->values = sdb__plan_alloc(planner, by->key_count + by->bare_count, sizeof *g->values);
+    g->held.spare = sdb__plan_alloc(planner, 1, block_bytes(by));
     for (unsigned i = 0; i < by->count && planner->p->status == SDB_OK; i++) {
         const struct aggregate *f = &by->aggregates[i];
         const unsigned width = f->distinct || f->order_count ? 1 + f->arg_count + f->order_count
                                                              : 0;
 
-        g->states[i] = sdb__plan_alloc(planner, 1, f->function->state + sizeof(struct value));
         g->is_extreme[i] =
             strcmp(f->function->name, "min") == 0 || strcmp(f->function->name, "max") == 0;
         g->follows_extreme |= g->is_extreme[i] && by->bare_count;
@@ -397,6 +528,7 @@ static bool plan_states(struct planner *planner, struct group_op *g)
     g->waiting = sdb__plan_alloc(planner, g->waiting_width + 1, sizeof *g->waiting);
     g->waiting_columns = sdb__plan_alloc(planner, g->waiting_width, sizeof *g->waiting_columns);
     if (planner->p->status != SDB_OK) return false;
+    use_block(g, g->held.spare);
     for (unsigned i = 0; i < g->waiting_width; i++) g->waiting_columns[i].values = &g->waiting[i];
     return true;
 }
@@ -410,6 +542,7 @@ struct op *sdb__op_stream_group(struct planner *planner, struct op *child,
     struct group_op *g = child ? sdb__op_new(planner, &kind, sizeof *g, width, true) : NULL;
 
     if (!g) return NULL;
+    assert(!by->holds_all || by->key_count);
     g->child = child;
     g->by = *by;
     g->input = g->op.eval;
@@ -417,5 +550,6 @@ struct op *sdb__op_stream_group(struct planner *planner, struct op *child,
     g->arena.allocator = planner->run->allocator;
     sdb__ordered_init(&g->ordered, planner->run, by);
     sdb__spillset_init(&g->seen, planner->run);
+    sdb__keyset_init(&g->held.keys, planner->run);
     return plan_states(planner, g) ? &g->op : NULL;
 }

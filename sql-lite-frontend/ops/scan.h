@@ -9,6 +9,7 @@
 #include "sql-lite-frontend/exec/parallel.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 #include "sql-lite-frontend/exec/sieve.h"
+#include "sql-lite-frontend/types/spelled_keys.h"
 
 /* What a part of a key begins with: at each place one of two bytes, which may be the same. */
 struct spellings {
@@ -37,6 +38,7 @@ struct scan_op {
     bool has_lower, has_upper;
     size_t equal_size;         /* bytes of the parts that are known; behind them: */
     struct spellings spellings;
+    struct spelled_search search; /* if path.converts */
     struct buffer target;      /* of a jump */
     struct buffer head;        /* the skipped parts for which `lower` and `upper` were computed, */
     bool has_searched_bounds;  /* if they depend on stored keys (exec/stored_key.h) */

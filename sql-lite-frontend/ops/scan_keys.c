@@ -14,7 +14,7 @@
  * Costs: two searches for each value of what is skipped, and for each way in which keys spell the
  *   beginning of a pattern; never more searches than there are keys.
  * Source: Leslie et al., Efficient search of multidimensional B-trees, VLDB 1995.
- * Not here: jumps backwards.
+ * Not here: jumps backwards, except among the spellings of a typed value.
  */
 #include <assert.h>
 #include <math.h>
@@ -253,7 +253,7 @@ static sdb_status open_keys(struct scan_op *s, const struct part *parts)
     if (path->one) return SDB_OK;
     s->equal_size = prefix->size;
     TRY(sdb__buffer_append(a, &s->upper, prefix->data, prefix->size));
-    if (path->lower || path->upper || path->not_null) {
+    if ((path->lower || path->upper || path->not_null) && !path->converts) {
         const struct part *part =
             key_part_at(s->table, path->index, path->skipped + path->equal_count);
 
@@ -264,6 +264,79 @@ static sdb_status open_keys(struct scan_op *s, const struct part *parts)
     s->has_lower = s->lower.size != 0;
     s->has_upper = s->upper.size != 0;
     return SDB_OK;
+}
+
+/* ---- spellings of a typed value (types/spelled_keys.h) ------------------------------------ */
+
+static const struct part *spelled_part(const struct scan_op *s)
+{
+    return key_part_at(s->table, s->path.index, s->path.equal_count);
+}
+
+static sdb_status begin_spelled(struct scan_op *s)
+{
+    const struct path *path = &s->path;
+    const struct value *lower = NULL, *upper = NULL;
+
+    assert(!path->skipped && !path->spelled && !path->pattern && !path->distinct && !path->one);
+    if (path->lower) TRY(sdb__code_value(path->lower, &s->op.eval, &lower));
+    if (path->upper) TRY(sdb__code_value(path->upper, &s->op.eval, &upper));
+    if (!(path->is >> path->equal_count & 1))
+        s->done |= (lower && lower->type == VALUE_NULL) || (upper && upper->type == VALUE_NULL);
+    if (path->is_converted_equal && lower)
+        sdb__spelled_equal(&s->search, path->converts, lower,
+                           spelled_part(s)->collation == ORDERED_NOCASE);
+    else
+        sdb__spelled_between(&s->search, path->converts, lower, upper);
+    return SDB_OK;
+}
+
+static void judge_spelled_key(const struct scan_op *s, sdb_slice key, struct spelled_move *out)
+{
+    const bool is_descending = spelled_part(s)->descending;
+    const uint8_t *part = (const uint8_t *)key.data + s->equal_size;
+    const size_t rest = key.size - s->equal_size;
+    const size_t size = rest < SPELLED_KEY_MAX ? rest : SPELLED_KEY_MAX;
+    uint8_t turned[SPELLED_KEY_MAX];
+
+    assert(key.size >= s->equal_size);
+    for (size_t i = 0; is_descending && i < size; i++) turned[i] = (uint8_t)~part[i];
+    sdb__spelled_judge(&s->search, (sdb_slice){is_descending ? turned : part, size},
+                       is_descending == s->path.backwards, out);
+}
+
+static sdb_status follow_move(struct scan_op *s, const struct spelled_move *move, sdb_slice *key,
+                              sdb_slice *value)
+{
+    const sdb_allocator *a = s->op.eval.run->allocator;
+    sdb_slice target;
+
+    if (move->verdict == SPELLED_SKIP)
+        return s->path.backwards ? sdb_cursor_prev(s->cursor, key, value)
+                                 : sdb_cursor_next(s->cursor, key, value);
+    if (!move->size) return SDB_END;
+    s->target.size = 0;
+    TRY(sdb__buffer_append(a, &s->target, key->data, s->equal_size));
+    TRY(sdb__buffer_append(a, &s->target, move->prefix, move->size));
+    if (spelled_part(s)->descending) sdb__ordered_turn(&s->target, s->equal_size);
+    if ((move->verdict == SPELLED_LEAVE) != s->path.backwards) go_behind(&s->target);
+    target = (sdb_slice){s->target.data, s->target.size};
+    if (!s->path.backwards) return sdb_cursor_seek(s->cursor, target, key, value);
+    TRY(sdb_cursor_seek_back(s->cursor, target, key, value));
+    return compare_bytes(key->data, key->size, target.data, target.size) < 0
+               ? SDB_OK : sdb_cursor_prev(s->cursor, key, value);
+}
+
+static sdb_status find_spelled(struct scan_op *s, sdb_slice *key, sdb_slice *value)
+{
+    for (unsigned moves = 1;; moves++) {
+        struct spelled_move move;
+
+        judge_spelled_key(s, *key, &move);
+        if (move.verdict == SPELLED_TAKE) return SDB_OK;
+        if (moves % ROWS == 0) TRY(run_check(s->op.eval.run));
+        TRY(follow_move(s, &move, key, value));
+    }
 }
 
 /* ---- jumps -------------------------------------------------------------------------------- */
@@ -361,6 +434,7 @@ static sdb_status judge(struct scan_op *s, sdb_slice key)
 
 sdb_status sdb__scan_jump(struct scan_op *s, sdb_slice *key, sdb_slice *value)
 {
+    if (s->path.converts) return find_spelled(s, key, value);
     for (unsigned jumps = 1;; jumps++) {
         TRY(judge(s, *key));
         if (!s->target.size) return SDB_OK;
@@ -460,6 +534,7 @@ sdb_status sdb__scan_begin(struct scan_op *s)
     }
     TRY(find_range(s));
     if (path->pattern) spell(s, parts_of(s) + path->skipped + path->equal_count);
+    if (path->converts) TRY(begin_spelled(s));
     return s->done || path->one || path->spelled ? SDB_OK : open_cursor(s);
 }
 

@@ -26,7 +26,8 @@ enum { SEARCH_COST = 100 }; /* keys that are gathered for one search, of a row t
 bool sdb__source_has_key_on(const struct source *source, const struct expr *x)
 {
     const struct table *table = source->table;
-    const int column = sdb__from_column(without_collate(x), source);
+    const int column = sdb__from_column(table->spec ? without_collate(x) : sdb__from_unconverted(x),
+                                        source);
     bool found = column == ROWID || (column > ROWID && table->spec);
 
     for (unsigned i = 0; i < table->key_count; i++) found = found || table->key[i].column == column;

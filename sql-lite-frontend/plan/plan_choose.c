@@ -21,6 +21,7 @@
 #include "sql-lite-frontend/plan/expr_effects.h"
 #include "sql-lite-frontend/plan/key_probe.h"
 #include "sql-lite-frontend/plan/plan_search.h"
+#include "sql-lite-frontend/types/spelled_keys.h"
 
 /* Rows that are read while one is searched for, kept, or found by a hash; and for each found. */
 #define SEEK_COST 10.0
@@ -37,42 +38,6 @@ enum { RUNS_SUPPOSED = 100 }; /* of a query that needs rows outside */
 enum { SCAN_SHARE = 300 }; /* a search that costs this part of a scan grows with its table */
 enum { PROBED_TABLE = 1000, PROBED_RANGE = 16 }; /* rows, from which a range is worth counting */
 enum { ROW_BYTES = 64, VALUE_BYTES = 24 }; /* of a row that is kept */
-
-static struct expr *resolve_over(const struct from *f, const struct source *source,
-                                 const struct expr *of)
-{
-    struct resolver r = {.p = f->planner->p, .schema = f->planner->schema, .is_definition = true};
-    struct source *copy = sdb__parse_alloc(r.p, sizeof *copy);
-    struct select *over = sdb__parse_alloc(r.p, sizeof *over);
-    struct expr *x = sdb__expr_copy(r.p, of);
-
-    *copy = *source; /* with columns of its own: these are not used by what is looked at */
-    copy->next = NULL;
-    copy->alias = NULL;
-    copy->name = source->table->name; /* which an index may say */
-    copy->columns = sdb__plan_alloc(f->planner, source->column_count, sizeof *copy->columns);
-    if (!copy->columns) return NULL;
-    memcpy(copy->columns, source->columns, source->column_count * sizeof *copy->columns);
-    for (unsigned i = 0; i < source->column_count; i++) copy->columns[i].merged = false;
-    over->from = (struct sources){copy, copy, 1};
-    sdb__resolve_over(&r, x, over);
-    return r.p->status == SDB_OK ? x : NULL;
-}
-
-/* What stands in an index, over a source: to be compared with other terms. NULL: it fails. */
-struct expr *sdb__from_over(const struct from *f, const struct source *source,
-                            const struct expr *of)
-{
-    struct resolved *r = *f->resolved;
-
-    while (r && (r->of != of || r->source != source)) r = r->next;
-    if (r) return r->x;
-    r = sdb__plan_alloc(f->planner, 1, sizeof *r);
-    if (!r) return NULL;
-    *r = (struct resolved){*f->resolved, of, source, resolve_over(f, source, of)};
-    *f->resolved = r;
-    return r->x;
-}
 
 int sdb__from_column(const struct expr *x, const struct source *source)
 {
@@ -244,6 +209,8 @@ static bool look_at_parts(const struct from *f, unsigned i, unsigned count, bool
     }
     if (c->equal_count == count && c->index && !c->index->unique && f->term_count > count)
         look_at_row_key(f, i, c);
+    if (!equal && c->parts && !c->skipped && !c->spelled && !c->lower && !c->upper && !c->pattern)
+        sdb__from_spelled(f, i, with_lists, c);
     return c->equal_count || c->lower || c->upper || c->pattern;
 }
 
@@ -348,14 +315,15 @@ static void estimate_path(const struct from *f, unsigned i, double rows, double 
     const bool looks = c->index && !sdb__index_covers(f->sources[i], c->index); /* for each row */
     const bool is_range = !c->one && (c->equal_count || c->lower || c->upper);
     const double keys = c->lists ? count_keys(c, &c->cost) : 1;
+    const unsigned known = c->equal_count + c->is_converted_equal;
     double found = rows, probed = -1, fetching;
 
-    if (c->equal_count && !c->one)
+    if (known && !c->one)
         found = fmax(sdb__estimate_alike(f->planner, f->sources[i]->table, c->index,
-                                         c->skipped + c->equal_count) * fmax(skips, 1),
+                                         c->skipped + known) * fmax(skips, 1),
                      rows * sdb__from_common(f, i, c));
     if (!c->one) found *= sdb__from_between(f, i, c);
-    if (is_range && !c->skipped && !c->pattern && rows > PROBED_TABLE &&
+    if (is_range && !c->skipped && !c->pattern && !c->converts && rows > PROBED_TABLE &&
         (how & KEY_PROBED || is_worth_probing(f, c, rows, found * keys, looks)))
         probed = sdb__probe_rows(f, i, c, found);
     if (probed >= 0) found = probed;
@@ -364,11 +332,13 @@ static void estimate_path(const struct from *f, unsigned i, double rows, double 
     c->rows = c->visited * sdb__from_left(f, i, c);
     fetching = c->visited * (looks ? SEEK_COST : 1);
     c->is_guess = is_range && probed < 0 && !is_sampled(c);
-    if (c->is_guess && (c->lower || c->upper) && f->count > 1 && !f->placed)
+    if (c->is_guess && (c->lower || c->upper) && !c->is_converted_equal && f->count > 1 &&
+        !f->placed)
         c->rows /= OPTIMISM;
     if (is_range && c->index && beats_scan(f, c, looks))
         fetching = fmin(fetching, max_guessed_cost(f, c, (double)f->sources[i]->table->rows));
     c->cost += SEEK_COST * (keys + 2 * skips) + fetching;
+    if (c->converts) c->cost += keys * sdb__spelled_cost(f, i, c, rows);
     if (c->one && f->placed && f->rows > FEW) c->cost = c->cost * sdb__from_new(f, i) + 1;
 }
 
@@ -453,7 +423,7 @@ bool sdb__from_finds(const struct from *f, const struct term *term, unsigned i,
 
 static uint64_t column_bit(const struct expr *x)
 {
-    if (x) x = without_collate(x);
+    if (x) x = sdb__from_unconverted(x);
     return x && x->kind == EXPR_COLUMN ? UINT64_C(1) << (x->column & 63) : 0;
 }
 
@@ -566,6 +536,8 @@ static bool is_searched(const struct from *f, unsigned i)
     consider_keys(f, i, &c);
     for (unsigned k = 0; k < c.equal_count; k++)
         if (c.equal_by[k]->outside || c.equal_by[k]->needs & f->placed) return true;
+    if (c.is_converted_equal && c.converts != SPELLING_TIMESTAMP)
+        return c.lower_by->outside || c.lower_by->needs & f->placed;
     return c.by_key && !f->sources[i]->table;
 }
 
@@ -625,6 +597,7 @@ static bool has_better_search(const struct from *f, unsigned i, const struct cho
 {
     struct join_search search;
 
+    if (best->converts && !best->is_converted_equal) return sdb__from_search(f, i, &search);
     if (best->by_key && !is_filtered_scan(f, i, best) &&
         (best->method || best->equal_count || !best->lower == !best->upper))
         return false;

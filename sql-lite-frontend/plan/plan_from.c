@@ -96,6 +96,7 @@ static bool keys_say_all(const struct choice *c, unsigned at, const struct expr 
     enum affinity mine;
 
     if (c->skipped || c->pattern || x->kind != EXPR_BINARY) return false;
+    if (c->converts && at == c->equal_count) return false;
     if (!c->parts) return true;
     if (c->index && at == c->index->count) return false; /* a bound on the row's key */
     if (c->parts[at].expr ||
@@ -152,14 +153,14 @@ static struct code **scan_filters(struct from *f, unsigned i, const struct choic
     const struct scope scope = {f->sources[i]->bindings, f->sources[i]->binding_count, place.outer};
     struct code **filters;
 
-    for (unsigned k = 0; k < c->equal_count; k++) {
+    for (unsigned k = 0; k < c->equal_count || c->lists >> k; k++) {
         if (!(c->lists >> k & 1))
             spend(f, c, k, c->equal[k], c->equal_by[k]);
         else if (key_list_of(c->equal_by[k])->is_exact)
             f->terms[key_list_of(c->equal_by[k])->origin].done = true;
     }
-    spend(f, c, c->equal_count, c->lower, c->lower_by);
-    spend(f, c, c->equal_count, c->upper, c->upper_by);
+    if (!c->converts) spend(f, c, c->equal_count, c->lower, c->lower_by);
+    if (!c->converts) spend(f, c, c->equal_count, c->upper, c->upper_by);
     filters = sdb__from_filters(f, i, c, place, out_count);
     for (unsigned k = 0; filters && c->lists >> k; k++)
         if (c->lists >> k & 1 && key_list_of(c->equal_by[k])->is_exact &&
@@ -176,6 +177,7 @@ static struct op *build_path(struct from *f, unsigned i, const struct choice *c,
     const struct scope known = {NULL, 0, place.outer};
     struct path path = {.index = c->index, .one = c->one, .equal_count = c->equal_count,
                         .skipped = c->skipped, .pattern = c->pattern, .is = c->is,
+                        .converts = c->converts, .is_converted_equal = c->is_converted_equal,
                         .lower_included = c->lower_included,
                         .upper_included = c->upper_included, .backwards = c->backwards,
                         .not_null = c->not_null && !c->nulls && !c->pattern && !c->skipped};
@@ -184,8 +186,8 @@ static struct op *build_path(struct from *f, unsigned i, const struct choice *c,
     unsigned count;
 
     path.equal = compile_known(f, c, &known);
-    if (c->lower) path.lower = compile(f, c->lower, &known);
-    if (c->upper) path.upper = compile(f, c->upper, &known);
+    if (c->lower) path.lower = compile(f, sdb__spelled_bound(f->planner->p, c, c->lower), &known);
+    if (c->upper) path.upper = compile(f, sdb__spelled_bound(f->planner->p, c, c->upper), &known);
     filters = scan_filters(f, i, c, place, &count);
     if (!filters) return NULL;
     if (c->equal_count > c->spelled || c->lower || c->upper || c->pattern || path.not_null)

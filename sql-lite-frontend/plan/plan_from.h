@@ -66,6 +66,8 @@ struct choice {
     uint32_t is; /* of those, a bit each: IS, which finds what is nothing, too */
     const struct expr *lower, *upper;
     const struct pattern *pattern;
+    uint8_t converts;        /* as in struct path */
+    bool is_converted_equal; /* then `lower` may take the values of a key list */
     bool lower_included, upper_included, one, by_key, hash;
     bool whole; /* no row is left out: whoever reads them judges */
     bool backwards;
@@ -306,6 +308,15 @@ struct expr *sdb__from_over(const struct from *f, const struct source *source,
 /* A table's rows by an index, or its own key (NULL), whether a term leads there or not. */
 void sdb__from_path(const struct from *f, unsigned i, struct index *index, bool with_lists,
                     struct choice *out);
+/* Bounds the next part of a path by the comparisons that convert its column (plan_spelled.c). */
+void sdb__from_spelled(const struct from *f, unsigned i, bool with_lists, struct choice *c);
+/* The column below such a conversion, or else `x` without COLLATE. */
+const struct expr *sdb__from_unconverted(const struct expr *x);
+/* What such a path spends on seeks for one key, in an index of so many rows. */
+double sdb__spelled_cost(const struct from *f, unsigned i, const struct choice *c, double rows);
+/* A bound of path `c`, which can be planned beside the term that it comes from. */
+const struct expr *sdb__spelled_bound(struct parse *p, const struct choice *c,
+                                      const struct expr *x);
 /* Does the first source, which is a table, give its rows in this order? */
 bool sdb__from_comes_by(const struct from *f, const struct items *order);
 /* Is it cheaper to merge source `i` with the `rows` so far than what was chosen (plan_merge.c)? */

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "sql-lite-frontend/batch/typed_query.h"
+#include "sql-lite-frontend/exec/spool.h"
 #include "sql-lite-frontend/plan/expr_effects.h"
 
 /* ---- expressions -------------------------------------------------------------------------- */
@@ -283,13 +284,22 @@ static struct op *plan_sorted_groups(struct planner *planner, struct op *child, 
     return sdb__op_stream_group(planner, child, &by);
 }
 
+/* For calls that the grouper cannot run. A sort that cannot spill would hold all rows. */
+static struct op *plan_row_groups(struct planner *planner, struct op *child, struct grouping by)
+{
+    by.holds_all = !sdb__run_has_file(planner->run);
+    for (unsigned i = 0; i < by.count; i++) by.holds_all &= !by.aggregates[i].order_count;
+    return by.holds_all ? sdb__op_stream_group(planner, child, &by)
+                        : plan_sorted_groups(planner, child, by);
+}
+
 struct op *sdb__plan_grouping(struct planner *planner, struct op *child, const struct grouping *by,
                               const struct group_exprs *exprs)
 {
     struct hash_aggregation a;
 
     if (!by->key_count || by->streams) return sdb__op_stream_group(planner, child, by);
-    if (sdb__hash_aggregation_obstacle(by, true)) return plan_sorted_groups(planner, child, *by);
+    if (sdb__hash_aggregation_obstacle(by, true)) return plan_row_groups(planner, child, *by);
     if (!sdb__plan_hash_aggregation(planner, by, exprs, &a)) return NULL;
     a.plan.is_serial = true;
     child = sdb__op_project(planner, child, a.codes, a.plan.channels->width);

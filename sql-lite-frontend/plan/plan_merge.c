@@ -98,7 +98,7 @@ static bool find_merge(struct from *f, unsigned i, struct index *index, struct m
     f->placed = 0; /* by what is said of it alone */
     sdb__from_path(f, i, index, false, &m->path);
     f->placed = placed;
-    if (m->path.spelled) return false;
+    if (m->path.spelled || m->path.converts) return false;
     m->count = 0;
     for (at = m->path.equal_count; at < count; at++)
         if (!add_key(f, i, m->path.parts ? &m->path.parts[at] : &number, m)) break;

@@ -438,7 +438,7 @@ static bool try_distinct(const struct from *f, const struct select *core, struct
     unsigned parts;
 
     if (!c->parts || c->one || c->backwards || c->nulls || c->lists || c->skipped || c->pattern ||
-        c->method || f->term_count > used)
+        c->method || c->converts || f->term_count > used)
         return false;
     parts = count_distinct_parts(f, core, c);
     if (!parts ||

@@ -59,7 +59,7 @@ static bool leads(const struct from *f, const struct choice *c, const struct ter
                        (c->pattern && c->pattern_by == term));
 
     if (c && c->method) return sdb__method_uses_term(c->method, term);
-    for (unsigned i = 0; c && i < c->equal_count && !found; i++)
+    for (unsigned i = 0; c && (i < c->equal_count || c->lists >> i) && !found; i++)
         found = term == (c->lists >> i & 1 ? &f->terms[key_list_of(c->equal_by[i])->origin]
                                            : c->equal_by[i]);
     return found;
@@ -83,7 +83,7 @@ double sdb__from_between(const struct from *f, unsigned i, const struct choice *
 {
     struct together all = none_yet();
 
-    if (c->lower) add_term(&all, c->lower_by, 0.25);
+    if (c->lower && !c->is_converted_equal) add_term(&all, c->lower_by, 0.25);
     if (c->upper) add_term(&all, c->upper_by, 0.25);
     if (c->pattern) add_term(&all, c->pattern_by, 0.03);
     return part_of(f, i, &all);

@@ -13,7 +13,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/plan/key_probe.h"
-#include "sql-lite-frontend/types/typing.h"
+#include "sql-lite-frontend/types/type_operand.h"
 
 enum { EQUAL_MOST = 40 }; /* terms, of which others are concluded */
 
@@ -63,7 +63,8 @@ bool sdb__expr_reads_outer_row(const struct expr *x, struct cells *cells)
 static bool is_no_call(void *context, struct expr *x)
 {
     (void)context;
-    return (x->kind != EXPR_CALL || sdb__time_is_respelling(x)) && !collation_is_own(x->collation);
+    return (x->kind != EXPR_CALL || sdb__time_is_respelling(x) || sdb__operand_is_respelling(x)) &&
+           !collation_is_own(x->collation);
 }
 
 bool sdb__from_calls(const struct expr *x)

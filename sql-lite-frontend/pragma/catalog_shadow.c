@@ -73,6 +73,21 @@ static bool looks_up_definitions(const struct select *select)
     return false;
 }
 
+/* Release 0.3.0 listed them only to these lookups, which are those of APSW's .dump. */
+static bool is_dump_query(const struct parse *p)
+{
+    static const char *const queries[] = {
+        ("SELECT name,sql FROM sqlite_master WHERE sql NOT NULL AND type IN ('table','view') "
+         "AND tbl_name LIKE ?1"),
+        "SELECT sql FROM sqlite_master WHERE name=?1 AND type='table'"};
+
+    for (size_t i = 0; p->text && i < sizeof queries / sizeof *queries; i++)
+        if (p->end - p->text == (ptrdiff_t)strlen(queries[i]) &&
+            memcmp(p->text, queries[i], strlen(queries[i])) == 0)
+            return true;
+    return false;
+}
+
 const struct shadow_table *sdb__shadow_listed(struct parse *p, const struct schema *schema,
                                               const struct table *owner)
 {
@@ -80,7 +95,8 @@ const struct shadow_table *sdb__shadow_listed(struct parse *p, const struct sche
 
     if (!sql || !session_is_open(sql) || !p->statement || p->statement->kind != STATEMENT_SELECT)
         return NULL;
-    return sql->bears_mistakes || looks_up_definitions(p->statement->select)
+    return sql->bears_mistakes || (session_is_0_3(sql) ? is_dump_query(p)
+                                                       : looks_up_definitions(p->statement->select))
                ? shadows_of(p, schema, owner) : NULL;
 }
 

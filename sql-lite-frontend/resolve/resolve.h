@@ -37,6 +37,7 @@ struct resolver {
     bool is_definition; /* of a table or an index: files have what that has computed */
     bool is_aside;      /* made by resolver_aside */
     bool has_digit_booleans; /* as in struct typing */
+    bool is_materialized;    /* the query of a materialized view, whose results are stored */
     bool builtins_only; /* the library wrote this query: ignore user-defined functions */
     struct with *with; /* whose select is resolved next */
     struct watching *watch; /* NULL: nobody */

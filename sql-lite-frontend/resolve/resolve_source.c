@@ -54,7 +54,8 @@ static void resolve_view(struct resolver *r, struct source *source, const struct
                              .at = r->at, .view_count = r->view_count + 1,
                              .views = &(struct open_view){r->views, view}, .unseen = r->unseen,
                              .guard = MUTANT(view_read_unasked) ? NULL : r->guard,
-                             .within = view->name, .watch = r->watch ? &within : NULL};
+                             .within = view->name, .watch = r->watch ? &within : NULL,
+                             .is_materialized = r->is_materialized};
     const struct item *name = view->names.first;
     size_t size;
 

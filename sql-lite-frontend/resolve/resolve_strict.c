@@ -5,6 +5,7 @@
 #include "sql-lite-frontend/kinds/kind_list.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/resolve/resolve.h"
+#include "sql-lite-frontend/schema/connection.h"
 #include "sql-lite-frontend/schema/vector_column.h"
 #include "sql-lite-frontend/types/type_nested.h"
 #include "sql-lite-frontend/types/type_param.h"
@@ -39,8 +40,9 @@ struct strict sdb__resolve_column_type(const struct table *table, const struct c
 static struct typing typing_of(const struct resolver *r)
 {
     if (r->is_definition || r->has_digit_booleans)
-        return (struct typing){r->p, TYPING_DEFINITION, r->has_digit_booleans};
-    return (struct typing){r->p, resolver_is_stored(r) ? TYPING_STORED : TYPING_STATEMENT, false};
+        return (struct typing){r->p, TYPING_DEFINITION, r->has_digit_booleans, false};
+    return (struct typing){r->p, resolver_is_stored(r) ? TYPING_STORED : TYPING_STATEMENT, false,
+                           !r->is_materialized && r->schema && session_is_0_3(r->schema->sql)};
 }
 
 bool sdb__select_is_returned(const struct parse *p, const struct select *core)
@@ -156,7 +158,8 @@ static void apply_type_rules(struct resolver *r, struct typing t, struct expr *x
 
 static APART void apply_standard_rules(struct resolver *r, struct expr *x)
 {
-    const struct typing t = {r->p, resolver_is_stored(r) ? TYPING_STORED : TYPING_STATEMENT, false};
+    const struct typing t = {r->p, .origin = resolver_is_stored(r) ? TYPING_STORED
+                                                                   : TYPING_STATEMENT};
     const struct expr written = *x;
 
     sdb__standard_operands(&t, x);

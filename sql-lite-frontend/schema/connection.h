@@ -180,6 +180,7 @@ struct sdb_sql {
     struct bulk_run *bulk;     /* the running sdb__bulk_insert, or NULL */
     struct own_function *functions; /* func_own.c */
     struct collations collations;
+    uint64_t effects;          /* calls that may have side effects, and pipes that were opened */
     int running;               /* statements that are within a step */
     uint64_t random;
     sdb_sql_options options;

@@ -180,6 +180,12 @@ bool sdb__time_is_respelling(const struct expr *x)
            ((const struct time_conversion *)x->function)->refuses == REFUSES_NOTHING;
 }
 
+bool sdb__time_respells_as_date(const struct expr *x)
+{
+    assert(sdb__time_is_respelling(x));
+    return ((const struct time_conversion *)x->function)->form == FORM_DATE;
+}
+
 int sdb__time_conversion_form(const struct function *f)
 {
     const enum time_form form =
@@ -219,6 +225,7 @@ static bool tests_for_placeholder(unsigned op, const struct expr *x)
 static enum time_refusal refusal_of(const struct typing *t, unsigned op, const struct expr *x)
 {
     if (t->origin == TYPING_DEFINITION || !sdb__expr_is_constant(x)) return REFUSES_NOTHING;
+    if (t->is_0_3 && x->kind == EXPR_VALUE && x->value.type == VALUE_BLOB) return REFUSES_NOTHING;
     if (is_range_operator(op)) return REFUSES_UNSORTABLE;
     return x->kind == EXPR_VALUE && t->origin == TYPING_STATEMENT ? REFUSES_ALL : REFUSES_NOTHING;
 }

@@ -101,7 +101,7 @@ static void convert_for_equality(struct parse *p, struct strict type, struct exp
         else if (strict_is_datetime(type))
             sdb__time_convert(p, slots[i], type);
         else if (type.type == STRICT_UUID)
-            sdb__operand_convert(p, slots[i], type, false);
+            sdb__operand_convert(p, slots[i], type, OPERAND_ACCEPTED);
     }
 }
 
@@ -129,10 +129,10 @@ struct strict sdb__type_unify(const struct typing *t, struct expr **const *slots
     for (size_t i = 0; i < count; i++) has_own |= strict_is_own((*slots[i])->strict);
     for (size_t i = 0; i < count && has_own; i++) {
         sdb__type_promote(t, *slots[i], type);
-        sdb__type_plain_param(p, slots[i], type);
+        if (!t->is_0_3) sdb__type_plain_param(p, slots[i], type);
     }
     if (p->status != SDB_OK) return strict_of(STRICT_NONE);
-    converts = compares && has_own && t->origin != TYPING_DEFINITION;
+    converts = compares && has_own && t->origin != TYPING_DEFINITION && !t->is_0_3;
     if (type.type == STRICT_DECIMAL) {
         type = common_number_type(p, slots, count);
     } else if (strict_is_datetime(type)) {
@@ -185,7 +185,7 @@ static void convert_ordered(struct parse *p, struct strict type, struct expr **a
     if (type.type == STRICT_TIME || type.type == STRICT_INTERVAL)
         sdb__expr_coerce(p, at, type);
     else if ((*at)->kind != EXPR_VALUE || !strict_is_datetime(type))
-        sdb__operand_convert(p, at, type, true);
+        sdb__operand_convert(p, at, type, OPERAND_REFUSED);
 }
 
 /* min(), max() and their like order their operands, so those that have no common type fail. */
@@ -196,15 +196,18 @@ static void unify_ordered(const struct typing *t, struct expr **const *slots, si
     for (size_t i = 0; i < count && !all.type; i++)
         if (strict_is_own((*slots[i])->strict)) all = (*slots[i])->strict;
     if (sdb__nested_unify(t->p, slots, count, &all)) return;
-    if (!all.type || all.flags & TYPE_UNCERTAIN || t->origin == TYPING_DEFINITION) return;
+    if (!all.type || all.flags & TYPE_UNCERTAIN || t->origin == TYPING_DEFINITION || t->is_0_3)
+        return;
     for (size_t i = 0; i < count; i++) {
         struct strict common;
 
         sdb__type_promote(t, *slots[i], all);
-        if (sdb__type_relate(all, sdb__expr_type(*slots[i]), &common) == TYPES_UNRELATED)
-            sdb__type_refuse_comparison(t, all, slots[i]);
-        else if (common.type != STRICT_TEXT && common.type != STRICT_BLOB)
+        if (sdb__type_relate(all, sdb__expr_type(*slots[i]), &common) == TYPES_UNRELATED) {
+            if (!sdb__operand_is_lowest_bound(*slots[i]))
+                sdb__type_refuse_comparison(t, all, slots[i]);
+        } else if (common.type != STRICT_TEXT && common.type != STRICT_BLOB) {
             all = strict_of(common.type);
+        }
     }
     for (size_t i = 0; i < count; i++)
         if (sdb__type_relate(all, sdb__expr_type(*slots[i]), NULL) == TYPES_BY_VALUE)
@@ -216,7 +219,8 @@ static bool is_nullif_by_value(const struct typing *t, const struct expr *x, str
 {
     const struct expr *first, *second;
 
-    if (t->origin == TYPING_DEFINITION || !x->list.first || !sdb__expr_calls(x, " nullif "))
+    if (t->origin == TYPING_DEFINITION || t->is_0_3 || !x->list.first ||
+        !sdb__expr_calls(x, " nullif "))
         return false;
     first = x->list.first->expr;
     second = x->list.last->expr;

@@ -19,6 +19,12 @@ struct comparison {
     bool orders; /* it is not a test for equality, and it may refuse a value */
 };
 
+static enum operand_check check_of(const struct comparison *c)
+{
+    if (!c->orders) return OPERAND_ACCEPTED;
+    return c->t->is_0_3 ? OPERAND_REFUSED_IN_0_3 : OPERAND_REFUSED;
+}
+
 void sdb__type_condition(struct parse *p, struct expr **at)
 {
     if (*at && strict_is_nested((*at)->strict))
@@ -26,7 +32,7 @@ void sdb__type_condition(struct parse *p, struct expr **at)
     if (*at && (*at)->is_standard && sdb__expr_type(*at).type == STRICT_TEXT)
         sdb__expr_coerce(p, at, strict_of(STRICT_BOOLEAN));
     else if (*at && (*at)->strict.flags & TEXT_OF_FILE)
-        sdb__operand_convert(p, at, strict_of(STRICT_BOOLEAN), false);
+        sdb__operand_convert(p, at, strict_of(STRICT_BOOLEAN), OPERAND_ACCEPTED);
 }
 
 void sdb__type_refuse_comparison(const struct typing *t, struct strict type, struct expr **at)
@@ -82,26 +88,42 @@ static void meet_decimal(const struct comparison *c, struct strict type, bool is
     const bool checks = is_unknown && c->orders && !(type.flags & TYPE_UNCERTAIN);
 
     if (may_be_infinite(*at) || (checks && (*at)->kind != EXPR_VALUE))
-        sdb__operand_convert(p, at, type, checks);
+        sdb__operand_convert(p, at, type, checks ? check_of(c) : OPERAND_ACCEPTED);
     if ((*at)->kind == EXPR_VALUE)
         meet_literal(c, type, at);
     else if (!sdb__expr_is_constant(*at) && sdb__expr_affinity(*at) < AFFINITY_NUMERIC)
         wrap_as_decimal(p, at); /* otherwise the affinity and collation of the DECIMAL suffice */
 }
 
-/* A value that may be a time or a number, such as coalesce(expires, 0), beside a number. */
-static void meet_number(const struct comparison *c, struct expr **at, const struct expr *other)
+/* Whether *at may be a time or a number, such as coalesce(expires, 0), beside a number. */
+static bool needs_number(const struct comparison *c, struct expr *const *at,
+                         const struct expr *other)
 {
     const struct strict type = sdb__expr_type(other);
 
-    if (!c->orders || !(*at)->strict.hint) return;
+    if (!c->orders || !(*at)->strict.hint) return false;
     /* 0 stands for a missing time, and sorts before all others. */
-    if (other->kind == EXPR_VALUE && other->value.type == VALUE_INT && !other->value.i) return;
+    if (other->kind == EXPR_VALUE && other->value.type == VALUE_INT && !other->value.i)
+        return false;
     /* A column of a table may hold numbers, and its zone maps serve a constant bound. */
-    if (sdb__expr_affinity(*at) >= AFFINITY_NUMERIC && sdb__expr_is_constant(other)) return;
-    if (strict_is_number(type) || sdb__param_is_number(c->t->p, other) ||
-        (expr_is_arithmetic(other) && !expr_is_typed(other)))
-        sdb__operand_convert(c->t->p, at, strict_of(STRICT_REAL), true);
+    if (sdb__expr_affinity(*at) >= AFFINITY_NUMERIC && sdb__expr_is_constant(other)) return false;
+    return strict_is_number(type) || sdb__param_is_number(c->t->p, other) ||
+           (expr_is_arithmetic(other) && !expr_is_typed(other));
+}
+
+static void meet_number(const struct comparison *c, struct expr **at, const struct expr *other)
+{
+    if (needs_number(c, at, other))
+        sdb__operand_convert(c->t->p, at, strict_of(STRICT_REAL), check_of(c));
+}
+
+/* A computed number may turn out to be 0 too. A column stays an operand, for its indexes. */
+static void meet_paired_number(const struct comparison *c, struct expr **at, struct expr **other)
+{
+    if ((*other)->kind == EXPR_COLUMN || strict_is_own((*other)->strict))
+        meet_number(c, at, *other);
+    else if (needs_number(c, at, *other))
+        sdb__operand_order_with_number(c->t->p, at, other, check_of(c));
 }
 
 static bool is_not_column(void *context, struct expr *x)
@@ -133,7 +155,7 @@ static void meet_json(const struct comparison *c, struct expr **at, struct expr 
         (*other)->strict = type = strict_of(STRICT_BOOLEAN); /* TRUE, FALSE */
     if (type.type == STRICT_JSON || (!strict_is_own(type) && !strict_is_number(type))) return;
     sdb__operand_read_json(p, at);
-    if (!strict_is_own(type)) sdb__operand_convert(p, at, type, c->orders);
+    if (!strict_is_own(type)) sdb__operand_convert(p, at, type, check_of(c));
 }
 
 /* Converts *at, which is compared with a value of `type`. */
@@ -155,19 +177,25 @@ static void meet_type(const struct comparison *c, struct strict type, struct exp
     if (strict_is_datetime(type) && (*at)->kind == EXPR_VALUE && !(*at)->strict.type &&
         (*at)->value.type != VALUE_BLOB)
         return; /* time_operand.c decides, and takes 2024 for a year */
-    if (relation == TYPES_UNRELATED && (!is_unknown || c->orders)) { /* a blob equals nothing */
+    /* A blob equals nothing. */
+    if (relation == TYPES_UNRELATED && (!is_unknown || check_of(c) == OPERAND_REFUSED)) {
         sdb__type_refuse_comparison(t, type, at);
     } else if (type.type == STRICT_DECIMAL) {
         meet_decimal(c, type, is_unknown, at);
-    } else if (strict_is_datetime(type) || type.type == STRICT_JSON) {
+    } else if (type.type == STRICT_JSON) { /* a numeric affinity reads the number in the JSON */
+        if (c->orders && is_unknown && !sdb__expr_is_constant(*at) &&
+            sdb__expr_affinity(*at) < AFFINITY_NUMERIC)
+            sdb__operand_convert(p, at, type, check_of(c));
+    } else if (strict_is_datetime(type)) { /* '2024-01-31' - 7 is not meant as a year */
         if (c->orders && is_unknown && !sdb__expr_is_constant(*at))
-            sdb__operand_convert(p, at, type, true);
+            sdb__operand_convert(p, at, type,
+                                 expr_is_arithmetic(*at) ? OPERAND_REFUSED : check_of(c));
     } else if (strict_is_temporal(type)) {
         sdb__expr_coerce(p, at, type);
     } else if ((*at)->kind == EXPR_VALUE) {
         meet_literal(c, type, at);
     } else if (is_unknown && (t->origin != TYPING_DEFINITION || (*at)->kind != EXPR_COLUMN)) {
-        sdb__operand_convert(p, at, type, c->orders);
+        sdb__operand_convert(p, at, type, check_of(c));
     }
 }
 
@@ -179,8 +207,8 @@ static void meet_pair(const struct comparison *c, struct expr **left, struct exp
     meet_integer(c, right, *left);
     meet_type(c, (*left)->strict, right);
     meet_type(c, (*right)->strict, left);
-    meet_number(c, left, *right);
-    meet_number(c, right, *left);
+    meet_paired_number(c, left, right);
+    meet_paired_number(c, right, left);
 }
 
 static void meet_subquery(const struct comparison *c, struct expr **left, struct select *select,

@@ -55,7 +55,7 @@ static bool has_marked_operand(const struct expr *x)
 
 void sdb__type_division(const struct typing *t, struct expr *x, const struct select *core)
 {
-    if (t->p->status != SDB_OK || t->origin == TYPING_DEFINITION) return;
+    if (t->p->status != SDB_OK || t->origin == TYPING_DEFINITION || t->is_0_3) return;
     if (x->kind == EXPR_SELECT) {
         x->keeps_fraction = (unsigned)x->column < x->select->column_count &&
                             x->select->columns[x->column].keeps_fraction;

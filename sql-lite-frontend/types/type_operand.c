@@ -7,6 +7,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
+#include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/types/typed_value.h"
 
 enum { YEAR_DIGITS = 4, SHOWN_TEXT_MAX = 40 };
@@ -14,8 +15,16 @@ enum { YEAR_DIGITS = 4, SHOWN_TEXT_MAX = 40 };
 struct operand_conversion {
     struct function function; /* first, so that a call finds the rest */
     enum strict_type type;
-    bool orders;
+    enum operand_check check;
 };
+
+static bool is_infinity_word(const struct value *v)
+{
+    const size_t sign = v->data[0] == '-';
+
+    return v->size - sign == strlen("infinity") &&
+           ascii_ncasecmp((const char *)v->data + sign, "infinity", v->size - sign) == 0;
+}
 
 /* A word such as 'never' sorts after all times, and a year or a month before those within it. */
 static bool is_ordered_like_a_time(const struct value *v)
@@ -25,8 +34,43 @@ static bool is_ordered_like_a_time(const struct value *v)
 
     while (digits < v->size && ascii_is_digit(v->data[digits])) digits++;
     if (digits == YEAR_DIGITS && (v->size == digits || v->data[digits] == '-')) return true;
-    if (ascii_is_alpha(v->data[0])) return sdb__value_is_placeholder(v);
-    return sdb__time_literal_read(v, &ignored);
+    return sdb__value_is_placeholder(v) || is_infinity_word(v) ||
+           sdb__time_literal_read(v, &ignored);
+}
+
+/* Whether a value is one that programs write for "before all others", and that sorts so as text. */
+static bool is_lowest_bound(const struct value *v)
+{
+    struct value number = *v;
+
+    if (v->type == VALUE_TEXT && sdb__numeral_read(v->data, v->size, &number) != NUMERAL_WHOLE)
+        return false;
+    if (!value_is_number(&number)) return false;
+    return (sdb__value_double(&number) >= -1 && sdb__value_double(&number) <= 0) ||
+           sdb__value_double(&number) <= (double)-INT64_MAX;
+}
+
+bool sdb__operand_is_lowest_bound(const struct expr *x)
+{
+    const struct value v = sdb__expr_is_literal(x) ? sdb__expr_literal(x) : value_null();
+
+    return is_lowest_bound(&v);
+}
+
+/* Makes a number such as 9999, 99991231 or the largest integer sort after all times. */
+static sdb_status read_highest_bound(struct arena *arena, struct value *v)
+{
+    struct value text;
+
+    if (v->type == VALUE_BLOB) return SDB_END;
+    TRY(sdb__value_to_text(arena, v, &text));
+    if (text.size >= YEAR_DIGITS && memcmp(text.data, "9999", YEAR_DIGITS) == 0)
+        *v = text;
+    else if (value_is_number(v) && sdb__value_double(v) >= (double)INT64_MAX)
+        *v = value_text("infinity", strlen("infinity"));
+    else
+        return SDB_END;
+    return SDB_OK;
 }
 
 static sdb_status read_number(struct value *v)
@@ -62,10 +106,12 @@ static sdb_status convert_operand_value(struct arena *arena, enum strict_type ty
         return read_number(v) == SDB_OK ? SDB_OK : try_cast(arena, type, v);
     case STRICT_UUID: /* other text, such as a prefix, is ordered as text */
         status = value_is_bytes(v) ? try_cast(arena, type, v) : SDB_END;
-        return status == SDB_END && v->type == VALUE_TEXT ? SDB_OK : status;
+        return status == SDB_END && (v->type == VALUE_TEXT || is_lowest_bound(v)) ? SDB_OK : status;
     case STRICT_TIMESTAMP:
-        return v->type == VALUE_TEXT && is_ordered_like_a_time(v) ? SDB_OK : SDB_END;
-    case STRICT_JSON: return v->type == VALUE_TEXT ? SDB_OK : SDB_END;
+        if ((v->type == VALUE_TEXT && is_ordered_like_a_time(v)) || is_lowest_bound(v))
+            return SDB_OK;
+        return read_highest_bound(arena, v);
+    case STRICT_JSON: return v->type == VALUE_TEXT || is_lowest_bound(v) ? SDB_OK : SDB_END;
     default: return read_number(v);
     }
 }
@@ -88,6 +134,17 @@ static sdb_status refuse_operand(enum strict_type type, const struct value *v)
                     : "cast one of them");
 }
 
+/* Whether a value that does not convert is a time beside a number, or the reverse. */
+static bool mixes_time_and_number(enum strict_type type, const struct value *v)
+{
+    struct datetime ignored;
+
+    if (type == STRICT_REAL) return sdb__time_literal_read(v, &ignored);
+    /* A year is compared as text, by the affinity of the time. */
+    return type == STRICT_TIMESTAMP && value_is_number(v) &&
+           (v->type != VALUE_INT || v->i < 1000 || v->i > 9999);
+}
+
 static sdb_status call_operand_conversion(const struct call *call, const struct value *const *args,
                                           unsigned count, struct value *out)
 {
@@ -100,7 +157,10 @@ static sdb_status call_operand_conversion(const struct call *call, const struct 
     if (out->type == VALUE_NULL || (out->type == VALUE_TEXT && !out->size)) return SDB_OK;
     status = convert_operand_value(call->arena, how->type, out);
     if (status != SDB_END) return status;
-    return how->orders ? refuse_operand(how->type, out) : SDB_OK;
+    if (how->check == OPERAND_REFUSED ||
+        (how->check == OPERAND_REFUSED_IN_0_3 && mixes_time_and_number(how->type, out)))
+        return refuse_operand(how->type, out);
+    return SDB_OK;
 }
 
 static struct value json_scalar(const struct value *v)
@@ -217,14 +277,17 @@ void sdb__operand_for_integer(struct parse *p, struct expr **at, bool compares)
         *at = sdb__expr_internal_call(p, &functions[compares], *at, strict_of(STRICT_ANY));
 }
 
-#define OPERAND_CONVERSION(text, type, orders)                                                     \
-    {{.name = (text), 1, 1, PURE, call_operand_conversion}, (type), (orders)}
+#define OPERAND_CONVERSION(text, type, check)                                                      \
+    {{.name = (text), 1, 1, PURE, call_operand_conversion}, (type), (check)}
 #define OPERAND_CONVERSIONS(text, type)                                                            \
-    {OPERAND_CONVERSION(text, type, false), OPERAND_CONVERSION(text, type, true)}
+    {OPERAND_CONVERSION(text, type, OPERAND_ACCEPTED),                                             \
+     OPERAND_CONVERSION(text, type, OPERAND_REFUSED),                                              \
+     OPERAND_CONVERSION(text, type, OPERAND_REFUSED_IN_0_3)}
 
-void sdb__operand_convert(struct parse *p, struct expr **at, struct strict type, bool orders)
+void sdb__operand_convert(struct parse *p, struct expr **at, struct strict type,
+                          enum operand_check check)
 {
-    static const struct operand_conversion kinds[][2] = {
+    static const struct operand_conversion kinds[][OPERAND_CHECKS] = {
         OPERAND_CONVERSIONS("decimal", STRICT_DECIMAL), OPERAND_CONVERSIONS("uuid", STRICT_UUID),
         OPERAND_CONVERSIONS("boolean", STRICT_BOOLEAN), OPERAND_CONVERSIONS("json", STRICT_JSON),
         OPERAND_CONVERSIONS("time", STRICT_TIMESTAMP),  OPERAND_CONVERSIONS("number", STRICT_REAL)};
@@ -234,5 +297,88 @@ void sdb__operand_convert(struct parse *p, struct expr **at, struct strict type,
     while (i + 1 < sizeof kinds / sizeof *kinds && kinds[i]->type != wanted) i++;
     assert(kinds[i]->type == wanted || strict_is_number(type));
     if (p->status == SDB_OK)
-        *at = sdb__expr_internal_call(p, &kinds[i][orders].function, *at, strict_of(STRICT_ANY));
+        *at = sdb__expr_internal_call(p, &kinds[i][check].function, *at, strict_of(STRICT_ANY));
+}
+
+static sdb_status order_with_number(const struct call *call, const struct value *const *args,
+                                    unsigned count, struct value *out)
+{
+    struct value time = *args[0];
+
+    *out = value_null();
+    if (time.type == VALUE_NULL || args[1]->type == VALUE_NULL) return SDB_OK;
+    if (!is_lowest_bound(args[1]) || read_number(&time) == SDB_OK)
+        TRY(call_operand_conversion(call, args, count, &time));
+    *out = value_int(sdb__value_compare(&time, args[1], ORDERED_BYTES));
+    return SDB_OK;
+}
+
+void sdb__operand_order_with_number(struct parse *p, struct expr **time, struct expr **number,
+                                    enum operand_check check)
+{
+    static const struct operand_conversion orders[] = {
+        {{.name = "order", 2, 2, PURE, order_with_number}, STRICT_REAL, OPERAND_REFUSED},
+        {{.name = "order", 2, 2, PURE, order_with_number}, STRICT_REAL, OPERAND_REFUSED_IN_0_3}};
+
+    assert(check != OPERAND_ACCEPTED);
+    *time = sdb__expr_internal_call(p, &orders[check == OPERAND_REFUSED_IN_0_3].function, *time,
+                                    strict_of(STRICT_ANY));
+    if (p->status != SDB_OK) return;
+    (*time)->list = sdb__parse_add(p, (*time)->list, *number, (struct token){0});
+    *number = sdb__expr_constant(p, value_int(0));
+}
+
+/* NULL: `x` is not a call that sdb__operand_convert has made. */
+static const struct operand_conversion *conversion_of(const struct expr *x)
+{
+    return x->kind == EXPR_CALL && x->function && x->function->scalar == call_operand_conversion
+               ? (const void *)x->function : NULL;
+}
+
+bool sdb__operand_is_respelling(const struct expr *x)
+{
+    const struct operand_conversion *how = conversion_of(x);
+
+    return how ? how->check == OPERAND_ACCEPTED
+               : x->kind == EXPR_CALL && x->function && x->function->scalar == read_json_scalar;
+}
+
+/* Moves *x below the conversions that it has. */
+static enum spelling skip_conversions(const struct expr **x)
+{
+    const struct operand_conversion *how = conversion_of(*x);
+    enum spelling spelling;
+
+    if ((*x)->kind == EXPR_COLLATE && (*x)->strict.type == STRICT_DECIMAL) {
+        while ((*x)->kind == EXPR_COLLATE || (*x)->kind == EXPR_CAST) *x = (*x)->left;
+        how = conversion_of(*x);
+        if (!how || how->type != STRICT_DECIMAL) return SPELLING_NONE;
+        *x = (*x)->list.first->expr;
+        return SPELLING_DECIMAL;
+    }
+    if (!how && !sdb__time_is_respelling(*x)) return SPELLING_NONE;
+    if (!how) {
+        spelling = sdb__time_respells_as_date(*x) ? SPELLING_DATE : SPELLING_TIMESTAMP;
+        *x = (*x)->list.first->expr;
+        how = conversion_of(*x);
+        if (how && how->type == STRICT_TIMESTAMP) *x = (*x)->list.first->expr;
+        return spelling;
+    }
+    *x = (*x)->list.first->expr;
+    if (how->type == STRICT_UUID) return SPELLING_UUID;
+    if (how->type == STRICT_BOOLEAN) return SPELLING_BOOLEAN;
+    if (how->type != STRICT_REAL || (*x)->kind != EXPR_CALL ||
+        (*x)->function->scalar != read_json_scalar)
+        return SPELLING_NONE;
+    *x = (*x)->list.first->expr;
+    return SPELLING_JSON_NUMBER;
+}
+
+enum spelling sdb__operand_spelling(const struct expr *x, const struct expr **out_column)
+{
+    const enum spelling spelling = skip_conversions(&x);
+
+    if (!spelling || x->kind != EXPR_COLUMN) return SPELLING_NONE;
+    *out_column = x;
+    return spelling;
 }

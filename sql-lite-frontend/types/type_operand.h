@@ -8,13 +8,35 @@
 #ifndef SDB_SQL_TYPES_TYPE_OPERAND_H
 #define SDB_SQL_TYPES_TYPE_OPERAND_H
 
+#include "sql-lite-frontend/types/spelled_keys.h"
 #include "sql-lite-frontend/types/typing.h"
+
+/* What a comparison does with a value that does not convert. */
+enum operand_check {
+    OPERAND_ACCEPTED,       /* it is a test for equality */
+    OPERAND_REFUSED,        /* unless it stands for a missing bound, like the 0 in ifnull(day, 0) */
+    OPERAND_REFUSED_IN_0_3, /* only a time beside a number is refused, which was wrong then too */
+    OPERAND_CHECKS
+};
 
 /*
  * Wraps *at, which is compared with a value of `type`. That is any number, a BOOLEAN, a date or
  * timestamp, a UUID, or JSON.
  */
-void sdb__operand_convert(struct parse *p, struct expr **at, struct strict type, bool orders);
+void sdb__operand_convert(struct parse *p, struct expr **at, struct strict type,
+                          enum operand_check check);
+/*
+ * Makes `*time < *number` and the like compare the sign of their difference with 0. *time is
+ * converted as for a number, unless *number is an open bound, before which no time sorts.
+ */
+void sdb__operand_order_with_number(struct parse *p, struct expr **time, struct expr **number,
+                                    enum operand_check check);
+/* Whether it is a literal such as 0, which programs write for "before all other values". */
+bool sdb__operand_is_lowest_bound(const struct expr *x);
+/* Whether it is a conversion that refuses no value. */
+bool sdb__operand_is_respelling(const struct expr *x);
+/* If `x` converts a column whose index can be searched for the results, sets *out_column. */
+enum spelling sdb__operand_spelling(const struct expr *x, const struct expr **out_column);
 /* Makes a call of nullif() compare its operands as values of `type`, where both convert. */
 void sdb__operand_nullif(struct parse *p, struct expr *call, struct strict type);
 /*

@@ -22,6 +22,7 @@ struct typing {
     struct parse *p;
     enum typing_origin origin;
     bool has_digit_booleans; /* only :: turns a BOOLEAN into the text true or false */
+    bool is_0_3;             /* the connection asks for that release, and no result is stored */
 };
 
 /*
@@ -143,6 +144,8 @@ void sdb__type_comparison(const struct typing *t, struct expr *x);
 void sdb__time_resolve(const struct typing *t, struct expr *x);
 /* Whether it is a call that only changes the form of a time, and refuses no value. */
 bool sdb__time_is_respelling(const struct expr *x);
+/* Whether that form is a date's. */
+bool sdb__time_respells_as_date(const struct expr *x);
 /* The form of VECTOR_TIMESTAMP in which a function writes every time; -1: it is no such one. */
 int sdb__time_conversion_form(const struct function *f);
 

@@ -10,6 +10,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/stat.h>
 
 #include "engine/base/ascii.h"
 #include "engine/base/bytes.h"
@@ -233,6 +234,14 @@ static const char *declaration_of(const struct sdb_sql *sql, const struct table 
     return o ? o->declaration : "";
 }
 
+static bool is_read_once(const char *path)
+{
+    struct stat facts;
+
+    return strcmp(path, "-") == 0 ||
+           (stat(path, &facts) == 0 && !S_ISREG(facts.st_mode) && !S_ISDIR(facts.st_mode));
+}
+
 struct table *sdb__file_resolve(struct resolver *r, struct source *source)
 {
     struct sdb_sql *sql = r->schema->sql;
@@ -245,6 +254,7 @@ struct table *sdb__file_resolve(struct resolver *r, struct source *source)
         sdb__watch_miss(r);
         return NULL;
     }
+    sql->effects += is_read_once(args[0]);
     spec->name = source->name;
     spec->args = args;
     retire_old_instances(sql);

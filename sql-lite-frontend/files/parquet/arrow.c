@@ -419,7 +419,7 @@ static sdb_status begin(struct reader *r, bool resumes)
         r->columns[i].format = declared_format(sdb_stmt_declared(r->stmt, i));
         take_strict(&r->columns[i], &r->stmt->columns[i]);
         r->columns[i].is_declared = r->columns[i].format != 0;
-        if (!r->columns[i].is_declared)
+        if (!r->columns[i].is_declared && !session_is_0_3(r->stmt->sql))
             r->columns[i].expected = expected_format(r->stmt->columns[i].strict);
         r->columns[i].has_nanos = r->flags & FLAG_NANOS;
         r->columns[i].is_duration =

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * stmt_retry.c: decides whether a failed statement runs again, with a plan that avoids vectors.
+ *
+ * Vectorized operators load the relations of a join, partition the rows of a large grouping, and
+ * compute a subquery in FROM for whole batches. Row operators may need less memory where nothing
+ * can spill, and may not reach the row whose value does not convert. The new plan shares no state
+ * with the failed one, and is used for one execution.
+ *
+ * Invariant: a statement is retried at most once, and only if it has returned and written no row.
+ */
+#include "sql-lite-frontend/api/stmt_plan.h"
+
+bool sdb__stmt_should_retry(struct sdb_stmt *s, sdb_status status, uint64_t effects)
+{
+    const struct planner *planner = &s->planner;
+
+    if (!(status == SDB_LIMIT && planner->holds_rows) &&
+        !(status == SDB_INVALID && planner->computes_ahead))
+        return false;
+    assert(!planner->avoids_vectors);
+    /* Release 0.3.0 called the program's functions again, whatever they did. */
+    if (!s->is_planned || s->language || (effects != s->sql->effects && !session_is_0_3(s->sql)))
+        return false;
+    s->avoids_vectors = true;
+    return true;
+}
