@@ -294,7 +294,7 @@ static sdb_status show_compressed(sdb_db *db, struct render *render)
 }
 
 /* How long values live in the keyspaces that say so: as show_compressed. */
-static sdb_status show_lifetimes(sdb_db *db, struct render *render)
+static sdb_status show_lifetimes(sdb_db *db, struct render *render, bool has_titles)
 {
     char name[SDB_KEYSPACE_NAME_MAX + 1] = "", label[sizeof name + 16];
     unsigned count = 0;
@@ -312,7 +312,7 @@ static sdb_status show_lifetimes(sdb_db *db, struct render *render)
             sdb_slice cells[2];
 
             (void)snprintf(label, sizeof label, "%s %s",
-                           render->mode == RENDER_TABLE ? "default TTL of" : "lifetime in", name);
+                           has_titles ? "default TTL of" : "lifetime in", name);
             cells[0] = (sdb_slice){label, strlen(label)};
             cells[1] = (sdb_slice){text, strlen(text)};
             (void)render_row(render, cells);
@@ -351,7 +351,7 @@ static sdb_status stat_json(sdb_db *db, const sdb_stats *stats)
         (void)putchar(']');
     }
     (void)printf(",\"lifetimes\":[");
-    status = show_lifetimes(db, NULL);
+    status = show_lifetimes(db, NULL, false);
     (void)printf("],\"compressed\":[");
     if (status == SDB_OK) status = show_compressed(db, NULL);
     (void)printf("]}\n");
@@ -371,10 +371,10 @@ static const char *fact_text(const sdb_stats *stats, const struct fact *fact)
     return tool_number(fact_number(stats, fact));
 }
 
-static bool show_fact(struct render *render, const sdb_stats *stats, const struct fact *fact)
+static bool show_fact(struct render *render, const sdb_stats *stats, const struct fact *fact,
+                      bool has_titles)
 {
-    const bool is_table = render->mode == RENDER_TABLE;
-    const char *label = is_table && fact->title ? fact->title : fact->label;
+    const char *label = has_titles && fact->title ? fact->title : fact->label;
     const char *text = fact_text(stats, fact);
     char scaled[32] = "";
 
@@ -382,14 +382,15 @@ static bool show_fact(struct render *render, const sdb_stats *stats, const struc
         (void)snprintf(scaled, sizeof scaled, "%.2f", (double)fact_number(stats, fact) / 1000);
     if (fact->unit == UNIT_PERCENT)
         (void)snprintf(scaled, sizeof scaled, "%.1f %%", (double)fact_number(stats, fact) / 10);
-    if (is_table && *scaled) text = scaled;
+    if (has_titles && *scaled) text = scaled;
     return !*text ||
            render_row(render, (sdb_slice[]){{label, strlen(label)}, {text, strlen(text)}});
 }
 
 int stat_show(struct tool *tool, sdb_db *db, enum render_mode mode)
 {
-    const struct render_column columns[2] = {{mode == RENDER_TABLE ? "statistic" : "what", false},
+    const bool has_titles = mode == RENDER_TABLE && !tool_is_0_3(tool);
+    const struct render_column columns[2] = {{has_titles ? "statistic" : "what", false},
                                              {"value", false}};
     sdb_stats stats = {.size = sizeof stats};
     struct render render;
@@ -402,10 +403,10 @@ int stat_show(struct tool *tool, sdb_db *db, enum render_mode mode)
     }
     render_begin(&render, mode, columns, 2, NULL, stdout);
     for (size_t i = 0; i < FACT_COUNT; i++)
-        if (!show_fact(&render, &stats, &facts[i])) break;
+        if (!show_fact(&render, &stats, &facts[i], has_titles)) break;
     EACH_TOOL_WITH(feature, stat) (*feature)->stat(db, &render);
     status = show_compressed(db, &render);
-    if (status == SDB_OK) status = show_lifetimes(db, &render);
+    if (status == SDB_OK) status = show_lifetimes(db, &render, has_titles);
     if (status != SDB_OK) {
         (void)render_end(&render, false);
         return tool_fail_status(tool, status);

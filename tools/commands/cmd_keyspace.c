@@ -97,24 +97,36 @@ static void show_json(const char *name, const sdb_keyspace_stats *s, const struc
     bytebuf_done(&text);
 }
 
-static int show_table(const sdb_keyspace_stats *s, const struct levels *levels)
+static void show_compactions(struct render *render, const sdb_keyspace_stats *s, bool is_0_3)
 {
-    static const struct render_column columns[2] = {{"statistic", false}, {"value", false}};
-    struct render render;
+    const double stall_s = (double)s->held_up_ms / 1000.0;
     char text[LINE];
+
+    (void)row(render, is_0_3 ? "merges" : "compactions", tool_number(s->merges));
+    (void)snprintf(text, sizeof text, "%.1f%s",
+                   s->put_bytes ? (double)s->merged_bytes / (double)s->put_bytes : 0.0,
+                   is_0_3 ? " times what was put" : "");
+    (void)row(render, is_0_3 ? "they wrote" : "write amplification", text);
+    if (!is_0_3) {
+        (void)row(render, "write stall time", tool_duration(stall_s));
+        return;
+    }
+    (void)snprintf(text, sizeof text, "commits, for %.1f s in all", stall_s);
+    (void)row(render, "held up", s->held_up_ms ? text : "never");
+}
+
+static int show_table(const sdb_keyspace_stats *s, const struct levels *levels, bool is_0_3)
+{
+    const struct render_column columns[2] = {{is_0_3 ? "what" : "statistic", false},
+                                             {"value", false}};
+    struct render render;
 
     render_begin(&render, RENDER_TABLE, columns, 2, NULL, stdout);
     (void)row(&render, "engine", data_engine(s->engine));
     (void)row(&render, "compression", data_compression(s));
     (void)row(&render, "tree pages", tool_number(s->pages));
-    (void)row(&render, "stored size", tool_bytes(s->stored_bytes));
-    if (s->engine != SDB_ENGINE_BTREE) {
-        (void)row(&render, "compactions", tool_number(s->merges));
-        (void)snprintf(text, sizeof text, "%.1f",
-                       s->put_bytes ? (double)s->merged_bytes / (double)s->put_bytes : 0.0);
-        (void)row(&render, "write amplification", text);
-        (void)row(&render, "write stall time", tool_duration((double)s->held_up_ms / 1000.0));
-    }
+    (void)row(&render, is_0_3 ? "in the file" : "stored size", tool_bytes(s->stored_bytes));
+    if (s->engine != SDB_ENGINE_BTREE) show_compactions(&render, s, is_0_3);
     for (unsigned i = 0; i < levels->count; i++) draw_level(&render, levels, i);
     return render_end(&render, false) ? STATUS_DONE : STATUS_FAILED;
 }
@@ -131,7 +143,7 @@ int keyspace_show(struct tool *tool, sdb_db *db, const char *name, bool json)
     status = sdb_keyspace_stat(keyspace, &stats);
     if (status == SDB_OK) status = read_levels(keyspace, &levels);
     if (status != SDB_OK) return tool_fail_status(tool, status);
-    if (!json) return show_table(&stats, &levels);
+    if (!json) return show_table(&stats, &levels, tool_is_0_3(tool));
     show_json(name, &stats, &levels);
     return STATUS_DONE;
 }

@@ -471,6 +471,9 @@ int args_compatibility(struct tool *tool, const struct args *args)
     if (!args_has(args, OPTION_COMPATIBILITY)) return STATUS_DONE;
     if (one_of(tool, args, OPTION_COMPATIBILITY, releases) < 0) return STATUS_MISUSED;
     tool->compatibility = args_text(args, OPTION_COMPATIBILITY);
+    if (tool_is_0_3(tool) && args->count && tool_is_url(args->operand[0].text))
+        return tool_misuse(tool, "--compatibility 0.3 needs a file; a server has its own "
+                           "setting compatibility");
     return STATUS_DONE;
 }
 

@@ -13,6 +13,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <string.h>
 #include <sdb/archive.h>
 #include <sdb/sdb.h>
 
@@ -53,6 +54,12 @@ int tool_fail_status(const struct tool *tool, sdb_status status);
 void tool_note(const char *format, ...) __attribute__((format(printf, 1, 2)));
 /* Reports an object that is left out of a copy of an SQLite file. It ignores `context`. */
 void tool_note_skipped(void *context, const char *message);
+
+/* Whether --compatibility asks for the output of release 0.3.0. */
+static inline bool tool_is_0_3(const struct tool *tool)
+{
+    return tool->compatibility && strcmp(tool->compatibility, "0.3") == 0;
+}
 
 /* Whether an operand names a server instead of a file. */
 bool tool_is_url(const char *text);

@@ -121,6 +121,7 @@ static int run_one(struct shell *shell, sdb_stmt *stmt)
     bool good = true;
 
     if (status != SDB_OK) return tool_fail_status(shell->tool, status);
+    shell->style.has_raw_vectors = strcmp(sdb_sql_compatibility(shell->sql), "0.3") == 0;
     if (sdb_stmt_columns(stmt)) sheet_begin(&sheet, &shell->style, stmt, stdout);
     progress_begin(&shell->progress, "working", PROGRESS_ROWS);
     shell->worked = 0;
