@@ -73,8 +73,9 @@ static const char bench_details[] =
     "'sdb bench --helpfull' lists those flags and the workloads.";
 static const char restore_details[] =
     "For point-in-time restore, --archive replays the archived log and --log the log left by a\n"
-    "crash, up to --until or the end of the log. FILE must then not exist. If part of the log\n"
-    "is missing, the restore reports it and creates nothing.\n\n"
+    "crash, up to --until or the end of the log. FILE must then not exist. If commits are\n"
+    "missing, the restore names them and creates nothing, unless --partial is given. It follows\n"
+    "earlier restores to the history that was written last; --history selects another one.\n\n"
     "With s3://BUCKET/PREFIX as BACKUP, it restores the archive of 'sdb serve --archive' to a\n"
     "new FILE, up to --until or the newest commit. The AWS_* variables select the store.";
 static const char snapshot_details[] =
@@ -168,12 +169,18 @@ const struct tool_feature tool_feature_transfer = {
 static const struct command recovery_subcommands[] = {
     {"backup", "FILE TARGET",
      "Write a consistent copy of a database to a new file",
-     "FILE may be the URL of a server, which needs an admin token.",
-     ACCEPT(JSON) | ACCEPT_READING | ACCEPT(SNAPSHOT) | ACCEPT_CLIENT, 2, 2, cmd_backup},
+     "FILE may be the URL of a server, which needs an admin token. With --incremental, TARGET\n"
+     "may be an earlier backup of a local FILE, and stays one complete database.",
+     ACCEPT(JSON) | ACCEPT_READING | ACCEPT(SNAPSHOT) | ACCEPT(INCREMENTAL) | ACCEPT_CLIENT, 2, 2,
+     cmd_backup},
     {"restore", "BACKUP FILE",
      "Verify a backup, copy it to FILE, and verify the copy",
      restore_details, ACCEPT(FORCE) | ACCEPT(ARCHIVE) | ACCEPT(LOG) | ACCEPT(UNTIL) | ACCEPT(JSON) |
-     ACCEPT(KEY_FILE), 2, 2, cmd_restore},
+     ACCEPT(HISTORY) | ACCEPT(PARTIAL) | ACCEPT(KEY_FILE), 2, 2, cmd_restore},
+    {"archive forget", "FILE",
+     "Make a closed database forget its log archive",
+     "Later commits are not archived, and their writers are not warned. The archive is kept.",
+     ACCEPT(JSON) | ACCEPT(KEY_FILE), 1, 1, cmd_archive_forget},
     {"recover", "FILE NEW",
      "Copy all that is readable in a damaged database to a new file",
      RECOVER_DETAILS, ACCEPT(JSON) | ACCEPT(CACHE) | ACCEPT(KEY_FILE), 2, 2, cmd_recover},

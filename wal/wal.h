@@ -61,6 +61,13 @@ struct wal_identity {
     struct cipher *cipher; /* encrypts its records (engine/io/cipher.h); NULL: they are plain */
 };
 
+/* What the archived copy of a segment says about its commits. */
+struct wal_statement {
+    uint32_t features;  /* that a reader must know; the log does not interpret them */
+    bool adds_features; /* a reader that does not look at them must refuse the segment */
+    uint64_t time_ms;
+};
+
 struct wal_options {
     struct io *io;
     const sdb_allocator *allocator;

@@ -9,7 +9,7 @@
  *   segment with others behind it is copied whole or not at all. I3 what lies behind the last
  *   record (zeros, or an earlier life) is not copied.
  * Costs: each segment is read and written once more, by the thread that makes checkpoints.
- * Not here: which logs follow each other (index/kv/recovery/restore.c).
+ * Not here: which logs follow each other (index/kv/recovery/timeline.h).
  */
 #include "wal/wal_archive.h"
 
@@ -28,6 +28,8 @@ struct archiving {
     char folder[PATH_MOST]; /* in it, of this log */
     uint64_t reached;       /* LSN behind what was archived last */
     uint64_t end_lsn;       /* behind what is to be archived */
+    const struct wal_statement *statement; /* or NULL */
+    struct wal_header first; /* of the first segment that was looked at; number 0: none */
 };
 
 static sdb_status begin(struct archiving *a, struct io *io, const sdb_allocator *allocator,
@@ -82,15 +84,20 @@ static sdb_status measure(struct archiving *a, uint64_t *out_end, bool *out_whol
     return SDB_OK;
 }
 
-/* Writes bytes [0, end) of the open segment to a new file, and makes them durable. */
-static sdb_status copy_to(struct archiving *a, const char *path, uint64_t end)
+/* Writes `header`, and then bytes up to `end` of the open segment, to a new and durable file. */
+static sdb_status copy_to(struct archiving *a, const char *path, struct wal_header header,
+                          uint64_t end)
 {
+    uint8_t start[WAL_SEGMENT_HEADER];
     struct io_file *file;
     sdb_status status;
 
+    if (a->statement) header.statement = *a->statement;
+    sdb__wal_format_put_header(start, &header);
     TRY(sdb__io_open(a->r.io, path, IO_OPEN_WRITE | IO_OPEN_CREATE, &file));
     status = sdb__io_truncate(file, 0); /* left by an attempt that a crash ended */
-    for (uint64_t at = 0; status == SDB_OK && at < end;) {
+    if (status == SDB_OK) status = sdb__io_write(a->r.queue, file, start, sizeof start, 0);
+    for (uint64_t at = sizeof start; status == SDB_OK && at < end;) {
         size_t size = end - at < WAL_WINDOW ? (size_t)(end - at) : WAL_WINDOW;
         uint8_t *bytes;
 
@@ -104,6 +111,20 @@ static sdb_status copy_to(struct archiving *a, const char *path, uint64_t end)
     if (status == SDB_OK) status = sdb__io_sync(a->r.queue, file);
     sdb__io_close(file);
     return status;
+}
+
+/* Durably writes the file "begin" or "end" of the log. */
+static sdb_status write_mark(struct archiving *a, const char *name, struct wal_header header)
+{
+    char path[PATH_MOST + 16], part[PATH_MOST + 24];
+
+    (void)snprintf(path, sizeof path, "%s/%s", a->folder, name);
+    (void)snprintf(part, sizeof part, "%s.part", path);
+    TRY(make_folder(a->r.io, a->archive));
+    TRY(make_folder(a->r.io, a->folder));
+    TRY(copy_to(a, part, header, WAL_SEGMENT_HEADER));
+    TRY(sdb__io_rename(a->r.io, part, path));
+    return sdb__io_folder_sync(a->r.io, a->folder);
 }
 
 /* *out_size: of an archived segment; 0: it is not there. */
@@ -173,6 +194,7 @@ static sdb_status archive_one(struct archiving *a, uint64_t number, bool *out_ou
     TRY(sdb__wal_window_open(&a->r, number, &found));
     *out_ours = found == WAL_FOUND_OURS;
     if (!*out_ours) return SDB_OK;
+    if (!a->first.number) a->first = a->r.header;
     TRY(measure(a, &end, out_whole));
     a->reached = *out_whole ? wal_header_end(&a->r.header)
                             : a->r.header.first_lsn + (end - WAL_SEGMENT_HEADER);
@@ -183,7 +205,7 @@ static sdb_status archive_one(struct archiving *a, uint64_t number, bool *out_ou
     TRY(make_folder(a->r.io, a->folder));
     if (size == 0) {
         TRY(sdb__io_sync(a->r.queue, a->r.file)); /* who wrote it may have died before he did */
-        TRY(copy_to(a, part, end));
+        TRY(copy_to(a, part, a->r.header, end));
         TRY(sdb__io_rename(a->r.io, part, path));
     }
     return sdb__io_folder_sync(a->r.io, a->folder);
@@ -205,11 +227,13 @@ static sdb_status archive_all(struct archiving *a, uint64_t end_lsn)
     if (status == SDB_NOTFOUND) return SDB_OK;
     TRY(status);
     if (a->r.count) qsort(a->r.numbers, a->r.count, sizeof *a->r.numbers, compare_numbers);
-    for (size_t i = 0; i < a->r.count && a->reached < end_lsn; i++) {
+    for (size_t i = 0; i < a->r.count && (!any || a->reached < end_lsn); i++) {
         TRY(archive_one(a, a->r.numbers[i], &ours, &whole));
         any |= ours;
         if (any && !whole) break; /* also at one whose header is damaged */
     }
+    a->first.end_lsn = end_lsn;
+    if (any && a->statement) TRY(write_mark(a, "end", a->first));
     if (!any || a->reached >= end_lsn) return SDB_OK;
     return FAIL(SDB_CORRUPT,
                 "the log in %s is corrupt at LSN %llu and continues to %llu: make a new backup",
@@ -224,13 +248,33 @@ static sdb_status finish(struct archiving *a, sdb_status status)
     return sdb__status_add(status, "the log cannot be archived in %s", a->archive);
 }
 
+sdb_status sdb__wal_archive_begin(struct wal *wal, const struct wal_statement *statement)
+{
+    const struct wal_header header = {
+        .identity = wal->identity, .number = wal->head->number, .first_lsn = wal->head->first_lsn,
+        .file_bytes = wal->head->file_bytes, .previous = wal->previous, .skipped = wal->skipped};
+    struct archiving a;
+    sdb_status status = begin(&a, wal->io, wal->allocator, wal->folder, &wal->identity,
+                              wal->archive);
+
+    a.statement = statement;
+    if (status == SDB_OK) status = write_mark(&a, "begin", header);
+    return finish(&a, status);
+}
+
+void sdb__wal_archive_state(struct wal *wal, const struct wal_statement *statement)
+{
+    wal->statement = *statement;
+}
+
 sdb_status sdb__wal_archive_rest(struct io *io, const sdb_allocator *allocator, const char *folder,
                                  const struct wal_identity *identity, uint64_t end_lsn,
-                                 const char *archive)
+                                 const char *archive, const struct wal_statement *statement)
 {
     struct archiving a;
     sdb_status status = begin(&a, io, allocator, folder, identity, archive);
 
+    a.statement = statement;
     if (status == SDB_OK) status = archive_all(&a, end_lsn);
     return finish(&a, status);
 }
@@ -242,6 +286,7 @@ sdb_status sdb__wal_archive_before(struct wal *wal, uint64_t lsn)
     sdb_status status = begin(&a, wal->io, wal->allocator, wal->folder, &wal->identity,
                               wal->archive);
 
+    a.statement = &wal->statement;
     for (segment = wal->head; status == SDB_OK;) {
         uint64_t number = 0;
         bool ours, whole;
@@ -268,6 +313,8 @@ struct listing {
     struct archiving a;
     struct wal_archived *logs;
     size_t count, capacity;
+    bool lists_all;
+    uint8_t database_id[16];
 };
 
 /* Enters a folder of the archive whose name is a log's id. */
@@ -289,6 +336,14 @@ static sdb_status note_log(void *context, const char *name)
     return SDB_OK;
 }
 
+static void note_header(struct wal_archived *log, const struct wal_header *header)
+{
+    log->previous = header->previous;
+    log->skipped = header->skipped;
+    log->features |= header->statement.features;
+    if (header->first_lsn < log->first_lsn) log->first_lsn = header->first_lsn;
+}
+
 /* Finds the first LSN of a log, and what it follows, in the folder that the reader is at. */
 static sdb_status look_into(struct wal_reader *r, struct wal_archived *log)
 {
@@ -300,12 +355,68 @@ static sdb_status look_into(struct wal_reader *r, struct wal_archived *log)
         enum wal_found found;
 
         TRY(sdb__wal_window_open(r, r->numbers[i], &found));
-        if (found != WAL_FOUND_OURS) continue;
-        log->previous = r->header.previous;
-        log->skipped = r->header.skipped;
-        if (r->header.first_lsn < log->first_lsn) log->first_lsn = r->header.first_lsn;
+        if (found == WAL_FOUND_OURS) note_header(log, &r->header);
     }
     return SDB_OK;
+}
+
+/* SDB_END if the file is absent, damaged, or of another log. */
+static sdb_status read_mark(struct archiving *a, const char *name, uint64_t log_id,
+                            struct wal_header *out_header)
+{
+    char path[PATH_MOST + 16];
+    struct io_file *file;
+    sdb_status status;
+
+    (void)snprintf(path, sizeof path, "%s/%s", a->folder, name);
+    status = sdb__io_open(a->r.io, path, 0, &file);
+    if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_END : status;
+    a->r.window_size = 0;
+    status = sdb__io_read(a->r.queue, file, a->r.window, WAL_SEGMENT_HEADER, 0);
+    sdb__io_close(file);
+    if (status != SDB_OK) return status == SDB_CORRUPT ? SDB_END : status;
+    return sdb__wal_format_get_header(a->r.window, out_header) == SDB_OK &&
+                   out_header->identity.log_id == log_id
+               ? SDB_OK : SDB_END;
+}
+
+static sdb_status note_mark(struct archiving *a, bool is_end, struct wal_archived *log)
+{
+    struct wal_header header;
+    const sdb_status status = read_mark(a, is_end ? "end" : "begin", log->identity.log_id, &header);
+
+    if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
+    log->identity = header.identity;
+    note_header(log, &header);
+    *(is_end ? &log->ended_ms : &log->begun_ms) = header.statement.time_ms;
+    if (is_end) log->end_lsn = header.end_lsn;
+    log->has_ended = is_end;
+    return SDB_OK;
+}
+
+/* Completes what look_into has found for the listed database. */
+static sdb_status look_further(struct listing *l, struct wal_archived *log)
+{
+    struct wal_reader *r = &l->a.r;
+
+    if (log->first_lsn == UINT64_MAX && r->count && r->header.identity.log_id) {
+        if (memcmp(r->header.identity.database_id, l->database_id, sizeof l->database_id) == 0) {
+            /* The fields of a damaged header are a guess, but the log cannot be read anyway. */
+            log->previous = r->header.previous;
+            log->skipped = r->header.skipped;
+            log->first_lsn = r->header.first_lsn / WAL_ALIGN * WAL_ALIGN;
+        } else {
+            memcpy(log->identity.database_id, r->header.identity.database_id,
+                   sizeof log->identity.database_id);
+            const sdb_status status = look_into(r, log);
+
+            if (status != SDB_INVALID) TRY(status);
+            if (status == SDB_INVALID) log->first_lsn = UINT64_MAX;
+            if (status == SDB_INVALID) return SDB_OK;
+        }
+    }
+    TRY(note_mark(&l->a, false, log));
+    return note_mark(&l->a, true, log);
 }
 
 static int compare_logs(const void *left, const void *right)
@@ -324,6 +435,7 @@ static sdb_status list(struct listing *l)
         (void)snprintf(l->a.folder, sizeof l->a.folder, "%s/%s", l->a.archive, l->logs[i].name);
         l->a.r.folder = l->a.folder;
         TRY(look_into(&l->a.r, &l->logs[i]));
+        if (l->lists_all) TRY(look_further(l, &l->logs[i]));
         if (l->logs[i].first_lsn != UINT64_MAX) l->logs[kept++] = l->logs[i];
     }
     l->count = kept;
@@ -331,14 +443,15 @@ static sdb_status list(struct listing *l)
     return SDB_OK;
 }
 
-sdb_status sdb__wal_archive_list(struct io *io, const sdb_allocator *allocator,
-                                 const char *archive, const uint8_t database_id[16],
-                                 struct wal_archived **out_logs, size_t *out_count)
+static sdb_status list_logs(struct io *io, const sdb_allocator *allocator, const char *archive,
+                            const uint8_t database_id[16], bool lists_all,
+                            struct wal_archived **out_logs, size_t *out_count)
 {
     struct wal_identity identity = {.log_id = 0};
-    struct listing l = {0};
+    struct listing l = {.lists_all = lists_all};
     sdb_status status;
 
+    memcpy(l.database_id, database_id, sizeof l.database_id);
     memcpy(identity.database_id, database_id, sizeof identity.database_id);
     status = begin(&l.a, io, allocator, archive, &identity, archive);
     if (status == SDB_OK) status = list(&l);
@@ -350,6 +463,20 @@ sdb_status sdb__wal_archive_list(struct io *io, const sdb_allocator *allocator,
     *out_logs = l.logs;
     *out_count = l.count;
     return SDB_OK;
+}
+
+sdb_status sdb__wal_archive_list(struct io *io, const sdb_allocator *allocator,
+                                 const char *archive, const uint8_t database_id[16],
+                                 struct wal_archived **out_logs, size_t *out_count)
+{
+    return list_logs(io, allocator, archive, database_id, false, out_logs, out_count);
+}
+
+sdb_status sdb__wal_archive_list_all(struct io *io, const sdb_allocator *allocator,
+                                     const char *archive, const uint8_t database_id[16],
+                                     struct wal_archived **out_logs, size_t *out_count)
+{
+    return list_logs(io, allocator, archive, database_id, true, out_logs, out_count);
 }
 
 /* Takes over the log's id from the first segment that is this database's. */

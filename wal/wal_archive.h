@@ -5,6 +5,8 @@
  *   ARCHIVE/0123456789abcdef/00000000000000a1.log     log id / segment number, as in the log
  *   ARCHIVE/0123456789abcdef/00000000000000a2.log     a log that is gone goes on in another one,
  *   ARCHIVE/fedcba9876543210/0000000000000001.log     which begins at the LSN where it ended
+ *   ARCHIVE/fedcba9876543210/begin                    headers without records, which say that the
+ *   ARCHIVE/fedcba9876543210/end                      log exists, and where it has ended
  *
  * What is kept is a segment as far as it holds records. A copy gets its name when it is whole and
  * durable, so whatever bears the name of a segment can be trusted; what ends in ".part" cannot. The
@@ -15,15 +17,23 @@
 
 #include "wal/wal.h"
 
+/* Records that a new log with an archive has begun, so that a restore misses it. */
+SDB_MUST_USE sdb_status sdb__wal_archive_begin(struct wal *wal,
+                                               const struct wal_statement *statement);
+/* Sets what the segments say that sdb__wal_trim archives from now on, in the same thread. */
+void sdb__wal_archive_state(struct wal *wal, const struct wal_statement *statement);
+
 /*
  * Archives the segments of a log that is not written any more, in order, as far as they hold
  * records; those that are there already are passed over. SDB_OK if there is no log. SDB_CORRUPT: it
- * cannot be read up to end_lsn; what comes before is archived.
+ * cannot be read up to end_lsn; what comes before is archived. With a statement, the end of the log
+ * is recorded too.
  */
 SDB_MUST_USE sdb_status sdb__wal_archive_rest(struct io *io, const sdb_allocator *allocator,
                                               const char *folder,
                                               const struct wal_identity *identity,
-                                              uint64_t end_lsn, const char *archive);
+                                              uint64_t end_lsn, const char *archive,
+                                              const struct wal_statement *statement);
 
 /* A log in an archive. */
 struct wal_archived {
@@ -32,6 +42,10 @@ struct wal_archived {
     uint64_t previous;  /* id of the log that it follows; 0: none, or not known */
     char name[17];      /* of its folder in the archive; empty: it is not from there */
     uint64_t skipped;   /* LSNs that a restore has left out before it */
+    uint32_t features;  /* that its commits need */
+    /* From the files "begin" and "end", which releases up to 0.4.0 do not write; otherwise 0. */
+    uint64_t begun_ms, ended_ms, end_lsn;
+    bool has_ended;
 };
 
 /* The LSN at which the log before it must end. */
@@ -48,6 +62,15 @@ static inline uint64_t wal_archived_continues_at(const struct wal_archived *log)
 SDB_MUST_USE sdb_status sdb__wal_archive_list(struct io *io, const sdb_allocator *allocator,
                                               const char *archive, const uint8_t database_id[16],
                                               struct wal_archived **out_logs, size_t *out_count);
+/*
+ * The same with the logs of all other databases that this release can read, those of which only
+ * the beginning or the end is recorded, and those of `database_id` with damaged headers only.
+ */
+SDB_MUST_USE sdb_status sdb__wal_archive_list_all(struct io *io, const sdb_allocator *allocator,
+                                                  const char *archive,
+                                                  const uint8_t database_id[16],
+                                                  struct wal_archived **out_logs,
+                                                  size_t *out_count);
 /* The log of a database in a log's own folder. SDB_NOTFOUND: there is none. */
 SDB_MUST_USE sdb_status sdb__wal_archive_look(struct io *io, const sdb_allocator *allocator,
                                               const char *folder, const uint8_t database_id[16],

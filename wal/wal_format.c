@@ -26,7 +26,7 @@ static const char magic[8] = {'s', 'd', 'b', ' ', 'l', 'o', 'g', '\n'};
 enum {
     AT_MAGIC = 0,
     AT_FORMAT = 8,
-    AT_RESERVED = 12,
+    AT_FEATURES = 12,
     AT_DATABASE = 16,
     AT_LOG = 32,
     AT_NUMBER = 40,
@@ -34,7 +34,9 @@ enum {
     AT_FILE_BYTES = 56,
     AT_PREVIOUS = 64,
     AT_SKIPPED = 72,
-    AT_ZEROS = 80,
+    AT_TIME = 80,
+    AT_END_LSN = 88,
+    AT_ZEROS = 96,
     AT_DIGEST = WAL_SEGMENT_HEADER - 8
 };
 
@@ -50,8 +52,8 @@ enum {
 };
 
 static_assert(AT_DATABASE + sizeof((struct wal_identity *)0)->database_id == AT_LOG, "id is 16");
-static_assert(AT_FORMAT == sizeof magic && AT_RESERVED == AT_FORMAT + 4, "fields touch");
-static_assert(AT_SKIPPED + 8 == AT_ZEROS && AT_ZEROS < AT_DIGEST, "fields end before digest");
+static_assert(AT_FORMAT == sizeof magic && AT_FEATURES == AT_FORMAT + 4, "fields touch");
+static_assert(AT_END_LSN + 8 == AT_ZEROS && AT_ZEROS < AT_DIGEST, "fields end before digest");
 static_assert(AT_CHECKSUM + 8 == WAL_RECORD_HEADER, "the checksum ends the header");
 static_assert(WAL_RECORD_HEADER % WAL_ALIGN == 0, "the payload is aligned");
 static_assert(WAL_SEGMENT_HEADER % WAL_ALIGN == 0, "the first record is aligned");
@@ -91,7 +93,12 @@ void sdb__wal_format_put_header(uint8_t to[WAL_SEGMENT_HEADER], const struct wal
 {
     memset(to, 0, WAL_SEGMENT_HEADER);
     memcpy(to + AT_MAGIC, magic, sizeof magic);
-    put_u32(to + AT_FORMAT, header->packed ? WAL_FORMAT_PACKED : WAL_FORMAT);
+    put_u32(to + AT_FORMAT, header->statement.adds_features ? WAL_FORMAT_FEATURES
+                            : header->packed                ? WAL_FORMAT_PACKED
+                                                            : WAL_FORMAT);
+    put_u32(to + AT_FEATURES, header->statement.features);
+    put_u64(to + AT_TIME, header->statement.time_ms);
+    put_u64(to + AT_END_LSN, header->end_lsn);
     memcpy(to + AT_DATABASE, header->identity.database_id, sizeof header->identity.database_id);
     put_u64(to + AT_LOG, header->identity.log_id);
     put_u64(to + AT_NUMBER, header->number);
@@ -114,9 +121,14 @@ sdb_status sdb__wal_format_get_header(const uint8_t from[WAL_SEGMENT_HEADER],
     out_header->file_bytes = get_u64(from + AT_FILE_BYTES);
     out_header->previous = get_u64(from + AT_PREVIOUS);
     out_header->skipped = get_u64(from + AT_SKIPPED);
+    out_header->statement = (struct wal_statement){
+        get_u32(from + AT_FEATURES), get_u32(from + AT_FORMAT) == WAL_FORMAT_FEATURES,
+        get_u64(from + AT_TIME)};
+    out_header->end_lsn = get_u64(from + AT_END_LSN);
     if (memcmp(from + AT_MAGIC, magic, sizeof magic) != 0) return SDB_CORRUPT;
     if (get_u64(from + AT_DIGEST) != sdb__digest(from, AT_DIGEST, 0)) return SDB_CORRUPT;
-    out_header->packed = get_u32(from + AT_FORMAT) == WAL_FORMAT_PACKED;
+    out_header->packed = get_u32(from + AT_FORMAT) == WAL_FORMAT_PACKED ||
+                         out_header->statement.adds_features;
     if (!out_header->packed && get_u32(from + AT_FORMAT) != WAL_FORMAT) return SDB_INVALID;
     if (out_header->file_bytes < WAL_SEGMENT_HEADER + WAL_SMALLEST_RECORD) return SDB_CORRUPT;
     if (out_header->file_bytes % WAL_ALIGN || out_header->first_lsn % WAL_ALIGN) return SDB_CORRUPT;

@@ -13,6 +13,7 @@
 enum {
     WAL_FORMAT = 1,
     WAL_FORMAT_PACKED = 2, /* there may be packed records */
+    WAL_FORMAT_FEATURES = 3, /* the same, and a reader must check the features */
     WAL_ALIGN = 8,           /* records begin at multiples of it */
     WAL_NAME_SIZE = 16 + 5,  /* hexadecimal digits, ".log", NUL */
     WAL_SMALLEST_RECORD = 32 /* one payload byte */
@@ -45,6 +46,8 @@ struct wal_header {
     uint64_t previous; /* id of the log that this one follows; 0: none, or not known */
     bool packed; /* WAL_FORMAT_PACKED */
     uint64_t skipped; /* LSNs between the end of the previous log and the start of this one */
+    struct wal_statement statement; /* zeros outside an archive */
+    uint64_t end_lsn;               /* in an archive's file "end": that of the log's last body */
 };
 
 /* A record's fields, as they stand before its payload. */

@@ -88,6 +88,7 @@ struct wal {
     uint64_t skipped;  /* see wal_options */
     uint64_t segment_bytes;
     char *archive; /* NULL: none */
+    struct wal_statement statement; /* for the archive; belongs to the thread that trims */
     bool packing;  /* records are packed */
     /*
      * Any write may fail for lack of space (sdb__io_overwrites_in_place). Each record is then

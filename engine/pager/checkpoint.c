@@ -27,6 +27,7 @@
 #include "engine/base/mem.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/pager/archive_mark.h"
 #include "engine/pager/backup_mark.h"
 
 void sdb__pager_checkpoint_cut(struct pager *p)
@@ -377,6 +378,26 @@ void sdb__pager_mark_backup(struct pager *p)
     (void)pthread_mutex_lock(&p->map_lock);
     p->superblock.is_backup = true;
     (void)pthread_mutex_unlock(&p->map_lock);
+}
+
+void sdb__pager_set_archive(struct pager *p, const struct archive_link *link)
+{
+    (void)pthread_mutex_lock(&p->map_lock);
+    p->superblock.archive = *link;
+    (void)pthread_mutex_unlock(&p->map_lock);
+}
+
+sdb_status sdb__pager_store_archive(struct pager *p)
+{
+    struct superblock next = p->superblock;
+    struct io_queue *queue;
+    sdb_status status;
+
+    next.sequence++;
+    TRY(sdb__pool_queue_get(p, &queue));
+    status = flip(p, queue, &next, true);
+    sdb__pool_queue_put(p, queue);
+    return status;
 }
 
 sdb_status sdb__pager_begin_history(struct pager *p, uint64_t lsn, uint64_t now_ms)

@@ -47,9 +47,23 @@ enum {
                           FEATURE_SQL_METHODS | FEATURE_SQL_ENGINES | FEATURE_PREPARED |
                           FEATURE_SQL_TYPES | FEATURE_SQL_TIME_KEYS | FEATURE_SQL_GEOGRAPHY |
                           FEATURE_SQL_STANDARD,
+    /* These describe the pages of one file, and applying a commit sets them where needed. */
+    FILE_LOCAL_FEATURES = FEATURE_PACKING | FEATURE_KEPT | FEATURE_EXPIRY | FEATURE_DICTIONARIES |
+                          FEATURE_DENSE | FEATURE_LSM | FEATURE_PREPARED | FEATURE_ENCRYPTED,
+    /* An archived log may need these without refusing a reader of log format 1 or 2. */
+    UNSTATED_LOG_FEATURES = FEATURE_SQL_KEYS | FEATURE_SQL_SEMANTICS | FEATURE_SQL_METHODS |
+                            FEATURE_SQL_ENGINES | FEATURE_SQL_TYPES | FEATURE_SQL_GEOGRAPHY,
+    ARCHIVE_LINK_PATH_BYTES = 1024,
     SUPERBLOCK_KEPT_MOST = 1000,
     PAGE_SIZE_LEAST = 4096,
     PAGE_SIZE_MOST = 65536
+};
+
+/* The log archive that a file remembers. Both strings end with a NUL, and are empty for none. */
+struct archive_link {
+    uint32_t features;                      /* those that the archive has been told of */
+    char location[ARCHIVE_LINK_PATH_BYTES]; /* a resolved folder, or a URL */
+    char database[ARCHIVE_LINK_PATH_BYTES]; /* the resolved path of the file that used it */
 };
 
 struct superblock {
@@ -75,6 +89,7 @@ struct superblock {
     bool is_backup;       /* it has had no commit since it was copied */
     uint64_t lsn_skipped; /* `lsn` less the LSN at which the last commit ended, after a restore */
     uint64_t restored_ms; /* when this history began; 0: the database was never restored */
+    struct archive_link archive;
 };
 
 void sdb__superblock_encode(const struct superblock *from, uint8_t to[SUPERBLOCK_SIZE]);

@@ -2,7 +2,9 @@
 /* timestamp.c: parses ISO 8601 timestamps and HTTP dates. */
 #include "engine/text/timestamp.h"
 
+#include <stdio.h>
 #include <string.h>
+#include <time.h>
 
 #include "engine/base/ascii.h"
 #include "engine/text/calendar.h"
@@ -154,4 +156,17 @@ uint64_t sdb__http_date_ms(const char *text)
     if (accept(&r, '.')) read_fraction(&r, &time);
     time.seconds += ((days_of(year, month, day) * 24 + hour) * 60 + minute) * 60;
     return (uint64_t)timestamp_ms(&time);
+}
+
+const char *sdb__timestamp_format_ms(uint64_t ms, char out[TIMESTAMP_TEXT_BYTES])
+{
+    const time_t seconds = (time_t)(ms / 1000);
+    struct tm tm = {0};
+
+    (void)gmtime_r(&seconds, &tm);
+    (void)snprintf(out, TIMESTAMP_TEXT_BYTES, "%04d-%02hhu-%02hhuT%02hhu:%02hhu:%02hhu.%03uZ",
+                   tm.tm_year + 1900, (uint8_t)(tm.tm_mon + 1), (uint8_t)tm.tm_mday,
+                   (uint8_t)tm.tm_hour, (uint8_t)tm.tm_min, (uint8_t)tm.tm_sec,
+                   (unsigned)(ms % 1000));
+    return out;
 }

@@ -26,6 +26,11 @@ enum timestamp_syntax {
 bool sdb__timestamp_parse(const void *text, size_t size, enum timestamp_syntax syntax,
                           struct timestamp *out);
 
+enum { TIMESTAMP_TEXT_BYTES = 48 };
+
+/* Writes Unix milliseconds as 2026-01-31T12:34:56.789Z, and returns `out`. */
+const char *sdb__timestamp_format_ms(uint64_t ms, char out[TIMESTAMP_TEXT_BYTES]);
+
 /* Unix milliseconds, rounded down. */
 static inline int64_t timestamp_ms(const struct timestamp *time)
 {

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* sdb/backup.h: incremental backup. sdb/db.h has the full backup and the restore. */
+/*
+ * sdb/backup.h: incremental backup, and the log archive that a file remembers. sdb/db.h has the
+ * full backup and the restore.
+ */
 #ifndef SDB_BACKUP_H
 #define SDB_BACKUP_H
 
@@ -35,6 +38,28 @@ typedef struct sdb_backup_result {
 SDB_API SDB_MUST_USE sdb_status sdb_backup_incremental(sdb_db *db, const char *path,
                                                        sdb_progress_fn progress, void *context,
                                                        sdb_backup_result *out_result);
+
+typedef struct sdb_log_archive_info {
+    size_t size;         /* sizeof(sdb_log_archive_info), set by the caller */
+    char location[1024]; /* a folder or an s3:// URL; empty if the database has no archive */
+    char warning[1024];  /* empty, or why commits do not reach that archive; show it to the user */
+} sdb_log_archive_info;
+
+/*
+ * Returns the archive of the handle, or else the one that its file remembers. A writer without
+ * sdb_options.archive_folder uses the latter, unless the file is a copy or has been moved, the
+ * folder is missing or not writable, or the archive is in S3. It then still commits, `warning` is
+ * set, and its first commit is reported as SDB_BACKGROUND_ARCHIVE (sdb/monitor.h). A read-only
+ * handle gets the warning that a writer would. Any thread may call it.
+ */
+SDB_API SDB_MUST_USE sdb_status sdb_log_archive_stat(sdb_db *db, sdb_log_archive_info *out_info);
+
+/*
+ * Makes the file at `path` forget its archive, which is not changed. `options` may be NULL, and
+ * gives the key and the merge operators. SDB_BUSY: the database is open.
+ */
+SDB_API SDB_MUST_USE sdb_status sdb_log_archive_forget(const char *path,
+                                                       const sdb_options *options);
 
 #ifdef __cplusplus
 }

@@ -205,11 +205,12 @@ typedef struct sdb_options {
     /*
      * Folder in which the log is kept for sdb_restore: each segment is copied there, durably,
      * before it is used again or removed, and the rest when the database is closed or recovered.
-     * Give the same one at every opening for writing: a log that ends without it is a gap, behind
-     * which only a new backup helps. A folder can serve many databases. Where it cannot be written,
-     * checkpoints fail and the log grows; so does sdb_close, and the next sdb_open goes on.
+     * The first commit makes the file remember it, and later writers use it without this option;
+     * sdb_log_archive_stat (sdb/backup.h) tells if they cannot. A folder can serve many databases.
+     * Where it cannot be written, checkpoints fail and the log grows; so does sdb_close, and the
+     * next sdb_open goes on.
      * Checkpoints in the background try again after a failed write; when two in a row have failed
-     * they leave the folder alone for half a minute. Copied. Default: the log is not kept.
+     * they leave the folder alone for half a minute. Copied. Default: the remembered one, or none.
      */
     const char *archive_folder;
     /*
@@ -381,9 +382,8 @@ SDB_API SDB_MUST_USE sdb_status sdb_expire(sdb_db *db, uint64_t limit, uint64_t 
 typedef struct sdb_restore_options {
     size_t size;                /* sizeof(sdb_restore_options), set by the caller */
     /*
-     * As in sdb_options. It may hold several histories of a database, of which an older copy was
-     * put in its place: that in which the backup was made is followed. After a log was discarded
-     * (SDB_OPEN_DISCARD_LOG), archive to another folder.
+     * As in sdb_options. Each restore whose result is archived there starts a branch. By default
+     * the history that was written last is followed, or that of the time until_ms.
      */
     const char *archive_folder;
     const char *log_folder;     /* what a crash left: "-wal" folder of a database not open now */
@@ -397,6 +397,10 @@ typedef struct sdb_restore_options {
     const sdb_merge_operator *merge_operators; /* as in sdb_options: the log may need them */
     size_t merge_operator_count;
     const sdb_encryption_key *encryption_key; /* of the backup; the result keeps it */
+    /* The id of a log, from a result or a message: follow its history, and no later restore. */
+    uint64_t history;
+    /* Not 0: where commits are missing, stop before them and set log_ends_early, and not fail. */
+    uint64_t allows_partial;
 } sdb_restore_options;
 
 /* What was restored. */
@@ -407,23 +411,26 @@ typedef struct sdb_restore_result {
     uint64_t lsn;     /* behind it */
     uint64_t last_ms; /* when it was made (Unix milliseconds); 0 if none was replayed */
     /*
-     * 1 if the log ends before until_ms or, without a target, at a gap. Commits after the last one
-     * may be missing: an archive cannot tell an idle database from one that was not archived.
+     * 1 if allows_partial has left commits out, or if the log ends before until_ms or before the
+     * backup. In the last two cases no commit is known to be missing, but the archive cannot rule
+     * out a writer that did not use it.
      */
     uint64_t log_ends_early;
+    uint64_t as_of_ms;        /* last_ms, or else the time of the backup */
+    uint64_t history;         /* id of the log of the last commit; 0 if unknown, and for S3 */
+    uint64_t other_histories; /* that descend from the backup in the archive */
 } sdb_restore_result;
 
 /*
  * Makes the new database `path` out of a backup and the log that was written since: the backup is
  * copied to `path` + ".part", the commits of the log are applied, the outcome is verified as by
- * sdb_check and takes its name. It has an id of its own: its log does not go on where the
- * original's did. Without archive_folder and log_folder it is as of the backup. out_result may be
- * NULL.
+ * sdb_check and takes its name. It starts a new history, which later restores follow if it is
+ * archived. Without archive_folder and log_folder it is as of the backup. out_result may be NULL.
  *
- * SDB_EXISTS: `path`, or what belongs to it, is there. SDB_NOTFOUND: the log does not reach from
- * the backup to the commit or LSN that is wanted, has a gap before it, or the backup is of a later
- * moment. SDB_INVALID: two histories go on from the backup, or from where a log ends; the sentence
- * says what to do. SDB_CORRUPT: backup or log are damaged. After a failure there is nothing at
+ * SDB_EXISTS: `path`, or what belongs to it, is there. SDB_NOTFOUND: commits up to the target are
+ * missing, or the backup is of a later moment. SDB_INVALID: the target is in several histories, or
+ * the log needs a newer release. SDB_CORRUPT: the backup or the log is damaged. The message names
+ * the last commit that can be restored, or the histories. After a failure there is nothing at
  * `path`.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_restore(const char *backup, const char *path,

@@ -11,6 +11,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <sdb/backup.h>
 #include <sdb/convert.h>
 #include <sdb/locking.h>
 #include <sdb/share.h>
@@ -93,6 +94,15 @@ static sdb_status open_handle(const struct place *place, const char *path, sdb_o
     return sdb_open(path, options, out);
 }
 
+static void log_if_unarchived(sdb_db *db)
+{
+    sdb_log_archive_info archive = {.size = sizeof archive};
+    const sdb_status status = sdb_log_archive_stat(db, &archive);
+
+    if (status != SDB_OK || archive.warning[0])
+        sqlite3_log(SQLITE_WARNING, "%s", status == SDB_OK ? archive.warning : sdb_errmsg());
+}
+
 static int open_database(sqlite3 *db, const struct place *place, const char *path,
                          struct database **out)
 {
@@ -130,6 +140,7 @@ static int open_database(sqlite3 *db, const struct place *place, const char *pat
         free_database(d);
         return code;
     }
+    if (!place->memory && !place->readonly && !d->readonly) log_if_unarchived(d->db);
     *out = d;
     return SQLITE_OK;
 }

@@ -57,6 +57,7 @@ run "$sdb" restore b.sdb r4.sdb --archive nowhere
 like "$status:$err" "1:*no archive *nowhere*" "an archive that is not there"
 
 # ---- a gap, and a crash -------------------------------------------------------------------------
+"$sdb" archive forget t.sdb >/dev/null
 "$sdb" kv put t.sdb a n 6
 "$sdb" kv put t.sdb a n 7 --archive kept
 run "$sdb" restore b.sdb r4.sdb --archive kept

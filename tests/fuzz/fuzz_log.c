@@ -144,7 +144,7 @@ static void try_archive(struct io *io, const struct wal_replay *expected, uint64
     sdb_status status;
 
     must(sdb__wal_archive_rest(io, &sdb__mem_default, FOLDER, &identity, expected->end_lsn,
-                                "arch") == SDB_OK);
+                               "arch", &(struct wal_statement){5, true, 7}) == SDB_OK);
     status = sdb__wal_archive_list(io, &sdb__mem_default, "arch", identity.database_id, &logs,
                                    &count);
     must(status == SDB_OK || (status == SDB_NOTFOUND && expected->bodies == 0));
@@ -155,6 +155,10 @@ static void try_archive(struct io *io, const struct wal_replay *expected, uint64
                              count_bytes, NULL, state, &replay) == SDB_OK);
         must(replay.end_lsn == expected->end_lsn && replay.bodies == expected->bodies);
         must(state[1] == bytes);
+        sdb__mem_free(&sdb__mem_default, logs);
+        must(sdb__wal_archive_list_all(io, &sdb__mem_default, "arch", identity.database_id, &logs,
+                                       &count) == SDB_OK);
+        must(count == 1 && logs->features == 5 && logs->end_lsn == expected->end_lsn);
     }
     sdb__mem_free(&sdb__mem_default, logs);
 }

@@ -56,7 +56,8 @@ START_TEST(log_archive_backup_and_restore_get_mode_and_owner)
     SYSTEM_OK(stat("a.sdb", &database));
     folder_mode = modes[_i].folder;
     SYSTEM_OK(nftw(".", expect_access, 8, FTW_PHYS));
-    ck_assert_uint_eq(files_seen, 5); /* three databases, one log segment and one archived one */
+    /* Three databases, a.sdb-archref, a log segment, an archived one, two "begin" and an "end". */
+    ck_assert_uint_eq(files_seen, 9);
 }
 END_TEST
 

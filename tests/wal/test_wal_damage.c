@@ -281,7 +281,7 @@ START_TEST(newer_format_is_refused)
     fixture_begin(&f);
     fixture_close(&f);
     data = fixture_read_file(f.io, fixture_path(1), &size);
-    data[8] = 3;
+    data[8] = WAL_FORMAT_FEATURES + 1;
     digest = sdb__digest(data, WAL_SEGMENT_HEADER - 8, 0);
     put_u64(data + WAL_SEGMENT_HEADER - 8, digest);
     fixture_write_file(f.io, fixture_path(1), data, size);

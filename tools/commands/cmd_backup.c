@@ -16,6 +16,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <sdb/backup.h>
 #include <sdb/encryption.h>
 #include <sdb/replace.h>
 #include <sdb/s3.h>
@@ -25,6 +26,7 @@
 #include <unistd.h>
 #include <sdb/rados.h>
 
+#include "engine/text/timestamp.h"
 #include "index/kv/recovery/db_history.h"
 #include "tools/commands/commands.h"
 #include "tools/common/files.h"
@@ -68,16 +70,60 @@ int backup_to(struct tool *tool, sdb_db *db, const char *target, bool json)
     return kinds_report_omitted(tool, db, SDB_COPY_BACKUP);
 }
 
+static int update_backup(struct tool *tool, sdb_db *db, const char *target, bool json)
+{
+    sdb_backup_result result = {.size = sizeof result};
+    struct progress progress;
+    sdb_status status;
+    double seconds;
+
+    progress_begin(&progress, "backing up", PROGRESS_BYTES);
+    status = sdb_backup_incremental(db, target, progress_report, &progress, &result);
+    seconds = progress_end(&progress);
+    if (status == SDB_CANCELLED) return tool_fail(tool, "interrupted; the backup was not updated");
+    if (status != SDB_OK) return tool_fail_status(tool, status);
+    if (json)
+        (void)printf("{\"commit\":%llu,\"copied_bytes\":%llu,\"reused_bytes\":%llu,"
+                     "\"seconds\":%.6f}\n", (unsigned long long)result.commit,
+                     (unsigned long long)result.copied_bytes,
+                     (unsigned long long)result.reused_bytes, seconds);
+    else
+        (void)printf("backed up to %s as of commit %s: %s copied, %s reused, %s\n", target,
+                     tool_number(result.commit), tool_bytes(result.copied_bytes),
+                     tool_bytes(result.reused_bytes), tool_duration(seconds));
+    return kinds_report_omitted(tool, db, SDB_COPY_BACKUP);
+}
+
 int cmd_backup(struct tool *tool, const struct args *args)
 {
+    const bool is_incremental = args_has(args, OPTION_INCREMENTAL);
     sdb_db *db;
     int done = args_opening(tool, args);
 
-    if (!done && tool_is_url(args->operand[0].text)) return transfer_with_server(tool, args);
+    if (!done && tool_is_url(args->operand[0].text))
+        return is_incremental ? tool_misuse(tool, "--incremental needs the database's file, not a "
+                                                  "URL; run it on the server's machine")
+                              : transfer_with_server(tool, args);
     if (!done) done = tool_open(tool, args->operand[0].text, TOOL_READ, &db);
     if (done) return done;
-    done = backup_to(tool, db, args->operand[1].text, args_has(args, OPTION_JSON));
+    done = (is_incremental ? update_backup : backup_to)(tool, db, args->operand[1].text,
+                                                        args_has(args, OPTION_JSON));
     return tool_close(tool, db, done);
+}
+
+int cmd_archive_forget(struct tool *tool, const struct args *args)
+{
+    const double begun = tool_seconds();
+    sdb_status status;
+
+    tool->path = args->operand[0].text;
+    status = sdb_log_archive_forget(tool->path, &tool->options);
+    if (status != SDB_OK) return tool_fail_status(tool, status);
+    if (args_has(args, OPTION_JSON))
+        (void)printf("{\"seconds\":%.6f}\n", tool_seconds() - begun);
+    else
+        (void)printf("%s has no archive now\n", tool->path);
+    return STATUS_DONE;
 }
 
 static void report_checkpoint(const sdb_stats *stats, double seconds, bool json)
@@ -415,6 +461,24 @@ int restore_file(struct tool *tool, const char *backup, const char *file, bool f
     return done;
 }
 
+static int report_restore(struct tool *tool, const char *backup, const char *file, double seconds,
+                          bool json)
+{
+    char time[TIMESTAMP_TEXT_BYTES];
+    uint64_t commit, written_ms;
+    const sdb_status status = sdb__history_of_file(backup, &commit, &written_ms);
+
+    if (status != SDB_OK) return tool_fail_status(tool, status);
+    if (json)
+        (void)printf("{\"seconds\":%.6f,\"commit\":%llu,\"as_of_ms\":%llu}\n", seconds,
+                     (unsigned long long)commit, (unsigned long long)written_ms);
+    else
+        (void)printf("restored %s from %s, checked before and after: %s, as of commit %s and %s\n",
+                     file, backup, tool_duration(seconds), tool_number(commit),
+                     sdb__timestamp_format_ms(written_ms, time));
+    return STATUS_DONE;
+}
+
 int cmd_restore(struct tool *tool, const struct args *args)
 {
     const char *backup = args->operand[0].text, *file = args->operand[1].text;
@@ -422,14 +486,11 @@ int cmd_restore(struct tool *tool, const struct args *args)
     int done;
 
     if (args_has(args, OPTION_ARCHIVE) || args_has(args, OPTION_LOG) ||
-        args_has(args, OPTION_UNTIL) || sdb_s3_is_url(backup) || sdb_rados_is_url(backup) ||
-        (sdb_rados_is_url(file) && !args_has(args, OPTION_FORCE)))
+        args_has(args, OPTION_UNTIL) || args_has(args, OPTION_HISTORY) || sdb_s3_is_url(backup) ||
+        sdb_rados_is_url(backup) || (sdb_rados_is_url(file) && !args_has(args, OPTION_FORCE)))
         return restore_forward(tool, args);
     done = restore_file(tool, backup, file, args_has(args, OPTION_FORCE));
-    if (!done && args_has(args, OPTION_JSON))
-        (void)printf("{\"seconds\":%.6f}\n", tool_seconds() - begun);
-    else if (!done)
-        (void)printf("restored %s from %s, checked before and after: %s\n", file, backup,
-                     tool_duration(tool_seconds() - begun));
-    return done;
+    return done ? done
+                : report_restore(tool, backup, file, tool_seconds() - begun,
+                                 args_has(args, OPTION_JSON));
 }

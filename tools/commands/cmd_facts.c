@@ -7,6 +7,7 @@
  *   problem that the check reports is printed.
  * Not here: the checks themselves (sdb_check, sdb_kinds_check).
  */
+#include <sdb/backup.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -328,7 +329,7 @@ static sdb_status show_lifetimes(sdb_db *db, struct render *render, bool has_tit
     return SDB_OK;
 }
 
-static sdb_status stat_json(sdb_db *db, const sdb_stats *stats)
+static sdb_status stat_json(sdb_db *db, const sdb_stats *stats, const sdb_log_archive_info *archive)
 {
     struct bytebuf text = {0};
     sdb_status status;
@@ -343,6 +344,10 @@ static sdb_status stat_json(sdb_db *db, const sdb_stats *stats)
             bytebuf_add_format(&text, "\"%s\":%llu", facts[i].name,
                                (unsigned long long)fact_number(stats, &facts[i]));
     }
+    bytebuf_add_byte(&text, ',');
+    encode_json_member(&text, "log_archive", archive->location, strlen(archive->location));
+    bytebuf_add_byte(&text, ',');
+    encode_json_member(&text, "log_archive_warning", archive->warning, strlen(archive->warning));
     (void)fputs(bytebuf_text(&text), stdout);
     bytebuf_done(&text);
     EACH_TOOL_WITH(feature, stat) {
@@ -371,6 +376,12 @@ static const char *fact_text(const sdb_stats *stats, const struct fact *fact)
     return tool_number(fact_number(stats, fact));
 }
 
+static bool show_text(struct render *render, const char *label, const char *text)
+{
+    return !*text ||
+           render_row(render, (sdb_slice[]){{label, strlen(label)}, {text, strlen(text)}});
+}
+
 static bool show_fact(struct render *render, const sdb_stats *stats, const struct fact *fact,
                       bool has_titles)
 {
@@ -383,8 +394,7 @@ static bool show_fact(struct render *render, const sdb_stats *stats, const struc
     if (fact->unit == UNIT_PERCENT)
         (void)snprintf(scaled, sizeof scaled, "%.1f %%", (double)fact_number(stats, fact) / 10);
     if (has_titles && *scaled) text = scaled;
-    return !*text ||
-           render_row(render, (sdb_slice[]){{label, strlen(label)}, {text, strlen(text)}});
+    return show_text(render, label, text);
 }
 
 int stat_show(struct tool *tool, sdb_db *db, enum render_mode mode)
@@ -393,17 +403,21 @@ int stat_show(struct tool *tool, sdb_db *db, enum render_mode mode)
     const struct render_column columns[2] = {{has_titles ? "statistic" : "what", false},
                                              {"value", false}};
     sdb_stats stats = {.size = sizeof stats};
+    sdb_log_archive_info archive = {.size = sizeof archive};
     struct render render;
     sdb_status status = sdb_stat(db, &stats);
 
+    if (status == SDB_OK) status = sdb_log_archive_stat(db, &archive);
     if (status != SDB_OK) return tool_fail_status(tool, status);
     if (mode == RENDER_JSON) {
-        status = stat_json(db, &stats);
+        status = stat_json(db, &stats, &archive);
         return status == SDB_OK ? STATUS_DONE : tool_fail_status(tool, status);
     }
     render_begin(&render, mode, columns, 2, NULL, stdout);
     for (size_t i = 0; i < FACT_COUNT; i++)
         if (!show_fact(&render, &stats, &facts[i], has_titles)) break;
+    (void)show_text(&render, "log archive", archive.location);
+    (void)show_text(&render, "log archive warning", archive.warning);
     EACH_TOOL_WITH(feature, stat) (*feature)->stat(db, &render);
     status = show_compressed(db, &render);
     if (status == SDB_OK) status = show_lifetimes(db, &render, has_titles);

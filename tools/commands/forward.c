@@ -8,7 +8,6 @@
  */
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "engine/text/timestamp.h"
 #include "tools/commands/commands.h"
@@ -52,6 +51,17 @@ static int read_until(struct tool *tool, const char *text, sdb_restore_options *
                        "2026-01-31T14:34:56+02:00, commit:N or lsn:N, got '%s'", text);
 }
 
+static int read_history(struct tool *tool, const char *text, sdb_restore_options *options)
+{
+    enum { DIGITS = 16 };
+
+    if (!text) return STATUS_DONE;
+    if (strlen(text) == DIGITS && strspn(text, "0123456789abcdefABCDEF") == DIGITS)
+        options->history = strtoull(text, NULL, 16);
+    if (options->history) return STATUS_DONE;
+    return tool_misuse(tool, "--history must be 16 hexadecimal digits, got '%s'", text);
+}
+
 static int show(void *context, sdb_phase phase, uint64_t done, uint64_t total)
 {
     struct progress *progress = context;
@@ -68,23 +78,26 @@ static int show(void *context, sdb_phase phase, uint64_t done, uint64_t total)
 static void report(const sdb_restore_result *result, const char *file, const char *since,
                    double seconds, bool json)
 {
-    time_t when = (time_t)(result->last_ms / 1000);
-    char text[32];
-    struct tm tm;
+    char time[TIMESTAMP_TEXT_BYTES];
 
     if (json) {
         (void)printf("{\"commits\":%llu,\"commit\":%llu,\"lsn\":%llu,\"last_ms\":%llu,"
+                     "\"as_of_ms\":%llu,\"history\":\"%016llx\",\"other_histories\":%llu,"
                      "\"seconds\":%.6f%s}\n", (unsigned long long)result->commits,
                      (unsigned long long)result->commit, (unsigned long long)result->lsn,
-                     (unsigned long long)result->last_ms, seconds,
+                     (unsigned long long)result->last_ms, (unsigned long long)result->as_of_ms,
+                     (unsigned long long)result->history,
+                     (unsigned long long)result->other_histories, seconds,
                      result->log_ends_early ? ",\"log_ends_early\":true" : "");
         return;
     }
-    (void)printf("restored %s as of commit %s: %s commits %s", file, tool_number(result->commit),
-                 tool_number(result->commits), since);
-    if (result->commits && gmtime_r(&when, &tm) && strftime(text, sizeof text, "%FT%T", &tm))
-        (void)printf(", the last of %s.%03uZ", text, (unsigned)(result->last_ms % 1000));
-    (void)printf(": %s\n", tool_duration(seconds));
+    (void)printf("restored %s as of commit %s: %s commits %s%s of %s: %s\n", file,
+                 tool_number(result->commit), tool_number(result->commits), since,
+                 result->commits ? ", the last" : "",
+                 sdb__timestamp_format_ms(result->as_of_ms, time), tool_duration(seconds));
+    if (result->other_histories)
+        (void)printf("followed history %016llx; the archive has %s more from this backup\n",
+                     (unsigned long long)result->history, tool_number(result->other_histories));
 }
 
 static sdb_status restore(const char *source, const char *file, const sdb_restore_options *options,
@@ -117,6 +130,8 @@ int restore_forward(struct tool *tool, const struct args *args)
                            "--force cannot be used with --archive, --log or --until; restore to a "
                            "new file");
     if (read_until(tool, args_text(args, OPTION_UNTIL), &options)) return STATUS_MISUSED;
+    if (read_history(tool, args_text(args, OPTION_HISTORY), &options)) return STATUS_MISUSED;
+    options.allows_partial = args_has(args, OPTION_PARTIAL);
     options.archive_folder = args_text(args, OPTION_ARCHIVE);
     options.log_folder = args_text(args, OPTION_LOG);
     options.progress_context = &progress;
@@ -129,6 +144,6 @@ int restore_forward(struct tool *tool, const struct args *args)
     if (result.log_ends_early)
         tool_note("sdb: warning: the archived log ends with commit %s, before %s; any later "
                   "commits are missing from %s", tool_number(result.commit),
-                  options.until_ms ? args_text(args, OPTION_UNTIL) : "a gap", file);
+                  args_has(args, OPTION_UNTIL) ? args_text(args, OPTION_UNTIL) : "a gap", file);
     return STATUS_DONE;
 }

@@ -16,6 +16,7 @@
 #include <ctype.h>
 #include <errno.h>
 #include <poll.h>
+#include <sdb/backup.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -224,6 +225,29 @@ static int open_sqlite_file(const struct tool *tool, enum tool_access access, sd
     return status == SDB_OK ? STATUS_DONE : tool_fail_status(tool, status);
 }
 
+static uint64_t last_commit_of(sdb_db *db)
+{
+    sdb_stats stats = {.size = sizeof stats};
+
+    return sdb_stat(db, &stats) == SDB_OK ? stats.commit_sequence : UINT64_MAX;
+}
+
+/* A shell may only read, as from a backup. With `defers` the warning waits for tool_close. */
+static void warn_if_unarchived(struct tool *tool, sdb_db *db, bool defers)
+{
+    sdb_log_archive_info archive = {.size = sizeof archive};
+
+    if (sdb_is_readonly(db)) return;
+    if (sdb_log_archive_stat(db, &archive) != SDB_OK) {
+        tool_note("sdb: warning: cannot tell whether commits are archived: %s", sdb_errmsg());
+    } else if (archive.warning[0] && defers) {
+        tool->unarchived = db;
+        tool->unarchived_after = last_commit_of(db);
+    } else if (archive.warning[0]) {
+        tool_note("sdb: warning: %s", archive.warning);
+    }
+}
+
 int tool_open(struct tool *tool, const char *path, enum tool_access access, sdb_db **out_db)
 {
     sdb_options options = tool->options;
@@ -254,14 +278,20 @@ int tool_open(struct tool *tool, const char *path, enum tool_access access, sdb_
         if (status != SDB_OK) return tool_close(tool, NULL, tool_fail_status(tool, status));
     }
     if (status != SDB_OK) return tool_fail_status(tool, status);
+    warn_if_unarchived(tool, db, access == TOOL_SHELL && !isatty(STDIN_FILENO));
     *out_db = db;
     return STATUS_DONE;
 }
 
 int tool_close(struct tool *tool, sdb_db *db, int status)
 {
-    sdb_status closed = sdb_close(db);
+    sdb_status closed;
 
+    if (db && db == tool->unarchived) {
+        tool->unarchived = NULL;
+        if (last_commit_of(db) != tool->unarchived_after) warn_if_unarchived(tool, db, false);
+    }
+    closed = sdb_close(db);
     if (closed == SDB_OK) closed = sdb_close(tool->beneath);
     tool->beneath = NULL;
     if (closed == SDB_OK) return status;

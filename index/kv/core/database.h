@@ -173,6 +173,9 @@ struct sdb_db {
     char *archive; /* folder that keeps segments of the log; NULL: none */
     sdb_breaker *archive_breaker; /* for checkpoints in the background, if there is an archive */
     bool archive_is_behind;       /* the last try has failed; under checkpoint_lock */
+    bool archive_is_adopted;      /* the caller gave none, but the file remembers it */
+    _Atomic bool owner_archives;  /* of a guest */
+    uint32_t archived_features;   /* those that the archive has been told of */
     struct log_shipper *shipper;  /* or NULL; constant */
     struct io *io;
     bool owns_io, is_memory, readonly, is_snapshot_base; /* the last: named.c */

@@ -60,12 +60,17 @@ static void name_absent_log(struct io *io, const char *path, char folder[LOG_PAT
         if (probe_log_name(io, path, i, folder) == SDB_NOTFOUND) return;
 }
 
+bool sdb__log_folder_is_hidden(const char *folder)
+{
+    return strcmp(strrchr(folder, '-'), log_suffixes[0]) != 0;
+}
+
 sdb_status sdb__log_folder_ignore_hidden(struct io *io, const sdb_allocator *allocator,
                                          const char *path, char **folder)
 {
     char absent[LOG_PATH_MAX];
 
-    if (strcmp(strrchr(*folder, '-'), log_suffixes[0]) == 0) return SDB_OK;
+    if (!sdb__log_folder_is_hidden(*folder)) return SDB_OK;
     name_absent_log(io, path, absent);
     sdb__mem_free(allocator, *folder);
     *folder = sdb__mem_strdup(allocator, absent);

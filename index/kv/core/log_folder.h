@@ -19,6 +19,9 @@ SDB_MUST_USE sdb_status sdb__log_folder_find(struct io *io, const sdb_allocator 
                                              const struct superblock *superblock,
                                              char **out_folder);
 
+/* False if a folder that sdb__log_folder_find has returned is a NAME-wal. */
+bool sdb__log_folder_is_hidden(const char *folder);
+
 /*
  * Replaces *folder with a name that has no log, unless it is a NAME-wal. A program that replaces
  * the file at `path` deletes only that name, so the others may have outlived their file.

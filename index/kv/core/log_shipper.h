@@ -14,6 +14,7 @@
 
 struct log_shipper {
     _Atomic uint64_t needed_lsn; /* the log is kept from here on; UINT64_MAX keeps none */
+    const char *url;             /* of the destination, which the file remembers */
     /* Called before each commit, without the commit lock. It may wait, or refuse the commit. */
     sdb_status (*admit)(struct log_shipper *shipper, sdb_db *db);
     /* Replaces the body of sdb_close. It calls sdb__share_close, and then sdb__db_finish. */

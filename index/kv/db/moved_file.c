@@ -12,6 +12,7 @@
 
 #include "engine/base/status.h"
 #include "index/kv/core/database.h"
+#include "index/kv/core/log_archive.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/takeover.h"
 
@@ -54,7 +55,7 @@ sdb_status sdb_release_path(sdb_db *db)
     if (!db) return FAIL(SDB_INVALID, "sdb_release_path: db is NULL");
     TRY(sdb__db_alive(db));
     if (db->readonly || db->is_memory) return SDB_OK;
-    if (db->archive || !sdb__share_hold(db))
+    if ((db->archive && !db->archive_is_adopted) || !sdb__share_hold(db))
         return FAIL(SDB_BUSY, "%s was deleted or replaced while it was open; close it first",
                     db->path);
     sdb__share_pin(db);
@@ -66,6 +67,7 @@ sdb_status sdb_release_path(sdb_db *db)
         (void)pthread_mutex_unlock(&db->commit_lock);
     }
     if (!owns_log_folder(db)) return SDB_OK;
+    TRY(sdb__log_archive_close(db));
     TRY(sdb__io_folder_list(db->io, db->wal_folder, remove_segment, db));
     return sdb__wal_remove(db->io, db->wal_folder);
 }

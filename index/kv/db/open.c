@@ -28,6 +28,7 @@
 #include "index/kv/core/handle_state.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/core/packing.h"
+#include "index/kv/core/log_archive.h"
 #include "index/kv/core/log_folder.h"
 #include "index/kv/core/replicating.h"
 #include "index/kv/core/range_lock.h"
@@ -38,7 +39,6 @@
 #include "index/kv/share/share_board.h"
 #include "index/kv/core/two_phase.h"
 #include "index/kv/core/unlock.h"
-#include "wal/wal_archive.h"
 
 #ifndef PACKAGE_VERSION
 #define PACKAGE_VERSION "0"
@@ -260,6 +260,17 @@ static sdb_status confirm_superblock(sdb_db *db, uint64_t log_id)
     return MUTANT(failed_sync_believed) ? SDB_OK : sdb__pager_confirm(db->pager);
 }
 
+/* The commits that the file has of such a log still belong in its archive. */
+static sdb_status ignore_hidden_log(sdb_db *db, uint64_t log_id)
+{
+    if (sdb__log_folder_is_hidden(db->old_log.folder)) {
+        const sdb_status status = sdb__log_archive_end(db, db->old_log.folder, log_id, db->lsn);
+
+        if (status != SDB_CORRUPT) TRY(status); /* a restore finds that gap */
+    }
+    return sdb__log_folder_ignore_hidden(db->io, db->allocator, db->real_path, &db->old_log.folder);
+}
+
 /* Opens what is there, recovering it if need be. SDB_END: that has to be done in memory. */
 static sdb_status open_database(sdb_db *db)
 {
@@ -277,10 +288,11 @@ static sdb_status open_database(sdb_db *db)
                                  &db->old_log.folder));
     else if (!(db->old_log.folder = with_suffix(db, "-wal")))
         return SDB_NOMEM;
-    if (superblock->log_is_optional && !sdb__pager_is_lame(db->pager) && !db->archive &&
-        !sdb__streams_exist(db) && !sdb__board_needs_log(db))
-        TRY(sdb__log_folder_ignore_hidden(db->io, db->allocator, db->real_path,
-                                          &db->old_log.folder));
+    TRY(sdb__log_archive_adopt(db));
+    if (superblock->log_is_optional && !sdb__pager_is_lame(db->pager) &&
+        (!db->archive || db->archive_is_adopted) && !sdb__streams_exist(db) &&
+        !sdb__board_needs_log(db))
+        TRY(ignore_hidden_log(db, log_id));
     if (!db->readonly) TRY(confirm_superblock(db, log_id));
     if (log_id == 0 && sdb__pager_is_lame(db->pager)) TRY(find_log(db, &log_id));
     if (!db->readonly || !log_id) sdb__share_loaded(db);
@@ -496,20 +508,6 @@ sdb_status sdb_open(const char *path, const sdb_options *options, sdb_db **out_d
     return open_filled(NULL, path, &filled, NULL, out_db);
 }
 
-/* Archives what is still in the log. It must be there before the file says that there is none. */
-static sdb_status archive_log(sdb_db *db)
-{
-    struct wal *wal = atomic_load(&db->wal);
-    struct wal_identity identity = {.log_id = db->log_id};
-
-    if (!db->archive || !wal || log_is_shipped(db->shipper, sdb__wal_end(wal))) return SDB_OK;
-    memcpy(identity.database_id, sdb__pager_superblock(db->pager)->database_id,
-           sizeof identity.database_id);
-    if (sdb__wal_sync(wal, sdb__wal_end(wal)) != SDB_OK) return sdb__db_kill(db, SDB_IO);
-    return sdb__wal_archive_rest(db->io, db->allocator, db->wal_folder, &identity,
-                                 sdb__wal_end(wal), db->archive);
-}
-
 /* The clean end: a checkpoint that needs no log, and no log. */
 static sdb_status close_cleanly(sdb_db *db)
 {
@@ -519,7 +517,7 @@ static sdb_status close_cleanly(sdb_db *db)
     TRY(sdb__db_alive(db));
     if (db->guest) return sdb__guest_close(db->guest);
     if (!db_is_writable(db) || db->is_memory || sdb__share_is_deposed(db)) return SDB_OK;
-    archived = archive_log(db);
+    archived = sdb__log_archive_close(db); /* before the file says that there is no log */
     if (archived != SDB_CORRUPT) TRY(archived); /* else the log could not be replayed either */
     (void)pthread_mutex_lock(&db->commit_lock);
     kept = sdb__lsm_keep_all_figures(db);

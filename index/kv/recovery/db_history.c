@@ -28,7 +28,6 @@
 
 #define EPOCH_MS UINT64_C(1735689600000)
 #define LSNS_PER_MS UINT64_C(4096)
-#define SKIP_MIN_BYTES (UINT64_C(1) << 34)
 
 static uint64_t larger_lsn(uint64_t a, uint64_t b)
 {
@@ -43,7 +42,7 @@ sdb_status sdb__history_begin(sdb_db *db)
     assert(!db->readonly && !atomic_load(&db->wal));
     if (MUTANT(restore_reuses_lsns)) return SDB_OK;
     if (now_ms > EPOCH_MS) lsn = larger_lsn(lsn, (now_ms - EPOCH_MS) * LSNS_PER_MS);
-    lsn += SKIP_MIN_BYTES + sdb__random_seed() % (SKIP_MIN_BYTES / 8) * 8;
+    lsn += HISTORY_SKIP_MIN_BYTES + sdb__random_seed() % (HISTORY_SKIP_MIN_BYTES / 8) * 8;
     TRY(sdb__pager_begin_history(db->pager, lsn, now_ms));
     db->lsn = lsn;
     db->restored_ms = now_ms;
@@ -99,4 +98,22 @@ sdb_status sdb__history_begin_file(const char *path, const sdb_encryption_key *k
     if (status == SDB_OK) return sdb_close(db);
     ASIDE(sdb_close(db));
     return status;
+}
+
+sdb_status sdb__history_of_file(const char *path, uint64_t *out_commit, uint64_t *out_written_ms)
+{
+    struct superblock_pair pair;
+    struct io_file *file = NULL;
+    struct io *io;
+
+    TRY(sdb__io_new(SDB_BACKEND_POSIX, &sdb__mem_default, &io));
+    sdb_status status = sdb__io_open(io, path, 0, &file);
+
+    if (status == SDB_OK) status = sdb__superblock_look(io, file, &pair);
+    sdb__io_close(file);
+    sdb__io_free(io);
+    TRY(status);
+    *out_commit = pair.slot[pair.newest].commit;
+    *out_written_ms = pair.slot[pair.newest].written_ms;
+    return SDB_OK;
 }

@@ -6,6 +6,9 @@
 #include <sdb/changes.h>
 #include <stdbool.h>
 
+/* A new history skips at least this many LSNs. */
+#define HISTORY_SKIP_MIN_BYTES (UINT64_C(1) << 34)
+
 /* The state after a commit. */
 struct history_point {
     uint64_t lsn;                /* of the next commit, in this file */
@@ -37,6 +40,10 @@ SDB_MUST_USE sdb_status sdb__history_begin(sdb_db *db);
 
 /* The same for a file that is not open. `key` may be NULL. */
 SDB_MUST_USE sdb_status sdb__history_begin_file(const char *path, const sdb_encryption_key *key);
+
+/* The last commit in the checkpoint of a local file, and when that was written. Needs no key. */
+SDB_MUST_USE sdb_status sdb__history_of_file(const char *path, uint64_t *out_commit,
+                                             uint64_t *out_written_ms);
 
 /*
  * The last step of a writable open. A pending history stays pending, and nothing is written, unless

@@ -30,13 +30,13 @@
 #include "engine/io/cipher.h"
 #include "engine/base/thread.h"
 #include "engine/platform/tunable.h"
+#include "index/kv/core/log_archive.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/writeset/body.h"
 #include "index/kv/recovery/db_history.h"
 #include "index/kv/recovery/recover_batch.h"
 #include "index/kv/recovery/shared_log.h"
-#include "wal/wal_archive.h"
 
 static const uint64_t tell_every_ns = 100000000;
 
@@ -319,14 +319,8 @@ sdb_status sdb__replay(sdb_db *db, struct replay *what)
 
 sdb_status sdb__recover_archive(sdb_db *db)
 {
-    struct wal_identity identity = {.log_id = db->old_log.id};
-    sdb_status status;
+    const sdb_status status = sdb__log_archive_end(db, db->old_log.folder, db->old_log.id, db->lsn);
 
-    if (!db->archive || !identity.log_id || log_is_shipped(db->shipper, db->lsn)) return SDB_OK;
-    memcpy(identity.database_id, sdb__pager_superblock(db->pager)->database_id,
-           sizeof identity.database_id);
-    status = sdb__wal_archive_rest(db->io, db->allocator, db->old_log.folder, &identity, db->lsn,
-                                   db->archive);
     /* Damage before the last checkpoint: the database is sound, and a restore will find the gap. */
     return status == SDB_CORRUPT ? SDB_OK : status;
 }

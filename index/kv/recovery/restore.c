@@ -2,42 +2,29 @@
 /*
  * restore.c: a database as of a chosen moment, out of a backup and the log since.
  *
- * Idea: a backup says at which LSN it ends and which log its last commit came from, and the logs of
- *   a database follow each other without a gap: one names the log before it, and begins at the LSN
- *   where that ended. So restoring is recovery over many logs, stopped early.
- *
- *       backup │ log 1 … end │ log 2 … end │ log 3 … until here
- *
- *   An older copy that is put in the place of a database and goes on is the same database with
- *   another history from there on; both may have the same archive. The log that a backup was made
- *   in decides which one is followed:
- *
- *       log 1 ──b1────────── log 3 ── log 4        b1: 1, 3, 4    (5 begins before 1 ends: another
- *               └─ log 5 ──b2── log 6              b2: 5, 6        history)
- *
- *   Log 5 begins at a higher LSN than b1's (db_history.c), and says how many LSNs it has skipped.
- *   Where two logs go on from the same end of the same log, nobody can tell which is meant.
+ * Idea: a backup says at which commit it ends and which log that came from, and each log names the
+ *   one before it. So restoring is recovery over the logs of one history (timeline.h), stopped
+ *   early. The result keeps the database's id and says where it left that history, so the logs
+ *   that it writes are a branch which a later restore can follow.
  * Invariants: I1 nothing is at the wanted path before it is whole, durable and verified; what is
  *   there is not touched. I2 commits are applied in order of their numbers, none is left out
  *   (recover.c refuses otherwise).
- * Costs: a copy of the backup, a replay, a check.
+ * Costs: a pass over the log, a copy of the backup, a replay, a check.
  * Not here: how segments come into the archive (wal/wal_archive.c).
  */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/io/cipher.h"
 #include "engine/remote/rados/rados_io.h"
+#include "engine/text/timestamp.h"
 #include "index/kv/core/database.h"
 #include "index/kv/recovery/db_history.h"
+#include "index/kv/recovery/restore_plan.h"
 #include "index/kv/verify/verify.h"
-#include "wal/wal_archive.h"
 #include "index/kv/core/log_folder.h"
-
-static const size_t NONE = SIZE_MAX;
 
 struct restore {
     sdb_restore_options options;
@@ -47,11 +34,9 @@ struct restore {
     char *path, *archive_folder, *log_folder; /* resolved */
     char *part;
     sdb_db *db;                /* the copy */
-    struct cipher *cipher;     /* of the backup or the copy, whichever is open */
     struct superblock from;    /* the backup's */
-    struct wal_archived *logs; /* in the order of their first LSNs */
-    size_t log_count;
-    size_t live;               /* index of the log that is also in log_folder; NONE */
+    struct timeline timeline;
+    struct restore_plan plan;
     sdb_phase phase;
     sdb_restore_result result;
 };
@@ -84,107 +69,6 @@ static sdb_status expect_nothing(struct restore *r, const char *ending)
     return status == SDB_NOTFOUND ? SDB_OK : status;
 }
 
-static sdb_status stop_reading(void *context, const struct wal_part *part)
-{
-    (void)context;
-    (void)part;
-    return SDB_END;
-}
-
-/* The folders of log number `at`, as for sdb__wal_replay_both; *out_owned is to be freed. */
-static sdb_status folders_of(struct restore *r, size_t at, const char *out_folders[2],
-                             char **out_owned)
-{
-    const struct wal_archived *log = &r->logs[at];
-    const char *live = at == r->live ? r->options.log_folder : NULL;
-    char *folder = log->name[0] ? joined(r, r->options.archive_folder, "/", log->name) : NULL;
-
-    if (log->name[0] && !folder) return SDB_NOMEM;
-    out_folders[0] = folder ? folder : live;
-    out_folders[1] = folder ? live : NULL;
-    *out_owned = folder;
-    return SDB_OK;
-}
-
-/* Has log `at` a whole body at `lsn` or behind it? `damaged`: what is said if it cannot be read. */
-static sdb_status has_body(struct restore *r, size_t at, uint64_t lsn, bool damaged, bool *out_has)
-{
-    const char *folders[2];
-    struct wal_replay replay;
-    sdb_status status;
-    char *owned;
-
-    r->logs[at].identity.cipher = r->cipher;
-    TRY(folders_of(r, at, folders, &owned));
-    status = sdb__wal_replay_parts(r->io, r->allocator, folders, &r->logs[at].identity,
-                                   lsn, WAL_RECORD_MAX, stop_reading, NULL, NULL, &replay);
-    sdb__mem_free(r->allocator, owned);
-    *out_has = status == SDB_END || (damaged && status != SDB_OK && status != SDB_NOTFOUND);
-    return status == SDB_NOMEM || status == SDB_IO ? status : SDB_OK;
-}
-
-/*
- * Forgets logs without a whole body: what a crash left of a first commit. No log follows such a
- * one, and the log that was begun after it is as good a successor of the log before.
- */
-static sdb_status forget_empty_logs(struct restore *r)
-{
-    size_t kept = 0, live = r->live;
-
-    for (size_t i = 0; i < r->log_count; i++) {
-        struct wal_archived log = r->logs[i];
-        bool has;
-
-        TRY(has_body(r, i, log.first_lsn, true, &has)); /* damage shows when it is replayed */
-        if (i == live) r->live = has ? kept : NONE;
-        if (has) r->logs[kept++] = log;
-    }
-    r->log_count = kept;
-    return SDB_OK;
-}
-
-/* Adds the log in log_folder, which may be one of which the archive has the beginning. */
-static sdb_status add_live(struct restore *r)
-{
-    struct wal_archived log, *logs;
-    size_t at = 0;
-
-    TRY(sdb__wal_archive_look(r->io, r->allocator, r->options.log_folder, r->from.database_id,
-                              &log));
-    for (size_t i = 0; i < r->log_count; i++) {
-        if (r->logs[i].identity.log_id != log.identity.log_id) continue;
-        r->live = i;
-        return SDB_OK;
-    }
-    logs = sdb__mem_resize(r->allocator, r->logs, (r->log_count + 1) * sizeof *logs);
-    if (!logs) return SDB_NOMEM;
-    r->logs = logs;
-    while (at < r->log_count && logs[at].first_lsn <= log.first_lsn) at++;
-    memmove(logs + at + 1, logs + at, (r->log_count - at) * sizeof *logs);
-    logs[at] = log;
-    r->log_count++;
-    r->live = at;
-    return SDB_OK;
-}
-
-static sdb_status find_logs(struct restore *r)
-{
-    sdb_status status;
-
-    if (r->options.archive_folder) {
-        status = sdb__wal_archive_list(r->io, r->allocator, r->options.archive_folder,
-                                       r->from.database_id, &r->logs, &r->log_count);
-        if (status == SDB_NOTFOUND)
-            return FAIL(status, "there is no archive %s", r->options.archive_folder);
-        TRY(status);
-    }
-    if (r->options.log_folder) TRY(add_live(r));
-    if (r->log_count == 0 && r->options.archive_folder)
-        return FAIL(SDB_NOTFOUND, "the archive %s has no log for the backup %s",
-                    r->options.archive_folder, r->backup);
-    return forget_empty_logs(r);
-}
-
 /* ---- the copy ----------------------------------------------------------------------------- */
 
 static int tell(void *context, uint64_t done, uint64_t total)
@@ -209,6 +93,21 @@ static sdb_status expect_earlier(const struct restore *r)
     return SDB_OK;
 }
 
+static sdb_status make_plan(struct restore *r, struct cipher *cipher)
+{
+    r->timeline = (struct timeline){.io = r->io, .allocator = r->allocator,
+                                    .archive_folder = r->archive_folder,
+                                    .log_folder = r->log_folder, .backup = &r->from,
+                                    .cipher = cipher, .progress = tell, .context = r};
+    r->phase = SDB_PHASE_REPLAY;
+    TRY(sdb__timeline_load(&r->timeline));
+    TRY(sdb__restore_plan(&r->timeline, &r->options, &r->plan));
+    if (r->archive_folder && !r->timeline.has_database && r->plan.last == r->timeline.logs)
+        return FAIL(SDB_NOTFOUND, "the archive %s has no log for the backup %s", r->archive_folder,
+                    r->backup);
+    return SDB_OK;
+}
+
 static sdb_status copy_backup(struct restore *r, const sdb_options *options)
 {
     sdb_options reading = *options;
@@ -217,14 +116,14 @@ static sdb_status copy_backup(struct restore *r, const sdb_options *options)
 
     reading.flags = SDB_OPEN_READONLY | SDB_OPEN_MUST_EXIST;
     TRY(sdb__db_open(r->io, r->backup, &reading, &db));
-    r->cipher = sdb__io_cipher(db->file);
     r->from = *sdb__pager_superblock(db->pager);
     r->from.lsn -= r->from.lsn_skipped;
-    r->phase = SDB_PHASE_COPY;
     status = expect_earlier(r);
-    if (status == SDB_OK) status = find_logs(r);
+    if (status == SDB_OK) status = make_plan(r, sdb__io_cipher(db->file));
+    r->timeline.cipher = NULL;
+    r->phase = SDB_PHASE_COPY;
     sdb__io_inherit_access(r->io, db->file);
-    if (status == SDB_OK) status = sdb__backup(db, r->part, true, tell, r);
+    if (status == SDB_OK) status = sdb__backup(db, r->part, false, tell, r);
     sdb__io_inherit_access(r->io, NULL);
     (void)sdb_close(db);
     return status;
@@ -232,189 +131,135 @@ static sdb_status copy_backup(struct restore *r, const sdb_options *options)
 
 /* ---- the log ------------------------------------------------------------------------------ */
 
-static sdb_status gap(const struct restore *r, uint64_t lsn)
-{
-    return FAIL(SDB_NOTFOUND,
-                "the log has a gap after commit %" PRIu64 " at LSN %" PRIu64
-                ": specify the directory with the missing log, restore up to that commit, or use a "
-                "newer backup",
-                r->db->last_commit, lsn);
-}
-
 static uint64_t or_most(uint64_t until)
 {
     return until ? until : UINT64_MAX;
 }
 
-/* True if `log` has the commit that follows `lsn` as its first. */
-static bool begins_at(const struct wal_archived *log, uint64_t lsn)
+static uint64_t lesser(uint64_t a, uint64_t b)
 {
-    return log->first_lsn == lsn ||
-           (wal_archived_continues_at(log) == lsn && !MUTANT(skipped_lsns_break_archive));
+    return a < b ? a : b;
 }
 
-/* Replays log number `at` from *lsn on. */
-static sdb_status replay_log(struct restore *r, size_t at, uint64_t *lsn, bool *out_reached)
+/* True when the last commit that is wanted has been applied. */
+static bool is_there(const struct restore *r)
 {
-    struct replay what = {.identity = r->logs[at].identity, .from_lsn = *lsn,
-                          .until_lsn = or_most(r->options.until_lsn),
-                          .until_commit = or_most(r->options.until_commit),
+    return (r->options.until_commit && r->db->last_commit >= r->options.until_commit) ||
+           (r->options.until_lsn && r->result.lsn >= r->options.until_lsn);
+}
+
+static sdb_status take_features(struct restore *r, const struct timeline_log *log)
+{
+    const uint32_t features = log->archived.features;
+
+    if (features & ~(uint32_t)SUPERBLOCK_FEATURES)
+        return FAIL(SDB_INVALID, "log %016" PRIx64 " needs the features %#" PRIx32
+                    ": use a newer sdb", timeline_id(log), features);
+    sdb__pager_need_feature(r->db->pager, features & ~(uint32_t)FILE_LOCAL_FEATURES);
+    return SDB_OK;
+}
+
+/* Replays a log up to the target, or to where the history leaves it. */
+static sdb_status replay_log(struct restore *r, const struct timeline_log *log, bool *out_reached)
+{
+    const uint64_t last_commit = log->next ? log->next->first_commit - 1 : log->last_commit;
+    const uint64_t end_lsn = log->next ? UINT64_MAX : r->plan.end_lsn, before = r->db->last_commit;
+    struct replay what = {.identity = log->archived.identity, .from_lsn = log->start_lsn,
+                          .until_lsn = lesser(or_most(r->options.until_lsn), end_lsn),
+                          .until_commit = lesser(or_most(r->options.until_commit), last_commit),
                           .until_ms = or_most(r->options.until_ms)};
     sdb_status status;
     char *owned;
 
-    if (begins_at(&r->logs[at], *lsn)) what.from_lsn = r->logs[at].first_lsn;
-    TRY(folders_of(r, at, what.folders, &owned));
+    *out_reached = log->first_ms > what.until_ms;
+    if (*out_reached) return SDB_OK;
+    TRY(take_features(r, log));
+    TRY(sdb__timeline_folders(&r->timeline, log, what.folders, &owned));
     status = sdb__replay(r->db, &what);
     sdb__mem_free(r->allocator, owned);
-    *lsn = what.end_lsn;
-    *out_reached = what.reached;
-    if (what.last_ms) r->result.last_ms = what.last_ms;
-    return status == SDB_NOTFOUND ? gap(r, *lsn) : status;
-}
-
-/* True when the last commit that is wanted has been applied. */
-static bool is_there(const struct restore *r, uint64_t lsn)
-{
-    return (r->options.until_commit && r->db->last_commit >= r->options.until_commit) ||
-           (r->options.until_lsn && lsn >= r->options.until_lsn);
-}
-
-/* ---- which logs --------------------------------------------------------------------------- */
-
-static sdb_status two_histories(const struct restore *r, size_t a, size_t b, uint64_t lsn)
-{
-    return FAIL(SDB_INVALID,
-                "two histories of the database diverge after commit %" PRIu64 " at LSN %" PRIu64
-                ", in logs %016" PRIx64 " and %016" PRIx64
-                ": move the unwanted log's directory out of the archive, or use a newer backup",
-                r->db->last_commit, lsn, r->logs[a].identity.log_id, r->logs[b].identity.log_id);
-}
-
-static size_t find_log(const struct restore *r, uint64_t id)
-{
-    for (size_t i = 0; id && i < r->log_count; i++)
-        if (r->logs[i].identity.log_id == id) return i;
-    return NONE;
-}
-
-/* The log that says that it follows log `id` (0: none, or not known), and begins at `lsn`. */
-static sdb_status find_named(const struct restore *r, uint64_t id, uint64_t lsn, size_t *out)
-{
-    *out = NONE;
-    for (size_t i = 0; i < r->log_count; i++) {
-        if (!begins_at(&r->logs[i], lsn)) continue;
-        if (r->logs[i].previous != id && !MUTANT(histories_mixed)) continue;
-        if (*out != NONE) return two_histories(r, *out, i, lsn);
-        *out = i;
+    if (r->db->last_commit > before) {
+        r->result.lsn = what.end_lsn;
+        r->result.last_ms = what.last_ms;
+        r->db->history = timeline_id(log);
     }
+    r->db->lsn = r->result.lsn;
+    /* Damage after the last commit that is needed is the plan's to report. */
+    if (status != SDB_CORRUPT || what.failed || r->db->last_commit < what.until_commit) TRY(status);
+    *out_reached = is_there(r) ||
+                   (what.reached && r->db->last_commit < last_commit && what.end_lsn < end_lsn);
+    if (!*out_reached && r->db->last_commit < last_commit && what.end_lsn < end_lsn)
+        return FAIL(SDB_CORRUPT, "log %016" PRIx64 " changed while it was read", timeline_id(log));
     return SDB_OK;
 }
 
-/* The log that follows log `id`, which ends at `lsn`. */
-static sdb_status find_next(const struct restore *r, uint64_t id, uint64_t lsn, size_t *out)
+/* True if the archive has the log that the backup was made in, or one after it. */
+static bool has_log_of_backup(const struct restore *r)
 {
-    TRY(find_named(r, id, lsn, out));
-    return *out == NONE && id ? find_named(r, 0, lsn, out) : SDB_OK;
+    return r->plan.last != r->timeline.logs || sdb__timeline_find(&r->timeline, r->from.history) ||
+           (!r->from.history && r->timeline.has_database);
 }
 
-/* Is there a log that may belong behind `lsn`, since what it follows is log `id`, or not there? */
-static bool misses_some(const struct restore *r, uint64_t id, uint64_t lsn)
+/* The history has ended before a commit past the target. Fails if that leaves commits out. */
+static sdb_status check_end(struct restore *r)
 {
-    for (size_t i = 0; i < r->log_count; i++) {
-        uint64_t previous = r->logs[i].previous;
+    const sdb_restore_options *o = &r->options;
+    const bool has_log = r->archive_folder || r->log_folder;
+    const bool is_time_open = o->until_ms > r->result.last_ms && o->until_ms > r->from.written_ms;
+    char time[TIMESTAMP_TEXT_BYTES];
 
-        if (wal_archived_continues_at(&r->logs[i]) > lsn &&
-            (previous == id || find_log(r, previous) == NONE))
-            return true;
-    }
-    return false;
-}
-
-/* Log `i` began where the one before it ended, or there are two histories. */
-static sdb_status judge_end(struct restore *r, size_t i)
-{
-    size_t before = r->logs[i].previous ? find_log(r, r->logs[i].previous) : NONE;
-    const uint64_t lsn = wal_archived_continues_at(&r->logs[i]);
-    bool has = false;
-
-    if (before != NONE) TRY(has_body(r, before, lsn, false, &has));
-    return has ? two_histories(r, before, i, lsn) : SDB_OK;
-}
-
-/*
- * The log to go on with, where a backup does not say which one it was made in: it has no commit, or
- * is of a named snapshot. The last that begins before it, if there is but one history.
- */
-static sdb_status guess_first(struct restore *r, uint64_t lsn, size_t *out)
-{
-    TRY(find_named(r, 0, lsn, out));
-    for (size_t i = 0; *out != NONE && i < r->log_count; i++)
-        if (i != *out && begins_at(&r->logs[i], lsn)) return two_histories(r, *out, i, lsn);
-    if (*out != NONE) return SDB_OK;
-    for (size_t i = 0; i < r->log_count; i++) {
-        const uint64_t start = wal_archived_continues_at(&r->logs[i]);
-
-        for (size_t j = 0; j < i; j++)
-            if (r->logs[i].previous == r->logs[j].previous &&
-                (r->logs[i].previous || begins_at(&r->logs[j], start)))
-                return two_histories(r, j, i, start);
-        TRY(judge_end(r, i));
-        if (r->logs[i].first_lsn <= lsn) *out = i;
-    }
+    if (r->plan.gap_is_later || (o->until_ms && o->until_ms == r->from.written_ms && !has_log))
+        return SDB_OK;
+    TRY(sdb__restore_plan_explain(&r->timeline, &r->plan, r->db->last_commit));
+    if (o->until_commit || o->until_lsn)
+        return FAIL(SDB_NOTFOUND, "the log ends with commit %" PRIu64 " at LSN %" PRIu64
+                    ", before the restore target%s", r->db->last_commit, r->result.lsn,
+                    has_log ? "" : ", since no archive was given (--archive)");
+    if (is_time_open && !has_log_of_backup(r))
+        return FAIL(SDB_NOTFOUND, "the backup is of %s, before the restore target, and %s",
+                    sdb__timestamp_format_ms(r->from.written_ms, time),
+                    has_log ? "the log does not reach it" : "no archive was given (--archive)");
+    r->result.log_ends_early = is_time_open || (has_log && !has_log_of_backup(r));
     return SDB_OK;
 }
 
-/* The first log with commits behind the backup, or the one that it was made in. */
-static sdb_status find_first(struct restore *r, uint64_t lsn, size_t *out)
+/* Adds to the recorded message how to get the commits that there are. */
+static sdb_status offer_partial(const struct restore *r, sdb_status status)
 {
-    uint64_t history = r->from.history;
+    char why[384], history[32] = "";
 
-    if (history == 0) return guess_first(r, lsn, out);
-    *out = find_log(r, history);
-    return *out == NONE ? find_next(r, history, lsn, out) : SDB_OK;
-}
-
-/* The log that was given by its folder has commits behind the backup, and was not come to. */
-static sdb_status other_history(const struct restore *r)
-{
-    return FAIL(SDB_INVALID,
-                "the log in %s belongs to a different history than the archived log that follows "
-                "%s: restore without one of them",
-                r->options.log_folder, r->backup);
+    (void)snprintf(why, sizeof why, "%s", sdb_errmsg());
+    if (r->db->last_commit == 0) return FAIL(status, "%s; --partial restores the backup", why);
+    if (r->plan.other_histories && r->db->history)
+        (void)snprintf(history, sizeof history, " --history %016" PRIx64, r->db->history);
+    return FAIL(status, "%s; to restore what there is, use --until commit:%" PRIu64
+                "%s, or --partial", why, r->db->last_commit, history);
 }
 
 static sdb_status replay_all(struct restore *r)
 {
-    uint64_t lsn = r->from.lsn, id = r->from.history;
-    bool reached = is_there(r, lsn), lived = r->live == NONE;
-    size_t at = NONE, count = 0;
+    const struct timeline_log *log = r->timeline.logs->next;
+    const uint64_t until_lsn = r->options.until_lsn;
+    sdb_status status;
+    bool reached;
 
+    r->result.lsn = r->from.lsn;
+    reached = is_there(r);
     r->db->options.flags &= ~(unsigned)SDB_OPEN_NO_THREADS; /* the replay may have its thread */
-    if (!reached) TRY(find_first(r, lsn, &at));
-    while (at != NONE && !reached) {
-        if (count++ == r->log_count) return gap(r, lsn); /* forged: they follow each other */
-        TRY(replay_log(r, at, &lsn, &reached));
-        reached = reached || is_there(r, lsn);
-        id = r->logs[at].identity.log_id;
-        lived = lived || at == r->live;
-        at = NONE;
-        if (!reached) TRY(find_next(r, id, lsn, &at));
+    /* An LSN that a restore has skipped belongs to the history that it abandoned. */
+    for (; log && !reached && (!until_lsn || until_lsn >= log->start_lsn); log = log->next) {
+        reached = until_lsn && until_lsn == log->start_lsn;
+        if (!reached) TRY(replay_log(r, log, &reached));
     }
-    if (!reached && misses_some(r, id, lsn)) return gap(r, lsn);
-    if (!reached && !lived && wal_archived_continues_at(&r->logs[r->live]) >= r->from.lsn)
-        return other_history(r);
-    if ((r->options.until_commit || r->options.until_lsn) && !is_there(r, lsn) && !reached)
-        return FAIL(SDB_NOTFOUND,
-                    "the log ends with commit %" PRIu64 " at LSN %" PRIu64
-                    ", before the restore target",
-                    r->db->last_commit, lsn);
+    status = reached ? SDB_OK : check_end(r);
+    if (status != SDB_OK && !r->options.allows_partial) return offer_partial(r, status);
+    r->result.log_ends_early |= status != SDB_OK;
     r->result.commit = r->db->last_commit;
     r->result.commits = r->db->last_commit - r->from.commit;
-    r->result.lsn = lsn;
-    r->result.log_ends_early = !reached && r->options.until_ms > r->result.last_ms &&
-                               r->options.until_ms > r->from.written_ms;
-    return SDB_OK;
+    r->result.as_of_ms = r->result.commits ? r->result.last_ms : r->from.written_ms;
+    r->result.history = r->db->history;
+    r->result.other_histories = r->plan.other_histories;
+    /* The new history must skip LSNs from the end of the last commit. */
+    return r->result.commits ? sdb__db_checkpoint(r->db, false) : SDB_OK;
 }
 
 /* ---- all of it ---------------------------------------------------------------------------- */
@@ -441,7 +286,6 @@ static sdb_status fill(struct restore *r, const sdb_options *options)
     /* Without locks, the open leaves a commit over attached databases for the log to finish. */
     writing.flags = SDB_OPEN_NO_THREADS | SDB_OPEN_MUST_EXIST | SDB_OPEN_NO_LOCKS;
     TRY(sdb__db_open(r->io, r->part, &writing, &r->db));
-    r->cipher = sdb__io_cipher(r->db->file);
     status = db_is_deferred(r->db) ? sdb__recover_store(r->db) : SDB_OK;
     if (status == SDB_OK) status = replay_all(r);
     if (status == SDB_OK) status = sdb__history_begin(r->db);
@@ -508,7 +352,7 @@ sdb_status sdb__restore(struct io *io, const char *backup, const char *path,
                         const sdb_restore_options *given, sdb_restore_result *out_result)
 {
     struct restore r = {.io = io, .allocator = &sdb__mem_default, .backup = backup,
-                        .live = NONE, .result = {.size = sizeof r.result}};
+                        .timeline.allocator = &sdb__mem_default, .result.size = sizeof r.result};
     sdb_options options = SDB_OPTIONS_INIT, filled;
     sdb_status status;
 
@@ -530,7 +374,7 @@ sdb_status sdb__restore(struct io *io, const char *backup, const char *path,
     sdb__mem_free(r.allocator, r.path);
     sdb__mem_free(r.allocator, r.archive_folder);
     sdb__mem_free(r.allocator, r.log_folder);
-    sdb__mem_free(r.allocator, r.logs);
+    sdb__timeline_done(&r.timeline);
     sdb__mem_free(r.allocator, r.part);
     if (status == SDB_OK && out_result && out_result->size >= sizeof(size_t)) {
         r.result.size = out_result->size;

@@ -512,6 +512,7 @@ static sdb_status note_owner(struct guest *guest, const struct welcome *welcome)
     if (db->options.archive_folder && !db->shipper && !db->readonly && !welcome->archives)
         return FAIL(SDB_BUSY, "%s is open in a process that does not archive its log: give every "
                     "process the same archive folder", db->path);
+    guest->db->owner_archives = welcome->archives;
     path = sdb__mem_strdup(db->allocator, welcome->path);
     if (!path) return SDB_NOMEM;
     sdb__mem_free(db->allocator, guest->owner_path);

@@ -6,6 +6,7 @@
 #include "engine/base/invariant.h"
 #include "engine/base/status.h"
 #include "engine/io/cipher.h"
+#include "index/kv/core/log_archive.h"
 #include "index/kv/core/log_folder.h"
 #include "index/kv/core/merge.h"
 #include "index/kv/core/pending_history.h"
@@ -46,11 +47,13 @@ static sdb_status begin_log_locked(sdb_db *db)
     options.identity.cipher = sdb__io_cipher(db->file);
     options.identity.log_id = sdb__log_folder_new_id(db->options.flags, db->history);
     TRY(sdb__log_folder_begin(&options, db->real_path, db->wal_folder, &wal));
+    sdb__log_archive_remember(db);
     status = sdb__pager_announce_log(db->pager, options.identity.log_id, db->lsn);
     if (status != SDB_OK) {
         sdb__wal_close(wal);
         return status == SDB_IO ? sdb__db_kill(db, status) : status;
     }
+    sdb__log_archive_begin(db, wal);
     db->log_id = options.identity.log_id;
     db->log_first = db->lsn;
     atomic_store(&db->checkpoint_lsn, db->lsn);

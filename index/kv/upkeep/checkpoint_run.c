@@ -23,6 +23,7 @@
 #include "index/kv/core/above.h"
 #include "index/kv/core/background_error.h"
 #include "index/kv/core/format_level.h"
+#include "index/kv/core/log_archive.h"
 #include "index/kv/core/optional_log.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/two_phase.h"
@@ -59,6 +60,7 @@ static sdb_status trim_log(void *context)
     const uint64_t needed = db->shipper ? atomic_load(&db->shipper->needed_lsn) : lsn;
 
     if (needed < lsn && !MUTANT(unshipped_log_trimmed)) lsn = needed;
+    sdb__log_archive_prepare_trim(db);
     return sdb__wal_trim(atomic_load(&db->wal), lsn);
 }
 

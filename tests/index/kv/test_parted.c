@@ -47,11 +47,12 @@ static void write_history(void)
     OK(sdb_close(db));
 }
 
-static void expect_restored_from(const char *backup, uint64_t n)
+static void expect_history(const char *backup, uint64_t history, uint64_t n)
 {
     sdb_restore_options o = to_commit(n);
     sdb_restore_result result = {.size = sizeof result};
 
+    o.history = history;
     OK(sdb__restore(io, backup, "r.sdb", &o, &result));
     if (n == 0) n = last;
     ck_assert_uint_eq(result.commit, n);
@@ -59,13 +60,19 @@ static void expect_restored_from(const char *backup, uint64_t n)
     OK(sdb__io_remove(io, "r.sdb"));
 }
 
+static void expect_restored_from(const char *backup, uint64_t n)
+{
+    expect_history(backup, 0, n);
+}
+
 /*
  * All commits have the same sizes. A backup skips LSNs when it is opened, but the histories that
- * begin with a copy of the closed file have the same ones, and so that copy cannot be restored.
+ * begin with a copy of the closed file have the same ones, and so that copy has no default.
  */
 START_TEST(a_backup_is_rolled_forward_in_its_own_history)
 {
     const bool is_copy = _i;
+    uint64_t first_history;
 
     archive_begin(13);
     commit_many(40);
@@ -78,6 +85,9 @@ START_TEST(a_backup_is_rolled_forward_in_its_own_history)
     }
     parted = last;
     write_history();
+    open_database();
+    first_history = db->history;
+    OK(sdb_close(db));
     for (flavour = 1000000; flavour < 3000000; flavour += 1000000) {
         char name[8];
 
@@ -97,13 +107,14 @@ START_TEST(a_backup_is_rolled_forward_in_its_own_history)
     ck_assert_uint_eq(last, parted + 180);
     for (uint64_t n = 0; n <= last; n += n ? 23 : parted + 10) {
         flavour = 0;
-        if (!is_copy) expect_restored_from("b.sdb", n);
+        expect_history("b.sdb", first_history, n);
         flavour = 1000000;
         expect_restored_from("b1", n);
         flavour = 2000000;
         expect_restored_from("b2", n);
     }
     flavour = 2000000;
+    if (!is_copy) expect_restored_from("b.sdb", 0);
     open_database();
     archive_end();
 }
@@ -243,7 +254,7 @@ START_TEST(a_history_that_parted_before_the_snapshot_is_not_followed)
 }
 END_TEST
 
-/* What a crash left is given, and is not of the history that the archive goes on with. */
+/* What a crash left is given, and is not of the history that is asked for. */
 START_TEST(given_log_of_another_history_is_refused)
 {
     sdb_restore_options o = to_commit(0);
@@ -253,6 +264,7 @@ START_TEST(given_log_of_another_history_is_refused)
     commit_many(10);
     OK(sdb_backup(db, "b.sdb", NULL, NULL));
     commit_many(5);
+    o.history = db->log_id;
     OK(sdb_close(db));
     copy_file("b.sdb", KV_PATH);
     parted = last -= 5;
@@ -264,6 +276,10 @@ START_TEST(given_log_of_another_history_is_refused)
     o.log_folder = KV_PATH "-wal";
     SAYS(sdb__restore(io, "b.sdb", "r.sdb", &o, &result), SDB_INVALID, "different history");
     expect_nothing();
+    o.history = 0;
+    OK(sdb__restore(io, "b.sdb", "r.sdb", &o, &result));
+    expect_state("r.sdb", last);
+    OK(sdb__io_remove(io, "r.sdb"));
     o.archive_folder = NULL;
     OK(sdb__restore(io, "b.sdb", "r.sdb", &o, &result));
     ck_assert_uint_eq(result.commit, last);

@@ -10,6 +10,8 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
+#include "index/kv/core/above.h"
+#include "wal/wal_archive.h"
 
 START_TEST(backup_is_rolled_forward_to_any_commit)
 {
@@ -57,7 +59,12 @@ START_TEST(log_of_a_crash_is_the_end_of_the_archive)
     write_much();
     OK(sdb_sync(db));
     archive_die();
+    SAYS(sdb__restore(io, "b.sdb", "r.sdb", &o, &result), SDB_NOTFOUND, "has crashed");
+    expect_nothing();
+    o.allows_partial = 1;
     OK(sdb__restore(io, "b.sdb", "r.sdb", &o, &result)); /* as far as the archive goes */
+    ck_assert(result.log_ends_early);
+    o.allows_partial = 0;
     ck_assert_uint_lt(result.commit, last);
     expect_state("r.sdb", result.commit);
     OK(sdb__io_remove(io, "r.sdb"));
@@ -133,6 +140,8 @@ START_TEST(gaps_and_damage_are_said)
         (void)snprintf(folder, sizeof folder, "arch/%s", logs.name[i]);
         OK(sdb__io_folder_list(io, folder, note, &files));
         for (unsigned k = 0; k < files.count; k++) {
+            /* "begin" and "end" have only a header. */
+            const uint64_t damaged = _i || !strstr(files.name[k], ".log") ? 60 : 6000;
             char path[128], aside[128];
             sdb_status status;
 
@@ -149,7 +158,7 @@ START_TEST(gaps_and_damage_are_said)
                 expect_nothing();
             }
             OK(sdb__io_rename(io, aside, path));
-            OK(sdb__sim_flip(io, path, _i ? 60 : 6000, 3));
+            OK(sdb__sim_flip(io, path, damaged, 3));
             status = sdb__restore(io, "b.sdb", "r.sdb", &o, NULL);
             if (status == SDB_OK) {
                 expect_state("r.sdb", last);
@@ -159,7 +168,7 @@ START_TEST(gaps_and_damage_are_said)
                 refused++;
                 expect_nothing();
             }
-            OK(sdb__sim_flip(io, path, _i ? 60 : 6000, 3));
+            OK(sdb__sim_flip(io, path, damaged, 3));
         }
     }
     ck_assert_uint_ge(refused, 6);
@@ -278,6 +287,7 @@ START_TEST(log_is_kept_while_the_archive_cannot_be_written)
     struct io_file *file;
 
     archive_begin(11);
+    OK(sdb__io_rename(io, "arch", "away"));
     OK(sdb__io_open(io, "arch", IO_OPEN_WRITE | IO_OPEN_CREATE, &file)); /* in the way */
     sdb__io_close(file);
     for (unsigned i = 0; i < 900; i++) {
@@ -343,6 +353,37 @@ START_TEST(merges_and_ranges_are_restored)
 }
 END_TEST
 
+/* The bit is known, or is one of a later release. */
+START_TEST(features_of_the_log_are_set_or_refused)
+{
+    const uint32_t feature = _i ? UINT32_C(1) << 30 : FEATURE_SQL_STANDARD;
+    sdb_restore_options o = to_commit(0);
+    struct wal_archived *logs;
+    sdb_db *copy;
+    size_t count;
+
+    archive_begin(12);
+    OK(sdb_backup(db, "b.sdb", NULL, NULL));
+    OK(sdb__db_need_feature(db, feature));
+    commit_many(5);
+    OK(sdb__wal_archive_list_all(io, &sdb__mem_default, "arch",
+                                 sdb__pager_superblock(db->pager)->database_id, &logs, &count));
+    ck_assert(count == 1 && logs->begun_ms && !logs->has_ended && !logs->features);
+    sdb__mem_free(&sdb__mem_default, logs);
+    OK(sdb_close(db));
+    if (_i) {
+        SAYS(sdb__restore(io, "b.sdb", "r.sdb", &o, NULL), SDB_INVALID, "features 0x40000000");
+        expect_nothing();
+    } else {
+        OK(sdb__restore(io, "b.sdb", "r.sdb", &o, NULL));
+        OK(sdb__db_open(io, "r.sdb", NULL, &copy));
+        ck_assert_uint_eq(sdb__pager_superblock(copy->pager)->features & feature, feature);
+        OK(sdb_close(copy));
+    }
+    sdb__io_free(io);
+}
+END_TEST
+
 START_TEST(the_background_leaves_an_archive_alone_that_keeps_failing)
 {
     sdb_stats stats = {.size = sizeof stats};
@@ -389,6 +430,7 @@ int main(void)
     tcase_add_loop_test(tcase, the_archive_has_nothing_that_the_log_has_lost, 0, 2);
     tcase_add_test(tcase, damage_before_it_was_archived_is_said);
     tcase_add_loop_test(tcase, merges_and_ranges_are_restored, 0, 2);
+    tcase_add_loop_test(tcase, features_of_the_log_are_set_or_refused, 0, 2);
     tcase_add_test(tcase, log_is_kept_while_the_archive_cannot_be_written);
     tcase_add_test(tcase, the_background_leaves_an_archive_alone_that_keeps_failing);
     suite_add_tcase(suite, tcase);

@@ -70,6 +70,7 @@ static sdb_status prepare_copy(struct archive *archive, const char *path,
     options.flags = SDB_OPEN_MUST_EXIST | SDB_OPEN_NO_THREADS;
     options.archive_folder = NULL;
     TRY(sdb_restore(archive->checkpoint_path.text, path, &copying, NULL));
+    TRY(sdb__database_renew_id(archive->io, path, given->encryption_key));
     TRY(sdb_open(path, &options, &db));
     memcpy(archive->state.database_id, sdb__pager_superblock(db->pager)->database_id,
            sizeof archive->state.database_id);

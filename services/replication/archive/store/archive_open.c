@@ -280,6 +280,7 @@ sdb_status sdb__archive_open(struct object_store *store, const char *path,
     archive->store = store;
     status = fill_options(archive_options, &archive->options);
     if (status == SDB_OK && !store) status = open_store(archive);
+    if (status == SDB_OK) archive->shipper.url = archive->store->url;
     if (status == SDB_OK) status = open_database(archive, path, &filled);
     if (status == SDB_OK) {
         *out_db = archive->handle;

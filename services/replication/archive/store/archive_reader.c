@@ -12,12 +12,6 @@
 #include "index/kv/core/unlock.h"
 #include "services/replication/archive/store/archive_cipher.h"
 
-/* These describe the pages of one file, and applying a commit sets them where they are needed. */
-enum {
-    LOCAL_FEATURES = FEATURE_PACKING | FEATURE_KEPT | FEATURE_EXPIRY | FEATURE_DICTIONARIES |
-                     FEATURE_DENSE | FEATURE_LSM | FEATURE_PREPARED | FEATURE_ENCRYPTED
-};
-
 void sdb__log_reader_seek(struct log_reader *reader, uint64_t archive_id,
                           struct archive_cursor cursor, uint64_t commit)
 {
@@ -74,7 +68,7 @@ static sdb_status take_frame(void *context, const struct archive_frame *frame)
 
 static sdb_status take_features(struct log_reader *reader, uint32_t features)
 {
-    const uint32_t needed = features & ~reader->features & ~(uint32_t)LOCAL_FEATURES;
+    const uint32_t needed = features & ~reader->features & ~(uint32_t)FILE_LOCAL_FEATURES;
 
     if (features & ~(uint32_t)(SUPERBLOCK_FEATURES | FEATURE_ENCRYPTED))
         return FAIL(SDB_INVALID, "its database has features %#" PRIx32 ": use a newer sdb",

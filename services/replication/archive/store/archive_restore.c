@@ -10,10 +10,10 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <time.h>
 
 #include "engine/base/status.h"
 #include "engine/remote/rados/rados_io.h"
+#include "engine/text/timestamp.h"
 #include "services/replication/archive/store/archive_files.h"
 #include "services/replication/archive/store/archive_reader.h"
 #include "index/kv/core/log_folder.h"
@@ -23,7 +23,7 @@
 #include "index/kv/verify/verify.h"
 #include "index/kv/writeset/body.h"
 
-enum { BATCH_BYTES = 8 << 20, SPILL_PART_BYTES = 256 * 1024, TIME_TEXT_BYTES = 96 };
+enum { BATCH_BYTES = 8 << 20, SPILL_PART_BYTES = 256 * 1024 };
 
 struct restore {
     sdb_restore_options options;
@@ -172,9 +172,13 @@ static bool is_past_target(const struct restore *restore)
 
 static sdb_status explain_stop(const struct restore *restore, sdb_status status)
 {
+    char why[384];
+
     if (status != SDB_NOTFOUND && status != SDB_CORRUPT && status != SDB_CONFLICT) return status;
-    return sdb__status_add(status, "the archive can be restored only up to commit %" PRIu64,
-                           restore->reader.commit);
+    (void)snprintf(why, sizeof why, "%s", sdb_errmsg());
+    return FAIL(status, "the archive can be restored only up to commit %" PRIu64 ": %s; to restore "
+                "what there is, use --until commit:%" PRIu64, restore->reader.commit, why,
+                restore->reader.commit);
 }
 
 /* Reads the log up to the target, or up to what was its end at the start. */
@@ -209,17 +213,6 @@ static sdb_status replay(struct restore *restore)
     return SDB_OK;
 }
 
-static const char *format_time(uint64_t ms, char out[TIME_TEXT_BYTES])
-{
-    const time_t seconds = (time_t)(ms / 1000);
-    struct tm t = {0};
-
-    (void)gmtime_r(&seconds, &t);
-    (void)snprintf(out, TIME_TEXT_BYTES, "%04d-%02d-%02dT%02d:%02d:%02d.%03dZ", t.tm_year + 1900,
-                   t.tm_mon + 1, t.tm_mday, t.tm_hour, t.tm_min, t.tm_sec, (int)(ms % 1000));
-    return out;
-}
-
 /* The time up to which the restored commits are known to be all that the database had. */
 static uint64_t covered_until_ms(const struct restore *restore)
 {
@@ -240,7 +233,7 @@ static uint64_t covered_until_ms(const struct restore *restore)
 static sdb_status check_coverage(struct restore *restore)
 {
     const uint64_t until_ms = restore->options.until_ms, covered_ms = covered_until_ms(restore);
-    char from[TIME_TEXT_BYTES], to[TIME_TEXT_BYTES];
+    char from[TIMESTAMP_TEXT_BYTES], to[TIMESTAMP_TEXT_BYTES];
     struct archive_header marker;
 
     if (until_ms && until_ms <= covered_ms) return SDB_OK;
@@ -250,23 +243,36 @@ static sdb_status check_coverage(struct restore *restore)
     if (marker.salt == ARCHIVE_HISTORY_REQUESTED || marker.end.commit <= restore->reader.commit)
         return SDB_OK;
     restore->log_ends_early = true;
-    if (!until_ms) return SDB_OK;
+    if (restore->options.allows_partial) return SDB_OK;
+    if (!until_ms)
+        return FAIL(SDB_NOTFOUND, "%s has a gap after commit %" PRIu64 ": the commits up to %"
+                    PRIu64 " were not archived; to restore what there is, use --until commit:%"
+                    PRIu64 ", or --partial", restore->watched.bucket.store->url,
+                    restore->reader.commit, marker.end.commit, restore->reader.commit);
     return FAIL(SDB_NOTFOUND, "the restore target is in a gap of %s: commits between %s and %s "
                 "were not archived. Restore to the first of these times, or to a later checkpoint",
-                restore->watched.bucket.store->url, format_time(covered_ms, from),
-                format_time(marker.created_ms, to));
+                restore->watched.bucket.store->url, sdb__timestamp_format_ms(covered_ms, from),
+                sdb__timestamp_format_ms(marker.created_ms, to));
 }
 
 static sdb_status roll_forward(struct restore *restore)
 {
     const sdb_status status = replay(restore);
+    const sdb_restore_options *options = &restore->options;
+    const bool lacks_commit = options->until_commit && !options->until_ms &&
+                              !has_target_commit(restore);
 
-    if (status != SDB_OK) return explain_stop(restore, status);
-    if (restore->options.until_commit && !restore->options.until_ms && !has_target_commit(restore))
+    /* A damaged object may have been applied in part, so only a missing one can be accepted. */
+    if (status != SDB_OK && (status != SDB_NOTFOUND || !options->allows_partial))
+        return explain_stop(restore, status);
+    if (lacks_commit && !options->allows_partial)
         return FAIL(SDB_NOTFOUND, "%s does not have commit %" PRIu64 ": the nearest before it is %"
-                    PRIu64, restore->watched.bucket.store->url, restore->options.until_commit,
+                    PRIu64, restore->watched.bucket.store->url, options->until_commit,
                     restore->reader.commit);
-    if (!restore->has_reached && !has_target_commit(restore)) TRY(check_coverage(restore));
+    if (status != SDB_OK || lacks_commit)
+        restore->log_ends_early = true;
+    else if (!restore->has_reached && !has_target_commit(restore))
+        TRY(check_coverage(restore));
     TRY(apply_batch(restore));
     atomic_store(&restore->db->visible, restore->db->last_commit);
     restore->db->changed = true;
@@ -278,11 +284,11 @@ static sdb_status roll_forward(struct restore *restore)
 static sdb_status target_is_too_old(const struct restore *restore)
 {
     const struct archive_checkpoint *oldest = &restore->checkpoints.items[0];
-    char text[TIME_TEXT_BYTES];
+    char text[TIMESTAMP_TEXT_BYTES];
 
     return FAIL(SDB_NOTFOUND, "the restore target is before the oldest checkpoint of %s, which has "
                 "commit %" PRIu64 " and the time %s", restore->watched.bucket.store->url,
-                oldest->commit, format_time(oldest->created_ms, text));
+                oldest->commit, sdb__timestamp_format_ms(oldest->created_ms, text));
 }
 
 static sdb_status choose_base(struct restore *restore)
@@ -413,8 +419,9 @@ static sdb_status read_options(const sdb_restore_options *given, sdb_restore_opt
     if (given->size < sizeof given->size)
         return FAIL(SDB_INVALID, "sdb_archive_restore: the size of the options is not set");
     memcpy(out, given, given->size < sizeof *out ? given->size : sizeof *out);
-    if (out->archive_folder || out->log_folder || out->until_lsn)
-        return FAIL(SDB_INVALID, "a restore from an object store takes no log folder and no LSN");
+    if (out->archive_folder || out->log_folder || out->until_lsn || out->history)
+        return FAIL(SDB_INVALID, "a restore from an object store takes no log folder and no LSN, "
+                                 "and finds the history by its target");
     return SDB_OK;
 }
 
@@ -435,7 +442,10 @@ sdb_status sdb__archive_restore(struct object_store *store, const char *path,
         const sdb_restore_result result = {.commits = restore->reader.commit - restore->base.commit,
                                            .commit = restore->reader.commit,
                                            .last_ms = restore->reader.commit_ms,
-                                           .log_ends_early = restore->log_ends_early};
+                                           .log_ends_early = restore->log_ends_early,
+                                           .as_of_ms = restore->reader.commit_ms
+                                                           ? restore->reader.commit_ms
+                                                           : restore->base.created_ms};
 
         sdb__mem_give(out_result, &result, sizeof result);
     }

@@ -30,7 +30,10 @@ static sdb_status open_client(struct client *client, unsigned flags)
     if (client->is_readonly) flags |= SDB_OPEN_READONLY;
     else if (world->is_shared && sim_flag("take_turns", 25)) flags |= SDB_OPEN_TAKE_TURNS;
     options = world_options(flags);
-    options.archive_folder = world->has_archive && !client->is_readonly ? ARCHIVE_PATH : NULL;
+    /* After the creator, a writer may leave it to the file to remember the archive. */
+    if (world->has_archive && !client->is_readonly &&
+        (!world->has_base_backup || !sim_flag("remembered_archive", 50)))
+        options.archive_folder = ARCHIVE_PATH;
     return CALL(client, sdb_open(DATABASE_PATH, &options, &client->db));
 }
 
@@ -116,6 +119,7 @@ static void *create_database(void *shared)
     create_keyspace(&client, "probe");
     create_models(&client);
     if (world->has_archive) REQUIRE(sdb_backup(client.db, BASE_BACKUP_PATH, NULL, NULL));
+    world->has_base_backup = world->has_archive;
     REQUIRE(sdb_close(client.db));
     note_durable(next_moment());
     return NULL;

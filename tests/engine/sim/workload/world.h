@@ -48,7 +48,7 @@ struct world {
     uint64_t last_stop_moment; /* when a process was last stopped */
     uint64_t last_name;
     void *models[ACTIVITIES_MAX];
-    bool is_shared, is_encrypted, has_archive, loses_power;
+    bool is_shared, is_encrypted, has_archive, has_base_backup, loses_power;
     char commit_signal;        /* signalled just before a commit */
 };
 

@@ -45,6 +45,21 @@ static void expect_refused(const uint64_t lsns[COMMITS])
         ck_assert_int_eq(sdb_changes_open(db, lsns[i], 0, &changes), SDB_NOTFOUND);
 }
 
+/* The end of the last restored commit belongs to both histories, so a stream resumes there. */
+static void expect_resumed_only_at(const uint64_t lsns[COMMITS], size_t kept)
+{
+    sdb_changes *changes;
+    sdb_committed commit;
+
+    for (size_t i = 0; i < COMMITS; i++)
+        if (i != kept) ck_assert_int_eq(sdb_changes_open(db, lsns[i], 0, &changes), SDB_NOTFOUND);
+    OK(sdb_sync(db));
+    OK(sdb_changes_open(db, lsns[kept], 0, &changes));
+    OK(sdb_changes_next(changes, 0, &commit));
+    ck_assert_uint_eq(commit.commit, backup_commit + kept + 2);
+    sdb_changes_close(changes);
+}
+
 static void replace_database(uint64_t commit)
 {
     sdb_restore_options o = to_commit(commit);
@@ -73,7 +88,9 @@ START_TEST(restore_refuses_the_lsns_of_every_undone_history)
     for (size_t round = 0; round < 3; round++) {
         if (round) replace_database(_i ? backup_commit + 3 : 0);
         commit_and_note(lsns[round]);
-        for (size_t earlier = 0; earlier < round; earlier++) expect_refused(lsns[earlier]);
+        for (size_t earlier = 0; earlier < round; earlier++)
+            if (_i && earlier == 0) expect_resumed_only_at(lsns[0], 2);
+            else expect_refused(lsns[earlier]);
     }
     ck_assert_uint_lt(end_lsn(), UINT64_C(1) << 53);
     archive_end();

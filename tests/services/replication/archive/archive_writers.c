@@ -196,7 +196,10 @@ START_TEST(change_without_the_archive_starts_a_history)
     sdb__clock_sleep_ns(2000000);
     writer.client.fails_checkpoints = true;
     EXPECT(machine_open(&writer, SDB_ARCHIVE_WRITE), SDB_PEER, "cannot upload a checkpoint");
-    ck_assert_uint_eq(restored_steps(NULL), 3);
+    machine_init(&copy, "c");
+    EXPECT(machine_restore(&copy, NULL), SDB_NOTFOUND, "has a gap after commit 4");
+    ck_assert_uint_eq(restored_steps(&(sdb_restore_options){sizeof options, .allows_partial = 1}),
+                      3);
     writer.client.fails_checkpoints = false;
     change_without_archive(&writer, 1);
     MUST(machine_open(&writer, SDB_ARCHIVE_WRITE));

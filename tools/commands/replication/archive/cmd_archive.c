@@ -1,30 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* cmd_archive.c: `sdb archive list`: what an archive in an object store can restore. */
 #include <inttypes.h>
-#include <time.h>
 
+#include "engine/text/timestamp.h"
 #include "tools/commands/replication/archive/archive_tool.h"
 #include "tools/common/tool_feature.h"
-
-enum { TIME_TEXT = 40 };
 
 struct listing {
     bool as_json;
     uint64_t count, missing;
 };
-
-/* In the form that `sdb restore --until` takes. */
-static const char *format_time(uint64_t ms, char text[TIME_TEXT])
-{
-    const time_t seconds = (time_t)(ms / 1000);
-    struct tm tm = {0};
-    size_t size;
-
-    (void)gmtime_r(&seconds, &tm);
-    size = strftime(text, TIME_TEXT, "%FT%T", &tm);
-    (void)snprintf(text + size, TIME_TEXT - size, ".%03uZ", (unsigned)(ms % 1000));
-    return text;
-}
 
 static void print_json(const sdb_archive_generation *g)
 {
@@ -40,15 +25,16 @@ static void print_json(const sdb_archive_generation *g)
 
 static void print_row(const sdb_archive_generation *g, bool is_first)
 {
-    char from[TIME_TEXT], to[TIME_TEXT], commits[48];
+    char from[TIMESTAMP_TEXT_BYTES], to[TIMESTAMP_TEXT_BYTES], commits[48];
 
     if (is_first)
         (void)printf("%-24s  %-24s  %-19s  %10s  %10s  %7s\n", "from", "to", "commits",
                      "checkpoint", "log", "objects");
     (void)snprintf(commits, sizeof commits, "%" PRIu64 "-%" PRIu64, g->first_commit,
                    g->last_commit);
-    (void)printf("%s  %s  %-19s  %10s  %10s  %7" PRIu64, format_time(g->first_ms, from),
-                 format_time(g->last_ms, to), commits, tool_bytes(g->checkpoint_bytes),
+    (void)printf("%s  %s  %-19s  %10s  %10s  %7" PRIu64,
+                 sdb__timestamp_format_ms(g->first_ms, from),
+                 sdb__timestamp_format_ms(g->last_ms, to), commits, tool_bytes(g->checkpoint_bytes),
                  tool_bytes(g->log_bytes), g->log_objects);
     if (g->starts_history && !is_first) (void)fputs("  new history", stdout);
     if (g->missing_objects) (void)printf("  %" PRIu64 " missing", g->missing_objects);

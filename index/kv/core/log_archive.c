@@ -1,0 +1,290 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * log_archive.c: see log_archive.h.
+ *
+ * The superblock has the paths of the archive and of the database (struct archive_link). They are
+ * stored when a log begins, so a read changes nothing. Only a file that is at the stored path uses
+ * the archive by itself, which keeps copies out of it.
+ *
+ * Releases up to 0.4.0 write those fields as zeros. NAME-archref has a copy of the superblock, from
+ * which the next writer takes them back. It archives again, and a restore finds the gap.
+ */
+#include "index/kv/core/log_archive.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "engine/base/invariant.h"
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "engine/pager/archive_mark.h"
+#include "engine/remote/rados/rados_io.h"
+#include "index/kv/core/background_error.h"
+#include "index/kv/core/database.h"
+#include "wal/wal_archive.h"
+
+#define REFERENCE_SUFFIX "-archref"
+
+enum { REFERENCE_PATH_BYTES = ARCHIVE_LINK_PATH_BYTES + sizeof REFERENCE_SUFFIX };
+
+/* ---- NAME-archref ------------------------------------------------------------------------- */
+
+/* False if the database has no such file. */
+static bool reference_path(const sdb_db *db, char out[REFERENCE_PATH_BYTES])
+{
+    return !db->is_memory && !sdb_rados_is_url(db->path) &&
+           snprintf(out, REFERENCE_PATH_BYTES, "%s" REFERENCE_SUFFIX, db->real_path) <
+               REFERENCE_PATH_BYTES;
+}
+
+static sdb_status move_reference(sdb_db *db, bool writes, uint8_t bytes[SUPERBLOCK_SIZE])
+{
+    char path[REFERENCE_PATH_BYTES];
+    struct io_queue *queue = NULL;
+    struct io_file *file;
+
+    if (!reference_path(db, path)) return SDB_END;
+    TRY(sdb__io_open(db->io, path, writes ? IO_OPEN_WRITE | IO_OPEN_CREATE : 0, &file));
+    sdb_status status = sdb__io_queue_new(db->io, 1, &queue);
+
+    if (status == SDB_OK)
+        status = writes ? sdb__io_write(queue, file, bytes, SUPERBLOCK_SIZE, 0)
+                        : sdb__io_read(queue, file, bytes, SUPERBLOCK_SIZE, 0);
+    if (status == SDB_OK && writes) status = sdb__io_sync(queue, file);
+    sdb__io_queue_free(queue);
+    sdb__io_close(file);
+    return status == SDB_OK && writes ? sdb__io_parent_sync(db->io, path) : status;
+}
+
+/* *out_link is empty unless the file is intact, and is that of this database. */
+static sdb_status read_reference(sdb_db *db, const struct superblock *superblock,
+                                 struct archive_link *out_link)
+{
+    uint8_t bytes[SUPERBLOCK_SIZE];
+    struct superblock copy;
+    const bool was_aside = sdb__status_aside(true);
+    sdb_status status = move_reference(db, false, bytes);
+
+    if (status == SDB_OK) status = sdb__superblock_decode(bytes, &copy);
+    (void)sdb__status_aside(was_aside);
+    *out_link = (struct archive_link){0};
+    if (status == SDB_OK &&
+        memcmp(copy.database_id, superblock->database_id, sizeof copy.database_id) == 0)
+        *out_link = copy.archive;
+    return status == SDB_NOMEM ? status : SDB_OK;
+}
+
+static sdb_status write_reference(sdb_db *db)
+{
+    const struct superblock *superblock = sdb__pager_superblock(db->pager);
+    uint8_t bytes[SUPERBLOCK_SIZE];
+    struct archive_link old;
+
+    TRY(read_reference(db, superblock, &old));
+    if (strcmp(old.location, superblock->archive.location) == 0 &&
+        strcmp(old.database, superblock->archive.database) == 0)
+        return SDB_OK;
+    sdb__superblock_encode(superblock, bytes);
+    const sdb_status status = move_reference(db, true, bytes);
+
+    return status == SDB_END ? SDB_OK : status;
+}
+
+/* ---- the remembered archive --------------------------------------------------------------- */
+
+static sdb_status find_link(sdb_db *db, const struct superblock *superblock,
+                            struct archive_link *out_link)
+{
+    *out_link = superblock->archive;
+    return out_link->location[0] ? SDB_OK : read_reference(db, superblock, out_link);
+}
+
+static sdb_status stop_listing(void *context, const char *name)
+{
+    (void)context;
+    (void)name;
+    return SDB_END;
+}
+
+/* A folder that is gone may be on a disk that is not mounted, so it is not created again. */
+static bool is_writable_folder(struct io *io, const char *path)
+{
+    if (sdb__io_is_native(io)) return access(path, W_OK | X_OK) == 0;
+    const bool was_aside = sdb__status_aside(true);
+    const sdb_status status = sdb__io_folder_list(io, path, stop_listing, NULL);
+
+    (void)sdb__status_aside(was_aside);
+    return status == SDB_OK || status == SDB_END;
+}
+
+/* Why a writer cannot use the link by itself, or NULL. */
+static const char *link_obstacle(sdb_db *db, const struct archive_link *link)
+{
+    if (strcmp(link->database, db->real_path) != 0)
+        return "the file is a copy, or has been moved";
+    if (strncmp(link->location, "s3://", strlen("s3://")) == 0)
+        return "a writer must name an archive in S3";
+    return is_writable_folder(db->io, link->location) ? NULL
+                                                      : "that directory is missing or not writable";
+}
+
+sdb_status sdb__log_archive_adopt(sdb_db *db)
+{
+    const struct superblock *superblock = sdb__pager_superblock(db->pager);
+    struct archive_link link;
+
+    db->archived_features =
+        superblock->archive.location[0] ? superblock->archive.features : superblock->features;
+    if (db->archive || (db->options.flags & SDB_OPEN_READONLY) || MUTANT(archive_not_remembered))
+        return SDB_OK;
+    TRY(find_link(db, superblock, &link));
+    if (!link.location[0] || link_obstacle(db, &link)) return SDB_OK;
+    db->archive = sdb__mem_strdup(db->allocator, link.location);
+    db->archive_is_adopted = db->archive != NULL;
+    return db->archive ? SDB_OK : SDB_NOMEM;
+}
+
+/* False for the folder in which log waits for a shipper (log_shipper.h, shipping_owner.h). */
+static bool has_own_archive(const sdb_db *db)
+{
+    return !db->shipper && (db->options.archive_folder || db->archive_is_adopted);
+}
+
+/* The archive that this handle's commits go to, as the file should remember it, or NULL. */
+static const char *location_in_use(const sdb_db *db)
+{
+    if (db->shipper) return db->shipper->url;
+    return has_own_archive(db) ? db->archive : NULL;
+}
+
+static bool fits_link(const sdb_db *db, const char *location)
+{
+    return strlen(location) < ARCHIVE_LINK_PATH_BYTES &&
+           strlen(db->real_path) < ARCHIVE_LINK_PATH_BYTES;
+}
+
+sdb_status sdb__log_archive_describe(sdb_db *db, const struct superblock *superblock,
+                                     sdb_log_archive_info *out_info)
+{
+    const char *in_use = db->readonly ? NULL : location_in_use(db), *obstacle = NULL;
+    struct archive_link link;
+
+    *out_info = (sdb_log_archive_info){.size = sizeof *out_info};
+    /* A guest's commits go to the archive of the owner's log. */
+    if (in_use && db->guest && superblock->log_id && superblock->archive.location[0])
+        in_use = superblock->archive.location;
+    if (in_use) {
+        (void)snprintf(out_info->location, sizeof out_info->location, "%s", in_use);
+        if (!fits_link(db, in_use))
+            (void)snprintf(out_info->warning, sizeof out_info->warning, "the database cannot "
+                           "remember its archive, because a path is longer than %d bytes: every "
+                           "writer must name it", ARCHIVE_LINK_PATH_BYTES - 1);
+        return SDB_OK;
+    }
+    TRY(find_link(db, superblock, &link));
+    if (!link.location[0]) return SDB_OK;
+    (void)snprintf(out_info->location, sizeof out_info->location, "%s", link.location);
+    if (db->readonly || (db->guest ? !db->owner_archives : !db->archive)) {
+        obstacle = link_obstacle(db, &link);
+        if (!obstacle && !db->readonly) obstacle = "the file was opened without it";
+    }
+    if (obstacle)
+        (void)snprintf(out_info->warning, sizeof out_info->warning, "commits to %.400s are not "
+                       "archived in %.400s, because %s: name an archive (--archive), or run 'sdb "
+                       "archive forget'", db->path, link.location, obstacle);
+    return SDB_OK;
+}
+
+static sdb_status store_link(sdb_db *db)
+{
+    const char *location = location_in_use(db);
+    struct archive_link link = {.features = db->archived_features};
+    sdb_log_archive_info info;
+
+    if (location && fits_link(db, location)) {
+        memcpy(link.location, location, strlen(location));
+        memcpy(link.database, db->real_path, strlen(db->real_path));
+        sdb__pager_set_archive(db->pager, &link);
+        return write_reference(db);
+    }
+    TRY(sdb__log_archive_describe(db, sdb__pager_superblock(db->pager), &info));
+    return info.warning[0] ? FAIL(SDB_INVALID, "%s", info.warning) : SDB_OK;
+}
+
+void sdb__log_archive_remember(sdb_db *db)
+{
+    ASSERT_HELD(&db->checkpoint_lock);
+    ASSERT_HELD(&db->commit_lock);
+    (void)sdb__background_result(db, SDB_BACKGROUND_ARCHIVE, store_link(db));
+}
+
+sdb_status sdb__log_archive_clear(sdb_db *db)
+{
+    char path[REFERENCE_PATH_BYTES];
+    const sdb_status status = reference_path(db, path) ? sdb__io_remove(db->io, path)
+                                                       : SDB_NOTFOUND;
+
+    assert(!atomic_load(&db->wal));
+    if (status != SDB_NOTFOUND) TRY(status == SDB_OK ? sdb__io_parent_sync(db->io, path) : status);
+    if (!sdb__pager_superblock(db->pager)->archive.location[0]) return SDB_OK;
+    sdb__pager_set_archive(db->pager, &(struct archive_link){0});
+    return sdb__pager_store_archive(db->pager);
+}
+
+/* ---- the start and the end of a log ------------------------------------------------------- */
+
+static struct wal_statement make_statement(const sdb_db *db)
+{
+    const uint32_t features =
+        sdb__pager_superblock(db->pager)->features & ~(uint32_t)FILE_LOCAL_FEATURES;
+
+    return (struct wal_statement){
+        .features = features,
+        .adds_features = features & ~db->archived_features & ~(uint32_t)UNSTATED_LOG_FEATURES,
+        .time_ms = sdb__pager_now_ms()};
+}
+
+void sdb__log_archive_begin(sdb_db *db, struct wal *wal)
+{
+    if (!has_own_archive(db)) return;
+    const struct wal_statement statement = make_statement(db);
+
+    (void)sdb__background_result(db, SDB_BACKGROUND_ARCHIVE,
+                                 sdb__wal_archive_begin(wal, &statement));
+}
+
+void sdb__log_archive_prepare_trim(sdb_db *db)
+{
+    ASSERT_HELD(&db->checkpoint_lock);
+    if (!has_own_archive(db)) return;
+    const struct wal_statement statement = make_statement(db);
+
+    sdb__wal_archive_state(atomic_load(&db->wal), &statement);
+}
+
+sdb_status sdb__log_archive_end(sdb_db *db, const char *folder, uint64_t log_id, uint64_t end_lsn)
+{
+    if (!db->archive || !log_id || log_is_shipped(db->shipper, end_lsn)) return SDB_OK;
+    const struct wal_statement statement = make_statement(db);
+    struct archive_link link = sdb__pager_superblock(db->pager)->archive;
+    struct wal_identity identity = {.log_id = log_id};
+
+    memcpy(identity.database_id, sdb__pager_superblock(db->pager)->database_id,
+           sizeof identity.database_id);
+    TRY(sdb__wal_archive_rest(db->io, db->allocator, folder, &identity, end_lsn, db->archive,
+                              has_own_archive(db) ? &statement : NULL));
+    if (!has_own_archive(db) || !link.location[0]) return SDB_OK;
+    link.features = db->archived_features = statement.features;
+    sdb__pager_set_archive(db->pager, &link);
+    return SDB_OK;
+}
+
+sdb_status sdb__log_archive_close(sdb_db *db)
+{
+    struct wal *wal = atomic_load(&db->wal);
+
+    if (!db->archive || !wal || log_is_shipped(db->shipper, sdb__wal_end(wal))) return SDB_OK;
+    if (sdb__wal_sync(wal, sdb__wal_end(wal)) != SDB_OK) return sdb__db_kill(db, SDB_IO);
+    return sdb__log_archive_end(db, db->wal_folder, db->log_id, sdb__wal_end(wal));
+}

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* log_archive.h: the archive of a writer's log, which the file remembers for later writers. */
+#ifndef SDB_INDEX_KV_CORE_LOG_ARCHIVE_H
+#define SDB_INDEX_KV_CORE_LOG_ARCHIVE_H
+
+#include <sdb/backup.h>
+
+#include "wal/wal.h"
+
+/* At a writable open, before recovery: uses the remembered archive, unless the caller gave one. */
+SDB_MUST_USE sdb_status sdb__log_archive_adopt(sdb_db *db);
+
+/*
+ * The two steps around the superblock that announces a new log, under checkpoint_lock and
+ * commit_lock. A commit does not need the archive, so their failures are background errors.
+ */
+void sdb__log_archive_remember(sdb_db *db);
+void sdb__log_archive_begin(sdb_db *db, struct wal *wal);
+
+/* Has the segments that the next trim archives state their features. Under checkpoint_lock. */
+void sdb__log_archive_prepare_trim(sdb_db *db);
+
+/* Archives the rest of a log that has ended, if the handle has an archive. */
+SDB_MUST_USE sdb_status sdb__log_archive_end(sdb_db *db, const char *folder, uint64_t log_id,
+                                             uint64_t end_lsn);
+/* The same for the handle's own log, after its last commit. */
+SDB_MUST_USE sdb_status sdb__log_archive_close(sdb_db *db);
+
+/* sdb_log_archive_stat of the handle's own file, whose newest superblock is given. */
+struct superblock;
+SDB_MUST_USE sdb_status sdb__log_archive_describe(sdb_db *db, const struct superblock *superblock,
+                                                  sdb_log_archive_info *out_info);
+
+/* Durably clears the remembered archive. The handle has made no commit. */
+SDB_MUST_USE sdb_status sdb__log_archive_clear(sdb_db *db);
+
+#endif

@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* log_archive_api.c: shows and forgets the archive that a file remembers (core/log_archive.h). */
+#include <sdb/backup.h>
+
+#include "engine/base/status.h"
+#include "index/kv/core/database.h"
+#include "index/kv/core/log_archive.h"
+#include "index/kv/core/sharing.h"
+
+/* A guest has no current page map, but the file has the owner's superblock. */
+static sdb_status describe_as_guest(sdb_db *db, sdb_log_archive_info *out_info)
+{
+    struct superblock_pair pair;
+    uint64_t size;
+
+    TRY(sdb__io_size(db->file, &size));
+    if (size == 0) return SDB_OK;
+    TRY(sdb__superblock_look(db->io, db->file, &pair));
+    return sdb__log_archive_describe(db, &pair.slot[pair.newest], out_info);
+}
+
+static sdb_status describe_as_owner(sdb_db *db, sdb_log_archive_info *out_info)
+{
+    struct superblock superblock;
+
+    sdb__pager_pin(db->pager, &superblock);
+    sdb__pager_unpin(db->pager);
+    return sdb__log_archive_describe(db, &superblock, out_info);
+}
+
+sdb_status sdb_log_archive_stat(sdb_db *db, sdb_log_archive_info *out_info)
+{
+    sdb_log_archive_info info = {.size = sizeof info};
+
+    if (!db || !out_info || out_info->size < sizeof out_info->size)
+        return FAIL(SDB_INVALID, "sdb_log_archive_stat: an argument is NULL, or has no size");
+    if (db->parent) db = db->parent;
+    TRY(sdb__db_alive(db));
+    TRY(db_is_guest(db) ? describe_as_guest(db, &info) : describe_as_owner(db, &info));
+    sdb__mem_give(out_info, &info, sizeof info);
+    return SDB_OK;
+}
+
+sdb_status sdb_log_archive_forget(const char *path, const sdb_options *options)
+{
+    sdb_options alone;
+    sdb_db *db;
+
+    TRY(sdb__options_fill(options, &alone));
+    alone.flags = (alone.flags & SDB_OPEN_DISCARD_LOG) | SDB_OPEN_MUST_EXIST | SDB_OPEN_NO_THREADS;
+    TRY(sdb_open(path, &alone, &db));
+    sdb_status status = db_is_deferred(db) ? sdb__recover_store(db) : SDB_OK;
+
+    if (status == SDB_OK) status = sdb__log_archive_clear(db);
+    if (status == SDB_OK) return sdb_close(db);
+    ASIDE(sdb_close(db));
+    return status;
+}

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* restore_plan.h: chooses the history that a restore follows, and explains what it lacks. */
+#ifndef SDB_INDEX_KV_RECOVERY_RESTORE_PLAN_H
+#define SDB_INDEX_KV_RECOVERY_RESTORE_PLAN_H
+
+#include "index/kv/recovery/timeline.h"
+
+struct restore_plan {
+    /* The logs to replay are timeline->logs->next and so on, up to this one or the backup. */
+    struct timeline_log *last;
+    uint64_t end_lsn;                   /* in `last`, where its history leaves it */
+    const struct timeline_log *missing; /* the log that has, or follows, commits after that */
+    bool original_has_more;             /* the file that was backed up has commits after that */
+    bool gap_is_later;                  /* the missing commits were made after until_ms */
+    uint64_t other_histories;
+};
+
+/* SDB_INVALID if the target is ambiguous. SDB_NOTFOUND if the history that it names is unknown. */
+SDB_MUST_USE sdb_status sdb__restore_plan(struct timeline *timeline,
+                                          const sdb_restore_options *target,
+                                          struct restore_plan *out_plan);
+
+/* Records why commits after `commit` are missing, if they are. Otherwise returns SDB_OK. */
+SDB_MUST_USE sdb_status sdb__restore_plan_explain(const struct timeline *timeline,
+                                                  const struct restore_plan *plan, uint64_t commit);
+
+#endif

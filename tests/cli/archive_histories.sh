@@ -1,0 +1,166 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# archive_histories.sh: the archive that a file remembers, restores across restores, what a restore
+# says is missing, and incremental backups.
+. "${srcdir:-.}/tests/lib/tap.sh"
+
+put()
+{
+    put_file=$1 put_key=$2
+    shift 2
+    run "$sdb" kv put "$put_file" k "$put_key" x "$@"
+}
+
+# restore OPTION...: $keys is what the result has.
+restore()
+{
+    rm -f r.sdb
+    run "$sdb" restore base.sdb r.sdb "$@"
+    keys=$(test ! -e r.sdb || "$sdb" kv scan r.sdb k | cut -f1 | xargs)
+}
+
+history_of()
+{
+    echo "$out" | sed 's/.*"history":"\([0-9a-f]*\)".*/\1/'
+}
+
+# ---- the file remembers -------------------------------------------------------------------------
+put app.sdb a
+cp app.sdb before.sdb
+"$sdb" app.sdb --archive archive "SELECT 1" >/dev/null
+ok "a read with --archive does not change the file" cmp app.sdb before.sdb
+put app.sdb a --archive archive
+"$sdb" backup app.sdb base.sdb >/dev/null
+mkdir elsewhere
+(cd elsewhere && "$sdb" kv put ../app.sdb k b x)
+echo "put k c x" | "$sdb" app.sdb
+restore --archive archive --json
+is "$status:$keys" "0:a b c" "writers without the option use the archive, from any directory"
+first=$(history_of)
+run "$sdb" stat app.sdb --json
+like "$out" '*"log_archive":"/*/archive","log_archive_warning":""*' "stat shows it"
+
+cp app.sdb copy.sdb
+put copy.sdb copied
+like "$status:$err" "0:*warning*not archived*a copy, or has been moved*" "a copy warns"
+put r.sdb tested
+like "$status:$err" "0:*warning*not archived*" "and so does a restored one"
+run "$sdb" copy.sdb "SELECT 1" </dev/null
+is "$err" "" "a shell that only reads does not"
+run "$sdb" copy.sdb "CREATE TABLE t(a)" </dev/null
+like "$err" "*warning*not archived*" "one that writes does"
+restore --archive archive
+is "$status:$keys" "0:a b c" "the copies have not reached the archive"
+run "$sdb" archive forget copy.sdb
+put copy.sdb quiet
+is "$status:$err" "0:" "a file that has forgotten its archive does not warn"
+
+# ---- histories ----------------------------------------------------------------------------------
+rm app.sdb
+"$sdb" restore base.sdb app.sdb --archive archive --until commit:4 >/dev/null
+put app.sdb d
+restore --archive archive
+like "$status:$keys:$out" "0:a b d:*followed history*1 more*" "the latest history is followed"
+restore --archive archive --history "$first"
+is "$status:$keys" "0:a b c" "the abandoned one can be chosen"
+restore --archive archive --until commit:5
+like "$status:$keys:$err" "1::*two histories*--history $first*" "a commit of both is ambiguous"
+restore --archive archive --history 0123456789abcdef
+like "$status:$err" "1:*no history 0123456789abcdef*" "an unknown history is refused"
+restore --archive archive --history 12
+is "$status" 2 "and a malformed one"
+"$sdb" restore base.sdb app.sdb --force >/dev/null
+put app.sdb e
+restore --archive archive --json
+is "$status:$keys" "0:a e" "a restore of the backup alone starts a history too"
+
+"$sdb" restore base.sdb test.sdb --archive archive >/dev/null
+put test.sdb test1 --archive archive
+put app.sdb f
+restore --archive archive --json
+is "$status:$keys" "0:a e f" "a test copy in the archive does not replace a database that goes on"
+put test.sdb test2
+restore --archive archive
+like "$status:$err" "1:*two histories*at the same time*" "but if both go on, there is no default"
+put app.sdb g
+
+# ---- what is missing ----------------------------------------------------------------------------
+restore --archive archive --json
+latest=archive/$(history_of)
+segment=$latest/0000000000000001.log
+cp "$segment" whole
+truncate -s -8 "$segment"
+restore --archive archive
+like "$status:$keys:$err" "1::*after commit 5*missing or corrupt*--until commit:5 --history*" \
+    "a truncated last segment is noticed"
+rm "$segment"
+restore --archive archive
+like "$status:$keys:$err" "1::*after commit 5*missing or corrupt*" "and a missing one"
+restore --archive archive --partial
+like "$status:$keys:$err" "0:a e f:*warning*" "--partial gives what there is"
+cp whole "$segment"
+restore --until 2999-01-01T00:00:00Z
+like "$status:$keys:$err" "1::*no archive was given*" "a later time needs an archive"
+restore --until commit:5
+like "$status:$keys:$err" "1::*no archive was given*" "and so does a later commit"
+mkdir empty
+put other.sdb a --archive wrong
+for folder in empty wrong; do
+    restore --archive $folder
+    like "$status:$keys:$err" "1::*has no log for the backup*" "the $folder archive is refused"
+done
+mv archive unmounted
+put app.sdb h
+like "$status:$err" "0:*warning*missing or not writable*" "a writer without its archive warns"
+ok "and does not create it" test ! -e archive
+mv unmounted archive
+for target in "" "--until=2999-01-01T00:00:00Z" "--until=commit:7"; do
+    restore --archive archive ${target:+"$target"}
+    like "$status:$keys:$err" "1::*gap after commit 6*not archived*" "its commit is missed $target"
+done
+ok "no unfinished file is left" test -z "$(ls ./*.part 2>/dev/null)"
+
+# ---- encryption ---------------------------------------------------------------------------------
+mkdir secret && cd secret || exit 1
+echo "a long passphrase for the test" >key
+put app.sdb a --archive archive
+"$sdb" backup app.sdb base.sdb >/dev/null
+put app.sdb b
+if "$sdb" encrypt app.sdb --key-file key >/dev/null 2>&1; then
+    put app.sdb c --key-file key
+    restore --archive archive
+    like "$status:$err" "1:*after commit 3*another encryption key*" "a plain backup ends there"
+    export SDB_KEY_FILE=key
+    rm base.sdb && "$sdb" backup app.sdb base.sdb >/dev/null
+    put app.sdb d
+    rm app.sdb && "$sdb" restore base.sdb app.sdb --archive archive >/dev/null
+    put app.sdb e
+    restore --archive archive
+    is "$status:$keys" "0:a b c d e" "an encrypted database remembers, and is followed"
+    unset SDB_KEY_FILE
+else
+    skip "this build has no encryption"
+fi
+cd .. || exit 1
+
+# ---- incremental backup -------------------------------------------------------------------------
+seq 20000 >numbers.txt
+"$sdb" import big.sdb numbers numbers.txt >/dev/null
+run "$sdb" backup big.sdb nightly.sdb --incremental --json
+like "$status:$out" '0:{"commit":*,"copied_bytes":*,"reused_bytes":0,*' "the first one copies all"
+mkfifo typed
+"$sdb" big.sdb <typed >said &
+writer=$!
+exec 5>typed
+printf 'put numbers new 1\n.shell touch written\n' >&5
+while [ ! -e written ] && kill -0 "$writer"; do sleep 0.05; done
+run "$sdb" backup big.sdb nightly.sdb --incremental --json
+exec 5>&-
+wait "$writer"
+like "$status:$out" '0:*"reused_bytes":[1-9]*' "the next, beside a writer, reuses pages"
+is "$("$sdb" kv get nightly.sdb numbers new)" 1 "and has its commit"
+run "$sdb" backup app.sdb nightly.sdb --incremental
+like "$status:$err" "1:*is not a backup of*" "another database's backup is not updated"
+run "$sdb" backup http://127.0.0.1:1 nightly.sdb --incremental
+is "$status" 2 "a server's URL is refused"
+done_testing
