@@ -84,6 +84,8 @@ class Database {
       connection.call(Op.open, settings.file, Number(settings.readonly), Number(settings.mustExist),
         Number(settings.fileAccess), settings.timeout, settings.logger && 1, settings.image,
         settings.key);
+      const warning = !settings.image && connection.call(Op.checkArchive).string();
+      if (warning) process.emitWarning(warning, { code: 'SDB_NOT_ARCHIVED' });
       if (settings.compatibility) {
         connection.call(Op.exec, `PRAGMA compatibility = '${settings.compatibility}'`);
       }

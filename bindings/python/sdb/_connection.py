@@ -84,6 +84,7 @@ class Connection(_native.Connection):
         try:
             if key is not None:
                 self._unlock(key)
+            _native.check_archive(self)
             if compatibility is not None:
                 _services.read(self, f"PRAGMA compatibility = '{compatibility}'")
             if dialect is not None and self.dialect != dialect:  # setting it is a write

@@ -1,15 +1,39 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Incremental backups."""
+"""Incremental backups, and the log archive."""
 
 import asyncio
 import contextlib
 import pathlib
+import shutil
+import subprocess
+import warnings
 
 import sdb
 import sdb.asyncio
+from sdb._program import PROGRAM
 from support import DatabaseTest
 
 FILL = "CREATE TABLE t AS SELECT randomblob(1000) AS b FROM generate_series(1, 2000)"
+
+
+class LogArchiveTest(DatabaseTest):
+    def command(self, *arguments):
+        subprocess.run([PROGRAM, *arguments], cwd=self.folder, check=True, capture_output=True)
+
+    def test_writer_uses_the_remembered_archive_and_a_copy_warns(self):
+        folder = pathlib.Path(self.folder)
+        self.command("a.sdb", "--archive", "logs", "CREATE TABLE t(a)")
+        self.command("backup", "a.sdb", "base.sdb")
+        with warnings.catch_warnings():
+            warnings.simplefilter("error")
+            with contextlib.closing(sdb.connect(folder / "a.sdb")) as db:
+                db.executescript("INSERT INTO t VALUES (7)")
+        self.command("restore", "base.sdb", "restored.sdb", "--archive", "logs")
+        shutil.move(folder / "restored.sdb", folder / "moved.sdb")
+        with self.assertWarnsRegex(RuntimeWarning, "not archived"):
+            db = sdb.connect(folder / "moved.sdb")
+        with contextlib.closing(db):
+            self.assertEqual(db.execute("SELECT a FROM t").fetchall(), [(7,)])
 
 
 class IncrementalBackupTest(DatabaseTest):
