@@ -259,7 +259,7 @@ static bool original_has_more(const struct planner *p, const struct timeline_log
     if (!original || original->is_backup || MUTANT(unarchived_commits_ignored)) return false;
     const uint64_t id = original->log_id ? original->log_id : original->history;
     const struct timeline_log *log = sdb__timeline_find(p->timeline, id);
-    const bool is_unarchived = !log && id != p->timeline->backup->history;
+    const bool is_unarchived = !log && (original->log_id || id != p->timeline->backup->history);
     const bool was_restored = original->restored_ms > last->last_ms;
     const uint64_t until_ms = p->target->until_ms;
 
