@@ -6,6 +6,7 @@
 #include <math.h>
 
 #include "engine/base/ascii.h"
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/types/typed_value.h"
@@ -45,7 +46,7 @@ static bool is_lowest_bound(const struct value *v)
 
     if (v->type == VALUE_TEXT && sdb__numeral_read(v->data, v->size, &number) != NUMERAL_WHOLE)
         return false;
-    if (!value_is_number(&number)) return false;
+    if (!value_is_number(&number) || MUTANT(zero_bound_refused)) return false;
     return (sdb__value_double(&number) >= -1 && sdb__value_double(&number) <= 0) ||
            sdb__value_double(&number) <= (double)-INT64_MAX;
 }

@@ -11,6 +11,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import zipfile
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
@@ -69,6 +70,10 @@ def select(source: Path, patterns: list[str]) -> list[str]:
 def prepare(test: Path, build: Path, folder: Path) -> list[str]:
     """Returns the command that runs a test in an empty folder."""
     if test.suffix == ".py":
+        # SQLAlchemy finds the dialect through the metadata of the wheel.
+        [path] = (build / "bindings/python/dist").glob("*.whl")
+        with zipfile.ZipFile(path) as wheel:
+            wheel.extractall(folder, fnmatch.filter(wheel.namelist(), "*.dist-info/*"))
         return [sys.executable, "-B", "-m", "unittest", "discover", "-v", "-s", str(test.parent),
                 "-p", test.name]
     if test.suffix == ".js":
@@ -84,7 +89,7 @@ def prepare(test: Path, build: Path, folder: Path) -> list[str]:
 def run_test(test: str, source: Path, build: Path) -> Outcome:
     with tempfile.TemporaryDirectory(prefix="sdb-old.") as folder:
         environment = {**os.environ, "srcdir": str(source), "builddir": str(build),
-                       "TMPDIR": folder, "PYTHONPATH": str(build / "bindings/python/lib")}
+                       "TMPDIR": folder, "PYTHONPATH": f"{build}/bindings/python/lib:{folder}"}
         done = subprocess.run(prepare(source / test, build, Path(folder)), cwd=folder,
                               env=environment, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, timeout=TEST_SECONDS, check=False)

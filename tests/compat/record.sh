@@ -45,8 +45,8 @@ done
 describe_constants "$source" >result/libsdb.constants || fail "cannot list the constants"
 
 tool=$work/compat_tool
-$cc -I"$prefix/include" -iquote "$compat/../.." -o "$tool" "$compat"/*.c -L"$prefix/lib" -lsdb ||
-    fail "cannot compile compat_tool against the release"
+$cc -I"$prefix/include" -iquote "$compat/../.." -o "$tool" "$compat"/compat_*.c \
+    -L"$prefix/lib" -lsdb || fail "cannot compile compat_tool against the release"
 (cd files && generate_files && record_changes) || fail "cannot write the files"
 (cd files && tar --sort=name --owner=0 --group=0 --numeric-owner --mtime=@0 -cf ../files.tar .) &&
     xz --lzma2=preset=9e,dict=16MiB -c files.tar >result/files.tar.xz || exit 1

@@ -11,7 +11,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
 "${CC:-cc}" -include config.h -DSDB_BUILDING -I"$folder/src" -I"$folder/src/build" \
-    -I"$folder/src/include" -o "$work/sql_runner" "$compat/corpus/sql_runner.c" \
+    -I"$folder/src/include" -o "$work/sql_runner" "$compat/sql_runner.c" \
     -L"$folder/prefix/lib" -Wl,-rpath,"$folder/prefix/lib" -lsdb
 python3 -B "$compat/corpus/corpus.py" --record "$version" sql "$work/sql_runner"
 python3 -B "$compat/corpus/corpus.py" --record "$version" python "$folder/python"

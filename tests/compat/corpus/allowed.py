@@ -33,13 +33,15 @@ class Entry:
     steps: set[tuple[str, int]] = field(default_factory=set)
 
     def can_explain(self, difference: Difference) -> bool:
-        if difference.release != self.release or difference.is_only_slower:
+        if difference.release != self.release:
             return False
         if self.reason == NEEDS_SETTING:
-            return difference.keeps_later_error
+            return difference.is_inherited
+        if difference.is_only_slower:
+            return False
         # After an error that no longer happens, the rest of the case differs too.
         had_error = any(step.answer.error for step in difference.steps[:difference.number + 1])
-        return had_error if self.reason == ERROR else not difference.recorded.error or had_error
+        return had_error or self.reason == WRONG_RESULT
 
     def take(self, difference: Difference) -> bool:
         if not self.can_explain(difference):

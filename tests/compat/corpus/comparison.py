@@ -16,8 +16,8 @@ class Difference:
     number: int  # of the step in its case
     steps: list[Step]  # with the recorded answers
     answer: Answer
-    # With the defaults, the step keeps an error that came after this release.
-    keeps_later_error: bool = False
+    # With the defaults, the step keeps an error or a plan that came after this release.
+    is_inherited: bool = False
 
     @property
     def recorded(self) -> Answer:
@@ -72,8 +72,9 @@ def compare_with_both(releases: tuple[str, str], earlier: Case, later: Case,
         return
     yield from compare(releases[1], later, replayed)
     for difference in compare(releases[0], earlier, replayed):
-        difference.keeps_later_error = difference.number == refused
-        if difference.keeps_later_error or difference.is_only_slower:
+        if difference.number == refused or difference.is_only_slower:
+            later_answer = later.steps[difference.number].answer
+            difference.is_inherited = matches(later_answer, difference.answer)
             yield difference
 
 
