@@ -15,8 +15,8 @@ skip_unless()
 # replays LANGUAGE PATH: CORPUS_SCRIPTS can hold a pattern of the scripts to replay.
 replays()
 {
-    /usr/bin/python3 -B "$top/tests/compat/corpus/corpus.py" --only "${CORPUS_SCRIPTS:-**}" "$1" "$2" \
-        >replay.log 2>&1
+    /usr/bin/python3 -B "$top/tests/compat/corpus/corpus.py" --only "${CORPUS_SCRIPTS:-**}" \
+        "$1" "$2" >replay.log 2>&1
     is $? 0 "the $1 corpus gets the recorded answers"
     sed 's/^/# /' replay.log
 }
