@@ -147,6 +147,9 @@ static const struct command transfer_subcommands[] = {
     {"rekey", "FILE",
      "Change the passphrase or key of an encrypted database",
      REKEY_DETAILS, ACCEPT(JSON) | ACCEPT(KEY_FILE), 1, 1, cmd_rekey},
+    {"upgrade", "FILE",
+     "Migrate the tables of an earlier release to the current format",
+     UPGRADE_DETAILS, ACCEPT(JSON) | (ACCEPT_READING & ~ACCEPT(READONLY)), 1, 1, cmd_upgrade},
     {0},
 };
 
@@ -155,6 +158,7 @@ static const struct tool_option transfer_tool_options[] = {
      .rank = 1},
     {"data-key", NULL, "also replace the data key, which rewrites the file", .commands = "rekey",
      .rank = 2},
+    {"dry-run", NULL, "only list the tables that have an old format", .commands = "upgrade"},
     {"exact-blobs", NULL, "json, jsonl of a table: distinguish blobs from text",
      .commands = "export,shell:export"},
     {0},
@@ -228,22 +232,12 @@ static const struct command maintenance_subcommands[] = {
     {"expire", "FILE",
      "Remove expired values from the file",
      NULL, ACCEPT(LIMIT) | ACCEPT(JSON) | (ACCEPT_READING & ~ACCEPT(READONLY)), 1, 1, cmd_expire},
-    {"upgrade", "FILE",
-     "Migrate the tables of an earlier release to the current format",
-     UPGRADE_DETAILS, ACCEPT(JSON) | (ACCEPT_READING & ~ACCEPT(READONLY)), 1, 1, cmd_upgrade},
-    {0},
-};
-
-static const struct tool_option maintenance_tool_options[] = {
-    {"dry-run", NULL, "list the tables that have an old format, and change nothing",
-     .commands = "upgrade"},
     {0},
 };
 
 const struct tool_feature tool_feature_maintenance = {
     .commands = maintenance_subcommands,
     .group = HELP_MAINTENANCE,
-    .options = maintenance_tool_options,
 };
 
 static const struct command about_subcommands[] = {

@@ -32,6 +32,8 @@ SDB_MUST_USE sdb_status sdb__migrate_table(struct sdb_sql *sql, struct table_req
 /* Runs a statement that writes, again after each request. `write` must undo a failed statement. */
 SDB_MUST_USE sdb_status sdb__migrate_around(struct sdb_stmt *stmt,
                                             sdb_status (*write)(struct sdb_stmt *stmt));
+/* Whether the running statement can be restarted for a request. */
+bool sdb__migrate_may_request(const struct sdb_sql *sql);
 /* Records a request, and returns the error with which the statement has to fail. */
 SDB_MUST_USE sdb_status sdb__migrate_request(struct sdb_sql *sql, enum table_change change,
                                              const struct table *table, const struct index *index);

@@ -10,10 +10,15 @@
 #include "sql-lite-frontend/schema/schema_entry.h"
 #include "sql-lite-frontend/schema/time_keys.h"
 
+bool sdb__migrate_may_request(const struct sdb_sql *sql)
+{
+    return sql->migration.may_restart && !sdb__session_is_called(sql);
+}
+
 sdb_status sdb__migrate_request(struct sdb_sql *sql, enum table_change change,
                                 const struct table *table, const struct index *index)
 {
-    assert(sql->migration.may_restart);
+    assert(sdb__migrate_may_request(sql));
     sql->migration.request =
         (struct table_request){change, table->database, table->id, index ? index->id : 0};
     return FAIL(SDB_INVALID, "table \"%s\" must be migrated first: run REINDEX", table->name);
@@ -50,7 +55,7 @@ sdb_status sdb__migrate_for_write(struct run *run, const struct table *table,
     TRY(sdb__database_may_write(&sql->databases[table->database]));
     /* Earlier releases must not trust the old results from here on, even if the migration fails. */
     if (version >= 0) TRY(sdb__schema_need_semantics(db, version));
-    if (sql->migration.may_restart && !sdb__session_is_called(sql))
+    if (sdb__migrate_may_request(sql))
         return sdb__migrate_request(sql, TABLE_MIGRATES, table, NULL);
     /* The writer does not maintain stale indexes, so this ends all verdicts on them. */
     return version < 0 ? SDB_OK : sdb__schema_raise_version(db, table_txn(run, table));

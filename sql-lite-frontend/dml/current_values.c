@@ -47,7 +47,8 @@ static sdb_status read_stored_row(struct writer *w, sdb_slice record, const stru
 {
     const unsigned count = w->table->column_count;
     uint16_t *wanted = sdb__arena_alloc(&w->eval.texts, count * sizeof *wanted);
-    struct value **to = (struct value **)sdb__arena_alloc(&w->eval.texts, count * sizeof *to);
+    struct value **to =
+        (struct value **)sdb__arena_alloc(&w->eval.texts, count * sizeof(struct value *));
 
     if (!wanted || !to) return SDB_NOMEM;
     for (unsigned i = 0; i < count; i++) {

@@ -42,17 +42,26 @@ static bool is_dumped_row(const struct sdb_stmt *stmt)
            !rows->values->next;
 }
 
+/* Dumps also write to sqlite_sequence and to virtual tables, in other forms. */
+static bool may_write_other_rows(const struct sdb_stmt *stmt)
+{
+    const struct statement *statement = stmt->parse.statement;
+    const struct writer *w = stmt->changer ? stmt->changer->writer : NULL;
+
+    if (is_change(stmt))
+        return !w || (!w->table->spec && strncmp(w->table->name, "sqlite_", 7) != 0);
+    return statement->kind == STATEMENT_ALTER_TABLE ||
+           (statement->kind == STATEMENT_CREATE_TABLE && statement->definition->select);
+}
+
 void sdb__dump_note_statement(const struct sdb_stmt *stmt)
 {
     struct migration_state *state = &stmt->sql->migration;
     const enum statement_kind kind = (enum statement_kind)stmt->parse.statement->kind;
     const bool has_form =
         !stmt->language && (kind == STATEMENT_CREATE_INDEX || is_dumped_row(stmt));
-    const struct table *target = stmt->changer ? stmt->changer->writer->table : NULL;
 
-    if (kind == STATEMENT_ALTER_TABLE ||
-        (!has_form && target && !target->spec && strncmp(target->name, "sqlite_", 7) != 0))
-        state->has_left_dump = true;
+    if (!has_form && may_write_other_rows(stmt)) state->has_left_dump = true;
     state->is_dump_statement = has_form && !state->has_left_dump;
 }
 
@@ -75,7 +84,7 @@ sdb_status sdb__dump_meets_key(const struct writer *w, const struct index *index
     const struct schema *schema = w->eval.run->schema;
     struct sdb_sql *sql = w->eval.run->sql;
 
-    if (!dump_has_row_of(w) || !sql->migration.may_restart) return SDB_OK;
+    if (!dump_has_row_of(w) || !sdb__migrate_may_request(sql)) return SDB_OK;
     if (sdb__key_has_current_time(w->table, index) && sdb__time_keys_may_be_old(w->table))
         return sdb__migrate_request(sql, KEY_KEEPS_ZEROS, w->table, index);
     if (index && index->state == INDEX_READY && has_changed_results(schema, index))

@@ -323,7 +323,7 @@ static sdb_status split_view(struct resolver *r, struct matview_query *out)
     if (d->keys.count && d->keys.count != d->select->column_count)
         sdb__parse_fail(r->p, SDB_INVALID, NOWHERE, "expected %u columns but got %u", d->keys.count,
                         d->select->column_count);
-    if (is_maintained) sdb__matview_check_resolved(r->p, d->select);
+    if (is_maintained) sdb__matview_check_resolved(r, d->select);
     TRY(r->p->status);
     if (is_maintained) split_maintained(&s, r, d->select);
     else split_snapshot(&s, d->select);

@@ -34,7 +34,7 @@ static inline sdb_status matview_named(sdb_status status, const struct table *vi
 /* ---- matview_rules.c: these fail `p` unless a query can be maintained ---------------------- */
 
 void sdb__matview_check_syntax(const struct resolver *r, struct select *select);
-void sdb__matview_check_resolved(struct parse *p, struct select *select);
+void sdb__matview_check_resolved(const struct resolver *r, struct select *select);
 void sdb__matview_check_split(struct parse *p, struct matview_query *query);
 /* For CREATE: the unresolved query must mean on this connection what it means on any other. */
 SDB_MUST_USE sdb_status sdb__matview_check_connection(struct sdb_stmt *stmt);

@@ -6,6 +6,7 @@
  * connection and at any time. Otherwise a delete could not subtract what the insert has added.
  */
 #include "engine/base/ascii.h"
+#include "sql-lite-frontend/api/migrate.h"
 #include "sql-lite-frontend/api/nested.h"
 #include "sql-lite-frontend/dml/matview_query.h"
 #include "sql-lite-frontend/func/analytics/list_members.h"
@@ -73,13 +74,17 @@ sdb_status sdb__matview_check_connection(struct sdb_stmt *stmt)
     return c.p.status;
 }
 
-static void check_base_table(struct parse *p, const struct source *source)
+static void check_base_table(struct parse *p, struct sdb_sql *sql, const struct source *source)
 {
     const struct table *table = source->table;
     unsigned uses = 0;
 
     if (!table || table->spec || strncmp(table->name, "sqlite_", strlen("sqlite_")) == 0) {
         sdb__matview_refuse(p, "a source that is not an ordinary row table", source->name);
+        return;
+    }
+    if (table->is_stale && sql && sdb__migrate_may_request(sql)) {
+        p->status = sdb__migrate_request(sql, TABLE_MIGRATES, table, NULL);
         return;
     }
     if (table->is_stale) sdb__matview_refuse(p, "a table that needs REINDEX", table->name);
@@ -142,13 +147,14 @@ static bool check_view_expr(void *context, struct expr *x)
     return p->status == SDB_OK;
 }
 
-void sdb__matview_check_resolved(struct parse *p, struct select *select)
+void sdb__matview_check_resolved(const struct resolver *r, struct select *select)
 {
+    struct parse *p = r->p;
     const char *clause = unsupported_clause(select); /* the resolver may have rewritten it */
 
     if (clause) sdb__matview_refuse(p, clause, "");
     for (const struct source *s = select->from.first; s && p->status == SDB_OK; s = s->next)
-        check_base_table(p, s);
+        check_base_table(p, r->schema->sql, s);
     if (p->status == SDB_OK) (void)sdb__select_walk(select, NULL, check_view_expr, p);
 }
 

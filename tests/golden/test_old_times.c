@@ -61,6 +61,8 @@ static unsigned below(unsigned count)
     return (unsigned)(state >> 33) % count;
 }
 
+enum { WORD_BYTES = 40 };
+
 #define PICK(list) (list)[below(sizeof(list) / sizeof *(list))]
 
 /* Expands @ (a timestamp), ~ (any bound), # (a number), $ (a table), ^ (an operator), ! (DESC). */
@@ -74,17 +76,17 @@ static void expand(const char *form, char *to)
     static const char *const tables[] = {"r", "w", "u"}, *const orders[] = {"", "DESC"};
     static const char *const operators[] = {"=", "=", "IS", "<", "<=", ">", ">="};
 
-    for (; *form; form++) {
-        if (*form == '~' && !below(4)) to += sprintf(to, "%s", PICK(odd));
-        else if (*form == '@' || *form == '~')
-            to += sprintf(to, "'2024-05-01 10:00:0%u%s'", below(3), PICK(fractions));
-        else if (*form == '#') to += sprintf(to, "%u", below(5));
-        else if (*form == '$') to += sprintf(to, "%s", PICK(tables));
-        else if (*form == '^') to += sprintf(to, "%s", PICK(operators));
-        else if (*form == '!') to += sprintf(to, "%s", PICK(orders));
-        else *to++ = *form;
+    for (; *form; form++, to += strlen(to)) {
+        const char *word = *form == '$'   ? PICK(tables)
+                           : *form == '^' ? PICK(operators)
+                           : *form == '!' ? PICK(orders)
+                           : *form == '~' && !below(4) ? PICK(odd) : NULL;
+
+        if (word) (void)snprintf(to, WORD_BYTES, "%s", word);
+        else if (*form == '#') (void)snprintf(to, WORD_BYTES, "%u", below(5));
+        else if (*form != '@' && *form != '~') (void)snprintf(to, WORD_BYTES, "%c", *form);
+        else (void)snprintf(to, WORD_BYTES, "'2024-05-01 10:00:0%u%s'", below(3), PICK(fractions));
     }
-    *to = '\0';
 }
 
 static void expect_same(const char *form)
@@ -100,6 +102,7 @@ static void expect_same(const char *form)
     free(wanted);
 }
 
+/* NOLINTBEGIN(bugprone-suspicious-missing-comma) */
 static const char *const writes[] = {
     "INSERT INTO r VALUES (NULL, #, @, #, # > 2), (NULL, #, ~, #, NULL)",
     "INSERT INTO w VALUES (#, #, @, #)",
@@ -117,6 +120,7 @@ static const char *const writes[] = {
     "INSERT INTO c VALUES (@)",
     "DELETE FROM p WHERE at = @ AND # = 0",
 };
+/* NOLINTEND(bugprone-suspicious-missing-comma) */
 
 /* Each has one right answer. Where the order of equal times is open, it shows no spelling. */
 static const char *const reads[] = {
@@ -217,6 +221,18 @@ START_TEST(a_stale_index_is_searched_if_its_results_are_current)
 }
 END_TEST
 
+START_TEST(a_materialized_view_migrates_its_stale_table)
+{
+    struct golden_copy third;
+
+    open_copy(&third);
+    DO("CREATE MATERIALIZED VIEW v AS SELECT count(later) FROM stale");
+    DO("DELETE FROM stale WHERE a < b");
+    GIVES("SELECT * FROM v; PRAGMA integrity_check", "92;ok");
+    close_copy(&third);
+}
+END_TEST
+
 START_TEST(a_current_key_covers_a_time_that_is_only_compared)
 {
     sql = migrated.sql;
@@ -289,7 +305,7 @@ START_TEST(a_dump_loads_rows_that_are_refused_now)
         BALKS(text, "constraint failed");
         DO("ROLLBACK");
     }
-    DO(text);
+    OK(sdb_sql_exec(sql, text, NULL, NULL));
     GIVES("COMMIT; SELECT substr(a, 20) FROM t WHERE a = " TEN "' ORDER BY 1", ".0;.00");
     BALKS("INSERT INTO \"t\" VALUES(" TEN "', " TEN "')", "constraint failed");
     ck_assert_str_ne(sql_rows(sql, "PRAGMA integrity_check"), "ok");
@@ -323,6 +339,7 @@ int main(void)
     tcase_add_test(cases, old_keys_answer_as_migrated_ones_do);
     tcase_add_test(cases, old_keys_are_searched);
     tcase_add_test(cases, a_stale_index_is_searched_if_its_results_are_current);
+    tcase_add_test(cases, a_materialized_view_migrates_its_stale_table);
     tcase_add_test(cases, a_current_key_covers_a_time_that_is_only_compared);
     tcase_add_test(cases, definitions_keep_the_old_form);
     tcase_add_loop_test(cases, concurrent_writers_cannot_add_two_spellings, 0, 2);

@@ -8,7 +8,6 @@
 if [ "${SDB_PREVIOUS_VERSION:?}" != 0.3.0 ]; then
     skip "only 0.3.0 stored comparisons of semantics version 2"
     done_testing
-    exit
 fi
 seed=${SEED:-1}
 echo "# SEED=$seed"

@@ -86,6 +86,24 @@ START_TEST(what_the_old_release_accepted_keeps_its_form)
 }
 END_TEST
 
+START_TEST(timestamp_keys_keep_the_old_form_until_all_members_are_new)
+{
+    sdb_sql *sql = g.leader->sql;
+
+    DO("CREATE TABLE k(at TIMESTAMP PRIMARY KEY, active BOOLEAN, s TEXT) STRICT;"
+       "CREATE INDEX recent ON k(s, at) WHERE active = 1;"
+       "INSERT INTO k VALUES ('2026-01-01 10:00:00.0', 1, 'a'); ALTER TABLE k RENAME s TO name;"
+       "ALTER TABLE k ALTER name TYPE ANY; REINDEX");
+    BALKS("INSERT INTO k VALUES ('2026-01-01 10:00:00', 1, 'b')", "UNIQUE constraint failed");
+    BALKS("CREATE INDEX changed ON k(nullif(at, name))", "member seven");
+    ck_assert_uint_lt(level_of_file(g.leader), FORMAT_LEVEL_0_4);
+    limit_to(READERS_MEMBERS, FORMAT_LEVEL_0_4);
+    DO("REINDEX");
+    ck_assert_uint_eq(level_of_file(g.leader), FORMAT_LEVEL_0_4);
+    GIVES("SELECT name FROM k WHERE at = '2026-01-01 10:00:00'; PRAGMA integrity_check", "a;ok");
+}
+END_TEST
+
 START_TEST(a_level_in_use_stays_usable_and_is_stated_after_a_restart)
 {
     limit_to(READERS_MEMBERS, FORMAT_LEVEL_0_4);
@@ -144,6 +162,7 @@ TCase *format_cases(void)
     tcase_add_loop_test(cases, a_new_format_waits_for_the_oldest_reader, 0,
                         sizeof new_statements / sizeof *new_statements);
     tcase_add_test(cases, what_the_old_release_accepted_keeps_its_form);
+    tcase_add_test(cases, timestamp_keys_keep_the_old_form_until_all_members_are_new);
     tcase_add_test(cases, a_level_in_use_stays_usable_and_is_stated_after_a_restart);
     tcase_add_test(cases, a_refused_write_does_not_mark_a_follower);
     tcase_add_test(cases, a_probe_leaves_no_trace);
