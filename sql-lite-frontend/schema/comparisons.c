@@ -45,14 +45,18 @@ static unsigned classify_name(const struct definition *table, const char *name)
 {
     static const char *const numbers[] = {"int", "integer", "real", NULL};
     static const char *const truths[] = {"true", "false", NULL};
+    static const char *const times[] = {"timestamp", NULL};
+    const bool checks_own = table->strict || table->is_typed;
 
     for (const struct column_definition *c = table->columns; c; c = c->next) {
         if (sdb__name_compare(c->name, name) != 0) continue;
-        if (sdb__name_compare(c->type, "timestamp") == 0) return IS_TIME | USES_TYPES | USES_TIME;
-        if (type_begins_with(c, "timestamp")) return IS_COMPUTED | USES_TYPES | USES_TIME;
+        /* A column whose type is not enforced may hold any text or blob. */
+        if (type_begins_with(c, "timestamp"))
+            return USES_TYPES | USES_TIME |
+                   (checks_own && is_one_of(c->type, times) ? IS_TIME : IS_COMPUTED);
         if (type_begins_with(c, "boolean") || type_begins_with(c, "decimal"))
-            return IS_NUMBER | USES_TYPES;
-        return is_one_of(c->type, numbers) ? IS_NUMBER : IS_COMPUTED;
+            return USES_TYPES | (checks_own ? IS_NUMBER : IS_COMPUTED);
+        return table->strict && is_one_of(c->type, numbers) ? IS_NUMBER : IS_COMPUTED;
     }
     return is_one_of(name, truths) ? 0 : IS_COMPUTED;
 }

@@ -47,6 +47,7 @@ BEGIN {
                   pick(table ? any : "1|9.5|NULL") ", CAST(" pick(any) " AS TEXT), " pick(any) \
                   ", " pick(quoted("~2024-05-01~|NULL")) ");"
     }
+    print "CREATE INDEX loose ON t1(n) WHERE (+ r) <> h;"
     for (i = 0; i < count; i++) {
         do e = expression(2); while (e !~ /[=<>]|IN |BETWEEN|CASE|if|min|greatest|coalesce/)
         print "CREATE INDEX i" i " ON t" i % 2 (i % 4 < 2 ? "((" e "));" : "(n) WHERE " e ";")
