@@ -15,7 +15,7 @@ enum {
     IS_TIME = 2,      /* a stored TIMESTAMP, as it is spelled */
     IS_NUMBER = 4,
     IS_COMPUTED = 8,  /* anything else that is not a literal */
-    USES_TYPES = 16,  /* it names a TIMESTAMP, BOOLEAN or DECIMAL column */
+    USES_TYPES = 16,  /* it has a TIMESTAMP, BOOLEAN or DECIMAL column, or a condition */
     USES_TIME = 32,   /* it names a TIMESTAMP column */
     HAS_CHANGED = 64,
     INHERITED = USES_TYPES | USES_TIME | HAS_CHANGED
@@ -100,11 +100,12 @@ static unsigned choose_among(struct operand_set set)
     return meet_operands(set) | IS_COMPUTED | (set.all & USES_TYPES ? kinds & IS_TIME : 0);
 }
 
+/* The result of a comparison, which is a BOOLEAN if an operand has any of sdb's own types. */
 static unsigned compare_among(struct operand_set set)
 {
     const bool has_chosen_time = set.all & IS_TIME && set.all & IS_COMPUTED;
 
-    return meet_operands(set) | (has_chosen_time ? HAS_CHANGED : 0);
+    return meet_operands(set) | USES_TYPES | (has_chosen_time ? HAS_CHANGED : 0);
 }
 
 /* CASE, if() and iif(): tests and results alternate. */
@@ -141,7 +142,7 @@ static unsigned classify_operator(const struct definition *table, const struct e
     const unsigned inherited = set.all & INHERITED;
 
     if (x->op >= OP_EQ && x->op <= OP_IS_NOT) return compare_among(set) | IS_NUMBER;
-    if (x->op <= OP_NOT || x->op >= OP_IS_NULL) return inherited | IS_NUMBER;
+    if (x->op <= OP_NOT || x->op >= OP_IS_NULL) return inherited | USES_TYPES | IS_NUMBER;
     if (x->op == OP_NEGATE && !set.all) return 0; /* a literal */
     if (x->op == OP_CONCAT || set.all & (IS_TEXT_LITERAL | IS_TIME | IS_COMPUTED))
         return inherited | IS_COMPUTED | (x->op == OP_PLUS ? set.all & IS_TIME : 0);

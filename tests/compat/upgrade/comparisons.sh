@@ -48,6 +48,7 @@ BEGIN {
                   ", " pick(quoted("~2024-05-01~|NULL")) ");"
     }
     print "CREATE INDEX loose ON t1(n) WHERE (+ r) <> h;"
+    print "CREATE INDEX condition ON t0(trim(x) > (d >= d), h IS NULL);"
     for (i = 0; i < count; i++) {
         do e = expression(2); while (e !~ /[=<>]|IN |BETWEEN|CASE|if|min|greatest|coalesce/)
         print "CREATE INDEX i" i " ON t" i % 2 (i % 4 < 2 ? "((" e "));" : "(n) WHERE " e ";")

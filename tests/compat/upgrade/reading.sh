@@ -43,7 +43,13 @@ case $version in
 0.1.0 | 0.2.0) ;;
 *)
     files="$files models.sdb"
-    run "$old" models.sdb ".read $top/tests/compat/models.sql"
+    cp "$top/tests/compat/models.sql" models.sql
+    sed '/violates a stored constraint/,$d' "$top/tests/compat/models_change.sql" >change.sql
+    if [ "$version" = 0.3.0 ]; then
+        sed -i '/From 0.4.0 on/,$d' models.sql
+        sed -i '/^UPDATE readings/,$d' change.sql
+    fi
+    run "$old" models.sdb ".read models.sql"
     is "$status:$err" 0: "$version writes the data models"
     ;;
 esac
@@ -81,7 +87,6 @@ case $version in
 *)
     succeeds old.sdb "INSERT INTO member VALUES ('Bob', 1); UPDATE people SET age = age + 1;
         ALTER TABLE chosen RENAME TO choices"
-    sed '/violates a stored constraint/,$d' "$top/tests/compat/models_change.sql" >change.sql
     succeeds models.sdb ".read change.sql"
     still_opens models.sdb writes
     ;;
