@@ -74,6 +74,16 @@ static sdb_status find_named_log(struct planner *p)
                 "restore: restore without it", timeline->log_folder);
 }
 
+/* A backup of a database that was restored, and not written since, ends where it undid commits. */
+static bool was_abandoned_before_backup(const struct planner *p, const struct timeline_log *log)
+{
+    const struct superblock *backup = p->timeline->backup;
+
+    return backup->lsn_skipped && log->parent == p->timeline->logs &&
+           log->archived.first_lsn != backup->lsn + backup->lsn_skipped &&
+           first_write_ms(log) < backup->restored_ms;
+}
+
 static bool is_allowed(const struct planner *p, const struct timeline_log *log)
 {
     const uint64_t until_ms = p->target->until_ms;
@@ -81,6 +91,8 @@ static bool is_allowed(const struct planner *p, const struct timeline_log *log)
 
     if (!log->link || (log->parent && !log->parent->is_allowed)) return false;
     if (log->is_on_path || log == p->timeline->logs) return true;
+    if (!p->target->until_commit && !p->target->until_lsn && was_abandoned_before_backup(p, log))
+        return false;
     /* A later branch does not count, except as evidence of earlier commits that are missing. */
     if (until_ms && log->is_restore && first_write_ms(log) > until_ms && log->parent &&
         (log->link != TIMELINE_GAP || timeline_fork_lsn(log) <= log->parent->end_lsn))

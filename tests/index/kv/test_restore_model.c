@@ -33,7 +33,7 @@ static struct {
     int count, current, first_of_file;
     uint64_t crashed_log;
     struct {
-        int commit, count;
+        int commit, count, first_of_file;
     } backups[STEPS + 1];
     unsigned backup_count;
 } model;
@@ -97,6 +97,7 @@ static void add_backup(sdb_db *db)
 {
     MUST(sdb_backup(db, backup_name(model.backup_count), NULL, NULL));
     model.backups[model.backup_count].commit = model.current;
+    model.backups[model.backup_count].first_of_file = model.first_of_file;
     model.backups[model.backup_count++].count = model.count;
 }
 
@@ -124,7 +125,9 @@ static void run_session(enum writer writer)
     IS(sdb_close(db), crashes ? SDB_IO : SDB_OK);
     if (!archives) MUST(sdb__io_rename(model.io, "hidden", "arch"));
     sdb__clock_sleep_ns(2 * SDB_MS_NS);
-    for (int i = first; i < model.count; i++) model.commits[i].after_ms = sdb__clock_unix_ms();
+    const uint64_t now_ms = sdb__clock_unix_ms();
+
+    for (int i = first; i < model.count; i++) model.commits[i].after_ms = now_ms;
     sdb__clock_sleep_ns(2 * SDB_MS_NS);
 }
 
@@ -156,12 +159,24 @@ static void expect_content(int commit)
     MUST(sdb_close(db));
 }
 
-/* Commits that were never archived, and whose file is gone, cannot be missed by anything. */
-static int latest_descendant(int base, uint64_t until_ms)
+/* False also if the branch had been undone in the file before the backup was made of it. */
+static bool follows_backup(int commit, unsigned backup)
 {
+    const int base = model.backups[backup].commit;
+
+    while (commit > base && model.commits[commit].parent != base)
+        commit = model.commits[commit].parent;
+    return commit > base && commit >= model.backups[backup].first_of_file;
+}
+
+/* Commits that were never archived, and whose file is gone, cannot be missed by anything. */
+static int latest_descendant(unsigned backup, uint64_t until_ms)
+{
+    const int base = model.backups[backup].commit;
+
     for (int i = model.count - 1; i > base; i--)
-        if ((model.commits[i].has_trace || i >= model.first_of_file) && descends(i, base) &&
-            model.commits[i].after_ms <= until_ms)
+        if ((model.commits[i].has_trace || i >= model.first_of_file) &&
+            follows_backup(i, backup) && model.commits[i].after_ms <= until_ms)
             return i;
     return base;
 }
@@ -206,7 +221,7 @@ static int choose_target(unsigned backup, sdb_restore_options *options, bool *ou
         return expected;
     }
     if (kind == 2 && pick >= later) options->until_ms = model.commits[pick].after_ms;
-    expected = latest_descendant(base, options->until_ms ? options->until_ms : UINT64_MAX);
+    expected = latest_descendant(backup, options->until_ms ? options->until_ms : UINT64_MAX);
     *out_is_certain = is_all_archived() || (expected == model.count - 1 && expected != base &&
                                             is_reachable(expected, base));
     return expected;
