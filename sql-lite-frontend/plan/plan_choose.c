@@ -536,7 +536,8 @@ static bool is_searched(const struct from *f, unsigned i)
     consider_keys(f, i, &c);
     for (unsigned k = 0; k < c.equal_count; k++)
         if (c.equal_by[k]->outside || c.equal_by[k]->needs & f->placed) return true;
-    if (c.is_converted_equal && c.converts != SPELLING_TIMESTAMP)
+    /* A search for a timestamp in a large index may be too slow to repeat without bound. */
+    if (c.is_converted_equal && (c.converts != SPELLING_TIMESTAMP || c.cost < ROWS_LEAST))
         return c.lower_by->outside || c.lower_by->needs & f->placed;
     return c.by_key && !f->sources[i]->table;
 }

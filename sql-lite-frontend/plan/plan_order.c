@@ -299,7 +299,7 @@ static bool take_limited(const struct from *f, const struct select *core, unsign
 
     if (sdb__from_limit(core) <= 0 || (f->count > 1 && f->yield <= 0)) return false;
     if (f->count == 1 && c->by_key && !c->method) /* an unknown value may be a rare one */
-        s.max_visited = c->is_guess && c->equal_count && !c->skipped
+        s.max_visited = c->is_guess && (c->equal_count || c->is_converted_equal) && !c->skipped
                             ? c->visited : max_visited(c->cost, c->visited);
     consider_all(f, i, &s);
     if (s.best.cost >= c->cost) return false;

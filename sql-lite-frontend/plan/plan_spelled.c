@@ -83,7 +83,7 @@ static bool read_spelled_term(const struct from *f, unsigned i, const struct par
 
 static void take_equality(struct choice *c, const struct spelled_term *t, const struct term *by)
 {
-    c->converts = t->spelling;
+    c->converts = (uint8_t)t->spelling;
     c->is_converted_equal = true;
     c->is |= (uint32_t)(t->op == OP_IS) << c->equal_count;
     c->lower = t->known;
@@ -97,7 +97,7 @@ static void take_bound(struct choice *c, const struct spelled_term *t, const str
     if (c->converts && c->converts != t->spelling &&
         !(is_time(c->converts) && is_time(t->spelling)))
         return;
-    c->converts = t->spelling;
+    c->converts = (uint8_t)t->spelling;
     if (t->op == OP_GT || t->op == OP_GE) {
         c->lower = t->known;
         c->lower_by = by;
@@ -156,7 +156,7 @@ double sdb__spelled_cost(const struct from *f, unsigned i, const struct choice *
 
 const struct expr *sdb__spelled_bound(struct parse *p, const struct choice *c, const struct expr *x)
 {
-    struct select holder = {.where = (struct expr *)(uintptr_t)x};
+    struct select holder = {.where = (struct expr *)x};
     const struct select *copy;
 
     if (!c->converts || !sdb__expr_has_select(x)) return x;

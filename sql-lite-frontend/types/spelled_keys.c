@@ -298,7 +298,7 @@ static bool is_stored_time(const struct value *v)
     size_t at = 0;
 
     for (; at < v->size && at < SPELLED_SECOND_SIZE; at++)
-        if (pattern[at] == '0' ? !ascii_is_digit(v->data[at]) : v->data[at] != pattern[at])
+        if (pattern[at] == '0' ? !ascii_is_digit(v->data[at]) : v->data[at] != (uint8_t)pattern[at])
             return false;
     if (at != SPELLED_SECOND_SIZE) return at == SPELLED_DAY_SIZE;
     while (at < v->size && (ascii_is_digit(v->data[at]) || v->data[at] == '.')) at++;

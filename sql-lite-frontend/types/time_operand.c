@@ -346,6 +346,10 @@ static void convert_subquery(const struct typing *t, struct expr **left, struct 
     }
     slots = sdb__column_slots(t->p, select, column, &count);
     for (size_t i = 0; i < count; i++) convert_operand(t, (*left)->strict, OP_EQ, slots[i]);
+    /* The collation of a stored timestamp would keep the indexes of *left from applying. */
+    if (own.type != other.type && !(own.flags & TIME_PADDED) &&
+        select->columns[column].own_collation == ORDERED_TIMESTAMP)
+        select->columns[column].own_collation = ORDERED_BYTES;
 }
 
 /* An IN list, BETWEEN, or the tests of a CASE. */

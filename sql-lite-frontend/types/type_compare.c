@@ -183,7 +183,7 @@ static void meet_type(const struct comparison *c, struct strict type, struct exp
     } else if (type.type == STRICT_DECIMAL) {
         meet_decimal(c, type, is_unknown, at);
     } else if (type.type == STRICT_JSON) { /* a numeric affinity reads the number in the JSON */
-        if (c->orders && is_unknown && !sdb__expr_is_constant(*at) &&
+        if (check_of(c) == OPERAND_REFUSED && is_unknown && !sdb__expr_is_constant(*at) &&
             sdb__expr_affinity(*at) < AFFINITY_NUMERIC)
             sdb__operand_convert(p, at, type, check_of(c));
     } else if (strict_is_datetime(type)) { /* '2024-01-31' - 7 is not meant as a year */

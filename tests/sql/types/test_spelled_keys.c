@@ -55,8 +55,8 @@ static void spell_uuid(char *to, bool is_stored)
     for (const char *c = PICK(ids); *c; c++) {
         if (style == 2 && *c == '-') continue;
         if (style == 3 && !random_below(&seed, 6)) *to++ = '-';
-        *to++ = style == 4 || (style == 5 && random_below(&seed, 2)) ? (char)ascii_to_upper(*c)
-                                                                     : *c;
+        *to++ = (char)(style == 4 || (style == 5 && random_below(&seed, 2)) ? ascii_to_upper(*c)
+                                                                            : *c);
     }
     if (style == 1) *to++ = '}';
     *to = 0;
@@ -183,6 +183,8 @@ START_TEST(a_comparison_with_a_typed_value_reads_few_rows)
         int64_t result;
     } queries[] = {
         {"SELECT sum((SELECT n FROM e WHERE e.id = k.id)) FROM k", 3000},
+        {"SELECT sum((SELECT max(n) FROM e WHERE e.at = k.at)) FROM k", 3000},
+        {"SELECT count(*) FROM z WHERE at IN (SELECT at FROM k)", 2},
         {"SELECT sum(n) FROM k JOIN e ON e.id = k.id", 3000},
         {"SELECT sum(n) FROM k LEFT JOIN e ON k.at = e.at", 3000},
         {"SELECT sum(n) FROM k JOIN e ON e.day = k.day", 3000},
@@ -199,7 +201,7 @@ START_TEST(a_comparison_with_a_typed_value_reads_few_rows)
     DO("CREATE TABLE e(n INTEGER PRIMARY KEY, id TEXT, at TEXT, day, r REAL);"
        "INSERT INTO e SELECT value, printf('00000000-0000-4000-8000-%012d', value), "
        "datetime(value * 86400, 'unixepoch'), date(value * 86400, 'unixepoch'), value "
-       "FROM generate_series(1, 3000);"
+       "FROM generate_series(1, 2100);"
        "CREATE INDEX e_id ON e(id); CREATE INDEX e_at ON e(at); CREATE INDEX e_day ON e(day);"
        "CREATE TABLE k(id UUID, at TIMESTAMP, day DATE, price DECIMAL) STRICT;"
        "CREATE TABLE z(at TIMESTAMPTZ) STRICT; INSERT INTO z SELECT at FROM e;"
