@@ -13,9 +13,6 @@
 #include "index/kv/core/above.h"
 #include "engine/pager/superblock.h"
 #include "engine/value/record.h"
-#include "sql-lite-frontend/parse/dialect.h"
-#include "sql-lite-frontend/parse/later_syntax.h"
-#include "sql-lite-frontend/parse/nested_syntax.h"
 #include "sql-lite-frontend/schema/semantics.h"
 
 enum {
@@ -34,27 +31,6 @@ static sdb_slice key_of(uint32_t id, uint32_t *room)
 static sdb_status open_keyspace(sdb_db *db, unsigned flags, sdb_keyspace **out)
 {
     return sdb_keyspace_open(db, SCHEMA_KEYSPACE, flags, out);
-}
-
-/* For a definition that release 0.3.0 cannot read. */
-static sdb_status need_standard_feature(sdb_db *db, const struct entry *entry, int builtins)
-{
-    bool is_needed;
-
-    if (!entry->text) return SDB_OK;
-    is_needed = builtins & NEW_NAMES_NESTED ||
-                sdb__dialect_is_standard(entry->text, strchr(entry->text, 0), false) ||
-                (strcmp(entry->kind, "table") == 0 && sdb__declares_nested_column(entry->text));
-    if (!is_needed) TRY(sdb__has_later_syntax(entry->text, &is_needed));
-    return is_needed ? sdb__db_need_feature(db, FEATURE_SQL_STANDARD) : SDB_OK;
-}
-
-sdb_status sdb__schema_need_semantics(sdb_db *db, int version)
-{
-    if (version == SEMANTICS_COMPARISONS) TRY(sdb__db_need_feature(db, FEATURE_SQL_TIME_KEYS));
-    if (version == SEMANTICS_GEOGRAPHY) TRY(sdb__db_need_feature(db, FEATURE_SQL_GEOGRAPHY));
-    if (version == SEMANTICS_TYPES) TRY(sdb__db_need_feature(db, FEATURE_SQL_TYPES));
-    return sdb__db_need_feature(db, FEATURE_SQL_SEMANTICS);
 }
 
 sdb_status sdb__schema_write(sdb_db *db, sdb_txn *txn, const struct made *made)
@@ -87,7 +63,7 @@ sdb_status sdb__schema_write(sdb_db *db, sdb_txn *txn, const struct made *made)
     if (!entry->has_time_mark) count = FIELD_TIME_KEYS;
     if (!entry->has_time_mark && !values[FIELD_NOCASE].i)
         count = builtins ? FIELD_NOCASE : is_marked ? FIELD_BUILTINS : FIELD_SEMANTICS;
-    TRY(need_standard_feature(db, entry, builtins));
+    TRY(sdb__schema_need_syntax(db, entry, builtins));
     if (is_marked) TRY(sdb__schema_need_semantics(db, version));
     TRY(open_keyspace(db, 0, &keyspace));
     status = sdb__record_put(&sdb__mem_default, &record, values, count);
@@ -191,6 +167,28 @@ sdb_status sdb__entry_decode(sdb_slice key, sdb_slice value, struct arena *arena
 
     TRY(read_fields(key, value, &out->id, fields));
     return keep_entry(arena, fields, out);
+}
+
+sdb_status sdb__schema_need_features(sdb_db *db, sdb_slice key, sdb_slice value)
+{
+    struct arena arena = {.allocator = sdb__db_allocator(db)};
+    struct value fields[FIELDS];
+    struct entry entry;
+    sdb_status status;
+
+    if (sdb__schema_header_is_standard(key, value))
+        return sdb__db_need_feature(db, FEATURE_SQL_STANDARD);
+    if (read_fields(key, value, &entry.id, fields) != SDB_OK) return SDB_OK;
+    status = keep_entry(&arena, fields, &entry);
+    if (status == SDB_OK)
+        status = sdb__schema_need_syntax(db, &entry,
+                                         (int)sdb__value_integer(&fields[FIELD_BUILTINS]));
+    if (status == SDB_OK && fields[FIELD_SEMANTICS].type == VALUE_INT)
+        status = sdb__schema_need_semantics(db, (int)fields[FIELD_SEMANTICS].i);
+    if (status == SDB_OK && entry.has_time_mark)
+        status = sdb__db_need_feature(db, FEATURE_SQL_TIME_KEYS);
+    sdb__arena_done(&arena);
+    return status;
 }
 
 /* Gives `made` the state and flags of the stored entry with its number, if there is one. */

@@ -38,10 +38,21 @@ SDB_MUST_USE sdb_status sdb__schema_append(sdb_db *db, sdb_txn *txn, struct sche
                                            int database, uint32_t id);
 SDB_MUST_USE sdb_status sdb__entry_decode(sdb_slice key, sdb_slice value, struct arena *arena,
                                           struct entry *out);
-/* Sets the feature bits that results of a semantics version need. */
-SDB_MUST_USE sdb_status sdb__schema_need_semantics(sdb_db *db, int version);
 /* Stores an entry with the state and marks that `made` has. */
 SDB_MUST_USE sdb_status sdb__schema_write(sdb_db *db, sdb_txn *txn, const struct made *made);
+/*
+ * Sets the feature bits for a record of SCHEMA_KEYSPACE that was copied without them. It may set
+ * bit 12 needlessly. A corrupt record needs none: it is reported when the schema is read.
+ */
+SDB_MUST_USE sdb_status sdb__schema_need_features(sdb_db *db, sdb_slice key, sdb_slice value);
+
+/* ---- schema_features.c -------------------------------------------------------------------- */
+
+/* Sets the feature bit for a definition that release 0.3.0 cannot read. `builtins`: NEW_NAMES. */
+SDB_MUST_USE sdb_status sdb__schema_need_syntax(sdb_db *db, const struct entry *entry,
+                                                int builtins);
+/* Sets the feature bits that results of a semantics version need. */
+SDB_MUST_USE sdb_status sdb__schema_need_semantics(sdb_db *db, int version);
 
 /* ---- schema_header.c ---------------------------------------------------------------------- */
 
@@ -49,6 +60,8 @@ SDB_MUST_USE sdb_status sdb__schema_write(sdb_db *db, sdb_txn *txn, const struct
 SDB_MUST_USE sdb_status sdb__schema_header(sdb_db *db, sdb_txn *txn, uint64_t *out_version,
                                            bool *out_is_standard);
 SDB_MUST_USE sdb_status sdb__schema_raise_version(sdb_db *db, sdb_txn *txn);
+/* Whether a record is the header, and selects the standard dialect. */
+bool sdb__schema_header_is_standard(sdb_slice key, sdb_slice value);
 
 /* ---- schema_update.c ---------------------------------------------------------------------- */
 

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* schema_header.c: key 0 of the schema's keyspace, which has its version and the dialect. */
+#include <string.h>
+
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
 #include "engine/pager/superblock.h"
@@ -9,6 +11,13 @@
 enum { HEADER_VERSION_SIZE = 8, HEADER_STANDARD = 1 };
 
 static const sdb_slice header_key = {"\0\0\0\0", 4};
+
+bool sdb__schema_header_is_standard(sdb_slice key, sdb_slice value)
+{
+    return key.size == header_key.size && memcmp(key.data, header_key.data, key.size) == 0 &&
+           value.size == HEADER_VERSION_SIZE + 1 &&
+           ((const uint8_t *)value.data)[HEADER_VERSION_SIZE] == HEADER_STANDARD;
+}
 
 sdb_status sdb__schema_header(sdb_db *db, sdb_txn *txn, uint64_t *out_version,
                               bool *out_is_standard)
@@ -24,8 +33,7 @@ sdb_status sdb__schema_header(sdb_db *db, sdb_txn *txn, uint64_t *out_version,
     if (!had_read) sdb__txn_disregard_reads(txn); /* see api/sql_locking.h */
     if (status == SDB_NOTFOUND) return SDB_OK;
     TRY(status);
-    *out_is_standard = value.size == HEADER_VERSION_SIZE + 1 &&
-                       ((const uint8_t *)value.data)[HEADER_VERSION_SIZE] == HEADER_STANDARD;
+    *out_is_standard = sdb__schema_header_is_standard(header_key, value);
     if (value.size != HEADER_VERSION_SIZE && !*out_is_standard)
         return FAIL(SDB_CORRUPT, "the schema version is corrupt; run sdb check");
     *out_version = get_u64(value.data);

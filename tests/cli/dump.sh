@@ -53,6 +53,29 @@ run "$sdb" kv put f.sdb other s3 on
 run "$sdb" kv ttl f.sdb other s3
 like "$out" "[0-9]*" "with the time to live of the keyspace"
 
+# ---- features -----------------------------------------------------------------------------------
+u32()
+{
+    od -An -tu4 -j "$2" -N 4 "$1" | tr -d ' '
+}
+run "$sdb" n.sdb "CREATE TABLE t(at TIMESTAMP PRIMARY KEY) STRICT;
+    CREATE VIEW /* sdb:standard */ v AS SELECT 7 / 2"
+run "$sdb" kv put n.sdb users alice 1
+run "$sdb" export n.sdb n.dump
+is "$(u32 n.dump 8):$(u32 n.dump 16)" "4:$((0x11000))" "a dump states the features of its file"
+run "$sdb" import m.sdb n.dump
+is "$(u32 m.sdb 12)" $((0x11000)) "and an import sets them"
+run "$sdb" n.sdb "put users alice 1" ".once '|cat >/dev/null; $sdb export n.sdb guest.dump'" \
+    "SELECT 1"
+ok "beside another process it is the same dump" cmp -s n.dump guest.dump
+run "$sdb" export n.sdb users users.dump
+is "$(u32 users.dump 8):$(u32 users.dump 16)" 1:0 "a plain keyspace needs none of them"
+run "$sdb" n.sdb .dump
+like "$out" "*FROM pragma_dialect*CREATE VIEW*" "an SQL dump stops a reader without dialects"
+printf '%s\n' "$out" >n.sql
+run "$sdb" l.sdb ".read n.sql" "SELECT * FROM v"
+is "$status:$out" 0:3.5 "and loads without output"
+
 # ---- one keyspace -------------------------------------------------------------------------------
 run "$sdb" import t.sdb renamed one.dump
 run "$sdb" kv get t.sdb renamed 17

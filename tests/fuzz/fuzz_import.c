@@ -95,7 +95,7 @@ static struct outcome read_all(struct rows *rows, size_t size, struct bytebuf *c
         outcome.end = rows_next(rows, &row);
         if (first && copy)
             dump_begin(&writer, copy, rows->dump.keyspaces, rows->dump.expiries,
-                       rows->dump.settings);
+                       rows->dump.settings, rows->dump.features);
         first = false;
         if (outcome.end == ROWS_END || outcome.end == ROWS_FATAL) break;
         if (outcome.end == ROWS_BAD) {

@@ -14,6 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "index/kv/db/content_features.h"
 #include "tools/formats/columns.h"
 #include "tools/commands/commands.h"
 #include "tools/commands/data.h"
@@ -45,6 +46,7 @@ struct export
     struct progress progress;
     uint64_t entries, total; /* total 0: not counted */
     bool may_expire, has_settings;
+    uint32_t features; /* of the file, if the dump has a keyspace that they apply to */
     bool has_expiries; /* an exported entry has one */
 };
 
@@ -214,6 +216,8 @@ static int note_settings(struct export *job, const char *name)
 
     if (status == SDB_OK) status = sdb_keyspace_settings(keyspace, &options);
     if (options.engine || options.compression) job->has_settings = true;
+    if (status == SDB_OK && !job->features && sdb_keyspace_is_internal(name))
+        status = sdb__db_content_features(job->db, &job->features);
     return status == SDB_OK ? STATUS_DONE : tool_fail_status(job->tool, status);
 }
 
@@ -244,7 +248,7 @@ static int export_one(struct export *job, const char *name)
     if (done) return done;
     if (job->format == FORMAT_DUMP) {
         done = note_settings(job, name);
-        dump_begin(&job->dump, &job->out, 1, job->may_expire, job->has_settings);
+        dump_begin(&job->dump, &job->out, 1, job->may_expire, job->has_settings, job->features);
         if (!done) done = begin_keyspace(job, keyspace, name);
         if (done) return done;
     }
@@ -289,7 +293,7 @@ static int export_all(struct export *job)
     if (count) qsort(names, count, sizeof *names, compare_for_dump);
     if (!done) done = target_open(&job->to, job->tool, job->target, has_force(job));
     for (uint32_t i = 0; i < count && !done; i++) done = note_settings(job, names[i]);
-    dump_begin(&job->dump, &job->out, count, job->may_expire, job->has_settings);
+    dump_begin(&job->dump, &job->out, count, job->may_expire, job->has_settings, job->features);
     for (uint32_t i = 0; i < count && !done; i++) {
         sdb_keyspace *keyspace;
 

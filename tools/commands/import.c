@@ -17,7 +17,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "index/kv/db/content_features.h"
 #include "index/kv/recovery/db_history.h"
+#include "sql-lite-frontend/schema/schema_entry.h"
 #include "tools/commands/commands.h"
 #include "tools/commands/data.h"
 #include "tools/common/encode.h"
@@ -42,6 +44,7 @@ struct import {
     struct import_feedback feedback;
     bool keep_going;
     bool restores_sql;  /* a dump may bring sql/ keyspaces without --force */
+    bool has_features;  /* the file has those that the dump states */
     bool bulk;          /* a load instead of a transaction */
     uint64_t batch;     /* rows a commit; 0: one commit in all */
     uint64_t ttl_ms;    /* of --ttl; 0: for ever */
@@ -379,11 +382,26 @@ static sdb_status add_row(struct import *job, const struct row *row)
                    : sdb_put(job->txn, job->keyspace, row->key, row->value);
 }
 
+/* Marks the file for an entry of a dump, so that a release that would misread it refuses it. */
+static sdb_status need_features(struct import *job, const struct row *row)
+{
+    const struct dump_reader *dump = &job->rows.dump;
+    const char *name = job->name ? job->name : row->keyspace;
+
+    if (!row->keyspace || job->has_features || !sdb_keyspace_is_internal(name)) return SDB_OK;
+    job->has_features = dump->has_features;
+    if (dump->has_features) return sdb__db_need_features(job->db, dump->features);
+    if (strcmp(name, SCHEMA_KEYSPACE) != 0) return SDB_OK;
+    return sdb__schema_need_features(job->db, row->key, row->value);
+}
+
 static int put_row(struct import *job, const struct row *row)
 {
     const uint64_t *expiry_ms = args_has(job->args, OPTION_TTL) ? &job->expiry_ms : NULL;
-    sdb_status status = job->sink ? SDB_OK : add_row(job, row);
+    sdb_status status = need_features(job, row);
 
+    if (status != SDB_OK) return tool_fail_status(job->tool, status);
+    if (!job->sink) status = add_row(job, row);
     if (job->sink && job->sink->put(job->sink->context, row->key, row->value, expiry_ms))
         return STATUS_FAILED;
     if (status == SDB_OK) {

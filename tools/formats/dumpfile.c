@@ -20,11 +20,13 @@
 
 #include <string.h>
 
+#include "index/kv/core/format_level.h"
 #include "tools/formats/crc32c.h"
 
 #define FORMAT_PLAIN    1u
 #define FORMAT_EXPIRIES 2u
 #define FORMAT_SETTINGS 3u
+#define FORMAT_FEATURES 4u
 #define SETTINGS_BYTES  12u
 #define HEADER_BYTES    32u
 #define HEAD_BYTES      16u
@@ -79,16 +81,27 @@ static void add_record(struct bytebuf *out, enum record type, sdb_slice first, u
     bytebuf_add(out, sum, sizeof sum);
 }
 
-void dump_begin(struct dump_writer *writer, struct bytebuf *out, uint32_t keyspaces, bool expiries,
-                bool settings)
+/* Releases up to 0.4.0 ignore the features, so the version must exclude those that lack one. */
+static uint32_t lowest_version(bool expiries, bool settings, uint32_t features)
 {
+    if (sdb__format_level_of(features) > FORMAT_LEVEL_0_3) return FORMAT_FEATURES;
+    if (settings || sdb__format_level_of(features) == FORMAT_LEVEL_0_3) return FORMAT_SETTINGS;
+    return expiries ? FORMAT_EXPIRIES : FORMAT_PLAIN;
+}
+
+void dump_begin(struct dump_writer *writer, struct bytebuf *out, uint32_t keyspaces, bool expiries,
+                bool settings, uint32_t features)
+{
+    const uint32_t version = lowest_version(expiries, settings, features);
     uint8_t header[HEADER_BYTES] = {0};
 
-    *writer = (struct dump_writer){.keyspaces = keyspaces, .expiries = expiries || settings,
-                                   .settings = settings};
+    *writer = (struct dump_writer){.keyspaces = keyspaces, .expiries = version >= FORMAT_EXPIRIES,
+                                   .settings = version >= FORMAT_SETTINGS};
     memcpy(header, magic, sizeof magic);
-    put32(header + 8, settings ? FORMAT_SETTINGS : expiries ? FORMAT_EXPIRIES : FORMAT_PLAIN);
+    put32(header + 8, version);
     put32(header + 12, keyspaces);
+    put32(header + 16, features);
+    put32(header + 20, 1);
     put32(header + 28, crc32c_add(0, header, 28));
     bytebuf_add(out, header, sizeof header);
 }
@@ -148,16 +161,22 @@ static bool read_exactly(struct dump_reader *reader, struct source *source, size
 static enum dump_answer read_header(struct dump_reader *reader, struct source *source)
 {
     const char *header;
+    uint32_t version;
 
     if (!read_exactly(reader, source, HEADER_BYTES)) return fatal(reader, "not an sdb dump");
     header = reader->payload.data;
     if (memcmp(header, magic, sizeof magic) != 0) return fatal(reader, "not an sdb dump");
     if (get32(header + 28) != crc32c_add(0, header, 28))
         return fatal(reader, "the dump header is corrupt");
-    reader->settings = get32(header + 8) == FORMAT_SETTINGS;
-    reader->expiries = reader->settings || get32(header + 8) == FORMAT_EXPIRIES;
-    if (!reader->expiries && get32(header + 8) != FORMAT_PLAIN)
+    version = get32(header + 8);
+    if (version < FORMAT_PLAIN || version > FORMAT_FEATURES)
         return fatal(reader, "the dump format is too new; upgrade sdb");
+    if (get32(header + 16) & ~(uint32_t)(SUPERBLOCK_FEATURES & ~FILE_LOCAL_FEATURES))
+        return fatal(reader, "the dump needs a feature that this version lacks; upgrade sdb");
+    reader->settings = version >= FORMAT_SETTINGS;
+    reader->expiries = version >= FORMAT_EXPIRIES;
+    reader->features = get32(header + 16);
+    reader->has_features = get32(header + 20) & 1;
     reader->keyspaces = get32(header + 12);
     reader->begun = true;
     return DUMP_END;

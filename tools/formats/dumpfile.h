@@ -23,10 +23,11 @@ struct dump_writer {
 
 /*
  * `expiries`: values may have one, or keyspaces a time to live. `settings`: keyspaces may have an
- * engine or compression. Each needs a later version of the format, which older programs refuse.
+ * engine or compression. `features`: the file features that a reader of the entries must know.
+ * Each needs a later version of the format, which older programs refuse.
  */
 void dump_begin(struct dump_writer *writer, struct bytebuf *out, uint32_t keyspaces,
-                bool expiries, bool settings);
+                bool expiries, bool settings, uint32_t features);
 /* ttl_ms, and expiry_ms of an entry: 0 if there is none, or if the dump has no expiries. */
 void dump_keyspace(struct dump_writer *writer, struct bytebuf *out, const char *name,
                    const sdb_keyspace_options *options);
@@ -47,6 +48,8 @@ enum dump_answer {
 /* Zero-initialise; dump_reader_done. */
 struct dump_reader {
     uint32_t keyspaces; /* how many the header announces */
+    uint32_t features;  /* of the file that the entries need */
+    bool has_features;  /* false if a release up to 0.4.0 wrote the dump, which states none */
     uint64_t record;    /* number of the present one, from 1 */
     uint64_t offset;    /* of the present record */
     uint64_t entries;   /* read well */

@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* schema_features.c: sets the feature bits of the file that a schema entry needs. */
+#include <string.h>
+
+#include "engine/base/status.h"
+#include "engine/pager/superblock.h"
+#include "index/kv/core/above.h"
+#include "sql-lite-frontend/parse/dialect.h"
+#include "sql-lite-frontend/parse/later_syntax.h"
+#include "sql-lite-frontend/parse/nested_syntax.h"
+#include "sql-lite-frontend/schema/schema_entry.h"
+#include "sql-lite-frontend/schema/semantics.h"
+
+sdb_status sdb__schema_need_syntax(sdb_db *db, const struct entry *entry, int builtins)
+{
+    bool is_needed;
+
+    if (!entry->text) return SDB_OK;
+    is_needed = builtins & NEW_NAMES_NESTED ||
+                sdb__dialect_is_standard(entry->text, strchr(entry->text, 0), false) ||
+                (strcmp(entry->kind, "table") == 0 && sdb__declares_nested_column(entry->text));
+    if (!is_needed) TRY(sdb__has_later_syntax(entry->text, &is_needed));
+    return is_needed ? sdb__db_need_feature(db, FEATURE_SQL_STANDARD) : SDB_OK;
+}
+
+sdb_status sdb__schema_need_semantics(sdb_db *db, int version)
+{
+    if (version == SEMANTICS_COMPARISONS) TRY(sdb__db_need_feature(db, FEATURE_SQL_TIME_KEYS));
+    if (version == SEMANTICS_GEOGRAPHY) TRY(sdb__db_need_feature(db, FEATURE_SQL_GEOGRAPHY));
+    if (version == SEMANTICS_TYPES) TRY(sdb__db_need_feature(db, FEATURE_SQL_TYPES));
+    return sdb__db_need_feature(db, FEATURE_SQL_SEMANTICS);
+}
