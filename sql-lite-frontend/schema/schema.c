@@ -13,6 +13,7 @@
 #include "index/kv/core/above.h"
 #include "engine/pager/superblock.h"
 #include "engine/value/record.h"
+#include "sql-lite-frontend/schema/schema_copy.h"
 #include "sql-lite-frontend/schema/semantics.h"
 
 enum {
@@ -169,13 +170,15 @@ sdb_status sdb__entry_decode(sdb_slice key, sdb_slice value, struct arena *arena
     return keep_entry(arena, fields, out);
 }
 
-sdb_status sdb__schema_need_features(sdb_db *db, sdb_slice key, sdb_slice value)
+sdb_status sdb__schema_need_features(sdb_db *db, const char *keyspace, sdb_slice key,
+                                     sdb_slice value)
 {
     struct arena arena = {.allocator = sdb__db_allocator(db)};
     struct value fields[FIELDS];
     struct entry entry;
     sdb_status status;
 
+    if (strcmp(keyspace, SCHEMA_KEYSPACE) != 0) return SDB_OK;
     if (sdb__schema_header_is_standard(key, value))
         return sdb__db_need_feature(db, FEATURE_SQL_STANDARD);
     if (read_fields(key, value, &entry.id, fields) != SDB_OK) return SDB_OK;

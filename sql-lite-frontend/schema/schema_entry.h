@@ -40,11 +40,6 @@ SDB_MUST_USE sdb_status sdb__entry_decode(sdb_slice key, sdb_slice value, struct
                                           struct entry *out);
 /* Stores an entry with the state and marks that `made` has. */
 SDB_MUST_USE sdb_status sdb__schema_write(sdb_db *db, sdb_txn *txn, const struct made *made);
-/*
- * Sets the feature bits for a record of SCHEMA_KEYSPACE that was copied without them. It may set
- * bit 12 needlessly. A corrupt record needs none: it is reported when the schema is read.
- */
-SDB_MUST_USE sdb_status sdb__schema_need_features(sdb_db *db, sdb_slice key, sdb_slice value);
 
 /* ---- schema_features.c -------------------------------------------------------------------- */
 

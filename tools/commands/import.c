@@ -19,7 +19,7 @@
 
 #include "index/kv/db/content_features.h"
 #include "index/kv/recovery/db_history.h"
-#include "sql-lite-frontend/schema/schema_entry.h"
+#include "sql-lite-frontend/schema/schema_copy.h"
 #include "tools/commands/commands.h"
 #include "tools/commands/data.h"
 #include "tools/common/encode.h"
@@ -391,8 +391,7 @@ static sdb_status need_features(struct import *job, const struct row *row)
     if (!row->keyspace || job->has_features || !sdb_keyspace_is_internal(name)) return SDB_OK;
     job->has_features = dump->has_features;
     if (dump->has_features) return sdb__db_need_features(job->db, dump->features);
-    if (strcmp(name, SCHEMA_KEYSPACE) != 0) return SDB_OK;
-    return sdb__schema_need_features(job->db, row->key, row->value);
+    return sdb__schema_need_features(job->db, name, row->key, row->value);
 }
 
 static int put_row(struct import *job, const struct row *row)
