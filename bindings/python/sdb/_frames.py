@@ -86,16 +86,21 @@ def to_pandas(cursor: Cursor | Batch) -> Any:
     return frame
 
 
+def _data_error(base: type[Exception], message: str) -> Exception:
+    """Return a DataError that is also of pyarrow's class `base`, and can be pickled."""
+    members = {"__module__": "sdb", "__reduce__": lambda _: (_data_error, (base, message))}
+    error: Exception = type("DataError", (DataError, base), members)(message)
+    return error
+
+
 def _from_pandas(frame: Any) -> Any:
     pyarrow = import_module("pyarrow")
     is_named = any(name is not None for name in frame.index.names)
     try:
         table = pyarrow.Table.from_pandas(frame, preserve_index=is_named)
     except (pyarrow.ArrowInvalid, pyarrow.ArrowTypeError) as error:
-        # Programs also catch it as pyarrow's exception.
-        kind = type("DataError", (DataError, type(error)), {"__module__": "sdb"})
-        raise kind("; ".join(map(str, error.args))
-                   + "; give the column one type, as with astype(str)") from error
+        raise _data_error(type(error), "; ".join(map(str, error.args))
+                          + "; give the column one type, as with astype(str)") from error
     for position, field in enumerate(table.schema):
         if getattr(field.type, "extension_name", None) == "pandas.period":
             raise TypeError(f"SQL has no type for the periods in column {field.name}; "
