@@ -7,13 +7,22 @@ rollback() if another one has meanwhile done the opposite to its writes.
 
 import weakref
 from contextvars import ContextVar
-from typing import Any
+from typing import Any, NamedTuple
 
 from ._errors import ProgrammingError
 from ._tasks import current_task
 
 _ADVICE = "use sdb.asyncio, or a connection for each task"
-_last_writer: ContextVar[weakref.ref[Any] | None] = ContextVar("sdb_last_writer", default=None)
+
+
+class _Write(NamedTuple):
+    """A task's first write in a transaction. Tasks and threads that it then starts inherit it."""
+
+    task: weakref.ref[Any]
+    writers: weakref.ref[weakref.WeakSet[Any]]  # of that transaction; dead after its end
+
+
+_writes: ContextVar[tuple[_Write, ...]] = ContextVar("sdb_writes", default=())
 
 
 class Writers:
@@ -28,26 +37,23 @@ class Writers:
     def has_just_added(self, task: Any) -> bool:
         return self._latest is not None and self._latest() is task
 
-    def _caller(self) -> Any:
-        """A task or thread that a writer starts, as with wait_for, acts for that writer."""
-        reference = _last_writer.get()
-        inherited = reference() if reference else None
-        return inherited if inherited in self._tasks else current_task()
-
     def add_caller(self) -> None:
-        self._latest = weakref.ref(current_task())
-        if (task := self._caller()) and task not in self._tasks:
+        task = current_task()
+        self._latest = weakref.ref(task)
+        if task not in self._tasks:
             self._tasks.add(task)
-            _last_writer.set(weakref.ref(task))
+            kept = (write for write in _writes.get() if write.writers() is not None)
+            _writes.set((*kept, _Write(self._latest, weakref.ref(self._tasks))))
 
     def record_end(self, has_committed: bool) -> None:
-        caller = self._caller()
-        others = (task for task in self._tasks if task is not caller)
-        if caller and not has_committed:
+        """The caller also acts for a writer that has started it since, as with wait_for."""
+        own = {write.task() for write in _writes.get() if write.writers() is self._tasks}
+        others = (task for task in self._tasks if task not in own)
+        if not has_committed and (own or current_task()):
             self._rolled_back.update(others)
-        elif caller in self._tasks:  # a task without writes of its own means to commit theirs
+        elif own:  # a task without writes of its own means to commit theirs
             self._committed.update(others)
-        self._tasks.clear()
+        self._tasks = weakref.WeakSet()
         self._latest = None
         if not has_committed:
             self.forget_rollbacks()
@@ -69,8 +75,14 @@ class Writers:
         _take_caller(self._rolled_back)
 
 
+def _calling_task() -> Any:
+    """A thread of asyncio.to_thread acts for its task."""
+    writes = _writes.get()
+    return current_task() or (writes[-1].task() if writes else None)
+
+
 def _take_caller(tasks: weakref.WeakSet[Any]) -> bool:
-    if not tasks or (task := current_task()) not in tasks:
+    if not tasks or (task := _calling_task()) not in tasks:
         return False
     tasks.remove(task)
     return True

@@ -4,6 +4,7 @@
 import array
 import asyncio
 import importlib
+import pickle
 import unittest
 from datetime import date, datetime, timedelta
 from decimal import Decimal
@@ -97,6 +98,36 @@ class ImplicitTransactionTest(TableTest):
                     await asyncio.gather(fail(db, roll_back), succeed(db, commit))
                     self.assertEqual(self.take_stored(), [4])
 
+    async def test_tasks_that_one_writer_started_are_told_apart(self):
+        async def fail():
+            await self.insert(self.db, 2)
+            self.db.rollback()
+
+        async def succeed():
+            await self.insert(self.db, 3)
+            self.assertRaisesRegex(sdb.ProgrammingError, "has rolled back", self.db.commit)
+
+        await self.insert(self.db, 1)
+        await asyncio.gather(fail(), succeed())
+        self.assertEqual(self.take_stored(), [])
+
+    async def test_task_from_an_earlier_transaction_does_not_act_for_its_parent(self):
+        async def fail(has_written):
+            await has_written.wait()
+            db.rollback()
+
+        db = self.connect(check_same_thread=False)
+        for in_thread in False, True:
+            await self.insert(db, 1)
+            db.commit()
+            child = asyncio.create_task(fail(has_written := asyncio.Event()))
+            await self.insert(db, 2)
+            has_written.set()
+            await child
+            with self.assertRaisesRegex(sdb.ProgrammingError, "has rolled back"):
+                await asyncio.to_thread(db.commit) if in_thread else db.commit()
+            self.assertEqual(self.take_stored(), [1])
+
     async def test_rollback_reports_writes_that_another_writer_committed(self):
         async def succeed():
             await self.insert(self.db, 1)
@@ -130,7 +161,9 @@ class ImplicitTransactionTest(TableTest):
 
         frame = pandas.DataFrame({"n": [1, "a"]})
         for kind in pyarrow.ArrowInvalid, sdb.DataError:
-            self.assertRaisesRegex(kind, "one type", self.db.insert_arrow, "t", frame)
+            with self.assertRaisesRegex(kind, "one type") as caught:
+                self.db.insert_arrow("t", frame)
+            self.assertIsInstance(pickle.loads(pickle.dumps(caught.exception)), kind)
 
 
 class OptionTest(TableTest):
