@@ -75,7 +75,7 @@ struct format_limit sdb__db_format_version(sdb_db *db);
  */
 SDB_MUST_USE sdb_status sdb__db_check_feature(sdb_db *db, uint32_t feature, bool will_use);
 /* sdb__db_need_feature without that check, for data that another database has committed. */
-SDB_MUST_USE sdb_status sdb__db_mark_feature(sdb_db *db, uint32_t feature);
+SDB_MUST_USE sdb_status sdb__db_mark_feature(sdb_db *db, uint32_t features);
 
 /*
  * The level that this process confirms. Tests lower it before they open a database, to stand in for

@@ -13,12 +13,6 @@ enum { ENTRY_FLAGS = 31, ENTRY_OVERHEAD_MAX = 64 /* bytes around the payload */ 
 #define OP_NAME OP_LOAD
 enum { NAME_LARGE = 1 }; /* the tree with the large values of that LSM keyspace */
 
-/* The file features that follow from operations, or that each member chooses for itself. */
-enum {
-    LOCAL_FEATURES = FEATURE_PACKING | FEATURE_KEPT | FEATURE_EXPIRY | FEATURE_DICTIONARIES |
-                     FEATURE_DENSE | FEATURE_LSM | FEATURE_PREPARED | FEATURE_ENCRYPTED
-};
-
 struct entry_head {
     unsigned flags;
     uint64_t term;

@@ -65,7 +65,7 @@ static struct entry_writer writer_after(sdb_replication *r, uint64_t sequence, u
         .encoding = ++r->encodings, .context = r,
         .head = {.flags = maintenance_in_step(&db->maintenance) ? ENTRY_STEP : 0, .term = r->term,
                  .previous = checksum, .sequence = sequence + 1, .time_ms = db->commit_ms,
-                 .features = atomic_load(&db->needed_features) & ~(uint32_t)LOCAL_FEATURES}};
+                 .features = atomic_load(&db->needed_features) & ~(uint32_t)FILE_LOCAL_FEATURES}};
 }
 
 static void trim_buffer(sdb_replication *r)

@@ -420,12 +420,8 @@ sdb_status sdb__replication_need_features(sdb_replication *r, uint32_t features)
     if (sdb__format_level_of(features) > sdb__format_level_own())
         return FAIL(SDB_INVALID, "replicated data needs a newer version of sdb: upgrade this "
                                  "member");
-    for (uint32_t missing = features & ~r->stored_features; missing; missing &= missing - 1) {
-        const uint32_t feature = missing & (0u - missing);
-
-        TRY(sdb__db_mark_feature(r->db, feature));
-        r->stored_features |= feature;
-    }
+    if (features & ~r->stored_features) TRY(sdb__db_mark_feature(r->db, features));
+    r->stored_features |= features;
     return SDB_OK;
 }
 

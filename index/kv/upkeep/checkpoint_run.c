@@ -256,20 +256,20 @@ sdb_status sdb__db_need_feature(sdb_db *db, uint32_t feature)
     return sdb__db_mark_feature(db, feature);
 }
 
-sdb_status sdb__db_mark_feature(sdb_db *db, uint32_t feature)
+sdb_status sdb__db_mark_feature(sdb_db *db, uint32_t features)
 {
     bool has;
 
     if (db_is_guest(db))
-        return db->readonly ? SDB_OK : GUEST_ADMIN(db, ADMIN_NEED_FEATURE, .a = feature);
-    atomic_fetch_or(&db->needed_features, feature);
+        return db->readonly ? SDB_OK : GUEST_ADMIN(db, ADMIN_NEED_FEATURE, .a = features);
+    atomic_fetch_or(&db->needed_features, features);
     (void)pthread_mutex_lock(&db->checkpoint_lock);
-    has = sdb__pager_superblock(db->pager)->features & feature;
+    has = !(features & ~sdb__pager_superblock(db->pager)->features);
     (void)pthread_mutex_unlock(&db->checkpoint_lock);
     if (has || db->readonly) return SDB_OK;
     if (db_is_deferred(db)) TRY(sdb__recover_store(db));
     (void)pthread_mutex_lock(&db->commit_lock);
-    sdb__pager_need_feature(db->pager, feature);
+    sdb__pager_need_feature(db->pager, features);
     db->changed = true;
     (void)pthread_mutex_unlock(&db->commit_lock);
     return sdb__db_checkpoint(db, false);

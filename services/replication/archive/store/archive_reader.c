@@ -73,8 +73,7 @@ static sdb_status take_features(struct log_reader *reader, uint32_t features)
     if (features & ~(uint32_t)(SUPERBLOCK_FEATURES | FEATURE_ENCRYPTED))
         return FAIL(SDB_INVALID, "its database has features %#" PRIx32 ": use a newer sdb",
                     features);
-    for (uint32_t bit = 1; bit <= needed; bit <<= 1)
-        if (needed & bit) TRY(sdb__db_mark_feature(reader->db, bit));
+    if (needed) TRY(sdb__db_mark_feature(reader->db, needed));
     reader->features |= needed;
     return SDB_OK;
 }
