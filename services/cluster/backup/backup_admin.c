@@ -250,6 +250,8 @@ static sdb_status restore_archive(struct restore_job *job)
                     sdb__backup_format_time(survey.oldest.time_ms, time));
     TRY(apply_object(job, sdb__cluster_backup_key(&survey.chosen, key)));
     TRY(sdb__cluster_bucket_tail(&job->bucket, survey.chosen.sequence, &last, &bytes));
+    /* A later full backup proves that the increments before it were written. */
+    if (last < survey.newest.sequence - 1) last = survey.newest.sequence - 1;
     for (uint64_t at = survey.chosen.sequence; at <= last && r->cut.time_ms < r->until_ms; at++) {
         const sdb_status status = apply_object(job, sdb__cluster_increment_key(at, key));
 

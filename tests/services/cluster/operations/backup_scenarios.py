@@ -6,6 +6,7 @@ import glob
 import json
 import os
 import random
+import re
 import shutil
 import signal
 import subprocess
@@ -275,4 +276,28 @@ def archive_upkeep(sdb: str) -> None:
         assert read_all(cluster.nodes, "keys") == {"a": "4"}
 
 
-run_scenario(drill, abandoned, drives, leaderless, survivors, archive, archive_upkeep)
+def call_bucket(method: str, target: str) -> str:
+    return subprocess.check_output([
+        "curl", "-qfsS", "--noproxy", "*", "--aws-sigv4", "aws:amz:us-east-1:s3", "--user",
+        "{AWS_ACCESS_KEY_ID}:{AWS_SECRET_ACCESS_KEY}".format_map(os.environ), "-X", method,
+        f"{os.environ['AWS_ENDPOINT_URL']}/sdb-test/{target}"], text=True)
+
+
+def archive_end(sdb: str) -> None:
+    url = "s3://sdb-test/end"
+    options = (*FAST_TIMERS, "--archive", url, "--set", "archive.interval=20ms")
+    with Cluster(sdb, options, size=1) as old:
+        node = old.nodes[0]
+        expect(200, [node], "POST", FLUSH)
+        expect(204, [node], "PUT", "/v1/kv/local/a", b"1")
+        moment = expect(200, [node], "POST", FLUSH).json()["latest"]
+        expect(200, [node], "PUT", "/v1/shards/keyspaces/keys", {})  # causes a full backup
+        expect(200, [node], "POST", FLUSH)
+    run_sdb(old, "cluster", "restore", url, "whole.sdb", "--until", moment)
+    for key in re.findall("<Key>(end/cluster-log/.*?)</Key>", call_bucket("GET", "?prefix=end")):
+        call_bucket("DELETE", key)
+    assert "cannot restore past" in run_sdb(old, "cluster", "restore", url, "part.sdb", "--until",
+                                            moment, status=1)
+
+
+run_scenario(drill, abandoned, drives, leaderless, survivors, archive, archive_upkeep, archive_end)

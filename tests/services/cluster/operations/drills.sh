@@ -49,4 +49,5 @@ export AWS_EC2_METADATA_DISABLED=true
 
 python_check "an archive survives its leader, and restores to a time" $script archive
 python_check "an archive starts again after a gap, and expires" $script archive_upkeep
+python_check "a restore misses the increments before a later full backup" $script archive_end
 done_testing
