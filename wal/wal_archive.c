@@ -248,11 +248,13 @@ static sdb_status finish(struct archiving *a, sdb_status status)
     return sdb__status_add(status, "the log cannot be archived in %s", a->archive);
 }
 
-sdb_status sdb__wal_archive_begin(struct wal *wal, const struct wal_statement *statement)
+sdb_status sdb__wal_archive_begin(struct wal *wal, uint64_t restored_ms,
+                                  const struct wal_statement *statement)
 {
     const struct wal_header header = {
         .identity = wal->identity, .number = wal->head->number, .first_lsn = wal->head->first_lsn,
-        .file_bytes = wal->head->file_bytes, .previous = wal->previous, .skipped = wal->skipped};
+        .file_bytes = wal->head->file_bytes, .previous = wal->previous, .skipped = wal->skipped,
+        .restored_ms = restored_ms};
     struct archiving a;
     sdb_status status = begin(&a, wal->io, wal->allocator, wal->folder, &wal->identity,
                               wal->archive);
@@ -341,6 +343,7 @@ static void note_header(struct wal_archived *log, const struct wal_header *heade
     log->previous = header->previous;
     log->skipped = header->skipped;
     log->features |= header->statement.features;
+    log->has_old_segment |= !header->statement.time_ms;
     if (header->first_lsn < log->first_lsn) log->first_lsn = header->first_lsn;
 }
 
@@ -390,6 +393,7 @@ static sdb_status note_mark(struct archiving *a, bool is_end, struct wal_archive
     note_header(log, &header);
     *(is_end ? &log->ended_ms : &log->begun_ms) = header.statement.time_ms;
     if (is_end) log->end_lsn = header.end_lsn;
+    else log->restored_ms = header.restored_ms;
     log->has_ended = is_end;
     return SDB_OK;
 }

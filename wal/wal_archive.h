@@ -17,8 +17,11 @@
 
 #include "wal/wal.h"
 
-/* Records that a new log with an archive has begun, so that a restore misses it. */
-SDB_MUST_USE sdb_status sdb__wal_archive_begin(struct wal *wal,
+/*
+ * Records that a new log with an archive has begun, so that a restore notices if it is missing.
+ * `restored_ms` is the time of the restore if this is the first log after one, and otherwise 0.
+ */
+SDB_MUST_USE sdb_status sdb__wal_archive_begin(struct wal *wal, uint64_t restored_ms,
                                                const struct wal_statement *statement);
 /* Sets what the segments say that sdb__wal_trim archives from now on, in the same thread. */
 void sdb__wal_archive_state(struct wal *wal, const struct wal_statement *statement);
@@ -44,8 +47,9 @@ struct wal_archived {
     uint64_t skipped;   /* LSNs that a restore has left out before it */
     uint32_t features;  /* that its commits need */
     /* From the files "begin" and "end", which releases up to 0.4.0 do not write; otherwise 0. */
-    uint64_t begun_ms, ended_ms, end_lsn;
+    uint64_t begun_ms, restored_ms, ended_ms, end_lsn;
     bool has_ended;
+    bool has_old_segment; /* one of those releases has archived a segment of it */
 };
 
 /* The LSN at which the log before it must end. */

@@ -36,7 +36,8 @@ enum {
     AT_SKIPPED = 72,
     AT_TIME = 80,
     AT_END_LSN = 88,
-    AT_ZEROS = 96,
+    AT_RESTORED = 96,
+    AT_ZEROS = 104,
     AT_DIGEST = WAL_SEGMENT_HEADER - 8
 };
 
@@ -53,7 +54,7 @@ enum {
 
 static_assert(AT_DATABASE + sizeof((struct wal_identity *)0)->database_id == AT_LOG, "id is 16");
 static_assert(AT_FORMAT == sizeof magic && AT_FEATURES == AT_FORMAT + 4, "fields touch");
-static_assert(AT_END_LSN + 8 == AT_ZEROS && AT_ZEROS < AT_DIGEST, "fields end before digest");
+static_assert(AT_RESTORED + 8 == AT_ZEROS && AT_ZEROS < AT_DIGEST, "fields end before digest");
 static_assert(AT_CHECKSUM + 8 == WAL_RECORD_HEADER, "the checksum ends the header");
 static_assert(WAL_RECORD_HEADER % WAL_ALIGN == 0, "the payload is aligned");
 static_assert(WAL_SEGMENT_HEADER % WAL_ALIGN == 0, "the first record is aligned");
@@ -99,6 +100,7 @@ void sdb__wal_format_put_header(uint8_t to[WAL_SEGMENT_HEADER], const struct wal
     put_u32(to + AT_FEATURES, header->statement.features);
     put_u64(to + AT_TIME, header->statement.time_ms);
     put_u64(to + AT_END_LSN, header->end_lsn);
+    put_u64(to + AT_RESTORED, header->restored_ms);
     memcpy(to + AT_DATABASE, header->identity.database_id, sizeof header->identity.database_id);
     put_u64(to + AT_LOG, header->identity.log_id);
     put_u64(to + AT_NUMBER, header->number);
@@ -125,6 +127,7 @@ sdb_status sdb__wal_format_get_header(const uint8_t from[WAL_SEGMENT_HEADER],
         get_u32(from + AT_FEATURES), get_u32(from + AT_FORMAT) == WAL_FORMAT_FEATURES,
         get_u64(from + AT_TIME)};
     out_header->end_lsn = get_u64(from + AT_END_LSN);
+    out_header->restored_ms = get_u64(from + AT_RESTORED);
     if (memcmp(from + AT_MAGIC, magic, sizeof magic) != 0) return SDB_CORRUPT;
     if (get_u64(from + AT_DIGEST) != sdb__digest(from, AT_DIGEST, 0)) return SDB_CORRUPT;
     out_header->packed = get_u32(from + AT_FORMAT) == WAL_FORMAT_PACKED ||

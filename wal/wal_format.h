@@ -48,6 +48,7 @@ struct wal_header {
     uint64_t skipped; /* LSNs between the end of the previous log and the start of this one */
     struct wal_statement statement; /* zeros outside an archive */
     uint64_t end_lsn;               /* in an archive's file "end": that of the log's last body */
+    uint64_t restored_ms;           /* in its file "begin": see sdb__wal_archive_begin */
 };
 
 /* A record's fields, as they stand before its payload. */

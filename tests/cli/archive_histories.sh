@@ -120,6 +120,24 @@ for target in "" "--until=2999-01-01T00:00:00Z" "--until=commit:7"; do
 done
 ok "no unfinished file is left" test -z "$(ls ./*.part 2>/dev/null)"
 
+# ---- a restored copy beside its original --------------------------------------------------------
+mkdir clone && cd clone || exit 1
+put app.sdb a --archive archive
+"$sdb" backup app.sdb base.sdb >/dev/null
+"$sdb" restore base.sdb clone.sdb --archive archive >/dev/null
+"$sdb" backup clone.sdb clone-base.sdb >/dev/null
+put app.sdb b
+put clone.sdb cloned --archive archive
+restore --archive archive
+like "$status:$keys:$err" "1::*two histories*" "a commit after the restore is not taken as undone"
+put app.sdb c
+restore --archive archive
+is "$status:$keys" "0:a b c" "the original is followed if it goes on"
+mv clone-base.sdb base.sdb
+restore --archive archive
+is "$status:$keys" "0:a cloned" "but not from a backup of the copy"
+cd .. || exit 1
+
 # ---- encryption ---------------------------------------------------------------------------------
 mkdir secret && cd secret || exit 1
 echo "a long passphrase for the test" >key
@@ -137,7 +155,14 @@ if "$sdb" encrypt app.sdb --key-file key >/dev/null 2>&1; then
     put app.sdb e
     restore --archive archive
     is "$status:$keys" "0:a b c d e" "an encrypted database remembers, and is followed"
+    "$sdb" decrypt app.sdb >/dev/null
     unset SDB_KEY_FILE
+    put app.sdb plaintext
+    like "$status:$err" "0:*warning*not archived*decrypted*" "a decrypted one warns"
+    is "$(grep -rl plaintext archive)" "" "and puts no plain text into the archive"
+    put app.sdb f --archive archive
+    put app.sdb g
+    is "$status:$err" "0:" "until it is told to"
 else
     skip "this build has no encryption"
 fi

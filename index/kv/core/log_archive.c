@@ -121,6 +121,7 @@ static bool is_writable_folder(struct io *io, const char *path)
 /* Why a writer cannot use the link by itself, or NULL. */
 static const char *link_obstacle(sdb_db *db, const struct archive_link *link)
 {
+    if (!link->database[0]) return "the file has been decrypted";
     if (strcmp(link->database, db->real_path) != 0)
         return "the file is a copy, or has been moved";
     if (strncmp(link->location, "s3://", strlen("s3://")) == 0)
@@ -225,7 +226,7 @@ sdb_status sdb__log_archive_clear(sdb_db *db)
     const sdb_status status = reference_path(db, path) ? sdb__io_remove(db->io, path)
                                                        : SDB_NOTFOUND;
 
-    assert(!atomic_load(&db->wal));
+    assert(db->options.flags & SDB_OPEN_NO_THREADS);
     if (status != SDB_NOTFOUND) TRY(status == SDB_OK ? sdb__io_parent_sync(db->io, path) : status);
     if (!sdb__pager_superblock(db->pager)->archive.location[0]) return SDB_OK;
     sdb__pager_set_archive(db->pager, &(struct archive_link){0});
@@ -248,10 +249,12 @@ static struct wal_statement make_statement(const sdb_db *db)
 void sdb__log_archive_begin(sdb_db *db, struct wal *wal)
 {
     if (!has_own_archive(db)) return;
+    const struct superblock *superblock = sdb__pager_superblock(db->pager);
+    const uint64_t restored_ms = superblock->lsn_skipped ? superblock->restored_ms : 0;
     const struct wal_statement statement = make_statement(db);
 
     (void)sdb__background_result(db, SDB_BACKGROUND_ARCHIVE,
-                                 sdb__wal_archive_begin(wal, &statement));
+                                 sdb__wal_archive_begin(wal, restored_ms, &statement));
 }
 
 void sdb__log_archive_prepare_trim(sdb_db *db)

@@ -31,7 +31,7 @@ struct superblock;
 SDB_MUST_USE sdb_status sdb__log_archive_describe(sdb_db *db, const struct superblock *superblock,
                                                   sdb_log_archive_info *out_info);
 
-/* Durably clears the remembered archive. The handle has made no commit. */
+/* Durably clears the remembered archive. The handle has no threads, and is closed next. */
 SDB_MUST_USE sdb_status sdb__log_archive_clear(sdb_db *db);
 
 #endif

@@ -302,6 +302,9 @@ static sdb_status write_superblocks(struct copy *c)
 
     c->superblock.log_id = 0;
     c->superblock.kept_place = c->superblock.kept_checksum = c->superblock.kept_count = 0;
+    /* A plain copy must not write to the archive of an encrypted database unless it is told to. */
+    if (!c->key && c->superblock.features & FEATURE_ENCRYPTED)
+        memset(c->superblock.archive.database, 0, sizeof c->superblock.archive.database);
     c->superblock.features &= ~(uint32_t)(FEATURE_KEPT | FEATURE_ENCRYPTED);
     if (c->key) c->superblock.features |= FEATURE_ENCRYPTED;
     if (!c->fresh && !MUTANT(backup_not_marked)) c->superblock.is_backup = true;

@@ -21,6 +21,7 @@ struct planner {
     const sdb_restore_options *target;
     struct timeline_log *named; /* the log that the history must include; NULL: any */
     struct timeline_log *end;   /* of the array of logs */
+    const struct timeline_log *own; /* see find_own_log */
 };
 
 /* When the log was last written. If that is unknown, it counts as the latest. */
@@ -37,6 +38,12 @@ static uint64_t last_write_ms(const struct timeline_log *log)
 static uint64_t first_write_ms(const struct timeline_log *log)
 {
     return log->first_commit ? log->first_ms : log->archived.begun_ms;
+}
+
+/* When the restore before the log was made. Releases up to 0.4.0 do not record that. */
+static uint64_t fork_ms(const struct timeline_log *log)
+{
+    return log->archived.restored_ms ? log->archived.restored_ms : log->first_ms;
 }
 
 /* False if it abandons commits of its parent. */
@@ -74,14 +81,29 @@ static sdb_status find_named_log(struct planner *p)
                 "restore: restore without it", timeline->log_folder);
 }
 
-/* A backup of a database that was restored, and not written since, ends where it undid commits. */
+/*
+ * A backup of a database that was restored, and not written since, ends at the fork. It has the LSN
+ * at which that database's first log starts. Returns that log, or NULL.
+ */
+static const struct timeline_log *find_own_log(const struct timeline *timeline)
+{
+    const struct superblock *backup = timeline->backup;
+
+    for (size_t i = 1; backup->lsn_skipped && i < timeline->count; i++)
+        if (timeline->logs[i].parent == timeline->logs &&
+            timeline->logs[i].archived.first_lsn == backup->lsn + backup->lsn_skipped)
+            return &timeline->logs[i];
+    return NULL;
+}
+
+/* True if the log is on the side of such a fork that the restored database has left. */
 static bool was_abandoned_before_backup(const struct planner *p, const struct timeline_log *log)
 {
     const struct superblock *backup = p->timeline->backup;
 
-    return backup->lsn_skipped && log->parent == p->timeline->logs &&
-           log->archived.first_lsn != backup->lsn + backup->lsn_skipped &&
-           first_write_ms(log) < backup->restored_ms;
+    if (!backup->lsn_skipped || log->parent != p->timeline->logs || log == p->own) return false;
+    return first_write_ms(log) < backup->restored_ms ||
+           (p->own && log->archived.first_lsn <= backup->lsn);
 }
 
 static bool is_allowed(const struct planner *p, const struct timeline_log *log)
@@ -150,17 +172,18 @@ static const struct timeline_log *end_of_branch(const struct planner *p,
 }
 
 /* The marked path ends at `chosen`. Fails unless it is clear that it has replaced `other`. */
-static sdb_status check_rival(const struct timeline_log *chosen, const struct timeline_log *other)
+static sdb_status check_rival(const struct planner *p, const struct timeline_log *chosen,
+                              const struct timeline_log *other)
 {
     const struct timeline_log *common = other, *restore = NULL;
     bool other_was_restored = false;
 
     for (; !common->is_on_path; common = common->parent) other_was_restored |= common->is_restore;
     for (const struct timeline_log *log = common->next; log; log = log->next)
-        if (log->is_restore) restore = log;
+        if (log->is_restore && !(log == p->own && other_was_restored)) restore = log;
     if (!restore && !other_was_restored)
         return fail_ambiguous("diverge without a restore, as copies of a file do", chosen, other);
-    if (restore ? other->last_ms > restore->first_ms : other->last_ms == chosen->last_ms)
+    if (restore ? other->last_ms > fork_ms(restore) : other->last_ms == chosen->last_ms)
         return fail_ambiguous("were written at the same time", chosen, other);
     return SDB_OK;
 }
@@ -245,7 +268,7 @@ static sdb_status choose_latest(const struct planner *p, struct restore_plan *pl
     mark_path(p, plan->last);
     for (log = logs; log < p->end; log++)
         if (is_leaf(log) && !log->is_on_path && log->link != TIMELINE_GAP && leaf == plan->last)
-            TRY(check_rival(leaf, log));
+            TRY(check_rival(p, leaf, log));
     return SDB_OK;
 }
 
@@ -318,7 +341,8 @@ static void describe(const struct planner *p, struct restore_plan *plan)
 sdb_status sdb__restore_plan(struct timeline *timeline, const sdb_restore_options *target,
                              struct restore_plan *out_plan)
 {
-    struct planner p = {timeline, target, NULL, timeline->logs + timeline->count};
+    struct planner p = {timeline, target, NULL, timeline->logs + timeline->count,
+                        find_own_log(timeline)};
     struct restore_plan plan = {.last = timeline->logs, .end_lsn = UINT64_MAX};
 
     if ((target->until_commit && target->until_commit == timeline->backup->commit) ||

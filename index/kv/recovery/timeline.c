@@ -115,11 +115,11 @@ sdb_status sdb__timeline_commit_at(const struct timeline *timeline, const struct
 static void judge_completeness(struct timeline_log *log)
 {
     const struct wal_archived *archived = &log->archived;
+    /* An old release that recovers a log archives the rest of it, but does not record its end. */
+    const bool is_open = archived->begun_ms && !archived->has_old_segment && !log->is_live;
 
-    if (archived->has_ended)
-        log->is_incomplete = log->end_lsn < archived->end_lsn;
-    else
-        log->is_incomplete = log->is_damaged || (archived->begun_ms && !log->is_live);
+    log->is_incomplete = archived->has_ended ? log->end_lsn < archived->end_lsn
+                                             : log->is_damaged || is_open;
 }
 
 static sdb_status survey_log(const struct timeline *timeline, struct timeline_log *log,

@@ -115,6 +115,17 @@ rm app.sdb
 restore "$sdb"
 like "$status:$keys:$err" "1::*gap after commit 4*commit 6*" "and before a later writer"
 
+scene recovered-by-the-release
+start "$sdb"
+# shellcheck disable=SC2016 # the shell of .shell expands it
+(printf 'put k d x\n.shell kill -9 $PPID\n' | "$sdb" app.sdb) 2>/dev/null
+restore "$sdb"
+like "$status:$err" "1:*has crashed*" "the log of a crashed writer is missed"
+"$old" checkpoint app.sdb --archive archive >/dev/null 2>&1
+rm app.sdb
+restore "$sdb"
+is "$status:$keys" "0:a b c d" "until $version has recovered it"
+
 scene features
 "$sdb" app.sdb --archive archive "CREATE TABLE t(a)"
 "$sdb" backup app.sdb base.sdb >/dev/null

@@ -12,6 +12,7 @@
 #include "engine/base/clock.h"
 #include "index/kv/core/above.h"
 #include "wal/wal_archive.h"
+#include "wal/wal_format.h"
 
 START_TEST(backup_is_rolled_forward_to_any_commit)
 {
@@ -353,6 +354,79 @@ START_TEST(merges_and_ranges_are_restored)
 }
 END_TEST
 
+static void move_header(const char *path, uint8_t header[WAL_SEGMENT_HEADER], bool writes)
+{
+    struct io_queue *queue;
+    struct io_file *file;
+
+    OK(sdb__io_open(io, path, IO_OPEN_WRITE, &file));
+    OK(sdb__io_queue_new(io, 1, &queue));
+    OK(writes ? sdb__io_write(queue, file, header, WAL_SEGMENT_HEADER, 0)
+              : sdb__io_read(queue, file, header, WAL_SEGMENT_HEADER, 0));
+    sdb__io_queue_free(queue);
+    sdb__io_close(file);
+}
+
+/* Sets a field to 0, the id of a log, or a number near its own or anywhere, with a valid digest. */
+static void forge_header(uint8_t bytes[WAL_SEGMENT_HEADER], uint64_t log_id, uint64_t *random)
+{
+    struct wal_header header;
+    uint64_t *const fields[] = {&header.first_lsn, &header.previous,    &header.skipped,
+                                &header.end_lsn,   &header.restored_ms, &header.statement.time_ms};
+    uint64_t *field = fields[random_below(random, sizeof fields / sizeof *fields)];
+
+    OK(sdb__wal_format_get_header(bytes, &header));
+    const uint64_t near = *field + 8 * random_below(random, 200) - 800;
+    const uint64_t values[] = {0, log_id, near, random_next(random) / 8 * 8, UINT64_MAX - 7};
+
+    *field = values[random_below(random, sizeof values / sizeof *values)];
+    sdb__wal_format_put_header(bytes, &header);
+}
+
+START_TEST(forged_headers_give_a_true_state_or_an_error)
+{
+    uint64_t random = suite_seed("forged_headers", 99);
+    struct names logs = {.count = 0};
+    unsigned restored = 0, refused = 0;
+
+    archive_begin(14);
+    for (unsigned i = 0; i < 5; i++) {
+        commit_many(3);
+        if (i == 1) OK(sdb_backup(db, "b.sdb", NULL, NULL));
+        OK(sdb_close(db));
+        open_database();
+    }
+    OK(sdb__io_folder_list(io, "arch", note, &logs));
+    for (unsigned round = 0; round < suite_counts(100, 400, 20000); round++) {
+        static const char *const files[] = {"begin", "end", "0000000000000001.log"};
+        sdb_restore_options o = to_commit(round % 3 ? 0 : last - round % 5);
+        sdb_restore_result result = {.size = sizeof result};
+        uint8_t whole[WAL_SEGMENT_HEADER], forged[WAL_SEGMENT_HEADER];
+        const char *other = logs.name[random_below(&random, logs.count)];
+        const char *folder = logs.name[random_below(&random, logs.count)];
+        char path[128];
+
+        (void)snprintf(path, sizeof path, "arch/%s/%s", folder, files[random_below(&random, 3)]);
+        move_header(path, whole, false);
+        memcpy(forged, whole, sizeof forged);
+        forge_header(forged, strtoull(other, NULL, 16), &random);
+        move_header(path, forged, true);
+        o.allows_partial = round % 2;
+        if (sdb__restore(io, "b.sdb", "r.sdb", &o, &result) == SDB_OK) {
+            expect_state("r.sdb", result.commit);
+            OK(sdb__io_remove(io, "r.sdb"));
+            restored++;
+        } else {
+            expect_nothing();
+            refused++;
+        }
+        move_header(path, whole, true);
+    }
+    ck_assert(restored && refused);
+    archive_end();
+}
+END_TEST
+
 /* The bit is known, or is one of a later release. */
 START_TEST(features_of_the_log_are_set_or_refused)
 {
@@ -430,6 +504,7 @@ int main(void)
     tcase_add_loop_test(tcase, the_archive_has_nothing_that_the_log_has_lost, 0, 2);
     tcase_add_test(tcase, damage_before_it_was_archived_is_said);
     tcase_add_loop_test(tcase, merges_and_ranges_are_restored, 0, 2);
+    tcase_add_test(tcase, forged_headers_give_a_true_state_or_an_error);
     tcase_add_loop_test(tcase, features_of_the_log_are_set_or_refused, 0, 2);
     tcase_add_test(tcase, log_is_kept_while_the_archive_cannot_be_written);
     tcase_add_test(tcase, the_background_leaves_an_archive_alone_that_keeps_failing);
