@@ -8,6 +8,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/bytes.h"
+#include "engine/base/c_locale.h"
 #include "engine/base/ordered.h"
 #include "engine/text/calendar.h"
 #include "sql-lite-frontend/types/typed_value.h"
@@ -257,7 +258,7 @@ static void set_digits(struct spelled_bound *bound, double r)
     char text[SPELLED_TEXT_MAX];
     size_t count = 0;
 
-    (void)snprintf(text, sizeof text, "%.16e", r);
+    (void)c_snprintf(text, sizeof text, "%.16e", r);
     for (const char *c = text; *c && *c != 'e'; c++)
         if (ascii_is_digit(*c)) bound->text[count++] = *c;
     bound->text[count] = 0;

@@ -11,7 +11,7 @@
 #define COUNT_OF(list) (sizeof(list) / sizeof *(list))
 #define PICK(list) ((list)[random_below(&seed, COUNT_OF(list))])
 
-enum { TEXT_MAX = 160, QUERY_MAX = 400 };
+enum { PART_MAX = 40, TEXT_MAX = 160, QUERY_MAX = 400 };
 
 static uint64_t seed;
 
@@ -33,14 +33,16 @@ static void spell_time(char *to, bool is_stored)
     struct tm t;
 
     ck_assert(gmtime_r(&local, &t));
-    to += sprintf(to, is_stored ? *dates : PICK(dates), t.tm_year + 1900, t.tm_mon + 1, t.tm_mday);
-    to += sprintf(to, is_stored ? *clocks : PICK(clocks), is_stored ? ' ' : PICK(separators),
-                  t.tm_hour, t.tm_min, t.tm_sec, PICK(fractions));
+    to += snprintf(to, PART_MAX, is_stored ? *dates : PICK(dates), t.tm_year + 1900, t.tm_mon + 1,
+                   t.tm_mday);
+    to += snprintf(to, PART_MAX, is_stored ? *clocks : PICK(clocks),
+                   is_stored ? ' ' : PICK(separators), t.tm_hour, t.tm_min, t.tm_sec,
+                   PICK(fractions));
     if (offset)
-        (void)sprintf(to, "%c%02d:%02d", offset < 0 ? '-' : '+', abs(offset) / 60,
-                      abs(offset) % 60);
+        (void)snprintf(to, PART_MAX, "%c%02d:%02d", offset < 0 ? '-' : '+', abs(offset) / 60,
+                       abs(offset) % 60);
     else if (!is_stored)
-        (void)sprintf(to, "%s", PICK(zones));
+        (void)snprintf(to, PART_MAX, "%s", PICK(zones));
 }
 
 static void spell_uuid(char *to, bool is_stored)
@@ -69,12 +71,13 @@ static void spell_number(char *to, bool is_stored)
         "5.0", "\"5\"", "50e-1", "0.5e1", " 5", "4.99999999999999999999", "1e-999", "-0", "null",
         "1e6", "999999.99999999999999", "true", "FALSE", "1", "1.0", "[5]", "1234567890123.4e1"};
 
-    (void)sprintf(to, "%s", is_stored || random_below(&seed, 2) ? PICK(stored) : PICK(others));
+    (void)snprintf(to, PART_MAX, "%s",
+                   is_stored || random_below(&seed, 2) ? PICK(stored) : PICK(others));
 }
 
 static void spell_boolean(char *to, bool is_stored)
 {
-    if (is_stored) (void)sprintf(to, "%d", (int)random_below(&seed, 2));
+    if (is_stored) (void)snprintf(to, PART_MAX, "%d", (int)random_below(&seed, 2));
     else spell_number(to, false);
 }
 
