@@ -186,13 +186,16 @@ static void judge_time(const struct key_walk *w)
 
 /* ---- UUIDs -------------------------------------------------------------------------------- */
 
-/* A UUID may be in braces, and have digits in either case and hyphens anywhere. */
+/* A UUID may follow white space, be in braces, and have either case and hyphens anywhere. */
 static void judge_equal_uuid(const struct key_walk *w)
 {
-    size_t at = byte_at(w, 1) == '{' ? 2 : 1;
+    static const char openers[] = "\t\n\v\f\r {";
+    size_t start = 1, at;
 
+    while (ascii_is_space(byte_at(w, start))) start++;
+    at = start + (byte_at(w, start) == '{');
     for (const char *digit = w->search->lower.text; *digit; digit++) {
-        const char allowed[] = {'-', *digit, (char)ascii_to_upper(*digit), '{'};
+        const char allowed[] = {'-', *digit, (char)ascii_to_upper(*digit)};
 
         if (*digit == '-') continue;
         while (byte_at(w, at) == '-') at++;
@@ -202,8 +205,8 @@ static void judge_equal_uuid(const struct key_walk *w)
         }
         if (at >= w->size) return;
         rule_out(w, at);
-        for (size_t i = 0; i < sizeof allowed - (at > 1); i++)
-            (void)allow_suffix(w, at, &allowed[i], 1);
+        for (size_t i = 0; i < sizeof allowed; i++) (void)allow_suffix(w, at, &allowed[i], 1);
+        for (const char *c = openers; at == start && *c; c++) (void)allow_suffix(w, at, c, 1);
         return;
     }
 }

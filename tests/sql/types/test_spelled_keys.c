@@ -53,6 +53,7 @@ static void spell_uuid(char *to, bool is_stored)
         "abcdefab-cdef-4abc-8def-abcdefabcdef", "ffffffff-ffff-ffff-ffff-ffffffffffff"};
     const unsigned style = is_stored ? 0 : (unsigned)random_below(&seed, 8);
 
+    if (style && !random_below(&seed, 4)) *to++ = " \t\n"[random_below(&seed, 3)];
     if (style == 1) *to++ = '{';
     for (const char *c = PICK(ids); *c; c++) {
         if (style == 2 && *c == '-') continue;
@@ -132,8 +133,8 @@ static void fill(const struct kind *kind, const char *index, bool is_damaged)
 
 static void check_query(const char *condition, const char *order)
 {
-    static const char pattern[] = "SELECT (SELECT group_concat(quote(s)) FROM (SELECT s FROM t %s "
-                                  "WHERE g = 0 AND %s ORDER BY %s)) FROM k";
+    static const char pattern[] = "SELECT (SELECT md5(group_concat(quote(s))) FROM (SELECT s FROM "
+                                  "t %s WHERE g = 0 AND %s ORDER BY %s)) FROM k";
     char query[QUERY_MAX], *expected;
 
     (void)snprintf(query, sizeof query, pattern, "NOT INDEXED", condition, order);
