@@ -26,6 +26,14 @@ bool sdb__dump_has_table(const struct sdb_sql *sql, const struct table *table)
     return false;
 }
 
+/* A dump creates its indexes after all rows. */
+static bool has_created_index(const struct changer *changer)
+{
+    for (const struct index *i = changer->writer->table->indexes; i; i = i->next)
+        if (i->origin == ORIGIN_CREATED) return true;
+    return false;
+}
+
 static bool is_dumped_row(const struct sdb_stmt *stmt)
 {
     static const char head[] = "INSERT INTO \"";
@@ -33,7 +41,9 @@ static bool is_dumped_row(const struct sdb_stmt *stmt)
     const char *text = stmt->text, *end = text + stmt->size;
     const struct select *rows;
 
-    if (stmt->parse.statement->kind != STATEMENT_INSERT) return false;
+    if (stmt->parse.statement->kind != STATEMENT_INSERT || !stmt->changer ||
+        !stmt->changer->writer || has_created_index(stmt->changer))
+        return false;
     text = next_word(&text, end).text;
     rows = change->select;
     return (size_t)(end - text) >= sizeof head && memcmp(text, head, sizeof head - 1) == 0 &&

@@ -44,7 +44,9 @@ static bool is_only_compared(const struct select *core, const struct source *sou
         if (i->expr && is_the_time(&u, i->expr)) return false;
     unordered.before = NULL;
     unordered.order = (struct items){0};
-    (void)sdb__select_walk(&unordered, NULL, count_time_use, &u);
+    /* Unlike sdb__select_walk, this enters the queries of WITH, which may read the row too. */
+    (void)sdb__expr_walk_deep(&(struct expr){.kind = EXPR_EXISTS, .select = &unordered},
+                              count_time_use, &u);
     for (const struct item *i = core->before ? NULL : core->order.first; i; i = i->next)
         if (!is_the_time(&u, i->expr)) (void)sdb__expr_walk_deep(i->expr, count_time_use, &u);
     return !u.others;

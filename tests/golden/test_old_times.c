@@ -242,6 +242,8 @@ START_TEST(a_current_key_covers_a_time_that_is_only_compared)
     GIVES("SELECT v FROM r WHERE at > " TEN "' AND at <> " TEN ".6' ORDER BY at", "7");
     GIVES("SELECT v FROM r WHERE at > " TEN "' AND at LIKE '%.50'", "7");
     GIVES("SELECT (SELECT substr(at, 20)) FROM r WHERE at > " TEN "'", ".50");
+    GIVES("SELECT (WITH c AS (SELECT substr(at, 20)) SELECT * FROM c) FROM r "
+          "WHERE at > " TEN "'", ".50");
     GIVES("SELECT substr(max(at), 20) FROM r WHERE at > " TEN "'", ".50");
 }
 END_TEST
@@ -318,7 +320,7 @@ START_TEST(a_dump_has_no_other_exceptions)
     static const char *const dumps[] = {
         "(a TIMESTAMP PRIMARY KEY) STRICT", "(a TIMESTAMP PRIMARY KEY) STRICT, WITHOUT ROWID",
         "(a TEXT UNIQUE)", "(a TIMESTAMP CHECK (a > '2025-01-01')) STRICT",
-        "(a TIMESTAMP) STRICT"};
+        "(a TIMESTAMP) STRICT", "(a TEXT); CREATE UNIQUE INDEX j ON t(trim(a))"};
     char text[400];
 
     sql = migrated.sql;
@@ -326,6 +328,7 @@ START_TEST(a_dump_has_no_other_exceptions)
                    "INSERT INTO \"t\" VALUES(" TEN ".0'); CREATE UNIQUE INDEX i ON t(a)",
                    dumps[_i]);
     BALKS(text, "constraint failed");
+    if (_i == 5) GIVES("SELECT count(*) FROM t", "1");
 }
 END_TEST
 
@@ -344,7 +347,7 @@ int main(void)
     tcase_add_test(cases, definitions_keep_the_old_form);
     tcase_add_loop_test(cases, concurrent_writers_cannot_add_two_spellings, 0, 2);
     tcase_add_loop_test(cases, a_dump_loads_rows_that_are_refused_now, 0, 7);
-    tcase_add_loop_test(cases, a_dump_has_no_other_exceptions, 0, 5);
+    tcase_add_loop_test(cases, a_dump_has_no_other_exceptions, 0, 6);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
