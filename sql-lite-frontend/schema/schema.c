@@ -50,7 +50,7 @@ sdb_status sdb__schema_write(sdb_db *db, sdb_txn *txn, const struct made *made)
     uint32_t room;
     sdb_status status;
 
-    if (state != INDEX_STALE) TRY(sdb__semantics_stored(db, txn, entry, &version));
+    if (state != INDEX_STALE) TRY(sdb__semantics_stored(db, txn, entry, true, &version));
     is_marked = state == INDEX_DUPLICATES || version || builtins;
     for (int i = 0; i < FIELD_SEMANTICS; i++)
         values[i] = fields[i] ? value_text(fields[i], strlen(fields[i])) : value_null();
@@ -212,10 +212,10 @@ static sdb_status stored_state(sdb_db *db, sdb_txn *txn, struct made *made)
     if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
     TRY(read_fields(key, value, &entry.id, fields));
     status = keep_entry(&arena, fields, &entry);
-    if (status == SDB_OK) status = sdb__semantics_stored(db, txn, &entry, &needed);
+    if (status == SDB_OK) status = sdb__semantics_stored(db, txn, &entry, false, &needed);
     /* After a rename, only one of an index's two texts fits the stored text of its table. */
     if (status == SDB_OK && strcmp(entry.kind, "index") == 0)
-        status = sdb__semantics_stored(db, txn, &made->entry, &needed_now);
+        status = sdb__semantics_stored(db, txn, &made->entry, false, &needed_now);
     if (status == SDB_OK) {
         made->data_state = (uint8_t)state_of(fields, needed > needed_now ? needed : needed_now);
         made->semantics = (int)sdb__value_integer(&fields[FIELD_SEMANTICS]);

@@ -65,9 +65,12 @@ void sdb__schema_link_table(struct schema *schema, struct table *table);
 
 /* ---- semantics.c -------------------------------------------------------------------------- */
 
-/* The semantics version that an entry needs. An index's table is found in `txn`, or in `list`. */
+/*
+ * The semantics version that an entry needs. An index's table is found in `txn`, or in `list`.
+ * `is_to_store`: the version that 0.4.0 expects, if the file already excludes earlier releases.
+ */
 SDB_MUST_USE sdb_status sdb__semantics_stored(sdb_db *db, sdb_txn *txn, const struct entry *entry,
-                                              int *out);
+                                              bool is_to_store, int *out);
 int sdb__semantics_loaded(const struct made_list *list, const struct entry *entry);
 /* The groups of names that were not built in in version 0.2.0. These bits are stored. */
 enum { NEW_NAMES_ANALYTIC = 1, NEW_NAMES_VECTOR = 2, NEW_NAMES_VECTOR_TYPE = 4,

@@ -8,8 +8,10 @@
 #include "engine/base/ascii.h"
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
+#include "engine/pager/superblock.h"
 #include "engine/text/embedding.h"
 #include "index/kv/core/above.h"
+#include "index/kv/db/content_features.h"
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/parse/sql_text.h"
@@ -328,14 +330,20 @@ static int is_comparison_token(const void *context, struct token token, struct t
            is_word(token, "case");
 }
 
+/* Release 0.4.0 requires SEMANTICS_COMPARISONS of all such entries. */
+static bool may_compare_typed_column(const struct entry *entry, const char *table_text)
+{
+    return uses_typed_column(entry->kind, entry->text, table_text, is_compared_type_word) &&
+           highest_score(entry->kind, entry->text, is_comparison_token, NULL);
+}
+
 /* The last version that changed a stored result, given the text of the table, which may be NULL. */
 static int version_in_table(const struct entry *entry, const char *table_text)
 {
     const char *kind = entry->kind, *text = entry->text;
 
     if (!table_text) return sdb__semantics_needed(kind, text);
-    if (uses_typed_column(kind, text, table_text, is_compared_type_word) &&
-        highest_score(kind, text, is_comparison_token, NULL) &&
+    if (may_compare_typed_column(entry, table_text) &&
         sdb__comparisons_changed(&sdb__mem_default, table_text, text == table_text ? NULL : text))
         return SEMANTICS_COMPARISONS;
     if (may_measure_geography(kind, text, table_text)) return SEMANTICS_GEOGRAPHY;
@@ -366,10 +374,12 @@ static sdb_status find_table_text(sdb_cursor *cursor, uint32_t last, const char 
     return status == SDB_END ? SDB_OK : status;
 }
 
-sdb_status sdb__semantics_stored(sdb_db *db, sdb_txn *txn, const struct entry *entry, int *out)
+sdb_status sdb__semantics_stored(sdb_db *db, sdb_txn *txn, const struct entry *entry,
+                                 bool is_to_store, int *out)
 {
     struct arena arena = {.allocator = sdb__db_allocator(db)};
     const char *table_text = entry->text;
+    uint32_t features = 0;
     sdb_status status = SDB_OK;
 
     *out = sdb__semantics_needed(entry->kind, entry->text);
@@ -384,6 +394,9 @@ sdb_status sdb__semantics_stored(sdb_db *db, sdb_txn *txn, const struct entry *e
         sdb_cursor_close(cursor);
     }
     *out = version_in_table(entry, table_text);
+    if (status == SDB_OK && is_to_store && may_compare_typed_column(entry, table_text))
+        status = sdb__db_content_features(db, &features);
+    if (features & FEATURE_SQL_TIME_KEYS) *out = SEMANTICS_COMPARISONS;
     sdb__arena_done(&arena);
     return status;
 }

@@ -3,7 +3,6 @@
 import contextlib
 import http.client
 import itertools
-import os
 import random
 import threading
 import uuid
@@ -14,9 +13,6 @@ from cluster_harness import Node, RedisError, wait_for
 
 STALE = "?consistency=stale"
 PASSING_ERRORS = ("not committed", "outcome is unknown", "try again", "TRYAGAIN", "CLUSTERDOWN")
-# Release 0.4.0 takes an index that 0.3.0 can read too for one of 0.3.0, until it has rebuilt it.
-EARLIER_INDEX = ("indexes or generated columns of visit were computed by an earlier release: "
-                 "run REINDEX")
 # The trailing zeros are stored differently in keys since release 0.4.0.
 TIME = "datetime(1767225600 + ?1, 'unixepoch') || '.500'"
 SCHEMA = """
@@ -176,6 +172,4 @@ class Load:
                      f"{node.name} to have all writes to {name}")
         for node in nodes:
             result = node.sql("PRAGMA integrity_check", STALE)
-            is_old = node.command[0] == os.environ["SDB_PREVIOUS"]
-            assert result == [["ok"]] or (is_old and result == [[EARLIER_INDEX]]), (node.name,
-                                                                                    result)
+            assert result == [["ok"]], (node.name, result)
