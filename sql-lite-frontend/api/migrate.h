@@ -10,6 +10,10 @@
  * Which tables a statement writes is known only while it runs, because of triggers and foreign
  * keys. So a writer that meets a stale table fails with a *request*. The statement is undone, the
  * table is migrated, and the statement runs again.
+ *
+ * That must not repeat a side effect or an input. A statement that may have one first migrates all
+ * tables that its triggers can write. Once it has had one, it writes to a stale table without
+ * maintaining the stale indexes, and the table is migrated after the statement.
  */
 #ifndef SDB_SQL_API_MIGRATE_H
 #define SDB_SQL_API_MIGRATE_H
@@ -32,6 +36,8 @@ SDB_MUST_USE sdb_status sdb__migrate_table(struct sdb_sql *sql, struct table_req
 /* Runs a statement that writes, again after each request. `write` must undo a failed statement. */
 SDB_MUST_USE sdb_status sdb__migrate_around(struct sdb_stmt *stmt,
                                             sdb_status (*write)(struct sdb_stmt *stmt));
+/* Called before a planned INSERT, UPDATE, DELETE or MERGE reads a row. */
+SDB_MUST_USE sdb_status sdb__migrate_ahead(struct sdb_stmt *stmt);
 /* Whether the running statement can be restarted for a request. */
 bool sdb__migrate_may_request(const struct sdb_sql *sql);
 /* Records a request, and returns the error with which the statement has to fail. */

@@ -5,6 +5,8 @@
 
 #include "sql-lite-frontend/schema/schema.h"
 
+struct planner;
+
 /*
  * May the table or one of its indexes follow an earlier release's rule for keys? TIMESTAMP keys
  * count only `with_times`.
@@ -33,5 +35,8 @@ bool sdb__nocase_has_old_order(const struct schema *schema, const struct table *
                                const struct part *part);
 /* May a partial or expression index hold results of the old comparison? */
 bool sdb__nocase_has_old_results(const struct schema *schema, const struct index *index);
+/* Whether a plan may search a part. A first plan may, and so scans nothing (stmt_retry.c). */
+bool sdb__nocase_may_search(struct planner *planner, const struct table *table,
+                            const struct part *part);
 
 #endif

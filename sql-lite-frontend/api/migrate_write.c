@@ -6,13 +6,25 @@
 #include "engine/pager/superblock.h"
 #include "sql-lite-frontend/api/migrate.h"
 #include "sql-lite-frontend/api/migrate_keys.h"
+#include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/dml/dump_rows.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
 #include "sql-lite-frontend/schema/time_keys.h"
 
+/* Whether the writing statement runs in a callback of another that is not just a query. */
+static bool is_called_by_writer(const struct sdb_sql *sql)
+{
+    unsigned writers = 0;
+
+    for (const struct sdb_stmt *s = sql->stmts; s; s = s->next)
+        writers += s->steps && !sdb_stmt_reads_only(s);
+    return writers > 1 + (unsigned)sql->depth; /* such as the actions of foreign keys */
+}
+
 bool sdb__migrate_may_request(const struct sdb_sql *sql)
 {
-    return sql->migration.may_restart && !sdb__session_is_called(sql);
+    return sql->migration.may_restart && sql->migration.effects == sql->effects &&
+           (sql->running == 1 || !is_called_by_writer(sql));
 }
 
 sdb_status sdb__migrate_request(struct sdb_sql *sql, enum table_change change,
@@ -57,8 +69,26 @@ sdb_status sdb__migrate_for_write(struct run *run, const struct table *table,
     if (version >= 0) TRY(sdb__schema_need_semantics(db, version));
     if (sdb__migrate_may_request(sql))
         return sdb__migrate_request(sql, TABLE_MIGRATES, table, NULL);
+    if (sql->migration.may_restart)
+        sql->migration.deferred =
+            (struct table_request){TABLE_MIGRATES, table->database, table->id, 0};
     /* The writer does not maintain stale indexes, so this ends all verdicts on them. */
     return version < 0 ? SDB_OK : sdb__schema_raise_version(db, table_txn(run, table));
+}
+
+sdb_status sdb__migrate_ahead(struct sdb_stmt *stmt)
+{
+    struct sdb_sql *sql = stmt->sql;
+    const bool uses_each_row_once = sql->bulk || sql->hooks.row || sql->hooks.before_row;
+
+    if (sql->depth || sql->migration.is_dump_statement) return SDB_OK;
+    sql->effects += stmt->planner.reads_pipe;
+    if (!uses_each_row_once && !sql->functions) return SDB_OK;
+    for (const struct changer *c = stmt->planner.changers; c && sdb__migrate_may_request(sql);
+         c = c->earlier)
+        TRY(sdb__migrate_for_write(&stmt->run, c->writer->table, c->kind));
+    sql->effects += uses_each_row_once;
+    return SDB_OK;
 }
 
 sdb_status sdb__migrate_new_key(const struct sdb_sql *sql, int database, const struct table *table,
@@ -125,13 +155,19 @@ sdb_status sdb__migrate_around(struct sdb_stmt *stmt, sdb_status (*write)(struct
     struct migration_state *state = &sql->migration;
     sdb_status status;
 
-    if (sql->depth || sql->running > 1) return write(stmt);
+    if (sql->depth || (sql->running > 1 && (sql->methods.depth || is_called_by_writer(sql))))
+        return write(stmt);
     if (sql->loads_dump) sdb__dump_note_statement(stmt);
     state->may_restart = true;
+    state->effects = sql->effects;
     do status = write(stmt);
     while (status != SDB_OK && state->request.change && (status = serve_request(stmt)) == SDB_OK);
     state->request.change = TABLE_UNCHANGED;
     state->may_restart = state->is_dump_statement = false;
     state->new_index_changes = state->old_time_databases = 0;
+    /* The statement's outcome is settled. If this fails, the next write tries again. */
+    if (state->deferred.change && status != SDB_NOMEM && status != SDB_CANCELLED)
+        ASIDE(sdb__migrate_table(sql, state->deferred));
+    state->deferred.change = TABLE_UNCHANGED;
     return status;
 }

@@ -5,7 +5,9 @@
 #include <assert.h>
 
 #include "engine/base/status.h"
+#include "index/kv/core/above.h"
 #include "index/kv/core/replicating.h"
+#include "index/kv/core/txn_base.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/resolve/resolve.h"
@@ -107,10 +109,12 @@ static sdb_status compare_results(struct run *run, const struct table *table,
 static bool is_verdict_valid(const struct run *run, const struct assumption *a,
                              const struct verdict *verdict)
 {
-    return verdict->results == RESULTS_DIFFER ||
-           (verdict->results == RESULTS_CURRENT &&
-            (!db_is_replicated(run->sql->databases[a->table->database].db) ||
-             verdict->commits == sdb__keyspace_commits(a->table->keyspace)));
+    const sdb_txn *txn = table_txn(run, a->table);
+
+    if (verdict->results != RESULTS_CURRENT) return verdict->results == RESULTS_DIFFER;
+    return verdict->epoch == sdb__txn_epoch(txn) &&
+           (!db_is_follower(run->sql->databases[a->table->database].db) ||
+            (verdict->commit && verdict->commit == sdb__txn_base(txn)));
 }
 
 static sdb_status verify_assumption(struct run *run, const struct assumption *a)
@@ -118,10 +122,11 @@ static sdb_status verify_assumption(struct run *run, const struct assumption *a)
     struct verdict *verdict = a->index ? &a->index->verdict : &a->table->verdict;
 
     if (!is_verdict_valid(run, a, verdict)) {
+        const sdb_txn *txn = table_txn(run, a->table);
         sdb_status status;
 
         /* The queries of the comparison must not assume what it is to find out. */
-        *verdict = (struct verdict){RESULTS_DIFFER, sdb__keyspace_commits(a->table->keyspace)};
+        *verdict = (struct verdict){RESULTS_DIFFER, sdb__txn_epoch(txn), sdb__txn_base(txn)};
         status = compare_results(run, a->table, a->index);
         if (status == SDB_OK) {
             verdict->results = RESULTS_CURRENT;

@@ -7,7 +7,7 @@
  * finds a difference, the statement is planned again without the index.
  *
  * The verdict lasts as long as the schema: this release changes the schema before it writes to a
- * stale table. An older leader of a cluster does not, so there each commit ends the verdict.
+ * stale table. An older leader does not, so a follower's verdict holds for only one commit.
  */
 #ifndef SDB_SQL_API_STALE_RESULTS_H
 #define SDB_SQL_API_STALE_RESULTS_H

@@ -299,6 +299,7 @@ static sdb_status write_freely(struct sdb_stmt *s)
     s->run.told = s->sql->changes;
     TRY(refresh(s));
     if (s->is_ignored) return SDB_OK;
+    if (s->changer && s->sql->schema->stale_entries) TRY(sdb__migrate_ahead(s));
     if (is_definition(s)) return s->parse.replaces ? sdb__ddl_replace(s) : sdb__ddl_run(s);
     sdb__rowlist_done(&s->returned, &s->run);
     if (s->entries) return sdb__redefine_run(s);

@@ -146,8 +146,7 @@ static sdb_status plan_by_kind(struct sdb_stmt *s)
     sdb__rowset_init(&s->returned.rows, &s->run, s->column_count);
     if (statement->analyze && s->parse.status == SDB_OK) name_plan(s);
     if (s->sql->plans.heads != heads) s->may_be_cached = false;
-    if (s->sql->effects != effects) /* it has opened a pipe, which a second plan cannot read */
-        s->planner.holds_rows = s->planner.computes_ahead = false;
+    s->planner.reads_pipe = s->sql->effects != effects;
     s->is_planned = s->parse.status == SDB_OK;
     return s->parse.status;
 }

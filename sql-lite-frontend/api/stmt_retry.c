@@ -5,7 +5,8 @@
  * Vectorized operators load the relations of a join, partition the rows of a large grouping, and
  * compute a subquery in FROM for whole batches. Row operators may need less memory where nothing
  * can spill, and may not reach the row whose value does not convert. The new plan shares no state
- * with the failed one, and is used for one execution.
+ * with the failed one, and is used for one execution. It also avoids searching the NOCASE keys of
+ * release 0.2.0, which fails for some texts with a NUL (exec/stored_key.h).
  *
  * Invariant: a statement is retried at most once, and only if it has returned and written no row.
  */
@@ -16,9 +17,10 @@ bool sdb__stmt_should_retry(struct sdb_stmt *s, sdb_status status, uint64_t effe
     const struct planner *planner = &s->planner;
 
     if (!(status == SDB_LIMIT && planner->holds_rows) &&
-        !(status == SDB_INVALID && planner->computes_ahead))
+        !(status == SDB_INVALID && (planner->computes_ahead || planner->searches_old_nocase)))
         return false;
     assert(!planner->avoids_vectors);
+    if (planner->reads_pipe) return false;
     /* Release 0.3.0 called the program's functions again, whatever they did. */
     if (!s->is_planned || s->language || (effects != s->sql->effects && !session_is_0_3(s->sql)))
         return false;

@@ -24,6 +24,7 @@ struct changer {
     bool is_stale;          /* others have written since the rows were read */
     bool has_begun_row;     /* false: this execution has so far only read */
     bool has_written;       /* false: last_changer may be an earlier one at the same address */
+    struct changer *earlier; /* in planner->changers */
     const struct schema *schema; /* that it was planned with; only compared */
     struct select *outer;   /* of a trigger whose step this is */
     struct cells *cells;

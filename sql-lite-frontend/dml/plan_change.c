@@ -605,6 +605,8 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
     narrow_target(planner, c, change->table, statement->name);
     c->writer = sdb__writer_new(planner, r, over, (enum conflict)change->conflict, change->upsert);
     if (!c->writer) return NULL;
+    c->earlier = planner->changers;
+    planner->changers = c;
     c->is_direct = c->kind > STATEMENT_DELETE;
     find_named_part(c, statement->name);
     good = c->kind == STATEMENT_INSERT ? plan_insert(planner, r, c, change, names)

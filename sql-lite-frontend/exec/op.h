@@ -214,9 +214,12 @@ struct planner {
     unsigned groups;      /* that there are */
     double runs;          /* how often a query within is run, about; 0: nobody knows */
     bool live;            /* what is planned runs while the statement changes rows, and sees them */
-    bool avoids_vectors;  /* the plan that had them has failed (api/stmt_retry.c) */
+    bool avoids_vectors;  /* the first plan has failed (api/stmt_retry.c) */
     bool holds_rows;      /* such a plan may need less memory than this one */
     bool computes_ahead;  /* or may not compute a value that fails in this one */
+    bool searches_old_nocase; /* or avoids NOCASE keys that this one may fail to search */
+    bool reads_pipe;      /* a second plan would find it empty */
+    struct changer *changers; /* of the statement and its triggers, the last one first */
 };
 
 /* What is planned from here on stands under a line of its own, until it is ended. May be NULL. */

@@ -127,6 +127,9 @@ static void look_at_part(const struct from *f, unsigned i, const struct part *pa
     enum expr_op op;
 
     *out_equal = false;
+    if (collation == ORDERED_NOCASE &&
+        !sdb__nocase_may_search(f->planner, f->sources[i]->table, part))
+        return;
     for (unsigned t = 0; t < f->term_count && !*out_equal; t++) {
         const struct expr *x = f->terms[t].expr, *known, *matched = sdb__from_matched(x);
 

@@ -112,10 +112,11 @@ struct migration_state {
         enum table_change change;
         int database;
         uint32_t table_id, index_id; /* index_id 0: the primary key */
-    } request;
+    } request, deferred;             /* the latter is carried out after the statement */
+    uint64_t effects;            /* the connection's, when the statement began */
     unsigned new_index_changes;  /* a bit for each table_change that CREATE INDEX has asked for */
     unsigned old_time_databases; /* a bit for each that had only old keys when ALTER TABLE began */
-    bool may_restart;            /* the statement can be undone and run again for a request */
+    bool may_restart;            /* requests are served: the statement is undone and runs again */
     bool may_assume;             /* what is planned has its stale indexes verified before it runs */
     bool keeps_duplicates;       /* an old index that is filled again keeps all its spellings */
     bool is_dump_statement;      /* it has a form that .dump writes (dml/dump_rows.h) */
@@ -180,7 +181,7 @@ struct sdb_sql {
     struct bulk_run *bulk;     /* the running sdb__bulk_insert, or NULL */
     struct own_function *functions; /* func_own.c */
     struct collations collations;
-    uint64_t effects;          /* calls that may have side effects, and pipes that were opened */
+    uint64_t effects;          /* counts what cannot be repeated: impure calls, reads of pipes */
     int running;               /* statements that are within a step */
     uint64_t random;
     sdb_sql_options options;

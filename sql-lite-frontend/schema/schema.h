@@ -102,7 +102,7 @@ enum index_state {
 /* Whether results that an earlier release stored equal the current ones (api/stale_results.c). */
 struct verdict {
     enum { RESULTS_UNKNOWN, RESULTS_CURRENT, RESULTS_DIFFER } results;
-    uint64_t commits; /* sdb__keyspace_commits before they were compared */
+    uint64_t epoch, commit; /* sdb__txn_epoch and sdb__txn_base of the comparison */
 };
 
 struct index {

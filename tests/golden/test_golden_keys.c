@@ -110,14 +110,15 @@ START_TEST(old_nocase_keys_give_right_results_without_a_migration)
 {
     if (_i) options.flags |= SDB_OPEN_READONLY;
     open_golden("nocase1.sdb");
-    if (!_i) DO("PRAGMA query_only = 1");
     GIVES("SELECT count(*) FROM t INDEXED BY by_a GROUP BY a ORDER BY a", "2;1");
     GIVES("SELECT hex(max(a)) FROM t", "61006262");
     GIVES("SELECT rowid FROM t WHERE a = b", "1");
     GIVES("SELECT rowid FROM t INDEXED BY same WHERE a = b", "1");
     GIVES("SELECT v FROM w WHERE n = 1 ORDER BY k", "1;2;3");
     GIVES("SELECT count(*) FROM (SELECT DISTINCT k FROM clash ORDER BY k)", "1");
-    BALKS("SELECT v FROM clash WHERE k = char(97, 0, 98)", "ordered NOCASE keys with a NUL");
+    GIVES("SELECT v FROM clash WHERE k = char(97, 0, 98) ORDER BY v", "1;2");
+    GIVES("SELECT b FROM t INDEXED BY by_a WHERE a > char(97, 0, 109)", "x");
+    GIVES("SELECT v FROM w WHERE n = 1 AND k >= char(97, 0, 99) ORDER BY k", "1;2;3");
 }
 END_TEST
 

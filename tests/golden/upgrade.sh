@@ -20,6 +20,17 @@ is "$status:$out" "0:all tables have the current format" "once"
 run "$sdb" upgrade missing.sdb
 is "$status" 1 "refuses a missing file"
 
+for name in copied piped; do cat "$top/tests/sql/func/semantics0.db" >"$name.sdb"; done
+printf 'a\n8\n9\n' >rows.csv
+run "$sdb" copied.sdb "CREATE TABLE other(a); CREATE TRIGGER copy AFTER INSERT ON other
+    BEGIN INSERT INTO clash(x) VALUES (new.a); END" "COPY other FROM 'rows.csv' (HEADER)" \
+    "SELECT count(*) FROM clash WHERE x > 7"
+is "$status:$out" 0:2 "an import migrates the tables of its triggers"
+run sh -c 'cat rows.csv | "$0" piped.sdb "$1"' "$sdb" \
+    "INSERT INTO price(x) SELECT a FROM read_csv('/dev/stdin'); SELECT count(*) FROM price"
+is "$status:$out" 0:5 "a pipe is read once"
+is "$("$sdb" upgrade --dry-run piped.sdb | grep -c price)" 0 "and its table is migrated afterwards"
+
 for name in times1 times2; do
     "$sdb" "$name.sdb" .dump >"$name.sql"
     run "$sdb" "loaded-$name.sdb" ".read $name.sql"

@@ -250,11 +250,14 @@ struct table *sdb__file_resolve(struct resolver *r, struct source *source)
     const char **args = r->p->status == SDB_OK ? take_arguments(r, source, &spec->arg_count) : NULL;
     struct table *table;
 
-    if (!args || !may_read(r, source, args[0])) {
+    if (!args || !args[0] || !may_read(r, source, args[0])) {
         sdb__watch_miss(r);
         return NULL;
     }
-    sql->effects += is_read_once(args[0]);
+    if (is_read_once(args[0])) {
+        sql->effects++;
+        sql->migration.may_assume = false; /* a false assumption needs a second plan */
+    }
     spec->name = source->name;
     spec->args = args;
     retire_old_instances(sql);

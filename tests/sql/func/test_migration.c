@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_migration.c: indexes and generated columns of semantics version 0 (semantics0.sql). */
 #include <sdb/function.h>
+#include <sdb/hook.h>
 
 #include "engine/pager/superblock.h"
 #include "sql-lite-frontend/schema/semantics.h"
@@ -122,6 +123,93 @@ START_TEST(a_write_migrates_only_the_tables_that_it_reaches)
     GIVES("SELECT count(*), total_changes() FROM other", "3|4");
     expect_current_results();
     ck_assert(has_feature() && !uses_index());
+}
+END_TEST
+
+static unsigned effects;
+
+static sdb_status count_call(sdb_call *call)
+{
+    sdb_give_int(call, ++effects);
+    return SDB_OK;
+}
+
+static void count_row(void *context, sdb_action action, const char *database, const char *table,
+                      int64_t row)
+{
+    (void)context, (void)action, (void)database, (void)row;
+    effects += strcmp(table, "other") == 0;
+}
+
+static sdb_status add_clash(sdb_call *call)
+{
+    sdb_give_int(call, 1);
+    return sdb_sql_exec(sql, "INSERT INTO clash(x) VALUES (9)", NULL, NULL);
+}
+
+static sdb_status add_price(sdb_call *call)
+{
+    sdb_give_int(call, ++effects);
+    return sdb_sql_exec(sql, "INSERT INTO price VALUES (4, 9, NULL)", NULL, NULL);
+}
+
+static void define_effect(sdb_call_fn fn)
+{
+    effects = 0;
+    OK(sdb_sql_define(sql, &(sdb_function){.size = sizeof(sdb_function), .name = "effect",
+                                           .each = fn}));
+}
+
+START_TEST(a_migration_repeats_no_side_effect)
+{
+    static const char *const writes[] = {
+        "INSERT INTO other VALUES (9)", "INSERT INTO other VALUES (8 + effect())",
+        "MERGE INTO clash USING (SELECT 8 + effect() AS a) ON false "
+        "WHEN NOT MATCHED THEN INSERT (x) VALUES (a)"};
+
+    DO("CREATE TABLE other(a); CREATE TRIGGER copy AFTER INSERT ON other "
+       "BEGIN INSERT INTO clash(x) VALUES (new.a); END");
+    effects = 0;
+    if (_i) define_effect(count_call);
+    else sdb_sql_on_row(sql, count_row, NULL);
+    DO(writes[_i]);
+    ck_assert_uint_eq(effects, 1);
+    GIVES("SELECT id FROM clash WHERE round(x, 1) = 9", "6");
+}
+END_TEST
+
+START_TEST(the_action_of_a_foreign_key_migrates_its_table)
+{
+    DO("CREATE TABLE parent(k REAL PRIMARY KEY); INSERT INTO parent VALUES (5);"
+       "PRAGMA writable_schema = ON; UPDATE sqlite_schema SET sql = replace(sql, 'x REAL', "
+       "'x REAL REFERENCES parent ON UPDATE CASCADE') WHERE name = 'clash'");
+    ck_assert(!has_feature());
+    DO("PRAGMA foreign_keys = ON; UPDATE parent SET k = 9");
+    GIVES("SELECT id FROM clash WHERE round(x, 1) = 9", "3");
+}
+END_TEST
+
+START_TEST(a_function_of_a_query_migrates_the_table_that_it_writes)
+{
+    define_effect(add_clash);
+    if (_i) DO("BEGIN");
+    GIVES("SELECT effect() FROM clash WHERE id = 1", "1");
+    BALKS("SELECT effect()", "UNIQUE constraint");
+    if (_i) DO("COMMIT");
+    GIVES("SELECT id FROM clash WHERE round(x, 1) = 9", "6");
+}
+END_TEST
+
+START_TEST(a_table_is_migrated_after_a_statement_that_cannot_run_again)
+{
+    define_effect(add_price);
+    DO("CREATE TABLE other(a)");
+    if (_i) DO("BEGIN");
+    GIVES("INSERT INTO other VALUES (effect()) RETURNING a; SELECT changes()", "1;1");
+    if (_i) DO("COMMIT");
+    ck_assert(uses_index());
+    GIVES("SELECT id FROM price INDEXED BY price_rounded WHERE round(x, 1) = 9", "4");
+    expect_migrated();
 }
 END_TEST
 
@@ -405,6 +493,10 @@ int main(void)
     tcase_add_checked_fixture(cases, setup, teardown);
     tcase_add_test(cases, reads_have_current_results_and_write_nothing);
     tcase_add_loop_test(cases, a_write_migrates_only_the_tables_that_it_reaches, 0, 2);
+    tcase_add_loop_test(cases, a_migration_repeats_no_side_effect, 0, 3);
+    tcase_add_test(cases, the_action_of_a_foreign_key_migrates_its_table);
+    tcase_add_loop_test(cases, a_function_of_a_query_migrates_the_table_that_it_writes, 0, 2);
+    tcase_add_loop_test(cases, a_table_is_migrated_after_a_statement_that_cannot_run_again, 0, 2);
     tcase_add_loop_test(cases, columns_of_a_table_engine_are_recomputed_for_a_read, 0, 2);
     tcase_add_test(cases, first_write_migrates_and_later_opens_do_not);
     tcase_add_test(cases, read_only_connection_ignores_stale_indexes);
