@@ -14,6 +14,7 @@
 #include "sql-lite-frontend/api/migrate.h"
 
 #include <assert.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "engine/base/ascii.h"
@@ -26,6 +27,8 @@
 #include "sql-lite-frontend/schema/schema_entry.h"
 #include "sql-lite-frontend/schema/semantics.h"
 #include "sql-lite-frontend/schema/time_keys.h"
+
+enum { MESSAGE_BYTES = 512 }; /* as in status.h */
 
 struct migration {
     struct sdb_sql *sql;
@@ -97,6 +100,27 @@ static bool awaits_only_builds(const struct schema *schema, const struct table *
     return has_unbuilt && !table->is_stale;
 }
 
+static bool needs_comparisons(const struct schema *schema, const struct table *table,
+                              const struct index *index)
+{
+    return sdb__lookup_entry(schema, table, index)->semantics_needed == SEMANTICS_COMPARISONS;
+}
+
+/* Whether REINDEX leaves a table's stale results for later, because of an old cluster member. */
+static bool waits_for_cluster(const struct migration *m, const struct schema *schema,
+                              const struct table *table)
+{
+    bool needs_feature = false;
+
+    if (!m->statement) return false;
+    for (const struct index *i = table->indexes; i; i = i->next) {
+        if (is_selected(m, i)) return false;
+        needs_feature |= i->state == INDEX_STALE && needs_comparisons(schema, table, i);
+    }
+    needs_feature |= table->is_stale && needs_comparisons(schema, table, NULL);
+    return needs_feature && !converts_times(m, table->database);
+}
+
 static bool needs_migration(const struct migration *m, const struct schema *schema,
                             const struct table *table)
 {
@@ -107,6 +131,7 @@ static bool needs_migration(const struct migration *m, const struct schema *sche
     if (m->checks_keys)
         return m->request.change == KEY_KEEPS_ZEROS ||
                sdb__keys_are_unchecked(schema, table, converts_times(m, table->database));
+    if (waits_for_cluster(m, schema, table)) return false;
     for (const struct index *i = table->indexes; i; i = i->next)
         if (needs_rebuild(m, i) || is_selected(m, i)) return true;
     return table->is_stale;
@@ -284,6 +309,7 @@ static sdb_status migrate_tables(struct migration *m)
     struct sdb_sql *sql = m->sql;
     struct schema *schema;
     sdb_status result = SDB_OK;
+    char message[MESSAGE_BYTES] = ""; /* of `result`; the work on later tables overwrites it */
 
     TRY(sdb__session_look(sql));
     schema = sql->schema;
@@ -301,12 +327,15 @@ static sdb_status migrate_tables(struct migration *m)
         if (status == SDB_OK)
             status = session_is_open(sql) ? migrate_in_open_txn(m)
                                           : sdb__txn_try(migrate_in_own_txn, m, 0);
+        if (status != SDB_OK) {
+            result = status;
+            (void)snprintf(message, sizeof message, "%s", sdb_errmsg());
+        }
         if (m->is_explicit && !session_is_open(sql)) sdb__session_settle(sql);
-        if (status != SDB_OK) result = status;
         if (status != SDB_OK && m->is_batched) break;
     }
     sdb__schema_free(schema, sql->allocator);
-    return result;
+    return result == SDB_OK || ends_statement(result) ? result : FAIL(result, "%s", message);
 }
 
 static sdb_status migrate_all(struct migration *m)

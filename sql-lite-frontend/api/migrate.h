@@ -43,9 +43,8 @@ bool sdb__migrate_may_request(const struct sdb_sql *sql);
 /* Records a request, and returns the error with which the statement has to fail. */
 SDB_MUST_USE sdb_status sdb__migrate_request(struct sdb_sql *sql, enum table_change change,
                                              const struct table *table, const struct index *index);
-/* Called before a statement or a pass of this kind changes a table. */
-SDB_MUST_USE sdb_status sdb__migrate_for_write(struct run *run, const struct table *table,
-                                               enum statement_kind kind);
+/* Called before a statement or a pass changes a table. */
+SDB_MUST_USE sdb_status sdb__migrate_for_change(const struct changer *changer);
 /*
  * Chooses the form of a new index, or of the primary key if that is NULL, and sets the feature bit
  * that it needs. *out_text is NULL for the old form, and otherwise the table's text. A TIMESTAMP

@@ -6,8 +6,11 @@
  * it. Before the plan runs, one scan of the table verifies each stale index that it reads. If that
  * finds a difference, the statement is planned again without the index.
  *
- * The verdict lasts as long as the schema: this release changes the schema before it writes to a
- * stale table. An older leader does not, so a follower's verdict holds for only one commit.
+ * While a cluster has a member of release 0.3.0, results of that release cannot be migrated. A
+ * writer then *keeps* them: it maintains them, and refuses a row for which the two rules differ.
+ *
+ * The verdict lasts as long as the schema: this release changes the schema before any other write
+ * to a stale table. An older leader does not, so a follower's verdict holds for only one commit.
  */
 #ifndef SDB_SQL_API_STALE_RESULTS_H
 #define SDB_SQL_API_STALE_RESULTS_H
@@ -45,5 +48,13 @@ SDB_MUST_USE sdb_status sdb__results_verify(struct run *run);
 /* Whether a table's stale results can be recomputed. One scan for each stale index. */
 SDB_MUST_USE sdb_status sdb__results_are_computable(struct run *run, const struct table *table,
                                                     bool *out);
+
+struct resolver;
+struct writer;
+
+/* Sets w->old_rules if the table has stale results that must be kept, and all of them can be. */
+void sdb__results_plan_keeping(struct writer *w, struct resolver *r, struct select *over);
+/* Fails if the rules differ for w->row in an index, or in the generated columns if that is NULL. */
+SDB_MUST_USE sdb_status sdb__results_check_row(struct writer *w, const struct index *index);
 
 #endif

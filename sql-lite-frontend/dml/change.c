@@ -471,7 +471,7 @@ sdb_status sdb__change_begin(struct changer *changer)
     const uint64_t rollbacks = sdb__txn_rollbacks(table_txn(run, table));
     bool again;
 
-    if (run->schema->stale_entries) TRY(sdb__migrate_for_write(run, table, changer->kind));
+    if (run->schema->stale_entries) TRY(sdb__migrate_for_change(changer));
     if (table->rollbacks != rollbacks) run->sql->last_changer = NULL; /* through sdb/kv.h */
     table->rollbacks = rollbacks;
     again = take_turn(changer);

@@ -4,6 +4,7 @@
 
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "sql-lite-frontend/api/stale_results.h"
 #include "sql-lite-frontend/schema/row_name.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 #include "sql-lite-frontend/schema/time_keys.h"
@@ -37,6 +38,7 @@ static sdb_status compute(struct writer *w, const struct index *index, struct co
     int64_t now = run->now_ms;
     sdb_status status;
 
+    if (w->keeps_old_results) TRY(sdb__results_check_row(w, index));
     run->now_ms = 0;
     status = sdb__code_value(code, &w->eval, out);
     if (status == SDB_OK && run->now_ms)
@@ -130,7 +132,7 @@ sdb_status sdb__entry_has(struct writer *w, const struct index *index, unsigned 
 {
     const struct value *value;
 
-    *out = index->state != INDEX_STALE &&
+    *out = writer_index_state(w, index) != INDEX_STALE &&
            !(w->eval.run->sql->is_converting && index_has_labels(index));
     if (!*out || !w->wheres[at]) return SDB_OK;
     TRY(compute(w, index, w->wheres[at], &value));
@@ -205,7 +207,7 @@ sdb_status sdb__entry_del(struct writer *w, const struct index *index, const str
     sdb_status status;
     bool alone, has;
 
-    if (index->state == INDEX_STALE) return SDB_OK;
+    if (writer_index_state(w, index) == INDEX_STALE) return SDB_OK;
     if (index->spec) return write_method_entry(w, index, CHANGE_DELETE, row, number);
     if (index->where && index->has_expressions) { /* which may fail for rows that it has not */
         struct value shown = *w->number_at;
@@ -270,7 +272,7 @@ sdb_status sdb__entry_collides(struct writer *w, const struct trial *t, int64_t 
     *out = false;
     if (w->stays[t->at]) return SDB_OK;
     TRY(sdb__collate_judge_key(w->eval.run->sql->schema, index->parts, index->count));
-    if (index->state == INDEX_STALE)
+    if (writer_index_state(w, index) == INDEX_STALE)
         return FAIL(SDB_INVALID, "UNIQUE index \"%s\" was built by an earlier release and cannot "
                     "be enforced until it is rebuilt: run REINDEX", index->name);
     TRY(sdb__entry_has(w, index, t->at, &has));

@@ -10,6 +10,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
+#include "sql-lite-frontend/api/stale_results.h"
 #include "sql-lite-frontend/dml/writer.h"
 #include "sql-lite-frontend/types/type_standard.h"
 #include "sql-lite-frontend/types/stored_value.h"
@@ -200,7 +201,7 @@ sdb_status sdb__writer_generate(struct writer *w)
         *to = *value;
         TRY(to_stored_form(w, &table->columns[w->generated[i].column], to));
     }
-    return SDB_OK;
+    return w->keeps_old_results ? sdb__results_check_row(w, NULL) : SDB_OK;
 }
 
 sdb_status sdb__writer_regenerate(struct writer *w, bool *out_changed)

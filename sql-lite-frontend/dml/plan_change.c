@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "engine/base/status.h"
+#include "sql-lite-frontend/api/stale_results.h"
 #include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/dml/changer.h"
@@ -605,6 +606,7 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
     narrow_target(planner, c, change->table, statement->name);
     c->writer = sdb__writer_new(planner, r, over, (enum conflict)change->conflict, change->upsert);
     if (!c->writer) return NULL;
+    if (r->schema->stale_entries) sdb__results_plan_keeping(c->writer, r, over);
     c->earlier = planner->changers;
     planner->changers = c;
     c->is_direct = c->kind > STATEMENT_DELETE;

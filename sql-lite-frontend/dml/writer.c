@@ -364,7 +364,8 @@ static sdb_status look_for_other(struct writer *w, const struct trial *t, int64_
     bool alone = false, has = false;
 
     *out_found = false;
-    if (t->index->state != INDEX_READY || (index_has_old_time_key(t->index) && !dump_has_row_of(w)))
+    if (writer_index_state(w, t->index) != INDEX_READY ||
+        (index_has_old_time_key(t->index) && !dump_has_row_of(w)))
         return sdb__entry_collides(w, t, number, own, out_found);
     if (!w->stays[t->at]) TRY(sdb__entry_has(w, t->index, t->at, &has));
     if (has) TRY(sdb__entry_key(w, t->index, w->row, number, &alone));
@@ -657,8 +658,8 @@ sdb_status sdb__writer_enter(struct writer *w, const struct index *index, unsign
     if (!has) return SDB_OK;
     TRY(sdb__entry_key(w, index, w->row, number, &alone));
     if (alone) {
-        TRY(index_has_old_time_key(index) && index->state == INDEX_READY && !dump_has_row_of(w) &&
-                    !w->eval.run->sql->migration.keeps_duplicates
+        TRY(index_has_old_time_key(index) && writer_index_state(w, index) == INDEX_READY &&
+                    !dump_has_row_of(w) && !w->eval.run->sql->migration.keeps_duplicates
                 ? sdb__old_time_key_find(w, index, number, (sdb_slice){NULL, 0}, &has)
                 : is_entered(w, index, &has));
         if (has) return clear_way(w, index, CONFLICT_ABORT, &ignored);

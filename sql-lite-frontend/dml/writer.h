@@ -62,7 +62,16 @@ struct writer {
     const struct table *sequences; /* AUTOINCREMENT: sqlite_sequence, and the table's row in it */
     int64_t sequence_row, sequence; /* what it says; -1: it is not there */
     bool merges_sequence, creates_sequence; /* the second: that row need not be committed */
+    struct old_rules *old_rules; /* NULL: it cannot maintain stale results (stale_results.h) */
+    bool keeps_old_results;      /* the running statement does so */
 };
+
+/* The state in which the writer treats an index. */
+static inline enum index_state writer_index_state(const struct writer *w, const struct index *index)
+{
+    return index->state == INDEX_STALE && w->keeps_old_results ? INDEX_READY
+                                                               : (enum index_state)index->state;
+}
 
 static inline sdb_txn *writer_txn(const struct writer *w)
 {

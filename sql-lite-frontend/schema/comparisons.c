@@ -27,6 +27,11 @@ struct operand_set {
     unsigned variables; /* how many are not literals */
 };
 
+/* The functions that choose among their arguments. */
+static const char *const branches[] = {"if", "iif", NULL};
+static const char *const defaults[] = {"coalesce", "ifnull", NULL};
+static const char *const orders[] = {"greatest", "least", "max", "min", "nullif", NULL};
+
 static unsigned classify(const struct definition *table, const struct expr *x);
 
 static bool is_one_of(const char *name, const char *const *names)
@@ -124,9 +129,6 @@ static unsigned classify_branches(const struct definition *table, const struct e
 
 static unsigned classify_call(const struct definition *table, const struct expr *x)
 {
-    static const char *const branches[] = {"if", "iif", NULL};
-    static const char *const defaults[] = {"coalesce", "ifnull", NULL};
-    static const char *const orders[] = {"greatest", "least", "max", "min", "nullif", NULL};
     struct operand_set set;
 
     if (is_one_of(x->name, branches)) return classify_branches(table, x);
@@ -227,4 +229,95 @@ bool sdb__comparisons_changed_in_check(const sdb_allocator *allocator, const cha
 
     sdb__arena_done(&arena);
     return all & HAS_CHANGED && all & USES_TYPES;
+}
+
+/* ---- listing the changed operations ------------------------------------------------------- */
+
+struct operation_search {
+    struct arena *arena;
+    const struct definition *table;
+    struct changed_operation **list;
+    bool is_out_of_memory;
+};
+
+static void begin_operation(struct operation_search *s)
+{
+    struct changed_operation *added = sdb__arena_alloc(s->arena, sizeof *added);
+
+    s->is_out_of_memory |= !added;
+    if (!added) return;
+    *added = (struct changed_operation){.next = *s->list};
+    *s->list = added;
+}
+
+static void list_scalar(struct operation_search *s, const struct expr *x)
+{
+    struct compared_operand *added = sdb__arena_alloc(s->arena, sizeof *added);
+    const unsigned kind = classify(s->table, x);
+
+    s->is_out_of_memory |= !added;
+    if (s->is_out_of_memory) return;
+    *added = (struct compared_operand){
+        .next = (*s->list)->operands,
+        .expr = x,
+        .is_literal = !(kind & ~(unsigned)IS_TEXT_LITERAL),
+        .is_computed = kind & IS_COMPUTED,
+        .uses_types = kind & USES_TYPES,
+        .uses_time = kind & USES_TIME,
+        .may_be_number = kind & USES_TYPES && (kind & IS_NUMBER || !(kind & USES_TIME)),
+        .is_stored_time = kind & USES_TIME && (kind & IS_TIME || !(kind & IS_COMPUTED))};
+    (*s->list)->operands = added;
+}
+
+static void list_operand(struct operation_search *s, const struct expr *x)
+{
+    if (!x) return;
+    if (x->kind != EXPR_ROW) list_scalar(s, x);
+    else for (const struct item *i = x->list.first; i; i = i->next) list_scalar(s, i->expr);
+}
+
+static void list_branches(struct operation_search *s, const struct expr *x)
+{
+    unsigned position = 0;
+
+    begin_operation(s);
+    list_operand(s, x->right);
+    for (const struct item *i = x->list.first; i; i = i->next, position++)
+        if (position % 2 || !i->next) list_operand(s, i->expr);
+    if (!x->left) return;
+    begin_operation(s);
+    list_operand(s, x->left);
+    for (const struct item *i = x->list.first; i && i->next; i = i->next->next)
+        list_operand(s, i->expr);
+}
+
+static bool list_operation(void *context, struct expr *x)
+{
+    struct operation_search *s = context;
+    const bool is_call = x->kind == EXPR_CALL;
+    const bool has_branches =
+        is_call ? is_one_of(x->name, branches) : x->kind == EXPR_CASE && x->op != OP_AND;
+    const bool compares =
+        is_call ? is_one_of(x->name, defaults) || is_one_of(x->name, orders)
+                : x->kind == EXPR_IN || x->kind == EXPR_CASE ||
+                      (x->kind == EXPR_BINARY && x->op >= OP_EQ && x->op <= OP_IS_NOT);
+
+    if ((!has_branches && !compares) || !(classify(s->table, x) & HAS_CHANGED)) return true;
+    if (has_branches) {
+        list_branches(s, x);
+    } else {
+        begin_operation(s);
+        list_operand(s, x->left);
+        list_operand(s, x->right);
+        for (const struct item *i = x->list.first; i; i = i->next) list_operand(s, i->expr);
+    }
+    return !s->is_out_of_memory;
+}
+
+sdb_status sdb__comparisons_list(struct arena *arena, const struct definition *table,
+                                 struct expr *x, struct changed_operation **list)
+{
+    struct operation_search s = {.arena = arena, .table = table, .list = list};
+
+    return sdb__expr_walk(x, list_operation, &s) ? SDB_OK : SDB_NOMEM;
 }

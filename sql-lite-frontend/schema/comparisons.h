@@ -18,4 +18,26 @@ bool sdb__comparisons_changed(const sdb_allocator *allocator, const char *table_
 bool sdb__comparisons_changed_in_check(const sdb_allocator *allocator, const char *table_text,
                                        const struct expr *check);
 
+/* One of the operands that a changed operation compares, or chooses from. */
+struct compared_operand {
+    struct compared_operand *next;
+    const struct expr *expr;
+    bool is_literal, is_computed;
+    bool uses_types;     /* it has a TIMESTAMP, BOOLEAN or DECIMAL column, or a condition */
+    bool uses_time;      /* it names a TIMESTAMP column */
+    bool may_be_number;  /* a BOOLEAN or a DECIMAL */
+    bool is_stored_time; /* it returns a TIMESTAMP column as it is spelled */
+    struct code *code;   /* these two are for the caller to set */
+    struct value value;
+};
+
+struct changed_operation {
+    struct changed_operation *next;
+    struct compared_operand *operands;
+};
+
+/* Adds the changed operations in an unresolved expression, which may be NULL, to *list. */
+SDB_MUST_USE sdb_status sdb__comparisons_list(struct arena *arena, const struct definition *table,
+                                              struct expr *x, struct changed_operation **list);
+
 #endif

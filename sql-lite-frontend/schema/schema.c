@@ -152,6 +152,15 @@ static enum index_state state_of(const struct value fields[FIELDS], int semantic
     return sdb__value_integer(&fields[FIELD_DUPLICATES]) ? INDEX_DUPLICATES : INDEX_READY;
 }
 
+/* A stale entry does not show its duplicates flag, so no writer may take it for maintainable. */
+static int stored_semantics(const struct value fields[FIELDS], int semantics_needed)
+{
+    const int version = (int)sdb__value_integer(&fields[FIELD_SEMANTICS]);
+
+    return semantics_needed == SEMANTICS_COMPARISONS && version < semantics_needed &&
+                   sdb__value_integer(&fields[FIELD_DUPLICATES]) ? -1 : version;
+}
+
 static uint8_t calls_program(const struct entry *e, const struct value fields[FIELDS])
 {
     return sdb__semantics_calls_new_name(e) & (uint8_t)~sdb__value_integer(&fields[FIELD_BUILTINS]);
@@ -194,7 +203,24 @@ sdb_status sdb__schema_need_features(sdb_db *db, const char *keyspace, sdb_slice
     return status;
 }
 
-/* Gives `made` the state and flags of the stored entry with its number, if there is one. */
+/*
+ * While a cluster has a member of release 0.3.0, a new entry gets that release's version, and is
+ * filled under its rules (api/stale_results.h). An index method may fill its index in other ways.
+ */
+static sdb_status new_state(sdb_db *db, sdb_txn *txn, struct made *made)
+{
+    int needed;
+
+    TRY(sdb__semantics_stored(db, txn, &made->entry, false, &needed));
+    if (needed != SEMANTICS_COMPARISONS || sdb__semantics_mentions(made->entry.text, "using") ||
+        sdb__db_may_use_feature(db, FEATURE_SQL_TIME_KEYS))
+        return SDB_OK;
+    made->data_state = INDEX_STALE;
+    made->semantics = SEMANTICS_TYPES;
+    return SDB_OK;
+}
+
+/* Gives `made` the state and flags of the stored entry with its number, or those of a new one. */
 static sdb_status stored_state(sdb_db *db, sdb_txn *txn, struct made *made)
 {
     struct arena arena = {.allocator = sdb__db_allocator(db)};
@@ -209,7 +235,7 @@ static sdb_status stored_state(sdb_db *db, sdb_txn *txn, struct made *made)
 
     TRY(open_keyspace(db, 0, &keyspace));
     status = sdb_get(txn, keyspace, key, &value);
-    if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
+    if (status != SDB_OK) return status == SDB_NOTFOUND ? new_state(db, txn, made) : status;
     TRY(read_fields(key, value, &entry.id, fields));
     status = keep_entry(&arena, fields, &entry);
     if (status == SDB_OK) status = sdb__semantics_stored(db, txn, &entry, false, &needed);
@@ -217,8 +243,9 @@ static sdb_status stored_state(sdb_db *db, sdb_txn *txn, struct made *made)
     if (status == SDB_OK && strcmp(entry.kind, "index") == 0)
         status = sdb__semantics_stored(db, txn, &made->entry, false, &needed_now);
     if (status == SDB_OK) {
-        made->data_state = (uint8_t)state_of(fields, needed > needed_now ? needed : needed_now);
-        made->semantics = (int)sdb__value_integer(&fields[FIELD_SEMANTICS]);
+        if (needed_now > needed) needed = needed_now;
+        made->data_state = (uint8_t)state_of(fields, needed);
+        made->semantics = stored_semantics(fields, needed);
         made->needs_program = calls_program(&entry, fields);
         made->is_nocase_unchecked = lacks_nocase_check(&entry, fields);
         made->entry.has_time_mark = entry.has_time_mark;
@@ -463,7 +490,7 @@ static sdb_status read_entry(const sdb_txn *txn, struct schema *schema, int data
     made.semantics_needed = before ? before->semantics_needed
                                    : sdb__semantics_loaded(list, &made.entry);
     made.data_state = (uint8_t)state_of(fields, made.semantics_needed);
-    made.semantics = (int)sdb__value_integer(&fields[FIELD_SEMANTICS]);
+    made.semantics = stored_semantics(fields, made.semantics_needed);
     made.needs_program = !before || before->needs_program ? calls_program(&made.entry, fields) : 0;
     made.is_nocase_unchecked =
         (!before || before->is_nocase_unchecked) && lacks_nocase_check(&made.entry, fields);

@@ -337,6 +337,15 @@ static bool may_compare_typed_column(const struct entry *entry, const char *tabl
            highest_score(entry->kind, entry->text, is_comparison_token, NULL);
 }
 
+int sdb__semantics_before_comparisons(const struct entry *entry, const char *table_text)
+{
+    const char *kind = entry->kind, *text = entry->text;
+
+    if (may_measure_geography(kind, text, table_text)) return SEMANTICS_GEOGRAPHY;
+    if (uses_typed_column(kind, text, table_text, is_own_type_word)) return SEMANTICS_TYPES;
+    return sdb__semantics_needed(kind, text);
+}
+
 /* The last version that changed a stored result, given the text of the table, which may be NULL. */
 static int version_in_table(const struct entry *entry, const char *table_text)
 {
@@ -346,9 +355,7 @@ static int version_in_table(const struct entry *entry, const char *table_text)
     if (may_compare_typed_column(entry, table_text) &&
         sdb__comparisons_changed(&sdb__mem_default, table_text, text == table_text ? NULL : text))
         return SEMANTICS_COMPARISONS;
-    if (may_measure_geography(kind, text, table_text)) return SEMANTICS_GEOGRAPHY;
-    if (uses_typed_column(kind, text, table_text, is_own_type_word)) return SEMANTICS_TYPES;
-    return sdb__semantics_needed(kind, text);
+    return sdb__semantics_before_comparisons(entry, table_text);
 }
 
 /* ---- schema entries ----------------------------------------------------------------------- */

@@ -15,6 +15,7 @@
 
 #include <stdbool.h>
 
+struct entry;
 struct schema;
 
 enum { SEMANTICS_FUNCTIONS = 1, SEMANTICS_TYPES, SEMANTICS_GEOGRAPHY, SEMANTICS_COMPARISONS };
@@ -25,6 +26,8 @@ enum { SEMANTICS_FUNCTIONS = 1, SEMANTICS_TYPES, SEMANTICS_GEOGRAPHY, SEMANTICS_
  * false positive is possible. It costs one needless rebuild.
  */
 int sdb__semantics_needed(const char *kind, const char *text);
+/* The version that release 0.3.0 gives an entry which now needs SEMANTICS_COMPARISONS. */
+int sdb__semantics_before_comparisons(const struct entry *entry, const char *table_text);
 
 /*
  * The name of a table or index that stored the results of a program's `function` before there was

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* replication_format_cases.c: a database uses only the formats that its readers have confirmed. */
+#include <stdio.h>
+
 #include "index/kv/core/above.h"
 #include "index/kv/core/format_level.h"
 #include "index/kv/replication/replication_entry.h"
@@ -95,12 +97,76 @@ START_TEST(timestamp_keys_keep_the_old_form_until_all_members_are_new)
        "INSERT INTO k VALUES ('2026-01-01 10:00:00.0', 1, 'a'); ALTER TABLE k RENAME s TO name;"
        "ALTER TABLE k ALTER name TYPE ANY; REINDEX");
     BALKS("INSERT INTO k VALUES ('2026-01-01 10:00:00', 1, 'b')", "UNIQUE constraint failed");
-    BALKS("CREATE INDEX changed ON k(nullif(at, name))", "member seven");
+    BALKS("CREATE INDEX changed ON k(nullif(at, substr(at, 1, 19)))", "member seven");
     ck_assert_uint_lt(level_of_file(g.leader), FORMAT_LEVEL_0_4);
     limit_to(READERS_MEMBERS, FORMAT_LEVEL_0_4);
     DO("REINDEX");
     ck_assert_uint_eq(level_of_file(g.leader), FORMAT_LEVEL_0_4);
     GIVES("SELECT name FROM k WHERE at = '2026-01-01 10:00:00'; PRAGMA integrity_check", "a;ok");
+}
+END_TEST
+
+#define TEN "'2026-01-01 10:00:00"
+
+START_TEST(old_comparisons_in_indexes_are_maintained_until_all_members_are_new)
+{
+    sdb_sql *sql = g.leader->sql;
+
+    DO("CREATE TABLE k(n INT, at TIMESTAMP, fin TIMESTAMP, flag BOOLEAN, s TEXT) STRICT;"
+       "INSERT INTO k VALUES (1, " TEN ".000', " TEN ".500', TRUE, 'a');"
+       "CREATE UNIQUE INDEX later ON k(max(at, fin));"
+       "CREATE INDEX listed ON k(n) WHERE trim(s) IN (flag, NULL) OR s = 'b';"
+       "INSERT INTO k VALUES (2, " TEN ".70', " TEN ".70', TRUE, 'b'), (3, NULL, NULL, 0, 'b');"
+       "UPDATE k SET fin = " TEN ".9' WHERE n = 2; DELETE FROM k WHERE n = 3");
+    BALKS("INSERT INTO k(at, fin) VALUES (" TEN "', " TEN ".5')", "UNIQUE constraint failed");
+    BALKS("INSERT INTO k(at, fin) VALUES (" TEN ".1', " TEN ".10')", "index \"later\": this needs");
+    BALKS("UPDATE k SET s = '1.0'", "index \"listed\"");
+    BALKS("UPDATE k SET s = '1.0'", "member seven");
+    BALKS("CREATE INDEX spelled ON k(coalesce(replace(at, ' ', 'T'), at) < fin)", "member seven");
+    member_apply(g.follower);
+    ck_assert_uint_lt(level_of_file(g.follower), FORMAT_LEVEL_0_4);
+    /* A stale index is read only if it has exactly the entries of the table's rows. */
+    for (int i = 0; i < 2; i++) {
+        const char *query = i ? "SELECT n FROM k WHERE max(at, fin) = " TEN ".9'"
+                              : "SELECT n FROM k WHERE n > 0 AND "
+                                "(trim(s) IN (flag, NULL) OR s = 'b')";
+        char explain[160];
+
+        GIVES(query, "2");
+        (void)snprintf(explain, sizeof explain, "EXPLAIN QUERY PLAN %s", query);
+        ck_assert_ptr_nonnull(strstr(sql_rows(sql, explain), i ? "later" : "listed"));
+    }
+    limit_to(READERS_MEMBERS, FORMAT_LEVEL_0_4);
+    GIVES("UPDATE k SET s = '1.0'; PRAGMA integrity_check", "ok");
+    ck_assert_uint_eq(level_of_file(g.leader), FORMAT_LEVEL_0_4);
+}
+END_TEST
+
+START_TEST(old_comparisons_in_generated_columns_are_maintained_too)
+{
+    sdb_sql *sql = g.leader->sql;
+
+    DO("CREATE TABLE k(at TIMESTAMP, fin TIMESTAMP, g TIMESTAMP AS (nullif(fin, at))) STRICT;"
+       "INSERT INTO k VALUES (" TEN ".0', " TEN ".0'), (" TEN "', " TEN ".50');"
+       "CREATE INDEX by_g ON k(g); UPDATE k SET fin = " TEN ".60' WHERE g IS NOT NULL;"
+       "DELETE FROM k WHERE g IS NULL");
+    BALKS("UPDATE k SET at = " TEN ".6'", "generated column of table \"k\": this needs");
+    GIVES("SELECT g FROM k", "2026-01-01 10:00:00.60");
+    ck_assert_uint_lt(level_of_file(g.leader), FORMAT_LEVEL_0_4);
+    limit_to(READERS_MEMBERS, FORMAT_LEVEL_0_4);
+    GIVES("UPDATE k SET at = " TEN ".6'; SELECT g IS NULL FROM k; PRAGMA integrity_check", "1;ok");
+}
+END_TEST
+
+START_TEST(reindex_names_the_old_member_or_waits_for_it)
+{
+    sdb_sql *sql = g.leader->sql;
+
+    DO("CREATE TABLE k(at TIMESTAMP, fin TIMESTAMP) STRICT; CREATE INDEX later ON k(max(at, fin));"
+       "CREATE TABLE s(at TIMESTAMP PRIMARY KEY) STRICT; INSERT INTO s VALUES (" TEN ".500')");
+    BALKS("REINDEX", "member seven");
+    DO("REINDEX s");
+    ck_assert_uint_lt(level_of_file(g.leader), FORMAT_LEVEL_0_4);
 }
 END_TEST
 
@@ -163,6 +229,9 @@ TCase *format_cases(void)
                         sizeof new_statements / sizeof *new_statements);
     tcase_add_test(cases, what_the_old_release_accepted_keeps_its_form);
     tcase_add_test(cases, timestamp_keys_keep_the_old_form_until_all_members_are_new);
+    tcase_add_test(cases, old_comparisons_in_indexes_are_maintained_until_all_members_are_new);
+    tcase_add_test(cases, old_comparisons_in_generated_columns_are_maintained_too);
+    tcase_add_test(cases, reindex_names_the_old_member_or_waits_for_it);
     tcase_add_test(cases, a_level_in_use_stays_usable_and_is_stated_after_a_restart);
     tcase_add_test(cases, a_refused_write_does_not_mark_a_follower);
     tcase_add_test(cases, a_probe_leaves_no_trace);

@@ -15,6 +15,7 @@ NEW_STATEMENT = "CREATE MATERIALIZED VIEW IF NOT EXISTS total AS SELECT count(*)
 OLD_STATEMENTS = ("CREATE TABLE days AS SELECT day FROM sale",
                   "CREATE TABLE visit(at TIMESTAMP UNIQUE, until TIMESTAMP) STRICT",
                   "CREATE INDEX visit_end ON visit(coalesce(until, at))",
+                  "CREATE INDEX visit_last ON visit(max(until, at))",
                   "INSERT INTO visit(at) VALUES ('2026-01-01 10:00:00.500')")
 
 
