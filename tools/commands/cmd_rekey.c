@@ -2,6 +2,7 @@
 /* cmd_rekey.c: sdb encrypt, sdb decrypt and sdb rekey, which all call sdb_rekey. */
 #include "tools/commands/cmd_rekey.h"
 
+#include <sdb/backup.h>
 #include <sdb/kinds.h>
 #include <string.h>
 
@@ -12,6 +13,7 @@ struct key_change {
     const sdb_encryption_key *from, *to;
     unsigned flags;
     const char *activity, *result;
+    bool ends_backups; /* it rewrites a file that has a log archive */
 };
 
 static int change_key(struct tool *tool, const struct args *args, struct key_change change)
@@ -31,6 +33,10 @@ static int change_key(struct tool *tool, const struct args *args, struct key_cha
         (void)printf("{\"seconds\":%.6f}\n", seconds);
     else
         (void)printf("%s %s\n", change.result, tool->path);
+    if (change.ends_backups)
+        tool_note("sdb: warning: make a new backup of %s%s: its log archive cannot roll earlier "
+                  "backups forward past this change", tool->path,
+                  change.to ? "" : " after a write with --archive");
     return STATUS_DONE;
 }
 
@@ -42,8 +48,10 @@ static void note_drives(void *context, const char *message)
 }
 
 /* Opens the database once, so that a wrong path or key is reported before a prompt. */
-static int check_old_key(struct tool *tool, const struct args *args, const sdb_encryption_key *key)
+static int check_old_key(struct tool *tool, const struct args *args, const sdb_encryption_key *key,
+                         bool *out_has_archive)
 {
+    sdb_log_archive_info archive = {.size = sizeof archive};
     struct tool probe = *tool;
     sdb_db *db;
     int done;
@@ -52,11 +60,12 @@ static int check_old_key(struct tool *tool, const struct args *args, const sdb_e
     probe.options.encryption_key = key;
     done = tool_open(&probe, tool->path, TOOL_WRITE, &db);
     if (done) return done;
-    if (strcmp(args->command->name, "encrypt") == 0) {
-        const sdb_status status = sdb_kinds_omitted(db, SDB_COPY_BACKUP, note_drives, NULL);
+    sdb_status status = sdb_log_archive_stat(db, &archive);
 
-        if (status != SDB_OK) done = tool_fail_status(tool, status);
-    }
+    if (status == SDB_OK && strcmp(args->command->name, "encrypt") == 0)
+        status = sdb_kinds_omitted(db, SDB_COPY_BACKUP, note_drives, NULL);
+    if (status != SDB_OK) done = tool_fail_status(tool, status);
+    *out_has_archive = archive.location[0] != '\0';
     return tool_close(&probe, db, done);
 }
 
@@ -64,23 +73,24 @@ int cmd_encrypt(struct tool *tool, const struct args *args)
 {
     const sdb_encryption_key *given = tool->options.encryption_key;
     sdb_encryption_key *typed = NULL;
+    bool has_archive = false;
     int done;
 
     tool->path = args->operand[0].text;
     if (sdb_file_is_encrypted(tool->path))
         return tool_fail(tool, "it is already encrypted; 'sdb rekey' changes its key");
-    done = check_old_key(tool, args, NULL);
+    done = check_old_key(tool, args, NULL, &has_archive);
     if (!done && !given) done = keys_read_new(tool, NULL, "--key-file", &typed);
     if (!done)
         done = change_key(tool, args, (struct key_change){NULL, given ? given : typed, 0,
-                                                          "encrypting", "encrypted"});
+                                                          "encrypting", "encrypted", has_archive});
     sdb_encryption_key_free(typed);
     return done;
 }
 
-static int check_encrypted(struct tool *tool, const struct args *args)
+static int check_encrypted(struct tool *tool, const struct args *args, bool *out_has_archive)
 {
-    const int done = check_old_key(tool, args, tool->options.encryption_key);
+    const int done = check_old_key(tool, args, tool->options.encryption_key, out_has_archive);
 
     if (done || tool->options.encryption_key) return done;
     return tool_fail(tool, "it is not encrypted; see 'sdb encrypt'");
@@ -88,23 +98,26 @@ static int check_encrypted(struct tool *tool, const struct args *args)
 
 int cmd_decrypt(struct tool *tool, const struct args *args)
 {
-    const int done = check_encrypted(tool, args);
+    bool has_archive = false;
+    const int done = check_encrypted(tool, args, &has_archive);
 
     if (done) return done;
     return change_key(tool, args, (struct key_change){tool->options.encryption_key, NULL, 0,
-                                                      "decrypting", "decrypted"});
+                                                      "decrypting", "decrypted", has_archive});
 }
 
 int cmd_rekey(struct tool *tool, const struct args *args)
 {
     const unsigned flags = args_given(args, "data-key") ? SDB_REKEY_DATA_KEY : 0;
     sdb_encryption_key *key = NULL;
-    int done = check_encrypted(tool, args);
+    bool has_archive = false;
+    int done = check_encrypted(tool, args, &has_archive);
 
     if (!done) done = keys_read_new(tool, args_value(args, "new-key-file"), "--new-key-file", &key);
     if (!done)
         done = change_key(tool, args, (struct key_change){tool->options.encryption_key, key, flags,
-                                                          "rewriting", "changed the key of"});
+                                                          "rewriting", "changed the key of",
+                                                          has_archive && flags});
     sdb_encryption_key_free(key);
     return done;
 }
