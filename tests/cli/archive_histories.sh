@@ -138,16 +138,125 @@ restore --archive archive
 is "$status:$keys" "0:a cloned" "but not from a backup of the copy"
 cd .. || exit 1
 
+# scene NAME: continues in a new folder. Commit 2 is in the backup, and commit 3 in the archive.
+scene()
+{
+    mkdir "$work/$1" && cd "$work/$1" || exit 1
+    put app.sdb a --archive archive
+    "$sdb" backup app.sdb base.sdb >/dev/null
+    put app.sdb b
+}
+
+# ---- a rewritten file in the place of the original ----------------------------------------------
+scene recovered
+"$sdb" recover app.sdb new.sdb >/dev/null
+rm app.sdb-archref && mv new.sdb app.sdb
+restore --archive archive
+is "$status:$keys:$err" "0:a b:" "a recovered file without a new commit hides nothing"
+put app.sdb c
+like "$status:$err" "0:*not archived*recovered*new backup*" "its writer is warned"
+restore --archive archive
+like "$status:$keys:$err" "1::*after commit 3*rewritten or replaced*new backup*" "so is a restore"
+restore --archive archive --until commit:3
+is "$status:$keys:$err" "0:a b:" "an earlier target is still reached"
+put app.sdb d --archive archive
+rm base.sdb && "$sdb" backup app.sdb base.sdb >/dev/null
+put app.sdb e
+restore --archive archive
+is "$status:$keys:$err" "0:a b c d e:" "a new backup is rolled forward"
+
+scene recovered-and-lost
+"$sdb" recover app.sdb new.sdb >/dev/null
+put new.sdb c --archive archive
+put new.sdb d
+rm app.sdb new.sdb
+restore --archive archive
+is "$status:$keys" "0:a b c d" "a recovered file that archives from its first commit is followed"
+
+scene dumped
+"$sdb" app.sdb .dump 2>/dev/null | "$sdb" new.sdb
+mv new.sdb app.sdb
+put app.sdb c
+like "$status:$err" "0:*not archived*replaced*" "the writer of a loaded dump is warned"
+restore --archive archive
+like "$status:$keys:$err" "1::*rewritten or replaced*" "and its commits are missed"
+rm app.sdb
+put app.sdb z --archive archive
+restore --archive archive
+like "$status:$keys:$err" "0:a b:*warning*another database now*" \
+    "a new database that is archived from its start only gives a warning"
+
+# ---- a backup of an abandoned history -----------------------------------------------------------
+scene abandoned
+put app.sdb undone
+"$sdb" backup app.sdb late.sdb >/dev/null
+rm app.sdb && "$sdb" restore base.sdb app.sdb --archive archive --until commit:3 >/dev/null
+put app.sdb c
+restore --archive archive
+is "$status:$keys:$err" "0:a b c:" "a backup from before the fork gives no warning"
+mv late.sdb base.sdb
+restore --archive archive --json
+like "$keys:$out:$err" 'a b undone:*"log_ends_early":true*warning*later history*cannot reach*' \
+    "one from after it does"
+restore --archive archive --until commit:4
+is "$status:$keys:$err" "0:a b undone:" "unless its commit is asked for"
+rm base.sdb && "$sdb" backup app.sdb base.sdb >/dev/null
+restore --archive archive
+is "$status:$keys:$err" "0:a b c:" "a backup of the later history gives none"
+
+scene unknown-fork
+put app.sdb undone
+"$sdb" restore base.sdb live.sdb --archive archive --until commit:3 >/dev/null
+put live.sdb c
+put live.sdb d --archive archive
+restore --archive archive
+like "$status:$err" "1:*may have undone*new backup*--until commit:4*" \
+    "advice that may lead to undone commits says so"
+restore --archive archive --partial
+like "$status:$err" "0:*warning*may have undone*" "and so does --partial"
+
+# ---- a moved folder -----------------------------------------------------------------------------
+scene before-move
+cd "$work" && mv before-move after-move && cd after-move || exit 1
+restore --archive archive
+is "$status:$keys:$err" "0:a b:" "a moved archive is restored"
+put app.sdb c
+restore --archive archive/
+like "$status:$keys:$err" "1::*after-move/app.sdb has later commits*" \
+    "an original that has moved with it is found"
+
+# ---- a crash that is recovered without the archive ----------------------------------------------
+scene crashed
+# shellcheck disable=SC2016 # the shell of .shell expands it
+(printf 'put k c x\n.shell kill -9 $PPID\n' | "$sdb" app.sdb) 2>/dev/null
+restore --archive archive
+like "$status:$err" "1:*has crashed*--log*" "a log that still exists is asked for"
+mv archive unmounted
+run "$sdb" checkpoint app.sdb
+mv unmounted archive
+restore --archive archive
+like "$status:$err" "1:*recovered without the archive*new backup*" "one that is gone is not"
+put app.sdb d
+rm app.sdb
+restore --archive archive
+like "$status:$err" "1:*recovered without the archive*" "which a later log shows too"
+cd "$work" || exit 1
+
 # ---- encryption ---------------------------------------------------------------------------------
 mkdir secret && cd secret || exit 1
 echo "a long passphrase for the test" >key
 put app.sdb a --archive archive
 "$sdb" backup app.sdb base.sdb >/dev/null
 put app.sdb b
-if "$sdb" encrypt app.sdb --key-file key >/dev/null 2>&1; then
+run "$sdb" encrypt app.sdb --key-file key
+if [ "$status" = 0 ]; then
+    like "$err" "*warning: make a new backup*" "encrypt asks for a new backup"
+    restore --archive archive
+    is "$status:$keys:$err" "0:a b:" "the old one has everything until the next commit"
     put app.sdb c --key-file key
     restore --archive archive
-    like "$status:$err" "1:*after commit 3*another encryption key*" "a plain backup ends there"
+    like "$status:$err" "1:*after commit 3*another encryption key*new backup*" \
+        "a plain backup ends there"
     export SDB_KEY_FILE=key
     rm base.sdb && "$sdb" backup app.sdb base.sdb >/dev/null
     put app.sdb d
@@ -155,7 +264,12 @@ if "$sdb" encrypt app.sdb --key-file key >/dev/null 2>&1; then
     put app.sdb e
     restore --archive archive
     is "$status:$keys" "0:a b c d e" "an encrypted database remembers, and is followed"
-    "$sdb" decrypt app.sdb >/dev/null
+    run "$sdb" rekey app.sdb --new-key-file key
+    is "$status:$err" "0:" "a new passphrase needs no new backup"
+    run "$sdb" rekey app.sdb --new-key-file key --data-key
+    like "$status:$err" "0:*warning: make a new backup*" "a new data key does"
+    run "$sdb" decrypt app.sdb
+    like "$status:$err" "0:*warning: make a new backup*--archive*" "and so does decrypt"
     unset SDB_KEY_FILE
     put app.sdb plaintext
     like "$status:$err" "0:*warning*not archived*decrypted*" "a decrypted one warns"

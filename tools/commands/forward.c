@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "engine/text/timestamp.h"
+#include "index/kv/recovery/restore_plan.h"
 #include "tools/commands/commands.h"
 #include "tools/common/progress.h"
 
@@ -101,12 +102,12 @@ static void report(const sdb_restore_result *result, const char *file, const cha
 }
 
 static sdb_status restore(const char *source, const char *file, const sdb_restore_options *options,
-                          sdb_restore_result *result)
+                          sdb_restore_result *result, char out_warning[RESTORE_WARNING_BYTES])
 {
     EACH_TOOL_WITH(feature, restore_archived)
         if (sdb_s3_is_url(source))
             return (*feature)->restore_archived(source, file, options, result);
-    return sdb_restore(source, file, options, result);
+    return sdb__restore_with_warning(source, file, options, result, out_warning);
 }
 
 int restore_forward(struct tool *tool, const struct args *args)
@@ -116,6 +117,7 @@ int restore_forward(struct tool *tool, const struct args *args)
     sdb_restore_result result = {.size = sizeof result};
     const char *source = args->operand[0].text, *file = args->operand[1].text;
     const bool is_s3 = sdb_s3_is_url(source);
+    char warning[RESTORE_WARNING_BYTES] = "";
     struct progress progress;
     sdb_status status;
     double seconds;
@@ -136,12 +138,14 @@ int restore_forward(struct tool *tool, const struct args *args)
     options.log_folder = args_text(args, OPTION_LOG);
     options.progress_context = &progress;
     progress_begin(&progress, "restoring", PROGRESS_BYTES);
-    status = restore(source, file, &options, &result);
+    status = restore(source, file, &options, &result, warning);
     seconds = progress_end(&progress);
     if (status != SDB_OK) return tool_fail_status(tool, status);
     report(&result, file, is_s3 ? "after the checkpoint" : "after the backup", seconds,
            args_has(args, OPTION_JSON));
-    if (result.log_ends_early)
+    if (warning[0])
+        tool_note("sdb: warning: %s", warning);
+    else if (result.log_ends_early)
         tool_note("sdb: warning: the archived log ends with commit %s, before %s; any later "
                   "commits are missing from %s", tool_number(result.commit),
                   args_has(args, OPTION_UNTIL) ? args_text(args, OPTION_UNTIL) : "a gap", file);

@@ -8,6 +8,7 @@
  *
  * Releases up to 0.4.0 write those fields as zeros. NAME-archref has a copy of the superblock, from
  * which the next writer takes them back. It archives again, and a restore finds the gap.
+ * Another database that takes the file's place learns from it that it is not archived.
  */
 #include "index/kv/core/log_archive.h"
 
@@ -57,7 +58,7 @@ static sdb_status move_reference(sdb_db *db, bool writes, uint8_t bytes[SUPERBLO
     return status == SDB_OK && writes ? sdb__io_parent_sync(db->io, path) : status;
 }
 
-/* *out_link is empty unless the file is intact, and is that of this database. */
+/* *out_link is empty unless the file is intact. It names no database if it is that of another. */
 static sdb_status read_reference(sdb_db *db, const struct superblock *superblock,
                                  struct archive_link *out_link)
 {
@@ -69,10 +70,11 @@ static sdb_status read_reference(sdb_db *db, const struct superblock *superblock
     if (status == SDB_OK) status = sdb__superblock_decode(bytes, &copy);
     (void)sdb__status_aside(was_aside);
     *out_link = (struct archive_link){0};
-    if (status == SDB_OK &&
-        memcmp(copy.database_id, superblock->database_id, sizeof copy.database_id) == 0)
-        *out_link = copy.archive;
-    return status == SDB_NOMEM ? status : SDB_OK;
+    if (status != SDB_OK) return status == SDB_NOMEM ? status : SDB_OK;
+    *out_link = copy.archive;
+    if (memcmp(copy.database_id, superblock->database_id, sizeof copy.database_id) != 0)
+        memset(out_link->database, 0, sizeof out_link->database);
+    return SDB_OK;
 }
 
 static sdb_status write_reference(sdb_db *db)
@@ -121,7 +123,7 @@ static bool is_writable_folder(struct io *io, const char *path)
 /* Why a writer cannot use the link by itself, or NULL. */
 static const char *link_obstacle(sdb_db *db, const struct archive_link *link)
 {
-    if (!link->database[0]) return "the file has been decrypted";
+    if (!link->database[0]) return "the file has been decrypted, recovered or replaced";
     if (strcmp(link->database, db->real_path) != 0)
         return "the file is a copy, or has been moved";
     if (strncmp(link->location, "s3://", strlen("s3://")) == 0)
@@ -192,8 +194,9 @@ sdb_status sdb__log_archive_describe(sdb_db *db, const struct superblock *superb
     }
     if (obstacle)
         (void)snprintf(out_info->warning, sizeof out_info->warning, "commits to %.400s are not "
-                       "archived in %.400s, because %s: name an archive (--archive), or run 'sdb "
-                       "archive forget'", db->path, link.location, obstacle);
+                       "archived in %.400s, because %s: name an archive (--archive) and make a "
+                       "new backup, or run 'sdb archive forget'", db->path, link.location,
+                       obstacle);
     return SDB_OK;
 }
 

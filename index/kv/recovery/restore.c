@@ -26,6 +26,8 @@
 #include "index/kv/verify/verify.h"
 #include "index/kv/core/log_folder.h"
 
+#define UNDONE_NOTE "a later restore of the database may have undone the commits before the gap"
+
 struct restore {
     sdb_restore_options options;
     struct io *io;
@@ -39,6 +41,7 @@ struct restore {
     struct restore_plan plan;
     sdb_phase phase;
     sdb_restore_result result;
+    char *warning;             /* RESTORE_WARNING_BYTES; see sdb__restore_with_warning */
 };
 
 /* ---- what there is ------------------------------------------------------------------------ */
@@ -218,19 +221,24 @@ static sdb_status check_end(struct restore *r)
         return FAIL(SDB_NOTFOUND, "the backup is of %s, before the restore target, and %s",
                     sdb__timestamp_format_ms(r->from.written_ms, time),
                     has_log ? "the log does not reach it" : "no archive was given (--archive)");
-    r->result.log_ends_early = is_time_open || (has_log && !has_log_of_backup(r));
+    r->result.log_ends_early = sdb__restore_plan_warn(&r->timeline, &r->plan, r->warning) ||
+                               is_time_open || (has_log && !has_log_of_backup(r));
     return SDB_OK;
 }
 
 /* Adds to the recorded message how to get the commits that there are. */
 static sdb_status offer_partial(const struct restore *r, sdb_status status)
 {
-    char why[384], history[32] = "";
+    char why[300], history[32] = "";
 
     (void)snprintf(why, sizeof why, "%s", sdb_errmsg());
     if (r->db->last_commit == 0) return FAIL(status, "%s; --partial restores the backup", why);
     if (r->plan.other_histories && r->db->history)
         (void)snprintf(history, sizeof history, " --history %016" PRIx64, r->db->history);
+    if (r->plan.may_be_undone)
+        return FAIL(status, "%s; %s, and it needs a new backup; to restore them anyway, use "
+                    "--until commit:%" PRIu64 "%s, or --partial", why, UNDONE_NOTE,
+                    r->db->last_commit, history);
     return FAIL(status, "%s; to restore what there is, use --until commit:%" PRIu64
                 "%s, or --partial", why, r->db->last_commit, history);
 }
@@ -252,6 +260,8 @@ static sdb_status replay_all(struct restore *r)
     }
     status = reached ? SDB_OK : check_end(r);
     if (status != SDB_OK && !r->options.allows_partial) return offer_partial(r, status);
+    if (status != SDB_OK && r->plan.may_be_undone)
+        (void)snprintf(r->warning, RESTORE_WARNING_BYTES, "%.300s; %s", sdb_errmsg(), UNDONE_NOTE);
     r->result.log_ends_early |= status != SDB_OK;
     r->result.commit = r->db->last_commit;
     r->result.commits = r->db->last_commit - r->from.commit;
@@ -348,14 +358,17 @@ static sdb_status restore(struct restore *r, const sdb_options *options)
     return status;
 }
 
-sdb_status sdb__restore(struct io *io, const char *backup, const char *path,
-                        const sdb_restore_options *given, sdb_restore_result *out_result)
+static sdb_status restore_on(struct io *io, const char *backup, const char *path,
+                             const sdb_restore_options *given, sdb_restore_result *out_result,
+                             char out_warning[RESTORE_WARNING_BYTES])
 {
     struct restore r = {.io = io, .allocator = &sdb__mem_default, .backup = backup,
                         .timeline.allocator = &sdb__mem_default, .result.size = sizeof r.result};
     sdb_options options = SDB_OPTIONS_INIT, filled;
     sdb_status status;
 
+    r.warning = out_warning;
+    out_warning[0] = '\0';
     if (given) {
         if (given->size < sizeof(size_t))
             return FAIL(SDB_INVALID, "sdb_restore: set options->size to "
@@ -384,8 +397,18 @@ sdb_status sdb__restore(struct io *io, const char *backup, const char *path,
     return status;
 }
 
-sdb_status sdb_restore(const char *backup, const char *path, const sdb_restore_options *options,
-                       sdb_restore_result *out_result)
+sdb_status sdb__restore(struct io *io, const char *backup, const char *path,
+                        const sdb_restore_options *given, sdb_restore_result *out_result)
+{
+    char warning[RESTORE_WARNING_BYTES];
+
+    return restore_on(io, backup, path, given, out_result, warning);
+}
+
+sdb_status sdb__restore_with_warning(const char *backup, const char *path,
+                                     const sdb_restore_options *options,
+                                     sdb_restore_result *out_result,
+                                     char out_warning[RESTORE_WARNING_BYTES])
 {
     struct io *io;
     sdb_status status;
@@ -397,7 +420,15 @@ sdb_status sdb_restore(const char *backup, const char *path, const sdb_restore_o
     if (sdb_rados_is_url(backup))
         return FAIL(SDB_INVALID, "a database in Ceph is copied with 'sdb backup' or sdb_backup");
     TRY(sdb__io_new_for_path(path, IO_ACCESS_CREATE, SDB_BACKEND_AUTO, &sdb__mem_default, &io));
-    status = sdb__restore(io, backup, path, options, out_result);
+    status = restore_on(io, backup, path, options, out_result, out_warning);
     sdb__io_free(io);
     return status;
+}
+
+sdb_status sdb_restore(const char *backup, const char *path, const sdb_restore_options *options,
+                       sdb_restore_result *out_result)
+{
+    char warning[RESTORE_WARNING_BYTES];
+
+    return sdb__restore_with_warning(backup, path, options, out_result, warning);
 }

@@ -11,10 +11,13 @@
 
 #include <assert.h>
 #include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/text/timestamp.h"
+#include "index/kv/recovery/db_history.h"
 
 struct planner {
     struct timeline *timeline;
@@ -286,24 +289,87 @@ static sdb_status check_guess(const struct planner *p, const struct timeline_log
                 timeline_id(end_of_branch(p, last)), timeline_id(end_of_branch(p, first->parent)));
 }
 
+/* ---- signs of later commits --------------------------------------------------------------- */
+
+/* For a file at the original's path that has another id, and no log that follows the backup. */
+static bool replacement_has_more(const struct planner *p, const struct timeline_log *last)
+{
+    const struct superblock *file = p->timeline->original;
+    const uint64_t until_ms = p->target->until_ms;
+
+    if (p->target->history || file->written_ms < last->last_ms ||
+        (until_ms && (until_ms < file->made_ms || until_ms < file->restored_ms)))
+        return false;
+    /* A rewrite keeps the commit number, and names no log until its first commit. */
+    return file->log_id || file->history || file->commit > last->last_commit;
+}
+
+/* True if the archive has the first log of the database at the original's path. */
+static bool is_archived_from_start(const struct planner *p)
+{
+    const struct superblock *file = p->timeline->original;
+
+    for (const struct timeline_log *log = p->timeline->logs + 1; log < p->end; log++)
+        if (!log->archived.first_lsn && memcmp(log->archived.identity.database_id,
+                                               file->database_id, sizeof file->database_id) == 0)
+            return true;
+    return false;
+}
+
 /* A writer that does not archive leaves no trace in the archive, but it does in the file. */
 static bool original_has_more(const struct planner *p, const struct timeline_log *last)
 {
     const struct superblock *original = p->timeline->original;
 
-    if (!original || original->is_backup || MUTANT(unarchived_commits_ignored)) return false;
+    if (!original || MUTANT(unarchived_commits_ignored)) return false;
     const uint64_t id = original->log_id ? original->log_id : original->history;
     const struct timeline_log *log = sdb__timeline_find(p->timeline, id);
     const bool is_unarchived = !log && (original->log_id || id != p->timeline->backup->history);
     const bool was_restored = original->restored_ms > last->last_ms;
     const uint64_t until_ms = p->target->until_ms;
 
-    if (log && log != last) return false;
+    if (p->timeline->is_replaced && (!log || !log->link)) return replacement_has_more(p, last);
+    if (original->is_backup || (log && log != last)) return false;
     if (was_restored && (p->target->history || (until_ms && until_ms < original->restored_ms)))
         return false;
     return original->written_ms >= last->last_ms &&
            (original->commit > last->last_commit ||
             (is_unarchived && (original->log_id || (was_restored && !original->lsn_skipped))));
+}
+
+/* The newest log of the database that neither follows nor precedes the backup, if it is later. */
+static const struct timeline_log *find_rival(const struct planner *p,
+                                             const struct timeline_log *last)
+{
+    const struct timeline *timeline = p->timeline;
+    const uint64_t until_ms = p->target->until_ms;
+    struct timeline_log *log = sdb__timeline_find(timeline, timeline->backup->history);
+    const struct timeline_log *rival = NULL;
+
+    for (; log && !log->precedes_backup; log = sdb__timeline_find(timeline, log->archived.previous))
+        log->precedes_backup = true;
+    for (log = timeline->logs + 1; log < p->end && !p->named; log++)
+        if (!log->link && !log->precedes_backup && log->first_commit &&
+            sdb__timeline_same_database(log, timeline->logs) &&
+            log->first_ms > (rival ? rival->first_ms : last->last_ms) &&
+            (!until_ms || log->first_ms <= until_ms))
+            rival = log;
+    return rival;
+}
+
+/* True if a restore lies in the gap. It reuses commit numbers, and skips LSNs. */
+static bool gap_hides_restore(const struct planner *p, const struct restore_plan *plan)
+{
+    const struct timeline_log *last = plan->last, *missing = plan->missing;
+    const struct superblock *original = p->timeline->original;
+    const uint64_t skipped_to = last->end_lsn + HISTORY_SKIP_MIN_BYTES;
+
+    if (missing)
+        return !missing->parent &&
+               (missing->archived.first_lsn >= skipped_to ||
+                (missing->first_commit && missing->first_commit <= last->last_commit));
+    return plan->original_has_more && !p->timeline->is_replaced &&
+           (original->restored_ms > last->last_ms || original->lsn >= skipped_to);
 }
 
 /* The leaves of the whole tree, except the one that the path leads to. */
@@ -335,6 +401,12 @@ static void describe(const struct planner *p, struct restore_plan *plan)
         missing->start_lsn == missing->archived.first_lsn)
         plan->gap_is_later = true;
     plan->original_has_more = original_has_more(p, last);
+    if (plan->original_has_more && p->timeline->is_replaced && is_archived_from_start(p)) {
+        plan->original_has_more = false;
+        plan->has_new_database = true;
+    }
+    plan->rival = find_rival(p, last);
+    plan->may_be_undone = plan->rival || gap_hides_restore(p, plan);
     plan->other_histories = count_other_histories(p);
 }
 
@@ -368,6 +440,35 @@ sdb_status sdb__restore_plan(struct timeline *timeline, const sdb_restore_option
 
 /* ---- what is missing ---------------------------------------------------------------------- */
 
+/* True if the database has gone on from a log whose end is not archived, so that log is gone. */
+static bool was_recovered(const struct timeline *timeline, const struct restore_plan *plan)
+{
+    const struct superblock *original = timeline->original;
+    const uint64_t id = timeline_id(plan->missing);
+
+    for (size_t i = 1; i < timeline->count; i++)
+        if (timeline->logs[i].archived.previous == id && !timeline->logs[i].archived.skipped)
+            return true;
+    if (!original || timeline->is_replaced || original->is_backup || original->log_id == id ||
+        original->restored_ms >= plan->missing->archived.begun_ms)
+        return false;
+    return original->history == id || plan->original_has_more;
+}
+
+static sdb_status explain_open_log(const struct timeline *timeline, const struct restore_plan *plan,
+                                   uint64_t commit)
+{
+    const uint64_t id = timeline_id(plan->missing);
+
+    if (was_recovered(timeline, plan))
+        return FAIL(SDB_NOTFOUND, "the log has a gap after commit %" PRIu64 " because log %016"
+                    PRIx64 " was recovered without the archive, which has lost those commits: make "
+                    "a new backup of the database", commit, id);
+    return FAIL(SDB_NOTFOUND, "the log has a gap after commit %" PRIu64 " because the writer "
+                "of log %016" PRIx64 " is running or has crashed: close or recover the "
+                "database, or give its log directory with --log", commit, id);
+}
+
 sdb_status sdb__restore_plan_explain(const struct timeline *timeline,
                                      const struct restore_plan *plan, uint64_t commit)
 {
@@ -375,23 +476,44 @@ sdb_status sdb__restore_plan_explain(const struct timeline *timeline,
 
     if (!log && !plan->original_has_more) return SDB_OK;
     if (!log)
-        return FAIL(SDB_NOTFOUND, "the log has a gap after commit %" PRIu64 " because %s has later "
-                    "commits that were not archived", commit, timeline->backup->archive.database);
+        return FAIL(SDB_NOTFOUND, "the log has a gap after commit %" PRIu64 " because %.120s has "
+                    "later commits that %s: make a new backup of it", commit,
+                    timeline->original_path,
+                    timeline->is_replaced
+                        ? "this backup cannot reach, since the file was rewritten or replaced"
+                        : "were not archived");
     if (log->first_commit > commit + 1)
         return FAIL(SDB_NOTFOUND, "the log has a gap after commit %" PRIu64 " and continues with "
                     "commit %" PRIu64 " in %016" PRIx64 ": the commits between were not archived, "
                     "or were deleted", commit, log->first_commit, timeline_id(log));
     if (!sdb__timeline_same_database(log, plan->last) && !log->first_commit)
         return FAIL(SDB_NOTFOUND, "the log has a gap after commit %" PRIu64 " because log %016"
-                    PRIx64 " is damaged or has another encryption key", commit, timeline_id(log));
+                    PRIx64 " is damaged or has another encryption key: a database that was "
+                    "encrypted, decrypted or given a new data key needs a new backup", commit,
+                    timeline_id(log));
     if (log->archived.begun_ms && !log->archived.has_ended && !log->is_live)
-        return FAIL(SDB_NOTFOUND, "the log has a gap after commit %" PRIu64 " because the writer "
-                    "of log %016" PRIx64 " is running or has crashed: close or recover the "
-                    "database, or give its log directory with --log", commit, timeline_id(log));
+        return explain_open_log(timeline, plan, commit);
     if (log->is_incomplete)
         return FAIL(SDB_CORRUPT, "the log has a gap after commit %" PRIu64 " because a segment of "
                     "log %016" PRIx64 " is missing or corrupt at LSN %" PRIu64, commit,
                     timeline_id(log), log->end_lsn);
     return FAIL(SDB_NOTFOUND, "the log has a gap after commit %" PRIu64 " because the log before "
                 "%016" PRIx64 " is missing", commit, timeline_id(log));
+}
+
+bool sdb__restore_plan_warn(const struct timeline *timeline, const struct restore_plan *plan,
+                            char out_warning[RESTORE_WARNING_BYTES])
+{
+    char time[TIMESTAMP_TEXT_BYTES];
+
+    if (plan->rival)
+        (void)snprintf(out_warning, RESTORE_WARNING_BYTES, "the archive has a later history (log "
+                       "%016" PRIx64 " of %s) that this backup cannot reach, so the result may "
+                       "have commits that a restore has undone: for that history, use a backup "
+                       "from before it forked, or one made since", timeline_id(plan->rival),
+                       sdb__timestamp_format_ms(plan->rival->first_ms, time));
+    else if (plan->has_new_database)
+        (void)snprintf(out_warning, RESTORE_WARNING_BYTES, "%.300s is another database now, and "
+                       "this backup cannot reach its commits", timeline->original_path);
+    return plan->rival || plan->has_new_database;
 }

@@ -5,6 +5,8 @@
 
 #include "index/kv/recovery/timeline.h"
 
+enum { RESTORE_WARNING_BYTES = 512 };
+
 struct restore_plan {
     /* The logs to replay are timeline->logs->next and so on, up to this one or the backup. */
     struct timeline_log *last;
@@ -12,6 +14,9 @@ struct restore_plan {
     const struct timeline_log *missing; /* the log that has, or follows, commits after that */
     bool original_has_more;             /* the file that was backed up has commits after that */
     bool gap_is_later;                  /* the missing commits were made after until_ms */
+    bool may_be_undone;                 /* a restore to an unknown commit precedes those */
+    bool has_new_database;              /* one with its own archived log has the original's path */
+    const struct timeline_log *rival;   /* of a later history, which forks before the backup */
     uint64_t other_histories;
 };
 
@@ -23,5 +28,15 @@ SDB_MUST_USE sdb_status sdb__restore_plan(struct timeline *timeline,
 /* Records why commits after `commit` are missing, if they are. Otherwise returns SDB_OK. */
 SDB_MUST_USE sdb_status sdb__restore_plan_explain(const struct timeline *timeline,
                                                   const struct restore_plan *plan, uint64_t commit);
+
+/* Says why a restore that reached the end of its history may be outdated. False if it is not. */
+bool sdb__restore_plan_warn(const struct timeline *timeline, const struct restore_plan *plan,
+                            char out_warning[RESTORE_WARNING_BYTES]);
+
+/* restore.c: sdb_restore, with the reason for log_ends_early if one is known, or else "". */
+SDB_MUST_USE sdb_status sdb__restore_with_warning(const char *backup, const char *path,
+                                                  const sdb_restore_options *options,
+                                                  sdb_restore_result *out_result,
+                                                  char out_warning[RESTORE_WARNING_BYTES]);
 
 #endif

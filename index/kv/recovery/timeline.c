@@ -163,24 +163,66 @@ static sdb_status survey_logs(struct timeline *timeline)
 
 /* ---- the file that was backed up ---------------------------------------------------------- */
 
-/* The original is only evidence, and a restore is most needed when it is lost or unreadable. */
-static sdb_status read_original(struct timeline *timeline)
+/*
+ * Reads the file at `path` as the original. One of another database does not displace an earlier
+ * find. The original is only evidence, and a restore is most needed when it is lost or unreadable.
+ */
+static sdb_status read_original(struct timeline *timeline, const char *path)
 {
-    const char *path = timeline->backup->archive.database;
     struct superblock_pair pair;
     struct io_file *file = NULL;
-    sdb_status status = *path ? sdb__io_open(timeline->io, path, 0, &file) : SDB_NOTFOUND;
+    sdb_status status = sdb__io_open(timeline->io, path, 0, &file);
 
     if (status == SDB_OK) status = sdb__superblock_look(timeline->io, file, &pair);
     sdb__io_close(file);
     if (status != SDB_OK) return status == SDB_NOMEM ? status : SDB_OK;
-    if (memcmp(pair.slot[pair.newest].database_id, timeline->backup->database_id,
-               sizeof timeline->backup->database_id) != 0)
-        return SDB_OK;
-    timeline->original = sdb__mem_alloc(timeline->allocator, sizeof *timeline->original);
+    const struct superblock *found = &pair.slot[pair.newest];
+    const bool is_other =
+        memcmp(found->database_id, timeline->backup->database_id, sizeof found->database_id) != 0;
+
+    if (is_other && timeline->original) return SDB_OK;
+    if (!timeline->original)
+        timeline->original = sdb__mem_alloc(timeline->allocator, sizeof *timeline->original);
     if (!timeline->original) return SDB_NOMEM;
-    *timeline->original = pair.slot[pair.newest];
+    *timeline->original = *found;
+    timeline->is_replaced = is_other;
+    (void)snprintf(timeline->original_path, sizeof timeline->original_path, "%s", path);
     return SDB_OK;
+}
+
+/*
+ * Where the original is if the folder that holds both it and its archive has been moved, so that
+ * the archive is at `archive`. False if that path does not come from such a move.
+ */
+static bool moved_path(const struct archive_link *link, const char *archive,
+                       char out[ARCHIVE_LINK_PATH_BYTES])
+{
+    size_t shared = 0; /* the length of that folder's old path, with its last slash */
+
+    for (size_t i = 0; link->location[i] && link->location[i] == link->database[i]; i++)
+        if (link->location[i] == '/') shared = i + 1;
+    if (!shared) return false;
+    const char *inner = link->location + shared - 1;
+
+    if (strlen(archive) < strlen(inner)) return false;
+    const size_t outer = strlen(archive) - strlen(inner);
+
+    return strcmp(archive + outer, inner) == 0 &&
+           snprintf(out, ARCHIVE_LINK_PATH_BYTES, "%.*s/%s", (int)outer, archive,
+                    link->database + shared) < ARCHIVE_LINK_PATH_BYTES;
+}
+
+static sdb_status find_original(struct timeline *timeline)
+{
+    const struct archive_link *link = &timeline->backup->archive;
+    char moved[ARCHIVE_LINK_PATH_BYTES];
+
+    if (!link->database[0]) return SDB_OK;
+    TRY(read_original(timeline, link->database));
+    if (timeline->original && !timeline->is_replaced) return SDB_OK;
+    return timeline->archive_folder && moved_path(link, timeline->archive_folder, moved)
+               ? read_original(timeline, moved)
+               : SDB_OK;
 }
 
 /* The original's current log is complete in the archive if its own folder has nothing more. */
@@ -190,7 +232,7 @@ static sdb_status inspect_open_log(const struct timeline *timeline, struct timel
     struct timeline_log rest = *log;
     char given[ARCHIVE_LINK_PATH_BYTES + sizeof "-wal"], *folder;
 
-    (void)snprintf(given, sizeof given, "%s-wal", timeline->backup->archive.database);
+    (void)snprintf(given, sizeof given, "%s-wal", timeline->original_path);
     TRY(sdb__log_folder_resolve(timeline->io, timeline->allocator, given, &folder));
     beside.log_folder = folder;
     rest.archived.name[0] = '\0';
@@ -208,7 +250,7 @@ static sdb_status compare_with_original(struct timeline *timeline)
     const struct superblock *original = timeline->original;
     struct timeline_log *log = original ? sdb__timeline_find(timeline, original->log_id) : NULL;
 
-    if (!log) return SDB_OK;
+    if (!log || timeline->is_replaced) return SDB_OK;
     log->archived.features |= original->features & ~(uint32_t)FILE_LOCAL_FEATURES;
     return log->is_incomplete && !log->archived.has_ended && !log->is_live
                ? inspect_open_log(timeline, log)
@@ -296,7 +338,7 @@ sdb_status sdb__timeline_load(struct timeline *timeline)
         timeline->has_database |= sdb__timeline_same_database(&timeline->logs[i], timeline->logs);
     }
     qsort((void *)timeline->by_id, timeline->count - 1, sizeof(struct timeline_log *), compare_ids);
-    if (timeline->count > 1) TRY(read_original(timeline));
+    if (timeline->count > 1) TRY(find_original(timeline));
     TRY(survey_logs(timeline));
     TRY(compare_with_original(timeline));
     return sdb__timeline_link(timeline);

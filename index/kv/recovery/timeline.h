@@ -38,7 +38,7 @@ struct timeline_log {
     bool is_restore;             /* it starts a branch */
 
     /* For restore_plan.c. */
-    bool is_allowed, is_continued, is_on_path;
+    bool is_allowed, is_continued, is_on_path, precedes_backup;
     struct timeline_log *next;
 };
 
@@ -58,6 +58,8 @@ struct timeline {
     bool has_database;             /* some log has the backup's database id */
     struct timeline_log *live;     /* or NULL */
     struct superblock *original;   /* of the file that was backed up, if it is still there */
+    bool is_replaced;              /* `original` is of another database, which has its path now */
+    char original_path[ARCHIVE_LINK_PATH_BYTES];
 };
 
 /*

@@ -6,8 +6,10 @@
  * Keyspace ids and the commit number stay the same, which lets the old log continue the copy.
  */
 #include <stdio.h>
+#include <string.h>
 
 #include "engine/base/status.h"
+#include "engine/pager/archive_mark.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/dict.h"
 #include "index/kv/lsm/lsm.h"
@@ -166,6 +168,15 @@ static sdb_status forget_replication(struct salvage_copy *c)
         "the replication position: the new database is not a cluster member or a replica"});
 }
 
+/* The copy has a new id, so its writers are warned until one names the archive again. */
+static void inherit_archive(struct salvage_copy *c)
+{
+    struct archive_link link = c->s->superblock.archive;
+
+    memset(link.database, 0, sizeof link.database);
+    sdb__pager_set_archive(c->db->pager, &link);
+}
+
 static sdb_status fill_database(struct salvage_copy *c)
 {
     const uint32_t sql_features = FEATURE_SQL_KEYS | FEATURE_SQL_SEMANTICS | FEATURE_SQL_METHODS |
@@ -182,6 +193,7 @@ static sdb_status fill_database(struct salvage_copy *c)
     TRY(sdb__salvage_replay(c));
     TRY(copy_orphans(c, true));
     TRY(forget_replication(c));
+    inherit_archive(c);
     if (!super->kept_count) return SDB_OK;
     return sdb__salvage_report(c->s, (sdb_finding){SDB_FINDING_OMITTED, .message =
         "named snapshots: copy each with sdb backup --snapshot NAME"});

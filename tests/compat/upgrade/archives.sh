@@ -126,6 +126,22 @@ rm app.sdb
 restore "$sdb"
 is "$status:$keys" "0:a b c d" "until $version has recovered it"
 
+scene recovered-without-the-archive
+start "$sdb"
+# shellcheck disable=SC2016 # the shell of .shell expands it
+(printf 'put k d x\n.shell kill -9 $PPID\n' | "$sdb" app.sdb) 2>/dev/null
+"$old" checkpoint app.sdb >/dev/null 2>&1
+restore "$sdb"
+like "$status:$err" "1:*without the archive*new backup*" "a log that $version has dropped is lost"
+
+scene unarchived-branch
+start "$sdb"
+replace "$sdb" --archive archive --until commit:3
+put "$old" d
+put "$old" e
+restore "$sdb"
+like "$status:$err" "1:*may have undone*" "a branch that only $version has written is reported"
+
 scene features
 "$sdb" app.sdb --archive archive "CREATE TABLE t(a)"
 "$sdb" backup app.sdb base.sdb >/dev/null

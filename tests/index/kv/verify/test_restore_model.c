@@ -265,6 +265,10 @@ static void run_restore(void)
         ck_assert_msg(expected != NO_COMMIT, "an ambiguous or missing commit was restored");
         ck_assert_uint_eq(result.commit, model.commits[expected].number);
         ck_assert(!result.commits || result.history == model.commits[expected].log_id);
+        /* Without a target, it must say so if it lacks the last commit since the backup. */
+        if (!options.until_commit && !options.until_ms && is_all_archived() &&
+            model.count > model.backups[backup].count)
+            ck_assert_uint_eq(result.log_ends_early, expected != model.count - 1);
         restores_done++;
         branches_followed += result.other_histories != 0;
     } else {
