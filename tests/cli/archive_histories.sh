@@ -171,7 +171,11 @@ put new.sdb c --archive archive
 put new.sdb d
 rm app.sdb new.sdb
 restore --archive archive
-is "$status:$keys" "0:a b c d" "a recovered file that archives from its first commit is followed"
+like "$status:$keys:$err" "1::*recovered*--history*" "a recovered file may lack data of the backup"
+history=$(printf '%s\n' "$err" | grep -o -- '--history [0-9a-f]*' | head -n 1)
+# shellcheck disable=SC2086 # an option and its value
+restore --archive archive $history
+is "$status:$keys" "0:a b c d" "so its commits are replayed only on request"
 
 scene dumped
 "$sdb" app.sdb .dump 2>/dev/null | "$sdb" new.sdb
@@ -179,12 +183,12 @@ mv new.sdb app.sdb
 put app.sdb c
 like "$status:$err" "0:*not archived*replaced*" "the writer of a loaded dump is warned"
 restore --archive archive
-like "$status:$keys:$err" "1::*rewritten or replaced*" "and its commits are missed"
+like "$status:$keys:$err" "0:a b:*warning*another database now*" "and so is a restore"
 rm app.sdb
 put app.sdb z --archive archive
 restore --archive archive
 like "$status:$keys:$err" "0:a b:*warning*another database now*" \
-    "a new database that is archived from its start only gives a warning"
+    "a new database that is archived from its start gives that warning too"
 
 # ---- a backup of an abandoned history -----------------------------------------------------------
 scene abandoned

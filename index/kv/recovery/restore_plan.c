@@ -12,7 +12,6 @@
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
@@ -282,10 +281,11 @@ static sdb_status check_guess(const struct planner *p, const struct timeline_log
 
     if (last->link != TIMELINE_GUESSED || p->target->history) return SDB_OK;
     while (first->parent->link == TIMELINE_GUESSED) first = first->parent;
-    return FAIL(SDB_INVALID, "a database that an earlier release restored to commit %" PRIu64
-                " has been archived here since %s, and the archive cannot prove that it is this "
-                "one: if it is, choose --history %016" PRIx64 ", and otherwise --history %016"
-                PRIx64, first->first_commit - 1, sdb__timestamp_format_ms(first->first_ms, time),
+    return FAIL(SDB_INVALID, "a database that was recovered, or restored by an earlier release, to "
+                "commit %" PRIu64 " has been archived here since %s, and the archive cannot prove "
+                "that it had this one's data: if it had, choose --history %016" PRIx64 ", and "
+                "otherwise --history %016" PRIx64, first->first_commit - 1,
+                sdb__timestamp_format_ms(first->first_ms, time),
                 timeline_id(end_of_branch(p, last)), timeline_id(end_of_branch(p, first->parent)));
 }
 
@@ -304,16 +304,12 @@ static bool replacement_has_more(const struct planner *p, const struct timeline_
     return file->log_id || file->history || file->commit > last->last_commit;
 }
 
-/* True if the archive has the first log of the database at the original's path. */
-static bool is_archived_from_start(const struct planner *p)
+/* True if the database at the original's path began empty, as when a program finds none there. */
+static bool original_is_new(const struct planner *p, const struct timeline_log *last)
 {
     const struct superblock *file = p->timeline->original;
 
-    for (const struct timeline_log *log = p->timeline->logs + 1; log < p->end; log++)
-        if (!log->archived.first_lsn && memcmp(log->archived.identity.database_id,
-                                               file->database_id, sizeof file->database_id) == 0)
-            return true;
-    return false;
+    return p->timeline->is_replaced && !file->restored_ms && file->made_ms >= last->last_ms;
 }
 
 /* A writer that does not archive leaves no trace in the archive, but it does in the file. */
@@ -401,7 +397,7 @@ static void describe(const struct planner *p, struct restore_plan *plan)
         missing->start_lsn == missing->archived.first_lsn)
         plan->gap_is_later = true;
     plan->original_has_more = original_has_more(p, last);
-    if (plan->original_has_more && p->timeline->is_replaced && is_archived_from_start(p)) {
+    if (plan->original_has_more && original_is_new(p, last)) {
         plan->original_has_more = false;
         plan->has_new_database = true;
     }

@@ -15,7 +15,7 @@ struct restore_plan {
     bool original_has_more;             /* the file that was backed up has commits after that */
     bool gap_is_later;                  /* the missing commits were made after until_ms */
     bool may_be_undone;                 /* a restore to an unknown commit precedes those */
-    bool has_new_database;              /* one with its own archived log has the original's path */
+    bool has_new_database;              /* one that began empty has the original's path */
     const struct timeline_log *rival;   /* of a later history, which forks before the backup */
     uint64_t other_histories;
 };

@@ -98,9 +98,11 @@ static sdb_status infer_parent(struct timeline *timeline, struct timeline_log *l
         parents += is_related;
         if (is_related) parent = origin;
     }
+    /* Since logs record their beginning, a new id comes from sdb_recover, which may lose data. */
+    const bool is_exact = best == FIT_HAS_LSN || (best > FIT_HAS_COMMIT && !log->archived.begun_ms);
+
     if (parents == 1)
-        attach(timeline, log, parent,
-               origins == 1 && best > FIT_HAS_COMMIT ? TIMELINE_EXACT : TIMELINE_GUESSED);
+        attach(timeline, log, parent, origins == 1 && is_exact ? TIMELINE_EXACT : TIMELINE_GUESSED);
     else if (parents || (has_own_id && timeline_fork_lsn(log) > timeline->backup->lsn))
         attach(timeline, log, NULL, TIMELINE_GAP);
     return SDB_OK;
