@@ -12,6 +12,7 @@
 #include "sql-lite-frontend/batch/typed_query.h"
 #include "sql-lite-frontend/exec/spool.h"
 #include "sql-lite-frontend/plan/expr_effects.h"
+#include "sql-lite-frontend/schema/connection.h"
 
 /* ---- expressions -------------------------------------------------------------------------- */
 
@@ -284,11 +285,17 @@ static struct op *plan_sorted_groups(struct planner *planner, struct op *child, 
     return sdb__op_stream_group(planner, child, &by);
 }
 
-/* For calls that the grouper cannot run. A sort that cannot spill would hold all rows. */
+/*
+ * For calls that the grouper cannot run. As in SQLite, an aggregate sees one group at a time. A
+ * sort that cannot spill holds all rows, so a second plan (api/stmt_retry.c) holds the groups.
+ */
 static struct op *plan_row_groups(struct planner *planner, struct op *child, struct grouping by)
 {
-    by.holds_all = !sdb__run_has_file(planner->run);
-    for (unsigned i = 0; i < by.count; i++) by.holds_all &= !by.aggregates[i].order_count;
+    bool saves_memory = !sdb__run_has_file(planner->run);
+
+    for (unsigned i = 0; i < by.count; i++) saves_memory &= !by.aggregates[i].order_count;
+    by.holds_all = saves_memory && (planner->avoids_vectors || session_is_0_3(planner->run->sql));
+    planner->holds_rows |= saves_memory && !by.holds_all;
     return by.holds_all ? sdb__op_stream_group(planner, child, &by)
                         : plan_sorted_groups(planner, child, by);
 }

@@ -122,7 +122,7 @@ START_TEST(a_backup_copies_only_what_has_changed)
     OK(sdb_close(copy));
     SAYS(sdb_backup_incremental(h.db, path, NULL, NULL, NULL), SDB_INVALID, "changed");
     SAYS(sdb_backup_incremental(h.db, kv_in(&h.folder, "restored"), NULL, NULL, NULL), SDB_INVALID,
-         "not a backup of");
+         "not a backup, or has been changed");
     SAYS(sdb_backup_incremental(h.db, sdb_path(h.db), NULL, NULL, NULL), SDB_INVALID, "its own");
     handles_close(&h);
 }
