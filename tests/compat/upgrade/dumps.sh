@@ -36,7 +36,7 @@ case $version in
 esac
 
 case $version in
-0.1.*) done_testing; exit ;;
+0.1.*) done_testing ;;
 0.[23].*) "$old" own.sdb "$times" && expected=0 ;;
 *) "$old" own.sdb "$times" "$halves" && expected=$((0x11000)) ;;
 esac
