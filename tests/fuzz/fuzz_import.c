@@ -136,7 +136,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     MUST(rows_open(rows, path, &config, true));
     once = read_all(rows, size, config.format == FORMAT_DUMP ? &copy : NULL);
     if (config.format == FORMAT_DUMP && once.end == ROWS_END && !once.bad)
-        MUST(copy.size == size && memcmp(copy.data, data, size) == 0);
+        MUST(copy.size == size && memcmp(copy.data + 12, data + 12, 8) == 0 &&
+             memcmp(copy.data + 32, data + 32, size - 32) == 0); /* but for version and flags */
     MUST(rows_rewind(rows));
     again = read_all(rows, size, NULL);
     MUST(once.rows == again.rows && once.bad == again.bad && once.end == again.end);

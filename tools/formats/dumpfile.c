@@ -173,6 +173,8 @@ static enum dump_answer read_header(struct dump_reader *reader, struct source *s
         return fatal(reader, "the dump format is too new; upgrade sdb");
     if (get32(header + 16) & ~(uint32_t)(SUPERBLOCK_FEATURES & ~FILE_LOCAL_FEATURES))
         return fatal(reader, "the dump needs a feature that this version lacks; upgrade sdb");
+    if (version < lowest_version(false, false, get32(header + 16)))
+        return fatal(reader, "the dump header is corrupt");
     reader->settings = version >= FORMAT_SETTINGS;
     reader->expiries = version >= FORMAT_EXPIRIES;
     reader->features = get32(header + 16);
