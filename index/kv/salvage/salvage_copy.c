@@ -179,9 +179,7 @@ static void inherit_archive(struct salvage_copy *c)
 
 static sdb_status fill_database(struct salvage_copy *c)
 {
-    const uint32_t sql_features = FEATURE_SQL_KEYS | FEATURE_SQL_SEMANTICS | FEATURE_SQL_METHODS |
-                                  FEATURE_SQL_ENGINES | FEATURE_SQL_TYPES | FEATURE_SQL_TIME_KEYS |
-                                  FEATURE_SQL_GEOGRAPHY | FEATURE_SQL_STANDARD;
+    const uint32_t sql_features = SUPERBLOCK_FEATURES & ~FILE_LOCAL_FEATURES;
     const struct superblock *super = &c->s->superblock;
 
     c->db->last_commit = super->sequence ? super->commit : 1; /* it is unknown if guessed */
