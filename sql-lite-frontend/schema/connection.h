@@ -103,7 +103,7 @@ enum table_change {
     TABLE_UNCHANGED,
     TABLE_MIGRATES,    /* its stored results are recomputed */
     KEY_KEEPS_ZEROS,   /* a TIMESTAMP key takes the old form, for the rows of a dump */
-    KEY_HAS_DUPLICATES /* a UNIQUE index gets the duplicates flag, likewise */
+    KEY_HAS_DUPLICATES /* a UNIQUE index gets the duplicates flag, for the rows of a dump */
 };
 
 /* Old formats, and the statement that is running (api/migrate.h). */
