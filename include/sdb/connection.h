@@ -20,7 +20,9 @@ typedef enum sdb_feature {
     SDB_FEATURE_SCHEMA_WRITES,  /* off: sqlite_schema is read-only despite PRAGMA writable_schema */
     SDB_FEATURE_TRUSTED_SCHEMA, /* off: functions are direct-only unless SDB_FUNCTION_INNOCUOUS */
     SDB_FEATURE_QUOTED_STRINGS, /* off: "word" that names no column is an error, not a string */
-    SDB_FEATURE_FILES           /* off: COPY, read_csv and the other file functions are refused */
+    SDB_FEATURE_FILES,          /* off: COPY, read_csv and the other file functions are refused */
+    SDB_FEATURE_COMMENTS,       /* off: a comment in a statement is a syntax error */
+    SDB_FEATURE_FOREIGN_KEY_ACTIONS /* off: every foreign key acts as if it had NO ACTION */
 } sdb_feature;
 
 /*
@@ -29,6 +31,35 @@ typedef enum sdb_feature {
  * statements follow the change from their next run.
  */
 SDB_API int sdb_sql_feature(sdb_sql *sql, sdb_feature feature, int on);
+
+/* ---- SQL text ----------------------------------------------------------------------------- */
+
+/*
+ * sdb_stmt_prepare for text that comes from a database's schema, such as an argument of a virtual
+ * table. Like a view, the statement cannot use direct-only functions or tables, and it follows
+ * SDB_FEATURE_TRUSTED_SCHEMA.
+ */
+SDB_API SDB_MUST_USE sdb_status sdb_stmt_prepare_untrusted(sdb_sql *sql, const char *text,
+                                                           size_t size, sdb_stmt **out_stmt,
+                                                           size_t *out_size);
+
+/* What must follow a text to complete its last statement. */
+typedef enum sdb_missing {
+    SDB_MISSING_NOTHING,
+    SDB_MISSING_SEMICOLON,
+    SDB_MISSING_END,              /* "END;", in a trigger */
+    SDB_MISSING_SEMICOLON_AND_END /* "; END;" */
+} sdb_missing;
+
+typedef struct sdb_text_ending {
+    sdb_missing missing;
+    int is_blank;        /* it has only white space and comments, before any unterminated token */
+    char unterminated;   /* the closing quote or ] that it lacks, / or - in a comment; or 0 */
+    int64_t parentheses; /* opening minus closing ones, in the whole text */
+} sdb_text_ending;
+
+/* Describes how a text ends, by the rules of sdb_sql_is_whole. It does not check the syntax. */
+SDB_API sdb_text_ending sdb_sql_ending(const char *text, size_t size);
 
 /* ---- constraints -------------------------------------------------------------------------- */
 

@@ -229,6 +229,12 @@ typedef struct sdb_module {
      */
     int (*overloads)(void *table, const char *name, unsigned arg_count);
     sdb_status (*call)(void *table, sdb_call *call, const char *name);
+
+    /*
+     * PRAGMA integrity_check and quick_check. The message of SDB_CORRUPT or SDB_INVALID becomes a
+     * line of their report. Any other error fails the pragma.
+     */
+    sdb_status (*check)(void *table, const char *database, const char *name, int is_quick);
 } sdb_module;
 
 /*

@@ -98,7 +98,7 @@ typedef struct sdb_sql_options {
 #define SDB_SQL_OPTIONS_INIT ((sdb_sql_options){.size = sizeof(sdb_sql_options)})
 #endif
 
-#define SDB_SQL_DIALECT "3.40.1" /* the version of SQLite that it speaks as */
+#define SDB_SQL_DIALECT "3.54.1" /* the version of SQLite that it speaks as */
 #define SDB_SQL_SOURCE "sdb" /* what sqlite_source_id() gives: none of SQLite's */
 #define SDB_SQL_WHOLE SIZE_MAX /* as the size of a text: up to its NUL */
 
@@ -187,7 +187,10 @@ typedef enum sdb_limit {
     SDB_LIMIT_PATTERN_BYTES = 7,  /* of LIKE and GLOB: 50,000 */
     SDB_LIMIT_PARAM_NUMBER = 8,   /* the highest: 250,000 */
     SDB_LIMIT_TRIGGER_DEPTH = 9,  /* triggers and foreign keys' actions within each other: 1000 */
-    SDB_LIMIT_QUERY_DEPTH = 10    /* views, names of WITH and subqueries within each other: 100 */
+    SDB_LIMIT_QUERY_DEPTH = 10,   /* views, names of WITH and subqueries within each other: 100 */
+    SDB_LIMIT_PARSER_DEPTH = 11,  /* entries on the parser's stack: 300 */
+    SDB_LIMIT_SCHEMA_OBJECTS = 12, /* tables, indexes, views and triggers in a database: 2^31 - 1 */
+    SDB_LIMIT_TRIGGER_STEPS = 13  /* statements in a new trigger: 2^31 - 1 */
 } sdb_limit;
 
 /*

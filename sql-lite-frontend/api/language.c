@@ -2,6 +2,8 @@
 /* language.c: chooses the language of a statement, and keeps another language's plan current. */
 #include "sql-lite-frontend/api/language.h"
 
+#include <sdb/connection.h>
+
 #include "engine/base/status.h"
 
 sdb_status sdb_stmt_prepare(sdb_sql *sql, const char *text, size_t size, sdb_stmt **out_stmt,
@@ -16,6 +18,14 @@ sdb_status sdb_stmt_prepare_sqlite(sdb_sql *sql, const char *text, size_t size, 
                                    size_t *out_size)
 {
     return sdb__stmt_prepare(sql, &sdb__sqlite_dialect, NULL, text, size, out_stmt, out_size);
+}
+
+const struct language sdb__untrusted_sql = {0};
+
+sdb_status sdb_stmt_prepare_untrusted(sdb_sql *sql, const char *text, size_t size,
+                                      sdb_stmt **out_stmt, size_t *out_size)
+{
+    return sdb__stmt_prepare(sql, &sdb__untrusted_sql, NULL, text, size, out_stmt, out_size);
 }
 
 int sdb_stmt_is_standard(const sdb_stmt *stmt)

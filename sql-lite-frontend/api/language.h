@@ -30,6 +30,8 @@ struct language {
 
 /* Stands for SQL in SQLite's dialect, whatever PRAGMA dialect says. It has no callbacks. */
 extern const struct language sdb__sqlite_dialect;
+/* Stands for the SQL of sdb_stmt_prepare_untrusted, in the same way. */
+extern const struct language sdb__untrusted_sql;
 
 /*
  * sdb_stmt_prepare for any language; NULL is SQL. `options` becomes s->options. It is one

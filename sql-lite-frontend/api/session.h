@@ -65,6 +65,7 @@ struct sdb_stmt {
     bool reads_index_keys;     /* its expressions are those of an index definition */
     bool tests_check;          /* its condition is that of a CHECK */
     bool ignores_dialect;      /* it is in SQLite's dialect unless it has a dialect comment */
+    bool is_untrusted;         /* see sdb_stmt_prepare_untrusted */
     /* Other query languages (language.h). */
     const struct language *language; /* NULL: SQL */
     void *options;

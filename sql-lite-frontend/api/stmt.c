@@ -65,7 +65,7 @@ static sdb_status prepare(struct sdb_stmt *s, const char *text, size_t size, siz
                           .morsel_work = sql->options.morsel_rows};
     if (status == SDB_OK) status = sdb__params_begin(s);
     s->may_be_cached = status == SDB_OK && !sql->depth && !s->parse.statement->explain &&
-                       !s->parse.statement->analyze && !s->language &&
+                       !s->parse.statement->analyze && !s->language && !s->is_untrusted &&
                        (s->parse.statement->kind == STATEMENT_SELECT || is_change(s));
     if (s->may_be_cached) sql_count(&sql->databases[DATABASE_MAIN].counters->plan_misses);
     if (status == SDB_OK) status = sdb__stmt_plan(s);
@@ -77,6 +77,7 @@ sdb_status sdb__stmt_prepare(struct sdb_sql *sql, const struct language *languag
                              const char *text, size_t size, sdb_stmt **out_stmt, size_t *out_size)
 {
     const bool ignores_dialect = language == &sdb__sqlite_dialect;
+    const bool is_untrusted = language == &sdb__untrusted_sql;
     struct sdb_stmt *s;
     size_t used;
     sdb_status status;
@@ -84,11 +85,12 @@ sdb_status sdb__stmt_prepare(struct sdb_sql *sql, const struct language *languag
     if (!sql || !text || !out_stmt)
         return FAIL(SDB_INVALID, "sdb_stmt_prepare: an argument is NULL");
     TRY(session_check_process(sql));
-    if (ignores_dialect) language = NULL;
+    if (ignores_dialect || is_untrusted) language = NULL;
     if (size == SDB_SQL_WHOLE && (language || strnlen(text, PLAN_TEXT_MAX + 1) <= PLAN_TEXT_MAX))
         size = strlen(text);
     sql->wrong_at = SDB_SQL_WHOLE;
-    status = language ? SDB_NOTFOUND : sdb__plans_take(sql, text, size, ignores_dialect, &s);
+    status = language || is_untrusted ? SDB_NOTFOUND
+                                      : sdb__plans_take(sql, text, size, ignores_dialect, &s);
     if (status < SDB_OK) return status;
     if (status == SDB_NOTFOUND) s = sdb__mem_zalloc(sql->allocator, 1, sizeof *s);
     if (!s) return SDB_NOMEM;
@@ -96,6 +98,7 @@ sdb_status sdb__stmt_prepare(struct sdb_sql *sql, const struct language *languag
     s->language = language;
     s->options = options;
     s->ignores_dialect = ignores_dialect;
+    s->is_untrusted = is_untrusted;
     s->arena.allocator = s->texts.allocator = sql->allocator;
     s->before = NULL;
     s->next = sql->stmts;

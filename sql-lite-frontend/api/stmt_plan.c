@@ -89,6 +89,23 @@ static void plan_count(struct sdb_stmt *s)
     s->counts = true;
 }
 
+static void refuse_comments(struct sdb_stmt *s)
+{
+    struct token token = {s->text, 0};
+    const char *end = s->text + s->size;
+
+    for (; token.text < end; token.text += token.size) {
+        const int code = sdb__token_read(token.text, end, &token.size);
+
+        if (!token.size) return;
+        if (code != TOKEN_BLANK || (*token.text != '-' && *token.text != '/')) continue;
+        sdb__parse_fail(&s->parse, SDB_INVALID, (uint32_t)(token.text - s->text),
+                        "unrecognized token: \"%.*s\"; comments are disabled on this connection",
+                        token_shown(token), token.text);
+        return;
+    }
+}
+
 static sdb_status plan_by_kind(struct sdb_stmt *s)
 {
     const struct statement *statement = s->parse.statement;
@@ -108,6 +125,9 @@ static sdb_status plan_by_kind(struct sdb_stmt *s)
     s->avoids_vectors = false;
     s->sql->schema->uses++; /* it has the tables that the plan reads */
     if (!s->sql->depth) sdb__limits_hold(&s->parse, s->sql->limits);
+    if (!session_has(s->sql, SDB_FEATURE_COMMENTS) && !s->sql->depth && !s->language)
+        refuse_comments(s);
+    s->parse.is_untrusted = s->is_untrusted;
     if (is_definition(s) || is_copy(s) || (is_change(s) && s->sql->references))
         (void)schema_complete(&s->parse, s->sql->schema);
     s->is_ignored = s->parse.status != SDB_OK ||

@@ -154,6 +154,9 @@ static sdb_status put_entry(struct sdb_stmt *stmt, int database, const char *kin
     sdb_keyspace *keyspace;
 
     TRY(sdb__database_may_write(&stmt->sql->databases[database]));
+    if (!stmt->sql->depth && stmt->parse.statement->kind != STATEMENT_ALTER_TABLE)
+        TRY(limit_judge(stmt->sql->limits, SDB_LIMIT_SCHEMA_OBJECTS,
+                        stmt->sql->schema->made[database].count + 1));
     if (!entry.id)
         return FAIL(SDB_FULL, "cannot create %s \"%s\": the schema has run out of object ids", kind,
                     name);

@@ -475,7 +475,8 @@ static sdb_status note_parent(struct references *r, const struct value *key,
                               const struct value *changed)
 {
     const struct reference *ref = r->link.reference;
-    uint8_t action = changed ? ref->actions.on_update : ref->actions.on_delete;
+    uint8_t action = !session_has(r->run->sql, SDB_FEATURE_FOREIGN_KEY_ACTIONS) ? ACTION_NONE
+                     : changed ? ref->actions.on_update : ref->actions.on_delete;
     sdb_stmt **stmt = action <= ACTION_RESTRICT ? &r->find : changed ? &r->change : &r->remove;
     int64_t before = r->run->sql->total_changes;
     sdb_status status;

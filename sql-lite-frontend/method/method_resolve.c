@@ -94,7 +94,8 @@ bool sdb__resolve_connect(struct resolver *r, const struct source *source, struc
         sdb__watch_miss(r);
         return false;
     }
-    if (table->is_direct_only && resolver_is_stored(r) && r->only && !r->watch)
+    if (table->is_direct_only &&
+        (r->p->is_untrusted || (resolver_is_stored(r) && r->only && !r->watch)))
         sdb__parse_fail(r->p, SDB_INVALID, source->at, "unsafe use of virtual table \"%s\"",
                         table->name);
     return r->p->status == SDB_OK;

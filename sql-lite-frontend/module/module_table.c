@@ -81,6 +81,16 @@ static sdb_status rename_table(struct instance *instance, const char *name)
     return sdb__module_result(instance, "rename", module->rename(instance->self, name));
 }
 
+static sdb_status check_table(struct instance *instance, struct run *run, struct method_rows *rows)
+{
+    const sdb_module *module = &registered_of(instance)->module;
+
+    (void)rows;
+    return sdb__module_result(instance, "check",
+                              module->check(instance->self, instance->schema, instance->name,
+                                            run->is_quick_check));
+}
+
 /* ---- writes ------------------------------------------------------------------------------- */
 
 static const uint8_t conflicts[] = {
@@ -217,6 +227,7 @@ static struct method method_of(const sdb_module *m)
         .close = close_table,
         .drop = m->drop ? drop_table : NULL,
         .rename = m->rename ? rename_table : NULL,
+        .check = m->check ? check_table : NULL,
         .plan = sdb__module_plan,
         .start = sdb__module_start,
         .next = sdb__module_next,
@@ -233,7 +244,7 @@ sdb_status sdb_module_register(sdb_sql *sql, const sdb_module *module)
     struct registered *registered = NULL;
     sdb_status status;
 
-    if (!module || module->size < sizeof *module)
+    if (!module || module->size < offsetof(sdb_module, check))
         return FAIL(SDB_INVALID, "sdb_module_register: the module is NULL or has no 'size'");
     status = check_module(sql, module);
     if (status == SDB_OK)
@@ -245,7 +256,8 @@ sdb_status sdb_module_register(sdb_sql *sql, const sdb_module *module)
     }
     memcpy(registered->name, module->name, strlen(module->name) + 1);
     registered->allocator = sql->allocator;
-    registered->module = *module;
+    memcpy(&registered->module, module,
+           module->size < sizeof *module ? offsetof(sdb_module, check) : sizeof *module);
     registered->module.name = registered->name;
     registered->method = method_of(&registered->module);
     registered->function = (struct own_function){

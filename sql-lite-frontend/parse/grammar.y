@@ -1819,13 +1819,16 @@ static int read_two_phase(struct parse *p, int code)
 static void read_words(struct parse *p, struct later_syntax *watch)
 {
     yyParser engine;
+    const yyStackEntry *deepest;
     enum method_clause clause = CLAUSE_NONE;
     struct engine_clause options = {0};
     struct nested_tokens nested = {0};
     int code, last = 0;
     bool ended;
 
+    static_assert(YYSTACKDEPTH == PARSER_DEPTH_MAX, "the limit starts at the stack's size");
     sdb__grammarInit(&engine);
+    deepest = engine.yytos;
     do {
         do {
             p->last.text = p->at;
@@ -1856,6 +1859,11 @@ static void read_words(struct parse *p, struct later_syntax *watch)
         last = code;
         if (watch) sdb__later_syntax_note(watch, p, code);
         sdb__grammar(&engine, code, p->last, p);
+        if (engine.yytos > deepest) {
+            deepest = engine.yytos;
+            sdb__parse_count(p, SDB_LIMIT_PARSER_DEPTH, (uint32_t)(deepest - engine.yystack),
+                             PLACE(p->last));
+        }
     } while (code != TOKEN_END && p->status == SDB_OK);
     sdb__grammarFinalize(&engine);
 }

@@ -637,12 +637,14 @@ struct constraints sdb__parse_constrain(struct constraints list, struct constrai
 struct statement *sdb__parse_step(struct parse *p, struct statement *steps, struct statement *step)
 {
     struct statement *last = steps;
+    uint32_t count = steps ? 2 : 1;
 
     if (step->change && step->change->returning.count)
         sdb__parse_fail(p, SDB_INVALID, step->change->table->at,
                         "cannot use RETURNING in a trigger");
+    for (; last && last->next; last = last->next) count++;
+    sdb__parse_count(p, SDB_LIMIT_TRIGGER_STEPS, count, (uint32_t)(p->last.text - p->text));
     if (!steps) return step;
-    while (last->next) last = last->next;
     last->next = step;
     return steps;
 }

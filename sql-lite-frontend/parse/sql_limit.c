@@ -32,6 +32,11 @@ static const struct limit {
     [SDB_LIMIT_QUERY_DEPTH] = {QUERIES_MOST, "queries are nested too deeply" ALLOWS,
                                " levels of views, CTEs and subqueries: store intermediate results "
                                "in a table"},
+    [SDB_LIMIT_PARSER_DEPTH] = {PARSER_DEPTH_MAX, "Recursion limit" ALLOWS,
+                                " entries on the parser's stack"},
+    [SDB_LIMIT_SCHEMA_OBJECTS] = {INT32_MAX, "too many schema objects" ALLOWS, " in a database"},
+    [SDB_LIMIT_TRIGGER_STEPS] = {INT32_MAX, "trigger contains too many steps" ALLOWS,
+                                 " statements"},
 };
 
 void sdb__limits_init(uint32_t *limits)

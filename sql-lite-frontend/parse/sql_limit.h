@@ -15,8 +15,8 @@
 
 #include <sdb/sql.h>
 
-enum { LIMITS = SDB_LIMIT_QUERY_DEPTH + 1 };
-enum { ARGS_MOST = 1000, COLUMNS_MOST = 2000 };
+enum { LIMITS = SDB_LIMIT_TRIGGER_STEPS + 1 };
+enum { ARGS_MOST = 1000, COLUMNS_MOST = 2000, PARSER_DEPTH_MAX = 300 };
 
 /* Has all LIMITS of them be as high as they may. */
 void sdb__limits_init(uint32_t *limits);

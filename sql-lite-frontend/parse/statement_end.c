@@ -12,7 +12,7 @@
  */
 #include <stdbool.h>
 #include <string.h>
-#include <sdb/sql.h>
+#include <sdb/connection.h>
 
 #include "engine/base/ascii.h"
 #include "sql-lite-frontend/parse/dialect.h"
@@ -20,6 +20,7 @@
 enum lexeme {
     LEX_SPACE, /* white space or a comment */
     LEX_UNTERMINATED,
+    LEX_OPEN_LINE_COMMENT, /* which the end of the text closes */
     LEX_SEMICOLON,
     LEX_EXPLAIN,
     LEX_CREATE,
@@ -76,10 +77,8 @@ static enum lexeme next_lexeme(const char **at, const char *end, bool has_lists)
 
     if (*start == ';') return LEX_SEMICOLON;
     if (strchr(" \t\n\f\r", *start)) return LEX_SPACE;
-    if (*start == '-' && has_next && start[1] == '-') {
-        (void)skip_past(at, end, "\n");
-        return LEX_SPACE;
-    }
+    if (*start == '-' && has_next && start[1] == '-')
+        return skip_past(at, end, "\n") ? LEX_SPACE : LEX_OPEN_LINE_COMMENT;
     if (*start == '/' && has_next && start[1] == '*') {
         (*at)++;
         return skip_past(at, end, "*/") ? LEX_SPACE : LEX_UNTERMINATED;
@@ -119,27 +118,53 @@ static enum position advance(enum position position, enum lexeme lexeme)
     }
 }
 
-bool sdb__sql_is_whole(const char *text, size_t size, bool is_standard)
+static sdb_text_ending find_ending(const char *text, size_t size, bool is_standard)
 {
+    static const sdb_missing missing[] = {
+        [BETWEEN_STATEMENTS] = SDB_MISSING_NOTHING,   [IN_STATEMENT] = SDB_MISSING_SEMICOLON,
+        [AFTER_EXPLAIN] = SDB_MISSING_SEMICOLON,      [AFTER_CREATE] = SDB_MISSING_SEMICOLON,
+        [IN_TRIGGER] = SDB_MISSING_SEMICOLON_AND_END, [AFTER_TRIGGER_SEMICOLON] = SDB_MISSING_END,
+        [AFTER_TRIGGER_END] = SDB_MISSING_SEMICOLON};
+    sdb_text_ending ending = {.is_blank = true};
     enum position position = BETWEEN_STATEMENTS;
     const char *end;
     bool has_lists;
 
-    if (!size) return true;
+    if (!size) return ending;
     end = text + (size == SDB_SQL_WHOLE ? strlen(text) : strnlen(text, size));
     has_lists = sdb__dialect_is_standard(text, end, is_standard);
     while (text < end) {
+        const char first = *text;
         enum lexeme lexeme = next_lexeme(&text, end, has_lists);
 
-        if (lexeme == LEX_UNTERMINATED) return false;
+        if (lexeme == LEX_UNTERMINATED || lexeme == LEX_OPEN_LINE_COMMENT) {
+            ending.unterminated = first == '[' ? ']' : first;
+            break;
+        }
+        ending.is_blank = ending.is_blank && lexeme == LEX_SPACE;
+        ending.parentheses += (first == '(') - (first == ')');
         position = advance(position, lexeme);
         if (lexeme == LEX_SEMICOLON && position == BETWEEN_STATEMENTS)
             has_lists = sdb__dialect_is_standard(text, end, is_standard);
     }
-    return position == BETWEEN_STATEMENTS;
+    ending.missing = missing[position];
+    return ending;
+}
+
+bool sdb__sql_is_whole(const char *text, size_t size, bool is_standard)
+{
+    const sdb_text_ending ending = find_ending(text, size, is_standard);
+
+    return ending.missing == SDB_MISSING_NOTHING &&
+           (!ending.unterminated || ending.unterminated == '-');
 }
 
 int sdb_sql_is_whole(const char *text, size_t size)
 {
     return sdb__sql_is_whole(text, size, false);
+}
+
+sdb_text_ending sdb_sql_ending(const char *text, size_t size)
+{
+    return find_ending(text, size, false);
 }

@@ -82,6 +82,7 @@ static sdb_status f_integrity(const struct call *call, const struct value *const
     if (!name) return SDB_NOMEM;
     if (!*name && sdb__value_truth(args[1]) == 1)
         status = verify_files(call->run->sql, &problems);
+    call->run->is_quick_check = sdb__value_truth(args[1]) != 1;
     if (status == SDB_OK) status = verify_tables(call->run, name, &problems);
     *out = problems.buffer.size ? value_text(problems.buffer.data, problems.buffer.size)
                                 : value_text("ok", 2);

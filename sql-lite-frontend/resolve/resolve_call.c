@@ -98,7 +98,7 @@ void sdb__resolve_direct_only(struct resolver *r, const struct own_function *fun
     const bool is_trusted = flags & SDB_FUNCTION_INNOCUOUS ||
                             session_has(function->sql, SDB_FEATURE_TRUSTED_SCHEMA);
 
-    if (!runs_stored_sql(r, function->sql, core)) return;
+    if (!r->p->is_untrusted && !runs_stored_sql(r, function->sql, core)) return;
     if (flags & SDB_FUNCTION_DIRECT_ONLY || !is_trusted ||
         (flags & SDB_FUNCTION_DIRECT_ONLY_IF_SERVED && may_be_from_client(r, function->sql)))
         sdb__parse_fail(r->p, SDB_INVALID, at,

@@ -12,7 +12,7 @@
 /* The version whose dialect sdb was compared with: programs look for features by it. */
 int sqlite3_libversion_number(void)
 {
-    return 3040001;
+    return 3054001;
 }
 
 const char sqlite3_version[] = SDB_SQL_DIALECT;

@@ -74,6 +74,7 @@ struct tokenizer {
     const struct tokenizer_methods *methods;
     const sdb_allocator *allocator;
     enum tokenizer_pattern pattern;
+    const char *locale; /* of the text, or NULL; the caller sets it for a run and then clears it */
 };
 
 /*

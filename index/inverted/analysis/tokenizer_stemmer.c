@@ -141,6 +141,7 @@ static sdb_status run_stemmer(struct tokenizer *base, unsigned flags, const uint
 {
     struct stemmer_tokenizer *self = (struct stemmer_tokenizer *)base;
 
+    self->inner->locale = base->locale;
     if (flags & TOKENIZE_NO_STEMMING)
         return self->inner->methods->run(self->inner, flags, text, size, emit, context);
     self->emit = emit;

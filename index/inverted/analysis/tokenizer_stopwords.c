@@ -83,6 +83,7 @@ static sdb_status run_stopwords(struct tokenizer *base, unsigned flags, const ui
     struct stopword_tokenizer *self = (struct stopword_tokenizer *)base;
     struct stopword_run run = {.self = self, .emit = emit, .context = context};
 
+    self->inner->locale = base->locale;
     if (flags & TOKENIZE_KEEP_STOPWORDS)
         return self->inner->methods->run(self->inner, flags, text, size, emit, context);
     TRY(self->inner->methods->run(self->inner, flags, text, size, filter_token, &run));

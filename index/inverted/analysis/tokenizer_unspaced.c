@@ -147,6 +147,7 @@ static sdb_status run_inner(struct unspaced_run *run, uint32_t end)
     const unsigned flags = end < run->size ? run->flags & ~(unsigned)TOKENIZE_PREFIX : run->flags;
 
     if (end == run->span_start) return SDB_OK;
+    inner->locale = run->self->base.locale;
     if (!run->span_start)
         return inner->methods->run(inner, flags, run->text, end, run->emit, run->context);
     return inner->methods->run(inner, flags, run->text + run->span_start, end - run->span_start,
