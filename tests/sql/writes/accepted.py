@@ -1,0 +1,251 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The accepted differences between SQLite and sdb, each with its reason.
+
+A rule may accept other stored data only where SQLite's manual leaves the result undefined. The
+comparison of that program then ends, because the two databases no longer hold the same.
+"""
+
+import re
+from collections.abc import Callable
+from dataclasses import dataclass
+from functools import cached_property
+
+import template
+from drivers import Driver, Observation, parse
+from programs import STANDARD_ORDER
+
+
+@dataclass
+class Difference:
+    """A difference in one aspect, at the last step of a program."""
+
+    program: list[str]
+    aspect: str
+    sqlite: Observation
+    sdb: Observation
+    sqlite_outputs: list[bytes]
+    sdb_outputs: list[bytes]
+    sqlite_driver: Driver
+    sdb_driver: Driver
+
+    @cached_property
+    def statement(self) -> str:
+        return template.plain(self.program[-1])
+
+    @property
+    def wanted(self) -> list[str]:
+        return self.sqlite.get(self.aspect, [])
+
+    @property
+    def got(self) -> list[str]:
+        return self.sdb.get(self.aspect, [])
+
+    @property
+    def both_failed(self) -> bool:
+        return "code" in self.sqlite and "code" in self.sdb
+
+    @property
+    def is_reordered(self) -> bool:
+        return sorted(self.wanted) == sorted(self.got)
+
+    @property
+    def has_standard_order(self) -> bool:
+        return STANDARD_ORDER in self.program
+
+    def matches(self, pattern: str) -> bool:
+        """Whether the last step starts with a match."""
+        return re.match(pattern, self.statement) is not None
+
+    def has(self, pattern: str) -> bool:
+        """Whether any step so far matches."""
+        return re.search(pattern, template.plain("\n".join(self.program))) is not None
+
+
+@dataclass
+class Rule:
+    name: str
+    reason: str
+    applies: Callable[[Difference], bool]
+    ends_program: bool
+
+
+RULES: list[Rule] = []
+Predicate = Callable[[Difference], bool]
+
+
+def rule(name: str, ends_program: bool = False) -> Callable[[Predicate], Predicate]:
+    """Registers a predicate, whose docstring is the reason."""
+    def register(applies: Predicate) -> Predicate:
+        assert applies.__doc__
+        RULES.append(Rule(name, applies.__doc__, applies, ends_program))
+        return applies
+    return register
+
+
+def find_rule(d: Difference) -> Rule | None:
+    return next((r for r in RULES if r.applies(d)), None)
+
+
+@rule("order of query results")
+def _query_order(d: Difference) -> bool:
+    """A query without ORDER BY returns its rows in any order."""
+    return d.aspect == "result" and d.statement.startswith("SELECT") and d.is_reordered
+
+
+@rule("wording of errors")
+def _wording(d: Difference) -> bool:
+    """The text of SQLITE_ERROR changes between SQLite's own versions."""
+    return d.aspect == "message" and d.sqlite.get("code") == d.sdb.get("code") == ["1"]
+
+
+@rule("last_insert_rowid that already differed")
+def _old_rowid(d: Difference) -> bool:
+    """Neither value has changed since a step at which the difference was judged."""
+    at = len(d.program) - 2
+    return d.aspect == "last_insert_rowid" and (
+        d.statement == ".switch" or (parse(d.sqlite_outputs[at]).get(d.aspect) == d.wanted
+                                     and parse(d.sdb_outputs[at]).get(d.aspect) == d.got))
+
+
+@rule("changes to shadow tables")
+def _shadow_changes(d: Difference) -> bool:
+    """SQLite's total_changes() counts the rows of a virtual table's shadow tables. sdb has none."""
+    return (d.aspect == "total_changes" and d.has("VIRTUAL TABLE") and bool(d.got and d.wanted)
+            and int(d.got[0]) < int(d.wanted[0]))
+
+
+@rule("rowid of a shadow table")
+def _shadow_rowid(d: Difference) -> bool:
+    """Creating a virtual table, or changing its rows other than by INSERT, can leave SQLite's
+    last_insert_rowid() at a row of a shadow table."""
+    return d.aspect == "last_insert_rowid" and d.matches(
+        r"CREATE VIRTUAL|(UPDATE( OR \w+)?|DELETE FROM) [fb]\d")
+
+
+@rule("rowid of an FTS5 command")
+def _command_rowid(d: Difference) -> bool:
+    """A command such as 'optimize' inserts no row. SQLite sets last_insert_rowid() to 0 for it."""
+    return d.aspect == "last_insert_rowid" and d.matches(r"INSERT INTO (f\d+)\(\1\)")
+
+
+@rule("extended code of a virtual table")
+def _virtual_code(d: Difference) -> bool:
+    """Where SQLite's modules return plain SQLITE_CONSTRAINT, sdb adds the kind of constraint."""
+    return (d.aspect == "code" and d.both_failed and d.wanted == ["19"]
+            and int(d.got[0]) % 256 == 19 and d.sqlite["message"] == d.sdb["message"])
+
+
+@rule("commit hook of an empty transaction")
+def _empty_commit(d: Difference) -> bool:
+    """sdb does not call the commit hook for a transaction that has changed nothing, so the hook
+    cannot fail it either. SQLite calls it for any transaction that has taken the write lock."""
+    if ("commit" not in d.sqlite.get("transaction_hooks", [])
+            or "commit" in d.sdb.get("transaction_hooks", [])
+            or d.aspect not in ("transaction_hooks", "code", "message", "changes", "schema")
+            or (d.aspect == "schema" and d.got)):  # the driver prints it after any error
+        return False
+    earlier = reversed(d.sdb_outputs[:len(d.program) - 1])
+    before = parse(next(output for output in earlier if b"autocommit\t1" in output))
+    return before.get("rows") == d.sdb.get("rows") and (
+        "code" in d.sdb or not d.statement.startswith("CREATE"))
+
+
+@rule("order of a changeset")
+def _changeset_order(d: Difference) -> bool:
+    """A table's changes are in an undefined order, so any of its inserts can be applied last."""
+    return d.aspect == "last_insert_rowid" and d.statement.startswith(".changeset undo")
+
+
+@rule("rowids from a changeset", ends_program=True)
+def _changeset_rowids(d: Difference) -> bool:
+    """A changeset has no rowids for a table with another key, so the rows that it inserts are
+    numbered in its undefined order. All columns must still agree."""
+    def without_rowids(lines: list[str]) -> list[str]:
+        return sorted(re.sub(r" -?\d+", "", line, count=1) for line in lines)
+
+    return (d.aspect == "rows" and d.matches(r"\.changeset undo")
+            and without_rowids(d.wanted) == without_rowids(d.got))
+
+
+@rule("numbers of automatic indexes")
+def _automatic_indexes(d: Difference) -> bool:
+    """In a WITHOUT ROWID table, SQLite numbers an INTEGER PRIMARY KEY after the unique keys."""
+    def unnumbered(lines: list[str]) -> list[str]:
+        return sorted(re.sub(r"(sqlite_autoindex_\w+_)\d+", r"\1", line) for line in lines)
+
+    return (d.aspect == "schema" and d.has("id INTEGER.*WITHOUT ROWID")
+            and unnumbered(d.wanted) == unnumbered(d.got))
+
+
+@rule("RETURNING before a failed commit")
+def _returning_before_failure(d: Difference) -> bool:
+    """If an autocommit statement cannot commit, sdb fails at the first step. SQLite first returns
+    the rows, which it then rolls back."""
+    return d.aspect == "result" and d.both_failed and not d.got and d.sdb["autocommit"] == ["1"]
+
+
+@rule("whole reals in RETURNING")
+def _returned_reals(d: Difference) -> bool:
+    """A bug in SQLite: a RETURNING expression can see a whole number in a REAL column as an
+    integer. What is stored agrees."""
+    def untyped(lines: list[str]) -> list[str]:
+        return sorted(re.sub(r"(?<=\d)r\b", "", line) for line in lines)
+
+    return (d.aspect == "result" and " RETURNING " in d.statement and not d.is_reordered
+            and untyped(d.wanted) == untyped(d.got))
+
+
+@rule("rollback hook of a statement that is prepared again")
+def _reprepared(d: Difference) -> bool:
+    """SQLite reports a rollback when a reused statement finds that the schema has changed."""
+    return (d.aspect == "transaction_hooks" and d.program[-1].startswith(template.BIND)
+            and d.wanted[:1] == ["rollback"] and d.wanted[1:] in (d.got, d.got + ["commit"])
+            and len(d.wanted) == 2)
+
+
+@rule("foreign keys that hold again", ends_program=True)
+def _counted_violations(d: Difference) -> bool:
+    """SQLite counts violations, and misses some repairs, such as a parent table that is renamed
+    into place. Its manual says that only a violation that still exists is an error. Accepted if
+    sdb is left without any."""
+    if d.aspect != "code" or d.wanted != ["787"] or d.got:
+        return False
+    checks = [f"PRAGMA {schema}.foreign_key_check" for schema in ("main", "temp", "aux")]
+    return not any(b"result" in output for output in d.sdb_driver.run(d.program + checks)[-3:])
+
+
+@rule("standard order")
+def _standard_order(d: Difference) -> bool:
+    """With write_order = standard, rows and constraints are taken in another order. That shows in
+    RETURNING and hooks, and in which of two errors a statement meets and how far it gets first."""
+    if not d.has_standard_order:
+        return False
+    if d.aspect in ("result", "hooks") and d.is_reordered:
+        return True
+    return d.both_failed and d.aspect in ("code", "message", "hooks", "total_changes")
+
+
+@rule("order of an index scan", ends_program=True)
+def _plan_order(d: Difference) -> bool:
+    """The order in which UPDATE and DELETE visit rows is undefined, and follows the index that
+    SQLite's planner picks. Accepted if SQLite's own result changes to sdb's under NOT INDEXED."""
+    hinted = parse(d.sqlite_driver.run(d.program, " NOT INDEXED")[-1])
+    return hinted.get(d.aspect, []) == d.got
+
+
+# What the generator leaves out, and why.
+NOT_GENERATED = {
+    "a BEFORE trigger that changes its own table": "SQLite's manual leaves the result undefined.",
+    "UPDATE ... FROM with several matches for a row": "The manual leaves the choice undefined.",
+    "an upsert target with the rowid and another column":
+        "SQLite fails to match it with its index, and sdb does match it.",
+    "hooks or sessions with generated or added columns":
+        "The values that SQLite passes for them differ between its versions.",
+    "a vetoed RELEASE":
+        "SQLite rolls the transaction back, but goes on reporting that it is open.",
+    "applying an empty changeset":
+        "sdb takes the write lock first, and so can be busy where SQLite writes nothing.",
+    "PRAGMA defer_foreign_keys with sessions":
+        "Applying a changeset turns it off in SQLite. sdb restores the caller's setting.",
+    "a conflict handler that omits changes": "The result depends on their undefined order.",
+}
