@@ -68,7 +68,9 @@ enum { SQLITE_TRACE_STMT = 1, SQLITE_TRACE_PROFILE = 2, SQLITE_TRACE_ROW = 4,
 enum { SQLITE_UTF8 = 1, SQLITE_UTF16LE, SQLITE_UTF16BE, SQLITE_UTF16, SQLITE_UTF16_ALIGNED = 8 };
 enum { SQLITE_CONFIG_LOG = 16 };
 enum { SQLITE_DETERMINISTIC = 0x800, SQLITE_DIRECTONLY = 0x80000, SQLITE_INNOCUOUS = 0x200000 };
-enum { SQLITE_CHECKPOINT_PASSIVE = 0, SQLITE_CHECKPOINT_TRUNCATE = 3 };
+enum { SQLITE_PREPARE_NO_VTAB = 4, SQLITE_PREPARE_DONT_LOG = 0x10, SQLITE_PREPARE_FROM_DDL = 0x20 };
+enum { SQLITE_COPY, SQLITE_XFER, SQLITE_FINISH };
+enum { SQLITE_CHECKPOINT_NOOP = -1, SQLITE_CHECKPOINT_PASSIVE = 0, SQLITE_CHECKPOINT_TRUNCATE = 3 };
 enum { SQLITE_MUTEX_FAST, SQLITE_MUTEX_RECURSIVE, SQLITE_MUTEX_STATIC_MAIN };
 enum { SQLITE_SERIALIZE_NOCOPY = 1, SQLITE_DESERIALIZE_FREEONCLOSE = 1,
        SQLITE_DESERIALIZE_READONLY = 4 };
@@ -85,9 +87,11 @@ ABI int sqlite3_extended_errcode(sqlite3 *db);
 ABI const char *sqlite3_errmsg(sqlite3 *db);
 ABI const char *sqlite3_errstr(int code);
 ABI int sqlite3_error_offset(sqlite3 *db);
+ABI int sqlite3_set_errmsg(sqlite3 *db, int code, const char *message);
 ABI int sqlite3_system_errno(sqlite3 *db);
 ABI int sqlite3_extended_result_codes(sqlite3 *db, int on);
 ABI int sqlite3_busy_timeout(sqlite3 *db, int ms);
+ABI int sqlite3_setlk_timeout(sqlite3 *db, int ms, int flags);
 ABI int sqlite3_busy_handler(sqlite3 *db, int (*fn)(void *, int), void *context);
 ABI int sqlite3_changes(sqlite3 *db);
 ABI sqlite3_int64 sqlite3_changes64(sqlite3 *db);
@@ -97,6 +101,9 @@ ABI sqlite3_int64 sqlite3_last_insert_rowid(sqlite3 *db);
 ABI void sqlite3_set_last_insert_rowid(sqlite3 *db, sqlite3_int64 number);
 ABI int sqlite3_get_autocommit(sqlite3 *db);
 ABI void sqlite3_interrupt(sqlite3 *db);
+ABI int sqlite3_is_interrupted(sqlite3 *db);
+ABI void *sqlite3_get_clientdata(sqlite3 *db, const char *name);
+ABI int sqlite3_set_clientdata(sqlite3 *db, const char *name, void *data, sqlite3_free_fn done);
 ABI int sqlite3_limit(sqlite3 *db, int which, int value);
 ABI void sqlite3_progress_handler(sqlite3 *db, int steps, int (*fn)(void *), void *context);
 ABI int sqlite3_set_authorizer(sqlite3 *db,
@@ -132,6 +139,8 @@ ABI int sqlite3_enable_shared_cache(int on);
 ABI int sqlite3_db_release_memory(sqlite3 *db);
 ABI int sqlite3_db_config(sqlite3 *db, int what, ...);
 ABI int sqlite3_db_status(sqlite3 *db, int what, int *now, int *most, int reset);
+ABI int sqlite3_db_status64(sqlite3 *db, int what, sqlite3_int64 *now, sqlite3_int64 *most,
+                            int reset);
 ABI int sqlite3_file_control(sqlite3 *db, const char *schema, int what, void *argument);
 ABI void *sqlite3_trace(sqlite3 *db, void (*fn)(void *, const char *), void *context);
 ABI int sqlite3_wal_checkpoint(sqlite3 *db, const char *schema);
@@ -168,6 +177,7 @@ ABI char *sqlite3_expanded_sql(sqlite3_stmt *stmt);
 ABI int sqlite3_stmt_readonly(sqlite3_stmt *stmt);
 ABI int sqlite3_stmt_busy(sqlite3_stmt *stmt);
 ABI int sqlite3_stmt_isexplain(sqlite3_stmt *stmt);
+ABI int sqlite3_stmt_explain(sqlite3_stmt *stmt, int mode);
 ABI int sqlite3_expired(sqlite3_stmt *stmt);
 
 ABI int sqlite3_bind_blob(sqlite3_stmt *stmt, int number, const void *data, int size,
@@ -303,6 +313,7 @@ ABI void sqlite3_result_blob64(sqlite3_context *context, const void *data, sqlit
 ABI void sqlite3_result_zeroblob(sqlite3_context *context, int size);
 ABI int sqlite3_result_zeroblob64(sqlite3_context *context, sqlite3_uint64 size);
 ABI void sqlite3_result_value(sqlite3_context *context, sqlite3_value *value);
+ABI void sqlite3_result_str(sqlite3_context *context, sqlite3_str *str, int ownership);
 ABI void sqlite3_result_pointer(sqlite3_context *context, void *object, const char *type,
                                 sqlite3_free_fn done);
 ABI void sqlite3_result_subtype(sqlite3_context *context, unsigned subtype);
@@ -349,6 +360,7 @@ ABI int sqlite3_strnicmp(const char *a, const char *b, int size);
 ABI int sqlite3_strlike(const char *pattern, const char *text, unsigned escape);
 ABI int sqlite3_strglob(const char *pattern, const char *text);
 ABI int sqlite3_complete(const char *text);
+ABI sqlite3_int64 sqlite3_incomplete(const char *text);
 ABI void sqlite3_randomness(int size, void *to);
 /* SQLCipher's */
 ABI int sqlite3_key(sqlite3 *db, const void *key, int size);
@@ -362,12 +374,14 @@ ABI int sqlite3_keyword_check(const char *word, int size);
 
 ABI sqlite3_str *sqlite3_str_new(sqlite3 *db);
 ABI char *sqlite3_str_finish(sqlite3_str *str);
+ABI void sqlite3_str_free(sqlite3_str *str);
 ABI void sqlite3_str_append(sqlite3_str *str, const char *text, int size);
 ABI void sqlite3_str_appendall(sqlite3_str *str, const char *text);
 ABI void sqlite3_str_appendchar(sqlite3_str *str, int count, char c);
 ABI void sqlite3_str_appendf(sqlite3_str *str, const char *format, ...);
 ABI void sqlite3_str_vappendf(sqlite3_str *str, const char *format, va_list list);
 ABI void sqlite3_str_reset(sqlite3_str *str);
+ABI void sqlite3_str_truncate(sqlite3_str *str, int size);
 ABI int sqlite3_str_errcode(sqlite3_str *str);
 ABI int sqlite3_str_length(sqlite3_str *str);
 ABI char *sqlite3_str_value(sqlite3_str *str);

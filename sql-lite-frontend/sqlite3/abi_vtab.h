@@ -81,6 +81,9 @@ struct sqlite3_module {
     int (*xRollbackTo)(sqlite3_vtab *, int);
     /* From iVersion 3. */
     int (*xShadowName)(const char *);
+    /* From iVersion 4. */
+    int (*xIntegrity)(sqlite3_vtab *, const char *schema, const char *name, int is_quick,
+                      char **out_problem);
 };
 
 enum {
@@ -93,7 +96,8 @@ enum {
     SQLITE_INDEX_CONSTRAINT_FUNCTION = 150
 };
 enum { SQLITE_INDEX_SCAN_UNIQUE = 1 };
-enum { SQLITE_VTAB_CONSTRAINT_SUPPORT = 1, SQLITE_VTAB_INNOCUOUS, SQLITE_VTAB_DIRECTONLY };
+enum { SQLITE_VTAB_CONSTRAINT_SUPPORT = 1, SQLITE_VTAB_INNOCUOUS, SQLITE_VTAB_DIRECTONLY,
+       SQLITE_VTAB_USES_ALL_SCHEMAS };
 /* With SQLITE_ABORT, the results of sqlite3_vtab_on_conflict. */
 enum { SQLITE_ROLLBACK = 1, SQLITE_IGNORE = 2, SQLITE_FAIL = 3, SQLITE_REPLACE = 5 };
 

@@ -133,7 +133,9 @@ struct sqlite3 {
     atomic_bool interrupted; /* until a statement starts while no other is active */
     bool loads_extensions, loads_from_sql;
     struct shim_extension *extensions;
-    unsigned toggled;      /* options without effect that differ from their default */
+    unsigned toggled;      /* options that only the library keeps, and that are not at default */
+    struct client_data *client_data; /* ext/shim_client_data.c */
+    uint64_t spilled_at_reset; /* for SQLITE_DBSTATUS_TEMPBUF_SPILL */
     void *wal_context;
     bool closing;          /* it goes with its last statement, blob or backup */
     unsigned blobs, writing_blobs; /* that are open; while one may write, it stays the writer */
@@ -200,6 +202,7 @@ struct sqlite3_stmt {
     sqlite3_stmt *next, *before;
     sdb_stmt *stmt;
     char *text;
+    char *original_text;     /* if sqlite3_stmt_explain has replaced `text`; otherwise NULL */
     char *new_key;           /* of PRAGMA rekey; otherwise NULL */
     enum shim_kind kind;
     bool has_row;
@@ -210,7 +213,7 @@ struct sqlite3_stmt {
     bool ignored;            /* of transaction control: the authorizer answered SQLITE_IGNORE */
     unsigned authorizers;    /* db->authorizers when it was prepared */
     bool is_legacy;          /* from sqlite3_prepare: a step that fails returns SQLITE_ERROR */
-    bool refuses_virtual;    /* SQLITE_PREPARE_NO_VTAB */
+    unsigned flags;          /* SQLITE_PREPARE_* */
     bool has_run;            /* since it was reset */
     int runs;
     char (*numbered)[8];     /* by parameter: its name if it is written "?5"; NULL until asked */
@@ -344,6 +347,13 @@ typedef void (*shim_routine)(void);
 extern const shim_routine shim_routines[];
 void shim_unload_extensions(sqlite3 *db);
 
+/* Calls the destructors of sqlite3_set_clientdata. */
+void shim_free_client_data(sqlite3 *db);
+/* Registers the carray() function. */
+int shim_add_carray(sqlite3 *db);
+/* The flags with which ATTACH or VACUUM INTO opens its file (shim_config.c). */
+int shim_attach_flags(const sqlite3 *db);
+
 /* Has the program registered a module of this name? */
 bool shim_has_module(sqlite3 *db, const char *name);
 /* Disconnects virtual tables before a close, so that they finalize their statements. */
@@ -400,6 +410,8 @@ static inline const char *shim_behind(const char *text)
 
 /* The kind of a statement (shim_txn.c). */
 enum shim_kind shim_kind_of(const char *text);
+/* The text with the prefix for a mode of sqlite3_stmt_explain. Owned: free. NULL: no memory. */
+char *shim_explain_text(const char *text, int mode);
 void shim_note_journal_mode(const sqlite3 *db, const char *text);
 /* The code for a stale snapshot. Only programs that ask for WAL mode know SQLITE_BUSY_SNAPSHOT. */
 int shim_conflict_code(const sqlite3 *db);

@@ -11,7 +11,9 @@ enum {
     CONFIG_LOOKASIDE = 1001, CONFIG_FOREIGN_KEYS, CONFIG_TRIGGERS, CONFIG_FTS3_TOKENIZER,
     CONFIG_LOAD_EXTENSION, CONFIG_NO_CHECKPOINT_ON_CLOSE, CONFIG_STABLE_PLANS, CONFIG_TRIGGER_PLANS,
     CONFIG_RESET_DATABASE, CONFIG_DEFENSIVE, CONFIG_WRITABLE_SCHEMA, CONFIG_LEGACY_ALTER_TABLE,
-    CONFIG_DQS_DML, CONFIG_DQS_DDL, CONFIG_VIEWS, CONFIG_LEGACY_FILE_FORMAT, CONFIG_TRUSTED_SCHEMA
+    CONFIG_DQS_DML, CONFIG_DQS_DDL, CONFIG_VIEWS, CONFIG_LEGACY_FILE_FORMAT, CONFIG_TRUSTED_SCHEMA,
+    CONFIG_STMT_SCANSTATUS, CONFIG_REVERSE_SCANORDER, CONFIG_ATTACH_CREATE, CONFIG_ATTACH_WRITE,
+    CONFIG_COMMENTS
 };
 
 /* These return the option's state after the call, or -1 after an error. */
@@ -24,10 +26,15 @@ static int switch_pragma(sqlite3 *db, const char *name, int on)
     return shim_run_internal(db, &state, "PRAGMA %s", name) == SQLITE_OK ? state != 0 : -1;
 }
 
-/* An option that is only remembered. */
-static int switch_inert(sqlite3 *db, int what, int on, bool by_default)
+static unsigned option_bit(int what)
 {
-    const unsigned bit = 1u << (what - CONFIG_LOOKASIDE);
+    return 1u << (what - CONFIG_LOOKASIDE);
+}
+
+/* An option that is kept in db->toggled. */
+static int switch_stored(sqlite3 *db, int what, int on, bool by_default)
+{
+    const unsigned bit = option_bit(what);
 
     if (on >= 0) db->toggled = (on > 0) != by_default ? db->toggled | bit : db->toggled & ~bit;
     return db->toggled & bit ? !by_default : by_default;
@@ -43,6 +50,10 @@ static int switch_option(sqlite3 *db, int what, int on)
     case CONFIG_VIEWS: return sdb_sql_feature(db->sql, SDB_FEATURE_VIEWS, on);
     case CONFIG_DQS_DML: return sdb_sql_feature(db->sql, SDB_FEATURE_QUOTED_STRINGS, on);
     case CONFIG_TRUSTED_SCHEMA: return sdb_sql_feature(db->sql, SDB_FEATURE_TRUSTED_SCHEMA, on);
+    case CONFIG_REVERSE_SCANORDER: return switch_pragma(db, "reverse_unordered_selects", on);
+    case CONFIG_COMMENTS: return sdb_sql_feature(db->sql, SDB_FEATURE_COMMENTS, on);
+    case CONFIG_ATTACH_CREATE:
+    case CONFIG_ATTACH_WRITE: return switch_stored(db, what, on, true);
     case CONFIG_DEFENSIVE:
         return !sdb_sql_feature(db->sql, SDB_FEATURE_SCHEMA_WRITES, on < 0 ? on : !on);
     case CONFIG_LOAD_EXTENSION:
@@ -52,8 +63,17 @@ static int switch_option(sqlite3 *db, int what, int on)
         if (on <= 0) return 0;
         (void)shim_fail(db, SQLITE_ERROR, "SQLITE_DBCONFIG_RESET_DATABASE is not supported");
         return -1;
-    default: return switch_inert(db, what, on, what == CONFIG_DQS_DDL);
+    default: return switch_stored(db, what, on, what == CONFIG_DQS_DDL);
     }
+}
+
+int shim_attach_flags(const sqlite3 *db)
+{
+    if (db->stepping && db->stepping->kind == KIND_COPY) return db->flags;
+    if (db->toggled & option_bit(CONFIG_ATTACH_WRITE))
+        return (db->flags & ~(SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE)) | SQLITE_OPEN_READONLY;
+    return db->toggled & option_bit(CONFIG_ATTACH_CREATE) ? db->flags & ~SQLITE_OPEN_CREATE
+                                                          : db->flags;
 }
 
 int sqlite3_db_config(sqlite3 *db, int what, ...)
@@ -63,7 +83,7 @@ int sqlite3_db_config(sqlite3 *db, int what, ...)
 
     if (shim_refuses(db) || !db->sql) return SQLITE_MISUSE;
     if (what == CONFIG_LOOKASIDE) return SQLITE_OK;
-    if (what < CONFIG_FOREIGN_KEYS || what > CONFIG_TRUSTED_SCHEMA)
+    if (what < CONFIG_FOREIGN_KEYS || what > CONFIG_COMMENTS)
         return shim_fail(db, SQLITE_ERROR, "unsupported sqlite3_db_config option");
     va_start(list, what);
     on = va_arg(list, int);
@@ -79,28 +99,42 @@ int sqlite3_db_config(sqlite3 *db, int what, ...)
 
 /* ---- sqlite3_db_status -------------------------------------------------------------------- */
 
-enum { STATUS_CACHE = 1, STATUS_DEFERRED_FKS = 10, STATUS_CACHE_SHARED, STATUS_LAST };
+enum { STATUS_CACHE = 1, STATUS_DEFERRED_FKS = 10, STATUS_CACHE_SHARED, STATUS_TEMPBUF_SPILL = 13 };
 
-int sqlite3_db_status(sqlite3 *db, int what, int *now, int *most, int reset)
+int sqlite3_db_status64(sqlite3 *db, int what, sqlite3_int64 *now, sqlite3_int64 *most, int reset)
 {
     sdb_stats stats = {.size = sizeof stats};
     sdb_status status = SDB_OK;
     int code;
 
-    (void)reset;
     *now = *most = 0;
     if (shim_refuses(db) || !db->sql) return SQLITE_MISUSE;
-    if (what < 0 || what > STATUS_LAST) return SQLITE_ERROR;
+    if (what < 0 || what > STATUS_TEMPBUF_SPILL) return SQLITE_ERROR;
     shim_lock(db);
     if (what == STATUS_CACHE || what == STATUS_CACHE_SHARED) {
         status = sdb_stat(db->database->db, &stats);
-        *now = stats.cache_bytes < INT_MAX ? (int)stats.cache_bytes : INT_MAX;
+        *now = (sqlite3_int64)stats.cache_bytes;
+    } else if (what == STATUS_TEMPBUF_SPILL) {
+        status = sdb_stat(db->database->db, &stats);
+        if (stats.spilled_bytes > db->spilled_at_reset)
+            *now = (sqlite3_int64)(stats.spilled_bytes - db->spilled_at_reset);
+        if (reset && status == SDB_OK) db->spilled_at_reset = stats.spilled_bytes;
     } else if (what == STATUS_DEFERRED_FKS) {
         status = sdb_sql_check_foreign_keys(db->sql);
         *now = status == SDB_CONSTRAINT;
     }
     code = status == SDB_OK || status == SDB_CONSTRAINT ? SQLITE_OK : shim_note(db, status);
     shim_unlock(db);
+    return code;
+}
+
+int sqlite3_db_status(sqlite3 *db, int what, int *now, int *most, int reset)
+{
+    sqlite3_int64 wide_now, wide_most;
+    const int code = sqlite3_db_status64(db, what, &wide_now, &wide_most, reset);
+
+    *now = wide_now < INT_MAX ? (int)wide_now : INT_MAX;
+    *most = wide_most < INT_MAX ? (int)wide_most : INT_MAX;
     return code;
 }
 

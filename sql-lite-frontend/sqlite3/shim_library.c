@@ -24,17 +24,6 @@ const char *sqlite3_libversion(void)
     return sqlite3_version;
 }
 
-/*
- * Programs recognize sdb by this. But SQLite's own shell exits unless the first 60 characters are
- * those of the release that it was built with.
- */
-const char *sqlite3_sourceid(void)
-{
-    if (strcmp(sdb__os_program_name(), "sqlite3") == 0)
-        return "2022-12-28 14:03:47 df5c253c0b3dd24916e4ec7cf77d3db5294cc9fd-" SDB_SQL_SOURCE;
-    return SDB_SQL_SOURCE;
-}
-
 int sqlite3_threadsafe(void)
 {
     return 1; /* any thread may use any connection */

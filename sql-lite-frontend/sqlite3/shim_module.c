@@ -249,7 +249,7 @@ static int refuse_if_virtual(sqlite3 *db, const char *schema, const char *table)
 }
 
 /* Prepares the statement once only to learn its tables, including those of views and triggers. */
-int shim_refuse_virtual_tables(sqlite3 *db, const char *text, int size)
+int shim_refuse_virtual_tables(sqlite3 *db, const char *text, int size, unsigned flags)
 {
     int (*authorize)(void *, int, const char *, const char *, const char *, const char *) =
         db->authorize;
@@ -261,7 +261,8 @@ int shim_refuse_virtual_tables(sqlite3 *db, const char *text, int size)
     db->authorize = list_used_table;
     db->authorize_context = list;
     shim_watch(db, db->sql);
-    code = sqlite3_prepare_v2(db, text, size, &trial, NULL);
+    code = sqlite3_prepare_v3(db, text, size, flags & ~(unsigned)SQLITE_PREPARE_NO_VTAB, &trial,
+                              NULL);
     (void)sqlite3_finalize(trial);
     db->authorize = authorize;
     db->authorize_context = context;

@@ -64,24 +64,6 @@ static struct database *new_database(void)
     return d;
 }
 
-/* The message is SQLite's if the errno explains the failure. Otherwise sdb's follows it. */
-int shim_note_open(sqlite3 *db, sdb_status status)
-{
-    int code = shim_note(db, status);
-    const int error = sdb_errno();
-    const bool is_full = status == SDB_FULL && error != EFBIG; /* EFBIG: RLIMIT_FSIZE */
-
-    if (status == SDB_OK || status == SDB_NOMEM) return code;
-    if (status == SDB_WRONG_KEY)
-        return shim_failf(db, code, "%s: %s", sqlite3_errstr(code), sdb_errmsg());
-    if (status == SDB_INVALID && strstr(db->message, "not an sdb database")) code = SQLITE_NOTADB;
-    else if (status != SDB_BUSY && status != SDB_CORRUPT && !is_full) code = SQLITE_CANTOPEN;
-    db->system_error = error;
-    if (code == SQLITE_NOTADB || (code == SQLITE_CANTOPEN && (error == ENOENT || error == EISDIR)))
-        return shim_fail(db, code, sqlite3_errstr(code));
-    return shim_failf(db, code, "%s: %s", sqlite3_errstr(code), sdb_errmsg());
-}
-
 static sdb_status open_handle(const struct place *place, const char *path, sdb_options *options,
                               sdb_db **out)
 {
@@ -310,7 +292,8 @@ static sdb_status attach(void *context, const char *path, sdb_db **out_db)
     sqlite3 *db = context;
     struct attached *a = shim_new(sizeof *a);
     struct place place = {.name = NULL};
-    int code = a ? shim_read_place(db, path, db->flags, NULL, &place) : shim_note(db, SDB_NOMEM);
+    int code = a ? shim_read_place(db, path, shim_attach_flags(db), NULL, &place)
+                 : shim_note(db, SDB_NOMEM);
 
     place.is_attached = true;
     place.readonly = place.readonly && !place.memory;
@@ -473,6 +456,7 @@ static int open_connection(sqlite3 *db, const char *name, int flags, const char 
     shim_place_done(&place);
     if (code == SQLITE_OK) shim_txn_join(db, &db->own, db->database);
     if (code == SQLITE_OK) code = open_sql(db, db->database, &db->sql);
+    if (code == SQLITE_OK) code = shim_add_carray(db);
     if (code == SQLITE_OK) code = shim_start_extensions(db);
     if (code == SQLITE_OK && !place.memory) shim_connections_add(db);
     return code;
@@ -575,6 +559,7 @@ static void release(sqlite3 *db)
     sdb_encryption_key_free(db->key);
     free(db->wal_context);
     shim_free_modules(db);
+    shim_free_client_data(db);
     shim_unload_extensions(db);
     free(db->long_message);
     (void)pthread_mutex_destroy(&db->mutex);

@@ -31,7 +31,7 @@ void shim_process_after_fork(void)
 
 enum {
     CONFIG_GETMALLOC = 5, CONFIG_GETMUTEX = 11, CONFIG_URI = 17, CONFIG_GETPCACHE2 = 19,
-    CONFIG_PCACHE_HDRSZ = 24, CONFIG_LAST = 29
+    CONFIG_PCACHE_HDRSZ = 24, CONFIG_ROWID_IN_VIEW = 30, CONFIG_LAST = 30
 };
 
 static atomic_bool takes_uris = true;
@@ -51,6 +51,7 @@ int sqlite3_config(int what, ...)
         return SQLITE_ERROR; /* success would leave the caller's output unset */
     va_start(list, what);
     if (what == CONFIG_URI) atomic_store(&takes_uris, va_arg(list, int) != 0);
+    if (what == CONFIG_ROWID_IN_VIEW) *va_arg(list, int *) = 0; /* views never have one */
     if (what == SQLITE_CONFIG_LOG) {
         (void)pthread_mutex_lock(&mutex);
         logger.fn = va_arg(list, log_fn);

@@ -2,9 +2,10 @@
 /*
  * shim_routines.c: the table of functions that an extension receives.
  *
- * Its order is that of struct sqlite3_api_routines in sqlite3ext.h 3.40, and is part of the ABI.
+ * Its order is that of struct sqlite3_api_routines in sqlite3ext.h 3.54, and is part of the ABI.
  */
 #include "sql-lite-frontend/sqlite3/abi_vtab.h"
+#include "sql-lite-frontend/sqlite3/ext/abi_ext.h"
 #include "sql-lite-frontend/sqlite3/shim.h"
 
 static void *absent(void)
@@ -68,5 +69,8 @@ const shim_routine shim_routines[] = {
     F(database_file_object), F(txn_state), F(changes64), F(total_changes64),
     F(autovacuum_pages), F(error_offset), F(vtab_rhs_value), F(vtab_distinct), F(vtab_in),
     F(vtab_in_first), F(vtab_in_next), F(deserialize), F(serialize), F(db_name), F(value_encoding),
+    F(is_interrupted), F(stmt_explain), F(get_clientdata), F(set_clientdata), F(setlk_timeout),
+    F(set_errmsg), F(db_status64), F(str_truncate), F(str_free), F(carray_bind), F(carray_bind_v2),
+    F(incomplete), F(result_str),
 };
-_Static_assert(sizeof shim_routines / sizeof *shim_routines == 266, "as many as in SQLite 3.40");
+_Static_assert(sizeof shim_routines / sizeof *shim_routines == 279, "as many as in SQLite 3.54");

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "sql-lite-frontend/sqlite3/shim.h"
+#include "sql-lite-frontend/sqlite3/shim_place.h"
 
 void *shim_new(size_t size)
 {
@@ -132,6 +132,24 @@ int shim_note(sqlite3 *db, sdb_status status)
     return db->code;
 }
 
+/* The message is SQLite's if the errno explains the failure. Otherwise sdb's follows it. */
+int shim_note_open(sqlite3 *db, sdb_status status)
+{
+    int code = shim_note(db, status);
+    const int error = sdb_errno();
+    const bool is_full = status == SDB_FULL && error != EFBIG; /* EFBIG: RLIMIT_FSIZE */
+
+    if (status == SDB_OK || status == SDB_NOMEM) return code;
+    if (status == SDB_WRONG_KEY)
+        return shim_failf(db, code, "%s: %s", sqlite3_errstr(code), sdb_errmsg());
+    if (status == SDB_INVALID && strstr(db->message, "not an sdb database")) code = SQLITE_NOTADB;
+    else if (status != SDB_BUSY && status != SDB_CORRUPT && !is_full) code = SQLITE_CANTOPEN;
+    db->system_error = error;
+    if (code == SQLITE_NOTADB || (code == SQLITE_CANTOPEN && (error == ENOENT || error == EISDIR)))
+        return shim_fail(db, code, sqlite3_errstr(code));
+    return shim_failf(db, code, "%s: %s", sqlite3_errstr(code), sdb_errmsg());
+}
+
 int shim_fail(sqlite3 *db, int code, const char *message)
 {
     db->code = code;
@@ -175,6 +193,21 @@ const char *sqlite3_errmsg(sqlite3 *db)
         strncmp(db->long_message, db->message, strlen(db->message)) == 0)
         return db->long_message;
     return db->message;
+}
+
+int sqlite3_set_errmsg(sqlite3 *db, int code, const char *message)
+{
+    char *copy;
+
+    if (shim_refuses(db)) return SQLITE_MISUSE;
+    copy = strdup(message ? message : sqlite3_errstr(code)); /* it may be the current message */
+    if (!copy) return SQLITE_NOMEM;
+    shim_lock(db);
+    (void)shim_fail(db, code, copy);
+    free(db->long_message);
+    db->long_message = copy;
+    shim_unlock(db);
+    return SQLITE_OK;
 }
 
 const char *sqlite3_errstr(int code)
@@ -262,6 +295,13 @@ int sqlite3_busy_timeout(sqlite3 *db, int ms)
     return SQLITE_OK;
 }
 
+/* As in a SQLite without SQLITE_ENABLE_SETLK_TIMEOUT, only the busy timeout decides about waits. */
+int sqlite3_setlk_timeout(sqlite3 *db, int ms, int flags)
+{
+    (void)flags;
+    return shim_refuses(db) ? SQLITE_MISUSE : ms < -1 ? SQLITE_RANGE : SQLITE_OK;
+}
+
 int sqlite3_busy_handler(sqlite3 *db, int (*fn)(void *, int), void *context)
 {
     db->busy_ms = 0;
@@ -274,6 +314,11 @@ void sqlite3_interrupt(sqlite3 *db)
 {
     atomic_store(&db->interrupted, true);
     if (db->sql) sdb_sql_interrupt(db->sql);
+}
+
+int sqlite3_is_interrupted(sqlite3 *db)
+{
+    return db && atomic_load(&db->interrupted);
 }
 
 static sdb_verdict authorize(void *context, const sdb_access *access)
@@ -321,12 +366,13 @@ void sqlite3_progress_handler(sqlite3 *db, int steps, int (*fn)(void *), void *c
 }
 
 /* By SQLite's numbers; two of its limits are none of sdb's. */
-enum { INSTRUCTIONS = -1, THREADS = -2, THREADS_MAX = 8, LIMITS = 12 };
+enum { INSTRUCTIONS = -1, THREADS = -2, THREADS_MAX = 8, LIMITS = 15 };
 static const int limits[LIMITS] = {
     SDB_LIMIT_VALUE_BYTES,   SDB_LIMIT_SQL_BYTES,      SDB_LIMIT_COLUMNS,
     SDB_LIMIT_EXPR_DEPTH,    SDB_LIMIT_COMPOUND_TERMS, INSTRUCTIONS,
     SDB_LIMIT_FUNCTION_ARGS, SDB_LIMIT_ATTACHED,       SDB_LIMIT_PATTERN_BYTES,
     SDB_LIMIT_PARAM_NUMBER,  SDB_LIMIT_TRIGGER_DEPTH,  THREADS,
+    SDB_LIMIT_PARSER_DEPTH,  SDB_LIMIT_SCHEMA_OBJECTS, SDB_LIMIT_TRIGGER_STEPS,
 };
 
 int shim_pass_limits(sqlite3 *db, sdb_sql *to)
@@ -400,7 +446,7 @@ int sqlite3_db_release_memory(sqlite3 *db)
     return SQLITE_OK;
 }
 
-/* All modes do the same, and no frames are counted: as PRAGMA wal_checkpoint. */
+/* All modes but NOOP do the same, and no frames are counted: as PRAGMA wal_checkpoint. */
 int sqlite3_wal_checkpoint_v2(sqlite3 *db, const char *schema, int mode, int *out_frames,
                               int *out_written)
 {
@@ -408,10 +454,15 @@ int sqlite3_wal_checkpoint_v2(sqlite3 *db, const char *schema, int mode, int *ou
 
     if (out_frames) *out_frames = -1;
     if (out_written) *out_written = -1;
-    if (!db || !db->sql || mode < SQLITE_CHECKPOINT_PASSIVE || mode > SQLITE_CHECKPOINT_TRUNCATE)
+    if (!db || !db->sql || mode < SQLITE_CHECKPOINT_NOOP || mode > SQLITE_CHECKPOINT_TRUNCATE)
         return SQLITE_MISUSE;
-    code = schema && *schema ? shim_run_internal(db, NULL, "PRAGMA \"%w\".wal_checkpoint", schema)
-                             : shim_run_internal(db, NULL, "PRAGMA wal_checkpoint");
+    if (mode == SQLITE_CHECKPOINT_NOOP)
+        code = schema && *schema && sqlite3_db_readonly(db, schema) < 0
+                   ? shim_failf(db, SQLITE_ERROR, "unknown database: %s", schema) : SQLITE_OK;
+    else if (schema && *schema)
+        code = shim_run_internal(db, NULL, "PRAGMA \"%w\".wal_checkpoint", schema);
+    else
+        code = shim_run_internal(db, NULL, "PRAGMA wal_checkpoint");
     if (code == SQLITE_OK && out_frames) *out_frames = 0;
     if (code == SQLITE_OK && out_written) *out_written = 0;
     return code;

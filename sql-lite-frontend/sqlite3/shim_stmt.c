@@ -25,6 +25,7 @@ static void free_stmt(sqlite3_stmt *s)
     for (unsigned i = 0; i < s->value_count; i++) shim_value_done(&s->values[i]);
     free(s->values);
     shim_free_secret(s->new_key);
+    free(s->original_text);
     free(s->text);
     free(s);
 }
@@ -88,11 +89,12 @@ static bool ask_for_collation(sqlite3 *db)
            shim_lend_collations(db->principal, db) == SQLITE_OK;
 }
 
-static int prepare(sqlite3 *db, const char *text, size_t size, sqlite3_stmt **out,
+static int prepare(sqlite3 *db, const char *text, size_t size, unsigned flags, sqlite3_stmt **out,
                    const char **tail)
 {
     sdb_status (*const compile)(sdb_sql *, const char *, size_t, sdb_stmt **, size_t *) =
-        db->internal ? sdb_stmt_prepare_sqlite : sdb_stmt_prepare;
+        db->internal                      ? sdb_stmt_prepare_sqlite
+        : flags & SQLITE_PREPARE_FROM_DDL ? sdb_stmt_prepare_untrusted : sdb_stmt_prepare;
     size_t used = 0;
     sdb_stmt *stmt;
     int code;
@@ -106,7 +108,7 @@ static int prepare(sqlite3 *db, const char *text, size_t size, sqlite3_stmt **ou
         size_t at = sdb_sql_wrong_at(db->sql);
 
         db->wrong_at = at == SDB_SQL_WHOLE ? -1 : (int)at;
-        if (!db->internal)
+        if (!db->internal && !(flags & SQLITE_PREPARE_DONT_LOG))
             sqlite3_log(db->code, "%s in \"%.*s\"", db->message, size < 500 ? (int)size : 500,
                         text);
         return shim_code(db);
@@ -114,12 +116,14 @@ static int prepare(sqlite3 *db, const char *text, size_t size, sqlite3_stmt **ou
     if (tail) *tail = text + used;
     if (!stmt) return SQLITE_OK; /* nothing but blanks */
     *out = new_stmt(db, stmt, text, used);
-    return *out ? SQLITE_OK : shim_note(db, SDB_NOMEM);
+    if (!*out) return shim_note(db, SDB_NOMEM);
+    (*out)->flags = flags;
+    return SQLITE_OK;
 }
 
 /* SQLCipher's pragmas never reach the parser, a trace or the log. */
-static int prepare_unless_key(sqlite3 *db, const char *text, size_t size, sqlite3_stmt **out,
-                              const char **tail)
+static int prepare_unless_key(sqlite3 *db, const char *text, size_t size, unsigned flags,
+                              sqlite3_stmt **out, const char **tail)
 {
     const char *substitute = NULL;
     char *new_key = NULL;
@@ -127,16 +131,16 @@ static int prepare_unless_key(sqlite3 *db, const char *text, size_t size, sqlite
     int code = shim_key_prepare(db, text, size, &substitute, &used, &new_key);
 
     if (code != SQLITE_OK) return code;
-    if (!substitute) return prepare(db, text, size, out, tail);
-    code = prepare(db, substitute, strlen(substitute), out, NULL);
+    if (!substitute) return prepare(db, text, size, flags, out, tail);
+    code = prepare(db, substitute, strlen(substitute), flags, out, NULL);
     if (*out) (*out)->new_key = new_key;
     else shim_free_secret(new_key);
     if (tail) *tail = text + used;
     return code;
 }
 
-static int prepare_as(sqlite3 *db, bool internal, const char *text, int size, sqlite3_stmt **out,
-                      const char **tail)
+static int prepare_as(sqlite3 *db, bool internal, const char *text, int size, unsigned flags,
+                      sqlite3_stmt **out, const char **tail)
 {
     bool was_internal;
     int code;
@@ -151,7 +155,7 @@ static int prepare_as(sqlite3 *db, bool internal, const char *text, int size, sq
     /* The end of a script is not looked for with each of its statements. */
     code = prepare_unless_key(db, text, size < 0 || (size && !text[size - 1])
                                             ? SDB_SQL_WHOLE : strnlen(text, (size_t)size),
-                              out, tail);
+                              flags, out, tail);
     db->internal = was_internal;
     shim_unlock(db);
     return code;
@@ -160,23 +164,21 @@ static int prepare_as(sqlite3 *db, bool internal, const char *text, int size, sq
 int sqlite3_prepare_v2(sqlite3 *db, const char *text, int size, sqlite3_stmt **out,
                        const char **tail)
 {
-    return prepare_as(db, false, text, size, out, tail);
+    return prepare_as(db, false, text, size, 0, out, tail);
 }
 
 int sqlite3_prepare_v3(sqlite3 *db, const char *text, int size, unsigned flags, sqlite3_stmt **out,
                        const char **tail)
 {
-    enum { PREPARE_NO_VTAB = 4 }; /* the other flags are hints */
     int code;
 
-    if (!(flags & PREPARE_NO_VTAB) || !out || shim_refuses(db))
-        return sqlite3_prepare_v2(db, text, size, out, tail);
+    if (!(flags & SQLITE_PREPARE_NO_VTAB) || !out || shim_refuses(db))
+        return prepare_as(db, false, text, size, flags, out, tail);
     *out = NULL;
     if (tail) *tail = text;
     shim_lock(db);
-    code = shim_refuse_virtual_tables(db, text, size);
-    if (code == SQLITE_OK) code = sqlite3_prepare_v2(db, text, size, out, tail);
-    if (*out) (*out)->refuses_virtual = true;
+    code = shim_refuse_virtual_tables(db, text, size, flags);
+    if (code == SQLITE_OK) code = prepare_as(db, false, text, size, flags, out, tail);
     shim_unlock(db);
     return code;
 }
@@ -186,6 +188,44 @@ int sqlite3_prepare(sqlite3 *db, const char *text, int size, sqlite3_stmt **out,
     const int code = sqlite3_prepare_v2(db, text, size, out, tail);
 
     if (code == SQLITE_OK && *out) (*out)->is_legacy = true;
+    return code;
+}
+
+/* Gives `s` the text and plan of `other`, and `other` the old ones. */
+static void exchange_plans(sqlite3_stmt *s, sqlite3_stmt *other)
+{
+    sdb_stmt *const old_plan = s->stmt;
+    char *const old_text = s->text;
+
+    s->stmt = other->stmt;
+    s->text = other->text;
+    s->kind = other->kind;
+    s->ignored = other->ignored;
+    s->authorizers = other->authorizers;
+    other->stmt = old_plan;
+    other->text = s->original_text ? old_text : NULL;
+    if (!s->original_text) s->original_text = old_text;
+}
+
+int sqlite3_stmt_explain(sqlite3_stmt *stmt, int mode)
+{
+    sqlite3_stmt *other = NULL;
+    char *text;
+    int code;
+
+    if (shim_refuses_stmt(stmt)) return SQLITE_MISUSE;
+    if (mode == sqlite3_stmt_isexplain(stmt)) return SQLITE_OK;
+    if (mode < 0 || mode > 2 || stmt->is_legacy || stmt->new_key) return SQLITE_ERROR;
+    if (stmt->has_row || stmt->stepping) return SQLITE_BUSY;
+    shim_lock(stmt->db);
+    text = shim_explain_text(stmt->text, mode);
+    code = text ? sqlite3_prepare_v3(stmt->db, text, -1, stmt->flags, &other, NULL)
+                : shim_note(stmt->db, SDB_NOMEM);
+    if (other) code = shim_note(stmt->db, sdb_stmt_copy_bindings(stmt->stmt, other->stmt));
+    if (other && code == SQLITE_OK) exchange_plans(stmt, other);
+    (void)sqlite3_finalize(other);
+    free(text);
+    shim_unlock(stmt->db);
     return code;
 }
 
@@ -348,8 +388,8 @@ static int start(sqlite3_stmt *s, bool *out_done)
             SQLITE_OK)
         return s->db->code;
     /* The schema may have changed since the statement was prepared. */
-    if (s->refuses_virtual && s->kind == KIND_OTHER &&
-        shim_refuse_virtual_tables(s->db, s->text, -1) != SQLITE_OK)
+    if (s->flags & SQLITE_PREPARE_NO_VTAB && s->kind == KIND_OTHER &&
+        shim_refuse_virtual_tables(s->db, s->text, -1, s->flags) != SQLITE_OK)
         return s->db->code;
     return shim_txn_before(s, out_done);
 }
@@ -544,7 +584,7 @@ static int prepare_formatted(sqlite3 *db, sqlite3_stmt **out, const char *format
     int code;
 
     *out = NULL;
-    code = text ? prepare_as(db, true, text, -1, out, NULL) : shim_note(db, SDB_NOMEM);
+    code = text ? prepare_as(db, true, text, -1, 0, out, NULL) : shim_note(db, SDB_NOMEM);
     sqlite3_free(text);
     return code;
 }
@@ -575,61 +615,6 @@ int shim_run_internal(sqlite3 *db, sqlite3_int64 *out_value, const char *format,
     return sqlite3_finalize(stmt);
 }
 
-/* ---- all of a text ------------------------------------------------------------------------ */
-
-/* Tells a function of a row; false: it wants no more. */
-static bool tell(sqlite3_stmt *s, sqlite3_row_fn fn, void *context)
-{
-    int count = sqlite3_column_count(s);
-    char **values = shim_new((2 * (size_t)count + 2) * sizeof *values), **names;
-    bool more;
-
-    if (!values) return false;
-    names = values + count + 1;
-    for (int i = 0; i < count; i++) {
-        values[i] = (char *)sqlite3_column_text(s, i);
-        names[i] = (char *)sqlite3_column_name(s, i);
-    }
-    more = fn(context, count, values, names) == 0;
-    free(values);
-    return more;
-}
-
-static int run_all(sqlite3 *db, const char *text, sqlite3_row_fn fn, void *context)
-{
-    int code = SQLITE_OK;
-
-    while (*text && code == SQLITE_OK) {
-        sqlite3_stmt *s;
-
-        code = sqlite3_prepare_v2(db, text, -1, &s, &text);
-        if (code != SQLITE_OK) break;
-        if (!s) continue;
-        while ((code = sqlite3_step(s)) == SQLITE_ROW)
-            if (fn && !tell(s, fn, context)) {
-                (void)sqlite3_finalize(s);
-                return shim_fail(db, SQLITE_ABORT, "query aborted");
-            }
-        (void)sqlite3_finalize(s);
-        if (code == SQLITE_DONE) code = SQLITE_OK;
-    }
-    return code;
-}
-
-int sqlite3_exec(sqlite3 *db, const char *text, sqlite3_row_fn fn, void *context, char **error)
-{
-    int code;
-
-    if (error) *error = NULL;
-    if (!db || !db->sql) return SQLITE_MISUSE;
-    shim_lock(db);
-    if (!shim_is_inherited(db)) shim_note_ok(db);
-    code = run_all(db, text ? text : "", fn, context);
-    if (code != SQLITE_OK && error) *error = sqlite3_mprintf("%s", sqlite3_errmsg(db));
-    shim_unlock(db);
-    return code;
-}
-
 /* Only runs are counted. EXPLAIN ANALYZE has sdb's other counters. */
 int sqlite3_stmt_status(sqlite3_stmt *stmt, int what, int reset)
 {
@@ -655,7 +640,7 @@ sqlite3_stmt *sqlite3_next_stmt(sqlite3 *db, sqlite3_stmt *stmt)
 
 const char *sqlite3_sql(sqlite3_stmt *stmt)
 {
-    return stmt ? stmt->text : NULL;
+    return !stmt ? NULL : stmt->original_text ? stmt->original_text : stmt->text;
 }
 
 char *sqlite3_expanded_sql(sqlite3_stmt *stmt)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * shim_table.c: all that statements give, as one list of texts (sqlite3_get_table).
+ * shim_table.c: runs a script (sqlite3_exec), and collects its rows as one list of texts
+ * (sqlite3_get_table).
  *
  *     count | names of the columns | first row | second row …
  *           ^ what the program gets; sqlite3_free_table finds the count before it
@@ -10,6 +11,63 @@
 #include <string.h>
 
 #include "sql-lite-frontend/sqlite3/shim.h"
+
+/* ---- all of a text ------------------------------------------------------------------------ */
+
+/* Tells a function of a row; false: it wants no more. */
+static bool tell(sqlite3_stmt *s, sqlite3_row_fn fn, void *context)
+{
+    int count = sqlite3_column_count(s);
+    char **values = shim_new((2 * (size_t)count + 2) * sizeof *values), **names;
+    bool more;
+
+    if (!values) return false;
+    names = values + count + 1;
+    for (int i = 0; i < count; i++) {
+        values[i] = (char *)sqlite3_column_text(s, i);
+        names[i] = (char *)sqlite3_column_name(s, i);
+    }
+    more = fn(context, count, values, names) == 0;
+    free(values);
+    return more;
+}
+
+static int run_all(sqlite3 *db, const char *text, sqlite3_row_fn fn, void *context)
+{
+    int code = SQLITE_OK;
+
+    while (*text && code == SQLITE_OK) {
+        sqlite3_stmt *s;
+
+        code = sqlite3_prepare_v2(db, text, -1, &s, &text);
+        if (code != SQLITE_OK) break;
+        if (!s) continue;
+        while ((code = sqlite3_step(s)) == SQLITE_ROW)
+            if (fn && !tell(s, fn, context)) {
+                (void)sqlite3_finalize(s);
+                return shim_fail(db, SQLITE_ABORT, "query aborted");
+            }
+        (void)sqlite3_finalize(s);
+        if (code == SQLITE_DONE) code = SQLITE_OK;
+    }
+    return code;
+}
+
+int sqlite3_exec(sqlite3 *db, const char *text, sqlite3_row_fn fn, void *context, char **error)
+{
+    int code;
+
+    if (error) *error = NULL;
+    if (!db || !db->sql) return SQLITE_MISUSE;
+    shim_lock(db);
+    if (!shim_is_inherited(db)) shim_note_ok(db);
+    code = run_all(db, text ? text : "", fn, context);
+    if (code != SQLITE_OK && error) *error = sqlite3_mprintf("%s", sqlite3_errmsg(db));
+    shim_unlock(db);
+    return code;
+}
+
+/* ---- sqlite3_get_table -------------------------------------------------------------------- */
 
 struct table {
     size_t count;

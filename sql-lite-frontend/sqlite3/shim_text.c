@@ -117,29 +117,80 @@ static size_t clip(const struct directive *d, const char *text)
     return size;
 }
 
-/* Text as it is, or with some of its quotes doubled. */
-static void add_text(sqlite3_str *o, const struct directive *d, const char *text, char conversion)
+/* How a text is quoted. */
+struct quoting {
+    char doubled;                /* the quote that is written twice, or 0 */
+    bool escapes, is_json;       /* backslashes and control characters are escaped */
+    const char *before, *after;
+};
+
+static struct quoting choose_quoting(const struct directive *d, const char *text, size_t size,
+                                     char conversion)
 {
-    char quote = conversion == 'w' ? '"' : strchr("qQ", conversion) ? '\'' : '\0';
-    bool nothing = !text, enclosed = conversion == 'Q' && text;
-    size_t size, written;
+    bool has_control = false;
+
+    switch (conversion) {
+    case 'w': return (struct quoting){'"', false, false, "", ""};
+    case 'q': return (struct quoting){'\'', d->alternate, false, "", ""};
+    case 'j': return (struct quoting){0, true, true, "", ""};
+    case 'J': return (struct quoting){0, true, true, "\"", "\""};
+    case 'Q':
+        for (size_t i = 0; d->alternate && i < size; i++)
+            has_control |= (unsigned char)text[i] < ' ';
+        return has_control ? (struct quoting){'\'', true, false, "unistr('", "')"}
+                           : (struct quoting){'\'', false, false, "'", "'"};
+    default: return (struct quoting){0, false, false, "", ""};
+    }
+}
+
+enum { QUOTED_BYTE_MAX = sizeof "\\u0000" };
+
+/* Writes what stands for a byte, and returns its size. */
+static size_t quote_byte(const struct quoting *q, char byte, char out[QUOTED_BYTE_MAX])
+{
+    static const char json_bytes[] = "\"\b\f\n\r\t", json_letters[] = "\"bfnrt";
+    const char *short_form = q->is_json ? strchr(json_bytes, byte) : NULL;
+
+    out[0] = out[1] = byte;
+    if (short_form) {
+        out[0] = '\\';
+        out[1] = json_letters[short_form - json_bytes];
+    } else if (q->escapes && (unsigned char)byte < ' ') {
+        return (size_t)snprintf(out, QUOTED_BYTE_MAX, "\\u%04x", (unsigned char)byte);
+    }
+    return short_form || byte == q->doubled || (q->escapes && byte == '\\') ? 2 : 1;
+}
+
+static const char *null_text(char conversion)
+{
+    return conversion == 'Q' ? "NULL" : conversion == 'J' ? "null"
+           : strchr("qw", conversion) ? "(NULL)" : "";
+}
+
+static void add_text(sqlite3_str *o, const struct directive *d, const char *given, char conversion)
+{
+    const char *text = given ? given : null_text(conversion);
+    const size_t size = !given && conversion == 'J' ? strlen(text) : clip(d, text);
+    const struct quoting q = choose_quoting(d, text, size, given ? conversion : 's');
+    const bool is_plain = !q.doubled && !q.escapes;
+    size_t written = size + strlen(q.before) + strlen(q.after);
+    char quoted[QUOTED_BYTE_MAX];
     int width;
 
-    if (nothing) text = conversion == 'Q' ? "NULL" : quote ? "(NULL)" : "";
-    size = clip(d, text);
-    written = size + 2 * enclosed;
-    for (size_t i = 0; quote && i < size; i++) written += text[i] == quote;
-    for (size_t i = 0; d->exact && i < size; i++) written -= continues_character(text[i]);
+    for (size_t i = 0; d->width && i < size; i++) {
+        written += quote_byte(&q, text[i], quoted) - 1;
+        written -= d->exact && continues_character(text[i]);
+    }
     width = (size_t)d->width > written ? d->width - (int)written : 0;
     if (width) (void)reserve(o, (size_t)d->width); /* too wide a field fails before it is filled */
     if (!d->left) fill(o, width);
-    if (enclosed) add(o, &quote, 1);
-    if (!quote) add(o, text, size);
-    for (size_t i = 0; quote && i < size; i++) {
-        add(o, text + i, 1);
-        if (text[i] == quote) add(o, &quote, 1);
+    if (is_plain) {
+        add(o, text, size);
+    } else {
+        sqlite3_str_appendall(o, q.before);
+        for (size_t i = 0; i < size; i++) add(o, quoted, quote_byte(&q, text[i], quoted));
+        sqlite3_str_appendall(o, q.after);
     }
-    if (enclosed) add(o, &quote, 1);
     if (d->left) fill(o, width);
 }
 
@@ -221,7 +272,7 @@ static void format_all(sqlite3_str *o, const char *at, va_list *list)
             shim_format_integer(o, &d, c, take_integer(&d, c, list));
         } else if (c && strchr("eEfgG", c)) {
             shim_format_real(o, &d, c, va_arg(*list, double));
-        } else if (c && strchr("sqQwz", c)) {
+        } else if (c && strchr("sqQwzjJ", c)) {
             text = va_arg(*list, char *);
             add_text(o, &d, text, c);
             if (c == 'z') free(text);
@@ -301,6 +352,26 @@ char *sqlite3_str_finish(sqlite3_str *str)
     return text;
 }
 
+void sqlite3_str_free(sqlite3_str *str)
+{
+    free(sqlite3_str_finish(str));
+}
+
+void sqlite3_result_str(sqlite3_context *context, sqlite3_str *str, int ownership)
+{
+    const int code = sqlite3_str_errcode(str);
+
+    if (code == SQLITE_OK)
+        sqlite3_result_text64(context, str->size ? str->data : "", str->size, SQLITE_TRANSIENT,
+                              SQLITE_UTF8);
+    else if (code == SQLITE_TOOBIG)
+        sqlite3_result_error_toobig(context);
+    else
+        sqlite3_result_error_nomem(context);
+    if (ownership == SQLITE_FINISH) sqlite3_str_free(str);
+    else if (ownership == SQLITE_XFER && str) sqlite3_str_reset(str);
+}
+
 void sqlite3_str_append(sqlite3_str *str, const char *text, int size)
 {
     if (size > 0) add(str, text, (size_t)size);
@@ -345,6 +416,11 @@ void sqlite3_str_reset(sqlite3_str *str)
     free(str->data);
     str->data = NULL;
     str->size = str->capacity = 0;
+}
+
+void sqlite3_str_truncate(sqlite3_str *str, int size)
+{
+    if (str && size >= 0 && (size_t)size < str->size) str->size = (size_t)size;
 }
 
 int sqlite3_str_errcode(sqlite3_str *str)
@@ -466,25 +542,27 @@ int sqlite3_strglob(const char *pattern, const char *text)
     return pattern[strspn(pattern, "*")] != '\0';
 }
 
-/* Behind blanks and comments. */
-static const char *skip_nothing(const char *text)
-{
-    for (;;) {
-        text += strspn(text, " \t\r\n\f");
-        if (strncmp(text, "--", 2) == 0) {
-            text += strcspn(text, "\n");
-        } else if (strncmp(text, "/*", 2) == 0) {
-            const char *end = strstr(text + 2, "*/");
-
-            text = end ? end + 2 : text + strlen(text);
-        } else {
-            return text;
-        }
-    }
-}
-
-/* sdb_sql_is_whole differs in one point: it accepts text that has no statement at all. */
+/* Unlike in SQLite 3.54, a statement may be followed by a -- comment without a newline. */
 int sqlite3_complete(const char *text)
 {
-    return *skip_nothing(text) && sdb_sql_is_whole(text, strlen(text));
+    const sdb_text_ending ending = sdb_sql_ending(text, SDB_SQL_WHOLE);
+
+    return !ending.is_blank && ending.missing == SDB_MISSING_NOTHING &&
+           (!ending.unterminated || ending.unterminated == '-');
+}
+
+/* From the lowest byte: the result code, what is missing, what is open; and the parentheses. */
+sqlite3_int64 sqlite3_incomplete(const char *text)
+{
+    sdb_text_ending ending;
+
+    if (!text) return SQLITE_MISUSE;
+    ending = sdb_sql_ending(text, SDB_SQL_WHOLE);
+    if (ending.missing == SDB_MISSING_NOTHING) {
+        if (!ending.unterminated) return ending.is_blank ? SQLITE_EMPTY : SQLITE_OK;
+        ending.parentheses = 0;
+    }
+    return (sqlite3_int64)((uint64_t)ending.parentheses << 32 |
+                           (uint64_t)(unsigned char)ending.unterminated << 16 |
+                           (uint64_t)ending.missing << 8 | SQLITE_ERROR);
 }

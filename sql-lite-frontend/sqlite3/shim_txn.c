@@ -109,6 +109,17 @@ int sqlite3_stmt_isexplain(sqlite3_stmt *stmt)
     return !takes_word(&text, "explain") ? 0 : takes_word(&text, "query") ? 2 : 1;
 }
 
+char *shim_explain_text(const char *text, int mode)
+{
+    static const char *const prefixes[] = {"", "EXPLAIN ", "EXPLAIN QUERY PLAN "};
+    const char *start = text, *body;
+
+    while (*(start = skip_blank(start)) == ';') start++; /* a dialect comment stays first */
+    body = start;
+    if (takes_word(&body, "explain") && takes_word(&body, "query")) (void)takes_word(&body, "plan");
+    return sqlite3_mprintf("%.*s%s%s", (int)(start - text), text, prefixes[mode], skip_blank(body));
+}
+
 /* ---- the writer --------------------------------------------------------------------------- */
 
 static struct timespec in_ms(int ms)

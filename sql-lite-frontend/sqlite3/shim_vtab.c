@@ -47,11 +47,12 @@ int sqlite3_vtab_config(sqlite3 *db, int what, ...)
     if (shim_refuses(db)) return SQLITE_MISUSE;
     shim_lock(db);
     va_start(list, what);
-    if (!db->connecting || what < SQLITE_VTAB_CONSTRAINT_SUPPORT || what > SQLITE_VTAB_DIRECTONLY)
+    if (!db->connecting || what < SQLITE_VTAB_CONSTRAINT_SUPPORT ||
+        what > SQLITE_VTAB_USES_ALL_SCHEMAS)
         code = fail_misuse(db);
     else if (what == SQLITE_VTAB_CONSTRAINT_SUPPORT)
         db->connecting->supports_constraints = va_arg(list, int) != 0;
-    else
+    else if (what != SQLITE_VTAB_USES_ALL_SCHEMAS) /* every statement has a snapshot of all */
         db->connecting->info->direct_only = what == SQLITE_VTAB_DIRECTONLY;
     va_end(list);
     shim_unlock(db);
@@ -165,6 +166,22 @@ static sdb_status rename_table(void *self, const char *name)
     code = table->methods->xRename(table->vtab, name);
     restored = shim_run_internal(table->db, NULL, "PRAGMA legacy_alter_table = %lld", was_legacy);
     return shim_vtab_result(table, code == SQLITE_OK ? restored : code);
+}
+
+/* A problem is a line of the report. A result code means that the check could not be done. */
+static sdb_status check_table(void *self, const char *schema, const char *name, int is_quick)
+{
+    const struct shim_vtab *table = self;
+    char *problem = NULL;
+    sdb_status status;
+    int code;
+
+    shim_vtab_enter(table);
+    code = table->methods->xIntegrity(table->vtab, schema, name, is_quick, &problem);
+    status = shim_vtab_result(table, code);
+    if (status == SDB_OK && problem) status = sdb_call_fail(NULL, SDB_CORRUPT, problem);
+    sqlite3_free(problem);
+    return status;
 }
 
 /* ---- xUpdate and transactions ------------------------------------------------------------- */
@@ -306,6 +323,7 @@ void shim_vtab_fill(const sqlite3_module *methods, sdb_module *out)
         out->flags = SDB_MODULE_EPONYMOUS;
     out->drop = drop_table;
     if (methods->xRename) out->rename = rename_table;
+    if (methods->iVersion >= 4 && methods->xIntegrity) out->check = check_table;
     if (methods->xUpdate) out->write = write_row;
     if (methods->xBegin) out->on_txn = send_event; /* SQLite tells the others nothing either */
     if (!methods->xFindFunction) return;

@@ -70,6 +70,6 @@ const struct shim_overload *shim_vtab_overload(struct shim_vtab *table, const ch
                                                unsigned arg_count);
 
 /* Fails if the first statement of `text` uses a virtual table. The caller holds the mutex. */
-int shim_refuse_virtual_tables(sqlite3 *db, const char *text, int size);
+int shim_refuse_virtual_tables(sqlite3 *db, const char *text, int size, unsigned flags);
 
 #endif

@@ -317,6 +317,8 @@ static void call_ask(struct call c)
     for (sqlite3_stmt *s = NULL; (s = sqlite3_next_stmt(*c.db, s));) {
         sqlite3_free(sqlite3_expanded_sql(s));
         (void)sqlite3_stmt_readonly(s);
+        if (!sqlite3_incomplete(sqlite3_sql(s)) && !sqlite3_complete(sqlite3_sql(s))) abort();
+        if (c.number % 16 == 15) (void)sqlite3_stmt_explain(s, c.number % 3);
         (void)sqlite3_bind_parameter_index(s, ":name");
     }
     touch(sqlite3_errmsg16(*c.db), 2);

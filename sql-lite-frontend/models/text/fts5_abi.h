@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * fts5_abi.h: the structures of FTS5's C API, in the layout of SQLite 3.40.
+ * fts5_abi.h: the structures of FTS5's C API, in the layout of SQLite 3.54.
  *
  * The text model implements them, except for what needs an sqlite3_context. The drop-in library
  * supplies that by binding a `struct fts5_host` in SELECT fts5(?). So it links to no symbol of the
@@ -17,7 +17,8 @@
 
 enum { FTS5_OK = 0, FTS5_ERROR = 1, FTS5_NOMEM = 7, FTS5_INTERRUPT = 9, FTS5_IOERR = 10,
        FTS5_RANGE = 25, FTS5_DONE = 101, FTS5_CORRUPT = 267 };
-enum { FTS5_API_VERSION = 2, FTS5_COLOCATED = 1 };
+enum { FTS5_API_VERSION = 3, FTS5_ROW_API_VERSION = 4, FTS5_TOKENIZER_VERSION = 2 };
+enum { FTS5_COLOCATED = 1 };
 
 struct sqlite3_context;
 struct sqlite3_value;
@@ -59,6 +60,11 @@ struct fts5_row_api {
     void (*phrase_next)(struct fts5_row *, struct fts5_iterator *, int *column, int *offset);
     int (*phrase_first_column)(struct fts5_row *, int phrase, struct fts5_iterator *, int *column);
     void (*phrase_next_column)(struct fts5_row *, struct fts5_iterator *, int *column);
+    int (*query_token)(struct fts5_row *, int phrase, int token, const char **text, int *size);
+    int (*instance_token)(struct fts5_row *, int number, int token, const char **text, int *size);
+    int (*column_locale)(struct fts5_row *, int column, const char **locale, int *size);
+    int (*tokenize_v2)(struct fts5_row *, const char *text, int size, const char *locale,
+                       int locale_size, void *context, fts5_token_fn);
 };
 
 /* fts5_tokenizer */
@@ -69,6 +75,15 @@ struct fts5_tokenizer_api {
                     fts5_token_fn);
 };
 
+/* fts5_tokenizer_v2 */
+struct fts5_tokenizer_api_v2 {
+    int version;
+    int (*create)(void *context, const char **args, int count, void **out);
+    void (*destroy)(void *self);
+    int (*tokenize)(void *self, void *context, int flags, const char *text, int size,
+                    const char *locale, int locale_size, fts5_token_fn);
+};
+
 struct fts5_api {
     int version;
     int (*create_tokenizer)(struct fts5_api *, const char *name, void *context,
@@ -77,6 +92,10 @@ struct fts5_api {
                           struct fts5_tokenizer_api *out);
     int (*create_function)(struct fts5_api *, const char *name, void *context, fts5_function_fn,
                            void (*destroy)(void *));
+    int (*create_tokenizer_v2)(struct fts5_api *, const char *name, void *context,
+                               const struct fts5_tokenizer_api_v2 *, void (*destroy)(void *));
+    int (*find_tokenizer_v2)(struct fts5_api *, const char *name, void **out_context,
+                             const struct fts5_tokenizer_api_v2 **out);
 };
 
 struct fts5_invocation {

@@ -62,26 +62,60 @@ static int create_fts5_tokenizer(struct fts5_api *api, const char *name, void *c
         .context = context, .destroy = destroy, .tokenizer = *tokenizer});
 }
 
+static int create_fts5_tokenizer_v2(struct fts5_api *api, const char *name, void *context,
+                                    const struct fts5_tokenizer_api_v2 *tokenizer,
+                                    void (*destroy)(void *))
+{
+    struct fts5_registry *registry = (struct fts5_registry *)api;
+
+    if (!name || !tokenizer || tokenizer->version > FTS5_TOKENIZER_VERSION || !tokenizer->create ||
+        !tokenizer->tokenize)
+        return FTS5_ERROR;
+    return add_fts5_entry(registry, &registry->tokenizers, name, (struct fts5_entry){
+        .context = context, .destroy = destroy, .tokenizer_v2 = *tokenizer});
+}
+
 /* Without a name it finds the built-in default. */
+static int find_tokenizer_entry(struct fts5_api *api, const char *name, struct fts5_entry **out)
+{
+    struct fts5_registry *registry = (struct fts5_registry *)api;
+    const struct fts5_entry builtin = {.tokenizer_v2 = sdb__fts5_builtin_tokenizer};
+
+    *out = name ? sdb__fts5_entry(registry->tokenizers, name) : NULL;
+    if (!name) name = "unicode61";
+    if (!*out) *out = sdb__fts5_entry(registry->builtins, name);
+    if (*out) return FTS5_OK;
+    if (!sdb__tokenizer_is_builtin(name)) return FTS5_ERROR;
+    if (add_fts5_entry(registry, &registry->builtins, name, builtin)) return FTS5_NOMEM;
+    *out = registry->builtins;
+    (*out)->context = *out;
+    return FTS5_OK;
+}
+
 static int find_fts5_tokenizer(struct fts5_api *api, const char *name, void **out_context,
                                struct fts5_tokenizer_api *out)
 {
-    struct fts5_registry *registry = (struct fts5_registry *)api;
-    struct fts5_entry *entry = name ? sdb__fts5_entry(registry->tokenizers, name) : NULL;
+    struct fts5_entry *entry;
+    const int code = find_tokenizer_entry(api, name, &entry);
 
     *out = (struct fts5_tokenizer_api){0};
-    if (!name) name = "unicode61";
-    if (!entry) entry = sdb__fts5_entry(registry->builtins, name);
-    if (!entry) {
-        const struct fts5_entry builtin = {.tokenizer = sdb__fts5_builtin_tokenizer};
+    if (code != FTS5_OK) return code;
+    *out_context = entry->tokenizer.create ? entry->context : entry;
+    *out = entry->tokenizer.create ? entry->tokenizer : sdb__fts5_adapter;
+    return FTS5_OK;
+}
 
-        if (!sdb__tokenizer_is_builtin(name)) return FTS5_ERROR;
-        if (add_fts5_entry(registry, &registry->builtins, name, builtin)) return FTS5_NOMEM;
-        entry = registry->builtins;
-        entry->context = entry;
-    }
-    *out_context = entry->context;
-    *out = entry->tokenizer;
+static int find_fts5_tokenizer_v2(struct fts5_api *api, const char *name, void **out_context,
+                                  const struct fts5_tokenizer_api_v2 **out)
+{
+    struct fts5_entry *entry;
+    const int code = find_tokenizer_entry(api, name, &entry);
+
+    *out = NULL;
+    *out_context = NULL;
+    if (code != FTS5_OK) return code;
+    *out_context = entry->tokenizer_v2.create ? entry->context : entry;
+    *out = entry->tokenizer_v2.create ? &entry->tokenizer_v2 : &sdb__fts5_adapter_v2;
     return FTS5_OK;
 }
 
@@ -116,7 +150,8 @@ struct fts5_registry *sdb__fts5_registry_open(struct sdb_sql *sql)
     registry = sdb__method_state_add(sql, &registry_type);
     if (!registry) return NULL;
     registry->api = (struct fts5_api){FTS5_API_VERSION, create_fts5_tokenizer, find_fts5_tokenizer,
-                                      create_fts5_function};
+                                      create_fts5_function, create_fts5_tokenizer_v2,
+                                      find_fts5_tokenizer_v2};
     registry->sql = sql;
     registry->arena.allocator = sql->allocator;
     return registry;

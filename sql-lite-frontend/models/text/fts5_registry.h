@@ -14,7 +14,8 @@ struct fts5_entry {
     void *context;
     void (*destroy)(void *context);
     fts5_function_fn function;
-    struct fts5_tokenizer_api tokenizer;
+    struct fts5_tokenizer_api tokenizer;       /* zeroed if it was registered with locales, */
+    struct fts5_tokenizer_api_v2 tokenizer_v2; /* and the other way round */
 };
 
 struct fts5_registry {
@@ -46,7 +47,10 @@ extern const struct function sdb__fts5_functions[];
 /* ---- fts5_tokenizers.c -------------------------------------------------------------------- */
 
 /* A built-in tokenizer as a program calls it. Its context is its entry. */
-extern const struct fts5_tokenizer_api sdb__fts5_builtin_tokenizer;
+extern const struct fts5_tokenizer_api_v2 sdb__fts5_builtin_tokenizer;
+/* A tokenizer of either version, called through one of them. Their context is its entry. */
+extern const struct fts5_tokenizer_api sdb__fts5_adapter;
+extern const struct fts5_tokenizer_api_v2 sdb__fts5_adapter_v2;
 
 /* sdb__tokenizer_parse with the connection's tokenizers. */
 SDB_MUST_USE sdb_status sdb__fts5_tokenizer(struct sdb_sql *sql, const char *spec,

@@ -17,7 +17,21 @@ struct fts5_row {
     sdb_slice *texts;
     const struct text_instance *instances;
     size_t instance_count;
+    struct buffer tokens; /* a struct row_token for each token of one column, in order */
+    uint32_t token_column;
+    bool has_tokens;
 };
+
+struct row_token {
+    uint32_t position, size;
+    const char *text;
+};
+
+static void row_done(struct fts5_row *row)
+{
+    sdb__buffer_done(row->arena.allocator, &row->tokens);
+    sdb__arena_done(&row->arena);
+}
 
 /* ---- the table and the query -------------------------------------------------------------- */
 
@@ -48,8 +62,9 @@ static int api_column_total_size(struct fts5_row *row, int column, long long *ou
 }
 
 /* A tokenizer is not reentrant. If the callback needs one too, the table creates another. */
-static int api_tokenize(struct fts5_row *row, const char *text, int size, void *context,
-                        fts5_token_fn emit)
+static int run_table_tokenizer(struct fts5_row *row, int flags, const char *text, int size,
+                               const char *locale, int locale_size, void *context,
+                               fts5_token_fn emit)
 {
     struct fts_table *table = row->match->table;
     struct tokenizer *tokenizer;
@@ -57,10 +72,23 @@ static int api_tokenize(struct fts5_row *row, const char *text, int size, void *
 
     if (code != FTS5_OK) return code;
     table->tokenizer = NULL;
-    code = sdb__fts5_builtin_tokenizer.tokenize(tokenizer, context, TOKENIZE_AUX, text, size, emit);
+    code = sdb__fts5_builtin_tokenizer.tokenize(tokenizer, context, flags, text, size, locale,
+                                                locale_size, emit);
     sdb__tokenizer_free(table->tokenizer);
     table->tokenizer = tokenizer;
     return code;
+}
+
+static int api_tokenize_v2(struct fts5_row *row, const char *text, int size, const char *locale,
+                           int locale_size, void *context, fts5_token_fn emit)
+{
+    return run_table_tokenizer(row, TOKENIZE_AUX, text, size, locale, locale_size, context, emit);
+}
+
+static int api_tokenize(struct fts5_row *row, const char *text, int size, void *context,
+                        fts5_token_fn emit)
+{
+    return api_tokenize_v2(row, text, size, NULL, 0, context, emit);
 }
 
 static int api_phrase_count(struct fts5_row *row)
@@ -78,6 +106,20 @@ static int api_phrase_size(struct fts5_row *row, int phrase)
     return is_phrase_number(row, phrase) ? (int)row->match->query->phrases[phrase]->term_count : 0;
 }
 
+static int api_query_token(struct fts5_row *row, int phrase, int token, const char **out_text,
+                           int *out_size)
+{
+    const struct text_term *term;
+
+    *out_text = NULL;
+    *out_size = 0;
+    if (token < 0 || token >= api_phrase_size(row, phrase)) return FTS5_RANGE;
+    term = &row->match->query->phrases[phrase]->terms[token];
+    *out_text = (const char *)term->text;
+    *out_size = (int)term->size;
+    return FTS5_OK;
+}
+
 static int api_query_phrase(struct fts5_row *row, int phrase, void *context, fts5_row_fn visit)
 {
     struct fts_range rest = FTS_ALL_ROWS;
@@ -93,7 +135,7 @@ static int api_query_phrase(struct fts5_row *row, int phrase, void *context, fts
 
         code = sdb__fts5_code(sdb__fts_match_take(part, &rest, &found.rowid));
         if (code == FTS5_OK) code = visit(row->api, &found, context);
-        sdb__arena_done(&found.arena);
+        row_done(&found);
     }
     sdb__fts_match_release(part);
     return code == FTS5_DONE ? FTS5_OK : code;
@@ -159,6 +201,15 @@ static int api_column_text(struct fts5_row *row, int column, const char **out_te
     *out_text = row->texts[column].data;
     *out_size = (int)row->texts[column].size;
     return FTS5_OK;
+}
+
+/* No table stores locales. */
+static int api_column_locale(struct fts5_row *row, int column, const char **out_locale,
+                             int *out_size)
+{
+    *out_locale = NULL;
+    *out_size = 0;
+    return fts_is_text_column(row->match->table, column) ? FTS5_OK : FTS5_RANGE;
 }
 
 static int api_column_size(struct fts5_row *row, int column, int *out)
@@ -256,17 +307,107 @@ static int api_phrase_first_column(struct fts5_row *row, int phrase, struct fts5
     return code;
 }
 
+/* ---- the tokens of an instance, which are found by tokenizing its column again ------------- */
+
+static int keep_row_token(void *context, int flags, const char *text, int size, int start, int end)
+{
+    struct fts5_row *row = context;
+    const size_t count = row->tokens.size / sizeof(struct row_token);
+    const struct row_token *kept = (const void *)row->tokens.data;
+    struct row_token token = {.size = (uint32_t)size,
+                              .text = sdb__string_keep(&row->arena, text, (size_t)size)};
+
+    (void)start;
+    (void)end;
+    if (!token.text) return FTS5_NOMEM;
+    if (count) token.position = kept[count - 1].position + !(flags & FTS5_COLOCATED);
+    return sdb__fts5_code(
+        sdb__buffer_append(row->arena.allocator, &row->tokens, &token, sizeof token));
+}
+
+static int load_row_tokens(struct fts5_row *row, uint32_t column)
+{
+    const char *text, *locale;
+    int size, locale_size, code;
+
+    if (row->has_tokens && row->token_column == column) return FTS5_OK;
+    row->tokens.size = 0;
+    code = api_column_text(row, (int)column, &text, &size);
+    if (code == FTS5_OK) code = api_column_locale(row, (int)column, &locale, &locale_size);
+    if (code == FTS5_OK)
+        code = run_table_tokenizer(row, TOKENIZE_DOCUMENT, text, size, locale, locale_size, row,
+                                   keep_row_token);
+    row->token_column = column;
+    row->has_tokens = code == FTS5_OK;
+    return code;
+}
+
+/* A fuzzy term is taken to match. Bytes after a NUL are data that the tokenizer has added. */
+static bool matches_term(const struct row_token *token, const struct text_term *term)
+{
+    for (; term; term = term->synonym) {
+        const uint32_t rest = token->size - term->size;
+
+        if (term->kind == TEXT_TERM_FUZZY) return true;
+        if (token->size < term->size ||
+            memcmp(token->text + (term->kind == TEXT_TERM_SUFFIX ? rest : 0), term->text,
+                   term->size) != 0)
+            continue;
+        if (term->kind != TEXT_TERM_EXACT || !token->text[term->size]) return true;
+    }
+    return false;
+}
+
+static const struct row_token *find_row_token(const struct fts5_row *row, uint32_t position,
+                                              const struct text_term *term)
+{
+    const struct row_token *tokens = (const void *)row->tokens.data;
+
+    /* A token's index is never below its position. */
+    for (size_t i = position; i < row->tokens.size / sizeof *tokens; i++) {
+        if (tokens[i].position > position) break;
+        if (tokens[i].position == position && matches_term(&tokens[i], term)) return &tokens[i];
+    }
+    return NULL;
+}
+
+static int api_instance_token(struct fts5_row *row, int number, int token, const char **out_text,
+                              int *out_size)
+{
+    const struct text_term *term;
+    const struct row_token *found;
+    int phrase, column, offset, code = api_instance(row, number, &phrase, &column, &offset);
+
+    *out_text = NULL;
+    *out_size = 0;
+    if (code != FTS5_OK) return code;
+    if (token < 0 || token >= api_phrase_size(row, phrase)) return FTS5_RANGE;
+    code = load_row_tokens(row, (uint32_t)column);
+    if (code != FTS5_OK) return code;
+    term = &row->match->query->phrases[phrase]->terms[token];
+    found = find_row_token(row, (uint32_t)offset + (uint32_t)token, term);
+    if (found) {
+        *out_text = found->text;
+        *out_size = (int)found->size;
+        return FTS5_OK;
+    }
+    /* Without the text, only a term that can match nothing but itself tells the token. */
+    if (term->kind != TEXT_TERM_EXACT || term->synonym) return FTS5_ERROR;
+    return api_query_token(row, phrase, token, out_text, out_size);
+}
+
 /* ---- the call ----------------------------------------------------------------------------- */
 
 sdb_status sdb__fts5_evaluate(struct fts_match *match, const struct fts_call *call, int64_t rowid,
                               struct arena *arena, struct value *out)
 {
     static const struct fts5_row_api api = {
-        FTS5_API_VERSION, api_user_data, api_column_count, api_row_count, api_column_total_size,
+        FTS5_ROW_API_VERSION, api_user_data, api_column_count, api_row_count, api_column_total_size,
         api_tokenize, api_phrase_count, api_phrase_size, api_instance_count, api_instance,
         api_rowid, api_column_text, api_column_size, api_query_phrase, api_set_auxdata,
         api_get_auxdata, api_phrase_first, api_phrase_next, api_phrase_first_column,
-        api_phrase_next_column};
+        api_phrase_next_column, api_query_token, api_instance_token, api_column_locale,
+        api_tokenize_v2};
     const struct fts5_entry *entry = (const struct fts5_entry *)call->definition;
     const struct fts5_host *host = &entry->registry->host;
     const struct instance *instance = match->table->instance;
@@ -279,7 +420,7 @@ sdb_status sdb__fts5_evaluate(struct fts_match *match, const struct fts_call *ca
     if (!match->reader)
         TRY(sdb__fts_reader(match->table, instance_txn(instance, match->run), &match->reader));
     status = host->invoke(host->connection, &own, &invocation);
-    sdb__arena_done(&row.arena);
+    row_done(&row);
     *out = own.out;
     return status == SDB_OK ? own.status : status;
 }

@@ -5,12 +5,67 @@
 
 enum { FTS5_REASONS = TOKENIZE_QUERY | TOKENIZE_PREFIX | TOKENIZE_DOCUMENT | TOKENIZE_AUX };
 
+/* ---- a registered tokenizer of either version --------------------------------------------- */
+
+struct adapted_tokenizer {
+    const struct fts5_entry *entry;
+    void *self;
+};
+
+static int create_adapted(void *context, const char **args, int count, void **out)
+{
+    const struct fts5_entry *entry = context;
+    const sdb_allocator *allocator = entry->registry->arena.allocator;
+    struct adapted_tokenizer *t = sdb__mem_zalloc(allocator, 1, sizeof *t);
+    int code;
+
+    *out = NULL;
+    if (!t) return FTS5_NOMEM;
+    t->entry = entry;
+    code = (entry->tokenizer.create ? entry->tokenizer.create : entry->tokenizer_v2.create)(
+        entry->context, args, count, &t->self);
+    if (code == FTS5_OK) *out = t;
+    else sdb__mem_free(allocator, t);
+    return code;
+}
+
+static void destroy_adapted(void *self)
+{
+    struct adapted_tokenizer *t = self;
+
+    if (!t) return;
+    if (t->entry->tokenizer.destroy) t->entry->tokenizer.destroy(t->self);
+    if (t->entry->tokenizer_v2.destroy) t->entry->tokenizer_v2.destroy(t->self);
+    sdb__mem_free(t->entry->registry->arena.allocator, t);
+}
+
+static int run_adapted_v2(void *self, void *context, int flags, const char *text, int size,
+                          const char *locale, int locale_size, fts5_token_fn emit)
+{
+    const struct adapted_tokenizer *t = self;
+
+    if (t->entry->tokenizer.tokenize)
+        return t->entry->tokenizer.tokenize(t->self, context, flags, text, size, emit);
+    return t->entry->tokenizer_v2.tokenize(t->self, context, flags, text, size, locale, locale_size,
+                                           emit);
+}
+
+static int run_adapted(void *self, void *context, int flags, const char *text, int size,
+                       fts5_token_fn emit)
+{
+    return run_adapted_v2(self, context, flags, text, size, NULL, 0, emit);
+}
+
+const struct fts5_tokenizer_api sdb__fts5_adapter = {create_adapted, destroy_adapted, run_adapted};
+const struct fts5_tokenizer_api_v2 sdb__fts5_adapter_v2 = {FTS5_TOKENIZER_VERSION, create_adapted,
+                                                           destroy_adapted, run_adapted_v2};
+
 /* ---- a program's tokenizer, called by the index ------------------------------------------- */
 
 struct program_tokenizer {
     struct tokenizer base;
     const struct fts5_entry *entry; /* NULL: a placeholder */
-    void *self;
+    void *self;                     /* from create_adapted */
 };
 
 struct program_tokens {
@@ -53,8 +108,9 @@ static sdb_status run_program_tokenizer(struct tokenizer *base, unsigned flags, 
     if (!copy) return SDB_NOMEM;
     memcpy(copy, text, size);
     copy[size] = '\0';
-    code = t->entry->tokenizer.tokenize(t->self, &tokens, (int)(flags & FTS5_REASONS), copy,
-                                        (int)size, take_program_token);
+    code = run_adapted_v2(t->self, &tokens, (int)(flags & FTS5_REASONS), copy, (int)size,
+                          base->locale, base->locale ? (int)strlen(base->locale) : 0,
+                          take_program_token);
     sdb__mem_free(base->allocator, copy);
     if (tokens.status != SDB_OK || code == FTS5_OK || code == FTS5_DONE) return tokens.status;
     return t->entry->registry->host.fail(code, NULL);
@@ -64,14 +120,14 @@ static void free_program_tokenizer(struct tokenizer *base)
 {
     const struct program_tokenizer *t = (struct program_tokenizer *)base;
 
-    if (t->entry && t->entry->tokenizer.destroy) t->entry->tokenizer.destroy(t->self);
+    destroy_adapted(t->self);
     sdb__mem_free(base->allocator, base);
 }
 
-static const struct fts5_entry *find_program_tokenizer(const struct fts5_registry *registry,
-                                                       const char *name)
+static struct fts5_entry *find_program_tokenizer(const struct fts5_registry *registry,
+                                                 const char *name)
 {
-    const struct fts5_entry *entry = sdb__fts5_entry(registry->tokenizers, name);
+    struct fts5_entry *entry = sdb__fts5_entry(registry->tokenizers, name);
 
     for (size_t i = 0; !entry && i < sizeof registry->host.lenders / sizeof(void *); i++) {
         const struct fts5_registry *lender = (struct fts5_registry *)registry->host.lenders[i];
@@ -94,7 +150,7 @@ static sdb_status create_program_tokenizer(void *context, const sdb_allocator *a
     static const struct tokenizer_methods methods = {run_program_tokenizer, free_program_tokenizer};
     const struct tokenizer_lookup *lookup = context;
     struct fts5_registry *registry = lookup->registry;
-    const struct fts5_entry *entry = find_program_tokenizer(registry, words[0]);
+    struct fts5_entry *entry = find_program_tokenizer(registry, words[0]);
     struct program_tokenizer *t;
 
     if (words == lookup->builtin ||
@@ -104,8 +160,8 @@ static sdb_status create_program_tokenizer(void *context, const sdb_allocator *a
     if (!t) return SDB_NOMEM;
     *t = (struct program_tokenizer){{.methods = &methods, .allocator = allocator}, entry, NULL};
     registry->has_placeholder |= !entry;
-    if (entry && entry->tokenizer.create(entry->context, (const char **)words + 1, (int)count - 1,
-                                         &t->self) != FTS5_OK) {
+    if (entry &&
+        create_adapted(entry, (const char **)words + 1, (int)count - 1, &t->self) != FTS5_OK) {
         sdb__mem_free(allocator, t);
         return FAIL(SDB_INVALID, "error in tokenizer constructor");
     }
@@ -170,16 +226,26 @@ static sdb_status relay_token(void *context, const struct text_token *token)
 }
 
 static int tokenize_for_program(void *self, void *context, int flags, const char *text, int size,
-                                fts5_token_fn emit)
+                                const char *locale, int locale_size, fts5_token_fn emit)
 {
+    struct tokenizer *tokenizer = self;
     struct token_relay relay = {emit, context, FTS5_OK};
-    const sdb_status status = sdb__tokenizer_run(self, (unsigned)flags & FTS5_REASONS, text,
-                                                 text && size > 0 ? (size_t)size : 0, relay_token,
-                                                 &relay);
+    char *copy = NULL;
+    sdb_status status;
 
+    if (locale && locale_size > 0) {
+        copy = sdb__mem_zalloc(tokenizer->allocator, (size_t)locale_size + 1, 1);
+        if (!copy) return FTS5_NOMEM;
+        memcpy(copy, locale, (size_t)locale_size);
+    }
+    tokenizer->locale = copy;
+    status = sdb__tokenizer_run(tokenizer, (unsigned)flags & FTS5_REASONS, text,
+                                text && size > 0 ? (size_t)size : 0, relay_token, &relay);
+    tokenizer->locale = NULL;
+    sdb__mem_free(tokenizer->allocator, copy);
     if (status != SDB_END) return sdb__fts5_code(status);
     return relay.code == FTS5_DONE ? FTS5_OK : relay.code;
 }
 
-const struct fts5_tokenizer_api sdb__fts5_builtin_tokenizer = {
-    create_for_program, destroy_for_program, tokenize_for_program};
+const struct fts5_tokenizer_api_v2 sdb__fts5_builtin_tokenizer = {
+    FTS5_TOKENIZER_VERSION, create_for_program, destroy_for_program, tokenize_for_program};

@@ -20,6 +20,7 @@ void shim_index_done(struct change_index *index)
         }
         index->tables = table->next;
         free(table->is_generated);
+        free(table->defaults);
         free(table->header);
         free(table);
     }
@@ -123,22 +124,28 @@ static int merge_header(struct change_index *index, const struct change_table *h
     return shim_change_tables_match((*out)->header, header) ? SQLITE_OK : SQLITE_SCHEMA;
 }
 
+int shim_index_merge_change(struct change_index *index, struct indexed_table *table,
+                            struct row_change *change, change_merge_fn merge)
+{
+    struct row_change *first = NULL;
+    struct indexed_row *row;
+
+    TRY_CODE(shim_index_row(index, table, change_key_record(change), true, &row));
+    if (row->change) {
+        (void)shim_change_decode(table->header, row->change);
+        first = &table->header->change;
+    }
+    return shim_index_store(index, table, row, merge(table->header, first, change));
+}
+
 static int merge_changes(struct change_index *index, sqlite3_changeset_iter *iter,
                          change_merge_fn merge)
 {
     struct indexed_table *table = NULL;
 
     while (sqlite3changeset_next(iter) == SQLITE_ROW) {
-        struct row_change *first = NULL, *second = &iter->table->change;
-        struct indexed_row *row;
-
         if (!table || iter->is_new_table) TRY_CODE(merge_header(index, iter->table, &table));
-        TRY_CODE(shim_index_row(index, table, change_key_record(second), true, &row));
-        if (row->change) {
-            (void)shim_change_decode(table->header, row->change);
-            first = &table->header->change;
-        }
-        TRY_CODE(shim_index_store(index, table, row, merge(table->header, first, second)));
+        TRY_CODE(shim_index_merge_change(index, table, &iter->table->change, merge));
     }
     return SQLITE_OK;
 }

@@ -22,6 +22,9 @@ struct indexed_table {
     struct change_table *header; /* owned; NULL until the caller sets it */
     uint8_t *is_generated;       /* of a session, owned: see struct session_table */
     size_t all_columns;
+    bool has_rowid;              /* likewise */
+    uint8_t *defaults;           /* of a changegroup, owned: a record; NULL until it is needed */
+    size_t defaults_from;        /* the first column that it has a default for */
     struct indexed_row *rows, **rows_end;
     char name[];
 };
@@ -48,6 +51,9 @@ int shim_index_store(struct change_index *index, const struct indexed_table *tab
 typedef const struct row_change *(*change_merge_fn)(const struct change_table *table,
                                                     struct row_change *first,
                                                     struct row_change *second);
+/* Merges one change of a table that has its header. It may modify `change`. */
+int shim_index_merge_change(struct change_index *index, struct indexed_table *table,
+                            struct row_change *change, change_merge_fn merge);
 /*
  * Merges all changes of an input, and ends the iterator. SQLITE_SCHEMA: a table has other columns
  * than before. SQLITE_ERROR: changesets and patchsets are mixed.

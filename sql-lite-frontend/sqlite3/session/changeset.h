@@ -84,6 +84,14 @@ struct change_table {
 struct change_table *shim_change_table_new(const char *name, size_t columns, const uint8_t *key,
                                            bool is_patchset);
 bool shim_change_tables_match(const struct change_table *a, const struct change_table *b);
+/* Has `wide` the columns of `narrow` with the same key, and perhaps more that are not in it? */
+bool shim_change_table_extends(const struct change_table *wide, const struct change_table *narrow);
+/*
+ * Makes `out`, whose arrays are for `wide`, the current change of `narrow`. An insert or delete
+ * gets the other columns from `defaults`, a record of `wide`.
+ */
+void shim_change_widen(const struct change_table *narrow, const struct change_table *wide,
+                       const uint8_t *defaults, struct row_change *out);
 /* Decodes a well-formed change into table->change, and returns its end. */
 const uint8_t *shim_change_decode(struct change_table *table, const uint8_t *at);
 int shim_change_encode(struct change_bytes *bytes, const struct change_table *table,

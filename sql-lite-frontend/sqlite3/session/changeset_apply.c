@@ -5,16 +5,19 @@
  *
  * The changes of a table are in no particular order, so one may violate a UNIQUE constraint until
  * another has been made. It is postponed and retried after the table's last change, and is reported
- * only once no retry succeeds. Foreign keys are checked at the very end.
+ * only once no retry succeeds, not even as part of a cycle (update_cycles.h). Foreign keys are
+ * checked at the very end.
  */
 #include <stdlib.h>
 
 #include "sql-lite-frontend/sqlite3/session/changeset_iter.h"
 #include "sql-lite-frontend/sqlite3/session/session_table.h"
+#include "sql-lite-frontend/sqlite3/session/update_cycles.h"
 
 struct applier {
     sqlite3 *db;
     sqlite3_filter_fn filter;
+    sqlite3_change_filter_fn change_filter;
     sqlite3_conflict_fn handler;
     void *context;
     int flags;
@@ -50,6 +53,19 @@ static int ask_handler(const struct applier *a, sqlite3_changeset_iter view)
     return answer;
 }
 
+/* Is the database already as the change would leave it? */
+static bool is_noop(const struct applier *a, const struct change_table *table, int type)
+{
+    const struct row_change *change = &table->change;
+
+    if (change->op == SQLITE_DELETE) return type == SQLITE_CHANGESET_NOTFOUND;
+    if (type != SQLITE_CHANGESET_DATA && type != SQLITE_CHANGESET_CONFLICT) return false;
+    for (size_t i = 0; i < table->columns; i++)
+        if (change->new[i] && !shim_field_equals(change->new[i], a->target.header->change.new[i]))
+            return false;
+    return true;
+}
+
 /* For DATA and CONFLICT, the target has just read the conflicting row. */
 static int resolve_conflict(struct applier *a, struct change_table *table, int type,
                             bool *out_replaces)
@@ -60,6 +76,8 @@ static int resolve_conflict(struct applier *a, struct change_table *table, int t
     *out_replaces = false;
     if (type == SQLITE_CHANGESET_CONSTRAINT && a->postpones)
         return shim_change_encode(&a->postponed, table, &table->change);
+    if (a->flags & SQLITE_CHANGESETAPPLY_IGNORENOOP && is_noop(a, table, type))
+        return note_resolution(a, table, false);
     answer = ask_handler(a, (sqlite3_changeset_iter){
         .table = table, .has_change = true, .conflict_type = type,
         .conflicting_row = has_row ? a->target.header->change.new : NULL});
@@ -190,6 +208,9 @@ static int end_table(struct applier *a, int code)
 
         a->postponed = (struct change_bytes){0};
         code = retry_backwards(a, &changes);
+        if (code == SQLITE_OK && a->postponed.size >= changes.size &&
+            !(a->flags & SQLITE_CHANGESETAPPLY_NOUPDATELOOP))
+            code = shim_apply_update_cycles(a->db, a->header, &a->postponed);
         a->postpones = a->postponed.size < changes.size;
         free(changes.data);
     }
@@ -204,9 +225,7 @@ static const char *find_mismatch(const struct change_table *input, const struct 
 {
     if (!own->columns) return "no such table:";
     if (own->columns < input->columns) return "too few columns in table";
-    for (size_t i = 0; i < own->columns; i++)
-        if (own->key[i] != (i < input->columns ? input->key[i] : 0))
-            return "primary key mismatch for table";
+    if (!shim_change_table_extends(own, input)) return "primary key mismatch for table";
     return shim_table_has_key(own) ? NULL : "no primary key in table";
 }
 
@@ -217,6 +236,9 @@ static int begin_table(struct applier *a, const struct change_table *input)
     TRY_CODE(end_table(a, SQLITE_OK));
     if (a->filter && !a->filter(a->context, input->name)) return SQLITE_OK;
     TRY_CODE(shim_table_open(&a->target, a->db, "main", input->name));
+    /* With fewer columns, the first one of the input could be a declared key instead. */
+    if (input->columns == a->target.header->columns + 1)
+        TRY_CODE(shim_table_key_by_rowid(&a->target));
     mismatch = find_mismatch(input, a->target.header);
     if (mismatch) { /* SQLite documents that this is no error */
         sqlite3_log(SQLITE_SCHEMA, "sqlite3changeset_apply(): %s %s", mismatch, input->name);
@@ -251,7 +273,9 @@ static int apply_all_tables(struct applier *a, sqlite3_changeset_iter *iter)
     code = shim_run_internal(a->db, NULL, "PRAGMA defer_foreign_keys = 1");
     while (code == SQLITE_OK && sqlite3changeset_next(iter) == SQLITE_ROW) {
         if (iter->is_new_table) code = begin_table(a, iter->table);
-        if (code == SQLITE_OK && a->header) code = apply_change(a, iter->table);
+        if (code == SQLITE_OK && a->header &&
+            (!a->change_filter || a->change_filter(a->context, iter)))
+            code = apply_change(a, iter->table);
     }
     code = end_table(a, code == SQLITE_OK ? iter->code : code);
     if (code == SQLITE_OK) code = settle_foreign_keys(a);
@@ -278,18 +302,43 @@ static int apply_atomically(struct applier *a, sqlite3_changeset_iter *iter)
 
 static int apply_changeset(struct applier *a, sqlite3_changeset_iter iter)
 {
-    int code;
+    int code, had_actions;
 
     if (shim_refuses(a->db) || !a->db->sql) return SQLITE_MISUSE;
     iter.inverts = a->flags & SQLITE_CHANGESETAPPLY_INVERT;
     shim_lock(a->db);
+    had_actions = sdb_sql_feature(a->db->sql, SDB_FEATURE_FOREIGN_KEY_ACTIONS, -1);
+    if (a->flags & SQLITE_CHANGESETAPPLY_FKNOACTION)
+        (void)sdb_sql_feature(a->db->sql, SDB_FEATURE_FOREIGN_KEY_ACTIONS, 0);
     code = a->flags & SQLITE_CHANGESETAPPLY_NOSAVEPOINT ? apply_all_tables(a, &iter)
                                                         : apply_atomically(a, &iter);
+    (void)sdb_sql_feature(a->db->sql, SDB_FEATURE_FOREIGN_KEY_ACTIONS, had_actions);
     if (code != SQLITE_OK && a->db->code == SQLITE_OK)
         (void)shim_fail(a->db, code, sqlite3_errstr(code));
     shim_unlock(a->db);
     free(a->postponed.data);
     return shim_writer_finish(&a->rebase, shim_iter_done(&iter, code));
+}
+
+int sqlite3changeset_apply_v3(sqlite3 *db, int size, void *data, sqlite3_change_filter_fn filter,
+                              sqlite3_conflict_fn handler, void *context, void **out_rebase,
+                              int *out_rebase_size, int flags)
+{
+    struct applier a = {.db = db, .change_filter = filter, .handler = handler, .context = context,
+                        .flags = flags, .rebase = {.out = out_rebase, .out_size = out_rebase_size}};
+
+    return apply_changeset(&a, iter_of_bytes(size, data));
+}
+
+int sqlite3changeset_apply_v3_strm(sqlite3 *db, sqlite3_input_fn input, void *source,
+                                   sqlite3_change_filter_fn filter, sqlite3_conflict_fn handler,
+                                   void *context, void **out_rebase, int *out_rebase_size,
+                                   int flags)
+{
+    struct applier a = {.db = db, .change_filter = filter, .handler = handler, .context = context,
+                        .flags = flags, .rebase = {.out = out_rebase, .out_size = out_rebase_size}};
+
+    return apply_changeset(&a, iter_of_stream(input, source));
 }
 
 int sqlite3changeset_apply_v2(sqlite3 *db, int size, void *data, sqlite3_filter_fn filter,

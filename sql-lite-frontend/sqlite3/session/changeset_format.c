@@ -164,6 +164,29 @@ bool shim_change_tables_match(const struct change_table *a, const struct change_
     return a->columns == b->columns && memcmp(a->key, b->key, a->columns) == 0;
 }
 
+bool shim_change_table_extends(const struct change_table *wide, const struct change_table *narrow)
+{
+    for (size_t i = 0; i < wide->columns; i++)
+        if (wide->key[i] != (i < narrow->columns ? narrow->key[i] : 0)) return false;
+    return wide->columns >= narrow->columns;
+}
+
+void shim_change_widen(const struct change_table *narrow, const struct change_table *wide,
+                       const uint8_t *defaults, struct row_change *out)
+{
+    const struct row_change *c = &narrow->change;
+
+    out->op = c->op;
+    out->is_indirect = c->is_indirect;
+    for (size_t i = 0; i < wide->columns; i++) out->old[i] = out->new[i] = NULL;
+    if (c->op != SQLITE_UPDATE)
+        (void)shim_record_decode(defaults, wide->columns, change_key_record(out));
+    for (size_t i = 0; i < narrow->columns; i++) {
+        out->old[i] = c->old[i];
+        out->new[i] = c->new[i];
+    }
+}
+
 const uint8_t *shim_change_decode(struct change_table *table, const uint8_t *at)
 {
     struct row_change *c = &table->change;

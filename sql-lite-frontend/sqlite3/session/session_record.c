@@ -19,7 +19,7 @@ struct sqlite3_session {
     struct change_index originals;
     struct change_index virtuals; /* the names of the virtual tables that have changed */
     struct change_bytes record;
-    bool is_enabled, is_indirect, attaches_all, reports_size;
+    bool is_enabled, is_indirect, attaches_all, reports_size, records_rowids;
     sqlite3_filter_fn filter;
     void *filter_context;
     int code; /* the first error while recording, after which there is no changeset */
@@ -28,17 +28,46 @@ struct sqlite3_session {
 
 /* ---- recording ---------------------------------------------------------------------------- */
 
-static int load_columns(const sqlite3_session *s, struct indexed_table *table)
+static int open_recorded_table(const sqlite3_session *s, struct session_table *t,
+                               const char *schema, const char *name)
+{
+    TRY_CODE(shim_table_open(t, s->db, schema, name));
+    return s->records_rowids ? shim_table_key_by_rowid(t) : SQLITE_OK;
+}
+
+/* Columns have been added. The rows that were noted before had their defaults. */
+static int widen_notes(sqlite3_session *s, struct indexed_table *table, struct session_table *now)
+{
+    const struct indexed_table wide = {.header = now->header};
+
+    if (table->has_rowid != now->has_rowid ||
+        !shim_change_table_extends(now->header, table->header))
+        return SQLITE_SCHEMA;
+    if (now->header->columns == table->header->columns) return SQLITE_OK;
+    TRY_CODE(shim_table_read_defaults(now, table->header->columns));
+    for (struct indexed_row *row = table->rows; row && s->code == SQLITE_OK; row = row->next) {
+        if (!row->change) continue;
+        (void)shim_change_decode(table->header, row->change);
+        shim_change_widen(table->header, now->header, now->row.data, &now->header->change);
+        s->code = shim_index_store(&s->originals, &wide, row, &now->header->change);
+    }
+    return s->code;
+}
+
+/* Reads the columns of a table for the first time, or again. */
+static int load_columns(sqlite3_session *s, struct indexed_table *table)
 {
     struct session_table t;
-    int code;
+    int code = open_recorded_table(s, &t, s->schema, table->name);
 
-    if (table->header) return SQLITE_OK;
-    code = shim_table_open(&t, s->db, s->schema, table->name);
+    if (code == SQLITE_OK && table->rows) code = widen_notes(s, table, &t);
     if (code == SQLITE_OK) {
+        free(table->header);
+        free(table->is_generated);
         table->header = t.header;
         table->is_generated = t.is_generated.data;
         table->all_columns = t.is_generated.size;
+        table->has_rowid = t.has_rowid;
         t.header = NULL;
         t.is_generated.data = NULL;
     }
@@ -70,10 +99,12 @@ static int note_original(sqlite3_session *s, struct indexed_table *table, const 
 }
 
 static int note_hook_row(sqlite3_session *s, struct indexed_table *table, sdb_call *row,
-                         bool existed, bool is_indirect)
+                         int64_t rowid, bool existed, bool is_indirect)
 {
+    if (sdb_call_args(row) > table->all_columns) TRY_CODE(load_columns(s, table));
     if (sdb_call_args(row) != table->all_columns) return SQLITE_SCHEMA;
     s->record.size = 0;
+    if (table->has_rowid) shim_field_encode(&s->record, SDB_INTEGER, rowid, 0, (sdb_slice){0});
     for (unsigned i = 0; i < table->all_columns; i++) {
         const sdb_type type = sdb_arg_type(row, i);
 
@@ -101,10 +132,12 @@ static int note_update(sqlite3_session *s, const sdb_row_update *update)
     if (!table && s->attaches_all && (!s->filter || s->filter(s->filter_context, update->table)))
         TRY_CODE(shim_index_table(&s->originals, update->table, true, &table));
     if (!table) return SQLITE_OK;
-    TRY_CODE(load_columns(s, table));
+    if (!table->header) TRY_CODE(load_columns(s, table));
     if (!shim_table_has_key(table->header)) return SQLITE_OK;
-    if (update->old_row) TRY_CODE(note_hook_row(s, table, update->old_row, true, is_indirect));
-    if (update->new_row) TRY_CODE(note_hook_row(s, table, update->new_row, false, is_indirect));
+    if (update->old_row)
+        TRY_CODE(note_hook_row(s, table, update->old_row, update->old_rowid, true, is_indirect));
+    if (update->new_row)
+        TRY_CODE(note_hook_row(s, table, update->new_row, update->new_rowid, false, is_indirect));
     return SQLITE_OK;
 }
 
@@ -227,7 +260,7 @@ static int end_snapshot(sqlite3 *db, bool began, int code)
 
 static int write_session(sqlite3_session *s, bool is_patchset, struct change_writer writer)
 {
-    const struct indexed_table *table;
+    struct indexed_table *table;
     bool began = false;
     int code;
 
@@ -239,7 +272,9 @@ static int write_session(sqlite3_session *s, bool is_patchset, struct change_wri
         struct session_table now;
 
         if (!table->rows) continue;
-        code = shim_table_open(&now, s->db, s->schema, table->name);
+        code = open_recorded_table(s, &now, s->schema, table->name);
+        if (code == SQLITE_OK && now.header->columns > table->header->columns)
+            code = load_columns(s, table);
         if (code == SQLITE_OK) {
             now.header->is_patchset = is_patchset;
             code = write_table_changes(table, &now, &writer);
@@ -338,8 +373,8 @@ int sqlite3session_diff(sqlite3_session *s, const char *from, const char *table,
 
     shim_lock(s->db);
     code = s->code == SQLITE_OK ? begin_snapshot(s->db, &began) : s->code;
-    if (code == SQLITE_OK) code = shim_table_open(&before, s->db, from, table);
-    if (code == SQLITE_OK) code = shim_table_open(&now, s->db, s->schema, table);
+    if (code == SQLITE_OK) code = open_recorded_table(s, &before, from, table);
+    if (code == SQLITE_OK) code = open_recorded_table(s, &now, s->schema, table);
     if (code == SQLITE_OK) code = diff_tables(s, &before, &now);
     if (error) *error = code == SQLITE_SCHEMA ? strdup("table schemas do not match") : NULL;
     shim_table_close(&before);
@@ -423,11 +458,13 @@ int sqlite3session_indirect(sqlite3_session *s, int on)
 int sqlite3session_object_config(sqlite3_session *s, int what, void *argument)
 {
     int *on = argument;
+    bool *setting = what == SQLITE_SESSION_OBJCONFIG_SIZE ? &s->reports_size : &s->records_rowids;
     bool is_too_late;
 
-    if (what != SQLITE_SESSION_OBJCONFIG_SIZE) return SQLITE_MISUSE;
+    if (what != SQLITE_SESSION_OBJCONFIG_SIZE && what != SQLITE_SESSION_OBJCONFIG_ROWID)
+        return SQLITE_MISUSE;
     is_too_late = *on >= 0 && s->originals.tables;
-    *on = switch_session(s, &s->reports_size, is_too_late ? -1 : *on);
+    *on = switch_session(s, setting, is_too_late ? -1 : *on);
     return is_too_late ? SQLITE_MISUSE : SQLITE_OK;
 }
 

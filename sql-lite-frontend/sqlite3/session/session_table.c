@@ -70,6 +70,53 @@ int shim_table_open(struct session_table *t, sqlite3 *db, const char *schema, co
     return t->header ? code : SQLITE_NOMEM;
 }
 
+static bool has_column_named(const struct session_table *t, const char *wanted)
+{
+    const char *name = (const char *)t->names.data;
+
+    for (size_t i = 0; i < t->header->columns; i++, name = shim_behind(name))
+        if (sqlite3_stricmp(name, wanted) == 0) return true;
+    return false;
+}
+
+static int prepend_column(struct session_table *t, const char *name, uint8_t key_byte)
+{
+    struct change_bytes names = {0}, key = {0};
+    struct change_table *header = NULL;
+
+    (void)shim_bytes_add(&names, name, strlen(name) + 1);
+    (void)shim_bytes_add(&key, &key_byte, 1);
+    if (shim_bytes_add(&names, t->names.data, t->names.size) == SQLITE_OK &&
+        shim_bytes_add(&key, t->header->key, t->header->columns) == SQLITE_OK)
+        header = shim_change_table_new(t->header->name, key.size, key.data, false);
+    free(key.data);
+    if (!header) {
+        free(names.data);
+        return SQLITE_NOMEM;
+    }
+    free(t->names.data);
+    free(t->header);
+    t->names = names;
+    t->header = header;
+    t->has_rowid = true;
+    return SQLITE_OK;
+}
+
+int shim_table_add_rowid(struct session_table *t, bool is_key)
+{
+    static const char *const names[] = {"_rowid_", "rowid", "oid"};
+
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        if (!has_column_named(t, names[i])) return prepend_column(t, names[i], is_key);
+    return SQLITE_OK;
+}
+
+int shim_table_key_by_rowid(struct session_table *t)
+{
+    if (!t->header->columns || shim_table_has_key(t->header)) return SQLITE_OK;
+    return shim_table_add_rowid(t, true);
+}
+
 void shim_table_close(struct session_table *t)
 {
     for (unsigned i = 0; i < SESSION_STATEMENTS_MAX; i++) {
@@ -212,6 +259,43 @@ int shim_table_find(struct session_table *t, const change_field *record, bool *o
     TRY_CODE(bound_statement(t, SHAPE_SELECT, record, NULL, false, &select));
     TRY_CODE(step_to_row(t, select, out_found));
     return sqlite3_reset(select);
+}
+
+static int list_defaults(const struct session_table *t, size_t first, sqlite3_str *sql)
+{
+    enum { DEFAULT = 4, HIDDEN = 6 };
+    size_t column = t->has_rowid;
+    sqlite3_stmt *info;
+
+    TRY_CODE(shim_prepare_internal(t->db, &info, "PRAGMA \"%w\".table_xinfo(%Q)", t->schema,
+                                   t->header->name));
+    sqlite3_str_appendall(sql, t->has_rowid ? "SELECT NULL" : "SELECT ");
+    while (sqlite3_step(info) == SQLITE_ROW) {
+        const char *text = (const char *)sqlite3_column_text(info, DEFAULT);
+
+        if (sqlite3_column_int(info, HIDDEN)) continue;
+        sqlite3_str_appendf(sql, "%s(%s\n)", column ? ", " : "",
+                            text && column >= first ? text : "NULL");
+        column++;
+    }
+    TRY_CODE(sqlite3_finalize(info));
+    return column < t->header->columns ? SQLITE_SCHEMA : sqlite3_str_errcode(sql);
+}
+
+int shim_table_read_defaults(struct session_table *t, size_t first)
+{
+    sqlite3_str *sql = sqlite3_str_new(NULL);
+    sqlite3_stmt *select = NULL;
+    bool found;
+    int code = list_defaults(t, first, sql);
+
+    if (code == SQLITE_OK)
+        code = sqlite3_prepare_v3(t->db, sqlite3_str_value(sql), -1, SQLITE_PREPARE_FROM_DDL,
+                                  &select, NULL);
+    if (code == SQLITE_OK) code = step_to_row(t, select, &found);
+    (void)sqlite3_finalize(select);
+    sqlite3_str_free(sql);
+    return code;
 }
 
 int shim_table_next(struct session_table *t, bool *out_found)

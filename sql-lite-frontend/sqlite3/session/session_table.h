@@ -3,7 +3,7 @@
  * session_table.h: a table of the database as changesets see it, read and written with SQL.
  *
  * Generated columns are left out. sqlite_stat1 counts as having the primary key (tbl, idx), and its
- * NULL in idx is an empty blob in a changeset.
+ * NULL in idx is an empty blob in a changeset. The rowid can be added as a first column.
  */
 #ifndef SDB_SQLITE3_SESSION_SESSION_TABLE_H
 #define SDB_SQLITE3_SESSION_SESSION_TABLE_H
@@ -18,6 +18,7 @@ struct session_table {
     struct change_table *header;      /* has no columns if the table does not exist */
     struct change_bytes names;        /* of those columns, each with its NUL */
     struct change_bytes is_generated; /* a byte for each of all columns */
+    bool has_rowid;                   /* as its first column, which is_generated omits */
     struct change_bytes row;          /* read last; header->change.new has its fields */
     struct change_bytes shape;
     struct shaped_statement {
@@ -29,6 +30,10 @@ struct session_table {
 
 /* Close it also after a failure. A zeroed one may be closed too. */
 int shim_table_open(struct session_table *t, sqlite3 *db, const char *schema, const char *name);
+/* Adds the rowid before any row is read, unless columns hide all of its names. */
+int shim_table_add_rowid(struct session_table *t, bool is_key);
+/* Does that if the table exists and has no primary key, so that the rowid takes its place. */
+int shim_table_key_by_rowid(struct session_table *t);
 void shim_table_close(struct session_table *t);
 bool shim_table_has_key(const struct change_table *header);
 /* The type that a value of a column has in a changeset. */
@@ -36,6 +41,8 @@ sdb_type shim_table_field_type(const struct change_table *header, size_t column,
 
 /* Reads the row that has the key of `record`, by the table's collations. */
 int shim_table_find(struct session_table *t, const change_field *record, bool *out_found);
+/* Reads the defaults of the columns from `first` on as a row. The others are NULL. */
+int shim_table_read_defaults(struct session_table *t, size_t first);
 /* Reads the first or next of all rows. */
 int shim_table_next(struct session_table *t, bool *out_found);
 /*

@@ -566,10 +566,10 @@ END_TEST
 START_TEST(limits_are_lowered_by_the_numbers_that_sqlite_has)
 {
     static const int at_first[] = {1 << 30, 1000000000, 2000,  1000, 500, 250000000, 1000,
-                                   10,      50000,      250000, 1000, 0,   -1};
-
-    for (int i = 0; i < 13; i++) ck_assert_int_eq(sqlite3_limit(db, i, INT32_MAX), at_first[i]);
-    for (int i = 0; i < 13; i++)
+                                   10,      50000,      250000, 1000, 0,   300,
+                                   INT32_MAX, INT32_MAX, -1};
+    for (int i = 0; i < 16; i++) ck_assert_int_eq(sqlite3_limit(db, i, INT32_MAX), at_first[i]);
+    for (int i = 0; i < 16; i++)
         ck_assert_int_eq(sqlite3_limit(db, i, 20), i == 11 ? 8 : at_first[i]);
     ck_assert_int_eq(sqlite3_limit(db, 0, -1), 20);
     FAILS(db, "SELECT zeroblob(21)", SQLITE_TOOBIG, "string or blob too big");

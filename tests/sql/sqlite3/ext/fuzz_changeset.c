@@ -62,6 +62,7 @@ static int resolve(void *context, int type, sqlite3_changeset_iter *iter)
 
 static void apply(int size, void *data, sqlite3_rebaser *rebaser)
 {
+    sqlite3_changegroup *group;
     sqlite3_session *session;
     int code, out_size;
     sqlite3 *db;
@@ -80,6 +81,13 @@ static void apply(int size, void *data, sqlite3_rebaser *rebaser)
     require(sqlite3_get_autocommit(db) && (code == SQLITE_OK || !out_size));
     sqlite3_free(out);
     sqlite3session_delete(session);
+    require(sqlite3changegroup_new(&group) == SQLITE_OK);
+    require(sqlite3changegroup_schema(group, db, "main") == SQLITE_OK);
+    (void)sqlite3changegroup_add(group, size, data);
+    require(sqlite3changegroup_output(group, &out_size, &out) == SQLITE_OK);
+    require(sqlite3changegroup_add(group, out_size, out) == SQLITE_OK);
+    sqlite3_free(out);
+    sqlite3changegroup_delete(group);
     require(sqlite3_close(db) == SQLITE_OK);
 }
 

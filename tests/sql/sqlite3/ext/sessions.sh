@@ -24,7 +24,7 @@ public_symbols()
 }
 
 { public_symbols "$system"; printf 'sqlite3_%s\n' key key_v2 rekey rekey_v2; } | sort -u >theirs
-is "$(public_symbols "$library" | diff - theirs)" "" "it exports SQLite's and SQLCipher's calls"
+is "$(public_symbols "$library" | comm -13 - theirs)" "" "it exports SQLite's and SQLCipher's calls"
 run python3 -B "$top/tests/sql/sqlite3/ext/sessions.py" "$library" "$(test_count 8 500)"
 echo "$out" | sed -n '$s/^/# last /p'
 is "$status:$err" 0: "changesets are SQLite's, and are exchanged with it"

@@ -3,6 +3,7 @@
  * test_sqlite3_ext.c: R*Tree callbacks, deprecated calls, and sessions where they meet features of
  * sdb. sessions.py compares the rest of the session API with SQLite's.
  */
+#include <sys/uio.h>
 #include <stdlib.h>
 
 #include "sql-lite-frontend/sqlite3/session/abi_session.h"
@@ -136,14 +137,86 @@ END_TEST
 
 START_TEST(altered_table_gives_no_changeset)
 {
-    sqlite3_session *session = record_after("CREATE TABLE t(k PRIMARY KEY)");
+    sqlite3_session *session = record_after("CREATE TABLE t(k PRIMARY KEY, v)");
     void *data;
     int size;
 
-    RUN(db, "INSERT INTO t VALUES(1); ALTER TABLE t ADD v");
+    RUN(db, "INSERT INTO t VALUES(1, 2); ALTER TABLE t DROP v");
     ck_assert_int_eq(sqlite3session_changeset(session, &size, &data), SQLITE_SCHEMA);
     ck_assert_ptr_null(data);
     sqlite3session_delete(session);
+}
+END_TEST
+
+static const char *const swap_targets[][2] = {
+    {"", "1|b|x;2|a|y"},
+    {"CREATE TRIGGER g AFTER DELETE ON t BEGIN DELETE FROM c; END", "1|a|x;2|b|y"},
+    {"CREATE TABLE d(u REFERENCES t(u) ON UPDATE CASCADE)", "1|a|x;2|b|y"}};
+
+/* The target has one more column than the changeset, and children that a delete would remove. */
+START_TEST(swapped_unique_values_lose_no_other_data)
+{
+    sqlite3_session *session = record_after("CREATE TABLE t(k INTEGER PRIMARY KEY, u UNIQUE);"
+                                            "INSERT INTO t VALUES(1, 'a'), (2, 'b')");
+
+    RUN(other, "ALTER TABLE t ADD more; UPDATE t SET more = char(119 + k); PRAGMA foreign_keys=1;"
+        "CREATE TABLE c(k REFERENCES t ON DELETE CASCADE); INSERT INTO c VALUES(1), (2)");
+    RUN(other, swap_targets[_i][0]);
+    RUN(db, "UPDATE t SET u = k; UPDATE t SET u = char(99 - k)");
+    OK(replay(session));
+    RETURNS(other, "SELECT * FROM t", swap_targets[_i][1]);
+    RETURNS(other, "SELECT count(*) FROM c; DELETE FROM t; SELECT count(*) FROM c", "2;0");
+}
+END_TEST
+
+static const char *step_to_text(sqlite3_stmt *stmt)
+{
+    (void)sqlite3_reset(stmt);
+    return sqlite3_step(stmt) == SQLITE_ROW ? (const char *)sqlite3_column_text(stmt, 0)
+                                            : sqlite3_errmsg(db);
+}
+
+static void count_release(void *count)
+{
+    ++*(int *)count;
+}
+
+START_TEST(carray_reads_bound_arrays)
+{
+    sqlite3_stmt *stmt = prepare(db, "SELECT '' || group_concat(quote(value)) FROM carray(?1)");
+    char word[] = "one", *texts[] = {word, NULL};
+    struct iovec blobs[] = {{word, 2}};
+    int32_t small[] = {1, -2};
+    int64_t large[] = {INT64_MAX};
+    double reals[] = {0.5};
+    int released = 0;
+
+    OK(sqlite3_carray_bind_v2(stmt, 1, small, 2, SQLITE_CARRAY_INT32, count_release, &released));
+    ck_assert_str_eq(step_to_text(stmt), "1,-2");
+    OK(sqlite3_reset(stmt));
+    OK(sqlite3_carray_bind(stmt, 1, reals, 1, SQLITE_CARRAY_DOUBLE, SQLITE_STATIC));
+    ck_assert_int_eq(released, 1);
+    ck_assert_str_eq(step_to_text(stmt), "0.5");
+    OK(sqlite3_reset(stmt));
+    OK(sqlite3_carray_bind(stmt, 1, texts, 2, SQLITE_CARRAY_TEXT, SQLITE_TRANSIENT));
+    word[0] = 'x';
+    ck_assert_str_eq(step_to_text(stmt), "'one',NULL");
+    OK(sqlite3_reset(stmt));
+    OK(sqlite3_carray_bind(stmt, 1, blobs, 1, SQLITE_CARRAY_BLOB, SQLITE_TRANSIENT));
+    word[0] = 'o';
+    ck_assert_str_eq(step_to_text(stmt), "X'786E'");
+    ck_assert_int_eq(sqlite3_carray_bind_v2(stmt, 1, small, 2, 5, count_release, &released),
+                     SQLITE_ERROR);
+    ck_assert_int_eq(released, 2);
+    OK(sqlite3_finalize(stmt));
+    stmt = prepare(db, "SELECT value FROM carray(?1, 1, ?2)");
+    OK(sqlite3_bind_pointer(stmt, 1, large, "carray", NULL));
+    ck_assert_str_eq(step_to_text(stmt), "unknown datatype: NULL");
+    (void)sqlite3_reset(stmt);
+    OK(sqlite3_bind_text(stmt, 2, "int64", -1, SQLITE_STATIC));
+    ck_assert_str_eq(step_to_text(stmt), "9223372036854775807");
+    OK(sqlite3_finalize(stmt));
+    RETURNS(db, "SELECT count(*) FROM carray(4096, 10); SELECT 1 IN carray(4096)", "0;0");
 }
 END_TEST
 
@@ -334,6 +407,8 @@ int main(void)
     tcase_add_test(cases, session_skips_filtered_tables_and_disabled_periods);
     tcase_add_loop_test(cases, session_refuses_to_omit_changes_to_a_virtual_table, 0, 3);
     tcase_add_test(cases, altered_table_gives_no_changeset);
+    tcase_add_loop_test(cases, swapped_unique_values_lose_no_other_data, 0, 3);
+    tcase_add_test(cases, carray_reads_bound_arrays);
     tcase_add_test(cases, failed_replacement_keeps_the_original_row);
     tcase_add_test(cases, rollback_by_a_constraint_ends_the_apply);
     tcase_add_test(cases, preupdate_hook_sees_column_tables_and_statements_prepared_earlier);
