@@ -10,7 +10,7 @@
 
 int sdb_sql_feature(sdb_sql *sql, sdb_feature feature, int on)
 {
-    if ((unsigned)feature > SDB_FEATURE_FOREIGN_KEY_ACTIONS) return 0;
+    if ((unsigned)feature > SDB_FEATURE_STANDARD_ORDER) return 0;
     if (on >= 0 && session_has(sql, feature) != (on > 0)) {
         sql->disabled ^= 1u << feature;
         sql->settings++;

@@ -315,6 +315,8 @@ void sdb_sql_on_progress(sdb_sql *sql, int (*fn)(void *context), void *context)
 
 void sdb_sql_on_row(sdb_sql *sql, sdb_row_change_fn fn, void *context)
 {
+    /* A hook can see the order of rows. */
+    if (fn && !sql->hooks.row && session_has_sqlite_order(sql)) sql->settings++;
     sql->hooks.row = fn;
     sql->hooks.row_context = context;
 }

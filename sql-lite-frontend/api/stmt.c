@@ -170,6 +170,14 @@ static void take_txns(struct sdb_stmt *s)
     memcpy(s->run.txns, s->sql->txns, sizeof s->run.txns);
 }
 
+static void take_counters(struct sdb_stmt *s)
+{
+    s->run.changes = 0;
+    s->run.told = s->sql->changes;
+    s->run.total_changes = s->sql->total_changes;
+    s->run.last_rowid = s->sql->last_rowid;
+}
+
 void sdb__stmt_stop(struct sdb_stmt *stmt, bool broken)
 {
     sdb__ops_close(stmt->planner.ops);
@@ -297,9 +305,7 @@ static sdb_status write_freely(struct sdb_stmt *s)
 
     s->run.runs++;
     s->run.broken = CONFLICT_DEFAULT;
-    s->run.last_rowid = s->sql->last_rowid;
-    s->run.total_changes = s->sql->total_changes;
-    s->run.told = s->sql->changes;
+    take_counters(s);
     TRY(refresh(s));
     if (s->is_ignored) return SDB_OK;
     if (s->changer && s->sql->schema->stale_entries) TRY(sdb__migrate_ahead(s));
@@ -457,6 +463,7 @@ static sdb_status run_writing(struct sdb_stmt *s)
     s->failed = false;
     if (is_definition(s) && is_temporary(s->parse.statement->definition))
         TRY(sdb__attach_temporary(sql));
+    take_counters(s);
     status = sdb__migrate_around(s, write_once);
     if (is_alone && status != SDB_OK) sdb__session_tell_rollback(sql);
     forget_txns(s);
@@ -468,9 +475,10 @@ static sdb_status run_writing(struct sdb_stmt *s)
         return status;
     }
     sql->changes = 0;
-    if (!stays(s, status)) return status;
-    sql->changes = s->run.changes;
-    sql->total_changes = s->run.total_changes;
+    if (!stays(s, status) && !s->changer) return status;
+    /* As in SQLite, a statement that is undone keeps its last rowid and its triggers' counts. */
+    if (stays(s, status)) sql->changes = s->run.changes;
+    sql->total_changes = s->run.total_changes - (s->run.changes - sql->changes);
     sql->last_rowid = s->run.last_rowid;
     if (s->counts && status == SDB_OK) {
         const struct value count =
@@ -492,9 +500,7 @@ static sdb_status begin_reading(struct sdb_stmt *s)
     }
     TRY(refresh(s));
     s->run.runs++;
-    s->run.told = s->sql->changes;
-    s->run.total_changes = s->sql->total_changes;
-    s->run.last_rowid = s->sql->last_rowid;
+    take_counters(s);
     /*
      * A guest's small result is read at once, so that it survives the owner
      * (docs/engine/processes.md).

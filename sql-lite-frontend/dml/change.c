@@ -15,6 +15,7 @@
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/dml/quota.h"
 #include "sql-lite-frontend/dml/row_hook.h"
+#include "sql-lite-frontend/dml/set_values.h"
 #include "sql-lite-frontend/api/migrate.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/exec/spool.h"
@@ -65,7 +66,7 @@ static sdb_status note_row(struct changer *c, const struct value *old, const str
     w->eval.run->changes++;
     if (row && table_has_engine(w->table)) TRY(row_hook(w, old, row)); /* it has a rowid now */
     tell(c, old, row);
-    TRY(sdb__references_note(w->references, old, row));
+    if (w->references) TRY(sdb__writer_follow_keys(w, old, row));
     if (c->returning) TRY(return_row(c, returned));
     return sdb__triggers_run(c->triggers, TRIGGER_AFTER, &ignored);
 }
@@ -190,6 +191,7 @@ static sdb_status update_row(struct changer *c, const struct value *old, const s
 
     TRY(hold_row(c, &old, &skip));
     if (skip) return SDB_OK;
+    if (c->set) TRY(sdb__set_evaluate(c->set, values, old, &values));
     memcpy(c->old, old, (w->table->column_count + 1) * sizeof *old);
     set_targets(w, values, targets, count);
     if (c->triggers) TRY(sdb__writer_generate(w));
@@ -199,6 +201,13 @@ static sdb_status update_row(struct changer *c, const struct value *old, const s
     if (c->triggers) set_targets(w, values, targets, count); /* on the row that they left */
     TRY(key_of(w, old, &key));
     TRY(w->table->method->update(w, key, old, &written));
+    for (unsigned rounds = 1; written == WRITTEN_OUTDATED; rounds++) {
+        TRY(limit_judge(w->eval.run->limits, SDB_LIMIT_TRIGGER_DEPTH, rounds));
+        TRY(hold_row(c, &old, &skip));
+        if (skip) return SDB_OK;
+        set_targets(w, values, targets, count);
+        TRY(w->table->method->update(w, key, old, &written));
+    }
     return written == WRITTEN_ROW ? note_row(c, old, w->row, returned) : SDB_OK;
 }
 
@@ -210,6 +219,7 @@ static sdb_status upsert_row(struct changer *c, const struct upsert *upsert,
     unsigned count = upsert->sets.count, columns = w->table->column_count;
     const struct upserting *u = c->upserts;
     struct triggers *triggers = c->triggers;
+    struct trial *trials = w->trials;
     enum conflict conflict = w->conflict;
     const int64_t changes = w->eval.run->changes;
     struct value *values = sdb__arena_alloc(&w->eval.texts, count * sizeof *values);
@@ -231,7 +241,9 @@ static sdb_status upsert_row(struct changer *c, const struct upsert *upsert,
     TRY(sdb__writer_keep_other(w, &old));
     c->triggers = u->triggers;
     w->conflict = CONFLICT_ABORT; /* whatever the INSERT says, or a constraint */
+    w->trials = w->update_trials;
     status = update_row(c, old, values, u->targets, count, returned);
+    w->trials = trials;
     w->conflict = conflict;
     c->upserted += w->eval.run->changes - changes;
     c->triggers = triggers;
@@ -351,17 +363,31 @@ static sdb_status run_direct(struct changer *c, struct rowlist *returned)
     return c->kind == STATEMENT_VERIFY ? sdb__writer_verified(c->writer) : SDB_OK;
 }
 
+static bool evaluates_ahead(const struct changer *c)
+{
+    return c->set && c->set->is_ahead;
+}
+
+static sdb_status list_row(struct changer *c, struct rowlist *list, const struct binding *from,
+                           unsigned row)
+{
+    struct run *run = c->writer->eval.run;
+
+    if (!evaluates_ahead(c)) return sdb__rowlist_add(list, run, from, row);
+    TRY(sdb__set_evaluate_ahead(c->set, from + c->target_count, row));
+    return sdb__rowlist_add(list, run, c->set->columns, 0);
+}
+
 /* The rows that a statement was to change when it began. */
 static sdb_status read_rows(struct changer *c, struct rowlist *list)
 {
-    struct run *run = c->writer->eval.run;
     const struct op *from = c->rows;
     sdb_status status;
 
     TRY(op_open(c->rows));
     while ((status = op_next(c->rows, ROWS)) == SDB_OK)
         for (unsigned row = 0; row < from->count; row++)
-            TRY(sdb__rowlist_add(list, run, from->bindings, row));
+            TRY(list_row(c, list, from->bindings, row));
     op_close(c->rows);
     return status == SDB_END ? SDB_OK : status;
 }
@@ -380,11 +406,21 @@ bool sdb__change_is_other_row(const struct changer *c, const struct value *last,
     return false;
 }
 
+/* Changes a joined row at once, unless all must be evaluated first: then it goes into `list`. */
+static sdb_status take_joined(struct changer *c, struct value *row, struct rowlist *list,
+                              struct rowlist *returned)
+{
+    if (!evaluates_ahead(c)) return change_row(c, row, returned);
+    for (unsigned i = 0; i < c->rows->width; i++) c->joined[i].values = &row[i];
+    return list_row(c, list, c->joined, 0);
+}
+
 /*
  * UPDATE … FROM: of what a row could become, the last counts. They come sorted by its key, so all
  * have been read by then. `last`: has the one before.
  */
-static sdb_status run_joined(struct changer *c, struct rowset *last, struct rowlist *returned)
+static sdb_status run_joined(struct changer *c, struct rowset *last, struct rowlist *list,
+                             struct rowlist *returned)
 {
     struct run *run = c->writer->eval.run;
     sdb_status status;
@@ -393,13 +429,13 @@ static sdb_status run_joined(struct changer *c, struct rowset *last, struct rowl
     while ((status = op_next(c->rows, ROWS)) == SDB_OK)
         for (unsigned row = 0; row < c->rows->count; row++) {
             if (last->count && sdb__change_is_other_row(c, last->rows[0], row))
-                TRY(change_row(c, last->rows[0], returned));
+                TRY(take_joined(c, last->rows[0], list, returned));
             rowset_empty(last);
             TRY(sdb__rowset_add(last, run, c->rows->bindings, row));
         }
     op_close(c->rows);
     if (status != SDB_END) return status;
-    return last->count ? change_row(c, last->rows[0], returned) : SDB_OK;
+    return last->count ? take_joined(c, last->rows[0], list, returned) : SDB_OK;
 }
 
 sdb_status sdb__change_one(struct changer *c, const struct value *row, struct binding *from,
@@ -451,15 +487,18 @@ static sdb_status run_kept(struct changer *changer, struct rowlist *returned)
 {
     struct run *run = changer->writer->eval.run;
     struct rowlist list = {0};
+    struct rowset last;
     sdb_status status;
 
-    sdb__rowset_init(&list.rows, run, changer->rows->width);
+    sdb__rowset_init(&list.rows, run, changer->set ? changer->set->width : changer->rows->width);
     if (changer->is_joined) {
-        status = run_joined(changer, &list.rows, returned);
+        sdb__rowset_init(&last, run, changer->rows->width);
+        status = run_joined(changer, &last, &list, returned);
+        sdb__rowset_done(&last, run);
     } else {
         status = read_rows(changer, &list);
-        if (status == SDB_OK) status = run_listed(changer, &list, returned);
     }
+    if (status == SDB_OK) status = run_listed(changer, &list, returned);
     sdb__rowlist_done(&list, run);
     return status;
 }

@@ -21,6 +21,10 @@ struct changer {
     struct value *old;      /* the row as it was, for them; then its number */
     bool compares_results;  /* VERIFY of only the index, or else the generated columns */
     bool is_joined;         /* FROM or USING: a row may come up several times */
+    struct binding *joined; /* scratch for a row of that join */
+    bool is_merge_action;
+    bool sorts_by_key;      /* the rows that LIMIT has chosen are changed in key order */
+    struct set_values *set; /* NULL: `rows` computes the new values */
     bool is_stale;          /* others have written since the rows were read */
     bool has_begun_row;     /* false: this execution has so far only read */
     bool has_written;       /* false: last_changer may be an earlier one at the same address */
@@ -91,6 +95,8 @@ void sdb__returning_resolve(struct resolver *r, struct changer *c, struct select
 /* Has `search`, the SELECT that finds the rows, compute the parts of RETURNING that only it can. */
 void sdb__returning_from_search(struct resolver *r, struct changer *c, struct select *over,
                                 const struct items *list, struct select *search);
+/* Whether a resolved query reads a column of a source outside it. */
+bool sdb__select_is_correlated(struct select *select);
 /* The columns that RETURNING reads. */
 struct scope sdb__returning_scope(struct planner *planner, const struct changer *c);
 

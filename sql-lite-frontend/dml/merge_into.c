@@ -5,12 +5,13 @@
  * One query joins the source with the target. The first clause that fits a joined row computes its
  * values, and keeps them with the target's row. Only when all rows are read do the actions run,
  * each as an ordinary changer, so no condition or value sees what the statement writes. Deletes go
- * first and inserts last, which lets a unique key pass from one row to another.
+ * first and inserts last, which lets a unique key pass from one row to another. If a trigger or a
+ * cascade changes a row before its UPDATE, the values are computed from that (set_values.h).
  *
  * The join is sorted by the target's key, so that a row with two matches is noticed.
  */
 #include "engine/base/status.h"
-#include "sql-lite-frontend/dml/changer.h"
+#include "sql-lite-frontend/dml/set_values.h"
 #include "sql-lite-frontend/resolve/extended_query.h"
 
 struct merge_step {
@@ -30,6 +31,7 @@ struct merge {
     /* A step's number, unused columns, its values, and the target's columns and rowid. */
     struct rowlist rows;
     unsigned old_at;      /* the position of those columns */
+    unsigned old_width;   /* their number. An UPDATE with set_values has more behind them. */
     struct value *joined; /* the current row: the target's columns, its rowid, and other columns */
     unsigned source_mark; /* the one that is NULL without a source row; 0: there always is one */
 };
@@ -147,22 +149,68 @@ static void add_results(struct parse *p, struct select *core, const struct chang
     core->result = items_with(p, core->result, sdb__source_column(p, source->next, 0));
 }
 
+/* An UPDATE gets set_values if its own effects or those of an earlier action may reach its rows. */
+static bool plan_late_values(struct planner *planner, struct resolver *r, const struct merge *m,
+                             struct select *core)
+{
+    struct row_effects all = {0}, own;
+
+    for (const struct merge_step *s = m->steps; s < m->steps + m->step_count; s++) {
+        if (!s->action || s->action->kind == STATEMENT_INSERT) continue;
+        if (!sdb__row_effects(planner, s->action, &own)) return false;
+        all.has_triggers |= effects_reach_later_rows(&own);
+    }
+    for (const struct merge_step *s = m->steps; s < m->steps + m->step_count; s++) {
+        if (!s->action || s->action->kind != STATEMENT_UPDATE) continue;
+        s->action->set = sdb__set_new(planner, s->action, &s->values, core->from.last, &all, true);
+        if (s->action->set && !sdb__set_take_inputs(planner, r, s->action->set, core,
+                                                    core->result.first, core->from.last))
+            return false;
+    }
+    return planner->p->status == SDB_OK;
+}
+
+static struct set_values *late_values(const struct merge_step *step)
+{
+    return step->action ? step->action->set : NULL;
+}
+
+/* Compiles those, and returns the width of merge->rows; 0: planning has failed. */
+static unsigned compile_late_values(struct planner *planner, const struct changer *c)
+{
+    const struct merge *m = c->merge;
+    unsigned width = m->old_at + m->old_width;
+
+    for (const struct merge_step *s = m->steps; s < m->steps + m->step_count; s++) {
+        struct set_values *set = late_values(s);
+
+        if (!set) continue;
+        if (!sdb__set_compile(planner, set, c->rows->rows)) return 0;
+        if (m->old_at - s->values.count + set->width > width)
+            width = m->old_at - s->values.count + set->width;
+    }
+    return width;
+}
+
 static bool compile_step(struct planner *planner, const struct merge *m, struct merge_step *step,
                          const struct scope *scope)
 {
     const unsigned width = m->rows.rows.width, values_at = m->old_at - step->values.count;
     const struct expr *condition = step->clause->condition;
+    const struct set_values *set = late_values(step);
+    const unsigned end = set ? values_at + set->width : m->old_at + m->old_width;
 
     if (condition && sdb__compile(planner, condition, scope, &step->condition) != SDB_OK)
         return false;
     step->number = value_int(step - m->steps);
-    step->codes = sdb__plan_codes(planner, &step->values, 1, scope);
+    step->codes = set ? set->codes : sdb__plan_codes(planner, &step->values, 1, scope);
     step->row = sdb__plan_alloc(planner, width, sizeof *step->row);
     if (!step->codes || !step->row) return false;
     for (unsigned i = 0; i < width; i++)
-        step->row[i].values = i < values_at   ? &step->number
-                              : i < m->old_at ? step->codes[i - values_at]->out
-                                              : &m->joined[i - m->old_at];
+        step->row[i].values = i < values_at || i >= end ? &step->number
+                              : set                     ? set->columns[i - values_at].values
+                              : i < m->old_at           ? step->codes[i - values_at]->out
+                                                        : &m->joined[i - m->old_at];
     if (!step->action || step->action->kind != STATEMENT_INSERT) return true;
     step->inserted = sdb__plan_alloc(planner, width, sizeof *step->inserted);
     return step->inserted != NULL;
@@ -175,11 +223,12 @@ static bool plan_join(struct planner *planner, struct resolver *r, const struct 
     struct select *core = resolve_join(r, change, c);
     struct scope scope = {NULL, 0, c->cells};
     struct binding *bindings;
-    unsigned place = 0;
+    unsigned place = 0, width;
 
     if (!core) return false;
     for (unsigned i = 0; i < m->step_count; i++) resolve_step(r, core, &m->steps[i]);
     if (r->p->status == SDB_OK) add_results(r->p, core, c);
+    if (r->p->status != SDB_OK || !plan_late_values(planner, r, m, core)) return false;
     m->joined = sdb__plan_alloc(planner, core->result.count, sizeof *m->joined);
     bindings = sdb__plan_alloc(planner, core->result.count, sizeof *bindings);
     if (r->p->status != SDB_OK || !m->joined || !bindings) return false;
@@ -188,14 +237,17 @@ static bool plan_join(struct planner *planner, struct resolver *r, const struct 
             bindings[scope.count++] =
                 (struct binding){i->expr->source, i->expr->column, &m->joined[place], 0, false};
     scope.bindings = bindings;
-    sdb__rowset_init(&m->rows.rows, planner->run, m->old_at + c->writer->table->column_count + 1);
+    m->old_width = c->writer->table->column_count + 1;
     planner->next_source = r->next_source;
     c->rows = sdb__plan_select(planner, core, c->cells, planner->next_source++);
     if (c->rows) c->rows = sdb__change_sort_by_key(planner, c);
-    for (unsigned i = 0; c->rows && i < m->step_count; i++)
+    width = c->rows ? compile_late_values(planner, c) : 0;
+    if (!width) return false;
+    sdb__rowset_init(&m->rows.rows, planner->run, width);
+    for (unsigned i = 0; i < m->step_count; i++)
         if (!compile_step(planner, m, &m->steps[i], &scope)) return false;
     r->next_source = planner->next_source;
-    return c->rows != NULL;
+    return true;
 }
 
 bool sdb__merge_plan(struct planner *planner, struct resolver *r, const struct change *change,
@@ -268,7 +320,8 @@ static sdb_status take_row(const struct changer *c, unsigned row, struct rowset 
         rowset_empty(last);
         TRY(sdb__rowset_add(last, eval->run, from, row));
     }
-    for (unsigned i = 0; i < step->values.count; i++)
+    if (step->action->set) TRY(sdb__set_evaluate_ahead(step->action->set, from, row));
+    for (unsigned i = 0; !step->action->set && i < step->values.count; i++)
         TRY(sdb__code_value(step->codes[i], eval, &value));
     step->has_rows = true;
     return sdb__rowlist_add(&c->merge->rows, eval->run, step->row, 0);

@@ -11,6 +11,7 @@
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/dml/references.h"
+#include "sql-lite-frontend/dml/set_values.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/parse/extended.h"
 #include "sql-lite-frontend/schema/connection.h"
@@ -228,6 +229,36 @@ static struct sources join_first(struct parse *p, struct sources from)
     return (struct sources){all, all, 1};
 }
 
+/* Adds the old row to the results of `core`, and decides its order and when SET is evaluated. */
+static void complete_search(struct planner *planner, struct resolver *r, struct changer *c,
+                            const struct change *change, struct select *core, struct select *over)
+{
+    const bool is_sqlite = session_has_sqlite_order(planner->run->sql);
+    const struct source *target = core->from.first;
+    struct row_effects effects = {0};
+    const struct item *last_value;
+    bool is_one_pass = false;
+
+    if (c->kind <= STATEMENT_DELETE && !sdb__row_effects(planner, c, &effects)) return;
+    if (c->kind == STATEMENT_UPDATE)
+        c->set = sdb__set_new(planner, c, &core->result, target, &effects, change->from.count);
+    if (c->set) { /* the values are only placeholders then */
+        core->result = (struct items){0};
+        for (unsigned i = 0; i < c->target_count; i++)
+            core->result = sdb__parse_add(r->p, core->result, sdb__parse_alloc(r->p,
+                                          sizeof(struct expr)), (struct token){0});
+    }
+    last_value = core->result.last;
+    add_old_row(r, core, target, c, change);
+    sdb__returning_from_search(r, c, over, &change->returning, core);
+    if (is_sqlite && c->kind <= STATEMENT_DELETE && r->p->status == SDB_OK)
+        is_one_pass = sdb__order_as_sqlite(planner, r, c, change, &effects, core);
+    if (!c->set || r->p->status != SDB_OK) return;
+    c->set->is_one_pass = is_one_pass;
+    c->pins_ctes |= is_sqlite && change->with;
+    (void)sdb__set_take_inputs(planner, r, c->set, core, last_value->next, target);
+}
+
 /* SELECT old row, new values FROM table, … WHERE … */
 static struct op *plan_old_rows(struct planner *planner, struct resolver *r,
                                 const struct change *change, struct select *over,
@@ -258,9 +289,8 @@ static struct op *plan_old_rows(struct planner *planner, struct resolver *r,
     if (r->p->status != SDB_OK) return NULL;
     sdb__change_type_values(r->p, c->writer->table, c->targets, &core->result, true);
     mark_assigned(c);
-    add_old_row(r, core, copy, c, change);
     over->names = names;
-    sdb__returning_from_search(r, c, over, &change->returning, core);
+    complete_search(planner, r, c, change, core, over);
     return r->p->status == SDB_OK ? plan_rows(planner, r, c, core) : NULL;
 }
 
@@ -389,8 +419,10 @@ static bool plan_search(struct planner *planner, struct resolver *r, struct chan
     sdb__change_fill_defaults(r, c, &change->columns);
     if (change->is_merge_action) return true;
     c->rows = plan_old_rows(planner, r, change, over, names, c);
-    if (c->rows && c->is_joined) c->rows = sdb__change_sort_by_key(planner, c);
-    return c->rows != NULL;
+    if (c->rows && (c->is_joined || c->sorts_by_key)) c->rows = sdb__change_sort_by_key(planner, c);
+    if (!c->rows || !c->is_joined) return c->rows != NULL;
+    c->joined = sdb__plan_alloc(planner, c->rows->width, sizeof *c->joined);
+    return c->joined != NULL;
 }
 
 /* Is a trigger for any of the columns that an UPDATE sets? */
@@ -576,6 +608,15 @@ static void narrow_target(struct planner *planner, struct changer *c, struct sou
     target->reads_stored = !c->compares_results || !index;
 }
 
+static bool may_clear_table(const struct planner *planner, const struct changer *c,
+                            const struct change *change)
+{
+    return c->kind == STATEMENT_DELETE && !c->is_view && !change->where && !change->limit &&
+           !change->from.count && !change->is_merge_action && !c->returning && !c->triggers &&
+           !c->writer->references && !planner->run->sql->hooks.before_row && !c->writer->views &&
+           sdb__method_can_clear(planner->run->sql, c->writer->table);
+}
+
 struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
                                  const struct statement *statement, struct select *outer,
                                  struct cells *cells)
@@ -588,7 +629,7 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
 
     if (!c || !names) return NULL;
     *c = (struct changer){.kind = statement->kind, .schema = planner->schema, .outer = outer,
-                          .cells = cells};
+                          .cells = cells, .is_merge_action = change->is_merge_action};
     if (change->merge) return sdb__merge_plan(planner, r, change, c) ? c : NULL;
     c->pins_ctes = change->with && has_late_subquery(change);
     names->with = change->with;
@@ -624,7 +665,6 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
     good = plan_returning(planner, r, c, over, &change->returning);
     planner->live = false;
     if (!good) return NULL;
-    for (struct with *w = change->with; w && c->pins_ctes; w = w->next) sdb__with_pin(w, &c->epoch);
     planner->next_source = r->next_source;
     c->old = sdb__plan_alloc(planner, c->writer->table->column_count + 1, sizeof *c->old);
     if (c->kind <= STATEMENT_DELETE &&
@@ -634,13 +674,12 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
         return NULL;
     if (!c->old || !plan_triggers(planner, c)) return NULL;
     if (!plan_materialized_views(planner, c, change->select)) return NULL;
+    if (c->set && !sdb__set_compile(planner, c->set, c->rows->rows)) return NULL;
+    for (struct with *w = change->with; w && c->pins_ctes; w = w->next) sdb__with_pin(w, &c->epoch);
     r->next_source = planner->next_source;
     if (c->writer->references && c->kind == STATEMENT_INSERT && sdb__change_is_wide(c))
         c->is_direct = false; /* rows that go with others may be among those that are read */
-    c->is_all = c->kind == STATEMENT_DELETE && !c->is_view && !change->where && !change->limit &&
-                !change->from.count && !change->is_merge_action && !c->returning && !c->triggers &&
-                !c->writer->references && !planner->run->sql->hooks.before_row &&
-                !c->writer->views && sdb__method_can_clear(planner->run->sql, c->writer->table);
+    c->is_all = may_clear_table(planner, c, change);
     return c;
 }
 

@@ -44,6 +44,25 @@ static void match_index(struct resolver *r, const struct writer *w, struct selec
     }
 }
 
+/* In SQLite, a column of `excluded` has no collation, so that of the other operand applies. */
+static bool drop_collation(void *excluded, struct expr *x)
+{
+    if (x->kind != EXPR_COLUMN || x->source != ((const struct source *)excluded)->number ||
+        strict_is_own(x->strict))
+        return true;
+    x->collation = ORDERED_BYTES;
+    x->was_computed = true;
+    return true;
+}
+
+/* Adjusts a resolved expression of DO UPDATE, which may be NULL. */
+static void prepare_action(struct changer *c, struct source *excluded, struct expr *x)
+{
+    (void)sdb__expr_walk(x, sdb__change_pin_subquery, c);
+    if (session_has_sqlite_order(c->writer->eval.run->sql))
+        (void)sdb__expr_walk_deep(x, drop_collation, excluded);
+}
+
 /* What DO UPDATE sets columns to: out of the row that is there, and the one that was to be. */
 bool sdb__change_plan_upserts(struct planner *planner, struct resolver *r, struct changer *c,
                               const struct change *change, const struct names *names)
@@ -102,9 +121,8 @@ bool sdb__change_plan_upserts(struct planner *planner, struct resolver *r, struc
         for (struct item *i = u->sets.first; i; i = i->next) sdb__resolve_over(r, i->expr, over);
         sdb__resolve_over(r, u->where, over);
         if (r->p->status != SDB_OK) return false;
-        for (struct item *i = u->sets.first; i; i = i->next)
-            (void)sdb__expr_walk(i->expr, sdb__change_pin_subquery, c);
-        (void)sdb__expr_walk(u->where, sdb__change_pin_subquery, c);
+        for (struct item *i = u->sets.first; i; i = i->next) prepare_action(c, excluded, i->expr);
+        prepare_action(c, excluded, u->where);
         to->upsert = u;
         to->targets = sdb__change_targets(planner, r, there, &u->sets, false);
         sdb__change_type_values(r->p, table, to->targets, &u->sets, true);

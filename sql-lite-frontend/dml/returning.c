@@ -54,14 +54,19 @@ static bool reads_only_subquery(void *select, struct expr *x)
     return x->kind != EXPR_COLUMN || !sdb__select_walk(select, is_other_source, NULL, x);
 }
 
+bool sdb__select_is_correlated(struct select *select)
+{
+    return !sdb__expr_walk_deep(&(struct expr){.kind = EXPR_EXISTS, .select = select},
+                                reads_only_subquery, select);
+}
+
 /* True for the columns of the target, and for subqueries that are not correlated. */
 static bool is_known_to_search(void *extraction, struct expr *x)
 {
     const struct extraction *e = extraction;
 
     if (!x->select) return x->kind != EXPR_COLUMN || x->source == e->target->number;
-    return sdb__expr_walk_deep(&(struct expr){.kind = EXPR_EXISTS, .select = x->select},
-                               reads_only_subquery, x->select);
+    return !sdb__select_is_correlated(x->select);
 }
 
 /* The last argument of a method's function is the rowid of the row that it reads. */

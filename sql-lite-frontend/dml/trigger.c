@@ -35,9 +35,8 @@ struct triggers {
     struct triggers *deeper;
 };
 
-/* Is it fired by what an UPDATE sets? */
-static bool is_fired(const struct trigger *t, const struct table *table,
-                     enum statement_kind kind, const int *targets, unsigned target_count)
+bool sdb__trigger_is_fired(const struct trigger *t, const struct table *table,
+                           enum statement_kind kind, const int *targets, unsigned target_count)
 {
     if (t->event != kind) return false;
     if (!t->columns.count) return true;
@@ -186,7 +185,7 @@ sdb_status sdb__triggers_plan(struct planner *planner, struct writer *writer,
     if (sql->no_triggers) return SDB_OK;
     for (const struct trigger *t = writer->table->triggers; t; t = t->next) {
         if (sql->is_judging ? t != sql->judged || t->event != kind
-                            : !is_fired(t, writer->table, kind, targets, target_count))
+                            : !sdb__trigger_is_fired(t, writer->table, kind, targets, target_count))
             continue;
         if (is_among(planner->firing, t) && !sql->recursive_triggers) continue;
         if (!session_has(sql, SDB_FEATURE_TRIGGERS) && t->database != DATABASE_TEMP) continue;
@@ -214,9 +213,10 @@ static sdb_status run_step(struct run *run, struct step *step)
     cells_set(&step->cells, 0);
     run->runs++; /* what was found out before may have changed */
     if (step->changer) {
-        TRY(sdb__change_run(step->changer, NULL));
+        status = sdb__change_run(step->changer, NULL);
+        if (status != SDB_OK) run->total_changes -= run->changes; /* only a whole step counts */
         run->told = run->changes;
-        return SDB_OK;
+        return status;
     }
     TRY(op_open(step->select));
     do {
@@ -243,31 +243,29 @@ static sdb_status run_body(struct triggers *t)
 
 static sdb_status run_one(struct triggers *t)
 {
-    struct sdb_sql *sql = t->run->sql;
+    struct run *run = t->run;
+    struct sdb_sql *sql = run->sql;
+    const int64_t changes = run->changes, told = run->told, last_rowid = run->last_rowid;
     sdb_status status;
 
     if (t->again && !t->deeper) TRY(plan_deeper(t));
     TRY(session_descend(sql));
     status = run_body(t->again ? t->deeper : t);
     sql->trigger_depth--;
+    run->changes = changes; /* the next trigger sees the statement's own again */
+    run->told = told;
+    run->last_rowid = last_rowid;
     return status;
 }
 
 sdb_status sdb__triggers_run(struct triggers *triggers, enum trigger_time time, bool *out_skip)
 {
     sdb_status status = SDB_OK;
-    int64_t changes, last_rowid, told;
 
     *out_skip = false;
     if (!triggers) return SDB_OK;
-    changes = triggers->run->changes;
-    told = triggers->run->told;
-    last_rowid = triggers->run->last_rowid;
     for (struct triggers *t = triggers; t && status == SDB_OK && !t->run->ignored; t = t->next)
         if (t->time == time) status = run_one(t);
-    triggers->run->changes = changes; /* those are the statement's own */
-    triggers->run->told = told;
-    triggers->run->last_rowid = last_rowid;
     *out_skip = triggers->run->ignored;
     triggers->run->ignored = false;
     return status == SDB_END ? SDB_OK : status;

@@ -13,6 +13,9 @@
 
 struct triggers;
 
+/* Whether a statement of this kind fires it. `targets` are the columns that an UPDATE sets. */
+bool sdb__trigger_is_fired(const struct trigger *t, const struct table *table,
+                           enum statement_kind kind, const int *targets, unsigned target_count);
 /*
  * Plans those of the writer's table that a statement of a kind fires. `old`: where the row's values
  * will be, then its number; `targets`: what an UPDATE sets. *out: NULL if there are none.

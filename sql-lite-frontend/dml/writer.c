@@ -20,7 +20,6 @@
 #include "sql-lite-frontend/dml/trigger.h"
 #include "sql-lite-frontend/exec/stored_key.h"
 #include "sql-lite-frontend/schema/large_row.h"
-#include "sql-lite-frontend/types/stored_value.h"
 
 /* ---- making one --------------------------------------------------------------------------- */
 
@@ -149,79 +148,6 @@ sdb_status sdb__writer_standard(struct writer *w)
     return SDB_OK;
 }
 
-/* ---- constraints -------------------------------------------------------------------------- */
-
-/* What happens where a constraint does not hold: the statement's word, then its own. */
-static enum conflict policy(const struct writer *w, uint8_t own)
-{
-    if (w->conflict != CONFLICT_DEFAULT) return w->conflict;
-    return own != CONFLICT_DEFAULT ? (enum conflict)own : CONFLICT_ABORT;
-}
-
-static sdb_status fails(const struct writer *w, enum conflict how, const char *kind,
-                        const char *column)
-{
-    w->eval.run->broken = (uint8_t)how;
-    return FAIL(SDB_CONSTRAINT, "%s constraint failed: %s%s%s", kind, column ? w->table->name : "",
-                column ? "." : "", column ? column : "");
-}
-
-/* STRICT: has a value the type that its column says? */
-static sdb_status judge_type(struct writer *w, const struct column *c, struct value *v)
-{
-    sdb_status status = column_take(c, &w->eval.texts, v);
-
-    if (status != SDB_END) return status;
-    w->eval.run->broken = CONFLICT_ABORT;
-    return sdb__column_refuse(w->table, c, v);
-}
-
-/* Types, NOT NULL and CHECK. *out_skip: IGNORE. */
-static sdb_status judge(struct writer *w, bool *out_skip)
-{
-    const struct check *check = w->table->checks;
-    const struct value *value;
-
-    *out_skip = false;
-    TRY(sdb__writer_generate(w));
-    for (unsigned i = 0; i < w->table->column_count; i++) {
-        const struct column *c = &w->table->columns[i];
-        enum conflict how;
-
-        if ((int)i == w->table->rowid) continue;
-        TRY(sdb__value_apply(&w->eval.texts, (enum affinity)c->affinity, &w->row[i]));
-        if (c->strict.type) TRY(judge_type(w, c, &w->row[i]));
-        if (!c->not_null || w->row[i].type != VALUE_NULL) continue;
-        how = policy(w, c->null_conflict);
-        if (how == CONFLICT_REPLACE && w->standards[i]) {
-            TRY(sdb__code_value(w->standards[i], &w->eval, &value));
-            w->row[i] = *value;
-            TRY(sdb__value_apply(&w->eval.texts, (enum affinity)c->affinity, &w->row[i]));
-            if (w->row[i].type != VALUE_NULL) return judge(w, out_skip); /* others are made of it */
-        }
-        *out_skip = how == CONFLICT_IGNORE;
-        if (*out_skip) return SDB_OK;
-        return fails(w, how, "NOT NULL", c->name);
-    }
-    if (w->type_checks) TRY(sdb__type_checks_run(w));
-    for (unsigned i = 0; check; i++, check = check->next) {
-        if (!w->checks[i]) continue;
-        TRY(sdb__code_value(w->checks[i], &w->eval, &value));
-        if (sdb__value_truth(value) != 0 || sdb__dump_excuses_check(w, check)) continue;
-        *out_skip = w->conflict == CONFLICT_IGNORE;
-        if (*out_skip) return SDB_OK;
-        w->eval.run->broken = (uint8_t)policy(w, CONFLICT_DEFAULT);
-        return FAIL(SDB_CONSTRAINT, "CHECK constraint failed: %s",
-                    check->name ? check->name : check->text);
-    }
-    return SDB_OK;
-}
-
-sdb_status sdb__writer_validate(struct writer *w, bool *out_skip)
-{
-    return judge(w, out_skip);
-}
-
 /* ---- keys --------------------------------------------------------------------------------- */
 
 static sdb_slice slice(const struct buffer *b)
@@ -295,6 +221,24 @@ sdb_status sdb__writer_read(struct writer *w, const struct value **row)
     return sdb__writer_keep_other(w, row);
 }
 
+sdb_status sdb__writer_follow_keys(struct writer *w, const struct value *old,
+                                   const struct value *row)
+{
+    const struct run *run = w->eval.run;
+    struct sdb_sql *sql = run->sql;
+    const int64_t changes = sql->changes, total = sql->total_changes, last_rowid = sql->last_rowid;
+    sdb_status status;
+
+    sql->changes = run->told; /* an action is a nested statement, which starts from these */
+    sql->total_changes = run->total_changes;
+    sql->last_rowid = run->last_rowid;
+    status = sdb__references_note(w->references, old, row);
+    sql->changes = changes;
+    sql->total_changes = total;
+    sql->last_rowid = last_rowid;
+    return status;
+}
+
 /*
  * The row with other_key is in the way of the new one. OK: it is gone. END: the new one is not to
  * be written.
@@ -303,7 +247,7 @@ static sdb_status clear_way(struct writer *w, const struct index *index, uint8_t
                             struct upsert **out_upsert)
 {
     struct upsert *upsert = sdb__upsert_for(w, index);
-    enum conflict how = policy(w, own);
+    enum conflict how = writer_policy(w, own);
     char columns[300] = "";
     size_t size = 0;
     sdb_status status;
@@ -325,15 +269,15 @@ static sdb_status clear_way(struct writer *w, const struct index *index, uint8_t
         if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status; /* it is gone */
         TRY(row_hook(w, w->other, NULL));
         TRY(sdb__writer_delete(w, slice(&w->other_key), w->other));
-        TRY(sdb__references_note(w->references, w->other, NULL));
+        TRY(sdb__writer_follow_keys(w, w->other, NULL));
         return sdb__triggers_run(w->removal, TRIGGER_AFTER, &skip);
     }
     if (!index || index->origin == ORIGIN_PRIMARY)
         w->eval.run->sql->violation = index || w->table->without_rowid || w->table->rowid >= 0
                                           ? SDB_VIOLATION_PRIMARY_KEY : SDB_VIOLATION_ROWID;
     if (!index && !w->table->without_rowid)
-        return fails(w, how, "UNIQUE",
-                     w->table->rowid >= 0 ? w->table->columns[w->table->rowid].name : "rowid");
+        return sdb__writer_violation(w, how, "UNIQUE", w->table->rowid < 0 ? "rowid"
+                                     : w->table->columns[w->table->rowid].name);
     if (index && index->has_expressions) {
         w->eval.run->broken = (uint8_t)how;
         return FAIL(SDB_CONSTRAINT, "UNIQUE constraint failed: index '%s'", index->name);
@@ -345,7 +289,7 @@ static sdb_status clear_way(struct writer *w, const struct index *index, uint8_t
                                  i ? ", " : "", i ? w->table->name : "", i ? "." : "",
                                  column >= 0 ? w->table->columns[column].name : "rowid");
     }
-    return fails(w, how, "UNIQUE", columns);
+    return sdb__writer_violation(w, how, "UNIQUE", columns);
 }
 
 static sdb_status note_other(struct writer *w, sdb_slice key)
@@ -429,21 +373,20 @@ static sdb_status try_keys(struct writer *w, int64_t number, sdb_slice own, bool
 
 /*
  * Looks for rows with the same unique values. `own`: the key of the row itself, if it is there;
- * `taken`: another has that which it gets.
+ * `taken`: another has that which it gets. *out_has_effects: a REPLACE ran triggers or actions.
  */
 static sdb_status look_for_others(struct writer *w, int64_t number, sdb_slice own, bool taken,
-                                  struct upsert **out_upsert)
+                                  struct upsert **out_upsert, bool *out_has_effects)
 {
-    bool had = w->has_replaced, has;
+    const bool had = w->has_replaced;
     sdb_status status;
 
     w->has_replaced = false;
     status = try_keys(w, number, own, taken, out_upsert);
-    has = w->has_replaced;
-    w->has_replaced = has || had;
+    *out_has_effects = w->has_replaced && (w->references || w->removal);
+    w->has_replaced |= had;
     /* who heard that others went may have put new ones in their place */
-    if (status == SDB_OK && has && (w->references || w->removal))
-        status = look_again(w, number, own);
+    if (status == SDB_OK && *out_has_effects) status = look_again(w, number, own);
     return status;
 }
 
@@ -480,7 +423,7 @@ sdb_status sdb__writer_insert(struct writer *w, enum written *out_written,
                               struct upsert **out_upsert)
 {
     int64_t number = 0;
-    bool taken = false, skip, is_last;
+    bool taken = false, skip, is_last, has_effects;
     sdb_slice value;
     sdb_status status;
 
@@ -492,7 +435,7 @@ sdb_status sdb__writer_insert(struct writer *w, enum written *out_written,
         if (w->table->rowid >= 0) w->row[w->table->rowid] = value_int(number);
         if (w->table->autoincrement) TRY(sdb__number_use(w, number));
     }
-    TRY(judge(w, &skip));
+    TRY(sdb__writer_validate(w, &skip));
     if (skip) return SDB_OK;
     if (w->table->without_rowid || taken) {
         TRY(sdb__writer_key(w, w->row, number, &w->key));
@@ -503,7 +446,7 @@ sdb_status sdb__writer_insert(struct writer *w, enum written *out_written,
     }
     is_last = w->table->knows_last && number >= w->table->last_number && !w->references &&
               !w->removal;
-    status = look_for_others(w, number, (sdb_slice){NULL, 0}, taken, out_upsert);
+    status = look_for_others(w, number, (sdb_slice){NULL, 0}, taken, out_upsert, &has_effects);
     if (status == SDB_END) {
         if (*out_upsert && (*out_upsert)->sets.count) *out_written = WRITTEN_IN_THE_WAY;
         return *out_written == WRITTEN_IN_THE_WAY ? read_other(w) : SDB_OK;
@@ -573,21 +516,17 @@ static void note_stays(struct writer *w, const struct value *old)
         w->stays[at++] = old && sdb__entry_stays(w, i, old);
 }
 
-/* Whoever heard that other rows went may have changed this one, or removed it. */
-static sdb_status read_again(struct writer *w, sdb_slice key, const struct value **old)
+/* The triggers of a REPLACE may not delete the row that is being updated. A cascade may. */
+static sdb_status check_survives(struct writer *w, sdb_slice key)
 {
-    sdb_status status;
+    sdb_slice record;
+    const sdb_status status = w->removal ? sdb_get(writer_txn(w), w->table->keyspace, key, &record)
+                                         : SDB_OK;
 
-    TRY(note_other(w, key));
-    status = read_other(w);
-    note_stays(w, NULL);
-    if (status == SDB_NOTFOUND) {
-        w->eval.run->broken = CONFLICT_ABORT;
-        return FAIL(SDB_CONSTRAINT, "constraint failed: a trigger or foreign key action run by "
-                    "REPLACE deleted the row being updated");
-    }
-    *old = w->other;
-    return status;
+    if (status != SDB_NOTFOUND) return status;
+    w->eval.run->broken = CONFLICT_ABORT;
+    return FAIL(SDB_CONSTRAINT, "constraint failed: a trigger or foreign key action run by "
+                "REPLACE deleted the row being updated");
 }
 
 sdb_status sdb__writer_update(struct writer *w, sdb_slice key, const struct value *old,
@@ -596,7 +535,7 @@ sdb_status sdb__writer_update(struct writer *w, sdb_slice key, const struct valu
     struct value *given = w->table->rowid >= 0 ? &w->row[w->table->rowid] : &w->number;
     struct upsert *upserts = w->upserts, *ignored = NULL;
     int64_t number = 0;
-    bool skip, moved, taken;
+    bool skip, moved, taken, has_effects;
     sdb_status status;
 
     *out_written = WRITTEN_NOTHING;
@@ -606,18 +545,17 @@ sdb_status sdb__writer_update(struct writer *w, sdb_slice key, const struct valu
         number = given->i;
         *w->number_at = *given;
     }
-    TRY(judge(w, &skip));
+    TRY(sdb__writer_validate(w, &skip));
     if (skip) return SDB_OK;
     TRY(moves(w, key, number, &moved, &taken));
     note_stays(w, moved ? NULL : old);
     w->upserts = NULL; /* what an upsert does is not upserted */
-    status = look_for_others(w, number, key, taken, &ignored);
+    status = look_for_others(w, number, key, taken, &ignored, &has_effects);
     w->upserts = upserts;
-    if (status == SDB_OK && w->has_replaced && (w->references || w->removal))
-        status = read_again(w, key, &old);
-    if (status == SDB_OK) status = replace_row(w, key, old, number, moved);
+    if (status == SDB_OK)
+        status = has_effects ? check_survives(w, key) : replace_row(w, key, old, number, moved);
     note_stays(w, NULL);
-    if (status == SDB_OK) *out_written = WRITTEN_ROW;
+    if (status == SDB_OK) *out_written = has_effects ? WRITTEN_OUTDATED : WRITTEN_ROW;
     return status == SDB_END ? SDB_OK : status;
 }
 
@@ -692,7 +630,8 @@ sdb_status sdb__writer_widen(struct writer *w)
     bool skip, changed = true;
 
     TRY(sdb__writer_key(w, w->row, w->table->without_rowid ? 0 : w->number.i, &w->key));
-    TRY(w->eval.run->sql->is_migrating ? sdb__writer_regenerate(w, &changed) : judge(w, &skip));
+    TRY(w->eval.run->sql->is_migrating ? sdb__writer_regenerate(w, &changed)
+                                       : sdb__writer_validate(w, &skip));
     if (!changed) return SDB_OK;
     if (w->table->spec) return sdb__engine_rewrite(w);
     if (w->table->rowid >= 0) w->row[w->table->rowid] = value_null();

@@ -51,6 +51,7 @@ struct writer {
         const struct index *index; /* NULL: the row's own key */
         unsigned at;               /* the index's number */
     } *trials;               /* unique keys, in the order in which they are tried */
+    struct trial *update_trials; /* the same keys, for DO UPDATE */
     unsigned trial_count;
     bool goes_on;            /* the statement has given a row a number, or was asked for one */
     bool has_replaced;       /* it has removed rows that were in the way */
@@ -78,7 +79,19 @@ static inline sdb_txn *writer_txn(const struct writer *w)
     return table_txn(w->eval.run, w->table);
 }
 
-enum written { WRITTEN_ROW, WRITTEN_NOTHING, WRITTEN_IN_THE_WAY /* DO UPDATE: see other_key */ };
+enum written {
+    WRITTEN_ROW,
+    WRITTEN_NOTHING,
+    WRITTEN_IN_THE_WAY, /* DO UPDATE: see other_key */
+    WRITTEN_OUTDATED    /* the effects of a REPLACE may have changed the row: read it and retry */
+};
+
+/* The statement's OR clause, or else the constraint's own ON CONFLICT. */
+static inline enum conflict writer_policy(const struct writer *w, uint8_t own)
+{
+    if (w->conflict != CONFLICT_DEFAULT) return w->conflict;
+    return own != CONFLICT_DEFAULT ? (enum conflict)own : CONFLICT_ABORT;
+}
 
 /* `over`: the table as a source alone (sdb__resolve_table). NULL: it failed. */
 struct writer *sdb__writer_new(struct planner *planner, struct resolver *r, struct select *over,
@@ -100,7 +113,10 @@ SDB_MUST_USE sdb_status sdb__writer_begin(struct writer *w, bool again);
 SDB_MUST_USE sdb_status sdb__writer_standard(struct writer *w);
 /* Computes generated columns, applies affinities, and checks types, NOT NULL and CHECK. */
 SDB_MUST_USE sdb_status sdb__writer_validate(struct writer *w, bool *out_skip);
-/* The part of that for w->type_checks, which is not NULL (type_checks.c). */
+/* Fails with SDB_CONSTRAINT for a NOT NULL or UNIQUE constraint on `columns`. */
+sdb_status sdb__writer_violation(const struct writer *w, enum conflict how, const char *kind,
+                                 const char *columns);
+/* The part of sdb__writer_validate for w->type_checks, which is not NULL (type_checks.c). */
 SDB_MUST_USE sdb_status sdb__type_checks_run(struct writer *w);
 SDB_MUST_USE sdb_status sdb__writer_insert(struct writer *w, enum written *out_written,
                                            struct upsert **out_upsert);
@@ -109,6 +125,9 @@ SDB_MUST_USE sdb_status sdb__writer_update(struct writer *w, sdb_slice key,
                                            const struct value *old, enum written *out_written);
 SDB_MUST_USE sdb_status sdb__writer_delete(struct writer *w, sdb_slice key,
                                            const struct value *old);
+/* sdb__references_note, whose actions and their triggers see the statement's counters. */
+SDB_MUST_USE sdb_status sdb__writer_follow_keys(struct writer *w, const struct value *old,
+                                                const struct value *row);
 /* Enters the row, which is there, in index number `at`. */
 SDB_MUST_USE sdb_status sdb__writer_enter(struct writer *w, const struct index *index, unsigned at);
 /*

@@ -461,6 +461,10 @@ void sdb__with_pin(struct with *with, const uint64_t *epoch);
  */
 SDB_MUST_USE sdb_status sdb__compile_subquery(struct planner *planner, const struct expr *x,
                                               const struct scope *scope, struct code *code);
+/* The outer columns that a code with `queries` reads. */
+const struct cells *sdb__subquery_cells(const struct code *code);
+/* Whether it runs again for the same outer values, as one that calls random() does. */
+bool sdb__subquery_is_live(const struct code *code);
 /* Has `x`, the next column of a SELECT that stands for a row, be computed with code `before`. */
 SDB_MUST_USE sdb_status sdb__compile_beside(struct planner *planner, const struct expr *x,
                                             const struct code *before, struct code **out);

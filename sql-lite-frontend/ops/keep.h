@@ -29,6 +29,8 @@ void sdb__keep_for_batches(struct op *keep, const struct hashing *by);
  * wants few rows reads few.
  */
 void sdb__keep_late(struct op *keep, bool often);
+/* In SQLite's order, a plan that runs between writes reads the rows again after each write. */
+void sdb__keep_follow_writes(const struct planner *planner, struct op *keep);
 /* For a child that may be very long: it is kept only if it has fewer rows than were passed on. */
 void sdb__keep_if_short(struct op *keep);
 

@@ -55,6 +55,8 @@ struct keep_op {
     uint8_t need;                     /* enum keep_need */
     uint32_t *matches, match_count;   /* of the search, from the last row to the first */
     bool if_short;
+    bool follows_writes;
+    int64_t changes;                  /* the rows that were written before its own were read */
     uint64_t passed_rows, long_rows;  /* with if_short; the child has more than the second */
 };
 
@@ -138,7 +140,9 @@ static sdb_status ensure_read(struct keep_op *k)
 
     cells_set(k->cells, 0);
     TRY(sdb__cells_same(k->cells, run, &same));
+    if (k->follows_writes && k->changes != run->changes + run->total_changes) same = false;
     if (same && since_holds(&k->read, run)) return SDB_OK;
+    k->changes = run->changes + run->total_changes;
     outer = since_begin(&k->read, run);
     TRY(read_child(k));
     since_made(&k->read, run, outer);
@@ -509,6 +513,12 @@ void sdb__keep_late(struct op *keep, bool often)
     k->late = true;
     k->often = often;
     k->op.stable = false; /* not while rows are passed on */
+}
+
+void sdb__keep_follow_writes(const struct planner *planner, struct op *keep)
+{
+    ((struct keep_op *)keep)->follows_writes =
+        planner->live && session_has_sqlite_order(planner->run->sql);
 }
 
 void sdb__keep_by(struct op *keep, const struct hashing *by, struct code **filters,

@@ -41,6 +41,7 @@ struct shared {
     unsigned readers;         /* uses from outside; one that is opened again counts twice */
     struct vector_cte *vectors; /* not NULL: it has the rows instead, as vectors */
     bool begun, done, busy;
+    bool is_read_late;        /* between writes, in SQLite's order */
     bool forgot;              /* the first rows are gone */
 };
 
@@ -227,7 +228,8 @@ static sdb_status with_open(struct op *op)
         s->from = s->to = 0;
     }
     /* Rows that a pinned CTE read later would reflect the statement's own changes. */
-    while (s->epoch != &op->eval.run->runs && s->readers > 1 && !s->again && !s->done)
+    while ((s->is_read_late || s->epoch != &op->eval.run->runs) && s->readers > 1 && !s->again &&
+           !s->done)
         TRY(read_more(s));
     assert(!s->forgot || w->inner);
     w->at = w->inner ? s->from : 0;
@@ -339,6 +341,7 @@ static sdb_status plan_parts(struct planner *planner, struct with *with)
     }
     with->shared = s;
     s->epoch = &planner->run->runs;
+    s->is_read_late = planner->live && session_has_sqlite_order(planner->run->sql);
     s->collations = collations;
     for (unsigned i = 0; i < with->fact_count; i++)
         collations[i] = with->select->columns[i].collation;

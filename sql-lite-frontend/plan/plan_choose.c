@@ -357,7 +357,7 @@ static bool consider_key(const struct from *f, unsigned i, struct index *index, 
 {
     const struct table *table = f->sources[i]->table;
     const struct part *parts = index ? index->parts : table->without_rowid ? table->key : NULL;
-    unsigned count = index ? index->count : table->without_rowid ? table->key_count : 1;
+    unsigned count = count_key_parts(table, index);
     bool partial = index && index->where, unique = !index || index->unique;
     double rows = partial ? sdb__estimate_partial(index) : (double)f->sources[i]->table->rows;
     struct choice c = {.index = index, .parts = parts, .by_key = true};
@@ -384,6 +384,14 @@ void sdb__from_path(const struct from *f, unsigned i, struct index *index, bool 
 {
     *out = (struct choice){.cost = INFINITY};
     (void)consider_key(f, i, index, KEY_ALWAYS | (with_lists && f->lists ? KEY_LISTS : 0), out);
+}
+
+bool sdb__from_key_terms(const struct from *f, unsigned i, struct index *index, struct choice *out)
+{
+    const struct table *table = f->sources[i]->table;
+
+    *out = (struct choice){.index = index, .parts = key_part_at(table, index, 0)};
+    return look_at_parts(f, i, count_key_parts(table, index), true, out);
 }
 
 /* Whether another condition of the join with source `i` may keep a term from raising an error. */
@@ -620,7 +628,9 @@ static void consider_hash(const struct from *f, unsigned i, double rows, struct 
     struct expr *mine;
     bool found = false;
 
-    if (f->planner->live || (!f->placed && !f->cells)) return;
+    if (!f->placed && !f->cells) return;
+    /* Between writes, only the rows of a materialized CTE stay the same. */
+    if (f->planner->live && !(f->sources[i]->with && sdb__from_is_independent(f, i))) return;
     for (unsigned t = 0; t < f->term_count && !found; t++)
         found = sdb__from_finds(f, &f->terms[t], i, &mine);
     if (!found && !has_better_search(f, i, best)) return;

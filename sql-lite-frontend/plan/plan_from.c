@@ -339,6 +339,7 @@ static struct op *keep_rows(struct from *f, unsigned i, bool where, struct scope
                                  : build_filtered(f, i, cells, UINT64_C(1) << i, where);
     f->waiting = WAIT_NONE;
     keep = sdb__op_keep(f->planner, child, cells);
+    if (keep && !f->sources[i]->with) sdb__keep_follow_writes(f->planner, keep);
     if (keep) *out_mine = (struct scope){child->bindings, child->width, cells};
     return keep;
 }

@@ -157,6 +157,12 @@ static inline const struct expr *without_collate(const struct expr *x)
     return x;
 }
 
+/* The parts of an index, or of the table's own key (NULL), which may be the rowid. */
+static inline unsigned count_key_parts(const struct table *table, const struct index *index)
+{
+    return index ? index->count : table->without_rowid ? table->key_count : 1;
+}
+
 /* The key list whose equation a term is. */
 static inline const struct key_list *key_list_of(const struct term *equation)
 {
@@ -308,6 +314,8 @@ struct expr *sdb__from_over(const struct from *f, const struct source *source,
 /* A table's rows by an index, or its own key (NULL), whether a term leads there or not. */
 void sdb__from_path(const struct from *f, unsigned i, struct index *index, bool with_lists,
                     struct choice *out);
+/* Only what the terms say of its parts, without costs. False: no term bounds the first. */
+bool sdb__from_key_terms(const struct from *f, unsigned i, struct index *index, struct choice *out);
 /* Bounds the next part of a path by the comparisons that convert its column (plan_spelled.c). */
 void sdb__from_spelled(const struct from *f, unsigned i, bool with_lists, struct choice *c);
 /* The column below such a conversion, or else `x` without COLLATE. */

@@ -325,6 +325,22 @@ static bool is_inside(void *cells, struct expr *x)
     return true;
 }
 
+/* Whether the outer columns are all of a trigger's `new` and `old`, which are fixed for a step. */
+static bool reads_only_trigger_row(const struct planner *planner, const struct cells *cells)
+{
+    const struct scope *row = cells->outside;
+
+    if (!planner->firing) return false;
+    while (row->cells && row->cells->outside) row = row->cells->outside;
+    for (const struct cell *cell = cells->first; cell; cell = cell->next) {
+        unsigned i = 0;
+
+        while (i < row->count && row->bindings[i].source != cell->source) i++;
+        if (i == row->count) return false;
+    }
+    return true;
+}
+
 /* Tells the planner that only the first row is read. */
 static void limit_to_one_row(struct parse *p, struct select *select)
 {
@@ -369,6 +385,9 @@ sdb_status sdb__compile_subquery(struct planner *planner, const struct expr *x,
     q->plan = sdb__plan_select(planner, select, &q->cells, planner->next_source++);
     sdb__group_end(planner, group);
     if (!q->plan) return planner->p->status;
+    if (planner->live && session_has_sqlite_order(planner->run->sql) &&
+        reads_only_trigger_row(planner, &q->cells))
+        q->live = false; /* SQLite runs it once, like an uncorrelated one */
     group->text = titles[q->kind == EXPR_IN][q->cells.first != NULL];
     for (const struct cell *cell = q->cells.first; cell; cell = cell->next)
         single = single && !cell->from->mask && !q->live;
@@ -378,6 +397,16 @@ sdb_status sdb__compile_subquery(struct planner *planner, const struct expr *x,
     TRY(sdb__code_finish(planner, code, run_subquery, single ? WHEN_EACH_BATCH : WHEN_EACH_ROW));
     q->pick.out = code->out;
     return SDB_OK;
+}
+
+const struct cells *sdb__subquery_cells(const struct code *code)
+{
+    return &((const struct subquery *)code->data)->cells;
+}
+
+bool sdb__subquery_is_live(const struct code *code)
+{
+    return ((const struct subquery *)code->data)->live;
 }
 
 sdb_status sdb__compile_beside(struct planner *planner, const struct expr *x,

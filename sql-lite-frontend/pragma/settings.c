@@ -123,6 +123,24 @@ static sdb_status set_compatibility(struct sdb_sql *sql, const struct statement 
     return sdb__compatibility_set(sql, text);
 }
 
+static struct value tell_write_order(const struct asking *a)
+{
+    const char *name = session_has_sqlite_order(a->sql) ? "sqlite" : "standard";
+
+    return value_text(name, strlen(name));
+}
+
+static sdb_status set_write_order(struct sdb_sql *sql, const struct statement *pragma)
+{
+    const char *word = word_of(pragma->expr);
+    const bool is_standard = word && sdb__name_compare(word, "standard") == 0;
+
+    if (!is_standard && (!word || sdb__name_compare(word, "sqlite") != 0))
+        return FAIL(SDB_INVALID, "PRAGMA write_order must be standard or sqlite");
+    (void)sdb_sql_feature(sql, SDB_FEATURE_STANDARD_ORDER, is_standard);
+    return SDB_OK;
+}
+
 sdb_status sdb__session_may_write(const struct sdb_sql *sql)
 {
     if (sql->query_only && !sql->depth)
@@ -488,7 +506,8 @@ static sdb_status set_locking(struct sdb_sql *sql, const struct statement *pragm
     X(user_version, KEPT | WHEN_RUN, .set = keep_setting)                                          \
     X(wal_autocheckpoint, OF_DATABASE | ANSWERS, FIGURE(CHECKPOINT_PAGES))                         \
     X(wal_checkpoint, 0, .set = checkpoint)                                                        \
-    X(writable_schema, PLANS, SWITCH(bears_mistakes))
+    X(writable_schema, PLANS, SWITCH(bears_mistakes))                                              \
+    X(write_order, WHEN_RUN, .tell = tell_write_order, .set = set_write_order)
 
 #define AS_NUMBER(id, ...) PRAGMA_##id,
 enum { PRAGMAS(AS_NUMBER) PRAGMA_COUNT };

@@ -202,6 +202,12 @@ static inline bool session_has(const struct sdb_sql *sql, sdb_feature feature)
     return !sql || !(sql->disabled & 1u << feature);
 }
 
+/* PRAGMA write_order = sqlite */
+static inline bool session_has_sqlite_order(const struct sdb_sql *sql)
+{
+    return !session_has(sql, SDB_FEATURE_STANDARD_ORDER);
+}
+
 /* Whether the connection keeps the behavior of 0.3.0. Stored results must not depend on it. */
 static inline bool session_is_0_3(const struct sdb_sql *sql)
 {

@@ -437,6 +437,7 @@ static int open_sql(sqlite3 *db, const struct database *database, sdb_sql **out)
     options.context = db;
     status = sdb_sql_open(database->db, &options, out);
     if (status == SDB_OK) sdb_sql_use_locks(*out);
+    if (status == SDB_OK) (void)sdb_sql_feature(*out, SDB_FEATURE_STANDARD_ORDER, 0);
     if (status == SDB_OK) shim_watch(db, *out);
     return shim_note(db, status);
 }
@@ -504,6 +505,9 @@ int shim_open_private(sqlite3 *db, const char *schema, sqlite3 **out)
     (void)pthread_mutex_unlock(&databases_mutex);
     shim_txn_join(own, &own->own, own->database);
     code = open_sql(own, own->database, &own->sql);
+    if (code == SQLITE_OK)
+        (void)sdb_sql_feature(own->sql, SDB_FEATURE_STANDARD_ORDER,
+                              sdb_sql_feature(db->sql, SDB_FEATURE_STANDARD_ORDER, -1));
     code = code == SQLITE_OK ? shim_pass_limits(db, own->sql) : shim_fail(db, code, own->message);
     if (code == SQLITE_OK)
         *out = own;

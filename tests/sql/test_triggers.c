@@ -165,6 +165,148 @@ START_TEST(a_view_is_not_set_where_no_trigger_is_for_it)
 }
 END_TEST
 
+static void choose_order(int is_sqlite)
+{
+    DO(is_sqlite ? "PRAGMA write_order = sqlite" : "PRAGMA write_order = standard");
+}
+
+/* Changing row 1 adds 100 to row 3. */
+static void create_rows_with_trigger(void)
+{
+    DO("CREATE TABLE t(id INTEGER PRIMARY KEY, n); INSERT INTO t VALUES (1, 1), (2, 2), (3, 3);"
+       "CREATE TRIGGER g AFTER UPDATE ON t WHEN new.id = 1 BEGIN "
+       "UPDATE t SET n = n + 100 WHERE id = 3; END");
+}
+
+static const struct {
+    const char *statement, *standard, *sqlite;
+} later_rows[] = {
+    {"UPDATE t SET n = n + 10", "11;12;113", "11;12;113"},
+    {"UPDATE t SET n = n + (SELECT sum(n) FROM t)", "7;8;109", "7;8;109"},
+    {"UPDATE t SET n = n + (SELECT sum(n) FROM t AS o WHERE o.id <= t.id)", "2;5;109", "2;6;214"},
+    {"UPDATE t SET n = (SELECT sum(n) FROM t AS o WHERE o.id <= t.id)", "1;3;6", "1;3;107"},
+    {"UPDATE t SET n = (SELECT t.n + 10)", "11;12;113", "11;12;113"},
+    {"UPDATE t SET (id, n) = (SELECT t.id, t.n * 2)", "2;4;206", "2;4;206"},
+    {"UPDATE t SET n = n + iif(id > 5, (SELECT json('{' || t.id)), 1)", "2;3;104", "2;3;104"},
+    {"UPDATE t SET n = t.n + s.k FROM (SELECT 5 AS k) AS s", "6;7;108", "6;7;8"},
+    {"UPDATE t SET n = t.n + s.k * (SELECT sum(n) FROM t AS o WHERE o.id <= s.k) "
+     "FROM (SELECT id AS k FROM t) AS s WHERE s.k = t.id", "2;8;121", "2;8;21"},
+    {"UPDATE t SET n = t.n + row_number() OVER (ORDER BY s.k DESC) "
+     "FROM (SELECT id AS k FROM t) AS s WHERE s.k = t.id", "4;4;104", "4;4;4"},
+    {"MERGE INTO t USING (SELECT id AS k FROM t) AS s ON s.k = t.id "
+     "WHEN MATCHED AND k = 2 THEN DELETE "
+     "WHEN MATCHED THEN UPDATE SET n = n + k * (SELECT sum(n) FROM t AS o WHERE o.id <= k)",
+     "2;121", "2;121"},
+    {"INSERT INTO t VALUES (1, 10), (3, 10) ON CONFLICT DO UPDATE SET n = n + excluded.n",
+     "11;2;113", "11;2;113"},
+};
+
+START_TEST(update_keeps_what_a_trigger_stored_in_a_later_row)
+{
+    choose_order(_i % 2);
+    create_rows_with_trigger();
+    DO(later_rows[_i / 2].statement);
+    GIVES("SELECT n FROM t", _i % 2 ? later_rows[_i / 2].sqlite : later_rows[_i / 2].standard);
+}
+END_TEST
+
+START_TEST(update_keeps_what_a_cascade_stored)
+{
+    choose_order(_i);
+    DO("PRAGMA foreign_keys = ON; CREATE TABLE t(id INTEGER PRIMARY KEY, u UNIQUE, seen, "
+       "up REFERENCES t ON UPDATE CASCADE ON DELETE SET NULL);"
+       "INSERT INTO t VALUES (1, 'a', 0, NULL), (2, 'b', 0, 1); "
+       "UPDATE t SET id = id + 10, seen = up");
+    GIVES("SELECT * FROM t", "11|a|NULL|NULL;12|b|11|11");
+    DO("UPDATE OR REPLACE t SET u = 'a' WHERE id = 12");
+    GIVES("SELECT * FROM t; PRAGMA quick_check; PRAGMA foreign_key_check", "12|a|11|NULL;ok");
+}
+END_TEST
+
+START_TEST(counters_revert_after_each_trigger_and_survive_a_failure)
+{
+    choose_order(_i);
+    DO("PRAGMA foreign_keys = ON; CREATE TABLE t(id INTEGER PRIMARY KEY); CREATE TABLE log(a, b);"
+       "CREATE TRIGGER g AFTER INSERT ON t BEGIN "
+       "INSERT INTO log VALUES (last_insert_rowid(), changes()); END;"
+       "CREATE TRIGGER h AFTER INSERT ON t BEGIN "
+       "INSERT INTO log VALUES (last_insert_rowid(), changes()); END; INSERT INTO t VALUES (70)");
+    GIVES("SELECT * FROM log; SELECT last_insert_rowid(), total_changes()", "70|0;70|0;70|3");
+    BALKS("INSERT INTO t VALUES (80), (70)", "UNIQUE");
+    GIVES("SELECT last_insert_rowid(), changes(), total_changes()", "80|0|5");
+    DO("CREATE TABLE child(id REFERENCES t ON DELETE CASCADE); INSERT INTO child VALUES (70);"
+       "CREATE TRIGGER i AFTER DELETE ON child BEGIN "
+       "INSERT INTO log VALUES (last_insert_rowid(), total_changes()); END;"
+       "CREATE TABLE job(x); CREATE TRIGGER j AFTER INSERT ON job BEGIN "
+       "DELETE FROM log; DELETE FROM t; END; INSERT INTO job(rowid) VALUES (90)");
+    GIVES("SELECT * FROM log", "90|8");
+}
+END_TEST
+
+/* The rows are visited as 3, 1, 2 by the index on k, and as 1, 2, 3 by rowid. */
+static const char *const row_orders[][2] = {
+    {"SET seen = %s", "1;2;3"},
+    {"SET seen = %s WHERE k > 0", "2;3;1"},
+    {"SET seen = %s WHERE k IN (7, 8, 9)", "2;3;1"},
+    {"NOT INDEXED SET seen = %s WHERE k > 0", "1;2;3"},
+    {"SET seen = %s, k = k WHERE k > 0", "1;2;3"},
+    {"SET seen = %s WHERE k > (SELECT 0)", "1;2;3"},
+    {"SET seen = %s WHERE k > 0 ORDER BY k LIMIT 3", "1;2;3"},
+    {"SET seen = (SELECT n FROM (SELECT id, rank() OVER (ORDER BY seen, k) AS n FROM t) AS s "
+     "WHERE s.id = t.id) + 0 * %s", "2;3;1"},
+};
+
+START_TEST(sqlite_order_visits_rows_as_sqlite_does)
+{
+    char format[300], text[400];
+
+    DO("PRAGMA write_order = sqlite; CREATE TABLE t(id INTEGER PRIMARY KEY, k, seen);"
+       "CREATE INDEX i ON t(k); INSERT INTO t VALUES (1, 8, 0), (2, 9, 0), (3, 7, 0)");
+    (void)snprintf(format, sizeof format, "%s", row_orders[_i][0]);
+    *strchr(format, '%') = 0;
+    (void)snprintf(text, sizeof text, "UPDATE t %s(SELECT max(seen) + 1 FROM t AS o WHERE "
+                   "o.id <> t.id)%s", format, strchr(row_orders[_i][0], '%') + 2);
+    DO(text);
+    GIVES("SELECT seen FROM t ORDER BY id", row_orders[_i][1]);
+}
+END_TEST
+
+START_TEST(write_order_decides_which_key_is_named)
+{
+    DO("CREATE TABLE t(id INTEGER PRIMARY KEY, a UNIQUE, b UNIQUE); INSERT INTO t VALUES (1, 1, 1);"
+       "CREATE TABLE w(a UNIQUE, k PRIMARY KEY, b UNIQUE) WITHOUT ROWID;"
+       "INSERT INTO w VALUES (1, 1, 1)");
+    choose_order(_i);
+    BALKS("INSERT INTO t VALUES (1, 1, 1)", "t.id");
+    BALKS("INSERT INTO t VALUES (2, 1, 1)", _i ? "t.b" : "t.a");
+    BALKS("INSERT INTO w VALUES (1, 1, 1)", _i ? "w.b" : "w.k");
+    BALKS("INSERT INTO w VALUES (1, 1, 2)", "w.k");
+    DO("INSERT INTO t VALUES (1, 1, 1) ON CONFLICT (a) DO NOTHING");
+}
+END_TEST
+
+START_TEST(prepared_and_cached_statements_follow_write_order)
+{
+    static const char insert[] = "INSERT INTO t VALUES (1, 1)";
+    sdb_stmt *stmt;
+
+    GIVES("PRAGMA write_order", "standard");
+    BALKS("PRAGMA write_order = random", "must be standard or sqlite");
+    DO("CREATE TABLE t(a UNIQUE, b UNIQUE); INSERT INTO t VALUES (1, 1)");
+    OK(sdb_stmt_prepare(sql, insert, SDB_SQL_WHOLE, &stmt, NULL));
+    for (int round = 0; round < 4; round++) {
+        const char *named = round % 2 ? "t.b" : "t.a";
+
+        choose_order(round % 2);
+        GIVES("PRAGMA write_order", round % 2 ? "sqlite" : "standard");
+        for (int i = 0; i < 3; i++) BALKS(insert, named);
+        ck_assert_int_eq(sdb_stmt_step(stmt), SDB_CONSTRAINT);
+        ck_assert_ptr_nonnull(strstr(sdb_errmsg(), named));
+    }
+    sdb_stmt_free(stmt);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("triggers");
@@ -184,6 +326,14 @@ int main(void)
     tcase_add_test(cases, many_triggers_that_change_their_own_table_are_planned_as_they_fire);
     tcase_add_test(cases, they_are_listed_as_they_were_made);
     tcase_add_test(cases, a_view_is_not_set_where_no_trigger_is_for_it);
+    tcase_add_loop_test(cases, update_keeps_what_a_trigger_stored_in_a_later_row, 0,
+                        2 * sizeof later_rows / sizeof *later_rows);
+    tcase_add_loop_test(cases, update_keeps_what_a_cascade_stored, 0, 2);
+    tcase_add_loop_test(cases, counters_revert_after_each_trigger_and_survive_a_failure, 0, 2);
+    tcase_add_loop_test(cases, sqlite_order_visits_rows_as_sqlite_does, 0,
+                        sizeof row_orders / sizeof *row_orders);
+    tcase_add_loop_test(cases, write_order_decides_which_key_is_named, 0, 2);
+    tcase_add_test(cases, prepared_and_cached_statements_follow_write_order);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

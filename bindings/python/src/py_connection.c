@@ -79,6 +79,7 @@ static PyObject *connection_open(Connection *self, PyObject *args)
         self->creator = checks_thread ? PyThread_get_thread_ident() : 0;
         (void)sqlite3_busy_timeout(db, timeout_ms);
         (void)sdb_sql_feature(bridge_sql(db), SDB_FEATURE_FILES, has_file_access);
+        (void)sdb_sql_feature(bridge_sql(db), SDB_FEATURE_STANDARD_ORDER, 1);
         (void)sqlite3_rollback_hook(db, note_rollback, self);
         watch_progress(self);
     } else {

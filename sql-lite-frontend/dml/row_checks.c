@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * row_checks.c: the constraints that concern only the row itself: types, NOT NULL and CHECK.
+ *
+ * The standard order checks the type and NOT NULL column by column. SQLite's order checks NOT NULL
+ * for all stored columns, then for the generated ones, and then the types.
+ */
+#include "engine/base/status.h"
+#include "sql-lite-frontend/dml/dump_rows.h"
+#include "sql-lite-frontend/dml/writer.h"
+#include "sql-lite-frontend/schema/connection.h"
+#include "sql-lite-frontend/types/stored_value.h"
+
+sdb_status sdb__writer_violation(const struct writer *w, enum conflict how, const char *kind,
+                                 const char *columns)
+{
+    w->eval.run->broken = (uint8_t)how;
+    return FAIL(SDB_CONSTRAINT, "%s constraint failed: %s.%s", kind, w->table->name, columns);
+}
+
+/* Converts a value to the type of its column. */
+static inline sdb_status check_type(struct writer *w, unsigned column)
+{
+    const struct column *c = &w->table->columns[column];
+    sdb_status status = sdb__value_apply(&w->eval.texts, (enum affinity)c->affinity,
+                                         &w->row[column]);
+
+    if (status == SDB_OK && c->strict.type)
+        status = column_take(c, &w->eval.texts, &w->row[column]);
+    if (status != SDB_END) return status;
+    w->eval.run->broken = CONFLICT_ABORT;
+    return sdb__column_refuse(w->table, c, &w->row[column]);
+}
+
+static bool has_forbidden_null(const struct writer *w, unsigned column)
+{
+    return w->table->columns[column].not_null && w->row[column].type == VALUE_NULL &&
+           (int)column != w->table->rowid;
+}
+
+/* SDB_OK: the NULL is replaced by the default. SDB_END: the row is ignored. */
+static sdb_status resolve_null(struct writer *w, unsigned column)
+{
+    const struct column *c = &w->table->columns[column];
+    const enum conflict how = writer_policy(w, c->null_conflict);
+    const struct value *value;
+
+    if (how == CONFLICT_REPLACE && w->standards[column]) {
+        TRY(sdb__code_value(w->standards[column], &w->eval, &value));
+        w->row[column] = *value;
+        if (value->type != VALUE_NULL) return sdb__writer_generate(w);
+    }
+    return how == CONFLICT_IGNORE ? SDB_END : sdb__writer_violation(w, how, "NOT NULL", c->name);
+}
+
+/* The first column with a forbidden NULL in SQLite's order, or column_count. */
+static unsigned find_null(const struct writer *w)
+{
+    const unsigned count = w->table->column_count;
+    unsigned found = count;
+
+    for (unsigned i = 0; i < count; i++) {
+        if (!has_forbidden_null(w, i)) continue;
+        if (!w->table->columns[i].generated) return i;
+        if (found == count) found = i;
+    }
+    return found;
+}
+
+static sdb_status check_columns(struct writer *w)
+{
+    const unsigned count = w->table->column_count;
+    unsigned i;
+
+    while (session_has_sqlite_order(w->eval.run->sql) && (i = find_null(w)) < count)
+        TRY(resolve_null(w, i));
+    for (i = 0; i < count; i++) {
+        if ((int)i == w->table->rowid) continue;
+        TRY(check_type(w, i));
+        if (!has_forbidden_null(w, i)) continue;
+        TRY(resolve_null(w, i));
+        return check_columns(w); /* generated columns may have changed with it */
+    }
+    return SDB_OK;
+}
+
+static sdb_status check_expressions(struct writer *w)
+{
+    const struct check *check = w->table->checks;
+    const struct value *value;
+
+    for (unsigned i = 0; check; i++, check = check->next) {
+        if (!w->checks[i]) continue;
+        TRY(sdb__code_value(w->checks[i], &w->eval, &value));
+        if (sdb__value_truth(value) != 0 || sdb__dump_excuses_check(w, check)) continue;
+        if (w->conflict == CONFLICT_IGNORE) return SDB_END;
+        w->eval.run->broken = (uint8_t)writer_policy(w, CONFLICT_DEFAULT);
+        return FAIL(SDB_CONSTRAINT, "CHECK constraint failed: %s",
+                    check->name ? check->name : check->text);
+    }
+    return SDB_OK;
+}
+
+sdb_status sdb__writer_validate(struct writer *w, bool *out_skip)
+{
+    sdb_status status = sdb__writer_generate(w);
+
+    if (status == SDB_OK) status = check_columns(w);
+    if (status == SDB_OK && w->type_checks) status = sdb__type_checks_run(w);
+    if (status == SDB_OK) status = check_expressions(w);
+    *out_skip = status == SDB_END;
+    return *out_skip ? SDB_OK : status;
+}
