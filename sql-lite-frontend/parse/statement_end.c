@@ -138,7 +138,7 @@ static sdb_text_ending find_ending(const char *text, size_t size, bool is_standa
         enum lexeme lexeme = next_lexeme(&text, end, has_lists);
 
         if (lexeme == LEX_UNTERMINATED || lexeme == LEX_OPEN_LINE_COMMENT) {
-            ending.unterminated = first == '[' ? ']' : first;
+            ending.unterminated = (char)(first == '[' ? ']' : first);
             break;
         }
         ending.is_blank = ending.is_blank && lexeme == LEX_SPACE;

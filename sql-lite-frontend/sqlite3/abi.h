@@ -26,7 +26,7 @@ typedef void (*sqlite3_outcome_fn)(sqlite3_context *);
 typedef int (*sqlite3_row_fn)(void *, int, char **, char **);
 
 #define SQLITE_STATIC ((sqlite3_free_fn)0)
-#define SQLITE_TRANSIENT ((sqlite3_free_fn)-1)
+#define SQLITE_TRANSIENT ((sqlite3_free_fn)-1) /* NOLINT(performance-no-int-to-ptr): a marker */
 
 enum {
     SQLITE_OK, SQLITE_ERROR, SQLITE_INTERNAL, SQLITE_PERM, SQLITE_ABORT, SQLITE_BUSY, SQLITE_LOCKED,
@@ -418,6 +418,18 @@ ABI int sqlite3_global_recover(void);
 ABI void sqlite3_thread_cleanup(void);
 ABI int sqlite3_memory_alarm(void (*fn)(void *, sqlite3_int64, int), void *context,
                              sqlite3_int64 size);
+
+/* ---- arrays as tables (ext/shim_carray.c) -------------------------------------------------- */
+
+enum {
+    SQLITE_CARRAY_INT32, SQLITE_CARRAY_INT64, SQLITE_CARRAY_DOUBLE, SQLITE_CARRAY_TEXT,
+    SQLITE_CARRAY_BLOB /* struct iovec */
+};
+
+ABI int sqlite3_carray_bind(sqlite3_stmt *stmt, int number, void *data, int count, int type,
+                            sqlite3_free_fn done);
+ABI int sqlite3_carray_bind_v2(sqlite3_stmt *stmt, int number, void *data, int count, int type,
+                               sqlite3_free_fn done, void *owner);
 
 /* ---- obsolete, or for SQLite's tests (ext/shim_legacy.c) ----------------------------------- */
 

@@ -5,7 +5,6 @@
  * Its order is that of struct sqlite3_api_routines in sqlite3ext.h 3.54, and is part of the ABI.
  */
 #include "sql-lite-frontend/sqlite3/abi_vtab.h"
-#include "sql-lite-frontend/sqlite3/ext/abi_ext.h"
 #include "sql-lite-frontend/sqlite3/shim.h"
 
 static void *absent(void)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* abi_ext.h: SQLite's pre-update hook, R*Tree callbacks and carray. The layouts never change. */
+/* abi_ext.h: SQLite's pre-update hook and R*Tree callbacks. The layouts never change. */
 #ifndef SDB_SQLITE3_EXT_ABI_EXT_H
 #define SDB_SQLITE3_EXT_ABI_EXT_H
 
@@ -43,15 +43,5 @@ ABI int sqlite3_rtree_geometry_callback(sqlite3 *db, const char *name, sqlite3_g
                                         void *context);
 ABI int sqlite3_rtree_query_callback(sqlite3 *db, const char *name, sqlite3_query_fn fn,
                                      void *context, sqlite3_free_fn done);
-
-enum {
-    SQLITE_CARRAY_INT32, SQLITE_CARRAY_INT64, SQLITE_CARRAY_DOUBLE, SQLITE_CARRAY_TEXT,
-    SQLITE_CARRAY_BLOB /* struct iovec */
-};
-
-ABI int sqlite3_carray_bind(sqlite3_stmt *stmt, int number, void *data, int count, int type,
-                            sqlite3_free_fn done);
-ABI int sqlite3_carray_bind_v2(sqlite3_stmt *stmt, int number, void *data, int count, int type,
-                               sqlite3_free_fn done, void *owner);
 
 #endif

@@ -11,7 +11,6 @@
 #include <sys/uio.h>
 
 #include "sql-lite-frontend/sqlite3/abi_vtab.h"
-#include "sql-lite-frontend/sqlite3/ext/abi_ext.h"
 #include "sql-lite-frontend/sqlite3/shim.h"
 
 #define BOUND_ARRAY_TYPE "sdb-carray"
