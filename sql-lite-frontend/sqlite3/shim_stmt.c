@@ -139,6 +139,22 @@ static int prepare_unless_key(sqlite3 *db, const char *text, size_t size, unsign
     return code;
 }
 
+/* Prepares the first statement that is not empty, as in "; BEGIN". */
+static int prepare_first(sqlite3 *db, const char *text, size_t size, unsigned flags,
+                         sqlite3_stmt **out, const char **tail)
+{
+    for (const char *at = text, *next = text;; at = next) {
+        const size_t skipped = (size_t)(at - text);
+        const int code = prepare_unless_key(db, at, size == SDB_SQL_WHOLE ? size : size - skipped,
+                                            flags, out, &next);
+
+        if (code != SQLITE_OK && db->wrong_at >= 0) db->wrong_at += (int)skipped;
+        if (tail) *tail = next;
+        if (code != SQLITE_OK || *out || next == at || (size_t)(next - text) == size || !*next)
+            return code;
+    }
+}
+
 static int prepare_as(sqlite3 *db, bool internal, const char *text, int size, unsigned flags,
                       sqlite3_stmt **out, const char **tail)
 {
@@ -153,9 +169,9 @@ static int prepare_as(sqlite3 *db, bool internal, const char *text, int size, un
     was_internal = db->internal;
     db->internal = internal;
     /* The end of a script is not looked for with each of its statements. */
-    code = prepare_unless_key(db, text, size < 0 || (size && !text[size - 1])
-                                            ? SDB_SQL_WHOLE : strnlen(text, (size_t)size),
-                              flags, out, tail);
+    code = prepare_first(db, text, size < 0 || (size && !text[size - 1])
+                                       ? SDB_SQL_WHOLE : strnlen(text, (size_t)size),
+                         flags, out, tail);
     db->internal = was_internal;
     shim_unlock(db);
     return code;
