@@ -61,6 +61,8 @@ bool sdb__reindex_selects(const struct sdb_sql *sql, const struct statement *s,
     if (!s->name)
         return table->database == DATABASE_MAIN || !sql->databases[table->database].is_readonly;
     if (s->schema && sdb__name_compare(s->schema, table->schema) != 0) return false;
+    if (!s->schema && index->has_expressions && sdb__name_compare(s->name, "expressions") == 0)
+        return table->database == DATABASE_MAIN || !sql->databases[table->database].is_readonly;
     for (unsigned i = 0; i < index->count; i++)
         if (sdb__name_compare(s->name, part_collation(table, &index->parts[i])) == 0) return true;
     return sdb__name_compare(s->name, index->name) == 0 ||
@@ -103,7 +105,7 @@ static bool awaits_only_builds(const struct schema *schema, const struct table *
 static bool needs_comparisons(const struct schema *schema, const struct table *table,
                               const struct index *index)
 {
-    return sdb__lookup_entry(schema, table, index)->semantics_needed == SEMANTICS_COMPARISONS;
+    return sdb__lookup_entry(schema, table, index)->semantics_needed >= SEMANTICS_COMPARISONS;
 }
 
 /* Whether REINDEX leaves a table's stale results for later, because of an old cluster member. */

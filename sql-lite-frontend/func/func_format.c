@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * func_format.c: format(), whose other name is printf: C's conversions, and SQLite's %q, %Q and %w.
+ * func_format.c: format(), whose other name is printf: C's conversions, and SQLite's additions.
  *
  * Idea: a conversion is read into a struct, its value written by snprintf or by hand, and set into
  *   its width in one place. Arguments that are missing are nothing: 0, or an empty text.
@@ -13,6 +13,7 @@
 
 #include "engine/base/c_locale.h"
 #include "engine/base/status.h"
+#include "engine/text/json.h"
 #include "engine/value/digits.h"
 #include "sql-lite-frontend/expr/function.h"
 
@@ -430,6 +431,27 @@ static sdb_status put_quoted(struct output *o, const struct conversion *c, struc
     return put_wide(o, c, g.size ? (const char *)g.data : "", g.size, g.size - size + length, 0);
 }
 
+/* %J is a JSON string or null, and %j the contents of the string. */
+static sdb_status put_json(struct output *o, const struct conversion *c, struct value text)
+{
+    const bool is_literal = c->letter == 'J';
+    struct grown g = {0};
+    size_t length, size;
+
+    if (text.type == VALUE_NULL)
+        return put_wide(o, c, "null", is_literal ? 4 : 0, is_literal ? 4 : 0, 0);
+    size = cut(&text, c->precision, c->characters, &length);
+    if (is_literal) TRY(sdb__grown_add(o->call, &g, "\"", 1));
+    for (size_t i = 0; i < size; i++) {
+        char escape[6] = {(char)text.data[i]};
+        const unsigned escape_size = sdb__json_escape(text.data[i], escape);
+
+        TRY(sdb__grown_add(o->call, &g, escape, escape_size ? escape_size : 1));
+    }
+    if (is_literal) TRY(sdb__grown_add(o->call, &g, "\"", 1));
+    return put_wide(o, c, g.size ? (const char *)g.data : "", g.size, g.size - size + length, 0);
+}
+
 static sdb_status put_text(struct output *o, struct conversion *c, const struct value *arg)
 {
     struct value text;
@@ -439,6 +461,7 @@ static sdb_status put_text(struct output *o, struct conversion *c, const struct 
     TRY(sdb__value_to_text(o->call->arena, arg, &text));
     if (c->letter != 'c') text = text_to_nul(text);
     if ((c->letter | 0x20) == 'q' || c->letter == 'w') return put_quoted(o, c, text);
+    if ((c->letter | 0x20) == 'j') return put_json(o, c, text);
     if (text.type == VALUE_NULL) text = value_text("", 0);
     if (c->letter == 'c') { /* the first character, `precision` times */
         size_t times = c->precision > 1 ? (size_t)c->precision : 1;
@@ -465,7 +488,8 @@ static sdb_status convert(struct output *o, struct conversion *c, struct argumen
         return put_integer(o, c, sdb__value_integer(take(a)));
     case 'f': case 'e': case 'E': case 'g': case 'G':
         return put_real(o, c, sdb__value_double(take(a)));
-    case 's': case 'z': case 'c': case 'q': case 'Q': case 'w': return put_text(o, c, take(a));
+    case 's': case 'z': case 'c': case 'q': case 'Q': case 'w': case 'j': case 'J':
+        return put_text(o, c, take(a));
     case 'n': return SDB_OK;
     default: *out_end = true; return SDB_OK; /* as SQLite: what cannot be read ends the text */
     }

@@ -80,6 +80,7 @@ static sdb_status step_items(const struct call *call, void *state, const struct 
 {
     struct value key;
 
+    if (count == 2 && args[0]->type == VALUE_NULL) return SDB_OK;
     if (count == 2) TRY(sdb__value_to_text(call->arena, args[0], &key));
     return add_item(call, state, count == 2 ? &key : NULL, args[count - 1],
                     is_binary_aggregate(call));

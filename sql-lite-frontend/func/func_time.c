@@ -273,6 +273,23 @@ static bool start_of(struct moment *m, const char *what)
     return true;
 }
 
+/* The last millisecond of the day, month or year. */
+static bool end_of(struct moment *m, const char *what)
+{
+    struct parts p;
+
+    if (!start_of(m, what)) return false;
+    p = m->written;
+    if (*what == 'y') p.month = 12;
+    if (*what != 'd') p.day = (int)(days_of(p.year, p.month + 1, 1) - days_of(p.year, p.month, 1));
+    p.hour = 23;
+    p.minute = 59;
+    p.ms = 59999;
+    m->ms = ms_of(&p);
+    m->written = p;
+    return true;
+}
+
 static void add_months(struct moment *m, int64_t months)
 {
     struct parts p = parts_as_written(m);
@@ -361,8 +378,9 @@ static bool next_weekday(struct moment *m, const char *text)
 
     if (sdb__numeral_read(text, strlen(text), &number) != NUMERAL_WHOLE) return false;
     day = sdb__value_integer(&number);
-    if (day < 0 || day > 6 || (double)day != sdb__value_double(&number)) return false;
-    move_to(m, m->ms + (day - today + 7) % 7 * DAY_MS);
+    if (day < -6 || day > 6 || (double)day != sdb__value_double(&number)) return false;
+    /* -0 goes forwards, as in SQLite before 3.54: indexes store that result. */
+    move_to(m, m->ms + (day < 0 ? -((today + day + 7) % 7) : (day - today + 7) % 7) * DAY_MS);
     return true;
 }
 
@@ -393,6 +411,8 @@ static bool modify(struct moment *m, const char *text, bool first)
         m->past = 0;
     } else if (strncmp(text, "start of ", 9) == 0) {
         return start_of(m, text + 9);
+    } else if (strncmp(text, "end of ", 7) == 0) {
+        return end_of(m, text + 7);
     } else if (strncmp(text, "weekday ", 8) == 0) {
         return next_weekday(m, text + 8);
     } else {

@@ -9,6 +9,7 @@
  *   value that it was given is kept nowhere.
  * Not here: the rows of those that list or check something (catalog.c).
  */
+#include <inttypes.h>
 #include <limits.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -34,7 +35,8 @@ enum {
     WHEN_RUN = 1 << 3,    /* it is told when its statement runs: it may change without a new plan */
     KEPT = 1 << 4,        /* in the file */
     LISTS = 1 << 5,       /* catalog.c has its rows */
-    WRITES = 1 << 6       /* it changes the database, but is not KEPT */
+    WRITES = 1 << 6,      /* it changes the database, but is not KEPT */
+    HAS_MASK = 1 << 7     /* its table takes a number, not a database */
 };
 
 struct pragma;
@@ -274,13 +276,20 @@ static sdb_status set_level(struct sdb_sql *sql, const struct statement *pragma)
     return SDB_OK;
 }
 
-/* Of one database, or of all. Its modes are all the same: no reader or writer is in the way. */
+static bool is_noop(const struct statement *pragma)
+{
+    const char *mode = pragma->expr ? word_of(pragma->expr) : NULL;
+
+    return mode && sdb__name_compare(mode, "noop") == 0;
+}
+
+/* Of one database, or of all. Its other modes are the same: no reader or writer is in the way. */
 static sdb_status checkpoint(struct sdb_sql *sql, const struct statement *pragma)
 {
     int place = sdb__schema_database(sql->schema, pragma->schema);
 
     if (place == DATABASES_MOST) return no_database(pragma);
-    for (int i = 0; i < DATABASES_MOST; i++) {
+    for (int i = 0; i < DATABASES_MOST && !is_noop(pragma); i++) {
         sdb_db *db = place == DATABASE_ANY || place == i ? sql->databases[i].db : NULL;
 
         if (db && i != DATABASE_TEMP && !sql->databases[i].is_readonly) TRY(sdb_checkpoint(db));
@@ -391,6 +400,13 @@ static struct value tell_fixed(const struct asking *a)
     return word ? value_text(word, strlen(word)) : value_int(a->pragma->number);
 }
 
+/* PRAGMA optimize has no ANALYZE to run or to list: plans do not read sqlite_stat1. */
+static struct value tell_nothing(const struct asking *a)
+{
+    (void)a;
+    return value_null();
+}
+
 /* ---- other connections -------------------------------------------------------------------- */
 
 static struct value tell_data_version(const struct asking *a)
@@ -481,6 +497,7 @@ static sdb_status set_locking(struct sdb_sql *sql, const struct statement *pragm
     X(max_page_count, OF_DATABASE | ANSWERS, .tell = tell_quota, .set = set_quota)                 \
     X(mmap_size, ANSWERS, FIXED(0))                                                                \
     X(module_list, LISTS, .tell = NULL)                                                            \
+    X(optimize, HAS_MASK, .tell = tell_nothing)                                                    \
     X(page_count, OF_DATABASE, FIGURE(PAGES))                                                      \
     X(page_size, OF_DATABASE, FIGURE(PAGE_BYTES))                                                  \
     X(pragma_list, LISTS, .tell = NULL)                                                            \
@@ -518,7 +535,7 @@ static sdb_status list_setting(struct run *run, struct rowset *rows,
 /* The column is called as the pragma is, but for one, as in SQLite. */
 #define AS_ENTRY(id, how, ...)                                                                     \
     {.name = #id, .flags = how, __VA_ARGS__,                                                       \
-     .table = {"pragma_" #id, 0, ((how) & OF_DATABASE) != 0,                                       \
+     .table = {"pragma_" #id, 0, ((how) & (OF_DATABASE | HAS_MASK)) != 0,                          \
                (const char *const[]){PRAGMA_##id == PRAGMA_busy_timeout ? "timeout" : #id, NULL},  \
                2, list_setting, PRAGMA_##id, NULL}},
 static const struct pragma pragmas[] = {PRAGMAS(AS_ENTRY)};
@@ -574,12 +591,17 @@ static struct select *ask_setting(struct parse *p, const struct pragma *which, i
     return sdb__text_select(p, &t);
 }
 
-/* As SQLite tells of one that has left nothing in the log. */
-static struct select *tell_checkpoint(struct parse *p)
+/* A checkpoint leaves nothing in the log. NOOP reports the pages that the log of `db` has. */
+static struct select *tell_checkpoint(struct parse *p, sdb_db *db)
 {
     struct sql_text t = {.allocator = p->arena->allocator};
+    sdb_stats s = {.size = sizeof s};
+    char text[80];
 
-    sdb__text_add(&t, "SELECT 0 AS busy, 0 AS log, 0 AS checkpointed");
+    if (db && (p->status = sdb_stat(db, &s)) != SDB_OK) return NULL;
+    (void)snprintf(text, sizeof text, "SELECT 0 AS busy, %" PRIu64 " AS log, 0 AS checkpointed",
+                   db ? (s.log_bytes + s.page_size - 1) / s.page_size : 0);
+    sdb__text_add(&t, text);
     return sdb__text_select(p, &t);
 }
 
@@ -603,7 +625,9 @@ struct select *sdb__session_pragma(const struct sdb_sql *sql, struct parse *p,
 
     if (!which) return NULL;
     if (which->flags & LISTS) return sdb__catalog_pragma(p, sql->schema, pragma);
-    if (which->set == checkpoint) return tell_checkpoint(p);
+    if (which->set == checkpoint)
+        return tell_checkpoint(p, is_noop(pragma) && place < DATABASES_MOST
+                                      ? sql->databases[place].db : NULL);
     if (pragma->expr && !(which->flags & ANSWERS)) return NULL;
     if (which->flags & OF_DATABASE && place == DATABASES_MOST) return NULL;
     if (which->flags & WHEN_RUN) return ask_setting(p, which, place);
@@ -635,7 +659,8 @@ static sdb_status list_setting(struct run *run, struct rowset *rows,
     struct value row[] = {value_null(), value_int(1)};
     int place;
 
-    TRY(sdb__catalog_place(run, count ? args[0] : NULL, &place));
+    TRY(sdb__catalog_place(run, count && !(pragmas[which].flags & HAS_MASK) ? args[0] : NULL,
+                           &place));
     if (place == DATABASE_ANY) place = DATABASE_MAIN;
     row[0] = tell(run->sql, &pragmas[which], place, NULL);
     if (pragmas[which].flags & KEPT)

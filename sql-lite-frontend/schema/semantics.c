@@ -346,11 +346,47 @@ int sdb__semantics_before_comparisons(const struct entry *entry, const char *tab
     return sdb__semantics_needed(kind, text);
 }
 
+/* Whether a token is a string that starts like one of the newer date modifiers. */
+static int is_new_modifier(const void *context, struct token token, struct token next)
+{
+    const struct token string = without_quotes(token);
+
+    (void)context;
+    (void)next;
+    return starts_with(string, "end of ") || starts_with(string, "weekday -");
+}
+
+/* Whether a token is a string with the conversion %j or %J. */
+static int has_json_conversion(const void *context, struct token token, struct token next)
+{
+    bool is_in_conversion = false;
+
+    (void)context;
+    (void)next;
+    for (size_t i = 0; i < token.size; i++) {
+        const char c = token.text[i];
+
+        if (is_in_conversion && ascii_to_lower(c) == 'j') return true;
+        is_in_conversion = c == '%' || (is_in_conversion && strchr("-+ #,!.*l0123456789", c));
+    }
+    return false;
+}
+
+static bool may_use_new_modifiers(const char *kind, const char *text)
+{
+    if (!text || !strpbrk(text, "'\"")) return false;
+    return highest_score(kind, text, is_new_modifier, NULL) ||
+           (strchr(text, '%') && highest_score(kind, text, has_json_conversion, NULL) &&
+            (highest_score(kind, text, is_call_of, "format") ||
+             highest_score(kind, text, is_call_of, "printf")));
+}
+
 /* The last version that changed a stored result, given the text of the table, which may be NULL. */
 static int version_in_table(const struct entry *entry, const char *table_text)
 {
     const char *kind = entry->kind, *text = entry->text;
 
+    if (may_use_new_modifiers(kind, text)) return SEMANTICS_MODIFIERS;
     if (!table_text) return sdb__semantics_needed(kind, text);
     if (may_compare_typed_column(entry, table_text) &&
         sdb__comparisons_changed(&sdb__mem_default, table_text, text == table_text ? NULL : text))
@@ -403,7 +439,8 @@ sdb_status sdb__semantics_stored(sdb_db *db, sdb_txn *txn, const struct entry *e
     *out = version_in_table(entry, table_text);
     if (status == SDB_OK && is_to_store && may_compare_typed_column(entry, table_text))
         status = sdb__db_content_features(db, &features);
-    if (features & FEATURE_SQL_TIME_KEYS) *out = SEMANTICS_COMPARISONS;
+    if (features & FEATURE_SQL_TIME_KEYS && *out < SEMANTICS_COMPARISONS)
+        *out = SEMANTICS_COMPARISONS;
     sdb__arena_done(&arena);
     return status;
 }

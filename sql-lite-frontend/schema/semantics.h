@@ -18,7 +18,13 @@
 struct entry;
 struct schema;
 
-enum { SEMANTICS_FUNCTIONS = 1, SEMANTICS_TYPES, SEMANTICS_GEOGRAPHY, SEMANTICS_COMPARISONS };
+enum {
+    SEMANTICS_FUNCTIONS = 1,
+    SEMANTICS_TYPES,
+    SEMANTICS_GEOGRAPHY,
+    SEMANTICS_COMPARISONS,
+    SEMANTICS_MODIFIERS /* the date modifiers and the conversions of format() in SQLite 3.54 */
+};
 
 /*
  * Returns the last version that changed a function which a definition stores, or 0. `kind` and
