@@ -20,6 +20,7 @@
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/parse/nested_syntax.h"
+#include "sql-lite-frontend/resolve/failed_values.h"
 #include "sql-lite-frontend/schema/standard_table.h"
 #include "sql-lite-frontend/types/stored_value.h"
 
@@ -55,12 +56,20 @@ static bool is_struct_column(const struct table *table, const char *name)
            sdb__name_compare(name, table->name) != 0;
 }
 
+/* Whether `x` is a string in double quotes that would mean the column under its new name. */
+static bool is_captured_string(const struct renaming *r, const struct expr *x)
+{
+    return !r->of_table && x->kind == EXPR_NAME && x->quoted && !x->table &&
+           sdb__name_compare(x->name, r->new) == 0 && sdb__table_column(r->table, r->new) < 0;
+}
+
 static bool visit(void *context, struct expr *x)
 {
     struct renaming *r = context;
     const char *name = x->kind == EXPR_NAME ? r->of_table ? x->table : x->name : NULL;
 
     if (x->kind == EXPR_VALUE && x->value.type == VALUE_TEXT && !r->of_table) return true;
+    if (is_captured_string(r, x)) return (r->status = sdb__rename_note(r, x->at)) == SDB_OK;
     if (name && !r->of_table && is_struct_column(r->table, x->table)) name = x->table;
     if (name && is_struct_column(r->table, x->schema)) { /* x->at is that of the first field */
         if (!r->of_table && sdb__name_compare(x->schema, r->old) == 0)
@@ -146,7 +155,7 @@ sdb_status sdb__rename_write(struct renaming *r, const char *text, const char **
     if (r->count) TRY(check_nested_names(r, text, end));
     if (r->count) qsort(r->places, r->count, sizeof *r->places, compare_places);
     for (size_t i = 0; i < r->count; i++) {
-        const char *at = text + r->places[i], *more;
+        const char *at = text + r->places[i], *more, *name;
         struct token word = next_word(&at, end);
 
         if (i && r->places[i] == r->places[i - 1]) continue;
@@ -158,12 +167,16 @@ sdb_status sdb__rename_write(struct renaming *r, const char *text, const char **
                 word = next; /* a field of the column may follow */
         }
         sdb__text_add_bytes(&to, from, (size_t)(word.text - from));
-        if (r->of_table || r->quoted || strchr("\"'`[", *word.text))
+        name = sdb__parse_name(&r->stmt->parse, word);
+        if (!r->of_table && *word.text == '"' && sdb__name_compare(name, r->old) != 0)
+            sdb__text_quote(&to, name, '\''); /* a string, which has to stay one */
+        else if (r->of_table || r->quoted || strchr("\"'`[", *word.text))
             sdb__text_name(&to, r->new);
         else
             sdb__text_add(&to, r->new);
         from = word.text + word.size;
-        if (*from == '"') sdb__text_add(&to, " "); /* two quotes would be one, within the name */
+        if (*from == '"' || (*from == '\'' && *word.text == '"'))
+            sdb__text_add(&to, " "); /* two quotes would be one, within the name */
     }
     sdb__text_add_bytes(&to, from, (size_t)(end - from));
     if (to.status == SDB_OK) to.status = r->stmt->parse.status;
@@ -431,6 +444,27 @@ static sdb_status write_columns(struct sdb_stmt *stmt, const struct table *table
     return SDB_OK;
 }
 
+/* Rewrites the rows of a table that has a new last column. The schema is read anew. */
+static sdb_status widen_rows(struct sdb_stmt *stmt, int database, const char *name,
+                             const char *column)
+{
+    struct sdb_sql *sql = stmt->sql;
+    const struct table *table;
+    sdb_status status;
+
+    TRY(sdb__session_schema(sql, stmt->run.txns));
+    status = sdb__ddl_pass(stmt, STATEMENT_WIDEN, column, database, name);
+    if (status != SDB_INVALID || stmt->parse.status != SDB_OK) return status;
+    table = sdb__schema_table(sql->schema, database, name);
+    if (table->has_failed_values || table->is_stale ||
+        !column_may_fail(table, &table->columns[table->column_count - 1]))
+        return status;
+    TRY(sdb__schema_mark(sql->databases[database].db, stmt->run.txns[database], sql->schema,
+                         database, table->id, TABLE_HAS_FAILED_VALUES));
+    TRY(sdb__session_schema(sql, stmt->run.txns));
+    return sdb__ddl_pass(stmt, STATEMENT_WIDEN, column, database, name);
+}
+
 static sdb_status add_column(struct sdb_stmt *stmt, const struct table *table,
                              const struct column_definition *column)
 {
@@ -469,10 +503,8 @@ static sdb_status add_column(struct sdb_stmt *stmt, const struct table *table,
     TRY(sdb__text_keep(&kept, &stmt->arena, &name));
     if (made->spec) TRY(sdb__engine_alter(stmt, table, made, table->column_count));
     status = put(stmt, database, table->id, "table", name, name, table->keyspace, text);
-    if (status == SDB_OK && needs_writing(&stmt->arena, &made->columns[made->column_count - 1])) {
-        TRY(sdb__session_schema(stmt->sql, stmt->run.txns));
-        TRY(sdb__ddl_pass(stmt, STATEMENT_WIDEN, column->name, database, name));
-    }
+    if (status == SDB_OK && needs_writing(&stmt->arena, &made->columns[made->column_count - 1]))
+        TRY(widen_rows(stmt, database, name, column->name));
     for (const struct constraint *c = column->constraints.first; c && status == SDB_OK;
          c = c->next) {
         if (c->kind != CONSTRAINT_CHECK || stmt->sql->ignores_checks) continue;
@@ -489,8 +521,12 @@ static sdb_status add_column(struct sdb_stmt *stmt, const struct table *table,
 static bool is_another(void *renaming, struct expr *x)
 {
     const struct renaming *r = renaming;
+    const char *column = x->kind != EXPR_NAME                   ? NULL
+                         : is_struct_column(r->table, x->schema) ? x->schema
+                         : is_struct_column(r->table, x->table)  ? x->table
+                                                                 : x->name;
 
-    return x->kind != EXPR_NAME || sdb__name_compare(x->name, r->old) != 0;
+    return !column || sdb__name_compare(column, r->old) != 0;
 }
 
 /* Does anything but the column itself need it? */
@@ -506,15 +542,8 @@ static sdb_status judge_drop(struct renaming *r, int column)
         for (unsigned k = 0; k < i->count; k++)
             if (i->parts[k].column == column ||
                 (i->where && !sdb__expr_walk(i->where, is_another, r)) ||
-                (i->parts[k].expr && count_name(r->stmt, i->text, r->old)))
+                !sdb__expr_walk(i->parts[k].expr, is_another, r))
                 return sdb__rename_refuse("index", i->name, r->old);
-    for (const struct table *t = r->stmt->sql->schema->tables; t; t = t->next)
-        for (const struct reference *f = t->references; f && t->database == table->database;
-             f = f->next)
-            for (const struct item *i = f->target.first; i; i = i->next)
-                if (sdb__name_compare(f->parent, table->name) == 0 &&
-                    sdb__name_compare(i->name, r->old) == 0)
-                    return sdb__rename_refuse("the foreign key of table", t->name, r->old);
     return r->stmt->parse.status;
 }
 
@@ -542,6 +571,19 @@ static sdb_status write_shorter(struct renaming *r, const char **out)
     return SDB_OK;
 }
 
+/* Whether the text without the column still defines a table: a foreign key may name it. */
+static sdb_status check_shorter(const struct renaming *r, const char *text)
+{
+    struct parse own;
+    struct table *table;
+    size_t size;
+    sdb_status status = sdb__parse_statement(&r->stmt->arena, text, strlen(text), &own, &size);
+
+    if (status == SDB_OK) status = sdb__table_define(&own, own.statement->definition, &table);
+    if (status != SDB_INVALID) return status;
+    return sdb__status_add(status, "error in table %s after drop column", r->table->name);
+}
+
 static sdb_status drop_column(struct renaming *r)
 {
     const struct table *table = r->table;
@@ -555,6 +597,7 @@ static sdb_status drop_column(struct renaming *r)
     TRY(judge_drop(r, sdb__table_column(table, r->old)));
     TRY(sdb__rename_users(r, &users));
     TRY(write_shorter(r, &text));
+    TRY(check_shorter(r, text));
     name = sdb__parse_name(&r->stmt->parse, (struct token){table->name,
                                                            (uint32_t)strlen(table->name)});
     TRY(table->spec ? sdb__engine_alter(r->stmt, table, NULL,

@@ -21,6 +21,7 @@
 #include "sql-lite-frontend/ddl/column_types.h"
 #include "sql-lite-frontend/ddl/create_as.h"
 #include "sql-lite-frontend/ddl/ddl_reload.h"
+#include "sql-lite-frontend/ddl/index_checks.h"
 #include "sql-lite-frontend/ddl/rename.h"
 #include "sql-lite-frontend/dml/references.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
@@ -456,6 +457,7 @@ static sdb_status judge_index(const struct sdb_stmt *stmt, const struct definiti
     alone.indexes = NULL;
     TRY(sdb__index_define(&own, d, &alone, &index));
     TRY(sdb__collate_judge_key(stmt->sql->schema, index->parts, index->count));
+    TRY(sdb__index_check_values(stmt->sql, table, index));
     return sdb__migrate_new_key(stmt->sql, d->database, table, index, out_keys_text);
 }
 
@@ -597,9 +599,9 @@ static sdb_status drop_index(struct sdb_stmt *stmt, const struct definition *d)
     const struct index *index = sdb__schema_index(stmt->sql->schema, d->database, d->name);
     int database;
 
-    if (!index && d->lenient) return SDB_OK;
-    if (!index) return FAIL(SDB_INVALID, "no such index: %s", d->name);
-    if (!index->text)
+    if (!index && !sdb__index_is_table_key(stmt, d))
+        return d->lenient ? SDB_OK : FAIL(SDB_INVALID, "no such index: %s", d->name);
+    if (!index || !index->text)
         return FAIL(SDB_INVALID,
                     "index associated with UNIQUE or PRIMARY KEY constraint cannot be dropped");
     database = index->table->database;

@@ -134,7 +134,7 @@ static sdb_status look_at_trigger(struct renaming *r, struct watcher *w, const s
     if (status != SDB_OK && r->stmt->sql->bears_mistakes) r->count = 0;
     if (own && r->of_table) TRY(sdb__rename_note_behind(r, trigger->text, "ON"));
     for (const struct item *i = trigger->columns.first; own && !r->of_table && i; i = i->next)
-        if (sdb__name_compare(i->name, r->old) == 0) TRY(sdb__rename_note(r, i->at));
+        if (r->new && sdb__name_compare(i->name, r->old) == 0) TRY(sdb__rename_note(r, i->at));
     return add(w, last,
                (struct renamed){.database = trigger->database, .id = trigger->id,
                                 .kind = "trigger", .name = trigger->name,
@@ -148,6 +148,7 @@ sdb_status sdb__rename_users(struct renaming *r, struct renamed **out)
     struct watcher w = {{.table = r->table, .is_dropped = !r->new, .found = found}, r};
 
     w.watching.column = r->of_table ? ROWID - 1 : sdb__table_column(r->table, r->old);
+    w.watching.new_name = r->of_table ? NULL : r->new;
     *out = NULL;
     for (const struct table *t = r->stmt->sql->schema->tables; t; t = t->next) {
         if (t->is_view) TRY(look_at_view(r, &w, t, &out));

@@ -5,7 +5,8 @@
  * Idea: "c" is a text while the table has no column c. An index whose entries were made of that
  *   text would be wrong once there is one, so its definition is written anew with 'c'.
  *   One that says rowid, true or false stands in the way of a column of that name.
- * Not here: views, triggers and the table's own rules, which mean the column from then on.
+ * Not here: views, triggers and the table's own rules. RENAME COLUMN rewrites their strings with
+ *   its other places (alter.c). After ADD COLUMN they mean the column, as in SQLite.
  */
 #include <string.h>
 

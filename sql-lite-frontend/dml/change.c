@@ -341,7 +341,7 @@ static sdb_status enter_row(struct changer *c, unsigned row)
     switch (c->kind) {
     case STATEMENT_VERIFY: return c->compares_results ? compare_results(w) : sdb__writer_verify(w);
     case STATEMENT_SHORTEN: return sdb__writer_shorten(w, c->index_number);
-    case STATEMENT_WIDEN: return sdb__writer_widen(w);
+    case STATEMENT_WIDEN: w->is_adding_column = true; return sdb__writer_widen(w);
     default: return sdb__writer_enter(w, c->index, c->index_number);
     }
 }

@@ -12,6 +12,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/api/stale_results.h"
 #include "sql-lite-frontend/dml/writer.h"
+#include "sql-lite-frontend/resolve/failed_values.h"
 #include "sql-lite-frontend/types/type_standard.h"
 #include "sql-lite-frontend/types/stored_value.h"
 
@@ -195,11 +196,14 @@ sdb_status sdb__writer_generate(struct writer *w)
         if (!table->columns[i].generated && (int)i != table->rowid)
             TRY(to_stored_form(w, &table->columns[i], &w->row[i]));
     for (unsigned i = 0; i < w->generated_count; i++) {
-        struct value *to = &w->row[w->generated[i].column];
+        const int column = w->generated[i].column;
+        const sdb_status status = sdb__code_value(w->generated[i].code, &w->eval, &value);
 
-        TRY(sdb__code_value(w->generated[i].code, &w->eval, &value));
-        *to = *value;
-        TRY(to_stored_form(w, &table->columns[w->generated[i].column], to));
+        if (status != SDB_OK && !(status == SDB_INVALID && w->is_adding_column &&
+                                  sdb__column_may_have_failed(table, column)))
+            return status;
+        w->row[column] = status == SDB_OK ? *value : value_null();
+        TRY(to_stored_form(w, &table->columns[column], &w->row[column]));
     }
     return w->keeps_old_results ? sdb__results_check_row(w, NULL) : SDB_OK;
 }

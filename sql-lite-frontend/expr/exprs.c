@@ -8,6 +8,7 @@
 
 enum affinity sdb__expr_affinity(const struct expr *x)
 {
+    x = expr_unchecked(x);
     switch (x->kind) {
     case EXPR_COLUMN:
     case EXPR_CAST: return (enum affinity)x->affinity;
@@ -19,7 +20,7 @@ enum affinity sdb__expr_affinity(const struct expr *x)
 
 const struct fact *sdb__expr_fact(const struct expr *x, const struct select *core)
 {
-    for (; x->kind == EXPR_COLUMN && core; core = core->outer)
+    for (x = expr_unchecked(x); x->kind == EXPR_COLUMN && core; core = core->outer)
         for (const struct source *s = core->from.first; s; s = s->next)
             if (s->number == x->source) return &s->columns[x->column];
     return NULL;
@@ -47,6 +48,7 @@ static enum ordered_text written_within(const struct expr *x, bool *out_written)
 static enum ordered_text declared_collation(const struct expr *x, bool *out_written)
 {
     *out_written = false;
+    x = expr_unchecked(x);
     switch (x->kind) {
     case EXPR_COLUMN: return (enum ordered_text)x->collation;
     case EXPR_COLLATE: *out_written = !x->was_column; return (enum ordered_text)x->collation;

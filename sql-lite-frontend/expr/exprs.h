@@ -7,6 +7,12 @@
 
 struct table;
 
+/* The column that a call of resolve/failed_values.c stands for. Any other expression is itself. */
+static inline const struct expr *expr_unchecked(const struct expr *x)
+{
+    return x->kind == EXPR_CALL && x->was_column ? x->list.first->expr : x;
+}
+
 enum affinity sdb__expr_affinity(const struct expr *x);
 /* The type that a column of a select was declared with; NULL: it is none. */
 const struct fact *sdb__expr_fact(const struct expr *x, const struct select *core);

@@ -29,6 +29,12 @@ void sdb__watch_target(const struct resolver *r, const struct source *source, in
         sdb__watch_column(r, source, column, at);
 }
 
+void sdb__watch_string(const struct resolver *r, const struct expr *quoted)
+{
+    if (r->watch && r->watch->new_name && sdb__name_compare(quoted->name, r->watch->new_name) == 0)
+        r->watch->found(r->watch, quoted->at);
+}
+
 void sdb__watch_miss(const struct resolver *r)
 {
     if (r->watch) r->watch->has_missed = true;

@@ -12,6 +12,7 @@
 #include "sql-lite-frontend/api/builtin.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/resolve/extended_query.h"
+#include "sql-lite-frontend/resolve/failed_values.h"
 #include "sql-lite-frontend/resolve/grouped_columns.h"
 #include "sql-lite-frontend/resolve/unknown_collation.h"
 #include "sql-lite-frontend/types/type_param.h"
@@ -230,6 +231,7 @@ static void resolve_name(struct resolver *r, struct expr *x, struct select *core
                             ? x->table : "", x->table ? "." : "", x->name);
         if (count) sdb__watch_name(r, x, s);
         if (count && !x->table && x->kind == EXPR_COLUMN) merge_column(r, x, s, NULL);
+        if (count) sdb__check_failed_column(r, x, s);
         if (count || find_column(r, x, s, true) ||
             (!s->resolving_result && find_alias(r->p, x, s))) {
             sdb__with_reaches(core, s);
@@ -243,6 +245,7 @@ static void resolve_name(struct resolver *r, struct expr *x, struct select *core
     }
     if (x->quoted && (r->is_definition || /* as others take it */
                       session_has(r->schema->sql, SDB_FEATURE_QUOTED_STRINGS))) {
+        sdb__watch_string(r, x);
         x->kind = EXPR_VALUE;
         x->value = value_text(x->name, strlen(x->name));
     } else if (!x->table && (truth || sdb__name_compare(x->name, "false") == 0)) {
@@ -334,7 +337,7 @@ static void resolve_expr(struct resolver *r, struct expr *x, struct select *core
     if (x && x->kind == EXPR_PARAM) sdb__type_nested_param(r->p, x);
     if (!x || r->p->status != SDB_OK || x->kind == EXPR_VALUE || x->kind == EXPR_PARAM) return;
     /* it was resolved: BETWEEN has its left side twice */
-    if (x->strict.type || x->function == &sdb__function_plain) return;
+    if (x->strict.type || x->function == &sdb__function_plain || expr_unchecked(x) != x) return;
     if (x->kind == EXPR_NAME) {
         resolve_name(r, x, core);
         return;
@@ -370,6 +373,8 @@ static void join_by(struct resolver *r, struct select *core, struct source *righ
     if (r->p->status != SDB_OK || !find_left(core, right, fact->name, x)) return;
     merge_column(r, x, core, right);
     take_column(y, right, column);
+    sdb__check_failed_column(r, x, core);
+    sdb__check_failed_column(r, y, core);
     fact->merged = true;
     x = sdb__parse_binary(r->p, op, x, y);
     sdb__resolve_strict(r, x);
@@ -501,6 +506,8 @@ static struct items expand(struct resolver *r, const struct expr *star, struct s
             if (!star->table && !fact->merged && x->kind == EXPR_COLUMN)
                 merge_column(r, x, core, NULL);
             if (star->table && x->kind == EXPR_COLUMN) merge_starred(r, x, core, s);
+            sdb__check_failed_column(r, x, core);
+            sdb__check_failed_column(r, &own, core);
             list = add_starred(r->p, list, x, modifier ? modifier->name : fact->name, fact->merged);
             if (!core->grouped || r->p->status != SDB_OK || sdb__expr_same(x, &own)) continue;
             x = sdb__expr_copy(r->p, &own); /* table.name is not what the join made of it */

@@ -19,6 +19,7 @@
 struct watching {
     const struct table *table;
     int column;                    /* below ROWID: the table itself */
+    const char *new_name;          /* of the column, or NULL; a "string" equal to it is told */
     bool is_dropped;               /* the column: where it is only written to is not told */
     bool is_unsure;                /* there is such a place, or sdb__watch_any was needed */
     bool has_missed;               /* a name means no table, or no column */
@@ -90,6 +91,7 @@ void sdb__watch_name(const struct resolver *r, const struct expr *x, const struc
 /* Of a column that INSERT or UPDATE writes to; of a name that means nothing. */
 void sdb__watch_target(const struct resolver *r, const struct source *source, int column,
                        uint32_t at);
+void sdb__watch_string(const struct resolver *r, const struct expr *quoted);
 void sdb__watch_miss(const struct resolver *r);
 /*
  * A function in place of one, or of a collation, that this connection has not: who watches wants

@@ -18,6 +18,7 @@ static const char *result_name(struct resolver *r, const struct item *item)
     if (item->name) return item->name;
     /* a query that another one reads has its columns called as they are without COLLATE */
     while (x->kind == EXPR_COLLATE && (r->at.queries > 1 || r->views)) x = x->left;
+    x = expr_unchecked(x);
     if (x->kind == EXPR_COLUMN && x->name) return x->name;
     while (size && strchr(" \t\r\n", r->p->text[item->at + size - 1])) size--;
     name = sdb__parse_array(r->p, size + 1, 1);

@@ -154,6 +154,7 @@ struct sdb_sql {
     bool has_set_references;   /* otherwise `references` follows the dialect */
     bool is_standard;          /* the dialect of the main database in `schema` */
     bool is_0_3;               /* PRAGMA compatibility = '0.3' */
+    uint8_t real_digits;       /* PRAGMA fp_digits; 0: the default of 15 */
     bool loads_dump;           /* from the first line of a dump until a transaction ends */
     unsigned settings;         /* raised when a statement has to be planned anew */
     bool defer_references;     /* PRAGMA defer_foreign_keys: until the transaction ends */

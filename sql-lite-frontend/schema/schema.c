@@ -438,7 +438,7 @@ static sdb_status take_entry(struct schema *schema, int database, struct made *m
         return FAIL(SDB_CORRUPT, "a materialized view must have a keyspace, and others must not");
     TRY(take_table(schema, database, &p, made, before));
     made->table->keyspace = made->keyspace;
-    made->table->is_stale = made->data_state == INDEX_STALE;
+    made_set_table_state(made);
     made->table->verdict.results = RESULTS_UNKNOWN;
     TRY(sdb__time_keys_collate(p.arena, made));
     return sdb__vector_columns_mark(&p, made);

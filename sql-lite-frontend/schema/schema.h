@@ -96,7 +96,8 @@ enum index_state {
     INDEX_READY,
     INDEX_STALE,      /* holds an earlier release's results; writers do not maintain it */
     INDEX_DUPLICATES, /* UNIQUE, but existing keys collide: it is stored like a non-unique index */
-    INDEX_FILLING     /* is being rebuilt; never stored */
+    INDEX_FILLING,    /* is being rebuilt; never stored */
+    TABLE_HAS_FAILED_VALUES = INDEX_DUPLICATES /* the meaning of that flag in a table's entry */
 };
 
 /* Whether results that an earlier release stored equal the current ones (api/stale_results.c). */
@@ -189,6 +190,7 @@ struct table {
     uint8_t materialization;  /* of a view; unless it is MATERIALIZED_NO, it has a keyspace */
     bool is_stale;            /* its generated columns hold an earlier release's results */
     struct verdict verdict;   /* on those, if it has a table engine */
+    bool has_failed_values;   /* of VIRTUAL columns (resolve/failed_values.h) */
     struct items names;       /* a view's column names, if they are given */
     sdb_keyspace *keyspace;
     uint64_t rows;            /* about */

@@ -31,6 +31,13 @@ static inline bool made_needs_migration(const struct made *made)
     return made->data_state == INDEX_STALE || made->is_nocase_unchecked || made->is_time_unchecked;
 }
 
+/* Gives the parsed table the state of its entry. */
+static inline void made_set_table_state(const struct made *made)
+{
+    made->table->is_stale = made->data_state == INDEX_STALE;
+    made->table->has_failed_values = made->data_state == TABLE_HAS_FAILED_VALUES;
+}
+
 /* ---- schema.c ----------------------------------------------------------------------------- */
 
 /* Reads and parses entry `id`, which is higher than all loaded ones, into a whole schema. */

@@ -242,6 +242,76 @@ START_TEST(rows_that_are_there_get_a_default_with_casts_and_signs)
 }
 END_TEST
 
+START_TEST(a_column_is_dropped_whatever_else_has_its_name)
+{
+    DO("CREATE TABLE n(a, lower, nocase, k, n, watched, parent, child, "
+       "FOREIGN KEY(child) REFERENCES t(a)); CREATE TABLE below(x REFERENCES n(parent));"
+       "CREATE INDEX k ON n(lower(a) || 'n' COLLATE nocase); CREATE TABLE log(x);"
+       "CREATE TRIGGER g AFTER UPDATE OF watched ON n BEGIN INSERT INTO log VALUES (1); END");
+    DO("ALTER TABLE n DROP lower; ALTER TABLE n DROP nocase; ALTER TABLE n DROP k;"
+       "ALTER TABLE n DROP n; ALTER TABLE n DROP watched; ALTER TABLE n DROP parent");
+    BALKS("ALTER TABLE n DROP a", "index \"k\"");
+    BALKS("ALTER TABLE n DROP child", "SDB_INVALID: error in table n after drop column:");
+    GIVES("INSERT INTO n(a) VALUES (1); UPDATE n SET a = 2; SELECT count(*) FROM log", "0");
+    GIVES("ALTER TABLE n ADD watched; UPDATE n SET watched = 1; SELECT count(*) FROM log", "1");
+    DO("CREATE TABLE keyed(a PRIMARY KEY) WITHOUT ROWID");
+    BALKS("DROP INDEX IF EXISTS sqlite_autoindex_keyed_1", "cannot be dropped");
+}
+END_TEST
+
+START_TEST(a_renamed_column_does_not_capture_a_string)
+{
+    DO("CREATE TABLE s(a, b CHECK(b <> \"z\"), g AS (a || \"z\")); CREATE TABLE log(x);"
+       "CREATE VIEW v AS SELECT a, \"z\"'alias' FROM s;"
+       "CREATE TRIGGER n AFTER INSERT ON s BEGIN INSERT INTO log SELECT \"Z\" FROM s; END;"
+       "ALTER TABLE s RENAME a TO z");
+    BALKS("INSERT INTO s VALUES (1, 'z')", "CHECK");
+    GIVES("INSERT INTO s VALUES (1, 1); SELECT * FROM s, v, log", "1|1|1z|1|z|Z");
+}
+END_TEST
+
+#define MALFORMED(text) BALKS(text, "malformed JSON")
+
+static void add_failing_column(void)
+{
+    DO("CREATE TABLE doc(id INTEGER PRIMARY KEY, spare, j);"
+       "INSERT INTO doc VALUES (1, 0, '{\"k\":\"Ab\"}'), (2, 0, 'text'), (3, 0, '{}');"
+       "ALTER TABLE doc ADD k TEXT COLLATE NOCASE AS (j ->> 'k')");
+}
+
+START_TEST(a_virtual_column_fails_only_where_it_is_read)
+{
+    add_failing_column();
+    GIVES("SELECT id, k FROM doc WHERE json_valid(j); PRAGMA integrity_check", "1|Ab;3|NULL;ok");
+    GIVES("SELECT id FROM (SELECT * FROM doc WHERE id = 1) WHERE k = 'aB'", "1");
+    GIVES("SELECT d.k FROM t LEFT JOIN doc d ON d.id = 4 * a - 3", "Ab;NULL");
+    MALFORMED("SELECT * FROM doc");
+    MALFORMED("SELECT count(*) FROM doc WHERE k IS NULL");
+    MALFORMED("SELECT count(*) FROM doc JOIN doc AS other USING (k)");
+    MALFORMED("DELETE FROM doc WHERE k IS NULL");
+    MALFORMED("UPDATE doc SET spare = 1");
+    MALFORMED("INSERT INTO doc(j) VALUES ('more text')");
+    MALFORMED("CREATE INDEX by_k ON doc(k)");
+    MALFORMED("CREATE INDEX by_k ON doc(length(k))");
+    DO("UPDATE doc SET j = '{\"k\":7}' WHERE NOT json_valid(j); CREATE INDEX by_k ON doc(k)");
+    GIVES("SELECT id FROM doc INDEXED BY by_k WHERE k = 7", "2");
+}
+END_TEST
+
+START_TEST(a_failed_value_survives_other_changes_of_its_table)
+{
+    add_failing_column();
+    DO("ALTER TABLE doc ADD longer AS (ifnull(k, '') || '!'); ALTER TABLE doc ADD n AS (id * 2);"
+       "ALTER TABLE doc DROP spare; ALTER TABLE doc RENAME j TO body; ALTER TABLE doc RENAME TO d");
+    GIVES("SELECT n FROM d; SELECT longer FROM d WHERE id <> 2", "2;4;6;Ab!;!");
+    MALFORMED("SELECT longer FROM d WHERE id = 2");
+    MALFORMED("ALTER TABLE d ADD kept AS (k) STORED");
+    MALFORMED("ALTER TABLE d ADD needed AS (ifnull(k, 0)) NOT NULL");
+    MALFORMED("ALTER TABLE d ADD checked AS (body ->> 'n') CHECK (checked > 0)");
+    GIVES("DELETE FROM d WHERE id = 2; SELECT k, longer FROM d", "Ab|Ab!;NULL|!");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("alter");
@@ -265,6 +335,10 @@ int main(void)
     tcase_add_test(cases, each_database_tells_the_version_of_its_own_schema);
     tcase_add_test(cases, a_view_may_group_by_an_outer_column);
     tcase_add_test(cases, rows_that_are_there_get_a_default_with_casts_and_signs);
+    tcase_add_test(cases, a_column_is_dropped_whatever_else_has_its_name);
+    tcase_add_test(cases, a_renamed_column_does_not_capture_a_string);
+    tcase_add_test(cases, a_virtual_column_fails_only_where_it_is_read);
+    tcase_add_test(cases, a_failed_value_survives_other_changes_of_its_table);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
