@@ -249,7 +249,8 @@ START_TEST(a_column_is_dropped_whatever_else_has_its_name)
        "CREATE INDEX k ON n(lower(a) || 'n' COLLATE nocase); CREATE TABLE log(x);"
        "CREATE TRIGGER g AFTER UPDATE OF watched ON n BEGIN INSERT INTO log VALUES (1); END");
     DO("ALTER TABLE n DROP lower; ALTER TABLE n DROP nocase; ALTER TABLE n DROP k;"
-       "ALTER TABLE n DROP n; ALTER TABLE n DROP watched; ALTER TABLE n DROP parent");
+       "ALTER TABLE n DROP n; ALTER TABLE n DROP watched; ALTER TABLE n DROP parent;"
+       "DROP TABLE below");
     BALKS("ALTER TABLE n DROP a", "index \"k\"");
     BALKS("ALTER TABLE n DROP child", "SDB_INVALID: error in table n after drop column:");
     GIVES("INSERT INTO n(a) VALUES (1); UPDATE n SET a = 2; SELECT count(*) FROM log", "0");

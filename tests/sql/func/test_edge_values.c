@@ -164,6 +164,37 @@ START_TEST(a_call_takes_1000_arguments)
 }
 END_TEST
 
+START_TEST(dates_move_to_the_end_of_a_period_or_back_to_a_weekday)
+{
+    GIVES("SELECT datetime('2024-02-06 10:00', column1, 'subsec') FROM (VALUES ('end of day'), "
+          "('END OF month'), ('end of year'), ('end of week'), ('end of '))",
+          "2024-02-06 23:59:59.999;2024-02-29 23:59:59.999;2024-12-31 23:59:59.999;NULL;NULL");
+    GIVES("SELECT date('2023-02-31', 'end of month'), date('2023-12-06', 'end of month')",
+          "2023-02-28|2023-12-31");
+    GIVES("SELECT date('2024-03-06', 'weekday ' || value) FROM generate_series(-7, -1)",
+          "NULL;2024-03-02;2024-03-01;2024-02-29;2024-03-06;2024-03-05;2024-03-04");
+}
+END_TEST
+
+START_TEST(format_writes_json_strings)
+{
+    GIVES("SELECT format('%J|%j|%J|%j|', char(1, 34, 92, 10), 'a\"/', NULL, NULL)",
+          "\"\\u0001\\\"\\\\\\n\"|a\\\"/|null||");
+    GIVES("SELECT format('%5J|%-3j|%.2J|%!.2J|%!3j|%J', 'a', 'b', 'éab', 'éab', 'é', 1.5)",
+          "  \"a\"|b  |\"é\"|\"éa\"|  é|\"1.5\"");
+    GIVES("SELECT count(*) FROM generate_series(1, 300) "
+          "WHERE format('%J', char(value)) ->> '$' = char(value)", "300");
+}
+END_TEST
+
+START_TEST(an_object_aggregate_skips_null_labels)
+{
+    GIVES("SELECT json_group_object(column1, 1), json(jsonb_group_object(column1, 1)), "
+          "json_group_object(NULL, 1) FROM (VALUES (NULL), ('a'), (NULL))",
+          "{\"a\":1}|{\"a\":1}|{}");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("edge values");
@@ -183,6 +214,9 @@ int main(void)
     tcase_add_test(cases, json_paths_may_be_null_or_lead_nowhere);
     tcase_add_test(cases, json_array_insert_shifts_elements);
     tcase_add_test(cases, a_call_takes_1000_arguments);
+    tcase_add_test(cases, dates_move_to_the_end_of_a_period_or_back_to_a_weekday);
+    tcase_add_test(cases, format_writes_json_strings);
+    tcase_add_test(cases, an_object_aggregate_skips_null_labels);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

@@ -485,6 +485,21 @@ START_TEST(new_builtin_does_not_stand_in_for_a_stored_function)
 }
 END_TEST
 
+START_TEST(results_without_the_newer_modifiers_are_migrated)
+{
+    teardown();
+    open_golden("semantics4.db", 0);
+    for (int is_migrated = 0; is_migrated < 2; is_migrated++) {
+        GIVES("SELECT due FROM bill", "2024-02-29");
+        GIVES("SELECT id FROM note WHERE date(day, 'weekday -1') = '2024-03-04'", "1");
+        GIVES("SELECT id FROM note WHERE format('%J', body) = json_quote('a\"b')", "1");
+        DO("DELETE FROM note WHERE id = 2; UPDATE bill SET id = 2");
+    }
+    GIVES("PRAGMA integrity_check; SELECT id FROM note INDEXED BY note_week "
+          "WHERE date(day, 'weekday -1') > ''", "ok;1");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("migration");
@@ -512,6 +527,7 @@ int main(void)
     tcase_add_test(cases, only_affected_definitions_exclude_earlier_releases);
     tcase_add_test(cases, every_spelling_of_a_changed_operation_is_found);
     tcase_add_test(cases, new_builtin_does_not_stand_in_for_a_stored_function);
+    tcase_add_test(cases, results_without_the_newer_modifiers_are_migrated);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

@@ -21,6 +21,17 @@ def connect(verdict, action, *names):
     return db
 
 
+class EmptyStatements(unittest.TestCase):
+    def test_are_skipped_before_a_statement(self):
+        db = sqlite3.connect(":memory:", isolation_level=None)
+        db.execute("; /* a */ ; begin")
+        self.assertTrue(db.in_transaction)
+        self.assertEqual(db.execute(";;SELECT 1").fetchall(), [(1,)])
+        self.assertEqual(db.execute("; ; -- nothing").fetchall(), [])
+        db.execute(";commit")
+        self.assertFalse(db.in_transaction)
+
+
 class Authorizer(unittest.TestCase):
     def test_deny_fails_the_statement(self):
         for statement, *question in [
