@@ -8,11 +8,13 @@
 #include "sql-lite-frontend/sqlite3/vtab_copy.h"
 
 #include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sdb/convert.h>
 
 #include "engine/base/ascii.h"
+#include "sql-lite-frontend/models/text/fts_locale_mark.h"
 
 /* ---- tokens of a definition --------------------------------------------------------------- */
 
@@ -301,6 +303,51 @@ static void write_stored_rows(struct builder *b)
     write_rows_target(b, false);
 }
 
+/* Column `i` of NAME_content as sdb's fts5_locale() returns it, in SQL that SQLite also runs. */
+static void add_localized_column(struct builder *b, unsigned i)
+{
+    char number[16], byte[3];
+
+    (void)snprintf(number, sizeof number, "%u", i);
+    if (b->columns[i].is_unindexed) {
+        add(b, ", c%s", number);
+        return;
+    }
+    add(b, ", iif(l%s IS NULL, c%s, CAST(x'", number, number);
+    for (size_t k = 0; k < sizeof fts_locale_mark; k++) {
+        (void)snprintf(byte, sizeof byte, "%02x", fts_locale_mark[k]);
+        add(b, byte);
+    }
+    add(b, "' || l%s || x'00' || c%s AS BLOB))", number, number);
+}
+
+/* The locales of an fts5 table are in its shadow table. */
+static void write_localized_rows(struct builder *b)
+{
+    struct vtab_copy *copy = b->copy;
+
+    if (copy->to_sqlite) {
+        write_stored_rows(b);
+        begin(b, &copy->count_locales);
+        add(b, "SELECT count(*) FROM ");
+        add_table(b, "");
+        add(b, " WHERE 0");
+        for (unsigned i = 0; i < copy->column_count; i++) {
+            char number[16];
+
+            (void)snprintf(number, sizeof number, "%u", i);
+            add(b, " OR fts5_get_locale(\"%w\", %s) NOT NULL", copy->name, number);
+        }
+        return;
+    }
+    begin(b, &copy->rows.select);
+    add(b, "SELECT id");
+    for (unsigned i = 0; i < copy->column_count; i++) add_localized_column(b, i);
+    add(b, " FROM ");
+    add_table(b, "_content");
+    write_rows_target(b, false);
+}
+
 /* Each column is a list of HEX:offset. With detail=none, all tokens go to the first one. */
 static void write_token_rows(struct builder *b)
 {
@@ -403,6 +450,8 @@ static void read_option(struct vtab_copy *copy, struct token key, struct token v
         copy->has_sizes = !is_word(value, "0");
     } else if (is_prefix_of(key, "tokenize")) {
         copy->has_tokenize_option = true;
+    } else if (is_prefix_of(key, "locale")) {
+        copy->has_locales = is_word(value, "1");
     } else if (is_word(key, "contentless_unindexed")) {
         copy->keeps_unindexed = is_word(value, "1");
     }
@@ -498,7 +547,8 @@ static void write_steps(struct builder *b)
     if (model) write_model_step(b, &model->rows, &b->copy->rows);
     if (kind == VTAB_RTREE) write_all_rows(b, b->copy->arg_count);
     if (kind >= VTAB_TEXT_STORED && !b->copy->fts3_version) write_settings(b);
-    if (kind == VTAB_TEXT_STORED) write_stored_rows(b);
+    if (kind == VTAB_TEXT_STORED && b->copy->has_locales) write_localized_rows(b);
+    else if (kind == VTAB_TEXT_STORED) write_stored_rows(b);
     if (kind > VTAB_TEXT_STORED && b->copy->fts3_version) write_fts4_token_rows(b);
     else if (kind > VTAB_TEXT_STORED) write_token_rows(b);
     if (kind == VTAB_TEXT_EXTERNAL) write_rebuild(b);
@@ -538,7 +588,7 @@ void vtab_copy_done(struct vtab_copy *copy)
 {
     char *const owned[] = {copy->module,        copy->setup,       copy->settings.select,
                            copy->settings.into, copy->rows.select, copy->rows.into,
-                           copy->can_rebuild,   copy->rebuild};
+                           copy->can_rebuild,   copy->rebuild,     copy->count_locales};
 
     for (size_t i = 0; i < sizeof owned / sizeof *owned; i++) free(owned[i]);
     *copy = (struct vtab_copy){.kind = VTAB_OF_PROGRAM};

@@ -45,9 +45,10 @@ struct vtab_copy {
     unsigned arg_count, column_count;
     unsigned auxiliary_count; /* of an R*Tree's columns */
     size_t arguments_at;      /* the offset in the definition after the opening parenthesis */
-    bool has_content_option, has_tokenize_option, has_sizes, keeps_unindexed;
+    bool has_content_option, has_tokenize_option, has_sizes, keeps_unindexed, has_locales;
     char *setup;             /* NULL, or statements to run on the source first */
     struct vtab_step settings, rows;
+    char *count_locales; /* NULL, or a query of the rows whose locales SQLite cannot be given */
     bool rows_are_tokens;
     bool cannot_copy_rows; /* they are FTS4's tokens, which SQLite neither lists nor accepts */
     /* External content: if this query returns 1, skip `rows` and run `rebuild` at the very end. */

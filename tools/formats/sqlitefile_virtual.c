@@ -129,6 +129,9 @@ static int export_virtual(struct copy *c, const struct object *o, const struct v
         return STATUS_DONE;
     }
     if (vtab->kind == VTAB_UNCOPYABLE) return tool_fail(c->tool, "%s: %s", o->name, sdb_errmsg());
+    if (vtab->count_locales && ask_source(c, vtab->count_locales))
+        return tool_fail(c->tool, "the locales in FTS5 table %s cannot be written to SQLite; "
+                         "export its rows with --table", o->name);
     if (vtab->model && !vtab->model->sqlite_columns) {
         tool_note("sdb: skipped %s %s: SQLite has none; export it with --table", vtab->model->noun,
                   o->name);

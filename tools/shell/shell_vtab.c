@@ -141,6 +141,10 @@ static void write_full_text(struct bytebuf *to, const struct vtab_copy *copy)
         bytebuf_add_format(to, "%s;", copy->rebuild);
         return;
     }
+    if (copy->has_locales) {
+        bytebuf_add_format(to, "INSERT INTO %s %s;", copy->rows.into, copy->rows.select);
+        return;
+    }
     if (copy->fts3_version) {
         bytebuf_add_format(to, "INSERT INTO %s SELECT * FROM ", copy->rows.into);
         add_shadow(to, copy, "content");

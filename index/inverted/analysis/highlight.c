@@ -152,6 +152,18 @@ static sdb_status render_token(void *context, const struct text_token *token)
     return SDB_OK;
 }
 
+static sdb_status tokenize_column(const struct text_highlight *highlight, uint32_t column,
+                                  sdb_slice text, text_token_fn emit, void *context)
+{
+    struct tokenizer *tokenizer = highlight->tokenizer;
+    sdb_status status;
+
+    tokenizer->locale = highlight->locales ? highlight->locales[column] : NULL;
+    status = sdb__tokenizer_run(tokenizer, TOKENIZE_AUX, text.data, text.size, emit, context);
+    tokenizer->locale = NULL;
+    return status;
+}
+
 /* Renders up to the last token of the range, or of the last span. */
 static sdb_status render(struct renderer *r, uint32_t column)
 {
@@ -161,8 +173,7 @@ static sdb_status render(struct renderer *r, uint32_t column)
     do {
         next_span(r);
     } while (r->span_first >= 0 && r->span_first < r->first);
-    status = sdb__tokenizer_run(r->highlight->tokenizer, TOKENIZE_AUX, r->text.data, r->text.size,
-                                render_token, r);
+    status = tokenize_column(r->highlight, column, r->text, render_token, r);
     if (status != SDB_OK && status != SDB_END) return status;
     return set_open(r, false);
 }
@@ -302,8 +313,7 @@ static sdb_status find_best_window(struct snippet_search *s, uint32_t column, ui
         s->after_stop = false;
         s->token_count = 0;
         s->sentence_count = 0;
-        status = sdb__tokenizer_run(highlight->tokenizer, TOKENIZE_AUX, s->text, s->text_size,
-                                    find_sentences, s);
+        status = tokenize_column(highlight, column, texts[column], find_sentences, s);
         if (status == SDB_OK) score_column(s, column, all);
     }
     sdb__mem_free(highlight->allocator, s->sentences);

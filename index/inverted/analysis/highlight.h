@@ -26,6 +26,7 @@ struct text_highlight {
     size_t instance_count;
     const char *open, *close; /* inserted around each match; NULL inserts nothing */
     bool escape_html;         /* escapes & < > " ' in the document, not in markers or ellipsis */
+    const char *const *locales; /* for the tokenizer, by column; may be NULL */
 };
 
 /* Appends `text`, the value of `column`, with its matches marked, to `out`. It adds no NUL. */

@@ -30,6 +30,7 @@ struct text_term {
     unsigned max_edits;        /* FUZZY: 1 or 2, counted in characters */
     struct text_term *synonym; /* a list of alternatives of the same kind; or NULL */
     bool continues;            /* the next term of the phrase belongs to the same word */
+    bool ignores_data;         /* EXACT, PREFIX: terms are compared only up to a NUL (tokendata) */
 };
 
 /* Terms at consecutive positions. Any of them may be of any kind. */

@@ -47,6 +47,27 @@ static sdb_status visit_affix(struct search_state *state, const struct inv_segme
     return status;
 }
 
+/* For `ignores_data`. In the dictionary, a key comes just before the terms that add data to it. */
+static sdb_status visit_keyed(struct search_state *state, const struct inv_segment *segment,
+                              const struct text_term *term, visit_fn visit, void *context)
+{
+    struct inv_terms *terms = &state->terms;
+    const struct text_term key = {.text = term->text, .kind = TEXT_TERM_PREFIX,
+                                  .size = (uint32_t)strnlen((const char *)term->text, term->size)};
+    sdb_status status;
+
+    if (term->kind == TEXT_TERM_PREFIX) return visit_affix(state, segment, &key, visit, context);
+    status = sdb__inv_terms_seek(terms, segment, (sdb_slice){key.text, key.size});
+    for (; status == SDB_OK && search_work(state, 1); status = sdb__inv_terms_next(terms)) {
+        const uint8_t *text = terms->text.data;
+
+        if (!has_affix(terms->text, &key) || (terms->text.size > key.size && text[key.size]) ||
+            !visit(state, &terms->term, context))
+            break;
+    }
+    return status;
+}
+
 /* The target is often near, and a step costs much less than a seek. */
 static sdb_status skip_terms(struct inv_terms *terms, const struct inv_segment *segment,
                              sdb_slice target)
@@ -86,7 +107,9 @@ static bool visit_terms(struct search_state *state, const struct term_source *so
     for (const struct text_term *term = source->term; term; term = term->synonym) {
         sdb_status status;
 
-        if (term->kind == TEXT_TERM_EXACT) {
+        if (term->ignores_data && term->kind <= TEXT_TERM_PREFIX) {
+            status = visit_keyed(state, source->segment, term, visit, context);
+        } else if (term->kind == TEXT_TERM_EXACT) {
             status = sdb__inv_terms_find(&state->terms, source->segment,
                                          (sdb_slice){term->text, term->size});
             if (status == SDB_OK) (void)visit(state, &state->terms.term, context);

@@ -6,6 +6,7 @@
 
 #include "engine/base/status.h"
 #include "engine/text/hex.h"
+#include "sql-lite-frontend/models/text/fts_locale.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 
 enum { BATCH_POSTINGS = 65536 };
@@ -181,11 +182,23 @@ sdb_status sdb__text_copy_index(struct text_copy *f, sdb_status (*stage_all)(voi
 static sdb_status copy_stored_row(void *context, const struct sqlite_row *row)
 {
     struct text_copy *f = context;
+    struct arena localized = {.allocator = f->allocator};
+    unsigned next_locale = 1 + f->config.column_count; /* one for each indexed column */
+    sdb_status status = sdb__convert_bind(f->c, f->insert, 2, value_int(row->rowid));
 
-    TRY(sdb__convert_bind(f->c, f->insert, 2, value_int(row->rowid)));
-    for (unsigned i = 0; i < fts_row_width(&f->config); i++)
-        TRY(sdb__convert_bind(f->c, f->insert, FIRST_COLUMN + i, sqlite_column(row, i + 1)));
-    return sdb__convert_insert(f->c, f->insert);
+    for (unsigned i = 0; status == SDB_OK && i < fts_row_width(&f->config); i++) {
+        struct value value = sqlite_column(row, i + 1);
+
+        if (f->config.locale && !f->config.unindexed[i]) {
+            const struct value locale = sqlite_column(row, next_locale++);
+
+            status = sdb__fts_locale_attach(&localized, &locale, &value);
+        }
+        if (status == SDB_OK) status = sdb__convert_bind(f->c, f->insert, FIRST_COLUMN + i, value);
+    }
+    if (status == SDB_OK) status = sdb__convert_insert(f->c, f->insert);
+    sdb__arena_done(&localized);
+    return status;
 }
 
 sdb_status sdb__text_copy_rows(struct text_copy *f)

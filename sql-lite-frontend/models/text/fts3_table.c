@@ -84,7 +84,7 @@ static sdb_status apply_language(struct fts_table *table, struct method_change *
     row[count] = change->values[column];
     if (change->kind == CHANGE_UPDATE && !change->assigned[column]) {
         const sdb_status status = sdb__fts_content_get(table, change->run, change->old_rowid.i,
-                                                       &(struct fts_row){row, NULL, arena});
+                                                       &(struct fts_row){row, NULL, arena, false});
 
         if (status != SDB_NOTFOUND) TRY(status);
     }

@@ -6,6 +6,7 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/exec/own.h"
+#include "sql-lite-frontend/models/text/fts_locale.h"
 
 int sdb__fts5_code(sdb_status status)
 {
@@ -181,4 +182,9 @@ static sdb_status hand_out_api(const struct call *call, const struct value *cons
     return SDB_OK;
 }
 
-const struct function sdb__fts5_functions[] = {{.name = "fts5", 1, 1, IMPURE, hand_out_api}, {0}};
+const struct function sdb__fts5_functions[] = {
+    {.name = "fts5", 1, 1, IMPURE, hand_out_api},
+    {.name = "fts5_insttoken", 1, 1, PURE, sdb__fts5_insttoken},
+    {.name = "fts5_locale", 2, 2, PURE, sdb__fts5_locale},
+    {0},
+};

@@ -63,7 +63,7 @@ static sdb_status delete_all(struct fts_table *table, struct method_change *chan
 static sdb_status rebuild(struct fts_table *table, struct method_change *change)
 {
     struct arena texts = {.allocator = table->instance->allocator};
-    const struct fts_row row = {.values = table->row, .arena = &texts};
+    const struct fts_row row = {.values = table->row, .arena = &texts, .is_localized = true};
     struct fts_rows rows;
     sdb_status status;
 

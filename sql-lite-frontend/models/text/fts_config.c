@@ -226,7 +226,6 @@ static sdb_status add_prefixes(struct fts_config *config, const char *value)
 static sdb_status add_option(struct table_parser *parser, const char *name, const char *value)
 {
     struct fts_config *config = parser->config;
-    bool unused; /* locale and tokendata affect only tokenizers that a program defines */
 
     if (abbreviates(name, "prefix")) return add_prefixes(config, value);
     if (abbreviates(name, "tokenize")) return set_once(&config->tokenize, "tokenize", value);
@@ -238,9 +237,9 @@ static sdb_status add_option(struct table_parser *parser, const char *name, cons
     if (abbreviates(name, "content_rowid"))
         return set_once(&config->content_rowid, "content_rowid", value);
     if (abbreviates(name, "columnsize")) return set_flag(&config->columnsize, "columnsize", value);
-    if (abbreviates(name, "locale")) return set_flag(&unused, "locale", value);
+    if (abbreviates(name, "locale")) return set_flag(&config->locale, "locale", value);
     if (abbreviates(name, "detail")) return set_detail(config, value);
-    if (abbreviates(name, "tokendata")) return set_flag(&unused, "tokendata", value);
+    if (abbreviates(name, "tokendata")) return set_flag(&config->tokendata, "tokendata", value);
     return FAIL(SDB_INVALID, "unrecognized option: \"%s\"", name);
 }
 

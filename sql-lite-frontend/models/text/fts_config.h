@@ -36,7 +36,7 @@ struct fts_config {
     enum text_query_detail detail;
     enum fts_content content;
     const char *content_table, *content_rowid; /* FTS_CONTENT_EXTERNAL */
-    bool columnsize, contentless_delete, contentless_unindexed;
+    bool columnsize, contentless_delete, contentless_unindexed, locale, tokendata;
     struct fts_rank rank; /* the default; an fts5 table may store another */
     unsigned prefix_count;
     uint16_t prefix_lengths[FTS_PREFIXES_MAX]; /* only of FTS5 */
@@ -52,6 +52,12 @@ struct fts_config {
 static inline unsigned fts_row_width(const struct fts_config *config)
 {
     return config->column_count + (config->language != NULL);
+}
+
+/* A stored record may go on with the locale of each column. */
+static inline unsigned fts_record_width(const struct fts_config *config)
+{
+    return config->locale ? 2 * config->column_count : fts_row_width(config);
 }
 
 static inline const char *fts_row_name(const struct fts_config *config, unsigned column)

@@ -13,6 +13,7 @@
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/schema/rowkey.h"
+#include "sql-lite-frontend/models/text/fts_locale.h"
 #include "sql-lite-frontend/models/text/fts_table.h"
 
 static sdb_status set_column(const struct fts_row *row, unsigned column, struct value value)
@@ -52,11 +53,14 @@ static sdb_status decode_record(struct fts_table *table, sdb_slice record,
                                 const struct fts_row *row)
 {
     const unsigned count = fts_row_width(&table->config);
+    const unsigned width = row->is_localized ? fts_record_width(&table->config) : count;
 
-    for (unsigned i = 0; i < count; i++) table->row[i] = value_null();
-    if (!sdb__record_get(record.data, record.size, table->numbers, count, table->row,
+    for (unsigned i = 0; i < width; i++) table->row[i] = value_null();
+    if (!sdb__record_get(record.data, record.size, table->numbers, width, table->row,
                          table->fields))
         return damaged_record(table);
+    for (unsigned i = count; i < width; i++)
+        TRY(sdb__fts_locale_attach(row->arena, &table->row[i], &table->row[i - count]));
     for (unsigned i = 0; i < count; i++) TRY(set_column(row, i, table->row[i]));
     return SDB_OK;
 }
@@ -69,9 +73,29 @@ static sdb_status get_record(struct fts_table *table, sdb_txn *txn, int64_t rowi
     return sdb_get(txn, records(table), (sdb_slice){key, sizeof key}, out);
 }
 
+/* Fills table->row with the texts and their locales. Returns how many values the record needs. */
+static unsigned separate_locales(struct fts_table *table, const struct value *values)
+{
+    const unsigned count = table->config.column_count;
+    unsigned width = count;
+
+    for (unsigned i = 0; i < count; i++) {
+        const char *locale;
+
+        table->row[i] = values[i];
+        locale = sdb__fts_locale_take(&table->row[i]);
+        table->row[count + i] = value_null();
+        if (!locale || table->config.unindexed[i]) continue;
+        table->row[count + i] = value_text(locale, strlen(locale));
+        width = count + i + 1;
+    }
+    return width;
+}
+
 sdb_status sdb__fts_record_put(struct fts_table *table, int64_t rowid, const struct value *values)
 {
     const struct fts_config *config = &table->config;
+    unsigned width = fts_row_width(config);
     uint8_t key[ROW_NUMBER_SIZE];
 
     if (config->content == FTS_CONTENT_NONE) {
@@ -79,9 +103,13 @@ sdb_status sdb__fts_record_put(struct fts_table *table, int64_t rowid, const str
             table->row[i] = config->unindexed[i] ? values[i] : value_null();
         values = table->row;
     }
+    if (config->locale) {
+        width = separate_locales(table, values);
+        values = table->row;
+    }
     put_row_number(key, rowid);
     table->record.size = 0;
-    TRY(sdb__record_put(table->instance->allocator, &table->record, values, fts_row_width(config)));
+    TRY(sdb__record_put(table->instance->allocator, &table->record, values, width));
     return sdb_put(table->instance->txn, records(table), (sdb_slice){key, sizeof key},
                    (sdb_slice){table->record.data, table->record.size});
 }
@@ -176,8 +204,12 @@ static sdb_status step_external(struct fts_table *table, struct run *run, sdb_st
     table->is_in_content = true;
     status = sdb__method_step(run, stmt);
     table->is_in_content = false;
-    for (unsigned i = 0; status == SDB_OK && i < fts_row_width(&table->config); i++)
-        status = set_column(row, i, *sdb__method_column(stmt, i + 1));
+    for (unsigned i = 0; status == SDB_OK && i < fts_row_width(&table->config); i++) {
+        struct value value = *sdb__method_column(stmt, i + 1);
+
+        if (table->config.locale && !row->is_localized) (void)sdb__fts_locale_take(&value);
+        status = set_column(row, i, value);
+    }
     return status;
 }
 

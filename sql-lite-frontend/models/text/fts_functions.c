@@ -10,13 +10,15 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/models/text/fts3.h"
 #include "sql-lite-frontend/models/text/fts5_registry.h"
+#include "sql-lite-frontend/models/text/fts_locale.h"
 
 /* ---- finding a function -------------------------------------------------------------------- */
 
 const struct fts_definition sdb__fts_builtins[] = {
     {"match", FTS_NO_FUNCTION, 1, 1},   {"bm25", FTS_BM25, 0, UINT_MAX},
     {"tfidf", FTS_TFIDF, 0, UINT_MAX},  {"highlight", FTS_HIGHLIGHT, 3, 3},
-    {"snippet", FTS_SNIPPET, 5, 5},     {"matchinfo", FTS3_MATCHINFO, 0, 1},
+    {"snippet", FTS_SNIPPET, 5, 5},     {"fts5_get_locale", FTS_GET_LOCALE, 1, 1},
+    {"matchinfo", FTS3_MATCHINFO, 0, 1},
     {"offsets", FTS3_OFFSETS, 0, 0},    {"snippet", FTS3_SNIPPET, 0, 5},
     {"describe", FTS_DESCRIBE, 1, 1},   {"combine", FTS_COMBINE, 1, 1},
     {"rank", FTS_RANK, 1, 1},
@@ -27,7 +29,7 @@ static const struct fts_definition *find_definition(const struct fts_table *tabl
     const bool is_fts3 = table->config.fts3_version;
     const struct fts5_registry *registry = sdb__fts5_registry(table->instance->sql);
     const struct fts5_entry *own = registry ? sdb__fts5_entry(registry->functions, name) : NULL;
-    const int last = is_fts3 ? FTS3_SNIPPET : FTS_SNIPPET;
+    const int last = is_fts3 ? FTS3_SNIPPET : FTS_GET_LOCALE;
 
     if (own && !is_fts3) return &own->definition;
     for (int i = is_fts3 ? FTS3_MATCHINFO : FTS_BM25; i <= last; i++)
@@ -126,7 +128,7 @@ sdb_status sdb__fts_read_texts(struct fts_match *match, int64_t rowid, int colum
     const unsigned count = fts_row_width(&table->config);
     bool *needed = sdb__arena_alloc(arena, count);
     sdb_slice *texts = sdb__arena_alloc(arena, count * sizeof *texts);
-    const struct fts_row row = {table->row, needed, arena};
+    const struct fts_row row = {table->row, needed, arena, false};
     sdb_status status;
 
     if (!needed || !texts) return SDB_NOMEM;
@@ -147,6 +149,42 @@ sdb_status sdb__fts_read_texts(struct fts_match *match, int64_t rowid, int colum
             texts[i] = (sdb_slice){text.size ? text.data : (const uint8_t *)"", text.size};
     }
     return status;
+}
+
+sdb_status sdb__fts_read_locales(struct fts_match *match, int64_t rowid, struct arena *arena,
+                                 const char *const **out)
+{
+    struct fts_table *table = match->table;
+    const struct fts_config *config = &table->config;
+    const char **locales =
+        (const char **)sdb__arena_alloc(arena, config->column_count * sizeof(const char *));
+    sdb_status status = SDB_NOTFOUND;
+
+    if (!locales) return SDB_NOMEM;
+    *out = locales;
+    if (config->locale)
+        status = sdb__fts_content_get(table, match->run, rowid,
+                                      &(struct fts_row){table->row, NULL, arena, true});
+    for (unsigned i = 0; i < config->column_count; i++)
+        locales[i] = status == SDB_OK && !config->unindexed[i]
+                         ? sdb__fts_locale_take(&table->row[i]) : NULL;
+    return status == SDB_NOTFOUND ? SDB_OK : status;
+}
+
+static sdb_status get_locale(struct fts_match *match, struct value column, int64_t rowid,
+                             struct arena *arena, struct value *out)
+{
+    const char *const *locales;
+
+    if (column.type == VALUE_TEXT) TRY(sdb__value_apply(arena, AFFINITY_NUMERIC, &column));
+    if (column.type != VALUE_INT)
+        return FAIL(SDB_INVALID, "non-integer argument passed to function fts5_get_locale()");
+    if (!fts_is_text_column(match->table, int_argument(&column)))
+        return FAIL(SDB_INVALID, "column index out of range");
+    TRY(sdb__fts_read_locales(match, rowid, arena, &locales));
+    *out = locales[column.i] ? value_text(locales[column.i], strlen(locales[column.i]))
+                             : value_null();
+    return SDB_OK;
 }
 
 /* Leaves the result in `text`, or sets *out_is_null. `scratch` holds the row meanwhile. */
@@ -170,6 +208,7 @@ static sdb_status mark_up(struct fts_match *match, const struct fts_call *call, 
     *out_is_null = column >= 0 && !texts[column].data;
     if (*out_is_null) return SDB_OK;
     TRY(sdb__fts_tokenizer(table, &highlight.tokenizer));
+    if (table->config.locale) TRY(sdb__fts_read_locales(match, rowid, scratch, &highlight.locales));
     if (match->query) highlight.query = match->query;
     TRY(sdb__fts_match_instances(match, rowid, &highlight.instances, &highlight.instance_count));
     /* As in FTS5, the snippet of an unindexed column is its whole text. */
@@ -196,6 +235,8 @@ sdb_status sdb__fts_evaluate(struct fts_match *match, const struct fts_call *cal
         return FAIL(SDB_INVALID, "wrong number of arguments to function %s()",
                     call->definition->name);
     if (call->function == FTS_PROGRAM) return sdb__fts5_evaluate(match, call, rowid, arena, out);
+    if (call->function == FTS_GET_LOCALE)
+        return get_locale(match, *call->args[0], rowid, arena, out);
     if (match->table->config.fts3_version)
         return sdb__fts3_evaluate(match, call, rowid, arena, out);
     status = mark_up(match, call, rowid, &scratch, &text, &is_null);

@@ -5,6 +5,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/models/text/fts5_registry.h"
+#include "sql-lite-frontend/models/text/fts_locale.h"
 
 enum { ENTRY_HEAD_SIZE = 7, VALUE_TAIL_SIZE = 12 };
 
@@ -55,6 +56,24 @@ sdb_status sdb__fts_query_value_read(const struct fts_table *table, const struct
     return SDB_OK;
 }
 
+/* Parses the operand of MATCH, which may have a locale. */
+static sdb_status parse_match(const struct fts_table *table,
+                              const struct text_query_options *options, struct value text,
+                              struct text_query **out)
+{
+    sdb_status status;
+
+    options->tokenizer->locale = sdb__fts_locale_take(&text);
+    status = sdb__text_query_parse(options, (const char *)text.data, text.size, out, NULL);
+    options->tokenizer->locale = NULL;
+    for (uint32_t i = 0; status == SDB_OK && table->config.tokendata && i < (*out)->phrase_count;
+         i++)
+        for (uint32_t k = 0; k < (*out)->phrases[i]->term_count; k++)
+            for (struct text_term *term = &(*out)->phrases[i]->terms[k]; term; term = term->synonym)
+                term->ignores_data = true;
+    return status;
+}
+
 /* Parses one entry, and adds it to the query of the match. */
 static sdb_status add_condition(struct fts_match *match, enum fts_condition condition,
                                 unsigned column, const char *text, size_t size)
@@ -88,7 +107,7 @@ static sdb_status add_condition(struct fts_match *match, enum fts_condition cond
     }
     if (is_one_column && options.detail == TEXT_QUERY_DETAIL_NONE)
         return FAIL(SDB_INVALID, "fts5: column queries are not supported (detail=none)");
-    TRY(sdb__text_query_parse(&options, text, size, &query, NULL));
+    TRY(parse_match(table, &options, value_blob(text, size), &query));
     status = is_one_column ? sdb__text_query_restrict(query, column) : SDB_OK;
     if (status == SDB_OK) return sdb__text_query_and(&match->query, query);
     sdb__text_query_free(query);

@@ -118,7 +118,7 @@ void sdb__fts_search_close(struct fts_search *search);
 
 enum fts_function {
     FTS_NO_FUNCTION, /* or MATCH itself */
-    FTS_BM25, FTS_TFIDF, FTS_HIGHLIGHT, FTS_SNIPPET,
+    FTS_BM25, FTS_TFIDF, FTS_HIGHLIGHT, FTS_SNIPPET, FTS_GET_LOCALE,
     FTS3_MATCHINFO, FTS3_OFFSETS, FTS3_SNIPPET,
     FTS_DESCRIBE, FTS_COMBINE, FTS_RANK, /* only for fts_rewrite.c */
     FTS_PROGRAM                          /* its definition starts a `struct fts5_entry` */
@@ -160,6 +160,9 @@ SDB_MUST_USE sdb_status sdb__fts_rank_call(const struct fts_table *table,
 /* NULL stays NULL. */
 SDB_MUST_USE sdb_status sdb__fts_string_argument(struct arena *arena, const struct value *value,
                                                  const char **out);
+/* Reads the locale of each column of a row, which is NULL if it has none. */
+SDB_MUST_USE sdb_status sdb__fts_read_locales(struct fts_match *match, int64_t rowid,
+                                              struct arena *arena, const char *const **out);
 /* Reads one column of a row as text, or all if `column` is negative. The others become NULL. */
 SDB_MUST_USE sdb_status sdb__fts_read_texts(struct fts_match *match, int64_t rowid, int column,
                                             struct arena *arena, sdb_slice **out_texts);

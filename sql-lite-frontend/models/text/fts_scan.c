@@ -374,7 +374,7 @@ static sdb_status get_rank(struct cursor *c, int64_t rowid, struct arena *arena,
 static sdb_status add_row(struct cursor *c, struct method_batch *batch)
 {
     const struct fts_table *table = c->table;
-    const struct fts_row row = {c->texts, c->needed, batch->texts};
+    const struct fts_row row = {c->texts, c->needed, batch->texts, false};
     const int text_count = (int)table->config.column_count;
     struct value *const *columns = batch->columns;
     const unsigned at = batch->count;

@@ -42,6 +42,25 @@ static bool is_content_column(const struct fts_config *config, unsigned column)
     return config->content == FTS_CONTENT_STORED || config->unindexed[column];
 }
 
+/* A table with stored content and locale=1 has a column lN for each indexed column. */
+static bool has_locale_column(const struct fts_config *config, unsigned column)
+{
+    return config->locale && config->content == FTS_CONTENT_STORED && !config->unindexed[column];
+}
+
+static void select_locales(struct sql_text *text, const struct fts_table *table)
+{
+    for (unsigned i = 0; i < table->config.column_count; i++) {
+        char rest[40];
+
+        if (!has_locale_column(&table->config, i)) continue;
+        sdb__text_add(text, "fts5_get_locale(");
+        sdb__text_name(text, table->instance->name);
+        (void)snprintf(rest, sizeof rest, ", %u) AS l%u, ", i, i);
+        sdb__text_add(text, rest);
+    }
+}
+
 static void select_content(struct sql_text *text, const struct fts_table *table)
 {
     const struct fts_config *config = &table->config;
@@ -53,6 +72,7 @@ static void select_content(struct sql_text *text, const struct fts_table *table)
         add_content_name(text, config, i);
         sdb__text_add(text, ", ");
     }
+    select_locales(text, table);
     if (config->language) {
         sdb__text_name(text, config->language);
         sdb__text_add(text, " AS langid, ");
@@ -138,6 +158,12 @@ static const char *declare_content(struct parse *p, const struct fts_table *tabl
         if (!is_content_column(config, i)) continue;
         sdb__text_add(&text, ", ");
         add_content_name(&text, config, i);
+    }
+    for (unsigned i = 0; i < config->column_count; i++) {
+        char name[24];
+
+        (void)snprintf(name, sizeof name, ", l%u", i);
+        if (has_locale_column(config, i)) sdb__text_add(&text, name);
     }
     sdb__text_add(&text, config->language ? ", langid)" : ")");
     p->status = sdb__text_keep(&text, p->arena, &columns);

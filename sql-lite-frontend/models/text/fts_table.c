@@ -87,7 +87,7 @@ static sdb_status set_up(struct fts_table *table, bool is_new)
     TRY(configure_table(table));
     table->tag = (uint32_t)sdb__digest(instance->name, strlen(instance->name),
                                        (uint64_t)instance->database);
-    count = fts_row_width(&table->config);
+    count = fts_record_width(&table->config);
     /* Positions are kept at every `detail`: ranking and highlighting then need no content. */
     table->index =
         (struct inv_index){instance->keyspaces[0], table->config.column_count, INV_DETAIL_FULL};

@@ -40,7 +40,7 @@ struct fts_table {
     /* Content. */
     sdb_stmt *lookup;      /* reads one row of the external content table */
     bool is_in_content;    /* a query of that table is being prepared or stepped */
-    struct value *row;     /* scratch space for one row */
+    struct value *row;     /* scratch space for one record */
     struct value **fields; /* &row[0], &row[1], … */
     uint16_t *numbers;     /* 0, 1, … */
     double *weights;       /* scratch space for one ranking */
@@ -124,6 +124,7 @@ struct fts_row {
     struct value *values; /* fts_row_width of them; those that are not needed become NULL */
     const bool *needed;   /* by column; NULL: all */
     struct arena *arena;  /* for text and blobs */
+    bool is_localized;    /* values that have a locale keep it (fts_locale.h) */
 };
 
 /* SDB_INVALID if the table is being used by a query of its own external content. */

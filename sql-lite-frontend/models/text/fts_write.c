@@ -14,6 +14,7 @@
 #include "index/inverted/store/inv_remove.h"
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/models/text/fts3.h"
+#include "sql-lite-frontend/models/text/fts_locale.h"
 
 enum { RANDOM_ROWID_TRIES = 100, TOKENS_PER_CHECK = 65536 };
 
@@ -76,6 +77,7 @@ static sdb_status tokenize_row(struct fts_table *table, const struct value *valu
         table->language = fts_language_of(&values[table->config.column_count]);
     for (unsigned i = 0; i < table->config.column_count; i++) {
         struct value text = values[i];
+        sdb_status status;
 
         if (table->config.unindexed[i] || text.type == VALUE_NULL) continue;
         if (!value_is_bytes(&text)) {
@@ -84,7 +86,10 @@ static sdb_status tokenize_row(struct fts_table *table, const struct value *valu
         }
         feed->column = i;
         feed->positions = 0;
-        TRY(sdb__tokenizer_run(tokenizer, TOKENIZE_DOCUMENT, text.data, text.size, emit, feed));
+        tokenizer->locale = table->config.locale ? sdb__fts_locale_take(&text) : NULL;
+        status = sdb__tokenizer_run(tokenizer, TOKENIZE_DOCUMENT, text.data, text.size, emit, feed);
+        tokenizer->locale = NULL;
+        TRY(status);
     }
     return SDB_OK;
 }
@@ -233,6 +238,13 @@ static sdb_status insert_row(struct fts_table *table, struct method_change *chan
     return put_row(table, change);
 }
 
+static sdb_status replace_row(struct fts_table *table, const struct method_change *change)
+{
+    if (change->rowid.i != change->old_rowid.i && !MUTANT(fts_update_keeps_old_rowid))
+        TRY(sdb__fts_delete_row(table, change->old_rowid.i));
+    return put_row(table, change);
+}
+
 /* Updates the unindexed columns of a contentless row, if it still exists. */
 static sdb_status update_record(struct fts_table *table, const struct method_change *change)
 {
@@ -242,12 +254,33 @@ static sdb_status update_record(struct fts_table *table, const struct method_cha
     return exists ? sdb__fts_record_put(table, change->rowid.i, change->values) : SDB_OK;
 }
 
+/* The columns that an UPDATE does not assign keep their locales, which a scan does not return. */
+static sdb_status update_localized(struct fts_table *table, const struct method_change *change,
+                                   struct arena *arena)
+{
+    const unsigned count = table->config.column_count;
+    struct value *values = sdb__arena_alloc(arena, count * sizeof *values);
+    struct method_change localized = *change;
+    sdb_status status;
+
+    if (!values) return SDB_NOMEM;
+    status = sdb__fts_content_get(table, change->run, change->old_rowid.i,
+                                  &(struct fts_row){values, NULL, arena, true});
+    if (status != SDB_OK && status != SDB_NOTFOUND) return status;
+    for (unsigned i = 0; i < count; i++)
+        if (change->assigned[i] || status == SDB_NOTFOUND) values[i] = change->values[i];
+    localized.values = values;
+    return replace_row(table, &localized);
+}
+
 static sdb_status update_row(struct fts_table *table, struct method_change *change)
 {
     const struct fts_config *config = &table->config;
     const char *name = table->instance->name;
     const bool moves = change->rowid.i != change->old_rowid.i;
+    struct arena old_texts = {.allocator = table->instance->allocator};
     bool sets_any = false, sets_all = true;
+    sdb_status status;
 
     for (unsigned i = 0; i < config->column_count; i++) {
         sets_any |= !config->unindexed[i] && change->assigned[i];
@@ -262,9 +295,10 @@ static sdb_status update_row(struct fts_table *table, struct method_change *chan
         return FAIL(SDB_INVALID,
                     "cannot UPDATE a subset of columns on fts5 contentless-delete table: %s", name);
     if (moves) TRY(check_unique(table, change));
-    if (moves && !MUTANT(fts_update_keeps_old_rowid))
-        TRY(sdb__fts_delete_row(table, change->old_rowid.i));
-    return put_row(table, change);
+    if (!config->locale || config->content == FTS_CONTENT_NONE) return replace_row(table, change);
+    status = update_localized(table, change, &old_texts);
+    sdb__arena_done(&old_texts);
+    return status;
 }
 
 sdb_status sdb__fts_change_row(struct fts_table *table, struct method_change *change)
@@ -277,11 +311,25 @@ sdb_status sdb__fts_change_row(struct fts_table *table, struct method_change *ch
     return sdb__fts_delete_row(table, change->old_rowid.i);
 }
 
+static sdb_status refuse_locales(const struct fts_table *table, const struct method_change *change)
+{
+    if (table->config.locale || table->config.fts3_version || change->kind == CHANGE_DELETE)
+        return SDB_OK;
+    for (unsigned i = 0; i < table->config.column_count; i++) {
+        struct value value = change->values[i];
+
+        if (sdb__fts_locale_take(&value))
+            return FAIL(SDB_INVALID, "fts5_locale() requires locale=1");
+    }
+    return SDB_OK;
+}
+
 sdb_status sdb__fts_table_write(struct instance *instance, struct method_change *change)
 {
     struct fts_table *table = instance->self;
 
     TRY(sdb__fts_check_recursion(table));
+    TRY(refuse_locales(table, change));
     return fts_is_command(table, change) ? sdb__fts_command(table, change)
                                          : sdb__fts_change_row(table, change);
 }
@@ -313,7 +361,7 @@ static sdb_status sum_keys(struct fts_table *table, struct feed *feed, struct me
 static sdb_status sum_content(struct fts_table *table, struct feed *feed, uint64_t *count)
 {
     struct arena texts = {.allocator = table->instance->allocator};
-    const struct fts_row row = {.values = table->row, .arena = &texts};
+    const struct fts_row row = {.values = table->row, .arena = &texts, .is_localized = true};
     struct fts_rows rows;
     sdb_status status = sdb__fts_rows_open(&rows, table, feed->run, FTS_ALL_ROWS);
 

@@ -98,6 +98,12 @@ like "$("$sdb" own.sdb .schema cells)" "CREATE VIRTUAL TABLE cells USING rtree_i
 run "$sdb" own.sdb .dump --sqlite
 like "${status:?}:${err?}" "1:*table bare*use 'sdb export'*" "tokens cannot be dumped for SQLite"
 
+"$sdb" locales.sdb "CREATE VIRTUAL TABLE t USING fts5(u UNINDEXED, a, locale = 1);
+    INSERT INTO t VALUES(1, fts5_locale('de', 'guten Tag')), (2.5, 'day')"
+"$sdb" locales.sdb .dump | "$sdb" locales_copy.sdb
+is "$("$sdb" locales_copy.sdb "SELECT *, fts5_get_locale(t, 1) FROM t('tag OR day')" | xargs)" \
+    "1|guten Tag|de 2.5|day|" ".dump keeps the locales of an fts5 table"
+
 # The pages stay intact, but an index loses its entries.
 for index in by_name by_box; do
     cp backup.sdb damaged.sdb

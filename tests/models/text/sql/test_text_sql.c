@@ -564,6 +564,52 @@ START_TEST(table_has_several_indexes)
 }
 END_TEST
 
+START_TEST(a_locale_is_kept_beside_its_text)
+{
+    DO("CREATE VIRTUAL TABLE t USING fts5(a, u UNINDEXED, b, locale = 1); INSERT INTO t VALUES "
+       "(fts5_locale('de', 'guten Tag'), fts5_locale('fr', 'non'), fts5_locale('', 7))");
+    EXPECT_ROWS("SELECT *, fts5_get_locale(t, 0), fts5_get_locale(t, 1), fts5_get_locale(t, 2) "
+                "FROM t", "guten Tag|non|7|de|NULL|NULL");
+    EXPECT_ROWS("SELECT highlight(t, 0, '[', ']') FROM t(fts5_locale('de', 'tag'))", "guten [Tag]");
+    EXPECT_ROWS("SELECT rowid FROM t(fts5_insttoken('gut*')); SELECT rowid FROM t('de')", "1");
+    DO("UPDATE t SET rowid = 5, b = fts5_locale('en', 'day'); INSERT INTO t(t) VALUES('rebuild')");
+    EXPECT_ROWS("SELECT * FROM t_content; PRAGMA integrity_check", "5|guten Tag|non|day|de|en;ok");
+    EXPECT_ROWS("UPDATE t SET a = a; SELECT l0, l2 FROM t_content", "NULL|en");
+    EXPECT_ERROR("SELECT fts5_get_locale(t, 3) FROM t", "out of range");
+    EXPECT_ERROR("SELECT fts5_get_locale(t, 'a') FROM t", "non-integer");
+    DO("CREATE VIRTUAL TABLE plain USING fts5(a)");
+    EXPECT_ERROR("INSERT INTO plain VALUES(fts5_locale('de', 'x'))", "requires locale=1");
+    /* No prefix of a localized value may be read past its end. */
+    DO("INSERT INTO t(a) SELECT substr(fts5_locale('de', 'x'), 1, value) "
+       "FROM generate_series(0, 20); INSERT INTO t(t) VALUES('integrity-check')");
+    EXPECT_ROWS("SELECT count(*) FROM t WHERE fts5_get_locale(t, 0) = 'de'", "2");
+}
+END_TEST
+
+START_TEST(external_content_may_have_locales)
+{
+    DO("CREATE TABLE c(a, lang); INSERT INTO c VALUES('x y', 'de');"
+       "CREATE VIEW v AS SELECT rowid AS id, fts5_locale(lang, a) AS a FROM c;"
+       "CREATE VIRTUAL TABLE t USING fts5(a, content = v, content_rowid = id, locale = 1);"
+       "INSERT INTO t(t) VALUES('rebuild'); INSERT INTO t(t, rank) VALUES('integrity-check', 1)");
+    EXPECT_ROWS("SELECT a, fts5_get_locale(t, 0), snippet(t, 0, '[', ']', '', 5) FROM t('x')",
+                "x y|de|[x] y");
+    DO("INSERT INTO t(t, rowid, a) SELECT 'delete', id, a FROM v; SELECT * FROM t('x')");
+}
+END_TEST
+
+START_TEST(tokendata_matches_terms_up_to_a_nul)
+{
+    DO(_i ? "CREATE VIRTUAL TABLE t USING fts5(a, content = '', tokendata = 1)"
+          : "CREATE VIRTUAL TABLE t USING fts5(a, content = '')");
+    DO("INSERT INTO t(t, rowid, a) VALUES('insert-tokens', 1, '61 62'), "
+       "('insert-tokens', 2, '610078 620079'), ('insert-tokens', 3, '6161 610079')");
+    EXPECT_ROWS("SELECT rowid FROM t('a')", _i ? "1;2;3" : "1");
+    EXPECT_ROWS("SELECT rowid FROM t('a + b')", _i ? "1;2" : "1");
+    EXPECT_ROWS("SELECT rowid FROM t('aa'); SELECT count(*) FROM t('a*')", "3;3");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("text_sql");
@@ -597,6 +643,9 @@ int main(void)
     tcase_add_test(cases, index_options_choose_the_tokenizer_and_the_ranking);
     tcase_add_test(cases, index_follows_its_table);
     tcase_add_test(cases, table_has_several_indexes);
+    tcase_add_test(cases, a_locale_is_kept_beside_its_text);
+    tcase_add_test(cases, external_content_may_have_locales);
+    tcase_add_loop_test(cases, tokendata_matches_terms_up_to_a_nul, 0, 2);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
