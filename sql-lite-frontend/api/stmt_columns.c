@@ -7,6 +7,7 @@
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/api/stmt_plan.h"
 #include "sql-lite-frontend/method/method.h"
+#include "sql-lite-frontend/resolve/real_digits.h"
 #include "sql-lite-frontend/schema/strict.h"
 
 unsigned sdb_stmt_columns(const sdb_stmt *stmt)
@@ -108,7 +109,15 @@ double sdb_stmt_real(const sdb_stmt *stmt, unsigned column)
 
 sdb_slice sdb_stmt_text(sdb_stmt *stmt, unsigned column)
 {
-    return sdb__value_slice(&stmt->texts, value_at(stmt, column));
+    const struct value *value = value_at(stmt, column);
+    struct value text;
+
+    if (value->type != VALUE_REAL || !stmt->sql->real_digits)
+        return sdb__value_slice(&stmt->texts, value);
+    text = *value;
+    if (sdb__real_to_text(&stmt->texts, stmt->sql->real_digits, &text) != SDB_OK)
+        return (sdb_slice){NULL, 0};
+    return sdb__value_slice(&stmt->texts, &text);
 }
 
 /* ---- what it changes ---------------------------------------------------------------------- */

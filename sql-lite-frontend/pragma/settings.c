@@ -27,6 +27,7 @@
 #include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/dml/quota.h"
 #include "sql-lite-frontend/ops/rowsource.h"
+#include "sql-lite-frontend/resolve/real_digits.h"
 
 enum {
     PLANS = 1 << 0,       /* a switch: statements that were planned before it was turned are anew */
@@ -35,8 +36,7 @@ enum {
     WHEN_RUN = 1 << 3,    /* it is told when its statement runs: it may change without a new plan */
     KEPT = 1 << 4,        /* in the file */
     LISTS = 1 << 5,       /* catalog.c has its rows */
-    WRITES = 1 << 6,      /* it changes the database, but is not KEPT */
-    HAS_MASK = 1 << 7     /* its table takes a number, not a database */
+    WRITES = 1 << 6       /* it changes the database, but is not KEPT */
 };
 
 struct pragma;
@@ -140,6 +140,23 @@ static sdb_status set_write_order(struct sdb_sql *sql, const struct statement *p
     if (!is_standard && (!word || sdb__name_compare(word, "sqlite") != 0))
         return FAIL(SDB_INVALID, "PRAGMA write_order must be standard or sqlite");
     (void)sdb_sql_feature(sql, SDB_FEATURE_STANDARD_ORDER, is_standard);
+    return SDB_OK;
+}
+
+static struct value tell_digits(const struct asking *a)
+{
+    return value_int(a->sql->real_digits ? a->sql->real_digits : REAL_DIGITS_DEFAULT);
+}
+
+static sdb_status set_digits(struct sdb_sql *sql, const struct statement *pragma)
+{
+    const int64_t digits = number_of(pragma->expr, 0);
+
+    if (digits < REAL_DIGITS_MIN || digits > REAL_DIGITS_MAX)
+        return FAIL(SDB_INVALID, "PRAGMA fp_digits must be between %d and %d", REAL_DIGITS_MIN,
+                    REAL_DIGITS_MAX);
+    sql->real_digits = digits == REAL_DIGITS_DEFAULT ? 0 : (uint8_t)digits;
+    sql->settings++;
     return SDB_OK;
 }
 
@@ -400,13 +417,6 @@ static struct value tell_fixed(const struct asking *a)
     return word ? value_text(word, strlen(word)) : value_int(a->pragma->number);
 }
 
-/* PRAGMA optimize has no ANALYZE to run or to list: plans do not read sqlite_stat1. */
-static struct value tell_nothing(const struct asking *a)
-{
-    (void)a;
-    return value_null();
-}
-
 /* ---- other connections -------------------------------------------------------------------- */
 
 static struct value tell_data_version(const struct asking *a)
@@ -480,6 +490,7 @@ static sdb_status set_locking(struct sdb_sql *sql, const struct statement *pragm
     X(foreign_key_check, LISTS, .tell = NULL)                                                      \
     X(foreign_key_list, LISTS, .tell = NULL)                                                       \
     X(foreign_keys, PLANS, SWITCH(references))                                                     \
+    X(fp_digits, 0, .tell = tell_digits, .set = set_digits)                                        \
     X(freelist_count, OF_DATABASE, FIGURE(FREE_PAGES))                                             \
     X(full_column_names, 0, FIXED(0))                                                              \
     X(fullfsync, 0, FIXED(0))                                                                      \
@@ -497,7 +508,6 @@ static sdb_status set_locking(struct sdb_sql *sql, const struct statement *pragm
     X(max_page_count, OF_DATABASE | ANSWERS, .tell = tell_quota, .set = set_quota)                 \
     X(mmap_size, ANSWERS, FIXED(0))                                                                \
     X(module_list, LISTS, .tell = NULL)                                                            \
-    X(optimize, HAS_MASK, .tell = tell_nothing)                                                    \
     X(page_count, OF_DATABASE, FIGURE(PAGES))                                                      \
     X(page_size, OF_DATABASE, FIGURE(PAGE_BYTES))                                                  \
     X(pragma_list, LISTS, .tell = NULL)                                                            \
@@ -535,7 +545,7 @@ static sdb_status list_setting(struct run *run, struct rowset *rows,
 /* The column is called as the pragma is, but for one, as in SQLite. */
 #define AS_ENTRY(id, how, ...)                                                                     \
     {.name = #id, .flags = how, __VA_ARGS__,                                                       \
-     .table = {"pragma_" #id, 0, ((how) & (OF_DATABASE | HAS_MASK)) != 0,                          \
+     .table = {"pragma_" #id, 0, ((how) & OF_DATABASE) != 0,                                       \
                (const char *const[]){PRAGMA_##id == PRAGMA_busy_timeout ? "timeout" : #id, NULL},  \
                2, list_setting, PRAGMA_##id, NULL}},
 static const struct pragma pragmas[] = {PRAGMAS(AS_ENTRY)};
@@ -659,8 +669,7 @@ static sdb_status list_setting(struct run *run, struct rowset *rows,
     struct value row[] = {value_null(), value_int(1)};
     int place;
 
-    TRY(sdb__catalog_place(run, count && !(pragmas[which].flags & HAS_MASK) ? args[0] : NULL,
-                           &place));
+    TRY(sdb__catalog_place(run, count ? args[0] : NULL, &place));
     if (place == DATABASE_ANY) place = DATABASE_MAIN;
     row[0] = tell(run->sql, &pragmas[which], place, NULL);
     if (pragmas[which].flags & KEPT)

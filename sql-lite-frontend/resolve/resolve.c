@@ -14,6 +14,7 @@
 #include "sql-lite-frontend/resolve/extended_query.h"
 #include "sql-lite-frontend/resolve/failed_values.h"
 #include "sql-lite-frontend/resolve/grouped_columns.h"
+#include "sql-lite-frontend/resolve/real_digits.h"
 #include "sql-lite-frontend/resolve/unknown_collation.h"
 #include "sql-lite-frontend/types/type_param.h"
 #include "sql-lite-frontend/types/type_standard.h"
@@ -321,6 +322,7 @@ static void resolve_operation(struct resolver *r, struct expr *x, struct select 
     }
     if (r->p->status != SDB_OK) return;
     if (x->kind == EXPR_CALL) sdb__resolve_json(r->p, x, core);
+    if (r->schema && r->schema->sql && r->schema->sql->real_digits) sdb__resolve_real_digits(r, x);
     if (r->p->status != SDB_OK) return;
     if (is_aggregate) sdb__resolve_aggregate(r, x, core);
     if (truth && truth->kind == EXPR_VALUE) sdb__ask_truth(r->p, x, truth);
@@ -337,7 +339,9 @@ static void resolve_expr(struct resolver *r, struct expr *x, struct select *core
     if (x && x->kind == EXPR_PARAM) sdb__type_nested_param(r->p, x);
     if (!x || r->p->status != SDB_OK || x->kind == EXPR_VALUE || x->kind == EXPR_PARAM) return;
     /* it was resolved: BETWEEN has its left side twice */
-    if (x->strict.type || x->function == &sdb__function_plain || expr_unchecked(x) != x) return;
+    if (x->strict.type || x->function == &sdb__function_plain ||
+        x->function == &sdb__function_real_text || expr_unchecked(x) != x)
+        return;
     if (x->kind == EXPR_NAME) {
         resolve_name(r, x, core);
         return;

@@ -259,6 +259,78 @@ START_TEST(compatibility_is_set_for_one_connection)
 }
 END_TEST
 
+START_TEST(a_noop_checkpoint_leaves_the_log)
+{
+    struct io *io = kv_disk(1);
+    sdb_options options = kv_options(0);
+
+    close_memory();
+    db = kv_open(io, &options);
+    OK(sdb_sql_open(db, NULL, &sql));
+    DO("CREATE TABLE t AS SELECT randomblob(500) AS a FROM generate_series(1, 10)");
+    for (int i = 0; i < 2; i++)
+        ck_assert_str_ne(sql_rows(sql, "PRAGMA wal_checkpoint(NOOP)"), "0|0|0");
+    GIVES("PRAGMA wal_checkpoint; PRAGMA wal_checkpoint = noop", "0|0|0;0|0|0");
+    close_memory();
+    sdb__io_free(io);
+    open_memory();
+}
+END_TEST
+
+static sdb_status add_offset(sdb_call *call)
+{
+    sdb_give_int(call, sdb_arg_int(call, 0) + *(const int *)sdb_call_context(call));
+    return SDB_OK;
+}
+
+START_TEST(reindex_expressions_repairs_an_expression_index)
+{
+    static int offset;
+    const sdb_function shifted = {.size = sizeof shifted, .name = "shifted", .args = 1,
+                                  .flags = SDB_FUNCTION_PURE, .each = add_offset,
+                                  .context = &offset};
+
+    offset = 0;
+    OK(sdb_sql_define(sql, &shifted));
+    DO("CREATE TABLE t(a); INSERT INTO t VALUES (1); CREATE INDEX computed ON t(shifted(a))");
+    offset = 1;
+    ck_assert_str_ne(sql_rows(sql, "PRAGMA integrity_check"), "ok");
+    GIVES("REINDEX EXPRESSIONS; PRAGMA integrity_check", "ok");
+    GIVES("SELECT a FROM t INDEXED BY computed WHERE shifted(a) = 2", "1");
+}
+END_TEST
+
+#define THIRD "0.33333333333333331"
+
+START_TEST(fp_digits_sets_how_reals_become_text)
+{
+    GIVES("PRAGMA fp_digits; SELECT 1 / 3.0, 1e15", "15;0.333333333333333|1.0e+15");
+    GIVES("PRAGMA fp_digits = 17; PRAGMA fp_digits; SELECT 1 / 3.0, 1e15",
+          "17;" THIRD "|1000000000000000.0");
+    GIVES("SELECT 49.47, -1e23, 1e-5, 0.0, 9e999", "49.47|-1.0e+23|1.0e-05|0.0|Inf");
+    GIVES("SELECT CAST(x AS TEXT), x || '', length(x), concat(x, 1), group_concat(x), "
+          "x || '' BETWEEN '0.333333333333333300' AND '0.4' FROM (SELECT 1 / 3.0 AS x)",
+          THIRD "|" THIRD "|19|" THIRD "1|" THIRD "|1");
+    DO("CREATE TABLE t(a TEXT); INSERT INTO t VALUES (1 / 3.0)");
+    GIVES("SELECT a FROM t WHERE a = 1 / 3.0 AND a IN (1, 1 / 3.0)", THIRD);
+    GIVES("PRAGMA fp_digits = 4; SELECT 1234.56, 123456.0", "1235.0|1.235e+05");
+    BALKS("PRAGMA fp_digits = 3", "between 4 and 23");
+    BALKS("PRAGMA fp_digits = 24", "between 4 and 23");
+}
+END_TEST
+
+START_TEST(fp_digits_does_not_change_stored_results)
+{
+    DO("CREATE TABLE t(x, g TEXT AS (x), h AS (x || '')); CREATE INDEX i ON t(CAST(x AS TEXT));"
+       "CREATE INDEX p ON t(x) WHERE length(x) < 19; INSERT INTO t VALUES (1 / 3.0);"
+       "PRAGMA fp_digits = 17; INSERT INTO t VALUES (1 / 3.0)");
+    GIVES("SELECT DISTINCT g, h FROM t", "0.333333333333333|0.333333333333333");
+    GIVES("SELECT count(*) FROM t WHERE CAST(x AS TEXT) = '" THIRD "'", "2");
+    GIVES("SELECT count(*) FROM t WHERE x > 0 AND length(x) < 19", "0");
+    GIVES("PRAGMA integrity_check; PRAGMA fp_digits = 15; PRAGMA integrity_check", "ok;ok");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("pragmas");
@@ -277,6 +349,10 @@ int main(void)
     tcase_add_test(cases, checks_are_tables_too);
     tcase_add_test(cases, compatibility_is_set_for_one_connection);
     tcase_add_test(cases, without_memory_they_fail);
+    tcase_add_test(cases, a_noop_checkpoint_leaves_the_log);
+    tcase_add_test(cases, reindex_expressions_repairs_an_expression_index);
+    tcase_add_test(cases, fp_digits_sets_how_reals_become_text);
+    tcase_add_test(cases, fp_digits_does_not_change_stored_results);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

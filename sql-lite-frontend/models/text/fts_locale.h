@@ -6,7 +6,7 @@
  *
  *     a fixed mark (16 bytes) | the locale | NUL | the text
  *
- * A table passes the locale to its tokenizer, stores it beside the text, and returns the text alone.
+ * A table passes the locale to its tokenizer, stores it beside the text, and returns only the text.
  */
 #ifndef SDB_SQL_MODELS_TEXT_FTS_LOCALE_H
 #define SDB_SQL_MODELS_TEXT_FTS_LOCALE_H

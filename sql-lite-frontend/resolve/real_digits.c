@@ -1,0 +1,130 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* real_digits.c: see real_digits.h. */
+#include "sql-lite-frontend/resolve/real_digits.h"
+
+#include <assert.h>
+#include <math.h>
+#include <string.h>
+
+#include "engine/base/c_locale.h"
+#include "engine/base/status.h"
+#include "sql-lite-frontend/exec/own.h"
+#include "sql-lite-frontend/expr/function.h"
+#include "sql-lite-frontend/types/typed_expr.h"
+
+enum { ROUND_TRIP_DIGITS = 17, REAL_TEXT_MAX = 48 };
+
+/* At 17 digits SQLite prefers a shorter form that reads back as the same number, as in 49.47. */
+static int digits_for(double r, int digits)
+{
+    char text[REAL_TEXT_MAX];
+
+    if (digits != ROUND_TRIP_DIGITS || (fabs(r) >= 1e14 && fabs(r) < 1e17)) return digits;
+    (void)c_snprintf(text, sizeof text, "%.14g", r);
+    return isnormal(r) && c_strtod(text, NULL) == r ? 14 : digits;
+}
+
+sdb_status sdb__real_to_text(struct arena *arena, int digits, struct value *value)
+{
+    char *text;
+    size_t size, mantissa;
+
+    assert(digits >= REAL_DIGITS_MIN && digits <= REAL_DIGITS_MAX);
+    if (value->type != VALUE_REAL) return SDB_OK;
+    if (isinf(value->r) || value->r == 0) return sdb__value_to_text(arena, value, value);
+    text = sdb__arena_alloc(arena, REAL_TEXT_MAX);
+    if (!text) return SDB_NOMEM;
+    size = (size_t)c_snprintf(text, REAL_TEXT_MAX, "%.*g", digits_for(value->r, digits), value->r);
+    mantissa = strcspn(text, ".e");
+    if (text[mantissa] != '.') {
+        memmove(text + mantissa + 2, text + mantissa, size - mantissa);
+        text[mantissa] = '.';
+        text[mantissa + 1] = '0';
+        size += 2;
+    }
+    *value = value_text(text, size);
+    return SDB_OK;
+}
+
+static sdb_status call_real_text(const struct call *call, const struct value *const *args,
+                                 unsigned count, struct value *out)
+{
+    (void)count;
+    *out = *args[0];
+    return sdb__real_to_text(call->arena, (int)args[1]->i, out);
+}
+
+const struct function sdb__function_real_text = {
+    .name = " real text ", .least = 2, .most = 2, .purity = PURE, .scalar = call_real_text};
+
+static bool may_be_real(const struct expr *x)
+{
+    const enum strict_type type = (enum strict_type)x->strict.type;
+
+    if (x->kind == EXPR_VALUE) return x->value.type == VALUE_REAL;
+    return x->function != &sdb__function_real_text && sdb__expr_affinity(x) != AFFINITY_TEXT &&
+           (type == STRICT_NONE || type == STRICT_REAL || type == STRICT_ANY);
+}
+
+static void convert_operand(struct resolver *r, struct expr **operand)
+{
+    struct expr call = {.kind = EXPR_CALL, .name = sdb__function_real_text.name,
+                        .function = &sdb__function_real_text, .at = (*operand)->at};
+    const struct expr digits = {.kind = EXPR_VALUE, .at = call.at,
+                                .value = value_int(r->schema->sql->real_digits)};
+
+    if (!may_be_real(*operand)) return;
+    call.list = sdb__parse_add(r->p, call.list, *operand, (struct token){0});
+    call.list = sdb__parse_add(r->p, call.list, sdb__expr_clone(r->p, &digits), (struct token){0});
+    *operand = sdb__expr_clone(r->p, &call);
+}
+
+/* How many of the first arguments of a built-in function are texts. */
+static unsigned count_text_arguments(const struct resolver *r, const struct expr *call)
+{
+    static const struct {
+        const char *name;
+        unsigned count;
+    } functions[] = {
+        {"concat", ARGS_MOST}, {"concat_ws", ARGS_MOST}, {"glob", 2}, {"group_concat", 2},
+        {"hex", 1}, {"instr", 2}, {"length", 1}, {"like", 2}, {"lower", 1}, {"ltrim", 2},
+        {"octet_length", 1}, {"replace", 3}, {"rtrim", 2}, {"string_agg", 2}, {"substr", 1},
+        {"substring", 1}, {"trim", 2}, {"upper", 1}};
+    const unsigned count = expr_arg_count(call);
+
+    for (const struct own_function *own = r->schema->functions; own; own = own->next)
+        if (&own->function == call->function) return 0;
+    for (size_t i = 0; i < sizeof functions / sizeof *functions; i++)
+        if (sdb__name_compare(call->name, functions[i].name) == 0)
+            return count < functions[i].count ? count : functions[i].count;
+    return 0;
+}
+
+/* A comparison applies TEXT affinity to an operand that has none. */
+static void convert_compared(struct resolver *r, const struct expr *other, struct expr **operand)
+{
+    if (sdb__expr_affinity(other) == AFFINITY_TEXT && sdb__expr_affinity(*operand) == AFFINITY_NONE)
+        convert_operand(r, operand);
+}
+
+void sdb__resolve_real_digits(struct resolver *r, struct expr *x)
+{
+    if (r->is_definition || r->is_materialized || r->p->status != SDB_OK) return;
+    if (x->kind == EXPR_CAST && (x->affinity == AFFINITY_TEXT || x->affinity == AFFINITY_BLOB) &&
+        x->op == OP_NONE) {
+        convert_operand(r, &x->left);
+    } else if (x->kind == EXPR_BINARY && x->op == OP_CONCAT) {
+        convert_operand(r, &x->left);
+        convert_operand(r, &x->right);
+    } else if (x->kind == EXPR_BINARY && x->op >= OP_EQ && x->op <= OP_IS_NOT) {
+        convert_compared(r, x->left, &x->right);
+        convert_compared(r, x->right, &x->left);
+    } else if (x->kind == EXPR_IN) {
+        for (struct item *i = x->list.first; i; i = i->next) convert_compared(r, x->left, &i->expr);
+    } else if (x->kind == EXPR_CALL) {
+        struct item *argument = x->list.first;
+
+        for (unsigned n = count_text_arguments(r, x); n; n--, argument = argument->next)
+            convert_operand(r, &argument->expr);
+    }
+}
