@@ -13,7 +13,7 @@ enum {
     CONFIG_RESET_DATABASE, CONFIG_DEFENSIVE, CONFIG_WRITABLE_SCHEMA, CONFIG_LEGACY_ALTER_TABLE,
     CONFIG_DQS_DML, CONFIG_DQS_DDL, CONFIG_VIEWS, CONFIG_LEGACY_FILE_FORMAT, CONFIG_TRUSTED_SCHEMA,
     CONFIG_STMT_SCANSTATUS, CONFIG_REVERSE_SCANORDER, CONFIG_ATTACH_CREATE, CONFIG_ATTACH_WRITE,
-    CONFIG_COMMENTS
+    CONFIG_COMMENTS, CONFIG_FP_DIGITS
 };
 
 /* These return the option's state after the call, or -1 after an error. */
@@ -24,6 +24,18 @@ static int switch_pragma(sqlite3 *db, const char *name, int on)
     if (on >= 0 && shim_run_internal(db, NULL, "PRAGMA %s = %d", name, on != 0) != SQLITE_OK)
         return -1;
     return shim_run_internal(db, &state, "PRAGMA %s", name) == SQLITE_OK ? state != 0 : -1;
+}
+
+/* A number outside of SQLite's range only asks. */
+static int set_fp_digits(sqlite3 *db, int digits)
+{
+    enum { DIGITS_MIN = 4, DIGITS_MAX = 23 };
+    sqlite3_int64 state;
+
+    if (digits >= DIGITS_MIN && digits <= DIGITS_MAX &&
+        shim_run_internal(db, NULL, "PRAGMA fp_digits = %d", digits) != SQLITE_OK)
+        return -1;
+    return shim_run_internal(db, &state, "PRAGMA fp_digits") == SQLITE_OK ? (int)state : -1;
 }
 
 static unsigned option_bit(int what)
@@ -52,6 +64,7 @@ static int switch_option(sqlite3 *db, int what, int on)
     case CONFIG_TRUSTED_SCHEMA: return sdb_sql_feature(db->sql, SDB_FEATURE_TRUSTED_SCHEMA, on);
     case CONFIG_REVERSE_SCANORDER: return switch_pragma(db, "reverse_unordered_selects", on);
     case CONFIG_COMMENTS: return sdb_sql_feature(db->sql, SDB_FEATURE_COMMENTS, on);
+    case CONFIG_FP_DIGITS: return set_fp_digits(db, on);
     case CONFIG_ATTACH_CREATE:
     case CONFIG_ATTACH_WRITE: return switch_stored(db, what, on, true);
     case CONFIG_DEFENSIVE:
@@ -83,7 +96,7 @@ int sqlite3_db_config(sqlite3 *db, int what, ...)
 
     if (shim_refuses(db) || !db->sql) return SQLITE_MISUSE;
     if (what == CONFIG_LOOKASIDE) return SQLITE_OK;
-    if (what < CONFIG_FOREIGN_KEYS || what > CONFIG_COMMENTS)
+    if (what < CONFIG_FOREIGN_KEYS || what > CONFIG_FP_DIGITS)
         return shim_fail(db, SQLITE_ERROR, "unsupported sqlite3_db_config option");
     va_start(list, what);
     on = va_arg(list, int);

@@ -15,6 +15,7 @@ struct fts5_row {
     struct arena arena;
     /* These are loaded on first use. */
     sdb_slice *texts;
+    const char *const *locales;
     const struct text_instance *instances;
     size_t instance_count;
     struct buffer tokens; /* a struct row_token for each token of one column, in order */
@@ -203,13 +204,23 @@ static int api_column_text(struct fts5_row *row, int column, const char **out_te
     return FTS5_OK;
 }
 
-/* No table stores locales. */
 static int api_column_locale(struct fts5_row *row, int column, const char **out_locale,
                              int *out_size)
 {
     *out_locale = NULL;
     *out_size = 0;
-    return fts_is_text_column(row->match->table, column) ? FTS5_OK : FTS5_RANGE;
+    if (!fts_is_text_column(row->match->table, column)) return FTS5_RANGE;
+    if (!row->locales) {
+        const char *const *locales;
+        const sdb_status status =
+            sdb__fts_read_locales(row->match, row->rowid, &row->arena, &locales);
+
+        if (status != SDB_OK) return sdb__fts5_code(status);
+        row->locales = locales;
+    }
+    *out_locale = row->locales[column];
+    if (*out_locale) *out_size = (int)strlen(*out_locale);
+    return FTS5_OK;
 }
 
 static int api_column_size(struct fts5_row *row, int column, int *out)

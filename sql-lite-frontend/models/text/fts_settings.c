@@ -4,7 +4,8 @@
  *
  * A setting is stored in the index's keyspace: its key is SETTING_PREFIX and its name, and its
  * value is text. Only 'rank' has an effect. The others tune FTS5's own storage; they are validated
- * and kept, so that a copy of the table has them too.
+ * and kept, so that a copy of the table has them too. 'secure-delete' hides deleted terms from
+ * FTS5's shadow tables, which here never have them; PRAGMA secure_delete erases them from the file.
  */
 #include <inttypes.h>
 
@@ -26,7 +27,7 @@ static const struct setting {
     {"insttoken", false, 0, INT32_MAX},
     {"pgsz", false, 32, 65536},
     {"rank", true, 0, 0},
-    {"secure-delete", false, 0, 0},
+    {"secure-delete", false, 0, INT32_MAX},
     {"usermerge", false, 2, 16},
 };
 
@@ -82,9 +83,6 @@ static sdb_status validate(struct arena *arena, const struct setting *setting, s
     if (value.type == VALUE_TEXT) TRY(sdb__value_apply(arena, AFFINITY_NUMERIC, &value));
     if (value.type == VALUE_INT && value.i >= setting->min && value.i <= setting->max)
         return sdb__value_to_text(arena, &value, out_text);
-    if (strcmp(setting->name, "secure-delete") == 0)
-        return FAIL(SDB_INVALID, "'secure-delete' must be 0; the terms of a deleted row stay in "
-                    "the index until a merge or 'optimize'");
     return FAIL(SDB_INVALID, "'%s' must be an integer from %" PRId64 " to %" PRId64, setting->name,
                 setting->min, setting->max);
 }

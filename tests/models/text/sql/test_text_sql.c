@@ -402,7 +402,7 @@ START_TEST(settings_are_validated_and_stored)
                 "zred fox;zred hen");
     EXPECT_ERROR("INSERT INTO t(t, rank) VALUES('usermerge', 1)", "from 2 to 16");
     EXPECT_ERROR("INSERT INTO t(t, rank) VALUES('rank', 'bm25')", "parse error in rank function");
-    EXPECT_ERROR("INSERT INTO t(t, rank) VALUES('secure-delete', 1)", "must be 0");
+    EXPECT_ERROR("INSERT INTO t(t, rank) VALUES('secure-delete', 'x')", "must be an integer");
     EXPECT_ERROR("INSERT INTO t(t) VALUES('vacuum')", "no such fts5 command: vacuum");
     EXPECT_ERROR("INSERT INTO t(t) VALUES('delete-all')", "may only be used with a contentless");
     EXPECT_ROWS("SELECT k, quote(v) FROM fts5_config('t')", "automerge|8;rank|'bm25(50.0, 1)'");
@@ -598,6 +598,21 @@ START_TEST(external_content_may_have_locales)
 }
 END_TEST
 
+START_TEST(sql_cannot_read_the_terms_of_a_deleted_row)
+{
+    DO("CREATE VIRTUAL TABLE t USING fts5(a); CREATE VIRTUAL TABLE v USING fts5vocab(t, row);"
+       "INSERT INTO t(t, rank) VALUES('secure-delete', 1);"
+       "INSERT INTO t VALUES('swordfish'), ('kept'), ('other')");
+    for (int is_deleted = 0; is_deleted < 2; is_deleted++) {
+        EXPECT_ROWS("SELECT count(*) FROM v WHERE term = 'swordfish';"
+                    "SELECT count(*) FROM t_data WHERE instr(block, CAST('swordfish' AS BLOB))",
+                    is_deleted ? "0;0" : "1;1");
+        DO("DELETE FROM t WHERE rowid = 1");
+    }
+    EXPECT_ROWS("SELECT v FROM t_config WHERE k = 'secure-delete'", "1");
+}
+END_TEST
+
 START_TEST(tokendata_matches_terms_up_to_a_nul)
 {
     DO(_i ? "CREATE VIRTUAL TABLE t USING fts5(a, content = '', tokendata = 1)"
@@ -645,6 +660,7 @@ int main(void)
     tcase_add_test(cases, table_has_several_indexes);
     tcase_add_test(cases, a_locale_is_kept_beside_its_text);
     tcase_add_test(cases, external_content_may_have_locales);
+    tcase_add_test(cases, sql_cannot_read_the_terms_of_a_deleted_row);
     tcase_add_loop_test(cases, tokendata_matches_terms_up_to_a_nul, 0, 2);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
