@@ -424,6 +424,21 @@ static int fail_interrupted(sqlite3_stmt *s)
     return s->code = shim_fail(s->db, SQLITE_INTERRUPT, "interrupted");
 }
 
+/*
+ * In a transaction, a statement that failed on a row keeps the write lock, as in SQLite: the usual
+ * next step, such as an UPDATE after a duplicate key, must not find its snapshot stale. Outside a
+ * transaction, INSERT OR FAIL commits the rows before the failure.
+ */
+static bool counts_as_write(const sqlite3_stmt *s)
+{
+    const int code = s->code & 0xff;
+
+    if (code != SQLITE_CONSTRAINT && code != SQLITE_MISMATCH)
+        return code == SQLITE_OK && s->kind != KIND_ROLLBACK;
+    if (s->kind == KIND_OTHER && sdb_sql_txn(s->db->sql)) return true;
+    return code == SQLITE_CONSTRAINT && sdb_sql_changes(s->db->sql) > 0;
+}
+
 static int step(sqlite3_stmt *s)
 {
     sqlite3 *db = s->db;
@@ -471,10 +486,7 @@ static int step(sqlite3_stmt *s)
     if (!s->has_row) tell_time(s);
     watches_commit = watches_commit && s->code == SQLITE_OK && !sdb_sql_txn(db->sql);
     if (watches_commit) note_commits(db, true);
-    /* of INSERT OR FAIL what it did before stays */
-    shim_txn_after(db, (s->code & 0xff) == SQLITE_CONSTRAINT
-                           ? sdb_sql_changes(db->sql) > 0
-                           : s->code == SQLITE_OK && s->kind != KIND_ROLLBACK);
+    shim_txn_after(db, counts_as_write(s));
     if (watches_commit) call_wal_hook(s);
     if (s->code != SQLITE_OK) return shim_code(db);
     return s->has_row ? SQLITE_ROW : SQLITE_DONE;

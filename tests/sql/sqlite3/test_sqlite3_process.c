@@ -363,6 +363,20 @@ START_TEST(another_user_takes_over_in_a_sticky_folder)
 }
 END_TEST
 
+START_TEST(a_failed_insert_keeps_the_write_lock_of_its_transaction)
+{
+    OK(sqlite3_open("a.db", &db));
+    OK(sqlite3_open("a.db", &other));
+    RUN(db, "CREATE TABLE t(id INTEGER PRIMARY KEY, n); INSERT INTO t VALUES(1, 0); BEGIN");
+    RETURNS(db, _i ? "INSERT INTO t VALUES('x', 1)" : "INSERT INTO t VALUES(1, 1)",
+            _i ? "datatype mismatch" : "UNIQUE constraint failed: t.id");
+    RETURNS(other, "UPDATE t SET n = 10", "database is locked");
+    RUN(db, "UPDATE t SET n = n + 1; COMMIT");
+    RETURNS(db, "INSERT INTO t VALUES(1, 1)", "UNIQUE constraint failed: t.id");
+    RETURNS(other, "UPDATE t SET n = n + 10; SELECT n FROM t", "11");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("sqlite3_process");
@@ -374,6 +388,7 @@ int main(void)
     tcase_add_test(cases, a_deleted_open_file_is_recreated_through_a_link);
     tcase_add_loop_test(cases, a_file_of_zero_bytes_is_an_empty_database, 0, 2);
     tcase_add_loop_test(cases, a_write_protected_database_opens_read_only, 0, 2);
+    tcase_add_loop_test(cases, a_failed_insert_keeps_the_write_lock_of_its_transaction, 0, 2);
     tcase_add_test(cases, running_out_of_descriptors_is_named);
     tcase_add_loop_test(cases, a_child_cannot_use_or_harm_inherited_handles, 0, 2);
     tcase_add_loop_test(cases, a_child_does_not_wait_for_a_thread_of_its_parent, 0, 2);
