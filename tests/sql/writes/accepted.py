@@ -247,5 +247,10 @@ NOT_GENERATED = {
         "sdb takes the write lock first, and so can be busy where SQLite writes nothing.",
     "PRAGMA defer_foreign_keys with sessions":
         "Applying a changeset turns it off in SQLite. sdb restores the caller's setting.",
+    "ANALYZE and REINDEX with two connections":
+        "Whether they write, and so make another snapshot stale, depends on the storage format.",
+    "BEGIN IMMEDIATE inside a transaction": "It fails in both, but SQLite keeps the write lock.",
+    "`excluded.column` compared with a value, in the standard order":
+        "Only in SQLite's order does it lose its collation, and a rowid its affinity.",
     "a conflict handler that omits changes": "The result depends on their undefined order.",
 }

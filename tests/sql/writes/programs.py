@@ -95,6 +95,8 @@ class Program(Ddl):
             self.emit(".reopen")
             self.set_up_connection()
         else:
+            # With two connections, the model cannot know whether this one is in a transaction.
+            self.emit(*["ROLLBACK"] * ("two-connections" in self.features))
             self.emit(self.pick(["BEGIN", "BEGIN", "BEGIN IMMEDIATE", "SAVEPOINT a"]))
 
     def change_schema(self) -> None:
@@ -109,7 +111,9 @@ class Program(Ddl):
             self.emit(self.alter(table))
 
     def use_feature(self) -> None:
-        choices = ["PRAGMA integrity_check", "ANALYZE", "REINDEX"]
+        choices = ["PRAGMA integrity_check"]
+        if "two-connections" not in self.features:
+            choices += ["ANALYZE", "REINDEX"]
         if "alter" in self.features:
             choices += [f"DROP INDEX {name}" for name in self.model.names("i")[:1]]
         if "sessions" in self.features:
