@@ -5,6 +5,7 @@
  */
 #include "engine/base/status.h"
 #include "sql-lite-frontend/dml/changer.h"
+#include "sql-lite-frontend/dml/write_order.h"
 #include "sql-lite-frontend/api/stmt_plan.h"
 #include "sql-lite-frontend/method/method.h"
 #include "sql-lite-frontend/resolve/real_digits.h"
@@ -165,7 +166,8 @@ const char *sdb_stmt_database(const sdb_stmt *stmt)
     if (stmt->changer) {
         const struct table *table = stmt->changer->writer->table;
 
-        if ((table->triggers || stmt->sql->references) && has_temporary_triggers(schema))
+        if ((table->triggers || (stmt->sql->references && sdb__table_cascades(schema, table))) &&
+            has_temporary_triggers(schema))
             return NULL;
         return schema->names[table->database];
     }

@@ -377,6 +377,21 @@ START_TEST(a_failed_insert_keeps_the_write_lock_of_its_transaction)
 }
 END_TEST
 
+START_TEST(a_temporary_trigger_does_not_make_other_writes_lock_the_file)
+{
+    OK(sqlite3_open("a.db", &db));
+    OK(sqlite3_open("a.db", &other));
+    RUN(db, "PRAGMA foreign_keys = ON; CREATE TABLE log(n); CREATE TEMP TABLE scratch(n);"
+            "CREATE TEMP TABLE parent(id INTEGER PRIMARY KEY); INSERT INTO parent VALUES(1);"
+            "CREATE TEMP TABLE child(p REFERENCES parent ON DELETE CASCADE);"
+            "INSERT INTO child VALUES(1);"
+            "CREATE TEMP TRIGGER gone AFTER DELETE ON child BEGIN INSERT INTO log VALUES(1); END");
+    RUN(other, "BEGIN IMMEDIATE");
+    RUN(db, "INSERT INTO scratch VALUES(1)");
+    RETURNS(db, "DELETE FROM parent", "database is locked");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("sqlite3_process");
@@ -389,6 +404,7 @@ int main(void)
     tcase_add_loop_test(cases, a_file_of_zero_bytes_is_an_empty_database, 0, 2);
     tcase_add_loop_test(cases, a_write_protected_database_opens_read_only, 0, 2);
     tcase_add_loop_test(cases, a_failed_insert_keeps_the_write_lock_of_its_transaction, 0, 2);
+    tcase_add_test(cases, a_temporary_trigger_does_not_make_other_writes_lock_the_file);
     tcase_add_test(cases, running_out_of_descriptors_is_named);
     tcase_add_loop_test(cases, a_child_cannot_use_or_harm_inherited_handles, 0, 2);
     tcase_add_loop_test(cases, a_child_does_not_wait_for_a_thread_of_its_parent, 0, 2);
