@@ -44,13 +44,17 @@ static void match_index(struct resolver *r, const struct writer *w, struct selec
     }
 }
 
-/* In SQLite, a column of `excluded` has no collation, so that of the other operand applies. */
-static bool drop_collation(void *excluded, struct expr *x)
+/*
+ * In SQLite, a column of `excluded` has no collation, so that of the other operand applies. Unlike
+ * that of NEW, its rowid has no affinity either.
+ */
+static bool make_plain_value(void *excluded, struct expr *x)
 {
     if (x->kind != EXPR_COLUMN || x->source != ((const struct source *)excluded)->number ||
         strict_is_own(x->strict))
         return true;
     x->collation = ORDERED_BYTES;
+    x->affinity = AFFINITY_NONE;
     x->was_computed = true;
     return true;
 }
@@ -60,7 +64,7 @@ static void prepare_action(struct changer *c, struct source *excluded, struct ex
 {
     (void)sdb__expr_walk(x, sdb__change_pin_subquery, c);
     if (session_has_sqlite_order(c->writer->eval.run->sql))
-        (void)sdb__expr_walk_deep(x, drop_collation, excluded);
+        (void)sdb__expr_walk_deep(x, make_plain_value, excluded);
 }
 
 /* What DO UPDATE sets columns to: out of the row that is there, and the one that was to be. */

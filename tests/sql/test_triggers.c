@@ -210,6 +210,15 @@ START_TEST(update_keeps_what_a_trigger_stored_in_a_later_row)
 }
 END_TEST
 
+START_TEST(excluded_rowid_has_no_affinity_in_sqlite_order)
+{
+    choose_order(_i);
+    DO("CREATE TABLE t(id INTEGER PRIMARY KEY, n); INSERT INTO t VALUES (1, 0);"
+       "INSERT INTO t VALUES (1, 0) ON CONFLICT DO UPDATE SET n = excluded.id = '1'");
+    GIVES("SELECT n FROM t", _i ? "0" : "1");
+}
+END_TEST
+
 START_TEST(update_keeps_what_a_cascade_stored)
 {
     choose_order(_i);
@@ -328,6 +337,7 @@ int main(void)
     tcase_add_test(cases, a_view_is_not_set_where_no_trigger_is_for_it);
     tcase_add_loop_test(cases, update_keeps_what_a_trigger_stored_in_a_later_row, 0,
                         2 * sizeof later_rows / sizeof *later_rows);
+    tcase_add_loop_test(cases, excluded_rowid_has_no_affinity_in_sqlite_order, 0, 2);
     tcase_add_loop_test(cases, update_keeps_what_a_cascade_stored, 0, 2);
     tcase_add_loop_test(cases, counters_revert_after_each_trigger_and_survive_a_failure, 0, 2);
     tcase_add_loop_test(cases, sqlite_order_visits_rows_as_sqlite_does, 0,
