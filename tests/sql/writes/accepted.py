@@ -228,9 +228,14 @@ def _standard_order(d: Difference) -> bool:
 @rule("order of an index scan", ends_program=True)
 def _plan_order(d: Difference) -> bool:
     """The order in which UPDATE and DELETE visit rows is undefined, and follows the index that
-    SQLite's planner picks. Accepted if SQLite's own result changes to sdb's under NOT INDEXED."""
-    hinted = parse(d.sqlite_driver.run(d.program, " NOT INDEXED")[-1])
-    return hinted.get(d.aspect, []) == d.got
+    SQLite's planner picks. Accepted if the two agree under NOT INDEXED, and the hint matters to
+    SQLite, or statistics do, or only the order of the output differs."""
+    program = d.program
+    if ".read-seldom" not in program:  # the last step is at fault
+        program = [step.replace("¤", "") for step in program[:-1]] + program[-1:]
+    wanted, got = (parse(driver.run(program, " NOT INDEXED")[-1]).get(d.aspect, [])
+                   for driver in (d.sqlite_driver, d.sdb_driver))
+    return wanted == got and (wanted != d.wanted or "ANALYZE" in program or d.is_reordered)
 
 
 # What the generator leaves out, and why.
@@ -252,5 +257,10 @@ NOT_GENERATED = {
     "BEGIN IMMEDIATE inside a transaction": "It fails in both, but SQLite keeps the write lock.",
     "`excluded.column` compared with a value, in the standard order":
         "Only in SQLite's order does it lose its collation, and a rowid its affinity.",
+    "temporary triggers with foreign keys and two connections":
+        "sdb plans foreign key actions when they run, so it first locks every file they may reach.",
+    "several temporary triggers on a table of another database":
+        "They fire in the order of a hash table in SQLite, and its manual defines none.",
+    "UPDATE ... FROM on a view": "Its triggers fire in the order of SQLite's join.",
     "a conflict handler that omits changes": "The result depends on their undefined order.",
 }

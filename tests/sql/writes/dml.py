@@ -161,7 +161,7 @@ class Dml:
         columns, other = self.model.writable(table), self.pick(self.tables())
         mine = self.pick([c for c in columns if c.kind == "int"] or columns)
         theirs = self.pick(self.model.columns(other)).name
-        if mine.kind == "int" and self.chance(0.15):
+        if mine.kind == "int" and table[0] == "t" and self.chance(0.15):
             return (f"{head}{self.assignments(table, columns, lambda c: ['s.n'] * 4)} FROM "
                     f"(SELECT CAST({theirs} AS INT) AS k, count(*) AS n FROM {other} GROUP BY 1) "
                     f"AS s WHERE s.k = {table}.{mine.name}{self.returning(table)}")

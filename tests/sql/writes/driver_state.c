@@ -50,9 +50,11 @@ void print_value(sqlite3_value *value)
 
 static void print_row(sqlite3_stmt *stmt, const char *prefix)
 {
+    const int count = sqlite3_column_count(stmt);
+
     put_text(prefix);
-    for (int i = 0; i < sqlite3_column_count(stmt); i++) print_value(sqlite3_column_value(stmt, i));
-    putchar('\n');
+    for (int i = 0; i < count; i++) print_value(sqlite3_column_value(stmt, i));
+    putchar_unlocked('\n');
 }
 
 int print_rows(sqlite3_stmt *stmt, const char *prefix)

@@ -34,6 +34,8 @@ def choose_features(seed: int, required: set[str], excluded: set[str]) -> set[st
         features -= {"views"}
     if "two-connections" in features:
         features |= {"file"}
+        if "temp" in features:  # see NOT_GENERATED
+            features -= {"foreign-keys"}
     return features
 
 
@@ -77,9 +79,10 @@ class Program(Ddl):
         for _ in range(self.pick([1, 2]) * ("virtual" in self.features)):
             self.emit(*self.virtual.create(self.pick(self.schemas)))
         for table in self.tables():
-            for _ in range(3 * ("triggers" in self.features)):
+            for number in range(3 * ("triggers" in self.features)):
                 if self.chance(0.4):
-                    self.emit(self.create_trigger(table, self.pick(self.schemas) == "temp"))
+                    is_temporary = number == 0 and "temp" in self.features
+                    self.emit(self.create_trigger(table, is_temporary))
             if "views" in self.features and self.chance(0.25):
                 self.emit(*self.create_view(table))
             for _ in range(5):

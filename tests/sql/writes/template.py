@@ -10,7 +10,7 @@
 import re
 
 BIND = "?"
-_MARKS = str.maketrans("", "", "«»‹›⟦⟧")
+_MARKS = re.compile("[«»‹›⟦⟧]")
 _LITERAL = re.compile("‹(.*?)›")
 _SDB_ONLY = re.compile("⟦.*?⟧")
 
@@ -23,7 +23,7 @@ def plain(step: str, for_sdb: bool = False, hint: str = "") -> str:
     """Returns the step without marks, and with its literals in place."""
     if not for_sdb and "⟦" in step:
         step = _SDB_ONLY.sub("", step)
-    return step.lstrip(BIND).translate(_MARKS).replace("¤", hint)
+    return _MARKS.sub("", step.lstrip(BIND)).replace("¤", hint)
 
 
 def _parameter(literal: str) -> str:

@@ -9,6 +9,7 @@
 
 /* A program that takes longer is taken to hang, and SIGALRM ends the driver. */
 enum { PROGRAM_SECONDS_MAX = 240 };
+enum { OPEN_NOMUTEX = 0x8000 }; /* SQLITE_OPEN_NOMUTEX */
 
 struct program {
     struct connection connections[2], *current;
@@ -57,7 +58,10 @@ static void configure(sqlite3 *db, const char *schema)
 
 static void open_connection(struct connection *c, const char *path)
 {
-    if (sqlite3_open(path, &c->db) != SQLITE_OK) driver_fail(path, sqlite3_errmsg(c->db));
+    const int flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | OPEN_NOMUTEX;
+
+    if (sqlite3_open_v2(path, &c->db, flags, NULL) != SQLITE_OK)
+        driver_fail(path, sqlite3_errmsg(c->db));
     sqlite3_extended_result_codes(c->db, 1);
     configure(c->db, "main");
 }
