@@ -94,8 +94,9 @@ def _query_order(d: Difference) -> bool:
 
 @rule("wording of errors")
 def _wording(d: Difference) -> bool:
-    """The text of SQLITE_ERROR changes between SQLite's own versions."""
-    return d.aspect == "message" and d.sqlite.get("code") == d.sdb.get("code") == ["1"]
+    """The text of SQLITE_ERROR changes between SQLite's own versions. For a commit that the hook
+    has refused, SQLite keeps the text of an earlier OR FAIL."""
+    return d.aspect == "message" and d.sqlite.get("code") == d.sdb.get("code") in (["1"], ["531"])
 
 
 @rule("last_insert_rowid that already differed")

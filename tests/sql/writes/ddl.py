@@ -158,7 +158,7 @@ class Ddl(Dml):
                 + f" BEGIN {''.join(f'«{step}; »' for step in self.some(steps, 2))}END")
 
     def create_view(self, table: str) -> list[str]:
-        """A view, and the triggers that make it writable."""
+        """A view, and the triggers that make it writable. ORDER BY decides how they fire."""
         view, schema = self.name("v"), self.model.schema_of(table)
         columns = self.model.columns(table)
         key, c = columns[0].name, self.pick(self.model.writable(table)[1:] or columns).name
@@ -166,7 +166,8 @@ class Ddl(Dml):
                  "DELETE": f"DELETE FROM {table} WHERE {key} = old.{key}",
                  "UPDATE": f"UPDATE {table} SET {c} = new.{c} WHERE {key} = old.{key}"}
         statements = [f"CREATE VIEW {schema}.{view} AS SELECT {key}, {c} FROM {table}"
-                      + self.maybe(0.3, f" WHERE {self.condition(columns)}")]
+                      + self.maybe(0.3, f" WHERE {self.condition(columns)}")
+                      + f" ORDER BY quote({key}), quote({c})"]
         for event, step in steps.items():
             row = "old." if event == "DELETE" else "new."
             statements.append(f"CREATE TRIGGER {schema}.{view}_{event} INSTEAD OF {event} ON {view}"
