@@ -51,6 +51,9 @@ SDB_API int sdb_stmt_is_admitted(const sdb_stmt *stmt);
  */
 SDB_API SDB_MUST_USE sdb_status sdb_sql_begin_write(sdb_sql *sql, const sdb_db *db);
 
+/* Call it if the statement cannot run for lack of a lock. A write has then changed 0 rows. */
+SDB_API void sdb_stmt_refused(sdb_stmt *stmt);
+
 /* Whether PRAGMA query_only is on. Statements obey it; a caller's own writes must ask. */
 SDB_API int sdb_sql_is_query_only(const sdb_sql *sql);
 

@@ -207,6 +207,11 @@ void sdb__locking_set_mode(struct sdb_sql *sql, int place, bool is_exclusive)
     }
 }
 
+void sdb_stmt_refused(sdb_stmt *stmt)
+{
+    if (is_change(stmt) && !stmt->parse.statement->explain) stmt->sql->changes = 0;
+}
+
 int sdb_sql_is_query_only(const sdb_sql *sql)
 {
     return sql && sql->query_only;

@@ -11,6 +11,7 @@
  */
 #include <string.h>
 #include <sdb/guard.h>
+#include <sdb/locking.h>
 
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
@@ -24,6 +25,7 @@
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/exec/parallel.h"
 #include "sql-lite-frontend/dml/quota.h"
+#include "sql-lite-frontend/dml/change_counters.h"
 #include "sql-lite-frontend/api/inherited.h"
 #include "sql-lite-frontend/api/language.h"
 #include "sql-lite-frontend/api/stmt_plan.h"
@@ -173,9 +175,7 @@ static void take_txns(struct sdb_stmt *s)
 static void take_counters(struct sdb_stmt *s)
 {
     s->run.changes = 0;
-    s->run.told = s->sql->changes;
-    s->run.total_changes = s->sql->total_changes;
-    s->run.last_rowid = s->sql->last_rowid;
+    counters_restore(&s->run, counters_of_connection(s->sql));
 }
 
 void sdb__stmt_stop(struct sdb_stmt *stmt, bool broken)
@@ -370,6 +370,7 @@ static sdb_status write_alone(void *context, bool *out_again)
     struct sdb_stmt *s = context;
     struct sdb_sql *sql = s->sql;
     const uint64_t stirred = sdb__schema_stirred(false);
+    const struct change_counters before = counters_of_connection(sql);
     uint64_t base;
     sdb_status status;
 
@@ -401,6 +402,7 @@ static sdb_status write_alone(void *context, bool *out_again)
     }
     if (status != SDB_OK) sdb__txns_abort(s->run.txns);
     sdb__methods_end_txn(sql, status == SDB_OK);
+    counters_publish(sql, before); /* for the next try */
     return status;
 }
 
@@ -456,10 +458,13 @@ static sdb_status run_writing(struct sdb_stmt *s)
 {
     struct sdb_sql *sql = s->sql;
     const bool is_alone = !session_is_open(sql);
-    const int64_t told[] = {sql->changes, sql->total_changes, sql->last_rowid};
-    sdb_status status;
+    const struct change_counters before = counters_of_connection(sql);
+    sdb_status status = sdb__session_may_write(sql);
 
-    TRY(sdb__session_may_write(sql));
+    if (status != SDB_OK) {
+        sdb_stmt_refused(s);
+        return status;
+    }
     s->failed = false;
     if (is_definition(s) && is_temporary(s->parse.statement->definition))
         TRY(sdb__attach_temporary(sql));
@@ -469,9 +474,8 @@ static sdb_status run_writing(struct sdb_stmt *s)
     forget_txns(s);
     if (s->failed && status == SDB_OK) status = SDB_CONSTRAINT;
     if (is_definition(s) || is_writing_select(s)) { /* what it ran does not count */
-        sql->changes = told[0];
-        sql->total_changes = told[1];
-        sql->last_rowid = told[2];
+        counters_publish(sql, status == SDB_OK && s->parse.statement->kind == STATEMENT_DROP_TABLE
+                                  ? counters_of_run(&s->run) : before);
         return status;
     }
     sql->changes = 0;

@@ -23,7 +23,7 @@
 #include "sql-lite-frontend/ddl/ddl_reload.h"
 #include "sql-lite-frontend/ddl/index_checks.h"
 #include "sql-lite-frontend/ddl/rename.h"
-#include "sql-lite-frontend/dml/references.h"
+#include "sql-lite-frontend/dml/change_counters.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/method/default_option.h"
@@ -585,7 +585,7 @@ static sdb_status drop_table(struct sdb_stmt *stmt, const struct definition *d, 
         TRY(sdb__ddl_forget(stmt->sql, database, "sqlite_sequence", "name", table->name));
     TRY(sdb__ddl_forget(stmt->sql, database, "sqlite_stat1", "tbl", table->name));
     table = sdb__schema_table(stmt->sql->schema, database, d->name);
-    TRY(sdb__references_empty(stmt->sql, table));
+    TRY(counted_emptying(&stmt->run, table));
     for (const struct index *i = table->indexes; i; i = i->next)
         TRY(sdb__ddl_drop_entry(stmt, database, i->id, i->keyspace));
     for (const struct trigger *t = table->triggers; t; t = t->next)

@@ -15,6 +15,7 @@
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/dml/quota.h"
 #include "sql-lite-frontend/dml/row_hook.h"
+#include "sql-lite-frontend/dml/change_counters.h"
 #include "sql-lite-frontend/dml/set_values.h"
 #include "sql-lite-frontend/api/migrate.h"
 #include "sql-lite-frontend/api/session.h"
@@ -66,7 +67,7 @@ static sdb_status note_row(struct changer *c, const struct value *old, const str
     w->eval.run->changes++;
     if (row && table_has_engine(w->table)) TRY(row_hook(w, old, row)); /* it has a rowid now */
     tell(c, old, row);
-    if (w->references) TRY(sdb__writer_follow_keys(w, old, row));
+    if (w->references) TRY(counted_actions(w, old, row));
     if (c->returning) TRY(return_row(c, returned));
     return sdb__triggers_run(c->triggers, TRIGGER_AFTER, &ignored);
 }
@@ -181,6 +182,15 @@ static sdb_status key_of(struct writer *w, const struct value *old, sdb_slice *o
     return SDB_OK;
 }
 
+/* Converts the rowid that BEFORE triggers see. SQLite refuses a wrong one before it runs them. */
+static sdb_status show_rowid(struct writer *w)
+{
+    TRY(sdb__value_apply(&w->eval.texts, AFFINITY_INTEGER, w->number_at));
+    return w->number_at->type == VALUE_INT || w->table->without_rowid ||
+                   !session_has_sqlite_order(w->eval.run->sql)
+               ? SDB_OK : sdb__number_mismatch(w);
+}
+
 static sdb_status update_row(struct changer *c, const struct value *old, const struct value *values,
                              const int *targets, unsigned count, struct rowlist *returned)
 {
@@ -194,6 +204,7 @@ static sdb_status update_row(struct changer *c, const struct value *old, const s
     if (c->set) TRY(sdb__set_evaluate(c->set, values, old, &values));
     memcpy(c->old, old, (w->table->column_count + 1) * sizeof *old);
     set_targets(w, values, targets, count);
+    if (c->triggers) TRY(show_rowid(w));
     if (c->triggers) TRY(sdb__writer_generate(w));
     if (c->is_view) return run_instead(c, c->old, w->row, returned);
     TRY(run_before(c, &old, &skip));
@@ -250,6 +261,18 @@ static sdb_status upsert_row(struct changer *c, const struct upsert *upsert,
     return status;
 }
 
+/* SQLite applies no affinity to a row for a view, but reads integers in REAL columns as reals. */
+static sdb_status insert_into_view(struct changer *c, struct rowlist *returned)
+{
+    struct writer *w = c->writer;
+
+    for (unsigned i = 0; i < w->table->column_count; i++)
+        if (w->table->columns[i].affinity == AFFINITY_REAL && w->row[i].type == VALUE_INT &&
+            session_has_sqlite_order(w->eval.run->sql))
+            w->row[i] = value_real((double)w->row[i].i);
+    return run_instead(c, NULL, w->row, returned);
+}
+
 static sdb_status insert_row(struct changer *c, const struct binding *from, unsigned row,
                              struct rowlist *returned)
 {
@@ -266,12 +289,12 @@ static sdb_status insert_row(struct changer *c, const struct binding *from, unsi
     for (unsigned i = 0; i < c->target_count; i++) /* but of names of the row's number the last */
         if (c->targets[i] == ROWID || c->targets[i] == w->table->rowid)
             w->number = from[i].values[row & from[i].mask];
-    if (c->is_view) return run_instead(c, NULL, w->row, returned);
+    if (c->is_view) return insert_into_view(c, returned);
     if (c->triggers) {
         const struct value *number = w->table->rowid >= 0 ? &w->row[w->table->rowid] : &w->number;
 
         *w->number_at = number->type == VALUE_NULL ? value_int(-1) : *number;
-        TRY(sdb__value_apply(&w->eval.texts, AFFINITY_INTEGER, w->number_at));
+        TRY(show_rowid(w));
         TRY(sdb__writer_generate(w));
         TRY(sdb__triggers_run(c->triggers, TRIGGER_BEFORE, &skip));
         if (skip) return SDB_OK;

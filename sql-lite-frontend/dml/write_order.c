@@ -17,7 +17,10 @@
 
 #include <assert.h>
 #include <math.h>
+#include <stdlib.h>
+#include <string.h>
 
+#include "engine/base/ascii.h"
 #include "engine/base/mutant.h"
 #include "sql-lite-frontend/plan/plan_from.h"
 #include "sql-lite-frontend/resolve/extended_query.h"
@@ -175,13 +178,19 @@ bool sdb__table_cascades(const struct schema *schema, const struct table *table)
 /* SQLite's assumptions. A cost of 1 is one step of a binary search. */
 #define TABLE_ROWS 1048576.0
 #define SEARCH_COST 20.0
-#define ROW_COST 3.0
-#define ENTRY_COST 2.5
+#define ROW_COST 3.03
 
 struct covering {
     const struct source *source;
     const struct index *index;
 };
+
+static bool has_column(const struct index *index, int column)
+{
+    for (unsigned i = 0; i < index->count; i++)
+        if (index->parts[i].column == column) return true;
+    return false;
+}
 
 static bool is_in_index(void *context, struct expr *x)
 {
@@ -189,10 +198,45 @@ static bool is_in_index(void *context, struct expr *x)
     const struct table *table = of->source->table;
     const int column = sdb__from_column(x, of->source);
 
-    if (column < 0 || (table->without_rowid && table->columns[column].is_key)) return true;
-    for (unsigned i = 0; i < of->index->count; i++)
-        if (of->index->parts[i].column == column) return true;
-    return false;
+    return column < 0 || (table->without_rowid && table->columns[column].is_key) ||
+           has_column(of->index, column);
+}
+
+static const char *find_word(const char *text, const char *word)
+{
+    while (*text && ascii_ncasecmp(text, word, strlen(word)) != 0) text++;
+    return *text ? text : NULL;
+}
+
+/* The size of a value in units of 4 bytes. Only text and blobs are larger than 1. */
+static unsigned assumed_width(const struct table *table, int column)
+{
+    const struct column *c = column >= 0 ? &table->columns[column] : NULL;
+    const char *length;
+    unsigned long bytes;
+
+    if (!c || c->affinity > AFFINITY_TEXT || !c->type || !*c->type) return 1;
+    length = find_word(c->type, "char");
+    if (!length) length = find_word(c->type, "blob(");
+    bytes = length ? strtoul(length + strcspn(length, "0123456789"), NULL, 10) : 16;
+    return bytes < 1016 ? (unsigned)bytes / 4 + 1 : 255;
+}
+
+/* The cost of reading an entry, from 1 to 3 by its share of a row. NULL: the table's own key. */
+static double entry_cost(const struct table *table, const struct index *index)
+{
+    unsigned row = table->rowid < 0, entry = !table->without_rowid;
+
+    if (!index && !table->without_rowid) return ROW_COST;
+    for (unsigned i = 0; i < table->column_count; i++) {
+        row += assumed_width(table, (int)i);
+        if (!index || (table->without_rowid && table->columns[i].is_key &&
+                       !has_column(index, (int)i)))
+            entry += assumed_width(table, (int)i);
+    }
+    for (unsigned i = 0; index && i < index->count; i++)
+        entry += assumed_width(table, index->parts[i].column);
+    return exp2((1 + floor(15 * round(10 * log2(4.0 * entry)) / round(10 * log2(4.0 * row)))) / 10);
 }
 
 /* The rows that a path finds for one key. */
@@ -211,20 +255,21 @@ static double assumed_rows(const struct table *table, const struct choice *path)
 
 static double assumed_cost(const struct from *f, struct index *index)
 {
+    const struct table *table = f->sources[0]->table;
     struct covering covering = {f->sources[0], index};
     struct choice path;
-    double keys = 1, each = ROW_COST;
+    double keys = 1, each = entry_cost(table, index);
     const bool is_bounded = sdb__from_key_terms(f, 0, index, &path);
 
     for (unsigned k = 0; path.lists >> k; k++)
         if (path.lists >> k & 1) keys *= fmax(key_list_of(path.equal_by[k])->values->among_rows, 1);
     if (index) {
-        if (!is_bounded && !path.not_null && !index->where && !f->sources[0]->indexed_by)
+        if (!is_bounded && !path.not_null && !index->where && !f->sources[0]->indexed_by &&
+            !table->without_rowid)
             return INFINITY;
-        each = ENTRY_COST + 0.001 * index->count; /* the narrower one wins a tie */
         if (!sdb__expr_walk(f->core->where, is_in_index, &covering)) each += ROW_COST;
     }
-    return keys * (SEARCH_COST + assumed_rows(f->sources[0]->table, &path) * each);
+    return keys * (SEARCH_COST + assumed_rows(table, &path) * each);
 }
 
 /* NULL: the table's own key. Of two equal indexes, SQLite takes the newer. */
@@ -316,7 +361,7 @@ bool sdb__order_as_sqlite(struct planner *planner, struct resolver *r, struct ch
         c->sorts_by_key = search->limit != NULL;
         return false;
     }
-    if (is_one_pass && table->indexes && (search->where || search->from.first->indexed_by)) {
+    if (is_one_pass && table->indexes) {
         planner->next_source = r->next_source;
         if (!sdb__from_read(&f, search)) return false;
         f.named = f.count;

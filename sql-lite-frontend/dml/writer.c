@@ -11,6 +11,7 @@
 #include "sql-lite-frontend/dml/dump_rows.h"
 #include "sql-lite-frontend/dml/references.h"
 #include "sql-lite-frontend/dml/row_hook.h"
+#include "sql-lite-frontend/dml/change_counters.h"
 #include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/schema/rowkey.h"
@@ -221,24 +222,6 @@ sdb_status sdb__writer_read(struct writer *w, const struct value **row)
     return sdb__writer_keep_other(w, row);
 }
 
-sdb_status sdb__writer_follow_keys(struct writer *w, const struct value *old,
-                                   const struct value *row)
-{
-    const struct run *run = w->eval.run;
-    struct sdb_sql *sql = run->sql;
-    const int64_t changes = sql->changes, total = sql->total_changes, last_rowid = sql->last_rowid;
-    sdb_status status;
-
-    sql->changes = run->told; /* an action is a nested statement, which starts from these */
-    sql->total_changes = run->total_changes;
-    sql->last_rowid = run->last_rowid;
-    status = sdb__references_note(w->references, old, row);
-    sql->changes = changes;
-    sql->total_changes = total;
-    sql->last_rowid = last_rowid;
-    return status;
-}
-
 /*
  * The row with other_key is in the way of the new one. OK: it is gone. END: the new one is not to
  * be written.
@@ -269,7 +252,7 @@ static sdb_status clear_way(struct writer *w, const struct index *index, uint8_t
         if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status; /* it is gone */
         TRY(row_hook(w, w->other, NULL));
         TRY(sdb__writer_delete(w, slice(&w->other_key), w->other));
-        TRY(sdb__writer_follow_keys(w, w->other, NULL));
+        TRY(counted_actions(w, w->other, NULL));
         return sdb__triggers_run(w->removal, TRIGGER_AFTER, &skip);
     }
     if (!index || index->origin == ORIGIN_PRIMARY)

@@ -126,9 +126,6 @@ SDB_MUST_USE sdb_status sdb__writer_update(struct writer *w, sdb_slice key,
                                            const struct value *old, enum written *out_written);
 SDB_MUST_USE sdb_status sdb__writer_delete(struct writer *w, sdb_slice key,
                                            const struct value *old);
-/* sdb__references_note, whose actions and their triggers see the statement's counters. */
-SDB_MUST_USE sdb_status sdb__writer_follow_keys(struct writer *w, const struct value *old,
-                                                const struct value *row);
 /* Enters the row, which is there, in index number `at`. */
 SDB_MUST_USE sdb_status sdb__writer_enter(struct writer *w, const struct index *index, unsigned at);
 /*

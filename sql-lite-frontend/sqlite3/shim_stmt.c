@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <sdb/locking.h>
 
 #include "sql-lite-frontend/sqlite3/bridge.h"
 #include "sql-lite-frontend/sqlite3/shim_key.h"
@@ -462,6 +463,7 @@ static int step(sqlite3_stmt *s)
         s->code = db->parked_blob && s->kind != KIND_OTHER ? shim_store_parked_blob(db) : SQLITE_OK;
         if (s->code == SQLITE_OK) s->code = start(s, &done);
         if (s->code != SQLITE_OK) {
+            sdb_stmt_refused(s->stmt);
             shim_txn_after(db, false);
             return shim_code(db);
         }

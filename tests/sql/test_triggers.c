@@ -249,6 +249,9 @@ START_TEST(counters_revert_after_each_trigger_and_survive_a_failure)
        "CREATE TABLE job(x); CREATE TRIGGER j AFTER INSERT ON job BEGIN "
        "DELETE FROM log; DELETE FROM t; END; INSERT INTO job(rowid) VALUES (90)");
     GIVES("SELECT * FROM log", "90|8");
+    DO("INSERT INTO t VALUES (1), (2); DROP TABLE log; DROP TRIGGER i;"
+       "INSERT INTO child VALUES (1)");
+    GIVES("SELECT total_changes(); DROP TABLE t; SELECT changes(), total_changes()", "19;2|22");
 }
 END_TEST
 
