@@ -410,6 +410,8 @@ static inline const char *shim_behind(const char *text)
 
 /* The kind of a statement (shim_txn.c). */
 enum shim_kind shim_kind_of(const char *text);
+/* The name in a CREATE TABLE, VIEW or TRIGGER as it is written, with any quotes. Else empty. */
+sdb_slice shim_created_name(const char *text);
 /* The text with the prefix for a mode of sqlite3_stmt_explain. Owned: free. NULL: no memory. */
 char *shim_explain_text(const char *text, int mode);
 void shim_note_journal_mode(const sqlite3 *db, const char *text);

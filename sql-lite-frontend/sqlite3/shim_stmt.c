@@ -503,6 +503,22 @@ static void explain_readonly(const sqlite3_stmt *s)
     if (d && d->copy_stamp && !s->db->readonly) shim_explain_copy(s->db, d->name);
 }
 
+/* In "table [t] already exists", SQLite repeats the name as the statement has it. */
+static void quote_existing_name(const sqlite3_stmt *s)
+{
+    static const char *const kinds[] = {"table", "view", "trigger"};
+    const sdb_slice name = shim_created_name(s->text);
+    const char *message = s->db->message;
+
+    if (!name.size || !strchr("[\"'`", *(const char *)name.data) ||
+        sqlite3_strglob("* already exists", message) != 0)
+        return;
+    for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
+        if (strncmp(message, kinds[i], strlen(kinds[i])) == 0)
+            (void)shim_failf(s->db, s->db->code, "%s %.*s already exists", kinds[i], (int)name.size,
+                             (const char *)name.data);
+}
+
 /* Returns what sqlite3_step returns for a statement that has failed with `code`. */
 static int end_with_error(sqlite3_stmt *s, int code)
 {
@@ -516,6 +532,7 @@ static int end_with_error(sqlite3_stmt *s, int code)
         (void)shim_fail(db, code, "interrupted");
     }
     if (s->code == SQLITE_READONLY) explain_readonly(s);
+    if (s->code == SQLITE_ERROR) quote_existing_name(s);
     free(s->message);
     s->message = strdup(sqlite3_errmsg(db));
     sqlite3_log(db->code, "%s in \"%.500s\"", db->message, s->text);

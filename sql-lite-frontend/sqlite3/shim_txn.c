@@ -109,6 +109,29 @@ int sqlite3_stmt_isexplain(sqlite3_stmt *stmt)
     return !takes_word(&text, "explain") ? 0 : takes_word(&text, "query") ? 2 : 1;
 }
 
+/* `text` has been parsed, so a quote is closed. */
+static const char *skip_name(const char *text)
+{
+    if (*text == '[') return strchr(text, ']') + 1;
+    if (!*text || !strchr("\"'`", *text)) return text + strcspn(text, " \t\r\n\f.(;/-\"'`[");
+    for (const char quote = *text; *text == quote;) text = strchr(text + 1, quote) + 1;
+    return text;
+}
+
+sdb_slice shim_created_name(const char *text)
+{
+    const char *end;
+
+    if (!takes_word(&text, "create")) return (sdb_slice){NULL, 0};
+    (void)(takes_word(&text, "temp") || takes_word(&text, "temporary") ||
+           takes_word(&text, "virtual"));
+    if (!takes_word(&text, "table") && !takes_word(&text, "view") && !takes_word(&text, "trigger"))
+        return (sdb_slice){NULL, 0};
+    end = skip_name(text = skip_blank(text));
+    if (*skip_blank(end) == '.') end = skip_name(text = skip_blank(skip_blank(end) + 1));
+    return (sdb_slice){text, (size_t)(end - text)};
+}
+
 char *shim_explain_text(const char *text, int mode)
 {
     static const char *const prefixes[] = {"", "EXPLAIN ", "EXPLAIN QUERY PLAN "};

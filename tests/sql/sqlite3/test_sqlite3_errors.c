@@ -148,6 +148,8 @@ static const struct {
      "foreign key mismatch - \"c\" referencing \"t\""},
     {"CREATE TABLE c(x REFERENCES nope); INSERT INTO c VALUES (1)", "no such table: main.nope"},
     {"CREATE TABLE t(x)", "table t already exists"},
+    {"CREATE TABLE \"main\" . [T](x)", "table [T] already exists"},
+    {"CREATE TABLE 'a''b'(x); CREATE VIEW 'a''b' AS SELECT 1", "table 'a''b' already exists"},
     {"CREATE TABLE v(x)", "view v already exists"},
     {"CREATE TABLE partial(x)", "there is already an index named partial"},
     {"CREATE TABLE sqlite_x(x)", "object name reserved for internal use: sqlite_x"},
