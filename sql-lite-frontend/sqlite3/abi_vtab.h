@@ -81,7 +81,11 @@ struct sqlite3_module {
     int (*xRollbackTo)(sqlite3_vtab *, int);
     /* From iVersion 3. */
     int (*xShadowName)(const char *);
-    /* From iVersion 4. */
+};
+
+/* A module with an iVersion of 4 or more. */
+struct sqlite3_module_v4 {
+    sqlite3_module base;
     int (*xIntegrity)(sqlite3_vtab *, const char *schema, const char *name, int is_quick,
                       char **out_problem);
 };

@@ -168,6 +168,11 @@ static sdb_status rename_table(void *self, const char *name)
     return shim_vtab_result(table, code == SQLITE_OK ? restored : code);
 }
 
+static const struct sqlite3_module_v4 *as_version_4(const sqlite3_module *methods)
+{
+    return methods->iVersion >= 4 ? (const struct sqlite3_module_v4 *)methods : NULL;
+}
+
 /* A problem is a line of the report. A result code means that the check could not be done. */
 static sdb_status check_table(void *self, const char *schema, const char *name, int is_quick)
 {
@@ -177,7 +182,7 @@ static sdb_status check_table(void *self, const char *schema, const char *name, 
     int code;
 
     shim_vtab_enter(table);
-    code = table->methods->xIntegrity(table->vtab, schema, name, is_quick, &problem);
+    code = as_version_4(table->methods)->xIntegrity(table->vtab, schema, name, is_quick, &problem);
     status = shim_vtab_result(table, code);
     if (status == SDB_OK && problem) status = sdb_call_fail(NULL, SDB_CORRUPT, problem);
     sqlite3_free(problem);
@@ -323,7 +328,7 @@ void shim_vtab_fill(const sqlite3_module *methods, sdb_module *out)
         out->flags = SDB_MODULE_EPONYMOUS;
     out->drop = drop_table;
     if (methods->xRename) out->rename = rename_table;
-    if (methods->iVersion >= 4 && methods->xIntegrity) out->check = check_table;
+    if (as_version_4(methods) && as_version_4(methods)->xIntegrity) out->check = check_table;
     if (methods->xUpdate) out->write = write_row;
     if (methods->xBegin) out->on_txn = send_event; /* SQLite tells the others nothing either */
     if (!methods->xFindFunction) return;

@@ -303,14 +303,14 @@ static int check_table(sqlite3_vtab *table, const char *schema, const char *name
 
 static void show_integrity(void)
 {
-    sqlite3_module module = {.xCreate = connect_checked, .xConnect = connect_checked,
-                             .xDisconnect = disconnect_checked, .xDestroy = disconnect_checked,
-                             .xIntegrity = check_table};
+    struct sqlite3_module_v4 module = {
+        {.xCreate = connect_checked, .xConnect = connect_checked, .xDisconnect = disconnect_checked,
+         .xDestroy = disconnect_checked}, check_table};
 
-    for (module.iVersion = 3; module.iVersion <= 4; module.iVersion++) {
+    for (module.base.iVersion = 3; module.base.iVersion <= 4; module.base.iVersion++) {
         sqlite3 *db = open_with("");
 
-        SHOW(sqlite3_create_module(db, "checked", &module, NULL));
+        SHOW(sqlite3_create_module(db, "checked", &module.base, NULL));
         show_rows(db, "CREATE VIRTUAL TABLE sound USING checked; PRAGMA integrity_check");
         run_script(db, "CREATE VIRTUAL TABLE t USING checked");
         show_rows(db, "SELECT substr(integrity_check, -26) FROM pragma_integrity_check");

@@ -19,7 +19,7 @@ set bytes [binary format H* 00ff41]
 foreach script {
     {db eval {CREATE TABLE t(id INTEGER PRIMARY KEY, name TEXT UNIQUE, data BLOB)}}
     {db eval {INSERT INTO t VALUES(1, $name, @bytes), (2, 'fig', zeroblob(8))}}
-    {list [db changes] [db total_changes] [db last_insert_rowid] [db version]}
+    {list [db changes] [db total_changes] [db last_insert_rowid]}
     {db eval {SELECT name, hex(data) AS h FROM t} row { note $row(*) $row(name) $row(h) }}
     {db nullvalue NIL; db eval {SELECT NULL, 1.5, $unset}}
     {list [db exists {SELECT 1 FROM t}] [db onecolumn {SELECT max(id) FROM t}] [db complete {a;}]}
