@@ -101,7 +101,6 @@ static int note_original(sqlite3_session *s, struct indexed_table *table, const 
 static int note_hook_row(sqlite3_session *s, struct indexed_table *table, sdb_call *row,
                          int64_t rowid, bool existed, bool is_indirect)
 {
-    if (sdb_call_args(row) > table->all_columns) TRY_CODE(load_columns(s, table));
     if (sdb_call_args(row) != table->all_columns) return SQLITE_SCHEMA;
     s->record.size = 0;
     if (table->has_rowid) shim_field_encode(&s->record, SDB_INTEGER, rowid, 0, (sdb_slice){0});
@@ -132,7 +131,9 @@ static int note_update(sqlite3_session *s, const sdb_row_update *update)
     if (!table && s->attaches_all && (!s->filter || s->filter(s->filter_context, update->table)))
         TRY_CODE(shim_index_table(&s->originals, update->table, true, &table));
     if (!table) return SQLITE_OK;
-    if (!table->header) TRY_CODE(load_columns(s, table));
+    if (!table->header ||
+        sdb_call_args(update->old_row ? update->old_row : update->new_row) > table->all_columns)
+        TRY_CODE(load_columns(s, table));
     if (!shim_table_has_key(table->header)) return SQLITE_OK;
     if (update->old_row)
         TRY_CODE(note_hook_row(s, table, update->old_row, update->old_rowid, true, is_indirect));
