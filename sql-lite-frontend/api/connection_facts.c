@@ -5,6 +5,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/api/inherited.h"
 #include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/dml/foreign_pending.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/pragma/catalog.h"
 
@@ -29,12 +30,12 @@ sdb_violation sdb_sql_violation(sdb_sql *sql)
 sdb_status sdb_sql_check_foreign_keys(sdb_sql *sql)
 {
     TRY(session_check_process(sql));
-    return sdb__references_test(sql, true);
+    return sdb__pending_test(sql);
 }
 
 void sdb_sql_waive_foreign_keys(sdb_sql *sql)
 {
-    sdb__references_forget(sql, true);
+    sdb__pending_waive(sql);
 }
 
 static const sdb_column_facts rowid_facts = {.type = "INTEGER", .collation = "BINARY",

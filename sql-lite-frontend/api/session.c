@@ -24,6 +24,7 @@
 #include "sql-lite-frontend/api/sql_locking.h"
 #include "sql-lite-frontend/exec/parallel.h"
 #include "sql-lite-frontend/kinds/kind_list.h"
+#include "sql-lite-frontend/dml/foreign_pending.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/plan/sample.h"
 
@@ -362,7 +363,7 @@ static void end(struct sdb_sql *sql)
     sql->last_changer = NULL;
     sql->defer_references = sql->is_explicit = sql->loads_dump = false;
     free_marks(sql, NULL);
-    sdb__references_forget(sql, true);
+    sdb__pending_undo(sql, (struct pending_mark){0});
 }
 
 void sdb__session_tell_rollback(const struct sdb_sql *sql)
@@ -405,7 +406,7 @@ static sdb_status commit(struct sdb_sql *sql, const char *id)
     sdb_txn *txns[DATABASES_MOST];
     sdb_status status;
 
-    TRY(sdb__references_settle(sql, true)); /* else it stays open, to be put right */
+    TRY(sdb__pending_test(sql)); /* else it stays open, to be put right */
     status = sdb__methods_sync(sql);
     if (status == SDB_OK) status = sdb__session_may_commit(sql, sql->txns);
     if (status != SDB_OK) {
@@ -456,6 +457,7 @@ static sdb_status set_mark(struct sdb_sql *sql, const char *name)
         sdb__mem_free(sql->allocator, mark);
         return status;
     }
+    mark->pending = sql->pending.size;
     mark->next = sql->marks;
     sql->marks = mark;
     return SDB_OK;
@@ -489,6 +491,7 @@ static sdb_status rollback_to(struct sdb_sql *sql, const char *name)
     keep_rows(sql);
     sql->last_changer = NULL;
     free_marks(sql, mark);
+    sdb__pending_undo(sql, mark->pending);
     status = sdb__txns_rollback(sql->txns, mark->savepoints);
     sdb__methods_rollback_to(sql);
     return status;

@@ -23,6 +23,7 @@
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/ddl/ddl_replace.h"
 #include "sql-lite-frontend/dml/changer.h"
+#include "sql-lite-frontend/dml/foreign_pending.h"
 #include "sql-lite-frontend/exec/parallel.h"
 #include "sql-lite-frontend/dml/quota.h"
 #include "sql-lite-frontend/dml/change_counters.h"
@@ -273,10 +274,11 @@ static bool stays(const struct sdb_stmt *s, sdb_status status)
     return status == SDB_OK || (status == SDB_CONSTRAINT && s->run.broken == CONFLICT_FAIL);
 }
 
-/* Then foreign keys must hold. `all`: those that wait for the transaction's end, too. */
-static sdb_status settle(struct sdb_stmt *s, bool all, sdb_status status)
+/* Then foreign keys must hold: the immediate ones since `mark`, or all if that is NULL. */
+static sdb_status settle(struct sdb_stmt *s, const struct pending_mark *mark, sdb_status status)
 {
-    sdb_status settled = stays(s, status) ? sdb__references_settle(s->sql, all) : SDB_OK;
+    sdb_status settled = !s->sql->pending.keys || !stays(s, status) ? SDB_OK
+                         : mark ? sdb__pending_settle(s->sql, *mark) : sdb__pending_test(s->sql);
 
     if (settled == SDB_OK) return status;
     s->run.broken = CONFLICT_ABORT;
@@ -309,17 +311,26 @@ static sdb_status write_freely(struct sdb_stmt *s)
     TRY(refresh(s));
     if (s->is_ignored) return SDB_OK;
     if (s->changer && s->sql->schema->stale_entries) TRY(sdb__migrate_ahead(s));
+    if (s->parse.statement->kind == STATEMENT_ALTER_TABLE) {
+        const struct definition *d = s->parse.statement->definition;
+
+        TRY(sdb__ddl_run(s));
+        return sdb__pending_follow(s->sql, d->alter == ALTER_LAYOUT && d->to);
+    }
     if (is_definition(s)) return s->parse.replaces ? sdb__ddl_replace(s) : sdb__ddl_run(s);
     sdb__rowlist_done(&s->returned, &s->run);
-    if (s->entries) return sdb__redefine_run(s);
+    if (s->entries) {
+        TRY(sdb__redefine_run(s));
+        return sdb__pending_follow(s->sql, false);
+    }
     if (s->language) return s->language->write(s);
     if (s->parse.statement->kind == STATEMENT_SELECT) return buffer_rows(s);
-    status = sdb__change_run(s->changer, &s->returned);
+    status = sdb__sequences_run(s->changer, s->planner.changers, &s->returned);
     sdb__change_close(s->changer);
     if (!s->changer->has_begun_row && sdb__stmt_should_retry(s, status, effects))
         return write_freely(s);
     if (status == SDB_OK) status = sdb__spool_open(&s->returned.rest); /* while it can be undone */
-    return s->sql->depth ? status : settle(s, false, status);
+    return status;
 }
 
 /* The same, as far as its databases may grow. */
@@ -383,13 +394,13 @@ static sdb_status write_alone(void *context, bool *out_again)
     sql->last_changer = NULL;
     status = write_rows(s);
     sdb__ops_close(s->planner.ops);
-    status = settle(s, true, status);
+    status = settle(s, NULL, status);
     if (sql->methods.writers && stays(s, status)) status = sync_methods(s, status);
     take_txns(s); /* a function may have made the temporary database */
     memset(sql->txns, 0, sizeof sql->txns);
     sql->last_changer = NULL; /* others may write before its next time */
     sql->defer_references = false;
-    sdb__references_forget(sql, true);
+    if (sql->pending.keys) sdb__pending_undo(sql, (struct pending_mark){0});
     s->failed = status != SDB_OK && stays(s, status);
     *out_again = true; /* a definition is met before the commit, too */
     if (status == SDB_OK || s->failed) {
@@ -408,6 +419,7 @@ static sdb_status write_alone(void *context, bool *out_again)
 
 static sdb_status write_within(struct sdb_stmt *s)
 {
+    const struct pending_mark mark = s->sql->pending.size;
     uint64_t savepoints[DATABASES_MOST];
     sdb_status status;
 
@@ -420,6 +432,7 @@ static sdb_status write_within(struct sdb_stmt *s)
     }
     status = write_rows(s);
     sdb__ops_close(s->planner.ops);
+    if (!s->sql->depth) status = settle(s, &mark, status);
     if (is_definition(s)) s->sql->last_changer = NULL;
     if (stays(s, status)) {
         sdb__txns_release(s->run.txns, savepoints);
@@ -427,7 +440,7 @@ static sdb_status write_within(struct sdb_stmt *s)
         return status;
     }
     s->sql->last_changer = NULL;
-    if (!s->sql->depth) sdb__references_forget(s->sql, false);
+    sdb__pending_undo(s->sql, mark);
     if (status == SDB_CONSTRAINT && s->run.broken == CONFLICT_ROLLBACK && !s->sql->depth &&
         !sdb__session_is_called(s->sql)) {
         s->sql->methods.statements--;

@@ -12,6 +12,7 @@
 #include "sql-lite-frontend/ddl/column_types.h"
 #include "sql-lite-frontend/ddl/ddl_reload.h"
 #include "sql-lite-frontend/ddl/rename.h"
+#include "sql-lite-frontend/dml/foreign_pending.h"
 #include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
@@ -66,7 +67,7 @@ static sdb_status has_row(const struct sdb_stmt *stmt, struct sql_text *t, bool 
 sdb_status sdb__check_orphans(struct sdb_stmt *stmt, const struct table *child, const char *parent,
                               enum orphans which)
 {
-    static const char *const conditions[] = {"0", "fkid = 0", "1"};
+    static const char *const conditions[] = {"0", "fkid = 0"};
     struct sql_text t = new_text(stmt, "SELECT 1 FROM pragma_foreign_key_check(");
     bool found;
 
@@ -185,8 +186,6 @@ static sdb_status prepare(struct rebuild *r)
     struct parse p;
     size_t size;
 
-    if (stmt->sql->doubts || stmt->sql->deferred) /* they know a table by its number */
-        return FAIL(SDB_INVALID, "deferred foreign key checks are pending; COMMIT first");
     TRY(sdb__schema_parse(r->schema, NULL));
     TRY(sdb__parse_statement(&stmt->arena, r->text, strlen(r->text), &p, &size));
     TRY(sdb__column_types_normalize(&p, &r->text));
@@ -384,9 +383,8 @@ static sdb_status run_unobserved(const struct rebuild *r)
     r->stmt->calls_method = calls_method;
     sql->references = checks_foreign_keys;
     sql->hooks = hooks;
-    if (status != SDB_OK || !checks_foreign_keys) return status;
-    TRY(sdb__check_orphans(r->stmt, r->old, NULL, ORPHANS_ALL));
-    return sdb__check_children(r->stmt, r->schema, r->old, ORPHANS_ALL);
+    if (status != SDB_OK || (!checks_foreign_keys && !sql->pending.keys)) return status;
+    return sdb__pending_check_copy(sql, r->old);
 }
 
 sdb_status sdb__rebuild_table(struct sdb_stmt *stmt, const struct table *table, const char *text,

@@ -20,7 +20,7 @@ SDB_MUST_USE sdb_status sdb__rebuild_table(struct sdb_stmt *stmt, const struct t
                                            const char *text, const struct conversion *conversion);
 
 /* Which rows of PRAGMA foreign_key_check count. A key without a unique parent key always does. */
-enum orphans { ORPHANS_NONE, ORPHANS_OF_LAST_KEY, ORPHANS_ALL };
+enum orphans { ORPHANS_NONE, ORPHANS_OF_LAST_KEY };
 /* Returns SDB_CONSTRAINT if `child` has such a row. `parent` may name the one table of interest. */
 SDB_MUST_USE sdb_status sdb__check_orphans(struct sdb_stmt *stmt, const struct table *child,
                                            const char *parent, enum orphans which);

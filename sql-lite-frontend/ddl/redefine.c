@@ -384,9 +384,6 @@ static sdb_status set_table(struct sdb_stmt *stmt, const struct table *table,
 
     if (strncmp(table->name, "sqlite_", 7) == 0)
         return FAIL(SDB_INVALID, "it is a system table");
-    /* A pending check identifies its foreign key by its position in the table. */
-    if (table->references && (stmt->sql->doubts || stmt->sql->deferred))
-        return FAIL(SDB_INVALID, "deferred foreign key checks are pending; COMMIT first");
     TRY(read_shape(stmt, table->text, &old));
     TRY(read_shape(stmt, entry->text, &new));
     new.converts_rows = !sdb__redefine_is_asked(stmt) && !has_same_affinities(old.table, new.table);

@@ -2,10 +2,9 @@
 /*
  * references.h: FOREIGN KEY.
  *
- * Idea: what a changed row may break is noted as a question ("does a child have this key, and no
- *   parent?"), which is asked when the statement ends, or the transaction if it is deferred. So it
- *   does not matter in which order rows go and come, nor what was undone in between.
- * Questions and actions (CASCADE …) are statements of SQL, run within the one that caused them.
+ * What a changed row may break is checked when the statement ends, or at COMMIT if the key is
+ * deferred (foreign_pending.h). Lookups and actions such as CASCADE are SQL statements that run
+ * within the one that caused them (foreign_link.h, foreign_children.h).
  */
 #ifndef SDB_SQL_REFERENCES_H
 #define SDB_SQL_REFERENCES_H
@@ -25,6 +24,18 @@ SDB_MUST_USE sdb_status sdb__references_plan(struct planner *planner, const stru
 /* A row has changed, come (old NULL) or gone (row NULL): values of all columns. */
 SDB_MUST_USE sdb_status sdb__references_note(struct references *references,
                                              const struct value *old, const struct value *row);
+/* The plan of an ON DELETE or ON UPDATE action, with the steps of its triggers. */
+struct planned_action {
+    const struct reference *reference;
+    bool is_update;
+    const struct changer *changers; /* valid until the statement runs */
+};
+/*
+ * Plans the actions of a changer that may insert into an AUTOINCREMENT table through a trigger, and
+ * appends those to `actions` that it does not have yet.
+ */
+SDB_MUST_USE sdb_status sdb__references_list_actions(const struct changer *changer,
+                                                     struct buffer *actions);
 /* Frees the statements that were prepared for them. */
 void sdb__references_done(struct references *references);
 
@@ -42,12 +53,5 @@ struct select *sdb__references_check(struct parse *p, const struct schema *schem
  * not fired by that; those of the tables that actions change are.
  */
 SDB_MUST_USE sdb_status sdb__references_empty(struct sdb_sql *sql, const struct table *table);
-
-/* Asks what was noted; `all`: what is deferred, too. SDB_CONSTRAINT. */
-SDB_MUST_USE sdb_status sdb__references_settle(struct sdb_sql *sql, bool all);
-/* The same test, but the pending checks are kept. */
-SDB_MUST_USE sdb_status sdb__references_test(struct sdb_sql *sql, bool all);
-/* Forgets what was noted; `all`: what is deferred, too. */
-void sdb__references_forget(struct sdb_sql *sql, bool all);
 
 #endif

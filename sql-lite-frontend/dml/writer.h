@@ -12,6 +12,14 @@
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 
+/* The row of an AUTOINCREMENT table in sqlite_sequence. */
+struct stored_sequence {
+    int64_t rowid; /* if it does not exist: the last one that is no slot */
+    int64_t value;
+    bool exists, merges;
+    bool creates; /* the row need not be committed */
+};
+
 struct writer {
     struct planner *planner;
     struct table *table;
@@ -62,8 +70,8 @@ struct writer {
     bool *assigned;          /* by column of a virtual table: INSERT or UPDATE sets it */
     struct triggers *removal; /* what is done when it does; NULL: nothing (recursive_triggers) */
     const struct table *sequences; /* AUTOINCREMENT: sqlite_sequence, and the table's row in it */
-    int64_t sequence_row, sequence; /* what it says; -1: it is not there */
-    bool merges_sequence, creates_sequence; /* the second: that row need not be committed */
+    struct stored_sequence sequence;
+    bool knows_sequence;         /* that is current for as long as the table's knows_last is */
     struct old_rules *old_rules; /* NULL: it cannot maintain stale results (stale_results.h) */
     bool keeps_old_results;      /* the running statement does so */
 };
@@ -192,6 +200,14 @@ SDB_MUST_USE sdb_status sdb__old_time_key_verify(struct writer *w);
 SDB_MUST_USE sdb_status sdb__number_take(struct writer *w, int64_t *out, bool *out_taken);
 /* AUTOINCREMENT: a number is used up by a row that is to be inserted, whether it is or not. */
 SDB_MUST_USE sdb_status sdb__number_use(struct writer *w, int64_t number);
+/*
+ * sdb__change_run for a whole statement, whose list of all changers is `changers`. If it succeeds,
+ * the AUTOINCREMENT counters of the tables that they insert into are stored.
+ */
+struct changer;
+struct rowlist;
+SDB_MUST_USE sdb_status sdb__sequences_run(struct changer *changer, const struct changer *changers,
+                                           struct rowlist *returned);
 /* What was given for one is no integer. */
 sdb_status sdb__number_mismatch(const struct writer *w);
 

@@ -54,6 +54,15 @@ static bool can_repeat(const struct from *f, const struct expr *known)
     return sdb__expr_is_repeatable(known) && !(f->planner->live && sdb__expr_has_select(known));
 }
 
+/* Whether `column = CAST(constant AS NUMERIC)` reads the texts of a column as numbers. */
+static bool meets_cast_number(const struct expr *column, enum expr_op op, const struct expr *known)
+{
+    return op == OP_EQ && column->kind == EXPR_COLUMN && !strict_is_own(column->strict) &&
+           sdb__expr_affinity(column) < AFFINITY_NUMERIC && known->kind == EXPR_CAST &&
+           sdb__expr_affinity(known) >= AFFINITY_NUMERIC && !strict_is_own(known->strict) &&
+           sdb__expr_is_constant(known->left);
+}
+
 static bool read_spelled_term(const struct from *f, unsigned i, const struct part *part,
                               const struct term *term, struct spelled_term *out)
 {
@@ -63,19 +72,22 @@ static bool read_spelled_term(const struct from *f, unsigned i, const struct par
         (f->alone && term->outside) || (term->only >= 0 && term->only != (int)i))
         return false;
     for (int side = 0; side < 2; side++) {
-        const struct expr *column = NULL;
+        const struct expr *column = side ? x->right : x->left;
         enum ordered_text collation;
+        bool is_number;
 
-        *out = (struct spelled_term){sdb__operand_spelling(side ? x->right : x->left, &column),
+        *out = (struct spelled_term){sdb__operand_spelling(column, &column),
                                      side ? turned((enum expr_op)x->op) : (enum expr_op)x->op,
                                      side ? x->left : x->right};
+        is_number = !out->spelling && meets_cast_number(column, out->op, out->known);
+        if (is_number) out->spelling = SPELLING_JSON_NUMBER; /* which has all of SQL's spellings */
         if (!out->spelling || term->sides[!side] & ~f->placed ||
             sdb__from_column(column, f->sources[i]) != part->column)
             continue;
         collation = sdb__compare_collation(x->left, x->right);
         return (out->spelling == SPELLING_DECIMAL
                     ? collation == ORDERED_DECIMAL
-                    : collation == ORDERED_BYTES || collation == ORDERED_TIMESTAMP) &&
+                    : is_number || collation == ORDERED_BYTES || collation == ORDERED_TIMESTAMP) &&
                can_search(out, part, column) && can_repeat(f, out->known);
     }
     return false;

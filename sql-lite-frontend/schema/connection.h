@@ -45,12 +45,24 @@ struct loose {
     int database;
 };
 
-struct doubt;
+/* The sizes of the stacks of foreign key checks (dml/foreign_pending.h). */
+struct pending_mark {
+    size_t immediate, deferred, keys;
+    size_t waived; /* the oldest deferred ones, which are not evaluated */
+};
+
+struct pending_checks {
+    struct pending_check *immediate, *deferred;
+    struct pending_key *keys;
+    struct pending_mark size;
+    uint64_t generation; /* raised when one of `keys` is freed or gets a new version */
+};
 
 struct mark {
     struct mark *next;
     char *name;
     uint64_t savepoints[DATABASES_MOST];
+    struct pending_mark pending;
 };
 
 #define STATEMENT_MEMORY (UINT64_C(1) << 30) /* bytes, unless somebody says otherwise */
@@ -145,8 +157,8 @@ struct sdb_sql {
     struct sdb_stmt *stmts;
     struct sdb_blob *blobs;
     struct plans plans;
-    struct doubt *doubts;      /* foreign keys to check when the statement ends */
-    struct doubt *deferred;    /* and those to check at COMMIT */
+    struct pending_checks pending;
+    struct sequence_counter **counters; /* of the running statement (dml/sequences.c), or NULL */
     int64_t cache_size;        /* as PRAGMA was told; 0: it was not */
     bool cache_spill;          /* changes beyond that go to the file before the commit */
     bool has_quota;            /* one of its databases was given a `pages_most` */

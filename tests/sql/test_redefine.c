@@ -229,7 +229,7 @@ END_TEST
 START_TEST(a_foreign_key_that_waits_for_the_commit_stays)
 {
     DO("BEGIN; PRAGMA defer_foreign_keys = ON; INSERT INTO t(a, up) VALUES('x', 99)");
-    BALKS(EDIT("t", " REFERENCES t", ""), "COMMIT first");
+    DO(EDIT("t", " REFERENCES t", " REFERENCES t ON DELETE CASCADE"));
     BALKS("COMMIT", "FOREIGN KEY");
 }
 END_TEST

@@ -4,6 +4,9 @@
  *
  * They conflict and are retried. An increment must be applied exactly once, a unique key must stay
  * unique, a child must not outlive its parent, and AUTOINCREMENT must not give out an id twice.
+ *
+ * Explicit transactions add rows with automatic rowids, which refer to a parent by a deferred key
+ * and in another spelling, while others delete that parent. No orphan may commit.
  */
 #include <inttypes.h>
 
@@ -50,6 +53,10 @@ static bool check_invariants(const struct contention *model, struct connection *
                                        "WHERE parent NOT IN (SELECT id FROM parents)"))
         return false;
     if (violations) sim_fail("%s: a child has no parent", c->client->name);
+    if (!query_integer(c, &violations, "SELECT count(*) FROM notes "
+                                       "WHERE parent + 0 NOT IN (SELECT id FROM parents)"))
+        return false;
+    if (violations) sim_fail("%s: a note has no parent", c->client->name);
     return true;
 }
 
@@ -76,6 +83,22 @@ static void add_child(struct contention *model, struct connection *c)
     model->tickets[model->ticket_count++] = id;
 }
 
+/* The parent's id was read earlier, so only the foreign key protects the notes. */
+static void add_notes(struct connection *c, unsigned parent)
+{
+    const struct statement commit = {"COMMIT", .expected_error = SDB_CONSTRAINT};
+    int64_t id;
+
+    if (query_integer(c, &id, "SELECT coalesce(max(id), 0) FROM parents WHERE name = 'p%u'",
+                      parent) &&
+        run_sql(c, "BEGIN") == SDB_OK &&
+        run_sql(c, "INSERT INTO notes VALUES ('%s%" PRId64 "')", sim_below(2) ? "0" : "", id) ==
+            SDB_OK &&
+        run_sql(c, "INSERT INTO notes VALUES ('%" PRId64 ".0')", id) == SDB_OK)
+        (void)run_statement(c, &commit);
+    if (c->sql) roll_back(c);
+}
+
 static void contend(struct worker *worker)
 {
     struct contention *model = worker->model;
@@ -89,13 +112,15 @@ static void contend(struct worker *worker)
     if (model->increments_offered + model->ticket_count + CLIENTS_MAX >= RECORDS_MAX)
         sim_fail("the model has too many records");
     if (!connect_durably(c)) return;
-    switch (sim_below(8)) {
+    switch (sim_below(10)) {
     case 0: (void)check_invariants(model, c, next_moment()); break;
     case 1: (void)run_sql(c, "DELETE FROM parents WHERE name = 'p%u'", parent); break;
     case 2:
     case 3: (void)run_sql(c, "INSERT OR IGNORE INTO parents(name) VALUES ('p%u')", parent); break;
     case 4:
     case 5: add_child(model, c); break;
+    case 6:
+    case 7: add_notes(c, parent); break;
     default: increment(model, c);
     }
 }
@@ -119,6 +144,9 @@ static void *create_contention(struct client *client)
                          "CREATE TABLE parents(id INTEGER PRIMARY KEY, name TEXT UNIQUE);"
                          "CREATE TABLE children(id INTEGER PRIMARY KEY AUTOINCREMENT,"
                          "  parent INT REFERENCES parents ON DELETE CASCADE);"
+                         "CREATE TABLE notes(parent TEXT REFERENCES parents ON DELETE CASCADE"
+                         "  DEFERRABLE INITIALLY DEFERRED);"
+                         "CREATE INDEX notes_parent ON notes(parent);"
                          "CREATE INDEX children_parent ON children(parent); COMMIT",
                          NULL, NULL));
     sdb_sql_close(sql);
