@@ -341,6 +341,22 @@ static int show_routines(sqlite3 *db, char **error, const routine *routines)
     return SQLITE_OK;
 }
 
+static void show_fp_digits(void)
+{
+    enum { DBCONFIG_FP_DIGITS = 1023 };
+    static const int requests[] = {17, 3, 4, 24, 15, 0};
+    sqlite3 *db = open_with("");
+
+    for (size_t i = 0; i < sizeof requests / sizeof *requests; i++) {
+        int digits = 0;
+
+        SHOW(sqlite3_db_config(db, DBCONFIG_FP_DIGITS, requests[i], &digits));
+        SHOW(digits);
+        show_rows(db, "SELECT 0.1 + 0.2, (1.1 * 1.1) || '', 49.47, 1e16");
+    }
+    (void)sqlite3_close(db);
+}
+
 int main(void)
 {
     int has_rowid = 1;
@@ -363,5 +379,6 @@ int main(void)
     show_integrity();
     show_sessions();
     show_fts5();
+    show_fp_digits();
     return 0;
 }

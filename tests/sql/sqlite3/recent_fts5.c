@@ -37,6 +37,38 @@ static void report_tokens(const struct fts5_row_api *api, struct fts5_row *row,
     sqlite3_result_str(result, out, SQLITE_FINISH);
 }
 
+static void report_locale(const struct fts5_row_api *api, struct fts5_row *row,
+                          sqlite3_context *result, int count, sqlite3_value **args)
+{
+    const char *locale = NULL;
+    int size = 0;
+
+    (void)count;
+    if (api->column_locale(row, sqlite3_value_int(args[0]), &locale, &size) == SQLITE_OK)
+        sqlite3_result_text(result, locale, size, SQLITE_TRANSIENT);
+}
+
+/* The tokenizer `wrapper` gets the locales of documents, queries and highlights, also in a copy. */
+static void show_locales(sqlite3 *db)
+{
+    sqlite3 *copy = open_with(""), *source = open_with(
+        "CREATE VIRTUAL TABLE t USING fts5(u UNINDEXED, a, locale = 1);"
+        "INSERT INTO t VALUES(1, fts5_locale('de', 'Tee')), (2, 'tea')");
+    sqlite3_backup *backup = sqlite3_backup_init(copy, "main", source, "main");
+
+    run_script(db, "CREATE VIRTUAL TABLE l USING fts5(a, b, tokenize = wrapper, locale = 1);"
+               "INSERT INTO l VALUES(fts5_locale('de', 'gruener Tee'), 'Tee'), ('Tee', NULL)");
+    show_rows(db, "SELECT rowid, locale(l, 0), locale(l, 1) FROM l('de')");
+    show_rows(db, "SELECT highlight(l, 0, '[', ']') FROM l('tee')");
+    show_rows(db, "SELECT rowid FROM l(fts5_locale('de', 'gruener'))");
+    show_rows(db, "SELECT rowid FROM l(fts5_locale('fr', 'gruener'))");
+    SHOW(sqlite3_backup_step(backup, -1));
+    SHOW(sqlite3_backup_finish(backup));
+    show_rows(copy, "SELECT *, fts5_get_locale(t, 1) FROM t('tee OR tea')");
+    (void)sqlite3_close(copy);
+    (void)sqlite3_close(source);
+}
+
 /* Wraps the tokenizer that its argument names, and adds the locale as a token of its own. */
 struct wrapper {
     const struct fts5_tokenizer_api_v2 *methods;
@@ -123,5 +155,7 @@ void show_fts5(void)
     show_rows(db, "SELECT tokens(t) FROM t('\"hot waters\" OR te* OR absent')");
     show_rows(db, "SELECT tokens(bare) FROM bare('tea')");
     show_rows(db, "CREATE VIRTUAL TABLE n USING fts5(a, tokenize = 'wrapper absent')");
+    SHOW(api->create_function(api, "locale", NULL, report_locale, NULL));
+    show_locales(db);
     (void)sqlite3_close(db);
 }
