@@ -454,7 +454,7 @@ static sdb_status widen_rows(struct sdb_stmt *stmt, int database, const char *na
 
     TRY(sdb__session_schema(sql, stmt->run.txns));
     status = sdb__ddl_pass(stmt, STATEMENT_WIDEN, column, database, name);
-    if (status != SDB_INVALID || stmt->parse.status != SDB_OK) return status;
+    if (!status_is_failed_value(status) || stmt->parse.status != SDB_OK) return status;
     table = sdb__schema_table(sql->schema, database, name);
     if (table->has_failed_values || table->is_stale ||
         !column_may_fail(table, &table->columns[table->column_count - 1]))

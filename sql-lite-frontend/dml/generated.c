@@ -214,7 +214,7 @@ sdb_status sdb__writer_generate(struct writer *w)
         const int column = w->generated[i].column;
         const sdb_status status = sdb__code_value(w->generated[i].code, &w->eval, &value);
 
-        if (status != SDB_OK && !(status == SDB_INVALID && w->is_adding_column &&
+        if (status != SDB_OK && !(status_is_failed_value(status) && w->is_adding_column &&
                                   sdb__column_may_have_failed(table, column)))
             return status;
         w->row[column] = status == SDB_OK ? *value : value_null();

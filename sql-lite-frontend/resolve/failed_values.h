@@ -20,6 +20,12 @@ static inline bool column_may_fail(const struct table *table, const struct colum
            !table->strict && !table->spec;
 }
 
+/* Whether a status is that of an expression which rejects its operands, or overflows. */
+static inline bool status_is_failed_value(sdb_status status)
+{
+    return status == SDB_INVALID || status == SDB_LIMIT;
+}
+
 /* Whether a stored NULL may stand for a failed value. `column` may be any number. */
 bool sdb__column_may_have_failed(const struct table *table, int column);
 

@@ -313,6 +313,30 @@ START_TEST(a_failed_value_survives_other_changes_of_its_table)
 }
 END_TEST
 
+START_TEST(triggers_and_joins_read_a_column_with_failed_values)
+{
+    add_failing_column();
+    GIVES("SELECT a.k FROM doc a NATURAL JOIN (SELECT j FROM doc) WHERE id = 1", "Ab");
+    GIVES("SELECT b.k FROM doc a JOIN doc b USING (j) WHERE a.id = 1", "Ab");
+    DO("CREATE TABLE log(k); CREATE TRIGGER gone AFTER DELETE ON doc BEGIN "
+       "INSERT INTO log VALUES (old.k); END");
+    GIVES("DELETE FROM doc WHERE id = 1 RETURNING k; SELECT * FROM log", "Ab;Ab");
+    MALFORMED("DELETE FROM doc");
+}
+END_TEST
+
+START_TEST(a_value_that_failed_for_a_limit_is_never_read_as_null)
+{
+    DO("CREATE TABLE s(n); INSERT INTO s VALUES (1), (5000)");
+    OK(sdb_sql_set_limit(sql, SDB_LIMIT_VALUE_BYTES, 1000));
+    DO("ALTER TABLE s ADD size AS (length(zeroblob(ifnull(n, 2))))");
+    OK(sdb_sql_set_limit(sql, SDB_LIMIT_VALUE_BYTES, 100000));
+    BALKS("SELECT size FROM s", "UPDATE the row");
+    GIVES("SELECT size FROM t LEFT JOIN s ON n = a", "1;NULL");
+    GIVES("UPDATE s SET n = n; SELECT size FROM s", "1;5000");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("alter");
@@ -340,6 +364,8 @@ int main(void)
     tcase_add_test(cases, a_renamed_column_does_not_capture_a_string);
     tcase_add_test(cases, a_virtual_column_fails_only_where_it_is_read);
     tcase_add_test(cases, a_failed_value_survives_other_changes_of_its_table);
+    tcase_add_test(cases, triggers_and_joins_read_a_column_with_failed_values);
+    tcase_add_test(cases, a_value_that_failed_for_a_limit_is_never_read_as_null);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
