@@ -217,7 +217,10 @@ static sdb_status write_through_locked(struct wal *wal, uint64_t offset, size_t 
     if (status == SDB_FULL && op.done >= sizeof no_header &&
         sdb__io_write(wal->queue, segment->file, no_header, sizeof no_header, offset) != SDB_OK)
         status = SDB_IO;
-    if (status == SDB_FULL) return status;
+    if (status == SDB_FULL) {
+        segment->has_stale_tail = true;
+        return status;
+    }
     if (status != SDB_OK) {
         sdb__wal_group_die_locked(wal);
         return sdb__wal_group_alive_locked(wal);

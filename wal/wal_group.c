@@ -368,12 +368,13 @@ void sdb__wal_stats(struct wal *wal, struct wal_stats *out_stats)
 {
     pthread_mutex_lock(&wal->mutex);
     *out_stats = wal->stats;
-    out_stats->first_lsn = wal->head->first_lsn;
+    out_stats->first_lsn = wal_first_lsn(wal);
     pthread_mutex_unlock(&wal->mutex);
 }
 
 static bool keep_as_spare_locked(struct wal *wal, struct wal_segment *segment)
 {
+    if (wal->avoids_reuse) return false;
     if (segment->file_bytes < wal->made_bytes) return false; /* the log has outgrown it */
     for (unsigned i = 0; i < WAL_SPARES; i++) {
         if (wal->spares[i]) continue;

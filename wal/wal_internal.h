@@ -54,6 +54,7 @@ struct wal_segment {
     bool fresh; /* stored to through the map since a leader last looked */
     bool unmappable;
     bool is_recycled;
+    bool has_stale_tail; /* bytes after its last record may be left from earlier ones */
     bool archived;
     uint64_t prefaulted; /* the end of the last prefaulted range; under the mutex */
 };
@@ -133,6 +134,9 @@ struct wal {
     struct wal_segment *preparing; /* whose file is being mapped */
     struct wal_segment *head, *settled, *current, *tail;
     struct wal_segment *spares[WAL_SPARES]; /* closed */
+    bool avoids_reuse;   /* wal_erase.h: there are no spares */
+    uint64_t erased_lsn; /* the records before it are gone, or going */
+    uint64_t zeroed_lsn; /* those before it are gone; belongs to the thread that trims */
     uint64_t made_bytes; /* least size of the segment made last: of the next new one, half */
     unsigned waiting;  /* threads that have come for a sync since the last one began */
     unsigned crowd;    /* those whom the last one served, and who came while it ran */
@@ -153,6 +157,12 @@ static inline bool wal_wait_locked(struct wal *wal, uint64_t deadline_ns)
 static inline uint64_t wal_segment_end(const struct wal_segment *segment)
 {
     return segment->first_lsn + (segment->file_bytes - WAL_SEGMENT_HEADER);
+}
+
+/* The oldest LSN that can be read. Under the mutex. */
+static inline uint64_t wal_first_lsn(const struct wal *wal)
+{
+    return wal->erased_lsn > wal->head->first_lsn ? wal->erased_lsn : wal->head->first_lsn;
 }
 
 /* The bytes that a record with this payload takes in the log. */

@@ -212,7 +212,7 @@ static sdb_status make_reused(struct wal *wal, struct wal_segment *spare, uint64
     spare->next = NULL;
     spare->dirty = spare->fresh = false;
     spare->archived = false;
-    spare->is_recycled = true;
+    spare->is_recycled = spare->has_stale_tail = true;
     status = open_locked(wal->io, to, 0, &spare->file);
     if (status == SDB_OK && !MUTANT(reused_segment_keeps_its_header)) status = finish(wal, spare);
     if (status != SDB_OK) return give_up(wal, spare, status);

@@ -127,9 +127,9 @@ static uint64_t find_segment(struct wal *wal, uint64_t lsn, uint64_t *out_number
 
     *out_number = 0;
     pthread_mutex_lock(&wal->mutex);
-    oldest = wal->head->first_lsn;
+    oldest = wal_first_lsn(wal);
     for (const struct wal_segment *segment = wal->head; segment; segment = segment->next) {
-        if (segment->first_lsn > lsn || lsn >= wal_segment_end(segment)) continue;
+        if (lsn < oldest || segment->first_lsn > lsn || lsn >= wal_segment_end(segment)) continue;
         *out_number = segment->number;
         *out_first = segment->first_lsn;
         *out_end = wal_segment_end(segment);

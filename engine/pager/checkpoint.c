@@ -29,6 +29,7 @@
 #include "engine/base/status.h"
 #include "engine/pager/archive_mark.h"
 #include "engine/pager/backup_mark.h"
+#include "engine/pager/pager_erase.h"
 
 void sdb__pager_checkpoint_cut(struct pager *p)
 {
@@ -131,7 +132,8 @@ sdb_status sdb__pool_write_map(struct pager *p, struct io_queue *queue, const ui
 
     TRY(sdb__pool_take(p, run_stored_bytes(sdb__io_cipher(p->options.file), size), PLACE_EXTENT,
                        &at.place));
-    status = sdb__stored_write(queue, p->options.file, &at, bytes, size);
+    status = sdb__pool_clear_last_block(p, at.place);
+    if (status == SDB_OK) status = sdb__stored_write(queue, p->options.file, &at, bytes, size);
     if (status != SDB_OK) sdb__pool_untake(p, at.place);
     else *out_at = at;
     return status;
@@ -324,7 +326,8 @@ sdb_status sdb__pager_checkpoint_finish(struct pager *p, const struct superblock
     next.lsn = state->lsn;
     next.commit = state->commit;
     next.log_id = state->log_id;
-    next.log_is_optional = false;
+    next.log_is_optional = next.is_erased = false;
+    next.owes_erasure = atomic_load(&p->is_erasing);
     next.history = state->history;
     next.catalog_root = state->catalog_root;
     next.written_ms = sdb__pager_now_ms();
@@ -364,6 +367,8 @@ sdb_status sdb__pager_announce_log(struct pager *p, uint64_t log_id, uint64_t ls
 
     next.sequence++;
     next.features |= atomic_load(&p->features);
+    next.is_erased = false;
+    next.owes_erasure = atomic_load(&p->is_erasing);
     next.log_id = log_id;
     next.lsn = lsn;
     next.written_ms = sdb__pager_now_ms();
@@ -433,6 +438,30 @@ sdb_status sdb__pager_set_log_optional(struct pager *p, bool is_optional)
     (void)pthread_mutex_lock(&p->map_lock);
     p->superblock.sequence = next.sequence;
     p->superblock.log_is_optional = is_optional;
+    p->slot ^= 1;
+    (void)pthread_mutex_unlock(&p->map_lock);
+    return SDB_OK;
+}
+
+sdb_status sdb__pager_store_erasure(struct pager *p, bool owes_erasure, bool is_erased)
+{
+    struct superblock next = p->superblock;
+    struct io_queue *queue;
+    sdb_status status;
+
+    assert(!is_erased || !next.log_id);
+    next.sequence++;
+    next.owes_erasure = owes_erasure;
+    next.is_erased = is_erased;
+    TRY(sdb__pool_queue_get(p, &queue));
+    status = write_slots(p, queue, p->slot ^ 1, &next, !next.log_id);
+    sdb__pool_queue_put(p, queue);
+    TRY(status);
+    /* As above, other threads may be reading the other fields. */
+    (void)pthread_mutex_lock(&p->map_lock);
+    p->superblock.sequence = next.sequence;
+    p->superblock.owes_erasure = owes_erasure;
+    p->superblock.is_erased = is_erased;
     p->slot ^= 1;
     (void)pthread_mutex_unlock(&p->map_lock);
     return SDB_OK;

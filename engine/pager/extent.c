@@ -109,6 +109,7 @@ sdb_status sdb__extent_allocate(struct pager *p, const void *data, uint64_t size
 
 sdb_status sdb__extent_store(struct pager *p, const struct extent *extent, const void *data)
 {
+    TRY(sdb__pool_clear_last_block(p, extent->place));
     return move_data(p, IO_WRITE, extent, 0, (void *)(uintptr_t)data, extent->size);
 }
 

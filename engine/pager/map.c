@@ -109,7 +109,8 @@ uint64_t sdb__map_bytes(const struct map *map)
 
     return (map->made + map->copied_most) * chunk + map->capacity * sizeof *map->chunks +
            places * sizeof *map->dropped.places +
-           (map->space.word_capacity + map->space.held.capacity) * sizeof *map->space.words +
+           (map->space.word_capacity + map->space.held.capacity + map->space.erased.capacity) *
+               sizeof *map->space.words +
            map->space.idle_capacity;
 }
 

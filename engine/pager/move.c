@@ -22,6 +22,7 @@
 #include "engine/base/mem.h"
 #include "engine/base/status.h"
 #include "engine/pager/block_copy.h"
+#include "engine/pager/pager_erase.h"
 
 enum { PIECE = BLOCK_COPY_BYTES };
 
@@ -210,7 +211,8 @@ static bool is_backwards(struct pager *p, uint64_t from, uint64_t to)
     return is;
 }
 
-sdb_status sdb__pager_move_extent(struct pager *p, uint64_t id)
+/* If the extent's `size` is given, the rest of the copy's last block is zeroed. */
+static sdb_status move_extent(struct pager *p, uint64_t id, uint64_t size)
 {
     struct map_entry from = sdb__pool_entry(p, id), to = from;
     uint8_t *memory;
@@ -225,13 +227,16 @@ sdb_status sdb__pager_move_extent(struct pager *p, uint64_t id)
     if (status == SDB_OK) {
         status = sdb__pool_take(p, place_bytes(from.place), PLACE_EXTENT, &to.place);
         if (status == SDB_OK) {
-            if (is_backwards(p, from.place, to.place)) {
+            if (!size && is_backwards(p, from.place, to.place)) {
                 sdb__pool_untake(p, to.place);
             } else {
                 struct io_file *file = p->options.file;
+                bool found;
 
                 status = sdb__block_copy(&(struct block_copy){file, file, queue, queue, memory},
                                          from, to.place);
+                if (status == SDB_OK && size)
+                    status = sdb__pool_find_padding(p, to.place, size, true, &found);
                 if (status == SDB_OK) status = enter_copy(p, id, from, to);
                 else sdb__pool_untake(p, to.place);
             }
@@ -246,6 +251,21 @@ sdb_status sdb__pager_move_extent(struct pager *p, uint64_t id)
         "%s: extent %llu at byte %llu is corrupt (checksum): run sdb check, then restore a backup",
         sdb__io_path(p->options.file), (unsigned long long)id,
         (unsigned long long)place_offset(from.place));
+}
+
+sdb_status sdb__pager_move_extent(struct pager *p, uint64_t id)
+{
+    return move_extent(p, id, 0);
+}
+
+sdb_status sdb__pager_erase_padding(struct pager *p, uint64_t id, uint64_t size)
+{
+    struct extent extent;
+    bool found;
+
+    TRY(sdb__pager_extent_find(p, id, size, &extent));
+    TRY(sdb__pool_find_padding(p, extent.place, size, false, &found));
+    return found ? move_extent(p, id, size) : SDB_OK;
 }
 
 /* ---- what cannot be read ------------------------------------------------------------------ */

@@ -85,6 +85,8 @@ struct pager_options {
      * and before blocks become free. May be NULL.
      */
     uint64_t (*floor)(void *context);
+    /* Copies a page with its unused bytes zeroed. Only sdb__pager_set_erasing needs it. */
+    void (*scrub)(const uint8_t *data, uint32_t page_size, uint8_t *to);
     struct dictionaries *dictionaries; /* those that pages name; borrowed; may be NULL */
     const struct pack_dense *dense;    /* how pages stand that are packed; may be NULL */
 };

@@ -122,7 +122,7 @@ uint8_t *sdb__pool_bytes(struct pager *p, uint8_t *data, struct pack_room **room
         if (*out_size) return packed;
     }
     *out_size = p->at.page_size;
-    return data;
+    return atomic_load(&p->is_erasing) ? sdb__pool_scrub(p, data, room, index) : data;
 }
 
 sdb_status sdb__pool_encrypt(struct pager *p, uint8_t **bytes, size_t size, struct pack_room **room,

@@ -121,6 +121,7 @@ struct pager {
     uint64_t borrowed;        /* of the parent's cache */
     _Atomic uint32_t features; /* of the next superblock, beside those of this one */
     unsigned slot; /* which the superblock stands in */
+    _Atomic bool is_erasing, has_missed_scrub; /* pager_erase.h */
     bool holeless; /* the file system makes no holes */
     bool lame;     /* the other slot was damaged when the file was opened */
 
@@ -304,6 +305,16 @@ void sdb__pool_give_id_locked(struct pager *p, uint64_t id);
  */
 bool sdb__pool_try_shared(struct pager *p, uint64_t id, bool wait, uint32_t *out_frame);
 void sdb__pool_release_shared(struct pager *p, uint64_t id);
+
+/* ---- pager_erase.c -------------------------------------------------------------------------- */
+
+/* Returns a page that is about to be stored uncompressed, or its scrubbed copy in *room. */
+uint8_t *sdb__pool_scrub(struct pager *p, uint8_t *data, struct pack_room **room, unsigned index);
+/* While erasing, zeroes the last block of a new extent, which its bytes may not fill. */
+SDB_MUST_USE sdb_status sdb__pool_clear_last_block(struct pager *p, uint64_t place);
+/* Sets *out_found if bytes follow an extent's `size` bytes in its last block, and may zero them. */
+SDB_MUST_USE sdb_status sdb__pool_find_padding(struct pager *p, uint64_t place, uint64_t size,
+                                               bool clears, bool *out_found);
 
 /* ---- frames.c ------------------------------------------------------------------------------- */
 

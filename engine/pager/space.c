@@ -73,13 +73,16 @@ static void mark(uint64_t *words, uint64_t first, uint64_t count, bool used)
     }
 }
 
-/* Somebody takes a run: its units are neither idle nor holes any more. */
+/* Somebody takes a run: its units are neither idle nor holes any more, nor erased. */
 static void forget(struct space *space, uint64_t first, uint64_t count)
 {
     for (uint64_t unit = first / SPACE_UNIT; unit <= (first + count - 1) / SPACE_UNIT; unit++) {
         space->holes -= space->idle[unit] == SPACE_HOLE;
         space->idle[unit] = 0;
     }
+    if (first < space->erased.end)
+        mark(space->erased.words, first,
+             count < space->erased.end - first ? count : space->erased.end - first, false);
 }
 
 /* Makes a bitmap reach to block `end`. */
@@ -119,6 +122,7 @@ void sdb__space_done(struct space *space)
         sdb__mem_free(space->allocator, space->words);
         sdb__mem_free(space->allocator, space->idle);
         sdb__blocks_done(space->allocator, &space->held);
+        sdb__blocks_done(space->allocator, &space->erased);
     }
     *space = (struct space){0};
 }
@@ -370,6 +374,48 @@ void sdb__space_give_hole(struct space *space, uint64_t first, uint64_t count)
         space->holes += space->idle[unit] != SPACE_HOLE;
         space->idle[unit] = SPACE_HOLE;
     }
+}
+
+/* ---- erasing ------------------------------------------------------------------------------ */
+
+/* The first block in [from, limit) that is free and not erased, or that is not so; or `limit`. */
+static uint64_t find_unerased(const struct space *space, uint64_t from, uint64_t limit, bool is_so)
+{
+    for (; from < limit; from += BITS - from % BITS) {
+        const uint64_t other = used_word(space, from / BITS) | space->erased.words[from / BITS];
+        const uint64_t word = (is_so ? ~other : other) >> from % BITS;
+
+        if (!word) continue;
+        from += (uint64_t)__builtin_ctzll(word);
+        break;
+    }
+    return from < limit ? from : limit;
+}
+
+/* The run's units stay idle or holes, since erasing writes only where there is data. */
+sdb_status sdb__space_take_unerased(struct space *space, uint64_t from, uint64_t most,
+                                    uint64_t *out_first, uint64_t *out_count)
+{
+    uint64_t first, limit;
+
+    TRY(reach(space->allocator, &space->erased.words, &space->erased.capacity, space->end));
+    first = find_unerased(space, from > space->floor ? from : space->floor, space->end, true);
+    if (first == space->end) return SDB_END;
+    limit = space->end - first < most ? space->end : first + most;
+    *out_first = first;
+    *out_count = find_unerased(space, first, limit, false) - first;
+    mark(space->words, first, *out_count, true);
+    space->used += *out_count;
+    space->owned += *out_count;
+    return SDB_OK;
+}
+
+void sdb__space_give_erased(struct space *space, uint64_t first, uint64_t count)
+{
+    assert((first + count) / BITS < space->erased.capacity);
+    sdb__space_give(space, first, count);
+    mark(space->erased.words, first, count, true);
+    if (first + count > space->erased.end) space->erased.end = first + count;
 }
 
 /* -------------------------------------------------------------------------------------------- */

@@ -38,6 +38,7 @@ struct space {
     uint64_t *words;      /* one bit a block, 1 is owned */
     size_t word_capacity;
     struct block_set held;
+    struct block_set erased; /* free blocks that are known to hold only zeros */
     uint64_t end;         /* blocks from here on have never been used, or were given back */
     uint64_t used;        /* blocks below end that are owned or held */
     uint64_t owned;
@@ -114,6 +115,14 @@ SDB_MUST_USE sdb_status sdb__space_take_idle(struct space *space, uint64_t from,
                                              uint64_t *out_count);
 /* Gives a run of blocks back of which a hole has been made. */
 void sdb__space_give_hole(struct space *space, uint64_t first, uint64_t count);
+
+/*
+ * Takes the first run of at most `most` free blocks from `from` on that are not known to be erased.
+ * SDB_END: there is none. The second function gives it back.
+ */
+SDB_MUST_USE sdb_status sdb__space_take_unerased(struct space *space, uint64_t from, uint64_t most,
+                                                 uint64_t *out_first, uint64_t *out_count);
+void sdb__space_give_erased(struct space *space, uint64_t first, uint64_t count);
 
 /* Sets the floor, which is given in bytes. */
 void sdb__space_set_floor(struct space *space, uint64_t bytes);

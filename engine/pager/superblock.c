@@ -25,6 +25,7 @@
 static const char magic[8] = {'s', 'd', 'b', ' ', 'f', 'i', 'l', 'e'};
 
 enum { AT_DIGEST = SUPERBLOCK_SIZE - 8, FLAG_LOG_IS_OPTIONAL = 1, FLAG_BACKUP = 2 };
+enum { FLAG_OWES_ERASURE = 4, FLAG_ERASED = 8 };
 enum { AT_KEY_HEADER = 256, AT_SIGNATURE = AT_DIGEST - CIPHER_MAC_BYTES };
 enum { AT_ARCHIVE_FEATURES = 192, AT_ARCHIVE_LOCATION = 512 };
 enum { AT_ARCHIVE_DATABASE = AT_ARCHIVE_LOCATION + ARCHIVE_LINK_PATH_BYTES };
@@ -56,7 +57,9 @@ void sdb__superblock_encode(const struct superblock *from, uint8_t to[SUPERBLOCK
     put_u64(to + 152, from->kept_count);
     put_u64(to + 160, from->history);
     put_u64(to + 168, (from->log_id && from->log_is_optional ? FLAG_LOG_IS_OPTIONAL : 0) |
-                          (from->is_backup ? FLAG_BACKUP : 0));
+                          (from->is_backup ? FLAG_BACKUP : 0) |
+                          (from->owes_erasure ? FLAG_OWES_ERASURE : 0) |
+                          (from->is_erased ? FLAG_ERASED : 0));
     put_u64(to + 176, from->lsn_skipped);
     put_u64(to + 184, from->restored_ms);
     put_u32(to + AT_ARCHIVE_FEATURES, from->archive.features);
@@ -133,6 +136,8 @@ sdb_status sdb__superblock_decode(const uint8_t from[SUPERBLOCK_SIZE], struct su
     s.history = get_u64(from + 160);
     s.log_is_optional = s.log_id && (get_u64(from + 168) & FLAG_LOG_IS_OPTIONAL);
     s.is_backup = !s.log_id && (get_u64(from + 168) & FLAG_BACKUP);
+    s.owes_erasure = get_u64(from + 168) & FLAG_OWES_ERASURE;
+    s.is_erased = get_u64(from + 168) & FLAG_ERASED;
     s.lsn_skipped = get_u64(from + 176);
     s.restored_ms = get_u64(from + 184);
     s.archive.features = get_u32(from + AT_ARCHIVE_FEATURES);

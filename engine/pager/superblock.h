@@ -87,6 +87,8 @@ struct superblock {
     uint64_t kept_count;
     bool log_is_optional; /* the log has no commit after `lsn`, except maintenance steps */
     bool is_backup;       /* it has had no commit since it was copied */
+    bool owes_erasure;    /* secure delete was on, and deleted data may still be in the files */
+    bool is_erased;       /* no page or extent of the checkpoint has remains of deleted data */
     uint64_t lsn_skipped; /* `lsn` less the LSN at which the last commit ended, after a restore */
     uint64_t restored_ms; /* when this history began; 0: the database was never restored */
     struct archive_link archive;

@@ -10,6 +10,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/ann/ann_store.h"
+#include "index/kv/core/erasure.h"
 
 enum {
     STEP_CHANGES = 1024,          /* a step ends after so many changes, */
@@ -32,6 +33,8 @@ struct merger {
     size_t capacity;                       /* of `own` */
     uint8_t *code, *centroid;              /* scratch */
     uint64_t work_bytes;
+    bool erases;          /* secure delete is on */
+    struct buffer shrunk; /* then the ids of the partitions that have lost a row */
 };
 
 static uint32_t merge_target_size(const struct merger *m)
@@ -359,6 +362,7 @@ static sdb_status merge_deletion(struct merger *m, int64_t rowid)
     TRY(sdb__ann_remove_location(&m->store, m->txn, rowid));
     TRY(resize_partition(m, id, -1, &size));
     m->meta.entries--;
+    if (m->erases) TRY(sdb__buffer_append(m->store.allocator, &m->shrunk, &id, sizeof id));
     if (size && (m->directory->count < 2 || size >= merge_target_size(m) / DISSOLVE_FRACTION))
         return SDB_OK;
     return dissolve_partition(m, id);
@@ -399,6 +403,26 @@ static sdb_status merge_change(struct merger *m, sdb_slice key, sdb_slice value)
     return sweep(m);
 }
 
+/* A centroid is a mean of earlier entries, and the first one is the first row's vector itself. */
+static sdb_status recenter_shrunk(struct merger *m)
+{
+    for (size_t slot = 0; m->shrunk.size && slot < m->directory->count; slot++) {
+        const uint32_t id = m->directory->ids[slot];
+        struct ann_entries *entries = NULL;
+        size_t at = 0;
+
+        while (at < m->shrunk.size && memcmp(m->shrunk.data + at, &id, sizeof id) != 0)
+            at += sizeof id;
+        if (at == m->shrunk.size) continue;
+        TRY(read_entries(m, id, &entries));
+        sdb__ann_mean(&m->clusterer, entries->codes, NULL, entries->count, m->centroid);
+        sdb__mem_free(m->store.allocator, entries);
+        TRY(own_directory(m));
+        TRY(set_centroid(m, slot, m->centroid));
+    }
+    return SDB_OK;
+}
+
 static sdb_status start_merger(struct merger *m)
 {
     const struct ann_shape *shape = &m->store.shape;
@@ -411,6 +435,7 @@ static sdb_status start_merger(struct merger *m)
     if (!m->code) return SDB_NOMEM;
     m->centroid = m->code + shape->code_bytes;
     m->meta.stamp = sdb__model_next_id(m->store.model);
+    m->erases = sdb__erasure_is_on(m->store.model->db);
     return SDB_OK;
 }
 
@@ -431,6 +456,7 @@ static sdb_status merge_changes(struct merger *m, sdb_cursor *cursor, enum model
         status = sdb_cursor_next(cursor, &key, NULL);
     if (status < SDB_OK) return status;
     *out = left == ANN_MERGE_OVERDUE ? MODEL_OVERDUE : left ? MODEL_DUE : MODEL_IDLE;
+    TRY(recenter_shrunk(m));
     return sdb__ann_write_meta(&m->store, m->txn, &m->meta);
 }
 
@@ -450,5 +476,6 @@ sdb_status sdb__ann_merge_step(struct model *model, sdb_txn *txn, enum model_bac
     sdb__mem_free(model->allocator, m.own);
     sdb__mem_free(model->allocator, m.code);
     sdb__buffer_done(model->allocator, &m.store.value);
+    sdb__buffer_done(model->allocator, &m.shrunk);
     return status;
 }

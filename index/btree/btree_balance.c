@@ -189,6 +189,22 @@ static sdb_status split_page(const struct btree *tree, const struct page *parent
     return SDB_OK;
 }
 
+sdb_status sdb__btree_halve(const struct btree *tree, const struct page *parent, unsigned slot,
+                            const struct page *page)
+{
+    const struct node n = node_of(tree, page);
+    uint8_t room[PART_ROOM];
+    struct page created;
+
+    assert(node_count(n) >= 2);
+    const struct bytes middle = {room, sdb__node_key(n, node_count(n) / 2, room)};
+
+    TRY(parent ? split_page(tree, parent, slot, page, middle, &created)
+               : grow_root(tree, page, &created));
+    unlatch(tree, &created, true);
+    return SDB_OK;
+}
+
 sdb_status sdb__btree_latch_child(const struct btree *tree, const struct page *parent,
                                   unsigned slot, struct page *child)
 {

@@ -117,6 +117,26 @@ SDB_MUST_USE sdb_status sdb__btree_shift(const struct btree *tree, const struct 
                                          unsigned slot, const struct page *left,
                                          const struct page *right, bool fill_right);
 
+/*
+ * Splits a node of two or more cells in half. It and its parent are latched exclusively, and the
+ * parent has room for the longest separator. Without a parent, it moves the root into a new child.
+ */
+SDB_MUST_USE sdb_status sdb__btree_halve(const struct btree *tree, const struct page *parent,
+                                         unsigned slot, const struct page *page);
+
+/* True if a leaf's lower fence is not a prefix of its first key, and so may be a deleted key's. */
+bool sdb__btree_has_stale_fence(struct node leaf);
+/*
+ * Replaces that fence in the leaf of `key` in the layer at `root`, or removes the leaf if it is
+ * empty. SDB_END: a node was split instead, so try again. No other thread may change the tree.
+ * A failure sets *out_is_torn if it has left pages unreferenced.
+ */
+SDB_MUST_USE sdb_status sdb__btree_renew_fence(const struct btree *tree, uint64_t root,
+                                               struct bytes key, bool *out_is_torn);
+/* Marks that leaf dirty if it has data in unused bytes; likewise the nodes that begin with it. */
+SDB_MUST_USE sdb_status sdb__btree_dirty_unscrubbed(const struct btree *tree, uint64_t root,
+                                                    struct bytes key);
+
 /* Makes room for `need` bytes in the leaf that holds `key` at that depth, splitting on the way. */
 SDB_MUST_USE sdb_status sdb__btree_split(const struct btree *tree, struct bytes key,
                                          unsigned depth, size_t need);

@@ -310,6 +310,8 @@ static void parse_segment_entries(struct input *in, const struct column_layout *
         while (column < (int)layout->count && column_id(layout, column) < id) column++;
         if (column < (int)layout->count && column_id(layout, column) == id)
             group->segments[column] = segment;
+        else
+            group->has_dropped_columns = true;
     }
 }
 

@@ -123,6 +123,7 @@ struct merge {
     sdb_txn *txn;
     struct column_view view;
     bool is_full;     /* any delta is worth a rewrite */
+    bool is_purge;    /* and so is a dropped column */
     int64_t barrier;
     sdb_cursor *cursor;
     /* The choice. */
@@ -197,7 +198,8 @@ static sdb_status choose(struct merge *m)
         m->morsel_count = combinable(m, g);
         if (!m->morsel_count) {
             TRY(list_deltas(m, morsel_start(m, g), &last, needed, NULL));
-            m->morsel_count = m->deltas >= needed;
+            m->morsel_count =
+                m->deltas >= needed || (m->is_purge && view->groups[g].has_dropped_columns);
         }
         if (!m->morsel_count) continue;
         m->last_rowid = view->groups[g + m->morsel_count - 1].last;
@@ -311,6 +313,7 @@ static bool begin_step(struct merge *m)
     for (const struct barrier *b = state->barriers; b; b = b->next) is_waiting |= b->has_ended;
     m->barrier = lowest_barrier(state);
     m->is_full = state->full_merges;
+    m->is_purge = state->purges;
     state->backlog = 0;
     unlock_state(m->model);
     return is_waiting;
@@ -360,4 +363,19 @@ sdb_status sdb__column_merge_all(struct model *model, column_poll_fn poll, void 
     lock_state(model)->full_merges--;
     unlock_state(model);
     return status == SDB_END ? SDB_OK : status;
+}
+
+sdb_status sdb__column_purge(struct model *model)
+{
+    struct column_state *state;
+    sdb_status status;
+
+    lock_state(model)->purges++;
+    unlock_state(model);
+    status = sdb__column_merge_all(model, NULL, NULL);
+    state = lock_state(model);
+    state->purges--;
+    if (status == SDB_OK && state->barriers) status = SDB_END; /* later rows were not merged */
+    unlock_state(model);
+    return status;
 }

@@ -87,6 +87,7 @@ struct column_state {
     uint64_t backlog;  /* deltas written since the last step, and the equivalent of small groups */
     uint64_t steps;
     unsigned full_merges; /* calls of sdb__column_merge_all that are running */
+    unsigned purges;      /* likewise of sdb__column_purge */
     struct barrier *barriers;
 };
 
@@ -179,6 +180,7 @@ SDB_MUST_USE sdb_status sdb__group_load_segment(const struct column_view *view, 
 /* ---- merging (column_merge.c) ------------------------------------------------------------- */
 
 sdb_status sdb__column_step(struct model *model, sdb_txn *txn, enum model_backlog *out_backlog);
+SDB_MUST_USE sdb_status sdb__column_purge(struct model *model);
 /*
  * Keeps merges below `first` until they can see what the transaction wrote. *out_is_set is false
  * if a merge has been there already, so that these rows cannot be a group.

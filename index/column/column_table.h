@@ -57,6 +57,7 @@ struct row_group {
     uint32_t rows;
     uint64_t raw_bytes;
     struct stored_segment *segments; /* by column; segments[COLUMN_ROWID] is valid */
+    bool has_dropped_columns;        /* its descriptor still has their zone maps */
     bool has_unknown_deltas;         /* sdb__column_view_widen could not account for all */
 };
 

@@ -48,6 +48,12 @@ struct model_type {
      * untracked. The commit may fail.
      */
     sdb_status (*step)(struct model *model, sdb_txn *txn, enum model_backlog *out_backlog);
+    /*
+     * For secure delete: runs steps until no stored key or value has data of a row or column that
+     * was deleted or replaced. SDB_END: another transaction is in the way. Without it, steps run
+     * until the model is idle.
+     */
+    sdb_status (*purge)(struct model *model);
 };
 
 /* The shared part of one model in one keyspace. The pointer is valid until sdb_close. */

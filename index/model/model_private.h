@@ -13,6 +13,7 @@ struct model_entry {
     _Atomic bool due; /* the background thread should run a step */
     _Atomic bool expects_runs;
     _Atomic int step_status; /* of its last background step */
+    _Atomic uint64_t purged_commit; /* 1 + the keyspace's last_user_commit at the last purge */
 };
 
 static inline struct model_entry *entry_of_attachment(struct attachment *attachment)

@@ -11,6 +11,7 @@
 #include "index/kv/core/replicating.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/txn_state.h"
+#include "index/model/data_kind.h"
 #include "index/model/model_private.h"
 
 enum { CACHE_SHARE = 8, CACHE_BYTES_MIN = 1024 * 1024 };
@@ -26,6 +27,41 @@ static void clear_entry(struct attachment *attachment)
 static sdb_status schedule_entry(struct attachment *attachment, sdb_txn *txn)
 {
     return sdb__model_schedule(&entry_of_attachment(attachment)->model, txn, MODEL_DUE);
+}
+
+/* SDB_END if the keyspace is empty, as it is until the model's creation has committed. */
+static sdb_status find_committed_entry(struct model *model)
+{
+    sdb_status status;
+    sdb_txn *txn;
+
+    TRY(sdb_txn_begin(model->db, SDB_TXN_READ, &txn));
+    status = sdb__kind_has_entries(txn, model->keyspace);
+    sdb_txn_abort(txn);
+    return status;
+}
+
+/* Only an owner knows whether the keyspace has changed since the last time. */
+static sdb_status purge_entry(struct attachment *attachment)
+{
+    struct model_entry *entry = entry_of_attachment(attachment);
+    struct model *model = &entry->model;
+    sdb_db *db = model->db;
+    sdb_status status;
+    uint64_t commit;
+
+    if (!model->type->step || sdb__model_is_dropped(model)) return SDB_OK;
+    (void)pthread_mutex_lock(&db->commit_lock);
+    commit = model->keyspace->last_user_commit + 1;
+    (void)pthread_mutex_unlock(&db->commit_lock);
+    if (!db->guest && entry->purged_commit == commit) return SDB_OK;
+    status = find_committed_entry(model);
+    if (status == SDB_END) return SDB_OK;
+    if (status == SDB_OK)
+        status = model->type->purge ? model->type->purge(model)
+                                    : sdb__model_maintain(model->keyspace, 0);
+    if (status == SDB_OK) entry->purged_commit = commit;
+    return sdb__model_is_dropped(model) ? SDB_OK : status;
 }
 
 static void free_entry(struct attachment *attachment)
@@ -86,7 +122,7 @@ static sdb_status attach(sdb_keyspace *keyspace, const struct model_type *type)
         return SDB_NOMEM;
     }
     entry->attachment = (struct attachment){.dropped = clear_entry, .free = free_entry,
-                                            .schedule = schedule_entry};
+                                            .schedule = schedule_entry, .purge = purge_entry};
     entry->model = (struct model){.type = type, .db = db, .keyspace = keyspace,
                                   .allocator = db->allocator, .state = state};
     (void)pthread_mutex_init(&entry->model.lock, NULL);

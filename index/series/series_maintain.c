@@ -23,6 +23,7 @@ struct series_state {
     _Atomic uint64_t weight; /* of the markers, as an estimate */
     _Atomic bool knows_weight;
     _Atomic uint64_t forced_id; /* a round must reach this id, whatever the weight */
+    _Atomic unsigned purged_metrics; /* dropped ones that no chunk has any more */
 };
 
 static enum model_backlog backlog_of(uint64_t weight)
@@ -289,9 +290,12 @@ static sdb_status last_id(sdb_txn *txn, sdb_keyspace *keyspace, uint64_t *out_id
     return sdb__model_scan_ids(txn, keyspace, PREFIX_MARKER, out_id);
 }
 
+static sdb_status purge_series(struct model *model);
+
 const struct model_type sdb__series_type = {.name = "time series",
                                             .state_size = sizeof(struct series_state),
-                                            .last_id = last_id, .step = step};
+                                            .last_id = last_id, .step = step,
+                                            .purge = purge_series};
 
 /* ---- compaction on request ---------------------------------------------------------------- */
 
@@ -340,5 +344,16 @@ sdb_status sdb__series_compact(struct model *model, sdb_status (*stop)(void *con
         if (stop) TRY(stop(context));
         TRY(is_compacted(model, id, &is_done));
     }
+    return SDB_OK;
+}
+
+static sdb_status purge_series(struct model *model)
+{
+    struct series_state *state = model->state;
+    unsigned purged = state->purged_metrics;
+
+    TRY(sdb__series_compact(model, NULL, NULL));
+    TRY(sdb__series_purge_metrics(model, &purged));
+    state->purged_metrics = purged;
     return SDB_OK;
 }

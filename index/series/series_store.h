@@ -250,6 +250,11 @@ extern const struct model_type sdb__series_type;
 SDB_MUST_USE sdb_status sdb__series_note_flush(const struct series_view *view, uint64_t weight);
 /* Makes a serializable transaction depend on the whole table. */
 void sdb__series_track(const struct series_view *view);
+/*
+ * Rewrites the chunks that have values of dropped metrics, unless the table has *dropped_count of
+ * those, and updates that number (series_purge.c).
+ */
+SDB_MUST_USE sdb_status sdb__series_purge_metrics(struct model *model, unsigned *dropped_count);
 /* Folds all that is committed and applies retention. `stop` may be NULL; its error ends this. */
 SDB_MUST_USE sdb_status sdb__series_compact(struct model *model, sdb_status (*stop)(void *context),
                                             void *context);

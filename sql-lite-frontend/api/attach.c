@@ -27,6 +27,7 @@
 #include "sql-lite-frontend/kinds/kind_list.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/plan/sample.h"
+#include "sql-lite-frontend/pragma/secure_delete.h"
 
 enum { TEMPORARY_CACHE = 16 * 1024 * 1024 }; /* bytes of pages at hand; the rest is packed away */
 enum { TEMPORARIES_MOST = 1000 };            /* definitions for which one is good */
@@ -198,6 +199,8 @@ static sdb_status enter(struct sdb_sql *sql, int place)
     is_first = d->is_counted && atomic_fetch_add(&d->counters->writers, 1) == 0 &&
                !sdb__db_has_other_writers(d->db) && !sdb__db_has_prepared(d->db);
     sql->attached++;
+    if (place >= DATABASE_ATTACHED)
+        TRY(sdb__secure_delete_set(sql, place, sql->databases[DATABASE_MAIN].secure_delete));
     TRY(join(sql, place));
     TRY(sdb__session_look(sql));
     return is_first ? sdb__session_sweep(sql, place, mark) : SDB_OK;
@@ -221,6 +224,7 @@ static sdb_status leave(struct sdb_sql *sql, int place)
 {
     const struct database d = sql->databases[place];
 
+    ASIDE(sdb__secure_delete_set(sql, place, SECURE_DELETE_OFF)); /* which cannot fail */
     sdb__instances_retire(sql, place, NULL);
     forget_loose(sql, place);
     sdb_txn_abort(sql->txns[place]);
@@ -366,6 +370,7 @@ sdb_status sdb__detach(struct sdb_sql *sql, const char *name)
         sdb__methods_have_written(sql, place))
         return FAIL(SDB_BUSY, "database %s is locked; finish the statements that read it and the "
                     "transaction that changed it", name);
+    sdb__secure_delete_before_close(sql, place);
     return leave(sql, place);
 }
 

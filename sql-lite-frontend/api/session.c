@@ -27,6 +27,7 @@
 #include "sql-lite-frontend/dml/foreign_pending.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/plan/sample.h"
+#include "sql-lite-frontend/pragma/secure_delete.h"
 
 /* ---- the schema --------------------------------------------------------------------------- */
 
@@ -248,6 +249,7 @@ void sdb_sql_close(sdb_sql *sql)
     assert(!sql->blobs);
     sql->hooks.rollback = NULL;
     sdb__session_rollback(sql);
+    for (int i = 0; i < DATABASES_MOST; i++) sdb__secure_delete_before_close(sql, i);
     sdb__methods_done(sql); /* which frees statements of its own */
     sdb__plans_done(sql);
     assert(!sql->stmts);

@@ -189,6 +189,13 @@ static sdb_status add_to_delta(struct matview_writer *w, const struct matview_en
     return is_fold_due(own) ? sdb__model_schedule(w->model, w->txn, MODEL_OVERDUE) : SDB_OK;
 }
 
+sdb_status sdb__matview_open_model(sdb_keyspace *keyspace)
+{
+    struct model *model;
+
+    return sdb__model_open(keyspace, &view_model, &model);
+}
+
 sdb_status sdb__matview_writer_begin(struct matview_writer *w, sdb_txn *txn, sdb_keyspace *keyspace)
 {
     w->txn = txn;

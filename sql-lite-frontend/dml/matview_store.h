@@ -38,6 +38,8 @@ SDB_MUST_USE sdb_status sdb__matview_writer_clear(struct matview_writer *w);
 /* Adds to the counters of an entry. `writer` is a struct matview_writer. */
 SDB_MUST_USE sdb_status sdb__matview_writer_add(void *writer, const struct matview_entry *entry);
 void sdb__matview_writer_done(struct matview_writer *w);
+/* Opens the view's model without writing, so that secure delete folds its deltas. */
+SDB_MUST_USE sdb_status sdb__matview_open_model(sdb_keyspace *keyspace);
 
 /* ---- reading ------------------------------------------------------------------------------ */
 

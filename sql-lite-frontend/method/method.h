@@ -267,6 +267,8 @@ struct method {
     void (*close)(struct instance *instance);
     /* For columns that follow another table's: must the instance be opened again? May be NULL. */
     bool (*is_outdated)(const struct instance *instance);
+    /* Opens the models (index/model) that `open` has left for later, for secure delete. */
+    sdb_status (*open_models)(struct instance *instance);
     /* DROP TABLE and ALTER TABLE RENAME TO, for state outside the keyspaces. `close` follows. */
     sdb_status (*drop)(struct instance *instance);
     sdb_status (*rename)(struct instance *instance, const char *name);

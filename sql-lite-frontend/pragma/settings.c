@@ -9,7 +9,6 @@
  *   value that it was given is kept nowhere.
  * Not here: the rows of those that list or check something (catalog.c).
  */
-#include <inttypes.h>
 #include <limits.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -22,6 +21,7 @@
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/kinds/kind_list.h"
 #include "sql-lite-frontend/pragma/catalog.h"
+#include "sql-lite-frontend/pragma/secure_delete.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/api/sql_locking.h"
 #include "sql-lite-frontend/parse/sql_text.h"
@@ -306,12 +306,22 @@ static sdb_status checkpoint(struct sdb_sql *sql, const struct statement *pragma
     int place = sdb__schema_database(sql->schema, pragma->schema);
 
     if (place == DATABASES_MOST) return no_database(pragma);
-    for (int i = 0; i < DATABASES_MOST && !is_noop(pragma); i++) {
-        sdb_db *db = place == DATABASE_ANY || place == i ? sql->databases[i].db : NULL;
+    return sdb__checkpoint_run(sql, is_noop(pragma) ? DATABASES_MOST : place);
+}
 
-        if (db && i != DATABASE_TEMP && !sql->databases[i].is_readonly) TRY(sdb_checkpoint(db));
-    }
-    return SDB_OK;
+static struct value tell_secure_delete(const struct asking *a)
+{
+    return value_int(a->database->secure_delete);
+}
+
+static sdb_status set_secure_delete(struct sdb_sql *sql, const struct statement *pragma)
+{
+    const int place = sdb__schema_database(sql->schema, pragma->schema);
+    const char *word = word_of(pragma->expr);
+    const bool is_fast = word && sdb__name_compare(word, "fast") == 0;
+
+    if (place == DATABASES_MOST) return no_database(pragma);
+    return sdb__secure_delete_set(sql, place, is_fast ? SECURE_DELETE_FAST : is_on(pragma->expr));
 }
 
 /* ---- memory and room ---------------------------------------------------------------------- */
@@ -520,7 +530,8 @@ static sdb_status set_locking(struct sdb_sql *sql, const struct statement *pragm
     X(restore_part, WRITES, .set = sdb__restore_pragma)                                            \
     X(reverse_unordered_selects, 0, FIXED(0))                                                      \
     X(schema_version, OF_DATABASE, .tell = tell_schema_version)                                    \
-    X(secure_delete, ANSWERS, FIXED(0))                                                            \
+    X(secure_delete, OF_DATABASE | ANSWERS | WHEN_RUN, .tell = tell_secure_delete,                 \
+      .set = set_secure_delete)                                                                    \
     X(short_column_names, 0, FIXED(1))                                                             \
     X(soft_heap_limit, ANSWERS, .tell = tell_limit, .set = set_limit)                              \
     X(synchronous, OF_DATABASE, .tell = tell_level, .set = set_level)                              \
@@ -532,7 +543,7 @@ static sdb_status set_locking(struct sdb_sql *sql, const struct statement *pragm
     X(trusted_schema, 0, FIXED(1))                                                                 \
     X(user_version, KEPT | WHEN_RUN, .set = keep_setting)                                          \
     X(wal_autocheckpoint, OF_DATABASE | ANSWERS, FIGURE(CHECKPOINT_PAGES))                         \
-    X(wal_checkpoint, 0, .set = checkpoint)                                                        \
+    X(wal_checkpoint, WHEN_RUN, .set = checkpoint)                                                 \
     X(writable_schema, PLANS, SWITCH(bears_mistakes))                                              \
     X(write_order, WHEN_RUN, .tell = tell_write_order, .set = set_write_order)
 
@@ -601,20 +612,6 @@ static struct select *ask_setting(struct parse *p, const struct pragma *which, i
     return sdb__text_select(p, &t);
 }
 
-/* A checkpoint leaves nothing in the log. NOOP reports the pages that the log of `db` has. */
-static struct select *tell_checkpoint(struct parse *p, sdb_db *db)
-{
-    struct sql_text t = {.allocator = p->arena->allocator};
-    sdb_stats s = {.size = sizeof s};
-    char text[80];
-
-    if (db && (p->status = sdb_stat(db, &s)) != SDB_OK) return NULL;
-    (void)snprintf(text, sizeof text, "SELECT 0 AS busy, %" PRIu64 " AS log, 0 AS checkpointed",
-                   db ? (s.log_bytes + s.page_size - 1) / s.page_size : 0);
-    sdb__text_add(&t, text);
-    return sdb__text_select(p, &t);
-}
-
 static struct value tell(const struct sdb_sql *sql, const struct pragma *which, int64_t place,
                          const struct expr *given)
 {
@@ -636,7 +633,7 @@ struct select *sdb__session_pragma(const struct sdb_sql *sql, struct parse *p,
     if (!which) return NULL;
     if (which->flags & LISTS) return sdb__catalog_pragma(p, sql->schema, pragma);
     if (which->set == checkpoint)
-        return tell_checkpoint(p, is_noop(pragma) && place < DATABASES_MOST
+        return sdb__checkpoint_answer(p, is_noop(pragma) && place < DATABASES_MOST
                                       ? sql->databases[place].db : NULL);
     if (pragma->expr && !(which->flags & ANSWERS)) return NULL;
     if (which->flags & OF_DATABASE && place == DATABASES_MOST) return NULL;
@@ -655,6 +652,7 @@ sdb_status sdb__setting_tell(const struct run *run, int64_t place, sdb_slice nam
             continue;
         if (i->flags & KEPT) return sdb__setting_read(run, place, name, out);
         *out = tell(run->sql, i, place, NULL);
+        if (i->set == checkpoint) *out = value_int(sdb__checkpoint_is_busy(run->sql));
     }
     return SDB_OK;
 }

@@ -310,6 +310,8 @@ struct database {
     bool is_counted; /* among its SQL connections is this one */
     bool is_readonly; /* for this connection */
     bool is_extra;   /* PRAGMA synchronous was told EXTRA, which is FULL */
+    uint8_t secure_delete;   /* PRAGMA secure_delete: 0, 1, or 2 for FAST */
+    bool is_erasure_delayed; /* by the last PRAGMA wal_checkpoint */
     sdb_durability durability; /* that it stands for; DEFAULT: it was told nothing */
     uint32_t pages_most; /* PRAGMA max_page_count; 0: it was told nothing */
     uint64_t own_commits;  /* of sdb__db_data_version: the connection's */

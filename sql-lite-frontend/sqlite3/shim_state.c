@@ -450,6 +450,7 @@ int sqlite3_db_release_memory(sqlite3 *db)
 int sqlite3_wal_checkpoint_v2(sqlite3 *db, const char *schema, int mode, int *out_frames,
                               int *out_written)
 {
+    sqlite3_int64 busy = 0;
     int code;
 
     if (out_frames) *out_frames = -1;
@@ -460,12 +461,13 @@ int sqlite3_wal_checkpoint_v2(sqlite3 *db, const char *schema, int mode, int *ou
         code = schema && *schema && sqlite3_db_readonly(db, schema) < 0
                    ? shim_failf(db, SQLITE_ERROR, "unknown database: %s", schema) : SQLITE_OK;
     else if (schema && *schema)
-        code = shim_run_internal(db, NULL, "PRAGMA \"%w\".wal_checkpoint", schema);
+        code = shim_run_internal(db, &busy, "PRAGMA \"%w\".wal_checkpoint", schema);
     else
-        code = shim_run_internal(db, NULL, "PRAGMA wal_checkpoint");
+        code = shim_run_internal(db, &busy, "PRAGMA wal_checkpoint");
     if (code == SQLITE_OK && out_frames) *out_frames = 0;
     if (code == SQLITE_OK && out_written) *out_written = 0;
-    return code;
+    if (code != SQLITE_OK || !busy || mode == SQLITE_CHECKPOINT_PASSIVE) return code;
+    return shim_fail(db, SQLITE_BUSY, "database is locked");
 }
 
 int sqlite3_wal_checkpoint(sqlite3 *db, const char *schema)

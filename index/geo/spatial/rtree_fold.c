@@ -293,12 +293,22 @@ sdb_status sdb__rtree_step(struct model *model, sdb_txn *txn, enum model_backlog
     return status;
 }
 
-sdb_status sdb__rtree_fold_all(struct rtree *tree)
+static sdb_status fold_every_run(struct rtree_shared *shared, sdb_keyspace *keyspace)
 {
     sdb_status status;
 
-    atomic_fetch_add(&tree->shared->fold_requests, 1);
-    status = sdb__model_maintain(tree->keyspace, 0);
-    atomic_fetch_sub(&tree->shared->fold_requests, 1);
+    atomic_fetch_add(&shared->fold_requests, 1);
+    status = sdb__model_maintain(keyspace, 0);
+    atomic_fetch_sub(&shared->fold_requests, 1);
     return status;
+}
+
+sdb_status sdb__rtree_fold_all(struct rtree *tree)
+{
+    return fold_every_run(tree->shared, tree->keyspace);
+}
+
+sdb_status sdb__rtree_purge(struct model *model)
+{
+    return fold_every_run(model->state, model->keyspace);
 }

@@ -62,6 +62,8 @@ struct graph_guard {
 SDB_MUST_USE sdb_status sdb__graph_create(sdb_txn *txn, sdb_keyspace *keyspace);
 /* Returns the graph in `keyspace`. Later calls in the same transaction return the same pointer. */
 SDB_MUST_USE sdb_status sdb__graph_attach(sdb_txn *txn, sdb_keyspace *keyspace, struct graph **out);
+/* Opens only the graph's model, so that secure delete folds its deltas. */
+SDB_MUST_USE sdb_status sdb__graph_open_model(sdb_keyspace *keyspace);
 sdb_txn *sdb__graph_txn(const struct graph *graph);
 /* A public handle for a keyspace that holds a graph. */
 SDB_MUST_USE sdb_status sdb__graph_new_handle(sdb_db *db, sdb_keyspace *keyspace, sdb_graph **out);

@@ -165,8 +165,21 @@ static sdb_status run_step(struct model *model, sdb_txn *txn, enum model_backlog
     return sdb__adjacency_fold(graph, out_backlog);
 }
 
-static const struct model_type graph_type = {
-    .name = "graph", .state_size = sizeof(void *), .clear = clear_model, .step = run_step};
+static sdb_status fold_all_deltas(struct model *model)
+{
+    return sdb__graph_compact(model->db, model->keyspace);
+}
+
+static const struct model_type graph_type = {.name = "graph", .state_size = sizeof(void *),
+                                             .clear = clear_model, .step = run_step,
+                                             .purge = fold_all_deltas};
+
+sdb_status sdb__graph_open_model(sdb_keyspace *keyspace)
+{
+    struct model *model;
+
+    return sdb__model_open(keyspace, &graph_type, &model);
+}
 
 static sdb_status read_shared(sdb_txn *txn, struct model *model, struct graph_shared *shared)
 {

@@ -10,6 +10,7 @@
  * that step leaves a garbage record.
  */
 #include "index/inverted/store/inv_merge.h"
+#include "index/inverted/store/inv_writer.h"
 #include "index/kv/core/above.h"
 
 enum {
@@ -141,6 +142,7 @@ static bool is_busy(const struct step *step, size_t member)
 /* The id of the result is 0 for a new merge. Its count is 0 if there is nothing to merge. */
 static struct inv_pending choose(const struct step *step)
 {
+    const struct inv_shared *shared = step->model->state;
     struct inv_pending best = {0};
     size_t first = 0;
 
@@ -155,6 +157,7 @@ static struct inv_pending choose(const struct step *step)
             best = (struct inv_pending){0, span};
         first = end + 1;
     }
+    if (best.span.count == 0) best.span = sdb__inv_policy_purge(step->view, shared->purge_rank);
     return best;
 }
 
@@ -287,6 +290,16 @@ static sdb_status run_step(struct model *model, sdb_txn *txn, enum model_backlog
     return status;
 }
 
+static sdb_status purge_deleted(struct model *model)
+{
+    struct inv_shared *shared = model->state;
+    const uint64_t rank = sdb__model_current_id(model);
+
+    for (uint64_t old = shared->purge_rank; old < rank;)
+        if (atomic_compare_exchange_weak(&shared->purge_rank, &old, rank)) break;
+    return sdb__model_maintain(model->keyspace, 0);
+}
+
 static void clear(struct model *model)
 {
     prune_plans(model, NULL, 0);
@@ -315,7 +328,7 @@ static sdb_status last_id(sdb_txn *txn, sdb_keyspace *keyspace, uint64_t *out_id
 sdb_status sdb__inv_model_open(const struct inv_index *index, struct model **out_model)
 {
     static const struct model_type type = {"full-text index", sizeof(struct inv_shared), last_id,
-                                           clear, run_step};
+                                           clear, run_step, purge_deleted};
 
     if (index->column_count == 0 || index->column_count > INV_COLUMNS_MAX)
         return FAIL(SDB_LIMIT, "a full-text index must have 1 to %d columns, got %u",
@@ -323,6 +336,15 @@ sdb_status sdb__inv_model_open(const struct inv_index *index, struct model **out
     if ((unsigned)index->detail > INV_DETAIL_NONE)
         return FAIL(SDB_INVALID, "unknown level of detail %u", (unsigned)index->detail);
     return sdb__model_open(index->keyspace, &type, out_model);
+}
+
+/* Steps take the number of columns and the detail from the segments. */
+sdb_status sdb__inv_open_model(sdb_keyspace *keyspace)
+{
+    struct model *model;
+
+    return sdb__inv_model_open(&(struct inv_index){.keyspace = keyspace, .column_count = 1},
+                               &model);
 }
 
 struct inv_tuning sdb__inv_tuning(const struct model *model)

@@ -83,6 +83,8 @@ struct inv_span {
 
 /* Finds the cheapest merge that is due within members[first, end). Its count is 0 if none is. */
 struct inv_span sdb__inv_policy_choose(const struct inv_view *view, size_t first, size_t end);
+/* Segments whose merge applies tombstones of ranks up to `rank`, or brings that closer. */
+struct inv_span sdb__inv_policy_purge(const struct inv_view *view, uint64_t rank);
 /* The backlog of a view in which some work is due. */
 enum model_backlog sdb__inv_policy_backlog(const struct inv_view *view);
 

@@ -81,6 +81,20 @@ struct inv_span sdb__inv_policy_choose(const struct inv_view *view, size_t first
     return best;
 }
 
+struct inv_span sdb__inv_policy_purge(const struct inv_view *view, uint64_t rank)
+{
+    struct inv_span span = {0};
+    size_t first = 0, end = view->count;
+
+    while (end > 0 && (view->members[end - 1].stored->rank > rank ||
+                       !view->members[end - 1].stored->tombstone_count))
+        end--;
+    while (first < end && !view->members[first].deleted_count) first++;
+    if (end - first >= 2)
+        consider(view, end - first < INPUTS_MAX ? first : end - INPUTS_MAX, end, &span);
+    return span;
+}
+
 enum model_backlog sdb__inv_policy_backlog(const struct inv_view *view)
 {
     return view->count > OVERDUE_SEGMENTS ? MODEL_OVERDUE : MODEL_DUE;

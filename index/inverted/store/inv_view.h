@@ -57,6 +57,7 @@ struct inv_shared {
     struct inv_reader *pinning; /* under the lock: open readers whose pinned_rank is not 0 */
     struct inv_tuning tuning; /* all zero for the defaults; set before the index is used */
     _Atomic uint64_t seed;    /* of the hash tables of writers; 0 before the first */
+    _Atomic uint64_t purge_rank; /* steps apply all tombstones of segments up to this rank */
     struct inv_merge *merges; /* plans of unfinished merges; used only by maintenance steps */
 };
 

@@ -90,4 +90,7 @@ SDB_MUST_USE sdb_status sdb__inv_writer_clear(struct inv_writer *writer);
 SDB_MUST_USE sdb_status sdb__inv_writer_optimize(struct inv_writer *writer,
                                                  sdb_progress_fn progress, void *context);
 
+/* Opens only the model of the index in a keyspace, so that secure delete applies its tombstones. */
+SDB_MUST_USE sdb_status sdb__inv_open_model(sdb_keyspace *keyspace);
+
 #endif

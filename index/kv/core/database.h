@@ -30,6 +30,7 @@
 #include "index/btree/btree.h"
 #include "index/kv/writeset/readset.h"
 #include "index/kv/core/commit_request.h"
+#include "index/kv/core/erasure.h"
 #include "index/kv/core/versions.h"
 #include "index/kv/core/kv_worker.h"
 #include "index/kv/core/log_shipper.h"
@@ -109,6 +110,7 @@ struct sdb_keyspace {
     uint32_t encoding_slot;   /* and its number there; under commit_lock */
     uint64_t stamp_actor;     /* in a keyspace of stamps: the id of this opening, */
     _Atomic uint64_t stamp_count; /* and how many it has made */
+    uint8_t erase_marks;      /* erasure.h; under commit_lock */
     bool freed;               /* its pages are gone, or leaked; under commit_lock */
     char name[];              /* empty: it has none */
 };
@@ -320,6 +322,7 @@ struct sdb_db {
     _Atomic uint64_t expired_removed, reap_rounds;
     uint64_t recovered_commits, recovery_ms;
     struct prepared_table prepared;
+    struct erasure erasure;
 };
 
 /* An open transaction, a lone change, a get queue: sdb_close refuses while there is one. */
@@ -465,6 +468,8 @@ SDB_MUST_USE sdb_status sdb__keyspaces_load(sdb_db *db);
 void sdb__keyspaces_done(sdb_db *db);
 /* The keyspace with an id, or NULL. Under commit_lock. */
 sdb_keyspace *sdb__keyspace_by_id(sdb_db *db, uint32_t id);
+/* The keyspace with the lowest id above `id`, or NULL. Takes keyspace_lock. */
+sdb_keyspace *sdb__keyspace_after(sdb_db *db, uint32_t id);
 /* Answers SDB_NOTFOUND, and says that it has been dropped. */
 SDB_MUST_USE sdb_status sdb__keyspace_gone(const sdb_keyspace *keyspace);
 /*

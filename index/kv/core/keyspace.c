@@ -462,3 +462,20 @@ sdb_status sdb__keyspace_keep_ttl(sdb_keyspace *keyspace, uint64_t ttl_ms)
     put_u64(value, ttl_ms);
     return catalog_put(keyspace->db, &key, value, sizeof value);
 }
+
+sdb_keyspace *sdb__keyspace_after(sdb_db *db, uint32_t id)
+{
+    sdb_keyspace *found;
+    size_t low = 0;
+
+    (void)pthread_mutex_lock(&db->keyspace_lock);
+    for (size_t high = db->keyspace_count; low < high;) {
+        const size_t middle = low + (high - low) / 2;
+
+        if (db->keyspaces[middle]->tree.id <= id) low = middle + 1;
+        else high = middle;
+    }
+    found = low < db->keyspace_count ? db->keyspaces[low] : NULL;
+    (void)pthread_mutex_unlock(&db->keyspace_lock);
+    return found;
+}

@@ -23,6 +23,7 @@ struct attachment {
     void (*dropped)(struct attachment *attachment); /* called under the step lock */
     void (*free)(struct attachment *attachment);
     sdb_status (*schedule)(struct attachment *attachment, sdb_txn *txn); /* a step, after `txn` */
+    sdb_status (*purge)(struct attachment *attachment); /* step 1 of an erasure (erasure.h) */
 };
 
 enum { MAINTENANCE_NOT_STARTED, MAINTENANCE_STARTED, MAINTENANCE_STOPPED };

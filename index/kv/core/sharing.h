@@ -84,6 +84,10 @@ void sdb__share_adopt_snapshots(sdb_db *db, uint64_t commit);
 /* At the cut of a checkpoint. If it is true, the second must follow, without commit_lock. */
 bool sdb__share_cut(sdb_db *db, struct snapshot *out_cut);
 void sdb__share_save_snapshots(sdb_db *db, struct snapshot *cut);
+/* True if another process has a snapshot from before that commit. */
+bool sdb__share_has_snapshot_before(sdb_db *db, uint64_t commit);
+/* Removes the undo files. SDB_END: a snapshot needs one. Under checkpoint_lock. */
+SDB_MUST_USE sdb_status sdb__share_remove_undo(sdb_db *db);
 bool sdb__share_wants_checkpoint(const sdb_db *db, uint64_t log_bytes);
 /*
  * Opens a snapshot whose commit and time are set (snapshot.c). Unless the caller knows that its
@@ -224,6 +228,7 @@ enum admin_op {
     ADMIN_COMPACT,       /* a: flags */
     ADMIN_TRAIN,         /* a: dictionary bytes; b: flags; sdb_train_result */
     ADMIN_SURVEY,        /* name: parent; a: tree; b: slot; struct page_survey */
+    ADMIN_ERASE,         /* needs no keyspace; a: 1 to run one now; enum erasure_delay */
     ADMIN_OPS
 };
 

@@ -21,6 +21,7 @@
 #include "engine/base/status.h"
 #include "engine/io/overlay.h"
 #include "engine/remote/rados/rados_io.h"
+#include "index/btree/btree_erase.h"
 #include "index/btree/node_dense.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/birth.h"
@@ -142,6 +143,7 @@ void sdb__db_free(sdb_db *db)
     sdb__versions_done(&db->versions);
     sdb__keyspaces_done(db);
     sdb__buffer_done(db->allocator, &db->reaping.place);
+    sdb__buffer_done(db->allocator, &db->erasure.notes);
     sdb__wal_close(atomic_load(&db->wal));
     sdb__pager_close(db->pager);
     sdb__dicts_done(db);
@@ -181,7 +183,7 @@ struct pager_options sdb__db_pager_options(sdb_db *db)
                                   .readonly = db->readonly, .verify = sdb__node_verify,
                                   .packing = sdb__packing_of_page, .packing_context = db,
                                   .dictionaries = &db->dictionaries, .floor = sdb__share_floor,
-                                  .dense = &sdb__node_dense};
+                                  .dense = &sdb__node_dense, .scrub = sdb__node_scrub};
 }
 
 /* Writes an empty database into the empty file. */
@@ -280,6 +282,7 @@ static sdb_status open_database(sdb_db *db)
 
     TRY(sdb__pager_open(&options, &db->pager));
     TRY(sdb__db_load(db));
+    sdb__erasure_load(db);
     superblock = sdb__pager_superblock(db->pager);
     log_id = superblock->log_id;
     db->old_log.superblock_slot = sdb__pager_slot(db->pager);
@@ -529,6 +532,7 @@ static sdb_status close_cleanly(sdb_db *db)
     sdb__streams_retain(db, db->wal_folder, db->log_id);
     wal = atomic_exchange(&db->wal, NULL);
     if (wal) TRY(sdb__wal_discard(wal, db->wal_folder));
+    TRY(sdb__erasure_end_close(db));
     TRY(sdb__pager_trim_file(db->pager));
     if (sdb_rados_is_url(db->path)) return SDB_OK; /* each small hole would cost a round trip */
     return db->options.flags & SDB_OPEN_KEEP_SPACE ? SDB_OK : sdb__pager_give_rest(db->pager);
@@ -574,18 +578,23 @@ sdb_status sdb_close(sdb_db *db)
 {
     if (!db || db->inherited) return SDB_OK;
     if (db->shipper) return db->shipper->close(db->shipper);
+    const sdb_status erased = sdb__erasure_begin_close(db);
+
     TRY(sdb__share_close(db));
-    return sdb__db_finish(db);
+    TRY(sdb__db_finish(db));
+    return erased;
 }
 
 sdb_status sdb_checkpoint(sdb_db *db)
 {
+    enum erasure_delay delay;
+
     if (!db) return FAIL(SDB_INVALID, "sdb_checkpoint: db is NULL");
     TRY(sdb__db_alive(db));
     if (db->readonly)
         return FAIL(SDB_READONLY, "%s is open read-only", db->path);
-    if (db_is_guest(db)) return GUEST_ADMIN(db, ADMIN_CHECKPOINT);
-    return sdb__db_checkpoint_kind(db, CHECKPOINT_FULL, NULL);
+    TRY(sdb__erasure_checkpoint(db, &delay));
+    return sdb__erasure_report(db, delay);
 }
 
 const char *sdb_path(const sdb_db *db)

@@ -381,6 +381,11 @@ SDB_MUST_USE sdb_status sdb__lsm_merge_due(struct lsm *lsm);
 /* Merges all there is into one run. Under merge_lock. */
 SDB_MUST_USE sdb_status sdb__lsm_merge_all(struct lsm *lsm, sdb_progress_fn progress,
                                            void *context);
+/*
+ * The same, and then rewrites the tables that may still have traces of deleted keys, or with
+ * `rewrites_all` every table. Under merge_lock.
+ */
+SDB_MUST_USE sdb_status sdb__lsm_erase(struct lsm *lsm, bool rewrites_all);
 /* Enters all tables in the catalog as cut off: the keyspace is dropped. Under commit_lock. */
 SDB_MUST_USE sdb_status sdb__lsm_retire(struct lsm *lsm);
 /* Cuts a range out of all trees but the large one: no snapshot is open. Under commit_lock. */

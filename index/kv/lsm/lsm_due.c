@@ -324,3 +324,45 @@ sdb_status sdb__lsm_merge_all(struct lsm *lsm, sdb_progress_fn progress, void *c
     TRY(sdb__keyspace_alive(lsm->keyspace)); /* perhaps it was dropped meanwhile */
     return status == SDB_END ? FAIL(SDB_CANCELLED, "the database is being closed") : status;
 }
+
+/* Chooses the oldest run, and pins it, if one of its tables has traces. Under commit_lock. */
+static bool choose_traces(struct lsm_merge *m)
+{
+    struct lsm *lsm = m->lsm;
+    const struct lsm_view *view = lsm->newest;
+    bool has_traces = false;
+
+    if (!view->count || atomic_load(&lsm->keyspace->dropped)) return false;
+    const struct lsm_run *oldest = &view->runs[view->count - 1];
+
+    for (size_t i = 0; oldest->level && i < oldest->count; i++)
+        has_traces |= lsm_has_traces(oldest->tables[i], m->erase_below);
+    if (!has_traces) return false;
+    m->first = view->count - 1;
+    m->count = 1;
+    m->view = sdb__lsm_enter(lsm, NULL);
+    lsm->merge = m;
+    return true;
+}
+
+sdb_status sdb__lsm_erase(struct lsm *lsm, bool rewrites_all)
+{
+    sdb_db *db = lsm->keyspace->db;
+    uint32_t erase_below;
+
+    (void)pthread_mutex_lock(&db->commit_lock);
+    erase_below = rewrites_all ? lsm->next_number : 0;
+    (void)pthread_mutex_unlock(&db->commit_lock);
+    TRY(sdb__lsm_merge_all(lsm, NULL, NULL));
+    for (;;) {
+        struct lsm_merge m = {.lsm = lsm, .is_erasing = true, .erase_below = erase_below};
+        bool is_chosen;
+
+        (void)pthread_mutex_lock(&db->commit_lock);
+        is_chosen = choose_traces(&m);
+        (void)pthread_mutex_unlock(&db->commit_lock);
+        if (!is_chosen) return SDB_OK;
+        TRY(sdb__lsm_merge(&m));
+        TRY(sdb__db_after_merge(lsm->keyspace, false));
+    }
+}

@@ -117,6 +117,11 @@ static sdb_status choose_slice(struct lsm_merge *m)
     return SDB_OK;
 }
 
+static bool needs_rewrite(const struct lsm_merge *m, const struct lsm_table *table)
+{
+    return m->is_erasing ? lsm_has_traces(table, m->erase_below) : table->stale_ms <= m->all.now_ms;
+}
+
 /*
  * The same of a run alone: neighbouring tables of which half has expired. SDB_END: none is left.
  */
@@ -125,11 +130,10 @@ static sdb_status choose_stale(struct lsm_merge *m)
     const struct lsm_run *run = run_of(m, 0);
     size_t end;
 
-    while (m->kept < run->count && run->tables[m->kept]->stale_ms > m->all.now_ms) m->kept++;
+    while (m->kept < run->count && !needs_rewrite(m, run->tables[m->kept])) m->kept++;
     if (m->kept == run->count) return SDB_END;
     end = m->kept + 1;
-    while (end < run->count && end - m->kept < SLICE_TABLES &&
-           run->tables[end]->stale_ms <= m->all.now_ms)
+    while (end < run->count && end - m->kept < SLICE_TABLES && needs_rewrite(m, run->tables[end]))
         end++;
     m->parts[0].begin = lsm_lower(run->tables[m->kept]);
     m->parts[0].has_end = end < run->count;
@@ -176,6 +180,14 @@ static void ask_older(const struct lsm_merge *m, struct lsm_part *part, struct b
     if (sdb__lsm_next_table(&search, UINT64_MAX, &status) || status != SDB_OK) part->again++;
 }
 
+/* The part may begin at a deleted key, so its first table begins at a prefix of its first one. */
+static void raise_begin(struct lsm_part *part, struct bytes first)
+{
+    if (common_size(part->begin, first) < part->begin.size)
+        sdb__lsm_build_lower(&part->build,
+                             (struct bytes){first.data, separator_size(part->begin, first)});
+}
+
 /* Adds the entry that the scan stands at. `seat`: 0 is the thread of who watches. */
 static sdb_status add_entry(struct lsm_merge *m, struct lsm_part *part, enum scan_word word,
                             unsigned seat)
@@ -190,6 +202,8 @@ static sdb_status add_entry(struct lsm_merge *m, struct lsm_part *part, enum sca
         payload = (struct bytes){deleted, sizeof deleted};
         kind = NODE_EXPIRING;
     }
+    if (part->entries == 0 && m->lsm->keyspace->db->erasure.is_on)
+        raise_begin(part, view(&at->key));
     ask_older(m, part, view(&at->key));
     TRY(sdb__lsm_build_add(&part->build, view(&at->key), kind, payload));
     if (part->build.table_count == tables) return SDB_OK;

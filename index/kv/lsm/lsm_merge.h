@@ -48,6 +48,8 @@ struct lsm_merge {
     struct lsm_view *view; /* pinned: the runs that are merged are of it */
     size_t first, count;   /* of them; one that is not fresh: what has expired goes */
     bool is_fresh;         /* they are, and are merged whole */
+    bool is_erasing;       /* of one run: the tables for which lsm_has_traces holds go instead */
+    uint32_t erase_below;
     size_t kept;           /* tables of the oldest that come before the slice */
     struct snapshot all;   /* what the scan reads by */
     struct lsm_part parts[LSM_PARTS_MOST];
@@ -59,6 +61,12 @@ struct lsm_merge {
     _Atomic bool is_void;  /* a deleted range could not be noted */
     _Atomic bool stopped;  /* a part has failed: the others have no reason to go on */
 };
+
+/* May a table of the oldest run have keys that do not count, or a filter that knows them? */
+static inline bool lsm_has_traces(const struct lsm_table *table, uint32_t erase_below)
+{
+    return table->is_clipped || table->deleted || table->number < erase_below;
+}
 
 /*
  * Merges a slice of what is chosen (lsm, view, first, count, is_fresh), and lets go of the view. If

@@ -308,6 +308,7 @@ static sdb_status write_superblocks(struct copy *c)
     c->superblock.features &= ~(uint32_t)(FEATURE_KEPT | FEATURE_ENCRYPTED);
     if (c->key) c->superblock.features |= FEATURE_ENCRYPTED;
     if (!c->fresh && !MUTANT(backup_not_marked)) c->superblock.is_backup = true;
+    c->superblock.owes_erasure = c->superblock.is_erased = false;
     if (c->fresh) {
         memcpy(c->superblock.database_id, id, sizeof c->superblock.database_id);
         c->superblock.history = 0;

@@ -191,6 +191,7 @@ static sdb_status update_superblocks(struct backup_update *u)
     next->log_id = next->kept_place = next->kept_checksum = next->kept_count = 0;
     next->features &= ~(uint32_t)FEATURE_KEPT;
     next->is_backup = true;
+    next->owes_erasure = next->is_erased = false;
     for (unsigned i = 1; i <= SUPERBLOCK_SLOTS; i++) { /* the slot in force comes last */
         TRY(sdb__io_sync(u->files.out, u->files.target));
         TRY(sdb__superblock_write(u->files.out, u->files.target,

@@ -429,8 +429,13 @@ static sdb_status look_as_guest(sdb_changes *c, look_fn look, sdb_committed *out
             return FAIL(SDB_CONFLICT, "%s has a new owner: read this commit again", db->path);
     }
     status = look(c, NULL, out);
-    if (status != SDB_END) return status;
+    if (status != SDB_END && status != SDB_CORRUPT && status != SDB_INVALID) return status;
     TRY(sdb__log_state(db, true, &now));
+    if (status != SDB_END) { /* secure delete may have zeroed what the stream did not keep */
+        if (now.log_id != c->log.log_id || c->resume >= now.first_lsn) return status;
+        c->log.first_lsn = now.first_lsn;
+        return fail_removed(c, c->resume);
+    }
     if (now.log_id != c->log.log_id && !MUTANT(stream_stays_in_ended_log)) close_log_stream(c);
     c->log = now;
     c->source.durable = now.durable_lsn;

@@ -28,6 +28,7 @@ static const struct {
     [ADMIN_LEVEL] = {true, sizeof(sdb_level)},
     [ADMIN_TRAIN] = {false, sizeof(sdb_train_result)},
     [ADMIN_SURVEY] = {true, sizeof(struct page_survey)},
+    [ADMIN_ERASE] = {false, sizeof(uint64_t)},
 };
 
 size_t sdb__admin_result_size(enum admin_op op)
@@ -54,11 +55,14 @@ static sdb_status make_keyspace(sdb_db *db, const struct admin *call)
 static sdb_status run_on_database(struct request *r, const struct admin *call,
                                   union admin_result *result)
 {
+    enum erasure_delay delay; /* of an erasure that this guest has not asked for */
     sdb_db *db = r->db;
 
     switch (call->op) {
     case ADMIN_SYNC: return sdb_sync(db);
-    case ADMIN_CHECKPOINT: return sdb_checkpoint(db);
+    case ADMIN_CHECKPOINT:
+        return db->readonly ? sdb_checkpoint(db) : sdb__erasure_checkpoint(db, &delay);
+    case ADMIN_ERASE: return sdb__erasure_serve(db, call->a != 0, &result->number);
     case ADMIN_STAT: return sdb_stat(db, &result->stats);
     case ADMIN_CONTENT_PAGES: result->number = sdb__db_content_pages(db, call->a); return SDB_OK;
     case ADMIN_TIDY: return sdb__db_tidy(db);
@@ -137,8 +141,8 @@ sdb_status sdb__serve_admin(struct request *r)
     call.name = has_name ? text : NULL;
     memset(&result, 0, sizeof result);
     if (size > sizeof result.number) result.size = size;
-    status = call.op >= ADMIN_DROP ? run_on_keyspace(r, &call, id, &result)
-                                   : run_on_database(r, &call, &result);
+    status = call.op >= ADMIN_DROP && call.op != ADMIN_ERASE
+                 ? run_on_keyspace(r, &call, id, &result) : run_on_database(r, &call, &result);
     r->is_deferred = status == SDB_CANCELLED; /* the next owner continues the work */
     sdb__wire_raw(r->out, &result, size);
     return status;

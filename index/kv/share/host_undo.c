@@ -46,23 +46,6 @@ void sdb__undo_close(struct undo_file *u)
     sdb__buffer_done(u->db->allocator, &u->chunk.buffer);
 }
 
-static sdb_keyspace *keyspace_after(sdb_db *db, uint32_t id)
-{
-    sdb_keyspace *found;
-    size_t low = 0;
-
-    (void)pthread_mutex_lock(&db->keyspace_lock);
-    for (size_t high = db->keyspace_count; low < high;) {
-        const size_t middle = low + (high - low) / 2;
-
-        if (db->keyspaces[middle]->tree.id <= id) low = middle + 1;
-        else high = middle;
-    }
-    found = low < db->keyspace_count ? db->keyspaces[low] : NULL;
-    (void)pthread_mutex_unlock(&db->keyspace_lock);
-    return found;
-}
-
 static sdb_status write_undo_chunk(struct undo_writer *w)
 {
     struct undo_file *u = &w->file;
@@ -299,7 +282,7 @@ static sdb_status put_lsm_differences(struct undo_writer *w)
 static sdb_status write_interval(struct undo_writer *w)
 {
     assert(w->snapshot.commit <= w->from && w->from < w->until);
-    for (uint32_t id = 0; (w->keyspace = keyspace_after(w->file.db, id)) != NULL;) {
+    for (uint32_t id = 0; (w->keyspace = sdb__keyspace_after(w->file.db, id)) != NULL;) {
         id = w->keyspace->tree.id;
         TRY(put_undo_versions(w));
         if (w->keyspace->lsm) TRY(put_lsm_differences(w));
@@ -313,7 +296,7 @@ static sdb_status write_ending(struct undo_writer *w, uint64_t oldest, uint64_t 
     const uint64_t list = w->file.offset;
     uint8_t marker[UNDO_MARKER];
 
-    for (uint32_t id = 0; (w->keyspace = keyspace_after(w->file.db, id)) != NULL;) {
+    for (uint32_t id = 0; (w->keyspace = sdb__keyspace_after(w->file.db, id)) != NULL;) {
         const char *text = w->keyspace->name;
         const struct bytes name = {(const uint8_t *)text, strlen(text)}, none = {0};
         const uint64_t dropped = w->keyspace->dropped;
@@ -415,7 +398,8 @@ static bool can_extend(struct host *host, unsigned which, uint64_t previous)
         return false;
     for (; commit < previous; commit = sdb__share_next_snapshot(db, commit + 1))
         if (!sdb__snapshot_between(db, commit, commit + 1)) return false; /* it has lost versions */
-    for (const sdb_keyspace *k = keyspace_after(db, 0); k; k = keyspace_after(db, k->tree.id))
+    for (const sdb_keyspace *k = sdb__keyspace_after(db, 0); k;
+         k = sdb__keyspace_after(db, k->tree.id))
         if (is_dropped_lsm(k) && k->dropped > previous && !MUTANT(undo_extended_past_lsm_drop))
             return false; /* its tombstones refer to large values that are gone */
     return true;
@@ -455,4 +439,28 @@ void sdb__share_save_snapshots(sdb_db *db, struct snapshot *cut)
         !MUTANT(undo_file_not_written))
         ASIDE(save_undo(db->host, previous, cut->commit));
     sdb__snapshot_close(db, cut);
+}
+
+bool sdb__share_has_snapshot_before(sdb_db *db, uint64_t commit)
+{
+    if (!db->host || !db->host->board) return false;
+    sdb__host_drop_orphans(db->host, ORPHANS_ABANDONED);
+    return sdb__share_next_snapshot(db, 0) < commit;
+}
+
+sdb_status sdb__share_remove_undo(sdb_db *db)
+{
+    if (!db->host || !db->host->board) return SDB_OK;
+    if (sdb__share_has_snapshot_before(db, sdb__pager_superblock(db->pager)->commit))
+        return SDB_END;
+    for (unsigned which = 0; which < UNDO_FILES; which++) {
+        char path[PATH_MAX];
+
+        TRY(set_undo_commit(db->host, which, 0));
+        sdb__sidecar_path(db->real_path, which, path);
+        const sdb_status status = sdb__io_remove(db->io, path);
+
+        if (status != SDB_NOTFOUND) TRY(status);
+    }
+    return SDB_OK;
 }

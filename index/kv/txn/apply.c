@@ -221,6 +221,8 @@ apply_one(sdb_db *db, const struct kv_op *op, uint64_t commit, bool keep, struct
                     " changes keyspace %u, which does not exist: restore a backup",
                     db->path, commit, op->keyspace);
     if (commit == db->last_user_commit) keyspace->last_user_commit = commit;
+    if (atomic_load_explicit(&db->erasure.is_on, memory_order_relaxed))
+        sdb__erasure_note(keyspace, op, run);
     if (op->code == OP_DEL) return del(keyspace, &change, run);
     if (op->code == OP_DELRANGE) return sdb__apply_del_range(keyspace, op, commit, keep);
     if (op->code == OP_MERGE) return apply_merge(keyspace, op, &change);

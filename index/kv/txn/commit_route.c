@@ -132,8 +132,11 @@ static sdb_status route_commit(sdb_db *db, struct commit_options *options)
     sdb_status status;
 
     if (db->shipper) TRY(db->shipper->admit(db->shipper, db));
-    if (db->host ? !sdb__share_hold(db) : db->guest != NULL)
-        return db->guest ? sdb__guest_commit(db, options) : sdb__share_fail_deposed(db);
+    if (db->host ? !sdb__share_hold(db) : db->guest != NULL) {
+        if (!db->guest) return sdb__share_fail_deposed(db);
+        TRY(sdb__erasure_before_guest_commit(db));
+        return sdb__guest_commit(db, options);
+    }
     status = commit_as_owner(db, options);
     if (db->host) sdb__share_release(db);
     return status;

@@ -417,6 +417,13 @@ static sdb_status series_check(struct instance *instance, struct run *run, struc
     return sdb__series_inspect(&view, true, sdb__series_stop, run, &stats);
 }
 
+static sdb_status series_open_model(struct instance *instance)
+{
+    struct model *model;
+
+    return sdb__series_open(instance->keyspaces[0], &model);
+}
+
 const struct method sdb__method_series = {
     .name = "series",
     .is_engine = true,
@@ -424,6 +431,7 @@ const struct method sdb__method_series = {
     .define = sdb__series_define,
     .open = series_open,
     .close = series_close,
+    .open_models = series_open_model,
     .drop = series_drop,
     .rename = series_rename,
     .estimate = sdb__series_estimate,

@@ -118,6 +118,8 @@ void sim_machine_limit_space(unsigned machine, uint64_t free_bytes);
 void sim_machine_remove(unsigned machine, const char *path);
 /* True if any file of the machine, with or without a name, contains the text. */
 bool sim_machine_has_text(unsigned machine, const char *text);
+/* The same for the files that have a name under /data. */
+bool sim_data_has_text(unsigned machine, const char *text);
 
 /* ---- the network, in which machine N has the address 127.0.0.N ---- */
 

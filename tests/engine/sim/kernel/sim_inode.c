@@ -280,13 +280,14 @@ void inode_lose_power(struct inode *inode)
     inode->durable_size = inode->size;
 }
 
-bool sim_machine_has_text(unsigned number, const char *text)
+static bool has_text(unsigned number, const char *text, bool only_in_data)
 {
     bool is_found = false;
 
     for (const struct inode *inode = machine_get(number)->inodes; inode && !is_found;
          inode = inode->next) {
         if (inode->memory < 0 || !inode->size) continue;
+        if (only_in_data && (!inode->is_metered || !inode->links)) continue;
         void *content = mmap(NULL, inode->size, PROT_READ, MAP_SHARED, inode->memory, 0);
 
         require(content != MAP_FAILED);
@@ -294,4 +295,14 @@ bool sim_machine_has_text(unsigned number, const char *text)
         (void)munmap(content, inode->size);
     }
     return is_found;
+}
+
+bool sim_machine_has_text(unsigned machine, const char *text)
+{
+    return has_text(machine, text, false);
+}
+
+bool sim_data_has_text(unsigned machine, const char *text)
+{
+    return has_text(machine, text, true);
 }

@@ -97,7 +97,8 @@ static bool tend_keyspace(struct worker *worker)
     sdb_keyspace_stats stats = {.size = sizeof stats};
 
     if (!keyspace || !SUCCEEDS(client, sdb_keyspace_stat(keyspace, &stats))) return false;
-    if (stats.compression == SDB_COMPRESSION_ZSTD && stats.dictionaries < 4 && sim_one_in(2))
+    if (stats.compression == SDB_COMPRESSION_ZSTD && stats.dictionaries < 4 && !erases_secrets() &&
+        sim_one_in(2))
         return CALL(client,
                     sdb_keyspace_train(keyspace, 1024, sim_one_in(2) ? SDB_TRAIN_REWRITE : 0, NULL,
                                        NULL, NULL)) >= 0;

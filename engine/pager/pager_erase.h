@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* pager_erase.h: the pager's part of secure delete (index/kv/core/erasure.h). */
+#ifndef SDB_ENGINE_PAGER_PAGER_ERASE_H
+#define SDB_ENGINE_PAGER_PAGER_ERASE_H
+
+#include "engine/pager/pager.h"
+
+/*
+ * While this is on, pages and extents are written with zeros in their unused bytes, and new
+ * superblocks have `owes_erasure`.
+ */
+void sdb__pager_set_erasing(struct pager *pager, bool is_on);
+/* True if, since the last call, a page was written unscrubbed for lack of memory. */
+bool sdb__pager_missed_scrub(struct pager *pager);
+
+/* Moves an extent of `size` bytes if the rest of its last block is not zero. Not at a cut. */
+SDB_MUST_USE sdb_status sdb__pager_erase_padding(struct pager *pager, uint64_t id, uint64_t size);
+
+/* True if a checkpoint may release blocks even though no page has changed. */
+bool sdb__pager_has_retired_blocks(struct pager *pager);
+/* True while a backup, a check or another process may be reading an older checkpoint. */
+bool sdb__pager_has_old_readers(struct pager *pager);
+
+/*
+ * Writes the newest superblock again with these flags, so that both slots describe the same
+ * checkpoint. Conditions and errors are those of sdb__pager_announce_log.
+ */
+SDB_MUST_USE sdb_status sdb__pager_store_erasure(struct pager *pager, bool owes_erasure,
+                                                 bool is_erased);
+
+/*
+ * Shortens the file, zeroes its free blocks and syncs it. The first call reads all free blocks, and
+ * later ones those that were freed since. Not during a checkpoint. SDB_IO is final for the pager.
+ */
+SDB_MUST_USE sdb_status sdb__pager_erase_free(struct pager *pager);
+
+#endif

@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* secure_delete.h: a connection's part in secure delete (index/kv/core/erasure.h). */
+#ifndef SDB_SQL_PRAGMA_SECURE_DELETE_H
+#define SDB_SQL_PRAGMA_SECURE_DELETE_H
+
+#include "sql-lite-frontend/schema/connection.h"
+
+enum { SECURE_DELETE_OFF, SECURE_DELETE_ON, SECURE_DELETE_FAST };
+
+/* Sets the level of one database, or of all with DATABASE_ANY. A failure changes none. */
+SDB_MUST_USE sdb_status sdb__secure_delete_set(struct sdb_sql *sql, int place, uint8_t level);
+/* Before a database is detached or the connection closes, so that sdb_close finds all models. */
+void sdb__secure_delete_before_close(struct sdb_sql *sql, int place);
+
+/* PRAGMA wal_checkpoint for one database, all (DATABASE_ANY) or none (DATABASES_MOST). */
+SDB_MUST_USE sdb_status sdb__checkpoint_run(struct sdb_sql *sql, int place);
+/* True if the last one has left deleted data in a database. */
+bool sdb__checkpoint_is_busy(const struct sdb_sql *sql);
+/* Its row. A checkpoint leaves nothing in the log; NOOP passes the database whose log it counts. */
+struct select *sdb__checkpoint_answer(struct parse *p, sdb_db *db);
+
+#endif

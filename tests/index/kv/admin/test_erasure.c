@@ -1,0 +1,398 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* test_erasure.c: secure delete in the key-value store, judged by the bytes of its files. */
+#include <string.h>
+
+#include "engine/base/bytes.h"
+#include "engine/base/clock.h"
+#include "tests/index/kv/admin/byte_search.h"
+
+static struct kv_folder folder;
+static sdb_options options;
+
+static void make_folder(void)
+{
+    kv_folder_make(&folder);
+    options = (sdb_options){.size = sizeof options, .flags = SDB_OPEN_NO_THREADS, .page_size = 4096,
+                            .cache_bytes = MIB, .durability = SDB_DURABILITY_NONE,
+                            .lsm_memory_bytes = 256 * KIB};
+}
+
+static void remove_folder(void)
+{
+    kv_folder_remove(&folder);
+}
+
+static sdb_db *open_database(bool erases)
+{
+    sdb_db *db;
+
+    OK(sdb_open(kv_in(&folder, KV_PATH), &options, &db));
+    if (erases) OK(sdb__erasure_acquire(db));
+    return db;
+}
+
+static bool is_in_files(unsigned marker)
+{
+    read_folder(&folder);
+    return folder_has_marker(marker);
+}
+
+static void put_marker(sdb_keyspace *keyspace, unsigned number)
+{
+    char marker[MARKER_SIZE + 1];
+
+    make_marker(number, marker);
+    kv_put_text(keyspace, "key", marker);
+}
+
+/* ---- random trees ------------------------------------------------------------------------- */
+
+enum { GROUPS = 48, FAMILY = 6, KEY_BYTES_MAX = 1024, VALUE_BYTES_MAX = 3000 };
+
+/*
+ * The keys of a group are the marker of its family, padding, its own marker and a number. Both
+ * markers thus end up in separators, in the prefixes of nodes, and with long padding in layers.
+ */
+struct group {
+    unsigned marker, count; /* marker 0: it has none yet */
+    size_t padding, value_size;
+};
+
+struct forest {
+    uint64_t random;
+    sdb_keyspace *keyspace;
+    struct group groups[GROUPS];
+    unsigned last_marker;
+};
+
+static sdb_slice group_key(const struct forest *f, unsigned g, unsigned i, char *room)
+{
+    const struct group *group = &f->groups[g];
+    char *own = room + MARKER_SIZE + group->padding;
+
+    make_marker(1000000 + g / FAMILY, room);
+    memset(room + MARKER_SIZE, '-', group->padding);
+    make_marker(group->marker, own);
+    put_u32((uint8_t *)own + MARKER_SIZE, htobe32(i));
+    return (sdb_slice){room, (size_t)(own - room) + MARKER_SIZE + 4};
+}
+
+static void fill_group(struct forest *f, sdb_txn *txn, unsigned g)
+{
+    static const size_t paddings[] = {0, 0, 100, 218, 230, 250, 700};
+    static const size_t value_sizes[] = {0, 16, 16, 200, VALUE_BYTES_MAX};
+    struct group *group = &f->groups[g];
+    char key[KEY_BYTES_MAX], value[VALUE_BYTES_MAX] = {0};
+
+    *group = (struct group){++f->last_marker, 0, paddings[random_next(&f->random) % 7],
+                            value_sizes[random_next(&f->random) % 5]};
+    group->count = 1 + (unsigned)(random_next(&f->random) % (group->value_size > 200 ? 8 : 900));
+    make_marker(group->marker, value);
+    for (unsigned i = 0; i < group->count; i++)
+        MUST(sdb_put(txn, f->keyspace, group_key(f, g, i, key),
+                     (sdb_slice){value, group->value_size}));
+}
+
+static void delete_group(struct forest *f, sdb_txn *txn, unsigned g)
+{
+    const uint64_t how = random_next(&f->random) % 3;
+    struct group *group = &f->groups[g];
+    char key[KEY_BYTES_MAX];
+
+    if (how == 0) {
+        const sdb_slice prefix = {key, group_key(f, g, 0, key).size - 4};
+
+        MUST(sdb_del_range(txn, f->keyspace, &(sdb_range){.prefix = prefix}));
+    }
+    for (unsigned i = 0; how > 0 && i < group->count; i++)
+        MUST(sdb_del(txn, f->keyspace, group_key(f, g, how == 1 ? i : group->count - 1 - i, key)));
+    group->count = 0;
+}
+
+static void change_groups(struct forest *f, sdb_db *db)
+{
+    for (unsigned g = 0; g < GROUPS; g++) {
+        if (random_next(&f->random) % 2) continue;
+        sdb_txn *txn = kv_begin(db, SDB_TXN_WRITE);
+
+        (f->groups[g].count ? delete_group : fill_group)(f, txn, g);
+        MUST(sdb_txn_commit(txn));
+    }
+}
+
+static void expect_groups(const struct forest *f, sdb_db *db)
+{
+    sdb_txn *txn = kv_begin(db, SDB_TXN_READ);
+    uint64_t expected = 0, count = 0;
+    char key[KEY_BYTES_MAX];
+    sdb_cursor *cursor;
+    sdb_slice value;
+
+    for (unsigned g = 0; g < GROUPS; g++)
+        for (unsigned i = 0; i < f->groups[g].count; i++, expected++) {
+            MUST(sdb_get(txn, f->keyspace, group_key(f, g, i, key), &value));
+            ck_assert_uint_eq(value.size, f->groups[g].value_size);
+        }
+    OK(sdb_cursor_open(txn, f->keyspace, NULL, &cursor));
+    while (sdb_cursor_next(cursor, &value, NULL) == SDB_OK) count++;
+    ck_assert_uint_eq(count, expected);
+    sdb_cursor_close(cursor);
+    sdb_txn_abort(txn);
+}
+
+static unsigned count_deleted_markers(const struct forest *f)
+{
+    unsigned found = 0;
+
+    read_folder(&folder);
+    for (unsigned marker = 1; marker <= f->last_marker; marker++) {
+        bool is_live = false;
+
+        for (unsigned g = 0; g < GROUPS; g++)
+            is_live |= f->groups[g].marker == marker && f->groups[g].count;
+        found += !is_live && folder_has_marker(marker);
+    }
+    return found;
+}
+
+/* The first rounds run with the setting off, so that the first erasure is a full pass. */
+START_TEST(deleted_keys_leave_no_trace_in_random_trees)
+{
+    struct forest f = {.random = suite_seed("erasure", 1) * 64 + (unsigned)_i};
+    sdb_db *db = open_database(false);
+
+    f.keyspace = kv_make(db, "k", _i % 2 ? SDB_ENGINE_LSM : SDB_ENGINE_BTREE);
+    for (unsigned round = 0; round < 3; round++) change_groups(&f, db);
+    OK(sdb_checkpoint(db));
+    ck_assert_uint_gt(count_deleted_markers(&f), 0);
+    OK(sdb__erasure_acquire(db));
+    for (unsigned round = 0; round < suite_count(3, 12); round++) {
+        change_groups(&f, db);
+        OK(sdb_checkpoint(db));
+        ck_assert_uint_eq(count_deleted_markers(&f), 0);
+        kv_check_sound(db);
+        expect_groups(&f, db);
+    }
+    OK(sdb_close(db));
+}
+END_TEST
+
+/* ---- readers, crashes and other handles --------------------------------------------------- */
+
+static void expect_delay(sdb_db *db, const char *cause)
+{
+    SAYS(sdb_checkpoint(db), SDB_BUSY, cause);
+    ck_assert(is_in_files(1));
+}
+
+static void expect_erasure(sdb_db *db, unsigned marker)
+{
+    OK(sdb_checkpoint(db));
+    ck_assert(!is_in_files(marker));
+}
+
+START_TEST(a_transaction_keeps_what_it_reads)
+{
+    sdb_db *db = open_database(true);
+    sdb_keyspace *keyspace = kv_keyspace(db, "k");
+    char value[VALUE_BYTES_MAX];
+    sdb_txn *txn;
+
+    memset(value, '-', sizeof value);
+    make_marker(1, value + sizeof value - MARKER_SIZE - 1);
+    kv_put_text(keyspace, "key", value);
+    txn = kv_begin(db, SDB_TXN_READ);
+    put_marker(keyspace, 2);
+    expect_delay(db, "an open transaction");
+    kv_expect_in(txn, keyspace, "key", value);
+    sdb_txn_abort(txn);
+    expect_erasure(db, 1);
+    OK(sdb_close(db));
+}
+END_TEST
+
+START_TEST(a_named_snapshot_keeps_its_data_across_opens)
+{
+    sdb_db *db = open_database(true);
+
+    put_marker(kv_keyspace(db, "k"), 1);
+    OK(sdb_snapshot_make(db, "s"));
+    put_marker(kv_keyspace(db, "k"), 2);
+    expect_delay(db, "a named snapshot");
+    OK(sdb_close(db));
+    db = open_database(false);
+    OK(sdb_checkpoint(db));
+    kv_check_sound(db);
+    OK(sdb_snapshot_drop(db, "s"));
+    OK(sdb_close(db));
+    ck_assert(!is_in_files(1));
+}
+END_TEST
+
+START_TEST(a_change_stream_keeps_what_it_has_not_read)
+{
+    sdb_db *db = open_database(true);
+    sdb_keyspace *keyspace = kv_keyspace(db, "k");
+    sdb_changes *keeping, *lagging;
+    sdb_committed commit;
+
+    OK(sdb_changes_open(db, 0, MIB, &keeping));
+    OK(sdb_changes_open(db, 0, 0, &lagging));
+    put_marker(keyspace, 1);
+    put_marker(keyspace, 2);
+    expect_delay(db, "a change stream");
+    OK(sdb_changes_next(keeping, 0, &commit));
+    sdb_changes_close(keeping);
+    expect_erasure(db, 1);
+    SAYS(sdb_changes_next(lagging, 0, &commit), SDB_NOTFOUND, "has been removed");
+    sdb_changes_close(lagging);
+    OK(sdb_close(db));
+}
+END_TEST
+
+START_TEST(recycled_segments_are_erased)
+{
+    char value[1000];
+
+    options.log_limit_bytes = 4 * MIB;
+    sdb_db *db = open_database(_i);
+    sdb_keyspace *keyspace = kv_keyspace(db, "k");
+
+    memset(value, '-', sizeof value);
+    make_marker(1, value + sizeof value - MARKER_SIZE - 1);
+    for (unsigned i = 0; i < 9000; i++) kv_put_text(keyspace, "key", value);
+    put_marker(keyspace, 2);
+    OK(sdb_checkpoint(db));
+    ck_assert(is_in_files(1) == !_i);
+    OK(sdb_close(db));
+}
+END_TEST
+
+START_TEST(either_superblock_opens_the_erased_file)
+{
+    static const char zeros[SUPERBLOCK_SIZE];
+    sdb_db *db = open_database(true), *copy;
+    sdb_keyspace *keyspace = kv_keyspace(db, "k");
+    struct kv_folder crashed;
+    FILE *file;
+
+    kv_put_text(keyspace, "key", "old");
+    OK(sdb_checkpoint(db));
+    kv_put_text(keyspace, "key", "new");
+    OK(sdb_checkpoint(db));
+    kv_folder_make(&crashed);
+    copy_folder(&folder, &crashed);
+    file = fopen(kv_in(&crashed, KV_PATH), "r+b");
+    ck_assert(file && fseek(file, (long)_i * SUPERBLOCK_SIZE, SEEK_SET) == 0);
+    ck_assert(fwrite(zeros, sizeof zeros, 1, file) == 1 && fclose(file) == 0);
+    OK(sdb_open(kv_in(&crashed, KV_PATH), &options, &copy));
+    kv_expect(kv_keyspace(copy, "k"), "key", "new");
+    OK(sdb_close(copy));
+    kv_folder_remove(&crashed);
+    OK(sdb_close(db));
+}
+END_TEST
+
+START_TEST(a_guest_has_every_owner_erase)
+{
+    options.flags = SDB_OPEN_SHARED;
+    sdb_db *owner = open_database(false), *other = open_database(false);
+    sdb_db *guest = open_database(true);
+    sdb_keyspace *keyspace = kv_keyspace(guest, "k");
+    sdb_txn *txn;
+
+    put_marker(keyspace, 1);
+    txn = kv_begin(other, SDB_TXN_READ);
+    put_marker(keyspace, 2);
+    expect_delay(guest, "an open transaction"); /* the value is in an undo file */
+    sdb_txn_abort(txn);
+    expect_erasure(guest, 1);
+    put_marker(keyspace, 3);
+    expect_erasure(owner, 2);
+    OK(sdb_close(owner));
+    put_marker(kv_keyspace(other, "other"), 5); /* it takes over */
+    put_marker(keyspace, 4);
+    expect_erasure(other, 3);
+    OK(sdb_del(NULL, keyspace, TEXT("key")));
+    OK(sdb_close(guest));
+    ck_assert(!is_in_files(4));
+    OK(sdb_close(other));
+}
+END_TEST
+
+START_TEST(the_work_ends_after_the_last_user)
+{
+    sdb_db *db = open_database(true);
+    sdb_keyspace *keyspace = kv_keyspace(db, "k");
+
+    put_marker(keyspace, 1);
+    put_marker(keyspace, 2);
+    sdb__erasure_release(db);
+    expect_erasure(db, 1);
+    put_marker(keyspace, 3);
+    put_marker(keyspace, 4);
+    OK(sdb_checkpoint(db));
+    ck_assert(!sdb__erasure_is_on(db));
+    ck_assert(is_in_files(3));
+    OK(sdb_close(db));
+}
+END_TEST
+
+START_TEST(an_erased_file_needs_no_second_full_pass)
+{
+    sdb_db *db = open_database(true);
+
+    put_marker(kv_keyspace(db, "k"), 1);
+    OK(sdb_close(db));
+    db = open_database(true);
+    ck_assert(!db->erasure.needs_full_pass);
+    OK(sdb_close(db));
+    db = open_database(false);
+    ck_assert(!sdb__erasure_is_on(db));
+    put_marker(kv_keyspace(db, "k"), 2);
+    OK(sdb_close(db));
+    db = open_database(true);
+    ck_assert(db->erasure.needs_full_pass);
+    expect_erasure(db, 1);
+    OK(sdb_close(db));
+}
+END_TEST
+
+START_TEST(what_keeps_deleted_data_is_refused)
+{
+    sdb_keyspace_options zstd = {.size = sizeof zstd, .compression = SDB_COMPRESSION_ZSTD};
+    sdb_db *db = open_database(true);
+    sdb_keyspace *keyspace;
+
+    OK(sdb_keyspace_make(db, "k", &zstd, &keyspace));
+    SAYS(sdb_keyspace_train(keyspace, 0, 0, NULL, NULL, NULL), SDB_INVALID, "secure_delete is on");
+    OK(sdb_close(db));
+    options.archive_folder = kv_in(&folder, "archive");
+    db = open_database(false);
+    SAYS(sdb__erasure_acquire(db), SDB_INVALID, "archives its log");
+    ck_assert(!sdb__erasure_is_on(db));
+    OK(sdb_close(db));
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("erasure");
+    TCase *cases = tcase_create("erasure");
+
+    tcase_set_timeout(cases, 300);
+    tcase_add_checked_fixture(cases, make_folder, remove_folder);
+    tcase_add_loop_test(cases, deleted_keys_leave_no_trace_in_random_trees, 0,
+                        (int)suite_count(2, 32));
+    tcase_add_test(cases, a_transaction_keeps_what_it_reads);
+    tcase_add_test(cases, a_named_snapshot_keeps_its_data_across_opens);
+    tcase_add_test(cases, a_change_stream_keeps_what_it_has_not_read);
+    tcase_add_loop_test(cases, recycled_segments_are_erased, 0, 2);
+    tcase_add_loop_test(cases, either_superblock_opens_the_erased_file, 0, 2);
+    tcase_add_test(cases, a_guest_has_every_owner_erase);
+    tcase_add_test(cases, the_work_ends_after_the_last_user);
+    tcase_add_test(cases, an_erased_file_needs_no_second_full_pass);
+    tcase_add_test(cases, what_keeps_deleted_data_is_refused);
+    suite_add_tcase(suite, cases);
+    return kv_main(suite);
+}

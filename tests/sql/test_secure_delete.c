@@ -1,0 +1,296 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * test_secure_delete.c: PRAGMA secure_delete in every kind of table and index.
+ *
+ * The temporary table r has rows in groups g, each with a marker: as text t, and as an integer n
+ * and a real x whose 4 bytes are the end of that. A case stores them, and then removes the odd
+ * groups or all. Each case runs once with the setting off, which must leave markers in the files.
+ */
+#include "engine/base/bytes.h"
+#include "tests/index/kv/admin/byte_search.h"
+#include "tests/sql/sql_fixture.h"
+
+enum { GROUPS = 8, ROWS = 2400 };
+
+struct secret_case {
+    const char *name, *store, *remove;
+    enum { ODD_TEXTS, ALL_TEXTS, ODD_NUMBERS } removed;
+};
+
+#define TABLE(columns, rest, values)                                                               \
+    "CREATE TABLE t(g INT, " columns ")" rest "; INSERT INTO t SELECT g, " values " FROM r;"
+#define DELETE_ODD "DELETE FROM t WHERE g % 2"
+#define LARGE "printf('%.3000c', '-') || t"
+#define FTS(module) "CREATE VIRTUAL TABLE t USING " module "; INSERT INTO t SELECT g, t FROM r"
+#define SERIES(values)                                                                             \
+    "CREATE TABLE t(time TIMESTAMP, tag TEXT, g INTEGER, note TEXT, PRIMARY KEY(tag, time)) "      \
+    "ENGINE = SERIES; INSERT INTO t SELECT datetime(i, 'unixepoch'), " values " FROM r; VACUUM"
+
+static const struct secret_case cases[] = {
+    {"rows", TABLE("v", "", "t"), DELETE_ODD, ODD_TEXTS},
+    {"update", TABLE("v", "", "t"), "UPDATE t SET v = g WHERE g % 2", ODD_TEXTS},
+    {"replace", TABLE("id INTEGER PRIMARY KEY, v", "", "i, t"),
+     "REPLACE INTO t SELECT g, i, 'x' FROM r WHERE g % 2", ODD_TEXTS},
+    {"keys", TABLE("k TEXT PRIMARY KEY", " WITHOUT ROWID", "t || i"), DELETE_ODD, ODD_TEXTS},
+    {"indexes", TABLE("v", "", "t") "CREATE INDEX a ON t(v); "
+     "CREATE INDEX b ON t(printf('%.300c', '-') || v); ANALYZE", DELETE_ODD, ODD_TEXTS},
+    {"large values", TABLE("v", "", "iif(i % 20, t, " LARGE ")"), DELETE_ODD, ODD_TEXTS},
+    {"truncate", TABLE("v UNIQUE", "", "t || i"), "DELETE FROM t", ALL_TEXTS},
+    {"drop table", TABLE("v UNIQUE", "", "t || i"), "DROP TABLE t", ALL_TEXTS},
+    {"drop index", TABLE("v", "", "upper(t)") "CREATE INDEX a ON t(lower(v))", "DROP INDEX a",
+     ALL_TEXTS},
+    {"drop column", TABLE("v", "", "t"), "ALTER TABLE t DROP COLUMN v", ALL_TEXTS},
+    {"rollback of a spill", "CREATE TABLE t(v); CREATE TABLE u(v); INSERT INTO u SELECT "
+     "zeroblob(3000) FROM r LIMIT 600; CREATE TABLE z AS SELECT zeroblob(9000) AS v",
+     "BEGIN; INSERT INTO t SELECT printf('%.900c', '-') || t FROM r; "
+     "SAVEPOINT s; DELETE FROM u; ROLLBACK TO s; DELETE FROM t; COMMIT; "
+     "BEGIN; INSERT INTO t SELECT printf('%.900c', '-') || t FROM r; ROLLBACK", ALL_TEXTS},
+    {"LSM keys", TABLE("k TEXT PRIMARY KEY", " WITHOUT ROWID, ENGINE = LSM", "t || i") "VACUUM",
+     DELETE_ODD, ODD_TEXTS},
+    {"LSM update", TABLE("v", " ENGINE = LSM", "iif(i % 20, t, " LARGE ")")
+     "CREATE INDEX a ON t(v); VACUUM", "UPDATE t SET v = g WHERE g % 2", ODD_TEXTS},
+    {"LSM replace", TABLE("v", " ENGINE = LSM", "t") "VACUUM", "UPDATE t SET v = g WHERE g % 2",
+     ODD_TEXTS},
+    {"LSM drop", TABLE("v", " ENGINE = LSM", "t") "VACUUM", "DROP TABLE t", ALL_TEXTS},
+    {"fts5", FTS("fts5(g UNINDEXED, v)"), "DELETE FROM t WHERE g % 2 AND rowid % 50 = 0; "
+     DELETE_ODD, ODD_TEXTS},
+    {"fts4", FTS("fts4(g, v)"), "UPDATE t SET v = 'x' WHERE g % 2", ODD_TEXTS},
+    {"fulltext", TABLE("v", "", "iif(g % 2 AND i % 100, 'x', t)")
+     "CREATE INDEX a ON t USING fulltext(v)", "DELETE FROM t WHERE g % 2 AND v <> 'x'", ODD_TEXTS},
+    {"rtree", "CREATE VIRTUAL TABLE t USING rtree_i32(id, a, b); INSERT INTO t SELECT i, n, n FROM "
+     "r WHERE g % 2 = 0 OR i % 100 = 0", "DELETE FROM t WHERE id IN (SELECT i FROM r WHERE g % 2)",
+     ODD_NUMBERS},
+    {"spatial", "CREATE TABLE t(g, p); INSERT INTO t SELECT g, ST_Point(x, 0) FROM r WHERE "
+     "g % 2 = 0 OR i % 100 = 0; CREATE INDEX a ON t USING spatial(p)", DELETE_ODD, ODD_NUMBERS},
+    {"column", TABLE("v TEXT", " ENGINE = COLUMN", "iif(g % 2 AND i % 100, 'm', t)"),
+     "DELETE FROM t WHERE g % 2 AND v <> 'm'", ODD_TEXTS},
+    {"column deltas", "CREATE TABLE t(g INT, v TEXT) ENGINE = COLUMN; INSERT INTO t SELECT g, t "
+     "FROM r WHERE i % 100 = 0", "UPDATE t SET v = 'x' WHERE g % 2", ODD_TEXTS},
+    {"column drop", TABLE("v TEXT", " ENGINE = COLUMN", "t"), "ALTER TABLE t DROP COLUMN v",
+     ALL_TEXTS},
+    {"series rows", SERIES("'a', g, t"), DELETE_ODD, ODD_TEXTS},
+    {"series drop", SERIES("'a', g, t"), "ALTER TABLE t DROP COLUMN note", ALL_TEXTS},
+    {"documents", "CREATE VIRTUAL TABLE t USING collection; INSERT INTO t(command, doc) VALUES "
+     "('create_index', '{\"key\": {\"v\": 1}}'), ('create_index', '{\"key\": {\"v\": \"text\"}}');"
+     "INSERT INTO t(doc) SELECT json_object('_id', t || i, 'g', g, 'v', t) FROM r WHERE i % 4 = 0",
+     "DELETE FROM t WHERE (doc ->> 'g') % 2", ODD_TEXTS},
+    {"graph", "CREATE VIRTUAL TABLE t USING graph; INSERT INTO t(kind, properties) VALUES('index', "
+     "'{\"label\": \"P\", \"key\": \"v\"}'); INSERT INTO t(id, labels, properties) SELECT i + 1, "
+     "'[\"P\"]', json_object('v', t, 'g', g) FROM r; INSERT INTO t(type, source, target, "
+     "properties) SELECT 'E', i + 1, i + 1, json_object('v', t, 'g', g) FROM r WHERE i % 9 = 0",
+     "DELETE FROM t WHERE kind = 'edge' AND (properties ->> 'g') % 2; "
+     "DELETE FROM t WHERE kind = 'node' AND (properties ->> 'g') % 2", ODD_TEXTS},
+    {"materialized view", TABLE("v", "", "t") "CREATE MATERIALIZED VIEW m AS SELECT g, max(v), "
+     "count(*) FROM t GROUP BY g; CREATE MATERIALIZED VIEW d AS SELECT DISTINCT v FROM t",
+     DELETE_ODD, ODD_TEXTS},
+};
+
+enum { CASES = sizeof cases / sizeof *cases };
+enum ending { BY_PRAGMA, BY_CALL, BY_CLOSE, AFTER_CRASH, ENABLED_LATE, ENDINGS, NEVER = ENDINGS };
+
+static struct kv_folder folder;
+static sdb_db *db;
+static sdb_sql *sql;
+
+static void open_connection(void)
+{
+    const sdb_options options = {.size = sizeof options, .flags = SDB_OPEN_NO_THREADS,
+                                 .page_size = 4096, .durability = SDB_DURABILITY_NONE,
+                                 .txn_memory_bytes = MIB};
+
+    OK(sdb_open(kv_in(&folder, KV_PATH), &options, &db));
+    OK(sdb_sql_open(db, NULL, &sql));
+}
+
+static void close_connection(void)
+{
+    sdb_sql_close(sql);
+    OK(sdb_close(db));
+}
+
+static void begin_case(void)
+{
+    kv_folder_make(&folder);
+    open_connection();
+}
+
+static void end_case(void)
+{
+    close_connection();
+    kv_folder_remove(&folder);
+}
+
+static void create_markers(void)
+{
+    DO("CREATE TEMP TABLE r(i, g, t, n, x)");
+    for (unsigned g = 0; g < GROUPS; g++) {
+        char marker[MARKER_SIZE + 1], text[256];
+        uint32_t bits;
+        float real;
+
+        make_marker(g, marker);
+        bits = get_u32((const uint8_t *)marker + MARKER_SIZE - sizeof bits);
+        memcpy(&real, &bits, sizeof real);
+        (void)snprintf(text, sizeof text, "INSERT INTO r SELECT value, %u, '%s', %u, %.17g FROM "
+                       "generate_series(%u, %u)", g, marker, bits, (double)real,
+                       g * (ROWS / GROUPS), (g + 1) * (ROWS / GROUPS) - 1);
+        DO(text);
+    }
+}
+
+/* A box has the number twice in a row. */
+static bool has_group(const struct secret_case *c, unsigned g)
+{
+    char marker[MARKER_SIZE + 1];
+
+    if (c->removed != ODD_NUMBERS) return folder_has_marker(g);
+    make_marker(g, marker);
+    memcpy(marker + MARKER_SIZE - 8, marker + MARKER_SIZE - 4, 4);
+    return folder_has(marker + MARKER_SIZE - 8, 8);
+}
+
+/* The next connection knows nothing of the setting. */
+static void crash(void)
+{
+    struct kv_folder crashed;
+
+    kv_folder_make(&crashed);
+    copy_folder(&folder, &crashed);
+    end_case();
+    folder = crashed;
+    open_connection();
+}
+
+static void read_after_ending(enum ending ending)
+{
+    if (ending == AFTER_CRASH) crash();
+    if (ending == BY_CLOSE || ending == ENABLED_LATE) close_connection();
+    if (ending == BY_CLOSE) read_folder(&folder);
+    if (ending == BY_CLOSE || ending == ENABLED_LATE) open_connection();
+    if (ending == BY_CLOSE) return;
+    if (ending == ENABLED_LATE) GIVES("PRAGMA secure_delete = FAST", "2");
+    if (ending == BY_CALL) OK(sdb_checkpoint(db));
+    else GIVES("PRAGMA wal_checkpoint(TRUNCATE)", "0|0|0");
+    read_folder(&folder);
+}
+
+static void run_case(const struct secret_case *c, enum ending ending)
+{
+    unsigned found = 0;
+
+    begin_case();
+    create_markers();
+    if (ending < ENABLED_LATE) GIVES("PRAGMA secure_delete = ON", "1");
+    ck_assert_msg(!*sql_rows(sql, c->store), "%s: %s", c->name, sdb_errmsg());
+    GIVES("PRAGMA wal_checkpoint", "0|0|0");
+    ck_assert_msg(!*sql_rows(sql, c->remove), "%s: %s", c->name, sdb_errmsg());
+    read_after_ending(ending);
+    for (unsigned g = 0; g < GROUPS; g++) {
+        if (g % 2 || c->removed == ALL_TEXTS) found += has_group(c, g);
+        else ck_assert_msg(has_group(c, g), "%s: the search misses group %u", c->name, g);
+    }
+    ck_assert_msg(ending == NEVER ? found > 0 : found == 0, "%s, ending %d: %u markers are found",
+                  c->name, ending, found);
+    GIVES("PRAGMA integrity_check", "ok");
+    end_case();
+}
+
+START_TEST(removed_values_are_gone_from_all_files)
+{
+    run_case(&cases[_i], NEVER);
+    for (unsigned i = 0; i < suite_count(1, ENDINGS); i++)
+        run_case(&cases[_i], (enum ending)((i + (unsigned)_i) % ENDINGS));
+}
+END_TEST
+
+/* Copies the end of the first value with that prefix in the one keyspace that has one. */
+static void read_index_value(char prefix, uint8_t out[MARKER_SIZE])
+{
+    char name[SDB_KEYSPACE_NAME_MAX + 1] = "", after[sizeof name];
+    sdb_txn *txn = kv_begin(db, SDB_TXN_READ);
+    sdb_slice key, value = {NULL, 0};
+
+    while (value.size < MARKER_SIZE) {
+        sdb_cursor *cursor;
+
+        memcpy(after, name, sizeof name);
+        OK(sdb_keyspace_next(db, after, name));
+        OK(sdb_cursor_open(txn, kv_keyspace(db, name), &(sdb_range){.prefix = {&prefix, 1}},
+                           &cursor));
+        if (sdb_cursor_next(cursor, &key, &value) != SDB_OK) value.size = 0;
+        if (value.size >= MARKER_SIZE)
+            memcpy(out, (const uint8_t *)value.data + value.size - MARKER_SIZE, MARKER_SIZE);
+        sdb_cursor_close(cursor);
+    }
+    sdb_txn_abort(txn);
+}
+
+/* The first vector of an index also becomes its first centroid. */
+START_TEST(a_vector_leaves_neither_code_nor_centroid)
+{
+    uint8_t code[MARKER_SIZE], centroid[MARKER_SIZE];
+
+    begin_case();
+    if (_i) GIVES("PRAGMA secure_delete = ON", "1");
+    DO("CREATE TABLE t(v VECTOR(64)) STRICT;"
+       "CREATE INDEX a ON t USING vector(v) WITH (codes = 'stored');"
+       "INSERT INTO t SELECT (SELECT json_group_array(sin(value * value * r.value)) FROM "
+       "generate_series(1, 64)) FROM generate_series(1, 9) AS r; VACUUM");
+    read_index_value('e', code);
+    read_index_value('c', centroid);
+    GIVES("DELETE FROM t WHERE rowid = 1; PRAGMA wal_checkpoint; PRAGMA integrity_check",
+          "0|0|0;ok");
+    read_folder(&folder);
+    ck_assert(folder_has(code, sizeof code) == !_i && folder_has(centroid, sizeof centroid) == !_i);
+    end_case();
+}
+END_TEST
+
+START_TEST(each_database_has_its_level)
+{
+    char text[512], marker[MARKER_SIZE + 1];
+
+    begin_case();
+    GIVES("PRAGMA secure_delete; PRAGMA secure_delete = 2; PRAGMA secure_delete = fast", "0;1;2");
+    (void)snprintf(text, sizeof text, "ATTACH '%s' AS a", kv_in(&folder, "a.sdb"));
+    DO(text);
+    GIVES("PRAGMA a.secure_delete; PRAGMA main.secure_delete = OFF; PRAGMA a.secure_delete;"
+          "SELECT * FROM pragma_secure_delete", "2;0;2;0");
+    make_marker(1, marker);
+    (void)snprintf(text, sizeof text, "CREATE VIRTUAL TABLE a.t USING fts5(v); INSERT INTO t "
+                   "VALUES('%s'); PRAGMA wal_checkpoint; DELETE FROM t; DETACH a", marker);
+    GIVES(text, "0|0|0");
+    read_folder(&folder);
+    ck_assert(!folder_has_marker(1));
+    BALKS("PRAGMA a.secure_delete = ON", "unknown database a");
+    end_case();
+}
+END_TEST
+
+START_TEST(a_delayed_erasure_is_busy)
+{
+    sdb_txn *reader;
+
+    begin_case();
+    GIVES("PRAGMA secure_delete = ON; CREATE TABLE t AS SELECT 1", "1");
+    reader = kv_begin(db, SDB_TXN_READ);
+    GIVES("DELETE FROM t; PRAGMA wal_checkpoint", "1|0|0");
+    sdb_txn_abort(reader);
+    GIVES("PRAGMA wal_checkpoint", "0|0|0");
+    end_case();
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("secure_delete");
+    TCase *tests = tcase_create("secure_delete");
+
+    tcase_set_timeout(tests, 120);
+    tcase_add_loop_test(tests, removed_values_are_gone_from_all_files, 0, CASES);
+    tcase_add_loop_test(tests, a_vector_leaves_neither_code_nor_centroid, 0, 2);
+    tcase_add_test(tests, each_database_has_its_level);
+    tcase_add_test(tests, a_delayed_erasure_is_busy);
+    suite_add_tcase(suite, tests);
+    return suite_run(suite);
+}
