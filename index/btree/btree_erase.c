@@ -13,7 +13,7 @@ enum { RENEWALS_MAX = 1024 }; /* steps without progress; a sound tree needs a fe
 
 void sdb__node_scrub(const uint8_t *data, uint32_t page_size, uint8_t *to)
 {
-    const struct node n = {(uint8_t *)(uintptr_t)data, page_size};
+    const struct node n = {(uint8_t *)data, page_size};
     const size_t fences = node_fence_bytes(n);
 
     if (data[1] & FILTER_PAGE) {

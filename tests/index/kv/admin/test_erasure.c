@@ -14,7 +14,7 @@ static void make_folder(void)
     kv_folder_make(&folder);
     options = (sdb_options){.size = sizeof options, .flags = SDB_OPEN_NO_THREADS, .page_size = 4096,
                             .cache_bytes = MIB, .durability = SDB_DURABILITY_NONE,
-                            .lsm_memory_bytes = 256 * KIB};
+                            .lsm_memory_bytes = UINT64_C(256) * KIB};
 }
 
 static void remove_folder(void)
@@ -254,7 +254,7 @@ START_TEST(recycled_segments_are_erased)
 {
     char value[1000];
 
-    options.log_limit_bytes = 4 * MIB;
+    options.log_limit_bytes = UINT64_C(4) * MIB;
     sdb_db *db = open_database(_i);
     sdb_keyspace *keyspace = kv_keyspace(db, "k");
 
