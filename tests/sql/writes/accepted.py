@@ -49,8 +49,20 @@ class Difference:
         return sorted(self.wanted) == sorted(self.got)
 
     @property
+    def differs_in_whole_reals(self) -> bool:
+        """Whether the lines agree once 2.0 is taken for 2, and did not before."""
+        wanted, got = (sorted(re.sub(r"(?<=\d)r\b", "", line) for line in lines)
+                       for lines in (self.wanted, self.got))
+        return wanted == got and not self.is_reordered
+
+    @property
     def has_standard_order(self) -> bool:
         return STANDARD_ORDER in self.program
+
+    @property
+    def has_old_sqlite(self) -> bool:
+        """Whether SQLite is older than the version that sdb follows."""
+        return [int(part) for part in self.sqlite_driver.version.split(".")] < [3, 54]
 
     def matches(self, pattern: str) -> bool:
         """Whether the last step starts with a match."""
@@ -189,11 +201,20 @@ def _returning_before_failure(d: Difference) -> bool:
 def _returned_reals(d: Difference) -> bool:
     """A bug in SQLite: a RETURNING expression can see a whole number in a REAL column as an
     integer. What is stored agrees."""
-    def untyped(lines: list[str]) -> list[str]:
-        return sorted(re.sub(r"(?<=\d)r\b", "", line) for line in lines)
+    return d.aspect == "result" and " RETURNING " in d.statement and d.differs_in_whole_reals
 
-    return (d.aspect == "result" and " RETURNING " in d.statement and not d.is_reordered
-            and untyped(d.wanted) == untyped(d.got))
+
+@rule("old SQLite: whole reals in the pre-update hook")
+def _old_hook_reals(d: Difference) -> bool:
+    """SQLite 3.40 passes a whole number in a REAL column of an inserted row as an integer."""
+    return d.has_old_sqlite and d.aspect == "hooks" and d.differs_in_whole_reals
+
+
+@rule("old SQLite: OR IGNORE on FTS5", ends_program=True)
+def _old_fts5_ignore(d: Difference) -> bool:
+    """SQLite 3.40 fails on a duplicate rowid that it should ignore."""
+    return (d.has_old_sqlite and d.aspect == "code" and d.wanted == ["1555"]
+            and d.sqlite["message"] == ["constraint failed"] and d.matches(r"\w+ OR IGNORE"))
 
 
 @rule("rollback hook of a statement that is prepared again")
