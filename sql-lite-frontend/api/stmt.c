@@ -496,7 +496,9 @@ static sdb_status run_writing(struct sdb_stmt *s)
     /* As in SQLite, a statement that is undone keeps its last rowid and its triggers' counts. */
     if (stays(s, status)) sql->changes = s->run.changes;
     sql->total_changes = s->run.total_changes - (s->run.changes - sql->changes);
-    sql->last_rowid = s->run.last_rowid;
+    if (stays(s, status) || !s->parse.statement->change ||
+        !counters_wait_for_foreign_keys(s->changer, s->parse.statement->change))
+        sql->last_rowid = s->run.last_rowid;
     if (s->counts && status == SDB_OK) {
         const struct value count =
             value_int(s->run.changes - (s->changer ? s->changer->upserted : 0));

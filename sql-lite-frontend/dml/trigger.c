@@ -180,10 +180,14 @@ sdb_status sdb__triggers_plan(struct planner *planner, struct writer *writer,
                               struct value *old, struct triggers **out)
 {
     const struct sdb_sql *sql = planner->run->sql;
+    /* A temporary table lists its oldest trigger first. In SQLite, the newest fires first. */
+    const bool reverses = writer->table->database == DATABASE_TEMP && session_has_sqlite_order(sql);
 
     *out = NULL;
     if (sql->no_triggers) return SDB_OK;
     for (const struct trigger *t = writer->table->triggers; t; t = t->next) {
+        struct triggers *older = reverses ? *out : NULL;
+
         if (sql->is_judging ? t != sql->judged || t->event != kind
                             : !sdb__trigger_is_fired(t, writer->table, kind, targets, target_count))
             continue;
@@ -201,7 +205,8 @@ sdb_status sdb__triggers_plan(struct planner *planner, struct writer *writer,
             TRY(plan_deeper(*out));
             *out = (*out)->deeper;
         }
-        out = &(*out)->next;
+        (*out)->next = older;
+        if (!reverses) out = &(*out)->next;
     }
     return SDB_OK;
 }

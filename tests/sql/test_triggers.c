@@ -219,6 +219,27 @@ START_TEST(excluded_rowid_has_no_affinity_in_sqlite_order)
 }
 END_TEST
 
+START_TEST(newest_trigger_of_a_temporary_table_fires_first_in_sqlite_order)
+{
+    choose_order(_i);
+    DO("CREATE TEMP TABLE t(n); CREATE TABLE log(n);"
+       "CREATE TRIGGER g AFTER INSERT ON t BEGIN INSERT INTO log VALUES (1); END;"
+       "CREATE TRIGGER h AFTER INSERT ON t BEGIN INSERT INTO log VALUES (2); END;"
+       "INSERT INTO t VALUES (0)");
+    GIVES("SELECT n FROM log", _i ? "2;1" : "1;2");
+}
+END_TEST
+
+START_TEST(one_row_without_its_parent_leaves_last_insert_rowid)
+{
+    choose_order(_i);
+    DO("PRAGMA foreign_keys = ON; CREATE TABLE t(id INTEGER PRIMARY KEY, up REFERENCES t);"
+       "INSERT INTO t VALUES (5, NULL)");
+    BALKS("INSERT INTO t VALUES (6, 99)", "FOREIGN KEY");
+    GIVES("SELECT last_insert_rowid()", "5");
+}
+END_TEST
+
 START_TEST(update_keeps_what_a_cascade_stored)
 {
     choose_order(_i);
@@ -341,6 +362,9 @@ int main(void)
     tcase_add_loop_test(cases, update_keeps_what_a_trigger_stored_in_a_later_row, 0,
                         2 * sizeof later_rows / sizeof *later_rows);
     tcase_add_loop_test(cases, excluded_rowid_has_no_affinity_in_sqlite_order, 0, 2);
+    tcase_add_loop_test(cases, newest_trigger_of_a_temporary_table_fires_first_in_sqlite_order, 0,
+                        2);
+    tcase_add_loop_test(cases, one_row_without_its_parent_leaves_last_insert_rowid, 0, 2);
     tcase_add_loop_test(cases, update_keeps_what_a_cascade_stored, 0, 2);
     tcase_add_loop_test(cases, counters_revert_after_each_trigger_and_survive_a_failure, 0, 2);
     tcase_add_loop_test(cases, sqlite_order_visits_rows_as_sqlite_does, 0,
