@@ -64,6 +64,10 @@ class Difference:
         """Whether SQLite is older than the version that sdb follows."""
         return [int(part) for part in self.sqlite_driver.version.split(".")] < [3, 54]
 
+    def leaves_orphans(self, driver: Driver) -> bool:
+        checks = [f"PRAGMA {schema}.foreign_key_check" for schema in ("main", "temp", "aux")]
+        return any(b"result" in output for output in driver.run(self.program + checks)[-3:])
+
     def matches(self, pattern: str) -> bool:
         """Whether the last step starts with a match."""
         return re.match(pattern, self.statement) is not None
@@ -210,11 +214,21 @@ def _old_hook_reals(d: Difference) -> bool:
     return d.has_old_sqlite and d.aspect == "hooks" and d.differs_in_whole_reals
 
 
-@rule("old SQLite: OR IGNORE on FTS5", ends_program=True)
-def _old_fts5_ignore(d: Difference) -> bool:
-    """SQLite 3.40 fails on a duplicate rowid that it should ignore."""
-    return (d.has_old_sqlite and d.aspect == "code" and d.wanted == ["1555"]
-            and d.sqlite["message"] == ["constraint failed"] and d.matches(r"\w+ OR IGNORE"))
+@rule("old SQLite: conflict actions of FTS5", ends_program=True)
+def _old_fts5_conflict(d: Difference) -> bool:
+    """SQLite 3.40 aborts at a duplicate rowid, even with OR IGNORE, OR FAIL or OR ROLLBACK."""
+    return d.has_old_sqlite and any(
+        b"code\t1555\nmessage\tconstraint failed\n" in output
+        and re.match(r"\w+ OR (IGNORE|FAIL|ROLLBACK)", template.plain(step))
+        for step, output in zip(d.program, d.sqlite_outputs)
+    ) and d.aspect in ("code", "autocommit", "rows", "changes", "last_insert_rowid")
+
+
+@rule("old SQLite: ADD COLUMN in a STRICT table", ends_program=True)
+def _old_strict_column(d: Difference) -> bool:
+    """SQLite 3.40 does not check the type of a new column's values."""
+    return (d.has_old_sqlite and d.aspect == "code" and not d.wanted and d.got == ["3091"]
+            and d.matches(r"ALTER TABLE \w+ ADD"))
 
 
 @rule("rollback hook of a statement that is prepared again")
@@ -232,8 +246,43 @@ def _counted_violations(d: Difference) -> bool:
     sdb is left without any."""
     if d.aspect != "code" or d.wanted != ["787"] or d.got:
         return False
-    checks = [f"PRAGMA {schema}.foreign_key_check" for schema in ("main", "temp", "aux")]
-    return not any(b"result" in output for output in d.sdb_driver.run(d.program + checks)[-3:])
+    return not d.leaves_orphans(d.sdb_driver)
+
+
+@rule("an orphan that SQLite stores", ends_program=True)
+def _stored_orphan(d: Difference) -> bool:
+    """A bug in SQLite: its count of violations can return to 0 while a row has no parent, as in a
+    REPLACE into a table that refers to itself. Accepted if its own check then finds an orphan."""
+    return (d.aspect == "code" and d.got == ["787"] and not d.wanted
+            and d.leaves_orphans(d.sqlite_driver))
+
+
+@rule("a row that fails its foreign key")
+def _orphan_hooks(d: Difference) -> bool:
+    """SQLite refuses some one-row INSERTs before it stores the row. sdb stores it, calls the hooks
+    and undoes it, as both do for other statements. Which of them SQLite takes for simple shows in
+    last_insert_rowid() if they have conflict clauses, or keys that are deferred."""
+    if not d.matches("INSERT") or not d.sqlite.get("code") == d.sdb.get("code") == ["787"]:
+        return False
+    if d.aspect == "last_insert_rowid":
+        return d.has("REPLACE|ON CONFLICT|DEFERRED|defer_foreign_keys")
+    return d.aspect == "hooks" and not d.wanted
+
+
+@rule("code of a failed ADD COLUMN")
+def _add_column_code(d: Difference) -> bool:
+    """If an existing row violates a new column's constraint, sdb returns SQLITE_CONSTRAINT, as it
+    has in every release. SQLite returns SQLITE_ERROR."""
+    return (d.aspect in ("code", "message") and d.matches(r"ALTER TABLE \w+ ADD")
+            and d.sqlite.get("code") == ["1"] and int(d.sdb.get("code", ["0"])[0]) % 256 == 19)
+
+
+@rule("RENAME COLUMN in a temporary table", ends_program=True)
+def _temporary_rename(d: Difference) -> bool:
+    """A bug in SQLite: it fails if a trigger uses the column, and says the new name is unknown."""
+    return (d.aspect == "code" and not d.got and d.matches(r"ALTER TABLE \w+ RENAME COLUMN")
+            and d.has("CREATE TABLE temp\\.") and "no such column" in d.sqlite["message"][0]
+            and d.statement.split()[-1] in d.sqlite["message"][0])
 
 
 @rule("standard order")
@@ -245,6 +294,16 @@ def _standard_order(d: Difference) -> bool:
     if d.aspect in ("result", "hooks") and d.is_reordered:
         return True
     return d.both_failed and d.aspect in ("code", "message", "hooks", "total_changes")
+
+
+@rule("order of output from an index scan")
+def _output_order(d: Difference) -> bool:
+    """Hooks and RETURNING follow the undefined order in which rows are visited. Accepted if SQLite
+    takes that order from an index."""
+    if d.aspect not in ("hooks", "result") or not d.is_reordered or not d.matches("UPDATE|DELETE"):
+        return False
+    plan = d.sqlite_driver.run(d.program[:-1] + ["EXPLAIN QUERY PLAN " + d.statement])[-1]
+    return b" INDEX " in plan
 
 
 @rule("order of an index scan", ends_program=True)
@@ -284,5 +343,7 @@ NOT_GENERATED = {
     "several temporary triggers on a table of another database":
         "They fire in the order of a hash table in SQLite, and its manual defines none.",
     "UPDATE ... FROM on a view": "Its triggers fire in the order of SQLite's join.",
+    "a foreign key action between columns of different affinity":
+        "SQLite's actions do not apply the parent's affinity, as its manual and sdb do.",
     "a conflict handler that omits changes": "The result depends on their undefined order.",
 }

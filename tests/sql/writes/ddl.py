@@ -66,12 +66,13 @@ class Ddl(Dml):
             if not self.chance(0.7) or any(c.kind not in types for c in key):
                 continue
             names = [self.name("r") for _ in key]
+            actions = self._actions()
             for name, c in zip(names, key):
-                kind = c.kind if self.chance(0.9) else self.pick(["int", "text"])
+                kind = c.kind if " ON " in actions else self.pick([c.kind, "int", "text"])
                 default = self.maybe(0.2, " DEFAULT " + VALUES[c.kind][1])
                 columns.append(f"{name} {self.pick(types[kind])}{default}")
             constraints.append(f"«, FOREIGN KEY ({', '.join(names)}) REFERENCES {parent}"
-                               f"({', '.join(c.name for c in key)}){self._actions()}»")
+                               f"({', '.join(c.name for c in key)}){actions}»")
         return columns, constraints
 
     def _first_column(self, style: str, declared: str) -> str:

@@ -56,6 +56,7 @@ def run_share(job: int, options: argparse.Namespace) -> Totals:
             totals.counts.update(programs=1, statements=outcome.agreed, refused=outcome.refused)
             totals.accepted.update(outcome.accepted)
             if outcome.kind:
+                print(f"seed {seed} differs: {outcome.kind}\n{outcome.report}", flush=True)
                 totals.seeds_by_kind.setdefault(outcome.kind, []).append(seed)
                 totals.counts.update(failed=1)
             if (totals.counts["statements"] * options.jobs >= options.statements
