@@ -76,16 +76,23 @@ sdb_status sdb__bucket_reader_open(struct bucket_reader *b, const struct series_
 
 /* ---- segments ----------------------------------------------------------------------------- */
 
+static void add_range(struct bucket_reader *b, const struct series_level *level, int64_t first,
+                      int64_t last)
+{
+    if (first <= last)
+        b->segments[b->segment_count++] = (struct bucket_segment){level, first, last};
+}
+
+/* The same without the rows that have expired. */
 static void add_segment(struct bucket_reader *b, const struct series_level *level, int64_t first,
                         int64_t last)
 {
-    first = time_later(first, sdb__series_cutoff(b->reader.view, level));
-    if (first > last) return;
-    b->segments[b->segment_count++] = (struct bucket_segment){level, first, last};
+    add_range(b, level, time_later(first, sdb__series_cutoff(b->reader.view, level)), last);
 }
 
-/* The time range of the series' pending raw chunks. It is empty if *first > *last. */
-static sdb_status pending_range(struct bucket_reader *b, int64_t *first, int64_t *last)
+/* The time range of the series' pending chunks of a level. It is empty if *first > *last. */
+static sdb_status pending_range(struct bucket_reader *b, const struct series_level *level,
+                                int64_t *first, int64_t *last)
 {
     const struct series_reader *r = &b->reader;
     sdb_slice key, series;
@@ -94,7 +101,7 @@ static sdb_status pending_range(struct bucket_reader *b, int64_t *first, int64_t
     struct pending p;
 
     key_begin(&k, PREFIX_PENDING, b->series.key);
-    key_add_number(&k, 0, 2);
+    key_add_number(&k, level->id, 2);
     status = sdb__series_seek(r->view, r->cursor, &k, k.size, &key, NULL);
     for (; status == SDB_OK;
          status = sdb__series_advance(r->view, r->cursor, &k, k.size, &key, NULL)) {
@@ -103,6 +110,24 @@ static sdb_status pending_range(struct bucket_reader *b, int64_t *first, int64_t
         *last = time_later(*last, p.last);
     }
     return status == SDB_END ? SDB_OK : status;
+}
+
+/*
+ * Raises *time to where the raw rows can stand in for the rollup. Rows that expired while they were
+ * pending are not in the rollup yet, and compaction has deleted nothing from the horizon on. But
+ * they lack the rollup's own pending changes, which are late rows and deleted buckets.
+ */
+static sdb_status skip_to_raw_rows(struct bucket_reader *b, int64_t *time)
+{
+    const struct series_view *view = b->reader.view;
+    const struct series_level *rollup = b->query.rollup;
+    int64_t first = TIME_MAX, last = TIME_MIN;
+
+    if (*time >= sdb__series_cutoff(view, view->config.levels)) return SDB_OK;
+    TRY(pending_range(b, rollup, &first, &last));
+    if (first <= last) *time = time_later(*time, time_bucket_last(last, rollup->width) + 1);
+    *time = time_later(*time, time_later(view->progress.horizon, sdb__series_cutoff(view, rollup)));
+    return SDB_OK;
 }
 
 sdb_status sdb__bucket_reader_start(struct bucket_reader *b, const struct series_ref *series)
@@ -121,14 +146,14 @@ sdb_status sdb__bucket_reader_start(struct bucket_reader *b, const struct series
         return SDB_OK;
     }
     if (series->has_pending && !MUTANT(series_rollup_stale))
-        TRY(pending_range(b, &stale_first, &stale_last));
+        TRY(pending_range(b, raw, &stale_first, &stale_last));
     stale_first = time_later(time_floor(stale_first, rollup->width), whole_first);
-    stale_first = time_later(stale_first, sdb__series_cutoff(b->reader.view, raw));
+    TRY(skip_to_raw_rows(b, &stale_first));
     stale_last = time_earlier(time_bucket_last(stale_last, rollup->width), whole_last);
     add_segment(b, raw, first, whole_first - 1);
     if (stale_first <= stale_last) {
         add_segment(b, rollup, whole_first, stale_first - 1);
-        add_segment(b, raw, stale_first, stale_last);
+        add_range(b, raw, stale_first, stale_last);
         whole_first = stale_last + 1;
     }
     add_segment(b, rollup, whole_first, whole_last);

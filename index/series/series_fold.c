@@ -396,7 +396,7 @@ sdb_status sdb__series_fold(struct series_fold *f, sdb_slice series, uint64_t la
                             bool *out_is_done)
 {
     sdb_status status;
-    bool is_new;
+    bool is_new, deletes, is_removed = false;
 
     TRY(prepare(f));
     TRY(sdb__series_find(f->view, series, &f->series));
@@ -406,9 +406,12 @@ sdb_status sdb__series_fold(struct series_fold *f, sdb_slice series, uint64_t la
     status = take_pending(f, last_id);
     *out_is_done = status == SDB_END;
     if (status != SDB_END) TRY(status);
+    deletes = f->own.changes.count &&
+              memchr(f->own.changes.ops, SERIES_DELETE, f->own.changes.count);
     if (f->own.changes.count)
         TRY(f->own.layout.is_rollup ? apply_to_rollup(f, &f->own) : apply_to_raw(f));
-    if (!f->is_series_changed) return SDB_OK;
+    if (deletes) TRY(sdb__series_remove_if_empty(f, !is_new, &is_removed));
+    if (is_removed || !f->is_series_changed) return SDB_OK;
     f->work += is_new ? 3 * series.size + (size_t)4 * KEY_WORK : series.size;
     return sdb__series_register(f->view, &f->series, is_new);
 }

@@ -32,4 +32,11 @@ SDB_MUST_USE sdb_status sdb__series_fold(struct series_fold *f, sdb_slice series
                                          bool *out_is_done);
 void sdb__series_fold_done(struct series_fold *f);
 
+/*
+ * Unregisters f->series and deletes its chunks, if all of them had expired when the round began
+ * (series_remove.c).
+ */
+SDB_MUST_USE sdb_status sdb__series_remove_if_empty(struct series_fold *f, bool is_registered,
+                                                    bool *out_is_removed);
+
 #endif

@@ -7,6 +7,7 @@
  *
  * A bucket is final once its raw rows have expired. A dump cannot compute it again, so it copies
  * the hidden column bucket_state: the series key, followed by the bucket as a chunk of one row.
+ * Only final buckets can be inserted and deleted, since the others follow their raw rows.
  */
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
@@ -202,7 +203,7 @@ static sdb_status rollup_drop(struct instance *instance)
     return sdb__series_drop_rollup(&view, t->rollup.width);
 }
 
-/* ---- restoring buckets -------------------------------------------------------------------- */
+/* ---- restoring and deleting buckets ------------------------------------------------------- */
 
 /* Splits a state into its series key and its chunk of one row, which it decodes. */
 static sdb_status read_state(const struct series_view *view, const struct series_level *level,
@@ -233,8 +234,9 @@ static sdb_status read_state(const struct series_view *view, const struct series
     return status;
 }
 
-static sdb_status restore_bucket(const struct series_view *view, const struct series_level *level,
-                                 const struct value *state)
+/* Replaces or deletes the bucket that a state names. SDB_END: that is no valid final bucket. */
+static sdb_status change_bucket(const struct series_view *view, const struct series_level *level,
+                                const struct value *state, enum series_op op)
 {
     struct series_rows rows = {.allocator = view->model->allocator,
                                .width = rollup_column(view->config.metric_count)};
@@ -242,10 +244,15 @@ static sdb_status restore_bucket(const struct series_view *view, const struct se
     sdb_slice series;
     sdb_status status = read_state(view, level, state, &series, &rows);
 
-    if (status == SDB_OK && rows.times[0] >= sdb__series_cutoff(view, view->config.levels))
-        status = SDB_CORRUPT;
+    if (status == SDB_CORRUPT ||
+        (status == SDB_OK && rows.times[0] >= sdb__series_cutoff(view, view->config.levels)))
+        status = SDB_END;
+    if (status == SDB_OK && op == SERIES_DELETE) { /* the change must not repeat the summary */
+        rows.count = 0;
+        status = sdb__series_rows_add(&rows, rows.times[0], op);
+    }
     if (status == SDB_OK) {
-        rows.ops[0] = SERIES_REPLACE;
+        rows.ops[0] = (uint8_t)op;
         status = sdb__series_put_pending(view, series, level, &rows, 0, &weight);
     }
     sdb__series_rows_done(&rows);
@@ -258,17 +265,21 @@ static sdb_status rollup_write(struct instance *instance, struct method_change *
     const struct series_level *level;
     struct series_table *base;
     struct series_view view;
-    sdb_status status = SDB_CORRUPT;
+    sdb_status status = SDB_END;
 
     TRY(sdb__series_table_use(change->run, instance->schema, t->base, &base));
     sdb__method_unuse(base->instance);
     TRY(sdb__series_table_view(t, instance->txn, &view));
     level = sdb__series_rollup(&view.config, t->rollup.width);
     if (change->kind == CHANGE_INSERT && level)
-        status = restore_bucket(&view, level, &change->values[t->column_count - 1]);
-    if (status != SDB_CORRUPT) return status;
-    return FAIL(SDB_INVALID, "%s follows table %s, so change that instead; INSERT only restores "
-                "the bucket_state of a final bucket", instance->name, t->base);
+        status = change_bucket(&view, level, &change->values[t->column_count - 1], SERIES_REPLACE);
+    if (change->kind == CHANGE_DELETE && level)
+        status = change_bucket(&view, level, &change->old_rowid, SERIES_DELETE);
+    if (status != SDB_END) return status;
+    return FAIL(SDB_INVALID, "%s follows table %s, so change that %s", instance->name, t->base,
+                change->kind == CHANGE_DELETE
+                    ? "first; DELETE only removes buckets whose rows have expired (is_final)"
+                    : "instead; INSERT only restores the bucket_state of a final bucket");
 }
 
 const struct method sdb__method_series_rollup = {

@@ -201,6 +201,40 @@ START_TEST(rollups_outlive_their_rows)
 }
 END_TEST
 
+#define ROLLUPS                                                                                    \
+    "SELECT group_concat(host || usage_sum, ' ') FROM days;"                                       \
+    "SELECT group_concat(host || usage_sum, ' ') FROM hours"
+
+/* The bits of _i compact before the rows expire, after that, and between the statements. */
+START_TEST(a_series_can_be_erased_from_its_rollups)
+{
+    RUN(CPU "(retention = '2d'); CREATE VIRTUAL TABLE days USING series_rollup(cpu, '1d');"
+            "CREATE VIRTUAL TABLE hours USING series_rollup(cpu, '1h', retention = '10d');"
+            "INSERT INTO cpu VALUES ('2023-01-01', 'a', 7); VACUUM;"
+            "INSERT INTO cpu VALUES ('2024-01-01 01:00', 'a', 1), ('2024-01-01 02:00', 'a', 2),"
+            "('2024-01-01 01:00', 'b', 5), ('2024-01-02 01:00', 'a', 4)");
+    if (_i & 1) RUN("VACUUM");
+    kv_clock_ms += 3 * DAY_MS;
+    if (_i & 2) RUN("VACUUM");
+    ROWS_ARE(ROLLUPS, "a7.0 a3.0 a4.0 b5.0;a1.0 a2.0 a4.0 b5.0");
+    FAILS("DELETE FROM days WHERE host = 'a'", "whose rows have expired");
+    FAILS("UPDATE days SET usage_sum = 0 WHERE is_final", "follows table cpu");
+    ROWS_ARE("BEGIN; DELETE FROM hours WHERE is_final; SELECT changes(); ROLLBACK", "3");
+    RUN("DELETE FROM cpu WHERE host = 'a'");
+    if (_i & 4) RUN("VACUUM");
+    ROWS_ARE(ROLLUPS, "a7.0 a3.0 b5.0;a1.0 a2.0 b5.0");
+    RUN("DELETE FROM days WHERE host = 'a'");
+    if (_i & 4) RUN("VACUUM");
+    ROWS_ARE(ROLLUPS, "b5.0;a1.0 a2.0 b5.0");
+    RUN("DELETE FROM hours WHERE host = 'a'");
+    ROWS_ARE(ROLLUPS "; PRAGMA integrity_check", "b5.0;b5.0;ok");
+    ROWS_ARE("VACUUM;" ROLLUPS "; PRAGMA integrity_check; SELECT series FROM series_stat('cpu')",
+             "b5.0;b5.0;ok;1");
+    ROWS_ARE("INSERT INTO cpu VALUES ('2024-01-01 01:00', 'a', 9); VACUUM;" ROLLUPS,
+             "a9.0 b5.0;a9.0 b5.0");
+}
+END_TEST
+
 /* Lone rows take a path of their own: each compaction rewrites the small chunks at the end. */
 START_TEST(rows_that_arrive_alone_end_up_compact)
 {
@@ -330,6 +364,7 @@ int main(void)
     tcase_add_test(cases, duplicates_follow_the_policy);
     tcase_add_test(cases, only_changes_of_the_same_row_conflict);
     tcase_add_test(cases, rollups_outlive_their_rows);
+    tcase_add_loop_test(cases, a_series_can_be_erased_from_its_rollups, 0, 8);
     tcase_add_test(cases, rows_that_arrive_alone_end_up_compact);
     tcase_add_test(cases, added_columns_are_null_in_old_rows);
     tcase_add_test(cases, time_bucket_knows_the_calendar);
