@@ -271,11 +271,11 @@ sdb_status sdb_filter_load(const sdb_allocator *allocator, sdb_slice bytes, sdb_
     if (!out_filter) return FAIL(SDB_INVALID, "sdb_filter_load: out_filter is NULL");
     if (bytes.size < HEAD + PART_HEAD + TAIL || memcmp(at, magic, sizeof magic) != 0)
         return damaged("bad magic number");
-    if (at[4] != FORMAT)
-        return FAIL(SDB_CORRUPT, "unsupported filter format %d; this library reads format 1",
-                    at[4]);
     if (get_u64(at + bytes.size - TAIL) != sdb__digest(at, bytes.size - TAIL, 0))
         return damaged("checksum mismatch");
+    if (at[4] != FORMAT)
+        return FAIL(SDB_INVALID, "unsupported filter format %d; this library reads format 1",
+                    at[4]);
     kind = at[5];
     count = get_u16(at + 6);
     memcpy(&wrong, &(uint64_t){get_u64(at + 8)}, sizeof wrong);

@@ -73,7 +73,7 @@ SDB_API size_t sdb_filter_size(const sdb_filter *filter);    /* bytes, as it is 
 
 /* Writes sdb_filter_size bytes to `to`. FUSE: once it has been sealed, SDB_INVALID before. */
 SDB_API SDB_MUST_USE sdb_status sdb_filter_save(const sdb_filter *filter, void *to);
-/* Makes a filter of what was written. SDB_CORRUPT: it was not, or has changed since. */
+/* Loads a saved filter. SDB_CORRUPT: it is none, or is damaged. SDB_INVALID: a newer format. */
 SDB_API SDB_MUST_USE sdb_status sdb_filter_load(const sdb_allocator *allocator, sdb_slice bytes,
                                                 sdb_filter **out_filter);
 

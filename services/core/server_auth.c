@@ -354,7 +354,7 @@ static sdb_status find_revoked(void *context)
         struct token_record record;
         const sdb_status status = read_record(server, auth->swept_ids[i], &record);
 
-        if (status == SDB_NOTFOUND || status == SDB_CORRUPT)
+        if (status == SDB_NOTFOUND || status == SDB_CORRUPT || status == SDB_INVALID)
             auth->swept_ids[gone++] = auth->swept_ids[i];
     }
     auth->swept_count = gone;

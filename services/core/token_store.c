@@ -23,6 +23,7 @@
 #include "engine/base/ascii.h"
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
+#include "engine/base/record_version.h"
 #include "engine/base/status.h"
 #include "index/kv/read/cached_read.h"
 #include "engine/text/text_writer.h"
@@ -148,10 +149,11 @@ static sdb_status decode_record(sdb_slice key, sdb_slice value, struct token_rec
     const uint8_t *bytes = value.data;
     sdb_token_info *info = &out_record->info;
 
+    TRY(record_check_version(bytes, value.size, SCOPED_RECORD_VERSION, "the record of a token"));
     if (key.size != TOKEN_ID_DIGITS || value.size < NAME_AT || value.size > RECORD_MAX ||
         bytes[ROLE_AT] < SDB_ROLE_READ || bytes[ROLE_AT] > SDB_ROLE_ADMIN ||
         !decode_name_and_scope(bytes, value.size, out_record))
-        return FAIL(SDB_CORRUPT, "the record of a token is damaged or of a newer version");
+        return FAIL(SDB_CORRUPT, "the record of a token is damaged");
     memcpy(info->id, key.data, TOKEN_ID_DIGITS);
     info->id[TOKEN_ID_DIGITS] = '\0';
     info->role = (sdb_role)bytes[ROLE_AT];

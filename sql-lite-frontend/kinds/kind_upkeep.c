@@ -69,7 +69,7 @@ static sdb_status check_methods(struct kind_scope *scope, const struct table *ta
         (void)snprintf(check->message, PROBLEM_BYTES, "table %s was not fully checked%s",
                        table->name, missing);
         check->skipped(check->context, check->message);
-        return SDB_OK; /* quick_check would report a missing index method as damage */
+        return SDB_OK;
     }
     if (!has_method && !table->materialization) return SDB_OK;
     status = run_on_name(scope->sql, "PRAGMA main.quick_check=", table->name, report_lines, check);

@@ -212,9 +212,11 @@ static sdb_status check_one(struct run *run, struct method_ref ref)
     if (status == SDB_OK) {
         status = o->instance.method->check ? run_check_of(run, o) : SDB_OK;
         sdb__instance_put(o);
+        if (status == SDB_INVALID) status = SDB_CORRUPT; /* a stored value was rejected */
     }
+    /* What cannot be opened, for lack of a tokenizer or an index method, may well be sound. */
     if (status != SDB_INVALID && status != SDB_CORRUPT) return status;
-    return sdb__status_add(SDB_CORRUPT, "%s %s", ref.index ? "index" : "table",
+    return sdb__status_add(status, "%s %s", ref.index ? "index" : "table",
                            ref.index ? ref.index->name : ref.table->name);
 }
 

@@ -275,10 +275,10 @@ sdb_status sdb__schema_mark(sdb_db *db, sdb_txn *txn, const struct schema *schem
     return sdb__schema_write(db, txn, &marked);
 }
 
-/* Says of which entry a mistake is. */
+/* Names the entry that is malformed. A failure to read it, such as SDB_BUSY, keeps its status. */
 static sdb_status blame(sdb_status status, const struct entry *entry)
 {
-    if (status == SDB_OK || status == SDB_NOMEM) return status;
+    if (status <= SDB_OK && status != SDB_INVALID && status != SDB_CORRUPT) return status;
     return sdb__status_add(SDB_CORRUPT, "malformed database schema (%s %s)", entry->kind,
                            entry->name);
 }

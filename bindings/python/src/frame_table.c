@@ -163,7 +163,7 @@ static sdb_status read_column(void *reader, int column, struct selection s,
     status = sdb__arrow_field_read(&r->reading, field, batch->children[column],
                                    batch->offset + r->left.first, r->count, buffer, out);
     if (status == SDB_OK) return status;
-    status = status == SDB_CORRUPT ? SDB_INVALID : sdb__parquet_env_explain(&r->env, status);
+    status = sdb__parquet_env_explain(&r->env, status);
     return sdb__status_add(status, "column \"%.60s\"", field->name);
 }
 

@@ -8,6 +8,7 @@
 #include <limits.h>
 
 #include "engine/base/bytes.h"
+#include "engine/base/record_version.h"
 #include "engine/base/status.h"
 #include "engine/cluster/saga/saga_core.h"
 
@@ -177,6 +178,7 @@ sdb_status sdb__saga_decode(enum saga_record kind, sdb_slice bytes, void *out_re
     const uint8_t *start = bytes.size ? bytes.data : "";
     struct saga_codec codec = {.at = start, .end = start + bytes.size};
 
+    TRY(record_check_version(bytes.data, bytes.size, RECORD_VERSION, "a record in sdb/sagas"));
     if (code_record(&codec, kind, out_record) && codec.at == codec.end) return SDB_OK;
-    return FAIL(SDB_CORRUPT, "a record in sdb/sagas is damaged, or is from a newer version of sdb");
+    return FAIL(SDB_CORRUPT, "a record in sdb/sagas is damaged");
 }

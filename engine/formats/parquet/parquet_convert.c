@@ -108,7 +108,7 @@ static sdb_status format_decimal(const struct parquet_type *type, const struct v
     }
     for (; size > 1 && bytes[0] == (bytes[1] & 0x80 ? 0xff : 0); size--) bytes++;
     if (size > PARQUET_DECIMAL_BYTES_MAX)
-        return FAIL(SDB_CORRUPT, "a decimal has %zu bytes; the limit is %d", size,
+        return FAIL(SDB_LIMIT, "a decimal has %zu bytes; the limit is %d", size,
                     PARQUET_DECIMAL_BYTES_MAX);
     if (size > sizeof bits) {
         put_wide_decimal(t, bytes, size, type->scale);
@@ -297,7 +297,7 @@ sdb_status sdb__parquet_convert(const struct parquet_type *type, struct arena *t
     case KIND_TEXT:
     case KIND_JSON:
         if (!sdb__parquet_is_utf8(v->data, v->size))
-            return FAIL(SDB_CORRUPT, "a string is not valid UTF-8");
+            return FAIL(SDB_INVALID, "a string is not valid UTF-8");
         *v = value_text(v->data, v->size);
         return SDB_OK;
     default:

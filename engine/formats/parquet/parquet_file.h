@@ -83,7 +83,7 @@ struct parquet_file {
 };
 
 /*
- * Reads the footer. SDB_INVALID: not Parquet, or unsupported. SDB_CORRUPT, SDB_LIMIT, SDB_IO.
+ * Reads the footer. SDB_INVALID: not Parquet, damaged or unsupported. SDB_LIMIT, SDB_IO.
  * Damage that concerns one chunk is reported when that chunk is read.
  */
 SDB_MUST_USE sdb_status sdb__parquet_file_open(struct parquet_env *env,

@@ -125,7 +125,7 @@ static sdb_status parse_header(const char *name, const struct buffer *value,
     const uint8_t *header = value->data;
 
     if (value->size <= sizeof magic || memcmp(header, magic, sizeof magic) != 0)
-        return FAIL(SDB_CORRUPT, "keyspace \"%s\" does not have a valid R-tree header", name);
+        return FAIL(SDB_NOTFOUND, "keyspace \"%s\" does not have a valid R-tree header", name);
     if (header[4] > FORMAT_VERSION)
         return FAIL(SDB_INVALID, "R-tree \"%s\" has format version %u; this library reads up to %d",
                     name, header[4], FORMAT_VERSION);

@@ -53,7 +53,7 @@ static sdb_status parse_record(struct inv_stored *s)
     const unsigned version = inv_read_byte(&in);
 
     if (version > INV_FORMAT_VERSION)
-        return FAIL(SDB_CORRUPT,
+        return FAIL(SDB_INVALID,
                     "full-text index \"%s\" has format version %u, but this library supports only "
                     "version %d: upgrade sdb, or rebuild the index",
                     sdb_keyspace_name(s->index.keyspace), version, INV_FORMAT_VERSION);

@@ -12,6 +12,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/mutant.h"
+#include "engine/base/record_version.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/sharing.h"
@@ -31,9 +32,9 @@ static sdb_status decode_record(const sdb_db *db, struct bytes bytes,
 {
     const uint8_t *value = bytes.data;
 
+    TRY(record_check_version(value, bytes.size, RECORD_VERSION, "the replication record"));
     if (bytes.size != RECORD_BYTES || value[0] != RECORD_VERSION)
-        return FAIL(SDB_CORRUPT, "%s: its replication record is corrupt, or from a newer version",
-                    db->path);
+        return FAIL(SDB_CORRUPT, "%s: its replication record is corrupt", db->path);
     *out_record = (struct replication_record){
         .flags = value[1], .position = {get_u64(value + 2), get_u64(value + 10)},
         .sequence = get_u64(value + 18), .checksum = get_u64(value + 26),
@@ -182,7 +183,8 @@ sdb_status sdb__replication_protect(sdb_db *db)
     sdb_replication *r;
 
     if (status == SDB_NOTFOUND) return SDB_OK;
-    if (status != SDB_CORRUPT) TRY(status); /* a damaged member can still be read and detached */
+    /* A member whose record is damaged or newer can still be read and detached. */
+    if (status != SDB_CORRUPT && status != SDB_INVALID) TRY(status);
     if ((status == SDB_OK && !(record.flags & RECORD_PROTECTED)) || MUTANT(member_file_unprotected))
         return SDB_OK;
     TRY(sdb__replication_find(db, &r));

@@ -6,6 +6,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/bytes.h"
+#include "engine/base/record_version.h"
 #include "engine/base/status.h"
 
 enum { RECORD_VERSION = 1, RECORD_HEAD = 23 };
@@ -28,7 +29,7 @@ sdb_status sdb__catalog_check_name(const char *what, sdb_slice name)
 
 static sdb_status fail_damaged(void)
 {
-    return FAIL(SDB_CORRUPT, "a record of " CATALOG_KEYSPACE " is damaged or from a newer version");
+    return FAIL(SDB_CORRUPT, "a record of " CATALOG_KEYSPACE " is damaged");
 }
 
 sdb_slice sdb__catalog_key(const char *service, const char *id, char out[CATALOG_KEY_MAX])
@@ -92,6 +93,7 @@ sdb_status sdb__catalog_decode(sdb_slice value, struct catalog_instance *out_ins
     const uint8_t *at = value.data, *end;
     const char **strings[MAX_STRINGS];
 
+    TRY(record_check_version(at, value.size, RECORD_VERSION, "a record of " CATALOG_KEYSPACE));
     if (value.size < RECORD_HEAD || at[0] != RECORD_VERSION || at[1] > HEALTH_FAILING ||
         at[2] > CHECK_TCP || at[5] > CATALOG_MAX_TAGS || at[6] > CATALOG_MAX_META ||
         (at[2] != CHECK_NONE && !get_u32(at + 15)))

@@ -2,6 +2,7 @@
 /* shard_catalog.c: encodes, stores and searches the catalog. */
 #include "services/cluster/shard/shard_catalog.h"
 
+#include "engine/base/record_version.h"
 #include "engine/base/status.h"
 
 #define CATALOG_KEY ((sdb_slice){"catalog", 7})
@@ -105,6 +106,7 @@ static sdb_status read_keyspace(struct field_reader *in, struct shard_catalog *c
 
 static sdb_status read_catalog(struct field_reader *in, struct shard_catalog *catalog)
 {
+    TRY(record_check_version(in->rest.data, in->rest.size, FORMAT_VERSION, "the shard catalog"));
     if (sdb__shard_read_number(in, UINT64_MAX) != FORMAT_VERSION)
         return FAIL(SDB_CORRUPT, "the shard catalog has an unknown format version");
     catalog->epoch = sdb__shard_read_number(in, INT64_MAX);

@@ -6,6 +6,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/bytes.h"
+#include "engine/base/record_version.h"
 #include "engine/base/status.h"
 #include "index/kv/read/cached_read.h"
 #include "services/core/log.h"
@@ -48,9 +49,9 @@ static sdb_status read_revision(const struct stored_config *config, sdb_keyspace
 
     *out_revision = 0;
     if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
+    TRY(record_check_version(value.data, value.size, FORMAT_VERSION, config->keyspace));
     if (value.size != HEADER_SIZE || *(const uint8_t *)value.data != FORMAT_VERSION)
-        return FAIL(SDB_CORRUPT, "the keyspace %s is damaged, or needs a newer version of sdb",
-                    config->keyspace);
+        return FAIL(SDB_CORRUPT, "the keyspace %s is damaged", config->keyspace);
     *out_revision = get_u64((const uint8_t *)value.data + 1);
     return SDB_OK;
 }

@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "engine/base/record_version.h"
 #include "engine/base/bytes.h"
 
 enum { RECORD_VERSION = 1 };
@@ -38,7 +39,7 @@ void sdb__chat_store_end(struct chat_store *store)
 
 static sdb_status fail_damaged(void)
 {
-    return FAIL(SDB_CORRUPT, "a record in " CHAT_KEYSPACE " is damaged, or of a newer version");
+    return FAIL(SDB_CORRUPT, "a record in " CHAT_KEYSPACE " is damaged");
 }
 
 sdb_status sdb__chat_decode(sdb_slice value, struct chat_record *out_record)
@@ -46,6 +47,7 @@ sdb_status sdb__chat_decode(sdb_slice value, struct chat_record *out_record)
     const uint8_t *bytes = value.data;
     size_t at = 1;
 
+    TRY(record_check_version(bytes, value.size, RECORD_VERSION, "a record in " CHAT_KEYSPACE));
     if (!value.size || bytes[0] != RECORD_VERSION) return fail_damaged();
     for (size_t i = 0; i < CHAT_RECORD_NUMBERS; i++) {
         const size_t size =

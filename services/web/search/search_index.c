@@ -388,7 +388,7 @@ sdb_status sdb__site_next_index(sdb_db *db, char name[SEARCH_NAME_MAX + 1])
     TRY(sdb_keyspace_next(db, after, found));
     if (strncmp(found, prefixes[0], skip) != 0) return SDB_END;
     if (strlen(found + skip) > SEARCH_NAME_MAX)
-        return FAIL(SDB_CORRUPT, "the keyspace %s is not a search index", found);
+        return FAIL(SDB_INVALID, "the keyspace %s is not a search index", found);
     memcpy(name, found + skip, strlen(found + skip) + 1);
     return SDB_OK;
 }

@@ -64,7 +64,7 @@ static sdb_status next_vectors(void *context, const struct vector **out_columns,
                                                   &f->buffers[i], &f->vectors[i]);
 
         if (status == SDB_OK) continue;
-        status = status == SDB_CORRUPT ? SDB_INVALID : sdb__parquet_env_explain(&f->env, status);
+        status = sdb__parquet_env_explain(&f->env, status);
         return sdb__status_add(status, "column \"%.60s\"", field->name);
     }
     f->row += *out_count;

@@ -245,6 +245,9 @@ START_TEST(globs_join_files_by_column_name)
           "2.5|2|9");
     GIVES("SELECT * FROM read_parquet('[1].parquet'), '*.parquet'", "3|3");
     BALKS("SELECT * FROM read_parquet('*.pq')", "no file matches");
+    save_file("cut", "PAR1 without its footer", 23);
+    BALKS("SELECT * FROM read_parquet('cut')", "SDB_INVALID"); /* the database is not corrupt */
+    ck_assert_int_eq(unlink("cut"), 0);
     BALKS("SELECT * FROM read_parquet('*.parquet', header = true)", "no option header");
     ck_assert(!unlink("y=2024/k=a%20b/p.parquet") && !unlink("y=2025/p.parquet"));
     for (unsigned i = 3; i--;) ck_assert_int_eq(rmdir(folders[i]), 0);

@@ -267,6 +267,7 @@ START_TEST(a_missing_method_blocks_only_its_own_objects)
     BALKS("SELECT * FROM b", "no such module: bag");
     BALKS("DROP TABLE b", "no such module: bag");
     BALKS("INSERT INTO t VALUES (5, 5, '')", "no such index method: tens");
+    BALKS("PRAGMA integrity_check", "SDB_INVALID");
     GIVES("SELECT count(*) FROM t", "3");
     GIVES("SELECT rootpage, sql FROM sqlite_schema WHERE name = 'b'",
           "0|CREATE VIRTUAL TABLE b USING bag");

@@ -2,6 +2,7 @@
 /* event_store.c: transactions, keys and records in the keyspace of events. */
 #include "services/messaging/events/store/event_store.h"
 
+#include "engine/base/record_version.h"
 #include "engine/text/json.h"
 #include "engine/text/utf8.h"
 #include "index/kv/core/above.h"
@@ -161,9 +162,8 @@ sdb_status sdb__events_decode(sdb_slice value, struct event_record *out_record)
     const uint8_t *at = value.data, *end = value.size ? at + value.size : at;
 
     *out_record = (struct event_record){.texts = {"", "", "", ""}};
-    if (at == end) return fail_damaged();
-    if (*at != RECORD_FORMAT)
-        return FAIL(SDB_CORRUPT, "a record in " EVENTS_KEYSPACE " has the unknown format %d", *at);
+    TRY(record_check_version(at, value.size, RECORD_FORMAT, "a record in " EVENTS_KEYSPACE));
+    if (at == end || *at != RECORD_FORMAT) return fail_damaged();
     at++;
     for (size_t i = 0; i < 2; i++) {
         const size_t size = sdb__varint_get(at, end, &out_record->numbers[i]);

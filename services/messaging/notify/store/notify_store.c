@@ -2,6 +2,7 @@
 /* notify_store.c: transactions, keys and scans. A value is a version byte followed by JSON. */
 #include "services/messaging/notify/store/notify_store.h"
 
+#include "engine/base/record_version.h"
 #include "engine/base/status.h"
 #include "index/kv/core/database.h"
 #include "index/model/data_kind.h"
@@ -47,11 +48,13 @@ sdb_slice sdb__notify_key(struct notify_store *store, enum notify_table table, c
 
 static sdb_status decode_record(sdb_slice value, struct json *out_record)
 {
+    TRY(record_check_version(value.data, value.size, RECORD_VERSION,
+                             "a record in " NOTIFY_KEYSPACE));
     if (kind_tag(value) == RECORD_VERSION) {
         *out_record = sdb__notify_parse((sdb_slice){(const char *)value.data + 1, value.size - 1});
         if (out_record->from) return SDB_OK;
     }
-    return FAIL(SDB_CORRUPT, "a record in " NOTIFY_KEYSPACE " is damaged, or of a newer version");
+    return FAIL(SDB_CORRUPT, "a record in " NOTIFY_KEYSPACE " is damaged");
 }
 
 sdb_status sdb__notify_find(struct notify_store *store, enum notify_table table, const char *name,

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "engine/base/record_version.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "index/model/model.h"
@@ -12,8 +13,7 @@ enum { FORMAT_VERSION = 1, FIXED_BYTES = 4, NUMBERS = 5, HEADER_MAX = FIXED_BYTE
 
 sdb_status sdb__mq_fail_damaged(const struct mq *mq)
 {
-    return FAIL(SDB_CORRUPT, "a record of queue \"%s\" is damaged, or has a newer format",
-                mq->name);
+    return FAIL(SDB_CORRUPT, "a record of queue \"%s\" is damaged", mq->name);
 }
 
 sdb_status sdb__mq_move(sdb_txn *txn, sdb_cursor *cursor, const sdb_slice *from, sdb_slice *out_key)
@@ -79,6 +79,7 @@ sdb_status sdb__mq_load(struct mq *mq, uint64_t id, struct mq_record *out_record
     if (status == SDB_NOTFOUND)
         return FAIL(status, "queue \"%s\" has no message %" PRIu64, mq->name, id);
     TRY(status);
+    TRY(record_check_version(mq->read.data, mq->read.size, FORMAT_VERSION, "a queued message"));
     out_record->id = id;
     return decode(&mq->read, out_record) ? SDB_OK : sdb__mq_fail_damaged(mq);
 }

@@ -3,6 +3,7 @@
 #include "services/messaging/scheduler/store/job_store.h"
 
 #include "engine/base/bytes.h"
+#include "engine/base/record_version.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/database.h"
@@ -230,7 +231,7 @@ static sdb_status delete_key(struct job_store *store, sdb_slice key)
 
 static sdb_status fail_damaged(const char *name)
 {
-    return FAIL(SDB_CORRUPT, "a record of the job %s is damaged, or of a newer version", name);
+    return FAIL(SDB_CORRUPT, "a record of the job %s is damaged", name);
 }
 
 bool sdb__job_same_spec(const sdb_job *a, const sdb_job *b)
@@ -248,6 +249,7 @@ bool sdb__job_same_spec(const sdb_job *a, const sdb_job *b)
 sdb_status sdb__job_decode(const char *name, sdb_slice record, struct stored_job *out_job)
 {
     *out_job = (struct stored_job){.spec.size = sizeof(sdb_job), .name = name};
+    TRY(record_check_version(record.data, record.size, LONE_STAR_VERSION, "a job"));
     if (!decode(job_members, record, out_job) || sdb__job_check_spec(&out_job->spec) != SDB_OK)
         return fail_damaged(name);
     if (*(const uint8_t *)record.data == LONE_STAR_VERSION) out_job->day_rule = CRON_LONE_STAR;
@@ -355,6 +357,7 @@ sdb_status sdb__job_read_history(struct job_store *store, const struct stored_jo
 
         if (status == SDB_NOTFOUND) continue; /* it has expired */
         TRY(status);
+        TRY(record_check_version(record.data, record.size, LONE_STAR_VERSION, "a job's history"));
         if (!decode(attempt_members, record, &attempt)) return fail_damaged(job->name);
         TRY(fn(context, &attempt));
     }

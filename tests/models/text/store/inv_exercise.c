@@ -19,10 +19,12 @@ static void must(bool condition, const char *what)
     abort();
 }
 
-/* Damaged data may give SDB_CORRUPT, and nothing else. Returns true for SDB_OK. */
+/* Damaged data may give SDB_CORRUPT, or look like a newer format. Returns true for SDB_OK. */
 static bool tolerate(sdb_status status)
 {
-    must(status == SDB_OK || status == SDB_END || status == SDB_CORRUPT, "unexpected status");
+    must(status == SDB_OK || status == SDB_END || status == SDB_CORRUPT ||
+             (status == SDB_INVALID && strstr(sdb_errmsg(), "format version")),
+         "unexpected status");
     return status == SDB_OK;
 }
 

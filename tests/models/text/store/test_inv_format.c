@@ -238,7 +238,7 @@ START_TEST(another_version_or_definition_is_refused)
     SAYS(sdb__inv_count_documents(&other, &count), SDB_CORRUPT, "differ from its definition");
     OK(sdb_put(NULL, index.keyspace, inv_key_slice(&key), TEXT("\2")));
     txn = kv_begin(db, SDB_TXN_READ);
-    SAYS(sdb__inv_reader_open(txn, &index, &reader), SDB_CORRUPT, "format version 2");
+    SAYS(sdb__inv_reader_open(txn, &index, &reader), SDB_INVALID, "format version 2");
     sdb_txn_abort(txn);
     OK(sdb_close(db));
 }

@@ -161,7 +161,7 @@ START_TEST(reads_format_1_and_reports_damage)
     OK(sdb_put(NULL, keyspace, key, TEXT("\1\1\7T\0[]\0x\0{}\0")));
     ROWS_ARE("SELECT time_ms || type || data || id || metadata FROM events_log()", "7T[]x{}");
     OK(sdb_put(NULL, keyspace, key, TEXT("\2")));
-    SAYS(EXEC(LOG), SDB_CORRUPT, "unknown format 2");
+    SAYS(EXEC(LOG), SDB_INVALID, "format version 2");
 }
 END_TEST
 

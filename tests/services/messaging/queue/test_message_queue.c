@@ -307,7 +307,7 @@ START_TEST(stored_format_is_stable)
     ck_assert(size == sizeof wanted - 1 && !memcmp(output, wanted, size));
     OK(sdb_get_copy(keyspace, TEXT("q\0i\26\0\0\0\0\0\0\0\14\0\0\0\0\0\0\0\1"), output, 1, &size));
     OK(sdb_put(NULL, keyspace, key, TEXT("\2\1\2\0\0\0\5\14\0hi")));
-    SQL_FAILS("SELECT * FROM queue_messages('q')", SDB_CORRUPT, "newer format");
+    SQL_FAILS("SELECT * FROM queue_messages('q')", SDB_INVALID, "needs a newer sdb");
 }
 END_TEST
 

@@ -362,7 +362,7 @@ START_TEST(reads_version_1_and_passes_over_unusable_jobs)
     query("SELECT job_resume('j'), job_schedule('k', json_object('in', '1s', 'sql', '" LOG "'))");
     OK(sdb_put(NULL, keyspace, TEXT("jj\0"), TEXT("\2\0")));
     kv_clock_ms += 1000;
-    SAYS(sdb_job_runner_step(runner, 0), SDB_CORRUPT, "newer version");
+    SAYS(sdb_job_runner_step(runner, 0), SDB_CORRUPT, "is damaged");
     while (sdb_job_runner_step(runner, 0) == SDB_CORRUPT) continue;
     EXPECT_LOG("1");
 }
