@@ -133,8 +133,8 @@ SDB_API int sdb_stmt_is_standard(const sdb_stmt *stmt);
 
 /*
  * Returns the transaction that BEGIN or SAVEPOINT began, or NULL if none is open. Pass it to calls
- * on keys, queues and other models. The connection owns it: end it with SQL's COMMIT or ROLLBACK,
- * never with sdb_txn_commit or sdb_txn_abort.
+ * on keys, queues and other models. The connection owns it. On it, sdb_txn_commit, sdb_txn_prepare,
+ * sdb_txn_abort and savepoints act as their SQL statements do, unless one is running (docs/api.md).
  */
 SDB_API sdb_txn *sdb_sql_txn(const sdb_sql *sql);
 /* Rows that the last INSERT, UPDATE or DELETE changed; and all since the connection was opened. */

@@ -16,6 +16,9 @@
  * Other calls with it return SDB_NOTFOUND, also after the commit: open the keyspace by name then.
  * If the transaction is aborted or its commit fails, the handle is freed and must not be used.
  *
+ * Another transaction that has written to a dropped, renamed or replaced keyspace fails at its
+ * commit with SDB_CONFLICT, and a batch with SDB_BUSY.
+ *
  * Create, drop and rename need a SDB_TXN_WRITE transaction. If they fail, it is unchanged.
  *   SDB_INVALID  The database is replicated, or the keyspace belongs to SQL, a data model, a
  *                service or multi-leader sync. The commit may report this instead. Preparing the

@@ -94,7 +94,7 @@ sdb_status sdb__model_atomic_end(sdb_txn *txn, uint64_t savepoint, sdb_status st
         struct txn_hook *hooks = txn->hooks;
 
         txn->hooks = NULL;
-        ASIDE(sdb_savepoint_rollback(txn, savepoint));
+        ASIDE(sdb__savepoint_rollback(txn, savepoint));
         txn->hooks = hooks;
     }
     sdb__savepoint_release(txn, savepoint);

@@ -11,6 +11,7 @@
 #include "engine/base/status.h"
 #include "index/kv/core/takeover.h"
 #include "index/kv/core/above.h"
+#include "sql-lite-frontend/api/lent_txn.h"
 #include "sql-lite-frontend/api/session.h"
 
 /* What a transaction's own changes may take. */
@@ -49,6 +50,7 @@ sdb_status sdb__txns_begin_one(struct sdb_sql *sql, int place, unsigned flags, s
     epoch = sdb__txn_epoch(*out);
     if (d->epoch && d->epoch != epoch) sql->attached++;
     d->epoch = epoch;
+    if (out == &sql->txns[DATABASE_MAIN]) sdb__txn_set_owner(*out, &sdb__sql_txn_owner, sql);
     sdb__txn_hold(*out, txn_bytes(sql));
     if (d->durability) sdb_txn_set_durability(*out, d->durability);
     return SDB_OK;
@@ -108,16 +110,18 @@ sdb_status sdb__txns_end(struct sdb_sql *sql, sdb_txn **txns)
 void sdb__txns_abort(sdb_txn **txns)
 {
     EACH_DATABASE(i) {
-        if (!txns[i]) continue;
-        sdb_txn_abort(txns[i]);
-        txns[i] = NULL;
+        sdb_txn *txn = txns[i];
+
+        if (!txn) continue;
+        txns[i] = NULL; /* first, so that the call is not passed back to the connection */
+        sdb_txn_abort(txn);
     }
 }
 
 sdb_status sdb__txns_mark(sdb_txn *const *txns, uint64_t *savepoints)
 {
     for (int i = 0; i < DATABASES_MOST; i++) {
-        sdb_status status = txns[i] ? sdb_savepoint_set(txns[i], &savepoints[i]) : SDB_OK;
+        sdb_status status = txns[i] ? sdb__savepoint_set(txns[i], &savepoints[i]) : SDB_OK;
 
         if (status == SDB_OK) continue;
         while (i--)
@@ -133,7 +137,7 @@ sdb_status sdb__txns_rollback(sdb_txn *const *txns, const uint64_t *savepoints)
 
     (void)sdb__schema_stirred(true); /* it may be the one before again */
     for (int i = 0; i < DATABASES_MOST; i++) {
-        sdb_status own = txns[i] ? sdb_savepoint_rollback(txns[i], savepoints[i]) : SDB_OK;
+        sdb_status own = txns[i] ? sdb__savepoint_rollback(txns[i], savepoints[i]) : SDB_OK;
 
         if (status == SDB_OK) status = own;
     }

@@ -12,6 +12,7 @@
  */
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/kv/core/txn_owner.h"
 #include "sql-lite-frontend/method/instance.h"
 
 /* How many savepoints are open, those of statements included. */
@@ -72,12 +73,12 @@ static sdb_status flush(struct opened *o)
     sdb_status status;
 
     if (!o->is_dirty || !instance->method->flush) return SDB_OK;
-    if (is_alone) TRY(sdb_savepoint_set(instance->txn, &savepoint));
+    if (is_alone) TRY(sdb__savepoint_set(instance->txn, &savepoint));
     if (is_alone || !MUTANT(flush_without_mark)) set_mark(o);
     status = instance->method->flush(instance);
     if (status == SDB_OK) o->is_dirty = false;
     if (!is_alone) return status;
-    if (status != SDB_OK) ASIDE(sdb_savepoint_rollback(instance->txn, savepoint));
+    if (status != SDB_OK) ASIDE(sdb__savepoint_rollback(instance->txn, savepoint));
     sdb__savepoint_release(instance->txn, savepoint);
     end_mark(o, status == SDB_OK);
     return status;

@@ -6,6 +6,7 @@
 #include "engine/pager/extent_cache.h"
 #include "index/kv/core/database.h"
 #include "index/kv/core/txn_hook.h"
+#include "index/kv/core/txn_owner.h"
 
 /* What a guest's transaction is in the owner (sharing.h). All 0 in other handles. */
 struct remote_txn {
@@ -65,7 +66,16 @@ struct sdb_txn {
     struct published_snapshot *published; /* its entry on the board of a shared file, or NULL */
     bool has_fence;
     uint64_t fenced_after; /* 1 + the snapshot in which a fence was last set; never reset */
+    const struct txn_owner *owner; /* NULL: the caller of sdb_txn_begin */
+    void *owner_context;
+    bool must_abort; /* sdb_txn_abort was called while the owner was using it */
 };
+
+/* Whether the public calls that end the transaction or use its savepoints go to its owner. */
+static inline bool txn_is_lent(const sdb_txn *txn)
+{
+    return txn->owner && !txn->db->inherited && txn->owner->holds(txn->owner_context, txn);
+}
 
 /* The one time of a transaction: what expires by then is not there for it. */
 static inline uint64_t txn_now_ms(const sdb_txn *txn)

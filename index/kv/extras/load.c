@@ -328,6 +328,7 @@ sdb_status sdb_load_commit(sdb_load *load)
     if (!load) return FAIL(SDB_INVALID, "sdb_load_commit: load is NULL");
     if (load->keyspace->db->inherited) return sdb__db_alive(load->keyspace->db);
     status = commit(load);
+    if (status == SDB_NOTFOUND) status = sdb__status_add(SDB_CONFLICT, "nothing was loaded");
     end(load, status == SDB_OK);
     return status;
 }

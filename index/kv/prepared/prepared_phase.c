@@ -318,8 +318,9 @@ static sdb_status run_phase(sdb_txn *txn, struct phase_request *request)
 sdb_status sdb__phase_prepare(sdb_txn *txn, struct phase_request request,
                               struct txn_hook **out_hooks)
 {
-    const sdb_status status = run_phase(txn, &request);
+    sdb_status status = run_phase(txn, &request);
 
+    if (status == SDB_NOTFOUND) status = sdb__txn_lost_keyspace(txn);
     if (status == SDB_OK) {
         *out_hooks = txn->hooks;
         txn->hooks = NULL;
@@ -357,10 +358,12 @@ static sdb_status before_prepare(sdb_txn *txn, const char *id)
 
 sdb_status sdb_txn_prepare(sdb_txn *txn, const char *id)
 {
-    sdb_status status = before_prepare(txn, id);
     struct txn_hook *hooks = NULL;
+    sdb_status status;
     sdb_db *db;
 
+    if (txn && id && txn_is_lent(txn)) return txn->owner->commit(txn->owner_context, id);
+    status = before_prepare(txn, id);
     if (status != SDB_OK) {
         sdb_txn_abort(txn);
         return status;

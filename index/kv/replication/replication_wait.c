@@ -281,6 +281,7 @@ sdb_status sdb_txn_commit_async(sdb_txn *txn, sdb_outcome_fn done, void *context
     sdb_db *db;
 
     if (!txn) return FAIL(SDB_INVALID, "sdb_txn_commit_async: txn is NULL");
+    if (done && txn_is_lent(txn)) return sdb_txn_commit(txn);
     db = txn->db;
     status = done ? sdb__txn_before_commit(txn)
                   : FAIL(SDB_INVALID, "sdb_txn_commit_async: done is NULL");

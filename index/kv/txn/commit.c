@@ -31,6 +31,9 @@
  * kills the handle too. An owner that finds itself deposed after the append applies nothing, and
  * its successor's recovery decides the outcome.
  *
+ * Only validation returns a positive status: SDB_NOTFOUND for a dropped keyspace, or SDB_EXISTS.
+ * A transaction's commit reports the former as SDB_CONFLICT or SDB_BUSY (txn.c).
+ *
  * Log order, commit numbers and the order of each key's changes agree, since one lock fixes them.
  * A commit is visible before this log is synced. Nothing that depends on it can become durable
  * first, because the log is in order (early lock release: DeWitt et al. 1984, Johnson et al. 2010).
@@ -125,6 +128,12 @@ struct pipeline {
     enum { VERSIONS_UNDECIDED, VERSIONS_KEPT, VERSIONS_SKIPPED } versions;
 };
 
+/* The file system reports a missing directory or an existing file with a positive status. */
+static sdb_status as_write_failure(sdb_status status)
+{
+    return status > SDB_OK ? sdb__status_add(SDB_READONLY, "not committed") : status;
+}
+
 /* ---- admit -------------------------------------------------------------------------------- */
 
 struct extent_writer {
@@ -170,8 +179,8 @@ static void drop_extents(sdb_db *db, const struct prepared *extents)
 sdb_status sdb__commit_admit(sdb_db *db)
 {
     if (!db->is_memory && !atomic_load_explicit(&db->wal, memory_order_acquire))
-        TRY(sdb__commit_create_log(db));
-    TRY(sdb__db_wait_for_log(db));
+        TRY(as_write_failure(sdb__commit_create_log(db)));
+    TRY(as_write_failure(sdb__db_wait_for_log(db)));
     sdb__lsm_slow_down(db);
     return SDB_OK;
 }
@@ -262,7 +271,7 @@ static sdb_status log_commit(struct pipeline *p)
     if (db->host)
         TRY(sdb__host_before_log(db, options->writes ? options->writes : p->body.sets[0],
                                  options->durability, options->tells_host));
-    TRY(sdb__commit_append(c, &p->body, &p->lsn));
+    TRY(as_write_failure(sdb__commit_append(c, &p->body, &p->lsn)));
     return db->host ? sdb__host_after_log(db, p->lsn) : SDB_OK;
 }
 
@@ -427,7 +436,9 @@ static sdb_status run_locked_stages(struct pipeline *p)
     ASSERT_HELD(&db->commit_lock);
     if (writes && (writes->count >= LARGE_COMMIT_OPS || writes->spill))
         sdb__commit_note_large(db);
-    status = validate(p);
+    const sdb_status verdict = validate(p);
+
+    status = verdict;
     commit_close_snapshot(db, c->options);
     must_announce = status == SDB_OK && db->host && !c->kind->is_replicated &&
                     sdb__latest_withdraw(db->host, writes);
@@ -435,6 +446,7 @@ static sdb_status run_locked_stages(struct pipeline *p)
     if (status == SDB_OK) status = log_commit(p);
     if (status == SDB_OK || (p->body.set_count && MUTANT(applied_though_not_logged)))
         status = apply(p);
+    assert(status <= SDB_OK || (status == verdict && status != SDB_END));
     publish(p, status);
     if (must_announce) sdb__latest_announce(db->host);
     if (db_has_large_commit(db)) end_large_commit(db);

@@ -175,6 +175,8 @@ static inline sdb_status begin(sdb_db *db, unsigned flags, sdb_txn *like, sdb_tx
     if (!txn->has_snapshot) txn->snapshot.now_ms = 0;
     txn->cursors = NULL;
     txn->hooks = NULL;
+    txn->owner = NULL;
+    txn->must_abort = false;
     txn->writes.indexed = !(flags & SDB_TXN_BATCH);
     begin_reads(txn);
     if (db->host && flags && txn->has_snapshot) sdb__host_publish_writer(txn);
@@ -204,6 +206,12 @@ sdb_status sdb__txn_twin(sdb_txn *txn, sdb_txn **out)
     return SDB_OK;
 }
 
+void sdb__txn_set_owner(sdb_txn *txn, const struct txn_owner *owner, void *context)
+{
+    txn->owner = owner;
+    txn->owner_context = context;
+}
+
 static void note_abort(const sdb_txn *txn)
 {
     if (txn->writes.count && db_is_replicated(txn->db))
@@ -216,6 +224,10 @@ void sdb_txn_abort(sdb_txn *txn)
     sdb_db *db;
 
     if (!txn || txn->db->inherited) return;
+    if (txn_is_lent(txn)) {
+        if (!txn->owner->abort(txn->owner_context)) txn->must_abort = true;
+        return;
+    }
     db = txn->db;
     hooks = txn->hooks;
     sdb__cursors_orphan(txn);
@@ -236,6 +248,14 @@ static sdb_status tidy(sdb_db *db)
         db->guest)
         return SDB_OK;
     return sdb__keyspaces_tidy(db) == SDB_OK || sdb__db_alive(db) == SDB_OK ? SDB_OK : SDB_IO;
+}
+
+sdb_status sdb__txn_lost_keyspace(const sdb_txn *txn)
+{
+    if (txn->flags & SDB_TXN_BATCH)
+        return sdb__status_add(SDB_BUSY, "not committed; open the keyspace again and retry");
+    atomic_fetch_add_explicit(&txn->db->conflicts, 1, memory_order_relaxed);
+    return sdb__status_add(SDB_CONFLICT, "not committed; open the keyspace again and retry");
 }
 
 sdb_status sdb__txn_commit_writes(sdb_txn *txn, struct commit_options *options)
@@ -311,12 +331,22 @@ sdb_status sdb__txn_commit_with(sdb_txn *txn, struct commit_options *with)
     }
     status = txn->writes.count ? commit_writes(txn, with ? with : &(struct commit_options){0})
                                : commit_reads(txn, with);
-    return status == SDB_END && with && with->pending ? status : finish(txn, status);
+    if (status == SDB_END && with && with->pending) return status;
+    /* A guest's status comes from another process, which may run another release. */
+    assert(status <= SDB_OK || status == SDB_NOTFOUND || db->guest);
+    return finish(txn, status > SDB_OK ? sdb__txn_lost_keyspace(txn) : status);
 }
 
 static inline sdb_status before_commit(sdb_txn *txn)
 {
-    if (txn->hooks && !txn->db->inherited) TRY(sdb__txn_hooks_before(txn, TXN_BEFORE_COMMIT));
+    if (txn->must_abort)
+        return FAIL(SDB_CANCELLED, "the transaction was rolled back, because sdb_txn_abort was "
+                                   "called on it while an SQL statement was running");
+    if (txn->hooks && !txn->db->inherited) {
+        const sdb_status status = sdb__txn_hooks_before(txn, TXN_BEFORE_COMMIT);
+
+        TRY(status == SDB_NOTFOUND ? sdb__txn_lost_keyspace(txn) : status);
+    }
     if ((txn->db->options.flags & SDB_OPEN_TAKE_TURNS) && txn->writes.count)
         TRY(sdb__turn_begin_txn(txn));
     return atomic_load_explicit(&txn->db->has_commit_hooks, memory_order_relaxed)
@@ -333,6 +363,7 @@ sdb_status sdb_txn_commit(sdb_txn *txn)
     sdb_status status;
 
     if (!txn) return FAIL(SDB_INVALID, "sdb_txn_commit: txn is NULL");
+    if (txn_is_lent(txn)) return txn->owner->commit(txn->owner_context, NULL);
     status = before_commit(txn);
     if (status == SDB_OK) return sdb__txn_commit_with(txn, NULL);
     sdb_txn_abort(txn);
@@ -510,40 +541,14 @@ sdb_status sdb_txn_run(sdb_db *db, unsigned flags, sdb_txn_fn fn, void *context,
     return sdb__txn_try(run_once, &attempt, timeout_ms);
 }
 
-sdb_status sdb_savepoint_set(sdb_txn *txn, uint64_t *out_savepoint)
-{
-    if (!txn || !out_savepoint)
-        return FAIL(SDB_INVALID, "sdb_savepoint_set: an argument is NULL");
-    if (txn->db->inherited) return sdb__db_alive(txn->db);
-    if (txn->hooks) TRY(sdb__txn_hooks_before(txn, TXN_BEFORE_SAVEPOINT));
-    return sdb__writes_mark(&txn->writes, out_savepoint);
-}
-
-void sdb__savepoint_release(sdb_txn *txn, uint64_t savepoint)
-{
-    sdb__writes_unmark(&txn->writes, savepoint);
-}
-
-uint64_t sdb__txn_rollbacks(const sdb_txn *txn)
-{
-    return txn->rollbacks;
-}
-
-sdb_status sdb_savepoint_rollback(sdb_txn *txn, uint64_t savepoint)
-{
-    if (!txn) return FAIL(SDB_INVALID, "sdb_savepoint_rollback: txn is NULL");
-    if (txn->db->inherited) return sdb__db_alive(txn->db);
-    TRY(sdb__writes_rollback(&txn->writes, savepoint));
-    txn->rollbacks++;
-    if (txn->claims) sdb__claims_end(txn, savepoint, false);
-    if (txn->remote.has_claims) /* if this fails, they only last longer */
-        ASIDE(sdb__guest_claim(txn, NULL, CLAIM_RELEASE, savepoint));
-    sdb__cursors_unsettle(txn);
-    if (txn->hooks) sdb__txn_hooks_after(txn->hooks, TXN_AFTER_ROLLBACK);
-    return SDB_OK;
-}
-
 /* ---- changes ------------------------------------------------------------------------------ */
+
+/* Whether the transaction still sees a dropped keyspace whose name another one has taken. */
+static bool is_replaced_since(const sdb_txn *txn, const sdb_keyspace *keyspace)
+{
+    return atomic_load(&keyspace->dropped) > txn->snapshot.commit &&
+           sdb__keyspace_by_name(txn->db, keyspace->name);
+}
 
 sdb_status sdb__txn_may_change(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key,
                                sdb_slice value)
@@ -574,9 +579,10 @@ sdb_status sdb__txn_may_change(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice k
         (status = sdb__txn_keyspace_state(txn, keyspace)) != SDB_END)
         return status;
     status = sdb__keyspace_alive(keyspace);
-    if (status != SDB_OK && txn && txn->has_snapshot && !id_is_provisional(keyspace->tree.id))
-        TRY(sdb__claim_judge(txn, keyspace));
-    return status;
+    if (status == SDB_OK || !txn || !txn->has_snapshot || id_is_provisional(keyspace->tree.id))
+        return status;
+    TRY(sdb__claim_judge(txn, keyspace));
+    return is_replaced_since(txn, keyspace) ? SDB_OK : status; /* the commit will conflict */
 }
 
 /* A change without a transaction: a batch of its own, which lives on the stack if it is small. */

@@ -7,7 +7,12 @@
 
 /* sdb_txn_commit after the hooks have written. `with` may be NULL. */
 SDB_MUST_USE sdb_status sdb__txn_commit_with(sdb_txn *txn, struct commit_options *with);
-/* Its central part, which closes the snapshot but does not end the transaction. */
+/*
+ * The status of a commit that has found one of its keyspaces dropped: SDB_CONFLICT, or SDB_BUSY for
+ * a batch. It keeps the current message as the cause.
+ */
+SDB_MUST_USE sdb_status sdb__txn_lost_keyspace(const sdb_txn *txn);
+/* The central part of a commit, which closes the snapshot but does not end the transaction. */
 SDB_MUST_USE sdb_status sdb__txn_commit_writes(sdb_txn *txn, struct commit_options *options);
 
 /*

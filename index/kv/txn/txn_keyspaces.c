@@ -322,9 +322,9 @@ sdb_status sdb_txn_keyspace_rename(sdb_txn *txn, sdb_keyspace *keyspace, const c
     if (!txn || !keyspace || !name)
         return FAIL(SDB_INVALID, "sdb_txn_keyspace_rename: an argument is NULL");
     TRY(check_droppable(txn, keyspace));
-    TRY(sdb_savepoint_set(txn, &savepoint));
+    TRY(sdb__savepoint_set(txn, &savepoint));
     status = move_keyspace(txn, keyspace, name, &renamed);
-    if (status != SDB_OK) TRY(sdb_savepoint_rollback(txn, savepoint));
+    if (status != SDB_OK) TRY(sdb__savepoint_rollback(txn, savepoint));
     sdb__savepoint_release(txn, savepoint);
     if (status == SDB_OK && out_keyspace) *out_keyspace = renamed;
     return status;

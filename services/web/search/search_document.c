@@ -12,6 +12,7 @@
 #include "engine/text/calendar.h"
 #include "engine/text/utf8.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/txn_owner.h"
 #include "services/web/search/search_vector.h"
 
 enum { NESTING_MAX = 16, DOCUMENT_MAX = 64 << 20 };
@@ -256,9 +257,9 @@ static sdb_status write_atomically(sdb_txn *txn, sdb_txn_fn fn, struct document_
     sdb_status status;
 
     if (!txn) return sdb_txn_run(call->index->db, SDB_TXN_WRITE, fn, call, 0);
-    TRY(sdb_savepoint_set(txn, &savepoint));
+    TRY(sdb__savepoint_set(txn, &savepoint));
     status = fn(txn, call);
-    if (status != SDB_OK) ASIDE(sdb_savepoint_rollback(txn, savepoint));
+    if (status != SDB_OK) ASIDE(sdb__savepoint_rollback(txn, savepoint));
     sdb__savepoint_release(txn, savepoint);
     return status;
 }

@@ -281,7 +281,7 @@ START_TEST(dropped_keyspace_is_read_by_those_who_began_before)
     OK(sdb_keyspace_drop(keyspace));
     OK(sdb_get(before, keyspace, TEXT("k"), &value));
     ck_assert(kv_is(value, "old"));
-    SAYS(sdb_txn_commit(writer), SDB_NOTFOUND, "dropped");
+    SAYS(sdb_txn_commit(writer), SDB_CONFLICT, "dropped");
     after = begin(SDB_TXN_WRITE);
     IS(sdb_get(after, keyspace, TEXT("k"), &value), SDB_NOTFOUND);
     IS(sdb_put(after, keyspace, TEXT("k"), TEXT("v")), SDB_NOTFOUND);

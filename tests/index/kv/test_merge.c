@@ -591,7 +591,7 @@ START_TEST(merges_are_refused_like_other_changes)
     batch = begin(SDB_TXN_BATCH);
     append(batch, "k", "w");
     OK(sdb_keyspace_drop(keyspace));
-    IS(sdb_txn_commit(batch), SDB_NOTFOUND);
+    IS(sdb_txn_commit(batch), SDB_BUSY);
     IS(sdb_merge(NULL, keyspace, SDB_MERGE_APPEND, TEXT("k"), TEXT("v")), SDB_NOTFOUND);
 }
 END_TEST

@@ -95,7 +95,7 @@ START_TEST(batch_is_refused_if_a_keyspace_was_dropped)
 
     for (unsigned n = 0; n < 100; n++) put(txn, n == 70 || _i ? dropped : kept, shapes, n, n);
     OK(sdb_keyspace_drop(dropped));
-    IS(sdb_txn_commit(txn), SDB_NOTFOUND);
+    IS(sdb_txn_commit(txn), SDB_BUSY);
     kv_expect(kept, "00000000", NULL);
     OK(sdb_close(db));
     sdb__io_free(disk);

@@ -223,7 +223,7 @@ static void write_in_a_transaction(struct walker *w)
     if (below(w, 8) == 0)
         sdb_txn_abort(txn);
     else
-        (void)ALLOW(sdb_txn_commit(txn), SDB_CONFLICT, SDB_NOTFOUND, SDB_LIMIT);
+        (void)ALLOW(sdb_txn_commit(txn), SDB_CONFLICT, SDB_LIMIT);
 }
 
 static void write_a_batch(struct walker *w)
@@ -233,7 +233,7 @@ static void write_a_batch(struct walker *w)
     MUST(sdb_txn_begin(db, SDB_TXN_BATCH, &txn));
     for (uint64_t left = below(w, 10) ? 4 : 400; left; left--) change_something(w, txn, true);
     sdb_txn_set_durability(txn, SDB_DURABILITY_NONE);
-    (void)ALLOW(sdb_txn_commit(txn), SDB_NOTFOUND, SDB_LIMIT);
+    (void)ALLOW(sdb_txn_commit(txn), SDB_BUSY, SDB_LIMIT);
 }
 
 static sdb_status run_once(sdb_txn *txn, void *context)
@@ -286,7 +286,7 @@ static void load_some(struct walker *w, sdb_keyspace *keyspace)
     else if (failed)
         ck_assert_int_eq(sdb_load_commit(load), SDB_INVALID);
     else
-        (void)ALLOW(sdb_load_commit(load), SDB_NOTFOUND, SDB_CONFLICT);
+        (void)ALLOW(sdb_load_commit(load), SDB_CONFLICT);
 }
 
 static void note_step(void *context, const sdb_step *step)

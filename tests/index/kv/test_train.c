@@ -276,7 +276,7 @@ START_TEST(a_load_keeps_the_dictionaries_of_its_tables)
     OK(sdb_keyspace_drop(loaded));
     for (int i = 0; i < 3; i++) OK(sdb_checkpoint(db));
     OK(sdb__sim_clone(io, 1, &crashed));
-    SAYS(sdb_load_commit(load), SDB_NOTFOUND, "has been dropped");
+    SAYS(sdb_load_commit(load), SDB_CONFLICT, "has been dropped");
     for (int i = 0; i < 3; i++) OK(sdb_checkpoint(db));
     ck_assert_uint_eq(db->dict_count, 0);
     kv_check_sound(db);

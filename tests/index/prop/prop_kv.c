@@ -165,8 +165,10 @@ static void expect_verdict(struct world *w, const struct view *view, bool blind,
     }
     switch (status) {
     case SDB_OK: ck_assert_msg(verdict.ok, "a commit went through that must not"); break;
-    case SDB_CONFLICT: ck_assert_msg(verdict.conflict, "a conflict with nobody"); break;
-    case SDB_NOTFOUND: ck_assert_msg(verdict.notfound, "no keyspace was dropped"); break;
+    case SDB_CONFLICT:
+        ck_assert_msg(verdict.conflict || (verdict.notfound && !blind), "a conflict with nobody");
+        break;
+    case SDB_BUSY: ck_assert_msg(verdict.notfound && blind, "no keyspace was dropped"); break;
     default: ck_abort_msg("commit: %s (%s)", sdb_status_name(status), sdb_errmsg());
     }
     w->conflicts += status == SDB_CONFLICT;
@@ -247,6 +249,18 @@ static void get_copy(struct world *w)
     ck_assert_uint_eq(size, wanted == SDB_NOTFOUND ? 77 : value.size);
 }
 
+/* A transaction may still write to a keyspace that was replaced after it began. `a` may be NULL. */
+static bool refuses_writes(const struct world *w, const struct actor *a, const struct generation *g)
+{
+    if (!g->dropped || !a || is_batch(a) || a->view.snapshot >= g->dropped) return g->dropped != 0;
+    for (unsigned i = 0; i < w->model.generation_count; i++) {
+        const struct generation *other = &w->model.generations[i];
+
+        if (!other->dropped && strcmp(other->name, g->name) == 0) return false;
+    }
+    return true;
+}
+
 static void put(struct world *w, struct actor *a, bool insert)
 {
     unsigned g = world_pick_generation(w), key = world_pick_key(w);
@@ -257,7 +271,7 @@ static void put(struct world *w, struct actor *a, bool insert)
 
     if (a->flags == SDB_TXN_READ)
         wanted = SDB_READONLY;
-    else if (generation->dropped)
+    else if (refuses_writes(w, a, generation))
         wanted = SDB_NOTFOUND;
     else if (insert && is_batch(a))
         wanted = SDB_INVALID;
@@ -279,10 +293,11 @@ static void del(struct world *w, struct actor *a)
 
     if (a->flags == SDB_TXN_READ)
         wanted = SDB_READONLY;
-    else if (generation->dropped ||
+    else if (refuses_writes(w, a, generation) ||
              (!is_batch(a) && !model_see(&w->model, &a->view, g, key).present))
         wanted = SDB_NOTFOUND;
-    if (wanted != SDB_READONLY && !generation->dropped && !is_batch(a)) look(w, a, g, key, false);
+    if (wanted != SDB_READONLY && !refuses_writes(w, a, generation) && !is_batch(a))
+        look(w, a, g, key, false);
     IS(sdb_del(a->txn, generation->handle, w->model.universe.keys[key]), wanted);
     if (wanted == SDB_OK) view_change(&a->view, g, key, (struct model_value){0});
 }
@@ -293,7 +308,7 @@ static void merge(struct world *w, struct actor *a)
     unsigned g = world_pick_generation(w), key = world_pick_key(w);
     const struct generation *generation = &w->model.generations[g];
     struct model_value operand = pick_value(w);
-    sdb_status wanted = generation->dropped ? SDB_NOTFOUND : SDB_OK;
+    sdb_status wanted = refuses_writes(w, a, generation) ? SDB_NOTFOUND : SDB_OK;
     struct view view = {0};
     uint8_t room[KV_OPERAND];
     sdb_slice bytes = kv_operand(room, operand.seed, operand.size);
@@ -323,7 +338,7 @@ static void del_range(struct world *w, struct actor *a)
     none = range_is_empty(&range);
     if (a && a->flags == SDB_TXN_READ)
         wanted = SDB_READONLY;
-    else if (generation->dropped)
+    else if (refuses_writes(w, a, generation))
         wanted = SDB_NOTFOUND;
     IS(sdb_del_range(a ? a->txn : NULL, generation->handle, &range), wanted);
     memset(room, 0x55, sizeof room); /* the range was copied */

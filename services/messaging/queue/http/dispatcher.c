@@ -18,6 +18,7 @@
 #include "engine/base/status.h"
 #include "engine/net/list.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/txn_owner.h"
 #include "services/messaging/queue/store/mq.h"
 #include "services/core/server_parts.h"
 #include "services/core/settings.h"
@@ -285,12 +286,12 @@ static sdb_status record_delivery(struct mq *mq, struct delivery *delivery)
         uint64_t savepoint;
         sdb_status status;
 
-        TRY(sdb_savepoint_set(mq->txn, &savepoint));
+        TRY(sdb__savepoint_set(mq->txn, &savepoint));
         status = store_outcome(mq, delivery, true);
         if (status == SDB_OK) sdb__savepoint_release(mq->txn, savepoint);
         if (status == SDB_OK || status == SDB_CONFLICT) return status;
         set_outcome(delivery, OUTBOX_RETRY, SDB_MQ_BACKOFF, sdb_errmsg());
-        TRY(sdb_savepoint_rollback(mq->txn, savepoint));
+        TRY(sdb__savepoint_rollback(mq->txn, savepoint));
     }
     return store_outcome(mq, delivery, false);
 }

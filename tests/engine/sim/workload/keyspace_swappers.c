@@ -125,8 +125,8 @@ static bool use_ledger(struct client *client, sdb_status (*work)(struct ledger *
     client_sleep(client, hold_ns);
     status = read_counter(&l, "g", false, &l.generation);
     if (status == SDB_OK) status = work(&l);
-    if (status == SDB_OK && flags) status = sdb_txn_commit(l.txn);
-    else sdb_txn_abort(l.txn);
+    if (status == SDB_OK && flags) return SUCCEEDS(client, sdb_txn_commit(l.txn));
+    sdb_txn_abort(l.txn);
     /* Another transaction may have dropped the keyspace, or taken the name. */
     if (work == change_keyspace && status > SDB_OK) return false;
     return succeeds(client, "a transaction on the ledger", status);

@@ -184,9 +184,94 @@ START_TEST(concurrent_changes_conflict)
         OK(sdb_txn_keyspace_drop(txn, a));
         IS(sdb_txn_commit(txn), is_prepared ? SDB_CONFLICT : SDB_OK);
         if (is_prepared) OK(sdb_prepared_commit(h.db, "p"));
-        else IS(sdb_txn_commit(writer), SDB_NOTFOUND);
+        else IS(sdb_txn_commit(writer), SDB_CONFLICT);
     }
     handles_close(&h);
+}
+END_TEST
+
+static void replace_keyspace(sdb_db *db, const char *name)
+{
+    sdb_txn *txn = kv_begin(db, SDB_TXN_WRITE);
+    sdb_keyspace *old;
+
+    OK(sdb_txn_keyspace_open(txn, name, &old));
+    OK(sdb_txn_keyspace_drop(txn, old));
+    (void)create_in(txn, name);
+    OK(sdb_txn_commit(txn));
+}
+
+START_TEST(a_commit_that_loses_its_keyspace_can_be_retried)
+{
+    enum { PLAIN, SERIALIZABLE, BATCH, PREPARED, KINDS };
+    static const unsigned flags[KINDS] = {SDB_TXN_WRITE, SDB_TXN_WRITE | SDB_TXN_SERIALIZABLE,
+                                          SDB_TXN_BATCH, SDB_TXN_WRITE};
+    struct handles h;
+
+    handles_open(&h, _i);
+    for (int round = 0; round < 2 * KINDS; round++) {
+        sdb_keyspace *a = kv_keyspace(h.db, "a"), *kept = kv_keyspace(h.db, "kept");
+        const int kind = round % KINDS;
+        sdb_txn *txn = kv_begin(h.db, flags[kind]);
+
+        OK(sdb_put(txn, kept, TEXT("k"), TEXT("lost")));
+        OK(sdb_merge(txn, a, SDB_MERGE_APPEND, TEXT("k"), TEXT("lost")));
+        if (round < KINDS) replace_keyspace(h.other, "a");
+        else OK(sdb_keyspace_drop(kv_keyspace(h.other, "a")));
+        SAYS(kind == PREPARED ? sdb_txn_prepare(txn, "p") : sdb_txn_commit(txn),
+             kind == BATCH ? SDB_BUSY : SDB_CONFLICT, "dropped");
+        kv_expect(kept, "k", NULL);
+    }
+    handles_close(&h);
+}
+END_TEST
+
+struct racing_writer {
+    struct handles handles;
+    bool swaps_first;
+    int runs;
+};
+
+static sdb_status write_beside_a_swap(sdb_txn *txn, void *context)
+{
+    struct racing_writer *w = context;
+    const bool swaps = w->runs++ == 0;
+    sdb_keyspace *a;
+
+    if (swaps && w->swaps_first) replace_keyspace(w->handles.other, "a");
+    OK(sdb_txn_keyspace_open(txn, "a", &a));
+    OK(sdb_put(txn, a, TEXT("k"), TEXT("v")));
+    if (swaps && !w->swaps_first) replace_keyspace(w->handles.other, "a");
+    return SDB_OK;
+}
+
+START_TEST(a_writer_beside_a_swap_runs_again)
+{
+    struct racing_writer w = {.swaps_first = _i / 2};
+
+    handles_open(&w.handles, _i % 2);
+    (void)kv_keyspace(w.handles.db, "a");
+    OK(sdb_txn_run(w.handles.db, SDB_TXN_WRITE, write_beside_a_swap, &w, 0));
+    ck_assert_int_eq(w.runs, 2);
+    kv_expect(kv_keyspace(w.handles.other, "a"), "k", "v");
+    handles_close(&w.handles);
+}
+END_TEST
+
+START_TEST(a_commit_without_its_directory_fails)
+{
+    struct kv_folder folder;
+    sdb_db *db;
+
+    kv_folder_make(&folder);
+    OK(sdb_open(kv_in(&folder, "a"), NULL, &db));
+    (void)kv_keyspace(db, "a");
+    OK(sdb_close(db));
+    OK(sdb_open(kv_in(&folder, "a"), NULL, &db));
+    kv_folder_remove(&folder);
+    SAYS(sdb_put(NULL, kv_keyspace(db, "a"), TEXT("k"), TEXT("v")), SDB_READONLY, "not committed");
+    kv_expect(kv_keyspace(db, "a"), "k", NULL);
+    OK(sdb_close(db));
 }
 END_TEST
 
@@ -327,6 +412,9 @@ void add_keyspace_cases(TCase *cases)
     tcase_add_loop_test(cases, a_swap_keeps_options_expiries_and_older_snapshots, 0, MODES);
     tcase_add_loop_test(cases, a_savepoint_undoes_creates_and_drops, 0, 2);
     tcase_add_loop_test(cases, concurrent_changes_conflict, 0, 2);
+    tcase_add_loop_test(cases, a_commit_that_loses_its_keyspace_can_be_retried, 0, 2);
+    tcase_add_loop_test(cases, a_writer_beside_a_swap_runs_again, 0, 4);
+    tcase_add_test(cases, a_commit_without_its_directory_fails);
     tcase_add_loop_test(cases, what_is_unsupported_is_refused_by_name, 0, 2);
     tcase_add_loop_test(cases, a_fault_leaves_all_changes_or_none, 0, 2);
     tcase_add_test(cases, aborted_creates_keep_no_memory);
