@@ -133,9 +133,10 @@ static sdb_status note_parent(struct references *r, const struct value *key,
                               const struct value *changed, bool may_act)
 {
     const struct reference *ref = r->link.reference;
-    const uint8_t action = !may_act  ? ACTION_NONE
-                           : changed ? ref->actions.on_update : ref->actions.on_delete;
     struct sdb_sql *sql = r->run->sql;
+    const uint8_t action = !may_act || !session_has(sql, SDB_FEATURE_FOREIGN_KEY_ACTIONS)
+                               ? ACTION_NONE
+                               : changed ? ref->actions.on_update : ref->actions.on_delete;
     bool is_complete = false;
     sdb_status status;
 
