@@ -58,6 +58,7 @@ struct sdb_stmt {
     unsigned row;              /* the present one, in its batch */
     const struct value *present; /* or of `returned` */
     unsigned want;
+    bool reads_single_rows;    /* stmt_read_ahead.h */
     struct arena texts;        /* made for sdb_stmt_text */
     /* Access methods (method/instance.h). */
     const struct run *caller;  /* a method's query reads in the transactions of this run */

@@ -30,6 +30,7 @@
 #include "sql-lite-frontend/api/inherited.h"
 #include "sql-lite-frontend/api/language.h"
 #include "sql-lite-frontend/api/stmt_plan.h"
+#include "sql-lite-frontend/api/stmt_read_ahead.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/types/type_param.h"
@@ -525,6 +526,7 @@ static sdb_status begin_reading(struct sdb_stmt *s)
      * (docs/engine/processes.md).
      */
     s->want = s->own_txns && s->sql->databases[DATABASE_MAIN].epoch ? ROWS : 1;
+    s->run.reads_single_rows = s->reads_single_rows; /* a new plan has a new run */
     if (!s->rows) return SDB_OK;
     s->rows->count = 0;
     return op_open(s->rows);
@@ -596,7 +598,7 @@ static sdb_status next_row(struct sdb_stmt *s)
     }
     s->row = 0;
     TRY(op_next(s->rows, s->want));
-    if (s->want < ROWS) s->want *= 4;
+    if (s->want < ROWS && !s->reads_single_rows) s->want *= 4;
     return SDB_OK;
 }
 
@@ -667,6 +669,11 @@ sdb_status sdb_stmt_step(sdb_stmt *stmt)
         if (status == SDB_NOTFOUND || status == SDB_EXISTS) status = SDB_INVALID;
     }
     return status;
+}
+
+void sdb__stmt_set_read_ahead(sdb_stmt *stmt, bool reads_ahead)
+{
+    stmt->reads_single_rows = stmt->run.reads_single_rows = !reads_ahead;
 }
 
 void sdb_stmt_reset(sdb_stmt *stmt)

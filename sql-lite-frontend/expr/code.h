@@ -53,6 +53,7 @@ struct run {
     uint64_t runs;                /* how often it was begun: what was found out before is void */
     uint64_t steps;               /* that recursions have begun */
     uint64_t step;                /* the innermost at work: what was made of another is void, too */
+    bool reads_single_rows;       /* scans do not read ahead (api/stmt_read_ahead.h) */
     bool of_step;                 /* what is being made is made of such a step's rows */
     int64_t changes, total_changes, last_rowid;
     int64_t told;                 /* what changes() says: those of the last statement that ended */

@@ -392,7 +392,7 @@ static sdb_status scan_next(struct op *op, unsigned want)
         if (s->filter_count || s->sieve_count) TRY(filter(s));
         s->effort.work += run->work - before;
         s->given += op->count;
-        s->size = next_size(s);
+        s->size = run->reads_single_rows && op->count ? 1 : next_size(s);
         if (op->count) return SDB_OK;
         TRY(run_check(run)); /* many batches may pass before one row does */
     }

@@ -52,20 +52,26 @@ function defineAggregate(connection, name, options) {
   const bigints = check.flag(options, 'safeIntegers', connection.bigints);
   /** @type {Map<number, unknown>} */
   const totals = new Map();
+  /** The results of the windows that have not changed since. @type {Map<number, unknown[]>} */
+  const answers = new Map();
   let lastGroup = 0;
 
   /** @param {number} kind */
   function call(kind) {
     const known = reader.number(), args = reader.list(bigints), group = known || ++lastGroup;
     let total = totals.get(group);
+    const previous = answers.get(group);
+    answers.delete(group);
     if (kind === Callback.FINISH) totals.delete(group);
     // A statement that has failed still finishes its groups.
     if (connection.callbacks.thrown) throw connection.callbacks.thrown.error;
+    if (kind === Callback.FINISH && previous) return previous;
     if (!known) total = typeof start === 'function' ? start() : start;
     const update = kind === Callback.STEP ? step : kind === Callback.INVERSE ? inverse : null;
     const updated = update?.(total, ...args);
     const answer = update ? [group] : [group, result ? result(total) : total];
     if (kind !== Callback.FINISH) totals.set(group, updated === undefined ? total : updated);
+    if (kind === Callback.VALUE) answers.set(group, answer);
     return answer;
   }
 

@@ -180,6 +180,7 @@ sdb_status callback_send(struct session *s, struct wire_reader *out_answer)
     sdb_slice answer = {NULL, 0};
 
     put_tag(&s->callback, TAG_END);
+    s->callback_count++;
     if (!s->is_closing && !s->callback.bytes.is_short) answer = s->call_javascript(s);
     if (out_answer) *out_answer = wire_read(answer);
     if (s->callback.bytes.is_short) return out_of_memory();

@@ -47,6 +47,7 @@ struct session {
     struct slot *slots;
     size_t slot_count;
     bool is_verbose, is_closing, has_failed;
+    uint64_t callback_count;
     bool is_in_background;
     struct wire_writer reply, callback;
     /* Delivers `callback`. The answer lasts until the next callback; it is empty on a failure. */

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "bindings/node/src/node_session.h"
+#include "sql-lite-frontend/api/stmt_read_ahead.h"
 #include "sql-lite-frontend/parse/dialect.h"
 
 enum fetch { FETCH_FIRST, FETCH_NEXT, FETCH_BATCH }; /* as `Fetch` in lib/statement.js */
@@ -254,6 +255,24 @@ static sdb_status put_rows(struct session *s, struct statement *statement, enum 
     return has_more ? SDB_OK : finish(s, statement, code);
 }
 
+static int begin_query(sqlite3_stmt *stmt)
+{
+    sdb__stmt_set_read_ahead(bridge_stmt(stmt), true);
+    return sqlite3_step(stmt);
+}
+
+/* Reading ahead is faster, but a program would notice it if the rows call JavaScript. */
+static int begin_iteration(const struct session *s, sqlite3_stmt *stmt)
+{
+    const uint64_t callbacks_before = s->callback_count;
+
+    sdb__stmt_set_read_ahead(bridge_stmt(stmt), false);
+    const int code = sqlite3_step(stmt);
+
+    sdb__stmt_set_read_ahead(bridge_stmt(stmt), s->callback_count == callbacks_before);
+    return code;
+}
+
 /* slot, fetch, with tables, parameters... -> the columns if they have changed..., as put_rows */
 static sdb_status query(struct session *s, struct wire_reader *in)
 {
@@ -267,7 +286,8 @@ static sdb_status query(struct session *s, struct wire_reader *in)
     fetch = (enum fetch)take_count(in);
     with_tables = take_flag(in);
     PROPAGATE(start(s, statement, in));
-    code = sqlite3_step(statement->stmt);
+    code = fetch == FETCH_NEXT ? begin_iteration(s, statement->stmt)
+                               : begin_query(statement->stmt);
     if (code == SQLITE_ROW && (with_tables || !has_same_names(statement)))
         put_names(s, statement, with_tables);
     put_tag(&s->reply, TAG_END);

@@ -199,3 +199,31 @@ test('the parameters of a table can be joined, and set from each other', t => {
   equal(scalar(db, 'SELECT n FROM total(1, 5) WHERE c = b'), 11);
   equal(scalar(db, 'SELECT y.n FROM total(1, 2, 3) JOIN total y USING (a, b, c)'), 6);
 });
+
+test('an iterator calls JavaScript only for the row that is due', t => {
+  let yielded = 0;
+  const db = open(t).table('naturals', {
+    columns: ['n'],
+    *rows() { for (;;) yield [++yielded]; },
+  });
+  db.function('below7', n => {
+    if (n >= 7) throw new RangeError('too large');
+    return n;
+  });
+  const rows = db.prepare('SELECT below7(n) FROM naturals').pluck().iterate();
+  for (let n = 1; n < 7; n++) deepEqual([rows.next().value, yielded], [n, n]);
+  throws(() => rows.next(), RangeError);
+  db.exec('CREATE TABLE t(n); INSERT INTO t VALUES (1), (2), (3), (7)');
+  const stored = db.prepare('SELECT below7(n) FROM t').pluck().iterate();
+  for (let n = 1; n <= 3; n++) equal(stored.next().value, n);
+  throws(() => stored.next(), RangeError);
+});
+
+test('a window function computes one result for each row', t => {
+  let results = 0;
+  const db = open(t).aggregate('plus', {
+    start: 0, step: (a, b) => a + b, inverse: (a, b) => a - b, result: sum => (results++, sum),
+  });
+  const sql = 'SELECT plus(column1) OVER (ROWS 1 PRECEDING) FROM (VALUES (1), (2), (4))';
+  deepEqual([db.prepare(sql).pluck().all(), results], [[1, 3, 6], 3]);
+});
