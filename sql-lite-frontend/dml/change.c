@@ -543,7 +543,7 @@ sdb_status sdb__change_begin(struct changer *changer)
     again = again && changer->kind == STATEMENT_INSERT && !changer->writer->table->spec;
     TRY(sdb__writer_begin(changer->writer, again));
     if (changer->kind == STATEMENT_INSERT && changer->writer->sequences) /* rows or none */
-        TRY(sdb__number_use(changer->writer, 0));
+        TRY(sdb__number_use(changer->writer, INT64_MIN));
     return SDB_OK;
 }
 

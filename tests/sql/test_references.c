@@ -448,6 +448,8 @@ START_TEST(a_counter_is_stored_when_its_statement_succeeds)
           "SELECT seq FROM sqlite_sequence; DELETE FROM t WHERE id = new.id; END;"
           "INSERT INTO t(n) VALUES (1), (1); COMMIT; SELECT seq FROM seen;"
           "SELECT seq FROM sqlite_sequence", "20;20;22");
+    GIVES("DELETE FROM t; UPDATE sqlite_sequence SET seq = -9; INSERT INTO t VALUES (-7, 1);"
+          "SELECT seq FROM sqlite_sequence", "-7");
 }
 END_TEST
 
