@@ -463,9 +463,13 @@ static bool plan_triggers(struct planner *planner, struct changer *c)
 {
     struct writer *w = c->writer;
     enum conflict conflict = w->conflict;
+    bool replaces = conflict == CONFLICT_REPLACE || w->table->rowid_conflict == CONFLICT_REPLACE;
 
     if (!w->table->triggers) return true;
+    for (const struct index *i = w->table->indexes; i; i = i->next)
+        replaces = replaces || i->conflict == CONFLICT_REPLACE;
     if (planner->run->sql->recursive_triggers && c->kind != STATEMENT_DELETE && !c->is_view &&
+        replaces &&
         sdb__triggers_plan(planner, w, STATEMENT_DELETE, NULL, 0, w->other, &w->removal) != SDB_OK)
         return false;
     if (sdb__triggers_plan(planner, w, (enum statement_kind)c->kind, c->targets, c->target_count,

@@ -462,6 +462,8 @@ START_TEST(triggers_and_actions_share_the_counters_of_their_statement)
     GIVES("DELETE FROM artist WHERE 0; SELECT * FROM sqlite_sequence", "log|0");
     GIVES("DELETE FROM artist; SELECT id FROM log; SELECT * FROM sqlite_sequence", "2;log|2");
     GIVES("DELETE FROM sqlite_sequence; DELETE FROM c; SELECT * FROM sqlite_sequence", "log|0");
+    DO("DELETE FROM sqlite_sequence; PRAGMA recursive_triggers = ON; INSERT INTO c VALUES (NULL);"
+       "SELECT * FROM sqlite_sequence"); /* only REPLACE could fire the trigger */
 }
 END_TEST
 
