@@ -48,6 +48,12 @@ uint8_t *sdb__pool_scrub(struct pager *p, uint8_t *data, struct pack_room **room
 
 /* ---- the padding of extents --------------------------------------------------------------- */
 
+/* An encrypted extent fills its blocks, and its last seal ends the last one. */
+static bool has_padding(const struct pager *p)
+{
+    return sdb__io_cipher(p->options.file) == NULL;
+}
+
 static uint64_t last_block_offset(uint64_t place)
 {
     return place_offset(place) + place_bytes(place) - SPACE_BLOCK;
@@ -58,7 +64,7 @@ sdb_status sdb__pool_clear_last_block(struct pager *p, uint64_t place)
     struct io_queue *queue;
     sdb_status status;
 
-    if (!atomic_load(&p->is_erasing)) return SDB_OK;
+    if (!atomic_load(&p->is_erasing) || !has_padding(p)) return SDB_OK;
     TRY(sdb__pool_queue_get(p, &queue));
     status = sdb__io_write(queue, p->options.file, zero_block, SPACE_BLOCK,
                            last_block_offset(place));
@@ -69,7 +75,7 @@ sdb_status sdb__pool_clear_last_block(struct pager *p, uint64_t place)
 sdb_status sdb__pool_find_padding(struct pager *p, uint64_t place, uint64_t size, bool clears,
                                   bool *out_found)
 {
-    const size_t used = run_stored_bytes(sdb__io_cipher(p->options.file), size) % SPACE_BLOCK;
+    const size_t used = has_padding(p) ? size % SPACE_BLOCK : 0;
     uint8_t block[SPACE_BLOCK] = {0};
     struct io_op op = {.file = p->options.file, .kind = IO_READ, .memory = block,
                        .offset = last_block_offset(place), .size = SPACE_BLOCK};

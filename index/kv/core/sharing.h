@@ -88,6 +88,8 @@ void sdb__share_save_snapshots(sdb_db *db, struct snapshot *cut);
 bool sdb__share_has_snapshot_before(sdb_db *db, uint64_t commit);
 /* Removes the undo files. SDB_END: a snapshot needs one. Under checkpoint_lock. */
 SDB_MUST_USE sdb_status sdb__share_remove_undo(sdb_db *db);
+/* Removes the segments of ended logs that no change stream keeps. True if some remain. */
+bool sdb__streams_keep_old_logs(sdb_db *db);
 bool sdb__share_wants_checkpoint(const sdb_db *db, uint64_t log_bytes);
 /*
  * Opens a snapshot whose commit and time are set (snapshot.c). Unless the caller knows that its

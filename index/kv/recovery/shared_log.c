@@ -13,6 +13,7 @@
 #include "engine/base/status.h"
 #include "index/kv/core/log_folder.h"
 #include "index/kv/core/range_lock.h"
+#include "index/kv/core/sharing.h"
 #include "wal/wal_internal.h"
 
 /* A visit to each segment of one log, or to each retained one. */
@@ -191,4 +192,21 @@ sdb_status sdb__streams_skip(sdb_db *db, uint64_t log_id, uint64_t *lsn)
     sdb__io_close(v.segment.file);
     *lsn = v.segment.first_lsn;
     return SDB_OK;
+}
+
+static sdb_status stop_at_any(struct segment_visit *v)
+{
+    sdb__io_close(v->segment.file);
+    return SDB_END;
+}
+
+bool sdb__streams_keep_old_logs(sdb_db *db)
+{
+    struct segment_visit v = {.db = db, .visit = stop_at_any};
+
+    if (!db->inode) return false;
+    sdb__streams_tidy(db);
+    const sdb_status status = visit_segments(&v);
+
+    return status != SDB_OK && status != SDB_NOTFOUND;
 }

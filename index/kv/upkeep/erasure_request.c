@@ -219,6 +219,7 @@ static sdb_status erase_files(sdb_db *db, enum erasure_delay *delay)
     status = sdb__pager_erase_free(db->pager);
     TRY(status == SDB_IO ? sdb__db_kill(db, status) : status);
     TRY(erase_log(db, delay));
+    if (sdb__streams_keep_old_logs(db)) *delay = DELAY_CHANGE_STREAM;
     status = sdb__share_remove_undo(db);
     if (status == SDB_END) *delay = DELAY_TRANSACTION;
     if (!sdb__pager_missed_scrub(db->pager)) return status == SDB_END ? SDB_OK : status;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_erasure.c: secure delete in the key-value store, judged by the bytes of its files. */
+#include <sdb/encryption.h>
 #include <string.h>
 
 #include "engine/base/bytes.h"
@@ -358,6 +359,27 @@ START_TEST(an_erased_file_needs_no_second_full_pass)
 }
 END_TEST
 
+START_TEST(a_full_pass_keeps_encrypted_large_values)
+{
+    static const uint8_t bytes[SDB_RAW_KEY_BYTES] = {1};
+    char value[VALUE_BYTES_MAX] = {0};
+    sdb_encryption_key *key;
+
+    OK(sdb_encryption_key_from_bytes(bytes, sizeof bytes, &key));
+    options.encryption_key = key;
+    sdb_db *db = open_database(false);
+
+    memset(value, '-', sizeof value - 1);
+    kv_put_text(kv_keyspace(db, "k"), "key", value);
+    OK(sdb__erasure_acquire(db));
+    OK(sdb_close(db));
+    db = open_database(false);
+    kv_expect(kv_keyspace(db, "k"), "key", value);
+    OK(sdb_close(db));
+    sdb_encryption_key_free(key);
+}
+END_TEST
+
 START_TEST(what_keeps_deleted_data_is_refused)
 {
     sdb_keyspace_options zstd = {.size = sizeof zstd, .compression = SDB_COMPRESSION_ZSTD};
@@ -392,6 +414,7 @@ int main(void)
     tcase_add_test(cases, a_guest_has_every_owner_erase);
     tcase_add_test(cases, the_work_ends_after_the_last_user);
     tcase_add_test(cases, an_erased_file_needs_no_second_full_pass);
+    tcase_add_test(cases, a_full_pass_keeps_encrypted_large_values);
     tcase_add_test(cases, what_keeps_deleted_data_is_refused);
     suite_add_tcase(suite, cases);
     return kv_main(suite);
