@@ -69,6 +69,7 @@ static const struct secret_case cases[] = {
     {"column drop", TABLE("v TEXT", " ENGINE = COLUMN", "t"), "ALTER TABLE t DROP COLUMN v",
      ALL_TEXTS},
     {"series rows", SERIES("'a', g, t"), DELETE_ODD, ODD_TEXTS},
+    {"series tags", SERIES("t, g, NULL"), DELETE_ODD, ODD_TEXTS},
     {"series drop", SERIES("'a', g, t"), "ALTER TABLE t DROP COLUMN note", ALL_TEXTS},
     {"documents", "CREATE VIRTUAL TABLE t USING collection; INSERT INTO t(command, doc) VALUES "
      "('create_index', '{\"key\": {\"v\": 1}}'), ('create_index', '{\"key\": {\"v\": \"text\"}}');"

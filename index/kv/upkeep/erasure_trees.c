@@ -23,6 +23,7 @@
 
 #define NOTES_BYTES_MAX TUNABLE("erasure_notes_bytes", 4 << 20, 256)
 enum { RESERVE_ERASURE = 64, WAKING_NS = 50000 };
+enum { READER_POLLS = 50, READER_POLL_NS = 1000000 };
 
 /* The head of a note, which the bytes of its bounds follow. */
 struct note {
@@ -202,17 +203,26 @@ static sdb_status erase_all_noted(sdb_db *db)
     return status;
 }
 
+/* Short transactions get a moment to end. So does a guest's, whose end the owner learns later. */
+static bool await_newer_snapshots(sdb_db *db, uint64_t commit)
+{
+    for (unsigned i = 0;; i++) {
+        if (!sdb__share_has_snapshot_before(db, commit) && sdb__snapshot_oldest(db) >= commit)
+            return true;
+        if (i == READER_POLLS) return false;
+        sdb__clock_sleep_ns(READER_POLL_NS);
+    }
+}
+
 /* Frees the old values and trees that no reader needs, and has the next checkpoint drop them. */
 static sdb_status release_unread(sdb_db *db, uint64_t commit, enum erasure_delay *delay)
 {
-    const bool has_guest_readers = sdb__share_has_snapshot_before(db, commit);
-    const uint64_t oldest = sdb__snapshot_oldest(db);
+    const bool has_readers = !await_newer_snapshots(db, commit);
 
-    sdb__versions_prune(&db->versions, oldest);
+    sdb__versions_prune(&db->versions, sdb__snapshot_oldest(db));
     TRY(sdb__keyspaces_tidy(db));
     (void)pthread_mutex_lock(&db->commit_lock);
-    if (has_guest_readers || oldest < commit || atomic_load(&db->unfreed))
-        *delay = DELAY_TRANSACTION;
+    if (has_readers || atomic_load(&db->unfreed)) *delay = DELAY_TRANSACTION;
     for (size_t i = 0; i < db->keyspace_count && !db->guest; i++)
         if (db->keyspaces[i]->lsm && db->keyspaces[i]->lsm->newest->older)
             *delay = DELAY_TRANSACTION;

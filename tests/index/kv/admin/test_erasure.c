@@ -5,6 +5,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
+#include "index/kv/core/sharing.h"
 #include "tests/index/kv/admin/byte_search.h"
 
 static struct kv_folder folder;
@@ -307,6 +308,9 @@ START_TEST(a_guest_has_every_owner_erase)
     put_marker(keyspace, 2);
     expect_delay(guest, "an open transaction"); /* the value is in an undo file */
     sdb_txn_abort(txn);
+    while (sdb__share_has_snapshot_before(owner, sdb__snapshot_visible(owner)) ||
+           sdb__snapshot_oldest(owner) < sdb__snapshot_visible(owner))
+        sdb__clock_sleep_ns(SDB_MS_NS); /* the guest does not wait for the owner to end it */
     expect_erasure(guest, 1);
     put_marker(keyspace, 3);
     expect_erasure(owner, 2);
