@@ -113,9 +113,11 @@ sdb_status sdb__saga_read(struct saga_store *store, sdb_slice key, enum saga_rec
     TRY(sdb_get(store->txn, store->keyspace, key, &value));
     copy->size = 0;
     TRY(sdb__buffer_append(store->allocator, copy, value.data, value.size));
-    if (sdb__saga_decode(kind, (sdb_slice){copy->data, copy->size}, out_record) == SDB_OK)
-        return SDB_OK;
-    return sdb__status_add(SDB_CORRUPT, "key %.*s", (int)key.size, (const char *)key.data);
+    const sdb_status status =
+        sdb__saga_decode(kind, (sdb_slice){copy->data, copy->size}, out_record);
+
+    if (status == SDB_OK) return SDB_OK;
+    return sdb__status_add(status, "key %.*s", (int)key.size, (const char *)key.data);
 }
 
 sdb_status sdb__saga_write(struct saga_store *store, sdb_slice key, enum saga_record kind,

@@ -336,7 +336,7 @@ START_TEST(reads_version_1_and_reports_other_records)
     kv_expect(keyspace, "cA-1", NULL);
     kv_expect(keyspace, "ssent\nA-1", "\0010");
     kv_put_text(keyspace, "mA-1", "\2{}");
-    IS(sdb_notify_cancel(db, NULL, "A-1"), SDB_CORRUPT);
+    SAYS(sdb_notify_cancel(db, NULL, "A-1"), SDB_INVALID, "needs a newer sdb");
 }
 END_TEST
 
