@@ -53,10 +53,10 @@ static bool check_invariants(const struct contention *model, struct connection *
                                        "WHERE parent NOT IN (SELECT id FROM parents)"))
         return false;
     if (violations) sim_fail("%s: a child has no parent", c->client->name);
-    if (!query_integer(c, &violations, "SELECT count(*) FROM notes "
+    if (!query_integer(c, &violations, "SELECT count(*) FROM remarks "
                                        "WHERE parent + 0 NOT IN (SELECT id FROM parents)"))
         return false;
-    if (violations) sim_fail("%s: a note has no parent", c->client->name);
+    if (violations) sim_fail("%s: a remark has no parent", c->client->name);
     return true;
 }
 
@@ -83,8 +83,8 @@ static void add_child(struct contention *model, struct connection *c)
     model->tickets[model->ticket_count++] = id;
 }
 
-/* The parent's id was read earlier, so only the foreign key protects the notes. */
-static void add_notes(struct connection *c, unsigned parent)
+/* The parent's id was read earlier, so only the foreign key protects the remarks. */
+static void add_remarks(struct connection *c, unsigned parent)
 {
     const struct statement commit = {"COMMIT", .expected_error = SDB_CONSTRAINT};
     int64_t id;
@@ -92,9 +92,9 @@ static void add_notes(struct connection *c, unsigned parent)
     if (query_integer(c, &id, "SELECT coalesce(max(id), 0) FROM parents WHERE name = 'p%u'",
                       parent) &&
         run_sql(c, "BEGIN") == SDB_OK &&
-        run_sql(c, "INSERT INTO notes VALUES ('%s%" PRId64 "')", sim_below(2) ? "0" : "", id) ==
+        run_sql(c, "INSERT INTO remarks VALUES ('%s%" PRId64 "')", sim_below(2) ? "0" : "", id) ==
             SDB_OK &&
-        run_sql(c, "INSERT INTO notes VALUES ('%" PRId64 ".0')", id) == SDB_OK)
+        run_sql(c, "INSERT INTO remarks VALUES ('%" PRId64 ".0')", id) == SDB_OK)
         (void)run_statement(c, &commit);
     if (c->sql) roll_back(c);
 }
@@ -120,7 +120,7 @@ static void contend(struct worker *worker)
     case 4:
     case 5: add_child(model, c); break;
     case 6:
-    case 7: add_notes(c, parent); break;
+    case 7: add_remarks(c, parent); break;
     default: increment(model, c);
     }
 }
@@ -144,9 +144,9 @@ static void *create_contention(struct client *client)
                          "CREATE TABLE parents(id INTEGER PRIMARY KEY, name TEXT UNIQUE);"
                          "CREATE TABLE children(id INTEGER PRIMARY KEY AUTOINCREMENT,"
                          "  parent INT REFERENCES parents ON DELETE CASCADE);"
-                         "CREATE TABLE notes(parent TEXT REFERENCES parents ON DELETE CASCADE"
+                         "CREATE TABLE remarks(parent TEXT REFERENCES parents ON DELETE CASCADE"
                          "  DEFERRABLE INITIALLY DEFERRED);"
-                         "CREATE INDEX notes_parent ON notes(parent);"
+                         "CREATE INDEX remarks_parent ON remarks(parent);"
                          "CREATE INDEX children_parent ON children(parent); COMMIT",
                          NULL, NULL));
     sdb_sql_close(sql);
