@@ -407,10 +407,12 @@ static sdb_status write_alone(void *context, bool *out_again)
     if (status == SDB_OK || s->failed) {
         status = sdb__session_may_commit(sql, s->run.txns);
         *out_again = status == SDB_OK;
-        if (status == SDB_OK)
+        if (status == SDB_OK) {
             status = commit_alone(s, base, stirred);
-        else
+        } else {
             s->failed = false;
+            s->run.broken = CONFLICT_ABORT; /* not even the rows of OR FAIL stay */
+        }
     }
     if (status != SDB_OK) sdb__txns_abort(s->run.txns);
     sdb__methods_end_txn(sql, status == SDB_OK);

@@ -17,6 +17,7 @@ struct step {
 
 struct triggers {
     struct triggers *next;
+    const struct trigger *trigger;
     struct run *run;
     enum trigger_time time;
     struct code *when;
@@ -138,6 +139,7 @@ static sdb_status plan_one(struct planner *planner, struct writer *w, const stru
                 old + w->table->column_count);
     TRY(own.status);
     r.row = over;
+    t->trigger = trigger;
     t->run = planner->run;
     t->time = (enum trigger_time)trigger->time;
     t->eval = (struct eval){planner->run, {.allocator = planner->run->allocator}};
@@ -198,7 +200,7 @@ sdb_status sdb__triggers_plan(struct planner *planner, struct writer *writer,
         **out = (struct triggers){.run = planner->run, .time = (enum trigger_time)t->time,
                                   .again = with_one(planner, planner->firing, t), .old = old,
                                   .conflict = writer->conflict, .planner = planner,
-                                  .writer = writer};
+                                  .writer = writer, .trigger = t};
         TRY(planner->p->status);
         if (!is_among(planner->planned, t)) {
             planner->planned = with_one(planner, planner->planned, t);
@@ -251,11 +253,16 @@ static sdb_status run_one(struct triggers *t)
     struct run *run = t->run;
     struct sdb_sql *sql = run->sql;
     const int64_t changes = run->changes, told = run->told, last_rowid = run->last_rowid;
+    const struct firing firing = {sql->firing, t->trigger};
     sdb_status status;
 
+    /* A foreign key action is planned alone, without knowing which triggers have led to it. */
+    if (sql->depth && !sql->recursive_triggers && is_among(sql->firing, t->trigger)) return SDB_OK;
     if (t->again && !t->deeper) TRY(plan_deeper(t));
     TRY(session_descend(sql));
+    sql->firing = &firing;
     status = run_body(t->again ? t->deeper : t);
+    sql->firing = firing.outer;
     sql->trigger_depth--;
     run->changes = changes; /* the next trigger sees the statement's own again */
     run->told = told;

@@ -185,6 +185,7 @@ struct sdb_sql {
     unsigned disabled;         /* a bit for each sdb_feature that is off */
     sdb_violation violation;   /* of the running or last statement */
     unsigned trigger_depth;    /* triggers and foreign keys' actions that run */
+    const struct firing *firing; /* the triggers that run, innermost first */
     uint32_t limits[LIMITS];   /* by sdb_limit */
     struct guard guard;        /* fn NULL: there is none */
     struct watching *watching; /* whoever renames something that triggers may name */

@@ -240,6 +240,18 @@ START_TEST(one_row_without_its_parent_leaves_last_insert_rowid)
 }
 END_TEST
 
+START_TEST(cascade_fires_a_running_trigger_only_if_triggers_are_recursive)
+{
+    DO(_i ? "PRAGMA recursive_triggers = ON" : "PRAGMA recursive_triggers = OFF");
+    DO("PRAGMA foreign_keys = ON; CREATE TABLE p(id INTEGER PRIMARY KEY); CREATE TABLE log(n);"
+       "CREATE TABLE c(p REFERENCES p ON DELETE CASCADE); INSERT INTO p VALUES (1), (2);"
+       "INSERT INTO c VALUES (1), (2); CREATE TRIGGER g AFTER DELETE ON c BEGIN "
+       "INSERT INTO log VALUES (old.p); DELETE FROM p WHERE id = old.p + 1; END;"
+       "DELETE FROM c WHERE p = 1");
+    GIVES("SELECT count(*) FROM c; SELECT n FROM log", _i ? "0;1;2" : "0;1");
+}
+END_TEST
+
 START_TEST(update_keeps_what_a_cascade_stored)
 {
     choose_order(_i);
@@ -365,6 +377,8 @@ int main(void)
     tcase_add_loop_test(cases, newest_trigger_of_a_temporary_table_fires_first_in_sqlite_order, 0,
                         2);
     tcase_add_loop_test(cases, one_row_without_its_parent_leaves_last_insert_rowid, 0, 2);
+    tcase_add_loop_test(cases, cascade_fires_a_running_trigger_only_if_triggers_are_recursive, 0,
+                        2);
     tcase_add_loop_test(cases, update_keeps_what_a_cascade_stored, 0, 2);
     tcase_add_loop_test(cases, counters_revert_after_each_trigger_and_survive_a_failure, 0, 2);
     tcase_add_loop_test(cases, sqlite_order_visits_rows_as_sqlite_does, 0,
