@@ -7,6 +7,7 @@
  */
 #include "sql-lite-frontend/dml/row_hook.h"
 
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/exec/own.h"
 
@@ -45,7 +46,7 @@ static sdb_status call_row_hook(struct sdb_sql *sql, const struct table *table,
     sdb_status status;
 
     update.size = sizeof update;
-    update.depth = sql->trigger_depth;
+    update.depth = MUTANT(preupdate_depth_is_zero) ? 0 : sql->trigger_depth;
     update.database = sdb__string_keep(&arena, table->schema, strlen(table->schema));
     update.table = sdb__string_keep(&arena, table->name, strlen(table->name));
     status = update.database && update.table ? SDB_OK : SDB_NOMEM;

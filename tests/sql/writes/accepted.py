@@ -152,12 +152,41 @@ def _virtual_code(d: Difference) -> bool:
             and int(d.got[0]) % 256 == 19 and d.sqlite["message"] == d.sdb["message"])
 
 
+@rule("extended code of RESTRICT")
+def _restrict_code(d: Difference) -> bool:
+    """SQLite runs RESTRICT as a trigger, and can return SQLITE_CONSTRAINT_TRIGGER for it. sdb
+    returns SQLITE_CONSTRAINT_FOREIGNKEY."""
+    return (d.aspect == "code" and d.wanted == ["1811"] and d.got == ["787"]
+            and d.sqlite["message"] == d.sdb["message"])
+
+
+@rule("which of two NULLs is named")
+def _null_order(d: Difference) -> bool:
+    """With REPLACE, SQLite tests a column that has a default after those that have none."""
+    return (d.aspect == "message" and d.sqlite.get("code") == d.sdb.get("code") == ["1299"]
+            and d.has("REPLACE") and d.wanted[0].split(".")[0] == d.got[0].split(".")[0])
+
+
+@rule("an invalid definition while another connection writes")
+def _busy_definition(d: Difference) -> bool:
+    """sdb checks a definition when it runs, and so first needs the write lock. Both fail."""
+    return (d.aspect in ("code", "message") and d.matches("CREATE|ALTER|DROP")
+            and d.sqlite.get("code") == ["1"] and d.sdb.get("code") in (["5"], ["517"]))
+
+
+@rule("rowid of a vetoed INSERT")
+def _vetoed_rowid(d: Difference) -> bool:
+    """SQLite keeps the rowid of a one-row INSERT that the commit hook has refused. sdb may not."""
+    return d.aspect == "last_insert_rowid" and d.sqlite.get("code") == d.sdb.get("code") == ["531"]
+
+
 @rule("commit hook of an empty transaction")
 def _empty_commit(d: Difference) -> bool:
     """sdb does not call the commit hook for a transaction that has changed nothing, so the hook
     cannot fail it either. SQLite calls it for any transaction that has taken the write lock."""
     if ("commit" not in d.sqlite.get("transaction_hooks", [])
             or "commit" in d.sdb.get("transaction_hooks", [])
+            or ("code" in d.sdb and "code" not in d.sqlite)
             or d.aspect not in ("transaction_hooks", "code", "message", "changes", "schema")
             or (d.aspect == "schema" and d.got)):  # the driver prints it after any error
         return False

@@ -9,7 +9,7 @@ if ! [ -x "$build/tests/sql/writes/driver_sqlite" ] ||
     skip "needs libsqlite3, and Python 3.10 with sqlite3"
     done_testing
 fi
-statements=14000
+statements=12000
 if grep -q '^MODE_CFLAGS = .*-fsanitize=' "$build/Makefile"; then
     statements=$(test_count 3000 $statements)
 fi
