@@ -301,9 +301,10 @@ def _orphan_hooks(d: Difference) -> bool:
 @rule("code of a failed ADD COLUMN")
 def _add_column_code(d: Difference) -> bool:
     """If an existing row violates a new column's constraint, sdb returns SQLITE_CONSTRAINT, as it
-    has in every release. SQLite returns SQLITE_ERROR."""
+    has in every release. SQLite returns SQLITE_ERROR, or for a type does not name the column."""
     return (d.aspect in ("code", "message") and d.matches(r"ALTER TABLE \w+ ADD")
-            and d.sqlite.get("code") == ["1"] and int(d.sdb.get("code", ["0"])[0]) % 256 == 19)
+            and d.sqlite.get("code") in (["1"], ["3091"])
+            and int(d.sdb.get("code", ["0"])[0]) % 256 == 19)
 
 
 @rule("RENAME COLUMN in a temporary table", ends_program=True)
