@@ -151,8 +151,11 @@ void sdb__wal_close(struct wal *wal);
  * folder of a log that is open. Other files in it are left, and then so is the folder.
  */
 SDB_MUST_USE sdb_status sdb__wal_remove(struct io *io, const char *folder);
-/* Syncs the segments in a log folder. SDB_OK if there is none. */
-SDB_MUST_USE sdb_status sdb__wal_sync_folder(struct io *io, const char *folder);
+/*
+ * Syncs the segments in a log folder. SDB_OK if there is none. With `rewrites`, that includes what
+ * an earlier, failed sync left in the system's cache; nothing else may write to the folder then.
+ */
+SDB_MUST_USE sdb_status sdb__wal_sync_folder(struct io *io, const char *folder, bool rewrites);
 
 /*
  * Closes a log that no superblock names any more, and removes it as above, but without a sync:

@@ -137,6 +137,39 @@ START_TEST(sync_covers_commits_that_were_recovered_in_memory)
 }
 END_TEST
 
+/* The disk's seed decides whether the failed sync leaves the commit in the cache. */
+START_TEST(sync_covers_a_recovered_commit_whose_own_sync_failed)
+{
+    const sdb_options options = SDB_OPTIONS_INIT;
+    unsigned recovered = 0;
+
+    for (uint64_t seed = 1; seed <= 8; seed++) {
+        struct io *io = kv_disk(seed);
+        sdb_db *db = create(io, &options);
+        bool was_read;
+
+        MUST(put_row(db, 1));
+        sdb__sim_set_faults(io, &(struct sim_faults){.sync_error = 65536});
+        IS(put_row(db, 2), SDB_IO);
+        sdb__db_free(db);
+        sdb__sim_set_faults(io, &(struct sim_faults){.capacity = 1});
+        db = kv_open(io, &options);
+        ck_assert(db_is_deferred(db));
+        was_read = has_row(db, 2);
+        recovered += was_read;
+        OK(sdb_sync(db));
+        sdb__db_free(db);
+        OK(sdb__sim_restart(io, 0));
+        make_room(io);
+        db = kv_open(io, &options);
+        ck_assert(has_row(db, 1) && has_row(db, 2) == was_read);
+        OK(sdb_close(db));
+        sdb__io_free(io);
+    }
+    ck_assert_uint_gt(recovered, 0);
+}
+END_TEST
+
 START_TEST(power_may_fail_while_a_deferred_recovery_is_stored)
 {
     sdb_options options = kv_options(4096);
@@ -344,6 +377,7 @@ int main(void)
     tcase_set_timeout(tests, 60);
     tcase_add_test(tests, full_database_is_read_and_checked_and_written_once_there_is_room);
     tcase_add_loop_test(tests, sync_covers_commits_that_were_recovered_in_memory, 0, 2);
+    tcase_add_test(tests, sync_covers_a_recovered_commit_whose_own_sync_failed);
     tcase_add_test(tests, power_may_fail_while_a_deferred_recovery_is_stored);
     tcase_add_loop_test(tests, write_through_log_refuses_a_commit_and_carries_on, 0, 2);
     tcase_add_test(tests, checkpoint_survives_a_full_disk_at_every_write);

@@ -34,8 +34,8 @@ static sdb_status sync_old_log(sdb_db *db)
     (void)pthread_mutex_lock(&db->checkpoint_lock);
     if (log->has_sync_failed)
         status = FAIL(SDB_IO, "an earlier sync of the log %s has failed", log->folder);
-    else if (!log->is_synced)
-        status = sdb__wal_sync_folder(db->io, log->folder);
+    else if (!log->is_synced) /* once the recovery is stored, the folder may hold a new log */
+        status = sdb__wal_sync_folder(db->io, log->folder, db_is_deferred(db));
     log->is_synced = status == SDB_OK;
     log->has_sync_failed = status == SDB_IO;
     (void)pthread_mutex_unlock(&db->checkpoint_lock);
