@@ -174,7 +174,7 @@ START_TEST(a_transaction_does_not_outlive_its_keyspace)
 {
     IS(commit_with_interruption(large_txn(_i ? SDB_TXN_BATCH : SDB_TXN_WRITE, 'a'), SOME_PIECES,
                                 recreate_data),
-       SDB_NOTFOUND);
+       _i ? SDB_BUSY : SDB_CONFLICT);
     expect_rows(0);
 }
 END_TEST
