@@ -25,6 +25,7 @@ sdb_status sdb__schema_need_syntax(sdb_db *db, const struct entry *entry, int bu
 
 sdb_status sdb__schema_need_semantics(sdb_db *db, int version)
 {
+    if (version >= SEMANTICS_MODIFIERS) TRY(sdb__db_need_feature(db, FEATURE_SQL_3_54));
     if (version >= SEMANTICS_COMPARISONS) TRY(sdb__db_need_feature(db, FEATURE_SQL_TIME_KEYS));
     if (version == SEMANTICS_GEOGRAPHY) TRY(sdb__db_need_feature(db, FEATURE_SQL_GEOGRAPHY));
     if (version == SEMANTICS_TYPES) TRY(sdb__db_need_feature(db, FEATURE_SQL_TYPES));

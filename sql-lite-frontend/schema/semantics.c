@@ -346,25 +346,61 @@ int sdb__semantics_before_comparisons(const struct entry *entry, const char *tab
     return sdb__semantics_needed(kind, text);
 }
 
-/* Whether a token is a string that starts like one of the newer date modifiers. */
-static int is_new_modifier(const void *context, struct token token, struct token next)
-{
-    const struct token string = without_quotes(token);
+/* ---- date modifiers and conversions of format() ------------------------------------------- */
 
-    (void)context;
-    (void)next;
-    return starts_with(string, "end of ") || starts_with(string, "weekday -");
+struct definition_text {
+    const char *end;
+    bool has_lists;
+};
+
+/* The outermost tokens of an argument. */
+struct argument_tokens {
+    struct token first, before_last, last;
+    size_t count;
+};
+
+/* Reads one argument, and the comma or parenthesis after it. Returns whether another follows. */
+static bool read_argument(const struct definition_text *text, const char **at,
+                          struct argument_tokens *out)
+{
+    *out = (struct argument_tokens){0};
+    for (size_t depth = 0;;) {
+        const struct token token = sdb__next_term(at, text->end, text->has_lists);
+
+        if (!token.size || (!depth && is_word(token, ")"))) return false;
+        if (!depth && is_word(token, ",")) return true;
+        if (is_word(token, "(")) depth++;
+        if (is_word(token, ")")) depth--;
+        if (!out->count++) out->first = token;
+        out->before_last = out->last;
+        out->last = token;
+    }
 }
 
-/* Whether a token is a string with the conversion %j or %J. */
-static int has_json_conversion(const void *context, struct token token, struct token next)
+static bool is_string_argument(const struct argument_tokens *a)
+{
+    return a->count == 1 && *a->first.text == '\'';
+}
+
+/* A computed modifier may be any, unless it is an offset such as '+' || n or n || ' days'. */
+static bool may_be_new_modifier(const struct argument_tokens *a)
+{
+    if (is_string_argument(a))
+        return starts_with(a->first, "'end of ") ||
+               (starts_with(a->first, "'weekday ") && memchr(a->first.text, '-', a->first.size));
+    if (starts_with(a->first, "'+") || starts_with(a->first, "'-")) return false;
+    return !is_word(a->before_last, "||") || *a->last.text != '\'' || a->last.size < 3 ||
+           ascii_to_lower(a->last.text[a->last.size - 2]) != 's';
+}
+
+/* Whether a format may have the conversion %j or %J. */
+static bool may_convert_to_json(const struct argument_tokens *a)
 {
     bool is_in_conversion = false;
 
-    (void)context;
-    (void)next;
-    for (size_t i = 0; i < token.size; i++) {
-        const char c = token.text[i];
+    if (!is_string_argument(a)) return true;
+    for (size_t i = 0; i < a->first.size; i++) {
+        const char c = a->first.text[i];
 
         if (is_in_conversion && ascii_to_lower(c) == 'j') return true;
         is_in_conversion = c == '%' || (is_in_conversion && strchr("-+ #,!.*l0123456789", c));
@@ -372,14 +408,45 @@ static int has_json_conversion(const void *context, struct token token, struct t
     return false;
 }
 
+/* The number of the first argument of a call that is a date modifier, or 0. */
+static unsigned first_modifier(struct token token, struct token next)
+{
+    static const char *const names[] = {"date", "datetime", "julianday", "time", "unixepoch"};
+
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        if (is_call_of(names[i], token, next)) return 1;
+    return is_call_of("strftime", token, next) ? 2 : 0;
+}
+
+static int is_call_with_new_modifier(const void *text, struct token token, struct token next)
+{
+    const bool is_format = is_call_of("format", token, next) || is_call_of("printf", token, next);
+    const unsigned first = first_modifier(token, next);
+    const char *at = next.text + next.size;
+    bool has_more = is_format || first;
+
+    for (unsigned i = 0; has_more; i++) {
+        struct argument_tokens argument;
+
+        has_more = read_argument(text, &at, &argument);
+        if (!argument.count) return false;
+        if (is_format) return may_convert_to_json(&argument);
+        if (i >= first && may_be_new_modifier(&argument)) return true;
+    }
+    return false;
+}
+
 static bool may_use_new_modifiers(const char *kind, const char *text)
 {
-    if (!text || !strpbrk(text, "'\"")) return false;
-    return highest_score(kind, text, is_new_modifier, NULL) ||
-           (strchr(text, '%') && highest_score(kind, text, has_json_conversion, NULL) &&
-            (highest_score(kind, text, is_call_of, "format") ||
-             highest_score(kind, text, is_call_of, "printf")));
+    struct definition_text whole;
+
+    if (!text) return false;
+    whole.end = text + strlen(text);
+    whole.has_lists = sdb__dialect_is_standard(text, whole.end, false);
+    return highest_score(kind, text, is_call_with_new_modifier, &whole);
 }
+
+/* ---- schema entries ----------------------------------------------------------------------- */
 
 /* The last version that changed a stored result, given the text of the table, which may be NULL. */
 static int version_in_table(const struct entry *entry, const char *table_text)
@@ -393,8 +460,6 @@ static int version_in_table(const struct entry *entry, const char *table_text)
         return SEMANTICS_COMPARISONS;
     return sdb__semantics_before_comparisons(entry, table_text);
 }
-
-/* ---- schema entries ----------------------------------------------------------------------- */
 
 /* The text of a table among the entries up to number `last`. *out stays if there is none. */
 static sdb_status find_table_text(sdb_cursor *cursor, uint32_t last, const char *name,

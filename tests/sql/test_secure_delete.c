@@ -282,6 +282,26 @@ START_TEST(a_delayed_erasure_is_busy)
 }
 END_TEST
 
+START_TEST(the_fts5_setting_needs_no_pragma)
+{
+    static const char *const removals[] = {
+        "DELETE FROM t WHERE rowid = 1", "UPDATE t SET v = 'x' WHERE rowid = 1",
+        "REPLACE INTO t(rowid, v) VALUES (1, 'x')"};
+
+    begin_case();
+    DO("CREATE VIRTUAL TABLE t USING fts5(v); INSERT INTO t(t, rank) VALUES ('secure-delete', 1)");
+    GIVES("PRAGMA secure_delete = OFF; INSERT INTO t VALUES ('swordfish'), ('kept');"
+          "PRAGMA wal_checkpoint; PRAGMA secure_delete", "0;0|0|0;0");
+    read_folder(&folder);
+    ck_assert(folder_has("ordfish", 7));
+    DO(removals[_i]);
+    GIVES("PRAGMA wal_checkpoint; PRAGMA secure_delete", "0|0|0;1");
+    read_folder(&folder);
+    ck_assert(!folder_has("ordfish", 7));
+    end_case();
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("secure_delete");
@@ -290,6 +310,7 @@ int main(void)
     tcase_set_timeout(tests, 120);
     tcase_add_loop_test(tests, removed_values_are_gone_from_all_files, 0, CASES);
     tcase_add_loop_test(tests, a_vector_leaves_neither_code_nor_centroid, 0, 2);
+    tcase_add_loop_test(tests, the_fts5_setting_needs_no_pragma, 0, 3);
     tcase_add_test(tests, each_database_has_its_level);
     tcase_add_test(tests, a_delayed_erasure_is_busy);
     suite_add_tcase(suite, tests);

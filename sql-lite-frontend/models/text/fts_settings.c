@@ -3,15 +3,15 @@
  * fts_settings.c: the persistent settings of an fts5 table.
  *
  * A setting is stored in the index's keyspace: its key is SETTING_PREFIX and its name, and its
- * value is text. Only 'rank' has an effect. The others tune FTS5's own storage; they are validated
- * and kept, so that a copy of the table has them too. 'secure-delete' hides deleted terms from
- * FTS5's shadow tables, which here never have them; PRAGMA secure_delete erases them from the file.
+ * value is text. Only 'rank' and 'secure-delete' have an effect. The others tune FTS5's own
+ * storage; they are validated and kept, so that a copy of the table has them too.
  */
 #include <inttypes.h>
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/models/text/fts_table.h"
+#include "sql-lite-frontend/pragma/secure_delete.h"
 
 enum { SETTING_PREFIX = INV_FIRST_FREE_PREFIX, SETTING_KEY_MAX = 16 };
 
@@ -65,6 +65,25 @@ sdb_status sdb__fts_setting_rank(struct fts_table *table, sdb_txn *txn, struct a
     status = read_setting(table, txn, "rank", arena, &text);
     if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
     return sdb__fts_rank_parse(arena, text, out);
+}
+
+/* Only an erasure removes terms from old segments and the log, so this turns the pragma on. */
+sdb_status sdb__fts_apply_secure_delete(struct fts_table *table)
+{
+    const struct instance *instance = table->instance;
+    const struct database *database = &instance->sql->databases[instance->database];
+    const char *text;
+    sdb_status status;
+
+    if (database->secure_delete || table->config.fts3_version) return SDB_OK;
+    sdb__arena_reset(&table->scratch);
+    status = read_setting(table, instance->txn, "secure-delete", &table->scratch, &text);
+    if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
+    if (strcmp(text, "0") == 0) return SDB_OK;
+    TRY(sdb__secure_delete_set(instance->sql, instance->database, SECURE_DELETE_ON));
+    if (database->secure_delete) return SDB_OK;
+    return FAIL(SDB_INVALID, "'secure-delete' of table \"%s\" needs PRAGMA secure_delete, which "
+                "this database does not support; set 'secure-delete' to 0", instance->name);
 }
 
 /* Checks a value, and converts it to the text that is stored. */

@@ -40,6 +40,7 @@ struct fts_table {
     /* Content. */
     sdb_stmt *lookup;      /* reads one row of the external content table */
     bool is_in_content;    /* a query of that table is being prepared or stepped */
+    bool has_locale_feature; /* the file's feature bit for locales has been set */
     struct value *row;     /* scratch space for one record */
     struct value **fields; /* &row[0], &row[1], … */
     uint16_t *numbers;     /* 0, 1, … */
@@ -222,6 +223,8 @@ SDB_MUST_USE sdb_status sdb__fts_setting_rank(struct fts_table *table, sdb_txn *
 SDB_MUST_USE sdb_status sdb__fts_setting_next(struct fts_table *table, sdb_txn *txn,
                                               struct arena *arena, unsigned *position,
                                               struct value *out_name, struct value *out_value);
+/* After a write that may have deleted terms. Fails if 'secure-delete' is set but impossible. */
+SDB_MUST_USE sdb_status sdb__fts_apply_secure_delete(struct fts_table *table);
 
 /* ---- fts_vocab.c -------------------------------------------------------------------------- */
 

@@ -11,7 +11,9 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/inverted/store/inv_check.h"
+#include "engine/pager/superblock.h"
 #include "index/inverted/store/inv_remove.h"
+#include "index/kv/core/above.h"
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/models/text/fts3.h"
 #include "sql-lite-frontend/models/text/fts_locale.h"
@@ -94,11 +96,26 @@ static sdb_status tokenize_row(struct fts_table *table, const struct value *valu
     return SDB_OK;
 }
 
+static bool has_locale(const struct fts_table *table, const struct value *values)
+{
+    for (unsigned i = 0; i < table->config.column_count; i++) {
+        struct value value = values[i];
+
+        if (sdb__fts_locale_take(&value)) return true;
+    }
+    return false;
+}
+
 sdb_status sdb__fts_index_row(struct fts_table *table, struct run *run, int64_t rowid,
                               const struct value *values)
 {
     struct feed feed = {.run = run};
 
+    /* Earlier releases would drop the locale, and index the row again without it. */
+    if (table->config.locale && !table->has_locale_feature && has_locale(table, values)) {
+        TRY(sdb__db_need_feature(table->instance->db, FEATURE_SQL_3_54));
+        table->has_locale_feature = true;
+    }
     TRY(sdb__fts_writer(table, &feed.writer));
     for (unsigned i = table->index.column_count; i < table->config.column_count; i++)
         if (values[i].type != VALUE_NULL)
@@ -311,27 +328,20 @@ sdb_status sdb__fts_change_row(struct fts_table *table, struct method_change *ch
     return sdb__fts_delete_row(table, change->old_rowid.i);
 }
 
-static sdb_status refuse_locales(const struct fts_table *table, const struct method_change *change)
-{
-    if (table->config.locale || table->config.fts3_version || change->kind == CHANGE_DELETE)
-        return SDB_OK;
-    for (unsigned i = 0; i < table->config.column_count; i++) {
-        struct value value = change->values[i];
-
-        if (sdb__fts_locale_take(&value))
-            return FAIL(SDB_INVALID, "fts5_locale() requires locale=1");
-    }
-    return SDB_OK;
-}
-
 sdb_status sdb__fts_table_write(struct instance *instance, struct method_change *change)
 {
     struct fts_table *table = instance->self;
+    const struct fts_config *config = &table->config;
+    const bool is_command = fts_is_command(table, change);
 
     TRY(sdb__fts_check_recursion(table));
-    TRY(refuse_locales(table, change));
-    return fts_is_command(table, change) ? sdb__fts_command(table, change)
-                                         : sdb__fts_change_row(table, change);
+    if (!config->locale && !config->fts3_version && change->kind != CHANGE_DELETE &&
+        has_locale(table, change->values))
+        return FAIL(SDB_INVALID, "datatype mismatch; fts5_locale() requires locale=1");
+    TRY(is_command ? sdb__fts_command(table, change) : sdb__fts_change_row(table, change));
+    if (change->kind == CHANGE_INSERT && !is_command && change->conflict != CONFLICT_REPLACE)
+        return SDB_OK;
+    return sdb__fts_apply_secure_delete(table);
 }
 
 /* ---- checking ----------------------------------------------------------------------------- */

@@ -485,6 +485,38 @@ START_TEST(new_builtin_does_not_stand_in_for_a_stored_function)
 }
 END_TEST
 
+static bool excludes_release_0_4(void)
+{
+    return sdb__pager_superblock(db->pager)->features & FEATURE_SQL_3_54;
+}
+
+START_TEST(only_what_release_0_4_would_misread_excludes_it)
+{
+    static const char *const statements[] = {
+        "CREATE INDEX i ON x(date(a, 'End of month'))",
+        "CREATE INDEX i ON x(a) WHERE date(trim(a, 'x'), '+1 day', 'weekday -1') > ''",
+        "CREATE INDEX i ON x(strftime('%d', a, \"b\"))",
+        "CREATE INDEX i ON x(time(a, b || ' day'))",
+        "CREATE INDEX i ON x(printf(a, b))",
+        "ALTER TABLE x ADD c AS (format('%-3J', a))",
+        "ALTER TABLE x ADD c AS (a ->> 'k')",
+        "INSERT INTO f VALUES (fts5_locale('de', 'Tag'))"};
+
+    sdb_sql_close(sql);
+    OK(sdb_close(db));
+    sdb__io_free(io);
+    io = kv_disk(2);
+    open_sql();
+    DO("CREATE TABLE x(a, b, g AS (date(a, '+' || b || ' day', b || ' days', 'weekday 1')));"
+       "CREATE INDEX j ON x(strftime('%j', a || b), printf('%dj', b)) WHERE a <> 'end of day';"
+       "INSERT INTO x VALUES ('text', 1);"
+       "CREATE VIRTUAL TABLE f USING fts5(a, locale = 1); INSERT INTO f VALUES ('plain')");
+    ck_assert(!excludes_release_0_4());
+    DO(statements[_i]);
+    ck_assert(excludes_release_0_4());
+}
+END_TEST
+
 START_TEST(results_without_the_newer_modifiers_are_migrated)
 {
     teardown();
@@ -493,7 +525,9 @@ START_TEST(results_without_the_newer_modifiers_are_migrated)
         GIVES("SELECT due FROM bill", "2024-02-29");
         GIVES("SELECT id FROM note WHERE date(day, 'weekday -1') = '2024-03-04'", "1");
         GIVES("SELECT id FROM note WHERE format('%J', body) = json_quote('a\"b')", "1");
-        DO("DELETE FROM note WHERE id = 2; UPDATE bill SET id = 2");
+        GIVES("SELECT due FROM task WHERE strftime('%d', day, rule) = '29'", "2024-02-29");
+        ck_assert_int_eq(excludes_release_0_4(), is_migrated);
+        DO("DELETE FROM note WHERE id = 2; UPDATE bill SET id = 2; UPDATE task SET id = 2");
     }
     GIVES("PRAGMA integrity_check; SELECT id FROM note INDEXED BY note_week "
           "WHERE date(day, 'weekday -1') > ''", "ok;1");
@@ -527,6 +561,7 @@ int main(void)
     tcase_add_test(cases, only_affected_definitions_exclude_earlier_releases);
     tcase_add_test(cases, every_spelling_of_a_changed_operation_is_found);
     tcase_add_test(cases, new_builtin_does_not_stand_in_for_a_stored_function);
+    tcase_add_loop_test(cases, only_what_release_0_4_would_misread_excludes_it, 0, 8);
     tcase_add_test(cases, results_without_the_newer_modifiers_are_migrated);
     suite_add_tcase(suite, cases);
     return suite_run(suite);

@@ -578,7 +578,8 @@ START_TEST(a_locale_is_kept_beside_its_text)
     EXPECT_ERROR("SELECT fts5_get_locale(t, 3) FROM t", "out of range");
     EXPECT_ERROR("SELECT fts5_get_locale(t, 'a') FROM t", "non-integer");
     DO("CREATE VIRTUAL TABLE plain USING fts5(a)");
-    EXPECT_ERROR("INSERT INTO plain VALUES(fts5_locale('de', 'x'))", "requires locale=1");
+    EXPECT_ERROR("INSERT OR IGNORE INTO plain VALUES(fts5_locale('de', 'x'))",
+                 "datatype mismatch; fts5_locale() requires locale=1");
     /* No prefix of a localized value may be read past its end. */
     DO("INSERT INTO t(a) SELECT substr(fts5_locale('de', 'x'), 1, value) "
        "FROM generate_series(0, 20); INSERT INTO t(t) VALUES('integrity-check')");

@@ -20,8 +20,8 @@ def pull(node: Node, level: int, database: bytes = bytes(16), part: int = 0) -> 
         "<BH16s4Q", PIECES | level, 1, database, 0, sequence, 0, part) + b"copy")
 
 
-def expect_refusal(node: Node, reader: str) -> None:
-    reply = send([node], "POST", "/v1/sql", {"sql": NEW_STATEMENT})
+def expect_refusal(node: Node, reader: str, sql: str = NEW_STATEMENT) -> None:
+    reply = send([node], "POST", "/v1/sql", {"sql": sql})
     assert reply.status == 400 and reader in reply.json()["error"], reply
 
 
@@ -59,6 +59,8 @@ def primary(sdb: str) -> None:
         reply = pull(node, LEVEL_0_3)
         assert reply.status == 400 and "upgrade the replica" in reply.json()["error"], reply
         node.sql(NEW_STATEMENT)
+        expect_refusal(node, "replica copy has confirmed only that of 0.4.0",
+                       "CREATE INDEX month_end ON days(date(day, 'end of month'))")
 
 
 def follower_with_replica(sdb: str) -> None:
@@ -88,7 +90,7 @@ def member_is_down(sdb: str) -> None:
     """Its last level outlasts a restart of all the others."""
     def has_stored_levels(node: Node) -> bool:
         with open(f"{node.name}.sdb-raft/levels", "rb") as file:
-            return file.read()[9:28:9] == b"\3\3\3"
+            return file.read()[9:28:9] == b"\4\4\4"
 
     def restart(nodes: list[Node], forgets: bool) -> None:
         for node in nodes:
@@ -98,7 +100,7 @@ def member_is_down(sdb: str) -> None:
         for node in nodes:
             assert node.start(), node.log()
         leader = cluster.leader()
-        wait_for(lambda: sum(m["format"] == "0.4.0" for m in leader.status()["members"]) >= 2,
+        wait_for(lambda: sum(m["format"] == "0.5.0" for m in leader.status()["members"]) >= 2,
                  "the levels of the running members")
 
     with Cluster(sdb) as cluster:
@@ -107,11 +109,11 @@ def member_is_down(sdb: str) -> None:
                              has_stored_levels(node) for node in others), "the stored levels")
         down.stop()
         restart(others, False)
-        assert cluster.leader().status()["format"] == "0.4.0"
+        assert cluster.leader().status()["format"] == "0.5.0"
         restart(others, True)
         expect_refusal(cluster.leader(), f"member {down.id} at {down.address} has not confirmed")
         assert down.start(), down.log()
-        wait_for(lambda: cluster.leader().status()["format"] == "0.4.0", "its confirmation")
+        wait_for(lambda: cluster.leader().status()["format"] == "0.5.0", "its confirmation")
         expect(200, others, "POST", "/v1/sql", {"sql": NEW_STATEMENT})
 
 
