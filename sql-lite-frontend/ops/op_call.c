@@ -259,7 +259,9 @@ void sdb__resolve_call_source(struct resolver *r, struct source *source)
     if (!f) f = find_function(source->name);
     if (!f && sdb__name_compare(source->name, "range") == 0) f = &sdb__range_function.base;
     if (!f && sdb__name_compare(source->name, "unnest") == 0) f = &sdb__unnest_function.base;
-    if (!f || source->schema) {
+    /* As in SQLite, the name of a database before a built-in function means nothing. */
+    if (!f || (source->schema &&
+               sdb__schema_database(r->schema, source->schema) == DATABASES_MOST)) {
         sdb__fail_unknown_table_function(r->p, source);
         return;
     }

@@ -171,6 +171,8 @@ END_TEST
 
 START_TEST(a_table_function_without_arguments_is_empty)
 {
+    GIVES("SELECT value FROM main.json_each('[7]'); SELECT * FROM main.pragma_user_version", "7;0");
+    BALKS("SELECT * FROM absent.json_each('[7]')", "no such table");
     DO("SELECT * FROM json_each; SELECT * FROM jsonb_tree(); SELECT * FROM pragma_index_info;"
        "SELECT * FROM pragma_table_info WHERE schema = 'main'");
     BALKS("SELECT * FROM generate_series", "wrong number of arguments to function");
