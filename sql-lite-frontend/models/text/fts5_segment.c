@@ -260,11 +260,14 @@ static sdb_status advance_segment(struct fts5_segment *s)
     return s->index++ < s->config->prefix_count ? SDB_OK : need_page_room(s, SEGMENT_PAGE_BYTES);
 }
 
-/* The header of an empty page serves as the configuration cookie. */
-static sdb_status queue_structure(struct fts5_segment *s, uint32_t pages)
+/*
+ * The header of an empty page serves as the configuration cookie. Programs compare this record to
+ * detect changes, so a digest of the pages stands in for the write counter, which may be anything.
+ */
+static sdb_status queue_structure(struct fts5_segment *s, uint32_t pages, uint64_t digest)
 {
-    /* Levels, segments and pages written; the level's merging and total segments; the segment. */
-    const uint64_t fields[] = {pages > 0, pages > 0, pages, 0, 1, 1, 1, pages};
+    /* Levels, segments and the counter; the level's merging and total segments; the segment. */
+    const uint64_t fields[] = {pages > 0, pages > 0, digest >> 8, 0, 1, 1, 1, pages};
 
     for (size_t i = 0; i < (pages ? sizeof fields / sizeof *fields : 3); i++)
         TRY(add_segment_varint(s, &s->page, fields[i]));
@@ -275,11 +278,16 @@ static sdb_status queue_structure(struct fts5_segment *s, uint32_t pages)
 static sdb_status measure_segment(struct fts5_segment *s)
 {
     sdb_status status = begin_segment_page(s);
+    uint64_t digest = 0;
 
     if (status == SDB_OK) status = sdb__inv_scan_open(s->reader, false, &s->postings);
-    while (status == SDB_OK) status = advance_segment(s);
+    while (status == SDB_OK) {
+        status = advance_segment(s);
+        for (size_t i = 0; i < s->ready_count; i++)
+            digest = sdb__digest(s->ready[i].data.data, s->ready[i].data.size, digest);
+    }
     if (status != SDB_END) return status;
-    TRY(queue_structure(s, s->page_count));
+    TRY(queue_structure(s, s->page_count, digest));
     s->written_key.size = s->page_count = s->index = 0;
     return SDB_OK;
 }

@@ -614,6 +614,16 @@ START_TEST(sql_cannot_read_the_terms_of_a_deleted_row)
 }
 END_TEST
 
+START_TEST(the_structure_record_changes_with_the_index)
+{
+    DO("CREATE VIRTUAL TABLE t USING fts5(a); INSERT INTO t VALUES('one');"
+       "CREATE TABLE seen AS SELECT block FROM t_data WHERE id = 10");
+    EXPECT_ROWS("SELECT count(*) FROM t_data JOIN seen USING (block)", "1");
+    DO("UPDATE t SET a = 'two'");
+    EXPECT_ROWS("SELECT count(*) FROM t_data JOIN seen USING (block)", "0");
+}
+END_TEST
+
 START_TEST(tokendata_matches_terms_up_to_a_nul)
 {
     DO(_i ? "CREATE VIRTUAL TABLE t USING fts5(a, content = '', tokendata = 1)"
@@ -662,6 +672,7 @@ int main(void)
     tcase_add_test(cases, a_locale_is_kept_beside_its_text);
     tcase_add_test(cases, external_content_may_have_locales);
     tcase_add_test(cases, sql_cannot_read_the_terms_of_a_deleted_row);
+    tcase_add_test(cases, the_structure_record_changes_with_the_index);
     tcase_add_loop_test(cases, tokendata_matches_terms_up_to_a_nul, 0, 2);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
