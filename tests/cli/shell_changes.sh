@@ -43,4 +43,18 @@ run sh -c '"$1" t.sdb <script' sh "$sdb"
 like "$status:$err" "1:*has been removed: the oldest is *" "what is gone from the log is said"
 like "$out" "*	put	a	late	4" "and it goes on behind that"
 ok "not with what was before" test "$(printf '%s\n' "$out" | grep -c '	put	')" -eq 1
+
+cat >script <<'END'
+PRAGMA secure_delete = ON;
+CREATE TABLE t AS SELECT 'swordfish' AS a;
+DELETE FROM t;
+PRAGMA wal_checkpoint;
+.system grep -rl swordfish erased || true
+.changes
+END
+mkdir erased
+run sh -c '"$1" erased/e.sdb <script' sh "$sdb"
+is "$out" "1
+0|0|0" "the shell keeps no log from secure delete"
+like "$err" "*has been removed*" "and .changes reports the gap"
 done_testing

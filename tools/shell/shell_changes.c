@@ -7,7 +7,8 @@
  *   .changes prints what was committed since, or since the last .changes; with --lsn it prints from
  *   any place that the log still has.
  * Invariants: I1 every commit that returned before the command is printed, each once. I2 at most
- *   KEEP_BYTES of log are kept for it that a checkpoint would have removed.
+ *   KEEP_BYTES of log are kept for it that a checkpoint would have removed, and none while secure
+ *   delete is on.
  * Costs: opening a database, nothing; memory grows neither with the number of commits nor with
  *   their size.
  * Not here: following, which only the process that has the database open can do: in C.
@@ -15,6 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "index/kv/core/erasure.h"
 #include "tools/commands/commands.h"
 #include "tools/commands/data.h"
 #include "tools/shell/shell.h"
@@ -27,12 +29,35 @@ static const struct render_column columns[] = {{"commit", true},    {"next_lsn",
 
 enum { COLUMNS = sizeof columns / sizeof *columns };
 
+static uint64_t log_bytes_to_keep(sdb_db *db)
+{
+    return sdb__erasure_is_on(db) ? 0 : KEEP_BYTES;
+}
+
 void shell_changes_begin(struct shell *shell)
 {
     shell->changes = NULL;
+    shell->changes_keep_bytes = log_bytes_to_keep(shell->db);
     /* What cannot have a stream says so when one is asked for. */
-    if (sdb_changes_open(shell->db, 0, KEEP_BYTES, &shell->changes) != SDB_OK)
+    if (sdb_changes_open(shell->db, 0, shell->changes_keep_bytes, &shell->changes) != SDB_OK)
         shell->changes = NULL;
+}
+
+/* A stream whose position is gone cannot be reopened. It stays, so that .changes reports that. */
+void shell_changes_follow_erasure(struct shell *shell)
+{
+    sdb_changes *reopened;
+
+    if (!shell->changes) return;
+    const uint64_t keep_bytes = log_bytes_to_keep(shell->db);
+
+    if (keep_bytes == shell->changes_keep_bytes) return;
+    shell->changes_keep_bytes = keep_bytes;
+    if (sdb_changes_open(shell->db, sdb_changes_position(shell->changes), keep_bytes, &reopened) !=
+        SDB_OK)
+        return;
+    sdb_changes_close(shell->changes);
+    shell->changes = reopened;
 }
 
 void shell_changes_end(struct shell *shell)

@@ -126,6 +126,7 @@ static int run_one(struct shell *shell, sdb_stmt *stmt)
     progress_begin(&shell->progress, "working", PROGRESS_ROWS);
     shell->worked = 0;
     shell->waits = shell->interactive;
+    shell_changes_follow_erasure(shell);
     while (good && !tool_interrupted() && (status = sdb_stmt_step(stmt)) == SDB_OK) {
         if (!sheet.fits) end_waiting(shell); /* a fitted table appears after its last row */
         good = sheet_row(&sheet);
