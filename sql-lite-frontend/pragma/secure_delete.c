@@ -27,19 +27,23 @@ sdb_status sdb__secure_delete_set(struct sdb_sql *sql, int place, uint8_t level)
 {
     const int first = place == DATABASE_ANY ? 0 : place;
     const int end = place == DATABASE_ANY ? DATABASES_MOST : place + 1;
+    bool is_refused[DATABASES_MOST] = {false};
 
     for (int i = first; i < end; i++) {
         const sdb_status status =
             is_erasure_user(sql, i, level) ? sdb__erasure_acquire(sql->databases[i].db) : SDB_OK;
 
-        if (status == SDB_OK) continue;
+        is_refused[i] = status == SDB_INVALID;
+        if (status == SDB_OK || is_refused[i]) continue;
         while (i-- > first)
-            if (is_erasure_user(sql, i, level)) sdb__erasure_release(sql->databases[i].db);
+            if (is_erasure_user(sql, i, level) && !is_refused[i])
+                sdb__erasure_release(sql->databases[i].db);
         return status;
     }
     for (int i = first; i < end; i++) {
         struct database *d = &sql->databases[i];
 
+        if (is_refused[i]) continue;
         if (is_erasure_user(sql, i, d->secure_delete)) sdb__erasure_release(d->db);
         if (d->name) d->secure_delete = level;
     }
@@ -89,6 +93,22 @@ static sdb_status open_all_models(struct sdb_sql *sql, int place, bool *out_has_
     status = open_schema_models(sql, schema, place, out_has_all);
     sdb__schema_free(schema, sql->allocator);
     return status;
+}
+
+/* A program may register its tokenizers later, so a table that fails to open is no error here. */
+sdb_status sdb__secure_delete_pragma(struct sdb_sql *sql, int place, uint8_t level)
+{
+    bool has_all;
+
+    TRY(sdb__secure_delete_set(sql, place, level));
+    for (int i = 0; i < DATABASES_MOST; i++) {
+        const struct database *d = &sql->databases[i];
+
+        if ((place == DATABASE_ANY || place == i) && is_erasure_user(sql, i, d->secure_delete) &&
+            sdb__erasure_is_on(d->db))
+            ASIDE(open_all_models(sql, i, &has_all));
+    }
+    return SDB_OK;
 }
 
 static sdb_status checkpoint_database(struct sdb_sql *sql, int place)

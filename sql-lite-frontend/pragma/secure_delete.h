@@ -7,8 +7,13 @@
 
 enum { SECURE_DELETE_OFF, SECURE_DELETE_ON, SECURE_DELETE_FAST };
 
-/* Sets the level of one database, or of all with DATABASE_ANY. A failure changes none. */
+/*
+ * Sets the level of one database, or of all with DATABASE_ANY. One whose files cannot be erased
+ * keeps its level. A failure changes none.
+ */
 SDB_MUST_USE sdb_status sdb__secure_delete_set(struct sdb_sql *sql, int place, uint8_t level);
+/* The same for the pragma. It also opens the models, so that sdb_checkpoint finds them. */
+SDB_MUST_USE sdb_status sdb__secure_delete_pragma(struct sdb_sql *sql, int place, uint8_t level);
 /* Before a database is detached or the connection closes, so that sdb_close finds all models. */
 void sdb__secure_delete_before_close(struct sdb_sql *sql, int place);
 

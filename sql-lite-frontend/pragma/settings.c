@@ -321,7 +321,8 @@ static sdb_status set_secure_delete(struct sdb_sql *sql, const struct statement 
     const bool is_fast = word && sdb__name_compare(word, "fast") == 0;
 
     if (place == DATABASES_MOST) return no_database(pragma);
-    return sdb__secure_delete_set(sql, place, is_fast ? SECURE_DELETE_FAST : is_on(pragma->expr));
+    return sdb__secure_delete_pragma(sql, place,
+                                     is_fast ? SECURE_DELETE_FAST : is_on(pragma->expr));
 }
 
 /* ---- memory and room ---------------------------------------------------------------------- */

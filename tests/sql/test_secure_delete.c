@@ -6,6 +6,8 @@
  * and a real x whose 4 bytes are the end of that. A case stores them, and then removes the odd
  * groups or all. Each case runs once with the setting off, which must leave markers in the files.
  */
+#include <sdb/replication.h>
+
 #include "engine/base/bytes.h"
 #include "tests/index/kv/admin/byte_search.h"
 #include "tests/sql/sql_fixture.h"
@@ -87,7 +89,9 @@ static const struct secret_case cases[] = {
 };
 
 enum { CASES = sizeof cases / sizeof *cases };
-enum ending { BY_PRAGMA, BY_CALL, BY_CLOSE, AFTER_CRASH, ENABLED_LATE, ENDINGS, NEVER = ENDINGS };
+enum ending {
+    BY_PRAGMA, BY_CALL, BY_CLOSE, AFTER_CRASH, ENABLED_LATE, LATE_BY_CALL, ENDINGS, NEVER = ENDINGS
+};
 
 static struct kv_folder folder;
 static sdb_db *db;
@@ -164,13 +168,15 @@ static void crash(void)
 
 static void read_after_ending(enum ending ending)
 {
+    const bool is_late = ending == ENABLED_LATE || ending == LATE_BY_CALL;
+
     if (ending == AFTER_CRASH) crash();
-    if (ending == BY_CLOSE || ending == ENABLED_LATE) close_connection();
+    if (ending == BY_CLOSE || is_late) close_connection();
     if (ending == BY_CLOSE) read_folder(&folder);
-    if (ending == BY_CLOSE || ending == ENABLED_LATE) open_connection();
+    if (ending == BY_CLOSE || is_late) open_connection();
     if (ending == BY_CLOSE) return;
-    if (ending == ENABLED_LATE) GIVES("PRAGMA secure_delete = FAST", "2");
-    if (ending == BY_CALL) OK(sdb_checkpoint(db));
+    if (is_late) GIVES("PRAGMA secure_delete = FAST", "2");
+    if (ending == BY_CALL || ending == LATE_BY_CALL) OK(sdb_checkpoint(db));
     else GIVES("PRAGMA wal_checkpoint(TRUNCATE)", "0|0|0");
     read_folder(&folder);
 }
@@ -201,6 +207,14 @@ START_TEST(removed_values_are_gone_from_all_files)
     run_case(&cases[_i], NEVER);
     for (unsigned i = 0; i < suite_count(1, ENDINGS); i++)
         run_case(&cases[_i], (enum ending)((i + (unsigned)_i) % ENDINGS));
+}
+END_TEST
+
+START_TEST(the_pragma_opens_the_models_for_sdb_checkpoint)
+{
+    for (unsigned i = 0; i < CASES; i++)
+        if (strcmp(cases[i].name, "fulltext") == 0 || strcmp(cases[i].name, "column") == 0)
+            run_case(&cases[i], LATE_BY_CALL);
 }
 END_TEST
 
@@ -302,6 +316,35 @@ START_TEST(the_fts5_setting_needs_no_pragma)
 }
 END_TEST
 
+START_TEST(a_replicated_database_leaves_it_off)
+{
+    sdb_replication *replication;
+    char text[512];
+
+    begin_case();
+    OK(sdb_replication_open(db, NULL, &replication));
+    (void)snprintf(text, sizeof text, "ATTACH '%s' AS a", kv_in(&folder, "a.sdb"));
+    DO(text);
+    GIVES("PRAGMA secure_delete = ON; PRAGMA a.secure_delete; PRAGMA wal_checkpoint", "0;1;0|0|0");
+    sdb_replication_close(replication);
+    end_case();
+}
+END_TEST
+
+START_TEST(replication_that_begins_later_delays_the_erasure)
+{
+    sdb_replication *replication;
+
+    begin_case();
+    GIVES("PRAGMA secure_delete = ON; CREATE TABLE t AS SELECT 1; DELETE FROM t", "1");
+    OK(sdb_replication_open(db, NULL, &replication));
+    GIVES("PRAGMA wal_checkpoint; PRAGMA secure_delete = OFF; PRAGMA wal_checkpoint",
+          "1|0|0;0;0|0|0");
+    sdb_replication_close(replication);
+    end_case();
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("secure_delete");
@@ -313,6 +356,9 @@ int main(void)
     tcase_add_loop_test(tests, the_fts5_setting_needs_no_pragma, 0, 3);
     tcase_add_test(tests, each_database_has_its_level);
     tcase_add_test(tests, a_delayed_erasure_is_busy);
+    tcase_add_test(tests, the_pragma_opens_the_models_for_sdb_checkpoint);
+    tcase_add_test(tests, a_replicated_database_leaves_it_off);
+    tcase_add_test(tests, replication_that_begins_later_delays_the_erasure);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

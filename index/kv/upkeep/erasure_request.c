@@ -53,18 +53,20 @@ void sdb__erasure_load(sdb_db *db)
 
 /* ---- requests ----------------------------------------------------------------------------- */
 
+/* Replicas and archives read the log after a checkpoint has passed it. */
+static bool passes_log_on(sdb_db *db)
+{
+    return db_is_replicated(db) || db->replication_keyspace || db->archive || db->shipper;
+}
+
 /* These keep deleted data in files that the database needs. */
 static sdb_status refuse_if_unerasable(sdb_db *db)
 {
-    const char *cause = db_is_replicated(db) || db->replication_keyspace ? "is replicated"
-                        : db->archive || db->shipper ? "archives its log"
-                        : db->dict_count || db->training ? "has a trained compression dictionary"
-                                                         : NULL;
-
     ASSERT_HELD(&db->commit_lock);
-    if (!cause) return SDB_OK;
+    if (!passes_log_on(db) && !db->dict_count && !db->training) return SDB_OK;
     return FAIL(SDB_INVALID, "secure_delete cannot erase deleted data from %s, because it %s",
-                db->path, cause);
+                db->path, passes_log_on(db) ? "is replicated or archives its log"
+                                            : "has a trained compression dictionary");
 }
 
 static sdb_status turn_on_locked(sdb_db *db, bool is_for_guest)
@@ -92,6 +94,7 @@ static sdb_status turn_on(sdb_db *db, bool is_for_guest)
     return status;
 }
 
+/* SDB_INVALID: the owner cannot erase. */
 static sdb_status ask_owner(sdb_db *db, bool runs, enum erasure_delay *delay)
 {
     const uint64_t epoch = sdb__share_epoch(db); /* if it changes, the next commit asks again */
@@ -137,9 +140,15 @@ sdb_status sdb__erasure_before_guest_commit(sdb_db *db)
     enum erasure_delay unused;
 
     if (!db->erasure.users) return SDB_OK;
+    const uint64_t epoch = sdb__share_epoch(db);
+
     db->erasure.has_commits = true;
-    if (db->erasure.requested_epoch == sdb__share_epoch(db)) return SDB_OK;
-    return ask_owner(db, false, &unused);
+    if (db->erasure.requested_epoch == epoch) return SDB_OK;
+    const sdb_status status = ask_owner(db, false, &unused);
+
+    if (status != SDB_INVALID) return status;
+    db->erasure.requested_epoch = epoch; /* the next checkpoint reports it */
+    return SDB_OK;
 }
 
 bool sdb__erasure_is_on(sdb_db *db)
@@ -179,15 +188,17 @@ static sdb_status purge_models(sdb_db *db, enum erasure_delay *delay)
     return SDB_OK;
 }
 
-static sdb_status stop_log_reuse(sdb_db *db)
+static sdb_status stop_log_reuse(sdb_db *db, enum erasure_delay *delay)
 {
     struct wal *wal;
     sdb_status status;
 
     lock_superblock(db);
     wal = atomic_load(&db->wal);
-    status = db->erasure.users || db->erasure.has_guest_users ? refuse_if_unerasable(db) : SDB_OK;
-    if (status == SDB_OK && wal) status = sdb__wal_stop_reuse(wal);
+    /* Replication may have begun after the request. Without users, the rest is given up. */
+    if (passes_log_on(db) && (db->erasure.users || db->erasure.has_guest_users))
+        *delay = DELAY_CHANGE_STREAM;
+    status = wal ? sdb__wal_stop_reuse(wal) : SDB_OK;
     unlock_superblock(db);
     return status;
 }
@@ -198,11 +209,9 @@ static sdb_status erase_log(sdb_db *db, enum erasure_delay *delay)
     const uint64_t checkpoint = atomic_load(&db->checkpoint_lsn);
     uint64_t lsn;
 
-    /* Only an erasure that is owed from an earlier open gets here with an archive. */
-    if (!wal || db->archive || db->shipper || MUTANT(log_not_erased)) return SDB_OK;
+    if (!wal || passes_log_on(db) || MUTANT(log_not_erased)) return SDB_OK;
     lsn = sdb__changes_keep(db, checkpoint);
     if (lsn < checkpoint) *delay = DELAY_CHANGE_STREAM;
-    if (sdb__pager_has_old_readers(db->pager)) return SDB_OK;
     const sdb_status status = sdb__wal_erase_before(wal, lsn);
 
     return status == SDB_IO ? sdb__db_kill(db, status) : status;
@@ -211,14 +220,16 @@ static sdb_status erase_log(sdb_db *db, enum erasure_delay *delay)
 /* Step 4. Both superblocks describe the newest checkpoint. */
 static sdb_status erase_files(sdb_db *db, enum erasure_delay *delay)
 {
+    /* A reader that comes later has that checkpoint, and needs nothing that is erased here. */
+    const bool has_old_readers = sdb__pager_has_old_readers(db->pager);
     sdb_status status;
 
     ASSERT_HELD(&db->checkpoint_lock);
     if (sdb__pager_superblock(db->pager)->kept_count) *delay = DELAY_NAMED_SNAPSHOT;
-    if (sdb__pager_has_old_readers(db->pager)) *delay = DELAY_FILE_READER;
+    if (has_old_readers) *delay = DELAY_FILE_READER;
     status = sdb__pager_erase_free(db->pager);
     TRY(status == SDB_IO ? sdb__db_kill(db, status) : status);
-    TRY(erase_log(db, delay));
+    if (!has_old_readers) TRY(erase_log(db, delay));
     if (sdb__streams_keep_old_logs(db)) *delay = DELAY_CHANGE_STREAM;
     status = sdb__share_remove_undo(db);
     if (status == SDB_END) *delay = DELAY_TRANSACTION;
@@ -254,7 +265,7 @@ static sdb_status erase_as_owner(sdb_db *db, enum erasure_delay *delay)
     (void)pthread_mutex_lock(&db->commit_lock);
     requests = e->users ? UINT64_MAX : e->requests;
     (void)pthread_mutex_unlock(&db->commit_lock);
-    TRY(stop_log_reuse(db));
+    TRY(stop_log_reuse(db, delay));
     TRY(sdb__erase_trees(db, delay));
     TRY(sdb__db_checkpoint_kind(db, CHECKPOINT_FULL, NULL));
     lock_superblock(db);
@@ -284,6 +295,10 @@ sdb_status sdb__erasure_checkpoint(sdb_db *db, enum erasure_delay *out_delay)
     if (db_is_guest(db)) {
         db->erasure.has_commits = false;
         status = ask_owner(db, true, out_delay);
+        if (status == SDB_INVALID) { /* it has become the owner since the request */
+            *out_delay = DELAY_CHANGE_STREAM;
+            status = GUEST_ADMIN(db, ADMIN_CHECKPOINT);
+        }
         if (status != SDB_OK || *out_delay != DELAY_NONE) db->erasure.has_commits = true;
         return status;
     }
@@ -309,7 +324,7 @@ sdb_status sdb__erasure_report(sdb_db *db, enum erasure_delay delay)
         [DELAY_TRANSACTION] = "an open transaction can still read it",
         [DELAY_FILE_READER] = "a backup, a check or another process is reading the file",
         [DELAY_NAMED_SNAPSHOT] = "a named snapshot may hold it",
-        [DELAY_CHANGE_STREAM] = "a change stream has not read all of the log",
+        [DELAY_CHANGE_STREAM] = "a change stream, a replica or an archive still needs the log",
         [DELAY_MODEL] = "another transaction holds up the maintenance of a table or index",
         [DELAY_DAMAGE] = "the database is damaged: run sdb check",
         [DELAY_MEMORY] = "memory was short"};

@@ -401,6 +401,24 @@ START_TEST(what_keeps_deleted_data_is_refused)
 }
 END_TEST
 
+START_TEST(a_guest_outlasts_a_new_owner_that_cannot_erase)
+{
+    options.flags = SDB_OPEN_SHARED;
+    sdb_db *first = open_database(false), *guest = open_database(true);
+    sdb_keyspace *keyspace = kv_keyspace(guest, "k");
+
+    put_marker(keyspace, 1);
+    OK(sdb_close(first));
+    options.archive_folder = kv_in(&folder, "archive");
+    sdb_db *archiver = open_database(false);
+
+    put_marker(keyspace, 2);
+    expect_delay(guest, "an archive");
+    OK(sdb_close(guest));
+    OK(sdb_close(archiver));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("erasure");
@@ -420,6 +438,7 @@ int main(void)
     tcase_add_test(cases, an_erased_file_needs_no_second_full_pass);
     tcase_add_test(cases, a_full_pass_keeps_encrypted_large_values);
     tcase_add_test(cases, what_keeps_deleted_data_is_refused);
+    tcase_add_test(cases, a_guest_outlasts_a_new_owner_that_cannot_erase);
     suite_add_tcase(suite, cases);
     return kv_main(suite);
 }
