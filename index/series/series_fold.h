@@ -38,5 +38,7 @@ void sdb__series_fold_done(struct series_fold *f);
  */
 SDB_MUST_USE sdb_status sdb__series_remove_if_empty(struct series_fold *f, bool is_registered,
                                                     bool *out_is_removed);
+/* Unregisters every series that has no main chunk, in as many steps as that takes. */
+SDB_MUST_USE sdb_status sdb__series_remove_chunkless(struct model *model);
 
 #endif

@@ -80,3 +80,69 @@ sdb_status sdb__series_remove_if_empty(struct series_fold *f, bool is_registered
     *out_is_removed = true;
     return is_registered ? sdb__series_unregister(f->view, &f->series) : SDB_OK;
 }
+
+/* ---- series that releases up to 0.4.0 left registered ------------------------------------- */
+
+struct catalog_walk {
+    struct store_key next, after_step;
+    bool is_done;
+};
+
+static sdb_status remove_if_chunkless(struct series_fold *f)
+{
+    const struct series_config *config = &f->view->config;
+    struct store_key k;
+
+    for (unsigned i = 0; i < config->level_count; i++) {
+        const sdb_status status = find_chunk(f, &config->levels[i], TIME_MIN, &k);
+
+        if (status != SDB_END) return status;
+    }
+    return sdb__series_unregister(f->view, &f->series);
+}
+
+/* Moves `k` past the series that it has examined. SDB_END after the last one. */
+static sdb_status remove_some(struct series_fold *f, struct store_key *k)
+{
+    for (; f->work < (uint64_t)MODEL_STEP_BYTES; f->work += SEEK_WORK + k->size) {
+        sdb_slice key, value;
+
+        TRY(sdb__series_seek(f->view, f->cursor, k, 1, &key, &value));
+        TRY(sdb__series_parse_ref(key, value, &f->series));
+        key_begin(k, PREFIX_SERIES, f->series.key);
+        f->series.key.data = k->bytes + 1; /* the cursor moves on */
+        TRY(remove_if_chunkless(f));
+        k->bytes[k->size++] = 0;
+    }
+    return SDB_OK;
+}
+
+/* It may be repeated after a conflict, so walk->next moves only once it has committed. */
+static sdb_status removal_step(struct model *model, sdb_txn *txn, void *context)
+{
+    struct catalog_walk *walk = context;
+    struct series_view view;
+    struct series_fold f = {.view = &view};
+    sdb_status status;
+
+    TRY(sdb__series_view(model, txn, &view));
+    TRY(sdb_cursor_open(txn, model->keyspace, NULL, &f.cursor));
+    walk->after_step = walk->next;
+    status = remove_some(&f, &walk->after_step);
+    sdb_cursor_close(f.cursor);
+    walk->is_done = status == SDB_END;
+    return walk->is_done ? SDB_OK : status;
+}
+
+sdb_status sdb__series_remove_chunkless(struct model *model)
+{
+    struct catalog_walk walk;
+
+    key_begin(&walk.after_step, PREFIX_SERIES, (sdb_slice){NULL, 0});
+    do {
+        walk.next = walk.after_step;
+        walk.is_done = true; /* if the table has been dropped, no step runs */
+        TRY(sdb__model_run_as_step(model, removal_step, &walk));
+    } while (!walk.is_done);
+    return SDB_OK;
+}

@@ -90,7 +90,8 @@ static const struct secret_case cases[] = {
 
 enum { CASES = sizeof cases / sizeof *cases };
 enum ending {
-    BY_PRAGMA, BY_CALL, BY_CLOSE, AFTER_CRASH, ENABLED_LATE, LATE_BY_CALL, ENDINGS, NEVER = ENDINGS
+    BY_PRAGMA, BY_CALL, BY_CLOSE, AFTER_CRASH, ENABLED_LATE, LATE_BY_CALL, LATE_BY_CLOSE, ENDINGS,
+    NEVER = ENDINGS
 };
 
 static struct kv_folder folder;
@@ -168,14 +169,20 @@ static void crash(void)
 
 static void read_after_ending(enum ending ending)
 {
-    const bool is_late = ending == ENABLED_LATE || ending == LATE_BY_CALL;
+    const bool is_late = ending >= ENABLED_LATE && ending != NEVER;
 
     if (ending == AFTER_CRASH) crash();
-    if (ending == BY_CLOSE || is_late) close_connection();
-    if (ending == BY_CLOSE) read_folder(&folder);
-    if (ending == BY_CLOSE || is_late) open_connection();
-    if (ending == BY_CLOSE) return;
-    if (is_late) GIVES("PRAGMA secure_delete = FAST", "2");
+    if (is_late) {
+        close_connection();
+        open_connection();
+        GIVES("PRAGMA secure_delete = FAST", "2");
+    }
+    if (ending == BY_CLOSE || ending == LATE_BY_CLOSE) {
+        close_connection();
+        read_folder(&folder);
+        open_connection();
+        return;
+    }
     if (ending == BY_CALL || ending == LATE_BY_CALL) OK(sdb_checkpoint(db));
     else GIVES("PRAGMA wal_checkpoint(TRUNCATE)", "0|0|0");
     read_folder(&folder);
@@ -215,6 +222,32 @@ START_TEST(the_pragma_opens_the_models_for_sdb_checkpoint)
     for (unsigned i = 0; i < CASES; i++)
         if (strcmp(cases[i].name, "fulltext") == 0 || strcmp(cases[i].name, "column") == 0)
             run_case(&cases[i], LATE_BY_CALL);
+}
+END_TEST
+
+/* Releases up to 0.4.0 kept a series registered when compaction deleted its last chunk. */
+START_TEST(a_series_without_chunks_loses_its_tags)
+{
+    char name[SDB_KEYSPACE_NAME_MAX + 1] = "", after[sizeof name] = "";
+
+    begin_case();
+    DO("CREATE TABLE t(time TIMESTAMP, tag TEXT, v REAL) ENGINE = SERIES; INSERT INTO t SELECT "
+       "'2026-01-01', 'swordfish' || value, 1 FROM generate_series(1, 300); VACUUM");
+    for (; sdb_keyspace_next(db, after, name) == SDB_OK; memcpy(after, name, sizeof name)) {
+        sdb_txn *txn = kv_begin(db, SDB_TXN_WRITE);
+        sdb_slice value;
+
+        if (sdb_get(txn, kv_keyspace(db, name), TEXT("A"), &value) == SDB_OK)
+            OK(sdb_del_range(txn, kv_keyspace(db, name), &(sdb_range){.prefix = TEXT("C")}));
+        OK(sdb_txn_commit(txn));
+    }
+    GIVES("INSERT INTO t VALUES ('2026-01-02', 'kept', 2); VACUUM;"
+          "SELECT series, row_count FROM series_stat('t')", "301|1");
+    GIVES("PRAGMA secure_delete = ON; PRAGMA wal_checkpoint; SELECT tag FROM t;"
+          "SELECT series FROM series_stat('t'); PRAGMA integrity_check", "1;0|0|0;kept;1;ok");
+    read_folder(&folder);
+    ck_assert(!folder_has("ordfish", 7));
+    end_case();
 }
 END_TEST
 
@@ -357,6 +390,7 @@ int main(void)
     tcase_add_test(tests, each_database_has_its_level);
     tcase_add_test(tests, a_delayed_erasure_is_busy);
     tcase_add_test(tests, the_pragma_opens_the_models_for_sdb_checkpoint);
+    tcase_add_test(tests, a_series_without_chunks_loses_its_tags);
     tcase_add_test(tests, a_replicated_database_leaves_it_off);
     tcase_add_test(tests, replication_that_begins_later_delays_the_erasure);
     suite_add_tcase(suite, tests);

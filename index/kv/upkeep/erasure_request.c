@@ -163,9 +163,9 @@ bool sdb__erasure_is_due_at_close(sdb_db *db)
 
     if (!sdb__erasure_is_on(db)) return false;
     if (db->guest) return db->erasure.has_commits;
-    (void)pthread_mutex_lock(&db->checkpoint_lock);
-    is_owed = sdb__pager_superblock(db->pager)->owes_erasure;
-    (void)pthread_mutex_unlock(&db->checkpoint_lock);
+    lock_superblock(db);
+    is_owed = sdb__pager_superblock(db->pager)->owes_erasure || db->erasure.needs_full_pass;
+    unlock_superblock(db);
     return (is_owed || db->spilled_bytes) && !db_is_deferred(db);
 }
 
