@@ -36,7 +36,8 @@ static void check_highlights(struct tokenizer *tokenizer, const uint8_t *text, s
     struct text_phrase *pointers[3] = {&phrases[0], &phrases[1], &phrases[2]};
     struct text_query query = {.phrases = pointers, .phrase_count = 3, .column_count = 2};
     struct text_instance instances[INSTANCE_MAX];
-    struct text_highlight highlight = {&sdb__mem_default, tokenizer, &query, instances, 0, 0, 0, 0};
+    struct text_highlight highlight = {.allocator = &sdb__mem_default, .tokenizer = tokenizer,
+                                       .query = &query, .instances = instances};
     sdb_slice texts[2] = {{text, size}, {text, size}};
     int max_tokens = text[size - 1] % 16 - 2;
     struct buffer out = {0};
@@ -53,8 +54,9 @@ static void check_highlights(struct tokenizer *tokenizer, const uint8_t *text, s
     CHECK(sdb__text_snippet(&highlight, -1, texts, NULL, max_tokens, &out, NULL) == SDB_OK);
     CHECK(!out.size || memmem(text, size, out.data, out.size));
     out.size = 0;
-    highlight = (struct text_highlight){&sdb__mem_default,        tokenizer, &query, instances,
-                                        highlight.instance_count, "<",       ">",    true};
+    highlight.open = "<";
+    highlight.close = ">";
+    highlight.escape_html = true;
     CHECK(sdb__text_snippet(&highlight, -1, texts, "...", max_tokens, &out, NULL) == SDB_OK);
     position = 0; /* now the number of open markers */
     for (size_t i = 0; i < out.size; i++) {

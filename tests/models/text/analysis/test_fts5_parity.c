@@ -476,7 +476,7 @@ START_TEST(highlights_and_snippets_are_those_of_fts5)
                                          column_names,           COLUMNS,
                                          TEXT_QUERY_DETAIL_FULL, TEXT_SYNTAX_FTS5};
     struct text_highlight highlight = {
-        &sdb__mem_default, options.tokenizer, NULL, captured.instances, 0, "[", "]", false};
+        &sdb__mem_default, options.tokenizer, NULL, captured.instances, 0, "[", "]", false, NULL};
     unsigned rounds = suite_count(500, 10000), compared = 0;
     struct buffer text = {0};
     sqlite3_stmt *select;

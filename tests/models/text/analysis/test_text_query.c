@@ -239,7 +239,8 @@ static const char *mark(const char *query_text, const char *text, bool escape_ht
 {
     struct text_query *query = parse(query_text);
     struct text_highlight highlight = {
-        &sdb__mem_default, options.tokenizer, query, instances, count, "<b>", "</b>", escape_html};
+        &sdb__mem_default, options.tokenizer, query, instances, count, "<b>", "</b>", escape_html,
+        NULL};
     sdb_slice texts[3] = {{text, strlen(text)}};
 
     result.size = 0;
@@ -307,7 +308,7 @@ START_TEST(out_of_memory_is_reported_without_leaks)
         sdb_allocator allocator = sparing_allocator(&sparing);
         struct text_query *query = NULL, *other = NULL;
         struct text_highlight highlight = {
-            &allocator, options.tokenizer, NULL, &instance, 1, "[", "]", true};
+            &allocator, options.tokenizer, NULL, &instance, 1, "[", "]", true, NULL};
         struct buffer out = {0};
 
         options.allocator = &allocator;

@@ -296,8 +296,8 @@ START_TEST(synonyms_count_a_position_once)
     struct text_query_options parse = {&sdb__mem_default, NULL, names, 2, 0, TEXT_SYNTAX_FTS5};
     struct text_search_options options = TEXT_SEARCH_OPTIONS_INIT;
     struct text_term synonyms[] = {
-        {(const uint8_t *)"dog", 3, TEXT_TERM_EXACT, 0, &synonyms[1], false},
-        {(const uint8_t *)"chase", 5, TEXT_TERM_EXACT, 0, NULL, false}};
+        {(const uint8_t *)"dog", 3, TEXT_TERM_EXACT, 0, &synonyms[1], false, false},
+        {(const uint8_t *)"chase", 5, TEXT_TERM_EXACT, 0, NULL, false, false}};
     sdb_txn *txn = begin_with_documents();
     const struct text_instance *instances;
     struct text_search *search;
