@@ -169,6 +169,7 @@ struct path {
     /* Not 0: the bounds apply to what that part converts to (enum spelling, spelled_keys.h). */
     uint8_t converts;
     bool is_converted_equal;   /* it must equal `lower` */
+    struct later_part *later;  /* then equations on the next parts (ops/scan.h), or NULL */
     bool lower_included, upper_included, backwards;
     bool not_null;             /* that part is something, though it may have no bounds */
     bool one;                  /* it leads to one row at most */

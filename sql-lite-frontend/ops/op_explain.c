@@ -15,6 +15,7 @@
 #include "engine/text/json.h"
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/exec/op.h"
+#include "sql-lite-frontend/ops/scan.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/schema/connection.h"
@@ -58,6 +59,11 @@ void sdb__explain_scan(struct sql_text *t, const char *name, const struct table 
         sdb__text_add(t, at || (upper && bounded[0]) ? " AND " : " (");
         sdb__text_add(t, column_name(table, path, at));
         sdb__text_add(t, path->is_converted_equal ? "=?" : upper ? "<?" : ">?");
+    }
+    for (const struct later_part *later = path->later; later; later = later->next) {
+        sdb__text_add(t, " AND ");
+        sdb__text_add(t, column_name(table, path, ++at));
+        sdb__text_add(t, "=?");
     }
     sdb__text_add(t, ")");
 }

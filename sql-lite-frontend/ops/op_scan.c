@@ -35,6 +35,7 @@ static void scan_close(struct op *op)
     sdb__buffer_done(op->eval.run->allocator, &s->upper);
     sdb__buffer_done(op->eval.run->allocator, &s->target);
     if (s->head.data) sdb__buffer_done(op->eval.run->allocator, &s->head);
+    if (s->later_keys.data) sdb__buffer_done(op->eval.run->allocator, &s->later_keys);
     if (s->generator) sdb__writer_done(s->generator);
 }
 

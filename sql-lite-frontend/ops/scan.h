@@ -17,6 +17,18 @@ struct spellings {
     unsigned size;
 };
 
+/*
+ * An equation on a key part that follows a converted one. A forward scan seeks by it within each
+ * spelling of the earlier parts. It may still return other rows, so the term remains a filter.
+ */
+struct later_part {
+    struct later_part *next;
+    struct code *equal;
+    uint8_t converts;             /* as in struct path */
+    struct spelled_search search; /* if it does */
+    size_t key_at, key_size;      /* otherwise: the part's bytes in the scan's `later_keys` */
+};
+
 struct scan_op {
     struct op op;
     const struct table *table;
@@ -42,6 +54,7 @@ struct scan_op {
     struct buffer target;      /* of a jump */
     struct buffer head;        /* the skipped parts for which `lower` and `upper` were computed, */
     bool has_searched_bounds;  /* if they depend on stored keys (exec/stored_key.h) */
+    struct buffer later_keys;  /* see struct later_part */
     bool spans_spellings;      /* an equal part is an old TIMESTAMP, so its bytes may vary */
     struct writer *generator;  /* recomputes stale generated columns (dml/current_values.h) */
     bool is_estimate;          /* there is no transaction to search in */

@@ -273,9 +273,28 @@ static const struct part *spelled_part(const struct scan_op *s)
     return key_part_at(s->table, s->path.index, s->path.equal_count);
 }
 
+static sdb_status begin_later_part(struct scan_op *s, const struct part *part,
+                                   struct later_part *later)
+{
+    struct value v;
+
+    TRY(bound_value(s, later->equal, later->converts ? AFFINITY_NONE : affinity_of(s, part), &v));
+    s->done |= v.type == VALUE_NULL;
+    if (later->converts) {
+        sdb__spelled_equal(&later->search, later->converts, &v, part->collation == ORDERED_NOCASE);
+        return SDB_OK;
+    }
+    later->key_at = s->later_keys.size;
+    if (!key_needs_search(part, &v)) /* the bytes of such a text depend on the earlier parts */
+        TRY(key_add(s->op.eval.run->allocator, &s->later_keys, part, &v));
+    later->key_size = s->later_keys.size - later->key_at;
+    return SDB_OK;
+}
+
 static sdb_status begin_spelled(struct scan_op *s)
 {
     const struct path *path = &s->path;
+    const struct part *part = spelled_part(s);
     const struct value *lower = NULL, *upper = NULL;
 
     assert(!path->skipped && !path->spelled && !path->pattern && !path->distinct && !path->one);
@@ -284,28 +303,31 @@ static sdb_status begin_spelled(struct scan_op *s)
     if (!(path->is >> path->equal_count & 1))
         s->done |= (lower && lower->type == VALUE_NULL) || (upper && upper->type == VALUE_NULL);
     if (path->is_converted_equal && lower)
-        sdb__spelled_equal(&s->search, path->converts, lower,
-                           spelled_part(s)->collation == ORDERED_NOCASE);
+        sdb__spelled_equal(&s->search, path->converts, lower, part->collation == ORDERED_NOCASE);
     else
         sdb__spelled_between(&s->search, path->converts, lower, upper);
+    for (struct later_part *later = path->later; later; later = later->next)
+        TRY(begin_later_part(s, ++part, later));
     return SDB_OK;
 }
 
-static void judge_spelled_key(const struct scan_op *s, sdb_slice key, struct spelled_move *out)
+/* Judges the part of a key that follows its first `head` bytes. */
+static void judge_spelled_key(const struct scan_op *s, const struct spelled_search *search,
+                              const struct part *part, sdb_slice key, size_t head,
+                              struct spelled_move *out)
 {
-    const bool is_descending = spelled_part(s)->descending;
-    const uint8_t *part = (const uint8_t *)key.data + s->equal_size;
-    const size_t rest = key.size - s->equal_size;
-    const size_t size = rest < SPELLED_KEY_MAX ? rest : SPELLED_KEY_MAX;
+    const uint8_t *bytes = (const uint8_t *)key.data + head;
+    const size_t size = key.size - head < SPELLED_KEY_MAX ? key.size - head : SPELLED_KEY_MAX;
     uint8_t turned[SPELLED_KEY_MAX];
 
-    assert(key.size >= s->equal_size);
-    for (size_t i = 0; is_descending && i < size; i++) turned[i] = (uint8_t)~part[i];
-    sdb__spelled_judge(&s->search, (sdb_slice){is_descending ? turned : part, size},
-                       is_descending == s->path.backwards, out);
+    assert(key.size >= head);
+    for (size_t i = 0; part->descending && i < size; i++) turned[i] = (uint8_t)~bytes[i];
+    sdb__spelled_judge(search, (sdb_slice){part->descending ? turned : bytes, size},
+                       part->descending == s->path.backwards, out);
 }
 
-static sdb_status follow_move(struct scan_op *s, const struct spelled_move *move, sdb_slice *key,
+static sdb_status follow_move(struct scan_op *s, const struct spelled_move *move,
+                              const struct part *part, size_t head, sdb_slice *key,
                               sdb_slice *value)
 {
     const sdb_allocator *a = s->op.eval.run->allocator;
@@ -314,29 +336,73 @@ static sdb_status follow_move(struct scan_op *s, const struct spelled_move *move
     if (move->verdict == SPELLED_SKIP)
         return s->path.backwards ? sdb_cursor_prev(s->cursor, key, value)
                                  : sdb_cursor_next(s->cursor, key, value);
-    if (!move->size) return SDB_END;
+    if (!move->size && head == s->equal_size) return SDB_END;
     s->target.size = 0;
-    TRY(sdb__buffer_append(a, &s->target, key->data, s->equal_size));
+    TRY(sdb__buffer_append(a, &s->target, key->data, head));
     TRY(sdb__buffer_append(a, &s->target, move->prefix, move->size));
-    if (spelled_part(s)->descending) sdb__ordered_turn(&s->target, s->equal_size);
-    if ((move->verdict == SPELLED_LEAVE) != s->path.backwards) go_behind(&s->target);
+    if (part->descending) sdb__ordered_turn(&s->target, head);
+    if (!move->size || (move->verdict == SPELLED_LEAVE) != s->path.backwards) go_behind(&s->target);
     target = (sdb_slice){s->target.data, s->target.size};
-    if (!s->path.backwards) return sdb_cursor_seek(s->cursor, target, key, value);
+    if (!s->path.backwards)
+        return target.size ? sdb_cursor_seek(s->cursor, target, key, value) : SDB_END;
     TRY(sdb_cursor_seek_back(s->cursor, target, key, value));
     return compare_bytes(key->data, key->size, target.data, target.size) < 0
                ? SDB_OK : sdb_cursor_prev(s->cursor, key, value);
 }
 
+/* Unless a later part without a conversion has the wanted bytes, seeks to the next key that may. */
+static sdb_status seek_later_key(struct scan_op *s, const struct later_part *later, size_t head,
+                                 sdb_slice *key, sdb_slice *value, bool *out_fits)
+{
+    const sdb_allocator *a = s->op.eval.run->allocator;
+    const uint8_t *wanted = s->later_keys.data + later->key_at;
+    const size_t size = key->size - head < later->key_size ? key->size - head : later->key_size;
+    const int order =
+        compare_bytes((const uint8_t *)key->data + head, size, wanted, later->key_size);
+
+    *out_fits = order == 0;
+    if (*out_fits) return SDB_OK;
+    s->target.size = 0;
+    TRY(sdb__buffer_append(a, &s->target, key->data, head));
+    if (order < 0)
+        TRY(sdb__buffer_append(a, &s->target, wanted, later->key_size));
+    else
+        go_behind(&s->target);
+    if (!s->target.size) return SDB_END;
+    return sdb_cursor_seek(s->cursor, (sdb_slice){s->target.data, s->target.size}, key, value);
+}
+
+/* Moves the cursor on, unless all parts of its key may be wanted. */
+static sdb_status move_to_spelled(struct scan_op *s, sdb_slice *key, sdb_slice *value,
+                                  bool *out_fits)
+{
+    const struct later_part *later = s->path.backwards ? NULL : s->path.later;
+    const struct part *part = spelled_part(s);
+    size_t head = s->equal_size;
+    struct spelled_move move;
+
+    judge_spelled_key(s, &s->search, part, *key, head, &move);
+    for (; later && move.verdict == SPELLED_TAKE; later = later->next) {
+        head += key_parts_size((sdb_slice){(const uint8_t *)key->data + head, key->size - head},
+                               part++, 1);
+        if (later->converts) judge_spelled_key(s, &later->search, part, *key, head, &move);
+        if (!later->key_size) continue;
+        TRY(seek_later_key(s, later, head, key, value, out_fits));
+        if (!*out_fits) return SDB_OK;
+    }
+    *out_fits = move.verdict == SPELLED_TAKE;
+    return *out_fits ? SDB_OK : follow_move(s, &move, part, head, key, value);
+}
+
 static sdb_status find_spelled(struct scan_op *s, sdb_slice *key, sdb_slice *value)
 {
-    for (unsigned moves = 1;; moves++) {
-        struct spelled_move move;
+    bool fits = false;
 
-        judge_spelled_key(s, *key, &move);
-        if (move.verdict == SPELLED_TAKE) return SDB_OK;
+    for (unsigned moves = 1; !fits; moves++) {
         if (moves % ROWS == 0) TRY(run_check(s->op.eval.run));
-        TRY(follow_move(s, &move, key, value));
+        TRY(move_to_spelled(s, key, value, &fits));
     }
+    return SDB_OK;
 }
 
 /* ---- jumps -------------------------------------------------------------------------------- */
@@ -527,7 +593,7 @@ sdb_status sdb__scan_begin(struct scan_op *s)
 {
     const struct path *path = &s->path;
 
-    s->target.size = s->head.size = 0;
+    s->target.size = s->head.size = s->later_keys.size = 0;
     if (path->spelled) {
         TRY(open_spelled_parts(s));
         if (s->done) return SDB_OK;

@@ -87,6 +87,14 @@ static struct op *twin_with(const struct op *op, struct twin *t, struct op *feed
     s->path.equal = sdb__twin_codes(t, s->path.equal, s->path.equal_count);
     s->path.lower = sdb__twin_code(t, s->path.lower);
     s->path.upper = sdb__twin_code(t, s->path.upper);
+    for (struct later_part **later = &s->path.later; *later; later = &(*later)->next) {
+        const struct later_part *own = *later;
+
+        *later = sdb__plan_alloc(&t->planner, 1, sizeof *own);
+        if (!*later) return NULL;
+        **later = (struct later_part){own->next, sdb__twin_code(t, own->equal),
+                                      .converts = own->converts};
+    }
     if (!sdb__twin_columns(t, op, &s->op)) return NULL;
     s->filters = sdb__twin_codes(t, of->filters, of->filter_count);
     return &s->op;

@@ -319,6 +319,7 @@ static void estimate_path(const struct from *f, unsigned i, double rows, double 
     const bool is_range = !c->one && (c->equal_count || c->lower || c->upper);
     const double keys = c->lists ? count_keys(c, &c->cost) : 1;
     const unsigned known = c->equal_count + c->is_converted_equal;
+    const unsigned later = sdb__count_later_parts(f, i, c);
     double found = rows, probed = -1, fetching;
 
     if (known && !c->one)
@@ -331,8 +332,11 @@ static void estimate_path(const struct from *f, unsigned i, double rows, double 
         probed = sdb__probe_rows(f, i, c, found);
     if (probed >= 0) found = probed;
     if (c->one || found < 1) found = 1;
+    c->rows = found * keys * sdb__from_left(f, i, c);
+    if (later) /* whose terms are among those that are left */
+        found = fmin(found, fmax(sdb__estimate_alike(f->planner, f->sources[i]->table, c->index,
+                                                     known + later), 1));
     c->visited = found * keys;
-    c->rows = c->visited * sdb__from_left(f, i, c);
     fetching = c->visited * (looks ? SEEK_COST : 1);
     c->is_guess = is_range && probed < 0 && !is_sampled(c);
     if (c->is_guess && (c->lower || c->upper) && !c->is_converted_equal && f->count > 1 &&
@@ -392,6 +396,13 @@ bool sdb__from_key_terms(const struct from *f, unsigned i, struct index *index, 
 
     *out = (struct choice){.index = index, .parts = key_part_at(table, index, 0)};
     return look_at_parts(f, i, count_key_parts(table, index), true, out);
+}
+
+bool sdb__from_part_terms(const struct from *f, unsigned i, const struct part *part,
+                          struct choice *out)
+{
+    *out = (struct choice){.parts = part};
+    return look_at_parts(f, i, 1, false, out);
 }
 
 /* Whether another condition of the join with source `i` may keep a term from raising an error. */

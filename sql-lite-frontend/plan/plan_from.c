@@ -178,7 +178,7 @@ static struct op *build_path(struct from *f, unsigned i, const struct choice *c,
     struct path path = {.index = c->index, .one = c->one, .equal_count = c->equal_count,
                         .skipped = c->skipped, .pattern = c->pattern, .is = c->is,
                         .converts = c->converts, .is_converted_equal = c->is_converted_equal,
-                        .lower_included = c->lower_included,
+                        .later = sdb__later_parts(f, i, c), .lower_included = c->lower_included,
                         .upper_included = c->upper_included, .backwards = c->backwards,
                         .not_null = c->not_null && !c->nulls && !c->pattern && !c->skipped};
     struct code **filters;

@@ -316,6 +316,12 @@ void sdb__from_path(const struct from *f, unsigned i, struct index *index, bool 
                     struct choice *out);
 /* Only what the terms say of its parts, without costs. False: no term bounds the first. */
 bool sdb__from_key_terms(const struct from *f, unsigned i, struct index *index, struct choice *out);
+/* The same for one part, as if it were the whole key. */
+bool sdb__from_part_terms(const struct from *f, unsigned i, const struct part *part,
+                          struct choice *out);
+/* How many parts after the converted one of path `c` equal a constant; and those, compiled. */
+unsigned sdb__count_later_parts(const struct from *f, unsigned i, const struct choice *c);
+struct later_part *sdb__later_parts(const struct from *f, unsigned i, const struct choice *c);
 /* Bounds the next part of a path by the comparisons that convert its column (plan_spelled.c). */
 void sdb__from_spelled(const struct from *f, unsigned i, bool with_lists, struct choice *c);
 /* The column below such a conversion, or else `x` without COLLATE. */

@@ -7,6 +7,7 @@
 #include <math.h>
 
 #include "engine/base/mutant.h"
+#include "sql-lite-frontend/ops/scan.h"
 #include "sql-lite-frontend/plan/plan_from.h"
 #include "sql-lite-frontend/types/type_operand.h"
 
@@ -143,6 +144,50 @@ void sdb__from_spelled(const struct from *f, unsigned i, bool with_lists, struct
         c->lists |= (uint16_t)(1u << c->equal_count);
         return;
     }
+}
+
+/* The constant that the `n`th part after the converted one must equal, or NULL. */
+static const struct expr *find_later_constant(const struct from *f, unsigned i,
+                                              const struct choice *c, unsigned n,
+                                              uint8_t *out_converts)
+{
+    const unsigned at = c->equal_count + 1 + n;
+    const struct expr *known;
+    struct choice own;
+
+    if (!c->is_converted_equal || at >= count_key_parts(f->sources[i]->table, c->index) ||
+        at >= PARTS_MOST || c->parts[at].is_old_time || c->parts[at].expr ||
+        !sdb__from_part_terms(f, i, &c->parts[at], &own) || own.is)
+        return NULL;
+    known = own.equal_count ? own.equal[0] : own.is_converted_equal ? own.lower : NULL;
+    *out_converts = own.converts;
+    return known && sdb__expr_is_constant(known->kind == EXPR_CAST ? known->left : known) ? known
+                                                                                          : NULL;
+}
+
+unsigned sdb__count_later_parts(const struct from *f, unsigned i, const struct choice *c)
+{
+    unsigned count = 0;
+    uint8_t converts;
+
+    while (find_later_constant(f, i, c, count, &converts)) count++;
+    return count;
+}
+
+struct later_part *sdb__later_parts(const struct from *f, unsigned i, const struct choice *c)
+{
+    struct later_part *first = NULL, **at = &first;
+    const struct expr *known;
+    uint8_t converts;
+
+    for (unsigned n = 0; (known = find_later_constant(f, i, c, n, &converts)); n++) {
+        *at = sdb__plan_alloc(f->planner, 1, sizeof **at);
+        if (!*at || sdb__compile(f->planner, known, &(struct scope){0}, &(*at)->equal) != SDB_OK)
+            return NULL;
+        (*at)->converts = converts;
+        at = &(*at)->next;
+    }
+    return first;
 }
 
 const struct expr *sdb__from_unconverted(const struct expr *x)

@@ -390,6 +390,36 @@ START_TEST(a_cascade_uses_the_index_of_a_child_of_another_type)
 }
 END_TEST
 
+/* The type of the second parent column, the child's columns, and its index. */
+static const char *const composite_keys[][3] = {
+    {"INT", "a, b", "a, b"},           {"INT", "a TEXT, b TEXT", "a, b"},
+    {"INT", "a, b INT", "a DESC, b"},  {"INT", "a TEXT, b INT", "a, b DESC"},
+    {"TEXT", "a, b TEXT", "a, b"},     {"INT", "a, b", "a DESC, b DESC"}};
+
+START_TEST(a_cascade_searches_each_column_of_a_child_of_other_types)
+{
+    unsigned with_index = 0, without_index = 0;
+
+    DO(formatted("CREATE TABLE p(a INT, b %s, PRIMARY KEY(a, b)); CREATE TABLE c(%s, FOREIGN KEY"
+                 "(a, b) REFERENCES p ON DELETE CASCADE)", composite_keys[_i][0],
+                 composite_keys[_i][1]));
+    DO(formatted("CREATE INDEX i ON %s(%s)", "c", composite_keys[_i][2]));
+    DO("PRAGMA foreign_keys = OFF; INSERT INTO p VALUES (1, 70), (1, 3);"
+       "INSERT INTO c SELECT 1, value FROM generate_series(1, 20000);"
+       "INSERT INTO c VALUES ('1', '70'), ('01', 70), ('01', 69), ('01', 71), ('1.0', 7),"
+       "('1.0', 70), ('1e0', 700), (' 1', NULL), ('10', 70), (2, 70); PRAGMA foreign_keys = ON");
+    sdb_sql_on_progress(sql, count_call, &with_index);
+    DO("DELETE FROM p WHERE b = 70");
+    sdb_sql_on_progress(sql, NULL, NULL);
+    GIVES("SELECT count(*), sum(b + 0 = 70) FROM c", "20006|2");
+    DO("DROP INDEX i");
+    sdb_sql_on_progress(sql, count_call, &without_index);
+    DO("DELETE FROM p");
+    sdb_sql_on_progress(sql, NULL, NULL);
+    ck_assert_uint_lt(2 * with_index, without_index);
+}
+END_TEST
+
 START_TEST(a_standard_table_gets_its_default)
 {
     DO("DROP TABLE artist; PRAGMA dialect = standard; CREATE TABLE p(k INTEGER PRIMARY KEY);"
@@ -498,6 +528,8 @@ int main(void)
     tcase_add_test(cases, a_composite_key_converts_each_column);
     tcase_add_loop_test(cases, a_cascade_uses_the_index_of_a_child_of_another_type, 0,
                         COUNT_OF(indexed_types));
+    tcase_add_loop_test(cases, a_cascade_searches_each_column_of_a_child_of_other_types, 0,
+                        COUNT_OF(composite_keys));
     tcase_add_test(cases, a_standard_table_gets_its_default);
     tcase_add_loop_test(cases, inserts_with_automatic_rowids_do_not_conflict, 0,
                         COUNT_OF(inserted_tables));
