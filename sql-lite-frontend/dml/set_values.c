@@ -43,6 +43,42 @@ static bool is_not_of_source(void *source, struct expr *x)
     return x->kind != EXPR_COLUMN || x->source != ((const struct source *)source)->number;
 }
 
+struct changed_reads {
+    struct select *query;
+    const struct table *table;
+    const bool *changes;
+    int source; /* the one whose columns are being looked for */
+};
+
+static bool is_unchanged_column(void *context, struct expr *x)
+{
+    const struct changed_reads *of = context;
+
+    return x->kind != EXPR_COLUMN || x->source != of->source ||
+           ((unsigned)x->column <= of->table->column_count && !of->changes[x->column]);
+}
+
+static bool reads_only_unchanged(void *context, struct source *s)
+{
+    struct changed_reads of = *(const struct changed_reads *)context;
+
+    if (s->with) return !s->with->reaches && !sdb__select_reads(s->with->select, of.table);
+    of.source = s->number;
+    return s->table != of.table || sdb__select_walk(of.query, NULL, is_unchanged_column, &of);
+}
+
+/* Whether a subquery can tell which rows have been updated. If not, it may use a hash table. */
+static bool sees_own_update(const struct table *table, const struct items *exprs,
+                            const struct row_effects *effects)
+{
+    struct select query = {.result = *exprs};
+
+    return sdb__select_reads(&query, table) &&
+           (effects->changes_key || effects->may_replace ||
+            !sdb__select_walk(&query, reads_only_unchanged, NULL,
+                              &(struct changed_reads){&query, table, effects->changes, 0}));
+}
+
 struct set_values *sdb__set_new(struct planner *planner, struct changer *c,
                                 const struct items *exprs, const struct source *target,
                                 const struct row_effects *effects, bool has_other_sources)
@@ -63,7 +99,7 @@ struct set_values *sdb__set_new(struct planner *planner, struct changer *c,
         is_needed = false;
     else if (is_sqlite)
         is_needed |= !is_steady || (has_subquery && (reaches || planner->schema->has_materialized ||
-                     sdb__select_reads(&(struct select){.result = *exprs}, c->writer->table)));
+                                    sees_own_update(c->writer->table, exprs, effects)));
     set = is_needed ? sdb__plan_alloc(planner, 1, sizeof *set) : NULL;
     if (!set) return NULL;
     *set = (struct set_values){.changer = c, .exprs = *exprs,
@@ -162,16 +198,24 @@ bool sdb__set_take_inputs(struct planner *planner, struct resolver *r, struct se
     return true;
 }
 
+static bool may_cascade(struct planner *planner, const struct changer *c)
+{
+    struct row_effects effects;
+
+    if (!c->writer->references) return false;
+    if (c->kind == STATEMENT_INSERT) return sdb__table_cascades(planner->schema, c->writer->table);
+    return !sdb__row_effects(planner, c, &effects) || effects.may_cascade;
+}
+
 /* Whether a query may read a table that the statement writes, also through triggers or cascades. */
-static bool reads_written_table(const struct planner *planner, const struct changer *c,
+static bool reads_written_table(struct planner *planner, const struct changer *c,
                                 const struct select *query)
 {
     if (c->outer && c->triggers) return true; /* they may fire a trigger that is still planned */
     for (const struct changer *other = planner->changers; other; other = other->earlier) {
         const struct writer *w = other->writer;
 
-        if (sdb__select_reads(query, w->table) || w->views ||
-            (w->references && sdb__table_cascades(planner->schema, w->table)))
+        if (sdb__select_reads(query, w->table) || w->views || may_cascade(planner, other))
             return true;
     }
     return false;

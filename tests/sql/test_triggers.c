@@ -316,6 +316,60 @@ START_TEST(sqlite_order_visits_rows_as_sqlite_does)
 }
 END_TEST
 
+static int count_call(void *calls)
+{
+    ++*(unsigned *)calls;
+    return 0;
+}
+
+/* The subqueries cannot see what these statements write, and have no index. */
+static const char *const unaffected_subqueries[] = {
+    "UPDATE t SET a = (SELECT o.id FROM t AS o WHERE o.k = t.k)",
+    "UPDATE t SET b = (SELECT sum(id) FROM child WHERE child.id = t.id)",
+};
+
+START_TEST(sqlite_order_does_not_scan_for_each_row_what_stays_the_same)
+{
+    unsigned calls[2] = {0};
+
+    DO("PRAGMA foreign_keys = ON; CREATE TABLE t(id INTEGER PRIMARY KEY, k, a, b);"
+       "CREATE TABLE child(id INT REFERENCES t ON DELETE CASCADE ON UPDATE CASCADE);"
+       "INSERT INTO t(k) SELECT value FROM generate_series(1, 2000);"
+       "INSERT INTO child SELECT id FROM t;"
+       "CREATE TRIGGER g AFTER UPDATE OF b ON t BEGIN SELECT 1; END");
+    for (int is_sqlite = 0; is_sqlite < 2; is_sqlite++) {
+        choose_order(is_sqlite);
+        DO("UPDATE t SET a = NULL, b = NULL");
+        sdb_sql_on_progress(sql, count_call, &calls[is_sqlite]);
+        DO(unaffected_subqueries[_i]);
+        sdb_sql_on_progress(sql, NULL, NULL);
+        GIVES("SELECT count(*) FROM t WHERE coalesce(a, b) = id", "2000");
+    }
+    ck_assert_uint_le(calls[1], 2 * calls[0] + 10);
+}
+END_TEST
+
+/* Each finds column n of the row before, which the statement has changed by then. */
+static const char *const earlier_values[] = {
+    "SELECT n FROM v WHERE v.id = t.id - 1",
+    "WITH w AS NOT MATERIALIZED (SELECT * FROM t) SELECT n FROM w WHERE w.id = t.id - 1",
+    "SELECT g - 1 FROM t AS o WHERE o.id = t.id - 1",
+    "SELECT value FROM t AS o JOIN (SELECT value, value AS n FROM generate_series(1, 9)) USING (n) "
+    "WHERE o.id = t.id - 1",
+};
+
+START_TEST(sqlite_order_sees_a_changed_column_however_it_is_read)
+{
+    char text[300];
+
+    DO("PRAGMA write_order = sqlite; CREATE TABLE t(id INTEGER PRIMARY KEY, n, g AS (n + 1));"
+       "CREATE VIEW v AS SELECT * FROM t; INSERT INTO t(n) VALUES (1), (1), (1)");
+    (void)snprintf(text, sizeof text, "UPDATE t SET n = 1 + coalesce((%s), 0)", earlier_values[_i]);
+    DO(text);
+    GIVES("SELECT n FROM t", "1;2;3");
+}
+END_TEST
+
 START_TEST(write_order_decides_which_key_is_named)
 {
     DO("CREATE TABLE t(id INTEGER PRIMARY KEY, a UNIQUE, b UNIQUE); INSERT INTO t VALUES (1, 1, 1);"
@@ -383,6 +437,10 @@ int main(void)
     tcase_add_loop_test(cases, counters_revert_after_each_trigger_and_survive_a_failure, 0, 2);
     tcase_add_loop_test(cases, sqlite_order_visits_rows_as_sqlite_does, 0,
                         sizeof row_orders / sizeof *row_orders);
+    tcase_add_loop_test(cases, sqlite_order_does_not_scan_for_each_row_what_stays_the_same, 0,
+                        sizeof unaffected_subqueries / sizeof *unaffected_subqueries);
+    tcase_add_loop_test(cases, sqlite_order_sees_a_changed_column_however_it_is_read, 0,
+                        sizeof earlier_values / sizeof *earlier_values);
     tcase_add_loop_test(cases, write_order_decides_which_key_is_named, 0, 2);
     tcase_add_test(cases, prepared_and_cached_statements_follow_write_order);
     suite_add_tcase(suite, cases);
