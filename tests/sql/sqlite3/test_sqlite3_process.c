@@ -377,6 +377,20 @@ START_TEST(a_failed_insert_keeps_the_write_lock_of_its_transaction)
 }
 END_TEST
 
+START_TEST(a_write_that_is_refused_for_the_lock_has_changed_no_rows)
+{
+    OK(sqlite3_open("a.db", &db));
+    OK(sqlite3_open("a.db", &other));
+    RUN(db, "CREATE TABLE t(n); INSERT INTO t VALUES(1), (2)");
+    RUN(other, "BEGIN IMMEDIATE");
+    RETURNS(db, "CREATE TABLE u(n)", "database is locked");
+    ck_assert_int_eq(sqlite3_changes(db), 2);
+    RETURNS(db, "DELETE FROM t", "database is locked");
+    ck_assert_int_eq(sqlite3_changes(db), 0);
+    ck_assert_int_eq(sqlite3_total_changes(db), 2);
+}
+END_TEST
+
 START_TEST(a_temporary_trigger_does_not_make_other_writes_lock_the_file)
 {
     OK(sqlite3_open("a.db", &db));
@@ -404,6 +418,7 @@ int main(void)
     tcase_add_loop_test(cases, a_file_of_zero_bytes_is_an_empty_database, 0, 2);
     tcase_add_loop_test(cases, a_write_protected_database_opens_read_only, 0, 2);
     tcase_add_loop_test(cases, a_failed_insert_keeps_the_write_lock_of_its_transaction, 0, 2);
+    tcase_add_test(cases, a_write_that_is_refused_for_the_lock_has_changed_no_rows);
     tcase_add_test(cases, a_temporary_trigger_does_not_make_other_writes_lock_the_file);
     tcase_add_test(cases, running_out_of_descriptors_is_named);
     tcase_add_loop_test(cases, a_child_cannot_use_or_harm_inherited_handles, 0, 2);
