@@ -304,6 +304,8 @@ static sdb_status buffer_rows(struct sdb_stmt *s)
 static sdb_status write_freely(struct sdb_stmt *s)
 {
     const uint64_t effects = s->sql->effects;
+    const size_t checks = s->sql->pending.size.immediate;
+    const int64_t last_rowid = s->sql->last_rowid;
     sdb_status status;
 
     s->run.runs++;
@@ -328,6 +330,9 @@ static sdb_status write_freely(struct sdb_stmt *s)
     if (s->parse.statement->kind == STATEMENT_SELECT) return buffer_rows(s);
     status = sdb__sequences_run(s->changer, s->planner.changers, &s->returned);
     sdb__change_close(s->changer);
+    if (s->sql->pending.size.immediate > checks && !s->sql->depth &&
+        sdb__references_precede_insert(s->changer, s->parse.statement->change))
+        s->run.last_rowid = last_rowid; /* its row has no parent, so the statement will fail */
     if (!s->changer->has_begun_row && sdb__stmt_should_retry(s, status, effects))
         return write_freely(s);
     if (status == SDB_OK) status = sdb__spool_open(&s->returned.rest); /* while it can be undone */
@@ -499,9 +504,7 @@ static sdb_status run_writing(struct sdb_stmt *s)
     /* As in SQLite, a statement that is undone keeps its last rowid and its triggers' counts. */
     if (stays(s, status)) sql->changes = s->run.changes;
     sql->total_changes = s->run.total_changes - (s->run.changes - sql->changes);
-    if (stays(s, status) || !s->parse.statement->change ||
-        !counters_wait_for_foreign_keys(s->changer, s->parse.statement->change))
-        sql->last_rowid = s->run.last_rowid;
+    sql->last_rowid = s->run.last_rowid;
     if (s->counts && status == SDB_OK) {
         const struct value count =
             value_int(s->run.changes - (s->changer ? s->changer->upserted : 0));

@@ -65,22 +65,4 @@ SDB_MUST_USE static inline sdb_status counted_emptying(struct run *run, const st
     return status;
 }
 
-/*
- * Whether SQLite checks the foreign keys of this statement before it stores the row, so that a
- * failure leaves last_insert_rowid() unchanged. That is a one-row INSERT with no other effect.
- */
-static inline bool counters_wait_for_foreign_keys(const struct changer *c,
-                                                  const struct change *change)
-{
-    const struct rows *rows = change->select ? change->select->values : NULL;
-    const struct reference *immediate = c->writer->table->references;
-
-    if (c->kind != STATEMENT_INSERT || c->triggers || c->returning ||
-        (change->select && (!rows || rows->next)) || change->conflict == CONFLICT_REPLACE ||
-        (change->upsert && change->upsert->sets.first))
-        return false;
-    while (immediate && immediate->actions.deferred) immediate = immediate->next;
-    return immediate != NULL;
-}
-
 #endif

@@ -327,6 +327,43 @@ static bool may_update_parent(const struct changer *c, const struct link *l)
     return false;
 }
 
+/* Whether DO UPDATE fires a trigger, or sets a column on either side of a foreign key. */
+static bool upsert_has_effects(const struct changer *c, const struct upsert *upsert)
+{
+    const struct upserting *u = c->upserts;
+
+    if (!upsert->sets.count) return false;
+    while (u->upsert != upsert) u++;
+    for (const struct references *r = c->writer->references; r; r = r->next)
+        for (unsigned i = 0; !r->link.is_mismatch && i < r->link.reference->count; i++)
+            if (sets_column(c->writer->table,
+                            r->of_child ? r->link.reference->columns[i] : r->link.parent_columns[i],
+                            u->targets, upsert->sets.count))
+                return true;
+    return u->triggers != NULL;
+}
+
+bool sdb__references_precede_insert(const struct changer *c, const struct change *change)
+{
+    const struct writer *w = c->writer;
+    const struct rows *rows = change->select ? change->select->values : NULL;
+
+    if (c->kind != STATEMENT_INSERT || c->triggers || c->returning ||
+        (change->select && (!rows || rows->next)))
+        return false;
+    for (const struct trial *t = w->trials; t < w->trials + w->trial_count; t++) {
+        const struct upsert *upsert = sdb__upsert_for(w, t->index);
+        const uint8_t own = t->index ? t->index->conflict : w->table->rowid_conflict;
+
+        if (!t->index && !w->table->without_rowid &&
+            !sets_column(w->table, w->table->rowid, c->targets, c->target_count))
+            continue; /* an automatic rowid is never taken */
+        if (upsert ? upsert_has_effects(c, upsert) : writer_policy(w, own) == CONFLICT_REPLACE)
+            return false;
+    }
+    return true;
+}
+
 static sdb_status list_action(struct sdb_sql *sql, struct child_statement *statement,
                               bool is_update, struct buffer *actions)
 {

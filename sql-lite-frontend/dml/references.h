@@ -36,6 +36,11 @@ struct planned_action {
  */
 SDB_MUST_USE sdb_status sdb__references_list_actions(const struct changer *changer,
                                                      struct buffer *actions);
+/*
+ * Whether SQLite checks the immediate foreign keys of a statement before it stores the row, so that
+ * a failure leaves last_insert_rowid() unchanged. That is a one-row INSERT with no other effect.
+ */
+bool sdb__references_precede_insert(const struct changer *changer, const struct change *change);
 /* Frees the statements that were prepared for them. */
 void sdb__references_done(struct references *references);
 

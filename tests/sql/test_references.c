@@ -416,7 +416,7 @@ START_TEST(a_cascade_searches_each_column_of_a_child_of_other_types)
     sdb_sql_on_progress(sql, count_call, &without_index);
     DO("DELETE FROM p");
     sdb_sql_on_progress(sql, NULL, NULL);
-    ck_assert_uint_lt(2 * with_index, without_index);
+    ck_assert_uint_lt(with_index, without_index / 2);
 }
 END_TEST
 

@@ -236,7 +236,16 @@ START_TEST(one_row_without_its_parent_leaves_last_insert_rowid)
     DO("PRAGMA foreign_keys = ON; CREATE TABLE t(id INTEGER PRIMARY KEY, up REFERENCES t);"
        "INSERT INTO t VALUES (5, NULL)");
     BALKS("INSERT INTO t VALUES (6, 99)", "FOREIGN KEY");
+    BALKS("INSERT OR REPLACE INTO t(up) VALUES (99)", "FOREIGN KEY");
+    BALKS("INSERT INTO t(up) VALUES (99) ON CONFLICT DO UPDATE SET up = 5", "FOREIGN KEY");
     GIVES("SELECT last_insert_rowid()", "5");
+    BALKS("INSERT INTO t VALUES (7, 99) ON CONFLICT DO UPDATE SET up = 5", "FOREIGN KEY");
+    GIVES("SELECT last_insert_rowid()", "7");
+    BALKS("INSERT OR REPLACE INTO t VALUES (8, 99)", "FOREIGN KEY");
+    GIVES("SELECT last_insert_rowid()", "8");
+    DO("CREATE TABLE u(a REFERENCES t, b REFERENCES t DEFERRABLE INITIALLY DEFERRED)");
+    BALKS("INSERT INTO u VALUES (5, 99)", "FOREIGN KEY");
+    GIVES("SELECT last_insert_rowid()", "1");
 }
 END_TEST
 
@@ -345,7 +354,7 @@ START_TEST(sqlite_order_does_not_scan_for_each_row_what_stays_the_same)
         sdb_sql_on_progress(sql, NULL, NULL);
         GIVES("SELECT count(*) FROM t WHERE coalesce(a, b) = id", "2000");
     }
-    ck_assert_uint_le(calls[1], 2 * calls[0] + 10);
+    ck_assert_uint_le(calls[1] / 2, calls[0] + 5);
 }
 END_TEST
 
