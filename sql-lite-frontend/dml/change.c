@@ -374,12 +374,13 @@ static sdb_status run_direct(struct changer *c, struct rowlist *returned)
     sdb_status status;
 
     TRY(op_open(c->rows));
-    while ((status = op_next(c->rows, ROWS)) == SDB_OK) {
+    while ((status = op_next(c->rows, c->reads_singly ? 1 : ROWS)) == SDB_OK) {
         c->has_begun_row = true;
         for (unsigned row = 0; row < c->rows->count; row++)
             TRY(c->kind == STATEMENT_INSERT ? insert_row(c, c->rows->bindings, row, returned)
                                             : enter_row(c, row));
-        if (c->kind == STATEMENT_INSERT && (status = sdb__bulk_drain(c)) != SDB_NOTFOUND)
+        if (c->kind == STATEMENT_INSERT && !c->reads_singly &&
+            (status = sdb__bulk_drain(c)) != SDB_NOTFOUND)
             return status;
     }
     if (status != SDB_END) return status;

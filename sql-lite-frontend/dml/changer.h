@@ -11,6 +11,7 @@ struct changer {
     struct writer *writer;
     struct op *rows;
     bool is_direct;         /* they need not be kept */
+    bool reads_singly;      /* and each is computed after the one before it is inserted */
     bool is_all;            /* DELETE of all rows, one by one or not */
     bool is_view;           /* its INSTEAD OF triggers do what is to be done */
     int *targets;           /* the columns that values go to; ROWID: the row's number */

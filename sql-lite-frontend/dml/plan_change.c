@@ -683,6 +683,7 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
     r->next_source = planner->next_source;
     if (c->writer->references && c->kind == STATEMENT_INSERT && sdb__change_is_wide(c))
         c->is_direct = false; /* rows that go with others may be among those that are read */
+    if (c->kind == STATEMENT_INSERT) sdb__order_insert(c, change->select);
     c->is_all = may_clear_table(planner, c, change);
     return c;
 }

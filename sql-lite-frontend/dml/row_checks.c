@@ -3,7 +3,8 @@
  * row_checks.c: the constraints that concern only the row itself: types, NOT NULL and CHECK.
  *
  * The standard order checks the type and NOT NULL column by column. SQLite's order checks NOT NULL
- * for all stored columns, then for the generated ones, and then the types.
+ * for all stored columns, then for the generated ones, and then the types. In a table with
+ * generated columns, it checks the types of the others before all that.
  */
 #include "engine/base/status.h"
 #include "sql-lite-frontend/dml/dump_rows.h"
@@ -67,6 +68,13 @@ static unsigned find_null(const struct writer *w)
     return found;
 }
 
+static sdb_status check_input_types(struct writer *w)
+{
+    for (unsigned i = 0; i < w->table->column_count; i++)
+        if (!w->table->columns[i].generated && (int)i != w->table->rowid) TRY(check_type(w, i));
+    return SDB_OK;
+}
+
 static sdb_status check_columns(struct writer *w)
 {
     const unsigned count = w->table->column_count;
@@ -105,6 +113,8 @@ sdb_status sdb__writer_validate(struct writer *w, bool *out_skip)
 {
     sdb_status status = sdb__writer_generate(w);
 
+    if (status == SDB_OK && w->generated_count && session_has_sqlite_order(w->eval.run->sql))
+        status = check_input_types(w);
     if (status == SDB_OK) status = check_columns(w);
     if (status == SDB_OK && w->type_checks) status = sdb__type_checks_run(w);
     if (status == SDB_OK) status = check_expressions(w);

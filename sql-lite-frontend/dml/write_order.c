@@ -375,3 +375,14 @@ bool sdb__order_as_sqlite(struct planner *planner, struct resolver *r, struct ch
     order_by(&f, r, search, index);
     return is_one_pass;
 }
+
+/* ---- INSERT ------------------------------------------------------------------------------- */
+
+/* SQLite inserts each row as it is computed, but computes all first for triggers and RETURNING. */
+void sdb__order_insert(struct changer *c, struct select *select)
+{
+    if (!session_has_sqlite_order(c->writer->eval.run->sql) || !c->is_direct ||
+        !sdb__select_reads_last_rowid(select))
+        return;
+    c->is_direct = c->reads_singly = !c->triggers && !c->returning;
+}

@@ -35,5 +35,7 @@ bool sdb__table_cascades(const struct schema *schema, const struct table *table)
 bool sdb__order_as_sqlite(struct planner *planner, struct resolver *r, struct changer *c,
                           const struct change *change, const struct row_effects *effects,
                           struct select *search);
+/* Decides when a planned INSERT computes the rows of `select`, which may be NULL. */
+void sdb__order_insert(struct changer *c, struct select *select);
 
 #endif

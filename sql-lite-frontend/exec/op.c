@@ -319,12 +319,14 @@ struct project_op {
     struct op op;
     struct op *child;
     struct code **codes;
+    unsigned left; /* sdb__op_project_singly: the rows of the child's batch that are not computed */
 };
 
 static sdb_status project_open(struct op *op)
 {
     struct op *child = ((struct project_op *)op)->child;
 
+    ((struct project_op *)op)->left = 0;
     child->most = op->most;
     return op_open(child);
 }
@@ -372,6 +374,39 @@ struct op *sdb__op_project(struct planner *planner, struct op *child, struct cod
         p->op.bindings[i].values = codes[i]->out;
         p->op.bindings[i].mask = codes[i]->mask;
     }
+    return &p->op;
+}
+
+static sdb_status project_next_row(struct op *op, unsigned want)
+{
+    struct project_op *p = (struct project_op *)op;
+    uint16_t row;
+
+    while (!p->left) {
+        TRY(op_next(p->child, want));
+        p->left = p->child->count;
+    }
+    row = (uint16_t)(p->child->count - p->left--);
+    sdb__arena_reset(&op->eval.texts);
+    op->count = 1;
+    for (unsigned i = 0; i < op->width; i++) {
+        TRY(code_run(p->codes[i], &op->eval, &row, 1));
+        op->bindings[i].values[0] = p->codes[i]->out[row & p->codes[i]->mask];
+    }
+    return SDB_OK;
+}
+
+struct op *sdb__op_project_singly(struct planner *planner, struct op *child, struct code **codes,
+                                  unsigned count)
+{
+    static const struct op_kind kind = {.name = "project", project_open, project_next_row,
+                                         sdb__op_nothing};
+    struct project_op *p = child ? sdb__op_new(planner, &kind, sizeof *p, count, true) : NULL;
+
+    if (!p) return NULL;
+    p->child = child;
+    p->codes = codes;
+    p->op.rows = child->rows;
     return &p->op;
 }
 

@@ -279,6 +279,9 @@ struct op *sdb__op_filter(struct planner *planner, struct op *child, struct code
                           unsigned count, struct code **once, unsigned once_count);
 struct op *sdb__op_project(struct planner *planner, struct op *child, struct code **codes,
                            unsigned count);
+/* The same, but computes each row only when it is asked for. */
+struct op *sdb__op_project_singly(struct planner *planner, struct op *child, struct code **codes,
+                                  unsigned count);
 /* `skips` false: the rows before the offset are given, too. */
 struct op *sdb__op_limit(struct planner *planner, struct op *child, struct code *count,
                          struct code *offset, bool skips);

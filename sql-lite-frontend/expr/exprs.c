@@ -374,6 +374,19 @@ bool sdb__select_reads(const struct select *select, const struct table *table)
     return !walk_deep(&whole, (struct walk){.fn = go_on, .table = table});
 }
 
+static bool is_not_last_rowid(void *context, struct expr *x)
+{
+    (void)context;
+    return x->kind != EXPR_CALL || !x->function ||
+           strcmp(x->function->name, "last_insert_rowid") != 0;
+}
+
+bool sdb__select_reads_last_rowid(struct select *select)
+{
+    return !sdb__expr_walk_deep(&(struct expr){.kind = EXPR_EXISTS, .select = select},
+                                is_not_last_rowid, NULL);
+}
+
 bool sdb__select_walk(struct select *select, source_fn source, expr_fn fn, void *context)
 {
     return walk_select(&(struct walk){fn ? fn : go_on, context, true, .source = source}, select);

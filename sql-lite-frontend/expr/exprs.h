@@ -49,6 +49,8 @@ bool sdb__expr_is_constant(const struct expr *x);
 bool sdb__items_are_constant(const struct items *items);
 /* Does it read a table, wherever in it? It has been resolved. */
 bool sdb__select_reads(const struct select *select, const struct table *table);
+/* Whether it calls last_insert_rowid() anywhere. `select` may be NULL. */
+bool sdb__select_reads_last_rowid(struct select *select);
 /* A select that has been resolved, whole: planning changes what it plans. */
 struct select *sdb__select_copy(struct parse *p, const struct select *select);
 

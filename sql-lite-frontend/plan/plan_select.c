@@ -15,6 +15,7 @@
 #include "sql-lite-frontend/plan/plan_group.h"
 #include "sql-lite-frontend/plan/window_limit.h"
 #include "sql-lite-frontend/batch/vector_plan.h"
+#include "sql-lite-frontend/schema/connection.h"
 
 struct code **sdb__plan_codes(struct planner *planner, const struct items *list, unsigned extra,
                               const struct scope *scope)
@@ -160,6 +161,16 @@ static struct op *plan_sort(struct planner *planner, struct select *core, struct
     return sdb__op_sort(planner, op, r->orders, count, 0, r->width);
 }
 
+/* In SQLite's order, last_insert_rowid() follows the rows that a statement has inserted so far. */
+static struct op *plan_projection(struct planner *planner, const struct select *core,
+                                  struct op *rows, struct code **codes, unsigned count)
+{
+    if (planner->changers && session_has_sqlite_order(planner->run->sql) &&
+        sdb__select_reads_last_rowid(&(struct select){.result = core->result}))
+        return sdb__op_project_singly(planner, rows, codes, count);
+    return sdb__op_project(planner, rows, codes, count);
+}
+
 /* The operators of plan_core. With `typed`, that query reads the sources, and may group them. */
 static struct op *plan_clauses(struct planner *planner, struct select *core, struct cells *cells,
                                bool skips_offset, bool *out_ordered, struct typed_query *typed)
@@ -202,7 +213,7 @@ static struct op *plan_clauses(struct planner *planner, struct select *core, str
         return top;
     if (!op || planner->p->status != SDB_OK) return NULL;
     if (!plan_results_of(planner, core, op->rows, &scope, &r)) return NULL;
-    op = sdb__op_project(planner, op, r.codes, ordered ? r.width : r.all);
+    op = plan_projection(planner, core, op, r.codes, ordered ? r.width : r.all);
     if (out_ordered) *out_ordered = ordered;
     if (out_ordered && !ordered) return op;
     if (core->distinct)

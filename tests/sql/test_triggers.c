@@ -379,6 +379,28 @@ START_TEST(sqlite_order_sees_a_changed_column_however_it_is_read)
 }
 END_TEST
 
+START_TEST(sqlite_order_computes_a_row_after_inserting_the_one_before)
+{
+    DO("PRAGMA write_order = sqlite; CREATE TABLE t(id INTEGER PRIMARY KEY, d);"
+       "INSERT INTO t(d) VALUES (0);"
+       "INSERT INTO t(d) VALUES (last_insert_rowid()), (last_insert_rowid());"
+       "INSERT INTO t(d) SELECT last_insert_rowid() FROM json_each('[1,2]');"
+       "CREATE TABLE u(x); INSERT INTO u(rowid) VALUES (3), (4), (5);"
+       "INSERT INTO t(d) SELECT last_insert_rowid() FROM u");
+    GIVES("SELECT group_concat(d) FROM t", "0,1,2,3,4,5,6,7");
+    GIVES("INSERT INTO t(d) VALUES (last_insert_rowid()), (last_insert_rowid()) RETURNING d",
+          "8;8");
+}
+END_TEST
+
+START_TEST(sqlite_order_checks_types_first_for_generated_columns)
+{
+    DO("PRAGMA write_order = sqlite; CREATE TABLE t(a INT NOT NULL, b INT) STRICT;"
+       "INSERT OR IGNORE INTO t VALUES (NULL, 'x'); ALTER TABLE t ADD g INT AS (a)");
+    BALKS("INSERT OR IGNORE INTO t VALUES (NULL, 'x')", "cannot store TEXT");
+}
+END_TEST
+
 START_TEST(write_order_decides_which_key_is_named)
 {
     DO("CREATE TABLE t(id INTEGER PRIMARY KEY, a UNIQUE, b UNIQUE); INSERT INTO t VALUES (1, 1, 1);"
@@ -450,6 +472,8 @@ int main(void)
                         sizeof unaffected_subqueries / sizeof *unaffected_subqueries);
     tcase_add_loop_test(cases, sqlite_order_sees_a_changed_column_however_it_is_read, 0,
                         sizeof earlier_values / sizeof *earlier_values);
+    tcase_add_test(cases, sqlite_order_computes_a_row_after_inserting_the_one_before);
+    tcase_add_test(cases, sqlite_order_checks_types_first_for_generated_columns);
     tcase_add_loop_test(cases, write_order_decides_which_key_is_named, 0, 2);
     tcase_add_test(cases, prepared_and_cached_statements_follow_write_order);
     suite_add_tcase(suite, cases);
