@@ -275,6 +275,21 @@ START_TEST(who_adds_rows_does_not_meet_others)
 }
 END_TEST
 
+/* CREATE TABLE commits a keyspace, so the other connection's snapshot is no longer the newest. */
+START_TEST(rowids_that_were_rolled_back_are_reused_by_an_older_transaction)
+{
+    sdb_sql *other;
+
+    OK(sdb_sql_open(db, NULL, &other));
+    DO("CREATE TABLE t(id INTEGER PRIMARY KEY)");
+    ck_assert_str_eq(sql_rows(other, "BEGIN; SELECT count(*) FROM t"), "0");
+    DO("BEGIN; INSERT INTO t VALUES (NULL); CREATE TABLE u(a)");
+    DO(_i ? "ROLLBACK" : "ROLLBACK; SAVEPOINT s; INSERT INTO t VALUES (NULL); ROLLBACK TO s; END");
+    ck_assert_str_eq(sql_rows(other, "INSERT INTO t VALUES (NULL) RETURNING id; COMMIT"), "1");
+    sdb_sql_close(other);
+}
+END_TEST
+
 /* Two that each change what the other has read: who ends last is told, if he asked to be. */
 START_TEST(a_transaction_may_be_serializable)
 {
@@ -474,6 +489,8 @@ int main(void)
     tcase_add_test(cases, a_long_text_function_can_be_cancelled);
     tcase_add_test(cases, statements_that_meet_are_run_again);
     tcase_add_test(cases, who_adds_rows_does_not_meet_others);
+    tcase_add_loop_test(cases, rowids_that_were_rolled_back_are_reused_by_an_older_transaction, 0,
+                        2);
     tcase_add_test(cases, a_transaction_may_be_serializable);
     tcase_add_test(cases, without_memory_nothing_is_half_done);
     if (!LOOKS_FOR_RACES)

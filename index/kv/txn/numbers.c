@@ -18,10 +18,10 @@
 #include "index/kv/core/takeover.h"
 #include "index/kv/txn/txn.h"
 
-void sdb__numbers_end_locked(sdb_txn *txn)
+void sdb__numbers_end_locked(sdb_txn *txn, bool may_have_committed)
 {
     txn->numbers = false;
-    atomic_store(&txn->db->numbered, sdb__snapshot_visible(txn->db));
+    if (may_have_committed) atomic_store(&txn->db->numbered, sdb__snapshot_visible(txn->db));
     atomic_fetch_sub(&txn->db->numbering, 1);
 }
 

@@ -115,7 +115,7 @@ void sdb__txn_hold(sdb_txn *txn, uint64_t bytes)
 }
 
 /* Puts an ended transaction away; closes its snapshot if it still has one. The caller leaves. */
-static void txn_put(sdb_db *db, sdb_txn *txn)
+static void txn_put(sdb_db *db, sdb_txn *txn, bool may_have_committed)
 {
     bool kept = false;
     uint64_t limit = 0;
@@ -132,7 +132,7 @@ static void txn_put(sdb_db *db, sdb_txn *txn)
     read_value_release(db->allocator, &txn->before, IDLE_VALUE_BYTES);
     (void)pthread_mutex_lock(&db->snapshot_lock);
     if (txn->has_snapshot) limit = sdb__snapshot_close_locked(db, &txn->snapshot);
-    if (txn->numbers) sdb__numbers_end_locked(txn);
+    if (txn->numbers) sdb__numbers_end_locked(txn, may_have_committed);
     if (db->idle_count < IDLE_MOST) {
         txn->next_idle = db->idle_txns;
         db->idle_txns = txn;
@@ -233,7 +233,7 @@ void sdb_txn_abort(sdb_txn *txn)
     sdb__cursors_orphan(txn);
     if (txn->claims) sdb__claims_end(txn, 0, false);
     if (hooks) note_abort(txn);
-    txn_put(db, txn);
+    txn_put(db, txn, false);
     if (hooks) sdb__txn_hooks_after(hooks, TXN_ABORTED);
     db_leave(db);
 }
@@ -306,7 +306,7 @@ static inline sdb_status finish(sdb_txn *txn, sdb_status status)
     /* after another failure than a conflict it may be committed all the same */
     if (txn->claims) sdb__claims_end(txn, 0, status != SDB_CONFLICT);
     if (hooks && status != SDB_OK) note_abort(txn);
-    txn_put(db, txn);
+    txn_put(db, txn, txn->writes.count > 0);
     if (hooks) sdb__txn_hooks_after(hooks, status == SDB_OK ? TXN_COMMITTED : TXN_ABORTED);
     if (status == SDB_OK) status = tidy(db);
     db_leave(db);

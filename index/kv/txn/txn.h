@@ -26,7 +26,7 @@ SDB_MUST_USE sdb_status sdb__txn_finish(sdb_txn *txn, sdb_status outcome);
 SDB_MUST_USE sdb_status sdb__txn_run_thread_hook(sdb_txn *txn);
 
 /* It ends: under snapshot_lock (numbers.c). */
-void sdb__numbers_end_locked(sdb_txn *txn);
+void sdb__numbers_end_locked(sdb_txn *txn, bool may_have_committed);
 
 /* SDB_CONFLICT if a claim keeps the owner of this snapshot from changing it. Under commit_lock. */
 SDB_MUST_USE sdb_status sdb__claim_judge_locked(const sdb_keyspace *keyspace,
