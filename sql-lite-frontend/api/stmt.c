@@ -417,6 +417,7 @@ static sdb_status write_alone(void *context, bool *out_again)
         } else {
             s->failed = false;
             s->run.broken = CONFLICT_ABORT; /* not even the rows of OR FAIL stay */
+            sql->violation = SDB_VIOLATION_OTHER;
         }
     }
     if (status != SDB_OK) sdb__txns_abort(s->run.txns);

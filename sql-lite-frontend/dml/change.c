@@ -191,6 +191,15 @@ static sdb_status show_rowid(struct writer *w)
                ? SDB_OK : sdb__number_mismatch(w);
 }
 
+/* Completes the new row for the triggers. */
+static sdb_status show_row(struct changer *c)
+{
+    TRY(show_rowid(c->writer));
+    TRY(sdb__writer_generate(c->writer));
+    return sdb__triggers_include(c->triggers, TRIGGER_BEFORE)
+               ? sdb__writer_check_types_early(c->writer) : SDB_OK;
+}
+
 static sdb_status update_row(struct changer *c, const struct value *old, const struct value *values,
                              const int *targets, unsigned count, struct rowlist *returned)
 {
@@ -204,8 +213,7 @@ static sdb_status update_row(struct changer *c, const struct value *old, const s
     if (c->set) TRY(sdb__set_evaluate(c->set, values, old, &values));
     memcpy(c->old, old, (w->table->column_count + 1) * sizeof *old);
     set_targets(w, values, targets, count);
-    if (c->triggers) TRY(show_rowid(w));
-    if (c->triggers) TRY(sdb__writer_generate(w));
+    if (c->triggers) TRY(show_row(c));
     if (c->is_view) return run_instead(c, c->old, w->row, returned);
     TRY(run_before(c, &old, &skip));
     if (skip) return SDB_OK;
@@ -294,8 +302,7 @@ static sdb_status insert_row(struct changer *c, const struct binding *from, unsi
         const struct value *number = w->table->rowid >= 0 ? &w->row[w->table->rowid] : &w->number;
 
         *w->number_at = number->type == VALUE_NULL ? value_int(-1) : *number;
-        TRY(show_rowid(w));
-        TRY(sdb__writer_generate(w));
+        TRY(show_row(c));
         TRY(sdb__triggers_run(c->triggers, TRIGGER_BEFORE, &skip));
         if (skip) return SDB_OK;
     }

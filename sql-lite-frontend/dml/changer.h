@@ -71,6 +71,8 @@ struct op *sdb__change_sort_by_key(struct planner *planner, const struct changer
 /* plan_upsert.c */
 bool sdb__change_plan_upserts(struct planner *planner, struct resolver *r, struct changer *c,
                               const struct change *change, const struct names *names);
+/* False for DO NOTHING, and for a DO UPDATE whose only key is a rowid that the INSERT omits. */
+bool sdb__change_may_upsert(const struct changer *c, const struct upsert *upsert);
 
 /* change.c. Whether a row of c->rows, which are sorted, has another key than the row `last`. */
 bool sdb__change_is_other_row(const struct changer *c, const struct value *last, unsigned row);

@@ -479,7 +479,8 @@ static bool plan_triggers(struct planner *planner, struct changer *c)
     for (unsigned i = 0; i < c->upsert_count; i++) {
         struct upserting *u = &c->upserts[i];
 
-        if (sdb__triggers_plan(planner, w, STATEMENT_UPDATE, u->targets, u->upsert->sets.count,
+        if (sdb__change_may_upsert(c, u->upsert) &&
+            sdb__triggers_plan(planner, w, STATEMENT_UPDATE, u->targets, u->upsert->sets.count,
                                c->old, &u->triggers) != SDB_OK)
             return false;
     }

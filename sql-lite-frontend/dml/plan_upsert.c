@@ -139,3 +139,16 @@ bool sdb__change_plan_upserts(struct planner *planner, struct resolver *r, struc
     }
     return true;
 }
+
+bool sdb__change_may_upsert(const struct changer *c, const struct upsert *upsert)
+{
+    const struct writer *w = c->writer;
+    bool has_own_key = w->table->without_rowid || w->table->spec;
+
+    for (unsigned i = 0; i < c->target_count; i++)
+        has_own_key = has_own_key || c->targets[i] == ROWID || c->targets[i] == w->table->rowid;
+    for (unsigned i = 0; upsert->sets.count && i < w->trial_count; i++)
+        if ((w->trials[i].index || has_own_key) && sdb__upsert_for(w, w->trials[i].index) == upsert)
+            return true;
+    return false;
+}

@@ -118,7 +118,10 @@ static sdb_status run_action(struct references *r, const struct value *key,
     status = sdb__nested_step(sql, stmt);
     sql->trigger_depth--;
     r->run->total_changes += sql->total_changes - before;
-    if (status == SDB_CONSTRAINT) r->run->broken = stmt->run.broken;
+    if (status == SDB_CONSTRAINT) {
+        r->run->broken = stmt->run.broken;
+        r->run->total_changes -= sql->changes; /* like a trigger's step, only a whole one counts */
+    }
     if (status != SDB_END) return status;
     *out_is_complete = !r->link.child->triggers && !(stmt->changer && stmt->changer->is_stale) &&
                        (!changed || r->is_uniform);

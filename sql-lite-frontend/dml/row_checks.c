@@ -3,8 +3,8 @@
  * row_checks.c: the constraints that concern only the row itself: types, NOT NULL and CHECK.
  *
  * The standard order checks the type and NOT NULL column by column. SQLite's order checks NOT NULL
- * for all stored columns, then for the generated ones, and then the types. In a table with
- * generated columns, it checks the types of the others before all that.
+ * for all stored columns, then for the generated ones, and then the types. It checks the types
+ * earlier if generated columns or BEFORE triggers are to see the values.
  */
 #include "engine/base/status.h"
 #include "sql-lite-frontend/dml/dump_rows.h"
@@ -31,6 +31,16 @@ static inline sdb_status check_type(struct writer *w, unsigned column)
     if (status != SDB_END) return status;
     w->eval.run->broken = CONFLICT_ABORT;
     return sdb__column_refuse(w->table, c, &w->row[column]);
+}
+
+sdb_status sdb__writer_check_types_early(struct writer *w)
+{
+    if (!session_has_sqlite_order(w->eval.run->sql)) return SDB_OK;
+    for (unsigned i = 0; i < w->table->column_count; i++)
+        if (w->table->columns[i].strict.type && !w->table->columns[i].generated &&
+            (int)i != w->table->rowid)
+            TRY(check_type(w, i));
+    return SDB_OK;
 }
 
 static bool has_forbidden_null(const struct writer *w, unsigned column)
@@ -66,13 +76,6 @@ static unsigned find_null(const struct writer *w)
         if (found == count) found = i;
     }
     return found;
-}
-
-static sdb_status check_input_types(struct writer *w)
-{
-    for (unsigned i = 0; i < w->table->column_count; i++)
-        if (!w->table->columns[i].generated && (int)i != w->table->rowid) TRY(check_type(w, i));
-    return SDB_OK;
 }
 
 static sdb_status check_columns(struct writer *w)
@@ -113,8 +116,7 @@ sdb_status sdb__writer_validate(struct writer *w, bool *out_skip)
 {
     sdb_status status = sdb__writer_generate(w);
 
-    if (status == SDB_OK && w->generated_count && session_has_sqlite_order(w->eval.run->sql))
-        status = check_input_types(w);
+    if (status == SDB_OK && w->generated_count) status = sdb__writer_check_types_early(w);
     if (status == SDB_OK) status = check_columns(w);
     if (status == SDB_OK && w->type_checks) status = sdb__type_checks_run(w);
     if (status == SDB_OK) status = check_expressions(w);

@@ -283,6 +283,12 @@ sdb_status sdb__triggers_run(struct triggers *triggers, enum trigger_time time, 
     return status == SDB_END ? SDB_OK : status;
 }
 
+bool sdb__triggers_include(const struct triggers *triggers, enum trigger_time time)
+{
+    while (triggers && triggers->time != time) triggers = triggers->next;
+    return triggers != NULL;
+}
+
 void sdb__triggers_close(struct triggers *triggers)
 {
     for (struct triggers *t = triggers; t; t = t->next) {

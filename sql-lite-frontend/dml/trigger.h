@@ -27,6 +27,7 @@ SDB_MUST_USE sdb_status sdb__triggers_plan(struct planner *planner, struct write
 /* Runs those of a time, for the present row. *out_skip: one of them says to leave the row alone. */
 SDB_MUST_USE sdb_status sdb__triggers_run(struct triggers *triggers, enum trigger_time time,
                                           bool *out_skip);
+bool sdb__triggers_include(const struct triggers *triggers, enum trigger_time time);
 void sdb__triggers_close(struct triggers *triggers);
 void sdb__triggers_done(struct triggers *triggers);
 

@@ -198,8 +198,9 @@ static bool is_in_index(void *context, struct expr *x)
     const struct table *table = of->source->table;
     const int column = sdb__from_column(x, of->source);
 
-    return column < 0 || (table->without_rowid && table->columns[column].is_key) ||
-           has_column(of->index, column);
+    /* SQLite overlooks the primary key's columns in the index of a UNIQUE constraint. */
+    return column < 0 || has_column(of->index, column) ||
+           (table->without_rowid && table->columns[column].is_key && of->index->text);
 }
 
 static const char *find_word(const char *text, const char *word)

@@ -122,6 +122,8 @@ SDB_MUST_USE sdb_status sdb__writer_begin(struct writer *w, bool again);
 SDB_MUST_USE sdb_status sdb__writer_standard(struct writer *w);
 /* Computes generated columns, applies affinities, and checks types, NOT NULL and CHECK. */
 SDB_MUST_USE sdb_status sdb__writer_validate(struct writer *w, bool *out_skip);
+/* In SQLite's order, checks the types of the columns that are not generated. */
+SDB_MUST_USE sdb_status sdb__writer_check_types_early(struct writer *w);
 /* Fails with SDB_CONSTRAINT for a NOT NULL or UNIQUE constraint on `columns`. */
 sdb_status sdb__writer_violation(const struct writer *w, enum conflict how, const char *kind,
                                  const char *columns);

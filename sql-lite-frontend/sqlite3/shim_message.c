@@ -165,6 +165,7 @@ int shim_constraint_code(sdb_violation violation, const char *message)
         {"CHECK constraint failed: ", SQLITE_CONSTRAINT_CHECK},
         {"FOREIGN KEY constraint failed", SQLITE_CONSTRAINT_FOREIGNKEY},
         {"constraint failed; the commit hook ", SQLITE_CONSTRAINT_COMMITHOOK},
+        {"constraint failed: a trigger or foreign key action run by ", SQLITE_CONSTRAINT_PINNED},
         {"constraint failed; rowid ", SQLITE_CONSTRAINT_PRIMARYKEY},
         {"datatype mismatch; the rowid ", SQLITE_MISMATCH},
     };

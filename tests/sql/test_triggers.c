@@ -210,6 +210,47 @@ START_TEST(update_keeps_what_a_trigger_stored_in_a_later_row)
 }
 END_TEST
 
+START_TEST(sqlite_order_checks_types_before_triggers_and_generated_columns)
+{
+    const char *const wanted = _i ? "cannot store TEXT" : "NOT NULL";
+
+    choose_order(_i);
+    DO("CREATE TABLE g(a INT NOT NULL, b INT, c INT AS (a)) STRICT;"
+       "CREATE TABLE t(a INT NOT NULL, b INT) STRICT; INSERT INTO t VALUES (1, 1)");
+    BALKS("INSERT INTO g VALUES (NULL, 'x')", wanted);
+    DO("CREATE TRIGGER a AFTER INSERT ON t BEGIN SELECT 1; END");
+    BALKS("INSERT INTO t VALUES (NULL, 'x')", "NOT NULL");
+    DO("CREATE TRIGGER i BEFORE INSERT ON t BEGIN SELECT 1; END;"
+       "CREATE TRIGGER u BEFORE UPDATE ON t BEGIN SELECT 1; END");
+    BALKS("INSERT INTO t VALUES (NULL, 'x')", wanted);
+    BALKS("UPDATE t SET a = NULL, b = 'x'", wanted);
+}
+END_TEST
+
+START_TEST(an_upsert_that_cannot_update_starts_no_sequence_of_a_trigger)
+{
+    DO("CREATE TABLE t(id INTEGER PRIMARY KEY, n);"
+       "CREATE TABLE log(id INTEGER PRIMARY KEY AUTOINCREMENT);"
+       "CREATE TRIGGER g AFTER UPDATE ON t BEGIN INSERT INTO log VALUES (NULL); END;"
+       "INSERT INTO t VALUES (1, 0) ON CONFLICT DO NOTHING;"
+       "INSERT INTO t(n) VALUES (0) ON CONFLICT DO UPDATE SET n = 1");
+    GIVES("SELECT count(*) FROM sqlite_sequence", "0");
+    DO("INSERT INTO t(rowid) VALUES (1) ON CONFLICT DO UPDATE SET n = 1");
+    GIVES("SELECT * FROM sqlite_sequence", "log|1");
+}
+END_TEST
+
+START_TEST(a_cascade_that_fails_halfway_is_not_counted)
+{
+    DO("PRAGMA foreign_keys = ON; CREATE TABLE p(id INTEGER PRIMARY KEY);"
+       "CREATE TABLE c(n, p REFERENCES p ON DELETE CASCADE);"
+       "INSERT INTO p VALUES (1); INSERT INTO c VALUES (1, 1), (2, 1);"
+       "CREATE TRIGGER g BEFORE DELETE ON c WHEN old.n = 2 BEGIN SELECT RAISE(FAIL, 'no'); END");
+    BALKS("DELETE FROM p", "FOREIGN KEY");
+    GIVES("SELECT total_changes()", "3");
+}
+END_TEST
+
 START_TEST(excluded_rowid_has_no_affinity_in_sqlite_order)
 {
     choose_order(_i);
@@ -401,6 +442,17 @@ START_TEST(sqlite_order_checks_types_first_for_generated_columns)
 }
 END_TEST
 
+/* The unique key is the narrowest, but SQLite scans the index on k. */
+START_TEST(sqlite_order_does_not_scan_a_unique_constraint_for_the_primary_key)
+{
+    DO("PRAGMA write_order = sqlite;"
+       "CREATE TABLE t(id INT PRIMARY KEY, k TEXT, u INT UNIQUE, pad TEXT) WITHOUT ROWID;"
+       "CREATE INDEX i ON t(k); INSERT INTO t(id, k) VALUES (1, 'b'), (2, 'a');"
+       "UPDATE OR IGNORE t SET u = 7 WHERE id <> 9");
+    GIVES("SELECT id FROM t WHERE u = 7", "2");
+}
+END_TEST
+
 START_TEST(write_order_decides_which_key_is_named)
 {
     DO("CREATE TABLE t(id INTEGER PRIMARY KEY, a UNIQUE, b UNIQUE); INSERT INTO t VALUES (1, 1, 1);"
@@ -459,6 +511,10 @@ int main(void)
     tcase_add_loop_test(cases, update_keeps_what_a_trigger_stored_in_a_later_row, 0,
                         2 * sizeof later_rows / sizeof *later_rows);
     tcase_add_loop_test(cases, excluded_rowid_has_no_affinity_in_sqlite_order, 0, 2);
+    tcase_add_loop_test(cases, sqlite_order_checks_types_before_triggers_and_generated_columns, 0,
+                        2);
+    tcase_add_test(cases, an_upsert_that_cannot_update_starts_no_sequence_of_a_trigger);
+    tcase_add_test(cases, a_cascade_that_fails_halfway_is_not_counted);
     tcase_add_loop_test(cases, newest_trigger_of_a_temporary_table_fires_first_in_sqlite_order, 0,
                         2);
     tcase_add_loop_test(cases, one_row_without_its_parent_leaves_last_insert_rowid, 0, 2);
@@ -475,6 +531,7 @@ int main(void)
     tcase_add_test(cases, sqlite_order_computes_a_row_after_inserting_the_one_before);
     tcase_add_test(cases, sqlite_order_checks_types_first_for_generated_columns);
     tcase_add_loop_test(cases, write_order_decides_which_key_is_named, 0, 2);
+    tcase_add_test(cases, sqlite_order_does_not_scan_a_unique_constraint_for_the_primary_key);
     tcase_add_test(cases, prepared_and_cached_statements_follow_write_order);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
