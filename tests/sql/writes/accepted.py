@@ -5,14 +5,17 @@ A rule may accept other stored data only where SQLite's manual leaves the result
 comparison of that program then ends, because the two databases no longer hold the same.
 """
 
+import collections
 import re
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 
 import template
 from drivers import Driver, Observation, parse
 from programs import STANDARD_ORDER
+
+_VALUE = re.compile(r"x?'[^']*'|\S+")  # as the driver prints it
 
 
 @dataclass
@@ -67,6 +70,10 @@ class Difference:
     def leaves_orphans(self, driver: Driver) -> bool:
         checks = [f"PRAGMA {schema}.foreign_key_check" for schema in ("main", "temp", "aux")]
         return any(b"result" in output for output in driver.run(self.program + checks)[-3:])
+
+    def agrees_in(self, variant: list[str]) -> bool:
+        """Whether SQLite, given a variant of the program, does what sdb did in the original."""
+        return parse(self.sqlite_driver.run(variant)[-1]).get(self.aspect, []) == self.got
 
     def matches(self, pattern: str) -> bool:
         """Whether the last step starts with a match."""
@@ -174,6 +181,24 @@ def _busy_definition(d: Difference) -> bool:
             and d.sqlite.get("code") == ["1"] and d.sdb.get("code") in (["5"], ["517"]))
 
 
+@rule("rollback hook of an invalid definition")
+def _invalid_definition(d: Difference) -> bool:
+    """sdb checks a definition when it runs, and so has a transaction to roll back."""
+    return (d.aspect == "transaction_hooks" and d.matches("CREATE") and not d.wanted
+            and d.got == ["rollback"] and d.sqlite.get("code") == d.sdb.get("code") == ["1"])
+
+
+@rule("a statement for a schema that another connection has changed")
+def _stale_schema(d: Difference) -> bool:
+    """sdb refuses to prepare it. SQLite prepares it for the old schema and fails when it runs,
+    which resets changes(), or finds first that the database is busy."""
+    if not (d.has(r"\.switch") and d.has("ALTER|DROP") and d.sdb.get("code") == ["1"]
+            and "changes" in d.sqlite and "changes" not in d.sdb):
+        return False
+    return (d.aspect in ("code", "message", "changes", "total_changes")
+            and d.sqlite.get("code") in (["1"], ["5"], ["517"]))
+
+
 @rule("rowid of a vetoed INSERT")
 def _vetoed_rowid(d: Difference) -> bool:
     """SQLite keeps the rowid of a one-row INSERT that the commit hook has refused. sdb may not."""
@@ -187,7 +212,8 @@ def _empty_commit(d: Difference) -> bool:
     if ("commit" not in d.sqlite.get("transaction_hooks", [])
             or "commit" in d.sdb.get("transaction_hooks", [])
             or ("code" in d.sdb and "code" not in d.sqlite)
-            or d.aspect not in ("transaction_hooks", "code", "message", "changes", "schema")
+            or d.aspect not in ("transaction_hooks", "code", "message", "changes", "total_changes",
+                                "schema")
             or (d.aspect == "schema" and d.got)):  # the driver prints it after any error
         return False
     earlier = reversed(d.sdb_outputs[:len(d.program) - 1])
@@ -211,6 +237,46 @@ def _changeset_rowids(d: Difference) -> bool:
 
     return (d.aspect == "rows" and d.matches(r"\.changeset undo")
             and without_rowids(d.wanted) == without_rowids(d.got))
+
+
+def _respelled_keys(d: Difference) -> set[str]:
+    """The tables in which the last session saw a primary key in two forms that compare equal."""
+    steps = d.program[:-1]
+    ended = max((at for at, step in enumerate(steps) if step.startswith((".changeset", ".reopen"))),
+                default=0)
+    start = steps.index(".record main", ended)
+    steps[start:] = [".hooks" if step == ".record main" else step for step in steps[start:]]
+    calls = b"\n".join(d.sqlite_driver.run(steps)[start:]).decode()
+    forms = collections.defaultdict(set)
+    for table, rows in re.findall(r"preupdate \w+ main\.(\w+) depth \d+(.*)", calls):
+        size = 1 + d.has(rf"CREATE TABLE main\.{table}\(.*PRIMARY KEY \(id,")
+        for row in re.split(r" (?:old|new) -?\d+:", rows)[1:]:
+            key = tuple(_VALUE.findall(row)[:size])
+            forms[table, re.sub(r" +(?=')|(?<=\d)r\b", "", ",".join(key).lower())].add(key)
+    return {table for (table, _), seen in forms.items() if len(seen) > 1}
+
+
+@rule("equal keys in a session", ends_program=True)
+def _session_keys(d: Difference) -> bool:
+    """A bug in SQLite: a session tells 'a' from 'A' under NOCASE when it records a change, but not
+    when it reads the row. It then reports an UPDATE of the key, or an INSERT of a row that existed,
+    both against its manual. Accepted if the changesets differ only in tables with such keys."""
+    lines = set(d.sqlite.get("changeset", [])) ^ set(d.sdb.get("changeset", []))
+    tables = {line.split()[2] if " status " not in " " + line else "" for line in lines}
+    return bool(tables) and tables <= _respelled_keys(d)
+
+
+@rule("order of the tables in a changeset", ends_program=True)
+def _table_order(d: Difference) -> bool:
+    """Tables are in the order in which the session met them, which decides whether a cascade
+    makes a change conflict. The manual does not say whether a row that fails its foreign key
+    counts, and in sdb it always does. Accepted if the two agree without those INSERTs."""
+    if "applied" not in d.sqlite or d.sqlite["changeset"] != d.sdb.get("changeset"):
+        return False
+    program = [step for step, output in zip(d.program, d.sqlite_outputs)
+               if not (b"code\t787\n" in output and template.plain(step).startswith("INSERT"))]
+    wanted, got = (parse(driver.run(program)[-1]) for driver in (d.sqlite_driver, d.sdb_driver))
+    return wanted.get(d.aspect) == got.get(d.aspect)
 
 
 @rule("numbers of automatic indexes")
@@ -273,8 +339,12 @@ def _counted_violations(d: Difference) -> bool:
     """SQLite counts violations, and misses some repairs, such as a parent table that is renamed
     into place. Its manual says that only a violation that still exists is an error. Accepted if
     sdb is left without any."""
-    if d.aspect != "code" or d.wanted != ["787"] or d.got:
+    if d.aspect != "code" or d.wanted != ["787"] or d.got not in ([], ["531"]):
         return False
+    if d.got:  # the veto has rolled back what is to be checked
+        d = replace(d, program=d.program[:-2] + d.program[-1:])
+        if "code" in parse(d.sdb_driver.run(d.program)[-1]):
+            return False
     return not d.leaves_orphans(d.sdb_driver)
 
 
@@ -284,6 +354,74 @@ def _stored_orphan(d: Difference) -> bool:
     REPLACE into a table that refers to itself. Accepted if its own check then finds an orphan."""
     return (d.aspect == "code" and d.got == ["787"] and not d.wanted
             and d.leaves_orphans(d.sqlite_driver))
+
+
+@rule("half a statement that SQLite keeps", ends_program=True)
+def _no_statement_journal(d: Difference) -> bool:
+    """A bug in SQLite: within a transaction, it can undo a statement only if it has foreseen the
+    error. It overlooks a wrong type, too deep a recursion, and the orphans that are left by a
+    cascade that FAIL stops, or by a statement that was prepared under defer_foreign_keys. Its
+    manual says that these are undone. Accepted if sdb's rows are as they were before."""
+    if d.aspect != "rows" or not d.both_failed or d.sdb["autocommit"] != ["0"]:
+        return False
+    return d.got == parse(d.sdb_outputs[len(d.program) - 2]).get("rows", []) and (
+        d.sqlite["code"] in (["1"], ["20"], ["3091"])
+        or (d.sqlite["code"] == ["787"] and d.leaves_orphans(d.sqlite_driver)))
+
+
+@rule("a generated column in a BEFORE UPDATE trigger", ends_program=True)
+def _unloaded_operand(d: Difference) -> bool:
+    """A bug in SQLite: it computes the new value from NULL in place of a column that neither the
+    statement nor a trigger names. Accepted if it agrees once the trigger names that column."""
+    operands = dict(re.findall(r"(g\d+) [^«]*? AS \(.*?\b(c\d+)", "\n".join(d.program)))
+
+    def name_operands(step: str) -> str:
+        used = re.findall(r"new\.(g\d+)", step) if "BEFORE UPDATE" in step else []
+        return step.replace(" BEGIN ", " BEGIN " + "".join(f"SELECT new.{operands[name]}; "
+                                                           for name in used))
+
+    variant = [name_operands(step) for step in d.program]
+    return d.aspect != "schema" and variant != d.program and d.agrees_in(variant)
+
+
+@rule("a stale copy of the schema", ends_program=True)
+def _stale_copy(d: Difference) -> bool:
+    """SQLite can refuse a valid statement, because it has not read the schema since a failed ALTER
+    TABLE or another connection's change. Accepted if it agrees once it has."""
+    return (d.aspect == "code" and d.wanted == ["1"] and ".read-seldom" in d.program
+            and d.agrees_in(d.program[:-1] + [".state"] + d.program[-1:]))
+
+
+@rule("a pinned table", ends_program=True)
+def _pinned(d: Difference) -> bool:
+    """The manual defines SQLITE_CONSTRAINT_PINNED for a trigger that deletes the row which is being
+    updated. SQLite returns it for any write to the table by the triggers of a REPLACE."""
+    return d.aspect == "code" and d.wanted == ["2835"]
+
+
+@rule("a change by REPLACE's action that SQLite overwrites", ends_program=True)
+def _overwritten_action(d: Difference) -> bool:
+    """A bug in SQLite: if an UPDATE replaces a row, and ON DELETE then changes the row that is
+    being updated, it writes the earlier values back. Accepted if its pre-update hook shows that."""
+    if not d.has("REPLACE") or not d.has("ON DELETE SET") or d.has(r"\.record"):
+        return False
+    output = d.sqlite_driver.run(d.program[:-1] + [".hooks"] + d.program[-1:])[-1]
+    calls = "".join(f"{line}\n" for line in parse(output).get("hooks", []) if line[0] == "p")
+    deeper = r"(?:preupdate \w+ \S+ depth (?!\2 ).*\n)*"
+    row = rf"old -?\d+: (?:{_VALUE.pattern})"
+    return re.search(rf"preupdate DELETE (\S+) depth (\d+) .*\n{deeper}"
+                     rf"preupdate UPDATE \1 depth (?!\2 )\d+ ({row}) .*\n"
+                     rf"{deeper}preupdate UPDATE \1 depth \2 \3 ", calls) is not None
+
+
+@rule("`excluded` without its column's affinity", ends_program=True)
+def _unconverted_excluded(d: Difference) -> bool:
+    """A bug in SQLite: its manual says that `excluded` has the values that would have been
+    inserted. After a conflict on the rowid they are not yet converted, unless the table has a
+    CHECK constraint. Accepted if SQLite agrees once it has one."""
+    return "excluded." in d.statement and d.agrees_in(
+        [step.replace("(id INTEGER PRIMARY", "(id INTEGER CHECK (1) PRIMARY")
+         for step in d.program])
 
 
 @rule("a row that fails its foreign key")
@@ -341,9 +479,7 @@ def _plan_order(d: Difference) -> bool:
     """The order in which UPDATE and DELETE visit rows is undefined, and follows the index that
     SQLite's planner picks. Accepted if the two agree under NOT INDEXED, and the hint matters to
     SQLite, or statistics do, or only the order of the output differs."""
-    program = d.program
-    if ".read-seldom" not in program:  # the last step is at fault
-        program = [step.replace("¤", "") for step in program[:-1]] + program[-1:]
+    program = [step.replace("¤", "") for step in d.program[:-1]] + d.program[-1:]
     wanted, got = (parse(driver.run(program, " NOT INDEXED")[-1]).get(d.aspect, [])
                    for driver in (d.sqlite_driver, d.sdb_driver))
     return wanted == got and (wanted != d.wanted or "ANALYZE" in program or d.is_reordered)

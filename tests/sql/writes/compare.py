@@ -5,7 +5,7 @@ import collections
 import re
 from dataclasses import dataclass, field
 
-import accepted
+from accepted import Difference, Rule, find_rule
 from drivers import Driver, DriverDied, parse
 
 # The gravest first.
@@ -19,11 +19,12 @@ class Outcome:
     agreed: int  # the number of steps that were compared without an unlisted difference
     refused: int = 0  # of those, the number that SQLite refused
     accepted: "collections.Counter[str]" = field(default_factory=collections.Counter)
+    ending_rule: Rule | None = None
     kind: str = ""  # a summary of the unlisted difference, if any
     report: str = ""
 
 
-def _kind(d: accepted.Difference) -> str:
+def _kind(d: Difference) -> str:
     def error(seen: dict[str, list[str]]) -> str:
         return re.sub(r"\d+", "", seen.get("message", ["none"])[0].split(":")[0])[:50]
 
@@ -33,7 +34,7 @@ def _kind(d: accepted.Difference) -> str:
     return f"{d.aspect} after {'failed ' * ('code' in d.sqlite)}{verb}"
 
 
-def _report(d: accepted.Difference) -> str:
+def _report(d: Difference) -> str:
     lines = []
     for name, seen, own, other in (("SQLite", d.sqlite, d.wanted, d.got),
                                    ("sdb", d.sdb, d.got, d.wanted)):
@@ -42,6 +43,14 @@ def _report(d: accepted.Difference) -> str:
             shown = shown + seen.get("message", [])
         lines.append(f"-- {name}: {' | '.join(shown)[:600]}")
     return "\n".join(lines)
+
+
+def _find_unseen_rule(d: Difference) -> Rule | None:
+    """Finds the rule for an earlier step, if its rows differed but were not read."""
+    if ".read-seldom" not in d.program:
+        return None
+    program = [step for step in d.program if step != ".read-seldom"]
+    return compare(d.sqlite_driver, d.sdb_driver, program).ending_rule
 
 
 def compare(sqlite: Driver, sdb: Driver, program: list[str], ignored: str = "^$") -> Outcome:
@@ -57,11 +66,12 @@ def compare(sqlite: Driver, sdb: Driver, program: list[str], ignored: str = "^$"
             a, b = parse(wanted[at]), parse(got[at])
             assert {*a, *b} <= set(ASPECTS)
             for aspect in (x for x in ASPECTS if a.get(x) != b.get(x)):
-                d = accepted.Difference(program[:at + 1], aspect, a, b, wanted, got, sqlite, sdb)
-                rule = accepted.find_rule(d)
+                d = Difference(program[:at + 1], aspect, a, b, wanted, got, sqlite, sdb)
+                rule = find_rule(d) or _find_unseen_rule(d)
                 if rule:
                     outcome.accepted[rule.name] += 1
                     if rule.ends_program:
+                        outcome.ending_rule = rule
                         return outcome
                 elif not re.search(ignored, _kind(d)):
                     outcome.kind, outcome.report = _kind(d), _report(d)
