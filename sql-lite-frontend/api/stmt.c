@@ -500,6 +500,7 @@ static sdb_status run_writing(struct sdb_stmt *s)
                                   ? counters_of_run(&s->run) : before);
         return status;
     }
+    if (status == SDB_INVALID && !s->is_planned) return status; /* as if it had not been prepared */
     sql->changes = 0;
     if (!stays(s, status) && !s->changer) return status;
     /* As in SQLite, a statement that is undone keeps its last rowid and its triggers' counts. */
@@ -525,6 +526,10 @@ static sdb_status begin_reading(struct sdb_stmt *s)
         s->own_txns = true;
     }
     TRY(refresh(s));
+    /* In SQLite, the implicit transaction of a query also ends PRAGMA defer_foreign_keys. */
+    if (s->sql->defer_references && s->own_txns && s->uses.reads &&
+        session_has_sqlite_order(s->sql))
+        s->sql->defer_references = false;
     s->run.runs++;
     take_counters(s);
     /*

@@ -60,7 +60,7 @@ SDB_MUST_USE static inline sdb_status counted_emptying(struct run *run, const st
     sdb_status status;
 
     counters_publish(run->sql, counters_of_run(run));
-    status = sdb__references_empty(run->sql, table);
+    status = sdb__references_empty(run, table);
     if (status == SDB_OK) counters_restore(run, counters_of_connection(run->sql));
     return status;
 }

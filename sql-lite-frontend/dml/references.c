@@ -33,8 +33,9 @@ unsigned sdb__references_count(const struct table *table)
     return count;
 }
 
-sdb_status sdb__references_empty(struct sdb_sql *sql, const struct table *table)
+sdb_status sdb__references_empty(struct run *run, const struct table *table)
 {
+    struct sdb_sql *sql = run->sql;
     struct sql_text t = {.allocator = sql->allocator};
     sdb_stmt *stmt = NULL;
     struct child_key key = {0};
@@ -48,6 +49,8 @@ sdb_status sdb__references_empty(struct sdb_sql *sql, const struct table *table)
     status = sdb__nested_prepare(sql, &t, &stmt);
     sql->no_triggers--;
     if (status == SDB_OK) status = sdb__nested_step(sql, stmt);
+    if (status == SDB_CONSTRAINT && stmt && stmt->run.broken == CONFLICT_ROLLBACK)
+        run->broken = CONFLICT_ROLLBACK;
     sdb_stmt_free(stmt);
     return status == SDB_END ? sdb__pending_settle(sql, mark) : status;
 }

@@ -57,6 +57,6 @@ struct select *sdb__references_check(struct parse *p, const struct schema *schem
  * Deletes the rows of a table that is to be dropped, if others refer to it. Its own triggers are
  * not fired by that; those of the tables that actions change are.
  */
-SDB_MUST_USE sdb_status sdb__references_empty(struct sdb_sql *sql, const struct table *table);
+SDB_MUST_USE sdb_status sdb__references_empty(struct run *run, const struct table *table);
 
 #endif

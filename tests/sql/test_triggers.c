@@ -240,6 +240,39 @@ START_TEST(an_upsert_that_cannot_update_starts_no_sequence_of_a_trigger)
 }
 END_TEST
 
+START_TEST(raise_rollback_ends_the_transaction_of_drop_table)
+{
+    DO("PRAGMA foreign_keys = ON; CREATE TABLE p(id INTEGER PRIMARY KEY);"
+       "CREATE TABLE c(p REFERENCES p ON DELETE CASCADE);"
+       "CREATE TRIGGER g BEFORE DELETE ON c BEGIN SELECT RAISE(ROLLBACK, 'kept'); END;"
+       "BEGIN; INSERT INTO p VALUES (1); INSERT INTO c VALUES (1)");
+    BALKS("DROP TABLE p", "kept");
+    GIVES("BEGIN; SELECT count(*) FROM p", "0");
+}
+END_TEST
+
+START_TEST(a_query_ends_deferred_foreign_keys_in_sqlite_order)
+{
+    choose_order(_i);
+    DO("CREATE TABLE t(n); PRAGMA defer_foreign_keys = ON");
+    GIVES("SELECT 1; PRAGMA defer_foreign_keys", "1;1");
+    GIVES("SELECT n FROM t; PRAGMA defer_foreign_keys", _i ? "0" : "1");
+}
+END_TEST
+
+START_TEST(a_statement_that_no_longer_fits_the_schema_leaves_changes)
+{
+    sdb_stmt *stmt;
+
+    DO("CREATE TABLE t(n); INSERT INTO t VALUES (1), (2)");
+    OK(sdb_stmt_prepare(sql, "INSERT INTO t(n) VALUES (3)", SDB_SQL_WHOLE, &stmt, NULL));
+    DO("ALTER TABLE t RENAME n TO m");
+    ck_assert_int_eq(sdb_stmt_step(stmt), SDB_INVALID);
+    sdb_stmt_free(stmt);
+    GIVES("SELECT changes()", "2");
+}
+END_TEST
+
 START_TEST(a_cascade_that_fails_halfway_is_not_counted)
 {
     DO("PRAGMA foreign_keys = ON; CREATE TABLE p(id INTEGER PRIMARY KEY);"
@@ -515,6 +548,9 @@ int main(void)
                         2);
     tcase_add_test(cases, an_upsert_that_cannot_update_starts_no_sequence_of_a_trigger);
     tcase_add_test(cases, a_cascade_that_fails_halfway_is_not_counted);
+    tcase_add_test(cases, raise_rollback_ends_the_transaction_of_drop_table);
+    tcase_add_loop_test(cases, a_query_ends_deferred_foreign_keys_in_sqlite_order, 0, 2);
+    tcase_add_test(cases, a_statement_that_no_longer_fits_the_schema_leaves_changes);
     tcase_add_loop_test(cases, newest_trigger_of_a_temporary_table_fires_first_in_sqlite_order, 0,
                         2);
     tcase_add_loop_test(cases, one_row_without_its_parent_leaves_last_insert_rowid, 0, 2);
