@@ -8,7 +8,7 @@ comparison of that program then ends, because the two databases no longer hold t
 import collections
 import re
 from collections.abc import Callable
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import cached_property
 
 import template
@@ -67,10 +67,6 @@ class Difference:
         """Whether SQLite is older than the version that sdb follows."""
         return [int(part) for part in self.sqlite_driver.version.split(".")] < [3, 54]
 
-    def leaves_orphans(self, driver: Driver) -> bool:
-        checks = [f"PRAGMA {schema}.foreign_key_check" for schema in ("main", "temp", "aux")]
-        return any(b"result" in output for output in driver.run(self.program + checks)[-3:])
-
     def agrees_in(self, variant: list[str]) -> bool:
         """Whether SQLite, given a variant of the program, does what sdb did in the original."""
         return parse(self.sqlite_driver.run(variant)[-1]).get(self.aspect, []) == self.got
@@ -103,6 +99,12 @@ def rule(name: str, ends_program: bool = False) -> Callable[[Predicate], Predica
         RULES.append(Rule(name, applies.__doc__, applies, ends_program))
         return applies
     return register
+
+
+def _orphans(driver: Driver, program: list[str]) -> int:
+    """The number of rows without a parent that a program leaves."""
+    checks = [f"PRAGMA {schema}.foreign_key_check" for schema in ("main", "temp", "aux")]
+    return sum(len(parse(output).get("result", [])) for output in driver.run(program + checks)[-3:])
 
 
 def find_rule(d: Difference) -> Rule | None:
@@ -181,6 +183,22 @@ def _busy_definition(d: Difference) -> bool:
             and d.sqlite.get("code") == ["1"] and d.sdb.get("code") in (["5"], ["517"]))
 
 
+@rule("the write lock after a failed ALTER TABLE", ends_program=True)
+def _lock_of_failed_alter(d: Difference) -> bool:
+    """The manual does not say whether a statement that fails makes its transaction a writer. An
+    invalid ALTER TABLE never does in sdb, and in SQLite does for some errors."""
+    return d.aspect == "code" and d.wanted == ["5"] and d.agrees_in(
+        [step for step, output in zip(d.program, d.sqlite_outputs)
+         if not (step.startswith("ALTER") and output.startswith(b"code\t1\n"))])
+
+
+@rule("FTS5 after a rollback", ends_program=True)
+def _fts5_rollback(d: Difference) -> bool:
+    """A bug in SQLite: after a failed ALTER TABLE and a rollback, FTS5 can go on using the index
+    that was rolled back, and reports a sound database as corrupt."""
+    return d.aspect == "code" and d.wanted == ["267"] and d.has("(?s)fts5.*(ALTER|DROP).*ROLLBACK")
+
+
 @rule("rollback hook of an invalid definition")
 def _invalid_definition(d: Difference) -> bool:
     """sdb checks a definition when it runs, and so has a transaction to roll back."""
@@ -192,17 +210,10 @@ def _invalid_definition(d: Difference) -> bool:
 def _stale_schema(d: Difference) -> bool:
     """sdb refuses to prepare it. SQLite prepares it for the old schema and fails when it runs,
     which resets changes(), or finds first that the database is busy."""
-    if not (d.has(r"\.switch") and d.has("ALTER|DROP") and d.sdb.get("code") == ["1"]
-            and "changes" in d.sqlite and "changes" not in d.sdb):
-        return False
     return (d.aspect in ("code", "message", "changes", "total_changes")
-            and d.sqlite.get("code") in (["1"], ["5"], ["517"]))
-
-
-@rule("rowid of a vetoed INSERT")
-def _vetoed_rowid(d: Difference) -> bool:
-    """SQLite keeps the rowid of a one-row INSERT that the commit hook has refused. sdb may not."""
-    return d.aspect == "last_insert_rowid" and d.sqlite.get("code") == d.sdb.get("code") == ["531"]
+            and d.has(r"\.switch") and d.has("ALTER|DROP") and d.sdb.get("code") == ["1"]
+            and d.sqlite.get("code") in (["1"], ["5"], ["517"])
+            and d.sqlite.get("changes") == ["0"])
 
 
 @rule("commit hook of an empty transaction")
@@ -211,7 +222,7 @@ def _empty_commit(d: Difference) -> bool:
     cannot fail it either. SQLite calls it for any transaction that has taken the write lock."""
     if ("commit" not in d.sqlite.get("transaction_hooks", [])
             or "commit" in d.sdb.get("transaction_hooks", [])
-            or ("code" in d.sdb and "code" not in d.sqlite)
+            or d.sqlite.get("code") not in (d.sdb.get("code"), ["531"])
             or d.aspect not in ("transaction_hooks", "code", "message", "changes", "total_changes",
                                 "schema")
             or (d.aspect == "schema" and d.got)):  # the driver prints it after any error
@@ -231,9 +242,11 @@ def _changeset_order(d: Difference) -> bool:
 @rule("rowids from a changeset", ends_program=True)
 def _changeset_rowids(d: Difference) -> bool:
     """A changeset has no rowids for a table with another key, so the rows that it inserts are
-    numbered in its undefined order. All columns must still agree."""
+    numbered in its undefined order. All columns must still agree, except for the id that a
+    trigger copies from the rowid into an R*Tree."""
     def without_rowids(lines: list[str]) -> list[str]:
-        return sorted(re.sub(r" -?\d+", "", line, count=1) for line in lines)
+        return sorted(re.sub(r" -?\d+", "", line, count=2 if line.startswith("main.b") else 1)
+                      for line in lines)
 
     return (d.aspect == "rows" and d.matches(r"\.changeset undo")
             and without_rowids(d.wanted) == without_rowids(d.got))
@@ -261,7 +274,8 @@ def _session_keys(d: Difference) -> bool:
     """A bug in SQLite: a session tells 'a' from 'A' under NOCASE when it records a change, but not
     when it reads the row. It then reports an UPDATE of the key, or an INSERT of a row that existed,
     both against its manual. Accepted if the changesets differ only in tables with such keys."""
-    lines = set(d.sqlite.get("changeset", [])) ^ set(d.sdb.get("changeset", []))
+    wanted, got = (collections.Counter(seen.get("changeset", [])) for seen in (d.sqlite, d.sdb))
+    lines = (wanted - got) + (got - wanted)
     tables = {line.split()[2] if " status " not in " " + line else "" for line in lines}
     return bool(tables) and tables <= _respelled_keys(d)
 
@@ -330,8 +344,8 @@ def _old_strict_column(d: Difference) -> bool:
 def _reprepared(d: Difference) -> bool:
     """SQLite reports a rollback when a reused statement finds that the schema has changed."""
     return (d.aspect == "transaction_hooks" and d.program[-1].startswith(template.BIND)
-            and d.wanted[:1] == ["rollback"] and d.wanted[1:] in (d.got, d.got + ["commit"])
-            and len(d.wanted) == 2)
+            and d.wanted[:1] == ["rollback"] and len(d.wanted) > 1
+            and (d.wanted[1:] == d.got or (d.wanted[1] == "commit" and not d.got)))
 
 
 @rule("foreign keys that hold again", ends_program=True)
@@ -341,19 +355,22 @@ def _counted_violations(d: Difference) -> bool:
     sdb is left without any."""
     if d.aspect != "code" or d.wanted != ["787"] or d.got not in ([], ["531"]):
         return False
-    if d.got:  # the veto has rolled back what is to be checked
-        d = replace(d, program=d.program[:-2] + d.program[-1:])
-        if "code" in parse(d.sdb_driver.run(d.program)[-1]):
-            return False
-    return not d.leaves_orphans(d.sdb_driver)
+    program = d.program[:-2] + d.program[-1:] if d.got else d.program  # without the veto
+    seen = parse(d.sdb_driver.run(program)[-1])
+    if "code" in seen or (d.matches("COMMIT|RELEASE") and seen.get("rows") != d.sqlite.get("rows")):
+        return False
+    return not _orphans(d.sdb_driver, program)
 
 
 @rule("an orphan that SQLite stores", ends_program=True)
 def _stored_orphan(d: Difference) -> bool:
     """A bug in SQLite: its count of violations can return to 0 while a row has no parent, as in a
-    REPLACE into a table that refers to itself. Accepted if its own check then finds an orphan."""
-    return (d.aspect == "code" and d.got == ["787"] and not d.wanted
-            and d.leaves_orphans(d.sqlite_driver))
+    REPLACE into a table that refers to itself. Accepted if its own check then finds an orphan
+    that is new, or that it has just committed."""
+    if d.aspect != "code" or d.got != ["787"]:
+        return False
+    before = 0 if d.matches("COMMIT|END|RELEASE") else _orphans(d.sqlite_driver, d.program[:-1])
+    return _orphans(d.sqlite_driver, d.program) > before
 
 
 @rule("half a statement that SQLite keeps", ends_program=True)
@@ -366,7 +383,7 @@ def _no_statement_journal(d: Difference) -> bool:
         return False
     return d.got == parse(d.sdb_outputs[len(d.program) - 2]).get("rows", []) and (
         d.sqlite["code"] in (["1"], ["20"], ["3091"])
-        or (d.sqlite["code"] == ["787"] and d.leaves_orphans(d.sqlite_driver)))
+        or (d.sqlite["code"] == ["787"] and _orphans(d.sqlite_driver, d.program) > 0))
 
 
 @rule("a generated column in a BEFORE UPDATE trigger", ends_program=True)
@@ -427,13 +444,9 @@ def _unconverted_excluded(d: Difference) -> bool:
 @rule("a row that fails its foreign key")
 def _orphan_hooks(d: Difference) -> bool:
     """SQLite refuses some one-row INSERTs before it stores the row. sdb stores it, calls the hooks
-    and undoes it, as both do for other statements. Which of them SQLite takes for simple shows in
-    last_insert_rowid() if they have conflict clauses, or keys that are deferred."""
-    if not d.matches("INSERT") or not d.sqlite.get("code") == d.sdb.get("code") == ["787"]:
-        return False
-    if d.aspect == "last_insert_rowid":
-        return d.has("REPLACE|ON CONFLICT|DEFERRED|defer_foreign_keys")
-    return d.aspect == "hooks" and not d.wanted
+    and undoes it, as both do for other statements."""
+    return (d.aspect == "hooks" and not d.wanted and d.matches("INSERT")
+            and d.sqlite.get("code") == d.sdb.get("code") == ["787"])
 
 
 @rule("code of a failed ADD COLUMN")
@@ -464,6 +477,14 @@ def _standard_order(d: Difference) -> bool:
     return d.both_failed and d.aspect in ("code", "message", "hooks", "total_changes")
 
 
+@rule("an automatic index in a subquery", ends_program=True)
+def _automatic_index(d: Difference) -> bool:
+    """The manual leaves it undefined whether a query sees the changes made while it runs. SQLite's
+    subquery does not if it builds an automatic index. Accepted if it agrees without one."""
+    return "(SELECT count(*)" in d.statement and d.agrees_in(
+        d.program[:-1] + ["PRAGMA automatic_index = OFF"] + d.program[-1:])
+
+
 @rule("order of output from an index scan")
 def _output_order(d: Difference) -> bool:
     """Hooks and RETURNING follow the undefined order in which rows are visited. Accepted if SQLite
@@ -482,7 +503,8 @@ def _plan_order(d: Difference) -> bool:
     program = [step.replace("¤", "") for step in d.program[:-1]] + d.program[-1:]
     wanted, got = (parse(driver.run(program, " NOT INDEXED")[-1]).get(d.aspect, [])
                    for driver in (d.sqlite_driver, d.sdb_driver))
-    return wanted == got and (wanted != d.wanted or "ANALYZE" in program or d.is_reordered)
+    return wanted == got and (wanted != d.wanted or d.is_reordered
+                              or d.agrees_in([step for step in program if step != "ANALYZE"]))
 
 
 # What the generator leaves out, and why.
