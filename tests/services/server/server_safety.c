@@ -477,11 +477,14 @@ START_TEST(a_committed_write_never_gets_a_503_for_lack_of_memory)
     server_start(NULL, "replication.mode = sync\nreplication.timeout = 1ms");
     sdb_keyspace *keyspace = kv_keyspace(served.db, "a");
 
-    for (int n = 1, left = 0; left <= 0; n++) {
+    /* Other threads allocate too, so one pass over the allocations may miss that of the reply. */
+    for (int n = 1, left = 0, put = 0; left <= 0 || !has_lost_a_reply; n++, put++) {
         char target[40], value[8];
         size_t size;
 
-        (void)snprintf(target, sizeof target, "PUT /v1/kv/a/%04d", n);
+        ck_assert_msg(put < 2000, "no reply was lost");
+        if (left > 0) n = 1;
+        (void)snprintf(target, sizeof target, "PUT /v1/kv/a/%04d", put);
         allocations_until_failure = n;
         const struct reply reply = client_call(WRITER, target, "v");
         const sdb_slice key = {target + strlen(target) - 4, 4};
@@ -493,7 +496,6 @@ START_TEST(a_committed_write_never_gets_a_503_for_lack_of_memory)
         EXPECT(reply, 504, "\"outcome\":\"unknown\"");
         has_lost_a_reply = true;
     }
-    ck_assert(has_lost_a_reply);
     for (int n = 1, left = 0; left <= 0; n++) { /* a request without a route has changed nothing */
         allocations_until_failure = n;
         ck_assert_int_ne(client_call(WRITER, "PUT /v1/no-such-route", "v").status, 504);
