@@ -128,6 +128,36 @@ static sdb_status see_newest_commit(struct sdb_sql *sql, int place)
     return SDB_OK;
 }
 
+/* Replaces the stale snapshots from which nothing has been read. SDB_END: there is none. */
+static sdb_status renew_unread(struct sdb_sql *sql)
+{
+    const unsigned unread = sdb__locking_unread(sql);
+    bool has_renewed = false;
+
+    for (int i = 0; unread >> i; i++) {
+        const struct database *d = &sql->databases[i];
+        const uint64_t commits = d->begun_commits, version = d->begun_version;
+        sdb_status status;
+
+        if (!(unread & 1u << i) || i == DATABASE_TEMP || d->is_readonly) continue;
+        status = see_newest_commit(sql, i);
+        if (status < SDB_OK) return status;
+        has_renewed = has_renewed || commits != d->begun_commits || version != d->begun_version;
+    }
+    return has_renewed ? SDB_OK : SDB_END;
+}
+
+sdb_status sdb__locking_plan(struct sdb_stmt *s)
+{
+    sdb_status status = sdb__stmt_plan(s);
+
+    if (status != SDB_INVALID) return status;
+    status = renew_unread(s->sql);
+    if (status != SDB_OK) return status == SDB_END ? SDB_INVALID : status;
+    TRY(sdb__session_look(s->sql));
+    return sdb__stmt_replan(s);
+}
+
 /* ---- admission ---------------------------------------------------------------------------- */
 
 static sdb_status pass_exclusion(struct sdb_sql *sql, int place, bool writes)

@@ -11,6 +11,8 @@
  */
 unsigned sdb__locking_unread(const struct sdb_sql *sql);
 void sdb__locking_keep_unread(struct sdb_sql *sql, unsigned unread);
+/* sdb__stmt_plan. A transaction that has read nothing also finds names defined after its BEGIN. */
+SDB_MUST_USE sdb_status sdb__locking_plan(struct sdb_stmt *s);
 
 bool sdb__locking_is_exclusive(const struct database *d);
 /* DATABASE_ANY means all databases, also those that are attached later. */

@@ -18,6 +18,7 @@
 #include "index/kv/core/above.h"
 #include "index/kv/core/txn_base.h"
 #include "sql-lite-frontend/api/migrate.h"
+#include "sql-lite-frontend/api/sql_locking.h"
 #include "sql-lite-frontend/api/stale_results.h"
 #include "sql-lite-frontend/dml/dump_rows.h"
 #include "sql-lite-frontend/pragma/catalog.h"
@@ -72,7 +73,7 @@ static sdb_status prepare(struct sdb_stmt *s, const char *text, size_t size, siz
                        !s->parse.statement->analyze && !s->language && !s->is_untrusted &&
                        (s->parse.statement->kind == STATEMENT_SELECT || is_change(s));
     if (s->may_be_cached) sql_count(&sql->databases[DATABASE_MAIN].counters->plan_misses);
-    if (status == SDB_OK) status = sdb__stmt_plan(s);
+    if (status == SDB_OK) status = sdb__locking_plan(s);
     sql->wrong_at = s->parse.wrong_at == NOWHERE ? SDB_SQL_WHOLE : s->parse.wrong_at;
     return status;
 }

@@ -377,6 +377,18 @@ START_TEST(a_failed_insert_keeps_the_write_lock_of_its_transaction)
 }
 END_TEST
 
+START_TEST(a_transaction_finds_new_tables_until_it_has_read)
+{
+    OK(sqlite3_open("a.db", &db));
+    OK(sqlite3_open("a.db", &other));
+    RETURNS(db, "CREATE TABLE t(n); BEGIN; SELECT 1", "1");
+    RUN(other, "CREATE TABLE u(n)");
+    RETURNS(db, "SELECT count(*) FROM u", "0");
+    RUN(other, "CREATE TABLE v(n)");
+    RETURNS(db, "SELECT count(*) FROM v", "no such table: v");
+}
+END_TEST
+
 START_TEST(a_write_that_is_refused_for_the_lock_has_changed_no_rows)
 {
     OK(sqlite3_open("a.db", &db));
@@ -419,6 +431,7 @@ int main(void)
     tcase_add_loop_test(cases, a_write_protected_database_opens_read_only, 0, 2);
     tcase_add_loop_test(cases, a_failed_insert_keeps_the_write_lock_of_its_transaction, 0, 2);
     tcase_add_test(cases, a_write_that_is_refused_for_the_lock_has_changed_no_rows);
+    tcase_add_test(cases, a_transaction_finds_new_tables_until_it_has_read);
     tcase_add_test(cases, a_temporary_trigger_does_not_make_other_writes_lock_the_file);
     tcase_add_test(cases, running_out_of_descriptors_is_named);
     tcase_add_loop_test(cases, a_child_cannot_use_or_harm_inherited_handles, 0, 2);
