@@ -328,7 +328,9 @@ static bool may_update_parent(const struct changer *c, const struct link *l)
             sets_column(l->parent, column, c->targets, c->target_count))
             return true;
         for (const struct upserting *u = c->upserts; u && u < c->upserts + c->upsert_count; u++)
-            if (sets_column(l->parent, column, u->targets, u->upsert->sets.count)) return true;
+            if (sets_column(l->parent, column, u->targets, u->upsert->sets.count) &&
+                sdb__change_may_upsert(c, u->upsert))
+                return true;
     }
     return false;
 }

@@ -235,6 +235,10 @@ START_TEST(an_upsert_that_cannot_update_starts_no_sequence_of_a_trigger)
        "INSERT INTO t VALUES (1, 0) ON CONFLICT DO NOTHING;"
        "INSERT INTO t(n) VALUES (0) ON CONFLICT DO UPDATE SET n = 1");
     GIVES("SELECT count(*) FROM sqlite_sequence", "0");
+    DO("PRAGMA foreign_keys = ON; CREATE TABLE c(p REFERENCES t ON UPDATE CASCADE);"
+       "CREATE TRIGGER h AFTER UPDATE ON c BEGIN INSERT INTO log VALUES (NULL); END;"
+       "INSERT INTO t(n) VALUES (0) ON CONFLICT DO UPDATE SET id = 9");
+    GIVES("SELECT count(*) FROM sqlite_sequence", "0");
     DO("INSERT INTO t(rowid) VALUES (1) ON CONFLICT DO UPDATE SET n = 1");
     GIVES("SELECT * FROM sqlite_sequence", "log|1");
 }
