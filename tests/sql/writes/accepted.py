@@ -192,6 +192,17 @@ def _lock_of_failed_alter(d: Difference) -> bool:
          if not (step.startswith("ALTER") and output.startswith(b"code\t1\n"))])
 
 
+@rule("a snapshot after a commit without changes", ends_program=True)
+def _unchanged_snapshot(d: Difference) -> bool:
+    """In SQLite, a commit can make other snapshots stale although ROLLBACK TO has undone all of its
+    changes. sdb lets them write. Accepted if a new snapshot has the same contents."""
+    if d.aspect != "code" or d.wanted != ["517"]:
+        return False
+    old, new = (parse(d.sqlite_driver.run(d.program[:-1] + steps)[-1])
+                for steps in ([".state"], ["ROLLBACK", ".state"]))
+    return d.has("ROLLBACK TO") and all(old.get(x) == new.get(x) for x in ("schema", "rows"))
+
+
 @rule("FTS5 after a rollback", ends_program=True)
 def _fts5_rollback(d: Difference) -> bool:
     """A bug in SQLite: after a failed ALTER TABLE and a rollback, FTS5 can go on using the index
@@ -222,7 +233,8 @@ def _empty_commit(d: Difference) -> bool:
     cannot fail it either. SQLite calls it for any transaction that has taken the write lock."""
     if ("commit" not in d.sqlite.get("transaction_hooks", [])
             or "commit" in d.sdb.get("transaction_hooks", [])
-            or d.sqlite.get("code") not in (d.sdb.get("code"), ["531"])
+            or (d.sqlite.get("code") not in (d.sdb.get("code"), ["531"])
+                and not (d.both_failed and d.aspect == "transaction_hooks"))
             or d.aspect not in ("transaction_hooks", "code", "message", "changes", "total_changes",
                                 "schema")
             or (d.aspect == "schema" and d.got)):  # the driver prints it after any error
@@ -242,12 +254,13 @@ def _changeset_order(d: Difference) -> bool:
 @rule("rowids from a changeset", ends_program=True)
 def _changeset_rowids(d: Difference) -> bool:
     """A changeset has no rowids for a table with another key, so the rows that it inserts are
-    numbered in its undefined order. All columns must still agree, except for the id that a
-    trigger copies from the rowid into an R*Tree."""
+    numbered in its undefined order. All columns must still agree, except in a virtual table
+    that a trigger fills by those rowids."""
     def without_rowids(lines: list[str]) -> list[str]:
-        return sorted(re.sub(r" -?\d+", "", line, count=2 if line.startswith("main.b") else 1)
-                      for line in lines)
+        return sorted(re.sub(r" -?\d+", "", line, count=1) for line in lines
+                      if not line.startswith(copies))
 
+    copies = tuple(f"main.{name} " for name in re.findall(r"copy_to_(\w+)", " ".join(d.program)))
     return (d.aspect == "rows" and d.matches(r"\.changeset undo")
             and without_rowids(d.wanted) == without_rowids(d.got))
 
@@ -377,8 +390,8 @@ def _stored_orphan(d: Difference) -> bool:
 def _no_statement_journal(d: Difference) -> bool:
     """A bug in SQLite: within a transaction, it can undo a statement only if it has foreseen the
     error. It overlooks a wrong type, too deep a recursion, and the orphans that are left by a
-    cascade that FAIL stops, or by a statement that was prepared under defer_foreign_keys. Its
-    manual says that these are undone. Accepted if sdb's rows are as they were before."""
+    cascade that FAIL stops. Its manual says that these are undone. Accepted if sdb's rows are as
+    they were before."""
     if d.aspect != "rows" or not d.both_failed or d.sdb["autocommit"] != ["0"]:
         return False
     return d.got == parse(d.sdb_outputs[len(d.program) - 2]).get("rows", []) and (
@@ -399,6 +412,26 @@ def _unloaded_operand(d: Difference) -> bool:
 
     variant = [name_operands(step) for step in d.program]
     return d.aspect != "schema" and variant != d.program and d.agrees_in(variant)
+
+
+@rule("a statement that was prepared under defer_foreign_keys", ends_program=True)
+def _stale_deferral(d: Difference) -> bool:
+    """A bug in SQLite: after the pragma has ended, a reused statement still ignores RESTRICT, and
+    can fail but keep its orphans. Accepted if it agrees when it is prepared again."""
+    return (d.program[-1].startswith(template.BIND) and d.has("defer_foreign_keys")
+            and d.agrees_in(d.program[:-1] + [d.program[-1].lstrip(template.BIND)]))
+
+
+@rule("an unknown column in DO UPDATE", ends_program=True)
+def _unchecked_upsert(d: Difference) -> bool:
+    """SQLite does not check a DO UPDATE whose only key is a rowid that the INSERT omits. sdb
+    refuses the invalid statement. Accepted if the table lacks the column in SQLite too."""
+    column = re.fullmatch(r"no such column: (?:\w+\.)?(\w+)", d.sdb.get("message", [""])[0])
+    upsert = re.search(r"INTO (\w+)\(.* DO UPDATE (.*)", d.statement)
+    if d.aspect != "code" or not column or not upsert or column[1] not in upsert[2]:
+        return False
+    query = f"SELECT {column[1]} FROM {upsert[1]}"
+    return b"no such column" in d.sqlite_driver.run(d.program + [query])[-1]
 
 
 @rule("a stale copy of the schema", ends_program=True)
@@ -474,6 +507,8 @@ def _standard_order(d: Difference) -> bool:
         return False
     if d.aspect in ("result", "hooks") and d.is_reordered:
         return True
+    if d.aspect == "last_insert_rowid":  # a target that fits two keys spares both from REPLACE
+        return d.both_failed and d.matches("INSERT OR REPLACE.*ON CONFLICT")
     return d.both_failed and d.aspect in ("code", "message", "hooks", "total_changes")
 
 
@@ -507,6 +542,19 @@ def _plan_order(d: Difference) -> bool:
                               or d.agrees_in([step for step in program if step != "ANALYZE"]))
 
 
+@rule("order of an index scan without a hint", ends_program=True)
+def _unhinted_order(d: Difference) -> bool:
+    """The same for the steps of triggers and for WITHOUT ROWID tables, where NOT INDEXED is refused
+    or ignored. Accepted if the two agree without the indexes that are not unique, and those matter
+    to SQLite or only the order of the output differs."""
+    program = [step for step in d.program if not template.plain(step).startswith("CREATE INDEX")]
+    if d.aspect == "schema" or program == d.program or not d.has("WITHOUT ROWID|TRIGGER"):
+        return False
+    wanted, got = (parse(driver.run(program)[-1]).get(d.aspect, [])
+                   for driver in (d.sqlite_driver, d.sdb_driver))
+    return wanted == got and (wanted != d.wanted or d.is_reordered)
+
+
 # What the generator leaves out, and why.
 NOT_GENERATED = {
     "a BEFORE trigger that changes its own table": "SQLite's manual leaves the result undefined.",
@@ -515,6 +563,8 @@ NOT_GENERATED = {
         "SQLite fails to match it with its index, and sdb does match it.",
     "hooks or sessions with generated or added columns":
         "The values that SQLite passes for them differ between its versions.",
+    "a statement of more than 20 million instructions in SQLite":
+        "With recursive triggers it may practically never end. A ROLLBACK takes its place.",
     "a vetoed RELEASE":
         "SQLite rolls the transaction back, but goes on reporting that it is open.",
     "applying an empty changeset":

@@ -11,6 +11,8 @@ from typing import Any, NamedTuple
 import template
 from vocabulary import KIND_OF_TYPE
 
+INSTRUCTIONS_MAX = 20_000_000  # for one statement; recursive triggers can take exponential time
+
 
 class Column(NamedTuple):
     name: str
@@ -31,6 +33,7 @@ class Model:
 
     def __init__(self) -> None:
         self._db = sqlite3.connect(":memory:", isolation_level=None, cached_statements=0)
+        self._db.set_progress_handler(lambda: 1, INSTRUCTIONS_MAX)
         self._answers: dict[str, list[Any]] = {}
         self._columns: dict[str, list[Column]] = {}
         self._objects: dict[str, SchemaObject] | None = None
@@ -42,16 +45,18 @@ class Model:
     def in_transaction(self) -> bool:
         return self._db.in_transaction
 
-    def run(self, step: str) -> None:
-        """Runs a step. Many are meant to fail."""
-        was_in_transaction = self.in_transaction
+    def run(self, step: str) -> bool:
+        """Runs a step. Many are meant to fail. Returns False if it was interrupted for taking too
+        long, which rolls the transaction back."""
+        was_in_transaction, has_ended = self.in_transaction, True
         for sql in self._statements_of(step):
             try:
                 self._db.execute(sql).fetchall()
-            except sqlite3.Error:
-                pass
+            except sqlite3.Error as error:
+                has_ended = str(error) != "interrupted"
         if not template.is_data_statement(step) or was_in_transaction != self.in_transaction:
             self._answers, self._columns, self._objects = {}, {}, None
+        return has_ended
 
     def _statements_of(self, step: str) -> list[str]:
         if step.startswith(".attach"):

@@ -51,8 +51,7 @@ class Program(Ddl):
     def emit(self, *steps: str) -> None:
         for step in steps:
             binds = "bind" in self.features and template.is_data_statement(step)
-            self.steps.append(template.BIND * binds + step)
-            self.model.run(step)
+            self.steps.append(template.BIND * binds + step if self.model.run(step) else "ROLLBACK")
 
     def set_up_connection(self) -> None:
         steps = {
