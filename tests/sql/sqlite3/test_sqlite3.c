@@ -450,21 +450,8 @@ START_TEST(a_program_is_told_of_rows_and_transactions)
     ck_assert_int_eq(sqlite3_extended_errcode(db), SQLITE_CONSTRAINT_COMMITHOOK);
     ck_assert_int_eq(sqlite3_get_autocommit(db), 1);
     TOLD("INSERT INTO t VALUES(9, 9)", "18 main.t 9;commit;rollback;");
-    TOLD("INSERT OR FAIL INTO t VALUES(9, 9), (1, 1)", "18 main.t 9;commit;rollback;");
-    ck_assert_int_eq(sqlite3_extended_errcode(db), SQLITE_CONSTRAINT_COMMITHOOK);
     ck_assert_ptr_eq(sqlite3_commit_hook(db, NULL, NULL), &refuses);
     ck_assert_str_eq(first(db, "SELECT group_concat(a) FROM t"), "1,7");
-}
-END_TEST
-
-START_TEST(deleting_the_row_being_updated_is_constraint_pinned)
-{
-    RUN(db, "PRAGMA recursive_triggers = ON; CREATE TABLE t(a UNIQUE);"
-            "CREATE TRIGGER g AFTER DELETE ON t BEGIN DELETE FROM t; END;"
-            "INSERT INTO t VALUES (1), (2)");
-    ck_assert_int_eq(sqlite3_exec(db, "UPDATE OR REPLACE t SET a = 2", NULL, NULL, NULL),
-                     SQLITE_CONSTRAINT);
-    ck_assert_int_eq(sqlite3_extended_errcode(db), SQLITE_CONSTRAINT_PINNED);
 }
 END_TEST
 
@@ -698,7 +685,6 @@ int main(void)
     tcase_add_test(cases, a_database_is_copied_into_another_and_as_bytes);
     tcase_add_test(cases, formats_are_those_of_sqlite);
     tcase_add_test(cases, a_program_is_told_of_rows_and_transactions);
-    tcase_add_test(cases, deleting_the_row_being_updated_is_constraint_pinned);
     tcase_add_test(cases, columns_know_where_they_come_from);
     tcase_add_test(cases, collations_are_made_when_they_are_needed);
     tcase_add_test(cases, texts_are_given_and_taken_in_utf_16);

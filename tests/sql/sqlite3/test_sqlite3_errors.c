@@ -299,6 +299,36 @@ START_TEST(messages_of_the_application_are_unchanged)
 }
 END_TEST
 
+START_TEST(deleting_the_row_being_updated_is_constraint_pinned)
+{
+    sqlite3 *db = open_with_schema();
+
+    RUN(db, "PRAGMA recursive_triggers = ON; INSERT INTO t VALUES (2, 2);"
+            "CREATE TRIGGER h AFTER DELETE ON t BEGIN DELETE FROM t; END");
+    RETURNS(db, "UPDATE OR REPLACE t SET a = 2", "constraint failed: a trigger or foreign key "
+            "action run by REPLACE deleted the row being updated");
+    ck_assert_int_eq(sqlite3_extended_errcode(db), SQLITE_CONSTRAINT_PINNED);
+    OK(sqlite3_close(db));
+}
+END_TEST
+
+static int refuse_commit(void *context)
+{
+    (void)context;
+    return 1;
+}
+
+START_TEST(a_refused_commit_has_its_own_code_after_or_fail)
+{
+    sqlite3 *db = open_with_schema();
+
+    (void)sqlite3_commit_hook(db, refuse_commit, NULL);
+    RETURNS(db, "INSERT OR FAIL INTO s(rowid) VALUES (1), (1)", "constraint failed");
+    ck_assert_int_eq(sqlite3_extended_errcode(db), SQLITE_CONSTRAINT_COMMITHOOK);
+    OK(sqlite3_close(db));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("sqlite3_errors");
@@ -307,6 +337,8 @@ int main(void)
     tcase_set_timeout(cases, 60);
     tcase_add_test(cases, messages_equal_those_of_sqlite);
     tcase_add_test(cases, messages_of_the_application_are_unchanged);
+    tcase_add_test(cases, deleting_the_row_being_updated_is_constraint_pinned);
+    tcase_add_test(cases, a_refused_commit_has_its_own_code_after_or_fail);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
