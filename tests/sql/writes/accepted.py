@@ -183,6 +183,14 @@ def _busy_definition(d: Difference) -> bool:
             and d.sqlite.get("code") == ["1"] and d.sdb.get("code") in (["5"], ["517"]))
 
 
+@rule("an outdated statement while another connection writes")
+def _busy_outdated(d: Difference) -> bool:
+    """A reused statement no longer fits the schema, but sdb first needs the lock. Both fail."""
+    return (d.aspect in ("code", "message", "changes") and d.has("ALTER|DROP")
+            and d.program[-1].startswith(template.BIND)
+            and d.sqlite.get("code") == ["1"] and d.sdb.get("code") in (["5"], ["517"]))
+
+
 @rule("the write lock after a failed ALTER TABLE", ends_program=True)
 def _lock_of_failed_alter(d: Difference) -> bool:
     """The manual does not say whether a statement that fails makes its transaction a writer. An
@@ -540,6 +548,19 @@ def _plan_order(d: Difference) -> bool:
                    for driver in (d.sqlite_driver, d.sdb_driver))
     return wanted == got and (wanted != d.wanted or d.is_reordered
                               or d.agrees_in([step for step in program if step != "ANALYZE"]))
+
+
+@rule("which error an index scan meets first")
+def _first_error(d: Difference) -> bool:
+    """Between indexes of nearly equal cost, sdb may predict another than SQLite picks. Accepted if
+    both fail, SQLite uses an index, and the two agree under NOT INDEXED."""
+    if not d.both_failed or d.aspect not in ("code", "message", "hooks", "total_changes"):
+        return False
+    program = [step.replace("¤", "") for step in d.program[:-1]] + d.program[-1:]
+    wanted, got = (parse(driver.run(program, " NOT INDEXED")[-1]).get(d.aspect)
+                   for driver in (d.sqlite_driver, d.sdb_driver))
+    plan = d.sqlite_driver.run(d.program[:-1] + ["EXPLAIN QUERY PLAN " + d.statement])[-1]
+    return wanted == got and b" INDEX " in plan
 
 
 @rule("order of an index scan without a hint", ends_program=True)
