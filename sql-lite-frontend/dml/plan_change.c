@@ -468,22 +468,21 @@ static bool plan_triggers(struct planner *planner, struct changer *c)
     if (!w->table->triggers) return true;
     for (const struct index *i = w->table->indexes; i; i = i->next)
         replaces = replaces || i->conflict == CONFLICT_REPLACE;
+    if (session_has_sqlite_order(planner->run->sql)) w->conflict = CONFLICT_REPLACE; /* inherited */
     if (planner->run->sql->recursive_triggers && c->kind != STATEMENT_DELETE && !c->is_view &&
         replaces &&
         sdb__triggers_plan(planner, w, STATEMENT_DELETE, NULL, 0, w->other, &w->removal) != SDB_OK)
         return false;
+    w->conflict = conflict;
     if (sdb__triggers_plan(planner, w, (enum statement_kind)c->kind, c->targets, c->target_count,
                            c->old, &c->triggers) != SDB_OK)
         return false;
     w->conflict = CONFLICT_ABORT; /* as DO UPDATE has it */
-    for (unsigned i = 0; i < c->upsert_count; i++) {
-        struct upserting *u = &c->upserts[i];
-
+    for (struct upserting *u = c->upserts; u && u < c->upserts + c->upsert_count; u++)
         if (sdb__change_may_upsert(c, u->upsert) &&
             sdb__triggers_plan(planner, w, STATEMENT_UPDATE, u->targets, u->upsert->sets.count,
                                c->old, &u->triggers) != SDB_OK)
             return false;
-    }
     w->conflict = conflict;
     return true;
 }

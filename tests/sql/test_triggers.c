@@ -277,6 +277,17 @@ START_TEST(a_statement_that_no_longer_fits_the_schema_leaves_changes)
 }
 END_TEST
 
+START_TEST(triggers_inherit_the_replace_of_a_key_in_sqlite_order)
+{
+    choose_order(_i);
+    DO("PRAGMA recursive_triggers = ON; CREATE TABLE t(k UNIQUE ON CONFLICT REPLACE, n);"
+       "CREATE TABLE log(k UNIQUE, n); CREATE TRIGGER g AFTER DELETE ON t BEGIN "
+       "INSERT OR IGNORE INTO log VALUES (old.k, old.n); END;"
+       "INSERT INTO t VALUES (0, 1), (0, 2), (0, 3)");
+    GIVES("SELECT n FROM log", _i ? "2" : "1");
+}
+END_TEST
+
 START_TEST(a_cascade_that_fails_halfway_is_not_counted)
 {
     DO("PRAGMA foreign_keys = ON; CREATE TABLE p(id INTEGER PRIMARY KEY);"
@@ -552,6 +563,7 @@ int main(void)
                         2);
     tcase_add_test(cases, an_upsert_that_cannot_update_starts_no_sequence_of_a_trigger);
     tcase_add_test(cases, a_cascade_that_fails_halfway_is_not_counted);
+    tcase_add_loop_test(cases, triggers_inherit_the_replace_of_a_key_in_sqlite_order, 0, 2);
     tcase_add_test(cases, raise_rollback_ends_the_transaction_of_drop_table);
     tcase_add_loop_test(cases, a_query_ends_deferred_foreign_keys_in_sqlite_order, 0, 2);
     tcase_add_test(cases, a_statement_that_no_longer_fits_the_schema_leaves_changes);
