@@ -247,6 +247,7 @@ static sdb_status clear_way(struct writer *w, const struct index *index, uint8_t
         status = read_other(w);
         if (status == SDB_OK && w->removal) {
             TRY(sdb__triggers_run(w->removal, TRIGGER_BEFORE, &skip));
+            if (skip) return SDB_OK; /* RAISE(IGNORE) keeps the row, so look_again will fail */
             status = read_other(w); /* which they may have changed */
         }
         if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status; /* it is gone */

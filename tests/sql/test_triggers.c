@@ -288,6 +288,15 @@ START_TEST(triggers_inherit_the_replace_of_a_key_in_sqlite_order)
 }
 END_TEST
 
+START_TEST(raise_ignore_keeps_a_row_from_being_replaced)
+{
+    DO("PRAGMA recursive_triggers = ON; CREATE TABLE t(k UNIQUE, n); INSERT INTO t VALUES (0, 1);"
+       "CREATE TRIGGER g BEFORE DELETE ON t BEGIN SELECT RAISE(IGNORE); END");
+    BALKS("REPLACE INTO t VALUES (0, 2)", "UNIQUE constraint failed: t.k");
+    GIVES("SELECT n FROM t", "1");
+}
+END_TEST
+
 START_TEST(a_cascade_that_fails_halfway_is_not_counted)
 {
     DO("PRAGMA foreign_keys = ON; CREATE TABLE p(id INTEGER PRIMARY KEY);"
@@ -563,6 +572,7 @@ int main(void)
                         2);
     tcase_add_test(cases, an_upsert_that_cannot_update_starts_no_sequence_of_a_trigger);
     tcase_add_test(cases, a_cascade_that_fails_halfway_is_not_counted);
+    tcase_add_test(cases, raise_ignore_keeps_a_row_from_being_replaced);
     tcase_add_loop_test(cases, triggers_inherit_the_replace_of_a_key_in_sqlite_order, 0, 2);
     tcase_add_test(cases, raise_rollback_ends_the_transaction_of_drop_table);
     tcase_add_loop_test(cases, a_query_ends_deferred_foreign_keys_in_sqlite_order, 0, 2);
