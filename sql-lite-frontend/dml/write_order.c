@@ -254,6 +254,15 @@ static double assumed_rows(const struct table *table, const struct choice *path)
     return path->not_null ? rows * 0.9 : rows;
 }
 
+/* SQLite drops IS NOT NULL on a NOT NULL column. Otherwise it is a bound in its collation. */
+static bool skips_nulls(const struct table *table, const struct part *part)
+{
+    const struct column *column = part->column >= 0 ? &table->columns[part->column] : NULL;
+
+    return column && !column->not_null &&
+           part_has_collation(part, column->collation, column_collation(column));
+}
+
 static double assumed_cost(const struct from *f, struct index *index)
 {
     const struct table *table = f->sources[0]->table;
@@ -265,6 +274,8 @@ static double assumed_cost(const struct from *f, struct index *index)
     for (unsigned k = 0; path.lists >> k; k++)
         if (path.lists >> k & 1) keys *= fmax(key_list_of(path.equal_by[k])->values->among_rows, 1);
     if (index) {
+        path.not_null = path.not_null && path.equal_count < index->count &&
+                        skips_nulls(table, &index->parts[path.equal_count]);
         if (!is_bounded && !path.not_null && !index->where && !f->sources[0]->indexed_by &&
             !table->without_rowid)
             return INFINITY;

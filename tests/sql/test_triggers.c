@@ -510,6 +510,21 @@ START_TEST(sqlite_order_does_not_scan_a_unique_constraint_for_the_primary_key)
 }
 END_TEST
 
+/* Only the last column lets SQLite search its index for IS NOT NULL. */
+START_TEST(sqlite_order_scans_an_index_for_not_null_only_if_that_is_a_bound)
+{
+    static const char *const columns[] = {"k TEXT NOT NULL", "k TEXT COLLATE NOCASE", "k TEXT"};
+    char create[100];
+
+    (void)snprintf(create, sizeof create, "CREATE TABLE t(%s, u INT UNIQUE)", columns[_i]);
+    DO(create);
+    DO("PRAGMA write_order = sqlite;"
+       "CREATE INDEX i ON t(k COLLATE BINARY); INSERT INTO t(k) VALUES ('b'), ('a');"
+       "UPDATE OR IGNORE t SET u = 7 WHERE k IS NOT NULL");
+    GIVES("SELECT k FROM t WHERE u = 7", _i == 2 ? "a" : "b");
+}
+END_TEST
+
 START_TEST(write_order_decides_which_key_is_named)
 {
     DO("CREATE TABLE t(id INTEGER PRIMARY KEY, a UNIQUE, b UNIQUE); INSERT INTO t VALUES (1, 1, 1);"
@@ -594,6 +609,8 @@ int main(void)
     tcase_add_test(cases, sqlite_order_checks_types_first_for_generated_columns);
     tcase_add_loop_test(cases, write_order_decides_which_key_is_named, 0, 2);
     tcase_add_test(cases, sqlite_order_does_not_scan_a_unique_constraint_for_the_primary_key);
+    tcase_add_loop_test(cases, sqlite_order_scans_an_index_for_not_null_only_if_that_is_a_bound, 0,
+                        3);
     tcase_add_test(cases, prepared_and_cached_statements_follow_write_order);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
