@@ -260,6 +260,19 @@ static void rewind_commit(sdb_changes *c)
     c->within = false;
 }
 
+/* A guest reads the segments itself. Only the owner can tell erased records from damaged ones. */
+static sdb_status explain_bad_record(sdb_changes *c)
+{
+    struct log_state now;
+    sdb_status status;
+
+    ASIDE(status = sdb__log_state(c->db, false, &now));
+    if (status != SDB_OK) return FAIL(status, "cannot read the log of %s, or ask why", c->db->path);
+    if (c->resume >= now.first_lsn) return SDB_CORRUPT;
+    c->log.first_lsn = now.first_lsn;
+    return fail_removed(c, c->resume);
+}
+
 /* Reads the next part of the log. SDB_END: it is not durable yet. */
 static sdb_status read_part(sdb_changes *c, struct wal *wal)
 {
@@ -268,7 +281,9 @@ static sdb_status read_part(sdb_changes *c, struct wal *wal)
     if (!c->stream)
         TRY(wal ? sdb__wal_stream_open(wal, c->resume, PART_BYTES, &c->stream)
                 : sdb__wal_stream_open_source(&c->source, c->resume, PART_BYTES, &c->stream));
-    TRY(sdb__wal_stream_next(c->stream, &c->part));
+    status = sdb__wal_stream_next(c->stream, &c->part);
+    if (status == SDB_CORRUPT && db_is_guest(c->db)) return explain_bad_record(c);
+    TRY(status);
     status = sdb__body_take(&c->body, &c->part.part);
     if (status == SDB_OK) {
         c->at = c->body.ops;
