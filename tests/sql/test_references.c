@@ -174,6 +174,8 @@ START_TEST(triggers_hear_of_rows_that_go_with_a_table)
        "SELECT RAISE(ROLLBACK, 'stay'); END");
     DO("BEGIN; INSERT INTO mum VALUES (1); INSERT INTO kid VALUES (1)");
     BALKS("DROP TABLE mum", "stay");
+    GIVES("SELECT count(*) FROM mum", "0");
+    DO("BEGIN; INSERT INTO mum VALUES (1); INSERT INTO kid VALUES (1)");
     BALKS("DELETE FROM mum", "stay");
     GIVES("SELECT count(*) FROM mum", "0");
 }
