@@ -133,7 +133,7 @@ bool sdb__btree_has_stale_fence(struct node leaf);
  */
 SDB_MUST_USE sdb_status sdb__btree_renew_fence(const struct btree *tree, uint64_t root,
                                                struct bytes key, bool *out_is_torn);
-/* Marks that leaf dirty if it has data in unused bytes; likewise the nodes that begin with it. */
+/* Marks that leaf, and each node that begins with it, dirty if it has data in unused bytes. */
 SDB_MUST_USE sdb_status sdb__btree_dirty_unscrubbed(const struct btree *tree, uint64_t root,
                                                     struct bytes key);
 

@@ -87,7 +87,7 @@ struct column_state {
     uint64_t backlog;  /* deltas written since the last step, and the equivalent of small groups */
     uint64_t steps;
     unsigned full_merges; /* calls of sdb__column_merge_all that are running */
-    unsigned purges;      /* likewise of sdb__column_purge */
+    unsigned purges;      /* calls of sdb__column_purge that are running */
     struct barrier *barriers;
 };
 

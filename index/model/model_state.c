@@ -41,7 +41,7 @@ static sdb_status find_committed_entry(struct model *model)
     return status;
 }
 
-/* Only an owner knows whether the keyspace has changed since the last time. */
+/* Only an owner knows whether the keyspace has changed since it was purged. */
 static sdb_status purge_entry(struct attachment *attachment)
 {
     struct model_entry *entry = entry_of_attachment(attachment);

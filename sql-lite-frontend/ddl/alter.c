@@ -446,7 +446,7 @@ static sdb_status write_columns(struct sdb_stmt *stmt, const struct table *table
     return SDB_OK;
 }
 
-/* Rewrites the rows of a table that has a new last column. The schema is read anew. */
+/* Rewrites the rows of a table that has a new last column. The schema is reloaded. */
 static sdb_status widen_rows(struct sdb_stmt *stmt, int database, const char *name,
                              const char *column)
 {

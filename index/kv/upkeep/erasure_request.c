@@ -241,7 +241,7 @@ static sdb_status erase_files(sdb_db *db, enum erasure_delay *delay)
     return status == SDB_END ? SDB_OK : status;
 }
 
-/* Ends the extra work once nobody wants it. `requests` is from before the erasure began. */
+/* Ends the extra work once no connection needs it. `requests` is from before the erasure. */
 static sdb_status turn_off_if_unused(sdb_db *db, uint64_t requests)
 {
     struct erasure *e = &db->erasure;

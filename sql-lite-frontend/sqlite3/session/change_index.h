@@ -22,7 +22,7 @@ struct indexed_table {
     struct change_table *header; /* owned; NULL until the caller sets it */
     uint8_t *is_generated;       /* of a session, owned: see struct session_table */
     size_t all_columns;
-    bool has_rowid;              /* likewise */
+    bool has_rowid;              /* of a session: see struct session_table */
     uint8_t *defaults;           /* of a changegroup, owned: a record; NULL until it is needed */
     size_t defaults_from;        /* the first column that it has a default for */
     struct indexed_row *rows, **rows_end;
