@@ -9,6 +9,8 @@ import random
 import sqlite3
 from collections.abc import Callable
 
+from connections import connect
+
 Work = Callable[[], object]
 Job = Callable[[sqlite3.Connection, str], Work]
 JOBS: dict[str, Job] = {}
@@ -338,7 +340,7 @@ job("the same patches in one transaction")(lambda db, path: patch_blob(db, True)
 @job("a connection for each request")
 def connections(db: sqlite3.Connection, path: str) -> Work:
     def request(i: int) -> object:
-        connection = sqlite3.connect(path)
+        connection = connect(path)
         rows = connection.execute("SELECT email FROM people WHERE id = ?", (i,)).fetchall()
         connection.close()
         return rows
@@ -350,7 +352,7 @@ def connections(db: sqlite3.Connection, path: str) -> Work:
 @job("in-memory databases")
 def in_memory(db: sqlite3.Connection, path: str) -> Work:
     def use() -> object:
-        connection = sqlite3.connect(":memory:")
+        connection = connect(":memory:")
         create_people(connection, 5)
         rows = connection.execute("SELECT count(*) FROM people").fetchall()
         connection.close()
@@ -383,7 +385,7 @@ def migration(db: sqlite3.Connection, path: str) -> Work:
 @job("sqlite3_backup")
 def backup(db: sqlite3.Connection, path: str) -> Work:
     def work() -> object:
-        copy = sqlite3.connect(path + ".copy")
+        copy = connect(path + ".copy")
         db.backup(copy)
         rows = copy.execute("SELECT max(id) FROM orders").fetchall()
         copy.close()
