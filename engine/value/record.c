@@ -22,6 +22,8 @@ enum {
 };
 
 enum { LONG = UINT16_MAX, QUICK_COLUMNS = 127 };
+/* Offsets in a reference, which follows the size 0. */
+enum { REFERENCE_SLOT_AT = 4, REFERENCE_DIGEST_AT = 6, REFERENCE_BYTES = 14 };
 #define TEN(n) (n), (n) + 1, (n) + 2, (n) + 3, (n) + 4, (n) + 5, (n) + 6, (n) + 7, (n) + 8, (n) + 9
 #define SIXTY(n) TEN(n), TEN((n) + 10), TEN((n) + 20), TEN((n) + 30), TEN((n) + 40), TEN((n) + 50)
 
@@ -40,7 +42,7 @@ static unsigned int_size(int64_t i)
     return magnitude ? (72 - (unsigned)__builtin_clzll(magnitude)) / 8 : 1;
 }
 
-static uint8_t kind_of(const struct value *v)
+static INLINE uint8_t kind_of(const struct value *v)
 {
     switch (v->type) {
     case VALUE_NULL: return KIND_NULL;
@@ -56,7 +58,7 @@ static uint8_t kind_of(const struct value *v)
 }
 
 /* Writes a value's data at `at`, where a number has eight bytes of room; returns its end. */
-static uint8_t *put_data(uint8_t *at, uint8_t kind, const struct value *v)
+static INLINE uint8_t *put_data(uint8_t *at, uint8_t kind, const struct value *v)
 {
     if (kind < KIND_INT) return at;
     if (kind <= KIND_REAL) { /* an integer's bytes, or a double's */
@@ -68,25 +70,53 @@ static uint8_t *put_data(uint8_t *at, uint8_t kind, const struct value *v)
     return at + v->size;
 }
 
-sdb_status sdb__record_put(const sdb_allocator *a, struct buffer *to, const struct value *values,
-                           unsigned count)
+static uint8_t *put_reference(uint8_t *at, const struct value *v)
+{
+    *at++ = 0;
+    put_u32(at, v->size);
+    put_u16(at + REFERENCE_SLOT_AT, v->spare);
+    put_u64(at + REFERENCE_DIGEST_AT, (uint64_t)v->i);
+    return at + REFERENCE_BYTES;
+}
+
+static INLINE sdb_status put_record(const sdb_allocator *a, struct buffer *to,
+                                    const struct value *values, unsigned count,
+                                    bool takes_references)
 {
     size_t most = VARINT_MAX + count;
     uint8_t *kinds, *at;
 
     for (unsigned i = 0; i < count; i++)
-        most += value_is_bytes(&values[i]) ? VARINT_MAX + (size_t)values[i].size : 8;
+        most += takes_references && value_is_reference(&values[i]) ? 1 + REFERENCE_BYTES
+                : value_is_bytes(&values[i]) ? VARINT_MAX + (size_t)values[i].size : 8;
     TRY(sdb__buffer_reserve(a, to, to->size + most));
     at = to->data + to->size;
     at += sdb__varint_put(at, count);
     kinds = at;
     at += count;
     for (unsigned i = 0; i < count; i++) {
+        if (takes_references && value_is_reference(&values[i])) {
+            kinds[i] = values[i].type == VALUE_TEXT ? KIND_LONG_TEXT : KIND_LONG_BLOB;
+            at = put_reference(at, &values[i]);
+            continue;
+        }
         kinds[i] = kind_of(&values[i]);
         at = put_data(at, kinds[i], &values[i]);
     }
     to->size = (size_t)(at - to->data);
     return SDB_OK;
+}
+
+sdb_status sdb__record_put(const sdb_allocator *a, struct buffer *to, const struct value *values,
+                           unsigned count)
+{
+    return put_record(a, to, values, count, false);
+}
+
+sdb_status sdb__record_put_stored(const sdb_allocator *a, struct buffer *to,
+                                  const struct value *values, unsigned count)
+{
+    return put_record(a, to, values, count, true);
 }
 
 /*
@@ -130,9 +160,17 @@ static inline struct value get_value(uint8_t kind, const uint8_t *at, size_t siz
                                                        : value_text(at, size);
 }
 
-/* sdb__record_get of any record, into out[…][row]. */
-static APART bool get_any(const void *record, size_t size, const uint16_t *wanted, unsigned count,
-                          const struct value *missing, struct value *const *out, size_t row)
+/* False: the size is not one that a value can have. */
+static bool get_reference(uint8_t kind, const uint8_t *at, struct value *out)
+{
+    *out = (struct value){.i = (int64_t)get_u64(at + REFERENCE_DIGEST_AT), .size = get_u32(at),
+                          .type = kind == KIND_LONG_TEXT ? VALUE_TEXT : VALUE_BLOB,
+                          .subtype = SUBTYPE_REFERENCE, .spare = get_u16(at + REFERENCE_SLOT_AT)};
+    return out->size && out->size <= SDB_VALUE_MAX;
+}
+
+static INLINE bool get_columns(const void *record, size_t size, const struct record_columns *c,
+                               size_t row, bool takes_references)
 {
     const uint8_t *kinds = record, *end = kinds + size, *at;
     unsigned next = 0;
@@ -142,22 +180,43 @@ static APART bool get_any(const void *record, size_t size, const uint16_t *wante
     if (!head || columns > size - head) return false;
     kinds += head;
     at = kinds + columns;
-    for (uint64_t i = 0; next < count && i < columns; i++) {
+    for (uint64_t i = 0; next < c->count && i < columns; i++) {
         size_t data, passed = 0;
+        bool is_reference;
 
-        while (i < wanted[next] && i < columns && sizes[kinds[i]] != LONG)
+        while (i < c->wanted[next] && i < columns && sizes[kinds[i]] != LONG)
             passed += sizes[kinds[i++]];
         if (passed > (size_t)(end - at)) return false;
         at += passed;
         if (i == columns) break;
         data = data_size(kinds[i], at, end, &head);
+        is_reference = head && !data;
+        if (is_reference) data = REFERENCE_BYTES;
         if (data > (size_t)(end - at) - head) return false;
         at += head;
-        if (wanted[next] == i) out[next++][row] = get_value(kinds[i], at, data);
+        if (c->wanted[next] == i) {
+            struct value *out = &c->out[next++][row];
+
+            if (!is_reference) *out = get_value(kinds[i], at, data);
+            else if (!takes_references || !get_reference(kinds[i], at, out)) return false;
+        }
         at += data;
     }
-    for (; next < count; next++) out[next][row] = missing[wanted[next]];
+    for (; next < c->count; next++) c->out[next][row] = c->missing[c->wanted[next]];
     return true;
+}
+
+/* sdb__record_get of any record, into out[…][row]. */
+static APART bool get_any(const void *record, size_t size, const uint16_t *wanted, unsigned count,
+                          const struct value *missing, struct value *const *out, size_t row)
+{
+    return get_columns(record, size, &(struct record_columns){wanted, count, missing, out}, row,
+                       false);
+}
+
+bool sdb__record_get_stored(sdb_slice record, const struct record_columns *columns)
+{
+    return get_columns(record.data, record.size, columns, 0, true);
 }
 
 /*
@@ -208,43 +267,6 @@ bool sdb__record_get(const void *record, size_t size, const uint16_t *wanted, un
                      const struct value *missing, struct value *const *out)
 {
     return get(record, size, wanted, count, missing, out, 0);
-}
-
-sdb_status sdb__record_outline(const struct record_reader *reader, const uint16_t *wanted,
-                               unsigned count, struct value *const *out, unsigned *out_found)
-{
-    uint8_t kinds[RECORD_PIECE_MIN];
-    uint64_t columns, at;
-    unsigned next = 0;
-    sdb_slice piece;
-    size_t head;
-
-    TRY(reader->read(reader->context, 0, &piece));
-    head = sdb__varint_get(piece.data, (const uint8_t *)piece.data + piece.size, &columns);
-    if (!head || columns > piece.size - head || columns > sizeof kinds) return SDB_END;
-    memcpy(kinds, (const uint8_t *)piece.data + head, (size_t)columns);
-    at = head + columns;
-    for (size_t i = 0; i < columns; i++) {
-        size_t size = sizes[kinds[i]];
-
-        if (size == LONG) {
-            if (at >= reader->size) return SDB_END;
-            TRY(reader->read(reader->context, at, &piece));
-            size = data_size(kinds[i], piece.data, (const uint8_t *)piece.data + piece.size, &head);
-            if (size == SIZE_MAX) return SDB_END;
-            at += head;
-        }
-        if (at + size > reader->size) return SDB_END;
-        if (next < count && wanted[next] == i) {
-            if (kinds[i] <= KIND_REAL && size) TRY(reader->read(reader->context, at, &piece));
-            *out[next] = get_value(kinds[i], piece.data, size);
-            if (kinds[i] > KIND_REAL) out[next]->i = (int64_t)at;
-            next++;
-        }
-        at += size;
-    }
-    *out_found = next;
-    return at == reader->size ? SDB_OK : SDB_END;
 }
 
 bool sdb__records_get(const sdb_slice *records, unsigned rows, const uint16_t *wanted,

@@ -26,7 +26,7 @@
 #include "sql-lite-frontend/schema/rowkey.h"
 #include "sql-lite-frontend/api/inherited.h"
 #include "sql-lite-frontend/api/session.h"
-#include "sql-lite-frontend/schema/large_row.h"
+#include "sql-lite-frontend/schema/chunks.h"
 
 struct sdb_blob {
     struct sdb_sql *sql;
@@ -36,8 +36,9 @@ struct sdb_blob {
     int64_t row;
     const sdb_keyspace *keyspace; /* only compared */
     struct buffer value;          /* while it is lazy, only the size is valid */
-    struct large_row lazy;        /* its txn is NULL unless the handle is lazy */
-    uint64_t lazy_offset;         /* of the value in the record */
+    struct chunked_row lazy;      /* its txn is NULL unless the handle is lazy */
+    struct value lazy_reference;
+    struct table lazy_table;      /* only the name and keyspace */
     uint8_t lazy_key[ROW_NUMBER_SIZE];
     uint64_t digest;              /* of the value as the row has it */
     bool writes, is_expired;
@@ -54,7 +55,7 @@ struct found {
     struct table *table;
     int column;
     uint8_t key[ROW_NUMBER_SIZE];
-    struct value *values;
+    struct value *values, *stored; /* the latter with references */
 };
 
 static bool is_other(void *context, struct expr *x)
@@ -112,22 +113,22 @@ static sdb_status find_column(const struct sdb_blob *b, struct found *f)
     return ties ? FAIL(SDB_INVALID, "cannot open %s column for writing", ties) : SDB_OK;
 }
 
-static sdb_status read_values(struct found *f, sdb_slice record)
+static struct chunked_row found_row(sdb_txn *txn, const struct found *f)
 {
-    unsigned count = f->table->column_count;
-    uint16_t *wanted = sdb__arena_alloc(&f->arena, count * sizeof *wanted);
-    struct value **at = sdb__arena_alloc(&f->arena, count * sizeof *at);
+    return (struct chunked_row){.txn = txn, .table = f->table, .key = {f->key, sizeof f->key}};
+}
 
-    f->values = sdb__arena_alloc(&f->arena, count * sizeof *f->values);
-    if (!wanted || !at || !f->values) return SDB_NOMEM;
-    for (uint16_t i = 0; i < count; i++) {
-        wanted[i] = i;
-        f->values[i] = f->table->columns[i].missing;
-        at[i] = &f->values[i];
-    }
-    if (sdb__record_get(record.data, record.size, wanted, count, f->values, at)) return SDB_OK;
-    return FAIL(SDB_CORRUPT, "table \"%s\" has a corrupt row; run sdb check and restore a backup",
-                f->table->name);
+static sdb_status read_values(sdb_txn *txn, struct found *f, sdb_slice record)
+{
+    const unsigned count = f->table->column_count;
+    struct chunked_row row = found_row(txn, f);
+
+    f->values = sdb__arena_alloc(&f->arena, 2 * sizeof *f->values * count);
+    if (!f->values) return SDB_NOMEM;
+    TRY(sdb__row_decode(f->table, record, &f->arena, f->values));
+    f->stored = memcpy(f->values + count, f->values, count * sizeof *f->values);
+    for (unsigned i = 0; i < count; i++) TRY(sdb__chunks_load(&row, &f->arena, &f->values[i]));
+    return SDB_OK;
 }
 
 static sdb_status find(const struct sdb_blob *b, sdb_txn *const *txns, struct found *f)
@@ -143,7 +144,7 @@ static sdb_status find(const struct sdb_blob *b, sdb_txn *const *txns, struct fo
                      (sdb_slice){f->key, sizeof f->key}, &record);
     if (status == SDB_NOTFOUND) return FAIL(SDB_NOTFOUND, "no such rowid: %lld", (long long)b->row);
     TRY(status);
-    TRY(read_values(f, record));
+    TRY(read_values(txns[f->table->database], f, record));
     if (value_is_bytes(&f->values[f->column])) return SDB_OK;
     return FAIL(SDB_INVALID, "cannot open value of type %s",
                 types[f->column == f->table->rowid ? VALUE_INT : f->values[f->column].type]);
@@ -162,26 +163,27 @@ static sdb_status begin_lazy(struct sdb_blob *b, sdb_txn *txn, const struct foun
 {
     const sdb_slice key = {b->lazy_key, sizeof b->lazy_key};
     const uint16_t column = (uint16_t)f->column;
-    struct value value, *at = &value;
-    struct large_value seen;
-    sdb_slice ignored;
-    unsigned count;
+    struct value *at = &b->lazy_reference, *none;
+    sdb_slice record, again;
 
     for (const struct sdb_blob *other = b->sql->blobs; other; other = other->next)
         if (other->is_dirty && other->row == b->row) return SDB_END;
     put_row_number(b->lazy_key, b->row);
-    TRY(sdb__get_part(txn, f->table->keyspace, key, 0, 0, &ignored, &seen));
-    if (seen.size < LARGE_ROW_MIN) return SDB_END;
-    b->lazy = (struct large_row){.keyspace = f->table->keyspace, .key = key};
+    TRY(sdb_get(txn, f->table->keyspace, key, &record));
+    none = sdb__mem_zalloc(b->sql->allocator, f->table->column_count, sizeof *none);
+    if (!none) return SDB_NOMEM;
+    if (!sdb__record_get_stored(record, &(struct record_columns){&column, 1, none, &at}))
+        *at = value_null();
+    sdb__mem_free(b->sql->allocator, none);
+    if (!value_is_reference(at)) return SDB_END;
+    b->lazy_table = (struct table){.name = b->table, .keyspace = f->table->keyspace};
+    b->lazy = (struct chunked_row){.table = &b->lazy_table, .key = key};
     TRY(sdb_txn_begin(b->sql->databases[f->table->database].db, SDB_TXN_READ, &b->lazy.txn));
     /* This snapshot is newer than that of `txn`: the row, or its table, may be gone. */
-    if (sdb__large_row_open(&b->lazy) != SDB_OK || !b->lazy.has_checksums ||
-        b->lazy.stored.checksum != seen.checksum)
+    if (sdb_get(b->lazy.txn, f->table->keyspace, key, &again) != SDB_OK ||
+        again.size != record.size || memcmp(again.data, record.data, record.size) != 0)
         return SDB_END;
-    TRY(sdb__large_row_outline(&b->lazy, &column, 1, &at, &count));
-    if (!count || !value_is_bytes(&value)) return SDB_END;
-    b->lazy_offset = (uint64_t)value.i;
-    b->value.size = value.size;
+    b->value.size = at->size;
     return SDB_OK;
 }
 
@@ -189,14 +191,14 @@ static sdb_status begin_lazy(struct sdb_blob *b, sdb_txn *txn, const struct foun
 static sdb_status materialize(struct sdb_blob *b)
 {
     struct buffer copy = {0};
-    sdb_slice record;
+    sdb_status status;
 
     if (!b->lazy.txn) return SDB_OK;
-    b->lazy.part.size = 0;
-    TRY(sdb_get(b->lazy.txn, b->lazy.keyspace, b->lazy.key, &record));
-    assert(b->lazy_offset + b->value.size <= record.size);
-    TRY(sdb__buffer_append(b->sql->allocator, &copy, (const uint8_t *)record.data + b->lazy_offset,
-                           b->value.size));
+    TRY(sdb__buffer_reserve(b->sql->allocator, &copy, b->value.size));
+    copy.size = b->value.size;
+    status = sdb__chunks_read(&b->lazy, &b->lazy_reference, 0, copy.data, copy.size);
+    if (status != SDB_OK) sdb__buffer_done(b->sql->allocator, &copy);
+    TRY(status);
     sdb__buffer_done(b->sql->allocator, &b->value);
     b->value = copy;
     b->digest = sdb__digest(copy.data, copy.size, 0);
@@ -250,18 +252,14 @@ static sdb_status confirm(struct sdb_blob *b, sdb_txn *const *txns, struct found
 static sdb_status put(struct sdb_blob *b, sdb_txn *const *txns, struct found *f)
 {
     struct buffer record = {0};
+    struct chunked_row row;
     sdb_status status;
 
     TRY(confirm(b, txns, f));
     b->sql->last_changer = NULL;
     f->values[f->column].data = b->value.data;
-    status = sdb__record_put(b->sql->allocator, &record, f->values, f->table->column_count);
-    if (status == SDB_OK)
-        status = sdb__large_row_seal(b->sql->allocator, (sdb_slice){f->key, sizeof f->key},
-                                     &record);
-    if (status == SDB_OK)
-        status = sdb_put(txns[f->table->database], f->table->keyspace,
-                         (sdb_slice){f->key, sizeof f->key}, (sdb_slice){record.data, record.size});
+    row = found_row(txns[f->table->database], f);
+    status = sdb__row_store(&row, f->stored, f->values, f->table->column_count, &f->arena, &record);
     sdb__buffer_done(b->sql->allocator, &record);
     return status;
 }
@@ -487,13 +485,8 @@ sdb_status sdb_blob_read(sdb_blob *blob, size_t offset, void *to, size_t size)
     if (!blob || (!to && size)) return FAIL(SDB_INVALID, "sdb_blob_read: an argument is NULL");
     TRY(session_check_process(blob->sql));
     TRY(judge_piece(blob, offset, size));
-    if (blob->lazy.txn) {
-        const sdb_status status =
-            sdb__large_row_read(&blob->lazy, blob->lazy_offset + offset, to, size);
-
-        if (status != SDB_END) return status;
-        TRY(materialize(blob));
-    }
+    if (blob->lazy.txn)
+        return sdb__chunks_read(&blob->lazy, &blob->lazy_reference, offset, to, size);
     if (size) memcpy(to, blob->value.data + offset, size);
     return SDB_OK;
 }

@@ -15,9 +15,9 @@
 
 #include "engine/base/status.h"
 #include "engine/pager/superblock.h"
-#include "engine/value/record.h"
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/schema/chunks.h"
 #include "sql-lite-frontend/schema/row_name.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
@@ -101,6 +101,15 @@ static sdb_status fail_equal_keys(const struct key_check *c, sdb_slice old_key, 
                 names[0].text, names[1].text);
 }
 
+/* c->scratch has the row's key, of `key_size` bytes, and then its record. c->key is the new key. */
+static sdb_status move_copied_row(struct key_check *c, size_t key_size)
+{
+    struct chunked_row row = {.txn = c->txn, .table = c->table, .key = {c->scratch.data, key_size}};
+
+    return sdb__row_move(&row, (sdb_slice){c->scratch.data + key_size, c->scratch.size - key_size},
+                         (sdb_slice){c->key.data, c->key.size}, c->allocator);
+}
+
 static sdb_status move_row_of_old_key(struct key_check *c, sdb_slice key, sdb_slice row)
 {
     sdb_keyspace *rows = c->table->keyspace;
@@ -122,21 +131,24 @@ static sdb_status move_row_of_old_key(struct key_check *c, sdb_slice key, sdb_sl
     if (status == SDB_OK)
         return fail_equal_keys(c, (sdb_slice){c->scratch.data, key.size}, new_key);
     if (status != SDB_NOTFOUND) return status;
-    TRY(sdb_del(c->txn, rows, (sdb_slice){c->scratch.data, key.size}));
-    return sdb_put(c->txn, rows, new_key, (sdb_slice){c->scratch.data + key.size, row.size});
+    return move_copied_row(c, key.size);
 }
 
-static sdb_status find_text_with_nul(struct key_check *c, sdb_slice key, sdb_slice row)
+static sdb_status find_text_with_nul(struct key_check *c, sdb_slice key, sdb_slice record)
 {
+    struct chunked_row row = {.txn = c->txn, .table = c->table, .key = key};
+    struct arena arena = {.allocator = c->allocator};
     struct value value, *const out = &value;
+    sdb_status status = SDB_OK;
 
-    (void)key;
-    for (unsigned i = 0; i < c->table->column_count && !c->is_found; i++) {
-        if (!sdb__record_get(row.data, row.size, &(uint16_t){(uint16_t)i}, 1, c->nulls, &out))
-            return FAIL(SDB_CORRUPT, "table \"%s\" has a corrupt row", c->table->name);
-        c->is_found = value.type == VALUE_TEXT && value.size && memchr(value.data, 0, value.size);
+    for (uint16_t i = 0; i < c->table->column_count && !c->is_found && status == SDB_OK; i++) {
+        status = sdb__row_load(&row, record, &(struct record_columns){&i, 1, c->nulls, &out},
+                               &arena); /* the record is the cursor's, so it stays valid */
+        c->is_found = status == SDB_OK && value.type == VALUE_TEXT && value.size &&
+                      memchr(value.data, 0, value.size);
     }
-    return c->is_found ? SDB_END : SDB_OK;
+    sdb__arena_done(&arena);
+    return c->is_found ? SDB_END : status;
 }
 
 static sdb_status visit_keyspace(struct key_check *c, sdb_keyspace *keyspace,
@@ -290,8 +302,9 @@ static sdb_status move_row_to_spelled_key(struct key_check *c, sdb_slice key, sd
         struct value time, *const out = &time;
 
         if (size > (size_t)(end - at) ||
-            !sdb__record_get(row.data, row.size, &(uint16_t){(uint16_t)part->column}, 1, c->nulls,
-                             &out))
+            (sdb__part_is_time(table, part) && /* which is too short to be in chunks */
+             !sdb__record_get(row.data, row.size, &(uint16_t){(uint16_t)part->column}, 1, c->nulls,
+                              &out)))
             return FAIL(SDB_CORRUPT, "table \"%s\" has a corrupt row", table->name);
         TRY(sdb__part_is_time(table, part)
                 ? key_add(c->allocator, &c->key, &(struct part){.descending = part->descending},
@@ -303,9 +316,7 @@ static sdb_status move_row_to_spelled_key(struct key_check *c, sdb_slice key, sd
     c->is_found = true;
     TRY(sdb__buffer_append(c->allocator, &c->scratch, key.data, key.size));
     TRY(sdb__buffer_append(c->allocator, &c->scratch, row.data, row.size));
-    TRY(sdb_del(c->txn, table->keyspace, (sdb_slice){c->scratch.data, key.size}));
-    return sdb_put(c->txn, table->keyspace, (sdb_slice){c->key.data, c->key.size},
-                   (sdb_slice){c->scratch.data + key.size, row.size});
+    return move_copied_row(c, key.size);
 }
 
 static sdb_status restore_zeros(struct key_check *c, const struct schema *schema,

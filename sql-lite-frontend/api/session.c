@@ -28,6 +28,7 @@
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/plan/sample.h"
 #include "sql-lite-frontend/pragma/secure_delete.h"
+#include "sql-lite-frontend/schema/chunks.h"
 
 /* ---- the schema --------------------------------------------------------------------------- */
 
@@ -155,6 +156,18 @@ static bool is_swept(const struct sdb_sql *sql, int database)
            sdb__schema_keyspaces(sql->schema, database);
 }
 
+/* Its chunk keyspace goes first, so that a crash cannot leave that to a later table. */
+static sdb_status sweep_keyspace(sdb_db *db, sdb_keyspace *keyspace)
+{
+    char name[SDB_KEYSPACE_NAME_MAX + 1];
+    sdb_keyspace *chunks;
+
+    sdb__chunk_keyspace_name(keyspace, name);
+    chunks = sdb__keyspace_by_name(db, name);
+    if (chunks && chunks != keyspace) TRY(sdb_keyspace_drop(chunks));
+    return sdb_keyspace_drop(keyspace);
+}
+
 sdb_status sdb__session_sweep(struct sdb_sql *sql, int database, uint32_t mark)
 {
     char name[SDB_KEYSPACE_NAME_MAX + 1] = "sql/";
@@ -169,7 +182,7 @@ sdb_status sdb__session_sweep(struct sdb_sql *sql, int database, uint32_t mark)
         status = sdb_keyspace_open(db, name, SDB_KEYSPACE_MUST_EXIST, &keyspace);
         if (status == SDB_OK &&
             (sdb__keyspace_is_before(keyspace, mark) || MUTANT(new_keyspace_swept)))
-            status = sdb_keyspace_drop(keyspace);
+            status = sweep_keyspace(db, keyspace);
         if (status != SDB_NOTFOUND) TRY(status); /* who came next may have dropped it */
     }
     return status == SDB_END || status == SDB_OK ? SDB_OK : status;
@@ -191,7 +204,7 @@ void sdb__session_settle(struct sdb_sql *sql)
         if (status == SDB_OK &&
             !is_known(sql->schema, loose->database, sdb_keyspace_name(loose->keyspace))) {
             sdb__instances_retire(sql, loose->database, loose->keyspace);
-            ASIDE(sdb__keyspace_drop(loose->keyspace, SDB_DURABILITY_NONE));
+            ASIDE(sdb__keyspace_drop_with_chunks(loose->keyspace, SDB_DURABILITY_NONE));
         }
         sdb__mem_free(sql->allocator, loose);
     }

@@ -210,6 +210,7 @@ static sdb_status update_row(struct changer *c, const struct value *old, const s
 
     TRY(hold_row(c, &old, &skip));
     if (skip) return SDB_OK;
+    w->is_updating = true;
     if (c->set) TRY(sdb__set_evaluate(c->set, values, old, &values));
     memcpy(c->old, old, (w->table->column_count + 1) * sizeof *old);
     set_targets(w, values, targets, count);
@@ -291,6 +292,7 @@ static sdb_status insert_row(struct changer *c, const struct binding *from, unsi
 
     c->has_begun_row = true;
     sdb__arena_reset(&w->eval.texts);
+    w->is_updating = false;
     TRY(sdb__writer_standard(w));
     for (unsigned i = c->target_count; i--;) /* of a column that is named twice, the first counts */
         set_target(w, c->targets[i], &from[i].values[row & from[i].mask]);
@@ -507,6 +509,7 @@ static sdb_status delete_all(struct changer *c)
     sdb__blobs_expire(run->sql, table, NULL);
     c->writer->table->knows_last = false;
     TRY(sdb_del_range(txn, table->keyspace, NULL));
+    if (sdb__writer_chunks(c->writer)) TRY(sdb_del_range(txn, c->writer->chunks, NULL));
     for (const struct index *i = table->indexes; i; i = i->next)
         TRY(i->spec ? sdb__method_clear(run->sql, i) : sdb_del_range(txn, i->keyspace, NULL));
     run->changes = (int64_t)count;

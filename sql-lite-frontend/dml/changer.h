@@ -56,6 +56,7 @@ struct changer {
     int64_t upserted;       /* rows that they have changed in this run */
     /* MERGE has only this, `rows`, and the `writer` and `returning` of its first action. */
     struct merge *merge;
+    const struct source *searched; /* the table as a source of `rows`; NULL: it is none */
 };
 
 /* plan_change.c. The columns that `names` mean; NULL: r->p has failed. */
@@ -119,5 +120,7 @@ void sdb__type_checks_plan(const struct changer *c);
 /* Whether the plan has to read a column of the row as it was; the last one is the rowid. */
 bool sdb__change_needs_old_value(const struct changer *c, const struct change *change,
                                  unsigned column);
+/* Decides which chunked values it need not load, once all its expressions have been resolved. */
+void sdb__change_plan_stand_ins(struct changer *c, const struct source *target);
 
 #endif

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "engine/base/status.h"
-#include "engine/value/record.h"
 #include "sql-lite-frontend/api/stale_results.h"
+#include "sql-lite-frontend/schema/chunks.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 
 struct writer *sdb__current_values_plan(struct planner *planner, const struct source *source)
@@ -37,14 +37,10 @@ struct writer *sdb__current_values_plan(struct planner *planner, const struct so
     return w;
 }
 
-static sdb_status corrupt_row(const struct writer *w)
+static sdb_status read_stored_row(struct writer *w, sdb_slice key, sdb_slice record,
+                                  const struct value *missing)
 {
-    return FAIL(SDB_CORRUPT, "table \"%s\" has a corrupt row; run sdb check and restore a backup",
-                w->table->name);
-}
-
-static sdb_status read_stored_row(struct writer *w, sdb_slice record, const struct value *missing)
-{
+    struct chunked_row row = {.txn = writer_txn(w), .table = w->table, .key = key};
     const unsigned count = w->table->column_count;
     uint16_t *wanted = sdb__arena_alloc(&w->eval.texts, count * sizeof *wanted);
     struct value **to =
@@ -55,8 +51,8 @@ static sdb_status read_stored_row(struct writer *w, sdb_slice record, const stru
         wanted[i] = (uint16_t)i;
         to[i] = &w->row[i];
     }
-    return sdb__record_get(record.data, record.size, wanted, count, missing, to) ? SDB_OK
-                                                                                 : corrupt_row(w);
+    return sdb__row_load(&row, record, &(struct record_columns){wanted, count, missing, to},
+                         &w->eval.texts);
 }
 
 /* A row that an expression now refuses cannot be migrated either, and keeps its values. */
@@ -80,11 +76,11 @@ sdb_status sdb__current_values_of_record(struct writer *w, sdb_slice key, sdb_sl
                                          const struct value *missing)
 {
     sdb__arena_reset(&w->eval.texts);
-    TRY(read_stored_row(w, record, missing));
     if (!w->table->without_rowid) {
-        if (key.size != ROW_NUMBER_SIZE) return corrupt_row(w);
+        if (key.size != ROW_NUMBER_SIZE) return sdb__row_fail_corrupt(w->table);
         *w->number_at = value_int(get_row_number(key.data));
     }
+    TRY(read_stored_row(w, key, record, missing));
     return regenerate_row(w);
 }
 

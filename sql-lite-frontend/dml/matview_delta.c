@@ -17,6 +17,7 @@
 #include "sql-lite-frontend/api/nested.h"
 #include "sql-lite-frontend/dml/matview_query.h"
 #include "sql-lite-frontend/plan/plan_from.h"
+#include "sql-lite-frontend/schema/chunks.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 
 /* Delta plans count their runs from here, so that they keep no rows and the statement loses none */
@@ -126,6 +127,7 @@ static sdb_status follow_view(struct writer *w, const struct table *view)
     for (const struct source *s = v->query.input->from.first; s; s = s->next) {
         if (s->table != w->table) continue;
         occurrences++;
+        sdb__writer_note_reads(w, s);
         for (unsigned i = 0; i < w->table->column_count; i++) reads[i] |= s->columns[i].used;
     }
     assert(occurrences && occurrences <= MATVIEW_SELF_JOINS_MAX);
@@ -195,16 +197,14 @@ static sdb_status run_deltas(struct writer *w, const struct followed_view *v, in
 }
 
 /* The plans get the row as a scan would return it, whatever the statement has read or computed. */
-static sdb_status decode_changed_row(const struct writer *w, sdb_slice key,
-                                     const struct buffer *record)
+static sdb_status decode_changed_row(struct writer *w, sdb_slice key, const struct buffer *record)
 {
     const struct table *table = w->table;
     const struct matviews *m = w->views;
+    const struct record_columns all = {m->numbers, table->column_count, m->missing, m->places};
+    struct chunked_row row = {writer_txn(w), table, key, NULL, w->reads};
 
-    if (!sdb__record_get(record->data, record->size, m->numbers, table->column_count, m->missing,
-                         m->places))
-        return FAIL(SDB_CORRUPT, "table \"%s\" has a corrupt row; run sdb check and restore a "
-                    "backup", table->name);
+    TRY(sdb__row_load(&row, matview_slice(record), &all, &w->eval.texts));
     if (!table->without_rowid) m->row[table->column_count] = value_int(get_row_number(key.data));
     if (table->rowid >= 0) m->row[table->rowid] = m->row[table->column_count];
     return SDB_OK;

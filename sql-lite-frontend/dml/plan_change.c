@@ -249,6 +249,8 @@ static void complete_search(struct planner *planner, struct resolver *r, struct 
                                           sizeof(struct expr)), (struct token){0});
     }
     last_value = core->result.last;
+    sdb__writer_note_reads(c->writer, target);
+    c->searched = target;
     add_old_row(r, core, target, c, change);
     sdb__returning_from_search(r, c, over, &change->returning, core);
     if (is_sqlite && c->kind <= STATEMENT_DELETE && r->p->status == SDB_OK)
@@ -684,6 +686,7 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
     if (c->writer->references && c->kind == STATEMENT_INSERT && sdb__change_is_wide(c))
         c->is_direct = false; /* rows that go with others may be among those that are read */
     if (c->kind == STATEMENT_INSERT) sdb__order_insert(c, change->select);
+    sdb__change_plan_stand_ins(c, change->table);
     c->is_all = may_clear_table(planner, c, change);
     return c;
 }

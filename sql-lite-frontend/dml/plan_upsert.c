@@ -137,6 +137,7 @@ bool sdb__change_plan_upserts(struct planner *planner, struct resolver *r, struc
             return false;
         r->next_source = planner->next_source;
     }
+    sdb__writer_note_reads(c->writer, there);
     return true;
 }
 

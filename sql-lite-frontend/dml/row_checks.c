@@ -26,7 +26,7 @@ static inline sdb_status check_type(struct writer *w, unsigned column)
     sdb_status status = sdb__value_apply(&w->eval.texts, (enum affinity)c->affinity,
                                          &w->row[column]);
 
-    if (status == SDB_OK && c->strict.type)
+    if (status == SDB_OK && c->strict.type && !writer_may_hold_stand_in(w, column))
         status = column_take(c, &w->eval.texts, &w->row[column]);
     if (status != SDB_END) return status;
     w->eval.run->broken = CONFLICT_ABORT;

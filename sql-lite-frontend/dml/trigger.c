@@ -158,6 +158,8 @@ static sdb_status plan_one(struct planner *planner, struct writer *w, const stru
             s->change->conflict = (uint8_t)conflict;
         TRY(plan_step(planner, &r, t, s, over));
     }
+    for (const struct source *row = over->from.first; row; row = row->next)
+        sdb__writer_note_reads(w, row);
     planner->runs = runs;
     *out = t;
     return SDB_OK;
@@ -206,6 +208,8 @@ sdb_status sdb__triggers_plan(struct planner *planner, struct writer *writer,
             planner->planned = with_one(planner, planner->planned, t);
             TRY(plan_deeper(*out));
             *out = (*out)->deeper;
+        } else {
+            sdb__writer_note_reads(writer, NULL); /* it is planned when it fires */
         }
         (*out)->next = older;
         if (!reverses) out = &(*out)->next;

@@ -55,7 +55,7 @@ sdb_status sdb__type_checks_run(struct writer *w)
         const struct column *column = &w->table->columns[i];
         sdb_status status;
 
-        if (!w->type_checks[i]) continue;
+        if (!w->type_checks[i] || writer_may_hold_stand_in(w, i)) continue;
         status = column_check(column, &w->eval.texts, w->row[i]);
         if (status == SDB_END) return refuse_checked_value(w, column);
         TRY(status);

@@ -14,13 +14,13 @@
 #include "sql-lite-frontend/dml/change_counters.h"
 #include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/method/instance.h"
+#include "sql-lite-frontend/schema/chunks.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 #include "sql-lite-frontend/schema/time_keys.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/exec/spool.h"
 #include "sql-lite-frontend/dml/trigger.h"
 #include "sql-lite-frontend/exec/stored_key.h"
-#include "sql-lite-frontend/schema/large_row.h"
 
 /* ---- making one --------------------------------------------------------------------------- */
 
@@ -102,6 +102,7 @@ struct writer *sdb__writer_new(struct planner *planner, struct resolver *r, stru
     w->seen = sdb__plan_alloc(planner, table->column_count, sizeof *w->seen);
     w->entries = sdb__plan_alloc(planner, indexes, sizeof *w->entries);
     w->stays = sdb__plan_alloc(planner, indexes, sizeof *w->stays);
+    w->reads = sdb__plan_alloc(planner, table->column_count, sizeof *w->reads);
     if (planner->p->status != SDB_OK) return NULL;
     bind_row(w, source);
     sdb__method_plan_writer(w, indexes);
@@ -175,9 +176,10 @@ sdb_status sdb__writer_key(struct writer *w, const struct value *row, int64_t nu
 
 /* ---- rows in the way ---------------------------------------------------------------------- */
 
-/* Reads the row with key other_key. */
-static sdb_status read_other(struct writer *w)
+/* Reads the row with key other_key. `needs` is as in struct chunked_row. */
+static sdb_status read_other(struct writer *w, const bool *needs)
 {
+    struct chunked_row row = {writer_txn(w), w->table, slice(&w->other_key), NULL, needs};
     unsigned count = w->table->column_count;
     uint16_t *wanted = sdb__arena_alloc(&w->other_texts, count * sizeof *wanted);
     struct value **out = sdb__arena_alloc(&w->other_texts, count * sizeof *out);
@@ -192,10 +194,10 @@ static sdb_status read_other(struct writer *w)
     }
     TRY(sdb_get(writer_txn(w), w->table->keyspace, slice(&w->other_key), &record));
     if (!sdb__record_get(record.data, record.size, wanted, count, missing, out))
-        return FAIL(SDB_CORRUPT,
-                    "table \"%s\" has a corrupt row; run sdb check and restore a backup",
-                    w->table->name);
-    for (unsigned i = 0; i < count; i++) TRY(sdb__value_keep(&w->other_texts, &w->other[i]));
+        TRY(sdb__row_load(&row, record, &(struct record_columns){wanted, count, missing, out},
+                          &w->other_texts));
+    else
+        for (unsigned i = 0; i < count; i++) TRY(sdb__value_keep(&w->other_texts, &w->other[i]));
     w->other[count] = w->table->without_rowid ? value_null()
                                               : value_int(get_row_number(w->other_key.data));
     if (w->table->rowid >= 0) w->other[w->table->rowid] = w->other[count];
@@ -218,7 +220,7 @@ sdb_status sdb__writer_read(struct writer *w, const struct value **row)
 {
     sdb__arena_reset(&w->other_texts);
     TRY(sdb__writer_key(w, *row, (*row)[w->table->column_count].i, &w->other_key));
-    TRY(read_other(w));
+    TRY(read_other(w, w->needs));
     return sdb__writer_keep_other(w, row);
 }
 
@@ -243,12 +245,15 @@ static sdb_status clear_way(struct writer *w, const struct index *index, uint8_t
     }
     if (how == CONFLICT_IGNORE) return SDB_END;
     if (how == CONFLICT_REPLACE) {
+        /* An update may not need the keys of an index with a method, but a deletion does. */
+        const bool *needs = w->method_refs ? NULL : w->needs;
+
         w->has_replaced = true;
-        status = read_other(w);
+        status = read_other(w, needs);
         if (status == SDB_OK && w->removal) {
             TRY(sdb__triggers_run(w->removal, TRIGGER_BEFORE, &skip));
             if (skip) return SDB_OK; /* RAISE(IGNORE) keeps the row, so look_again will fail */
-            status = read_other(w); /* which they may have changed */
+            status = read_other(w, needs); /* which they may have changed */
         }
         if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status; /* it is gone */
         TRY(row_hook(w, w->other, NULL));
@@ -377,23 +382,20 @@ static sdb_status look_for_others(struct writer *w, int64_t number, sdb_slice ow
 /* ---- writing ------------------------------------------------------------------------------ */
 
 /* Puts the row and its entries, but for those that stay; nothing is in its way. */
-static sdb_status put_row(struct writer *w, int64_t number)
+static sdb_status put_row(struct writer *w, int64_t number, bool overwrites)
 {
     const struct table *table = w->table;
     sdb_slice key;
     unsigned at = 0;
     bool has;
 
-    if (table->rowid >= 0) w->row[table->rowid] = value_null();
-    w->record.size = 0;
-    TRY(sdb__record_put(w->eval.run->allocator, &w->record, w->row, table->column_count));
-    if (table->rowid >= 0) w->row[table->rowid] = value_int(number);
     TRY(sdb__writer_key(w, w->row, number, &w->key));
     key = slice(&w->key);
-    TRY(sdb__large_row_seal(w->eval.run->allocator, key, &w->record));
     if (parts_have_labels(table->key, table->key_count))
         TRY(sdb__key_lock_labels(writer_txn(w), table->keyspace));
-    TRY(sdb_put(writer_txn(w), table->keyspace, key, slice(&w->record)));
+    if (table->rowid >= 0) w->row[table->rowid] = value_null();
+    TRY(sdb__writer_put_record(w, table->column_count, overwrites));
+    if (table->rowid >= 0) w->row[table->rowid] = value_int(number);
     for (const struct index *i = table->indexes; i; i = i->next, at++) {
         if (w->stays[at]) continue;
         TRY(sdb__entry_has(w, i, at, &has));
@@ -433,12 +435,12 @@ sdb_status sdb__writer_insert(struct writer *w, enum written *out_written,
     status = look_for_others(w, number, (sdb_slice){NULL, 0}, taken, out_upsert, &has_effects);
     if (status == SDB_END) {
         if (*out_upsert && (*out_upsert)->sets.count) *out_written = WRITTEN_IN_THE_WAY;
-        return *out_written == WRITTEN_IN_THE_WAY ? read_other(w) : SDB_OK;
+        return *out_written == WRITTEN_IN_THE_WAY ? read_other(w, w->needs) : SDB_OK;
     }
     TRY(status);
     if (is_last) w->table->knows_last = true; /* also if it has replaced the last one */
     TRY(row_hook(w, NULL, w->row));
-    TRY(put_row(w, number));
+    TRY(put_row(w, number, false));
     if (w->views) TRY(sdb__matviews_add(w, false));
     w->eval.run->last_rowid = w->table->without_rowid ? w->eval.run->last_rowid : number;
     *out_written = WRITTEN_ROW;
@@ -454,6 +456,7 @@ sdb_status sdb__writer_delete(struct writer *w, sdb_slice key, const struct valu
         TRY(sdb__entry_del(w, i, old, number, key));
     sdb__blobs_expire(w->eval.run->sql, w->table, &number);
     if (number == w->table->last_number) w->table->knows_last = false;
+    TRY(sdb__writer_delete_chunks(w, key));
     return sdb__del_known(writer_txn(w), w->table->keyspace, key);
 }
 
@@ -481,6 +484,7 @@ static sdb_status replace_row(struct writer *w, sdb_slice key, const struct valu
 
     TRY(row_hook(w, old, w->row));
     if (moved) {
+        TRY(sdb__writer_load_carried(w, key));
         TRY(sdb__writer_delete(w, key, old));
     } else {
         if (w->views) TRY(sdb__matviews_remove(w, key, true));
@@ -488,7 +492,7 @@ static sdb_status replace_row(struct writer *w, sdb_slice key, const struct valu
             if (!w->stays[at]) TRY(sdb__entry_del(w, i, old, number, key));
         sdb__blobs_expire(w->eval.run->sql, w->table, &number);
     }
-    TRY(put_row(w, number));
+    TRY(put_row(w, number, !moved));
     return w->views ? sdb__matviews_add(w, !moved) : SDB_OK;
 }
 
@@ -590,15 +594,6 @@ sdb_status sdb__writer_enter(struct writer *w, const struct index *index, unsign
     return sdb__entry_put(w, index, w->row, number, slice(&w->key));
 }
 
-/* Writes the first values of the row anew, under its key. */
-static sdb_status rewrite(struct writer *w, unsigned count)
-{
-    w->record.size = 0;
-    TRY(sdb__record_put(w->eval.run->allocator, &w->record, w->row, count));
-    TRY(sdb__large_row_seal(w->eval.run->allocator, slice(&w->key), &w->record));
-    return sdb_put(writer_txn(w), w->table->keyspace, slice(&w->key), slice(&w->record));
-}
-
 sdb_status sdb__writer_shorten(struct writer *w, unsigned column)
 {
     unsigned count = w->table->column_count - 1;
@@ -606,7 +601,7 @@ sdb_status sdb__writer_shorten(struct writer *w, unsigned column)
     TRY(sdb__writer_key(w, w->row, w->table->without_rowid ? 0 : w->number.i, &w->key));
     if (w->table->rowid >= 0) w->row[w->table->rowid] = value_null();
     memmove(&w->row[column], &w->row[column + 1], (count - column) * sizeof *w->row);
-    return rewrite(w, count);
+    return sdb__writer_put_record(w, count, true);
 }
 
 sdb_status sdb__writer_widen(struct writer *w)
@@ -619,5 +614,5 @@ sdb_status sdb__writer_widen(struct writer *w)
     if (!changed) return SDB_OK;
     if (w->table->spec) return sdb__engine_rewrite(w);
     if (w->table->rowid >= 0) w->row[w->table->rowid] = value_null();
-    return rewrite(w, w->table->column_count);
+    return sdb__writer_put_record(w, w->table->column_count, true);
 }

@@ -74,6 +74,13 @@ struct writer {
     bool knows_sequence;         /* that is current for as long as the table's knows_last is */
     struct old_rules *old_rules; /* NULL: it cannot maintain stale results (stale_results.h) */
     bool keeps_old_results;      /* the running statement does so */
+    /* By column. An old value that is chunked, and that nothing reads, may be a stand-in. */
+    bool *reads;                 /* an expression does; see sdb__writer_note_reads */
+    const bool *needs;           /* anything does; NULL: all are needed */
+    bool *carries;               /* an update neither needs nor sets it; NULL: there is none */
+    bool is_updating;            /* `row` was made from an old one, so `carries` applies */
+    sdb_keyspace *chunks;        /* the table's chunk keyspace or NULL, */
+    uint64_t chunks_version;     /* as of this sdb__txn_catalog_version */
 };
 
 /* The state in which the writer treats an index. */
@@ -156,6 +163,24 @@ SDB_MUST_USE sdb_status sdb__writer_keep_other(struct writer *w, const struct va
 /* The key of a row of the table. */
 SDB_MUST_USE sdb_status sdb__writer_key(struct writer *w, const struct value *row, int64_t number,
                                         struct buffer *out);
+
+/* ---- chunked values (row_chunks.c) --------------------------------------------------------- */
+
+/* Records that expressions read the used columns of a source for the table; NULL: any column. */
+void sdb__writer_note_reads(struct writer *w, const struct source *source);
+/* The table's chunk keyspace, or NULL. */
+sdb_keyspace *sdb__writer_chunks(struct writer *w);
+/* Encodes the first `count` values of w->row in w->record, and puts that under w->key. */
+SDB_MUST_USE sdb_status sdb__writer_put_record(struct writer *w, unsigned count, bool overwrites);
+/* Replaces the stand-ins in w->row with the values of the stored row `key`. */
+SDB_MUST_USE sdb_status sdb__writer_load_carried(struct writer *w, sdb_slice key);
+SDB_MUST_USE sdb_status sdb__writer_delete_chunks(struct writer *w, sdb_slice key);
+
+static inline bool writer_may_hold_stand_in(const struct writer *w, unsigned column)
+{
+    return w->is_updating && w->carries && w->carries[column] && value_is_bytes(&w->row[column]) &&
+           !w->row[column].size;
+}
 
 /* ---- columns that are computed (generated.c) ----------------------------------------------- */
 

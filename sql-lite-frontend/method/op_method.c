@@ -9,10 +9,10 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
-#include "engine/value/record.h"
 #include "sql-lite-frontend/api/stale_results.h"
 #include "sql-lite-frontend/dml/current_values.h"
 #include "sql-lite-frontend/method/instance.h"
+#include "sql-lite-frontend/schema/chunks.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 
 struct method_op {
@@ -139,21 +139,23 @@ static sdb_status method_open(struct op *op)
 static sdb_status fetch_row(struct method_op *m, unsigned row)
 {
     const struct table *table = m->plan.ref.table;
+    const struct record_columns columns = {m->stored, m->stored_count, m->missing, m->stored_at};
     uint8_t key[ROW_NUMBER_SIZE];
+    struct chunked_row stored = {.txn = m->scan.txn, .table = table, .key = {key, sizeof key}};
     sdb_slice record;
 
     put_row_number(key, m->rowids[row]);
     TRY(sdb_get(m->scan.txn, table->keyspace, (sdb_slice){key, sizeof key}, &record));
     for (unsigned i = 0; i < m->stored_count; i++) m->stored_at[i] = &m->stored_columns[i][row];
-    if (!sdb__record_get(record.data, record.size, m->stored, m->stored_count, m->missing,
-                         m->stored_at))
-        return FAIL(SDB_CORRUPT, "table \"%s\" has a corrupt row; run sdb check and restore a "
-                    "backup", table->name);
-    for (unsigned i = 0; i < m->stored_count; i++)
-        TRY(sdb__value_keep(&m->op.eval.texts, m->stored_at[i]));
+    if (sdb__record_get(record.data, record.size, m->stored, m->stored_count, m->missing,
+                        m->stored_at))
+        for (unsigned i = 0; i < m->stored_count; i++)
+            TRY(sdb__value_keep(&m->op.eval.texts, m->stored_at[i]));
+    else
+        TRY(sdb__row_load(&stored, record, &columns, &m->op.eval.texts));
     if (!m->generator) return SDB_OK;
-    TRY(sdb__current_values_of_record(m->generator, (sdb_slice){key, sizeof key}, record,
-                                      m->missing));
+    TRY(sdb_get(m->scan.txn, table->keyspace, stored.key, &record));
+    TRY(sdb__current_values_of_record(m->generator, stored.key, record, m->missing));
     return sdb__current_values_put(m->generator, &m->op, row);
 }
 

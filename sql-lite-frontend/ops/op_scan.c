@@ -16,8 +16,9 @@
 #include "engine/value/record.h"
 #include "sql-lite-frontend/api/stale_results.h"
 #include "sql-lite-frontend/dml/current_values.h"
-#include "sql-lite-frontend/ops/row_outline.h"
 #include "sql-lite-frontend/ops/scan.h"
+#include "sql-lite-frontend/plan/row_outline.h"
+#include "sql-lite-frontend/schema/chunks.h"
 
 enum { BATCH_BYTES = 256 * 1024 }; /* of copied texts: more would not stay in the CPU's cache */
 
@@ -48,6 +49,8 @@ static sdb_status scan_open(struct op *op)
     s->cursor = NULL;
     s->size = 1;
     s->given = 0;
+    s->resumes = false;
+    s->chunks = NULL;
     sdb__arena_reset(&op->eval.texts);
     if (s->feed) return sdb__scan_begin_fed(s);
     for (unsigned i = 0; i < s->sieve_count; i++) s->sieves[i].tried = s->sieves[i].passed = 0;
@@ -58,8 +61,7 @@ static sdb_status scan_open(struct op *op)
 
 static sdb_status damaged(const struct scan_op *s)
 {
-    return FAIL(SDB_CORRUPT, "table \"%s\" has a corrupt row; run sdb check and restore a backup",
-                s->table->name);
+    return sdb__row_fail_corrupt(s->table);
 }
 
 /* Puts a row into the batch as its entry has it. False: the row has to be read. */
@@ -93,8 +95,19 @@ static bool take_entry(struct scan_op *s, sdb_slice entry, sdb_slice key)
     return true;
 }
 
+static sdb_status resume_scan(struct scan_op *s, sdb_slice *key, sdb_slice *value)
+{
+    uint8_t next[ROW_NUMBER_SIZE];
+
+    s->resumes = false;
+    if (s->last == INT64_MAX) return SDB_END;
+    put_row_number(next, s->last + 1);
+    return sdb_cursor_seek(s->cursor, (sdb_slice){next, sizeof next}, key, value);
+}
+
 static inline sdb_status step(struct scan_op *s, sdb_slice *key, sdb_slice *value)
 {
+    if (s->resumes) return resume_scan(s, key, value);
     if (s->path.distinct) return sdb__scan_next_distinct(s, key, value);
     TRY(s->path.backwards ? sdb_cursor_prev(s->cursor, key, value)
                           : sdb_cursor_next(s->cursor, key, value));
@@ -143,7 +156,7 @@ static sdb_status keep_texts(struct scan_op *s, const void *record)
     held = s->cursor && !s->path.index && !path_jumps(&s->path) &&
            sdb__cursor_holds(s->cursor, record);
     for (unsigned i = 0; i < s->wanted_count && !held; i++) {
-        if (!value_is_bytes(s->at[i])) continue;
+        if (!value_is_bytes(s->at[i]) || value_is_reference(s->at[i])) continue;
         TRY(sdb__value_keep(&op->eval.texts, s->at[i]));
         s->copied += s->at[i]->size;
     }
@@ -153,12 +166,26 @@ static sdb_status keep_texts(struct scan_op *s, const void *record)
 }
 
 /* Reads the columns that are wanted of a row, where the batch has them next. */
-static inline sdb_status read_row(struct scan_op *s, sdb_slice record)
+static inline sdb_status read_row(struct scan_op *s, sdb_slice key, sdb_slice record)
 {
     for (unsigned i = 0; i < s->wanted_count; i++)
         s->at[i] = &s->op.bindings[s->places[i]].values[s->op.count];
     return sdb__record_get(record.data, record.size, s->wanted, s->wanted_count, s->missing, s->at)
-               ? SDB_OK : damaged(s);
+               ? SDB_OK : sdb__scan_take_references(s, key, record);
+}
+
+static sdb_status take_row(void *scan, sdb_slice key, sdb_slice record);
+
+/* Takes rows one by one, because some have references, until their values would fill the batch. */
+static sdb_status take_rows_singly(struct scan_op *s, const sdb_slice *records,
+                                   uint8_t (*keys)[ROW_NUMBER_SIZE], unsigned count)
+{
+    unsigned taken = 0;
+
+    for (; taken < count && !s->full; taken++)
+        TRY(take_row(s, (sdb_slice){keys[taken], ROW_NUMBER_SIZE}, records[taken]));
+    s->resumes = taken < count;
+    return SDB_OK;
 }
 
 /* Takes the rows that are at hand behind the present one. Their texts are the cursor's. */
@@ -171,7 +198,7 @@ static sdb_status take_rows(struct scan_op *s)
 
     for (unsigned i = 0; i < s->wanted_count; i++) s->at[i]++;
     if (!sdb__records_get(records, count, s->wanted, s->wanted_count, s->missing, s->at))
-        return damaged(s);
+        return take_rows_singly(s, records, keys, count);
     for (unsigned i = 0; i < s->wanted_count && !s->lent; i++)
         for (unsigned k = 0; k < count; k++)
             if (value_is_bytes(&s->at[i][k])) s->lent = true;
@@ -216,30 +243,12 @@ static sdb_status take_row(void *scan, sdb_slice key, sdb_slice record)
 {
     struct scan_op *s = scan;
 
-    TRY(read_row(s, record));
+    TRY(read_row(s, key, record));
     TRY(keep_texts(s, record.data));
-    if (s->generator) {
-        TRY(sdb__current_values_of_record(s->generator, key, record, s->missing));
-        TRY(sdb__current_values_put(s->generator, &s->op, s->op.count));
-    }
-    return end_row(s, key);
-}
-
-/* The same by its key alone, and without reading it whole if it is large. SDB_NOTFOUND. */
-static sdb_status take_outline(struct scan_op *s, sdb_slice key)
-{
-    sdb_slice record;
-    bool is_taken;
-
-    if (s->path.index) { /* the key may lie in the transaction's buffer, which the next read uses */
-        struct value copy = value_blob(key.data, key.size);
-
-        TRY(sdb__value_keep(&s->op.eval.texts, &copy));
-        key.data = copy.data;
-    }
-    TRY(sdb__outline_row(s, key, &record, &is_taken));
-    s->full = s->lent; /* the cursor's next step may leave the leaf */
-    return is_taken ? end_row(s, key) : take_row(s, key, record);
+    TRY(end_row(s, key));
+    if (!s->generator) return SDB_OK;
+    TRY(sdb__current_values_of_record(s->generator, key, record, s->missing));
+    return sdb__current_values_put(s->generator, &s->op, s->op.count - 1);
 }
 
 sdb_status sdb__scan_numbers(struct scan_op *s, unsigned most, uint8_t (*keys)[ROW_NUMBER_SIZE],
@@ -291,11 +300,9 @@ static sdb_status read_entries(struct scan_op *s)
 
         if (!key.size) return damaged(s);
         if (s->parts && take_entry(s, e.keys[i], key)) continue;
-        status = s->outlines ? take_outline(s, key)
-                             : sdb_get(table_txn(s->op.eval.run, s->table), s->table->keyspace, key,
-                                       &record);
+        status = sdb_get(table_txn(s->op.eval.run, s->table), s->table->keyspace, key, &record);
         TRY(status == SDB_NOTFOUND ? damaged(s) : status);
-        if (!s->outlines) TRY(take_row(s, key, record));
+        TRY(take_row(s, key, record));
     }
     return SDB_OK;
 }
@@ -305,18 +312,11 @@ static sdb_status read_records(struct scan_op *s)
 {
     sdb_slice key, record;
 
-    if (s->outlines && s->path.one) {
-        s->done = true;
-        return take_outline(s, (sdb_slice){s->lower.data, s->lower.size});
-    }
     TRY(next_key(s, &key, &record));
-    if (s->outlines && !record.size) { /* the cursor has omitted it */
-        const sdb_status status = s->wanted_count ? take_outline(s, key) : end_row(s, key);
-
-        return status == SDB_NOTFOUND ? damaged(s) : status;
-    }
+    if (!record.size && scan_omits_records(s)) return end_row(s, key);
     TRY(take_row(s, key, record));
-    if (!scan_is_plain(s) || s->op.count == s->size || s->full || s->generator) return SDB_OK;
+    if (!scan_is_plain(s) || s->op.count == s->size || s->full || s->generator || s->chunked_keys)
+        return SDB_OK;
     return s->op.width ? take_rows(s) : skip_rows(s);
 }
 
@@ -344,11 +344,13 @@ static sdb_status fill(struct scan_op *s)
     if (s->done) return SDB_END;
     s->lent = s->full = s->has_entry = false;
     s->copied = 0;
+    s->chunked_keys = NULL;
     if (!s->effort.size) op->eval.run->work += WORK_SEARCH;
     TRY(scan_fetches(s) ? fetch_rows(s) : read_rows(s));
     s->effort.size += op->count;
     op->eval.run->rows_read += op->count;
-    if (s->sized && op->count) TRY(sdb__outline_batch(s));
+    if (s->sized && op->count) TRY(sdb__scan_encode_sizes(s));
+    if (s->chunked_keys) TRY(sdb__scan_load_for_filters(s));
     return op->count ? SDB_OK : SDB_END;
 }
 
@@ -362,6 +364,7 @@ static sdb_status filter(struct scan_op *s)
     memcpy(rows, sdb__all_rows, count * sizeof *rows);
     for (unsigned i = 0; i < s->sieve_count; i++) sdb__sift(&s->sieves[i], op, rows, &count);
     TRY(codes_filter(s->filters, s->filter_count, &op->eval, rows, &count));
+    if (s->chunked_keys) TRY(sdb__scan_load_passed(s, rows, count));
     sdb__op_pack(op, rows, count);
     return SDB_OK;
 }
@@ -472,22 +475,6 @@ static void find_parts(struct planner *planner, const struct source *source, str
     }
 }
 
-/*
- * Whether the query leaves out a column that may be large. An outline costs a lookup by key a
- * little even if the row is small, so there only a column that is declared as a BLOB counts.
- */
-static bool skips_large_column(const struct source *source, const struct path *path)
-{
-    for (unsigned i = 0; i < source->table->column_count; i++) {
-        const struct column *c = &source->table->columns[i];
-
-        if (!source->columns[i].used && (path->one ? c->affinity == AFFINITY_BLOB && *c->type
-                                                   : c->affinity < AFFINITY_NUMERIC))
-            return true;
-    }
-    return false;
-}
-
 static void scan_describe(const struct op *op, struct sql_text *to)
 {
     const struct scan_op *s = (const struct scan_op *)op;
@@ -537,11 +524,9 @@ struct op *sdb__op_scan(struct planner *planner, struct source *source, const st
     s->path.covers = path->index && sdb__index_covers(source, path->index);
     if (s->path.covers) find_parts(planner, source, s);
     outlined = planner->outlined ? sdb__outline_of(planner, source->number) : NULL;
-    s->outlines = outlined || (!s->wanted_count && !path->index) ||
-                  ((!path->index || path->one) && skips_large_column(source, path));
+    s->facts = source->columns;
     if (path->index && index_is_stale(path->index)) sdb__results_assume(planner, path->index);
     if (table->is_stale) s->generator = sdb__current_values_plan(planner, source);
-    if (s->generator) s->outlines = false;
     s->sized = outlined ? outlined->sized : 0;
     s->valued = outlined ? outlined->valued : UINT64_MAX;
     return &s->op;

@@ -59,8 +59,12 @@ struct scan_op {
     struct writer *generator;  /* recomputes stale generated columns (dml/current_values.h) */
     bool is_estimate;          /* there is no transaction to search in */
     bool has_index_columns;    /* which are NULL here (method/method.h) */
-    bool outlines;             /* of large rows, only outlines are read (row_outline.h) */
-    uint64_t sized, valued;    /* then as in struct outlined */
+    uint64_t sized, valued;    /* as in struct outlined (plan/row_outline.h) */
+    const struct fact *facts;  /* of the source's columns */
+    /* NULL unless the batch has references. Then the keys of those rows; the others' are empty. */
+    sdb_slice *chunked_keys;
+    sdb_keyspace *chunks;      /* NULL until a chunk has been read */
+    bool resumes;              /* the cursor has gone beyond the row after `last` */
     bool done;                 /* nothing (more) is there */
     sdb_cursor *cursor;        /* NULL: the row whose key is `lower` */
     unsigned size;             /* of the next batch */
@@ -83,7 +87,13 @@ static inline void scan_free_lower(struct scan_op *s, const sdb_allocator *alloc
 /* Does it go from the entries of an index to rows by their numbers? */
 static inline bool scan_fetches(const struct scan_op *s)
 {
-    return s->path.index && !s->path.one && !s->parts && !s->table->without_rowid && !s->outlines;
+    return s->path.index && !s->path.one && !s->parts && !s->table->without_rowid && !s->generator;
+}
+
+/* Can its cursor omit the records that are stored outside their pages? */
+static inline bool scan_omits_records(const struct scan_op *s)
+{
+    return !s->wanted_count && !s->path.index && !s->generator;
 }
 
 /* Does it read rows in the order of their numbers? */
@@ -104,6 +114,17 @@ SDB_MUST_USE sdb_status sdb__scan_between(struct scan_op *s, int64_t low, int64_
 /* Of one that fetches: the keys of its next rows, up to `most`, unless s->done. */
 SDB_MUST_USE sdb_status sdb__scan_numbers(struct scan_op *s, unsigned most,
                                           uint8_t (*keys)[ROW_NUMBER_SIZE], unsigned *out_count);
+
+/* Decodes a record that sdb__record_get has refused into s->at, with its references. */
+SDB_MUST_USE sdb_status sdb__scan_take_references(struct scan_op *s, sdb_slice key,
+                                                  sdb_slice record);
+/* Replaces the blobs of the batch's `sized` columns with their sizes. */
+SDB_MUST_USE sdb_status sdb__scan_encode_sizes(struct scan_op *s);
+/* Resolves the batch's references, except those that can wait until its filters have run. */
+SDB_MUST_USE sdb_status sdb__scan_load_for_filters(struct scan_op *s);
+/* Resolves the remaining references in the rows that have passed. */
+SDB_MUST_USE sdb_status sdb__scan_load_passed(struct scan_op *s, const uint16_t *rows,
+                                              unsigned count);
 
 /* Has other threads go on with it, if they can: s->effort. */
 void sdb__scan_share(struct scan_op *s);

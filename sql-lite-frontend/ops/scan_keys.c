@@ -534,7 +534,7 @@ static sdb_status open_cursor(struct scan_op *s)
     TRY(sdb_cursor_open(table_txn(s->op.eval.run, s->table),
                         s->path.index ? s->path.index->keyspace : s->table->keyspace,
                         s->path.skipped ? NULL : &range, &s->cursor));
-    if (s->outlines && !s->path.index) sdb__cursor_omit_large(s->cursor);
+    if (scan_omits_records(s)) sdb__cursor_omit_large(s->cursor);
     return SDB_OK;
 }
 

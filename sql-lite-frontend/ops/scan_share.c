@@ -77,7 +77,7 @@ static struct op *twin_with(const struct op *op, struct twin *t, struct op *feed
                           .wanted = of->wanted, .places = of->places, .number = of->number,
                           .wanted_count = of->wanted_count, .missing = of->missing,
                           .parts = of->parts, .part_count = of->part_count,
-                          .outlines = of->outlines, .sized = of->sized, .valued = of->valued};
+                          .facts = of->facts, .sized = of->sized, .valued = of->valued};
     memcpy(s->sieves, of->sieves, sizeof s->sieves);
     s->op.single = op->single;
     for (unsigned i = 0; of->number >= 0 && i < op->width; i++) /* it may stand there twice */

@@ -10,7 +10,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/method/instance.h"
-#include "sql-lite-frontend/ops/row_outline.h"
+#include "sql-lite-frontend/plan/row_outline.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 
 const struct binding *sdb__scope_find(struct planner *planner, const struct scope *scope,

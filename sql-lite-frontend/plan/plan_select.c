@@ -9,7 +9,7 @@
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/resolve/resolve.h"
-#include "sql-lite-frontend/ops/row_outline.h"
+#include "sql-lite-frontend/plan/row_outline.h"
 #include "sql-lite-frontend/ops/window.h"
 #include "sql-lite-frontend/plan/plan_asof.h"
 #include "sql-lite-frontend/plan/plan_group.h"

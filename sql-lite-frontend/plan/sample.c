@@ -5,6 +5,7 @@
 #include <endian.h>
 #include <math.h>
 #include <stdlib.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "engine/base/bytes.h"
@@ -33,12 +34,20 @@ static sdb_status add_row(struct sample *s, const struct table *table, sdb_slice
         missing[i] = table->columns[i].missing;
         wanted[i] = (uint16_t)i;
     }
-    if (!sdb__record_get(record.data, record.size, wanted, width, missing, out)) return SDB_CORRUPT;
+    if (!sdb__record_get_stored(record, &(struct record_columns){wanted, width, missing, out}))
+        return SDB_CORRUPT;
     row[width] = value_null();
     if (!table->without_rowid && key.size == ROW_NUMBER_SIZE)
         row[width] = value_int(get_row_number(key.data));
     if (table->rowid >= 0) row[table->rowid] = row[width];
     for (unsigned i = 0; i < width; i++) {
+        char digest[sizeof "0123456789abcdef"];
+
+        if (value_is_reference(&row[i])) { /* its digest tells it from other values, unread */
+            (void)snprintf(digest, sizeof digest, "%016llx", (unsigned long long)row[i].i);
+            row[i] = (struct value){.data = (const uint8_t *)digest, .size = sizeof digest - 1,
+                                    .type = row[i].type};
+        }
         if (value_is_bytes(&row[i]) && row[i].size > TEXT_MOST) row[i].size = TEXT_MOST;
         TRY(sdb__value_keep(&s->arena, &row[i]));
     }

@@ -13,6 +13,7 @@
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/method/instance.h"
+#include "sql-lite-frontend/schema/chunks.h"
 
 enum {
     DBSTAT_NAME, DBSTAT_PATH, DBSTAT_PAGE, DBSTAT_TYPE, DBSTAT_CELLS, DBSTAT_PAYLOAD, DBSTAT_UNUSED,
@@ -103,6 +104,12 @@ static sdb_status dbstat_add(struct dbstat_cursor *c, const char *name, sdb_keys
     *object = (struct dbstat_object){.name = name, .keyspaces = {keyspace}};
     *c->tail = object;
     c->tail = &object->next;
+    if (!has_method) {
+        char chunks[SDB_KEYSPACE_NAME_MAX + 1];
+
+        sdb__chunk_keyspace_name(keyspace, chunks);
+        object->keyspaces[1] = sdb__keyspace_by_name(c->db, chunks);
+    }
     for (unsigned i = 1; has_method && i < METHOD_KEYSPACES_MAX; i++) {
         char extra[SDB_KEYSPACE_NAME_MAX + 1];
         sdb_status status;

@@ -7,7 +7,8 @@
 #include <string.h>
 
 #include "engine/base/status.h"
-#include "engine/value/record.h"
+#include "index/kv/core/above.h"
+#include "sql-lite-frontend/schema/chunks.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 
 enum { VALUE_BYTES_SHOWN = 40 };
@@ -47,28 +48,38 @@ static sdb_status fail_unreadable_row(const struct table *table)
     return FAIL(SDB_CORRUPT, "table \"%s\" has a missing or corrupt row", table->name);
 }
 
-sdb_status sdb__row_name(sdb_txn *txn, const struct table *table, sdb_slice key,
-                         struct row_name *out)
+static sdb_status name_row(struct chunked_row *row, struct arena *arena, struct row_name *out)
 {
-    const struct value missing = value_null();
-    struct value value, *const at = &value;
+    const struct table *table = row->table;
+    struct value *values = sdb__arena_alloc(arena, table->column_count * sizeof *values);
     sdb_slice record;
-    const sdb_status status = sdb_get(txn, table->keyspace, key, &record);
+    const sdb_status status = sdb_get(row->txn, table->keyspace, row->key, &record);
 
-    if (status == SDB_NOTFOUND || (!table->without_rowid && key.size != ROW_NUMBER_SIZE))
+    if (status == SDB_NOTFOUND || (!table->without_rowid && row->key.size != ROW_NUMBER_SIZE))
         return fail_unreadable_row(table);
     TRY(status);
+    if (!values) return SDB_NOMEM;
     out->text[0] = '\0';
-    if (!table->without_rowid)
-        append_to_name(out, "(rowid %lld", (long long)get_row_number(key.data));
+    if (table->without_rowid) TRY(sdb__row_decode(table, record, arena, values));
+    else append_to_name(out, "(rowid %lld", (long long)get_row_number(row->key.data));
     for (unsigned i = 0; i < table->key_count; i++) {
-        const uint16_t column = (uint16_t)table->key[i].column;
+        struct value *value = &values[table->key[i].column];
 
-        if (!sdb__record_get(record.data, record.size, &column, 1, &missing, &at))
-            return fail_unreadable_row(table);
+        TRY(sdb__chunks_load(row, arena, value));
         append_to_name(out, "%s", i ? ", " : "(");
-        append_key_value(out, &value);
+        append_key_value(out, value);
     }
     append_to_name(out, ")");
     return SDB_OK;
+}
+
+sdb_status sdb__row_name(sdb_txn *txn, const struct table *table, sdb_slice key,
+                         struct row_name *out)
+{
+    struct arena arena = {.allocator = sdb__db_allocator(sdb__keyspace_db(table->keyspace))};
+    struct chunked_row row = {.txn = txn, .table = table, .key = key};
+    const sdb_status status = name_row(&row, &arena, out);
+
+    sdb__arena_done(&arena);
+    return status;
 }

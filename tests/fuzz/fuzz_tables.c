@@ -8,7 +8,7 @@
  * The input: a byte (1: by the connection that knew the schema before; 2: within BEGIN; 4: with
  *   collated keys and large rows), and then changes: a byte each for how (enum harm), the keyspace
  *   (0: the schema), the entry, the field of its record, a place and a count; then bytes up to a
- *   newline. In a large row, places from 128 on count back from its end, where its checksums are.
+ *   newline. In a chunk, places from 128 on count back from its end.
  */
 #include <stdlib.h>
 #include <sdb/blob.h>
@@ -16,7 +16,7 @@
 #include <sdb/sdb.h>
 
 #include "engine/value/record.h"
-#include "sql-lite-frontend/schema/large_row.h"
+#include "sql-lite-frontend/schema/chunks.h"
 #include "tests/fuzz/any_sql.h"
 #include "tests/fuzz/nibble.h"
 
@@ -89,7 +89,7 @@ static void must(sdb_status status)
 
 static sdb_slice splice(sdb_slice old, const struct damage *d, struct buffer *to)
 {
-    const bool from_end = old.size >= LARGE_ROW_MIN && d->place >= 128;
+    const bool from_end = old.size >= CHUNKED_VALUE_MIN && d->place >= 128;
     size_t place = from_end ? old.size - (d->place - 128) : d->place % (old.size + 1);
     size_t end = place + d->count;
 

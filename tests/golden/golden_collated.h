@@ -11,6 +11,12 @@ static const char golden_collated[] __attribute__((unused)) =
     "INSERT INTO w VALUES('az', char(65, 0, 98)), ('ca', char(97, 0, 99)), ('bm', 'x');"
     "INSERT INTO large VALUES(CAST(printf('%.17000c', 'x') AS BLOB), 7)";
 
+/* What makes chunks1.sdb. */
+static const char golden_chunks[] __attribute__((unused)) =
+    "CREATE TABLE c(t, n, b); CREATE TABLE w(k PRIMARY KEY, v) WITHOUT ROWID;"
+    "INSERT INTO c VALUES(printf('%.17000c', 't') || 'end', 7, zeroblob(4096));"
+    "INSERT INTO w VALUES('key', printf('%.5000c', 'w'))";
+
 static inline sdb_status golden_last_byte(sdb_call *call)
 {
     const sdb_slice text = sdb_arg_text(call, 0);

@@ -320,5 +320,7 @@ int main(int count, char **arguments)
     if (!is_there(path)) make_sql(path, golden_keys, options);
     (void)snprintf(path, sizeof path, "%s/collated1.sdb", arguments[1]);
     if (!is_there(path)) make_sql(path, golden_collated, options);
+    (void)snprintf(path, sizeof path, "%s/chunks1.sdb", arguments[1]);
+    if (!is_there(path)) make_sql(path, golden_chunks, options);
     return 0;
 }

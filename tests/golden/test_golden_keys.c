@@ -323,7 +323,7 @@ static void expect_golden_entries(sdb_db *other, sdb_sql *made, const char *name
     ck_assert_uint_eq(count, 0);
 }
 
-START_TEST(collated_keys_and_large_rows_keep_their_encoding)
+START_TEST(collated_keys_keep_their_encoding)
 {
     sdb_sql *made;
     sdb_db *other;
@@ -338,13 +338,59 @@ START_TEST(collated_keys_and_large_rows_keep_their_encoding)
     DO("BEGIN");
     expect_golden_entries(other, made, "sql/w/1", 3);
     expect_golden_entries(other, made, "sql/i/2", 3);
-    expect_golden_entries(other, made, "sql/large/3", 1);
     sdb_sql_close(made);
     OK(sdb_close(other));
     GIVES("COMMIT; SELECT length(data), after FROM large", "17000|7");
     DO("INSERT INTO w VALUES('df', char(97, 0, 1))");
     GIVES("SELECT k FROM w WHERE n = char(97, 0, 2) ORDER BY k", "ca;df;az");
     GIVES("PRAGMA integrity_check", "ok");
+}
+END_TEST
+
+static bool has_chunks(void)
+{
+    return sdb__pager_superblock(db->pager)->features & FEATURE_SQL_CHUNKS;
+}
+
+START_TEST(an_old_large_row_is_read_as_it_is_and_converted_when_written)
+{
+    static const char query[] =
+        "SELECT length(data), data = CAST(printf('%.17000c', 'x') AS BLOB), after FROM large";
+    sdb_keyspace *chunks;
+
+    open_golden("collated1.sdb");
+    OK(golden_define_collation(sql));
+    GIVES(query, "17000|1|7");
+    ck_assert(!has_chunks());
+    DO("UPDATE large SET after = 8");
+    lose_power();
+    ck_assert(has_chunks());
+    OK(sdb_keyspace_open(db, "sql/large/3+chunks", SDB_KEYSPACE_MUST_EXIST, &chunks));
+    GIVES(query, "17000|1|8");
+}
+END_TEST
+
+START_TEST(chunked_values_keep_their_encoding)
+{
+    sdb_sql *made;
+    sdb_db *other;
+
+    open_golden("chunks1.sdb");
+    ck_assert(has_chunks());
+    OK(sdb_open(":memory:", NULL, &other));
+    OK(sdb_sql_open(other, NULL, &made));
+    OK(sdb_sql_exec(made, golden_chunks, NULL, NULL));
+    OK(sdb_sql_exec(made, "BEGIN", NULL, NULL));
+    DO("BEGIN");
+    expect_golden_entries(other, made, "sql/c/1", 1);
+    expect_golden_entries(other, made, "sql/c/1+chunks", 3);
+    expect_golden_entries(other, made, "sql/w/2", 1);
+    expect_golden_entries(other, made, "sql/w/2+chunks", 1);
+    sdb_sql_close(made);
+    OK(sdb_close(other));
+    GIVES("COMMIT; SELECT length(t), substr(t, -3), n, typeof(b), length(b) FROM c",
+          "17003|end|7|blob|4096");
+    GIVES("SELECT k, v = printf('%.5000c', 'w') FROM w; PRAGMA integrity_check", "key|1;ok");
 }
 END_TEST
 
@@ -369,7 +415,9 @@ int main(void)
     tcase_add_test(cases, a_definition_compares_a_decimal_with_a_blob_as_before);
     tcase_add_loop_test(cases, greatest_and_least_give_one_key_for_one_instant, 0, 2);
     tcase_add_loop_test(cases, only_timestamp_keys_need_their_feature, 0, 5);
-    tcase_add_test(cases, collated_keys_and_large_rows_keep_their_encoding);
+    tcase_add_test(cases, collated_keys_keep_their_encoding);
+    tcase_add_test(cases, an_old_large_row_is_read_as_it_is_and_converted_when_written);
+    tcase_add_test(cases, chunked_values_keep_their_encoding);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

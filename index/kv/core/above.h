@@ -95,6 +95,13 @@ sdb_keyspace *sdb__keyspace_by_name(sdb_db *db, const char *name);
  */
 SDB_MUST_USE sdb_status sdb__keyspace_seen(const sdb_txn *txn, const char *name,
                                            sdb_keyspace **out);
+/* The same without a message. NULL: there is none. */
+sdb_keyspace *sdb__keyspace_find_seen(const sdb_txn *txn, const char *name);
+/* A number, never 0, that changes before a transaction can see a keyspace that is new. */
+uint64_t sdb__txn_catalog_version(const sdb_txn *txn);
+/* Whether the keyspace has a time to live, or may hold values that have an expiry. */
+bool sdb__keyspace_may_expire(const sdb_keyspace *keyspace);
+sdb_db *sdb__keyspace_db(const sdb_keyspace *keyspace);
 /* A mark of the present; and whether the making of a keyspace had begun by such a one. */
 uint32_t sdb__keyspaces_mark(sdb_db *db);
 bool sdb__keyspace_is_before(const sdb_keyspace *keyspace, uint32_t mark);

@@ -347,7 +347,7 @@ sdb_status sdb_keyspace_drop(sdb_keyspace *keyspace)
     return status;
 }
 
-sdb_status sdb__keyspace_seen(const sdb_txn *txn, const char *name, sdb_keyspace **out)
+sdb_keyspace *sdb__keyspace_find_seen(const sdb_txn *txn, const char *name)
 {
     const uint64_t seen = MUTANT(keyspace_by_its_present_name) ? UINT64_MAX : txn->snapshot.commit;
     uint64_t first = UINT64_MAX; /* of the drops since: numbers are drawn before the commit */
@@ -365,9 +365,31 @@ sdb_status sdb__keyspace_seen(const sdb_txn *txn, const char *name, sdb_keyspace
     }
     if (!found) found = sdb_trie_get(db->names, (sdb_slice){name, strlen(name)});
     (void)pthread_mutex_unlock(&db->keyspace_lock);
-    if (!found) return FAIL(SDB_NOTFOUND, "there is no keyspace \"%s\" in %s", name, db->path);
+    return found;
+}
+
+sdb_status sdb__keyspace_seen(const sdb_txn *txn, const char *name, sdb_keyspace **out)
+{
+    sdb_keyspace *found = sdb__keyspace_find_seen(txn, name);
+
+    if (!found) return FAIL(SDB_NOTFOUND, "there is no keyspace \"%s\" in %s", name, txn->db->path);
     *out = found;
     return SDB_OK;
+}
+
+uint64_t sdb__txn_catalog_version(const sdb_txn *txn)
+{
+    return atomic_load(&txn->db->catalog_version) + 1;
+}
+
+bool sdb__keyspace_may_expire(const sdb_keyspace *keyspace)
+{
+    return atomic_load(&keyspace->ttl_ms) || atomic_load(&keyspace->expiring);
+}
+
+sdb_db *sdb__keyspace_db(const sdb_keyspace *keyspace)
+{
+    return keyspace->db;
 }
 
 sdb_status sdb__keyspace_companion(const sdb_keyspace *first, const char *name, sdb_keyspace **out)

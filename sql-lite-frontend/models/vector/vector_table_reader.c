@@ -6,10 +6,10 @@
  * transaction sees, which also keeps it right after ALTER TABLE.
  */
 #include "engine/base/status.h"
-#include "engine/value/record.h"
 #include "index/kv/core/above.h"
 #include "index/model/model.h"
 #include "sql-lite-frontend/models/vector/vector_model.h"
+#include "sql-lite-frontend/schema/chunks.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
 
@@ -82,15 +82,15 @@ static sdb_status read_indexed_column(void *table, sdb_txn *txn, int64_t rowid,
 {
     struct indexed_column *c = table;
     uint8_t key[ROW_NUMBER_SIZE];
+    struct chunked_row row = {.txn = txn, .table = c->table, .key = {key, sizeof key}};
     struct value value, *const to = &value;
 
     put_row_number(key, rowid);
     TRY(sdb__model_get(txn, c->table->keyspace, (sdb_slice){key, sizeof key}, &c->record));
-    if (!sdb__record_get(c->record.data, c->record.size, &c->column, 1, c->defaults, &to))
-        return FAIL(SDB_CORRUPT, "row %lld of %s is corrupt; run sdb check", (long long)rowid,
-                    c->table->name);
-    if (value.type == VALUE_NULL) return SDB_NOTFOUND;
     sdb__arena_reset(&c->texts);
+    TRY(sdb__row_load(&row, (sdb_slice){c->record.data, c->record.size},
+                      &(struct record_columns){&c->column, 1, c->defaults, &to}, &c->texts));
+    if (value.type == VALUE_NULL) return SDB_NOTFOUND;
     return sdb__ann_read_operand(space == SPACE_BITS ? METRIC_HAMMING : METRIC_L2, &value,
                                  &c->texts, out);
 }

@@ -88,6 +88,24 @@ START_TEST(what_the_old_release_accepted_keeps_its_form)
 }
 END_TEST
 
+START_TEST(large_values_stay_in_their_rows_until_all_members_are_new)
+{
+    sdb_sql *sql = g.leader->sql;
+
+    limit_to(READERS_MEMBERS, FORMAT_LEVEL_0_4);
+    DO("INSERT INTO t VALUES (1, hex(zeroblob(10000)))");
+    ck_assert_uint_lt(level_of_file(g.leader), FORMAT_LEVEL_0_5);
+    ck_assert_ptr_null(sdb__keyspace_by_name(g.leader->db, "sql/t/1+chunks"));
+    limit_to(READERS_MEMBERS, FORMAT_LEVEL_0_5);
+    DO("UPDATE t SET a = 2");
+    member_apply(g.follower);
+    ck_assert_uint_eq(level_of_file(g.follower), FORMAT_LEVEL_0_5);
+    ck_assert_ptr_nonnull(sdb__keyspace_by_name(g.follower->db, "sql/t/1+chunks"));
+    sql = g.follower->sql;
+    GIVES("SELECT a, b = hex(zeroblob(10000)) FROM t", "2|1");
+}
+END_TEST
+
 START_TEST(timestamp_keys_keep_the_old_form_until_all_members_are_new)
 {
     sdb_sql *sql = g.leader->sql;
@@ -228,6 +246,7 @@ TCase *format_cases(void)
     tcase_add_loop_test(cases, a_new_format_waits_for_the_oldest_reader, 0,
                         sizeof new_statements / sizeof *new_statements);
     tcase_add_test(cases, what_the_old_release_accepted_keeps_its_form);
+    tcase_add_test(cases, large_values_stay_in_their_rows_until_all_members_are_new);
     tcase_add_test(cases, timestamp_keys_keep_the_old_form_until_all_members_are_new);
     tcase_add_test(cases, old_comparisons_in_indexes_are_maintained_until_all_members_are_new);
     tcase_add_test(cases, old_comparisons_in_generated_columns_are_maintained_too);

@@ -4,6 +4,7 @@
  */
 #include <sdb/blob.h>
 #include "sql-lite-frontend/api/session.h"
+#include "engine/value/record.h"
 #include "tests/sql/sql_fixture.h"
 
 #define COUNT(list) (sizeof(list) / sizeof *(list))
@@ -335,19 +336,22 @@ START_TEST(a_partial_read_detects_damage)
 }
 END_TEST
 
-START_TEST(a_row_without_block_checksums_is_read_whole)
+START_TEST(a_large_value_in_its_row_is_read_whole)
 {
+    static uint8_t bytes[1000003];
+    const struct value values[] = {value_blob(bytes, sizeof bytes), value_real(2.5)};
     const sdb_slice key = {"\x80\0\0\0\0\0\0\x01", 8};
     struct io *io = open_large_row();
+    struct buffer record = {0};
     sdb_keyspace *rows;
-    sdb_slice row;
     sdb_blob *blob;
 
-    DO("BEGIN");
+    memcpy(bytes + 999999, "axyz", 4);
+    OK(sdb__record_put(&sdb__mem_default, &record, values, 2));
+    DO("BEGIN; DELETE FROM f");
     OK(sdb_keyspace_open(db, "sql/f/1", SDB_KEYSPACE_MUST_EXIST, &rows));
-    OK(sdb_get(sdb_sql_txn(sql), rows, key, &row));
-    ck_assert_uint_eq(row.size, 1000017 + 245 * 8);
-    OK(sdb_put(sdb_sql_txn(sql), rows, key, (sdb_slice){row.data, 1000017}));
+    OK(sdb_put(sdb_sql_txn(sql), rows, key, (sdb_slice){record.data, record.size}));
+    sdb__buffer_done(&sdb__mem_default, &record);
     GIVES("COMMIT; SELECT n, length(b) FROM f", "2.5|1000003");
     GIVES("SELECT length(b) FROM f", "1000003");
     OK(sdb_blob_open(sql, NULL, "f", "b", 1, SDB_BLOB_READ, &blob));
@@ -409,7 +413,7 @@ int main(void)
     tcase_set_timeout(blobs, 120);
     tcase_add_test(blobs, a_blob_handle_reads_only_its_range);
     tcase_add_test(blobs, a_partial_read_detects_damage);
-    tcase_add_test(blobs, a_row_without_block_checksums_is_read_whole);
+    tcase_add_test(blobs, a_large_value_in_its_row_is_read_whole);
     tcase_add_loop_test(blobs, length_and_typeof_do_not_read_large_blobs, 0, 3);
     suite_add_tcase(suite, blobs);
     return suite_run(suite);

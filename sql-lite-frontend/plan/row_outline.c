@@ -1,20 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* row_outline.c: length(), typeof() and IS NULL of large values, without reading them. */
-#include "sql-lite-frontend/ops/row_outline.h"
+#include "sql-lite-frontend/plan/row_outline.h"
 
 #include <string.h>
 
 #include "engine/base/mutant.h"
-#include "engine/base/status.h"
-#include "engine/value/record.h"
-#include "index/kv/core/above.h"
 #include "sql-lite-frontend/expr/exprs.h"
-#include "sql-lite-frontend/ops/scan.h"
-#include "sql-lite-frontend/schema/large_row.h"
-
-enum { SIZED_COLUMNS_MAX = 64 };
-
-/* ---- planning ----------------------------------------------------------------------------- */
 
 static bool is_builtin(const struct expr *x, const char *name)
 {
@@ -50,11 +41,6 @@ struct uses {
     unsigned size_calls;
 };
 
-static uint64_t outline_bit(int column)
-{
-    return column < SIZED_COLUMNS_MAX ? UINT64_C(1) << column : 0;
-}
-
 static bool is_stored_column(const struct uses *u, const struct expr *x)
 {
     const struct table *table = u->source->table;
@@ -79,7 +65,8 @@ static bool note_use(void *context, struct expr *x)
     if (!is_stored_column(u, operand)) return true;
     if (is_size) u->sized |= outline_bit(operand->column);
     u->size_calls += is_size;
-    if (operand->affinity == AFFINITY_BLOB || (x->kind == EXPR_CALL && !is_size))
+    if (is_size ? operand->affinity == AFFINITY_BLOB
+                : operand->affinity < AFFINITY_NUMERIC || x->kind == EXPR_CALL)
         u->large |= outline_bit(operand->column);
     u->allowed = operand;
     return true;
@@ -111,7 +98,16 @@ static bool sizes_before_grouping(const struct uses *all)
     return early.size_calls == all->size_calls || MUTANT(stand_in_leaks_from_group);
 }
 
-/* A quick test that spares most queries the walk: a possible blob is used, but not returned. */
+/* Whether a term of a condition tests the type of a column. */
+static bool has_type_test(const struct uses *u, const struct expr *x)
+{
+    if (!x) return false;
+    if (x->kind == EXPR_BINARY && x->op == OP_AND)
+        return has_type_test(u, x->left) || has_type_test(u, x->right);
+    return is_stored_column(u, typed_operand(x));
+}
+
+/* A quick test that spares most queries the walk: a possibly large value is used, but not returned. */
 static bool may_need_outline(const struct uses *u)
 {
     const struct table *table = u->source->table;
@@ -123,7 +119,7 @@ static bool may_need_outline(const struct uses *u)
         if (u->source->columns[i].used && i != table->rowid && outline_bit(i) & ~returned &&
             (!returned || table->columns[i].affinity == AFFINITY_BLOB))
             return true;
-    return false;
+    return has_type_test(u, u->core->where);
 }
 
 static bool needs_only_outline(struct uses *u)
@@ -197,77 +193,4 @@ const struct function *sdb__outline_function(struct planner *planner, const stru
     *f = (struct size_function){*call->function, call->function->scalar};
     f->function.scalar = decode_size;
     return &f->function;
-}
-
-/* ---- scanning ----------------------------------------------------------------------------- */
-
-static bool is_sized(const struct scan_op *s, unsigned wanted)
-{
-    return s->sized & outline_bit(s->wanted[wanted]);
-}
-
-/* Turns the outline of a wanted column into its value or a stand-in. */
-static sdb_status finish_column(struct scan_op *s, struct large_row *row, unsigned wanted)
-{
-    struct value *v = s->at[wanted];
-    const uint64_t offset = (uint64_t)v->i;
-    const bool is_needed = is_sized(s, wanted) ? v->type != VALUE_BLOB && v->type != VALUE_NULL
-                                               : !(outline_bit(s->wanted[wanted]) & ~s->valued);
-    uint8_t *data;
-
-    if (is_needed && !row->has_checksums) return SDB_END;
-    if (!value_is_bytes(v)) return SDB_OK;
-    v->data = (const uint8_t *)"";
-    if (!is_needed && !is_sized(s, wanted)) v->size = 0;
-    if (!is_needed || !v->size) return SDB_OK;
-    v->data = data = sdb__arena_alloc(&s->op.eval.texts, v->size);
-    return data ? sdb__large_row_read(row, offset, data, v->size) : SDB_NOMEM;
-}
-
-/* SDB_END: the row has to be read whole. */
-static sdb_status take_outline(struct scan_op *s, struct large_row *row)
-{
-    unsigned found;
-
-    for (unsigned i = 0; i < s->wanted_count; i++) {
-        s->at[i] = &s->op.bindings[s->places[i]].values[s->op.count];
-        *s->at[i] = s->missing[s->wanted[i]];
-    }
-    TRY(sdb__large_row_outline(row, s->wanted, s->wanted_count, s->at, &found));
-    for (unsigned i = 0; i < found; i++) TRY(finish_column(s, row, i));
-    return SDB_OK;
-}
-
-sdb_status sdb__outline_row(struct scan_op *s, sdb_slice key, sdb_slice *out_record,
-                            bool *out_taken)
-{
-    sdb_txn *txn = table_txn(s->op.eval.run, s->table);
-    struct large_row row = {.txn = txn, .keyspace = s->table->keyspace, .key = key};
-    sdb_status status;
-
-    TRY(sdb__large_row_open(&row));
-    *out_record = row.part;
-    *out_taken = false;
-    if (!row.stored.size) return SDB_OK;
-    status = take_outline(s, &row);
-    *out_taken = status == SDB_OK;
-    return status == SDB_END ? sdb_get(txn, s->table->keyspace, key, out_record) : status;
-}
-
-sdb_status sdb__outline_batch(struct scan_op *s)
-{
-    for (unsigned i = 0; i < s->wanted_count; i++) {
-        struct value *values = s->op.bindings[s->places[i]].values;
-        uint32_t *sizes;
-
-        if (!is_sized(s, i)) continue;
-        sizes = sdb__arena_alloc(&s->op.eval.texts, s->op.count * sizeof *sizes);
-        if (!sizes) return SDB_NOMEM;
-        for (unsigned row = 0; row < s->op.count; row++) {
-            if (values[row].type != VALUE_BLOB) continue;
-            sizes[row] = values[row].size;
-            values[row] = value_blob(&sizes[row], sizeof *sizes);
-        }
-    }
-    return SDB_OK;
 }

@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * chunk_keyspace.c: which rows may have chunks, and the life of a table's chunk keyspace.
+ *
+ * The keyspace is created by a commit of its own when the table gets its first large value. No
+ * schema entry names it, so that changes no schema and conflicts with no writer. If that value is
+ * rolled back, the keyspace stays, empty. It is created only after the feature bit is durable, so
+ * its existence says that chunks are allowed in the file.
+ */
+#include <assert.h>
+#include <string.h>
+
+#include "engine/base/status.h"
+#include "engine/pager/superblock.h"
+#include "index/kv/core/above.h"
+#include "sql-lite-frontend/schema/chunks.h"
+
+void sdb__chunk_keyspace_name(const sdb_keyspace *rows, char out[SDB_KEYSPACE_NAME_MAX + 1])
+{
+    const char *name = sdb_keyspace_name(rows);
+    /* SQL never creates a name that needs to be cut. */
+    const size_t size = strnlen(name, SDB_KEYSPACE_NAME_MAX + 1 - sizeof CHUNK_KEYSPACE_SUFFIX);
+
+    memcpy(out, name, size);
+    memcpy(out + size, CHUNK_KEYSPACE_SUFFIX, sizeof CHUNK_KEYSPACE_SUFFIX);
+}
+
+sdb_keyspace *sdb__chunk_keyspace(const sdb_txn *txn, const sdb_keyspace *rows)
+{
+    char name[SDB_KEYSPACE_NAME_MAX + 1];
+
+    sdb__chunk_keyspace_name(rows, name);
+    return sdb__keyspace_find_seen(txn, name);
+}
+
+/*
+ * A row that expires would leave its chunks behind. The engine decodes sqlite_sequence itself. Each
+ * chunk repeats the row's key. Tables with an access method store their rows in their own way.
+ */
+static bool may_have_chunks(const struct chunked_row *row)
+{
+    assert(!row->table->spec && !row->table->is_view);
+    return row->key.size <= CHUNK_ROW_KEY_MAX && !sdb__keyspace_may_expire(row->table->keyspace) &&
+           strcmp(row->table->name, "sqlite_sequence") != 0;
+}
+
+/* Leaves row->chunks NULL while a member or replica of the database could not read chunks. */
+static sdb_status create_chunk_keyspace(struct chunked_row *row)
+{
+    sdb_db *db = sdb__keyspace_db(row->table->keyspace);
+    char name[SDB_KEYSPACE_NAME_MAX + 1];
+    sdb_status status;
+
+    if (!sdb__db_may_use_feature(db, FEATURE_SQL_CHUNKS)) return SDB_OK;
+    status = sdb__db_need_feature(db, FEATURE_SQL_CHUNKS);
+    if (status == SDB_INVALID) return SDB_OK; /* such a reader has just joined */
+    TRY(status);
+    sdb__chunk_keyspace_name(row->table->keyspace, name);
+    /* No sync: commits survive in order, so the commit of the first chunk makes it durable. */
+    status = sdb__keyspace_make(db, name, NULL, SDB_DURABILITY_NONE, &row->chunks);
+    if (status != SDB_EXISTS) return status;
+    status = sdb_keyspace_open(db, name, SDB_KEYSPACE_MUST_EXIST, &row->chunks);
+    return status == SDB_NOTFOUND ? FAIL(SDB_CONFLICT, "another transaction has dropped table "
+                                         "\"%s\": retry this transaction", row->table->name)
+                                  : status;
+}
+
+sdb_status sdb__chunks_prepare(struct chunked_row *row, bool *out_is_allowed)
+{
+    *out_is_allowed = false;
+    if (!may_have_chunks(row)) return SDB_OK;
+    if (!row->chunks) row->chunks = sdb__chunk_keyspace(row->txn, row->table->keyspace);
+    if (!row->chunks) TRY(create_chunk_keyspace(row));
+    *out_is_allowed = row->chunks != NULL;
+    return SDB_OK;
+}
+
+sdb_status sdb__keyspace_drop_with_chunks(sdb_keyspace *rows, sdb_durability durability)
+{
+    sdb_db *db = sdb__keyspace_db(rows);
+    char name[SDB_KEYSPACE_NAME_MAX + 1];
+    sdb_keyspace *chunks;
+
+    sdb__chunk_keyspace_name(rows, name);
+    chunks = sdb__keyspace_by_name(db, name);
+    /* If `rows` is gone already, the names may belong to a later table. */
+    if (chunks && sdb__keyspace_by_name(db, sdb_keyspace_name(rows)) == rows) {
+        const sdb_status status = sdb__keyspace_drop(chunks, durability);
+
+        if (status != SDB_NOTFOUND) TRY(status);
+    }
+    return sdb__keyspace_drop(rows, durability);
+}

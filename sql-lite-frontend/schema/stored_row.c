@@ -1,0 +1,164 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* stored_row.c: loads, stores and moves a table's row together with its chunks (chunks.h). */
+#include <assert.h>
+#include <string.h>
+
+#include "engine/base/status.h"
+#include "sql-lite-frontend/schema/chunks.h"
+
+sdb_status sdb__row_fail_corrupt(const struct table *table)
+{
+    return FAIL(SDB_CORRUPT, "table \"%s\" has a corrupt row; run sdb check and restore a backup",
+                table->name);
+}
+
+/* ---- reading ------------------------------------------------------------------------------ */
+
+static sdb_status decode_and_keep(const struct table *table, sdb_slice record,
+                                  const struct record_columns *columns, struct arena *arena)
+{
+    if (!sdb__record_get_stored(record, columns)) return sdb__row_fail_corrupt(table);
+    for (unsigned i = 0; i < columns->count; i++)
+        if (!value_is_reference(columns->out[i])) TRY(sdb__value_keep(arena, columns->out[i]));
+    return SDB_OK;
+}
+
+sdb_status sdb__row_load(struct chunked_row *row, sdb_slice record,
+                         const struct record_columns *columns, struct arena *arena)
+{
+    struct value key = value_blob(row->key.data, row->key.size);
+
+    if (sdb__record_get(record.data, record.size, columns->wanted, columns->count, columns->missing,
+                        columns->out))
+        return SDB_OK;
+    TRY(decode_and_keep(row->table, record, columns, arena));
+    TRY(sdb__value_keep(arena, &key));
+    row->key.data = key.data;
+    for (unsigned i = 0; i < columns->count; i++) {
+        struct value *v = columns->out[i];
+
+        if (!row->needs || row->needs[columns->wanted[i]])
+            TRY(sdb__chunks_load(row, arena, v));
+        else if (value_is_reference(v))
+            *v = chunk_stand_in(v);
+    }
+    return SDB_OK;
+}
+
+sdb_status sdb__row_decode(const struct table *table, sdb_slice record, struct arena *arena,
+                           struct value *out)
+{
+    const unsigned count = table->column_count;
+    uint16_t *wanted = sdb__arena_alloc(arena, count * sizeof *wanted);
+    struct value **at = (struct value **)sdb__arena_alloc(arena, count * sizeof(struct value *));
+
+    if (!wanted || !at) return SDB_NOMEM;
+    for (unsigned i = 0; i < count; i++) {
+        wanted[i] = (uint16_t)i;
+        out[i] = table->columns[i].missing;
+        at[i] = &out[i];
+    }
+    return decode_and_keep(table, record, &(struct record_columns){wanted, count, out, at}, arena);
+}
+
+/* ---- writing ------------------------------------------------------------------------------ */
+
+static bool uses_slot(const struct value *values, unsigned count, unsigned slot)
+{
+    for (unsigned i = 0; i < count; i++)
+        if (value_is_reference(&values[i]) && values[i].spare == slot) return true;
+    return false;
+}
+
+/* A value takes over the slot of the one that it replaces, whose equal chunks then stay. */
+static sdb_status store_value(struct chunked_row *row, const struct value *old,
+                              struct value *values, unsigned count, unsigned column)
+{
+    const unsigned old_count = old ? row->table->column_count : 0;
+    uint16_t slot = (uint16_t)column;
+
+    if (old && value_is_reference(&old[column]) && !uses_slot(values, count, old[column].spare))
+        return sdb__chunks_store(row, &old[column], old[column].spare, &values[column]);
+    while (uses_slot(values, count, slot) || uses_slot(old, old_count, slot)) slot++;
+    return sdb__chunks_store(row, NULL, slot, &values[column]);
+}
+
+static sdb_status place_values(struct chunked_row *row, const struct value *old,
+                               struct value *values, unsigned count, struct arena *arena)
+{
+    bool is_allowed;
+
+    TRY(sdb__chunks_prepare(row, &is_allowed));
+    for (unsigned i = 0; i < count; i++) {
+        if (!is_allowed)
+            TRY(sdb__chunks_load(row, arena, &values[i]));
+        else if (values_may_need_chunks(&values[i], 1) && !value_is_reference(&values[i]))
+            TRY(store_value(row, old, values, count, i));
+    }
+    return SDB_OK;
+}
+
+sdb_status sdb__row_store(struct chunked_row *row, const struct value *old, struct value *values,
+                          unsigned count, struct arena *arena, struct buffer *record)
+{
+    assert(count <= row->table->column_count);
+    if (values_may_need_chunks(values, count)) TRY(place_values(row, old, values, count, arena));
+    for (unsigned i = 0; old && i < row->table->column_count; i++)
+        if (value_is_reference(&old[i]) && !uses_slot(values, count, old[i].spare))
+            TRY(sdb__chunks_delete(row, &old[i]));
+    record->size = 0;
+    TRY(sdb__record_put_stored(arena->allocator, record, values, count));
+    return sdb_put(row->txn, row->table->keyspace, row->key,
+                   (sdb_slice){record->data, record->size});
+}
+
+sdb_status sdb__row_delete_chunks(struct chunked_row *row, struct arena *arena)
+{
+    const unsigned count = row->table->column_count;
+    struct value *old = sdb__arena_alloc(arena, count * sizeof *old);
+    sdb_slice record;
+    sdb_status status;
+
+    if (!old) return SDB_NOMEM;
+    status = sdb_get(row->txn, row->table->keyspace, row->key, &record);
+    if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
+    TRY(sdb__row_decode(row->table, record, arena, old));
+    for (unsigned i = 0; i < count; i++)
+        if (value_is_reference(&old[i])) TRY(sdb__chunks_delete(row, &old[i]));
+    return SDB_OK;
+}
+
+static sdb_status move_row(struct chunked_row *row, sdb_slice record, sdb_slice to,
+                           struct arena *arena, struct buffer *scratch)
+{
+    const unsigned count = row->table->column_count;
+    struct value *values = sdb__arena_alloc(arena, count * sizeof *values);
+    bool has_chunks = false;
+
+    if (!values) return SDB_NOMEM;
+    TRY(sdb__row_decode(row->table, record, arena, values));
+    for (unsigned i = 0; i < count; i++) {
+        const struct value stored = values[i];
+
+        if (!value_is_reference(&stored)) continue;
+        has_chunks = true;
+        TRY(sdb__chunks_load(row, arena, &values[i]));
+        TRY(sdb__chunks_delete(row, &stored));
+    }
+    TRY(sdb_del(row->txn, row->table->keyspace, row->key));
+    row->key = to;
+    return has_chunks ? sdb__row_store(row, NULL, values, count, arena, scratch)
+                      : sdb_put(row->txn, row->table->keyspace, to, record);
+}
+
+sdb_status sdb__row_move(struct chunked_row *row, sdb_slice record, sdb_slice to,
+                         const sdb_allocator *allocator)
+{
+    struct arena arena = {.allocator = allocator};
+    struct buffer scratch = {0};
+    const sdb_status status = move_row(row, record, to, &arena, &scratch);
+
+    sdb__buffer_done(allocator, &scratch);
+    sdb__arena_done(&arena);
+    return status;
+}
