@@ -5,15 +5,17 @@
  * Idea: many programs prepare, run and free the same few texts for ever. A statement can be run any
  *   number of times, so it is what is kept: in a cache of the connection's (sdb/cache.h), under its
  *   text. Scripts, whose texts come once, would only push the others out: a statement is kept when
- *   its text has been seen before.
+ *   its text has been seen before. One that has a template (plan_template.h) is also in a list,
+ *   which is searched first, and all texts that match it count as the same.
  * Invariants: I1 a statement is the program's or the cache's (`is_cached`), never both. I2 one is
  *   given out only as preparing would make it: for this schema and these settings, and without
  *   values for its parameters. I3 a connection with an authorizer, which has to be asked each time,
  *   keeps none, unless its use guard sets `caches_plans`.
- * Costs: a digest of the text for who does not gain; plan_bytes of memory, about.
- * Not here: statements among others in one text, texts that differ in their literals; changes that
- *   run triggers or see to foreign keys, whose plans grow while they run; queries of functions
- *   that find their columns outside, as csv() does.
+ * Costs: a digest of the text for who does not gain, and a comparison with each of TEMPLATES_MAX
+ *   templates at most; plan_bytes of memory, about.
+ * Not here: statements without a template among others in one text; changes that run triggers or
+ *   see to foreign keys, whose plans grow while they run; queries of functions that find their
+ *   columns outside, as csv() does.
  */
 #include <sdb/cache.h>
 
@@ -21,14 +23,35 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/dml/changer.h"
+#include "sql-lite-frontend/api/plan_template.h"
 #include "sql-lite-frontend/api/stmt_plan.h"
 #include "sql-lite-frontend/api/use_guard.h"
+
+enum { TEMPLATES_MAX = 64 };
+enum { FEW_ROWS = 16 }; /* by which the size of a small table may change */
+
+static void list_template(struct plans *plans, struct plan_template *t)
+{
+    t->link = &plans->templates;
+    t->next = plans->templates;
+    if (t->next) t->next->link = &t->next;
+    plans->templates = t;
+}
+
+static void unlist_template(struct plan_template *t)
+{
+    if (!t || !t->link) return;
+    *t->link = t->next;
+    if (t->next) t->next->link = t->link;
+    t->link = NULL;
+}
 
 static void drop_plan(void *context, void *value)
 {
     struct sdb_stmt *s = value;
 
     (void)context;
+    unlist_template(s->template);
     if (s->is_cached) sdb__stmt_destroy(s);
 }
 
@@ -36,6 +59,7 @@ void sdb__plans_done(struct sdb_sql *sql)
 {
     sdb_cache_free(sql->plans.cache);
     sql->plans.cache = NULL;
+    assert(!sql->plans.templates);
 }
 
 /* Has what is kept be of the present schema: plans would hold old ones in memory. */
@@ -45,7 +69,7 @@ static void forget_old(struct sdb_sql *sql)
     sql->plans.schema = sql->schema;
 }
 
-static bool is_wanted(const struct sdb_sql *sql, size_t size)
+bool sdb__plans_want(const struct sdb_sql *sql, size_t size)
 {
     return size <= PLAN_TEXT_MAX && !sql->depth &&
            (!sql->guard.fn || sdb__use_guard_caches_plans(sql));
@@ -62,25 +86,77 @@ static sdb_slice key_of(const char *text, size_t size)
     return (sdb_slice){text, end && text[end - 1] == ';' ? end : size};
 }
 
+static void remove_plan(const struct plans *plans, const struct sdb_stmt *s)
+{
+    (void)sdb_cache_del(plans->cache, (sdb_slice){s->text, s->size});
+}
+
+static sdb_status find_template(struct plans *plans, const char *text, size_t size,
+                                struct sdb_stmt **out_stmt, size_t *out_size)
+{
+    const sdb_slice start = {text, size < PLAN_TEXT_MAX ? size : PLAN_TEXT_MAX};
+    unsigned count = 0;
+
+    for (struct plan_template *t = plans->templates, *next; t; t = next) {
+        sdb_status status = SDB_END;
+
+        next = t->next;
+        *out_stmt = t->stmt;
+        if (template_may_match(t, start))
+            status = sdb__template_match(t, start, start.size == size, out_size);
+        if (status != SDB_END) return status;
+        if (++count >= TEMPLATES_MAX) remove_plan(plans, t->stmt);
+    }
+    return SDB_NOTFOUND;
+}
+
+/* A plan with a template may hold the literals of a text that did not match. */
+static sdb_status find_text(const struct plans *plans, const char *text, size_t size,
+                            struct sdb_stmt **out_stmt, size_t *out_size)
+{
+    sdb_cached *cached = size <= PLAN_TEXT_MAX ? sdb_cache_pin(plans->cache, key_of(text, size))
+                                               : NULL;
+
+    if (!cached) return SDB_NOTFOUND;
+    *out_stmt = cached->value;
+    *out_size = (*out_stmt)->size;
+    sdb_cache_unpin(plans->cache, cached);
+    return (*out_stmt)->template ? SDB_NOTFOUND : SDB_OK;
+}
+
+/* Each of the texts that share a plan would get a new one, so this is stricter than "outgrown". */
+static bool has_resized_table(const struct planner *planner)
+{
+    for (const struct sized *t = planner->sized; t < planner->sized + planner->sized_count; t++)
+        if (t->table->rows > 2 * t->rows + FEW_ROWS || t->rows > 2 * t->table->rows + FEW_ROWS)
+            return true;
+    return false;
+}
+
+static bool is_usable(const struct sdb_stmt *s, bool ignores_dialect)
+{
+    return stmt_is_current(s) && !sdb__planner_outgrown(&s->planner) &&
+           !(s->template && has_resized_table(&s->planner)) &&
+           s->ignores_dialect == ignores_dialect &&
+           s->run.memory_most == s->sql->options.memory_bytes;
+}
+
 sdb_status sdb__plans_take(struct sdb_sql *sql, const char *text, size_t size, bool ignores_dialect,
                            struct sdb_stmt **out_stmt)
 {
-    sdb_cached *cached;
     struct sdb_stmt *s;
+    size_t used;
     sdb_status status;
 
-    if (!sql->plans.cache || !is_wanted(sql, size)) return SDB_NOTFOUND;
-    cached = sdb_cache_pin(sql->plans.cache, key_of(text, size));
-    if (!cached) return SDB_NOTFOUND;
-    s = cached->value;
+    if (!sql->plans.cache || !sdb__plans_want(sql, 0)) return SDB_NOTFOUND;
+    status = find_template(&sql->plans, text, size, &s, &used);
+    if (status == SDB_NOTFOUND) status = find_text(&sql->plans, text, size, &s, &used);
+    if (status != SDB_OK) return status;
     s->is_cached = false;
-    (void)sdb_cache_del(sql->plans.cache, (sdb_slice){s->text, s->size});
-    sdb_cache_unpin(sql->plans.cache, cached);
+    remove_plan(&sql->plans, s);
     status = sdb__session_look(sql);
-    if (status == SDB_OK && (!stmt_is_current(s) || sdb__planner_outgrown(&s->planner) ||
-                             s->ignores_dialect != ignores_dialect ||
-                             s->run.memory_most != sql->options.memory_bytes))
-        status = SDB_NOTFOUND;
+    if (status == SDB_OK && !is_usable(s, ignores_dialect)) status = SDB_NOTFOUND;
+    if (status == SDB_OK && s->template) status = sdb__stmt_set_text(s, text, used);
     if (status != SDB_OK) {
         sdb__stmt_destroy(s);
         return status;
@@ -93,9 +169,10 @@ sdb_status sdb__plans_take(struct sdb_sql *sql, const char *text, size_t size, b
 /* ---- keeping -------------------------------------------------------------------------------- */
 
 /* Was the text seen of late? It was from now on. */
-static bool was_seen(struct plans *plans, sdb_slice text)
+static bool was_seen(struct plans *plans, const struct sdb_stmt *s)
 {
-    uint64_t digest = sdb__digest(text.data, text.size, 0);
+    uint64_t digest = s->template ? sdb__template_digest(s->template)
+                                  : sdb__digest(s->text, s->size, 0);
     uint16_t *first = &plans->seen[digest % PLANS_SEEN & ~1u], mark = (uint16_t)(digest >> 48) | 1;
 
     if (first[0] == mark || first[1] == mark) return true;
@@ -117,6 +194,7 @@ static uint64_t bytes_of(const struct sdb_stmt *s)
     const struct writer *w = s->changer ? s->changer->writer : NULL;
     uint64_t bytes = sizeof *s + s->size + s->arena.used_bytes + s->texts.used_bytes;
 
+    if (s->template) bytes += s->template->values.used_bytes;
     for (const struct op *op = s->planner.ops; op; op = op->made)
         bytes += op->eval.texts.used_bytes;
     for (unsigned i = 0; i < run_param_slots(&s->run); i++) bytes += s->bound[i].capacity;
@@ -135,6 +213,10 @@ static sdb_status keep(struct sdb_sql *sql, struct sdb_stmt *s)
     options.drop = drop_plan;
     if (!sql->plans.cache) TRY(sdb_cache_new(sql->allocator, &options, &sql->plans.cache));
     if (!MUTANT(kept_plan_has_its_parameters)) sdb__params_clear(s);
+    if (s->template) {
+        TRY(sdb__template_seal(s->template));
+        list_template(&sql->plans, s->template);
+    }
     s->is_cached = true;
     return sdb_cache_put(sql->plans.cache, (sdb_slice){s->text, s->size}, s, bytes_of(s), 0, NULL);
 }
@@ -144,11 +226,13 @@ void sdb__plans_give(struct sdb_stmt *s)
     struct sdb_sql *sql = s->sql;
     sdb_status status = SDB_END;
 
-    if (s->may_be_cached && is_wanted(sql, s->size)) {
+    if (s->may_be_cached && sdb__plans_want(sql, s->size)) {
         forget_old(sql);
         if (stmt_is_current(s) && s->parse.status == SDB_OK && !runs_others(s->changer) &&
-            was_seen(&sql->plans, (sdb_slice){s->text, s->size}))
+            ((s->template && s->template->text) || was_seen(&sql->plans, s)))
             ASIDE(status = keep(sql, s));
     }
-    if (status != SDB_OK) sdb__stmt_destroy(s);
+    if (status == SDB_OK) return;
+    unlist_template(s->template);
+    sdb__stmt_destroy(s);
 }

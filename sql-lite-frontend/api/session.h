@@ -45,6 +45,7 @@ struct sdb_stmt {
     bool is_planned;           /* false also after that has failed */
     bool may_be_cached;        /* a query or a change of the program's own */
     bool is_cached;
+    struct plan_template *template; /* NULL: its plan serves only this text (plan_template.h) */
     bool avoids_vectors;       /* for its next plan (stmt_retry.c) */
     bool is_ignored;           /* it does nothing: somebody who was asked wants it so */
     unsigned settings;         /* sql->settings, by then */

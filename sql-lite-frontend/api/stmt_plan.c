@@ -3,8 +3,10 @@
 #include "sql-lite-frontend/api/stmt_plan.h"
 
 #include "sql-lite-frontend/api/language.h"
+#include "sql-lite-frontend/api/plan_template.h"
 #include "sql-lite-frontend/api/sql_locking.h"
 #include "sql-lite-frontend/dml/changer.h"
+#include "sql-lite-frontend/plan/varying_literals.h"
 #include "sql-lite-frontend/pragma/catalog.h"
 
 void sdb__stmt_unplan(struct sdb_stmt *s)
@@ -15,6 +17,8 @@ void sdb__stmt_unplan(struct sdb_stmt *s)
     sdb__subqueries_close(s->planner.subqueries, &s->run);
     run_free_caches(&s->run);
     sdb__rowlist_done(&s->returned, &s->run);
+    if (s->template) sdb__template_done(s->template);
+    s->template = NULL;
     sdb__arena_done(&s->arena);
     s->arena = (struct arena){.allocator = s->sql->allocator};
     sdb__schema_free((struct schema *)s->planner.schema, s->sql->allocator);
@@ -177,11 +181,15 @@ sdb_status sdb__stmt_plan(struct sdb_stmt *s)
     const struct database_uses outer = sql->locking.planned;
     const unsigned unread = sdb__locking_unread(sql);
     const bool outer_may_assume = sql->migration.may_assume;
+    struct varying_literals *literals =
+        s->may_be_cached && sdb__plans_want(sql, s->size) ? sdb__varying_mark(&s->parse) : NULL;
     sdb_status status;
 
     sql->locking.planned = (struct database_uses){0};
     sql->migration.may_assume = !s->language;
     status = plan_by_kind(s);
+    if (literals && status == SDB_OK && s->parse.limits)
+        sdb__template_new(s, sdb__varying_settle(&s->parse, literals));
     sql->migration.may_assume = outer_may_assume;
     s->uses = sql->locking.planned;
     sql->locking.planned = outer;

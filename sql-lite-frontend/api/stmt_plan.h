@@ -39,6 +39,10 @@ static inline bool is_attachment(const struct sdb_stmt *s)
            s->parse.statement->kind == STATEMENT_DETACH;
 }
 
+/* Whether the connection would cache the plan of a statement of `size` bytes (plan_cache.c). */
+bool sdb__plans_want(const struct sdb_sql *sql, size_t size);
+/* Copies the statement's own part of a text, whose rest may be a long script (stmt_prepare.c). */
+SDB_MUST_USE sdb_status sdb__stmt_set_text(struct sdb_stmt *s, const char *text, size_t size);
 /* Plans the parsed statement for sql->schema. */
 SDB_MUST_USE sdb_status sdb__stmt_plan(struct sdb_stmt *s);
 /* Parses and plans it again (stmt.c). */

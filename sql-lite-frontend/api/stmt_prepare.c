@@ -9,12 +9,14 @@
 #include "sql-lite-frontend/api/stmt_plan.h"
 #include "sql-lite-frontend/exec/parallel.h"
 
-/* Keeps the part of a text that is this statement: the rest may be a long script. */
-static sdb_status keep_text(struct sdb_stmt *s, const char *text, size_t size)
+sdb_status sdb__stmt_set_text(struct sdb_stmt *s, const char *text, size_t size)
 {
-    s->text = sdb__mem_alloc(s->sql->allocator, size + 1);
-    if (!s->text) return SDB_NOMEM;
-    memcpy(s->text, text, size);
+    char *copy = sdb__mem_alloc(s->sql->allocator, size + 1);
+
+    if (!copy) return SDB_NOMEM;
+    memcpy(copy, text, size);
+    sdb__mem_free(s->sql->allocator, s->text);
+    s->text = copy;
     s->text[size] = '\0';
     s->size = size;
     s->parse.text = s->text;
@@ -32,7 +34,7 @@ static sdb_status prepare(struct sdb_stmt *s, const char *text, size_t size, siz
     if (status == SDB_OK)
         status = size == SDB_SQL_WHOLE ? sdb__stmt_parse_prefix(s, text, most_bytes, out_size)
                                        : stmt_parse(s, text, size, most_bytes, out_size);
-    if (status == SDB_OK) status = keep_text(s, text, *out_size);
+    if (status == SDB_OK) status = sdb__stmt_set_text(s, text, *out_size);
     s->run = (struct run){.sql = sql, .allocator = sql->allocator,
                           .memory_most = sql->options.memory_bytes, .random = &sql->random,
                           .watch = &sql->watch, .limits = sql->limits,

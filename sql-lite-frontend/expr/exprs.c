@@ -5,6 +5,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/expr/function.h"
+#include "sql-lite-frontend/expr/literal_slot.h"
 
 enum affinity sdb__expr_affinity(const struct expr *x)
 {
@@ -131,6 +132,7 @@ struct value sdb__expr_literal(const struct expr *x)
 {
     struct value v;
 
+    expr_pin_literal(x);
     if (x->kind == EXPR_VALUE) return x->value;
     if (x->op == OP_PLUS) return x->left->value;
     v = sdb__value_number(&x->left->value);
@@ -174,6 +176,16 @@ static bool same_lists(const struct items *a, const struct items *b)
 /* The impure function with a loop is a lambda's parameter, which its arguments identify. */
 static bool calls_differ(const struct function *f) { return f->purity == IMPURE && !f->loop; }
 
+static bool same_values(const struct expr *x, const struct expr *y)
+{
+    if (x->slot != y->slot) {
+        expr_pin_literal(x);
+        expr_pin_literal(y);
+    }
+    return x->value.type == y->value.type &&
+           sdb__value_compare(&x->value, &y->value, ORDERED_BYTES) == 0;
+}
+
 bool sdb__expr_same(const struct expr *x, const struct expr *y)
 {
     if (!x || !y) return x == y;
@@ -184,9 +196,7 @@ bool sdb__expr_same(const struct expr *x, const struct expr *y)
         return false;
     if (x->kind == EXPR_COLUMN) return x->source == y->source && x->column == y->column;
     if (x->kind == EXPR_PARAM) return x->column == y->column;
-    if (x->kind == EXPR_VALUE)
-        return x->value.type == y->value.type &&
-               sdb__value_compare(&x->value, &y->value, ORDERED_BYTES) == 0;
+    if (x->kind == EXPR_VALUE) return same_values(x, y);
     if (x->kind == EXPR_CAST && x->affinity != y->affinity) return false;
     if (x->kind == EXPR_COLLATE && (x->collation != y->collation || x->was_column != y->was_column))
         return false;
@@ -301,11 +311,11 @@ static bool walk_expr(const struct walk *w, struct expr *x)
 {
     if (!x) return true;
     if (!w->fn(w->context, x)) return false;
-    return walk_expr(w, x->left) && walk_expr(w, x->right) && walk_expr(w, x->filter) &&
-           walk_items(w, &x->list) &&
+    return (!x->left || walk_expr(w, x->left)) && (!x->right || walk_expr(w, x->right)) &&
+           (!x->filter || walk_expr(w, x->filter)) && walk_items(w, &x->list) &&
            (!x->window || (walk_items(w, &x->window->partition) &&
                            walk_items(w, &x->window->order))) &&
-           (!w->deep || walk_select(w, x->select));
+           (!x->select || !w->deep || walk_select(w, x->select));
 }
 
 bool sdb__expr_walk(struct expr *x, expr_fn fn, void *context)

@@ -120,6 +120,7 @@ struct expr {
     const char *table, *name;
     const struct function *function; /* of a call, once it is resolved */
     struct select *owner;            /* of an aggregate: whose rows it is of */
+    struct literal_slot *slot;       /* of a literal that may vary (expr/literal_slot.h) */
     int source, column;
     struct value value;
 };
@@ -391,6 +392,7 @@ struct change {
     uint8_t conflict;      /* enum conflict */
     struct items columns;  /* INSERT: those that are given; UPDATE: what is set, and to what */
     struct select *select; /* INSERT: the rows; NULL: DEFAULT VALUES */
+    const struct packed_rows *packed; /* the rest of its VALUES (packed_rows.h); may be NULL */
     bool is_new;           /* CREATE TABLE … AS: the table was not there for `select` */
     struct upsert *upsert;
     struct merge_clause *merge; /* MERGE is an INSERT with these, `from`, and ON as `where` */

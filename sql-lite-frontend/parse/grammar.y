@@ -30,6 +30,7 @@
 #include "sql-lite-frontend/parse/grammar.h"
 #include "sql-lite-frontend/parse/later_syntax.h"
 #include "sql-lite-frontend/parse/nested_syntax.h"
+#include "sql-lite-frontend/parse/packed_rows.h"
 
 #define NOTHING ((struct token){NULL, 0})
 #define NEW(type) ((type *)sdb__parse_alloc(p, sizeof(type)))
@@ -1823,6 +1824,7 @@ static void read_words(struct parse *p, struct later_syntax *watch)
     enum method_clause clause = CLAUSE_NONE;
     struct engine_clause options = {0};
     struct nested_tokens nested = {0};
+    struct row_packer packer = {0};
     int code, last = 0;
     bool ended;
 
@@ -1847,6 +1849,9 @@ static void read_words(struct parse *p, struct later_syntax *watch)
             sdb__limit_fail_at(p, SDB_LIMIT_SQL_BYTES, p->most_bytes, PLACE(p->last));
         if (code == TOKEN_WRONG) parse_reject(p, p->last);
         if (p->status != SDB_OK) break;
+        if (!last && (code == TK_INSERT || code == TK_REPLACE))
+            packer.is_active = !p->is_extended && !watch;
+        if (packer.is_active && sdb__packer_note(&packer, p, code)) continue;
         if (code == TK_ON && is_conflict_clause(p)) code = TK_ON_CONFLICT;
         if ((code == TK_WINDOW && !is_window_clause(p)) ||
             (code == TK_LATERAL && !is_before_lp(p)) ||
@@ -1866,6 +1871,7 @@ static void read_words(struct parse *p, struct later_syntax *watch)
         }
     } while (code != TOKEN_END && p->status == SDB_OK);
     sdb__grammarFinalize(&engine);
+    if (packer.packed && p->status == SDB_OK) p->statement->change->packed = packer.packed;
 }
 
 /* A rule cannot stop the rules behind it. They own nothing but the arena: so they are just left. */

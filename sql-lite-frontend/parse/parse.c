@@ -71,23 +71,10 @@ void *sdb__parse_array(struct parse *p, size_t count, size_t size)
     return NULL;
 }
 
-/* What stands between quotes; two of them stand for one. Returns its size. */
-static size_t unquote(char *to, struct token token)
-{
-    char quote = token.text[0] == '[' ? ']' : token.text[0];
-    size_t size = 0;
-
-    for (uint32_t i = 1; i + 1 < token.size; i++) {
-        to[size++] = token.text[i];
-        i += token.text[i] == quote;
-    }
-    to[size] = '\0';
-    return size;
-}
-
 static bool is_quoted(struct token token)
 {
-    return token.size > 1 && memchr("'\"`[", token.text[0], 4) != NULL;
+    return token.size > 1 && (token.text[0] == '"' || token.text[0] == '\'' ||
+                              token.text[0] == '`' || token.text[0] == '[');
 }
 
 const char *sdb__parse_name(struct parse *p, struct token token)
@@ -98,7 +85,7 @@ const char *sdb__parse_name(struct parse *p, struct token token)
     name = sdb__parse_array(p, token.size, 1);
     if (!name) return "";
     if (is_quoted(token))
-        (void)unquote(name, token);
+        (void)sdb__token_unquote(token, name);
     else
         memcpy(name, token.text, token.size);
     return name;
@@ -235,7 +222,7 @@ struct expr *sdb__parse_literal(struct parse *p, struct token token)
         token = without_parting(p, token);
     if (first == '\'') {
         text = sdb__parse_array(p, token.size, 1);
-        if (text) x->value = value_text(text, unquote(text, token));
+        if (text) x->value = value_text(text, sdb__token_unquote(token, text));
     } else if ((first | 0x20) == 'x') {
         read_blob(p, x, token);
     } else if (token.size > 2 && (token.text[1] | 0x20) == 'x') {

@@ -117,17 +117,31 @@ bool sdb__token_is_name(const char *name)
 /* A text in quotes, of which two stand for one. */
 static int read_quoted(const char *at, const char *end, char quote, int code, uint32_t *out_size)
 {
-    *out_size = 1;
-    for (uint32_t size = 1; at + size < end; size++) {
-        if (at[size] != quote) continue;
-        if (at + size + 1 < end && at[size + 1] == quote) {
-            size++;
-            continue;
-        }
-        *out_size = size + 1;
+    for (const char *p = at + 1; (p = memchr(p, quote, (size_t)(end - p))) != NULL; p += 2) {
+        if (p + 1 < end && p[1] == quote) continue;
+        *out_size = (uint32_t)(p + 1 - at);
         return code;
     }
+    *out_size = 1;
     return TOKEN_WRONG;
+}
+
+size_t sdb__token_unquote(struct token token, char *to)
+{
+    const char quote = token.text[0] == '[' ? ']' : token.text[0];
+    const char *at = token.text + 1, *end = token.text + token.size - 1, *first;
+    size_t size = 0;
+
+    for (; at < end && (first = memchr(at, quote, (size_t)(end - at))) != NULL; at = first + 2) {
+        memcpy(to + size, at, (size_t)(first + 1 - at));
+        size += (size_t)(first + 1 - at);
+    }
+    if (at < end) {
+        memcpy(to + size, at, (size_t)(end - at));
+        size += (size_t)(end - at);
+    }
+    to[size] = '\0';
+    return size;
 }
 
 /* Digits, of which some may be parted: 1_000. */
@@ -298,6 +312,7 @@ int sdb__name_compare(const char *a, const char *b)
     for (;; a++, b++) {
         int x = (unsigned char)*a, y = (unsigned char)*b;
 
+        if (x == y && x) continue;
         if (x >= 'A' && x <= 'Z') x += 'a' - 'A';
         if (y >= 'A' && y <= 'Z') y += 'a' - 'A';
         if (x != y || !x) return x - y;

@@ -22,6 +22,9 @@ enum { TOKEN_END = 0, TOKEN_BLANK = -1, TOKEN_WRONG = -2 };
  */
 int sdb__token_read(const char *at, const char *end, uint32_t *out_size);
 
+/* Writes what a quoted token stands for, and a NUL, to token.size bytes. Returns its size. */
+size_t sdb__token_unquote(struct token token, char *to);
+
 /* Is the literal at `at` the integer 2^63, perhaps with leading zeros or digit separators? */
 bool sdb__token_is_two_to_the_63(const char *at, const char *end);
 

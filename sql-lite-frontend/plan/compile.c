@@ -11,6 +11,7 @@
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/plan/row_outline.h"
+#include "sql-lite-frontend/plan/varying_literals.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 
 const struct binding *sdb__scope_find(struct planner *planner, const struct scope *scope,
@@ -297,7 +298,12 @@ sdb_status sdb__compile(struct planner *planner, const struct expr *x, const str
     case EXPR_PARAM:
     case EXPR_COLUMN:
     case EXPR_NAME:
-    case EXPR_ROW: return compile_leaf(planner, x, scope, code);
-    default: return compile_operation(planner, x, scope, code);
+    case EXPR_ROW: TRY(compile_leaf(planner, x, scope, code)); break;
+    default: TRY(compile_operation(planner, x, scope, code));
     }
+    if (code->constant)
+        sdb__varying_note_constant(planner->p, x, code);
+    else
+        expr_pin_literal(x);
+    return SDB_OK;
 }

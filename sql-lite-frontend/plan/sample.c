@@ -11,6 +11,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
 #include "engine/value/record.h"
+#include "sql-lite-frontend/expr/literal_slot.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 #include "sql-lite-frontend/schema/connection.h"
@@ -244,6 +245,7 @@ bool sdb__planner_may_evaluate(const struct planner *planner, const struct expr 
 {
     bool exists;
 
+    expr_pin_literal(x);
     if (x->select || x->window) return false;
     if (x->kind != EXPR_CALL) return !collation_is_own(x->collation);
     return x->function && x->function->scalar && x->function->purity == PURE &&

@@ -82,6 +82,7 @@ struct hooks {
 enum { PLANS_SEEN = 512, PLAN_BYTES = 1024 * 1024 };
 struct plans {
     struct sdb_cache *cache;     /* NULL: there are none */
+    struct plan_template *templates; /* of those that have one, the most recently used first */
     const struct schema *schema; /* theirs; only compared */
     unsigned heads;              /* times that functions were asked what columns they have now */
     uint16_t seen[PLANS_SEEN];   /* marks of texts, in pairs */

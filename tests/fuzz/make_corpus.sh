@@ -268,6 +268,13 @@ ALTER TABLE t ADD IF NOT EXISTS e VECTOR(1) DEFAULT ('[1]'::vector(1));
 SELECT e <=> e, e <-> e FROM t;
 CREATE INDEX ON t USING hnsw (e vector_l2_ops); DELETE FROM t x USING t WHERE x.k < t.k; TRUNCATE t;
 SQL
+statement shared_plans <<'SQL'
+CREATE TABLE t(a, b TEXT); INSERT INTO t VALUES(1, 'x'); INSERT INTO t VALUES(-2.5, 'it''s');
+INSERT INTO t VALUES(NULL, x'00'); SELECT * FROM t WHERE a > 1 OR b IN ('x', 'y');
+SELECT * FROM t WHERE a > 2 OR b IN ('', 'z'); SELECT * FROM t WHERE a > 3 OR b IN ('a', 'b');
+INSERT INTO t(a) VALUES (1),(2),(3),(4),(5),(6),(7),(8),(9),(1),(2),(3),(4),(5),(6),(7),
+(-8),('9'),(x'ab'),(1e9),(NULL) RETURNING a;
+SQL
 statement literals <<'SQL'
 SELECT DATE '2024-01-31', position('a' IN 'b' || 'a'); SELECT TRY_CAST('x' AS DECIMAL(4, 1)),
 EXTRACT(day FROM TIMESTAMP '2024-01-31 10:00' AT TIME ZONE 'UTC' + INTERVAL 3 DAY),
