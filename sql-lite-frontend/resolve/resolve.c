@@ -49,8 +49,8 @@ static bool is_of(const struct source *source, const struct fact *fact, const st
 static bool is_called(const struct fact *fact, const char *name, bool hidden)
 {
     if (fact->hidden != hidden) return false;
-    return hidden && !fact->is_argument ? sdb__name_is_rowid(name)
-                                        : sdb__name_compare(fact->name, name) == 0;
+    if (hidden && !fact->is_argument) return sdb__name_is_rowid(name);
+    return !((*fact->name ^ *name) & ~('a' ^ 'A')) && sdb__name_compare(fact->name, name) == 0;
 }
 
 /* Takes over what a column is. */
@@ -221,7 +221,7 @@ static APART bool find_standard_alias(struct resolver *r, struct expr *x, struct
 
 static void resolve_name(struct resolver *r, struct expr *x, struct select *core)
 {
-    bool truth = sdb__name_compare(x->name, "true") == 0;
+    bool truth;
 
     if (x->is_standard && core && find_standard_alias(r, x, core)) return;
     for (struct select *s = core; s; s = s->outer) {
@@ -244,6 +244,7 @@ static void resolve_name(struct resolver *r, struct expr *x, struct select *core
         sdb__with_reaches(core, s);
         return;
     }
+    truth = sdb__name_compare(x->name, "true") == 0;
     if (x->quoted && (r->is_definition || /* as others take it */
                       session_has(r->schema->sql, SDB_FEATURE_QUOTED_STRINGS))) {
         sdb__watch_string(r, x);

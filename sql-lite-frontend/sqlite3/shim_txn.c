@@ -35,9 +35,9 @@ static const char *skip_blank(const char *at)
 {
     for (;;) {
         while (ascii_is_space(*at)) at++;
-        if (strncmp(at, "--", 2) == 0) {
+        if (at[0] == '-' && at[1] == '-') {
             at += strcspn(at, "\n");
-        } else if (strncmp(at, "/*", 2) == 0) {
+        } else if (at[0] == '/' && at[1] == '*') {
             const char *end = strstr(at + 2, "*/");
 
             if (!end) return at + strlen(at);
@@ -50,9 +50,11 @@ static const char *skip_blank(const char *at)
 
 static bool takes_word(const char **at, const char *word)
 {
-    size_t size = strlen(word);
+    size_t size;
 
     *at = skip_blank(*at);
+    if (ascii_to_lower(**at) != *word) return false;
+    size = strlen(word);
     if (ascii_ncasecmp(*at, word, size) != 0 || ascii_is_alnum((*at)[size]) || (*at)[size] == '_')
         return false;
     *at += size;
@@ -61,7 +63,8 @@ static bool takes_word(const char **at, const char *word)
 
 enum shim_kind shim_kind_of(const char *text)
 {
-    if (takes_word(&text, "select")) return KIND_OTHER; /* as most are */
+    if (takes_word(&text, "select") || takes_word(&text, "insert") || takes_word(&text, "update"))
+        return KIND_OTHER; /* as most are */
     if (takes_word(&text, "pragma"))
         return takes_word(&text, "busy_timeout") ? KIND_TIMEOUT : KIND_OTHER;
     if (takes_word(&text, "begin"))

@@ -23,9 +23,10 @@ enum { DOMAIN_COUNT = sizeof domains / sizeof *domains };
 uint8_t sdb__domain_of(const char *declared)
 {
     for (const struct domain *d = domains; declared && d < domains + DOMAIN_COUNT; d++) {
-        const size_t size = strlen(d->name);
+        const size_t size = ascii_to_lower(*declared) == *d->name ? strlen(d->name) : 0;
 
-        if (ascii_ncasecmp(declared, d->name, size) == 0 && strchr("( \t\r\n", declared[size]))
+        if (size && ascii_ncasecmp(declared, d->name, size) == 0 &&
+            strchr("( \t\r\n", declared[size]))
             return d->flag;
     }
     return 0;
