@@ -34,6 +34,7 @@
 void sdb__pager_checkpoint_cut(struct pager *p)
 {
     assert(!p->leaving_count); /* the previous checkpoint has written all of its copies */
+    sdb__dirty_extents_cut(p);
     (void)pthread_mutex_lock(&p->map_lock);
     sdb__map_cut(&p->map);
     sdb__change_buffer_cut_locked(p);
@@ -356,6 +357,7 @@ sdb_status sdb__pager_checkpoint_finish(struct pager *p, const struct superblock
     sdb__kept_settle(p);
     sdb__map_end(&p->map, true, p->pins > 0 && !MUTANT(pin_ignored));
     (void)pthread_mutex_unlock(&p->map_lock);
+    sdb__dirty_extents_finish(p);
     return SDB_OK;
 }
 

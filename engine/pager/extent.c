@@ -84,13 +84,22 @@ static sdb_status move_data(struct pager *p, enum io_kind kind, const struct ext
     const struct sealed_run run = {transfer_sealed, p, p->options.file, place_offset(extent->place),
                                    place_bytes(extent->place), extent->checksum};
 
-    if (kind == IO_READ && sdb__dirty_extents_read(p, extent, at, memory, size)) return SDB_OK;
+    if (kind == IO_READ) {
+        const sdb_status status = sdb__dirty_extents_read(p, extent, at, memory, size);
+
+        if (status != SDB_END) return status;
+    }
     if (!cipher) return move(p, kind, run.offset + at, memory, size);
     if (kind == IO_WRITE) return cipher->write_run(cipher, &run, at, memory, (size_t)size);
     return cipher->read_run(cipher, &run, at, memory, (size_t)size);
 }
 
-sdb_status sdb__extent_allocate(struct pager *p, const void *data, uint64_t size,
+uint64_t sdb__extent_digest(const struct pager *p, const void *data, uint64_t size)
+{
+    return sdb__io_cipher(p->options.file) ? 0 : sdb__digest(data, size, 0);
+}
+
+sdb_status sdb__extent_allocate(struct pager *p, uint64_t size, uint64_t digest,
                                 struct extent *out_extent)
 {
     const struct cipher *cipher = sdb__io_cipher(p->options.file);
@@ -101,7 +110,7 @@ sdb_status sdb__extent_allocate(struct pager *p, const void *data, uint64_t size
         return FAIL(SDB_LIMIT, "an extent of %llu bytes exceeds the maximum of %llu",
                     (unsigned long long)size,
                     (unsigned long long)run_capacity(cipher, EXTENT_MOST));
-    extent.checksum = cipher ? sdb__random_seed() : sdb__digest(data, size, 0);
+    extent.checksum = cipher ? sdb__random_seed() : digest;
     TRY(sdb__pool_take(p, run_stored_bytes(cipher, size), PLACE_EXTENT, &extent.place));
     *out_extent = extent;
     return SDB_OK;
@@ -119,7 +128,7 @@ sdb_status sdb__pager_extent_write(struct pager *p, const void *data, uint64_t s
     struct extent extent = {0};
     sdb_status status;
 
-    TRY(sdb__extent_allocate(p, data, size, &extent));
+    TRY(sdb__extent_allocate(p, size, sdb__extent_digest(p, data, size), &extent));
     status = sdb__extent_store(p, &extent, data);
     if (status != SDB_OK) {
         sdb__pool_untake(p, extent.place);
@@ -194,8 +203,10 @@ sdb_status sdb__pager_extent_detach(struct pager *p, uint64_t id, uint64_t size,
         sdb__pool_give_id_locked(p, id);
     }
     (void)pthread_mutex_unlock(&p->map_lock);
-    if (status == SDB_OK) *out_extent = extent;
-    return status;
+    if (status != SDB_OK) return status;
+    if (extent.is_transient) sdb__dirty_extents_note_transient(p, extent.place);
+    *out_extent = extent;
+    return SDB_OK;
 }
 
 void sdb__pager_extent_release(struct pager *p, const struct extent *extent)
@@ -204,6 +215,7 @@ void sdb__pager_extent_release(struct pager *p, const struct extent *extent)
         sdb__pager_extent_discard(p, extent);
         return;
     }
+    if (sdb__dirty_extents_release(p, extent->place, false)) return;
     (void)pthread_mutex_lock(&p->map_lock);
     sdb__map_drop(&p->map, extent->place);
     (void)pthread_mutex_unlock(&p->map_lock);
@@ -211,8 +223,7 @@ void sdb__pager_extent_release(struct pager *p, const struct extent *extent)
 
 void sdb__pager_extent_discard(struct pager *p, const struct extent *extent)
 {
-    sdb__dirty_extents_forget(p, extent->place);
-    sdb__pool_untake(p, extent->place);
+    if (!sdb__dirty_extents_release(p, extent->place, true)) sdb__pool_untake(p, extent->place);
 }
 
 sdb_status sdb__pager_extent_read(struct pager *p, const struct extent *extent, void *memory)

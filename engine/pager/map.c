@@ -224,6 +224,12 @@ void sdb__map_drop(struct map *map, uint64_t place)
     (void)!run_list_add(map->allocator, &map->dropped, place);
 }
 
+void sdb__map_drop_since(struct map *map, uint64_t place, uint64_t epoch)
+{
+    (void)!run_list_add(map->allocator, epoch < map->epoch ? &map->dropped_cut : &map->dropped,
+                        place);
+}
+
 void sdb__map_cut(struct map *map)
 {
     assert(!map->cutting);

@@ -171,6 +171,8 @@ void sdb__map_set_seal(struct map *map, uint64_t id, const struct page_seal *sea
  * stay in use until the next open.
  */
 void sdb__map_drop(struct map *map, uint64_t place);
+/* The same for a place that no entry has named since `epoch`, which may precede the cut. */
+void sdb__map_drop_since(struct map *map, uint64_t place, uint64_t epoch);
 
 /* The three steps of a checkpoint, for the map's part. */
 void sdb__map_cut(struct map *map);

@@ -161,7 +161,7 @@ sdb_status sdb__block_copy(const struct block_copy *copy, struct map_entry from,
     return good ? SDB_OK : SDB_END;
 }
 
-/* False if the extent was replaced, perhaps by an equal, dirty one in the same blocks. */
+/* False if the extent was replaced, perhaps by an equal, dirty one, or is being appended to. */
 static bool is_still_stored(struct pager *p, uint64_t id, struct map_entry from)
 {
     const struct map_entry now = sdb__map_get(&p->map, id);
@@ -220,7 +220,7 @@ static sdb_status move_extent(struct pager *p, uint64_t id, uint64_t size)
     sdb_status status;
 
     if (from.place == 0 || place_is_page(from.place)) return SDB_OK;
-    TRY(sdb__dirty_extents_flush(p));
+    TRY(sdb__dirty_extents_store(p, from.place));
     memory = sdb__mem_alloc(p->allocator, PIECE);
     if (!memory) return SDB_NOMEM;
     status = sdb__pool_queue_get(p, &queue);

@@ -32,7 +32,7 @@ static sdb_status pager_new(const struct pager_options *options, uint32_t page_s
     (void)pthread_mutex_init(&p->pool_lock, NULL);
     (void)pthread_mutex_init(&p->map_lock, NULL);
     (void)pthread_mutex_init(&p->queue_lock, NULL);
-    (void)pthread_mutex_init(&p->dirty_extents.lock, NULL);
+    sdb__dirty_extents_init(&p->dirty_extents);
     sdb__extent_cache_init(&p->extents);
     status = sdb__map_init(&p->map, p->allocator, page_size);
     p->map.has_seals = sdb__io_cipher(options->file) != NULL;

@@ -23,7 +23,8 @@
  *     commits of up to SDB_CHANGES_WHOLE_MAX, and answers SDB_LIMIT for others, and stays there;
  *     sdb_changes_next_part gives those of any size, the large ones in parts.
  *   - Only durable commits come. With GROUP and NONE that is after the next sync or checkpoint.
- *   - A replicated database reports a merge as a put of its result. Its LSNs are its own.
+ *   - A replicated database reports a merge as a put of its result, but see
+ *     SDB_OPEN_REPLICATE_APPENDS. Its LSNs are its own.
  *
  * Threads: a stream is used by one thread at a time; several streams may be open.
  */

@@ -121,7 +121,12 @@ enum {
     /* For file systems without locks. The caller ensures that no writer shares the file. */
     SDB_OPEN_NO_LOCKS = 1 << 14,
     /* With SHARED: commits wait while another handle holds the write lock (sdb/share.h). */
-    SDB_OPEN_TAKE_TURNS = 1 << 16
+    SDB_OPEN_TAKE_TURNS = 1 << 16,
+    /*
+     * With replication: log and send the operand of an append to a large value, not the result.
+     * Change streams then report SDB_CHANGE_MERGE for it. Give the flag to every member.
+     */
+    SDB_OPEN_REPLICATE_APPENDS = 1 << 21
 };
 
 /*
@@ -188,7 +193,8 @@ typedef struct sdb_options {
      * begun at half of it, and commits wait for one that is too slow; they fail with its status if
      * it cannot be made. Each thread that commits may go beyond by one commit. Default 4 *
      * checkpoint_bytes, at least 1 MiB. The files of the log may take four segments (each at most
-     * a quarter of it, and 64 MiB) more.
+     * a quarter of it, and 64 MiB) more. Here and for checkpoint_bytes, a merge into a large value
+     * counts as 1/8 of that value, which a replay reads; all appends to one value count once.
      */
     uint64_t log_limit_bytes;
     sdb_cache_policy cache_policy; /* who leaves when the cache is full; default S3FIFO */

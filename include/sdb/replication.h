@@ -8,8 +8,9 @@
  *
  * The leader applies its own entries with the same call as a follower, and nothing is visible
  * before that. An entry is opaque and has a checksum. It names keyspaces, contains the results of
- * merges instead of their operands, and is chained to the entry before it, so a gap or a diverged
- * history is detected. A large commit is split into several entries, and applied with the last.
+ * merges instead of their operands (but see SDB_OPEN_REPLICATE_APPENDS), and is chained to the
+ * entry before it, so a gap or a diverged history is detected.
+ * A large commit is split into several entries, and applied with the last.
  * Commit numbers, LSNs and keyspace ids are local to each member. Positions are not.
  *
  * A commit on a replicated database can fail in these ways:

@@ -37,6 +37,9 @@ enum {
     FEATURE_JOB_DAY_RULE = FEATURE_SQL_STANDARD  /* version 3 of a job's record */
 };
 
+/* Appends in entries are in no file, so they share a bit of the first level that reads them. */
+enum { FEATURE_REPLICATED_APPENDS = FEATURE_SQL_3_54 };
+
 /* The lowest level that has all of `features`. */
 unsigned sdb__format_level_of(uint32_t features);
 /* The features that `level` adds to the one below it. It must be a level of this release. */

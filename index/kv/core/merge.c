@@ -57,7 +57,7 @@ static sdb_status fold(const sdb_txn *txn, const sdb_keyspace *keyspace,
                        struct buffer *value, uint64_t *expiry)
 {
     const sdb_db *db = txn->db;
-    struct buffer spare = {0}, result;
+    struct buffer spare = {0};
     struct bytes sofar;
     sdb_status status = SDB_OK;
 
@@ -71,10 +71,7 @@ static sdb_status fold(const sdb_txn *txn, const sdb_keyspace *keyspace,
             continue;
         }
         if (!base) *expiry = sdb__keyspace_expiry(keyspace);
-        status = sdb__merge_evaluate(db, base, op.value, &spare);
-        result = spare;
-        spare = *value;
-        *value = result;
+        status = sdb__merge_accumulate(db, base, op.value, value, &spare);
         sofar = (struct bytes){value->data, value->size};
         base = &sofar;
     }

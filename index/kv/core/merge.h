@@ -24,6 +24,18 @@ struct merge_extension {
 /* Ends with NULL (extras/merge_extensions.c). */
 extern const struct merge_extension *const sdb__merge_extensions[];
 
+/* True if the value of an OP_MERGE is an append. */
+static inline bool merge_is_append(struct bytes value)
+{
+    return value.size && value.data[0] == SDB_MERGE_APPEND;
+}
+
+/* The operand in the value of an OP_MERGE, which is not empty. */
+static inline struct bytes merge_operand(struct bytes value)
+{
+    return (struct bytes){value.data + 1, value.size - 1};
+}
+
 /* ---- merge_ops.c ---- */
 /* SDB_INVALID: there is no such operator, or it can never take such an operand. */
 SDB_MUST_USE sdb_status sdb__merge_judge(const sdb_db *db, unsigned number, struct bytes operand);
@@ -35,6 +47,15 @@ SDB_MUST_USE sdb_status sdb__merge_judge_options(const sdb_options *options);
  */
 SDB_MUST_USE sdb_status sdb__merge_evaluate(const sdb_db *db, const struct bytes *base,
                                             struct bytes value, struct buffer *out);
+/*
+ * The same, but `base` may be the content of `out`, and an append then costs only its operand.
+ * `spare` is scratch space.
+ */
+SDB_MUST_USE sdb_status sdb__merge_accumulate(const sdb_db *db, const struct bytes *base,
+                                              struct bytes value, struct buffer *out,
+                                              struct buffer *spare);
+/* SDB_LIMIT if a value of `size` bytes cannot grow by `added` bytes. */
+SDB_MUST_USE sdb_status sdb__merge_check_growth(uint64_t size, uint64_t added);
 
 /* ---- merge.c ---- */
 /* Whether what the transaction sees of a key that it merged into needs the committed value. */
@@ -54,10 +75,14 @@ SDB_MUST_USE sdb_status sdb__merge_own(const sdb_txn *txn, const sdb_keyspace *k
 /*
  * Adds to `puts` what the merges of a write set come to, as OP_PUTs, on top of what is committed
  * now and of the other operations. Under commit_lock. Statuses of sdb__merge_evaluate: the commit
- * cannot be.
+ * cannot be. With `keeps_appends`, a large value that is only appended to gets one OP_MERGE of all
+ * the operands instead, and is not read.
  */
 SDB_MUST_USE sdb_status sdb__merge_resolve(sdb_db *db, const struct write_set *writes,
-                                           struct write_set *puts);
+                                           bool keeps_appends, struct write_set *puts);
+/* Creates the extent that applying such an OP_MERGE needs. Under commit_lock. */
+SDB_MUST_USE sdb_status sdb__merge_write_append(sdb_db *db, const struct kv_op *op,
+                                                struct extent *out_extent);
 /*
  * Finds the transaction's merges whose keys it has also read, which validation treats as puts.
  * Call it when the transaction has made its last change, and before its commit takes any lock.

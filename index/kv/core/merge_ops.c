@@ -21,12 +21,17 @@ struct sdb_merge_result {
     struct buffer *out;
 };
 
+sdb_status sdb__merge_check_growth(uint64_t size, uint64_t added)
+{
+    if (size <= SDB_VALUE_MAX && added <= SDB_VALUE_MAX - size) return SDB_OK;
+    return FAIL(SDB_LIMIT, "the merged value exceeds the maximum of %u bytes", SDB_VALUE_MAX);
+}
+
 sdb_status sdb_merge_emit(sdb_merge_result *result, const void *data, size_t size)
 {
     if (!result || (!data && size))
         return FAIL(SDB_INVALID, "sdb_merge_emit: an argument is NULL");
-    if (size > SDB_VALUE_MAX - result->out->size)
-        return FAIL(SDB_LIMIT, "the merged value exceeds the maximum of %u bytes", SDB_VALUE_MAX);
+    TRY(sdb__merge_check_growth(result->out->size, size));
     return sdb__buffer_append(result->allocator, result->out, data, size);
 }
 
@@ -199,4 +204,17 @@ sdb_status sdb__merge_evaluate(const sdb_db *db, const struct bytes *base, struc
     if (status == SDB_OK || status == SDB_NOMEM || status == SDB_LIMIT) return status;
     return FAIL(SDB_INVALID, "merge operator %u rejected the stored value or the operand",
                 number);
+}
+
+sdb_status sdb__merge_accumulate(const sdb_db *db, const struct bytes *base, struct bytes value,
+                                 struct buffer *out, struct buffer *spare)
+{
+    if (base && base->data == out->data && base->size == out->size && merge_is_append(value))
+        return append(NULL, merge_operand(value), &(sdb_merge_result){db->allocator, out});
+    TRY(sdb__merge_evaluate(db, base, value, spare));
+    const struct buffer result = *spare;
+
+    *spare = *out;
+    *out = result;
+    return SDB_OK;
 }

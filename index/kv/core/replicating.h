@@ -56,10 +56,13 @@ bool sdb__pending_touches(const sdb_keyspace *keyspace, struct bytes lower,
                           const struct bytes *upper);
 /*
  * The value that they leave a key with at the time db->commit_ms. SDB_NOTFOUND: they delete it.
- * SDB_END: they do not change it.
+ * SDB_END: they do not change it. SDB_CONFLICT: it is known only when they have been applied.
  */
 SDB_MUST_USE sdb_status sdb__pending_read(const sdb_keyspace *keyspace, struct bytes key,
                                           struct buffer *value, uint64_t *out_expiry);
+/* The same for the size of a large value that does not expire. SDB_NOTFOUND for any other. */
+SDB_MUST_USE sdb_status sdb__pending_large_size(const sdb_keyspace *keyspace, struct bytes key,
+                                                uint64_t *out_size);
 /*
  * The next key after *key that they put, and its value. Spilled commits are not searched. SDB_END
  * after the last.

@@ -120,7 +120,7 @@ static sdb_status check_can_commit(sdb_db *db, const struct write_set *writes)
     sdb__writes_init(&merged, db->allocator, false);
     if (writes->spill)
         sdb__writes_may_spill(&merged, db->pager, writes->limit_bytes, &db->spilled_bytes);
-    status = sdb__merge_resolve(db, writes, &merged);
+    status = sdb__merge_resolve(db, writes, false, &merged);
     if (status == SDB_OK && db_is_replicated(db) &&
         writes->bytes + merged.bytes > atomic_load(&db->replication)->options.commit_max_bytes)
         status = FAIL(SDB_LIMIT, "the merged values exceed the size of a replicated commit");

@@ -255,6 +255,18 @@ sdb_status sdb__read_entry(sdb_keyspace *keyspace, struct bytes key,
     return status;
 }
 
+sdb_status sdb__read_unless_large(sdb_keyspace *keyspace, struct bytes key, uint64_t now_ms,
+                                  struct buffer *value, struct stored_value *out_stored)
+{
+    struct reading r = {.db = keyspace->db, .key = key, .now_ms = now_ms, .value = value,
+                        .range = &(struct value_range){0, 0}};
+
+    TRY(locate(&keyspace, &r));
+    *out_stored = (struct stored_value){r.is_extent ? r.extent_id : PAGE_NONE, r.extent.size,
+                                        r.expiry};
+    return SDB_OK;
+}
+
 sdb_status sdb__read_pinned(sdb_keyspace *keyspace, struct bytes key,
                             const struct snapshot *snapshot, struct read_value *value,
                             uint64_t *out_expiry)

@@ -21,6 +21,17 @@ SDB_MUST_USE sdb_status sdb__read_entry(sdb_keyspace *keyspace, struct bytes key
                                         const struct snapshot *snapshot, uint64_t now_ms,
                                         struct buffer *value, uint64_t *out_expiry);
 
+struct stored_value {
+    uint64_t extent_id; /* PAGE_NONE: the value is in its leaf */
+    uint64_t size;      /* of an extent */
+    uint64_t expiry;
+};
+
+/* sdb__read_entry of the newest value, which does not read a large one. Under commit_lock. */
+SDB_MUST_USE sdb_status sdb__read_unless_large(sdb_keyspace *keyspace, struct bytes key,
+                                               uint64_t now_ms, struct buffer *value,
+                                               struct stored_value *out_stored);
+
 /*
  * The value behind a version of an LSM keyspace that is VERSION_ABSENT: what the tables had when
  * `commit` first put the key into the memtable. It ignores the time and the tree of large values.

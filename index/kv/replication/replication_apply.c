@@ -180,6 +180,8 @@ static sdb_status commit_arrival(sdb_replication *r, sdb_position position,
     struct arrival *a = &r->arrival;
     struct replication_record record = r->record;
 
+    if (a->is_join && a->stage.data.merges)
+        return FAIL(SDB_CORRUPT, "a replication entry joins pieces, but has an append");
     if (!a->stage.is_sealed) {
         const sdb_status status = sdb__stage_seal(&a->stage, a->head.time_ms);
 

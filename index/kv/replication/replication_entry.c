@@ -184,7 +184,7 @@ static sdb_status write_op(void *context, const struct kv_op *op)
     struct entry_writer *w = context;
     sdb_keyspace *keyspace;
 
-    if (op->superseded || op->code == OP_MERGE) return SDB_OK;
+    if (op->superseded) return SDB_OK;
     if (op->code == OP_LOAD)
         return FAIL(SDB_BUSY, "replication was started during this bulk load: repeat it");
     if (op->code == OP_MAKE) { /* it is the first operation of its commit */
@@ -197,13 +197,18 @@ static sdb_status write_op(void *context, const struct kv_op *op)
     return put_op(w, op, keyspace->encoding_slot);
 }
 
+static sdb_status write_unless_merge(void *context, const struct kv_op *op)
+{
+    return op->code == OP_MERGE ? SDB_OK : write_op(context, op);
+}
+
 sdb_status sdb__entries_write(struct entry_writer *w, const struct write_set *writes,
                               const struct write_set *merged)
 {
     w->head.flags |= ENTRY_FIRST;
     TRY(begin_entry(w));
     TRY(put_bytes(w, w->prefix.data, w->prefix.size));
-    if (writes) TRY(sdb__commit_each_op(writes, write_op, w));
+    if (writes) TRY(sdb__commit_each_op(writes, write_unless_merge, w));
     if (merged) TRY(sdb__commit_each_op(merged, write_op, w));
     w->head.flags |= ENTRY_LAST;
     return end_entry(w);

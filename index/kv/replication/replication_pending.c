@@ -13,8 +13,10 @@
 #include "engine/base/bytes.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/kv/core/merge.h"
 #include "index/kv/core/txn_state.h"
 #include "index/kv/lsm/lsm.h"
+#include "index/kv/read/read.h"
 #include "index/kv/txn/commit.h"
 
 enum { ID_BYTES = 4 };
@@ -23,7 +25,9 @@ struct pending_key {
     struct pending_key *next;
     struct pending_key *replaced; /* in the trie; valid until its own commit is queued */
     bool is_step, is_deleted;
+    bool is_append; /* the value is not here */
     uint64_t expiry;
+    uint64_t large_size; /* of a large value that does not expire; otherwise 0 */
     size_t key_size, value_size;
     uint8_t data[]; /* the keyspace id in big-endian order, the key, the value */
 };
@@ -112,21 +116,41 @@ static sdb_status conflict(sdb_db *db)
                               "retry this transaction");
 }
 
-sdb_status sdb__pending_read(const sdb_keyspace *keyspace, struct bytes key, struct buffer *value,
-                             uint64_t *out_expiry)
+/* SDB_END if no pending commit writes the key. */
+static sdb_status find_pending_key(const sdb_keyspace *keyspace, struct bytes key,
+                                   const struct pending_key **out_found)
 {
     sdb_db *db = keyspace->db;
     sdb_replication *r = atomic_load(&db->replication);
     const struct probe p = {keyspace->tree.id, key, NULL, true, false};
-    const struct pending_key *found;
     sdb_slice indexed;
 
     if (!r->first_pending || MUTANT(merge_ignores_pending)) return SDB_END;
     if (hits_span(r, &p)) return conflict(db);
     indexed = trie_key(r, p.keyspace, key);
     if (!indexed.size) return SDB_NOMEM;
-    found = sdb_trie_get(r->pending_keys, indexed);
-    if (!found) return SDB_END;
+    *out_found = sdb_trie_get(r->pending_keys, indexed);
+    return *out_found ? SDB_OK : SDB_END;
+}
+
+sdb_status sdb__pending_large_size(const sdb_keyspace *keyspace, struct bytes key,
+                                   uint64_t *out_size)
+{
+    const struct pending_key *found = NULL;
+
+    TRY(find_pending_key(keyspace, key, &found));
+    *out_size = found->large_size;
+    return found->large_size ? SDB_OK : SDB_NOTFOUND;
+}
+
+sdb_status sdb__pending_read(const sdb_keyspace *keyspace, struct bytes key, struct buffer *value,
+                             uint64_t *out_expiry)
+{
+    sdb_db *db = keyspace->db;
+    const struct pending_key *found = NULL;
+
+    TRY(find_pending_key(keyspace, key, &found));
+    if (found->is_append) return conflict(db);
     if (found->is_deleted || is_gone(found->expiry, db->commit_ms)) return SDB_NOTFOUND;
     *out_expiry = found->expiry;
     value->size = 0;
@@ -227,6 +251,7 @@ struct indexing {
     sdb_replication *r;
     struct pending_commit *pending;
     bool is_spilled;
+    bool has_results; /* a merge in the set that is being indexed is an append to a large value */
 };
 
 static sdb_status add_span(const struct indexing *x, enum span_kind kind, const struct kv_op *op)
@@ -251,20 +276,42 @@ static sdb_slice key_of(const struct pending_key *key)
     return (sdb_slice){key->data, key->key_size};
 }
 
+/* pending_key.large_size after the operation. */
+static sdb_status find_large_size(sdb_db *db, const struct kv_op *op, uint64_t *out_size)
+{
+    struct stored_value old = {0};
+
+    *out_size = 0;
+    if (op->code == OP_MERGE) {
+        sdb_keyspace *keyspace = sdb__keyspace_by_id(db, op->keyspace);
+        const sdb_status status = sdb__pending_large_size(keyspace, op->key, &old.size);
+
+        TRY(status == SDB_END ? sdb__read_unless_large(keyspace, op->key, db->commit_ms, NULL, &old)
+                              : status);
+        *out_size = old.size + merge_operand(op->value).size;
+    } else if (!op->time && op->value.size > sdb__pager_page_size(db->pager)) {
+        *out_size = op->value.size;
+    }
+    return SDB_OK;
+}
+
 static sdb_status add_key(const struct indexing *x, const struct kv_op *op)
 {
     const size_t key_size = ID_BYTES + op->key.size;
+    const size_t value_size = op->code == OP_MERGE ? 0 : op->value.size;
     struct pending_key *key =
-        sdb__arena_alloc(&x->pending->memory, sizeof *key + key_size + op->value.size);
+        sdb__arena_alloc(&x->pending->memory, sizeof *key + key_size + value_size);
     void *replaced;
 
     if (!key) return SDB_NOMEM;
     *key = (struct pending_key){.next = x->pending->keys, .is_step = x->pending->is_step,
                                 .is_deleted = op->code == OP_DEL, .expiry = op->time,
-                                .key_size = key_size, .value_size = op->value.size};
+                                .is_append = op->code == OP_MERGE, .key_size = key_size,
+                                .value_size = value_size};
+    TRY(find_large_size(x->r->db, op, &key->large_size));
     put_u32(key->data, htobe32(op->keyspace));
     if (op->key.size) memcpy(key->data + ID_BYTES, op->key.data, op->key.size);
-    if (op->value.size) memcpy(key->data + key_size, op->value.data, op->value.size);
+    if (value_size) memcpy(key->data + key_size, op->value.data, value_size);
     TRY(sdb_trie_put(x->r->pending_keys, key_of(key), key, &replaced));
     key->replaced = replaced;
     x->pending->keys = key;
@@ -282,7 +329,7 @@ static sdb_status index_op(void *context, const struct kv_op *op)
         return last && last->keyspace == op->keyspace
                    ? SDB_OK : add_span(x, SPAN_RANGE, &(struct kv_op){.keyspace = op->keyspace});
     }
-    if (op_replaces(op->code)) return add_key(x, op);
+    if (op_replaces(op->code) || (op->code == OP_MERGE && x->has_results)) return add_key(x, op);
     if (op->code == OP_DELRANGE) return add_span(x, SPAN_RANGE, op);
     if (op->code == OP_DROP) return add_span(x, SPAN_DROP, op);
     return op->code == OP_MAKE ? add_span(x, SPAN_MAKE, op) : SDB_OK;
@@ -292,13 +339,14 @@ sdb_status sdb__pending_new(sdb_replication *r, const struct write_set *writes,
                             const struct write_set *merged, struct pending_commit **out_pending)
 {
     struct pending_commit *pending = sdb__mem_alloc(r->db->allocator, sizeof *pending);
-    struct indexing x = {r, pending, writes->spill != NULL};
+    struct indexing x = {r, pending, writes->spill != NULL, false};
     sdb_status status;
 
     if (!pending) return SDB_NOMEM;
     *pending = (struct pending_commit){.is_step = maintenance_in_step(&r->db->maintenance),
                                        .memory = {.allocator = r->db->allocator}};
     status = sdb__commit_each_op(writes, index_op, &x);
+    x.has_results = true;
     if (status == SDB_OK && merged && !x.is_spilled)
         status = sdb__commit_each_op(merged, index_op, &x);
     if (status == SDB_OK)

@@ -12,6 +12,8 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/kv/core/above.h"
+#include "index/kv/core/format_level.h"
 #include "index/kv/core/merge.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/replication/replication_time.h"
@@ -26,6 +28,7 @@ struct proposal {
     struct commit_options *options;
     struct write_set *writes; /* of the options */
     bool must_wait; /* it was refused because of pending commits */
+    bool may_send_appends;
     struct write_set merged;
     uint64_t piece_term;        /* in which its first piece was sent, or 0 */
     struct piece_ref pieces;    /* `count` is not 0 once all of them are committed */
@@ -50,7 +53,8 @@ static sdb_status validate(struct proposal *p)
     status = sdb__pending_validate(r, p->writes, o->reads, o->snapshot);
     if (status == SDB_OK && p->writes->merges) {
         sdb__writes_reset(&p->merged);
-        status = sdb__commit_resolve_merges(r->db, p->writes, &p->merged);
+        status = sdb__commit_resolve_merges(r->db, p->writes,
+                                            p->may_send_appends && !p->pieces.count, &p->merged);
     }
     p->must_wait = status == SDB_CONFLICT;
     return status;
@@ -429,6 +433,10 @@ sdb_status sdb__replication_commit(sdb_db *db, struct commit_options *options)
 
     TRY(sdb__db_alive(db));
     if (role == SDB_ROLE_FOLLOWER) return sdb__replication_refuse(db);
+    p.may_send_appends = p.writes->merges && (db->options.flags & SDB_OPEN_REPLICATE_APPENDS) &&
+                         sdb__db_may_use_feature(db, FEATURE_REPLICATED_APPENDS);
+    if (p.may_send_appends && !(atomic_load(&db->needed_features) & FEATURE_REPLICATED_APPENDS))
+        TRY(sdb__db_need_feature(db, FEATURE_REPLICATED_APPENDS));
     sdb__writes_init(&p.merged, db->allocator, false);
     status = role == SDB_ROLE_LEADER ? commit_as_leader(&p) : commit_as_primary(&p);
     sdb__writes_done(&p.merged);

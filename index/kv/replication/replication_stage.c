@@ -248,7 +248,10 @@ sdb_status sdb__stage_add(struct stage *s, size_t slot, const struct kv_op *op)
 
 static sdb_status add_entry_op(struct stage *s, const struct kv_op *op, uint64_t tag)
 {
-    if (op->superseded || op->code == OP_MERGE || s->catalog.count > CATALOG_OPS_MAX ||
+    const bool may_merge = tag && merge_is_append(op->value); /* pieces have no tag */
+
+    if (op->superseded || (op->code == OP_MERGE && !may_merge) ||
+        s->catalog.count > CATALOG_OPS_MAX ||
         (op->code == OP_NAME && op->value.size &&
          (op->value.size > 1 || op->value.data[0] != NAME_LARGE)))
         return FAIL(SDB_CORRUPT, "a replication entry has an invalid operation");
@@ -283,7 +286,8 @@ sdb_status sdb__stage_seal(struct stage *s, uint64_t time_ms)
     if (status == SDB_OK && s->data.merges) {
         (void)pthread_mutex_lock(&db->commit_lock);
         db->commit_ms = time_ms;
-        status = sdb__merge_resolve(db, &s->data, &s->merged);
+        status = sdb__merge_resolve(db, &s->data, db->options.flags & SDB_OPEN_REPLICATE_APPENDS,
+                                    &s->merged);
         (void)pthread_mutex_unlock(&db->commit_lock);
         if (status == SDB_OK) status = sdb__writes_settle(&s->merged);
     }

@@ -305,7 +305,7 @@ static sdb_options engine_options(const sdb_db *handle)
     sdb_options options = handle->options;
 
     options.flags &= SDB_OPEN_READONLY | SDB_OPEN_NO_THREADS | SDB_OPEN_KEEP_SPACE |
-                     SDB_OPEN_SQLITE_NAMES;
+                     SDB_OPEN_SQLITE_NAMES | SDB_OPEN_REPLICATE_APPENDS;
     options.flags |= SDB_OPEN_SHARED | SDB_OPEN_MUST_EXIST | SDB_OPEN_EMPTY_OK;
     options.progress = NULL;
     return options;

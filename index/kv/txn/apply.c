@@ -22,6 +22,7 @@
 #include "index/kv/core/merge.h"
 #include "index/kv/core/packing.h"
 #include "index/kv/core/replicating.h"
+#include "index/kv/read/read.h"
 #include "index/kv/txn/txn.h"
 
 struct change {
@@ -162,8 +163,17 @@ sdb_status sdb__apply_cell(sdb_db *db, struct kv_op *put, struct buffer *cell)
     return SDB_OK;
 }
 
+static sdb_status put_merged(sdb_keyspace *keyspace, const struct btree_value *value,
+                             struct change *change)
+{
+    if (value->expiry) TRY(sdb__keyspace_note_expiry(keyspace, value->expiry));
+    if (keyspace->lsm) return put_lsm(keyspace, value, change, NULL);
+    return sdb__btree_put(&keyspace->tree, change->key, value, leave_old, change);
+}
+
 /* Merges into what the key has now: in recovery, where the operations are applied one by one. */
-static sdb_status apply_merge(sdb_keyspace *keyspace, const struct kv_op *op, struct change *change)
+static sdb_status evaluate_merge(sdb_keyspace *keyspace, const struct kv_op *op,
+                                 struct change *change)
 {
     sdb_db *db = keyspace->db;
     struct buffer old = {0}, merged = {0}, cell = {0};
@@ -185,17 +195,40 @@ static sdb_status apply_merge(sdb_keyspace *keyspace, const struct kv_op *op, st
     put.code = OP_PUT;
     put.value = (struct bytes){merged.data, merged.size};
     if (status == SDB_OK && put.time) status = sdb__apply_cell(db, &put, &cell);
-    if (status == SDB_OK && put.time) status = sdb__keyspace_note_expiry(keyspace, put.time);
     if (status == SDB_OK)
         status = place_value(db, &put, NULL, sdb__pager_extent_write_back, &value);
-    if (status == SDB_OK)
-        status = keyspace->lsm
-                     ? put_lsm(keyspace, &value, change, NULL)
-                     : sdb__btree_put(&keyspace->tree, op->key, &value, leave_old, change);
+    if (status == SDB_OK) status = put_merged(keyspace, &value, change);
     sdb__buffer_done(db->allocator, &old);
     sdb__buffer_done(db->allocator, &merged);
     sdb__buffer_done(db->allocator, &cell);
     return status;
+}
+
+/* A commit applies only appends to large values, and has prepared their extents. */
+static sdb_status apply_merge(sdb_keyspace *keyspace, const struct kv_op *op,
+                              struct prepared *prepared, struct change *change)
+{
+    sdb_db *db = keyspace->db;
+    struct stored_value old = {0};
+    struct extent extent;
+
+    if (merge_is_append(op->value)) {
+        const sdb_status status =
+            sdb__read_unless_large(keyspace, op->key, db->commit_ms, NULL, &old);
+
+        if (status < SDB_OK) return status;
+    }
+    assert(!prepared || old.extent_id != PAGE_NONE);
+    if (old.extent_id == PAGE_NONE) return evaluate_merge(keyspace, op, change);
+    const sdb_slice suffix = slice_of(merge_operand(op->value));
+    struct btree_value value = {.is_extent = true, .size = old.size + suffix.size,
+                                .expiry = old.expiry};
+
+    if (value.size > SDB_VALUE_MAX) return bad_operation(db, change->commit);
+    if (prepared) extent = prepared->extents[prepared->next++];
+    else TRY(sdb__pager_extent_append(db->pager, old.extent_id, old.size, suffix, &extent));
+    TRY(sdb__pager_extent_adopt(db->pager, &extent, &value.extent));
+    return put_merged(keyspace, &value, change);
 }
 
 static inline __attribute__((always_inline)) sdb_status
@@ -225,7 +258,7 @@ apply_one(sdb_db *db, const struct kv_op *op, uint64_t commit, bool keep, struct
         sdb__erasure_note(keyspace, op, run);
     if (op->code == OP_DEL) return del(keyspace, &change, run);
     if (op->code == OP_DELRANGE) return sdb__apply_del_range(keyspace, op, commit, keep);
-    if (op->code == OP_MERGE) return apply_merge(keyspace, op, &change);
+    if (op->code == OP_MERGE) return apply_merge(keyspace, op, prepared, &change);
     if (op->code == OP_REAP) return keyspace->lsm ? SDB_OK : apply_reap(keyspace, &change);
     if (op->code == OP_LOAD) return sdb__apply_load(keyspace, op->value, commit);
     if (op->code == OP_TTL) return sdb__keyspace_apply_ttl(keyspace, op->time);

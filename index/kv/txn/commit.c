@@ -97,7 +97,7 @@
  *   page latches             from the root down
  *   lsm.gap_lock             the empty ranges of an LSM keyspace
  *   versions.run_lock, versions.lock   spilled versions, and those in memory
- *   dirty_extents.lock       results of merges that are not written yet
+ *   dirty_extents.write_lock, dirty_extents.lock   results of merges that are not written yet
  *   pool_lock, map_lock, queue_lock    the pager's (engine/pager/pool.h)
  *   lsm.lock                 the views of an LSM keyspace
  *
@@ -137,34 +137,40 @@ static sdb_status as_write_failure(sdb_status status)
 /* ---- admit -------------------------------------------------------------------------------- */
 
 struct extent_writer {
-    struct pager *pager;
+    sdb_db *db;
     struct prepared *extents;
-    extent_write_fn write_value;
+    bool are_results; /* of merges, which the next merge is likely to replace */
 };
 
 static sdb_status write_extent(void *context, const struct kv_op *op)
 {
     const struct extent_writer *writer = context;
-    struct prepared *extents = writer->extents;
+    struct pager *pager = writer->db->pager;
+    struct extent *extent = &writer->extents->extents[writer->extents->count];
 
-    if (op->code != OP_PUT || op->superseded ||
-        sdb__op_is_inline(sdb__pager_page_size(writer->pager), op))
+    if (op->superseded) return SDB_OK;
+    if (op->code == OP_MERGE && writer->are_results)
+        TRY(sdb__merge_write_append(writer->db, op, extent));
+    else if (op->code != OP_PUT || sdb__op_is_inline(sdb__pager_page_size(pager), op))
         return SDB_OK;
-    TRY(writer->write_value(writer->pager, op->value.data, op->value.size,
-                            &extents->extents[extents->count]));
-    extents->count++;
+    else if (writer->are_results)
+        TRY(sdb__pager_extent_write_back(pager, op->value.data, op->value.size, extent));
+    else
+        TRY(sdb__pager_extent_write(pager, op->value.data, op->value.size, extent));
+    writer->extents->count++;
     return SDB_OK;
 }
 
-static sdb_status write_extents(sdb_db *db, const struct write_set *w, extent_write_fn write_value,
+static sdb_status write_extents(sdb_db *db, const struct write_set *w, bool are_results,
                                 struct prepared *extents)
 {
-    if (!w->large) return SDB_OK;
+    const size_t max_count = w->large + (are_results ? w->merges : 0);
+
+    if (!max_count) return SDB_OK;
     TRY(sdb__db_alive(db));
-    TRY(sdb__mem_reserve(db->allocator, &extents->extents, &extents->capacity, w->large,
+    TRY(sdb__mem_reserve(db->allocator, &extents->extents, &extents->capacity, max_count,
                          sizeof *extents->extents));
-    return sdb__commit_each_op(w, write_extent,
-                               &(struct extent_writer){db->pager, extents, write_value});
+    return sdb__commit_each_op(w, write_extent, &(struct extent_writer){db, extents, are_results});
 }
 
 /* Gives up those that no tree has taken. */
@@ -194,7 +200,7 @@ static sdb_status admit(struct pipeline *p)
     if (!writes) return SDB_OK;
     if (writes->count > QUIET_MOST && !db->shared && sdb__share_has_others(db))
         db_expect_readers(db);
-    TRY(write_extents(db, writes, sdb__pager_extent_write, &p->extents));
+    TRY(write_extents(db, writes, false, &p->extents));
     sdb__commit_bring(db, writes);
     return SDB_OK;
 }
@@ -227,7 +233,7 @@ static sdb_status validate(struct pipeline *p)
     if (writes && !MUTANT(damaged_page_applied)) TRY(sdb__writes_probe(db, writes));
     if (c->merged && c->merged->count) {
         TRY(sdb__writes_probe(db, c->merged));
-        TRY(write_extents(db, c->merged, sdb__pager_extent_write_back, &p->merged_extents));
+        TRY(write_extents(db, c->merged, true, &p->merged_extents));
     }
     if (db->log_is_optional && !c->is_step) TRY(db_set_log_optional(db, false));
     return sdb__pager_reserve(db->pager, RESERVE_PAGES * (body->op_count + 2) +
@@ -288,7 +294,7 @@ static sdb_status apply_in_order(const struct pipeline *p, const struct write_se
     size_t size;
 
     while ((status = sdb__writes_next(&walk, &ops, &size)) == SDB_OK) {
-        if (w->spill && w->merges) sdb__merge_hide(ops, size);
+        if (w->spill && commit_hides_merges(c, w)) sdb__merge_hide(ops, size);
         if (w->spill && !c->kind->rereads_writes)
             sdb__spill_drop_blocks(w->spill, w->spill->runs, walk.block);
         status = sdb__apply(c->db, ops, size, number, p->versions == VERSIONS_KEPT, extents);
@@ -305,7 +311,7 @@ static sdb_status apply_set(struct pipeline *p, struct write_set *w, uint64_t nu
                                : w == c->merged        ? &p->merged_extents : NULL;
     sdb_status status = SDB_END;
 
-    if (w->merges) sdb__commit_hide_merges(w);
+    if (commit_hides_merges(c, w)) sdb__commit_hide_merges(w);
     if (w->count > QUIET_MOST && !w->spill && extents)
         status = sdb__apply_sorted(c->db, w, number, p->versions == VERSIONS_KEPT);
     return status == SDB_END ? apply_in_order(p, w, extents, number) : status;
@@ -465,6 +471,7 @@ static sdb_status lock_and_run(struct pipeline *p)
     is_sample = db->last_commit % MISS_SAMPLE == 0;
     if (is_sample) misses = sdb__pager_own_misses(db->pager);
     status = run_locked_stages(p);
+    drop_extents(db, &p->merged_extents); /* before the next append to one of these values */
     (void)pthread_mutex_unlock(&db->commit_lock);
     if (is_sample) sdb__commit_has_read(db, sdb__pager_own_misses(db->pager) - misses);
     return status;
@@ -485,7 +492,6 @@ sdb_status sdb__commit_run(struct commit *c)
         if (c->kind->leave) c->kind->leave(c);
     }
     drop_extents(db, &p.extents);
-    drop_extents(db, &p.merged_extents);
     if (status != SDB_OK) return status == SDB_IO ? sdb__db_kill(db, status) : status;
     atomic_fetch_add_explicit(&db->commits, 1, memory_order_relaxed);
     TRY(sync_log(&p));

@@ -39,6 +39,12 @@ struct commit {
     bool may_block_readers; /* however large it is, it keeps no versions unless a reader is open */
 };
 
+/* True if a set of the commit has merges that c->merged stands in for. */
+static inline bool commit_hides_merges(const struct commit *c, const struct write_set *w)
+{
+    return w->merges && w != c->merged;
+}
+
 /* Runs all stages. options->is_done tells whether a commit that fails has taken effect. */
 SDB_MUST_USE sdb_status sdb__commit_run(struct commit *c);
 
@@ -86,9 +92,9 @@ SDB_MUST_USE sdb_status sdb__commit_validate(sdb_db *db, const struct write_set 
                                              const struct snapshot *snapshot, uint64_t *out_keys);
 /* SDB_LIMIT if old versions use all of version_bytes, and cannot be spilled. */
 SDB_MUST_USE sdb_status sdb__commit_check_versions(sdb_db *db, const struct write_set *w);
-/* Fills and settles the empty set `merged` with the results of the merges in `w`. */
+/* Fills and settles the empty set `merged` as sdb__merge_resolve does. */
 SDB_MUST_USE sdb_status sdb__commit_resolve_merges(sdb_db *db, const struct write_set *w,
-                                                   struct write_set *merged);
+                                                   bool keeps_appends, struct write_set *merged);
 
 /* ---- commit_log.c ---- */
 

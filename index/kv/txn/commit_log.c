@@ -108,7 +108,8 @@ static sdb_status read_next_piece(struct body_reader *b)
     b->has_failed = status != SDB_OK;
     TRY(status);
     assert(is_logged(b->commit, b->walk.w)); /* the size ends before the results of merges */
-    if (b->walk.w->merges && b->commit->kind->is_replicated) sdb__merge_hide(b->at, b->left);
+    if (commit_hides_merges(b->commit, b->walk.w) && b->commit->kind->is_replicated)
+        sdb__merge_hide(b->at, b->left);
     return SDB_OK;
 }
 
@@ -167,7 +168,7 @@ sdb_status sdb__commit_append(const struct commit *c, const struct commit_body *
         if (w->spill || count + w->chunks > PIECES_MAX)
             return append_long_body(wal, &(struct body_reader){c, body, 1, {.w = body->sets[0]},
                                                                head, sizeof head, false}, out_lsn);
-        if (w->merges && c->kind->is_replicated) sdb__commit_hide_merges(w);
+        if (commit_hides_merges(c, w) && c->kind->is_replicated) sdb__commit_hide_merges(w);
         for (const struct write_chunk *chunk = w->first; chunk; chunk = chunk->next)
             if (chunk->used) pieces[count++] = (struct wal_piece){chunk->data, chunk->used};
     }

@@ -51,7 +51,7 @@ static sdb_status validate_local(struct commit *c)
         c->keys = UINT64_MAX;
     }
     TRY(sdb__commit_check_versions(c->db, options->writes));
-    return c->merged ? sdb__commit_resolve_merges(c->db, options->writes, c->merged) : SDB_OK;
+    return c->merged ? sdb__commit_resolve_merges(c->db, options->writes, true, c->merged) : SDB_OK;
 }
 
 static sdb_status commit_locally(sdb_db *db, struct commit_options *options,

@@ -194,13 +194,13 @@ sdb_status sdb__commit_check_versions(sdb_db *db, const struct write_set *w)
                            "free disk space, or end long-running readers");
 }
 
-sdb_status sdb__commit_resolve_merges(sdb_db *db, const struct write_set *w,
+sdb_status sdb__commit_resolve_merges(sdb_db *db, const struct write_set *w, bool keeps_appends,
                                       struct write_set *merged)
 {
     ASSERT_HELD(&db->commit_lock);
     if (w->spill)
         sdb__writes_may_spill(merged, db->pager, db->options.txn_memory_bytes, &db->spilled_bytes);
-    TRY(sdb__merge_resolve(db, w, merged));
+    TRY(sdb__merge_resolve(db, w, keeps_appends, merged));
     return sdb__writes_settle(merged);
 }
 

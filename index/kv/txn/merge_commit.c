@@ -9,6 +9,9 @@
  *
  *     put a 1; merge a +2; merge b +5; del b      a: 3 is put after the others; b: nothing, deleted
  *
+ * Appends to a large value are not evaluated. Their operands are joined into one append, which the
+ * pager adds to the value's extent (engine/pager/dirty_extents.c).
+ *
  * A value that has expired by the time of the commit, which the log has too, is none.
  *
  * Invariants: I1 a key's state, when an operation is passed, is what applying all operations up to
@@ -21,12 +24,16 @@
 #include <string.h>
 
 #include "engine/base/bytes.h"
+#include "engine/base/invariant.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/pager/dirty_extents.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/catalog_change.h"
 #include "index/kv/core/merge.h"
+#include "index/kv/core/range.h"
 #include "index/kv/core/replicating.h"
+#include "index/kv/read/read.h"
 #include "index/kv/txn/commit.h"
 #include "index/kv/txn/txn.h"
 #include "index/kv/writeset/seen_keys.h"
@@ -39,12 +46,14 @@ struct state {
     uint64_t expiry; /* of the value; 0: none */
     struct bytes value;
     struct buffer own;
+    uint64_t unread_size; /* not 0: of the committed value, and `own` is an append to it */
 };
 
 struct resolving {
     sdb_db *db;
     const struct write_set *writes;
     struct write_set *puts;
+    bool keeps_appends;
     struct skiplist states; /* group: keyspace */
     struct arena nodes;
     struct buffer spare;
@@ -103,6 +112,7 @@ static void set_state(struct state *s, const struct bytes *value, uint64_t expir
 {
     s->known = true;
     s->merged = false;
+    s->unread_size = 0;
     s->present = value != NULL;
     s->expiry = expiry;
     if (value) s->value = *value;
@@ -136,20 +146,75 @@ static sdb_status learn(struct resolving *r, const struct kv_op *op, struct stat
     return SDB_OK;
 }
 
+/*
+ * Like learn, but leaves a large value unread. A replicated database reads one that expires,
+ * because each member's compaction removes it by its own clock.
+ */
+static sdb_status learn_for_append(struct resolving *r, const struct kv_op *op, struct state *s)
+{
+    sdb_keyspace *keyspace = sdb__keyspace_by_id(r->db, op->keyspace);
+    const bool is_replicated = db_is_replicated(r->db);
+    struct stored_value stored = {0};
+    sdb_status status = SDB_END;
+
+    if (is_replicated) {
+        status = sdb__pending_large_size(keyspace, op->key, &stored.size);
+        if (status == SDB_NOTFOUND) return learn(r, op, s);
+    }
+    if (status == SDB_END)
+        status = sdb__read_unless_large(keyspace, op->key, r->db->commit_ms, &s->own, &stored);
+    if (status != SDB_OK && status != SDB_NOTFOUND) return status;
+    if (stored.size && stored.expiry && is_replicated) return learn(r, op, s);
+    set_state(s, status == SDB_OK ? &(struct bytes){s->own.data, s->own.size} : NULL,
+              stored.expiry);
+    s->unread_size = stored.size;
+    return stored.size ? sdb__buffer_set(r->db->allocator, &s->own,
+                                         (struct bytes){op->value.data, 1}) : SDB_OK;
+}
+
+/* Evaluates the appends so far, because another operator needs the whole value. */
+static sdb_status evaluate_appends(struct resolving *r, const struct kv_op *op, struct state *s)
+{
+    struct buffer appends = s->own;
+    sdb_status status;
+
+    s->own = (struct buffer){0};
+    s->unread_size = 0;
+    status = learn(r, op, s);
+    if (status == SDB_OK)
+        status = sdb__merge_accumulate(r->db, &s->value, view(&appends), &s->own, &r->spare);
+    s->value = view(&s->own);
+    sdb__buffer_done(r->db->allocator, &appends);
+    return status;
+}
+
 /* Merges into what a key has. */
 static sdb_status merge(struct resolving *r, const struct kv_op *op, struct state *s)
 {
-    struct buffer result;
+    const bool is_append = merge_is_append(op->value);
+    sdb_db *db = r->db;
 
-    if (!s->known) TRY(learn(r, op, s));
-    if (!s->present) s->expiry = sdb__keyspace_expiry_at(sdb__keyspace_by_id(r->db, op->keyspace),
-                                                         r->db->commit_ms);
-    TRY(sdb__merge_evaluate(r->db, s->present ? &s->value : NULL, op->value, &r->spare));
-    result = r->spare;
-    r->spare = s->own;
-    s->own = result;
-    s->value = (struct bytes){result.data, result.size};
+    if (!s->known) TRY(is_append && r->keeps_appends ? learn_for_append(r, op, s)
+                                                     : learn(r, op, s));
+    if (s->unread_size && !is_append) TRY(evaluate_appends(r, op, s));
+    if (!s->present)
+        s->expiry = sdb__keyspace_expiry_at(sdb__keyspace_by_id(db, op->keyspace), db->commit_ms);
+    if (s->unread_size) {
+        const struct bytes operand = merge_operand(op->value);
+
+        TRY(sdb__merge_check_growth(s->unread_size + merge_operand(view(&s->own)).size,
+                                    operand.size));
+        TRY(sdb__buffer_append(db->allocator, &s->own, operand.data, operand.size));
+    } else {
+        TRY(sdb__merge_accumulate(db, s->present ? &s->value : NULL, op->value, &s->own,
+                                  &r->spare));
+    }
+    s->value = view(&s->own);
     s->present = s->merged = true;
+    /* A replay evaluates each merge. A replicated database logs the results instead. */
+    if (!is_append && s->own.size > sdb__pager_page_size(db->pager) && !db_is_replicated(db) &&
+        !MUTANT(merge_work_not_counted))
+        sdb__pager_add_redo(db->pager, s->own.size);
     return SDB_OK;
 }
 
@@ -181,6 +246,8 @@ static sdb_status add_put(struct resolving *r, uint32_t keyspace, struct bytes k
                            .time = s->expiry};
 
     if (!s->merged) return SDB_OK;
+    if (s->unread_size)
+        return sdb__writes_add(puts, OP_MERGE, keyspace, key, s->value, true);
     return sdb__writes_add_timed(puts, &put,
                                  !sdb__op_is_inline(sdb__pager_page_size(r->db->pager), &put));
 }
@@ -195,6 +262,7 @@ static sdb_status next_key(struct resolving *r, const struct kv_op *op)
 
     TRY(add_put(r, r->keyspace, key, &r->state, r->puts));
     r->state.known = r->state.present = r->state.merged = false;
+    r->state.unread_size = 0;
     if (!op) return SDB_OK;
     /* deleted by the transaction before all that it has on the key */
     r->state.known = sdb__spill_covering(w->spill, op->keyspace, op->key) != NULL;
@@ -236,9 +304,10 @@ static sdb_status resolve_sorted(struct resolving *r)
 
 /* ---- both --------------------------------------------------------------------------------- */
 
-sdb_status sdb__merge_resolve(sdb_db *db, const struct write_set *w, struct write_set *puts)
+sdb_status sdb__merge_resolve(sdb_db *db, const struct write_set *w, bool keeps_appends,
+                              struct write_set *puts)
 {
-    struct resolving r = {.db = db, .writes = w, .puts = puts,
+    struct resolving r = {.db = db, .writes = w, .puts = puts, .keeps_appends = keeps_appends,
                           .states = {.random = db->last_commit},
                           .nodes = {.allocator = db->allocator}};
     sdb_status status;
@@ -256,6 +325,18 @@ sdb_status sdb__merge_resolve(sdb_db *db, const struct write_set *w, struct writ
     sdb__buffer_done(db->allocator, &r.spare);
     sdb__arena_done(&r.nodes);
     return status;
+}
+
+sdb_status sdb__merge_write_append(sdb_db *db, const struct kv_op *op, struct extent *out_extent)
+{
+    struct stored_value old = {0};
+
+    ASSERT_HELD(&db->commit_lock);
+    TRY(sdb__read_unless_large(sdb__keyspace_by_id(db, op->keyspace), op->key, db->commit_ms, NULL,
+                               &old));
+    assert(merge_is_append(op->value) && old.extent_id != PAGE_NONE);
+    return sdb__pager_extent_append(db->pager, old.extent_id, old.size,
+                                    slice_of(merge_operand(op->value)), out_extent);
 }
 
 void sdb__merge_hide(uint8_t *at, size_t size)

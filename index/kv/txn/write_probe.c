@@ -112,7 +112,7 @@ static sdb_status probe_op(void *context, const struct kv_op *op)
     probe->keyspace = keyspace;
     probe->op = op;
     if (op->code == OP_DELRANGE) return sdb__keyspace_each_tree(keyspace, probe_edges, probe);
-    if (op->code != OP_PUT && op->code != OP_DEL) return SDB_OK; /* a merge reads its key */
+    if (!op_replaces(op->code) && op->code != OP_MERGE) return SDB_OK;
     if (keyspace->lsm && atomic_load(&keyspace->lsm->has_large))
         TRY(probe_key(probe, &keyspace->lsm->large->tree, op->key));
     return probe_key(probe, &keyspace->tree, op->key);

@@ -8,6 +8,7 @@
  * log meanwhile: it makes the next segment before a commit has to wait for it, and syncs for GROUP
  * commits. Each thread runs only while it has work (kv_worker.h). Without threads, or if the system
  * refuses one, the commit that notices does it all.
+ * A merge into a large value counts as more log than it writes, because a replay reads the value.
  * While commits miss the cache, the space of replaced pages counts instead of the dirty ones.
  * Invariants: I1 the log is durable up to the cut before a superblock says that it begins there. I2
  *   the log is trimmed only after that superblock is durable.
@@ -20,6 +21,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/pager/change_buffer.h"
+#include "engine/pager/dirty_extents.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/background_error.h"
 #include "index/kv/core/format_level.h"
@@ -32,6 +34,7 @@
 enum { GIVE_BACK_MOST = 256 * 1024 * 1024 }; /* bytes of holes that a checkpoint makes */
 enum { MERGED_TIMES = 4 }; /* checkpoint_bytes: when merges have written so much one is due, too */
 enum { LOG_CACHES = 4 };   /* times the cache: the log of commits that would miss it in a replay */
+enum { REDO_PER_LOG_BYTE = 8 }; /* a replay processes large values so much faster than the log */
 enum { KEEPER_STACK_BYTES = 512 * 1024 };
 
 /* Whether a snapshot may be made, or dropped. */
@@ -275,7 +278,7 @@ sdb_status sdb__db_mark_feature(sdb_db *db, uint32_t features)
     return sdb__db_checkpoint(db, false);
 }
 
-/* Bytes of log that a crash now would replay. */
+/* Bytes of log that a crash now would replay, with their equivalent for the work of merges. */
 static uint64_t log_bytes(sdb_db *db)
 {
     struct wal *wal = atomic_load_explicit(&db->wal, memory_order_acquire);
@@ -283,7 +286,7 @@ static uint64_t log_bytes(sdb_db *db)
 
     if (!wal) return 0;
     end = sdb__wal_end(wal);
-    return end > from ? end - from : 0;
+    return end > from ? end - from + sdb__pager_redo_bytes(db->pager) / REDO_PER_LOG_BYTE : 0;
 }
 
 /* True when the log or the cache asks for a checkpoint. */

@@ -143,6 +143,54 @@ START_TEST(merges_build_on_pending_values)
 }
 END_TEST
 
+static void reopen_with_appends(struct member *m)
+{
+    member_apply(m);
+    member_close(m);
+    m->options.flags |= SDB_OPEN_REPLICATE_APPENDS;
+    member_open(m);
+}
+
+/* With _i, the follower has the flag too, and logs only the operands. */
+START_TEST(appends_are_replicated_as_operands_on_request)
+{
+    enum { SIZE = 64 * KIB, APPENDS = 20 };
+    static uint8_t list[SIZE + APPENDS];
+    struct outcome outcome = {0};
+    sdb_slice value;
+    sdb_txn *txn;
+
+    reopen_with_appends(g.follower);
+    group_switch(&g);
+    if (_i) reopen_with_appends(g.follower);
+    data = kv_keyspace(g.leader->db, "data");
+    kv_fill(list, sizeof list, 2);
+    OK(sdb_put(NULL, data, TEXT("k"), (sdb_slice){list, SIZE}));
+    OK(sdb_merge(NULL, data, SDB_MERGE_APPEND, TEXT("k"), TEXT("")));
+    member_apply(g.follower);
+    const uint64_t index = g.last_index, before = kv_stats(g.follower->db).bytes_written;
+
+    for (unsigned i = 0; i < APPENDS; i++) {
+        txn = kv_begin(g.leader->db, SDB_TXN_WRITE);
+        OK(sdb_merge(txn, data, SDB_MERGE_APPEND, TEXT("k"), (sdb_slice){list + SIZE + i, 1}));
+        IS(sdb_txn_commit_async(txn, note_outcome, &outcome), SDB_END);
+    }
+    ck_assert_uint_eq(g.last_index - index, APPENDS); /* an entry has at most 1 KiB */
+    member_apply(g.follower);
+    ck_assert_int_eq(kv_stats(g.follower->db).bytes_written - before < (uint64_t)4 * SIZE, _i);
+    OK(sdb_sync(g.follower->db));
+    member_crash(g.follower, 1);
+    OK(sdb_merge(NULL, data, SDB_MERGE_MAX, TEXT("k"), TEXT(""))); /* it waits for the appends */
+    ck_assert_uint_eq(outcome.calls, APPENDS);
+    for (unsigned i = 0; i < MEMBERS; i++) {
+        txn = kv_begin(g.members[i].db, SDB_TXN_READ);
+        OK(sdb_get(txn, kv_keyspace(g.members[i].db, "data"), TEXT("k"), &value));
+        ck_assert(value.size == sizeof list && memcmp(value.data, list, sizeof list) == 0);
+        sdb_txn_abort(txn);
+    }
+}
+END_TEST
+
 START_TEST(a_timeout_leaves_the_outcome_unknown)
 {
     sdb_txn *early = writing(SDB_TXN_WRITE, "early", "1");
@@ -480,6 +528,7 @@ int main(void)
     tcase_add_test(commits, transactions_conflict_with_pending_commits);
     tcase_add_test(commits, an_index_is_not_built_past_a_pending_row);
     tcase_add_test(commits, merges_build_on_pending_values);
+    tcase_add_loop_test(commits, appends_are_replicated_as_operands_on_request, 0, 2);
     tcase_add_test(commits, a_timeout_leaves_the_outcome_unknown);
     tcase_add_test(commits, a_large_commit_times_out_only_if_it_does_not_advance);
     tcase_add_test(commits, a_new_leader_decides_pending_commits);

@@ -23,21 +23,44 @@ struct record {
 struct list_model {
     struct record *records[TXNS_MAX];
     uint32_t count, last_element;
+    uint32_t copies; /* a list has each element so many times, which can make it a large value */
     bool is_serializable;
 };
 
-/* The elements are copied, with room for one more. */
-static bool read_list(struct client *client, sdb_txn *txn, sdb_keyspace *lists,
-                      struct txn_step *step)
+/* Returns the stored form of the elements. */
+static sdb_slice expand_elements(const struct list_model *model, const uint32_t *elements,
+                                 uint32_t count)
 {
+    const size_t total = (size_t)count * model->copies;
+    uint32_t *stored = sim_allocate(total * sizeof *stored);
+
+    for (size_t i = 0; i < total; i++) stored[i] = elements[i / model->copies];
+    return slice_of(stored, total * sizeof *stored);
+}
+
+/* The elements are copied, with room for one more. */
+static bool read_list(const struct list_model *model, struct client *client, sdb_txn *txn,
+                      sdb_keyspace *lists, struct txn_step *step)
+{
+    const size_t width = model->copies * sizeof *step->read;
     sdb_slice value;
     const sdb_status status =
         CALL(client, sdb_get(txn, lists, slice_of(&step->key, sizeof step->key), &value));
 
     if (status < 0) return false;
     if (status == SDB_NOTFOUND) value = slice_of("", 0);
-    step->count = (uint32_t)(value.size / sizeof *step->read);
-    step->read = memcpy(sim_allocate(value.size + sizeof *step->read), value.data, value.size);
+    if (value.size % width) sim_fail("a list has a part of an element");
+    step->count = (uint32_t)(value.size / width);
+    uint32_t *elements = sim_allocate((step->count + 1) * sizeof *elements);
+
+    for (uint32_t i = 0; i < step->count; i++) {
+        const uint8_t *at = (const uint8_t *)value.data + i * width;
+
+        memcpy(&elements[i], at, sizeof *elements);
+        if (memcmp(at, at + sizeof *elements, width - sizeof *elements) != 0)
+            sim_fail("the copies of a list's element differ");
+    }
+    step->read = elements;
     return true;
 }
 
@@ -50,13 +73,14 @@ static bool append_element(struct worker *worker, sdb_txn *txn, sdb_keyspace *li
 
     step->f = TXN_APPEND;
     step->value = ++model->last_element;
-    if (model->is_serializable && sim_flag("merges", 70) && sim_one_in(2))
+    if (model->is_serializable && sim_flag("merges", 70) &&
+        !sim_one_in(model->copies > 1 ? 8 : 2))
         return SUCCEEDS(worker->client, sdb_merge(txn, lists, SDB_MERGE_APPEND, key,
-                                                  slice_of(&step->value, sizeof step->value)));
-    if (!read_list(worker->client, txn, lists, &old)) return false;
+                                                  expand_elements(model, &step->value, 1)));
+    if (!read_list(model, worker->client, txn, lists, &old)) return false;
     ((uint32_t *)old.read)[old.count++] = step->value;
     return SUCCEEDS(worker->client,
-                    sdb_put(txn, lists, key, slice_of(old.read, old.count * sizeof *old.read)));
+                    sdb_put(txn, lists, key, expand_elements(model, old.read, old.count)));
 }
 
 /* Writes keys between the lists, so that the commit is large and others meet it halfway. */
@@ -137,7 +161,7 @@ static void run_transaction(struct worker *worker)
 
         step->key = first_key + (uint32_t)sim_below(HOT_LISTS);
         is_ok = appends ? append_element(worker, txn, lists, step)
-                        : read_list(client, txn, lists, step);
+                        : read_list(model, client, txn, lists, step);
         writes |= appends;
         if (sim_one_in(4))
             client_sleep(client, sim_scale(SIM_US, sim_one_in(10) ? SIM_SECOND : SIM_MS));
@@ -161,7 +185,8 @@ static void read_all_lists(struct list_model *model, struct client *client)
 
         REQUIRE(sdb_txn_begin(client->db, SDB_TXN_READ, &txn));
         record->steps[record->txn.count++].key = key;
-        if (!read_list(client, txn, lists, record->steps)) sim_fail("a list cannot be read");
+        if (!read_list(model, client, txn, lists, record->steps))
+            sim_fail("a list cannot be read");
         sdb_txn_abort(txn);
         record->txn.outcome = OUTCOME_OK;
         record->txn.ret = next_moment();
@@ -201,6 +226,7 @@ static void *create_lists(struct client *client)
     struct list_model *model = sim_allocate(sizeof *model);
 
     model->is_serializable = sim_flag("serializable_lists", 50);
+    model->copies = sim_flag("large_lists", 40) ? (uint32_t)sim_scale(50, 500) : 1;
     create_keyspace(client, "lists");
     return model;
 }

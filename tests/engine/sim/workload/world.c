@@ -161,6 +161,7 @@ sdb_options world_options(unsigned flags)
     sdb_options options = SDB_OPTIONS_INIT;
 
     options.flags = flags | (sim_flag("no_threads", 12) ? SDB_OPEN_NO_THREADS : 0);
+    if (sim_flag("replicate_appends", 60)) options.flags |= SDB_OPEN_REPLICATE_APPENDS;
     options.page_size = 4096u << (sim_knob_scale("page_size", 1, 5) - 1);
     options.cache_bytes =
         kib_knob("cache_kib", 1024, 2047) * (sim_flag("large_cache", 15) ? 16 : 1);
