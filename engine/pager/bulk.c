@@ -152,6 +152,26 @@ sdb_status sdb__bulk_write(struct bulk *b)
     return status;
 }
 
+sdb_status sdb__bulk_extent(struct bulk *b, const void *data, uint64_t size, uint64_t *out_id)
+{
+    struct pager *p = b->pager;
+    struct extent extent;
+    sdb_status status;
+
+    TRY(sdb__mem_reserve(p->allocator, &b->pages, &b->capacity, b->count + 1, sizeof *b->pages));
+    TRY(sdb__pager_extent_write(p, data, size, &extent));
+    status = sdb__pool_take_id(p, out_id);
+    if (status != SDB_OK) {
+        sdb__pager_extent_discard(p, &extent);
+        return status;
+    }
+    memmove(b->pages + b->written + 1, b->pages + b->written,
+            (b->count++ - b->written) * sizeof *b->pages);
+    b->pages[b->written++] =
+        (struct bulk_page){.id = *out_id, .entry = {extent.place, extent.checksum}};
+    return SDB_OK;
+}
+
 sdb_status sdb__bulk_adopt(struct bulk *b)
 {
     struct map *map = &b->pager->map;

@@ -40,6 +40,9 @@ struct bulk {
  * A new page, of which each byte is to be set before the next call: the page may be written then.
  */
 SDB_MUST_USE sdb_status sdb__bulk_page(struct bulk *b, struct page *out_page);
+/* Writes an extent, which is adopted or given back with the pages. */
+SDB_MUST_USE sdb_status sdb__bulk_extent(struct bulk *b, const void *data, uint64_t size,
+                                         uint64_t *out_id);
 /* Writes those pages that stand in memory still. */
 SDB_MUST_USE sdb_status sdb__bulk_write(struct bulk *b);
 /*

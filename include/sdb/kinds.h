@@ -99,6 +99,20 @@ SDB_API SDB_MUST_USE sdb_status sdb_kinds_require_local(sdb_db *db);
 /* Sets the callback that learns what VACUUM INTO left out. Without one, it makes the test above. */
 SDB_API void sdb_sql_on_omission(sdb_sql *sql, sdb_omission_fn fn, void *context);
 
+/* ---- copying tables ----------------------------------------------------------------------- */
+
+/*
+ * Copies the schema of `from`, with its tables and indexes as they are stored, into the main
+ * database of `to`. Both must have an open transaction; after a failure, roll back that of `to`.
+ * SDB_EXISTS: `to` has a table other than sqlite_sequence, or a view.
+ *
+ * SDB_END: nothing was changed, and the caller must copy rows with SQL. That is so if the source is
+ * "temp", has uncommitted changes, or stores results that may depend on a function or collation of
+ * `to` or on an earlier release; or if `to` has a max_page_count or a lower format version.
+ */
+SDB_API SDB_MUST_USE sdb_status sdb_kinds_copy_tables(sdb_sql *from, const char *schema,
+                                                      sdb_sql *to);
+
 /* ---- copying what is not in tables -------------------------------------------------------- */
 
 /*

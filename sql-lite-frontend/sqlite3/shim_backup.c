@@ -2,9 +2,10 @@
 /*
  * shim_backup.c: the online backup API (sqlite3_backup_init and the related calls).
  *
- * Idea: the copy is made with SQL, in one transaction on the destination. It reports two "pages":
- *   the first copies all rows, the second commits. If the source has a new commit between the two,
- *   the copy starts again. All other kinds of data are copied by sdb_kinds_copy.
+ * Idea: the copy is made in one transaction on the destination. It reports two "pages": the first
+ *   copies everything, the second commits. If the source has a new commit between the two, the copy
+ *   starts again. sdb_kinds_copy_tables copies tables and indexes as they are stored; where it
+ *   declines, they are created and filled with SQL. sdb_kinds_copy copies all other kinds of data.
  * Invariants: I1 the destination is written through a private connection, so the program's
  *   temporary and attached objects, triggers on them, authorizer, hooks and change counters are not
  *   involved. That connection borrows the program's functions and collations, which indexes and
@@ -338,8 +339,16 @@ static int copy_objects(const sqlite3_backup *b)
 
 static int copy_schema(sqlite3_backup *b)
 {
-    int code;
+    enum { STATE_WRITING = 2 };
+    sdb_status status = SDB_END;
+    /* The query fixes the source's snapshot, and waits if another connection excludes readers. */
+    int code = shim_run_internal(b->from, NULL, "SELECT 1 FROM \"%w\".sqlite_schema LIMIT 1",
+                                 b->schema);
 
+    if (code != SQLITE_OK) return report(b, b->from, code);
+    if (sqlite3_txn_state(b->from, b->schema) != STATE_WRITING)
+        status = sdb_kinds_copy_tables(b->from->sql, b->schema, b->writer->sql);
+    if (status != SDB_END) return report(b, b->writer, shim_note(b->writer, status));
     b->last = sqlite3_str_new(NULL);
     code = copy_objects(b);
     if (code == SQLITE_OK && sqlite3_str_errcode(b->last) != SQLITE_OK)

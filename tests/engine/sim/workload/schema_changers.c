@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* schema_changers.c: DDL and maintenance beside the SQL writers. None of it may change a row. */
 #include <inttypes.h>
+#include <sdb/kinds.h>
 #include <stdio.h>
 
 #include "tests/engine/sim/workload/activities.h"
@@ -157,6 +158,31 @@ static bool check_tables(struct sql_model *model, struct connection *c)
     return check_integrity(c);
 }
 
+/* Copies the tables as sqlite3_backup does, and verifies the copy against the model. */
+static bool copy_database(struct sql_model *model, struct connection *c)
+{
+    const sdb_options options = world_options(0);
+    const sdb_sql_options sql_options = connection_options(c->client);
+    const uint64_t moment = next_moment();
+    struct client copy = {.name = "a copy of the tables"};
+    struct connection to = {&copy};
+    int64_t count;
+    bool is_ok;
+
+    if (!SUCCEEDS(&copy, sdb_open(":memory:", &options, &copy.db))) return false;
+    is_ok = connection_open(&to, &sql_options) && run_sql(&to, "BEGIN") == SDB_OK &&
+            run_sql(c, "BEGIN") == SDB_OK &&
+            query_integer(c, &count, "SELECT count(*) FROM sqlite_schema");
+    if (is_ok && sim_one_in(2)) pause_briefly(c);
+    is_ok = is_ok && CALL(c->client, sdb_kinds_copy_tables(c->sql, NULL, to.sql)) == SDB_OK &&
+            CALL(c->client, sdb_kinds_copy(c->sql, NULL, to.sql, NULL, NULL)) == SDB_OK &&
+            run_sql(&to, "COMMIT") == SDB_OK;
+    connection_close(&to);
+    is_ok = is_ok && verify_tables(model, &copy, moment);
+    check_structure(&copy);
+    return SUCCEEDS(&copy, sdb_close(copy.db)) && is_ok;
+}
+
 static const struct schema_task {
     const char *name; /* of its knob and its counter */
     unsigned percent;
@@ -166,7 +192,7 @@ static const struct schema_task {
     {"column_changes", 50, alter_columns},  {"table_rebuilds", 40, rebuild_table},
     {"table_copies", 40, copy_table},       {"analyzes", 25, analyze},
     {"sql_vacuums", 30, vacuum_tables},     {"text_optimizes", 40, optimize_texts},
-    {"integrity_checks", 40, check_tables},
+    {"integrity_checks", 40, check_tables}, {"database_copies", 40, copy_database},
 };
 
 static void change_schema(struct worker *worker)

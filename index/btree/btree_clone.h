@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* btree_clone.h: copies a tree page by page into another pager with the same page size. */
+#ifndef SDB_INDEX_BTREE_BTREE_CLONE_H
+#define SDB_INDEX_BTREE_BTREE_CLONE_H
+
+#include "engine/base/mem.h"
+#include "engine/pager/bulk.h"
+#include "index/btree/btree.h"
+
+/* Zero-initialize, and set the first three members. One thread uses it. */
+struct btree_clone {
+    const sdb_allocator *allocator;
+    const struct btree *source, *target; /* the target is empty, and no other thread changes it */
+    struct bulk bulk;                    /* all pages but the root, and the extents */
+    struct buffer root, value;
+    uint64_t pages_left; /* bounds the work on a damaged tree */
+};
+
+/*
+ * Writes the copy to free blocks. Others may change the source meanwhile. The result is then still
+ * a sound tree, but the caller must find out whether its entries are the ones that it wants.
+ * SDB_END: the source changed its shape, is damaged, or has values that expire.
+ */
+SDB_MUST_USE sdb_status sdb__btree_clone_write(struct btree_clone *clone);
+/* Makes the copy the target's content. A failure changes nothing. Not at the instant of a cut. */
+SDB_MUST_USE sdb_status sdb__btree_clone_install(struct btree_clone *clone);
+/* Frees the memory, and the blocks of a copy that was not installed. */
+void sdb__btree_clone_done(struct btree_clone *clone);
+
+#endif
