@@ -22,6 +22,11 @@ static void pad(sqlite3_str *out, long long count, char c)
 
 /* ---- integers ----------------------------------------------------------------------------- */
 
+static bool is_hexadecimal(char conversion)
+{
+    return conversion == 'x' || conversion == 'X' || conversion == 'p';
+}
+
 static const char *ordinal_suffix(unsigned long long value)
 {
     static const char *const suffixes[] = {"th", "st", "nd", "rd"};
@@ -29,37 +34,51 @@ static const char *ordinal_suffix(unsigned long long value)
     return suffixes[value % 10 > 3 || value / 10 % 10 == 1 ? 0 : value % 10];
 }
 
+/* Writes the digits so that they end at `end`, and returns their start. */
+static char *write_digits(unsigned long long value, char conversion, char *end)
+{
+    const char *alphabet = conversion == 'x' ? "0123456789abcdef" : "0123456789ABCDEF";
+    const unsigned bits = conversion == 'o' ? 3 : is_hexadecimal(conversion) ? 4 : 0;
+
+    if (bits)
+        do *--end = alphabet[value % (1U << bits)]; while (value >>= bits);
+    else
+        do *--end = alphabet[value % 10]; while (value /= 10);
+    return end;
+}
+
 void shim_format_integer(sqlite3_str *out, const struct directive *d, char conversion,
                          unsigned long long value)
 {
-    const char *alphabet = conversion == 'x' ? "0123456789abcdef" : "0123456789ABCDEF";
-    const unsigned base = conversion == 'o' ? 8 : strchr("xXp", conversion) ? 16 : 10;
-    const bool groups = d->thousands && base == 10 && conversion != 'r';
-    const bool is_signed = strchr("dir", conversion), is_negative = is_signed && value >> 63;
+    const bool is_decimal = conversion != 'o' && !is_hexadecimal(conversion);
+    const bool groups = d->thousands && is_decimal && conversion != 'r';
+    const bool is_signed = is_decimal && conversion != 'u', is_negative = is_signed && value >> 63;
+    const unsigned long long magnitude = is_negative ? 0 - value : value;
     const char sign[2] = {(char)(is_negative ? '-' : is_signed ? d->sign : 0)};
-    const char *suffix = conversion == 'r' ? ordinal_suffix(is_negative ? 0 - value : value) : "";
-    const char *prefix = !d->alternate || !value || base == 10 ? sign
-                         : base == 8 ? "0" : conversion == 'X' ? "0X" : "0x";
-    long long count = 0, places = d->precision, size;
-    char digits[24]; /* the lowest first */
+    const char *prefix = !d->alternate || !value || is_decimal ? sign
+                         : conversion == 'o' ? "0" : conversion == 'X' ? "0X" : "0x";
+    const int prefix_size = !prefix[0] ? 0 : !prefix[1] ? 1 : 2;
+    const int suffix_size = conversion == 'r' ? 2 : 0;
+    char room[24], *const end = room + sizeof room;
+    const char *digits = write_digits(magnitude, conversion, end);
+    const long long count = end - digits;
+    long long places = d->precision, size;
 
-    if (is_negative) value = 0 - value;
-    do digits[count++] = alphabet[value % base]; while (value /= base);
     if (d->zeros && places < d->width - (*sign != 0)) places = d->width - (*sign != 0);
-    places -= (long long)strlen(suffix);
+    places -= suffix_size;
     if (places < count) places = count;
-    size = (long long)(strlen(prefix) + strlen(suffix)) + places + (groups ? (places - 1) / 3 : 0);
+    size = prefix_size + suffix_size + places + (groups ? (places - 1) / 3 : 0);
     if (!d->left) pad(out, d->width - size, ' ');
-    sqlite3_str_appendall(out, prefix);
+    if (prefix_size) sqlite3_str_append(out, prefix, prefix_size);
     if (!groups) {
         pad(out, places - count, '0');
-        places = count;
+        sqlite3_str_append(out, digits, (int)count);
     }
-    while (places-- && !shim_str_is_full(out)) {
-        pad(out, 1, (char)(places < count ? digits[places] : '0'));
-        if (groups && places && places % 3 == 0) pad(out, 1, ',');
+    while (groups && places-- && !shim_str_is_full(out)) {
+        pad(out, 1, (char)(places < count ? end[-1 - places] : '0'));
+        if (places && places % 3 == 0) pad(out, 1, ',');
     }
-    sqlite3_str_appendall(out, suffix);
+    if (suffix_size) sqlite3_str_append(out, ordinal_suffix(magnitude), suffix_size);
     if (d->left) pad(out, d->width - size, ' ');
 }
 

@@ -81,12 +81,12 @@ static size_t reserve(sqlite3_str *o, size_t size)
     return size;
 }
 
-static void add(sqlite3_str *o, const char *data, size_t size)
+static inline void add(sqlite3_str *o, const char *data, size_t size)
 {
-    size = reserve(o, size);
+    if (size >= o->capacity - o->size) size = reserve(o, size);
     if (!size) return;
-    memcpy(o->data + o->size, data, size);
     o->size += size;
+    memcpy(o->data + o->size - size, data, size);
 }
 
 static void fill(sqlite3_str *o, int count)
@@ -161,6 +161,19 @@ static size_t quote_byte(const struct quoting *q, char byte, char out[QUOTED_BYT
     return short_form || byte == q->doubled || (q->escapes && byte == '\\') ? 2 : 1;
 }
 
+static void add_quoted(sqlite3_str *o, const struct quoting *q, const char *text, size_t size)
+{
+    char quoted[QUOTED_BYTE_MAX];
+
+    for (size_t i = 0; i < size; i++) {
+        const size_t plain = i;
+
+        while (i < size && !q->escapes && text[i] != q->doubled) i++;
+        add(o, text + plain, i - plain);
+        if (i < size) add(o, quoted, quote_byte(q, text[i], quoted));
+    }
+}
+
 static const char *null_text(char conversion)
 {
     return conversion == 'Q' ? "NULL" : conversion == 'J' ? "null"
@@ -188,7 +201,7 @@ static void add_text(sqlite3_str *o, const struct directive *d, const char *give
         add(o, text, size);
     } else {
         sqlite3_str_appendall(o, q.before);
-        for (size_t i = 0; i < size; i++) add(o, quoted, quote_byte(&q, text[i], quoted));
+        add_quoted(o, &q, text, size);
         sqlite3_str_appendall(o, q.after);
     }
     if (d->left) fill(o, width);
@@ -212,7 +225,7 @@ static int read_count(const char **at, va_list *list)
 static const char *read_directive(const char *at, struct directive *d, va_list *list)
 {
     *d = (struct directive){.precision = -1};
-    for (; *at && strchr("-+ #0,!", *at); at++) {
+    for (; *at && *at <= '0' && strchr("-+ #0,!", *at); at++) {
         if (*at == '+' || *at == ' ') d->sign = *at;
         d->left |= *at == '-';
         d->zeros |= *at == '0';
@@ -250,7 +263,7 @@ static unsigned long long take_integer(const struct directive *d, char conversio
 {
     if (conversion == 'p') return (uintptr_t)va_arg(*list, void *);
     if (d->longs > 1) return va_arg(*list, unsigned long long);
-    if (!strchr("dir", conversion))
+    if (conversion != 'd' && conversion != 'i' && conversion != 'r')
         return d->longs ? va_arg(*list, unsigned long) : va_arg(*list, unsigned);
     return (unsigned long long)(d->longs ? va_arg(*list, long) : va_arg(*list, int));
 }
@@ -258,32 +271,34 @@ static unsigned long long take_integer(const struct directive *d, char conversio
 static void format_all(sqlite3_str *o, const char *at, va_list *list)
 {
     while (*at) {
-        size_t plain = strcspn(at, "%");
+        const char *plain = at;
         struct directive d;
         char *text, c;
 
-        add(o, at, plain);
-        at += plain;
+        while (*at && *at != '%') at++;
+        add(o, plain, (size_t)(at - plain));
         if (!*at) break;
         if (!*++at) add(o, "%", 1);
         at = read_directive(at, &d, list);
         c = *at++;
-        if (c && strchr("diuoxXpr", c)) {
+        switch (c) {
+        case 'd': case 'i': case 'u': case 'o': case 'x': case 'X': case 'p': case 'r':
             shim_format_integer(o, &d, c, take_integer(&d, c, list));
-        } else if (c && strchr("eEfgG", c)) {
+            break;
+        case 'e': case 'E': case 'f': case 'g': case 'G':
             shim_format_real(o, &d, c, va_arg(*list, double));
-        } else if (c && strchr("sqQwzjJ", c)) {
+            break;
+        case 's': case 'q': case 'Q': case 'w': case 'z': case 'j': case 'J':
             text = va_arg(*list, char *);
             add_text(o, &d, text, c);
             if (c == 'z') free(text);
-        } else if (c == 'c') {
+            break;
+        case 'c':
             add_character(o, &d, va_arg(*list, unsigned), d.precision > 1 ? d.precision : 1);
-        } else if (c == '%') {
-            add_character(o, &d, '%', 1);
-        } else if (c == 'n') {
-            *va_arg(*list, int *) = (int)o->size;
-        } else {
-            return; /* as in SQLite, an unknown conversion ends the text */
+            break;
+        case '%': add_character(o, &d, '%', 1); break;
+        case 'n': *va_arg(*list, int *) = (int)o->size; break;
+        default: return; /* as in SQLite, an unknown conversion ends the text */
         }
     }
 }
