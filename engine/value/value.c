@@ -102,6 +102,7 @@ sdb_slice sdb__value_slice(struct arena *arena, const struct value *v)
 {
     struct value text;
 
+    if (value_is_bytes(v)) return (sdb_slice){v->data, v->size};
     if (v->type == VALUE_NULL || sdb__value_to_text(arena, v, &text) != SDB_OK)
         return (sdb_slice){NULL, 0};
     return (sdb_slice){text.data, text.size};

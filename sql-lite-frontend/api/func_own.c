@@ -14,13 +14,14 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "engine/base/inline.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/api/inherited.h"
 #include "sql-lite-frontend/api/session.h"
 
 /* ---- what the engine calls ---------------------------------------------------------------- */
 
-static sdb_status run_own(struct sdb_call *call, sdb_call_fn fn)
+static INLINE sdb_status run_own(struct sdb_call *call, sdb_call_fn fn)
 {
     sdb_status status;
 
@@ -287,7 +288,9 @@ sdb_type sdb_arg_type(const sdb_call *call, unsigned arg)
 
 int64_t sdb_arg_int(const sdb_call *call, unsigned arg)
 {
-    return sdb__value_integer(arg_at(call, arg));
+    const struct value *value = arg_at(call, arg);
+
+    return value->type == VALUE_INT ? value->i : sdb__value_integer(value);
 }
 
 double sdb_arg_real(const sdb_call *call, unsigned arg)
@@ -300,22 +303,20 @@ sdb_slice sdb_arg_text(sdb_call *call, unsigned arg)
     return sdb__value_slice(call->call->arena, arg_at(call, arg));
 }
 
-static void give(sdb_call *call, struct value value)
+static INLINE void give(sdb_call *call, struct value value)
 {
-    struct arena *arena = call->giving ? &call->giving->texts : call->call->arena;
-    sdb_status status = sdb__value_keep(arena, &value);
-
-    if (call->status == SDB_OK) call->status = status;
-    call->out = status == SDB_OK ? value : value_null();
+    call->out = value;
     if (call->giving) sdb__own_take(call, &call->out);
 }
 
 static void give_bytes(sdb_call *call, struct value value, size_t size)
 {
-    sdb_status status = run_judge_size(call->call->run, size);
+    struct arena *arena = call->giving ? &call->giving->texts : call->call->arena;
+    const sdb_status judged = run_judge_size(call->call->run, size);
+    const sdb_status status = judged == SDB_OK ? sdb__value_keep(arena, &value) : judged;
 
+    if (call->status == SDB_OK || judged != SDB_OK) call->status = status;
     give(call, status == SDB_OK ? value : value_null());
-    if (status != SDB_OK) call->status = status;
 }
 
 void sdb_give_null(sdb_call *call)

@@ -113,6 +113,7 @@ sdb_slice sdb_stmt_text(sdb_stmt *stmt, unsigned column)
     const struct value *value = value_at(stmt, column);
     struct value text;
 
+    if (value_is_bytes(value)) return (sdb_slice){value->data, value->size};
     if (value->type != VALUE_REAL || !stmt->sql->real_digits)
         return sdb__value_slice(&stmt->texts, value);
     text = *value;

@@ -19,6 +19,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/types.h>
 #include <sdb/connection.h>
@@ -69,6 +70,19 @@ struct hold {
 struct shim_text {
     char *data;
     size_t capacity;
+    bool is_borrowed; /* `data` is not from malloc */
+};
+
+/* A column of a statement's current row. */
+struct shim_column {
+    sdb_type type;
+    bool has_text; /* `text` and `size` are of this row */
+    union {
+        int64_t integer;
+        double real;
+    };
+    size_t size;
+    struct shim_text text;
 };
 
 /* An argument of the call that is at work, or a copy (shim_value.c). */
@@ -88,11 +102,12 @@ struct sqlite3_value {
 };
 
 /* The arguments of a call, in the form that SQLite's callbacks take. */
-enum { ARGS_ON_STACK = 32 };
+enum { ARGS_ON_STACK = 16, ARG_TEXT_ON_STACK = 112 };
 struct shim_args {
     unsigned count;
     sqlite3_value **pointers, *values; /* the arrays below, or allocated */
     sqlite3_value *few_pointers[ARGS_ON_STACK], few_values[ARGS_ON_STACK];
+    char few_texts[ARGS_ON_STACK][ARG_TEXT_ON_STACK];
 };
 
 struct sqlite3_context {
@@ -221,10 +236,11 @@ struct sqlite3_stmt {
     char *message;           /* the same; sqlite3_reset makes it the connection's again */
     struct shim_owned **bound, *results, *auxdata; /* shim_owned.c */
     uint64_t begun_ns;       /* the run that is to be timed; 0: none */
-    struct shim_text *texts; /* of columns */
-    struct shim_text *wides; /* the same in UTF-16, with their names and others (shim_text16.c) */
+    struct shim_column *columns;
+    atomic_uint row_columns; /* how many of them shim_copy_row has filled; 0 without a row */
+    struct shim_text *wides; /* columns in UTF-16, with their names and others (shim_text16.c) */
     sqlite3_value *values;   /* the same as sqlite3_column_value gave them */
-    unsigned text_count, wide_count, value_count;
+    unsigned column_count, wide_count, value_count;
 };
 
 /* ---- errors (shim_state.c) ---------------------------------------------------------------- */
@@ -458,11 +474,18 @@ const void *shim_keep_16(struct shim_text *to, sdb_slice text, int encoding, siz
 /* Of a value, as text or blob, without a NUL; and its end (shim_value.c). */
 sdb_slice shim_value_bytes(sqlite3_value *value);
 const sdb_pointer *shim_value_pointer(const sqlite3_value *value);
-void shim_value_done(sqlite3_value *value);
+static inline void shim_value_done(sqlite3_value *value)
+{
+    if (!value->text.is_borrowed) free(value->text.data);
+    if (value->wide.data) free(value->wide.data);
+    if (value->item) sqlite3_value_free(value->item);
+}
 /* These make a value that sqlite3_value_free frees. NULL: no memory. */
 sqlite3_value *shim_value_of_integer(int64_t integer);
 sqlite3_value *shim_value_of_real(double real);
 sqlite3_value *shim_value_of_bytes(sdb_type type, sdb_slice bytes);
+/* Copies a new row's numbers and short texts, which are then read without the lock. */
+void shim_copy_row(sqlite3_stmt *stmt);
 /* Copies a text into one that grows; NULL: no memory. */
 const char *shim_keep(struct shim_text *to, const void *data, size_t size);
 static inline int shim_type(sdb_type type)

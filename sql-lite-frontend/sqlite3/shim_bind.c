@@ -5,12 +5,13 @@
 #include <string.h>
 
 #include "engine/base/ascii.h"
+#include "engine/base/inline.h"
 #include "sql-lite-frontend/sqlite3/shim.h"
 
 /* ---- parameters --------------------------------------------------------------------------- */
 
 /* There is no such parameter, or the statement runs. */
-static int note_failure(sqlite3_stmt *stmt, int number, sdb_status status)
+static APART int note_failure(sqlite3_stmt *stmt, int number, sdb_status status)
 {
     sqlite3 *db = stmt->db;
 
@@ -36,8 +37,8 @@ static inline int note(sqlite3_stmt *stmt, int number, sdb_status status)
 }
 
 /* The bytes have been copied, but a program may use them until SQLite would have released them. */
-static int note_bytes(sqlite3_stmt *stmt, int number, sdb_status status, const void *data,
-                      sqlite3_free_fn done)
+static INLINE int note_bytes(sqlite3_stmt *stmt, int number, sdb_status status, const void *data,
+                             sqlite3_free_fn done)
 {
     const int code = note(stmt, number, status);
 
@@ -70,8 +71,8 @@ int sqlite3_bind_double(sqlite3_stmt *stmt, int number, double value)
     return note(stmt, number, sdb_stmt_bind_real(stmt->stmt, (unsigned)number, value));
 }
 
-int sqlite3_bind_text64(sqlite3_stmt *stmt, int number, const char *text, sqlite3_uint64 size,
-                        sqlite3_free_fn done, unsigned char encoding)
+static INLINE int bind_text(sqlite3_stmt *stmt, int number, const char *text, sqlite3_uint64 size,
+                            sqlite3_free_fn done, unsigned char encoding)
 {
     sdb_status status;
 
@@ -86,11 +87,17 @@ int sqlite3_bind_text64(sqlite3_stmt *stmt, int number, const char *text, sqlite
     return note_bytes(stmt, number, status, text, done);
 }
 
+int sqlite3_bind_text64(sqlite3_stmt *stmt, int number, const char *text, sqlite3_uint64 size,
+                        sqlite3_free_fn done, unsigned char encoding)
+{
+    return bind_text(stmt, number, text, size, done, encoding);
+}
+
 int sqlite3_bind_text(sqlite3_stmt *stmt, int number, const char *text, int size,
                       sqlite3_free_fn done)
 {
-    return sqlite3_bind_text64(stmt, number, text,
-                               size < 0 && text ? strlen(text) : (sqlite3_uint64)size, done, 1);
+    return bind_text(stmt, number, text, size < 0 && text ? strlen(text) : (sqlite3_uint64)size,
+                     done, SQLITE_UTF8);
 }
 
 int sqlite3_bind_blob64(sqlite3_stmt *stmt, int number, const void *data, sqlite3_uint64 size,
@@ -211,18 +218,72 @@ int sqlite3_clear_bindings(sqlite3_stmt *stmt)
 
 /* ---- columns ------------------------------------------------------------------------------ */
 
+static APART bool grow_text(struct shim_text *text, size_t size)
+{
+    char *larger = realloc(text->is_borrowed ? NULL : text->data, 2 * size + 16);
+
+    if (larger) *text = (struct shim_text){.data = larger, .capacity = 2 * size + 16};
+    return larger != NULL;
+}
+
 const char *shim_keep(struct shim_text *to, const void *data, size_t size)
 {
-    if (size + 1 > to->capacity) {
-        char *larger = realloc(to->data, 2 * size + 16);
-
-        if (!larger) return NULL;
-        to->data = larger;
-        to->capacity = 2 * size + 16;
-    }
-    if (size) memcpy(to->data, data, size);
+    if (size >= to->capacity && !grow_text(to, size)) return NULL;
     to->data[size] = '\0';
-    return to->data;
+    return size ? memcpy(to->data, data, size) : to->data;
+}
+
+static APART bool reserve_columns(sqlite3_stmt *stmt, unsigned count)
+{
+    struct shim_column *columns = realloc(stmt->columns, count * sizeof *columns);
+
+    if (!columns) return false;
+    memset(columns + stmt->column_count, 0, (count - stmt->column_count) * sizeof *columns);
+    stmt->columns = columns;
+    stmt->column_count = count;
+    return true;
+}
+
+static inline void copy_text(struct shim_column *column, sdb_slice text)
+{
+    column->size = text.size;
+    column->has_text = shim_keep(&column->text, text.data, text.size) != NULL;
+}
+
+/*
+ * Reading sdb's row takes the lock, because another thread may end the transaction and so move the
+ * row. A program makes two or three calls for each column, and the copy costs less than one lock.
+ * What is not copied here, also for lack of memory, is read when the program asks for it.
+ */
+void shim_copy_row(sqlite3_stmt *stmt)
+{
+    enum { SHORT_TEXT_MAX = 512 };
+    const unsigned count = sdb_stmt_columns(stmt->stmt);
+
+    if (count > stmt->column_count && !reserve_columns(stmt, count)) return;
+    for (unsigned i = 0; i < count; i++) {
+        struct shim_column *column = &stmt->columns[i];
+
+        column->type = sdb_stmt_type(stmt->stmt, i);
+        column->has_text = false;
+        if (column->type == SDB_INTEGER) {
+            column->integer = sdb_stmt_int(stmt->stmt, i);
+        } else if (column->type == SDB_REAL) {
+            column->real = sdb_stmt_real(stmt->stmt, i);
+        } else if (column->type != SDB_NULL) {
+            const sdb_slice text = sdb_stmt_text(stmt->stmt, i);
+
+            if (text.size <= SHORT_TEXT_MAX) copy_text(column, text);
+        }
+    }
+    atomic_store_explicit(&stmt->row_columns, count, memory_order_release);
+}
+
+/* NULL unless the column is part of a row that shim_copy_row has copied. */
+static inline const struct shim_column *copied_column(const sqlite3_stmt *stmt, int column)
+{
+    return (unsigned)column < atomic_load_explicit(&stmt->row_columns, memory_order_acquire)
+               ? &stmt->columns[column] : NULL;
 }
 
 int sqlite3_column_count(sqlite3_stmt *stmt)
@@ -245,12 +306,14 @@ const char *sqlite3_column_decltype(sqlite3_stmt *stmt, int column)
     return stmt ? sdb_stmt_sqlite_declared(stmt->stmt, (unsigned)column) : NULL;
 }
 
-/* Another thread may end the transaction meanwhile, which moves the rows that are left. */
 int sqlite3_column_type(sqlite3_stmt *stmt, int column)
 {
+    const struct shim_column *copy;
     int type;
 
     if (shim_refuses_stmt(stmt)) return SQLITE_NULL;
+    copy = copied_column(stmt, column);
+    if (copy) return shim_type(copy->type);
     shim_lock(stmt->db);
     type = shim_type(sdb_stmt_type(stmt->stmt, (unsigned)column));
     shim_unlock(stmt->db);
@@ -259,9 +322,12 @@ int sqlite3_column_type(sqlite3_stmt *stmt, int column)
 
 sqlite3_int64 sqlite3_column_int64(sqlite3_stmt *stmt, int column)
 {
+    const struct shim_column *copy;
     sqlite3_int64 value;
 
     if (shim_refuses_stmt(stmt)) return 0;
+    copy = copied_column(stmt, column);
+    if (copy && copy->type == SDB_INTEGER) return copy->integer;
     shim_lock(stmt->db);
     value = sdb_stmt_int(stmt->stmt, (unsigned)column);
     shim_unlock(stmt->db);
@@ -275,65 +341,66 @@ int sqlite3_column_int(sqlite3_stmt *stmt, int column)
 
 double sqlite3_column_double(sqlite3_stmt *stmt, int column)
 {
+    const struct shim_column *copy;
     double value;
 
     if (shim_refuses_stmt(stmt)) return 0;
+    copy = copied_column(stmt, column);
+    if (copy && copy->type == SDB_REAL) return copy->real;
     shim_lock(stmt->db);
     value = sdb_stmt_real(stmt->stmt, (unsigned)column);
     shim_unlock(stmt->db);
     return value;
 }
 
-/* The column's text or bytes, in memory that stays until the next step, and behind them a NUL. */
-static const char *keep_column(sqlite3_stmt *stmt, unsigned column, size_t *out_size)
+static APART const struct shim_column *copy_column_text(sqlite3_stmt *stmt, unsigned column)
 {
-    unsigned count = sdb_stmt_columns(stmt->stmt);
-    sdb_slice text;
+    struct shim_column *copy = NULL;
+    unsigned count;
 
-    *out_size = 0;
-    if (column >= count || sdb_stmt_type(stmt->stmt, column) == SDB_NULL) return NULL;
-    if (count > stmt->text_count) {
-        struct shim_text *texts = realloc(stmt->texts, count * sizeof *texts);
-
-        if (!texts) return NULL;
-        memset(texts + stmt->text_count, 0, (count - stmt->text_count) * sizeof *texts);
-        stmt->texts = texts;
-        stmt->text_count = count;
+    shim_lock(stmt->db);
+    count = sdb_stmt_columns(stmt->stmt);
+    if (column < count && sdb_stmt_type(stmt->stmt, column) != SDB_NULL &&
+        (count <= stmt->column_count || reserve_columns(stmt, count))) {
+        copy = &stmt->columns[column];
+        copy_text(copy, sdb_stmt_text(stmt->stmt, column));
     }
-    text = sdb_stmt_text(stmt->stmt, column);
-    *out_size = text.size;
-    return shim_keep(&stmt->texts[column], text.data, text.size);
+    shim_unlock(stmt->db);
+    return copy && copy->has_text ? copy : NULL;
+}
+
+/* A column with its text or bytes and a NUL, which stay until the next step. NULL: it has none. */
+static inline const struct shim_column *column_with_text(sqlite3_stmt *stmt, int column)
+{
+    const struct shim_column *copy;
+
+    if (shim_refuses_stmt(stmt)) return NULL;
+    copy = copied_column(stmt, column);
+    return copy && copy->has_text ? copy : copy_column_text(stmt, (unsigned)column);
 }
 
 const unsigned char *sqlite3_column_text(sqlite3_stmt *stmt, int column)
 {
-    const char *text;
-    size_t size;
+    const struct shim_column *copy = column_with_text(stmt, column);
 
-    if (shim_refuses_stmt(stmt)) return NULL;
-    shim_lock(stmt->db);
-    text = keep_column(stmt, (unsigned)column, &size);
-    shim_unlock(stmt->db);
-    return (const unsigned char *)text;
+    return copy ? (const unsigned char *)copy->text.data : NULL;
 }
 
 const void *sqlite3_column_blob(sqlite3_stmt *stmt, int column)
 {
-    const char *data;
-    size_t size;
+    const struct shim_column *copy = column_with_text(stmt, column);
 
-    if (shim_refuses_stmt(stmt)) return NULL;
-    shim_lock(stmt->db);
-    data = keep_column(stmt, (unsigned)column, &size);
-    shim_unlock(stmt->db);
-    return size ? data : NULL;
+    return copy && copy->size ? copy->text.data : NULL;
 }
 
 int sqlite3_column_bytes(sqlite3_stmt *stmt, int column)
 {
+    const struct shim_column *copy;
     int size;
 
     if (shim_refuses_stmt(stmt)) return 0;
+    copy = copied_column(stmt, column);
+    if (copy && copy->has_text) return (int)copy->size;
     shim_lock(stmt->db);
     size = (int)sdb_stmt_text(stmt->stmt, (unsigned)column).size;
     shim_unlock(stmt->db);

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/inline.h"
 #include "sql-lite-frontend/sqlite3/shim.h"
 
 enum { ARGS_MOST = 1000 };
@@ -26,7 +27,19 @@ struct program {
 
 /* ---- calls -------------------------------------------------------------------------------- */
 
-sdb_status shim_args_init(struct shim_args *args, sdb_call *call)
+/* Field by field: gcc clears the whole struct with a string instruction, which is slow to start. */
+static inline void init_argument(sqlite3_value *value, sdb_call *call, unsigned arg, char *room)
+{
+    value->call = call;
+    value->arg = arg;
+    value->text = (struct shim_text){room, room ? ARG_TEXT_ON_STACK : 0, room != NULL};
+    value->wide = (struct shim_text){0};
+    value->pointer = NULL;
+    value->is_unchanged = false;
+    value->item = NULL;
+}
+
+static INLINE sdb_status init_args(struct shim_args *args, sdb_call *call)
 {
     const unsigned count = sdb_call_args(call);
 
@@ -39,26 +52,36 @@ sdb_status shim_args_init(struct shim_args *args, sdb_call *call)
         args->pointers = (sqlite3_value **)(void *)(args->values + count);
     }
     for (unsigned i = 0; i < count; i++) {
-        args->values[i] = (struct sqlite3_value){.call = call, .arg = i};
+        init_argument(&args->values[i], call, i, i < ARGS_ON_STACK ? args->few_texts[i] : NULL);
         args->pointers[i] = &args->values[i];
     }
     args->count = count;
     return SDB_OK;
 }
 
-void shim_args_done(struct shim_args *args)
+sdb_status shim_args_init(struct shim_args *args, sdb_call *call)
+{
+    return init_args(args, call);
+}
+
+static INLINE void free_args(struct shim_args *args)
 {
     for (unsigned i = 0; i < args->count; i++) shim_value_done(&args->values[i]);
     if (args->values != args->few_values) sqlite3_free(args->values);
 }
 
+void shim_args_done(struct shim_args *args)
+{
+    free_args(args);
+}
+
 sdb_status shim_call(sdb_call *call, sqlite3 *db, void *user_data, sqlite3_call_fn fn)
 {
     struct shim_args args;
-    struct sqlite3_context context = {call, db, user_data, shim_args_init(&args, call), fn};
+    struct sqlite3_context context = {call, db, user_data, init_args(&args, call), fn};
 
     if (context.status == SDB_OK) fn(&context, (int)args.count, args.pointers);
-    shim_args_done(&args);
+    free_args(&args);
     return context.status;
 }
 

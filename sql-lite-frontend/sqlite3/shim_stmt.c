@@ -19,8 +19,8 @@ static void free_stmt(sqlite3_stmt *s)
     sdb_stmt_free(s->stmt);
     free(s->message);
     free((void *)s->numbered);
-    for (unsigned i = 0; i < s->text_count; i++) free(s->texts[i].data);
-    free(s->texts);
+    for (unsigned i = 0; i < s->column_count; i++) free(s->columns[i].text.data);
+    free(s->columns);
     for (unsigned i = 0; i < s->wide_count; i++) free(s->wides[i].data);
     free(s->wides);
     for (unsigned i = 0; i < s->value_count; i++) shim_value_done(&s->values[i]);
@@ -343,12 +343,13 @@ static uint64_t now_ns(void)
 }
 
 /* Tells who wants to know how long the run took that ends. */
-static void tell_time(sqlite3_stmt *s)
+static inline void tell_time(sqlite3_stmt *s)
 {
     const sqlite3 *db = s->db;
-    sqlite3_uint64 took = s->begun_ns ? now_ns() - s->begun_ns : 0;
+    sqlite3_uint64 took;
 
     if (!s->begun_ns) return;
+    took = now_ns() - s->begun_ns;
     s->begun_ns = 0;
     if (db->profile) db->profile(db->profile_context, s->text, took);
     if (db->trace && db->trace_mask & SQLITE_TRACE_PROFILE)
@@ -482,7 +483,9 @@ static int step(sqlite3_stmt *s)
         return SQLITE_ROW;
     }
     s->has_row = status == SDB_OK;
-    s->code = shim_note(db, status == SDB_END ? SDB_OK : status);
+    if (status == SDB_OK || status == SDB_END) shim_note_ok(db);
+    else (void)shim_note(db, status);
+    s->code = db->code;
     if (db->attach_code != SQLITE_OK && s->code != SQLITE_OK) s->code = db->code = db->attach_code;
     db->attach_code = SQLITE_OK;
     if (!s->has_row) tell_time(s);
@@ -554,7 +557,9 @@ int sqlite3_step(sqlite3_stmt *stmt)
     db->internal = stmt->internal;
     db->stepping = stmt;
     stmt->stepping = true;
+    atomic_store_explicit(&stmt->row_columns, 0, memory_order_relaxed);
     code = step(stmt);
+    if (code == SQLITE_ROW) shim_copy_row(stmt);
     stmt->stepping = false;
     db->stepping = outer;
     db->internal = was_internal;
@@ -573,7 +578,7 @@ int sqlite3_step(sqlite3_stmt *stmt)
 }
 
 /* Makes the outcome of the last run the connection's, and returns it. */
-static int report_outcome(sqlite3_stmt *s)
+static inline int report_outcome(sqlite3_stmt *s)
 {
     sqlite3 *db = s->db;
 
@@ -596,6 +601,7 @@ int sqlite3_reset(sqlite3_stmt *stmt)
     sdb_stmt_reset(stmt->stmt);
     tell_time(stmt);
     stmt->has_row = false;
+    atomic_store_explicit(&stmt->row_columns, 0, memory_order_relaxed);
     if (stmt->results || stmt->auxdata) shim_release_results(stmt);
     if (stmt->must_clear) (void)sqlite3_clear_bindings(stmt);
     code = report_outcome(stmt);

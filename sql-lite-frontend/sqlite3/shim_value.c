@@ -120,13 +120,6 @@ static bool copy(sqlite3_value *to, sqlite3_value *from)
                 shim_value_bytes(from));
 }
 
-void shim_value_done(sqlite3_value *value)
-{
-    free(value->text.data);
-    free(value->wide.data);
-    sqlite3_value_free(value->item);
-}
-
 void sqlite3_value_free(sqlite3_value *value)
 {
     if (value) shim_value_done(value);

@@ -344,6 +344,60 @@ START_TEST(closed_blobs_belong_to_their_savepoint)
 }
 END_TEST
 
+/* ---- copies of rows and arguments --------------------------------------------------------- */
+
+static void first_text(sqlite3_context *context, int count, sqlite3_value **args)
+{
+    const char *first = (const char *)sqlite3_value_text(args[0]);
+
+    for (int i = 1; i < count; i++)
+        ck_assert_int_eq((int)strlen((const char *)sqlite3_value_text(args[i])),
+                         sqlite3_value_bytes(args[i]));
+    sqlite3_result_text(context, first, -1, SQLITE_TRANSIENT);
+}
+
+START_TEST(texts_of_each_size_pass_through_arguments_and_columns)
+{
+    sqlite3_stmt *stmt;
+
+    OK(sqlite3_create_function(db, "first_text", -1, SQLITE_UTF8, NULL, first_text, NULL, NULL));
+    stmt = row_of("SELECT first_text(t, t, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, t), "
+                  "first_text(t), value FROM (SELECT value, substr(hex(zeroblob(300)), 1, value) "
+                  "AS t FROM generate_series(0, 600))");
+    for (int size = 0; size <= 600; size++) {
+        for (int column = 0; column < 2; column++) {
+            const char *text = (const char *)sqlite3_column_text(stmt, column);
+
+            ck_assert_int_eq(sqlite3_column_bytes(stmt, column), size);
+            ck_assert_int_eq((int)strspn(text, "0"), size);
+            ck_assert_int_eq(text[size], 0);
+        }
+        ck_assert_int_eq(strtol((const char *)sqlite3_column_text(stmt, 2), NULL, 10), size);
+        ck_assert_int_eq(sqlite3_column_type(stmt, 2), SQLITE_INTEGER);
+        ck_assert_int_eq(sqlite3_step(stmt), size < 600 ? SQLITE_ROW : SQLITE_DONE);
+    }
+    OK(sqlite3_finalize(stmt));
+}
+END_TEST
+
+START_TEST(a_row_ends_with_a_reset_or_the_last_step)
+{
+    sqlite3_stmt *stmt = row_of("SELECT 7, 'a', 1.5");
+
+    ck_assert_int_eq(sqlite3_column_int(stmt, 2), 1);
+    ck_assert(sqlite3_column_double(stmt, 0) == 7);
+    ck_assert_int_eq(sqlite3_column_type(stmt, -1), SQLITE_NULL);
+    ck_assert_ptr_null(sqlite3_column_text(stmt, 3));
+    if (_i) OK(sqlite3_reset(stmt));
+    else ck_assert_int_eq(sqlite3_step(stmt), SQLITE_DONE);
+    ck_assert_int_eq(sqlite3_column_int(stmt, 0), 0);
+    ck_assert_int_eq(sqlite3_column_type(stmt, 1), SQLITE_NULL);
+    ck_assert_ptr_null(sqlite3_column_text(stmt, 1));
+    ck_assert_int_eq(sqlite3_column_bytes(stmt, 1), 0);
+    OK(sqlite3_finalize(stmt));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("sqlite3_values");
@@ -365,6 +419,8 @@ int main(void)
     tcase_add_loop_test(cases, a_mutex_keeps_other_threads_out, 0, 3);
     tcase_add_test(cases, the_mutex_of_a_connection_is_the_one_that_its_statements_hold);
     tcase_add_test(cases, keywords_are_listed_and_known_in_any_case);
+    tcase_add_test(cases, texts_of_each_size_pass_through_arguments_and_columns);
+    tcase_add_loop_test(cases, a_row_ends_with_a_reset_or_the_last_step, 0, 2);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
