@@ -160,13 +160,22 @@ struct decimal_digits {
     int count, power;
 };
 
+/* Writes the digits numbered `from` to `to - 1`, where those of `d` are numbered from 0. */
+static char *put_range(char *text, const struct decimal_digits *d, int from, int to)
+{
+    const int first = from > 0 ? from : 0, last = to < d->count ? to : d->count;
+
+    memset(text, '0', (size_t)(to - from));
+    if (first < last) memcpy(text + (first - from), d->digits + first, (size_t)(last - first));
+    return text + (to - from);
+}
+
 static char *put_positional(char *to, const struct decimal_digits *d, int places)
 {
-    for (int i = d->power < 0 ? d->power : 0; i <= d->power + places; i++) {
-        *to++ = (char)(i >= 0 && i < d->count ? d->digits[i] : '0');
-        if (i == d->power && places) *to++ = '.';
-    }
-    return to;
+    to = put_range(to, d, d->power < 0 ? d->power : 0, d->power + 1);
+    if (!places) return to;
+    *to++ = '.';
+    return put_range(to, d, d->power + 1, d->power + 1 + places);
 }
 
 static char *put_scientific(char *to, struct decimal_digits d, int places, char letter)

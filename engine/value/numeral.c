@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "engine/base/c_locale.h"
+#include "engine/base/inline.h"
 #include "engine/value/digits.h"
 #include "engine/value/value.h"
 
@@ -42,18 +43,22 @@ static bool is_digit(uint8_t c)
     return c >= '0' && c <= '9';
 }
 
-static const uint8_t *read_digits(const uint8_t *at, const uint8_t *end, struct digits *d,
-                                  bool behind_point)
+static INLINE const uint8_t *read_digits(const uint8_t *at, const uint8_t *end, struct digits *d,
+                                         bool behind_point)
 {
+    const uint8_t *const begin = at, *first, *last;
+    uint64_t mantissa = d->mantissa;
+
+    while (!mantissa && at < end && *at == '0') at++;
+    first = at;
+    last = end - at > EXACT_DIGITS - d->count ? at + (EXACT_DIGITS - d->count) : end;
+    for (; at < last && is_digit(*at); at++) mantissa = mantissa * 10 + (uint64_t)(*at - '0');
+    d->mantissa = mantissa;
+    d->count += (int)(at - first);
+    if (behind_point) d->power -= (int)(at - begin);
     for (; at < end && is_digit(*at); at++) {
-        if (d->count < EXACT_DIGITS) {
-            d->mantissa = d->mantissa * 10 + (uint64_t)(*at - '0');
-            d->count += d->mantissa != 0;
-            d->power -= behind_point;
-        } else {
-            d->dropped += *at != '0';
-            d->power += !behind_point;
-        }
+        d->dropped += *at != '0';
+        d->power += !behind_point;
     }
     return at;
 }

@@ -186,19 +186,22 @@ static size_t shorten(char *text, size_t size)
 {
     char *exponent = memchr(text, 'e', size), *end, *point = memchr(text, '.', size);
     char rest[16];
+    size_t rest_size;
 
     if (!exponent) exponent = memchr(text, 'E', size);
     if (!exponent) exponent = text + size;
     if (memchr(text, 'n', size)) return size; /* inf, nan */
-    (void)snprintf(rest, sizeof rest, "%.*s", (int)(text + size - exponent), exponent);
+    rest_size = (size_t)(text + size - exponent);
+    assert(rest_size <= sizeof rest);
+    memcpy(rest, exponent, rest_size);
     end = exponent;
     if (point)
         while (end > point + 2 && end[-1] == '0') end--;
     else
         *end++ = '.';
     if (end[-1] == '.') *end++ = '0';
-    memcpy(end, rest, strlen(rest));
-    return (size_t)(end - text) + strlen(rest);
+    memcpy(end, rest, rest_size);
+    return (size_t)(end - text) + rest_size;
 }
 
 /*
@@ -338,7 +341,7 @@ static sdb_status put_digits(struct output *o, const struct conversion *c, char 
     return put_wide(o, c, text, size, size, size && text[0] <= '-' ? 1 : 0); /* a sign */
 }
 
-/* For ties, and for the flags # and !. */
+/* For ties, for the flag #, and for the flag ! with more digits than a double has. */
 static size_t write_by_libc(char *text, size_t room, const struct conversion *c, int precision,
                             double r)
 {
@@ -375,8 +378,13 @@ static sdb_status put_real(struct output *o, struct conversion *c, double r)
     }
     text[0] = r < 0 ? '-' : c->plus ? '+' : ' ';
     sign = r < 0 || c->plus || c->blank;
-    size = c->alternate || c->characters
-               ? 0 : sdb__digits_format(text + sign, fabs(r), c->letter, precision);
+    size = c->alternate ? 0 : sdb__digits_format(text + sign, fabs(r), c->letter, precision);
+    if (size && c->characters) {
+        int digits;
+
+        (void)find_digits(text + sign, &digits);
+        size = digits < DIGITS_MOST ? shorten(text + sign, size) : 0;
+    }
     size = size ? sign + size : write_by_libc(text, sizeof text, c, precision, r);
     if (c->commas && !memchr(text, 'e', size) && !memchr(text, 'E', size))
         size = part_thousands(text, size);

@@ -35,6 +35,14 @@ static uint32_t char_code(const uint8_t *at, size_t size)
     return code;
 }
 
+static bool is_ascii_word(const uint8_t *at)
+{
+    uint64_t word;
+
+    memcpy(&word, at, sizeof word);
+    return !(word & UINT64_C(0x8080808080808080));
+}
+
 /* An argument as text, or nothing. */
 static sdb_status text_of(const struct call *call, const struct value *arg, struct value *out)
 {
@@ -71,6 +79,7 @@ static sdb_status f_length(ARGS)
 {
     struct value x;
     int64_t length = 0;
+    uint32_t i = 0;
 
     (void)count;
     if (args[0]->type == VALUE_NULL) return SDB_OK;
@@ -79,7 +88,9 @@ static sdb_status f_length(ARGS)
         return SDB_OK;
     }
     TRY(text_of(call, args[0], &x));
-    for (uint32_t i = 0; i < x.size && x.data[i]; i++) length += (x.data[i] & 0xc0) != 0x80;
+    x = text_to_nul(x);
+    for (; x.size - i >= 8 && is_ascii_word(x.data + i); i += 8) length += 8;
+    for (; i < x.size; i++) length += (x.data[i] & 0xc0) != 0x80;
     *out = value_int(length);
     return SDB_OK;
 }
@@ -161,6 +172,7 @@ static sdb_status f_upper(ARGS)
 static const uint8_t *walk(const uint8_t *at, const uint8_t *end, int64_t index, bool bytes)
 {
     if (bytes) return index < end - at ? at + index : end;
+    for (; index >= 8 && end - at >= 8 && is_ascii_word(at); index -= 8) at += 8;
     while (index-- > 0 && at < end) at += char_size(at, end);
     return at;
 }
