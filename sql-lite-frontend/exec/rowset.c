@@ -32,7 +32,8 @@ static sdb_status keep(struct rowset *set, struct run *run, struct value *values
 {
     TRY(sdb__mem_reserve(run->allocator, &set->rows, &set->capacity, set->count + 1,
                          sizeof *set->rows));
-    for (unsigned i = 0; i < set->width; i++) TRY(sdb__value_keep(&set->arena, &values[i]));
+    for (unsigned i = 0; i < set->width; i++)
+        if (value_is_bytes(&values[i])) TRY(sdb__value_keep(&set->arena, &values[i]));
     set->rows[set->count++] = values;
     return sdb__run_hold(run, &set->counted,
                          set->arena.used_bytes + set->capacity * sizeof *set->rows);

@@ -8,12 +8,20 @@
 #include "sql-lite-frontend/func/json_document.h"
 #include "sql-lite-frontend/ops/rowsource.h"
 
+enum { KEY, VALUE, TYPE, ATOM, ID, PARENT, FULL_KEY, PATH }; /* columns */
+
 struct listing {
     struct call call;
     struct rowset *rows;
     bool deep, binary;
-    int64_t next; /* id */
+    unsigned unused; /* a bit for each column that need not be computed */
+    int64_t next;    /* id */
 };
+
+static bool is_used(const struct listing *l, unsigned column)
+{
+    return !(l->unused >> column & 1);
+}
 
 /* What is said of a value beside itself. */
 struct place {
@@ -96,18 +104,20 @@ static sdb_status list_one(struct listing *l, const struct jsonb *e, const struc
     const bool nested = jsonb_is_nested(e);
     const int64_t id = l->next;
     struct grown blob = {0};
-    struct value value, type;
+    struct value value = value_null(), type = value_null();
 
-    /* Both conversions limit the depth, and so this recursion. */
-    TRY(nested && l->binary ? sdb__jsonb_append(&l->call, &blob, e)
-                            : sdb__jsonb_value(&l->call, e, &value));
+    /* Both conversions, and the parser of text, limit the depth, and so this recursion. */
+    if (is_used(l, VALUE) || (is_used(l, ATOM) && !nested))
+        TRY(nested && l->binary ? sdb__jsonb_append(&l->call, &blob, e)
+                                : sdb__jsonb_value(&l->call, e, &value));
     if (blob.size) value = value_blob(blob.data, blob.size);
-    TRY(sdb__jsonb_type(&l->call, e, &type));
+    if (is_used(l, TYPE)) TRY(sdb__jsonb_type(&l->call, e, &type));
     TRY(sdb__rowset_copy(l->rows, l->call.run, (const struct value[]){
-        place->key, value, type, nested ? value_null() : value,
+        place->key, value, type, nested || !is_used(l, ATOM) ? value_null() : value,
         value_int(id), place->parent < 0 ? value_null() : value_int(place->parent), place->full,
-        place->path, value_int((int64_t)l->rows->count)}));
-    if (!l->deep || !nested) return skip_ids(l, e, 0);
+        is_used(l, PATH) ? place->path : value_null(), value_int((int64_t)l->rows->count)}));
+    if (!l->deep || !nested)
+        return is_used(l, ID) || is_used(l, PARENT) ? skip_ids(l, e, 0) : SDB_OK;
     l->next++;
     return list_members(l, e, &place->full, id);
 }
@@ -115,14 +125,16 @@ static sdb_status list_one(struct listing *l, const struct jsonb *e, const struc
 static sdb_status list_members(struct listing *l, const struct jsonb *e, const struct value *path,
                                int64_t parent)
 {
+    const bool needs_path = is_used(l, FULL_KEY) || (l->deep && is_used(l, PATH));
     struct jsonb_members members = jsonb_members_of(e);
     sdb_status status;
 
     for (int64_t number = 0; (status = jsonb_next(&members)) == SDB_OK; number++) {
-        struct place place = {.path = *path, .parent = parent, .key = value_int(number)};
+        struct place place = {value_int(number), *path, value_null(), parent};
 
-        if (members.is_object) TRY(sdb__jsonb_string(&l->call, &members.key, &place.key));
-        TRY(full_path(l, members.is_object ? &members.key : NULL, &place));
+        if (members.is_object && is_used(l, KEY))
+            TRY(sdb__jsonb_string(&l->call, &members.key, &place.key));
+        if (needs_path) TRY(full_path(l, members.is_object ? &members.key : NULL, &place));
         l->next += members.is_object;
         TRY(list_one(l, &members.value, &place));
     }
@@ -174,9 +186,12 @@ sdb_status sdb__json_each(struct run *run, struct rowset *rows, const struct val
 {
     struct arena arena = {.allocator = run->allocator};
     struct listing l = {{run, &arena, 0, NULL}, rows, flags & JSON_EACH_DEEP,
-                        flags & JSON_EACH_BINARY, 0};
-    sdb_status status = json_result(list_all(&l, args, count));
+                        flags & JSON_EACH_BINARY, (unsigned)flags >> JSON_EACH_UNUSED_SHIFT, 0};
+    sdb_status status;
 
+    /* Nothing has validated a blob yet. Reading its keys and values does. */
+    if (args[0]->type == VALUE_BLOB) l.unused &= ~(1U << KEY | 1U << VALUE);
+    status = json_result(list_all(&l, args, count));
     sdb__arena_done(&arena);
     return status;
 }

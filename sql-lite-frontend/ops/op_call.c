@@ -33,6 +33,7 @@ enum { HIDDEN_MOST = 3 };
 struct call_op {
     struct op op;
     const struct row_function *function;
+    int which;             /* the function's, with the columns that it may leave out */
     struct code **args;
     unsigned arg_count;
     struct value hidden[HIDDEN_MOST];
@@ -130,7 +131,7 @@ static APART sdb_status start_call(struct op *op)
     c->is_over = !c->function->own;
     if (c->function->own || c->arg_count < c->function->least) return SDB_OK;
     return c->function->list ? c->function->list(op->eval.run, &c->rows, args, c->arg_count,
-                                                 c->function->which)
+                                                 c->which)
                              : open_series(c, args);
 }
 
@@ -139,7 +140,11 @@ static sdb_status call_open(struct op *op)
     struct call_op *c = (struct call_op *)op;
     const struct value *value;
 
-    call_close(op);
+    c->is_over = true;
+    if (c->function->own) sdb__own_rows_end(&c->own, op->eval.run);
+    rowset_empty(&c->rows);
+    c->at = 0;
+    c->left = 0;
     sdb__arena_reset(&op->eval.texts);
     for (unsigned i = 0; i < c->arg_count; i++) TRY(sdb__code_value(c->args[i], &op->eval, &value));
     return start_call(op);
@@ -160,15 +165,18 @@ static sdb_status next_own(struct call_op *c)
 static sdb_status call_next(struct op *op, unsigned want)
 {
     struct call_op *c = (struct call_op *)op;
-    const unsigned width = c->function->width;
+    size_t count;
 
     (void)want;
     op->count = 0;
     if (!c->function->list && !c->function->own) next_series(c);
     if (c->at == c->rows.count && !c->is_over) TRY(next_own(c));
-    for (; op->count < ROWS && c->at < c->rows.count; c->at++, op->count++)
-        for (unsigned i = 0; i < width; i++)
-            op->bindings[i].values[op->count] = c->rows.rows[c->at][i];
+    count = c->rows.count - c->at < ROWS ? c->rows.count - c->at : ROWS;
+    for (const struct binding *b = op->bindings; b < op->bindings + op->width && b->mask; b++)
+        for (size_t row = 0; row < count; row++)
+            b->values[row] = c->rows.rows[c->at + row][b->column];
+    c->at += count;
+    op->count += (unsigned)count;
     return op->count ? SDB_OK : SDB_END;
 }
 
@@ -176,6 +184,18 @@ static void call_describe(const struct op *op, struct sql_text *to)
 {
     sdb__text_add(to, "CALL ");
     sdb__text_add(to, ((const struct call_op *)op)->function->name);
+}
+
+/* json_each() has many columns that are costly to compute, and for a join to copy. */
+static void drop_unused_columns(struct call_op *c, const struct source *source)
+{
+    c->op.width = 0;
+    for (unsigned i = 0; i < source->column_count; i++) {
+        if (source->columns[i].used)
+            c->op.bindings[c->op.width++] = c->op.bindings[i];
+        else
+            c->which |= 1 << (JSON_EACH_UNUSED_SHIFT + i);
+    }
 }
 
 struct op *sdb__op_call(struct planner *planner, const struct source *source,
@@ -206,6 +226,8 @@ struct op *sdb__op_call(struct planner *planner, const struct source *source,
         c->op.bindings[i].source = source->number;
         c->op.bindings[i].column = (int)i;
     }
+    c->which = c->function->which;
+    if (c->function->list == sdb__json_each) drop_unused_columns(c, source);
     c->op.rows = ROW_FUNCTION_ROWS;
     sdb__rowset_init(&c->rows, planner->run, c->function->width);
     return planner->p->status == SDB_OK ? &c->op : NULL;

@@ -114,7 +114,8 @@ static sdb_status give(struct join_op *j, bool with_left, bool with_right)
             continue;
         }
         *value = with_right ? from->values[j->right_at & from->mask] : value_null();
-        if (!j->right->stable) TRY(sdb__value_keep(&op->eval.texts, value));
+        if (value_is_bytes(value) && !j->right->stable)
+            TRY(sdb__value_keep(&op->eval.texts, value));
     }
     return SDB_OK;
 }

@@ -47,8 +47,9 @@ struct op *sdb__op_call(struct planner *planner, const struct source *source,
                         const struct scope *scope);
 
 enum {
-    JSON_EACH_DEEP = 1,  /* also the members of members */
-    JSON_EACH_BINARY = 2 /* arrays and objects are returned as JSONB */
+    JSON_EACH_DEEP = 1,        /* also the members of members */
+    JSON_EACH_BINARY = 2,      /* arrays and objects are returned as JSONB */
+    JSON_EACH_UNUSED_SHIFT = 2 /* from there on, a bit for each column whose value is not read */
 };
 /* Lists the members of an array or object (func_each.c). */
 sdb_status sdb__json_each(struct run *run, struct rowset *rows, const struct value *const *args,

@@ -217,6 +217,22 @@ START_TEST(each_row_and_column_has_its_own_document)
 }
 END_TEST
 
+START_TEST(a_column_of_a_tree_does_not_depend_on_the_others_being_read)
+{
+#define TREE "json_tree('{\"a b\":[1,{\"c\":2.5}],\"d\":null}')"
+    GIVES("SELECT count(*) FROM " TREE, "6");
+    GIVES("SELECT key FROM " TREE, "NULL;a b;0;1;c;d");
+    GIVES("SELECT atom FROM " TREE, "NULL;NULL;1;NULL;2.5;NULL");
+    GIVES("SELECT type FROM " TREE, "object;array;integer;object;real;null");
+    GIVES("SELECT parent FROM " TREE, "NULL;0;2;2;4;0");
+    GIVES("SELECT path FROM " TREE " WHERE rowid = 4", "$.\"a b\"[1]");
+    GIVES("SELECT fullkey FROM " TREE " WHERE rowid = 4", "$.\"a b\"[1].c");
+#undef TREE
+    GIVES("SELECT id FROM json_each('[[1,2],3]')", "1;4");
+    BALKS("SELECT count(*) FROM json_each(x'2b1378')", "malformed JSON");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("json");
@@ -239,6 +255,7 @@ int main(void)
     tcase_add_test(cases, what_a_query_in_from_has_made_is_text);
     tcase_add_test(cases, an_edit_resizes_every_ancestor);
     tcase_add_test(cases, each_row_and_column_has_its_own_document);
+    tcase_add_test(cases, a_column_of_a_tree_does_not_depend_on_the_others_being_read);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
