@@ -210,6 +210,10 @@ void sdb__arena_empty(struct arena *arena)
 {
     struct arena_block *block = arena->head, *kept = NULL, *next;
 
+    if (block && !block->next && !block->cleanups && block->capacity <= ARENA_MOST) {
+        block->used = 0; /* as after most rows */
+        return;
+    }
     run_cleanups(arena);
     for (; block; block = next) {
         next = block->next;

@@ -103,8 +103,7 @@ static size_t escape(uint8_t *to, const uint8_t *data, size_t size, enum ordered
 static sdb_status add_bytes(const sdb_allocator *a, struct buffer *to, uint8_t tag,
                             const uint8_t *data, size_t size, enum ordered_text how)
 {
-    enum { FEW = 8 }; /* bytes that are not worth a call */
-    bool is_plain = size > FEW && how != ORDERED_NOCASE && !memchr(data, 0, size);
+    bool is_plain = size && how != ORDERED_NOCASE && !memchr(data, 0, size);
     uint8_t *at;
 
     TRY(sdb__buffer_reserve(a, to, to->size + (is_plain ? size : 2 * size) + 3));

@@ -173,15 +173,21 @@ static sdb_status pass_exclusion(struct sdb_sql *sql, int place, bool writes)
                                         : sdb__exclusion_check(d->db, writes);
 }
 
+/* Such a transaction was admitted at its first read. */
+static bool has_begun_reading(const struct sdb_sql *sql, int place)
+{
+    return sql->txns[place] && !sql->databases[place].is_readonly &&
+           sdb__txn_has_read(sql->txns[place]);
+}
+
 sdb_status sdb_sql_admit(sdb_sql *sql, const sdb_db *db, sdb_use use)
 {
     const int place = place_of_handle(sql, db);
     sdb_status status;
 
     if (use == SDB_USE_NONE) return SDB_OK;
-    if (use == SDB_USE_READ && place < DATABASES_MOST && sql->txns[place] &&
-        !sql->databases[place].is_readonly && sdb__txn_has_read(sql->txns[place]))
-        return SDB_OK; /* it was admitted at its first read */
+    if (use == SDB_USE_READ && place < DATABASES_MOST && has_begun_reading(sql, place))
+        return SDB_OK;
     TRY(pass_exclusion(sql, place, use == SDB_USE_WRITE));
     if (use == SDB_USE_WRITE || !sql->txns[place] || sql->databases[place].is_readonly)
         return SDB_OK;
@@ -194,9 +200,11 @@ int sdb_stmt_is_admitted(const sdb_stmt *stmt)
     const struct sdb_sql *sql = stmt->sql;
     const struct database *d = &sql->databases[DATABASE_MAIN];
 
-    return stmt->parse.statement->kind == STATEMENT_SELECT && !is_writing_select(stmt) &&
-           session_has_only_main(sql) && !sql->txns[DATABASE_MAIN] && !d->is_exclusive &&
-           sdb__exclusion_check(d->db, false) == SDB_OK;
+    if (stmt->parse.statement->kind != STATEMENT_SELECT || is_writing_select(stmt) ||
+        !session_has_only_main(sql))
+        return false;
+    if (session_is_open(sql)) return has_begun_reading(sql, DATABASE_MAIN);
+    return !d->is_exclusive && sdb__exclusion_check(d->db, false) == SDB_OK;
 }
 
 sdb_status sdb_sql_begin_write(sdb_sql *sql, const sdb_db *db)

@@ -120,15 +120,19 @@ void sdb__txns_abort(sdb_txn **txns)
 
 sdb_status sdb__txns_mark(sdb_txn *const *txns, uint64_t *savepoints)
 {
-    for (int i = 0; i < DATABASES_MOST; i++) {
-        sdb_status status = txns[i] ? sdb__savepoint_set(txns[i], &savepoints[i]) : SDB_OK;
+    sdb_status status = SDB_OK;
+    int failed = 0;
 
+    EACH_DATABASE(i) {
+        if (!txns[i]) continue;
+        status = sdb__savepoint_set(txns[i], &savepoints[i]);
         if (status == SDB_OK) continue;
-        while (i--)
-            if (txns[i]) sdb__savepoint_release(txns[i], savepoints[i]);
-        return status;
+        failed = i;
+        break;
     }
-    return SDB_OK;
+    while (failed--)
+        if (txns[failed]) sdb__savepoint_release(txns[failed], savepoints[failed]);
+    return status;
 }
 
 sdb_status sdb__txns_rollback(sdb_txn *const *txns, const uint64_t *savepoints)
@@ -146,6 +150,6 @@ sdb_status sdb__txns_rollback(sdb_txn *const *txns, const uint64_t *savepoints)
 
 void sdb__txns_release(sdb_txn *const *txns, const uint64_t *savepoints)
 {
-    for (int i = 0; i < DATABASES_MOST; i++)
+    EACH_DATABASE(i)
         if (txns[i]) sdb__savepoint_release(txns[i], savepoints[i]);
 }

@@ -516,15 +516,33 @@ static sdb_status delete_all(struct changer *c)
     return SDB_OK;
 }
 
+/* Moves the memory of a few rows to `spare`. Most executions change one row, and need no more. */
+static void keep_spare(struct changer *c, struct rowset *rows)
+{
+    enum { SPARE_BYTES_MAX = 2048 };
+
+    if (rows->counted > SPARE_BYTES_MAX || c->spare.rows || !rows->rows) return;
+    c->writer->eval.run->memory -= rows->counted;
+    rows->counted = 0;
+    rowset_empty(rows);
+    c->spare = *rows;
+    *rows = (struct rowset){0};
+}
+
 /* Those that have to be kept meanwhile. */
 static sdb_status run_kept(struct changer *changer, struct rowlist *returned)
 {
     struct run *run = changer->writer->eval.run;
-    struct rowlist list = {0};
+    struct rowlist list;
     struct rowset last;
     sdb_status status;
 
-    sdb__rowset_init(&list.rows, run, changer->set ? changer->set->width : changer->rows->width);
+    list.rows = changer->spare;
+    list.rest = (struct spool){0};
+    list.at = 0;
+    changer->spare = (struct rowset){0};
+    list.rows.arena.allocator = run->allocator;
+    list.rows.width = changer->set ? changer->set->width : changer->rows->width;
     if (changer->is_joined) {
         sdb__rowset_init(&last, run, changer->rows->width);
         status = run_joined(changer, &last, &list, returned);
@@ -533,6 +551,7 @@ static sdb_status run_kept(struct changer *changer, struct rowlist *returned)
         status = read_rows(changer, &list);
     }
     if (status == SDB_OK) status = run_listed(changer, &list, returned);
+    if (status == SDB_OK) keep_spare(changer, &list.rows);
     sdb__rowlist_done(&list, run);
     return status;
 }
@@ -595,6 +614,7 @@ void sdb__change_done(struct changer *changer)
 {
     if (changer && changer->merge) sdb__merge_each_action(changer->merge, sdb__change_done);
     if (!changer || changer->merge) return;
+    sdb__rowset_done(&changer->spare, changer->writer->eval.run);
     sdb__writer_done(changer->writer);
     sdb__references_done(changer->writer->references);
     sdb__triggers_done(changer->triggers);

@@ -22,6 +22,7 @@ struct changer {
     struct value *old;      /* the row as it was, for them; then its number */
     bool compares_results;  /* VERIFY of only the index, or else the generated columns */
     bool is_joined;         /* FROM or USING: a row may come up several times */
+    struct rowset spare;    /* empty: the memory of the last execution's rows, if that was little */
     struct binding *joined; /* scratch for a row of that join */
     bool is_merge_action;
     bool sorts_by_key;      /* the rows that LIMIT has chosen are changed in key order */

@@ -24,17 +24,27 @@ enum { BATCH_BYTES = 256 * 1024 }; /* of copied texts: more would not stay in th
 
 /* ---- opening and closing ------------------------------------------------------------------ */
 
+static void free_bounds(struct arena_cleanup *cleanup)
+{
+    struct scan_op *s = (struct scan_op *)(void *)((char *)cleanup -
+                                                   offsetof(struct scan_op, cleanup));
+
+    sdb__buffer_done(s->op.eval.texts.allocator, &s->lower);
+    sdb__buffer_done(s->op.eval.texts.allocator, &s->upper);
+}
+
 static void scan_close(struct op *op)
 {
+    enum { KEPT_BOUNDS_MAX = 512 }; /* bytes that stay allocated for the next execution */
     struct scan_op *s = (struct scan_op *)op;
 
     effort_end(&s->effort);
-    sdb_cursor_close(s->cursor);
+    if (s->cursor) sdb_cursor_close(s->cursor);
     s->cursor = NULL;
     s->done = true;
-    scan_free_lower(s, op->eval.run->allocator);
-    sdb__buffer_done(op->eval.run->allocator, &s->upper);
-    sdb__buffer_done(op->eval.run->allocator, &s->target);
+    if (!s->cleanup.run || s->lower.capacity + s->upper.capacity > KEPT_BOUNDS_MAX)
+        free_bounds(&s->cleanup);
+    if (s->target.data) sdb__buffer_done(op->eval.run->allocator, &s->target);
     if (s->head.data) sdb__buffer_done(op->eval.run->allocator, &s->head);
     if (s->later_keys.data) sdb__buffer_done(op->eval.run->allocator, &s->later_keys);
     if (s->generator) sdb__writer_done(s->generator);
@@ -492,6 +502,8 @@ struct op *sdb__op_scan(struct planner *planner, struct source *source, const st
     const struct outlined *outlined;
 
     if (!s) return NULL;
+    s->cleanup.run = free_bounds;
+    sdb__arena_add_cleanup(planner->p->arena, &s->cleanup);
     s->table = table;
     s->name = source->alias ? source->alias : table->name;
     s->path = *path;

@@ -6,6 +6,7 @@
 #ifndef SDB_SQL_SCAN_H
 #define SDB_SQL_SCAN_H
 
+#include "engine/base/arena_cleanup.h"
 #include "sql-lite-frontend/exec/parallel.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 #include "sql-lite-frontend/exec/sieve.h"
@@ -46,7 +47,7 @@ struct scan_op {
     int *parts;                /* by part of the index, the batch's column that has it; -1: none */
     unsigned part_count;       /* up to the last one that is wanted; parts NULL: rows are read */
     struct buffer lower, upper; /* of what stands behind the parts that are skipped */
-    uint8_t rowid_key[ROW_NUMBER_SIZE]; /* the memory of `lower` in a lookup of one rowid */
+    struct arena_cleanup cleanup; /* frees those two with the plan; a twin has none */
     bool has_lower, has_upper;
     size_t equal_size;         /* bytes of the parts that are known; behind them: */
     struct spellings spellings;
@@ -77,12 +78,6 @@ struct scan_op {
     struct effort effort;      /* by rows that were read */
     struct op *feed;           /* of a twin: a range of numbers; with an index, each of them */
 };
-
-static inline void scan_free_lower(struct scan_op *s, const sdb_allocator *allocator)
-{
-    if (s->lower.data == s->rowid_key) s->lower.data = NULL;
-    sdb__buffer_done(allocator, &s->lower);
-}
 
 /* Does it go from the entries of an index to rows by their numbers? */
 static inline bool scan_fetches(const struct scan_op *s)

@@ -111,8 +111,6 @@ static sdb_status open_numbers(struct scan_op *s)
     if (path->equal_count) {
         TRY(bound_value(s, path->equal[0], AFFINITY_INTEGER, &v));
         s->done = !lowest_number(&v, true, &low) || !highest_number(&v, true, &high) || low != high;
-        if (!s->lower.data)
-            s->lower = (struct buffer){.data = s->rowid_key, .capacity = sizeof s->rowid_key};
         return set_number(s, &s->lower, low);
     }
     TRY(find_numbers(s, &low, &high));
@@ -567,7 +565,7 @@ double sdb__scan_estimate(struct run *run, const struct table *table, const stru
     sdb_status status;
 
     ASIDE(status = count_range(&s, &rows));
-    scan_free_lower(&s, run->allocator);
+    sdb__buffer_done(run->allocator, &s.lower);
     sdb__buffer_done(run->allocator, &s.upper);
     sdb__arena_done(&s.op.eval.texts);
     return status == SDB_OK ? (double)rows : -1;
