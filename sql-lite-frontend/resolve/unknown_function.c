@@ -82,14 +82,25 @@ static const char *dialect_equivalent(const char *name)
 
 struct similar_name {
     char typed[SPELLING_WORD_MAX + 2];
+    bool has_character[UINT8_MAX + 1];
     size_t edits; /* a better candidate has fewer */
     const char *best;
 };
 
+/* A lower bound of the distance: each character that the typed name lacks takes an edit. */
+static size_t least_edits(const struct similar_name *s, const char *name)
+{
+    size_t edits = 0;
+
+    for (; *name && edits < s->edits; name++) edits += !s->has_character[(uint8_t)*name];
+    return edits;
+}
+
 static void consider_name(struct similar_name *s, const char *name)
 {
-    const size_t edits = spelling_distance(s->typed, name);
+    size_t edits = least_edits(s, name);
 
+    if (edits < s->edits) edits = spelling_distance(s->typed, name);
     if (!edits || edits >= s->edits || strcmp(name, "raise") == 0) return;
     s->edits = edits;
     s->best = name;
@@ -102,7 +113,10 @@ static const char *similar_function(const struct own_function *own, const char *
     struct similar_name s = {.edits = 1U + (size >= 3) + (size >= 6) + (size >= 12)};
     const struct function *f;
 
-    for (size_t i = 0; i < size; i++) s.typed[i] = (char)ascii_to_lower(name[i]);
+    for (size_t i = 0; i < size; i++) {
+        s.typed[i] = (char)ascii_to_lower(name[i]);
+        s.has_character[(uint8_t)s.typed[i]] = true;
+    }
     for (; own; own = own->next)
         if (!own->removed && !own->own.rows) consider_name(&s, own->own.name);
     for (size_t i = 0; (f = sdb__function_list(i)) != NULL; i++)

@@ -332,6 +332,13 @@ SDB_MUST_USE sdb_status sdb__schema_read(const struct database *databases, sdb_t
                                          unsigned attached, const sdb_allocator *allocator,
                                          const struct schema *before, struct schema **out);
 void sdb__schema_free(struct schema *schema, const sdb_allocator *allocator);
+
+/* Whether the only change among the databases since it was read is that temp has been created. */
+static inline bool schema_lacks_only_temp(const struct schema *schema, sdb_txn *const *txns,
+                                          unsigned attached)
+{
+    return attached == schema->attached + 1 && !schema->paths[DATABASE_TEMP] && txns[DATABASE_TEMP];
+}
 /* Parses the tables of a name; NULL: makes it whole. If that fails it is as it was (I1). */
 SDB_MUST_USE sdb_status sdb__schema_parse(const struct schema *schema, const char *name);
 /* How many keyspaces its entries of a database name. */

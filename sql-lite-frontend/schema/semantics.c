@@ -79,14 +79,26 @@ static int version_of(const void *context, struct token token, struct token next
 /* Spares most tables the tokenizer: a generated column has "AS (", perhaps around a comment. */
 static bool may_have_generated_column(const char *text)
 {
+    const char *line_comment = strstr(text, "--");
+
     for (const char *open = strchr(text, '('); open; open = strchr(open + 1, '(')) {
         const char *end = open;
 
-        while (end > text && ascii_is_space(end[-1])) end--;
-        if (end - text >= 2 && ascii_ncasecmp(end - 2, "as", 2) == 0) return true;
+        for (; end > text && ascii_is_space(end[-1]); end--)
+            if (end[-1] != ' ' && line_comment && line_comment < end) return true;
+        if (end - text >= 2 &&
+            (ascii_ncasecmp(end - 2, "as", 2) == 0 || memcmp(end - 2, "*/", 2) == 0))
+            return true;
     }
-    text = strpbrk(text, "-/");
-    return text && (strstr(text, "--") || strstr(text, "/*"));
+    return false;
+}
+
+/* Spares most indexes the search for calls: their only parenthesis opens the list of columns. */
+static bool may_have_call(const char *text)
+{
+    const char *open = text ? strchr(text, '(') : NULL;
+
+    return open && strchr(open + 1, '(');
 }
 
 typedef int (*token_score_fn)(const void *context, struct token token, struct token next);
@@ -196,6 +208,7 @@ uint8_t sdb__semantics_calls_new_name(const struct entry *entry)
     const bool has_vector_type = entry->text && strcmp(entry->kind, "table") == 0 &&
                                  sdb__embedding_mentions_checked_type(entry->text);
 
+    if (!may_have_call(entry->text)) return has_vector_type ? NEW_NAMES_VECTOR_TYPE : 0;
     return (uint8_t)((has_vector_type ? NEW_NAMES_VECTOR_TYPE : 0) |
                      highest_score(entry->kind, entry->text, is_call_of_new_name, NULL) |
                      highest_score(entry->kind, entry->text, is_call_of_nested_name, NULL) |
@@ -310,6 +323,7 @@ static bool may_measure_geography(const char *kind, const char *text, const char
     const bool has_lists = sdb__dialect_is_standard(table_text, end, false);
     struct token token;
 
+    if (!may_have_call(text)) return false;
     do token = sdb__next_word_in(&table_text, end, has_lists);
     while (token.size && !is_word(token, "geography"));
     return token.size && highest_score(kind, text, is_geo_call, NULL);
@@ -440,7 +454,7 @@ static bool may_use_new_modifiers(const char *kind, const char *text)
 {
     struct definition_text whole;
 
-    if (!text) return false;
+    if (!may_have_call(text)) return false;
     whole.end = text + strlen(text);
     whole.has_lists = sdb__dialect_is_standard(text, whole.end, false);
     return highest_score(kind, text, is_call_with_new_modifier, &whole);
