@@ -223,10 +223,12 @@ typedef struct sdb_options {
      * Memory for the changes of one transaction; default 64 MiB, at least 4 KiB. What is more is
      * spilled into free space of the database file, which is given back when the transaction ends
      * (a crash leaves nothing of it), so a transaction may be of any size. In memory beside it: one
-     * value or a batch of some 100 KiB, deleted ranges, and a few bytes for each KiB spilled. The
-     * file grows by up to twice the transaction's size meanwhile. Snapshots that are opened
-     * while the commit of a spilled transaction is applied wait for it, unless an older one is
-     * open: for that, what it replaces is kept, and spilled if version_bytes requires it.
+     * value or a batch of some 100 KiB, deleted ranges, a few bytes for each KiB spilled, 1.5 bytes
+     * for each spilled key if the transaction reads on, and briefly up to half as much again while
+     * replaced changes are dropped. The file grows by up to twice the transaction's size meanwhile.
+     * Snapshots that are opened while the commit of a spilled transaction is applied wait for it,
+     * unless an older one is open: for that, what it replaces is kept, and spilled if version_bytes
+     * requires it.
      * Without effect for :memory:.
      */
     uint64_t txn_memory_bytes;

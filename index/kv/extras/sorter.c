@@ -114,7 +114,7 @@ static sdb_status write_run(struct sorter *s)
                     "the statement needs more than %llu bytes of temporary space in the database "
                     "file to sort, group or join: process fewer rows, or raise file_bytes",
                     (unsigned long long)s->file_bytes);
-    return sdb__spill_compact(spill, true);
+    return sdb__spill_compact(spill, NULL);
 }
 
 sdb_status sdb__sorter_key(struct sorter *s, sdb_slice key, sdb_slice *out_kept)

@@ -168,8 +168,8 @@ static sdb_status arrive(sdb_cursor *c, const struct kv_op *op, sdb_slice *out_k
         struct buffer position = c->key; /* whoever moves from there may still look at it */
 
         value = op->value;
-        if (c->txn->writes.pager && op->code != OP_MERGE && out_value) {
-            TRY(set_buffer(c, &c->value.copy, value)); /* it may be spilled before the next move */
+        if (op->code != OP_MERGE && out_value) {
+            TRY(set_buffer(c, &c->value.copy, value)); /* the next change may move or spill it */
             value = view(&c->value.copy);
         }
         TRY(set_buffer(c, &c->previous, key));
@@ -282,7 +282,7 @@ static sdb_status seek_own(sdb_cursor *c, const struct bytes *from, bool behind,
 static sdb_status merge_sources(sdb_cursor *c, const struct bytes *from, bool behind,
                                 sdb_slice *out_key, sdb_slice *out_value)
 {
-    const struct write_set *writes = &c->txn->writes;
+    struct write_set *writes = &c->txn->writes;
 
     for (;;) {
         bool has_scan = c->scan_status == SDB_OK, has_op = !lookahead_is_valid(&c->own, writes);

@@ -370,10 +370,9 @@ sdb_status sdb__txn_get(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, sdb
         if (op_is_gone(&op, txn_now_ms(txn))) return SDB_NOTFOUND;
         if (op.code == OP_MERGE)
             TRY(get_merged(txn, keyspace, bytes_of(key), &op.time));
-        else if (txn->writes.pager) /* it may be spilled while it is lent out */
+        else /* it may move or be spilled while it is lent out */
             TRY(sdb__buffer_set(txn->db->allocator, &txn->value.copy, op.value));
-        if (op.code == OP_MERGE || txn->writes.pager) op.value = view(&txn->value.copy);
-        *out_value = slice_of(op.value);
+        *out_value = slice_of(view(&txn->value.copy));
         if (out_expiry) *out_expiry = op.time;
         return SDB_OK;
     }
@@ -624,7 +623,7 @@ static unsigned find_unchanged(const struct write_set *w, uint32_t keyspace,
 
     if (!writes_may_change(w, keyspace) || MUTANT(changed_key_expected)) return (1u << count) - 1;
     if (w->spill || writes_may_cover(w, keyspace)) return 0;
-    for (unsigned i = 0; i < count; i++) hashes[i] = sdb__write_hash(keyspace, keys[i]);
+    for (unsigned i = 0; i < count; i++) hashes[i] = write_hash(keyspace, keys[i]);
     sdb__write_index_expect(&w->index, hashes, count);
     for (unsigned i = 0; i < count; i++)
         if (!sdb__write_index_find(&w->index, keyspace, keys[i], hashes[i])) unchanged |= 1u << i;

@@ -437,7 +437,7 @@ bool sdb__commit_follows(const sdb_db *db, uint64_t base)
 
 uint64_t sdb__txn_written_bytes(const sdb_txn *txn)
 {
-    return txn->writes.bytes;
+    return txn->writes.bytes + txn->writes.dropped_bytes;
 }
 
 bool sdb__txn_has_changed(const sdb_txn *txn)

@@ -13,9 +13,9 @@
  *   what `ranges` come to: disjoint, each with the number of the newest range that it is part of.
  *   I3 extents belong to one run; nothing else refers to them.
  * Costs: in memory some 100 bytes for every 32 KiB spilled, one block a run, and deleted ranges
- *   whole; of runs that were not merged yet, a byte and a half for each operation, and 1 %. In the
- *   file: each operation is written once for each time its run is merged, log16(size / limit) + 1
- *   times in all.
+ *   whole; of runs that were not merged yet or are searched, a byte and a half for each operation,
+ *   and 1 %. In the file: each operation is written once for each time its run is merged,
+ *   log16(size / limit) + 1 times in all, or more if searches pay for it (spill_merge.c).
  * Source: O'Neil et al., The Log-Structured Merge-Tree, 1996; range tombstones cut into disjoint
  *   pieces as in RocksDB.
  * Not here: blocks (spill_run.c), merging (spill_merge.c), looking (spill_find.c).

@@ -10,16 +10,16 @@
  * operations from a number on; they are *forgotten*: passed over when read, dropped when copied.
  *
  *   a run         operations by keyspace, key, sequence number, in *blocks*
- *   a block       an extent of about SPILL_BLOCK bytes (in a run that has not been merged
- *                 SPILL_FRESH, for most keys are looked for there): for each operation its
+ *   a block       an extent of about SPILL_BLOCK bytes (SPILL_FRESH in a run that has not been
+ *                 merged, or if the transaction searches its runs): for each operation its
  *                 sequence number (varint) and the operation (ops.h); an operation too large for
  *                 it has a block of its own, without the number
  *   a fence       bytes > all keys before a block and <= all in it; they and the places of the
  *                 blocks are all that stays in memory
  *
- * Runs are merged SPILL_FAN at a time, so a key is looked for in some tens of them at most. Before
- * the commit all are merged into one that is as the log wants it: deleted ranges, then for each key
- * what counts, without sequence numbers, in blocks of SPILL_LAST bytes.
+ * Runs are merged SPILL_FAN at a time, and sooner once searching them has cost more than a merge.
+ * Before the commit all are merged into one that is as the log wants it: deleted ranges, then for
+ * each key what counts, without sequence numbers, in blocks of SPILL_LAST bytes.
  *
  * One thread at a time.
  */
@@ -54,7 +54,9 @@ struct spill_run {
     struct arena fences;
     uint64_t first_seq, end_seq; /* all in it are >= first and < end */
     unsigned level;     /* how often its operations were merged */
-    struct live_filter *keys; /* of one that never was; NULL: any key may be in it */
+    struct live_filter *keys; /* NULL: any key may be in it */
+    uint64_t op_count, op_bytes;
+    uint64_t read_bytes; /* by searches; a merge passes on those of its oldest run */
     /* the block that was read last */
     size_t loaded;      /* its number + 1; 0: none */
     struct buffer bytes;
@@ -93,6 +95,7 @@ struct spill {
     struct arena bounds;
     struct buffer found;    /* what the last find or seek gave */
     struct buffer target;   /* a key being sought */
+    bool is_searched;       /* a find or seek has asked the runs */
     bool last;              /* runs[0] is the one for the log; nothing else can be asked */
 };
 
@@ -206,11 +209,18 @@ void sdb__spill_heap_done(struct spill_heap *h);
 
 /* ---- spill_merge.c: many runs into one ---------------------------------------------------- */
 
+/* The savepoints of a transaction, as ascending sequence numbers for sdb__spill_forget. */
+struct spill_savepoints {
+    const uint64_t *seqs;
+    size_t count;
+};
+
 /*
- * Merges runs where there are too many. `revives`: what is replaced may count again (there are
- * savepoints), and is kept.
+ * Merges runs where there are too many. A replaced operation is kept if a savepoint lies between it
+ * and its replacement, or if `savepoints` is NULL.
  */
-SDB_MUST_USE sdb_status sdb__spill_compact(struct spill *s, bool revives);
+SDB_MUST_USE sdb_status sdb__spill_compact(struct spill *s,
+                                           const struct spill_savepoints *savepoints);
 /* Merges all into one run, in which keys are found quickly; it will have `count` operations. */
 SDB_MUST_USE sdb_status sdb__spill_unite(struct spill *s, size_t count);
 /* Writes the newest run anew without what was forgotten. On failure it is as it was. */

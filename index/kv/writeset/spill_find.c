@@ -60,6 +60,7 @@ sdb_status sdb__spill_find(struct spill *s, uint32_t keyspace, struct bytes key,
     const uint64_t hash = spill_hash(keyspace, key);
 
     if (!spill_may_have(s, keyspace)) return SDB_END;
+    s->is_searched = true;
     for (size_t i = s->run_count; i--;) {
         struct spill_place place;
         struct spill_entry entry;
@@ -78,12 +79,17 @@ sdb_status sdb__spill_find(struct spill *s, uint32_t keyspace, struct bytes key,
 sdb_status sdb__spill_chain(struct spill *s, uint32_t keyspace, struct bytes key,
                             struct buffer *out_ops)
 {
+    const uint64_t hash = spill_hash(keyspace, key);
+
     out_ops->size = 0;
+    s->is_searched = true;
     for (size_t i = 0; i < s->run_count; i++) {
         struct spill_place place;
         struct spill_entry entry;
-        sdb_status status = sdb__spill_place(s, &s->runs[i], keyspace, key, &place);
+        sdb_status status;
 
+        if (s->runs[i].keys && !sdb__live_ask(s->runs[i].keys, hash)) continue;
+        status = sdb__spill_place(s, &s->runs[i], keyspace, key, &place);
         while (status == SDB_OK &&
                (status = sdb__spill_at(s, &s->runs[i], &place, &entry)) == SDB_OK &&
                is_on(&entry, keyspace, key)) {
@@ -198,6 +204,7 @@ static sdb_status nearest(struct spill *s, uint32_t keyspace, const struct bytes
     struct spill_entry entry;
 
     if (!spill_may_have(s, keyspace)) return SDB_END;
+    s->is_searched = true;
     for (size_t i = 0; i < s->run_count; i++) {
         struct spill_run *run = &s->runs[i];
         sdb_status status = forward ? first_in(s, run, keyspace, *key, behind, &entry)

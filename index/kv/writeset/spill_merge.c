@@ -6,11 +6,17 @@
  *   long as its key is the same: a put or delete replaces all of it, merges, too. (Of more than
  *   HELD_MOST the older ones go: then a merge is tried that no longer counts.)
  * Invariants: I1 operations leave in the order of keyspace, key, number. I2 what is left out can
- *   never count again: it is forgotten or hidden; or it is replaced, and there is no savepoint.
+ *   never count again: it is forgotten; or it is hidden, and there is no savepoint; or it is
+ *   replaced, and no savepoint lies in between.
  * Costs: one block of each run in memory; each operation is copied twice. Not here: blocks.
+ *
+ * A seek reads a block of every run. So the newest runs are also merged as soon as searches have
+ * spent more on all but the oldest of them than the merge will. Such merges at most double the
+ * cost of those searches, and leave runs whose sizes fall geometrically.
  */
 #include "index/kv/writeset/spill.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "engine/base/bytes.h"
@@ -18,6 +24,7 @@
 #include "engine/base/status.h"
 
 enum { HELD_MOST = 4 * 1024 * 1024 }; /* bytes */
+enum { MERGE_COST = 8 }; /* of merging a byte, in bytes that a search reads and lists */
 
 /* An operation that is held back. */
 struct held_op {
@@ -27,7 +34,7 @@ struct held_op {
 
 struct merging {
     struct spill *s;
-    bool revives;
+    const struct spill_savepoints *savepoints; /* NULL: replaced operations are kept */
     struct spill_heap heap;
     struct buffer held; /* operations on one key, one behind the other */
     struct held_op *ops;
@@ -81,18 +88,36 @@ static bool holds_key(const struct merging *m, const struct kv_op *op)
     return compare_place(held.op.keyspace, held.op.key, op->keyspace, op->key) == 0;
 }
 
+/* Whether a rollback may forget the operation numbered `newer`, and leave `older`. */
+static bool may_revive(const struct spill_savepoints *savepoints, uint64_t older, uint64_t newer)
+{
+    size_t low = 0, high;
+
+    if (!savepoints) return true;
+    for (high = savepoints->count; low < high;) {
+        const size_t middle = (low + high) / 2;
+
+        if (savepoints->seqs[middle] <= older)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low < savepoints->count && savepoints->seqs[low] <= newer &&
+           !MUTANT(spill_merge_ignores_savepoints);
+}
+
 /* Takes the operation on top. */
 static sdb_status take(struct merging *m)
 {
     const struct spill_entry *entry = &m->heap.sources[0].entry;
-    bool counts = m->revives ? !sdb__spill_is_forgotten(m->s, entry->seq)
-                             : sdb__spill_counts(m->s, entry);
-    bool same = holds_key(m, &entry->op);
+    bool counts = !m->savepoints || m->savepoints->count
+                      ? !sdb__spill_is_forgotten(m->s, entry->seq) : sdb__spill_counts(m->s, entry);
+    bool same = holds_key(m, &entry->op) && !may_revive(m->savepoints, m->ops[0].seq, entry->seq);
 
     if (!counts) return SDB_OK;
-    if (same && !m->revives && MUTANT(older_spilled_operation_wins)) return SDB_OK;
-    if (same && !m->revives && op_replaces(entry->op.code)) drop_held(m);
-    if (!same || m->revives || m->held.size > HELD_MOST) TRY(let_go(m));
+    if (same && MUTANT(older_spilled_operation_wins)) return SDB_OK;
+    if (same && op_replaces(entry->op.code)) drop_held(m);
+    if (!same || m->held.size > HELD_MOST) TRY(let_go(m));
     TRY(sdb__spill_heap_read(&m->heap, &entry));
     if (entry->size <= SPILL_LAST || !op_replaces(entry->op.code)) return hold(m, entry);
     TRY(let_go(m)); /* too large to be copied; first what came before, while there are savepoints */
@@ -133,41 +158,62 @@ static void replace(struct spill *s, size_t count, const struct spill_run *run)
 }
 
 /* Has one run be in the place of the newest `count`. `finds`: keys will be looked for in it. */
-static sdb_status merge_newest(struct spill *s, size_t count, bool revives, size_t finds)
+static sdb_status merge_newest(struct spill *s, size_t count,
+                               const struct spill_savepoints *savepoints, size_t finds)
 {
-    struct merging m = {.s = s, .revives = revives};
-    unsigned level = s->runs[s->run_count - 1].level;
+    struct merging m = {.s = s, .savepoints = savepoints};
+    const uint64_t read_bytes = s->runs[s->run_count - count].read_bytes;
+    const unsigned level = s->runs[s->run_count - count].level;
     struct spill_run run;
 
     TRY(sdb__spill_run_new(s, &run));
     if (finds) run.keys = sdb__live_new(s->allocator, finds + finds / 2); /* NULL: without */
     m.writer = (struct spill_writer){.s = s, .run = &run, .block_bytes = finds ? SPILL_FRESH : 0};
     TRY(merge(&m, count, &run));
-    run.level = level + 1;
+    run.level = level + (count >= SPILL_FAN || !level);
+    run.read_bytes = read_bytes;
     replace(s, count, &run);
     return SDB_OK;
 }
 
-sdb_status sdb__spill_compact(struct spill *s, bool revives)
+/* How many of the newest runs are to be merged; 0: none. */
+static size_t count_to_merge(const struct spill *s)
 {
-    for (;;) {
-        unsigned level = s->run_count ? s->runs[s->run_count - 1].level : 0;
-        size_t count = 0;
+    uint64_t op_bytes = 0, read_bytes = 0;
+    size_t alike = 0, searched = 0;
 
-        while (count < s->run_count && s->runs[s->run_count - 1 - count].level <= level) count++;
-        if (count < SPILL_FAN) return SDB_OK;
-        TRY(merge_newest(s, count, revives, 0));
+    for (size_t count = 1; count <= s->run_count; count++) {
+        const struct spill_run *run = &s->runs[s->run_count - count];
+
+        if (alike == count - 1 && run->level <= s->runs[s->run_count - 1].level) alike++;
+        op_bytes += run->op_bytes;
+        if (s->is_searched && read_bytes > MERGE_COST * op_bytes) searched = count;
+        read_bytes += run->read_bytes;
     }
+    return alike >= SPILL_FAN && alike > searched ? alike : searched;
+}
+
+sdb_status sdb__spill_compact(struct spill *s, const struct spill_savepoints *savepoints)
+{
+    for (size_t count; (count = count_to_merge(s)) != 0;) {
+        size_t finds = 0;
+
+        assert(count > 1);
+        for (size_t i = s->run_count - count; s->is_searched && i < s->run_count; i++)
+            finds += (size_t)s->runs[i].op_count;
+        TRY(merge_newest(s, count, savepoints, finds));
+    }
+    return SDB_OK;
 }
 
 sdb_status sdb__spill_unite(struct spill *s, size_t count)
 {
-    return s->run_count ? merge_newest(s, s->run_count, true, count + 1) : SDB_OK;
+    return s->run_count ? merge_newest(s, s->run_count, NULL, count + 1) : SDB_OK;
 }
 
 sdb_status sdb__spill_shrink(struct spill *s)
 {
-    struct merging m = {.s = s, .revives = true};
+    struct merging m = {.s = s};
     struct spill_run run;
 
     TRY(sdb__spill_run_new(s, &run));
@@ -207,7 +253,7 @@ static sdb_status write_ranges(struct merging *m)
 
 sdb_status sdb__spill_finish(struct spill *s, struct spill_writer *out_totals)
 {
-    struct merging m = {.s = s};
+    struct merging m = {.s = s, .savepoints = &(struct spill_savepoints){NULL, 0}};
     struct spill_run run;
     sdb_status status;
 

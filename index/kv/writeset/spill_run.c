@@ -143,6 +143,8 @@ sdb_status sdb__spill_write(struct spill_writer *w, const struct spill_entry *en
     if (w->run->keys)
         sdb__live_add(w->run->keys, spill_hash(entry->op.keyspace, entry->op.key));
     w->s->keyspaces |= keyspace_bit(entry->op.keyspace);
+    w->run->op_count++;
+    w->run->op_bytes += entry->size;
     w->ops++;
     w->bytes += entry->size;
     w->merges += entry->op.code == OP_MERGE;
@@ -189,13 +191,13 @@ static sdb_status list(struct spill *s, struct spill_run *run)
     const uint8_t *at = run->bytes.data, *end = at + run->bytes.size;
 
     for (run->ops = 0; at < end; run->ops++) {
-        uint64_t seq;
         struct kv_op op;
 
-        TRY(sdb__mem_reserve(s->allocator, &run->starts, &run->starts_capacity, run->ops + 1,
-                             sizeof *run->starts));
+        if (run->ops == run->starts_capacity)
+            TRY(sdb__mem_reserve(s->allocator, &run->starts, &run->starts_capacity, run->ops + 1,
+                                 sizeof *run->starts));
         run->starts[run->ops] = (uint32_t)(at - run->bytes.data);
-        at += sdb__varint_get(at, end, &seq);
+        while (at < end && *at++ & 0x80) continue; /* the sequence number */
         at += sdb__op_read(at, end, &op);
     }
     return SDB_OK;
@@ -206,6 +208,7 @@ static sdb_status load(struct spill *s, struct spill_run *run, size_t block)
     if (run->loaded == block + 1) return SDB_OK;
     run->loaded = 0;
     TRY(read_block(s, &run->blocks[block], &run->bytes));
+    run->read_bytes += run->bytes.size;
     if (run->blocks[block].lone)
         run->ops = 1;
     else

@@ -35,13 +35,15 @@ static inline bool write_bounds_exclude(const struct write_bounds *bounds, uint3
                                  : node_word_behind(key, sizeof high) > largest->low;
 }
 
-static inline void write_bounds_add(struct write_bounds *bounds, uint32_t keyspace,
+/* Returns true if the key was above the bound, and so is a new one. */
+static inline bool write_bounds_add(struct write_bounds *bounds, uint32_t keyspace,
                                     struct bytes key)
 {
-    if (!write_bounds_exclude(bounds, keyspace, key)) return;
+    if (!write_bounds_exclude(bounds, keyspace, key)) return false;
     bounds->used |= 1u << keyspace % BOUND_GROUPS;
     bounds->largest[keyspace % BOUND_GROUPS] =
         (struct key_prefix){node_word(key), node_word_behind(key, sizeof(uint64_t))};
+    return true;
 }
 
 #endif

@@ -12,11 +12,6 @@ enum { BUCKETS_FIRST = 64, BUCKETS_KEPT = 1024 };
 enum { FOURFOLD_FROM = 16 * 1024, FOURFOLD_TO = 64 * 1024 };
 enum { AHEAD = 16 }; /* buckets, whose entries are asked for before they are moved */
 
-uint32_t sdb__write_hash(uint32_t keyspace, struct bytes key)
-{
-    return (uint32_t)sdb__digest(key.data, key.size, keyspace);
-}
-
 static inline uint8_t mark_of(uint32_t hash)
 {
     return (uint8_t)(1 << (hash >> 29));
@@ -32,9 +27,7 @@ struct write_entry *sdb__write_index_find(const struct write_index *index, uint3
     __builtin_prefetch(&index->buckets[place]); /* what is not there is often added next */
     if (!(index->marks[place] & mark_of(hash))) return NULL;
     e = index->buckets[place];
-    while (e && (e->hash != hash || e->keyspace != keyspace || e->key_size != key.size ||
-                 (key.size && memcmp(e->key, key.data, key.size) != 0)))
-        e = e->chain;
+    while (e && (e->hash != hash || !write_entry_is_for(e, keyspace, key))) e = e->chain;
     return e;
 }
 
@@ -108,7 +101,7 @@ void sdb__write_index_add(struct write_index *index, struct write_entry *entry, 
     entry->keyspace = keyspace;
     entry->hash = hash;
     entry->node = NULL;
-    entry->removed = false;
+    entry->removed = entry->is_visited = false;
     entry->later = index->fresh[keyspace % WRITE_GROUPS];
     index->fresh[keyspace % WRITE_GROUPS] = entry;
     write_index_note(index, keyspace);

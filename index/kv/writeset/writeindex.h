@@ -17,6 +17,8 @@
 #ifndef SDB_INDEX_KV_WRITEINDEX_H
 #define SDB_INDEX_KV_WRITEINDEX_H
 
+#include <string.h>
+
 #include "engine/base/mem.h"
 #include "engine/base/skiplist.h"
 #include "index/kv/writeset/ops.h"
@@ -36,6 +38,7 @@ struct write_entry {
     uint32_t key_size, keyspace;
     uint32_t hash;
     bool removed;
+    bool is_visited; /* only during sdb__writes_revive */
 };
 
 enum { WRITE_GROUPS = 8 };
@@ -51,7 +54,18 @@ struct write_index {
     struct skiplist list;         /* behind each node a struct write_entry * */
 };
 
-uint32_t sdb__write_hash(uint32_t keyspace, struct bytes key);
+static inline uint32_t write_hash(uint32_t keyspace, struct bytes key)
+{
+    return (uint32_t)sdb__digest(key.data, key.size, keyspace);
+}
+
+static inline bool write_entry_is_for(const struct write_entry *entry, uint32_t keyspace,
+                                      struct bytes key)
+{
+    return entry->keyspace == keyspace && entry->key_size == key.size &&
+           (!key.size || memcmp(entry->key, key.data, key.size) == 0);
+}
+
 struct write_entry *sdb__write_index_find(const struct write_index *index, uint32_t keyspace,
                                           struct bytes key, uint32_t hash);
 /* Has what finding the keys with these hashes will look at brought near, side by side. */

@@ -3,12 +3,12 @@
  * writeset.c
  *
  * Idea: operations are encoded once, in the log's form, into chunks; an index leads to the
- * newest one of each key. An operation that a later one replaces is only marked, and unmarked again
- * when a savepoint is rolled back. Puts and deletions wait for the index until somebody asks; if
- * nobody does, a commit applies one after the other, as it does with those of a batch. A large set
- * passes over those on keyspaces that it was never asked for, as the indexes of a table are not.
+ * newest one of each key. An operation that a later one replaces is marked, and unmarked again
+ * when a savepoint is rolled back. Puts and deletions wait for the index until somebody asks,
+ * unless their key was just found there. A large set passes over those on keyspaces that it was
+ * never asked for, as the indexes of a table are not.
  * Should it be after all, the index is made anew, and passes over nothing from then on.
- * Invariants: I1 an operation lies whole in one chunk and does not move. I2 of the operations of an
+ * Invariants: I1 an operation lies whole in one chunk. I2 of the operations of an
  *   indexed key, the newest and what lies below merges is not superseded, and the index leads to
  *   it. I3 an operation that a later
  *   range covers is superseded, and the index does not lead to it. I4 while operations are passed
@@ -16,8 +16,7 @@
  * Costs: a copy of key and value; for an indexed set one look into a table. A range has the entries
  *   be put in order, and removes those in it.
  * Not here: reading (writeset_find.c); spilling (writeset_spill.c); the set of deleted ranges
- *   (writeset_ranges.c); merging superseded operations away (unless they are spilled, they are
- *   logged too).
+ *   (writeset_ranges.c); dropping superseded operations (writeset_compact.c, writeset_settle.c).
  */
 #include "index/kv/writeset/writeset.h"
 
@@ -85,7 +84,12 @@ void sdb__writes_empty(struct write_set *w)
         w->first->used = 0;
     }
     w->last = w->first;
+    if (w->sorted) sdb__mem_free(w->allocator, w->sorted);
+    w->sorted = NULL;
     w->ranges = NULL;
+    w->found = NULL;
+    w->has_replaced = false;
+    w->unordered_bytes = w->compacted_memory = 0;
     w->epoch++;
     w->undo_count = w->range_ops = w->late_count = w->passed_count = 0;
     w->late_keyspaces = w->passed_keyspaces = 0;
@@ -119,7 +123,7 @@ void sdb__writes_reset(struct write_set *w)
     sdb__spill_free(w->spill);
     w->spill = NULL;
     w->count = w->spilled = 0;
-    w->bytes = w->asked_keyspaces = w->range_keyspaces = 0;
+    w->bytes = w->dropped_bytes = w->asked_keyspaces = w->range_keyspaces = 0;
     w->large = w->merges = 0;
     w->bounds.used = w->id_ones = w->id_zeros = 0;
 }
@@ -135,6 +139,7 @@ void sdb__writes_done(struct write_set *w)
     sdb__gaps_clear(&w->gaps);
     sdb__arena_done(&w->nodes);
     sdb__mem_free(w->allocator, w->index.buckets);
+    sdb__mem_free(w->allocator, w->sorted);
     sdb__mem_free(w->allocator, w->undo);
     sdb__mem_free(w->allocator, w->marks);
     *w = (struct write_set){.allocator = w->allocator};
@@ -145,19 +150,25 @@ static inline bool has_room(const struct write_set *w, size_t size)
     return w->last && w->last->capacity - w->last->used >= size;
 }
 
-/* Makes sure that the last chunk has `size` bytes left; spills the others if they are too many. */
+static bool must_spill(const struct write_set *w, size_t size)
+{
+    return w->pager && w->count > w->spilled && sdb__writes_memory(w) + size > w->limit_bytes;
+}
+
+/* Makes sure that the last chunk has `size` bytes left. May compact or spill the set first. */
 static sdb_status make_room(struct write_set *w, size_t size)
 {
-    size_t capacity = w->last ? w->last->capacity * 2 : CHUNK_FIRST;
     struct write_chunk *chunk;
+    size_t capacity;
 
     if (has_room(w, size) && (w->last->capacity != CHUNK_HUGE || w->count % OPS_PER_CHECK))
         return SDB_OK;
-    if (w->pager && w->count > w->spilled && sdb__writes_memory(w) + size > w->limit_bytes) {
-        TRY(sdb__writes_spill(w));
-        return make_room(w, size);
-    }
+    if (w->indexed &&
+        (must_spill(w, size) || sdb__writes_compaction_is_due(w, sdb__writes_memory(w))))
+        TRY(sdb__writes_compact(w));
+    if (must_spill(w, size)) TRY(sdb__writes_spill(w));
     if (has_room(w, size)) return SDB_OK;
+    capacity = w->last ? w->last->capacity * 2 : CHUNK_FIRST;
     if (capacity > CHUNK_MOST) capacity = CHUNK_MOST;
     if (w->indexed && size >= HUGE_OP_MIN && w->chunk_bytes >= CHUNK_HUGE / 2 &&
         w->limit_bytes / HUGE_SHARE >= CHUNK_HUGE)
@@ -179,11 +190,8 @@ static sdb_status make_room(struct write_set *w, size_t size)
 struct kv_op sdb__writes_op(const uint8_t *at)
 {
     struct kv_op op = {0};
-    size_t size = sdb__op_read(at, at + OP_HEAD_MOST + SDB_KEY_MAX + OP_TIMED_HEAD +
-                                                (size_t)SDB_VALUE_MAX, &op);
 
-    assert(size);
-    (void)size;
+    writes_read_op(at, &op);
     return op;
 }
 
@@ -195,16 +203,20 @@ struct index_place {
     struct write_link *below; /* where a merge that finds something remembers it */
 };
 
-/* Memory for what the index will need, so that nothing can fail once the operation is written. */
-static sdb_status prepare_index(struct write_set *w, const struct kv_op *op,
-                                struct index_place *place)
+/*
+ * Memory for what the index will need, so that nothing can fail once the operation is written.
+ * `entry` is that of its key, or NULL to look it up.
+ */
+static inline __attribute__((always_inline)) sdb_status
+prepare_index(struct write_set *w, const struct kv_op *op, struct write_entry *entry,
+              struct index_place *place)
 {
-    struct write_entry *entry;
-
-    place->hash = sdb__write_hash(op->keyspace, op->key);
-    entry = sdb__write_index_find(&w->index, op->keyspace, op->key, place->hash);
+    if (!entry) {
+        place->hash = write_hash(op->keyspace, op->key);
+        entry = sdb__write_index_find(&w->index, op->keyspace, op->key, place->hash);
+    }
     place->below = NULL;
-    if (w->mark_count)
+    if (w->mark_count && w->undo_count == w->undo_capacity)
         TRY(sdb__mem_reserve(w->allocator, &w->undo, &w->undo_capacity, w->undo_count + 1,
                              sizeof *w->undo));
     place->is_new = !entry;
@@ -231,23 +243,29 @@ static void set_superseded(const struct write_link *link, bool superseded)
         *link->at = (uint8_t)(superseded ? *link->at | OP_SUPERSEDED : *link->at & ~OP_SUPERSEDED);
 }
 
-/* Lets the index lead to the operation at `at`. */
-static void set_index(struct write_set *w, struct index_place *place, uint8_t *at)
+/* Lets the index lead to the operation at `at`, which ends at `end`. */
+static inline __attribute__((always_inline)) void
+set_index(struct write_set *w, const struct index_place *place, const struct kv_op *op, uint8_t *at,
+          const uint8_t *end)
 {
     struct write_entry *entry = place->entry;
     struct write_link *link = &entry->link;
 
     if (w->mark_count) w->undo[w->undo_count++] = (struct write_undo){entry, *link, false};
     if (place->is_new) {
-        struct kv_op op = sdb__writes_op(at);
+        const size_t head = (*at & ~OP_SUPERSEDED) == OP_TIMED ? OP_TIMED_HEAD : 0;
+        const uint8_t *key = end - op->value.size - head - op->key.size;
 
-        sdb__write_index_add(&w->index, entry, op.keyspace, op.key, place->hash);
+        sdb__write_index_add(&w->index, entry, op->keyspace, (struct bytes){key, op->key.size},
+                             place->hash);
     } else if (place->below == link->before) { /* it replaces only the last operation */
         *link->at |= OP_SUPERSEDED;
+        w->has_replaced = true;
     } else if (place->below) {
         *place->below = *link;
     } else {
         set_superseded(link, true);
+        w->has_replaced = true;
     }
     *link = (struct write_link){at, place->below};
 }
@@ -305,8 +323,8 @@ static sdb_status index_late(struct write_set *w)
 
     while (w->late_count) {
         uint8_t *at = w->late->data + w->late_at;
-        struct index_place place;
-        struct kv_op op = {0};
+        struct index_place place = {0};
+        struct kv_op op;
         size_t size;
 
         if (w->late_at == w->late->used) {
@@ -317,8 +335,8 @@ static sdb_status index_late(struct write_set *w)
         size = sdb__op_read(at, w->late->data + w->late->used, &op);
         know_marks(w, w->count - w->late_count);
         if (wanted & keyspace_bit(op.keyspace)) {
-            TRY(prepare_index(w, &op, &place));
-            set_index(w, &place, at);
+            TRY(prepare_index(w, &op, NULL, &place));
+            set_index(w, &place, &op, at, at + size);
         } else {
             w->passed_keyspaces |= keyspace_bit(op.keyspace);
             w->passed_count++;
@@ -327,6 +345,7 @@ static sdb_status index_late(struct write_set *w)
         w->late_count--;
     }
     w->late_keyspaces = 0;
+    if (!w->passed_keyspaces) w->unordered_bytes = 0;
     know_marks(w, w->count);
     return SDB_OK;
 }
@@ -351,6 +370,8 @@ static void unindex(struct write_set *w)
     sdb__arena_reset(&w->nodes);
     w->index.keyspaces = w->late_keyspaces = keyspaces;
     w->ranges = NULL;
+    w->found = NULL;
+    w->unordered_bytes = w->chunk_bytes;
     w->epoch++;
     w->asked_keyspaces = UINT64_MAX;
     w->passed_keyspaces = 0;
@@ -367,6 +388,11 @@ static sdb_status index_all(struct write_set *w, uint64_t keyspaces)
     return index_late(w);
 }
 
+sdb_status sdb__writes_index_all(struct write_set *w)
+{
+    return index_all(w, UINT64_MAX);
+}
+
 sdb_status sdb__writes_ready(struct write_set *w, uint32_t keyspace)
 {
     w->asked_keyspaces |= keyspace_bit(keyspace);
@@ -377,6 +403,16 @@ sdb_status sdb__writes_ready(struct write_set *w, uint32_t keyspace)
 static bool may_wait(const struct write_set *w, const struct kv_op *op)
 {
     return (op->code == OP_PUT || op->code == OP_DEL) && !w->merges && !w->range_ops;
+}
+
+/* The entry that the last read has found, if the operation replaces it and none is waiting. */
+static struct write_entry *found_entry(const struct write_set *w, const struct kv_op *op)
+{
+    struct write_entry *entry = w->found;
+
+    return entry && !w->late_count && op_replaces(op->code) &&
+                   (!entry->removed || MUTANT(write_reuses_removed_entry)) &&
+                   write_entry_is_for(entry, op->keyspace, op->key) ? entry : NULL;
 }
 
 /* The operation at `at`, the newest, is to be indexed later. */
@@ -392,16 +428,21 @@ static void wait_at(struct write_set *w, uint32_t keyspace, const uint8_t *at)
 static __attribute__((noinline)) sdb_status add_op(struct write_set *w, const struct kv_op *op,
                                                    bool is_large, size_t size)
 {
-    bool waits = w->indexed && may_wait(w, op);
     struct index_place place = {0};
+    bool waits = false;
     uint8_t *at;
 
-    if (w->indexed && (op->code != OP_DEL || !MUTANT(write_bound_misses_delete)))
-        write_bounds_add(&w->bounds, op->keyspace, op->key);
+    assert(!w->sorted);
     if (!has_room(w, size) || w->count % OPS_PER_CHECK == 0) TRY(make_room(w, size));
-    if (w->indexed && !waits) {
-        TRY(index_all(w, UINT64_MAX));
-        TRY(prepare_index(w, op, &place));
+    if (w->indexed) {
+        struct write_entry *entry = found_entry(w, op);
+        const bool is_new = !entry && (op->code != OP_DEL || !MUTANT(write_bound_misses_delete)) &&
+                            write_bounds_add(&w->bounds, op->keyspace, op->key);
+
+        waits = !entry && may_wait(w, op);
+        if (!entry && !waits) TRY(index_all(w, UINT64_MAX));
+        if (!waits) TRY(prepare_index(w, op, entry, &place));
+        if (waits && !is_new) w->unordered_bytes += size;
     }
     at = write_op(w, op);
     if (w->gaps && op->code != OP_DEL && !MUTANT(put_leaves_gap))
@@ -411,7 +452,7 @@ static __attribute__((noinline)) sdb_status add_op(struct write_set *w, const st
     if (waits)
         wait_at(w, op->keyspace, at);
     else if (w->indexed)
-        set_index(w, &place, at);
+        set_index(w, &place, op, at, w->last->data + w->last->used);
     return SDB_OK;
 }
 
@@ -454,6 +495,7 @@ static void hide_entries(struct write_set *w, uint32_t keyspace, struct bytes lo
         struct write_entry *entry = write_entry_of(node);
 
         set_superseded(&entry->link, true);
+        w->has_replaced = true;
         if (w->mark_count) w->undo[w->undo_count++] = (struct write_undo){entry, entry->link, true};
         sdb__write_index_remove(&w->index, entry);
     }
@@ -494,12 +536,13 @@ sdb_status sdb__writes_add_range(struct write_set *w, uint32_t keyspace, struct 
 
 sdb_status sdb__writes_mark(struct write_set *w, uint64_t *out_serial)
 {
-    TRY(sdb__mem_reserve(w->allocator, &w->marks, &w->mark_capacity, w->mark_count + 1,
-                         sizeof *w->marks));
+    if (w->mark_count == w->mark_capacity)
+        TRY(sdb__mem_reserve(w->allocator, &w->marks, &w->mark_capacity, w->mark_count + 1,
+                             sizeof *w->marks));
     w->marks[w->mark_count++] = (struct write_mark){
         .serial = ++w->serial, .chunk = w->last, .used = w->last ? w->last->used : 0,
         .undo_count = w->undo_count, .count = w->count, .bytes = w->bytes, .large = w->large,
-        .range_ops = w->range_ops, .merges = w->merges};
+        .dropped_bytes = w->dropped_bytes, .range_ops = w->range_ops, .merges = w->merges};
     know_marks(w, w->count - w->late_count);
     *out_serial = w->serial;
     return SDB_OK;
@@ -587,6 +630,7 @@ sdb_status sdb__writes_rollback(struct write_set *w, uint64_t serial)
     }
     w->count = mark.count;
     w->bytes = mark.bytes;
+    w->dropped_bytes = mark.dropped_bytes;
     w->large = mark.large;
     w->merges = mark.merges;
     if (w->marks_known > at) w->marks_known = at;

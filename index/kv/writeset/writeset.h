@@ -15,9 +15,15 @@
  *
  * A merge does not replace what is there: the operations of a key that count are its newest one
  * and, below each merge, the one before it.
+ *
+ * Any addition may move the operations in memory: a set that is indexed drops the replaced ones as
+ * it grows (writeset_compact.c), and before it is committed (writeset_settle.c).
  */
 #ifndef SDB_INDEX_KV_WRITESET_H
 #define SDB_INDEX_KV_WRITESET_H
+
+#include <assert.h>
+#include <sdb/kv.h>
 
 #include "engine/base/mem.h"
 #include "index/kv/writeset/gaps.h"
@@ -56,7 +62,7 @@ struct write_mark {
     struct write_chunk *chunk;
     uint64_t seq; /* not 0: what it stands behind was spilled, up to before this number */
     size_t used, undo_count, count;
-    uint64_t bytes;
+    uint64_t bytes, dropped_bytes;
     size_t large, range_ops, merges;
 };
 
@@ -67,6 +73,7 @@ struct write_set {
     const sdb_allocator *allocator;
     bool indexed;
     bool merge_subsumes; /* the merge being added replaces one that is the last on its key */
+    bool has_replaced;   /* some operation in memory may be superseded */
     struct write_chunk *first, *last;
     size_t count;   /* operations */
     size_t chunks;
@@ -86,6 +93,8 @@ struct write_set {
     uint64_t asked_keyspaces;  /* bits likewise: the set was asked for keys of it */
     uint64_t passed_keyspaces; /* operations on it before the late ones are not in the index */
     size_t passed_count;       /* how many those are, at most */
+    uint64_t unordered_bytes;  /* about: of the late and passed ones that may repeat a key */
+    struct write_entry *found; /* by the last sdb__writes_find; may be NULL or removed */
     struct arena nodes;
     struct write_undo *undo; /* only kept while there is a savepoint */
     size_t undo_count, undo_capacity;
@@ -95,6 +104,10 @@ struct write_set {
     uint64_t serial;
     uint64_t epoch;    /* changes with the operations and with the memory that holds them */
     struct gaps *gaps; /* ranges that the transaction sees empty; cursors add them */
+    uint64_t compacted_memory; /* sdb__writes_memory after the last sdb__writes_compact */
+    uint64_t dropped_bytes;    /* of operations that it has dropped; not in `bytes` */
+    struct placed *sorted;     /* as of sdb__writes_sort, if settling has left such a list */
+    size_t sorted_count;
     /* spilling */
     struct pager *pager; /* NULL: all stays in memory */
     _Atomic uint64_t *spilled_bytes; /* the database's counter */
@@ -141,6 +154,8 @@ SDB_MUST_USE sdb_status sdb__writes_add_range(struct write_set *w, uint32_t keys
  * it, but for a seek. SDB_NOMEM: it lacks some still.
  */
 SDB_MUST_USE sdb_status sdb__writes_ready(struct write_set *w, uint32_t keyspace);
+/* The same for all keyspaces. */
+SDB_MUST_USE sdb_status sdb__writes_index_all(struct write_set *w);
 /* True if no operation can affect this key or a larger one. Needs no sdb__writes_ready. */
 bool sdb__writes_end_before(struct write_set *w, uint32_t keyspace, struct bytes key);
 /*
@@ -156,7 +171,7 @@ const struct write_range *sdb__writes_covering(const struct write_set *w, uint32
  * SDB_END: none (or not indexed). What operations these and the following calls give is borrowed
  * until the next of them.
  */
-SDB_MUST_USE sdb_status sdb__writes_find(const struct write_set *w, uint32_t keyspace,
+SDB_MUST_USE sdb_status sdb__writes_find(struct write_set *w, uint32_t keyspace,
                                          struct bytes key, struct kv_op *out_op);
 /*
  * What counts of a key and is in memory, newest first; NULL: nothing (a deleted range does not come
@@ -165,6 +180,14 @@ SDB_MUST_USE sdb_status sdb__writes_find(const struct write_set *w, uint32_t key
 const struct write_link *sdb__writes_chain(const struct write_set *w, uint32_t keyspace,
                                            struct bytes key);
 /* The operation at a link's place. */
+static inline void writes_read_op(const uint8_t *at, struct kv_op *out_op)
+{
+    const size_t size_max = OP_HEAD_MOST + SDB_KEY_MAX + OP_TIMED_HEAD + (size_t)SDB_VALUE_MAX;
+    const size_t size = sdb__op_read(at, at + size_max, out_op);
+
+    assert(size);
+    (void)size;
+}
 struct kv_op sdb__writes_op(const uint8_t *at);
 
 /*
@@ -192,7 +215,7 @@ SDB_MUST_USE sdb_status sdb__lookahead_seek(struct write_lookahead *next, struct
                                             bool backward, struct kv_op *out_op);
 /* The operation of a valid lookahead that has an entry. */
 SDB_MUST_USE sdb_status sdb__lookahead_op(const struct write_lookahead *next,
-                                          const struct write_set *w, uint32_t keyspace,
+                                          struct write_set *w, uint32_t keyspace,
                                           struct kv_op *out_op);
 /* Moves past the entry if that needs no search; otherwise the lookahead becomes invalid. */
 static inline void lookahead_pass(struct write_lookahead *next, bool backward)
@@ -242,6 +265,48 @@ void sdb__write_ranges_add(struct write_set *w, const struct kv_op *op);
 /* Takes back the last range that was added. */
 void sdb__write_ranges_undo(struct write_set *w);
 
+/* ---- writeset_compact.c ------------------------------------------------------------------- */
+
+/* The superseded operations that a rollback to a savepoint would bring back. */
+struct revived_ops {
+    uint8_t **ops;
+    size_t count, capacity;
+};
+
+/*
+ * Clears their OP_SUPERSEDED, so that the operations which still have it can be dropped. The index
+ * must not be used until sdb__writes_revive_done, which is needed after a failure too. If the
+ * chunks have been freed since, set `count` to 0 first.
+ */
+SDB_MUST_USE sdb_status sdb__writes_revive(struct write_set *w, struct revived_ops *out_revived);
+void sdb__writes_revive_done(const struct write_set *w, struct revived_ops *revived);
+/* Whether an indexed set that takes `memory` bytes has grown enough to be compacted again. */
+bool sdb__writes_compaction_is_due(const struct write_set *w, uint64_t memory);
+/*
+ * Drops the operations that neither count nor may be brought back, if that halves the set.
+ * SDB_NOMEM: it has dropped none.
+ */
+SDB_MUST_USE sdb_status sdb__writes_compact(struct write_set *w);
+
+/* ---- writeset_settle.c -------------------------------------------------------------------- */
+
+/*
+ * Makes a set ready to be committed. An indexed or spilled set drops what was replaced, and
+ * `count`, `bytes`, `large`, `merges` and `range_ops` describe what is left. If a part was
+ * spilled, all of it is, in the form of the log and in the order of its keys. Nothing may be added
+ * or asked any more. On failure it can only be reset.
+ */
+SDB_MUST_USE sdb_status sdb__writes_settle(struct write_set *w);
+/* Whether the operations in memory are puts whose keys rise, as those of new rows do. */
+enum write_order { WRITES_UNORDERED, WRITES_RISING, WRITES_RISING_WITH_REPEATS };
+enum write_order sdb__writes_order(const struct write_set *w);
+/*
+ * Lists the operations in memory that are on a key and not superseded, in the order of their keys.
+ * The caller frees the list. NULL: there is no memory, or the set has an operation that is neither
+ * on a key nor on a range.
+ */
+struct placed *sdb__writes_sort(const struct write_set *w, size_t *out_count);
+
 /* ---- writeset_spill.c --------------------------------------------------------------------- */
 
 /* Bytes of memory that the set takes, and would take while it is spilled. */
@@ -250,12 +315,8 @@ uint64_t sdb__writes_memory(const struct write_set *w);
 SDB_MUST_USE sdb_status sdb__writes_spill(struct write_set *w);
 /* Empties chunks and index. */
 void sdb__writes_empty(struct write_set *w);
-/*
- * Makes a set ready to be committed: if a part was spilled, all of it is, in the form of the log
- * and in the order of its keys, with `count`, `bytes`, `large`, `merges` and `range_ops` of what is
- * left. Nothing may be added or asked any more. On failure it can only be reset.
- */
-SDB_MUST_USE sdb_status sdb__writes_settle(struct write_set *w);
+/* sdb__writes_settle for a set that has spilled. */
+SDB_MUST_USE sdb_status sdb__writes_settle_spilled(struct write_set *w);
 
 /* The operations of a settled set, piece by piece, as the log has them. Zero-initialise, set w. */
 struct write_walk {

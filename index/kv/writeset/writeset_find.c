@@ -39,14 +39,22 @@ bool sdb__writes_covers(const struct write_set *w, uint32_t keyspace, struct byt
     return true;
 }
 
-sdb_status sdb__writes_find(const struct write_set *w, uint32_t keyspace, struct bytes key,
+static inline struct write_entry *find_entry(const struct write_set *w, uint32_t keyspace,
+                                             struct bytes key)
+{
+    assert(!writes_are_late(w, keyspace));
+    if (!write_index_may_have(&w->index, keyspace)) return NULL;
+    return sdb__write_index_find(&w->index, keyspace, key, write_hash(keyspace, key));
+}
+
+sdb_status sdb__writes_find(struct write_set *w, uint32_t keyspace, struct bytes key,
                             struct kv_op *out_op)
 {
-    const struct write_link *link = sdb__writes_chain(w, keyspace, key);
     struct write_range range;
 
-    if (link) {
-        *out_op = sdb__writes_op(link->at);
+    w->found = find_entry(w, keyspace, key);
+    if (w->found) {
+        writes_read_op(w->found->link.at, out_op);
         return SDB_OK;
     }
     if (w->spill && w->indexed && !(w->range_ops && sdb__writes_covering(w, keyspace, key))) {
@@ -62,11 +70,8 @@ sdb_status sdb__writes_find(const struct write_set *w, uint32_t keyspace, struct
 const struct write_link *sdb__writes_chain(const struct write_set *w, uint32_t keyspace,
                                            struct bytes key)
 {
-    struct write_entry *entry = NULL;
+    const struct write_entry *entry = find_entry(w, keyspace, key);
 
-    assert(!writes_are_late(w, keyspace));
-    if (write_index_may_have(&w->index, keyspace))
-        entry = sdb__write_index_find(&w->index, keyspace, key, sdb__write_hash(keyspace, key));
     return entry ? &entry->link : NULL;
 }
 
@@ -174,7 +179,7 @@ sdb_status sdb__lookahead_seek(struct write_lookahead *next, struct write_set *w
     return SDB_OK;
 }
 
-sdb_status sdb__lookahead_op(const struct write_lookahead *next, const struct write_set *w,
+sdb_status sdb__lookahead_op(const struct write_lookahead *next, struct write_set *w,
                              uint32_t keyspace, struct kv_op *out_op)
 {
     if (!next->node) return sdb__writes_find(w, keyspace, next->key, out_op);

@@ -65,7 +65,7 @@ sdb_status sdb__write_ranges_reserve(struct write_set *w)
     if (!w->ranges) {
         w->ranges = sdb__arena_alloc(&w->nodes, sizeof *w->ranges);
         if (!w->ranges) return SDB_NOMEM;
-        *w->ranges = (struct write_ranges){.list = {.random = (uint64_t)(uintptr_t)w}};
+        *w->ranges = (struct write_ranges){.list = {.random = ~w->index.list.random}};
     }
     if (w->ranges->spare) return SDB_OK;
     height = sdb__skip_height(&w->ranges->list);

@@ -37,7 +37,7 @@ static size_t list(const struct write_set *w, struct placed *placed)
             struct kv_op op;
             size_t step = sdb__op_read(at, end, &op);
 
-            if (op_is_keyed(op.code) && (!op.superseded || w->mark_count))
+            if (op_is_keyed(op.code) && !op.superseded)
                 placed[count++] = sdb__placed_make(&op, at, step, (uint32_t)rank);
             at += step;
         }
@@ -72,18 +72,12 @@ static bool is_replaced(const struct write_set *w, const struct placed *p, size_
     return op_replaces(next.code);
 }
 
-/* Writes an operation as one that is not superseded; whether it counts will be found out anew. */
 static sdb_status write_placed(struct spill_writer *writer, const struct placed *p, uint64_t seq)
 {
     struct spill_entry entry = {.at = p->at, .size = p->size, .seq = seq};
-    uint8_t *at = (uint8_t *)(uintptr_t)p->at, code = *at;
-    sdb_status status;
 
-    *at = (uint8_t)(code & ~OP_SUPERSEDED);
-    (void)sdb__op_read(at, at + p->size, &entry.op);
-    status = sdb__spill_write(writer, &entry);
-    *at = code;
-    return status;
+    (void)sdb__op_read(p->at, p->at + p->size, &entry.op);
+    return sdb__spill_write(writer, &entry);
 }
 
 /* Writes the operations on keys as a run, and adds that to the others. */
@@ -136,8 +130,22 @@ static sdb_status add_ranges(struct write_set *w)
     return SDB_OK;
 }
 
+/* Merges runs where there are too many. All savepoints are sequence numbers by now. */
+static sdb_status merge_runs(struct write_set *w)
+{
+    uint64_t *seqs = sdb__mem_alloc(w->allocator, (w->mark_count + 1) * sizeof *seqs);
+    sdb_status status;
+
+    if (!seqs) return SDB_NOMEM;
+    for (size_t i = 0; i < w->mark_count; i++) seqs[i] = w->marks[i].seq;
+    status = sdb__spill_compact(w->spill, &(struct spill_savepoints){seqs, w->mark_count});
+    sdb__mem_free(w->allocator, seqs);
+    return status;
+}
+
 sdb_status sdb__writes_spill(struct write_set *w)
 {
+    struct revived_ops revived;
     size_t ranges, runs;
     struct spill *s;
     sdb_status status;
@@ -146,7 +154,10 @@ sdb_status sdb__writes_spill(struct write_set *w)
     s = w->spill;
     ranges = s->range_count;
     runs = s->run_count;
-    TRY(write_run(w));
+    status = sdb__writes_revive(w, &revived);
+    if (status == SDB_OK) status = write_run(w);
+    sdb__writes_revive_done(w, &revived);
+    TRY(status);
     status = add_ranges(w);
     if (status != SDB_OK) {
         sdb__spill_ranges_cut(s, ranges);
@@ -163,14 +174,14 @@ sdb_status sdb__writes_spill(struct write_set *w)
     s->next_seq += w->count - w->spilled;
     w->spilled = w->count;
     sdb__writes_empty(w);
-    return sdb__spill_compact(s, w->mark_count > 0);
+    return merge_runs(w);
 }
 
-sdb_status sdb__writes_settle(struct write_set *w)
+sdb_status sdb__writes_settle_spilled(struct write_set *w)
 {
     struct spill_writer totals;
 
-    if (!w->spill || w->spill->last) return SDB_OK; /* a commit may be repeated */
+    if (w->spill->last) return SDB_OK; /* a commit may be repeated */
     w->mark_count = 0;
     if (w->count > w->spilled) TRY(sdb__writes_spill(w));
     sdb__writes_empty(w);

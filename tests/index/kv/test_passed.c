@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * test_passed.c: a large transaction does not index what it writes into keyspaces that it never
- * reads, and sees all of it if it does after all.
+ * reads, and sees all of it if it does after all. Indexed or not, what it replaces is dropped.
  */
 #include <stdio.h>
 
@@ -311,10 +311,220 @@ START_TEST(an_index_that_finds_no_memory_can_be_rolled_back)
 }
 END_TEST
 
+/* ---- replaced operations ------------------------------------------------------------------ */
+
+enum { PUT_BYTES = 4 + 4 + sizeof(unsigned) }; /* head, key, value */
+
+static void commit_and_expect_logged(sdb_txn *txn, unsigned puts)
+{
+    const uint64_t before = kv_stats(db).log_body_bytes;
+
+    OK(sdb_txn_commit(txn));
+    ck_assert_uint_eq(kv_stats(db).log_body_bytes - before, BODY_HEAD + puts * PUT_BYTES);
+    commit_and_close(kv_begin(db, SDB_TXN_WRITE));
+}
+
+/* With or without reads, a savepoint around all, and one for each statement. */
+START_TEST(rewritten_keys_take_bounded_memory)
+{
+    const bool reads = _i & 1, has_outer = _i & 2, has_inner = _i & 4;
+    const unsigned puts = 20 * KEYS;
+    uint64_t outer, inner;
+    sdb_txn *txn;
+
+    open_with(256 * KIB);
+    txn = kv_begin(db, SDB_TXN_WRITE);
+    if (has_outer) OK(sdb_savepoint_set(txn, &outer));
+    for (unsigned i = 0; i < puts; i++) {
+        if (has_inner) MUST(sdb_savepoint_set(txn, &inner));
+        if (reads) expect(txn, READ, i * 7 % KEYS);
+        put(txn, READ, i * 7 % KEYS);
+        if (has_inner) sdb__savepoint_release(txn, inner);
+    }
+    ck_assert_uint_eq(kv_stats(db).spilled_bytes, 0);
+    ck_assert_uint_lt(txn->writes.count, 5 * KEYS);
+    ck_assert_uint_eq(sdb__txn_written_bytes(txn), puts * PUT_BYTES);
+    commit_and_expect_logged(txn, KEYS);
+}
+END_TEST
+
+/* A small set is indexed for that, and a large one sorted. */
+START_TEST(a_key_that_is_never_read_is_logged_once)
+{
+    const unsigned count = _i ? KEYS : KEYS / 3;
+    sdb_txn *txn;
+
+    open_with(0);
+    txn = kv_begin(db, SDB_TXN_WRITE);
+    for (unsigned i = 0; i < KEYSPACES * count; i++) put(txn, (int)(i % 2), i / 2);
+    put(txn, UNREAD, 1);
+    put(txn, UNREAD, 1);
+    commit_and_expect_logged(txn, KEYSPACES * count);
+}
+END_TEST
+
+START_TEST(a_batch_logs_all_its_changes)
+{
+    sdb_txn *txn;
+
+    open_with(0);
+    txn = kv_begin(db, SDB_TXN_BATCH);
+    for (unsigned i = 0; i < KEYS; i++) put(txn, READ, 1);
+    commit_and_expect_logged(txn, KEYS);
+}
+END_TEST
+
+static void rewrite(sdb_txn *txn, unsigned keys, unsigned rounds)
+{
+    for (unsigned i = 0; i < keys * rounds; i++) put(txn, READ, i % keys);
+}
+
+START_TEST(compaction_keeps_what_savepoints_need_even_without_memory)
+{
+    enum { FEW = 20 };
+    static struct model saved[2];
+    sdb_status status = SDB_NOMEM;
+    uint64_t marks[2];
+    long left;
+
+    for (left = 0; status == SDB_NOMEM; left++) {
+        sdb_txn *txn;
+
+        open_with(0);
+        txn = kv_begin(db, SDB_TXN_WRITE);
+        for (unsigned i = 0; i < 2; i++) {
+            rewrite(txn, FEW, 4);
+            saved[i] = model;
+            OK(sdb_savepoint_set(txn, &marks[i]));
+        }
+        rewrite(txn, FEW, 4);
+        OK(sdb_del_range(txn, keyspaces[READ], &(sdb_range){.prefix = TEXT("0003")}));
+        model.values[READ][3] = 0;
+        ledger.left = left;
+        status = sdb__writes_compact(&txn->writes);
+        ledger.left = -1;
+        ck_assert_uint_eq(txn->writes.count, status == SDB_OK ? 3 * FEW : 12 * FEW + 1);
+        for (unsigned i = 2; i--;) {
+            for (unsigned k = 0; k < FEW; k++) expect(txn, READ, k);
+            OK(sdb_savepoint_rollback(txn, marks[i]));
+            model = saved[i];
+            ck_assert_uint_eq(sdb__txn_written_bytes(txn), (i + 1) * 4 * FEW * PUT_BYTES);
+        }
+        commit_and_expect_logged(txn, FEW);
+    }
+    OK(status);
+    ck_assert_int_gt(left, 3);
+}
+END_TEST
+
+START_TEST(a_put_does_not_reuse_an_entry_that_was_rolled_back)
+{
+    uint64_t mark;
+    sdb_txn *txn;
+
+    open_with(0);
+    txn = kv_begin(db, SDB_TXN_WRITE);
+    OK(sdb_savepoint_set(txn, &mark));
+    put(txn, READ, 1);
+    expect(txn, READ, 1);
+    OK(sdb_savepoint_rollback(txn, mark));
+    put(txn, READ, 1);
+    expect(txn, READ, 1);
+    commit_and_expect_logged(txn, 1);
+}
+END_TEST
+
+/* The slices that a put is given may be the transaction's own, also in memory. */
+START_TEST(borrowed_slices_can_be_put_while_the_set_is_compacted)
+{
+    static uint8_t large[50000];
+    sdb_slice key = TEXT("k"), value = {large, sizeof large};
+    sdb_keyspace *keyspace;
+    sdb_cursor *cursor;
+    sdb_txn *txn;
+
+    OK(sdb_open(":memory:", NULL, &db));
+    keyspace = kv_keyspace(db, "a");
+    txn = kv_begin(db, SDB_TXN_WRITE);
+    kv_fill(large, sizeof large, 1);
+    OK(sdb_cursor_open(txn, keyspace, NULL, &cursor));
+    for (unsigned i = 0; i < 100; i++) {
+        MUST(sdb_put(txn, keyspace, key, value));
+        MUST(_i ? sdb_cursor_first(cursor, &key, &value) : sdb_get(txn, keyspace, key, &value));
+    }
+    ck_assert_uint_lt(txn->writes.count, 30);
+    ck_assert(value.size == sizeof large && memcmp(value.data, large, sizeof large) == 0);
+    sdb_cursor_close(cursor);
+    sdb_txn_abort(txn);
+    OK(sdb_close(db));
+}
+END_TEST
+
+START_TEST(merged_runs_keep_a_key_once_for_each_savepoint)
+{
+    struct model saved = {0};
+    uint64_t mark = 0;
+    sdb_txn *txn;
+
+    open_with(0);
+    txn = kv_begin(db, SDB_TXN_WRITE);
+    for (unsigned run = 0; run < SPILL_FAN; run++) {
+        if (run == 5) {
+            saved = model;
+            OK(sdb_savepoint_set(txn, &mark));
+        }
+        rewrite(txn, 10, 2);
+        OK(sdb__writes_spill(&txn->writes));
+    }
+    ck_assert_uint_eq(txn->writes.spill->run_count, 1);
+    ck_assert_uint_eq(txn->writes.spill->runs[0].op_count, 2 * 10);
+    OK(sdb_savepoint_rollback(txn, mark));
+    model = saved;
+    commit_and_expect_logged(txn, 10);
+}
+END_TEST
+
+/* Looks for each new key before it puts it. Returns the bytes that were read for each. */
+static uint64_t bytes_read_per_key(unsigned count, bool seeks)
+{
+    uint64_t state = 1, reads;
+    sdb_cursor *cursor;
+    sdb_slice found;
+    sdb_txn *txn;
+
+    open_with(64 * KIB);
+    txn = kv_begin(db, SDB_TXN_WRITE);
+    OK(sdb_cursor_open(txn, keyspaces[READ], NULL, &cursor));
+    reads = kv_stats(db).bytes_read;
+    for (unsigned i = 0; i < count; i++) {
+        const uint64_t number = random_next(&state);
+        const sdb_slice key = {&number, sizeof number};
+        static const uint8_t value[200];
+
+        ck_assert(seeks ? sdb_cursor_seek(cursor, key, &found, NULL) >= SDB_OK
+                        : sdb_get(txn, keyspaces[READ], key, &found) == SDB_NOTFOUND);
+        MUST(sdb_put(txn, keyspaces[READ], key, (sdb_slice){value, sizeof value}));
+    }
+    reads = kv_stats(db).bytes_read - reads;
+    ck_assert_uint_gt(kv_stats(db).spilled_bytes, 100 * count);
+    sdb_cursor_close(cursor);
+    sdb_txn_abort(txn);
+    commit_and_close(kv_begin(db, SDB_TXN_WRITE));
+    return reads / count;
+}
+
+/* There are over 20 spills. A get asks their filters, and a seek reads a block of each run. */
+START_TEST(lookups_after_a_spill_read_few_blocks)
+{
+    ck_assert_uint_lt(bytes_read_per_key(4000, _i), _i ? 3 * SPILL_FRESH : SPILL_FRESH / 4);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("passed");
     TCase *cases = tcase_create("passed"), *bound = tcase_create("bound");
+    TCase *replaced = tcase_create("replaced");
 
     tcase_add_test(cases, what_is_never_read_is_not_indexed);
     tcase_add_test(cases, reads_above_all_writes_build_no_index);
@@ -324,5 +534,14 @@ int main(void)
     suite_add_tcase(suite, cases);
     tcase_add_loop_test(bound, reads_near_the_bound_see_own_writes, 0, 4);
     suite_add_tcase(suite, bound);
+    tcase_add_loop_test(replaced, rewritten_keys_take_bounded_memory, 0, 8);
+    tcase_add_loop_test(replaced, a_key_that_is_never_read_is_logged_once, 0, 2);
+    tcase_add_test(replaced, a_batch_logs_all_its_changes);
+    tcase_add_test(replaced, compaction_keeps_what_savepoints_need_even_without_memory);
+    tcase_add_test(replaced, a_put_does_not_reuse_an_entry_that_was_rolled_back);
+    tcase_add_loop_test(replaced, borrowed_slices_can_be_put_while_the_set_is_compacted, 0, 2);
+    tcase_add_test(replaced, merged_runs_keep_a_key_once_for_each_savepoint);
+    tcase_add_loop_test(replaced, lookups_after_a_spill_read_few_blocks, 0, 2);
+    suite_add_tcase(suite, replaced);
     return kv_main(suite);
 }

@@ -13,6 +13,8 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
+#include "index/kv/core/above.h"
+#include "index/kv/txn/txn.h"
 
 enum { VALUE_MOST = 3 * MIB };
 
@@ -389,6 +391,29 @@ static void savepoint(struct world *w, struct actor *a)
     }
 }
 
+/* Overwrites one key many times, as SQL's statements do, and compacts the write set. */
+static void rewrite(struct world *w, struct actor *a)
+{
+    unsigned g = world_pick_generation(w), key = world_pick_key(w);
+    const struct generation *generation = &w->model.generations[g];
+    const bool has_statements = below(w, 2);
+    uint64_t statement = 0;
+
+    if (a->flags == SDB_TXN_READ || is_batch(a) || refuses_writes(w, a, generation)) return;
+    if (w->model.universe.keys[key].size > 1000) return; /* it would only spill */
+    for (uint64_t left = 2 + below(w, 60); left--;) {
+        const struct model_value value = {.present = true, .seed = ++w->serial,
+                                          .size = below(w, 100)};
+
+        if (has_statements) MUST(sdb_savepoint_set(a->txn, &statement));
+        MUST(sdb_put(a->txn, generation->handle, w->model.universe.keys[key],
+                     bytes_of_value(w, value)));
+        view_change(&a->view, g, key, value);
+        if (!left) OK(sdb__writes_compact(&a->txn->writes));
+        if (has_statements) sdb__savepoint_release(a->txn, statement);
+    }
+}
+
 /* ---- opening and closing ------------------------------------------------------------------ */
 
 static void open_db(struct world *w)
@@ -513,7 +538,7 @@ static void act(struct world *w, struct actor *a)
         begin(w, a);
         return;
     }
-    switch (below(w, 30)) {
+    switch (below(w, 31)) {
     case 0:
     case 24:
     case 25:
@@ -533,6 +558,7 @@ static void act(struct world *w, struct actor *a)
     case 9:
     case 10: put(w, a, false); break;
     case 11: put(w, a, true); break;
+    case 30: rewrite(w, a); break;
     case 26:
     case 27:
     case 28:

@@ -161,6 +161,21 @@ static bool read_own_changes(const struct change_context *c)
     return check_get(c->view, index);
 }
 
+/* Changes a few keys so often that the write set is compacted. */
+static bool rewrite_keys(struct change_context *c, bool merges)
+{
+    const uint64_t first = sim_below(c->model->key_count), width = sim_scale(1, 8);
+    const bool reads = !c->version->is_blind && sim_one_in(2);
+
+    for (uint64_t left = sim_scale(20, 400); left; left--) {
+        const unsigned index = (unsigned)((first + sim_below(width)) % c->model->key_count);
+
+        if (!change_key(c, index, reads ? choose_change(merges) : put)) return false;
+    }
+    sim_count("rewrites of hot keys");
+    return read_own_changes(c);
+}
+
 static bool change_and_roll_back(struct change_context *c)
 {
     const size_t size = c->model->key_count * sizeof(struct entry);
@@ -172,6 +187,7 @@ static bool change_and_roll_back(struct change_context *c)
         if (!change_key(c, (unsigned)sim_below(c->model->key_count),
                         sim_one_in(50) ? delete_range : choose_change(true)))
             return false;
+    if (sim_flag("rewrites", 50) && sim_one_in(2) && !rewrite_keys(c, true)) return false;
     if (!read_own_changes(c)) return false;
     memcpy(c->version->entries, saved, size);
     return SUCCEEDS(c->view->client, sdb_savepoint_rollback(c->view->txn, savepoint));
@@ -194,6 +210,7 @@ bool make_changes(struct range_model *model, const struct range_view *view, stru
     const bool reads = sim_one_in(2), repeats = sim_one_in(2);
     const bool deletes_ranges = sim_flag("range_deletes", 70) && sim_one_in(5);
     const bool rolls_back = sim_flag("savepoints", 50) && sim_one_in(8);
+    const bool rewrites = sim_flag("rewrites", 50) && sim_one_in(8);
     unsigned hot_count = 0;
 
     for (uint64_t i = 0; i < count; i++) {
@@ -207,6 +224,7 @@ bool make_changes(struct range_model *model, const struct range_view *view, stru
             return false;
         if (!change_key(&c, index, choose_change(merges))) return false;
         if (reads && sim_below(count) < 3 && !read_own_changes(&c)) return false;
+        if (rewrites && sim_one_in(count) && !rewrite_keys(&c, merges)) return false;
         if (rolls_back && sim_one_in(count) && !change_and_roll_back(&c)) return false;
     }
     while (hot_count < 4) version->hot_keys[hot_count++] = version->hot_keys[0];
