@@ -31,6 +31,7 @@
 #include "engine/base/mem.h"
 #include "engine/pager/pager.h"
 #include "index/kv/writeset/ops.h"
+#include "index/kv/writeset/write_bounds.h"
 #include "index/lsm/node_filter.h"
 
 enum { SPILL_FRESH = 8 * 1024, SPILL_BLOCK = 32 * 1024, SPILL_LAST = 256 * 1024, SPILL_FAN = 16 };
@@ -97,6 +98,7 @@ struct spill {
     struct buffer target;   /* a key being sought */
     bool is_searched;       /* a find or seek has asked the runs */
     bool last;              /* runs[0] is the one for the log; nothing else can be asked */
+    struct write_bounds largest; /* of the keys in the runs; kept by the write set */
 };
 
 /* An operation and its sequence number; borrowed from the run until it is asked again. */

@@ -70,9 +70,9 @@ static void link_entry(struct write_index *index, struct write_entry *entry)
 
 sdb_status sdb__write_index_reserve(struct write_index *index, const sdb_allocator *a)
 {
+    if (index->count < index->capacity) return SDB_OK;
     struct write_index grown = *index;
 
-    if (index->count < index->capacity) return SDB_OK;
     grown.capacity = index->capacity ? 2 * index->capacity : BUCKETS_FIRST;
     if (index->capacity >= FOURFOLD_FROM && index->capacity <= FOURFOLD_TO) grown.capacity *= 2;
     grown.buckets = sdb__mem_zalloc(a, grown.capacity, BUCKET_BYTES);

@@ -540,7 +540,7 @@ sdb_status sdb__writes_mark(struct write_set *w, uint64_t *out_serial)
         TRY(sdb__mem_reserve(w->allocator, &w->marks, &w->mark_capacity, w->mark_count + 1,
                              sizeof *w->marks));
     w->marks[w->mark_count++] = (struct write_mark){
-        .serial = ++w->serial, .chunk = w->last, .used = w->last ? w->last->used : 0,
+        .serial = ++w->serial, .chunk = w->last, .seq = 0, .used = w->last ? w->last->used : 0,
         .undo_count = w->undo_count, .count = w->count, .bytes = w->bytes, .large = w->large,
         .dropped_bytes = w->dropped_bytes, .range_ops = w->range_ops, .merges = w->merges};
     know_marks(w, w->count - w->late_count);

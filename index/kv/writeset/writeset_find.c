@@ -150,7 +150,7 @@ sdb_status sdb__lookahead_seek(struct write_lookahead *next, struct write_set *w
                                struct kv_op *out_op)
 {
     const bool is_beyond = !backward && sdb__writes_end_before(w, keyspace, *key);
-    const bool is_spilled = !is_beyond && w->spill && spill_may_have(w->spill, keyspace);
+    bool is_spilled = !is_beyond && w->spill && spill_may_have(w->spill, keyspace);
     const struct skip_node *node = NULL;
     sdb_status status = SDB_END;
 
@@ -159,6 +159,12 @@ sdb_status sdb__lookahead_seek(struct write_lookahead *next, struct write_set *w
         TRY(ready_list(w, keyspace));
         node = backward ? node_before(&w->index.list, keyspace, key)
                         : node_after(&w->index.list, keyspace, *key, behind);
+    }
+    if (is_spilled && (node || !backward)) {
+        const struct bytes least = backward ? (struct bytes){node->key, node->key_size} : *key;
+
+        /* Work at the end of a keyspace, such as finding its last rowid, reads no run. */
+        is_spilled = !write_bounds_exclude(&w->spill->largest, keyspace, least);
     }
     if (is_spilled)
         status = backward ? spilled_before(w, keyspace, key, node, out_op)

@@ -172,6 +172,7 @@ sdb_status sdb__writes_spill(struct write_set *w)
         mark->chunk = NULL;
     }
     s->next_seq += w->count - w->spilled;
+    s->largest = w->bounds;
     w->spilled = w->count;
     sdb__writes_empty(w);
     return merge_runs(w);

@@ -520,6 +520,31 @@ START_TEST(lookups_after_a_spill_read_few_blocks)
 }
 END_TEST
 
+START_TEST(the_last_key_is_found_without_the_runs)
+{
+    uint64_t read_bytes;
+    sdb_cursor *cursor;
+    sdb_slice key;
+    char room[16];
+    sdb_txn *txn;
+
+    open_with(0);
+    txn = kv_begin(db, SDB_TXN_WRITE);
+    for (unsigned i = 0; i < 10; i += 2) put(txn, READ, i);
+    OK(sdb__writes_spill(&txn->writes));
+    read_bytes = kv_stats(db).bytes_read;
+    put(txn, READ, _i ? 7 : 9);
+    OK(sdb_cursor_open(txn, keyspaces[READ], NULL, &cursor));
+    OK(sdb_cursor_last(cursor, &key, NULL));
+    ck_assert(kv_is(key, key_of(_i ? 8 : 9, room).data));
+    ck_assert_int_eq(kv_stats(db).bytes_read > read_bytes, _i);
+    OK(sdb_cursor_prev(cursor, &key, NULL));
+    ck_assert(kv_is(key, key_of(_i ? 7 : 8, room).data));
+    sdb_cursor_close(cursor);
+    commit_and_close(txn);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("passed");
@@ -542,6 +567,7 @@ int main(void)
     tcase_add_loop_test(replaced, borrowed_slices_can_be_put_while_the_set_is_compacted, 0, 2);
     tcase_add_test(replaced, merged_runs_keep_a_key_once_for_each_savepoint);
     tcase_add_loop_test(replaced, lookups_after_a_spill_read_few_blocks, 0, 2);
+    tcase_add_loop_test(replaced, the_last_key_is_found_without_the_runs, 0, 2);
     suite_add_tcase(suite, replaced);
     return kv_main(suite);
 }
