@@ -32,7 +32,8 @@ struct lease_state {
 };
 
 struct write_lease {
-    struct lease_state *state;  /* NULL: there is no lease, and everything is allowed */
+    /* NULL: there is no lease, and everything is allowed. It is set after the other fields. */
+    struct lease_state *_Atomic state;
     uint32_t tag;               /* not 0 */
     const struct io_file *file; /* the database */
     bool follows_revoked;       /* an earlier holder may still have segments of the log locked */

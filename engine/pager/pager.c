@@ -110,8 +110,7 @@ sdb_status sdb__pager_open(const struct pager_options *options, struct pager **o
     }
     if (status == SDB_OK) {
         status = sdb__kept_load(p, queue, newest);
-        if (options->floor)
-            sdb__space_set_floor(&p->map.space, options->floor(options->packing_context));
+        sdb__pager_update_floor(p);
         sdb__pool_measure_locked(p);
     }
     sdb__io_queue_free(queue);
@@ -365,6 +364,14 @@ void sdb__pager_stats(struct pager *p, struct pager_stats *out_stats)
         s.misses += atomic_load(&p->counters[i].misses);
     }
     *out_stats = s;
+}
+
+void sdb__pager_update_floor(struct pager *p)
+{
+    if (!p->options.floor) return;
+    (void)pthread_mutex_lock(&p->map_lock);
+    sdb__space_set_floor(&p->map.space, p->options.floor(p->options.packing_context));
+    (void)pthread_mutex_unlock(&p->map_lock);
 }
 
 void *sdb__pager_context(const struct pager *pager)

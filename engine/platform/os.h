@@ -183,7 +183,8 @@ int sdb__os_lock(int fd, const struct flock *range);
 int sdb__os_lock_find(int fd, struct flock *range);
 /*
  * sdb__os_lock for the one lock below OS_ACCESS_LOCKS_END that makes a descriptor a reader or a
- * writer of the file. ENOTRECOVERABLE: another writer has lost its lock, and may still write.
+ * writer of the file. A writer's lock reaches into the upper half of that range.
+ * ENOTRECOVERABLE: another writer has lost its lock, and may still write.
  */
 #define OS_ACCESS_LOCKS_END (INT64_C(1) << 62)
 int sdb__os_lock_access(int fd, const struct flock *range);

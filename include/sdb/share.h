@@ -31,6 +31,17 @@ extern "C" {
  */
 #define SDB_OPEN_BECOME_OWNER (1u << 17)
 
+/*
+ * For sdb_options.flags, with SDB_OPEN_SHARED: if the file has no owner, do not become that until a
+ * call needs one, as writes, the write lock, checkpoints, backups and change streams do. Until then
+ * the handle creates no socket, thread or file, and each read transaction costs two system calls.
+ * If another handle becomes the owner first, this one goes on as a guest.
+ *
+ * It has no effect with an archive folder, or on a database that is new, must be recovered, or has
+ * background work: expiring values, LSM keyspaces, prepared transactions or replication.
+ */
+#define SDB_OPEN_LAZY (1u << 21)
+
 /* Nonzero if the handle is a guest. It stays one after its process has taken over. */
 SDB_API int sdb_share_is_guest(const sdb_db *db);
 

@@ -41,7 +41,8 @@ sdb_status sdb__txns_begin_one(struct sdb_sql *sql, int place, unsigned flags, s
     database_see(d);
     d->begun_commits = d->seen_commits;
     if (may_lock && !sdb_share_is_guest(d->db)) TRY(sdb_share_version(d->db, &d->begun_version));
-    TRY(sdb_txn_begin(d->db, d->is_readonly ? SDB_TXN_READ : flags, out));
+    TRY((may_lock ? sdb__txn_begin_lazily : sdb_txn_begin)(
+        d->db, d->is_readonly ? SDB_TXN_READ : flags, out));
     if (may_lock && !d->is_readonly && sdb_share_has_lock(d->db))
         TRY(begin_with_owner(d->db, flags, out));
     d->seen_commits += sdb__txn_foreign_commits(*out);

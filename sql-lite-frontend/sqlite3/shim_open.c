@@ -107,7 +107,7 @@ static int open_database(sqlite3 *db, const struct place *place, const char *pat
     d->for_readers = !place->memory && place->readonly && stat(path, &about) == 0 &&
                      about.st_size == 0;
     if (d->for_readers) options.flags = SDB_OPEN_READONLY | SDB_OPEN_EMPTY_OK;
-    if (!place->memory) options.flags |= SDB_OPEN_SHARED | SDB_OPEN_SQLITE_NAMES;
+    if (!place->memory) options.flags |= SDB_OPEN_SHARED | SDB_OPEN_LAZY | SDB_OPEN_SQLITE_NAMES;
     if (!place->memory && shim_takes_turns) options.flags |= SDB_OPEN_TAKE_TURNS;
     code = shim_open_sqlite_file(db, place, path, d);
     if (code == SQLITE_OK && !d->db)

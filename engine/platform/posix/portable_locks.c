@@ -190,7 +190,7 @@ int sdb__os_lock(int fd, const struct flock *range)
 
 static bool sees_writer(int fd)
 {
-    struct flock range = kernel_range(F_RDLCK, 0, OS_ACCESS_LOCKS_END);
+    struct flock range = kernel_range(F_RDLCK, OS_ACCESS_LOCKS_END / 2, OS_ACCESS_LOCKS_END);
 
     return sdb__os_lock_find(fd, &range) == 0 && range.l_type != F_UNLCK;
 }

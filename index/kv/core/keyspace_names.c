@@ -109,7 +109,7 @@ static sdb_status find_current(sdb_db *db, const char *name, sdb_keyspace **out_
 {
     assert(sdb__thread_may_wait());
     *out_keyspace = name ? sdb__keyspace_by_name(db, name) : NULL;
-    if (!db_is_guest(db) || !name ||
+    if (!db_reads_as_guest(db) || !name ||
         (*out_keyspace && db->transaction_count && strncmp(name, "sql/", 4) == 0))
         return SDB_OK;
     TRY(sdb__guest_refresh(db));

@@ -18,7 +18,7 @@ sdb_status sdb__keyspace_brief(sdb_keyspace *keyspace, sdb_keyspace_stats *out_s
     *out_stats = (sdb_keyspace_stats){.size = sizeof *out_stats};
     TRY(sdb__db_alive(keyspace->db));
     if (id_is_provisional(keyspace->tree.id)) return sdb__keyspace_gone(keyspace);
-    if (db_is_guest(keyspace->db))
+    if (db_reads_as_guest(keyspace->db))
         return GUEST_ADMIN(keyspace->db, ADMIN_KEYSPACE_STAT, .keyspace = keyspace, .a = 1,
                            .result = out_stats);
     out_stats->compression = (sdb_compression)(keyspace->packing & 0xff);

@@ -34,10 +34,19 @@ void sdb__share_done(sdb_db *db);
 /* ---- a handle with an engine may become a guest (host_tenure.c) --------------------------- */
 
 bool sdb__share_notice(sdb_db *db);
-/* For the start of a call, with no lock held. A handle whose engine is outdated becomes a guest. */
+/*
+ * For the start of a call, with no lock held. A handle whose engine is outdated becomes a guest,
+ * and a lazy one becomes the owner or a guest.
+ */
 static inline bool db_is_guest(sdb_db *db)
 {
     return db->host ? sdb__share_notice(db) : db->guest != NULL;
+}
+/* The same for a call that neither reads nor writes pages, so that a lazy handle stays lazy. */
+bool sdb__share_observe(sdb_db *db);
+static inline bool db_reads_as_guest(sdb_db *db)
+{
+    return db->host ? sdb__share_observe(db) : db->guest != NULL;
 }
 /* The same for an event loop: it leaves the change, which waits for threads, to the next call. */
 bool sdb__share_needs_owner(const sdb_db *db);
@@ -60,7 +69,26 @@ SDB_MUST_USE sdb_status sdb__share_fail_deposed(sdb_db *db);
 /* Deposes an owner that has died. The handle stays dead, and does not become a guest. */
 void sdb__share_resign(sdb_db *db);
 /* Where write sets and sorts spill. */
-struct pager *sdb__share_spill_pager(const sdb_db *db);
+struct pager *sdb__share_spill_pager(sdb_db *db);
+
+/* ---- lazy handles (share_lazy.c) ---------------------------------------------------------- */
+
+/* Whether the handle has a writable engine that has never been the owner. */
+bool sdb__share_is_lazy_reader(const sdb_db *db);
+/* While it is opened: whether the database needs recovery or has background work. */
+bool sdb__db_needs_owner(const sdb_db *db);
+/* Makes a lazy handle the owner or a guest. Does nothing to others. */
+void sdb__share_end_laziness(sdb_db *db);
+/*
+ * For a call that reads pages, in place of db_is_guest: afterwards, db->guest tells. If the result
+ * is true, the engine's blocks are held, and sdb__share_end_read must follow.
+ */
+bool sdb__share_begin_read(sdb_db *db);
+static inline bool db_begin_read(sdb_db *db)
+{
+    return db->host && sdb__share_begin_read(db);
+}
+void sdb__share_end_read(sdb_db *db);
 
 /* ---- reading the file beside an owner ----------------------------------------------------- */
 

@@ -65,6 +65,7 @@ struct sdb_txn {
     struct session *session; /* of the guest that it is served for, or NULL */
     struct published_snapshot *published; /* its entry on the board of a shared file, or NULL */
     bool has_fence;
+    bool holds_file; /* sdb__share_end_read must follow */
     uint64_t fenced_after; /* 1 + the snapshot in which a fence was last set; never reset */
     const struct txn_owner *owner; /* NULL: the caller of sdb_txn_begin */
     void *owner_context;

@@ -11,7 +11,7 @@ sdb_status sdb__db_content_features(sdb_db *db, uint32_t *out_features)
 {
     struct superblock_pair pair = {0};
 
-    if (db_is_guest(db)) { /* its pager only holds spilled data */
+    if (db_reads_as_guest(db)) { /* its pager only holds spilled data */
         TRY(sdb__superblock_look(db->io, db->file, &pair));
     } else {
         sdb__pager_pin(db->pager, &pair.slot[pair.newest]);

@@ -36,7 +36,7 @@ sdb_status sdb_log_archive_stat(sdb_db *db, sdb_log_archive_info *out_info)
         return FAIL(SDB_INVALID, "sdb_log_archive_stat: an argument is NULL, or has no size");
     if (db->parent) db = db->parent;
     TRY(sdb__db_alive(db));
-    TRY(db_is_guest(db) ? describe_as_guest(db, &info) : describe_as_owner(db, &info));
+    TRY(db_reads_as_guest(db) ? describe_as_guest(db, &info) : describe_as_owner(db, &info));
     sdb__mem_give(out_info, &info, sizeof info);
     return SDB_OK;
 }

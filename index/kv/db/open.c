@@ -1,16 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * open.c: opening, making, closing a database; the handle's life and death.
+ * open.c: opening, making and freeing a database; the handle's life and death.
  *
  * Idea: the file says whether there is a log to recover from; a handle begins one with its first
  * commit, and a clean close ends it. A new database is made under a marker (birth.h).
  * Invariants: I1 the file is locked before a byte of it is judged. I2 after a clean close the file
  *   alone is the database. I3 a dead handle changes nothing more on disk.
  * Costs: opening reads the page map and the catalog; creating syncs three times.
- * Not here: recovery (recover.c), checkpoints (checkpoint_run.c).
+ * Not here: closing (close.c), recovery (recover.c), checkpoints (checkpoint_run.c).
  */
 #include <errno.h>
 #include <inttypes.h>
+#include <sdb/share.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -273,11 +274,12 @@ static sdb_status ignore_hidden_log(sdb_db *db, uint64_t log_id)
     return sdb__log_folder_ignore_hidden(db->io, db->allocator, db->real_path, &db->old_log.folder);
 }
 
-/* Opens what is there, recovering it if need be. SDB_END: that has to be done in memory. */
+/* Opens what is there, recovering it if need be. SDB_END: see open_filled. */
 static sdb_status open_database(sdb_db *db)
 {
     struct pager_options options = sdb__db_pager_options(db);
     const struct superblock *superblock;
+    const bool is_lazy = sdb__share_is_lazy_reader(db);
     uint64_t log_id;
 
     TRY(sdb__pager_open(&options, &db->pager));
@@ -286,12 +288,14 @@ static sdb_status open_database(sdb_db *db)
     superblock = sdb__pager_superblock(db->pager);
     log_id = superblock->log_id;
     db->old_log.superblock_slot = sdb__pager_slot(db->pager);
+    if (is_lazy && sdb__db_needs_owner(db)) return SDB_END;
     if (log_id || sdb__pager_is_lame(db->pager))
         TRY(sdb__log_folder_find(db->io, db->allocator, db->file, db->path, superblock,
                                  &db->old_log.folder));
     else if (!(db->old_log.folder = with_suffix(db, "-wal")))
         return SDB_NOMEM;
     TRY(sdb__log_archive_adopt(db));
+    if (is_lazy) return sdb__history_open(db);
     if (superblock->log_is_optional && !sdb__pager_is_lame(db->pager) &&
         (!db->archive || db->archive_is_adopted) && !sdb__streams_exist(db) &&
         !sdb__board_needs_log(db))
@@ -379,6 +383,7 @@ static sdb_status open_file(sdb_db *db, bool in_memory)
     if (db->guest) return SDB_OK;
     TRY(sdb__io_size(db->file, &bytes));
     TRY(sdb__birth_judge(db->io, db->allocator, db->real_path, db->file, &birth));
+    if ((bytes == 0 || birth != BIRTH_DONE) && sdb__share_is_lazy_reader(db)) return SDB_END;
     if (bytes == 0 || birth == BIRTH_CUT) return open_empty(db);
     if (flags & SDB_OPEN_MUST_MAKE) return FAIL(SDB_EXISTS, "%s already exists", db->path);
     TRY(sdb__db_unlock(db, false));
@@ -406,6 +411,10 @@ static sdb_status finish_open(sdb_db *db, bool in_memory, sdb_db **out_db)
     if (status == SDB_OK) sdb__share_recovered(db);
     if (status == SDB_OK) status = sdb__replication_protect(db);
     if (status == SDB_OK) status = sdb__prepared_load(db);
+    /* An owner that has come meanwhile may have been writing what seems damaged. */
+    if (sdb__share_is_lazy_reader(db) &&
+        (status == SDB_OK ? sdb__db_needs_owner(db) : status == SDB_CORRUPT))
+        status = SDB_END;
     if (status == SDB_OK) status = sdb__workers_start(db);
     if (status == SDB_OK) sdb__attached_recover(db);
     if (status == SDB_OK) status = sdb__keyspaces_tidy(db);
@@ -458,7 +467,10 @@ static sdb_status open_once(struct io *io, const char *path, const sdb_options *
     return finish_open(db, in_memory, out_db);
 }
 
-/* Where a commit of the log cannot be applied, all that came before it is, from the start again. */
+/*
+ * Where a commit of the log cannot be applied, all that came before it is, from the start again.
+ * After SDB_END, the next attempt is not lazy, or else recovers in memory.
+ */
 static sdb_status open_filled(struct io *io, const char *path, const sdb_options *filled,
                               struct log_shipper *shipper, sdb_db **out_db)
 {
@@ -466,12 +478,16 @@ static sdb_status open_filled(struct io *io, const char *path, const sdb_options
     uint64_t until = UINT64_MAX, before;
     unsigned reopens = 0;
     bool discards = filled->flags & SDB_OPEN_DISCARD_LOG, in_memory = false;
+    sdb_options options = *filled;
     sdb_status status;
 
+    if (options.flags & SDB_OPEN_READONLY) options.flags &= ~SDB_OPEN_LAZY;
     do {
         before = until;
-        status = open_once(io, path, filled, shipper, discards ? &until : NULL, in_memory, out_db);
-        in_memory = in_memory || status == SDB_END;
+        status = open_once(io, path, &options, shipper, discards ? &until : NULL, in_memory, out_db);
+        if (status != SDB_END) continue;
+        in_memory = !(options.flags & SDB_OPEN_LAZY);
+        options.flags &= ~SDB_OPEN_LAZY;
     } while (status == SDB_END || (status == SDB_CORRUPT && until < before) ||
              (status == SDB_BUSY && sdb_errno() == ESTALE && reopens++ < REOPENS_MAX));
     if (status == SDB_OK) (*out_db)->log_until = NULL;
@@ -509,80 +525,6 @@ sdb_status sdb_open(const char *path, const sdb_options *options, sdb_db **out_d
     filled.flags |= SDB_OPEN_READONLY;
     if (access(path, F_OK) != 0) return status; /* it could not be created: that is the error */
     return open_filled(NULL, path, &filled, NULL, out_db);
-}
-
-/* The clean end: a checkpoint that needs no log, and no log. */
-static sdb_status close_cleanly(sdb_db *db)
-{
-    struct wal *wal;
-    sdb_status archived, kept;
-
-    TRY(sdb__db_alive(db));
-    if (db->guest) return sdb__guest_close(db->guest);
-    if (!db_is_writable(db) || db->is_memory || sdb__share_is_deposed(db)) return SDB_OK;
-    archived = sdb__log_archive_close(db); /* before the file says that there is no log */
-    if (archived != SDB_CORRUPT) TRY(archived); /* else the log could not be replayed either */
-    (void)pthread_mutex_lock(&db->commit_lock);
-    kept = sdb__lsm_keep_all_figures(db);
-    (void)pthread_mutex_unlock(&db->commit_lock);
-    TRY(kept);
-    TRY(sdb__vacuum_spill_space(db));
-    TRY(sdb__db_checkpoint(db, true));
-    TRY(archived);
-    sdb__streams_retain(db, db->wal_folder, db->log_id);
-    wal = atomic_exchange(&db->wal, NULL);
-    if (wal) TRY(sdb__wal_discard(wal, db->wal_folder));
-    TRY(sdb__erasure_end_close(db));
-    TRY(sdb__pager_trim_file(db->pager));
-    if (sdb_rados_is_url(db->path)) return SDB_OK; /* each small hole would cost a round trip */
-    return db->options.flags & SDB_OPEN_KEEP_SPACE ? SDB_OK : sdb__pager_give_rest(db->pager);
-}
-
-sdb_status sdb__db_check_unused(sdb_db *db, uint64_t guest_txns)
-{
-    uint64_t open, opened;
-    bool streaming;
-
-    sdb__maintenance_lock(&db->maintenance); /* a step's transaction does not count */
-    (void)pthread_mutex_lock(&db->snapshot_lock);
-    open = db->transaction_count - guest_txns;
-    opened = db->opened;
-    (void)pthread_mutex_unlock(&db->snapshot_lock);
-    sdb__maintenance_unlock(&db->maintenance);
-    if (open)
-        return FAIL(SDB_BUSY, "%s: %" PRIu64 " transactions are still open: end them first (a "
-                    "get queue counts as one)",
-                    db->path, open);
-    if (opened)
-        return FAIL(SDB_BUSY, "%s: %" PRIu64 " snapshots of it are still open: close them first",
-                    db->path, opened);
-    (void)pthread_mutex_lock(&db->stream_lock);
-    streaming = db->streams != NULL;
-    (void)pthread_mutex_unlock(&db->stream_lock);
-    if (streaming)
-        return FAIL(SDB_BUSY, "%s: a change stream is still open: close it first", db->path);
-    return SDB_OK;
-}
-
-sdb_status sdb__db_finish(sdb_db *db)
-{
-    sdb_status status;
-
-    sdb__workers_stop(db);
-    status = close_cleanly(db);
-    sdb__db_free(db);
-    return status;
-}
-
-sdb_status sdb_close(sdb_db *db)
-{
-    if (!db || db->inherited) return SDB_OK;
-    if (db->shipper) return db->shipper->close(db->shipper);
-    const sdb_status erased = sdb__erasure_begin_close(db);
-
-    TRY(sdb__share_close(db));
-    TRY(sdb__db_finish(db));
-    return erased;
 }
 
 sdb_status sdb_checkpoint(sdb_db *db)
@@ -674,7 +616,8 @@ bool sdb__db_is_unused(const sdb_db *db)
 
 bool sdb__db_has_other_writers(sdb_db *db)
 {
-    return db_is_guest(db) || db_is_replicated(db) || (db->host && sdb__host_has_writers(db->host));
+    return db_reads_as_guest(db) || db_is_replicated(db) ||
+           (db->host && sdb__host_has_writers(db->host));
 }
 
 void sdb__db_raise_data_version(sdb_db *db)

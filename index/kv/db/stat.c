@@ -93,7 +93,7 @@ uint64_t sdb__db_content_pages(sdb_db *db, uint64_t more_bytes)
 {
     uint64_t page_size = sdb__pager_page_size(db->pager), pages = 0;
 
-    if (db_is_guest(db)) { /* if the owner does not answer, nothing can be committed either */
+    if (db_reads_as_guest(db)) { /* if the owner does not answer, nothing can be committed */
         ASIDE(GUEST_ADMIN(db, ADMIN_CONTENT_PAGES, .a = more_bytes, .result = &pages));
         return pages;
     }
@@ -110,10 +110,14 @@ sdb_status sdb_stat(sdb_db *db, sdb_stats *out_stats)
     if (out_stats->size < sizeof(size_t))
         return FAIL(SDB_INVALID, "sdb_stat: set out_stats->size to sizeof(sdb_stats) first");
     if (db->inherited) return sdb__db_alive(db);
-    if (db_is_guest(db)) return GUEST_ADMIN(db, ADMIN_STAT, .result = out_stats);
+    const bool holds_file = db_begin_read(db), is_guest = db->guest != NULL;
+    const sdb_status status = is_guest ? GUEST_ADMIN(db, ADMIN_STAT, .result = out_stats)
+                                       : sdb__pager_find_held(db->pager);
+
+    if (holds_file) sdb__share_end_read(db);
+    if (is_guest || status != SDB_OK) return status;
     (void)snprintf(s.backend, sizeof s.backend, "%s", sdb__io_name(db->io));
     (void)snprintf(s.backend_note, sizeof s.backend_note, "%s", sdb__io_note(db->io));
-    TRY(sdb__pager_find_held(db->pager));
     add_pager(db, &s);
     add_log(db, &s);
     s.commits = atomic_load(&db->commits);

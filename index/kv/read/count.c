@@ -43,19 +43,14 @@ uint64_t sdb__keyspace_commits(const sdb_keyspace *keyspace)
     return atomic_load_explicit(&keyspace->db->commits, memory_order_relaxed);
 }
 
-static sdb_status estimate_count(sdb_keyspace *keyspace, const sdb_range *range, unsigned leaves,
-                                 bool counts_bytes, uint64_t *out_count)
+static sdb_status sample_trees(sdb_keyspace *keyspace, const sdb_range *range, unsigned leaves,
+                               bool counts_bytes, uint64_t *out_count)
 {
     struct bounds bounds = {0};
     struct estimate e = {.leaves = leaves, .counts_bytes = counts_bytes};
     struct bytes upper;
     sdb_status status;
 
-    if (!keyspace || !out_count)
-        return FAIL(SDB_INVALID, "sdb_count_approx: an argument is NULL");
-    TRY(sdb__db_alive(keyspace->db));
-    if (db_is_guest(keyspace->db))
-        return sdb__guest_count(keyspace, range, counts_bytes, out_count);
     status = sdb__bounds_set(&bounds, keyspace->db->allocator, range);
     upper = view(&bounds.upper);
     e.lower = view(&bounds.lower);
@@ -65,6 +60,21 @@ static sdb_status estimate_count(sdb_keyspace *keyspace, const sdb_range *range,
     sdb__bounds_done(&bounds, keyspace->db->allocator);
     TRY(sdb__keyspace_alive(keyspace)); /* perhaps it was dropped meanwhile */
     if (status == SDB_OK) *out_count = e.count;
+    return status;
+}
+
+static sdb_status estimate_count(sdb_keyspace *keyspace, const sdb_range *range, unsigned leaves,
+                                 bool counts_bytes, uint64_t *out_count)
+{
+    if (!keyspace || !out_count)
+        return FAIL(SDB_INVALID, "sdb_count_approx: an argument is NULL");
+    TRY(sdb__db_alive(keyspace->db));
+    const bool holds_file = db_begin_read(keyspace->db);
+    const sdb_status status = keyspace->db->guest
+                                  ? sdb__guest_count(keyspace, range, counts_bytes, out_count)
+                                  : sample_trees(keyspace, range, leaves, counts_bytes, out_count);
+
+    if (holds_file) sdb__share_end_read(keyspace->db);
     return status;
 }
 

@@ -566,19 +566,14 @@ static sdb_status copy_over_key(sdb_keyspace *keyspace, sdb_slice key, void *buf
     return status;
 }
 
-sdb_status sdb_get_copy(sdb_keyspace *keyspace, sdb_slice key, void *buffer, size_t capacity,
-                        size_t *out_size)
+static inline sdb_status get_copy(sdb_keyspace *keyspace, sdb_slice key, void *buffer,
+                                  size_t capacity, size_t *out_size)
 {
     uintptr_t from = (uintptr_t)key.data, to = (uintptr_t)buffer;
     struct copying c;
     sdb_status status = SDB_NOTFOUND;
 
-    if (!keyspace || !out_size || (!buffer && capacity))
-        return FAIL(SDB_INVALID, "sdb_get_copy: an argument is NULL");
-    assert(sdb__thread_may_wait());
-    TRY(sdb__db_alive(keyspace->db));
-    TRY(sdb__key_judge(key));
-    if (db_is_guest(keyspace->db))
+    if (keyspace->db->guest)
         return sdb__guest_get_copy(keyspace, bytes_of(key), buffer, capacity, out_size);
     if (key.size && from < to + capacity && to < from + key.size)
         return copy_over_key(keyspace, key, buffer, capacity, out_size);
@@ -589,6 +584,21 @@ sdb_status sdb_get_copy(sdb_keyspace *keyspace, sdb_slice key, void *buffer, siz
         status = sdb__btree_get(&keyspace->tree, bytes_of(key), sdb__copy_value, &c);
     }
     return sdb__copy_end(&c, status, out_size);
+}
+
+sdb_status sdb_get_copy(sdb_keyspace *keyspace, sdb_slice key, void *buffer, size_t capacity,
+                        size_t *out_size)
+{
+    if (!keyspace || !out_size || (!buffer && capacity))
+        return FAIL(SDB_INVALID, "sdb_get_copy: an argument is NULL");
+    assert(sdb__thread_may_wait());
+    TRY(sdb__db_alive(keyspace->db));
+    TRY(sdb__key_judge(key));
+    const bool holds_file = db_begin_read(keyspace->db);
+    const sdb_status status = get_copy(keyspace, key, buffer, capacity, out_size);
+
+    if (holds_file) sdb__share_end_read(keyspace->db);
+    return status;
 }
 
 /* ---- several keys ------------------------------------------------------------------------- */

@@ -176,6 +176,11 @@ int sdb__seat_take(int fd, unsigned seat, uint64_t token)
     return set_access(fd, F_WRLCK, seat_start(seat) + SEAT_MIDDLE - uid, uid + (int64_t)token + 1);
 }
 
+void sdb__seat_release(int fd)
+{
+    (void)set_access(fd, F_UNLCK, LOCKS_SEATS, SEATS_MAX * SEAT_BYTES);
+}
+
 /* ---- holds -------------------------------------------------------------------------------- */
 
 uint64_t sdb__hold_longest(int fd)
@@ -192,6 +197,21 @@ uint64_t sdb__hold_longest(int fd)
 bool sdb__hold_take(struct io_file *file)
 {
     return set_access(posix_fd(file), F_RDLCK, LOCKS_HOLDS, HOLD_BYTES) == 0;
+}
+
+void sdb__hold_release(int fd)
+{
+    (void)set_range(fd, F_UNLCK, LOCKS_HOLDS + 1, HOLD_BYTES);
+}
+
+bool sdb__hold_widen(int fd, uint64_t file_bytes)
+{
+    return set_range(fd, F_RDLCK, LOCKS_HOLDS + 1, (int64_t)file_bytes) == 0;
+}
+
+void sdb__hold_end(int fd)
+{
+    (void)set_range(fd, F_UNLCK, LOCKS_HOLDS, LOCKS_SEATS - LOCKS_HOLDS);
 }
 
 bool sdb__hold_meets_owner(struct io_file *file)

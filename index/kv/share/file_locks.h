@@ -23,6 +23,8 @@ enum { SEATS_MAX = 64, SLOTS_MAX = 65536 };
 
 /* Read lock on n + 1 bytes: a reader needs the first n bytes of the file as they are. */
 #define LOCKS_HOLDS (INT64_C(1) << 60)
+/* Write lock on byte n: the lazy reader with the id n. It keeps out all that do not share. */
+#define LOCKS_LAZY (LOCKS_SEATS - LOCK_NUMBERS)
 /* Write lock whose extent gives a uid and a token: the owner, or one that was deposed. */
 #define LOCKS_SEATS (INT64_C(1) << 61)
 /* Write lock on byte token: the owner in this seat was deposed. It ends together with the seat. */
@@ -87,8 +89,15 @@ bool sdb__rights_verify(int fd, bool may_write, const struct rights_proof *proof
 /* Finds the lowest seat from `first` on that another open file has. */
 bool sdb__seat_find(int fd, unsigned first, struct address *out);
 int sdb__seat_take(int fd, unsigned seat, uint64_t token);
+/* Releases this open file's seat, but not its hold. */
+void sdb__seat_release(int fd);
 
 /* The length of the longest hold of another open file, in bytes; 0 if there is none. */
 uint64_t sdb__hold_longest(int fd);
+/* Shortens this open file's hold so that it covers none of the file, or extends it again. */
+void sdb__hold_release(int fd);
+bool sdb__hold_widen(int fd, uint64_t file_bytes);
+/* Releases the whole hold and LOCKS_LAZY, but not a seat. */
+void sdb__hold_end(int fd);
 
 #endif

@@ -113,7 +113,7 @@ sdb_status sdb__guest_refresh(sdb_db *db)
 {
     struct call call;
 
-    if (!db_is_guest(db)) return SDB_OK;
+    if (!db_reads_as_guest(db)) return SDB_OK;
     TRY(sdb__call_begin(db, NULL, REQUEST_PING, &call));
     TRY(sdb__call_end(&call, sdb__call_run(&call)));
     return sdb__guest_catch_up(db, call.catalog_version);

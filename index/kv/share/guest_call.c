@@ -193,6 +193,30 @@ void sdb__guest_note_visible(sdb_db *db, uint64_t commit)
     atomic_store_explicit(&db->commits, commit, memory_order_relaxed);
 }
 
+void sdb__guest_continue_version(struct guest *guest, uint64_t commit, uint64_t version)
+{
+    (void)pthread_mutex_lock(&guest->mutex);
+    guest->continued_commit = commit;
+    guest->continued_version = version;
+    guest->continues_version = true;
+    (void)pthread_mutex_unlock(&guest->mutex);
+}
+
+/* Each engine or board counts from a random number, so any other offset shows a change. */
+static uint64_t version_of_reply(struct guest *guest, const uint8_t *head)
+{
+    const uint64_t foreign = get_u64(head + REPLY_FOREIGN);
+
+    if (guest->continues_version) {
+        (void)pthread_mutex_lock(&guest->mutex);
+        if (guest->continues_version && guest->continued_commit == get_u64(head + REPLY_VISIBLE))
+            guest->version_offset = guest->continued_version - foreign;
+        guest->continues_version = false;
+        (void)pthread_mutex_unlock(&guest->mutex);
+    }
+    return foreign + guest->version_offset;
+}
+
 static sdb_status read_reply(struct call *call)
 {
     const struct buffer *reply = &call->lane->reply.buffer;
@@ -206,7 +230,7 @@ static sdb_status read_reply(struct call *call)
     call->has_reply = true;
     call->flags = head[REPLY_FLAGS];
     call->catalog_version = get_u64(head + REPLY_CATALOG);
-    call->foreign = get_u64(head + REPLY_FOREIGN);
+    call->foreign = version_of_reply(call->guest, head);
     sdb__guest_note_visible(db, get_u64(head + REPLY_VISIBLE));
     if (call->txn && get_u32(head + REPLY_TXN))
         call->txn->remote.id = get_u32(head + REPLY_TXN) % TXN_READ_COUNT;

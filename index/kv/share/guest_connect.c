@@ -89,6 +89,9 @@ static void leave_session(struct guest *guest)
         sdb__session_end(ticket->local);
         ticket->local = NULL;
     }
+    if (guest->hosted && guest->hosted->host->held_bytes)
+        sdb__guest_continue_version(guest, sdb__snapshot_visible(guest->hosted),
+                                    guest->hosted->host->own_commits + guest->version_offset);
     if (guest->hosted && (ticket->is_reader || host_is_deposed(guest->hosted->host))) {
         ticket->engine = guest->hosted;
         guest->hosted = NULL;
@@ -579,7 +582,7 @@ static sdb_status join_engine(struct guest *guest)
     session->is_local = true;
     link.ticket->local = session;
     link.ticket->is_reader = is_reader;
-    if (is_reader && !guest->db->readonly) sdb__guest_begin_bypass(guest);
+    if (is_reader && !guest->db->readonly && !host->held_bytes) sdb__guest_begin_bypass(guest);
     (void)start_epoch(guest, &link);
     return SDB_OK;
 }

@@ -16,12 +16,12 @@ static bool enter_session(struct guest *guest, struct remote_txn *remote, struct
 
     (void)pthread_mutex_lock(&guest->mutex);
     can = guest->is_connected && guest->link.ticket->cache && guest->slot &&
-          guest->slot < BOARD_SLOTS && !guest->receipts;
+          guest->slot < BOARD_SLOTS && !guest->receipts && !guest->continues_version;
     if (can) {
         remote->ticket = guest->link.ticket;
         remote->ticket->uses++;
         remote->epoch = guest->epoch;
-        remote->foreign = board->commits - board->slot_commits[guest->slot];
+        remote->foreign = board->commits - board->slot_commits[guest->slot] + guest->version_offset;
         *owner = guest->link.address;
     }
     (void)pthread_mutex_unlock(&guest->mutex);

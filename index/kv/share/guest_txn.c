@@ -75,6 +75,7 @@ sdb_status sdb__guest_begin(sdb_txn *txn, sdb_txn *like)
     txn->remote = (struct remote_txn){.failures = atomic_load(&db->guest->failures)};
     if (db->guest->spill_pager) txn->writes.pager = db->guest->spill_pager;
     if (like && !like->snapshot.is_remote) return SDB_OK;
+    if (txn->flags) sdb__share_end_laziness(db); /* a reader could not serve it */
     if (txn->flags && db->guest->is_bypassing) (void)sdb__guest_retry_owner(db->guest, false);
     if (!txn->has_snapshot) return sdb__guest_refresh(db); /* for the times to live */
     if (like || !sdb__guest_begin_unserved(txn, &snapshot))

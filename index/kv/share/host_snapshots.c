@@ -102,6 +102,21 @@ void sdb__host_publish_writer(sdb_txn *txn)
     }
 }
 
+void sdb__share_before_change(sdb_txn *txn)
+{
+    sdb_db *db = txn->db;
+    const struct host *host = db->host;
+
+    sdb__share_end_laziness(db);
+    if (host->is_reader) return; /* it goes on reading the old engine, and commits as a guest */
+    txn->holds_file = false;
+    sdb__share_end_read(db);
+    if (txn->published || !txn->has_snapshot) return;
+    txn->published = sdb__board_publish(host->board, host->member->id, &txn->snapshot, false);
+    if (txn->published && (txn->snapshot.commit < host->cut_commit || host_is_deposed(host)))
+        sdb__host_unpublish_writer(txn);
+}
+
 /* The entry of a guest's transaction belongs to its session. */
 void sdb__host_unpublish_writer(sdb_txn *txn)
 {

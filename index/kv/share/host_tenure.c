@@ -60,8 +60,8 @@ static bool reader_is_outdated(struct host *host)
 bool sdb__host_is_outdated(struct host *host)
 {
     if (!host->is_reader) return host_is_deposed(host);
-    if (!host->has_seen_writer && reader_is_outdated(host)) host->has_seen_writer = true;
-    return host->has_seen_writer;
+    if (!host->has_seen_writer && reader_is_outdated(host)) sdb__lazy_revoke(host);
+    return host->may_own ? host_is_deposed(host) : host->has_seen_writer;
 }
 
 void sdb__host_shut(struct host *host)
@@ -99,6 +99,21 @@ sdb_status sdb__spill_read_extent(struct pager *pager, const struct extent *exte
     return status;
 }
 
+struct pager *sdb__share_spill_pager(sdb_db *db)
+{
+    struct host *host = db->host;
+    struct guest *guest = db->guest;
+
+    if (!guest && host && host_is_lazy_reader(host)) {
+        guest = host->standby;
+        (void)pthread_mutex_lock(&host->retire_mutex);
+        open_spill_pager(guest);
+        (void)pthread_mutex_unlock(&host->retire_mutex);
+        if (!guest->spill_pager) sdb__share_end_laziness(db); /* only an owner may use the file */
+    }
+    return guest && guest->spill_pager ? guest->spill_pager : db->pager;
+}
+
 struct pager *sdb__spill_successor(const struct pager *pager)
 {
     sdb_db *db = sdb__pager_context(pager);
@@ -129,7 +144,7 @@ static void retire(sdb_db *db)
         db->guest = host->standby;
     }
     (void)pthread_mutex_lock(&db->snapshot_lock);
-    if (!db->transaction_count && !db->opened) sdb__host_vacate(host);
+    if (!db->transaction_count && !db->opened && !host->reads) sdb__host_vacate(host);
     (void)pthread_mutex_unlock(&db->snapshot_lock);
     (void)pthread_mutex_unlock(&host->retire_mutex);
 }
@@ -149,16 +164,22 @@ static APART void retire_if_possible(sdb_db *db)
     if (!sdb__worker_is_engine_thread() && !maintenance_in_step(&db->maintenance)) retire(db);
 }
 
-bool sdb__share_notice(sdb_db *db)
+bool sdb__share_observe(sdb_db *db)
 {
     if (is_retirement_due(db)) retire_if_possible(db);
     return db->guest != NULL;
 }
 
+bool sdb__share_notice(sdb_db *db)
+{
+    if (db->host->is_lazy) sdb__share_end_laziness(db);
+    return sdb__share_observe(db);
+}
+
 bool sdb__share_needs_owner(const sdb_db *db)
 {
     /* In this order, because retiring sets `guest` before it gives up the place. */
-    return (db->host && is_retirement_due(db)) || db->guest;
+    return (db->host && (db->host->is_lazy || is_retirement_due(db))) || db->guest;
 }
 
 bool sdb__share_is_deposed(const sdb_db *db)
@@ -169,12 +190,14 @@ bool sdb__share_is_deposed(const sdb_db *db)
 bool sdb__share_hold_quietly(sdb_db *db)
 {
     if (!db->host || db->guest) return !db->guest;
+    if (host_is_lazy_reader(db->host)) return false;
     return sdb__worker_is_engine_thread() ? !host_is_deposed(db->host)
                                           : sdb__write_lease_enter(&db->io->lease);
 }
 
 bool sdb__share_hold(sdb_db *db)
 {
+    if (db->host && db->host->is_lazy) sdb__share_end_laziness(db);
     if (sdb__share_hold_quietly(db)) return true;
     (void)db_is_guest(db);
     return false;
@@ -242,6 +265,7 @@ uint64_t sdb__share_floor(void *context)
 
     if (!host || !host->board) return 0;
     floor = MUTANT(held_blocks_reused) ? 0 : sdb__hold_longest(host->fd);
+    if (floor == 1) floor = 0; /* such a hold covers none of the file */
     if (floor && fstat(host->fd, &about) == 0 && floor > (uint64_t)about.st_size)
         floor = (uint64_t)about.st_size;
     for (unsigned seat = 0; sdb__seat_find(host->fd, seat, &other); seat = other.seat + 1) {

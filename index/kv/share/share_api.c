@@ -10,7 +10,7 @@
 
 int sdb_share_is_guest(const sdb_db *db)
 {
-    return db && db_is_guest((sdb_db *)db);
+    return db && db_reads_as_guest((sdb_db *)db);
 }
 
 void sdb_share_set_timeout(sdb_db *db, unsigned timeout_ms)
@@ -39,7 +39,7 @@ sdb_status sdb_share_version(sdb_db *db, uint64_t *out_version)
     struct call call;
 
     if (!db || !out_version) return FAIL(SDB_INVALID, "sdb_share_version: an argument is NULL");
-    if (!db_is_guest(db)) {
+    if (!db_reads_as_guest(db)) {
         *out_version = db->host ? atomic_load(&db->host->guest_commits) : 0;
         return SDB_OK;
     }
@@ -124,6 +124,9 @@ uint64_t sdb__share_counter(sdb_keyspace *keyspace, unsigned which, enum counter
     uint64_t before = 0;
     sdb_status status;
 
+    if (op == COUNTER_ADD && a) sdb__share_end_laziness(db);
+    if (!db->guest && sdb__share_is_lazy_reader(db))
+        return sdb__lazy_counter(keyspace, which, op, a);
     if (db->guest) {
         ASIDE(status = ask_counter(keyspace, (struct counting){which, op, a, 0, 0}, &before));
         if (status == SDB_OK) return before;

@@ -110,23 +110,37 @@ static int fill_board(struct member *member, int fd)
     return error;
 }
 
-int sdb__board_create(struct member *member, const char *path)
+bool sdb__board_has_name(const struct member *member, const char *path)
+{
+    char room[PATH_MAX];
+    const struct posix_name name = sidecar_name(member, path, SIDECAR_BOARD, room);
+
+    return faccessat(name.folder, name.path, F_OK, 0) == 0;
+}
+
+static bool create_named_board(struct member *member, const char *path)
 {
     char room[PATH_MAX];
     const struct posix_name name = sidecar_name(member, path, SIDECAR_BOARD, room);
     struct descriptor file;
+    int error;
+
+    remove_sidecars(member, path);
+    if (sdb__posix_create(member->db->io, name, O_RDWR | O_EXCL, &file) != 0) return false;
+    error = fill_board(member, file.fd);
+    sdb__descriptor_close(&file);
+    if (error) remove_sidecars(member, path);
+    return !error;
+}
+
+int sdb__board_create(struct member *member, const char *path)
+{
     int fd, error;
 
     /* A board that no lock vouches for is left by a crash, or by an owner that lost its locks. */
-    if (faccessat(name.folder, name.path, F_OK, 0) == 0 && sdb__os_has_foreign_writer(member->fd))
+    if (path && sdb__board_has_name(member, path) && sdb__os_has_foreign_writer(member->fd))
         return ENOTRECOVERABLE;
-    remove_sidecars(member, path);
-    if (sdb__posix_create(member->db->io, name, O_RDWR | O_EXCL, &file) == 0) {
-        error = fill_board(member, file.fd);
-        sdb__descriptor_close(&file);
-        if (!error) return 0;
-        remove_sidecars(member, path);
-    }
+    if (path && create_named_board(member, path)) return 0;
     fd = sdb__fd_raise(sdb__os_memory_file("sdb-board"));
     if (fd < 0) return errno;
     error = fill_board(member, fd);

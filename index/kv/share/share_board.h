@@ -129,7 +129,9 @@ void sdb__sidecar_path(const char *path, unsigned which, char out[PATH_MAX]);
 void sdb__board_find(struct member *member, const char *path);
 /* Switches to the board that an owner has passed. */
 int sdb__board_adopt(struct member *member, int fd);
-/* For a new owner that has none. */
+/* Whether there is a board beside `path`, in use or not. */
+bool sdb__board_has_name(const struct member *member, const char *path);
+/* For a new owner that has none. With a NULL path, the board has no name. */
 int sdb__board_create(struct member *member, const char *path);
 /* The last member removes the files. */
 void sdb__board_leave(struct member *member, const char *path);

@@ -20,6 +20,7 @@ sdb_status sdb__exclusion_take(sdb_db *db, bool writes, struct exclusion **exclu
     sdb_status status;
 
     if (held && (held->writes || !writes)) return SDB_OK;
+    sdb__share_end_laziness(db); /* an owner without guests does not look for exclusions */
     if (!held) {
         held = sdb__mem_zalloc(db->allocator, 1, sizeof *held);
         if (!held) return SDB_NOMEM;

@@ -77,6 +77,10 @@ struct guest {
     _Atomic uint64_t own_ids_epoch; /* the last in which it took ids that no owner knows of */
     _Atomic uint64_t models_epoch; /* that the state of data models belongs to */
 
+    _Atomic uint64_t version_offset; /* these four: sdb__guest_continue_version */
+    _Atomic bool continues_version;
+    uint64_t continued_commit, continued_version;
+
     pthread_mutex_t catalog_mutex;
     _Atomic uint64_t catalog_version;
 };
@@ -122,6 +126,10 @@ SDB_MUST_USE sdb_status sdb__guest_open_engine(struct guest *guest, const char *
 SDB_MUST_USE sdb_status sdb__share_open_deposing(const sdb_db *like, sdb_db **out_engine);
 /* False for an owner whose place no other process could take. */
 bool sdb__share_may_be_deposed(const sdb_db *db);
+
+/* ---- share_lazy.c ---- */
+/* Makes a new handle a lazy reader. SDB_END: it must become the owner or a guest. */
+SDB_MUST_USE sdb_status sdb__lazy_join(sdb_db *db, struct guest *guest);
 
 /* ---- share_shipping.c ---- */
 /* Gives a new owner the archive folder of a shipper that has been deposed. */
@@ -179,6 +187,8 @@ SDB_MUST_USE sdb_status sdb__call_run(struct call *call);
 /* Returns `status`, or SDB_PEER if that is SDB_OK and the results were malformed. */
 sdb_status sdb__call_end(struct call *call, sdb_status status);
 void sdb__guest_note_visible(sdb_db *db, uint64_t commit);
+/* Keeps sdb_share_version at `version` under the next engine, if its last commit is `commit`. */
+void sdb__guest_continue_version(struct guest *guest, uint64_t commit, uint64_t version);
 /* Returns SDB_CONFLICT for a transaction whose session has ended. */
 SDB_MUST_USE sdb_status sdb__guest_fail_lost(const struct guest *guest);
 

@@ -31,6 +31,7 @@ sdb_status sdb__host_new(sdb_db *db, struct host **out_host)
     }
     (void)pthread_mutex_init(&host->mutex, NULL);
     (void)pthread_mutex_init(&host->retire_mutex, NULL);
+    (void)pthread_mutex_init(&host->lazy_mutex, NULL);
     (void)pthread_mutex_init(&host->orphan_mutex, NULL);
     (void)pthread_mutex_init(&host->cache_mutex, NULL);
     (void)pthread_mutex_init(&host->latest_mutex, NULL);
@@ -50,6 +51,7 @@ void sdb__host_free(struct host *host)
     (void)pthread_cond_destroy(&host->changed);
     (void)pthread_mutex_destroy(&host->mutex);
     (void)pthread_mutex_destroy(&host->retire_mutex);
+    (void)pthread_mutex_destroy(&host->lazy_mutex);
     (void)pthread_mutex_destroy(&host->orphan_mutex);
     (void)pthread_mutex_destroy(&host->cache_mutex);
     (void)pthread_mutex_destroy(&host->latest_mutex);
@@ -350,8 +352,8 @@ static void finish_reply(const struct request *r, unsigned op, sdb_status status
     out->status = SDB_OK; /* the status matters more than its message */
 }
 
-bool sdb__host_serve(struct session *session, struct caller *caller, struct bytes message,
-                     struct wire_out *reply)
+static bool serve_message(struct session *session, struct caller *caller, struct bytes message,
+                          struct wire_out *reply)
 {
     const bool is_whole = message.size >= REQUEST_HEAD;
     const unsigned op = is_whole ? message.data[0] : REQUEST_OPS;
@@ -374,6 +376,16 @@ bool sdb__host_serve(struct session *session, struct caller *caller, struct byte
         if (!r.is_deferred) return true;
         if (caller->has_gone(caller)) return false;
     }
+}
+
+bool sdb__host_serve(struct session *session, struct caller *caller, struct bytes message,
+                     struct wire_out *reply)
+{
+    const bool holds_file = sdb__lazy_hold_file(session->host);
+    const bool is_served = serve_message(session, caller, message, reply);
+
+    if (holds_file) sdb__share_end_read(session->host->db);
+    return is_served;
 }
 
 /* ---- closing ------------------------------------------------------------------------------ */
@@ -410,7 +422,7 @@ sdb_status sdb__share_close(sdb_db *db)
     uint64_t guest_txns;
     sdb_status status;
 
-    if (!host) return sdb__db_check_unused(db, 0);
+    if (!host || host_is_lazy_reader(host)) return sdb__db_check_unused(db, 0);
     if (!sdb__share_hold(db)) {
         sdb__host_shut(host);
         return sdb__db_check_unused(db, 0);

@@ -94,11 +94,11 @@ struct host {
     sdb_db *db;
     int fd;                /* of the database file */
     _Atomic bool has_place; /* a seat, or a reader's hold */
-    bool is_reader;
+    _Atomic bool is_reader;
     _Atomic bool has_seen_writer;
     struct guest *standby; /* what the handle becomes; NULL if a guest has opened the engine */
     struct member *member; /* of the one guest or the other */
-    struct board *board;   /* NULL unless it has been the owner */
+    struct board *_Atomic board; /* NULL unless it has been the owner */
     struct address address;
     pthread_mutex_t retire_mutex;
 
@@ -112,6 +112,13 @@ struct host {
     uint64_t ignored_token, ignored_progress; /* of an owner that did not respond, or 0 */
     const struct seat *ignored_seat;          /* of that owner, */
     uint64_t ignored_shown;                   /* and its `shown` when this engine was opened */
+
+    bool may_own;               /* these six: share_lazy.c. The handle began as a lazy reader, */
+    _Atomic bool is_lazy;       /* and has not needed an owner yet */
+    uint64_t held_bytes;        /* not 0: the hold covers so many only while `reads` is not 0 */
+    _Atomic unsigned reads;
+    pthread_mutex_t lazy_mutex; /* for `reads`, promotion and revocation */
+    struct lease_state revoked_lease;
 
     struct read_cache *_Atomic cache; /* NULL before the first guest */
     struct descriptor cache_memory;
@@ -155,6 +162,12 @@ static inline struct board *host_board(const struct host *host)
 static inline bool host_is_deposed(const struct host *host)
 {
     return lease_is_revoked(&host->db->io->lease);
+}
+
+/* It stays one if it becomes a guest. */
+static inline bool host_is_lazy_reader(const struct host *host)
+{
+    return host->may_own && host->is_reader;
 }
 
 /* Whether a commit releases the write lock: not while a thread has a turn (turns.h). */
@@ -205,6 +218,24 @@ SDB_MUST_USE sdb_status sdb__request_find(const struct request *r, uint64_t id,
                                           sdb_keyspace **out_keyspace);
 /* True if long work should stop. */
 bool sdb__request_is_abandoned(const struct request *r);
+
+/* ---- share_open.c: the steps of becoming the owner. Two return 0, EAGAIN or an errno. ---- */
+int sdb__host_take_seat(struct host *host);
+/* Creates a board beside `path` if there is none. A section of the lease is open afterwards. */
+int sdb__host_take_lease(struct host *host, const char *path);
+void sdb__host_end_opening(struct host *host);
+
+/* ---- share_lazy.c ---- */
+/* Makes a new reader hold the file only while it reads. */
+void sdb__lazy_release_file(struct host *host);
+/* True if sdb__share_end_read must follow. The caller then tests whether the host is outdated. */
+bool sdb__lazy_hold_file(struct host *host);
+/* Marks any reader as outdated. Does nothing if the handle has been promoted. */
+void sdb__lazy_revoke(struct host *host);
+/* sdb__keyspace_counter for a handle that may be promoted meanwhile. */
+uint64_t sdb__lazy_counter(sdb_keyspace *keyspace, unsigned which, enum counter_op op, uint64_t a);
+/* Ends a handle's laziness, and gets it the board, which has the write lock. */
+SDB_MUST_USE sdb_status sdb__share_need_board(sdb_db *db);
 
 /* ---- host_latest.c, host_cache.c ---- */
 /* Starts announcing commits, unless one is being made. */

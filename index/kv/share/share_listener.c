@@ -80,7 +80,7 @@ static bool answer(struct peer *peer)
         bool has_rights;
 
         if (host->db->device != hello.proof.device || host->db->inode != hello.proof.inode ||
-            !host->has_place)
+            !host->has_place || host->is_reader)
             continue;
         /* The guest may have lied about its file, but the locks are read from the host's. */
         has_rights = sdb__rights_verify(host->fd, writes, &hello.proof);
@@ -166,7 +166,7 @@ static bool needs_socket_file(const struct host *host)
 {
     struct address next;
 
-    if (!host->has_place) return false;
+    if (!host->has_place || host->is_reader) return false;
     if (host_is_deposed(host) && sdb__board_find_owner(host->member, host->fd, &next)) return false;
     return sdb__file_lock_conflicts(host->fd, F_WRLCK, LOCKS_WANTS_SOCKET, 0);
 }

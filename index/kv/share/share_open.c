@@ -7,6 +7,7 @@
  *
  * A reader is a read-only handle that found no owner. It opens the file itself, under a hold, and
  * has no guests. It takes the hold and then looks for an owner, and an owner does the opposite.
+ * A lazy handle begins as a reader too (share_lazy.c).
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -70,11 +71,6 @@ sdb_status sdb__guest_open_scratch(struct guest *guest, struct pager **out_pager
     return sdb__pager_create(&options, &first, out_pager);
 }
 
-struct pager *sdb__share_spill_pager(const sdb_db *db)
-{
-    return db->guest && db->guest->spill_pager ? db->guest->spill_pager : db->pager;
-}
-
 /* SDB_END if the owner has changed meanwhile. */
 static sdb_status open_bypassing(struct guest *guest, uint32_t *out_page_size)
 {
@@ -126,13 +122,9 @@ static uint32_t traits_of(const sdb_db *db)
            (db->options.encryption_key ? SEAT_ENCRYPTS : 0U);
 }
 
-/* These two return 0, EAGAIN if another handle is in the way, or why the file cannot be shared. */
-static int become_owner(struct host *host)
+int sdb__host_take_seat(struct host *host)
 {
-    const uint32_t tag = (uint32_t)host->catalog_base | 1;
     struct address *own = &host->address, other;
-    sdb_db *db = host->db;
-    struct stat about;
     int error = sdb__listener_add(host, &own->token);
 
     if (error) return error == EAGAIN ? ENOMEM : error;
@@ -140,11 +132,21 @@ static int become_owner(struct host *host)
         if (sdb__board_find_owner(host->member, host->fd, &other) || ++own->seat == SEATS_MAX)
             return EAGAIN;
     if (error) return error;
-    sdb__board_find(host->member, db->real_path);
-    if (sdb__board_find_owner(host->member, host->fd, &other)) return EAGAIN;
+    sdb__board_find(host->member, host->db->real_path);
+    return sdb__board_find_owner(host->member, host->fd, &other) ? EAGAIN : 0;
+}
+
+int sdb__host_take_lease(struct host *host, const char *path)
+{
+    const uint32_t tag = (uint32_t)host->catalog_base | 1;
+    const struct address *own = &host->address;
+    sdb_db *db = host->db;
+    struct stat about;
+    int error;
+
     if (fstat(host->fd, &about) != 0) return errno;
     host->has_had_guests = host_board(host) != NULL; /* those of an earlier owner */
-    error = host_board(host) ? 0 : sdb__board_create(host->member, db->real_path);
+    error = host_board(host) ? 0 : sdb__board_create(host->member, path);
     if (error) return error;
     host->board = host_board(host);
     /* One section stays open while the engine is being opened. The token is set last. */
@@ -154,12 +156,21 @@ static int become_owner(struct host *host)
     host->board->seats[own->seat].traits = traits_of(db);
     host->board->seats[own->seat].token = own->token;
     host->commits = &host->board->commits;
-    db->io->lease = (struct write_lease){.state = &host->board->seats[own->seat].lease, .tag = tag,
-                                         .file = db->file,
-                                         .follows_revoked = host->board->has_deposed};
+    db->io->lease.tag = tag;
+    db->io->lease.file = db->file;
+    db->io->lease.follows_revoked = host->board->has_deposed;
+    db->io->lease.state = &host->board->seats[own->seat].lease;
     db->io->lease.state->limit = (uint64_t)about.st_size;
     if (sdb__hold_longest(host->fd)) sdb__clock_sleep_ns(2 * (uint64_t)READER_LEASE_NS);
     return 0;
+}
+
+/* These two return 0, EAGAIN if another handle is in the way, or why the file cannot be shared. */
+static int become_owner(struct host *host)
+{
+    const int error = sdb__host_take_seat(host);
+
+    return error ? error : sdb__host_take_lease(host, host->db->real_path);
 }
 
 static int become_reader(struct host *host)
@@ -294,8 +305,10 @@ sdb_status sdb__share_join(sdb_db *db)
     TRY(sdb__guest_new(db, &guest));
     if (db->readonly) guest->member.silent_token = silent_owner;
     silent_owner = 0;
-    status = db->options.flags & SDB_OPEN_BECOME_OWNER ? take_over_file(db, guest)
-                                                      : find_role(db, guest);
+    status = about.st_size > 0 ? sdb__lazy_join(db, guest) : SDB_END;
+    if (status == SDB_END)
+        status = db->options.flags & SDB_OPEN_BECOME_OWNER ? take_over_file(db, guest)
+                                                          : find_role(db, guest);
     if (!db->guest && !db->host) sdb__guest_free(guest);
     return status;
 }
@@ -311,16 +324,33 @@ static sdb_options engine_options(const sdb_db *handle)
     return options;
 }
 
-sdb_status sdb__guest_open_engine(struct guest *guest, const char *path)
+static sdb_status open_hosted(struct guest *guest, const char *path, bool only_reads)
 {
     sdb_options options = engine_options(guest->db);
     sdb_status status;
 
-    if (sdb__guest_must_bypass(guest)) options.flags |= SDB_OPEN_READONLY;
+    if (only_reads) options.flags |= SDB_OPEN_READONLY;
     opening_guest = guest;
     status = sdb_open(path, &options, &guest->hosted);
     opening_guest = NULL;
     return status;
+}
+
+/* A guest with a board may have snapshots on it, and other guests that wait for an owner. */
+sdb_status sdb__guest_open_engine(struct guest *guest, const char *path)
+{
+    const struct host *first = guest->db->host;
+
+    if (first && first->is_lazy && !guest->member.board) {
+        TRY(open_hosted(guest, path, true));
+        if (!guest->member.board && !sdb__db_needs_owner(guest->hosted)) {
+            sdb__lazy_release_file(guest->hosted->host);
+            if (guest->hosted->host->held_bytes) return SDB_OK;
+        }
+        ASIDE(sdb_close(guest->hosted));
+        guest->hosted = NULL;
+    }
+    return open_hosted(guest, path, sdb__guest_must_bypass(guest));
 }
 
 sdb_status sdb__share_open_deposing(const sdb_db *like, sdb_db **out_engine)
@@ -336,7 +366,7 @@ sdb_status sdb__share_open_deposing(const sdb_db *like, sdb_db **out_engine)
 
 bool sdb__share_was_overtaken(const sdb_db *db)
 {
-    return db->host && db->host->is_reader &&
+    return db->host && db->host->is_reader && !db->host->may_own &&
            sdb__file_stamp(db->host->fd) != db->host->file_stamp;
 }
 
@@ -345,18 +375,28 @@ bool sdb__share_may_be_deposed(const sdb_db *db)
     return db->host->board && !db->recovers_in_memory && sdb__os_is_local_file(db->host->fd);
 }
 
+void sdb__host_end_opening(struct host *host)
+{
+    sdb_db *db = host->db;
+
+    /* A shipper removes the pin itself (shipping_owner.h). */
+    if (db->shipper || !sdb__share_may_be_deposed(db)) sdb__write_lease_pin(&db->io->lease);
+    sdb__write_lease_leave(&db->io->lease); /* the section of the open */
+}
+
 void sdb__share_ready(sdb_db *db)
 {
     struct host *host = db->host;
 
     if (!host) return;
-    if (host->is_reader) {
+    host->is_lazy = host->may_own;
+    if (host->may_own) {
+        sdb__lazy_release_file(host);
+    } else if (host->is_reader) {
         sdb__hold_narrow(db->file);
         host->member->silent_token = silent_owner = 0; /* next time it is asked again */
     }
-    /* A shipper removes the pin itself (shipping_owner.h). */
-    if (db->shipper || !sdb__share_may_be_deposed(db)) sdb__write_lease_pin(&db->io->lease);
-    sdb__write_lease_leave(&db->io->lease); /* the section of the open */
+    sdb__host_end_opening(host);
     sdb__host_set_state(host, HOST_READY);
 }
 

@@ -16,7 +16,7 @@ enum { TURN_SLICE_MS = 50, TURN_DRAIN_MS = 20, TURN_POLL_MS = 5 };
 /* Such a handle becomes a guest before any writer can do anything. */
 static bool reads_without_writers(sdb_db *db)
 {
-    return db->host && db->host->is_reader && !db->host->ignored_token && !db_is_guest(db);
+    return db->host && db->host->is_reader && !db->host->ignored_token && !db_reads_as_guest(db);
 }
 
 static APART sdb_status find_exclusion(sdb_db *db, bool writes)
@@ -27,6 +27,7 @@ static APART sdb_status find_exclusion(sdb_db *db, bool writes)
     if (!db->inode) return SDB_OK;
     if (hint && !*hint && !writes) return SDB_OK; /* only a reader's exclusion leaves no hint */
     if (!writes && reads_without_writers(db)) return SDB_OK;
+    if (writes && !db->inherited) sdb__share_end_laziness(db); /* so that was_clear stays true */
     if (db->turns.was_clear && !db->turns.exclusions && !db->readonly && !sdb__share_has_others(db))
         return SDB_OK;
     TRY(sdb__range_lock_find(db, EXCLUSION_BYTE, 1, &lock));
@@ -74,6 +75,7 @@ static sdb_status take_write_lock(sdb_db *db, unsigned timeout_ms)
     TRY(sdb__db_alive(db));
     if (db->readonly || (db->options.flags & SDB_OPEN_READONLY))
         return FAIL(SDB_READONLY, "%s is open read-only", db->path);
+    TRY(sdb__share_need_board(db));
     member = sdb__writing_member(db);
     return member ? sdb__write_lock_take(member, timeout_ms) : SDB_OK;
 }
@@ -110,6 +112,7 @@ sdb_status sdb_share_lock(sdb_db *db, unsigned timeout_ms)
 
     if (!db) return FAIL(SDB_INVALID, "sdb_share_lock: db is NULL");
     TRY(sdb__db_alive(db));
+    sdb__share_end_laziness(db);
     member = db->readonly ? NULL : sdb__writing_member(db);
     if (member && sdb__write_lock_try(member) && !others_have_long_turns(member)) return SDB_OK;
     return wait_for_write_lock(db, timeout_ms);

@@ -28,5 +28,5 @@ sdb_status sdb__txn_renew(sdb_txn *txn)
     sdb__gaps_clear(&txn->writes.gaps);
     sdb__snapshot_close(db, &txn->snapshot);
     sdb__snapshot_open(db, &txn->snapshot);
-    return db_is_guest(db) ? sdb__guest_begin(txn, NULL) : SDB_OK;
+    return db_reads_as_guest(db) ? sdb__guest_begin(txn, NULL) : SDB_OK;
 }

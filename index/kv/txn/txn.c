@@ -30,6 +30,7 @@
  */
 #include <assert.h>
 #include <inttypes.h>
+#include <sdb/share.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -49,8 +50,7 @@
 #include "index/kv/txn/txn.h"
 #include "index/kv/writeset/gaps.h"
 
-enum { IDLE_MOST = 16, IDLE_VALUE_BYTES = 65536, RUN_TIMEOUT_MS = 10000 };
-enum { RUN_PAUSE_FIRST_NS = 20000, RUN_PAUSE_MOST_NS = 20000000 };
+enum { IDLE_MOST = 16, IDLE_VALUE_BYTES = 65536 };
 
 static void txn_free(sdb_txn *txn)
 {
@@ -117,6 +117,7 @@ void sdb__txn_hold(sdb_txn *txn, uint64_t bytes)
 /* Puts an ended transaction away; closes its snapshot if it still has one. The caller leaves. */
 static void txn_put(sdb_db *db, sdb_txn *txn, bool may_have_committed)
 {
+    const bool held_file = txn->holds_file;
     bool kept = false;
     uint64_t limit = 0;
 
@@ -141,6 +142,7 @@ static void txn_put(sdb_db *db, sdb_txn *txn, bool may_have_committed)
     }
     (void)pthread_mutex_unlock(&db->snapshot_lock);
     if (limit) sdb__versions_prune(&db->versions, limit);
+    if (held_file) sdb__share_end_read(db);
     if (!kept) txn_free(txn);
 }
 
@@ -159,16 +161,19 @@ static inline sdb_status begin(sdb_db *db, unsigned flags, sdb_txn *like, sdb_tx
 {
     sdb_status status;
     sdb_txn *txn;
+    bool holds_file;
 
     TRY(sdb__db_alive(db));
     if ((flags & (SDB_TXN_WRITE | SDB_TXN_BATCH)) && db->readonly)
         return FAIL(SDB_READONLY, "%s is open read-only", db->path);
-    if (db->host) (void)sdb__share_notice(db);
+    holds_file = db_begin_read(db);
     txn = txn_take(db, !(flags & SDB_TXN_BATCH));
     if (!txn) {
+        if (holds_file) sdb__share_end_read(db);
         db_leave(db);
         return SDB_NOMEM;
     }
+    txn->holds_file = holds_file;
     txn->flags = flags;
     txn->durability = SDB_DURABILITY_DEFAULT;
     txn->own_ms = 0;
@@ -181,6 +186,10 @@ static inline sdb_status begin(sdb_db *db, unsigned flags, sdb_txn *like, sdb_tx
     begin_reads(txn);
     if (db->host && flags && txn->has_snapshot) sdb__host_publish_writer(txn);
     status = db->guest ? sdb__guest_begin(txn, like) : SDB_OK;
+    /* In a maintenance step, the handle cannot become a guest, and its blocks may be gone. */
+    if (holds_file && !db->guest && !like && maintenance_in_step(&db->maintenance) &&
+        sdb__share_is_deposed(db))
+        status = sdb__share_fail_deposed(db);
     if (status == SDB_OK)
         *out_txn = txn;
     else
@@ -193,6 +202,13 @@ sdb_status sdb_txn_begin(sdb_db *db, unsigned flags, sdb_txn **out_txn)
     if (!db || !out_txn) return FAIL(SDB_INVALID, "sdb_txn_begin: an argument is NULL");
     if (flags & ~(unsigned)(SDB_TXN_WRITE | SDB_TXN_BATCH | SDB_TXN_SERIALIZABLE))
         return FAIL(SDB_INVALID, "sdb_txn_begin: unknown flags %#x", flags);
+    assert(sdb__thread_may_wait());
+    if (flags && (db->options.flags & SDB_OPEN_LAZY)) sdb__share_end_laziness(db);
+    return begin(db, flags, NULL, out_txn);
+}
+
+sdb_status sdb__txn_begin_lazily(sdb_db *db, unsigned flags, sdb_txn **out_txn)
+{
     assert(sdb__thread_may_wait());
     return begin(db, flags, NULL, out_txn);
 }
@@ -485,62 +501,6 @@ void sdb_txn_set_durability(sdb_txn *txn, sdb_durability durability)
     if (txn) txn->durability = durability;
 }
 
-sdb_status sdb__txn_try(sdb_status (*fn)(void *context, bool *out_again), void *context,
-                        unsigned timeout_ms)
-{
-    sdb_retry_options options = SDB_RETRY_OPTIONS_INIT;
-    sdb_retry retry;
-    uint64_t begun = sdb__clock_now_ns(), pause;
-
-    options.first_ns = RUN_PAUSE_FIRST_NS;
-    options.most_ns = RUN_PAUSE_MOST_NS;
-    options.within_ns = (timeout_ms ? timeout_ms : RUN_TIMEOUT_MS) * SDB_MS_NS;
-    sdb_retry_begin(&retry, &options, begun, begun ^ (uintptr_t)&retry); /* unlike another's */
-    for (;;) {
-        const uint64_t losses = sdb__guest_losses();
-        bool again = false;
-        sdb_status status = fn(context, &again);
-
-        if (status != SDB_CONFLICT || (!again && losses == sdb__guest_losses()) ||
-            !sdb_retry_again(&retry, sdb__clock_now_ns(), &pause))
-            return status;
-        sdb__clock_sleep_ns(pause);
-    }
-}
-
-/* What sdb_txn_run was asked for. */
-struct attempt {
-    sdb_db *db;
-    unsigned flags;
-    sdb_txn_fn fn;
-    void *context;
-};
-
-static sdb_status run_once(void *context, bool *out_again)
-{
-    const struct attempt *a = context;
-    sdb_txn *txn;
-    sdb_status status;
-
-    TRY(sdb_txn_begin(a->db, a->flags, &txn));
-    status = a->fn(txn, a->context);
-    if (status != SDB_OK) {
-        sdb_txn_abort(txn);
-        return status;
-    }
-    *out_again = true;
-    return sdb_txn_commit(txn);
-}
-
-sdb_status sdb_txn_run(sdb_db *db, unsigned flags, sdb_txn_fn fn, void *context,
-                       unsigned timeout_ms)
-{
-    struct attempt attempt = {db, flags, fn, context};
-
-    if (!db || !fn) return FAIL(SDB_INVALID, "sdb_txn_run: an argument is NULL");
-    return sdb__txn_try(run_once, &attempt, timeout_ms);
-}
-
 /* ---- changes ------------------------------------------------------------------------------ */
 
 /* Whether the transaction still sees a dropped keyspace whose name another one has taken. */
@@ -575,6 +535,7 @@ sdb_status sdb__txn_may_change(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice k
     if ((!key.data && key.size) || (!value.data && value.size))
         return FAIL(SDB_INVALID, "a slice has a size but no data");
     if (db_is_deferred(keyspace->db)) TRY(sdb__recover_store(keyspace->db));
+    if (txn && txn->holds_file) sdb__share_before_change(txn);
     if (txn && writes_change_catalog(&txn->writes) &&
         (status = sdb__txn_keyspace_state(txn, keyspace)) != SDB_END)
         return status;

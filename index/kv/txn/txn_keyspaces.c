@@ -19,6 +19,7 @@
 #include "index/kv/core/packing.h"
 #include "index/kv/core/range.h"
 #include "index/kv/core/replicating.h"
+#include "index/kv/core/takeover.h"
 #include "index/kv/txn/txn.h"
 
 /* ---- provisional handles ------------------------------------------------------------------ */
@@ -128,6 +129,7 @@ static sdb_status reserve_change(sdb_txn *txn, struct keyspace_changes **out_cha
     if (db_is_replicated(db) || db_is_follower(db) || txn->remote.is_replicated)
         return catalog_refuse("the database is replicated");
     if (db_is_deferred(db)) TRY(sdb__recover_store(db));
+    if (txn->holds_file) sdb__share_before_change(txn);
     if (!changes) {
         void *kept;
 

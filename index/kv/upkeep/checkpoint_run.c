@@ -244,7 +244,7 @@ bool sdb__db_may_use_feature(sdb_db *db, uint32_t feature)
     uint64_t is_refused = 0;
 
     /* If the owner cannot answer, as one of an older release, sdb__db_need_feature decides. */
-    if (db_is_guest(db))
+    if (db_reads_as_guest(db))
         (void)!GUEST_ADMIN(db, ADMIN_NEED_FEATURE, .a = ADMIN_FEATURE_QUERY | feature,
                            .result = &is_refused);
     else

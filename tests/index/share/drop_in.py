@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # drop_in.py FILE: SQLite's locking between two processes. Prints a line for each behaviour.
+import glob
 import os
 import signal
 import sqlite3
@@ -66,5 +67,12 @@ finally:
 print("commit without the owner:", outcome("COMMIT"))
 c.rollback()
 c.execute("INSERT INTO t VALUES (4)")
-print("after the takeover:", outcome("SELECT sum(a) FROM t"))
+total = outcome("SELECT sum(a) FROM t")
 c.close()
+
+c = sqlite3.connect(sys.argv[1], isolation_level=None)
+c.executescript("PRAGMA journal_mode = WAL; PRAGMA foreign_keys = ON; PRAGMA synchronous = NORMAL;"
+                "BEGIN; SELECT * FROM t; COMMIT")
+print("files of a reader:", glob.glob(sys.argv[1] + "*"))
+c.close()
+print("after the takeover:", total)

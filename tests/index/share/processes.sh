@@ -30,6 +30,18 @@ exec 3>&- 4<&-
 wait
 is "$(echo app.sdb*)" app.sdb "sharing leaves no file behind"
 
+"$sdb" app.sdb <input >output &
+exec 3>input 4<output
+echo "SELECT sum(a) FROM t;" >&3
+read -r sum <&4
+is "$sum $(echo app.sdb*)" "3 app.sdb" "a shell that only reads adds no file"
+run "$sdb" app.sdb "INSERT INTO t VALUES (4)"
+echo "SELECT sum(a) FROM t;" >&3
+read -r sum <&4
+is "$sum $(echo app.sdb*)" "7 app.sdb" "it sees the row of a writer that has come and gone"
+exec 3>&- 4<&-
+wait
+
 # refuses FIRST SECOND WHAT: while one program has the file open, the other cannot use it.
 refuses()
 {
@@ -63,6 +75,8 @@ if python3 -c 'import _sqlite3' 2>/dev/null; then
     like "$out" "*write after a stale read: database is locked*" "a stale snapshot cannot write"
     like "$out" "*commit without the owner: ??
 *" "a transaction outlasts the owner"
+    like "$out" "*files of a reader: ?'locks.db'?
+*" "a connection that only reads adds no file"
     like "$out" "*after the takeover: ?(110,)?" "the connection goes on"
     [ "${SDB_TEST_FULL:-}" != 1 ] ||
         like "$out" "*stopped owner: ?(3,)?*" "a stopped owner is deposed"

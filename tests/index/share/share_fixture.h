@@ -35,5 +35,6 @@ TCase *share_writer_case(void);
 TCase *share_large_commit_case(void);
 TCase *share_bypass_case(void);
 TCase *share_access_case(void);
+TCase *share_lazy_case(void);
 
 #endif

@@ -11,6 +11,7 @@
 
 #include "tests/histories/txn_history.h"
 #include "tests/engine/sim/workload/activities.h"
+#include "tests/engine/sim/workload/unshared.h"
 
 enum { HOT_LISTS = 4, TXNS_PER_GENERATION = 60, STEPS_MAX = 4, TXNS_MAX = 16384 };
 enum { FILLER_LANES = 8 };
@@ -154,7 +155,9 @@ static void run_transaction(struct worker *worker)
     bool is_ok = true, writes = false;
     sdb_txn *txn;
 
-    if (!lists || !SUCCEEDS(client, sdb_txn_begin(client->db, flags, &txn))) return;
+    if (!lists || !SUCCEEDS(client, (sim_one_in(2) ? sdb_txn_begin : begin_lazily)(
+                                        client->db, flags, &txn)))
+        return;
     for (uint64_t left = 1 + sim_below(STEPS_MAX); is_ok && left; left--) {
         struct txn_step *step = &record->steps[record->txn.count++];
         const bool appends = flags != SDB_TXN_READ && sim_one_in(2);

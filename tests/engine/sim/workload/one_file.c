@@ -67,6 +67,7 @@ static bool close_if_unshared(struct client *client)
 {
     if (!has_opened_unshared(client->db)) return false;
     close_client(client);
+    client->db = NULL;
     return true;
 }
 
@@ -85,8 +86,20 @@ static void *run_client(void *context)
         flags |= SDB_OPEN_BECOME_OWNER;
         world->faults |= FAULT_PROCESS;
     }
+    if (world->is_shared && sim_flag("lazy", 50)) {
+        flags |= SDB_OPEN_LAZY;
+        if (!sim_one_in(4)) client->reading_ns = sim_scale(SIM_MS, 2 * SIM_SECOND);
+        if (sim_flag("brief_writers", 60)) client->writes_left = (unsigned)sim_scale(1, 50);
+    }
     if (open_client(client, flags) == SDB_OK && !close_if_unshared(client)) {
+        const bool was_lazy = is_lazy_reader(client->db);
+
         client_work(client);
+        if (was_lazy)
+            sim_count(is_lazy_reader(client->db) ? "lazy handles that were not promoted"
+                                                 : "promoted lazy handles");
+    }
+    if (client->db && !close_if_unshared(client)) {
         if (world->phase == PHASE_PROBE) probe(client);
         self->is_idle = true;
         if (client->is_unusable) sim_count("unusable handles");

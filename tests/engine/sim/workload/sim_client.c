@@ -64,6 +64,7 @@ static void *run_worker(void *context)
     struct client *client = self->worker.client;
     const uint64_t think_ns = (uint64_t)sim_knob_scale("think_us", 10, 100000) * SIM_US;
 
+    if (self->activity->needs_writable) client_sleep(client, client->reading_ns);
     for (sim_progress(); client_goes_on(client); sim_progress()) {
         if (self->activity->writes && !client_leads(client) && !sim_one_in(FOLLOWER_POLLS)) {
             client_sleep(client, FOLLOWER_POLL_NS);
@@ -73,6 +74,7 @@ static void *run_worker(void *context)
         if (self->activity->writes) {
             world->steps++;
             sim_signal(&world->steps);
+            if (client->writes_left && --client->writes_left == 0) client->is_leaving = true;
         }
         client_sleep(client, sim_scale(SIM_US, think_ns));
         if (world->idle_until_ns > sim_now_ns())

@@ -1,9 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/engine/sim/workload/unshared.h"
 
-#include "index/kv/share/share_host.h"
+#include "index/kv/core/sharing.h"
+#include "index/kv/core/takeover.h"
 
 bool has_opened_unshared(const sdb_db *db)
 {
-    return db->host && !db->host->board && !db->host->is_reader;
+    /* The hint is on the board. Only the engine is linked so that it can use atomic operations. */
+    return db->host && !db->readonly && !sdb__share_exclusion_hint(db) && !is_lazy_reader(db);
+}
+
+bool is_lazy_reader(const sdb_db *db)
+{
+    return sdb__share_is_lazy_reader(db);
+}
+
+sdb_status begin_lazily(sdb_db *db, unsigned flags, sdb_txn **out_txn)
+{
+    return sdb__txn_begin_lazily(db, flags, out_txn);
 }

@@ -3,10 +3,14 @@
 #ifndef SDB_TESTS_ENGINE_SIM_WORKLOAD_UNSHARED_H
 #define SDB_TESTS_ENGINE_SIM_WORKLOAD_UNSHARED_H
 
-#include <sdb/db.h>
+#include <sdb/txn.h>
 #include <stdbool.h>
 
-/* True if a handle that has just been opened wanted to share its file, and could not. */
+/* True if a handle wanted to share its file, and could not. */
 bool has_opened_unshared(const sdb_db *db);
+/* Whether it was opened as a lazy reader, and has not been promoted. */
+bool is_lazy_reader(const sdb_db *db);
+/* Begins a transaction as SQL does, so that a lazy handle is promoted at the first change. */
+sdb_status begin_lazily(sdb_db *db, unsigned flags, sdb_txn **out_txn);
 
 #endif

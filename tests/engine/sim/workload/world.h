@@ -59,6 +59,8 @@ struct client {
     const char *name;
     bool is_readonly, is_unusable, is_leaving;
     bool is_live;
+    uint64_t reading_ns;  /* for so long after its start, it only reads */
+    unsigned writes_left; /* it leaves after so many steps that write; 0: no limit */
     /* For a copy that is frozen in time, such as a named snapshot: when it was made. Else 0. */
     uint64_t made_from_ms, made_until_ms;
 };
