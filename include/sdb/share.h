@@ -33,7 +33,7 @@ extern "C" {
 
 /*
  * For sdb_options.flags, with SDB_OPEN_SHARED: if the file has no owner, do not become that until a
- * call needs one, as writes, the write lock, checkpoints, backups and change streams do. Until then
+ * call needs one, as writes, the write lock, checkpoints, backups and reading changes do. Until then
  * the handle creates no socket, thread or file, and each read transaction costs two system calls.
  * If another handle becomes the owner first, this one goes on as a guest.
  *

@@ -102,7 +102,7 @@ static sdb_status open_changes(sdb_db *db, const uint64_t *given_lsn, uint64_t k
     if (db->is_memory) return FAIL(SDB_INVALID, ":memory: has no log to read changes from");
     if (db->readonly)
         return FAIL(SDB_READONLY, "%s is open read-only, so it has no changes to stream", db->path);
-    (void)db_is_guest(db); /* a deposed owner becomes one before it locks anything */
+    (void)db_reads_as_guest(db); /* a deposed owner becomes one before it locks anything */
     c = sdb__mem_zalloc(db->allocator, 1, sizeof *c);
     if (!c) return SDB_NOMEM;
     c->db = db;

@@ -38,9 +38,10 @@ is "$sum $(echo app.sdb*)" "3 app.sdb" "a shell that only reads adds no file"
 run "$sdb" app.sdb "INSERT INTO t VALUES (4)"
 echo "SELECT sum(a) FROM t;" >&3
 read -r sum <&4
-is "$sum $(echo app.sdb*)" "7 app.sdb" "it sees the row of a writer that has come and gone"
+is "$sum" 7 "it sees the row of a writer that has come and gone"
 exec 3>&- 4<&-
 wait
+is "$(echo app.sdb*)" app.sdb "it leaves no file behind"
 
 # refuses FIRST SECOND WHAT: while one program has the file open, the other cannot use it.
 refuses()

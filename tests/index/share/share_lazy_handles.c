@@ -200,6 +200,28 @@ START_TEST(outdated_engine_is_not_promoted)
 }
 END_TEST
 
+/* In round 1, the commit is that of a writer which has gone again. */
+START_TEST(stream_from_before_the_first_write_gets_it)
+{
+    sdb_committed commit = {0};
+    sdb_changes *changes;
+
+    put_and_close("0");
+    sdb_db *db = share_open(SDB_OPEN_LAZY);
+
+    OK(sdb_changes_open(db, 0, MIB, &changes));
+    expect_no_owner();
+    if (_i) put_and_close("1");
+    else kv_put_text(kv_keyspace(db, "k"), "k", "1");
+    OK(sdb_sync(db));
+    OK(sdb_changes_next(changes, 0, &commit));
+    ck_assert(commit.count == 1 && kv_is(commit.changes[0].value, "1"));
+    sdb_changes_close(changes);
+    OK(sdb_close(db));
+    expect_no_owner();
+}
+END_TEST
+
 START_TEST(counters_of_models_survive_promotion)
 {
     put_and_close("0");
@@ -334,6 +356,7 @@ TCase *share_lazy_case(void)
     tcase_add_loop_test(tcase, snapshot_outlasts_other_owners_but_idle_handle_holds_no_space, 0, 2);
     tcase_add_loop_test(tcase, transaction_that_has_read_can_write_unless_stale, 0, 3);
     tcase_add_test(tcase, outdated_engine_is_not_promoted);
+    tcase_add_loop_test(tcase, stream_from_before_the_first_write_gets_it, 0, 2);
     tcase_add_test(tcase, counters_of_models_survive_promotion);
     tcase_add_test(tcase, large_sort_leaves_the_file_alone);
     tcase_add_loop_test(tcase, unshared_handles_are_refused_in_either_order, 0, 2);

@@ -79,7 +79,7 @@ static void replace_keyspace(struct client *client)
     char name[NAME_BYTES];
     sdb_keyspace *keyspace;
 
-    options.engine = sim_one_in(2) ? SDB_ENGINE_LSM : SDB_ENGINE_BTREE;
+    options.engine = allows_lsm() && sim_one_in(2) ? SDB_ENGINE_LSM : SDB_ENGINE_BTREE;
     (void)snprintf(name, sizeof name, "scratch%" PRIu64, ++world->last_name);
     if (CALL(client, sdb_keyspace_make(client->db, name, &options, &keyspace)) != SDB_OK) return;
     if (!fill_and_point(client, keyspace, name) || !name[0]) return;

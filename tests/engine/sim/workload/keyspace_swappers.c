@@ -75,7 +75,7 @@ static sdb_status change_keyspace(struct ledger *l)
     const uint64_t key = ++world->last_name;
     sdb_keyspace *keyspace = NULL;
 
-    options.engine = sim_one_in(2) ? SDB_ENGINE_LSM : SDB_ENGINE_BTREE;
+    options.engine = allows_lsm() && sim_one_in(2) ? SDB_ENGINE_LSM : SDB_ENGINE_BTREE;
     if (l->generation)
         CHECK(sdb_txn_keyspace_open(l->txn, generation_name(l->generation), &keyspace));
     if (step == 1)

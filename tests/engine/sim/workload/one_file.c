@@ -86,7 +86,7 @@ static void *run_client(void *context)
         flags |= SDB_OPEN_BECOME_OWNER;
         world->faults |= FAULT_PROCESS;
     }
-    if (world->is_shared && sim_flag("lazy", 50)) {
+    if (world->is_lazy) {
         flags |= SDB_OPEN_LAZY;
         if (!sim_one_in(4)) client->reading_ns = sim_scale(SIM_MS, 2 * SIM_SECOND);
         if (sim_flag("brief_writers", 60)) client->writes_left = (unsigned)sim_scale(1, 50);
@@ -228,6 +228,7 @@ void run_on_one_file(void)
     nemesis->count = (unsigned)sim_knob("processes", 1, 4);
     nemesis->start = start_client;
     world->is_shared = nemesis->count > 1 || sim_flag("shared", 20);
+    world->is_lazy = world->is_shared && sim_flag("lazy", 35);
     world->has_archive = sim_flag("archive", 12);
     for (unsigned i = 0; i < nemesis->count; i++) {
         (void)snprintf(nemesis->participants[i].name, sizeof nemesis->participants->name,

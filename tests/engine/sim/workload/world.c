@@ -180,12 +180,17 @@ sdb_options world_options(unsigned flags)
     return options;
 }
 
+bool allows_lsm(void)
+{
+    return !world->is_lazy || sim_flag("lazy_beside_lsm", 15);
+}
+
 bool keyspace_is_lsm(const char *name)
 {
     char knob[40];
 
     (void)snprintf(knob, sizeof knob, "%s_is_lsm", name);
-    return sim_flag(knob, 50);
+    return allows_lsm() && sim_flag(knob, 50);
 }
 
 void create_keyspace(struct client *client, const char *name)

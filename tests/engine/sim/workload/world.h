@@ -48,7 +48,7 @@ struct world {
     uint64_t last_stop_moment; /* when a process was last stopped */
     uint64_t last_name;
     void *models[ACTIVITIES_MAX];
-    bool is_shared, is_encrypted, has_archive, has_base_backup, loses_power;
+    bool is_shared, is_lazy, is_encrypted, has_archive, has_base_backup, loses_power;
     char commit_signal;        /* signalled just before a commit */
 };
 
@@ -131,6 +131,8 @@ sdb_options world_options(unsigned flags);
 void world_leave(void);
 /* Creates a keyspace with the engine and compression that the seed chooses for this name. */
 void create_keyspace(struct client *client, const char *name);
+/* A database with an LSM keyspace has no lazy handles. */
+bool allows_lsm(void);
 bool keyspace_is_lsm(const char *name);
 /* Returns NULL after an error. */
 sdb_keyspace *find_keyspace(struct client *client, const char *name);
