@@ -33,9 +33,9 @@ extern "C" {
 
 /*
  * For sdb_options.flags, with SDB_OPEN_SHARED: if the file has no owner, do not become that until a
- * call needs one, as writes, the write lock, checkpoints, backups and reading changes do. Until then
- * the handle creates no socket, thread or file, and each read transaction costs two system calls.
- * If another handle becomes the owner first, this one goes on as a guest.
+ * call needs one, as writes, the write lock, checkpoints, backups and reading changes do. Until
+ * then the handle creates no socket, thread or file, and each read transaction costs two system
+ * calls. If another handle becomes the owner first, this one goes on as a guest.
  *
  * It has no effect with an archive folder, or on a database that is new, must be recovered, or has
  * background work: expiring values, LSM keyspaces, prepared transactions or replication.

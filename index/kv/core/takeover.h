@@ -12,7 +12,7 @@
 void sdb__host_publish_writer(sdb_txn *txn);
 /* Before a transaction with txn->holds_file changes anything: it needs an owner now. */
 void sdb__share_before_change(sdb_txn *txn);
-/* sdb_txn_begin for a caller that takes the write lock before any change. A lazy handle stays so. */
+/* sdb_txn_begin for a caller that takes the write lock before any change. It ends no laziness. */
 SDB_MUST_USE sdb_status sdb__txn_begin_lazily(sdb_db *db, unsigned flags, sdb_txn **out_txn);
 /* Called when a transaction with txn->published ends. */
 void sdb__host_unpublish_writer(sdb_txn *txn);

@@ -484,7 +484,8 @@ static sdb_status open_filled(struct io *io, const char *path, const sdb_options
     if (options.flags & SDB_OPEN_READONLY) options.flags &= ~SDB_OPEN_LAZY;
     do {
         before = until;
-        status = open_once(io, path, &options, shipper, discards ? &until : NULL, in_memory, out_db);
+        status = open_once(io, path, &options, shipper, discards ? &until : NULL, in_memory,
+                           out_db);
         if (status != SDB_END) continue;
         in_memory = !(options.flags & SDB_OPEN_LAZY);
         options.flags &= ~SDB_OPEN_LAZY;

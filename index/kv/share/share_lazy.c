@@ -233,7 +233,8 @@ static void promote_or_revoke(struct host *host)
 static void leave_reader(struct guest *guest)
 {
     (void)pthread_mutex_lock(&guest->connect_mutex);
-    if (guest->hosted && guest->hosted->host->held_bytes) sdb__guest_disconnect(guest, guest->epoch);
+    if (guest->hosted && guest->hosted->host->held_bytes)
+        sdb__guest_disconnect(guest, guest->epoch);
     guest->db->host->is_lazy = false;
     (void)pthread_mutex_unlock(&guest->connect_mutex);
 }
