@@ -10,6 +10,7 @@
 
 #include "index/kv/core/above.h"
 #include "index/kv/read/read.h"
+#include "index/kv/txn/txn.h"
 #include "tests/index/kv/kv_fixture.h"
 
 enum { ITEMS = 2000, STEPS_PER_READ = 200, NONE = -1 };
@@ -271,7 +272,7 @@ START_TEST(hot_row_keeps_few_versions)
 }
 END_TEST
 
-/* Each spill happens under a savepoint, as in a SQL statement. */
+/* By itself it never spills. Each spill here is under a savepoint, as in a SQL statement. */
 START_TEST(hot_row_is_spilled_once_for_each_run)
 {
     const int updates = 10 * ITEMS;
@@ -283,6 +284,8 @@ START_TEST(hot_row_is_spilled_once_for_each_run)
     for (int i = 0; i < updates; i++) {
         MUST(sdb_savepoint_set(txn, &savepoint));
         put_item(txn, 0, i);
+        if (i == updates / 2) ck_assert_uint_eq(kv_stats(db).spilled_bytes, 0);
+        if (i >= updates / 2 && i % ITEMS == 0) OK(sdb__writes_spill(&txn->writes));
         sdb__savepoint_release(txn, savepoint);
     }
     ck_assert_int_eq(first_item(txn), updates - 1);
