@@ -183,6 +183,13 @@ def _busy_definition(d: Difference) -> bool:
             and d.sqlite.get("code") == ["1"] and d.sdb.get("code") in (["5"], ["517"]))
 
 
+@rule("an invalid blob handle while another connection writes")
+def _busy_blob(d: Difference) -> bool:
+    """sdb takes the write lock before it looks at the table and the column. Both fail."""
+    return (d.aspect == "result" and d.wanted[:1] == ["open status 1"]
+            and d.got[:1] in (["open status 5"], ["open status 517"]))
+
+
 @rule("an outdated statement while another connection writes")
 def _busy_outdated(d: Difference) -> bool:
     """A reused statement no longer fits the schema, but sdb first needs the lock. Both fail."""
@@ -604,5 +611,11 @@ NOT_GENERATED = {
     "UPDATE ... FROM on a view": "Its triggers fire in the order of SQLite's join.",
     "a foreign key action between columns of different affinity":
         "SQLite's actions do not apply the parent's affinity, as its manual and sdb do.",
+    "a key of more than 64 KiB": "That is sdb's limit. The largest values are in no index.",
+    "a blob handle beside a generated column, or one that writes beside a partial or expression "
+    "index": "sdb refuses the columns that those use. SQLite refuses all of them, or none.",
+    "a blob handle on an added column": "SQLite cannot open the default of an older row.",
+    "using a blob handle after a ROLLBACK":
+        "In SQLite it fails. In sdb it goes on, unless its value was rolled back.",
     "a conflict handler that omits changes": "The result depends on their undefined order.",
 }

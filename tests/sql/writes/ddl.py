@@ -5,8 +5,8 @@ import itertools
 
 from dml import Dml
 from model import Column
-from vocabulary import (CONFLICT_ACTIONS, KIND_OF_TYPE, REFERENCE_ACTIONS, STRICT_TYPES, TYPES,
-                        VALUES)
+from vocabulary import (BULK_TYPES, CONFLICT_ACTIONS, KIND_OF_TYPE, REFERENCE_ACTIONS,
+                        STRICT_TYPES, TYPES, VALUES)
 
 Types = dict[str, list[str]]
 ENGINES = ["LSM", "LSM_LEVELED", "LSM_TIERED"]
@@ -14,7 +14,7 @@ ENGINES = ["LSM", "LSM_LEVELED", "LSM_TIERED"]
 
 class Ddl(Dml):
     """Names are unique across schemas. A letter gives the role: t table, v view, i index,
-    c column, r referencing column, g generated column."""
+    c column, d column for bulk values, r referencing column, g generated column."""
 
     def __init__(self, seed: int, features: set[str]) -> None:
         super().__init__(seed, features)
@@ -30,6 +30,8 @@ class Ddl(Dml):
 
     def _log(self, what: str, first: str, second: str) -> str:
         if self.is_order_free or self.chance(0.25):
+            if ".d" in second:
+                second = f"length({second}) || substr(hex({second}), -18)"
             return (f"INSERT INTO counter VALUES ('{what}' || quote({first}) || quote({second}), 1)"
                     " ON CONFLICT (name) DO UPDATE SET n = n + 1")
         return f"INSERT INTO log VALUES ('{what}', {first}, {second})"
@@ -99,6 +101,10 @@ class Ddl(Dml):
         refers_to_itself = style in ("rowid", "natural") and not self.is_order_free
         children, constraints = self._references(schema, types, [(table, key)] * refers_to_itself)
         parts += children
+        if "large-values" in self.features and types is TYPES:
+            for kind in self.some(list(BULK_TYPES), 2):
+                parts.insert(self.shape.randint(0, len(parts)),
+                             f"{self.name('d')} {BULK_TYPES[kind][0]}")
         if style == "pair":
             direction = self.maybe(0.2, " DESC")
             constraints.insert(0, f", PRIMARY KEY (id, {columns[0].name}{direction})")
@@ -115,8 +121,11 @@ class Ddl(Dml):
                 + "".join(f"«, {part}»" for part in parts)
                 + f"{''.join(constraints)}){self._options(options)}")
 
+    def _keyable(self, table: str) -> list[Column]:
+        return [c for c in self.model.columns(table) if c.kind not in BULK_TYPES]
+
     def create_index(self, table: str) -> str:
-        columns = self.model.columns(table)
+        columns = self._keyable(table)
         terms = [self.pick([c.name] * 5 + [f"{c.name} DESC", f"{c.name} COLLATE NOCASE",
                                            self.expression(c)]) for c in self.some(columns, 2)]
         return (f"CREATE {self.maybe(0.35, 'UNIQUE ')}INDEX {self.model.schema_of(table)}."
@@ -126,7 +135,8 @@ class Ddl(Dml):
     def _trigger_writes(self, table: str, row: str, others: list[str]) -> list[str]:
         """Steps for an AFTER trigger that change its own row or a related table."""
         columns, other = self.model.columns(table), self.pick(others)
-        mine, own = self.pick(columns).name, self.pick(self.model.writable(table)[1:] or columns)
+        mine = self.pick(self._keyable(table)).name
+        own = self.pick(self.model.writable(table)[1:] or columns)
         theirs = self.pick(self.model.writable(other))
         linked = self.pick([self.model.key(other)[0], self.pick(self.model.columns(other))])
         link = f"{linked.name} = {row}{self.pick([columns[0].name, mine])}"
@@ -179,7 +189,7 @@ class Ddl(Dml):
         columns, new = self.model.columns(table), self.name("c")
         c = self.pick(columns[1:] or columns)
         added = [self._column(new, STRICT_TYPES, may_be_unique=False)[1]]
-        if "generated" in self.features:
+        if "generated" in self.features and c.kind not in BULK_TYPES:
             added.append(f"{new} INT AS ({self.expression(c)})")
         if "INTEGER PRIMARY" in self.model.objects()[table].sql and not self.is_order_free:
             added.append(f"{new} INTEGER REFERENCES {table}(id){self._actions()}")

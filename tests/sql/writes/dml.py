@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from typing import TypeVar
 
 from model import Column, Model
-from vocabulary import CONDITIONS, CONFLICT_ACTIONS, EXPRESSIONS, VALUES
+from vocabulary import BULK_TYPES, CONDITIONS, CONFLICT_ACTIONS, EXPRESSIONS, LARGE_VALUES, VALUES
 
 T = TypeVar("T")
 
@@ -41,10 +41,14 @@ class Dml:
         return self.model.names("t", schema)
 
     def value(self, column: Column, table: str | None = None) -> str:
-        """A literal. For a child column of `table`, it is mostly a key of the parent."""
+        """A literal. One to be stored in `table` is mostly a key of the parent, if the column has
+        one, and may be an expression for a large value."""
         keys = self.model.parent_keys(table, column.name) if table else []
         if keys and self.data.random() < 0.9:
             return f"‹{self.data.choice(keys)}›"
+        if (table and "large-values" in self.features and column.kind in LARGE_VALUES
+                and self.data.random() < (0.7 if column.kind in BULK_TYPES else 0.2)):
+            return self.data.choice(LARGE_VALUES[column.kind])
         is_null = self.data.random() < 0.06
         return "‹NULL›" if is_null else f"‹{self.data.choice(VALUES[column.kind])}›"
 

@@ -2,10 +2,11 @@
 /* driver_state.c: prints values, the schema, and the rows of all tables. */
 #include <stdio.h>
 #include <string.h>
+#include <xxhash.h>
 
 #include "tests/sql/writes/write_driver.h"
 
-enum { TABLES_MAX = 100, QUERY_MAX = 200 };
+enum { TABLES_MAX = 100, QUERY_MAX = 200, SHOWN_BYTES_MAX = 1000 };
 
 /* The tables of the schema that was listed last. */
 static struct {
@@ -19,9 +20,13 @@ static void put_text(const char *text)
     while (*text) putchar_unlocked(*text++);
 }
 
-static void print_bytes(const unsigned char *bytes, int size, bool is_text)
+void print_bytes(const unsigned char *bytes, int size, bool is_text)
 {
     put_text(is_text ? " '" : " x'");
+    if (size > SHOWN_BYTES_MAX) {
+        printf("%d bytes: %llx'", size, (unsigned long long)XXH3_64bits(bytes, (size_t)size));
+        return;
+    }
     for (int i = 0; i < size; i++) {
         if (is_text && bytes[i] >= ' ')
             putchar_unlocked(bytes[i]);

@@ -4,6 +4,7 @@
 import random
 
 import template
+from blob_handles import BlobHandles
 from ddl import Ddl
 from virtual_tables import VirtualTables
 
@@ -13,7 +14,7 @@ FEATURES = {
     "alter": 0.7, "attach": 0.25, "bind": 0.5, "file": 0.25, "foreign-keys": 0.9,
     "generated": 0.5, "hooks": 0.3, "large": 0.04, "lsm": 0.25, "read-seldom": 0.2,
     "recursive-triggers": 0.1, "sessions": 0.15, "standard-order": 0.2, "temp": 0.25,
-    "triggers": 0.8, "two-connections": 0.15, "views": 0.7, "virtual": 0.25,
+    "triggers": 0.8, "two-connections": 0.15, "views": 0.7, "virtual": 0.25, "large-values": 0.1,
 }
 STEPS = 120
 
@@ -44,6 +45,7 @@ class Program(Ddl):
         super().__init__(seed, features)
         self.steps: list[str] = []
         self.virtual = VirtualTables(self)
+        self.blobs = BlobHandles(self)
         self.has_file = "file" in features
         self.schemas = ["main", "main"] + ["aux"] * ("attach" in features)
         self.schemas += ["temp"] * ("temp" in features)
@@ -138,6 +140,20 @@ class Program(Ddl):
             self.emit(self.pick(makers)(table))
         self.shape = outer
 
+    def use_blob(self, forms: list[float]) -> None:
+        """In a transaction, a handle may stay open while statements run. Outside one, SQLite
+        would not commit them until it closes."""
+        handle = self.blobs.choose()
+        if not handle:
+            return
+        calls = f".blob {handle.opening}{self.blobs.calls(handle)}"
+        if "two-connections" not in self.features and self.model.in_transaction:
+            for _ in range(self.pick([0, 1, 3])):
+                self.emit(calls)
+                self.write(self.pick(forms))
+                calls = f".blob read:0:0{self.blobs.calls(handle)}"
+        self.emit(calls + " close")
+
     def generate(self) -> list[str]:
         """The first item is the path of the database, and the others are steps."""
         self.steps = ["main.db" if self.has_file else ":memory:"]
@@ -163,6 +179,8 @@ class Program(Ddl):
                     self.emit("COMMIT")
                 else:
                     self.write(self.pick(forms))
+            elif 0.18 <= roll < 0.33 and "large-values" in self.features:
+                self.use_blob(forms)
             elif roll > 1 - feature_share:
                 self.use_feature()
             else:

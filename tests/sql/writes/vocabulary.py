@@ -34,6 +34,29 @@ VALUES = {
     "any": ["1", "2", "'1'", "'a'", "2.0", "1.5", "x'00ff'", "x''"],
 }
 
+# sdb stores a value in chunks from THRESHOLD bytes on. A key has at most 64 KiB, so values of
+# several chunks go only to columns of the BULK_TYPES, which are never in a key.
+THRESHOLD, CHUNK = 4096, 16384
+BULK_TYPES = {"bulk text": ["LONGTEXT"], "bulk blob": ["LONGBLOB"]}
+KIND_OF_TYPE |= {names[0]: kind for kind, names in BULK_TYPES.items()}
+VALUES |= {"bulk text": VALUES["text"], "bulk blob": VALUES["any"]}
+
+
+def _large_texts(sizes: list[int]) -> list[str]:
+    """The patterns have an odd length, so that neighbouring chunks differ."""
+    return [f"substr(replace(printf('%.{size // 69 + 1}c', '-'), '-', '{pattern}'), 1, {size})"
+            for size in sizes for pattern in ("abc" * 22 + "xyz", "Abcdefghijklmnopqrstuvw" * 3)]
+
+
+_SHORT = _large_texts([THRESHOLD - 1, THRESHOLD, THRESHOLD + 1])
+_LONG = _large_texts([THRESHOLD, CHUNK, CHUNK + 1, 2 * CHUNK + 100, 4 * CHUNK])
+LARGE_VALUES = {
+    "text": _SHORT,
+    "any": [f"CAST({text} AS BLOB)" for text in _SHORT] + [f"zeroblob({THRESHOLD})"],
+    "bulk text": _LONG,
+    "bulk blob": [f"CAST({text} AS BLOB)" for text in _LONG] + [f"zeroblob({2 * CHUNK + 1})"] * 2,
+}
+
 # {c} is a column, {v} and {w} are values of its kind, and {e} is an expression over it.
 EXPRESSIONS = {
     "int": ["{c} + 1", "{c} - 1", "{c} + {v}", "- {c}", "{c} % 3", "max({c}, {v})"],
@@ -46,6 +69,8 @@ EXPRESSIONS = {
     "uuid": ["lower({c})"],
     "json": ["json_set({c}, '$.k', 3)", "{c} ->> '$.k'"],
     "any": ["typeof({c})"],
+    "bulk text": ["substr({c} || 'x', 2)", "{c} || 'x'", "upper({c})", "{c}"],
+    "bulk blob": ["CAST({c} || 'x' AS BLOB)", "length({c})", "{c}"],
 }
 CONDITIONS = [
     "{c} = {v}", "{c} = {v}", "{c} <> {v}", "{c} > {v}", "{c} <= {v}", "{c} IS NOT NULL",

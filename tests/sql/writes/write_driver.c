@@ -39,6 +39,7 @@ sqlite3_stmt *driver_prepare(struct connection *c, const char *sql)
 
 static void close_connection(struct connection *c)
 {
+    (void)blobs_close(c);
     if (c->session) sqlite3session_delete(c->session);
     for (int i = 0; i < CACHE_SLOTS; i++) sqlite3_finalize(c->cache[i]);
     sqlite3_rollback_hook(c->db, NULL, NULL);
@@ -152,6 +153,8 @@ static void run_directive(struct program *p, char *line)
         events_start_session(c, line);
     } else if (strcmp(name, ".changeset") == 0) {
         events_end_session(c, line && strstr(line, "undo"), line && strstr(line, "redo"));
+    } else if (strcmp(name, ".blob") == 0) {
+        blobs_run(c, line);
     } else if (strcmp(name, ".state") != 0) {
         driver_fail("unknown directive", name);
     }
@@ -167,6 +170,8 @@ static void run_step(struct program *p, char *line)
     } else if (!run_statement(p->current, line)) {
         p->schema_is_known = false;
     }
+    /* A handle ends with its transaction: see NOT_GENERATED in accepted.py. */
+    if (p->current->blob && sqlite3_get_autocommit(p->current->db)) (void)blobs_close(p->current);
     printf("autocommit\t%d\nlast_insert_rowid\t%lld\n", sqlite3_get_autocommit(p->current->db),
            (long long)sqlite3_last_insert_rowid(p->current->db));
     if (prints_state || !p->reads_seldom) {

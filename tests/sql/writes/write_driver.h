@@ -18,6 +18,7 @@ struct connection {
     sqlite3 *db;
     sqlite3_stmt *cache[CACHE_SLOTS]; /* prepared statements, by a hash of their text */
     sqlite3_session *session;         /* NULL unless changes are being recorded */
+    sqlite3_blob *blob;               /* NULL unless a handle is open */
     bool vetoes_commit;               /* the commit hook refuses to commit the next statement */
 };
 
@@ -26,6 +27,8 @@ __attribute__((noreturn)) void driver_fail(const char *what, const char *detail)
 /* Returns a statement that the connection owns, or NULL with the error in the connection. */
 sqlite3_stmt *driver_prepare(struct connection *c, const char *sql);
 
+/* Prints a space and the bytes, or their number and a hash if there are many. */
+void print_bytes(const unsigned char *bytes, int size, bool is_text);
 /* Prints a space and the value, with its type and all its digits. NULL prints as "-". */
 void print_value(sqlite3_value *value);
 /* Steps to the end, prints each row after the prefix, resets, and returns the last status. */
@@ -40,5 +43,10 @@ void events_set_hooks(struct connection *c);
 void events_start_session(struct connection *c, const char *schema);
 /* Ends the session, if any, and prints its changes. Applies their inverse, then them, if asked. */
 void events_end_session(struct connection *c, bool undoes, bool redoes);
+
+/* Runs the calls of a `.blob` directive, and prints their results. */
+void blobs_run(struct connection *c, char *calls);
+/* Closes the handle, if there is one. */
+int blobs_close(struct connection *c);
 
 #endif
