@@ -9,9 +9,10 @@
  *     status = sdb_blob_close(blob);
  *
  * Caveats first.
- *   - A handle of a committed row of 16 KiB or more holds a snapshot, and reads only the pieces
- *     that are asked for. From its first write on, and for any other row, it has all of the value
- *     in memory. Storing takes as long as the row is large.
+ *   - A large value is stored in chunks, and a read or write costs only the chunks that it touches.
+ *     Outside a transaction, its handle holds a snapshot, and keeps the written chunks in memory
+ *     until they are stored. In a transaction, it stores full chunks as it goes.
+ *   - A large row from release 0.4.0 or earlier is read whole, and its first write converts it.
  *   - What is written is *stored* when the handle is closed or reopened, and before its connection
  *     begins a statement, except for queries of other tables and, within a transaction, plain
  *     changes of those. It goes into the open transaction, or is a commit of its own. If that
@@ -57,7 +58,10 @@ SDB_API size_t sdb_blob_size(const sdb_blob *blob);
 /* Copies `size` bytes from `offset` on. SDB_INVALID: the value ends before. */
 SDB_API SDB_MUST_USE sdb_status sdb_blob_read(sdb_blob *blob, size_t offset, void *to, size_t size);
 
-/* The other way. Other handles of the connection see it at once. SDB_READONLY. */
+/*
+ * Overwrites `size` bytes from `offset` on, all or none. Other handles of the connection see them
+ * at once. SDB_INVALID: the value ends before. SDB_READONLY.
+ */
 SDB_API SDB_MUST_USE sdb_status sdb_blob_write(sdb_blob *blob, size_t offset, const void *from,
                                                size_t size);
 

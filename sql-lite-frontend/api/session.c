@@ -422,6 +422,7 @@ static sdb_status commit(struct sdb_sql *sql, const char *id)
     sdb_status status;
 
     TRY(sdb__pending_test(sql)); /* else it stays open, to be put right */
+    if (sql->blobs) TRY(sdb__blobs_before_commit(sql));
     status = sdb__methods_sync(sql);
     if (status == SDB_OK) status = sdb__session_may_commit(sql, sql->txns);
     if (status != SDB_OK) {
@@ -440,6 +441,7 @@ static sdb_status commit(struct sdb_sql *sql, const char *id)
     if (status != SDB_OK || id) sdb__blobs_undo(sql);
     sdb__session_settle(sql);
     if (status != SDB_OK) sdb__session_tell_rollback(sql);
+    else if (sql->blobs) sdb__blobs_after_commit(sql);
     return status;
 }
 

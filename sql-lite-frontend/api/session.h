@@ -107,6 +107,9 @@ void sdb__stmt_destroy(struct sdb_stmt *stmt);
 
 /* A statement begins: stores what was written to them, if that matters to it. */
 SDB_MUST_USE sdb_status sdb__blobs_before(const struct sdb_stmt *s);
+/* They keep their values readable across a commit. The second follows one that has succeeded. */
+SDB_MUST_USE sdb_status sdb__blobs_before_commit(struct sdb_sql *sql);
+void sdb__blobs_after_commit(struct sdb_sql *sql);
 /* Drops what is not stored; each looks whether its value is still there before it goes on. */
 void sdb__blobs_undo(struct sdb_sql *sql);
 /* A row of a table changes; NULL: all of them. */

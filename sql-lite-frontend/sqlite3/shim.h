@@ -173,7 +173,6 @@ struct sqlite3 {
     int (*commits)(void *);
     void (*rolled_back)(void *);
     void *updated_context, *commits_context, *rolled_back_context;
-    sqlite3_blob *parked_blob;     /* shim_blob.c */
     struct row_observer *observers, preupdate_observer;
     void (*preupdate)(void *, sqlite3 *, int, const char *, const char *, sqlite3_int64,
                       sqlite3_int64);
@@ -440,10 +439,6 @@ int shim_conflict_code(const sqlite3 *db);
 int shim_txn_before(sqlite3_stmt *stmt, bool *out_done);
 /* The same for what is no statement. `schema`: what it writes to; NULL: any. */
 int shim_txn_enter(sqlite3 *db, bool writes, const char *schema);
-/* Precedes a savepoint or commit. If it fails, the transaction is rolled back (shim_blob.c). */
-int shim_store_parked_blob(sqlite3 *db);
-/* For a transaction that was rolled back, or is about to be. */
-void shim_drop_parked_blob(sqlite3 *db);
 /* The same for reading the main database. */
 int shim_txn_read(sqlite3 *db);
 /*

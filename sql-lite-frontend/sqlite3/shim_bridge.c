@@ -47,7 +47,6 @@ sdb_stmt *bridge_stmt(const sqlite3_stmt *stmt)
 
 sdb_txn *bridge_writing_txn(const sqlite3 *db)
 {
-    if (db->parked_blob) return NULL;
     return db->own.writes || db->own.has_changes ? sdb_sql_txn(db->sql) : NULL;
 }
 
@@ -141,7 +140,6 @@ int bridge_call(sqlite3 *db, enum bridge_use use, bridge_fn fn, void *context,
     struct bridged_call call = {fn, context, SDB_OK};
     int code = bridge_check_unlocked(db);
 
-    if (code == SQLITE_OK) code = shim_store_parked_blob(db);
     if (code != SQLITE_OK) return code;
     code = use == BRIDGE_READ || use == BRIDGE_READ_TXN
                ? run_reading_call(db, use == BRIDGE_READ_TXN, &call)

@@ -540,7 +540,6 @@ int sqlite3_open(const char *name, sqlite3 **out)
 /* Ends what a connection has of its database. */
 static void leave(sqlite3 *db)
 {
-    shim_drop_parked_blob(db);
     sdb_sql_close(db->sql);
     db->sql = NULL;
     sqlite3_free(db->pending);

@@ -461,8 +461,7 @@ static int step(sqlite3_stmt *s)
         /* short statements would never ask: they read too few rows */
         if (db->progress && (s->kind == KIND_OTHER || s->kind == KIND_COPY) && shim_progress(db))
             return s->code = shim_fail(db, SQLITE_INTERRUPT, "interrupted");
-        s->code = db->parked_blob && s->kind != KIND_OTHER ? shim_store_parked_blob(db) : SQLITE_OK;
-        if (s->code == SQLITE_OK) s->code = start(s, &done);
+        s->code = start(s, &done);
         if (s->code != SQLITE_OK) {
             sdb_stmt_refused(s->stmt);
             shim_txn_after(db, false);
@@ -563,7 +562,6 @@ int sqlite3_step(sqlite3_stmt *stmt)
     stmt->stepping = false;
     db->stepping = outer;
     db->internal = was_internal;
-    if (db->parked_blob && !sdb_sql_txn(db->sql)) shim_drop_parked_blob(db);
     if (code != SQLITE_ROW && (stmt->results || stmt->auxdata)) shim_release_results(stmt);
     if (stmt->must_clear) (void)sqlite3_clear_bindings(stmt);
     if (code != SQLITE_ROW && code != SQLITE_DONE) {

@@ -2,6 +2,8 @@
 /* test_blobs.c: values that are read and written in pieces (sdb/blob.h). */
 #include <sdb/blob.h>
 
+#include "index/kv/core/above.h"
+#include "sql-lite-frontend/schema/chunks.h"
 #include "tests/lib/suite.h"
 #include "tests/sql/sql_fixture.h"
 
@@ -207,6 +209,198 @@ START_TEST(memory_may_run_out)
 }
 END_TEST
 
+/* ---- values in chunks ---- */
+
+enum { LARGE = 40 * CHUNK_BYTES + 7, EDGE = 2 * CHUNK_BYTES - 1 /* two bytes span two chunks */ };
+
+static void make_large(void)
+{
+    char text[100];
+
+    (void)snprintf(text, sizeof text, "UPDATE t SET a = printf('%%.%dc', '-') WHERE id = 1", LARGE);
+    DO(text);
+    OK(sdb_blob_reopen(blob, 1));
+}
+
+static const char *around_edge(sdb_blob *of)
+{
+    static char text[5];
+    const sdb_status status = sdb_blob_read(of, EDGE - 1, text, 4);
+
+    return status == SDB_OK ? text : sdb_status_name(status);
+}
+
+static const char *stored_edge(void)
+{
+    static char query[100];
+
+    (void)snprintf(query, sizeof query, "SELECT substr(a, %d, 4) FROM t WHERE id = 1", EDGE);
+    return query;
+}
+
+#define EDGE_HAS(of, text) ck_assert_str_eq(around_edge(of), text)
+
+static uint64_t written_bytes(void)
+{
+    return sdb__txn_written_bytes(sdb_sql_txn(sql));
+}
+
+START_TEST(a_patch_and_a_savepoint_cost_only_the_chunks)
+{
+    make_large();
+    DO("BEGIN");
+    OK(sdb_blob_write(blob, EDGE, "ab", 2));
+    DO("SAVEPOINT s; SAVEPOINT unused; RELEASE unused");
+    ck_assert_uint_lt(written_bytes(), 2 * CHUNK_BYTES + 500);
+    OK(sdb_blob_write(blob, EDGE + 1, "c", 1));
+    GIVES(stored_edge(), "-ac-");
+    ck_assert_uint_lt(written_bytes(), 3 * CHUNK_BYTES + 1000);
+    DO("ROLLBACK TO s; COMMIT");
+    EDGE_HAS(blob, "SDB_CANCELLED");
+    GIVES(stored_edge(), "-ab-");
+    GIVES("PRAGMA integrity_check", "ok");
+}
+END_TEST
+
+START_TEST(a_stream_is_stored_as_it_goes)
+{
+    static char piece[CHUNK_BYTES / 4];
+
+    make_large();
+    DO("BEGIN");
+    memset(piece, 'x', sizeof piece);
+    for (size_t at = 1; at + sizeof piece <= LARGE; at += sizeof piece)
+        OK(sdb_blob_write(blob, at, piece, sizeof piece));
+    ck_assert_uint_gt(written_bytes(), LARGE / 2);
+    DO(_i ? "SAVEPOINT s" : "ROLLBACK; BEGIN");
+    ck_assert_uint_lt(written_bytes(), LARGE + CHUNK_BYTES);
+    DO("COMMIT");
+    EDGE_HAS(blob, _i ? "xxxx" : "SDB_CANCELLED");
+    GIVES("SELECT replace(substr(a, 1, 9) || substr(a, -9), 'x', '') FROM t LIMIT 1",
+          _i ? "-------" : "------------------");
+    GIVES("PRAGMA integrity_check", "ok");
+}
+END_TEST
+
+START_TEST(only_a_change_of_the_same_value_conflicts)
+{
+    sdb_blob *theirs;
+    sdb_sql *other;
+
+    make_large();
+    OK(sdb_sql_open(db, NULL, &other));
+    OK(sdb_blob_write(blob, EDGE, "ab", 2));
+    OK(sdb_sql_exec(other, "UPDATE t SET b = zeroblob(50000)", NULL, NULL));
+    GIVES(stored_edge(), "-ab-");
+    OK(sdb_blob_open(other, NULL, "t", "a", 1, SDB_BLOB_WRITE, &theirs));
+    OK(sdb_blob_write(theirs, EDGE, "cd", 2));
+    OK(sdb_blob_close(theirs));
+    EDGE_HAS(blob, "-ab-");
+    OK(sdb_blob_write(blob, LARGE - 1, "z", 1));
+    SAYS(sdb_blob_reopen(blob, 1), SDB_CONFLICT, "changed while a blob handle was open");
+    GIVES("SELECT substr(a, -1), length(b) FROM t LIMIT 1", "-|50000");
+    GIVES(stored_edge(), "-cd-");
+    sdb_sql_close(other);
+}
+END_TEST
+
+/* The value is committed, outdated, new, or patched when the transaction ends. */
+START_TEST(a_handle_keeps_its_value_after_the_commit)
+{
+    static const char *const deletion = "DELETE FROM t";
+    sdb_sql *other;
+
+    make_large();
+    OK(sdb_sql_open(db, NULL, &other));
+    DO("BEGIN");
+    OK(sdb_blob_reopen(blob, 1));
+    if (_i == 1) OK(sdb_sql_exec(other, deletion, NULL, NULL));
+    if (_i == 2) DO("UPDATE t SET a = a || 'more'");
+    if (_i == 2) OK(sdb_blob_reopen(blob, 1));
+    if (_i == 3) OK(sdb_blob_write(blob, 0, "A", 1));
+    DO("COMMIT");
+    OK(sdb_sql_exec(other, deletion, NULL, NULL));
+    sdb_sql_close(other);
+    EDGE_HAS(blob, "----");
+    DO("VACUUM");
+    EDGE_HAS(blob, "----");
+}
+END_TEST
+
+START_TEST(handles_of_one_large_row_agree)
+{
+    sdb_blob *twin, *neighbour;
+
+    DO("UPDATE t SET b = printf('%.100000c', '=')");
+    make_large();
+    OK(sdb_blob_open(sql, NULL, "t", "a", 1, SDB_BLOB_READ, &twin));
+    OK(OPEN("t", "b", 1, &neighbour));
+    EDGE_HAS(twin, "----");
+    OK(sdb_blob_write(blob, EDGE, "ab", 2));
+    OK(sdb_blob_write(neighbour, EDGE, "cd", 2));
+    OK(sdb_blob_reopen(blob, 2));
+    EDGE_HAS(twin, "-ab-");
+    DO("ALTER TABLE t ADD c; ALTER TABLE t DROP c");
+    EDGE_HAS(neighbour, "=cd=");
+    OK(sdb_blob_close(neighbour));
+    OK(sdb_blob_close(twin));
+    GIVES("SELECT trim(a, '-'), trim(b, '=') FROM t LIMIT 1", "ab|cd");
+}
+END_TEST
+
+START_TEST(an_old_large_row_is_converted_by_its_first_write)
+{
+    static char text[LARGE];
+    const struct value row[] = {{.type = VALUE_NULL}, value_text(memset(text, '-', LARGE), LARGE)};
+    const sdb_slice key = {"\x80\0\0\0\0\0\0\x01", 8};
+    struct buffer record = {0};
+    sdb_keyspace *rows;
+
+    OK(sdb_keyspace_open(db, "sql/t/1", SDB_KEYSPACE_MUST_EXIST, &rows));
+    OK(sdb__record_put(&allocator, &record, row, 2));
+    OK(sdb_put(NULL, rows, key, (sdb_slice){record.data, record.size}));
+    sdb__buffer_done(&allocator, &record);
+    DO("BEGIN");
+    OK(sdb_blob_reopen(blob, 1));
+    EDGE_HAS(blob, "----");
+    ck_assert_uint_eq(written_bytes(), 0);
+    OK(sdb_blob_write(blob, EDGE, "a", 1));
+    DO("COMMIT; BEGIN");
+    OK(sdb_blob_write(blob, EDGE + 1, "b", 1));
+    GIVES(stored_edge(), "-ab-");
+    ck_assert_uint_lt(written_bytes(), CHUNK_BYTES + 500);
+    GIVES("COMMIT; PRAGMA integrity_check", "ok");
+}
+END_TEST
+
+START_TEST(a_patch_that_runs_out_of_memory_changes_nothing)
+{
+    static char piece[CHUNK_BYTES + 2];
+    sdb_status status = SDB_NOMEM;
+
+    make_large();
+    memset(piece, 'x', sizeof piece);
+    OK(sdb_blob_reopen(blob, 2));
+    DO("BEGIN");
+    for (long n = 0; status != SDB_OK; n++) {
+        sdb_blob *other;
+
+        ck_assert_int_eq(status, SDB_NOMEM);
+        atomic_store(&ledger.left, n);
+        status = OPEN("t", "a", 1, &other);
+        if (status == SDB_OK) {
+            const sdb_status written = sdb_blob_write(other, EDGE, piece, sizeof piece);
+
+            status = sdb_blob_close(other);
+            if (written != SDB_OK) status = written;
+        }
+        atomic_store(&ledger.left, -1);
+        GIVES(stored_edge(), status == SDB_OK ? "-xxx" : "----");
+    }
+    GIVES("PRAGMA integrity_check", "ok");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("blobs");
@@ -223,6 +417,13 @@ int main(void)
     tcase_add_test(cases, each_database_has_its_own);
     tcase_add_test(cases, pieces_cost_no_more_than_the_whole);
     tcase_add_test(cases, memory_may_run_out);
+    tcase_add_test(cases, a_patch_and_a_savepoint_cost_only_the_chunks);
+    tcase_add_loop_test(cases, a_stream_is_stored_as_it_goes, 0, 2);
+    tcase_add_test(cases, only_a_change_of_the_same_value_conflicts);
+    tcase_add_loop_test(cases, a_handle_keeps_its_value_after_the_commit, 0, 4);
+    tcase_add_test(cases, handles_of_one_large_row_agree);
+    tcase_add_test(cases, an_old_large_row_is_converted_by_its_first_write);
+    tcase_add_test(cases, a_patch_that_runs_out_of_memory_changes_nothing);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
