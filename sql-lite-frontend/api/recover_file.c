@@ -138,6 +138,7 @@ static sdb_status repair_tables(struct salvage *s, sdb_db *db)
 
     TRY(sdb__recover_schema(s, db, &entries));
     if (!entries) return SDB_OK;
+    TRY(sdb__recover_chunks(s, db, entries));
     for (size_t i = 0; i < s->finding_count; i++) {
         const struct entry *owner = sdb__recover_owner(entries, s->findings[i].keyspace);
 
@@ -161,14 +162,16 @@ static sdb_status repair_tables(struct salvage *s, sdb_db *db)
 static sdb_status fill_part_file(struct salvage *s, struct io *io, const char *part)
 {
     char message[512];
+    bool needs_repair;
     sdb_status status;
     sdb_db *db;
 
     TRY(sdb__salvage_catalog(s));
     TRY(sdb__salvage_copy(s, io, part));
-    if (!has_loss(s, NULL)) return SDB_OK;
+    needs_repair = has_loss(s, NULL);
     TRY(sdb__db_open(io, part, &s->options, &db));
-    status = repair_tables(s, db);
+    status = needs_repair ? SDB_OK : sdb__recover_has_bad_chunks(s, db, &needs_repair);
+    if (status == SDB_OK && needs_repair) status = repair_tables(s, db);
     if (status != SDB_OK && !ends_recovery(status)) {
         (void)snprintf(message, sizeof message, "the SQL tables could not be repaired: %s",
                        sdb_errmsg());

@@ -200,7 +200,7 @@ static sdb_status measure_row(void *context, sdb_slice key, sdb_slice value)
     count = data[0] < 0x80 ? data[0] : (data[0] & 0x7fU) | (unsigned)data[1] << 7;
     wanted = (uint16_t)(count - 1);
     if (!count || count > FOUND_COLUMNS_MAX ||
-        !sdb__record_get(data, value.size, &wanted, 1, &missing, &at))
+        !sdb__record_get_stored(value, &(struct record_columns){&wanted, 1, &missing, &at}))
         return SDB_INVALID;
     if (r->columns < count) r->columns = count;
     return SDB_OK;

@@ -32,6 +32,12 @@ SDB_MUST_USE sdb_status sdb__recover_set_aside(struct salvage *s, sdb_db *db,
 SDB_MUST_USE sdb_status sdb__recover_reload(struct salvage *s, sdb_sql *sql,
                                             const struct saved_entry *saved);
 
+/* recover_chunks.c. Whether a table may have a missing, wrong or orphaned chunk. */
+SDB_MUST_USE sdb_status sdb__recover_has_bad_chunks(struct salvage *s, sdb_db *db, bool *out);
+/* Removes and reports rows with incomplete values, and chunks without a row. */
+SDB_MUST_USE sdb_status sdb__recover_chunks(struct salvage *s, sdb_db *db,
+                                            const struct saved_entry *entries);
+
 /* ---- for the `reload` callback of a kind of data ------------------------------------------ */
 
 #define STAGING_TABLE "sdb_recovered"

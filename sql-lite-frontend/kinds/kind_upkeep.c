@@ -4,6 +4,7 @@
 
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/kinds/kind_list.h"
+#include "sql-lite-frontend/schema/chunk_audit.h"
 
 enum { PROBLEMS_MAX = 100 /* for each keyspace */, PROBLEM_BYTES = 2048, POLL_ENTRIES = 1024 };
 
@@ -53,7 +54,22 @@ static int report_lines(void *context, sdb_stmt *row)
     return 0;
 }
 
-/* PRAGMA quick_check calls the access methods of a table and its indexes. */
+static void report_chunk_problem(void *context, const char *problem)
+{
+    REPORT((struct kind_check *)context, "%s", problem);
+}
+
+static sdb_status check_table_chunks(struct kind_scope *scope, const struct table *table)
+{
+    sdb_status status;
+
+    if (table->is_view || table->spec) return SDB_OK;
+    status = sdb__table_check_chunks(scope->txn, table, &scope->sql->watch, report_chunk_problem,
+                                     scope->context);
+    return status == SDB_CORRUPT ? SDB_OK : status;
+}
+
+/* PRAGMA quick_check calls the access methods of a table and its indexes, and checks its chunks. */
 static sdb_status check_methods(struct kind_scope *scope, const struct table *table)
 {
     bool has_method = table->spec && sdb__kind_of_table(table) != &sdb__kind_module_tables;
@@ -69,9 +85,9 @@ static sdb_status check_methods(struct kind_scope *scope, const struct table *ta
         (void)snprintf(check->message, PROBLEM_BYTES, "table %s was not fully checked%s",
                        table->name, missing);
         check->skipped(check->context, check->message);
-        return SDB_OK;
     }
-    if (!has_method && !table->materialization) return SDB_OK;
+    if (*missing || (!has_method && !table->materialization))
+        return check_table_chunks(scope, table);
     status = run_on_name(scope->sql, "PRAGMA main.quick_check=", table->name, report_lines, check);
     if (status == SDB_CORRUPT) REPORT(check, "%s", sdb_errmsg());
     if (status != SDB_INVALID) return status == SDB_CORRUPT ? SDB_OK : status;
@@ -122,6 +138,7 @@ sdb_status sdb_kinds_check(sdb_sql *sql, sdb_problem_fn problem, sdb_omission_fn
     sdb_status status;
 
     if (!problem || !skipped) return FAIL(SDB_INVALID, "sdb_kinds_check: a callback is NULL");
+    session_begin_statement(sql); /* an earlier interrupt does not concern this call */
     status = sdb__walk_begin(&walk, sql, NULL);
     walk.scope.context = &check;
     if (status == SDB_OK) status = sdb__walk_all_keyspaces(&walk, check_records);

@@ -3,7 +3,8 @@
  * func_verify.c: what PRAGMA statements ask of the database.
  *
  * integrity_check: whether the file is sound, and each row in the indexes of its table, once and as
- * it should be. A line for each problem; of a table the first one. quick_check leaves the file out.
+ * it should be, and has its chunks. A line for each problem; of a table the first one, or those of
+ * its chunks. quick_check leaves the file out.
  * setting: those that are told when the statement runs (settings.c).
  */
 #include <string.h>
@@ -15,6 +16,7 @@
 #include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/parse/sql_text.h"
+#include "sql-lite-frontend/schema/chunk_audit.h"
 
 static void add_problem(void *context, const char *problem)
 {
@@ -40,6 +42,16 @@ static sdb_status report_stale(struct run *run, const struct table *table,
     return SDB_OK;
 }
 
+/* SDB_CORRUPT: a problem was added. Without a chunk keyspace, reading the rows finds any. */
+static sdb_status verify_chunks(struct run *run, const struct table *table,
+                                struct sql_text *problems)
+{
+    sdb_txn *txn = run->txns[table->database];
+
+    if (table->is_view || table->spec || !sdb__chunk_keyspace(txn, table->keyspace)) return SDB_OK;
+    return sdb__table_check_chunks(txn, table, &run->sql->watch, add_problem, problems);
+}
+
 static sdb_status verify_tables(struct run *run, const char *name, struct sql_text *problems)
 {
     TRY(sdb__schema_parse(run->schema, NULL));
@@ -48,6 +60,9 @@ static sdb_status verify_tables(struct run *run, const char *name, struct sql_te
 
         if (!i->keyspace || (*name && sdb__name_compare(i->name, name) != 0)) continue;
         TRY(report_stale(run, i, problems));
+        status = verify_chunks(run, i, problems);
+        if (status == SDB_CORRUPT) continue;
+        TRY(status);
         status = i->is_view ? sdb__matview_check(run, i)
                  : i->spec  ? SDB_OK : sdb__ddl_pass_apart(run, run->schema, STATEMENT_VERIFY, i);
         if (status == SDB_OK) status = sdb__method_check(run, i);

@@ -223,6 +223,64 @@ def the_shell_recovers_a_file_that_does_not_open():
     assert sdb("a.sdb", ".recover", "SELECT a FROM other").endswith("COMMIT;\n42")
 
 
+def chunked():
+    """Each row has three chunks, and the middle one has a marker."""
+    sdb("a.sdb", "CREATE TABLE t(id INTEGER PRIMARY KEY, name UNIQUE, data);" + ROWS +
+        "INSERT INTO t SELECT i, 'name' || i, printf('%20000smiddle%d%20000s', '', i, '') "
+        "FROM s LIMIT 3")
+    return read("a.sdb")
+
+
+def lost_rows(report):
+    return [f["message"] for f in report["findings"] if f.get("keyspace") == "sql/t/1"]
+
+
+@case
+def a_lost_chunk_costs_its_row():
+    data = chunked()
+    wipe(data, *holding(data, b"middle2"))
+    assert sdb("bad.sdb", "SELECT name FROM t WHERE id = 2") == "name2"
+    assert b"corrupt" in run("bad.sdb", "SELECT hex(data) FROM t").stderr
+    assert lost_rows(recover()) == ['column "data" of row 2: chunk 1 is missing or unreadable']
+    assert sdb("new.sdb", "SELECT group_concat(name || trim(data)) FROM t",
+               "PRAGMA integrity_check").split() == ["name1middle1,name3middle3", "ok"]
+    assert "name2" in sdb("kv", "scan", "new.sdb", "lost+found/sql/t/1")
+    assert sdb("kv", "count", "new.sdb", "lost+found/sql/t/1+chunks") == "2"
+
+
+@case
+def chunks_outlive_their_definition_but_not_their_row():
+    data = chunked()
+    wipe(data, *holding(data, b"CREATE TABLE"))
+    recover()
+    assert sdb("new.sdb", "SELECT trim(c2) FROM lost_and_found_t_1 WHERE rowid = 3") == "middle3"
+    wipe(data, *holding(data, b"name2"))
+    recover()
+    assert sdb("kv", "count", "new.sdb", "lost+found/sql/t/1+chunks") == "9"
+
+
+@case
+def wrong_chunks_in_sound_pages_are_found():
+    def key(row, number):
+        return f"--force sql/t/1+chunks x'80{row:014x}0002{number:08x}'"
+
+    write_bad(chunked())
+    sdb("bad.sdb", stdin=f"del {key(1, 0)}\nput {key(2, 2)} short\nput {key(3, 0)} {'x' * 16384}\n"
+        f"put {key(3, 3)} extra\nput {key(4, 0)} extra\n".encode())
+    problems = ['column "data" of row 1: chunk 0 is missing or unreadable',
+                'column "data" of row 2: chunk 2 has 5 bytes instead of 7239',
+                'column "data" of row 3: its chunks do not match its digest',
+                "chunk 3 in slot 2 of row 3 is orphaned", "chunk 0 in slot 2 of row 4 is orphaned"]
+    lines = [f"table t: {problem}" for problem in problems]
+    assert sdb("bad.sdb", "PRAGMA integrity_check").split("\n") == lines
+    assert json.loads(run("check", "--json", "bad.sdb").stdout)["problems"] == lines
+    assert lost_rows(recover()) == problems[:3]
+    sdb("bad.sdb", "drop --force sql/t/1+chunks")
+    assert "missing" in sdb("bad.sdb", "PRAGMA quick_check")
+    assert run("check", "bad.sdb").stdout.count(b"chunk 0 is missing") == 3
+    assert len(lost_rows(recover())) == 3
+
+
 @case
 def refusals_change_and_leave_no_file():
     data = tables()
