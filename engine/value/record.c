@@ -80,7 +80,7 @@ static uint8_t *put_reference(uint8_t *at, const struct value *v)
 }
 
 static INLINE sdb_status put_record(const sdb_allocator *a, struct buffer *to,
-                                    const struct value *values, unsigned count,
+                                    const struct value *values, unsigned count, size_t limit,
                                     bool takes_references)
 {
     size_t most = VARINT_MAX + count;
@@ -89,6 +89,7 @@ static INLINE sdb_status put_record(const sdb_allocator *a, struct buffer *to,
     for (unsigned i = 0; i < count; i++)
         most += takes_references && value_is_reference(&values[i]) ? 1 + REFERENCE_BYTES
                 : value_is_bytes(&values[i]) ? VARINT_MAX + (size_t)values[i].size : 8;
+    if (most >= limit) return SDB_END;
     TRY(sdb__buffer_reserve(a, to, to->size + most));
     at = to->data + to->size;
     at += sdb__varint_put(at, count);
@@ -110,13 +111,19 @@ static INLINE sdb_status put_record(const sdb_allocator *a, struct buffer *to,
 sdb_status sdb__record_put(const sdb_allocator *a, struct buffer *to, const struct value *values,
                            unsigned count)
 {
-    return put_record(a, to, values, count, false);
+    return sdb__record_put_small(a, to, values, count, SIZE_MAX);
+}
+
+sdb_status sdb__record_put_small(const sdb_allocator *a, struct buffer *to,
+                                 const struct value *values, unsigned count, size_t limit)
+{
+    return put_record(a, to, values, count, limit, false);
 }
 
 sdb_status sdb__record_put_stored(const sdb_allocator *a, struct buffer *to,
                                   const struct value *values, unsigned count)
 {
-    return put_record(a, to, values, count, true);
+    return put_record(a, to, values, count, SIZE_MAX, true);
 }
 
 /*

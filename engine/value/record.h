@@ -23,6 +23,10 @@
 /* Writes a row at the end of `to`. SDB_NOMEM. */
 SDB_MUST_USE sdb_status sdb__record_put(const sdb_allocator *a, struct buffer *to,
                                         const struct value *values, unsigned count);
+/* The same, but it writes nothing and returns SDB_END if the record may take `limit` bytes. */
+SDB_MUST_USE sdb_status sdb__record_put_small(const sdb_allocator *a, struct buffer *to,
+                                              const struct value *values, unsigned count,
+                                              size_t limit);
 
 /*
  * Reads the columns whose numbers `wanted` has, in rising order, into *out[0], *out[1] …; text and

@@ -10,6 +10,7 @@
  */
 #include <string.h>
 
+#include "engine/base/inline.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/dml/writer.h"
@@ -63,7 +64,7 @@ static sdb_status take_carried(const struct writer *w, const struct value *store
     return SDB_OK;
 }
 
-static sdb_status put_with_chunks(struct writer *w, unsigned count, bool overwrites)
+static APART sdb_status put_with_chunks(struct writer *w, unsigned count, bool overwrites)
 {
     struct chunked_row row = writer_row(w, (sdb_slice){w->key.data, w->key.size});
     struct value *values = sdb__arena_alloc(&w->eval.texts, count * sizeof *values), *old = NULL;
@@ -79,10 +80,13 @@ static sdb_status put_with_chunks(struct writer *w, unsigned count, bool overwri
 
 sdb_status sdb__writer_put_record(struct writer *w, unsigned count, bool overwrites)
 {
-    if ((overwrites && sdb__writer_chunks(w)) || values_may_need_chunks(w->row, count))
-        return put_with_chunks(w, count, overwrites);
+    sdb_status status = SDB_END;
+
     w->record.size = 0;
-    TRY(sdb__record_put(w->eval.run->allocator, &w->record, w->row, count));
+    if (!overwrites || !sdb__writer_chunks(w))
+        status = sdb__record_put_small(w->eval.run->allocator, &w->record, w->row, count,
+                                       CHUNKED_VALUE_MIN);
+    if (status != SDB_OK) return status == SDB_END ? put_with_chunks(w, count, overwrites) : status;
     return sdb_put(writer_txn(w), w->table->keyspace, (sdb_slice){w->key.data, w->key.size},
                    (sdb_slice){w->record.data, w->record.size});
 }

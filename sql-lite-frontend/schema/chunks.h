@@ -58,14 +58,6 @@ static inline struct value chunk_stand_in(const struct value *reference)
     return (struct value){.data = (const uint8_t *)"", .type = reference->type};
 }
 
-/* Whether a row has a value that is large enough for chunks. */
-static inline bool values_may_need_chunks(const struct value *values, unsigned count)
-{
-    for (const struct value *v = values; v < values + count; v++)
-        if (v->size >= CHUNKED_VALUE_MIN && value_is_bytes(v)) return true;
-    return false;
-}
-
 /* A reference's digest is the sum of this over its chunks. Ordinary reads do not verify it. */
 uint64_t sdb__chunk_digest(uint32_t number, sdb_slice chunk);
 

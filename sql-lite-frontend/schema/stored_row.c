@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* stored_row.c: loads, stores and moves a table's row together with its chunks (chunks.h). */
 #include <assert.h>
-#include <string.h>
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/schema/chunks.h"
@@ -63,6 +62,11 @@ sdb_status sdb__row_decode(const struct table *table, sdb_slice record, struct a
 
 /* ---- writing ------------------------------------------------------------------------------ */
 
+static bool is_large_value(const struct value *v)
+{
+    return value_is_reference(v) || (value_is_bytes(v) && v->size >= CHUNKED_VALUE_MIN);
+}
+
 static bool uses_slot(const struct value *values, unsigned count, unsigned slot)
 {
     for (unsigned i = 0; i < count; i++)
@@ -86,13 +90,16 @@ static sdb_status store_value(struct chunked_row *row, const struct value *old,
 static sdb_status place_values(struct chunked_row *row, const struct value *old,
                                struct value *values, unsigned count, struct arena *arena)
 {
+    unsigned first = 0;
     bool is_allowed;
 
+    while (first < count && !is_large_value(&values[first])) first++;
+    if (first == count) return SDB_OK;
     TRY(sdb__chunks_prepare(row, &is_allowed));
-    for (unsigned i = 0; i < count; i++) {
+    for (unsigned i = first; i < count; i++) {
         if (!is_allowed)
             TRY(sdb__chunks_load(row, arena, &values[i]));
-        else if (values_may_need_chunks(&values[i], 1) && !value_is_reference(&values[i]))
+        else if (is_large_value(&values[i]) && !value_is_reference(&values[i]))
             TRY(store_value(row, old, values, count, i));
     }
     return SDB_OK;
@@ -102,7 +109,7 @@ sdb_status sdb__row_store(struct chunked_row *row, const struct value *old, stru
                           unsigned count, struct arena *arena, struct buffer *record)
 {
     assert(count <= row->table->column_count);
-    if (values_may_need_chunks(values, count)) TRY(place_values(row, old, values, count, arena));
+    TRY(place_values(row, old, values, count, arena));
     for (unsigned i = 0; old && i < row->table->column_count; i++)
         if (value_is_reference(&old[i]) && !uses_slot(values, count, old[i].spare))
             TRY(sdb__chunks_delete(row, &old[i]));
