@@ -156,8 +156,6 @@ SDB_MUST_USE sdb_status sdb__session_finish_prepared(struct sdb_sql *sql, const 
                                                      bool commits);
 /* The transaction may yet take effect, so none of its new keyspaces may be dropped (txns.c). */
 void sdb__txns_keep_loose(struct sdb_sql *sql);
-/* Numbers that the database keeps for programs: PRAGMA user_version, application_id. */
-#define SQL_SETTINGS "sql/settings"
 /* One of them, of that database; 0: it has not been set (func_verify.c). */
 SDB_MUST_USE sdb_status sdb__setting_read(const struct run *run, int64_t place, sdb_slice name,
                                           struct value *out);

@@ -107,7 +107,10 @@ static bool has_type_test(const struct uses *u, const struct expr *x)
     return is_stored_column(u, typed_operand(x));
 }
 
-/* A quick test that spares most queries the walk: a possibly large value is used, but not returned. */
+/*
+ * A quick test that spares most queries the walk: a possible blob is used, but not returned, or the
+ * condition tests a type.
+ */
 static bool may_need_outline(const struct uses *u)
 {
     const struct table *table = u->source->table;

@@ -25,6 +25,7 @@ struct dbstat_object {
     struct dbstat_object *next;
     const char *name;
     sdb_keyspace *keyspaces[METHOD_KEYSPACES_MAX + 1]; /* ends with NULL */
+    const sdb_keyspace *chunks;                        /* one of them, or NULL */
 };
 
 struct dbstat_cursor {
@@ -108,7 +109,7 @@ static sdb_status dbstat_add(struct dbstat_cursor *c, const char *name, sdb_keys
         char chunks[SDB_KEYSPACE_NAME_MAX + 1];
 
         sdb__chunk_keyspace_name(keyspace, chunks);
-        object->keyspaces[1] = sdb__keyspace_by_name(c->db, chunks);
+        object->chunks = object->keyspaces[1] = sdb__keyspace_by_name(c->db, chunks);
     }
     for (unsigned i = 1; has_method && i < METHOD_KEYSPACES_MAX; i++) {
         char extra[SDB_KEYSPACE_NAME_MAX + 1];
@@ -199,6 +200,12 @@ static sdb_status dbstat_push(struct dbstat_cursor *c, const struct page_survey 
     return SDB_OK;
 }
 
+/* The pages of chunks count as overflow pages, so a table's leaves have one cell for each row. */
+static bool dbstat_is_in_chunks(const struct dbstat_cursor *c)
+{
+    return c->object->keyspaces[c->keyspace] == c->object->chunks;
+}
+
 /* Moves to the next page of the current object. SDB_END: it has no more. */
 static sdb_status dbstat_next_page(struct dbstat_cursor *c, struct page_survey *out)
 {
@@ -209,6 +216,7 @@ static sdb_status dbstat_next_page(struct dbstat_cursor *c, struct page_survey *
         const sdb_status status =
             sdb__keyspace_survey(c->object->keyspaces[c->keyspace], c->tree, c->path, slot, out);
 
+        if (dbstat_is_in_chunks(c)) out->cells = 0;
         if (status != SDB_NOTFOUND) return status == SDB_OK ? dbstat_push(c, out) : status;
         if (!c->path[0]) { /* there is no such tree */
             c->keyspace++;
@@ -247,7 +255,8 @@ static sdb_status dbstat_put_row(struct dbstat_cursor *c, const struct page_surv
                                  struct method_batch *batch)
 {
     const bool is_extent = page->type == SURVEY_EXTENT;
-    const char *type = is_extent ? "overflow" : page->type == SURVEY_LEAF ? "leaf" : "internal";
+    const char *type = is_extent || dbstat_is_in_chunks(c) ? "overflow"
+                       : page->type == SURVEY_LEAF         ? "leaf" : "internal";
     char path[sizeof c->path + sizeof "+000000"];
     struct value row[DBSTAT_COLUMNS] = {
         [DBSTAT_NAME] = value_text(c->object->name, strlen(c->object->name)),

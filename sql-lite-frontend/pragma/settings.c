@@ -511,6 +511,7 @@ static sdb_status set_locking(struct sdb_sql *sql, const struct statement *pragm
     X(index_info, LISTS, .tell = NULL)                                                             \
     X(index_list, LISTS, .tell = NULL)                                                             \
     X(index_xinfo, LISTS, .tell = NULL)                                                            \
+    X(inline_values, KEPT | WHEN_RUN, .set = keep_setting)                                         \
     X(integrity_check, LISTS, .tell = NULL)                                                        \
     X(journal_mode, ANSWERS, WORD("wal"))                                                          \
     X(journal_size_limit, OF_DATABASE | ANSWERS, FIGURE(LOG_BYTES))                                \

@@ -10,6 +10,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "engine/base/bytes.h"
 #include "engine/base/status.h"
 #include "engine/pager/superblock.h"
 #include "index/kv/core/above.h"
@@ -44,6 +45,20 @@ static bool may_have_chunks(const struct chunked_row *row)
            strcmp(row->table->name, "sqlite_sequence") != 0;
 }
 
+/* PRAGMA inline_values, which is for programs that decode records themselves. */
+static sdb_status read_inline_setting(sdb_txn *txn, bool *out_is_on)
+{
+    static const char name[] = "inline_values";
+    sdb_keyspace *settings = sdb__keyspace_find_seen(txn, SQL_SETTINGS);
+    sdb_slice value = {0};
+    const sdb_status status =
+        settings ? sdb_get(txn, settings, (sdb_slice){name, sizeof name - 1}, &value)
+                 : SDB_NOTFOUND;
+
+    *out_is_on = status == SDB_OK && value.size == sizeof(uint64_t) && get_u64(value.data) != 0;
+    return status == SDB_NOTFOUND ? SDB_OK : status;
+}
+
 /* Leaves row->chunks NULL while a member or replica of the database could not read chunks. */
 static sdb_status create_chunk_keyspace(struct chunked_row *row)
 {
@@ -67,8 +82,11 @@ static sdb_status create_chunk_keyspace(struct chunked_row *row)
 
 sdb_status sdb__chunks_prepare(struct chunked_row *row, bool *out_is_allowed)
 {
+    bool is_inline;
+
     *out_is_allowed = false;
-    if (!may_have_chunks(row)) return SDB_OK;
+    TRY(read_inline_setting(row->txn, &is_inline));
+    if (is_inline || !may_have_chunks(row)) return SDB_OK;
     if (!row->chunks) row->chunks = sdb__chunk_keyspace(row->txn, row->table->keyspace);
     if (!row->chunks) TRY(create_chunk_keyspace(row));
     *out_is_allowed = row->chunks != NULL;

@@ -29,6 +29,8 @@
 #include "sql-lite-frontend/schema/strict.h"
 
 #define SCHEMA_KEYSPACE "sql/schema"
+/* The numbers that PRAGMA user_version, application_id and inline_values store. */
+#define SQL_SETTINGS "sql/settings"
 /* An access method's extra keyspace is named like its first one, plus this and a number. */
 #define EXTRA_KEYSPACE_MARK '+'
 

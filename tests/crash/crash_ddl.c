@@ -101,14 +101,26 @@ static int add_entry(void *context, sdb_stmt *stmt)
     return add_row(w, stmt);
 }
 
-/* Those of tables and indexes: sql/NAME/ID. */
+/* Whether it is the chunk keyspace of a keyspace that exists. */
+static bool has_owner(sdb_db *db, const char *name)
+{
+    const char *suffix = strstr(name, "+chunks");
+    char owner[SDB_KEYSPACE_NAME_MAX + 1];
+    sdb_keyspace *keyspace;
+
+    if (!suffix) return false;
+    (void)snprintf(owner, sizeof owner, "%.*s", (int)(suffix - name), name);
+    return sdb_keyspace_open(db, owner, SDB_KEYSPACE_MUST_EXIST, &keyspace) == SDB_OK;
+}
+
+/* Those of tables and indexes, sql/NAME/ID, and chunk keyspaces that have outlived theirs. */
 static unsigned count_keyspaces(sdb_db *db)
 {
     char name[SDB_KEYSPACE_NAME_MAX + 1] = "";
     unsigned count = 0;
 
     while (sdb_keyspace_next(db, name, name) == SDB_OK)
-        count += strchr(name, '/') != strrchr(name, '/');
+        count += strchr(name, '/') != strrchr(name, '/') && !has_owner(db, name);
     return count;
 }
 

@@ -230,7 +230,8 @@ START_TEST(everything_that_reads_a_changed_row_sees_whole_values)
     DO("CREATE MATERIALIZED VIEW v AS SELECT flag, sum(length(body)) AS n FROM m GROUP BY flag");
     GIVES("UPDATE m SET flag = 2 WHERE id = 3; SELECT n FROM v ORDER BY flag", "50000;100000");
     DO("CREATE INDEX last ON m(substr(hex(file), -2)); UPDATE m SET flag = 3;"
-       "UPDATE m SET body = body || ' needle' WHERE id = 3; CREATE INDEX w ON m USING fulltext(body);"
+       "UPDATE m SET body = body || ' needle' WHERE id = 3;"
+       "CREATE INDEX w ON m USING fulltext(body);"
        "DROP MATERIALIZED VIEW v; UPDATE m SET id = 9 WHERE id = 3; DELETE FROM m WHERE id = 1");
     GIVES("SELECT id, length(body) FROM m WHERE body MATCH 'needle'", "9|50007");
     expect_no_orphans();
@@ -313,6 +314,18 @@ START_TEST(small_values_and_rows_that_expire_get_no_chunks)
 }
 END_TEST
 
+START_TEST(a_pragma_keeps_whole_values_in_records)
+{
+    make_mail("");
+    GIVES("PRAGMA inline_values; PRAGMA inline_values = 1; PRAGMA inline_values", "0;1");
+    DO("UPDATE m SET flag = 1; INSERT INTO m VALUES(4, big(9000, 'd'), 0, NULL)");
+    ck_assert_uint_eq(count_chunks(), 0);
+    GIVES("SELECT sum(length(body)) FROM m", "159000");
+    DO("PRAGMA inline_values = 0; UPDATE m SET flag = flag");
+    expect_no_orphans();
+}
+END_TEST
+
 START_TEST(a_missing_chunk_is_an_error_until_the_value_is_replaced)
 {
     static const uint8_t key[] = {0x80, 0, 0, 0, 0, 0, 0, 2, 0, 1, 0, 0, 0, 1};
@@ -343,6 +356,7 @@ int main(void)
     tcase_add_test(cases, a_query_survives_the_writes_of_its_connection);
     tcase_add_test(cases, only_writers_of_one_row_conflict);
     tcase_add_test(cases, small_values_and_rows_that_expire_get_no_chunks);
+    tcase_add_test(cases, a_pragma_keeps_whole_values_in_records);
     tcase_add_test(cases, a_missing_chunk_is_an_error_until_the_value_is_replaced);
     suite_add_tcase(suite, cases);
     return kv_main(suite);

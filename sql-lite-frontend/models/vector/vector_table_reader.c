@@ -84,12 +84,17 @@ static sdb_status read_indexed_column(void *table, sdb_txn *txn, int64_t rowid,
     uint8_t key[ROW_NUMBER_SIZE];
     struct chunked_row row = {.txn = txn, .table = c->table, .key = {key, sizeof key}};
     struct value value, *const to = &value;
+    sdb_status status;
+    unsigned tracking;
 
     put_row_number(key, rowid);
     TRY(sdb__model_get(txn, c->table->keyspace, (sdb_slice){key, sizeof key}, &c->record));
     sdb__arena_reset(&c->texts);
-    TRY(sdb__row_load(&row, (sdb_slice){c->record.data, c->record.size},
-                      &(struct record_columns){&c->column, 1, c->defaults, &to}, &c->texts));
+    tracking = sdb__model_untracked_begin(txn);
+    status = sdb__row_load(&row, (sdb_slice){c->record.data, c->record.size},
+                           &(struct record_columns){&c->column, 1, c->defaults, &to}, &c->texts);
+    sdb__model_untracked_end(txn, tracking);
+    TRY(status);
     if (value.type == VALUE_NULL) return SDB_NOTFOUND;
     return sdb__ann_read_operand(space == SPACE_BITS ? METRIC_HAMMING : METRIC_L2, &value,
                                  &c->texts, out);

@@ -26,8 +26,8 @@ t|5000" "the leaves have each row once"
 returns "SELECT path, pagetype FROM dbstat WHERE name = 't' LIMIT 3" "/|internal
 /000/|leaf
 /001/|leaf" "pages come depth-first"
-returns "SELECT path, payload / 1000 FROM dbstat WHERE pagetype = 'overflow' AND name = 'big'" \
-    "/000+000000|100" "a large value is one overflow row"
+returns "SELECT min(path) FILTER (WHERE payload = 16384), sum(payload) / 1000 FROM dbstat
+    WHERE pagetype = 'overflow' AND name = 'big'" "/000+000000|100" "a large value is overflow rows"
 returns "SELECT count(*) FROM dbstat WHERE payload + unused > pgsize" 0 "no page is overfull"
 returns "SELECT name, count(*), sum(ncell), sum(pgsize), max(mx_payload) FROM dbstat GROUP BY 1
     EXCEPT SELECT name, pageno, ncell, pgsize, mx_payload FROM dbstat('main', 1)" "" "aggregates"
