@@ -153,7 +153,7 @@ START_TEST(a_new_value_logs_only_the_chunks_that_differ)
     ck_assert_uint_lt(logged, FEW_BYTES);
     (void)bytes_read_by("UPDATE m SET body = 'y' || substr(body, 2) WHERE id = 1", "", &logged);
     ck_assert_uint_gt(logged, CHUNK_BYTES);
-    ck_assert_uint_lt(logged, 2 * CHUNK_BYTES);
+    ck_assert_uint_lt(logged, (uint64_t)2 * CHUNK_BYTES);
     GIVES("SELECT replace(body, 'a', '') FROM m WHERE id = 1", "yz");
 }
 END_TEST
