@@ -13,9 +13,8 @@
  *   keeps none, unless its use guard sets `caches_plans`.
  * Costs: a digest of the text for who does not gain, and a comparison with each of TEMPLATES_MAX
  *   templates at most; plan_bytes of memory, about.
- * Not here: statements without a template among others in one text; changes that run triggers or
- *   see to foreign keys, whose plans grow while they run; queries of functions that find their
- *   columns outside, as csv() does.
+ * Not here: statements without a template among others in one text; MERGE; queries of functions
+ *   that find their columns outside, as csv() does.
  */
 #include <sdb/cache.h>
 
@@ -181,26 +180,23 @@ static bool was_seen(struct plans *plans, const struct sdb_stmt *s)
     return false;
 }
 
-static bool runs_others(const struct changer *c)
-{
-    for (unsigned i = 0; c && i < c->upsert_count; i++)
-        if (c->upserts[i].triggers) return true;
-    return c && (c->merge || c->triggers || c->writer->removal || c->writer->references);
-}
-
-/* Its plan, and what running has left that grows with the values. */
+/* Its plan, those of its foreign keys, and what running has left that grows with the values. */
 static uint64_t bytes_of(const struct sdb_stmt *s)
 {
-    const struct writer *w = s->changer ? s->changer->writer : NULL;
     uint64_t bytes = sizeof *s + s->size + s->arena.used_bytes + s->texts.used_bytes;
 
     if (s->template) bytes += s->template->values.used_bytes;
     for (const struct op *op = s->planner.ops; op; op = op->made)
         bytes += op->eval.texts.used_bytes;
     for (unsigned i = 0; i < run_param_slots(&s->run); i++) bytes += s->bound[i].capacity;
-    if (!w) return bytes;
-    return bytes + w->record.capacity + w->key.capacity + w->other_key.capacity +
-           w->entry.capacity + w->eval.texts.used_bytes + w->other_texts.used_bytes;
+    for (const struct changer *c = s->planner.changers; c; c = c->earlier) {
+        const struct writer *w = c->writer;
+
+        bytes += w->record.capacity + w->key.capacity + w->other_key.capacity + w->entry.capacity +
+                 w->eval.texts.used_bytes + w->other_texts.used_bytes;
+        if (w->references) bytes += sdb__references_sum(w->references, bytes_of);
+    }
+    return bytes;
 }
 
 static sdb_status keep(struct sdb_sql *sql, struct sdb_stmt *s)
@@ -228,7 +224,7 @@ void sdb__plans_give(struct sdb_stmt *s)
 
     if (s->may_be_cached && sdb__plans_want(sql, s->size)) {
         forget_old(sql);
-        if (stmt_is_current(s) && s->parse.status == SDB_OK && !runs_others(s->changer) &&
+        if (stmt_is_current(s) && s->parse.status == SDB_OK && !(s->changer && s->changer->merge) &&
             ((s->template && s->template->text) || was_seen(&sql->plans, s)))
             ASIDE(status = keep(sql, s));
     }

@@ -406,6 +406,22 @@ sdb_status sdb__references_list_actions(const struct changer *changer, struct bu
     return SDB_OK;
 }
 
+uint64_t sdb__references_sum(const struct references *references,
+                             uint64_t (*measure)(const struct sdb_stmt *stmt))
+{
+    uint64_t sum = 0;
+
+    for (const struct references *r = references; r; r = r->next) {
+        const struct child_statement *const children[] = {&r->find, &r->remove, &r->change};
+
+        if (r->find_parent) sum += measure(r->find_parent);
+        for (size_t i = 0; i < sizeof children / sizeof *children; i++)
+            for (unsigned k = 0; k < CHILD_VARIANTS; k++)
+                if (children[i]->variants[k].stmt) sum += measure(children[i]->variants[k].stmt);
+    }
+    return sum;
+}
+
 void sdb__references_done(struct references *references)
 {
     for (struct references *r = references; r; r = r->next) {

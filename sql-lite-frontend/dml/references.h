@@ -41,6 +41,9 @@ SDB_MUST_USE sdb_status sdb__references_list_actions(const struct changer *chang
  * a failure leaves last_insert_rowid() unchanged. That is a one-row INSERT with no other effect.
  */
 bool sdb__references_precede_insert(const struct changer *changer, const struct change *change);
+/* The sum of `measure` over the statements that were prepared for them. */
+uint64_t sdb__references_sum(const struct references *references,
+                             uint64_t (*measure)(const struct sdb_stmt *stmt));
 /* Frees the statements that were prepared for them. */
 void sdb__references_done(struct references *references);
 

@@ -1817,6 +1817,19 @@ static int read_two_phase(struct parse *p, int code)
     return code == TK_COMMIT ? TK_COMMIT_PREPARED : TK_ROLLBACK_PREPARED;
 }
 
+static int code_in_context(struct parse *p, int code, int last)
+{
+    switch (code) {
+    case TK_ON: return is_conflict_clause(p) ? TK_ON_CONFLICT : code;
+    case TK_WINDOW: return is_window_clause(p) ? code : TK_ID;
+    case TK_LATERAL: return is_before_lp(p) ? code : TK_ID;
+    case TK_FILTER: return last == TK_RP && is_before_lp(p) ? code : TK_ID;
+    case TK_OVER: return last == TK_RP && is_over_clause(p) ? code : TK_ID;
+    case TK_SEMI: return !p->in_trigger || p->ended ? TOKEN_END : code;
+    default: return code;
+    }
+}
+
 static void read_words(struct parse *p, struct later_syntax *watch)
 {
     yyParser engine;
@@ -1826,40 +1839,40 @@ static void read_words(struct parse *p, struct later_syntax *watch)
     struct nested_tokens nested = {0};
     struct row_packer packer = {0};
     int code, last = 0;
-    bool ended;
+    bool ended, is_plain = false; /* a query or change in the first pass */
 
     static_assert(YYSTACKDEPTH == PARSER_DEPTH_MAX, "the limit starts at the stack's size");
     sdb__grammarInit(&engine);
     deepest = engine.yytos;
     do {
         do {
+            p->at += p->at < p->end && *p->at == ' '; /* the usual blank needs no call */
             p->last.text = p->at;
             code = sdb__token_read(p->at, p->end, &p->last.size);
             p->at += p->last.size;
         } while (code == TOKEN_BLANK);
-        if (p->is_standard) code = sdb__dialect_token(p, &engine, code);
-        if (p->is_extended) code = sdb__nested_token(p, &engine, &nested, code);
-        if (!last && (code == TK_ID || code == TK_COMMIT || code == TK_ROLLBACK))
-            code = read_two_phase(p, code);
-        if (clause || last == TK_CREATE || last == TK_UNIQUE)
-            code = read_method_clause(p, code, last, &clause);
-        if (options.is_table || (code == TK_TABLE && (last == TK_CREATE || last == TK_TEMP)))
-            code = read_engine_clause(p, code, &options);
+        if (!is_plain) {
+            if (p->is_standard) code = sdb__dialect_token(p, &engine, code);
+            if (p->is_extended) code = sdb__nested_token(p, &engine, &nested, code);
+            if (!last && (code == TK_ID || code == TK_COMMIT || code == TK_ROLLBACK))
+                code = read_two_phase(p, code);
+            if (clause || last == TK_CREATE || last == TK_UNIQUE)
+                code = read_method_clause(p, code, last, &clause);
+            if (options.is_table || (code == TK_TABLE && (last == TK_CREATE || last == TK_TEMP)))
+                code = read_engine_clause(p, code, &options);
+            if (!last && !p->is_extended && !watch) {
+                packer.is_active = code == TK_INSERT || code == TK_REPLACE;
+                is_plain = packer.is_active || code == TK_SELECT || code == TK_UPDATE ||
+                           code == TK_DELETE;
+            }
+        }
         if ((size_t)(p->at - p->text) > p->most_bytes)
             sdb__limit_fail_at(p, SDB_LIMIT_SQL_BYTES, p->most_bytes, PLACE(p->last));
         if (code == TOKEN_WRONG) parse_reject(p, p->last);
         if (p->status != SDB_OK) break;
-        if (!last && (code == TK_INSERT || code == TK_REPLACE))
-            packer.is_active = !p->is_extended && !watch;
-        if (packer.is_active && sdb__packer_note(&packer, p, code)) continue;
-        if (code == TK_ON && is_conflict_clause(p)) code = TK_ON_CONFLICT;
-        if ((code == TK_WINDOW && !is_window_clause(p)) ||
-            (code == TK_LATERAL && !is_before_lp(p)) ||
-            (code == TK_FILTER && (last != TK_RP || !is_before_lp(p))) ||
-            (code == TK_OVER && (last != TK_RP || !is_over_clause(p))))
-            code = TK_ID;
+        if (packer.is_active && sdb__packer_note(&packer, p, code, last)) continue;
         ended = code == TK_END && last == TK_SEMI; /* a trigger ends with "; END" */
-        if (code == TK_SEMI && (!p->in_trigger || p->ended)) code = TOKEN_END;
+        code = code_in_context(p, code, last);
         p->ended = ended;
         last = code;
         if (watch) sdb__later_syntax_note(watch, p, code);

@@ -86,7 +86,7 @@ static const struct packed_rows *pack(struct parse *p, unsigned width)
     return rows;
 }
 
-bool sdb__packer_note(struct row_packer *packer, struct parse *p, int code)
+bool sdb__packer_note(struct row_packer *packer, struct parse *p, int code, int last)
 {
     if (code == TK_LP) {
         if (!packer->depth++) packer->width = 1;
@@ -96,7 +96,7 @@ bool sdb__packer_note(struct row_packer *packer, struct parse *p, int code)
     } else if (!packer->is_in_values) {
         packer->is_in_values = code == TK_VALUES;
         packer->is_active = code != TK_SELECT && code != TK_WITH;
-    } else if (code != TK_COMMA) {
+    } else if (code != TK_COMMA || last != TK_RP) {
         packer->is_active = false;
     } else if (++packer->rows == TREE_ROWS) {
         packer->is_active = false;

@@ -34,10 +34,10 @@ struct row_packer {
 };
 
 /*
- * Notes the token that was just read. Returns true if it is the comma before rows that have been
- * packed; p->at is then after the last of them.
+ * Notes the token that was just read, after `last`. Returns true if it is the comma before rows
+ * that have been packed; p->at is then after them.
  */
-bool sdb__packer_note(struct row_packer *packer, struct parse *p, int code);
+bool sdb__packer_note(struct row_packer *packer, struct parse *p, int code, int last);
 /* Appends the rows to those of `values`, as the grammar would have. */
 void sdb__packed_rows_expand(struct parse *p, const struct packed_rows *packed,
                              struct select *values);

@@ -71,7 +71,7 @@ START_TEST(what_it_stands_on_may_go_before_it)
        "INSERT INTO p VALUES(1)");
     for (int i = 0; i < 3; i++) DO("INSERT INTO c VALUES(1)");
     for (int i = 0; i < 3; i++) GIVES("SELECT count(*) FROM c, p WHERE p = id", "3");
-    ck_assert_uint_eq(kv_stats(db).plan_hits, 1);
+    ck_assert_uint_eq(kv_stats(db).plan_hits, 2);
     DO("DETACH m");
     GIVES("SELECT 1", "1");
 }

@@ -33,7 +33,11 @@ static const char schema[] =
     DIALECT_STANDARD " CREATE TABLE std(id SMALLINT, s VARCHAR, r DOUBLE, b BLOB, m DECIMAL(30,2));"
     "INSERT INTO std VALUES(1, '1', 1.5, x'00', 1.5), (2, '2', 2, NULL, 2);"
     "CREATE VIEW v AS SELECT id, 2 AS two, n FROM t UNION ALL SELECT id, 1, id FROM typed;"
-    "CREATE VIEW flat AS SELECT id, 2 AS two, d FROM typed";
+    "CREATE VIEW flat AS SELECT id, 2 AS two, d FROM typed;"
+    "PRAGMA foreign_keys = ON; CREATE TABLE tree(id INTEGER PRIMARY KEY, up REFERENCES tree "
+    "ON DELETE CASCADE ON UPDATE SET NULL, s); INSERT INTO tree VALUES(1, NULL, 1), (2, 1, 2);"
+    "CREATE TRIGGER copies AFTER INSERT ON tree BEGIN SELECT RAISE(ABORT, 'no') WHERE new.s = 7;"
+    "INSERT INTO k SELECT new.s, 'a', 0 WHERE new.up = 1; END";
 
 /* `#` is any literal, and `@` is many rows of three. */
 static const char *const shapes[] = {
@@ -80,6 +84,9 @@ static const char *const shapes[] = {
     "UPDATE typed SET m = #, id = id * # WHERE id = # RETURNING *",
     "UPDATE typed SET m = m + # RETURNING *",
     "UPDATE std SET s = #, id = # RETURNING *",
+    "INSERT INTO tree(up, s) VALUES(#, #) RETURNING *, (SELECT count(*) FROM k)",
+    "UPDATE tree SET id = # WHERE id = # RETURNING *, (SELECT count(up) FROM tree)",
+    "DELETE FROM tree WHERE id = # RETURNING *, (SELECT count(*) FROM tree)",
     "DELETE FROM t WHERE n = # AND s < # RETURNING id"};
 
 /* The literals of a group have one class. */
@@ -226,7 +233,8 @@ START_TEST(a_plan_is_shared_unless_it_depends_on_the_value)
         "SELECT id FROM typed WHERE id = #", (DIALECT_STANDARD "SELECT s FROM std WHERE id = #"),
         "INSERT INTO t VALUES(10#, -#, '#', #.5, x'0#')", "INSERT INTO typed(m) VALUES(#.5)",
         "INSERT INTO k VALUES(#, 'b', 0) ON CONFLICT DO UPDATE SET c = c + #",
-        "UPDATE t SET s = '#', n = n + # WHERE id = #", "DELETE FROM t WHERE id = #"};
+        "UPDATE t SET s = '#', n = n + # WHERE id = #", "DELETE FROM t WHERE id = #",
+        "INSERT INTO tree VALUES(1#, #, #)", "DELETE FROM tree WHERE id = #"};
     static const char *const apart[] = {
         "SELECT # FROM t", "SELECT id FROM t LIMIT #", "SELECT id FROM t WHERE s = '#'",
         "SELECT id FROM t WHERE s LIKE '#%'", "SELECT id FROM typed WHERE d = '2024-01-0#'",
@@ -244,6 +252,8 @@ START_TEST(a_script_shares_plans_and_ends_where_it_should)
     DO("CREATE TABLE u(a); INSERT INTO u VALUES(1); INSERT INTO u VALUES(2);"
        " INSERT INTO u VALUES('3);'); INSERT INTO u VALUES(NULL); INSERT INTO u VALUES(-5);");
     ck_assert_uint_eq(kv_stats(db).plan_hits, 3);
+    BALKS("INSERT INTO u VALUES(1),(2),(3),(4),(5),(6),(7),(8),(9),(1),(2),(3),(4),(5),(6),,(7)",
+          "near \",\"");
     GIVES("SELECT a FROM u", "1;2;3);;NULL;-5");
     for (int i = 0; i < 3; i++) GIVES("SELECT count(*) FROM u WHERE a = 1 -- ;", "1");
     GIVES("SELECT count(*) FROM u WHERE a = 1 -- ;\n OR a = 2", "2");
@@ -272,6 +282,17 @@ START_TEST(a_shared_plan_follows_the_schema_and_the_limits)
 }
 END_TEST
 
+START_TEST(the_plans_of_a_cascade_count_towards_the_size_of_the_cache)
+{
+    DO("INSERT INTO tree SELECT value, value - 1, 0 FROM generate_series(3, 500)");
+    for (int i = 0; i < 3; i++) {
+        DO("BEGIN; DELETE FROM tree WHERE id = 1; ROLLBACK");
+        ck_assert_ptr_null(sql->stmts);
+    }
+    ck_assert_uint_eq(kv_stats(db).plan_hits, 0);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("shared plans");
@@ -283,6 +304,7 @@ int main(void)
     tcase_add_test(tcase, a_plan_is_shared_unless_it_depends_on_the_value);
     tcase_add_test(tcase, a_script_shares_plans_and_ends_where_it_should);
     tcase_add_test(tcase, a_shared_plan_follows_the_schema_and_the_limits);
+    tcase_add_test(tcase, the_plans_of_a_cascade_count_towards_the_size_of_the_cache);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
