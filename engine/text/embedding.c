@@ -43,6 +43,7 @@ static bool find_format_in(const struct format_name *list, const char *name, siz
                            enum embedding_format *out)
 {
     for (; list->name; list++) {
+        if (!size || ascii_to_lower(*list->name) != ascii_to_lower(*name)) continue;
         if (strlen(list->name) != size || ascii_ncasecmp(list->name, name, size) != 0) continue;
         *out = list->format;
         return true;

@@ -24,6 +24,17 @@ sdb_status sdb__stmt_set_text(struct sdb_stmt *s, const char *text, size_t size)
     return SDB_OK;
 }
 
+/* Any statement but the shortest outgrows an arena's first two blocks, so they are skipped. */
+static sdb_status presize_arena(struct arena *arena, size_t text_size)
+{
+    enum { SHORT_TEXT = 32, FIRST_BLOCK = 4096 };
+
+    if (text_size <= SHORT_TEXT) return SDB_OK;
+    if (!sdb__arena_alloc(arena, FIRST_BLOCK)) return SDB_NOMEM;
+    sdb__arena_reset(arena);
+    return SDB_OK;
+}
+
 static sdb_status prepare(struct sdb_stmt *s, const char *text, size_t size, size_t *out_size)
 {
     struct sdb_sql *sql = s->sql;
@@ -31,6 +42,7 @@ static sdb_status prepare(struct sdb_stmt *s, const char *text, size_t size, siz
     sdb_status status = sdb__session_look(sql); /* which finds the dialect */
 
     s->parse.wrong_at = NOWHERE;
+    if (status == SDB_OK) status = presize_arena(&s->arena, size);
     if (status == SDB_OK)
         status = size == SDB_SQL_WHOLE ? sdb__stmt_parse_prefix(s, text, most_bytes, out_size)
                                        : stmt_parse(s, text, size, most_bytes, out_size);

@@ -82,12 +82,12 @@ const char *sdb__parse_name(struct parse *p, struct token token)
     char *name;
 
     if (!token.size) return NULL;
-    name = sdb__parse_array(p, token.size, 1);
+    name = p->status == SDB_OK ? sdb__arena_alloc(p->arena, token.size + 1) : NULL;
+    if (!name && p->status == SDB_OK) p->status = SDB_NOMEM;
     if (!name) return "";
-    if (is_quoted(token))
-        (void)sdb__token_unquote(token, name);
-    else
-        memcpy(name, token.text, token.size);
+    name[token.size] = '\0';
+    if (!is_quoted(token)) return memcpy(name, token.text, token.size);
+    (void)sdb__token_unquote(token, name);
     return name;
 }
 

@@ -117,14 +117,26 @@ static void mark_insert(struct marker *m, const struct change *change)
 }
 
 /* The planner copies the terms of a condition into its subqueries, which may read anything. */
+static void mark_conditions(struct marker *m, const struct source *from, const struct expr *where)
+{
+    struct literal_slot **const start = m->link;
+    bool has_subquery;
+
+    for (const struct source *s = from; s; s = s->next) mark_condition(m, s->on);
+    mark_condition(m, where);
+    if (!*start) return;
+    has_subquery = sdb__expr_has_select(where);
+    for (const struct source *s = from; s; s = s->next)
+        has_subquery = has_subquery || sdb__expr_has_select(s->on);
+    if (has_subquery) *(m->link = start) = NULL;
+}
+
 static void mark_select(struct marker *m, const struct select *select)
 {
-    if (select->before || select->from.count > SOURCES_MAX || sdb__expr_has_select(select->where))
-        return;
+    if (select->before || select->from.count > SOURCES_MAX) return;
     for (const struct source *s = select->from.first; s; s = s->next)
-        if (!s->name || s->is_call || s->match || sdb__expr_has_select(s->on)) return;
-    for (const struct source *s = select->from.first; s; s = s->next) mark_condition(m, s->on);
-    mark_condition(m, select->where);
+        if (!s->name || s->is_call || s->match) return;
+    mark_conditions(m, select->from.first, select->where);
 }
 
 struct varying_literals *sdb__varying_mark(struct parse *p)
@@ -143,7 +155,7 @@ struct varying_literals *sdb__varying_mark(struct parse *p)
     } else if (!change->from.count) {
         mark_assignments(&m, &change->columns);
         sources = change->table;
-        if (!sdb__expr_has_select(change->where)) mark_condition(&m, change->where);
+        mark_conditions(&m, NULL, change->where);
     }
     marked = m.first ? sdb__parse_array(p, 1, sizeof *marked) : NULL;
     if (!marked) return NULL;

@@ -48,11 +48,11 @@ static const char *skip_blank(const char *at)
     }
 }
 
-static bool takes_word(const char **at, const char *word)
+static inline bool takes_word(const char **at, const char *word)
 {
     size_t size;
 
-    *at = skip_blank(*at);
+    if (!ascii_is_alpha(**at)) *at = skip_blank(*at);
     if (ascii_to_lower(**at) != *word) return false;
     size = strlen(word);
     if (ascii_ncasecmp(*at, word, size) != 0 || ascii_is_alnum((*at)[size]) || (*at)[size] == '_')
