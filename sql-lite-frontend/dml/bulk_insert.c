@@ -243,13 +243,14 @@ static sdb_status append_selected(struct bulk_run *bulk, struct changer *c)
 sdb_status sdb__bulk_drain(struct changer *changer)
 {
     const sdb_allocator *a = changer->writer->eval.run->allocator;
-    struct bulk_run bulk = {.arrays.allocator = a, .texts.allocator = a};
+    struct bulk_run bulk;
     sdb_status status;
 
     if (!sdb__op_gives_vectors(changer->rows) || changer->is_view || changer->returning ||
         changer->upsert_count || changer->writer->conflict != CONFLICT_DEFAULT ||
         !can_append(changer))
         return SDB_NOTFOUND;
+    bulk = (struct bulk_run){.arrays.allocator = a, .texts.allocator = a};
     status = append_selected(&bulk, changer);
     sdb__arena_done(&bulk.arrays);
     sdb__arena_done(&bulk.texts);

@@ -233,7 +233,7 @@ static sdb_status clear_way(struct writer *w, const struct index *index, uint8_t
 {
     struct upsert *upsert = sdb__upsert_for(w, index);
     enum conflict how = writer_policy(w, own);
-    char columns[300] = "";
+    char columns[300];
     size_t size = 0;
     sdb_status status;
     bool skip;
@@ -271,6 +271,7 @@ static sdb_status clear_way(struct writer *w, const struct index *index, uint8_t
         w->eval.run->broken = (uint8_t)how;
         return FAIL(SDB_CONSTRAINT, "UNIQUE constraint failed: index '%s'", index->name);
     }
+    columns[0] = '\0';
     for (unsigned i = 0; i < (index ? index->count : w->table->key_count) && size < 200; i++) {
         int column = index ? index->parts[i].column : w->table->key[i].column;
 

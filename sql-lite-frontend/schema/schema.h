@@ -341,6 +341,7 @@ static inline bool schema_lacks_only_temp(const struct schema *schema, sdb_txn *
 {
     return attached == schema->attached + 1 && !schema->paths[DATABASE_TEMP] && txns[DATABASE_TEMP];
 }
+
 /* Parses the tables of a name; NULL: makes it whole. If that fails it is as it was (I1). */
 SDB_MUST_USE sdb_status sdb__schema_parse(const struct schema *schema, const char *name);
 /* How many keyspaces its entries of a database name. */

@@ -415,6 +415,7 @@ START_TEST(every_spelling_of_a_changed_operation_is_found)
     for (size_t i = 0; i < sizeof indexes / sizeof *indexes; i++)
         ck_assert_msg(sdb__semantics_needed("index", indexes[i]) == 1, "%s", indexes[i]);
     ck_assert_int_eq(sdb__semantics_needed("table", "t(a, b AS (a), c as -- c\n(time(a)))"), 1);
+    ck_assert_int_eq(sdb__semantics_needed("table", "t(a, c as /* c */ (time(a)))"), 1);
     ck_assert_int_eq(sdb__semantics_needed("table", "t(a, b AS (a) CHECK(time(a)))"), 0);
     ck_assert_int_eq(sdb__semantics_needed("index", "(a) WHERE b = 'round(a)'"), 0);
     ck_assert_int_eq(sdb__semantics_needed("view", "v AS (round(1))"), 0);

@@ -398,6 +398,23 @@ START_TEST(a_row_ends_with_a_reset_or_the_last_step)
 }
 END_TEST
 
+START_TEST(a_parsed_schema_works_after_the_first_temporary_table)
+{
+    sqlite3_stmt *insert;
+
+    RUN("CREATE TABLE t(a UNIQUE); CREATE TABLE log(a); CREATE VIEW v AS SELECT sum(a) FROM log;"
+        "CREATE TRIGGER g AFTER INSERT ON t BEGIN INSERT INTO log VALUES(new.a); END;"
+        "PRAGMA table_list");
+    OK(sqlite3_prepare_v2(db, "INSERT INTO main.t VALUES(1)", -1, &insert, NULL));
+    if (_i) RUN("BEGIN");
+    RUN("CREATE TEMP TABLE t(a); INSERT INTO t VALUES(5)");
+    ck_assert_int_eq(sqlite3_step(insert), SQLITE_DONE);
+    ck_assert_int_eq(sqlite3_step(insert), SQLITE_CONSTRAINT);
+    ck_assert_int_eq(sqlite3_finalize(insert), SQLITE_CONSTRAINT);
+    gives("SELECT (SELECT * FROM v) || (SELECT a FROM t)", "15");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("sqlite3_values");
@@ -421,6 +438,7 @@ int main(void)
     tcase_add_test(cases, keywords_are_listed_and_known_in_any_case);
     tcase_add_test(cases, texts_of_each_size_pass_through_arguments_and_columns);
     tcase_add_loop_test(cases, a_row_ends_with_a_reset_or_the_last_step, 0, 2);
+    tcase_add_loop_test(cases, a_parsed_schema_works_after_the_first_temporary_table, 0, 2);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
