@@ -10,7 +10,7 @@
 #include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/dml/changer.h"
-#include "sql-lite-frontend/dml/packed_values.h"
+#include "sql-lite-frontend/plan/packed_values.h"
 #include "sql-lite-frontend/dml/references.h"
 #include "sql-lite-frontend/dml/set_values.h"
 #include "sql-lite-frontend/method/instance.h"

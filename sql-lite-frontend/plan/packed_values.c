@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* packed_values.c: see packed_values.h. */
-#include "sql-lite-frontend/dml/packed_values.h"
+#include "sql-lite-frontend/plan/packed_values.h"
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/parse/packed_rows.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* packed_values.h: plans the packed rows of an INSERT ... VALUES (parse/packed_rows.h). */
-#ifndef SDB_SQL_DML_PACKED_VALUES_H
-#define SDB_SQL_DML_PACKED_VALUES_H
+#ifndef SDB_SQL_PLAN_PACKED_VALUES_H
+#define SDB_SQL_PLAN_PACKED_VALUES_H
 
 #include "sql-lite-frontend/exec/op.h"
 
