@@ -39,7 +39,7 @@ struct dirty_extent {
     struct dirty_extent *next;     /* in its bucket */
     struct dirty_value *value;     /* of which it is a dirty extent or the base; or NULL */
     struct dirty_extent *shorter, *longer; /* dirty extents of the same value */
-    uint64_t epoch;                /* of its creation */
+    uint64_t epoch, serial;        /* of its creation */
     uint64_t release_epoch;        /* 0: it has not been released */
     unsigned pins;                 /* threads that read or write its blocks */
     bool is_dirty;
@@ -130,7 +130,8 @@ static sdb_status enter_extent(struct pager *p, const struct extent *extent,
     if (dirty->count == dirty->bucket_count) TRY(grow_dirty_table(p));
     entry = sdb__mem_alloc(p->allocator, sizeof *entry);
     if (!entry) return SDB_NOMEM;
-    *entry = (struct dirty_extent){.extent = *extent, .epoch = atomic_load(&p->epoch)};
+    *entry = (struct dirty_extent){.extent = *extent, .epoch = atomic_load(&p->epoch),
+                                   .serial = ++dirty->last_serial};
     link_dirty(dirty, entry);
     dirty->count++;
     *out_entry = entry;
@@ -610,11 +611,20 @@ void sdb__dirty_extents_cut(struct pager *p)
     (void)pthread_mutex_unlock(&dirty->lock);
 }
 
+/* With secure delete, the others are written too: their blocks may still hold deleted data. */
+static bool is_due_at_checkpoint(const struct pager *p, const struct dirty_extent *entry,
+                                 uint64_t last_serial)
+{
+    if (!entry->is_dirty) return false;
+    if (atomic_load(&p->is_erasing)) return entry->serial <= last_serial;
+    return !entry->extent.is_transient && entry->epoch < atomic_load(&p->epoch);
+}
+
 sdb_status sdb__dirty_extents_flush(struct pager *p)
 {
     struct dirty_extents *dirty = &p->dirty_extents;
-    const uint64_t epoch = atomic_load(&p->epoch);
     sdb_status status = SDB_OK;
+    uint64_t last_serial = 0;
     size_t bucket = 0;
 
     /* The locks are released after each write, so that a commit that must evict gets its turn. */
@@ -622,11 +632,10 @@ sdb_status sdb__dirty_extents_flush(struct pager *p)
         struct dirty_extent *entry = NULL;
 
         lock_for_writes(dirty);
+        if (!last_serial) last_serial = dirty->last_serial;
         while (!entry && bucket < dirty->bucket_count) {
             entry = dirty->buckets[bucket];
-            while (entry &&
-                   (!entry->is_dirty || entry->extent.is_transient || entry->epoch >= epoch))
-                entry = entry->next;
+            while (entry && !is_due_at_checkpoint(p, entry, last_serial)) entry = entry->next;
             bucket += !entry;
         }
         is_done = !entry;

@@ -18,6 +18,7 @@ struct dirty_extents {
     struct dirty_extent **buckets;  /* by place; their number is a power of 2 */
     size_t bucket_count;
     _Atomic size_t count;           /* may be read without the lock */
+    uint64_t last_serial;           /* of an entry */
     struct dirty_value *oldest, *newest; /* by their last change */
     uint64_t bytes;                 /* of the values in that list */
     /* Running totals of sdb__pager_add_redo: now, at the last cut, and at the last durable one. */

@@ -148,16 +148,16 @@ static const char tables_summary[] =
     "SELECT count(*), sum(length(b)), sum(length(c)) FROM t; SELECT sum(k) FROM l;"
     "SELECT sum(x) FROM cols; SELECT rowid FROM f('two'); SELECT * FROM v;"
     "SELECT * FROM sqlite_sequence; PRAGMA integrity_check";
-static const char summarized[] = "3000|607893|90000;3;7;2;3000;t|3001;ok";
+static const char summarized[] = "3000|607893|180000;3;7;2;3000;t|3001;ok";
 
-/* They have inner pages, keys that need layers, large values, and extra keyspaces. */
+/* They have inner pages, keys that need layers, large and chunked values, and methods. */
 static void fill_source(void)
 {
     LOAD(source,
          "CREATE TABLE t(a INTEGER PRIMARY KEY AUTOINCREMENT, b UNIQUE, c);"
          "WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 3001) INSERT INTO t "
          "SELECT i, printf('%.*c%d', iif(i % 100, 191, 991), 'x', i),"
-         "iif(i % 100, NULL, randomblob(3000)) FROM n;"
+         "iif(i % 100, NULL, randomblob(iif(i = 3000, 93000, 3000))) FROM n;"
          "CREATE TABLE l(k) ENGINE = LSM; INSERT INTO l VALUES (1), (2);"
          "CREATE TABLE cols(x INT) ENGINE = COLUMN; INSERT INTO cols VALUES (3), (4);"
          "CREATE VIRTUAL TABLE f USING fts5(w); INSERT INTO f VALUES ('one'), ('two');"
@@ -200,6 +200,7 @@ START_TEST(copied_tables_survive_a_power_failure)
     OK(sdb_sql_open(copy, NULL, &to));
     ck_assert_str_eq(sql_rows(to, tables_summary), summarized);
     sdb_sql_close(to);
+    ck_assert(sdb__pager_superblock(copy->pager)->features & FEATURE_SQL_CHUNKS);
     kv_check_sound(copy);
     OK(sdb_close(copy));
     sdb__io_free(io);

@@ -4,6 +4,7 @@
 #include <sdb/encryption.h>
 #include <stdlib.h>
 
+#include "engine/pager/pager_erase.h"
 #include "engine/pager/pool.h"
 #include "tests/index/kv/admin/admin_fixture.h"
 
@@ -177,6 +178,23 @@ START_TEST(an_append_neither_reads_nor_copies_its_list)
 }
 END_TEST
 
+START_TEST(secure_delete_overwrites_the_blocks_of_an_unwritten_version)
+{
+    struct long_list l;
+
+    long_list_open(&l, false, NULL);
+    sdb__pager_set_erasing(l.db->pager, true);
+    const uint64_t before = kv_stats(l.db).bytes_written;
+    sdb_txn *old = kv_begin(l.db, SDB_TXN_READ);
+
+    long_list_append(&l, NULL, 1);
+    OK(sdb_checkpoint(l.db));
+    ck_assert_uint_gt(kv_stats(l.db).bytes_written - before, (uint64_t)2 * LONG_LIST);
+    long_list_expect(&l, old, l.size - EVENT);
+    long_list_close(&l);
+}
+END_TEST
+
 START_TEST(a_failed_append_leaves_its_list_as_it_was)
 {
     sdb_status status = SDB_NOMEM;
@@ -340,6 +358,7 @@ void add_storage_cases(TCase *cases)
     tcase_add_loop_test(cases, appends_write_the_value_only_at_a_checkpoint, 0, MODES);
     tcase_add_loop_test(cases, appends_survive_eviction_vacuum_and_power_loss, 0, 2);
     tcase_add_loop_test(cases, an_append_neither_reads_nor_copies_its_list, 0, MODES);
+    tcase_add_test(cases, secure_delete_overwrites_the_blocks_of_an_unwritten_version);
     tcase_add_test(cases, a_failed_append_leaves_its_list_as_it_was);
     tcase_add_loop_test(cases, merges_into_large_values_bring_a_checkpoint_forward, 0, 2);
     tcase_add_loop_test(cases, a_backup_copies_only_what_has_changed, 0, MODES);
