@@ -103,7 +103,7 @@ void sdb__plans_done(struct sdb_sql *sql);
 /* Frees such a one (stmt.c). */
 void sdb__stmt_destroy(struct sdb_stmt *stmt);
 
-/* ---- values that are open (blobs.c) ------------------------------------------------------- */
+/* ---- values that are open (blob/blobs.c) -------------------------------------------------- */
 
 /* A statement begins: stores what was written to them, if that matters to it. */
 SDB_MUST_USE sdb_status sdb__blobs_before(const struct sdb_stmt *s);

@@ -6,10 +6,10 @@
  * A value is *resident* if all its chunks are in memory, as they are for one that is stored in its
  * row. Otherwise only the written chunks are, and the others are read from its *source*.
  */
-#ifndef SDB_SQL_DML_BLOB_VALUE_H
-#define SDB_SQL_DML_BLOB_VALUE_H
+#ifndef SDB_SQL_BLOB_BLOB_VALUE_H
+#define SDB_SQL_BLOB_BLOB_VALUE_H
 
-#include "sql-lite-frontend/dml/blob_row.h"
+#include "sql-lite-frontend/blob/blob_row.h"
 
 struct held_chunk {
     uint32_t number;
@@ -34,7 +34,7 @@ struct blob_value {
     struct buffer last_read; /* a chunk of which a part was read; empty if there is none */
     uint32_t last_read_number;
 
-    /* The rest belongs to api/blobs.c. */
+    /* The rest belongs to blobs.c. */
     unsigned handles;
     size_t unstored_bytes; /* written since the last store */
     bool is_dirty;         /* it was written, and its handles have not stored all of that */
