@@ -186,6 +186,9 @@ START_TEST(copied_tables_survive_a_power_failure)
     options.encryption_key = key;
     sdb_db *copy = kv_open(io, &options);
 
+    if (_i == TO_ENCRYPTED) /* so that setting the features brings no checkpoint */
+        OK(sdb__db_need_feature(copy, sdb__pager_superblock(source_db->pager)->features &
+                                          ~(uint32_t)FILE_LOCAL_FEATURES));
     if (_i == TO_STREAMED) OK(sdb_changes_open(copy, 0, (uint64_t)16 * MIB, &changes));
     OK(sdb_sql_open(copy, NULL, &to));
     OK(sdb_sql_exec(to, "BEGIN", NULL, NULL));
