@@ -58,7 +58,9 @@ sdb_status sdb__lazy_join(sdb_db *db, struct guest *guest)
     host->fd = fd;
     host->member = &guest->member;
     host->standby = guest;
-    host->may_own = host->is_reader = host->has_place = true;
+    host->may_own = true;
+    host->is_reader = true;
+    host->has_place = true;
     host->file_stamp = sdb__file_stamp(fd);
     host->current_until_ns = now_ns + READER_LEASE_NS;
     sdb__file_lock_show_pid(fd, F_RDLCK);

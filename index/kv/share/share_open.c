@@ -110,7 +110,7 @@ static void drop_host(sdb_db *db)
     sdb__host_shut(host);
     sdb__host_vacate(host); /* first, so that a seat never names a socket that is gone */
     sdb__listener_remove(host);
-    db->io->lease = (struct write_lease){0};
+    db->io->lease = (struct write_lease){.tag = 0};
     sdb__host_free(host);
     db->host = NULL;
 }
