@@ -98,12 +98,24 @@ bool sdb__write_lease_admits(struct io_op *op)
            sdb__write_lease_of(op->file->io, op->file->path) != lease;
 }
 
+/* Whether the path is NAME-changes, or in it. Any guest may remove what no stream keeps there. */
+static bool is_retained_log(const struct io_file *database, const char *path)
+{
+    static const char suffix[] = "-changes";
+    const size_t size = strlen(database->path);
+
+    return strncmp(path, database->path, size) == 0 &&
+           strncmp(path + size, suffix, sizeof suffix - 1) == 0 &&
+           (path[size + sizeof suffix - 1] == '/' || !path[size + sizeof suffix - 1]);
+}
+
 /* A handle still coordinates commits over several files after it has lost its lease. */
 const struct write_lease *sdb__write_lease_of(const struct io *io, const char *path)
 {
     static const struct write_lease unlimited;
     const char *name = io->lease.state ? strrchr(path, '/') : NULL;
 
+    if (name && is_retained_log(io->lease.file, path)) return &unlimited;
     return name && strncmp(name + 1, IO_DECISION_PREFIX, strlen(IO_DECISION_PREFIX)) == 0 &&
                    strcmp(path, io->lease.file->path) != 0
                ? &unlimited : &io->lease;
