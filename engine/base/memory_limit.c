@@ -54,9 +54,14 @@ uint64_t sdb__memory_limit(void)
     return limit;
 }
 
-uint64_t sdb__memory_default(uint64_t usual, unsigned share)
+uint64_t sdb__memory_share(uint64_t limit, uint64_t usual, unsigned share)
 {
-    const uint64_t bytes = lower(usual, sdb__memory_limit() / share);
+    const uint64_t bytes = lower(usual, limit / share);
 
     return bytes < DEFAULT_MIN_BYTES ? DEFAULT_MIN_BYTES : bytes;
+}
+
+uint64_t sdb__memory_default(uint64_t usual, unsigned share)
+{
+    return sdb__memory_share(sdb__memory_limit(), usual, share);
 }

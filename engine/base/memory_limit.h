@@ -14,6 +14,8 @@ uint64_t sdb__memory_limit(void);
 
 /* `usual` bytes, or 1/`share` of sdb__memory_limit if that is less; at least 1 MiB. */
 uint64_t sdb__memory_default(uint64_t usual, unsigned share);
+/* The same for a caller that has the result of sdb__memory_limit already. */
+uint64_t sdb__memory_share(uint64_t limit, uint64_t usual, unsigned share);
 
 /*
  * The lowest memory limit of the process's cgroup and its ancestors, v1 or v2; UINT64_MAX if there

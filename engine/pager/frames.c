@@ -20,6 +20,7 @@
  *   I3 the aprons around every frame can be read (optimistic.h).
  * budget.c decides how many frames may be used, and pool.c hands them out.
  */
+#include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -45,6 +46,39 @@ bool sdb__pool_map(struct mapping *mapping, size_t bytes)
     return true;
 }
 
+/* ---- first chunks --------------------------------------------------------------------------- */
+
+/*
+ * A process keeps the first chunks of the last pager that it has closed. Mapping them and faulting
+ * them in again would be a fifth of the cost of a short connection. A spare begins with its size.
+ */
+static void *_Atomic spare_words, *_Atomic spare_frames;
+
+/* Only the first `zero_bytes` are sure to be zero. */
+static bool map_first(void *_Atomic *spare, struct mapping *mapping, size_t bytes,
+                      size_t zero_bytes)
+{
+    size_t *memory = atomic_exchange(spare, NULL);
+
+    if (memory && *memory == bytes) {
+        *mapping = (struct mapping){memset(memory, 0, zero_bytes), bytes};
+        return true;
+    }
+    if (memory) (void)munmap(memory, *memory);
+    return sdb__pool_map(mapping, bytes);
+}
+
+static void unmap_first(void *_Atomic *spare, struct mapping *mapping)
+{
+    size_t *memory = (void *)mapping->memory;
+
+    if (!memory) return;
+    *memory = mapping->bytes;
+    mapping->memory = NULL;
+    memory = atomic_exchange(spare, memory);
+    if (memory) (void)munmap(memory, *memory);
+}
+
 /* ---- state words ---------------------------------------------------------------------------- */
 
 sdb_status sdb__pool_reach_words(struct pager *p, uint64_t limit)
@@ -58,9 +92,11 @@ sdb_status sdb__pool_reach_words(struct pager *p, uint64_t limit)
                     sdb__io_path(p->options.file), (unsigned long long)words_max, p->at.page_size);
     while ((first = resident_word_limit(&p->at)) < limit) {
         const unsigned chunk = chunk_of(first, FIRST_WORDS);
+        const size_t bytes = (size_t)(chunk_end(chunk) - first) * sizeof(uint64_t);
         struct mapping *mapping = &p->word_maps[chunk];
 
-        if (!sdb__pool_map(mapping, (size_t)(chunk_end(chunk) - first) * sizeof(uint64_t)))
+        if (first ? !sdb__pool_map(mapping, bytes)
+                  : !map_first(&spare_words, mapping, bytes, bytes))
             return FAIL(SDB_NOMEM, "%s: %llu pages need more address space than this process has",
                         sdb__io_path(p->options.file), (unsigned long long)limit);
         p->at.words[chunk] = (uintptr_t)mapping->memory - (uintptr_t)first * sizeof(uint64_t);
@@ -102,14 +138,16 @@ static bool map_frames(struct pager *p, uint32_t first)
     const size_t descriptors = (end - first) * sizeof(struct frame);
     const bool huge = uses_huge_pages(p, first);
     const size_t alignment = huge ? HUGE_PAGE : (size_t)sysconf(_SC_PAGESIZE);
-    size_t head = descriptors + slots_for(end) + (first ? 0 : p->missed_count);
+    const size_t tables = descriptors + slots_for(end) + (first ? 0 : p->missed_count);
+    size_t head = round_up(tables < APRON_BEFORE ? APRON_BEFORE : tables,
+                           (size_t)sysconf(_SC_PAGESIZE));
+    const size_t bytes = head + (huge ? HUGE_PAGE : 0) + page_bytes + APRON_AFTER;
     const policy_uses *old_uses = atomic_load_explicit(&p->at.uses, memory_order_relaxed);
     policy_uses *uses;
     uint8_t *memory;
 
-    head = round_up(head < APRON_BEFORE ? APRON_BEFORE : head, (size_t)sysconf(_SC_PAGESIZE));
-    if (!sdb__pool_map(&p->frame_maps[chunk],
-                       head + (huge ? HUGE_PAGE : 0) + page_bytes + APRON_AFTER))
+    if (first ? !sdb__pool_map(&p->frame_maps[chunk], bytes)
+              : !map_first(&spare_frames, &p->frame_maps[chunk], bytes, tables))
         return false;
     memory = p->frame_maps[chunk].memory;
     head = round_up((uintptr_t)memory + head, alignment) - (uintptr_t)memory;
@@ -173,6 +211,10 @@ void sdb__pool_done(struct pager *p)
 {
     sdb__policy_free(p->policy);
     sdb__mem_free(p->allocator, p->free_frames);
+    unmap_first(&spare_words, &p->word_maps[chunk_of(0, FIRST_WORDS)]);
+    /* Decrypted pages must not outlast their handle. */
+    if (!p->map.has_seals && p->missed_count <= APRON_BEFORE)
+        unmap_first(&spare_frames, &p->frame_maps[chunk_of(0, FIRST_FRAMES)]);
     for (unsigned i = 0; i < CHUNKS; i++) {
         if (p->frame_maps[i].memory) (void)munmap(p->frame_maps[i].memory, p->frame_maps[i].bytes);
         if (p->word_maps[i].memory) (void)munmap(p->word_maps[i].memory, p->word_maps[i].bytes);

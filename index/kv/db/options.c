@@ -33,9 +33,8 @@ static unsigned clamp_threads(long count, unsigned most)
 }
 
 /* Programs ask for more than there is, to say "all"; the kernel's cache of the file needs some. */
-static uint64_t within_memory(uint64_t bytes)
+static uint64_t within_memory(uint64_t bytes, uint64_t limit)
 {
-    const uint64_t limit = sdb__memory_limit();
     uint64_t half = (uint64_t)sysconf(_SC_PHYS_PAGES) / 2 * (uint64_t)sysconf(_SC_PAGESIZE);
 
     if (half > limit / 2) half = limit / 2;
@@ -45,12 +44,13 @@ static uint64_t within_memory(uint64_t bytes)
 /* Fills in the defaults that depend on the machine. */
 static void fit_machine(sdb_options *o)
 {
-    const long processors = sdb__processor_count();
+    const long processors = o->flags & SDB_OPEN_NO_THREADS ? 1 : sdb__processor_count();
+    const uint64_t limit = sdb__memory_limit();
 
-    if (!o->cache_bytes) o->cache_bytes = sdb__memory_default(256 * megabyte, 4);
-    if (o->cache_most_bytes) o->cache_most_bytes = within_memory(o->cache_most_bytes);
-    if (!o->version_bytes) o->version_bytes = sdb__memory_default(1024 * megabyte, 4);
-    if (!o->txn_memory_bytes) o->txn_memory_bytes = sdb__memory_default(64 * megabyte, 16);
+    if (!o->cache_bytes) o->cache_bytes = sdb__memory_share(limit, 256 * megabyte, 4);
+    if (o->cache_most_bytes) o->cache_most_bytes = within_memory(o->cache_most_bytes, limit);
+    if (!o->version_bytes) o->version_bytes = sdb__memory_share(limit, 1024 * megabyte, 4);
+    if (!o->txn_memory_bytes) o->txn_memory_bytes = sdb__memory_share(limit, 64 * megabyte, 16);
     if (!o->merge_threads) o->merge_threads = clamp_threads(processors / 2, LSM_PARTS_MOST);
     if (!o->scan_threads) o->scan_threads = clamp_threads(processors, SCAN_THREADS_MOST);
 }
