@@ -170,6 +170,30 @@ void sdb__planner_note_size(struct planner *planner, struct table *table)
     if (planner->sized_count < SIZED_MOST) planner->sized[planner->sized_count++] = sized;
 }
 
+/* True if the only source is read by its whole primary key, which is then the path at any size. */
+static bool reads_one_row_by_key(const struct from *f)
+{
+    const struct select *core = f->core;
+    const struct table *table = f->count == 1 ? f->sources[0]->table : NULL;
+    struct choice c;
+
+    if (!table || table->method != &sdb__row_tables || f->sources[0]->indexed_by ||
+        core->order.count || core->group.count || core->aggregates || core->distinct ||
+        core->windowed)
+        return false;
+    for (const struct index *index = table->indexes; index; index = index->next)
+        if (index->spec) return false;
+    return sdb__from_key_terms(f, 0, NULL, &c) && c.equal_count == count_key_parts(table, NULL) &&
+           !c.lists && !c.is && !c.spelled && !c.converts;
+}
+
+void sdb__from_note_sizes(const struct from *f)
+{
+    if (reads_one_row_by_key(f)) return;
+    for (unsigned i = 0; i < f->count; i++)
+        if (f->sources[i]->table) sdb__planner_note_size(f->planner, f->sources[i]->table);
+}
+
 bool sdb__planner_outgrown(const struct planner *planner)
 {
     for (unsigned i = 0; i < planner->sized_count; i++)

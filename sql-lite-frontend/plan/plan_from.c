@@ -663,8 +663,7 @@ struct op *sdb__plan_from(struct planner *planner, struct select *core, struct c
 
     *out_ordered = false;
     if (!sdb__from_read(&f, core)) return NULL;
-    for (unsigned i = 0; i < f.count; i++)
-        if (f.sources[i]->table) sdb__planner_note_size(planner, f.sources[i]->table);
+    sdb__from_note_sizes(&f);
     for (const struct term *t = f.terms; t && t < f.terms + f.term_count; t++)
         if (t->only >= 0 && t->needs >> t->only > 1)
             sdb__parse_fail(planner->p, SDB_INVALID, t->expr->at,

@@ -314,6 +314,8 @@ struct expr *sdb__from_over(const struct from *f, const struct source *source,
 /* A table's rows by an index, or its own key (NULL), whether a term leads there or not. */
 void sdb__from_path(const struct from *f, unsigned i, struct index *index, bool with_lists,
                     struct choice *out);
+/* Estimates the rows of the sources, unless the plan cannot depend on that (estimate.c). */
+void sdb__from_note_sizes(const struct from *f);
 /* Only what the terms say of its parts, without costs. False: no term bounds the first. */
 bool sdb__from_key_terms(const struct from *f, unsigned i, struct index *index, struct choice *out);
 /* The same for one part, as if it were the whole key. */
