@@ -468,10 +468,11 @@ static sdb_status begin(struct sdb_stmt *s)
     if (statement->explain) return begin_reading(s); /* it is no SELECT if planning has failed */
     if (is_change(s) || is_definition(s) || is_writing_select(s)) return run_writing(s);
     if (is_attachment(s)) return sdb__stmt_attach(s, begin_reading(s));
-    /* what a PRAGMA tells is in its plan */
+    /* The answer of most pragmas is in their plan, and an authorizer is asked for each run. */
     if ((statement->kind != STATEMENT_SELECT &&
          (!s->is_planned || s->settings != s->sql->settings)) ||
-        (statement->kind == STATEMENT_PRAGMA && s->run.runs)) {
+        (statement->kind == STATEMENT_PRAGMA && s->run.runs &&
+         (!stmt_is_current(s) || s->sql->guard.fn || !sdb__pragma_plan_is_reusable(statement)))) {
         TRY(plan_anew(s));
         statement = s->parse.statement;
     }

@@ -2,8 +2,6 @@
 /* references.c */
 #include "sql-lite-frontend/dml/references.h"
 
-#include <stdio.h>
-
 #include "engine/base/status.h"
 #include "sql-lite-frontend/api/nested.h"
 #include "sql-lite-frontend/dml/changer.h"
@@ -431,91 +429,4 @@ void sdb__references_done(struct references *references)
         sdb__children_done(&r->remove);
         sdb__children_done(&r->change);
     }
-}
-
-/* ---- PRAGMA foreign_key_check ------------------------------------------------------------- */
-
-/* The result column with the child's rowid, under a name that none of its columns hides. */
-static const char *rowid_term(const struct table *child)
-{
-    if (child->without_rowid) return ", NULL, ";
-    if (sdb__table_column(child, "rowid") < 0) return ", c.rowid, ";
-    if (sdb__table_column(child, "_rowid_") < 0) return ", c._rowid_, ";
-    return sdb__table_column(child, "oid") < 0 ? ", c.oid, " : ", NULL, ";
-}
-
-/* The rows of a child that refer to nothing. */
-static void add_orphans(struct sql_text *t, const struct link *l, unsigned number)
-{
-    char word[40];
-
-    sdb__text_add(t, "SELECT ");
-    sdb__text_quote(t, l->child->name, '\'');
-    sdb__text_add(t, rowid_term(l->child));
-    sdb__text_quote(t, l->reference->parent, '\'');
-    (void)snprintf(word, sizeof word, ", %u FROM ", number);
-    sdb__text_add(t, word);
-    sdb__text_table(t, l->child);
-    sdb__text_add(t, " AS c WHERE ");
-    sdb__link_write_is_orphan(t, l);
-}
-
-/* A foreign key to check, and its number in PRAGMA foreign_key_list. */
-struct checked_key {
-    struct link link;
-    unsigned number;
-};
-
-/*
- * Writes the UNION ALL of the queries for `count` keys. A compound has a limited number of terms,
- * so the queries form a tree of subqueries with at most FAN_OUT terms each.
- */
-static void add_all_orphans(struct sql_text *t, const struct checked_key *keys, size_t count)
-{
-    enum { FAN_OUT = 64 };
-    size_t group = 1;
-
-    while (group * FAN_OUT < count) group *= FAN_OUT;
-    for (size_t i = 0; i < count; i += group) {
-        if (i) sdb__text_add(t, " UNION ALL ");
-        if (group == 1) {
-            add_orphans(t, &keys[i].link, keys[i].number);
-            continue;
-        }
-        sdb__text_add(t, "SELECT * FROM (");
-        add_all_orphans(t, keys + i, count - i < group ? count - i : group);
-        sdb__text_add(t, ")");
-    }
-}
-
-/* Appends a struct checked_key for each foreign key of a table. */
-static sdb_status list_keys(const sdb_allocator *allocator, const struct schema *schema,
-                            const struct table *table, struct buffer *keys)
-{
-    unsigned number = sdb__references_count(table);
-
-    for (const struct reference *r = table->references; r; r = r->next) {
-        const struct checked_key key = {sdb__link_resolve(schema, table, r), --number};
-
-        if (key.link.parent && key.link.is_mismatch) return sdb__link_fail_mismatch(&key.link);
-        TRY(sdb__buffer_append(allocator, keys, &key, sizeof key));
-    }
-    return SDB_OK;
-}
-
-struct select *sdb__references_check(struct parse *p, const struct schema *schema, int database,
-                                     const char *name)
-{
-    struct sql_text t = {.allocator = p->arena->allocator};
-    struct buffer keys = {0};
-
-    for (const struct table *i = schema->tables; i && p->status == SDB_OK; i = i->next)
-        if ((database == DATABASE_ANY || i->database == database) &&
-            (!*name || sdb__name_compare(i->name, name) == 0))
-            p->status = list_keys(t.allocator, schema, i, &keys);
-    sdb__text_add(&t, "SELECT '' AS \"table\", 0 AS rowid, '' AS parent, 0 AS fkid WHERE 0");
-    if (keys.size) sdb__text_add(&t, " UNION ALL ");
-    add_all_orphans(&t, (const void *)keys.data, keys.size / sizeof(struct checked_key));
-    sdb__buffer_done(t.allocator, &keys);
-    return sdb__text_select(p, &t);
 }

@@ -50,13 +50,6 @@ void sdb__references_done(struct references *references);
 /* How many a table has. */
 unsigned sdb__references_count(const struct table *table);
 /*
- * SELECT of the rows, of a table or ("") of all, that refer to nothing: table, rowid, parent, and
- * the number that PRAGMA foreign_key_list gives the key. `database` may be DATABASE_ANY.
- * NULL: p->status.
- */
-struct select *sdb__references_check(struct parse *p, const struct schema *schema, int database,
-                                     const char *name);
-/*
  * Deletes the rows of a table that is to be dropped, if others refer to it. Its own triggers are
  * not fired by that; those of the tables that actions change are.
  */

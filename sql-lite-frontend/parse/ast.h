@@ -316,6 +316,7 @@ struct select {
     struct window *windows; /* WINDOW */
     struct rows *values;    /* instead of all that: VALUES */
     const char *const *value_names; /* of its columns; NULL: column1 … */
+    const struct row_generator *generator; /* it has the real rows of that VALUES; or NULL */
     struct items order;     /* of the last of a compound, for all of it; as are these: */
     struct expr *limit, *offset;
     uint32_t at;

@@ -40,7 +40,7 @@ static bool add_arm(const struct from *f, const struct select *arm, struct expr 
     g.named = g.count;
     if (!g.count) {
         sum->rows++;
-        return !arm->values || !arm->values->next;
+        return !arm->values || (!arm->values->next && !arm->generator);
     }
     sdb__from_say(&g, conjunction(f->planner->p, arm->where, extra), -1);
     for (unsigned i = 0; i < g.count; i++)

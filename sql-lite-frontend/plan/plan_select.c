@@ -16,6 +16,7 @@
 #include "sql-lite-frontend/plan/window_limit.h"
 #include "sql-lite-frontend/batch/vector_plan.h"
 #include "sql-lite-frontend/schema/connection.h"
+#include "sql-lite-frontend/exec/row_generator.h"
 
 struct code **sdb__plan_codes(struct planner *planner, const struct items *list, unsigned extra,
                               const struct scope *scope)
@@ -235,6 +236,7 @@ static struct op *plan_core(struct planner *planner, struct select *core, struct
     struct select *copy = NULL;
     struct op *op;
 
+    if (core->generator) return core->generator->plan(planner, core->generator);
     if (core->values) return sdb__op_values(planner, core, &(struct scope){NULL, 0, cells});
     op = core->is_asof ? sdb__plan_asof(planner, core, cells) : NULL;
     if (op || !sdb__plan_views(planner, core)) return op;

@@ -14,22 +14,7 @@
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/ops/rowsource.h"
 #include "sql-lite-frontend/pragma/catalog_shadow.h"
-
-enum { FIELDS_MOST = 8 };
-
-struct listing {
-    struct parse *p;
-    struct select *select;
-    unsigned width;
-};
-
-static struct listing begin(struct parse *p, const char *const *names, unsigned width)
-{
-    struct listing list = {p, sdb__parse_alloc(p, sizeof *list.select), width};
-
-    list.select->value_names = names;
-    return list;
-}
+#include "sql-lite-frontend/pragma/listing.h"
 
 static struct value text(const char *s)
 {
@@ -38,33 +23,7 @@ static struct value text(const char *s)
 
 static void add(struct listing *list, const struct value *values)
 {
-    struct rows *row = sdb__parse_alloc(list->p, sizeof *row), *first = list->select->values;
-
-    for (unsigned i = 0; i < list->width; i++) {
-        struct expr *x = sdb__parse_alloc(list->p, sizeof *x);
-
-        x->value = values[i];
-        row->items = sdb__parse_add(list->p, row->items, x, (struct token){0});
-    }
-    row->last = row;
-    if (first) {
-        first->last->next = row;
-        first->last = row;
-    } else {
-        list->select->values = row;
-    }
-}
-
-/* Without rows: one, of which none is given. */
-static struct select *end(struct listing *list)
-{
-    const struct value nothing[FIELDS_MOST] = {{.type = VALUE_NULL}};
-
-    if (list->select->values) return list->select;
-    add(list, nothing);
-    list->select->limit = sdb__parse_alloc(list->p, sizeof *list->select->limit);
-    list->select->limit->value = value_int(0);
-    return list->select;
+    sdb__listing_add(list, values);
 }
 
 int sdb__catalog_of(int database, const char *name)
@@ -118,7 +77,7 @@ struct select *sdb__catalog_schema(struct parse *p, const struct schema *schema,
     database = sdb__catalog_of(database, name);
     if (database == DATABASE_ANY || database == DATABASES_MOST) return NULL;
     if (!schema_complete(p, schema)) return NULL;
-    list = begin(p, schema_columns, 6);
+    list = sdb__listing_begin(p, schema_columns, 6);
     for (const struct table *t = schema->tables; t; t = t->next) {
         bool own = t->database == database, has_pages = !t->is_view && !table_is_virtual(t);
 
@@ -141,7 +100,7 @@ struct select *sdb__catalog_schema(struct parse *p, const struct schema *schema,
                                                   value_int(0), text(r->text),
                                                   value_int(r->id)});
     }
-    return end(&list);
+    return sdb__listing_select(&list);
 }
 
 /* ---- PRAGMA ------------------------------------------------------------------------------- */
@@ -475,12 +434,12 @@ const char *const sdb__plan_names[PLAN_WIDTH] = {"id", "parent", "notused", "det
 
 struct select *sdb__catalog_plan(struct parse *p, const struct plan_line *lines, unsigned count)
 {
-    struct listing list = begin(p, sdb__plan_names, PLAN_WIDTH);
+    struct listing list = sdb__listing_begin(p, sdb__plan_names, PLAN_WIDTH);
 
     for (unsigned i = 0; i < count; i++)
         add(&list, (const struct value[]){value_int(i + 1), value_int(lines[i].parent),
                                           value_int(0), text(lines[i].text)});
-    return end(&list);
+    return sdb__listing_select(&list);
 }
 
 struct select *sdb__catalog_value(struct parse *p, const char *name, struct value value)
@@ -489,9 +448,9 @@ struct select *sdb__catalog_value(struct parse *p, const char *name, struct valu
     struct listing list;
 
     *names = name;
-    list = begin(p, names, 1);
+    list = sdb__listing_begin(p, names, 1);
     add(&list, (const struct value[]){value});
-    return end(&list);
+    return sdb__listing_select(&list);
 }
 
 struct select *sdb__catalog_text(struct parse *p, const char *name, const char *text)
@@ -578,10 +537,10 @@ static struct table *table_of_key(struct parse *p, const struct schema *schema, 
     return NULL;
 }
 
-static struct select *make_list(struct parse *p, const struct schema *schema, int kind,
+static struct listing make_list(struct parse *p, const struct schema *schema, int kind,
                                 int database, const char *name)
 {
-    struct listing list = begin(p, lists[kind].columns, lists[kind].width);
+    struct listing list = sdb__listing_begin(p, lists[kind].columns, lists[kind].width);
     struct table *table = sdb__schema_table(schema, database, name);
     const struct index *index = sdb__schema_index(schema, database, name);
     struct index key;
@@ -614,7 +573,7 @@ static struct select *make_list(struct parse *p, const struct schema *schema, in
     case LIST_TRAITS: list_names(&list, sdb_sql_trait); break;
     default: list_tables(&list, schema, database, name);
     }
-    return end(&list);
+    return list;
 }
 
 static sdb_status name_of(struct arena *arena, const struct value *value, const char **out)
@@ -646,23 +605,15 @@ static sdb_status list_rows(struct run *run, struct rowset *rows, const struct v
     struct parse p = {.arena = &arena};
     const char *name = "";
     int place = DATABASE_ANY;
-    const struct select *select;
     sdb_status status = count ? name_of(&arena, args[0], &name) : SDB_OK;
 
     if (status == SDB_OK && count > 1) status = sdb__catalog_place(run, args[1], &place);
     if (status == SDB_OK) status = sdb__schema_parse(run->schema, NULL);
     if (status == SDB_OK) {
-        select = make_list(&p, run->schema, kind, place, name);
-        status = p.status;
-        for (const struct rows *row = select->values; row && !select->limit && status == SDB_OK;
-             row = row->next) {
-            struct value values[FIELDS_MOST];
-            unsigned at = 0;
+        const struct listed_row *row = make_list(&p, run->schema, kind, place, name).first;
 
-            for (const struct item *i = row->items.first; i; i = i->next)
-                values[at++] = i->expr->value;
-            status = sdb__rowset_copy(rows, run, values);
-        }
+        for (status = p.status; row && status == SDB_OK; row = row->next)
+            status = sdb__rowset_copy(rows, run, row->values);
     }
     sdb__arena_done(&arena);
     return status;
@@ -673,9 +624,13 @@ struct select *sdb__catalog_pragma(struct parse *p, const struct schema *schema,
 {
     if (!schema_complete(p, schema)) return NULL;
     for (int i = 0; i < LIST_KINDS; i++)
-        if (sdb__name_compare(lists[i].name + strlen("pragma_"), pragma->name) == 0)
-            return make_list(p, schema, i, sdb__schema_database(schema, pragma->schema),
-                             sdb__catalog_argument(pragma));
+        if (sdb__name_compare(lists[i].name + strlen("pragma_"), pragma->name) == 0) {
+            const struct listing list =
+                make_list(p, schema, i, sdb__schema_database(schema, pragma->schema),
+                          sdb__catalog_argument(pragma));
+
+            return sdb__listing_select(&list);
+        }
     return sdb__catalog_check_query(p, schema, pragma->name, pragma->schema,
                                     sdb__catalog_argument(pragma));
 }

@@ -49,6 +49,14 @@ const char *sdb__catalog_argument(const struct statement *pragma);
 /* The query for one of the …_check pragmas. `table` "" and `place` NULL mean all. */
 struct select *sdb__catalog_check_query(struct parse *p, const struct schema *schema,
                                         const char *pragma, const char *place, const char *table);
+/*
+ * A query for the rows that refer to nothing, in the table `name` or ("") in all: table, rowid,
+ * parent, and the key's number in PRAGMA foreign_key_list. `database` may be DATABASE_ANY.
+ */
+struct select *sdb__foreign_key_check(struct parse *p, const struct schema *schema, int database,
+                                      const char *name);
+/* Whether the plan of a PRAGMA reads its answer when it runs, and so can run again (settings.c). */
+bool sdb__pragma_plan_is_reusable(const struct statement *pragma);
 
 /* Gives the resolved columns of sdb__catalog_schema their types, and hides the rowid. */
 void sdb__catalog_declare(struct fact *columns);

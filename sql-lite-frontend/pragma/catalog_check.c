@@ -2,7 +2,6 @@
 /* catalog_check.c: the queries behind PRAGMA integrity_check, quick_check and foreign_key_check. */
 #include <string.h>
 
-#include "sql-lite-frontend/dml/references.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/pragma/catalog.h"
 
@@ -21,7 +20,7 @@ struct select *sdb__catalog_check_query(struct parse *p, const struct schema *sc
         /* no rows would say that a table is sound whose name is misspelt */
         if (!*table || sdb__schema_table(schema, database, table) ||
             sdb__catalog_of(DATABASE_ANY, table) != DATABASE_ANY)
-            return sdb__references_check(p, schema, database, table);
+            return sdb__foreign_key_check(p, schema, database, table);
         sdb__parse_fail(p, SDB_INVALID, 0, "no such table: %s", table);
         return NULL;
     }

@@ -625,6 +625,13 @@ static struct value tell(const struct sdb_sql *sql, const struct pragma *which, 
     return which->tell(&a);
 }
 
+bool sdb__pragma_plan_is_reusable(const struct statement *pragma)
+{
+    const struct pragma *which = find_pragma(pragma->name);
+
+    return which && which->flags & WHEN_RUN && which->set != checkpoint;
+}
+
 struct select *sdb__session_pragma(const struct sdb_sql *sql, struct parse *p,
                                    const struct statement *pragma)
 {

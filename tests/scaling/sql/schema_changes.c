@@ -147,9 +147,62 @@ START_TEST(a_definition_does_not_copy_the_schema)
 }
 END_TEST
 
+static uint64_t query_cost(const char *text, const char *rows)
+{
+    const uint64_t before = allocated_bytes();
+
+    GIVES(text, rows);
+    return allocated_bytes() - before;
+}
+
+START_TEST(catalog_queries_take_little_memory_for_each_table)
+{
+    enum { TABLES = 1000, TABLE_BYTES_MAX = 400 };
+    static const char check[] = "PRAGMA foreign_key_check";
+    static const char find[] = "SELECT type FROM sqlite_schema WHERE name = 'c'";
+    uint64_t check_bytes, find_bytes;
+
+    DO("CREATE TABLE p(id INTEGER PRIMARY KEY); CREATE TABLE c(x REFERENCES p);"
+       "INSERT INTO c VALUES (1); BEGIN");
+    check_bytes = query_cost(check, "c|1|p|0");
+    find_bytes = query_cost(find, "table");
+    for (unsigned i = 0; i < TABLES; i++) RUN("CREATE TABLE t%u(x REFERENCES p)", i);
+    DO("COMMIT; SELECT 1 WHERE 0");
+    ck_assert_uint_le(query_cost(find, "table"), find_bytes + (uint64_t)TABLES * TABLE_BYTES_MAX);
+    ck_assert_uint_le(query_cost(check, "c|1|p|0"),
+                      check_bytes + (uint64_t)TABLES * TABLE_BYTES_MAX);
+}
+END_TEST
+
+START_TEST(a_prepared_pragma_reads_the_present_state)
+{
+    sdb_stmt *check, *version;
+
+    DO("CREATE TABLE p(id INTEGER PRIMARY KEY); CREATE TABLE c(x REFERENCES p, y REFERENCES p)");
+    OK(sdb_stmt_prepare(sql, "PRAGMA foreign_key_check", SDB_SQL_WHOLE, &check, NULL));
+    OK(sdb_stmt_prepare(sql, "PRAGMA user_version", SDB_SQL_WHOLE, &version, NULL));
+    for (int round = 1; round <= 3; round++) {
+        int rows = 0;
+
+        RUN("BEGIN; PRAGMA user_version = %d; INSERT INTO c SELECT 1, 1 FROM generate_series(1, "
+            "200)", round);
+        OK(sdb_stmt_step(version));
+        ck_assert_int_eq(sdb_stmt_int(version, 0), round);
+        sdb_stmt_reset(version);
+        while (sdb_stmt_step(check) == SDB_OK)
+            if (++rows == 1) DO("COMMIT");
+        ck_assert_int_eq(rows, (int64_t)400 * round);
+    }
+    sdb_stmt_free(check);
+    sdb_stmt_free(version);
+}
+END_TEST
+
 void add_schema_tests(TCase *cases)
 {
     tcase_add_test(cases, an_updated_schema_equals_the_stored_one);
+    tcase_add_test(cases, catalog_queries_take_little_memory_for_each_table);
+    tcase_add_test(cases, a_prepared_pragma_reads_the_present_state);
     tcase_add_test(cases, an_idle_statement_is_planned_again);
     tcase_add_test(cases, a_running_statement_keeps_its_schema);
     tcase_add_loop_test(cases, a_definition_does_not_copy_the_schema, 0, 2);
