@@ -611,7 +611,7 @@ NOT_GENERATED = {
     "UPDATE ... FROM on a view": "Its triggers fire in the order of SQLite's join.",
     "a foreign key action between columns of different affinity":
         "SQLite's actions do not apply the parent's affinity, as its manual and sdb do.",
-    "a key of more than 64 KiB": "That is sdb's limit. The largest values are in no index.",
+    "a key of more than 64 KiB": "That is sdb's limit, also for a key that is only searched for.",
     "a blob handle beside a generated column, or one that writes beside a partial or expression "
     "index": "sdb refuses the columns that those use. SQLite refuses all of them, or none.",
     "a blob handle on an added column": "SQLite cannot open the default of an older row.",

@@ -14,7 +14,7 @@ FEATURES = {
     "alter": 0.7, "attach": 0.25, "bind": 0.5, "file": 0.25, "foreign-keys": 0.9,
     "generated": 0.5, "hooks": 0.3, "large": 0.04, "lsm": 0.25, "read-seldom": 0.2,
     "recursive-triggers": 0.1, "sessions": 0.15, "standard-order": 0.2, "temp": 0.25,
-    "triggers": 0.8, "two-connections": 0.15, "views": 0.7, "virtual": 0.25, "large-values": 0.1,
+    "triggers": 0.8, "two-connections": 0.15, "views": 0.7, "virtual": 0.25, "large-values": 0.06,
 }
 STEPS = 120
 

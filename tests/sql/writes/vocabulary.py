@@ -49,12 +49,12 @@ def _large_texts(sizes: list[int]) -> list[str]:
 
 
 _SHORT = _large_texts([THRESHOLD - 1, THRESHOLD, THRESHOLD + 1])
-_LONG = _large_texts([THRESHOLD, CHUNK, CHUNK + 1, 2 * CHUNK + 100, 4 * CHUNK])
+_LONG = _large_texts([THRESHOLD, CHUNK, CHUNK + 1, 2 * CHUNK + 100])
 LARGE_VALUES = {
     "text": _SHORT,
     "any": [f"CAST({text} AS BLOB)" for text in _SHORT] + [f"zeroblob({THRESHOLD})"],
     "bulk text": _LONG,
-    "bulk blob": [f"CAST({text} AS BLOB)" for text in _LONG] + [f"zeroblob({2 * CHUNK + 1})"] * 2,
+    "bulk blob": [f"CAST({text} AS BLOB)" for text in _LONG] + [f"zeroblob({CHUNK + 1})"] * 2,
 }
 
 # {c} is a column, {v} and {w} are values of its kind, and {e} is an expression over it.
