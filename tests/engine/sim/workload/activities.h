@@ -10,7 +10,7 @@ extern const struct activity list_appenders, quota_keepers, keyspace_replacers, 
 extern const struct activity keyspace_swappers, format_users;
 extern const struct activity http_clients, number_takers, register_users;
 extern const struct activity sql_writers, sql_readers, schema_changers, sql_contenders;
-extern const struct activity attached_writers, sql_view_writers, secret_erasers;
+extern const struct activity attached_writers, sql_view_writers, secret_erasers, blob_users;
 
 /* Whether the seed turns secure delete on, which rules out compression dictionaries. */
 bool erases_secrets(void);

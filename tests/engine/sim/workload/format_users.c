@@ -7,12 +7,13 @@
  */
 #include <string.h>
 
+#include "index/kv/core/format_level.h"
 #include "tests/engine/sim/workload/activities.h"
 #include "tests/engine/sim/workload/sql_connection.h"
 
-static void try_new_format(struct connection *connection)
+/* These two return true if the database has a format above the old members' level. */
+static bool try_new_syntax(struct connection *connection)
 {
-    const unsigned known_before = world->known_members;
     struct statement statement = {
         "CREATE VIEW IF NOT EXISTS merged AS SELECT 1 AS a UNION BY NAME SELECT 2 AS b",
         .expected_error = SDB_INVALID};
@@ -21,7 +22,23 @@ static void try_new_format(struct connection *connection)
     if (status == SDB_INVALID && !strstr(sdb_errmsg(), "needs the storage format"))
         sim_fail("%s: %s: %s", connection->client->name, statement.text, sdb_errmsg());
     if (status == SDB_INVALID) sim_count("refused formats");
-    if (status != SDB_OK) return;
+    return status == SDB_OK;
+}
+
+/* A large value stays in its row until chunks are allowed. */
+static bool try_chunks(struct connection *connection)
+{
+    return run_sql(connection, "CREATE TABLE IF NOT EXISTS large(v)") == SDB_OK &&
+           run_sql(connection, "REPLACE INTO large(rowid, v) VALUES (1, zeroblob(20000))") ==
+               SDB_OK &&
+           sdb__db_format_level_in_use(connection->client->db) > FORMAT_LEVEL_0_4;
+}
+
+static void try_new_format(struct connection *connection)
+{
+    const unsigned known_before = world->known_members;
+
+    if (!(old_format_level() == FORMAT_LEVEL_0_3 ? try_new_syntax : try_chunks)(connection)) return;
     sim_count("uses of a new format");
     /* A cluster removes a member that has lost its disk. */
     if (world->old_members & known_before &&

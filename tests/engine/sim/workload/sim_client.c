@@ -16,7 +16,7 @@ const struct activity *const activities[] = {
     &keyspace_swappers, &format_users,
     &http_clients,   &number_takers,    &register_users,
     &sql_writers,    &sql_readers,      &schema_changers,    &sql_contenders,
-    &attached_writers, &sql_view_writers, &secret_erasers,
+    &attached_writers, &sql_view_writers, &secret_erasers, &blob_users,
     NULL};
 
 _Static_assert(sizeof activities / sizeof(const struct activity *) <= ACTIVITIES_MAX,

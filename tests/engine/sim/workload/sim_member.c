@@ -123,7 +123,7 @@ static void choose_release(struct member *member)
         world->old_members &= ~own_bit();
         sim_count("upgrades");
     }
-    if (world->old_members & own_bit()) sdb__format_level_set_own(FORMAT_LEVEL_0_3);
+    if (world->old_members & own_bit()) sdb__format_level_set_own(old_format_level());
 }
 
 /* The next process has the current release. */

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "engine/base/invariant.h"
+#include "index/kv/core/format_level.h"
 #include "tests/engine/sim/workload/planted_faults.h"
 
 enum { KIB = 1024 };
@@ -27,6 +28,11 @@ void world_enter(struct world *shared)
 bool has_old_releases(void)
 {
     return world->topology != TOPOLOGY_ONE_FILE && sim_flag("old_releases", 30);
+}
+
+unsigned old_format_level(void)
+{
+    return (unsigned)sim_knob("old_format_level", FORMAT_LEVEL_0_3, FORMAT_LEVEL_0_4);
 }
 
 void world_leave(void)

@@ -37,7 +37,7 @@ struct world {
     bool is_forming;           /* they wait for each other before they work */
     bool has_formed;           /* each member has had the data, and each of a cluster a vote */
     bool has_lost_disk;
-    /* A bit for each machine: it stands in for release 0.3.0; the leader must know of it. */
+    /* A bit for each machine: it stands in for an old release; the leader must know of it. */
     unsigned old_members, known_members;
     enum phase phase;
     unsigned faults;
@@ -104,6 +104,7 @@ extern const struct activity *const activities[]; /* ends with NULL */
 void world_enter(struct world *shared);
 /* Whether members start with an older format level, and are upgraded during the run. */
 bool has_old_releases(void);
+unsigned old_format_level(void);
 uint64_t next_moment(void);
 /* Records that all that was seen before `moment` is durable. */
 void note_durable(uint64_t moment);
