@@ -37,15 +37,15 @@ struct btree {
     struct pager *pager;
     uint64_t root;
     uint32_t id; /* stands in every node: the keyspace's */
+    /* it has no extents and no layers, and will get none: it can be freed without reading it */
+    bool plain;
+    /* Expect ascending runs of keys in the middle of the tree, and fill their leaves. */
+    bool has_runs;
     /*
      * Where the last key went, if it was put behind all others: the next one is tried there first.
      * The caller's, 0 at the beginning, one for all copies of this struct. NULL: not remembered.
      */
     _Atomic uint64_t *last_leaf;
-    /* it has no extents and no layers, and will get none: it can be freed without reading it */
-    bool plain;
-    /* Expect ascending runs of keys in the middle of the tree, and fill their leaves. */
-    bool has_runs;
 };
 
 /*

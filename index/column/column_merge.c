@@ -14,6 +14,7 @@
 #include "engine/base/mutant.h"
 #include "index/column/column_store.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/keyspace_hold.h"
 
 enum { DELTA_SHARE = 64 }; /* a group is rewritten for 1/64 of its rows */
 #define DELTAS_MIN TUNABLE("column_deltas_min", 64, 1)
@@ -56,6 +57,7 @@ static sdb_status on_barrier_event(struct txn_hook *hook, enum txn_hook_event ev
     barrier->ended_in_step = event == TXN_COMMITTED ? state->steps + 1 : 0;
     free_barriers(model, 1);
     unlock_state(model);
+    sdb__keyspace_release(model->keyspace);
     return SDB_OK;
 }
 
@@ -74,6 +76,7 @@ sdb_status sdb__column_set_barrier(struct model *model, sdb_txn *txn, int64_t fi
         *barrier = (struct barrier){.hook = {model->state, .notify = on_barrier_event},
                                     .model = model,
                                     .first = INT64_MAX};
+        sdb__keyspace_hold(model->keyspace);
         sdb__txn_hook_add(txn, &barrier->hook);
     }
     state = lock_state(model);

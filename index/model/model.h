@@ -56,7 +56,7 @@ struct model_type {
     sdb_status (*purge)(struct model *model);
 };
 
-/* The shared part of one model in one keyspace. The pointer is valid until sdb_close. */
+/* The shared part of one model in one keyspace. Valid as long as the handle (keyspace_hold.h). */
 struct model {
     const struct model_type *type;
     sdb_db *db;

@@ -52,7 +52,7 @@ static sdb_status purge_entry(struct attachment *attachment)
 
     if (!model->type->step || sdb__model_is_dropped(model)) return SDB_OK;
     (void)pthread_mutex_lock(&db->commit_lock);
-    commit = model->keyspace->last_user_commit + 1;
+    commit = model->keyspace->state->last_user_commit + 1;
     (void)pthread_mutex_unlock(&db->commit_lock);
     if (!db->guest && entry->purged_commit == commit) return SDB_OK;
     status = find_committed_entry(model);
@@ -108,8 +108,8 @@ static sdb_status seed_ids(sdb_keyspace *keyspace, const struct model_type *type
 static sdb_status attach(sdb_keyspace *keyspace, const struct model_type *type)
 {
     sdb_db *db = keyspace->db;
-    struct attachment *none = NULL;
     struct model_entry *entry;
+    sdb_status status;
     uint64_t epoch;
     void *state;
 
@@ -121,20 +121,16 @@ static sdb_status attach(sdb_keyspace *keyspace, const struct model_type *type)
         sdb__mem_free(db->allocator, state);
         return SDB_NOMEM;
     }
-    entry->attachment = (struct attachment){.dropped = clear_entry, .free = free_entry,
-                                            .schedule = schedule_entry, .purge = purge_entry};
+    entry->attachment = (struct attachment){.keyspace = keyspace, .dropped = clear_entry,
+                                            .free = free_entry, .schedule = schedule_entry,
+                                            .purge = purge_entry};
     entry->model = (struct model){.type = type, .db = db, .keyspace = keyspace,
                                   .allocator = db->allocator, .state = state};
     (void)pthread_mutex_init(&entry->model.lock, NULL);
     atomic_init(&entry->id_epoch, epoch);
-    if (!atomic_compare_exchange_strong(&keyspace->attachment, &none, &entry->attachment)) {
-        free_entry(&entry->attachment); /* another thread was first */
-        return SDB_OK;
-    }
-    while (!atomic_compare_exchange_weak(&db->maintenance.attachments, &entry->attachment.next,
-                                         &entry->attachment))
-        continue;
-    return SDB_OK;
+    status = sdb__attachment_add(&entry->attachment);
+    if (status != SDB_OK) free_entry(&entry->attachment);
+    return status == SDB_EXISTS ? SDB_OK : status; /* another thread was first */
 }
 
 sdb_status sdb__model_open(sdb_keyspace *keyspace, const struct model_type *type,
@@ -143,8 +139,8 @@ sdb_status sdb__model_open(sdb_keyspace *keyspace, const struct model_type *type
     struct model *model;
 
     TRY(sdb__db_alive(keyspace->db));
-    if (!atomic_load(&keyspace->attachment)) TRY(attach(keyspace, type));
-    model = &entry_of_attachment(atomic_load(&keyspace->attachment))->model;
+    if (!atomic_load(&keyspace->state->attachment)) TRY(attach(keyspace, type));
+    model = &entry_of_attachment(atomic_load(&keyspace->state->attachment))->model;
     if (model->type != type)
         return FAIL(SDB_INVALID, "keyspace \"%s\" is in use as a %s, not as a %s", keyspace->name,
                     model->type->name, type->name);

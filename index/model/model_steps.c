@@ -18,6 +18,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/background_error.h"
+#include "index/kv/core/keyspace_hold.h"
 #include "index/kv/core/replicating.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/txn_state.h"
@@ -61,7 +62,7 @@ static sdb_status step_locked(struct model *model, model_work_fn work, void *con
     }
     has_written = txn->writes.count || txn->hooks;
     status = sdb_txn_commit(txn);
-    if (has_written) model->keyspace->step_commit = sdb__snapshot_visible(db);
+    if (has_written) model->keyspace->state->step_commit = sdb__snapshot_visible(db);
     return status;
 }
 
@@ -116,7 +117,7 @@ static sdb_status run_requested_step(struct model *model, enum model_backlog *ou
 
 sdb_status sdb__model_maintain(sdb_keyspace *keyspace, unsigned max_steps)
 {
-    struct attachment *attachment = atomic_load(&keyspace->attachment);
+    struct attachment *attachment = atomic_load(&keyspace->state->attachment);
     enum model_backlog backlog;
 
     TRY(sdb__db_alive(keyspace->db));
@@ -136,14 +137,14 @@ static sdb_status run_round(void *context, bool woken)
 
     (void)woken;
     do {
-        struct attachment *attachment = atomic_load(&db->maintenance.attachments);
+        struct attachment *attachment = NULL;
 
         worked = false;
-        for (; attachment && !atomic_load(&db->closing); attachment = attachment->next) {
+        while ((attachment = sdb__attachment_hold_next(db, attachment)) != NULL) {
             struct model_entry *entry = entry_of_attachment(attachment);
             enum model_backlog backlog;
 
-            if (!atomic_exchange(&entry->due, false)) continue;
+            if (atomic_load(&db->closing) || !atomic_exchange(&entry->due, false)) continue;
             worked = true;
             if (run_step(&entry->model, &backlog) == SDB_OK && backlog != MODEL_IDLE)
                 atomic_store(&entry->due, true);
@@ -196,8 +197,11 @@ static sdb_status on_txn_event(struct txn_hook *hook, enum txn_hook_event event)
     struct schedule *schedule = (struct schedule *)hook;
 
     if (event == TXN_COMMITTED) after_commit(schedule);
-    if (event == TXN_COMMITTED || event == TXN_ABORTED)
-        sdb__mem_free(schedule->model->allocator, schedule);
+    if (event != TXN_COMMITTED && event != TXN_ABORTED) return SDB_OK;
+    sdb_keyspace *keyspace = schedule->model->keyspace;
+
+    sdb__mem_free(schedule->model->allocator, schedule);
+    sdb__keyspace_release(keyspace);
     return SDB_OK;
 }
 
@@ -211,6 +215,7 @@ sdb_status sdb__model_schedule(struct model *model, sdb_txn *txn, enum model_bac
         schedule = sdb__mem_alloc(model->allocator, sizeof *schedule);
         if (!schedule) return SDB_NOMEM;
         *schedule = (struct schedule){.hook = {owner, .notify = on_txn_event}, .model = model};
+        sdb__keyspace_hold(model->keyspace); /* the hook runs after the snapshot has ended */
         sdb__txn_hook_add(txn, &schedule->hook);
     }
     if (backlog > schedule->backlog) schedule->backlog = backlog;

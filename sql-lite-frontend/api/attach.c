@@ -31,7 +31,6 @@
 #include "sql-lite-frontend/pragma/secure_delete.h"
 
 enum { TEMPORARY_CACHE = 16 * 1024 * 1024 }; /* bytes of pages at hand; the rest is packed away */
-enum { TEMPORARIES_MOST = 1000 };            /* definitions for which one is good */
 
 /* The other databases of a connection are encrypted if the main one is. */
 static const sdb_encryption_key *main_key(const struct sdb_sql *sql)
@@ -216,6 +215,7 @@ static void forget_loose(struct sdb_sql *sql, int place)
             continue;
         }
         *at = loose->next;
+        sdb__keyspace_release(loose->keyspace);
         sdb__mem_free(sql->allocator, loose);
     }
 }
@@ -230,6 +230,8 @@ static sdb_status leave(struct sdb_sql *sql, int place)
     forget_loose(sql, place);
     sdb_txn_abort(sql->txns[place]);
     sql->txns[place] = NULL;
+    for (struct schema *s = sql->schemas; s; s = s->next)
+        sdb__keyspace_holds_end(&s->keyspaces, d.db, false); /* they are outdated from now on */
     sql->databases[place] = (struct database){0};
     sql->attached++;
     if (d.is_counted) atomic_fetch_sub(&d.counters->writers, 1);
@@ -261,27 +263,11 @@ static bool is_read(const struct sdb_sql *sql)
     return false;
 }
 
-/*
- * A keyspace that was dropped leaves its handle. Who makes temporary tables all day gets a new
- * database now and then, when nothing is in the old one.
- */
-static sdb_status renew_temporary(struct sdb_sql *sql)
-{
-    if (sql->temporaries < TEMPORARIES_MOST || session_is_open(sql) || is_read(sql)) return SDB_OK;
-    TRY(sdb__session_look(sql));
-    if (sql->schema->made[DATABASE_TEMP].count) return SDB_OK;
-    sql->temporaries = 0;
-    ASIDE(leave(sql, DATABASE_TEMP));
-    return take_place(sql, DATABASE_TEMP, "temp", NULL);
-}
-
 sdb_status sdb__attach_temporary(struct sdb_sql *sql)
 {
     sdb_status status;
     sdb_db *db;
 
-    sql->temporaries++;
-    TRY(renew_temporary(sql));
     if (sql->databases[DATABASE_TEMP].db) return join(sql, DATABASE_TEMP);
     TRY(open_memory(main_key(sql), TEMPORARY_CACHE, &db));
     sql->databases[DATABASE_TEMP].db = db;

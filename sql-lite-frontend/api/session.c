@@ -70,6 +70,10 @@ sdb_status sdb__session_schema(struct sdb_sql *sql, sdb_txn *const *txns)
                              &schema));
         sdb__schema_free(sql->schema, sql->allocator);
         sql->schema = schema;
+        schema->next = sql->schemas;
+        if (schema->next) schema->next->link = &schema->next;
+        schema->link = &sql->schemas;
+        sql->schemas = schema;
         sdb__locking_keep_unread(sql, unread);
         if (sql->is_standard != schema->is_standard[DATABASE_MAIN] && !sql->has_set_references)
             sql->references = !sql->is_standard;
@@ -104,6 +108,7 @@ sdb_status sdb__session_loosen(struct sdb_sql *sql, int database, sdb_keyspace *
     struct loose *loose = sdb__mem_alloc(sql->allocator, sizeof *loose);
 
     if (!loose) return SDB_NOMEM;
+    sdb__keyspace_hold(keyspace);
     *loose = (struct loose){sql->loose, keyspace, database};
     sql->loose = loose;
     return SDB_OK;
@@ -179,10 +184,12 @@ sdb_status sdb__session_sweep(struct sdb_sql *sql, int database, uint32_t mark)
     TRY(sdb__schema_parse(sql->schema, NULL)); /* of a damaged one nothing is dropped */
     while ((status = next_keyspace(db, name)) == SDB_OK) {
         if (is_known(sql->schema, database, name)) continue;
-        status = sdb_keyspace_open(db, name, SDB_KEYSPACE_MUST_EXIST, &keyspace);
-        if (status == SDB_OK &&
-            (sdb__keyspace_is_before(keyspace, mark) || MUTANT(new_keyspace_swept)))
-            status = sweep_keyspace(db, keyspace);
+        status = sdb__keyspace_open_held(db, name, SDB_KEYSPACE_MUST_EXIST, &keyspace);
+        if (status == SDB_OK) {
+            if (sdb__keyspace_is_before(keyspace, mark) || MUTANT(new_keyspace_swept))
+                status = sweep_keyspace(db, keyspace);
+            sdb__keyspace_release(keyspace);
+        }
         if (status != SDB_NOTFOUND) TRY(status); /* who came next may have dropped it */
     }
     return status == SDB_END || status == SDB_OK ? SDB_OK : status;
@@ -206,6 +213,7 @@ void sdb__session_settle(struct sdb_sql *sql)
             sdb__instances_retire(sql, loose->database, loose->keyspace);
             ASIDE(sdb__keyspace_drop_with_chunks(loose->keyspace, SDB_DURABILITY_NONE));
         }
+        sdb__keyspace_release(loose->keyspace);
         sdb__mem_free(sql->allocator, loose);
     }
     if (mark && status == SDB_OK && !session_is_open(sql))

@@ -43,12 +43,20 @@ static sdb_status make_named(struct sdb_stmt *stmt, int database, const char *na
 {
     const sdb_txn *txn = stmt->run.txns[database];
     sdb_keyspace *seen;
+    sdb_status status;
 
-    if (sdb__keyspace_seen(txn, name, &seen) == SDB_OK) return SDB_EXISTS;
+    if (sdb__keyspace_seen_held(txn, name, &seen) == SDB_OK) {
+        sdb__keyspace_release(seen);
+        return SDB_EXISTS;
+    }
     /* No sync: commits survive in order, so the commit of its entry makes it durable. */
-    TRY(sdb__keyspace_make(stmt->sql->databases[database].db, name, how, SDB_DURABILITY_NONE, out));
-    TRY(sdb__session_loosen(stmt->sql, database, *out));
-    TRY(sdb__keyspace_seen(txn, name, &seen));
+    TRY(sdb__keyspace_make_held(stmt->sql->databases[database].db, name, how, SDB_DURABILITY_NONE,
+                                out));
+    status = sdb__session_loosen(stmt->sql, database, *out);
+    sdb__keyspace_release(*out);
+    TRY(status);
+    TRY(sdb__keyspace_seen_held(txn, name, &seen));
+    sdb__keyspace_release(seen);
     return seen == *out ? SDB_OK : SDB_EXISTS;
 }
 

@@ -145,6 +145,7 @@ static void free_opened(struct sdb_sql *sql, struct opened *o)
     sql->methods.generation++;
     sdb_stmt_free(o->key_lookup);
     put_registration(sql, o->registration);
+    sdb__keyspace_holds_done(&o->holds, sql->allocator);
     sdb__arena_done(&o->key_texts);
     sdb__arena_done(&o->arena);
     sdb__mem_free(sql->allocator, o);
@@ -188,6 +189,10 @@ void sdb__instances_retire(struct sdb_sql *sql, int database, const sdb_keyspace
             o->is_retired = true;
     sql->methods.generation++;
     sdb__instances_collect(sql);
+    /* One that is still in use may outlive the database. */
+    for (struct opened *o = sql->methods.instances; o && !keyspace; o = o->next)
+        if (o->instance.database == database)
+            sdb__keyspace_holds_end(&o->holds, o->instance.db, true);
 }
 
 void sdb__methods_close_idle(struct sdb_sql *sql)
@@ -273,20 +278,25 @@ static sdb_status keep_keys(struct opened *o, const struct index *index)
     return sdb__method_plan_queries(o, index);
 }
 
-static sdb_status open_keyspaces(struct instance *instance, sdb_keyspace *first)
+static sdb_status open_keyspaces(struct opened *o, sdb_keyspace *first)
 {
+    struct instance *instance = &o->instance;
     char name[SDB_KEYSPACE_NAME_MAX + 1];
 
     instance->keyspaces[0] = first;
-    for (unsigned i = 1; first && i <= instance->method->extra_keyspaces; i++) {
+    if (!first) return SDB_OK;
+    sdb__keyspace_hold(first);
+    TRY(sdb__keyspace_holds_add(&o->holds, instance->allocator, first));
+    for (unsigned i = 1; i <= instance->method->extra_keyspaces; i++) {
         sdb_status status;
 
         sdb__method_keyspace_name(first, i, name);
-        status = sdb__keyspace_companion(first, name, &instance->keyspaces[i]);
+        status = sdb__keyspace_companion_held(first, name, &instance->keyspaces[i]);
         if (status == SDB_NOTFOUND)
             return FAIL(SDB_INVALID, "cannot open %s: its keyspace %s was dropped", instance->name,
                         name);
         TRY(status);
+        TRY(sdb__keyspace_holds_add(&o->holds, instance->allocator, instance->keyspaces[i]));
     }
     return SDB_OK;
 }
@@ -304,7 +314,8 @@ bool sdb__method_predates(const struct method *method, const struct table *table
 
     if (!method->upgrade_advice) return false;
     sdb__method_keyspace_name(table->keyspace, 1, name);
-    ASIDE(status = sdb__keyspace_companion(table->keyspace, name, &extra));
+    ASIDE(status = sdb__keyspace_companion_held(table->keyspace, name, &extra));
+    if (status == SDB_OK) sdb__keyspace_release(extra);
     return status == SDB_NOTFOUND;
 }
 
@@ -337,7 +348,7 @@ static sdb_status describe(struct opened *o, const struct method_ref *ref)
     TRY(keep_arguments(o, ref_spec(ref)));
     if (ref->index) TRY(keep_keys(o, ref->index));
     if (instance->method->is_engine) TRY(keep_definition(o));
-    return open_keyspaces(instance, ref_keyspace(ref));
+    return open_keyspaces(o, ref_keyspace(ref));
 }
 
 static sdb_status call_open(struct sdb_sql *sql, struct opened *o, bool is_new)

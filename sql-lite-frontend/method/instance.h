@@ -30,6 +30,7 @@ struct opened {
     sdb_stmt *key_lookup;
     struct value *key_values;
     struct arena key_texts;
+    struct keyspace_holds holds; /* on instance.keyspaces */
     unsigned users;
     unsigned busy;   /* callbacks that are running, which may run statements of their own */
     bool is_retired; /* it is no longer found, and closes when it is idle */

@@ -21,17 +21,23 @@ static sdb_status create_keyspaces(struct sdb_stmt *stmt, int database, const sd
 {
     char name[SDB_KEYSPACE_NAME_MAX + 1];
     sdb_keyspace *keyspace;
+    sdb_status status;
 
     for (unsigned i = 1; i <= count; i++) {
         sdb_db *db = stmt->sql->databases[database].db;
 
         sdb__method_keyspace_name(first, i, name);
         /* A crash during clean-up can leave one whose owner had the same name. */
-        if (sdb_keyspace_open(db, name, SDB_KEYSPACE_MUST_EXIST, &keyspace) == SDB_OK)
-            TRY(sdb_keyspace_drop(keyspace));
+        if (sdb__keyspace_open_held(db, name, SDB_KEYSPACE_MUST_EXIST, &keyspace) == SDB_OK) {
+            status = sdb_keyspace_drop(keyspace);
+            sdb__keyspace_release(keyspace);
+            TRY(status);
+        }
         /* Unlike sdb_keyspace_make, this also succeeds if a change of owner repeats the call. */
-        TRY(sdb_keyspace_open(db, name, 0, &keyspace));
-        TRY(sdb__session_loosen(stmt->sql, database, keyspace));
+        TRY(sdb__keyspace_open_held(db, name, 0, &keyspace));
+        status = sdb__session_loosen(stmt->sql, database, keyspace);
+        sdb__keyspace_release(keyspace);
+        TRY(status);
     }
     return SDB_OK;
 }
@@ -126,10 +132,12 @@ sdb_status sdb__method_drop_keyspaces(struct sdb_stmt *stmt, int database,
         sdb_status status;
 
         sdb__method_keyspace_name(first, i, name);
-        status = sdb__keyspace_seen(stmt->run.txns[database], name, &keyspace);
+        status = sdb__keyspace_seen_held(stmt->run.txns[database], name, &keyspace);
         if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
-        TRY(sdb__txn_claim(stmt->run.txns[database], keyspace));
-        TRY(sdb__session_loosen(stmt->sql, database, keyspace));
+        status = sdb__txn_claim(stmt->run.txns[database], keyspace);
+        if (status == SDB_OK) status = sdb__session_loosen(stmt->sql, database, keyspace);
+        sdb__keyspace_release(keyspace);
+        TRY(status);
     }
     return SDB_OK;
 }

@@ -148,7 +148,7 @@ struct sdb_sql {
     sdb_allocator own_allocator; /* a copy, because the main database can be replaced */
     struct schema *schema;     /* as it was read last; NULL: not yet */
     uint64_t schema_stirred;   /* sdb__schema_stirred when `txns` had this schema; 0: look */
-    unsigned temporaries;      /* definitions since the temporary database was made */
+    struct schema *schemas;    /* all that it has read and that are still in use */
     unsigned attached;         /* raised when a database comes or goes: then it is read anew */
     bool serializable;         /* BEGIN has said so of the transaction */
     bool is_explicit;          /* it is not the transaction of a single statement */

@@ -445,7 +445,7 @@ static sdb_status take_entry(struct schema *schema, int database, struct made *m
 }
 
 /* Judges what can be without its text, and finds its keyspace. */
-static sdb_status open_entry(const sdb_txn *txn, struct made *made)
+static sdb_status open_entry(const sdb_txn *txn, struct schema *schema, struct made *made)
 {
     const struct entry *entry = &made->entry;
 
@@ -456,7 +456,8 @@ static sdb_status open_entry(const sdb_txn *txn, struct made *made)
         sdb__name_compare(entry->name, entry->table) != 0)
         return FAIL(SDB_CORRUPT, "its name and tbl_name differ");
     if (!entry->keyspace) return SDB_OK;
-    return sdb__keyspace_seen(txn, entry->keyspace, &made->keyspace);
+    TRY(sdb__keyspace_seen_held(txn, entry->keyspace, &made->keyspace));
+    return sdb__keyspace_holds_add(&schema->keyspaces, schema->arena.allocator, made->keyspace);
 }
 
 /* REINDEX moves the index of a constraint to another keyspace, while its table stays the same. */
@@ -500,7 +501,7 @@ static sdb_status read_entry(const sdb_txn *txn, struct schema *schema, int data
     TRY(sdb__mem_reserve(schema->arena.allocator, &list->items, &list->capacity, list->count + 1,
                          sizeof *list->items));
     schema->next_ids[database] = made.entry.id + 1;
-    status = open_entry(txn, &made);
+    status = open_entry(txn, schema, &made);
     if (made.keyspace && strcmp(made.entry.kind, "view") == 0) schema->has_materialized = true;
     /* one that was dropped and made again may read the same, while its indexes do not */
     if (before && before->keyspace != made.keyspace) before = NULL;
@@ -641,6 +642,9 @@ sdb_status sdb__schema_read(const struct database *databases, sdb_txn *const *tx
 void sdb__schema_free(struct schema *schema, const sdb_allocator *allocator)
 {
     if (!schema || --schema->uses) return;
+    if (schema->link) *schema->link = schema->next;
+    if (schema->next) schema->next->link = schema->link;
+    sdb__keyspace_holds_done(&schema->keyspaces, allocator);
     sdb__mem_free(allocator, schema->lookup.buckets);
     sdb__buffer_done(allocator, &schema->log.changes);
     for (int i = 0; i < DATABASES_MOST; i++) sdb__mem_free(allocator, schema->made[i].items);

@@ -24,6 +24,7 @@
 
 #include <sdb/kv.h>
 
+#include "index/kv/core/keyspace_hold.h"
 #include "sql-lite-frontend/parse/parse.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/schema/strict.h"
@@ -302,6 +303,8 @@ struct schema {
     const struct own_function *functions; /* that the connection has of its own */
     struct collations *collations;        /* likewise */
     struct sdb_sql *sql;
+    struct keyspace_holds keyspaces; /* all that its entries have named */
+    struct schema *next, **link;     /* in the list of its connection; link NULL: it is in none */
 };
 
 /* One of a connection's databases; its place among them is its number. */

@@ -7,6 +7,7 @@
  */
 #include "index/graph/store/adjacency.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/keyspace_hold.h"
 
 enum { LOADS_MAX = 100 };
 
@@ -314,6 +315,7 @@ static void free_graph(struct graph *graph)
     const sdb_allocator *allocator = graph->allocator;
 
     release_shared(graph->model, graph->shared);
+    sdb__keyspace_release(graph->keyspace);
     sdb__buffer_done(allocator, &graph->node_record);
     sdb__buffer_done(allocator, &graph->edge_record);
     sdb__buffer_done(allocator, &graph->value);
@@ -380,6 +382,7 @@ sdb_status sdb__graph_attach(sdb_txn *txn, sdb_keyspace *keyspace, struct graph 
                             .allocator = model->allocator, .cached_node = GRAPH_NEW_ID};
     graph->scratch.allocator = graph->arguments.allocator = model->allocator;
     graph->result.allocator = model->allocator;
+    sdb__keyspace_hold(keyspace);
     sdb__txn_hook_add(txn, &graph->hook);
     sdb__model_track(txn, keyspace, (sdb_slice){load_lock, 1}, (sdb_slice){load_lock, 1});
     *out = graph;

@@ -31,6 +31,7 @@
 #include "index/kv/writeset/readset.h"
 #include "index/kv/core/commit_request.h"
 #include "index/kv/core/erasure.h"
+#include "index/kv/core/keyspace.h"
 #include "index/kv/core/versions.h"
 #include "index/kv/core/kv_worker.h"
 #include "index/kv/core/log_shipper.h"
@@ -58,7 +59,6 @@ struct session;
 struct sdb_replication; /* these two: replicating.h */
 struct commit_waiter;
 
-enum { KEYSPACE_COUNTERS = 3 };
 /* The keyspace in which the owner of a shared database records its guests' commits. */
 #define RECEIPTS_NAME "sdb/receipts"
 /* The keyspace in which a replicated database keeps its position. */
@@ -73,46 +73,6 @@ struct prepared_table {
     bool is_stale, is_active; /* active: stale or not empty */
     bool is_marked;           /* the file is known to have FEATURE_PREPARED */
     uint64_t fence_ended;     /* the last commit when one that had a fence ended */
-};
-
-/* Who has a keyspace to himself (claim.c). Under commit_lock. */
-struct claim {
-    const struct snapshot *by; /* NULL: nobody */
-    sdb_keyspace *next;        /* another one of his */
-    uint64_t savepoint;        /* the last one that he had set by then */
-    uint64_t ended;            /* the last commit, when the last one ended who committed */
-};
-
-struct sdb_keyspace {
-    sdb_db *db;
-    struct lsm *lsm; /* NULL: it is one B+tree */
-    struct btree tree;
-    _Atomic uint64_t last_leaf; /* the tree's */
-    uint32_t packing; /* packing.h */
-    const struct dictionary *dictionary; /* to pack with; NULL: none. Under keyspace_lock */
-    _Atomic uint64_t ttl_ms;  /* of values that are put without an expiry of their own; 0: none */
-    sdb_keyspace *_Atomic edit_stamps; /* gets a stamp for each write (edit_stamp.h), or NULL */
-    _Atomic bool expiring;    /* values in it may have an expiry; set under commit_lock */
-    /* No value in it expires before; 0: not known. UINT64_MAX: none does. */
-    _Atomic uint64_t next_expiry;
-    uint64_t rest_until_ns;   /* the reaper's; under reap_lock */
-    _Atomic int64_t number;   /* the last one that was taken (numbers.c) */
-    uint64_t created;         /* names_commit when the handle was made; under keyspace_lock */
-    _Atomic uint64_t dropped; /* the commit that dropped it; 0: it is there */
-    struct claim claim;
-    struct attachment *_Atomic attachment; /* of the data model that lives in it, or NULL */
-    uint64_t last_user_commit; /* the last change that was no maintenance step; under commit_lock */
-    uint64_t step_commit;     /* the last step; under the step lock */
-    _Atomic bool has_steps;   /* a guest has committed one */
-    _Atomic uint64_t counters[KEYSPACE_COUNTERS]; /* of its data model; not stored */
-    uint64_t version;         /* catalog_version when it last changed; under keyspace_lock */
-    uint64_t encoding;        /* the last encoding of entries that has named it, */
-    uint32_t encoding_slot;   /* and its number there; under commit_lock */
-    uint64_t stamp_actor;     /* in a keyspace of stamps: the id of this opening, */
-    _Atomic uint64_t stamp_count; /* and how many it has made */
-    uint8_t erase_marks;      /* erasure.h; under commit_lock */
-    bool freed;               /* its pages are gone, or leaked; under commit_lock */
-    char name[];              /* empty: it has none */
 };
 
 /* A dictionary that the catalog has (dict.h). */
@@ -272,6 +232,7 @@ struct sdb_db {
     pthread_mutex_t keyspace_lock;
     sdb_keyspace **keyspaces; /* in the order of their numbers */
     size_t keyspace_count, keyspace_capacity;
+    struct retired_keyspaces retired;
     sdb_trie *names; /* of those that have not been dropped */
     uint64_t last_drop; /* the commit that did that last */
     /* The last replicated commit that changed names, and catalog_version before it. */
@@ -466,10 +427,14 @@ static inline void sdb__reaper_need(sdb_db *db)
 /* ---- keyspace.c ---- */
 SDB_MUST_USE sdb_status sdb__keyspaces_load(sdb_db *db);
 void sdb__keyspaces_done(sdb_db *db);
-/* The keyspace with an id, or NULL. Under commit_lock. */
+/* The keyspace or tombstone with an id, or NULL. Under commit_lock or keyspace_lock. */
 sdb_keyspace *sdb__keyspace_by_id(sdb_db *db, uint32_t id);
-/* The keyspace with the lowest id above `id`, or NULL. Takes keyspace_lock. */
-sdb_keyspace *sdb__keyspace_after(sdb_db *db, uint32_t id);
+/* The index of the first handle in a sorted table whose id is >= `id`. */
+size_t sdb__keyspace_position(sdb_keyspace *const *table, size_t count, uint32_t id);
+static inline bool keyspace_is_tombstone(const sdb_keyspace *keyspace)
+{
+    return keyspace->state == &keyspace->db->retired.no_state;
+}
 /* Answers SDB_NOTFOUND, and says that it has been dropped. */
 SDB_MUST_USE sdb_status sdb__keyspace_gone(const sdb_keyspace *keyspace);
 /*
@@ -508,7 +473,7 @@ static inline bool keyspace_is_internal(const sdb_keyspace *keyspace)
 /* Under keyspace_lock. */
 static inline void keyspace_note_change(sdb_keyspace *keyspace)
 {
-    keyspace->version = atomic_fetch_add(&keyspace->db->catalog_version, 1) + 1;
+    keyspace->state->version = atomic_fetch_add(&keyspace->db->catalog_version, 1) + 1;
 }
 /* Return RECEIPTS_NAME or PREPARED_NAME, after creating it if necessary. */
 SDB_MUST_USE sdb_status sdb__keyspace_receipts(sdb_db *db, sdb_keyspace **out_keyspace);

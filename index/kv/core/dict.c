@@ -103,7 +103,7 @@ sdb_status sdb__dicts_ready(sdb_db *db)
         const struct kept_dict *dict = &db->dicts[i];
         sdb_keyspace *keyspace = sdb__keyspace_by_id(db, dict->keyspace);
         bool newest = i + 1 == db->dict_count || dict[1].keyspace != dict->keyspace;
-        unsigned level = keyspace ? keyspace->packing >> 8 : 0;
+        unsigned level = keyspace ? keyspace->state->packing >> 8 : 0;
         const struct dictionary *d = NULL;
         bool good = false;
 
@@ -114,7 +114,7 @@ sdb_status sdb__dicts_ready(sdb_db *db)
                 db->path, dict->number);
         else
             status = read_one(db, dict, newest && !db->readonly ? level : 0, memory, &d, &good);
-        if (status == SDB_OK && newest && good) keyspace->dictionary = d;
+        if (status == SDB_OK && newest && good) keyspace->state->dictionary = d;
     }
     sdb__mem_free(db->allocator, memory);
     return status;
@@ -139,7 +139,7 @@ unsigned sdb__dict_count(sdb_db *db, uint32_t keyspace)
 void sdb__dict_use(sdb_keyspace *keyspace, const struct dictionary *dictionary)
 {
     (void)pthread_mutex_lock(&keyspace->db->keyspace_lock);
-    keyspace->dictionary = dictionary;
+    keyspace->state->dictionary = dictionary;
     (void)pthread_mutex_unlock(&keyspace->db->keyspace_lock);
 }
 
@@ -190,7 +190,7 @@ sdb_status sdb__dict_keep(sdb_keyspace *keyspace, const void *bytes, size_t size
         return FAIL(SDB_LIMIT, "%s has run out of dictionary ids: copy its data to a new database",
                     db->path);
     status = sdb__dictionaries_add(&db->dictionaries, number, bytes, size,
-                                   keyspace->packing >> 8, out);
+                                   keyspace->state->packing >> 8, out);
     if (status == SDB_LIMIT)
         return FAIL(
             SDB_LIMIT,

@@ -7,7 +7,7 @@
  * the tree only keeps.
  * Invariants: I1 a keyspace's id is never given again.
  * Costs: a handle in memory for each keyspace. Not here: nested names, what options mean
- *   (packing.c), freeing what was dropped (freeing.c).
+ *   (packing.c), freeing what was dropped (freeing.c, keyspace_retire.c).
  */
 #include <stdlib.h>
 #include <string.h>
@@ -18,6 +18,8 @@
 #include "index/kv/core/database.h"
 #include "index/kv/core/dict.h"
 #include "index/kv/core/edit_stamp.h"
+#include "index/kv/core/keyspace_hold.h"
+#include "index/kv/core/keyspace_retire.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/core/packing.h"
 #include "index/kv/core/two_phase.h"
@@ -65,16 +67,15 @@ static sdb_status catalog_del(sdb_db *db, const struct catalog_key *key)
     return sdb__btree_del(&db->catalog, key->bytes, sdb__btree_ignore, NULL);
 }
 
-/* The index of the first handle whose number is >= id. */
-static size_t find_handle(const sdb_db *db, uint32_t id)
+size_t sdb__keyspace_position(sdb_keyspace *const *table, size_t count, uint32_t id)
 {
-    size_t low = 0, high = db->keyspace_count;
+    size_t low = 0, high = count;
 
-    if (high && db->keyspaces[high - 1]->tree.id < id) return high; /* what is new comes last */
+    if (high && table[high - 1]->tree.id < id) return high; /* what is new comes last */
     while (low < high) {
         size_t middle = (low + high) / 2;
 
-        if (db->keyspaces[middle]->tree.id < id)
+        if (table[middle]->tree.id < id)
             low = middle + 1;
         else
             high = middle;
@@ -82,13 +83,26 @@ static size_t find_handle(const sdb_db *db, uint32_t id)
     return low;
 }
 
+static size_t find_handle(const sdb_db *db, uint32_t id)
+{
+    return sdb__keyspace_position(db->keyspaces, db->keyspace_count, id);
+}
+
+static sdb_keyspace *search_table(sdb_keyspace *const *table, size_t count, uint32_t id)
+{
+    const size_t at = sdb__keyspace_position(table, count, id);
+
+    return at < count && table[at]->tree.id == id ? table[at] : NULL;
+}
+
 sdb_keyspace *sdb__keyspace_by_id(sdb_db *db, uint32_t id)
 {
     size_t at = id - (CATALOG_TREE + 1); /* as long as no number is missing before it */
+    sdb_keyspace *found;
 
     if (at < db->keyspace_count && db->keyspaces[at]->tree.id == id) return db->keyspaces[at];
-    at = find_handle(db, id);
-    return at < db->keyspace_count && db->keyspaces[at]->tree.id == id ? db->keyspaces[at] : NULL;
+    found = search_table(db->keyspaces, db->keyspace_count, id);
+    return found ? found : search_table(db->retired.handles, db->retired.handle_count, id);
 }
 
 sdb_status sdb__keyspace_gone(const sdb_keyspace *keyspace)
@@ -106,8 +120,8 @@ uint32_t sdb__keyspace_packing(sdb_db *db, uint32_t id, const struct dictionary 
 
     (void)pthread_mutex_lock(&db->keyspace_lock);
     keyspace = sdb__keyspace_by_id(db, id);
-    packing = keyspace ? keyspace->packing : 0;
-    *out_dictionary = keyspace ? keyspace->dictionary : NULL;
+    packing = keyspace ? keyspace->state->packing : 0;
+    *out_dictionary = keyspace ? keyspace->state->dictionary : NULL;
     (void)pthread_mutex_unlock(&db->keyspace_lock);
     return packing;
 }
@@ -126,16 +140,18 @@ static sdb_status add_handle(sdb_db *db, size_t at, uint32_t id, uint64_t root, 
                              uint32_t packing, sdb_keyspace *large, sdb_keyspace **out)
 {
     /* A dropped keyspace may get its name back from an undo file. */
-    const size_t room = name.size ? name.size : SDB_KEYSPACE_NAME_MAX;
-    sdb_keyspace *keyspace = sdb__mem_zalloc(db->allocator, 1, sizeof *keyspace + room + 1);
-    sdb_status status = keyspace ? SDB_OK : SDB_NOMEM;
+    const size_t room = name.size || id & LSM_LARGE ? name.size : SDB_KEYSPACE_NAME_MAX;
+    sdb_keyspace *keyspace;
+    sdb_status status;
 
+    (void)pthread_mutex_lock(&db->keyspace_lock);
+    keyspace = sdb__keyspace_new(db, id, name, room, 0);
+    (void)pthread_mutex_unlock(&db->keyspace_lock);
+    status = keyspace ? SDB_OK : SDB_NOMEM;
     if (status == SDB_OK) {
-        keyspace->db = db;
         keyspace->tree = (struct btree){.pager = db->pager, .root = root, .id = id,
-                                         .last_leaf = &keyspace->last_leaf};
-        keyspace->packing = packing & PACKING_MASK;
-        if (name.size) memcpy(keyspace->name, name.data, name.size);
+                                         .last_leaf = &keyspace->state->last_leaf};
+        keyspace->state->packing = packing & PACKING_MASK;
         if (packing_engine(packing))
             status = sdb__lsm_new(keyspace, (enum lsm_strategy)(packing_engine(packing) - 1),
                                   large);
@@ -158,7 +174,7 @@ static sdb_status add_handle(sdb_db *db, size_t at, uint32_t id, uint64_t root, 
                     (db->keyspace_count - at) * sizeof(sdb_keyspace *));
             db->keyspaces[at] = keyspace;
             db->keyspace_count++;
-            keyspace->created = db->names_commit;
+            keyspace->state->created = db->names_commit;
             sdb__stamps_link(keyspace);
             keyspace_note_change(keyspace);
             if (db->next_keyspace <= id && !keyspace_is_hidden(keyspace))
@@ -167,8 +183,7 @@ static sdb_status add_handle(sdb_db *db, size_t at, uint32_t id, uint64_t root, 
         (void)pthread_mutex_unlock(&db->keyspace_lock);
     }
     if (status != SDB_OK) {
-        if (keyspace) sdb__lsm_free(keyspace);
-        sdb__mem_free(db->allocator, keyspace);
+        if (keyspace) sdb__keyspace_free(keyspace, 0);
         return status;
     }
     *out = keyspace;
@@ -339,10 +354,8 @@ sdb_status sdb__keyspaces_load(sdb_db *db)
 
 void sdb__keyspaces_done(sdb_db *db)
 {
-    for (size_t i = 0; i < db->keyspace_count; i++) {
-        sdb__lsm_free(db->keyspaces[i]);
-        sdb__mem_free(db->allocator, db->keyspaces[i]);
-    }
+    for (size_t i = 0; i < db->keyspace_count; i++) sdb__keyspace_free(db->keyspaces[i], 0);
+    sdb__keyspaces_retired_done(db);
     sdb__mem_free(db->allocator, db->keyspaces);
     sdb_trie_free(db->names);
     sdb__mem_free(db->allocator, db->cuts);
@@ -409,7 +422,7 @@ sdb_status sdb__keyspace_keep(const sdb_keyspace *keyspace)
 
     make_key(&key, 'k', text(keyspace->name));
     TRY(sdb__btree_get(&keyspace->db->catalog, key.bytes, copy_entry, value));
-    put_u32(value + 4, keyspace->packing | engine << PACKING_ENGINE | prefix << PACKING_PREFIX);
+    put_u32(value + 4, keyspace->state->packing | engine << PACKING_ENGINE | prefix << PACKING_PREFIX);
     put_u64(value + 8, keyspace->tree.root);
     return catalog_put(keyspace->db, &key, value, sizeof value);
 }
@@ -423,6 +436,7 @@ static sdb_status drop_lsm(struct lsm *lsm, uint64_t commit)
     TRY(sdb__lsm_retire(lsm));
     make_id_key(&key, 'b', lsm->keyspace->tree.id);
     TRY(catalog_del(db, &key));
+    sdb__keyspace_hold(lsm->large); /* until `lsm` is freed */
     return sdb__keyspace_apply_drop(db, lsm->large->tree.id, commit);
 }
 
@@ -440,7 +454,7 @@ sdb_status sdb__keyspace_apply_drop(sdb_db *db, uint32_t id, uint64_t commit)
     if (!keyspace_is_hidden(keyspace)) TRY(catalog_del(db, &key));
     if (keyspace->lsm) TRY(drop_lsm(keyspace->lsm, commit));
     make_id_key(&key, 't', id);
-    if (atomic_load(&keyspace->expiring)) TRY(catalog_del(db, &key));
+    if (atomic_load(&keyspace->state->expiring)) TRY(catalog_del(db, &key));
     (void)pthread_mutex_lock(&db->keyspace_lock);
     atomic_store(&keyspace->dropped, commit);
     db->last_drop = commit;
@@ -461,21 +475,4 @@ sdb_status sdb__keyspace_keep_ttl(sdb_keyspace *keyspace, uint64_t ttl_ms)
     make_id_key(&key, 't', keyspace->tree.id);
     put_u64(value, ttl_ms);
     return catalog_put(keyspace->db, &key, value, sizeof value);
-}
-
-sdb_keyspace *sdb__keyspace_after(sdb_db *db, uint32_t id)
-{
-    sdb_keyspace *found;
-    size_t low = 0;
-
-    (void)pthread_mutex_lock(&db->keyspace_lock);
-    for (size_t high = db->keyspace_count; low < high;) {
-        const size_t middle = low + (high - low) / 2;
-
-        if (db->keyspaces[middle]->tree.id <= id) low = middle + 1;
-        else high = middle;
-    }
-    found = low < db->keyspace_count ? db->keyspaces[low] : NULL;
-    (void)pthread_mutex_unlock(&db->keyspace_lock);
-    return found;
 }

@@ -13,6 +13,7 @@
 #include "engine/text/utf8.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/catalog_change.h"
+#include "index/kv/core/keyspace_hold.h"
 #include "index/kv/core/leaked_trees.h"
 #include "index/kv/core/packing.h"
 #include "index/kv/core/sharing.h"
@@ -76,15 +77,19 @@ static sdb_keyspace *seek_before(const sdb_db *db, const char *from, bool skips_
         sdb_keyspace *keyspace = db->keyspaces[i];
         const uint64_t dropped = atomic_load(&keyspace->dropped);
 
-        if (!keyspace->name[0] || keyspace_is_internal(keyspace) || keyspace->created >= commit ||
-            (dropped && dropped < commit) || strcmp(keyspace->name, from) < (int)skips_equal)
+        if (!keyspace->name[0] || keyspace_is_internal(keyspace) ||
+            keyspace->state->created >= commit || (dropped && dropped < commit) ||
+            strcmp(keyspace->name, from) < (int)skips_equal)
             continue;
         if (!found || strcmp(keyspace->name, found->name) < 0) found = keyspace;
     }
     return found;
 }
 
-sdb_keyspace *sdb__keyspace_by_name(sdb_db *db, const char *name)
+/* How a lookup keeps its result valid: sdb__keyspace_hold or sdb__keyspace_borrow. */
+typedef void (*keep_fn)(sdb_keyspace *keyspace);
+
+static sdb_keyspace *find_named(sdb_db *db, const char *name, keep_fn keep)
 {
     sdb_keyspace *found;
     uint64_t unpublished;
@@ -97,23 +102,37 @@ sdb_keyspace *sdb__keyspace_by_name(sdb_db *db, const char *name)
         found = seek_before(db, name, false, unpublished);
         if (found && strcmp(found->name, name) != 0) found = NULL;
     }
+    if (found) keep(found);
     (void)pthread_mutex_unlock(&db->keyspace_lock);
     return found;
+}
+
+sdb_keyspace *sdb__keyspace_by_name(sdb_db *db, const char *name)
+{
+    return find_named(db, name, sdb__keyspace_borrow);
+}
+
+/* Gives up a result that is not wanted after all. */
+static void discard_found(sdb_keyspace *keyspace, keep_fn keep)
+{
+    if (keep == sdb__keyspace_hold) sdb__keyspace_release(keyspace);
 }
 
 /*
  * A guest first learns what others have changed. SQL looks its keyspaces up for each statement, in
  * a transaction whose beginning has done that already.
  */
-static sdb_status find_current(sdb_db *db, const char *name, sdb_keyspace **out_keyspace)
+static sdb_status find_current(sdb_db *db, const char *name, keep_fn keep,
+                               sdb_keyspace **out_keyspace)
 {
     assert(sdb__thread_may_wait());
-    *out_keyspace = name ? sdb__keyspace_by_name(db, name) : NULL;
+    *out_keyspace = name ? find_named(db, name, keep) : NULL;
     if (!db_reads_as_guest(db) || !name ||
         (*out_keyspace && db->transaction_count && strncmp(name, "sql/", 4) == 0))
         return SDB_OK;
+    discard_found(*out_keyspace, keep);
     TRY(sdb__guest_refresh(db));
-    *out_keyspace = sdb__keyspace_by_name(db, name);
+    *out_keyspace = find_named(db, name, keep);
     return SDB_OK;
 }
 
@@ -246,7 +265,7 @@ sdb_status sdb__keyspace_prepared(sdb_db *db, sdb_keyspace **out_keyspace)
 
 /* Opens a keyspace, or makes one with a packing and a time to live. */
 static sdb_status open_or_make(sdb_db *db, const char *name, unsigned flags, uint32_t packing,
-                               uint64_t ttl_ms, sdb_durability durability,
+                               uint64_t ttl_ms, sdb_durability durability, keep_fn keep,
                                sdb_keyspace **out_keyspace)
 {
     sdb_keyspace *keyspace;
@@ -254,9 +273,11 @@ static sdb_status open_or_make(sdb_db *db, const char *name, unsigned flags, uin
 
     TRY(sdb__db_alive(db));
     for (;;) {
-        TRY(find_current(db, name, &keyspace));
-        if (keyspace && (flags & SDB_KEYSPACE_MUST_MAKE))
+        TRY(find_current(db, name, keep, &keyspace));
+        if (keyspace && (flags & SDB_KEYSPACE_MUST_MAKE)) {
+            discard_found(keyspace, keep);
             return FAIL(SDB_EXISTS, "keyspace \"%s\" already exists", name);
+        }
         if (keyspace) {
             *out_keyspace = keyspace;
             return SDB_OK;
@@ -278,14 +299,30 @@ sdb_status sdb__keyspace_create(sdb_db *db, const char *name, uint32_t packing, 
                                 sdb_durability durability, sdb_keyspace **out_keyspace)
 {
     return open_or_make(db, name, SDB_KEYSPACE_MUST_MAKE, packing, ttl_ms, durability,
-                        out_keyspace);
+                        sdb__keyspace_borrow, out_keyspace);
+}
+
+sdb_status sdb__keyspace_create_held(sdb_db *db, const char *name, uint32_t packing,
+                                     uint64_t ttl_ms, sdb_durability durability,
+                                     sdb_keyspace **out_keyspace)
+{
+    return open_or_make(db, name, SDB_KEYSPACE_MUST_MAKE, packing, ttl_ms, durability,
+                        sdb__keyspace_hold, out_keyspace);
 }
 
 sdb_status sdb_keyspace_open(sdb_db *db, const char *name, unsigned flags,
                              sdb_keyspace **out_keyspace)
 {
     if (!db || !out_keyspace) return FAIL(SDB_INVALID, "sdb_keyspace_open: an argument is NULL");
-    return open_or_make(db, name, flags, 0, 0, SDB_DURABILITY_DEFAULT, out_keyspace);
+    return open_or_make(db, name, flags, 0, 0, SDB_DURABILITY_DEFAULT, sdb__keyspace_borrow,
+                        out_keyspace);
+}
+
+sdb_status sdb__keyspace_open_held(sdb_db *db, const char *name, unsigned flags,
+                                   sdb_keyspace **out_keyspace)
+{
+    return open_or_make(db, name, flags, 0, 0, SDB_DURABILITY_DEFAULT, sdb__keyspace_hold,
+                        out_keyspace);
 }
 
 uint64_t sdb__keyspace_options_ttl(const sdb_keyspace_options *options)
@@ -295,15 +332,32 @@ uint64_t sdb__keyspace_options_ttl(const sdb_keyspace_options *options)
     return options && options->size >= end ? options->ttl_ms : 0;
 }
 
-sdb_status sdb__keyspace_make(sdb_db *db, const char *name, const sdb_keyspace_options *options,
-                              sdb_durability durability, sdb_keyspace **out_keyspace)
+sdb_status sdb__keyspace_make_held(sdb_db *db, const char *name,
+                                   const sdb_keyspace_options *options, sdb_durability durability,
+                                   sdb_keyspace **out_keyspace)
 {
     uint32_t packing;
 
     if (!db || !out_keyspace) return FAIL(SDB_INVALID, "sdb_keyspace_make: an argument is NULL");
     TRY(sdb__packing_of_options(options, &packing));
-    return sdb__keyspace_create(db, name, packing, sdb__keyspace_options_ttl(options), durability,
-                                out_keyspace);
+    return sdb__keyspace_create_held(db, name, packing, sdb__keyspace_options_ttl(options),
+                                     durability, out_keyspace);
+}
+
+/* Turns the hold that a successful lookup has taken into a borrow. */
+static sdb_status borrow_held(sdb_status status, sdb_keyspace *const *keyspace)
+{
+    if (status != SDB_OK) return status;
+    sdb__keyspace_borrow(*keyspace);
+    sdb__keyspace_release(*keyspace);
+    return SDB_OK;
+}
+
+sdb_status sdb__keyspace_make(sdb_db *db, const char *name, const sdb_keyspace_options *options,
+                              sdb_durability durability, sdb_keyspace **out_keyspace)
+{
+    return borrow_held(sdb__keyspace_make_held(db, name, options, durability, out_keyspace),
+                       out_keyspace);
 }
 
 sdb_status sdb_keyspace_make(sdb_db *db, const char *name, const sdb_keyspace_options *options,
@@ -323,7 +377,7 @@ sdb_status sdb__keyspace_drop(sdb_keyspace *keyspace, sdb_durability durability)
         return FAIL(SDB_READONLY, "%s is open read-only", keyspace->db->path);
     leaked = atomic_load(&keyspace->db->leaked);
     TRY(drop(keyspace, durability));
-    attachment = atomic_load(&keyspace->attachment);
+    attachment = atomic_load(&keyspace->state->attachment);
     if (attachment) {
         sdb__maintenance_lock(&keyspace->db->maintenance);
         attachment->dropped(attachment);
@@ -347,7 +401,7 @@ sdb_status sdb_keyspace_drop(sdb_keyspace *keyspace)
     return status;
 }
 
-sdb_keyspace *sdb__keyspace_find_seen(const sdb_txn *txn, const char *name)
+static sdb_keyspace *find_seen(const sdb_txn *txn, const char *name, keep_fn keep)
 {
     const uint64_t seen = MUTANT(keyspace_by_its_present_name) ? UINT64_MAX : txn->snapshot.commit;
     uint64_t first = UINT64_MAX; /* of the drops since: numbers are drawn before the commit */
@@ -364,17 +418,28 @@ sdb_keyspace *sdb__keyspace_find_seen(const sdb_txn *txn, const char *name)
         first = dropped;
     }
     if (!found) found = sdb_trie_get(db->names, (sdb_slice){name, strlen(name)});
+    if (found) keep(found);
     (void)pthread_mutex_unlock(&db->keyspace_lock);
     return found;
 }
 
-sdb_status sdb__keyspace_seen(const sdb_txn *txn, const char *name, sdb_keyspace **out)
+sdb_keyspace *sdb__keyspace_find_seen(const sdb_txn *txn, const char *name)
 {
-    sdb_keyspace *found = sdb__keyspace_find_seen(txn, name);
+    return find_seen(txn, name, sdb__keyspace_borrow);
+}
+
+sdb_status sdb__keyspace_seen_held(const sdb_txn *txn, const char *name, sdb_keyspace **out)
+{
+    sdb_keyspace *found = find_seen(txn, name, sdb__keyspace_hold);
 
     if (!found) return FAIL(SDB_NOTFOUND, "there is no keyspace \"%s\" in %s", name, txn->db->path);
     *out = found;
     return SDB_OK;
+}
+
+sdb_status sdb__keyspace_seen(const sdb_txn *txn, const char *name, sdb_keyspace **out)
+{
+    return borrow_held(sdb__keyspace_seen_held(txn, name, out), out);
 }
 
 uint64_t sdb__txn_catalog_version(const sdb_txn *txn)
@@ -384,7 +449,7 @@ uint64_t sdb__txn_catalog_version(const sdb_txn *txn)
 
 bool sdb__keyspace_may_expire(const sdb_keyspace *keyspace)
 {
-    return atomic_load(&keyspace->ttl_ms) || atomic_load(&keyspace->expiring);
+    return atomic_load(&keyspace->state->ttl_ms) || atomic_load(&keyspace->state->expiring);
 }
 
 sdb_db *sdb__keyspace_db(const sdb_keyspace *keyspace)
@@ -392,12 +457,14 @@ sdb_db *sdb__keyspace_db(const sdb_keyspace *keyspace)
     return keyspace->db;
 }
 
-sdb_status sdb__keyspace_companion(const sdb_keyspace *first, const char *name, sdb_keyspace **out)
+sdb_status sdb__keyspace_companion_held(const sdb_keyspace *first, const char *name,
+                                        sdb_keyspace **out)
 {
     sdb_db *db = first->db;
-    sdb_status status = sdb_keyspace_open(db, name, SDB_KEYSPACE_MUST_EXIST, out);
+    sdb_status status = sdb__keyspace_open_held(db, name, SDB_KEYSPACE_MUST_EXIST, out);
 
     if (status < SDB_OK || (status == SDB_OK && !atomic_load(&first->dropped))) return status;
+    if (status == SDB_OK) sdb__keyspace_release(*out);
     status = FAIL(SDB_NOTFOUND, "there is no keyspace \"%s\"", name);
     (void)pthread_mutex_lock(&db->keyspace_lock);
     for (size_t i = 0; i < db->keyspace_count; i++) {
@@ -406,12 +473,18 @@ sdb_status sdb__keyspace_companion(const sdb_keyspace *first, const char *name, 
         if (later->tree.id <= first->tree.id) continue;
         if (strcmp(later->name, first->name) == 0) break;
         if (strcmp(later->name, name) != 0) continue;
+        sdb__keyspace_hold(later);
         *out = later;
         status = SDB_OK;
         break;
     }
     (void)pthread_mutex_unlock(&db->keyspace_lock);
     return status;
+}
+
+sdb_status sdb__keyspace_companion(const sdb_keyspace *first, const char *name, sdb_keyspace **out)
+{
+    return borrow_held(sdb__keyspace_companion_held(first, name, out), out);
 }
 
 uint32_t sdb__keyspaces_mark(sdb_db *db)

@@ -9,9 +9,29 @@
 #include "index/kv/core/above.h"
 #include "index/kv/core/catalog_change.h"
 #include "index/kv/core/dict.h"
+#include "index/kv/core/keyspace_hold.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/txn_state.h"
 #include "index/kv/lsm/lsm.h"
+
+/* The caller has a hold. Snapshots from before a drop still ask for the settings. */
+static sdb_status describe_keyspace(const sdb_keyspace *keyspace, sdb_keyspace_stats *out_stats)
+{
+    sdb_db *db = keyspace->db;
+
+    (void)pthread_mutex_lock(&db->keyspace_lock);
+    const bool is_retired = keyspace->state->is_retired || keyspace_is_tombstone(keyspace);
+
+    (void)pthread_mutex_unlock(&db->keyspace_lock);
+    if (is_retired) return sdb__keyspace_gone(keyspace);
+    out_stats->compression = (sdb_compression)(keyspace->state->packing & 0xff);
+    out_stats->level = keyspace->state->packing >> 8 & 0xff;
+    out_stats->dictionaries = sdb__dict_count(db, keyspace->tree.id);
+    if (!keyspace->lsm) return SDB_OK;
+    out_stats->engine = (sdb_engine)(SDB_ENGINE_LSM + keyspace->lsm->strategy);
+    out_stats->level |= keyspace->lsm->filter_prefix << 8;
+    return SDB_OK;
+}
 
 sdb_status sdb__keyspace_brief(sdb_keyspace *keyspace, sdb_keyspace_stats *out_stats)
 {
@@ -21,13 +41,11 @@ sdb_status sdb__keyspace_brief(sdb_keyspace *keyspace, sdb_keyspace_stats *out_s
     if (db_reads_as_guest(keyspace->db))
         return GUEST_ADMIN(keyspace->db, ADMIN_KEYSPACE_STAT, .keyspace = keyspace, .a = 1,
                            .result = out_stats);
-    out_stats->compression = (sdb_compression)(keyspace->packing & 0xff);
-    out_stats->level = keyspace->packing >> 8 & 0xff;
-    out_stats->dictionaries = sdb__dict_count(keyspace->db, keyspace->tree.id);
-    if (!keyspace->lsm) return SDB_OK;
-    out_stats->engine = (sdb_engine)(SDB_ENGINE_LSM + keyspace->lsm->strategy);
-    out_stats->level |= keyspace->lsm->filter_prefix << 8;
-    return SDB_OK;
+    sdb__keyspace_hold(keyspace);
+    const sdb_status status = describe_keyspace(keyspace, out_stats);
+
+    sdb__keyspace_release(keyspace);
+    return status;
 }
 
 sdb_status sdb_keyspace_settings(sdb_keyspace *keyspace, sdb_keyspace_options *out_options)
@@ -39,7 +57,7 @@ sdb_status sdb_keyspace_settings(sdb_keyspace *keyspace, sdb_keyspace_options *o
         return FAIL(SDB_INVALID, "sdb_keyspace_settings: an argument is NULL, or has no size");
     TRY(sdb__keyspace_brief(keyspace, &brief));
     options.size = out_options->size;
-    options.ttl_ms = atomic_load(&keyspace->ttl_ms);
+    options.ttl_ms = atomic_load(&keyspace->state->ttl_ms);
     options.compression = brief.compression;
     options.level = brief.level & 0xff;
     options.engine = brief.engine;
@@ -84,5 +102,5 @@ bool sdb__keyspace_has_model(sdb_keyspace *keyspace)
 {
     for (unsigned i = 0; i < KEYSPACE_COUNTERS; i++)
         if (sdb__share_counter(keyspace, i, COUNTER_ADD, 0)) return true;
-    return atomic_load(&keyspace->attachment) != NULL;
+    return atomic_load(&keyspace->state->attachment) != NULL;
 }

@@ -13,13 +13,15 @@
 #define SDB_INDEX_KV_CORE_MAINTENANCE_H
 
 #include <sdb/cache.h>
+#include <sdb/kv.h>
 
 #include "engine/base/thread.h"
 #include "index/kv/core/kv_worker.h"
 
 /* The state that a model keeps for one keyspace. */
 struct attachment {
-    struct attachment *next;
+    struct attachment *next; /* under keyspace_lock */
+    sdb_keyspace *keyspace;
     void (*dropped)(struct attachment *attachment); /* called under the step lock */
     void (*free)(struct attachment *attachment);
     sdb_status (*schedule)(struct attachment *attachment, sdb_txn *txn); /* a step, after `txn` */
@@ -29,7 +31,8 @@ struct attachment {
 enum { MAINTENANCE_NOT_STARTED, MAINTENANCE_STARTED, MAINTENANCE_STOPPED };
 
 struct maintenance {
-    struct attachment *_Atomic attachments; /* only grows until the database is freed */
+    struct attachment *_Atomic attachments; /* changed under keyspace_lock */
+    struct attachment *retired_attachments; /* of borrowed keyspaces that have been retired */
     sdb_cache *_Atomic cache;               /* sdb__model_cache, or NULL */
     sdb_cache *_Atomic segment_cache;       /* sdb__model_segment_cache, or NULL */
     struct worker worker;
@@ -56,6 +59,15 @@ void sdb__maintenance_begin_step(struct maintenance *m);
 void sdb__maintenance_end_step(struct maintenance *m);
 /* Drops what all models have cached: now, or when the running step ends. Never waits for it. */
 void sdb__maintenance_clear(struct maintenance *m);
+
+/* Gives a keyspace its attachment. SDB_EXISTS if it has one, SDB_NOTFOUND if it is retired. */
+SDB_MUST_USE sdb_status sdb__attachment_add(struct attachment *attachment);
+/* Iterates like sdb__keyspace_hold_next, with a hold on the attachment's keyspace. */
+struct attachment *sdb__attachment_hold_next(sdb_db *db, struct attachment *previous);
+/* Drops what all models have cached. Under the step lock. */
+void sdb__attachments_clear(sdb_db *db);
+/* Takes the attachments of retired keyspaces off the list. Under keyspace_lock. */
+void sdb__attachments_unlink_retired(sdb_db *db);
 
 /* True if the calling thread is running a step. */
 static inline bool maintenance_in_step(const struct maintenance *m)

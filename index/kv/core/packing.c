@@ -15,6 +15,7 @@
 #include "engine/pager/superblock.h"
 #include "index/kv/core/database.h"
 #include "index/kv/core/dict.h"
+#include "index/kv/core/keyspace_hold.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/core/txn_state.h"
@@ -90,14 +91,14 @@ sdb_status sdb_keyspace_set_engine(sdb_keyspace *keyspace, sdb_engine engine)
         return FAIL(SDB_INVALID, "sdb_keyspace_set_engine: unknown engine %d", (int)engine);
     if (db_is_guest(keyspace->db))
         return GUEST_ADMIN(keyspace->db, ADMIN_SET_ENGINE, .keyspace = keyspace, .a = engine);
+    TRY(sdb__keyspace_alive(keyspace));
     if (!keyspace->lsm != (engine == SDB_ENGINE_BTREE))
         return FAIL(SDB_INVALID,
                     "keyspace \"%s\" is %s and cannot be converted: copy it to a keyspace created "
                     "with the other engine",
                     keyspace->name, keyspace->lsm ? "an LSM tree" : "a B+tree");
-    TRY(sdb__keyspace_alive(keyspace));
-    return keyspace->lsm ? sdb__keyspace_change(keyspace, OP_STRATEGY, engine - SDB_ENGINE_LSM)
-                         : SDB_OK;
+    return engine == SDB_ENGINE_BTREE
+               ? SDB_OK : sdb__keyspace_change(keyspace, OP_STRATEGY, engine - SDB_ENGINE_LSM);
 }
 
 /* ---- what a keyspace takes ---------------------------------------------------------------- */
@@ -150,8 +151,9 @@ sdb_status sdb_keyspace_stat(sdb_keyspace *keyspace, sdb_keyspace_stats *out_sta
     if (db_is_guest(keyspace->db))
         return GUEST_ADMIN(keyspace->db, ADMIN_KEYSPACE_STAT, .keyspace = keyspace,
                            .result = out_stats);
-    s.compression = (sdb_compression)(keyspace->packing & 0xff);
-    s.level = keyspace->packing >> 8;
+    TRY(sdb__keyspace_hold_alive(keyspace));
+    s.compression = (sdb_compression)(keyspace->state->packing & 0xff);
+    s.level = keyspace->state->packing >> 8;
     (void)sdb__keyspace_packing(keyspace->db, keyspace->tree.id, &dictionary);
     s.dictionary_bytes = dictionary ? dictionary->size : 0;
     s.dictionaries = sdb__dict_count(keyspace->db, keyspace->tree.id);
@@ -162,6 +164,7 @@ sdb_status sdb_keyspace_stat(sdb_keyspace *keyspace, sdb_keyspace_stats *out_sta
         s.put_bytes = atomic_load(&keyspace->lsm->put_bytes);
         s.held_up_ms = atomic_load(&keyspace->lsm->held_up_ns) / 1000000;
     }
+    sdb__keyspace_release(keyspace);
     taking = (struct taking){keyspace->db, &s};
     TRY(walk_pages(keyspace, &taking));
     s.page_bytes = s.pages * sdb__pager_page_size(keyspace->db->pager);

@@ -148,7 +148,7 @@ sdb_status sdb_stat(sdb_db *db, sdb_stats *out_stats)
     for (size_t i = 0; i < db->keyspace_count; i++)
         if (!atomic_load(&db->keyspaces[i]->dropped) && !keyspace_is_hidden(db->keyspaces[i])) {
             s.keyspaces += !keyspace_is_internal(db->keyspaces[i]);
-            s.expiring_keyspaces += atomic_load(&db->keyspaces[i]->expiring);
+            s.expiring_keyspaces += atomic_load(&db->keyspaces[i]->state->expiring);
         }
     (void)pthread_mutex_unlock(&db->keyspace_lock);
     sdb__mem_give(out_stats, &s, sizeof s);

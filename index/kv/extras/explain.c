@@ -15,6 +15,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
+#include "index/kv/core/keyspace_hold.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/txn/txn.h"
@@ -169,6 +170,7 @@ sdb_status sdb_keyspace_level(sdb_keyspace *keyspace, unsigned level, sdb_level 
         return GUEST_ADMIN(keyspace->db, ADMIN_LEVEL, .keyspace = keyspace, .a = level,
                            .result = out_level);
     if (!keyspace->lsm) return SDB_END;
+    TRY(sdb__keyspace_hold_alive(keyspace));
     view = sdb__lsm_enter(keyspace->lsm, NULL);
     if (level == 0) {
         l.runs = l.tables = 1;
@@ -187,6 +189,7 @@ sdb_status sdb_keyspace_level(sdb_keyspace *keyspace, unsigned level, sdb_level 
         }
     }
     sdb__lsm_leave(keyspace->lsm, view);
+    sdb__keyspace_release(keyspace);
     if (level > deepest) return SDB_END;
     sdb__mem_give(out_level, &l, sizeof l);
     return SDB_OK;

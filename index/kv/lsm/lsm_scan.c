@@ -462,7 +462,7 @@ void sdb__lsm_scan_rest(struct scan *scan)
 
 void sdb__lsm_scan_done(struct scan *scan)
 {
-    const sdb_allocator *allocator = scan->keyspace->db->allocator;
+    const sdb_allocator *allocator = scan->leaf.allocator;
 
     sdb__lsm_scan_rest(scan);
     sdb__lsm_sources_done(scan->lsm, allocator);

@@ -57,7 +57,7 @@ static sdb_status keep(struct lsm *lsm, uint64_t newest, uint64_t root)
     atomic_store(&old->frozen_at, newest);
     TRY(sdb__lsm_keep_table(db, old));
     lsm->keyspace->tree.root = root;
-    atomic_store(&lsm->keyspace->last_leaf, 0);
+    atomic_store(&lsm->keyspace->state->last_leaf, 0);
     TRY(sdb__lsm_keep_figures(lsm));
     return sdb__keyspace_keep(lsm->keyspace);
 }

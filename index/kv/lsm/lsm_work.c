@@ -11,6 +11,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/background_error.h"
+#include "index/kv/core/keyspace_hold.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/lsm/lsm.h"
 
@@ -18,26 +19,24 @@ enum { TEND_INTERVAL_MS = 1000, IDLE_PART = 16 };
 enum { DELAY_STEP_NS = 500000, DELAY_MAX_NS = 1000000000 };
 enum tender_state { TENDER_NONE, TENDER_STARTED, TENDER_UNWANTED };
 
-/* The first LSM keyspace with a number above `after`. */
-static struct lsm *next_lsm(sdb_db *db, uint32_t after)
+static bool is_lsm(const sdb_keyspace *keyspace)
 {
-    struct lsm *found = NULL;
-
-    (void)pthread_mutex_lock(&db->keyspace_lock);
-    for (size_t i = 0; i < db->keyspace_count && !found; i++)
-        if (db->keyspaces[i]->tree.id > after) found = db->keyspaces[i]->lsm;
-    (void)pthread_mutex_unlock(&db->keyspace_lock);
-    return found;
+    return keyspace->lsm != NULL;
 }
 
-/* The first keyspace other than `except` whose memtable waits to be frozen, or NULL. */
-static struct lsm *find_full(sdb_db *db, const struct lsm *except)
+static bool has_full_memtable(const sdb_keyspace *keyspace)
 {
-    struct lsm *lsm = next_lsm(db, 0);
+    return keyspace->lsm && !atomic_load(&keyspace->dropped) && sdb__lsm_is_full(keyspace->lsm);
+}
 
-    while (lsm && (lsm == except || atomic_load(&lsm->keyspace->dropped) || !sdb__lsm_is_full(lsm)))
-        lsm = next_lsm(db, lsm->keyspace->tree.id);
-    return lsm;
+/* Whether the memtable of a keyspace other than `except` waits to be frozen. */
+static bool is_another_full(sdb_db *db, const struct lsm *except)
+{
+    sdb_keyspace *full = sdb__keyspace_hold_next(db, NULL, has_full_memtable);
+
+    if (full && full->lsm == except) full = sdb__keyspace_hold_next(db, full, has_full_memtable);
+    sdb__keyspace_release(full);
+    return full != NULL;
 }
 
 /*
@@ -98,7 +97,7 @@ static sdb_status work_off(struct lsm *lsm, uint64_t since_ns, bool *out_has_mor
         if (status == SDB_OK && !db->is_memory && !atomic_load(&db->wal))
             status = sdb__db_checkpoint(db, false);
     } while (status == SDB_OK &&
-             !(out_has_more && find_full(db, lsm) && !MUTANT(one_keyspace_starves_others)));
+             !(out_has_more && is_another_full(db, lsm) && !MUTANT(one_keyspace_starves_others)));
     if (status == SDB_OK && out_has_more) *out_has_more = true;
     lsm->is_idle = false;
     return status == SDB_END || status == LSM_STOPPED ? SDB_OK : status;
@@ -111,11 +110,14 @@ static sdb_status work_off_all(sdb_db *db, bool is_quiet)
 
     for (bool has_more = true; has_more; is_quiet = false) {
         has_more = false;
-        for (struct lsm *lsm = next_lsm(db, 0); lsm; lsm = next_lsm(db, lsm->keyspace->tree.id)) {
-            const sdb_status status = work_off(lsm, is_quiet ? 0 : sdb__clock_now_ns(), &has_more);
+        for (sdb_keyspace *k = NULL; (k = sdb__keyspace_hold_next(db, k, is_lsm)) != NULL;) {
+            const sdb_status status =
+                work_off(k->lsm, is_quiet ? 0 : sdb__clock_now_ns(), &has_more);
 
-            if (status != SDB_CORRUPT) TRY(status);
-            else result = status;
+            if (status != SDB_OK) result = status;
+            if (status == SDB_OK || status == SDB_CORRUPT) continue;
+            sdb__keyspace_release(k);
+            return status;
         }
     }
     return result;
@@ -135,22 +137,23 @@ sdb_status sdb__lsm_work(sdb_db *db)
 bool sdb__lsm_is_stale(sdb_db *db)
 {
     uint64_t now_ms = sdb__snapshot_floor_ms(db);
-    struct lsm *lsm = next_lsm(db, 0);
+    sdb_keyspace *k = NULL;
 
-    while (lsm && (atomic_load(&lsm->keyspace->dropped) || atomic_load(&lsm->stale_ms) > now_ms))
-        lsm = next_lsm(db, lsm->keyspace->tree.id);
-    return lsm != NULL;
+    do k = sdb__keyspace_hold_next(db, k, is_lsm);
+    while (k && (atomic_load(&k->dropped) || atomic_load(&k->lsm->stale_ms) > now_ms));
+    sdb__keyspace_release(k);
+    return k != NULL;
 }
 
 sdb_status sdb__lsm_freeze_full(sdb_db *db)
 {
     sdb_status status = SDB_OK;
+    sdb_keyspace *k = NULL;
 
     if (!atomic_load_explicit(&db->lsm_due, memory_order_relaxed)) return SDB_OK;
-    for (struct lsm *lsm = next_lsm(db, 0); lsm && status == SDB_OK;
-         lsm = next_lsm(db, lsm->keyspace->tree.id))
-        if (!atomic_load(&lsm->keyspace->dropped) && sdb__lsm_is_full(lsm))
-            status = sdb__lsm_freeze(lsm, db->last_commit, NULL);
+    while (status == SDB_OK && (k = sdb__keyspace_hold_next(db, k, has_full_memtable)) != NULL)
+        status = sdb__lsm_freeze(k->lsm, db->last_commit, NULL);
+    sdb__keyspace_release(k);
     return status;
 }
 
@@ -167,14 +170,19 @@ sdb_status sdb_compact(sdb_keyspace *keyspace, unsigned flags, sdb_progress_fn p
     if (db->readonly) return FAIL(SDB_READONLY, "%s is open read-only", db->path);
     if (db_is_guest(db)) return GUEST_ADMIN(db, ADMIN_COMPACT, .keyspace = keyspace, .a = flags);
     if (db_is_deferred(db)) TRY(sdb__recover_store(db));
-    if (!MUTANT(dropped_keyspace_is_frozen)) TRY(sdb__keyspace_alive(keyspace));
-    if (!keyspace->lsm) return SDB_OK;
+    if (MUTANT(dropped_keyspace_is_frozen)) sdb__keyspace_hold(keyspace);
+    else TRY(sdb__keyspace_hold_alive(keyspace));
+    if (!keyspace->lsm) {
+        sdb__keyspace_release(keyspace);
+        return SDB_OK;
+    }
     atomic_fetch_add(&keyspace->lsm->awaited, is_due);
     (void)pthread_mutex_lock(&db->merge_lock);
     status = is_due ? work_off(keyspace->lsm, 0, NULL)
                     : sdb__lsm_merge_all(keyspace->lsm, progress, context);
     atomic_fetch_sub(&keyspace->lsm->awaited, is_due);
     (void)pthread_mutex_unlock(&db->merge_lock);
+    sdb__keyspace_release(keyspace);
     return status < 0 && sdb__share_is_deposed(db) ? sdb__share_fail_deposed(db) : status;
 }
 
@@ -232,7 +240,7 @@ void sdb__lsm_tend(sdb_db *db)
 void sdb__lsm_slow_down(sdb_db *db)
 {
     uint64_t debt = atomic_load_explicit(&db->lsm_debt_ns, memory_order_relaxed), start, now;
-    struct lsm *full;
+    sdb_keyspace *full;
 
     if (debt < DELAY_STEP_NS) return;
     debt = atomic_exchange(&db->lsm_debt_ns, 0);
@@ -240,12 +248,13 @@ void sdb__lsm_slow_down(sdb_db *db)
     if (debt > DELAY_MAX_NS) debt = DELAY_MAX_NS;
     now = start = sdb__clock_now_ns();
     while (now - start < debt && atomic_load(&db->tender.woken) &&
-           (full = find_full(db, NULL)) != NULL) {
+           (full = sdb__keyspace_hold_next(db, NULL, has_full_memtable)) != NULL) {
         const uint64_t before = now;
 
         sdb__clock_sleep_ns(DELAY_STEP_NS);
         now = sdb__clock_now_ns();
-        atomic_fetch_add_explicit(&full->held_up_ns, now - before, memory_order_relaxed);
+        atomic_fetch_add_explicit(&full->lsm->held_up_ns, now - before, memory_order_relaxed);
+        sdb__keyspace_release(full);
     }
     if (now != start) atomic_fetch_add(&db->merge_waits, 1);
 }

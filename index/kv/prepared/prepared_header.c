@@ -6,6 +6,7 @@
  * neighbouring ranges. The header names keyspaces, because their ids differ between members.
  */
 #include "engine/base/status.h"
+#include "index/kv/core/keyspace_hold.h"
 #include "index/kv/prepared/prepared_txn.h"
 #include "index/kv/replication/replication_stage.h"
 #include "index/kv/share/share_wire.h"
@@ -128,7 +129,7 @@ static sdb_status derive_locks(struct prepared_txn *p, const sdb_txn *txn)
 {
     const struct bytes none = {NULL, 0};
 
-    for (const sdb_keyspace *claimed = txn->claims; claimed; claimed = claimed->claim.next) {
+    for (const sdb_keyspace *claimed = txn->claims; claimed; claimed = claimed->state->claim.next) {
         struct prepared_keyspace *k = use_label(p, claimed->tree.id);
 
         if (!k) return SDB_NOMEM;
@@ -155,13 +156,14 @@ static void put_keyspace(struct wire_out *out, sdb_db *db, struct prepared_keysp
 {
     (void)pthread_mutex_lock(&db->keyspace_lock);
     k->keyspace = sdb__keyspace_by_id(db, k->label);
+    sdb__keyspace_borrow(k->keyspace);
     (void)pthread_mutex_unlock(&db->keyspace_lock);
     sdb__wire_put(out, k->label);
     sdb__wire_put_bytes(out, bytes_of_text(k->keyspace->name));
     sdb__wire_put(out, k->is_claimed);
     sdb__wire_put(out, (uint64_t)k->last_rowid);
     for (unsigned i = 0; i < KEYSPACE_COUNTERS; i++)
-        sdb__wire_put(out, atomic_load(&k->keyspace->counters[i]));
+        sdb__wire_put(out, atomic_load(&k->keyspace->state->counters[i]));
 }
 
 static void put_locks(struct wire_out *out, const struct read_set *locks)
@@ -216,6 +218,7 @@ static sdb_status get_keyspaces(struct wire_in *in, sdb_db *db, struct prepared_
 
         if (!k) return SDB_NOMEM;
         k->keyspace = sdb__stage_find(db, sdb__wire_get_bytes(in, SDB_KEYSPACE_NAME_MAX));
+        if (k->keyspace) sdb__keyspace_borrow(k->keyspace);
         in->is_bad |= k->keyspace && keyspace_is_internal(k->keyspace);
         k->is_claimed = sdb__wire_get(in, 1);
         k->last_rowid = (int64_t)sdb__wire_get(in, INT64_MAX - 1);

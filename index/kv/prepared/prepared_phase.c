@@ -226,7 +226,7 @@ static sdb_status schedule_maintenance(sdb_txn *txn, const struct prepared_txn *
 {
     for (size_t i = 0; i < p->keyspace_count; i++) {
         sdb_keyspace *keyspace = p->keyspaces[i].keyspace;
-        struct attachment *attachment = keyspace ? atomic_load(&keyspace->attachment) : NULL;
+        struct attachment *attachment = keyspace ? atomic_load(&keyspace->state->attachment) : NULL;
 
         if (attachment) TRY(attachment->schedule(attachment, txn));
     }

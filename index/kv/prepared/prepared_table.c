@@ -24,8 +24,8 @@ static void reserve_ids(sdb_db *db, const struct prepared_txn *p)
         const struct prepared_keyspace *k = &p->keyspaces[i];
 
         if (!k->keyspace) continue;
-        if (atomic_load(&k->keyspace->number) < k->last_rowid)
-            atomic_store(&k->keyspace->number, k->last_rowid);
+        if (atomic_load(&k->keyspace->state->number) < k->last_rowid)
+            atomic_store(&k->keyspace->state->number, k->last_rowid);
         for (unsigned j = 0; j < KEYSPACE_COUNTERS; j++)
             (void)sdb__share_counter(k->keyspace, j, COUNTER_RAISE, k->counters[j]);
     }
@@ -54,7 +54,7 @@ void sdb__prepared_remove(sdb_db *db, struct prepared_txn *p)
         sdb_keyspace *keyspace = p->keyspaces[i].keyspace;
 
         if (keyspace && p->keyspaces[i].is_claimed && !MUTANT(prepared_claim_forgotten))
-            keyspace->claim.ended = db->last_commit;
+            keyspace->state->claim.ended = db->last_commit;
     }
     if (p->has_fence) db->prepared.fence_ended = db->last_commit;
     db->prepared.is_active = db->prepared.first || db->prepared.is_stale;

@@ -17,6 +17,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "engine/pager/fetch.h"
+#include "index/kv/core/keyspace_hold.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/read/read.h"
@@ -174,7 +175,9 @@ static void go_on(struct sdb_get_queue *q, struct get *get)
             if (asked == ASKED_FAILED) break; /* the page may have gone meanwhile: ask anew */
         }
         if (get->keyspace->lsm) {
+            if (sdb__keyspace_hold_alive(get->keyspace) != SDB_OK) break;
             get->missing = sdb__lsm_missing(get->keyspace->lsm, key);
+            sdb__keyspace_release(get->keyspace);
             if (get->missing == PAGE_NONE) break;
             continue;
         }

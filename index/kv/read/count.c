@@ -13,6 +13,7 @@
 #include "engine/base/status.h"
 #include "index/btree/btree_size.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/keyspace_hold.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/core/range.h"
 #include "index/kv/core/sharing.h"
@@ -55,8 +56,10 @@ static sdb_status sample_trees(sdb_keyspace *keyspace, const sdb_range *range, u
     upper = view(&bounds.upper);
     e.lower = view(&bounds.lower);
     e.upper = bounds.has_upper ? &upper : NULL;
-    if (status == SDB_OK && !atomic_load_explicit(&keyspace->dropped, memory_order_acquire))
+    if (status == SDB_OK && sdb__keyspace_hold_alive(keyspace) == SDB_OK) {
         status = sdb__keyspace_each_tree(keyspace, add_tree, &e);
+        sdb__keyspace_release(keyspace);
+    }
     sdb__bounds_done(&bounds, keyspace->db->allocator);
     TRY(sdb__keyspace_alive(keyspace)); /* perhaps it was dropped meanwhile */
     if (status == SDB_OK) *out_count = e.count;

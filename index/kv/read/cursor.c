@@ -18,6 +18,7 @@
 
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/keyspace_hold.h"
 #include "index/kv/core/merge.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/read/scan_step.h"
@@ -27,7 +28,7 @@ enum { GAP_STEPS_MIN = 8 }; /* dead entries and jumps that make a run worth reco
 
 static const sdb_allocator *allocator_of(const sdb_cursor *c)
 {
-    return c->keyspace->db->allocator;
+    return c->scan.leaf.allocator; /* a spare cursor's keyspace may have been retired */
 }
 
 static sdb_status set_buffer(const sdb_cursor *c, struct buffer *buffer, struct bytes from)
@@ -132,6 +133,7 @@ void sdb_cursor_close(sdb_cursor *c)
         c->txn->cursors = c->after;
     sdb__scan_rest(&c->scan);
     read_value_release(allocator_of(c), &c->value, SPARE_VALUE_MOST);
+    if (orphaned_in) sdb__keyspace_release(c->keyspace);
     if (c->txn && !c->txn->spare)
         c->txn->spare = c;
     else
@@ -149,6 +151,7 @@ void sdb__cursors_orphan(sdb_txn *txn)
     for (sdb_cursor *c = txn->cursors; c; c = c->after) {
         sdb__scan_rest(&c->scan);
         c->txn = NULL;
+        sdb__keyspace_hold(c->keyspace);
         db_enter(txn->db); /* which is not closed before it is */
     }
     txn->cursors = NULL;

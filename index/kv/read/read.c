@@ -17,6 +17,7 @@
 #include "engine/base/thread.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/catalog_change.h"
+#include "index/kv/core/keyspace_hold.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/core/merge.h"
 #include "index/kv/core/range.h"
@@ -537,7 +538,7 @@ static sdb_status copy_lsm(struct copying *c)
     const sdb_keyspace *keyspace = c->keyspace;
     struct lsm *lsm = keyspace->lsm;
     const struct snapshot now = {.commit = c->visible,
-                                 .now_ms = atomic_load(&keyspace->expiring)
+                                 .now_ms = atomic_load(&keyspace->state->expiring)
                                                ? sdb__db_now_ms(keyspace->db) : 0};
     struct reading r = {.db = keyspace->db, .keyspace = keyspace->tree.id, .key = c->key,
                         .snapshot = &now, .now_ms = now.now_ms, .copy = c};
@@ -579,7 +580,11 @@ static inline sdb_status get_copy(sdb_keyspace *keyspace, sdb_slice key, void *b
         return copy_over_key(keyspace, key, buffer, capacity, out_size);
     sdb__copy_begin(&c, keyspace, bytes_of(key), buffer, capacity);
     if (keyspace->lsm) {
-        status = copy_lsm(&c);
+        status = sdb__keyspace_hold_alive(keyspace);
+        if (status == SDB_OK) {
+            status = copy_lsm(&c);
+            sdb__keyspace_release(keyspace);
+        }
     } else if (!atomic_load_explicit(&keyspace->dropped, memory_order_acquire)) {
         status = sdb__btree_get(&keyspace->tree, bytes_of(key), sdb__copy_value, &c);
     }

@@ -100,7 +100,7 @@ void sdb__scan_rest(struct scan *scan)
 
 void sdb__scan_done(struct scan *scan)
 {
-    const sdb_allocator *allocator = scan->keyspace->db->allocator;
+    const sdb_allocator *allocator = scan->leaf.allocator; /* the keyspace may have been retired */
 
     if (scan->lsm) sdb__lsm_scan_done(scan);
     if (scan->remote) sdb__guest_scan_done(scan);

@@ -23,6 +23,7 @@
 #include "engine/base/status.h"
 #include "engine/io/cipher.h"
 #include "engine/platform/tunable.h"
+#include "index/kv/core/keyspace_retire.h"
 #include "index/kv/writeset/body.h"
 #include "index/kv/core/database.h"
 #include "index/kv/core/range_lock.h"
@@ -171,34 +172,11 @@ void sdb_changes_close(sdb_changes *c)
 
 /* ---- reading ------------------------------------------------------------------------------ */
 
-/* The name of a keyspace, as far as this handle knows it. */
-static const char *name_of(sdb_db *db, uint32_t id)
-{
-    const char *name = "";
-
-    (void)pthread_mutex_lock(&db->keyspace_lock);
-    for (size_t low = 0, high = db->keyspace_count; low < high;) {
-        size_t middle = (low + high) / 2;
-        const sdb_keyspace *keyspace = db->keyspaces[middle];
-
-        if (keyspace->tree.id == id) {
-            name = keyspace->name;
-            break;
-        }
-        if (keyspace->tree.id < id)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    (void)pthread_mutex_unlock(&db->keyspace_lock);
-    return name;
-}
-
 /* What is told of an operation: of a put that has expired meanwhile, that there is nothing. */
 static sdb_change change_of(sdb_db *db, const struct kv_op *op, uint64_t now_ms)
 {
     sdb_change change = {.kind = (sdb_change_kind)op->code, .keyspace = op->keyspace,
-                         .keyspace_name = name_of(db, op->keyspace),
+                         .keyspace_name = sdb__keyspace_name_by_id(db, op->keyspace),
                          .key = {op->key.data, op->key.size}};
 
     if (op->code == OP_LOAD) return change;

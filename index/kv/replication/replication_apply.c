@@ -40,7 +40,7 @@ static bool notice_prepared(sdb_db *db)
 {
     const sdb_keyspace *records = atomic_load(&db->prepared.keyspace);
 
-    if (!records || records->last_user_commit != db->last_commit ||
+    if (!records || records->state->last_user_commit != db->last_commit ||
         MUTANT(follower_misses_prepare))
         return false;
     prepared_invalidate(db);

@@ -174,8 +174,8 @@ static sdb_status name_keyspace(struct entry_writer *w, sdb_keyspace *keyspace)
     const struct kv_op op = {.code = OP_NAME, .key = {(const uint8_t *)name, strlen(name)},
                              .value = {&large, keyspace_is_hidden(keyspace)}};
 
-    keyspace->encoding = w->encoding;
-    keyspace->encoding_slot = w->slots++;
+    keyspace->state->encoding = w->encoding;
+    keyspace->state->encoding_slot = w->slots++;
     return put_op(w, &op, 0);
 }
 
@@ -193,8 +193,8 @@ static sdb_status write_op(void *context, const struct kv_op *op)
     }
     if (op->keyspace == w->made_id) return put_op(w, op, 0);
     keyspace = sdb__keyspace_by_id(w->db, op->keyspace);
-    if (keyspace->encoding != w->encoding) TRY(name_keyspace(w, keyspace));
-    return put_op(w, op, keyspace->encoding_slot);
+    if (keyspace->state->encoding != w->encoding) TRY(name_keyspace(w, keyspace));
+    return put_op(w, op, keyspace->state->encoding_slot);
 }
 
 static sdb_status write_unless_merge(void *context, const struct kv_op *op)

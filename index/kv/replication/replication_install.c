@@ -6,6 +6,7 @@
  * Atomicity, open readers, keyspace handles, guests and change streams then need nothing special.
  * A keyspace is dropped and created again only if its tag or its options differ.
  */
+#include "index/kv/core/keyspace_hold.h"
 #include "index/kv/replication/replication_state.h"
 
 #include "engine/base/bytes.h"
@@ -73,7 +74,7 @@ static void close_side(struct side *side)
 static sdb_status read_side(struct side *side, struct kv_op *out)
 {
     *out = (struct kv_op){.code = OP_PUT, .key = {side->scan.key.data, side->scan.key.size}};
-    if (atomic_load(&side->keyspace->expiring))
+    if (atomic_load(&side->keyspace->state->expiring))
         TRY(sdb__read_entry(side->keyspace, out->key, side->scan.snapshot, 0, NULL, &out->time));
     return sdb__scan_value(&side->scan, &side->large, &out->value);
 }
@@ -142,8 +143,8 @@ static uint32_t options_of(const sdb_keyspace *keyspace, bool with_strategy)
 {
     const struct lsm *lsm = keyspace->lsm;
 
-    if (!lsm) return keyspace->packing;
-    return keyspace->packing | lsm->filter_prefix << PACKING_PREFIX |
+    if (!lsm) return keyspace->state->packing;
+    return keyspace->state->packing | lsm->filter_prefix << PACKING_PREFIX |
            ((uint32_t)SDB_ENGINE_LSM + (with_strategy ? lsm->strategy : 0)) << PACKING_ENGINE;
 }
 
@@ -179,8 +180,8 @@ static sdb_status copy_keyspace(struct install *in, sdb_keyspace *source)
             : sdb__stage_make(in->stage, name, (struct bytes){options, sizeof options}, tag));
     if (own && own->lsm && source->lsm && own->lsm->strategy != source->lsm->strategy)
         TRY(set(in->stage, OP_STRATEGY, source->lsm->strategy));
-    if (atomic_load(&source->ttl_ms) != (own ? atomic_load(&own->ttl_ms) : 0))
-        TRY(set(in->stage, OP_TTL, atomic_load(&source->ttl_ms)));
+    if (atomic_load(&source->state->ttl_ms) != (own ? atomic_load(&own->state->ttl_ms) : 0))
+        TRY(set(in->stage, OP_TTL, atomic_load(&source->state->ttl_ms)));
     return copy_entries(in, source, own);
 }
 
@@ -189,19 +190,18 @@ static sdb_status copy_keyspaces(struct install *in)
 {
     sdb_db *db = in->r->db;
     const sdb_keyspace *state = atomic_load(&in->source->replication_keyspace);
-    sdb_keyspace *prepared = atomic_load(&db->prepared.keyspace);
+    sdb_keyspace *prepared = atomic_load(&db->prepared.keyspace), *own = NULL;
+    sdb_status status = SDB_OK;
 
     if (prepared && !atomic_load(&in->source->prepared.keyspace)) {
         TRY(sdb__stage_use(in->stage, name_of(prepared), false));
         TRY(copy_entries(in, NULL, prepared));
     }
-    for (size_t i = 0; i < db->keyspace_count; i++) {
-        const sdb_keyspace *own = db->keyspaces[i];
-
-        if (is_content(own) && !keyspace_is_internal(own) &&
-            !sdb__stage_find(in->source, name_of(own)))
-            TRY(drop(in->stage, own));
-    }
+    while (status == SDB_OK && (own = sdb__keyspace_hold_next(db, own, is_content)) != NULL)
+        if (!keyspace_is_internal(own) && !sdb__stage_find(in->source, name_of(own)))
+            status = drop(in->stage, own);
+    sdb__keyspace_release(own);
+    TRY(status);
     for (size_t i = 0; i < in->source->keyspace_count; i++)
         if (is_content(in->source->keyspaces[i]))
             TRY(copy_keyspace(in, in->source->keyspaces[i]));

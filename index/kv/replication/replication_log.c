@@ -6,6 +6,7 @@
  * tag. An id without a keyspace is that of the source's own REPLICATION_NAME, which is skipped: its
  * id is the tag of that name.
  */
+#include "index/kv/core/keyspace_hold.h"
 #include "index/kv/replication/replication_state.h"
 
 #include <inttypes.h>
@@ -45,21 +46,27 @@ static sdb_status add(sdb_replication *r, struct log_keyspace entry)
     return SDB_OK;
 }
 
-/* Only applied commits change the table of keyspaces, so it needs no lock here. */
+static bool is_named_and_alive(const sdb_keyspace *keyspace)
+{
+    return keyspace->name[0] && !atomic_load(&keyspace->dropped);
+}
+
+/* The handles need no holds: only an applied commit drops one, and they are then loaded again. */
 static sdb_status load_keyspaces(sdb_replication *r)
 {
-    const sdb_db *db = r->db;
+    sdb_keyspace *k = NULL;
+    sdb_status status = SDB_OK;
 
     r->log_keyspace_count = 0;
-    for (size_t i = 0; i < db->keyspace_count; i++) {
-        sdb_keyspace *keyspace = db->keyspaces[i];
+    while (status == SDB_OK && (k = sdb__keyspace_hold_next(r->db, k, is_named_and_alive))) {
         uint64_t tag;
 
-        if (!keyspace->name[0] || atomic_load(&keyspace->dropped)) continue;
-        TRY(sdb__tag_read(r->db, name_of(keyspace), &tag));
-        if (tag && tag < LSM_LARGE)
-            TRY(add(r, (struct log_keyspace){.source_id = (uint32_t)tag, .keyspace = keyspace}));
+        status = sdb__tag_read(r->db, name_of(k), &tag);
+        if (status == SDB_OK && tag && tag < LSM_LARGE)
+            status = add(r, (struct log_keyspace){.source_id = (uint32_t)tag, .keyspace = k});
     }
+    sdb__keyspace_release(k);
+    TRY(status);
     r->has_log_keyspaces = true;
     return SDB_OK;
 }

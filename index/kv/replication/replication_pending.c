@@ -215,7 +215,7 @@ static sdb_status validate_op(void *context, const struct kv_op *op)
         return SDB_OK;
     if (op->code == OP_DELRANGE)
         p = (struct probe){op->keyspace, op->key, op_upper(op), false,
-                           keyspace->claim.by == v->snapshot};
+                           keyspace->state->claim.by == v->snapshot};
     return hits(v->r, &p) && !MUTANT(pending_write_not_validated) ? conflict(db) : SDB_OK;
 }
 

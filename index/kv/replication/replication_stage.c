@@ -122,7 +122,11 @@ static sdb_keyspace *find_undropped(const struct stage *s, struct bytes name)
 
 static sdb_status reserve_target(struct stage *s)
 {
-    if (s->target_count > 2 * s->db->keyspace_count + s->catalog.count)
+    (void)pthread_mutex_lock(&s->db->keyspace_lock);
+    const size_t keyspaces = s->db->keyspace_count;
+
+    (void)pthread_mutex_unlock(&s->db->keyspace_lock);
+    if (s->target_count > 2 * keyspaces + s->catalog.count)
         return malformed("it names more keyspaces than there are");
     return sdb__mem_reserve(s->db->allocator, &s->targets, &s->target_capacity,
                             s->target_count + 1, sizeof *s->targets);

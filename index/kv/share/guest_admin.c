@@ -6,6 +6,7 @@
  * there are some. Its keyspace handles have an id, a name and a time to live, and no tree.
  */
 #include "engine/base/status.h"
+#include "index/kv/core/keyspace_retire.h"
 #include "index/kv/core/unlock.h"
 #include "index/kv/recovery/backup.h"
 #include "index/kv/share/share_guest.h"
@@ -19,6 +20,7 @@ static void mark_dropped(sdb_keyspace *keyspace, uint64_t commit)
 
     if (atomic_load(&keyspace->dropped)) return;
     atomic_store(&keyspace->dropped, commit);
+    if (commit && !keyspace->tree.pager) sdb__keyspace_note_empty(keyspace);
     if (commit > db->last_drop) db->last_drop = commit;
     if (sdb_trie_get(db->names, name) == keyspace) (void)sdb_trie_del(db->names, name);
 }
@@ -31,13 +33,10 @@ static sdb_status add_keyspace(sdb_db *db, uint32_t id, struct bytes name, bool 
 
     TRY(sdb__mem_reserve(db->allocator, &db->keyspaces, &db->keyspace_capacity, at + 1,
                          sizeof(sdb_keyspace *)));
-    keyspace = sdb__mem_zalloc(db->allocator, 1, sizeof *keyspace + name.size + 1);
+    keyspace = sdb__keyspace_new(db, id, name, name.size, 0);
     if (!keyspace) return SDB_NOMEM;
-    keyspace->db = db;
-    keyspace->tree.id = id;
-    memcpy(keyspace->name, name.data, name.size);
     if (is_named && sdb_trie_put(db->names, slice_of(name), keyspace, NULL) != SDB_OK) {
-        sdb__mem_free(db->allocator, keyspace);
+        sdb__keyspace_free(keyspace, 0);
         return SDB_NOMEM;
     }
     for (; at > 0 && db->keyspaces[at - 1]->tree.id > id; at--)
@@ -49,13 +48,14 @@ static sdb_status add_keyspace(sdb_db *db, uint32_t id, struct bytes name, bool 
 }
 
 /* Under keyspace_lock. A handle's `version` tells which reply listed it last. */
-static sdb_status take_catalog(sdb_db *db, struct wire_in *in)
+static sdb_status take_catalog(sdb_db *db, struct wire_in *in, bool *out_is_full)
 {
     const uint64_t version = sdb__wire_get(in, UINT64_MAX);
     const bool is_full = sdb__wire_get(in, 1);
     const uint64_t floor = sdb__wire_get(in, UINT64_MAX);
     const uint64_t listing = atomic_fetch_add(&db->catalog_version, 1) + 1;
 
+    *out_is_full = is_full;
     while (wire_has_more(in)) {
         const uint32_t id = (uint32_t)sdb__wire_get(in, INT32_MAX);
         const uint64_t dropped = sdb__wire_get(in, UINT64_MAX);
@@ -66,8 +66,9 @@ static sdb_status take_catalog(sdb_db *db, struct wire_in *in)
         if (in->is_bad || id == CATALOG_TREE || sdb__keyspace_judge_name(name))
             return sdb__wire_fail();
         if (!keyspace) TRY(add_keyspace(db, id, name, !dropped, &keyspace));
-        keyspace->version = listing;
-        atomic_store(&keyspace->ttl_ms, ttl_ms);
+        if (keyspace->state->is_retired || keyspace_is_tombstone(keyspace)) continue;
+        keyspace->state->version = listing;
+        atomic_store(&keyspace->state->ttl_ms, ttl_ms);
         if (dropped) mark_dropped(keyspace, dropped);
     }
     TRY(sdb__wire_finish(in));
@@ -76,13 +77,14 @@ static sdb_status take_catalog(sdb_db *db, struct wire_in *in)
      * owner is older than that. A later number would make such a snapshot find it by its name.
      */
     for (size_t i = 0; is_full && i < db->keyspace_count; i++)
-        if (db->keyspaces[i]->version != listing) mark_dropped(db->keyspaces[i], floor);
+        if (db->keyspaces[i]->state->version != listing) mark_dropped(db->keyspaces[i], floor);
     atomic_store(&db->guest->catalog_version, version);
     return SDB_OK;
 }
 
 static sdb_status read_catalog(sdb_db *db)
 {
+    bool is_full = false;
     struct call call;
     sdb_status status;
 
@@ -91,10 +93,14 @@ static sdb_status read_catalog(sdb_db *db)
     status = sdb__call_run(&call);
     if (status == SDB_OK) {
         (void)pthread_mutex_lock(&db->keyspace_lock);
-        status = take_catalog(db, &call.in);
+        status = take_catalog(db, &call.in, &is_full);
         (void)pthread_mutex_unlock(&db->keyspace_lock);
     }
-    return sdb__call_end(&call, status);
+    status = sdb__call_end(&call, status);
+    /* A full list has brought the names that the owner still keeps. */
+    if (is_full) sdb__keyspaces_forget_names(db, GUEST_NAME_LSN);
+    sdb__keyspaces_retire(db, false);
+    return status;
 }
 
 sdb_status sdb__guest_catch_up(sdb_db *db, uint64_t catalog_version)

@@ -60,10 +60,10 @@ sdb_status sdb__guest_adopt_claims(sdb_txn *txn)
         if (!claim) return SDB_NOMEM;
         (void)pthread_mutex_lock(&guest->mutex);
         *claim = (struct guest_claim){guest->claims, txn, keyspace->tree.id,
-                                      keyspace->claim.savepoint};
+                                      keyspace->state->claim.savepoint};
         guest->claims = claim;
         (void)pthread_mutex_unlock(&guest->mutex);
-        txn->claims = keyspace->claim.next; /* the old engine makes no more commits */
+        txn->claims = keyspace->state->claim.next; /* the old engine makes no more commits */
     }
     return SDB_OK;
 }

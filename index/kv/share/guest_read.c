@@ -246,7 +246,7 @@ sdb_status sdb__guest_value(struct scan *scan, struct buffer *large, struct byte
 
 void sdb__guest_scan_done(struct scan *scan)
 {
-    const sdb_allocator *allocator = scan->keyspace->db->allocator;
+    const sdb_allocator *allocator = scan->leaf.allocator;
 
     sdb__buffer_done(allocator, &scan->remote->batch);
     sdb__buffer_done(allocator, &scan->remote->spare);

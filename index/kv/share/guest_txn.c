@@ -61,7 +61,7 @@ static void reset_models(sdb_db *db, uint64_t epoch)
     if (atomic_load(&db->guest->models_epoch) >= epoch) return;
     if (locks) sdb__maintenance_lock(m);
     if (atomic_load(&db->guest->models_epoch) < epoch) {
-        for (struct attachment *a = atomic_load(&m->attachments); a; a = a->next) a->dropped(a);
+        sdb__attachments_clear(db);
         atomic_store(&db->guest->models_epoch, epoch);
     }
     if (locks) sdb__maintenance_unlock(m);

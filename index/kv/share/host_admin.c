@@ -48,8 +48,10 @@ static sdb_status make_keyspace(sdb_db *db, const struct admin *call)
     sdb_keyspace *keyspace;
 
     if (call->a > UINT32_MAX || !sdb__packing_is_known((uint32_t)call->a)) return sdb__wire_fail();
-    return sdb__keyspace_create(db, call->name, (uint32_t)call->a, call->b, call->durability,
-                                &keyspace);
+    TRY(sdb__keyspace_create_held(db, call->name, (uint32_t)call->a, call->b, call->durability,
+                                  &keyspace));
+    sdb__keyspace_release(keyspace);
+    return SDB_OK;
 }
 
 static sdb_status run_on_database(struct request *r, const struct admin *call,

@@ -44,7 +44,7 @@ static void note_claims(const struct write_set *w)
 {
     const sdb_txn *txn = (const sdb_txn *)((const char *)w - offsetof(sdb_txn, writes));
 
-    for (const sdb_keyspace *claimed = txn->claims; claimed; claimed = claimed->claim.next)
+    for (const sdb_keyspace *claimed = txn->claims; claimed; claimed = claimed->state->claim.next)
         note_claim(claimed);
 }
 
@@ -57,11 +57,11 @@ static void note_step(sdb_db *db, struct board *board, const struct write_set *w
     if (w->spill || !w->first ||
         !sdb__op_read(w->first->data, w->first->data + w->first->used, &op) ||
         !(keyspace = sdb__keyspace_by_id(db, op.keyspace)) ||
-        !(keyspace->attachment || keyspace->has_steps))
+        !(keyspace->state->attachment || keyspace->state->has_steps))
         return;
     board->has_steps = true;
     (void)raise_counter(&board_keyspace(board, op.keyspace)->user_commit,
-                        keyspace->last_user_commit);
+                        keyspace->state->last_user_commit);
     board_keyspace(board, op.keyspace)->step_id = op.keyspace;
 }
 
@@ -142,7 +142,7 @@ static void inherit_counters(sdb_db *db, const struct board *board)
         sdb_keyspace *keyspace = sdb__keyspace_by_id(db, (uint32_t)board->models[i].keyspace);
 
         for (unsigned k = 0; keyspace && k < KEYSPACE_COUNTERS; k++)
-            keyspace->counters[k] = board->models[i].counters[k];
+            keyspace->state->counters[k] = board->models[i].counters[k];
     }
 }
 
@@ -152,12 +152,13 @@ static void inherit_keyspace(struct board *board, sdb_keyspace *keyspace)
     const struct board_keyspace *shared = board_keyspace(board, id);
     const uint64_t claimed = shared->claim_commit;
 
-    keyspace->has_steps = shared->step_id == id;
-    keyspace->last_user_commit =
-        keyspace->has_steps ? shared->user_commit : keyspace->db->last_commit;
-    if (shared->rowid_id == id) keyspace->number = shared->rowid;
+    keyspace->state->has_steps = shared->step_id == id;
+    keyspace->state->last_user_commit =
+        keyspace->state->has_steps ? shared->user_commit : keyspace->db->last_commit;
+    if (shared->rowid_id == id) keyspace->state->number = shared->rowid;
     if (!MUTANT(ended_claim_forgotten))
-        keyspace->claim.ended = claimed > board->last_exclusive ? claimed : board->last_exclusive;
+        keyspace->state->claim.ended =
+            claimed > board->last_exclusive ? claimed : board->last_exclusive;
 }
 
 void sdb__share_recovered(sdb_db *db)

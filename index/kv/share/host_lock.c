@@ -125,7 +125,7 @@ static _Atomic uint64_t *board_counter(const sdb_keyspace *keyspace, unsigned wh
 uint64_t sdb__keyspace_counter(sdb_keyspace *keyspace, unsigned which, enum counter_op op,
                                uint64_t a, uint64_t b)
 {
-    _Atomic uint64_t *own = &keyspace->counters[which], *counter;
+    _Atomic uint64_t *own = &keyspace->state->counters[which], *counter;
     uint64_t before = a;
 
     /* A follower does not see the leader's counters. */
@@ -153,6 +153,6 @@ sdb_status sdb__serve_counter(struct request *r)
     TRY(sdb__request_find(r, id, &keyspace));
     /* A guest that only reads may look. */
     sdb__wire_put(r->out, r->session->may_write ? sdb__keyspace_counter(keyspace, which, op, a, b)
-                                                : atomic_load(&keyspace->counters[which]));
+                                                : atomic_load(&keyspace->state->counters[which]));
     return SDB_OK;
 }

@@ -12,6 +12,7 @@
 #include "engine/base/status.h"
 #include "engine/platform/tunable.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/keyspace_retire.h"
 #include "index/kv/core/range.h"
 #include "index/kv/read/read.h"
 #include "index/kv/share/share_host.h"
@@ -35,6 +36,37 @@ static sdb_status flush_commit(struct host *host, uint64_t commit)
     return SDB_OK;
 }
 
+static void list_keyspace(struct request *r, uint32_t id, uint64_t dropped, uint64_t ttl_ms,
+                          const char *name)
+{
+    sdb__wire_put(r->out, id);
+    sdb__wire_put(r->out, dropped);
+    sdb__wire_put(r->out, ttl_ms);
+    sdb__wire_put_bytes(r->out, (struct bytes){(const uint8_t *)name, strlen(name)});
+}
+
+/*
+ * Lists the retired keyspaces that were dropped after `commit`, whose names the guest's change
+ * streams may need. After the owner has forgotten names, the guest gets a full list instead.
+ */
+static void list_retired(struct request *r, uint64_t commit)
+{
+    const struct retired_keyspaces *retired = &r->db->retired;
+
+    if (retired->last_drop <= commit) return;
+    for (size_t i = 0; i < retired->handle_count; i++) {
+        const sdb_keyspace *keyspace = retired->handles[i];
+
+        if (keyspace->dropped > commit && keyspace->name[0])
+            list_keyspace(r, keyspace->tree.id, keyspace->dropped, 0, keyspace->name);
+    }
+    for (size_t i = 0; i < retired->name_count; i++) {
+        const struct retired_name *name = retired->names[i];
+
+        if (name->dropped > commit) list_keyspace(r, name->id, name->dropped, 0, name->name);
+    }
+}
+
 sdb_status sdb__serve_catalog(struct request *r)
 {
     const uint64_t base = r->session->host->catalog_base;
@@ -43,31 +75,35 @@ sdb_status sdb__serve_catalog(struct request *r)
     const uint64_t recovered = r->session->host->recovered_commit;
     sdb_db *db = r->db;
     uint64_t unpublished, version;
-    bool is_full;
+    struct session *session = r->session;
+    const uint64_t visible = sdb__snapshot_visible(db);
+    bool is_new, is_full;
 
     TRY(sdb__wire_finish(&r->in));
     (void)pthread_mutex_lock(&db->keyspace_lock);
     version = sdb__keyspace_published_version(db); /* first, so that it is not too new */
     unpublished = sdb__keyspace_unpublished_commit(db);
-    is_full = known > version;
+    is_new = known > version;
+    is_full = is_new || (db->retired.last_drop && (known != session->listed.version ||
+                                                   db->retired.losses != session->listed.losses));
     sdb__wire_put(r->out, base + version);
     sdb__wire_put(r->out, is_full);
     sdb__wire_put(r->out, oldest > recovered ? oldest : recovered);
+    if (!is_new) list_retired(r, is_full ? 0 : session->listed.commit);
     for (size_t i = 0; i < db->keyspace_count; i++) {
         const sdb_keyspace *keyspace = db->keyspaces[i];
         uint64_t dropped = atomic_load(&keyspace->dropped);
 
         if (dropped >= unpublished) dropped = 0;
         if (!keyspace->name[0] || keyspace_is_internal(keyspace) ||
-            keyspace->created >= unpublished ||
-            (is_full ? dropped && dropped <= oldest : keyspace->version <= known))
+            keyspace->state->created >= unpublished ||
+            (is_new ? dropped && dropped <= oldest : !is_full && keyspace->state->version <= known))
             continue;
-        sdb__wire_put(r->out, keyspace->tree.id);
-        sdb__wire_put(r->out, dropped);
-        sdb__wire_put(r->out, atomic_load(&keyspace->ttl_ms));
-        sdb__wire_put_bytes(r->out, (struct bytes){(const uint8_t *)keyspace->name,
-                                                   strlen(keyspace->name)});
+        list_keyspace(r, keyspace->tree.id, dropped, keyspace->state->ttl_ms, keyspace->name);
     }
+    session->listed.version = version;
+    session->listed.commit = visible;
+    session->listed.losses = db->retired.losses;
     (void)pthread_mutex_unlock(&db->keyspace_lock);
     return sdb__host_flush_log(db);
 }

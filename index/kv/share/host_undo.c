@@ -5,6 +5,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/platform/tunable.h"
+#include "index/kv/core/keyspace_hold.h"
 #include "index/kv/core/range.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/read/read.h"
@@ -281,12 +282,17 @@ static sdb_status put_lsm_differences(struct undo_writer *w)
 
 static sdb_status write_interval(struct undo_writer *w)
 {
+    sdb_status status = SDB_OK;
+
     assert(w->snapshot.commit <= w->from && w->from < w->until);
-    for (uint32_t id = 0; (w->keyspace = sdb__keyspace_after(w->file.db, id)) != NULL;) {
-        id = w->keyspace->tree.id;
-        TRY(put_undo_versions(w));
-        if (w->keyspace->lsm) TRY(put_lsm_differences(w));
+    w->keyspace = NULL;
+    while (status == SDB_OK &&
+           (w->keyspace = sdb__keyspace_hold_next(w->file.db, w->keyspace, NULL)) != NULL) {
+        status = put_undo_versions(w);
+        if (status == SDB_OK && w->keyspace->lsm) status = put_lsm_differences(w);
     }
+    sdb__keyspace_release(w->keyspace);
+    TRY(status);
     return write_undo_chunk(w);
 }
 
@@ -295,16 +301,20 @@ static sdb_status write_ending(struct undo_writer *w, uint64_t oldest, uint64_t 
 {
     const uint64_t list = w->file.offset;
     uint8_t marker[UNDO_MARKER];
+    sdb_status status = SDB_OK;
 
-    for (uint32_t id = 0; (w->keyspace = sdb__keyspace_after(w->file.db, id)) != NULL;) {
+    w->keyspace = NULL;
+    while (status == SDB_OK &&
+           (w->keyspace = sdb__keyspace_hold_next(w->file.db, w->keyspace, NULL)) != NULL) {
         const char *text = w->keyspace->name;
         const struct bytes name = {(const uint8_t *)text, strlen(text)}, none = {0};
         const uint64_t dropped = w->keyspace->dropped;
 
-        id = w->keyspace->tree.id;
         if (name.size && dropped > oldest && dropped <= w->until)
-            TRY(put_undo_entry(w, name, UNDO_DROPPED, dropped, none));
+            status = put_undo_entry(w, name, UNDO_DROPPED, dropped, none);
     }
+    sdb__keyspace_release(w->keyspace);
+    TRY(status);
     TRY(write_undo_chunk(w));
     w->snapshot.commit = w->until;
     put_u64(marker + UNDO_FIRST_SIZE, first_size ? first_size : w->file.offset);
@@ -398,10 +408,11 @@ static bool can_extend(struct host *host, unsigned which, uint64_t previous)
         return false;
     for (; commit < previous; commit = sdb__share_next_snapshot(db, commit + 1))
         if (!sdb__snapshot_between(db, commit, commit + 1)) return false; /* it has lost versions */
-    for (const sdb_keyspace *k = sdb__keyspace_after(db, 0); k;
-         k = sdb__keyspace_after(db, k->tree.id))
-        if (is_dropped_lsm(k) && k->dropped > previous && !MUTANT(undo_extended_past_lsm_drop))
-            return false; /* its tombstones refer to large values that are gone */
+    for (sdb_keyspace *k = NULL; (k = sdb__keyspace_hold_next(db, k, is_dropped_lsm)) != NULL;) {
+        if (k->dropped <= previous || MUTANT(undo_extended_past_lsm_drop)) continue;
+        sdb__keyspace_release(k);
+        return false; /* its tombstones refer to large values that are gone */
+    }
     return true;
 }
 

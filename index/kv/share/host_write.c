@@ -239,7 +239,11 @@ static sdb_status take_commit(struct guest_commit *c)
     c->nonce = sdb__wire_get(&r->in, UINT64_MAX);
     step = sdb__wire_get(&r->in, UINT32_MAX);
     if (txn->flags == SDB_TXN_READ || (step && !txn->has_snapshot)) return sdb__wire_fail();
-    if (step) TRY(sdb__request_find(r, step, &c->step));
+    if (step) {
+        TRY(sdb__request_find(r, step, &c->step));
+        r->step_keyspace = c->step;
+        sdb__keyspace_hold(c->step);
+    }
     if (c->flags & COMMIT_IS_PHASE) {
         c->phase.phase = (enum phase)sdb__wire_get(&r->in, PHASE_ABORT);
         c->phase.id = sdb__wire_get_bytes(&r->in, SDB_PREPARED_ID_MAX);
@@ -268,13 +272,17 @@ static sdb_status commit_step(sdb_txn *txn, sdb_keyspace *keyspace, struct commi
     sdb_status status;
 
     sdb__maintenance_begin_step(m);
-    if (keyspace->step_commit > txn->snapshot.commit && !MUTANT(guest_steps_overlap)) {
+    if (keyspace_is_tombstone(keyspace)) {
+        sdb_txn_abort(txn);
+        status = sdb__keyspace_gone(keyspace);
+    } else if (keyspace->state->step_commit > txn->snapshot.commit &&
+               !MUTANT(guest_steps_overlap)) {
         sdb_txn_abort(txn);
         status = sdb__keyspace_conflict(keyspace);
     } else {
-        atomic_store(&keyspace->has_steps, true);
+        atomic_store(&keyspace->state->has_steps, true);
         status = sdb__txn_commit_with(txn, with);
-        if (with->is_done) keyspace->step_commit = sdb__snapshot_visible(keyspace->db);
+        if (with->is_done) keyspace->state->step_commit = sdb__snapshot_visible(keyspace->db);
     }
     sdb__maintenance_end_step(m);
     return status;

@@ -198,16 +198,18 @@ sdb_status sdb__request_adopt(struct request *r, sdb_txn *txn, struct published_
 
 /* ---- requests ----------------------------------------------------------------------------- */
 
-sdb_status sdb__request_find(const struct request *r, uint64_t id, sdb_keyspace **out_keyspace)
+sdb_status sdb__request_find(struct request *r, uint64_t id, sdb_keyspace **out_keyspace)
 {
     sdb_keyspace *keyspace;
 
     (void)pthread_mutex_lock(&r->db->keyspace_lock);
     keyspace = sdb__keyspace_by_id(r->db, (uint32_t)id);
+    if (keyspace && (!keyspace->name[0] || keyspace_is_internal(keyspace))) keyspace = NULL;
+    if (keyspace) sdb__keyspace_hold(keyspace);
     (void)pthread_mutex_unlock(&r->db->keyspace_lock);
-    if (!keyspace || !keyspace->name[0] || keyspace_is_internal(keyspace))
-        return FAIL(SDB_NOTFOUND, "keyspace %" PRIu64 " has been dropped", id);
-    *out_keyspace = keyspace;
+    if (!keyspace) return FAIL(SDB_NOTFOUND, "keyspace %" PRIu64 " has been dropped", id);
+    sdb__keyspace_release(r->keyspace);
+    *out_keyspace = r->keyspace = keyspace;
     return SDB_OK;
 }
 
@@ -288,6 +290,8 @@ static void leave(struct request *r)
     struct host *host = session->host;
     struct served_txn *served = r->served;
 
+    sdb__keyspace_release(r->keyspace);
+    sdb__keyspace_release(r->step_keyspace);
     if (served) sdb__wire_trim(r->db->allocator, &served->value);
     (void)pthread_mutex_lock(&host->mutex);
     if (served) served->is_busy = false;

@@ -16,6 +16,7 @@
 #include <sdb/snapshot.h>
 
 #include "engine/io/backend.h"
+#include "index/kv/core/keyspace_hold.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/read/keyspace_survey.h"
 #include "index/kv/read/scan.h"
@@ -64,6 +65,9 @@ struct session {
     _Atomic uint64_t ending_hold; /* of the write lock, which its commit releases; or 0 */
     _Atomic uint64_t *commits, own_commits; /* its part of the host's */
     uint64_t role_epoch; /* the database's; the session ends when that changes */
+    struct {
+        uint64_t version, commit, losses;
+    } listed; /* the catalog at the last reply that listed it; under keyspace_lock */
 };
 
 /* The source of a request. */
@@ -187,6 +191,8 @@ struct request {
     unsigned flags;   /* of the reply */
     uint64_t foreign; /* of the reply */
     uint32_t new_txn_id; /* of the reply */
+    sdb_keyspace *keyspace;      /* held: the last one that sdb__request_find has returned */
+    sdb_keyspace *step_keyspace; /* held: that of the maintenance step that it commits */
     bool is_deferred; /* nothing was done: try it again when the host's state allows */
 };
 
@@ -214,7 +220,7 @@ SDB_MUST_USE sdb_status sdb__request_adopt(struct request *r, sdb_txn *txn,
                                            struct published_snapshot *published);
 /* Reads a keyspace id. SDB_NOTFOUND if there is no such keyspace; it may be a dropped one. */
 SDB_MUST_USE sdb_status sdb__request_keyspace(struct request *r, sdb_keyspace **out_keyspace);
-SDB_MUST_USE sdb_status sdb__request_find(const struct request *r, uint64_t id,
+SDB_MUST_USE sdb_status sdb__request_find(struct request *r, uint64_t id,
                                           sdb_keyspace **out_keyspace);
 /* True if long work should stop. */
 bool sdb__request_is_abandoned(const struct request *r);

@@ -253,7 +253,7 @@ apply_one(sdb_db *db, const struct kv_op *op, uint64_t commit, bool keep, struct
                     "%s: commit %" PRIu64
                     " changes keyspace %u, which does not exist: restore a backup",
                     db->path, commit, op->keyspace);
-    if (commit == db->last_user_commit) keyspace->last_user_commit = commit;
+    if (commit == db->last_user_commit) keyspace->state->last_user_commit = commit;
     if (atomic_load_explicit(&db->erasure.is_on, memory_order_relaxed))
         sdb__erasure_note(keyspace, op, run);
     if (op->code == OP_DEL) return del(keyspace, &change, run);
@@ -267,7 +267,7 @@ apply_one(sdb_db *db, const struct kv_op *op, uint64_t commit, bool keep, struct
                    ? sdb__keyspace_apply_strategy(keyspace, (enum lsm_strategy)op->time)
                    : bad_operation(db, commit);
     if (op->time) {
-        if (!atomic_load_explicit(&keyspace->expiring, memory_order_relaxed))
+        if (!atomic_load_explicit(&keyspace->state->expiring, memory_order_relaxed))
             sdb__btree_run_end(run); /* the catalog is going to change */
         TRY(sdb__keyspace_note_expiry(keyspace, op->time));
     }

@@ -13,6 +13,7 @@
 #include "engine/pager/optimistic.h"
 #include "engine/pager/readahead.h"
 #include "index/btree/btree_buffered.h"
+#include "index/kv/core/keyspace_hold.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/writeset/ops.h"
 #include "index/kv/txn/txn.h"
@@ -25,7 +26,7 @@ enum { BROUGHT_MOST = 16 * READAHEAD_MOST }; /* more would push each other out *
 
 struct bringing {
     sdb_db *db;
-    const sdb_keyspace *keyspace; /* of the last operation */
+    sdb_keyspace *keyspace; /* of the last operation; held */
     struct readahead ahead;
     uint64_t ids[READAHEAD_MOST];
     unsigned count, most, brought;
@@ -47,8 +48,10 @@ static uint64_t find_missing(struct bringing *b, const struct kv_op *op)
 {
     if (!op_is_keyed(op->code) || op->superseded) return PAGE_NONE;
     if (!b->keyspace || b->keyspace->tree.id != op->keyspace) {
+        sdb__keyspace_release(b->keyspace);
         (void)pthread_mutex_lock(&b->db->keyspace_lock);
         b->keyspace = sdb__keyspace_by_id(b->db, op->keyspace);
+        if (b->keyspace) sdb__keyspace_hold(b->keyspace);
         (void)pthread_mutex_unlock(&b->db->keyspace_lock);
     }
     if (!b->keyspace || atomic_load(&b->keyspace->dropped)) return PAGE_NONE;
@@ -98,6 +101,7 @@ void sdb__commit_bring(sdb_db *db, const struct write_set *w)
     b = (struct bringing){.db = db, .ahead = {.pager = db->pager}};
     b.most = sdb__readahead_most(&b.ahead);
     for (unsigned i = 0; b.most && i < ROUNDS && bring(&b, w); i++) continue;
+    sdb__keyspace_release(b.keyspace);
     sdb__readahead_done(&b.ahead);
 }
 

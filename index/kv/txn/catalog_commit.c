@@ -185,11 +185,11 @@ static sdb_status validate_drop(struct catalog_validation *v, uint32_t id)
     const uint64_t since = v->snapshot->commit;
 
     if (!keyspace) return FAIL(SDB_CONFLICT, "another transaction has dropped the keyspace first");
-    if (keyspace->last_user_commit > since ||
+    if (keyspace->state->last_user_commit > since ||
         sdb__keyspace_touched(keyspace, (struct bytes){NULL, 0}, NULL, since))
         return sdb__keyspace_conflict(keyspace);
     TRY(sdb__catalog_allow_name(v->db, keyspace->name));
-    if (keyspace->attachment || keyspace->has_steps)
+    if (keyspace->state->attachment || keyspace->state->has_steps)
         return catalog_refuse("it belongs to a data model");
     assert(v->dropped_count < SDB_TXN_KEYSPACE_CHANGES_MAX);
     v->dropped[v->dropped_count++] = id;

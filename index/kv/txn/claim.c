@@ -28,7 +28,7 @@
 
 sdb_status sdb__claim_judge_locked(const sdb_keyspace *keyspace, const struct snapshot *snapshot)
 {
-    const struct claim *claim = &keyspace->claim;
+    const struct claim *claim = &keyspace->state->claim;
 
     if (claim->by == snapshot || (!claim->by && (claim->ended <= snapshot->commit ||
                                                  MUTANT(claim_forgotten_at_its_commit))))
@@ -55,7 +55,7 @@ static sdb_status claim_locked(sdb_txn *txn, sdb_keyspace *keyspace)
     const struct snapshot *snapshot = &txn->snapshot;
     sdb_db *db = txn->db;
 
-    if (keyspace->claim.by == snapshot) return SDB_OK;
+    if (keyspace->state->claim.by == snapshot) return SDB_OK;
     TRY(sdb__claim_judge_locked(keyspace, snapshot));
     if (sdb__keyspace_touched(keyspace, (struct bytes){NULL, 0}, NULL, snapshot->commit) &&
         !MUTANT(changed_keyspace_claimed))
@@ -63,9 +63,9 @@ static sdb_status claim_locked(sdb_txn *txn, sdb_keyspace *keyspace)
     if (db_is_replicated(db) && sdb__pending_touches(keyspace, (struct bytes){NULL, 0}, NULL))
         return sdb__keyspace_conflict(keyspace);
     if (db->prepared.is_active) TRY(sdb__prepared_check_claim(keyspace));
-    keyspace->claim.by = snapshot;
-    keyspace->claim.savepoint = txn->writes.serial;
-    keyspace->claim.next = txn->claims;
+    keyspace->state->claim.by = snapshot;
+    keyspace->state->claim.savepoint = txn->writes.serial;
+    keyspace->state->claim.next = txn->claims;
     txn->claims = keyspace;
     db->claims++;
     return SDB_OK;
@@ -89,10 +89,10 @@ sdb_status sdb__txn_claim(sdb_txn *txn, sdb_keyspace *keyspace)
 void sdb__claims_end(sdb_txn *txn, uint64_t savepoint, bool committed)
 {
     (void)pthread_mutex_lock(&txn->db->commit_lock);
-    for (; txn->claims && txn->claims->claim.savepoint >= savepoint;
-         txn->claims = txn->claims->claim.next) {
-        txn->claims->claim.by = NULL;
-        if (committed) txn->claims->claim.ended = txn->db->last_commit;
+    for (; txn->claims && txn->claims->state->claim.savepoint >= savepoint;
+         txn->claims = txn->claims->state->claim.next) {
+        txn->claims->state->claim.by = NULL;
+        if (committed) txn->claims->state->claim.ended = txn->db->last_commit;
         txn->db->claims--;
     }
     (void)pthread_mutex_unlock(&txn->db->commit_lock);

@@ -101,8 +101,8 @@
  *   pool_lock, map_lock, queue_lock    the pager's (engine/pager/pool.h)
  *   lsm.lock                 the views of an LSM keyspace
  *
- * No lock is taken under snapshot_lock, keyspace_lock, stream_lock, dead_lock, guest->mutex, or the
- * lock of a worker.
+ * No lock is taken under snapshot_lock, stream_lock, dead_lock, guest->mutex, or the lock of a
+ * worker, and only lsm.lock under keyspace_lock.
  */
 #include "index/kv/txn/commit.h"
 

@@ -38,13 +38,13 @@ sdb_status sdb__commit_each_op(const struct write_set *w,
 
 static bool has_model(const sdb_keyspace *keyspace)
 {
-    return atomic_load(&keyspace->attachment) || atomic_load(&keyspace->has_steps);
+    return atomic_load(&keyspace->state->attachment) || atomic_load(&keyspace->state->has_steps);
 }
 
 bool sdb__keyspace_touched(const sdb_keyspace *keyspace, struct bytes lower,
                            const struct bytes *upper, uint64_t since)
 {
-    if (has_model(keyspace) && keyspace->last_user_commit <= since &&
+    if (has_model(keyspace) && keyspace->state->last_user_commit <= since &&
         !MUTANT(maintenance_counts_as_change))
         return atomic_load(&keyspace->dropped) != 0;
     return atomic_load(&keyspace->dropped) || lsm_is_loaded_since(keyspace->lsm, since) ||
@@ -92,7 +92,7 @@ static bool has_conflict(const struct validation *v, const sdb_keyspace *keyspac
     if (lsm_is_loaded_since(keyspace->lsm, since) && !MUTANT(load_conflicts_with_nobody))
         return true;
     if (op->code == OP_DELRANGE) /* under a keyspace lock, only maintenance steps have committed */
-        return !(keyspace->claim.by == v->snapshot && has_model(keyspace)) &&
+        return !(keyspace->state->claim.by == v->snapshot && has_model(keyspace)) &&
                sdb__versions_touched(versions, op->keyspace, op->key, op_upper(op), since);
     return !op->superseded && !MUTANT(conflict_not_noticed) &&
            sdb__versions_changed(versions, op->keyspace, op->key, since) &&

@@ -32,8 +32,8 @@ void sdb__stamps_link(sdb_keyspace *keyspace)
     if (!keyspace || strncmp(keyspace->name, "sql/", 4) == 0) return;
     (void)snprintf(state_name, sizeof state_name, SYNC_STATE_PREFIX "%s", keyspace->name);
     state = find_keyspace(keyspace->db, state_name);
-    if (state && !state->stamp_actor) state->stamp_actor = sdb__random_seed() | 1;
-    atomic_store(&keyspace->edit_stamps, state);
+    if (state && !state->state->stamp_actor) state->state->stamp_actor = sdb__random_seed() | 1;
+    atomic_store(&keyspace->state->edit_stamps, state);
 }
 
 /* The stamp of a merge is a merge too, so that it adds no conflict between transactions. */
@@ -43,15 +43,15 @@ static sdb_status add_stamp(sdb_txn *txn, sdb_keyspace *state, const struct kv_o
     const uint64_t content = op->code == OP_PUT ? content_digest(slice_of(op->value))
                              : is_merge         ? CONTENT_MERGED
                                                 : CONTENT_ABSENT;
-    const struct edit_stamp stamp = {.counter = htobe64(++state->stamp_count),
+    const struct edit_stamp stamp = {.counter = htobe64(++state->state->stamp_count),
                                      .commit = htobe64(sdb__snapshot_visible(txn->db)),
                                      .unix_ms = htobe64(sdb__db_now_ms(txn->db)),
                                      .content = htobe64(content)};
     uint8_t key[STAMP_KEY_MAX], operand[1 + sizeof stamp] = {SDB_MERGE_MAX};
     const size_t prefix_size = sdb__stamp_prefix(slice_of(op->key), key);
-    const sdb_slice stamp_key = {key, prefix_size + sizeof state->stamp_actor};
+    const sdb_slice stamp_key = {key, prefix_size + sizeof state->state->stamp_actor};
 
-    put_u64(key + prefix_size, state->stamp_actor);
+    put_u64(key + prefix_size, state->state->stamp_actor);
     if (!is_merge)
         return sdb__txn_change(txn, state, OP_PUT, stamp_key, (sdb_slice){&stamp, sizeof stamp}, 0);
     memcpy(operand + 1, &stamp, sizeof stamp);
@@ -75,7 +75,7 @@ static sdb_status add_stamp_if_wanted(sdb_txn *txn, sdb_keyspace *state, const s
 static sdb_status add_both(sdb_txn *txn, sdb_keyspace *keyspace, const struct kv_op *op,
                            bool is_large)
 {
-    sdb_keyspace *state = atomic_load(&keyspace->edit_stamps);
+    sdb_keyspace *state = atomic_load(&keyspace->state->edit_stamps);
 
     /* The owner of a shared database stamps its guests' writes. A sync reports a longer key. */
     if (state && !txn->db->guest && op->key.size <= SDB_VERSIONED_KEY_MAX)
@@ -99,7 +99,7 @@ sdb_status sdb__stamped_change(sdb_txn *txn, sdb_keyspace *keyspace, const struc
 
 sdb_status sdb__stamp_range(sdb_txn *txn, sdb_keyspace *keyspace)
 {
-    sdb_keyspace *state = atomic_load(&keyspace->edit_stamps);
+    sdb_keyspace *state = atomic_load(&keyspace->state->edit_stamps);
     uint64_t unix_ms;
 
     if (!state || txn->db->guest) return SDB_OK;

@@ -39,7 +39,7 @@ void sdb__db_set_clock(sdb_db *db, clock_fn clock)
 
 uint64_t sdb__keyspace_expiry_at(const sdb_keyspace *keyspace, uint64_t now_ms)
 {
-    uint64_t ttl_ms = atomic_load_explicit(&keyspace->ttl_ms, memory_order_relaxed);
+    uint64_t ttl_ms = atomic_load_explicit(&keyspace->state->ttl_ms, memory_order_relaxed);
 
     if (ttl_ms == 0) return 0;
     return now_ms > UINT64_MAX - ttl_ms ? UINT64_MAX : now_ms + ttl_ms;
@@ -47,7 +47,7 @@ uint64_t sdb__keyspace_expiry_at(const sdb_keyspace *keyspace, uint64_t now_ms)
 
 uint64_t sdb__keyspace_expiry(const sdb_keyspace *keyspace)
 {
-    if (atomic_load_explicit(&keyspace->ttl_ms, memory_order_relaxed) == 0) return 0;
+    if (atomic_load_explicit(&keyspace->state->ttl_ms, memory_order_relaxed) == 0) return 0;
     return sdb__keyspace_expiry_at(keyspace, sdb__db_now_ms(keyspace->db));
 }
 
@@ -55,8 +55,8 @@ uint64_t sdb__keyspace_expiry(const sdb_keyspace *keyspace)
 
 void sdb__keyspace_take_ttl(sdb_keyspace *keyspace, uint64_t ttl_ms)
 {
-    atomic_store(&keyspace->ttl_ms, ttl_ms);
-    atomic_store(&keyspace->expiring, true);
+    atomic_store(&keyspace->state->ttl_ms, ttl_ms);
+    atomic_store(&keyspace->state->expiring, true);
     atomic_store(&keyspace->db->expiring, true);
     (void)pthread_mutex_lock(&keyspace->db->keyspace_lock);
     keyspace_note_change(keyspace);
@@ -66,18 +66,18 @@ void sdb__keyspace_take_ttl(sdb_keyspace *keyspace, uint64_t ttl_ms)
 /* Marks a keyspace, on disk too. */
 static sdb_status mark(sdb_keyspace *keyspace, uint64_t ttl_ms)
 {
-    bool is_new = !atomic_load(&keyspace->expiring);
+    bool is_new = !atomic_load(&keyspace->state->expiring);
 
     sdb__pager_need_feature(keyspace->db->pager, FEATURE_EXPIRY);
     TRY(sdb__keyspace_keep_ttl(keyspace, ttl_ms));
-    if (is_new) atomic_store(&keyspace->next_expiry, UINT64_MAX);
+    if (is_new) atomic_store(&keyspace->state->next_expiry, UINT64_MAX);
     sdb__keyspace_take_ttl(keyspace, ttl_ms);
     return SDB_OK;
 }
 
 sdb_status sdb__keyspace_apply_ttl(sdb_keyspace *keyspace, uint64_t ttl_ms)
 {
-    if (ttl_ms == 0 && !atomic_load(&keyspace->expiring)) return SDB_OK;
+    if (ttl_ms == 0 && !atomic_load(&keyspace->state->expiring)) return SDB_OK;
     return mark(keyspace, ttl_ms);
 }
 
@@ -85,10 +85,11 @@ sdb_status sdb__keyspace_note_expiry(sdb_keyspace *keyspace, uint64_t expiry)
 {
     uint64_t next;
 
-    if (!atomic_load_explicit(&keyspace->expiring, memory_order_relaxed)) TRY(mark(keyspace, 0));
-    next = atomic_load_explicit(&keyspace->next_expiry, memory_order_relaxed);
+    if (!atomic_load_explicit(&keyspace->state->expiring, memory_order_relaxed))
+        TRY(mark(keyspace, 0));
+    next = atomic_load_explicit(&keyspace->state->next_expiry, memory_order_relaxed);
     while (expiry < next &&
-           !atomic_compare_exchange_weak(&keyspace->next_expiry, &next, expiry))
+           !atomic_compare_exchange_weak(&keyspace->state->next_expiry, &next, expiry))
         continue;
     return SDB_OK;
 }
@@ -182,6 +183,6 @@ sdb_status sdb_keyspace_ttl(sdb_keyspace *keyspace, uint64_t *out_ttl_ms)
     TRY(sdb__db_alive(keyspace->db));
     TRY(sdb__guest_refresh(keyspace->db));
     TRY(sdb__keyspace_alive(keyspace));
-    *out_ttl_ms = atomic_load(&keyspace->ttl_ms);
+    *out_ttl_ms = atomic_load(&keyspace->state->ttl_ms);
     return SDB_OK;
 }

@@ -42,13 +42,13 @@ int64_t sdb__number_next(sdb_txn *txn, sdb_keyspace *keyspace, int64_t highest)
     if (!txn->numbers) atomic_fetch_add(&txn->db->numbering, 1);
     txn->numbers = true;
     if (is_alone(txn) || MUTANT(numbers_taken_twice)) {
-        atomic_store_explicit(&keyspace->number, next, memory_order_relaxed);
+        atomic_store_explicit(&keyspace->state->number, next, memory_order_relaxed);
     } else {
-        last = atomic_load(&keyspace->number);
+        last = atomic_load(&keyspace->state->number);
         do
             next = last > highest && (uint64_t)last - (uint64_t)highest < FAR ? last + 1
                                                                               : highest + 1;
-        while (!atomic_compare_exchange_weak(&keyspace->number, &last, next));
+        while (!atomic_compare_exchange_weak(&keyspace->state->number, &last, next));
     }
     if (txn->published) sdb__host_note_rowid(txn, keyspace, next);
     return next;

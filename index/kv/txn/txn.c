@@ -579,7 +579,7 @@ sdb_status sdb__txn_change(sdb_txn *txn, sdb_keyspace *keyspace, enum op_code co
     /* The first test only saves the call, for entries that fit with any page size. */
     is_large = key.size + value.size + OP_TIMED_HEAD > PAGE_SIZE_LEAST / 4 &&
                !sdb__op_is_inline(sdb__pager_page_size(keyspace->db->pager), &op);
-    if (atomic_load_explicit(&keyspace->edit_stamps, memory_order_relaxed))
+    if (atomic_load_explicit(&keyspace->state->edit_stamps, memory_order_relaxed))
         return sdb__stamped_change(txn, keyspace, &op, is_large);
     if (!txn) return change_alone(keyspace->db, &op, is_large);
     if (expiry && txn_now_ms(txn) == 0) txn->own_ms = sdb__db_now_ms(txn->db);
@@ -592,7 +592,7 @@ sdb_status sdb_put(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, sdb_slic
     if (!txn && db_is_guest(keyspace->db))
         TRY(sdb__guest_refresh(keyspace->db)); /* its time to live */
     return sdb__txn_change(txn, keyspace, OP_PUT, key, value,
-                           keyspace->ttl_ms ? sdb__keyspace_expiry(keyspace) : 0);
+                           keyspace->state->ttl_ms ? sdb__keyspace_expiry(keyspace) : 0);
 }
 
 /* Whether the transaction sees a value for the key. */

@@ -15,6 +15,7 @@
 #include "index/kv/core/above.h"
 #include "index/kv/core/catalog_change.h"
 #include "index/kv/core/handle_state.h"
+#include "index/kv/core/keyspace_retire.h"
 #include "index/kv/core/merge.h"
 #include "index/kv/core/packing.h"
 #include "index/kv/core/range.h"
@@ -33,14 +34,28 @@ struct provisional_list {
     struct provisional *_Atomic first;
 };
 
+static sdb_keyspace *handle_of(struct provisional *p)
+{
+    return (sdb_keyspace *)(p + 1);
+}
+
 static void free_provisionals(void *state, const sdb_allocator *allocator)
 {
     const struct provisional_list *list = state;
 
+    (void)allocator;
     for (struct provisional *p = list->first, *next; p; p = next) {
         next = p->next;
-        sdb__mem_free(allocator, p);
+        sdb__keyspace_free(handle_of(p), sizeof *p);
     }
+}
+
+static void recycle_provisionals(sdb_db *db, const struct provisional_list *list)
+{
+    (void)pthread_mutex_lock(&db->keyspace_lock);
+    for (struct provisional *p = list->first; p; p = p->next)
+        sdb__keyspace_recycle_state(handle_of(p));
+    (void)pthread_mutex_unlock(&db->keyspace_lock);
 }
 
 /* Programs tend to use a handle after its commit, which must give an error and not a crash. */
@@ -58,18 +73,18 @@ static const struct handle_state_type provisional_list_type = {
 static sdb_status new_provisional(sdb_db *db, struct provisional_list *list, const char *name,
                                   sdb_keyspace **out_keyspace)
 {
-    const size_t name_size = strlen(name) + 1;
+    const struct bytes text = {(const uint8_t *)name, strlen(name)};
     struct provisional *p;
     sdb_keyspace *keyspace;
 
-    p = sdb__mem_zalloc(db->allocator, 1, sizeof *p + sizeof *keyspace + name_size);
-    if (!p) return SDB_NOMEM;
+    (void)pthread_mutex_lock(&db->keyspace_lock);
+    keyspace = sdb__keyspace_new(db, 0, text, text.size, sizeof *p);
+    (void)pthread_mutex_unlock(&db->keyspace_lock);
+    if (!keyspace) return SDB_NOMEM;
+    p = (struct provisional *)keyspace - 1;
     p->next = atomic_exchange(&list->first, p);
-    keyspace = (sdb_keyspace *)(p + 1);
-    keyspace->db = db;
     keyspace->tree.pager = db->pager;
     keyspace->dropped = 1;
-    memcpy(keyspace->name, name, name_size);
     *out_keyspace = keyspace;
     return SDB_OK;
 }
@@ -85,6 +100,7 @@ struct keyspace_change {
 struct keyspace_changes {
     struct txn_hook hook; /* stays first */
     const sdb_txn *txn;
+    sdb_db *db;
     const sdb_allocator *allocator;
     struct provisional_list handles, *kept_handles; /* its own, and the database's */
     struct keyspace_change *items;
@@ -104,6 +120,7 @@ static sdb_status notify_changes(struct txn_hook *hook, enum txn_hook_event even
                changes->items[changes->count - 1].savepoint >= w->marks[w->mark_count - 1].serial)
             changes->count--;
     } else if (event == TXN_COMMITTED || event == TXN_ABORTED) {
+        recycle_provisionals(changes->db, &changes->handles);
         if (event == TXN_COMMITTED) keep_provisionals(&changes->handles, changes->kept_handles);
         free_provisionals(&changes->handles, changes->allocator);
         sdb__mem_free(changes->allocator, changes->items);
@@ -137,7 +154,7 @@ static sdb_status reserve_change(sdb_txn *txn, struct keyspace_changes **out_cha
         changes = sdb__mem_alloc(db->allocator, sizeof *changes);
         if (!changes) return SDB_NOMEM;
         *changes = (struct keyspace_changes){.hook = {&provisional_list_type, notify_changes, NULL},
-                                             .txn = txn, .allocator = db->allocator,
+                                             .txn = txn, .db = db, .allocator = db->allocator,
                                              .kept_handles = kept};
         sdb__txn_hook_add(txn, &changes->hook);
     }
@@ -236,8 +253,8 @@ static sdb_status create_in_txn(sdb_txn *txn, const char *name, uint32_t packing
     if (status != SDB_NOTFOUND) return status;
     TRY(new_provisional(txn->db, &changes->handles, name, &keyspace));
     keyspace->tree.id = CATALOG_REQUESTS + 1 + changes->total;
-    keyspace->packing = packing; /* with the engine, unlike that of a real handle */
-    keyspace->ttl_ms = ttl_ms;
+    keyspace->state->packing = packing; /* with the engine, unlike that of a real handle */
+    keyspace->state->ttl_ms = ttl_ms;
     put_u32(request, packing);
     put_u64(request + PACKING_SIZE, ttl_ms);
     memcpy(request + CATALOG_CREATE_HEAD, name, strlen(name) + 1);
@@ -262,7 +279,7 @@ sdb_status sdb_txn_keyspace_create(sdb_txn *txn, const char *name,
 static sdb_status check_droppable(sdb_txn *txn, sdb_keyspace *keyspace)
 {
     TRY(sdb__txn_may_read(txn, keyspace));
-    if (keyspace->attachment) return catalog_refuse("it belongs to a data model");
+    if (keyspace->state->attachment) return catalog_refuse("it belongs to a data model");
     return sdb__catalog_allow_name(txn->db, keyspace->name);
 }
 
@@ -305,7 +322,7 @@ static sdb_status move_keyspace(sdb_txn *txn, sdb_keyspace *from, const char *na
     sdb_keyspace_options options = SDB_KEYSPACE_OPTIONS_INIT;
 
     if (id_is_provisional(from->tree.id)) {
-        TRY(create_in_txn(txn, name, from->packing, from->ttl_ms, out_keyspace));
+        TRY(create_in_txn(txn, name, from->state->packing, from->state->ttl_ms, out_keyspace));
     } else {
         TRY(sdb_keyspace_settings(from, &options));
         TRY(sdb_txn_keyspace_create(txn, name, &options, out_keyspace));

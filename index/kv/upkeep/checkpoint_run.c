@@ -25,6 +25,7 @@
 #include "index/kv/core/above.h"
 #include "index/kv/core/background_error.h"
 #include "index/kv/core/format_level.h"
+#include "index/kv/core/keyspace_retire.h"
 #include "index/kv/core/log_archive.h"
 #include "index/kv/core/optional_log.h"
 #include "index/kv/core/sharing.h"
@@ -61,10 +62,14 @@ static sdb_status trim_log(void *context)
     sdb_db *db = context;
     uint64_t lsn = sdb__changes_keep(db, atomic_load(&db->checkpoint_lsn));
     const uint64_t needed = db->shipper ? atomic_load(&db->shipper->needed_lsn) : lsn;
+    struct wal_stats log;
 
     if (needed < lsn && !MUTANT(unshipped_log_trimmed)) lsn = needed;
     sdb__log_archive_prepare_trim(db);
-    return sdb__wal_trim(atomic_load(&db->wal), lsn);
+    TRY(sdb__wal_trim(atomic_load(&db->wal), lsn));
+    sdb__wal_stats(atomic_load(&db->wal), &log);
+    sdb__keyspaces_forget_names(db, log.first_lsn);
+    return SDB_OK;
 }
 
 static int is_passing(void *db, sdb_status status)

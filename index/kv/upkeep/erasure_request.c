@@ -9,6 +9,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/pager/pager_erase.h"
+#include "index/kv/core/keyspace_hold.h"
 #include "index/kv/core/replicating.h"
 #include "index/kv/core/sharing.h"
 #include "wal/wal_erase.h"
@@ -174,7 +175,7 @@ bool sdb__erasure_is_due_at_close(sdb_db *db)
 static sdb_status purge_models(sdb_db *db, enum erasure_delay *delay)
 {
     if (db_is_follower(db) || MUTANT(models_not_purged)) return SDB_OK;
-    for (struct attachment *a = db->maintenance.attachments; a; a = a->next) {
+    for (struct attachment *a = NULL; (a = sdb__attachment_hold_next(db, a)) != NULL;) {
         const sdb_status status = a->purge(a);
 
         if (status == SDB_END || status == SDB_CONFLICT || status == SDB_BUSY ||
@@ -182,8 +183,10 @@ static sdb_status purge_models(sdb_db *db, enum erasure_delay *delay)
             *delay = DELAY_MODEL;
         else if (status == SDB_CORRUPT)
             *delay = DELAY_DAMAGE;
-        else
-            TRY(status);
+        else if (status != SDB_OK) {
+            sdb__keyspace_release(a->keyspace);
+            return status;
+        }
     }
     return SDB_OK;
 }

@@ -16,6 +16,7 @@
 #include "engine/base/status.h"
 #include "engine/pager/pager_erase.h"
 #include "index/btree/btree_erase.h"
+#include "index/kv/core/keyspace_hold.h"
 #include "index/kv/core/range.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/lsm/lsm.h"
@@ -38,7 +39,7 @@ struct note {
 
 static void mark_keyspace(sdb_keyspace *keyspace, uint8_t marks)
 {
-    keyspace->erase_marks |= marks;
+    keyspace->state->erase_marks |= marks;
     keyspace->db->erasure.has_marks = true;
 }
 
@@ -51,7 +52,7 @@ static void add_note(sdb_keyspace *keyspace, const struct kv_op *op)
     struct buffer *notes = &keyspace->db->erasure.notes;
     const size_t size = notes->size + sizeof note + op->key.size + (upper ? upper->size : 0);
 
-    if (keyspace->erase_marks & ERASE_WALK) return;
+    if (keyspace->state->erase_marks & ERASE_WALK) return;
     if (size > (size_t)NOTES_BYTES_MAX ||
         sdb__buffer_reserve(keyspace->db->allocator, notes, size) != SDB_OK) {
         mark_keyspace(keyspace, ERASE_WALK);
@@ -93,7 +94,7 @@ void sdb__erasure_note(sdb_keyspace *keyspace, const struct kv_op *op, struct bt
     if (op->code == OP_DELRANGE) {
         add_note(keyspace, op); /* for the memtable */
         mark_keyspace(keyspace, ERASE_COMPACT | ERASE_REWRITE);
-    } else if (!(keyspace->erase_marks & ERASE_COMPACT) &&
+    } else if (!(keyspace->state->erase_marks & ERASE_COMPACT) &&
                (is_delete || op->code == OP_LOAD ||
                 (is_put && hides_older_value(keyspace, op->key, run)))) {
         mark_keyspace(keyspace, ERASE_COMPACT);
@@ -151,8 +152,9 @@ static sdb_status erase_keyspace(sdb_db *db, sdb_keyspace *keyspace, bool is_ful
     unsigned marks;
 
     (void)pthread_mutex_lock(&db->commit_lock);
-    marks = is_full_pass ? ERASE_WALK | ERASE_COMPACT | ERASE_REWRITE : keyspace->erase_marks;
-    keyspace->erase_marks = 0;
+    marks = is_full_pass ? ERASE_WALK | ERASE_COMPACT | ERASE_REWRITE
+                         : keyspace->state->erase_marks;
+    keyspace->state->erase_marks = 0;
     (void)pthread_mutex_unlock(&db->commit_lock);
     if (keyspace->lsm && marks & ERASE_COMPACT) {
         const sdb_status status = sdb__lsm_erase(keyspace->lsm, (marks & ERASE_REWRITE) != 0);
@@ -165,15 +167,16 @@ static sdb_status erase_keyspace(sdb_db *db, sdb_keyspace *keyspace, bool is_ful
 
 static sdb_status erase_keyspaces(sdb_db *db, bool is_full_pass)
 {
-    sdb_keyspace *keyspace;
+    sdb_keyspace *keyspace = NULL;
+    sdb_status status = SDB_OK;
 
-    for (uint32_t id = CATALOG_TREE; (keyspace = sdb__keyspace_after(db, id)) != NULL;) {
+    while (status == SDB_OK && (keyspace = sdb__keyspace_hold_next(db, keyspace, NULL)) != NULL) {
         /* A deposed handle also lists the next owner's keyspaces, which have no tree here. */
-        if (sdb__share_is_deposed(db)) return sdb__share_fail_deposed(db);
-        id = keyspace->tree.id;
-        TRY(erase_keyspace(db, keyspace, is_full_pass));
+        status = sdb__share_is_deposed(db) ? sdb__share_fail_deposed(db)
+                                           : erase_keyspace(db, keyspace, is_full_pass);
     }
-    return SDB_OK;
+    sdb__keyspace_release(keyspace);
+    return status;
 }
 
 static sdb_status erase_all_noted(sdb_db *db)

@@ -32,6 +32,8 @@
 #include "index/kv/core/above.h"
 #include "index/kv/core/database.h"
 #include "index/kv/core/dict.h"
+#include "index/kv/core/keyspace_hold.h"
+#include "index/kv/core/keyspace_retire.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/lsm/lsm.h"
 
@@ -189,7 +191,7 @@ static sdb_status free_dropped(sdb_db *db, sdb_keyspace *keyspace, bool *out_don
     sdb_status status;
 
     *out_done = true;
-    if (keyspace->freed) return sdb__db_alive(db);
+    if (keyspace->state->freed || keyspace_is_tombstone(keyspace)) return sdb__db_alive(db);
     if (is_early(db, keyspace)) return sdb__db_alive(db);
     if (is_needed(db, keyspace->tree.id)) {
         atomic_fetch_add(&db->leaked, 1);
@@ -197,8 +199,9 @@ static sdb_status free_dropped(sdb_db *db, sdb_keyspace *keyspace, bool *out_don
     } else {
         TRY(free_step(db, &keyspace->tree, &key, &outcome));
     }
-    *out_done = keyspace->freed = outcome != MORE;
+    *out_done = keyspace->state->freed = outcome != MORE;
     if (outcome != FREED) return SDB_OK;
+    sdb__keyspace_note_empty(keyspace);
     status = sdb__dicts_drop(db, keyspace->tree.id);
     return status == SDB_OK ? SDB_OK : sdb__db_kill(db, status);
 }
@@ -263,8 +266,15 @@ static sdb_status free_keyspace(sdb_db *db, sdb_keyspace *keyspace)
     return status;
 }
 
+static bool has_dropped_pages(const sdb_keyspace *keyspace)
+{
+    return atomic_load(&keyspace->dropped) && !keyspace->state->is_empty;
+}
+
 static sdb_status free_all(sdb_db *db)
 {
+    sdb_keyspace *k = NULL;
+    sdb_status status = SDB_OK;
     uint64_t oldest;
 
     if (atomic_load(&db->unfreed) == 0 || !db_is_writable(db)) return SDB_OK;
@@ -274,20 +284,10 @@ static sdb_status free_all(sdb_db *db)
      */
     oldest = sdb__snapshot_oldest(db);
     TRY(free_cuts(db, NULL));
-    for (size_t i = 0;; i++) {
-        sdb_keyspace *keyspace;
-        uint64_t dropped;
-
-        (void)pthread_mutex_lock(&db->keyspace_lock);
-        keyspace = i < db->keyspace_count ? db->keyspaces[i] : NULL;
-        dropped = keyspace ? atomic_load(&keyspace->dropped) : 0;
-        if (i >= db->keyspace_count) {
-            (void)pthread_mutex_unlock(&db->keyspace_lock);
-            return SDB_OK;
-        }
-        (void)pthread_mutex_unlock(&db->keyspace_lock);
-        if (dropped && dropped <= oldest) TRY(free_keyspace(db, keyspace));
-    }
+    while (status == SDB_OK && (k = sdb__keyspace_hold_next(db, k, has_dropped_pages)) != NULL)
+        if (atomic_load(&k->dropped) <= oldest) status = free_keyspace(db, k);
+    sdb__keyspace_release(k);
+    return status;
 }
 
 /* Hands over the tables that nobody reads any more, of dropped keyspaces all. */
@@ -316,6 +316,7 @@ sdb_status sdb__keyspaces_tidy(sdb_db *db)
     if (!sdb__share_hold_quietly(db)) return SDB_OK;
     if (db_is_writable(db)) release_tables(db);
     status = free_all(db);
+    sdb__keyspaces_retire(db, true);
     sdb__share_release(db);
     return sdb__db_alive(db) == SDB_OK ? SDB_OK : status;
 }
@@ -329,6 +330,7 @@ sdb_status sdb__keyspace_free_dropped(sdb_keyspace *keyspace)
     if (atomic_load(&keyspace->dropped) > sdb__snapshot_oldest(db)) return SDB_OK;
     status = free_keyspace(db, keyspace);
     if (status == SDB_OK && atomic_load(&db->unfreed)) return sdb__keyspaces_tidy(db);
+    sdb__keyspaces_retire(db, false);
     return sdb__db_alive(db) == SDB_OK ? SDB_OK : status;
 }
 

@@ -29,6 +29,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/background_error.h"
+#include "index/kv/core/keyspace_hold.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/core/range.h"
 #include "index/kv/core/replicating.h"
@@ -59,9 +60,10 @@ struct step {
 /* Lowers what is known of a keyspace's next expiry. */
 static void lower_next(sdb_keyspace *keyspace, uint64_t to)
 {
-    uint64_t next = atomic_load(&keyspace->next_expiry);
+    uint64_t next = atomic_load(&keyspace->state->next_expiry);
 
-    while (to < next && !atomic_compare_exchange_weak(&keyspace->next_expiry, &next, to)) continue;
+    while (to < next && !atomic_compare_exchange_weak(&keyspace->state->next_expiry, &next, to))
+        continue;
 }
 
 /* ---- a step ------------------------------------------------------------------------------- */
@@ -148,7 +150,7 @@ static void begin_round(struct reaping *r, sdb_keyspace *keyspace)
     r->begun_ns = sdb__clock_now_ns();
     /* A commit notes its expiries before it puts: none of it may be between the two. */
     (void)pthread_mutex_lock(&keyspace->db->commit_lock);
-    atomic_store(&keyspace->next_expiry, UINT64_MAX); /* who puts meanwhile lowers it again */
+    atomic_store(&keyspace->state->next_expiry, UINT64_MAX); /* a put meanwhile lowers it again */
     (void)pthread_mutex_unlock(&keyspace->db->commit_lock);
 }
 
@@ -158,7 +160,7 @@ static void end_round(struct reaping *r, sdb_keyspace *keyspace, bool whole)
     uint64_t now_ns = sdb__clock_now_ns(), rest_ns = (now_ns - r->begun_ns) * REST_FACTOR;
 
     if (rest_ns < REST_LEAST_MS * ms_ns) rest_ns = REST_LEAST_MS * ms_ns;
-    if (whole) keyspace->rest_until_ns = now_ns + rest_ns;
+    if (whole) keyspace->state->rest_until_ns = now_ns + rest_ns;
     lower_next(keyspace, whole ? r->next : 0);
     r->keyspace = 0;
     atomic_fetch_add(&keyspace->db->reap_rounds, whole);
@@ -166,7 +168,7 @@ static void end_round(struct reaping *r, sdb_keyspace *keyspace, bool whole)
 
 /*
  * The first keyspace with a number above `after` in which something may have expired; `rested`: one
- * that has rested. NULL: there is none.
+ * that has rested. NULL: there is none. The caller releases it.
  */
 static sdb_keyspace *find_due(sdb_db *db, uint32_t after, bool rested)
 {
@@ -179,17 +181,18 @@ static sdb_keyspace *find_due(sdb_db *db, uint32_t after, bool rested)
         bool halfway = k->tree.id == db->reaping.keyspace;
 
         if (k->tree.id <= after || k->lsm || /* merges remove what has expired */
-            !atomic_load(&k->expiring) || atomic_load(&k->dropped) ||
-            (atomic_load(&k->next_expiry) > now_ms && !halfway) ||
-            (rested && k->rest_until_ns > now_ns))
+            !atomic_load(&k->state->expiring) || atomic_load(&k->dropped) ||
+            (atomic_load(&k->state->next_expiry) > now_ms && !halfway) ||
+            (rested && k->state->rest_until_ns > now_ns))
             continue;
         found = k;
+        sdb__keyspace_hold(found);
     }
     (void)pthread_mutex_unlock(&db->keyspace_lock);
     return found;
 }
 
-/* The keyspace that the background is going through, or the next one. NULL: nothing is due. */
+/* Holds the keyspace that the background is going through, or the next. NULL: nothing is due. */
 static sdb_keyspace *find_round(sdb_db *db)
 {
     sdb_keyspace *keyspace = NULL;
@@ -197,8 +200,11 @@ static sdb_keyspace *find_round(sdb_db *db)
     if (db->reaping.keyspace) {
         (void)pthread_mutex_lock(&db->keyspace_lock);
         keyspace = sdb__keyspace_by_id(db, db->reaping.keyspace);
+        if (keyspace && atomic_load(&keyspace->dropped)) keyspace = NULL;
+        if (keyspace) sdb__keyspace_hold(keyspace);
         (void)pthread_mutex_unlock(&db->keyspace_lock);
-        return keyspace;
+        if (keyspace) return keyspace;
+        db->reaping.keyspace = 0;
     }
     keyspace = find_due(db, 0, true); /* those just gone through rest: the others' turn comes */
     if (keyspace) begin_round(&db->reaping, keyspace);
@@ -214,10 +220,11 @@ static sdb_status step_on(sdb_db *db, struct step *step)
     sdb_status status;
 
     if (!keyspace) return SDB_END;
-    TRY(sdb__db_alive(db));
-    status = take_step(keyspace, &db->reaping, REAP_MOST, step);
+    status = sdb__db_alive(db);
+    if (status == SDB_OK) status = take_step(keyspace, &db->reaping, REAP_MOST, step);
     if (status == SDB_OK && step->at_end) end_round(&db->reaping, keyspace, true);
     if (status != SDB_OK) end_round(&db->reaping, keyspace, false);
+    sdb__keyspace_release(keyspace);
     return status;
 }
 
@@ -229,9 +236,9 @@ static uint64_t next_due_ms(sdb_db *db)
     (void)pthread_mutex_lock(&db->keyspace_lock);
     for (size_t i = 0; i < db->keyspace_count; i++) {
         const sdb_keyspace *k = db->keyspaces[i];
-        const uint64_t due = atomic_load(k->lsm ? &k->lsm->stale_ms : &k->next_expiry);
+        const uint64_t due = atomic_load(k->lsm ? &k->lsm->stale_ms : &k->state->next_expiry);
 
-        if ((k->lsm || atomic_load(&k->expiring)) && !atomic_load(&k->dropped) && due < next)
+        if ((k->lsm || atomic_load(&k->state->expiring)) && !atomic_load(&k->dropped) && due < next)
             next = due;
     }
     (void)pthread_mutex_unlock(&db->keyspace_lock);
@@ -352,6 +359,7 @@ sdb_status sdb_expire(sdb_db *db, uint64_t limit, uint64_t *out_removed)
            (keyspace = find_due(db, after, false)) != NULL) {
         status = reap_keyspace(keyspace, limit, &removed);
         after = keyspace->tree.id;
+        sdb__keyspace_release(keyspace);
     }
     (void)pthread_mutex_unlock(&db->reap_lock);
     if (out_removed) *out_removed = removed;

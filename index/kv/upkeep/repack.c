@@ -18,6 +18,7 @@
 #include "engine/base/status.h"
 #include "engine/pager/space.h"
 #include "index/btree/btree_repack.h"
+#include "index/kv/core/keyspace_hold.h"
 #include "index/kv/core/sharing.h"
 
 enum {
@@ -138,36 +139,24 @@ static sdb_status compact(struct repacking *p, sdb_keyspace *keyspace)
     return status == SDB_NOTFOUND ? SDB_OK : status; /* it has been dropped */
 }
 
-/* The first keyspace from *index on with an id above `after`. New keyspaces shift the indexes. */
-static sdb_keyspace *next_keyspace(sdb_db *db, size_t *index, uint32_t after)
-{
-    sdb_keyspace *keyspace = NULL;
-
-    (void)pthread_mutex_lock(&db->keyspace_lock);
-    while (*index < db->keyspace_count && db->keyspaces[*index]->tree.id <= after) ++*index;
-    if (*index < db->keyspace_count) keyspace = db->keyspaces[*index];
-    (void)pthread_mutex_unlock(&db->keyspace_lock);
-    return keyspace;
-}
-
 sdb_status sdb__db_repack(sdb_db *db, struct passed_over *damage, sdb_progress_fn progress,
                           void *context)
 {
     struct repacking p = {.db = db, .damage = damage, .progress = progress, .context = context};
-    sdb_keyspace *keyspace;
+    sdb_keyspace *keyspace = NULL;
     struct pager_stats stats;
-    uint32_t after = CATALOG_TREE;
-    size_t index = 0;
+    sdb_status status;
 
     sdb__pager_stats(db->pager, &stats);
     p.steps_max = stats.pages * STEPS_PER_PAGE;
     plan_checkpoint(&p);
-    TRY(repack_tree(&p, NULL));
-    while (p.steps < p.steps_max && (keyspace = next_keyspace(db, &index, after)) != NULL) {
+    status = repack_tree(&p, NULL);
+    while (status == SDB_OK && p.steps < p.steps_max &&
+           (keyspace = sdb__keyspace_hold_next(db, keyspace, NULL)) != NULL) {
         /* A deposed handle also lists the next owner's keyspaces, which have no tree here. */
-        if (sdb__share_is_deposed(db)) return sdb__share_fail_deposed(db);
-        TRY(keyspace->lsm ? compact(&p, keyspace) : repack_tree(&p, keyspace));
-        after = keyspace->tree.id;
+        if (sdb__share_is_deposed(db)) status = sdb__share_fail_deposed(db);
+        else status = keyspace->lsm ? compact(&p, keyspace) : repack_tree(&p, keyspace);
     }
-    return SDB_OK;
+    sdb__keyspace_release(keyspace);
+    return status;
 }

@@ -179,7 +179,7 @@ static sdb_status train(struct training *t)
     if (status == SDB_END)
         return FAIL(SDB_NOTFOUND, "the pages of keyspace \"%s\" have too little in common for a "
                     "dictionary of %zu bytes", t->keyspace->name, t->capacity);
-    TRY(sdb__dictionary_new(t->allocator, 1, t->bytes, t->size, t->keyspace->packing >> 8,
+    TRY(sdb__dictionary_new(t->allocator, 1, t->bytes, t->size, t->keyspace->state->packing >> 8,
                             &trial));
     status = sdb__dictionary_ready(trial);
     if (status == SDB_OK) status = try_out(t, trial);
@@ -241,7 +241,7 @@ static sdb_status judge(sdb_keyspace *keyspace, size_t dictionary_bytes,
     if (db_is_guest(keyspace->db)) return SDB_OK; /* the owner checks the rest */
     if (db_is_deferred(keyspace->db)) TRY(sdb__recover_store(keyspace->db));
     TRY(sdb__keyspace_alive(keyspace));
-    if ((keyspace->packing & 0xff) != PACK_ZSTD)
+    if ((keyspace->state->packing & 0xff) != PACK_ZSTD)
         return FAIL(SDB_INVALID,
                     "keyspace \"%s\" is not compressed with zstd: only zstd supports dictionaries",
                     keyspace->name);

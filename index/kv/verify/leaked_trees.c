@@ -11,6 +11,7 @@
 #include "engine/base/status.h"
 #include "engine/pager/stored.h"
 #include "index/kv/core/dict.h"
+#include "index/kv/core/keyspace_retire.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/verify/verify_run.h"
 
@@ -34,7 +35,7 @@ static sdb_status find_leaked(sdb_db *db, const sdb_keyspace *keyspace, bool *ou
     uint8_t key[DROP_KEY_SIZE];
 
     *out_leaked = false;
-    if (!keyspace->freed) return SDB_OK;
+    if (!keyspace->state->freed) return SDB_OK;
     return sdb__btree_get(&db->catalog, dropped_entry_key(keyspace, key), note_presence,
                           out_leaked);
 }
@@ -97,7 +98,7 @@ static sdb_status remove_leaked_entries(sdb_db *db)
         *cut = db->cuts[--db->cut_count];
     }
     for (size_t i = 0; i < db->keyspace_count; i++) {
-        const sdb_keyspace *keyspace = db->keyspaces[i];
+        sdb_keyspace *keyspace = db->keyspaces[i];
         uint8_t key[DROP_KEY_SIZE];
         bool is_leaked;
 
@@ -105,6 +106,7 @@ static sdb_status remove_leaked_entries(sdb_db *db)
         if (!is_leaked) continue;
         TRY(sdb__btree_del(&db->catalog, dropped_entry_key(keyspace, key), sdb__btree_ignore,
                            NULL));
+        sdb__keyspace_note_empty(keyspace);
         TRY(sdb__dicts_drop(db, keyspace->tree.id));
     }
     atomic_store(&db->leaked, 0);

@@ -128,7 +128,11 @@ static sdb_status merge_table(struct sdb_sql *sql, const struct table *table)
 
     TRY(sdb__database_may_write(&sql->databases[table->database]));
     TRY(sdb__column_open(table->keyspace, &model));
-    return sdb__column_merge_all(model, poll_connection, sql);
+    sdb__keyspace_hold(model->keyspace); /* a progress callback may drop the table */
+    const sdb_status status = sdb__column_merge_all(model, poll_connection, sql);
+
+    sdb__keyspace_release(model->keyspace);
+    return status;
 }
 
 sdb_status sdb_column_merge(sdb_sql *sql, const char *schema, const char *table)

@@ -232,6 +232,7 @@ static sdb_status read_table(struct measurement *m, const struct table *table)
     m->sums_duplicates = view.config.duplicates == DUPLICATES_SUM;
     m->newest = INT64_MAX;
     m->keyspace = table->keyspace;
+    sdb__keyspace_borrow(m->keyspace); /* an import outlives its schema */
     m->database = table->database;
     return read_marks(m, ALIAS_NO_DAY);
 }

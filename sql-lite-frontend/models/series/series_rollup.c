@@ -171,6 +171,7 @@ static sdb_status rollup_open(struct instance *instance, bool is_new)
     sdb_status status;
 
     TRY(find_base(instance, &base));
+    sdb__keyspace_borrow(base->keyspace); /* the instance outlives the schema */
     TRY(sdb__series_table_new(instance, base, base->keyspace, &t));
     status = read_arguments(t, base);
     if (status == SDB_OK) status = declare_table(t, base);

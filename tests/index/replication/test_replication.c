@@ -5,6 +5,7 @@
 #include <sdb/locking.h>
 
 #include "engine/base/bytes.h"
+#include "index/kv/core/database.h"
 #include "tests/index/replication/replication_fixture.h"
 
 static struct group g;
@@ -49,6 +50,21 @@ static void put_pending(const char *key, const char *value, struct outcome *outc
     *outcome = (struct outcome){0};
     IS(sdb_txn_commit_async(writing(SDB_TXN_WRITE, key, value), note_outcome, outcome), SDB_END);
 }
+
+START_TEST(dropped_tables_leave_no_handles)
+{
+    for (int i = 0; i < 20; i++)
+        OK(sdb_sql_exec(g.leader->sql, "CREATE TABLE t(a UNIQUE) ENGINE = LSM;"
+                        "INSERT INTO t VALUES(1); DROP TABLE t", NULL, NULL));
+    member_apply(g.follower);
+    OK(sdb_checkpoint(g.follower->db));
+    OK(sdb_checkpoint(g.follower->db));
+    ck_assert_uint_eq(g.follower->db->retired.waiting, 0);
+    ck_assert_uint_eq(g.follower->db->retired.handle_count, 0);
+    ck_assert_uint_le(g.follower->db->keyspace_count, 5);
+    ck_assert_uint_eq(content_digest(g.follower->db), content_digest(g.leader->db));
+}
+END_TEST
 
 START_TEST(nothing_is_visible_before_it_is_applied)
 {
@@ -525,6 +541,7 @@ int main(void)
     tcase_add_checked_fixture(commits, set_up, tear_down);
     tcase_set_timeout(commits, 30);
     tcase_add_test(commits, nothing_is_visible_before_it_is_applied);
+    tcase_add_test(commits, dropped_tables_leave_no_handles);
     tcase_add_test(commits, transactions_conflict_with_pending_commits);
     tcase_add_test(commits, an_index_is_not_built_past_a_pending_row);
     tcase_add_test(commits, merges_build_on_pending_values);
