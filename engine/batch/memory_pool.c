@@ -56,6 +56,13 @@ static void return_memory(struct memory_pool *pool, struct pool_block *block)
     (void)pthread_mutex_unlock(&spares->lock);
 }
 
+void sdb__spare_blocks_release(struct spare_blocks *spares, const sdb_allocator *parent)
+{
+    (void)pthread_mutex_lock(&spares->lock);
+    free_spares(spares, parent);
+    (void)pthread_mutex_unlock(&spares->lock);
+}
+
 void sdb__spare_blocks_done(struct spare_blocks *spares, const sdb_allocator *parent)
 {
     free_spares(spares, parent);

@@ -41,5 +41,7 @@ void sdb__memory_pool_init(struct memory_pool *pool, const sdb_allocator *parent
 /* Frees every block that is still allocated. */
 void sdb__memory_pool_done(struct memory_pool *pool);
 void sdb__spare_blocks_done(struct spare_blocks *spares, const sdb_allocator *parent);
+/* Frees the blocks, but leaves `spares` usable. */
+void sdb__spare_blocks_release(struct spare_blocks *spares, const sdb_allocator *parent);
 
 #endif

@@ -13,7 +13,8 @@
  *   extent_bytes and what is lent take no more than budget_bytes, as long as POOL_FRAMES_LEAST are
  *   left. I2 no frame below the limit is retired, and none from there on is free.
  *   I3 after the system has refused memory, the limit is at most frames_ready until a later
- *   attempt succeeds. I1 is suspended while dirty pages cannot be written and leave no frame.
+ *   attempt succeeds. I1 is suspended while pages that are in use, or cannot be written, leave no
+ *   frame.
  * Costs: a pass over the free frames when the limit falls, which it does in steps of a thousandth.
  * Not here: who has the frames below the limit (pool.c).
  */
@@ -39,7 +40,7 @@ uint32_t sdb__pool_limit_locked(const struct pager *p, uint64_t other_bytes)
     uint64_t fitting = left / frame_cost(p);
     uint32_t limit = fitting < p->frame_count ? (uint32_t)fitting : p->frame_count;
 
-    limit -= limit % (p->frame_count / STEPS + 1);
+    limit -= limit % (frames_budgeted(p) / STEPS + 1);
     if (limit < POOL_FRAMES_LEAST) limit = POOL_FRAMES_LEAST;
     if (limit < p->overdrawn_limit) limit = p->overdrawn_limit;
     return p->is_starved && limit > p->frames_ready ? p->frames_ready : limit;
@@ -171,4 +172,12 @@ void sdb__pager_unlend(struct pager *p, uint64_t bytes)
     p->lent_bytes -= bytes;
     sdb__pool_fit_locked(p);
     (void)pthread_mutex_unlock(&p->pool_lock);
+}
+
+void sdb__pager_release_memory(struct pager *p)
+{
+    const uint64_t all = p->budget_bytes;
+
+    sdb__pager_lend(p, all);
+    sdb__pager_unlend(p, all);
 }

@@ -309,7 +309,7 @@ static sdb_status write_until(struct pager *p, uint64_t goal)
 static void enable_locked(struct pager *p, const struct change_format *format)
 {
     struct change_buffer *b = &p->changes;
-    const uint32_t frames = p->frame_count, buckets = frames * BUCKETS_PER_FRAME;
+    const uint32_t frames = frames_budgeted(p), buckets = frames * BUCKETS_PER_FRAME;
     const size_t cells = (size_t)frames * p->at.page_size / CACHE_SHARE / sizeof *b->cells;
 
     if (!sdb__pool_map(&b->memory, cells * sizeof *b->cells + buckets * sizeof *b->buckets)) return;

@@ -125,7 +125,7 @@ static uint32_t slots_for(uint32_t frames)
 static bool uses_huge_pages(const struct pager *p, uint32_t first)
 {
     return (size_t)first * p->at.page_size >= HUGE_PAGE &&
-           (size_t)p->frame_count * p->at.page_size >= HUGE_CACHE_MIN;
+           (size_t)frames_budgeted(p) * p->at.page_size >= HUGE_CACHE_MIN;
 }
 
 /* Maps the chunk that begins with frame `first`. The first chunk also has the `missed` marks. */
@@ -239,19 +239,18 @@ void sdb__pool_discard_frames(struct pager *p, uint32_t first, uint32_t count)
     }
 }
 
-sdb_status sdb__pager_grow(struct pager *p, uint64_t cache_bytes)
+void sdb__pager_resize(struct pager *p, uint64_t cache_bytes)
 {
-    const uint64_t most = p->options.cache_most_bytes;
+    const struct pager_options *o = &p->options;
+    const uint64_t most = o->cache_most_bytes > o->cache_bytes ? o->cache_most_bytes
+                                                               : o->cache_bytes;
     const uint64_t bytes = cache_bytes < most ? cache_bytes : most;
 
     (void)pthread_mutex_lock(&p->pool_lock);
-    if (bytes > p->budget_bytes) {
-        p->frame_count = frames_for(p, bytes);
-        set_budget(p, bytes);
-        sdb__pool_fit_locked(p);
-    }
+    if (frames_for(p, bytes) > p->frame_count) p->frame_count = frames_for(p, bytes);
+    set_budget(p, bytes);
+    sdb__pool_fit_locked(p);
     (void)pthread_mutex_unlock(&p->pool_lock);
-    return SDB_OK;
 }
 
 /* ---- memory ahead of its use ---------------------------------------------------------------- */

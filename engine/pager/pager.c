@@ -18,6 +18,7 @@
 #include "engine/base/status.h"
 
 enum { SHRINK_PIECE = IO_BURST, SHRINK_PAUSE_NS = 100000, SPARE_PAGES = 4 };
+enum { FREE_SPACE_LIFE_NS = 1000000000 };
 
 static sdb_status pager_new(const struct pager_options *options, uint32_t page_size,
                             struct pager **out_pager)
@@ -286,9 +287,22 @@ sdb_status sdb__pager_trim_file(struct pager *p)
     return shrink(p, (uint64_t)SPARE_PAGES * p->at.page_size);
 }
 
+/* A cache that has shrunk evicts dirty pages instead, so that it causes no additional syncs. */
 bool sdb__pager_wants_checkpoint(struct pager *p)
 {
+    if (p->budget_bytes < p->options.cache_bytes) return false;
     return atomic_load_explicit(&p->dirty_count, memory_order_relaxed) > frames_live(p) / 8 * 7;
+}
+
+uint64_t sdb__pager_free_space(struct pager *p)
+{
+    const uint64_t now_ns = sdb__clock_now_ns();
+
+    if (now_ns >= p->free_space_until_ns) {
+        p->free_space = sdb__io_free_space(p->options.file);
+        p->free_space_until_ns = now_ns + FREE_SPACE_LIFE_NS;
+    }
+    return p->free_space;
 }
 
 uint64_t sdb__pager_asked(struct pager *p)

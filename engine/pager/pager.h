@@ -62,7 +62,7 @@ struct pager_options {
     struct io_file *file;        /* borrowed until close */
     const sdb_allocator *allocator;
     uint64_t cache_bytes; /* frames, page map, state words */
-    uint64_t cache_most_bytes; /* what sdb__pager_grow may make of that */
+    uint64_t cache_most_bytes; /* what sdb__pager_resize may make of that */
     sdb_cache_policy cache_policy;
     bool readonly;
     /* The caller discards the file if the first checkpoint is interrupted: one sync is enough. */
@@ -385,10 +385,16 @@ void sdb__pager_unlend(struct pager *pager, uint64_t bytes);
 uint64_t sdb__pager_now_ms(void);
 
 /*
- * Lets the cache grow to so many bytes, or cache_most_bytes, if that is more than it may have now.
- * The memory is taken as pages need it. Any thread may call this, at any time.
+ * Sets the cache's budget, at most to the larger of cache_bytes and cache_most_bytes. Memory is
+ * taken as pages need it, and returned at once, except for that of pages that are in use or cannot
+ * be written. Any thread may call these two, at any time.
  */
-SDB_MUST_USE sdb_status sdb__pager_grow(struct pager *pager, uint64_t cache_bytes);
+void sdb__pager_resize(struct pager *pager, uint64_t cache_bytes);
+/* Returns as much of the cache's memory as that would, but keeps the budget. */
+void sdb__pager_release_memory(struct pager *pager);
+
+/* Free bytes on the file's disk, as they were at most a second ago. Any thread may call it. */
+uint64_t sdb__pager_free_space(struct pager *pager);
 
 struct pager_stats {
     uint64_t file_bytes, used_bytes;

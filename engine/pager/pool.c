@@ -25,6 +25,7 @@
 #include "engine/base/status.h"
 
 enum { QUEUE_DEPTH = 64, EVICT_PATIENCE_MS = 10000, FULL_PATIENCE_MS = 200, FOLDS_A_ROUND = 16 };
+enum { OVERDRAW_AFTER_MS = 2 };
 
 sdb_status sdb__pool_queue_get(struct pager *p, struct io_queue **out_queue)
 {
@@ -435,7 +436,7 @@ static sdb_status empty_locked(struct pager *p, const uint32_t *victims, size_t 
 static sdb_status evict_locked(struct pager *p)
 {
     uint32_t victims[POOL_BATCH];
-    size_t count = find_victims(p, victims, p->frames_used < 8 * POOL_BATCH ? 2 : POOL_BATCH);
+    size_t count = find_victims(p, victims, frames_end(p) < 8 * POOL_BATCH ? 2 : POOL_BATCH);
     sdb_status status = empty_locked(p, victims, count);
 
     sdb__extent_cache_age(p, count * p->at.page_size);
@@ -475,6 +476,14 @@ sdb_status sdb__pool_try_frame(struct pager *p, uint64_t id, bool *out_taken, ui
     return *out_taken ? SDB_OK : status;
 }
 
+/* Work that the cache's former size allowed must not fail or stall because all pages are in use. */
+static void overdraw_shrunk_cache(struct pager *p)
+{
+    (void)pthread_mutex_lock(&p->pool_lock);
+    if (frames_budgeted(p) < p->frame_count) sdb__pool_overdraw_locked(p);
+    (void)pthread_mutex_unlock(&p->pool_lock);
+}
+
 sdb_status sdb__pool_frame(struct pager *p, uint64_t id, uint32_t *out_frame)
 {
     uint64_t begun_ns = 0;
@@ -490,6 +499,7 @@ sdb_status sdb__pool_frame(struct pager *p, uint64_t id, uint32_t *out_frame)
         if (!begun_ns) begun_ns = sdb__clock_now_ns();
         const uint64_t waited_ms = (sdb__clock_now_ns() - begun_ns) / 1000000;
 
+        if (status == SDB_OK && waited_ms >= OVERDRAW_AFTER_MS) overdraw_shrunk_cache(p);
         if (status != SDB_OK && waited_ms >= FULL_PATIENCE_MS) return status;
         if (waited_ms >= EVICT_PATIENCE_MS)
             return FAIL(
@@ -517,7 +527,7 @@ sdb_status sdb__pager_reserve(struct pager *p, uint64_t frames)
 
             (void)pthread_mutex_lock(&p->pool_lock);
             f = frame_at(p, p->clean_hand);
-            p->clean_hand = p->clean_hand + 1 < p->frames_used ? p->clean_hand + 1 : 0;
+            p->clean_hand = p->clean_hand + 1 < frames_end(p) ? p->clean_hand + 1 : 0;
             steps++;
             id = atomic_load_explicit(&f->id, memory_order_relaxed);
             (void)pthread_mutex_unlock(&p->pool_lock);

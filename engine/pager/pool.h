@@ -75,7 +75,7 @@ struct pager {
     _Atomic bool wants_memory; /* frames are being taken close to frames_populated */
     uintptr_t descriptors[CHUNKS]; /* the chunk table of the frames' struct frame */
     struct mapping frame_maps[CHUNKS], word_maps[CHUNKS];
-    _Atomic uint32_t frame_count; /* that the budget could pay for; most may not exist yet */
+    _Atomic uint32_t frame_count; /* that the largest budget could pay for; most may not exist */
     uint32_t frames_most;    /* that frame_count may grow to */
     uint32_t missed_count;
     _Atomic bool is_full;    /* no more frames are free than an eviction leaves */
@@ -93,7 +93,7 @@ struct pager {
     uint32_t overdrawn_limit; /* the least frame_limit until pages can be written again, or 0 */
     uint32_t overdue;         /* frames that were asked for while some of these were in use */
     _Atomic uint32_t live;    /* frames not given up for the page map's memory and what is lent */
-    uint64_t budget_bytes;    /* options.cache_bytes, or what it has grown to */
+    _Atomic uint64_t budget_bytes; /* options.cache_bytes, or what it has been resized to */
     uint64_t lent_bytes;      /* of the budget: sdb__pager_lend */
     uint64_t extent_bytes;    /* of the budget: at least what `extents` holds */
     _Atomic uint64_t other_bytes; /* memory beside frames that counts as cache; under map_lock */
@@ -136,6 +136,7 @@ struct pager {
     unsigned cache_queries;  /* both belong to the caller of sdb__pager_is_all_cached */
     _Atomic uint64_t synced; /* `written` when the last checkpoint began to sync */
     _Atomic uint32_t fetching; /* frames of fetches that have begun and not ended */
+    _Atomic uint64_t free_space, free_space_until_ns; /* sdb__pager_free_space */
     struct counters counters[POOL_SHARDS];
     struct extent_cache extents;
     struct dirty_extents dirty_extents;
@@ -189,6 +190,23 @@ static inline uint64_t frame_cost(const struct pager *p)
 {
     return p->at.page_size + sizeof(struct frame) + sizeof *p->free_frames + sizeof *p->missed +
            sdb__policy_cost(p->options.cache_policy);
+}
+
+/* Frames that the budget could pay for if nothing else used it. */
+static inline uint32_t frames_budgeted(const struct pager *p)
+{
+    const uint64_t frames = p->budget_bytes / frame_cost(p);
+
+    if (frames < POOL_FRAMES_LEAST) return POOL_FRAMES_LEAST;
+    return frames < p->frame_count ? (uint32_t)frames : p->frame_count;
+}
+
+/* No frame from here on holds a page. Under pool_lock. */
+static inline uint32_t frames_end(const struct pager *p)
+{
+    const uint32_t used = p->frames_used, limit = p->frame_limit;
+
+    return limit < used && frames_live(p) == limit ? limit : used;
 }
 
 /* Lends a queue; sdb__pool_queue_put gives it back. */
@@ -342,7 +360,8 @@ uint32_t sdb__pool_limit_locked(const struct pager *p, uint64_t other_bytes);
 void sdb__pool_fit_locked(struct pager *p);
 /*
  * Raises the limit beyond the budget, at most to frame_count, until a frame is available. A sort or
- * the page map may have taken the frames that commits left for readers. Under pool_lock.
+ * the page map may have taken the frames that commits left for readers, or the budget may have
+ * shrunk below what is in use at once. Under pool_lock.
  */
 void sdb__pool_overdraw_locked(struct pager *p);
 /* Limits the cache to frames_ready after sdb__pool_extend_locked has failed. Under pool_lock. */

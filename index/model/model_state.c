@@ -178,14 +178,14 @@ sdb_status sdb__model_cache(struct model *model, sdb_cache **out_cache)
 {
     sdb_db *db = model->db;
 
-    return open_cache(db, &db->maintenance.cache, db->options.cache_bytes / CACHE_SHARE, out_cache);
+    return open_cache(db, &db->maintenance.cache, sdb__cache_bytes(db) / CACHE_SHARE, out_cache);
 }
 
 sdb_status sdb__model_segment_cache(struct model *model, sdb_cache **out_cache)
 {
     sdb_db *db = model->db;
 
-    return open_cache(db, &db->maintenance.segment_cache, db->options.cache_bytes / 4 * 3,
+    return open_cache(db, &db->maintenance.segment_cache, sdb__cache_bytes(db) / 4 * 3,
                       out_cache);
 }
 

@@ -15,6 +15,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/kv/core/cache_size.h"
 #include "services/core/server_parts.h"
 #include "services/core/settings.h"
 #include "services/core/sql_scope.h"
@@ -214,6 +215,7 @@ static sdb_status set_up(sdb_server *server, struct sql_connection *connection)
     sdb_sql_options sql_options = SDB_SQL_OPTIONS_INIT;
 
     sql_options.memory_bytes = sdb__setting_number(server, "sql.memory");
+    sdb__cache_keep_default(server->db); /* one client must not slow the others down */
     TRY(sdb_sql_open(server->db, &sql_options, &connection->sql));
     if (sdb__setting_follows_0_3(server))
         TRY(sdb__sql_run(connection, "PRAGMA compatibility = '0.3'"));

@@ -19,6 +19,7 @@
 #include "engine/base/status.h"
 #include "engine/text/uri_key.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/cache_size.h"
 #include "index/kv/core/handle_state.h"
 #include "index/kv/core/turns.h"
 #include "index/kv/db/remove_unused.h"
@@ -193,6 +194,8 @@ static sdb_status enter(struct sdb_sql *sql, int place)
 
     TRY(sdb__handle_state(d->db, &sql_counters_type, &counters));
     d->counters = counters;
+    TRY(sdb__cache_request(d->db, CACHE_DEFAULT_SIZE));
+    d->has_cache_request = true;
     d->is_readonly = sdb__db_is_readonly(d->db) ||
                      (asks && o->reads_only && o->reads_only(o->context, d->db));
     d->is_counted = !d->is_readonly;
@@ -235,6 +238,7 @@ static sdb_status leave(struct sdb_sql *sql, int place)
     sql->databases[place] = (struct database){0};
     sql->attached++;
     if (d.is_counted) atomic_fetch_sub(&d.counters->writers, 1);
+    if (d.has_cache_request) sdb__cache_withdraw(d.db, d.cache_bytes);
     sdb__exclusion_free(d.db, d.exclusion);
     sdb__mem_free(sql->allocator, d.name);
     if (place == DATABASE_MAIN || !d.db) return SDB_OK; /* whoever opened that closes it */

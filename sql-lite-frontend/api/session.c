@@ -17,6 +17,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/cache_size.h"
 #include "index/kv/core/txn_base.h"
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/api/inherited.h"
@@ -282,6 +283,14 @@ void sdb_sql_close(sdb_sql *sql)
     sdb__databases_end(sql);
     sdb__spare_blocks_done(&sql->spares, sql->allocator);
     sdb__mem_free(sql->allocator, sql);
+}
+
+void sdb__session_release_memory(struct sdb_sql *sql)
+{
+    sdb__plans_done(sql);
+    sdb__spare_blocks_release(&sql->spares, sql->allocator);
+    EACH_DATABASE(i)
+        if (sql->databases[i].db) sdb__cache_release(sql->databases[i].db);
 }
 
 sdb_txn *sdb_sql_txn(const sdb_sql *sql)

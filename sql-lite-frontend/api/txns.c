@@ -52,6 +52,7 @@ sdb_status sdb__txns_begin_one(struct sdb_sql *sql, int place, unsigned flags, s
     if (d->epoch && d->epoch != epoch) sql->attached++;
     d->epoch = epoch;
     if (out == &sql->txns[DATABASE_MAIN]) sdb__txn_set_owner(*out, &sdb__sql_txn_owner, sql);
+    if (d->cache_bytes && flags != SDB_TXN_READ) sdb__txn_follow_cache(*out, d->cache_bytes);
     sdb__txn_hold(*out, txn_bytes(sql));
     if (d->durability) sdb_txn_set_durability(*out, d->durability);
     return SDB_OK;

@@ -159,7 +159,8 @@ sdb_status sdb__sorter_plan_slices(struct vector_sorter *sorter)
     const struct run *run = sorter->run;
     const uint64_t others = run->memory - sorter->counted;
     const uint64_t left = others < run->memory_most ? run->memory_most - others : 0;
-    const uint64_t target = left / 3 > SLICE_BYTES_MIN ? left / 3 : SLICE_BYTES_MIN;
+    const uint64_t share = sdb__sorter_spill_bytes(sorter, left / 3);
+    const uint64_t target = share > SLICE_BYTES_MIN ? share : SLICE_BYTES_MIN;
     const struct run_block **blocks;
     uint64_t bytes = 0;
     size_t count = 0;

@@ -2,6 +2,7 @@
 /* vector_sorter.c: collects the rows of a stream, and sorts them in memory. */
 #include "sql-lite-frontend/batch/vector_sorter.h"
 
+#include "index/kv/core/cache_size.h"
 #include "index/kv/extras/spill_file.h"
 #include "sql-lite-frontend/batch/execution.h"
 #include "sql-lite-frontend/exec/spool.h"
@@ -172,6 +173,16 @@ static uint64_t memory_left(const struct vector_sorter *sorter)
     return others < run->memory_most ? run->memory_most - others : 0;
 }
 
+uint64_t sdb__sorter_spill_bytes(const struct vector_sorter *sorter, uint64_t usual)
+{
+    const struct sdb_sql *sql = sorter->run->sql;
+    const struct database *d = &sql->databases[DATABASE_MAIN];
+
+    /* Window functions become much slower once a partition no longer fits. */
+    if (sorter->plan->has_partitions || sql->options.file_bytes / 2 < usual) return usual;
+    return sdb__cache_spill_bytes(d->db, d->cache_bytes, usual);
+}
+
 static sdb_status collect_rows(struct vector_sorter *sorter, const struct vector_stream *input)
 {
     const struct sdb_sql *sql = sorter->run->sql;
@@ -188,6 +199,7 @@ static sdb_status collect_rows(struct vector_sorter *sorter, const struct vector
     if (sdb__run_has_file(sorter->run)) {
         TRY(sdb__spill_file_new(sql->databases[DATABASE_MAIN].db, sql->options.file_bytes,
                                 &sorter->file));
+        sorter->max_bytes = sdb__sorter_spill_bytes(sorter, sorter->max_bytes);
         if (left < UINT64_MAX - SORTER_SLACK_BYTES) sorter->pool.max_bytes += SORTER_SLACK_BYTES;
     } else if (left < UINT64_MAX - SEAT_BYTES_MIN) {
         sorter->pool.max_bytes += sorter->most ? SEAT_BYTES_MIN : SORTER_FIXED_BYTES;

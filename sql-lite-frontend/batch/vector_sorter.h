@@ -124,6 +124,8 @@ void sdb__sorted_gather(const struct sorted_rows *sorted, uint32_t first, unsign
 size_t sdb__sorted_text_bytes(const struct sorted_rows *sorted, uint32_t position);
 /* Writes the buffer of a seat as a run. */
 SDB_MUST_USE sdb_status sdb__sorter_write_run(struct vector_sorter *sorter, unsigned seat);
+/* The bytes to keep in memory instead of `usual`, if the connection has set a small cache. */
+uint64_t sdb__sorter_spill_bytes(const struct vector_sorter *sorter, uint64_t usual);
 /* Divides the runs into slices. */
 SDB_MUST_USE sdb_status sdb__sorter_plan_slices(struct vector_sorter *sorter);
 /* Replaces sorter->slice, which may become empty. Slices are read in their order. */

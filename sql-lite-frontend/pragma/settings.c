@@ -19,6 +19,7 @@
 #include "engine/base/memory_limit.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/cache_size.h"
 #include "sql-lite-frontend/kinds/kind_list.h"
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/pragma/secure_delete.h"
@@ -347,16 +348,24 @@ static sdb_status set_limit(struct sdb_sql *sql, const struct statement *pragma)
     return SDB_OK;
 }
 
-/* The pages that are read have a cache that all connections share: none takes from the others. */
+/* Connections share the cache, so this only makes a request (cache_size.h). */
 static sdb_status set_cache(struct sdb_sql *sql, const struct statement *pragma)
 {
-    int64_t size = number_of(pragma->expr, 0);
-    int place = place_of(sql, pragma);
+    const int64_t size = number_of(pragma->expr, 0);
+    const bool is_valid = size <= INT32_MAX && size >= -INT32_MAX;
+    const int place = place_of(sql, pragma);
 
-    if (size > INT32_MAX || size < -INT32_MAX) size = 0;
-    if (place < DATABASES_MOST && sql->databases[place].db)
-        TRY(sdb__db_grow_cache(sql->databases[place].db, cache_size_bytes(size)));
-    sql->cache_size = size;
+    if (place < DATABASES_MOST && sql->databases[place].has_cache_request) {
+        struct database *d = &sql->databases[place];
+        const uint64_t bytes = !is_valid ? CACHE_DEFAULT_SIZE
+                               : size    ? cache_size_bytes(size)
+                                         : CACHE_BYTES_LEAST;
+
+        TRY(sdb__cache_request(d->db, bytes));
+        sdb__cache_withdraw(d->db, d->cache_bytes);
+        d->cache_bytes = bytes;
+    }
+    sql->cache_size = is_valid ? size : 0;
     return SDB_OK;
 }
 
@@ -594,6 +603,7 @@ sdb_status sdb__session_set(struct sdb_sql *sql, const struct statement *pragma)
         return FAIL(SDB_INVALID, "PRAGMA %s cannot be used here: give the key when the database is "
                     "opened, with --key-file or the drop-in library's PRAGMA key, and change it "
                     "with 'sdb encrypt' or 'sdb rekey'", pragma->name);
+    if (sdb__name_compare(pragma->name, "shrink_memory") == 0) sdb__session_release_memory(sql);
     if (!which || !which->set || (!pragma->expr && which->set != checkpoint)) return SDB_OK;
     return which->set(sql, pragma);
 }

@@ -318,6 +318,8 @@ struct database {
     uint8_t secure_delete;   /* PRAGMA secure_delete: 0, 1, or 2 for FAST */
     bool is_erasure_delayed; /* by the last PRAGMA wal_checkpoint */
     sdb_durability durability; /* that it stands for; DEFAULT: it was told nothing */
+    uint64_t cache_bytes; /* its request for PRAGMA cache_size (cache_size.h) */
+    bool has_cache_request;
     uint32_t pages_most; /* PRAGMA max_page_count; 0: it was told nothing */
     uint64_t own_commits;  /* of sdb__db_data_version: the connection's */
     uint64_t seen_commits; /* the others, when its last transaction began: PRAGMA data_version */

@@ -440,9 +440,20 @@ int sqlite3_trace_v2(sqlite3 *db, unsigned mask, int (*fn)(unsigned, void *, voi
     return SQLITE_OK;
 }
 
+/* As in SQLite, it cannot fail, and leaves the last error alone. */
 int sqlite3_db_release_memory(sqlite3 *db)
 {
-    (void)db;
+    char message[sizeof db->message];
+
+    if (!db || !db->sql || shim_is_inherited(db)) return SQLITE_OK;
+    shim_lock(db);
+    const int code = db->code;
+
+    memcpy(message, db->message, sizeof message);
+    (void)shim_run_internal(db, NULL, "PRAGMA shrink_memory");
+    memcpy(db->message, message, sizeof message);
+    db->code = code;
+    shim_unlock(db);
     return SQLITE_OK;
 }
 

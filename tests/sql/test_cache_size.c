@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* test_cache_size.c: a cache that PRAGMA cache_size makes larger while the database is in use. */
+/* test_cache_size.c: a cache that PRAGMA cache_size resizes while the database is in use. */
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
+#include "engine/pager/pool.h"
+#include "index/kv/core/database.h"
 #include "tests/lib/sparing.h"
 #include "tests/sql/sql_fixture.h"
 
@@ -80,17 +84,123 @@ START_TEST(what_did_not_fit_stays_in_memory_afterwards)
 }
 END_TEST
 
-START_TEST(it_grows_as_far_as_is_allowed_and_never_shrinks)
+START_TEST(it_grows_as_far_as_is_allowed_and_shrinks)
 {
     begin(8 * MIB, NULL);
     DO("PRAGMA main.cache_size = 512");
     expect_cache(2 * MIB);
     GIVES("PRAGMA cache_size = 10; PRAGMA cache_size", "10");
-    expect_cache(2 * MIB);
+    expect_cache(MIB);
     DO("ATTACH ':memory:' AS o; PRAGMA o.cache_size = -4096; PRAGMA temp.cache_size = -4096");
-    expect_cache(2 * MIB);
+    expect_cache(MIB);
     DO("PRAGMA cache_size = -2000000000");
     expect_cache(8 * MIB);
+    end();
+}
+END_TEST
+
+/* Opens the database again, with a default cache that holds the table. */
+static void begin_large(void)
+{
+    begin(0, NULL);
+    sdb_sql_close(sql);
+    options.cache_bytes = 16 * MIB;
+    db = kv_reopen(io, &options, db);
+    OK(sdb_sql_open(db, NULL, &sql));
+    ck_assert_uint_eq(misses(), 0);
+}
+
+/* The bytes of the cache's frames that the system has in memory. */
+static uint64_t resident_bytes(void)
+{
+    const size_t unit = (size_t)sysconf(_SC_PAGESIZE);
+    uint64_t bytes = 0;
+
+    for (uint32_t frame = 0; frame < db->pager->frames_used; frame++) {
+        uint8_t *data = frame_data(db->pager, frame);
+        unsigned char flags = 0;
+
+        ck_assert_int_eq(mincore(data - (uintptr_t)data % unit, unit, (void *)&flags), 0);
+        bytes += flags & 1 ? options.page_size : 0;
+    }
+    return bytes;
+}
+
+/* _i: whether it is only emptied */
+START_TEST(its_memory_returns_to_the_system)
+{
+    begin_large();
+    DO("UPDATE t SET a = randomblob(700) WHERE rowid % 2");
+    ck_assert_uint_gt(resident_bytes(), 4 * MIB);
+    DO(_i ? "PRAGMA shrink_memory" : "PRAGMA cache_size = -1500");
+    ck_assert_uint_le(kv_stats(db).cache_bytes, _i ? MIB / 4 : 1500 * 1024);
+#ifdef __linux__ /* other systems take the pages when they need them */
+    ck_assert_uint_le(resident_bytes(), 2 * MIB);
+#endif
+    expect_cache(_i ? 16 * MIB : 1500 * 1024);
+    ck_assert_int_eq(misses() == 0, _i);
+    end();
+}
+END_TEST
+
+START_TEST(the_largest_request_counts)
+{
+    sdb_sql *other;
+
+    begin_large();
+    OK(sdb_sql_open(db, NULL, &other));
+    DO("PRAGMA cache_size = -2048");
+    expect_cache(16 * MIB); /* the other connection has set nothing */
+    MUST(sdb_sql_exec(other, "PRAGMA cache_size = -4096", NULL, NULL));
+    expect_cache(4 * MIB);
+    sdb_sql_close(other);
+    expect_cache(2 * MIB);
+    DO("PRAGMA cache_size = 0");
+    expect_cache(MIB);
+    OK(sdb_sql_open(db, NULL, &other));
+    expect_cache(16 * MIB);
+    sdb_sql_close(other);
+    expect_cache(MIB);
+    sdb__cache_keep_default(db);
+    expect_cache(16 * MIB);
+    end();
+}
+END_TEST
+
+START_TEST(large_work_fits_the_smallest_cache)
+{
+    enum { CURSORS = 300 };
+    sdb_stmt *open[CURSORS];
+
+    begin_large();
+    DO("PRAGMA cache_size = 1; BEGIN");
+    for (int i = 0; i < CURSORS; i++) {
+        OK(sdb_stmt_prepare(sql, "SELECT a FROM t WHERE rowid > ?", SDB_SQL_WHOLE, &open[i], NULL));
+        OK(sdb_stmt_bind_int(open[i], 1, i * 19));
+        OK(sdb_stmt_step(open[i]));
+    }
+    for (int i = 0; i < CURSORS; i++) sdb_stmt_free(open[i]);
+    DO("CREATE TABLE u(a); INSERT INTO u SELECT a || a FROM t ORDER BY a;"
+       "INSERT INTO u VALUES(zeroblob(6000000)); COMMIT");
+    GIVES("SELECT count(*), sum(octet_length(a)) FROM u", "6001|14400000");
+    ck_assert_uint_gt(kv_stats(db).spilled_bytes, 0);
+    expect_cache(MIB);
+    end();
+}
+END_TEST
+
+START_TEST(it_exceeds_its_size_while_all_pages_are_in_use)
+{
+    enum { PAGES = 400 };
+    struct page pages[PAGES];
+
+    begin_large();
+    DO("PRAGMA cache_size = 1");
+    for (int i = 0; i < PAGES; i++) OK(sdb__pager_page_new(db->pager, &pages[i]));
+    ck_assert_uint_gt(kv_stats(db).cache_bytes, MIB);
+    for (int i = 0; i < PAGES; i++) OK(sdb__pager_page_free(db->pager, &pages[i]));
+    DO("UPDATE t SET a = randomblob(700)");
+    expect_cache(MIB);
     end();
 }
 END_TEST
@@ -138,6 +248,7 @@ static void *change_and_checkpoint(void *context)
     sdb_sql *own;
 
     MUST(sdb_sql_open(db, NULL, &own));
+    MUST(sdb_sql_exec(own, "PRAGMA cache_size = 1", NULL, NULL));
     while (!atomic_load(&is_over)) {
         MUST(sdb_sql_exec(own, "UPDATE t SET a = randomblob(700) WHERE rowid % 9 = 0", NULL, NULL));
         MUST(sdb_checkpoint(db));
@@ -146,7 +257,7 @@ static void *change_and_checkpoint(void *context)
     return context;
 }
 
-START_TEST(it_grows_under_readers_writers_and_checkpoints)
+START_TEST(it_is_resized_under_readers_writers_and_checkpoints)
 {
     pthread_t other;
     char text[64];
@@ -158,6 +269,7 @@ START_TEST(it_grows_under_readers_writers_and_checkpoints)
         (void)snprintf(text, sizeof text, "PRAGMA cache_size = -%d", kib);
         DO(text);
         READ_ALL();
+        DO(kib % 2 ? "PRAGMA cache_size = 1" : "PRAGMA shrink_memory");
     }
     atomic_store(&is_over, true);
     (void)pthread_join(other, NULL);
@@ -174,11 +286,15 @@ int main(void)
     if (!suite_is_quick_tsan()) { /* these have one thread */
         tcase_add_loop_test(cases, what_did_not_fit_stays_in_memory_afterwards, SDB_CACHE_S3FIFO,
                             SDB_CACHE_TINYLFU + 1);
-        tcase_add_test(cases, it_grows_as_far_as_is_allowed_and_never_shrinks);
+        tcase_add_test(cases, it_grows_as_far_as_is_allowed_and_shrinks);
+        tcase_add_loop_test(cases, its_memory_returns_to_the_system, 0, 2);
+        tcase_add_test(cases, the_largest_request_counts);
+        tcase_add_test(cases, large_work_fits_the_smallest_cache);
+        tcase_add_test(cases, it_exceeds_its_size_while_all_pages_are_in_use);
         tcase_add_test(cases, it_stays_unless_the_program_allows_more);
         tcase_add_test(cases, without_memory_it_works_on_as_it_was);
     }
-    tcase_add_test(cases, it_grows_under_readers_writers_and_checkpoints);
+    tcase_add_test(cases, it_is_resized_under_readers_writers_and_checkpoints);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

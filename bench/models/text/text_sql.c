@@ -42,7 +42,7 @@ const char *engine_version(void)
 
 int engine_cache_mb(void)
 {
-    return 256; /* sdb's default, which PRAGMA cache_size cannot lower */
+    return 256; /* sdb's default */
 }
 
 void engine_open(const char *path, int create)

@@ -45,8 +45,6 @@ SDB_MUST_USE sdb_status sdb__keyspace_make(sdb_db *db, const char *name,
                                            sdb_durability durability, sdb_keyspace **out_keyspace);
 SDB_MUST_USE sdb_status sdb__keyspace_drop(sdb_keyspace *keyspace, sdb_durability durability);
 
-/* Has the cache so large from now on, if that is more, as far as cache_most_bytes allows. */
-SDB_MUST_USE sdb_status sdb__db_grow_cache(sdb_db *db, uint64_t bytes);
 /* A number that is another one once anything has been committed to the keyspace's database. */
 uint64_t sdb__keyspace_commits(const sdb_keyspace *keyspace);
 /* sdb_count_approx of all keys, from a smaller sample. */
@@ -173,6 +171,8 @@ SDB_MUST_USE sdb_status sdb__txn_claim(sdb_txn *txn, sdb_keyspace *keyspace);
 
 /* Has a transaction keep this much in memory before it spills, if that is more than the option. */
 void sdb__txn_hold(sdb_txn *txn, uint64_t bytes);
+/* Has it spill earlier, if its connection has asked for a small cache (cache_size.h). */
+void sdb__txn_follow_cache(sdb_txn *txn, uint64_t cache_bytes);
 bool sdb__txn_has_changed(const sdb_txn *txn);
 /* Whether it has read since it began, or since sdb__txn_disregard_reads. */
 bool sdb__txn_has_read(const sdb_txn *txn);

@@ -29,6 +29,7 @@
 #include "engine/platform/tunable.h"
 #include "index/btree/btree.h"
 #include "index/kv/writeset/readset.h"
+#include "index/kv/core/cache_size.h"
 #include "index/kv/core/commit_request.h"
 #include "index/kv/core/erasure.h"
 #include "index/kv/core/keyspace.h"
@@ -145,6 +146,7 @@ struct sdb_db {
     struct range_lock *name_lock; /* likewise, of a shared file: keeps it from being dropped */
     struct io_file *file;
     struct pager *pager;
+    struct cache_requests cache_requests;
     struct btree catalog;
     struct host *host;           /* it shares the file, and has opened it itself */
     struct guest *_Atomic guest; /* it uses the engine of another handle */

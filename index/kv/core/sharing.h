@@ -273,6 +273,9 @@ struct admin {
 SDB_MUST_USE sdb_status sdb__guest_admin(sdb_db *db, const struct admin *call);
 #define GUEST_ADMIN(db, ...) sdb__guest_admin((db), &(const struct admin){.op = __VA_ARGS__})
 
+/* Calls `visit` if the guest has opened an engine of its own, which stays open meanwhile. */
+void sdb__guest_visit_engine(sdb_db *db, void (*visit)(sdb_db *engine, const sdb_db *db));
+
 struct backup_job;
 /* These two read the file themselves, at a checkpoint that the owner keeps for them. */
 SDB_MUST_USE sdb_status sdb__guest_backup(sdb_db *db, const struct backup_job *job);

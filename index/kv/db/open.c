@@ -68,10 +68,12 @@ static void init_locks(sdb_db *db)
     sdb__worker_init(&db->reaper);
     sdb__worker_init(&db->tender);
     sdb__maintenance_init(&db->maintenance);
+    sdb__cache_requests_init(db);
 }
 
 static void done_locks(sdb_db *db)
 {
+    sdb__cache_requests_done(db);
     sdb__worker_done(&db->tender);
     sdb__worker_done(&db->reaper);
     sdb__worker_done(&db->keeper);
@@ -551,11 +553,6 @@ int sdb_is_readonly(const sdb_db *db)
 }
 
 /* ---- for the floors above ----------------------------------------------------------------- */
-
-sdb_status sdb__db_grow_cache(sdb_db *db, uint64_t bytes)
-{
-    return db->guest ? SDB_OK : sdb__pager_grow(db->pager, bytes);
-}
 
 uint64_t sdb__db_pages(const sdb_db *db)
 {

@@ -99,8 +99,9 @@ static uint64_t bytes_for(const struct lsm_merge *m)
     for (size_t i = 0; i < m->view->count; i++) entries += m->view->runs[i].entries;
     bytes = entries * BITS_A_KEY / 8;
     if (bytes < least) bytes = least;
-    return bytes < options->cache_bytes / PART_OF_CACHE ? bytes
-                                                        : options->cache_bytes / PART_OF_CACHE;
+    const uint64_t most = sdb__cache_bytes(m->lsm->keyspace->db) / PART_OF_CACHE;
+
+    return bytes < most ? bytes : most;
 }
 
 /* Unlinks one that nobody has any more. NULL: there is none. Under lsm.lock. */

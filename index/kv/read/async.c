@@ -218,7 +218,7 @@ sdb_status sdb_get_queue_open(sdb_db *db, unsigned depth, sdb_get_queue **out_qu
     }
     q->db = db;
     q->depth = depth;
-    frames = db->options.cache_bytes / sdb__pager_page_size(db->pager);
+    frames = sdb__cache_bytes(db) / sdb__pager_page_size(db->pager);
     q->flight_most = frames / 8 < depth ? (unsigned)(frames / 8) : depth;
     if (q->flight_most == 0) q->flight_most = 1;
     for (unsigned i = 0; i < depth; i++) append(&q->idle, &q->gets[i]);

@@ -181,7 +181,7 @@ static sdb_status new_snapshot_view(sdb_db *db, uint64_t cache_bytes, sdb_db **o
 /* SDB_END if `db` is a guest. If it becomes one, the view keeps its engine readable. */
 static sdb_status open_named_view(sdb_db *db, const char *name, sdb_db **out_db)
 {
-    const uint64_t cache_bytes = db->options.cache_bytes / CACHE_SHARE;
+    const uint64_t cache_bytes = sdb__cache_bytes(db) / CACHE_SHARE;
     sdb_db *view = NULL;
     sdb_status status = new_snapshot_view(db, cache_bytes, &view);
 

@@ -610,7 +610,17 @@ static sdb_status reconnect(struct guest *guest)
         else if (status != SDB_OK && status != SDB_EXISTS)
             return status == SDB_NOTFOUND ? SDB_IO : status;
     }
+    sdb__cache_resize(guest->hosted, guest->db->cache_requests.bytes);
     return join_engine(guest);
+}
+
+void sdb__guest_visit_engine(sdb_db *db, void (*visit)(sdb_db *engine, const sdb_db *db))
+{
+    struct guest *guest = db->guest;
+
+    (void)pthread_mutex_lock(&guest->connect_mutex);
+    if (guest->hosted) visit(guest->hosted, db);
+    (void)pthread_mutex_unlock(&guest->connect_mutex);
 }
 
 sdb_status sdb__guest_connect(struct guest *guest)

@@ -82,7 +82,7 @@ static sdb_status probe_key(struct write_probe *probe, const struct btree *tree,
     probe->read_bytes += sdb__pager_page_size(tree->pager);
     status = sdb__btree_get(tree, key, sdb__btree_ignore, NULL);
     if (status == SDB_OK && missing != PAGE_NONE &&
-        probe->read_bytes > probe->db->options.cache_bytes / 4)
+        probe->read_bytes > sdb__cache_bytes(probe->db) / 4)
         status = note_sound_leaf(probe, missing);
     return status;
 }

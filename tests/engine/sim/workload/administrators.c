@@ -6,6 +6,7 @@
 #include <sdb/prepared.h>
 #include <stdio.h>
 
+#include "index/kv/core/cache_size.h"
 #include "tests/engine/sim/workload/activities.h"
 #include "tests/engine/sim/workload/range_model.h"
 
@@ -146,12 +147,21 @@ static bool survey(struct worker *worker)
            CALL(client, sdb_prepared_next(client->db, NULL, &prepared)) >= 0;
 }
 
+/* Far below what SQL can ask for, so that the small databases here lose pages. */
+static bool resize_cache(struct worker *worker)
+{
+    if (sim_one_in(4)) sdb__cache_release(worker->client->db);
+    else sdb__cache_resize(worker->client->db, sim_scale(64 << 10, 8 << 20));
+    return true;
+}
+
 static const struct task tasks[] = {
     {"backups", false, back_up},         {"named_snapshots", true, keep_named_snapshot},
     {"syncs", false, make_durable},      {"vacuums", true, vacuum},
     {"compactions", true, tend_keyspace}, {"expiry_rounds", true, expire},
     {"checks", false, check},            {"surveys", false, survey},
     {"incremental_backups", false, back_up_incrementally},
+    {"cache_resizes", false, resize_cache},
 };
 
 static void administer(struct worker *worker)

@@ -183,6 +183,13 @@ static bool copy_database(struct sql_model *model, struct connection *c)
     return SUCCEEDS(&copy, sdb_close(copy.db)) && is_ok;
 }
 
+static bool set_cache_size(struct sql_model *model, struct connection *c)
+{
+    (void)model;
+    if (sim_one_in(3)) return run_sql(c, "PRAGMA shrink_memory") == SDB_OK;
+    return run_sql(c, "PRAGMA cache_size = %d", (int)sim_scale(1, 4000)) == SDB_OK;
+}
+
 static const struct schema_task {
     const char *name; /* of its knob and its counter */
     unsigned percent;
@@ -193,6 +200,7 @@ static const struct schema_task {
     {"table_copies", 40, copy_table},       {"analyzes", 25, analyze},
     {"sql_vacuums", 30, vacuum_tables},     {"text_optimizes", 40, optimize_texts},
     {"integrity_checks", 40, check_tables}, {"database_copies", 40, copy_database},
+    {"cache_pragmas", 25, set_cache_size},
 };
 
 static void change_schema(struct worker *worker)
