@@ -194,7 +194,7 @@ static sdb_status enter(struct sdb_sql *sql, int place)
 
     TRY(sdb__handle_state(d->db, &sql_counters_type, &counters));
     d->counters = counters;
-    TRY(sdb__cache_request(d->db, CACHE_DEFAULT_SIZE));
+    TRY(sdb__cache_request(d->db, d->cache_bytes));
     d->has_cache_request = true;
     d->is_readonly = sdb__db_is_readonly(d->db) ||
                      (asks && o->reads_only && o->reads_only(o->context, d->db));
@@ -223,6 +223,18 @@ static void forget_loose(struct sdb_sql *sql, int place)
     }
 }
 
+/* For a database that has lost its place. The schemas that refer to it are outdated. */
+static void undo_enter(struct sdb_sql *sql, const struct database *d)
+{
+    bool is_still_used = false;
+
+    EACH_DATABASE(i) is_still_used |= sql->databases[i].db == d->db;
+    for (struct schema *s = sql->schemas; s && !is_still_used; s = s->next)
+        sdb__keyspace_holds_end(&s->keyspaces, d->db, false);
+    if (d->is_counted) atomic_fetch_sub(&d->counters->writers, 1);
+    if (d->has_cache_request) sdb__cache_withdraw(d->db, d->cache_bytes);
+}
+
 /* Closes a database, and frees its place. */
 static sdb_status leave(struct sdb_sql *sql, int place)
 {
@@ -233,12 +245,9 @@ static sdb_status leave(struct sdb_sql *sql, int place)
     forget_loose(sql, place);
     sdb_txn_abort(sql->txns[place]);
     sql->txns[place] = NULL;
-    for (struct schema *s = sql->schemas; s; s = s->next)
-        sdb__keyspace_holds_end(&s->keyspaces, d.db, false); /* they are outdated from now on */
     sql->databases[place] = (struct database){0};
     sql->attached++;
-    if (d.is_counted) atomic_fetch_sub(&d.counters->writers, 1);
-    if (d.has_cache_request) sdb__cache_withdraw(d.db, d.cache_bytes);
+    undo_enter(sql, &d);
     sdb__exclusion_free(d.db, d.exclusion);
     sdb__mem_free(sql->allocator, d.name);
     if (place == DATABASE_MAIN || !d.db) return SDB_OK; /* whoever opened that closes it */
@@ -389,16 +398,18 @@ sdb_status sdb_sql_replace(sdb_sql *sql, const char *database, sdb_db *db)
     sql->last_changer = NULL;
     sql->settings++;
     *d = (struct database){.name = old.name, .db = db, .durability = old.durability,
-                           .is_extra = old.is_extra};
+                           .is_extra = old.is_extra, .cache_bytes = old.cache_bytes};
     status = enter(sql, place);
     if (status != SDB_OK) {
-        if (d->is_counted) atomic_fetch_sub(&d->counters->writers, 1);
+        const struct database refused = *d;
+
         *d = old;
+        undo_enter(sql, &refused);
         sql->attached++;
         ASIDE(sdb__session_look(sql));
         return status;
     }
-    if (old.is_counted) atomic_fetch_sub(&old.counters->writers, 1);
+    undo_enter(sql, &old);
     sdb__exclusion_free(old.db, old.exclusion);
     if (place != DATABASE_MAIN) ASIDE(close_database(sql, old.db));
     return SDB_OK;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_dropped_memory.c: what dropped tables and keyspaces leave behind; stale handles. */
 #include <sdb/changes.h>
+#include <sdb/connection.h>
 #include <sdb/kinds.h>
 #include <sdb/load.h>
 #include <sdb/txn.h>
@@ -297,6 +298,25 @@ START_TEST(a_statement_outlasts_the_database_that_was_detached)
 }
 END_TEST
 
+START_TEST(a_statement_outlasts_the_database_that_was_replaced)
+{
+    sdb_db *first = open_db(NULL, 0), *second = open_db(NULL, 0);
+    sdb_sql *sql = connect_to(first);
+    sdb_stmt *stmt;
+
+    DO("CREATE TABLE t(a); PRAGMA cache_size = 1000");
+    OK(sdb_stmt_prepare(sql, "SELECT * FROM t", SDB_SQL_WHOLE, &stmt, NULL));
+    OK(sdb_sql_replace(sql, "main", second));
+    ck_assert_uint_eq(first->cache_requests.count, 0);
+    ck_assert_uint_eq(second->cache_requests.count, 1);
+    ck_assert_uint_eq(first->keyspaces[first->keyspace_count - 1]->holds & ~KEYSPACE_BORROWED, 0);
+    OK(sdb_close(first));
+    sdb_stmt_free(stmt);
+    sdb_sql_close(sql);
+    OK(sdb_close(second));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("dropped memory");
@@ -312,6 +332,7 @@ int main(void)
                         SDB_ENGINE_LSM + 1);
     tcase_add_test(cases, a_table_outlasts_its_drop_for_those_who_use_it);
     tcase_add_test(cases, a_statement_outlasts_the_database_that_was_detached);
+    tcase_add_test(cases, a_statement_outlasts_the_database_that_was_replaced);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

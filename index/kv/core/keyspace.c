@@ -422,7 +422,8 @@ sdb_status sdb__keyspace_keep(const sdb_keyspace *keyspace)
 
     make_key(&key, 'k', text(keyspace->name));
     TRY(sdb__btree_get(&keyspace->db->catalog, key.bytes, copy_entry, value));
-    put_u32(value + 4, keyspace->state->packing | engine << PACKING_ENGINE | prefix << PACKING_PREFIX);
+    put_u32(value + 4, keyspace->state->packing | engine << PACKING_ENGINE |
+                           prefix << PACKING_PREFIX);
     put_u64(value + 8, keyspace->tree.root);
     return catalog_put(keyspace->db, &key, value, sizeof value);
 }

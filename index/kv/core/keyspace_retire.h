@@ -3,8 +3,8 @@
  * keyspace_retire.h: the memory of keyspace handles, and its release after a drop.
  *
  * A dropped keyspace is *retired* when its pages have been freed and nothing uses it
- * (keyspace_hold.h). It then leaves the table of keyspaces, so that no loop visits it again, and its
- * LSM tree, its state and its data model are freed. What remains depends on who may still ask:
+ * (keyspace_hold.h). It then leaves the table of keyspaces, so that no loop visits it again, and
+ * its LSM tree, its state and its data model are freed. What remains depends on who may still ask:
  *
  *   - A borrowed handle remains as a *tombstone* of about 70 bytes and its name. It keeps its state
  *     only if it has a data model, to which the program may have a pointer as well.
