@@ -27,6 +27,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/pager/pager_context.h"
+#include "index/kv/core/keyspace_hold.h"
 #include "index/kv/core/log_folder.h"
 #include "index/kv/share/share_guest.h"
 
@@ -164,10 +165,10 @@ uint64_t sdb__lazy_counter(sdb_keyspace *keyspace, unsigned which, enum counter_
 static void move_counters_to_board(sdb_db *db)
 {
     ASSERT_HELD(&db->host->lazy_mutex);
-    for (sdb_keyspace *k = sdb__keyspace_after(db, 0); k; k = sdb__keyspace_after(db, k->tree.id))
+    for (sdb_keyspace *k = NULL; (k = sdb__keyspace_hold_next(db, k, NULL)) != NULL;)
         for (unsigned i = 0; i < KEYSPACE_COUNTERS; i++)
-            if (k->counters[i] && !MUTANT(lazy_counters_forgotten))
-                (void)sdb__keyspace_counter(k, i, COUNTER_RAISE, k->counters[i], 0);
+            if (k->state->counters[i] && !MUTANT(lazy_counters_forgotten))
+                (void)sdb__keyspace_counter(k, i, COUNTER_RAISE, k->state->counters[i], 0);
 }
 
 static bool is_file_unchanged(const struct host *host)
