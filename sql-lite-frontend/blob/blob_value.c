@@ -85,6 +85,7 @@ sdb_status sdb__blob_value_new(const sdb_allocator *allocator, const struct blob
     struct blob_value *v = sdb__mem_alloc(allocator, sizeof *v);
 
     if (!v) return SDB_NOMEM;
+    sdb__keyspace_borrow(row->stored.table->keyspace); /* a handle may outlive its schema */
     *v = (struct blob_value){.allocator = allocator, .rows = row->stored.table->keyspace,
                              .size = row->values[row->column].size, .digest = row->digest};
     memcpy(v->key, row->key, sizeof v->key);
