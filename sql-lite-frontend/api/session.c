@@ -285,6 +285,25 @@ void sdb_sql_close(sdb_sql *sql)
     sdb__mem_free(sql->allocator, sql);
 }
 
+/* Connections share the cache, so this only makes a request (cache_size.h). */
+sdb_status sdb__session_set_cache(struct sdb_sql *sql, int place, int64_t size)
+{
+    const bool is_valid = size <= INT32_MAX && size >= -INT32_MAX;
+
+    if (place < DATABASES_MOST && sql->databases[place].has_cache_request) {
+        struct database *d = &sql->databases[place];
+        const uint64_t bytes = !is_valid ? CACHE_DEFAULT_SIZE
+                               : size    ? cache_size_bytes(size)
+                                         : CACHE_BYTES_LEAST;
+
+        TRY(sdb__cache_request(d->db, bytes));
+        sdb__cache_withdraw(d->db, d->cache_bytes);
+        d->cache_bytes = bytes;
+    }
+    sql->cache_size = is_valid ? size : 0;
+    return SDB_OK;
+}
+
 void sdb__session_release_memory(struct sdb_sql *sql)
 {
     sdb__plans_done(sql);

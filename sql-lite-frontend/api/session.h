@@ -146,6 +146,8 @@ SDB_MUST_USE sdb_status sdb__session_loosen(struct sdb_sql *sql, int database,
                                             sdb_keyspace *keyspace);
 /* The transaction has ended: drops of those what is not in the schema. */
 void sdb__session_settle(struct sdb_sql *sql);
+/* PRAGMA cache_size. `place` is DATABASES_MOST if it names no database. */
+SDB_MUST_USE sdb_status sdb__session_set_cache(struct sdb_sql *sql, int place, int64_t size);
 /* PRAGMA shrink_memory: frees cached plans, spare blocks, and the pages of its databases. */
 void sdb__session_release_memory(struct sdb_sql *sql);
 /* Does a statement of the transaction run whose function has this one run? Then it must go on. */

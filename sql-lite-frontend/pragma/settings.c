@@ -19,7 +19,6 @@
 #include "engine/base/memory_limit.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
-#include "index/kv/core/cache_size.h"
 #include "sql-lite-frontend/kinds/kind_list.h"
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/pragma/secure_delete.h"
@@ -348,25 +347,9 @@ static sdb_status set_limit(struct sdb_sql *sql, const struct statement *pragma)
     return SDB_OK;
 }
 
-/* Connections share the cache, so this only makes a request (cache_size.h). */
 static sdb_status set_cache(struct sdb_sql *sql, const struct statement *pragma)
 {
-    const int64_t size = number_of(pragma->expr, 0);
-    const bool is_valid = size <= INT32_MAX && size >= -INT32_MAX;
-    const int place = place_of(sql, pragma);
-
-    if (place < DATABASES_MOST && sql->databases[place].has_cache_request) {
-        struct database *d = &sql->databases[place];
-        const uint64_t bytes = !is_valid ? CACHE_DEFAULT_SIZE
-                               : size    ? cache_size_bytes(size)
-                                         : CACHE_BYTES_LEAST;
-
-        TRY(sdb__cache_request(d->db, bytes));
-        sdb__cache_withdraw(d->db, d->cache_bytes);
-        d->cache_bytes = bytes;
-    }
-    sql->cache_size = is_valid ? size : 0;
-    return SDB_OK;
+    return sdb__session_set_cache(sql, place_of(sql, pragma), number_of(pragma->expr, 0));
 }
 
 static sdb_status set_quota(struct sdb_sql *sql, const struct statement *pragma)
