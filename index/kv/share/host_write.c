@@ -52,7 +52,8 @@ sdb_status sdb__host_add_op(sdb_txn *txn, sdb_keyspace *keyspace, const struct k
 /* A stand-in for the handle gives it the usual checks. The commit checks the id. */
 static sdb_status add_provisional_op(sdb_txn *txn, const struct kv_op *op)
 {
-    sdb_keyspace stand_in = {.db = txn->db, .tree.id = op->keyspace};
+    sdb_keyspace stand_in = {.db = txn->db, .tree.id = op->keyspace,
+                             .state = &txn->db->retired.no_state};
 
     if (!txn->has_snapshot || op->code == OP_MERGE) return sdb__wire_fail();
     return sdb__host_add_op(txn, &stand_in, op);
