@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "engine/pager/pool.h"
+#include "engine/platform/os.h"
 #include "index/kv/core/database.h"
 #include "tests/lib/sparing.h"
 #include "tests/sql/sql_fixture.h"
@@ -126,6 +127,21 @@ static uint64_t resident_bytes(void)
     return bytes;
 }
 
+/* Some systems take discarded memory only when they need it. */
+static bool discards_at_once(void)
+{
+    const size_t unit = (size_t)sysconf(_SC_PAGESIZE);
+    uint8_t *page = sdb__os_map_private(unit);
+    unsigned char flags = 0;
+
+    ck_assert_ptr_ne(page, MAP_FAILED);
+    *page = 1;
+    ck_assert_int_eq(sdb__os_advise(page, unit, OS_ADVISE_DISCARD), 0);
+    ck_assert_int_eq(mincore(page, unit, (void *)&flags), 0);
+    ck_assert_int_eq(munmap(page, unit), 0);
+    return !(flags & 1);
+}
+
 /* _i: whether it is only emptied */
 START_TEST(its_memory_returns_to_the_system)
 {
@@ -134,9 +150,7 @@ START_TEST(its_memory_returns_to_the_system)
     ck_assert_uint_gt(resident_bytes(), 4 * MIB);
     DO(_i ? "PRAGMA shrink_memory" : "PRAGMA cache_size = -1500");
     ck_assert_uint_le(kv_stats(db).cache_bytes, _i ? MIB / 4 : 1500 * 1024);
-#ifdef __linux__ /* other systems take the pages when they need them */
-    ck_assert_uint_le(resident_bytes(), 2 * MIB);
-#endif
+    if (discards_at_once()) ck_assert_uint_le(resident_bytes(), 2 * MIB);
     expect_cache(_i ? 16 * MIB : 1500 * 1024);
     ck_assert_int_eq(misses() == 0, _i);
     end();

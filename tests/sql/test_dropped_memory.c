@@ -109,7 +109,7 @@ START_TEST(dropped_tables_leave_nothing)
     sdb_db *db = open_db(NULL, 0);
     const long before = heap_after(db, rounds_of_sql[_i], WARM_ROUNDS);
 
-    ck_assert_int_lt(heap_after(db, rounds_of_sql[_i], ROUNDS) - before, 8 * ROUNDS);
+    ck_assert_int_lt(heap_after(db, rounds_of_sql[_i], ROUNDS) - before, 8L * ROUNDS);
     ck_assert_uint_le(db->keyspace_count, 4);
     ck_assert_uint_eq(db->retired.handle_count + db->retired.name_count, 0);
     OK(sdb_close(db));
@@ -129,7 +129,7 @@ START_TEST(an_open_connection_keeps_few_dropped_tables)
         repeat(sql, round, ROUNDS);
         ck_assert_uint_lt(used->keyspace_count, 300);
     }
-    ck_assert_uint_gt(used->next_keyspace, 8 * ROUNDS);
+    ck_assert_uint_gt(used->next_keyspace, 8UL * ROUNDS);
     ck_assert_uint_eq(used->retired.handle_count + used->retired.name_count, 0);
     sdb_sql_close(sql);
     OK(sdb_close(db));
@@ -241,7 +241,7 @@ START_TEST(a_stale_handle_costs_little_and_reports_the_drop)
     const long before = heap_bytes;
 
     for (int i = 0; i < ROUNDS; i++) replace_keyspace(db, _i, &provisional);
-    ck_assert_int_lt(heap_bytes - before, ROUNDS * 2 * TOMBSTONE_BYTES);
+    ck_assert_int_lt(heap_bytes - before, 2L * ROUNDS * TOMBSTONE_BYTES);
     ck_assert_uint_le(db->keyspace_count, 6);
     ck_assert(keyspace_is_tombstone(first));
     ck_assert_int_ne(sdb_txn_commit(batch), SDB_OK);

@@ -108,6 +108,14 @@ struct keyspace_changes {
     uint32_t total; /* including those that were rolled back, whose ids are not reused */
 };
 
+/* The background thread frees what was dropped only now and then, which a loop would outrun. */
+static void limit_unfreed(sdb_db *db)
+{
+    enum { UNFREED_MOST = 64 };
+
+    if (atomic_load(&db->unfreed) > UNFREED_MOST && !db->guest) ASIDE(sdb__keyspaces_tidy(db));
+}
+
 static sdb_status notify_changes(struct txn_hook *hook, enum txn_hook_event event)
 {
     struct keyspace_changes *changes = (struct keyspace_changes *)hook;
@@ -122,6 +130,7 @@ static sdb_status notify_changes(struct txn_hook *hook, enum txn_hook_event even
     } else if (event == TXN_COMMITTED || event == TXN_ABORTED) {
         recycle_provisionals(changes->db, &changes->handles);
         if (event == TXN_COMMITTED) keep_provisionals(&changes->handles, changes->kept_handles);
+        if (event == TXN_COMMITTED) limit_unfreed(changes->db);
         free_provisionals(&changes->handles, changes->allocator);
         sdb__mem_free(changes->allocator, changes->items);
         sdb__mem_free(changes->allocator, changes);
