@@ -25,9 +25,9 @@
 #include "sql-lite-frontend/api/plan_template.h"
 #include "sql-lite-frontend/api/stmt_plan.h"
 #include "sql-lite-frontend/api/use_guard.h"
+#include "sql-lite-frontend/plan/varying_literals.h"
 
 enum { TEMPLATES_MAX = 64 };
-enum { FEW_ROWS = 16 }; /* by which the size of a small table may change */
 
 static void list_template(struct plans *plans, struct plan_template *t)
 {
@@ -123,19 +123,10 @@ static sdb_status find_text(const struct plans *plans, const char *text, size_t 
     return (*out_stmt)->template ? SDB_NOTFOUND : SDB_OK;
 }
 
-/* Each of the texts that share a plan would get a new one, so this is stricter than "outgrown". */
-static bool has_resized_table(const struct planner *planner)
-{
-    for (const struct sized *t = planner->sized; t < planner->sized + planner->sized_count; t++)
-        if (t->table->rows > 2 * t->rows + FEW_ROWS || t->rows > 2 * t->table->rows + FEW_ROWS)
-            return true;
-    return false;
-}
-
 static bool is_usable(const struct sdb_stmt *s, bool ignores_dialect)
 {
     return stmt_is_current(s) && !sdb__planner_outgrown(&s->planner) &&
-           !(s->template && has_resized_table(&s->planner)) &&
+           !(s->template && sdb__planner_has_resized_table(&s->planner)) &&
            s->ignores_dialect == ignores_dialect &&
            s->run.memory_most == s->sql->options.memory_bytes;
 }

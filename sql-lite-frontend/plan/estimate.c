@@ -18,6 +18,7 @@
 #include "sql-lite-frontend/schema/rowkey.h"
 #include "sql-lite-frontend/schema/connection.h"
 #include "sql-lite-frontend/plan/key_probe.h"
+#include "sql-lite-frontend/plan/varying_literals.h"
 #include "sql-lite-frontend/plan/plan_from.h"
 
 enum { COUNTED_EACH = 32, SMALL = 10000, HOPS = 12, KEY_PART_MOST = 2000 };
@@ -163,10 +164,12 @@ double sdb__estimate_alike(struct planner *planner, const struct table *table,
     return last->alike;
 }
 
-void sdb__planner_note_size(struct planner *planner, struct table *table)
-{
-    const struct sized sized = {table, sdb__estimate_rows(table)};
+/* In place of the size of a table, if the plan is the same for all sizes. */
+#define ANY_SIZE UINT64_MAX
 
+/* The list must have every table that is read, because blob handles store their writes by it. */
+static void note_table(struct planner *planner, struct sized sized)
+{
     if (planner->sized_count < SIZED_MOST) planner->sized[planner->sized_count++] = sized;
 }
 
@@ -189,15 +192,31 @@ static bool reads_one_row_by_key(const struct from *f)
 
 void sdb__from_note_sizes(const struct from *f)
 {
-    if (reads_one_row_by_key(f)) return;
-    for (unsigned i = 0; i < f->count; i++)
-        if (f->sources[i]->table) sdb__planner_note_size(f->planner, f->sources[i]->table);
+    const bool is_lookup = reads_one_row_by_key(f);
+
+    for (unsigned i = 0; i < f->count; i++) {
+        struct table *table = f->sources[i]->table;
+
+        if (!table) continue;
+        note_table(f->planner, (struct sized){table, is_lookup ? ANY_SIZE
+                                                               : sdb__estimate_rows(table)});
+    }
 }
 
 bool sdb__planner_outgrown(const struct planner *planner)
 {
-    for (unsigned i = 0; i < planner->sized_count; i++)
-        if (sdb__estimate_rows(planner->sized[i].table) > 10 * planner->sized[i].rows + 1000)
-            return true;
+    for (const struct sized *t = planner->sized; t < planner->sized + planner->sized_count; t++)
+        if (t->rows != ANY_SIZE && sdb__estimate_rows(t->table) > 10 * t->rows + 1000) return true;
     return planner->probes && sdb__probes_are_stale(planner, false);
+}
+
+bool sdb__planner_has_resized_table(const struct planner *planner)
+{
+    enum { FEW_ROWS = 16 }; /* by which the size of a small table may change */
+
+    for (const struct sized *t = planner->sized; t < planner->sized + planner->sized_count; t++)
+        if (t->rows != ANY_SIZE &&
+            (t->table->rows > 2 * t->rows + FEW_ROWS || t->rows > 2 * t->table->rows + FEW_ROWS))
+            return true;
+    return false;
 }

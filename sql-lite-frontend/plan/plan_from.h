@@ -314,7 +314,7 @@ struct expr *sdb__from_over(const struct from *f, const struct source *source,
 /* A table's rows by an index, or its own key (NULL), whether a term leads there or not. */
 void sdb__from_path(const struct from *f, unsigned i, struct index *index, bool with_lists,
                     struct choice *out);
-/* Estimates the rows of the sources, unless the plan cannot depend on that (estimate.c). */
+/* Lists the tables in planner->sized, with the sizes that the plan may depend on (estimate.c). */
 void sdb__from_note_sizes(const struct from *f);
 /* Only what the terms say of its parts, without costs. False: no term bounds the first. */
 bool sdb__from_key_terms(const struct from *f, unsigned i, struct index *index, struct choice *out);
@@ -456,8 +456,5 @@ static inline double from_rows(const struct source *source)
     if (source->table) return (double)source->table->rows;
     return source->among || source->among_rows > 0 ? source->among_rows : ROWS_SUPPOSED;
 }
-
-/* Remembers the size of a table for sdb__planner_outgrown (estimate.c). */
-void sdb__planner_note_size(struct planner *planner, struct table *table);
 
 #endif

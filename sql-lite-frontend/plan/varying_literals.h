@@ -28,6 +28,11 @@ struct varying_literals *sdb__varying_mark(struct parse *p);
 void sdb__varying_note_constant(struct parse *p, const struct expr *x, const struct code *code);
 /* After planning, returns the slots of the literals that vary, in the order of the text. */
 struct literal_slot *sdb__varying_settle(const struct parse *p, struct varying_literals *marked);
+/*
+ * Whether a table has doubled or halved since it was planned (estimate.c). Each of the texts that
+ * share a plan would get a new one, so this is stricter than sdb__planner_outgrown.
+ */
+bool sdb__planner_has_resized_table(const struct planner *planner);
 
 /* Whether the type rules of SQLite's dialect leave every literal that is assigned to it alone. */
 bool sdb__table_takes_literals_as_written(const struct table *table);

@@ -64,6 +64,17 @@ START_TEST(what_is_written_is_seen)
 }
 END_TEST
 
+START_TEST(a_lookup_by_key_sees_what_is_written)
+{
+    DO("BEGIN");
+    OK(sdb_blob_write(blob, 0, "A", 1));
+    GIVES("SELECT a FROM t WHERE id = 1", "Abcd");
+    OK(sdb_blob_write(blob, 1, "B", 1));
+    GIVES("INSERT INTO log SELECT a FROM t WHERE id = 1; SELECT n FROM log", "ABcd");
+    DO("COMMIT");
+}
+END_TEST
+
 START_TEST(handles_of_one_row_agree)
 {
     sdb_blob *twin, *added;
@@ -409,6 +420,7 @@ int main(void)
     tcase_add_checked_fixture(cases, setup, teardown);
     tcase_set_timeout(cases, 60);
     tcase_add_test(cases, what_is_written_is_seen);
+    tcase_add_test(cases, a_lookup_by_key_sees_what_is_written);
     tcase_add_test(cases, handles_of_one_row_agree);
     tcase_add_test(cases, it_expires_with_its_row);
     tcase_add_test(cases, it_belongs_to_the_transaction_that_wrote_it);
