@@ -76,7 +76,7 @@ struct shim_text {
 /* A column of a statement's current row. */
 struct shim_column {
     sdb_type type;
-    bool has_text; /* `text` and `size` are of this row */
+    atomic_bool has_text; /* `text` and `size` are of this row, and stay until the next step */
     union {
         int64_t integer;
         double real;

@@ -246,8 +246,15 @@ static APART bool reserve_columns(sqlite3_stmt *stmt, unsigned count)
 
 static inline void copy_text(struct shim_column *column, sdb_slice text)
 {
+    if (!shim_keep(&column->text, text.data, text.size)) return;
     column->size = text.size;
-    column->has_text = shim_keep(&column->text, text.data, text.size) != NULL;
+    atomic_store_explicit(&column->has_text, true, memory_order_release);
+}
+
+/* Several threads may read one row, and one of them may be copying a text under the lock. */
+static inline bool has_text(const struct shim_column *column)
+{
+    return atomic_load_explicit(&column->has_text, memory_order_acquire);
 }
 
 /*
@@ -265,7 +272,7 @@ void shim_copy_row(sqlite3_stmt *stmt)
         struct shim_column *column = &stmt->columns[i];
 
         column->type = sdb_stmt_type(stmt->stmt, i);
-        column->has_text = false;
+        atomic_store_explicit(&column->has_text, false, memory_order_relaxed);
         if (column->type == SDB_INTEGER) {
             column->integer = sdb_stmt_int(stmt->stmt, i);
         } else if (column->type == SDB_REAL) {
@@ -363,10 +370,12 @@ static APART const struct shim_column *copy_column_text(sqlite3_stmt *stmt, unsi
     if (column < count && sdb_stmt_type(stmt->stmt, column) != SDB_NULL &&
         (count <= stmt->column_count || reserve_columns(stmt, count))) {
         copy = &stmt->columns[column];
-        copy_text(copy, sdb_stmt_text(stmt->stmt, column));
+        if (!copied_column(stmt, (int)column)) atomic_store(&copy->has_text, false);
+        if (!has_text(copy)) copy_text(copy, sdb_stmt_text(stmt->stmt, column));
+        if (!has_text(copy)) copy = NULL;
     }
     shim_unlock(stmt->db);
-    return copy && copy->has_text ? copy : NULL;
+    return copy;
 }
 
 /* A column with its text or bytes and a NUL, which stay until the next step. NULL: it has none. */
@@ -376,7 +385,7 @@ static inline const struct shim_column *column_with_text(sqlite3_stmt *stmt, int
 
     if (shim_refuses_stmt(stmt)) return NULL;
     copy = copied_column(stmt, column);
-    return copy && copy->has_text ? copy : copy_column_text(stmt, (unsigned)column);
+    return copy && has_text(copy) ? copy : copy_column_text(stmt, (unsigned)column);
 }
 
 const unsigned char *sqlite3_column_text(sqlite3_stmt *stmt, int column)
@@ -400,7 +409,7 @@ int sqlite3_column_bytes(sqlite3_stmt *stmt, int column)
 
     if (shim_refuses_stmt(stmt)) return 0;
     copy = copied_column(stmt, column);
-    if (copy && copy->has_text) return (int)copy->size;
+    if (copy && has_text(copy)) return (int)copy->size;
     shim_lock(stmt->db);
     size = (int)sdb_stmt_text(stmt->stmt, (unsigned)column).size;
     shim_unlock(stmt->db);

@@ -415,6 +415,31 @@ START_TEST(a_parsed_schema_works_after_the_first_temporary_table)
 }
 END_TEST
 
+/* Its columns are a long text and a number, whose texts are copied by the first to ask. */
+static void *read_texts(void *stmt)
+{
+    const bool is_right = strlen((const char *)sqlite3_column_text(stmt, 0)) == 2000 &&
+                          strcmp((const char *)sqlite3_column_text(stmt, 1), "12") == 0 &&
+                          sqlite3_column_bytes(stmt, 0) == 2000;
+
+    return is_right ? stmt : NULL;
+}
+
+START_TEST(two_threads_read_one_row)
+{
+    sqlite3_stmt *stmt = row_of("SELECT hex(zeroblob(1000)), 12");
+    pthread_t threads[2];
+    void *got;
+
+    for (int i = 0; i < 2; i++) OK(pthread_create(&threads[i], NULL, read_texts, stmt));
+    for (int i = 0; i < 2; i++) {
+        OK(pthread_join(threads[i], &got));
+        ck_assert_ptr_nonnull(got);
+    }
+    OK(sqlite3_finalize(stmt));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("sqlite3_values");
@@ -438,6 +463,7 @@ int main(void)
     tcase_add_test(cases, keywords_are_listed_and_known_in_any_case);
     tcase_add_test(cases, texts_of_each_size_pass_through_arguments_and_columns);
     tcase_add_loop_test(cases, a_row_ends_with_a_reset_or_the_last_step, 0, 2);
+    tcase_add_test(cases, two_threads_read_one_row);
     tcase_add_loop_test(cases, a_parsed_schema_works_after_the_first_temporary_table, 0, 2);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
