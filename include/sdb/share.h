@@ -40,7 +40,7 @@ extern "C" {
  * It has no effect with an archive folder, or on a database that is new, must be recovered, or has
  * background work: expiring values, LSM keyspaces, prepared transactions or replication.
  */
-#define SDB_OPEN_LAZY (1u << 21)
+#define SDB_OPEN_LAZY (1u << 22)
 
 /* Nonzero if the handle is a guest. It stays one after its process has taken over. */
 SDB_API int sdb_share_is_guest(const sdb_db *db);

@@ -31,6 +31,8 @@
 #include "index/kv/core/log_folder.h"
 #include "index/kv/share/share_guest.h"
 
+_Static_assert(SDB_OPEN_LAZY > SDB_OPEN_REPLICATE_APPENDS, "it follows the last flag of sdb/db.h");
+
 /* ---- opening ------------------------------------------------------------------------------ */
 
 static bool may_start_lazily(const sdb_db *db, const struct guest *guest)
