@@ -16,8 +16,12 @@
 #include "engine/platform/tunable.h"
 #include "index/btree/node.h"
 
-/* Processes share a database only if this is the same. Raise it with any change of a message. */
-enum { PROTOCOL_VERSION = 14 };
+/*
+ * Processes share a database only if this is the same. Raise it with any change of a message, and
+ * with a stored format that an earlier release would misread: a guest decodes the values that the
+ * owner sends, and does not notice when the file gets a new feature.
+ */
+enum { PROTOCOL_VERSION = 15 };
 
 /* The comments give the arguments, and after the arrow the results. */
 enum request_op {
