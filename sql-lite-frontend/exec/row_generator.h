@@ -2,8 +2,8 @@
 /*
  * row_generator.h: the rows of a VALUES that the library writes, such as sqlite_schema.
  *
- * The syntax tree has one row of NULLs, which gives the columns. The real rows come from an
- * operator, so they are never resolved or compiled as expressions.
+ * The syntax tree has one sample row, which gives the columns and their types. The real rows come
+ * from an operator, so they are never resolved or compiled as expressions.
  */
 #ifndef SDB_SQL_EXEC_ROW_GENERATOR_H
 #define SDB_SQL_EXEC_ROW_GENERATOR_H
@@ -17,8 +17,9 @@ struct row_generator {
     unsigned width;
 };
 
-/* `names` has `generator->width` entries, and must outlive the statement. */
+/* Both arrays have `generator->width` entries. `names` and all text must outlive the statement. */
 static inline struct select *select_of_generator(struct parse *p, const char *const *names,
+                                                 const struct value *sample,
                                                  const struct row_generator *generator)
 {
     struct select *select = sdb__parse_alloc(p, sizeof *select);
@@ -27,7 +28,7 @@ static inline struct select *select_of_generator(struct parse *p, const char *co
     for (unsigned i = 0; i < generator->width; i++) {
         struct expr *x = sdb__parse_alloc(p, sizeof *x);
 
-        x->value = value_null();
+        x->value = sample[i];
         row->items = sdb__parse_add(p, row->items, x, (struct token){0});
     }
     row->last = row;

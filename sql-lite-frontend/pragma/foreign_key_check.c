@@ -209,6 +209,8 @@ struct select *sdb__foreign_key_check(struct parse *p, const struct schema *sche
                                       const char *name)
 {
     static const char *const columns[CHECK_WIDTH] = {"table", "rowid", "parent", "fkid"};
+    const struct value sample[CHECK_WIDTH] = {value_text("", 0), value_int(0), value_text("", 0),
+                                              value_int(0)};
     struct key_list *keys = sdb__parse_array(p, 1, sizeof *keys);
 
     if (!keys) return NULL;
@@ -217,5 +219,5 @@ struct select *sdb__foreign_key_check(struct parse *p, const struct schema *sche
         if ((database == DATABASE_ANY || t->database == database) &&
             (!*name || sdb__name_compare(t->name, name) == 0))
             p->status = add_keys(p, schema, t, keys);
-    return p->status == SDB_OK ? select_of_generator(p, columns, &keys->generator) : NULL;
+    return p->status == SDB_OK ? select_of_generator(p, columns, sample, &keys->generator) : NULL;
 }

@@ -58,11 +58,27 @@ void sdb__listing_add(struct listing *list, const struct value *values)
     list->count++;
 }
 
+/* A value of the type that all of a column's values have, apart from NULLs; or else NULL. */
+static struct value sample_column(const struct listing *list, unsigned column)
+{
+    struct value sample = value_null();
+
+    for (const struct listed_row *row = list->first; row; row = row->next) {
+        const struct value *v = &row->values[column];
+
+        if (sample.type == VALUE_NULL) sample = *v;
+        else if (v->type != VALUE_NULL && v->type != sample.type) return value_null();
+    }
+    return sample;
+}
+
 struct select *sdb__listing_select(const struct listing *list)
 {
     struct listing *kept = sdb__parse_array(list->p, 1, sizeof *kept);
+    struct value *sample = sdb__parse_array(list->p, list->generator.width, sizeof *sample);
 
-    if (!kept) return NULL;
+    if (!kept || !sample) return NULL;
     *kept = *list;
-    return select_of_generator(list->p, list->names, &kept->generator);
+    for (unsigned i = 0; i < list->generator.width; i++) sample[i] = sample_column(list, i);
+    return select_of_generator(list->p, list->names, sample, &kept->generator);
 }

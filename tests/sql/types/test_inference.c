@@ -48,6 +48,17 @@ START_TEST(functions_have_the_type_of_their_values)
 }
 END_TEST
 
+START_TEST(listings_have_the_types_of_their_values)
+{
+    DO(TABLE);
+    DO("CREATE TABLE child(x REFERENCES parent); INSERT INTO child VALUES(1)");
+    expect_type("(SELECT max(rootpage) FROM sqlite_schema), "
+                "(SELECT fkid FROM pragma_foreign_key_check)", "INTEGER", SDB_INTEGER);
+    expect_type("(SELECT sql FROM sqlite_schema), (SELECT parent FROM pragma_foreign_key_check)",
+                "TEXT", SDB_TEXT);
+}
+END_TEST
+
 START_TEST(a_type_that_depends_on_values_is_not_reported)
 {
     DO(TABLE);
@@ -75,6 +86,7 @@ int main(void)
 
     tcase_add_checked_fixture(cases, open_memory, close_memory);
     tcase_add_test(cases, functions_have_the_type_of_their_values);
+    tcase_add_test(cases, listings_have_the_types_of_their_values);
     tcase_add_test(cases, a_type_that_depends_on_values_is_not_reported);
     tcase_add_test(cases, weak_types_do_not_select_operators_or_columns);
     suite_add_tcase(suite, cases);
