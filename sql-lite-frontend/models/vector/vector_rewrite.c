@@ -81,7 +81,8 @@ static bool has_one_row(const struct select *s)
                            s->limit->value.type == VALUE_INT && s->limit->value.i == 1;
 
     if (has_limit || s->before) return has_limit;
-    return s->values ? !s->values->next : !s->group.count && (s->aggregates || !s->from.count);
+    if (s->values) return !s->values->next && !s->generator;
+    return !s->group.count && (s->aggregates || !s->from.count);
 }
 
 /* Whether a source has at most one row. For a table, *out_term is the term that says so. */

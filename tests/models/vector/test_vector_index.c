@@ -80,6 +80,15 @@ START_TEST(default_recall_is_high)
 }
 END_TEST
 
+START_TEST(a_listing_gives_a_query_for_each_of_its_rows)
+{
+    DO("CREATE TABLE d(id INTEGER PRIMARY KEY, v VECTOR(1)); CREATE INDEX dv ON d USING vector(v);"
+       "INSERT INTO d VALUES(1, '[1.5]'), (2, '[2.1]'), (3, '[100]')");
+    GIVES("SELECT id, name FROM d, sqlite_schema "
+          "ORDER BY l2_distance(v, '[' || length(name) || ']') LIMIT 1", "2|dv");
+}
+END_TEST
+
 START_TEST(filters_and_joins_keep_their_recall)
 {
     fill_and_index(FILLED);
@@ -349,6 +358,7 @@ int main(void)
     tcase_add_checked_fixture(cases, set_up, tear_down);
     tcase_add_test(cases, the_planner_uses_the_index_only_for_the_nearest_few);
     tcase_add_loop_test(cases, default_recall_is_high, 0, 3);
+    tcase_add_test(cases, a_listing_gives_a_query_for_each_of_its_rows);
     tcase_add_test(cases, filters_and_joins_keep_their_recall);
     tcase_add_test(cases, the_usual_forms_of_a_search_use_the_index);
     tcase_add_test(cases, pages_share_no_row);
