@@ -130,6 +130,22 @@ static void resolve_step(struct resolver *r, struct select *core, const struct m
                                 &step->values, true);
 }
 
+/* The join loads a chunked value only if a clause reads it, or an action needs it. */
+static void plan_merge_stand_ins(const struct changer *c, const struct source *target)
+{
+    const struct merge_step *steps = c->merge->steps, *end = steps + c->merge->step_count;
+
+    for (const struct merge_step *s = steps; s < end; s++)
+        if (s->action) sdb__change_plan_stand_ins(s->action, target);
+    for (unsigned i = 0; i < c->writer->table->column_count; i++) {
+        bool is_needed = false;
+
+        for (const struct merge_step *s = steps; s < end && !is_needed; s++)
+            is_needed = s->action && (!s->action->writer->needs || s->action->writer->needs[i]);
+        target->columns[i].is_unread = !is_needed;
+    }
+}
+
 /* Makes the join return the target's row, and the other columns that the clauses read. */
 static void add_results(struct parse *p, struct select *core, const struct changer *c)
 {
@@ -227,7 +243,9 @@ static bool plan_join(struct planner *planner, struct resolver *r, const struct 
 
     if (!core) return false;
     for (unsigned i = 0; i < m->step_count; i++) resolve_step(r, core, &m->steps[i]);
-    if (r->p->status == SDB_OK) add_results(r->p, core, c);
+    if (r->p->status != SDB_OK) return false;
+    plan_merge_stand_ins(c, core->from.last);
+    add_results(r->p, core, c);
     if (r->p->status != SDB_OK || !plan_late_values(planner, r, m, core)) return false;
     m->joined = sdb__plan_alloc(planner, core->result.count, sizeof *m->joined);
     bindings = sdb__plan_alloc(planner, core->result.count, sizeof *bindings);

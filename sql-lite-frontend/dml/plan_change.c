@@ -633,7 +633,8 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
     if (c->writer->references && c->kind == STATEMENT_INSERT && sdb__change_is_wide(c))
         c->is_direct = false; /* rows that go with others may be among those that are read */
     if (c->kind == STATEMENT_INSERT) sdb__order_insert(c, change->select);
-    sdb__change_plan_stand_ins(c, change->table);
+    if (c->is_merge_action) sdb__writer_note_reads(c->writer, change->table);
+    else sdb__change_plan_stand_ins(c, change->table);
     c->is_all = may_clear_table(planner, c, change);
     return c;
 }

@@ -121,6 +121,8 @@ static const char *const small_changes[][3] = {
     {"", "UPDATE m SET flag = 1 WHERE id = 2 RETURNING flag", "1"},
     {"", "UPDATE m SET flag = value - 1 FROM generate_series(2, 2) WHERE id = value", ""},
     {"", "INSERT INTO m VALUES(2, '', 1, 0) ON CONFLICT DO UPDATE SET flag = excluded.flag", ""},
+    {"", "MERGE INTO m USING generate_series(2, 2) ON id = value WHEN MATCHED AND flag THEN DELETE "
+     "WHEN MATCHED THEN UPDATE SET flag = 1", ""},
     {"", "SAVEPOINT s; UPDATE m SET flag = 5; ROLLBACK TO s; UPDATE m SET flag = id = 2; RELEASE s",
      ""},
     {"CREATE TRIGGER t AFTER UPDATE ON m WHEN new.flag = 7 BEGIN "
@@ -238,6 +240,22 @@ START_TEST(everything_that_reads_a_changed_row_sees_whole_values)
 }
 END_TEST
 
+START_TEST(each_action_of_a_merge_gets_the_values_that_it_needs)
+{
+    make_mail("");
+    DO("CREATE INDEX w ON m USING fulltext(body)");
+    GIVES("MERGE INTO m USING generate_series(1, 3) ON id = value "
+          "WHEN MATCHED AND id = 1 THEN DELETE WHEN MATCHED AND id = 2 THEN UPDATE SET id = 7 "
+          "WHEN MATCHED THEN UPDATE SET file = x'' RETURNING id", "1;7;3");
+    DO("DROP INDEX w; MERGE INTO m USING (SELECT 7 AS k) ON id = k AND body LIKE '%b' "
+       "WHEN MATCHED THEN UPDATE SET flag = length(hex(file))");
+    GIVES("MERGE INTO m USING (SELECT 7 AS k) ON id = k WHEN MATCHED THEN UPDATE SET id = 8 "
+          "RETURNING length(body)", "50000");
+    GIVES(BODIES, "3|50000|c|0|0;8|50000|b|40000|20000");
+    expect_no_orphans();
+}
+END_TEST
+
 START_TEST(typed_temporary_and_attached_tables_keep_their_values)
 {
     DO("ATTACH ':memory:' AS other; CREATE TEMP TABLE t(n INT, doc JSON) STRICT;"
@@ -351,6 +369,7 @@ int main(void)
     tcase_add_loop_test(cases, a_query_reads_only_the_values_that_it_uses, 0, 3);
     tcase_add_loop_test(cases, chunks_follow_their_rows, 0, 3 * COUNT(rewrites));
     tcase_add_test(cases, everything_that_reads_a_changed_row_sees_whole_values);
+    tcase_add_test(cases, each_action_of_a_merge_gets_the_values_that_it_needs);
     tcase_add_test(cases, typed_temporary_and_attached_tables_keep_their_values);
     tcase_add_test(cases, a_scan_returns_each_row_of_a_mixed_table_once);
     tcase_add_test(cases, a_query_survives_the_writes_of_its_connection);
