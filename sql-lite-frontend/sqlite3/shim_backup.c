@@ -457,6 +457,7 @@ static int copy_snapshot(sqlite3_backup *b)
     if (code == SQLITE_OK && begins)
         code = report(b, b->from, shim_run_internal(b->from, NULL, "BEGIN"));
     if (code == SQLITE_OK) code = b->is_export ? require_empty(b) : drop_objects(b);
+    if (code == SQLITE_OK) code = copy_pragma(b, b->from, b->schema, "inline_values");
     if (code == SQLITE_OK) code = copy_schema(b);
     if (code == SQLITE_OK) code = copy_other_kinds(b);
     if (code == SQLITE_OK && !b->is_export)

@@ -451,6 +451,7 @@ START_TEST(a_backup_has_the_statistics_and_the_numbers_of_the_program)
     OK(sqlite3_open(":memory:", &from));
     OK(sqlite3_exec(from, "CREATE TABLE t AS SELECT 1; ANALYZE; PRAGMA user_version = -7", NULL,
                     NULL, NULL));
+    OK(sqlite3_exec(from, "PRAGMA inline_values = 1", NULL, NULL, NULL));
     RUN("CREATE TABLE old AS SELECT 1; ANALYZE; PRAGMA application_id = 3");
     backup = sqlite3_backup_init(db, "main", from, _i ? "temp" : "main");
     ck_assert_int_eq(sqlite3_backup_step(backup, -1), SQLITE_DONE);
@@ -458,6 +459,7 @@ START_TEST(a_backup_has_the_statistics_and_the_numbers_of_the_program)
     gives("SELECT group_concat(tbl || stat) FROM sqlite_stat1",
           _i ? "no such table: sqlite_stat1" : "t1");
     gives("PRAGMA user_version", _i ? "0" : "-7");
+    gives("PRAGMA inline_values", _i ? "0" : "1");
     gives("PRAGMA application_id", "0");
     OK(sqlite3_close(from));
 }
