@@ -22,6 +22,7 @@
 #include "index/kv/core/txn_state.h"
 #include "index/kv/db/content_features.h"
 #include "index/kv/read/read.h"
+#include "index/kv/recovery/shared_log.h"
 #include "index/kv/txn/commit.h"
 
 static bool is_log_unread(sdb_db *db)
@@ -32,8 +33,9 @@ static bool is_log_unread(sdb_db *db)
     (void)pthread_mutex_lock(&db->stream_lock);
     has_streams = db->streams != NULL;
     (void)pthread_mutex_unlock(&db->stream_lock);
+    /* A lazy handle can have a stream before it becomes a guest. */
     return !has_streams && !db->archive && !db->shipper && !db_is_replicated(db) &&
-           !sdb__share_has_others(db);
+           !sdb__share_has_others(db) && !sdb__streams_exist(db);
 }
 
 void sdb__keyspace_copy_begin(struct keyspace_copy *copy, sdb_txn *from, sdb_txn *to)

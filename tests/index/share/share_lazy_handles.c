@@ -2,6 +2,7 @@
 /* share_lazy_handles.c: handles with SDB_OPEN_LAZY. Other handles stand for other processes. */
 #include <dirent.h>
 #include <pthread.h>
+#include <sdb/kinds.h>
 #include <sdb/locking.h>
 #include <sdb/share.h>
 #include <sys/stat.h>
@@ -222,6 +223,40 @@ START_TEST(stream_from_before_the_first_write_gets_it)
 }
 END_TEST
 
+START_TEST(stream_gets_the_rows_that_another_handle_copies_into_an_empty_file)
+{
+    sdb_committed commit = {0};
+    sdb_changes *changes;
+    sdb_db *source_db;
+    size_t rows = 0;
+
+    OK(sdb_close(share_open(0)));
+    sdb_db *db = share_open(SDB_OPEN_LAZY);
+
+    OK(sdb_changes_open(db, 0, MIB, &changes));
+    OK(sdb_open(":memory:", NULL, &source_db));
+    sdb_db *writer = share_open(0);
+    sdb_sql *from = share_connect(source_db), *to = share_connect(writer);
+
+    share_run(from, "CREATE TABLE t(a); INSERT INTO t VALUES (1), (2); BEGIN; SELECT a FROM t");
+    share_run(to, "BEGIN");
+    OK(sdb_kinds_copy_tables(from, NULL, to));
+    share_run(to, "COMMIT");
+    OK(sdb_sync(writer));
+    while (sdb_changes_next(changes, 0, &commit) == SDB_OK)
+        for (size_t i = 0; i < commit.count; i++)
+            rows += commit.changes[i].kind == SDB_CHANGE_PUT &&
+                    strcmp(commit.changes[i].keyspace_name, "sql/t/1") == 0;
+    ck_assert_uint_eq(rows, 2);
+    sdb_changes_close(changes);
+    sdb_sql_close(from);
+    sdb_sql_close(to);
+    OK(sdb_close(source_db));
+    OK(sdb_close(db));
+    OK(sdb_close(writer));
+}
+END_TEST
+
 START_TEST(counters_of_models_survive_promotion)
 {
     put_and_close("0");
@@ -357,6 +392,7 @@ TCase *share_lazy_case(void)
     tcase_add_loop_test(tcase, transaction_that_has_read_can_write_unless_stale, 0, 3);
     tcase_add_test(tcase, outdated_engine_is_not_promoted);
     tcase_add_loop_test(tcase, stream_from_before_the_first_write_gets_it, 0, 2);
+    tcase_add_test(tcase, stream_gets_the_rows_that_another_handle_copies_into_an_empty_file);
     tcase_add_test(tcase, counters_of_models_survive_promotion);
     tcase_add_test(tcase, large_sort_leaves_the_file_alone);
     tcase_add_loop_test(tcase, unshared_handles_are_refused_in_either_order, 0, 2);
