@@ -133,6 +133,7 @@ struct pager *sdb__spill_successor(const struct pager *pager)
 static void retire(sdb_db *db)
 {
     struct host *host = db->host;
+    bool is_unused;
 
     (void)pthread_mutex_lock(&host->retire_mutex);
     if (!db->guest) {
@@ -144,9 +145,13 @@ static void retire(sdb_db *db)
         db->guest = host->standby;
     }
     (void)pthread_mutex_lock(&db->snapshot_lock);
-    if (!db->transaction_count && !db->opened && !host->reads) sdb__host_vacate(host);
+    is_unused = !db->transaction_count && !db->opened && !host->reads;
+    if (is_unused) sdb__host_vacate(host);
     (void)pthread_mutex_unlock(&db->snapshot_lock);
     (void)pthread_mutex_unlock(&host->retire_mutex);
+    /* The engine lasts until the close. An owner's may have dirty pages, which it cannot write. */
+    if (is_unused && host->is_reader && !db->recovers_in_memory)
+        sdb__pager_release_memory(db->pager);
 }
 
 static inline bool is_retirement_due(const sdb_db *db)

@@ -257,6 +257,33 @@ START_TEST(stream_gets_the_rows_that_another_handle_copies_into_an_empty_file)
 }
 END_TEST
 
+START_TEST(outdated_engine_returns_its_cache)
+{
+    sdb_options options = share_options(0);
+    struct pager_stats stats;
+    sdb_db *db;
+
+    options.page_size = 4096; /* a cache always keeps 64 pages */
+    OK(sdb_open(share_path, &options, &db));
+    write_rows(db, 0);
+    OK(sdb_close(db));
+    db = share_open(SDB_OPEN_LAZY);
+    sdb_keyspace *rows = kv_keyspace(db, "rows");
+    sdb_txn *txn = kv_begin(db, SDB_TXN_READ);
+
+    put_and_close("0");
+    kv_expect(kv_keyspace(db, "k"), "k", "0");
+    expect_rows(txn, rows, 0);
+    sdb__pager_stats(db->pager, &stats);
+    ck_assert_uint_gt(stats.cache_bytes, (uint64_t)ROWS * ROW_BYTES);
+    sdb_txn_abort(txn);
+    kv_expect(kv_keyspace(db, "k"), "k", "0");
+    sdb__pager_stats(db->pager, &stats);
+    ck_assert_uint_lt(stats.cache_bytes, (uint64_t)ROWS * ROW_BYTES / 2);
+    OK(sdb_close(db));
+}
+END_TEST
+
 START_TEST(counters_of_models_survive_promotion)
 {
     put_and_close("0");
@@ -393,6 +420,7 @@ TCase *share_lazy_case(void)
     tcase_add_test(tcase, outdated_engine_is_not_promoted);
     tcase_add_loop_test(tcase, stream_from_before_the_first_write_gets_it, 0, 2);
     tcase_add_test(tcase, stream_gets_the_rows_that_another_handle_copies_into_an_empty_file);
+    tcase_add_test(tcase, outdated_engine_returns_its_cache);
     tcase_add_test(tcase, counters_of_models_survive_promotion);
     tcase_add_test(tcase, large_sort_leaves_the_file_alone);
     tcase_add_loop_test(tcase, unshared_handles_are_refused_in_either_order, 0, 2);
