@@ -362,9 +362,12 @@ static sdb_status note_if_read(void *context, const struct kv_op *op)
     TRY(sdb__seen_keys_find(txn->reads.seen, op->keyspace, op->key, &answer));
     if (answer == SEEN_NO) return SDB_OK;
     if (answer == SEEN_IF_PRESENT && !MUTANT(absent_key_counts_as_scanned)) {
-        sdb_keyspace *keyspace = sdb__keyspace_by_id(txn->db, op->keyspace);
+        sdb_keyspace *keyspace;
         sdb_status status;
 
+        (void)pthread_mutex_lock(&txn->db->keyspace_lock);
+        keyspace = sdb__keyspace_by_id(txn->db, op->keyspace); /* the snapshot keeps it valid */
+        (void)pthread_mutex_unlock(&txn->db->keyspace_lock);
         if (sdb__keyspace_alive(keyspace) != SDB_OK) return SDB_OK; /* validation refuses it */
         status = sdb__read_committed(keyspace, op->key, &txn->snapshot, NULL);
         if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
