@@ -11,30 +11,21 @@
 
 enum { NAME_MOST = 200 }; /* bytes of an object's name that its keyspace's name repeats */
 
-/*
- * SDB_EXISTS: the name means another one, now or for the snapshot: one that was rolled back or
- * dropped. Such a one may also come and go while this is made.
- */
-static sdb_status make_named(struct sdb_stmt *stmt, int database, const char *name,
-                             const sdb_keyspace_options *how, sdb_keyspace **out)
+sdb_status sdb__ddl_named_keyspace(struct sdb_sql *sql, int database, const sdb_txn *txn,
+                                   const char *name, const sdb_keyspace_options *options,
+                                   sdb_keyspace **out)
 {
-    const sdb_txn *txn = stmt->run.txns[database];
-    sdb_keyspace *seen;
     sdb_status status;
 
-    if (sdb__keyspace_seen_held(txn, name, &seen) == SDB_OK) {
-        sdb__keyspace_release(seen);
-        return SDB_EXISTS;
-    }
+    if (sdb__keyspace_find_seen(txn, name)) return SDB_EXISTS;
     /* No sync: commits survive in order, so the commit of its entry makes it durable. */
-    TRY(sdb__keyspace_make_held(stmt->sql->databases[database].db, name, how, SDB_DURABILITY_NONE,
+    TRY(sdb__keyspace_make_held(sql->databases[database].db, name, options, SDB_DURABILITY_NONE,
                                 out));
-    status = sdb__session_loosen(stmt->sql, database, *out);
+    status = sdb__session_loosen(sql, database, *out);
     sdb__keyspace_release(*out);
     TRY(status);
-    TRY(sdb__keyspace_seen_held(txn, name, &seen));
-    sdb__keyspace_release(seen);
-    return seen == *out ? SDB_OK : SDB_EXISTS;
+    /* Another one with this name may have come and gone meanwhile. */
+    return sdb__keyspace_find_seen(txn, name) == *out ? SDB_OK : SDB_EXISTS;
 }
 
 /* A keyspace for entry number `id`; its name says whose it is. */
@@ -53,7 +44,8 @@ sdb_status sdb__ddl_keyspace(struct sdb_stmt *stmt, int database, const char *na
     how.compression = sdb__method_compression(stmt->sql, stmt->parse.statement->definition);
     do {
         (void)snprintf(full, sizeof full, "sql/%s/%u%s%.0u", stem, id, serial ? "." : "", serial);
-        status = make_named(stmt, database, full, &how, out);
+        status = sdb__ddl_named_keyspace(stmt->sql, database, stmt->run.txns[database], full, &how,
+                                         out);
         /* A name may be created and dropped thousands of times in one transaction. */
         if (serial++ == 2) serial += sdb__keyspaces_mark(stmt->sql->databases[database].db);
     } while (status == SDB_EXISTS);

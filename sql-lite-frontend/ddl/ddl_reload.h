@@ -17,6 +17,11 @@ SDB_MUST_USE sdb_status sdb__ddl_reload(struct sdb_stmt *stmt);
 /* Creates the keyspace of entry `id`. It is dropped again unless an entry that names it commits. */
 SDB_MUST_USE sdb_status sdb__ddl_keyspace(struct sdb_stmt *stmt, int database, const char *name,
                                           uint32_t id, int engine, sdb_keyspace **out);
+/* The same with a given name. SDB_EXISTS: it means another keyspace, now or for the snapshot. */
+SDB_MUST_USE sdb_status sdb__ddl_named_keyspace(struct sdb_sql *sql, int database,
+                                                const sdb_txn *txn, const char *name,
+                                                const sdb_keyspace_options *options,
+                                                sdb_keyspace **out);
 /*
  * Rebuilds an index in new keyspaces, in sql->txns. This reloads the schema, so the caller must
  * hold a reference to the one that `index` belongs to.

@@ -16,6 +16,7 @@
 #include "index/kv/db/content_features.h"
 #include "index/kv/extras/keyspace_copy.h"
 #include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/ddl/ddl_reload.h"
 #include "sql-lite-frontend/exec/own.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/kinds/kind_list.h"
@@ -99,14 +100,10 @@ static sdb_status create_like(const struct tables_copy *c, sdb_keyspace *source,
                               sdb_keyspace **out_target)
 {
     sdb_keyspace_options options = SDB_KEYSPACE_OPTIONS_INIT;
-    sdb_keyspace *seen;
 
-    if (sdb__keyspace_seen(c->keyspaces.to, name, &seen) == SDB_OK) return SDB_EXISTS;
     TRY(sdb_keyspace_settings(source, &options));
-    TRY(sdb__keyspace_make(c->db, name, &options, SDB_DURABILITY_NONE, out_target));
-    TRY(sdb__session_loosen(c->to, DATABASE_MAIN, *out_target));
-    TRY(sdb__keyspace_seen(c->keyspaces.to, name, &seen));
-    return seen == *out_target ? SDB_OK : SDB_EXISTS;
+    return sdb__ddl_named_keyspace(c->to, DATABASE_MAIN, c->keyspaces.to, name, &options,
+                                   out_target);
 }
 
 static sdb_status fail_keyspace_name(const char *name)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* kind_walk.c: visits the keyspaces, tables and items of each kind of data, in one snapshot. */
+#include "index/kv/core/keyspace_hold.h"
 #include "index/kv/core/keyspace_settings.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/kinds/kind_list.h"
@@ -37,6 +38,7 @@ sdb_status sdb__walk_begin(struct kind_walk *walk, sdb_sql *sql, const char *sch
 sdb_status sdb__walk_end(struct kind_walk *walk, sdb_status status)
 {
     if (walk->owns_txn) sdb_txn_abort(walk->scope.txn);
+    for (size_t i = 0; i < walk->keyspace_count; i++) sdb__keyspace_release(walk->keyspaces[i]);
     if (walk->keyspaces) sdb__mem_free(sdb__db_allocator(walk->scope.db), walk->keyspaces);
     return status;
 }

@@ -60,7 +60,6 @@ static sdb_status scan_open(struct op *op)
     s->size = 1;
     s->given = 0;
     s->resumes = false;
-    s->chunks = NULL;
     sdb__arena_reset(&op->eval.texts);
     if (s->feed) return sdb__scan_begin_fed(s);
     for (unsigned i = 0; i < s->sieve_count; i++) s->sieves[i].tried = s->sieves[i].passed = 0;
@@ -355,6 +354,7 @@ static sdb_status fill(struct scan_op *s)
     s->lent = s->full = s->has_entry = false;
     s->copied = 0;
     s->chunked_keys = NULL;
+    s->chunks = NULL; /* the next batch may be read in another snapshot */
     if (!s->effort.size) op->eval.run->work += WORK_SEARCH;
     TRY(scan_fetches(s) ? fetch_rows(s) : read_rows(s));
     s->effort.size += op->count;

@@ -14,6 +14,7 @@
 #include "engine/base/status.h"
 #include "engine/pager/superblock.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/keyspace_hold.h"
 #include "sql-lite-frontend/schema/chunks.h"
 
 void sdb__chunk_keyspace_name(const sdb_keyspace *rows, char out[SDB_KEYSPACE_NAME_MAX + 1])
@@ -72,9 +73,10 @@ static sdb_status create_chunk_keyspace(struct chunked_row *row)
     TRY(status);
     sdb__chunk_keyspace_name(row->table->keyspace, name);
     /* No sync: commits survive in order, so the commit of the first chunk makes it durable. */
-    status = sdb__keyspace_make(db, name, NULL, SDB_DURABILITY_NONE, &row->chunks);
-    if (status != SDB_EXISTS) return status;
-    status = sdb_keyspace_open(db, name, SDB_KEYSPACE_MUST_EXIST, &row->chunks);
+    status = sdb__keyspace_make_held(db, name, NULL, SDB_DURABILITY_NONE, &row->chunks);
+    if (status == SDB_EXISTS)
+        status = sdb__keyspace_open_held(db, name, SDB_KEYSPACE_MUST_EXIST, &row->chunks);
+    if (status == SDB_OK) sdb__keyspace_release(row->chunks); /* the snapshot keeps it valid */
     return status == SDB_NOTFOUND ? FAIL(SDB_CONFLICT, "another transaction has dropped table "
                                          "\"%s\": retry this transaction", row->table->name)
                                   : status;
@@ -95,17 +97,17 @@ sdb_status sdb__chunks_prepare(struct chunked_row *row, bool *out_is_allowed)
 
 sdb_status sdb__keyspace_drop_with_chunks(sdb_keyspace *rows, sdb_durability durability)
 {
-    sdb_db *db = sdb__keyspace_db(rows);
     char name[SDB_KEYSPACE_NAME_MAX + 1];
     sdb_keyspace *chunks;
+    sdb_status status;
 
     sdb__chunk_keyspace_name(rows, name);
-    chunks = sdb__keyspace_by_name(db, name);
-    /* If `rows` is gone already, the names may belong to a later table. */
-    if (chunks && sdb__keyspace_by_name(db, sdb_keyspace_name(rows)) == rows) {
-        const sdb_status status = sdb__keyspace_drop(chunks, durability);
-
-        if (status != SDB_NOTFOUND) TRY(status);
+    /* If `rows` is gone already, the name may belong to a later table. */
+    status = sdb__keyspace_companion_held(rows, name, &chunks);
+    if (status == SDB_OK) {
+        status = sdb__keyspace_drop(chunks, durability);
+        sdb__keyspace_release(chunks);
     }
+    if (status != SDB_NOTFOUND) TRY(status);
     return sdb__keyspace_drop(rows, durability);
 }

@@ -101,6 +101,7 @@ static const char *const rounds_of_sql[] = {
     "BEGIN; CREATE TABLE t(a UNIQUE); INSERT INTO t VALUES(1); ROLLBACK",
     "CREATE TABLE t(a) ENGINE = LSM; INSERT INTO t VALUES(1); DROP TABLE t",
     "CREATE TABLE t(a INT) ENGINE = COLUMN; INSERT INTO t VALUES(1); DROP TABLE t",
+    "CREATE TABLE t(a); INSERT INTO t VALUES(zeroblob(20000)); UPDATE t SET a = ~a; DROP TABLE t",
     "CREATE VIRTUAL TABLE t USING fts5(a); INSERT INTO t VALUES('word'); DROP TABLE t",
     "CREATE VIRTUAL TABLE t USING rtree(id, x, y); INSERT INTO t VALUES(1, 2, 3); DROP TABLE t"};
 
@@ -113,6 +114,30 @@ START_TEST(dropped_tables_leave_nothing)
     ck_assert_uint_le(db->keyspace_count, 4);
     ck_assert_uint_eq(db->retired.handle_count + db->retired.name_count, 0);
     OK(sdb_close(db));
+}
+END_TEST
+
+START_TEST(copied_tables_leave_nothing)
+{
+    sdb_db *handles[] = {open_db(NULL, 0), open_db(NULL, 0)};
+    sdb_sql *sql = connect_to(handles[0]), *to = connect_to(handles[1]);
+
+    for (int i = 0; i < 3; i++) {
+        DO("CREATE TABLE t(a UNIQUE, b); INSERT INTO t VALUES(1, zeroblob(20000));"
+           "CREATE VIRTUAL TABLE f USING fts5(a); BEGIN; SELECT a FROM t WHERE a = 0");
+        repeat(to, "BEGIN", 1);
+        OK(sdb_kinds_copy_tables(sql, NULL, to));
+        ck_assert_str_eq(sql_rows(to, "COMMIT; SELECT length(hex(b)) FROM t"), "40000");
+        repeat(to, "DROP TABLE t; DROP TABLE f", 1);
+        DO("COMMIT; DROP TABLE t; DROP TABLE f");
+    }
+    sdb_sql_close(sql);
+    sdb_sql_close(to);
+    for (int i = 0; i < 2; i++) {
+        OK(sdb_checkpoint(handles[i]));
+        ck_assert_uint_eq(handles[i]->retired.handle_count + handles[i]->retired.waiting, 0);
+        OK(sdb_close(handles[i]));
+    }
 }
 END_TEST
 
@@ -326,6 +351,7 @@ int main(void)
     tcase_add_checked_fixture(cases, set_up, tear_down);
     tcase_add_loop_test(cases, dropped_tables_leave_nothing, 0,
                         sizeof rounds_of_sql / sizeof *rounds_of_sql);
+    tcase_add_test(cases, copied_tables_leave_nothing);
     tcase_add_loop_test(cases, an_open_connection_keeps_few_dropped_tables, 0, 2);
     tcase_add_loop_test(cases, names_last_as_long_as_the_log, 0, 3);
     tcase_add_loop_test(cases, a_stale_handle_costs_little_and_reports_the_drop, SDB_ENGINE_BTREE,

@@ -93,7 +93,7 @@ sdb_keyspace *sdb__keyspace_by_name(sdb_db *db, const char *name);
  */
 SDB_MUST_USE sdb_status sdb__keyspace_seen(const sdb_txn *txn, const char *name,
                                            sdb_keyspace **out);
-/* The same without a message. NULL: there is none. */
+/* The same, or NULL. The result is not borrowed: it is valid while the snapshot is open. */
 sdb_keyspace *sdb__keyspace_find_seen(const sdb_txn *txn, const char *name);
 /* A number, never 0, that changes before a transaction can see a keyspace that is new. */
 uint64_t sdb__txn_catalog_version(const sdb_txn *txn);

@@ -9,8 +9,8 @@
  *   - keyspace_lock, or commit_lock in an owner.
  *
  * A *borrowed* handle stays valid until the database closes, as sdb/kv.h promises, and reports that
- * it was dropped. Every lookup that is not declared here borrows. Only the handles of SQL's
- * keyspaces and of large-value trees begin unborrowed, and those are freed when they are retired.
+ * it was dropped. Lookups that are not declared here borrow, unless they say otherwise. Only
+ * SQL's keyspaces and large-value trees begin unborrowed, and are freed when they are retired.
  *
  * Any thread may call these functions. Holds must be released before the database closes.
  */

@@ -401,7 +401,7 @@ sdb_status sdb_keyspace_drop(sdb_keyspace *keyspace)
     return status;
 }
 
-static sdb_keyspace *find_seen(const sdb_txn *txn, const char *name, keep_fn keep)
+static sdb_keyspace *find_seen(const sdb_txn *txn, const char *name, bool holds)
 {
     const uint64_t seen = MUTANT(keyspace_by_its_present_name) ? UINT64_MAX : txn->snapshot.commit;
     uint64_t first = UINT64_MAX; /* of the drops since: numbers are drawn before the commit */
@@ -418,19 +418,19 @@ static sdb_keyspace *find_seen(const sdb_txn *txn, const char *name, keep_fn kee
         first = dropped;
     }
     if (!found) found = sdb_trie_get(db->names, (sdb_slice){name, strlen(name)});
-    if (found) keep(found);
+    if (found && holds) sdb__keyspace_hold(found);
     (void)pthread_mutex_unlock(&db->keyspace_lock);
     return found;
 }
 
 sdb_keyspace *sdb__keyspace_find_seen(const sdb_txn *txn, const char *name)
 {
-    return find_seen(txn, name, sdb__keyspace_borrow);
+    return find_seen(txn, name, false);
 }
 
 sdb_status sdb__keyspace_seen_held(const sdb_txn *txn, const char *name, sdb_keyspace **out)
 {
-    sdb_keyspace *found = find_seen(txn, name, sdb__keyspace_hold);
+    sdb_keyspace *found = find_seen(txn, name, true);
 
     if (!found) return FAIL(SDB_NOTFOUND, "there is no keyspace \"%s\" in %s", name, txn->db->path);
     *out = found;

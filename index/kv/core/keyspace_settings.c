@@ -88,10 +88,9 @@ sdb_status sdb__keyspaces_seen(const sdb_txn *txn, sdb_keyspace ***out_list, siz
     if (!list) return SDB_NOMEM;
     *out_count = 0;
     for (size_t i = 0; i < count; i++) {
-        sdb_keyspace *named = NULL;
-
-        ASIDE(sdb__keyspace_seen(txn, list[i]->name, &named));
-        if (named == list[i]) list[(*out_count)++] = named;
+        if (sdb__keyspace_find_seen(txn, list[i]->name) != list[i]) continue;
+        sdb__keyspace_hold(list[i]);
+        list[(*out_count)++] = list[i];
     }
     qsort(list, *out_count, sizeof(sdb_keyspace *), compare_keyspace_names);
     *out_list = list;

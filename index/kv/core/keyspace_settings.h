@@ -17,7 +17,7 @@ SDB_MUST_USE sdb_status sdb__keyspace_brief(sdb_keyspace *keyspace, sdb_keyspace
 
 /*
  * The keyspaces that a transaction can read, also those dropped since it began, in the order of
- * their names. The caller frees *out_list with the database's allocator.
+ * their names. The caller releases each, and frees *out_list with the database's allocator.
  */
 SDB_MUST_USE sdb_status sdb__keyspaces_seen(const sdb_txn *txn, sdb_keyspace ***out_list,
                                             size_t *out_count);
