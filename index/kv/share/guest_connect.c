@@ -9,12 +9,14 @@
 #include <poll.h>
 #include <sdb/share.h>
 #include <stddef.h>
+#include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "engine/io/backend.h"
+#include "engine/platform/os.h"
 #include "index/kv/core/unlock.h"
 #include "index/kv/share/key_proof.h"
 #include "index/kv/share/share_guest.h"
@@ -136,7 +138,10 @@ void sdb__guest_free(struct guest *guest)
         sdb__lane_free(lane);
     }
     free_slot(guest);
-    sdb__board_leave(&guest->member, guest->db->real_path);
+    const bool has_moved =
+        guest->owner_path && !sdb__board_has_name(&guest->member, guest->db->real_path);
+
+    sdb__board_leave(&guest->member, has_moved ? guest->owner_path : guest->db->real_path);
     sdb__pager_close(guest->spill_pager);
     sdb__io_close(guest->scratch_file);
     if (guest->scratch_io) sdb__io_free(guest->scratch_io);
@@ -549,13 +554,37 @@ static bool leads_to_file(const sdb_db *db, const char *path)
     return path && sdb__io_is_same_file(db->file, path);
 }
 
+/*
+ * An owner keeps its file under any name, so a handle that has only deferred becoming one does too.
+ * A deleted file can be read, but has no place for a log. SDB_END: the file cannot be opened so.
+ */
+static sdb_status open_moved_engine(struct guest *guest)
+{
+    const sdb_db *db = guest->db;
+    char link[32], *path;
+    struct stat about;
+
+    (void)snprintf(link, sizeof link, OS_FD_PATH, guest->member.fd);
+    if (!OS_IS_LINUX_PLATFORM || !db->host || !db->host->may_own || stat(link, &about) != 0)
+        return SDB_END;
+    if (!about.st_nlink)
+        return db->host->is_lazy && !guest->member.board ? sdb__guest_open_engine(guest, link)
+                                                         : SDB_END;
+    TRY(sdb__io_resolve(db->io, db->allocator, link, IO_RESOLVE_LINK, &path));
+    sdb__mem_free(db->allocator, guest->owner_path);
+    guest->owner_path = path;
+    return sdb__guest_open_engine(guest, path);
+}
+
 /* SDB_EXISTS if another process was first. */
 static sdb_status open_engine(struct guest *guest)
 {
     const sdb_db *db = guest->db;
     const char *path = leads_to_file(db, guest->owner_path) ? guest->owner_path : db->real_path;
+    const sdb_status status =
+        leads_to_file(db, path) ? sdb__guest_open_engine(guest, path) : open_moved_engine(guest);
 
-    if (leads_to_file(db, path)) return sdb__guest_open_engine(guest, path);
+    if (status != SDB_END) return status;
     return FAIL(SDB_IO, "%s was renamed or deleted, and the process that owned it has gone: close "
                 "the database and open it again", db->path);
 }

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "engine/platform/os.h"
 #include "index/kv/share/share_host.h"
 #include "tests/index/share/share_fixture.h"
 
@@ -365,6 +366,28 @@ START_TEST(deleted_file_leaves_the_board_of_its_successor_alone)
 }
 END_TEST
 
+/* In round 1 the file is deleted. */
+START_TEST(file_that_was_changed_and_then_moved_stays_usable)
+{
+    put_and_close("0");
+    sdb_db *db = share_open(SDB_OPEN_LAZY);
+    sdb_keyspace *keyspace = kv_keyspace(db, "k");
+
+    put_and_close("1");
+    ck_assert_int_eq(_i ? unlink(share_path) : rename(share_path, kv_in(&share_folder, "new")), 0);
+    kv_expect(keyspace, "k", "1");
+    if (_i) SAYS(sdb_put(NULL, keyspace, TEXT("k"), TEXT("2")), SDB_IO, "renamed or deleted");
+    else kv_put_text(keyspace, "k", "2");
+    OK(sdb_close(db));
+    ck_assert_int_eq(count_entries(share_folder.path, NULL), !_i);
+    if (_i) return;
+    ck_assert_int_eq(rename(kv_in(&share_folder, "new"), share_path), 0);
+    db = share_open(0);
+    kv_expect(kv_keyspace(db, "k"), "k", "2");
+    OK(sdb_close(db));
+}
+END_TEST
+
 static sdb_status increment(sdb_txn *txn, void *keyspace)
 {
     sdb_slice value;
@@ -426,6 +449,8 @@ TCase *share_lazy_case(void)
     tcase_add_loop_test(tcase, unshared_handles_are_refused_in_either_order, 0, 2);
     tcase_add_test(tcase, database_with_expiring_values_gets_an_owner_at_once);
     tcase_add_test(tcase, deleted_file_leaves_the_board_of_its_successor_alone);
+    if (OS_IS_LINUX_PLATFORM)
+        tcase_add_loop_test(tcase, file_that_was_changed_and_then_moved_stays_usable, 0, 2);
     tcase_add_test(tcase, threads_of_two_handles_race_to_own_the_file);
     return tcase;
 }
