@@ -14,6 +14,7 @@
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/exec/op.h"
+#include "sql-lite-frontend/exec/row_generator.h"
 #include "sql-lite-frontend/method/table_method.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 #include "sql-lite-frontend/schema/connection.h"
@@ -171,6 +172,11 @@ double sdb__estimate_alike(struct planner *planner, const struct table *table,
 static void note_table(struct planner *planner, struct sized sized)
 {
     if (planner->sized_count < SIZED_MOST) planner->sized[planner->sized_count++] = sized;
+}
+
+void sdb__planner_note_read(struct planner *planner, struct table *table)
+{
+    note_table(planner, (struct sized){table, ANY_SIZE});
 }
 
 /* True if the only source is read by its whole primary key, which is then the path at any size. */

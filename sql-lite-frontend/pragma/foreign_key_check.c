@@ -22,7 +22,7 @@ enum { CHECK_WIDTH = 4 };
 
 struct checked_key {
     struct checked_key *next;
-    const struct table *child;
+    struct table *child;
     const struct reference *reference;
     unsigned number; /* in PRAGMA foreign_key_list */
 };
@@ -180,12 +180,14 @@ static struct op *plan_check(struct planner *planner, const struct row_generator
     c->schema = planner->schema;
     c->first = keys->first;
     c->op.rows = (double)keys->count + 1;
+    for (const struct checked_key *key = keys->first; key; key = key->next)
+        sdb__planner_note_read(planner, key->child);
     return &c->op;
 }
 
 /* ---- the keys ----------------------------------------------------------------------------- */
 
-static sdb_status add_keys(struct parse *p, const struct schema *schema, const struct table *child,
+static sdb_status add_keys(struct parse *p, const struct schema *schema, struct table *child,
                            struct key_list *keys)
 {
     unsigned number = sdb__references_count(child);
@@ -215,7 +217,7 @@ struct select *sdb__foreign_key_check(struct parse *p, const struct schema *sche
 
     if (!keys) return NULL;
     keys->generator = (struct row_generator){plan_check, CHECK_WIDTH};
-    for (const struct table *t = schema->tables; t && p->status == SDB_OK; t = t->next)
+    for (struct table *t = schema->tables; t && p->status == SDB_OK; t = t->next)
         if ((database == DATABASE_ANY || t->database == database) &&
             (!*name || sdb__name_compare(t->name, name) == 0))
             p->status = add_keys(p, schema, t, keys);

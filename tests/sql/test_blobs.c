@@ -75,6 +75,17 @@ START_TEST(a_lookup_by_key_sees_what_is_written)
 }
 END_TEST
 
+START_TEST(a_foreign_key_check_sees_what_is_written)
+{
+    DO("CREATE TABLE p(k PRIMARY KEY); INSERT INTO p VALUES('key'); CREATE TABLE c(k REFERENCES p);"
+       "INSERT INTO c VALUES('key'); CREATE TABLE e(k INT REFERENCES p) ENGINE = COLUMN; BEGIN");
+    OK(sdb_blob_close(blob));
+    OK(OPEN("c", "k", 1, &blob));
+    OK(sdb_blob_write(blob, 0, "K", 1));
+    GIVES("SELECT * FROM pragma_foreign_key_check", "c|1|p|0");
+}
+END_TEST
+
 START_TEST(handles_of_one_row_agree)
 {
     sdb_blob *twin, *added;
@@ -421,6 +432,7 @@ int main(void)
     tcase_set_timeout(cases, 60);
     tcase_add_test(cases, what_is_written_is_seen);
     tcase_add_test(cases, a_lookup_by_key_sees_what_is_written);
+    tcase_add_test(cases, a_foreign_key_check_sees_what_is_written);
     tcase_add_test(cases, handles_of_one_row_agree);
     tcase_add_test(cases, it_expires_with_its_row);
     tcase_add_test(cases, it_belongs_to_the_transaction_that_wrote_it);
