@@ -100,12 +100,8 @@ static sdb_status ask_owner(sdb_db *db, bool runs, enum erasure_delay *delay)
 {
     const uint64_t epoch = sdb__share_epoch(db); /* if it changes, the next commit asks again */
     uint64_t result = DELAY_NONE;
-    const sdb_status status = GUEST_ADMIN(db, ADMIN_ERASE, .a = runs, .result = &result);
 
-    if (status == SDB_PEER)
-        return FAIL(SDB_INVALID, "the process that owns %s does not understand secure_delete: it "
-                    "may run an older version of sdb", db->path);
-    TRY(status);
+    TRY(GUEST_ADMIN(db, ADMIN_ERASE, .a = runs, .result = &result));
     db->erasure.requested_epoch = epoch;
     if (result != DELAY_NONE)
         *delay = result < DELAY_KINDS ? (enum erasure_delay)result : DELAY_TRANSACTION;
