@@ -340,15 +340,23 @@ sdb_status sdb__entry_verify(struct writer *w, const struct index *index, unsign
                                index->name);
 }
 
+/* Stricter than equality, under which 1 and 1.0 would be one value. */
+static bool has_same_bytes(const struct value *a, const struct value *b)
+{
+    if (a->type != b->type) return false;
+    if (!value_is_bytes(a)) return a->type == VALUE_NULL || a->i == b->i;
+    return a->size == b->size && (a->data == b->data || !a->size ||
+                                  memcmp(a->data, b->data, a->size) == 0);
+}
+
 bool sdb__entry_stays(const struct writer *w, const struct index *index, const struct value *old)
 {
     if (index->where || index->has_expressions) return false;
     for (unsigned i = 0; i < index->count; i++) {
         int column = index->parts[i].column;
 
-        /* a value that was not set anew is the same down to where it points */
         if (column != ROWID && column != w->table->rowid &&
-            memcmp(&old[column], &w->row[column], sizeof *old) != 0)
+            !has_same_bytes(&old[column], &w->row[column]))
             return false;
     }
     return true;

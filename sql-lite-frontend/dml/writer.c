@@ -138,14 +138,17 @@ void sdb__writer_done(struct writer *w)
 
 sdb_status sdb__writer_standard(struct writer *w)
 {
+    const unsigned count = w->table->column_count;
+    struct code *const *const standards = w->standards;
+    struct value *const row = w->row;
     const struct value *value;
 
     w->number = value_null();
-    for (unsigned i = 0; i < w->table->column_count; i++) {
-        w->row[i] = value_null();
-        if (!w->standards[i]) continue;
-        TRY(sdb__code_value(w->standards[i], &w->eval, &value));
-        w->row[i] = *value;
+    for (unsigned i = 0; i < count; i++) {
+        row[i] = value_null();
+        if (!standards[i]) continue;
+        TRY(sdb__code_value(standards[i], &w->eval, &value));
+        row[i] = *value;
     }
     return SDB_OK;
 }
@@ -224,12 +227,72 @@ sdb_status sdb__writer_read(struct writer *w, const struct value **row)
     return sdb__writer_keep_other(w, row);
 }
 
+/* An update may not need the keys of an index with a method, but a deletion does. */
+static sdb_status read_replaced(struct writer *w)
+{
+    return read_other(w, w->method_refs ? NULL : w->needs);
+}
+
+/* The part of deleting a row that concerns neither its record nor its index entries. */
+static sdb_status release_row(struct writer *w, sdb_slice key, int64_t number)
+{
+    sdb__blobs_expire(w->eval.run->sql, w->table, &number);
+    if (number == w->table->last_number) w->table->knows_last = false;
+    return sdb__writer_delete_chunks(w, key);
+}
+
+/* Whether the new row is certain to be put, and nothing looks at the table until then. */
+static bool replaces_unobserved(const struct writer *w)
+{
+    return w->conflict == CONFLICT_REPLACE && !w->is_updating && !w->upserts && !w->references &&
+           !w->removal && !w->views && !w->eval.run->sql->hooks.before_row;
+}
+
+/* Whether equal values always make the same entry, and no two rows share a unique one. */
+static bool has_plain_entries(const struct index *index)
+{
+    return index->state == INDEX_READY && !index->spec && !index_has_old_time_key(index) &&
+           !index_has_labels(index);
+}
+
+/*
+ * Deletes the row other_key, which collides in `index`, except for the keys that the new row puts
+ * again. *is_key_taken: a row has the new row's key, which is w->key. That may end here.
+ */
+static sdb_status delete_unshared(struct writer *w, const struct index *index, bool *is_key_taken)
+{
+    const struct table *table = w->table;
+    const sdb_slice key = slice(&w->other_key);
+    const int64_t number = table->without_rowid ? 0 : get_row_number(key.data);
+    const bool has_same_key = *is_key_taken && !parts_have_labels(table->key, table->key_count) &&
+                              !table_has_old_time_key(table) && w->key.size == key.size &&
+                              memcmp(w->key.data, key.data, key.size) == 0;
+    sdb_status status = SDB_END; /* until the row is read, which only other indexes need */
+    unsigned at = 0;
+
+    for (const struct index *i = table->indexes; i; i = i->next, at++) {
+        if (i == index && has_plain_entries(i)) {
+            w->stays[at] = has_same_key;
+            continue;
+        }
+        if (status == SDB_END) status = read_replaced(w);
+        if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status; /* it is gone */
+        if (has_same_key && has_plain_entries(i) && sdb__entry_stays(w, i, w->other))
+            w->stays[at] = true;
+        else
+            TRY(sdb__entry_del(w, i, w->other, number, key));
+    }
+    TRY(release_row(w, key, number));
+    if (has_same_key) *is_key_taken = false;
+    return has_same_key ? SDB_OK : sdb__del_known(writer_txn(w), table->keyspace, key);
+}
+
 /*
  * The row with other_key is in the way of the new one. OK: it is gone. END: the new one is not to
  * be written.
  */
 static sdb_status clear_way(struct writer *w, const struct index *index, uint8_t own,
-                            struct upsert **out_upsert)
+                            bool *is_key_taken, struct upsert **out_upsert)
 {
     struct upsert *upsert = sdb__upsert_for(w, index);
     enum conflict how = writer_policy(w, own);
@@ -244,16 +307,14 @@ static sdb_status clear_way(struct writer *w, const struct index *index, uint8_t
         return SDB_END;
     }
     if (how == CONFLICT_IGNORE) return SDB_END;
+    if (replaces_unobserved(w)) return delete_unshared(w, index, is_key_taken);
     if (how == CONFLICT_REPLACE) {
-        /* An update may not need the keys of an index with a method, but a deletion does. */
-        const bool *needs = w->method_refs ? NULL : w->needs;
-
         w->has_replaced = true;
-        status = read_other(w, needs);
+        status = read_replaced(w);
         if (status == SDB_OK && w->removal) {
             TRY(sdb__triggers_run(w->removal, TRIGGER_BEFORE, &skip));
             if (skip) return SDB_OK; /* RAISE(IGNORE) keeps the row, so look_again will fail */
-            status = read_other(w, needs); /* which they may have changed */
+            status = read_replaced(w); /* which they may have changed */
         }
         if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status; /* it is gone */
         TRY(row_hook(w, w->other, NULL));
@@ -356,7 +417,7 @@ static sdb_status try_keys(struct writer *w, int64_t number, sdb_slice own, bool
         }
         if (found)
             TRY(clear_way(w, t->index, t->index ? t->index->conflict : w->table->rowid_conflict,
-                          out_upsert));
+                          &taken, out_upsert));
     }
     return SDB_OK;
 }
@@ -406,6 +467,14 @@ static sdb_status put_row(struct writer *w, int64_t number, bool overwrites)
     return SDB_OK;
 }
 
+static void note_stays(struct writer *w, const struct value *old)
+{
+    unsigned at = 0;
+
+    for (const struct index *i = w->table->indexes; i; i = i->next)
+        w->stays[at++] = old && sdb__entry_stays(w, i, old);
+}
+
 sdb_status sdb__writer_insert(struct writer *w, enum written *out_written,
                               struct upsert **out_upsert)
 {
@@ -438,10 +507,11 @@ sdb_status sdb__writer_insert(struct writer *w, enum written *out_written,
         if (*out_upsert && (*out_upsert)->sets.count) *out_written = WRITTEN_IN_THE_WAY;
         return *out_written == WRITTEN_IN_THE_WAY ? read_other(w, w->needs) : SDB_OK;
     }
+    if (status == SDB_OK && is_last) w->table->knows_last = true; /* also if that was replaced */
+    if (status == SDB_OK) status = row_hook(w, NULL, w->row);
+    if (status == SDB_OK) status = put_row(w, number, false);
+    if (w->conflict == CONFLICT_REPLACE) note_stays(w, NULL);
     TRY(status);
-    if (is_last) w->table->knows_last = true; /* also if it has replaced the last one */
-    TRY(row_hook(w, NULL, w->row));
-    TRY(put_row(w, number, false));
     if (w->views) TRY(sdb__matviews_add(w, false));
     w->eval.run->last_rowid = w->table->without_rowid ? w->eval.run->last_rowid : number;
     *out_written = WRITTEN_ROW;
@@ -455,9 +525,7 @@ sdb_status sdb__writer_delete(struct writer *w, sdb_slice key, const struct valu
     if (w->views) TRY(sdb__matviews_remove(w, key, false));
     for (const struct index *i = w->table->indexes; i; i = i->next)
         TRY(sdb__entry_del(w, i, old, number, key));
-    sdb__blobs_expire(w->eval.run->sql, w->table, &number);
-    if (number == w->table->last_number) w->table->knows_last = false;
-    TRY(sdb__writer_delete_chunks(w, key));
+    TRY(release_row(w, key, number));
     return sdb__del_known(writer_txn(w), w->table->keyspace, key);
 }
 
@@ -495,14 +563,6 @@ static sdb_status replace_row(struct writer *w, sdb_slice key, const struct valu
     }
     TRY(put_row(w, number, !moved));
     return w->views ? sdb__matviews_add(w, !moved) : SDB_OK;
-}
-
-static void note_stays(struct writer *w, const struct value *old)
-{
-    unsigned at = 0;
-
-    for (const struct index *i = w->table->indexes; i; i = i->next)
-        w->stays[at++] = old && sdb__entry_stays(w, i, old);
 }
 
 /* The triggers of a REPLACE may not delete the row that is being updated. A cascade may. */
@@ -589,7 +649,7 @@ sdb_status sdb__writer_enter(struct writer *w, const struct index *index, unsign
                     !dump_has_row_of(w) && !w->eval.run->sql->migration.keeps_duplicates
                 ? sdb__old_time_key_find(w, index, number, (sdb_slice){NULL, 0}, &has)
                 : is_entered(w, index, &has));
-        if (has) return clear_way(w, index, CONFLICT_ABORT, &ignored);
+        if (has) return clear_way(w, index, CONFLICT_ABORT, &(bool){false}, &ignored);
     }
     TRY(sdb__writer_key(w, w->row, number, &w->key));
     return sdb__entry_put(w, index, w->row, number, slice(&w->key));

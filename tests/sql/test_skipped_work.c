@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_skipped_work.c: results stay right where statements avoid parsing, reading or searching. */
 #include <stdio.h>
+#include <sdb/hook.h>
 
 #include "tests/sql/sql_memory.h"
 
@@ -151,6 +152,63 @@ START_TEST(old_values_are_read_for_all_that_need_them)
 }
 END_TEST
 
+/* ---- REPLACE ------------------------------------------------------------------------------ */
+
+static const char *const replaced_tables[] = {
+    "CREATE TABLE r(k INTEGER PRIMARY KEY, a, b)",
+    "CREATE TABLE r(k, a TEXT COLLATE NOCASE UNIQUE, b)",
+    "CREATE TABLE r(k INTEGER PRIMARY KEY, a UNIQUE, b UNIQUE); CREATE INDEX i ON r(b, a)",
+    "CREATE TABLE r(k PRIMARY KEY, a UNIQUE, b) WITHOUT ROWID; CREATE INDEX i ON r(b)",
+    ("CREATE TABLE r(k INTEGER PRIMARY KEY, a, b); CREATE UNIQUE INDEX i ON r(a) WHERE k > 1;"
+     "CREATE UNIQUE INDEX j ON r(b || '')")};
+enum { REPLACED_TABLES = sizeof replaced_tables / sizeof *replaced_tables };
+
+static void ignore_row(void *context, const sdb_row_update *update)
+{
+    (void)context;
+    (void)update;
+}
+
+/* With a pre-update hook, REPLACE deletes each row whole. */
+START_TEST(a_replace_that_keeps_shared_keys_equals_a_delete_and_an_insert)
+{
+    static const char replace[] =
+        "REPLACE INTO r SELECT value % 5, char(97 + value % 3 - value % 2 * 32), "
+        "CASE value % 7 WHEN 0 THEN NULL WHEN 1 THEN 2.0 WHEN 2 THEN zeroblob(5000) "
+        "ELSE value / 4 % 3 END FROM (SELECT value * value / 7 AS value FROM "
+        "generate_series(#1, #1 + 2))";
+    static const char rows[] = "SELECT k, a, typeof(b), length(b) FROM r; PRAGMA integrity_check";
+    char text[sizeof replace], expected[1000];
+
+    DO(replaced_tables[_i / 2]);
+    DO(_i % 2 ? "PRAGMA write_order = sqlite" : "PRAGMA write_order = standard");
+    for (int round = 0; round < 20; round++) {
+        memcpy(text, replace, sizeof text);
+        for (char *at = text; (at = strchr(at, '#')) != NULL;) {
+            at[0] = (char)('0' + 3 * round / 10);
+            at[1] = (char)('0' + 3 * round % 10);
+        }
+        sdb_sql_before_row(sql, ignore_row, NULL);
+        DO("BEGIN");
+        DO(text);
+        (void)snprintf(expected, sizeof expected, "%s", sql_rows(sql, rows));
+        ck_assert_ptr_nonnull(strstr(expected, ";ok"));
+        DO("ROLLBACK");
+        sdb_sql_before_row(sql, NULL, NULL);
+        DO(text);
+        GIVES(rows, expected);
+    }
+}
+END_TEST
+
+START_TEST(an_update_to_an_equal_value_of_another_type_reaches_the_index)
+{
+    DO("CREATE TABLE r(a); CREATE INDEX i ON r(a); INSERT INTO r VALUES('x'), (1);"
+       "UPDATE r SET a = iif(a = 1, 1.0, lower('X')); UPDATE r SET a = x'78' WHERE a = 'x'");
+    GIVES("SELECT quote(a) FROM r ORDER BY a; PRAGMA integrity_check", "1.0;X'78';ok");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("skipped_work");
@@ -167,6 +225,9 @@ int main(void)
     tcase_add_test(cases, a_rollback_through_the_key_value_api_restores_rowids);
     tcase_add_test(cases, autoincrement_and_sql_share_sqlite_sequence);
     tcase_add_loop_test(cases, old_values_are_read_for_all_that_need_them, 0, 4);
+    tcase_add_loop_test(cases, a_replace_that_keeps_shared_keys_equals_a_delete_and_an_insert, 0,
+                        2 * REPLACED_TABLES);
+    tcase_add_test(cases, an_update_to_an_equal_value_of_another_type_reaches_the_index);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
