@@ -68,12 +68,18 @@ static void take_counters(struct sdb_stmt *s)
     counters_restore(&s->run, counters_of_connection(s->sql));
 }
 
+/* Most statements keep no rows. */
+static bool rowlist_is_used(const struct rowlist *list)
+{
+    return list->rows.arena.head || list->rest.run;
+}
+
 void sdb__stmt_stop(struct sdb_stmt *stmt, bool broken)
 {
     sdb__ops_close(stmt->planner.ops);
     sdb__subqueries_close(stmt->planner.subqueries, &stmt->run);
     run_free_caches(&stmt->run);
-    sdb__rowlist_done(&stmt->returned, &stmt->run);
+    if (rowlist_is_used(&stmt->returned)) sdb__rowlist_done(&stmt->returned, &stmt->run);
     if (stmt->own_txns) sdb__txns_abort(stmt->run.txns);
     forget_txns(stmt);
     stmt->own_txns = stmt->kept = false;
@@ -209,7 +215,7 @@ static sdb_status write_freely(struct sdb_stmt *s)
         return sdb__pending_follow(s->sql, d->alter == ALTER_LAYOUT && d->to);
     }
     if (is_definition(s)) return s->parse.replaces ? sdb__ddl_replace(s) : sdb__ddl_run(s);
-    sdb__rowlist_done(&s->returned, &s->run);
+    if (rowlist_is_used(&s->returned)) sdb__rowlist_done(&s->returned, &s->run);
     if (s->entries) {
         TRY(sdb__redefine_run(s));
         return sdb__pending_follow(s->sql, false);

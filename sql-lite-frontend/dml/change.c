@@ -282,6 +282,22 @@ static sdb_status insert_into_view(struct changer *c, struct rowlist *returned)
     return run_instead(c, NULL, w->row, returned);
 }
 
+/* Of a column that is named twice, the first value counts; but of names of the rowid, the last. */
+static void set_inserted(const struct changer *c, const struct binding *from, unsigned row)
+{
+    struct value *const values = c->writer->row;
+    const int *const targets = c->targets, rowid = c->writer->table->rowid;
+    const struct value *number = NULL;
+
+    for (unsigned i = c->target_count; i--;) {
+        const struct value *value = &from[i].values[row & from[i].mask];
+
+        if (targets[i] != ROWID) values[targets[i]] = *value;
+        if ((targets[i] == ROWID || targets[i] == rowid) && !number) number = value;
+    }
+    if (number) c->writer->number = *number;
+}
+
 static sdb_status insert_row(struct changer *c, const struct binding *from, unsigned row,
                              struct rowlist *returned)
 {
@@ -294,11 +310,7 @@ static sdb_status insert_row(struct changer *c, const struct binding *from, unsi
     sdb__arena_reset(&w->eval.texts);
     w->is_updating = false;
     TRY(sdb__writer_standard(w));
-    for (unsigned i = c->target_count; i--;) /* of a column that is named twice, the first counts */
-        set_target(w, c->targets[i], &from[i].values[row & from[i].mask]);
-    for (unsigned i = 0; i < c->target_count; i++) /* but of names of the row's number the last */
-        if (c->targets[i] == ROWID || c->targets[i] == w->table->rowid)
-            w->number = from[i].values[row & from[i].mask];
+    set_inserted(c, from, row);
     if (c->is_view) return insert_into_view(c, returned);
     if (c->triggers) {
         const struct value *number = w->table->rowid >= 0 ? &w->row[w->table->rowid] : &w->number;
@@ -493,7 +505,7 @@ static sdb_status run_listed(struct changer *c, struct rowlist *list, struct row
     }
     while (status == SDB_OK && (status = sdb__rowlist_next(list, &row)) == SDB_OK)
         status = sdb__change_one(c, row, from, returned);
-    sdb__mem_free(a, from);
+    if (from) sdb__mem_free(a, from);
     return status == SDB_END ? SDB_OK : status;
 }
 
@@ -516,43 +528,41 @@ static sdb_status delete_all(struct changer *c)
     return SDB_OK;
 }
 
-/* Moves the memory of a few rows to `spare`. Most executions change one row, and need no more. */
-static void keep_spare(struct changer *c, struct rowset *rows)
+/* Empties the list. Most executions change one row, so a little memory is kept for the next. */
+static void empty_list(struct rowlist *list, struct run *run)
 {
-    enum { SPARE_BYTES_MAX = 2048 };
+    enum { KEPT_BYTES_MAX = 2048 };
 
-    if (rows->counted > SPARE_BYTES_MAX || c->spare.rows || !rows->rows) return;
-    c->writer->eval.run->memory -= rows->counted;
-    rows->counted = 0;
-    rowset_empty(rows);
-    c->spare = *rows;
-    *rows = (struct rowset){0};
+    if (list->rest.run || list->rows.arena.used_bytes > KEPT_BYTES_MAX) {
+        sdb__rowlist_done(list, run);
+        return;
+    }
+    run->memory -= list->rows.counted;
+    list->rows.counted = list->at = 0;
+    if (list->rows.arena.head) rowset_empty(&list->rows);
 }
 
 /* Those that have to be kept meanwhile. */
 static sdb_status run_kept(struct changer *changer, struct rowlist *returned)
 {
     struct run *run = changer->writer->eval.run;
-    struct rowlist list;
+    struct rowlist *list = &changer->list;
     struct rowset last;
     sdb_status status;
 
-    list.rows = changer->spare;
-    list.rest = (struct spool){0};
-    list.at = 0;
-    changer->spare = (struct rowset){0};
-    list.rows.arena.allocator = run->allocator;
-    list.rows.width = changer->set ? changer->set->width : changer->rows->width;
+    assert(!list->rows.count); /* a trigger or action that recurses has a changer for each level */
+    list->rows.arena.allocator = run->allocator;
+    list->rows.width = changer->set ? changer->set->width : changer->rows->width;
     if (changer->is_joined) {
         sdb__rowset_init(&last, run, changer->rows->width);
-        status = run_joined(changer, &last, &list, returned);
+        status = run_joined(changer, &last, list, returned);
         sdb__rowset_done(&last, run);
     } else {
-        status = read_rows(changer, &list);
+        status = read_rows(changer, list);
     }
-    if (status == SDB_OK) status = run_listed(changer, &list, returned);
-    if (status == SDB_OK) keep_spare(changer, &list.rows);
-    sdb__rowlist_done(&list, run);
+    if (status == SDB_OK && (list->rows.count || list->rest.run))
+        status = run_listed(changer, list, returned);
+    empty_list(list, run);
     return status;
 }
 
@@ -614,7 +624,7 @@ void sdb__change_done(struct changer *changer)
 {
     if (changer && changer->merge) sdb__merge_each_action(changer->merge, sdb__change_done);
     if (!changer || changer->merge) return;
-    sdb__rowset_done(&changer->spare, changer->writer->eval.run);
+    sdb__rowlist_done(&changer->list, changer->writer->eval.run);
     sdb__writer_done(changer->writer);
     sdb__references_done(changer->writer->references);
     sdb__triggers_done(changer->triggers);

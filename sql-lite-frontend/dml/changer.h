@@ -5,6 +5,7 @@
 
 #include "sql-lite-frontend/dml/change.h"
 #include "sql-lite-frontend/dml/trigger.h"
+#include "sql-lite-frontend/exec/spool.h"
 
 struct changer {
     uint8_t kind;           /* enum statement_kind */
@@ -22,7 +23,7 @@ struct changer {
     struct value *old;      /* the row as it was, for them; then its number */
     bool compares_results;  /* VERIFY of only the index, or else the generated columns */
     bool is_joined;         /* FROM or USING: a row may come up several times */
-    struct rowset spare;    /* empty: the memory of the last execution's rows, if that was little */
+    struct rowlist list;    /* the rows to change, unless is_direct; empty between executions */
     struct binding *joined; /* scratch for a row of that join */
     bool is_merge_action;
     bool sorts_by_key;      /* the rows that LIMIT has chosen are changed in key order */

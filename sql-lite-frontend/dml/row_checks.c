@@ -6,6 +6,7 @@
  * for all stored columns, then for the generated ones, and then the types. It checks the types
  * earlier if generated columns or BEFORE triggers are to see the values.
  */
+#include "engine/base/inline.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/dml/dump_rows.h"
 #include "sql-lite-frontend/dml/writer.h"
@@ -20,7 +21,7 @@ sdb_status sdb__writer_violation(const struct writer *w, enum conflict how, cons
 }
 
 /* Converts a value to the type of its column. */
-static inline sdb_status check_type(struct writer *w, unsigned column)
+static INLINE sdb_status check_type(struct writer *w, unsigned column)
 {
     const struct column *c = &w->table->columns[column];
     sdb_status status = sdb__value_apply(&w->eval.texts, (enum affinity)c->affinity,
@@ -45,7 +46,7 @@ sdb_status sdb__writer_check_types_early(struct writer *w)
 
 static bool has_forbidden_null(const struct writer *w, unsigned column)
 {
-    return w->table->columns[column].not_null && w->row[column].type == VALUE_NULL &&
+    return w->row[column].type == VALUE_NULL && w->table->columns[column].not_null &&
            (int)column != w->table->rowid;
 }
 
