@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* blob_row.h: finds the row and the column of a blob handle by their names. */
-#ifndef SDB_SQL_BLOB_BLOB_ROW_H
-#define SDB_SQL_BLOB_BLOB_ROW_H
+#ifndef SDB_SQL_RESOLVE_BLOB_ROW_H
+#define SDB_SQL_RESOLVE_BLOB_ROW_H
 
 #include "sql-lite-frontend/schema/chunks.h"
 #include "sql-lite-frontend/schema/connection.h"

@@ -20,7 +20,7 @@
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/api/inherited.h"
 #include "sql-lite-frontend/api/session.h"
-#include "sql-lite-frontend/blob/blob_value.h"
+#include "sql-lite-frontend/api/blob_value.h"
 #include "sql-lite-frontend/dml/changer.h"
 
 /* In a transaction, complete chunks are stored after so many bytes, to bound a stream's memory. */

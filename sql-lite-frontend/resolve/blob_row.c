@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* blob_row.c: finds the value of a blob handle, and decides whether it may be written. */
-#include "sql-lite-frontend/blob/blob_row.h"
+#include "sql-lite-frontend/resolve/blob_row.h"
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/api/session.h"

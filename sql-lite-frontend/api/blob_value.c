@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* blob_value.c: reads, patches and stores the value of blob handles, chunk by chunk. */
-#include "sql-lite-frontend/blob/blob_value.h"
+#include "sql-lite-frontend/api/blob_value.h"
 
 #include <assert.h>
 

@@ -6,10 +6,10 @@
  * A value is *resident* if all its chunks are in memory, as they are for one that is stored in its
  * row. Otherwise only the written chunks are, and the others are read from its *source*.
  */
-#ifndef SDB_SQL_BLOB_BLOB_VALUE_H
-#define SDB_SQL_BLOB_BLOB_VALUE_H
+#ifndef SDB_SQL_API_BLOB_VALUE_H
+#define SDB_SQL_API_BLOB_VALUE_H
 
-#include "sql-lite-frontend/blob/blob_row.h"
+#include "sql-lite-frontend/resolve/blob_row.h"
 
 struct held_chunk {
     uint32_t number;
