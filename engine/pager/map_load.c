@@ -87,7 +87,6 @@ static sdb_status take_entry(struct loader *l, struct map_chunk *chunk, uint64_t
                              struct map_entry entry)
 {
     uint64_t page_blocks = l->superblock->page_size / SPACE_BLOCK;
-    sdb_status status;
 
     if (entry.place == 0) return SDB_OK;
     if (place_kind(entry.place) > PLACE_PACKED || !is_inside(l, entry.place) ||
@@ -101,14 +100,44 @@ static sdb_status take_entry(struct loader *l, struct map_chunk *chunk, uint64_t
         l->beyond++;
         return SDB_OK;
     }
-    status = sdb__space_claim(&l->map->space, place_first(entry.place),
-                              place_blocks(entry.place));
-    if (status == SDB_CORRUPT)
-        return complain(l, "page map: page %llu at block %llu overlaps other data",
-                        id, place_first(entry.place));
-    if (status != SDB_OK) return status;
     chunk->entries[id % l->map->per_chunk] = entry;
     map_count(l->map, entry.place, 1);
+    return SDB_OK;
+}
+
+/* Claims the blocks of `count` entries that lie one after another, up to block `end`. */
+static sdb_status claim_entries(struct loader *l, struct map_entry *entries, uint64_t first_id,
+                                uint32_t count, uint64_t end)
+{
+    const uint64_t first = place_first(entries->place);
+    const sdb_status status = sdb__space_claim(&l->map->space, first, end - first);
+
+    if (status != SDB_CORRUPT) return status;
+    if (count == 1) {
+        map_count(l->map, entries->place, -1);
+        *entries = (struct map_entry){0};
+        return complain(l, "page map: page %llu at block %llu overlaps other data", first_id,
+                        first);
+    }
+    for (uint32_t i = 0; i < count; i++)
+        TRY(claim_entries(l, &entries[i], first_id + i, 1,
+                          place_first(entries[i].place) + place_blocks(entries[i].place)));
+    return SDB_OK;
+}
+
+/* Pages are mostly stored in the order of their ids, so one claim covers many of them. */
+static sdb_status claim_chunk(struct loader *l, struct map_entry *entries, uint64_t first_id)
+{
+    const uint32_t count = l->map->per_chunk;
+
+    for (uint32_t from = 0, to; from < count; from = to) {
+        uint64_t end = place_first(entries[from].place);
+
+        for (to = from; to < count && entries[to].place && place_first(entries[to].place) == end;)
+            end += place_blocks(entries[to++].place);
+        if (to > from) TRY(claim_entries(l, &entries[from], first_id + from, to - from, end));
+        else to++;
+    }
     return SDB_OK;
 }
 
@@ -127,7 +156,7 @@ static sdb_status load_chunk(struct loader *l, size_t index, uint8_t *bytes)
 
         TRY(take_entry(l, chunk, index * (uint64_t)l->map->per_chunk + i, entry));
     }
-    return SDB_OK;
+    return claim_chunk(l, chunk->entries, index * (uint64_t)l->map->per_chunk);
 }
 
 sdb_status sdb__map_load(struct map *map, struct io_queue *queue, struct io_file *file,
