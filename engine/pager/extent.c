@@ -99,17 +99,25 @@ uint64_t sdb__extent_digest(const struct pager *p, const void *data, uint64_t si
     return sdb__io_cipher(p->options.file) ? 0 : sdb__digest(data, size, 0);
 }
 
-sdb_status sdb__extent_allocate(struct pager *p, uint64_t size, uint64_t digest,
-                                struct extent *out_extent)
+static sdb_status check_size(const struct pager *p, uint64_t size)
 {
     const struct cipher *cipher = sdb__io_cipher(p->options.file);
-    struct extent extent = {.size = size};
 
     if (size == 0) return FAIL(SDB_INVALID, "an extent cannot be empty");
     if (size > run_capacity(cipher, EXTENT_MOST))
         return FAIL(SDB_LIMIT, "an extent of %llu bytes exceeds the maximum of %llu",
                     (unsigned long long)size,
                     (unsigned long long)run_capacity(cipher, EXTENT_MOST));
+    return SDB_OK;
+}
+
+sdb_status sdb__extent_allocate(struct pager *p, uint64_t size, uint64_t digest,
+                                struct extent *out_extent)
+{
+    const struct cipher *cipher = sdb__io_cipher(p->options.file);
+    struct extent extent = {.size = size};
+
+    TRY(check_size(p, size));
     extent.checksum = cipher ? sdb__random_seed() : digest;
     TRY(sdb__pool_take(p, run_stored_bytes(cipher, size), PLACE_EXTENT, &extent.place));
     *out_extent = extent;
@@ -128,6 +136,7 @@ sdb_status sdb__pager_extent_write(struct pager *p, const void *data, uint64_t s
     struct extent extent = {0};
     sdb_status status;
 
+    TRY(check_size(p, size)); /* before the digest reads that many bytes */
     TRY(sdb__extent_allocate(p, size, sdb__extent_digest(p, data, size), &extent));
     status = sdb__extent_store(p, &extent, data);
     if (status != SDB_OK) {
