@@ -10,6 +10,7 @@
  * Invariants: I1 rows of a batch come of one batch of the left side, whose texts they point to.
  * Not here: joins by equations alone, which are made a batch at a time (op_hash.c).
  */
+#include <assert.h>
 #include <string.h>
 
 #include "engine/base/status.h"
@@ -256,6 +257,8 @@ void sdb__join_right(struct op *join, struct op *right)
     struct join_op *j = (struct join_op *)join;
 
     if (!join || !right) return;
+    assert(j->left->width + right->width <= j->op.width);
+    j->op.width = j->left->width + right->width; /* a function may leave out unused columns */
     j->right = right;
     sdb__op_side(&j->op, j->left->width, right);
     j->op.rows = j->left->rows * (right->rows > 1 ? right->rows : 1);
