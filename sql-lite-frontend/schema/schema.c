@@ -618,8 +618,9 @@ sdb_status sdb__schema_read(const struct database *databases, sdb_txn *const *tx
     if (!schema) return SDB_NOMEM;
     schema->attached = attached;
     schema->is_whole = before && before->is_whole;
-    if (!schema->is_whole || is_worn(before->parsed) || before->log.is_half_applied ||
-        (before->attached != attached && !schema_lacks_only_temp(before, txns, attached)))
+    if (!schema->is_whole ||
+        (before->attached != attached && !schema_lacks_only_temp(before, txns, attached)) ||
+        is_worn(before->parsed) || before->log.is_half_applied)
         before = NULL;
     schema->arena.allocator = allocator;
     schema->uses = 1;
