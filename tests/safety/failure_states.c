@@ -229,11 +229,17 @@ static void disk_full_before_a_checkpoint(struct scene *scene)
     disk_is_full = true;
 }
 
+/* A background thread may take the first failure for a sync that no commit depends on. */
 static void sync_failed_in_the_owner(struct scene *scene)
 {
+    sdb_status status = SDB_OK;
+
     running(scene);
-    syncs_to_fail = 1;
-    IS(put_keys(kv_keyspace(scene->owner, "other"), 0, 1, 0), SDB_IO);
+    for (int tries = 0; tries < 2 && status == SDB_OK && syncs_to_fail <= 0; tries++) {
+        syncs_to_fail = 1;
+        status = put_keys(kv_keyspace(scene->owner, "other"), 0, 1, 0);
+    }
+    IS(status, SDB_IO);
 }
 
 static void sync_failed_in_a_checkpoint(struct scene *scene)
