@@ -16,7 +16,7 @@ void sdb__change_type_values(struct parse *p, const struct table *table, const i
         struct embedding vector;
 
         if (table->is_always_numbered && p->is_standard && p->limits && /* not a nested copy */
-            (!column || *targets == table->rowid) && !expr_is_null_literal(i->expr))
+            (*targets < 0 || *targets == table->rowid) && !expr_is_null_literal(i->expr))
             sdb__parse_fail(p, SDB_INVALID, i->expr->at, "column %s is GENERATED ALWAYS AS "
                             "IDENTITY, and takes only DEFAULT", table->columns[table->rowid].name);
         if (column && column->converts) sdb__standard_assignment(p, &i->expr, column);

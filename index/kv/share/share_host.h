@@ -119,8 +119,8 @@ struct host {
 
     bool may_own;               /* these six: share_lazy.c. The handle began as a lazy reader, */
     _Atomic bool is_lazy;       /* and has not needed an owner yet */
-    uint64_t held_bytes;        /* not 0: the hold covers so many only while `reads` is not 0 */
     _Atomic unsigned reads;
+    uint64_t held_bytes;        /* not 0: the hold covers so many only while `reads` is not 0 */
     pthread_mutex_t lazy_mutex; /* for `reads`, promotion and revocation */
     struct lease_state revoked_lease;
 

@@ -346,7 +346,7 @@ START_TEST(a_large_value_in_its_row_is_read_whole)
     sdb_keyspace *rows;
     sdb_blob *blob;
 
-    memcpy(bytes + 999999, "axyz", 4);
+    for (int i = 0; i < 4; i++) bytes[999999 + i] = (uint8_t)"axyz"[i];
     OK(sdb__record_put(&sdb__mem_default, &record, values, 2));
     DO("BEGIN; DELETE FROM f");
     OK(sdb_keyspace_open(db, "sql/f/1", SDB_KEYSPACE_MUST_EXIST, &rows));
