@@ -339,6 +339,7 @@ sdb_status sdb__series_compact(struct model *model, sdb_status (*stop)(void *con
     while (!is_done && !sdb__model_is_dropped(model)) {
         sdb_status status;
 
+        sdb__model_reserve_id(model, id); /* a new owner knows only the ids that are stored */
         atomic_store(&state->forced_id, id);
         status = sdb__model_maintain(model->keyspace, 1);
         if (status != SDB_END) TRY(status);
