@@ -14,6 +14,15 @@ enum { VISITS_PER_DROP = 16 }; /* keyspaces that a sweep may visit for each drop
 
 /* ---- handles -------------------------------------------------------------------------------- */
 
+/* A call on the dropped keyspace that had this state before may still read its atomic fields. */
+static void clear_state(struct keyspace_state *state)
+{
+    _Atomic uint64_t *words = (void *)state;
+
+    static_assert(sizeof *state % sizeof *words == 0, "the state consists of whole words");
+    for (size_t i = 0; i < sizeof *state / sizeof *words; i++) atomic_store(&words[i], 0);
+}
+
 sdb_keyspace *sdb__keyspace_new(sdb_db *db, uint32_t id, struct bytes name, size_t name_room,
                                 size_t prefix)
 {
@@ -37,7 +46,7 @@ sdb_keyspace *sdb__keyspace_new(sdb_db *db, uint32_t id, struct bytes name, size
         sdb__mem_free(db->allocator, memory);
         return NULL;
     }
-    *state = (struct keyspace_state){0};
+    clear_state(state);
     keyspace->db = db;
     keyspace->tree.id = id;
     atomic_init(&keyspace->state, state);
