@@ -12,9 +12,9 @@ struct snapshot;
 
 enum { KEYSPACE_COUNTERS = 3 };
 
-/* Who has a keyspace to himself (claim.c). Under commit_lock. */
+/* The exclusive lock of a transaction on a keyspace (claim.c). Under commit_lock. */
 struct claim {
-    const struct snapshot *by; /* NULL: nobody */
+    const struct snapshot *by; /* NULL: it is not locked */
     sdb_keyspace *next;        /* another one of his */
     uint64_t savepoint;        /* the last one that he had set by then */
     uint64_t ended;            /* the last commit, when the last one ended who committed */
@@ -73,7 +73,7 @@ static inline bool keyspace_is_borrowed(const sdb_keyspace *keyspace)
 struct retired_keyspaces {
     sdb_keyspace **handles; /* tombstones, in the order of their ids */
     size_t handle_count, handle_capacity;
-    struct retired_name **names; /* likewise */
+    struct retired_name **names; /* in the order of their ids */
     size_t name_count, name_capacity;
     uint64_t first_name_lsn; /* no name can be forgotten before the log begins here; 0: none */
     uint64_t last_drop;      /* the newest commit that has dropped one of them */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * test_shared_plans.c: statements that differ in their literals share a plan, and nobody can tell.
+ * test_shared_plans.c: statements that differ in their literals share a plan, with equal results.
  *
  * Each statement runs on two equal databases. The reference connection caches nothing, and its long
  * lists of VALUES end with a comment, which keeps them from being packed.
