@@ -35,6 +35,7 @@ static_assert(sizeof(struct map_entry) == MAP_ENTRY_SIZE, "an entry in memory is
 
 sdb_status sdb__map_init(struct map *map, const sdb_allocator *allocator, uint32_t page_size)
 {
+    assert(page_size >= MAP_ENTRY_SIZE && (page_size & (page_size - 1)) == 0);
     *map = (struct map){.allocator = allocator, .per_chunk = page_size / MAP_ENTRY_SIZE,
                         .epoch = 1};
     return sdb__space_init(&map->space, allocator,
@@ -116,10 +117,10 @@ uint64_t sdb__map_bytes(const struct map *map)
 
 struct map_entry sdb__map_get(const struct map *map, uint64_t id)
 {
-    size_t index = (size_t)(id / map->per_chunk);
+    const size_t index = (size_t)(id >> __builtin_ctz(map->per_chunk)); /* a power of two */
 
     if (index >= map->count) return (struct map_entry){0, 0};
-    return map->chunks[index].entries[id % map->per_chunk];
+    return map->chunks[index].entries[id & (map->per_chunk - 1)];
 }
 
 static sdb_status run_list_add(const sdb_allocator *allocator, struct run_list *list,

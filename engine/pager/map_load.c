@@ -83,8 +83,8 @@ static sdb_status read_verified(struct loader *l, struct map_entry at, uint8_t *
 }
 
 /* Takes over one entry of chunk bytes. */
-static sdb_status take_entry(struct loader *l, struct map_chunk *chunk, uint64_t id,
-                             struct map_entry entry)
+static sdb_status take_entry(struct loader *l, uint64_t id, struct map_entry entry,
+                             struct map_entry *out)
 {
     uint64_t page_blocks = l->superblock->page_size / SPACE_BLOCK;
 
@@ -100,7 +100,7 @@ static sdb_status take_entry(struct loader *l, struct map_chunk *chunk, uint64_t
         l->beyond++;
         return SDB_OK;
     }
-    chunk->entries[id % l->map->per_chunk] = entry;
+    *out = entry;
     map_count(l->map, entry.place, 1);
     return SDB_OK;
 }
@@ -154,7 +154,7 @@ static sdb_status load_chunk(struct loader *l, size_t index, uint8_t *bytes)
         const uint8_t *at = bytes + i * MAP_ENTRY_SIZE;
         struct map_entry entry = {get_u64(at), get_u64(at + 8)};
 
-        TRY(take_entry(l, chunk, index * (uint64_t)l->map->per_chunk + i, entry));
+        TRY(take_entry(l, index * (uint64_t)l->map->per_chunk + i, entry, &chunk->entries[i]));
     }
     return claim_chunk(l, chunk->entries, index * (uint64_t)l->map->per_chunk);
 }

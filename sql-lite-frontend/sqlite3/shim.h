@@ -43,7 +43,7 @@ struct database {
     uint64_t copy_stamp;  /* of the SQLite file of which it is a copy (shim_convert.c); else 0 */
     atomic_bool has_moved; /* it has given up its path, and is read-only since */
     atomic_bool wants_wal; /* a connection has asked for PRAGMA journal_mode = WAL */
-    pid_t process;        /* that has opened it: a forked one has no part in it */
+    unsigned forks;       /* shim_forks when it was opened: a child process must not close it */
     dev_t device;         /* and which file that was: another may have its name by now */
     ino_t file;
     sdb_db *db;
@@ -136,7 +136,7 @@ struct sqlite3 {
     char *filename;        /* with its options (shim_uri.c); NULL: it has been replaced */
     sdb_encryption_key *key; /* from sqlite3_key; may be NULL */
     LIST_ENTRY(sqlite3) listing; /* among the connections to files (shim_new_file.c) */
-    pid_t listed_by;       /* the process in whose list it is, or 0 */
+    unsigned listed_in;    /* 1 + shim_forks of the process in whose list it is, or 0 */
     struct attached *attached;
     int code;              /* of the last call, with what is more exact in its upper bytes */
     char message[1000];
@@ -290,6 +290,8 @@ void shim_adopt(sqlite3 *db);
 /* Records the error for an inherited handle on `db`, and returns SQLITE_MISUSE. */
 int shim_fail_inherited(sqlite3 *db);
 void shim_init_mutex(sqlite3 *db);
+/* Has the program set a callback for sqlite3_log? */
+bool shim_has_logger(void);
 /* These reset their file's global state in the child. */
 void shim_databases_after_fork(void);
 void shim_process_after_fork(void);

@@ -26,7 +26,7 @@ static struct hosted_connection *host_adopt(sdb_db *handle, sdb_sql *sql, const 
         return NULL;
     }
     /* The second use is the host's, so closing the connection leaves the database open. */
-    hosted->database = (struct database){.db = handle, .uses = 2, .process = getpid(),
+    hosted->database = (struct database){.db = handle, .uses = 2, .forks = shim_forks,
                                          .readonly = sdb_is_readonly(handle)};
     (void)pthread_mutex_init(&hosted->database.mutex, NULL);
     (void)pthread_cond_init(&hosted->database.freed, NULL);

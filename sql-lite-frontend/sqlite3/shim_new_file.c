@@ -33,13 +33,13 @@ void shim_connections_add(sqlite3 *db)
 {
     (void)pthread_mutex_lock(&connections_mutex);
     LIST_INSERT_HEAD(&connections, db, listing);
-    db->listed_by = getpid();
+    db->listed_in = 1 + shim_forks;
     (void)pthread_mutex_unlock(&connections_mutex);
 }
 
 void shim_connections_remove(sqlite3 *db)
 {
-    if (!db->listed_by || db->listed_by != getpid()) return;
+    if (db->listed_in != 1 + shim_forks) return;
     (void)pthread_mutex_lock(&connections_mutex);
     LIST_REMOVE(db, listing);
     (void)pthread_mutex_unlock(&connections_mutex);

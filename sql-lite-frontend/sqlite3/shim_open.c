@@ -38,7 +38,7 @@ void shim_databases_after_fork(void)
 static void free_database(struct database *d)
 {
     /* After a fork, the parent's threads may appear to be waiting on these. */
-    if (d->process == getpid()) {
+    if (d->forks == shim_forks) {
         const sdb_status closed = sdb_close(d->db);
 
         if (d->temporary && (!d->scratch_vfs || shim_scratch_end(d, closed)))
@@ -60,7 +60,7 @@ static struct database *new_database(void)
     (void)pthread_mutex_init(&d->mutex, NULL);
     (void)sdb__os_cond_init(&d->freed);
     d->uses = 1;
-    d->process = getpid();
+    d->forks = shim_forks;
     return d;
 }
 
@@ -122,7 +122,8 @@ static int open_database(sqlite3 *db, const struct place *place, const char *pat
         free_database(d);
         return code;
     }
-    if (!place->memory && !place->readonly && !d->readonly) log_if_unarchived(d->db);
+    if (!place->memory && !place->readonly && !d->readonly && shim_has_logger())
+        log_if_unarchived(d->db);
     *out = d;
     return SQLITE_OK;
 }

@@ -57,7 +57,6 @@ enum { VERSION_TRIM_MIN_BYTES = 16 << 20 };
 
 void sdb__versions_init(struct versions *v, const sdb_allocator *allocator, struct pager *pager)
 {
-    memset(v, 0, sizeof *v);
     v->allocator = allocator;
     v->pager = pager;
     v->random = (uint64_t)(uintptr_t)v;

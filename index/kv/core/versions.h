@@ -68,6 +68,7 @@ struct versions {
     _Atomic uint32_t tallies[VERSION_TALLIES]; /* keys in the tree, by their hashes */
 };
 
+/* `v` must be zeroed. */
 void sdb__versions_init(struct versions *v, const sdb_allocator *allocator, struct pager *pager);
 void sdb__versions_done(struct versions *v);
 
