@@ -471,10 +471,14 @@ if HAVE_LIBURING
 THREAD_TESTS += tests/engine/io/test_uring
 endif
 
+# .ci/run builds the tests ahead of their step, with TSAN_GOAL=thread-tests.
+TSAN_GOAL = check-threads
 check-tsan:
 	@command -v $(firstword $(VARIANT_CC_tsan)) >/dev/null || { echo 'check-tsan needs clang' \
 	  '(Debian: apt-get install clang libclang-rt-dev), or VARIANT_CC_tsan=gcc' >&2; exit 1; }
-	$(VARIANT) check-threads
+	$(VARIANT) $(TSAN_GOAL)
+
+thread-tests: $(THREAD_TESTS)
 
 check-threads: valid-area
 	+@$(call run_tests,$(call in_area,$(THREAD_TESTS)))
@@ -548,4 +552,4 @@ clean-local:
 
 .PHONY: lint check-asan check-tsan coverage fuzz-smoke run-fuzzers mutants run-mutants crash-soak \
   sql-soak wake-soak soak check-threads check-suites check-suites-sample list-tests \
-  list-thread-tests valid-area check-area check-all check-clang check-package
+  thread-tests list-thread-tests valid-area check-area check-all check-clang check-package

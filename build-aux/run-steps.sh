@@ -4,7 +4,8 @@
 #
 # Each step uses all processors and writes LOGDIR/STEP.log. A failed step does not stop the others.
 # "idle:STEP" runs beside the steps after it, at the lowest priority, and so uses the time in which
-# they wait. It must not build or change anything that they use.
+# they wait. It must not build or change anything that they use, except that a step NAME waits for
+# "idle:NAME-build".
 # The last line is "N passed, N failed": every test case and TAP line counts, and a step without
 # either counts as one. AREA in the environment restricts the steps that run tests (area.sh).
 set -u
@@ -97,6 +98,7 @@ run_step()
         ;;
     asan) count_logs "$build/check-asan.dir" list-tests run_make check-asan ;;
     tsan) count_logs "$build/check-tsan.dir" list-thread-tests run_make check-tsan ;;
+    tsan-build) count_one run_make check-tsan TSAN_GOAL=thread-tests ;;
     mutants) count_tap run_make mutants ;;
     fuzz)
         count_tap run_make fuzz-smoke FUZZ_SECONDS="${FUZZ_SECONDS:-10}" FUZZ_SEED="${FUZZ_SEED:-1}"
@@ -148,8 +150,12 @@ for step; do
             report_step "${step#idle:}" >"$logs/${step#idle:}.out"
         ) &
         idle_steps="$idle_steps ${step#idle:}"
+        echo $! >"$logs/${step#idle:}.pid"
         ;;
     *)
+        case "$idle_steps " in
+        *" $step-build "*) wait "$(cat "$logs/$step-build.pid")" ;;
+        esac
         report_step "$step"
         add_counts "$step"
         ;;

@@ -28,6 +28,7 @@ check-clang: ; @false
 mutants: ; @echo 'ok - a'; echo 'not ok - b'; echo 'ok 3 # SKIP c'; false
 fuzz-smoke: ; @echo 'ok - a'; false
 check-area: ; @true
+check-tsan: ; @test -z '$(TSAN_GOAL)' || sleep 0.2; echo '$(or $(TSAN_GOAL),run)' >>order
 list-tests: ; @echo tests/stale
 END
 echo '100%: Checks: 5, Failures: 0, Errors: 0' >fake/tests/stale.log
@@ -43,6 +44,8 @@ steps()
 is "$(steps lint)" "0:1 passed, 0 failed" "a step that succeeds counts once"
 is "$(steps clang lint)" "1:1 passed, 1 failed" "the run continues after a failed step"
 is "$(steps idle:clang lint)" "1:1 passed, 1 failed" "a step in the background is counted"
+steps idle:tsan-build lint tsan >/dev/null
+is "$(paste -s -d ' ' fake/order)" "thread-tests run" "a step waits for its build in the background"
 is "$(steps mutants)" "1:1 passed, 1 failed" "TAP lines are counted, except skipped ones"
 is "$(steps fuzz)" "1:1 passed, 1 failed" "a bad exit status counts without a failing TAP line"
 is "$(steps tests)" "1:0 passed, 1 failed" "the log of an earlier run is not a pass"
