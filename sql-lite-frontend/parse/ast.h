@@ -231,7 +231,7 @@ struct fact {
     bool is_only_compared; /* a TIMESTAMP whose trailing zeros do not matter (covering.c) */
     bool is_carried;    /* only an UPDATE does, to write it back unchanged */
     bool asked, ignored; /* whether it may be read, and that it may not: it gives NULL */
-    bool is_unread;     /* a change fetches it, but needs only the type of a chunked value */
+    bool is_unread;     /* it is fetched, but only the type of a chunked value is needed */
 };
 
 static inline bool fact_is_rowid(const struct fact *fact)

@@ -21,6 +21,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/plan/join_rewrites.h"
+#include "sql-lite-frontend/plan/row_outline.h"
 
 enum { NODES_MOST = 64 }; /* of what is copied for each use: views of views multiply it */
 
@@ -279,6 +280,60 @@ static void prune(struct parse *p, const struct source *s)
         if (!fact++->used) i->expr = sdb__parse_alloc(p, sizeof *i->expr);
 }
 
+struct reads {
+    int source;
+    uint64_t columns; /* see outline_bit */
+};
+
+static bool note_read(void *context, struct expr *x)
+{
+    struct reads *r = context;
+
+    if (x->kind == EXPR_COLUMN && x->source == r->source) r->columns |= outline_bit(x->column);
+    return true;
+}
+
+/* The columns of `inner` that `arm` needs in order to compute the `results` that are read. */
+static uint64_t columns_read(const struct select *arm, const struct fact *results,
+                             const struct source *inner)
+{
+    struct reads r = {inner->number, 0};
+    struct select clauses = *arm;
+
+    clauses.result = (struct items){0};
+    walk_core(&clauses, note_read, &r);
+    for (const struct item *i = arm->result.first; i; i = i->next, results++)
+        if ((results->used && !results->is_unread) || i->expr->kind != EXPR_COLUMN)
+            (void)sdb__expr_walk_deep(i->expr, note_read, &r);
+    return r.columns;
+}
+
+/* The columns stay in use, so that the plan, and with it the order of rows, stays the same. */
+static void mark_unread(struct parse *p, struct source *s, uint64_t read)
+{
+    struct fact *facts = sdb__parse_array(p, s->column_count, sizeof *facts);
+
+    if (!facts) return;
+    s->columns = memcpy(facts, s->columns, s->column_count * sizeof *facts); /* I2 */
+    for (unsigned k = 0; s->table && k < s->table->key_count; k++) /* a plan may add terms on it */
+        read |= outline_bit(s->table->key[k].column);
+    for (int k = 0; k < (int)s->column_count; k++)
+        facts[k].is_unread = outline_bit(k) & ~read && !facts[k].strict.nested;
+}
+
+/* Keeps the scans in a subquery from loading large values that it only passes on, unread. */
+static void skip_unread_values(struct parse *p, const struct source *s)
+{
+    if (s->select->before && s->select->order.count) return;
+    for (const struct select *arm = s->select; arm->before; arm = arm->before)
+        if (arm->compound != COMPOUND_UNION_ALL) return;
+    for (const struct select *arm = s->select; arm; arm = arm->before)
+        for (struct source *i = select_keeps_rows(arm) ? arm->from.first : NULL; i; i = i->next)
+            if (i->table ? i->table->method == &sdb__row_tables && !i->table->is_stale
+                         : i->select != NULL)
+                mark_unread(p, i, columns_read(arm, s->columns, i));
+}
+
 void sdb__plan_exists(struct parse *p, struct select *core)
 {
     struct source *s = core->from.first;
@@ -302,6 +357,7 @@ bool sdb__plan_views(struct planner *planner, struct select *core)
         if (!s->select || s->with || has_join(core, JOIN_RIGHT)) continue;
         sdb__push_predicates(p, core, s);
         prune(p, s);
+        if (p->status == SDB_OK) skip_unread_values(p, s);
     }
     return p->status == SDB_OK;
 }

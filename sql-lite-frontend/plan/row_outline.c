@@ -28,7 +28,9 @@ static bool is_null_literal(const struct expr *x)
 /* The operand of which `x` needs only the type, or NULL. */
 static const struct expr *typed_operand(const struct expr *x)
 {
-    if (x->kind == EXPR_CALL) return is_builtin(x, "typeof") ? x->list.first->expr : NULL;
+    if (x->kind == EXPR_CALL)
+        return is_builtin(x, "typeof") || (is_builtin(x, "count") && !x->distinct && !x->window)
+                   ? x->list.first->expr : NULL;
     if (x->op == OP_IS_NULL || x->op == OP_NOT_NULL) return x->left;
     return (x->op == OP_IS || x->op == OP_IS_NOT) && is_null_literal(x->right) ? x->left : NULL;
 }
@@ -66,7 +68,7 @@ static bool note_use(void *context, struct expr *x)
     if (is_size) u->sized |= outline_bit(operand->column);
     u->size_calls += is_size;
     if (is_size ? operand->affinity == AFFINITY_BLOB
-                : operand->affinity < AFFINITY_NUMERIC || x->kind == EXPR_CALL)
+                : operand->affinity < AFFINITY_NUMERIC || is_builtin(x, "typeof"))
         u->large |= outline_bit(operand->column);
     u->allowed = operand;
     return true;
