@@ -368,7 +368,7 @@ check-area: valid-area
 # make check-all [AREA=folder] [STEPS='mutants fuzz']. The steps are in build-aux/run-steps.sh.
 # .ci/run has lint and the sanitizers for the whole tree, so they are not repeated here.
 STEPS = tests suites mutants fuzz \
-  $(if $(AREA),asan tsan,writes instructions clang site distcheck upgrade $(PACKAGE_STEPS))
+  $(if $(AREA),asan tsan,writes standard instructions clang site distcheck upgrade $(PACKAGE_STEPS))
 PACKAGE_STEPS = install-tarball install-deb install-clone install-node python-full \
   install-python install-prebuilt musl posix aarch64 macos
 check-all: valid-area
