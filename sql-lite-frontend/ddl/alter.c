@@ -419,8 +419,8 @@ static bool needs_writing(struct arena *arena, const struct column *c)
 {
     struct value v = c->missing;
 
-    return c->generated || column_take(c, arena, &v) != SDB_OK ||
-           column_check(c, arena, v) != SDB_OK ||
+    return c->generated || column_convert(c, arena, &v) != SDB_OK ||
+           sdb__vector_column_check(c, arena, v) != SDB_OK ||
            sdb__value_compare(&v, &c->missing, ORDERED_BYTES) != 0;
 }
 
@@ -493,10 +493,11 @@ static sdb_status add_column(struct sdb_stmt *stmt, const struct table *table,
     sdb__text_add(&t, at);
     TRY(sdb__text_keep(&t, &stmt->arena, &text));
     TRY(status);
+    TRY(sdb__parse_statement(&stmt->arena, text, strlen(text), &own, &size));
+    TRY(sdb__column_types_declare(&own, &text, table->column_count, count,
+                                  stmt->parse.is_standard));
     if (varies || (table->is_standard && sdb__column_is_numbered(column)))
         return sdb__rebuild_table(stmt, table, text, NULL);
-    TRY(sdb__parse_statement(&stmt->arena, text, strlen(text), &own, &size));
-    TRY(sdb__column_types_normalize(&own, &text));
     TRY(sdb__table_define(&own, own.statement->definition, &made)); /* will the schema take it? */
     for (unsigned i = table->column_count; i < count; i++) {
         TRY(sdb__ddl_judge_column(stmt->sql, &made->columns[i]));

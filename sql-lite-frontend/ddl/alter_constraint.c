@@ -405,6 +405,8 @@ static sdb_status alter_type(struct sdb_stmt *stmt, const struct table *table, c
     struct scanner s = scan_from_column(table->text, conversion.column);
     struct sql_text t = {.allocator = stmt->run.allocator};
     struct strict type;
+    struct parse p;
+    size_t size;
 
     TRY(stmt->parse.status);
     if (conversion.column < 0) return FAIL(SDB_INVALID, "no such column: %s", name);
@@ -425,6 +427,9 @@ static sdb_status alter_type(struct sdb_stmt *stmt, const struct table *table, c
     if (peek(s).text == s.at && !at_item_end(s)) sdb__text_add(&t, " ");
     sdb__text_add(&t, s.at);
     TRY(sdb__text_keep(&t, &stmt->arena, &text));
+    TRY(sdb__parse_statement(&stmt->arena, text, strlen(text), &p, &size));
+    TRY(sdb__column_types_declare(&p, &text, (unsigned)conversion.column,
+                                  (unsigned)conversion.column + 1, added.is_standard));
     return sdb__rebuild_table(stmt, table, text, &conversion);
 }
 

@@ -13,5 +13,11 @@ const char *sdb__column_type_end(const char *at, const char *end);
  * that every reader of a schema meets only these. `p` has parsed *text, and does so again.
  */
 SDB_MUST_USE sdb_status sdb__column_types_normalize(struct parse *p, const char **text);
+/*
+ * The same, and then marks the new columns from `first` to before `end` whose types would lose
+ * their meaning otherwise (schema/standard_table.h). `is_standard` is the dialect of the statement.
+ */
+SDB_MUST_USE sdb_status sdb__column_types_declare(struct parse *p, const char **text,
+                                                  unsigned first, unsigned end, bool is_standard);
 
 #endif

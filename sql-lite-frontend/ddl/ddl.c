@@ -264,7 +264,7 @@ static sdb_status create_table(struct sdb_stmt *stmt, const struct definition *d
         TRY(sdb__ddl_text(&stmt->parse, &text));
     }
     TRY(sdb__parse_statement(&stmt->arena, text, strlen(text), &own, &size));
-    TRY(sdb__column_types_normalize(&own, &text));
+    TRY(sdb__column_types_declare(&own, &text, 0, COLUMNS_MOST, d->is_standard));
     EACH_FEATURE(feature)
         if ((*feature)->adapt_table) TRY((*feature)->adapt_table(&own, &text));
     TRY(sdb__table_define(&own, own.statement->definition, &table));

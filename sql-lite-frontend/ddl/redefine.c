@@ -232,7 +232,7 @@ static sdb_status judge_shape(struct sdb_sql *sql, const struct shape *old, cons
         return FAIL(SDB_INVALID, "the stored rows have %u columns, not %u; use ALTER TABLE to add "
                     "or drop columns", a->column_count, b->column_count);
     if (a->is_typed != b->is_typed) return FAIL(SDB_INVALID, "TYPED cannot be changed; " COPY_IT);
-    if (a->columns->is_unchecked != b->columns->is_unchecked)
+    if ((a->policy == POLICY_KEEP) != (b->policy == POLICY_KEEP))
         return FAIL(SDB_INVALID, "UNCHECKED cannot be changed; " COPY_IT);
     if (a->without_rowid != b->without_rowid || a->strict != b->strict || a->engine != b->engine)
         return FAIL(SDB_INVALID, "WITHOUT ROWID, STRICT and ENGINE cannot be changed; "

@@ -19,7 +19,7 @@ void sdb__change_type_values(struct parse *p, const struct table *table, const i
             (*targets < 0 || *targets == table->rowid) && !expr_is_null_literal(i->expr))
             sdb__parse_fail(p, SDB_INVALID, i->expr->at, "column %s is GENERATED ALWAYS AS "
                             "IDENTITY, and takes only DEFAULT", table->columns[table->rowid].name);
-        if (column && column->converts) sdb__standard_assignment(p, &i->expr, column);
+        if (column && column->policy == POLICY_ROUND) sdb__standard_assignment(p, &i->expr, column);
         if (column && may_promote) sdb__type_promote_assigned(p, i->expr, column->strict);
         if (column && (column_is_vector(column, &vector) || column_checks_vectors(column)))
             sdb__type_vector_param(p, i->expr);

@@ -18,6 +18,7 @@
 #include "sql-lite-frontend/batch/vector_plan.h"
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/method/instance.h"
+#include "sql-lite-frontend/schema/standard_table.h"
 #include "sql-lite-frontend/types/stored_value.h"
 
 struct bulk_run {
@@ -70,17 +71,29 @@ static bool has_huge_number(const struct vector *v, unsigned count)
     return found;
 }
 
+static bool is_in_range(const struct vector *v, unsigned count, const struct integer_range *range)
+{
+    bool is_outside = false;
+
+    for (unsigned i = 0; range && i < count; i++)
+        is_outside |= !(v->nulls && v->nulls[i]) &&
+                      (v->ints[i] < range->min || v->ints[i] > range->max);
+    return !is_outside;
+}
+
 /* Whether the values of a vector are already as the column stores them. */
 static bool conforms(const struct vector *v, unsigned count, const struct column *column)
 {
     const enum strict_type strict =
-        column->strict.type == STRICT_JSON ? STRICT_TEXT : column->strict.type;
+        column->strict.type == STRICT_JSON && column->policy != POLICY_ROUND ? STRICT_TEXT
+                                                                             : column->strict.type;
 
-    if (v->nulls && column->not_null) return false;
+    if ((v->nulls && column->not_null) || column->is_spatial) return false;
     switch (v->type) {
     case VECTOR_INT:
         return column->affinity != AFFINITY_TEXT && column->affinity != AFFINITY_REAL &&
-               (strict <= STRICT_INTEGER || strict == STRICT_ANY);
+               (strict <= STRICT_INTEGER || strict == STRICT_ANY) &&
+               is_in_range(v, count, column->range);
     case VECTOR_REAL: return column->affinity == AFFINITY_REAL && !has_negative_zero(v, count);
     case VECTOR_NUMERIC:
         return column->affinity == AFFINITY_NUMERIC && !strict && !v->is_int &&
@@ -128,10 +141,11 @@ static sdb_status convert(struct bulk_run *bulk, const struct column *column, un
 {
     TRY(sdb__vector_to_values(v, (struct selection){sdb__vector_all, count}, &bulk->texts, values));
     for (unsigned i = 0; i < count; i++) {
-        if (column->affinity < AFFINITY_NUMERIC ||
-            !apply_to_plain_text(&values[i], column->affinity == AFFINITY_REAL))
-            TRY(sdb__value_apply(&bulk->texts, (enum affinity)column->affinity, &values[i]));
-        if (column->strict.type) TRY(column_take(column, &bulk->texts, &values[i]));
+        const bool is_applied = column->affinity >= AFFINITY_NUMERIC &&
+                                apply_to_plain_text(&values[i], column->affinity == AFFINITY_REAL);
+
+        if (!is_applied || column->strict.type)
+            TRY(column_convert(column, &bulk->texts, &values[i]));
         if (column->not_null && values[i].type == VALUE_NULL) return SDB_END;
     }
     *v = (struct vector){.type = VECTOR_MIXED, .values = values};

@@ -113,7 +113,7 @@ void sdb__text_parameter(struct sql_text *t, unsigned number)
 void sdb__text_stored_value(struct sql_text *t, const struct column *column)
 {
     const bool is_typed = strict_is_own(column->strict) && !strict_is_nested(column->strict) &&
-                          !column->is_unchecked;
+                          column->policy != POLICY_KEEP;
 
     sdb__text_add(t, is_typed ? "(c." : "(+c.");
     sdb__text_name(t, column->name);

@@ -126,7 +126,7 @@ static struct code *compile_generated(struct writer *w, struct resolver *r, stru
     const bool has_no_type = column->affinity <= AFFINITY_BLOB;
     struct strict type;
 
-    if (!has_no_type && (column->converts || !strict_is_number(column->strict)))
+    if (!has_no_type && (column->policy == POLICY_ROUND || !strict_is_number(column->strict)))
         return sdb__writer_compile_rule(w, r, over, x);
     type = generated_type(r, over, x);
     /* `year INT AS (day + 0)` keeps SQLite's meaning, or the table would refuse every row. */
@@ -179,11 +179,8 @@ void sdb__generated_plan(struct writer *w, struct resolver *r, struct select *ov
 /* A value that the type refuses is left for the constraints, which come later. */
 static sdb_status to_stored_form(struct writer *w, const struct column *column, struct value *v)
 {
-    sdb_status status = sdb__value_apply(&w->eval.texts, (enum affinity)column->affinity, v);
+    const sdb_status status = column_convert(column, &w->eval.texts, v);
 
-    if (status == SDB_OK &&
-        (column->converts || strict_is_own(column->strict) || column->strict.type == STRICT_BLOB))
-        status = column_take(column, &w->eval.texts, v);
     return status == SDB_END ? SDB_OK : status;
 }
 
@@ -193,7 +190,7 @@ static sdb_status apply_real_digits(struct writer *w, int digits)
     for (unsigned i = 0; i < w->table->column_count; i++) {
         const struct column *column = &w->table->columns[i];
 
-        if (column->affinity == AFFINITY_TEXT && !column->converts &&
+        if (column->affinity == AFFINITY_TEXT && column->policy != POLICY_ROUND &&
             !strict_is_own(column->strict))
             TRY(sdb__real_to_text(&w->eval.texts, digits, &w->row[i]));
     }

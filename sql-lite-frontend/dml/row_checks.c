@@ -24,11 +24,10 @@ sdb_status sdb__writer_violation(const struct writer *w, enum conflict how, cons
 static INLINE sdb_status check_type(struct writer *w, unsigned column)
 {
     const struct column *c = &w->table->columns[column];
-    sdb_status status = sdb__value_apply(&w->eval.texts, (enum affinity)c->affinity,
-                                         &w->row[column]);
+    sdb_status status;
 
-    if (status == SDB_OK && c->strict.type && !writer_may_hold_stand_in(w, column))
-        status = column_take(c, &w->eval.texts, &w->row[column]);
+    if (c->strict.type && writer_may_hold_stand_in(w, column)) return SDB_OK;
+    status = column_convert(c, &w->eval.texts, &w->row[column]);
     if (status != SDB_END) return status;
     w->eval.run->broken = CONFLICT_ABORT;
     return sdb__column_refuse(w->table, c, &w->row[column]);

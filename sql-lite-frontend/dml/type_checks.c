@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * type_checks.c: validates what is written to the checked columns (types/stored_value.h) of a
+ * type_checks.c: validates what is written to the vector columns (schema/vector_column.h) of a
  * table that is not STRICT.
  *
  * As with a CHECK constraint, ignore_check_constraints turns that off, and an UPDATE is not held to
@@ -14,7 +14,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/dml/dump_rows.h"
-#include "sql-lite-frontend/types/stored_value.h"
+#include "sql-lite-frontend/schema/vector_column.h"
 
 static bool may_change_column(const struct changer *c, unsigned column)
 {
@@ -31,7 +31,7 @@ void sdb__type_checks_plan(const struct changer *c)
 
     if (w->eval.run->sql->ignores_checks) return;
     for (unsigned i = 0; w->table->columns && i < count; i++) {
-        if (!column_is_checked(&w->table->columns[i]) || !may_change_column(c, i)) continue;
+        if (!column_checks_vectors(&w->table->columns[i]) || !may_change_column(c, i)) continue;
         if (!w->type_checks) w->type_checks = sdb__plan_alloc(w->planner, count, sizeof(bool));
         if (w->type_checks) w->type_checks[i] = true;
     }
@@ -56,7 +56,7 @@ sdb_status sdb__type_checks_run(struct writer *w)
         sdb_status status;
 
         if (!w->type_checks[i] || writer_may_hold_stand_in(w, i)) continue;
-        status = column_check(column, &w->eval.texts, w->row[i]);
+        status = sdb__vector_column_check(column, &w->eval.texts, w->row[i]);
         if (status == SDB_END) return refuse_checked_value(w, column);
         TRY(status);
     }

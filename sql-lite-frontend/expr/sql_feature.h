@@ -11,7 +11,10 @@
 #include <sdb/db.h>
 #include <stdbool.h>
 
+struct arena;
 struct cells;
+struct column_definition;
+struct definition;
 struct expr;
 struct planner;
 struct parse;
@@ -21,6 +24,7 @@ struct shadow_table;
 struct sdb_stmt;
 struct select;
 struct source;
+struct value;
 
 /* An operator that a rewrite puts between the groups of a query and HAVING. It may reorder them. */
 struct group_stage {
@@ -61,6 +65,12 @@ struct sql_feature {
     /* Adds the shadow tables of a virtual table, if it is its own (pragma/catalog_shadow.h). */
     void (*add_shadows)(struct parse *p, const struct schema *schema, const struct table *owner,
                         struct shadow_table **list);
+    /* SDB_INVALID: the value does not fit this spatial type. `out_blob` may be NULL. */
+    sdb_status (*check_geometry)(const char *declared, struct value value, struct arena *arena,
+                                 struct value *out_blob);
+    /* Whether a new column needs the mark of schema/standard_table.h. False: not its engine. */
+    bool (*decides_mark)(const struct definition *table, const struct column_definition *column,
+                         bool is_standard, bool *out_needs_mark);
 };
 
 #define FEATURE_METHODS(...) ((const struct method *const[]){__VA_ARGS__, NULL})

@@ -11,6 +11,8 @@
 
 enum { HINT_DISTANCE_MAX = 3 };
 
+static const char effort_hint[] = "pgvector's settings: give the index WITH (effort = n), or pass "
+                                  "the effort as the third argument of the distance function";
 static const char list_hint[] = "this list syntax: brackets need PRAGMA dialect = standard";
 static const char sample_hint[] = "sampling: use ORDER BY random() LIMIT n";
 static const char regex_hint[] = "this operator: use regexp_matches() or regexp_full_match()";
@@ -62,6 +64,11 @@ static const struct syntax_hint {
     {"gist_geometry_ops_nd", 0, "gist_geometry_ops_nd except on the key of a gist index"},
     {"set (", 0, "changing the options of a table: copy its rows to a new one"},
     {") . geom", 1, "ST_Dump and the like: use ST_GeometryN() with generate_series()"},
+    {"create extension", 1, "extensions: remove the statement; vectors and geometries need none"},
+    {"set hnsw .", 0, effort_hint},
+    {"set ivfflat .", 0, effort_hint},
+    {"set local hnsw .", 0, effort_hint},
+    {"set local ivfflat .", 0, effort_hint},
     {"create schema", 1, "schemas: use ATTACH"},
     {"create sequence", 1, "sequences: use INTEGER PRIMARY KEY AUTOINCREMENT"},
     {"create type", 1, "user-defined types: use a CHECK constraint"},

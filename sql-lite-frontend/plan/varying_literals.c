@@ -21,7 +21,8 @@ struct varying_literals {
 bool sdb__table_takes_literals_as_written(const struct table *table)
 {
     for (unsigned i = 0; i < table->column_count; i++)
-        if (table->columns[i].converts || strict_is_own(table->columns[i].strict)) return false;
+        if (table->columns[i].policy == POLICY_ROUND || strict_is_own(table->columns[i].strict))
+            return false;
     return !table->is_standard;
 }
 

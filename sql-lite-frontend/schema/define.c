@@ -11,6 +11,7 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/exprs.h"
+#include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/schema/nested_type.h"
 #include "sql-lite-frontend/schema/schema.h"
 #include "sql-lite-frontend/schema/standard_table.h"
@@ -144,15 +145,22 @@ static void constrain_column(struct parse *p, struct table *table, struct column
     }
 }
 
-#define STRICT_TYPES "; a STRICT table allows " STRICT_TYPE_NAMES ", and VECTOR(1 to 16000)"
+#define STRICT_TYPES                                                                               \
+    "; a STRICT table allows " STRICT_TYPE_NAMES ", lists, structs, geometry, geography and "      \
+    "VECTOR(1 to 16000)"
 
 /* The type that a column of a STRICT table has. */
 static void take_type(struct parse *p, const char *table, const struct column_definition *c,
                       struct column *column)
 {
     const bool is_vector = sdb__embedding_find_type(c->type, &(struct embedding){0});
-    bool known = sdb__strict_find(is_vector ? "BLOB" : c->type, &column->strict);
+    const char *name = is_vector ? "BLOB" : c->type;
+    bool known;
 
+    /* A geometry is stored as given. A series marks it, because it needs one storage class. */
+    column->is_spatial = sdb__type_name_is_spatial(c->type);
+    if (column->is_spatial) name = column->is_marked ? "BLOB" : "ANY";
+    known = sdb__strict_find(name, &column->strict);
     column->affinity = (uint8_t)sdb__strict_affinity(column->strict);
     column->collation = (uint8_t)sdb__strict_collation(column->strict);
     if (known) return;
@@ -171,8 +179,28 @@ static bool names_own_type(const char *name)
     return sdb__strict_find(name, &type) && strict_is_own(type);
 }
 
+/* The one place where the options of a table become the type and the policy of a column. */
+static void define_type(struct parse *p, const struct table *table,
+                        const struct column_definition *c, struct column *column)
+{
+    const bool is_standard = table->is_standard || column->is_marked;
+    const bool is_strict = table->strict || is_standard;
+
+    column->affinity = (uint8_t)sdb__affinity_of(c->type);
+    if ((is_strict || !c->has_quoted_type) && sdb__nested_column_define(p, column, is_strict)) {
+        column->policy = POLICY_ROUND;
+        return;
+    }
+    if (is_standard ? !sdb__standard_column_define(column)
+                    : is_strict || (table->is_typed && names_own_type(c->type)))
+        take_type(p, table->name, c, column);
+    column->policy = !column->strict.type ? POLICY_KEEP
+                     : is_standard        ? POLICY_ROUND : table->policy;
+}
+
 static void add_columns(struct parse *p, struct table *table, const struct definition *d)
 {
+    const bool has_marks = p->end || strstr(p->text, DIALECT_STANDARD);
     unsigned count = 0, own = 0;
 
     for (const struct column_definition *c = d->columns; c; c = c->next) count++;
@@ -189,13 +217,8 @@ static void add_columns(struct parse *p, struct table *table, const struct defin
             sdb__parse_fail(p, SDB_INVALID, c->at, "duplicate column name: %s", c->name);
         column->name = c->name;
         column->type = c->type;
-        column->is_unchecked = d->is_unchecked;
-        column->affinity = (uint8_t)sdb__affinity_of(c->type);
-        if (!((table->strict || !c->has_quoted_type) &&
-              sdb__nested_column_define(p, column, table->strict)) &&
-            (table->is_standard ? !sdb__standard_column_define(column)
-                                : table->strict || (table->is_typed && names_own_type(c->type))))
-            take_type(p, table->name, c, column);
+        column->is_marked = has_marks && sdb__column_has_mark(p, c);
+        define_type(p, table, c, column);
         for (const struct constraint *k = c->constraints.first; k; k = k->next)
             constrain_column(p, table, column, k);
         if (column->generated && column->standard)
@@ -479,6 +502,8 @@ sdb_status sdb__table_define(struct parse *p, const struct definition *definitio
     table->is_standard = definition->is_standard;
     table->strict = definition->strict || (definition->is_standard && definition->columns);
     table->is_typed = definition->is_typed;
+    table->policy = table->is_standard         ? POLICY_ROUND
+                    : definition->is_unchecked ? POLICY_KEEP : POLICY_REFUSE;
     table->engine = definition->engine;
     table->spec = definition->method;
     table->method = table->spec ? &sdb__virtual_tables : &sdb__row_tables;

@@ -35,15 +35,19 @@
 /* An access method's extra keyspace is named like its first one, plus this and a number. */
 #define EXTRA_KEYSPACE_MARK '+'
 
+/* What a column does with a value that its type cannot hold as it is (types/stored_value.h). */
+enum column_policy { POLICY_KEEP, POLICY_REFUSE, POLICY_ROUND };
+
 struct column {
     const char *name, *type;
     uint8_t affinity, collation, null_conflict;
-    struct strict strict;  /* its type in a STRICT table */
+    struct strict strict;  /* STRICT_NONE: it has only an affinity */
     bool not_null, is_key; /* is_key: of the primary key */
     bool is_hidden;        /* of a virtual table: `*` leaves it out */
-    bool is_unchecked;     /* of an UNCHECKED table: it keeps what does not fit `strict` */
-    bool converts;         /* of a standard table: it casts what is assigned to it */
-    const struct integer_range *range; /* of SMALLINT and the like in such a table; may be NULL */
+    uint8_t policy;        /* enum column_policy */
+    bool is_spatial;       /* its values must be the declared geometry or geography */
+    bool is_marked;        /* the dialect comment precedes its type (standard_table.h) */
+    const struct integer_range *range; /* of SMALLINT and the like, if standard; may be NULL */
     struct expr *generated; /* what it is computed of; NULL: it has values of its own */
     bool stored;           /* that is what it was called: all are */
     struct expr *standard; /* DEFAULT; NULL: nothing */
@@ -177,6 +181,7 @@ struct table {
     bool is_typed; /* TYPED: only columns of sdb's own types are as in a STRICT table */
     bool is_standard;         /* it was defined in the standard dialect, and so is also `strict` */
     bool is_always_numbered;  /* its rowid is GENERATED ALWAYS AS IDENTITY */
+    uint8_t policy;           /* enum column_policy: of the columns that its options give a type */
     int64_t first_number;     /* of a SERIAL or identity column; 0: it has none */
     uint8_t rowid_conflict;
     uint8_t engine;           /* sdb_engine: of its keyspace, and those of its indexes */

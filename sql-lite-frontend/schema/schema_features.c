@@ -10,12 +10,17 @@
 #include "sql-lite-frontend/parse/nested_syntax.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
 #include "sql-lite-frontend/schema/semantics.h"
+#include "sql-lite-frontend/schema/standard_table.h"
 
 sdb_status sdb__schema_need_syntax(sdb_db *db, const struct entry *entry, int builtins)
 {
     bool is_needed;
 
     if (!entry->text) return SDB_OK;
+    if (strcmp(entry->kind, "table") == 0) {
+        TRY(sdb__has_later_column(entry->text, &is_needed));
+        if (is_needed) TRY(sdb__db_need_feature(db, FEATURE_SQL_3_54));
+    }
     is_needed = builtins & NEW_NAMES_NESTED ||
                 sdb__dialect_is_standard(entry->text, strchr(entry->text, 0), false) ||
                 (strcmp(entry->kind, "table") == 0 && sdb__declares_nested_column(entry->text));

@@ -460,6 +460,30 @@ static bool may_use_new_modifiers(const char *kind, const char *text)
     return highest_score(kind, text, is_call_with_new_modifier, &whole);
 }
 
+/* ---- vectors as text ---------------------------------------------------------------------- */
+
+static int is_cast_to_text(const void *is_standard, struct token token, struct token next)
+{
+    return (is_word(token, "::") || (is_word(token, "as") && *(const bool *)is_standard)) &&
+           (is_word(next, "text") || is_word(next, "string") || starts_with(next, "char") ||
+            starts_with(next, "varchar"));
+}
+
+/* Whether the stored expressions may cast a vector to text, which used to return its bytes. */
+static bool may_print_vector(const char *kind, const char *text, const char *table_text)
+{
+    const bool is_standard = text && sdb__dialect_is_standard(text, strchr(text, 0), false);
+
+    if (!text || (!is_standard && !strstr(text, "::")) ||
+        !highest_score(kind, text, is_cast_to_text, &is_standard))
+        return false;
+    return sdb__semantics_mentions(text, "vector") || sdb__semantics_mentions(text, "halfvec") ||
+           highest_score(kind, text, is_call_of_vector_name, NULL) ||
+           (table_text && (sdb__embedding_mentions_checked_type(table_text) ||
+                           sdb__semantics_mentions(table_text, "bit(") ||
+                           sdb__semantics_mentions(table_text, "float8(")));
+}
+
 /* ---- schema entries ----------------------------------------------------------------------- */
 
 /* The last version that changed a stored result, given the text of the table, which may be NULL. */
@@ -467,7 +491,8 @@ static int version_in_table(const struct entry *entry, const char *table_text)
 {
     const char *kind = entry->kind, *text = entry->text;
 
-    if (may_use_new_modifiers(kind, text)) return SEMANTICS_MODIFIERS;
+    if (may_use_new_modifiers(kind, text) || may_print_vector(kind, text, table_text))
+        return SEMANTICS_MODIFIERS;
     if (!table_text) return sdb__semantics_needed(kind, text);
     if (may_compare_typed_column(entry, table_text) &&
         sdb__comparisons_changed(&sdb__mem_default, table_text, text == table_text ? NULL : text))

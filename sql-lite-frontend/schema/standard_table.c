@@ -4,11 +4,13 @@
 
 #include <stdio.h>
 
+#include "engine/base/mem.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/schema/nested_type.h"
+#include "sql-lite-frontend/schema/schema_entry.h"
 
 static const char serial_names[] = "serial serial2 serial4 serial8 smallserial bigserial";
 
@@ -75,13 +77,50 @@ const char *sdb__standard_name(struct strict type, const char *declared,
     }
 }
 
+bool sdb__type_name_is_spatial(const char *name)
+{
+    return type_is_among(name, "geometry geography");
+}
+
+bool sdb__column_has_mark(const struct parse *p, const struct column_definition *column)
+{
+    static const char mark[] = " " DIALECT_STANDARD;
+    const char *at = p->text + column->at, *end = p->end ? p->end : strchr(at, 0);
+
+    (void)next_word(&at, end);
+    return (size_t)(end - at) >= strlen(mark) && memcmp(at, mark, strlen(mark)) == 0;
+}
+
+sdb_status sdb__has_later_column(const char *text, bool *out_has)
+{
+    const char *columns = strchr(text, '(');
+    struct arena arena = {.allocator = &sdb__mem_default};
+    const struct definition *d = NULL;
+    sdb_status status;
+    struct parse p;
+    size_t size;
+
+    *out_has = false;
+    if (!columns || !(strstr(columns, DIALECT_STANDARD) ||
+                      sdb__semantics_mentions(columns, "geometry") ||
+                      sdb__semantics_mentions(columns, "geography")))
+        return SDB_OK;
+    ASIDE(status = sdb__parse_statement(&arena, text, strlen(text), &p, &size));
+    if (status == SDB_OK) d = p.statement->definition;
+    for (const struct column_definition *c = d ? d->columns : NULL; c; c = c->next)
+        *out_has |= sdb__column_has_mark(&p, c) ||
+                    (d->strict && !d->is_standard && sdb__type_name_is_spatial(c->type));
+    sdb__arena_done(&arena);
+    return status == SDB_NOMEM ? SDB_NOMEM : SDB_OK;
+}
+
 bool sdb__standard_column_define(struct column *column)
 {
     const char *name = sdb__standard_type_name(column->type, &column->range);
 
-    column->converts = true;
     /* The values of these are checked by the functions or the engine that read them. */
-    if (!*name || type_is_among(name, "geometry geography tag")) {
+    if (!*name || type_is_among(name, "tag") ||
+        (sdb__type_name_is_spatial(name) && !column->is_marked)) {
         column->affinity = AFFINITY_BLOB;
         return true;
     }
@@ -136,6 +175,8 @@ void sdb__standard_table_number(struct parse *p, struct table *table, const stru
 
 static bool depends_on_dialect(const struct expr *x)
 {
+    if (x && x->kind == EXPR_CALL && !x->list.count)
+        return !sdb__words_contain("current_date current_time current_timestamp now", x->name);
     return x && x->kind != EXPR_NAME && !sdb__expr_is_literal(x);
 }
 

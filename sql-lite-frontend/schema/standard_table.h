@@ -4,6 +4,10 @@
  *
  * A SERIAL or identity column is the rowid of an AUTOINCREMENT table, whether or not it is the
  * primary key.
+ *
+ * A column of any table is standard if it is *marked*: the dialect comment stands between its name
+ * and its type. The statement that adds the column writes the mark (ddl/column_types.h), so the
+ * same type name in a definition of an earlier release keeps its meaning.
  */
 #ifndef SDB_SQL_SCHEMA_STANDARD_TABLE_H
 #define SDB_SQL_SCHEMA_STANDARD_TABLE_H
@@ -25,6 +29,12 @@ const char *sdb__standard_name(struct strict type, const char *declared,
                                char buffer[STRICT_NAME_MAX]);
 /* Gives a column its declared type. False: the rules of STRICT tables must decide. */
 bool sdb__standard_column_define(struct column *column);
+/* Whether a declared type is geometry or geography, with or without a modifier. */
+bool sdb__type_name_is_spatial(const char *name);
+/* `column` was parsed from the text that `p` has. */
+bool sdb__column_has_mark(const struct parse *p, const struct column_definition *column);
+/* Whether a CREATE TABLE has a marked column, or is STRICT and has a spatial one. */
+SDB_MUST_USE sdb_status sdb__has_later_column(const char *text, bool *out_has);
 bool sdb__column_is_numbered(const struct column_definition *column);
 /* Makes the numbered column the rowid, if there is one. Call it before the keys are added. */
 void sdb__standard_table_number(struct parse *p, struct table *table, const struct definition *d);

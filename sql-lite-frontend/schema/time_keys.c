@@ -130,7 +130,7 @@ bool sdb__key_has_current_time(const struct table *table, const struct index *in
 
 bool sdb__time_keys_may_be_old(const struct table *table)
 {
-    return sdb__time_keys_are_possible(table->text, true) && !table->columns->is_unchecked;
+    return sdb__time_keys_are_possible(table->text, true) && table->policy != POLICY_KEEP;
 }
 
 bool sdb__time_keys_are_all_old(const struct schema *schema, int database)

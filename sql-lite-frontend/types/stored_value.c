@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * stored_value.c: what happens to a value that does not fit its column.
+ * stored_value.c: see stored_value.h.
  *
- * Comparisons and indexes rely on the stored form of a type. So an UNCHECKED table converts another
+ * Comparisons and indexes rely on the stored form of a type. So POLICY_KEEP converts another
  * spelling of a value, without rounding, and refuses text such as '31.01.2020' or '1,5': it means a
  * value of the type, but would not compare like one.
  */
@@ -14,6 +14,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
+#include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/schema/standard_table.h"
 #include "sql-lite-frontend/types/typed_value.h"
 
@@ -69,11 +70,11 @@ static struct strict lossless_type(struct strict type, const struct value *v)
     return strict_of(type.type);
 }
 
-sdb_status sdb__unchecked_take(struct strict type, struct arena *arena, struct value *value)
+static sdb_status keep_value(struct strict type, struct arena *arena, struct value *value)
 {
-    sdb_status status;
+    sdb_status status = sdb__strict_take(type, arena, value);
 
-    assert(value->type != VALUE_NULL);
+    if (status != SDB_END) return status;
     if (type.type == STRICT_JSON || is_kept_as_given(type, value)) return SDB_OK;
     if (strict_is_datetime(type) && type.type != STRICT_DATE && is_numeric(value) &&
         !sdb__value_is_placeholder(value))
@@ -85,8 +86,7 @@ sdb_status sdb__unchecked_take(struct strict type, struct arena *arena, struct v
     return type.type == STRICT_UUID || sdb__value_is_placeholder(value) ? SDB_OK : SDB_END;
 }
 
-sdb_status sdb__converting_take(const struct column *column, struct arena *arena,
-                                struct value *value)
+static sdb_status round_value(const struct column *column, struct arena *arena, struct value *value)
 {
     const struct strict type = column->strict;
     const struct integer_range *range = column->range;
@@ -102,10 +102,38 @@ sdb_status sdb__converting_take(const struct column *column, struct arena *arena
     return status == SDB_INVALID ? SDB_END : status;
 }
 
-sdb_status sdb__nested_take(struct strict type, struct arena *arena, struct value *value)
+static sdb_status check_geometry(const struct column *column, struct arena *arena,
+                                 struct value *value)
 {
-    const sdb_status status = sdb__typed_cast(arena, strict_of(STRICT_NONE), type, value);
+    struct value *blob = column->strict.type == STRICT_BLOB ? value : NULL;
 
+    EACH_FEATURE(feature)
+        if ((*feature)->check_geometry)
+            return (*feature)->check_geometry(column->type, *value, arena, blob);
+    return FAIL(SDB_INVALID, "cannot check a geometry%s", sdb__feature_hint("st_point"));
+}
+
+sdb_status sdb__column_convert_typed(const struct column *column, struct arena *arena,
+                                     struct value *value)
+{
+    struct embedding vector;
+    sdb_status status;
+
+    assert(column->strict.type);
+    if (value->type == VALUE_NULL) return SDB_OK;
+    /* These three leave a message for sdb__column_refuse(). */
+    if (column->strict.nested)
+        status = sdb__typed_cast(arena, strict_of(STRICT_NONE), column->strict, value);
+    else if (column->is_spatial)
+        status = check_geometry(column, arena, value);
+    else if (column_is_vector(column, &vector))
+        status = sdb__embedding_cast(&vector, arena, value);
+    else if (column->policy == POLICY_REFUSE)
+        return sdb__strict_take(column->strict, arena, value);
+    else if (column->policy == POLICY_ROUND)
+        return round_value(column, arena, value);
+    else
+        return keep_value(column->strict, arena, value);
     return status == SDB_INVALID ? SDB_END : status;
 }
 
@@ -118,12 +146,14 @@ sdb_status sdb__column_refuse(const struct table *table, const struct column *co
 
     (void)snprintf(type, sizeof type, "%s", column->type);
     for (char *at = type; *at; at++) *at = (char)ascii_to_upper(*at);
-    if (column->strict.nested || column_is_vector(column, &(struct embedding){0}))
+    if (column->strict.nested || column->is_spatial ||
+        column_is_vector(column, &(struct embedding){0}))
         return sdb__status_add(SDB_CONSTRAINT, "%s column %s.%s", type, table->name, column->name);
     if (value->type == VALUE_INT && column->range)
         return FAIL(SDB_CONSTRAINT, "%lld is out of range for %s column %s.%s",
                     (long long)value->i, type, table->name, column->name);
-    if (value->type == VALUE_TEXT && (column->affinity == AFFINITY_TEXT || column->converts))
+    if (value->type == VALUE_TEXT &&
+        (column->affinity == AFFINITY_TEXT || column->policy == POLICY_ROUND))
         return FAIL(SDB_CONSTRAINT, "cannot store '%.*s' in %s column %s.%s",
                     (int)(value->size < SHOWN_BYTES ? value->size : SHOWN_BYTES),
                     (const char *)value->data, type, table->name, column->name);

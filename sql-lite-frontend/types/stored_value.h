@@ -1,55 +1,37 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* stored_value.h: the values that a typed column accepts, and the form in which it stores them. */
+/*
+ * stored_value.h: converts a value on its way into a column.
+ *
+ * A column is a type and a policy, which schema/define.c derives from the options of its table. The
+ * policy decides what happens to a value that the type cannot hold as it is:
+ *
+ *     POLICY_KEEP    stored without loss   columns without a type, and UNCHECKED tables
+ *     POLICY_REFUSE  an error              STRICT, TYPED and series tables
+ *     POLICY_ROUND   cast, as by ::        standard columns, and all lists and structs
+ *
+ * Every writer calls column_convert(), and knows nothing else about these kinds of table.
+ */
 #ifndef SDB_SQL_TYPES_STORED_VALUE_H
 #define SDB_SQL_TYPES_STORED_VALUE_H
 
 #include "sql-lite-frontend/schema/vector_column.h"
 
-/* For a value that does not fit a column of an UNCHECKED table. SDB_END: it is refused too. */
-SDB_MUST_USE sdb_status sdb__unchecked_take(struct strict type, struct arena *arena,
-                                            struct value *value);
+/* The part of column_convert() for a column that has a type. */
+SDB_MUST_USE sdb_status sdb__column_convert_typed(const struct column *column, struct arena *arena,
+                                                  struct value *value);
 
-/* Casts a value to the type of a column of a standard table. SDB_END: it does not convert. */
-SDB_MUST_USE sdb_status sdb__converting_take(const struct column *column, struct arena *arena,
-                                             struct value *value);
-
-/* Casts text to a list or struct type. SDB_END comes with a message. */
-SDB_MUST_USE sdb_status sdb__nested_take(struct strict type, struct arena *arena,
-                                         struct value *value);
-
-/* sdb__strict_take for any column. For a vector, SDB_END comes with a message. */
-SDB_MUST_USE static inline sdb_status column_take(const struct column *column, struct arena *arena,
-                                                  struct value *value)
+/* Gives a value the form in which the column stores it. SDB_END: the column refuses it. */
+SDB_MUST_USE static inline sdb_status column_convert(const struct column *column,
+                                                     struct arena *arena, struct value *value)
 {
-    struct embedding type;
-    sdb_status status;
+    const sdb_status status = sdb__value_apply(arena, (enum affinity)column->affinity, value);
 
-    if (!column_is_vector(column, &type)) {
-        if (column->strict.nested) return sdb__nested_take(column->strict, arena, value);
-        if (column->converts) return sdb__converting_take(column, arena, value);
-        status = sdb__strict_take(column->strict, arena, value);
-        if (status != SDB_END || !column->is_unchecked) return status;
-        return sdb__unchecked_take(column->strict, arena, value);
-    }
-    status = sdb__embedding_cast(&type, arena, value);
-    return status == SDB_INVALID ? SDB_END : status;
+    if (status != SDB_OK || !column->strict.type) return status;
+    return sdb__column_convert_typed(column, arena, value);
 }
 
-/* After SDB_END from column_take: fails with SDB_CONSTRAINT, and says why the value is refused. */
+/* Directly after SDB_END from column_convert(): fails with SDB_CONSTRAINT, and gives the reason. */
 SDB_MUST_USE sdb_status sdb__column_refuse(const struct table *table, const struct column *column,
                                            const struct value *value);
-
-/* Whether its declared type limits the values of a column although the table is not STRICT. */
-static inline bool column_is_checked(const struct column *column)
-{
-    return column_checks_vectors(column);
-}
-
-/* Checks a value against such a type, and does not convert it. SDB_END comes with a message. */
-SDB_MUST_USE static inline sdb_status column_check(const struct column *column, struct arena *arena,
-                                                   struct value value)
-{
-    return sdb__vector_column_check(column, arena, value);
-}
 
 #endif

@@ -13,6 +13,7 @@
 #include "sql-lite-frontend/schema/standard_table.h"
 #include "sql-lite-frontend/schema/vector_column.h"
 #include "sql-lite-frontend/types/type_nested.h"
+#include "sql-lite-frontend/types/type_vector.h"
 
 /* ---- exact literals ----------------------------------------------------------------------- */
 
@@ -329,6 +330,7 @@ void sdb__standard_operands(const struct typing *t, struct expr *x)
     } else if (x->kind == EXPR_CAST) {
         if (x->name) x->name = sdb__standard_type_name(x->name, &range);
         if (!x->name || !sdb__strict_find_alias(x->name, &to)) return;
+        sdb__type_vector_as_text(p, x);
         if (to.type == STRICT_TEXT) keep_digits_in_text(p, &x->left);
         convert_escapes(p, &x->left, to, x->op != OP_TRY_CAST);
     } else if (x->op == OP_CONCAT) {
@@ -395,7 +397,8 @@ void sdb__standard_assignment(struct parse *p, struct expr **at, const struct co
 {
     const struct strict type = column->strict;
 
-    if (!column_is_vector(column, &(struct embedding){0})) convert_escapes(p, at, type, true);
+    if (!column->is_spatial && !column_is_vector(column, &(struct embedding){0}))
+        convert_escapes(p, at, type, true);
     if ((*at)->strict.nested && type.type == STRICT_JSON) sdb__expr_coerce(p, at, type);
     if (!strict_is_integer(type) && type.type != STRICT_TEXT && type.type != STRICT_DECIMAL) return;
     if ((*at)->strict.nested) sdb__expr_coerce(p, at, type);
@@ -412,7 +415,7 @@ struct expr *sdb__standard_cast_for(struct parse *p, struct expr *x, const struc
     const struct integer_range *range;
     struct strict type;
 
-    if (!column->converts || strict_is_dynamic(column->strict) ||
+    if (column->policy != POLICY_ROUND || strict_is_dynamic(column->strict) ||
         !sdb__strict_find_alias(sdb__standard_type_name(column->type, &range), &type))
         return x;
     return sdb__expr_clone(p, &(struct expr){.kind = EXPR_CAST, .op = OP_CAST, .left = x,

@@ -2,6 +2,7 @@
 /* type_vector.c: see type_vector.h. */
 #include "sql-lite-frontend/types/type_vector.h"
 
+#include "engine/base/status.h"
 #include "engine/text/embedding.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/schema/vector_column.h"
@@ -201,6 +202,31 @@ static void refuse_vector_cast(const struct typing *t, struct expr *x)
                                "vector_int8(x)");
 }
 
+/* Outside STRICT tables, the vector may be text already, or other data. */
+static sdb_status vector_as_text(const struct call *call, const struct value *const *args,
+                                 unsigned count, struct value *out)
+{
+    struct embedding vector;
+    sdb_status status;
+
+    (void)count;
+    *out = *args[0];
+    if (out->type != VALUE_BLOB) return SDB_OK;
+    ASIDE(status = sdb__embedding_read(args[0], call->arena, &vector));
+    if (status != SDB_OK) return status == SDB_INVALID ? SDB_OK : status;
+    return sdb__embedding_to_json(&vector, call->arena, out);
+}
+
+void sdb__type_vector_as_text(struct parse *p, struct expr *x)
+{
+    static const struct function f = {.name = "VECTOR_AS_TEXT", 1, 1, PURE, vector_as_text};
+    struct strict to;
+
+    if (x->op && x->name && yields_vector(x->left) && sdb__strict_find_alias(x->name, &to) &&
+        to.type == STRICT_TEXT)
+        x->left = sdb__expr_internal_call(p, &f, x->left, strict_of(STRICT_ANY));
+}
+
 void sdb__type_vector_operands(const struct typing *t, struct expr *x)
 {
     if (x->kind == EXPR_CALL) {
@@ -209,6 +235,7 @@ void sdb__type_vector_operands(const struct typing *t, struct expr *x)
         if (x->list.first && t->p->status == SDB_OK) refuse_vector_call(t, x);
     } else if (x->kind == EXPR_CAST) {
         refuse_vector_cast(t, x);
+        sdb__type_vector_as_text(t->p, x);
     } else if (x->kind == EXPR_IN) {
         meet_vectors_of_in(t, x);
     } else if (x->kind == EXPR_CASE && is_vector_column(x->left) && sdb__expr_is_choice(x)) {

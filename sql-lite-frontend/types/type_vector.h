@@ -29,5 +29,7 @@ static inline bool strict_is_plain_bits(struct strict type)
  * casts and aggregates, since they would read a vector as a number or a geometry.
  */
 void sdb__type_vector_operands(const struct typing *t, struct expr *x);
+/* Makes `vector::TEXT` return a JSON array, and not the bytes of the blob. `x` is a cast. */
+void sdb__type_vector_as_text(struct parse *p, struct expr *x);
 
 #endif

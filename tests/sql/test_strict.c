@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* test_strict.c: what the types of STRICT tables mean in comparisons and sums. */
+/* test_strict.c: what typed columns accept, and what their types mean in comparisons and sums. */
 #include <stdio.h>
 
 #include "tests/sql/sql_memory.h"
@@ -150,6 +150,139 @@ START_TEST(a_primary_key_is_never_null)
 }
 END_TEST
 
+/* ---- each kind of table, with each type --------------------------------------------------- */
+
+enum { PLAIN, STRICT, TYPED, UNCHECKED, COLUMN, STRICT_COLUMN, SERIES, STANDARD, KINDS };
+
+static const char *const table_options[KINDS] = {
+    "", "STRICT", "TYPED", "TYPED, UNCHECKED", "ENGINE = COLUMN", "STRICT, ENGINE = COLUMN",
+    "ENGINE = SERIES", ""};
+
+/* A NULL result means that the value is refused. */
+static const struct {
+    const char *type, *value, *query, *results[KINDS];
+} assignments[] = {
+#define ALL(result) {result, result, result, result, result, result, result, result}
+    {"DECIMAL(8, 2)", "'9.995'", "x",
+     {"9.995", NULL, NULL, "9.995", "9.995", NULL, "9.995", "10.00"}},
+    {"DATE", "'2024-01-31 10:00'", "x",
+     {"2024-01-31 10:00", NULL, NULL, "2024-01-31 10:00:00", "2024-01-31 10:00", NULL, "2024-01-31",
+      "2024-01-31"}},
+    {"DATE", "'never'", "x", {"never", NULL, NULL, "never", "never", NULL, NULL, NULL}},
+    {"INTEGER", "1.5", "x", {"1.5", NULL, "1.5", "1.5", "1.5", NULL, NULL, "2"}},
+    {"BLOB", "x'000100'", "hex(x)", ALL("000100")},
+    {"ARRAY<INT>", "'[1, 2]'", "list_extract(x, 2) + 1", ALL("3")},
+    {"ARRAY<INT>", "'[1, x]'", "x", ALL(NULL)},
+    {"STRUCT(day DATE)", "'{\"day\": \"2024-01-31\"}'", "x.day + 1", ALL("2024-02-01")},
+    {"VECTOR(2)", "'[3,4]'", "vector_norm(x), x::TEXT", ALL("5.0|[3,4]")},
+    {"INT8VEC(2)", "vector_int8('[3,4]')", "x::TEXT", ALL("[3,4]")},
+    {"VECTOR(2)", "'[3]'", "x", ALL(NULL)},
+    {"geography", "'POINT(0 0)'", "round(ST_Distance(x, ST_Point(0, 1)))", ALL("110574.0")},
+    {"geography(Point, 4326)", "ST_Point(0, 0)", "ST_SRID(x), x = ST_Point(0, 0)", ALL("4326|1")},
+    {"geometry", "'POINT(0 0)'", "ST_Distance(x, ST_Point(0, 1))", ALL("1.0")},
+    /* The kinds that release 0.4.0 gave such columns do not check them. */
+    {"geometry", "'here'", "x", {"here", NULL, "here", "here", "here", NULL, NULL, "here"}},
+    {"geometry", "7", "x", {"7", NULL, "7", "7", "7", NULL, NULL, "7"}},
+    {"geography", "'POINT(0 91)'", "1", {"1", NULL, "1", "1", "1", NULL, NULL, "1"}},
+    {"geometry(Polygon)", "'POINT(0 0)'", "1", {"1", NULL, "1", "1", "1", NULL, NULL, "1"}},
+#undef ALL
+};
+
+static const char *rows_of(const char *format, const char *first, const char *second)
+{
+    char text[300];
+
+    ck_assert_int_lt(snprintf(text, sizeof text, format, first, second), sizeof text);
+    return sql_rows(sql, text);
+}
+
+static void check_assignment(const char *statement, size_t number, int kind)
+{
+    const char *wanted = assignments[number].results[kind];
+    const char *got = rows_of(statement, assignments[number].value, "");
+
+    if (!wanted) {
+        ck_assert_msg(strstr(got, "SDB_CONSTRAINT") && strstr(got, "t.x"), "%zu, %s: %s", number,
+                      statement, got);
+        return;
+    }
+    ck_assert_msg(!*got, "%zu, %s: %s", number, statement, got);
+    got = rows_of("SELECT %s FROM t%s", assignments[number].query, "");
+    ck_assert_msg(strcmp(got, wanted) == 0, "%zu, %s: %s", number, statement, got);
+}
+
+START_TEST(every_way_in_follows_the_policy_of_the_column)
+{
+    const int kind = _i;
+
+    DO("CREATE TABLE one(n INT) ENGINE = COLUMN; INSERT INTO one VALUES (1)");
+    if (kind == STANDARD) DO("PRAGMA dialect = standard");
+    for (size_t i = 0; i < sizeof assignments / sizeof *assignments; i++) {
+        const char *type = assignments[i].type;
+
+        ck_assert_str_eq(rows_of("CREATE TABLE t(at TIMESTAMP, x %s) %s", type,
+                                 table_options[kind]), "");
+        check_assignment("INSERT INTO t VALUES ('2024-01-01', %s)", i, kind);
+        check_assignment("DELETE FROM t; INSERT INTO t SELECT '2024-01-01', %s FROM one", i, kind);
+        ck_assert_str_eq(rows_of("ALTER TABLE t DROP x; ALTER TABLE t ADD x %s%s", type, ""), "");
+        check_assignment("DELETE FROM t; INSERT INTO t(at) VALUES ('2024-01-01');"
+                         "UPDATE t SET x = %s", i, kind);
+        GIVES("PRAGMA integrity_check; DROP TABLE t", "ok");
+    }
+}
+END_TEST
+
+START_TEST(a_batch_is_checked_like_rows)
+{
+    DO("PRAGMA dialect = standard; CREATE TABLE s(n BIGINT, text TEXT) ENGINE = COLUMN;"
+       "INSERT INTO s SELECT 100 + value, 'no json' FROM generate_series(1, 3000) AS g(value);"
+       "CREATE TABLE small(n TINYINT) ENGINE = COLUMN; CREATE TABLE docs(j JSON) ENGINE = COLUMN");
+    BALKS("INSERT INTO small SELECT n FROM s", "128 is out of range");
+    BALKS("INSERT INTO docs SELECT text FROM s", "cannot store 'no json'");
+    GIVES("INSERT INTO small SELECT n FROM s WHERE n < 128; SELECT max(n) FROM small", "127");
+}
+END_TEST
+
+START_TEST(a_standard_alter_gives_an_older_table_a_standard_column)
+{
+    static const int kinds[] = {PLAIN, STRICT, TYPED, UNCHECKED, COLUMN};
+
+    ck_assert_str_eq(rows_of("CREATE TABLE t(day TEXT, n INT) %s%s", table_options[kinds[_i]], ""),
+                     "");
+    DO("INSERT INTO t VALUES ('2024-01-31', 1); PRAGMA dialect = standard;"
+       "ALTER TABLE t ADD price NUMERIC(8, 2) DEFAULT 1.005; ALTER TABLE t ADD tags TEXT[];"
+       "ALTER TABLE t ADD made DATE DEFAULT CURRENT_DATE; ALTER TABLE t ALTER day TYPE DATE;"
+       "ALTER TABLE t RENAME price TO cost;"
+       "INSERT INTO t(day, n, cost, tags) VALUES ('2024-2-1', 2, 9.995, ['a', 'b'])");
+    GIVES("SELECT day + 30, cost * 3, tags[2], made - made FROM t ORDER BY cost",
+          "2024-03-01|3.03|NULL|0;2024-03-02|30.00|b|0");
+    BALKS("INSERT INTO t(day) VALUES ('31.01.2024')", "cannot store '31.01.2024' in DATE column");
+    BALKS("ALTER TABLE t ADD due DATE DEFAULT 'soon'", "cannot store 'soon'");
+    GIVES("PRAGMA dialect = sqlite; SELECT min(day) + 1 FROM t; PRAGMA integrity_check",
+          "2024-02-01;ok");
+}
+END_TEST
+
+START_TEST(a_strict_table_indexes_its_geography_and_casts_of_vectors)
+{
+    DO("CREATE TABLE t(id INTEGER PRIMARY KEY, e VECTOR(3)) STRICT;"
+       "ALTER TABLE t ADD spot geography; CREATE INDEX near ON t USING spatial(spot);"
+       "CREATE INDEX half ON t USING hnsw ((e::halfvec(3)) halfvec_l2_ops);"
+       "CREATE INDEX part ON t USING hnsw ((subvector(e, 1, 2)::vector(2)) vector_cosine_ops);"
+       "CREATE INDEX bits ON t USING hnsw ((binary_quantize(e)::bit(3)) bit_hamming_ops);"
+       "INSERT INTO t VALUES (1, '[1,-2,3]', 'POINT(0 0)'), (2, '[-1,2,0]', 'POINT(0 1)')");
+    GIVES("SELECT id FROM t INDEXED BY near WHERE ST_DWithin(spot, ST_Point(0, 0.99), 2000)", "2");
+    GIVES("SELECT id FROM t INDEXED BY half ORDER BY e::halfvec(3) <-> '[-1,2,1]' LIMIT 1", "2");
+    GIVES("SELECT id FROM t INDEXED BY part "
+          "ORDER BY subvector(e, 1, 2)::vector(2) <=> '[1,-1]' LIMIT 1", "1");
+    GIVES("SELECT id FROM t INDEXED BY bits "
+          "ORDER BY hamming_distance(binary_quantize(e)::bit(3), '010') LIMIT 1", "2");
+    BALKS("SELECT '01'::bit(3)", "3 dimensions");
+    BALKS("CREATE EXTENSION vector", "remove the statement");
+    BALKS("SET hnsw.ef_search = 100", "effort");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("strict");
@@ -164,6 +297,10 @@ int main(void)
     tcase_add_test(cases, sums_of_decimals_are_exact);
     tcase_add_test(cases, they_are_compared_and_ordered_as_numbers);
     tcase_add_test(cases, a_primary_key_is_never_null);
+    tcase_add_loop_test(cases, every_way_in_follows_the_policy_of_the_column, 0, KINDS);
+    tcase_add_test(cases, a_batch_is_checked_like_rows);
+    tcase_add_loop_test(cases, a_standard_alter_gives_an_older_table_a_standard_column, 0, 5);
+    tcase_add_test(cases, a_strict_table_indexes_its_geography_and_casts_of_vectors);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

@@ -15,12 +15,15 @@
 #include "tools/formats/plaintable.h"
 
 #include <ctype.h>
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
 #include "engine/text/embedding.h"
+#include "sql-lite-frontend/ddl/column_types.h"
 #include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/parse/nested_syntax.h"
+#include "sql-lite-frontend/schema/standard_table.h"
 
 /* ---- words -------------------------------------------------------------------------------- */
 
@@ -114,11 +117,19 @@ static struct piece type_of(struct piece p)
     return type;
 }
 
-static bool is_decimal(struct piece open, struct piece name)
+static bool is_marked(struct piece before)
+{
+    return strncmp(after(before).end, " " DIALECT_STANDARD, strlen(" " DIALECT_STANDARD)) == 0;
+}
+
+/* Whether it is a column that stores decimals as text. `is_typed` is true of its whole table. */
+static bool is_decimal(struct piece open, struct piece name, bool is_typed)
 {
     if (*name.begin == '\'') return false;
     for (struct piece p = open; *p.begin && *p.begin != ')'; p = end_of_part(p))
-        if (is_same(unquoted(after(p)), unquoted(name))) return is(type_of(p), "decimal");
+        if (is_same(unquoted(after(p)), unquoted(name)))
+            return is_marked(p) ? is(type_of(p), "decimal") || is(type_of(p), "numeric")
+                                : is_typed && is(type_of(p), "decimal");
     return false;
 }
 
@@ -126,6 +137,7 @@ static bool is_decimal(struct piece open, struct piece name)
 struct rewriting {
     struct bytebuf *out;
     const char *copied; /* up to here */
+    bool is_typed;      /* the table is STRICT or TYPED */
 };
 
 static void replace(struct rewriting *r, const char *begin, const char *end, const char *with)
@@ -143,7 +155,7 @@ static void write_check(struct rewriting *r, struct piece open, struct piece che
     for (struct piece p = after(check); p.begin < end; p = after(p)) {
         if (!begin) begin = p.begin; /* of table.column */
         if (*p.begin == '.' || *after(p).begin == '.') continue;
-        if (*after(p).begin != '(' && is_decimal(open, p)) {
+        if (*after(p).begin != '(' && is_decimal(open, p, r->is_typed)) {
             replace(r, begin, begin, "CAST(");
             replace(r, p.end, p.end, " AS NUMERIC)");
         }
@@ -151,12 +163,18 @@ static void write_check(struct rewriting *r, struct piece open, struct piece che
     }
 }
 
-static void write_strict_part(struct rewriting *r, struct piece open, struct piece before,
-                              bool strict)
+static void write_checks(struct rewriting *r, struct piece open, struct piece before)
+{
+    const char *end = end_of_part(before).begin;
+
+    for (struct piece p = after(before); p.begin < end; p = after_all(p))
+        if (is(p, "check")) write_check(r, open, p);
+}
+
+static void write_strict_part(struct rewriting *r, struct piece before, bool strict)
 {
     struct piece type = type_of(before), whole = after(after(before));
-    const char *end = end_of_part(before).begin;
-    /* In a STRICT table, only decimals and vectors have a size. PRIMARY KEY(a) is no column. */
+    /* In a STRICT table, only these types have arguments. PRIMARY KEY(a) is no column. */
     bool vector = strict && type.end > type.begin && *after(whole).begin == '(' &&
                   !is(type, "decimal") && !is(type, "key");
 
@@ -164,13 +182,14 @@ static void write_strict_part(struct rewriting *r, struct piece open, struct pie
         for (struct piece p = whole; *p.begin && *p.begin != ')'; whole.end = p.end) p = after(p);
     if (is(after(type), "with") || is(after(type), "without")) /* TIME ZONE */
         whole.end = after(after(after(type))).end;
-    if (vector) replace(r, whole.begin, whole.end, "BLOB");
+    if (strict && (is(type, "geometry") || is(type, "geography")))
+        replace(r, whole.begin, whole.end, "ANY");
+    else if (vector)
+        replace(r, whole.begin, whole.end, "BLOB");
     if (is(type, "boolean")) replace(r, whole.begin, whole.end, "INT");
     if (is(type, "decimal") || is(type, "date") || is(type, "timestamp") || is(type, "uuid") ||
         is(type, "json") || is(type, "time") || is(type, "timestamptz") || is(type, "interval"))
         replace(r, whole.begin, whole.end, "TEXT");
-    for (struct piece p = after(before); p.begin < end; p = after_all(p))
-        if (is(p, "check")) write_check(r, open, p);
 }
 
 /* A list or struct becomes its JSON text. Returns false for any other part. */
@@ -183,6 +202,30 @@ static bool write_nested_part(struct rewriting *r, struct piece before, bool is_
     end = sdb__nested_type_end(type, end_of_part(before).begin, &is_new);
     if (!end || (!is_checked && !is_new)) return false;
     replace(r, type, end, "TEXT ");
+    return true;
+}
+
+/* A marked column gets the type that it is stored as. Returns false for any other part. */
+static bool write_marked_part(struct rewriting *r, struct piece before)
+{
+    const char *name_end = after(before).end, *begin = after(after(before)).begin, *end;
+    struct column column = {.affinity = AFFINITY_BLOB};
+    char type[STRICT_NAME_MAX * 2];
+    bool is_new;
+
+    if (!is_marked(before)) return false;
+    end = sdb__nested_type_end(begin, end_of_part(before).begin, &is_new);
+    if (end) {
+        column.affinity = AFFINITY_TEXT;
+    } else {
+        end = sdb__column_type_end(name_end, end_of_part(before).begin);
+        (void)snprintf(type, sizeof type, "%.*s", end > begin ? (int)(end - begin) : 0, begin);
+        column.type = type;
+        (void)sdb__standard_column_define(&column);
+    }
+    replace(r, name_end, end, column.affinity == AFFINITY_TEXT      ? " TEXT "
+                              : column.affinity == AFFINITY_INTEGER ? " INT "
+                              : column.affinity == AFFINITY_REAL    ? " REAL " : " BLOB ");
     return true;
 }
 
@@ -204,7 +247,7 @@ static bool has_option(struct piece close, const char *word)
 
 void plaintable_write(struct bytebuf *out, const char *definition)
 {
-    struct rewriting r = {out, definition};
+    struct rewriting r = {out, definition, false};
     struct piece open = piece_at(definition), close;
     bool strict, typed, keyed, is_series;
 
@@ -212,12 +255,16 @@ void plaintable_write(struct bytebuf *out, const char *definition)
     for (close = open; *close.begin && *close.begin != ')';) close = end_of_part(close);
     strict = has_option(close, "strict");
     typed = has_option(close, "typed");
+    r.is_typed = strict || typed;
     keyed = has_option(close, "without");
     is_series = has_option(close, "series");
     for (struct piece p = open; p.begin < close.begin; p = end_of_part(p)) {
-        if (write_nested_part(&r, p, strict || plaintable_is_standard(definition))) continue;
-        if (is_series) write_series_part(&r, p);
-        if (strict || typed) write_strict_part(&r, open, p, strict);
+        if (!write_marked_part(&r, p) &&
+            !write_nested_part(&r, p, strict || plaintable_is_standard(definition))) {
+            if (is_series) write_series_part(&r, p);
+            if (r.is_typed) write_strict_part(&r, p, strict);
+        }
+        write_checks(&r, open, p);
     }
     if (!typed && !has_option(close, "engine")) {
         bytebuf_add_text(out, r.copied);

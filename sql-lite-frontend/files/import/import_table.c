@@ -79,6 +79,13 @@ static bool is_nested_column(const struct table *table, const char *name)
     return number >= 0 && strict_is_nested(table->columns[number].strict);
 }
 
+static bool is_marked_column(const struct table *table, const char *name)
+{
+    const int number = table->columns ? sdb__table_column(table, name) : -1;
+
+    return number >= 0 && table->columns[number].is_marked;
+}
+
 static struct target_column describe_column(const char *name, const char *declared, bool is_strict)
 {
     const uint8_t type = sdb__reader_type_of(declared, is_strict);
@@ -146,7 +153,8 @@ static sdb_status find_target(struct table_load *load)
             columns[load->target.count++] =
                 (struct target_column){.name = name, .type = SDB_READER_TEXT, .is_json = true};
         } else {
-            columns[load->target.count++] = describe_column(name, type, is_strict);
+            columns[load->target.count++] =
+                describe_column(name, type, is_strict || (table && is_marked_column(table, name)));
         }
     }
     sdb_stmt_free(stmt);

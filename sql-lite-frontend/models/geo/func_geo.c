@@ -249,4 +249,5 @@ const struct sql_feature sdb__feature_geo = {
     .functions = geo_functions,
     .expand = sdb__geo_expand,
     .adapt_table = sdb__geo_adapt_table,
+    .check_geometry = sdb__geo_check_stored,
 };

@@ -6,6 +6,7 @@
 #include "index/geo/geometry/measure.h"
 #include "index/geo/geometry/proj_bridge.h"
 #include "sql-lite-frontend/models/geo/geo_sql.h"
+#include "sql-lite-frontend/types/typing.h"
 
 /* ---- casts -------------------------------------------------------------------------------- */
 
@@ -27,14 +28,12 @@ static bool has_type(const struct geometry *g, const char *name, size_t size)
 }
 
 /* Applies the "Point, 4326" of geometry(Point, 4326). */
-static sdb_status apply_modifier(const struct geo_call *c, uint32_t *srid)
+static sdb_status apply_modifier(const struct geometry *g, const char *text, size_t size,
+                                 uint32_t *srid)
 {
-    const char *text = (const char *)c->args[1]->data, *comma;
-    size_t size = c->args[1]->size;
+    const char *comma = size ? memchr(text, ',', size) : NULL;
     struct value number;
 
-    TRY(sdb__geo_sql_text(c, 1));
-    comma = size ? memchr(text, ',', size) : NULL;
     if (comma) {
         if (sdb__numeral_read(comma + 1, size - (size_t)(comma + 1 - text), &number) !=
                 NUMERAL_WHOLE || number.type != VALUE_INT || number.i < 0 ||
@@ -48,9 +47,9 @@ static sdb_status apply_modifier(const struct geo_call *c, uint32_t *srid)
     }
     for (; size && ascii_is_space(*text); size--) text++;
     while (size && ascii_is_space(text[size - 1])) size--;
-    if (has_type(&c->g[0], text, size)) return SDB_OK;
+    if (has_type(g, text, size)) return SDB_OK;
     return FAIL(SDB_INVALID, "expected a %.*s, got a %s%s", size < 40 ? (int)size : 40, text,
-                sdb__geo_type_name(c->g[0].type), c->g[0].ordinates ? " with Z or M" : "");
+                sdb__geo_type_name(g->type), g->ordinates ? " with Z or M" : "");
 }
 
 sdb_status sdb__st_cast(struct geo_call *c, struct value *out)
@@ -58,11 +57,42 @@ sdb_status sdb__st_cast(struct geo_call *c, struct value *out)
     struct wkb_format format = {.srid = c->g[0].srid};
     struct geo_writer w = geo_sql_writer(c);
 
-    if (c->count > 1) TRY(apply_modifier(c, &format.srid));
+    if (c->count > 1) {
+        TRY(sdb__geo_sql_text(c, 1));
+        TRY(apply_modifier(&c->g[0], (const char *)c->args[1]->data, c->args[1]->size,
+                           &format.srid));
+    }
     if (c->variant != GEO_CAST_GEOMETRY && !format.srid) format.srid = GEO_SRID_WGS84;
     if (c->variant == GEO_CAST_GEOGRAPHY) TRY(sdb__sphere_check_range(format.srid, &c->g[0].box));
     (void)sdb__wkb_copy(&w, c->g[0].wkb, &format);
     return geo_sql_finish(c, &w, VALUE_BLOB, out);
+}
+
+static sdb_status check_declared_type(const char *declared, const struct geometry *g)
+{
+    const char *open = strchr(declared, '('), *close = strrchr(declared, ')');
+    uint32_t srid = g->srid;
+
+    if (open && close > open) TRY(apply_modifier(g, open + 1, (size_t)(close - open - 1), &srid));
+    if (sdb__domain_of(declared) != TYPE_GEOGRAPHY) return SDB_OK;
+    return sdb__sphere_check_range(srid ? srid : GEO_SRID_WGS84, &g->box);
+}
+
+sdb_status sdb__geo_check_stored(const char *declared, struct value value, struct arena *arena,
+                                 struct value *out_blob)
+{
+    struct buffer converted = {0};
+    struct geometry g;
+    sdb_status status = sdb__geo_from_value(arena->allocator, &value, &converted, &g);
+
+    if (status == SDB_OK) status = check_declared_type(declared, &g);
+    if (status == SDB_OK && out_blob && value.type == VALUE_TEXT) {
+        value = value_blob(converted.data, converted.size);
+        status = sdb__value_keep(arena, &value);
+    }
+    if (status == SDB_OK && out_blob) *out_blob = value;
+    sdb__buffer_done(arena->allocator, &converted);
+    return status;
 }
 
 /* In the plane, an edge across the antimeridian would run the long way round the globe. */

@@ -121,6 +121,9 @@ geo_body sdb__st_split;
 /* func_geo_boxes.c */
 geo_body sdb__st_compare_boxes;
 /* func_geography.c */
+/* Checks a value as a cast to the declared type would. Its blob gains no SRID. */
+SDB_MUST_USE sdb_status sdb__geo_check_stored(const char *declared, struct value value,
+                                              struct arena *arena, struct value *out_blob);
 geo_body sdb__st_cast, sdb__st_globe_predicate, sdb__st_globe_intersection, sdb__st_globe_centroid,
     sdb__st_globe_closest, sdb__st_azimuth, sdb__st_project, sdb__st_planar_operand;
 /* func_geo_tile.c */

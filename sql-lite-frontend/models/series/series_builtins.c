@@ -52,4 +52,5 @@ const struct sql_feature sdb__feature_series = {
     .kinds = FEATURE_KINDS(&sdb__kind_series, &sdb__kind_rollups),
     .rewrite = rewrite_series_query,
     .import = &sdb__series_import_hooks,
+    .decides_mark = sdb__series_decides_mark,
 };

@@ -219,7 +219,8 @@ static sdb_status read_table(struct measurement *m, const struct table *table)
         const bool is_tag = series_role_of(c) == ROLE_TAG;
 
         TRY(add_batch_column(m, (sdb_slice){c->name, strlen(c->name)},
-                             is_tag ? STRICT_TEXT : c->strict.type, is_tag));
+                             is_tag || series_role_of(c) == ROLE_STRING ? STRICT_TEXT
+                                                                        : c->strict.type, is_tag));
         m->columns[m->column_count - 1].is_generated = c->generated != NULL;
     }
     m->declared_count = m->column_count;

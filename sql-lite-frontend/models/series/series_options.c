@@ -2,8 +2,11 @@
 /* series_options.c: the columns and the options of CREATE TABLE ... ENGINE = SERIES(...). */
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
+#include "engine/text/embedding.h"
 #include "sql-lite-frontend/method/method_args.h"
 #include "sql-lite-frontend/models/series/series_table.h"
+#include "sql-lite-frontend/parse/nested_syntax.h"
+#include "sql-lite-frontend/schema/standard_table.h"
 
 /* ---- columns ------------------------------------------------------------------------------ */
 
@@ -17,7 +20,7 @@ static bool has_type(const struct column *column, const char *name)
     return ascii_casecmp(column->type, name) == 0;
 }
 
-/* STRICT_NONE: a series cannot store the column. */
+/* The type of a column without a mark. STRICT_NONE: it has none that a series stores. */
 static enum strict_type stored_type(const struct column *column)
 {
     const enum affinity affinity = sdb__affinity_of(column->type);
@@ -36,10 +39,50 @@ static enum strict_type stored_type(const struct column *column)
                ? STRICT_REAL : STRICT_NONE;
 }
 
+static bool is_in_primary_key(const struct definition *table, const struct column_definition *c)
+{
+    for (const struct constraint *k = table->constraints.first; k; k = k->next)
+        for (const struct item *i = k->columns.first; i; i = i->next)
+            if (k->kind == CONSTRAINT_PRIMARY && i->expr && i->expr->kind == EXPR_NAME &&
+                sdb__name_compare(i->expr->name, c->name) == 0)
+                return true;
+    return false;
+}
+
+bool sdb__series_decides_mark(const struct definition *table,
+                              const struct column_definition *column, bool is_standard,
+                              bool *out_needs_mark)
+{
+    const bool is_strict = table->strict || table->is_standard || is_standard;
+    const char *type = column->type;
+    struct column probe = {.type = type};
+
+    if (!table->method || !table->method->is_engine ||
+        sdb__engine_find(table->method->name) != &sdb__method_series)
+        return false;
+    probe.is_key = is_in_primary_key(table, column);
+    if (sdb__embedding_find_type(type, &(struct embedding){0}))
+        *out_needs_mark = stored_type(&probe) != STRICT_REAL; /* as FLOAT8(10) is */
+    else
+        *out_needs_mark = sdb__type_name_is_spatial(type) ||
+                          sdb__type_name_is_nested(type, is_strict) ||
+                          (!stored_type(&probe) && sdb__standard_column_define(&probe) &&
+                           !strict_is_dynamic(probe.strict));
+    return true;
+}
+
 /* Where errors are reported. A definition that the schema has kept has no statement, and none. */
 static uint32_t place_of(const struct parse *p)
 {
     return p->statement && p->statement->definition ? p->statement->definition->at : 0;
+}
+
+/* Whether a series stores the values of a type as they are, as text or as blobs. */
+static bool is_string_type(struct strict type)
+{
+    return type.type == STRICT_BLOB ||
+           (strict_is_own(type) && !strict_is_number(type) && type.type != STRICT_TIMESTAMP &&
+            type.type != STRICT_TIMESTAMPTZ);
 }
 
 /* The tags are the columns of the PRIMARY KEY. Without one, they are the TEXT columns. */
@@ -51,21 +94,24 @@ static void define_column(struct parse *p, const struct table *table, struct col
     if (table->is_standard && column->strict.type == STRICT_DECIMAL)
         sdb__parse_fail(p, SDB_INVALID, at, "ENGINE = SERIES has no DECIMAL; declare %s as DOUBLE",
                         column->name);
-    column->strict = (struct strict){.type = (uint8_t)stored_type(column)};
+    if (!column->is_marked || !is_string_type(column->strict)) {
+        column->strict = strict_of(stored_type(column));
+        column->policy = table->policy;
+        column->is_spatial = false;
+    }
     column->affinity = (uint8_t)sdb__strict_affinity(column->strict);
     if (column->strict.type == STRICT_NONE)
         sdb__parse_fail(p, SDB_INVALID, at, "column %s.%s must be TIMESTAMP, TEXT for a tag, or "
-                        "REAL, INTEGER, BOOLEAN or STRING for a metric; a tag in the PRIMARY KEY "
-                        "may also be DATE, UUID or BLOB; its type is \"%.40s\"", table->name,
-                        column->name, column->type);
+                        "have a type such as REAL, INTEGER or STRING for a metric; its type is "
+                        "\"%.40s\"", table->name, column->name, column->type);
     if (column->collation_text && column->collation != ORDERED_BYTES)
         sdb__parse_fail(p, SDB_INVALID, at, "ENGINE = SERIES does not support COLLATE");
-    column->collation = ORDERED_BYTES;
+    column->collation = (uint8_t)sdb__strict_collation(column->strict);
     if (has_key && series_role_of(column) == ROLE_TIME && !column->is_key)
         sdb__parse_fail(p, SDB_INVALID, at, "the PRIMARY KEY of a series table must have its tags "
                         "and its time, %s", column->name);
     column->is_key |= series_role_of(column) == ROLE_TIME || has_type(column, "TAG") ||
-                      (!has_key && column->strict.type == STRICT_TEXT &&
+                      (!has_key && stored_type(column) == STRICT_TEXT &&
                        !has_type(column, "STRING"));
     if (series_role_of(column) == ROLE_TIME) column->not_null = true;
 }

@@ -58,18 +58,18 @@ static sdb_status declare_metric(struct declaration *d, const struct column *col
     for (unsigned role = ROLE_AVG; role <= ROLE_LAST; role++)
         TRY(declare(d, column->name, suffixes[role - ROLE_AVG],
                     role == ROLE_AVG || (is_real && role != ROLE_COUNT) ? " REAL" : " INTEGER",
-                    (struct series_column){(uint8_t)role, number}));
+                    (struct series_column){.role = (uint8_t)role, .number = number}));
     return SDB_OK;
 }
 
 static const char *tag_type(const struct column *column)
 {
-    static const char *const names[] = {
+    static const char *const names[STRICT_STRUCT + 1] = {
         [STRICT_INTEGER] = " INTEGER", [STRICT_REAL] = " REAL", [STRICT_TEXT] = " TEXT",
         [STRICT_BLOB] = " BLOB",       [STRICT_DATE] = " DATE", [STRICT_UUID] = " UUID",
         [STRICT_BOOLEAN] = " BOOLEAN"};
 
-    return names[column->strict.type];
+    return names[column->strict.type] ? names[column->strict.type] : " TEXT";
 }
 
 static sdb_status declare_columns(struct declaration *d, const struct table *base)
@@ -87,13 +87,14 @@ static sdb_status declare_columns(struct declaration *d, const struct table *bas
     for (unsigned i = 0; i < base->column_count; i++)
         if (of_base[i].role == ROLE_TAG)
             TRY(declare(d, base->columns[i].name, "", tag_type(&base->columns[i]), of_base[i]));
-    TRY(declare(d, "row_count", "", " INTEGER", (struct series_column){ROLE_ROW_COUNT, 0}));
+    TRY(declare(d, "row_count", "", " INTEGER", (struct series_column){.role = ROLE_ROW_COUNT}));
     for (unsigned i = 0; i < base->column_count; i++)
         if (of_base[i].role == ROLE_METRIC)
             TRY(declare_metric(d, &base->columns[i], of_base[i].number));
-    TRY(declare(d, "is_final", "", " INTEGER HIDDEN", (struct series_column){ROLE_IS_FINAL, 0}));
+    TRY(declare(d, "is_final", "", " INTEGER HIDDEN",
+                (struct series_column){.role = ROLE_IS_FINAL}));
     TRY(declare(d, "bucket_state", "", " BLOB HIDDEN PRIMARY KEY",
-                (struct series_column){ROLE_STATE, 0}));
+                (struct series_column){.role = ROLE_STATE}));
     sdb__text_add(&d->text, ") STRICT, WITHOUT ROWID");
     return SDB_OK;
 }

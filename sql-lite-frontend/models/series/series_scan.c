@@ -191,7 +191,7 @@ static sdb_status fill_column(const struct series_cursor *c, const struct series
             const sdb_slice text = cell_string(&r->rows.texts, cells[i]);
 
             if (nulls[i]) continue;
-            out[i] = value_text(text.data, text.size);
+            out[i] = series_string_value(column, text);
             TRY(sdb__value_keep(texts, &out[i]));
         }
     }

@@ -20,8 +20,8 @@ sdb_status sdb__series_stop(void *run) { return run_check(run); }
 
 static enum metric_kind kind_of(const struct column *column)
 {
-    return column->strict.type == STRICT_TEXT   ? METRIC_STRING
-           : column->strict.type == STRICT_REAL ? METRIC_REAL : METRIC_INTEGER;
+    return series_role_of(column) == ROLE_STRING ? METRIC_STRING
+           : column->strict.type == STRICT_REAL  ? METRIC_REAL : METRIC_INTEGER;
 }
 
 static void map_columns(struct series_table *t, const struct table *table)
@@ -40,7 +40,8 @@ static void map_columns(struct series_table *t, const struct table *table)
             number = t->config.metric_count;
             series_add_metric(&t->config, kind_of(&table->columns[i]));
         }
-        t->columns[i] = (struct series_column){(uint8_t)role, (uint16_t)number};
+        t->columns[i] = (struct series_column){(uint8_t)role, (uint16_t)number,
+                                               table->columns[i].strict.type == STRICT_BLOB};
     }
     t->column_count = table->column_count;
 }
@@ -162,7 +163,7 @@ static sdb_status put_row(struct series_table *t, const struct stored_row *row,
         if (!role_is_metric(t->columns[i].role)) continue;
         cells[t->columns[i].number].i = values[i].i; /* the table is STRICT */
         nulls[t->columns[i].number] = !value_is_number(&values[i]);
-        if (values[i].type != VALUE_TEXT) continue;
+        if (!value_is_bytes(&values[i])) continue;
         strings++;
         bytes += values[i].size;
         if (values[i].size > SERIES_STRING_MAX || bytes > SERIES_ROW_STRINGS_MAX)
@@ -170,7 +171,7 @@ static sdb_status put_row(struct series_table *t, const struct stored_row *row,
     }
     TRY(sdb__series_write(&t->writer, t->instance->txn, row->series, row->time, op, cells, nulls));
     for (unsigned i = 0; strings && i < t->column_count; i++)
-        if (t->columns[i].role == ROLE_STRING && values[i].type == VALUE_TEXT)
+        if (t->columns[i].role == ROLE_STRING && value_is_bytes(&values[i]))
             TRY(sdb__series_write_string(&t->writer, t->columns[i].number,
                                          (sdb_slice){values[i].data, values[i].size}));
     return SDB_OK;

@@ -9,7 +9,7 @@
 
 enum series_role {
     ROLE_TIME, ROLE_TAG, ROLE_METRIC,
-    ROLE_STRING, /* a metric that has no summaries */
+    ROLE_STRING, /* a metric of text or blobs, which has no summaries */
     /* The columns of a rollup. */
     ROLE_ROW_COUNT, ROLE_IS_FINAL, ROLE_STATE,
     ROLE_AVG, ROLE_MIN, ROLE_MAX, ROLE_SUM, ROLE_COUNT, ROLE_FIRST, ROLE_LAST
@@ -20,6 +20,7 @@ enum series_role {
 struct series_column {
     uint8_t role;    /* enum series_role */
     uint16_t number; /* of the tag or the metric */
+    bool is_blob;    /* of ROLE_STRING */
 };
 
 /* The instance of a series table, or of a rollup of one. */
@@ -46,12 +47,18 @@ static inline enum series_role series_role_of(const struct column *column)
 {
     return column->strict.type == STRICT_TIMESTAMP ? ROLE_TIME
            : column->is_key                        ? ROLE_TAG
-           : column->strict.type == STRICT_TEXT    ? ROLE_STRING : ROLE_METRIC;
+           : column->affinity <= AFFINITY_TEXT     ? ROLE_STRING : ROLE_METRIC;
 }
 
 static inline bool role_is_metric(unsigned role)
 {
     return role == ROLE_METRIC || role == ROLE_STRING;
+}
+
+static inline struct value series_string_value(const struct series_column *column, sdb_slice bytes)
+{
+    return column->is_blob ? value_blob(bytes.data, bytes.size)
+                           : value_text(bytes.data, bytes.size);
 }
 
 /* For the `stop` callbacks of index/series. The context is a struct run. */
@@ -80,6 +87,10 @@ SDB_MUST_USE sdb_status sdb__series_table_use(struct run *run, const char *schem
 
 /* Gives the columns their types, and the table its key. */
 void sdb__series_define(struct parse *p, struct table *table);
+/* For struct sql_feature. Release 0.4.0 refused the marked types, or took them for others. */
+bool sdb__series_decides_mark(const struct definition *table,
+                              const struct column_definition *column, bool is_standard,
+                              bool *out_needs_mark);
 /* Splits `name = value`, and removes the quotes of the value. *out_name is "" without a name. */
 SDB_MUST_USE sdb_status sdb__series_split_option(struct arena *arena, const char *text,
                                                  const char **out_name, const char **out_value);

@@ -254,10 +254,11 @@ static void read_series_times(struct series_vector_reader *r, struct selection s
     *out = (struct vector){.type = VECTOR_TEXT, .values = buffer->values};
 }
 
-static void read_series_strings(const struct series_vector_reader *r, unsigned place,
-                                struct selection s, struct vector_buffer *buffer,
-                                struct vector *out)
+static void read_series_strings(const struct series_vector_reader *r,
+                                const struct series_column *column, struct selection s,
+                                struct vector_buffer *buffer, struct vector *out)
 {
+    const unsigned place = r->scan->places[column->number];
     const struct series_rows *rows = &r->rows.rows;
     const uint8_t *nulls = rows_nulls(rows, place) + r->rows.from;
 
@@ -266,10 +267,13 @@ static void read_series_strings(const struct series_vector_reader *r, unsigned p
         const sdb_slice text = cell_string(&rows->texts,
                                            rows_cells(rows, place)[r->rows.from + row]);
 
-        buffer->values[row] = nulls[row] ? value_null() : value_text(text.data, text.size);
+        buffer->values[row] = nulls[row] ? value_null() : series_string_value(column, text);
     }
-    *out = (struct vector){.type = VECTOR_TEXT, .values = buffer->values,
-                           .nulls = memchr(nulls, 1, r->count) ? nulls : NULL};
+    if (column->is_blob)
+        *out = (struct vector){.type = VECTOR_MIXED, .values = buffer->values};
+    else
+        *out = (struct vector){.type = VECTOR_TEXT, .values = buffer->values,
+                               .nulls = memchr(nulls, 1, r->count) ? nulls : NULL};
 }
 
 static sdb_status read_series_column(void *context, int number, struct selection s,
@@ -284,7 +288,7 @@ static sdb_status read_series_column(void *context, int number, struct selection
     if (column.role == ROLE_TIME) {
         read_series_times(r, s, buffer, out);
     } else if (column.role == ROLE_STRING) {
-        read_series_strings(r, r->scan->places[column.number], s, buffer, out);
+        read_series_strings(r, &column, s, buffer, out);
     } else if (column.role == ROLE_TAG && r->scan->table->tag_types[column.number] != STRICT_TEXT) {
         for (unsigned i = 0; i < s.count; i++) buffer->values[s.rows[i]] = r->tags[column.number];
         *out = (struct vector){.type = VECTOR_MIXED, .values = buffer->values};

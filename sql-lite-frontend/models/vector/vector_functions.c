@@ -138,7 +138,7 @@ static sdb_status read_numbers(const struct vector_call *c, unsigned arg, uint32
 }
 
 /* A second argument is the required dimension. */
-static sdb_status vector_convert(const struct vector_call *c, struct value *out)
+static sdb_status cast_to_format(const struct vector_call *c, struct value *v)
 {
     struct embedding type = {.format = (enum embedding_format)c->variant};
 
@@ -149,8 +149,13 @@ static sdb_status vector_convert(const struct vector_call *c, struct value *out)
             return FAIL(SDB_INVALID, "the dimension must be 1 to %d", EMBEDDING_DIMENSIONS_MAX);
         type.dimensions = (uint32_t)size->i;
     }
+    return sdb__embedding_cast(&type, c->arena, v);
+}
+
+static sdb_status vector_convert(const struct vector_call *c, struct value *out)
+{
     *out = *c->args[0];
-    return sdb__embedding_cast(&type, c->arena, out);
+    return cast_to_format(c, out);
 }
 
 static sdb_status vector_import(const struct vector_call *c, struct value *out)
@@ -175,7 +180,8 @@ static sdb_status vector_signs(const struct vector_call *c, struct value *out)
 
     TRY(read_numbers(c, 0, 0, &vector, &numbers));
     for (uint32_t i = 0; i < vector.dimensions; i++) numbers[i] = numbers[i] > 0;
-    return sdb__embedding_write_numbers(numbers, vector.dimensions, EMBEDDING_BIT, c->arena, out);
+    TRY(sdb__embedding_write_numbers(numbers, vector.dimensions, EMBEDDING_BIT, c->arena, out));
+    return c->count > 1 ? cast_to_format(c, out) : SDB_OK;
 }
 
 static sdb_status vector_print(const struct vector_call *c, struct value *out)
@@ -257,7 +263,7 @@ static sdb_status vector_join(const struct vector_call *c, struct value *out)
     X(vectorb16, 1, vector_convert, EMBEDDING_BFLOAT16)                                            \
     X(vector8, 1, vector_convert, EMBEDDING_FLOAT8)                                                \
     X(vector_int8, 1, vector_convert, EMBEDDING_INT8)                                              \
-    X(vector1bit, 1, vector_signs, 0)                                                              \
+    X(vector1bit, 1, vector_signs, EMBEDDING_BIT)                                                  \
     X(binary_quantize, 1, vector_signs, 0)                                                         \
     X(vector_from_blob, 2, vector_import, 0)                                                       \
     X(vector_extract, 1, vector_print, 0)                                                          \
@@ -301,5 +307,6 @@ VECTOR_SCALARS(DEFINE_VECTOR_SCALAR)
 const struct function sdb__vector_sql_functions[] = {
     {.name = "vector", 2, 2, PURE, vector_sql},
     {.name = "vector16", 2, 2, PURE, vector16_sql},
+    {.name = "vector1bit", 2, 2, PURE, vector1bit_sql},
     DISTANCES(LIST_DISTANCE) VECTOR_SCALARS(LIST_VECTOR_SCALAR){.name = NULL},
 };

@@ -6,6 +6,8 @@
  * the L2 distance only if an operand is visibly a vector. The schema stores an index in sdb's own
  * syntax.
  */
+#include <stdio.h>
+
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/api/nested.h"
@@ -15,7 +17,7 @@
 #include "sql-lite-frontend/parse/extended.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 
-/* The function that x::vector or x::halfvec calls. NULL: `x` is no such cast. */
+/* The function that x::vector, x::halfvec or x::bit(n) calls. NULL: `x` is no such cast. */
 static const char *cast_function(const struct expr *x)
 {
     const char *end;
@@ -23,6 +25,7 @@ static const char *cast_function(const struct expr *x)
     if (x->kind != EXPR_CAST || x->op != OP_CAST) return NULL;
     end = x->name + strlen(x->name);
     if (sdb__phrase_match(x->name, end, "vector")) return "vector";
+    if (sdb__phrase_match(x->name, end, "bit (")) return "vector1bit";
     return sdb__phrase_match(x->name, end, "halfvec") ? "vector16" : NULL;
 }
 
@@ -97,6 +100,21 @@ static size_t words_size(const char *text)
     return (size_t)(last - text);
 }
 
+/* A cast such as (x::halfvec(3)) gives an expression its dimension. */
+static void add_cast_dimensions(struct sql_text *t, const struct definition *d)
+{
+    const struct expr *key = d->keys.first->expr;
+    char option[sizeof ", dimensions = 4294967295"];
+    struct embedding type;
+
+    for (unsigned i = 0; i < d->method->arg_count; i++)
+        if (sdb__phrase_match(d->method->args[i], strchr(d->method->args[i], 0), "dimensions ="))
+            return;
+    if (!cast_function(key) || !sdb__embedding_find_type(key->name, &type)) return;
+    (void)snprintf(option, sizeof option, ", dimensions = %u", (unsigned)type.dimensions);
+    sdb__text_add(t, option);
+}
+
 sdb_status sdb__pgvector_adopt_index(struct sdb_stmt *stmt, const struct definition *d)
 {
     const struct method_spec *spec = d->method;
@@ -114,6 +132,7 @@ sdb_status sdb__pgvector_adopt_index(struct sdb_stmt *stmt, const struct definit
     sdb__text_add_bytes(&t, spec->keys_text, words_size(spec->keys_text));
     sdb__text_add(&t, ") WITH (metric = ");
     sdb__text_add(&t, metric);
+    add_cast_dimensions(&t, d);
     for (unsigned i = 0; i < spec->arg_count; i++) {
         if (is_tuning_option(spec->args[i])) continue;
         sdb__text_add(&t, ", ");

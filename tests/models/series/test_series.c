@@ -78,7 +78,7 @@ START_TEST(definitions_are_validated)
 {
     FAILS("CREATE TABLE t(host TEXT, v REAL) ENGINE = SERIES", "exactly one TIMESTAMP");
     FAILS("CREATE TABLE t(a TIMESTAMP, b DATETIME) ENGINE = SERIES", "but t has 2");
-    FAILS("CREATE TABLE t(a TIMESTAMP, b BLOB) ENGINE = SERIES", "t.b must be");
+    FAILS("CREATE TABLE t(a TIMESTAMP, b MONEY) ENGINE = SERIES", "t.b must be");
     FAILS("CREATE TABLE t(a TIMESTAMP, b TEXT COLLATE NOCASE) ENGINE = SERIES", "COLLATE");
     FAILS(CPU "(retention = 'soon')", "retention must be a duration");
     FAILS(CPU "(duplicates = 'both')", "duplicates must be");
