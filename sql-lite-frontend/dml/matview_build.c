@@ -12,8 +12,8 @@
 #include "sql-lite-frontend/dml/matview_query.h"
 #include "sql-lite-frontend/plan/plan_from.h"
 
-/* A statement that lends its memory and its planner, and runs in the transactions of `run`. */
-static sdb_status open_host(const struct run *run, const struct schema *schema, sdb_stmt **out)
+sdb_status sdb__matview_open_host(const struct run *run, const struct schema *schema,
+                                  sdb_stmt **out)
 {
     static const char text[] = "SELECT 1";
     sdb_stmt *host;
@@ -144,7 +144,7 @@ sdb_status sdb__matview_build(struct sdb_stmt *stmt, const struct table *view)
     TRY(sdb__ddl_judge_callers(stmt));
     if (is_new && view->materialization == MATERIALIZED_CURRENT && !stmt->sql->bears_mistakes)
         TRY(matview_named(sdb__matview_check_connection(stmt), view));
-    TRY(open_host(&stmt->run, stmt->sql->schema, &host));
+    TRY(sdb__matview_open_host(&stmt->run, stmt->sql->schema, &host));
     status = matview_named(fill_view(stmt, host, view, &store), view);
     sdb__matview_writer_done(&store);
     sdb_stmt_free(host);
@@ -215,7 +215,7 @@ sdb_status sdb__matview_check(const struct run *run, const struct table *view)
     sdb_status status;
     sdb_stmt *host;
 
-    TRY(open_host(run, run->schema, &host));
+    TRY(sdb__matview_open_host(run, run->schema, &host));
     status = matview_named(compare_with_query(host, view), view);
     sdb_stmt_free(host);
     return status == SDB_INVALID ? SDB_CORRUPT : status; /* such as a lost base table */

@@ -9,6 +9,10 @@
  *
  * What a plan reads of other rows is validated at commit, at any isolation level. So its result is
  * the one that it would have had after all earlier commits.
+ *
+ * A row must be removable even if a join condition fails for it (matview_filters.c). If a view has
+ * such a condition, a removal first runs its plans without effect. After an error it uses plans
+ * that skip the failing rows. They are made only then, because they cannot use every index.
  */
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
@@ -36,8 +40,9 @@ struct followed_view {
     const struct table *view;
     struct matview_query query;
     struct delta_plan *plans;
-    bool *reads;        /* by column of the table */
-    bool is_unaffected; /* by the update in progress */
+    bool *reads;          /* by column of the table */
+    unsigned occurrences; /* of the table in FROM */
+    bool is_unaffected;   /* by the update in progress */
 };
 
 struct matviews {
@@ -78,10 +83,10 @@ static sdb_status allocate_views(struct writer *w)
 }
 
 /* `subset` has a bit for each occurrence of the table that stands for the changed row. */
-static sdb_status plan_delta(struct writer *w, struct followed_view *v, unsigned subset)
+static sdb_status plan_delta(const struct writer *w, struct planner *planner,
+                             struct followed_view *v, unsigned subset)
 {
     const unsigned width = w->table->column_count + 1, bound = (unsigned)__builtin_popcount(subset);
-    struct planner *planner = w->planner;
     struct delta_plan *plan = sdb__plan_alloc(planner, 1, sizeof *plan);
     struct binding *bindings = sdb__plan_alloc(planner, (size_t)bound * width, sizeof *bindings);
     struct select *select = sdb__select_copy(planner->p, v->query.input);
@@ -115,7 +120,6 @@ static sdb_status follow_view(struct writer *w, const struct table *view)
     struct planner *planner = w->planner;
     struct followed_view *v = sdb__plan_alloc(planner, 1, sizeof *v);
     bool *reads = sdb__plan_alloc(planner, w->table->column_count, sizeof *reads);
-    unsigned occurrences = 0;
     struct group *group;
 
     TRY(planner->p->status);
@@ -126,13 +130,14 @@ static sdb_status follow_view(struct writer *w, const struct table *view)
     planner->next_source = v->query.next_source;
     for (const struct source *s = v->query.input->from.first; s; s = s->next) {
         if (s->table != w->table) continue;
-        occurrences++;
+        v->occurrences++;
         sdb__writer_note_reads(w, s);
         for (unsigned i = 0; i < w->table->column_count; i++) reads[i] |= s->columns[i].used;
     }
-    assert(occurrences && occurrences <= MATVIEW_SELF_JOINS_MAX);
+    assert(v->occurrences && v->occurrences <= MATVIEW_SELF_JOINS_MAX);
     group = sdb__group_begin(planner, "MAINTAIN VIEW ", view->name);
-    for (unsigned subset = 1; subset < 1U << occurrences; subset++) TRY(plan_delta(w, v, subset));
+    for (unsigned subset = 1; subset < 1U << v->occurrences; subset++)
+        TRY(plan_delta(w, planner, v, subset));
     sdb__group_end(planner, group);
     w->views->first = v;
     return SDB_OK;
@@ -172,10 +177,20 @@ sdb_status sdb__matviews_plan(struct writer *w)
 
 /* ---- running ------------------------------------------------------------------------------ */
 
+static sdb_status discard_rows(struct op *rows)
+{
+    sdb_status status = op_open(rows);
+
+    while (status == SDB_OK) status = op_drain(rows);
+    op_close(rows);
+    return status == SDB_END ? SDB_OK : status;
+}
+
+/* With a `sign` of 0, the view does not change. */
 static sdb_status run_deltas(struct writer *w, const struct followed_view *v, int sign)
 {
     struct matviews *m = w->views;
-    struct run *run = w->eval.run;
+    struct run *run = v->plans->rows->eval.run;
     const bool exact_like = run->exact_like;
     const uint64_t runs = run->runs;
     struct read_set *guarding = NULL;
@@ -188,11 +203,50 @@ static sdb_status run_deltas(struct writer *w, const struct followed_view *v, in
     run->runs = ++m->runs;
     for (struct delta_plan *plan = v->plans; plan && status == SDB_OK; plan = plan->next) {
         cells_set(&plan->cells, 0);
-        status = sdb__matview_encode(&m->encoder, &v->query.layout, plan->rows, sign * plan->sign);
+        status = sign ? sdb__matview_encode(&m->encoder, &v->query.layout, plan->rows,
+                                            sign * plan->sign)
+                      : discard_rows(plan->rows);
     }
     run->runs = runs;
     run->exact_like = exact_like;
     sdb__model_guarded_end(writer_txn(w), guarding);
+    return status;
+}
+
+static sdb_status remove_skipping_failures(struct writer *w, const struct followed_view *v,
+                                           sdb_stmt *host)
+{
+    struct followed_view tolerant = {.view = v->view};
+    struct planner *planner = &host->planner;
+
+    TRY(sdb__matview_query(&host->arena, planner->schema, v->view, NULL, planner->next_source,
+                           &tolerant.query));
+    planner->next_source = tolerant.query.next_source;
+    sdb__matview_skip_failures(planner->p, tolerant.query.input);
+    TRY(planner->p->status);
+    for (unsigned subset = 1; subset < 1U << v->occurrences; subset++)
+        TRY(plan_delta(w, planner, &tolerant, subset));
+    assert(tolerant.plans);
+    return run_deltas(w, &tolerant, -1);
+}
+
+static sdb_status remove_from_view(struct writer *w, const struct followed_view *v)
+{
+    sdb_status status = v->query.join_may_fail ? run_deltas(w, v, 0) : SDB_OK;
+    const uint32_t *own_limits;
+    uint32_t limits[LIMITS];
+    sdb_stmt *host;
+
+    if (!matview_is_row_error(status)) return status == SDB_OK ? run_deltas(w, v, -1) : status;
+    TRY(sdb__matview_open_host(w->eval.run, w->planner->schema, &host));
+    /* The connection that added a row may have had higher limits. */
+    own_limits = host->run.limits;
+    sdb__limits_init(limits);
+    host->run.limits = limits;
+    host->run.exact_like = false;
+    status = remove_skipping_failures(w, v, host);
+    host->run.limits = own_limits;
+    sdb_stmt_free(host);
     return status;
 }
 
@@ -233,7 +287,8 @@ sdb_status sdb__matviews_remove(struct writer *w, sdb_slice key, bool is_update)
     }
     for (struct followed_view *v = m->first; v; v = v->next) {
         v->is_unaffected = found == SDB_OK && is_update && !update_affects(w, v);
-        if (found == SDB_OK && !v->is_unaffected) TRY(matview_named(run_deltas(w, v, -1), v->view));
+        if (found == SDB_OK && !v->is_unaffected)
+            TRY(matview_named(remove_from_view(w, v), v->view));
     }
     return SDB_OK;
 }

@@ -346,7 +346,7 @@ sdb_status sdb__matview_query(struct arena *arena, const struct schema *schema,
 
     TRY(sdb__parse_statement(arena, view->text, strlen(view->text), &p, &size));
     TRY(split_view(&r, out));
-    if (*out->layout.shape != MATVIEW_SNAPSHOT) sdb__matview_order_filters(&p, out->input);
+    if (*out->layout.shape != MATVIEW_SNAPSHOT) sdb__matview_order_filters(&p, out);
     return p.status;
 }
 

@@ -17,6 +17,7 @@ struct matview_query {
     struct select *output; /* the view's rows, from the store; it has no FROM yet */
     int store;             /* the source number of the store */
     int next_source;
+    bool join_may_fail;    /* for rows that another plan of the input would not test */
 };
 
 /* Parses and splits a view. Its sources are numbered from `first_source`. `guard` may be NULL. */
@@ -29,6 +30,12 @@ static inline sdb_status matview_named(sdb_status status, const struct table *vi
 {
     if (status == SDB_OK || status == SDB_NOMEM) return status;
     return sdb__status_add(status, "materialized view \"%s\"", view->name);
+}
+
+/* Whether the values of a row can cause this status, unlike an I/O error or an interrupt. */
+static inline bool matview_is_row_error(sdb_status status)
+{
+    return status == SDB_INVALID || status == SDB_LIMIT;
 }
 
 /* ---- matview_rules.c: these fail `p` unless a query can be maintained ---------------------- */
@@ -44,7 +51,15 @@ void sdb__matview_refuse(struct parse *p, const char *what, const char *name);
 /* ---- matview_filters.c -------------------------------------------------------------------- */
 
 /* Moves ON into WHERE, and has filters that can fail see only joined rows, in any plan. */
-void sdb__matview_order_filters(struct parse *p, struct select *input);
+void sdb__matview_order_filters(struct parse *p, struct matview_query *query);
+/* After that: has the input leave out the rows for which a condition fails. */
+void sdb__matview_skip_failures(struct parse *p, struct select *input);
+
+/* ---- matview_build.c ---------------------------------------------------------------------- */
+
+/* A statement that lends its memory and its planner, and runs in the transactions of `run`. */
+SDB_MUST_USE sdb_status sdb__matview_open_host(const struct run *run, const struct schema *schema,
+                                               sdb_stmt **out);
 
 /* ---- matview_depends.c -------------------------------------------------------------------- */
 

@@ -62,6 +62,9 @@ static bool check_connection_call(void *context, struct expr *x)
         sdb__matview_refuse(&c->p, "a function that this connection defines", x->name);
     if (c->sql->exact_like && !x->is_standard && sdb__name_compare(x->name, "like") == 0)
         sdb__matview_refuse(&c->p, "LIKE under PRAGMA case_sensitive_like", "");
+    /* This is not among the rules for a stored view, whose tables must stay writable. */
+    if (sdb__name_compare(x->name, "time_bucket_gapfill") == 0)
+        sdb__matview_refuse(&c->p, "gap filling", "");
     return c->p.status == SDB_OK;
 }
 

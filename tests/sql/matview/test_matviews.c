@@ -295,6 +295,37 @@ START_TEST(a_filter_sees_only_joined_rows)
 }
 END_TEST
 
+START_TEST(a_row_that_fails_a_join_can_be_removed)
+{
+    static const char *const joins[] = {
+        "a.id = e.body ->> 'a'", "a.id = coalesce(e.body ->> 'a', 1)", "a.id IS e.body ->> 'a'",
+        "a.name = CAST(e.body ->> 'a' AS INT)", "a.id = e.body ->> 'a' OR a.id = e.id + 100"};
+    char text[200];
+
+    DO("CREATE TABLE e(id INTEGER PRIMARY KEY, kind, body);"
+       "CREATE TABLE a(id INTEGER PRIMARY KEY, kind, name TEXT); CREATE INDEX e_kind ON e(kind);"
+       "INSERT INTO e VALUES (1, 'x', '{\"a\": 1}'), (2, 'x', '{'), (3, 'x', '{'), (4, 'y', '{')");
+    (void)snprintf(text, sizeof text, VIEW "v AS SELECT a.id, count(*) FROM a CROSS JOIN e "
+                   "ON a.kind = e.kind AND (%s) GROUP BY a.id", joins[_i]);
+    DO(text);
+    BALKS("INSERT INTO a VALUES (1, 'x', '01')", "malformed JSON");
+    DO("DELETE FROM e WHERE id = 2; UPDATE e SET body = '{\"a\": 1}' WHERE id = 3");
+    GIVES("INSERT INTO a VALUES (1, 'x', '01'); SELECT * FROM v", "1|2");
+    GIVES("DELETE FROM e WHERE id > 1; SELECT * FROM v", "1|1");
+    GIVES("DELETE FROM a; SELECT * FROM v", "");
+}
+END_TEST
+
+START_TEST(an_overflow_in_a_join_does_not_keep_a_row)
+{
+    DO("PRAGMA dialect = standard; CREATE TABLE e(n BIGINT);"
+       "CREATE TABLE a(id INTEGER PRIMARY KEY);"
+       "INSERT INTO e VALUES (1), (9223372036854775807);"
+       VIEW "v AS SELECT count(*) FROM a CROSS JOIN e WHERE a.id = e.n + 1");
+    GIVES("UPDATE e SET n = 1 WHERE n > 1; INSERT INTO a VALUES (2); SELECT * FROM v", "2");
+}
+END_TEST
+
 START_TEST(create_refuses_case_sensitive_like)
 {
     DO("PRAGMA case_sensitive_like = ON; INSERT INTO t(x) VALUES ('a')");
@@ -392,6 +423,8 @@ int main(void)
     tcase_add_test(cases, a_hidden_column_does_not_leak);
     tcase_add_test(cases, names_in_lists_and_structs_are_dependencies);
     tcase_add_test(cases, a_filter_sees_only_joined_rows);
+    tcase_add_loop_test(cases, a_row_that_fails_a_join_can_be_removed, 0, 5);
+    tcase_add_test(cases, an_overflow_in_a_join_does_not_keep_a_row);
     tcase_add_test(cases, create_refuses_case_sensitive_like);
     tcase_add_test(cases, rows_are_loaded_only_into_on_demand_views);
     tcase_add_test(cases, unrelated_migrations_succeed);
