@@ -26,11 +26,11 @@ struct select;
 struct source;
 struct value;
 
-/* An operator that a rewrite puts between the groups of a query and HAVING. It may reorder them. */
+/* An operator that a feature puts between the groups of a query and HAVING. It may reorder them. */
 struct group_stage {
     /* Returns NULL if planning has failed. */
-    struct op *(*plan)(struct planner *planner, const void *state, struct op *groups,
-                       struct cells *cells);
+    struct op *(*plan)(struct planner *planner, const void *state, const struct select *core,
+                       struct op *groups, struct cells *cells);
     const void *state;
 };
 
@@ -51,8 +51,8 @@ struct sql_feature {
     const struct row_function *(*find_source)(struct resolver *r, const struct source *source);
     /* Resolves a name in FROM that is no table's, such as a file's. NULL as above. */
     struct table *(*find_table)(struct resolver *r, struct source *source);
-    /* May change a SELECT before its FROM is planned, and set *stage. False: planning failed. */
-    bool (*rewrite)(struct planner *planner, struct select *core, struct group_stage *stage);
+    /* May change a SELECT before its FROM is planned. False: planning failed. */
+    bool (*rewrite)(struct planner *planner, struct select *core);
     /* For ATTACH; `key` encrypts any copy. SDB_END: the file is not in this feature's format. */
     sdb_status (*open_file)(const char *path, const sdb_encryption_key *key, sdb_db **out_db);
     /* Runs a COPY statement, and may run others for it. */
@@ -71,6 +71,11 @@ struct sql_feature {
     /* Whether a new column needs the mark of schema/standard_table.h. False: not its engine. */
     bool (*decides_mark)(const struct definition *table, const struct column_definition *column,
                          bool is_standard, bool *out_needs_mark);
+    /*
+     * May change a SELECT with groups or windows, and set *stage. It runs before the engine is
+     * chosen, so a change of meaning belongs here and not in `rewrite`. False: planning failed.
+     */
+    bool (*prepare_groups)(struct planner *planner, struct select *core, struct group_stage *stage);
 };
 
 #define FEATURE_METHODS(...) ((const struct method *const[]){__VA_ARGS__, NULL})

@@ -431,6 +431,8 @@ bool sdb__source_has_key_on(const struct source *source, const struct expr *x);
 /* Gives a source of a SELECT another number, also in the columns that read it. */
 void sdb__select_renumber(struct select *select, struct source *source, int number);
 void sdb__plan_flatten(struct planner *planner, struct select *core);
+/* Turns a CTE whose rows are not kept into an ordinary subquery in FROM. */
+void sdb__plan_unfold(struct planner *planner, struct source *s);
 /* Copies the predicates of `core` that need only its source `s` into that subquery. */
 void sdb__push_predicates(struct parse *p, const struct select *core, const struct source *s);
 /* Copies the HAVING predicates on group keys to WHERE. */

@@ -174,19 +174,19 @@ static struct op *plan_projection(struct planner *planner, const struct select *
 
 /* The operators of plan_core. With `typed`, that query reads the sources, and may group them. */
 static struct op *plan_clauses(struct planner *planner, struct select *core, struct cells *cells,
-                               bool skips_offset, bool *out_ordered, struct typed_query *typed)
+                               bool skips_offset, bool *out_ordered, struct typed_query *typed,
+                               struct group_stage stage)
 {
     struct gathering calls = {.planner = planner, .core = core};
     struct results r = {0};
     struct scope scope;
     struct code *having = NULL, **filters;
-    struct group_stage stage = {0};
     struct op *op, *top;
     bool ordered = false;
 
     EACH_FEATURE(feature)
         if ((*feature)->rewrite && !(typed && sdb__vector_skips_rewrite(typed)) &&
-            !(*feature)->rewrite(planner, core, &stage))
+            !(*feature)->rewrite(planner, core))
             return NULL;
     if (core->windowed && !sdb__windows_gather(&calls)) return NULL;
     op = typed            ? sdb__vector_from(typed)
@@ -195,7 +195,7 @@ static struct op *plan_clauses(struct planner *planner, struct select *core, str
     if (!op) return NULL;
     if (core->aggregates || core->group.count)
         op = sdb__plan_groups(planner, core, op, cells, typed, !stage.plan);
-    if (op && stage.plan) op = stage.plan(planner, stage.state, op, cells);
+    if (op && stage.plan) op = stage.plan(planner, stage.state, core, op, cells);
     if (stage.plan) ordered = false; /* it sorts the groups its own way */
     if (!op) return NULL;
     scope = (struct scope){op->bindings, op->width, cells};
@@ -233,6 +233,7 @@ static struct op *plan_core(struct planner *planner, struct select *core, struct
                             bool skips_offset, bool *out_ordered)
 {
     struct typed_query *typed = NULL;
+    struct group_stage stage = {0};
     struct select *copy = NULL;
     struct op *op;
 
@@ -240,6 +241,10 @@ static struct op *plan_core(struct planner *planner, struct select *core, struct
     if (core->values) return sdb__op_values(planner, core, &(struct scope){NULL, 0, cells});
     op = core->is_asof ? sdb__plan_asof(planner, core, cells) : NULL;
     if (op || !sdb__plan_views(planner, core)) return op;
+    if (core->aggregates || core->group.count || core->windowed)
+        EACH_FEATURE(feature)
+            if ((*feature)->prepare_groups && !(*feature)->prepare_groups(planner, core, &stage))
+                return NULL;
     if (!out_ordered && core->limit) sdb__plan_push_limit(planner, core);
     if (!out_ordered) typed = sdb__vector_analyze(planner, core, cells, &copy);
     if (planner->p->status != SDB_OK) return NULL;
@@ -248,11 +253,11 @@ static struct op *plan_core(struct planner *planner, struct select *core, struct
 
         sdb__outline_sources(planner, core);
         sdb__index_note_compared(core);
-        op = plan_clauses(planner, core, cells, skips_offset, out_ordered, NULL);
+        op = plan_clauses(planner, core, cells, skips_offset, out_ordered, NULL, stage);
         planner->outlined = outer;
         return op;
     }
-    op = plan_clauses(planner, copy, cells, false, NULL, typed);
+    op = plan_clauses(planner, copy, cells, false, NULL, typed, stage);
     return op && sdb__vector_plan_storage(typed) ? op : NULL;
 }
 

@@ -92,8 +92,7 @@ static bool needs_no_rows(void *context, struct source *s)
     return !s->with || !s->with->reaches;
 }
 
-/* Has a name of WITH whose rows are not kept be a select like any other in FROM. */
-static void unfold(struct planner *planner, struct source *s)
+void sdb__plan_unfold(struct planner *planner, struct source *s)
 {
     const struct with *with = s->with;
     struct numbering n = {.planner = planner, .first = planner->next_source};
@@ -260,7 +259,7 @@ void sdb__plan_flatten(struct planner *planner, struct select *core)
     for (struct source **at = &core->from.first, *s; p->status == SDB_OK && (s = *at) != NULL;) {
         bool may;
 
-        if (s->with) unfold(planner, s);
+        if (s->with) sdb__plan_unfold(planner, s);
         may = p->status == SDB_OK && s->select && !s->with && !s->lateral && !core->rolled &&
               is_flat(s->select) && !has_join(core, JOIN_RIGHT);
         if (may) sdb__plan_flatten(planner, s->select);

@@ -301,6 +301,12 @@ void sdb__operand_convert(struct parse *p, struct expr **at, struct strict type,
         *at = sdb__expr_internal_call(p, &kinds[i][check].function, *at, strict_of(STRICT_ANY));
 }
 
+bool sdb__operand_is_time(const struct expr *x)
+{
+    return x->kind == EXPR_CALL && x->function && x->function->scalar == call_operand_conversion &&
+           ((const struct operand_conversion *)x->function)->type == STRICT_TIMESTAMP;
+}
+
 static sdb_status order_with_number(const struct call *call, const struct value *const *args,
                                     unsigned count, struct value *out)
 {

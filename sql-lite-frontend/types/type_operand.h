@@ -35,6 +35,8 @@ void sdb__operand_order_with_number(struct parse *p, struct expr **time, struct 
 bool sdb__operand_is_lowest_bound(const struct expr *x);
 /* Whether it is a conversion that refuses no value. */
 bool sdb__operand_is_respelling(const struct expr *x);
+/* Whether it is a conversion to a date or timestamp. */
+bool sdb__operand_is_time(const struct expr *x);
 /* If `x` converts a column whose index can be searched for the results, sets *out_column. */
 enum spelling sdb__operand_spelling(const struct expr *x, const struct expr **out_column);
 /* Makes a call of nullif() compare its operands as values of `type`, where both convert. */

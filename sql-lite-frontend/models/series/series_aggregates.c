@@ -5,7 +5,8 @@
  *
  * rate() and increase() need the values in time order, so they keep runs and sort them at the end.
  * A row is a run of one value, and a summary is a longer run. With a window, they extrapolate to
- * its edges by the rules of Prometheus.
+ * its edges by the rules of Prometheus. If a group has several series, each is computed by itself
+ * and the results are added.
  */
 #include <math.h>
 #include <stdlib.h>
@@ -18,10 +19,22 @@
 static sdb_status edge_step(const struct call *call, struct edge_state *s,
                             const struct value *const *args, bool is_last)
 {
+    int64_t instant = 0;
+    bool has_instant;
+
     if (args[0]->type == VALUE_NULL || args[1]->type == VALUE_NULL) return SDB_OK;
-    if (s->time.value.type != VALUE_NULL &&
-        (sdb__value_compare(args[1], &s->time.value, ORDERED_BYTES) >= 0) != is_last)
-        return SDB_OK;
+    /* Unless its column converts it, the text of a time may have any offset and separator. */
+    has_instant = args[1]->type == VALUE_TEXT && call->collation != ORDERED_TIMESTAMP &&
+                  sdb__time_parse(args[1]->data, args[1]->size, &instant) == TIME_OK;
+    if (s->time.value.type != VALUE_NULL) {
+        int order = instant < s->instant ? -1 : 1;
+
+        if (!has_instant || !s->has_instant)
+            TRY(collate_compare(call->run, args[1], &s->time.value, call->collation, &order));
+        if ((order >= 0) != is_last) return SDB_OK;
+    }
+    s->instant = instant;
+    s->has_instant = has_instant;
     TRY(sdb__kept_value_set(call, &s->time, args[1]));
     return sdb__kept_value_set(call, &s->value, args[0]);
 }
@@ -48,9 +61,17 @@ SERIES_FINISH(sdb__series_edge_finish)
 /* ---- rate() and increase() ---------------------------------------------------------------- */
 
 struct counter_run {
-    int64_t first_time, last_time, count;
+    int64_t series, first_time, last_time, count;
     double first, last, resets;
 };
+
+static int by_series_and_time(const void *left, const void *right)
+{
+    const struct counter_run *a = left, *b = right;
+
+    if (a->series != b->series) return a->series < b->series ? -1 : 1;
+    return (a->first_time > b->first_time) - (a->first_time < b->first_time);
+}
 
 static sdb_status add_run(const struct call *call, struct counter_state *s, struct counter_run run)
 {
@@ -67,58 +88,69 @@ static sdb_status add_run(const struct call *call, struct counter_state *s, stru
         s->runs = runs;
         s->capacity = capacity;
     }
-    s->is_unsorted |= s->count && run.first_time < s->runs[s->count - 1].first_time;
+    s->is_unsorted |= s->count && by_series_and_time(&run, &s->runs[s->count - 1]) < 0;
     s->runs[s->count++] = run;
     return SDB_OK;
 }
 
-/* The window is the time bucket of the third argument, or the third and the fourth argument. */
+/* The window is given by an interval, whose bucket it is, or by its start and end. */
 static sdb_status set_window(const struct call *call, struct counter_state *s,
                              const struct value *const *args, unsigned count, int64_t time)
 {
     const char *name = call->function->name;
     struct time_buckets buckets;
 
-    if (count < 3 || s->has_window) return SDB_OK;
+    if (count == 0 || s->has_window) return SDB_OK;
     s->has_window = true;
-    if (count == 4) {
-        TRY(sdb__series_time_of(name, args[2], &s->window_start));
-        return sdb__series_time_of(name, args[3], &s->window_end);
+    if (count == 2) {
+        TRY(sdb__series_time_of(name, args[0], &s->window_start));
+        return sdb__series_time_of(name, args[1], &s->window_end);
     }
-    TRY(sdb__series_buckets_of(call->run, name, args[2], NULL, &buckets));
+    TRY(sdb__series_buckets_of(call->run, name, args[0], NULL, &buckets));
     sdb__time_bucket(&buckets, time, &s->window_start, &s->window_end);
     s->window_end++;
     return SDB_OK;
 }
 
-SERIES_STEP(sdb__series_counter_step)
+/* The arguments from `window` on describe the window. */
+static sdb_status add_sample(const struct call *call, struct counter_state *s, int64_t series,
+                             const struct value *const *args, unsigned window, unsigned count)
 {
-    const double value = sdb__value_double(args[0]);
+    struct value number = *args[0];
     int64_t time;
+    double value;
 
     if (args[0]->type == VALUE_NULL || args[1]->type == VALUE_NULL) return SDB_OK;
+    if (value_is_bytes(args[0]) &&
+        sdb__numeral_read(args[0]->data, args[0]->size, &number) != NUMERAL_WHOLE)
+        return FAIL(SDB_INVALID, "%s() needs a number, got '%.*s'", call->function->name,
+                    (int)(args[0]->size < 40 ? args[0]->size : 40),
+                    args[0]->size ? (const char *)args[0]->data : "");
+    value = sdb__value_double(&number);
     TRY(sdb__series_time_of(call->function->name, args[1], &time));
-    TRY(set_window(call, state, args, count, time));
-    return add_run(call, state, (struct counter_run){time, time, 1, value, value, 0});
+    TRY(set_window(call, s, args + window, count - window, time));
+    return add_run(call, s, (struct counter_run){series, time, time, 1, value, value, 0});
 }
 
-static int by_first_time(const void *left, const void *right)
+SERIES_STEP(sdb__series_counter_step) { return add_sample(call, state, 0, args, 2, count); }
+
+static SERIES_STEP(keyed_counter_step)
 {
-    const struct counter_run *a = left, *b = right;
-
-    return (a->first_time > b->first_time) - (a->first_time < b->first_time);
+    return add_sample(call, state, args[2]->i, args, 3, count);
 }
 
-static sdb_status join_runs(const struct call *call, struct counter_state *s,
+/* Joins the sorted runs of the series that begins at *at, and moves *at past them. */
+static sdb_status join_runs(const struct call *call, const struct counter_state *s, size_t *at,
                             struct counter_run *out)
 {
-    if (s->is_unsorted) qsort(s->runs, s->count, sizeof *s->runs, by_first_time);
-    s->is_unsorted = false;
-    *out = s->runs[0];
-    for (const struct counter_run *run = s->runs + 1; run < s->runs + s->count; run++) {
+    *out = s->runs[(*at)++];
+    for (; *at < s->count && s->runs[*at].series == out->series; ++*at) {
+        const struct counter_run *run = &s->runs[*at];
+
         if (run->first_time <= out->last_time)
-            return FAIL(SDB_INVALID, "%s() got rows of more than one series; group by the tags, "
-                        "and combine the results in an outer query", call->function->name);
+            return FAIL(SDB_INVALID, "%s() got a row twice, or rows of more than one series; group "
+                        "by the tags, and combine the results in an outer query",
+                        call->function->name);
         out->resets += run->resets + (run->first < out->last ? out->last : 0);
         out->count += run->count;
         out->last = run->last;
@@ -155,24 +187,33 @@ static double extrapolate(const struct counter_state *s, const struct counter_ru
 static sdb_status finish_counter(const struct call *call, struct counter_state *s, bool is_rate,
                                  struct value *out)
 {
-    struct counter_run all;
-    double result;
-
     *out = value_null();
-    if (s->count == 0) return SDB_OK;
-    TRY(join_runs(call, s, &all));
-    if (all.count < 2) return SDB_OK;
-    result = all.last - all.first + all.resets;
-    if (s->has_window) result = extrapolate(s, &all, result);
-    if (is_rate)
-        result /= s->has_window ? seconds_between(s->window_start, s->window_end)
-                                : seconds_between(all.first_time, all.last_time);
-    *out = value_real(result);
+    if (s->is_unsorted) qsort(s->runs, s->count, sizeof *s->runs, by_series_and_time);
+    s->is_unsorted = false;
+    for (size_t at = 0; at < s->count;) {
+        struct counter_run all;
+        double result;
+
+        TRY(join_runs(call, s, &at, &all));
+        if (all.count < 2) continue;
+        result = all.last - all.first + all.resets;
+        if (s->has_window) result = extrapolate(s, &all, result);
+        if (is_rate)
+            result /= s->has_window ? seconds_between(s->window_start, s->window_end)
+                                    : seconds_between(all.first_time, all.last_time);
+        *out = value_real(out->type == VALUE_NULL ? result : out->r + result);
+    }
     return SDB_OK;
 }
 
 SERIES_FINISH(sdb__series_increase_finish) { return finish_counter(call, state, false, out); }
 SERIES_FINISH(sdb__series_rate_finish) { return finish_counter(call, state, true, out); }
+
+#define KEYED(word, finish)                                                                        \
+    {.name = (word), 3, 5, PURE, NULL, keyed_counter_step, finish, sizeof(struct counter_state)}
+
+const struct function sdb__series_keyed_rate = KEYED("rate", sdb__series_rate_finish);
+const struct function sdb__series_keyed_increase = KEYED("increase", sdb__series_increase_finish);
 
 /* ---- combining summaries ------------------------------------------------------------------ */
 
@@ -202,9 +243,9 @@ static SERIES_STEP(counter_summary_step)
 
     TRY(unwrap(args[0], &s, sizeof s));
     if (s.count == 0) return SDB_OK;
-    TRY(set_window(call, state, args, count, s.first_time));
+    TRY(set_window(call, state, args + 3, count - 3, s.first_time));
     return add_run(call, state,
-                   (struct counter_run){s.first_time, s.last_time, s.count,
+                   (struct counter_run){args[2]->i, s.first_time, s.last_time, s.count,
                                         cell_double(s.is_real, s.first),
                                         cell_double(s.is_real, s.last), s.resets});
 }
@@ -272,7 +313,7 @@ static SERIES_FINISH(max_time_finish)
 #define COMBINE(step, finish)                                                                      \
     {.name = "series aggregate", 1, 2, PURE, NULL, step, finish, sizeof(struct series_summary)}
 #define COUNTER(word, finish)                                                                      \
-    {.name = (word), 2, 4, PURE, NULL, counter_summary_step, finish, sizeof(struct counter_state)}
+    {.name = (word), 3, 5, PURE, NULL, counter_summary_step, finish, sizeof(struct counter_state)}
 
 const struct combiner sdb__series_combiners[] = {
     {"count", true, false, 0, COMBINE(time_step, count_finish)},

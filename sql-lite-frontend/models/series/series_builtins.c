@@ -10,7 +10,8 @@ static const struct method *const series_methods[] = {
     &sdb__method_series, &sdb__method_series_rollup, &sdb__method_series_stat, NULL};
 
 #define EDGE(word, step)                                                                           \
-    {.name = (word), 2, 2, PURE, NULL, step, sdb__series_edge_finish, sizeof(struct edge_state)}
+    {.name = (word), 2, 2, PURE, NULL, step, sdb__series_edge_finish, sizeof(struct edge_state), \
+     .compares_second = true}
 #define COUNTER(word, finish)                                                                      \
     {.name = (word), 2, 4, PURE, NULL, sdb__series_counter_step, finish,                           \
      sizeof(struct counter_state)}
@@ -28,20 +29,14 @@ static const struct function series_functions[] = {
     {.name = "time_bucket_gapfill", 2, 5, PURE, sdb__series_time_bucket_gapfill},
     {.name = NULL}};
 
-static struct op *plan_gap_filling(struct planner *planner, const void *gapfill, struct op *groups,
-                                   struct cells *cells)
+static bool prepare_series_groups(struct planner *planner, struct select *core,
+                                  struct group_stage *stage)
 {
-    return sdb__series_gapfill(planner, gapfill, groups, cells);
-}
+    const struct gapfill *gapfill = sdb__series_find_gapfill(planner, core);
 
-static bool rewrite_series_query(struct planner *planner, struct select *core,
-                                 struct group_stage *stage)
-{
-    struct gapfill *gapfill;
-
-    if (!sdb__series_rewrite(planner, core, &gapfill)) return false;
-    if (gapfill) *stage = (struct group_stage){plan_gap_filling, gapfill};
-    return true;
+    if (gapfill) *stage = (struct group_stage){sdb__series_gapfill, gapfill};
+    if (planner->p->status == SDB_OK) sdb__series_key_counters(planner, core);
+    return planner->p->status == SDB_OK;
 }
 
 extern const struct data_kind sdb__kind_series, sdb__kind_rollups;
@@ -50,7 +45,8 @@ const struct sql_feature sdb__feature_series = {
     .methods = series_methods,
     .functions = series_functions,
     .kinds = FEATURE_KINDS(&sdb__kind_series, &sdb__kind_rollups),
-    .rewrite = rewrite_series_query,
+    .prepare_groups = prepare_series_groups,
+    .rewrite = sdb__series_rewrite,
     .import = &sdb__series_import_hooks,
     .decides_mark = sdb__series_decides_mark,
 };

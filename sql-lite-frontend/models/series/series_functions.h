@@ -25,6 +25,8 @@ SERIES_SCALAR(sdb__series_compact_table);
 /* series_aggregates.c */
 struct edge_state {
     struct kept_value value, time;
+    int64_t instant; /* of `time`, if it is a timestamp */
+    bool has_instant;
 };
 
 struct counter_state {
@@ -40,6 +42,8 @@ SERIES_FINISH(sdb__series_edge_finish);
 SERIES_STEP(sdb__series_counter_step);
 SERIES_FINISH(sdb__series_increase_finish);
 SERIES_FINISH(sdb__series_rate_finish);
+/* These take the key of the series after the time (series_counter_keys.c). */
+extern const struct function sdb__series_keyed_rate, sdb__series_keyed_increase;
 
 /* An aggregate that combines the summaries of a scan in place of a function of the rows. */
 struct combiner {

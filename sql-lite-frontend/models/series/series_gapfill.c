@@ -4,108 +4,15 @@
  *
  * The groups are sorted by their other keys and then by bucket. An operator reads them one row
  * ahead, and returns a row for each missing bucket: it has the keys, and NULL for the aggregates.
- * Each call of locf() or interpolate() becomes a further column of that operator. The range comes
- * from the call, or else from comparisons of its time in WHERE, or else from each series' own rows.
+ * Each call of locf() or interpolate() becomes a further column of that operator. Where the range
+ * (series_gap_range.c) is open, each series is filled up to its own first or last row.
  */
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/models/series/series_functions.h"
 #include "sql-lite-frontend/models/series/series_plan.h"
-
-enum { BOUNDS_MAX = 8 };
-
-struct gapfill {
-    struct select *core;
-    unsigned key; /* the GROUP BY term */
-    uint8_t *collations;
-    struct expr *width, *time, *zone;
-    struct gap_bound {
-        struct expr *expr;
-        uint8_t op; /* the time is OP_GT, OP_GE, OP_LT or OP_LE than it */
-    } bounds[BOUNDS_MAX];
-    unsigned bound_count;
-};
-
-/* ---- finding it in a query ---------------------------------------------------------------- */
-
-static bool is_gapfill(const struct expr *x)
-{
-    return x->kind == EXPR_CALL && x->function &&
-           x->function->scalar == sdb__series_time_bucket_gapfill;
-}
-
-static bool is_no_gapfill(void *context, struct expr *x)
-{
-    (void)context;
-    return !is_gapfill(x);
-}
-
-static void add_bound(struct parse *p, struct gapfill *g, const struct expr *x, enum expr_op op)
-{
-    if (g->bound_count < BOUNDS_MAX)
-        g->bounds[g->bound_count++] = (struct gap_bound){sdb__expr_copy(p, x), (uint8_t)op};
-}
-
-/* Returns what stays in WHERE. A condition on the bucket must also see the filled ones. */
-static struct expr *read_where(struct parse *p, struct gapfill *g, struct expr *x, bool has_range)
-{
-    static const uint8_t mirrored[] = {
-        [OP_LT] = OP_GT, [OP_LE] = OP_GE, [OP_GT] = OP_LT, [OP_GE] = OP_LE};
-    struct select *core = g->core;
-
-    if (!x) return NULL;
-    if (x->kind == EXPR_BINARY && x->op == OP_AND) {
-        struct expr *left = read_where(p, g, x->left, has_range);
-        struct expr *right = read_where(p, g, x->right, has_range);
-
-        return left && right ? sdb__parse_binary(p, OP_AND, left, right) : left ? left : right;
-    }
-    if (!sdb__expr_walk(x, is_no_gapfill, NULL)) {
-        core->having = core->having ? sdb__parse_binary(p, OP_AND, core->having, x) : x;
-        return NULL;
-    }
-    if (has_range || x->kind != EXPR_BINARY || x->op < OP_LT || x->op > OP_GE) return x;
-    if (sdb__expr_same(x->left, g->time) && sdb__series_is_constant(x->right))
-        add_bound(p, g, x->right, (enum expr_op)x->op);
-    if (sdb__expr_same(x->right, g->time) && sdb__series_is_constant(x->left))
-        add_bound(p, g, x->left, (enum expr_op)mirrored[x->op]);
-    return x;
-}
-
-struct gapfill *sdb__series_find_gapfill(struct planner *planner, struct select *core)
-{
-    struct parse *p = planner->p;
-    const struct expr *call = NULL;
-    unsigned at = 0, count = 0;
-    struct gapfill *g;
-    bool written;
-
-    for (const struct item *i = core->group.first; i; i = i->next)
-        if (is_gapfill(i->expr) && count++ == 0) call = i->expr;
-    if (!call) return NULL;
-    g = sdb__parse_array(p, 1, sizeof *g);
-    if (!g || !(g->collations = sdb__parse_array(p, core->group.count, 1))) return NULL;
-    for (const struct item *i = core->group.first; i; i = i->next, at++) {
-        g->collations[at] = (uint8_t)sdb__expr_collation(i->expr, &written);
-        if (i->expr == call) g->key = at;
-    }
-    at = 0;
-    for (const struct item *i = call->list.first; i; i = i->next, at++) {
-        if (at == 0) g->width = sdb__expr_copy(p, i->expr);
-        if (at == 1) g->time = i->expr;
-        if (at != 1 && !sdb__series_is_constant(i->expr)) count = 0;
-        if (at == 2 && call->list.count % 2) g->zone = sdb__expr_copy(p, i->expr);
-        else if (at >= 2 && count) add_bound(p, g, i->expr, i->next ? OP_GE : OP_LT);
-    }
-    if (count != 1 || core->rolled) {
-        sdb__parse_fail(p, SDB_INVALID, call->at, "GROUP BY takes one time_bucket_gapfill(), "
-                        "without ROLLUP, and its interval, start and end must be constants");
-        return NULL;
-    }
-    g->core = core;
-    core->where = read_where(p, g, core->where, g->bound_count > 0);
-    return g;
-}
+#include "sql-lite-frontend/types/typed_expr.h"
+#include "sql-lite-frontend/types/typed_value.h"
 
 /* ---- the operator ------------------------------------------------------------------------- */
 
@@ -121,7 +28,7 @@ struct gapfill_op {
     struct op op;
     struct op *child;
     const struct gapfill *plan;
-    struct code *width, *zone, *bounds[BOUNDS_MAX];
+    struct code *width, *zone, **bounds;
     struct fill *fills; /* the last columns */
     unsigned fill_count;
     /* One run. */
@@ -152,10 +59,21 @@ static void gapfill_close(struct op *op)
     g->key_texts = (struct arena){.allocator = allocator};
 }
 
+/* A bound may be written as any literal that a time is compared with, such as '2024-03'. */
+static sdb_status time_of_bound(struct gapfill_op *g, struct value bound, int64_t *out_time)
+{
+    if (bound.type == VALUE_TEXT &&
+        sdb__time_parse(bound.data, bound.size, out_time) == TIME_MALFORMED &&
+        sdb__time_literal_parse(&g->op.eval.texts, true, &bound) == SDB_NOMEM)
+        return SDB_NOMEM;
+    return sdb__series_time_of("time_bucket_gapfill", &bound, out_time);
+}
+
 static sdb_status read_range(struct gapfill_op *g)
 {
     const char *name = "time_bucket_gapfill";
     const struct value *v, *zone = NULL;
+    struct code *const *code = g->bounds;
     int64_t time, end;
 
     TRY(sdb__code_value(g->width, &g->op.eval, &v));
@@ -163,12 +81,12 @@ static sdb_status read_range(struct gapfill_op *g)
     TRY(sdb__series_buckets_of(g->op.eval.run, name, v, zone, &g->buckets));
     g->first = g->last = INT64_MIN;
     g->like = value_null();
-    for (unsigned i = 0; i < g->plan->bound_count; i++) {
-        const uint8_t op = g->plan->bounds[i].op;
+    for (const struct gap_bound *bound = g->plan->bounds; bound; bound = bound->next) {
+        const uint8_t op = bound->op;
 
-        TRY(sdb__code_value(g->bounds[i], &g->op.eval, &v));
+        TRY(sdb__code_value(*code++, &g->op.eval, &v));
         if (v->type == VALUE_NULL) continue;
-        TRY(sdb__series_time_of(name, v, &time));
+        TRY(time_of_bound(g, *v, &time));
         g->like.type = v->type;
         if (op == OP_GT || op == OP_GE) {
             sdb__time_bucket(&g->buckets, time, &time, &end);
@@ -196,7 +114,7 @@ static sdb_status is_same_series(const struct gapfill_op *g, bool *out_is_same)
 {
     int order = 0;
 
-    for (unsigned i = 0; i < g->plan->core->group.count && order == 0; i++)
+    for (unsigned i = 0; i < g->plan->key_count && order == 0; i++)
         if (i != g->plan->key)
             TRY(collate_compare(g->op.eval.run, child_value(g, i), &g->keys[i],
                                 g->plan->collations[i], &order));
@@ -207,7 +125,7 @@ static sdb_status is_same_series(const struct gapfill_op *g, bool *out_is_same)
 static sdb_status begin_series(struct gapfill_op *g)
 {
     sdb__arena_reset(&g->key_texts);
-    for (unsigned i = 0; !g->is_child_over && i < g->plan->core->group.count; i++) {
+    for (unsigned i = 0; !g->is_child_over && i < g->plan->key_count; i++) {
         g->keys[i] = *child_value(g, i);
         TRY(sdb__value_keep(&g->key_texts, &g->keys[i]));
     }
@@ -239,8 +157,8 @@ static sdb_status put_gap(struct gapfill_op *g, const int64_t *later)
     const unsigned fills = g->op.width - g->fill_count;
 
     for (unsigned i = 0; i < fills; i++)
-        TRY(put_value(g, i, i < g->plan->core->group.count && i != g->plan->key ? g->keys[i]
-                                                                                : value_null()));
+        TRY(put_value(g, i,
+                      i < g->plan->key_count && i != g->plan->key ? g->keys[i] : value_null()));
     TRY(sdb__series_time_like(&g->op.eval.texts, g->next, &g->like,
                               &g->op.bindings[g->plan->key].values[g->op.count]));
     for (unsigned i = 0; i < g->fill_count; i++) {
@@ -319,7 +237,7 @@ static sdb_status advance(struct gapfill_op *g)
     }
     if (!g->has_series) {
         /* Without other keys, the buckets are returned even if there are no rows. */
-        if (g->is_child_over && (g->had_series || g->plan->core->group.count > 1)) return SDB_END;
+        if (g->is_child_over && (g->had_series || g->plan->key_count > 1)) return SDB_END;
         return begin_series(g);
     }
     if (!g->is_child_over) TRY(is_same_series(g, &is_same));
@@ -370,12 +288,16 @@ static bool count_fill(void *count, struct expr *x)
 static bool take_fill(void *context, struct expr *x)
 {
     struct fill_columns *c = context;
+    struct expr *value;
 
     if (!is_fill(x)) return true;
-    if (sdb__compile(c->planner, x->list.first->expr, &c->scope,
-                     &c->codes[c->scope.count + c->count]) != SDB_OK)
-        return false;
+    value = x->list.first->expr;
     c->fills[c->count].interpolates = strcmp(x->function->name, "interpolate") == 0;
+    if (c->fills[c->count].interpolates && value->strict.type == STRICT_DECIMAL)
+        value = sdb__expr_plain_cast(c->planner->p, value, AFFINITY_REAL);
+    if (c->planner->p->status != SDB_OK ||
+        sdb__compile(c->planner, value, &c->scope, &c->codes[c->scope.count + c->count]) != SDB_OK)
+        return false;
     *x = (struct expr){.kind = EXPR_COLUMN, .source = c->source, .column = (int)c->count++,
                        .was_computed = true, .at = x->at, .name = x->name};
     return true;
@@ -391,14 +313,15 @@ static void walk_results(const struct select *core, expr_fn fn, void *context)
 }
 
 /* The groups with their fills, in the order in which gaps are found. */
-static struct op *plan_input(struct fill_columns *c, const struct gapfill *plan, struct op *groups)
+static struct op *plan_input(struct fill_columns *c, const struct gapfill *plan,
+                             const struct select *core, struct op *groups)
 {
     struct planner *planner = c->planner;
-    const unsigned keys = plan->core->group.count;
+    const unsigned keys = plan->key_count;
     struct order *orders = sdb__plan_alloc(planner, keys, sizeof *orders);
     unsigned count = 0;
 
-    walk_results(plan->core, count_fill, &count);
+    walk_results(core, count_fill, &count);
     c->codes = sdb__plan_alloc(planner, groups->width + count, sizeof(struct code *));
     c->fills = sdb__plan_alloc(planner, count + 1, sizeof *c->fills);
     if (planner->p->status != SDB_OK) return NULL;
@@ -408,7 +331,7 @@ static struct op *plan_input(struct fill_columns *c, const struct gapfill *plan,
 
         if (sdb__compile(planner, &column, &c->scope, &c->codes[i]) != SDB_OK) return NULL;
     }
-    walk_results(plan->core, take_fill, c);
+    walk_results(core, take_fill, c);
     if (planner->p->status != SDB_OK) return NULL;
     for (unsigned i = 0; i < keys; i++) {
         const unsigned column = i == keys - 1 ? plan->key : i + (i >= plan->key);
@@ -419,17 +342,19 @@ static struct op *plan_input(struct fill_columns *c, const struct gapfill *plan,
     return groups ? sdb__op_sort(planner, groups, orders, keys, 0, groups->width) : NULL;
 }
 
-struct op *sdb__series_gapfill(struct planner *planner, const struct gapfill *gapfill,
-                               struct op *groups, struct cells *cells)
+struct op *sdb__series_gapfill(struct planner *planner, const void *state,
+                               const struct select *core, struct op *groups, struct cells *cells)
 {
+    const struct gapfill *gapfill = state;
     static const struct op_kind kind = {.name = "gapfill", gapfill_open, gapfill_next,
                                         gapfill_close, gapfill_describe};
     struct fill_columns c = {.planner = planner, .scope = {groups->bindings, groups->width, cells},
                              .source = planner->next_source++};
     const struct scope constants = {NULL, 0, cells};
-    struct op *child = plan_input(&c, gapfill, groups);
+    struct op *child = plan_input(&c, gapfill, core, groups);
     struct gapfill_op *g = child ? sdb__op_new(planner, &kind, sizeof *g, child->width, true)
                                  : NULL;
+    struct code **code;
 
     if (!g) return NULL;
     g->child = child;
@@ -437,7 +362,7 @@ struct op *sdb__series_gapfill(struct planner *planner, const struct gapfill *ga
     g->fills = c.fills;
     g->fill_count = c.count;
     g->key_texts.allocator = planner->run->allocator;
-    g->keys = sdb__plan_alloc(planner, gapfill->core->group.count, sizeof *g->keys);
+    g->keys = sdb__plan_alloc(planner, gapfill->key_count, sizeof *g->keys);
     g->op.rows = 2 * child->rows;
     for (unsigned i = 0; i < child->width; i++) {
         const bool is_group = i < groups->width;
@@ -449,8 +374,8 @@ struct op *sdb__series_gapfill(struct planner *planner, const struct gapfill *ga
         return NULL;
     if (gapfill->zone && sdb__compile(planner, gapfill->zone, &constants, &g->zone) != SDB_OK)
         return NULL;
-    for (unsigned i = 0; i < gapfill->bound_count; i++)
-        if (sdb__compile(planner, gapfill->bounds[i].expr, &constants, &g->bounds[i]) != SDB_OK)
-            return NULL;
-    return &g->op;
+    code = g->bounds = sdb__plan_alloc(planner, gapfill->bound_count + 1, sizeof(struct code *));
+    for (const struct gap_bound *bound = gapfill->bounds; code && bound; bound = bound->next)
+        if (sdb__compile(planner, bound->expr, &constants, code++) != SDB_OK) return NULL;
+    return code ? &g->op : NULL;
 }

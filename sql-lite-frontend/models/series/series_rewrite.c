@@ -45,6 +45,14 @@ bool sdb__series_is_constant(struct expr *x)
     return sdb__expr_walk(x, is_fixed, NULL) && sdb__expr_is_steady(x, false);
 }
 
+struct source *sdb__series_source_of(const struct select *core, const struct expr *x)
+{
+    struct source *source = x->kind == EXPR_COLUMN ? core->from.first : NULL;
+
+    while (source && source->number != x->source) source = source->next;
+    return source;
+}
+
 static bool are_constant(const struct item *first)
 {
     while (first && sdb__series_is_constant(first->expr)) first = first->next;
@@ -103,20 +111,28 @@ static bool take_bucket(struct rewrite *w, const struct expr *x)
            sdb__expr_same(origin_of(x), origin_of(w->bucket));
 }
 
+static bool is_keyed_counter(const struct expr *x)
+{
+    return x->function == &sdb__series_keyed_rate || x->function == &sdb__series_keyed_increase;
+}
+
 static const struct combiner *combiner_of(const struct rewrite *w, const struct expr *x)
 {
+    const struct function *f = x->function;
     const struct item *arg = x->list.first;
 
     if (x->kind != EXPR_CALL || !x->function || x->function->scalar || x->owner != w->core ||
         x->distinct || x->filter || x->sorted || x->window)
         return NULL;
     for (const struct combiner *c = sdb__series_combiners; c->replaces; c++) {
-        if (!is_library_call(x, c->replaces)) continue;
+        if (c->wants & SUMMARY_RESETS ? !is_keyed_counter(x) || c->function.finish != f->finish
+                                      : !is_library_call(x, c->replaces))
+            continue;
         if (!arg ? !c->of_time : !has_role(w, arg->expr, c->of_time ? ROLE_TIME : ROLE_METRIC))
             continue;
         if (!c->has_time ||
             (arg && arg->next && has_role(w, arg->next->expr, ROLE_TIME) &&
-             are_constant(arg->next->next)))
+             are_constant(is_keyed_counter(x) ? arg->next->next->next : arg->next->next)))
             return c;
     }
     return NULL;
@@ -285,13 +301,11 @@ static void push_limit(struct rewrite *w)
              with_arg(w->p, with_arg(w->p, time_argument(w), core->limit), core->offset));
 }
 
-bool sdb__series_rewrite(struct planner *planner, struct select *core, struct gapfill **out_gapfill)
+bool sdb__series_rewrite(struct planner *planner, struct select *core)
 {
     struct rewrite w = {.p = planner->p, .core = core, .source = core->from.first};
     const struct table *table;
 
-    *out_gapfill = core->group.count ? sdb__series_find_gapfill(planner, core) : NULL;
-    if (w.p->status != SDB_OK) return false;
     if (core->from.count != 1 || !table_is_series(w.source->table) || w.source->on ||
         core->windowed || (core->before && core->order.count))
         return true;
@@ -308,7 +322,6 @@ bool sdb__series_rewrite(struct planner *planner, struct select *core, struct ga
 bool sdb__series_has_own_plan(struct planner *planner, struct select *core)
 {
     struct select *before = core->before, *copy;
-    struct gapfill *gapfill;
     const struct expr *where;
 
     if (!core->order.count && select_keeps_rows(core)) return true;
@@ -318,5 +331,5 @@ bool sdb__series_has_own_plan(struct planner *planner, struct select *core)
     if (planner->p->status != SDB_OK) return true;
     copy->before = before;
     where = copy->where;
-    return !sdb__series_rewrite(planner, copy, &gapfill) || gapfill || copy->where != where;
+    return !sdb__series_rewrite(planner, copy) || copy->where != where;
 }

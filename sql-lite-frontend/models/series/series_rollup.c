@@ -99,6 +99,14 @@ static sdb_status declare_columns(struct declaration *d, const struct table *bas
     return SDB_OK;
 }
 
+unsigned sdb__series_rollup_tag_count(const struct table *rollup)
+{
+    unsigned row_count = rollup->column_count - 3; /* before the two hidden columns */
+
+    while (strstr(rollup->columns[row_count].name, "_last")) row_count -= ROLE_STATISTICS;
+    return row_count - 1;
+}
+
 static sdb_status declare_table(struct series_table *t, const struct table *base)
 {
     struct declaration d = {.table = t, .text.allocator = t->instance->allocator};

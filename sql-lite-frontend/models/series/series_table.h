@@ -69,6 +69,9 @@ sdb_status sdb__series_stop(void *run);
 extern const struct method sdb__method_series, sdb__method_series_rollup;
 extern const struct method sdb__method_series_stat;
 
+/* A rollup's tags are its columns from 1 to that number. */
+unsigned sdb__series_rollup_tag_count(const struct table *rollup);
+
 static inline bool table_is_series(const struct table *table)
 {
     return table && table_has_engine(table) &&

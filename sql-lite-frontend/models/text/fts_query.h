@@ -184,7 +184,7 @@ void sdb__fts_free_call_state(struct instance *instance, void *state);
 /* ---- fts_rewrite.c ------------------------------------------------------------------------ */
 
 /* The feature's `rewrite` callback. */
-bool sdb__fts_rewrite(struct planner *planner, struct select *core, struct group_stage *stage);
+bool sdb__fts_rewrite(struct planner *planner, struct select *core);
 
 /* ---- fts_plan.c, fts_scan.c --------------------------------------------------------------- */
 

@@ -364,12 +364,11 @@ static void rewrite_source(struct source_rewrite *w)
     if (w->p->status == SDB_OK) rewrite_uses(w);
 }
 
-bool sdb__fts_rewrite(struct planner *planner, struct select *core, struct group_stage *stage)
+bool sdb__fts_rewrite(struct planner *planner, struct select *core)
 {
     struct resolved *resolved = NULL;
     unsigned place = 0;
 
-    (void)stage;
     for (struct source *s = core->from.first; s && planner->p->status == SDB_OK;
          s = s->next, place++) {
         struct source as_table, *source = s;

@@ -73,13 +73,11 @@ void sdb__vector_index_close_cursor(void *cursor);
 
 /* ---- vector_rewrite.c --------------------------------------------------------------------- */
 
-struct group_stage;
 struct planner;
 struct select;
 
 /* The `rewrite` of the feature. */
-bool sdb__vector_rewrite_select(struct planner *planner, struct select *core,
-                                struct group_stage *stage);
+bool sdb__vector_rewrite_select(struct planner *planner, struct select *core);
 
 /* ---- libSQL's syntax (vector_libsql.c) ---------------------------------------------------- */
 

@@ -169,12 +169,10 @@ static void take_out_of_join(struct planner *planner, struct select *core, struc
     core->where = conjunction(p, core->where, exists);
 }
 
-bool sdb__vector_rewrite_select(struct planner *planner, struct select *core,
-                                struct group_stage *stage)
+bool sdb__vector_rewrite_select(struct planner *planner, struct select *core)
 {
     const struct expr *call;
 
-    (void)stage;
     if (core->from.count < 2 || !core->limit || !core->order.count || core->before ||
         !select_keeps_rows(core))
         return true;

@@ -300,8 +300,61 @@ START_TEST(counters_allow_for_resets)
     ROWS_ARE("SELECT last(usage, time) OVER (ORDER BY time) FROM cpu",
              "100.0;160.0;160.0;40.0;100.0");
     FAILS("SELECT rate(usage, time, 60, 600) FROM cpu", "outside its window");
-    FAILS("INSERT INTO cpu SELECT time, 'b', usage FROM cpu; SELECT rate(usage, time) FROM cpu",
+    FAILS("SELECT rate(usage, time) FROM cpu, (VALUES (1), (2))", "a row twice");
+    FAILS("SELECT rate('NA', time) FROM plain", "needs a number, got 'NA'");
+    FAILS("INSERT INTO plain SELECT time, 'b', usage FROM cpu; SELECT rate(usage, time) FROM plain",
           "more than one series");
+}
+END_TEST
+
+#define GROWTH "SELECT increase(usage, time), round(rate(usage, time), 2) FROM "
+#define SAMPLES "SELECT time, usage FROM cpu"
+
+START_TEST(counters_of_several_series_are_added)
+{
+    static const char *const queries[] = {
+        GROWTH "cpu",
+        GROWTH "cpu WHERE usage > 0",
+        GROWTH "cpu JOIN team USING (host) GROUP BY name",
+        GROWTH "team FULL JOIN cpu USING (host)",
+        GROWTH "samples",
+        GROWTH "(SELECT * FROM samples ORDER BY time LIMIT 9)",
+        GROWTH "(SELECT DISTINCT * FROM cpu)",
+        GROWTH "(SELECT time, max(usage) AS usage FROM cpu GROUP BY host, time)",
+        GROWTH "(SELECT time, usage_last AS usage FROM r)",
+        GROWTH "(" SAMPLES " WHERE usage < 105 UNION ALL "
+               "SELECT * FROM (" SAMPLES " WHERE usage >= 105 LIMIT 9))",
+        "WITH w AS MATERIALIZED (" SAMPLES ") " GROWTH "w",
+        "WITH w AS (" SAMPLES ") " GROWTH "w WHERE time >= (SELECT min(time) FROM w)",
+        "SELECT DISTINCT increase(usage, time) OVER (), round(rate(usage, time) OVER (), 2) "
+        "FROM cpu"};
+
+    /* b follows a, and c overlaps both. */
+    RUN(CPU "; CREATE VIRTUAL TABLE r USING series_rollup(cpu, '1m');"
+            "CREATE VIEW samples AS " SAMPLES ";"
+            "INSERT INTO cpu SELECT datetime(column1, 'unixepoch'), column2, column3 FROM (VALUES "
+            "(0, 'a', 100), (60, 'a', 130), (120, 'b', 5000), (180, 'b', 5060), (60, 'c', 7), "
+            "(180, 'c', 19), (240, 'd', 900));"
+            "CREATE TABLE team AS SELECT DISTINCT host, 'x' AS name FROM cpu");
+    for (size_t i = 0; i < sizeof queries / sizeof *queries; i++) ROWS_ARE(queries[i], "102.0|1.6");
+    ROWS_ARE("SELECT host, increase(usage, time) FROM cpu GROUP BY ROLLUP(host) ORDER BY 2",
+             "d|NULL;c|12.0;a|30.0;b|60.0;NULL|102.0");
+    ROWS_ARE("SELECT increase(usage, time, '1h') = (SELECT sum(x) FROM (SELECT "
+             "increase(usage, time, '1h') AS x FROM cpu GROUP BY host)) FROM cpu "
+             "WHERE host IN ('a', 'b', 'c')", "1");
+}
+END_TEST
+
+START_TEST(functions_read_text_times_and_decimals)
+{
+    ROWS_ARE("SELECT first(column1, column2), last(column1, column2) FROM (VALUES "
+             "(1, '2024-01-01T09:00'), (2, '2024-01-01 10:00'), (0, '2024-01-01 10:30+02:00'))",
+             "0|2");
+    RUN("CREATE TABLE p(time TIMESTAMP, price DECIMAL(6, 2)) STRICT;"
+        "INSERT INTO p VALUES ('2024-01-01 01:00', 9.5), ('2024-01-01 03:00', 10.5)");
+    ROWS_ARE("SELECT last(time, price) FROM p", "2024-01-01 03:00:00");
+    ROWS_ARE("SELECT interpolate(sum(price)) FROM p GROUP BY time_bucket_gapfill('1h', time)",
+             "9.5;10.0;10.5");
 }
 END_TEST
 
@@ -328,6 +381,44 @@ START_TEST(gaps_are_filled_for_each_series)
              "GROUP BY t", "0|1;10|NULL;20|NULL;30|1");
     FAILS("SELECT locf(usage) FROM cpu", "needs a query that groups by");
     FAILS("SELECT 1 FROM cpu GROUP BY time_bucket_gapfill(host, time)", "must be constants");
+}
+END_TEST
+
+#define START "'2024-01-01 00:00:00'"
+#define STOP "'2024-01-01 06:00:00'"
+
+START_TEST(the_range_of_gaps_does_not_depend_on_the_plan)
+{
+    static const char *const tables[] = {"cpu", "plain", "columns", "(SELECT DISTINCT * FROM cpu)"};
+    static const char *const ranges[] = {
+        "WHERE time >= " START " AND time < " STOP,
+        "WHERE time >= '2024-01' AND time::TIMESTAMP <= '2024-01-01 05:00:00'",
+        "WHERE time >= DATE '2024-01-01' AND time < TIMESTAMP " START " + INTERVAL 6 HOUR",
+        "WHERE time >= (SELECT lo FROM period) AND time < (SELECT hi FROM period)",
+        ", period WHERE time >= lo AND time < hi",
+        "JOIN (SELECT max(time) AS hi FROM cpu) ON time >= " START " AND "
+        "time < datetime(hi, '+100 minutes')",
+        "JOIN hosts USING (host) WHERE time >= " START " AND time < " STOP,
+        "RIGHT JOIN hosts ON time >= " START " AND time < " STOP};
+
+    RUN(CPU "; INSERT INTO cpu VALUES ('2024-01-01 02:10', 'a', 1), ('2024-01-01 04:20', 'a', 4);"
+            "CREATE TABLE plain(time TIMESTAMP, host TEXT, usage REAL);"
+            "CREATE TABLE columns(time TIMESTAMP, host TEXT, usage REAL) ENGINE = COLUMN;"
+            "INSERT INTO plain SELECT * FROM cpu; INSERT INTO columns SELECT * FROM cpu;"
+            "CREATE TABLE hosts AS SELECT 'a' AS host");
+    for (size_t t = 0; t < sizeof tables / sizeof *tables; t++)
+        for (size_t r = 0; r < sizeof ranges / sizeof *ranges; r++) {
+            const char *rows = query(
+                sql, "WITH period AS (SELECT " START " AS lo, " STOP " AS hi) SELECT count(*) "
+                "FROM %s %s GROUP BY time_bucket_gapfill('1h', time)", tables[t], ranges[r]);
+
+            ck_assert_msg(strcmp(rows, "NULL;NULL;1;NULL;1;NULL") == 0, "%s %s: %s", tables[t],
+                          ranges[r], rows);
+        }
+    ROWS_ARE("SELECT count(*) FROM cpu LEFT JOIN hosts ON time < " STOP
+             " GROUP BY time_bucket_gapfill('1h', time)", "1;NULL;1");
+    FAILS("CREATE MATERIALIZED VIEW v AS SELECT count(*) FROM plain "
+          "GROUP BY time_bucket_gapfill('1h', time)", "it uses gap filling");
 }
 END_TEST
 
@@ -369,6 +460,9 @@ int main(void)
     tcase_add_test(cases, added_columns_are_null_in_old_rows);
     tcase_add_test(cases, time_bucket_knows_the_calendar);
     tcase_add_test(cases, counters_allow_for_resets);
+    tcase_add_test(cases, counters_of_several_series_are_added);
+    tcase_add_test(cases, functions_read_text_times_and_decimals);
+    tcase_add_test(cases, the_range_of_gaps_does_not_depend_on_the_plan);
     tcase_add_test(cases, gaps_are_filled_for_each_series);
     tcase_add_test(cases, the_scan_takes_filters_aggregates_and_limits);
     add_api_tests(suite);

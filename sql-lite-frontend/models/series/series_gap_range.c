@@ -1,0 +1,215 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * series_gap_range.c: finds GROUP BY time_bucket_gapfill() in a query, and the range to fill.
+ *
+ * The range comes from the call, or else from the comparisons that limit its time: in WHERE, in ON,
+ * and in a view or subquery that only filters rows. They are read before the planner chooses an
+ * engine, so the range depends on neither the kind of table nor the plan.
+ */
+#include "sql-lite-frontend/expr/exprs.h"
+#include "sql-lite-frontend/models/series/series_functions.h"
+#include "sql-lite-frontend/models/series/series_plan.h"
+#include "sql-lite-frontend/plan/plan_from.h"
+#include "sql-lite-frontend/types/type_operand.h"
+#include "sql-lite-frontend/types/typed_ops.h"
+
+struct range_search {
+    struct parse *p;
+    struct gapfill *gapfill;
+    const struct select *core;
+    const struct expr *time; /* as `core` names it */
+};
+
+static bool is_gapfill(const struct expr *x)
+{
+    return x->kind == EXPR_CALL && x->function &&
+           x->function->scalar == sdb__series_time_bucket_gapfill;
+}
+
+static bool is_no_gapfill(void *context, struct expr *x)
+{
+    (void)context;
+    return !is_gapfill(x);
+}
+
+/* Returns what stays in WHERE. A condition on the bucket must also see the filled ones. */
+static struct expr *move_bucket_terms(struct parse *p, struct select *core, struct expr *x)
+{
+    struct expr *left;
+
+    if (!x || sdb__expr_walk(x, is_no_gapfill, NULL)) return x;
+    if (!is_op(x, OP_AND)) {
+        core->having = conjunction(p, core->having, x);
+        return NULL;
+    }
+    left = move_bucket_terms(p, core, x->left);
+    return conjunction(p, left, move_bucket_terms(p, core, x->right));
+}
+
+/* ---- bounds ------------------------------------------------------------------------------- */
+
+static bool only_changes_time_form(const struct expr *x)
+{
+    if (x->kind != EXPR_CALL || !x->function) return false;
+    if (x->function == &sdb__typed_ops[TYPED_CAST])
+        return x->strict.type == STRICT_TIMESTAMP || x->strict.type == STRICT_TIMESTAMPTZ;
+    return sdb__operand_is_time(x) || sdb__time_is_respelling(x) ||
+           sdb__time_conversion_form(x->function) >= 0;
+}
+
+static const struct expr *unconverted_time(const struct expr *x)
+{
+    while (x->kind == EXPR_COLLATE || only_changes_time_form(x))
+        x = x->kind == EXPR_COLLATE ? x->left : x->list.first->expr;
+    return x;
+}
+
+/* The query that a source stands for, unless that depends on another row. */
+static struct select *independent_query(const struct source *source)
+{
+    if (!source || source->lateral) return NULL;
+    if (!source->with) return source->select;
+    return source->with->reaches || source->with->recursive ? NULL : source->with->select;
+}
+
+/* Whether it is the same for all rows. A joined source with one row may supply a bound. */
+static bool is_same_for_all_rows(void *core, struct expr *x)
+{
+    const struct source *source = sdb__series_source_of(core, x);
+    struct select *q = independent_query(source);
+
+    return !source || (q && !q->before && !q->values && !q->group.count && !q->order.count &&
+                       (q->aggregates || !q->from.count) &&
+                       sdb__expr_is_steady(&(struct expr){.kind = EXPR_EXISTS, .select = q}, true));
+}
+
+/* The range is needed even if the join has no rows, so such a column becomes a scalar subquery. */
+static bool column_to_subquery(void *context, struct expr *x)
+{
+    const struct range_search *s = context;
+    const struct source *source = sdb__series_source_of(s->core, x);
+    struct select *q = source ? sdb__select_copy(s->p, independent_query(source)) : NULL;
+
+    if (!q || s->p->status != SDB_OK) return s->p->status == SDB_OK;
+    q->result = sdb__parse_add(s->p, (struct items){0}, result_at(q, x->column), (struct token){0});
+    q->columns += x->column;
+    q->column_count = 1;
+    *x = (struct expr){.kind = EXPR_SELECT, .select = q, .strict = x->strict, .at = x->at};
+    return s->p->status == SDB_OK;
+}
+
+static bool count_cte_use(void *context, struct source *source)
+{
+    (void)context;
+    if (source->with) source->with->uses++;
+    return true;
+}
+
+static void add_bound(const struct range_search *s, struct expr *x, enum expr_op op)
+{
+    struct parse *p = s->p;
+    struct gapfill *g = s->gapfill;
+    struct item item = {.expr = x};
+    const struct items copy = sdb__items_copy(p, &(struct items){&item, &item, 1});
+    struct gap_bound *bound = sdb__parse_array(p, 1, sizeof *bound);
+
+    if (p->status != SDB_OK ||
+        !sdb__expr_walk_deep(copy.first->expr, column_to_subquery, (void *)s))
+        return;
+    (void)sdb__select_walk(&(struct select){.result = copy}, count_cte_use, NULL, NULL);
+    *bound = (struct gap_bound){g->bounds, copy.first->expr, (uint8_t)op};
+    g->bounds = bound;
+    g->bound_count++;
+}
+
+static void read_comparison(const struct range_search *s, const struct expr *time, enum expr_op op,
+                            struct expr *bound)
+{
+    if (sdb__expr_same(unconverted_time(time), s->time) && sdb__expr_is_steady(bound, true) &&
+        sdb__expr_walk_deep(bound, is_same_for_all_rows, (void *)s->core))
+        add_bound(s, bound, op);
+}
+
+static void read_condition(const struct range_search *s, const struct expr *x)
+{
+    static const uint8_t mirrored[] = {
+        [OP_LT] = OP_GT, [OP_LE] = OP_GE, [OP_GT] = OP_LT, [OP_GE] = OP_LE};
+
+    if (!x || x->kind != EXPR_BINARY) return;
+    if (x->op == OP_AND) {
+        read_condition(s, x->left);
+        read_condition(s, x->right);
+    } else if (x->op >= OP_LT && x->op <= OP_GE) {
+        read_comparison(s, x->left, (enum expr_op)x->op, x->right);
+        read_comparison(s, x->right, (enum expr_op)mirrored[x->op], x->left);
+    }
+}
+
+/* ON does not filter the rows of a side that an outer join preserves. */
+static bool on_filters_time(const struct range_search *s, const struct source *joined)
+{
+    const bool is_on_right = sdb__series_source_of(s->core, s->time) == joined;
+
+    return !(joined->join & (is_on_right ? JOIN_RIGHT : JOIN_LEFT));
+}
+
+static void read_bounds(const struct range_search *s)
+{
+    const struct select *inner = independent_query(sdb__series_source_of(s->core, s->time));
+
+    read_condition(s, s->core->where);
+    for (const struct source *joined = s->core->from.first; joined; joined = joined->next)
+        if (on_filters_time(s, joined)) read_condition(s, joined->on);
+    if (inner && inner->from.first && select_keeps_rows(inner) && !inner->before && !inner->limit)
+        read_bounds(&(struct range_search){s->p, s->gapfill, inner,
+                                           unconverted_time(result_at(inner, s->time->column))});
+}
+
+/* ---- the call ----------------------------------------------------------------------------- */
+
+/* Returns false if an argument other than the time is not constant. */
+static bool read_arguments(const struct range_search *s, const struct expr *call)
+{
+    struct gapfill *g = s->gapfill;
+    struct parse *p = s->p;
+    unsigned at = 0;
+
+    for (const struct item *i = call->list.first; i; i = i->next, at++) {
+        if (at == 1) continue;
+        if (!sdb__series_is_constant(i->expr)) return false;
+        if (at == 0) g->width = sdb__expr_copy(p, i->expr);
+        else if (at == 2 && call->list.count % 2) g->zone = sdb__expr_copy(p, i->expr);
+        else add_bound(s, i->expr, i->next ? OP_GE : OP_LT);
+    }
+    return true;
+}
+
+struct gapfill *sdb__series_find_gapfill(struct planner *planner, struct select *core)
+{
+    struct parse *p = planner->p;
+    const struct expr *call = NULL;
+    unsigned at = 0, count = 0;
+    struct range_search search;
+    struct gapfill *g;
+    bool written;
+
+    for (const struct item *i = core->group.first; i; i = i->next)
+        if (is_gapfill(i->expr) && count++ == 0) call = i->expr;
+    if (!call) return NULL;
+    g = sdb__parse_array(p, 1, sizeof *g);
+    if (!g || !(g->collations = sdb__parse_array(p, core->group.count, 1))) return NULL;
+    g->key_count = core->group.count;
+    for (const struct item *i = core->group.first; i; i = i->next, at++) {
+        g->collations[at] = (uint8_t)sdb__expr_collation(i->expr, &written);
+        if (i->expr == call) g->key = at;
+    }
+    search = (struct range_search){p, g, core, unconverted_time(call->list.first->next->expr)};
+    if (count != 1 || core->rolled || !read_arguments(&search, call)) {
+        sdb__parse_fail(p, SDB_INVALID, call->at, "GROUP BY takes one time_bucket_gapfill(), "
+                        "without ROLLUP, and its interval, start and end must be constants");
+        return NULL;
+    }
+    core->where = move_bucket_terms(p, core, core->where);
+    if (!g->bounds) read_bounds(&search);
+    return g;
+}
