@@ -55,6 +55,8 @@ void sdb__params_begin_plan(struct sdb_stmt *stmt)
         stmt->param_types[i] = (struct param_type){
             .bound = stmt->param_types[i].bound,
             .owner = stmt->param_types[i].owner,
+            .value = &stmt->run.params[i],
+            .is_unbound = !stmt->param_types[i].value,
             .planned.nested = stmt->param_types[i].bound.nested};
     stmt->parse.param_types = stmt->language ? NULL : stmt->param_types;
 }
@@ -134,6 +136,11 @@ sdb_status sdb__stmt_bind_typed(struct sdb_stmt *stmt, unsigned number, struct v
     bound->has_letter_t = strict_is_datetime(strict_of(type)) && plain.size > DATE_TEXT_SIZE &&
                           plain.data[DATE_TEXT_SIZE] == 'T';
     if (type == STRICT_DECIMAL && plain.type == VALUE_INT) bound->storage = VALUE_REAL;
+    if (type == STRICT_DECIMAL && typed.size <= STRICT_PRECISION_PORTABLE) {
+        const uint8_t *point = memchr(typed.data, '.', typed.size);
+
+        bound->places = (uint8_t)(point ? typed.data + typed.size - point : 1);
+    }
     return SDB_OK;
 }
 

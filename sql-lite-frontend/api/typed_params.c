@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* typed_params.c: binds values with their types. types/type_param.h explains their two forms. */
-#include <math.h>
 #include <string.h>
 
 #include "engine/base/status.h"
@@ -11,21 +10,6 @@
 #include "sql-lite-frontend/types/type_param.h"
 #include "sql-lite-frontend/types/typed_value.h"
 
-/* A number if that has the same digits, because SQLite sorts any text after all numbers. */
-static struct value plain_decimal(struct value text)
-{
-    size_t first = 0, end = text.size;
-    struct value number;
-
-    (void)sdb__numeral_read(text.data, text.size, &number);
-    if (number.type == VALUE_INT) return number;
-    while (first < end && strchr("-0.", text.data[first])) first++;
-    while (first < end && strchr("0.", text.data[end - 1])) end--;
-    if (first == end) return number;
-    if (memchr(text.data + first, '.', end - first)) end--;
-    return end - first <= REAL_EXACT_DIGITS && isnormal(number.r) ? number : text;
-}
-
 static sdb_status bind_text_as(sdb_stmt *stmt, unsigned number, struct strict type,
                                struct value plain, struct arena *arena)
 {
@@ -33,7 +17,7 @@ static sdb_status bind_text_as(sdb_stmt *stmt, unsigned number, struct strict ty
     struct value typed = plain;
 
     TRY(sdb__typed_cast(arena, strict_of(STRICT_TEXT), type, &typed));
-    if (base == STRICT_DECIMAL) plain = plain_decimal(typed);
+    if (base == STRICT_DECIMAL) plain = sdb__decimal_as_plain(typed);
     if (base == STRICT_BOOLEAN || !strict_is_own(type)) plain = typed;
     return sdb__stmt_bind_typed(stmt, number, plain, typed,
                                 strict_is_own(type) && base != STRICT_JSON ? base : STRICT_NONE);

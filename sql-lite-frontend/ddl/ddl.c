@@ -21,6 +21,7 @@
 #include "sql-lite-frontend/ddl/column_types.h"
 #include "sql-lite-frontend/ddl/create_as.h"
 #include "sql-lite-frontend/ddl/ddl_reload.h"
+#include "sql-lite-frontend/ddl/misread_times.h"
 #include "sql-lite-frontend/ddl/index_checks.h"
 #include "sql-lite-frontend/ddl/rename.h"
 #include "sql-lite-frontend/dml/change_counters.h"
@@ -286,8 +287,9 @@ static sdb_status create_table(struct sdb_stmt *stmt, const struct definition *d
     if (table->spec) TRY(sdb__engine_create(stmt, d));
     if (!d->select && !has_rules(table)) return SDB_OK;
     TRY(sdb__ddl_reload(stmt));
-    return d->select ? sdb__ddl_fill_table(stmt, d)
-                     : sdb__ddl_judge_rules(stmt, d->database, d->name);
+    if (d->select) return sdb__ddl_fill_table(stmt, d);
+    TRY(sdb__ddl_judge_rules(stmt, d->database, d->name));
+    return sdb__misread_times_refuse(stmt, d);
 }
 
 /* What is stored names no other database: the next connection may have none of that name. */
@@ -610,6 +612,14 @@ sdb_status sdb__ddl_judge_callers(const struct sdb_stmt *stmt)
     return SDB_OK;
 }
 
+static sdb_status alter_table(struct sdb_stmt *stmt, const struct definition *d)
+{
+    TRY(sdb__alter_run(stmt));
+    if (!stmt->sql->schema->log.changes.size && d->lenient) return SDB_OK;
+    if (stmt->sql->schema->log.changes.size) TRY(sdb__ddl_reload(stmt));
+    return sdb__misread_times_refuse(stmt, d);
+}
+
 static sdb_status run_definition(struct sdb_stmt *stmt)
 {
     struct definition *d = stmt->parse.statement->definition;
@@ -637,7 +647,7 @@ static sdb_status run_definition(struct sdb_stmt *stmt)
     case STATEMENT_CREATE_VIEW: return create_view(stmt, d);
     case STATEMENT_CREATE_TRIGGER: return create_trigger(stmt, d);
     case STATEMENT_DROP_TRIGGER: return drop_trigger(stmt, d);
-    case STATEMENT_ALTER_TABLE: return sdb__alter_run(stmt);
+    case STATEMENT_ALTER_TABLE: return alter_table(stmt, d);
     case STATEMENT_ANALYZE: return sdb__analyze_run(stmt);
     case STATEMENT_DROP_TABLE: return drop_table(stmt, d, false);
     case STATEMENT_DROP_VIEW: return drop_table(stmt, d, true);

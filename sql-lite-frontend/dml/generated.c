@@ -138,9 +138,10 @@ static struct code *compile_generated(struct writer *w, struct resolver *r, stru
         x = sdb__expr_clone(r->p, &(struct expr){.kind = EXPR_CAST, .name = column->type,
                                                  .affinity = column->affinity, .left = x,
                                                  .at = x->at});
-    /* A column without a type would compare a computed decimal as text, so it gets a real. */
-    if (has_no_type && x->kind != EXPR_NAME &&
-        (type.flags == DECIMAL_COMPUTED || sdb__key_type(w->table, x).type == STRICT_DECIMAL))
+    /* A column without a type would compare a decimal as text, so it gets a real. */
+    if (has_no_type &&
+        (type.flags == DECIMAL_COMPUTED || sdb__key_type(w->table, x).type == STRICT_DECIMAL ||
+         (type.type == STRICT_DECIMAL && !type.flags && x->kind != EXPR_COLLATE)))
         x = sdb__expr_clone(r->p, &(struct expr){.kind = EXPR_CAST, .affinity = AFFINITY_REAL,
                                                  .left = x, .at = x->at});
     return sdb__writer_compile_rule(w, r, over, x);

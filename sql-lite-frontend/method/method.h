@@ -241,6 +241,7 @@ struct method {
     bool shares_rows;     /* queries can also read its rows under other names */
     bool calls_through_views; /* a function of a hidden column needs only its value, no rowid */
     bool takes_lists;     /* see struct method_term */
+    bool returns_documents; /* its text is Extended JSON (types/type_document.h) */
     unsigned extra_keyspaces;
     /* If releases without the method could define its tables, which lack those: what to do. */
     const char *upgrade_advice;

@@ -330,7 +330,6 @@ static void resolve_operation(struct resolver *r, struct expr *x, struct select 
     if (x->select) sdb__resolve_subquery(r, x, core);
     sdb__collation_check_operation(r, x);
     sdb__resolve_in_scope(r, x, core);
-    sdb__resolve_strict(r, x);
     if (x->kind == EXPR_IN && x->column) x->kind = EXPR_ANY;
     if (r->p->status == SDB_OK) sdb__resolve_between(r->p, x, true);
 }
@@ -556,6 +555,8 @@ void sdb__resolve_arm(struct resolver *r, struct select *core)
             sdb__parse_fail(r->p, SDB_INVALID, core->at,
                             "all VALUES must have the same number of terms");
         sdb__resolve_items(r, &row->items, core);
+        if (core->is_standard && !core->is_stored && !core->values->next)
+            sdb__standard_literals(r->p, &row->items);
     }
     resolve_from(r, core);
     if (r->p->status != SDB_OK) return;

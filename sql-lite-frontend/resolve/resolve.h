@@ -194,7 +194,7 @@ static inline int resolver_only(int database)
 void sdb__resolve_rows(struct parse *p, struct expr *x);
 /* What the types of STRICT tables mean for an operation that was resolved (resolve_strict.c). */
 void sdb__resolve_strict(struct resolver *r, struct expr *x);
-/* Before that, the rules that depend on the tables that `core` reads. */
+/* The same, after the rules that depend on the tables that `core` reads. */
 void sdb__resolve_in_scope(struct resolver *r, struct expr *x, struct select *core);
 /* The same for the columns of VALUES and of a compound; and the type of a table's column. */
 void sdb__resolve_values_types(struct resolver *r, struct select *values);

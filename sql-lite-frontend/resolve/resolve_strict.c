@@ -7,6 +7,7 @@
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/schema/connection.h"
 #include "sql-lite-frontend/schema/vector_column.h"
+#include "sql-lite-frontend/types/type_document.h"
 #include "sql-lite-frontend/types/type_nested.h"
 #include "sql-lite-frontend/types/type_param.h"
 #include "sql-lite-frontend/types/type_standard.h"
@@ -65,7 +66,7 @@ void sdb__resolve_values_types(struct resolver *r, struct select *values)
 {
     const struct typing t = typing_of(r);
 
-    if (values->is_standard && !values->is_stored && !values->before)
+    if (values->is_standard && !values->is_stored && !values->before && values->values->next)
         sdb__standard_columns(r->p, values);
     if (r->p->status == SDB_OK) sdb__type_values(&t, values);
 }
@@ -116,14 +117,29 @@ static void type_operator(const struct typing *t, struct expr *x)
     if (is_own) x->strict = strict_of(STRICT_BOOLEAN);
 }
 
+static bool takes_document_member(const struct resolver *r, const struct expr *x,
+                                  const struct select *core)
+{
+    const struct expr *json = sdb__member_source(x);
+    const struct fact *fact = json ? sdb__expr_fact(json, core) : NULL;
+    const struct method *method;
+
+    if (!fact || !fact->of || !table_is_virtual(fact->of)) return sdb__expr_chooses_member(x);
+    method = sdb__method_of(r->schema->sql, fact->of->spec, false);
+    return method && method->returns_documents;
+}
+
 void sdb__resolve_in_scope(struct resolver *r, struct expr *x, struct select *core)
 {
     const struct typing t = typing_of(r);
+    const bool is_member = r->p->status == SDB_OK && takes_document_member(r, x, core);
 
     sdb__type_check_nested_dates(
         &(struct typing){r->p, .origin = resolver_is_stored(r) ? TYPING_STORED : TYPING_STATEMENT},
         x, core);
     sdb__type_division(&t, x, core);
+    sdb__resolve_strict(r, x);
+    if (is_member && r->p->status == SDB_OK) sdb__type_as_member(x);
 }
 
 static void apply_type_rules(struct resolver *r, struct typing t, struct expr *x)
@@ -165,10 +181,12 @@ static APART void apply_standard_rules(struct resolver *r, struct expr *x)
     sdb__standard_operands(&t, x);
     apply_type_rules(r, t, x);
     sdb__standard_result(&t, x, &written);
+    sdb__type_defer_error(r->p, x);
 }
 
 void sdb__resolve_strict(struct resolver *r, struct expr *x)
 {
+    sdb__type_member_operands(r->p, x);
     if (x->is_standard && r->p->status == SDB_OK) apply_standard_rules(r, x);
     else apply_type_rules(r, typing_of(r), x);
 }

@@ -220,6 +220,46 @@ bool sdb__comparisons_changed(const sdb_allocator *allocator, const char *table_
     return all & HAS_CHANGED;
 }
 
+static bool names_decimal(const char *type)
+{
+    return type && (ascii_ncasecmp(type, "dec", 3) == 0 || ascii_ncasecmp(type, "num", 3) == 0);
+}
+
+static bool is_no_decimal(void *context, struct expr *x)
+{
+    const struct definition *table = *(const struct definition **)context;
+    const bool has_types = table->strict || table->is_typed || table->is_standard;
+
+    if (x->kind == EXPR_CAST) return !names_decimal(x->name) || (!x->op && !has_types);
+    for (const struct column_definition *c = table->columns; c && has_types; c = c->next)
+        if (x->kind == EXPR_NAME && sdb__name_compare(c->name, x->name) == 0)
+            return !names_decimal(c->type);
+    return true;
+}
+
+static bool may_copy_decimal(const struct definition *table, const struct column_definition *column)
+{
+    if (sdb__affinity_of(column->type) > AFFINITY_BLOB && !type_begins_with(column, "any"))
+        return false;
+    for (const struct constraint *k = column->constraints.first; k; k = k->next)
+        if (k->kind == CONSTRAINT_GENERATED && k->expr->kind != EXPR_BINARY &&
+            !sdb__expr_walk(k->expr, is_no_decimal, (void *)&table))
+            return true;
+    return false;
+}
+
+bool sdb__generated_may_copy_decimal(const sdb_allocator *allocator, const char *table_text)
+{
+    struct arena arena = {.allocator = allocator};
+    const struct definition *table = parse_definition(&arena, table_text);
+    bool may = !table;
+
+    for (const struct column_definition *c = table ? table->columns : NULL; c; c = c->next)
+        may = may || may_copy_decimal(table, c);
+    sdb__arena_done(&arena);
+    return may;
+}
+
 bool sdb__comparisons_changed_in_check(const sdb_allocator *allocator, const char *table_text,
                                        const struct expr *check)
 {

@@ -14,6 +14,11 @@
 /* For the expressions of an index, or for the table's generated columns if `index_text` is NULL. */
 bool sdb__comparisons_changed(const sdb_allocator *allocator, const char *table_text,
                               const char *index_text);
+/*
+ * Whether a generated column without a type may return a DECIMAL unchanged. That was stored as text
+ * before SEMANTICS_MODIFIERS.
+ */
+bool sdb__generated_may_copy_decimal(const sdb_allocator *allocator, const char *table_text);
 /* For the unresolved expression of one of the table's CHECK constraints. */
 bool sdb__comparisons_changed_in_check(const sdb_allocator *allocator, const char *table_text,
                                        const struct expr *check);

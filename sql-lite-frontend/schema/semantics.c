@@ -484,6 +484,33 @@ static bool may_print_vector(const char *kind, const char *text, const char *tab
                            sdb__semantics_mentions(table_text, "float8(")));
 }
 
+/* ---- numbers that were compared or stored as text ----------------------------------------- */
+
+static int is_number_in_quotes(const void *context, struct token token, struct token next)
+{
+    struct value number;
+
+    (void)context;
+    (void)next;
+    return *token.text == '\'' && token.size > 2 &&
+           sdb__numeral_read(token.text + 1, token.size - 2, &number) == NUMERAL_WHOLE;
+}
+
+/* In the standard dialect, '30' stayed text beside a number that has no static type. */
+static bool may_compare_quoted_number(const char *kind, const char *text)
+{
+    return text && strchr(text, '\'') && sdb__dialect_is_standard(text, strchr(text, 0), false) &&
+           highest_score(kind, text, is_number_in_quotes, NULL) &&
+           highest_score(kind, text, is_comparison_token, NULL);
+}
+
+static bool may_generate_decimal_text(const char *kind, const char *text)
+{
+    return text && strcmp(kind, "table") == 0 && may_have_generated_column(text) &&
+           (sdb__semantics_mentions(text, "dec") || sdb__semantics_mentions(text, "numeric")) &&
+           sdb__generated_may_copy_decimal(&sdb__mem_default, text);
+}
+
 /* ---- schema entries ----------------------------------------------------------------------- */
 
 /* The last version that changed a stored result, given the text of the table, which may be NULL. */
@@ -491,7 +518,8 @@ static int version_in_table(const struct entry *entry, const char *table_text)
 {
     const char *kind = entry->kind, *text = entry->text;
 
-    if (may_use_new_modifiers(kind, text) || may_print_vector(kind, text, table_text))
+    if (may_use_new_modifiers(kind, text) || may_print_vector(kind, text, table_text) ||
+        may_compare_quoted_number(kind, text) || may_generate_decimal_text(kind, text))
         return SEMANTICS_MODIFIERS;
     if (!table_text) return sdb__semantics_needed(kind, text);
     if (may_compare_typed_column(entry, table_text) &&

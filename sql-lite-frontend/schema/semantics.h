@@ -23,7 +23,7 @@ enum {
     SEMANTICS_TYPES,
     SEMANTICS_GEOGRAPHY,
     SEMANTICS_COMPARISONS,
-    SEMANTICS_MODIFIERS /* date modifiers and format() as in SQLite 3.54, and vectors as text */
+    SEMANTICS_MODIFIERS /* date modifiers and format() as in SQLite 3.54; conversions of text */
 };
 
 /*

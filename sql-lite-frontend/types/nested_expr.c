@@ -3,6 +3,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/parse/extended.h"
 #include "sql-lite-frontend/types/type_nested.h"
+#include "sql-lite-frontend/types/type_param.h"
 
 bool sdb__expr_is_predicate(const struct expr *x)
 {
@@ -85,7 +86,7 @@ struct strict sdb__member_type_common(struct parse *p, struct strict known,
         struct expr *x = *slots[i];
 
         sdb__type_promote(&(struct typing){p, .origin = TYPING_STATEMENT}, x, known);
-        if (expr_is_text_literal(x))
+        if (sdb__expr_spelled_type(p, x))
             has_string = true;
         else
             known = sdb__member_type_union(p, known, sdb__member_type_of(x), x->at);

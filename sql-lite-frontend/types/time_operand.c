@@ -257,7 +257,7 @@ static void convert_operand(const struct typing *t, struct strict type, unsigned
            time_collation((*at)->collation) == ORDERED_TIMESTAMP)
         *at = (*at)->left;
     if (type.flags & TIME_OF_SERIES)
-        apply_conversion(t->p, FORM_SERIES, REFUSES_ALL, at);
+        apply_conversion(t->p, FORM_SERIES, type.type ? REFUSES_ALL : REFUSES_NOTHING, at);
     else if (strict_is_datetime(type))
         apply_conversion(t->p, form_beside(type), refuses, at);
     else if (type.flags & TIME_UNCHECKED && refuses == REFUSES_UNSORTABLE)

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* type_arithmetic.c: the operators on decimals, dates, times and intervals (typing.h). */
 #include "sql-lite-frontend/expr/exprs.h"
-#include "sql-lite-frontend/types/typed_value.h"
-#include "sql-lite-frontend/types/typing.h"
+#include "sql-lite-frontend/types/type_param.h"
 
 /* ---- decimals ----------------------------------------------------------------------------- */
 
@@ -83,21 +82,13 @@ static struct strict operand_type(const struct expr *x)
     return x->strict.hint ? strict_of(x->strict.hint) : sdb__expr_strong_type(x);
 }
 
-static unsigned classes_of_text(const struct value *v)
+static unsigned operand_classes(const struct parse *p, const struct expr *x)
 {
-    struct interval span;
-    struct datetime t;
+    const struct strict spelled = strict_of(sdb__expr_spelled_type(p, x));
 
-    if (sdb__time_literal_read(v, &t))
-        return memchr(v->data, ':', v->size) ? OF_TIMESTAMP : OF_DATE;
-    if (sdb__time_of_day_parse(v->data, v->size, &t)) return OF_TIME | OF_INTERVAL;
-    return sdb__interval_parse(v->data, v->size, &span) ? OF_INTERVAL : OF_NUMBER;
-}
-
-static unsigned operand_classes(const struct expr *x)
-{
-    if (expr_is_text_literal(x)) return classes_of_text(&x->value);
-    switch (operand_type(x).type) {
+    if (spelled.type == STRICT_TIME) return OF_TIME | OF_INTERVAL;
+    if (spelled.type && !strict_is_temporal(spelled)) return OF_NUMBER;
+    switch (spelled.type ? spelled.type : operand_type(x).type) {
     case STRICT_NONE:
     case STRICT_ANY: return OF_TEXT | OF_NUMBER;
     case STRICT_TEXT: return OF_TEXT;
@@ -128,8 +119,8 @@ static struct expr *apply_temporal_rule(struct parse *p, const struct temporal_r
 /* Returns NULL if the operator is not defined for its operands. */
 static struct expr *temporal_operation(struct parse *p, const struct expr *x)
 {
-    const unsigned left = operand_classes(x->left);
-    const unsigned right = x->right ? operand_classes(x->right) : 0;
+    const unsigned left = operand_classes(p, x->left);
+    const unsigned right = x->right ? operand_classes(p, x->right) : 0;
 
     if (x->op == OP_NEGATE && left == OF_INTERVAL)
         return sdb__expr_typed_op(p, TYPED_INTERVAL_MUL, strict_of(STRICT_INTERVAL), x->left,

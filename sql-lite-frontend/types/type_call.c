@@ -3,7 +3,7 @@
 #include <math.h>
 
 #include "sql-lite-frontend/expr/exprs.h"
-#include "sql-lite-frontend/types/typing.h"
+#include "sql-lite-frontend/types/type_param.h"
 
 static struct expr *as_microseconds(struct parse *p, struct expr *x, unsigned type)
 {
@@ -26,6 +26,7 @@ static struct expr *frame_distance(struct parse *p, struct expr *x, struct stric
     enum { ANY_SCALE_PLACES = 18 };
 
     if (!x) return NULL;
+    if (x->is_standard) sdb__type_param_as_literal(p, x);
     if (key.type == STRICT_DECIMAL)
         return scaled_exactly(p, x, pow(10, key.precision ? key.places : ANY_SCALE_PLACES));
     if (key.type == STRICT_DATE && strict_is_integer(sdb__expr_type(x)))
@@ -207,15 +208,26 @@ static void choose_strftime(struct expr *x)
     x->function = &sdb__function_typed_strftime;
 }
 
-/* The bucket of a number is a number, and that of a DATE is a DATE only for an INTERVAL width. */
-static void type_time_bucket(struct parse *p, struct expr *x)
+#define TIME_BUCKET_NAMES " time_bucket time_bucket_gapfill "
+
+/* Only its values tell whether such a bucket is a number, or a time in the form of a series. */
+static void type_untyped_bucket(const struct typing *t, struct expr *x)
 {
+    if (strict_is_number(sdb__expr_strong_type(x->list.first->next->expr))) return;
+    x->strict.hint = STRICT_TIMESTAMP;
+    if (t->origin != TYPING_DEFINITION) x->strict.flags = TIME_UNCHECKED | TIME_OF_SERIES;
+}
+
+/* The bucket of a number is a number, and that of a DATE is a DATE only for an INTERVAL width. */
+static void type_time_bucket(const struct typing *t, struct expr *x)
+{
+    struct parse *p = t->p;
     const struct strict time = sdb__expr_strong_type(x->list.first->next->expr);
     const bool by_interval = x->list.first->expr->strict.type == STRICT_INTERVAL;
     struct expr *bucket;
 
     if (!strict_is_datetime(time) && time.type != STRICT_TEXT) {
-        if (!strict_is_number(time)) x->strict.hint = STRICT_TIMESTAMP;
+        type_untyped_bucket(t, x);
         return;
     }
     x->strict = (struct strict){.type = STRICT_TIMESTAMP, .flags = TIME_OF_SERIES};
@@ -242,8 +254,8 @@ static void type_sqlite_call(const struct typing *t, struct expr *x)
         x->strict.hint = sdb__expr_calls(x, " date ") ? STRICT_DATE : STRICT_TIMESTAMP;
     else if (first.type == STRICT_JSON && sdb__expr_calls(x, " -> json "))
         x->strict = first;
-    else if (sdb__expr_calls(x, " time_bucket time_bucket_gapfill "))
-        type_time_bucket(t->p, x);
+    else if (sdb__expr_calls(x, TIME_BUCKET_NAMES))
+        type_time_bucket(t, x);
     else if (first.type == STRICT_DECIMAL)
         type_decimal_call(t, x);
     else if (strict_is_temporal(first))
@@ -295,4 +307,6 @@ void sdb__type_call(const struct typing *t, struct expr *x)
         type_declared_call(t, x);
     else if (typed)
         type_sqlite_call(t, x);
+    else if (t->origin != TYPING_DEFINITION && sdb__expr_calls(x, TIME_BUCKET_NAMES))
+        type_untyped_bucket(t, x);
 }

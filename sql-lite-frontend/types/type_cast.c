@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* type_cast.c: explicit casts, and the promotion of untyped expressions (typing.h). */
+#include <math.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/types/decimal_math.h"
@@ -172,6 +174,47 @@ void sdb__type_promote(const struct typing *t, struct expr *x, struct strict con
 void sdb__type_as_plain_number(struct parse *p, struct expr **at)
 {
     if ((*at)->strict.flags == DECIMAL_COMPUTED) *at = sdb__expr_plain_cast(p, *at, AFFINITY_REAL);
+}
+
+struct value sdb__decimal_as_plain(struct value text)
+{
+    size_t first = 0, end = text.size;
+    struct value number;
+
+    if (text.type != VALUE_TEXT ||
+        sdb__numeral_read(text.data, text.size, &number) != NUMERAL_WHOLE)
+        return text;
+    if (number.type == VALUE_INT) return number;
+    while (first < end && strchr("-0.", text.data[first])) first++;
+    while (first < end && strchr("0.", text.data[end - 1])) end--;
+    if (first == end) return number;
+    if (memchr(text.data + first, '.', end - first)) end--;
+    return end - first <= REAL_EXACT_DIGITS && isnormal(number.r) ? number : text;
+}
+
+static sdb_status store_decimal(const struct call *call, const struct value *const *args,
+                                unsigned count, struct value *out)
+{
+    (void)call;
+    (void)count;
+    *out = sdb__decimal_as_plain(*args[0]);
+    return SDB_OK;
+}
+
+void sdb__type_as_stored_number(struct parse *p, struct expr **at)
+{
+    static const struct function f = {.name = "number", 1, 1, PURE, store_decimal};
+    const struct expr *inner = sdb__expr_without_wrapper(*at);
+
+    if ((*at)->strict.type != STRICT_DECIMAL) return;
+    /* Another arm of a compound has made it one, so it is stored as what it was. */
+    if ((*at)->strict.flags & TYPE_UNCERTAIN && inner != *at && inner->kind != EXPR_SELECT &&
+        !sdb__expr_is_choice(inner)) {
+        *at = sdb__expr_clone(p, inner);
+        (*at)->strict = strict_of(STRICT_ANY);
+    } else {
+        *at = sdb__expr_internal_call(p, &f, *at, strict_of(STRICT_ANY));
+    }
 }
 
 static sdb_status drop_utc_offset(const struct call *call, const struct value *const *args,

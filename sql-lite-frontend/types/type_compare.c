@@ -29,6 +29,8 @@ void sdb__type_condition(struct parse *p, struct expr **at)
 {
     if (*at && strict_is_nested((*at)->strict))
         sdb__parse_fail(p, SDB_INVALID, (*at)->at, "a list or struct is not a condition");
+    if (*at && (*at)->kind == EXPR_PARAM && sdb__expr_spelled_type(p, *at) == STRICT_BOOLEAN)
+        sdb__type_param_storage(p, *at);
     if (*at && (*at)->is_standard && sdb__expr_type(*at).type == STRICT_TEXT)
         sdb__expr_coerce(p, at, strict_of(STRICT_BOOLEAN));
     else if (*at && (*at)->strict.flags & TEXT_OF_FILE)

@@ -94,10 +94,14 @@ static struct strict unify_column(const struct typing *t, const struct column_wa
     return all.type;
 }
 
-static bool has_nested_slot(const struct column_walk *walk)
+/* Whether a common type would change the other values, such as '007' beside a decimal. */
+static bool has_converting_slot(const struct column_walk *walk)
 {
-    for (size_t i = 0; i < walk->count; i++)
-        if (strict_is_nested((*walk->slots[i])->strict)) return true;
+    for (size_t i = 0; i < walk->count; i++) {
+        const struct strict type = (*walk->slots[i])->strict;
+
+        if (strict_is_nested(type) || type.type == STRICT_DECIMAL) return true;
+    }
     return false;
 }
 
@@ -108,7 +112,7 @@ void sdb__type_values(const struct typing *t, struct select *values)
     if (!values->values->next || !begin_column_walk(t->p, values, values->before, &walk)) return;
     for (unsigned i = 0; i < values->column_count && t->p->status == SDB_OK; i++) {
         walk_to_next_column(&walk);
-        if (values->is_stored && has_nested_slot(&walk)) /* each is cast to the target's type */
+        if (values->is_stored && has_converting_slot(&walk)) /* each is cast to the target's type */
             set_fact_type(&values->columns[i], strict_of(STRICT_NONE));
         else
             set_fact_type(&values->columns[i], unify_column(t, &walk, false));

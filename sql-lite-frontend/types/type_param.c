@@ -11,12 +11,17 @@
  */
 #include "sql-lite-frontend/types/type_param.h"
 
+#include <math.h>
+#include <sdb/id.h>
+
+#include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "engine/text/embedding.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/schema/nested_type.h"
 #include "sql-lite-frontend/types/type_operand.h"
 #include "sql-lite-frontend/schema/schema.h"
+#include "sql-lite-frontend/types/typed_value.h"
 
 /* NULL: `x` is not a parameter that reads its plain value. */
 static struct param_type *find_param(const struct parse *p, const struct expr *x)
@@ -43,11 +48,17 @@ static unsigned given_type(const struct parse *p, const struct expr *x)
 
 static bool is_scalar_type(unsigned type) { return type && type < PARAM_VECTOR; }
 
-static enum value_type use_bound_storage(struct param_type *param)
+/* `classes` has a bit for each storage class that the caller tells from the others. */
+static enum value_type use_bound_storage_among(struct param_type *param, unsigned classes)
 {
-    param->plan_needs_storage = true;
+    param->storages_needed |= (uint8_t)classes;
     param->planned.storage = param->bound.storage;
     return (enum value_type)param->bound.storage;
+}
+
+static enum value_type use_bound_storage(struct param_type *param)
+{
+    return use_bound_storage_among(param, UINT8_MAX);
 }
 
 void sdb__type_param(struct parse *p, struct expr *x)
@@ -67,6 +78,94 @@ void sdb__type_param(struct parse *p, struct expr *x)
     cast->param_type = STRICT_NONE;
     sdb__expr_coerce(p, &cast, type);
     if (p->status == SDB_OK) *x = *cast;
+}
+
+void sdb__type_param_storage(struct parse *p, struct expr *x)
+{
+    struct param_type *param = find_param(p, x);
+
+    if (param && !use_bound_type(param)) x->value.type = (uint8_t)use_bound_storage(param);
+}
+
+void sdb__type_param_as_literal(struct parse *p, struct expr *x)
+{
+    struct param_type *param = find_param(p, x);
+
+    if (!param) return;
+    sdb__type_param_storage(p, x);
+    sdb__type_param(p, x);
+    if (x->strict.type != STRICT_DECIMAL) return;
+    /* The literal's precision would need a plan for each number of digits. */
+    param->plan_needs_places = true;
+    param->planned.places = param->bound.places;
+    if (!param->bound.places) return;
+    x->strict.precision = STRICT_PRECISION_PORTABLE;
+    x->strict.places = (uint8_t)(param->bound.places - 1);
+}
+
+void sdb__type_param_as_text(struct parse *p, struct expr *x)
+{
+    const unsigned converted = 1U << VALUE_REAL | 1U << VALUE_BLOB;
+    struct param_type *param = find_param(p, x);
+
+    if (param && use_bound_type(param))
+        sdb__type_param(p, x);
+    else if (param && 1U << use_bound_storage_among(param, converted) & converted)
+        x->value.type = param->bound.storage;
+}
+
+void sdb__type_defer_error(struct parse *p, struct expr *x)
+{
+    if (p->status != SDB_INVALID || !p->param_types || !p->param_types->is_unbound || x->window)
+        return;
+    p->param_types->plan_is_incomplete = true;
+    p->status = SDB_OK;
+    p->wrong_at = NOWHERE;
+    *x = (struct expr){.kind = EXPR_VALUE, .value = value_null(), .at = x->at};
+}
+
+static bool is_word(const struct value *v, const char *word)
+{
+    return v->size == strlen(word) && ascii_ncasecmp((const char *)v->data, word, v->size) == 0;
+}
+
+enum strict_type sdb__spelled_type(const struct value *v)
+{
+    struct value number;
+    struct interval span;
+    struct datetime t;
+    sdb_status status;
+    sdb_id uuid;
+
+    if (v->type != VALUE_TEXT) return STRICT_NONE;
+    if (sdb__numeral_read(v->data, v->size, &number) == NUMERAL_WHOLE) {
+        if (number.type == VALUE_INT) return STRICT_INTEGER;
+        return fabs(number.r) < (double)INT64_MAX ? STRICT_DECIMAL : STRICT_REAL;
+    }
+    if (sdb__time_literal_read(v, &t))
+        return memchr(v->data, ':', v->size) ? STRICT_TIMESTAMP : STRICT_DATE;
+    if (sdb__time_of_day_parse(v->data, v->size, &t)) return STRICT_TIME;
+    if (sdb__interval_parse(v->data, v->size, &span)) return STRICT_INTERVAL;
+    if (v->size > 2 && v->data[0] == '{' && v->data[1] == '"') return STRICT_JSON;
+    if (is_word(v, "true") || is_word(v, "false")) return STRICT_BOOLEAN;
+    ASIDE(status = sdb_uuid_parse((const char *)v->data, v->size, &uuid));
+    return status == SDB_OK ? STRICT_UUID : STRICT_TEXT;
+}
+
+enum strict_type sdb__param_spelled_type(const struct parse *p, const struct expr *x)
+{
+    struct param_type *param = find_param(p, x);
+
+    if (expr_is_text_literal(x)) return sdb__spelled_type(&x->value);
+    if (!param || use_bound_type(param) || x->strict.type) return STRICT_NONE;
+    param->plan_needs_spelling = true;
+    param->planned_spelling = (uint8_t)sdb__spelled_type(param->value);
+    return (enum strict_type)param->planned_spelling;
+}
+
+enum strict_type sdb__expr_spelled_type(const struct parse *p, const struct expr *x)
+{
+    return x->kind == EXPR_PARAM && !x->is_standard ? STRICT_NONE : sdb__param_spelled_type(p, x);
 }
 
 void sdb__type_nested_param(struct parse *p, struct expr *x)
@@ -95,6 +194,11 @@ bool sdb__params_have_struct(const struct param_type *params, unsigned count)
         if (type.type == STRICT_STRUCT) return true;
     }
     return false;
+}
+
+bool sdb__param_has_type(struct parse *p, const struct expr *x)
+{
+    return x->kind == EXPR_PARAM && given_type(p, x);
 }
 
 bool sdb__param_is_number(struct parse *p, const struct expr *x)
@@ -160,6 +264,15 @@ void sdb__type_plain_param(struct parse *p, struct expr **at, struct strict type
         sdb__expr_coerce(p, at, storage == VALUE_INT
                                     ? sdb__decimal_type_for(strict_of(STRICT_INTEGER))
                                     : strict_of(STRICT_DECIMAL));
+    } else if (storage == VALUE_TEXT) {
+        const struct strict spelled = strict_of(sdb__expr_spelled_type(p, *at));
+
+        if (strict_is_datetime(type) && strict_is_datetime(spelled))
+            sdb__expr_coerce(p, at, spelled);
+        else if (strict_is_own(type) && type.type != STRICT_JSON &&
+                 (type.type == spelled.type ||
+                  (type.type == STRICT_DECIMAL && spelled.type == STRICT_INTEGER)))
+            sdb__expr_coerce(p, at, strict_of(type.type));
     }
 }
 
@@ -294,6 +407,12 @@ static struct strict declared_type(const struct expr *x)
     return !type.type && expr_is_arithmetic(x) && x->op != OP_PLUS ? strict_of(STRICT_REAL) : type;
 }
 
+/* Whether text that is converted to `type` for an equality keeps the indexes that served it. */
+static bool is_found_by_value(struct strict type, const struct expr *text)
+{
+    return type.type != STRICT_TIME && (type.type != STRICT_UUID || text->kind == EXPR_COLUMN);
+}
+
 /* Whether SQLite's comparison of the plain value with `other` could be wrong. */
 static bool compares_by_type(const struct parse *p, struct given given, const struct expr *other,
                              bool orders)
@@ -302,6 +421,12 @@ static bool compares_by_type(const struct parse *p, struct given given, const st
     const bool is_sure = is_certain(sdb__expr_type(other));
 
     if (strict_is_own(other->strict) || given_of(p, other).type.type) return true;
+    if (p->is_standard && is_given(p, other) && sdb__expr_spelled_type(p, other) &&
+        sdb__expr_spelled_type(p, other) != STRICT_TEXT)
+        return true;
+    if (p->is_standard && !is_given(p, other) && is_sure && declared.type == STRICT_TEXT &&
+        (orders || is_found_by_value(given.type, other)))
+        return true;
     if (given.type.type == STRICT_DECIMAL && sdb__expr_affinity(other) >= AFFINITY_NUMERIC)
         return is_sure && strict_is_integer(declared) && may_be_long(given);
     if (given.type.type == STRICT_DECIMAL)

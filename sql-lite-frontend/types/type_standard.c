@@ -13,6 +13,8 @@
 #include "sql-lite-frontend/schema/standard_table.h"
 #include "sql-lite-frontend/schema/vector_column.h"
 #include "sql-lite-frontend/types/type_nested.h"
+#include "sql-lite-frontend/types/type_operand.h"
+#include "sql-lite-frontend/types/type_param.h"
 #include "sql-lite-frontend/types/type_vector.h"
 
 /* ---- exact literals ----------------------------------------------------------------------- */
@@ -43,7 +45,10 @@ static void make_literal_exact(struct parse *p, struct expr *x)
 
 void sdb__standard_literals(struct parse *p, const struct items *list)
 {
-    for (const struct item *i = list->first; i; i = i->next) make_literal_exact(p, i->expr);
+    for (const struct item *i = list->first; i; i = i->next) {
+        sdb__type_param_as_literal(p, i->expr);
+        make_literal_exact(p, i->expr);
+    }
 }
 
 /* ---- common types ------------------------------------------------------------------------- */
@@ -52,27 +57,63 @@ static unsigned certain_type(const struct expr *x)
 {
     const struct strict type = sdb__expr_type(x);
 
-    if (type.flags & TYPE_UNCERTAIN || x->kind == EXPR_PARAM) return STRICT_NONE;
+    if (type.flags & TYPE_UNCERTAIN) return STRICT_NONE;
     return type.type == STRICT_INT ? STRICT_INTEGER : type.type;
 }
 
-/* Text beside numbers makes them text in a compound, and becomes a number everywhere else. */
-static struct strict unify_plain_types(struct parse *p, struct expr **const *slots, size_t count,
-                                       bool is_compound)
+/* floor(n) and the like count as the integers that they are. */
+static void strengthen_integer(struct parse *p, struct expr **at)
 {
+    if (strict_is_weak(sdb__expr_type(*at)) && certain_type(*at) == STRICT_INTEGER)
+        *at = sdb__expr_plain_cast(p, *at, AFFINITY_INTEGER);
+}
+
+static bool is_no_param(void *context, struct expr *x)
+{
+    (void)context;
+    return x->kind != EXPR_PARAM;
+}
+
+static bool spells_number(const struct parse *p, const struct expr *x)
+{
+    return strict_is_number(strict_of(sdb__expr_spelled_type(p, x)));
+}
+
+/* Where text stands beside numbers. */
+enum meeting { IN_COMPOUND, IN_CHOICE, IN_ORDERING };
+
+/*
+ * Text beside numbers makes them text in a compound, and becomes a number everywhere else. A choice
+ * with a parameter, such as coalesce(n, ?), is left alone unless its text is known to convert.
+ */
+static struct strict unify_plain_types(struct parse *p, struct expr **const *slots, size_t count,
+                                       enum meeting meeting)
+{
+    const bool is_compound = meeting == IN_COMPOUND;
     const unsigned numbers = 1U << STRICT_INTEGER | 1U << STRICT_REAL, text = 1U << STRICT_TEXT;
     unsigned seen = 0;
-    bool is_exact = true;
+    bool is_exact = true, has_param = false;
     struct strict type;
 
+    for (size_t i = 0; i < count; i++) {
+        if ((*slots[i])->kind != EXPR_PARAM) continue;
+        has_param = true;
+        sdb__type_plain_param(p, slots[i], strict_of(STRICT_NONE));
+    }
     for (size_t i = 0; i < count; i++) is_exact = is_exact && is_exact_number(*slots[i]);
     for (size_t i = 0; i < count; i++) {
         if (is_exact) make_literal_exact(p, *slots[i]);
         if (!expr_is_null_literal(*slots[i])) seen |= 1U << certain_type(*slots[i]);
     }
+    for (size_t i = 0; i < count && seen & 1U << STRICT_DECIMAL; i++) /* none is a stored result */
+        if (is_compound || !sdb__expr_walk(*slots[i], is_no_param, NULL))
+            strengthen_integer(p, slots[i]);
     if (!(seen & (seen - 1))) return strict_of(STRICT_NONE);
     if (is_compound && seen & text) seen &= ~(1U << STRICT_DECIMAL | 1U << STRICT_BOOLEAN);
     if (seen & ~(numbers | text)) return strict_of(STRICT_NONE);
+    for (size_t i = 0; i < count && has_param && meeting == IN_CHOICE; i++)
+        if (certain_type(*slots[i]) == STRICT_TEXT && !spells_number(p, *slots[i]))
+            return strict_of(STRICT_NONE);
     type = strict_of(is_compound && seen & text  ? STRICT_TEXT
                      : seen & 1U << STRICT_REAL ? STRICT_REAL : STRICT_INTEGER);
     for (size_t i = 0; i < count; i++) sdb__expr_coerce(p, slots[i], type);
@@ -84,8 +125,11 @@ void sdb__standard_columns(struct parse *p, struct select *last)
     for (unsigned column = 0; column < last->column_count && p->status == SDB_OK; column++) {
         size_t count = 0;
         struct expr ***slots = sdb__column_slots(p, last, column, &count);
-        const struct strict type = unify_plain_types(p, slots, count, last->before != NULL);
+        struct strict type;
 
+        for (size_t i = 0; i < count && !last->is_stored; i++)
+            sdb__type_param_as_literal(p, *slots[i]);
+        type = unify_plain_types(p, slots, count, last->before ? IN_COMPOUND : IN_CHOICE);
         if (type.type) sdb__column_set_type(last, column, type);
     }
 }
@@ -100,18 +144,125 @@ static void unify_branches(struct parse *p, struct expr *x)
     for (struct item *i = x->list.first; i; i = i->next)
         if (sdb__choice_returns(x, position++)) slots[count++] = &i->expr;
     if (x->right) slots[count++] = &x->right;
-    (void)unify_plain_types(p, slots, count, false);
+    (void)unify_plain_types(p, slots, count,
+                            sdb__expr_calls(x, " least greatest ") ? IN_ORDERING : IN_CHOICE);
 }
 
-/* Text that is compared with a number must be one. */
-static void compare_as_number(struct parse *p, struct expr **at, const struct expr *other)
-{
-    const unsigned type = certain_type(other);
+/* ---- text beside a number ----------------------------------------------------------------- */
 
-    if ((type != STRICT_INTEGER && type != STRICT_REAL) || certain_type(*at) != STRICT_TEXT) return;
-    /* As in DuckDB, only a literal is rounded to an integer. */
-    sdb__expr_coerce(p, at, strict_of(type == STRICT_INTEGER && !expr_is_text_literal(*at)
-                                          ? STRICT_DECIMAL : type));
+/* Whether `x` is a number, or is computed from a column of a plain table that declares one. */
+static bool is_plain_number(const struct expr *x)
+{
+    const unsigned type = x->kind == EXPR_COLUMN && x->affinity >= AFFINITY_NUMERIC
+                              ? certain_type(x) : sdb__expr_type(x).type;
+
+    if (!type) return expr_is_standard_arithmetic(x) || sdb__expr_calls(x, " sum abs ");
+    return type == STRICT_INT || type == STRICT_INTEGER || type == STRICT_REAL;
+}
+
+/* Whether it is a parameter, or may be one that a subquery passes on. */
+static bool is_bound(const struct expr *x)
+{
+    return x->kind == EXPR_PARAM ||
+           ((x->kind == EXPR_COLUMN || x->kind == EXPR_SELECT) && strict_is_weak(x->strict));
+}
+
+static bool is_not_text_param(void *context, struct expr *x)
+{
+    (void)context;
+    return x->kind != EXPR_PARAM || certain_type(x) != STRICT_TEXT;
+}
+
+/* Whether it is a choice that unify_plain_types has left with text and numbers. */
+static bool may_choose_text_param(struct expr *x)
+{
+    return !x->strict.type && sdb__expr_is_choice(x) && !sdb__expr_type(x).type &&
+           !sdb__expr_walk(x, is_not_text_param, NULL);
+}
+
+/*
+ * Text that is compared with a number must be one. With a parameter on either side, other text
+ * equals no number instead, so that a program can look for any key that it is given.
+ */
+static void compare_as_number(const struct typing *t, bool orders, struct expr **at,
+                              const struct expr *other)
+{
+    struct parse *p = t->p;
+    const unsigned type = certain_type(other);
+    unsigned spelled;
+
+    if (!is_plain_number(other) ||
+        (certain_type(*at) != STRICT_TEXT && !(orders && may_choose_text_param(*at))))
+        return;
+    spelled = sdb__expr_spelled_type(p, *at);
+    if (!type) { /* it may be a real, or not a number after all */
+        if (spells_number(p, *at))
+            sdb__operand_convert(p, at, strict_of(STRICT_REAL), OPERAND_ACCEPTED);
+        else if (orders && t->origin == TYPING_STATEMENT && (spelled || !certain_type(*at)) &&
+                 !sdb__expr_is_choice(other))
+            sdb__expr_coerce(p, at, strict_of(STRICT_REAL));
+    } else if ((!is_bound(*at) && !is_bound(other)) ||
+               (spelled == STRICT_DECIMAL && type == STRICT_INTEGER) ||
+               (orders && !spells_number(p, *at))) {
+        /* As in DuckDB, only a constant is rounded to an integer. */
+        sdb__expr_coerce(p, at, strict_of(type == STRICT_INTEGER && !spelled ? STRICT_DECIMAL
+                                                                             : type));
+    } else {
+        sdb__operand_convert(p, at, strict_of(STRICT_REAL), OPERAND_ACCEPTED);
+    }
+}
+
+/* Whether it tests a text column for equality with a number that is bound, and has to find it. */
+static bool looks_up_text(bool orders, const struct expr *column, const struct expr *other)
+{
+    return !orders && column->kind == EXPR_COLUMN && column->affinity == AFFINITY_TEXT &&
+           certain_type(column) == STRICT_TEXT && other->kind == EXPR_PARAM &&
+           is_plain_number(other);
+}
+
+/* Converts *at, which the comparison `x` pairs with *other. */
+static void convert_paired(const struct typing *t, const struct expr *x, struct expr **at,
+                           struct expr **other)
+{
+    const bool orders = sdb__comparison_orders(x);
+
+    assert(*at && *other);
+    if (expr_is_typed(*at) || expr_is_typed(*other)) return;
+    sdb__type_param_storage(t->p, *at);
+    sdb__type_param_storage(t->p, *other);
+    if (!looks_up_text(orders, *at, *other)) {
+        compare_as_number(t, orders, at, *other);
+    } else if (x->kind == EXPR_CASE || x->op == OP_NE || x->op == OP_IS_NOT) {
+        sdb__operand_convert(t->p, at, strict_of(STRICT_REAL), OPERAND_ACCEPTED);
+    } else if (x->op == OP_EQ) { /* the affinity converts the column, and its index still applies */
+        *other = sdb__expr_plain_cast(t->p, *other, AFFINITY_NUMERIC);
+    }
+}
+
+/* *left is compared with a column of the subquery of `x`, an IN or ANY. */
+static void convert_searched(struct parse *p, const struct expr *x, struct expr **left,
+                             unsigned column)
+{
+    const enum operand_check check = sdb__comparison_orders(x) ? OPERAND_REFUSED : OPERAND_ACCEPTED;
+    struct expr result = {.kind = EXPR_COLUMN};
+    struct expr ***slots;
+    size_t count;
+
+    if (column >= x->select->column_count) return;
+    result.strict = x->select->columns[column].strict;
+    if (expr_is_typed(&result)) return;
+    sdb__type_param_storage(p, *left);
+    if (certain_type(*left) == STRICT_TEXT && is_plain_number(&result) &&
+        ((*left)->kind != EXPR_COLUMN || check == OPERAND_REFUSED))
+        sdb__operand_convert(p, left, strict_of(STRICT_REAL), check);
+    if (!is_plain_number(*left) || certain_type(&result) != STRICT_TEXT) return;
+    slots = sdb__column_slots(p, x->select, column, &count);
+    for (size_t i = 0; i < count; i++)
+        sdb__operand_convert(p, slots[i], strict_of(STRICT_REAL), check);
+    for (struct select *arm = x->select; arm; arm = arm->before) {
+        arm->columns[column].strict = strict_of(STRICT_ANY);
+        arm->columns[column].affinity = arm->columns[column].own_affinity = AFFINITY_NONE;
+    }
 }
 
 /* A shorter literal compares correctly as a real. */
@@ -124,22 +275,29 @@ static void keep_all_digits(struct parse *p, struct expr **at)
     if (strlen(x->spelling) > REAL_EXACT_DIGITS) make_literal_exact(p, *at);
 }
 
-static void convert_compared(struct parse *p, struct expr *x)
+static void convert_compared(const struct typing *t, struct expr *x)
 {
+    struct parse *p = t->p;
     const bool has_results = sdb__expr_is_choice(x);
+    unsigned column = 0;
 
     if (x->kind == EXPR_BINARY) {
         if (is_exact_number(x->left) && is_exact_number(x->right)) {
             keep_all_digits(p, &x->left);
             keep_all_digits(p, &x->right);
         }
-        compare_as_number(p, &x->left, x->right);
-        compare_as_number(p, &x->right, x->left);
+        convert_paired(t, x, &x->left, &x->right);
+        convert_paired(t, x, &x->right, &x->left);
+    } else if (x->select && x->left->kind != EXPR_ROW) {
+        convert_searched(p, x, &x->left, 0);
+    } else if (x->select) {
+        for (struct item *i = x->left->list.first; i; i = i->next)
+            convert_searched(p, x, &i->expr, column++);
     }
     for (struct item *i = x->list.first; i; i = has_results ? i->next->next : i->next)
-        compare_as_number(p, &x->left, i->expr);
+        convert_paired(t, x, &x->left, &i->expr);
     for (struct item *i = x->list.first; i; i = has_results ? i->next->next : i->next)
-        compare_as_number(p, &i->expr, x->left);
+        convert_paired(t, x, &i->expr, &x->left);
 }
 
 /* ---- blobs as text, with \xAB for a byte -------------------------------------------------- */
@@ -162,6 +320,15 @@ static sdb_status try_unescape_blob(const struct call *call, const struct value 
     return status == SDB_INVALID ? SDB_OK : status;
 }
 
+/* Programs also bind text that is not meant as escapes, such as JSON, for its bytes. */
+static sdb_status unescape_bound_blob(const struct call *call, const struct value *const *args,
+                                      unsigned count, struct value *out)
+{
+    TRY(try_unescape_blob(call, args, count, out));
+    if (out->type == VALUE_NULL) *out = *args[0];
+    return SDB_OK;
+}
+
 static sdb_status escape_blob(const struct call *call, const struct value *const *args,
                               unsigned count, struct value *out)
 {
@@ -179,9 +346,12 @@ static void convert_escapes(struct parse *p, struct expr **at, struct strict to,
     static const struct function try = {.name = "TRY_UNESCAPE_BLOB", 1, 1, PURE, try_unescape_blob};
     static const struct function unescape = {.name = "UNESCAPE_BLOB", 1, 1, PURE, unescape_blob};
     static const struct function escape = {.name = "ESCAPE_BLOB", 1, 1, PURE, escape_blob};
+    static const struct function bound = {.name = "UNESCAPE", 1, 1, PURE, unescape_bound_blob};
     const unsigned from = certain_type(*at);
 
-    if (from == STRICT_TEXT && to.type == STRICT_BLOB)
+    if ((*at)->kind == EXPR_PARAM && to.type == STRICT_BLOB)
+        *at = sdb__expr_internal_call(p, &bound, *at, strict_of(STRICT_ANY));
+    else if (from == STRICT_TEXT && to.type == STRICT_BLOB)
         *at = sdb__expr_internal_call(p, may_fail ? &unescape : &try, *at, strict_of(STRICT_BLOB));
     else if (from == STRICT_BLOB && to.type == STRICT_TEXT && (*at)->kind != EXPR_VALUE)
         *at = sdb__expr_internal_call(p, &escape, *at, strict_of(STRICT_ANY));
@@ -222,21 +392,26 @@ static void keep_digits_in_text(struct parse *p, struct expr **at)
     static const struct function f = {.name = "REAL_AS_TEXT", 1, 1, PURE, real_as_text};
 
     make_literal_exact(p, *at);
+    if ((*at)->kind == EXPR_PARAM) sdb__type_param_as_text(p, *at);
     if (sdb__expr_type(*at).type == STRICT_REAL)
         *at = sdb__expr_internal_call(p, &f, *at, strict_of(STRICT_ANY));
 }
 
 /* ---- before the other rules --------------------------------------------------------------- */
 
-/* floor(n) and the like count as the integers that they are. */
-static void strengthen_integer(struct parse *p, struct expr **at)
+/* The operator reads any text that is a number. An integer also gives the result its type. */
+static void read_integer_text(struct parse *p, struct expr **at, const struct expr *other)
 {
-    if (strict_is_weak(sdb__expr_type(*at)) && certain_type(*at) == STRICT_INTEGER)
-        *at = sdb__expr_plain_cast(p, *at, AFFINITY_INTEGER);
+    if (is_plain_number(other) && !is_decimal_literal(other) &&
+        sdb__expr_spelled_type(p, *at) == STRICT_INTEGER)
+        sdb__expr_coerce(p, at, strict_of(STRICT_INTEGER));
 }
 
 static void convert_arithmetic(struct parse *p, struct expr *x)
 {
+    assert(x->left && x->right);
+    read_integer_text(p, &x->left, x->right);
+    read_integer_text(p, &x->right, x->left);
     if (x->op == OP_DIV || !is_exact_number(x->left) || !is_exact_number(x->right)) return;
     make_literal_exact(p, x->left);
     make_literal_exact(p, x->right);
@@ -265,7 +440,10 @@ static void convert_arguments(const struct typing *t, struct expr *x)
             sdb__parse_fail(t->p, SDB_INVALID, i->expr->at, "%s does not support COLLATE; use "
                             "lower() or ILIKE", x->name);
     if (sdb__expr_calls(x, " sum avg abs ceil ceiling floor trunc sign ") &&
-        certain_type(first) == STRICT_TEXT)
+        first->kind == EXPR_PARAM && spells_number(t->p, first))
+        sdb__operand_convert(t->p, &x->list.first->expr, strict_of(STRICT_REAL), OPERAND_ACCEPTED);
+    else if (sdb__expr_calls(x, " sum avg abs ceil ceiling floor trunc sign ") &&
+             certain_type(first) == STRICT_TEXT)
         sdb__type_refuse(t, x, "%s() is not defined for TEXT; cast it to a number", x->name);
     else if (x->function->scalar && sdb__expr_calls(x, " min max "))
         sdb__type_refuse(t, x, "%s() takes one argument; use least() or greatest()", x->name);
@@ -306,12 +484,42 @@ static void make_checked_shift(struct parse *p, struct expr *x)
     *x = *call;
 }
 
+static bool compares_operands(const struct expr *x)
+{
+    return x->left && (x->list.first || x->select || (x->op >= OP_EQ && x->op <= OP_IS_NOT));
+}
+
+/* A plain value beside a typed one is left to the rules of that type, which go by its value. */
+static void type_param_operand(struct parse *p, struct expr *x, bool is_beside_typed)
+{
+    if (!is_beside_typed || sdb__param_has_type(p, x)) sdb__type_param_as_literal(p, x);
+}
+
+/* Those that are compared take their types from type_param.c, which keeps indexes usable. */
+static void type_param_operands(struct parse *p, struct expr *x)
+{
+    const bool compares = compares_operands(x), has_results = sdb__expr_is_choice(x);
+    bool has_typed = expr_is_typed(x->left) || expr_is_typed(x->right);
+    unsigned position = 0;
+
+    if (!p->param_types || x->kind == EXPR_ROW || (compares && !has_results)) return;
+    for (const struct item *i = x->list.first; i; i = i->next)
+        has_typed |= (!has_results || sdb__choice_returns(x, position++)) && expr_is_typed(i->expr);
+    if (!compares && x->left) type_param_operand(p, x->left, has_typed);
+    if (x->right) type_param_operand(p, x->right, has_typed);
+    position = 0;
+    for (const struct item *i = x->list.first; i; i = i->next)
+        if (!compares || sdb__choice_returns(x, position++))
+            type_param_operand(p, i->expr, has_typed);
+}
+
 void sdb__standard_operands(const struct typing *t, struct expr *x)
 {
     struct parse *p = t->p;
     const struct integer_range *range;
     struct strict to;
 
+    type_param_operands(p, x);
     if (sdb__expr_calls(x, " mod "))
         make_binary(x, OP_REM, x->list.first->expr, x->list.last->expr);
     if (x->list.count == 1 && sdb__expr_calls(x, " date "))
@@ -328,6 +536,7 @@ void sdb__standard_operands(const struct typing *t, struct expr *x)
     if (expr_is_standard_arithmetic(x)) {
         convert_arithmetic(p, x);
     } else if (x->kind == EXPR_CAST) {
+        assert(x->left);
         if (x->name) x->name = sdb__standard_type_name(x->name, &range);
         if (!x->name || !sdb__strict_find_alias(x->name, &to)) return;
         sdb__type_vector_as_text(p, x);
@@ -336,8 +545,8 @@ void sdb__standard_operands(const struct typing *t, struct expr *x)
     } else if (x->op == OP_CONCAT) {
         keep_digits_in_text(p, &x->left);
         keep_digits_in_text(p, &x->right);
-    } else if (x->left && (x->list.first || (x->op >= OP_EQ && x->op <= OP_IS_NOT))) {
-        convert_compared(p, x);
+    } else if (compares_operands(x)) {
+        convert_compared(t, x);
     } else if (x->kind == EXPR_CALL && x->function && x->list.first) {
         if (sdb__function_is_nested(x->function)) sdb__standard_literals(p, &x->list);
         convert_arguments(t, x);
@@ -397,6 +606,7 @@ void sdb__standard_assignment(struct parse *p, struct expr **at, const struct co
 {
     const struct strict type = column->strict;
 
+    if (type.type == STRICT_TEXT) sdb__type_param_as_text(p, *at);
     if (!column->is_spatial && !column_is_vector(column, &(struct embedding){0}))
         convert_escapes(p, at, type, true);
     if ((*at)->strict.nested && type.type == STRICT_JSON) sdb__expr_coerce(p, at, type);

@@ -16,7 +16,7 @@ struct column;
 void sdb__standard_operands(const struct typing *t, struct expr *x);
 /* Completes the node afterwards. `written` is a copy of it from before both steps. */
 void sdb__standard_result(const struct typing *t, struct expr *x, const struct expr *written);
-/* Makes the decimal literals in a SELECT list or a row of VALUES exact. */
+/* Makes the decimal literals in a list exact, and gives its parameters their types. */
 void sdb__standard_literals(struct parse *p, const struct items *list);
 /* Gives each column of a compound or of VALUES one of SQLite's types, where it has several. */
 void sdb__standard_columns(struct parse *p, struct select *last);

@@ -54,8 +54,7 @@ void sdb__expr_set_type(struct parse *p, struct expr *x, struct strict type)
                        .strict = type, .left = inner, .at = x->at};
 }
 
-/* Undoes the wrapping of sdb__expr_set_type(). */
-static const struct expr *without_type_wrapper(const struct expr *x)
+const struct expr *sdb__expr_without_wrapper(const struct expr *x)
 {
     const bool is_wrapped = x->kind == EXPR_COLLATE && x->was_column && strict_is_own(x->strict);
 
@@ -72,7 +71,7 @@ static void fold_typed_op(struct parse *p, struct expr *x)
     sdb_status status;
 
     for (const struct item *i = x->list.first; i; i = i->next) {
-        const struct expr *operand = without_type_wrapper(i->expr);
+        const struct expr *operand = sdb__expr_without_wrapper(i->expr);
 
         if (!sdb__expr_is_literal(operand)) return;
         values[count++] = sdb__expr_literal(operand);

@@ -39,6 +39,8 @@ bool sdb__expr_calls(const struct expr *x, const char *names);
 void sdb__expr_coerce(struct parse *p, struct expr **at, struct strict to);
 /* Sets the type, and wraps a DECIMAL or INTERVAL so that it compares like such a column. */
 void sdb__expr_set_type(struct parse *p, struct expr *x, struct strict type);
+/* Undoes that wrapping. */
+const struct expr *sdb__expr_without_wrapper(const struct expr *x);
 
 struct expr *sdb__expr_clone(struct parse *p, const struct expr *x); /* only the root */
 struct expr *sdb__expr_constant(struct parse *p, struct value v);

@@ -32,6 +32,8 @@ struct typing {
 enum { TIME_OF_FILE = 128 };
 /* Another: a TEXT column of a file, such as the partition key in paid=true. */
 enum { TEXT_OF_FILE = 64 };
+/* Without a time's type, that bit marks a member of a stored document (type_document.h). */
+enum { MEMBER_OF_DOCUMENT = TIME_OF_FILE };
 /* The domains (type_domain.c): a geometry that the ST_ functions measure on the globe. */
 enum { TYPE_GEOGRAPHY = 32, TYPE_DOMAINS = TYPE_GEOGRAPHY };
 
@@ -71,6 +73,10 @@ void sdb__type_check_nested_dates(const struct typing *t, struct expr *x,
                                   const struct select *scope);
 /* Makes the result of decimal arithmetic a real, for a receiver that would take it for text. */
 void sdb__type_as_plain_number(struct parse *p, struct expr **at);
+/* A number if that has the digits of the decimal, because SQLite sorts text after all numbers. */
+struct value sdb__decimal_as_plain(struct value text);
+/* Makes any DECIMAL such a value, on its way into a column without a type. */
+void sdb__type_as_stored_number(struct parse *p, struct expr **at);
 /* Drops the "+00" of a TIMESTAMPTZ, which SQLite's date functions cannot read in plain text. */
 void sdb__type_as_plain_time(struct parse *p, struct expr **at);
 /* Lets a DECIMAL column accept an exact result if it would accept the nearest real. */

@@ -380,4 +380,5 @@ static sdb_status start_find(struct instance *instance, const struct method_scan
 const struct method sdb__doc_find_method = {
     .name = "doc_find", .is_eponymous = true, .is_eponymous_only = true, .open = open_find,
     .close = sdb__doc_close_function, .plan = plan_find, .start = start_find,
-    .next = sdb__collection_next, .close_cursor = sdb__collection_close_cursor};
+    .next = sdb__collection_next, .close_cursor = sdb__collection_close_cursor,
+    .returns_documents = true};

@@ -247,7 +247,8 @@ const struct method sdb__collection_method = {
     .open = open_table, .close = close_table, .open_models = open_text_model,
     .estimate = estimate, .plan = sdb__collection_plan, .start = sdb__collection_start,
     .next = sdb__collection_next, .close_cursor = sdb__collection_close_cursor, .write = write_row,
-    .check = check, .rollback_to_mark = forget_catalog, .discard = forget_catalog};
+    .check = check, .rollback_to_mark = forget_catalog, .discard = forget_catalog,
+    .returns_documents = true};
 
 static const sdb_table_copy collection_copy_steps = {
     .noun = "collection",

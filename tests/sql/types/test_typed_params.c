@@ -266,6 +266,106 @@ START_TEST(bad_input_leaves_the_parameter)
 }
 END_TEST
 
+/* ---- the standard dialect ----------------------------------------------------------------- */
+
+#define STANDARD_TABLE                                                                             \
+    "PRAGMA dialect = standard; CREATE TABLE t(n INT, p DECIMAL(9, 3), s TEXT, d DATE, x BLOB)%s;" \
+    "INSERT INTO t VALUES (5, 9.5, '010', '2024-02-01', NULL), (20, NULL, '9', NULL, NULL);"       \
+    "/* sdb:sqlite */ CREATE TABLE plain(n INT); INSERT INTO plain VALUES (5), (20)"
+
+/* Each of the up to 4 values is bound in turn to one statement. */
+static const struct {
+    const char *query;
+    struct {
+        const char *type, *value, *wanted;
+    } runs[4];
+} standard_answers[] = {
+    {"SELECT count(*) FROM t WHERE n * 2 < ?",
+     {{"TEXT", "30", "INTEGER 1"}, {"INTEGER", "50", "INTEGER 2"}, {"TEXT", "", "cannot convert"},
+      {"TEXT", "10.4", "INTEGER 0"}}},
+    {"SELECT count(*) FROM plain WHERE n * 2 < ?",
+     {{"TEXT", "30", "INTEGER 1"}, {"TEXT", "x", "cannot convert"}}},
+    {"SELECT count(*) FROM t HAVING sum(n) BETWEEN ?1 AND ?1", {{"TEXT", "25", "INTEGER 2"}}},
+    {"SELECT count(*) FROM t WHERE n + 0 IN (?, 0)",
+     {{"TEXT", "20", "INTEGER 1"}, {"TEXT", "x", "INTEGER 0"}}},
+    {"SELECT count(*) FROM t WHERE n + 0 IN (VALUES (?))", {{"TEXT", "20", "INTEGER 1"}}},
+    {"SELECT count(*) FROM t WHERE n * 2 < coalesce(?, 0)",
+     {{"TEXT", "30", "INTEGER 1"}, {"TEXT", "x", "cannot convert"}}},
+    {"SELECT count(*) FROM t, (VALUES (?)) q(v) WHERE n * 2 < v",
+     {{"TEXT", "30", "INTEGER 1"}, {"DECIMAL", "10.50", "INTEGER 1"}}},
+    {"SELECT count(*) FROM t WHERE ?1 = '' OR n > ?1",
+     {{"TEXT", "", "INTEGER 2"}, {"INTEGER", "9", "INTEGER 1"}}},
+    {"SELECT max(n) FROM t WHERE s = ?",
+     {{"INTEGER", "10", "INTEGER 5"}, {"TEXT", "9", "INTEGER 20"}}},
+    {"SELECT max(d + ?) FROM t",
+     {{"TEXT", "1 day", "TIMESTAMP 2024-02-02 00:00:00"}, {"TEXT", "2", "DATE 2024-02-03"}}},
+    {"SELECT coalesce(d, ?) FROM t WHERE n = 20", {{"TEXT", "2024-2-3", "DATE 2024-02-03"}}},
+    {"SELECT greatest(p, ?) FROM t WHERE n = 5",
+     {{"DECIMAL", "100.00", "DECIMAL 100.000"}, {"DECIMAL", "10.0001", "DECIMAL 10.0001"}}},
+    {"SELECT ? + 0.1", {{"INTEGER", "2", "DECIMAL 2.1"}, {"REAL", "2.5", "REAL 2.6"}}},
+    {"SELECT ? || ''",
+     {{"BOOLEAN", "true", "TEXT true"}, {"DECIMAL", "1.50", "TEXT 1.50"},
+      {"REAL", "0.3333333333333333", "TEXT 0.3333333333333333"}}},
+    {"SELECT count(*) FROM t WHERE ?", {{"TEXT", "true", "INTEGER 2"}}},
+    {"SELECT list_contains([1, 30], ?)", {{"TEXT", "30", "BOOLEAN 1"}}},
+    {"SELECT TIME '10:00' = TIME '11:00' - ?", {{"INTERVAL", "1 hour", "BOOLEAN 1"}}},
+    {"SELECT hex(?::BLOB)", {{"TEXT", "a\\x00", "TEXT 6100"}, {"TEXT", "\\n", "TEXT 5C6E"}}},
+    {"UPDATE t SET s = ? RETURNING s",
+     {{"BOOLEAN", "true", "TEXT true"}, {"INTEGER", "1", "TEXT 1"},
+      {"REAL", "0.3333333333333333", "TEXT 0.3333333333333333"}}}};
+
+START_TEST(a_standard_parameter_means_what_its_literal_does)
+{
+    char schema[sizeof STANDARD_TABLE + 20];
+
+    (void)snprintf(schema, sizeof schema, STANDARD_TABLE, _i ? " ENGINE = COLUMN" : "");
+    DO(schema);
+    for (size_t i = 0; i < sizeof standard_answers / sizeof *standard_answers; i++) {
+        sdb_stmt *stmt = prepared(standard_answers[i].query);
+
+        for (size_t run = 0; run < 4 && standard_answers[i].runs[run].type; run++) {
+            const char *wanted = standard_answers[i].runs[run].wanted, *got;
+
+            OK(sdb_stmt_bind_typed(stmt, 1, standard_answers[i].runs[run].type,
+                                   standard_answers[i].runs[run].value, SDB_SQL_WHOLE));
+            got = first_value(stmt);
+            ck_assert_msg(strstr(wanted, "cannot") ? strstr(got, wanted) != NULL
+                                                   : strcmp(got, wanted) == 0,
+                          "%s with '%s': %s", standard_answers[i].query,
+                          standard_answers[i].runs[run].value, got);
+            sdb_stmt_reset(stmt);
+        }
+        sdb_stmt_free(stmt);
+    }
+    GIVES("SELECT count(*) FROM plain, (VALUES (10.50)) q(v) WHERE n * 2 < '30' AND n * 2 < v",
+          "1");
+}
+END_TEST
+
+START_TEST(converted_parameters_use_indexes)
+{
+    static const char *const runs[][3] = {{"n = ?", "TEXT", "5"}, {"n IN (?, 7)", "TEXT", "5"},
+                                          {"n > ?", "TEXT", "5.5"}, {"s = ?", "INTEGER", "5"},
+                                          {"s = ?", "DATE", "2024-02-01"}};
+    char query[100];
+
+    DO("PRAGMA dialect = standard; CREATE TABLE t(n INT UNIQUE, s TEXT UNIQUE, other INT)");
+    for (size_t i = 0; i < sizeof runs / sizeof *runs; i++) {
+        sdb_stmt *stmt;
+        sdb_slice line;
+
+        (void)snprintf(query, sizeof query, "EXPLAIN QUERY PLAN SELECT * FROM t WHERE %s",
+                       runs[i][0]);
+        stmt = prepared(query);
+        OK(sdb_stmt_bind_typed(stmt, 1, runs[i][1], runs[i][2], SDB_SQL_WHOLE));
+        ck_assert_int_ge(sdb_stmt_step(stmt), SDB_OK);
+        line = sdb_stmt_text(stmt, 3);
+        ck_assert_msg(line.size > 6 && memcmp(line.data, "SEARCH", 6) == 0, "%s", query);
+        sdb_stmt_free(stmt);
+    }
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("typed_params");
@@ -281,6 +381,8 @@ int main(void)
     tcase_add_test(cases, nested_statements_and_copies_keep_the_type);
     tcase_add_test(cases, a_vector_has_its_elements);
     tcase_add_test(cases, bad_input_leaves_the_parameter);
+    tcase_add_loop_test(cases, a_standard_parameter_means_what_its_literal_does, 0, 2);
+    tcase_add_test(cases, converted_parameters_use_indexes);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

@@ -252,11 +252,73 @@ START_TEST(assigned_casts_take_the_type_of_the_column)
 }
 END_TEST
 
+START_TEST(new_definitions_do_not_take_times_for_numbers)
+{
+    BALKS("CREATE TABLE t(a TIMESTAMP, b TIMESTAMP, n INT AS (b - a)) STRICT",
+          "generated column n treats a time as a number");
+    BALKS("CREATE TABLE t(a TIMESTAMP, b TIMESTAMP, CHECK (b - a < 3600)) STRICT", "treats a time");
+    BALKS("CREATE TABLE t(a TIMESTAMP, b TIMESTAMP CHECK (b < a + 60)) TYPED", "treats a time");
+    BALKS("CREATE TABLE t(a TIMESTAMP CHECK (a > 1700000000)) STRICT", "treats a time");
+    DO("CREATE TABLE t(a TIMESTAMP CHECK (a > 0), b TIMESTAMP, year INT AS (a + 0), "
+       "n INT AS (unixepoch(b) - unixepoch(a)), CHECK (b - a < '3 hours')) STRICT");
+    BALKS("ALTER TABLE t ADD hours REAL AS ((b - a) / 3600)", "generated column hours treats");
+    BALKS("ALTER TABLE t ADD CHECK (abs(b - a) < 5)", "not defined for INTERVAL");
+    GIVES("INSERT INTO t VALUES ('2024-01-01 10:00', '2024-01-01 12:00') RETURNING *",
+          "2024-01-01 10:00:00|2024-01-01 12:00:00|2024|7200");
+}
+END_TEST
+
+START_TEST(a_decimal_is_a_number_in_a_column_without_a_type)
+{
+    DO(_i ? "PRAGMA dialect = standard" : "PRAGMA dialect = sqlite");
+    DO("CREATE TABLE t(p DECIMAL(30, 2), zip TEXT, copy ANY AS (p), "
+       "chosen ANY AS (CASE WHEN zip <> '' THEN p END)) STRICT; CREATE TABLE log(x);"
+       "CREATE TRIGGER g AFTER UPDATE ON t BEGIN INSERT INTO log VALUES (old.p), (old.zip); END;"
+       "INSERT INTO t VALUES (9.5, '007'); UPDATE t SET p = 100");
+    GIVES("SELECT quote(copy), quote(chosen) FROM t", "100.0|100.0");
+    GIVES("INSERT INTO log SELECT max(p) FROM t; SELECT quote(x) FROM log", "9.5;'007';100.0");
+    GIVES("UPDATE log SET x = (SELECT p FROM t) WHERE x = 9.5 RETURNING quote(x)", "100.0");
+    GIVES("INSERT INTO log VALUES ('123456789012345678.91'::DECIMAL(30, 2)) RETURNING x",
+          "123456789012345678.91");
+}
+END_TEST
+
+START_TEST(the_bucket_of_an_untyped_time_compares_as_a_time)
+{
+    DO("CREATE TABLE t(at TIMESTAMP, s TEXT, unix);"
+       "INSERT INTO t VALUES ('2024-10-29 05:00:00', '2024-10-29 05:00:00', 5000)");
+    GIVES("SELECT time_bucket('1 day', at) = '2024-10-29', time_bucket('1 day', s) <= date(at), "
+          "time_bucket(INTERVAL '1 day', at) IN ('2024-10-29'), time_bucket(60, unix) / 60, "
+          "time_bucket(60, unix) = 4980 FROM t", "1|1|1|83|1");
+}
+END_TEST
+
+START_TEST(dates_and_numbers_of_documents_compare_by_value)
+{
+    DO(_i ? "PRAGMA dialect = standard" : "PRAGMA dialect = sqlite");
+    DO("CREATE VIRTUAL TABLE c USING collection; INSERT INTO c(doc) VALUES "
+       "('{\"_id\":1,\"at\":{\"$date\":\"2026-01-05T10:00:00Z\"},\"n\":{\"$numberLong\":\"7\"}}'),"
+       "('{\"_id\":2,\"at\":{\"$date\":\"1960-02-02T00:00:00Z\"},"
+       "\"n\":{\"$numberDecimal\":\"1.5\"}}'),"
+       "('{\"_id\":3,\"at\":\"2026-1-5\",\"n\":9}');"
+       "CREATE VIEW v AS SELECT id, doc ->> 'at' AS at, doc ->> 'n' AS n FROM c");
+    GIVES("SELECT at < '2026-01-05T10:01:00Z', at IN ('1960-02-02', '2026-01-05'), n > 5, "
+          "at BETWEEN DATE '2026-01-01' AND DATE '2026-01-31' FROM v ORDER BY id",
+          "1|0|1|1;1|1|0|0;0|0|1|1");
+    GIVES("SELECT date(at), at FROM v WHERE at = '{\"$date\":\"2026-01-05T10:00:00Z\"}'",
+          "2026-01-05|{\"$date\":\"2026-01-05T10:00:00Z\"}");
+    GIVES("CREATE TABLE plain AS SELECT doc FROM c; "
+          "SELECT count(*) FROM plain WHERE doc ->> 'at' > '2026'", "3");
+}
+END_TEST
+
+/* A dump of an earlier release begins with that pragma. */
 START_TEST(definitions_that_expect_numbers_get_them)
 {
-    DO("CREATE TABLE t(d DATE, ts TIMESTAMP, p DECIMAL(9, 2), year INT AS (d + 0), "
+    DO("PRAGMA foreign_keys=OFF; BEGIN;"
+       "CREATE TABLE t(d DATE, ts TIMESTAMP, p DECIMAL(9, 2), year INT AS (d + 0), "
        "age INT AS (ts - d), twice ANY AS (iif(p > 0, p * 2, 0)), CHECK (ts - d < 5), "
-       "CHECK (ts - d BETWEEN 1 AND 3)) STRICT");
+       "CHECK (ts - d BETWEEN 1 AND 3)) STRICT; COMMIT; ALTER TABLE t ADD CHECK (p > 0)");
     GIVES("INSERT INTO t VALUES ('2022-01-31', '2024-06-01', 9.5) RETURNING year, age, twice",
           "2022|2|19.0");
     BALKS("UPDATE t SET d = '2000-01-01'", "CHECK");
@@ -470,6 +532,10 @@ int main(void)
     tcase_add_test(cases, copies_views_and_results_have_types);
     tcase_add_test(cases, constraints_triggers_and_upserts_are_typed);
     tcase_add_test(cases, assigned_casts_take_the_type_of_the_column);
+    tcase_add_test(cases, new_definitions_do_not_take_times_for_numbers);
+    tcase_add_loop_test(cases, a_decimal_is_a_number_in_a_column_without_a_type, 0, 2);
+    tcase_add_test(cases, the_bucket_of_an_untyped_time_compares_as_a_time);
+    tcase_add_loop_test(cases, dates_and_numbers_of_documents_compare_by_value, 0, 2);
     tcase_add_test(cases, definitions_that_expect_numbers_get_them);
     tcase_add_test(cases, definitions_over_booleans_and_decimals_stay_writable);
     tcase_add_test(cases, assigned_arithmetic_may_be_as_inexact_as_a_real);

@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * misread_times.h: finds the CHECK constraints and generated columns that take a time for a number.
+ *
+ * In SQLite's dialect, a definition keeps SQLite's meaning where a query would fail, so that
+ * `stop - start < 3600` subtracts two years. A new definition of that kind is refused. One that a
+ * release has stored still computes what it did, and writing to its table gives a warning.
+ */
+#ifndef SDB_SQL_DDL_MISREAD_TIMES_H
+#define SDB_SQL_DDL_MISREAD_TIMES_H
+
+#include "sql-lite-frontend/api/session.h"
+
+/*
+ * After CREATE TABLE or ALTER TABLE has stored `d`, and the schema has been reloaded. SDB_INVALID:
+ * one of the statement's own expressions misreads a time. Dumps and copies are not refused.
+ */
+SDB_MUST_USE sdb_status sdb__misread_times_refuse(struct sdb_stmt *stmt,
+                                                  const struct definition *d);
+
+#endif
