@@ -3,7 +3,8 @@
 
 In a rule, {n} is an expression of the kind n, {n.} a column or a value, {n!} a value, and {'n} the
 text of a value. In place of a kind, T is the rule's own, A and B are random kinds that stay the
-same within the rule, S is one that is not nested, L is a list, and E is the kind of its elements.
+same within the rule, S is one that is not nested, P is also not a blob, L is a list, and E is the
+kind of its elements.
 {a|b} is one of the words, {=} is a comparison operator, and ¬ is a vertical bar.
 """
 
@@ -46,7 +47,7 @@ RULES = {
           "{floor|ceil|trunc|round}({p})", "CAST({q} AS DECIMAL(18, 2))",
           "TRY_CAST({p} AS DECIMAL(4, 1))", "{n}::DECIMAL(18, 2)", "{r.}::DECIMAL(12, 2)",
           "TRY_CAST({s} AS DECIMAL(10, 2))", "coalesce({p}, {n.})",
-          "CASE WHEN {b} THEN {k} ELSE {p} END", "list_sum({lp})"],
+          "CASE WHEN {b} THEN {k} ELSE {p} END", "list_sum({lp})::DECIMAL(18, 2)"],
     "q": ["{q} {+|-} {p}", "{q} {+|-} {n}", "{q.} * {k.}", "-{q}", "round({q}, 2)",
           "{p}::DECIMAL(24, 3)", "coalesce({q}, {p})", "greatest({p}, {q})"],
     "b": ["{A} {=} {A}", "{A} {=} {A}", "{A.} {=} {A!}", "{A} {=} {'A}", "{'A} {=} {A.}",
@@ -59,8 +60,8 @@ RULES = {
           "{starts_with|ends_with|contains}({s}, {s})", "regexp_matches({s}, '{^a|b$|[0-9]+|\\s}')",
           "{s} {~|!~|SIMILAR TO} '{a.*|[a-z]+|.}'", "list_contains({L}, {E})",
           "list_has_{any|all}({L}, {L})"],
-    "s": ["{s} ¬¬ {s}", "{s} ¬¬ {S}", "{s} ¬¬ {st}", "{A}::TEXT", "CAST({A} AS VARCHAR)",
-          "concat({s}, {S})", "concat_ws('-', {s}, {n}, {d})",
+    "s": ["{s} ¬¬ {s}", "{s} ¬¬ {P}", "{s} ¬¬ {st}", "{A}::TEXT", "CAST({A} AS VARCHAR)",
+          "concat({s}, {P})", "concat_ws('-', {s}, {n}, {d})",
           "{upper|lower|reverse|trim|ltrim|rtrim|md5}({s})", "{left|right|repeat}({s}, {k})",
           "substr({s}, {1|2|-1|-2})", "substr({s}, {1|2}, abs({k}))", "replace({s}, {s.}, {s.})",
           "{lpad|rpad}({s}, {k}, '{*|xy}')", "trim({s}, {s.})", "split_part({s}, '{,| |b}', {k})",
@@ -83,8 +84,9 @@ RULES = {
            "time_bucket(INTERVAL '{15 minutes|1 day|7 days|1 month}', {ts})",
            "({ts}::TEXT)::TIMESTAMP", "{tz} AT TIME ZONE 'UTC'",
            "strptime(strftime({ts}, '%d.%m.%Y %H'), '%d.%m.%Y %H')"],
-    "tz": ["{tz} {+|-} {i}", "{ts}::TIMESTAMPTZ", "{d}::TIMESTAMPTZ", "coalesce({tz}, {ts})",
-           "date_trunc('{month|day|hour}', {tz})", "to_timestamp({n})", "{ts} AT TIME ZONE 'UTC'"],
+    "tz": ["{tz} + {i}", "{tz} - INTERVAL ({k}) {MONTH|DAY|HOUR}", "{ts}::TIMESTAMPTZ",
+           "{d}::TIMESTAMPTZ", "coalesce({tz}, {ts})", "date_trunc('{month|day|hour}', {tz})",
+           "to_timestamp({n})", "{ts} AT TIME ZONE 'UTC'"],
     "tm": ["{tm} {+|-} {i}", "CAST({ts} AS TIME)", "make_time(abs({k}), 30, 1.5)"],
     "i": ["{i} + {i}", "{i.} * {2|3}", "INTERVAL (abs({k})) {DAY|MINUTE}"],
     "u": ["({u}::TEXT)::UUID"],
@@ -116,6 +118,7 @@ _SUBQUERIES = {"b": ["{A} {|NOT }IN (SELECT {A} FROM $)", "EXISTS (SELECT 1 FROM
                      "{n} {=} {ANY|ALL} (SELECT {n} FROM $)", "{n} IN (SELECT {p} FROM $)",
                      "{ts} IN (SELECT {d} FROM $)", "{n} {=} {ANY|ALL}({ln.})"]}
 _SUBQUERY = ["(SELECT {min|max}(v) FROM (SELECT {T} AS v FROM $))"]
+_EXCLUDED = {"S": NESTED, "P": (*NESTED, "x")}
 _REFERENCE = re.compile(r"('?)([a-zA-Z]+)([.!]?)")
 
 
@@ -145,9 +148,9 @@ class Scope:
     """The columns that an expression can read, as the names of each kind."""
 
     def __init__(self, dice: Dice, columns: dict[str, list[str]], binds: float = 0.0,
-                 subquery_table: str = "") -> None:
+                 subquery_table: str = "", lambdas: bool = True) -> None:
         self.dice, self.columns = dice, columns
-        self._binds, self._subquery_table = binds, subquery_table
+        self._binds, self._subquery_table, self._lambdas = binds, subquery_table, lambdas
         self._columns_read = 0
         self.kinds = list(columns) or list(KINDS)
 
@@ -176,6 +179,8 @@ class Scope:
             rule = dice.pick(_SUBQUERIES.get(kind, _SUBQUERY)).replace("$", self._subquery_table)
         else:
             rule = dice.pick(_COMMON if roll < 0.2 else RULES[kind])
+        if not self._lambdas and ("lambda" in rule or " FOR " in rule):
+            return self.expression(kind, depth)
         columns_read = self._columns_read
         text = self.expand(rule, depth - 1, kind)
         if self._columns_read == columns_read and _may_return_null(rule):
@@ -203,8 +208,7 @@ class Scope:
             lists = [kind for kind in ELEMENTS if kind in self.columns] or list(ELEMENTS)
             chosen["L"] = self.dice.pick(lists)
             chosen["E"] = ELEMENTS[chosen["L"]]
-        elif name == "S":
-            chosen[name] = self.dice.pick([k for k in self.kinds if k not in NESTED] or ["n"])
         else:
-            chosen[name] = self.dice.pick(self.kinds)
+            excluded = _EXCLUDED.get(name, ())
+            chosen[name] = self.dice.pick([k for k in self.kinds if k not in excluded] or ["n"])
         return chosen[name]

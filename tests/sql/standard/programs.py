@@ -95,7 +95,13 @@ class Program:
                            _TABLE_OPTIONS["column"] * self.is_column_table)
         if self.has_key:
             self.steps += [f"⟦CREATE INDEX ON t({kind})¦⟧" for kind in self.kinds]
+        self.merge_columns(0.8)
         self.steps.append("SELECT * FROM t")
+
+    def merge_columns(self, probability: float) -> None:
+        """A column table holds a few new rows in row form, until VACUUM encodes them."""
+        if self.is_column_table and not self.in_transaction and self.dice.chance(probability):
+            self.steps.append("⟦VACUUM¦⟧")
 
     def create_view(self) -> None:
         name, dice = f"v{len(self.views)}", self.dice
@@ -122,7 +128,7 @@ class Program:
         """Stores values through a definition: a query, a generated column, CHECK or ALTER TABLE."""
         dice, name = self.dice, f"copy{len(self.steps)}"
         kinds, roll = dice.sample(self.kinds, 3), dice.fraction()
-        stored = Scope(dice, {kind: [kind] for kind in kinds})
+        stored = Scope(dice, {kind: [kind] for kind in kinds}, lambdas=False)
         columns = "".join(f", {kind} {KINDS[kind].declared}" for kind in kinds)
         fill = f"INSERT INTO {name}(id, {', '.join(kinds)}) SELECT id, {', '.join(kinds)} FROM t"
         kind = dice.pick(kinds)
@@ -169,6 +175,9 @@ class Program:
             return (f"{head} SELECT {self.new_ids(1)[0]}, {values} FROM t"
                     f" WHERE id = {1 + dice.below(self.next_id)}")
         scope.columns = {}
+        if dice.chance(0.15) and not self.in_transaction:
+            return (f"INSERT INTO t(id, {kinds[0]})"
+                    f" VALUES ({self.new_ids(1)[0]}, {scope.value('s')})")  # which may not convert
         values = ", ".join(self.assigned(scope, kind, 1) for kind in kinds)
         if not self.has_key or dice.chance(0.5):
             return f"{head} VALUES ({self.new_ids(1)[0]}, {values})"
@@ -204,7 +213,9 @@ class Program:
         return f"UPDATE t SET {first}«?:, {second}» WHERE {where}{returning}"
 
     def write(self) -> None:
-        self.steps += [self.change(), "SELECT * FROM t"]
+        self.steps.append(self.change())
+        self.merge_columns(0.2)
+        self.steps.append("SELECT * FROM t")
         if self.views:
             self.read_view(self.dice.below(len(self.views)))
 

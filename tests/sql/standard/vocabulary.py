@@ -71,6 +71,6 @@ KINDS = {
 ELEMENTS = {"ln": "n", "ls": "s", "lp": "p", "ld": "d", "ll": "ln"}
 NESTED = (*ELEMENTS, "st", "lt")
 # The kinds whose values can be assigned to a column of a kind, besides its own.
-ASSIGNABLE = {"n": "k p b", "r": "n p", "p": "n q", "q": "n p", "s": "n p b d ts u ln",
+ASSIGNABLE = {"n": "k p r b", "r": "n p", "p": "n q r", "q": "n p", "s": "n p b d ts u ln",
               "d": "ts", "ts": "d tz", "tz": "d ts", "b": "k", "ln": "lp", "lp": "ln",
               "ls": "ln ld"}
