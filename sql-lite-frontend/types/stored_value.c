@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "engine/base/ascii.h"
+#include "engine/base/inline.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/schema/standard_table.h"
@@ -113,14 +114,12 @@ static sdb_status check_geometry(const struct column *column, struct arena *aren
     return FAIL(SDB_INVALID, "cannot check a geometry%s", sdb__feature_hint("st_point"));
 }
 
-sdb_status sdb__column_convert_typed(const struct column *column, struct arena *arena,
+static APART sdb_status apply_policy(const struct column *column, struct arena *arena,
                                      struct value *value)
 {
     struct embedding vector;
     sdb_status status;
 
-    assert(column->strict.type);
-    if (value->type == VALUE_NULL) return SDB_OK;
     /* These three leave a message for sdb__column_refuse(). */
     if (column->strict.nested)
         status = sdb__typed_cast(arena, strict_of(STRICT_NONE), column->strict, value);
@@ -135,6 +134,22 @@ sdb_status sdb__column_convert_typed(const struct column *column, struct arena *
     else
         return keep_value(column->strict, arena, value);
     return status == SDB_INVALID ? SDB_END : status;
+}
+
+sdb_status sdb__column_convert_typed(const struct column *column, struct arena *arena,
+                                     struct value *value)
+{
+    static const uint8_t storage_classes[] = {
+        [STRICT_INT] = VALUE_INT, [STRICT_INTEGER] = VALUE_INT, [STRICT_REAL] = VALUE_REAL,
+        [STRICT_TEXT] = VALUE_TEXT};
+    const unsigned type = column->strict.type;
+
+    TRY(sdb__value_apply(arena, (enum affinity)column->affinity, value));
+    /* The policy does not matter for a value that SQLite's own types hold as it is. */
+    if (value->type == VALUE_NULL ||
+        (type <= STRICT_TEXT && value->type == storage_classes[type] && !column->range))
+        return SDB_OK;
+    return apply_policy(column, arena, value);
 }
 
 sdb_status sdb__column_refuse(const struct table *table, const struct column *column,

@@ -16,7 +16,7 @@
 
 #include "sql-lite-frontend/schema/vector_column.h"
 
-/* The part of column_convert() for a column that has a type. */
+/* column_convert() for a column that has a type. */
 SDB_MUST_USE sdb_status sdb__column_convert_typed(const struct column *column, struct arena *arena,
                                                   struct value *value);
 
@@ -24,9 +24,8 @@ SDB_MUST_USE sdb_status sdb__column_convert_typed(const struct column *column, s
 SDB_MUST_USE static inline sdb_status column_convert(const struct column *column,
                                                      struct arena *arena, struct value *value)
 {
-    const sdb_status status = sdb__value_apply(arena, (enum affinity)column->affinity, value);
-
-    if (status != SDB_OK || !column->strict.type) return status;
+    if (!column->strict.type)
+        return sdb__value_apply(arena, (enum affinity)column->affinity, value);
     return sdb__column_convert_typed(column, arena, value);
 }
 

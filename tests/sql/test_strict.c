@@ -2,6 +2,8 @@
 /* test_strict.c: what typed columns accept, and what their types mean in comparisons and sums. */
 #include <stdio.h>
 
+#include "engine/pager/superblock.h"
+#include "index/kv/db/content_features.h"
 #include "tests/sql/sql_memory.h"
 
 #define ID "'0189AB00-FFFF-7ABC-8DEF-001122334455'"
@@ -283,6 +285,26 @@ START_TEST(a_strict_table_indexes_its_geography_and_casts_of_vectors)
 }
 END_TEST
 
+START_TEST(only_columns_that_0_4_would_misread_need_its_successor)
+{
+    static const char *const definitions[] = {
+        "CREATE TABLE n(g geography) STRICT", "/* sdb:standard */ ALTER TABLE p ADD day DATE",
+        "ALTER TABLE m ADD g geometry(Point)", "CREATE INDEX i ON s(e::TEXT)"};
+    uint32_t features;
+
+    DO("CREATE TABLE p(g geography, d DATE); CREATE TABLE s(geometry BLOB, e VECTOR(2)) STRICT;"
+       "CREATE TABLE m(t TIMESTAMP, d DATE, n INT[], PRIMARY KEY(d, t)) ENGINE = SERIES;"
+       "/* sdb:standard */ CREATE TABLE u(g geography) STRICT;"
+       "/* sdb:standard */ ALTER TABLE p ADD n BIGINT;"
+       "/* sdb:standard */ ALTER TABLE u ADD d DATE");
+    OK(sdb__db_content_features(db, &features));
+    ck_assert(!(features & FEATURE_SQL_3_54));
+    DO(definitions[_i]);
+    OK(sdb__db_content_features(db, &features));
+    ck_assert(features & FEATURE_SQL_3_54);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("strict");
@@ -301,6 +323,7 @@ int main(void)
     tcase_add_test(cases, a_batch_is_checked_like_rows);
     tcase_add_loop_test(cases, a_standard_alter_gives_an_older_table_a_standard_column, 0, 5);
     tcase_add_test(cases, a_strict_table_indexes_its_geography_and_casts_of_vectors);
+    tcase_add_loop_test(cases, only_columns_that_0_4_would_misread_need_its_successor, 0, 4);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
