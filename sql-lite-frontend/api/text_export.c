@@ -23,6 +23,7 @@
 #include "engine/text/text_writer.h"
 #include "engine/text/utf8.h"
 #include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/schema/standard_table.h"
 #include "sql-lite-frontend/types/nested_value.h"
 
 enum { EXPORT_FLUSH_BYTES = 256 << 10 };
@@ -339,8 +340,9 @@ uint8_t sdb__reader_type_of(const char *declared, bool is_strict)
                    ? by_strict_type[strict.type] : TYPE_INFERRED;
     if (affinity == AFFINITY_TEXT) return SDB_READER_TEXT;
     if (affinity == AFFINITY_REAL) return SDB_READER_REAL;
-    /* POINT has integer affinity, too. */
-    if (affinity == AFFINITY_INTEGER && ascii_casecmp(declared, "point") != 0)
+    /* POINT and geometry(Point) have integer affinity, too. */
+    if (affinity == AFFINITY_INTEGER && ascii_casecmp(declared, "point") != 0 &&
+        !sdb__type_name_is_spatial(declared))
         return SDB_READER_INTEGER;
     if (ascii_casecmp(declared, "datetime") == 0) return SDB_READER_TIMESTAMP;
     if (ascii_casecmp(declared, "bool") == 0) return SDB_READER_BOOLEAN;

@@ -142,4 +142,11 @@ is "$(sqlite3 dumped.db "INSERT INTO c VALUES(1)" .dump)" "$(sqlite3 own.db .dum
 "$sdb" own.sdb .dump | "$sdb" again.sdb
 like "$("$sdb" again.sdb .schema)" "*ENGINE = LSM;*ok BOOLEAN*DECIMAL (30, 21)*lsm_tiered*" \
     "a plain .dump loses nothing"
+
+"$sdb" marked.sdb "CREATE TABLE p(a); CREATE TABLE s(g geography(Point, 4326)) STRICT;
+    /* sdb:standard */ ALTER TABLE p ADD n NUMERIC(30, 2);
+    INSERT INTO p VALUES (1, '1234567890123456789012.345'); INSERT INTO s VALUES ('POINT(1 2)')"
+run "$sdb" export --sqlite marked.sdb marked.db
+is "$status:$(sqlite3 marked.db 'SELECT * FROM p, s')" "0:1|1234567890123456789012.35|POINT(1 2)" \
+    "a standard column of a plain table and a STRICT geography are exported as they are stored"
 done_testing

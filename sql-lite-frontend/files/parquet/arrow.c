@@ -23,6 +23,7 @@
 #include "engine/formats/parquet/parquet_convert.h"
 #include "sql-lite-frontend/api/inherited.h"
 #include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/schema/standard_table.h"
 #include "sql-lite-frontend/method/method.h"
 #include "sql-lite-frontend/files/parquet/arrow_column.h"
 #include "sql-lite-frontend/batch/vector_plan.h"
@@ -333,6 +334,7 @@ static void release_stream(struct ArrowArrayStream *stream)
 /* What a column was declared as says its type, if it is one of Arrow's. */
 static char declared_format(const char *type)
 {
+    if (type && sdb__type_name_is_spatial(type)) return 0; /* geometry(Point) is no integer */
     switch (type && *type ? sdb__affinity_of(type) : AFFINITY_NONE) {
     case AFFINITY_INTEGER: return 'l';
     case AFFINITY_REAL: return 'g';

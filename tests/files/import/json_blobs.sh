@@ -47,4 +47,9 @@ loads "(b, b_base64)" '{"b_base64":"AP8="}' ":NULL" "a column with the suffix ke
 loads "(b TEXT) STRICT" '{"b":"a","b_base64":"YQ=="}' ":'a'" "a STRICT text column gets text"
 loads "(b)" '{"b_base64":"!"}' "line 1*not valid base64*:" "malformed base64 is refused"
 loads "(b)" '{"b":"x","b_base64":"YQ=="}' "twice*:" "members that disagree are refused"
+"$sdb" points.sdb "CREATE TABLE t(g geometry(Point)); INSERT INTO t VALUES (x'0101')"
+run "$sdb" export points.sdb points.csv --table t
+run "$sdb" import points.sdb points.csv --table t
+is "$("$sdb" points.sdb "SELECT quote(g), count(*) FROM t GROUP BY g")" "X'0101'|2" \
+    "geometry(Point) is not taken for an integer type"
 done_testing
