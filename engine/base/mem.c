@@ -23,6 +23,7 @@
 
 enum { ARENA_FIRST = 992 }; /* a KiB with its head: malloc has no larger ones at a thread's hand */
 enum { ARENA_MOST = 256 * 1024 };
+enum { POPULATE_MIN = 256 * 1024 }; /* smaller pieces are often reused, and so have pages */
 enum { HUGE_LEAST = 4 * 1024 * 1024 }; /* wherever it lies, a whole huge page is within it */
 
 struct arena_block {
@@ -89,13 +90,24 @@ void sdb__mem_free(const sdb_allocator *a, void *memory)
     if (memory) (void)a->resize(a->context, memory, 0);
 }
 
-void sdb__mem_discard(const sdb_allocator *a, void *memory, size_t size)
+/* Advises the whole pages within memory of the default allocator. */
+static void advise(const sdb_allocator *a, void *memory, size_t size, enum os_advice advice)
 {
     size_t page = (size_t)sysconf(_SC_PAGESIZE), skip = (0 - (uintptr_t)memory) % page;
 
     if (a->resize == resize_malloc && memory && size >= skip + page)
-        (void)sdb__os_advise((char *)memory + skip, (size - skip) / page * page, OS_ADVISE_DISCARD);
+        (void)sdb__os_advise((char *)memory + skip, (size - skip) / page * page, advice);
+}
+
+void sdb__mem_discard(const sdb_allocator *a, void *memory, size_t size)
+{
+    advise(a, memory, size, OS_ADVISE_DISCARD);
     sdb__mem_free(a, memory);
+}
+
+void sdb__mem_populate(const sdb_allocator *a, void *memory, size_t size)
+{
+    if (size >= POPULATE_MIN) advise(a, memory, size, OS_ADVISE_POPULATE_WRITE);
 }
 
 void sdb__mem_trim(const sdb_allocator *a)
@@ -185,6 +197,7 @@ static APART void *piece_of_new_block(struct arena *arena, size_t need)
     if (capacity < need) capacity = need;
     block = block_new(arena, capacity);
     if (!block) return NULL;
+    if (need < capacity) sdb__mem_populate(arena->allocator, block->data, capacity);
     block->used = need;
     if (head && need > ARENA_MOST / 2) { /* a large piece must not waste the head's room */
         block->next = head->next;

@@ -26,5 +26,10 @@ uint64_t sdb__cgroup_memory_limit(const char *root);
 
 /* After very many small frees: has the default allocator return its free pages to the system. */
 void sdb__mem_trim(const sdb_allocator *a);
+/*
+ * Announces that all `size` bytes of new memory will soon be written. If they are many, their pages
+ * are faulted in by one system call, which takes half the time of a fault for each.
+ */
+void sdb__mem_populate(const sdb_allocator *a, void *memory, size_t size);
 
 #endif
