@@ -122,7 +122,7 @@ SDB_MUST_USE sdb_status sdb__btree_put(const struct btree *tree, struct bytes ke
 struct btree_run {
     const struct btree *tree; /* NULL: nothing is latched */
     struct page leaf;
-    unsigned slot; /* of the last deletion; only a hint */
+    unsigned slot; /* after the last key; only a hint */
 };
 SDB_MUST_USE sdb_status sdb__btree_put_run(const struct btree *tree, struct bytes key,
                                            const struct btree_value *value, btree_visit_fn visit,

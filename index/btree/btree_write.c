@@ -138,6 +138,19 @@ static bool take_run(const struct btree *tree, const struct part *part, struct b
     return false;
 }
 
+/* The key must be within the leaf's fences, and so have its prefix. */
+static bool is_at_slot(struct node n, unsigned slot, struct bytes key)
+{
+    const size_t prefix = node_prefix_size(n);
+    struct bytes suffix;
+
+    if (slot >= node_count(n) || key.size <= prefix) return false;
+    suffix = (struct bytes){key.data + prefix, key.size - prefix};
+    return get_u32(node_slot(n, slot)) == node_head(suffix) &&
+           node_suffix(n, slot).size == suffix.size &&
+           memcmp(node_suffix(n, slot).data, suffix.data, suffix.size) == 0;
+}
+
 /* ---- keys behind all others --------------------------------------------------------------- */
 
 enum { VERSION_BITS = 24 };
@@ -241,13 +254,16 @@ static sdb_status put(const struct btree *tree, struct bytes key,
         unsigned slot;
         size_t need;
         sdb_status status;
+        bool is_same_leaf;
 
         sdb__btree_part_set(&part, key_most, BTREE_NATURAL);
-        if (!take_run(tree, &part, run, &leaf))
+        is_same_leaf = take_run(tree, &part, run, &leaf);
+        if (!is_same_leaf)
             TRY(sdb__btree_descend(tree, root, part.here, false, true, depth ? &held : NULL, true,
                                    &leaf));
         n = node_of(tree, &leaf);
-        slot = sdb__node_search(n, part.here, &found);
+        found = is_same_leaf && is_at_slot(n, run->slot, part.here);
+        slot = found ? run->slot : sdb__node_search(n, part.here, &found);
         if (found && part.is_long) {
             enum node_kind kind;
 
@@ -270,7 +286,7 @@ static sdb_status put(const struct btree *tree, struct bytes key,
             if (status == SDB_OK && is_last) remember_last(tree, &leaf);
         }
         if (status == SDB_OK && run && depth == 0 && !part.is_long) {
-            *run = (struct btree_run){tree, leaf, 0};
+            *run = (struct btree_run){tree, leaf, slot + 1};
             return SDB_OK;
         }
         unlatch(tree, &leaf, true);
@@ -371,19 +387,6 @@ static void tidy(const struct btree *tree, struct bytes key, unsigned depth, boo
     if (sparse && sdb__btree_merge(tree, key, depth) != SDB_OK) return;
     for (; empty && depth > 0; depth--)
         if (sdb__btree_drop_layer(tree, key, depth) != SDB_OK) return;
-}
-
-/* The key must be within the leaf's fences, and so have its prefix. */
-static bool is_at_slot(struct node n, unsigned slot, struct bytes key)
-{
-    const size_t prefix = node_prefix_size(n);
-    struct bytes suffix;
-
-    if (slot >= node_count(n) || key.size <= prefix) return false;
-    suffix = (struct bytes){key.data + prefix, key.size - prefix};
-    return get_u32(node_slot(n, slot)) == node_head(suffix) &&
-           node_suffix(n, slot).size == suffix.size &&
-           memcmp(node_suffix(n, slot).data, suffix.data, suffix.size) == 0;
 }
 
 sdb_status sdb__btree_del_run(const struct btree *tree, struct bytes key, btree_visit_fn visit,

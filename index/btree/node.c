@@ -337,6 +337,24 @@ void sdb__node_remove(struct node n, unsigned i)
     put_u16(n.data + 2, (uint16_t)(count - 1));
 }
 
+/* Changes the size of a leaf cell's payload by moving the cells below it, which leaves no hole. */
+static void resize_payload(struct node n, unsigned i, size_t old_size, size_t size)
+{
+    const size_t heap = get_heap(n), cell = get_u16(node_slot(n, i) + 4);
+    const size_t moved = heap + old_size - size;
+    uint8_t *slot = n.data + NODE_HEADER;
+    const uint8_t *end = slot + (size_t)node_count(n) * NODE_SLOT;
+
+    assert(size <= old_size + gap(n));
+    memmove(n.data + moved, n.data + heap, cell - heap + node_suffix(n, i).size);
+    for (; slot < end; slot += NODE_SLOT) {
+        const size_t at = get_u16(slot + 4);
+
+        put_u16(slot + 4, (uint16_t)(at <= cell ? at - heap + moved : at));
+    }
+    put_u32(n.data + 4, (uint32_t)moved);
+}
+
 void sdb__node_replace(struct node n, unsigned i, enum node_kind kind, struct bytes payload)
 {
     enum node_kind old_kind;
@@ -344,9 +362,12 @@ void sdb__node_replace(struct node n, unsigned i, enum node_kind kind, struct by
     uint8_t kept[PAGE_SIZE_MOST / 8];
     struct bytes key;
 
-    if (old.size == payload.size) {
-        uint8_t *to = n.data + (old.data - n.data);
+    /* Without room for a second cell, an insertion would have to compact the whole leaf. */
+    if (old.size == payload.size || (payload.size <= old.size + gap(n) &&
+                                     gap(n) < suffix.size + NODE_VALUE_HEAD + payload.size)) {
+        uint8_t *to = n.data + (old.data - n.data) + old.size - payload.size;
 
+        if (old.size != payload.size) resize_payload(n, i, old.size, payload.size);
         put_u16(to - NODE_VALUE_HEAD, (uint16_t)((unsigned)kind << 14 | payload.size));
         if (payload.size) memcpy(to, payload.data, payload.size);
         return;
