@@ -7,6 +7,8 @@
  * import gives its keys, nearly every operation would miss them.
  * Of some neighbours the deletions come first: a full leaf closes its holes once for all the keys
  * that take their place, and is not split for them.
+ * The sorted operations are copied into batches, so that apply.c sees those that follow: it then
+ * builds whole leaves at the end of a tree, and prefetches scattered ones.
  * Invariants: I1 operations on the same key keep their order, so the outcome is that of applying
  *   them as they stand in the log.
  * Costs: 40 bytes an operation while it lasts, and a sort; neither for puts that are in order.
@@ -22,7 +24,7 @@
 #include "index/kv/core/database.h"
 #include "index/kv/writeset/placed.h"
 
-enum { NEIGHBOURS = 64 };
+enum { NEIGHBOURS = 64, BATCH_BYTES_MAX = 256 * 1024 };
 
 static sdb_status apply_ranges(sdb_db *db, const struct write_set *w, uint64_t commit, bool keep)
 {
@@ -61,11 +63,45 @@ static void hasten_deletions(struct placed *placed, size_t count)
     if (first) memcpy(placed + first, others, later * sizeof *others);
 }
 
-sdb_status sdb__apply_sorted(sdb_db *db, const struct write_set *w, uint64_t commit, bool keep)
+/* An operation that does not fit into the batch is applied where it lies. */
+static sdb_status apply_listed(sdb_db *db, struct placed *placed, size_t count, size_t batch_bytes,
+                               uint64_t commit, bool keep)
 {
-    struct placed *placed = w->sorted;
+    uint8_t *batch = sdb__mem_alloc(db->allocator, batch_bytes);
+    const size_t capacity = batch ? batch_bytes : 0;
     struct btree_run run = {0};
     sdb_status status = SDB_OK;
+    size_t used = 0;
+
+    for (size_t i = 0; status == SDB_OK && i < count; i++) {
+        const size_t left = count - i;
+
+        if (left > NEIGHBOURS) __builtin_prefetch(placed[i + NEIGHBOURS].at);
+        if (i % NEIGHBOURS == 0)
+            hasten_deletions(placed + i, left < NEIGHBOURS ? left : NEIGHBOURS);
+        if (used && placed[i].size > capacity - used) {
+            status = sdb__apply_run(db, batch, used, commit, keep, NULL, &run);
+            used = 0;
+        }
+        if (batch && placed[i].size <= capacity) {
+            memcpy(batch + used, placed[i].at, placed[i].size);
+            used += placed[i].size;
+        } else if (status == SDB_OK) {
+            status = sdb__apply_run(db, placed[i].at, placed[i].size, commit, keep, NULL, &run);
+        }
+    }
+    if (status == SDB_OK && used)
+        status = sdb__apply_run(db, batch, used, commit, keep, NULL, &run);
+    sdb__btree_run_end(&run);
+    sdb__mem_free(db->allocator, batch);
+    return status;
+}
+
+sdb_status sdb__apply_sorted(sdb_db *db, const struct write_set *w, uint64_t commit, bool keep)
+{
+    const size_t batch_bytes = w->bytes < BATCH_BYTES_MAX ? (size_t)w->bytes : BATCH_BYTES_MAX;
+    struct placed *placed = w->sorted;
+    sdb_status status;
     size_t count = w->sorted_count;
 
     if (w->large || (w->range_ops && !w->indexed) || sdb__writes_order(w) != WRITES_UNORDERED)
@@ -73,15 +109,7 @@ sdb_status sdb__apply_sorted(sdb_db *db, const struct write_set *w, uint64_t com
     if (!placed) placed = sdb__writes_sort(w, &count);
     if (!placed) return SDB_END;
     status = apply_ranges(db, w, commit, keep);
-    for (size_t i = 0; status == SDB_OK && i < count; i++) {
-        size_t left = count - i;
-
-        if (left > NEIGHBOURS) __builtin_prefetch(placed[i + NEIGHBOURS].at);
-        if (i % NEIGHBOURS == 0)
-            hasten_deletions(placed + i, left < NEIGHBOURS ? left : NEIGHBOURS);
-        status = sdb__apply_run(db, placed[i].at, placed[i].size, commit, keep, NULL, &run);
-    }
-    sdb__btree_run_end(&run);
+    if (status == SDB_OK) status = apply_listed(db, placed, count, batch_bytes, commit, keep);
     if (placed != w->sorted) sdb__mem_free(db->allocator, placed);
     return status;
 }

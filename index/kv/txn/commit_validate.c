@@ -66,7 +66,7 @@ struct validation {
     const struct snapshot *own;      /* NULL for a batch */
     const struct snapshot *snapshot; /* the same, or NULL if nothing was committed since */
     uint64_t keys;                   /* for commit.keys */
-    const sdb_keyspace *last;        /* known to exist, which is all that a put in a batch needs */
+    uint64_t last_put;               /* the keyspace of the previous put; UINT64_MAX: none */
     const struct write_set *writes;
 };
 
@@ -105,9 +105,11 @@ static sdb_status validate_op(void *context, const struct kv_op *op)
     const sdb_keyspace *keyspace;
 
     if (v->keys != UINT64_MAX) v->keys |= sdb__snapshot_key(op->keyspace, op->key);
-    if (v->last && v->last->tree.id == op->keyspace && !v->own && op->code == OP_PUT) return SDB_OK;
-    v->last = keyspace = sdb__keyspace_by_id(v->db, op->keyspace);
+    /* Without a commit to conflict with, a put needs only its keyspace, which has passed. */
+    if (op->keyspace == v->last_put && !v->snapshot && op->code == OP_PUT) return SDB_OK;
+    if (op->code == OP_PUT) v->last_put = op->keyspace;
     if (op->code == OP_MAKE) return validate_name(v->db, op->key);
+    keyspace = sdb__keyspace_by_id(v->db, op->keyspace);
     if (!keyspace && !id_is_provisional(op->keyspace) &&
         (op->code == OP_TTL || writes_change_catalog(v->writes)))
         return SDB_OK; /* this commit creates it */
@@ -169,7 +171,7 @@ sdb_status sdb__commit_validate(sdb_db *db, const struct write_set *w, const str
     const bool has_any_key =
         w->count > FILTERED_KEYS_MAX || (w->range_ops && !MUTANT(range_counts_as_one_key));
     struct validation v = {db, reads, snapshot, snapshot, .keys = has_any_key ? UINT64_MAX : 0,
-                           .writes = w};
+                           .last_put = UINT64_MAX, .writes = w};
 
     ASSERT_HELD(&db->commit_lock);
     if (snapshot && snapshot->commit == db->last_commit) v.snapshot = NULL;

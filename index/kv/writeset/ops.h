@@ -107,10 +107,15 @@ static inline size_t sdb__op_read(const uint8_t *at, const uint8_t *end, struct 
     enum { HEAD = 4 };
     size_t size;
 
-    if (end - at < HEAD || get_u32(at) & 0x80808000 || !op_replaces((enum op_code)(*at & 0x7f)))
-        return sdb__op_read_any(at, end, out_op);
+    if (end - at < HEAD || get_u32(at) & 0x80808000 || !op_replaces((enum op_code)(*at & 0x7f)) ||
+        end - at < HEAD + at[2] + at[3]) {
+        struct kv_op op = {0}; /* the caller's can stay in registers if no call gets its address */
+
+        size = sdb__op_read_any(at, end, &op);
+        *out_op = op;
+        return size;
+    }
     size = (size_t)HEAD + at[2] + at[3];
-    if (size > (size_t)(end - at)) return 0;
     *out_op = (struct kv_op){.code = (enum op_code)(*at & 0x7f),
                           .superseded = (*at & OP_SUPERSEDED) != 0, .keyspace = at[1],
                           .key = {at + HEAD, at[2]}, .value = {at + HEAD + at[2], at[3]}};

@@ -53,9 +53,7 @@ void sdb__write_index_expect(const struct write_index *index, const uint32_t *ha
     for (unsigned i = 0; i < count; i++) {
         const struct write_entry *e = first_candidate(index, hashes[i]);
 
-        if (!e) continue;
-        __builtin_prefetch(e->hash == hashes[i] ? (const void *)e->key : e->chain);
-        if (e->hash == hashes[i]) __builtin_prefetch(e->link.at);
+        if (e) __builtin_prefetch(e->hash == hashes[i] ? (const void *)e->link.at : e->chain);
     }
 }
 
@@ -160,20 +158,21 @@ static sdb_status link_all(struct write_index *index, struct write_entry *fresh,
     struct skip_node **nodes;
     struct skip_path path;
     size_t count = 0;
+    bool is_sorted = true;
 
-    for (const struct write_entry *e = fresh; e; e = e->later) count++;
+    for (const struct write_entry *e = fresh; e; e = e->later) count += !e->removed;
     nodes = sdb__mem_alloc(a, count * sizeof(struct skip_node *));
     if (!nodes) return SDB_NOMEM;
-    count = 0;
-    for (struct write_entry *e = fresh; e; e = e->later) {
-        if (e->removed) continue;
-        nodes[count] = new_node(index, arena, e);
-        if (!nodes[count++]) {
+    for (size_t i = count; i; fresh = fresh->later) { /* the newest comes first */
+        if (fresh->removed) continue;
+        nodes[--i] = new_node(index, arena, fresh);
+        if (!nodes[i]) {
             sdb__mem_free(a, nodes);
             return SDB_NOMEM;
         }
+        is_sorted = is_sorted && (i + 1 == count || compare_entries(&nodes[i], &nodes[i + 1]) < 0);
     }
-    qsort(nodes, count, sizeof(struct skip_node *), compare_entries);
+    if (!is_sorted) qsort(nodes, count, sizeof(struct skip_node *), compare_entries);
     for (size_t i = 0; i < count; i++) {
         struct skip_node *node = nodes[i], *next = i ? skip_next(nodes[i - 1]) : NULL;
 

@@ -17,7 +17,9 @@
 #ifndef SDB_INDEX_KV_WRITEINDEX_H
 #define SDB_INDEX_KV_WRITEINDEX_H
 
+#include <assert.h>
 #include <string.h>
+#include <sdb/kv.h>
 
 #include "engine/base/mem.h"
 #include "engine/base/skiplist.h"
@@ -32,11 +34,11 @@ struct write_link {
 struct write_entry {
     struct write_link link;     /* the newest operation */
     struct write_entry *chain;  /* of the same bucket */
+    uint32_t hash, keyspace;    /* a search reads no member after these */
     struct write_entry *later;  /* of those that are in no order yet */
     struct skip_node *node;     /* in the list; NULL: it is in no order yet */
     const uint8_t *key;         /* of its first operation */
-    uint32_t key_size, keyspace;
-    uint32_t hash;
+    uint32_t key_size;
     bool removed;
     bool is_visited; /* only during sdb__writes_revive */
 };
@@ -59,11 +61,25 @@ static inline uint32_t write_hash(uint32_t keyspace, struct bytes key)
     return (uint32_t)sdb__digest(key.data, key.size, keyspace);
 }
 
+/* The operation at a link's place. */
+static inline void writes_read_op(const uint8_t *at, struct kv_op *out_op)
+{
+    const size_t size_max = OP_HEAD_MOST + SDB_KEY_MAX + OP_TIMED_HEAD + (size_t)SDB_VALUE_MAX;
+    const size_t size = sdb__op_read(at, at + size_max, out_op);
+
+    assert(size);
+    (void)size;
+}
+
+/* Compares with the newest operation, which the caller reads next: that saves a cache miss. */
 static inline bool write_entry_is_for(const struct write_entry *entry, uint32_t keyspace,
                                       struct bytes key)
 {
-    return entry->keyspace == keyspace && entry->key_size == key.size &&
-           (!key.size || memcmp(entry->key, key.data, key.size) == 0);
+    struct kv_op op;
+
+    if (entry->keyspace != keyspace) return false;
+    writes_read_op(entry->link.at, &op);
+    return op.key.size == key.size && (!key.size || memcmp(op.key.data, key.data, key.size) == 0);
 }
 
 struct write_entry *sdb__write_index_find(const struct write_index *index, uint32_t keyspace,

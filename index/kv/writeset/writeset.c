@@ -24,6 +24,7 @@
 #include <string.h>
 #include <sdb/kv.h>
 
+#include "engine/base/memory_limit.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 
@@ -176,6 +177,7 @@ static sdb_status make_room(struct write_set *w, size_t size)
     if (capacity < size) capacity = size;
     chunk = sdb__mem_alloc(w->allocator, sizeof *chunk + capacity);
     if (!chunk) return SDB_NOMEM;
+    if (capacity == CHUNK_MOST) sdb__mem_populate(w->allocator, chunk->data, capacity);
     *chunk = (struct write_chunk){.capacity = capacity};
     if (w->last)
         w->last->next = chunk;

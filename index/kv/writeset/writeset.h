@@ -180,14 +180,6 @@ SDB_MUST_USE sdb_status sdb__writes_find(struct write_set *w, uint32_t keyspace,
 const struct write_link *sdb__writes_chain(const struct write_set *w, uint32_t keyspace,
                                            struct bytes key);
 /* The operation at a link's place. */
-static inline void writes_read_op(const uint8_t *at, struct kv_op *out_op)
-{
-    const size_t size_max = OP_HEAD_MOST + SDB_KEY_MAX + OP_TIMED_HEAD + (size_t)SDB_VALUE_MAX;
-    const size_t size = sdb__op_read(at, at + size_max, out_op);
-
-    assert(size);
-    (void)size;
-}
 struct kv_op sdb__writes_op(const uint8_t *at);
 
 /*

@@ -18,6 +18,8 @@
 #include <assert.h>
 #include <string.h>
 
+#include "engine/base/inline.h"
+#include "engine/base/memory_limit.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/writeset/placed.h"
@@ -60,7 +62,7 @@ static inline size_t group_of(uint32_t keyspace, uint32_t first)
  * Lists the operations that count, each at the next position of its group; without `placed`, only
  * counts them. False: one of them is for no key of its own.
  */
-static inline bool list_grouped(const struct write_set *w, struct placed *placed,
+static INLINE bool list_grouped(const struct write_set *w, struct placed *placed,
                                 size_t next[GROUPS])
 {
     uint32_t rank = 0, first = 0;
@@ -109,7 +111,9 @@ struct placed *sdb__writes_sort(const struct write_set *w, size_t *out_count)
     assert(!w->spill);
     if (w->count > UINT32_MAX) return NULL;
     placed = sdb__mem_alloc(w->allocator, w->count * sizeof *placed);
-    if (!placed || list_sorted(w, placed, out_count)) return placed;
+    if (!placed) return NULL;
+    sdb__mem_populate(w->allocator, placed, w->count * sizeof *placed);
+    if (list_sorted(w, placed, out_count)) return placed;
     sdb__mem_free(w->allocator, placed);
     return NULL;
 }
