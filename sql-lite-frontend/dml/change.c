@@ -69,7 +69,7 @@ static sdb_status note_row(struct changer *c, const struct value *old, const str
     tell(c, old, row);
     if (w->references) TRY(counted_actions(w, old, row));
     if (c->returning) TRY(return_row(c, returned));
-    return sdb__triggers_run(c->triggers, TRIGGER_AFTER, &ignored);
+    return c->triggers ? sdb__triggers_run(c->triggers, TRIGGER_AFTER, &ignored) : SDB_OK;
 }
 
 /* What is done for a view's row: it does not count as a change. */
@@ -214,7 +214,9 @@ static sdb_status update_row(struct changer *c, const struct value *old, const s
     if (c->set) TRY(sdb__set_evaluate(c->set, values, old, &values));
     memcpy(c->old, old, (w->table->column_count + 1) * sizeof *old);
     set_targets(w, values, targets, count);
-    if (c->triggers) TRY(show_row(c));
+    if (c->triggers) /* AFTER triggers see the row that the update completes */
+        TRY(c->is_view || sdb__triggers_include(c->triggers, TRIGGER_BEFORE) ? show_row(c)
+                                                                             : show_rowid(w));
     if (c->is_view) return run_instead(c, c->old, w->row, returned);
     TRY(run_before(c, &old, &skip));
     if (skip) return SDB_OK;
@@ -282,20 +284,28 @@ static sdb_status insert_into_view(struct changer *c, struct rowlist *returned)
     return run_instead(c, NULL, w->row, returned);
 }
 
-/* Of a column that is named twice, the first value counts; but of names of the rowid, the last. */
-static void set_inserted(const struct changer *c, const struct binding *from, unsigned row)
+/* Has the writer hold a new row: the given values, and defaults for the others. */
+static sdb_status set_inserted(const struct changer *c, const struct binding *from, unsigned row)
 {
-    struct value *const values = c->writer->row;
-    const int *const targets = c->targets, rowid = c->writer->table->rowid;
-    const struct value *number = NULL;
+    struct writer *w = c->writer;
+    const unsigned count = w->table->column_count;
+    const int *const positions = c->positions, number = positions[count];
+    struct value *const values = w->row;
 
-    for (unsigned i = c->target_count; i--;) {
-        const struct value *value = &from[i].values[row & from[i].mask];
+    for (unsigned i = 0; i < count; i++) {
+        const struct value *value;
 
-        if (targets[i] != ROWID) values[targets[i]] = *value;
-        if ((targets[i] == ROWID || targets[i] == rowid) && !number) number = value;
+        if (positions[i] >= 0) {
+            values[i] = from[positions[i]].values[row & from[positions[i]].mask];
+        } else if (w->standards[i]) {
+            TRY(sdb__code_value(w->standards[i], &w->eval, &value));
+            values[i] = *value;
+        } else {
+            values[i] = value_null();
+        }
     }
-    if (number) c->writer->number = *number;
+    w->number = number >= 0 ? from[number].values[row & from[number].mask] : value_null();
+    return SDB_OK;
 }
 
 static sdb_status insert_row(struct changer *c, const struct binding *from, unsigned row,
@@ -309,8 +319,7 @@ static sdb_status insert_row(struct changer *c, const struct binding *from, unsi
     c->has_begun_row = true;
     sdb__arena_reset(&w->eval.texts);
     w->is_updating = false;
-    TRY(sdb__writer_standard(w));
-    set_inserted(c, from, row);
+    TRY(set_inserted(c, from, row));
     if (c->is_view) return insert_into_view(c, returned);
     if (c->triggers) {
         const struct value *number = w->table->rowid >= 0 ? &w->row[w->table->rowid] : &w->number;

@@ -59,6 +59,8 @@ struct changer {
     /* MERGE has only this, `rows`, and the `writer` and `returning` of its first action. */
     struct merge *merge;
     const struct source *searched; /* the table as a source of `rows`; NULL: it is none */
+    /* INSERT: the position in `targets` of each column, and last of the rowid; -1: it has none. */
+    int *positions;
 };
 
 /* plan_change.c. The columns that `names` mean; NULL: r->p has failed. */

@@ -60,7 +60,7 @@ static bool names_key(const struct writer *w, const struct upsert *upsert,
     return true;
 }
 
-struct upsert *sdb__upsert_for(const struct writer *w, const struct index *index)
+static struct upsert *upsert_for(const struct writer *w, const struct index *index)
 {
     for (struct upsert *u = w->upserts; u; u = u->next)
         if (!u->target.first || names_key(w, u, index)) return u;
@@ -97,12 +97,12 @@ static unsigned count_older_than_key(const struct table *table)
 static void list_keys(const struct table *table, bool is_sqlite, struct trials *keys)
 {
     const unsigned older = is_sqlite && table->without_rowid ? count_older_than_key(table) : 0;
-    const struct trial own = {NULL, 0};
+    const struct trial own = {0};
     unsigned at = 0;
 
     for (const struct index *i = table->indexes; i; i = i->next, at++) {
         if (at == older) keys->items[keys->count++] = own;
-        if (i->unique) keys->items[keys->count++] = (struct trial){i, at};
+        if (i->unique) keys->items[keys->count++] = (struct trial){.index = i, .at = at};
     }
     add_trial(keys, own);
     for (unsigned i = 0; is_sqlite && i < keys->count / 2; i++) {
@@ -117,7 +117,7 @@ static void list_keys(const struct table *table, bool is_sqlite, struct trials *
 static void add_others(const struct table *table, const struct trials *keys, bool rowid_first,
                        struct trials *list)
 {
-    if (rowid_first) add_trial(list, (struct trial){NULL, 0});
+    if (rowid_first) add_trial(list, (struct trial){0});
     for (int replaces = 0; replaces < 2; replaces++)
         for (const struct trial *t = keys->items; t < keys->items + keys->count; t++) {
             const uint8_t own = t->index ? t->index->conflict : table->rowid_conflict;
@@ -166,6 +166,8 @@ void sdb__writer_order(struct writer *w, struct parse *p)
     }
     add_others(table, &keys, rowid_first, &upserted);
     assert(upserted.count == plain.count);
+    for (unsigned i = 0; i < upserted.count; i++)
+        upserted.items[i].upsert = upsert_for(w, upserted.items[i].index);
     w->trials = upserted.items;
     if (!is_sqlite) w->update_trials = w->trials;
 }

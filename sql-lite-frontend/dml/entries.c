@@ -270,7 +270,6 @@ sdb_status sdb__entry_collides(struct writer *w, const struct trial *t, int64_t 
     bool has, must_be_unique = false;
 
     *out = false;
-    if (w->stays[t->at]) return SDB_OK;
     TRY(sdb__collate_judge_key(w->eval.run->sql->schema, index->parts, index->count));
     if (writer_index_state(w, index) == INDEX_STALE)
         return FAIL(SDB_INVALID, "UNIQUE index \"%s\" was built by an earlier release and cannot "

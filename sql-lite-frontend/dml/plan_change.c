@@ -473,6 +473,24 @@ static void spare_checks(struct changer *c)
     sdb__type_checks_plan(c);
 }
 
+/* Of a column that is named twice, the first value counts; but of names of the rowid, the last. */
+static bool plan_positions(struct planner *planner, struct changer *c)
+{
+    const struct table *table = c->writer->table;
+    int *positions = sdb__plan_alloc(planner, table->column_count + 1, sizeof *positions);
+
+    if (!positions) return false;
+    for (unsigned i = 0; i <= table->column_count; i++) positions[i] = -1;
+    for (unsigned i = 0; i < c->target_count; i++) {
+        const int target = c->targets[i];
+
+        if (target != ROWID && positions[target] < 0) positions[target] = (int)i;
+        if (target == ROWID || target == table->rowid) positions[table->column_count] = (int)i;
+    }
+    c->positions = positions;
+    return true;
+}
+
 /* May a column get its DEFAULT: because it is given nothing, or in place of a NULL? */
 static bool needs_standard(const struct changer *c, unsigned number)
 {
@@ -482,9 +500,7 @@ static bool needs_standard(const struct changer *c, unsigned number)
     if (column->not_null && c->kind != STATEMENT_DELETE &&
         (c->writer->conflict == CONFLICT_REPLACE || column->null_conflict == CONFLICT_REPLACE))
         return true;
-    for (unsigned i = 0; i < c->target_count; i++)
-        if (c->targets[i] == (int)number) return false;
-    return c->kind == STATEMENT_INSERT;
+    return c->kind == STATEMENT_INSERT && c->positions[number] < 0;
 }
 
 /* Only those: a DEFAULT may call a function that this connection has not. */
@@ -609,7 +625,7 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
                                        : plan_search(planner, r, c, change, over, names);
     if (good && (c->kind == STATEMENT_INSERT || change->is_merge_action)) mark_assigned(c);
     over->names = names;
-    if (!good) return NULL;
+    if (!good || (c->kind == STATEMENT_INSERT && !plan_positions(planner, c))) return NULL;
     spare_checks(c);
     plan_standards(r, c, over);
     sdb__writer_order(c->writer, r->p);

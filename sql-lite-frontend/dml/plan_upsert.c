@@ -149,7 +149,6 @@ bool sdb__change_may_upsert(const struct changer *c, const struct upsert *upsert
     for (unsigned i = 0; i < c->target_count; i++)
         has_own_key = has_own_key || c->targets[i] == ROWID || c->targets[i] == w->table->rowid;
     for (unsigned i = 0; upsert->sets.count && i < w->trial_count; i++)
-        if ((w->trials[i].index || has_own_key) && sdb__upsert_for(w, w->trials[i].index) == upsert)
-            return true;
+        if ((w->trials[i].index || has_own_key) && w->trials[i].upsert == upsert) return true;
     return false;
 }

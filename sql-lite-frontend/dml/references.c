@@ -358,13 +358,13 @@ bool sdb__references_precede_insert(const struct changer *c, const struct change
         (change->select && (!rows || rows->next)))
         return false;
     for (const struct trial *t = w->trials; t < w->trials + w->trial_count; t++) {
-        const struct upsert *upsert = sdb__upsert_for(w, t->index);
         const uint8_t own = t->index ? t->index->conflict : w->table->rowid_conflict;
 
         if (!t->index && !w->table->without_rowid &&
             !sets_column(w->table, w->table->rowid, c->targets, c->target_count))
             continue; /* an automatic rowid is never taken */
-        if (upsert ? upsert_has_effects(c, upsert) : writer_policy(w, own) == CONFLICT_REPLACE)
+        if (t->upsert ? upsert_has_effects(c, t->upsert)
+                      : writer_policy(w, own) == CONFLICT_REPLACE)
             return false;
     }
     return true;

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "engine/base/inline.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "engine/value/record.h"
@@ -49,6 +50,23 @@ static void bind_row(struct writer *w, const struct source *source)
         w->bindings[i] = (struct binding){source->number, (int)i,
                                           is_number ? w->number_at : &w->row[i], 0, false};
     }
+}
+
+static void bind_other(struct writer *w)
+{
+    const unsigned count = w->table->column_count;
+    uint16_t *wanted = sdb__plan_alloc(w->planner, count, sizeof *wanted);
+    struct value **out = sdb__plan_alloc(w->planner, count, sizeof *out);
+    struct value *missing = sdb__plan_alloc(w->planner, count, sizeof *missing);
+
+    w->other_columns = sdb__plan_alloc(w->planner, 1, sizeof *w->other_columns);
+    if (!wanted || !out || !missing || !w->other_columns) return;
+    for (unsigned i = 0; i < count; i++) {
+        wanted[i] = (uint16_t)i;
+        out[i] = &w->other[i];
+        missing[i] = w->table->columns[i].missing;
+    }
+    *w->other_columns = (struct record_columns){wanted, count, missing, out};
 }
 
 static void compile_all(struct writer *w, struct resolver *r, struct select *over)
@@ -105,6 +123,7 @@ struct writer *sdb__writer_new(struct planner *planner, struct resolver *r, stru
     w->reads = sdb__plan_alloc(planner, table->column_count, sizeof *w->reads);
     if (planner->p->status != SDB_OK) return NULL;
     bind_row(w, source);
+    bind_other(w);
     sdb__method_plan_writer(w, indexes);
     compile_all(w, r, over);
     sdb__generated_plan(w, r, over);
@@ -136,23 +155,6 @@ void sdb__writer_done(struct writer *w)
     sdb__buffer_done(a, &w->other_key);
 }
 
-sdb_status sdb__writer_standard(struct writer *w)
-{
-    const unsigned count = w->table->column_count;
-    struct code *const *const standards = w->standards;
-    struct value *const row = w->row;
-    const struct value *value;
-
-    w->number = value_null();
-    for (unsigned i = 0; i < count; i++) {
-        row[i] = value_null();
-        if (!standards[i]) continue;
-        TRY(sdb__code_value(standards[i], &w->eval, &value));
-        row[i] = *value;
-    }
-    return SDB_OK;
-}
-
 /* ---- keys --------------------------------------------------------------------------------- */
 
 static sdb_slice slice(const struct buffer *b)
@@ -160,20 +162,23 @@ static sdb_slice slice(const struct buffer *b)
     return (sdb_slice){b->data, b->size};
 }
 
-sdb_status sdb__writer_key(struct writer *w, const struct value *row, int64_t number,
-                           struct buffer *out)
+static APART sdb_status encode_primary_key(struct writer *w, const struct value *row,
+                                           struct buffer *out)
 {
-    const sdb_allocator *a = w->eval.run->allocator;
-    uint8_t bytes[ROW_NUMBER_SIZE];
-
     out->size = 0;
-    if (!w->table->without_rowid) {
-        put_row_number(bytes, number);
-        return sdb__buffer_append(a, out, bytes, sizeof bytes);
-    }
     for (unsigned i = 0; i < w->table->key_count; i++)
         TRY(stored_key_add(w->eval.run, w->table, w->table->keyspace, out, &w->table->key[i],
                            &row[w->table->key[i].column]));
+    return SDB_OK;
+}
+
+sdb_status sdb__writer_key(struct writer *w, const struct value *row, int64_t number,
+                           struct buffer *out)
+{
+    if (w->table->without_rowid) return encode_primary_key(w, row, out);
+    TRY(sdb__buffer_reserve(w->eval.run->allocator, out, ROW_NUMBER_SIZE));
+    put_row_number(out->data, number);
+    out->size = ROW_NUMBER_SIZE;
     return SDB_OK;
 }
 
@@ -183,22 +188,13 @@ sdb_status sdb__writer_key(struct writer *w, const struct value *row, int64_t nu
 static sdb_status read_other(struct writer *w, const bool *needs)
 {
     struct chunked_row row = {writer_txn(w), w->table, slice(&w->other_key), NULL, needs};
-    unsigned count = w->table->column_count;
-    uint16_t *wanted = sdb__arena_alloc(&w->other_texts, count * sizeof *wanted);
-    struct value **out = sdb__arena_alloc(&w->other_texts, count * sizeof *out);
-    struct value *missing = sdb__arena_alloc(&w->other_texts, count * sizeof *missing);
+    const struct record_columns *all = w->other_columns;
+    const unsigned count = all->count;
     sdb_slice record;
 
-    if (!wanted || !out || !missing) return SDB_NOMEM;
-    for (unsigned i = 0; i < count; i++) {
-        wanted[i] = (uint16_t)i;
-        out[i] = &w->other[i];
-        missing[i] = w->table->columns[i].missing;
-    }
     TRY(sdb_get(writer_txn(w), w->table->keyspace, slice(&w->other_key), &record));
-    if (!sdb__record_get(record.data, record.size, wanted, count, missing, out))
-        TRY(sdb__row_load(&row, record, &(struct record_columns){wanted, count, missing, out},
-                          &w->other_texts));
+    if (!sdb__record_get(record.data, record.size, all->wanted, count, all->missing, all->out))
+        TRY(sdb__row_load(&row, record, all, &w->other_texts));
     else
         for (unsigned i = 0; i < count; i++) TRY(sdb__value_keep(&w->other_texts, &w->other[i]));
     w->other[count] = w->table->without_rowid ? value_null()
@@ -291,10 +287,10 @@ static sdb_status delete_unshared(struct writer *w, const struct index *index, b
  * The row with other_key is in the way of the new one. OK: it is gone. END: the new one is not to
  * be written.
  */
-static sdb_status clear_way(struct writer *w, const struct index *index, uint8_t own,
+static sdb_status clear_way(struct writer *w, const struct trial *t, uint8_t own,
                             bool *is_key_taken, struct upsert **out_upsert)
 {
-    struct upsert *upsert = sdb__upsert_for(w, index);
+    const struct index *index = t->index;
     enum conflict how = writer_policy(w, own);
     char columns[300];
     size_t size = 0;
@@ -302,8 +298,8 @@ static sdb_status clear_way(struct writer *w, const struct index *index, uint8_t
     bool skip;
 
     TRY(sdb__dump_meets_key(w, index));
-    if (upsert) {
-        *out_upsert = upsert;
+    if (w->upserts && t->upsert) {
+        *out_upsert = t->upsert;
         return SDB_END;
     }
     if (how == CONFLICT_IGNORE) return SDB_END;
@@ -356,13 +352,14 @@ static sdb_status look_for_other(struct writer *w, const struct trial *t, int64_
 {
     sdb_slice value;
     sdb_status status;
-    bool alone = false, has = false;
+    bool alone = false, has;
 
     *out_found = false;
+    if (w->stays[t->at]) return SDB_OK;
     if (writer_index_state(w, t->index) != INDEX_READY ||
         (index_has_old_time_key(t->index) && !dump_has_row_of(w)))
         return sdb__entry_collides(w, t, number, own, out_found);
-    if (!w->stays[t->at]) TRY(sdb__entry_has(w, t->index, t->at, &has));
+    TRY(sdb__entry_has(w, t->index, t->at, &has));
     if (has) TRY(sdb__entry_key(w, t->index, w->row, number, &alone));
     if (!alone) return SDB_OK;
     status = sdb_get(writer_txn(w), t->index->keyspace, slice(&w->entry), &value);
@@ -416,8 +413,8 @@ static sdb_status try_keys(struct writer *w, int64_t number, sdb_slice own, bool
             TRY(sdb__old_time_key_collides(w, NULL, number, own, &found));
         }
         if (found)
-            TRY(clear_way(w, t->index, t->index ? t->index->conflict : w->table->rowid_conflict,
-                          &taken, out_upsert));
+            TRY(clear_way(w, t, t->index ? t->index->conflict : w->table->rowid_conflict, &taken,
+                          out_upsert));
     }
     return SDB_OK;
 }
@@ -426,12 +423,15 @@ static sdb_status try_keys(struct writer *w, int64_t number, sdb_slice own, bool
  * Looks for rows with the same unique values. `own`: the key of the row itself, if it is there;
  * `taken`: another has that which it gets. *out_has_effects: a REPLACE ran triggers or actions.
  */
-static sdb_status look_for_others(struct writer *w, int64_t number, sdb_slice own, bool taken,
-                                  struct upsert **out_upsert, bool *out_has_effects)
+static INLINE sdb_status look_for_others(struct writer *w, int64_t number, sdb_slice own,
+                                         bool taken, struct upsert **out_upsert,
+                                         bool *out_has_effects)
 {
     const bool had = w->has_replaced;
     sdb_status status;
 
+    *out_has_effects = false;
+    if (!taken && w->trial_count == 1 && !table_has_old_time_key(w->table)) return SDB_OK;
     w->has_replaced = false;
     status = try_keys(w, number, own, taken, out_upsert);
     *out_has_effects = w->has_replaced && (w->references || w->removal);
@@ -649,7 +649,9 @@ sdb_status sdb__writer_enter(struct writer *w, const struct index *index, unsign
                     !dump_has_row_of(w) && !w->eval.run->sql->migration.keeps_duplicates
                 ? sdb__old_time_key_find(w, index, number, (sdb_slice){NULL, 0}, &has)
                 : is_entered(w, index, &has));
-        if (has) return clear_way(w, index, CONFLICT_ABORT, &(bool){false}, &ignored);
+        if (has)
+            return clear_way(w, &(struct trial){.index = index, .at = at}, CONFLICT_ABORT,
+                             &(bool){false}, &ignored);
     }
     TRY(sdb__writer_key(w, w->row, number, &w->key));
     return sdb__entry_put(w, index, w->row, number, slice(&w->key));

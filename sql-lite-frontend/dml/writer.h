@@ -58,6 +58,7 @@ struct writer {
     struct trial {
         const struct index *index; /* NULL: the row's own key */
         unsigned at;               /* the index's number */
+        struct upsert *upsert;     /* the ON CONFLICT for it, while w->upserts is set; or NULL */
     } *trials;               /* unique keys, in the order in which they are tried */
     struct trial *update_trials; /* the same keys, for DO UPDATE */
     unsigned trial_count;
@@ -81,6 +82,7 @@ struct writer {
     bool is_updating;            /* `row` was made from an old one, so `carries` applies */
     sdb_keyspace *chunks;        /* the table's chunk keyspace or NULL, */
     uint64_t chunks_version;     /* as of this sdb__txn_catalog_version */
+    struct record_columns *other_columns; /* decodes a record into `other` */
 };
 
 /* The state in which the writer treats an index. */
@@ -125,8 +127,6 @@ void sdb__writer_done(struct writer *w);
 /* Before its first row. `again`: nobody has written to the table since its last one. */
 SDB_MUST_USE sdb_status sdb__writer_begin(struct writer *w, bool again);
 
-/* Sets all columns to what they are without a value. */
-SDB_MUST_USE sdb_status sdb__writer_standard(struct writer *w);
 /* Computes generated columns, applies affinities, and checks types, NOT NULL and CHECK. */
 SDB_MUST_USE sdb_status sdb__writer_validate(struct writer *w, bool *out_skip);
 /* In SQLite's order, checks the types of the columns that are not generated. */
@@ -203,8 +203,6 @@ void sdb__writer_order(struct writer *w, struct parse *p);
 /* Is an ON CONFLICT for that key? index NULL: the row's own. */
 bool sdb__upsert_is_for(const struct writer *w, const struct upsert *upsert,
                         const struct index *index);
-/* The ON CONFLICT that is for a key; NULL: none is. */
-struct upsert *sdb__upsert_for(const struct writer *w, const struct index *index);
 
 /* ---- old TIMESTAMP keys (old_time_key.c) --------------------------------------------------- */
 
