@@ -393,7 +393,6 @@ static void free_marks(struct sdb_sql *sql, const struct mark *until)
         struct mark *mark = sql->marks;
 
         sql->marks = mark->next;
-        sdb__mem_free(sql->allocator, mark->name);
         sdb__mem_free(sql->allocator, mark);
     }
 }
@@ -496,17 +495,17 @@ static sdb_status begin(struct sdb_sql *sql, bool serializable, bool by_savepoin
 
 static sdb_status set_mark(struct sdb_sql *sql, const char *name)
 {
+    const size_t name_size = strlen(name) + 1;
     struct mark *mark;
     sdb_status status;
 
     if (!session_is_open(sql)) TRY(begin(sql, false, true));
     TRY(sdb__methods_savepoint(sql));
-    mark = sdb__mem_zalloc(sql->allocator, 1, sizeof *mark);
+    mark = sdb__mem_zalloc(sql->allocator, 1, sizeof *mark + name_size);
     if (!mark) return SDB_NOMEM;
-    mark->name = sdb__mem_strdup(sql->allocator, name);
-    status = mark->name ? sdb__txns_mark(sql->txns, mark->savepoints) : SDB_NOMEM;
+    mark->name = memcpy(mark + 1, name, name_size);
+    status = sdb__txns_mark(sql->txns, mark->savepoints);
     if (status != SDB_OK) {
-        sdb__mem_free(sql->allocator, mark->name);
         sdb__mem_free(sql->allocator, mark);
         return status;
     }
@@ -567,6 +566,7 @@ bool sdb__session_is_called(const struct sdb_sql *sql)
 {
     unsigned count = 0;
 
+    if (sql->running <= 1) return false; /* a connection may have thousands of statements */
     for (const struct sdb_stmt *s = sql->stmts; s; s = s->next) count += s->steps && !s->own_txns;
     return count > 1; /* one of them is who asks */
 }

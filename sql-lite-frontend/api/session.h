@@ -88,7 +88,9 @@ static inline bool stmt_is_current(const struct sdb_stmt *s)
 /* A statement that a function runs leaves a pending interrupt for the statement that called it. */
 static inline void session_begin_statement(struct sdb_sql *sql)
 {
-    if (sql->running <= 1) atomic_store(&sql->watch.interrupted, false);
+    /* The store is a full barrier, and the flag is rarely set. */
+    if (sql->running <= 1 && atomic_load(&sql->watch.interrupted))
+        atomic_store(&sql->watch.interrupted, false);
     sql->violation = SDB_VIOLATION_OTHER;
 }
 

@@ -486,7 +486,6 @@ static APART int admit_statement(sqlite3_stmt *stmt, bool *out_done)
     bool writes = stmt->kind == KIND_BEGIN_NOW ||
                   (stmt->kind == KIND_OTHER && !sdb_stmt_reads_only(stmt->stmt));
 
-    if (shim_check_application_id(stmt) != SQLITE_OK) return db->code;
     *out_done = stmt->kind != KIND_TIMEOUT;
     if (stmt->kind == KIND_TIMEOUT) return SQLITE_OK; /* it needs no snapshot: BEGIN still waits */
     if (stmt->kind == KIND_BEGIN && !db->pending && !sdb_sql_txn(db->sql))
@@ -503,9 +502,18 @@ static APART int admit_statement(sqlite3_stmt *stmt, bool *out_done)
     return lock_and_begin(db, stmt->stmt, writes, NULL);
 }
 
+/* Whether an earlier statement of the open transaction has taken every lock that there is. */
+static bool holds_all_locks(const sqlite3 *db)
+{
+    for (const struct hold *hold = db->holds; hold; hold = hold->next)
+        if (!hold->writes || hold->took) return false;
+    return sdb_sql_txn(db->sql) && !db->is_concurrent;
+}
+
 int shim_txn_before(sqlite3_stmt *stmt, bool *out_done)
 {
-    if (stmt->db->pending || !sdb_stmt_is_admitted(stmt->stmt))
+    if (shim_check_application_id(stmt) != SQLITE_OK) return stmt->db->code;
+    if (stmt->db->pending || !(holds_all_locks(stmt->db) || sdb_stmt_is_admitted(stmt->stmt)))
         return admit_statement(stmt, out_done);
     set_owner_timeout(stmt->db);
     *out_done = false;
