@@ -5,12 +5,14 @@
 #include <string.h>
 
 #include "engine/base/status.h"
+#include "engine/text/embedding.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/format_level.h"
 #include "sql-lite-frontend/api/nested.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/schema/nested_type.h"
+#include "sql-lite-frontend/types/type_vector.h"
 #include "sql-lite-frontend/types/typing.h"
 
 /* How long SQLite takes a name to be, when it decides whether a table fits into a line. */
@@ -48,11 +50,21 @@ static void add_derived_type(struct sql_text *text, const struct fact *column, b
     sdb__text_add(text, name);
 }
 
+/* The static type of a vector has its format, but only the declaration has its dimension. */
+static bool is_declared_vector(const struct fact *column)
+{
+    return strict_is_vector(column->strict) && column->type &&
+           sdb__embedding_find_type(column->type, &(struct embedding){0});
+}
+
 /* A standard column converts its values, so it gets a type only if all of them have that. */
 static void add_standard_type(struct sql_text *text, const struct fact *column)
 {
-    if (column->strict.flags & TYPE_DOMAINS ||
-        (!strict_is_dynamic(column->strict) && !(column->strict.flags & TYPE_UNCERTAIN))) {
+    if (is_declared_vector(column)) {
+        sdb__text_add(text, " ");
+        sdb__text_add(text, column->type);
+    } else if (column->strict.flags & TYPE_DOMAINS ||
+               (!strict_is_dynamic(column->strict) && !(column->strict.flags & TYPE_UNCERTAIN))) {
         struct fact typed = *column;
 
         if (strict_is_weak(typed.strict)) typed.strict.places = 0;

@@ -49,6 +49,8 @@ static bool is_vector_operand(struct resolver *r, struct expr *x, const struct s
     const struct fact *fact;
 
     if (cast_function(x)) return true;
+    if (x->kind == EXPR_VALUE) /* no geometry begins like a JSON array */
+        return x->value.type == VALUE_TEXT && x->value.size && *x->value.data == '[';
     if (x->kind == EXPR_CALL)
         return sdb__words_contain("vector* subvector l2_normalize", x->name);
     sdb__resolve_column_name(r, x, (struct select *)core);
