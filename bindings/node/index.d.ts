@@ -100,6 +100,12 @@ declare namespace Database {
   const Database: typeof Connection;
   type Database = Connection;
 
+  /** What `process.on('warning')` receives if a statement has run, but perhaps not as meant. */
+  interface SdbWarning extends Error {
+    name: 'SdbWarning';
+    code: 'SDB_WARNING';
+  }
+
   class SqliteError extends Error {
     constructor(message: string, code: string);
     /** SQLite's extended result code, such as `SQLITE_CONSTRAINT_UNIQUE`. */

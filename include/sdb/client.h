@@ -20,6 +20,7 @@
 #ifndef SDB_CLIENT_H
 #define SDB_CLIENT_H
 
+#include <sdb/hook.h>
 #include <sdb/sql.h>
 
 #ifdef __cplusplus
@@ -119,6 +120,8 @@ SDB_API const char *sdb_client_name(const sdb_client *client, unsigned column);
 SDB_API sdb_client_value sdb_client_column(const sdb_client *client, unsigned column);
 /* The rows that the statement changed, once sdb_client_next_row has returned SDB_END. */
 SDB_API int64_t sdb_client_changes(const sdb_client *client);
+/* Has `fn` called with each warning of a result, when its end is read. NULL drops them. */
+SDB_API void sdb_client_on_warning(sdb_client *client, sdb_warning_fn fn, void *context);
 
 /*
  * After sdb_client_send has failed: the index of the statement, and the offset of the mistake in

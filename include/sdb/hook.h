@@ -63,6 +63,21 @@ SDB_API void sdb_sql_on_commit(sdb_sql *sql, int (*fn)(void *context), void *con
 /* Called when a transaction was rolled back, but for that of a connection that is closed. */
 SDB_API void sdb_sql_on_rollback(sdb_sql *sql, void (*fn)(void *context), void *context);
 
+/*
+ * A warning says that a statement goes on, but perhaps not as its author meant: a file's column
+ * became TEXT, for example. `message` is one line of UTF-8, of at most 1,023 bytes, and is valid
+ * during the call.
+ *
+ * `fn` is called on the caller's thread, while a statement is prepared or steps, and by imports
+ * that have no `notice` callback. Each run of a statement reports each warning once, and at most
+ * 100, followed by a line that says so. Preparing counts as part of the first run, and later runs
+ * report its warnings again. Without a callback, warnings are dropped.
+ */
+typedef void (*sdb_warning_fn)(void *context, const char *message);
+SDB_API void sdb_sql_on_warning(sdb_sql *sql, sdb_warning_fn fn, void *context);
+/* Reports a warning, as from a function or a virtual table. Call it on the connection's thread. */
+SDB_API void sdb_sql_warn(sdb_sql *sql, const char *message);
+
 #ifdef __cplusplus
 }
 #endif

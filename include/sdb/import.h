@@ -258,7 +258,8 @@ SDB_API SDB_MUST_USE sdb_status sdb_import_table(sdb_sql *sql, const char *path,
 
 /*
  * Sends the notices of read_csv(), read_json() and FROM 'f.csv' on this connection to `notice`,
- * which must not use the connection. By default they are dropped. SDB_NOMEM.
+ * which must not use the connection. Without it, the warnings among them go to the callback of
+ * sdb_sql_on_warning (sdb/hook.h), and the rest is dropped. SDB_NOMEM.
  */
 SDB_API SDB_MUST_USE sdb_status
 sdb_import_on_notice(sdb_sql *sql,

@@ -184,6 +184,13 @@ SDB_API SDB_MUST_USE sdb_status sdb_job_runner_open(sdb_db *db,
  * usable, and passes over that job for a second.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_job_runner_step(sdb_job_runner *runner, uint64_t wait_ms);
+/*
+ * Has a step call `fn` with each warning of a SQL job, and with the message of an attempt that has
+ * failed. `fn` may be NULL, and must not use the runner.
+ */
+typedef void (*sdb_job_report_fn)(void *context, const char *job, int has_failed,
+                                  const char *message);
+SDB_API void sdb_job_runner_on_report(sdb_job_runner *runner, sdb_job_report_fn fn, void *context);
 /* Accepts NULL. */
 SDB_API void sdb_job_runner_close(sdb_job_runner *runner);
 

@@ -11,6 +11,7 @@
 #include "engine/base/status.h"
 #include "engine/text/json_fields.h"
 #include "engine/text/utf8.h"
+#include "engine/text/warning_list.h"
 #include "services/client/client_state.h"
 #include "services/protocols/rest/query_values.h"
 
@@ -188,6 +189,23 @@ static sdb_status read_row(sdb_client *client)
     return SDB_OK;
 }
 
+static sdb_status pass_warnings(sdb_client *client, struct json warnings)
+{
+    struct json_steps item = {.of = warnings};
+
+    if (*warnings.from != '[') return fail_malformed();
+    while (sdb__json_next(&item)) {
+        char line[WARNING_BYTES];
+        sdb_slice text = {"", 0};
+
+        if (*item.value.from != '"') return fail_malformed();
+        TRY(sdb__fields_decode_string(item.value, &client->row_arena, &text));
+        sdb__warning_clean(text.data, line);
+        if (client->warn) client->warn(client->warn_context, line);
+    }
+    return SDB_OK;
+}
+
 /* Reads the members after "rows", up to the end of the result. */
 static sdb_status read_tail(sdb_client *client)
 {
@@ -207,6 +225,7 @@ static sdb_status read_tail(sdb_client *client)
         value = (struct json){(const uint8_t *)copy, (const uint8_t *)copy + strlen(copy)};
         if (strcmp(member.name, "\"error\"") == 0) error = value;
         if (strcmp(member.name, "\"code\"") == 0) code = value;
+        if (strcmp(member.name, "\"warnings\"") == 0) TRY(pass_warnings(client, value));
         if (strcmp(member.name, "\"changes\"") == 0)
             (void)sdb__fields_decode_integer(copy, strlen(copy), &client->changes);
     }
@@ -324,4 +343,10 @@ sdb_client_value sdb_client_column(const sdb_client *client, unsigned column)
 int64_t sdb_client_changes(const sdb_client *client)
 {
     return client->changes;
+}
+
+void sdb_client_on_warning(sdb_client *client, sdb_warning_fn fn, void *context)
+{
+    client->warn = fn;
+    client->warn_context = context;
 }

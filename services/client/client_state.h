@@ -38,6 +38,8 @@ struct sdb_client {
     const char **names;
     sdb_client_value *values;
     int64_t changes;
+    sdb_warning_fn warn;
+    void *warn_context;
 };
 
 /* Starts a request and waits for the head of its reply. A refusal is returned as an error. */

@@ -31,6 +31,7 @@ struct running_job {
     struct api_job job; /* first, so that the public part leads here */
     struct api_request *request;
     const struct api_job_type *type;
+    struct text_writer failure_warnings; /* the member "warnings" of an error object */
     struct job task;
     struct running_statement statement;
     struct durable_wait wait;
@@ -156,6 +157,7 @@ static sdb_status try_transaction(void *context)
 
     if (attempt->count++) metric_add(&job->server->parts->queries.retries, 1);
     job->error_members[0] = '\0';
+    if (job->connection && attempt->count > 1) sdb__warnings_clear(&job->connection->warnings);
     TRY(begin_transaction(job, attempt->is_serializable));
     status = sdb__api_attempt(&attempt->write, job->txn);
     if (status == SDB_OK) status = sdb__api_job_check(job);
@@ -275,6 +277,9 @@ static void run_step(void *context)
     job->has_committed |= job->is_replayed; /* the first request may still wait for its sync */
     if (!job->connection) return;
     job->has_committed |= job->connection->has_committed;
+    running->failure_warnings.allocator = job->server->allocator;
+    if (running->status != SDB_END)
+        sdb__sql_write_warnings(&running->failure_warnings, &job->connection->warnings);
     sdb__sql_give(job->server, job->connection);
     job->connection = NULL;
 }
@@ -287,6 +292,7 @@ static void free_job(struct running_job *running)
 
     if (job->is_streaming) job->server->parts->queries.streams--;
     writer_done(&job->out);
+    writer_done(&running->failure_warnings);
     sdb__arena_done(&job->arena);
     sdb__mem_free(job->server->allocator, running);
 }
@@ -342,6 +348,9 @@ static void reply_with_error(struct running_job *running)
     sdb__api_write_error(&job->out, running->status, running->message);
     if (!job->is_streaming) sdb__api_write_outcome(&job->out, status, running->status);
     write_text(&job->out, job->error_members);
+    if (running->failure_warnings.buffer.size && !running->failure_warnings.failed)
+        sdb__write_bytes(&job->out, running->failure_warnings.buffer.data,
+                         running->failure_warnings.buffer.size);
     write_text(&job->out, job->is_streaming ? "}\n" : "}");
     if (!job->is_streaming) {
         sdb__api_reply(running->request, status, &job->out);

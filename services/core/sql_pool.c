@@ -16,6 +16,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/cache_size.h"
+#include "services/core/log.h"
 #include "services/core/server_parts.h"
 #include "services/core/settings.h"
 #include "services/core/sql_scope.h"
@@ -28,7 +29,7 @@
 static const char listing_pragmas[] =
     "collation_list, compile_options, foreign_key_check, foreign_key_list, function_list, "
     "index_info, index_list, index_xinfo, integrity_check, module_list, pragma_list, quick_check, "
-    "table_info, table_list, table_xinfo";
+    "table_engine, table_info, table_list, table_xinfo";
 /* These may be read but not set. */
 static const char readable_pragmas[] =
     "auto_vacuum, compatibility, encoding, foreign_keys, freelist_count, journal_mode, "
@@ -217,6 +218,9 @@ static sdb_status set_up(sdb_server *server, struct sql_connection *connection)
     sql_options.memory_bytes = sdb__setting_number(server, "sql.memory");
     sdb__cache_keep_default(server->db); /* one client must not slow the others down */
     TRY(sdb_sql_open(server->db, &sql_options, &connection->sql));
+    connection->server = server;
+    connection->warnings.allocator = server->allocator;
+    sdb_sql_on_warning(connection->sql, sdb__warnings_collect, &connection->warnings);
     if (sdb__setting_follows_0_3(server))
         TRY(sdb__sql_run(connection, "PRAGMA compatibility = '0.3'"));
     if (options->prepare_sql) TRY(options->prepare_sql(options->context, connection->sql));
@@ -238,6 +242,7 @@ static void close_connection(void *context, void *pooled)
     struct sql_connection *connection = pooled;
 
     sdb_sql_close(connection->sql);
+    sdb__warnings_clear(&connection->warnings);
     sdb__mem_free(server->allocator, connection);
 }
 
@@ -342,10 +347,27 @@ sdb_status sdb__sql_take_from(sdb_pool *pool, sdb_role role, bool foreign_keys,
     return status;
 }
 
+void sdb__sql_write_warnings(struct text_writer *out, struct warning_list *warnings)
+{
+    const char *separator = ",\"warnings\":[";
+
+    if (warnings_are_empty(warnings)) return;
+    for (const char *line = NULL; (line = sdb__warnings_next(warnings, line)); separator = ",") {
+        write_text(out, separator);
+        write_cstring(out, line);
+    }
+    write_text(out, "]");
+    sdb__warnings_clear(warnings);
+}
+
 void sdb__sql_give_to(sdb_pool *pool, struct sql_connection *connection)
 {
     sdb_db *temporary = NULL;
 
+    for (const char *line = NULL; (line = sdb__warnings_next(&connection->warnings, line));)
+        SERVER_LOG(connection->server, LEVEL_WARN, "a statement has a warning",
+                   LOG_TEXT("warning", line));
+    sdb__warnings_clear(&connection->warnings);
     sdb_sql_on_progress(connection->sql, NULL, NULL);
     (void)sdb_sql_database(connection->sql, 1, &temporary);
     sdb_pool_give(pool, connection,

@@ -12,6 +12,8 @@
 #include <sdb/prepared.h>
 #include <sdb/sync.h>
 
+#include "engine/text/text_writer.h"
+#include "engine/text/warning_list.h"
 #include "services/core/auth.h"
 #include "sql-lite-frontend/api/use_guard.h"
 
@@ -37,6 +39,9 @@ struct sql_connection {
     int64_t earlier_changes;
     bool is_interactive; /* sql_session.h: the client begins and ends transactions */
     int64_t resumed_total_changes;
+    sdb_server *server;
+    /* Public again. A service clears what it has sent to its client; the rest is logged. */
+    struct warning_list warnings;
 };
 
 /* Fails with SDB_BUSY if all connections are in use, or like sdb_sql_open. */
@@ -66,6 +71,9 @@ sdb_status sdb__sql_end_with_prepare(struct sql_connection *connection, const ch
 sdb_status sdb__sql_end(struct sql_connection *connection, sdb_status status);
 /* Runs the server's own SQL, which the policy does not restrict. */
 sdb_status sdb__sql_run(struct sql_connection *connection, const char *text);
+
+/* Writes the member "warnings" after a comma, unless the list is empty, and clears the list. */
+void sdb__sql_write_warnings(struct text_writer *out, struct warning_list *warnings);
 
 /* A separate pool, for a service that keeps connections between requests. */
 sdb_status sdb__sql_pool_new(sdb_server *server, unsigned size, sdb_pool **out_pool);

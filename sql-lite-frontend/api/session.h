@@ -20,6 +20,12 @@ static inline bool session_has_only_main(const struct sdb_sql *sql)
 
 enum stmt_state { STMT_READY, STMT_ROWS /* there may be more */, STMT_BROKEN /* rolled back */ };
 
+/* Something outside the database that a plan was made for, such as a file. */
+struct plan_input {
+    const struct plan_input *next;
+    bool (*has_changed)(const struct plan_input *input);
+};
+
 struct sdb_stmt {
     struct sdb_sql *sql;
     struct sdb_stmt *next, *before;
@@ -72,6 +78,8 @@ struct sdb_stmt {
     const struct language *language; /* NULL: SQL */
     void *options;
     bool owns_options;
+    struct stmt_warnings *warnings; /* NULL: it has never had one (method/stmt_warnings.h) */
+    const struct plan_input *inputs; /* in `arena`; a run plans again if one has changed */
 };
 
 static inline bool stmt_has_current_schema(const struct sdb_stmt *s)

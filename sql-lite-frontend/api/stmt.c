@@ -34,6 +34,7 @@
 #include "sql-lite-frontend/api/stmt_read_ahead.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/method/instance.h"
+#include "sql-lite-frontend/method/stmt_warnings.h"
 #include "sql-lite-frontend/types/type_param.h"
 
 enum { SIZED_EACH = 64 }; /* runs, behind which a plan is held against the sizes of its tables */
@@ -82,6 +83,7 @@ void sdb__stmt_stop(struct sdb_stmt *stmt, bool broken)
     if (rowlist_is_used(&stmt->returned)) sdb__rowlist_done(&stmt->returned, &stmt->run);
     if (stmt->own_txns) sdb__txns_abort(stmt->run.txns);
     forget_txns(stmt);
+    if (stmt->warnings) sdb__warnings_clear(&stmt->warnings->reported);
     stmt->own_txns = stmt->kept = false;
     stmt->state = broken ? STMT_BROKEN : STMT_READY;
 }
@@ -139,6 +141,15 @@ sdb_status sdb__stmt_replan(struct sdb_stmt *s)
     return status;
 }
 
+/* A plan that has read a pipe cannot be made again. */
+static bool has_changed_input(const struct sdb_stmt *s)
+{
+    const struct plan_input *input = s->inputs;
+
+    while (input && !input->has_changed(input)) input = input->next;
+    return input && !s->planner.reads_pipe;
+}
+
 /* Has the plan be one for the schema that its transaction sees. */
 static sdb_status follow_schema(struct sdb_stmt *s)
 {
@@ -146,7 +157,8 @@ static sdb_status follow_schema(struct sdb_stmt *s)
     TRY(sdb__session_schema(s->sql, s->run.txns));
     if (s->parse.status != SDB_OK && s->has_first_arena && stmt_has_current_schema(s))
         return reoptimize(s); /* the last parameters had a type that it could not plan for */
-    if (!stmt_is_current(s) || s->parse.status != SDB_OK) return sdb__stmt_replan(s);
+    if (!stmt_is_current(s) || s->parse.status != SDB_OK || has_changed_input(s))
+        return sdb__stmt_replan(s);
     return !sdb__params_change_plan(s) && !sdb__planner_misled(&s->planner) &&
                    !s->avoids_vectors && !s->planner.avoids_vectors &&
                    ((s->run.runs + 1) % SIZED_EACH || !sdb__planner_outgrown(&s->planner))
@@ -539,6 +551,7 @@ static sdb_status start(struct sdb_stmt *s)
         const uint64_t losses = sdb__guest_losses(), effects = s->sql->effects;
         const sdb_status status = first_row(s);
 
+        if (s->warnings) sdb__stmt_repeat_warnings(s);
         if (status == SDB_CONFLICT ? !s->own_txns || losses == sdb__guest_losses()
                                    : status >= SDB_OK || !is_first || !sdb_stmt_reads_only(s) ||
                                          !sdb__stmt_should_retry(s, status, effects))

@@ -6,6 +6,7 @@
 #include "sql-lite-frontend/api/plan_template.h"
 #include "sql-lite-frontend/api/sql_locking.h"
 #include "sql-lite-frontend/dml/changer.h"
+#include "sql-lite-frontend/method/stmt_warnings.h"
 #include "sql-lite-frontend/plan/varying_literals.h"
 #include "sql-lite-frontend/pragma/catalog.h"
 
@@ -24,6 +25,7 @@ void sdb__stmt_unplan(struct sdb_stmt *s)
     sdb__schema_free((struct schema *)s->planner.schema, s->sql->allocator);
     s->planner = (struct planner){0};
     s->run.assumptions = NULL;
+    s->inputs = NULL;
     s->changer = NULL;
     s->rows = s->databases = s->entries = NULL;
     s->columns = NULL;
@@ -187,7 +189,10 @@ sdb_status sdb__stmt_plan(struct sdb_stmt *s)
 
     sql->locking.planned = (struct database_uses){0};
     sql->migration.may_assume = !s->language;
+    if (s->warnings) sdb__warnings_clear(&s->warnings->planned);
+    if (!sql->planning) sql->planning = s;
     status = plan_by_kind(s);
+    if (sql->planning == s) sql->planning = NULL;
     if (literals && status == SDB_OK && s->parse.limits)
         sdb__template_new(s, sdb__varying_settle(&s->parse, literals));
     sql->migration.may_assume = outer_may_assume;

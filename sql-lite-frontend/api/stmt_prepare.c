@@ -8,6 +8,7 @@
 #include "sql-lite-frontend/api/sql_locking.h"
 #include "sql-lite-frontend/api/stmt_plan.h"
 #include "sql-lite-frontend/exec/parallel.h"
+#include "sql-lite-frontend/method/stmt_warnings.h"
 
 sdb_status sdb__stmt_set_text(struct sdb_stmt *s, const char *text, size_t size)
 {
@@ -129,6 +130,7 @@ void sdb__stmt_destroy(struct sdb_stmt *stmt)
     sdb__arena_done(&stmt->first_arena);
     sdb__arena_done(&stmt->texts);
     sdb__params_done(stmt);
+    sdb__stmt_free_warnings(stmt);
     sdb__mem_free(sql->allocator, stmt->text);
     if (stmt->owns_options) sdb__mem_free(sql->allocator, stmt->options);
     sdb__mem_free(sql->allocator, stmt);

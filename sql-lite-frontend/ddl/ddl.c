@@ -22,6 +22,7 @@
 #include "sql-lite-frontend/ddl/create_as.h"
 #include "sql-lite-frontend/ddl/ddl_reload.h"
 #include "sql-lite-frontend/ddl/misread_times.h"
+#include "sql-lite-frontend/ddl/ddl_warnings.h"
 #include "sql-lite-frontend/ddl/index_checks.h"
 #include "sql-lite-frontend/ddl/rename.h"
 #include "sql-lite-frontend/dml/change_counters.h"
@@ -660,5 +661,7 @@ sdb_status sdb__ddl_run(struct sdb_stmt *stmt)
     sdb__schema_log_clear(stmt->sql->schema);
     if (stmt->parse.statement->kind == STATEMENT_ALTER_TABLE) sdb__migrate_note_alter(stmt->sql);
     TRY(run_definition(stmt));
-    return stmt->sql->schema->log.changes.size ? sdb__ddl_reload(stmt) : SDB_OK;
+    if (stmt->sql->schema->log.changes.size) TRY(sdb__ddl_reload(stmt));
+    sdb__ddl_warn(stmt);
+    return SDB_OK;
 }

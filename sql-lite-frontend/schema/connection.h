@@ -204,6 +204,9 @@ struct sdb_sql {
     struct watch watch;
     struct sample *samples;
     struct sdb_ids *ids;       /* NULL: nobody has asked for one yet */
+    sdb_warning_fn warn;       /* may be NULL (method/stmt_warnings.h) */
+    void *warn_context;
+    struct sdb_stmt *planning; /* the outermost statement that is being planned, or NULL */
 };
 
 /* Has BEGIN begun a transaction that is open still? */

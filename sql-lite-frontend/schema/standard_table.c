@@ -139,9 +139,14 @@ static const struct constraint *identity_of(const struct column_definition *colu
     return c;
 }
 
+bool sdb__type_is_serial(const char *type)
+{
+    return type_is_among(type, serial_names);
+}
+
 bool sdb__column_is_numbered(const struct column_definition *column)
 {
-    return identity_of(column) || type_is_among(column->type, serial_names);
+    return identity_of(column) || sdb__type_is_serial(column->type);
 }
 
 static const char *numbering_obstacle(const struct table *table, const struct column *column)

@@ -36,6 +36,7 @@ bool sdb__column_has_mark(const struct parse *p, const struct column_definition 
 /* Whether a CREATE TABLE has a marked column, or is STRICT and has a spatial one. */
 SDB_MUST_USE sdb_status sdb__has_later_column(const char *text, bool *out_has);
 bool sdb__column_is_numbered(const struct column_definition *column);
+bool sdb__type_is_serial(const char *type);
 /* Makes the numbered column the rowid, if there is one. Call it before the keys are added. */
 void sdb__standard_table_number(struct parse *p, struct table *table, const struct definition *d);
 /* Refuses an ALTER TABLE that would have another meaning once it is part of the table's text. */

@@ -12,6 +12,7 @@
 #include <stdbool.h>
 #include <sdb/sql.h>
 
+#include "engine/text/warning_list.h"
 #include "sql-lite-frontend/sqlite3/abi.h"
 
 /* Call it before the first connection is opened. */
@@ -25,6 +26,9 @@ int bridge_check_unlocked(sqlite3 *db);
 
 /* For settings, functions and modules. Reading and writing data needs bridge_call. */
 sdb_sql *bridge_sql(const sqlite3 *db);
+
+/* The warnings since the binding last cleared this list. It lasts as long as the connection. */
+struct warning_list *bridge_warnings(sqlite3 *db);
 
 /* Records what a call of sdb's API has just returned, and returns its extended result code. */
 int bridge_note(sqlite3 *db, sdb_status status);

@@ -27,6 +27,7 @@
 #include <sdb/hook.h>
 #include <sdb/module.h>
 
+#include "engine/text/warning_list.h"
 #include "sql-lite-frontend/sqlite3/abi.h"
 
 /* A handle that connections share. */
@@ -202,6 +203,7 @@ struct sqlite3 {
     int (*trace)(unsigned, void *, void *, void *);
     void *trace_context;
     sqlite3_stmt *stmts;
+    struct warning_list warnings; /* that a language binding has not taken yet (bridge.h) */
 };
 
 /* What a statement does to the transaction, by its first words. */
@@ -246,6 +248,8 @@ struct sqlite3_stmt {
 
 /* Has a connection of sdb's ask and tell who asked this one for it. */
 void shim_watch(sqlite3 *db, sdb_sql *sql);
+/* The sdb_warning_fn of a connection: logs the message, and keeps it for a language binding. */
+void shim_warn(void *db, const char *message);
 /* Some work was done: calls the handler of `db`, which has one, if that is due. Not 0: stop. */
 int shim_progress(void *db);
 /* What a call answers, with the sentence for sqlite3_errmsg. */

@@ -360,16 +360,18 @@ static int copy_schema(sqlite3_backup *b)
     return code;
 }
 
-static void log_omission(void *context, const char *message)
+static void warn_of_omission(void *db, const char *message)
 {
-    (void)context;
-    sqlite3_log(SQLITE_WARNING, "the backup does not include the %s", message);
+    char line[WARNING_BYTES];
+
+    shim_warn(db, sqlite3_snprintf(sizeof line, line, "the backup does not include the %s",
+                                   message));
 }
 
 static int copy_other_kinds(const sqlite3_backup *b)
 {
     const sdb_status status =
-        sdb_kinds_copy(b->from->sql, b->schema, b->writer->sql, log_omission, NULL);
+        sdb_kinds_copy(b->from->sql, b->schema, b->writer->sql, warn_of_omission, b->to);
 
     if (status == SDB_EXISTS || status == SDB_INVALID)
         return shim_fail(b->to, SQLITE_ERROR, sdb_errmsg());

@@ -12,8 +12,11 @@ struct bridged_call {
     sdb_status status;
 };
 
+static bool has_binding;
+
 void bridge_init(void)
 {
+    has_binding = true;
     shim_takes_turns = true;
 }
 
@@ -25,6 +28,21 @@ bool bridge_is_inherited(sqlite3 *db)
 sdb_sql *bridge_sql(const sqlite3 *db)
 {
     return db->sql;
+}
+
+struct warning_list *bridge_warnings(sqlite3 *db)
+{
+    return &db->warnings;
+}
+
+void shim_warn(void *db, const char *message)
+{
+    struct warning_list *warnings = bridge_warnings(db);
+
+    sqlite3_log(SQLITE_WARNING, "%s", message);
+    if (!has_binding) return;
+    warnings->allocator = &sdb__mem_default;
+    sdb__warnings_collect(warnings, message);
 }
 
 int bridge_note(sqlite3 *db, sdb_status status)

@@ -146,9 +146,17 @@ uint64_t shim_file_stamp(const char *path)
     return stamp ? stamp : 1;
 }
 
-static void log_skipped(void *context, const char *message)
+struct copied_file {
+    sqlite3 *db;
+    const char *path;
+};
+
+static void warn_of_skipped(void *context, const char *message)
 {
-    sqlite3_log(SQLITE_WARNING, "%s: skipped %s", (const char *)context, message);
+    const struct copied_file *file = context;
+    char line[WARNING_BYTES];
+
+    shim_warn(file->db, sqlite3_snprintf(sizeof line, line, "%s: skipped %s", file->path, message));
 }
 
 static int convert(sqlite3 *db, const char *path)
@@ -168,9 +176,9 @@ static int convert(sqlite3 *db, const char *path)
 int shim_open_sqlite_file(sqlite3 *db, const struct place *place, const char *path,
                           struct database *d)
 {
-    const sdb_convert_options options = {.size = sizeof options, .skipped = log_skipped,
-                                         .flags = SDB_CONVERT_SKIP_UNSUPPORTED,
-                                         .context = (void *)path};
+    struct copied_file file = {db, path};
+    const sdb_convert_options options = {.size = sizeof options, .skipped = warn_of_skipped,
+                                         .flags = SDB_CONVERT_SKIP_UNSUPPORTED, .context = &file};
     uint64_t stamp;
     sdb_status status;
 

@@ -105,8 +105,8 @@ static int use_key_in_memory(sqlite3 *db, const sdb_encryption_key *key)
         return shim_note(db, sdb_encryption_key_check(db->database->db, key));
     if (!db->database->name && is_new_and_plain(db))
         return shim_reopen(db, &(struct place){.memory = true, .key = key});
-    sqlite3_log(SQLITE_WARNING, "the database in memory is shared or in use, so its copies stay "
-                                "plain text; give the key in its URI");
+    shim_warn(db, "the database in memory is shared or in use, so its copies stay plain text; give "
+                  "the key in its URI");
     return SQLITE_OK;
 }
 

@@ -439,6 +439,7 @@ static int open_sql(sqlite3 *db, const struct database *database, sdb_sql **out)
     status = sdb_sql_open(database->db, &options, out);
     if (status == SDB_OK) sdb_sql_use_locks(*out);
     if (status == SDB_OK) (void)sdb_sql_feature(*out, SDB_FEATURE_STANDARD_ORDER, 0);
+    if (status == SDB_OK) sdb_sql_on_warning(*out, shim_warn, db);
     if (status == SDB_OK) shim_watch(db, *out);
     return shim_note(db, status);
 }
@@ -565,6 +566,7 @@ static void release(sqlite3 *db)
     shim_free_modules(db);
     shim_free_client_data(db);
     shim_unload_extensions(db);
+    sdb__warnings_clear(&db->warnings);
     free(db->long_message);
     (void)pthread_mutex_destroy(&db->mutex);
     free(db->wide_message.data);

@@ -102,4 +102,8 @@ done
 run "$sdb" :memory: "CREATE TABLE serial(serial TEXT, n SERIAL DEFAULT 1);
     CREATE TABLE g(id SERIAL PRIMARY KEY, at geometry(Point))"
 is "$status:$err" 0: "a column that gets a value, or is only named serial, does not"
+run "$sdb" :memory: 'put s k v;' "put s quoted 'v;'" 'get s k'
+like "$status:$out:$err" "0:v;:sdb: warning: put takes the final semicolon*keep it" \
+    "a data command keeps a final semicolon, and warns of it"
+is "$(echo "$err" | grep -c warning)" 1 "but not of a quoted one"
 done_testing

@@ -2,6 +2,7 @@
 /* query.c: the statement whose rows an export writes (query.h). */
 #include "tools/common/query.h"
 
+#include <sdb/hook.h>
 #include <string.h>
 
 #include "tools/common/bytebuf.h"
@@ -72,6 +73,7 @@ int query_open(const struct tool *tool, sdb_db *db, const char *table, const cha
     if (status == SDB_OK) status = regexp_define(NULL, *out_sql);
     if (status != SDB_OK) return tool_fail_status(tool, status);
     sdb_sql_on_progress(*out_sql, tool_poll_interrupt, NULL);
+    sdb_sql_on_warning(*out_sql, tool_warn, NULL);
     return table ? prepare_scan(tool, *out_sql, table, out_stmt)
                  : prepare_query(tool, *out_sql, query, out_stmt);
 }

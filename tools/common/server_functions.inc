@@ -22,6 +22,8 @@ FORWARD(const char *, sdb_client_name, (const sdb_client *client, unsigned colum
 FORWARD(sdb_client_value, sdb_client_column, (const sdb_client *client, unsigned column), client,
         column)
 FORWARD(int64_t, sdb_client_changes, (const sdb_client *client), client)
+FORWARD_VOID(sdb_client_on_warning, (sdb_client *client, sdb_warning_fn fn, void *context), client,
+        fn, context)
 FORWARD_VOID(sdb_client_error_position, (const sdb_client *client, size_t *out_statement,
         size_t *out_offset), client, out_statement, out_offset)
 

@@ -202,6 +202,12 @@ static sdb_status open_or_encrypt(const struct tool *tool, const char *path,
     return status == SDB_OK ? open_when_free(tool, path, options, out_db) : status;
 }
 
+void tool_warn(void *context, const char *message)
+{
+    (void)context;
+    tool_note("sdb: warning: %s", message);
+}
+
 void tool_note_skipped(void *context, const char *message)
 {
     (void)context;

@@ -54,6 +54,8 @@ int tool_misuse(const struct tool *tool, const char *format, ...)
 int tool_fail_status(const struct tool *tool, sdb_status status);
 /* Says something that is no failure, on standard error. */
 void tool_note(const char *format, ...) __attribute__((format(printf, 1, 2)));
+/* The sdb_warning_fn that prints a warning. It ignores `context`. */
+void tool_warn(void *context, const char *message);
 /* Reports an object that is left out of a copy of an SQLite file. It ignores `context`. */
 void tool_note_skipped(void *context, const char *message);
 

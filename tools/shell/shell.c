@@ -96,6 +96,14 @@ static int unknown_command(const struct shell *shell, const char *name)
     return STATUS_MISUSED;
 }
 
+/* SQL ends with a semicolon, so one after a data command is probably not meant as data. */
+static void warn_of_semicolon(const char *command, const struct word *last)
+{
+    if (command[0] != '.' && !last->quoted && last->size && last->text[last->size - 1] == ';')
+        tool_note("sdb: warning: %s takes the final semicolon as part of its argument; leave it "
+                  "out, or quote the argument to keep it", command);
+}
+
 /* Runs one command. STATUS_… or STATUS_NOT_FOUND. */
 static int run_words(struct shell *shell, const struct word *words, size_t count)
 {
@@ -111,6 +119,8 @@ static int run_words(struct shell *shell, const struct word *words, size_t count
     if (open_deferred(shell, command->command.name)) return STATUS_FAILED;
     shell->tool->command = command->command.name;
     done = args_parse(shell->tool, &command->command, words + 1, count - 1, &args);
+    if (!done && args.count)
+        warn_of_semicolon(command->command.name, &args.operand[args.count - 1]);
     if (!done && args_has(&args, OPTION_HELP))
         args_help(&command->command, "", stdout);
     else if (!done && !(backend && backend->take_command(shell, &args, &done)))

@@ -5,6 +5,7 @@
  * Idea: the transaction that `begin` starts is SQL's, and the key-value commands work in it too.
  * Not here: which commands are SQL, and where they end (reader.h).
  */
+#include <sdb/hook.h>
 #include <sdb/locking.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,12 +15,6 @@
 #include "tools/commands/commands.h"
 #include "tools/common/tool_feature.h"
 #include "tools/shell/shell.h"
-#include "tools/shell/shell_serial.h"
-
-static int query_file(struct shell *shell, const char *text, sdb_row_fn fn, void *context)
-{
-    return sdb_sql_exec(shell->sql, text, fn, context) != SDB_OK;
-}
 
 /* Shows a person that a statement is at work, until its first row; Ctrl-C ends it. */
 static int at_work(void *context)
@@ -63,6 +58,7 @@ int shell_sql_open(struct shell *shell)
     }
     if (status != SDB_OK) return tool_fail_status(shell->tool, status);
     sdb_sql_on_progress(shell->sql, at_work, shell);
+    sdb_sql_on_warning(shell->sql, tool_warn, NULL);
     sdb_sql_on_omission(shell->sql, kinds_note_omission, NULL);
     return STATUS_DONE;
 }
@@ -281,8 +277,6 @@ int shell_sql(struct shell *shell, const char *text)
         } else if (stmt) {
             if (shell->plans) done = explain_first(shell, text, size);
             if (!done) done = run_one(shell, stmt);
-            if (!done && !sdb_stmt_is_standard(stmt))
-                shell_warn_of_serial(shell, query_file, text, size);
         }
         sdb_stmt_free(stmt);
         done = shell_extensions_after(shell, done);

@@ -7,7 +7,7 @@ const { reader } = require('./wire');
 /** As `enum callback` in src/node_session.h. */
 const Callback = {
   LOG: 0, PROGRESS: 1, SCALAR: 2, STEP: 3, INVERSE: 4, VALUE: 5, FINISH: 6, OPEN_TABLE: 7,
-  START_SCAN: 8, NEXT_ROW: 9, RELEASE: 10,
+  START_SCAN: 8, NEXT_ROW: 9, RELEASE: 10, WARN: 11,
 };
 
 /**
@@ -48,6 +48,10 @@ class Callbacks {
     try {
       if (kind === Callback.LOG) {
         this.logger?.call(undefined, reader.string().trimStart());
+      } else if (kind === Callback.WARN) {
+        for (const message of reader.list()) {
+          process.emitWarning(String(message), { type: 'SdbWarning', code: 'SDB_WARNING' });
+        }
       } else if (kind === Callback.RELEASE) {
         this.#targets.delete(id);
         target?.release?.();

@@ -103,12 +103,27 @@ static sdb_status run_with_locks(struct session *s, const struct operation *oper
     return status;
 }
 
+/* It follows the operation, so a handler of warnings cannot disturb that. */
+static void send_warnings(struct session *s)
+{
+    struct warning_list *warnings = bridge_warnings(s->db);
+    struct wire_writer *out;
+
+    if (warnings_are_empty(warnings)) return;
+    out = callback_begin(s, CALLBACK_WARN, 0);
+    for (const char *line = NULL; (line = sdb__warnings_next(warnings, line));)
+        put_string(out, line);
+    sdb__warnings_clear(warnings);
+    (void)callback_send(s, NULL);
+}
+
 void session_serve(struct session *s, const struct operation *operation, struct wire_reader *in)
 {
     s->has_failed = false;
     wire_begin(&s->reply, WIRE_RESULT);
     (void)session_note(s, operation->access == ACCESS_NONE ? operation->run(s, in)
                                                            : run_with_locks(s, operation, in));
+    if (s->db) send_warnings(s);
     if (s->reply.bytes.is_short)
         put_failure(s, SQLITE_NOMEM, "out of memory, or a result of more than 2 GiB");
 }

@@ -45,3 +45,4 @@ for await (const { changes: [change] } of db.changes({ text: true })) {
 new Database('old.sdb', { compatibility: '0.3' }).backupIncremental('copy').commit satisfies number;
 (await db.backupIncrementalAsync('copy', { progress: s => s.doneBytes })).commit satisfies number;
 new SqliteError('', '').code satisfies string;
+process.on('warning', warning => (warning as Database.SdbWarning).code satisfies 'SDB_WARNING');

@@ -32,6 +32,7 @@ from ._dbapi import *
 from ._errors import (
     ConflictError as ConflictError,
     DatabaseError as DatabaseError,
+    DatabaseWarning as DatabaseWarning,
     DataError as DataError,
     Error as Error,
     IntegrityError as IntegrityError,

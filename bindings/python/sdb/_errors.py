@@ -5,7 +5,11 @@ from . import _constants as codes
 
 
 class Warning(Exception):
-    """Required by DB-API, and never raised."""
+    """DB-API's base class of warnings."""
+
+
+class DatabaseWarning(Warning, UserWarning):
+    """A statement ran, but perhaps not as meant. It is issued through the `warnings` module."""
 
 
 class Error(Exception):

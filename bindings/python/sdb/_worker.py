@@ -13,6 +13,7 @@ from ._connection import Connection
 from ._constants import SQLITE_BUSY
 from ._errors import ProgrammingError, make_error
 from ._tasks import Owner, current_task
+from ._warnings import from_thread
 
 T = TypeVar("T")
 
@@ -51,7 +52,8 @@ class Worker:
 
     async def open(self, connect: Callable[[], Connection]) -> None:
         try:
-            self.connection = await complete(self._submit(connect))
+            with from_thread():
+                self.connection = await complete(self._submit(connect))
         except BaseException:
             self._executor.shutdown(wait=False)
             raise
@@ -131,7 +133,8 @@ class Worker:
 
         if await self._enter():
             self._turn.release()  # the thread keeps the order from here on
-        return await complete(self._submit(run), cancel)
+        with from_thread():
+            return await complete(self._submit(run), cancel)
 
     async def call_or_undo(self, function: Callable[[], T], undo: Callable[[T], None]) -> T:
         """Run a function to its end. If a cancellation discards its result, pass that to `undo`."""

@@ -44,6 +44,7 @@
 extern struct module_state {
     PyTypeObject *connection_type, *cursor_type, *handle_type, *keyspace_type, *row_type;
     PyObject *programming_error, *operational_error, *make_error; /* of sdb._errors */
+    PyObject *report_warnings;                                    /* of sdb._warnings */
     PyObject *adapt_parameter, *adapt_result, *describe, *expiry_after; /* of sdb._values */
     struct connection *connections; /* all that exist */
     unsigned long exiting_thread;   /* 0 until the program has ended (py_exit.c) */
@@ -97,6 +98,7 @@ typedef struct connection {
     PyObject_HEAD
     struct connection *next, **link; /* in module.connections */
     sqlite3 *db;    /* NULL if it is closed */
+    struct warning_list *warnings; /* those of `db` */
     unsigned epoch; /* changes when the main database is replaced; 0 before __init__ */
     unsigned forks; /* module.forks when is_inherited was determined */
     unsigned long creator; /* the only thread that may use it, or 0 */
@@ -194,6 +196,33 @@ void *handle_new(Connection *c, size_t size, void (*release)(struct resource *),
                  PyObject **out_handle);
 /* Enters the connection and returns the resource, whose kind is told by its `release`. */
 void *handle_enter(Handle *handle, void (*release)(struct resource *));
+
+/* ---- warnings (py_warning.c) --------------------------------------------------------------- */
+
+/* Clears the list. False: a filter has raised one. An exception that is already set stays. */
+bool report_warnings(struct warning_list *warnings);
+/* For a call that leaves the connection several times, and reports once. */
+void move_warnings(Connection *c, struct warning_list *to);
+
+/* Only the outermost call reports them, so that no filter interrupts sdb's own Python code. */
+static inline bool connection_has_warnings(const Connection *c)
+{
+    return c->db && !warnings_are_empty(c->warnings) && c->depth == 1;
+}
+
+/* Call it before leaving a connection on which a statement may have run. */
+static inline bool connection_warn(Connection *c)
+{
+    return !connection_has_warnings(c) || report_warnings(c->warnings);
+}
+
+/* Reports the warnings, and leaves. Returns `result`, which may be NULL, unless one is raised. */
+static inline PyObject *connection_return(Connection *c, PyObject *result)
+{
+    if (!connection_warn(c)) Py_CLEAR(result);
+    connection_leave(c);
+    return result;
+}
 
 /* ---- calls from the library to Python (py_callback.c) -------------------------------------- */
 

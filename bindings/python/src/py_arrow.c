@@ -287,6 +287,7 @@ static PyObject *arrow_read(PyObject *Py_UNUSED(self), PyObject *args)
         !check_types(reader, &reader->export.result->batches->array))
         Py_CLEAR(capsule);
     if (capsule) result = Py_BuildValue("NL", capsule, reader->export.rows);
+    if (!connection_warn(handle->connection)) Py_CLEAR(result);
     if (!result || (count && !reader->export.rows)) resource_release(handle->resource);
     connection_leave(handle->connection);
     return result;

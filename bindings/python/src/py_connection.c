@@ -74,6 +74,7 @@ static PyObject *connection_open(Connection *self, PyObject *args)
     WITHOUT_GIL(code = sqlite3_open_v2(path, &db, flags, NULL));
     if (code == SQLITE_OK) {
         self->db = db;
+        self->warnings = bridge_warnings(db);
         self->epoch++;
         self->timeout_ms = timeout_ms;
         self->creator = checks_thread ? PyThread_get_thread_ident() : 0;
@@ -86,8 +87,7 @@ static PyObject *connection_open(Connection *self, PyObject *args)
         raise_error(sqlite3_extended_errcode(db), sqlite3_errmsg(db));
         WITHOUT_GIL((void)sqlite3_close_v2(db));
     }
-    connection_leave(self);
-    return none_if(code == SQLITE_OK);
+    return connection_return(self, none_if(code == SQLITE_OK));
 }
 
 static PyObject *connection_close(Connection *self, PyObject *Py_UNUSED(args))

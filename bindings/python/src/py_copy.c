@@ -70,6 +70,7 @@ static PyObject *backup(PyObject *Py_UNUSED(self), PyObject *args)
     if (!connection_enter(first)) return NULL;
     if (connection_enter(second)) {
         ok = run_backup(&r);
+        ok = connection_warn(r.target) && ok;
         connection_leave(second);
     }
     connection_leave(first);

@@ -31,10 +31,17 @@ static bool cursor_enter(Cursor *self)
     return false;
 }
 
-static void cursor_leave(Cursor *self)
+/* Returns `result`, which may be NULL. A warning that is raised instead ends the statement. */
+static PyObject *cursor_leave(Cursor *self, PyObject *result)
 {
+    if (!connection_warn(self->connection)) {
+        Py_CLEAR(result);
+        Py_CLEAR(self->exported);
+        resource_release(self->statement);
+    }
     self->is_busy = false;
     connection_leave(self->connection);
+    return result;
 }
 
 /* ---- life cycle ---------------------------------------------------------------------------- */
@@ -176,11 +183,11 @@ PyObject *cursor_execute(Cursor *self, PyObject *const *args, Py_ssize_t count)
         self->has_lastrowid = true;
     }
     if (!ok || code == SQLITE_DONE) resource_release(self->statement);
-    cursor_leave(self);
-    return ok ? Py_NewRef((PyObject *)self) : NULL;
+    return cursor_leave(self, ok ? Py_NewRef((PyObject *)self) : NULL);
 }
 
-static bool execute_row(Cursor *self, PyObject *parameters, bool is_first)
+static bool execute_row(Cursor *self, PyObject *parameters, bool is_first,
+                        struct warning_list *warnings)
 {
     Connection *c = self->connection;
     const struct statement *s;
@@ -194,12 +201,14 @@ static bool execute_row(Cursor *self, PyObject *parameters, bool is_first)
         code = statement_step(c, s->stmt, is_first || !bridge_writing_txn(c->db));
     while (code == SQLITE_ROW) code = statement_step(c, s->stmt, false);
     if (code == SQLITE_DONE && s->is_dml) self->rowcount += sqlite3_changes64(c->db);
+    move_warnings(c, warnings);
     connection_leave(c);
     return code == SQLITE_DONE;
 }
 
 PyObject *cursor_executemany(Cursor *self, PyObject *const *args, Py_ssize_t count)
 {
+    struct warning_list warnings = {.allocator = &sdb__mem_default};
     const struct statement *s;
     PyObject *rows, *row;
     bool ok;
@@ -210,16 +219,21 @@ PyObject *cursor_executemany(Cursor *self, PyObject *const *args, Py_ssize_t cou
     ok = s && (!sqlite3_stmt_readonly(s->stmt) ||
                misuse("executemany() can only execute DML statements."));
     if (ok && s->is_dml) self->rowcount = 0;
+    move_warnings(self->connection, &warnings);
     connection_leave(self->connection); /* the iterator may wait for a thread that needs it */
     rows = ok ? PyObject_GetIter(args[1]) : NULL;
     for (bool is_first = true; ok && rows && (row = PyIter_Next(rows)); is_first = false) {
-        ok = execute_row(self, row, is_first);
+        ok = execute_row(self, row, is_first, &warnings);
         Py_DECREF(row);
     }
     Py_XDECREF(rows);
     resource_abandon(self->connection, self->statement);
     self->is_busy = false;
-    if (!PyErr_Occurred()) return Py_NewRef((PyObject *)self);
+    if (!PyErr_Occurred()) {
+        ok = warnings_are_empty(&warnings) || report_warnings(&warnings);
+        return ok ? Py_NewRef((PyObject *)self) : NULL;
+    }
+    if (!warnings_are_empty(&warnings)) (void)report_warnings(&warnings);
     self->rowcount = -1;
     return NULL;
 }
@@ -243,8 +257,7 @@ PyObject *cursor_executescript(Cursor *self, PyObject *const *args, Py_ssize_t c
              connection_claim(self->connection, !was_in_transaction);
     }
     Py_XDECREF(ready);
-    cursor_leave(self);
-    return ok ? Py_NewRef((PyObject *)self) : NULL;
+    return cursor_leave(self, ok ? Py_NewRef((PyObject *)self) : NULL);
 }
 
 /* ---- fetching ------------------------------------------------------------------------------ */
@@ -277,12 +290,8 @@ static PyObject *take_row(Cursor *self)
 
 static PyObject *cursor_next(Cursor *self)
 {
-    PyObject *row;
-
     if (!cursor_enter(self)) return NULL;
-    row = self->statement ? take_row(self) : NULL;
-    cursor_leave(self);
-    return row;
+    return cursor_leave(self, self->statement ? take_row(self) : NULL);
 }
 
 static PyObject *cursor_fetchone(Cursor *self, PyObject *Py_UNUSED(args))
@@ -300,8 +309,7 @@ static PyObject *fetch_rows(Cursor *self, Py_ssize_t limit)
     rows = PyList_New(0);
     for (Py_ssize_t i = 0; rows && self->statement && i != limit; i++)
         if (!append_new(rows, take_row(self))) Py_CLEAR(rows);
-    cursor_leave(self);
-    return rows;
+    return cursor_leave(self, rows);
 }
 
 static PyObject *cursor_fetchmany(Cursor *self, PyObject *args, PyObject *keywords)
@@ -342,8 +350,7 @@ static PyObject *cursor_arrow_stream(Cursor *self, PyObject *args, PyObject *key
         self->exported = arrow_export(self->connection, statement_of(self)->stmt);
     if (self->exported) capsule = arrow_share(self->exported);
     resource_release(self->statement);
-    cursor_leave(self);
-    return capsule;
+    return cursor_leave(self, capsule);
 }
 
 static PyObject *to_frame(PyObject *self, const char *function)
@@ -384,7 +391,7 @@ static PyObject *read_in_batches(Cursor *self, PyObject *args, PyObject *keyword
     if (take_result(self))
         reader = arrow_open_reader(self->connection, &self->statement, (uint64_t)size);
     resource_release(self->statement);
-    cursor_leave(self);
+    reader = cursor_leave(self, reader);
     result = reader ? to_frame(reader, function) : NULL;
     Py_XDECREF(reader);
     return result;

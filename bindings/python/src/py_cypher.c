@@ -110,8 +110,7 @@ static PyObject *cypher(PyObject *Py_UNUSED(self), PyObject *args)
                      !bind_query(&q) || !run_query(&q, records, counters)))
         Py_CLEAR(counters);
     sdb_stmt_free(q.stmt);
-    connection_leave(q.connection);
-    return counters;
+    return connection_return(q.connection, counters);
 }
 
 PyMethodDef cypher_functions[] = {{"cypher", cypher, METH_VARARGS, NULL}, {0}};

@@ -72,8 +72,7 @@ static PyObject *document_write(PyObject *Py_UNUSED(self), PyObject *args)
         result = Py_BuildValue("KKz", r.result.matched, r.result.modified, r.result.id);
     sdb_doc_cursor_close(target.cursor);
     sdb_collection_close(target.collection);
-    connection_leave(c);
-    return result;
+    return connection_return(c, result);
 }
 
 /* ---- reading ------------------------------------------------------------------------------- */
@@ -116,8 +115,7 @@ static PyObject *document_query(PyObject *Py_UNUSED(self), PyObject *args)
     r.options.limit = (uint64_t)limit;
     r.cursor = handle_new(c, sizeof *r.cursor, release_documents, &handle);
     if (r.cursor && connection_call(c, BRIDGE_READ, open_documents, &r) < 0) Py_CLEAR(handle);
-    connection_leave(c);
-    return handle;
+    return connection_return(c, handle);
 }
 
 static sdb_status read_documents(const struct bridge_scope *Py_UNUSED(scope), void *context)
@@ -144,6 +142,7 @@ static PyObject *document_read(PyObject *Py_UNUSED(self), PyObject *args)
     r.cursor = handle_enter(handle, release_documents);
     if (!r.cursor) return NULL;
     status = connection_call(handle->connection, BRIDGE_READ, read_documents, &r);
+    if (!connection_warn(handle->connection)) status = SDB_INVALID;
     if (status != SDB_OK) resource_release(handle->resource);
     connection_leave(handle->connection);
     return slices_finish(&r.documents, status, true);

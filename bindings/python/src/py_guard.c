@@ -243,6 +243,7 @@ sdb_status connection_define(Connection *c, enum bridge_use use, bridge_fn fn, v
     WITHOUT_GIL(code = bridge_call(c->db, use, fn, context, &status));
     if (code != SQLITE_OK && !connection_in_transaction(c)) c->txn_serial++;
     if (!connection_check(c, code)) status = SDB_INVALID;
+    if (!connection_warn(c)) status = SDB_INVALID;
     connection_leave(c);
     return status;
 }
@@ -255,6 +256,7 @@ sdb_status connection_call(Connection *c, enum bridge_use use, bridge_fn fn, voi
     if (!connection_enter(c)) return status;
     if (connection_join(c) && connection_claim(c, false))
         status = connection_define(c, use, fn, context);
+    if (!connection_warn(c)) status = SDB_INVALID;
     connection_leave(c);
     return status;
 }

@@ -93,6 +93,7 @@ static bool fill_module(PyObject *self)
     return import_name("sdb._errors", "ProgrammingError", &module.programming_error) &&
            import_name("sdb._errors", "OperationalError", &module.operational_error) &&
            import_name("sdb._errors", "make_error", &module.make_error) &&
+           import_name("sdb._warnings", "report", &module.report_warnings) &&
            import_name("sdb._values", "adapt_parameter", &module.adapt_parameter) &&
            import_name("sdb._values", "adapt_result", &module.adapt_result) &&
            import_name("sdb._values", "describe", &module.describe) &&

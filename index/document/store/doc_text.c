@@ -82,6 +82,27 @@ static sdb_status remove_document(struct doc_collection *c, uint64_t number)
                 "create it again", c->name);
 }
 
+static bool names_language(doc_ref v)
+{
+    for (struct doc_iter it = doc_iterate(v); doc_next(&it);)
+        if ((it.has_names && slice_is(it.name, "language") && doc_is_string(it.value)) ||
+            names_language(it.value))
+            return true;
+    return false;
+}
+
+/* Programs rely on `language` being an ordinary field. One that writes many is told once. */
+static void warn_of_language(struct doc_collection *c, doc_ref document)
+{
+    if (c->has_warned_of_language || !c->host || !c->host->warn || !names_language(document))
+        return;
+    c->has_warned_of_language = true;
+    c->host->warn(c->host->context,
+                  "a field named \"language\" does not choose a document's language, as it does "
+                  "in MongoDB; the text index uses its default_language, so use a collection for "
+                  "each language");
+}
+
 sdb_status sdb__doc_text_write(struct doc_collection *c, const struct doc_record *old,
                                struct doc_record *record)
 {
@@ -91,6 +112,7 @@ sdb_status sdb__doc_text_write(struct doc_collection *c, const struct doc_record
 
     TRY(sdb__doc_text_open(c));
     if (!record) return remove_document(c, old->text_number);
+    warn_of_language(c, record->document);
     for (unsigned i = 0; i < index->field_count; i++) {
         struct doc_builder b = {.arena = &c->scratch};
 

@@ -94,11 +94,13 @@ static bool is_version_1(const struct api_job *job)
     return job->request->route->flags & ROUTE_PASSWORD;
 }
 
+/* Without the parameter, the unit stays 0: nanoseconds, with a warning if that is unlikely. */
 static sdb_status read_precision(struct api_job *job, int64_t *out_unit_ns)
 {
-    sdb_slice name = {"ns", 2};
+    sdb_slice name = {NULL, 0};
 
     TRY(sdb__api_query_bytes(job->request, "precision", &job->arena, &name));
+    if (!name.data) return SDB_OK;
     return sdb__influx_time_unit("precision", !name.size && is_version_1(job) ? "ns" : name.data,
                                  is_version_1(job), out_unit_ns);
 }
@@ -120,10 +122,12 @@ static sdb_status write_lines(struct api_job *job)
     if (is_version_1(job)) TRY(sdb__influx_require_database(&write->bucket));
     TRY(sdb__series_route_lines(job->connection->sql, write->text.size ? write->text.data : "",
                                 write->text.size, &write->options, &router, &result));
-    if (job->request->route->reply.type)
-        sdb__write_format(&job->out, "{\"rows\":%" PRIu64 ",\"values\":%" PRIu64 ",\"tables\":%"
-                          PRIu64 ",\"skipped_strings\":%" PRIu64 "}\n", result.rows, result.values,
-                          result.tables, result.skipped_strings);
+    if (!job->request->route->reply.type) return SDB_OK;
+    sdb__write_format(&job->out, "{\"rows\":%" PRIu64 ",\"values\":%" PRIu64 ",\"tables\":%" PRIu64
+                      ",\"skipped_strings\":%" PRIu64, result.rows, result.values, result.tables,
+                      result.skipped_strings);
+    sdb__sql_write_warnings(&job->out, &job->connection->warnings);
+    write_text(&job->out, "}\n");
     return SDB_OK;
 }
 
@@ -219,7 +223,8 @@ static const struct route routes[] = {
      .body = LINES_BODY, .scope = TABLE_SCOPE,
      .reply = {CONTENT_JSON, "{\"type\":\"object\",\"properties\":{\"rows\":{\"type\":\"integer\"},"
                              "\"values\":{\"type\":\"integer\"},\"tables\":{\"type\":\"integer\"},"
-                             "\"skipped_strings\":{\"type\":\"integer\"}}}"}},
+                             "\"skipped_strings\":{\"type\":\"integer\"},"
+                             "\"warnings\":{\"type\":\"array\"}}}"}},
     {"POST", "/api/v2/write", SDB_ROLE_WRITE, ROUTE_GZIP | ROUTE_ANY_QUERY, sdb__api_job_handle,
      &write_job, .summary = "The same as /v1/series for InfluxDB 2 clients",
      .query = parameters, .body = LINES_BODY, .status = 204, .scope = TABLE_SCOPE},

@@ -112,6 +112,12 @@ static sdb_status read_members(struct api_job *job, const char *const *names, si
 
 /* ---- reading ------------------------------------------------------------------------------ */
 
+static void end_object(struct api_job *job)
+{
+    sdb__sql_write_warnings(&job->out, &job->connection->warnings);
+    write_text(&job->out, "}\n");
+}
+
 static sdb_status stream_cursor(struct api_job *job, const char *array_name)
 {
     struct document_call *call = job->data;
@@ -121,7 +127,10 @@ static sdb_status stream_cursor(struct api_job *job, const char *array_name)
         sdb_slice document;
         const sdb_status status = sdb_doc_next(call->cursor, &document);
 
-        if (status == SDB_END) write_text(&job->out, call->count ? "\n]}\n" : "]}\n");
+        if (status == SDB_END) {
+            write_text(&job->out, call->count ? "\n]" : "]");
+            end_object(job);
+        }
         TRY(status);
         TRY(sdb__api_job_check_size(job, document.size));
         write_text(&job->out, call->count++ ? ",\n" : "\n");
@@ -204,7 +213,7 @@ static void write_inserted(struct api_job *job, const sdb_doc_result *result)
 {
     sdb__write_format(&job->out, "\"inserted\":%" PRIu64, result->inserted);
     if (result->inserted && result->id) sdb__write_format(&job->out, ",\"id\":%s", result->id);
-    write_text(&job->out, "}\n");
+    end_object(job);
 }
 
 static sdb_status insert_documents(struct api_job *job)
@@ -323,7 +332,9 @@ static sdb_status step_drop_index(struct api_job *job)
 #define OUTPUT_OPTIONS MEMBER("canonical", "boolean") "," MEMBER("explain", "boolean")
 #define CHANGE_OPTIONS                                                                             \
     FILTER_AND_HINT "," MEMBER("many", "boolean") "," MEMBER("version", "integer")
-#define INSERTED MEMBER("inserted", "integer") ",\"id\":{}"
+#define WARNINGS MEMBER("warnings", "array")
+#define INSERTED MEMBER("inserted", "integer") ",\"id\":{}," WARNINGS
+#define DOCUMENTS OBJECT(MEMBER("documents", "array") "," WARNINGS)
 
 static const struct route routes[] = {
     {"POST", "/v1/docs/{collection}", SDB_ROLE_WRITE, 0, JOB(step_insert),
@@ -335,14 +346,14 @@ static const struct route routes[] = {
      .body = OBJECT(FILTER_AND_HINT "," MEMBER("projection", "object") ","
                     MEMBER("sort", "object") "," MEMBER("skip", "integer") ","
                     MEMBER("limit", "integer") "," OUTPUT_OPTIONS),
-     .reply = OBJECT(MEMBER("documents", "array")), .scope = {SCOPE_BY_NAME, SCOPE_COLLECTION}},
+     .reply = DOCUMENTS, .scope = {SCOPE_BY_NAME, SCOPE_COLLECTION}},
     {"POST", "/v1/docs/{collection}/count", SDB_ROLE_READ, ROUTE_READS, JOB(step_count),
      .summary = "Count documents", .body = OBJECT(MEMBER("filter", "object")),
      .reply = OBJECT(MEMBER("count", "integer")), .scope = {SCOPE_BY_NAME, SCOPE_COLLECTION}},
     {"POST", "/v1/docs/{collection}/aggregate", SDB_ROLE_READ, ROUTE_READS, JOB(step_aggregate),
      .summary = "Run an aggregation pipeline",
      .body = OBJECT(MEMBER("pipeline", "array") "," MEMBER("hint", "string") "," OUTPUT_OPTIONS),
-     .reply = OBJECT(MEMBER("documents", "array")), .scope = {SCOPE_BY_NAME, SCOPE_COLLECTION}},
+     .reply = DOCUMENTS, .scope = {SCOPE_BY_NAME, SCOPE_COLLECTION}},
     {"POST", "/v1/docs/{collection}/materialize", SDB_ROLE_WRITE, 0, JOB(step_materialize),
      .summary = "Run a pipeline that ends in $out or $merge",
      .body = OBJECT(MEMBER("pipeline", "array") "," MEMBER("hint", "string")), .status = 204,

@@ -246,6 +246,7 @@ static void write_tail(struct api_job *job)
         sdb__query_integer_write(&job->out, sdb_sql_last_rowid(job->connection->sql),
                                  query->tags_integers);
     }
+    sdb__sql_write_warnings(&job->out, &job->connection->warnings);
     write_text(&job->out, "}");
 }
 
@@ -564,6 +565,7 @@ static const char reply_schema[] =
     "\"rows\":{\"type\":\"array\",\"items\":{\"type\":\"array\"}},"
     "\"changes\":{\"type\":\"integer\"},\"last_insert_rowid\":{},"
     "\"counters\":{\"type\":\"object\"},"
+    "\"warnings\":{\"type\":\"array\",\"items\":{\"type\":\"string\"}},"
     "\"results\":{\"type\":\"array\",\"description\":\"One such object for each item of a batch\"},"
     "\"error\":{\"type\":\"string\",\"description\":\"The query failed after these rows\"}}}";
 

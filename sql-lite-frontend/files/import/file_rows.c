@@ -15,13 +15,11 @@
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/exec/spill_policy.h"
 #include "sql-lite-frontend/files/import/file_source.h"
+#include "sql-lite-frontend/files/import/file_stamp.h"
 #include "sql-lite-frontend/method/instance.h"
 
-/* One of these, as registered by sdb_import_on_notice. */
-struct notified_method {
-    struct method method;
-    void *memory; /* of this struct */
-    const sdb_allocator *allocator;
+/* The callback of sdb_import_on_notice. */
+struct notice_listener {
     void (*notice)(void *context, sdb_import_notice kind, const char *text);
     void *context;
 };
@@ -69,12 +67,29 @@ sdb_status sdb__file_rows_plan(struct instance *instance, struct method_path *pa
 
 /* ---- opening ------------------------------------------------------------------------------ */
 
+static void forget_listener(void *listener)
+{
+    (void)listener;
+}
+
+static const struct method_state_type listener_type = {.size = sizeof(struct notice_listener),
+                                                       .done = forget_listener};
+
+static void notify_connection(void *sql, sdb_import_notice kind, const char *text)
+{
+    const struct notice_listener *listener = sdb__method_state(sql, &listener_type);
+
+    if (listener && listener->notice)
+        listener->notice(listener->context, kind, text);
+    else if (kind == SDB_NOTICE_WARNING)
+        sdb_sql_warn(sql, text);
+}
+
 static void forward_notice(void *context, sdb_import_notice kind, const char *text)
 {
     const struct file_table *table = context;
-    const struct notified_method *method = (const struct notified_method *)table->instance->method;
 
-    if (method->notice) method->notice(method->context, kind, text);
+    notify_connection(table->instance->sql, kind, text);
 }
 
 static int check_preparation(void *context, uint64_t done, uint64_t total)
@@ -87,13 +102,6 @@ static int check_preparation(void *context, uint64_t done, uint64_t total)
     return table->stop != SDB_OK;
 }
 
-static bool is_builtin_reader(const struct method *method)
-{
-    for (const struct method *const *builtin = sdb__feature_import.methods; *builtin; builtin++)
-        if (*builtin == method) return true;
-    return false;
-}
-
 bool sdb__file_is_for_encrypted(const sdb_sql *sql)
 {
     return sdb_is_encrypted(sql->databases[DATABASE_MAIN].db) || sdb__spill_would_expose(sql);
@@ -102,15 +110,13 @@ bool sdb__file_is_for_encrypted(const sdb_sql *sql)
 static sdb_status take_options(struct file_table *table, sdb_import_options *options)
 {
     const struct instance *instance = table->instance;
-    const bool is_builtin = is_builtin_reader(instance->method);
     const uint32_t value_max = instance->sql->limits[SDB_LIMIT_VALUE_BYTES];
     const char *name, *value;
 
     *options = (sdb_import_options){.size = sizeof *options,
                                     .flags = SDB_IMPORT_SQL_MESSAGES | SDB_IMPORT_TIME_TYPES,
                                     .allocator = instance->allocator, .context = table,
-                                    .notice = is_builtin ? NULL : forward_notice,
-                                    .progress = check_preparation};
+                                    .notice = forward_notice, .progress = check_preparation};
     if (sdb__file_is_for_encrypted(instance->sql)) options->temp_folder = MEMORY_COPY_FOLDER;
     if (strncmp(instance->method->name, "read_json", strlen("read_json")) == 0)
         options->format = SDB_IMPORT_JSON;
@@ -179,6 +185,7 @@ static sdb_status infer(struct file_table *table, const char *path)
 
     sdb__file_begin_preparation(table->instance->sql, &table->preparation);
     TRY(take_options(table, &options));
+    TRY(sdb__file_stamp_plan(table->instance->sql, path));
     status = sdb__reader_begin(path, &options, (struct target){0}, &table->reader);
     if (status == SDB_OK && table->reader->phase != PHASE_TEXT) status = infer_types(table);
     TRY(status == SDB_CANCELLED && table->stop == SDB_TIMEOUT ? run_check(&table->preparation)
@@ -289,22 +296,6 @@ const struct method sdb__method_read_xlsx = FILE_METHOD("read_xlsx");
 
 /* ---- notices ------------------------------------------------------------------------------ */
 
-static void release_method(const struct method *method)
-{
-    const struct notified_method *own = (const struct notified_method *)method;
-
-    sdb__mem_free(own->allocator, own->memory);
-}
-
-static void notify_connection(void *sql, sdb_import_notice kind, const char *text)
-{
-    const struct method *method = sdb__method_find(sql, "read_csv", false);
-    const struct notified_method *own = (const struct notified_method *)method;
-
-    if (sdb__file_is_function(sql, "read_csv") && !is_builtin_reader(method) && own->notice)
-        own->notice(own->context, kind, text);
-}
-
 static int poll_connection(void *sql, uint64_t done, uint64_t total)
 {
     (void)done, (void)total;
@@ -323,14 +314,10 @@ sdb_status sdb_import_on_notice(sdb_sql *sql,
                                                const char *text),
                                 void *context)
 {
-    for (const struct method *const *builtin = sdb__feature_import.methods; *builtin; builtin++) {
-        struct notified_method *own;
+    struct notice_listener *listener = sdb__method_state(sql, &listener_type);
 
-        if (!sdb__file_is_function(sql, (*builtin)->name)) continue;
-        own = sdb__mem_alloc(sql->allocator, sizeof *own);
-        if (!own) return SDB_NOMEM;
-        *own = (struct notified_method){**builtin, own, sql->allocator, notice, context};
-        TRY(sdb__method_register(sql, &own->method, release_method));
-    }
+    if (!listener) listener = sdb__method_state_add(sql, &listener_type);
+    if (!listener) return SDB_NOMEM;
+    *listener = (struct notice_listener){notice, context};
     return SDB_OK;
 }

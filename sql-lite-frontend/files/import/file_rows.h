@@ -43,7 +43,7 @@ sdb_status sdb__file_rows_plan(struct instance *instance, struct method_path *pa
 
 /* Whether the connection that reads or writes a file has an encrypted database open. */
 bool sdb__file_is_for_encrypted(const sdb_sql *sql);
-/* Gives the options the callback of sdb_import_on_notice, and the connection's interrupt. */
+/* Sends the options' notices to the connection, and gives them its interrupt. */
 void sdb__file_route_notices(sdb_sql *sql, sdb_import_options *options);
 
 /* The `open` of these methods. */

@@ -265,7 +265,7 @@ struct table *sdb__file_resolve(struct resolver *r, struct source *source)
     if (!table || !sdb__resolve_connect(r, source, table)) return NULL;
     write_digest(declaration_of(sql, table), digest);
     args[spec->arg_count++] = digest;
-    /* A method that is registered, as for notices, would lose its STRICT types. */
+    /* A method that is registered would lose its STRICT types. */
     for (unsigned i = 0; i < table->column_count; i++)
         if (!sdb__nested_column_define(r->p, &table->columns[i], true))
             (void)sdb__strict_find(table->columns[i].type, &table->columns[i].strict);

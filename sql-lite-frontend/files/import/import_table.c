@@ -528,10 +528,37 @@ sdb_status sdb__load_table(struct table_load *load, const sdb_import_options *op
     return status;
 }
 
+/* Stands in for the context of options that have no `notice` callback. */
+struct warning_route {
+    sdb_sql *sql;
+    sdb_import_options given;
+};
+
+static void warn_connection(void *route, sdb_import_notice kind, const char *text)
+{
+    if (kind == SDB_NOTICE_WARNING) sdb_sql_warn(((const struct warning_route *)route)->sql, text);
+}
+
+static int forward_progress(void *route, uint64_t done, uint64_t total)
+{
+    const sdb_import_options *given = &((const struct warning_route *)route)->given;
+
+    return given->progress(given->context, done, total);
+}
+
 sdb_status sdb_import_table(sdb_sql *sql, const char *path, const char *table, const char *engine,
                             const sdb_import_options *options, sdb_import_result *out_result)
 {
     struct table_load load = {.sql = sql, .path = path, .table = table, .engine = engine};
+    struct warning_route route = {.sql = sql};
+    sdb_import_options routed;
 
-    return sdb__load_table(&load, options, out_result);
+    TRY(sdb__import_configure(options, path, &route.given));
+    if (route.given.notice) return sdb__load_table(&load, options, out_result);
+    routed = route.given;
+    routed.allocator = options ? options->allocator : NULL;
+    routed.notice = warn_connection;
+    routed.progress = routed.progress ? forward_progress : NULL;
+    routed.context = &route;
+    return sdb__load_table(&load, &routed, out_result);
 }

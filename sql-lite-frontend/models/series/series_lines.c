@@ -12,6 +12,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
+#include "engine/text/warning_list.h"
 #include "index/series/series_time.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/schema/connection.h"
@@ -47,13 +48,13 @@ static sdb_status execute(const struct line_writer *w, const char *text)
 
 static void warn(const struct line_writer *w, const char *text)
 {
-    char line[600];
+    char line[WARNING_BYTES];
 
-    if (!w->input || !w->input->notice) return;
-    (void)snprintf(line, sizeof line, "%s", text);
-    for (char *at = line; *at; at++)
-        if ((unsigned char)*at < ' ' || *at == 127) *at = '?';
-    w->input->notice(w->input->context, SDB_NOTICE_WARNING, line);
+    sdb__warning_clean(text, line);
+    if (w->input && w->input->notice)
+        w->input->notice(w->input->context, SDB_NOTICE_WARNING, line);
+    else
+        sdb_sql_warn(w->import.sql, line);
 }
 
 /* A savepoint flushes the write buffer of each table. */

@@ -2,6 +2,7 @@
 /* test_import_sql.c: sdb_import_table, read_csv() and read_json(). */
 #include <sdb/access.h>
 #include <sdb/function.h>
+#include <sdb/hook.h>
 #include <sdb/import.h>
 
 #include "tests/files/import/scratch_file.h"
@@ -193,17 +194,125 @@ START_TEST(a_prepared_statement_notices_new_columns)
     sdb_stmt *stmt = NULL;
 
     write_file("a,b\n1,2\n");
-    OK(sdb_stmt_prepare(sql, with_path("SELECT a FROM read_csv(@)"), SDB_SQL_WHOLE, &stmt, NULL));
+    OK(sdb_stmt_prepare(sql, with_path("SELECT 0 UNION ALL SELECT a FROM read_csv(@)"),
+                        SDB_SQL_WHOLE, &stmt, NULL));
     for (int round = 0; round < 2; round++) {
+        OK(sdb_stmt_step(stmt));
         write_file(round ? "a,b\n2,1\n" : "b,a\n1,2\n");
         /* In the second round its instance is closed, and opened again. */
         for (int i = 0; i < 40 * round; i++) GIVES(with_path("SELECT b FROM read_csv(@)"), "1");
         SAYS(sdb_stmt_step(stmt), SDB_INVALID, "changed");
         OK(sdb_stmt_step(stmt));
+        OK(sdb_stmt_step(stmt));
         ck_assert_int_eq(sdb_stmt_int(stmt, 0), 2);
         sdb_stmt_reset(stmt);
     }
     sdb_stmt_free(stmt);
+}
+END_TEST
+
+/* ---- warnings ----------------------------------------------------------------------------- */
+
+#define MOSTLY_NUMBERS "a\n1\n2\n3\n4\nNA\n"
+
+static unsigned warning_count;
+static char last_warning[1024];
+
+static void note_warning(void *context, const char *message)
+{
+    (void)context;
+    ck_assert_uint_lt(strlen(message), sizeof last_warning);
+    memcpy(last_warning, message, strlen(message) + 1);
+    warning_count++;
+}
+
+static unsigned take_warnings(void)
+{
+    const unsigned count = warning_count;
+
+    warning_count = 0;
+    return count;
+}
+
+static unsigned warnings_of_run(sdb_stmt *stmt)
+{
+    sdb_status status;
+
+    while ((status = sdb_stmt_step(stmt)) == SDB_OK) continue;
+    ck_assert_int_eq(status, SDB_END);
+    return take_warnings();
+}
+
+START_TEST(each_run_reports_the_warnings_of_the_current_file)
+{
+    sdb_stmt *stmt = NULL;
+
+    sdb_sql_on_warning(sql, note_warning, NULL);
+    write_file(MOSTLY_NUMBERS);
+    OK(sdb_stmt_prepare(sql, with_path("SELECT a FROM read_csv(@)"), SDB_SQL_WHOLE, &stmt, NULL));
+    ck_assert_uint_eq(take_warnings(), 1);
+    ck_assert_ptr_nonnull(strstr(last_warning, "\"NA\""));
+    GIVES("CREATE TABLE replans(a)", "");
+    ck_assert_uint_eq(warnings_of_run(stmt), 0);
+    ck_assert_uint_eq(warnings_of_run(stmt), 1);
+    write_file("a\n1\n");
+    ck_assert_uint_eq(warnings_of_run(stmt), 0);
+    write_file(MOSTLY_NUMBERS);
+    ck_assert_uint_eq(warnings_of_run(stmt), 1);
+    sdb_stmt_free(stmt);
+    GIVES(with_path("CREATE TABLE t AS SELECT a FROM read_csv(@)"), "");
+    ck_assert_uint_eq(take_warnings(), 1);
+    OK(sdb_import_table(sql, path, "imported", NULL, NULL, NULL));
+    ck_assert_uint_eq(take_warnings(), 1);
+}
+END_TEST
+
+static void count_file_warning(void *count, sdb_import_notice kind, const char *text)
+{
+    *(int *)count += kind == SDB_NOTICE_WARNING && strstr(text, "\"NA\"");
+}
+
+START_TEST(a_notice_callback_takes_the_warnings_of_files)
+{
+    int count = 0;
+
+    sdb_sql_on_warning(sql, note_warning, NULL);
+    OK(sdb_import_on_notice(sql, count_file_warning, &count));
+    write_file(MOSTLY_NUMBERS);
+    GIVES(with_path("SELECT count(*) FROM read_csv(@)"), "5");
+    ck_assert(count == 1 && take_warnings() == 0);
+    GIVES("CREATE TABLE t(id SERIAL)", "");
+    ck_assert(count == 1 && take_warnings() == 1);
+}
+END_TEST
+
+static sdb_status warn_of_argument(sdb_call *call)
+{
+    const sdb_slice text = sdb_arg_text(call, 0);
+    char message[2048];
+
+    (void)snprintf(message, sizeof message, "%.*s", (int)text.size, (const char *)text.data);
+    sdb_sql_warn(sql, message);
+    return SDB_OK;
+}
+
+START_TEST(warnings_are_distinct_bounded_and_printable)
+{
+    sdb_sql_on_warning(sql, note_warning, NULL);
+    OK(sdb_sql_define(sql, &(sdb_function){sizeof(sdb_function), "warn", 1,
+                                           .each = warn_of_argument}));
+    for (int i = 0; i < 3; i++) { /* the last comes from the plan cache */
+        GIVES("SELECT count(warn(value % 3)) FROM generate_series(1, 500)", "0");
+        ck_assert_uint_eq(take_warnings(), 3);
+    }
+    GIVES("SELECT count(warn(value)) FROM generate_series(1, 500)", "0");
+    ck_assert_uint_eq(take_warnings(), 101);
+    ck_assert_str_eq(last_warning, "further warnings are not shown");
+    GIVES("SELECT count(warn(CAST(x'610aff1bc3a9c3' AS TEXT)))", "0");
+    ck_assert_str_eq(last_warning, "a???\xc3\xa9?");
+    GIVES("SELECT count(warn(replace(hex(zeroblob(400)), '0', char(233))))", "0");
+    ck_assert_uint_eq(strlen(last_warning), 1022);
+    ck_assert_uint_eq(take_warnings(), 2);
 }
 END_TEST
 
@@ -261,6 +370,9 @@ int main(void)
     tcase_add_loop_test(cases[0], a_failed_load_changes_nothing, 0, 2);
     tcase_add_test(cases[1], files_are_tables);
     tcase_add_test(cases[1], a_prepared_statement_notices_new_columns);
+    tcase_add_test(cases[1], each_run_reports_the_warnings_of_the_current_file);
+    tcase_add_test(cases[1], a_notice_callback_takes_the_warnings_of_files);
+    tcase_add_test(cases[1], warnings_are_distinct_bounded_and_printable);
     tcase_add_test(cases[1], only_trusted_statements_read_files);
     tcase_add_test(cases[1], a_program_keeps_its_own_function_of_that_name);
     for (size_t i = 0; i < sizeof cases / sizeof(TCase *); i++) {

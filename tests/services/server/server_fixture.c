@@ -4,6 +4,7 @@
 
 #include <arpa/inet.h>
 #include <sdb/function.h>
+#include <sdb/hook.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -58,14 +59,27 @@ static sdb_status tick(sdb_call *call)
     return SDB_OK;
 }
 
+static sdb_status warn(sdb_call *call)
+{
+    char message[32];
+
+    (void)snprintf(message, sizeof message, "\"%lld\"", (long long)sdb_arg_int(call, 0));
+    sdb_sql_warn(sdb_call_context(call), message);
+    return SDB_OK;
+}
+
 static sdb_status define_functions(void *context, sdb_sql *sql)
 {
-    const sdb_function functions[] = {{.size = sizeof *functions, .name = "hold", .each = hold},
-                                      {.size = sizeof *functions, .name = "tick", .each = tick}};
-    const sdb_status status = sdb_sql_define(sql, &functions[0]);
+    const sdb_function functions[] = {
+        {.size = sizeof *functions, .name = "hold", .each = hold},
+        {.size = sizeof *functions, .name = "tick", .each = tick},
+        {.size = sizeof *functions, .name = "warn", .args = 1, .each = warn, .context = sql}};
+    sdb_status status = SDB_OK;
 
     (void)context;
-    return status == SDB_OK ? sdb_sql_define(sql, &functions[1]) : status;
+    for (size_t i = 0; status == SDB_OK && i < sizeof functions / sizeof *functions; i++)
+        status = sdb_sql_define(sql, &functions[i]);
+    return status;
 }
 
 sdb_status server_open(sdb_db *db, const char *settings)

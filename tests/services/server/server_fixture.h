@@ -2,8 +2,9 @@
 /*
  * server_fixture.h: a server on a thread of the test, and a plain HTTP/1.0 client for it.
  *
- * The server listens on a free loopback port. Its SQL has two more functions: hold() counts its
- * calls in `holding` and returns once `released` is set, and tick() counts its calls in `ticks`.
+ * The server listens on a free loopback port. Its SQL has three more functions: hold() counts its
+ * calls in `holding` and returns once `released` is set, tick() counts its calls in `ticks`, and
+ * warn(n) reports n, in double quotes, as a warning.
  */
 #ifndef SDB_TESTS_SERVICES_SERVER_SERVER_FIXTURE_H
 #define SDB_TESTS_SERVICES_SERVER_SERVER_FIXTURE_H

@@ -329,6 +329,43 @@ START_TEST(the_refused_retry_of_a_write_has_an_unknown_outcome)
 }
 END_TEST
 
+START_TEST(each_form_of_reply_has_its_own_warnings)
+{
+    server_start(NULL, "");
+    EXPECT(client_sql(READER, "SELECT warn(1), warn(2), warn(1)"), 200,
+           "]],\"warnings\":[\"\\\"1\\\"\",\"\\\"2\\\"\"]}");
+    EXPECT(client_sql(READER, "SELECT 1"), 200, "[[1]]}");
+    EXPECT(client_sql(WRITER, "CREATE TABLE t(id SERIAL); SELECT 2"), 200,
+           "\"last_insert_rowid\":0,\"warnings\":[\"SERIAL does not");
+    EXPECT(SQL(READER, "{\"batch\":[\"SELECT warn(3) AS a\",\"SELECT 4 AS b\"]}"), 200,
+           "\"warnings\":[\"\\\"3\\\"\"]},{\"columns\":[\"b\"],\"rows\":[[4]]}]}");
+    EXPECT(client_sql(READER, "SELECT warn(5); SELECT nope"), 400, "\"warnings\":[\"\\\"5");
+    EXPECT(client_sql(READER, "SELECT warn(value), hex(zeroblob(500)) "
+                              "FROM generate_series(1, 400)"),
+           200, "100\\\"\",\"further warnings are not shown\"]}");
+    EXPECT(client_sql(READER, "SELECT warn(6), hex(zeroblob(500)), abs(iif(value < 3000, 0, "
+                              "-9223372036854775808)) FROM generate_series(1, 3000)"),
+           200, "\"code\":\"limit\",\"warnings\":[\"\\\"6\\\"\"]}");
+    EXPECT(client_call(WRITER, "POST /v1/series", "cpu usage=1 1700000000"), 200,
+           "\"warnings\":[\"timestamps are read as nanoseconds");
+    EXPECT(client_call(WRITER, "POST /v1/docs/c/indexes", "{\"t\":\"text\"}"), 204, "");
+    EXPECT(client_call(WRITER, "POST /v1/docs/c", "{\"t\":\"tea\",\"language\":\"dutch\"}"), 200,
+           "\"warnings\":[\"a field named");
+    EXPECT(client_call(READER, "POST /v1/docs/c/find",
+                       "{\"filter\":{\"$text\":{\"$search\":\"tea\"}},"
+                       "\"sort\":{\"s\":{\"$meta\":\"textScore\"}}}"),
+           200, "}],\"warnings\":[\"textScore is BM25");
+    ck_assert_ptr_null(strstr(server_log(), "a statement has a warning"));
+    /* The protocol of libSQL has no place for them. */
+    EXPECT(client_call(READER, "POST /v2/pipeline",
+                       "{\"requests\":[{\"type\":\"execute\",\"stmt\":{\"sql\":"
+                       "\"SELECT warn(7)\"}},{\"type\":\"close\"}]}"),
+           200, "\"type\":\"ok\"");
+    WAIT_UNTIL(strstr(server_log(), "a statement has a warning"));
+    server_finish();
+}
+END_TEST
+
 void add_query_tests(Suite *suite)
 {
     TCase *tcase = tcase_create("queries");
@@ -341,6 +378,7 @@ void add_query_tests(Suite *suite)
     tcase_add_test(tcase, a_write_conflict_is_retried);
     tcase_add_test(tcase, a_slow_reader_holds_no_worker_and_little_memory);
     tcase_add_test(tcase, an_error_in_mid_stream_ends_the_object);
+    tcase_add_test(tcase, each_form_of_reply_has_its_own_warnings);
     tcase_add_test(tcase, a_deadline_or_a_disconnect_ends_a_query);
     tcase_add_test(tcase, cypher_takes_and_returns_json);
     tcase_add_test(tcase, the_client_round_trips_random_values);

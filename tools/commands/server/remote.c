@@ -72,6 +72,7 @@ int remote_connect_with(struct tool *tool, const struct args *args,
     sdb_status status = sdb_client_open(args->operand[0].text, options, &client);
 
     if (status != SDB_OK) return tool_fail_status(tool, status);
+    sdb_client_on_warning(client, tool_warn, NULL);
     tool->path = args->operand[0].text;
     status = sdb_client_call(client, "GET", "/v1/whoami", (sdb_slice){NULL, 0}, &reply);
     if (status == SDB_OK && strstr(reply.data, "\"encrypted\":true")) keys_note_encrypted_server();

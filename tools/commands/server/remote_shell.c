@@ -15,7 +15,6 @@
 #include "tools/commands/server/remote.h"
 #include "tools/commands/server/remote_statement.h"
 #include "tools/commands/server/serve_tool.h"
-#include "tools/shell/shell_serial.h"
 
 struct remote_shell {
     struct shell_backend backend; /* first, so that tool->backend leads here */
@@ -197,9 +196,6 @@ static int send_pending(struct shell *shell)
                                                pending->params.size ? pending->params.data : NULL};
     }
     if (statements && remote->count) done = send_statements(shell, statements);
-    for (size_t i = 0; !done && i < remote->count; i++)
-        shell_warn_of_serial(shell, remote->backend.query, bytebuf_text(&remote->pending[i].text),
-                             remote->pending[i].text.size);
     free(statements);
     discard_pending(remote);
     return done;

@@ -152,7 +152,8 @@ static sdb_status run_sql(const struct scheduler_slot *slot, struct job_counts *
     sdb_server *server = slot->scheduler->server;
     struct sql_session session = {.scheduler = slot->scheduler, .statement.service = "jobs"};
     struct job_connection connection = {server->db, NULL, slot->scheduler->max_sql_ms, begin_sql,
-                                        end_sql, is_cancelled, &session, announce_sql, check_sql};
+                                        end_sql, is_cancelled, &session, announce_sql, check_sql,
+                                        NULL};
     sdb_status status;
 
     if (!connection.max_timeout_ms)
@@ -160,7 +161,12 @@ static sdb_status run_sql(const struct scheduler_slot *slot, struct job_counts *
     TRY(sdb__sql_take(server, SDB_ROLE_WRITE, &session.connection));
     sdb__sql_cache_plans(session.connection);
     connection.sql = session.connection->sql;
+    connection.warnings = &session.connection->warnings;
     status = sdb__job_run_sql(&connection, &slot->due, counts);
+    for (const char *line = NULL; (line = sdb__warnings_next(connection.warnings, line));)
+        SERVER_LOG(server, LEVEL_WARN, "a job has a warning", LOG_TEXT("job", slot->due.name),
+                   LOG_TEXT("warning", line));
+    sdb__warnings_clear(connection.warnings);
     sdb__statement_end(&session.statement, session.outcome);
     sdb__sql_give(server, session.connection);
     return status;

@@ -5,7 +5,7 @@
  * A client of the server may have written any job in the file, so the runner's connection allows
  * no more than /v1/sql does. A callback starts when its lease is durable.
  */
-#include <sdb/access.h>
+#include <sdb/hook.h>
 #include <stdio.h>
 
 #include "engine/base/status.h"
@@ -23,6 +23,10 @@ struct sdb_job_runner {
     struct due_job due;
     const sdb_job_callback *callback; /* for `due` */
     struct job_exclusions exclusions;
+    struct warning_list warnings; /* of the SQL job that is running */
+    struct job_counts counts;     /* of the current step */
+    sdb_job_report_fn report;
+    void *report_context;
 };
 
 /* ---- SQL ---------------------------------------------------------------------------------- */
@@ -70,6 +74,7 @@ static sdb_status end_sql(void *context, sdb_status status)
 static sdb_status open_sql(sdb_job_runner *runner)
 {
     TRY(sdb_sql_open(runner->db, NULL, &runner->sql));
+    sdb_sql_on_warning(runner->sql, sdb__warnings_collect, &runner->warnings);
     if (runner->options.prepare_sql)
         TRY(runner->options.prepare_sql(runner->options.context, runner->sql));
     sdb_sql_on_access(runner->sql, authorize, runner);
@@ -119,7 +124,7 @@ static sdb_status take_lease(struct job_store *store, void *context)
 
 static sdb_status invoke(struct callback_attempt *attempt)
 {
-    const sdb_job_runner *runner = attempt->runner;
+    sdb_job_runner *runner = attempt->runner;
     const struct stored_job *job = &attempt->job;
     struct job_outcome outcome = {job_lease_of(job), .result = JOB_SUCCESS};
     sdb_status status;
@@ -133,6 +138,7 @@ static sdb_status invoke(struct callback_attempt *attempt)
     status = runner->callback->run(&attempt->call);
     if (status != SDB_OK) sdb__job_note_failure(&outcome, status);
     status = sdb__job_transact(runner->db, NULL, SDB_TXN_WRITE, sdb__job_record, &outcome);
+    if (status == SDB_OK) sdb__job_count(&runner->counts, job->name, &outcome);
     return status == SDB_NOTFOUND ? SDB_OK : status; /* completed, or taken over */
 }
 
@@ -182,14 +188,35 @@ static sdb_status check_for_work(void *context, uint64_t *pause_ms)
 static sdb_status run_due(sdb_job_runner *runner)
 {
     const struct job_connection connection = {runner->db, runner->sql, UINT64_MAX, begin_sql,
-                                              end_sql, .context = runner};
-    struct job_counts counts;
+                                              end_sql, .context = runner,
+                                              .warnings = &runner->warnings};
 
     switch (runner->due.kind) {
-    case SDB_JOB_SQL: return sdb__job_run_sql(&connection, &runner->due, &counts);
+    case SDB_JOB_SQL: return sdb__job_run_sql(&connection, &runner->due, &runner->counts);
     case SDB_JOB_CALLBACK: return run_callback(runner);
-    default: return sdb__job_send(runner->db, &runner->due, false, &counts);
+    default: return sdb__job_send(runner->db, &runner->due, false, &runner->counts);
     }
+}
+
+static void report_step(sdb_job_runner *runner)
+{
+    char failure[WARNING_BYTES];
+
+    for (const char *line = NULL;
+         runner->report && (line = sdb__warnings_next(&runner->warnings, line));)
+        runner->report(runner->report_context, runner->due.name, 0, line);
+    if (runner->report && runner->counts.failures) {
+        sdb__warning_clean(runner->counts.failure, failure);
+        runner->report(runner->report_context, runner->counts.failed_job, 1, failure);
+    }
+    sdb__warnings_clear(&runner->warnings);
+    runner->counts = (struct job_counts){0};
+}
+
+void sdb_job_runner_on_report(sdb_job_runner *runner, sdb_job_report_fn fn, void *context)
+{
+    runner->report = fn;
+    runner->report_context = context;
 }
 
 sdb_status sdb_job_runner_step(sdb_job_runner *runner, uint64_t wait_ms)
@@ -203,6 +230,7 @@ sdb_status sdb_job_runner_step(sdb_job_runner *runner, uint64_t wait_ms)
     sdb__job_exclude(&runner->exclusions, runner->due.name);
     status = run_due(runner);
     sdb__job_readmit(&runner->exclusions, runner->due.name, status);
+    report_step(runner);
     runner->is_running = false;
     return status;
 }
@@ -226,6 +254,7 @@ sdb_status sdb_job_runner_open(sdb_db *db, const sdb_job_runner_options *options
     if (!runner) return SDB_NOMEM;
     runner->db = db;
     runner->options = *options;
+    runner->warnings.allocator = db->allocator;
     status = options->callbacks_only ? SDB_OK : open_sql(runner);
     if (status == SDB_OK)
         *out_runner = runner;
@@ -238,5 +267,6 @@ void sdb_job_runner_close(sdb_job_runner *runner)
 {
     if (!runner) return;
     sdb_sql_close(runner->sql);
+    sdb__warnings_clear(&runner->warnings);
     sdb__mem_free(runner->db->allocator, runner);
 }

@@ -83,6 +83,15 @@ static sdb_status run_statement(struct sql_attempt *attempt, sdb_stmt *stmt)
     return status == SDB_END ? SDB_OK : status;
 }
 
+static void describe_success(struct sql_attempt *attempt, int64_t changes)
+{
+    const char *warning = sdb__warnings_next(attempt->connection->warnings, NULL);
+
+    (void)snprintf(attempt->outcome.message, sizeof attempt->outcome.message,
+                   "rows changed: %" PRId64 "%s%s", changes, warning ? "; warning: " : "",
+                   warning ? warning : "");
+}
+
 static sdb_status run_statements(struct sql_attempt *attempt)
 {
     sdb_sql *sql = attempt->connection->sql;
@@ -103,8 +112,7 @@ static sdb_status run_statements(struct sql_attempt *attempt)
         text += size;
     }
     sdb_sql_on_progress(sql, NULL, NULL);
-    (void)snprintf(attempt->outcome.message, sizeof attempt->outcome.message,
-                   "rows changed: %" PRId64, sdb_sql_total_changes(sql) - earlier_changes);
+    describe_success(attempt, sdb_sql_total_changes(sql) - earlier_changes);
     if (status != SDB_CANCELLED) return status;
     TRY(check_job_connection(attempt->connection));
     return FAIL(SDB_TIMEOUT, "the job exceeded its timeout of %" PRIu64 " ms%s",
@@ -149,6 +157,7 @@ static sdb_status try_transaction(void *context, bool *out_again)
     sdb_status status;
 
     attempt->is_claimed = false;
+    sdb__warnings_clear(connection->warnings);
     TRY(connection->begin(connection->context));
     status = connection->end(connection->context, claim_and_run(attempt));
     attempt->is_postponed = status == SDB_IN_DOUBT || is_cancelled(connection) ||
@@ -179,15 +188,16 @@ sdb_status sdb__job_run_sql(const struct job_connection *connection, const struc
     struct sql_attempt attempt = {connection, due, sdb__clock_now_ns(),
                                   .timeout_ms = job_conflict_ms(connection->db)};
     sdb_status status = sdb__txn_try(try_transaction, &attempt, UINT_MAX);
-    const bool has_failed = status != SDB_OK;
 
-    if (has_failed && attempt.is_claimed && !attempt.is_postponed) {
+    if (status != SDB_OK && attempt.is_claimed && !attempt.is_postponed) {
         sdb__job_note_failure(&attempt.outcome, status);
         status = sdb__job_write_within(connection->db, job_conflict_ms(connection->db),
                                        record_failure, &attempt);
     }
     sdb__arena_done(&attempt.strings);
-    if (status == SDB_OK) *out_counts = (struct job_counts){attempt.is_claimed, has_failed};
+    if (status == SDB_OK) *out_counts = (struct job_counts){0};
+    if (status == SDB_OK && attempt.is_claimed)
+        sdb__job_count(out_counts, due->name, &attempt.outcome);
     return status == SDB_END ? SDB_OK : status;
 }
 

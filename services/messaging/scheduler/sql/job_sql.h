@@ -3,6 +3,7 @@
 #ifndef SDB_SERVICES_MESSAGING_SCHEDULER_SQL_JOB_SQL_H
 #define SDB_SERVICES_MESSAGING_SCHEDULER_SQL_JOB_SQL_H
 
+#include "engine/text/warning_list.h"
 #include "services/messaging/scheduler/store/job_attempt.h"
 
 /* A connection whose authorizer keeps the job's statements from ending the transaction. */
@@ -18,6 +19,7 @@ struct job_connection {
     /* Optional: called with the job's SQL before it runs, and then polled to fail the attempt. */
     void (*announce)(void *context, const char *text);
     sdb_status (*check)(void *context);
+    struct warning_list *warnings; /* where those of `sql` arrive; the first joins the history */
 };
 
 /* Returns SDB_OK also if it recorded a failure, or if the job was no longer due. */

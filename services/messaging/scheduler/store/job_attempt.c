@@ -10,6 +10,7 @@
 #include <stdio.h>
 
 #include "engine/base/bytes.h"
+#include "engine/base/invariant.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/guard/backoff.h"
@@ -26,6 +27,16 @@ void sdb__job_note_failure(struct job_outcome *outcome, sdb_status status)
     outcome->result = JOB_FAILURE;
     (void)snprintf(outcome->message, sizeof outcome->message, "%s",
                    *sdb_errmsg() && status != SDB_NOMEM ? sdb_errmsg() : sdb_status_text(status));
+}
+
+void sdb__job_count(struct job_counts *counts, const char *name, const struct job_outcome *outcome)
+{
+    counts->attempts++;
+    if (outcome->result == JOB_SUCCESS) return;
+    assert(!counts->failures);
+    counts->failures++;
+    (void)snprintf(counts->failed_job, sizeof counts->failed_job, "%s", name);
+    memcpy(counts->failure, outcome->message, sizeof counts->failure);
 }
 
 /* Copies a message as one line of UTF-8. It may have been cut, or come from another server. */
@@ -182,8 +193,7 @@ static sdb_status send_to_queue(struct job_store *store, struct stored_job *job,
         sdb__job_note_failure(&outcome, status);
     else
         return status;
-    counts->attempts++;
-    counts->failures += status != SDB_OK;
+    sdb__job_count(counts, job->name, &outcome);
     return sdb__job_end(store, job, &outcome);
 }
 
@@ -225,6 +235,7 @@ static sdb_status send_each(struct job_store *store, void *context)
             status = due.kind == SDB_JOB_HTTP ? send_to_outbox(store, &job)
                                               : send_to_queue(store, &job, &batch->counts);
         if (status != SDB_END) TRY(status);
+        if (batch->counts.failures) break;
         sdb__arena_reset(&store->arena);
         due.due_ms = UINT64_MAX;
         TRY(sdb__job_find_due(store, due.kind, NULL, NULL, &due));

@@ -56,9 +56,10 @@ struct job_outcome {
     char message[JOB_MESSAGE_SIZE];
 };
 
-/* For metrics: the attempts that have ended. */
+/* For metrics and reports: the attempts that have ended. At most one has failed. */
 struct job_counts {
     uint64_t attempts, failures;
+    char failed_job[SDB_JOB_NAME_MAX + 1], failure[JOB_MESSAGE_SIZE]; /* if there was one */
 };
 
 /* How long to repeat a claim that conflicts. A prepared transaction may lock the job for hours. */
@@ -89,11 +90,12 @@ sdb_status sdb__job_record(struct job_store *store, void *outcome);
 
 /* Makes it a failure, with sdb_errmsg() as the message. */
 void sdb__job_note_failure(struct job_outcome *outcome, sdb_status status);
+void sdb__job_count(struct job_counts *counts, const char *name, const struct job_outcome *outcome);
 void sdb__job_idempotency_key(const struct stored_job *job, char out[JOB_IDEMPOTENCY_KEY_SIZE]);
 
 /*
  * Sends the message of a queue job, or puts an HTTP job into the outbox. Further due jobs of its
- * kind share the commit, which is not synced if `defers_sync`.
+ * kind, up to one that fails, share the commit, which is not synced if `defers_sync`.
  */
 sdb_status sdb__job_send(sdb_db *db, const struct due_job *due, bool defers_sync,
                          struct job_counts *out_counts);

@@ -98,6 +98,9 @@ def requests():
     with Cluster(SDB) as cluster:
         leader, follower, _ = cluster.roles()
         follower.sql(MODELS)
+        reply = follower.request("POST", "/v1/sql",
+                                 {"sql": "CREATE TABLE s(id SERIAL); DROP TABLE s"})
+        assert b'"warnings":["SERIAL' in reply.body, reply
         write_models(follower, 1)
         check_http(cluster)
         check_redis(cluster)

@@ -193,7 +193,8 @@ def api(url):
     with serve(SDB, "--set", "jobs.run=off") as server:
         server.request("POST", "/v1/jobs/sql/run")
         assert "scheduled" in command("show", "test.sdb", "sql")
-    command("work", "test.sdb")  # nor can a client's job read files outside the server
+    # Nor can a client's job read files outside the server.
+    assert "warning: job sql failed: " in command("work", "test.sdb")
     assert "failed" in command("show", "test.sdb", "sql")
 
 

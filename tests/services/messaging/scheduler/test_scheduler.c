@@ -240,6 +240,46 @@ START_TEST(failed_sql_is_rolled_back_and_retried_with_backoff)
 }
 END_TEST
 
+static void append_report(void *reports, const char *job, int has_failed, const char *message)
+{
+    const size_t size = strlen(reports);
+
+    (void)snprintf((char *)reports + size, sizeof result - size, "%s %d %.6s;", job, has_failed,
+                   message);
+}
+
+static sdb_status refuse_call(const sdb_job_call *call)
+{
+    (void)call;
+    return sdb_job_fail(SDB_IO, "broken");
+}
+
+START_TEST(runner_reports_warnings_and_each_failure)
+{
+    static const sdb_job to_queue = {sizeof to_queue, SDB_JOB_QUEUE, .target = "gone",
+                                     .max_attempts = 1};
+    char reports[sizeof result] = "";
+
+    sdb_job_runner_on_report(runner, append_report, reports);
+    SCHEDULE(.target = "CREATE TABLE t(id SERIAL)");
+    run_at(0);
+    EXPECT("SELECT substr(message, 1, 32) FROM job_history('j')",
+           "rows changed: 0; warning: SERIAL");
+    SCHEDULE(.target = "SELECT :typo", .max_attempts = 1);
+    run_at(1);
+    on_call = refuse_call;
+    SCHEDULE(.kind = SDB_JOB_CALLBACK, .target = "work", .max_attempts = 1);
+    run_at(2);
+    ck_assert_str_eq(reports, "j 0 SERIAL;j 1 unknow;j 1 broken;");
+    query("SELECT queue_create('gone')");
+    OK(sdb_job_schedule(db, NULL, "a", &to_queue));
+    OK(sdb_job_schedule(db, NULL, "b", &to_queue));
+    query("SELECT queue_drop('gone')");
+    run_at(3);
+    ck_assert(strstr(reports, ";a 1 ") && strstr(reports, ";b 1 "));
+}
+END_TEST
+
 START_TEST(slow_failure_is_not_a_misfire)
 {
     SCHEDULE(.target = "SELECT meanwhile(99000); SELECT :typo", .misfire = SDB_JOB_MISFIRE_SKIP);
@@ -626,6 +666,7 @@ int main(void)
     tcase_add_test(jobs, pause_resume_and_run_now);
     tcase_add_test(jobs, history_is_bounded_and_deleted_with_the_job);
     tcase_add_test(jobs, failed_sql_is_rolled_back_and_retried_with_backoff);
+    tcase_add_test(jobs, runner_reports_warnings_and_each_failure);
     tcase_add_test(jobs, slow_failure_is_not_a_misfire);
     tcase_add_test(jobs, endless_sql_times_out);
     tcase_add_test(jobs, sql_cannot_leave_its_transaction_or_the_database);

@@ -12,6 +12,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <sdb/hook.h>
 #include <sdb/rados.h>
 
 #include "tools/common/bytebuf.h"
@@ -37,6 +38,7 @@ static int load(struct table_import *job, sdb_db *db)
     sdb_status status = sdb_sql_open(db, NULL, &sql);
     int done = STATUS_DONE;
 
+    if (status == SDB_OK) sdb_sql_on_warning(sql, tool_warn, NULL);
     if (status == SDB_OK) status = regexp_define(NULL, sql);
     if (status == SDB_OK)
         status = sdb_import_table(sql, path, args_text(job->args, OPTION_TABLE),

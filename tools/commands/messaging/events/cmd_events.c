@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* cmd_events.c: the subcommands of `sdb events`. Most are one SQL statement. */
+#include <sdb/hook.h>
 #include <sdb/projection.h>
 #include <string.h>
 
@@ -86,6 +87,7 @@ int cmd_events_project(struct tool *tool, const struct args *args)
     if (status == SDB_OK) status = regexp_define(NULL, sql);
     if (status == SDB_OK) {
         sdb_sql_on_progress(sql, tool_poll_interrupt, NULL);
+        sdb_sql_on_warning(sql, tool_warn, NULL);
         status = sdb_projections_run(sql);
     }
     if (status != SDB_OK) done = tool_fail_status(tool, status);

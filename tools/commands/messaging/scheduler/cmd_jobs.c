@@ -54,12 +54,20 @@ static int print_occurrences(const struct tool *tool, const struct args *args)
     return misuse;
 }
 
+/* A failed attempt is recorded and retried, so it leaves the exit status alone. */
+static void print_job_report(void *context, const char *job, int has_failed, const char *message)
+{
+    (void)context;
+    tool_note("sdb: warning: job %s%s: %s", job, has_failed ? " failed" : "", message);
+}
+
 /* A locked or damaged job is reported, and the others still run. */
 static int drain(const struct tool *tool, sdb_job_runner *runner)
 {
     enum { MAX_ERRORS = 100 };
     int done = STATUS_DONE;
 
+    sdb_job_runner_on_report(runner, print_job_report, NULL);
     for (unsigned errors = 0; !tool_interrupted();) {
         const sdb_status status = sdb_job_runner_step(runner, 0);
 

@@ -5,6 +5,7 @@
  * All statements are first prepared on an empty database in memory. A mistake in any of them is so
  * reported before one has run, and the file is opened for writing, or created, only if one writes.
  */
+#include <sdb/hook.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -195,6 +196,7 @@ static int run_all(struct job *job, sdb_db *db)
     status = sdb_sql_open(db, &options, &job->sql);
     if (status != SDB_OK) return tool_fail_status(job->tool, status);
     sdb_sql_on_progress(job->sql, tool_poll_interrupt, NULL);
+    sdb_sql_on_warning(job->sql, tool_warn, NULL);
     EACH_TOOL_WITH(feature, connect) /* for the notices of LOAD CSV */
         if (status == SDB_OK) status = (*feature)->connect(job->sql);
     if (status != SDB_OK) done = tool_fail_status(job->tool, status);

@@ -2,6 +2,7 @@
 /* cmd_doc.c: the commands of `sdb doc`. Each prints JSON Lines. */
 #include "tools/commands/models/document/cmd_doc.h"
 
+#include <sdb/hook.h>
 #include <inttypes.h>
 #include <string.h>
 #include <time.h>
@@ -49,6 +50,7 @@ int doc_session_open(struct doc_session *s, struct tool *tool, const struct args
     status = sdb_sql_open(s->db, &options, &s->sql);
     if (status != SDB_OK) return report(s, status);
     sdb_sql_on_progress(s->sql, tool_poll_interrupt, NULL);
+    sdb_sql_on_warning(s->sql, tool_warn, NULL);
     if (access == TOOL_MAKE) status = sdb_sql_exec(s->sql, "BEGIN", NULL, NULL);
     if (status == SDB_OK)
         status = sdb_collection_open(s->sql, name, access == TOOL_MAKE ? SDB_DOC_CREATE : 0,
@@ -169,7 +171,6 @@ static int run_doc_find(struct tool *tool, const struct args *args)
     else if (!done)
         done = print_documents(&s, sdb_doc_find(s.collection, operand(args, 2), &options, &cursor),
                                &cursor);
-    if (!done) doc_warn_of_scores(&s, args);
     return doc_session_close(&s, done);
 }
 
@@ -192,7 +193,6 @@ static int run_doc_aggregate(struct tool *tool, const struct args *args)
         if (!done) status = sdb_doc_aggregate(s.collection, operand(args, 2), &options, &cursor);
     }
     if (!done) done = print_documents(&s, status, &cursor);
-    if (!done) doc_warn_of_scores(&s, args);
     return doc_session_close(&s, done);
 }
 
@@ -217,7 +217,6 @@ static int run_doc_insert(struct tool *tool, const struct args *args)
     done = doc_session_commit(&s, done);
     if (!done) (void)fputs(bytebuf_text(&lines), stdout);
     bytebuf_done(&lines);
-    if (!done) doc_warn_of_new_languages(&s, args);
     return doc_session_close(&s, done);
 }
 
@@ -238,7 +237,6 @@ static int run_doc_update(struct tool *tool, const struct args *args)
     if (!done)
         printf("{\"matched\":%" PRIu64 ",\"modified\":%" PRIu64 "%s%s}\n", result.matched,
                result.modified, result.id ? ",\"upserted\":" : "", result.id ? result.id : "");
-    if (!done) doc_warn_of_new_languages(&s, args);
     return doc_session_close(&s, done);
 }
 
@@ -271,7 +269,6 @@ static int run_doc_index(struct tool *tool, const struct args *args)
         done = report(&s, sdb_doc_create_index(s.collection, operand(args, i)));
     done = doc_session_commit(&s, done);
     if (!done) done = print_documents(&s, sdb_doc_list_indexes(s.collection, &cursor), &cursor);
-    if (!done) doc_warn_of_stored_languages(&s, args);
     return doc_session_close(&s, done);
 }
 

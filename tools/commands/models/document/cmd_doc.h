@@ -34,13 +34,4 @@ int doc_session_open(struct doc_session *s, struct tool *tool, const struct args
 int doc_session_commit(const struct doc_session *s, int done);
 int doc_session_close(struct doc_session *s, int done);
 
-/*
- * After a command has succeeded, these warn on standard error where a text index differs from
- * MongoDB's (doc_warnings.c). `args` has FILE, COLLECTION and JSON operands.
- */
-void doc_warn_of_scores(const struct doc_session *s, const struct args *args);
-void doc_warn_of_new_languages(const struct doc_session *s, const struct args *args);
-void doc_warn_of_stored_languages(const struct doc_session *s, const struct args *args);
-void doc_warn_of_imported_languages(const struct doc_session *s, const char *collection);
-
 #endif

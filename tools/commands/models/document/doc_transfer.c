@@ -33,7 +33,7 @@ static int check_usage(const struct tool *tool, const struct args *args, option_
 struct importer {
     struct doc_session session;
     const char *source;
-    bool keeps_going, mentions_language;
+    bool keeps_going;
     uint64_t imported, skipped;
     struct bytebuf batch; /* an array that is not closed yet */
     struct {
@@ -74,7 +74,6 @@ static int insert_each(struct importer *im, size_t count)
 
 static int flush_batch(struct importer *im)
 {
-    static const char language[] = "\"language\"";
     const size_t count = im->count;
     int done = STATUS_DONE;
     sdb_status status;
@@ -82,8 +81,6 @@ static int flush_batch(struct importer *im)
     if (!count) return done;
     bytebuf_add_byte(&im->batch, ']');
     if (im->batch.failed) return tool_fail(im->session.tool, "out of memory");
-    if (memmem(im->batch.data, im->batch.size, language, sizeof language - 1))
-        im->mentions_language = true;
     status = sdb_doc_insert(im->session.collection, im->batch.data, im->batch.size, NULL);
     if (status == SDB_OK) im->imported += count;
     else if (is_bad_document(status)) done = insert_each(im, count);
@@ -144,7 +141,6 @@ int cmd_doc_import(struct tool *tool, const struct args *args)
     progress_end(&feedback.progress);
     sdb_reader_close(reader);
     bytebuf_done(&im.batch);
-    if (!done && im.mentions_language) doc_warn_of_imported_languages(&im.session, name);
     if (!done && args_has(args, OPTION_JSON))
         printf("{\"imported\":%" PRIu64 ",\"skipped\":%" PRIu64 "}\n", im.imported, im.skipped);
     else if (!done)

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+'use strict';
+
+const { deepEqual, equal, match, ok, throws } = require('node:assert/strict');
+const fs = require('node:fs');
+const path = require('node:path');
+const { test } = require('node:test');
+const { setImmediate } = require('node:timers/promises');
+const { PRELUDE, collect, newFolder, newPath, open, runNode } = require('./helpers');
+
+function setUp(t) {
+  const file = path.join(newFolder(), 'a.csv');
+  fs.writeFileSync(file, 'a\n1\n2\n3\n4\nNA\n');
+  return { db: open(t, newPath(), { fileAccess: true }), file, query: `SELECT a FROM '${file}'` };
+}
+
+async function warningsOf(action) {
+  const seen = [], listeners = process.listeners('warning');
+  process.removeAllListeners('warning').on('warning', warning => seen.push(warning));
+  try {
+    await action();
+    await setImmediate();
+  } finally {
+    process.removeAllListeners('warning');
+    for (const listener of listeners) process.on('warning', listener);
+  }
+  return seen;
+}
+
+test('each run of a statement emits its warning once', async t => {
+  const { db, file, query } = setUp(t);
+  let statement;
+  for (const action of [
+    () => equal((statement = db.prepare(query)).all().length, 5),
+    () => statement.get(),
+    () => equal([...statement.iterate()].length, 5),
+    async () => equal((await statement.allAsync()).length, 5),
+    () => collect(statement.iterateAsync()),
+    () => db.exec(query),
+    () => db.execAsync(query),
+    () => throws(() => db.prepare(`SELECT b FROM '${file}'`), /no such column/),
+  ]) {
+    const seen = await warningsOf(action);
+    deepEqual(seen.map(({ name, code }) => [name, code]), [['SdbWarning', 'SDB_WARNING']]);
+    match(seen[0].message, /"NA"/);
+  }
+  fs.writeFileSync(file, 'a\n1\n');
+  deepEqual(await warningsOf(() => deepEqual(statement.all(), [{ a: 1 }])), []);
+});
+
+test("a warning's stack has the caller", async t => {
+  const { db } = setUp(t);
+  const [warning] = await warningsOf(() => db.exec('CREATE TABLE t(id SERIAL)'));
+  ok(warning.stack.includes(__filename), warning.stack);
+});
+
+test('without a listener, a warning goes to standard error', () => {
+  const { stderr, status } =
+    runNode(['-e', `${PRELUDE} new Database(':memory:').exec('CREATE TABLE t(id SERIAL)')`]);
+  equal(status, 0);
+  match(stderr, /\[SDB_WARNING\] SdbWarning: SERIAL/);
+});

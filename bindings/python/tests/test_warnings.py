@@ -1,0 +1,155 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Warnings of statements reach the `warnings` module, at the caller's line."""
+
+import asyncio
+import contextlib
+import importlib
+import pathlib
+import sys
+import warnings
+
+import sdb
+import sdb.asyncio
+from support import DatabaseTest, needs
+
+MOSTLY_NUMBERS = "a\n1\n2\n3\n4\nNA\n"
+
+
+class WarningTest(DatabaseTest):
+    def setUp(self):
+        super().setUp()
+        self.file = pathlib.Path(self.folder, "a.csv")
+        self.file.write_text(MOSTLY_NUMBERS)
+        self.query = f"SELECT a FROM '{self.file}'"
+
+    @contextlib.contextmanager
+    def warns(self, *parts):
+        """Expect exactly these warnings, from the first line of the block."""
+        line = sys._getframe(2).f_lineno + 1
+        with warnings.catch_warnings(record=True) as seen:
+            warnings.simplefilter("ignore")
+            warnings.simplefilter("always", sdb.DatabaseWarning)
+            yield
+        self.assertEqual([(w.filename, w.lineno) for w in seen], [(__file__, line)] * len(parts))
+        for warning, part in zip(seen, parts):
+            self.assertIn(part, str(warning.message))
+
+    def test_each_run_warns_of_the_current_file(self):
+        for _ in range(3):
+            with self.warns('"NA"'):
+                self.assertEqual(len(self.db.execute(self.query).fetchall()), 5)
+        self.file.write_text("a\n1\n")
+        with self.warns():
+            self.assertEqual(self.db.execute(self.query).fetchall(), [(1,)])
+
+    def test_a_pattern_finds_new_files(self):
+        self.file.write_text("a\n1\n")
+        query = f"SELECT count(*) FROM '{self.folder}/*.csv'"
+        self.assertEqual(self.value(query), 1)
+        self.file.with_name("b.csv").write_text(MOSTLY_NUMBERS)
+        with self.warns('"NA"'):
+            self.assertEqual(self.db.execute(query).fetchone(), (6,))
+
+    def test_each_way_to_run_a_statement_warns_once(self):
+        with self.warns("SERIAL", '"NA"'):
+            self.db.executescript(f"CREATE TABLE t(id SERIAL, a, b); {self.query}; {self.query}")
+        with self.warns('"NA"'):
+            self.db.executemany(f"INSERT INTO t SELECT ?, a, 0 FROM '{self.file}'", [[1], [2]])
+        self.file.write_text('a,b,c\n1,2,"x\n3,4,y"\n')
+        with self.warns("look like rows"):
+            self.db.execute(f"COPY t FROM '{self.file}' (HEADER)")
+        with self.warns("look like rows"):
+            self.db.cypher(f"LOAD CSV FROM '{self.file}' AS row RETURN row")
+
+    def test_documents_warn(self):
+        notes = self.db.collection("notes")
+        notes.create_index({"t": "text"})
+        with self.warns("language"):
+            notes.insert_many([{"t": "tea", "language": "dutch"}, {"language": "french"}])
+        with self.warns("BM25"):
+            list(notes.find({"$text": {"$search": "tea"}}, {"s": {"$meta": "textScore"}}))
+
+    def test_a_filter_raises_after_the_statement_has_run(self):
+        self.db.execute("CREATE TABLE t(a)")
+        with warnings.catch_warnings(action="error"):
+            cursor = self.db.cursor()
+            with self.assertRaises(sdb.Warning):
+                cursor.execute(self.query)
+            self.assertEqual(cursor.fetchall(), [])
+            with self.assertRaises(sdb.DatabaseWarning), self.db:
+                self.db.execute(f"INSERT INTO t {self.query}")
+            self.assertEqual(self.value("SELECT count(*) FROM t"), 0)
+            with self.assertRaisesRegex(UserWarning, "SERIAL") as caught:
+                self.db.executescript(f"CREATE TABLE u(id SERIAL); INSERT INTO t {self.query}")
+            self.assertIn('"NA"', caught.exception.__notes__[0])
+            self.assertEqual(self.value("SELECT count(*) FROM t"), 5)
+
+    def test_an_error_stays_the_error(self):
+        query = f"SELECT b FROM '{self.file}'"
+        with self.warns('"NA"'), self.assertRaises(sdb.OperationalError):
+            self.db.execute(query)
+        with warnings.catch_warnings(action="error"):
+            with self.assertRaisesRegex(sdb.OperationalError, "no such column") as caught:
+                self.db.execute(query)
+        self.assertIn('"NA"', caught.exception.__notes__[0])
+
+    def test_asyncio_warns_at_the_await(self):
+        async def main():
+            async with sdb.asyncio.connect(self.path) as db:
+                with self.warns('"NA"'):
+                    await db.execute(self.query)
+                with warnings.catch_warnings(action="error"):
+                    with self.assertRaises(sdb.DatabaseWarning):
+                        await db.execute(self.query)
+                    await db.execute("SELECT 1")
+
+        asyncio.run(main())
+
+    @needs("pyarrow", "pandas")
+    def test_frames_warn_once(self):
+        import pandas
+
+        with self.warns('"NA"'):
+            self.db.execute(self.query).df()
+        with self.warns('"NA"'):
+            self.db.execute(self.query + " WHERE 0").to_arrow()
+        with self.warns('"NA"'):
+            pandas.read_sql(self.query, self.db)
+
+    @needs("sqlalchemy")
+    def test_sqlalchemy_warns_at_the_call(self):
+        import sqlalchemy
+        importlib.import_module("sdb.sqlalchemy")  # without an installed entry point
+
+        engine = sqlalchemy.create_engine(f"sdb:///{self.path}")
+        self.addCleanup(engine.dispose)
+        with engine.connect() as connection:
+            with self.warns('"NA"'):
+                connection.execute(sqlalchemy.text(self.query))
+            with warnings.catch_warnings(action="error"), self.assertRaises(sdb.DatabaseWarning):
+                connection.execute(sqlalchemy.text(self.query))
+
+    @needs("sqlalchemy", "greenlet")
+    def test_async_sqlalchemy_warns_at_the_await(self):
+        import sqlalchemy.ext.asyncio
+        importlib.import_module("sdb.sqlalchemy")  # without an installed entry point
+
+        async def main():
+            engine = sqlalchemy.ext.asyncio.create_async_engine(f"sdb+asyncio:///{self.path}")
+            async with engine.connect() as connection:
+                with self.warns('"NA"'):
+                    await connection.execute(sqlalchemy.text(self.query))
+            await engine.dispose()
+
+        asyncio.run(main())
+
+    @needs("django")
+    def test_django_warns_at_the_call(self):
+        self.assertEqual(self.python("""
+            import warnings, django.conf, django.db
+            django.conf.settings.configure(
+                DATABASES={"default": {"ENGINE": "sdb.django", "NAME": "test.sdb"}})
+            with warnings.catch_warnings(record=True) as seen:
+                django.db.connection.cursor().execute("SELECT a FROM 'a.csv'")
+            print([(w.category.__name__, w.filename, w.lineno) for w in seen])
+            """), "[('DatabaseWarning', '<string>', 6)]\n")
