@@ -157,14 +157,38 @@ sdb_status sdb__doc_group_by(const struct stage_compiler *c, struct doc_stage *s
     return SDB_OK;
 }
 
+/* As in MongoDB, a missing value is null if the key has only one field, but not among several. */
+static sdb_status default_sole_field(struct doc_program *p, doc_ref *id)
+{
+    struct doc_builder b = {.arena = &p->arena};
+    size_t key, call, args;
+    sdb_slice name;
+
+    if (!doc_is_object(*id) || sdb__doc_count(*id) != 1) return SDB_OK;
+    name = sdb__doc_first_name(*id);
+    if (name.size && *(const char *)name.data == '$') return SDB_OK;
+    key = sdb__doc_open(&b, TAG_OBJECT);
+    sdb__doc_add_name(&b, name);
+    call = sdb__doc_open(&b, TAG_OBJECT);
+    doc_add_key(&b, "$ifNull");
+    args = sdb__doc_open(&b, TAG_ARRAY);
+    sdb__doc_add(&b, sdb__doc_field(*id, name));
+    sdb__doc_add(&b, sdb__doc_null);
+    sdb__doc_close(&b, args);
+    sdb__doc_close(&b, call);
+    sdb__doc_close(&b, key);
+    return sdb__doc_finish(&b, id);
+}
+
 static sdb_status compile_group(struct stage_compiler *c, struct doc_stage *s, doc_ref spec,
                                 int unused)
 {
-    const doc_ref id = doc_get(spec, "_id");
+    doc_ref id = doc_get(spec, "_id");
     const struct doc_expr *key;
 
     (void)unused;
     if (!id) return FAIL(SDB_INVALID, "$group needs an object with an _id");
+    TRY(default_sole_field(c->program, &id));
     TRY(sdb__doc_expr(c->program, id, &key));
     return sdb__doc_group_by(c, s, key, spec);
 }

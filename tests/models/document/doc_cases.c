@@ -220,6 +220,11 @@ static const char *const pipelines[][2] = {
      "'l':{'$last':'$_id'}}},{'$match':{'n':{'$gt':1}}},{'$sort':{'n':1}}]",
      "{'_id':'b','n':2,'t':0,'m':[1,5],'l':9} {'_id':null,'n':6,'t':2.5,'m':[{'b':1,'c':2},"
      "{'b':2,'c':1}],'l':10}"},
+    {"[{'$project':{'v':{'$cond':[{'$eq':['$_id',2]},null,'$none']}}},"
+     "{'$group':{'_id':{'k':'$v'}}}]", "{'_id':{'k':null}}"},
+    {"[{'$project':{'v':{'$cond':[{'$eq':['$_id',2]},null,'$none']}}},"
+     "{'$group':{'_id':{'j':'$none','k':'$v'}}},{'$sort':{'_id':1}}]",
+     "{'_id':{}} {'_id':{'k':null}}"},
     {"[{'$sortByCount':'$s'},{'$limit':1}]", "{'_id':null,'count':6}"},
     {"[{'$match':{'_id':-1}},{'$count':'n'}]", ""},
     {"[{'$match':{'_id':{'$in':[2,7]}}},{'$lookup':{'from':'c','localField':'a',"
