@@ -26,7 +26,7 @@ static const char scoped_sources[] =
 static const char scoped_modules[] = "fts3 fts4 fts5 fts5vocab rtree rtree_i32 collection";
 /* The argument is a table. */
 static const char scoped_table_pragmas[] =
-    "table_info table_xinfo table_list index_list foreign_key_list";
+    "table_info table_xinfo table_list table_engine index_list foreign_key_list";
 
 /* The first argument names the object. queue_create is missing because it can set a webhook. */
 static const struct scoped_builtins {

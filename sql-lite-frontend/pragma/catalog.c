@@ -314,6 +314,26 @@ static void list_tables(struct listing *list, const struct schema *schema, int d
     }
 }
 
+static const char *engine_name(struct parse *p, const struct table *t)
+{
+    if (t->spec) return sdb__method_lower_case(p, t->spec->name);
+    return t->engine == SDB_ENGINE_BTREE ? "btree" : "lsm";
+}
+
+static void list_engines(struct listing *list, const struct schema *schema, int database,
+                         const char *name)
+{
+    for (const struct table *t = schema->tables; t; t = t->next) {
+        const char *engine;
+
+        if (t->is_view || (database != DATABASE_ANY && t->database != database) ||
+            (*name && sdb__name_compare(t->name, name) != 0))
+            continue;
+        engine = engine_name(list->p, t);
+        if (engine) add(list, (const struct value[]){text(t->schema), text(t->name), text(engine)});
+    }
+}
+
 static void list_databases(struct listing *list, const struct schema *schema)
 {
     for (int i = 0; i < DATABASES_MOST; i++) {
@@ -461,7 +481,7 @@ struct select *sdb__catalog_text(struct parse *p, const char *name, const char *
 /* Those that list what there is; each is a function in FROM, too. */
 enum list_kind { LIST_TABLE, LIST_TABLE_WHOLE, LIST_INDEXES, LIST_INDEX, LIST_INDEX_WHOLE,
                  LIST_REFERENCES, LIST_TABLES, LIST_DATABASES, LIST_FUNCTIONS, LIST_COLLATIONS,
-                 LIST_MODULES, LIST_PRAGMAS, LIST_TRAITS, LIST_KINDS };
+                 LIST_MODULES, LIST_PRAGMAS, LIST_TRAITS, LIST_ENGINES, LIST_KINDS };
 
 static const char *const columns[] = {"cid", "name", "type", "notnull", "dflt_value", "pk",
                                       "hidden"};
@@ -470,6 +490,7 @@ static const char *const parts[] = {"seqno", "cid", "name", "desc", "coll", "key
 static const char *const references[] = {"id", "seq", "table", "from", "to", "on_update",
                                          "on_delete", "match"};
 static const char *const tables[] = {"schema", "name", "type", "ncol", "wr", "strict"};
+static const char *const engines[] = {"schema", "name", "engine"};
 static const char *const databases[] = {"seq", "name", "file"};
 static const char *const functions[] = {"name", "builtin", "type", "enc", "narg", "flags"};
 static const char *const collations[] = {"seq", "name"};
@@ -489,6 +510,7 @@ static const struct row_function lists[LIST_KINDS] = {
     [LIST_REFERENCES] = {"pragma_foreign_key_list", 1, 2, references, 8, list_rows,
                          LIST_REFERENCES, NULL},
     [LIST_TABLES] = {"pragma_table_list", 0, 2, tables, 6, list_rows, LIST_TABLES, NULL},
+    [LIST_ENGINES] = {"pragma_table_engine", 0, 2, engines, 3, list_rows, LIST_ENGINES, NULL},
     [LIST_DATABASES] = {"pragma_database_list", 0, 0, databases, 3, list_rows,
                         LIST_DATABASES, NULL},
     [LIST_FUNCTIONS] = {"pragma_function_list", 0, 0, functions, 6, list_rows,
@@ -565,6 +587,7 @@ static struct listing make_list(struct parse *p, const struct schema *schema, in
     case LIST_INDEX: list_parts(&list, index); break;
     case LIST_INDEX_WHOLE: list_parts_whole(&list, index); break;
     case LIST_REFERENCES: list_references(&list, table); break;
+    case LIST_ENGINES: list_engines(&list, schema, database, name); break;
     case LIST_DATABASES: list_databases(&list, schema); break;
     case LIST_FUNCTIONS: list_functions(&list, schema); break;
     case LIST_COLLATIONS: list_collations(&list, schema); break;

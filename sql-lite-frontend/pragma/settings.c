@@ -529,6 +529,7 @@ static sdb_status set_locking(struct sdb_sql *sql, const struct statement *pragm
     X(short_column_names, 0, FIXED(1))                                                             \
     X(soft_heap_limit, ANSWERS, .tell = tell_limit, .set = set_limit)                              \
     X(synchronous, OF_DATABASE, .tell = tell_level, .set = set_level)                              \
+    X(table_engine, LISTS, .tell = NULL)                                                           \
     X(table_info, LISTS, .tell = NULL)                                                             \
     X(table_list, LISTS, .tell = NULL)                                                             \
     X(table_xinfo, LISTS, .tell = NULL)                                                            \

@@ -6,7 +6,7 @@ import {saveLines} from "./export.js";
 import {openForm} from "./form.js";
 import {importButton, readObjects} from "./import.js";
 import {resultTable} from "./results.js";
-import {virtualTables} from "./schema.js";
+import {tablesUsing} from "./schema.js";
 import {grantedNames, isScoped} from "./scope.js";
 import {checkedJson, membersOf} from "./values.js";
 
@@ -43,7 +43,7 @@ function create(section) {
 
   const load = error.guard(async (wanted, skip = 0) => {
     const turn = ++latest;
-    setChoices(choice, isScoped() ? grantedNames("collection") : await virtualTables("collection"));
+    setChoices(choice, isScoped() ? grantedNames("collection") : await tablesUsing("collection"));
     const name = choice.value = wanted || choice.value;
     const {rows, truncated} = name ? await find(`LIMIT ${PAGE + 1} OFFSET ${skip}`) : {rows: []};
     if (turn !== latest) return;

@@ -5,8 +5,8 @@ import {button, element, errorLine, labelled, setChoices, toolbar} from "./dom.j
 import {drawGraph} from "./graph_drawing.js";
 import {Grid} from "./grid.js";
 import {loadedSource} from "./grid_loaded.js";
-import {summary} from "./results.js";
-import {virtualTables} from "./schema.js";
+import {summary, warningLines} from "./results.js";
+import {tablesUsing} from "./schema.js";
 
 const DRAWN_ROWS = 1000;
 
@@ -28,6 +28,7 @@ function create(section) {
       const result = await exactQuery("v1/cypher",
         JSON.stringify({query: text.value, graph: choice.value || undefined}), running.signal);
       status.textContent = summary(result, performance.now() - started);
+      output.append(...warningLines(result));
       if (result.columns.length)
         output.append(...drawGraph(result.rows.slice(0, DRAWN_ROWS)),
           new Grid(result.columns, loadedSource(result)));
@@ -43,7 +44,7 @@ function create(section) {
   };
   section.append(text, toolbar(labelled("Graph", choice), run, cancel, status), error, output);
   return error.guard(async () => {
-    const names = await virtualTables("graph");
+    const names = await tablesUsing("graph");
     setChoices(choice, names.length ? names : ["graph"]);
   });
 }

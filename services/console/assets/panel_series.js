@@ -3,7 +3,7 @@
 import {query, quoted} from "./api.js";
 import {LINES_MAX, timeChart} from "./charts.js";
 import {element, errorLine, setChoices} from "./dom.js";
-import {columnsOf, schemaObjects} from "./schema.js";
+import {columnsOf, tablesUsing} from "./schema.js";
 
 const POINTS_MAX = 300;
 const BUCKET_SECONDS = [1, 5, 15, 60, 300, 900, 3600, 6 * 3600, 86400];
@@ -50,14 +50,15 @@ function create(section) {
     const turn = ++latest;
     const table = selects.table.value;
     const columns = await columnsOf(table);
-    const named = (type) => columns.filter((c) => type.test(c.type)).map((c) => c.name);
+    const time = columns.find((c) => c.key && /TIMESTAMP|DATETIME/i.test(c.type));
+    const named = (test) => columns.filter((c) => c !== time && test(c)).map((c) => c.name);
     if (turn !== latest) return;
-    setChoices(selects.value, named(/INT|REAL|FLOA|DOUB|BOOL/i));
-    setChoices(selects.group, [...named(/TEXT|CHAR|^TAG$/i), ["", "(whole table)"]]);
+    setChoices(selects.value, named((c) => !c.key && /INT|REAL|FLOA|DOUB|BOOL/i.test(c.type)));
+    setChoices(selects.group, [...named((c) => c.key), ["", "(whole table)"]]);
     if (table !== shownTable) selects.group.selectedIndex = 0;
     shownTable = table;
     const choice = Object.fromEntries(Object.entries(selects).map(([name, s]) => [name, s.value]));
-    const result = await load(Object.assign(choice, {time: named(/TIMESTAMP|DATETIME/i)[0]}));
+    const result = await load(Object.assign(choice, {time: time.name}));
     if (turn !== latest) return;
     chart.draw(result.lines);
     note.textContent = result.note;
@@ -69,9 +70,8 @@ function create(section) {
   section.append(toolbar, error, chart.node, note);
 
   return error.guard(async () => {
-    const tables = (await schemaObjects())
-      .filter(({type, sql}) => type === "table" && /\)\s*ENGINE\s*=?\s*SERIES\b/i.test(sql));
-    setChoices(selects.table, tables.map((table) => table.name));
+    const tables = await tablesUsing("series");
+    setChoices(selects.table, tables);
     toolbar.hidden = chart.node.hidden = !tables.length;
     if (tables.length) return draw();
     note.textContent = "There is no series table yet. Create one with " +

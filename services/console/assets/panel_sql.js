@@ -7,7 +7,7 @@ import {loadedSource} from "./grid_loaded.js";
 import {querySource} from "./grid_query.js";
 import {importButton, importTable} from "./import.js";
 import {linkButton, takeLinkedQuery} from "./query_link.js";
-import {planTree, summary} from "./results.js";
+import {planTree, summary, warningLines} from "./results.js";
 import {rowEditor} from "./row_editor.js";
 import {schemaBrowser} from "./schema.js";
 import {soleQuery, statementAt} from "./sql_text.js";
@@ -82,7 +82,7 @@ function create(section) {
         return;
       }
       const {result, view} = outcome;
-      output.append(view);
+      output.append(...warningLines(result), view);
       status.textContent =
         runner === explain ? "Plan" : summary(result, performance.now() - started);
       if (result.changes !== undefined || result.truncated) schema.refresh();

@@ -110,6 +110,10 @@ export function summary(result, milliseconds) {
   return [...parts, `${Math.round(milliseconds)} ms`].join(" · ");
 }
 
+/** @param {{warnings?: string[]}} result @returns {HTMLElement[]} a line for each warning */
+export const warningLines = ({warnings = []}) =>
+  warnings.map((text) => element("p", {className: "warning", role: "note"}, `Warning: ${text}`));
+
 /** @param {{rows: Array[]}} result of EXPLAIN QUERY PLAN @returns {HTMLElement} */
 export function planTree(result) {
   const root = element("ul", {className: "plan"});

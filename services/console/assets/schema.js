@@ -22,17 +22,19 @@ async function grantedTables() {
 }
 
 /** @returns {Promise<{type: string, name: string, table: string, sql: string}[]>} */
-export async function schemaObjects() {
+async function schemaObjects() {
   if (isScoped()) return grantedTables();
   const result = await query("SELECT type, name, tbl_name, sql FROM sqlite_schema " +
     "WHERE sql IS NOT NULL AND name NOT GLOB 'sqlite_*' ORDER BY name COLLATE NOCASE");
   return result.rows.map(([type, name, table, sql]) => ({type, name, table, sql}));
 }
 
-/** @param {string} module @returns {Promise<string[]>} the tables that use it */
-export async function virtualTables(module) {
-  const pattern = new RegExp(`^CREATE VIRTUAL .*USING\\s+"?${module}"?\\s*(\\(.*\\))?$`, "is");
-  return (await schemaObjects()).filter(({sql}) => pattern.test(sql)).map(({name}) => name);
+/** @param {string} engine or the module of a virtual table @returns {Promise<string[]>} */
+export async function tablesUsing(engine) {
+  const names = isScoped() ? grantedNames("table").map((name) => `(${quoted(name)})`) : [""];
+  const results = await Promise.all(names.map((name) => query(`PRAGMA table_engine${name}`)));
+  const tables = results.flatMap(({rows}) => rows).filter((row) => row[2] === engine);
+  return [...new Set(tables.map(([, name]) => name))].sort((a, b) => a.localeCompare(b));
 }
 
 function note(text) {

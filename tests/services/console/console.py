@@ -39,6 +39,11 @@ def check_files():
         assert {"codemirror.js", "chart.min.js", "panel_tokens.js"} <= set(names)
         assert get("/console/..%2f..%2fetc%2fpasswd")[0].status == 404
         connection.close()
+        server.sql("""CREATE TABLE e1(time TIMESTAMP, v REAL) STRICT, ENGINE = SERIES;
+                      CREATE TABLE e2(a DEFAULT ') ENGINE = SERIES');
+                      CREATE VIRTUAL TABLE e3 USING /* a comment */ Collection""")
+        assert {("e1", "series"), ("e2", "btree"), ("e3", "collection")} <= {
+            (name, engine) for _, name, engine in server.sql("PRAGMA table_engine")}
         check_stream_tables(server)
         check_read_only(server)
 
@@ -123,9 +128,26 @@ def use_sql_panel(page, server):
     page.find("[role=status]", "Cancelled")
     page.submit(f'SELECT * FROM "{MARKUP}"')
     page.find(".error", MARKUP)
-    page.submit(f'CREATE TABLE "{MARKUP}"("{MARKUP}")')
+    page.submit(f'CREATE TABLE "{MARKUP}"("{MARKUP}" SERIAL)')
+    page.find(".output .warning", "SERIAL does not number rows")
     page.find("summary", MARKUP).click()
     page.find("aside li", MARKUP)
+
+
+def use_series_of_other_definitions(page, server):
+    server.sql("""
+        PRAGMA dialect = standard;
+        CREATE TABLE a(time TIMESTAMP, sensor INTEGER, note TEXT, celsius DOUBLE,
+                       PRIMARY KEY(sensor, time)) STRICT, ENGINE = SERIES;
+        CREATE TABLE decoy(note TEXT DEFAULT ') ENGINE = SERIES');
+        INSERT INTO a VALUES ('2025-03-01 09:00', 1, 'x', 20.5), ('2025-03-01 10:00', 1, 'y', 21),
+                             ('2025-03-01 10:00', 2, 'z', 19)""")
+    page.driver.get(f"http://{server.address}/")
+    page.sign_in(server.token)
+    page.find("nav a", "Series").click()
+    page.until(lambda: page.chart_points("series") == [2, 1])
+    assert page.texts("#panel-series [name=table] option") == ["a"]
+    assert page.texts("#panel-series [name=value] option") == ["celsius"]
 
 
 def use_other_panels(page):
@@ -407,6 +429,8 @@ def check_browser(*_):
     with webdriver.Chrome(service=service, options=options) as driver:
         with serve(sys.argv[1]) as server:
             hides_services_that_are_off(Page(driver), server)
+        with serve(sys.argv[1], database="standard.sdb") as server:
+            use_series_of_other_definitions(Page(driver), server)
         with serve(sys.argv[1], database="grid.sdb") as server:
             fill(server)
             use_grid(Page(driver), server)

@@ -180,8 +180,8 @@ static int read_roles(struct line_export *e, sdb_sql *sql)
 {
     sdb_stmt *stmt = NULL;
     sdb_status status = sdb_stmt_prepare_sqlite(
-        sql, "SELECT pk > 0 FROM pragma_table_xinfo(?1) WHERE EXISTS (SELECT 1 FROM sqlite_schema "
-             "WHERE name = ?1 COLLATE NOCASE AND type = 'table' AND sql LIKE '%)%ENGINE%SERIES%')",
+        sql, "SELECT pk > 0 FROM pragma_table_xinfo(?1) "
+             "WHERE EXISTS (SELECT 1 FROM pragma_table_engine(?1) WHERE engine = 'series')",
         SDB_SQL_WHOLE, &stmt, NULL);
 
     if (status == SDB_OK) status = sdb_stmt_bind_text(stmt, 1, e->table, strlen(e->table));
