@@ -97,15 +97,23 @@ void sdb__xlsx_add_boolean(struct xlsx_writer *w, bool value)
     sdb__write_format(&w->xml, " t=\"b\"><v>%d</v></c>", value);
 }
 
-/* The final underscore is not required, because the escape of the next character may supply it. */
+static bool is_illegal_in_xml(uint32_t code)
+{
+    return (code < ' ' && code != '\t' && code != '\n' && code != '\r') || code == 0xfffe ||
+           code == 0xffff;
+}
+
+/* Whether the text begins with _xHHHH_. The escape of the next character may supply the last _. */
 static bool resembles_escape(const uint8_t *at, size_t size)
 {
     const size_t start_size = strlen("_x000D");
+    uint32_t next = 0;
 
     if (size <= start_size || at[0] != '_' || at[1] != 'x') return false;
     for (size_t i = 2; i < start_size; i++)
         if (!ascii_is_xdigit(at[i])) return false;
-    return true;
+    return utf8_decode(at + start_size, size - start_size, &next) &&
+           (next == '_' || is_illegal_in_xml(next));
 }
 
 static sdb_status add_text_cell(struct xlsx_writer *w, enum xlsx_form form, sdb_slice text)
@@ -126,8 +134,7 @@ static sdb_status add_text_cell(struct xlsx_writer *w, enum xlsx_form form, sdb_
             return FAIL(SDB_LIMIT, "an xlsx cell holds at most 32,767 characters");
         if (code == '<' || code == '>' || code == '&' || code == '\r')
             sdb__write_format(&w->xml, "&#%u;", code);
-        else if ((code < ' ' && code != '\t' && code != '\n') || code == 0xfffe || code == 0xffff ||
-                 resembles_escape(bytes + i, text.size - i))
+        else if (is_illegal_in_xml(code) || resembles_escape(bytes + i, text.size - i))
             sdb__write_format(&w->xml, "_x%04X_", code);
         else
             sdb__write_bytes(&w->xml, bytes + i, length);
