@@ -3,6 +3,7 @@
 import {postText, query, quoted, statementJson} from "./api.js";
 import {button, element} from "./dom.js";
 import {openForm} from "./form.js";
+import {jsonType, textType} from "./import_types.js";
 import {isScoped} from "./scope.js";
 import {FORMULA, checkedJson, fromHex, fromJson, isInteger, membersOf, splitJson, toText, utf8}
   from "./values.js";
@@ -54,13 +55,16 @@ function csvValue(text, type) {
 }
 
 /* A column is numeric only if no digit is lost, so 007 stays text. */
-function csvType(values) {
+function csvType(values, isStandard) {
   const present = values.filter((value) => value !== null);
   const isReal = (text) => /^-?(0|[1-9]\d*)(\.\d+)?$/.test(text) &&
     (text.length <= 15 || text.includes(".") && String(Number(text)) === text);
-  if (!present.length) return "TEXT";
+  if (!present.length) return "";
   if (present.every(isHexBlob)) return "BLOB";
-  return present.every(isInteger) ? "INTEGER" : present.every(isReal) ? "REAL" : "TEXT";
+  if (present.every(isInteger)) return "INTEGER";
+  if (present.every(isReal)) return "REAL";
+  if (!isStandard) return "TEXT";
+  return present.every((text) => /^(true|false)$/i.test(text)) ? "BOOLEAN" : textType(present);
 }
 
 /** @param {string} table @returns {Promise<Map<string, string>>} by lower-case column name */
@@ -89,15 +93,17 @@ function moveBase64Members(members, declared) {
   return members;
 }
 
+/** @returns {[Array<Array<any>>, function(number): string]} the rows, and the type of a column */
 function readJsonRows(text, declared) {
   const objects = readObjects(text).map((json) => moveBase64Members(membersOf(json), declared));
   const names = [...new Set(objects.flatMap((object) => [...object.keys()]))];
   if (names.length * objects.length > VALUES_MAX)
     throw new Error(`The table would have more than ${VALUES_MAX} values.`);
-  return [names, ...objects.map((object) => names.map((name) => {
+  const rows = objects.map((object) => names.map((name) => {
     const value = fromJson(object.get(name) ?? "null");
     return /^([[{]|-?\d+$)/.test(value?.json) && !isInteger(value.json) ? toText(value) : value;
-  }))];
+  }));
+  return [[names, ...rows], (i) => jsonType(objects.map((row) => row.get(names[i]) ?? "null"))];
 }
 
 /** @param {string} table @param {string} text @param {string} file @returns {Promise<number>} */
@@ -107,22 +113,30 @@ export async function importTable(table, text, file) {
   if (!isJson && !/\.[ct]sv$/i.test(file))
     throw new Error("Choose a .csv, .tsv, .json or .jsonl file, or use sdb import URL.");
   const declared = await declaredTypes(table);
-  const [header, ...rows] = isJson ? readJsonRows(text, declared) : readCsv(text, separator);
+  const isStandard =
+    !isScoped() && !declared.size && (await query("PRAGMA dialect")).rows[0][0] === "standard";
+  const [[header, ...rows], typeOfMember] =
+    isJson ? readJsonRows(text, declared) : [readCsv(text, separator)];
   if (!header?.length) throw new Error("The file has no columns.");
   const decode = isJson ? (value) => value : csvValue;
   const titles = header.map((name, i) => decode(name, "TEXT") || `column${i + 1}`);
   const names = titles.map(quoted);
   if (new Set(names.map((name) => name.toLowerCase())).size < names.length)
     throw new Error("Two columns of the file have the same name.");
-  const types = titles.map((name, i) =>
-    declared.get(name.toLowerCase()) ?? (isJson ? "" : csvType(rows.map((row) => row[i]))));
+  const infer = (i) => !isJson ? csvType(rows.map((row) => row[i]), isStandard)
+    : isStandard ? typeOfMember(i) : "";
+  const types = titles.map((name, i) => declared.get(name.toLowerCase()) ?? infer(i));
+  /* A column without a type would keep the numbers of a CSV file as text. */
+  const bindsNumbers = types.map((type, i) =>
+    !isJson && /^(ANY)?$/i.test(type) && /^(INTEGER|REAL)$/.test(infer(i)));
   const columns = names.map((name, i) => `${name} ${types[i]}`.trim());
   const batch = isScoped() || declared.size ? []
     : [statementJson(`CREATE TABLE IF NOT EXISTS ${quoted(table)}(${columns})`, [])];
   for (let at = 0, step = Math.ceil(STATEMENT_VALUES / names.length); at < rows.length;) {
     const part = rows.slice(at, at += step);
     const tuples = part.map((row) => `(${row.map(() => "?")})`);
-    const values = part.flatMap((row) => row.map((value, i) => decode(value, types[i])));
+    const values = part.flatMap((row) => row.map((value, i) =>
+      bindsNumbers[i] && value !== null ? {json: value} : decode(value, types[i])));
     batch.push(statementJson(`INSERT INTO ${quoted(table)}(${names}) VALUES ${tuples}`, values));
   }
   if (batch.length) await postText("v1/sql", `{"batch":[${batch}]}`);
