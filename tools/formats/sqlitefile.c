@@ -371,16 +371,66 @@ static int copy_number(struct copy *c, const char *name)
     return run(c, text);
 }
 
-static int define_plain(const struct copy *c, const char *table)
+/* A vector is a BLOB to queries. */
+static bool sqlite_keeps_type(const sdb_stmt *rows, unsigned column)
+{
+    const char *type = sdb_stmt_result_type(rows, column).name;
+    const char *declared = sdb_stmt_declared(rows, column);
+
+    if (type && strcmp(type, "BLOB") == 0) return !declared || strcasecmp(declared, "BLOB") == 0;
+    return !type || strcmp(type, "INTEGER") == 0 || strcmp(type, "REAL") == 0 ||
+           strcmp(type, "TEXT") == 0;
+}
+
+static int note_lost_types(const struct copy *c, const char *table)
+{
+    struct bytebuf text = {0};
+    sdb_stmt *rows = NULL;
+    sdb_status status = SDB_NOMEM;
+
+    bytebuf_add_text(&text, "SELECT * FROM main.");
+    bytebuf_add_quoted_text(&text, table, '"');
+    if (!text.failed) status = sdb_stmt_prepare_sqlite(c->sql, text.data, text.size, &rows, NULL);
+    bytebuf_clear(&text);
+    for (unsigned i = 0; status == SDB_OK && i < sdb_stmt_columns(rows); i++)
+        if (!sqlite_keeps_type(rows, i))
+            bytebuf_add_format(&text, "%s\"%s\"", text.size ? ", " : "", sdb_stmt_name(rows, i));
+    if (text.size)
+        tool_note("sdb: table %s: the file does not keep the type of %s, which SQLite lacks", table,
+                  bytebuf_text(&text));
+    sdb_stmt_free(rows);
+    bytebuf_done(&text);
+    return status == SDB_OK ? STATUS_DONE : tool_fail_status(c->tool, status);
+}
+
+static int define_plain(const struct copy *c, const struct object *table)
 {
     struct bytebuf text = {0};
     int done;
 
-    plaintable_write(&text, table);
+    plaintable_write(&text, table->sql);
     done = text.failed ? tool_fail(c->tool, "out of memory")
                        : run(c, bytebuf_text(&text));
+    /* A definition that is copied as it is has the same types. */
+    if (!done && strcmp(bytebuf_text(&text), table->sql) != 0)
+        done = note_lost_types(c, table->name);
     bytebuf_done(&text);
     return done;
+}
+
+/* The system's SQLite may lack a function or JSONB. Only a UNIQUE index affects results. */
+static int export_index(const struct copy *c, const struct object *index)
+{
+    const int code = sqlite3_exec(c->lite, index->sql, NULL, NULL, NULL);
+
+    if (code == SQLITE_OK) return STATUS_DONE;
+    if (code != SQLITE_ERROR) return sqlitefile_fail(c);
+    if (strstr(index->sql, "CREATE UNIQUE ") == index->sql)
+        return tool_fail(c->tool, "SQLite %s cannot build the unique index %s: %s",
+                         sqlite3_libversion(), index->name, sqlite3_errmsg(c->lite));
+    tool_note("sdb: skipped index %s, which SQLite %s cannot build: %s", index->name,
+              sqlite3_libversion(), sqlite3_errmsg(c->lite));
+    return STATUS_DONE;
 }
 
 /* ---- other objects ------------------------------------------------------------------------ */
@@ -404,7 +454,8 @@ static int copy_object(struct copy *c, struct object *o)
         tool_note("sdb: skipped %s %s, which depends on %s", o->type, o->name, skipped);
         return STATUS_DONE;
     }
-    done = table && !c->import ? define_plain(c, o->sql) : run(c, o->sql);
+    if (!c->import && strcmp(o->type, "index") == 0) return export_index(c, o);
+    done = table && !c->import ? define_plain(c, o) : run(c, o->sql);
     if (done || !table) return done;
     c->tables++;
     return copy_table_rows(c, o);
