@@ -95,7 +95,7 @@ SDB_API SDB_MUST_USE sdb_status sdb_stmt_arrow(sdb_stmt *stmt, uint64_t rows,
                                                struct ArrowArrayStream *out_stream);
 
 enum {
-    /* If there is no such table, create a STRICT one with the stream's columns. */
+    /* If there is no such table, create a standard or else STRICT one with the stream's columns. */
     SDB_ARROW_CREATE = 1 << 0,
     /* The same with ENGINE = COLUMN. */
     SDB_ARROW_CREATE_COLUMN = 1 << 1,

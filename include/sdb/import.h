@@ -88,7 +88,11 @@ enum {
     SDB_IMPORT_NO_HIVE = 1 << 19,
     /* Also infer SDB_READER_TIME and SDB_READER_TIMESTAMPTZ, as SQL and new tables always do. */
     SDB_IMPORT_TIME_TYPES = 1 << 20,
-    SDB_IMPORT_ALL_VARCHAR = 1 << 21 /* a column that `types` does not name is text */
+    SDB_IMPORT_ALL_VARCHAR = 1 << 21, /* a column that `types` does not name is text */
+    /* Whether SQL reads arrays and objects as lists and structs. Default: if it is standard. */
+    SDB_IMPORT_NESTED = 1 << 22,
+    SDB_IMPORT_NO_NESTED = 1 << 23,
+    SDB_IMPORT_ADD_COLUMNS = 1 << 24 /* sdb_import_table adds the columns that the table lacks */
 };
 
 typedef enum sdb_import_notice {
@@ -135,8 +139,8 @@ typedef struct sdb_import_options {
  * Sets an option from text, by the name of its flag in `sdb import`: format, separator, quote,
  * line-end, encoding, decompress, skip, skip-footer, header, trim, decimal, date-order, null,
  * types, all-varchar, records, sheet, range, raw, pad-rows, keep-empty-rows, keep-going,
- * max-row-size, filename or hive-partitioning. '_' may stand for '-'. A switch takes "true" or
- * "false". `value` is not copied.
+ * max-row-size, filename, hive-partitioning or nested. '_' may stand for '-'. A switch takes "true"
+ * or "false". `value` is not copied.
  * SDB_INVALID: no such option or value; the message lists the choices.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_import_set(sdb_import_options *options, const char *name,
@@ -241,10 +245,11 @@ typedef struct sdb_import_result {
 } sdb_import_result;
 
 /*
- * Loads a file into a table; a NULL path is standard input. A missing table is created as STRICT,
- * with the inferred types and `engine` (as in ENGINE = name; NULL: the default). An existing table
- * is appended to: columns are matched by name, or by position if the file has no header, and cells
- * are read as the types of their columns. Parquet files are read through read_parquet().
+ * Loads a file into a table; a NULL path is standard input. A missing table is created in the
+ * database's dialect (in SQLite's, as STRICT), with the inferred types and `engine` (as in ENGINE =
+ * name; NULL: the default). An existing table is appended to: columns are matched by name, or by
+ * position if the file has no header, and cells are read as the types of their columns. A list or
+ * struct column of a standard table is widened to fit. Parquet is read through read_parquet().
  *
  * The load joins the connection's transaction, if it has one. After an error nothing has changed,
  * except that with batch_rows the committed batches stay. Batches are faster, because they do not

@@ -23,7 +23,9 @@
 #include "engine/text/text_writer.h"
 #include "engine/text/utf8.h"
 #include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/method/method.h"
 #include "sql-lite-frontend/schema/standard_table.h"
+#include "sql-lite-frontend/types/exported_type.h"
 #include "sql-lite-frontend/types/nested_value.h"
 
 enum { EXPORT_FLUSH_BYTES = 256 << 10 };
@@ -38,6 +40,7 @@ struct export_column {
     uint8_t guessed_type; /* what an import would infer from its first time, or TYPE_INFERRED */
     enum xlsx_form text_form;
     sdb_type first_type; /* of its values; a real may count as an integer */
+    struct exported_type exported;
 };
 
 struct export_run {
@@ -45,6 +48,7 @@ struct export_run {
     sdb_stmt *stmt;
     struct export_column *columns;
     unsigned count;
+    struct export_medium medium;
     bool has_skipped_row; /* one that an import would skip has been reported */
     struct arena arena;
     struct text_writer out;
@@ -443,6 +447,8 @@ static sdb_status report_export_losses(struct export_run *e)
     for (unsigned i = 0; i < e->count; i++) {
         const char *cause = e->columns[i].has_loss ? NULL : find_export_loss(e, i);
 
+        TRY(sdb__exported_type_add(&e->columns[i].exported, e->medium, &e->arena,
+                                   sdb__method_column(e->stmt, i)));
         if (!cause) continue;
         e->columns[i].has_loss = true;
         TRY(report_export_loss(e->job, name_exported_cell(e, i, FAIL(SDB_INVALID, "%s", cause))));
@@ -452,6 +458,30 @@ static sdb_status report_export_losses(struct export_run *e)
     e->has_skipped_row = true;
     return report_export_loss(e->job, FAIL(SDB_INVALID, "row %" PRIu64 " has only NULLs, so an "
                                            "import needs --keep-empty-rows", e->job->rows + 1));
+}
+
+/* This is never an error, because the values still load into a table that has the types. */
+static sdb_status report_lost_types(struct export_run *e)
+{
+    enum { LIST_BYTES = 300 };
+    struct text_writer text = {.arena = &e->arena};
+    unsigned lost = 0, listed = 0;
+
+    write_text(&text, "the file does not keep the type of ");
+    for (struct export_column *c = e->columns; c < e->columns + e->count; c++) {
+        const sdb_status status = sdb__exported_type_check(&c->exported, e->medium, &e->arena);
+
+        if (status != SDB_END) TRY(status);
+        lost += status == SDB_END;
+        if (status != SDB_END || text.buffer.size > LIST_BYTES) continue;
+        sdb__write_format(&text, "%s%s", listed++ ? ", " : "", EXCERPT(c->name, strlen(c->name)));
+    }
+    if (listed < lost) sdb__write_format(&text, " and %u more", lost - listed);
+    write_text(&text, "; import it into an existing table, or export as Parquet");
+    sdb__write_terminated(&text, "", 0);
+    if (text.failed) return SDB_NOMEM;
+    if (lost && e->job->on_loss) e->job->on_loss(e->job->context, (const char *)text.buffer.data);
+    return SDB_OK;
 }
 
 /* ---- columns ------------------------------------------------------------------------------ */
@@ -513,6 +543,12 @@ static enum xlsx_form sheet_form_of(const char *declared)
 
 static sdb_status describe_export(struct export_run *e)
 {
+    const enum export_format format = e->job->format;
+    const bool is_json = format == EXPORT_JSON || format == EXPORT_JSON_LINES;
+
+    e->medium = (struct export_medium){
+        is_json ? CELL_STRING : format == EXPORT_CSV ? CELL_QUOTED : CELL_LITERAL,
+        !is_json || e->job->writes_hex_blobs, e->stmt->sql->is_standard};
     e->count = sdb_stmt_columns(e->stmt);
     e->columns = sdb__arena_alloc(&e->arena, (e->count + 1) * sizeof *e->columns);
     if (!e->columns) return SDB_NOMEM;
@@ -534,6 +570,7 @@ static sdb_status describe_export(struct export_run *e)
         column->is_loose = !column->is_vector &&
                            (strict_is_dynamic(strict) ||
                             (strict.flags & TYPE_UNCERTAIN && sdb_stmt_declared(e->stmt, i)));
+        sdb__exported_type_begin(&column->exported, strict);
         column->name = export_name(e, i);
         if (!column->name) return SDB_NOMEM;
         if (e->job->keeps_byte_types && has_base64_sibling(e, column->name))
@@ -623,8 +660,9 @@ sdb_status sdb__export_text(struct text_export *job, sdb_stmt *stmt)
         job, stmt, .arena.allocator = allocator, .out.allocator = allocator,
         .row_arena.allocator = allocator,
         .sheet = {allocator, write_workbook_bytes, poll_workbook_export, .context = &e}};
-    const sdb_status status = export_rows(&e);
+    sdb_status status = export_rows(&e);
 
+    if (status == SDB_OK) status = report_lost_types(&e);
     if (e.sheet.xml.allocator) sdb__xlsx_writer_done(&e.sheet);
     sdb__arena_done(&e.row_arena);
     writer_done(&e.out);

@@ -129,6 +129,11 @@ void sdb__nested_coerce(struct parse *p, struct expr **at, struct strict to, boo
     if (p->status != SDB_OK) return;
     from = sdb__expr_type(*at);
     if (from.nested == to.nested) return;
+    if (from.nested && from.flags & NESTED_OF_JSON && to.type == STRICT_TEXT) {
+        sdb__nested_coerce(p, at, strict_of(STRICT_JSON), false);
+        sdb__expr_coerce(p, at, to);
+        return;
+    }
     if (!is_try && !sdb__nested_can_cast(from, to))
         sdb__parse_fail(p, SDB_INVALID, (*at)->at, "cannot cast %s to %s",
                         sdb__strict_name(from, from_name), sdb__strict_name(to, to_name));

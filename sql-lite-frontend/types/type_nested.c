@@ -85,7 +85,8 @@ static void type_call_of_nested(struct parse *p, struct expr *x)
         return;
     for (struct item *i = x->list.first; count--; i = i->next) {
         if (!strict_is_nested(i->expr->strict)) continue;
-        if (strncmp(name, "json", 4) == 0 || sdb__words_contain("-> ->>", name))
+        if (strncmp(name, "json", 4) == 0 || sdb__words_contain("-> ->>", name) ||
+            i->expr->strict.flags & NESTED_OF_JSON)
             sdb__nested_coerce(p, &i->expr, strict_of(STRICT_JSON), false);
         else if (sdb__words_contain("concat string_agg group_concat printf format", name))
             sdb__nested_coerce(p, &i->expr, strict_of(STRICT_TEXT), false);
@@ -133,7 +134,7 @@ static void type_nested_operator(struct parse *p, struct expr *x, struct strict 
     if (x->kind == EXPR_IN || x->kind == EXPR_CASE || (x->op >= OP_EQ && x->op <= OP_IS_NOT)) {
         if (x->left) unify_compared(p, x);
     } else if (x->op == OP_CONCAT && expr_is_text_literal(x->right) &&
-               (!x->is_standard || type.type == STRICT_STRUCT)) {
+               (!x->is_standard || type.type == STRICT_STRUCT || type.flags & NESTED_OF_JSON)) {
         sdb__nested_coerce(p, &x->left, strict_of(STRICT_TEXT), false);
     } else if (x->op == OP_CONCAT && type.type == STRICT_LIST) {
         *x = (struct expr){.kind = EXPR_CALL, .name = "||", .at = x->at,

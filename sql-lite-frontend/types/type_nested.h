@@ -9,6 +9,12 @@
 #include "sql-lite-frontend/types/nested_value.h"
 #include "sql-lite-frontend/types/typing.h"
 
+/*
+ * An enum strict_flag of a list or struct column of a JSON file. Earlier releases read it as JSON,
+ * so it is still its JSON text wherever text is expected.
+ */
+enum { NESTED_OF_JSON = 128 };
+
 /* ---- nested_expr.c ------------------------------------------------------------------------ */
 
 /* Whether `x` computes a truth value, which in SQLite's dialect has no static type. */

@@ -89,6 +89,8 @@ int import_table_options(const struct tool *tool, const struct args *args,
             return tool_misuse(tool, "--%s applies to keyspaces, not to --table",
                                args_option_name(for_keyspaces[i]));
     if (import_options_from_args(tool, args, feedback, out)) return STATUS_MISUSED;
+    if (args_given(args, "add-columns")) out->flags |= SDB_IMPORT_ADD_COLUMNS;
+    if (args_given(args, "no-nested")) out->flags |= SDB_IMPORT_NO_NESTED;
     if (format && sdb_import_set(out, "format", format) != SDB_OK)
         return tool_misuse(tool, "with --table, %s", sdb_errmsg());
     return STATUS_DONE;

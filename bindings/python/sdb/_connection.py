@@ -584,8 +584,8 @@ class Connection(_native.Connection):
     ) -> int:
         """Insert a pandas or Polars DataFrame or any Arrow stream, and return the number of rows.
 
-        Columns are matched by name. A missing table is created as STRICT, or as a column table
-        with `columnar`. Outside a transaction, the call commits.
+        Columns are matched by name. A missing table is created as a standard or STRICT table, and
+        as a column table with `columnar`. Outside a transaction, the call commits.
         """
         with _frames.reading(data, may_be_drained=self._follows_0_3) as stream:
             return _native.arrow_insert(self, table, stream, create, columnar)

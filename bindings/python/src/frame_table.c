@@ -267,16 +267,10 @@ static sdb_status read_schema(struct data_frame *frame, struct ArrowArrayStream 
     if (frame->root.layout != LAYOUT_STRUCT || !frame->root.child_count)
         return FAIL(SDB_INVALID, "a data frame must be a table with at least one column");
     for (unsigned i = 0; i < frame->root.child_count; i++) {
-        struct strict *nested = &frame->root.children[i].nested;
-        char type[PARQUET_TYPE_NAME_SIZE];
+        struct arrow_field *field = &frame->root.children[i];
 
-        if (has_nested_types && text.status == SDB_OK)
-            text.status = sdb__arrow_nested_type(&frame->arena, &frame->root.children[i], nested);
-        sdb__parquet_type_name(sdb__arrow_field_type(&frame->root.children[i]), type);
         sdb__text_add(&text, i ? ", " : "CREATE TABLE x(");
-        sdb__text_name(&text, frame->root.children[i].name);
-        sdb__text_add(&text, " ");
-        sdb__text_add(&text, nested->type ? sdb__strict_base_name(*nested) : type);
+        sdb__arrow_declare(&text, &frame->arena, field, has_nested_types ? &field->nested : NULL);
     }
     sdb__text_add(&text, ") STRICT");
     return sdb__text_keep(&text, &frame->arena, &frame->declaration);

@@ -43,10 +43,27 @@ static void release_schema_copy(struct ArrowSchema *schema)
     free(schema->children);
     free((char *)schema->format);
     free((char *)schema->name);
+    free((char *)schema->metadata);
     schema->release = NULL;
 }
 
-/* The library's schemas have no metadata and no dictionaries. */
+/* Metadata is the number of entries, then each key and value after its size. */
+static char *copy_metadata(const char *metadata)
+{
+    size_t size = sizeof(int32_t);
+    int32_t count, bytes;
+    char *copy;
+
+    memcpy(&count, metadata, sizeof count);
+    for (int32_t i = 0; i < 2 * count; i++) {
+        memcpy(&bytes, metadata + size, sizeof bytes);
+        size += sizeof bytes + (size_t)bytes;
+    }
+    copy = malloc(size);
+    return copy ? memcpy(copy, metadata, size) : NULL;
+}
+
+/* The library's schemas have no dictionaries. */
 static bool copy_schema(const struct ArrowSchema *from, struct ArrowSchema *to)
 {
     const size_t slots = (size_t)from->n_children + 1;
@@ -57,7 +74,8 @@ static bool copy_schema(const struct ArrowSchema *from, struct ArrowSchema *to)
                                .children = calloc(slots, sizeof(struct ArrowSchema *)),
                                .flags = from->flags, .release = release_schema_copy,
                                .private_data = children};
-    ok = children && to->format && to->name && to->children;
+    if (from->metadata) to->metadata = copy_metadata(from->metadata);
+    ok = children && to->format && to->name && to->children && !to->metadata == !from->metadata;
     for (int64_t i = 0; ok && i < from->n_children; i++) {
         to->children[to->n_children++] = &children[i];
         ok = copy_schema(from->children[i], &children[i]);

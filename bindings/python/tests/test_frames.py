@@ -30,6 +30,26 @@ class CapsuleTest(DatabaseTest):
         self.db.rollback()
         self.assertEqual(self.value("SELECT count(*) FROM t"), 0)
 
+    def test_stream_keeps_every_type_in_the_standard_dialect(self):
+        self.db.execute("PRAGMA dialect = standard")
+        self.db.execute("""CREATE TABLE t(d DECIMAL, w DECIMAL(50, 2), u UUID, j JSON, v VECTOR(2),
+                                          l UUID[], s STRUCT(j JSON))""")
+        self.db.execute("""INSERT INTO t VALUES (1.5, 2, uuid(), '[1]', '[1, 2]', [uuid()],
+                                                 {'j': '"x"'})""")
+        self.db.insert_arrow("u", self.db.execute("FROM t"))
+        types = "SELECT group_concat(replace(type, ' ', '')) FROM pragma_table_info(?)"
+        self.assertEqual(self.value(types, "u"), self.value(types, "t"))
+        self.assertEqual(self.value("SELECT count(*) FROM (FROM t INTERSECT FROM u)"), 1)
+        self.assertIn("sdb:standard", self.value("SELECT sql FROM sqlite_schema WHERE name = 'u'"))
+
+    @needs("pyarrow")
+    def test_column_of_nones_takes_later_numbers(self):
+        import pyarrow
+
+        for values in [None], [9.5], [Decimal("10.50"), Decimal("2.25")]:
+            self.db.insert_arrow("t", pyarrow.table({"v": values}))
+        self.assertEqual(self.db.execute("SELECT min(v), max(v) FROM t").fetchone(), (2.25, 10.5))
+
     def test_types_follow_all_rows(self):
         cursor = self.db.execute("""
             SELECT iif(value > 140000, value, NULL) AS late,

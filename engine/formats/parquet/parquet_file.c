@@ -119,6 +119,57 @@ static void read_column_orders(struct parquet_file *file, const struct thrift_fi
             sdb__thrift_read(&list.at, list.end, order, ORDER_FIELDS) && order[ORDER_BY_TYPE].type;
 }
 
+static bool take_suffix(const uint8_t *from, const uint8_t **to, const char *suffix)
+{
+    const size_t size = strlen(suffix);
+
+    if ((size_t)(*to - from) < size || memcmp(*to - size, suffix, size) != 0) return false;
+    *to -= size;
+    return true;
+}
+
+static bool is_hint_key_of(const struct parquet_node *node, const struct thrift_field *key)
+{
+    const uint8_t *to = key->to;
+
+    for (; node->parent->parent; node = node->parent)
+        if (node->parent->shape == SHAPE_LIST
+                ? !take_suffix(key->from, &to, "[]")
+                : !take_suffix(key->from, &to, node->name) || !take_suffix(key->from, &to, "."))
+            return false;
+    return take_suffix(key->from, &to, node->name) &&
+           take_suffix(key->from, &to, TYPE_HINT_KEY ":") && to == key->from;
+}
+
+/* Hints are written in the order of the leaves. Any others get a bounded number of searches. */
+static sdb_status read_type_hints(struct parquet_file *file, const struct thrift_field *field)
+{
+    enum { SEARCHES_MAX = 2000 };
+    uint64_t steps = 0;
+    struct thrift_field pair[PAIR_FIELDS];
+    const struct thrift_field *key = &pair[PAIR_KEY], *value = &pair[PAIR_VALUE];
+    struct thrift_list list;
+
+    if (!sdb__thrift_open_list(field, &list)) return SDB_OK;
+    while (list.count-- && steps < (uint64_t)SEARCHES_MAX * file->leaf_count &&
+           sdb__thrift_read(&list.at, list.end, pair, PAIR_FIELDS)) {
+        if (key->type != THRIFT_BINARY || value->type != THRIFT_BINARY ||
+            value->to - value->from >= TYPE_HINT_SIZE)
+            continue;
+        for (uint32_t i = 0; i < file->leaf_count; i++) {
+            struct parquet_node *leaf = file->leaves[steps++ % file->leaf_count];
+
+            if (!is_hint_key_of(leaf, key)) continue;
+            leaf->type_hint =
+                sdb__string_keep(&file->arena, value->from, (size_t)(value->to - value->from));
+            if (!leaf->type_hint) return SDB_NOMEM;
+            if (leaf->type.kind == KIND_TEXT) leaf->has_type_order = false; /* as of a decimal */
+            break;
+        }
+    }
+    return SDB_OK;
+}
+
 /* SQL has no unsigned type, so a column whose statistics fit a signed integer is read as one. */
 static void narrow_unsigned(struct parquet_file *file, struct parquet_node *leaf)
 {
@@ -146,6 +197,7 @@ static sdb_status parse_footer(struct parquet_env *env, const uint8_t *footer, s
         return FAIL(SDB_INVALID, "the footer is damaged");
     TRY(sdb__parquet_schema_read(env, elements, file));
     read_column_orders(file, &fields[FOOTER_COLUMN_ORDERS]);
+    TRY(read_type_hints(file, &fields[FOOTER_METADATA]));
     file->groups = sdb__arena_alloc(&file->arena, (groups.count + 1) * sizeof *file->groups);
     if (!file->groups) return SDB_NOMEM;
     for (; file->group_count < groups.count; file->group_count++) {

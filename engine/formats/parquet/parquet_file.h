@@ -18,6 +18,13 @@
 
 enum { PARQUET_DEPTH_MAX = 200, PARQUET_PRECISION_MAX = 100, PARQUET_DECIMAL_BYTES_MAX = 64 };
 
+/*
+ * The metadata key of an SQL type that the format lacks. In Parquet, a colon and the leaf's path
+ * follow: the column's name, then .NAME for each field and [] for each list.
+ */
+#define TYPE_HINT_KEY "sdb:type"
+enum { TYPE_HINT_SIZE = 32 };
+
 /* What the values of a leaf mean. */
 enum parquet_kind {
     KIND_BOOLEAN, KIND_INTEGER, KIND_UINT32, KIND_UINT64, KIND_REAL, KIND_DECIMAL, KIND_DATE,
@@ -45,6 +52,7 @@ struct parquet_node {
     struct parquet_node *parent, *next;
     struct parquet_node *children; /* a list has its element; a map has its key and its value */
     struct parquet_type type;      /* of a leaf */
+    const char *type_hint;         /* of a leaf: unchecked text from the metadata, or NULL */
     uint8_t shape;                 /* enum parquet_shape */
     uint8_t definition;            /* the level from which it is not NULL */
     uint8_t repetition;            /* a leaf's maximum; of a list or map, that of its later items */

@@ -459,6 +459,21 @@ sdb_status sdb__parquet_writer_begin(struct parquet_writer *w)
     return emit(w, PARQUET_MAGIC, PARQUET_MAGIC_SIZE);
 }
 
+static void put_type_hints(struct thrift_writer *t, const struct parquet_writer *w)
+{
+    size_t count = 0;
+
+    for (unsigned i = 0; i < w->field_count; i++) count += w->fields[i].type_hint != NULL;
+    if (count) sdb__thrift_put_list(t, FOOTER_METADATA, THRIFT_STRUCT, count);
+    for (const struct parquet_field *f = w->fields; f < w->fields + w->field_count; f++) {
+        if (!f->type_hint) continue;
+        sdb__thrift_begin(t, 0);
+        sdb__thrift_put_binary(t, PAIR_KEY, f->hint_key, strlen(f->hint_key));
+        sdb__thrift_put_binary(t, PAIR_VALUE, f->type_hint, strlen(f->type_hint));
+        sdb__thrift_end(t);
+    }
+}
+
 sdb_status sdb__parquet_writer_finish(struct parquet_writer *w)
 {
     static const char creator[] = "sdb version " PACKAGE_VERSION;
@@ -472,6 +487,7 @@ sdb_status sdb__parquet_writer_finish(struct parquet_writer *w)
     put_i64(t, FOOTER_ROWS, w->rows);
     sdb__thrift_put_list(t, FOOTER_GROUPS, THRIFT_STRUCT, (size_t)w->group_count);
     sdb__thrift_put_raw(t, w->groups.bytes.data, w->groups.bytes.size);
+    put_type_hints(t, w);
     sdb__thrift_put_binary(t, FOOTER_CREATED_BY, creator, sizeof creator - 1);
     sdb__thrift_put_list(t, FOOTER_COLUMN_ORDERS, THRIFT_STRUCT, w->field_count);
     for (unsigned i = 0; i < w->field_count; i++) {

@@ -28,6 +28,7 @@ struct parquet_field {
     struct parquet_type type;
     bool is_utc; /* a timestamp is an instant */
     const struct parquet_parent *parent; /* NULL for a flat column */
+    const char *hint_key, *type_hint;    /* an entry of the metadata (TYPE_HINT_KEY), or NULL */
 };
 
 /* Set the first group of members, and zero the rest. */

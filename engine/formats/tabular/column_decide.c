@@ -304,6 +304,8 @@ static sdb_status decide(struct decision *d, struct column_format *format)
     *format = (struct column_format){c->wanted == TYPE_INFERRED ? SDB_READER_TEXT : c->wanted,
                                      MARK_POINT, ORDER_DMY, c->format.keeps_integers,
                                      c->is_optional && sdb__profile_is_empty(&c->profile),
+                                     c->wanted == TYPE_INFERRED && !c->profile.has_blank &&
+                                         sdb__profile_is_empty(&c->profile),
                                      c->format.precision, c->format.places};
     if (class == CLASS_NUMBER) return decide_number(d, format);
     if (class == CLASS_MOMENT) return decide_moment(d, format);

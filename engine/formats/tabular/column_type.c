@@ -187,7 +187,8 @@ static bool has_same_state(const struct column_profile *a, const struct column_p
     return a->marks == b->marks && a->orders == b->orders && a->fraction == b->fraction &&
            a->doubtful == b->doubtful && a->number_traits == b->number_traits &&
            a->moment_traits == b->moment_traits && a->has_clock == b->has_clock &&
-           a->is_text == b->is_text && a->doubt.line == b->doubt.line;
+           a->is_text == b->is_text && a->has_blank == b->has_blank &&
+           a->doubt.line == b->doubt.line;
 }
 
 bool sdb__profile_only_counted(const struct column_profile *before,

@@ -5,6 +5,7 @@
 
 #include "engine/formats/tabular/cell_parse.h"
 #include "engine/formats/tabular/import_config.h"
+#include "engine/formats/tabular/json_shape.h"
 #include "engine/text/text_cell.h"
 #include "engine/value/value.h"
 
@@ -36,6 +37,7 @@ struct column_profile {
     uint8_t doubtful;        /* MARK_…: the marks seen in numbers like 1,234 and 1.234 */
     uint8_t number_traits, moment_traits;
     bool has_unit;           /* its first text is a number with a currency or percent sign */
+    bool has_blank;          /* some cell is "" or only spaces, which is not counted */
     bool has_clock;          /* some time of day is unmistakably one */
     bool is_text;            /* beyond doubt, so cells are no longer parsed */
     double first_number;
@@ -50,6 +52,7 @@ struct column_format {
     uint8_t order; /* one ORDER_… */
     bool keeps_integers; /* of SDB_READER_REAL */
     bool is_dropped;
+    bool is_empty; /* its type is inferred, but it has no values */
     uint8_t precision, places; /* of SDB_READER_DECIMAL; precision 0: any */
 };
 
@@ -58,18 +61,28 @@ struct reader_column {
     uint8_t wanted;    /* an sdb_reader_type, or TYPE_INFERRED */
     bool is_requested; /* `wanted` comes from the `types` option, not from a table */
     bool is_optional;  /* it has no name, and is dropped if it stays empty */
+    bool has_shape;    /* its arrays and objects are added to `shape` */
     char decimal_name[sizeof "DECIMAL(100, 100)"]; /* if the format has a precision */
     const char *name;
     const char *key;   /* JSON: the member's name, which may hold NULs */
     size_t key_size;
     struct column_profile profile;
+    struct json_shape shape;
+    const char *nested_type; /* the list or struct type of `shape`, once decided; or NULL */
 };
 
 /* The SQL type of the column. */
 static inline const char *reader_column_type_name(const struct reader_column *c)
 {
+    if (c->nested_type && c->format.type == SDB_READER_JSON) return c->nested_type;
     return c->format.precision ? c->decimal_name
                                : sdb_reader_type_name((sdb_reader_type)c->format.type);
+}
+
+/* Its type in a new table. As TEXT, an empty column would turn later numbers into text. */
+static inline const char *reader_import_type_name(const struct reader_column *c)
+{
+    return c->format.is_empty ? "ANY" : reader_column_type_name(c);
 }
 
 void sdb__profile_reset(struct reader_column *c, const sdb_import_options *options);

@@ -149,6 +149,7 @@ static sdb_status set_switch(const struct setting *s)
                     {"trim", SDB_IMPORT_TRIM, SDB_IMPORT_NO_TRIM},
                     {"hive-partitioning", SDB_IMPORT_HIVE, SDB_IMPORT_NO_HIVE},
                     {"filename", SDB_IMPORT_FILENAME, 0},
+                    {"nested", SDB_IMPORT_NESTED, SDB_IMPORT_NO_NESTED},
                     {"union-by-name", 0, 0}, /* columns are always matched by name */
                     {"all-varchar", SDB_IMPORT_ALL_VARCHAR, 0},
                     {"raw", SDB_IMPORT_RAW, 0},
@@ -236,7 +237,8 @@ sdb_status sdb_import_set(sdb_import_options *options, const char *name, const c
         return FAIL(SDB_INVALID, "unknown option %s; the options are format, separator, quote, "
                     "line_end, encoding, decompress, skip, skip_footer, header, trim, decimal, "
                     "date_order, null, types, all_varchar, records, sheet, range, raw, pad_rows, "
-                    "keep_empty_rows, keep_going, max_row_size, filename and hive_partitioning",
+                    "keep_empty_rows, keep_going, max_row_size, nested, filename and "
+                    "hive_partitioning",
                     EXCERPT(name, strlen(name)));
     }
     return SDB_OK;

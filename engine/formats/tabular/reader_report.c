@@ -51,7 +51,7 @@ static void report_columns(const sdb_reader *r)
     enum { LIST_BYTES = 240 };
     const sdb_import_options *o = reader_options(r);
     char list[LIST_BYTES + 2 * sizeof(struct phrase)] = "";
-    unsigned listed = 0, unnamed = 0;
+    unsigned listed = 0, unnamed = 0, untyped = 0;
     size_t size = 0;
 
     for (unsigned i = 0; i < r->column_count; i++) {
@@ -61,10 +61,14 @@ static void report_columns(const sdb_reader *r)
         if (c->is_optional && r->layout.has_header && !c->format.is_dropped &&
             unnamed++ < UNNAMED_SHOWN)
             IMPORT_WARN(o, "column %u has no name; named it %s", i + 1, name.text);
+        if (c->has_shape && !c->nested_type && c->format.type == SDB_READER_JSON &&
+            c->profile.firsts[CLASS_NESTED].quoted.text[1] == '[' && untyped++ < UNNAMED_SHOWN)
+            IMPORT_WARN(o, "column %s is JSON, because no list type fits all its values",
+                        name.text);
         if (c->format.is_dropped || size >= LIST_BYTES) continue;
-        size += (size_t)snprintf(list + size, sizeof list - size, "%s%.*s %s", listed ? ", " : "",
-                                 (int)strlen(name.text) - 2, name.text + 1,
-                                 reader_column_type_name(c));
+        size += (size_t)snprintf(list + size, sizeof list - size, "%s%.*s %.80s",
+                                 listed ? ", " : "", (int)strlen(name.text) - 2, name.text + 1,
+                                 c->format.is_empty ? "(empty)" : reader_column_type_name(c));
         listed++;
     }
     if (listed < r->shown_count)

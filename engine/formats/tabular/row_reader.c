@@ -267,6 +267,7 @@ static sdb_status take_parsed(sdb_reader *r, struct reader_column *c, const stru
     /* "" and spaces are NULL in a typed column, and text in a text column. */
     if (!trimmed.size && (!is_json || c->wanted != TYPE_INFERRED)) {
         if (c->format.type != SDB_READER_TEXT) *out = value_null();
+        if (r->phase != PHASE_FINAL) c->profile.has_blank = true;
         return SDB_OK;
     }
     if (r->phase != PHASE_FINAL) sdb__profile_add(&c->profile, &trimmed, &parsed, r->line);
@@ -285,6 +286,16 @@ static bool may_fit_later(const struct reader_column *c, const struct text_cell 
     if (c->wanted == TYPE_INFERRED || c->format.is_dropped) return true;
     sdb__cell_parse(c, &trimmed, order, &parsed);
     return parsed.class == CLASS_NUMBER || parsed.class == CLASS_MOMENT;
+}
+
+/* A clone shares the nodes of its shapes with other threads, so it gives up if one must grow. */
+static sdb_status take_shape(sdb_reader *r, struct reader_column *c, const struct text_cell *cell)
+{
+    const sdb_status status = sdb__shape_add(&c->shape, r->is_clone ? NULL : &r->names, cell);
+
+    if (status != SDB_END) return status;
+    r->must_restart |= r->phase == PHASE_PROVISIONAL;
+    return r->is_clone ? sdb__reader_fail_changed(r) : SDB_OK;
 }
 
 static sdb_status take_typed_row(sdb_reader *r)
@@ -307,6 +318,7 @@ static sdb_status take_typed_row(sdb_reader *r)
             *out = value_blob(cell->text, cell->size);
         } else {
             *out = value_text(cell->text, cell->size);
+            if (cell->kind == CELL_NESTED && c->has_shape && !is_final) TRY(take_shape(r, c, cell));
             if (c->format.type != SDB_READER_TEXT || c->format.is_dropped ||
                 (!is_final && !c->profile.is_text))
                 status = take_parsed(r, c, cell, out);
@@ -388,6 +400,8 @@ static sdb_status decide(sdb_reader *r, bool is_final, bool *out_has_changed)
     TRY(sdb__columns_check_types(r, true));
     TRY(sdb__columns_decide(r->columns, r->column_count, reader_options(r), separator, is_final,
                             out_has_changed));
+    for (unsigned i = 0; i < r->column_count; i++)
+        TRY(sdb__shape_type(&r->columns[i].shape, &r->names, &r->columns[i].nested_type));
     return list_shown(r);
 }
 

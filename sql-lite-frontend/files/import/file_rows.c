@@ -17,6 +17,7 @@
 #include "sql-lite-frontend/files/import/file_source.h"
 #include "sql-lite-frontend/files/import/file_stamp.h"
 #include "sql-lite-frontend/method/instance.h"
+#include "sql-lite-frontend/types/nested_value.h"
 
 /* The callback of sdb_import_on_notice. */
 struct notice_listener {
@@ -25,6 +26,7 @@ struct notice_listener {
 };
 
 struct file_scan {
+    const struct file_table *table;
     struct file_cursor cursor;
     struct file_watch watch;
     const sdb_allocator *allocator;
@@ -128,8 +130,37 @@ static sdb_status take_options(struct file_table *table, sdb_import_options *opt
     return SDB_OK;
 }
 
-static sdb_status declare(struct instance *instance, const sdb_reader *reader)
+static sdb_status find_nested_types(struct file_table *table)
 {
+    const sdb_reader *reader = table->reader;
+
+    table->arena.allocator = table->instance->allocator;
+    table->nested =
+        sdb__arena_alloc(&table->arena, (reader->shown_count + 1) * sizeof *table->nested);
+    if (!table->nested) return SDB_NOMEM;
+    for (unsigned i = 0; i < reader->shown_count; i++) {
+        const struct reader_column *column = &reader->columns[reader->shown[i]];
+
+        table->nested[i] = strict_of(STRICT_NONE);
+        if (column->nested_type && column->format.type == SDB_READER_JSON)
+            TRY(sdb__nested_type_parse(&table->arena, column->nested_type, &table->nested[i]));
+    }
+    return SDB_OK;
+}
+
+static const char *declared_type_at(const struct file_table *table, unsigned number)
+{
+    const struct reader_column *column = &table->reader->columns[table->reader->shown[number]];
+
+    if (table->nested[number].type) return sdb__strict_base_name(table->nested[number]);
+    return reader_options(table->reader)->flags & SDB_IMPORT_NESTED
+               ? reader_import_type_name(column) : reader_column_type_name(column);
+}
+
+static sdb_status declare(const struct file_table *table)
+{
+    struct instance *instance = table->instance;
+    const sdb_reader *reader = table->reader;
     const unsigned count = sdb_reader_columns(reader);
     const uint32_t limit = instance->sql->limits[SDB_LIMIT_COLUMNS];
     struct sql_text text = {.allocator = instance->allocator};
@@ -145,7 +176,7 @@ static sdb_status declare(struct instance *instance, const sdb_reader *reader)
         sdb__text_add(&text, i ? ", " : "CREATE TABLE x(");
         sdb__text_name(&text, sdb_reader_name(reader, i));
         sdb__text_add(&text, " ");
-        sdb__text_add(&text, reader_column_type_name(&reader->columns[reader->shown[i]]));
+        sdb__text_add(&text, declared_type_at(table, i));
         if (reader->files && sdb__file_list_is_padded(reader->files, sdb_reader_name(reader, i)))
             sdb__text_add(&text, " COLLATE DECIMAL");
     }
@@ -161,6 +192,7 @@ static void close_table(struct instance *instance)
     struct file_table *table = instance->self;
 
     sdb_reader_close(table->reader);
+    sdb__arena_done(&table->arena);
     sdb__mem_free(instance->allocator, table);
 }
 
@@ -191,7 +223,8 @@ static sdb_status infer(struct file_table *table, const char *path)
     TRY(status == SDB_CANCELLED && table->stop == SDB_TIMEOUT ? run_check(&table->preparation)
                                                               : status);
     sdb__reader_park(table->reader);
-    return declare(table->instance, table->reader);
+    TRY(find_nested_types(table));
+    return declare(table);
 }
 
 sdb_status sdb__file_rows_open(struct instance *instance, bool is_new)
@@ -242,6 +275,15 @@ void sdb__file_watch_done(struct file_watch *watch)
     watch->has_failed = false;
 }
 
+sdb_status sdb__file_nest(const struct file_table *table, unsigned column, struct arena *arena,
+                          struct value *v)
+{
+    const sdb_status status =
+        sdb__nested_cast(arena, strict_of(STRICT_JSON), table->nested[column], false, v);
+
+    return status == SDB_INVALID ? sdb__status_add(status, "%s", table->instance->args[0]) : status;
+}
+
 static void end_scan(struct file_scan *scan)
 {
     sdb__read_ahead_close(scan->cursor.ahead);
@@ -259,7 +301,7 @@ static sdb_status start(struct instance *instance, const struct method_scan *req
     if (!scan) scan = *cursor = sdb__mem_zalloc(instance->allocator, 1, sizeof *scan);
     if (!scan) return SDB_NOMEM;
     end_scan(scan);
-    *scan = (struct file_scan){.watch.run = request->run, .allocator = instance->allocator,
+    *scan = (struct file_scan){table, .watch.run = request->run, .allocator = instance->allocator,
                                .cursor.width = instance->column_count};
     TRY(sdb__file_watch_status(&scan->watch, sdb__reader_clone(table->reader, sdb__file_watch_poll,
                                                                &scan->watch, &scan->reader)));
@@ -269,8 +311,14 @@ static sdb_status start(struct instance *instance, const struct method_scan *req
 static sdb_status next(void *cursor, struct method_batch *batch)
 {
     struct file_scan *scan = cursor;
+    sdb_status status = sdb__file_cursor_next(&scan->cursor, batch);
 
-    return sdb__file_watch_status(&scan->watch, sdb__file_cursor_next(&scan->cursor, batch));
+    for (unsigned i = 0; status == SDB_OK && i < scan->cursor.width; i++) {
+        if (!batch->columns[i] || !scan->table->nested[i].type) continue;
+        for (unsigned row = 0; status == SDB_OK && row < batch->count; row++)
+            status = sdb__file_nest(scan->table, i, batch->texts, &batch->columns[i][row]);
+    }
+    return sdb__file_watch_status(&scan->watch, status);
 }
 
 static void close_cursor(void *cursor)

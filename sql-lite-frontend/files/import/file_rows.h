@@ -15,6 +15,8 @@ struct file_table {
     sdb_reader *reader;     /* with final types, and without buffers */
     struct run preparation; /* which has only a deadline and a watch */
     sdb_status stop;        /* why that was cancelled */
+    struct arena arena;
+    struct strict *nested;  /* by column: its list or struct type, or STRICT_NONE */
 };
 
 /* Connects the readers of a scan to their statement. */
@@ -29,6 +31,10 @@ int sdb__file_watch_poll(void *watch, uint64_t done, uint64_t total);
 /* Turns a reader's status into the statement's, on any thread. */
 SDB_MUST_USE sdb_status sdb__file_watch_status(struct file_watch *watch, sdb_status status);
 void sdb__file_watch_done(struct file_watch *watch);
+
+/* Converts a value of the reader to its column's list or struct type. */
+SDB_MUST_USE sdb_status sdb__file_nest(const struct file_table *table, unsigned column,
+                                       struct arena *arena, struct value *v);
 
 /* A position in the batches of a reader. */
 struct file_cursor {

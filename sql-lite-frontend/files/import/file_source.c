@@ -21,6 +21,7 @@
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/schema/nested_type.h"
+#include "sql-lite-frontend/types/type_nested.h"
 
 enum { SERIAL_MARK = '#', DIGEST_BYTES = 17 };
 
@@ -154,7 +155,7 @@ static const char **take_arguments(struct resolver *r, const struct source *sour
         sdb__parse_fail(r->p, SDB_INVALID, source->at, "the first argument of %s() must be a file "
                         "name in single quotes, because the file determines its columns",
                         source->name);
-    if (r->p->is_standard && sdb__name_compare(source->name, "read_parquet") == 0) {
+    if (r->p->is_standard) {
         args[count++] = "nested"; /* a later option overrides it */
         args[count++] = "true";
     }
@@ -266,9 +267,14 @@ struct table *sdb__file_resolve(struct resolver *r, struct source *source)
     write_digest(declaration_of(sql, table), digest);
     args[spec->arg_count++] = digest;
     /* A method that is registered would lose its STRICT types. */
-    for (unsigned i = 0; i < table->column_count; i++)
-        if (!sdb__nested_column_define(r->p, &table->columns[i], true))
-            (void)sdb__strict_find(table->columns[i].type, &table->columns[i].strict);
+    for (struct column *c = table->columns; c < table->columns + table->column_count; c++) {
+        if (sdb__nested_column_define(r->p, c, true)) {
+            if (sdb__name_compare(spec->name, "read_parquet") != 0)
+                c->strict.flags = NESTED_OF_JSON;
+        } else if (!sdb__strict_find(c->type, &c->strict)) {
+            c->strict = strict_of(STRICT_BLOB); /* a vector or a geometry */
+        }
+    }
     if (!source->alias) source->alias = source->name;
     source->is_call = false;
     source->args = (struct items){0};

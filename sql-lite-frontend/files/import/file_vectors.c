@@ -12,6 +12,7 @@ struct vector_file_scan {
     const bool *needed;
     struct file_watch watch;
     size_t chunk_count;
+    const struct file_table *table;
 };
 
 struct chunk_reader {
@@ -20,6 +21,7 @@ struct chunk_reader {
     struct read_ahead *ahead;
     const struct row_batch *batch;
     size_t chunk;
+    struct arena nested_values; /* of the batch */
 };
 
 static sdb_status clone_file(struct vector_file_scan *scan, sdb_reader **out)
@@ -41,13 +43,14 @@ static void close_scan(void *self)
 static sdb_status open_scan(const struct vector_request *request, void **out_scan,
                             struct vector_scan_info *out_info)
 {
-    const sdb_reader *file = ((const struct file_table *)request->instance->self)->reader;
+    const struct file_table *table = request->instance->self;
+    const sdb_reader *file = table->reader;
     struct vector_file_scan *scan = sdb__mem_alloc(reader_options(file)->allocator, sizeof *scan);
     sdb_reader *clone = NULL;
     sdb_status status;
 
     if (!scan) return SDB_NOMEM;
-    *scan = (struct vector_file_scan){file, request->needed, {.run = request->run}, 1};
+    *scan = (struct vector_file_scan){file, request->needed, {.run = request->run}, 1, table};
     status = file->mark_count ? clone_file(scan, &clone) : SDB_OK;
     if (clone) scan->chunk_count = sdb__chunks_count(file, clone);
     sdb_reader_close(clone);
@@ -70,6 +73,7 @@ static sdb_status open_reader(void *self, sdb_txn *txn, void **out_reader)
     (void)txn;
     if (!reader) return SDB_NOMEM;
     reader->scan = scan;
+    reader->nested_values.allocator = reader_options(scan->file)->allocator;
     *out_reader = reader;
     return SDB_OK;
 }
@@ -87,6 +91,7 @@ static void close_reader(void *self)
     struct chunk_reader *reader = self;
 
     end_chunk(reader);
+    sdb__arena_done(&reader->nested_values);
     sdb__mem_free(reader_options(reader->scan->file)->allocator, reader);
 }
 
@@ -124,6 +129,7 @@ static sdb_status next_batch(void *self, struct selection *out)
     struct vector_file_scan *scan = reader->scan;
     sdb_status status = sdb__read_ahead_next(reader->ahead, &reader->batch);
 
+    sdb__arena_reset(&reader->nested_values);
     if (status == SDB_OK) *out = (struct selection){sdb__vector_all, reader->batch->count};
     if (status == SDB_CONSTRAINT && reader->chunk) status = find_first_error(reader);
     if (status == SDB_END && scan->chunk_count > 1)
@@ -134,12 +140,21 @@ static sdb_status next_batch(void *self, struct selection *out)
 static sdb_status read_column(void *self, int column, struct selection s,
                               struct vector_buffer *buffer, struct vector *out)
 {
-    const struct row_batch *batch = ((const struct chunk_reader *)self)->batch;
+    struct chunk_reader *reader = self;
+    struct vector_file_scan *scan = reader->scan;
+    const struct row_batch *batch = reader->batch;
 
-    (void)s;
-    (void)buffer;
     *out = column < 0 ? (struct vector){.type = VECTOR_INT, .ints = (const int64_t *)batch->lines}
                       : batch->vectors[column];
+    if (column < 0 || !scan->table->nested[column].type) return SDB_OK;
+    for (unsigned i = 0; i < s.count; i++) {
+        struct value *v = &buffer->values[s.rows[i]];
+
+        *v = out->values[s.rows[i]];
+        TRY(sdb__file_watch_status(&scan->watch, sdb__file_nest(scan->table, (unsigned)column,
+                                                                &reader->nested_values, v)));
+    }
+    sdb__vector_from_values(buffer->values, s, buffer, out);
     return SDB_OK;
 }
 

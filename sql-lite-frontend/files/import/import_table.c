@@ -18,7 +18,6 @@
 #include "sql-lite-frontend/files/import/table_load.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/api/text_export.h"
-#include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/schema/strict.h"
 #include "sql-lite-frontend/schema/vector_column.h"
 #include "sql-lite-frontend/types/nested_value.h"
@@ -131,6 +130,7 @@ static sdb_status find_target(struct table_load *load)
         status = sdb__schema_use(load->sql->schema, DATABASE_ANY, load->table, &table);
     if (status == SDB_OK && !table) status = SDB_END;
     load->is_view = table && table->is_view;
+    load->is_standard = table ? table->is_standard : load->sql->is_standard;
     is_strict = table && (table->strict || table->is_typed);
     load->uses_vectors = table ? table_has_engine(table)
                                : load->engine && sdb__engine_find(load->engine);
@@ -151,7 +151,8 @@ static sdb_status find_target(struct table_load *load)
             load->uses_vectors = false; /* add_source_rows must see the cells */
         } else if (status == SDB_OK && table && is_nested_column(table, name)) {
             columns[load->target.count++] =
-                (struct target_column){.name = name, .type = SDB_READER_TEXT, .is_json = true};
+                (struct target_column){name, SDB_READER_TEXT, .is_json = true, .is_nested = true};
+            load->may_alter |= load->is_standard && !load->copy;
         } else {
             columns[load->target.count++] =
                 describe_column(name, type, is_strict || (table && is_marked_column(table, name)));
@@ -192,74 +193,22 @@ static sdb_status apply_copy(struct table_load *load)
     return SDB_OK;
 }
 
-static sdb_status create_table(struct table_load *load)
-{
-    struct sql_text text = new_text(load, "CREATE TABLE ");
-
-    sdb__text_add(&text, dialect_comment(load->sql->is_standard));
-    sdb__text_word(&text, load->table);
-    for (unsigned i = 0; i < load->count; i++) {
-        sdb__text_add(&text, i ? ", " : "(");
-        sdb__text_word(&text, load->names[i]);
-        sdb__text_add(&text, " ");
-        sdb__text_add(&text, load->types[i]);
-    }
-    sdb__text_add(&text, ") STRICT");
-    if (load->engine) sdb__text_add(&text, ", ENGINE = ");
-    for (const char *at = load->engine; at && *at; at++)
-        sdb__text_add_bytes(&text, &(char){(char)(*at == '-' ? '_' : ascii_to_upper(*at))}, 1);
-    return sdb__load_run(load, &text);
-}
-
-static sdb_status match_columns(struct table_load *load)
-{
-    const sdb_import_options *o = &load->options;
-    const struct phrase table = sdb__import_excerpt(load->table, strlen(load->table));
-    const char *unknown = NULL;
-    unsigned known = 0;
-
-    if (load->copy && load->is_positional && load->count != load->target.count)
-        return IMPORT_FAIL(o, SDB_INVALID, "the file has %u column%s, but COPY expects %u",
-                           load->count, plural(load->count), load->target.count);
-    if (load->is_positional && load->count != load->target.count)
-        return IMPORT_FAIL(o, SDB_INVALID,
-                           "the file has no header and %u column%s, but table %s has %u",
-                           load->count, plural(load->count), table.text, load->target.count);
-    for (unsigned i = 0; i < load->count; i++) {
-        if (sdb__target_find(load->target, load->names[i], strlen(load->names[i])))
-            known++;
-        else if (!unknown)
-            unknown = load->names[i];
-    }
-    if (unknown && !known && load->reader && load->reader->layout.has_header)
-        return IMPORT_FAIL(o, SDB_INVALID,
-                           "table %s has none of the columns that the first row names, such as %s; "
-                           "to load by position, use %s, and %s if that row is a header",
-                           table.text, EXCERPT(unknown, strlen(unknown)),
-                           OPTION(o, "no-header", NULL), OPTION(o, "skip", "1"));
-    if (unknown)
-        return IMPORT_FAIL(o, SDB_INVALID,
-                           "table %s has no column %s; add it with ALTER TABLE, or "
-                           "import into a new table",
-                           table.text, EXCERPT(unknown, strlen(unknown)));
-    return SDB_OK;
-}
-
 static void report_missing_columns(const struct table_load *load)
 {
-    const unsigned missing = load->target.count - load->count;
+    const char *first = NULL;
+    unsigned missing = 0;
 
     for (unsigned i = 0; i < load->target.count; i++) {
         const char *name = load->target.columns[i].name;
         unsigned k = 0;
 
         while (k < load->count && ascii_casecmp(load->names[k], name) != 0) k++;
-        if (k < load->count) continue;
-        IMPORT_WARN(&load->options, "the file lacks %u column%s of the table (%s%s); defaults were "
-                    "used", missing, plural(missing), EXCERPT(name, strlen(name)),
-                    missing > 1 ? ", ..." : "");
-        return;
+        if (k == load->count && !missing++) first = name;
     }
+    if (first)
+        IMPORT_WARN(&load->options, "the file lacks %u column%s of the table (%s%s); defaults were "
+                    "used", missing, plural(missing), EXCERPT(first, strlen(first)),
+                    missing > 1 ? ", ..." : "");
 }
 
 static sdb_status make_room(struct table_load *load, unsigned count)
@@ -291,7 +240,7 @@ static sdb_status prepare_table(struct table_load *load)
             TRY(hooks->choose_types(&load->options, load->reader != NULL, load->types,
                                     load->count));
     }
-    TRY(load->target.count ? match_columns(load) : create_table(load));
+    TRY(sdb__load_define(load));
     release_hooks(load);
     EACH_FEATURE(feature) {
         if (!(*feature)->import || load->hook_state) continue;
@@ -323,8 +272,15 @@ static sdb_status attempt(struct table_load *load)
     if (!load->count)
         return IMPORT_FAIL(&load->options, SDB_INVALID, "the file is empty, so it has no columns");
     for (unsigned i = 0; i < load->count; i++) {
-        load->names[i] = sdb_reader_name(reader, i);
-        load->types[i] = reader_column_type_name(&reader->columns[reader->shown[i]]);
+        const struct reader_column *column = &reader->columns[reader->shown[i]];
+        struct strict nested = {0};
+
+        if (column->nested_type && (column->format.type == SDB_READER_JSON ||
+                                    column->wanted != TYPE_INFERRED))
+            TRY(sdb__nested_type_parse(&load->arena, column->nested_type, &nested));
+        load->names[i] = column->name;
+        load->types[i] = nested.type ? sdb__strict_base_name(nested)
+                                     : reader_import_type_name(column);
     }
     load->is_positional = reader->layout.format == SDB_IMPORT_CSV &&
                           (!reader->layout.has_header || load->copy);
@@ -358,16 +314,18 @@ static bool must_retry(const struct table_load *load, sdb_status status)
 static sdb_status load_text(struct table_load *load)
 {
     sdb_status status;
+    bool reads_all;
 
     load->options.flags &= ~(unsigned)(SDB_IMPORT_TEXT | SDB_IMPORT_DOCUMENTS);
-    if (!load->target.count) load->options.flags |= SDB_IMPORT_TIME_TYPES;
+    if (!load->target.count || load->options.flags & SDB_IMPORT_ADD_COLUMNS)
+        load->options.flags |= SDB_IMPORT_TIME_TYPES;
     if (load->uses_vectors) load->options.batch_rows = 0;
     /* A bulk insert cannot skip the rows that a constraint refuses. */
     if (load->options.flags & SDB_IMPORT_KEEP_GOING) load->uses_vectors = false;
     TRY(sdb__reader_begin(load->path, &load->options, load->target, &load->reader));
-    /* Committed batches can be taken back only by dropping a new table. */
-    TRY(sdb__reader_infer(load->reader, load->options.batch_rows && load->target.count
-                                            ? UINT64_MAX : SAMPLE_ROWS));
+    /* Committed batches are taken back only by dropping a new table, and ALTER is costly. */
+    reads_all = load->target.count && (load->options.batch_rows || load->may_alter);
+    TRY(sdb__reader_infer(load->reader, reads_all ? UINT64_MAX : SAMPLE_ROWS));
     status = attempt(load);
     for (int retries = 0; retries < 2 && must_retry(load, status); retries++) {
         if (status == SDB_CONSTRAINT) load->uses_vectors = false;
@@ -396,7 +354,10 @@ static bool is_parquet(const struct table_load *load)
     return memcmp(magic, "PAR1\x15", sizeof magic) == 0;
 }
 
-/* `sources`: the file's names for load->names, so that vectors skip their text; or NULL. */
+/*
+ * `sources`: the file's names for load->names; or NULL in the call that finds the types. The rows
+ * have nested values as JSON text, which each kind of column converts or keeps.
+ */
 static void add_parquet_call(const struct table_load *load, const char *const *sources,
                              struct sql_text *text)
 {
@@ -406,6 +367,7 @@ static void add_parquet_call(const struct table_load *load, const char *const *s
         text->status = sdb__schema_use(load->sql->schema, DATABASE_ANY, load->table, &table);
     sdb__text_add(text, "read_parquet(");
     sdb__text_quote(text, load->path, '\'');
+    if (!sources && load->options.flags & SDB_IMPORT_NESTED) sdb__text_add(text, ", nested = true");
     for (unsigned i = 0; table && table->columns && i < load->count; i++) {
         const int column = sdb__table_column(table, load->names[i]);
         struct embedding type;
@@ -483,7 +445,13 @@ static sdb_status check_engine(const struct table_load *load)
 
 static sdb_status load_file(struct table_load *load)
 {
+    unsigned *flags = &load->options.flags;
+
+    load->may_alter = *flags & SDB_IMPORT_ADD_COLUMNS;
     TRY(find_target(load));
+    *flags &= ~(unsigned)SDB_IMPORT_NESTED;
+    if (load->is_standard && !load->copy && !(*flags & SDB_IMPORT_NO_NESTED))
+        *flags |= SDB_IMPORT_NESTED;
     if (load->copy) TRY(apply_copy(load));
     if (load->engine && load->target.count)
         IMPORT_WARN(&load->options, "table %s exists, so it keeps its engine",

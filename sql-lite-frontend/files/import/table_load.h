@@ -18,6 +18,8 @@ struct table_load {
     unsigned count;
     bool is_positional; /* the file has no names, so `names` are the table's */
     bool is_view;       /* whose triggers do not count rows */
+    bool is_standard;   /* the dialect of the table, also of a new one */
+    bool may_alter;     /* columns may be added or widened */
     bool uses_vectors;  /* the table has an engine that may take them */
     sdb_reader *reader; /* NULL for Parquet */
     uint64_t rows_read, rows_inserted;
@@ -34,6 +36,8 @@ SDB_MUST_USE sdb_status sdb__load_table(struct table_load *load, const sdb_impor
 SDB_MUST_USE sdb_status sdb__load_run(struct table_load *load, struct sql_text *text);
 /* Starts the text of INSERT INTO table(names) SELECT * FROM. */
 struct sql_text sdb__load_insert_text(const struct table_load *load);
+/* Creates the table, or checks the file against it, and adds or widens columns (load_schema.c). */
+SDB_MUST_USE sdb_status sdb__load_define(struct table_load *load);
 /* Inserts the reader's rows, up to their end or until it must restart (load_rows.c). */
 SDB_MUST_USE sdb_status sdb__load_rows(struct table_load *load);
 

@@ -33,6 +33,7 @@
 enum { BATCH_ROWS = 65536, TEXT_MOST = 1 << 30 /* bytes of text in a batch */ };
 enum { FIRST_ROWS = 16, GROWN_ROWS_MAX = 1 << 30 };
 enum { FLAG_NANOS = 1 << 30 }; /* an internal flag beside those of sdb_stmt_arrow_resume */
+enum { METADATA_BYTES = 3 * sizeof(int32_t) + sizeof TYPE_HINT_KEY + TYPE_HINT_SIZE };
 enum { DECIMAL128_MOST = 38 }; /* digits */
 
 static const sdb_allocator *const memory = &sdb__mem_default;
@@ -232,11 +233,12 @@ static sdb_status begin_schema(struct ArrowSchema *schema, const char *format, c
                                unsigned children)
 {
     const size_t format_size = strlen(format) + 1, name_size = strlen(name) + 1;
-    char *both = sdb__mem_alloc(memory, format_size + name_size);
+    char *both = sdb__mem_alloc(memory, METADATA_BYTES + format_size + name_size);
 
     *schema = (struct ArrowSchema){.flags = children ? 0 : ARROW_FLAG_NULLABLE,
                                    .release = release_schema, .private_data = both};
     if (!both) return SDB_NOMEM;
+    both += METADATA_BYTES;
     schema->format = memcpy(both, format, format_size);
     schema->name = memcpy(both + format_size, name, name_size);
     schema->children = sdb__mem_zalloc(memory, children + 1u, sizeof *schema->children);
@@ -259,6 +261,22 @@ static int answer(struct reader *r, sdb_status status)
     return status == SDB_NOMEM ? ENOMEM : status == SDB_INVALID ? EINVAL : EIO;
 }
 
+/* Metadata is the number of entries, then each key and value after its size. */
+static void write_hint_metadata(const char *hint, struct ArrowSchema *out)
+{
+    const char *const texts[] = {"", TYPE_HINT_KEY, hint};
+    char *at = out->private_data;
+
+    out->metadata = at;
+    for (unsigned i = 0; i < 3; i++) {
+        const size_t size = strlen(texts[i]);
+
+        memcpy(at, &(int32_t){i ? (int32_t)size : 1}, sizeof(int32_t));
+        memcpy(at + sizeof(int32_t), texts[i], size);
+        at += sizeof(int32_t) + size;
+    }
+}
+
 static sdb_status write_column_schema(const struct arrow_column *c, struct ArrowSchema *out)
 {
     char own[16] = {c->format};
@@ -274,6 +292,8 @@ static sdb_status write_column_schema(const struct arrow_column *c, struct Arrow
     if (c->child_count) (void)snprintf(own, sizeof own, c->format == 'L' ? "+l" : "+s");
     TRY(begin_schema(out, own, c->name, c->child_count));
     out->flags = ARROW_FLAG_NULLABLE;
+    if (*c->type_hint && (c->format == 'u' || c->format == 'z'))
+        write_hint_metadata(c->type_hint, out);
     for (unsigned i = 0; i < c->child_count; i++)
         TRY(write_column_schema(&c->children[i], out->children[i]));
     return SDB_OK;
@@ -353,6 +373,7 @@ static void take_strict(struct arrow_column *c, const struct fact *fact)
         [STRICT_INTERVAL] = 'i', [STRICT_LIST] = 'L', [STRICT_STRUCT] = 'S'};
     const struct strict type = fact->strict;
 
+    sdb__type_hint_write(type, fact->type, c->type_hint);
     if (type.type == STRICT_UUID || type.type == STRICT_JSON) c->format = 'u';
     if (strict_is_vector(type)) c->format = 'z';
     if (type.type == STRICT_DECIMAL && (!type.precision || type.precision > DECIMAL128_MOST)) {

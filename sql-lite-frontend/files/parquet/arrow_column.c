@@ -17,16 +17,19 @@ static const sdb_allocator *const memory = &sdb__mem_default;
 
 void sdb__arrow_column_clear(struct arrow_column *c)
 {
+    struct arrow_column kept = {.format = c->format, .strict = c->strict, .name = c->name,
+                                .is_declared = c->is_declared, .has_nanos = c->has_nanos,
+                                .is_duration = c->is_duration, .expected = c->expected,
+                                .children = c->children, .child_count = c->child_count};
+
     sdb__mem_free(memory, c->there);
     sdb__mem_free(memory, c->numbers);
     sdb__mem_free(memory, c->ends);
     sdb__mem_free(memory, c->bytes);
     if (c->texts.allocator) sdb__arena_done(&c->texts);
     for (unsigned i = 0; i < c->child_count; i++) sdb__arrow_column_clear(&c->children[i]);
-    *c = (struct arrow_column){.format = c->format, .strict = c->strict, .name = c->name,
-                               .is_declared = c->is_declared, .has_nanos = c->has_nanos,
-                               .is_duration = c->is_duration, .expected = c->expected,
-                               .children = c->children, .child_count = c->child_count};
+    memcpy(kept.type_hint, c->type_hint, sizeof kept.type_hint);
+    *c = kept;
 }
 
 static bool has_bytes(const struct arrow_column *c) { return c->format == 'u' || c->format == 'z'; }

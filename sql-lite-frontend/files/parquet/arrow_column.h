@@ -11,6 +11,7 @@
 #include <sdb/arrow.h>
 
 #include "engine/batch/vector.h"
+#include "sql-lite-frontend/files/parquet/type_hint.h"
 #include "sql-lite-frontend/schema/strict.h"
 
 /* The buffers come from sdb__mem_default, because a batch may outlive the database. */
@@ -26,6 +27,7 @@ struct arrow_column {
     bool has_nanos;
     bool is_duration;     /* intervals are handed over as microseconds */
     char *name;
+    char type_hint[TYPE_HINT_SIZE];
     uint8_t *there;       /* the validity bitmap */
     int64_t *numbers;     /* or reals, bits, days; two for a decimal or an interval */
     int32_t *ends;        /* offsets into `bytes` or the elements, one more than rows */

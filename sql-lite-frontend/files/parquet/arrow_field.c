@@ -127,6 +127,38 @@ sdb_status sdb__arrow_field_parse(struct arena *arena, const struct ArrowSchema 
     return sdb__arrow_field_parse(arena, schema->dictionary, depth + 1, out->dictionary);
 }
 
+/* Reads a count or a size of the metadata. A negative one is taken as 0. */
+static size_t take_metadata_size(const char **at)
+{
+    int32_t size;
+
+    memcpy(&size, *at, sizeof size);
+    *at += sizeof size;
+    return size < 0 ? 0 : (size_t)size;
+}
+
+sdb_status sdb__arrow_field_read_hints(struct arena *arena, const struct ArrowSchema *schema,
+                                       struct arrow_field *field)
+{
+    const char *at = schema->metadata;
+
+    for (size_t left = at ? take_metadata_size(&at) : 0; left; left--) {
+        size_t size = take_metadata_size(&at);
+        const bool is_hint = size == strlen(TYPE_HINT_KEY) && memcmp(at, TYPE_HINT_KEY, size) == 0;
+
+        at += size;
+        size = take_metadata_size(&at);
+        if (is_hint && size < TYPE_HINT_SIZE) {
+            field->type_hint = sdb__string_keep(arena, at, size);
+            if (!field->type_hint) return SDB_NOMEM;
+        }
+        at += size;
+    }
+    for (unsigned i = 0; i < field->child_count; i++)
+        TRY(sdb__arrow_field_read_hints(arena, schema->children[i], &field->children[i]));
+    return SDB_OK;
+}
+
 void sdb__arrow_field_use_intervals(struct arrow_field *field)
 {
     if (field->dictionary)

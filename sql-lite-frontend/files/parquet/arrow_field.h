@@ -28,6 +28,7 @@ struct arrow_field {
     bool is_duration; /* `type.scale` is its unit */
     struct arrow_field *children, *dictionary;
     unsigned child_count;
+    const char *type_hint; /* unchecked; NULL unless sdb__arrow_field_read_hints has found one */
     struct strict nested; /* if the caller sets it, values have that list or struct type */
 };
 
@@ -35,6 +36,10 @@ struct arrow_field {
 SDB_MUST_USE sdb_status sdb__arrow_field_parse(struct arena *arena,
                                                const struct ArrowSchema *schema, unsigned depth,
                                                struct arrow_field *out);
+/* Sets `type_hint` at every depth, from the schema that the field was parsed from. */
+SDB_MUST_USE sdb_status sdb__arrow_field_read_hints(struct arena *arena,
+                                                    const struct ArrowSchema *schema,
+                                                    struct arrow_field *field);
 /* Makes the durations in a field, at any depth, read as intervals instead of integers. */
 void sdb__arrow_field_use_intervals(struct arrow_field *field);
 /* The type of the field's values; NULL if they are nested. */

@@ -1,9 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* arrow_insert.c: feeds an Arrow stream to a bulk insert (sdb/arrow.h). */
+#include <float.h>
+#include <math.h>
+
 #include "engine/base/status.h"
 #include "engine/formats/parquet/parquet_convert.h"
 #include "sql-lite-frontend/dml/bulk_insert.h"
+#include "sql-lite-frontend/files/import/file_rows.h"
 #include "sql-lite-frontend/files/parquet/file_nested_type.h"
+#include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/schema/connection.h"
 
@@ -12,6 +17,9 @@
 enum { CREATE_FLAGS = SDB_ARROW_CREATE | SDB_ARROW_CREATE_COLUMN };
 
 struct feeder {
+    sdb_sql *sql;
+    const char *table;
+    bool *has_warned; /* by field */
     struct ArrowArrayStream *stream;
     struct ArrowSchema schema;
     struct ArrowArray batch;
@@ -47,6 +55,64 @@ static sdb_status next_batch(struct feeder *f)
                                 : SDB_OK;
 }
 
+static void warn_of_field(struct feeder *f, unsigned field, const char *problem)
+{
+    const char *name = f->root.children[field].name;
+    sdb_import_options options = {.name = f->table};
+
+    if (f->has_warned[field]) return;
+    f->has_warned[field] = true;
+    sdb__file_route_notices(f->sql, &options);
+    IMPORT_WARN(&options, "column %s %s", EXCERPT(name, strlen(name)), problem);
+}
+
+/* As text in a column without a type, decimals would not compare as numbers. */
+static sdb_status decimals_to_reals(struct feeder *f, unsigned field, struct selection rows)
+{
+    struct value *values = sdb__arena_alloc(&f->reading.texts, rows.count * sizeof *values);
+
+    if (!values) return SDB_NOMEM;
+    TRY(sdb__vector_to_values(&f->vectors[field], rows, &f->reading.texts, values));
+    for (struct value *v = values; v < values + rows.count; v++) {
+        uint32_t size = v->type == VALUE_TEXT ? v->size : 0;
+
+        if (!size) continue;
+        while (size > DBL_DIG && v->data[size - 1] == '0') size--;
+        if (size <= DBL_DIG + 1) *v = sdb__value_number(v);
+        else warn_of_field(f, field, "has no type, so decimals of over 15 digits are text");
+    }
+    f->vectors[field] = (struct vector){.type = VECTOR_MIXED, .values = values};
+    return SDB_OK;
+}
+
+static bool has_fraction(const struct vector *v, unsigned count)
+{
+    for (unsigned i = 0; v->type == VECTOR_REAL && i < count; i++)
+        if (!(v->nulls && v->nulls[i]) && v->reals[i] != floor(v->reals[i])) return true;
+    return false;
+}
+
+/* The type of a column may have come from an earlier stream, which had only NULLs or integers. */
+static sdb_status fit_to_column(struct feeder *f, unsigned field, unsigned count)
+{
+    const struct parquet_type *type = sdb__arrow_field_type(&f->root.children[field]);
+    struct table *table = NULL;
+    struct strict target;
+    int column;
+
+    if (!type || (type->kind != KIND_DECIMAL && f->vectors[field].type != VECTOR_REAL))
+        return SDB_OK;
+    TRY(sdb__schema_use(f->sql->schema, DATABASE_ANY, f->table, &table));
+    column = table && table->columns ? sdb__table_column(table, f->root.children[field].name) : -1;
+    if (column < 0) return SDB_OK;
+    target = table->columns[column].strict;
+    if (type->kind == KIND_DECIMAL && target.type == STRICT_ANY)
+        return decimals_to_reals(f, field, (struct selection){sdb__vector_all, count});
+    if (table->is_standard && strict_is_integer(target) && has_fraction(&f->vectors[field], count))
+        warn_of_field(f, field, "has integers, so fractions are rounded");
+    return SDB_OK;
+}
+
 static sdb_status next_vectors(void *context, const struct vector **out_columns,
                                unsigned *out_count)
 {
@@ -63,6 +129,7 @@ static sdb_status next_vectors(void *context, const struct vector **out_columns,
                                                   f->batch.offset + f->row, *out_count,
                                                   &f->buffers[i], &f->vectors[i]);
 
+        if (status == SDB_OK) status = fit_to_column(f, i, *out_count);
         if (status == SDB_OK) continue;
         status = sdb__parquet_env_explain(&f->env, status);
         return sdb__status_add(status, "column \"%.60s\"", field->name);
@@ -76,22 +143,17 @@ static sdb_status create_table(sdb_sql *sql, struct feeder *f, const char *table
     struct sql_text text = {.allocator = sql->allocator};
     const char *statement;
 
+    sdb__text_add(&text, dialect_comment(sql->is_standard));
     sdb__text_add(&text, "CREATE TABLE IF NOT EXISTS ");
     sdb__text_name(&text, table);
     for (unsigned i = 0; i < f->root.child_count; i++) {
-        char type[PARQUET_TYPE_NAME_SIZE];
-        struct strict nested = {0};
-
-        if (sql->is_standard && text.status == SDB_OK)
-            text.status = sdb__arrow_nested_type(&f->arena, &f->root.children[i], &nested);
-        sdb__parquet_type_name(sdb__arrow_field_type(&f->root.children[i]), type);
         sdb__text_add(&text, i ? ", " : "(");
-        sdb__text_name(&text, f->root.children[i].name);
-        sdb__text_add(&text, " ");
-        sdb__text_add(&text, nested.type ? sdb__strict_base_name(nested) : type);
+        sdb__arrow_declare(&text, &f->arena, &f->root.children[i],
+                           sql->is_standard ? &(struct strict){0} : NULL);
     }
-    sdb__text_add(&text,
-                  flags & SDB_ARROW_CREATE_COLUMN ? ") STRICT, ENGINE = COLUMN" : ") STRICT");
+    sdb__text_add(&text, sql->is_standard ? ")" : ") STRICT");
+    if (flags & SDB_ARROW_CREATE_COLUMN)
+        sdb__text_add(&text, sql->is_standard ? " ENGINE = COLUMN" : ", ENGINE = COLUMN");
     TRY(sdb__text_keep(&text, &f->arena, &statement));
     return sdb_sql_exec_sqlite(sql, statement, NULL, NULL);
 }
@@ -122,6 +184,7 @@ static sdb_status insert_stream(sdb_sql *sql, struct feeder *f, const char *tabl
     TRY(check_stream(f->stream, f->stream->get_schema(f->stream, &schema)));
     f->schema = schema;
     TRY(sdb__arrow_field_parse(&f->arena, &f->schema, 0, &f->root));
+    TRY(sdb__arrow_field_read_hints(&f->arena, &f->schema, &f->root));
     if (flags & SDB_ARROW_DURATIONS_AS_INTERVALS) sdb__arrow_field_use_intervals(&f->root);
     count = f->root.child_count;
     if (f->root.layout != LAYOUT_STRUCT || !count)
@@ -130,7 +193,9 @@ static sdb_status insert_stream(sdb_sql *sql, struct feeder *f, const char *tabl
     names = sdb__arena_alloc(&f->arena, count * sizeof *names);
     f->buffers = sdb__arena_alloc(&f->arena, count * sizeof *f->buffers);
     f->vectors = sdb__arena_alloc(&f->arena, count * sizeof *f->vectors);
-    if (!names || !f->buffers || !f->vectors) return SDB_NOMEM;
+    f->has_warned = sdb__arena_alloc(&f->arena, count * sizeof *f->has_warned);
+    if (!names || !f->buffers || !f->vectors || !f->has_warned) return SDB_NOMEM;
+    memset(f->has_warned, 0, count * sizeof *f->has_warned);
     for (unsigned i = 0; i < count; i++) names[i] = f->root.children[i].name;
     insert.columns = names;
     insert.column_count = count;
@@ -141,7 +206,7 @@ static sdb_status insert_stream(sdb_sql *sql, struct feeder *f, const char *tabl
 sdb_status sdb_arrow_insert(sdb_sql *sql, const char *table, struct ArrowArrayStream *stream,
                             unsigned flags, uint64_t *out_rows)
 {
-    struct feeder f = {.stream = stream};
+    struct feeder f = {sql, table, .stream = stream};
     uint64_t rows = 0;
     sdb_status status;
 

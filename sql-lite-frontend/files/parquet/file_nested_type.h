@@ -1,18 +1,24 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* file_nested_type.h: the SQL types of the lists and structs of Parquet and Arrow. */
+/* file_nested_type.h: the SQL types of Parquet and Arrow columns, with lists and structs. */
 #ifndef SDB_SQL_FILES_PARQUET_FILE_NESTED_TYPE_H
 #define SDB_SQL_FILES_PARQUET_FILE_NESTED_TYPE_H
 
 #include "sql-lite-frontend/files/parquet/arrow_field.h"
+#include "sql-lite-frontend/parse/sql_text.h"
 
 /*
- * Both leave *out unchanged for a column that is flat, or that SQL has no type for: one with a map,
- * a variant, JSON or an interval in it, or with field names that are empty or equal.
+ * Leaves *out unchanged for a column that is flat, or that SQL has no type for: one with a map, a
+ * variant or an interval in it, or with field names that are empty or equal. A JSON member needs
+ * the node's `quotes_json`. With `uses_hints`, members have the types that their hints name.
  */
 SDB_MUST_USE sdb_status sdb__parquet_nested_type(struct arena *owner,
-                                                 const struct parquet_node *node,
+                                                 const struct parquet_node *node, bool uses_hints,
                                                  struct strict *out);
-SDB_MUST_USE sdb_status sdb__arrow_nested_type(struct arena *owner,
-                                               const struct arrow_field *field, struct strict *out);
+/*
+ * Adds the name and type of a field to a CREATE TABLE. If `out_nested` is not NULL, a list or
+ * struct keeps its type where SQL has one, which is then also stored there. Otherwise it is TEXT.
+ */
+void sdb__arrow_declare(struct sql_text *text, struct arena *owner, const struct arrow_field *field,
+                        struct strict *out_nested);
 
 #endif

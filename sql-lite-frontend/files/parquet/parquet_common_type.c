@@ -6,10 +6,13 @@
  * that saw only NULLs had to guess a type, so such a file does not count. Integers beside reals
  * stay as they are: the two compare exactly, and a real cannot hold every integer.
  *
+ * Structs have the fields of all files. Type hints count only if they lead to a common type.
+ *
  * Without a common type, the column is ANY and each value keeps its own, as in a UNION ALL. But a
  * decimal or a date would then be compared as text, so such a column is refused when it is read.
  */
 #include "engine/base/status.h"
+#include "sql-lite-frontend/files/import/member_merge.h"
 #include "sql-lite-frontend/files/parquet/parquet_files.h"
 #include "sql-lite-frontend/types/type_relation.h"
 #include "sql-lite-frontend/types/typed_value.h"
@@ -62,22 +65,64 @@ static struct strict merge_types(struct strict a, struct strict b, bool keeps_va
     return common;
 }
 
-/* STRICT_NONE if no file has values. */
-static struct strict type_of_values(const struct file_set *set, unsigned number, bool keeps_values)
+/* A member that is ANY has only NULLs. */
+static bool merge_member(struct nested_field *member, struct strict other)
 {
-    struct strict all = {0};
+    if (other.type == STRICT_ANY) return true;
+    member->type =
+        member->type.type == STRICT_ANY ? other : merge_types(member->type, other, false);
+    return member->type.type != STRICT_ANY;
+}
+
+static sdb_status merge_column_types(struct arena *arena, bool keeps_values, struct strict other,
+                                     struct strict *all)
+{
+    sdb_status status = SDB_OK;
+
+    if (!all->type)
+        *all = other;
+    else if (strict_is_nested(other) && all->type == other.type)
+        status = sdb__members_merge(arena, *all, other, merge_member, all);
+    else
+        *all = merge_types(*all, other, keeps_values);
+    if (status == SDB_END) *all = strict_of(STRICT_ANY);
+    return status == SDB_END ? SDB_OK : status;
+}
+
+/* Sets the column's type, which is STRICT_NONE if no file has values. */
+static sdb_status type_by_values(struct file_set *set, unsigned number, bool keeps_values,
+                                 bool uses_hints)
+{
+    struct strict *all = &set->columns[number].type;
     bool has_integers = false, has_decimals = false;
 
+    *all = strict_of(STRICT_NONE);
     for (const struct set_file *f = set->files; f < set->files + set->file_count; f++) {
-        const struct strict type = file_column_at(f, number).type;
+        const struct file_column where = file_column_at(f, number);
+        const struct strict type = uses_hints && where.hinted.type ? where.hinted : where.type;
 
         if (!has_values(f, number)) continue;
-        all = all.type ? merge_types(all, type, keeps_values) : type;
-        if (all.type == STRICT_ANY) return all;
+        TRY(merge_column_types(&set->arena, keeps_values, type, all));
+        if (all->type == STRICT_ANY) return SDB_OK;
         has_integers |= strict_is_integer(type);
         has_decimals |= type.type == STRICT_DECIMAL;
     }
-    return all.type == STRICT_REAL && has_integers && !has_decimals ? strict_of(STRICT_ANY) : all;
+    if (all->type == STRICT_REAL && has_integers && !has_decimals) *all = strict_of(STRICT_ANY);
+    return SDB_OK;
+}
+
+static const char *shared_blob_type(const struct file_set *set, unsigned number)
+{
+    const char *shared = NULL;
+
+    for (const struct set_file *f = set->files; f < set->files + set->file_count; f++) {
+        const struct file_column where = file_column_at(f, number);
+        const char *hint = where.hinted.type == STRICT_BLOB ? where.node->type_hint : NULL;
+
+        if (hint ? shared && strcmp(shared, hint) != 0 : has_values(f, number)) return NULL;
+        if (hint) shared = hint;
+    }
+    return shared;
 }
 
 /* Finds a file with one of sdb's own types, and another whose type has none in common with it. */
@@ -104,17 +149,20 @@ sdb_status sdb__file_set_type_column(struct file_set *set, unsigned number, bool
     struct set_column *column = &set->columns[number];
 
     drop_unshared_zones(set, number);
-    column->type = type_of_values(set, number, allows_mixed_types);
+    TRY(type_by_values(set, number, allows_mixed_types, true));
+    if (column->type.type == STRICT_ANY)
+        TRY(type_by_values(set, number, allows_mixed_types, false));
     if (column->type.type == STRICT_ANY && !allows_mixed_types) find_conflict(set, number);
     for (struct set_file *f = set->files; f < set->files + set->file_count; f++) {
         const struct file_column where = file_column_at(f, number);
 
-        if (!column->type.type) column->type = where.type;
+        if (!column->type.type) column->type = where.hinted.type ? where.hinted : where.type;
         if (where.constant.type != VALUE_NULL && file_column_needs_cast(where, column))
             TRY(sdb__typed_cast(&set->arena, where.type, column->type,
                                 &f->columns[number].constant));
     }
     assert(column->type.type);
+    if (column->type.type == STRICT_BLOB) column->blob_type = shared_blob_type(set, number);
     return SDB_OK;
 }
 

@@ -9,6 +9,7 @@
 #include "engine/base/status.h"
 #include "engine/formats/parquet/parquet_codec.h"
 #include "engine/formats/parquet/parquet_writer.h"
+#include "engine/text/text_writer.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/files/parquet/arrow_column.h"
 #include "sql-lite-frontend/files/parquet/arrow_levels.h"
@@ -114,6 +115,17 @@ static sdb_status enter_group(struct exporter *e, struct parquet_parent group,
     return SDB_OK;
 }
 
+static void write_hint_key(struct text_writer *out, const char *name,
+                           const struct parquet_parent *parent)
+{
+    const bool is_element = parent && parent->is_repeated;
+
+    if (is_element) parent = parent->parent;
+    if (parent) write_hint_key(out, parent->name, parent->parent);
+    write_text(out, is_element ? "[]" : parent ? "." : TYPE_HINT_KEY ":");
+    sdb__write_terminated(out, name, is_element ? 0 : strlen(name));
+}
+
 static sdb_status describe_leaves(struct exporter *e, const struct arrow_column *c,
                                   struct strict type, const struct parquet_parent *parent)
 {
@@ -121,9 +133,16 @@ static sdb_status describe_leaves(struct exporter *e, const struct arrow_column 
     const char *name = parent && parent->is_repeated ? "element" : c->name;
 
     if (!c->child_count) {
-        const struct parquet_field leaf = {name, type_of(c, type),
-                                           c->strict.type == STRICT_TIMESTAMPTZ, parent};
+        struct parquet_field leaf = {name, type_of(c, type), c->strict.type == STRICT_TIMESTAMPTZ,
+                                     .parent = parent};
+        struct text_writer key = {.arena = &e->arena};
 
+        if (sdb__type_hint_read(c->type_hint, &leaf.type, &type)) {
+            write_hint_key(&key, name, parent);
+            if (key.failed) return SDB_NOMEM;
+            leaf.hint_key = (const char *)key.buffer.data;
+            leaf.type_hint = c->type_hint;
+        }
         e->writer.field_count++;
         return sdb__buffer_append(e->arena.allocator, &e->fields, &leaf, sizeof leaf);
     }

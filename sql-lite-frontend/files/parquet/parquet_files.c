@@ -9,6 +9,7 @@
 #include "engine/base/status.h"
 #include "engine/formats/tabular/hive_path.h"
 #include "sql-lite-frontend/files/parquet/file_nested_type.h"
+#include "sql-lite-frontend/files/parquet/type_hint.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/schema/strict.h"
 
@@ -146,6 +147,25 @@ static bool is_read_as_vector(const struct parquet_call *call, const struct parq
            node->children->type.kind == KIND_REAL && is_named_by_option(call, "vector", node);
 }
 
+static sdb_status type_file_column(struct arena *arena, const struct parquet_call *call,
+                                   struct file_column *column)
+{
+    struct parquet_node *node = column->node;
+
+    if (node->is_typed) {
+        TRY(sdb__parquet_nested_type(arena, node, false, &column->type));
+        node->quotes_json |= strict_is_nested(column->type);
+        return sdb__parquet_nested_type(arena, node, true, &column->hinted);
+    }
+    if (node->shape != SHAPE_LEAF) return SDB_OK;
+    if (node->has_null_type) column->type = strict_of(STRICT_ANY);
+    if (call->nested && node->type.kind == KIND_JSON) column->hinted = strict_of(STRICT_JSON);
+    if (!sdb__type_hint_read(node->type_hint, &node->type, &column->hinted)) node->type_hint = NULL;
+    if (call->decimal_as_real && column->hinted.type == STRICT_DECIMAL)
+        column->hinted = strict_of(STRICT_REAL);
+    return SDB_OK;
+}
+
 /* SQL compares names without case, so a name that the file has used before gets a suffix. */
 static sdb_status add_file_columns(struct file_set *set, struct set_file *file,
                                    const struct parquet_call *call)
@@ -173,8 +193,7 @@ static sdb_status add_file_columns(struct file_set *set, struct set_file *file,
                                             .type = type_named(node->is_vector ? "BLOB" : type)}));
         node->is_typed = call->nested && !node->is_vector &&
                          (node->shape == SHAPE_LIST || node->shape == SHAPE_STRUCT);
-        if (node->is_typed)
-            TRY(sdb__parquet_nested_type(&set->arena, node, &file->columns[number].type));
+        TRY(type_file_column(&set->arena, call, &file->columns[number]));
     }
     return SDB_OK;
 }
@@ -256,8 +275,12 @@ static bool is_padded_partition(const struct file_set *set, unsigned number)
     return set->columns[number].is_partition;
 }
 
-static const char *declared_type(struct strict type, char buffer[PARQUET_TYPE_NAME_SIZE])
+static const char *declared_type(const struct set_column *column,
+                                 char buffer[PARQUET_TYPE_NAME_SIZE])
 {
+    const struct strict type = column->type;
+
+    if (column->blob_type) return column->blob_type;
     if (!type.precision) return sdb__strict_base_name(type);
     sdb__parquet_type_name(&(struct parquet_type){.kind = KIND_DECIMAL, .precision = type.precision,
                                                   .scale = type.places}, buffer);
@@ -274,7 +297,7 @@ static sdb_status declare(struct file_set *set)
         sdb__text_add(&text, i ? ", " : "CREATE TABLE x(");
         sdb__text_name(&text, set->columns[i].name);
         sdb__text_add(&text, " ");
-        sdb__text_add(&text, declared_type(set->columns[i].type, type));
+        sdb__text_add(&text, declared_type(&set->columns[i], type));
         if (is_padded_partition(set, i)) sdb__text_add(&text, " COLLATE DECIMAL");
     }
     sdb__text_add(&text, ") STRICT");

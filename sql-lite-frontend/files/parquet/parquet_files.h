@@ -28,6 +28,7 @@ struct file_column {
     struct parquet_node *node; /* NULL: every row has `constant` */
     struct value constant;
     struct strict type; /* of the values as this file has them */
+    struct strict hinted; /* the type that they stand for (type_hint.h), or STRICT_NONE */
 };
 
 struct set_file {
@@ -42,6 +43,7 @@ struct set_file {
 struct set_column {
     const char *name;
     struct strict type; /* STRICT_ANY: the files have no common type */
+    const char *blob_type; /* a vector or geometry type on which the files agree, or NULL */
     bool is_partition;
     const struct set_file *conflict[2]; /* if it cannot be read, two files that show why */
 };
@@ -75,7 +77,7 @@ static inline struct file_column file_column_at(const struct set_file *file, uns
 /* Whether the values that a file has in a column must be cast to the column's type. */
 static inline bool file_column_needs_cast(struct file_column where, const struct set_column *column)
 {
-    return column->type.type != STRICT_ANY &&
+    return column->type.type != STRICT_ANY && column->type.type != STRICT_JSON &&
            (where.type.type != column->type.type || strict_is_nested(where.type) ||
             (column->type.precision && where.type.places != column->type.places));
 }

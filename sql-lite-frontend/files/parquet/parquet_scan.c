@@ -366,7 +366,7 @@ static sdb_status read_column(void *self, int column, struct selection s,
         return SDB_OK;
     }
     if (where.node->is_typed && !strict_is_nested(where.type))
-        return FAIL(SDB_INVALID, "column %.100s holds a map, variant, JSON or interval, or fields "
+        return FAIL(SDB_INVALID, "column %.100s holds a map, variant or interval, or fields "
                     "without distinct names; read_parquet(..., nested=false) reads it as JSON text",
                     where.node->name);
     state = &r->columns[r->scan->places[column]];

@@ -12,6 +12,7 @@
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "engine/formats/tabular/import_config.h"
+#include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/models/series/series_table.h"
 
 struct series_tally {
@@ -29,7 +30,7 @@ static sdb_status choose_time(const sdb_import_options *options, bool is_inferre
 
     for (unsigned i = 0; i < count; i++) {
         if (strcmp(types[i], "TIMESTAMPTZ") == 0) types[i] = "TIMESTAMP";
-        if (strcmp(types[i], "TIME") == 0) types[i] = "TEXT";
+        if (sdb__words_contain("time any json", types[i])) types[i] = "TEXT";
     }
     for (unsigned i = count; i--;) {
         if (strcmp(types[i], "TIMESTAMP") == 0) return SDB_OK;

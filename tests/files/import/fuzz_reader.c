@@ -13,6 +13,7 @@
 #include "engine/base/decimal.h"
 #include "engine/formats/tabular/row_reader.h"
 #include "engine/text/json.h"
+#include "sql-lite-frontend/types/nested_value.h"
 #include "tests/files/import/scratch_file.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -41,6 +42,26 @@ static int count_blocks(void *context, uint64_t done, uint64_t total)
     return ++*(unsigned *)context > 64;
 }
 
+/* A value fits the shape that it has made, and converts to that shape's type. */
+static void check_shape(const sdb_reader_value *v)
+{
+    const struct text_cell cell = {v->as.text, v->size, CELL_NESTED, false};
+    struct arena arena = {.allocator = &sdb__mem_default};
+    struct value value = value_text(v->as.text, v->size);
+    struct json_shape shape = {0};
+    const char *name = NULL;
+    struct strict type;
+
+    MUST(sdb__shape_add(&shape, &arena, &cell) >= SDB_OK);
+    MUST(sdb__shape_add(&shape, NULL, &cell) == SDB_OK);
+    MUST(sdb__shape_type(&shape, &arena, &name) == SDB_OK);
+    if (name) {
+        MUST(sdb__nested_type_parse(&arena, name, &type) == SDB_OK);
+        MUST(sdb__nested_cast(&arena, strict_of(STRICT_JSON), type, false, &value) == SDB_OK);
+    }
+    sdb__arena_done(&arena);
+}
+
 static void check_value(sdb_reader_type type, const sdb_reader_value *v)
 {
     struct decimal decimal;
@@ -55,6 +76,7 @@ static void check_value(sdb_reader_type type, const sdb_reader_value *v)
     if (type == SDB_READER_TIMESTAMP) MUST(v->size >= 19 && v->size <= 29 && v->as.text[10] == ' ');
     if (type == SDB_READER_DECIMAL) MUST(sdb__decimal_read(v->as.text, v->size, &decimal));
     if (type == SDB_READER_JSON) MUST(sdb__json_whole((const uint8_t *)v->as.text, v->size, &json));
+    if (type == SDB_READER_JSON) check_shape(v);
 }
 
 /* Returns a digest of the rows, or 0 if reading was cancelled. */

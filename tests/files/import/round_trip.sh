@@ -5,6 +5,8 @@
 
 formats='csv tsv json jsonl parquet'
 [ "$(grep -cE 'define HAVE_(ZIP|EXPAT) 1' "$build/config.h")" = 2 ] && formats="$formats xlsx"
+lost='the file does not keep the type of'
+advice='; import it into an existing table, or export as Parquet'
 "$sdb" t.sdb 'PRAGMA dialect = standard'
 run "$sdb" t.sdb "$(cat <<'END'
 CREATE TABLE t(i BIGINT, r DOUBLE, s TEXT, b BLOB, f BOOLEAN, d DATE, c TIME, m TIMESTAMP,
@@ -42,6 +44,44 @@ ok "a JSON member of a struct is nested" grep -qF '"j":[{"x":[1]},' e.jsonl
 "$sdb" export t.sdb all.dump >.log && "$sdb" import dumped.sdb all.dump >.log
 is "$("$sdb" dumped.sdb '.mode quote' 'FROM t')" "$rows" "a dump"
 
+# In a new table, each column has its type and values again, or else the export has named it.
+"$sdb" t.sdb "CREATE TABLE m AS SELECT true AS f, 1 AS i, 2e0 AS r, 9.50::DECIMAL(8, 2) AS fixed,
+        1.5::DECIMAL AS varying, 10::DECIMAL(50, 2) AS wide, DATE '2024-01-31' AS d,
+        TIME '07:30:00' AS c, TIMESTAMP '2024-01-31 00:00' AS m, INTERVAL '1 day' AS p,
+        TIMESTAMPTZ '2024-01-31 07:30+02' AS z, '{\"a\":1}'::JSON AS j, x'00ff' AS b,
+        '00000000-0000-0000-0000-000000000001'::UUID AS u, ['a', NULL] AS l, [1.5::DECIMAL] AS ld,
+        {'a': 1, 'b': [DATE '2024-01-31']} AS o, {'j': '[1]'::JSON} AS oj, '12' AS number,
+        '2024-01-31' AS day, '007' AS code, '' AS blank, NULL::INTEGER AS n;
+    ALTER TABLE m ADD COLUMN v VECTOR(2); ALTER TABLE m ADD COLUMN g GEOGRAPHY;
+    UPDATE m SET v = '[1, 2]', g = x'0101000000000000000000f03f0000000000000040';
+    INSERT INTO m(i) VALUES (2)"
+changed() { # prints the columns of a new table that differ from those of m
+    echo "SELECT string_agg('\"' || a.name || '\"', ', ' ORDER BY a.cid)
+        FROM pragma_table_info('m') a LEFT JOIN pragma_table_info('$1') b USING (name)
+        WHERE upper(replace(a.type, ' ', '')) IS NOT upper(replace(b.type, ' ', ''));"
+}
+while read -r format names; do
+    case $formats in *$format*) ;; *) continue ;; esac
+    run "$sdb" t.sdb "COPY m TO 'mc.$format'"
+    is "$status:$err" "0:${names:+sdb: COPY: $lost $names$advice}" "$format: COPY names lost types"
+    run "$sdb" t.sdb "import mc.$format --table c_$format" "$(changed "c_$format")"
+    is "$status:$(echo "$out" | tail -n +2)" "0:$names" "$format: and only those are lost"
+    case $format in json*) names=$(echo "$names" | sed 's/"j", /&"b", /') ;; esac
+    run "$sdb" t.sdb "export me.$format --table m"
+    is "$status:$err" "0:${names:+sdb: $lost $names$advice}" "$format: so does sdb export"
+done <<'END'
+parquet
+csv "fixed", "varying", "wide", "p", "j", "u", "l", "ld", "o", "oj", "number", "day", "n", "v", "g"
+tsv "fixed", "varying", "wide", "p", "j", "u", "l", "ld", "o", "oj", "number", "day", "n", "v", "g"
+json "fixed", "varying", "wide", "p", "j", "u", "ld", "oj", "day", "n", "v", "g"
+jsonl "fixed", "varying", "wide", "p", "j", "u", "ld", "oj", "day", "n", "v", "g"
+xlsx "fixed", "varying", "wide", "p", "j", "u", "l", "ld", "o", "oj", "n", "v", "g"
+END
+run "$sdb" t.sdb "SELECT count(*) FROM (FROM m INTERSECT FROM c_parquet);
+    SELECT count(*) FROM (FROM m INTERSECT FROM 'me.parquet');
+    SELECT count(*) FROM 'me.parquet' WHERE wide > 9 AND varying < 10"
+is "$(echo "$out$err" | xargs)" "2 2 1" "Parquet keeps the values too, and decimals are numbers"
+
 while IFS='|' read -r format value message; do
     case $formats in *$format*) ;; *) continue ;; esac
     run "$sdb" :memory: "COPY (SELECT 'a' AS v UNION ALL SELECT $value) TO 'no.$format' (EXACT)"
@@ -73,12 +113,12 @@ run "$sdb" :memory: "CREATE TABLE t(m DATETIME, d DATE, f BOOLEAN, n NUMERIC, c 
     INSERT INTO t VALUES ('2024-01-01 10:00:00', '2024-01-01', 1, 1.5, 'noon', '1', '2024-01-01');
     COPY t TO 'yes.csv' (EXACT); COPY t FROM 'yes.csv'; SELECT count(*) FROM t
     GROUP BY m, d, f, n, c, s, v"
-is "$out$err" 2 "but takes the values that an import keeps"
+is "$out$err" "2sdb: COPY: $lost \"s\"$advice" "but takes the values that an import keeps"
 run "$sdb" export t.sdb no.csv --query 'SELECT s, j FROM t' --exact
 like "$status:$err" '1:*row 1*--keep-empty-rows*' "csv refuses a row of NULLs in text columns"
 ok "a refusal leaves no file" test -z "$(find . -name 'no.*')"
 run "$sdb" export t.sdb loose.jsonl --table t
-like "$status:$err" '0:*column "b"*use --exact-blobs' "without --exact, a loss is a warning"
+like "$status:$err" '0:*column "b"*use --exact-blobs*' "without --exact, a loss is a warning"
 
 case $formats in *xlsx) ;; *) done_testing ;; esac
 run "$sdb" :memory: "COPY (SELECT 1) TO 'c.xlsx' (HEADER);
@@ -88,4 +128,7 @@ is "$out$err" "'1.2.24',2.0,1152921504606846976" "a workbook keeps its types wit
 run "$sdb" :memory: "COPY (SELECT value AS n, hex(zeroblob(500)) FROM generate_series(1, 2500))
     TO 'c.xlsx'; SELECT sum(n) FROM 'c.xlsx'"
 is "$out$err" 3126250 "a sheet of several megabytes"
+"$sdb" :memory: "COPY (SELECT 'shirt_x1080.jpg' AS s) TO 'c.xlsx'"
+! command -v python3 >/dev/null || ok "only a whole _xHHHH_ is escaped" python3 -c "import zipfile
+assert b'>shirt_x1080.jpg<' in zipfile.ZipFile('c.xlsx').read('xl/worksheets/sheet1.xml')"
 done_testing

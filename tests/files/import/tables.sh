@@ -83,4 +83,48 @@ printf 'a,b,c\n1.50,2,\n' >varchar.csv
 run "$sdb" :memory: '.mode quote' \
     "FROM read_csv_auto('varchar.csv', all_varchar=true, types='b:integer')"
 is "$out" "'1.50',2,NULL" "all_varchar applies to the columns without a given type"
+
+printf 'id,v\n1,\n' >empty.csv
+printf 'id,v,day\n2,9.5,2024-01-31\n3,10.5,\n' >later.csv
+run "$sdb" :memory: "import empty.csv --table t" "import later.csv --table t"
+like "$status:$err" '1:*no column "day"*--add-columns*' "an unknown column is refused"
+run "$sdb" :memory: "import empty.csv --table t" "import later.csv --table t --add-columns" \
+    "SELECT max(v), max(day) + 1 FROM t"
+like "$out:$err" '*10.5|2024-02-01:*added the column "day" as DATE*' \
+    "--add-columns adds it, and a column that was empty takes numbers"
+
+# ---- the standard dialect
+cat >posts.jsonl <<'END'
+{"tags":["a","b"],"by":{"name":"x","born":"1990-04-01"},"n":[1],"no":[],"mix":[[1],"x"],"e":null}
+{"tags":[],"by":{"pos":{"x":1}},"n":[2, 3],"at":{"type":"Point","coordinates":[1,2]}}
+END
+echo '{"by":{"age":3,"pos":{"x":1.5}},"n":[0.5],"no":[{"k":true}]}' >more.jsonl
+types="SELECT string_agg(type, '; ') FROM pragma_table_info"
+inferred='TEXT[]; STRUCT(name TEXT, born DATE, pos STRUCT(x INTEGER)); INTEGER[]; ANY[]; JSON'
+run "$sdb" -dialect standard s.sdb "import posts.jsonl --table i" "$types('i')" \
+    "CREATE TABLE c AS FROM 'posts.jsonl'; $types('c'); SELECT count(*) FROM (FROM c EXCEPT FROM i)"
+is "$(echo "$out" | tail -n +2)" "$inferred; ANY; JSON
+$inferred; ; JSON
+0" "an import of JSON and CREATE TABLE AS give lists and structs"
+like "$err" '*column "mix" is JSON*' "and a warning if no type fits a list"
+run "$sdb" s.sdb "SELECT len(tags), tags[1], \"by\".born + 1, \"by\" ->> 'name', tags LIKE '%b%',
+    tags::TEXT FROM 'posts.jsonl' LIMIT 1" "SELECT sum(len(n)) FROM 'posts.jsonl'" \
+    "SELECT typeof(tags) FROM read_json('posts.jsonl', nested = false) LIMIT 1"
+is "$(echo "$out" | xargs)" '2|a|1990-04-02|x|true|[a,b] 3 JSON' \
+    "a query reads them as lists, and as JSON where it needs text"
+run "$sdb" s.sdb "import more.jsonl --table i" "SELECT \"by\".age, \"by\".pos.x, n, no[1].k FROM i"
+like "$out:$err" '*|1.0|*2.0,3.0*3|1.5|?0.5?|true:*widened the column "by"*' \
+    "a later file widens them"
+awk 'BEGIN { while (++n < 10500) print "{\"id\":1,\"o\":{\"a\":1}}" }' >late.jsonl
+echo '{"o":{"b":2}}' >>late.jsonl
+run "$sdb" s.sdb "import late.jsonl --table late" "SELECT sum(o.a), sum(o.b) FROM late" \
+    "import late.jsonl --table flat --no-nested" "$types('flat')"
+like "$out" '*10499|2*INTEGER; JSON' "a field after the sample is found; --no-nested keeps JSON"
+run "$sdb" s.sdb ".import later.csv dot" ".import --skip 1 later.csv dot" "$types('dot')" \
+    "SELECT max(v), count(day), count(*) FROM dot"
+is "$out$err" "INTEGER; REAL; DATE
+10.5|2|4" ".import infers types, and an empty cell of a typed column is NULL"
+printf 'day\n03/04/2024\n' >ambiguous.csv
+run "$sdb" s.sdb ".import ambiguous.csv texts" "FROM texts"
+like "$status:$out:$err" '0:03/04/2024:*columns of texts are TEXT*ambiguous*' "or says why not"
 done_testing

@@ -80,7 +80,8 @@ static void add_json_row(unsigned rarity, const char *line_end)
         "{\"a\":1,\"b\":\"x\",\"c\":[1, 2]}", "  {\"b\":\"\\u00e9\",\"a\":22}", "{}",
         "{\"a\":3,\"c\":[\n{\"a\":4}\n,{\"a\":5}]}"};
     static const char *const unusual[] = {"{\"a\":1.5}", "{\"d\":true}", "{\"a\":\"x\"}", "", "7",
-                                          "{\"b\":\"caf\xc3\xa9\"} {\"e\":1}", "{\"a\":"};
+                                          "{\"b\":\"caf\xc3\xa9\"} {\"e\":1}", "{\"a\":",
+                                          "{\"o\":{\"p\":[1]}}", "{\"o\":{\"q\":0,\"p\":[0.5]}}"};
 
     add(random_below(rarity) ? PICK(usual) : PICK(unusual));
     add(line_end);
@@ -130,6 +131,11 @@ START_TEST(chunks_give_the_same_rows_notices_and_errors)
 
         (void)snprintf(query, sizeof query, "SELECT %s FROM %s('%s'%s)", PICK(selections),
                        _i % 2 ? "read_json" : "read_csv", path, PICK(options));
+        check_both_agree(query);
+        if (_i % 2 == 0 || round % 4) continue;
+        (void)snprintf(query, sizeof query,
+                       "SELECT * FROM read_json('%s', nested = true) ORDER BY rowid %% 97, rowid "
+                       "LIMIT 20", path);
         check_both_agree(query);
     }
 }

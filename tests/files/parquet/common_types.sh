@@ -79,4 +79,17 @@ gives "SELECT x FROM 'p/*/a.parquet' WHERE x > 50" 100.00 "and a filter compares
 "$sdb" :memory: "COPY (SELECT nullif(value, 7) AS x FROM generate_series(1, 5000)) TO 'mb.parquet'"
 gives "SELECT count(x), sum(x) FROM 'm*.parquet' WHERE rowid % 2 = 0 OR x < 10" "2504|6250022.00" \
     "several batches with NULLs are converted"
+
+write s1 "{'a': 1, 'l': list_value({'p': 'x'})}"
+write s2 "{'b': 'y', 'a': 2.5e0, 'l': list_value({'q': 2})}"
+gives "PRAGMA dialect = standard; SELECT x.a, x.b, x.l[1].p, x.l[1].q FROM 's?.parquet'" "1.0||x|
+2.5|y||2" "structs have the fields of all files"
+run "$sdb" -dialect standard :memory: "import s1.parquet --table t" "import s2.parquet --table t" \
+    "SELECT sum(x.a), max(x.b), max(x.l[1].q) FROM t"
+like "$out" "*3.5|y|2" "and so does a table that they are imported into"
+write h1 "'9.5'::DECIMAL"
+write h2 "'10.25'::DECIMAL"
+gives "SELECT max(x) FROM 'h?.parquet' WHERE x > 9" 10.25 "a decimal of varying scale is a number"
+write h3 "'word'"
+gives "SELECT count(x) FROM 'h?.parquet'" 3 "unless another file has text"
 done_testing

@@ -119,6 +119,15 @@ def models():
         assert "through a server" in sdb("import", url, "all.dump", status=2)
 
 
+def standard() -> None:
+    with serve(SDB) as server:
+        server.sql("PRAGMA dialect = standard")
+        for text in '{"tags":["a","b"],"o":{"x":1}}\n' * 2, '{"tags":["c"],"o":{"x":5}}\n' * 2:
+            sdb("import", f"http://{server.address}", "--token-file=test.sdb.token", "-",
+                "--table=posts", text=text)
+        assert server.sql("SELECT sum(len(tags)), sum(o.x) FROM posts") == [[6, 12]]
+
+
 def large():
     rows = "a,b\n" + "".join(f"{i},{'x' * 999}\n" for i in range(1200))
     with Cluster(SDB, ("--no-auth", "--set=max_body=1M"), size=2) as cluster:

@@ -109,7 +109,21 @@ static sdb_status read_remote_traits(struct table_upload *upload, bool *out_is_s
     return SDB_OK;
 }
 
-/* Does nothing if the server has no such table. */
+/* Gives the scratch database the server's dialect. A scoped token cannot create a table anyway. */
+static sdb_status mirror_remote_dialect(struct table_upload *upload)
+{
+    sdb_client *client = upload->transfer->client;
+    sdb_status status;
+
+    if (upload->is_scoped) return SDB_OK;
+    TRY(remote_send_sql(client, start_upload_sql(upload, "PRAGMA dialect"), NULL));
+    status = sdb_client_next_row(client); /* a server without dialects has none */
+    if (status != SDB_OK || sdb_client_column(client, 0).bytes.size != strlen("standard"))
+        return status == SDB_END ? SDB_OK : status;
+    return sdb_sql_exec(upload->transfer->sql, "PRAGMA dialect = standard", NULL, NULL);
+}
+
+/* If the server has no such table, the import creates it. */
 static sdb_status mirror_remote_columns(struct table_upload *upload)
 {
     const sdb_function function = {.size = sizeof function, .name = "missing_column", .args = 1,
@@ -120,7 +134,7 @@ static sdb_status mirror_remote_columns(struct table_upload *upload)
     unsigned count = 0;
     sdb_status status = read_remote_traits(upload, &is_strict);
 
-    if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
+    if (status != SDB_OK) return status == SDB_END ? mirror_remote_dialect(upload) : status;
     TRY(ask_about_table(upload, "PRAGMA table_info("));
     bytebuf_add_quoted_text(start_upload_sql(upload, "CREATE TABLE "), upload->name, '"');
     for (; (status = sdb_client_next_row(client)) == SDB_OK; count++) {

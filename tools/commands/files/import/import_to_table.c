@@ -158,6 +158,10 @@ static sdb_status report_file_notices(sdb_sql *sql)
 static const struct tool_option import_tool_options[] = {
     {"range", "CELLS", "xlsx: the cells to read, such as B2:E10 or B:E", .commands = "import",
      .after = OPTION_SHEET},
+    {"add-columns", NULL, "add the columns that the table lacks",
+     .commands = "import,shell:import"},
+    {"no-nested", NULL, "keep arrays and objects as JSON in the standard dialect",
+     .commands = "import,shell:import"},
     {"exact", NULL, "a table: fail if a value would not load again unchanged",
      .commands = "export,shell:export"},
     {0},
