@@ -182,4 +182,5 @@ void sdb__ask_truth(struct parse *p, struct expr *x, const struct expr *word)
     y->op = word->value.i ? OP_IS_TRUE : OP_IS_FALSE;
     y->right = NULL;
     *x = *sdb__parse_not(p, negated, y);
+    x->is_standard = y->is_standard;
 }

@@ -511,6 +511,51 @@ static bool may_generate_decimal_text(const char *kind, const char *text)
            sdb__generated_may_copy_decimal(&sdb__mem_default, text);
 }
 
+/* ---- operands whose type was ignored ------------------------------------------------------ */
+
+static int is_boolean_in_quotes(const void *context, struct token token, struct token next)
+{
+    static const char *const words[] = {"'true'", "'false'", "'t'", "'f'",
+                                        "'yes'",  "'no'",    "'y'", "'n'"};
+
+    (void)context;
+    (void)next;
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++)
+        if (is_word(token, words[i])) return true;
+    return false;
+}
+
+static int is_cast_of_null(const void *context, struct token token, struct token next)
+{
+    (void)context;
+    return is_word(token, "null") && (is_word(next, "as") || starts_with(next, ":"));
+}
+
+static int is_concatenation(const void *context, struct token token, struct token next)
+{
+    (void)context;
+    (void)next;
+    return is_word(token, "||");
+}
+
+static bool may_have_blob(const char *text)
+{
+    return sdb__semantics_mentions(text, "blob") || sdb__semantics_mentions(text, "bytea") ||
+           sdb__semantics_mentions(text, "binary") || sdb__semantics_mentions(text, "unhex");
+}
+
+/* As in coalesce(day, NULL::TIMESTAMP), or a standard coalesce(flag, 'true') or blob || blob. */
+static bool may_have_ignored_type(const char *kind, const char *text, const char *table_text)
+{
+    const bool compares = text && highest_score(kind, text, is_comparison_token, NULL);
+
+    if (compares && highest_score(kind, text, is_cast_of_null, NULL)) return true;
+    if (!text || !sdb__dialect_is_standard(text, strchr(text, 0), false)) return false;
+    return (compares && highest_score(kind, text, is_boolean_in_quotes, NULL)) ||
+           ((may_have_blob(text) || may_have_blob(table_text)) &&
+            highest_score(kind, text, is_concatenation, NULL));
+}
+
 /* ---- schema entries ----------------------------------------------------------------------- */
 
 /* The last version that changed a stored result, given the text of the table, which may be NULL. */
@@ -519,7 +564,8 @@ static int version_in_table(const struct entry *entry, const char *table_text)
     const char *kind = entry->kind, *text = entry->text;
 
     if (may_use_new_modifiers(kind, text) || may_print_vector(kind, text, table_text) ||
-        may_compare_quoted_number(kind, text) || may_generate_decimal_text(kind, text))
+        may_compare_quoted_number(kind, text) || may_generate_decimal_text(kind, text) ||
+        may_have_ignored_type(kind, text, table_text))
         return SEMANTICS_MODIFIERS;
     if (!table_text) return sdb__semantics_needed(kind, text);
     if (may_compare_typed_column(entry, table_text) &&

@@ -45,7 +45,7 @@ static struct strict common_datetime_type(struct parse *p, struct expr **const *
         struct strict type = x->strict;
         struct value v;
 
-        if (expr_is_null_literal(x)) continue;
+        if (expr_is_null_literal(x) && !strict_is_datetime(type)) continue;
         if (expr_is_text_literal(x) && sdb__literal_converts(p, x, all, &v))
             type.type = memchr(x->value.data, ':', x->value.size) ? STRICT_TIMESTAMP : STRICT_DATE;
         has_other |= !strict_is_datetime(type);

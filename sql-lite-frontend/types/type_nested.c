@@ -134,8 +134,13 @@ static void type_nested_operator(struct parse *p, struct expr *x, struct strict 
     if (x->kind == EXPR_IN || x->kind == EXPR_CASE || (x->op >= OP_EQ && x->op <= OP_IS_NOT)) {
         if (x->left) unify_compared(p, x);
     } else if (x->op == OP_CONCAT && expr_is_text_literal(x->right) &&
-               (!x->is_standard || type.type == STRICT_STRUCT || type.flags & NESTED_OF_JSON)) {
+               (!x->is_standard || type.flags & NESTED_OF_JSON)) {
         sdb__nested_coerce(p, &x->left, strict_of(STRICT_TEXT), false);
+    } else if (x->op == OP_CONCAT && type.type == STRICT_STRUCT &&
+               x->right->strict.type != STRICT_LIST) {
+        if (x->left->strict.nested) sdb__nested_coerce(p, &x->left, strict_of(STRICT_TEXT), false);
+        if (x->right->strict.nested)
+            sdb__nested_coerce(p, &x->right, strict_of(STRICT_TEXT), false);
     } else if (x->op == OP_CONCAT && type.type == STRICT_LIST) {
         *x = (struct expr){.kind = EXPR_CALL, .name = "||", .at = x->at,
                            .list = items_with(p, items_of_one(p, x->left), x->right)};

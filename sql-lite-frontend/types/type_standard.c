@@ -134,6 +134,47 @@ void sdb__standard_columns(struct parse *p, struct select *last)
     }
 }
 
+static bool is_bare_null(const struct expr *x)
+{
+    return expr_is_null_literal(x) && !x->strict.type;
+}
+
+/* The DECIMAL that holds a text literal as it is written. */
+static struct strict type_of_digits(struct parse *p, const struct expr *text)
+{
+    const uint8_t *point;
+    struct value v;
+
+    if (!sdb__literal_converts(p, text, strict_of(STRICT_DECIMAL), &v) ||
+        v.size > STRICT_PRECISION_PORTABLE)
+        return strict_of(STRICT_DECIMAL);
+    point = memchr(v.data, '.', v.size);
+    return strict_decimal((unsigned)v.size, point ? (unsigned)(v.data + v.size - point - 1) : 0);
+}
+
+/* Text literals beside booleans or decimals get that type, if all of them convert. */
+static void convert_text_branches(struct parse *p, struct expr **const *slots, size_t count)
+{
+    unsigned seen = 0;
+    struct strict type;
+    struct value v;
+
+    for (size_t i = 0; i < count; i++)
+        if (!expr_is_text_literal(*slots[i]) && !is_bare_null(*slots[i]))
+            seen |= 1U << (is_decimal_literal(*slots[i]) ? STRICT_DECIMAL
+                                                         : certain_type(*slots[i]));
+    type = strict_of(seen == 1U << STRICT_BOOLEAN ? STRICT_BOOLEAN : STRICT_DECIMAL);
+    if ((seen & ~(1U << STRICT_INTEGER)) != 1U << type.type) return;
+    for (size_t i = 0; i < count; i++)
+        if (expr_is_text_literal(*slots[i]) && !sdb__literal_converts(p, *slots[i], type, &v))
+            return;
+    for (size_t i = 0; i < count; i++) {
+        if (!expr_is_text_literal(*slots[i])) continue;
+        if (type.type == STRICT_DECIMAL) type = type_of_digits(p, *slots[i]);
+        sdb__expr_coerce(p, slots[i], type);
+    }
+}
+
 static void unify_branches(struct parse *p, struct expr *x)
 {
     struct expr ***slots = (struct expr ***)sdb__parse_array(p, x->list.count + 1, sizeof *slots);
@@ -144,6 +185,7 @@ static void unify_branches(struct parse *p, struct expr *x)
     for (struct item *i = x->list.first; i; i = i->next)
         if (sdb__choice_returns(x, position++)) slots[count++] = &i->expr;
     if (x->right) slots[count++] = &x->right;
+    convert_text_branches(p, slots, count);
     (void)unify_plain_types(p, slots, count,
                             sdb__expr_calls(x, " least greatest ") ? IN_ORDERING : IN_CHOICE);
 }
@@ -412,6 +454,8 @@ static void convert_arithmetic(struct parse *p, struct expr *x)
     assert(x->left && x->right);
     read_integer_text(p, &x->left, x->right);
     read_integer_text(p, &x->right, x->left);
+    if (is_bare_null(x->right) && certain_type(x->left) == STRICT_INTEGER)
+        x->right = sdb__expr_plain_cast(p, x->right, AFFINITY_INTEGER);
     if (x->op == OP_DIV || !is_exact_number(x->left) || !is_exact_number(x->right)) return;
     make_literal_exact(p, x->left);
     make_literal_exact(p, x->right);
@@ -426,6 +470,10 @@ static void convert_arguments(const struct typing *t, struct expr *x)
     if (sdb__expr_calls(x, " abs ceil ceiling floor trunc sum ") ||
         (x->function->bind && sdb__words_contain("round typeof", x->function->name)))
         sdb__standard_literals(t->p, &x->list);
+    if (x->function->returns == RETURNS_FIRST || sdb__expr_calls(x, " median quantile_cont ")) {
+        sdb__type_param_as_literal(t->p, first);
+        make_literal_exact(t->p, first);
+    }
     for (struct item *i = x->list.first; i && sdb__expr_calls(x, " concat concat_ws "); i = i->next)
         keep_digits_in_text(t->p, &i->expr);
     if (sdb__expr_calls(x, " group_concat string_agg ") && first->strict.type == STRICT_BOOLEAN)
@@ -595,6 +643,10 @@ void sdb__standard_result(const struct typing *t, struct expr *x, const struct e
     if (x->strict.type) return;
     if (sdb__expr_is_predicate(x)) {
         x->strict = strict_of(STRICT_BOOLEAN);
+    } else if (x->op == OP_CONCAT && certain_type(x->left) == STRICT_BLOB &&
+               certain_type(x->right) == STRICT_BLOB) {
+        *x = *sdb__expr_plain_cast(t->p, sdb__expr_clone(t->p, x), AFFINITY_BLOB);
+        x->strict = strict_of(STRICT_BLOB);
     } else if (x->op == OP_DIV) {
         x->strict = strict_of(STRICT_REAL);
     } else if (sdb__expr_calls(x, " current_date current_time current_timestamp date ")) {

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_standard.c: PRAGMA dialect = standard. The expected results are DuckDB's. */
+#include <stdio.h>
+
+#include "sql-lite-frontend/schema/schema_entry.h"
+#include "sql-lite-frontend/schema/semantics.h"
 #include "tests/sql/sql_memory.h"
 
 static void open_standard(void)
@@ -40,6 +44,47 @@ START_TEST(operators_agree_on_rows_and_columns)
     BALKS("SELECT sum(a * 9223372036854775807) FROM t", "integer overflow");
     BALKS("SELECT s + 1 FROM t", "not a number");
     BALKS("SELECT sqrt(-a) FROM t", "outside its domain");
+}
+END_TEST
+
+START_TEST(every_operand_counts_for_the_type)
+{
+    DO(_i ? "CREATE TABLE t(b BOOLEAN, p DECIMAL(8, 2), x BLOB, d DATE, n INT) ENGINE = COLUMN"
+          : "CREATE TABLE t(b BOOLEAN, p DECIMAL(8, 2), x BLOB, d DATE, n INT)");
+    DO("INSERT INTO t VALUES (NULL, NULL, '\\x5C\\xFF', '2024-01-31', 1)");
+    GIVES("SELECT CASE WHEN coalesce(b, 'true') THEN 'yes' END, coalesce(b, 'unknown') FROM t",
+          "yes|unknown");
+    GIVES("SELECT coalesce(p, '2.5'), coalesce(p, '2.125'), coalesce(1.00, '20.25') FROM t",
+          "2.50|2.125|1.00");
+    GIVES("SELECT median(9.50), arg_min(1.250, n), typeof(max(n - NULL)) FROM t",
+          "9.50|1.250|INTEGER");
+    GIVES("SELECT (x || x)::TEXT, x < x || x FROM t", "\\x5C\\xFF\\x5C\\xFF|1");
+    GIVES("SELECT coalesce(d, NULL::TIMESTAMP), (true IS NOT TRUE)::TEXT, d || {'a': n} FROM t",
+          "2024-01-31 00:00:00|false|2024-01-31{'a': 1}");
+}
+END_TEST
+
+START_TEST(corrected_types_make_stored_results_stale)
+{
+    static const struct {
+        const char *key;
+        int version;
+    } indexes[] = {{"x || x", SEMANTICS_MODIFIERS},
+                   {"coalesce(b, 'true')", SEMANTICS_MODIFIERS},
+                   {"coalesce(d, NULL::TIMESTAMP)", SEMANTICS_MODIFIERS},
+                   {"coalesce(s, 'none')", 0}};
+    const char *const table = "CREATE TABLE t(x BLOB, b BOOLEAN, d DATE, s TEXT)";
+    struct made made = {.entry = {.kind = "table", .name = "t", .text = table}};
+    char text[100];
+
+    for (size_t i = 0; i < sizeof indexes / sizeof *indexes; i++) {
+        (void)snprintf(text, sizeof text, "CREATE INDEX /* sdb:standard */ i ON t((%s))",
+                       indexes[i].key);
+        ck_assert_int_eq(
+            sdb__semantics_loaded(&(struct made_list){.items = &made, .count = 1},
+                                  &(struct entry){.kind = "index", .table = "t", .text = text}),
+            indexes[i].version);
+    }
 }
 END_TEST
 
@@ -191,6 +236,8 @@ int main(void)
     tcase_add_checked_fixture(cases, open_standard, close_memory);
     tcase_add_test(cases, casts_and_literals_mean_what_they_say);
     tcase_add_loop_test(cases, operators_agree_on_rows_and_columns, 0, 2);
+    tcase_add_loop_test(cases, every_operand_counts_for_the_type, 0, 2);
+    tcase_add_test(cases, corrected_types_make_stored_results_stale);
     tcase_add_test(cases, functions_give_the_results_of_duckdb);
     tcase_add_test(cases, queries_follow_the_standard);
     tcase_add_test(cases, assignment_converts_or_fails);
