@@ -1,5 +1,21 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The accepted differences from DuckDB, which are model-labelled."""
+"""The accepted differences from DuckDB, which are model-labelled.
+
+docs/sql-dialect.md states each of sdb's choices here, under "Parameters" or "Limits", or links to
+the page that does. These constructs are not generated:
+
+- Values outside sdb's ranges (NaN, integers over 64 bits), and lists of intervals.
+- An expression that can fail inside another, because the engines skip different operands.
+- Intervals whose fields differ in sign, where they are compared: sdb orders them by total length.
+- A TIMESTAMPTZ minus both months and days: DuckDB takes the days first, but only for this type.
+- Text with a UTC offset that is cast to a TIMESTAMP or DATE: DuckDB drops the offset.
+- A blob that is concatenated with text: sdb appends its bytes, and DuckDB its escapes.
+- A bound real in arithmetic with a decimal, and bound text beside a decimal in coalesce(), without
+  a cast. The first stays exact, and the second keeps its scale.
+- Faults and limits of DuckDB: a function of a constant NULL loses its type; decimals of 38 digits
+  lose places; round(9.50, -1) is 0; list_select() of an empty constant crashes; BETWEEN of nested
+  values, lambdas in CHECK and subqueries in the key of a RANGE frame are refused.
+"""
 
 import re
 from collections.abc import Callable
@@ -7,6 +23,7 @@ from typing import NamedTuple
 
 from answers import Answer
 from sdb_engine import CRASHED
+from vocabulary import KINDS
 
 
 class Case(NamedTuple):
@@ -28,6 +45,12 @@ def _duckdb_fails(case: Case, pattern: str) -> "re.Match[str] | None":
     return re.search(pattern, case.theirs.error) if case.aspect == "DuckDB fails" else None
 
 
+def _is_written(decimal: str, case: Case) -> bool:
+    """Whether a type is that of a cast or a column, and not one that DuckDB has inferred."""
+    return (decimal in case.step.replace(", ", ",")
+            or any(decimal == kind.declared for kind in KINDS.values()))
+
+
 @rule
 def fault_in_duckdb(case: Case) -> object:
     """DuckDB crashes, or reports a fault of its own, so there is no answer to compare."""
@@ -43,8 +66,35 @@ def error_ends_transaction(case: Case) -> object:
 @rule
 def text_beside_decimal_keeps_its_digits(case: Case) -> object:
     """DuckDB casts the text in 1.5 < '100' to the precision of 1.5, which it does not fit."""
-    match = _duckdb_fails(case, r"Could not convert string .* to (DECIMAL\(\d+,\d+\))")
-    return match and match[1] not in case.step.replace(", ", ",") and "SELECT" in case.step
+    match = _duckdb_fails(case, r'Could not convert string "([-.\d]+)" to (DECIMAL\(\d+,\d+\))')
+    return match and match[1] in case.step and not _is_written(match[2], case)
+
+
+@rule
+def default_of_lag_widens_the_type(case: Case) -> object:
+    """As in coalesce(), lag(1.5, 1, 100.0) has the wider type. DuckDB takes that of 1.5."""
+    match = _duckdb_fails(case, r"to type (DECIMAL\(\d+,\d+\)) failed: value is out of range")
+    return (match and re.search(r"(lag|lead)\(.*, 2, ", case.step)
+            and not _is_written(match[1], case))
+
+
+@rule
+def text_equals_no_bound_number(case: Case) -> object:
+    """Beside a parameter, text that does not convert equals nothing, as in release 0.4.0."""
+    return (_duckdb_fails(case, "Could not convert string 'x' to INT")
+            and re.search(r"‹\?[^»]*» (=|<>) 'x' FROM", case.step))
+
+
+@rule
+def text_becomes_its_utf8_bytes(case: Case) -> object:
+    """As in PostgreSQL, text that is cast to a BLOB need not be ASCII."""
+    return _duckdb_fails(case, "All non-ascii characters must be escaped")
+
+
+@rule
+def text_of_any_number_is_a_boolean(case: Case) -> object:
+    """'10' is true, like 10."""
+    return _duckdb_fails(case, r"Could not convert string '\d+' to BOOL")
 
 
 def rule_for(step: str, aspect: str, ours: Answer, theirs: Answer) -> str:

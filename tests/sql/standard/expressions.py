@@ -38,15 +38,16 @@ RULES = {
           "{len|length}({L})", "list_position({L}, {E})", "list_unique({L})⟦¦::BIGINT⟧",
           "list_count({L})", "list_sum({ln})", "({st}).a", f"({_unfolded('{lt}')})[{{k}}].a",
           "list_reduce(list_prepend({n.}, {ln}), lambda v, w: v + w)"],
-    "r": ["{r} {+|-|*} {r}", "{r} {+|-|*} {n}", "{p} {+|*} {r.}", "{r.} {+|*} {'r}⟦¦::DOUBLE⟧",
-          "-{r}", "{n} / {2|4|8}", "{r} / {2|4}", "{abs|floor|ceil|trunc|round}({r})",
-          "round({r}, {1|-1})", "{n}::DOUBLE", "CAST({p} AS DOUBLE)", "{r} % {2|2.5e0}", "{k} ^ 2",
-          "epoch({d}) / 86400", "TRY_CAST({s} AS DOUBLE)"],
+    "r": ["{r} {+|-|*} {r}", "{r} {+|-|*} {n}", "{p} {+|*} {r.}::DOUBLE",
+          "{r.} {+|*} {'r}⟦¦::DOUBLE⟧", "-{r}", "{n} / {2|4|8}", "{r} / {2|4}",
+          "{abs|floor|ceil|trunc|round}({r})", "round({r}, {1|-1})", "{n}::DOUBLE",
+          "CAST({p} AS DOUBLE)", "{r} % {2|2.5e0}", "{k} ^ 2", "epoch({d}) / 86400",
+          "TRY_CAST({s} AS DOUBLE)"],
     "p": ["{p} {+|-} {p}", "{p.} * {p.}", "{p} {+|-|*} {k.}", "{n} {+|-} {p}", "-{p}", "abs({p})",
           "{p.} * (1 - 0.15)", "{p} % 7.5", "round({p}, {0|1})", "round({p}::DECIMAL(18, 2), -1)",
           "{floor|ceil|trunc|round}({p})", "CAST({q} AS DECIMAL(18, 2))",
           "TRY_CAST({p} AS DECIMAL(4, 1))", "{n}::DECIMAL(18, 2)", "{r.}::DECIMAL(12, 2)",
-          "TRY_CAST({s} AS DECIMAL(10, 2))", "coalesce({p}, {n.})",
+          "TRY_CAST({s} AS DECIMAL(10, 2))", "coalesce({p}, {n.})", "coalesce({p.}, '2.50')",
           "CASE WHEN {b} THEN {k} ELSE {p} END", "list_sum({lp})::DECIMAL(18, 2)"],
     "q": ["{q} {+|-} {p}", "{q} {+|-} {n}", "{q.} * {k.}", "-{q}", "round({q}, 2)",
           "{p}::DECIMAL(24, 3)", "coalesce({q}, {p})", "greatest({p}, {q})"],
@@ -111,8 +112,10 @@ for _list, _element in ELEMENTS.items():
         "list_sort(list_distinct({T}))", "list_filter({T}, lambda v: v {=} {E.})",
         "list_resize({T}, {0|2|4})")]
     RULES[_element] += ["({%s})[{k}]" % _list, "list_{min|max|first|last}({%s})" % _list]
+for _kind, _rules in RULES.items():
+    _rules.append("coalesce({T.}, {'T})" + ("::DECIMAL(24, 3)" if _kind in ("p", "q") else ""))
 _COMMON = ["coalesce({T}, {T})", "CASE WHEN {b} THEN {T} ELSE {T} END", "nullif({T}, {T})",
-           "CASE {A} WHEN {A} THEN {T} END", "{greatest|least}({T}, {T})", "coalesce({T.}, {'T})",
+           "CASE {A} WHEN {A} THEN {T} END", "{greatest|least}({T}, {T})",
            "if({b}, {T}, {T})"]
 _SUBQUERIES = {"b": ["{A} {|NOT }IN (SELECT {A} FROM $)", "EXISTS (SELECT 1 FROM $ WHERE {b})",
                      "{n} {=} {ANY|ALL} (SELECT {n} FROM $)", "{n} IN (SELECT {p} FROM $)",
@@ -161,6 +164,8 @@ class Scope:
             null = f"‹{mark}NULL=›"
             return null if as_text else _unfolded(f"CAST({null} AS {KINDS[kind].declared})")
         text = dice.pick(KINDS[kind].values)
+        if kind == "j" and not as_text:
+            return f"(‹{mark}TEXT={text}›::JSON)"
         return f"‹{mark}{'TEXT' if as_text and kind != 'x' else bound}={text}›"
 
     def leaf(self, kind: str) -> str:

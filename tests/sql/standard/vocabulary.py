@@ -56,7 +56,7 @@ KINDS = {
     "i": _kind("INTERVAL", "1 month|9 days|5 hours|1 year 2 days 03:04:05.5|90 minutes|0 seconds"),
     "u": _kind("UUID", "0189ab00-ffff-7abc-8def-001122334455|F189AB00-0000-7ABC-8DEF-001122334455|"
                "7f89ab00-0000-4abc-8def-00112233aabb"),
-    "j": _kind("JSON", '{"a":1}|{"a":[1,2],"c":"é"}|[9,null]|{"c":{"a":true}}', "JSON"),
+    "j": _kind("JSON", '{"a":1}|{"a":[1,2],"c":"é"}|[9,null]|{"c":{"a":true}}'),
     "ln": _kind("BIGINT[]", "[]|[1]|[1, 2, 3]|[9, 20, 100]|[2, null, 2]|[-3, 1]"),
     "ls": _kind("TEXT[]", '[]|["a"]|["ab", "A", "a"]|["é", null]|["b,a", "10", "9"]'),
     "lp": _kind("DECIMAL(10,2)[]", "[]|[9.5]|[100, 20.25, -0.05]|[null, 1]"),
