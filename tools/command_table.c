@@ -2,6 +2,7 @@
 /* command_table.c: the subcommands that every build has, with their options and help. */
 #include "tools/commands/cmd_recover.h"
 #include "tools/commands/cmd_rekey.h"
+#include "tools/commands/cmd_standardize.h"
 #include "tools/commands/cmd_upgrade.h"
 #include "tools/commands/commands.h"
 #include "tools/common/tool_feature.h"
@@ -150,6 +151,10 @@ static const struct command transfer_subcommands[] = {
     {"upgrade", "FILE",
      "Migrate the tables of an earlier release to the current format",
      UPGRADE_DETAILS, ACCEPT(JSON) | (ACCEPT_READING & ~ACCEPT(READONLY)), 1, 1, cmd_upgrade},
+    {"standardize", "FILE [TABLE]",
+     "Convert a table or a whole file to the standard dialect",
+     STANDARDIZE_DETAILS, ACCEPT(JSON) | (ACCEPT_READING & ~ACCEPT(READONLY)), 1, 2,
+     cmd_standardize},
     {0},
 };
 
@@ -159,6 +164,9 @@ static const struct tool_option transfer_tool_options[] = {
     {"data-key", NULL, "also replace the data key, which rewrites the file", .commands = "rekey",
      .rank = 2},
     {"dry-run", NULL, "only list the tables that have an old format", .commands = "upgrade"},
+    {"dry-run", NULL, "only list the findings", .commands = "standardize"},
+    {"accept-changes", NULL, "let definitions take their standard meaning",
+     .commands = "standardize"},
     {"exact-blobs", NULL, "json, jsonl of a table: distinguish blobs from text",
      .commands = "export,shell:export"},
     {0},

@@ -23,6 +23,7 @@
 #include "sql-lite-frontend/dml/dump_rows.h"
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/ddl/ddl_replace.h"
+#include "sql-lite-frontend/ddl/standardize.h"
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/dml/foreign_pending.h"
 #include "sql-lite-frontend/exec/parallel.h"
@@ -367,9 +368,12 @@ static sdb_status write_within(struct sdb_stmt *s)
     return status;
 }
 
-static bool is_temporary(const struct definition *d)
+static bool uses_temp(const struct statement *s)
 {
-    return d->temporary || (d->schema && sdb__name_compare(d->schema, "temp") == 0);
+    const struct definition *d = s->definition;
+
+    return d->temporary || (d->schema && sdb__name_compare(d->schema, "temp") == 0) ||
+           statement_standardizes(s);
 }
 
 static sdb_status write_once(struct sdb_stmt *s)
@@ -394,7 +398,7 @@ static sdb_status run_writing(struct sdb_stmt *s)
         return status;
     }
     s->failed = false;
-    if (is_definition(s) && is_temporary(s->parse.statement->definition))
+    if (is_definition(s) && uses_temp(s->parse.statement))
         TRY(sdb__attach_temporary(sql));
     take_counters(s);
     status = sdb__migrate_around(s, write_once);

@@ -5,6 +5,7 @@
 #include "sql-lite-frontend/api/language.h"
 #include "sql-lite-frontend/api/plan_template.h"
 #include "sql-lite-frontend/api/sql_locking.h"
+#include "sql-lite-frontend/ddl/standardize.h"
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/method/stmt_warnings.h"
 #include "sql-lite-frontend/plan/varying_literals.h"
@@ -156,6 +157,8 @@ static sdb_status plan_by_kind(struct sdb_stmt *s)
         s->databases = s->rows;
         s->rows = NULL;
         s->column_count = 0;
+    } else if (statement_standardizes(statement)) {
+        sdb__standardize_plan(s);
     } else if (sdb__redefine_is_asked(s)) {
         s->entries = sdb__redefine_plan(s, &r);
         if (s->entries && s->sql->count_changes) plan_count(s);

@@ -25,6 +25,7 @@
 #include "sql-lite-frontend/ddl/ddl_warnings.h"
 #include "sql-lite-frontend/ddl/index_checks.h"
 #include "sql-lite-frontend/ddl/rename.h"
+#include "sql-lite-frontend/ddl/standardize.h"
 #include "sql-lite-frontend/dml/change_counters.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/dml/matview.h"
@@ -648,7 +649,9 @@ static sdb_status run_definition(struct sdb_stmt *stmt)
     case STATEMENT_CREATE_VIEW: return create_view(stmt, d);
     case STATEMENT_CREATE_TRIGGER: return create_trigger(stmt, d);
     case STATEMENT_DROP_TRIGGER: return drop_trigger(stmt, d);
-    case STATEMENT_ALTER_TABLE: return alter_table(stmt, d);
+    case STATEMENT_ALTER_TABLE:
+        return statement_standardizes(stmt->parse.statement) ? sdb__standardize_run(stmt)
+                                                             : alter_table(stmt, d);
     case STATEMENT_ANALYZE: return sdb__analyze_run(stmt);
     case STATEMENT_DROP_TABLE: return drop_table(stmt, d, false);
     case STATEMENT_DROP_VIEW: return drop_table(stmt, d, true);

@@ -45,9 +45,8 @@ static const char *column_of(struct sdb_stmt *stmt, const struct table *table)
     return table->columns[i].name;
 }
 
-/* Is there nothing wrong with a statement that reads a view, or fires a trigger? */
-static sdb_status judge(struct sdb_stmt *stmt, const struct table *table,
-                        const struct trigger *trigger)
+sdb_status sdb__rename_check_plan(struct sdb_stmt *stmt, const struct table *table,
+                                  const struct trigger *trigger)
 {
     static const char *const words[] = {
         [STATEMENT_INSERT] = "INSERT INTO ", [STATEMENT_UPDATE] = "UPDATE ",
@@ -127,7 +126,7 @@ static sdb_status look_at_trigger(struct renaming *r, struct watcher *w, const s
     sdb_status status;
 
     r->stmt->sql->watching = &w->watching;
-    status = judge(r->stmt, table, trigger);
+    status = sdb__rename_check_plan(r->stmt, table, trigger);
     r->stmt->sql->watching = NULL;
     if (status == SDB_NOMEM) return status;
     if (status != SDB_OK && is_in_the_way(w, trigger->database)) return status;
@@ -176,7 +175,7 @@ sdb_status sdb__rename_users_write(struct renaming *r, const struct renamed *lis
         const struct table *table = sdb__schema_table(schema, u->table_database, u->table);
         const struct trigger *trigger =
             strcmp(u->kind, "view") ? sdb__schema_trigger(schema, u->database, u->name) : NULL;
-        sdb_status status = u->is_judged ? judge(r->stmt, table, trigger) : SDB_OK;
+        sdb_status status = u->is_judged ? sdb__rename_check_plan(r->stmt, table, trigger) : SDB_OK;
 
         if (status == SDB_INVALID && !trigger) /* which has said its name */
             return sdb__status_add(status, "error in view %s", u->name);

@@ -64,6 +64,9 @@ struct renamed {
     bool is_judged; /* it has to be good afterwards */
 };
 
+/* Plans a statement that reads a view, or that fires `trigger` unless it is NULL. */
+SDB_MUST_USE sdb_status sdb__rename_check_plan(struct sdb_stmt *stmt, const struct table *table,
+                                               const struct trigger *trigger);
 /* Finds them all, before anything is changed. */
 SDB_MUST_USE sdb_status sdb__rename_users(struct renaming *r, struct renamed **out);
 /* Writes them, once tables and indexes are; SDB_INVALID: one would not be good any more. */

@@ -472,7 +472,8 @@ enum trigger_time { TRIGGER_BEFORE, TRIGGER_AFTER, TRIGGER_INSTEAD };
 /* ALTER_LAYOUT: RENAME, ADD COLUMN or DROP COLUMN. */
 enum alter_kind { ALTER_LAYOUT, ALTER_SET_NOT_NULL, ALTER_DROP_NOT_NULL, ALTER_ADD_CONSTRAINT,
                   ALTER_DROP_CONSTRAINT, ALTER_REDEFINE_COLUMN, ALTER_SET_DEFAULT,
-                  ALTER_DROP_DEFAULT, ALTER_TYPE };
+                  ALTER_DROP_DEFAULT, ALTER_TYPE, ALTER_DIALECT, ALTER_DIALECT_FORCE,
+                  ALTER_DIALECT_DRY_RUN };
 
 /* USING name(arguments), of a virtual table or an index; or ENGINE = name(arguments). */
 struct method_spec {

@@ -64,6 +64,8 @@ static const struct contextual_keyword {
     {"type", TK_COLUMN_TYPE}, {"set data type", TK_COLUMN_TYPE},
     {"if not exists", TK_IF_ABSENT}, {"if exists", TK_IF_PRESENT},
     {"refresh materialized view", TK_REFRESH_VIEW}, {"refresh on demand", TK_ON_DEMAND},
+    {"set dialect standard", TK_SET_DIALECT}, {"database", TK_ALTERED_DATABASE},
+    {"dry run", TK_DRY_RUN}, {"force", TK_FORCE},
 };
 
 enum { CONTEXTUAL_COUNT = sizeof contextual_keywords / sizeof *contextual_keywords };

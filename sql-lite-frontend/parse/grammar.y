@@ -1639,6 +1639,23 @@ statement(A) ::= ALTER TABLE full_name(F) DROP CONSTRAINT IF_PRESENT name(N). {
     A->definition->lenient = true;
 }
 
+statement(A) ::= ALTER TABLE full_name(F) SET_DIALECT dialect_mode(M). {
+    A = alter_constraint(p, F, M, NOTHING, NOTHING);
+}
+// The catalog's name stands for its whole database.
+statement(A) ::= ALTER ALTERED_DATABASE(T) altered_name(N) SET_DIALECT dialect_mode(M). {
+    struct source catalog = {.schema = N, .name = "sqlite_master", .at = PLACE(T)};
+
+    A = alter_constraint(p, &catalog, M, NOTHING, NOTHING);
+}
+%type altered_name {const char *}
+altered_name(A) ::= . { A = "main"; }
+altered_name(A) ::= name(N). { A = sdb__parse_name(p, N); }
+%type dialect_mode {enum alter_kind}
+dialect_mode(A) ::= . { A = ALTER_DIALECT; }
+dialect_mode(A) ::= FORCE. { A = ALTER_DIALECT_FORCE; }
+dialect_mode(A) ::= DRY_RUN. { A = ALTER_DIALECT_DRY_RUN; }
+
 statement(A) ::= COPY full_name(F) names_opt(L) TO|FROM(D) STRING(P) copy_options(O). {
     A = sdb__parse_copy(p, (struct copy){F, L, @D == TK_FROM, sdb__parse_name(p, P), O, NULL},
                         NULL);

@@ -41,4 +41,25 @@ is "$(tail -n 1 b.csv | tr -d '\r')" 2.5 "an imported table and COPY are standar
 run "$sdb" doc find t.sdb posts '{"n": 7}'
 like "$out" '*"n":7*' "documents work as before"
 ok "the file passes its check" "$sdb" check t.sdb
+
+"$sdb" old.sdb "CREATE TABLE t(id INTEGER PRIMARY KEY, day DATE, body TEXT, v VECTOR(2));
+    INSERT INTO t VALUES (4, 'never', 'red fox', '[1,0]'), (8, '2024-01-31', 'blue', '[0,1]');
+    CREATE INDEX words ON t USING fulltext(body); CREATE INDEX near ON t USING vector(v);
+    CREATE VIRTUAL TABLE f USING fts5(body, content = t, content_rowid = id);
+    INSERT INTO f(f) VALUES ('rebuild');
+    CREATE TABLE c(n INT CHECK (n > 0), p DECIMAL(5, 2)) ENGINE = COLUMN;
+    INSERT INTO c VALUES (1, 2.5);
+    CREATE TABLE s(time DATETIME, host VARCHAR(9), x DECIMAL) ENGINE = SERIES;
+    INSERT INTO s VALUES ('2024-01-31 10:00', 'a', 0.5)"
+before=$(cksum <old.sdb)
+run "$sdb" standardize old.sdb --dry-run --json
+like "$status $out" '1 *"key":"4","column":"day"*"converted":false}' "a dry run lists a row"
+is "$(cksum <old.sdb)" "$before" "and leaves the file as it is"
+"$sdb" old.sdb "UPDATE t SET day = NULL WHERE id = 4"
+run "$sdb" standardize old.sdb
+like "$status $out$err" "0 *converted" "standardize converts a file"
+run "$sdb" old.sdb "SELECT id, 7 / 2 FROM t WHERE body MATCH 'fox'; SELECT rowid FROM f('blue');
+    SELECT id FROM t ORDER BY v <-> '[0,1]' LIMIT 1; FROM c, s; PRAGMA integrity_check"
+is "$(echo "$out$err" | tr '\n' ' ')" "4|3.5 8 8 1|2.50|2024-01-31 10:00:00|a|0.5 ok " \
+    "with the indexes and tables of other models"
 done_testing
