@@ -2,6 +2,9 @@
 /* misread_times.c: see misread_times.h. */
 #include "sql-lite-frontend/ddl/misread_times.h"
 
+#include <sdb/hook.h>
+#include <stdio.h>
+
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/resolve/resolve.h"
@@ -50,7 +53,7 @@ static bool keeps_times(void *context, struct expr *x)
            !is_time(x->list.first->expr);
 }
 
-/* `column` is the one that `x` generates, or NULL. An expression that fails to resolve is not. */
+/* `column` is the one that `x` generates, or NULL. */
 static bool misreads_time(struct parse *p, const struct schema *schema, const struct table *table,
                           const struct column *column, const struct expr *x)
 {
@@ -91,6 +94,23 @@ static sdb_status refuse_among(struct sdb_stmt *stmt, const struct table *table,
         TRY(p.status);
     }
     return SDB_OK;
+}
+
+void sdb__misread_times_warn(struct parse *p, const struct schema *schema,
+                             const struct table *table)
+{
+    char message[300];
+    bool misreads = false;
+
+    if (table->is_standard || table->is_view || !has_time_column(table)) return;
+    for (const struct check *c = table->checks; c && !misreads; c = c->next)
+        misreads = misreads_time(p, schema, table, NULL, c->expr);
+    for (const struct column *c = table->columns; c < table->columns + table->column_count; c++)
+        misreads = misreads || (c->generated && misreads_time(p, schema, table, c, c->generated));
+    if (!misreads) return;
+    (void)snprintf(message, sizeof message, "a CHECK constraint or generated column of table "
+                   "%.100s " MISREAD_TIME_ADVICE, table->name);
+    sdb_sql_warn(schema->sql, message);
 }
 
 sdb_status sdb__misread_times_refuse(struct sdb_stmt *stmt, const struct definition *d)

@@ -17,5 +17,8 @@
  */
 SDB_MUST_USE sdb_status sdb__misread_times_refuse(struct sdb_stmt *stmt,
                                                   const struct definition *d);
+/* Gives the warning, while an INSERT or UPDATE of `table` is planned. Failures go to `p`. */
+void sdb__misread_times_warn(struct parse *p, const struct schema *schema,
+                             const struct table *table);
 
 #endif

@@ -29,7 +29,7 @@ void sdb__change_type_values(struct parse *p, const struct table *table, const i
         if (column && !strict_is_own(column->strict)) sdb__type_as_plain_time(p, &i->expr);
         if (column && column->affinity <= AFFINITY_BLOB) sdb__type_as_plain_number(p, &i->expr);
         if (column && column->affinity <= AFFINITY_BLOB && strict_is_dynamic(column->strict) &&
-            !table->is_view && !table_is_virtual(table))
+            !table_is_virtual(table))
             sdb__type_as_stored_number(p, &i->expr);
     }
 }

@@ -7,6 +7,7 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/api/stale_results.h"
+#include "sql-lite-frontend/ddl/misread_times.h"
 #include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/dml/changer.h"
@@ -617,6 +618,7 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
     c->writer = sdb__writer_new(planner, r, over, (enum conflict)change->conflict, change->upsert);
     if (!c->writer) return NULL;
     if (r->schema->stale_entries) sdb__results_plan_keeping(c->writer, r, over);
+    if (c->kind < STATEMENT_DELETE) sdb__misread_times_warn(r->p, r->schema, c->writer->table);
     c->earlier = planner->changers;
     planner->changers = c;
     c->is_direct = c->kind > STATEMENT_DELETE;

@@ -103,6 +103,13 @@ void sdb__type_param_as_literal(struct parse *p, struct expr *x)
     x->strict.places = (uint8_t)(param->bound.places - 1);
 }
 
+bool sdb__param_is_text(struct parse *p, const struct expr *x)
+{
+    struct param_type *param = find_param(p, x);
+
+    return param && use_bound_storage_among(param, 1U << VALUE_TEXT) == VALUE_TEXT;
+}
+
 void sdb__type_param_as_text(struct parse *p, struct expr *x)
 {
     const unsigned converted = 1U << VALUE_REAL | 1U << VALUE_BLOB;

@@ -63,7 +63,9 @@ void sdb__type_param(struct parse *p, struct expr *x);
 void sdb__type_param_storage(struct parse *p, struct expr *x);
 /* Gives a parameter the type of the literal that it stands for. `x` may be anything, or NULL. */
 void sdb__type_param_as_literal(struct parse *p, struct expr *x);
-/* The same for one that is assigned to a TEXT column. Rows with NULL do not change the plan. */
+/* Whether `x` is a parameter that is bound to text. Other values do not change the plan. */
+bool sdb__param_is_text(struct parse *p, const struct expr *x);
+/* Types a parameter that is assigned to a TEXT column. Rows with NULL do not change the plan. */
 void sdb__type_param_as_text(struct parse *p, struct expr *x);
 /*
  * After the type rules have failed at `x`. The first plan has only guessed the types of parameters,

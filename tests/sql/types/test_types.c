@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_types.c: expressions over dates, times, intervals, decimals, booleans and UUIDs. */
+#include <sdb/hook.h>
 #include <stdio.h>
 
 #include "engine/text/datetime.h"
@@ -277,6 +278,8 @@ START_TEST(a_decimal_is_a_number_in_a_column_without_a_type)
        "INSERT INTO t VALUES (9.5, '007'); UPDATE t SET p = 100");
     GIVES("SELECT quote(copy), quote(chosen) FROM t", "100.0|100.0");
     GIVES("INSERT INTO log SELECT max(p) FROM t; SELECT quote(x) FROM log", "9.5;'007';100.0");
+    DO("CREATE VIEW v AS SELECT x FROM log; CREATE TRIGGER h INSTEAD OF INSERT ON v BEGIN "
+       "SELECT RAISE(ABORT, 'text') WHERE new.x > 500; END; INSERT INTO v SELECT p FROM t");
     GIVES("UPDATE log SET x = (SELECT p FROM t) WHERE x = 9.5 RETURNING quote(x)", "100.0");
     GIVES("INSERT INTO log VALUES ('123456789012345678.91'::DECIMAL(30, 2)) RETURNING x",
           "123456789012345678.91");
@@ -312,16 +315,28 @@ START_TEST(dates_and_numbers_of_documents_compare_by_value)
 }
 END_TEST
 
+static void count_warning(void *count, const char *message)
+{
+    ck_assert_ptr_nonnull(strstr(message, "of table t treats a time as a number"));
+    ++*(unsigned *)count;
+}
+
 /* A dump of an earlier release begins with that pragma. */
 START_TEST(definitions_that_expect_numbers_get_them)
 {
+    unsigned warnings = 0;
+
     DO("PRAGMA foreign_keys=OFF; BEGIN;"
        "CREATE TABLE t(d DATE, ts TIMESTAMP, p DECIMAL(9, 2), year INT AS (d + 0), "
        "age INT AS (ts - d), twice ANY AS (iif(p > 0, p * 2, 0)), CHECK (ts - d < 5), "
        "CHECK (ts - d BETWEEN 1 AND 3)) STRICT; COMMIT; ALTER TABLE t ADD CHECK (p > 0)");
+    sdb_sql_on_warning(sql, count_warning, &warnings);
     GIVES("INSERT INTO t VALUES ('2022-01-31', '2024-06-01', 9.5) RETURNING year, age, twice",
           "2022|2|19.0");
     BALKS("UPDATE t SET d = '2000-01-01'", "CHECK");
+    DO("DELETE FROM t");
+    sdb_sql_on_warning(sql, NULL, NULL);
+    ck_assert_uint_eq(warnings, 2);
 }
 END_TEST
 

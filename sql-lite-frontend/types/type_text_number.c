@@ -1,0 +1,118 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* type_text_number.c: see type_text_number.h. */
+#include "sql-lite-frontend/types/type_text_number.h"
+
+#include "sql-lite-frontend/expr/exprs.h"
+#include "sql-lite-frontend/types/type_operand.h"
+
+bool sdb__expr_is_plain_number(const struct expr *x)
+{
+    const unsigned type = x->kind == EXPR_COLUMN && x->affinity >= AFFINITY_NUMERIC
+                              ? certain_type(x) : sdb__expr_type(x).type;
+
+    if (!type) return expr_is_standard_arithmetic(x) || sdb__expr_calls(x, " sum abs ");
+    return type == STRICT_INT || type == STRICT_INTEGER || type == STRICT_REAL;
+}
+
+/* Whether it is a parameter, or may be one that a subquery passes on. */
+static bool is_bound(const struct expr *x)
+{
+    return x->kind == EXPR_PARAM ||
+           ((x->kind == EXPR_COLUMN || x->kind == EXPR_SELECT) && strict_is_weak(x->strict));
+}
+
+static bool is_not_text_param(void *context, struct expr *x)
+{
+    (void)context;
+    return x->kind != EXPR_PARAM || certain_type(x) != STRICT_TEXT;
+}
+
+/* Whether it is a choice such as coalesce(?, 0), whose text has not become a number. */
+static bool may_choose_text_param(struct expr *x)
+{
+    return !x->strict.type && sdb__expr_is_choice(x) && !sdb__expr_type(x).type &&
+           !sdb__expr_walk(x, is_not_text_param, NULL);
+}
+
+/*
+ * Text that is compared with a number must be one. With a parameter on either side, other text
+ * equals no number instead, so that a program can look for any key that it is given.
+ */
+static void compare_as_number(const struct typing *t, bool orders, struct expr **at,
+                              const struct expr *other)
+{
+    struct parse *p = t->p;
+    const unsigned type = certain_type(other);
+    unsigned spelled;
+
+    if (!sdb__expr_is_plain_number(other) ||
+        (certain_type(*at) != STRICT_TEXT && !(orders && may_choose_text_param(*at))))
+        return;
+    spelled = sdb__expr_spelled_type(p, *at);
+    if (!type) { /* it may be a real, or not a number after all */
+        if (spells_number(p, *at))
+            sdb__operand_convert(p, at, strict_of(STRICT_REAL), OPERAND_ACCEPTED);
+        else if (orders && t->origin == TYPING_STATEMENT && (spelled || !certain_type(*at)) &&
+                 !sdb__expr_is_choice(other))
+            sdb__expr_coerce(p, at, strict_of(STRICT_REAL));
+    } else if ((!is_bound(*at) && !is_bound(other)) ||
+               (spelled == STRICT_DECIMAL && type == STRICT_INTEGER) ||
+               (orders && !spells_number(p, *at))) {
+        /* As in DuckDB, only a constant is rounded to an integer. */
+        sdb__expr_coerce(p, at, strict_of(type == STRICT_INTEGER && !spelled ? STRICT_DECIMAL
+                                                                             : type));
+    } else {
+        sdb__operand_convert(p, at, strict_of(STRICT_REAL), OPERAND_ACCEPTED);
+    }
+}
+
+/* Whether it tests a text column for equality with a number that is bound, and has to find it. */
+static bool looks_up_text(bool orders, const struct expr *column, const struct expr *other)
+{
+    return !orders && column->kind == EXPR_COLUMN && column->affinity == AFFINITY_TEXT &&
+           certain_type(column) == STRICT_TEXT && other->kind == EXPR_PARAM &&
+           sdb__expr_is_plain_number(other);
+}
+
+void sdb__text_number_pair(const struct typing *t, const struct expr *x, struct expr **at,
+                           struct expr **other)
+{
+    const bool orders = sdb__comparison_orders(x);
+
+    assert(*at && *other);
+    if (expr_is_typed(*at) || expr_is_typed(*other)) return;
+    sdb__type_param_storage(t->p, *at);
+    sdb__type_param_storage(t->p, *other);
+    if (!looks_up_text(orders, *at, *other)) {
+        compare_as_number(t, orders, at, *other);
+    } else if (x->kind == EXPR_CASE || x->op == OP_NE || x->op == OP_IS_NOT) {
+        sdb__operand_convert(t->p, at, strict_of(STRICT_REAL), OPERAND_ACCEPTED);
+    } else if (x->op == OP_EQ) { /* the affinity converts the column, and its index still applies */
+        *other = sdb__expr_plain_cast(t->p, *other, AFFINITY_NUMERIC);
+    }
+}
+
+void sdb__text_number_search(struct parse *p, const struct expr *x, struct expr **left,
+                             unsigned column)
+{
+    const enum operand_check check = sdb__comparison_orders(x) ? OPERAND_REFUSED : OPERAND_ACCEPTED;
+    struct expr result = {.kind = EXPR_COLUMN};
+    struct expr ***slots;
+    size_t count;
+
+    if (column >= x->select->column_count) return;
+    result.strict = x->select->columns[column].strict;
+    if (expr_is_typed(&result)) return;
+    sdb__type_param_storage(p, *left);
+    if (certain_type(*left) == STRICT_TEXT && sdb__expr_is_plain_number(&result) &&
+        ((*left)->kind != EXPR_COLUMN || check == OPERAND_REFUSED))
+        sdb__operand_convert(p, left, strict_of(STRICT_REAL), check);
+    if (!sdb__expr_is_plain_number(*left) || certain_type(&result) != STRICT_TEXT) return;
+    slots = sdb__column_slots(p, x->select, column, &count);
+    for (size_t i = 0; i < count; i++)
+        sdb__operand_convert(p, slots[i], strict_of(STRICT_REAL), check);
+    for (struct select *arm = x->select; arm; arm = arm->before) {
+        arm->columns[column].strict = strict_of(STRICT_ANY);
+        arm->columns[column].affinity = arm->columns[column].own_affinity = AFFINITY_NONE;
+    }
+}

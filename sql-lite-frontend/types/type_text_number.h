@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * type_text_number.h: comparisons of text with an integer or a real, in the standard dialect.
+ *
+ * SQLite converts the text only beside a numeric column, and otherwise sorts it after all numbers.
+ * Here it is always read as a number. A constant is converted so that indexes still apply.
+ */
+#ifndef SDB_SQL_TYPES_TYPE_TEXT_NUMBER_H
+#define SDB_SQL_TYPES_TYPE_TEXT_NUMBER_H
+
+#include "sql-lite-frontend/types/type_param.h"
+
+/* The type of all values of `x`, or STRICT_NONE. */
+static inline unsigned certain_type(const struct expr *x)
+{
+    const struct strict type = sdb__expr_type(x);
+
+    if (type.flags & TYPE_UNCERTAIN) return STRICT_NONE;
+    return type.type == STRICT_INT ? STRICT_INTEGER : type.type;
+}
+
+static inline bool spells_number(const struct parse *p, const struct expr *x)
+{
+    return strict_is_number(strict_of(sdb__expr_spelled_type(p, x)));
+}
+
+/* Whether `x` is an integer or a real, or is computed from a plain column that declares one. */
+bool sdb__expr_is_plain_number(const struct expr *x);
+/* Converts *at, which the comparison `x` pairs with *other. */
+void sdb__text_number_pair(const struct typing *t, const struct expr *x, struct expr **at,
+                           struct expr **other);
+/* The same for *left and a column of the subquery of `x`, which is an IN or an ANY. */
+void sdb__text_number_search(struct parse *p, const struct expr *x, struct expr **left,
+                             unsigned column);
+
+#endif
