@@ -121,11 +121,20 @@ def models():
 
 def standard() -> None:
     with serve(SDB) as server:
+        where = f"http://{server.address}", "--token-file=test.sdb.token"
         server.sql("PRAGMA dialect = standard")
-        for text in '{"tags":["a","b"],"o":{"x":1}}\n' * 2, '{"tags":["c"],"o":{"x":5}}\n' * 2:
-            sdb("import", f"http://{server.address}", "--token-file=test.sdb.token", "-",
-                "--table=posts", text=text)
-        assert server.sql("SELECT sum(len(tags)), sum(o.x) FROM posts") == [[6, 12]]
+        for row in '{"tags":["a","b"],"o":{"x":1}}', '{"tags":["c"],"o":{"x":5,"y":0.5},"n":7}':
+            report = sdb("import", *where, "-", "--table=posts", "--add-columns", "--json",
+                         text=f"{row}\n{row}\n")
+            assert json.loads(report)["rows"] == 2, report
+        totals = "SELECT sum(len(tags)), sum(o.x), sum(o.y), sum(n) FROM posts"
+        assert server.sql(totals) == [[6, 12, 1.0, 14]]
+        server.sql("CREATE TABLE wide(n BIGINT, s VARCHAR(9))")
+        sdb("import", *where, "-", "--table=wide", text="n,s\n1,007\n")
+        assert server.sql("FROM wide") == [[1, "007"]]
+        export = subprocess.run([SDB, "export", *where, "-", "--table=posts", "--format=csv"],
+                                capture_output=True, text=True, check=True)
+        assert 'the type of "tags", "o";' in export.stderr, export
 
 
 def large():

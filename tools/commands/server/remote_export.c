@@ -122,6 +122,7 @@ int remote_backup(struct remote_transfer *transfer)
 struct result_copy {
     struct bytebuf query, describe; /* for the server */
     struct bytebuf create, insert, select;
+    struct bytebuf lost_types; /* the names of columns */
     unsigned columns;
     sdb_stmt *stmt;
 };
@@ -132,6 +133,19 @@ static const char *scratch_column_type(sdb_slice declared)
     if (declared.size < 4) return "BLOB";
     if (strncasecmp(declared.data, "BOOL", 4) == 0) return "BOOLEAN_BLOB";
     return strncasecmp(declared.data, "JSON", 4) == 0 ? "JSON_BLOB" : "BLOB";
+}
+
+/* Whether an import does not infer the type. The exporter sees only the scratch table's. */
+static bool text_loses_type(sdb_slice declared)
+{
+    static const char *const starts[] = {"DECIMAL", "NUMERIC", "INTERVAL", "UUID",   "JSON",
+                                         "GEOG",    "STRUCT",  "ARRAY",    "VECTOR", "HALFVEC"};
+
+    for (size_t i = 0; i < sizeof starts / sizeof *starts; i++)
+        if (declared.size >= strlen(starts[i]) &&
+            strncasecmp(declared.data, starts[i], strlen(starts[i])) == 0)
+            return true;
+    return declared.size && memchr(declared.data, '[', declared.size);
 }
 
 /* After DESCRIBE, any statement but a query is a syntax error. */
@@ -153,10 +167,15 @@ static sdb_status create_result_table(const struct remote_transfer *transfer,
 
     TRY(describe_remote_query(transfer->client, copy));
     for (unsigned i = 0; (status = sdb_client_next_row(transfer->client)) == SDB_OK; i++) {
+        const sdb_slice name = sdb_client_column(transfer->client, 0).bytes;
+
         bytebuf_add_format(&copy->create, "%s c%u %s", i ? "," : "CREATE TABLE result(", i,
                            scratch_column_type(sdb_client_column(transfer->client, 1).bytes));
         bytebuf_add_text(&copy->insert, i ? ", ?" : "INSERT INTO result VALUES (?");
         copy->columns++;
+        if (!text_loses_type(sdb_client_column(transfer->client, 1).bytes)) continue;
+        if (copy->lost_types.size) bytebuf_add_text(&copy->lost_types, ", ");
+        bytebuf_add_quoted(&copy->lost_types, name.data, name.size, '"');
     }
     if (status != SDB_END) return status;
     bytebuf_add_text(&copy->create, "); BEGIN");
@@ -239,8 +258,12 @@ static int export_result(struct remote_transfer *transfer, const char *table, co
     done = status == SDB_OK
                ? export_table(transfer->tool, transfer->scratch, &args, NULL, transfer->file)
                : tool_fail_status(transfer->tool, status);
+    if (!done && copy.lost_types.size)
+        tool_note("sdb: the file may not keep the type of %s; import it into an existing table, or "
+                  "export as Parquet", bytebuf_text(&copy.lost_types));
     if (!done) keys_note_plain_export(transfer->tool);
     sdb_stmt_free(copy.stmt);
+    bytebuf_done(&copy.lost_types);
     bytebuf_done(&copy.query);
     bytebuf_done(&copy.describe);
     bytebuf_done(&copy.create);

@@ -14,10 +14,13 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
+#include "sql-lite-frontend/parse/dialect.h"
 #include "tools/commands/server/remote_statement.h"
 #include "tools/commands/server/remote_transfer.h"
 #include "tools/common/import_options.h"
 #include "tools/common/tool_feature.h"
+
+#define MIRRORED_COLUMNS "\"columns on the server\""
 
 enum { CHUNK_BYTES = 512 * 1024, CHUNK_VALUES = 16000 };
 
@@ -28,6 +31,7 @@ struct table_upload {
     sdb_import_options options;
     sdb_import_result result;
     bool is_scoped, is_view, is_committing;
+    bool is_standard; /* the dialect of the server's table; unknown to a scoped token */
     bool would_merge; /* a series table without the option `duplicates` */
     bool is_missing[SDB_IMPORT_COLUMNS_MAX]; /* in the file, so the server's default applies */
     sdb_stmt *rows;                          /* of the scratch table */
@@ -37,7 +41,7 @@ struct table_upload {
     struct bytebuf values, params; /* of a chunk */
     struct bytebuf text;
     struct bytebuf held; /* the last request: texts and their parameters, each ending in NUL */
-    size_t held_count;
+    size_t held_count, held_definitions; /* the definitions come first */
 };
 
 static struct bytebuf *start_upload_sql(struct table_upload *upload, const char *start)
@@ -88,7 +92,7 @@ static sdb_status ask_about_table(struct table_upload *upload, const char *start
 /* Returns SDB_END if the server has no such table. */
 static sdb_status read_remote_traits(struct table_upload *upload, bool *out_is_strict)
 {
-    enum { TYPE = 2, WITHOUT_ROWID = 4, STRICT, MERGES }; /* columns of table_list, and one more */
+    enum { TYPE = 2, WITHOUT_ROWID = 4, STRICT, MERGES, STANDARD }; /* table_list's, and two more */
     sdb_client *client = upload->transfer->client;
     sdb_slice type;
 
@@ -96,11 +100,14 @@ static sdb_status read_remote_traits(struct table_upload *upload, bool *out_is_s
         ? "PRAGMA table_list("
         : "SELECT *, wr AND (SELECT lower(sql) LIKE '%)%engine%series%' AND "
           "lower(sql) NOT LIKE '%)%engine%series%(%duplicates%=%' FROM sqlite_schema s WHERE "
-          "s.name = pragma_table_list.name AND s.type = 'table') FROM pragma_table_list("));
+          "s.name = pragma_table_list.name AND s.type = 'table'), (SELECT instr(sql, 'CREATE "
+          "TABLE " DIALECT_STANDARD "') = 1 FROM sqlite_schema s WHERE s.name = "
+          "pragma_table_list.name AND s.type = 'table') FROM pragma_table_list("));
     TRY(sdb_client_next_row(client));
     type = sdb_client_column(client, TYPE).bytes;
     upload->is_view = type.size == strlen("view") && memcmp(type.data, "view", type.size) == 0;
     upload->would_merge = sdb_client_column(client, MERGES).integer;
+    upload->is_standard = sdb_client_column(client, STANDARD).integer;
     *out_is_strict = sdb_client_column(client, STRICT).integer;
     if (upload->is_scoped && *out_is_strict && sdb_client_column(client, WITHOUT_ROWID).integer &&
         !(upload->options.flags & SDB_IMPORT_KEEP_GOING))
@@ -136,7 +143,9 @@ static sdb_status mirror_remote_columns(struct table_upload *upload)
 
     if (status != SDB_OK) return status == SDB_END ? mirror_remote_dialect(upload) : status;
     TRY(ask_about_table(upload, "PRAGMA table_info("));
-    bytebuf_add_quoted_text(start_upload_sql(upload, "CREATE TABLE "), upload->name, '"');
+    bytebuf_add_text(start_upload_sql(upload, "CREATE TABLE "),
+                     dialect_comment(upload->is_standard));
+    bytebuf_add_quoted_text(text, upload->name, '"');
     for (; (status = sdb_client_next_row(client)) == SDB_OK; count++) {
         const sdb_slice name = sdb_client_column(client, 1).bytes;
         const sdb_slice type = sdb_client_column(client, 2).bytes;
@@ -150,6 +159,10 @@ static sdb_status mirror_remote_columns(struct table_upload *upload)
     if (status != SDB_END) return status;
     if (!count) return SDB_OK;
     bytebuf_add_text(text, is_strict ? ") STRICT" : ")");
+    bytebuf_add_text(text, "; CREATE TEMP TABLE " MIRRORED_COLUMNS " AS SELECT name, type FROM "
+                           "pragma_table_info(");
+    bytebuf_add_quoted_text(text, upload->name, '\'');
+    bytebuf_add_byte(text, ')');
     TRY(sdb_sql_define(upload->transfer->sql, &function));
     return text->failed ? SDB_NOMEM : sdb_sql_exec(upload->transfer->sql, text->data, NULL, NULL);
 }
@@ -278,6 +291,31 @@ static sdb_status hold_statement(struct table_upload *upload, const struct byteb
     return upload->held.failed ? SDB_NOMEM : SDB_OK;
 }
 
+/* Repeats on the server how the import has added or widened columns of the scratch table. */
+static sdb_status hold_alterations(struct table_upload *upload)
+{
+    static const char changed[] =
+        "SELECT format('ALTER TABLE \"%w\" %s COLUMN \"%w\" %s', ?1, iif(old.name IS NULL, 'ADD', "
+        "'ALTER'), new.name, iif(old.name IS NULL, '', 'TYPE ') || new.type) "
+        "FROM pragma_table_info(?1) new LEFT JOIN " MIRRORED_COLUMNS " old USING (name) "
+        "WHERE old.type IS NOT new.type ORDER BY new.cid";
+    sdb_stmt *stmt = NULL;
+    sdb_status status =
+        sdb_stmt_prepare_sqlite(upload->transfer->sql, changed, SDB_SQL_WHOLE, &stmt, NULL);
+
+    if (status == SDB_OK) status = sdb_stmt_bind_text(stmt, 1, upload->name, strlen(upload->name));
+    while (status == SDB_OK && (status = sdb_stmt_step(stmt)) == SDB_OK) {
+        const sdb_slice alter = sdb_stmt_text(stmt, 0);
+
+        bytebuf_add(start_upload_sql(upload, upload->is_standard ? DIALECT_STANDARD
+                                                                 : DIALECT_SQLITE),
+                    alter.data, alter.size);
+        status = hold_statement(upload, &upload->text, NULL);
+    }
+    sdb_stmt_free(stmt);
+    return status == SDB_END ? SDB_OK : status;
+}
+
 static sdb_status hold_row_chunk(struct table_upload *upload)
 {
     bytebuf_add_text(start_final_insert(upload), upload->values.data);
@@ -326,7 +364,7 @@ static sdb_status commit_uploaded_rows(struct table_upload *upload)
         TRY(sdb_client_next_result(client));
         status = sdb_client_next_row(client);
         if (status != SDB_END) return status;
-        if (i || !upload->result.created) changes += (uint64_t)sdb_client_changes(client);
+        if (i >= upload->held_definitions) changes += (uint64_t)sdb_client_changes(client);
     }
     if (!upload->is_view) upload->result.rows = changes;
     upload->result.skipped += upload->sent_rows - upload->result.rows;
@@ -340,6 +378,8 @@ static sdb_status upload_table(struct table_upload *upload)
     TRY(read_token_scope(upload));
     TRY(load_scratch_table(upload));
     if (upload->result.created) TRY(hold_statement(upload, &upload->create, NULL));
+    else if (!upload->would_merge) TRY(hold_alterations(upload));
+    upload->held_definitions = upload->held_count;
     (void)progress_end(&upload->feedback.progress);
     progress_begin(&upload->feedback.progress, "sending", PROGRESS_ROWS);
     status = sdb_stmt_step(upload->rows);
