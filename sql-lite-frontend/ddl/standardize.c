@@ -195,6 +195,11 @@ static sdb_status check_subjects(struct standardizer *z)
         if (!s->is_selected) continue;
         has_selected = true;
         TRY(sdb__translate_subject(z, s));
+        if (s->index && !s->is_standard && (s->index->has_expressions || s->index->where) &&
+            !z->is_whole && !z->schema->is_standard[z->database])
+            TRY(sdb__standardize_report(
+                z, s, (struct finding){.reason = "its expressions may serve only queries in the "
+                                                 "standard dialect"}));
         if (s->kind == SUBJECT_VIEW && s->table->materialization == MATERIALIZED_ON_DEMAND)
             TRY(sdb__standardize_report(
                 z, s, (struct finding){.severity = SEVERITY_CHANGE,

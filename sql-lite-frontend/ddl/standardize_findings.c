@@ -66,7 +66,8 @@ sdb_status sdb__standardize_report_status(struct standardizer *z, const struct s
 static void write_bytes_excerpt(const struct value *value, char out[EXCERPT_SIZE])
 {
     enum { CHARACTER_MAX = 4, ROOM = EXCERPT_SIZE - CHARACTER_MAX - sizeof "'..." };
-    const bool is_text = value->type == VALUE_TEXT && !memchr(value->data, 0, value->size) &&
+    const bool is_text = value->type == VALUE_TEXT &&
+                         (!value->size || !memchr(value->data, 0, value->size)) &&
                          utf8_valid_size(value->data, value->size) == value->size;
     size_t size = (size_t)snprintf(out, EXCERPT_SIZE, "%s", is_text ? "'" : "x'");
     uint32_t i = 0;

@@ -48,7 +48,7 @@ static unsigned translate_like(struct translator *t, const struct expr *x,
         has_letter |= ascii_is_alpha(pattern->value.data[i]);
         is_ascii = pattern->value.data[i] < 0x80;
     }
-    if (args.rest & KIND_RETYPED) sdb__translate_as_text(t, x, args.rest & KIND_RETYPED);
+    sdb__translate_as_text(t, x, (args.first | args.rest) & (KIND_RETYPED | KIND_WIDENED));
     if (word && !t->z->sql->exact_like && (has_letter || !is_ascii)) {
         word->replacement = "ILIKE";
         sdb__translate_differs(t, x, is_ascii ? SEVERITY_NOTE : SEVERITY_CHANGE,
@@ -112,14 +112,14 @@ static void check_dialect_of_call(struct translator *t, const struct expr *x,
 /* The kinds that a function treats the same with their new type as without it. */
 static unsigned indifferent_kinds(const struct expr *x)
 {
-    if (calls_one_of(x, "count raise")) return KIND_RETYPED;
+    if (calls_one_of(x, "count raise")) return KIND_RETYPED | KIND_WIDENED;
     if (calls_one_of(x, time_functions)) return KIND_TIME;
     if (calls_one_of(x, "json_extract json_type json_valid json_array_length -> ->>"))
         return KIND_JSON;
     if (calls_one_of(x, "length substr substring instr replace trim ltrim rtrim lower upper glob "
                         "group_concat string_agg concat concat_ws"))
         return KIND_TIME | KIND_JSON;
-    if (calls_one_of(x, "sum total avg abs")) return KIND_BOOLEAN | KIND_DECIMAL;
+    if (calls_one_of(x, "sum total avg abs")) return KIND_NUMBER;
     return 0;
 }
 
@@ -178,8 +178,10 @@ unsigned sdb__translate_call(struct translator *t, const struct name_scope *scop
 
     if (is_builtin) {
         if (calls_one_of(x, "like")) return translate_like(t, x, args);
-        if (calls_one_of(x, "nullif") && count == 2)
+        if (calls_one_of(x, "nullif") && count == 2) {
             sdb__translate_comparison(t, OP_EQ, x->list.first->expr, args.first, NULL, args.rest);
+            if (kind_is_within(all, KIND_NUMBER)) return sdb__translate_choice(t, x, all);
+        }
         if (calls_one_of(x, "min max") && f->scalar)
             sdb__translate_differs(t, x, SEVERITY_ERROR, "min and max take one argument; least and "
                                                          "greatest take several, and skip NULLs");
@@ -194,7 +196,7 @@ unsigned sdb__translate_call(struct translator *t, const struct name_scope *scop
         keep_time_text(t, x, args.first);
         check_dialect_of_call(t, x, args);
     }
-    if (all & KIND_RETYPED & ~(is_builtin ? indifferent_kinds(x) : 0))
+    if (all & (KIND_RETYPED | KIND_WIDENED) & ~(is_builtin ? indifferent_kinds(x) : 0))
         sdb__translate_retyped(t, x, SEVERITY_CHANGE, "an argument of the function has a new type");
     else if (all & KIND_DECIMAL && calls_one_of(x, "sum"))
         sdb__translate_retyped(t, x, SEVERITY_NOTE, "arithmetic on a DECIMAL becomes exact");

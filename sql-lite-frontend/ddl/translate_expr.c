@@ -96,8 +96,8 @@ unsigned sdb__translate_choice(struct translator *t, const struct expr *x, unsig
 {
     const unsigned retyped = kind & KIND_RETYPED;
 
-    if (is_number(kind)) {
-        const bool is_mixed = kind & (KIND_INT | KIND_BOOLEAN) && kind & (KIND_REAL | KIND_DECIMAL);
+    if (is_number(kind) && !(kind & KIND_BOOLEAN && kind & (KIND_REAL | KIND_DECIMAL))) {
+        const bool is_mixed = kind & KIND_INT && kind & (KIND_REAL | KIND_DECIMAL);
 
         return is_mixed ? kind | KIND_WIDENED : kind;
     }
@@ -184,7 +184,7 @@ static void translate_division(struct translator *t, const struct expr *x, unsig
     if (!is_real && (a | b) & (KIND_DECIMAL | KIND_WIDENED))
         sdb__translate_retyped(t, x, SEVERITY_CHANGE, "a whole number is no longer an integer "
                                                       "here, so the division keeps its fraction");
-    if (!slash || ((is_real || a == KIND_TYPED) && is_nonzero_literal(x->right))) return;
+    if (!slash || !a || !b || ((is_real || a == KIND_TYPED) && is_nonzero_literal(x->right))) return;
     while (slash > t->subject->edits.tokens && !sdb__edits_is(slash, "/")) slash--;
     if (sdb__edits_is(slash, "/")) slash->replacement = "//";
 }
@@ -215,7 +215,7 @@ static unsigned translate_arithmetic(struct translator *t, const struct name_sco
     if (both & KIND_TYPED) return KIND_TYPED;
     if (x->op >= OP_BIT_AND && x->op <= OP_BIT_NOT) return KIND_INT;
     if (both & KIND_DECIMAL && x->op != OP_DIV) return KIND_DECIMAL;
-    if (is_real || both & KIND_DECIMAL) return KIND_REAL;
+    if (is_real || both & KIND_DECIMAL || (x->op == OP_DIV && (!a || !b))) return KIND_REAL;
     return KIND_INT | (both & KIND_WIDENED) |
            (kind_is_within(both, KIND_INT | KIND_BOOLEAN) ? 0 : KIND_REAL);
 }

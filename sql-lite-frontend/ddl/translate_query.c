@@ -143,17 +143,31 @@ void sdb__translate_window(struct translator *t, const struct name_scope *scope,
     sdb__translate_order(t, scope, &window->order);
 }
 
+/* Checks the equality that USING or NATURAL implies, if `source` has such a column. */
+static void check_joined_column(struct translator *t, const struct name_scope *scope,
+                                const struct source *source, const char *name)
+{
+    const struct expr place = {.kind = EXPR_VALUE, .at = source->at};
+    struct source alone = *source;
+    const struct name_scope own = {.outer = scope->outer, .with = scope->with, .from = &alone};
+    unsigned left, right;
+
+    alone.next = NULL;
+    (void)sdb__translate_lookup(t, scope, NULL, name, &left);
+    if (sdb__translate_lookup(t, &own, NULL, name, &right) == NAME_FOUND)
+        sdb__translate_comparison(t, OP_EQ, &place, left, NULL, right);
+}
+
 static void translate_joined_columns(struct translator *t, const struct name_scope *scope,
                                      const struct source *source)
 {
-    for (const struct item *i = source->using.first; i; i = i->next) {
-        const struct expr place = {.kind = EXPR_VALUE, .at = source->at};
-        unsigned left, right;
+    for (const struct item *i = source->using.first; i; i = i->next)
+        check_joined_column(t, scope, source, i->name);
+    for (const struct source *s = source->natural ? scope->from : NULL; s; s = s->next) {
+        const struct table *table = sdb__translate_table(t, s);
 
-        (void)sdb__translate_lookup(t, scope, NULL, i->name, &left);
-        (void)sdb__translate_lookup(t, &(struct name_scope){.outer = scope, .from = source}, NULL,
-                                    i->name, &right);
-        sdb__translate_comparison(t, OP_EQ, &place, left, NULL, right);
+        for (unsigned i = 0; table && table->columns && i < table->column_count; i++)
+            check_joined_column(t, scope, source, table->columns[i].name);
     }
 }
 

@@ -53,7 +53,7 @@ static int print_finding(void *context, sdb_stmt *row)
     (void)fwrite(p->line.data, 1, p->line.size, stdout);
     p->count++;
     p->obstacles += initial == 'e' || (initial == 'c' && !p->is_forced);
-    return p->line.failed;
+    return p->line.failed ? 1 : 0;
 }
 
 static sdb_status run_alter(sdb_sql *sql, const char *table, const char *mode,

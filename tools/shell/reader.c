@@ -137,6 +137,8 @@ static bool starts_statement(struct span text, bool ends_line)
     if (text.at == text.end) return ends_line; /* the next line says what */
     if (starts_with_comment(text)) return true;
     second = take_name(&text);
+    if (is_one_of(verb, "alter") && is_one_of(second, "database")) /* or a keyspace of that name */
+        return is_one_of(take_name(&text), "set") || is_one_of(take_name(&text), "set");
     return is_one_of(second, "table index unique view temp temporary trigger virtual") ||
            (is_one_of(second, "materialized") && is_one_of(take_name(&text), "view")) ||
            (is_one_of(second, "or") && is_one_of(take_name(&text), "replace"));

@@ -58,6 +58,8 @@ is "$(cksum <old.sdb)" "$before" "and leaves the file as it is"
 "$sdb" old.sdb "UPDATE t SET day = NULL WHERE id = 4"
 run "$sdb" standardize old.sdb
 like "$status $out$err" "0 *converted" "standardize converts a file"
+run "$sdb" old.sdb "alter database main set dialect standard"
+is "$status$out$err" 0 "the shell takes the statement in lowercase, and a second run finds nothing"
 run "$sdb" old.sdb "SELECT id, 7 / 2 FROM t WHERE body MATCH 'fox'; SELECT rowid FROM f('blue');
     SELECT id FROM t ORDER BY v <-> '[0,1]' LIMIT 1; FROM c, s; PRAGMA integrity_check"
 is "$(echo "$out$err" | tr '\n' ' ')" "4|3.5 8 8 1|2.50|2024-01-31 10:00:00|a|0.5 ok " \

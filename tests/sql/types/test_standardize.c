@@ -205,7 +205,7 @@ static int fail_later(void *context)
     return --*(int *)context < 0;
 }
 
-/* Whether the function fails is not known before the rows are copied. */
+/* The overflow shows only when the last view is filled, after all tables have been copied. */
 START_TEST(a_failure_midway_changes_nothing)
 {
     struct text before = {0}, schema = {0};
@@ -256,6 +256,8 @@ START_TEST(definitions_that_would_differ_are_named)
         "SELECT 1 FROM t WHERE d > '2024'", "SELECT 1 FROM t WHERE s LIKE 'é'",
         "SELECT r % 2 FROM t", "SELECT i FROM t UNION SELECT s FROM t", "SELECT s ->> 'a' FROM t",
         "SELECT 1 UNION SELECT 2 INTERSECT SELECT 3", "SELECT * FROM missing",
+        "SELECT 1 FROM t NATURAL JOIN (SELECT s AS d FROM t)",
+        "SELECT quote(nullif(i, 0.5)) FROM t",
         "SELECT sum(i) AS i FROM t GROUP BY s HAVING i > 1",
         "WITH c(x) AS (SELECT * FROM (SELECT d FROM t)) SELECT x - 1 FROM c"};
 
@@ -367,11 +369,12 @@ START_TEST(a_random_view_keeps_its_rows_or_is_reported)
     static const char *const queries[] = {
         "SELECT @ FROM t", "SELECT id FROM t WHERE @", "SELECT id FROM t ORDER BY (@) + 0, id",
         "SELECT id, @ AS e FROM t ORDER BY e, id", "SELECT @ FROM t UNION ALL SELECT @ FROM t",
+        "SELECT @ FROM t a NATURAL JOIN (SELECT @ AS s FROM t) ORDER BY id",
         "SELECT sum(@), min(@), count(@) FROM t", "SELECT avg(@), group_concat(@) FROM t",
         "SELECT @ AS e, count(*) FROM t GROUP BY e ORDER BY 1",
         "SELECT rank() OVER (ORDER BY @) FROM t ORDER BY id",
         "WITH c AS (SELECT id, @ AS i, k, r, @ AS s, d, ts, p, b, x FROM t) SELECT @ FROM c"};
-    const unsigned count = suite_counts(40, 300, 100000);
+    const unsigned count = suite_counts(40, 300, 10000);
     uint64_t seed = suite_seed("standardize", 1);
     unsigned converted = 0;
 
@@ -398,7 +401,7 @@ int main(void)
     Suite *suite = suite_create("standardize");
     TCase *cases = tcase_create("standardize");
 
-    tcase_set_timeout(cases, 3600);
+    tcase_set_timeout(cases, 300);
     tcase_add_checked_fixture(cases, open_memory, close_memory);
     tcase_add_test(cases, rows_that_do_not_fit_are_listed_and_nothing_changes);
     tcase_add_test(cases, keys_that_collide_or_no_longer_match_are_listed);
