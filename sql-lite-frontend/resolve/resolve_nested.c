@@ -3,6 +3,7 @@
 #include "sql-lite-frontend/func/analytics/list_members.h"
 #include "sql-lite-frontend/parse/nested_syntax.h"
 #include "sql-lite-frontend/resolve/extended_query.h"
+#include "sql-lite-frontend/types/type_param.h"
 
 /* ---- fields ------------------------------------------------------------------------------- */
 
@@ -194,6 +195,8 @@ static bool resolve_quantified_list(struct resolver *r, struct expr *x, struct s
 
 bool sdb__resolve_nested(struct resolver *r, struct expr *x, struct select *core)
 {
+    bool may_defer;
+
     if (x->kind == EXPR_BINARY && x->op >= OP_EQ && x->op <= OP_GE &&
         resolve_quantified_list(r, x, core))
         return true;
@@ -214,8 +217,11 @@ bool sdb__resolve_nested(struct resolver *r, struct expr *x, struct select *core
         *x = (struct expr){.kind = EXPR_VALUE, .at = x->at};
         return true;
     }
+    /* A failure in a subquery leaves it half resolved, so only the others can be deferred. */
+    may_defer = x->is_standard && r->p->status == SDB_OK && !sdb__expr_has_select(x);
     sdb__resolve_call(r, x, core);
     if (r->p->status == SDB_OK) resolve_lambda(r, x, core);
     sdb__resolve_strict(r, x);
+    if (may_defer) sdb__type_defer_error(r->p, x);
     return true;
 }

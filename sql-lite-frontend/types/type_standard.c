@@ -409,7 +409,13 @@ static bool compares_operands(const struct expr *x)
     return x->left && (x->list.first || x->select || (x->op >= OP_EQ && x->op <= OP_IS_NOT));
 }
 
-/* A plain value beside a typed one is left to the rules of that type, which go by its value. */
+/* The rules of a type go by the value of a plain operand. Decimal arithmetic needs its scale. */
+static bool goes_by_value(const struct expr *x, const struct expr *operand)
+{
+    return expr_is_typed(operand) &&
+           !(expr_is_standard_arithmetic(x) && operand->strict.type == STRICT_DECIMAL);
+}
+
 static void type_param_operand(struct parse *p, struct expr *x, bool is_beside_typed)
 {
     if (!is_beside_typed || sdb__param_has_type(p, x)) sdb__type_param_as_literal(p, x);
@@ -419,7 +425,7 @@ static void type_param_operand(struct parse *p, struct expr *x, bool is_beside_t
 static void type_param_operands(struct parse *p, struct expr *x)
 {
     const bool compares = compares_operands(x), has_results = sdb__expr_is_choice(x);
-    bool has_typed = expr_is_typed(x->left) || expr_is_typed(x->right);
+    bool has_typed = (!compares && goes_by_value(x, x->left)) || goes_by_value(x, x->right);
     unsigned position = 0;
 
     if (!p->param_types || x->kind == EXPR_ROW || (compares && !has_results)) return;
