@@ -85,7 +85,7 @@ static void type_call_of_nested(struct parse *p, struct expr *x)
         return;
     for (struct item *i = x->list.first; count--; i = i->next) {
         if (!strict_is_nested(i->expr->strict)) continue;
-        if (strncmp(name, "json", 4) == 0 || sdb__words_contain("-> ->>", name) ||
+        if (sdb__words_contain("json* -> ->> doc_* st_geomfromgeojson", name) ||
             i->expr->strict.flags & NESTED_OF_JSON)
             sdb__nested_coerce(p, &i->expr, strict_of(STRICT_JSON), false);
         else if (sdb__words_contain("concat string_agg group_concat printf format", name))
