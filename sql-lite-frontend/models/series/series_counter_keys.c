@@ -11,6 +11,8 @@
  *
  * The hash has 64 bits, so a group of a million series has a collision once in 30 million queries.
  */
+#include <sdb/hook.h>
+
 #include "engine/base/bytes.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/models/series/series_functions.h"
@@ -259,6 +261,9 @@ static bool key_counter(void *context, struct expr *x)
         return true;
     (void)sdb__expr_walk(x->list.first->expr, find_tags, &s);
     if (s.has_series) add_key(&s, x);
+    if (s.lacks_tag)
+        sdb_sql_warn(s.planner->run->sql, "rate() and increase() may mix several series, because a "
+                     "subquery hides a tag; select the tags, and group by them");
     return s.planner->p->status == SDB_OK;
 }
 

@@ -6,6 +6,8 @@
  * and in a view or subquery that only filters rows. They are read before the planner chooses an
  * engine, so the range depends on neither the kind of table nor the plan.
  */
+#include <sdb/hook.h>
+
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/models/series/series_functions.h"
 #include "sql-lite-frontend/models/series/series_plan.h"
@@ -18,6 +20,7 @@ struct range_search {
     struct gapfill *gapfill;
     const struct select *core;
     const struct expr *time; /* as `core` names it */
+    bool *has_other_limit;   /* a comparison limits the time, but gives no bound */
 };
 
 static bool is_gapfill(const struct expr *x)
@@ -122,24 +125,35 @@ static void add_bound(const struct range_search *s, struct expr *x, enum expr_op
     g->bound_count++;
 }
 
-static void read_comparison(const struct range_search *s, const struct expr *time, enum expr_op op,
+static bool is_other_column(void *column, struct expr *x) { return !sdb__expr_same(x, column); }
+
+static bool is_no_column_of(void *time, struct expr *x)
+{
+    return x->kind != EXPR_COLUMN || sdb__expr_walk(time, is_other_column, x);
+}
+
+static void read_comparison(const struct range_search *s, struct expr *time, enum expr_op op,
                             struct expr *bound)
 {
-    if (sdb__expr_same(unconverted_time(time), s->time) && sdb__expr_is_steady(bound, true) &&
-        sdb__expr_walk_deep(bound, is_same_for_all_rows, (void *)s->core))
-        add_bound(s, bound, op);
+    const bool is_time = sdb__expr_same(unconverted_time(time), s->time);
+    const bool is_fixed = sdb__expr_is_steady(bound, true) &&
+                          sdb__expr_walk_deep(bound, is_same_for_all_rows, (void *)s->core);
+
+    if (op == OP_EQ && (is_time || !is_fixed)) return; /* one instant, or a join key */
+    if (is_time && is_fixed) add_bound(s, bound, op);
+    else *s->has_other_limit |= !sdb__expr_walk(time, is_no_column_of, (void *)s->time);
 }
 
 static void read_condition(const struct range_search *s, const struct expr *x)
 {
     static const uint8_t mirrored[] = {
-        [OP_LT] = OP_GT, [OP_LE] = OP_GE, [OP_GT] = OP_LT, [OP_GE] = OP_LE};
+        [OP_EQ] = OP_EQ, [OP_LT] = OP_GT, [OP_LE] = OP_GE, [OP_GT] = OP_LT, [OP_GE] = OP_LE};
 
     if (!x || x->kind != EXPR_BINARY) return;
     if (x->op == OP_AND) {
         read_condition(s, x->left);
         read_condition(s, x->right);
-    } else if (x->op >= OP_LT && x->op <= OP_GE) {
+    } else if (x->op == OP_EQ || (x->op >= OP_LT && x->op <= OP_GE)) {
         read_comparison(s, x->left, (enum expr_op)x->op, x->right);
         read_comparison(s, x->right, (enum expr_op)mirrored[x->op], x->left);
     }
@@ -162,7 +176,8 @@ static void read_bounds(const struct range_search *s)
         if (on_filters_time(s, joined)) read_condition(s, joined->on);
     if (inner && inner->from.first && select_keeps_rows(inner) && !inner->before && !inner->limit)
         read_bounds(&(struct range_search){s->p, s->gapfill, inner,
-                                           unconverted_time(result_at(inner, s->time->column))});
+                                           unconverted_time(result_at(inner, s->time->column)),
+                                           s->has_other_limit});
 }
 
 /* ---- the call ----------------------------------------------------------------------------- */
@@ -184,6 +199,23 @@ static bool read_arguments(const struct range_search *s, const struct expr *call
     return true;
 }
 
+static bool has_both_ends(const struct gapfill *g)
+{
+    bool has_start = false, has_end = false;
+
+    for (const struct gap_bound *bound = g->bounds; bound; bound = bound->next)
+        *(bound->op == OP_GT || bound->op == OP_GE ? &has_start : &has_end) = true;
+    return has_start && has_end;
+}
+
+static void warn_of_enclosed_call(const struct planner *planner, const struct select *core)
+{
+    for (const struct item *i = core->group.first; i; i = i->next)
+        if (!sdb__expr_walk(i->expr, is_no_gapfill, NULL))
+            sdb_sql_warn(planner->run->sql, "time_bucket_gapfill() fills no gaps inside another "
+                         "expression; group by the call itself");
+}
+
 struct gapfill *sdb__series_find_gapfill(struct planner *planner, struct select *core)
 {
     struct parse *p = planner->p;
@@ -191,11 +223,14 @@ struct gapfill *sdb__series_find_gapfill(struct planner *planner, struct select 
     unsigned at = 0, count = 0;
     struct range_search search;
     struct gapfill *g;
-    bool written;
+    bool written, has_other_limit = false;
 
     for (const struct item *i = core->group.first; i; i = i->next)
         if (is_gapfill(i->expr) && count++ == 0) call = i->expr;
-    if (!call) return NULL;
+    if (!call) {
+        warn_of_enclosed_call(planner, core);
+        return NULL;
+    }
     g = sdb__parse_array(p, 1, sizeof *g);
     if (!g || !(g->collations = sdb__parse_array(p, core->group.count, 1))) return NULL;
     g->key_count = core->group.count;
@@ -203,7 +238,8 @@ struct gapfill *sdb__series_find_gapfill(struct planner *planner, struct select 
         g->collations[at] = (uint8_t)sdb__expr_collation(i->expr, &written);
         if (i->expr == call) g->key = at;
     }
-    search = (struct range_search){p, g, core, unconverted_time(call->list.first->next->expr)};
+    search = (struct range_search){p, g, core, unconverted_time(call->list.first->next->expr),
+                                   &has_other_limit};
     if (count != 1 || core->rolled || !read_arguments(&search, call)) {
         sdb__parse_fail(p, SDB_INVALID, call->at, "GROUP BY takes one time_bucket_gapfill(), "
                         "without ROLLUP, and its interval, start and end must be constants");
@@ -211,5 +247,8 @@ struct gapfill *sdb__series_find_gapfill(struct planner *planner, struct select 
     }
     core->where = move_bucket_terms(p, core, core->where);
     if (!g->bounds) read_bounds(&search);
+    if (has_other_limit && !has_both_ends(g))
+        sdb_sql_warn(planner->run->sql, "time_bucket_gapfill() cannot take its range from a "
+                     "condition of this query, and may leave out buckets; pass start and end");
     return g;
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_series.c: series tables and the functions for time series, through SQL. */
+#include <sdb/hook.h>
 #include <stdarg.h>
 
 #include "tests/models/series/series_test.h"
@@ -386,6 +387,7 @@ END_TEST
 
 #define START "'2024-01-01 00:00:00'"
 #define STOP "'2024-01-01 06:00:00'"
+#define HOUR "time_bucket_gapfill('1h', time)"
 
 START_TEST(the_range_of_gaps_does_not_depend_on_the_plan)
 {
@@ -419,6 +421,39 @@ START_TEST(the_range_of_gaps_does_not_depend_on_the_plan)
              " GROUP BY time_bucket_gapfill('1h', time)", "1;NULL;1");
     FAILS("CREATE MATERIALIZED VIEW v AS SELECT count(*) FROM plain "
           "GROUP BY time_bucket_gapfill('1h', time)", "it uses gap filling");
+}
+END_TEST
+
+static void count_warning(void *count, const char *message)
+{
+    (void)message;
+    ++*(int *)count;
+}
+
+START_TEST(hidden_ranges_and_tags_give_warnings)
+{
+    static const struct {
+        const char *query;
+        int warnings;
+    } cases[] = {
+        {"SELECT 1 FROM cpu WHERE date(time) = '2024-01-01' GROUP BY " HOUR, 1},
+        {"SELECT 1 FROM cpu, hosts WHERE time >= since GROUP BY " HOUR, 1},
+        {"SELECT 1 FROM cpu, hosts WHERE time >= since AND time BETWEEN " START " AND " STOP
+         " GROUP BY " HOUR, 0},
+        {"SELECT 1 FROM cpu, hosts WHERE time = since AND time >= " START " GROUP BY " HOUR, 0},
+        {"SELECT 1 FROM cpu GROUP BY strftime('%H', " HOUR ")", 1},
+        {"SELECT rate(usage, time) FROM (SELECT DISTINCT time, usage FROM cpu)", 1},
+        {"SELECT rate(usage, time) FROM (SELECT DISTINCT * FROM cpu)", 0}};
+    int count;
+
+    RUN(CPU "; CREATE TABLE hosts(since TEXT)");
+    sdb_sql_on_warning(sql, count_warning, &count);
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        count = 0;
+        ck_assert_str_ne(query(sql, "SELECT count(*) FROM (%s)", cases[i].query), "");
+        ck_assert_msg(count == cases[i].warnings, "%s: %d", cases[i].query, count);
+    }
+    sdb_sql_on_warning(sql, NULL, NULL);
 }
 END_TEST
 
@@ -464,6 +499,7 @@ int main(void)
     tcase_add_test(cases, functions_read_text_times_and_decimals);
     tcase_add_test(cases, the_range_of_gaps_does_not_depend_on_the_plan);
     tcase_add_test(cases, gaps_are_filled_for_each_series);
+    tcase_add_test(cases, hidden_ranges_and_tags_give_warnings);
     tcase_add_test(cases, the_scan_takes_filters_aggregates_and_limits);
     add_api_tests(suite);
     add_codec_tests(suite);
