@@ -184,7 +184,8 @@ static void translate_division(struct translator *t, const struct expr *x, unsig
     if (!is_real && (a | b) & (KIND_DECIMAL | KIND_WIDENED))
         sdb__translate_retyped(t, x, SEVERITY_CHANGE, "a whole number is no longer an integer "
                                                       "here, so the division keeps its fraction");
-    if (!slash || !a || !b || ((is_real || a == KIND_TYPED) && is_nonzero_literal(x->right))) return;
+    if (!slash || !a || !b) return;
+    if ((is_real || a == KIND_TYPED) && is_nonzero_literal(x->right)) return;
     while (slash > t->subject->edits.tokens && !sdb__edits_is(slash, "/")) slash--;
     if (sdb__edits_is(slash, "/")) slash->replacement = "//";
 }
