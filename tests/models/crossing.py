@@ -2,7 +2,9 @@
 """Crosses each way to make a table with each model, the console's queries and each export.
 
 Usage: crossing.py SDB DIALECT INSERT_FRAME, in an empty folder. All steps run in one shell.
+Without SDB_TEST_FULL=1, the two dialects take the sources in turns.
 """
+import os
 import re
 import sqlite3
 import subprocess
@@ -101,6 +103,8 @@ def main(sdb, dialect, insert_frame):
     sources = make_sources(run, sdb, insert_frame, dialect)
     tables = [source for source in sources if source.kind in TABLE_KINDS]
     failures = check_sqlite_export(sdb, tables)
+    if os.environ.get("SDB_TEST_FULL") != "1":
+        sources = sources[dialect == "standard"::2]
     # The queries come first, so they read their tables before those have indexes.
     work = [(step, source, refusal) for source in sources for step, refusal in steps_of(source)]
     work.append((Step("integrity", "PRAGMA integrity_check", "ok"), sources[0], None))
