@@ -133,8 +133,11 @@ static void type_nested_operator(struct parse *p, struct expr *x, struct strict 
 {
     if (x->kind == EXPR_IN || x->kind == EXPR_CASE || (x->op >= OP_EQ && x->op <= OP_IS_NOT)) {
         if (x->left) unify_compared(p, x);
-    } else if (x->op == OP_CONCAT && expr_is_text_literal(x->right) &&
-               (!x->is_standard || type.flags & NESTED_OF_JSON)) {
+    } else if (x->op == OP_CONCAT && type.flags & NESTED_OF_JSON &&
+               (x->left->strict.type != STRICT_LIST || x->right->strict.type != STRICT_LIST)) {
+        sdb__expr_coerce(p, &x->left, strict_of(STRICT_TEXT));
+        sdb__expr_coerce(p, &x->right, strict_of(STRICT_TEXT));
+    } else if (x->op == OP_CONCAT && expr_is_text_literal(x->right) && !x->is_standard) {
         sdb__nested_coerce(p, &x->left, strict_of(STRICT_TEXT), false);
     } else if (x->op == OP_CONCAT && type.type == STRICT_STRUCT &&
                x->right->strict.type != STRICT_LIST) {

@@ -163,7 +163,8 @@ static sdb_status read_type_hints(struct parquet_file *file, const struct thrift
             leaf->type_hint =
                 sdb__string_keep(&file->arena, value->from, (size_t)(value->to - value->from));
             if (!leaf->type_hint) return SDB_NOMEM;
-            if (leaf->type.kind == KIND_TEXT) leaf->has_type_order = false; /* as of a decimal */
+            if (strncmp(leaf->type_hint, "DECIMAL", strlen("DECIMAL")) == 0)
+                leaf->has_type_order &= leaf->type.kind != KIND_TEXT; /* its bounds are of text */
             break;
         }
     }

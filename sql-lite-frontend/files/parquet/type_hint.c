@@ -8,8 +8,10 @@
 #include "sql-lite-frontend/schema/strict.h"
 #include "sql-lite-frontend/types/type_vector.h"
 
+/* An ANY column is a string if it has only text or NULLs. */
 static bool is_stored_as_string(struct strict type)
 {
+    if (type.type == STRICT_ANY) return true;
     if (type.type != STRICT_DECIMAL) return type.type == STRICT_JSON || type.type == STRICT_UUID;
     return !type.precision || type.precision > STRICT_PRECISION_PORTABLE;
 }

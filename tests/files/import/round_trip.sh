@@ -53,6 +53,7 @@ is "$("$sdb" dumped.sdb '.mode quote' 'FROM t')" "$rows" "a dump"
         {'a': 1, 'b': [DATE '2024-01-31']} AS o, {'j': '[1]'::JSON} AS oj, '12' AS number,
         '2024-01-31' AS day, '007' AS code, '' AS blank, NULL::INTEGER AS n;
     ALTER TABLE m ADD COLUMN v VECTOR(2); ALTER TABLE m ADD COLUMN g GEOGRAPHY;
+    ALTER TABLE m ADD COLUMN unknown ANY;
     UPDATE m SET v = '[1, 2]', g = x'0101000000000000000000f03f0000000000000040';
     INSERT INTO m(i) VALUES (2)"
 changed() { # prints the columns of a new table that differ from those of m

@@ -108,9 +108,9 @@ $inferred; ; JSON
 0" "an import of JSON and CREATE TABLE AS give lists and structs"
 like "$err" '*column "mix" is JSON*' "and a warning if no type fits a list"
 run "$sdb" s.sdb "SELECT len(tags), tags[1], \"by\".born + 1, \"by\" ->> 'name', tags LIKE '%b%',
-    tags::TEXT FROM 'posts.jsonl' LIMIT 1" "SELECT sum(len(n)) FROM 'posts.jsonl'" \
+    '>' || tags FROM 'posts.jsonl' LIMIT 1" "SELECT sum(len(n)) FROM 'posts.jsonl'" \
     "SELECT typeof(tags) FROM read_json('posts.jsonl', nested = false) LIMIT 1"
-is "$(echo "$out" | xargs)" '2|a|1990-04-02|x|true|[a,b] 3 JSON' \
+is "$(echo "$out" | xargs)" '2|a|1990-04-02|x|true|>[a,b] 3 JSON' \
     "a query reads them as lists, and as JSON where it needs text"
 run "$sdb" s.sdb "import more.jsonl --table i" "SELECT \"by\".age, \"by\".pos.x, n, no[1].k FROM i"
 like "$out:$err" '*|1.0|*2.0,3.0*3|1.5|?0.5?|true:*widened the column "by"*' \
