@@ -123,6 +123,10 @@ static const struct command kv_subcommands[] = {
      "Train a zstd dictionary, and keep it if pages shrink",
      NULL, ACCEPT(REWRITE) | ACCEPT(JSON) | (ACCEPT_READING & ~ACCEPT(READONLY)), 2, 2,
      cmd_kv_train},
+    {"standardize", "FILE [TABLE]",
+     "Convert a table or a whole file to the standard dialect",
+     STANDARDIZE_DETAILS, ACCEPT(JSON) | (ACCEPT_READING & ~ACCEPT(READONLY)), 1, 2,
+     cmd_standardize},
     {0},
 };
 
@@ -151,10 +155,6 @@ static const struct command transfer_subcommands[] = {
     {"upgrade", "FILE",
      "Migrate the tables of an earlier release to the current format",
      UPGRADE_DETAILS, ACCEPT(JSON) | (ACCEPT_READING & ~ACCEPT(READONLY)), 1, 1, cmd_upgrade},
-    {"standardize", "FILE [TABLE]",
-     "Convert a table or a whole file to the standard dialect",
-     STANDARDIZE_DETAILS, ACCEPT(JSON) | (ACCEPT_READING & ~ACCEPT(READONLY)), 1, 2,
-     cmd_standardize},
     {0},
 };
 
