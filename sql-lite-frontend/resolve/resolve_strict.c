@@ -181,6 +181,10 @@ static APART void apply_standard_rules(struct resolver *r, struct expr *x)
     sdb__standard_operands(&t, x);
     apply_type_rules(r, t, x);
     sdb__standard_result(&t, x, &written);
+    if (r->p->status == SDB_INVALID && written.window && written.list.first) {
+        *x = written; /* its select has listed the call, so only its argument can go */
+        x = x->list.first->expr;
+    }
     sdb__type_defer_error(r->p, x);
 }
 

@@ -152,9 +152,11 @@ struct strict sdb__expr_require_list(struct parse *p, struct expr **at, const ch
     char name[STRICT_NAME_MAX];
 
     if (type.type == STRICT_LIST) return list_element_type(type);
-    if (!strict_is_dynamic(type) && type.type != STRICT_JSON)
+    if (!strict_is_dynamic(type) && type.type != STRICT_JSON) {
         sdb__parse_fail(p, SDB_INVALID, (*at)->at, "%s() expects a list, got %s", function,
                         sdb__strict_name(type, name));
+        if ((*at)->is_standard) sdb__type_defer_error(p, *at); /* as in unnest(? || ?) */
+    }
     sdb__nested_coerce(p, at, sdb__list_type_of(p, element), false);
     return element;
 }

@@ -64,6 +64,22 @@ START_TEST(every_operand_counts_for_the_type)
 }
 END_TEST
 
+START_TEST(guessed_parameter_types_do_not_fail_windows_or_unnest)
+{
+    static const char *const cases[][3] = {
+        {"SELECT sum(DATE '2024-01-31' - ?1) OVER ()", "DATE", "2024-01-24"},
+        {"SELECT unnest(?1 || ?1)", "INTEGER[]", "[7]"}};
+    sdb_stmt *stmt;
+
+    OK(sdb_stmt_prepare(sql, cases[_i][0], SDB_SQL_WHOLE, &stmt, NULL));
+    OK(sdb_stmt_bind_typed(stmt, 1, cases[_i][1], cases[_i][2], SDB_SQL_WHOLE));
+    OK(sdb_stmt_step(stmt));
+    ck_assert_int_eq(sdb_stmt_int(stmt, 0), 7);
+    sdb_stmt_free(stmt);
+    BALKS("SELECT sum(DATE '2024-01-31' - ?1) OVER ()", "not defined for DATE");
+}
+END_TEST
+
 START_TEST(corrected_types_make_stored_results_stale)
 {
     static const struct {
@@ -237,6 +253,7 @@ int main(void)
     tcase_add_test(cases, casts_and_literals_mean_what_they_say);
     tcase_add_loop_test(cases, operators_agree_on_rows_and_columns, 0, 2);
     tcase_add_loop_test(cases, every_operand_counts_for_the_type, 0, 2);
+    tcase_add_loop_test(cases, guessed_parameter_types_do_not_fail_windows_or_unnest, 0, 2);
     tcase_add_test(cases, corrected_types_make_stored_results_stale);
     tcase_add_test(cases, functions_give_the_results_of_duckdb);
     tcase_add_test(cases, queries_follow_the_standard);
