@@ -10,8 +10,8 @@ the page that does. These constructs are not generated:
 - A TIMESTAMPTZ minus both months and days: DuckDB takes the days first, but only for this type.
 - Text with a UTC offset that is cast to a TIMESTAMP or DATE: DuckDB drops the offset.
 - A blob that is concatenated with text: sdb appends its bytes, and DuckDB its escapes.
-- A bound real in arithmetic with a decimal, and bound text beside a decimal in coalesce(), without
-  a cast. The first stays exact, and the second keeps its scale.
+- A bound real in arithmetic with a decimal, and bound text beside a decimal or JSON in coalesce(),
+  without a cast. The first stays exact, and the second keeps its scale or stays text.
 - Faults and limits of DuckDB: a function of a constant NULL loses its type; decimals of 38 digits
   lose places; round(9.50, -1) is 0; list_select() of an empty constant crashes; BETWEEN of nested
   values, lambdas in CHECK and subqueries in the key of a RANGE frame are refused.

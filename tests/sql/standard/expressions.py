@@ -113,7 +113,8 @@ for _list, _element in ELEMENTS.items():
         "list_resize({T}, {0|2|4})")]
     RULES[_element] += ["({%s})[{k}]" % _list, "list_{min|max|first|last}({%s})" % _list]
 for _kind, _rules in RULES.items():
-    _rules.append("coalesce({T.}, {'T})" + ("::DECIMAL(24, 3)" if _kind in ("p", "q") else ""))
+    _rules.append("coalesce({T.}, {'T})"
+                  + (f"::{KINDS[_kind].declared}" if _kind in ("p", "q", "j") else ""))
 _COMMON = ["coalesce({T}, {T})", "CASE WHEN {b} THEN {T} ELSE {T} END", "nullif({T}, {T})",
            "CASE {A} WHEN {A} THEN {T} END", "{greatest|least}({T}, {T})",
            "if({b}, {T}, {T})"]

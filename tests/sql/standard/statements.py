@@ -27,10 +27,10 @@ _WINDOWS = [
 _FALLIBLE = [
     "{s.}::{BIGINT|DOUBLE|DECIMAL(4,1)|BOOLEAN|DATE|TIME|UUID|BIGINT[]}",
     "{n.}::{TINYINT|UTINYINT}", "{p.}::DECIMAL(3,1)", "{q.}::DECIMAL(4,2)",
-    "{n.}::BIGINT * 92233720368547758", "9223372036854775800 + {n.}", "{sqrt|ln|log10}({r.})",
-    "{ls.}::BIGINT[]", "{ln.}::TINYINT[]", "make_date(2023, 2, {n.})", "strptime({s.}, '%d')",
-    "{d.} + {d.}", "{d.} {<|>=} id", "{tm.} < {d.}", "{ln.} + {n.}", "{u.} * 2", "{i.} > id",
-    "{n.} {=} 'x'", "{d.} > 'x1'", "(SELECT {A.} FROM $ WHERE id < 3)"]
+    "{n.}::BIGINT * 92233720368547758", "9223372036854775800 + {n.}::BIGINT",
+    "{sqrt|ln|log10}({r.})", "{ls.}::BIGINT[]", "{ln.}::TINYINT[]", "make_date(2023, 2, {n.})",
+    "strptime({s.}, '%d')", "{d.} + {d.}", "{d.} {<|>=} id", "{tm.} < {d.}", "{ln.} + {n.}",
+    "{u.} * 2", "{i.} > id", "{n.} {=} 'x'", "{d.} > 'x1'", "(SELECT {A.} FROM $ WHERE id < 3)"]
 _REALS = ["{n} / nullif({n}, 0)", "{p} / nullif({p}, 0)", "{r} / nullif({q}, 0)", "list_avg({ln})",
           "sqrt(abs({r}))", "ln(abs({p}) + 1)", "exp({k})", "cbrt({n})", "pow({r}, 2)",
           "epoch({ts})", "{ts} - {ts}", "{tz} - {tz}", "age({ts}, {ts})", "-{i}", "{i} - {i}",
