@@ -9,12 +9,13 @@ the page that does. These constructs are not generated:
 - Intervals whose fields differ in sign, where they are compared: sdb orders them by total length.
 - A TIMESTAMPTZ minus both months and days: DuckDB takes the days first, but only for this type.
 - Text with a UTC offset that is cast to a TIMESTAMP or DATE: DuckDB drops the offset.
+- A default of lag() with more places than its first argument: DuckDB rounds it.
 - A blob that is concatenated with text: sdb appends its bytes, and DuckDB its escapes.
 - A bound real in arithmetic with a decimal, and bound text beside a decimal or JSON in coalesce(),
   without a cast. The first stays exact, and the second keeps its scale or stays text.
 - Faults and limits of DuckDB: a function of a constant NULL loses its type; decimals of 38 digits
   lose places; round(9.50, -1) is 0; list_select() of an empty constant crashes; BETWEEN of nested
-  values, lambdas in CHECK and subqueries in the key of a RANGE frame are refused.
+  values, lambdas and -> in definitions, and subqueries in the key of a RANGE frame are refused.
 """
 
 import re

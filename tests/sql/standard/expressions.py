@@ -185,7 +185,7 @@ class Scope:
             rule = dice.pick(_SUBQUERIES.get(kind, _SUBQUERY)).replace("$", self._subquery_table)
         else:
             rule = dice.pick(_COMMON if roll < 0.2 else RULES[kind])
-        if not self._lambdas and ("lambda" in rule or " FOR " in rule):
+        if not self._lambdas and re.search("lambda| FOR | -> ", rule):
             return self.expression(kind, depth)
         columns_read = self._columns_read
         text = self.expand(rule, depth - 1, kind)

@@ -76,7 +76,8 @@ class Program:
             theirs = "CREATE TABLE t AS FROM base"
         else:
             self.steps.append(sources.file_step(self.dice, path, self.kinds, ids))
-            theirs = f"CREATE TABLE t AS FROM '{path}'"
+            columns = "* REPLACE (n::BIGINT AS n)" if self.format == "jsonl" else "*"  # not HUGEINT
+            theirs = f"CREATE TABLE t AS SELECT {columns} FROM '{path}'"
         if not self.is_writable:
             ours = f"CREATE TEMP VIEW t AS FROM '{path}'"
         elif self.is_column_table or self.dice.chance(0.6):
