@@ -9,7 +9,7 @@ the page that does. These constructs are not generated:
 - Intervals whose fields differ in sign, where they are compared: sdb orders them by total length.
 - A TIMESTAMPTZ minus both months and days: DuckDB takes the days first, but only for this type.
 - Text with a UTC offset that is cast to a TIMESTAMP or DATE: DuckDB drops the offset.
-- A default of lag() with more places than its first argument: DuckDB rounds it.
+- A decimal default of lag(): DuckDB casts it to the type of the first argument.
 - A blob that is concatenated with text: sdb appends its bytes, and DuckDB its escapes.
 - A bound real in arithmetic with a decimal, and bound text beside a decimal or JSON in coalesce(),
   without a cast. The first stays exact, and the second keeps its scale or stays text.
@@ -69,14 +69,6 @@ def text_beside_decimal_keeps_its_digits(case: Case) -> object:
     """DuckDB casts the text in 1.5 < '100' to the precision of 1.5, which it does not fit."""
     match = _duckdb_fails(case, r'Could not convert string "([-.\d]+)" to (DECIMAL\(\d+,\d+\))')
     return match and match[1] in case.step and not _is_written(match[2], case)
-
-
-@rule
-def default_of_lag_widens_the_type(case: Case) -> object:
-    """As in coalesce(), lag(1.5, 1, 100.0) has the wider type. DuckDB takes that of 1.5."""
-    match = _duckdb_fails(case, r"to type (DECIMAL\(\d+,\d+\)) failed: value is out of range")
-    return (match and re.search(r"(lag|lead)\(.*, 2, ", case.step)
-            and not _is_written(match[1], case))
 
 
 @rule

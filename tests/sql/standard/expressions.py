@@ -3,8 +3,8 @@
 
 In a rule, {n} is an expression of the kind n, {n.} a column or a value, {n!} a value, and {'n} the
 text of a value. In place of a kind, T is the rule's own, A and B are random kinds that stay the
-same within the rule, S is one that is not nested, P is also not a blob, L is a list, and E is the
-kind of its elements.
+same within the rule, S is one that is not nested, P is also not a blob, N has no decimals, L is a
+list, and E is the kind of its elements.
 {a|b} is one of the words, {=} is a comparison operator, and ¬ is a vertical bar.
 """
 
@@ -81,8 +81,8 @@ RULES = {
     "ts": ["{d} {+|-} {i}", "{ts} {+|-} {i}", "{i} + {ts}", "{d} + {tm}", "{tz}::TIMESTAMP",
            "{d}::TIMESTAMP", "coalesce({d}, {ts})", "greatest({d}, {ts})", "{ts} + ({ts} - {ts})",
            "{ts} + INTERVAL ({k}) {MONTH|DAY|HOUR|YEAR}", "date_trunc('{%s}', {ts})" % _UNITS,
-           "date_trunc('{year|month|week}', {d})", "epoch_ms({n})", "date_add({ts}, {i})",
-           "time_bucket(INTERVAL '{15 minutes|1 day|7 days|1 month}', {ts})",
+           "date_trunc('{year|month|week}', {d})", "epoch_ms({n}⟦¦::BIGINT⟧)",
+           "date_add({ts}, {i})", "time_bucket(INTERVAL '{15 minutes|1 day|7 days|1 month}', {ts})",
            "({ts}::TEXT)::TIMESTAMP", "{tz} AT TIME ZONE 'UTC'",
            "strptime(strftime({ts}, '%d.%m.%Y %H'), '%d.%m.%Y %H')"],
     "tz": ["{tz} + {i}", "{tz} - INTERVAL ({k}) {MONTH|DAY|HOUR}", "{ts}::TIMESTAMPTZ",
@@ -122,7 +122,7 @@ _SUBQUERIES = {"b": ["{A} {|NOT }IN (SELECT {A} FROM $)", "EXISTS (SELECT 1 FROM
                      "{n} {=} {ANY|ALL} (SELECT {n} FROM $)", "{n} IN (SELECT {p} FROM $)",
                      "{ts} IN (SELECT {d} FROM $)", "{n} {=} {ANY|ALL}({ln.})"]}
 _SUBQUERY = ["(SELECT {min|max}(v) FROM (SELECT {T} AS v FROM $))"]
-_EXCLUDED = {"S": NESTED, "P": (*NESTED, "x")}
+_EXCLUDED = {"S": NESTED, "P": (*NESTED, "x"), "N": ("p", "q", "lp")}
 _REFERENCE = re.compile(r"('?)([a-zA-Z]+)([.!]?)")
 
 

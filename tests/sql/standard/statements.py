@@ -16,7 +16,7 @@ _OTHER_AGGREGATES = [
 _WINDOWS = [
     "{row_number|rank}() OVER (PARTITION BY {A} ORDER BY {B}, id)",
     "{rank|dense_rank|percent_rank|cume_dist}() OVER (ORDER BY {A}{| DESC| NULLS FIRST})",
-    "{lag|lead}({A}) OVER (ORDER BY id)", "{lag|lead}({A.}, 2, {A.}) OVER (ORDER BY id)",
+    "{lag|lead}({A}) OVER (ORDER BY id)", "{lag|lead}({N}, 2, {N.}) OVER (ORDER BY id)",
     "{first_value|last_value|min|max}({A}) OVER (ORDER BY id ROWS BETWEEN 2 PRECEDING AND "
     "{CURRENT ROW|1 FOLLOWING|1 PRECEDING})", "ntile(3) OVER (ORDER BY {A}, id)",
     "{sum|avg}({p}) OVER (PARTITION BY {A} ORDER BY id)", "sum({n}) OVER (ORDER BY {A})",
