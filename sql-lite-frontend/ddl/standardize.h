@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* standardize.h: ALTER TABLE and ALTER DATABASE … SET DIALECT standard (docs/sql-dialect.md). */
+/* standardize.h: ALTER TABLE and ALTER DATABASE … SET DIALECT standard (docs/sql-convert.md). */
 #ifndef SDB_SQL_DDL_STANDARDIZE_H
 #define SDB_SQL_DDL_STANDARDIZE_H
 

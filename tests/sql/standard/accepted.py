@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The accepted differences from DuckDB, which are model-labelled.
 
-docs/sql-dialect.md states each of sdb's choices here, under "Parameters" or "Limits", or links to
-the page that does. These constructs are not generated:
+docs/sql-differences.md states each of sdb's choices here, or docs/sql-types.md under "Parameters"
+or "Limits". These constructs are not generated:
 
 - Values outside sdb's ranges (NaN, integers over 64 bits), and lists of intervals.
 - An expression that can fail inside another, because the engines skip different operands.

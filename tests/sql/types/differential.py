@@ -3,7 +3,7 @@
 
 Each query runs on a row table, an indexed one and a column table. Results must have the same text,
 except for the spelling of booleans and the last digits of reals. Either side may refuse a query,
-but 90% must be compared. The grammar leaves out the differences that docs/sql-types.md lists.
+but 90% must be compared. The grammar leaves out the differences in docs/sql-differences.md.
 """
 import math
 import random
