@@ -56,12 +56,13 @@ static bool can_repeat(const struct from *f, const struct expr *known)
 }
 
 /* Whether `column = CAST(constant AS NUMERIC)` reads the texts of a column as numbers. */
-static bool meets_cast_number(const struct expr *column, enum expr_op op, const struct expr *known)
+static bool meets_cast_number(const struct from *f, const struct expr *column, enum expr_op op,
+                              const struct expr *known)
 {
     return op == OP_EQ && column->kind == EXPR_COLUMN && !strict_is_own(column->strict) &&
            sdb__expr_affinity(column) < AFFINITY_NUMERIC && known->kind == EXPR_CAST &&
            sdb__expr_affinity(known) >= AFFINITY_NUMERIC && !strict_is_own(known->strict) &&
-           sdb__expr_is_constant(known->left);
+           !sdb__from_needs(f, known);
 }
 
 static bool read_spelled_term(const struct from *f, unsigned i, const struct part *part,
@@ -80,7 +81,7 @@ static bool read_spelled_term(const struct from *f, unsigned i, const struct par
         *out = (struct spelled_term){sdb__operand_spelling(column, &column),
                                      side ? turned((enum expr_op)x->op) : (enum expr_op)x->op,
                                      side ? x->left : x->right};
-        is_number = !out->spelling && meets_cast_number(column, out->op, out->known);
+        is_number = !out->spelling && meets_cast_number(f, column, out->op, out->known);
         if (is_number) out->spelling = SPELLING_JSON_NUMBER; /* which has all of SQL's spellings */
         if (!out->spelling || term->sides[!side] & ~f->placed ||
             sdb__from_column(column, f->sources[i]) != part->column)

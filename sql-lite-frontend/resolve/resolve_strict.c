@@ -178,7 +178,7 @@ static APART void apply_standard_rules(struct resolver *r, struct expr *x)
                                                                    : TYPING_STATEMENT};
     const struct expr written = *x;
 
-    sdb__standard_operands(&t, x);
+    sdb__standard_operands(&(struct typing){t.p, t.origin, .is_0_3 = typing_of(r).is_0_3}, x);
     apply_type_rules(r, t, x);
     sdb__standard_result(&t, x, &written);
     if (r->p->status == SDB_INVALID && written.window && written.list.first) {

@@ -3,7 +3,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/parse/extended.h"
 #include "sql-lite-frontend/types/type_nested.h"
-#include "sql-lite-frontend/types/type_param.h"
+#include "sql-lite-frontend/types/type_text_number.h"
 
 bool sdb__expr_is_predicate(const struct expr *x)
 {
@@ -77,11 +77,26 @@ struct strict sdb__member_type_union(struct parse *p, struct strict a, struct st
     return strict_of(STRICT_NONE);
 }
 
+/* Whether parameters put numbers beside text that is no number, as [?, ?] may. */
+static bool binds_mixed_members(struct parse *p, struct strict known, struct expr **const *slots,
+                                size_t count)
+{
+    const unsigned numbers = 1U << STRICT_INTEGER | 1U << STRICT_REAL, text = 1U << STRICT_TEXT;
+    unsigned seen = 1U << known.type;
+    bool has_param = false;
+
+    for (size_t i = 0; i < count; i++) has_param |= (*slots[i])->kind == EXPR_PARAM;
+    for (size_t i = 0; i < count && has_param; i++)
+        if (!spells_number(p, *slots[i])) seen |= 1U << sdb__member_type_of(*slots[i]).type;
+    return seen & numbers && seen & text && !(seen & ~(numbers | text | 1U << STRICT_NONE));
+}
+
 struct strict sdb__member_type_common(struct parse *p, struct strict known,
                                       struct expr **const *slots, size_t count)
 {
     bool has_string = false;
 
+    if (binds_mixed_members(p, known, slots, count)) return strict_of(STRICT_ANY);
     for (size_t i = 0; i < count && p->status == SDB_OK; i++) {
         struct expr *x = *slots[i];
 
@@ -145,6 +160,14 @@ void sdb__nested_coerce(struct parse *p, struct expr **at, struct strict to, boo
     if (p->status == SDB_OK) *at = cast;
 }
 
+bool sdb__expr_may_be_list(const struct expr *x)
+{
+    const struct strict type = sdb__member_type_of(x);
+
+    return type.type == STRICT_LIST || type.type == STRICT_JSON || strict_is_dynamic(type) ||
+           (x->kind == EXPR_PARAM && type.type == STRICT_TEXT);
+}
+
 struct strict sdb__expr_require_list(struct parse *p, struct expr **at, const char *function)
 {
     const struct strict type = p->status == SDB_OK ? sdb__member_type_of(*at) : strict_of(0);
@@ -152,7 +175,7 @@ struct strict sdb__expr_require_list(struct parse *p, struct expr **at, const ch
     char name[STRICT_NAME_MAX];
 
     if (type.type == STRICT_LIST) return list_element_type(type);
-    if (!strict_is_dynamic(type) && type.type != STRICT_JSON) {
+    if (p->status == SDB_OK && !sdb__expr_may_be_list(*at)) {
         sdb__parse_fail(p, SDB_INVALID, (*at)->at, "%s() expects a list, got %s", function,
                         sdb__strict_name(type, name));
         if ((*at)->is_standard) sdb__type_defer_error(p, *at); /* as in unnest(? || ?) */

@@ -2,7 +2,8 @@
 /*
  * type_nested.c: operators, casts and general functions with a list or struct as an operand.
  *
- * What would treat the value as its JSON text is refused, with a few exceptions for SQLite's tools.
+ * Text functions, and operators whose other operand is text, read the value as its JSON text. That
+ * is what programs get from a file or an import that was read without these types.
  */
 #include "sql-lite-frontend/types/type_nested.h"
 
@@ -10,16 +11,54 @@
 #include "sql-lite-frontend/parse/nested_syntax.h"
 #include "sql-lite-frontend/schema/semantics.h"
 
-bool sdb__nested_unify(struct parse *p, struct expr **const *slots, size_t count,
-                       struct strict *out)
+#define TEXT_FUNCTIONS                                                                             \
+    "like ilike glob regexp* instr strpos contains starts_with ends_with substr* left right "      \
+    "replace translate lower upper trim ltrim rtrim lpad rpad split* str_split string_split "      \
+    "string_to_array concat concat_ws length char_length character_length strlen octet_length "    \
+    "hex encode md5 sha256"
+
+static void read_as_json_text(struct parse *p, struct expr **at)
 {
-    size_t first = 0;
+    if (strict_is_nested((*at)->strict)) sdb__nested_coerce(p, at, strict_of(STRICT_JSON), false);
+    sdb__expr_coerce(p, at, strict_of(STRICT_TEXT));
+}
+
+/* Whether `x` is text that is not converted to a list or struct. */
+static bool stays_text(const struct expr *x, bool is_compared)
+{
+    const unsigned type = sdb__expr_type(x).type;
+    const struct value *v = &x->value;
+
+    if (!expr_is_text_literal(x))
+        return x->kind != EXPR_PARAM && (type == STRICT_TEXT || type == STRICT_JSON);
+    /* Other words are refused in a comparison, since tags = 'red' is meant as a search. */
+    if (is_compared)
+        return !v->size || (v->size == strlen("null") && memcmp(v->data, "null", v->size) == 0);
+    return !v->size || (!memchr(v->data, '[', v->size) && !memchr(v->data, '{', v->size));
+}
+
+static bool unify_with_nested(struct parse *p, struct expr **const *slots, size_t count,
+                              bool is_compared, struct strict *out)
+{
+    size_t first = 0, text = 0;
 
     while (first < count && !strict_is_nested((*slots[first])->strict)) first++;
     if (first == count) return false;
+    while (text < count && !stays_text(*slots[text], is_compared)) text++;
+    if (text < count) {
+        *out = strict_of(STRICT_TEXT);
+        for (size_t i = 0; i < count; i++) read_as_json_text(p, slots[i]);
+        return true;
+    }
     *out = sdb__member_type_common(p, (*slots[first])->strict, slots, count);
     for (size_t i = 0; i < count; i++) sdb__nested_coerce(p, slots[i], *out, false);
     return true;
+}
+
+bool sdb__nested_unify(struct parse *p, struct expr **const *slots, size_t count,
+                       struct strict *out)
+{
+    return unify_with_nested(p, slots, count, false, out);
 }
 
 static const struct expr *nested_operand(const struct expr *x)
@@ -59,9 +98,18 @@ static void redirect_call(struct expr *x, const char *name)
     assert(x->function);
 }
 
+static bool has_only_lists(const struct items *list)
+{
+    const struct item *i = list->first;
+
+    while (i && sdb__expr_may_be_list(i->expr)) i = i->next;
+    return !i;
+}
+
 static void type_call_of_nested(struct parse *p, struct expr *x)
 {
     const char *name = x->function->name;
+    const bool is_of_list = nested_operand(x)->strict.type == STRICT_LIST;
     unsigned count = expr_arg_count(x);
     bool exists;
 
@@ -70,9 +118,9 @@ static void type_call_of_nested(struct parse *p, struct expr *x)
         return; /* a user-defined function gets JSON */
     if (strcmp(name, "<->") == 0 && sdb__function_find(NULL, "l2_distance", count, &exists))
         redirect_call(x, name = x->name = "l2_distance");
-    if (sdb__words_contain("length", name)) redirect_call(x, "array_length");
-    if (sdb__words_contain("contains", name)) redirect_call(x, "list_contains");
-    if (sdb__words_contain("concat", name) && nested_operand(x)->strict.type == STRICT_LIST)
+    if (sdb__words_contain("length", name) && is_of_list) redirect_call(x, "array_length");
+    if (sdb__words_contain("contains", name) && is_of_list) redirect_call(x, "list_contains");
+    if (sdb__words_contain("concat", name) && is_of_list && has_only_lists(&x->list))
         redirect_call(x, "list_concat");
     if (sdb__function_is_nested(x->function) || sdb__expr_is_choice(x) ||
         sdb__semantics_is_vector_name(name) ||
@@ -85,11 +133,13 @@ static void type_call_of_nested(struct parse *p, struct expr *x)
         return;
     for (struct item *i = x->list.first; count--; i = i->next) {
         if (!strict_is_nested(i->expr->strict)) continue;
-        if (sdb__words_contain("json* -> ->> doc_* st_geomfromgeojson", name) ||
-            i->expr->strict.flags & NESTED_OF_JSON)
+        if (sdb__words_contain("json* -> ->> doc_* st_geomfromgeojson", name))
             sdb__nested_coerce(p, &i->expr, strict_of(STRICT_JSON), false);
-        else if (sdb__words_contain("concat string_agg group_concat printf format", name))
+        else if (sdb__words_contain("string_agg group_concat printf format", name) ||
+                 (sdb__words_contain("concat", name) && !is_of_list))
             sdb__nested_coerce(p, &i->expr, strict_of(STRICT_TEXT), false);
+        else if (sdb__words_contain(TEXT_FUNCTIONS, name))
+            read_as_json_text(p, &i->expr);
         else
             sdb__parse_fail(p, SDB_INVALID, x->at, "%s() is not defined for %s", name,
                             sdb__nested_type(i->expr->strict)->name);
@@ -109,7 +159,7 @@ static void unify_compared(struct parse *p, struct expr *x)
     if (x->kind == EXPR_BINARY) slots[count++] = &x->right;
     for (struct item *i = x->list.first; i; i = has_results ? i->next->next : i->next)
         slots[count++] = &i->expr;
-    (void)sdb__nested_unify(p, slots, count, &type);
+    (void)unify_with_nested(p, slots, count, true, &type);
 }
 
 static void unify_searched(struct parse *p, struct expr **left, struct select *select,
@@ -133,10 +183,6 @@ static void type_nested_operator(struct parse *p, struct expr *x, struct strict 
 {
     if (x->kind == EXPR_IN || x->kind == EXPR_CASE || (x->op >= OP_EQ && x->op <= OP_IS_NOT)) {
         if (x->left) unify_compared(p, x);
-    } else if (x->op == OP_CONCAT && type.flags & NESTED_OF_JSON &&
-               (x->left->strict.type != STRICT_LIST || x->right->strict.type != STRICT_LIST)) {
-        sdb__expr_coerce(p, &x->left, strict_of(STRICT_TEXT));
-        sdb__expr_coerce(p, &x->right, strict_of(STRICT_TEXT));
     } else if (x->op == OP_CONCAT && expr_is_text_literal(x->right) && !x->is_standard) {
         sdb__nested_coerce(p, &x->left, strict_of(STRICT_TEXT), false);
     } else if (x->op == OP_CONCAT && type.type == STRICT_STRUCT &&
@@ -144,7 +190,11 @@ static void type_nested_operator(struct parse *p, struct expr *x, struct strict 
         if (x->left->strict.nested) sdb__nested_coerce(p, &x->left, strict_of(STRICT_TEXT), false);
         if (x->right->strict.nested)
             sdb__nested_coerce(p, &x->right, strict_of(STRICT_TEXT), false);
-    } else if (x->op == OP_CONCAT && type.type == STRICT_LIST) {
+    } else if (x->op == OP_CONCAT &&
+               (!sdb__expr_may_be_list(x->left) || !sdb__expr_may_be_list(x->right))) {
+        read_as_json_text(p, &x->left);
+        read_as_json_text(p, &x->right);
+    } else if (x->op == OP_CONCAT) {
         *x = (struct expr){.kind = EXPR_CALL, .name = "||", .at = x->at,
                            .list = items_with(p, items_of_one(p, x->left), x->right)};
         if (p->status == SDB_OK) redirect_call(x, "||");

@@ -11,7 +11,7 @@
 
 /*
  * An enum strict_flag of a list or struct column of a JSON file. Earlier releases read it as JSON,
- * so it is still its JSON text wherever text is expected.
+ * so a cast to TEXT still returns its JSON, and not DuckDB's form.
  */
 enum { NESTED_OF_JSON = 128 };
 
@@ -19,6 +19,8 @@ enum { NESTED_OF_JSON = 128 };
 
 /* Whether `x` computes a truth value, which in SQLite's dialect has no static type. */
 bool sdb__expr_is_predicate(const struct expr *x);
+/* Whether `x` is a list, or is converted where one is expected. Programs bind lists as text. */
+bool sdb__expr_may_be_list(const struct expr *x);
 /* The type of `x` as a member: STRICT_NONE for NULL, and STRICT_ANY if it is unknown. */
 struct strict sdb__member_type_of(const struct expr *x);
 struct strict sdb__list_type_of(struct parse *p, struct strict element);

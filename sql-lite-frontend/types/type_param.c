@@ -154,6 +154,7 @@ enum strict_type sdb__spelled_type(const struct value *v)
     if (sdb__time_of_day_parse(v->data, v->size, &t)) return STRICT_TIME;
     if (sdb__interval_parse(v->data, v->size, &span)) return STRICT_INTERVAL;
     if (v->size > 2 && v->data[0] == '{' && v->data[1] == '"') return STRICT_JSON;
+    if (v->size > 1 && v->data[0] == '[' && v->data[v->size - 1] == ']') return STRICT_LIST;
     if (is_word(v, "true") || is_word(v, "false")) return STRICT_BOOLEAN;
     ASIDE(status = sdb_uuid_parse((const char *)v->data, v->size, &uuid));
     return status == SDB_OK ? STRICT_UUID : STRICT_TEXT;
@@ -276,7 +277,7 @@ void sdb__type_plain_param(struct parse *p, struct expr **at, struct strict type
 
         if (strict_is_datetime(type) && strict_is_datetime(spelled))
             sdb__expr_coerce(p, at, spelled);
-        else if (strict_is_own(type) && type.type != STRICT_JSON &&
+        else if (strict_is_own(type) && type.type != STRICT_JSON && !strict_is_nested(type) &&
                  (type.type == spelled.type ||
                   (type.type == STRICT_DECIMAL && spelled.type == STRICT_INTEGER)))
             sdb__expr_coerce(p, at, strict_of(type.type));

@@ -55,10 +55,8 @@ static void compare_as_number(const struct typing *t, bool orders, struct expr *
         else if (orders && t->origin == TYPING_STATEMENT && (spelled || !certain_type(*at)) &&
                  !sdb__expr_is_choice(other))
             sdb__expr_coerce(p, at, strict_of(STRICT_REAL));
-    } else if ((!is_bound(*at) && !is_bound(other)) ||
-               (spelled == STRICT_DECIMAL && type == STRICT_INTEGER) ||
-               (orders && !spells_number(p, *at))) {
-        /* As in DuckDB, only a constant is rounded to an integer. */
+    } else if ((!is_bound(*at) && !is_bound(other)) || (orders && !spells_number(p, *at))) {
+        /* Only a literal is rounded to an integer, as in DuckDB. A bound '5.4' is not 5. */
         sdb__expr_coerce(p, at, strict_of(type == STRICT_INTEGER && !spelled ? STRICT_DECIMAL
                                                                              : type));
     } else {
@@ -66,12 +64,36 @@ static void compare_as_number(const struct typing *t, bool orders, struct expr *
     }
 }
 
+static bool is_no_bound_value(void *context, struct expr *x)
+{
+    (void)context;
+    return x->kind == EXPR_COLUMN || !is_bound(x);
+}
+
+static bool is_no_column_value(void *context, struct expr *x)
+{
+    (void)context;
+    return x->kind != EXPR_COLUMN;
+}
+
+/* Whether it is a parameter, or is computed from parameters and literals. */
+static bool is_bound_constant(struct expr *x)
+{
+    return !sdb__expr_walk(x, is_no_bound_value, NULL) &&
+           sdb__expr_walk_deep(x, is_no_column_value, NULL);
+}
+
 /* Whether it tests a text column for equality with a number that is bound, and has to find it. */
-static bool looks_up_text(bool orders, const struct expr *column, const struct expr *other)
+static bool looks_up_text(bool orders, const struct expr *column, struct expr *other)
 {
     return !orders && column->kind == EXPR_COLUMN && column->affinity == AFFINITY_TEXT &&
-           certain_type(column) == STRICT_TEXT && other->kind == EXPR_PARAM &&
-           sdb__expr_is_plain_number(other);
+           certain_type(column) == STRICT_TEXT && sdb__expr_is_plain_number(other) &&
+           is_bound_constant(other);
+}
+
+static bool has_column_affinity(const struct expr *x)
+{
+    return x->kind == EXPR_COLUMN && x->affinity >= AFFINITY_TEXT;
 }
 
 void sdb__text_number_pair(const struct typing *t, const struct expr *x, struct expr **at,
@@ -81,6 +103,9 @@ void sdb__text_number_pair(const struct typing *t, const struct expr *x, struct 
 
     assert(*at && *other);
     if (expr_is_typed(*at) || expr_is_typed(*other)) return;
+    if (t->is_0_3 && ((has_column_affinity(*at) && is_bound_constant(*other)) ||
+                      (has_column_affinity(*other) && is_bound_constant(*at))))
+        return; /* the column's affinity converts the parameter, as in SQLite */
     sdb__type_param_storage(t->p, *at);
     sdb__type_param_storage(t->p, *other);
     if (!looks_up_text(orders, *at, *other)) {

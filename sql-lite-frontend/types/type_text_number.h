@@ -21,7 +21,9 @@ static inline unsigned certain_type(const struct expr *x)
 
 static inline bool spells_number(const struct parse *p, const struct expr *x)
 {
-    return strict_is_number(strict_of(sdb__expr_spelled_type(p, x)));
+    const enum strict_type spelled = sdb__expr_spelled_type(p, x);
+
+    return spelled != STRICT_BOOLEAN && strict_is_number(strict_of(spelled));
 }
 
 /* Whether `x` is an integer or a real, or is computed from a plain column that declares one. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* func_list_access.c: subscripts, slices and fields. Positions count from 1, or back from -1. */
 #include "sql-lite-frontend/func/analytics/list_members.h"
+#include "sql-lite-frontend/types/type_param.h"
 
 /* Makes each character a member. */
 static sdb_status read_characters(const struct call *call, const struct value *v,
@@ -93,6 +94,9 @@ static bool bind_text_slice(struct parse *p, struct expr *call)
     if (type.type == STRICT_JSON) /* DuckDB counts its elements from 0 */
         sdb__parse_fail(p, SDB_INVALID, call->at, "JSON has no subscripts; use ->, or cast it");
     if (type.type != STRICT_TEXT || call->list.count > 3) return false;
+    if (call->list.first->expr->kind == EXPR_PARAM &&
+        sdb__expr_spelled_type(p, call->list.first->expr) == STRICT_LIST)
+        return false;
     call->function = &f;
     sdb__list_bind(p, call, "t:ti");
     return true;

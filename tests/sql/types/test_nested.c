@@ -30,9 +30,29 @@ START_TEST(literals_subscripts_and_casts)
     BALKS("SELECT {a: 1}.b", "no such field: b");
     BALKS("SELECT {a: 1, A: 2}", "duplicate struct field");
     BALKS("SELECT [1] + 1", "not defined for INTEGER[]");
-    BALKS("SELECT upper(['a'])", "not defined for TEXT[]");
+    BALKS("SELECT sqrt(['a'])", "not defined for TEXT[]");
     BALKS("SELECT 1 WHERE [1]", "is not a condition");
     BALKS("SELECT [[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[1]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]", "32 deep");
+}
+END_TEST
+
+START_TEST(text_operations_read_the_json_text)
+{
+    DO("CREATE TABLE t(s TEXT, l TEXT[], o STRUCT(a INT), j JSON);"
+       "INSERT INTO t VALUES ('x', ['a', 'b'], {a: 1}, '[\"a\",\"b\"]'), ('y', NULL, NULL, NULL)");
+    GIVES("SELECT l LIKE '%\"b\"%', instr(l, 'b'), upper(o), length(o), contains(o, 'a'), s || l, "
+          "l || 1, concat(s, l) FROM t WHERE s = 'x'",
+          "1|7|{\"A\":1}|7|1|x[\"a\",\"b\"]|[\"a\",\"b\"]1|x[\"a\",\"b\"]");
+    GIVES("SELECT l <> '', o = 'null', l IN ('', '[]'), l = s, l = j FROM t WHERE s = 'x'",
+          "1|0|0|0|1");
+    GIVES("SELECT coalesce(l, 'none') AS c, coalesce(l, s) FROM t ORDER BY c DESC",
+          "none|y;[\"a\",\"b\"]|[\"a\",\"b\"]");
+    GIVES("SELECT count(*) FROM (SELECT l FROM t UNION SELECT j FROM t UNION SELECT s FROM t)",
+          "4");
+    GIVES("SELECT length(l), l || ['c'], l = '[a, b]', len(coalesce(l, '[]')) FROM t WHERE s = 'x'",
+          "2|[\"a\",\"b\",\"c\"]|1|2");
+    BALKS("SELECT * FROM t WHERE l = 'a'", "cannot convert 'a'");
+    BALKS("SELECT sum(l) FROM t", "not defined for TEXT[]");
 }
 END_TEST
 
@@ -391,6 +411,7 @@ int main(void)
     tcase_add_checked_fixture(cases, open_standard, close_memory);
     tcase_set_timeout(cases, 120);
     tcase_add_test(cases, literals_subscripts_and_casts);
+    tcase_add_test(cases, text_operations_read_the_json_text);
     tcase_add_loop_test(cases, columns_compare_by_their_members, 0, 2);
     tcase_add_loop_test(cases, unnest_and_lambdas_see_each_row, 0, 2);
     tcase_add_test(cases, alter_table_sees_through_literals_and_fields);

@@ -282,7 +282,7 @@ static const struct {
 } standard_answers[] = {
     {"SELECT count(*) FROM t WHERE n * 2 < ?",
      {{"TEXT", "30", "INTEGER 1"}, {"INTEGER", "50", "INTEGER 2"}, {"TEXT", "", "cannot convert"},
-      {"TEXT", "10.4", "INTEGER 0"}}},
+      {"TEXT", "10.4", "INTEGER 1"}}},
     {"SELECT count(*) FROM plain WHERE n * 2 < ?",
      {{"TEXT", "30", "INTEGER 1"}, {"TEXT", "x", "cannot convert"}}},
     {"SELECT count(*) FROM t HAVING sum(n) BETWEEN ?1 AND ?1", {{"TEXT", "25", "INTEGER 2"}}},
@@ -297,6 +297,15 @@ static const struct {
      {{"TEXT", "", "INTEGER 2"}, {"INTEGER", "9", "INTEGER 1"}}},
     {"SELECT max(n) FROM t WHERE s = ?",
      {{"INTEGER", "10", "INTEGER 5"}, {"TEXT", "9", "INTEGER 20"}}},
+    {"SELECT count(*) FROM t WHERE n = ?", {{"TEXT", "5.4", "INTEGER 0"}}},
+    {"SELECT count(*) FROM t WHERE n > ?", {{"TEXT", "4.5", "INTEGER 2"}}},
+    {"SELECT count(*) FROM (SELECT s FROM t UNION ALL SELECT 'x') WHERE s = ? + 1",
+     {{"INTEGER", "8", "INTEGER 1"}}},
+    {"SELECT coalesce(NULL::INT, ?)", {{"TEXT", "true", "- true"}}},
+    {"SELECT count(*) FROM t WHERE list_contains(?, n)", {{"TEXT", "[5, 6]", "INTEGER 1"}}},
+    {"SELECT list_extract(?, 1)::TEXT", {{"TEXT", "[5, 6]", "TEXT 5"}, {"TEXT", "ab", "TEXT a"}}},
+    {"SELECT to_json([1, ?])::TEXT",
+     {{"TEXT", "a", "TEXT [1,\"a\"]"}, {"TEXT", "2", "TEXT [1,2]"}}},
     {"SELECT max(d + ?) FROM t",
      {{"TEXT", "1 day", "TIMESTAMP 2024-02-02 00:00:00"}, {"TEXT", "2", "DATE 2024-02-03"}}},
     {"SELECT coalesce(d, ?) FROM t WHERE n = 20", {{"TEXT", "2024-2-3", "DATE 2024-02-03"}}},
@@ -349,7 +358,9 @@ START_TEST(converted_parameters_use_indexes)
 {
     static const char *const runs[][3] = {{"n = ?", "TEXT", "5"}, {"n IN (?, 7)", "TEXT", "5"},
                                           {"n > ?", "TEXT", "5.5"}, {"s = ?", "INTEGER", "5"},
-                                          {"s = ?", "DATE", "2024-02-01"}};
+                                          {"s = ?", "DATE", "2024-02-01"},
+                                          {"s = ? + 1", "INTEGER", "5"},
+                                          {"s = (SELECT ?)", "INTEGER", "5"}};
     char query[100];
 
     DO("PRAGMA dialect = standard; CREATE TABLE t(n INT UNIQUE, s TEXT UNIQUE, other INT)");
@@ -366,6 +377,20 @@ START_TEST(converted_parameters_use_indexes)
         ck_assert_msg(line.size > 6 && memcmp(line.data, "SEARCH", 6) == 0, "%s", query);
         sdb_stmt_free(stmt);
     }
+}
+END_TEST
+
+START_TEST(compatibility_lets_a_text_column_convert_a_bound_number)
+{
+    sdb_stmt *stmt;
+
+    DO("PRAGMA dialect = standard; CREATE TABLE t(s TEXT UNIQUE);"
+       "INSERT INTO t VALUES ('2023-05'), ('2024-05')");
+    if (_i) DO("PRAGMA compatibility = '0.3'");
+    stmt = prepared("SELECT count(*) FROM t WHERE s > ?");
+    OK(sdb_stmt_bind_int(stmt, 1, 2024));
+    ck_assert_ptr_nonnull(strstr(first_value(stmt), _i ? "INTEGER 1" : "cannot convert"));
+    sdb_stmt_free(stmt);
 }
 END_TEST
 
@@ -386,6 +411,7 @@ int main(void)
     tcase_add_test(cases, bad_input_leaves_the_parameter);
     tcase_add_loop_test(cases, a_standard_parameter_means_what_its_literal_does, 0, 2);
     tcase_add_test(cases, converted_parameters_use_indexes);
+    tcase_add_loop_test(cases, compatibility_lets_a_text_column_convert_a_bound_number, 0, 2);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
