@@ -556,6 +556,25 @@ static bool may_have_ignored_type(const char *kind, const char *text, const char
             highest_score(kind, text, is_concatenation, NULL));
 }
 
+/* ---- differences of times ----------------------------------------------------------------- */
+
+static int is_given_word(const void *word, struct token token, struct token next)
+{
+    (void)next;
+    return is_word(token, word);
+}
+
+/* `stop - start > 0` compared only the years. */
+static bool may_compare_time_difference(const char *kind, const char *text, const char *table_text)
+{
+    return text && strchr(text, '-') && sdb__semantics_mentions(table_text, "time") &&
+           (sdb__semantics_mentions(table_text, "strict") ||
+            sdb__semantics_mentions(table_text, "typed")) &&
+           highest_score(kind, text, is_given_word, "-") &&
+           highest_score(kind, text, is_given_word, "0") &&
+           highest_score(kind, text, is_comparison_token, NULL);
+}
+
 /* ---- schema entries ----------------------------------------------------------------------- */
 
 /* The last version that changed a stored result, given the text of the table, which may be NULL. */
@@ -565,7 +584,8 @@ static int version_in_table(const struct entry *entry, const char *table_text)
 
     if (may_use_new_modifiers(kind, text) || may_print_vector(kind, text, table_text) ||
         may_compare_quoted_number(kind, text) || may_generate_decimal_text(kind, text) ||
-        may_have_ignored_type(kind, text, table_text))
+        may_have_ignored_type(kind, text, table_text) ||
+        may_compare_time_difference(kind, text, table_text))
         return SEMANTICS_MODIFIERS;
     if (!table_text) return sdb__semantics_needed(kind, text);
     if (may_compare_typed_column(entry, table_text) &&

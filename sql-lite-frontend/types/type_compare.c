@@ -266,18 +266,25 @@ static void meet_listed(const struct comparison *c, struct expr *x)
         meet_type(c, x->left->strict, &i->expr);
 }
 
-/* CHECK (stop - start < 5) keeps SQLite's subtraction, as an interval is not a number. */
-static void restore_subtraction(struct parse *p, struct expr **at, const struct expr *other)
+/*
+ * `stop - start` beside a number. Only 0 needs no unit. With any other number, a stored definition
+ * such as CHECK (stop - start < 5) keeps SQLite's subtraction.
+ */
+static void meet_difference(const struct typing *t, struct expr **at, struct expr **other)
 {
+    static const char no_time[] = "00:00:00";
     const struct expr *x = *at;
 
-    if (x->strict.type != STRICT_INTERVAL || !strict_is_number(sdb__expr_type(other))) return;
+    if (x->strict.type != STRICT_INTERVAL || !strict_is_number(sdb__expr_type(*other))) return;
     while (x->kind == EXPR_COLLATE || x->kind == EXPR_CAST) x = x->left;
     if (x->kind != EXPR_CALL || x->function != &sdb__typed_ops[TYPED_TIME_DIFF]) return;
-    *at = sdb__expr_clone(p, &(struct expr){.kind = EXPR_BINARY, .op = OP_SUB, .at = x->at,
-                                            .left = x->list.first->expr,
-                                            .right = x->list.last->expr,
-                                            .strict = strict_of(STRICT_ANY)});
+    if ((*other)->kind == EXPR_VALUE && (*other)->value.type == VALUE_INT && !(*other)->value.i)
+        *other = sdb__expr_constant(t->p, value_text(no_time, sizeof no_time - 1));
+    else if (t->origin == TYPING_DEFINITION)
+        *at = sdb__expr_clone(t->p, &(struct expr){.kind = EXPR_BINARY, .op = OP_SUB, .at = x->at,
+                                                   .left = x->list.first->expr,
+                                                   .right = x->list.last->expr,
+                                                   .strict = strict_of(STRICT_ANY)});
 }
 
 bool sdb__comparison_orders(const struct expr *x)
@@ -292,11 +299,9 @@ void sdb__type_comparison(const struct typing *t, struct expr *x)
     const struct comparison c = {t, sdb__comparison_orders(x) && t->origin != TYPING_DEFINITION};
     unsigned column = 0;
 
-    if (x->kind == EXPR_BINARY && t->origin == TYPING_DEFINITION) {
-        restore_subtraction(t->p, &x->left, x->right);
-        restore_subtraction(t->p, &x->right, x->left);
-    }
     if (x->kind == EXPR_BINARY) {
+        meet_difference(t, &x->left, &x->right);
+        meet_difference(t, &x->right, &x->left);
         meet_pair(&c, &x->left, &x->right);
     } else if (!x->select) {
         meet_listed(&c, x);

@@ -269,6 +269,20 @@ START_TEST(new_definitions_do_not_take_times_for_numbers)
 }
 END_TEST
 
+START_TEST(a_difference_of_times_compares_with_zero)
+{
+    DO("CREATE TABLE t(a TIMESTAMP, b TIMESTAMP, took INT AS (0 < b - a), CHECK (b - a >= 0)) "
+       "STRICT; INSERT INTO t VALUES ('2024-01-01 10:00', '2024-01-01 12:00'), "
+       "('2024-01-01', '2024-01-01')");
+    BALKS("INSERT INTO t VALUES ('2024-06-01', '2024-05-01')", "CHECK constraint failed");
+    GIVES("SELECT took, b - a = 0, b - a BETWEEN 0 AND '1 hour' FROM t", "1|0|0;0|1|1");
+    /* An earlier release compared the years, so its dump may have such a row. */
+    DO("PRAGMA foreign_keys=OFF; BEGIN; CREATE TABLE u(a TIMESTAMP, b TIMESTAMP, "
+       "CHECK (b - a >= 0)) STRICT; INSERT INTO \"u\" VALUES('2024-06-01','2024-05-01'); COMMIT");
+    GIVES("UPDATE u SET b = a RETURNING b - a = 0", "1");
+}
+END_TEST
+
 START_TEST(a_decimal_is_a_number_in_a_column_without_a_type)
 {
     DO(_i ? "PRAGMA dialect = standard" : "PRAGMA dialect = sqlite");
@@ -548,6 +562,7 @@ int main(void)
     tcase_add_test(cases, constraints_triggers_and_upserts_are_typed);
     tcase_add_test(cases, assigned_casts_take_the_type_of_the_column);
     tcase_add_test(cases, new_definitions_do_not_take_times_for_numbers);
+    tcase_add_test(cases, a_difference_of_times_compares_with_zero);
     tcase_add_loop_test(cases, a_decimal_is_a_number_in_a_column_without_a_type, 0, 2);
     tcase_add_test(cases, the_bucket_of_an_untyped_time_compares_as_a_time);
     tcase_add_loop_test(cases, dates_and_numbers_of_documents_compare_by_value, 0, 2);
