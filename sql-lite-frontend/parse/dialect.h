@@ -22,6 +22,8 @@ struct sources;
 
 #define DIALECT_STANDARD "/* sdb:standard */"
 #define DIALECT_SQLITE "/* sdb:sqlite */"
+/* In the text of a table whose list and struct types an import has chosen, and so may change. */
+#define INFERRED_TYPES_COMMENT "/* inferred */"
 
 /* Goes before a nested statement, or before the name in a CREATE, to give it a dialect. */
 static inline const char *dialect_comment(bool is_standard)

@@ -4,15 +4,12 @@
  *
  * Idea: the first row names the columns of a table that is not there. A row that cannot be inserted
  *   is said, and the others go on; one that has too few cells is filled with NULL.
- *   In the standard dialect, a new table gets its types from sdb_import_table.
  * Invariants: I1 all of it is one transaction, the shell's if it has one open.
  * Costs: memory for a row.
  * Not here: entries of keyspaces (import.c).
  */
 #include <string.h>
-#include <sys/stat.h>
 
-#include "sql-lite-frontend/parse/dialect.h"
 #include "tools/common/import_options.h"
 #include "tools/common/tool_feature.h"
 #include "tools/shell/shell.h"
@@ -30,8 +27,6 @@ struct load {
     unsigned columns;
     const char *merge_message; /* if the table would silently merge rows; otherwise NULL */
     uint64_t bad;
-    bool is_standard; /* the database's dialect */
-    bool reads_empty_as_null[SDB_IMPORT_COLUMNS_MAX]; /* the column's type has no empty value */
 };
 
 /* How many columns the table has; 0: it is not there. */
@@ -51,12 +46,6 @@ static sdb_status count_columns(struct load *l)
     return status;
 }
 
-static int note_standard_dialect(void *load, sdb_stmt *row)
-{
-    ((struct load *)load)->is_standard = sdb_stmt_text(row, 0).size == strlen("standard");
-    return 0;
-}
-
 static void add_table_name(const struct load *l, struct bytebuf *text)
 {
     if (l->schema) {
@@ -66,27 +55,16 @@ static void add_table_name(const struct load *l, struct bytebuf *text)
     bytebuf_add_quoted_text(text, l->table, '"');
 }
 
-/* A typed column refuses the text '', and with it the row, unless it holds text or bytes. */
-static sdb_status find_typed_columns(struct load *l)
+/* Every other way to load a file infers types, which users of the standard dialect expect. */
+static int note_text_columns(void *load, sdb_stmt *dialect)
 {
-    struct bytebuf text = {0};
-    sdb_stmt *rows = NULL;
-    sdb_status status = SDB_NOMEM;
+    const struct load *l = load;
+    const sdb_slice name = sdb_stmt_text(dialect, 0);
 
-    bytebuf_add_text(&text, "SELECT * FROM ");
-    add_table_name(l, &text);
-    if (!text.failed)
-        status = sdb_stmt_prepare_sqlite(l->shell->sql, text.data, text.size, &rows, NULL);
-    /* Generated columns would shift the positions. */
-    for (unsigned i = 0; status == SDB_OK && sdb_stmt_columns(rows) == l->columns &&
-                         i < l->columns && i < SDB_IMPORT_COLUMNS_MAX; i++) {
-        const char *type = sdb_stmt_result_type(rows, i).name;
-
-        l->reads_empty_as_null[i] = type && strcmp(type, "TEXT") != 0 && strcmp(type, "BLOB") != 0;
-    }
-    sdb_stmt_free(rows);
-    bytebuf_done(&text);
-    return status;
+    if (name.size == strlen("standard") && memcmp(name.data, "standard", name.size) == 0)
+        tool_note("sdb: warning: the columns of %s are TEXT, so numbers compare as text; "
+                  "'import FILE --table NAME' infers types", l->table);
+    return 0;
 }
 
 static sdb_status make_table(struct load *l)
@@ -96,7 +74,7 @@ static sdb_status make_table(struct load *l)
     sdb_status status;
 
     l->columns = sdb_reader_columns(l->reader);
-    bytebuf_add_format(&text, "%sCREATE TABLE ", dialect_comment(l->is_standard));
+    bytebuf_add_text(&text, "CREATE TABLE ");
     add_table_name(l, &text);
     for (unsigned i = 0; i < l->columns; i++) {
         bytebuf_add_text(&text, i ? ", " : "(");
@@ -111,7 +89,8 @@ static sdb_status make_table(struct load *l)
     if (status == SDB_OK) status = sdb_stmt_step(create);
     sdb_stmt_free(create);
     bytebuf_done(&text);
-    return status == SDB_END ? SDB_OK : status;
+    if (status != SDB_END) return status;
+    return sdb_sql_exec(l->shell->sql, "PRAGMA dialect", note_text_columns, l);
 }
 
 static sdb_status prepare_insert(struct load *l)
@@ -151,8 +130,7 @@ static void insert_row(void *context, const sdb_reader_row *row)
                   (unsigned long long)row->line, l->columns, row->count,
                   row->count < l->columns ? "filling the rest with NULL" : "extras ignored");
     for (unsigned i = 0; i < l->columns && status == SDB_OK; i++)
-        status = i < row->count && row->values[i].type != SDB_NULL &&
-                         (row->values[i].size || !l->reads_empty_as_null[i])
+        status = i < row->count && row->values[i].type != SDB_NULL
                      ? sdb_stmt_bind_text(l->insert, i + 1, row->values[i].as.text,
                                           row->values[i].size)
                      : sdb_stmt_bind_null(l->insert, i + 1);
@@ -205,7 +183,6 @@ static int load_all(struct load *l)
     int done = STATUS_DONE;
 
     if (status == SDB_OK && l->columns) status = lock_import_table(l);
-    if (status == SDB_OK && l->columns && l->is_standard) status = find_typed_columns(l);
     if (status == SDB_OK) status = load_rows(l);
     if (status == SDB_CANCELLED)
         done = tool_fail(l->shell->tool, "interrupted; %s was not imported", l->path);
@@ -268,57 +245,11 @@ static int take_options(struct load *l, const struct args *args)
     return STATUS_DONE;
 }
 
-/* Takes the locks that creating the table needs. */
-static sdb_status lock_new_table(struct load *l)
-{
-    struct bytebuf text = {0};
-    sdb_stmt *create = NULL;
-    sdb_status status = SDB_NOMEM;
-
-    bytebuf_add_text(&text, "CREATE TABLE IF NOT EXISTS ");
-    add_table_name(l, &text);
-    bytebuf_add_text(&text, "(x)");
-    if (!text.failed)
-        status = sdb_stmt_prepare_sqlite(l->shell->sql, text.data, text.size, &create, NULL);
-    if (status == SDB_OK) status = shell_lock(l->shell, create);
-    sdb_stmt_free(create);
-    bytebuf_done(&text);
-    return status;
-}
-
-/* SDB_END, after a note: the file loads only as text. It must be possible to read it again. */
-static sdb_status load_with_types(struct load *l, const char *path)
-{
-    sdb_import_options options = l->options;
-    const char *cause = "types need a regular file, and the main database";
-    sdb_status status = SDB_INVALID;
-    struct stat facts;
-
-    options.flags &= ~(unsigned)(SDB_IMPORT_RAGGED | SDB_IMPORT_KEEP_BAD_UTF8);
-    if (!(options.flags & SDB_IMPORT_NO_HEADER)) options.flags |= SDB_IMPORT_HEADER;
-    if (path && stat(path, &facts) != 0) return SDB_END; /* the reader says why */
-    EACH_TOOL_WITH(feature, load_table) {
-        if (!path || !S_ISREG(facts.st_mode) || (l->schema && strcmp(l->schema, "main") != 0))
-            break;
-        status = lock_new_table(l);
-        if (status == SDB_OK)
-            status = (*feature)->load_table(l->shell->sql, path, l->table, NULL, &options, NULL);
-        shell_unlock(l->shell);
-        cause = sdb_errmsg();
-    }
-    (void)progress_end(&l->feedback.progress);
-    if (status != SDB_INVALID && status != SDB_CONSTRAINT) return status;
-    tool_note("sdb: the columns of %s are TEXT: %s", l->table, cause);
-    return SDB_END;
-}
-
 static int load_from(struct load *l, const char *path)
 {
-    sdb_status status = l->is_standard && !l->columns ? load_with_types(l, path) : SDB_END;
+    const sdb_status status = sdb_reader_open(path, &l->options, &l->reader);
     int done;
 
-    if (status == SDB_OK) return STATUS_DONE;
-    if (status == SDB_END) status = sdb_reader_open(path, &l->options, &l->reader);
     if (status != SDB_OK) return tool_fail_status(l->shell->tool, status);
     /* .import fills columns by position, and the members of JSON objects have none. */
     if (l->columns && sdb_reader_format(l->reader) == SDB_IMPORT_JSON)
@@ -341,8 +272,6 @@ int shell_import_run(struct shell *shell, const struct args *args)
 
     if (done) return done;
     status = count_columns(&l);
-    if (status == SDB_OK)
-        status = sdb_sql_exec(shell->sql, "PRAGMA dialect", note_standard_dialect, &l);
     done = status == SDB_OK ? take_options(&l, args) : tool_fail_status(shell->tool, status);
     if (done || *l.path != '|') return done ? done : load_from(&l, import_path(l.path));
     pipe = shell_program(l.path + 1, "r");

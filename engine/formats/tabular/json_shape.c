@@ -226,6 +226,19 @@ static const char *scalar_type_name(unsigned kinds)
     return kinds & SEEN_FRACTION ? "REAL" : "INTEGER";
 }
 
+static bool has_mixed_node(const struct shape_node *node)
+{
+    const unsigned kinds = node->kinds;
+
+    if (kinds & (kinds - 1) && kinds & ~(unsigned)SEEN_NUMBERS && kinds & ~(unsigned)SEEN_STRINGS)
+        return true;
+    for (const struct shape_node *child = node->children; child; child = child->next)
+        if (has_mixed_node(child)) return true;
+    return false;
+}
+
+bool sdb__shape_is_mixed(const struct json_shape *shape) { return has_mixed_node(&shape->root); }
+
 static bool write_shape_type(struct text_writer *out, const struct shape_node *node)
 {
     const bool is_struct = node->kinds == SEEN_STRUCT;

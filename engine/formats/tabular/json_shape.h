@@ -36,5 +36,7 @@ SDB_MUST_USE sdb_status sdb__shape_add(struct json_shape *shape, struct arena *a
 /* The SQL type, such as STRUCT("a" INTEGER[]). *out_name is NULL if the values must stay JSON. */
 SDB_MUST_USE sdb_status sdb__shape_type(const struct json_shape *shape, struct arena *arena,
                                         const char **out_name);
+/* Whether some member has values of different kinds, such as numbers and strings. */
+bool sdb__shape_is_mixed(const struct json_shape *shape);
 
 #endif

@@ -3,8 +3,9 @@
  * load_schema.c: creates the table of an import, or fits an existing one to the file.
  *
  * A list or struct column that was created from one file must take the next, whose records may
- * have further fields. So it is widened where that loses nothing. Columns are added only on
- * request, because an unknown name is more often a mistake.
+ * have further fields. So it is widened where that loses nothing. If a member has values of another
+ * type, a declared type converts or refuses them, but an inferred one gives way. Columns are added
+ * only on request, because an unknown name is more often a mistake.
  */
 #include "engine/base/ascii.h"
 #include "sql-lite-frontend/files/import/member_merge.h"
@@ -12,6 +13,14 @@
 #include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/parse/nested_syntax.h"
 #include "sql-lite-frontend/schema/connection.h"
+
+static bool loads_nested_type(const struct table_load *load)
+{
+    unsigned i = 0;
+
+    while (i < load->count && !sdb__type_name_is_nested(load->types[i], true)) i++;
+    return i < load->count;
+}
 
 static sdb_status create_loaded_table(struct table_load *load)
 {
@@ -21,8 +30,9 @@ static sdb_status create_loaded_table(struct table_load *load)
     sdb__text_add(&text, "CREATE TABLE ");
     sdb__text_add(&text, dialect_comment(is_standard));
     sdb__text_word(&text, load->table);
+    sdb__text_add(&text, loads_nested_type(load) ? "(" INFERRED_TYPES_COMMENT " " : "(");
     for (unsigned i = 0; i < load->count; i++) {
-        sdb__text_add(&text, i ? ", " : "(");
+        if (i) sdb__text_add(&text, ", ");
         sdb__text_word(&text, load->names[i]);
         sdb__text_add(&text, " ");
         sdb__text_add(&text, load->types[i]);
@@ -103,10 +113,70 @@ static bool widen_member(struct nested_field *member, struct strict other)
     return true;
 }
 
+static bool is_inferred_from_string(struct strict type)
+{
+    return type.type == STRICT_TEXT || type.type == STRICT_DATE || type.type == STRICT_TIMESTAMP;
+}
+
+static bool fits_any_member(struct strict type)
+{
+    return type.type == STRICT_ANY || type.type == STRICT_INTEGER || type.type == STRICT_REAL ||
+           is_inferred_from_string(type);
+}
+
+/* Gives a member a type that keeps the values of both. Here, ANY stands for numbers and strings. */
+static bool widen_mixed_member(struct nested_field *member, struct strict other)
+{
+    const struct strict own = member->type;
+    const bool are_numbers = strict_is_number(own) && strict_is_number(other) &&
+                             own.type != STRICT_BOOLEAN && other.type != STRICT_BOOLEAN;
+
+    if (strict_to_code(own) == strict_to_code(other) || own.type == STRICT_JSON) return true;
+    if (own.type == STRICT_ANY || (are_numbers && own.type == STRICT_INTEGER))
+        return widen_member(member, other);
+    if (are_numbers && other.type == STRICT_DECIMAL)
+        member->type = strict_of(STRICT_DECIMAL);
+    else if (is_inferred_from_string(own) && is_inferred_from_string(other))
+        member->type = strict_of(STRICT_TEXT);
+    else if (!are_numbers && fits_any_member(own) && fits_any_member(other))
+        member->type = strict_of(STRICT_ANY);
+    else
+        return are_numbers;
+    return true;
+}
+
+/* The same for a file without mixed members, in which ANY stands for only NULLs. */
+static bool widen_inferred_member(struct nested_field *member, struct strict other)
+{
+    return other.type == STRICT_ANY || widen_mixed_member(member, other);
+}
+
+static sdb_status widen_column(struct table_load *load, unsigned column, bool is_inferred,
+                               struct strict own, struct strict other)
+{
+    const sdb_reader *reader = load->reader;
+    const bool is_mixed =
+        reader && sdb__shape_is_mixed(&reader->columns[reader->shown[column]].shape);
+    const member_merge_fn merge = !is_inferred ? widen_member
+                                  : is_mixed   ? widen_mixed_member : widen_inferred_member;
+    struct strict both = own;
+    sdb_status status = SDB_OK;
+
+    assert(strict_is_nested(own));
+    if (own.type == other.type)
+        status = sdb__members_merge(&load->arena, own, other, merge, &both);
+    else if (is_inferred && (other.type || is_mixed))
+        status = SDB_END;
+    if (status == SDB_END) return alter_loaded_table(load, column, false, "JSON");
+    TRY(status);
+    return both.nested == own.nested
+               ? SDB_OK : alter_loaded_table(load, column, false, sdb__strict_base_name(both));
+}
+
 static sdb_status fit_column(struct table_load *load, unsigned column)
 {
     const char *name = load->names[column], *declared = load->types[column];
-    struct strict own, other = {0}, both;
+    struct strict own, other = {0};
     struct table *table = NULL;
     int number;
 
@@ -123,10 +193,9 @@ static sdb_status fit_column(struct table_load *load, unsigned column)
     if (own.type == STRICT_ANY && other.type)
         IMPORT_WARN(&load->options, "column %s has no type, so it stores JSON text; ALTER TABLE "
                     "can give it the type %.200s", EXCERPT(name, strlen(name)), declared);
-    if (!other.type || own.type != other.type) return SDB_OK;
-    TRY(sdb__members_merge(&load->arena, own, other, widen_member, &both));
-    return both.nested == own.nested
-               ? SDB_OK : alter_loaded_table(load, column, false, sdb__strict_base_name(both));
+    if (!strict_is_nested(own)) return SDB_OK;
+    return widen_column(load, column, strstr(table->text, INFERRED_TYPES_COMMENT) != NULL, own,
+                        other);
 }
 
 sdb_status sdb__load_define(struct table_load *load)

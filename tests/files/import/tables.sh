@@ -120,11 +120,17 @@ echo '{"o":{"b":2}}' >>late.jsonl
 run "$sdb" s.sdb "import late.jsonl --table late" "SELECT sum(o.a), sum(o.b) FROM late" \
     "import late.jsonl --table flat --no-nested" "$types('flat')"
 like "$out" '*10499|2*INTEGER; JSON' "a field after the sample is found; --no-nested keeps JSON"
-run "$sdb" s.sdb ".import later.csv dot" ".import --skip 1 later.csv dot" "$types('dot')" \
-    "SELECT max(v), count(day), count(*) FROM dot"
-is "$out$err" "INTEGER; REAL; DATE
-10.5|2|4" ".import infers types, and an empty cell of a typed column is NULL"
-printf 'day\n03/04/2024\n' >ambiguous.csv
-run "$sdb" s.sdb ".import ambiguous.csv texts" "FROM texts"
-like "$status:$out:$err" '0:03/04/2024:*columns of texts are TEXT*ambiguous*' "or says why not"
+run "$sdb" s.sdb ".import later.csv dot" "$types('dot')" "SELECT id, day = '' FROM dot WHERE id = 3"
+like "$out:$err" 'TEXT; TEXT; TEXT?3|true:*columns of dot are TEXT*' ".import keeps text, and warns"
+
+echo '{"n":[1],"day":["2024-01-31"],"o":{"k":1},"s":[1],"m":[1],"z":[1]}' >first.jsonl
+echo '{"n":["007"],"day":["soon"],"o":{"k":[2]},"s":{"a":1},"m":[2,"n/a"],"z":[]}' >other.jsonl
+run "$sdb" s.sdb "import first.jsonl --table w" "import other.jsonl --table w" "$types('w')" \
+    "FROM w"
+is "$(echo "$out" | tail -n 3)" 'ANY[]; TEXT[]; JSON; JSON; ANY[]; INTEGER[]
+[1]|["2024-01-31"]|{"k":1}|[1]|[1]|[1]
+["007"]|["soon"]|{"k":[2]}|{"a":1}|[2,"n/a"]|[]' "an inferred type gives way to a later file"
+echo '{"day":["soon"]}' >soon.jsonl
+run "$sdb" s.sdb "CREATE TABLE declared(day DATE[])" "import soon.jsonl --table declared"
+like "$status:$err" '1:*soon*DATE*' "a declared type does not"
 done_testing

@@ -129,6 +129,8 @@ def standard() -> None:
             assert json.loads(report)["rows"] == 2, report
         totals = "SELECT sum(len(tags)), sum(o.x), sum(o.y), sum(n) FROM posts"
         assert server.sql(totals) == [[6, 12, 1.0, 14]]
+        sdb("import", *where, "-", "--table=posts", text='{"tags":[7]}\n')
+        assert server.sql("SELECT count(*) FROM posts WHERE typeof(tags) = 'ANY[]'") == [[5]]
         server.sql("CREATE TABLE wide(n BIGINT, s VARCHAR(9))")
         sdb("import", *where, "-", "--table=wide", text="n,s\n1,007\n")
         assert server.sql("FROM wide") == [[1, "007"]]

@@ -32,6 +32,7 @@ struct table_upload {
     sdb_import_result result;
     bool is_scoped, is_view, is_committing;
     bool is_standard; /* the dialect of the server's table; unknown to a scoped token */
+    bool is_inferred; /* an import has chosen its list and struct types */
     bool would_merge; /* a series table without the option `duplicates` */
     bool is_missing[SDB_IMPORT_COLUMNS_MAX]; /* in the file, so the server's default applies */
     sdb_stmt *rows;                          /* of the scratch table */
@@ -92,7 +93,7 @@ static sdb_status ask_about_table(struct table_upload *upload, const char *start
 /* Returns SDB_END if the server has no such table. */
 static sdb_status read_remote_traits(struct table_upload *upload, bool *out_is_strict)
 {
-    enum { TYPE = 2, WITHOUT_ROWID = 4, STRICT, MERGES, STANDARD }; /* table_list's, and two more */
+    enum { TYPE = 2, WITHOUT_ROWID = 4, STRICT, MERGES, STANDARD, INFERRED }; /* after table_list */
     sdb_client *client = upload->transfer->client;
     sdb_slice type;
 
@@ -102,12 +103,15 @@ static sdb_status read_remote_traits(struct table_upload *upload, bool *out_is_s
           "lower(sql) NOT LIKE '%)%engine%series%(%duplicates%=%' FROM sqlite_schema s WHERE "
           "s.name = pragma_table_list.name AND s.type = 'table'), (SELECT instr(sql, 'CREATE "
           "TABLE " DIALECT_STANDARD "') = 1 FROM sqlite_schema s WHERE s.name = "
-          "pragma_table_list.name AND s.type = 'table') FROM pragma_table_list("));
+          "pragma_table_list.name AND s.type = 'table'), (SELECT instr(sql, '"
+          INFERRED_TYPES_COMMENT "') FROM sqlite_schema s WHERE s.name = pragma_table_list.name "
+          "AND s.type = 'table') FROM pragma_table_list("));
     TRY(sdb_client_next_row(client));
     type = sdb_client_column(client, TYPE).bytes;
     upload->is_view = type.size == strlen("view") && memcmp(type.data, "view", type.size) == 0;
     upload->would_merge = sdb_client_column(client, MERGES).integer;
     upload->is_standard = sdb_client_column(client, STANDARD).integer;
+    upload->is_inferred = sdb_client_column(client, INFERRED).integer;
     *out_is_strict = sdb_client_column(client, STRICT).integer;
     if (upload->is_scoped && *out_is_strict && sdb_client_column(client, WITHOUT_ROWID).integer &&
         !(upload->options.flags & SDB_IMPORT_KEEP_GOING))
@@ -146,6 +150,7 @@ static sdb_status mirror_remote_columns(struct table_upload *upload)
     bytebuf_add_text(start_upload_sql(upload, "CREATE TABLE "),
                      dialect_comment(upload->is_standard));
     bytebuf_add_quoted_text(text, upload->name, '"');
+    if (upload->is_inferred) bytebuf_add_text(text, " " INFERRED_TYPES_COMMENT);
     for (; (status = sdb_client_next_row(client)) == SDB_OK; count++) {
         const sdb_slice name = sdb_client_column(client, 1).bytes;
         const sdb_slice type = sdb_client_column(client, 2).bytes;
