@@ -495,7 +495,7 @@ static sdb_status add_column(struct sdb_stmt *stmt, const struct table *table,
     TRY(status);
     TRY(sdb__parse_statement(&stmt->arena, text, strlen(text), &own, &size));
     TRY(sdb__column_types_declare(&own, &text, table->column_count, count,
-                                  stmt->parse.is_standard));
+                                  stmt->parse.is_standard && !session_is_0_3(stmt->sql)));
     if (varies || (table->is_standard && sdb__column_is_numbered(column)))
         return sdb__rebuild_table(stmt, table, text, NULL);
     TRY(sdb__table_define(&own, own.statement->definition, &made)); /* will the schema take it? */

@@ -429,7 +429,8 @@ static sdb_status alter_type(struct sdb_stmt *stmt, const struct table *table, c
     TRY(sdb__text_keep(&t, &stmt->arena, &text));
     TRY(sdb__parse_statement(&stmt->arena, text, strlen(text), &p, &size));
     TRY(sdb__column_types_declare(&p, &text, (unsigned)conversion.column,
-                                  (unsigned)conversion.column + 1, added.is_standard));
+                                  (unsigned)conversion.column + 1,
+                                  added.is_standard && !session_is_0_3(stmt->sql)));
     return sdb__rebuild_table(stmt, table, text, &conversion);
 }
 

@@ -58,9 +58,10 @@ static bool is_declared_vector(const struct fact *column)
 }
 
 /* A standard column converts its values, so it gets a type only if all of them have that. */
-static void add_standard_type(struct sql_text *text, const struct fact *column)
+static void add_standard_type(const struct sdb_sql *sql, struct sql_text *text,
+                              const struct fact *column)
 {
-    if (is_declared_vector(column)) {
+    if (is_declared_vector(column) && !session_is_0_3(sql)) {
         sdb__text_add(text, " ");
         sdb__text_add(text, column->type);
     } else if (column->strict.flags & TYPE_DOMAINS ||
@@ -114,7 +115,7 @@ sdb_status sdb__create_as_text(struct sdb_stmt *stmt, sdb_db *db, const char *na
     for (unsigned i = 0; i < s->column_count; i++) {
         sdb__text_add(&text, fits ? i ? "," : "" : i ? ",\n  " : "\n  ");
         sdb__text_word(&text, s->columns[i].name);
-        if (definition->is_standard) add_standard_type(&text, &s->columns[i]);
+        if (definition->is_standard) add_standard_type(stmt->sql, &text, &s->columns[i]);
         else add_derived_type(&text, &s->columns[i], is_typed, false);
     }
     sdb__text_add(&text, fits ? ")" : "\n)");

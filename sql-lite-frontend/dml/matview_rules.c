@@ -63,7 +63,8 @@ static bool check_connection_call(void *context, struct expr *x)
     if (c->sql->exact_like && !x->is_standard && sdb__name_compare(x->name, "like") == 0)
         sdb__matview_refuse(&c->p, "LIKE under PRAGMA case_sensitive_like", "");
     /* This is not among the rules for a stored view, whose tables must stay writable. */
-    if (sdb__name_compare(x->name, "time_bucket_gapfill") == 0)
+    if (sdb__name_compare(x->name, "time_bucket_gapfill") == 0 && !c->sql->loads_dump &&
+        !session_is_0_3(c->sql))
         sdb__matview_refuse(&c->p, "gap filling", "");
     return c->p.status == SDB_OK;
 }

@@ -13,6 +13,7 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/models/series/series_functions.h"
+#include "sql-lite-frontend/schema/connection.h"
 
 /* ---- first() and last() ------------------------------------------------------------------- */
 
@@ -121,7 +122,7 @@ static sdb_status add_sample(const struct call *call, struct counter_state *s, i
     double value;
 
     if (args[0]->type == VALUE_NULL || args[1]->type == VALUE_NULL) return SDB_OK;
-    if (value_is_bytes(args[0]) &&
+    if (value_is_bytes(args[0]) && !session_is_0_3(call->run->sql) &&
         sdb__numeral_read(args[0]->data, args[0]->size, &number) != NUMERAL_WHOLE)
         return FAIL(SDB_INVALID, "%s() needs a number, got '%.*s'", call->function->name,
                     (int)(args[0]->size < 40 ? args[0]->size : 40),

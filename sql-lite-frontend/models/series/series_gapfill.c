@@ -59,13 +59,19 @@ static void gapfill_close(struct op *op)
     g->key_texts = (struct arena){.allocator = allocator};
 }
 
-/* A bound may be written as any literal that a time is compared with, such as '2024-03'. */
+/*
+ * A bound may be written as any literal that a time is compared with, such as '2024-03'.
+ * SDB_END: it is a date beyond all buckets, such as '9999-12-31', and so leaves the range open.
+ */
 static sdb_status time_of_bound(struct gapfill_op *g, struct value bound, int64_t *out_time)
 {
     if (bound.type == VALUE_TEXT &&
         sdb__time_parse(bound.data, bound.size, out_time) == TIME_MALFORMED &&
         sdb__time_literal_parse(&g->op.eval.texts, true, &bound) == SDB_NOMEM)
         return SDB_NOMEM;
+    if (bound.type == VALUE_TEXT &&
+        sdb__time_parse(bound.data, bound.size, out_time) == TIME_OUT_OF_RANGE)
+        return SDB_END;
     return sdb__series_time_of("time_bucket_gapfill", &bound, out_time);
 }
 
@@ -83,10 +89,12 @@ static sdb_status read_range(struct gapfill_op *g)
     g->like = value_null();
     for (const struct gap_bound *bound = g->plan->bounds; bound; bound = bound->next) {
         const uint8_t op = bound->op;
+        sdb_status status;
 
         TRY(sdb__code_value(*code++, &g->op.eval, &v));
-        if (v->type == VALUE_NULL) continue;
-        TRY(time_of_bound(g, *v, &time));
+        status = v->type == VALUE_NULL ? SDB_END : time_of_bound(g, *v, &time);
+        if (status == SDB_END) continue;
+        TRY(status);
         g->like.type = v->type;
         if (op == OP_GT || op == OP_GE) {
             sdb__time_bucket(&g->buckets, time, &time, &end);
