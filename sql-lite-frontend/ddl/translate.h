@@ -58,6 +58,11 @@ struct translator {
     unsigned visits;  /* to expressions, in all */
 };
 
+static inline bool token_becomes_string(const struct edited_token *token)
+{
+    return token && token->replacement && *token->replacement == '\'';
+}
+
 /* ---- translate_query.c -------------------------------------------------------------------- */
 
 /* Replaces the brackets around names, which would be lists. */
@@ -108,6 +113,8 @@ unsigned sdb__translate_time_form(const struct expr *x);
 
 /* ---- translate_names.c -------------------------------------------------------------------- */
 
+/* Puts the strings of a view or trigger that are in double quotes into single ones. */
+void sdb__translate_strings(struct translator *t);
 /* The kind of a column of a table of the old schema. */
 unsigned sdb__translate_column(const struct translator *t, const struct table *table, int column);
 /* The table or view that a source names, or NULL. */

@@ -33,14 +33,18 @@ static void keep_literal_real(const struct translator *t, const struct expr *x)
 static unsigned translate_name(struct translator *t, const struct name_scope *scope,
                                const struct expr *x)
 {
+    struct edited_token *token = sdb__translate_token(t, x);
     unsigned kind;
     const enum name_lookup_result result =
         sdb__translate_lookup(t, scope, x->table, x->name, &kind);
 
+    if (token_becomes_string(token)) return KIND_TEXT;
     if (result == NAME_FOUND) return kind;
     if (sdb__name_is_rowid(x->name)) return KIND_INT;
     if (x->quoted && result == NAME_MISSING) {
-        sdb__translate_requote(t, sdb__translate_token(t, x), '\'');
+        /* It may name a computed column, such as "max(day)". */
+        if (t->subject->kind >= SUBJECT_VIEW) return KIND_ANY | KIND_OTHER;
+        sdb__translate_requote(t, token, '\'');
         return KIND_TEXT;
     }
     if (!x->table && !x->quoted &&

@@ -1,10 +1,59 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* translate_names.c: finds the kind of the column that a name means (translate.h). */
+#include "sql-lite-frontend/ddl/rename.h"
 #include "sql-lite-frontend/ddl/translate.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
+#include "sql-lite-frontend/resolve/resolve.h"
 
 /* Beyond these, a name may be anything. Each view can read the one before it several times. */
 enum { LOOKUPS_MAX = 24, LOOKUP_STEPS_MAX = 20000, KIND_UNKNOWN = KIND_ANY | KIND_OTHER };
+
+/* ---- strings in double quotes ------------------------------------------------------------- */
+
+struct string_watcher {
+    struct watching watching;
+    struct translator *translator;
+};
+
+static void requote_string(struct watching *watching, uint32_t at)
+{
+    struct translator *t = ((struct string_watcher *)watching)->translator;
+    struct edited_token *token = sdb__edits_at(&t->subject->edits, at);
+
+    assert(*token->token.text == '"');
+    sdb__translate_requote(t, token, '\'');
+}
+
+static sdb_status resolve_watched(const struct standardizer *z, const struct subject *s,
+                                  struct watching *watching)
+{
+    struct parse p;
+    struct resolver r = {.p = &p, .schema = z->schema, .watch = watching,
+                         .only = resolver_only(z->database), .within = s->name};
+    sdb_status status;
+    size_t size;
+
+    if (s->trigger) {
+        z->sql->watching = watching;
+        status = sdb__rename_check_plan(z->stmt, s->table, s->trigger);
+        z->sql->watching = NULL;
+        return status;
+    }
+    TRY(sdb__parse_statement(&z->stmt->arena, s->edits.text, strlen(s->edits.text), &p, &size));
+    sdb__resolve_select(&r, p.statement->definition->select, NULL, NULL);
+    return p.status;
+}
+
+/* Only the resolver knows every name. The trial reports a definition that does not resolve. */
+void sdb__translate_strings(struct translator *t)
+{
+    struct string_watcher w = {{.column = ROWID, .found = requote_string}, t};
+    const sdb_status status = resolve_watched(t->z, t->subject, &w.watching);
+
+    if (t->status == SDB_OK && !status_is_finding(status)) t->status = status;
+}
+
+/* ---- columns ------------------------------------------------------------------------------ */
 
 static unsigned kind_of_new_type(struct strict type)
 {

@@ -143,6 +143,47 @@ void sdb__translate_window(struct translator *t, const struct name_scope *scope,
     sdb__translate_order(t, scope, &window->order);
 }
 
+static bool changes_result_name(const struct translator *t, const struct item *result,
+                                const struct edited_token *end)
+{
+    const struct edited_token *token = sdb__edits_at(&t->subject->edits, result->at);
+    const struct expr *x = result->expr;
+
+    while (x->kind == EXPR_COLLATE) x = x->left;
+    if (x->kind == EXPR_NAME) return token_becomes_string(sdb__translate_token(t, x));
+    while (token < end && !token->prefix && !token->replacement && !token->suffix) token++;
+    return token < end;
+}
+
+/* A result without an alias is named by its text, which programs and other views may rely on. */
+static sdb_status keep_result_name(const struct translator *t, const struct item *result)
+{
+    struct arena *arena = &t->z->stmt->arena;
+    struct edited_token *end = sdb__edits_at(&t->subject->edits, result->at + result->size);
+    const char *name = t->subject->edits.text + result->at;
+    size_t size = result->size;
+    struct sql_text alias;
+
+    if (result->name || !size || !changes_result_name(t, result, end)) return SDB_OK;
+    while (ascii_is_space(name[size - 1])) size--;
+    name = sdb__string_keep(arena, name, size);
+    if (!name) return SDB_NOMEM;
+    alias = standardizer_text(t->z, end[-1].suffix ? end[-1].suffix : "");
+    sdb__text_add(&alias, " AS ");
+    sdb__text_name(&alias, name);
+    return sdb__text_keep(&alias, arena, &end[-1].suffix);
+}
+
+/* For a query whose columns are read by name. */
+static void translate_named(struct translator *t, const struct name_scope *outer,
+                            const struct select *select)
+{
+    (void)sdb__translate_select(t, outer, select);
+    while (select->before) select = select->before;
+    for (const struct item *i = select->result.first; i && t->status == SDB_OK; i = i->next)
+        t->status = keep_result_name(t, i);
+}
+
 /* Checks the equality that USING or NATURAL implies, if `source` has such a column. */
 static void check_joined_column(struct translator *t, const struct name_scope *scope,
                                 const struct source *source, const char *name)
@@ -177,8 +218,7 @@ static void translate_sources(struct translator *t, const struct name_scope *sco
     const struct name_scope around = {.outer = scope->outer, .with = scope->with};
 
     for (; source; source = source->next) {
-        if (source->select)
-            (void)sdb__translate_select(t, source->lateral ? scope : &around, source->select);
+        if (source->select) translate_named(t, source->lateral ? scope : &around, source->select);
         translate_items(t, scope, &source->args);
         sdb__translate_condition(t, scope, source->on);
         translate_joined_columns(t, scope, source);
@@ -211,21 +251,22 @@ static void check_hidden_columns(struct translator *t, const struct name_scope *
 
 static void translate_withs(struct translator *t, const struct name_scope *scope)
 {
-    for (const struct with *w = scope->with; w; w = w->next)
-        (void)sdb__translate_select(t, scope, w->select);
+    for (const struct with *w = scope->with; w; w = w->next) translate_named(t, scope, w->select);
 }
 
 static void translate_arm(struct translator *t, const struct name_scope *outer,
                           const struct select *arm)
 {
     struct name_scope scope = {.outer = outer, .with = arm->with, .from = arm->from.first};
+    const struct source compound = {.select = (struct select *)arm};
+    const struct name_scope results = {.outer = &scope, .from = &compound};
 
     translate_withs(t, &(struct name_scope){.outer = outer, .with = arm->with});
-    translate_sources(t, &scope, arm->from.first);
     translate_items(t, &scope, &arm->result);
     for (const struct rows *row = arm->values; row; row = row->next)
         translate_items(t, &scope, &row->items);
     scope.aliases = arm->result.first;
+    translate_sources(t, &scope, arm->from.first);
     sdb__translate_condition(t, &scope, arm->where);
     translate_items(t, &scope, &arm->group);
     sdb__translate_condition(t, &scope, arm->having);
@@ -233,7 +274,7 @@ static void translate_arm(struct translator *t, const struct name_scope *outer,
     sdb__translate_condition(t, &scope, arm->qualify);
     (void)sdb__translate_exact(t, &scope, arm->distinct_on);
     for (const struct window *w = arm->windows; w; w = w->next) sdb__translate_window(t, &scope, w);
-    sdb__translate_order(t, &scope, &arm->order);
+    sdb__translate_order(t, arm->before ? &results : &scope, &arm->order);
     for (const struct item *i = arm->order.first; i; i = i->next)
         if (i->expr->kind != EXPR_NAME) check_hidden_columns(t, &scope, i->expr);
     (void)sdb__translate_exact(t, outer, arm->limit);
@@ -286,9 +327,14 @@ static sdb_status check_assigned_literal(struct translator *t, const struct subj
                                          int column, const struct expr *x)
 {
     struct arena *arena = &t->z->stmt->arena;
+    struct edited_token *token = sdb__translate_token(t, x);
     struct value value = sdb__expr_literal(x);
     sdb_status status;
 
+    /* As text, a standard FALSE would be 'false'. */
+    if (token && sdb__edits_is(token, "true false") &&
+        target->table->columns[column].affinity == AFFINITY_TEXT)
+        token->replacement = value.i ? "1" : "0";
     TRY(sdb__value_apply(arena, (enum affinity)target->table->columns[column].affinity, &value));
     status = sdb__standardize_value(target, (unsigned)column, arena, &value);
     if (status != SDB_CONSTRAINT) return status;
@@ -437,7 +483,8 @@ sdb_status sdb__translate_subject(struct standardizer *z, struct subject *s)
     int column = 0;
 
     if (s->kind == SUBJECT_TABLE && !s->new) return SDB_OK;
-    if (s->kind == SUBJECT_VIEW) (void)sdb__translate_select(&t, NULL, d->select);
+    if (s->kind >= SUBJECT_VIEW && !s->is_standard) sdb__translate_strings(&t);
+    if (s->kind == SUBJECT_VIEW) translate_named(&t, NULL, d->select);
     if (s->kind == SUBJECT_INDEX) translate_items(&t, &scope, &d->keys);
     sdb__translate_condition(&t, &scope, d->where);
     for (const struct column_definition *c = d->columns; c; c = c->next)

@@ -29,10 +29,13 @@ void sdb__watch_target(const struct resolver *r, const struct source *source, in
         sdb__watch_column(r, source, column, at);
 }
 
+/* A watcher without a table is told of every string in double quotes. */
 void sdb__watch_string(const struct resolver *r, const struct expr *quoted)
 {
-    if (r->watch && r->watch->new_name && sdb__name_compare(quoted->name, r->watch->new_name) == 0)
-        r->watch->found(r->watch, quoted->at);
+    struct watching *w = r->watch;
+
+    if (w && (!w->table || (w->new_name && sdb__name_compare(quoted->name, w->new_name) == 0)))
+        w->found(w, quoted->at);
 }
 
 void sdb__watch_miss(const struct resolver *r)

@@ -280,6 +280,50 @@ START_TEST(definitions_that_would_differ_are_named)
 }
 END_TEST
 
+/* Each column's name, and then its value. */
+static int add_named_values(void *context, sdb_stmt *row)
+{
+    for (unsigned i = 0; i < sdb_stmt_columns(row); i++) {
+        const sdb_slice s = sdb_stmt_text(row, i);
+
+        add(context, "%s=%.*s;", sdb_stmt_name(row, i), (int)s.size, (const char *)s.data);
+    }
+    return 0;
+}
+
+START_TEST(results_keep_their_names_and_only_strings_change_quotes)
+{
+    static const char *const views[] = {
+        "SELECT a/b, a * 0.5, date('2020-01-31') /* note */, \"word\", [a] FROM t",
+        "SELECT \"a/b\" FROM halves", "SELECT \"count(*)\" FROM (SELECT count(*) FROM t)",
+        "SELECT \"c\" FROM (SELECT c COLLATE NOCASE FROM t)",
+        "SELECT \"a:1\" FROM (SELECT a, a FROM t)", "SELECT \"p\" FROM t AS z(p)",
+        "SELECT a AS \"x\" FROM t UNION SELECT b FROM t ORDER BY \"x\"",
+        "SELECT t.a AS n FROM t JOIN t AS u ON \"n\" = 7",
+        "SELECT c FROM t WHERE \"t\" MATCH \"fox\"", "SELECT \"word\" AS w FROM json_each('1')"};
+    struct text queries = {0}, before = {0}, after = {0};
+
+    DO("CREATE TABLE t(a INT, b INT, c TEXT CHECK (c <> \"none\"));"
+       "CREATE TABLE log(x, flag TEXT DEFAULT false);"
+       "CREATE INDEX words ON t USING fulltext(c); CREATE VIEW halves AS SELECT a/b FROM t;"
+       "INSERT INTO t VALUES (7, 2, 'fox');"
+       "CREATE TRIGGER g AFTER INSERT ON log BEGIN INSERT INTO t(b, c) "
+       "SELECT 1, \"max(c)\" || \"es\" FROM (SELECT max(c) FROM t); END");
+    for (size_t i = 0; i < sizeof views / sizeof *views; i++) {
+        struct text create = {0};
+
+        add(&create, "CREATE VIEW v%zu AS %s", i, views[i]);
+        DO(create.data);
+        add(&queries, "SELECT * FROM v%zu;", i);
+    }
+    OK(sdb_sql_exec(sql, queries.data, add_named_values, &before));
+    convert(CONVERT " FORCE");
+    OK(sdb_sql_exec(sql, queries.data, add_named_values, &after));
+    ck_assert_str_eq(after.data, before.data);
+    GIVES("INSERT INTO log(x) VALUES (1) RETURNING flag; SELECT c FROM t WHERE b = 1", "0;foxes");
+}
+END_TEST
+
 static sdb_verdict hide_secret(void *context, const sdb_access *access)
 {
     (void)context;
@@ -409,6 +453,7 @@ int main(void)
     tcase_add_test(cases, a_failure_midway_changes_nothing);
     tcase_add_test(cases, one_table_takes_along_what_names_it);
     tcase_add_test(cases, definitions_that_would_differ_are_named);
+    tcase_add_test(cases, results_keep_their_names_and_only_strings_change_quotes);
     tcase_add_test(cases, findings_show_nothing_that_may_not_be_read);
     tcase_add_test(cases, a_random_view_keeps_its_rows_or_is_reported);
     suite_add_tcase(suite, cases);
