@@ -36,7 +36,6 @@
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/method/stmt_warnings.h"
-#include "sql-lite-frontend/types/type_param.h"
 
 enum { SIZED_EACH = 64 }; /* runs, behind which a plan is held against the sizes of its tables */
 
@@ -107,18 +106,37 @@ static sdb_status plan_anew(struct sdb_stmt *s)
     return status;
 }
 
+/* Copies the columns of the first plan, followed by one without a name. */
+static sdb_status keep_first_columns(struct sdb_stmt *s)
+{
+    s->first_columns = sdb__arena_alloc(&s->arena, (s->column_count + 1) * sizeof *s->columns);
+    if (!s->first_columns) return SDB_NOMEM;
+    for (unsigned i = 0; i < s->column_count; i++) s->first_columns[i] = s->columns[i];
+    s->first_columns[s->column_count] = (struct fact){0};
+    return SDB_OK;
+}
+
+/* The type of a parameter can change the columns, because unnest() makes one of each field. */
+static bool has_first_names(const struct sdb_stmt *s)
+{
+    const struct fact *first = s->first_columns;
+
+    for (unsigned i = 0; i < s->column_count; i++, first++)
+        if (!first->name || strcmp(first->name, s->columns[i].name) != 0) return false;
+    return !first->name;
+}
+
 /* Plans again for the same schema. Column names that the caller has obtained stay valid. */
 static sdb_status reoptimize(struct sdb_stmt *s)
 {
     if (!s->has_first_arena) {
+        TRY(keep_first_columns(s));
         s->first_arena = s->arena;
-        s->first_columns = (struct fact *)s->columns;
         s->arena = (struct arena){.allocator = s->sql->allocator};
         s->has_first_arena = true;
     }
     TRY(plan_anew(s));
-    if (sdb__params_have_struct(s->param_types, s->run.param_count))
-        return SDB_OK; /* unnest() may have made columns of its fields */
+    if (!has_first_names(s)) return SDB_OK;
     for (unsigned i = 0; i < s->column_count; i++)
         s->first_columns[i].strict = s->columns[i].strict;
     s->columns = s->first_columns;
@@ -135,10 +153,11 @@ sdb_status sdb__stmt_follow_params(struct sdb_stmt *stmt)
 
 sdb_status sdb__stmt_replan(struct sdb_stmt *s)
 {
-    const sdb_status status = plan_anew(s);
+    sdb_status status;
 
-    sdb__arena_done(&s->first_arena);
     s->has_first_arena = false;
+    status = plan_anew(s);
+    sdb__arena_done(&s->first_arena);
     return status;
 }
 

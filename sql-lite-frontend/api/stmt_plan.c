@@ -10,6 +10,7 @@
 #include "sql-lite-frontend/method/stmt_warnings.h"
 #include "sql-lite-frontend/plan/varying_literals.h"
 #include "sql-lite-frontend/pragma/catalog.h"
+#include "sql-lite-frontend/types/type_param.h"
 
 void sdb__stmt_unplan(struct sdb_stmt *s)
 {
@@ -26,7 +27,7 @@ void sdb__stmt_unplan(struct sdb_stmt *s)
     sdb__schema_free((struct schema *)s->planner.schema, s->sql->allocator);
     s->planner = (struct planner){0};
     s->run.assumptions = NULL;
-    s->inputs = NULL;
+    if (!s->has_first_arena) s->inputs = NULL; /* otherwise they are the first plan's, and stay */
     s->changer = NULL;
     s->rows = s->databases = s->entries = NULL;
     s->columns = NULL;
@@ -192,10 +193,12 @@ sdb_status sdb__stmt_plan(struct sdb_stmt *s)
 
     sql->locking.planned = (struct database_uses){0};
     sql->migration.may_assume = !s->language;
-    if (s->warnings) sdb__warnings_clear(&s->warnings->planned);
+    if (s->warnings && !s->inputs) sdb__warnings_clear(&s->warnings->planned);
     if (!sql->planning) sql->planning = s;
     status = plan_by_kind(s);
     if (sql->planning == s) sql->planning = NULL;
+    /* What a run resolves, as CREATE TABLE AS does, is not planned again and must report errors. */
+    for (unsigned i = 0; i < s->run.param_count; i++) s->param_types[i].is_unbound = false;
     if (literals && status == SDB_OK && s->parse.limits)
         sdb__template_new(s, sdb__varying_settle(&s->parse, literals));
     sql->migration.may_assume = outer_may_assume;

@@ -193,17 +193,6 @@ sdb_status sdb__param_set_nested(struct param_type *param, struct strict type)
     return SDB_OK;
 }
 
-bool sdb__params_have_struct(const struct param_type *params, unsigned count)
-{
-    for (unsigned i = 0; i < count; i++) {
-        struct strict type = params[i].bound.nested;
-
-        while (type.type == STRICT_LIST) type = list_element_type(type);
-        if (type.type == STRICT_STRUCT) return true;
-    }
-    return false;
-}
-
 bool sdb__param_has_type(struct parse *p, const struct expr *x)
 {
     return x->kind == EXPR_PARAM && given_type(p, x);

@@ -97,7 +97,5 @@ void sdb__type_assigned_integer(struct parse *p, struct expr **at);
 bool sdb__param_has_type(struct parse *p, const struct expr *x);
 /* Whether `x` is a parameter that is bound to a number. */
 bool sdb__param_is_number(struct parse *p, const struct expr *x);
-/* Whether any bound value is a struct, or a list of them. */
-bool sdb__params_have_struct(const struct param_type *params, unsigned count);
 
 #endif

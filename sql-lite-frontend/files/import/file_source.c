@@ -5,6 +5,9 @@
  * A call becomes an eponymous table with a name of its own, such as read_csv#12, and so gets its
  * own instance. Its arguments are the path, then a name and a value for each option. Once its
  * columns are known, a last argument records their digest, in case the instance is reopened.
+ *
+ * A statement that is only optimized again, as for other types of parameters, keeps its instances.
+ * Its columns must not change then, and a pipe cannot be read a second time.
  */
 #include "sql-lite-frontend/files/import/file_source.h"
 
@@ -17,6 +20,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/formats/tabular/import_config.h"
+#include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/files/import/file_rows.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/resolve/resolve.h"
@@ -243,11 +247,69 @@ static bool is_read_once(const char *path)
            (stat(path, &facts) == 0 && !S_ISREG(facts.st_mode) && !S_ISDIR(facts.st_mode));
 }
 
+/* A call in the first plan of a statement. The last argument of its table is the digest. */
+struct planned_call {
+    struct plan_input input;
+    const struct table *table;
+};
+
+/* The stamp of a file, which is another input, tells whether it has changed. */
+static bool never_changes(const struct plan_input *input)
+{
+    (void)input;
+    return false;
+}
+
+static const struct table *find_planned_call(const struct sdb_stmt *stmt,
+                                             const struct method_spec *spec)
+{
+    for (const struct plan_input *input = stmt->inputs; input; input = input->next) {
+        const struct table *table = input->has_changed == never_changes
+                                        ? ((const struct planned_call *)input)->table : NULL;
+        unsigned i = 0;
+
+        if (!table || table->spec->arg_count != spec->arg_count + 1 ||
+            strcmp(table->spec->name, spec->name) != 0)
+            continue;
+        while (i < spec->arg_count && strcmp(table->spec->args[i], spec->args[i]) == 0) i++;
+        if (i == spec->arg_count) return table;
+    }
+    return NULL;
+}
+
+/* `args` are those of `spec`, with room for the digest. Returns NULL if r->p has failed. */
+static struct table *connect_call(struct resolver *r, const struct source *source,
+                                  struct method_spec *spec, const char **args)
+{
+    struct sdb_sql *sql = r->schema->sql;
+    struct sdb_stmt *stmt = sql->planning && r->p->arena == &sql->planning->arena ? sql->planning
+                                                                                  : NULL;
+    const struct table *first =
+        stmt && stmt->has_first_arena ? find_planned_call(stmt, spec) : NULL;
+    struct planned_call *call = sdb__parse_array(r->p, 1, sizeof *call);
+    char *digest = sdb__parse_array(r->p, DIGEST_BYTES, 1);
+    struct table *table = new_table(r, source->name, spec);
+
+    if (!table) return NULL;
+    if (first) {
+        table->name = first->name;
+        table->spec = first->spec;
+        return sdb__resolve_connect(r, source, table) ? table : NULL;
+    }
+    retire_old_instances(sql);
+    if (!sdb__resolve_connect(r, source, table)) return NULL;
+    write_digest(declaration_of(sql, table), digest);
+    args[spec->arg_count++] = digest;
+    if (!stmt || stmt->has_first_arena) return table;
+    *call = (struct planned_call){{stmt->inputs, never_changes}, table};
+    stmt->inputs = &call->input;
+    return table;
+}
+
 struct table *sdb__file_resolve(struct resolver *r, struct source *source)
 {
     struct sdb_sql *sql = r->schema->sql;
     struct method_spec *spec = sdb__parse_array(r->p, 1, sizeof *spec);
-    char *digest = sdb__parse_array(r->p, DIGEST_BYTES, 1);
     const char **args = r->p->status == SDB_OK ? take_arguments(r, source, &spec->arg_count) : NULL;
     struct table *table;
 
@@ -261,11 +323,8 @@ struct table *sdb__file_resolve(struct resolver *r, struct source *source)
     }
     spec->name = source->name;
     spec->args = args;
-    retire_old_instances(sql);
-    table = new_table(r, source->name, spec);
-    if (!table || !sdb__resolve_connect(r, source, table)) return NULL;
-    write_digest(declaration_of(sql, table), digest);
-    args[spec->arg_count++] = digest;
+    table = connect_call(r, source, spec, args);
+    if (!table) return NULL;
     /* A method that is registered would lose its STRICT types. */
     for (struct column *c = table->columns; c < table->columns + table->column_count; c++) {
         if (sdb__nested_column_define(r->p, c, true)) {

@@ -58,7 +58,7 @@ sdb_status sdb__file_stamp_plan(sdb_sql *sql, const char *path)
     const size_t size = strlen(path) + 1;
     struct stamped_path *stamped;
 
-    if (!stmt || sdb_s3_is_url(path)) return SDB_OK;
+    if (!stmt || stmt->has_first_arena || sdb_s3_is_url(path)) return SDB_OK;
     stamped = sdb__arena_alloc(&stmt->arena, sizeof *stamped + size);
     if (!stamped) return SDB_NOMEM;
     memcpy(stamped->path, path, size);

@@ -12,7 +12,7 @@
 
 /*
  * Call it before the files of `path`, which may be a pattern, are read. It does nothing for a URL,
- * or if no statement is being planned. SDB_NOMEM.
+ * or unless a statement is being planned afresh. SDB_NOMEM.
  */
 SDB_MUST_USE sdb_status sdb__file_stamp_plan(sdb_sql *sql, const char *path);
 

@@ -4,6 +4,7 @@
 #include <sdb/function.h>
 #include <sdb/hook.h>
 #include <sdb/import.h>
+#include <unistd.h>
 
 #include "tests/files/import/scratch_file.h"
 #include "tests/sql/sql_fixture.h"
@@ -211,6 +212,48 @@ START_TEST(a_prepared_statement_notices_new_columns)
 }
 END_TEST
 
+START_TEST(parameters_do_not_read_a_pipe_again)
+{
+    static const char rows[] = "a\n1\n2\n3\n";
+    sdb_stmt *stmt = NULL;
+    char query[100];
+    int ends[2];
+
+    ck_assert_int_eq(pipe(ends), 0);
+    ck_assert_int_eq(write(ends[1], rows, strlen(rows)), (ssize_t)strlen(rows));
+    ck_assert_int_eq(close(ends[1]), 0);
+    (void)snprintf(query, sizeof query, "/* sdb:standard */ SELECT sum(a) "
+                   "FROM read_csv('/dev/fd/%d') WHERE a + 0 > ?", ends[0]);
+    OK(sdb_stmt_prepare(sql, query, SDB_SQL_WHOLE, &stmt, NULL));
+    for (int run = 0; run < 2; run++) {
+        OK(run ? sdb_stmt_bind_text(stmt, 1, "1", 1) : sdb_stmt_bind_int(stmt, 1, 1));
+        OK(sdb_stmt_step(stmt));
+        ck_assert_int_eq(sdb_stmt_int(stmt, 0), 5);
+        sdb_stmt_reset(stmt);
+    }
+    sdb_stmt_free(stmt);
+    ck_assert_int_eq(close(ends[0]), 0);
+}
+END_TEST
+
+START_TEST(only_a_run_gives_a_statement_the_new_columns_of_its_file)
+{
+    sdb_stmt *stmt = NULL;
+
+    write_file("a\n1\n");
+    OK(sdb_stmt_prepare(sql, with_path("/* sdb:standard */ SELECT * FROM read_csv(@) WHERE a > ?"),
+                        SDB_SQL_WHOLE, &stmt, NULL));
+    write_file("c,b,a\n3,2,1\n");
+    OK(sdb_stmt_bind_int(stmt, 1, 0));
+    ck_assert_str_eq(sdb_stmt_result_type(stmt, 0).name, "INTEGER");
+    ck_assert_uint_eq(sdb_stmt_columns(stmt), 1);
+    OK(sdb_stmt_step(stmt));
+    ck_assert_uint_eq(sdb_stmt_columns(stmt), 3);
+    ck_assert_str_eq(sdb_stmt_name(stmt, 2), "a");
+    sdb_stmt_free(stmt);
+}
+END_TEST
+
 /* ---- warnings ----------------------------------------------------------------------------- */
 
 #define MOSTLY_NUMBERS "a\n1\n2\n3\n4\nNA\n"
@@ -264,6 +307,22 @@ START_TEST(each_run_reports_the_warnings_of_the_current_file)
     ck_assert_uint_eq(take_warnings(), 1);
     OK(sdb_import_table(sql, path, "imported", NULL, NULL, NULL));
     ck_assert_uint_eq(take_warnings(), 1);
+}
+END_TEST
+
+START_TEST(a_run_with_other_parameters_repeats_the_warnings)
+{
+    sdb_stmt *stmt = NULL;
+
+    sdb_sql_on_warning(sql, note_warning, NULL);
+    write_file(MOSTLY_NUMBERS);
+    OK(sdb_stmt_prepare(sql, with_path("/* sdb:standard */ SELECT ? + 1 FROM read_csv(@)"),
+                        SDB_SQL_WHOLE, &stmt, NULL));
+    for (int run = 0; run < 3; run++) {
+        OK(run % 2 ? sdb_stmt_bind_real(stmt, 1, 0.5) : sdb_stmt_bind_int(stmt, 1, 1));
+        ck_assert_uint_eq(warnings_of_run(stmt), 1);
+    }
+    sdb_stmt_free(stmt);
 }
 END_TEST
 
@@ -370,7 +429,10 @@ int main(void)
     tcase_add_loop_test(cases[0], a_failed_load_changes_nothing, 0, 2);
     tcase_add_test(cases[1], files_are_tables);
     tcase_add_test(cases[1], a_prepared_statement_notices_new_columns);
+    tcase_add_test(cases[1], parameters_do_not_read_a_pipe_again);
+    tcase_add_test(cases[1], only_a_run_gives_a_statement_the_new_columns_of_its_file);
     tcase_add_test(cases[1], each_run_reports_the_warnings_of_the_current_file);
+    tcase_add_test(cases[1], a_run_with_other_parameters_repeats_the_warnings);
     tcase_add_test(cases[1], a_notice_callback_takes_the_warnings_of_files);
     tcase_add_test(cases[1], warnings_are_distinct_bounded_and_printable);
     tcase_add_test(cases[1], only_trusted_statements_read_files);

@@ -80,6 +80,29 @@ START_TEST(guessed_parameter_types_do_not_fail_windows_or_unnest)
 }
 END_TEST
 
+START_TEST(a_deferred_type_error_is_not_lost_by_create_table_as)
+{
+    BALKS("CREATE TABLE u AS SELECT DATE '2024-01-31' + DATE '2024-01-31' AS x, ? AS y",
+          "not defined for DATE");
+}
+END_TEST
+
+START_TEST(the_type_of_a_parameter_can_add_columns)
+{
+    sdb_stmt *stmt;
+
+    OK(sdb_stmt_prepare(sql, "SELECT unnest(coalesce({'a': 1, 'b': 2, 'c': 3}, "
+                             "{'a': 1, 'b': 2, 'c': DATE '2024-01-31' - ?}))",
+                        SDB_SQL_WHOLE, &stmt, NULL));
+    OK(sdb_stmt_bind_typed(stmt, 1, "DATE", "2024-01-24", SDB_SQL_WHOLE));
+    OK(sdb_stmt_step(stmt));
+    ck_assert_uint_eq(sdb_stmt_columns(stmt), 3);
+    ck_assert_str_eq(sdb_stmt_name(stmt, 0), "a");
+    ck_assert_str_eq(sdb_stmt_name(stmt, 2), "c");
+    sdb_stmt_free(stmt);
+}
+END_TEST
+
 START_TEST(corrected_types_make_stored_results_stale)
 {
     static const struct {
@@ -254,6 +277,8 @@ int main(void)
     tcase_add_loop_test(cases, operators_agree_on_rows_and_columns, 0, 2);
     tcase_add_loop_test(cases, every_operand_counts_for_the_type, 0, 2);
     tcase_add_loop_test(cases, guessed_parameter_types_do_not_fail_windows_or_unnest, 0, 2);
+    tcase_add_test(cases, a_deferred_type_error_is_not_lost_by_create_table_as);
+    tcase_add_test(cases, the_type_of_a_parameter_can_add_columns);
     tcase_add_test(cases, corrected_types_make_stored_results_stale);
     tcase_add_test(cases, functions_give_the_results_of_duckdb);
     tcase_add_test(cases, queries_follow_the_standard);
