@@ -263,6 +263,7 @@ static sdb_status read_schema(struct data_frame *frame, struct ArrowArrayStream 
     if (stream->get_schema(stream, &schema)) return fail_stream(stream);
     frame->schema = schema;
     TRY(sdb__arrow_field_parse(&frame->arena, &frame->schema, 0, &frame->root));
+    TRY(sdb__arrow_field_read_hints(&frame->arena, &frame->schema, &frame->root));
     sdb__arrow_field_use_intervals(&frame->root);
     if (frame->root.layout != LAYOUT_STRUCT || !frame->root.child_count)
         return FAIL(SDB_INVALID, "a data frame must be a table with at least one column");

@@ -25,6 +25,13 @@ class FrameTableTest(DatabaseTest):
                              self.db.execute(sql.format("stored")).fetchall())
         self.assertEqual(self.value("SELECT day + 1 FROM frame"), date(2026, 1, 3))
 
+    def test_a_frame_has_the_types_that_its_metadata_names(self):
+        self.db.executescript("""CREATE TABLE places(g geography, d DECIMAL) STRICT;
+            INSERT INTO places VALUES ('POINT(2 48)', 9.5), ('POINT(2 49)', 10)""")
+        self.db.register("frame", self.db.execute("SELECT * FROM places"))
+        self.assertEqual(self.value("SELECT round(ST_Distance(g, 'POINT(2 47)') / 1000) "
+                                    "FROM frame ORDER BY d LIMIT 1"), 111)
+
     def test_names(self):
         self.db.execute("CREATE TABLE t(n)")
         for name in "T", "read_parquet":

@@ -111,13 +111,14 @@ static sdb_status type_by_values(struct file_set *set, unsigned number, bool kee
     return SDB_OK;
 }
 
-static const char *shared_blob_type(const struct file_set *set, unsigned number)
+static const char *shared_model_type(const struct file_set *set, unsigned number)
 {
     const char *shared = NULL;
 
     for (const struct set_file *f = set->files; f < set->files + set->file_count; f++) {
         const struct file_column where = file_column_at(f, number);
-        const char *hint = where.hinted.type == STRICT_BLOB ? where.node->type_hint : NULL;
+        const bool is_model = where.hinted.type == STRICT_BLOB || where.hinted.type == STRICT_TEXT;
+        const char *hint = is_model ? where.node->type_hint : NULL;
 
         if (hint ? shared && strcmp(shared, hint) != 0 : has_values(f, number)) return NULL;
         if (hint) shared = hint;
@@ -162,7 +163,7 @@ sdb_status sdb__file_set_type_column(struct file_set *set, unsigned number, bool
                                 &f->columns[number].constant));
     }
     assert(column->type.type);
-    if (column->type.type == STRICT_BLOB) column->blob_type = shared_blob_type(set, number);
+    column->model_type = shared_model_type(set, number);
     return SDB_OK;
 }
 

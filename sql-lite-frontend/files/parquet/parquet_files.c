@@ -280,7 +280,7 @@ static const char *declared_type(const struct set_column *column,
 {
     const struct strict type = column->type;
 
-    if (column->blob_type) return column->blob_type;
+    if (column->model_type) return column->model_type;
     if (!type.precision) return sdb__strict_base_name(type);
     sdb__parquet_type_name(&(struct parquet_type){.kind = KIND_DECIMAL, .precision = type.precision,
                                                   .scale = type.places}, buffer);

@@ -38,13 +38,17 @@ bool sdb__type_hint_read(const char *hint, const struct parquet_type *stored, st
     char buffer[STRICT_NAME_MAX];
     bool fits = false;
 
-    if (hint && stored->kind == KIND_BLOB)
-        fits = strcmp(hint, "GEOGRAPHY") == 0 || strcmp(hint, "GEOMETRY") == 0 ||
-               sdb__embedding_find_type(hint, &(struct embedding){0});
-    else if (hint && (stored->kind == KIND_TEXT || stored->kind == KIND_JSON))
+    if (!hint) return false;
+    if (strcmp(hint, "GEOGRAPHY") == 0 || strcmp(hint, "GEOMETRY") == 0) {
+        fits = stored->kind == KIND_BLOB || stored->kind == KIND_TEXT; /* WKB, or WKT or GeoJSON */
+        if (stored->kind == KIND_TEXT) type = strict_of(STRICT_TEXT);
+    } else if (stored->kind == KIND_BLOB) {
+        fits = sdb__embedding_find_type(hint, &(struct embedding){0});
+    } else if (stored->kind == KIND_TEXT || stored->kind == KIND_JSON) {
         fits = sdb__strict_find(hint, &type) && is_stored_as_string(type) &&
                strcmp(hint, sdb__strict_name(type, buffer)) == 0 &&
                (stored->kind == KIND_TEXT || type.type == STRICT_JSON);
+    }
     if (fits) *out = type;
     return fits;
 }

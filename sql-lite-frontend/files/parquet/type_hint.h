@@ -15,7 +15,7 @@
 void sdb__type_hint_write(struct strict type, const char *declared, char out[TYPE_HINT_SIZE]);
 /*
  * Whether a hint, which may be NULL or any text, is a type name that fits the stored type. Only
- * then is it safe in SQL, and *out is set. That is BLOB for a vector or a geometry.
+ * then is it safe in SQL, and *out is set. That is BLOB or TEXT for a vector or a geometry.
  */
 bool sdb__type_hint_read(const char *hint, const struct parquet_type *stored, struct strict *out);
 
