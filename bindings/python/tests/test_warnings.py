@@ -3,10 +3,12 @@
 
 import asyncio
 import contextlib
+import datetime
 import importlib
 import pathlib
 import sys
 import warnings
+from decimal import Decimal
 
 import sdb
 import sdb.asyncio
@@ -115,6 +117,21 @@ class WarningTest(DatabaseTest):
             self.db.execute(self.query + " WHERE 0").to_arrow()
         with self.warns('"NA"'):
             pandas.read_sql(self.query, self.db)
+
+    @needs("pyarrow")
+    def test_a_frame_that_is_rounded_warns(self):
+        import pyarrow
+
+        noon = datetime.datetime(2024, 1, 31, 12)
+        self.db.execute("PRAGMA dialect = standard")
+        self.db.execute("CREATE TABLE t(n INTEGER, d DECIMAL(4, 1), day DATE, l INTEGER[])")
+        exact = {"n": [2.0, None], "d": [Decimal("1.50"), None],
+                 "day": [noon.replace(hour=0), None], "l": [[1], None]}
+        with self.warns():
+            self.db.insert_arrow("t", pyarrow.table(exact))
+        for name, value in {"n": 1.5, "d": Decimal("1.25"), "day": noon, "l": [1.5]}.items():
+            with self.warns(f'column "{name}" has a narrower type'):
+                self.db.insert_arrow("t", pyarrow.table({name: [value, value]}))
 
     @needs("sqlalchemy")
     def test_sqlalchemy_warns_at_the_call(self):

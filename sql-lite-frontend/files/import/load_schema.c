@@ -13,6 +13,7 @@
 #include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/parse/nested_syntax.h"
 #include "sql-lite-frontend/schema/connection.h"
+#include "sql-lite-frontend/schema/strict.h"
 
 static bool loads_nested_type(const struct table_load *load)
 {
@@ -198,10 +199,36 @@ static sdb_status fit_column(struct table_load *load, unsigned column)
                         other);
 }
 
+/* The column may have the type of an earlier file. Only Parquet declares that of its values. */
+static sdb_status warn_of_rounding(struct table_load *load, unsigned column)
+{
+    const char *name = load->names[column], *declared = load->types[column];
+    const struct column *target;
+    struct table *table = NULL;
+    struct strict from;
+    int number;
+
+    TRY(sdb__schema_use(load->sql->schema, DATABASE_ANY, load->table, &table));
+    number = table && table->columns ? sdb__table_column(table, name) : -1;
+    target = number < 0 ? NULL : &table->columns[number];
+    if (!target || target->policy != POLICY_ROUND) return SDB_OK;
+    if (sdb__type_name_is_nested(declared, true))
+        TRY(sdb__nested_type_parse(&load->arena, declared, &from));
+    else if (!sdb__strict_find(declared, &from))
+        return SDB_OK;
+    if (sdb__type_may_round(from, target->strict))
+        IMPORT_WARN(&load->options, "column %s is %.200s in the file, and is rounded to %.200s",
+                    EXCERPT(name, strlen(name)), declared, target->type);
+    return SDB_OK;
+}
+
 sdb_status sdb__load_define(struct table_load *load)
 {
     if (!load->target.count) return create_loaded_table(load);
     TRY(match_columns(load));
-    for (unsigned i = 0; !load->copy && i < load->count; i++) TRY(fit_column(load, i));
+    for (unsigned i = 0; !load->copy && i < load->count; i++) {
+        TRY(fit_column(load, i));
+        if (!load->reader) TRY(warn_of_rounding(load, i));
+    }
     return SDB_OK;
 }

@@ -29,3 +29,22 @@ sdb_status sdb__members_merge(struct arena *owner, struct strict first, struct s
     }
     return sdb__nested_type_make(owner, first.type, fields, count, out);
 }
+
+bool sdb__type_may_round(struct strict from, struct strict to)
+{
+    if (strict_is_nested(from) && from.type == to.type) {
+        const struct nested_type *a = sdb__nested_type(from), *b = sdb__nested_type(to);
+
+        for (const struct nested_field *own = a->fields; own < a->fields + a->count; own++) {
+            const unsigned i = sdb__nested_field_find(b->fields, b->count, own->name);
+
+            if (i < b->count && sdb__type_may_round(own->type, b->fields[i].type)) return true;
+        }
+        return false;
+    }
+    if (to.type == STRICT_DATE)
+        return from.type == STRICT_TIMESTAMP || from.type == STRICT_TIMESTAMPTZ;
+    if (!strict_is_integer(to) && !(to.type == STRICT_DECIMAL && to.precision)) return false;
+    return from.type == STRICT_REAL ||
+           (from.type == STRICT_DECIMAL && (!from.precision || from.places > to.places));
+}

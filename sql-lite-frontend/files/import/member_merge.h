@@ -15,5 +15,7 @@ typedef bool (*member_merge_fn)(struct nested_field *member, struct strict other
 SDB_MUST_USE sdb_status sdb__members_merge(struct arena *owner, struct strict first,
                                            struct strict second, member_merge_fn merge,
                                            struct strict *out);
+/* Whether a cast between the types may drop digits or a time of day, also in a member. */
+bool sdb__type_may_round(struct strict from, struct strict to);
 
 #endif

@@ -1,16 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* arrow_insert.c: feeds an Arrow stream to a bulk insert (sdb/arrow.h). */
 #include <float.h>
-#include <math.h>
 
 #include "engine/base/status.h"
 #include "engine/formats/parquet/parquet_convert.h"
 #include "sql-lite-frontend/dml/bulk_insert.h"
 #include "sql-lite-frontend/files/import/file_rows.h"
+#include "sql-lite-frontend/files/import/member_merge.h"
 #include "sql-lite-frontend/files/parquet/file_nested_type.h"
 #include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/schema/connection.h"
+#include "sql-lite-frontend/schema/strict.h"
 
 #define SAVEPOINT_NAME "sdb_arrow_insert"
 
@@ -19,7 +20,8 @@ enum { CREATE_FLAGS = SDB_ARROW_CREATE | SDB_ARROW_CREATE_COLUMN };
 struct feeder {
     sdb_sql *sql;
     const char *table;
-    bool *has_warned; /* by field */
+    bool *has_warned;     /* by field */
+    struct strict *types; /* by field; STRICT_NONE if SQL has none for it */
     struct ArrowArrayStream *stream;
     struct ArrowSchema schema;
     struct ArrowArray batch;
@@ -85,31 +87,48 @@ static sdb_status decimals_to_reals(struct feeder *f, unsigned field, struct sel
     return SDB_OK;
 }
 
-static bool has_fraction(const struct vector *v, unsigned count)
+/* Sets *out if a STRICT column would refuse a value. A list or struct is judged by its type. */
+static sdb_status find_rounded_value(struct feeder *f, unsigned field, const struct column *target,
+                                     struct selection rows, bool *out)
 {
-    for (unsigned i = 0; v->type == VECTOR_REAL && i < count; i++)
-        if (!(v->nulls && v->nulls[i]) && v->reals[i] != floor(v->reals[i])) return true;
-    return false;
+    struct arena *arena = &f->reading.texts;
+    struct value *values;
+    sdb_status status = SDB_OK;
+
+    *out = strict_is_nested(target->strict);
+    if (*out) return SDB_OK;
+    values = sdb__arena_alloc(arena, rows.count * sizeof *values);
+    if (!values) return SDB_NOMEM;
+    TRY(sdb__vector_to_values(&f->vectors[field], rows, arena, values));
+    for (struct value *v = values; status == SDB_OK && v < values + rows.count; v++) {
+        if (v->type == VALUE_NULL) continue;
+        TRY(sdb__value_apply(arena, (enum affinity)target->affinity, v));
+        status = sdb__strict_take(target->strict, arena, v);
+    }
+    *out = status == SDB_END;
+    return *out ? SDB_OK : status;
 }
 
-/* The type of a column may have come from an earlier stream, which had only NULLs or integers. */
+/* The type of a column may have come from an earlier stream, with only NULLs or fewer digits. */
 static sdb_status fit_to_column(struct feeder *f, unsigned field, unsigned count)
 {
-    const struct parquet_type *type = sdb__arrow_field_type(&f->root.children[field]);
+    const struct selection rows = {sdb__vector_all, count};
+    const struct parquet_type *flat = sdb__arrow_field_type(&f->root.children[field]);
+    const struct column *target;
     struct table *table = NULL;
-    struct strict target;
+    bool is_rounded = false;
     int column;
 
-    if (!type || (type->kind != KIND_DECIMAL && f->vectors[field].type != VECTOR_REAL))
-        return SDB_OK;
     TRY(sdb__schema_use(f->sql->schema, DATABASE_ANY, f->table, &table));
     column = table && table->columns ? sdb__table_column(table, f->root.children[field].name) : -1;
     if (column < 0) return SDB_OK;
-    target = table->columns[column].strict;
-    if (type->kind == KIND_DECIMAL && target.type == STRICT_ANY)
-        return decimals_to_reals(f, field, (struct selection){sdb__vector_all, count});
-    if (table->is_standard && strict_is_integer(target) && has_fraction(&f->vectors[field], count))
-        warn_of_field(f, field, "has integers, so fractions are rounded");
+    target = &table->columns[column];
+    if (flat && flat->kind == KIND_DECIMAL && target->strict.type == STRICT_ANY)
+        return decimals_to_reals(f, field, rows);
+    if (target->policy == POLICY_ROUND && !f->has_warned[field] &&
+        sdb__type_may_round(f->types[field], target->strict))
+        TRY(find_rounded_value(f, field, target, rows, &is_rounded));
+    if (is_rounded) warn_of_field(f, field, "has a narrower type, so values are rounded");
     return SDB_OK;
 }
 
@@ -194,9 +213,18 @@ static sdb_status insert_stream(sdb_sql *sql, struct feeder *f, const char *tabl
     f->buffers = sdb__arena_alloc(&f->arena, count * sizeof *f->buffers);
     f->vectors = sdb__arena_alloc(&f->arena, count * sizeof *f->vectors);
     f->has_warned = sdb__arena_alloc(&f->arena, count * sizeof *f->has_warned);
-    if (!names || !f->buffers || !f->vectors || !f->has_warned) return SDB_NOMEM;
+    f->types = sdb__arena_alloc(&f->arena, count * sizeof *f->types);
+    if (!names || !f->buffers || !f->vectors || !f->has_warned || !f->types) return SDB_NOMEM;
     memset(f->has_warned, 0, count * sizeof *f->has_warned);
-    for (unsigned i = 0; i < count; i++) names[i] = f->root.children[i].name;
+    for (unsigned i = 0; i < count; i++) {
+        sdb_status status;
+
+        names[i] = f->root.children[i].name;
+        /* A type that exceeds the limits of SQL can still be stored as JSON text. */
+        ASIDE(status = sdb__arrow_sql_type(&f->arena, &f->root.children[i], &f->types[i]));
+        if (status == SDB_NOMEM) return status;
+        if (status != SDB_OK) f->types[i] = strict_of(STRICT_NONE);
+    }
     insert.columns = names;
     insert.column_count = count;
     return flags & CREATE_FLAGS ? create_and_insert(sql, &insert, flags, out_rows)

@@ -60,8 +60,8 @@ sdb_status sdb__parquet_nested_type(struct arena *owner, const struct parquet_no
     return status == SDB_END ? SDB_OK : status;
 }
 
-static sdb_status type_of_arrow_field(struct arena *owner, const struct arrow_field *field,
-                                      struct strict *out)
+sdb_status sdb__arrow_sql_type(struct arena *owner, const struct arrow_field *field,
+                               struct strict *out)
 {
     struct nested_field *fields;
 
@@ -73,7 +73,7 @@ static sdb_status type_of_arrow_field(struct arena *owner, const struct arrow_fi
     if (!fields) return SDB_NOMEM;
     for (unsigned i = 0; i < field->child_count; i++) {
         fields[i] = (struct nested_field){.name = field->children[i].name};
-        TRY(type_of_arrow_field(owner, &field->children[i], &fields[i].type));
+        TRY(sdb__arrow_sql_type(owner, &field->children[i], &fields[i].type));
     }
     return type_of_group(owner, field->layout == LAYOUT_STRUCT, fields, field->child_count, out);
 }
@@ -93,7 +93,7 @@ void sdb__arrow_declare(struct sql_text *text, struct arena *owner, const struct
     } else if (flat && sdb__type_hint_read(field->type_hint, flat, &(struct strict){0})) {
         type = field->type_hint;
     } else if (!flat && out_nested && text->status == SDB_OK) {
-        const sdb_status status = type_of_arrow_field(owner, field, out_nested);
+        const sdb_status status = sdb__arrow_sql_type(owner, field, out_nested);
 
         if (status == SDB_OK) type = sdb__strict_base_name(*out_nested);
         if (status < SDB_OK) text->status = status;

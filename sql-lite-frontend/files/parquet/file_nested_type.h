@@ -14,6 +14,9 @@
 SDB_MUST_USE sdb_status sdb__parquet_nested_type(struct arena *owner,
                                                  const struct parquet_node *node, bool uses_hints,
                                                  struct strict *out);
+/* The type of an Arrow field, flat or nested. SDB_END: SQL has none for it. */
+SDB_MUST_USE sdb_status sdb__arrow_sql_type(struct arena *owner, const struct arrow_field *field,
+                                            struct strict *out);
 /*
  * Adds the name and type of a field to a CREATE TABLE. If `out_nested` is not NULL, a list or
  * struct keeps its type where SQL has one, which is then also stored there. Otherwise it is TEXT.

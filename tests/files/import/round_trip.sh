@@ -82,6 +82,15 @@ run "$sdb" t.sdb "SELECT count(*) FROM (FROM m INTERSECT FROM c_parquet);
     SELECT count(*) FROM (FROM m INTERSECT FROM 'me.parquet');
     SELECT count(*) FROM 'me.parquet' WHERE wide > 9 AND varying < 10"
 is "$(echo "$out$err" | xargs)" "2 2 1" "Parquet keeps the values too, and decimals are numbers"
+run "$sdb" t.sdb "CREATE TABLE wkt(g GEOGRAPHY, d DECIMAL(4, 1), l INTEGER[]);
+    INSERT INTO wkt VALUES ('POINT(2 48)', 1.5, [1]); COPY wkt TO 'wkt.parquet';
+    COPY (SELECT g, 1.25 AS d, l FROM wkt) TO 'finer.parquet'" \
+    "import wkt.parquet --table wkt2" "import wkt.parquet --table wkt2" \
+    "SELECT group_concat(type, ' ') FROM pragma_table_info('wkt2')"
+like "$err:$out" ":*GEOGRAPHY DECIMAL*" "a geography that is stored as text stays one"
+run "$sdb" t.sdb "import finer.parquet --table wkt2"
+like "$status:$err" '0:*column "d" is DECIMAL(3, 2) in the file, and is rounded to DECIMAL(4, 1)' \
+    "an import that rounds says so"
 
 while IFS='|' read -r format value message; do
     case $formats in *$format*) ;; *) continue ;; esac
