@@ -3,6 +3,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/types/decimal_math.h"
+#include "sql-lite-frontend/types/type_vector.h"
 #include "sql-lite-frontend/types/typed_value.h"
 #include "sql-lite-frontend/types/typing.h"
 
@@ -206,6 +207,18 @@ static void conform_to_first_arm(struct parse *p, const struct column_walk *walk
     }
 }
 
+/* A declared type has a dimension, which CREATE TABLE AS would require of the other arms too. */
+static void drop_unshared_dimension(struct select *last, unsigned column)
+{
+    const char *declared = last->columns[column].type;
+    bool is_shared = declared != NULL;
+
+    for (const struct select *s = last->before; s && is_shared; s = s->before)
+        is_shared = s->columns[column].type &&
+                    sdb__name_compare(s->columns[column].type, declared) == 0;
+    for (struct select *s = last; s && !is_shared; s = s->before) s->columns[column].type = NULL;
+}
+
 void sdb__type_compound(const struct typing *t, struct select *last)
 {
     const struct select *first = last;
@@ -219,5 +232,7 @@ void sdb__type_compound(const struct typing *t, struct select *last)
         if (last->of && last->of->recursive)
             conform_to_first_arm(t->p, &walk, first->columns[i].strict);
         sdb__column_set_type(last, i, unify_column(t, &walk, compares));
+        if (strict_is_vector(strict_unless_weak(last->columns[i].strict)))
+            drop_unshared_dimension(last, i);
     }
 }

@@ -9,6 +9,7 @@
 
 #include "engine/base/ascii.h"
 #include "sql-lite-frontend/expr/exprs.h"
+#include "sql-lite-frontend/types/type_vector.h"
 #include "sql-lite-frontend/types/typing.h"
 
 /* The functions whose result type does not depend on their arguments. */
@@ -141,8 +142,10 @@ void sdb__plain_type_add(struct plain_type *all, const struct expr *x)
                               TYPE_UNCERTAIN);
     else if (strict_is_weak(type) || strict_is_weak(old))
         all->type = weak_type(type.type, flags);
-    else
+    else if (!strict_is_vector(type) || (all->has_any && type.places != old.places))
         all->type = (struct strict){.type = type.type, .flags = flags};
+    else
+        all->type = (struct strict){.type = type.type, .places = type.places, .flags = flags};
     all->has_any = true;
 }
 

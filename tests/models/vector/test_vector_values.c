@@ -194,6 +194,12 @@ START_TEST(comparisons_convert_to_the_column_format)
     GIVES("SELECT rowid FROM s WHERE f IN (SELECT * FROM (" FIRST_TEXT "))", "2");
     GIVES("SELECT count(*) FROM w WHERE g = '[0,0]'", "1");
     GIVES("SELECT count(*) FROM (SELECT f FROM s UNION ALL SELECT x'01') WHERE f = x'01'", "1");
+    GIVES("SELECT count(*) FROM (SELECT f FROM s UNION ALL SELECT g FROM w UNION ALL SELECT NULL) "
+          "WHERE f = '[0,0]'; SELECT count(*) FROM (SELECT f FROM s UNION SELECT g FROM w) "
+          "WHERE f <> '[0,0]'", "2;1");
+    GIVES("CREATE TABLE wide(f VECTOR(3)) STRICT; INSERT INTO wide VALUES ('[1,2,3]');"
+          "/* sdb:standard */ CREATE TABLE u AS SELECT f FROM s UNION ALL SELECT f FROM wide;"
+          "SELECT count(*) FROM u", "3");
     GIVES("DELETE FROM s WHERE f = '[0, 0]'; SELECT count(*) FROM s", "1");
     BALKS("SELECT * FROM s WHERE f = 'three'", "JSON array");
 }
