@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* type_clauses.c: the rules for the conditions of a query (typing.h). */
+/* type_clauses.c: the rules for the conditions and the order of a query (typing.h). */
 #include "sql-lite-frontend/expr/exprs.h"
+#include "sql-lite-frontend/types/type_document.h"
 #include "sql-lite-frontend/types/typing.h"
 
 void sdb__type_select_clauses(struct parse *p, struct select *core)
@@ -9,6 +10,7 @@ void sdb__type_select_clauses(struct parse *p, struct select *core)
     sdb__type_condition(p, &core->where);
     sdb__type_condition(p, &core->having);
     for (struct source *s = core->from.first; s; s = s->next) sdb__type_condition(p, &s->on);
+    if (!core->before && !core->compound) sdb__type_member_order(p, core->order.first);
 }
 
 static bool is_truth_word(const struct expr *x)

@@ -161,11 +161,31 @@ static void convert_compared_member(struct parse *p, struct expr *x)
     }
 }
 
+void sdb__type_member_order(struct parse *p, struct item *terms)
+{
+    for (struct item *i = terms; i && p->status == SDB_OK; i = i->next) {
+        bool is_written;
+
+        if (is_member(i->expr) && sdb__expr_collation(i->expr, &is_written) == ORDERED_BYTES)
+            convert_member(p, &i->expr);
+    }
+}
+
+static void convert_sort_keys(struct parse *p, const struct expr *call)
+{
+    struct item *keys = call->list.first;
+
+    for (unsigned i = 0; i < expr_arg_count(call); i++) keys = keys->next;
+    sdb__type_member_order(p, keys);
+    if (call->window) sdb__type_member_order(p, call->window->order.first);
+}
+
 void sdb__type_member_operands(struct parse *p, struct expr *x)
 {
     bool has_member = is_member(x->left) || is_member(x->right);
     struct strict to;
 
+    if (x->kind == EXPR_CALL && (x->sorted || x->window)) convert_sort_keys(p, x);
     for (const struct item *i = x->list.first; i; i = i->next) has_member |= is_member(i->expr);
     if (!has_member || p->status != SDB_OK) return;
     if (x->kind == EXPR_CAST) {

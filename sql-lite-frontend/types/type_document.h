@@ -3,8 +3,8 @@
  * type_document.h: the dates and numbers that a stored document writes in Extended JSON.
  *
  * `doc ->> 'at'` returns a date as the text {"$date":"2026-01-05T10:00:00Z"}, which sorts after all
- * times. Where such a member is compared, cast, computed with or given to a date function, it is
- * read as the value that it stands for. Strings and other members keep their meaning.
+ * times. Where such a member is compared, sorted, cast, computed with or given to a date function,
+ * it is read as the value that it stands for. Strings and other members keep their meaning.
  */
 #ifndef SDB_SQL_TYPES_TYPE_DOCUMENT_H
 #define SDB_SQL_TYPES_TYPE_DOCUMENT_H
@@ -19,5 +19,7 @@ void sdb__type_as_member(struct expr *x);
 bool sdb__expr_chooses_member(const struct expr *x);
 /* Converts the marked operands of `x`, before the other rules see it. */
 void sdb__type_member_operands(struct parse *p, struct expr *x);
+/* Converts the marked terms of an ORDER BY. */
+void sdb__type_member_order(struct parse *p, struct item *terms);
 
 #endif

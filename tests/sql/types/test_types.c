@@ -324,6 +324,10 @@ START_TEST(dates_and_numbers_of_documents_compare_by_value)
           "1|0|1|1;1|1|0|0;0|0|1|1");
     GIVES("SELECT date(at), at FROM v WHERE at = '{\"$date\":\"2026-01-05T10:00:00Z\"}'",
           "2026-01-05|{\"$date\":\"2026-01-05T10:00:00Z\"}");
+    GIVES("SELECT id FROM c ORDER BY doc ->> 'at'", "2;1;3");
+    GIVES("SELECT DISTINCT n FROM v WHERE id > 1 ORDER BY 1 DESC LIMIT 1", "9");
+    GIVES("SELECT rank() OVER (ORDER BY n) FROM v ORDER BY id; "
+          "SELECT group_concat(id ORDER BY at) FROM v", "2;1;3;2,1,3");
     GIVES("CREATE TABLE plain AS SELECT doc FROM c; "
           "SELECT count(*) FROM plain WHERE doc ->> 'at' > '2026'", "3");
 }
