@@ -31,16 +31,35 @@ static int check_upload_size(const struct item_upload *upload)
     return tool_fail(upload->transfer->tool, "the request is too large; use --batch N");
 }
 
+static int print_warning(void *context, sdb_stmt *row)
+{
+    enum { LINE_BYTES = 1024 };
+    char line[LINE_BYTES];
+
+    remote_copy_column(line, sizeof line, row, 0);
+    tool_warn(context, line);
+    return 0;
+}
+
+static void print_warnings(sdb_slice reply)
+{
+    if (strstr(reply.data, "\"warnings\"") &&
+        remote_query_reply(reply, "SELECT value FROM json_each(?, '$.warnings')", print_warning,
+                           NULL) != SDB_OK)
+        tool_note("sdb: cannot read the server's warnings: %s", sdb_errmsg());
+}
+
 static int commit_upload(void *context, bool *out_is_unknown)
 {
     struct item_upload *upload = context;
+    sdb_slice reply = {"", 0};
     sdb_status status;
 
     if (!upload->pending) return STATUS_DONE;
     bytebuf_add_text(&upload->body, upload->closing);
     if (check_upload_size(upload)) return STATUS_FAILED;
     status = sdb_client_call(upload->transfer->client, "POST", upload->target.data,
-                             (sdb_slice){upload->body.data, upload->body.size}, NULL);
+                             (sdb_slice){upload->body.data, upload->body.size}, &reply);
     *out_is_unknown = remote_outcome_is_unknown(status);
     if (status != SDB_OK) {
         (void)tool_fail_status(upload->transfer->tool, status);
@@ -48,6 +67,7 @@ static int commit_upload(void *context, bool *out_is_unknown)
             tool_note("sdb: each transaction is one request; --batch N makes them smaller");
         return STATUS_FAILED;
     }
+    print_warnings(reply);
     upload->committed += upload->pending;
     upload->pending = 0;
     bytebuf_clear(&upload->body);
@@ -208,9 +228,9 @@ static int upload_line_protocol(const struct remote_transfer *transfer)
     if (refuse_other_options(transfer, 0, "precision,skip-strings") ||
         series_precision(transfer->tool, transfer->args, &unit_ns))
         return STATUS_MISUSED;
-    bytebuf_add_format(&upload.target, "/v1/series?precision=%s&skip_strings=%s",
-                       precision ? precision : "ns",
+    bytebuf_add_format(&upload.target, "/v1/series?skip_strings=%s",
                        args_given(transfer->args, "skip-strings") ? "true" : "false");
+    if (precision) bytebuf_add_format(&upload.target, "&precision=%s", precision);
     return upload_texts(&upload, "line", read_upload_lines);
 }
 
