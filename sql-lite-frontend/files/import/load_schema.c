@@ -8,6 +8,7 @@
  * only on request, because an unknown name is more often a mistake.
  */
 #include "engine/base/ascii.h"
+#include "sql-lite-frontend/api/nested.h"
 #include "sql-lite-frontend/files/import/member_merge.h"
 #include "sql-lite-frontend/files/import/table_load.h"
 #include "sql-lite-frontend/parse/dialect.h"
@@ -107,6 +108,7 @@ static bool widen_member(struct nested_field *member, struct strict other)
     const bool is_integer = member->type.type == STRICT_INTEGER && !member->range;
 
     if ((is_integer && other.type == STRICT_REAL) ||
+        (member->type.type == STRICT_DATE && strict_is_datetime(other)) ||
         (member->type.type == STRICT_ANY && strict_is_nested(other)))
         member->type = other;
     else if (is_integer && other.type == STRICT_DECIMAL)
@@ -152,6 +154,72 @@ static bool widen_inferred_member(struct nested_field *member, struct strict oth
     return other.type == STRICT_ANY || widen_mixed_member(member, other);
 }
 
+/* False: a cast to the member's type may succeed, and yet drop a part of a value. */
+static bool keeps_values(struct nested_field *member, struct strict other)
+{
+    switch (member->type.type) {
+    case STRICT_BOOLEAN: return !strict_is_number(other) || other.type == STRICT_BOOLEAN;
+    case STRICT_INT:
+    case STRICT_INTEGER: return other.type != STRICT_REAL && other.type != STRICT_DECIMAL;
+    case STRICT_REAL: return other.type != STRICT_DECIMAL;
+    case STRICT_DATE: return other.type != STRICT_TEXT;
+    default: return true;
+    }
+}
+
+/* Returns SDB_END if every stored value of a column returns unchanged from the type `wide`. */
+static sdb_status find_rounded_value(const struct table_load *load, const char *column,
+                                     struct strict own, struct strict wide)
+{
+    struct sql_text text = {.allocator = load->options.allocator};
+
+    sdb__text_add(&text, DIALECT_STANDARD " SELECT 1 FROM (SELECT ");
+    sdb__text_name(&text, column);
+    sdb__text_add(&text, " AS v FROM ");
+    sdb__text_name(&text, load->table);
+    sdb__text_add(&text, ") WHERE v IS DISTINCT FROM TRY_CAST(TRY_CAST(v AS ");
+    sdb__text_add(&text, sdb__strict_base_name(wide));
+    sdb__text_add(&text, ") AS ");
+    sdb__text_add(&text, sdb__strict_base_name(own));
+    sdb__text_add(&text, ")");
+    return sdb__nested_run(load->sql, &text);
+}
+
+static bool keep_member_exact(struct nested_field *member, struct strict before)
+{
+    if (member->type.type == STRICT_REAL && before.type == STRICT_INTEGER)
+        member->type = strict_of(STRICT_DECIMAL);
+    return true;
+}
+
+/* Changes a column from `own` to `wide`, with DECIMAL for REAL if a stored integer needs it. */
+static sdb_status alter_without_rounding(struct table_load *load, unsigned column,
+                                         struct strict own, struct strict *wide)
+{
+    struct strict exact;
+    sdb_status status = SDB_END;
+
+    TRY(sdb__members_merge(&load->arena, *wide, own, keep_member_exact, &exact));
+    if (exact.nested != wide->nested)
+        status = find_rounded_value(load, load->names[column], own, *wide);
+    if (status == SDB_OK) *wide = exact;
+    else if (status != SDB_END) return status;
+    return alter_loaded_table(load, column, false, sdb__strict_base_name(*wide));
+}
+
+static sdb_status warn_of_rounding(struct table_load *load, const char *name, struct strict own,
+                                   struct strict other)
+{
+    struct strict unused;
+    const sdb_status status = sdb__members_merge(&load->arena, own, other, keeps_values, &unused);
+
+    if (status != SDB_END) return status;
+    IMPORT_WARN(&load->options, "values of column %s may be rounded, because it is %.200s and the "
+                "file has %.200s", EXCERPT(name, strlen(name)), sdb__strict_base_name(own),
+                sdb__strict_base_name(other));
+    return SDB_OK;
+}
+
 static sdb_status widen_column(struct table_load *load, unsigned column, bool is_inferred,
                                struct strict own, struct strict other)
 {
@@ -170,8 +238,9 @@ static sdb_status widen_column(struct table_load *load, unsigned column, bool is
         status = SDB_END;
     if (status == SDB_END) return alter_loaded_table(load, column, false, "JSON");
     TRY(status);
-    return both.nested == own.nested
-               ? SDB_OK : alter_loaded_table(load, column, false, sdb__strict_base_name(both));
+    if (both.nested != own.nested) TRY(alter_without_rounding(load, column, own, &both));
+    return own.type == other.type ? warn_of_rounding(load, load->names[column], both, other)
+                                  : SDB_OK;
 }
 
 static sdb_status fit_column(struct table_load *load, unsigned column)

@@ -326,6 +326,26 @@ START_TEST(a_run_with_other_parameters_repeats_the_warnings)
 }
 END_TEST
 
+START_TEST(widening_a_column_keeps_its_values)
+{
+    sdb_sql_on_warning(sql, note_warning, NULL);
+    GIVES("PRAGMA dialect = standard", "");
+    GIVES("CREATE TABLE t(l BIGINT[], o STRUCT(day DATE, ok BOOLEAN))", "");
+    write_file("{\"l\":[9007199254740993],\"o\":{\"day\":\"2020-01-31\",\"ok\":true}}");
+    OK(load("t", NULL, defaults));
+    (void)take_warnings();
+    write_file("{\"l\":[0.5],\"o\":{\"day\":\"2020-02-01 10:00:00\"}}");
+    OK(load("t", NULL, defaults));
+    GIVES("SELECT l[1], o.day FROM t",
+          "9007199254740993|2020-01-31 00:00:00;0.5|2020-02-01 10:00:00");
+    ck_assert_uint_eq(take_warnings(), 2);
+    write_file("{\"l\":[],\"o\":{\"ok\":7}}");
+    OK(load("t", NULL, defaults));
+    ck_assert_uint_eq(take_warnings(), 1);
+    ck_assert_ptr_nonnull(strstr(last_warning, "may be rounded"));
+}
+END_TEST
+
 static void count_file_warning(void *count, sdb_import_notice kind, const char *text)
 {
     *(int *)count += kind == SDB_NOTICE_WARNING && strstr(text, "\"NA\"");
@@ -433,6 +453,7 @@ int main(void)
     tcase_add_test(cases[1], only_a_run_gives_a_statement_the_new_columns_of_its_file);
     tcase_add_test(cases[1], each_run_reports_the_warnings_of_the_current_file);
     tcase_add_test(cases[1], a_run_with_other_parameters_repeats_the_warnings);
+    tcase_add_test(cases[1], widening_a_column_keeps_its_values);
     tcase_add_test(cases[1], a_notice_callback_takes_the_warnings_of_files);
     tcase_add_test(cases[1], warnings_are_distinct_bounded_and_printable);
     tcase_add_test(cases[1], only_trusted_statements_read_files);
