@@ -207,13 +207,14 @@ static sdb_status alter_without_rounding(struct table_load *load, unsigned colum
     return alter_loaded_table(load, column, false, sdb__strict_base_name(*wide));
 }
 
-static sdb_status warn_of_rounding(struct table_load *load, const char *name, struct strict own,
-                                   struct strict other)
+static sdb_status warn_of_narrow_member(struct table_load *load, const char *name,
+                                        struct strict own, struct strict other)
 {
     struct strict unused;
     const sdb_status status = sdb__members_merge(&load->arena, own, other, keeps_values, &unused);
 
     if (status != SDB_END) return status;
+    if (!load->reader && sdb__type_may_round(other, own)) return SDB_OK; /* see warn_of_rounding */
     IMPORT_WARN(&load->options, "values of column %s may be rounded, because it is %.200s and the "
                 "file has %.200s", EXCERPT(name, strlen(name)), sdb__strict_base_name(own),
                 sdb__strict_base_name(other));
@@ -239,7 +240,7 @@ static sdb_status widen_column(struct table_load *load, unsigned column, bool is
     if (status == SDB_END) return alter_loaded_table(load, column, false, "JSON");
     TRY(status);
     if (both.nested != own.nested) TRY(alter_without_rounding(load, column, own, &both));
-    return own.type == other.type ? warn_of_rounding(load, load->names[column], both, other)
+    return own.type == other.type ? warn_of_narrow_member(load, load->names[column], both, other)
                                   : SDB_OK;
 }
 
