@@ -110,6 +110,15 @@ bool sdb__param_is_text(struct parse *p, const struct expr *x)
     return param && use_bound_storage_among(param, 1U << VALUE_TEXT) == VALUE_TEXT;
 }
 
+bool sdb__param_is_null(struct parse *p, const struct expr *x)
+{
+    struct param_type *param = find_param(p, x);
+
+    if (!param || use_bound_storage_among(param, 1U << VALUE_NULL) != VALUE_NULL) return false;
+    param->plan_is_incomplete |= param->is_unbound;
+    return !param->is_unbound;
+}
+
 void sdb__type_param_as_text(struct parse *p, struct expr *x)
 {
     const unsigned converted = 1U << VALUE_REAL | 1U << VALUE_BLOB;

@@ -65,6 +65,8 @@ void sdb__type_param_storage(struct parse *p, struct expr *x);
 void sdb__type_param_as_literal(struct parse *p, struct expr *x);
 /* Whether `x` is a parameter that is bound to text. Other values do not change the plan. */
 bool sdb__param_is_text(struct parse *p, const struct expr *x);
+/* The same for NULL. The first plan gets false, and the first step plans again. */
+bool sdb__param_is_null(struct parse *p, const struct expr *x);
 /* Types a parameter that is assigned to a TEXT column. Rows with NULL do not change the plan. */
 void sdb__type_param_as_text(struct parse *p, struct expr *x);
 /*

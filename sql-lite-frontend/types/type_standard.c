@@ -326,7 +326,8 @@ static void convert_arithmetic(struct parse *p, struct expr *x)
     assert(x->left && x->right);
     read_integer_text(p, &x->left, x->right);
     read_integer_text(p, &x->right, x->left);
-    if (is_bare_null(x->right) && certain_type(x->left) == STRICT_INTEGER)
+    if (certain_type(x->left) == STRICT_INTEGER &&
+        (is_bare_null(x->right) || sdb__param_is_null(p, x->right)))
         x->right = sdb__expr_plain_cast(p, x->right, AFFINITY_INTEGER);
     if (x->op == OP_DIV || !is_exact_number(x->left) || !is_exact_number(x->right)) return;
     make_literal_exact(p, x->left);

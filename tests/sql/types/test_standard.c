@@ -103,6 +103,23 @@ START_TEST(the_type_of_a_parameter_can_add_columns)
 }
 END_TEST
 
+START_TEST(a_bound_null_keeps_an_integer_result)
+{
+    sdb_stmt *stmt;
+
+    DO("CREATE TABLE t(n INT); INSERT INTO t VALUES (3)");
+    OK(sdb_stmt_prepare(sql, "SELECT typeof(n * ?) = 'INTEGER' FROM t", SDB_SQL_WHOLE, &stmt,
+                        NULL));
+    OK(sdb_stmt_step(stmt));
+    ck_assert_int_eq(sdb_stmt_int(stmt, 0), 1);
+    sdb_stmt_reset(stmt);
+    OK(sdb_stmt_bind_real(stmt, 1, 0.5));
+    OK(sdb_stmt_step(stmt));
+    ck_assert_int_eq(sdb_stmt_int(stmt, 0), 0);
+    sdb_stmt_free(stmt);
+}
+END_TEST
+
 START_TEST(corrected_types_make_stored_results_stale)
 {
     static const struct {
@@ -279,6 +296,7 @@ int main(void)
     tcase_add_loop_test(cases, guessed_parameter_types_do_not_fail_windows_or_unnest, 0, 2);
     tcase_add_test(cases, a_deferred_type_error_is_not_lost_by_create_table_as);
     tcase_add_test(cases, the_type_of_a_parameter_can_add_columns);
+    tcase_add_test(cases, a_bound_null_keeps_an_integer_result);
     tcase_add_test(cases, corrected_types_make_stored_results_stale);
     tcase_add_test(cases, functions_give_the_results_of_duckdb);
     tcase_add_test(cases, queries_follow_the_standard);
