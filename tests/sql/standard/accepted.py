@@ -9,7 +9,10 @@ or "Limits". These constructs are not generated:
 - Intervals whose fields differ in sign, where they are compared: sdb orders them by total length.
 - A TIMESTAMPTZ minus both months and days: DuckDB takes the days first, but only for this type.
 - Text with a UTC offset that is cast to a TIMESTAMP or DATE: DuckDB drops the offset.
+- Other text after a date that is cast to a DATE, as in '2024-03-01,x': DuckDB ignores it.
+- A negative zero in a column: sdb stores 0.0.
 - A decimal default of lag(): DuckDB casts it to the type of the first argument.
+- A list that is read from a JSON Lines file and cast to text: sdb returns its JSON.
 - A blob that is concatenated with text: sdb appends its bytes, and DuckDB its escapes.
 - A bound real in arithmetic with a decimal, and bound text beside a decimal or JSON in coalesce(),
   without a cast. The first stays exact, and the second keeps its scale or stays text.

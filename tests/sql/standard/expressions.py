@@ -23,6 +23,7 @@ _PARTS = "year|quarter|month|week|day|dow|isodow|doy|hour|minute|second|decade|i
 _UNITS = "year|quarter|month|week|day|hour|minute|second"
 _MIXED = [("n", "p"), ("p", "q"), ("n", "r"), ("r", "p"), ("k", "n"), ("d", "ts"), ("ts", "tz"),
           ("tz", "d"), ("ln", "lp")]
+_CASTS_TO_TEXT = ("{A}::TEXT", "CAST({A} AS VARCHAR)")
 RULES = {
     "k": ["-{k.}", "abs({k.})", "({n} % 4)::INTEGER", "{b}::INTEGER", "{k.} + {k.}"],
     "n": ["{n} {+|-} {n}", "{n} * {n.}", "{n.} {+|-|*} {k}", "{n.} {+|-|*} {'n}⟦¦::BIGINT⟧", "-{n}",
@@ -61,7 +62,7 @@ RULES = {
           "{starts_with|ends_with|contains}({s}, {s})", "regexp_matches({s}, '{^a|b$|[0-9]+|\\s}')",
           "{s} {~|!~|SIMILAR TO} '{a.*|[a-z]+|.}'", "list_contains({L}, {E})",
           "list_has_{any|all}({L}, {L})"],
-    "s": ["{s} ¬¬ {s}", "{s} ¬¬ {P}", "{s} ¬¬ {st}", "{A}::TEXT", "CAST({A} AS VARCHAR)",
+    "s": ["{s} ¬¬ {s}", "{s} ¬¬ {P}", "{s} ¬¬ {st}", *_CASTS_TO_TEXT,
           "concat({s}, {P})", "concat_ws('-', {s}, {n}, {d})",
           "{upper|lower|reverse|trim|ltrim|rtrim|md5}({s})", "{left|right|repeat}({s}, {k})",
           "substr({s}, {1|2|-1|-2})", "substr({s}, {1|2}, abs({k}))", "replace({s}, {s.}, {s.})",
@@ -77,7 +78,7 @@ RULES = {
     "x": ["{x} ¬¬ {x}", "({x}::TEXT)::BLOB", "unhex(hex({x}))"],
     "d": ["{d} {+|-} {k}", "{k} + {d}", "{d} - 30", "CAST({ts} AS DATE)", "{tz}::DATE",
           "last_day({d})", "make_date(2024, {1|2|12}, abs({k}) + 1)", "({d}::TEXT)::DATE",
-          "({st}).e", "TRY_CAST({s} AS DATE)"],
+          "({st}).e", "TRY_CAST(left({s}, 10) AS DATE)"],
     "ts": ["{d} {+|-} {i}", "{ts} {+|-} {i}", "{i} + {ts}", "{d} + {tm}", "{tz}::TIMESTAMP",
            "{d}::TIMESTAMP", "coalesce({d}, {ts})", "greatest({d}, {ts})", "{ts} + ({ts} - {ts})",
            "{ts} + INTERVAL ({k}) {MONTH|DAY|HOUR|YEAR}", "date_trunc('{%s}', {ts})" % _UNITS,
@@ -157,6 +158,7 @@ class Scope:
         self._binds, self._subquery_table, self._lambdas = binds, subquery_table, lambdas
         self._columns_read = 0
         self.kinds = list(columns) or list(KINDS)
+        self.has_json_lists = False  # of a JSON Lines file, whose text is their JSON
 
     def value(self, kind: str, as_text: bool = False) -> str:
         dice, bound = self.dice, KINDS[kind].bound
@@ -187,6 +189,8 @@ class Scope:
             rule = dice.pick(_COMMON if roll < 0.2 else RULES[kind])
         if not self._lambdas and re.search("lambda| FOR | -> ", rule):
             return self.expression(kind, depth)
+        if self.has_json_lists and rule in _CASTS_TO_TEXT:
+            rule = rule.replace("{A}", "{S}")
         columns_read = self._columns_read
         text = self.expand(rule, depth - 1, kind)
         if self._columns_read == columns_read and _may_return_null(rule):

@@ -35,7 +35,9 @@ class Program:
 
     def scope(self, binds: bool = True, subqueries: bool = True) -> Scope:
         share = self.dice.pick((0.0, 0.5, 1.0)) if binds else 0.0
-        return Scope(self.dice, {kind: [kind] for kind in self.kinds}, share, "t" * subqueries)
+        scope = Scope(self.dice, {kind: [kind] for kind in self.kinds}, share, "t" * subqueries)
+        scope.has_json_lists = self.source == "jsonl"
+        return scope
 
     def fill(self, scope: Scope, rule: str) -> str:
         if "@" in rule:
@@ -52,8 +54,8 @@ class Program:
         if roll < 0.2:
             return scope.value(kind, as_text=True)
         if roll < 0.35 and kind in ASSIGNABLE:
-            kind = self.dice.pick(ASSIGNABLE[kind].split())
-        return scope.expression(kind, depth)
+            return scope.expression(self.dice.pick(ASSIGNABLE[kind].split()), depth)
+        return "⟦¦0e0 + ⟧" * (kind == "r") + scope.expression(kind, depth)  # stores no -0.0
 
     def rows(self, kinds: list[str], ids: range) -> str:
         scope = Scope(self.dice, {}, self.dice.pick((0.0, 1.0)))
