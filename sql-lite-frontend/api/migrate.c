@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * migrate.c: recomputes indexes and generated columns that hold an earlier release's results.
+ * migrate.c: recomputes indexes, generated columns and views with an earlier release's results.
  *
  * Idea: the schema marks such entries as stale (schema/semantics.h), and migrate.h says when they
  *   are migrated. Each table is one transaction: its generated columns, its indexes and their new
- *   marks commit together.
+ *   marks commit together. A materialized view follows its tables, in a transaction of its own.
  * Invariants: I1 correctness does not depend on success. A stale index is read only after it has
  *   been verified (stale_results.h), and the next write tries a failed migration again.
  *   I2 no row is deleted. A UNIQUE index whose keys now collide keeps all of them
@@ -23,6 +23,7 @@
 #include "sql-lite-frontend/api/migrate_keys.h"
 #include "sql-lite-frontend/api/nested.h"
 #include "sql-lite-frontend/ddl/ddl_reload.h"
+#include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
 #include "sql-lite-frontend/schema/semantics.h"
@@ -123,13 +124,29 @@ static bool waits_for_cluster(const struct migration *m, const struct schema *sc
     return needs_feature && !converts_times(m, table->database);
 }
 
+/* A write also needs the stale views of its table, and those need all of their tables. */
+static bool is_requested(const struct migration *m, const struct schema *schema,
+                         const struct table *table)
+{
+    const struct table *written, *view;
+    size_t position = 0;
+
+    if (table->database != m->request.database) return false;
+    if (table->id == m->request.table_id) return true;
+    written = sdb__schema_table_by_id(schema, table->database, m->request.table_id);
+    if (!written || !table->is_stale || m->request.change != TABLE_MIGRATES) return false;
+    assert(schema->is_whole); /* so that listing the views cannot fail */
+    while (sdb__matviews_next(schema, written, &position, &view) == SDB_OK)
+        if (view->is_stale && (view == table || sdb__matview_reads(schema, view, table)))
+            return true;
+    return false;
+}
+
 static bool needs_migration(const struct migration *m, const struct schema *schema,
                             const struct table *table)
 {
     if (!m->is_explicit && !m->request.change) return awaits_only_builds(schema, table);
-    if (!m->is_explicit &&
-        (table->database != m->request.database || table->id != m->request.table_id))
-        return false;
+    if (!m->is_explicit && !is_requested(m, schema, table)) return false;
     if (m->checks_keys)
         return m->request.change == KEY_KEEPS_ZEROS ||
                sdb__keys_are_unchecked(schema, table, converts_times(m, table->database));
@@ -141,7 +158,7 @@ static bool needs_migration(const struct migration *m, const struct schema *sche
 
 /* ---- one table ---------------------------------------------------------------------------- */
 
-/* Scans a table as ALTER TABLE (WIDEN) or CREATE INDEX does. */
+/* Scans a table as ALTER TABLE (WIDEN) or CREATE INDEX does, or fills a view. */
 static sdb_status run_pass(struct sdb_sql *sql, enum statement_kind kind, const struct table *table,
                            const char *index)
 {
@@ -154,7 +171,8 @@ static sdb_status run_pass(struct sdb_sql *sql, enum statement_kind kind, const 
     stmt->run.runs++;
     sql->depth++;
     sql->is_migrating = true;
-    status = sdb__ddl_pass(stmt, kind, index, table->database, table->name);
+    status = table->is_view ? sdb__matview_refill(stmt, table)
+                            : sdb__ddl_pass(stmt, kind, index, table->database, table->name);
     sql->is_migrating = false;
     sql->depth--;
     sql->last_changer = NULL;
@@ -198,9 +216,10 @@ static sdb_status rebuild_table(const struct migration *m, const struct schema *
     if (table->is_stale) {
         sdb_status status = run_pass(sql, STATEMENT_WIDEN, table, NULL);
 
-        if (status != SDB_OK)
+        if (status != SDB_OK && !table->is_view)
             return sdb__status_add(status, "cannot recompute the generated columns of table \"%s\"",
                                    table->name);
+        TRY(status);
     }
     for (struct index *i = table->indexes; i; i = i->next)
         if (i->state == INDEX_STALE) TRY(rebuild_index(m, i));

@@ -8,6 +8,7 @@
 #include "sql-lite-frontend/api/migrate_keys.h"
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/dml/dump_rows.h"
+#include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
 #include "sql-lite-frontend/schema/semantics.h"
 #include "sql-lite-frontend/schema/time_keys.h"
@@ -51,6 +52,22 @@ static int stale_version(const struct schema *schema, const struct table *table)
     return version;
 }
 
+/* Raises *version to those of the stale views that read the table. */
+static sdb_status add_stale_views(const struct schema *schema, const struct table *table,
+                                  int *version)
+{
+    const struct table *view;
+    size_t position = 0;
+    sdb_status status;
+
+    while ((status = sdb__matviews_next(schema, table, &position, &view)) == SDB_OK) {
+        const int needed = sdb__lookup_entry(schema, view, NULL)->semantics_needed;
+
+        if (view->is_stale && needed > *version) *version = needed;
+    }
+    return status == SDB_END ? SDB_OK : status;
+}
+
 static sdb_status migrate_for_write(struct run *run, const struct table *table,
                                     enum statement_kind kind)
 {
@@ -65,6 +82,7 @@ static sdb_status migrate_for_write(struct run *run, const struct table *table,
         !(changes_rows || (needs_generated && table->is_stale)))
         return SDB_OK;
     version = stale_version(run->schema, table);
+    TRY(add_stale_views(run->schema, table, &version));
     if (version < 0 && !sdb__keys_are_unchecked(run->schema, table, false)) return SDB_OK;
     TRY(sdb__database_may_write(&sql->databases[table->database]));
     /* Earlier releases must not trust the old results from here on, even if the migration fails. */
@@ -76,7 +94,7 @@ static sdb_status migrate_for_write(struct run *run, const struct table *table,
     if (sql->migration.may_restart)
         sql->migration.deferred =
             (struct table_request){TABLE_MIGRATES, table->database, table->id, 0};
-    /* The writer does not maintain stale indexes, so this ends all verdicts on them. */
+    /* The writer does not maintain stale indexes and views, so this ends all verdicts on them. */
     return version < 0 ? SDB_OK : sdb__schema_raise_version(db, table_txn(run, table));
 }
 

@@ -12,6 +12,7 @@
 #include "index/kv/core/replicating.h"
 #include "index/kv/core/txn_base.h"
 #include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/dml/writer.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/resolve/resolve.h"
@@ -68,7 +69,7 @@ static void add_assumption(const struct planner *planner, struct table *table, s
 {
     struct assumption *added;
 
-    assert(planner->run->sql->migration.may_assume);
+    assert(planner->run->sql->migration.may_assume || table->is_view);
     for (const struct assumption *a = planner->run->assumptions; a; a = a->next)
         if (a->table == table && a->index == index) return;
     added = sdb__plan_alloc((struct planner *)planner, 1, sizeof *added);
@@ -82,11 +83,22 @@ void sdb__results_assume(struct planner *planner, const struct index *index)
     add_assumption(planner, index->table, (struct index *)index);
 }
 
+bool sdb__results_may_assume_view(const struct schema *schema, const struct table *view)
+{
+    return schema->sql && schema->sql->migration.may_assume &&
+           view->verdict.results != RESULTS_DIFFER && !sdb__matview_reads_stale_table(schema, view);
+}
+
 bool sdb__results_need_computing(const struct planner *planner, const struct source *source)
 {
     struct table *table = source->table;
+    struct table *defined = sdb__schema_table_by_id(planner->schema, table->database, table->id);
     bool reads_generated = false;
 
+    if (defined && defined->is_view) { /* `table` is its store, which the resolver has chosen */
+        add_assumption(planner, defined, NULL);
+        return false;
+    }
     for (unsigned i = 0; i < table->column_count; i++)
         reads_generated |= table->columns[i].generated && source->columns[i].used;
     if (!reads_generated || source->reads_stored ||
@@ -108,6 +120,7 @@ static sdb_status compare_results(struct run *run, const struct table *table,
 {
     const struct method *method;
 
+    if (table->is_view) return sdb__matview_compare(run, table);
     if (!index || !index->spec) return sdb__ddl_compare_results(run, table, index);
     method = sdb__method_of(run->sql, index->spec, true);
     return method && method->check ? sdb__method_check(run, table) : SDB_CORRUPT;

@@ -31,6 +31,9 @@ static inline bool index_is_readable(const struct schema *schema, const struct i
 /* The plan reads a stale index. */
 void sdb__results_assume(struct planner *planner, const struct index *index);
 
+/* Whether a statement may read the stored rows of a stale view. If not, it runs the query. */
+bool sdb__results_may_assume_view(const struct schema *schema, const struct table *view);
+
 /* The part of source_recomputes for a stale table. */
 bool sdb__results_need_computing(const struct planner *planner, const struct source *source);
 

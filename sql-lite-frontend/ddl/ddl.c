@@ -313,8 +313,12 @@ static sdb_status refresh_view(struct sdb_stmt *stmt, const struct definition *d
 {
     const struct table *view = sdb__schema_table(stmt->sql->schema, d->database, d->name);
 
-    if (view && view->materialization) return sdb__matview_build(stmt, view);
-    return FAIL(SDB_INVALID, "no such materialized view: %s", d->name);
+    if (!view || !view->materialization)
+        return FAIL(SDB_INVALID, "no such materialized view: %s", d->name);
+    TRY(sdb__matview_build(stmt, view));
+    if (!view->is_stale) return SDB_OK;
+    return sdb__schema_mark(stmt->sql->databases[view->database].db, table_txn(&stmt->run, view),
+                            stmt->sql->schema, view->database, view->id, INDEX_READY);
 }
 
 static sdb_status create_view(struct sdb_stmt *stmt, const struct definition *d)

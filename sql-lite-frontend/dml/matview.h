@@ -28,11 +28,23 @@ void sdb__matviews_done(struct writer *w);
 SDB_MUST_USE sdb_status sdb__matviews_rebuild(struct sdb_stmt *stmt, const struct table *table);
 /* Stores the rows of the query, or those that the statement has, for CREATE and REFRESH. */
 SDB_MUST_USE sdb_status sdb__matview_build(struct sdb_stmt *stmt, const struct table *view);
-/* SDB_CORRUPT: an entry is invalid, or a maintained view differs from its query. */
+/* Recomputes a stale view for api/migrate.h. Its tables must not be stale. */
+SDB_MUST_USE sdb_status sdb__matview_refill(struct sdb_stmt *stmt, const struct table *view);
+/* SDB_CORRUPT: an entry is invalid, or a view that is being maintained differs from its query. */
 SDB_MUST_USE sdb_status sdb__matview_check(const struct run *run, const struct table *view);
+/* For a stale view. SDB_CORRUPT: its rows may differ from its query. SDB_INVALID: that fails. */
+SDB_MUST_USE sdb_status sdb__matview_compare(const struct run *run, const struct table *view);
 
 /* ---- dependencies (matview_depends.c) ----------------------------------------------------- */
 
+/* Lists the maintained views that read a table. Set *position to 0 first. SDB_END at the end. */
+SDB_MUST_USE sdb_status sdb__matviews_next(const struct schema *schema, const struct table *table,
+                                           size_t *position, const struct table **out);
+/* Whether a maintained view names a table in its FROM. */
+bool sdb__matview_reads(const struct schema *schema, const struct table *view,
+                        const struct table *table);
+/* Whether one of the tables of a maintained view is stale, or cannot be parsed. */
+bool sdb__matview_reads_stale_table(const struct schema *schema, const struct table *view);
 /*
  * SDB_INVALID, naming the view, if a materialized view reads a table or view. With a `column`,
  * which need not exist yet, only if that name could matter to it. `verb` is for the message.

@@ -107,15 +107,17 @@ static sdb_status find_end_position(const struct run *run, const struct table *v
 
 /* ---- filling ------------------------------------------------------------------------------ */
 
+/* `stmt` is NULL in a migration, which no authorizer sees. */
 static sdb_status fill_view(sdb_stmt *stmt, sdb_stmt *host, const struct table *view,
                             struct matview_writer *store)
 {
     struct matview_encoder encoder = {.take = sdb__matview_writer_add, .context = store};
-    const struct select *given = stmt->parse.statement->select;
+    const struct select *given = stmt ? stmt->parse.statement->select : NULL;
     struct matview_query query;
 
-    TRY(sdb__matview_query(&host->arena, host->run.schema, view, session_guard(host->sql),
-                           host->planner.next_source, &query));
+    TRY(sdb__matview_query(&host->arena, host->run.schema, view,
+                           stmt ? session_guard(host->sql) : NULL, host->planner.next_source,
+                           &query));
     if (*query.layout.shape != MATVIEW_SNAPSHOT)
         for (const struct source *s = query.input->from.first; s; s = s->next)
             TRY(sdb__ddl_claim(host, s->table));
@@ -132,23 +134,36 @@ static sdb_status fill_view(sdb_stmt *stmt, sdb_stmt *host, const struct table *
     return encode_input(host, &query, encoder);
 }
 
+static sdb_status fill_in_host(sdb_stmt *stmt, const struct run *run, const struct table *view)
+{
+    struct matview_writer store = {
+        .allocator = sdb__db_allocator(run->sql->databases[view->database].db)};
+    sdb_status status;
+    sdb_stmt *host;
+
+    TRY(sdb__matview_open_host(run, run->sql->schema, &host));
+    status = matview_named(fill_view(stmt, host, view, &store), view);
+    sdb__matview_writer_done(&store);
+    sdb_stmt_free(host);
+    return status;
+}
+
+sdb_status sdb__matview_refill(struct sdb_stmt *stmt, const struct table *view)
+{
+    assert(view->is_stale && view->materialization == MATERIALIZED_CURRENT);
+    return fill_in_host(NULL, &stmt->run, view);
+}
+
 sdb_status sdb__matview_build(struct sdb_stmt *stmt, const struct table *view)
 {
     const bool is_new = stmt->parse.statement->kind == STATEMENT_CREATE_VIEW;
     const struct database *database = &stmt->sql->databases[view->database];
-    struct matview_writer store = {.allocator = sdb__db_allocator(database->db)};
-    sdb_status status;
-    sdb_stmt *host;
 
     TRY(sdb__database_may_write(database));
     TRY(sdb__ddl_judge_callers(stmt));
     if (is_new && view->materialization == MATERIALIZED_CURRENT && !stmt->sql->bears_mistakes)
         TRY(matview_named(sdb__matview_check_connection(stmt), view));
-    TRY(sdb__matview_open_host(&stmt->run, stmt->sql->schema, &host));
-    status = matview_named(fill_view(stmt, host, view, &store), view);
-    sdb__matview_writer_done(&store);
-    sdb_stmt_free(host);
-    TRY(status);
+    TRY(fill_in_host(stmt, &stmt->run, view));
     return is_new ? sdb__db_need_feature(database->db, FEATURE_SQL_STANDARD) : SDB_OK;
 }
 
@@ -194,14 +209,14 @@ static sdb_status checksum_entries(const struct run *run, const struct table *vi
     return status == SDB_END ? SDB_OK : status;
 }
 
-static sdb_status compare_with_query(sdb_stmt *host, const struct table *view)
+static sdb_status check_entries(sdb_stmt *host, const struct table *view, bool compares)
 {
     uint64_t stored = 0, computed = 0;
     struct matview_query query;
 
     TRY(checksum_entries(&host->run, view, MATVIEW_EXTREME, &stored));
     TRY(checksum_entries(&host->run, view, MATVIEW_GROUP, &stored));
-    if (view->materialization != MATERIALIZED_CURRENT) return SDB_OK;
+    if (!compares) return SDB_OK;
     TRY(sdb__matview_query(&host->arena, host->run.schema, view, NULL, host->planner.next_source,
                            &query));
     TRY(encode_input(host, &query,
@@ -210,13 +225,31 @@ static sdb_status compare_with_query(sdb_stmt *host, const struct table *view)
     return FAIL(SDB_CORRUPT, "its rows differ from its query; run REFRESH MATERIALIZED VIEW");
 }
 
-sdb_status sdb__matview_check(const struct run *run, const struct table *view)
+static sdb_status check_in_host(const struct run *run, const struct table *view, bool compares)
 {
     sdb_status status;
     sdb_stmt *host;
 
     TRY(sdb__matview_open_host(run, run->schema, &host));
-    status = matview_named(compare_with_query(host, view), view);
+    status = matview_named(check_entries(host, view, compares), view);
     sdb_stmt_free(host);
+    return status;
+}
+
+sdb_status sdb__matview_check(const struct run *run, const struct table *view)
+{
+    const sdb_status status =
+        check_in_host(run, view, view->materialization == MATERIALIZED_CURRENT && !view->is_stale);
+
     return status == SDB_INVALID ? SDB_CORRUPT : status; /* such as a lost base table */
+}
+
+sdb_status sdb__matview_compare(const struct run *run, const struct table *view)
+{
+    sdb_status status;
+
+    if (sdb__matview_reads_stale_table(run->schema, view))
+        return matview_named(FAIL(SDB_CORRUPT, "one of its tables needs REINDEX"), view);
+    status = check_in_host(run, view, true);
+    return matview_is_row_error(status) ? SDB_INVALID : status;
 }

@@ -168,7 +168,7 @@ sdb_status sdb__matviews_plan(struct writer *w)
     planner->run->exact_like = false;
     do {
         status = sdb__matviews_next(planner->schema, w->table, &position, &view);
-        if (status == SDB_OK) status = matview_named(follow_view(w, view), view);
+        if (status == SDB_OK && !view->is_stale) status = matview_named(follow_view(w, view), view);
     } while (status == SDB_OK);
     planner->run->exact_like = exact_like;
     planner->runs = runs;

@@ -24,15 +24,39 @@ static sdb_status next_materialized(const struct schema *schema, int database, s
     return SDB_END;
 }
 
+static const struct source *first_source(const struct schema *schema, const struct table *view)
+{
+    return sdb__lookup_entry(schema, view, NULL)->definition->select->from.first;
+}
+
+bool sdb__matview_reads(const struct schema *schema, const struct table *view,
+                        const struct table *table)
+{
+    for (const struct source *s = first_source(schema, view); s; s = s->next)
+        if (s->name && sdb__name_compare(s->name, table->name) == 0) return true;
+    return false;
+}
+
+bool sdb__matview_reads_stale_table(const struct schema *schema, const struct table *view)
+{
+    for (const struct source *s = first_source(schema, view); s; s = s->next) {
+        const struct table *table = s->name && sdb__schema_parse(schema, s->name) == SDB_OK
+                                        ? sdb__schema_table(schema, view->database, s->name) : NULL;
+
+        if (!table || table->is_stale) return true;
+    }
+    return false;
+}
+
 sdb_status sdb__matviews_next(const struct schema *schema, const struct table *table,
                               size_t *position, const struct table **out)
 {
     for (const struct made *made;;) {
         TRY(next_materialized(schema, table->database, position, &made));
         *out = made->table;
-        if (made->table->materialization != MATERIALIZED_CURRENT) continue;
-        for (const struct source *s = made->definition->select->from.first; s; s = s->next)
-            if (s->name && sdb__name_compare(s->name, table->name) == 0) return SDB_OK;
+        if (made->table->materialization == MATERIALIZED_CURRENT &&
+            sdb__matview_reads(schema, made->table, table))
+            return SDB_OK;
     }
 }
 

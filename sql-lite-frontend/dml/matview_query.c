@@ -385,6 +385,7 @@ struct select *sdb__matview_resolve(struct resolver *r, const struct table *view
     s->table = (struct table){.name = view->name, .text = view->text, .schema = view->schema,
                               .id = view->id, .database = view->database, .rowid = ROWID,
                               .keyspace = view->keyspace, .spec = &s->spec,
+                              .is_stale = view->is_stale,
                               .method = &sdb__virtual_tables};
     r->p->status = sdb__method_connect(r->schema, r->p->arena, &s->table, NULL);
     if (r->p->status != SDB_OK) return NULL;

@@ -61,10 +61,4 @@ void sdb__matview_skip_failures(struct parse *p, struct select *input);
 SDB_MUST_USE sdb_status sdb__matview_open_host(const struct run *run, const struct schema *schema,
                                                sdb_stmt **out);
 
-/* ---- matview_depends.c -------------------------------------------------------------------- */
-
-/* Lists the maintained views that read a table. Set *position to 0 first. SDB_END at the end. */
-SDB_MUST_USE sdb_status sdb__matviews_next(const struct schema *schema, const struct table *table,
-                                           size_t *position, const struct table **out);
-
 #endif

@@ -36,7 +36,7 @@ static sdb_status report_stale(struct run *run, const struct table *table,
     if (sql->query_only || sql->databases[table->database].is_readonly) return SDB_OK;
     TRY(sdb__results_are_computable(run, table, &is_computable));
     if (is_computable) return SDB_OK;
-    add_problem(problems, "indexes or generated columns of ");
+    add_problem(problems, table->is_view ? "rows of " : "indexes or generated columns of ");
     sdb__text_add(problems, table->name);
     sdb__text_add(problems, " were computed by an earlier release: run REINDEX");
     return SDB_OK;

@@ -12,6 +12,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/api/migrate_keys.h"
 #include "sql-lite-frontend/api/stale_results.h"
+#include "sql-lite-frontend/api/stale_results.h"
 #include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/ops/rowsource.h"
@@ -62,9 +63,11 @@ static void resolve_view(struct resolver *r, struct source *source, const struct
     if (!may_open(r, source, view)) return;
     (void)sdb__nesting_begin(&inner);
     own.status = sdb__parse_statement(r->p->arena, view->text, strlen(view->text), &own, &size);
-    if (own.status == SDB_OK && view->materialization) {
+    if (own.status == SDB_OK && view->materialization &&
+        (!view->is_stale || sdb__results_may_assume_view(r->schema, view))) {
         source->select = sdb__matview_resolve(&inner, view);
     } else if (own.status == SDB_OK) {
+        inner.builtins_only = view->is_stale;
         source->select = own.statement->definition->select;
         sdb__resolve_select(&inner, source->select, NULL, NULL);
         sdb__collation_check_result(&inner, source->select);

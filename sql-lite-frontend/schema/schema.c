@@ -562,7 +562,9 @@ static sdb_status read_all(sdb_db *db, sdb_txn *txn, struct schema *schema, int 
         if (status == SDB_OK) status = sdb_cursor_next(cursor, &key, &value);
     }
     sdb_cursor_close(cursor);
-    return status == SDB_END ? SDB_OK : status;
+    if (status != SDB_END) return status;
+    sdb__semantics_find_stale_views(schema, database);
+    return SDB_OK;
 }
 
 static sdb_status keep_string(struct arena *arena, const char *text, const char **out)

@@ -196,7 +196,7 @@ struct table {
     struct reference *references;
     bool is_view, is_kept;    /* is_kept: it was there in the schema before, and is the same */
     uint8_t materialization;  /* of a view; unless it is MATERIALIZED_NO, it has a keyspace */
-    bool is_stale;            /* its generated columns hold an earlier release's results */
+    bool is_stale;            /* its generated columns, or a view's rows, have old results */
     struct verdict verdict;   /* on those, if it has a table engine */
     bool has_failed_values;   /* of VIRTUAL columns (resolve/failed_values.h) */
     struct items names;       /* a view's column names, if they are given */

@@ -56,6 +56,11 @@ SDB_MUST_USE sdb_status sdb__schema_need_syntax(sdb_db *db, const struct entry *
 /* Sets the feature bits that results of a semantics version need. */
 SDB_MUST_USE sdb_status sdb__schema_need_semantics(sdb_db *db, int version);
 
+/* ---- schema_find.c ------------------------------------------------------------------------ */
+
+/* The text of the table that `entry` is or belongs to, or NULL. */
+const char *sdb__semantics_table_text(const struct made_list *list, const struct entry *entry);
+
 /* ---- schema_header.c ---------------------------------------------------------------------- */
 
 /* Reads the schema's version and the dialect. Without a schema they are 0 and false. */
@@ -84,15 +89,26 @@ enum { NEW_NAMES_ANALYTIC = 1, NEW_NAMES_VECTOR = 2, NEW_NAMES_VECTOR_TYPE = 4,
        NEW_NAMES_NESTED = 8 };
 /* The groups whose names its stored expressions call, or its columns have as types. */
 uint8_t sdb__semantics_calls_new_name(const struct entry *entry);
-/* The text of the table that `entry` is or belongs to, or NULL. */
-const char *sdb__semantics_table_text(const struct made_list *list, const struct entry *entry);
 /* Whether a text, which may be NULL, contains a lowercase word in any case. */
 bool sdb__semantics_mentions(const char *text, const char *word);
+/* A hash of a name that ignores its case and quotes. It is less than NAME_SLOTS. */
+enum { NAME_SLOTS = 4093 };
+uint16_t sdb__semantics_name_slot(struct token name);
+/* The version that the text of a maintained view needs if it reads `table`, or 0. */
+int sdb__semantics_of_view(const char *text, const struct entry *table);
 
 static inline bool entry_names_nocase(const struct entry *entry)
 {
     return entry->keyspace && sdb__semantics_mentions(entry->text, "nocase");
 }
+
+/* ---- semantics_views.c -------------------------------------------------------------------- */
+
+/* sdb__semantics_stored for a view. */
+SDB_MUST_USE sdb_status sdb__semantics_stored_view(sdb_db *db, sdb_txn *txn,
+                                                   const struct entry *entry, int *out);
+/* Sets the state of the stale views, once all entries of a database are loaded. */
+void sdb__semantics_find_stale_views(struct schema *schema, int database);
 
 /* ---- time_keys.c -------------------------------------------------------------------------- */
 

@@ -18,7 +18,8 @@
 #include "sql-lite-frontend/schema/comparisons.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
 
-enum { NAME_SLOTS = 4093 };
+#define QUERY "query" /* as a kind of definition: all of its text is stored expressions */
+
 enum use { AS_CALL, AS_OPERATOR, AS_CALL_PREFIX };
 
 static const struct change_of_result {
@@ -107,11 +108,12 @@ typedef int (*token_score_fn)(const void *context, struct token token, struct to
 static int highest_score(const char *kind, const char *text, token_score_fn score,
                          const void *context)
 {
-    const bool is_index = strcmp(kind, "index") == 0;
+    const bool is_query = strcmp(kind, QUERY) == 0;
+    const bool is_index = is_query || strcmp(kind, "index") == 0;
     const char *end;
     struct token token, next;
     int needed = 0;
-    size_t depth = 0; /* of parentheses within stored expressions; 0: outside of them */
+    size_t depth = is_query; /* of parentheses within stored expressions; 0: outside of them */
     bool begins = is_index; /* the next parenthesis opens them */
     bool has_lists;
 
@@ -251,8 +253,7 @@ static bool stores_expressions(const char *kind, const char *text)
     return highest_score(kind, text, is_expression_token, NULL);
 }
 
-/* A hash of a name that ignores its case and quotes. */
-static uint16_t name_slot(struct token name)
+uint16_t sdb__semantics_name_slot(struct token name)
 {
     uint32_t hash = 0;
 
@@ -265,7 +266,7 @@ static uint16_t name_slot(struct token name)
 static int is_typed_name(const void *is_typed, struct token token, struct token next)
 {
     (void)next;
-    return ((const bool *)is_typed)[name_slot(token)];
+    return ((const bool *)is_typed)[sdb__semantics_name_slot(token)];
 }
 
 static bool is_own_type_word(struct token word)
@@ -301,7 +302,8 @@ static bool uses_typed_column(const char *kind, const char *text, const char *ta
 
     for (struct token token = next_word(&table_text, end), next; token.size; token = next) {
         next = sdb__next_term(&table_text, end, has_lists);
-        if (begins_column && is_type_word(without_quotes(next))) is_typed[name_slot(token)] = true;
+        if (begins_column && is_type_word(without_quotes(next)))
+            is_typed[sdb__semantics_name_slot(token)] = true;
         depth += is_word(token, "(") - is_word(token, ")");
         begins_column = depth == 1 && (is_word(token, "(") || is_word(token, ","));
         keeps_types |= !depth && (is_word(token, "strict") || is_word(token, "typed") ||
@@ -454,7 +456,7 @@ static bool may_use_new_modifiers(const char *kind, const char *text)
 {
     struct definition_text whole;
 
-    if (!may_have_call(text)) return false;
+    if (!may_have_call(text) && strcmp(kind, QUERY) != 0) return false;
     whole.end = text + strlen(text);
     whole.has_lists = sdb__dialect_is_standard(text, whole.end, false);
     return highest_score(kind, text, is_call_with_new_modifier, &whole);
@@ -538,6 +540,12 @@ static int is_concatenation(const void *context, struct token token, struct toke
     return is_word(token, "||");
 }
 
+static int is_negated_truth(const void *context, struct token token, struct token next)
+{
+    (void)context;
+    return is_word(token, "not") && (is_word(next, "true") || is_word(next, "false"));
+}
+
 static bool may_have_blob(const char *text)
 {
     return sdb__semantics_mentions(text, "blob") || sdb__semantics_mentions(text, "bytea") ||
@@ -551,6 +559,10 @@ static bool may_have_ignored_type(const char *kind, const char *text, const char
 
     if (compares && highest_score(kind, text, is_cast_of_null, NULL)) return true;
     if (!text || !sdb__dialect_is_standard(text, strchr(text, 0), false)) return false;
+    if (highest_score(kind, text, is_negated_truth, NULL) && /* it was printed as a digit */
+        (highest_score(kind, text, is_cast_to_text, &(bool){true}) || strstr(text, "||") ||
+         sdb__semantics_mentions(text, "concat") || sdb__semantics_mentions(text, "json")))
+        return true;
     return (compares && highest_score(kind, text, is_boolean_in_quotes, NULL)) ||
            ((may_have_blob(text) || may_have_blob(table_text)) &&
             highest_score(kind, text, is_concatenation, NULL));
@@ -588,10 +600,38 @@ static int version_in_table(const struct entry *entry, const char *table_text)
         may_compare_time_difference(kind, text, table_text))
         return SEMANTICS_MODIFIERS;
     if (!table_text) return sdb__semantics_needed(kind, text);
+    if (strcmp(kind, QUERY) == 0) return 0; /* no materialized view is older than version 4 */
     if (may_compare_typed_column(entry, table_text) &&
         sdb__comparisons_changed(&sdb__mem_default, table_text, text == table_text ? NULL : text))
         return SEMANTICS_COMPARISONS;
     return sdb__semantics_before_comparisons(entry, table_text);
+}
+
+static int is_bucket_call(const void *context, struct token token, struct token next)
+{
+    (void)context;
+    return is_call_of("time_bucket", token, next);
+}
+
+static int is_comparison_operator(const void *context, struct token token, struct token next)
+{
+    return !is_call_of("min", token, next) && !is_call_of("max", token, next) &&
+           is_comparison_token(context, token, next);
+}
+
+/* Unlike an index, a view compared the time_bucket() of a plain table as text. */
+int sdb__semantics_of_view(const char *text, const struct entry *table)
+{
+    const struct entry query = {.kind = QUERY, .text = text};
+    const bool compares_bucket =
+        !sdb__dialect_is_standard(table->text, strchr(table->text, 0), false) &&
+        highest_score(QUERY, text, is_bucket_call, NULL) &&
+        highest_score(QUERY, text, is_comparison_operator, NULL);
+
+    if (compares_bucket || (stores_expressions(table->kind, table->text) &&
+                            version_in_table(table, table->text) == SEMANTICS_MODIFIERS))
+        return SEMANTICS_MODIFIERS;
+    return version_in_table(&query, table->text);
 }
 
 /* The text of a table among the entries up to number `last`. *out stays if there is none. */
@@ -623,6 +663,7 @@ sdb_status sdb__semantics_stored(sdb_db *db, sdb_txn *txn, const struct entry *e
     uint32_t features = 0;
     sdb_status status = SDB_OK;
 
+    if (strcmp(entry->kind, "view") == 0) return sdb__semantics_stored_view(db, txn, entry, out);
     *out = sdb__semantics_needed(entry->kind, entry->text);
     if (!stores_expressions(entry->kind, entry->text)) return SDB_OK;
     if (strcmp(entry->kind, "index") == 0) {
@@ -641,19 +682,6 @@ sdb_status sdb__semantics_stored(sdb_db *db, sdb_txn *txn, const struct entry *e
         *out = SEMANTICS_COMPARISONS;
     sdb__arena_done(&arena);
     return status;
-}
-
-const char *sdb__semantics_table_text(const struct made_list *list, const struct entry *entry)
-{
-    if (strcmp(entry->kind, "table") == 0) return entry->text;
-    for (size_t i = list->count; i--;) {
-        const struct made *made = &list->items[i];
-
-        if (made->state != DROPPED && strcmp(made->entry.kind, "table") == 0 &&
-            sdb__name_compare(made->entry.name, entry->table) == 0)
-            return made->entry.text;
-    }
-    return NULL;
 }
 
 int sdb__semantics_loaded(const struct made_list *list, const struct entry *entry)

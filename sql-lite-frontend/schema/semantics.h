@@ -2,10 +2,10 @@
 /*
  * semantics.h: which definitions store results that an earlier release computed differently.
  *
- * Indexes and generated columns store the results of expressions. The semantics version counts the
- * releases in which a built-in function changed a result. A schema entry that uses such a function
- * records the version that computed its data (docs/format/sql.md), and api/migrate.h says when it
- * is brought up to date.
+ * Indexes, generated columns and maintained views store the results of expressions. The semantics
+ * version counts the releases in which a built-in function changed a result. A schema entry that
+ * uses such a function records the version that computed its data (docs/format/sql.md), and
+ * api/migrate.h says when it is brought up to date.
  *
  * To change a function's result: add a version below, list the function in semantics.c with
  * that version, and add a feature bit so that earlier releases stop writing to migrated files.

@@ -43,4 +43,30 @@ done
 run "$sdb" recover t.sdb recovered.sdb
 run "$sdb" recovered.sdb "SELECT s < 2007, s = (SELECT sum(x) FROM t), a.* FROM z, a"
 is "$out" "1|1|7" "recovery removes lost rows from the current view"
+
+# The views of release 0.4.0 (semantics4.sql).
+old=${srcdir:-.}/tests/sql/matview/semantics4.sdb
+views="SELECT * FROM january, (SELECT group_concat(id) FROM listed), large, snapshot, missing,
+    (SELECT count(*) FROM doubled); PRAGMA integrity_check"
+pending() { "$sdb" upgrade --dry-run "$1" | sed -n 's/^table "\([a-z]*\)".*/\1/p' | xargs; }
+cat "$old" >old.sdb
+run "$sdb" old.sdb "$views" "EXPLAIN QUERY PLAN SELECT * FROM large"
+is "$(echo "$out" | xargs)" \
+    "1|1,2|2|2|1|2 ok QUERY PLAN \`--SCAN large VIRTUAL TABLE INDEX materialized" \
+    "a stale view gives current results, from its stored rows if they are right"
+is "$(cmp "$old" old.sdb; pending old.sdb)" "january listed large stock missing doubled" \
+    "reading does not change the file"
+
+run "$sdb" old.sdb "INSERT INTO note VALUES (1); BEGIN; DELETE FROM item WHERE id = 1; ROLLBACK;
+    INSERT INTO shelf VALUES (2); DELETE FROM part WHERE id = 1;
+    REFRESH MATERIALIZED VIEW january; $views"
+is "$(echo "$out" | xargs): $(pending old.sdb)" "1|1,2|2|2|2|1 ok: listed large" \
+    "a write recomputes the stale views of its table, after their other tables"
+run "$sdb" old.sdb "DELETE FROM item WHERE id = 1; UPDATE stock SET sold = false WHERE id = 1;
+    $views"
+is "$(echo "$out" | xargs): $(pending old.sdb)" "1|2|2|2|1|1 ok: " "they are then maintained"
+
+cat "$old" >upgraded.sdb
+run "$sdb" upgraded.sdb "REINDEX; $views"
+is "$(echo "$out" | xargs): $(pending upgraded.sdb)" "1|1,2|2|2|1|2 ok: " "REINDEX recomputes all"
 done_testing
