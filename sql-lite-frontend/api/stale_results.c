@@ -95,7 +95,7 @@ bool sdb__results_need_computing(const struct planner *planner, const struct sou
     struct table *defined = sdb__schema_table_by_id(planner->schema, table->database, table->id);
     bool reads_generated = false;
 
-    if (defined && defined->is_view) { /* `table` is its store, which the resolver has chosen */
+    if (table->spec && defined && defined->is_view) { /* the resolver has chosen the view's store */
         add_assumption(planner, defined, NULL);
         return false;
     }
