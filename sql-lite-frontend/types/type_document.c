@@ -185,6 +185,7 @@ void sdb__type_member_operands(struct parse *p, struct expr *x)
     bool has_member = is_member(x->left) || is_member(x->right);
     struct strict to;
 
+    if (p->status != SDB_OK) return; /* after a failed allocation, a list may be circular */
     if (x->kind == EXPR_CALL && (x->sorted || x->window)) convert_sort_keys(p, x);
     for (const struct item *i = x->list.first; i; i = i->next) has_member |= is_member(i->expr);
     if (!has_member || p->status != SDB_OK) return;
