@@ -45,7 +45,7 @@ run "$sdb" recovered.sdb "SELECT s < 2007, s = (SELECT sum(x) FROM t), a.* FROM 
 is "$out" "1|1|7" "recovery removes lost rows from the current view"
 
 # The views of release 0.4.0 (semantics4.sql).
-old=${srcdir:-.}/tests/sql/matview/semantics4.sdb
+old=$top/tests/sql/matview/semantics4.sdb
 views="SELECT * FROM january, (SELECT group_concat(id) FROM listed), large, snapshot, missing,
     (SELECT count(*) FROM doubled); PRAGMA integrity_check"
 pending() { "$sdb" upgrade --dry-run "$1" | sed -n 's/^table "\([a-z]*\)".*/\1/p' | xargs; }
