@@ -279,6 +279,33 @@ static sdb_status prepare_insert(struct row_check *c)
     return sdb__nested_prepare(c->z->sql, &t, &c->insert);
 }
 
+/* Whether a view or trigger may read a column, by its name or through `*`. */
+static bool may_read_column(const struct subject *reader, const struct table *table,
+                            const char *column)
+{
+    if (reader->table != table && !sdb__standardize_mentions(reader, table->name)) return false;
+    for (const struct edited_token *t = reader->edits.tokens; t->token.size; t++)
+        if (sdb__edits_is(t + 1, "*") && sdb__edits_is(t, "SELECT DISTINCT ALL , .")) return true;
+    return sdb__standardize_mentions(reader, column);
+}
+
+/* Values that get another form may also compare, sort and group differently. */
+static sdb_status report_readers(const struct row_check *c, unsigned column)
+{
+    const struct table *table = c->subject->table;
+    const char *name = table->columns[column].name;
+    char reason[4 * EXCERPT_SIZE];
+
+    (void)snprintf(reason, sizeof reason, "it reads values of table %.40s that change, and may "
+                   "compare differently: %s", table->name, c->tallies[column].example);
+    for (const struct subject *s = c->z->subjects; s; s = s->next)
+        if (s->is_selected && s->kind >= SUBJECT_VIEW && may_read_column(s, table, name))
+            TRY(sdb__standardize_report(c->z, s, (struct finding){.severity = SEVERITY_CHANGE,
+                                                                  .column = name,
+                                                                  .reason = reason}));
+    return SDB_OK;
+}
+
 static sdb_status report_tallies(const struct row_check *c)
 {
     const struct table *table = c->subject->table;
@@ -291,6 +318,7 @@ static sdb_status report_tallies(const struct row_check *c)
         TRY(sdb__standardize_report(c->z, c->subject,
                                     (struct finding){.column = table->columns[i].name,
                                                      .reason = reason}));
+        TRY(report_readers(c, i));
     }
     if (!table->spec || table->without_rowid || !c->has_rowid_gap ||
         sdb__standardize_keeps_rows(c->subject))

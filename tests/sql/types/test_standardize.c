@@ -280,6 +280,22 @@ START_TEST(definitions_that_would_differ_are_named)
 }
 END_TEST
 
+START_TEST(readers_of_values_that_change_are_named)
+{
+    DO("CREATE TABLE t(a TIMESTAMP, b TIMESTAMP, n INT);"
+       "INSERT INTO t VALUES ('2024-01-01 09:00:00', '2024-01-01 10:00:00', 1);"
+       "CREATE VIEW early AS SELECT n FROM t WHERE a < b;"
+       "CREATE VIEW other AS SELECT count(*), max(b) FROM t;"
+       "CREATE VIEW whole AS SELECT DISTINCT * FROM t");
+    ck_assert_str_eq(obstacles(CONVERT), "");
+    GIVES("UPDATE t SET a = '2024-01-01T09:00:00'; SELECT count(*) FROM early", "0");
+    ck_assert_str_eq(obstacles(CONVERT), "change early a;change whole a");
+    BALKS(CONVERT, "may compare differently");
+    convert(CONVERT " FORCE");
+    GIVES("SELECT count(*) FROM early", "1");
+}
+END_TEST
+
 /* Each column's name, and then its value. */
 static int add_named_values(void *context, sdb_stmt *row)
 {
@@ -453,6 +469,7 @@ int main(void)
     tcase_add_test(cases, a_failure_midway_changes_nothing);
     tcase_add_test(cases, one_table_takes_along_what_names_it);
     tcase_add_test(cases, definitions_that_would_differ_are_named);
+    tcase_add_test(cases, readers_of_values_that_change_are_named);
     tcase_add_test(cases, results_keep_their_names_and_only_strings_change_quotes);
     tcase_add_test(cases, findings_show_nothing_that_may_not_be_read);
     tcase_add_test(cases, a_random_view_keeps_its_rows_or_is_reported);
