@@ -10,6 +10,8 @@
  *  -> SELECT increase(n, time, series_key(pod)) FROM http GROUP BY site
  *
  * The hash has 64 bits, so a group of a million series has a collision once in 30 million queries.
+ *
+ * Other sources have no tags. The call gets their text columns, and warns if one of them varies.
  */
 #include <sdb/hook.h>
 
@@ -237,20 +239,113 @@ static enum key_tags tags_for_call(const struct select *core, const struct expr 
     return core->rolled ? TAGS_ALL : TAGS_NOT_GROUPED;
 }
 
-static void add_key(const struct tag_search *s, struct expr *call)
+/* Makes a call one of `rate` or `increase`, which take `added` after the time. */
+static void extend_call(struct parse *p, struct expr *call, struct items added,
+                        const struct function *rate, const struct function *increase)
 {
-    struct parse *p = s->planner->p;
-    struct expr *key = key_of_tags(s, tags_for_call(s->core, call));
     struct items args = {0};
 
     for (const struct item *i = call->list.first; i && p->status == SDB_OK; i = i->next) {
         args = sdb__parse_add(p, args, i->expr, (struct token){0});
-        if (args.count == 2) args = sdb__parse_add(p, args, key, (struct token){0});
+        for (const struct item *k = args.count == 2 ? added.first : NULL; k; k = k->next)
+            args = sdb__parse_add(p, args, k->expr, (struct token){0});
     }
     if (p->status != SDB_OK) return;
     call->list = args;
-    call->function = call->function->finish == sdb__series_rate_finish
-                         ? &sdb__series_keyed_rate : &sdb__series_keyed_increase;
+    call->function = call->function->finish == sdb__series_rate_finish ? rate : increase;
+}
+
+static void add_key(const struct tag_search *s, struct expr *call)
+{
+    struct parse *p = s->planner->p;
+    struct expr *key = key_of_tags(s, tags_for_call(s->core, call));
+
+    extend_call(p, call, sdb__parse_add(p, (struct items){0}, key, (struct token){0}),
+                &sdb__series_keyed_rate, &sdb__series_keyed_increase);
+}
+
+static bool may_hold_label(const struct fact *fact)
+{
+    if (fact->hidden || !fact->name || strict_is_own(fact->strict) || fact->strict.hint)
+        return false;
+    return fact->affinity == AFFINITY_TEXT ||
+           (fact->affinity <= AFFINITY_BLOB &&
+            (!fact->type || !*fact->type || fact->strict.type == STRICT_ANY));
+}
+
+static bool is_other_column(void *context, struct expr *x)
+{
+    const struct expr *column = context;
+
+    return x->kind != EXPR_COLUMN || x->source != column->source || x->column != column->column;
+}
+
+static bool find_text_columns(void *context, struct expr *x);
+
+/* Appends the text columns that a subquery leaves out, if that cannot change its rows. */
+static void expose_text_columns(struct planner *planner, struct source *source, int column)
+{
+    struct parse *p = planner->p;
+    struct select *arm = source->select;
+    struct tag_search inner = {.planner = planner, .core = arm};
+
+    if (arm->before || arm->distinct || has_groups(arm) || !arm->from.first) return;
+    sdb__plan_flatten(planner, arm);
+    if (p->status != SDB_OK) return;
+    (void)sdb__expr_walk(result_at(arm, column), find_text_columns, &inner);
+    for (const struct item *tag = inner.tags.first; tag && p->status == SDB_OK; tag = tag->next) {
+        const struct item *i = arm->result.first;
+        struct fact *facts, *own;
+
+        while (i && sdb__expr_walk(i->expr, is_other_column, tag->expr)) i = i->next;
+        if (i) continue;
+        assert(arm->column_count == source->column_count);
+        facts = with_key_fact(p, source->columns, source->column_count);
+        own = with_key_fact(p, arm->columns, arm->column_count);
+        arm->result = sdb__parse_add(p, arm->result, tag->expr, (struct token){0});
+        if (p->status != SDB_OK) return;
+        arm->result.last->name = facts[source->column_count++].name = tag->expr->name;
+        arm->columns = own;
+        arm->column_count++;
+        source->columns = facts;
+    }
+}
+
+static bool find_text_columns(void *context, struct expr *x)
+{
+    struct tag_search *s = context;
+    struct source *source = sdb__series_source_of(s->core, x);
+
+    if (source && source->select && !source->with)
+        expose_text_columns(s->planner, source, x->column);
+    for (unsigned i = 0; source && i < source->column_count; i++)
+        if (may_hold_label(&source->columns[i])) add_tag(s, source, i);
+    return s->planner->p->status == SDB_OK;
+}
+
+static void watch_text_columns(struct tag_search *s, struct expr *call)
+{
+    struct parse *p = s->planner->p;
+    const enum key_tags which = tags_for_call(s->core, call);
+    struct expr *count = sdb__expr_constant(p, value_int(0));
+    struct items added = sdb__parse_add(p, (struct items){0}, count, (struct token){0});
+
+    (void)sdb__expr_walk(call->list.first->expr, find_text_columns, s);
+    for (const struct item *i = s->tags.first; i && p->status == SDB_OK; i = i->next) {
+        const struct value name = value_text(i->expr->name, strlen(i->expr->name));
+
+        if (count->value.i == WATCHED_COLUMNS_MAX ||
+            (which != TAGS_ALL &&
+             items_have(&s->core->group, i->expr) != (which == TAGS_GROUPED)) ||
+            !sdb__expr_walk(call->list.first->expr, is_other_column, i->expr) ||
+            !sdb__expr_walk(call->list.first->next->expr, is_other_column, i->expr))
+            continue;
+        added = sdb__parse_add(p, added, sdb__expr_constant(p, name), (struct token){0});
+        added = sdb__parse_add(p, added, i->expr, (struct token){0});
+        count->value.i++;
+    }
+    if (added.count > 1)
+        extend_call(p, call, added, &sdb__series_watched_rate, &sdb__series_watched_increase);
 }
 
 static bool key_counter(void *context, struct expr *x)
@@ -261,6 +356,7 @@ static bool key_counter(void *context, struct expr *x)
         return true;
     (void)sdb__expr_walk(x->list.first->expr, find_tags, &s);
     if (s.has_series) add_key(&s, x);
+    else if (s.planner->p->status == SDB_OK) watch_text_columns(&s, x);
     if (s.lacks_tag)
         sdb_sql_warn(s.planner->run->sql, "rate() and increase() may mix several series, because a "
                      "subquery hides a tag; select the tags, and group by them");

@@ -449,14 +449,25 @@ START_TEST(hidden_ranges_and_tags_give_warnings)
         {"SELECT 1 FROM cpu, hosts WHERE time = since AND time >= " START " GROUP BY " HOUR, 0},
         {"SELECT 1 FROM cpu GROUP BY strftime('%H', " HOUR ")", 1},
         {"SELECT rate(usage, time) FROM (SELECT DISTINCT time, usage FROM cpu)", 1},
-        {"SELECT rate(usage, time) FROM (SELECT DISTINCT * FROM cpu)", 0}};
+        {"SELECT rate(usage, time) FROM (SELECT DISTINCT * FROM cpu)", 0},
+        {"SELECT increase(n, at) FROM plain", 1},
+        {"SELECT increase(n, at, '1h') FROM plain GROUP BY site", 1},
+        {"SELECT rate(n, at) OVER () FROM plain", 1},
+        {"SELECT rate(n, at) FROM (SELECT * FROM plain LIMIT 9)", 1},
+        {"WITH w AS MATERIALIZED (SELECT * FROM plain) SELECT rate(n, at) FROM w", 1},
+        {"SELECT increase(n, at) FROM plain GROUP BY host", 0},
+        {"SELECT increase(n, at) FROM plain WHERE host = 'a'", 0}};
     int count;
 
-    RUN(CPU "; CREATE TABLE hosts(since TEXT)");
+    RUN(CPU "; CREATE TABLE hosts(since TEXT); CREATE TABLE plain(at TEXT, site TEXT, host, n INT);"
+            "INSERT INTO plain VALUES ('2024-01-01 00:01', 'x', 'a', 1), "
+            "('2024-01-01 00:02', 'x', 'a', 3), ('2024-01-01 00:03', 'x', 'b', 50)");
+    ROWS_ARE("SELECT increase(n, at) FROM plain", "49.0");
     sdb_sql_on_warning(sql, count_warning, &count);
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         count = 0;
-        ck_assert_str_ne(query(sql, "SELECT count(*) FROM (%s)", cases[i].query), "");
+        ck_assert_str_ne(query(sql, "SELECT count(*) FROM (SELECT DISTINCT * FROM (%s))",
+                               cases[i].query), "");
         ck_assert_msg(count == cases[i].warnings, "%s: %d", cases[i].query, count);
     }
     sdb_sql_on_warning(sql, NULL, NULL);
