@@ -558,6 +558,9 @@ static bool may_have_ignored_type(const char *kind, const char *text, const char
     const bool compares = text && highest_score(kind, text, is_comparison_token, NULL);
 
     if (compares && highest_score(kind, text, is_cast_of_null, NULL)) return true;
+    if (compares && table_text && strstr(text, "'[") && /* coalesce(v, w) = '[1, 2]' */
+        sdb__embedding_mentions_checked_type(table_text))
+        return true;
     if (!text || !sdb__dialect_is_standard(text, strchr(text, 0), false)) return false;
     if (highest_score(kind, text, is_negated_truth, NULL) && /* it was printed as a digit */
         (highest_score(kind, text, is_cast_to_text, &(bool){true}) || strstr(text, "||") ||

@@ -6,6 +6,7 @@
 #include "engine/text/embedding.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/schema/vector_column.h"
+#include "sql-lite-frontend/types/type_nested.h"
 #include "sql-lite-frontend/types/type_param.h"
 
 static sdb_status convert_to_format(const struct call *call, const struct value *const *args,
@@ -47,6 +48,29 @@ static bool is_strict_vector(const struct expr *x)
     return strict_is_vector(x->strict) && is_vector_column(x);
 }
 
+/* The format of a STRICT vector, or of a choice among such vectors of one format. Otherwise 0. */
+static unsigned vector_format_of(const struct expr *x)
+{
+    unsigned format = 0, position = 0;
+
+    if (!x) return 0;
+    if (is_strict_vector(x)) return x->strict.places;
+    if (!sdb__expr_is_choice(x)) return 0;
+    if (x->right && !expr_is_null_literal(x->right)) {
+        format = vector_format_of(x->right);
+        if (!format) return 0;
+    }
+    for (const struct item *i = x->list.first; i; i = i->next) {
+        unsigned own;
+
+        if (!sdb__choice_returns(x, position++) || expr_is_null_literal(i->expr)) continue;
+        own = vector_format_of(i->expr);
+        if (!own || (format && own != format)) return 0;
+        format = own;
+    }
+    return format;
+}
+
 #define VECTOR_TRANSFORMS                                                                          \
     " vector vector32 vector64 vector16 vectorb16 vector8 vector_int8 vector1bit binary_quantize " \
     "l2_normalize subvector vector_slice vector_concat "
@@ -71,8 +95,7 @@ static const char *other_data_hint(const struct expr *a, const struct expr *b)
 
 static bool needs_vector_conversion(const struct expr *x, unsigned format)
 {
-    return x->kind != EXPR_ROW && !expr_is_null_literal(x) &&
-           !(is_strict_vector(x) && x->strict.places == format);
+    return x->kind != EXPR_ROW && !expr_is_null_literal(x) && vector_format_of(x) != format;
 }
 
 static void convert_vector(struct parse *p, unsigned format, struct expr **at)
@@ -91,9 +114,36 @@ static void convert_vector(struct parse *p, unsigned format, struct expr **at)
 /* Another column stays as it is, so that its indexes apply. */
 static void meet_vector(struct parse *p, const struct expr *column, struct expr **at)
 {
-    if (yields_vector(column)) sdb__type_vector_param(p, *at);
-    if (is_strict_vector(column) && (*at)->kind != EXPR_COLUMN)
-        convert_vector(p, column->strict.places, at);
+    const unsigned format = vector_format_of(column);
+
+    if (format || yields_vector(column)) sdb__type_vector_param(p, *at);
+    if (format && (*at)->kind != EXPR_COLUMN) convert_vector(p, format, at);
+}
+
+static bool tests_equality(const struct expr *x)
+{
+    return x->kind == EXPR_BINARY &&
+           (x->op == OP_EQ || x->op == OP_NE || x->op == OP_IS || x->op == OP_IS_NOT);
+}
+
+static void meet_list(struct parse *p, const struct expr *vector, struct expr **at)
+{
+    const unsigned format = (*at)->strict.type == STRICT_LIST ? vector_format_of(vector) : 0;
+
+    if (!format) return;
+    sdb__nested_coerce(p, at, strict_of(STRICT_JSON), false);
+    convert_vector(p, format, at);
+}
+
+void sdb__type_lists_beside_vectors(struct parse *p, struct expr *x)
+{
+    if (p->status != SDB_OK) return;
+    if (x->kind == EXPR_IN) {
+        for (struct item *i = x->list.first; i; i = i->next) meet_list(p, x->left, &i->expr);
+    } else if (tests_equality(x)) {
+        meet_list(p, x->left, &x->right);
+        if (p->status == SDB_OK) meet_list(p, x->right, &x->left);
+    }
 }
 
 /* Whether converting the results of its arms could change which rows a subquery returns. */
@@ -113,7 +163,7 @@ static unsigned vector_format_of_result(const struct select *last, unsigned colu
         const struct item *item = s->result.first;
 
         for (unsigned i = 0; item && i < column; i++) item = item->next;
-        if (item && is_strict_vector(item->expr)) return item->expr->strict.places;
+        if (item && vector_format_of(item->expr)) return vector_format_of(item->expr);
     }
     return 0;
 }
@@ -127,8 +177,8 @@ static bool meet_vector_subquery(struct parse *p, struct expr **left, struct sel
     size_t count;
 
     if (p->status != SDB_OK || column >= select->column_count) return true;
-    format = is_strict_vector(*left) ? (*left)->strict.places
-                                     : vector_format_of_result(select, column);
+    format = vector_format_of(*left);
+    if (!format) format = vector_format_of_result(select, column);
     if (!format) return true;
     convert_vector(p, format, left);
     slots = sdb__column_slots(p, select, column, &count);
@@ -238,18 +288,18 @@ void sdb__type_vector_operands(const struct typing *t, struct expr *x)
         sdb__type_vector_as_text(t->p, x);
     } else if (x->kind == EXPR_IN) {
         meet_vectors_of_in(t, x);
-    } else if (x->kind == EXPR_CASE && is_vector_column(x->left) && sdb__expr_is_choice(x)) {
+    } else if (x->kind == EXPR_CASE && (is_vector_column(x->left) || vector_format_of(x->left)) &&
+               sdb__expr_is_choice(x)) {
         unsigned position = 0;
 
         for (struct item *i = x->list.first; i; i = i->next)
             if (!sdb__choice_returns(x, position++)) meet_vector(t->p, x->left, &i->expr);
-    } else if (x->kind == EXPR_BINARY && (yields_vector(x->left) || yields_vector(x->right))) {
-        if (x->op == OP_EQ || x->op == OP_NE || x->op == OP_IS || x->op == OP_IS_NOT) {
-            meet_vector(t->p, x->left, &x->right);
-            meet_vector(t->p, x->right, &x->left);
-        } else if (expr_is_arithmetic(x)) {
-            sdb__type_refuse(t, x, "arithmetic is not supported for vectors%s",
-                             other_data_hint(x->left, x->right));
-        }
+    } else if (tests_equality(x)) {
+        meet_vector(t->p, x->left, &x->right);
+        if (t->p->status == SDB_OK) meet_vector(t->p, x->right, &x->left);
+    } else if (x->kind == EXPR_BINARY && expr_is_arithmetic(x) &&
+               (yields_vector(x->left) || yields_vector(x->right))) {
+        sdb__type_refuse(t, x, "arithmetic is not supported for vectors%s",
+                         other_data_hint(x->left, x->right));
     }
 }

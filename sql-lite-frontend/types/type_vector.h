@@ -29,6 +29,8 @@ static inline bool strict_is_plain_bits(struct strict type)
  * casts and aggregates, since they would read a vector as a number or a geometry.
  */
 void sdb__type_vector_operands(const struct typing *t, struct expr *x);
+/* Converts a list that is tested for equality with a vector, before the other rules see it. */
+void sdb__type_lists_beside_vectors(struct parse *p, struct expr *x);
 /* Makes `vector::TEXT` return a JSON array, and not the bytes of the blob. `x` is a cast. */
 void sdb__type_vector_as_text(struct parse *p, struct expr *x);
 

@@ -176,6 +176,15 @@ START_TEST(comparisons_convert_to_the_column_format)
     GIVES("SELECT f = '[3, 0.1]', vector('[1,0.1]') = h, i <> '[1,2]', b IS '101', h IS NOT NULL, "
           "f = '[3]', f = '', f = 3, f = h FROM s WHERE rowid = 1", "1|1|0|1|1|0|0|0|0");
     GIVES("SELECT rowid FROM s INDEXED BY by_f WHERE f IN ('[0,0]', '[9,9]', NULL)", "2");
+    for (int i = 0; i < 2; i++) {
+        DO(i ? "PRAGMA dialect = sqlite" : "PRAGMA dialect = standard");
+        GIVES("SELECT coalesce(f, f) = '[3, 0.1]', CASE WHEN rowid = 1 THEN h END = '[1, 0.1]', "
+              "coalesce(i, NULL) IN ('[1,2]'), coalesce(f, f) = '[0,0]' FROM s WHERE rowid = 1",
+              "1|1|1|0");
+        if (!i)
+            GIVES("SELECT rowid FROM s WHERE f = [3, 0.1] AND [1, 2] = i AND h <> [1, 2] AND "
+                  "f IN ([0, 0], [3, 0.1])", "1");
+    }
     GIVES("SELECT f IN (SELECT '[3,0.1]'), h IN (SELECT value FROM json_each('[[1,0.1]]')), "
           "i NOT IN (VALUES ('[9,9]'), ('[1,2]')), b IN (SELECT '111' UNION SELECT '101'), "
           "(f, 1) IN (SELECT '[3,0.1]', 1), f IN (SELECT '[3,0.2]'), f IN (SELECT g FROM w), "
