@@ -1,11 +1,113 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* assigned_values.c: fills in DEFAULT, and applies the type rules, where columns get values. */
+#include <sdb/hook.h>
+#include <stdio.h>
+
+#include "engine/base/status.h"
 #include "sql-lite-frontend/dml/changer.h"
+#include "sql-lite-frontend/expr/exprs.h"
+#include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/parse/extended.h"
 #include "sql-lite-frontend/resolve/resolve.h"
+#include "sql-lite-frontend/schema/standard_table.h"
 #include "sql-lite-frontend/schema/vector_column.h"
 #include "sql-lite-frontend/types/type_param.h"
 #include "sql-lite-frontend/types/type_standard.h"
+
+/*
+ * The functions below return their first argument, and may warn about it. The others are the
+ * column's table, name and declared type. A statement reports equal warnings only once.
+ */
+static void warn_of_column(const struct call *call, const struct value *const *args,
+                           const char *problem)
+{
+    char message[300];
+
+    (void)snprintf(message, sizeof message, "column %.*s.%.*s %s",
+                   (int)(args[1]->size < 60 ? args[1]->size : 60), (const char *)args[1]->data,
+                   (int)(args[2]->size < 60 ? args[2]->size : 60), (const char *)args[2]->data,
+                   problem);
+    sdb_sql_warn(call->run->sql, message);
+}
+
+static sdb_status watch_interval(const struct call *call, const struct value *const *args,
+                                 unsigned count, struct value *out)
+{
+    (void)count;
+    *out = *args[0];
+    if (out->type == VALUE_TEXT)
+        warn_of_column(call, args, "has no type, so an INTERVAL in it compares as text; declare "
+                                   "it INTERVAL");
+    return SDB_OK;
+}
+
+static sdb_status watch_decimal(const struct call *call, const struct value *const *args,
+                                unsigned count, struct value *out)
+{
+    struct value number;
+
+    (void)count;
+    *out = *args[0];
+    if (sdb__decimal_as_plain(*out).type == VALUE_TEXT &&
+        sdb__numeral_read(out->data, out->size, &number) == NUMERAL_WHOLE)
+        warn_of_column(call, args, "has no type, so a DECIMAL of more than 15 digits in it "
+                                   "compares as text; declare it DECIMAL");
+    return SDB_OK;
+}
+
+static sdb_status watch_geometry(const struct call *call, const struct value *const *args,
+                                 unsigned count, struct value *out)
+{
+    const char *declared = sdb__string_keep(call->arena, (const char *)args[3]->data,
+                                            args[3]->size);
+    sdb_status status = SDB_OK;
+
+    (void)count;
+    *out = *args[0];
+    if (!declared) return SDB_NOMEM;
+    EACH_FEATURE(feature)
+        if ((*feature)->check_geometry && out->type != VALUE_NULL)
+            ASIDE(status = (*feature)->check_geometry(declared, *out, call->arena, NULL));
+    if (status == SDB_OK || status == SDB_NOMEM) return status;
+    warn_of_column(call, args, "got a value that is not valid for its spatial type; a cast to "
+                               "that type names the cause");
+    return SDB_OK;
+}
+
+static void watch_value(struct parse *p, const struct function *f, const struct table *table,
+                        const struct column *column, struct expr **at)
+{
+    const char *const texts[] = {table->name, column->name, column->type ? column->type : ""};
+    struct strict type;
+
+    if (p->status != SDB_OK || expr_is_null_literal(*at)) return;
+    type = strict_is_own((*at)->strict) ? (*at)->strict : strict_of(STRICT_ANY);
+    *at = sdb__expr_internal_call(p, f, *at, type);
+    for (size_t i = 0; i < sizeof texts / sizeof *texts && p->status == SDB_OK; i++) {
+        struct expr *text = sdb__expr_constant(p, value_text(texts[i], strlen(texts[i])));
+
+        (*at)->list = sdb__parse_add(p, (*at)->list, text, (struct token){0});
+    }
+    sdb__expr_set_type(p, *at, type);
+}
+
+/* For a column that neither converts nor checks its values. */
+static void type_unconverted_value(struct parse *p, const struct table *table,
+                                   const struct column *column, struct expr **at)
+{
+    static const struct function
+        interval = {.name = "stored_interval", 4, 4, PURE_IN_RUN, watch_interval},
+        decimal = {.name = "stored_decimal", 4, 4, PURE_IN_RUN, watch_decimal},
+        geometry = {.name = "stored_geometry", 4, 4, PURE_IN_RUN, watch_geometry};
+    const unsigned type = (*at)->strict.type;
+
+    sdb__type_as_stored_number(p, at);
+    if (table->is_standard && !column->is_spatial && column->type &&
+        sdb__type_name_is_spatial(column->type))
+        watch_value(p, &geometry, table, column, at);
+    else if (type == STRICT_INTERVAL || type == STRICT_DECIMAL)
+        watch_value(p, type == STRICT_INTERVAL ? &interval : &decimal, table, column, at);
+}
 
 /* `may_promote`: no GROUP BY or ORDER BY holds an untyped copy of the values. */
 void sdb__change_type_values(struct parse *p, const struct table *table, const int *targets,
@@ -30,7 +132,7 @@ void sdb__change_type_values(struct parse *p, const struct table *table, const i
         if (column && column->affinity <= AFFINITY_BLOB) sdb__type_as_plain_number(p, &i->expr);
         if (column && column->affinity <= AFFINITY_BLOB && strict_is_dynamic(column->strict) &&
             !table_is_virtual(table))
-            sdb__type_as_stored_number(p, &i->expr);
+            type_unconverted_value(p, table, column, &i->expr);
     }
 }
 

@@ -78,6 +78,7 @@ void sdb__resolve_compound_types(struct resolver *r, struct select *last)
     if (r->p->is_standard && last->before) sdb__standard_columns(r->p, last);
     if (r->p->status == SDB_OK) sdb__type_compound(&t, last);
     if (r->p->status == SDB_OK) sdb__type_param_columns(r->p, last);
+    if (last->before) sdb__type_compound_member_order(r->p, last);
 }
 
 static bool has_typed_operand(const struct expr *x)
@@ -139,7 +140,7 @@ void sdb__resolve_in_scope(struct resolver *r, struct expr *x, struct select *co
         x, core);
     sdb__type_division(&t, x, core);
     sdb__resolve_strict(r, x);
-    if (is_member && r->p->status == SDB_OK) sdb__type_as_member(x);
+    if (is_member && r->p->status == SDB_OK) sdb__type_as_member(r->p, x);
 }
 
 static void apply_type_rules(struct resolver *r, struct typing t, struct expr *x)
@@ -191,6 +192,7 @@ static APART void apply_standard_rules(struct resolver *r, struct expr *x)
 void sdb__resolve_strict(struct resolver *r, struct expr *x)
 {
     sdb__type_member_operands(r->p, x);
+    sdb__type_lists_beside_vectors(r->p, x);
     if (x->is_standard && r->p->status == SDB_OK) apply_standard_rules(r, x);
     else apply_type_rules(r, typing_of(r), x);
 }

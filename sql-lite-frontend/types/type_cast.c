@@ -189,7 +189,12 @@ struct value sdb__decimal_as_plain(struct value text)
     while (first < end && strchr("0.", text.data[end - 1])) end--;
     if (first == end) return number;
     if (memchr(text.data + first, '.', end - first)) end--;
-    return end - first <= REAL_EXACT_DIGITS && isnormal(number.r) ? number : text;
+    if (end - first <= REAL_EXACT_DIGITS && isnormal(number.r)) return number;
+    for (end = text.size; text.data[end - 1] == '0';) end--;
+    if (text.data[end - 1] == '.' &&
+        sdb__numeral_read(text.data, end - 1, &number) == NUMERAL_WHOLE && number.type == VALUE_INT)
+        return number;
+    return text;
 }
 
 static sdb_status store_decimal(const struct call *call, const struct value *const *args,

@@ -2,6 +2,7 @@
 /* type_document.c: see type_document.h. */
 #include "sql-lite-frontend/types/type_document.h"
 
+#include <sdb/hook.h>
 #include <string.h>
 
 #include "engine/base/status.h"
@@ -69,6 +70,57 @@ static sdb_status read_beside_member(const struct call *call, const struct value
     return read_member(call, args, count, out);
 }
 
+static int compare_members(struct value a, struct value b)
+{
+    struct datetime s, t;
+    const bool is_a_date = read_wrapped_date(a, &s), is_b_date = read_wrapped_date(b, &t);
+    struct value number;
+
+    if (is_a_date ? is_b_date || sdb__time_literal_read(&b, &t)
+                  : is_b_date && sdb__time_literal_read(&a, &s))
+        return s.seconds != t.seconds ? (s.seconds > t.seconds) - (s.seconds < t.seconds)
+                                      : (s.nanos > t.nanos) - (s.nanos < t.nanos);
+    if (read_wrapped_number(a, &number)) a = number;
+    if (read_wrapped_number(b, &number)) b = number;
+    return sdb__value_compare(&a, &b, ORDERED_BYTES);
+}
+
+/* As in the built-in min() and max(), the state is the best value, in the form that it came in. */
+static sdb_status step_extreme_member(const struct call *call, void *state,
+                                      const struct value *const *args, unsigned count)
+{
+    const int sign = strcmp(call->function->name, "max") == 0 ? 1 : -1;
+    struct value *best = state;
+
+    (void)count;
+    if (args[0]->type == VALUE_NULL ||
+        (best->type != VALUE_NULL && sign * compare_members(*args[0], *best) <= 0))
+        return SDB_OK;
+    *best = *args[0];
+    return sdb__value_keep(call->arena, best);
+}
+
+static sdb_status finish_extreme_member(const struct call *call, void *state, struct value *out)
+{
+    (void)call;
+    *out = *(const struct value *)state;
+    return SDB_OK;
+}
+
+static sdb_status warn_if_wrapped(const struct call *call, const struct value *const *args,
+                                  unsigned count, struct value *out)
+{
+    struct value number;
+    struct datetime t;
+
+    (void)count;
+    *out = *args[0];
+    if (read_wrapped_date(*out, &t) || read_wrapped_number(*out, &number))
+        sdb_sql_warn(call->run->sql, "a document's date, long or decimal is ordered as the text of "
+                     "its Extended JSON here; cast it, as in (doc ->> 'at')::TIMESTAMP");
+    return SDB_OK;
+}
+
 /* ---- expressions -------------------------------------------------------------------------- */
 
 const struct expr *sdb__member_source(const struct expr *x)
@@ -81,14 +133,51 @@ const struct expr *sdb__member_source(const struct expr *x)
                ? x->list.first->expr : NULL;
 }
 
-void sdb__type_as_member(struct expr *x)
-{
-    if (!expr_is_typed(x) && !x->strict.flags) x->strict.flags = MEMBER_OF_DOCUMENT;
-}
-
 static bool is_member(const struct expr *x)
 {
     return x && x->strict.flags == MEMBER_OF_DOCUMENT && !expr_is_typed(x);
+}
+
+/* For a member that is both ordered and returned, so that it cannot be converted. */
+static void watch_member(struct parse *p, struct expr **at)
+{
+    static const struct function f = {.name = "document_member", 1, 1, PURE_IN_RUN,
+                                      warn_if_wrapped};
+
+    if (p->status == SDB_OK && is_member(*at))
+        *at = sdb__expr_internal_call(p, &f, *at, (*at)->strict);
+}
+
+#define EXTREME(word)                                                                              \
+    {.name = (word), 1, 1, PURE, NULL, step_extreme_member, finish_extreme_member,                 \
+     sizeof(struct value)}
+
+void sdb__type_as_member(struct parse *p, struct expr *x)
+{
+    static const struct function min = EXTREME("min"), max = EXTREME("max");
+    bool is_written;
+
+    if (expr_is_typed(x)) return;
+    if (!x->strict.flags) x->strict.flags = MEMBER_OF_DOCUMENT;
+    if (!sdb__expr_calls(x, " min max least greatest ")) return;
+    if (x->function->scalar || x->window) {
+        for (struct item *i = x->list.first; i; i = i->next) watch_member(p, &i->expr);
+    } else if (is_member(x->list.first->expr) &&
+               sdb__expr_collation(x->list.first->expr, &is_written) == ORDERED_BYTES) {
+        x->function = sdb__expr_calls(x, " min ") ? &min : &max;
+    }
+}
+
+void sdb__type_compound_member_order(struct parse *p, struct select *last)
+{
+    for (const struct item *i = last->order.first; i && p->status == SDB_OK; i = i->next) {
+        struct expr ***slots;
+        size_t count;
+
+        if (i->expr->kind != EXPR_COLUMN) continue;
+        slots = sdb__column_slots(p, last, (unsigned)i->expr->column, &count);
+        for (size_t k = 0; k < count; k++) watch_member(p, slots[k]);
+    }
 }
 
 bool sdb__expr_chooses_member(const struct expr *x)

@@ -13,13 +13,15 @@
 
 /* If `x` takes a member from the JSON in a column, returns that column. Otherwise NULL. */
 const struct expr *sdb__member_source(const struct expr *x);
-/* Marks `x`, which is typed, as a member of a stored document. */
-void sdb__type_as_member(struct expr *x);
+/* Marks `x`, which is typed, as a member of a stored document. min() and max() order by value. */
+void sdb__type_as_member(struct parse *p, struct expr *x);
 /* Whether `x` returns one of its operands, and such a member is among those. */
 bool sdb__expr_chooses_member(const struct expr *x);
 /* Converts the marked operands of `x`, before the other rules see it. */
 void sdb__type_member_operands(struct parse *p, struct expr *x);
 /* Converts the marked terms of an ORDER BY. */
 void sdb__type_member_order(struct parse *p, struct item *terms);
+/* A compound can sort only by its results, so it warns of those that are Extended JSON. */
+void sdb__type_compound_member_order(struct parse *p, struct select *last);
 
 #endif

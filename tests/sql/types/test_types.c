@@ -310,6 +310,53 @@ START_TEST(the_bucket_of_an_untyped_time_compares_as_a_time)
 }
 END_TEST
 
+struct expected_warning {
+    const char *part;
+    unsigned count;
+};
+
+static void match_warning(void *context, const char *message)
+{
+    struct expected_warning *expected = context;
+
+    ck_assert_msg(expected->part && strstr(message, expected->part), "%s", message);
+    expected->count++;
+}
+
+/* The statement gives one warning that contains `part`, or none if that is NULL. */
+static void warns(const char *statement, const char *part)
+{
+    struct expected_warning expected = {part, 0};
+
+    sdb_sql_on_warning(sql, match_warning, &expected);
+    OK(sdb_sql_exec(sql, statement, NULL, NULL));
+    sdb_sql_on_warning(sql, NULL, NULL);
+    ck_assert_msg(expected.count == (part != NULL), "%s: %u", statement, expected.count);
+}
+
+START_TEST(values_that_a_column_cannot_convert_give_warnings)
+{
+    bool has_geo;
+
+    DO("CREATE TABLE s(i INTERVAL, d DECIMAL(30, 2)) STRICT; CREATE TABLE u(x);"
+       "INSERT INTO s VALUES ('2 days', '1234567890123456789'), ('10 days', '9.5')");
+    warns("INSERT INTO u SELECT d FROM s", NULL);
+    GIVES("SELECT x, typeof(x) FROM u ORDER BY x", "9.5|real;1234567890123456789|integer");
+    DO("UPDATE s SET d = '1234567890123456789.25'");
+    warns("INSERT INTO u SELECT d FROM s", "u.x has no type, so a DECIMAL");
+    warns("INSERT INTO u SELECT i FROM s", "u.x has no type, so an INTERVAL");
+    warns("INSERT INTO u SELECT i FROM s WHERE i IS NULL", NULL);
+    GIVES("SELECT x FROM u WHERE rowid > 3", "1234567890123456789.25;2 days;10 days");
+
+    has_geo = sdb_sql_exec(sql, "SELECT st_point(1, 2)", NULL, NULL) == SDB_OK;
+    DO("PRAGMA dialect = standard; CREATE TABLE g(a geometry(Point), b geography)");
+    warns("INSERT INTO g VALUES ('POINT(1 200)', 'POINT(1 2)'), (NULL, NULL)", NULL);
+    warns("INSERT INTO g(a) VALUES ('junk'), ('LINESTRING(0 0, 1 1)')", has_geo ? "g.a" : NULL);
+    warns("UPDATE g SET b = a WHERE rowid = 1", has_geo ? "g.b" : NULL);
+    GIVES("SELECT count(a), max(b) FROM g", "3|POINT(1 200)");
+}
+END_TEST
+
 START_TEST(dates_and_numbers_of_documents_compare_by_value)
 {
     DO(_i ? "PRAGMA dialect = standard" : "PRAGMA dialect = sqlite");
@@ -328,6 +375,13 @@ START_TEST(dates_and_numbers_of_documents_compare_by_value)
     GIVES("SELECT DISTINCT n FROM v WHERE id > 1 ORDER BY 1 DESC LIMIT 1", "9");
     GIVES("SELECT rank() OVER (ORDER BY n) FROM v ORDER BY id; "
           "SELECT group_concat(id ORDER BY at) FROM v", "2;1;3;2,1,3");
+    GIVES("SELECT min(at), max(at), min(n), max(n) FROM v WHERE id < 3",
+          "{\"$date\":{\"$numberLong\":\"-312854400000\"}}|{\"$date\":\"2026-01-05T10:00:00Z\"}|"
+          "{\"$numberDecimal\":\"1.5\"}|{\"$numberLong\":\"7\"}");
+    if (!_i) GIVES("SELECT id, max(n) FROM v", "3|9");
+    warns("SELECT at FROM v UNION ALL SELECT at FROM v ORDER BY 1", "Extended JSON");
+    warns("SELECT max(at) OVER () FROM v", "Extended JSON");
+    warns("SELECT n FROM v WHERE id = 3 UNION SELECT 1 ORDER BY 1", NULL);
     GIVES("CREATE TABLE plain AS SELECT doc FROM c; "
           "SELECT count(*) FROM plain WHERE doc ->> 'at' > '2026'", "3");
 }
@@ -559,6 +613,7 @@ int main(void)
     tcase_set_timeout(cases, 60);
     tcase_add_checked_fixture(cases, open_memory, close_memory);
     tcase_add_loop_test(cases, expressions_keep_their_types, 0, 3);
+    tcase_add_test(cases, values_that_a_column_cannot_convert_give_warnings);
     tcase_add_test(cases, typed_conditions_use_indexes);
     tcase_add_test(cases, plain_tables_keep_the_meaning_of_sqlite);
     tcase_add_test(cases, series_and_unchecked_columns_compute_or_refuse);
