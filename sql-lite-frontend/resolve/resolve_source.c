@@ -12,7 +12,6 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/api/migrate_keys.h"
 #include "sql-lite-frontend/api/stale_results.h"
-#include "sql-lite-frontend/api/stale_results.h"
 #include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/ops/rowsource.h"

@@ -253,8 +253,9 @@ SERIES_FINISH(sdb__series_rate_finish) { return finish_counter(call, state, true
 const struct function sdb__series_keyed_rate = KEYED("rate", sdb__series_rate_finish);
 const struct function sdb__series_keyed_increase = KEYED("increase", sdb__series_increase_finish);
 
+/* Not PURE, because only the statement's own thread may warn. */
 #define WATCHED(word, finish)                                                                      \
-    {.name = (word), 5, ARGS_MOST, PURE, NULL, watched_counter_step, finish,                       \
+    {.name = (word), 5, ARGS_MOST, PURE_IN_RUN, NULL, watched_counter_step, finish,                \
      sizeof(struct counter_state)}
 
 const struct function sdb__series_watched_rate = WATCHED("rate", sdb__series_rate_finish);
