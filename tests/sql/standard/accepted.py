@@ -23,6 +23,7 @@ or "Limits". These constructs are not generated:
 
 import re
 from collections.abc import Callable
+from decimal import Decimal
 from typing import NamedTuple
 
 from answers import Answer
@@ -91,6 +92,31 @@ def text_becomes_its_utf8_bytes(case: Case) -> object:
 def text_of_any_number_is_a_boolean(case: Case) -> object:
     """'10' is true, like 10."""
     return _duckdb_fails(case, r"Could not convert string '\d+' to BOOL")
+
+
+def _days_and_time(interval: str | None) -> tuple[int, Decimal] | None:
+    match = re.fullmatch(r"(?:(-?\d+) days? ?)?(?:(-?)(\d+):(\d+):([\d.]+))?", interval or "?")
+    if not match:
+        return None
+    hours, minutes, seconds = (Decimal(field or 0) for field in match.groups()[2:])
+    return int(match[1] or 0), (hours * 3600 + minutes * 60 + seconds) * (-1 if match[2] else 1)
+
+
+def _is_same_with_mixed_signs(ours: str | None, theirs: str | None) -> bool:
+    our, their = _days_and_time(ours), _days_and_time(theirs)
+    return bool(our and their and their[0] * their[1] < 0 <= our[0] * our[1]
+                and (our[0] - their[0]) * 86400 == their[1] - our[1])
+
+
+@rule
+def difference_of_instants_has_one_sign(case: Case) -> object:
+    """For a TIMESTAMPTZ just before 1970, DuckDB spells -23:59:59.9 as -1 day 00:00:00.1."""
+    if (case.aspect != "rows" or case.ours.types != ("INTEGER", "INTERVAL")
+            or not re.match(r"SELECT id, «tz:.* - «tz:", case.step)):
+        return False
+    ours, theirs = ({row[0]: row[1] for row in answer.rows} for answer in (case.ours, case.theirs))
+    return ours != theirs and ours.keys() == theirs.keys() and all(
+        ours[at] == theirs[at] or _is_same_with_mixed_signs(ours[at], theirs[at]) for at in ours)
 
 
 def rule_for(step: str, aspect: str, ours: Answer, theirs: Answer) -> str:

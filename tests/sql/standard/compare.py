@@ -35,6 +35,12 @@ class Difference(NamedTuple):
                                                     ("DuckDB", self.theirs, theirs)))
 
 
+def _query_of(step: str, program: list[str]) -> str:
+    """Returns the definition of the view that a step reads, or else the step."""
+    view = re.fullmatch(r"SELECT \* FROM (v\d+)", step)
+    return next((other for other in program if view and f"VIEW {view[1]}⟧ AS " in other), step)
+
+
 def compare(program: list[str], ours: list[Answer],
             theirs: list[Answer]) -> tuple[int, list[Difference]]:
     """Returns the number of steps compared. It stops where the stored data may have diverged."""
@@ -43,8 +49,8 @@ def compare(program: list[str], ours: list[Answer],
         if our.error.startswith(CRASHED):
             return at + 1, [*found, Difference(at, "crash", "", our, their)]
         if aspect := difference(step, our, their):
-            found.append(Difference(at, aspect, accepted.rule_for(step, aspect, our, their), our,
-                                    their))
+            rule = accepted.rule_for(_query_of(step, program), aspect, our, their)
+            found.append(Difference(at, aspect, rule, our, their))
             if not template.is_query(step) or step == "SELECT * FROM t":
                 return at + 1, found
     return len(program), found

@@ -27,7 +27,7 @@ _CASTS_TO_TEXT = ("{A}::TEXT", "CAST({A} AS VARCHAR)")
 RULES = {
     "k": ["-{k.}", "abs({k.})", "({n} % 4)::INTEGER", "{b}::INTEGER", "{k.} + {k.}"],
     "n": ["{n} {+|-} {n}", "{n} * {n.}", "{n.} {+|-|*} {k}", "{n.} {+|-|*} {'n}⟦¦::BIGINT⟧", "-{n}",
-          "abs({n})", "{n} {//|%} nullif({n}, 0)", "{n} {&|¬} {n}", "xor({n}, {n})",
+          "abs({n})", "{n} {//|%} " + _unfolded("nullif({n}, 0)"), "{n} {&|¬} {n}", "xor({n}, {n})",
           "sign({n})::BIGINT", "round({n}, -1)", "CAST({p} AS BIGINT)", "{r.}::BIGINT",
           "{q}::BIGINT", "{d} - {d}", "TRY_CAST({s} AS BIGINT)", "({n}::TEXT)::BIGINT",
           "{length|strlen|ascii}({s})", "{strpos|instr|levenshtein}({s}, {s})", "octet_length({x})",
