@@ -59,6 +59,8 @@ def main(program, variant):
         statements = [f"SELECT * FROM v{i}" for i in range(len(queries))]
     elif variant == "triggers":
         statements = [through_trigger(i, *case) for i, case in enumerate(zip(queries, expected))]
+        # A column without a type stores a DECIMAL as a number.
+        expected = [rows.replace("|25.00", "|25.0") for rows in expected]
     got = [shown(*case).rstrip() for case in zip(queries, run(program, setup, statements))]
     if variant == "record":
         CASES.write_text("".join(f"{q}\n{rows}\n" for q, rows in zip(queries, got)), "utf-8")
