@@ -18,7 +18,8 @@ or "Limits". These constructs are not generated:
   without a cast. The first stays exact, and the second keeps its scale or stays text.
 - Faults and limits of DuckDB: a function of a constant NULL loses its type; decimals of 38 digits
   lose places; round(9.50, -1) is 0; list_select() of an empty constant crashes; BETWEEN of nested
-  values, lambdas and -> in definitions, and subqueries in the key of a RANGE frame are refused.
+  values, lambdas and -> in definitions, and subqueries in the key of a RANGE frame are refused;
+  so is a cast of 999.94 to DECIMAL(4, 1), unless it is rounded first.
 """
 
 import re
@@ -92,6 +93,13 @@ def text_becomes_its_utf8_bytes(case: Case) -> object:
 def text_of_any_number_is_a_boolean(case: Case) -> object:
     """'10' is true, like 10."""
     return _duckdb_fails(case, r"Could not convert string '\d+' to BOOL")
+
+
+@rule
+def two_constant_nulls_compare(case: Case) -> object:
+    """NULL::TIME < NULL::DATE is NULL, as in release 0.4.0."""
+    return (_duckdb_fails(case, "Cannot compare values of type TIME and type DATE")
+            and case.step.count("NULL=›") == 2 and all(row[1] is None for row in case.ours.rows))
 
 
 def _days_and_time(interval: str | None) -> tuple[int, Decimal] | None:

@@ -35,10 +35,11 @@ class Difference(NamedTuple):
                                                     ("DuckDB", self.theirs, theirs)))
 
 
-def _query_of(step: str, program: list[str]) -> str:
-    """Returns the definition of the view that a step reads, or else the step."""
-    view = re.fullmatch(r"SELECT \* FROM (v\d+)", step)
-    return next((other for other in program if view and f"VIEW {view[1]}⟧ AS " in other), step)
+def _with_definition(step: str, program: list[str]) -> str:
+    """Appends the definition of the view that a step reads, or of the table that it fills."""
+    name = re.match(r"SELECT \* FROM (v\d+)$|INSERT INTO (copy\d+)", step)
+    head = name and (f"VIEW {name[1]}⟧ AS " if name[1] else f"CREATE TABLE {name[2]}(")
+    return " ".join([step, *(other for other in program if head and head in other)])
 
 
 def compare(program: list[str], ours: list[Answer],
@@ -49,7 +50,7 @@ def compare(program: list[str], ours: list[Answer],
         if our.error.startswith(CRASHED):
             return at + 1, [*found, Difference(at, "crash", "", our, their)]
         if aspect := difference(step, our, their):
-            rule = accepted.rule_for(_query_of(step, program), aspect, our, their)
+            rule = accepted.rule_for(_with_definition(step, program), aspect, our, their)
             found.append(Difference(at, aspect, rule, our, their))
             if not template.is_query(step) or step == "SELECT * FROM t":
                 return at + 1, found

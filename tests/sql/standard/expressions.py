@@ -47,7 +47,8 @@ RULES = {
     "p": ["{p} {+|-} {p}", "{p.} * {p.}", "{p} {+|-|*} {k.}", "{n} {+|-} {p}", "-{p}", "abs({p})",
           "{p.} * (1 - 0.15)", "{p} % 7.5", "round({p}, {0|1})", "round({p}::DECIMAL(18, 2), -1)",
           "{floor|ceil|trunc|round}({p})", "CAST({q} AS DECIMAL(18, 2))",
-          "TRY_CAST({p} AS DECIMAL(4, 1))", "{n}::DECIMAL(18, 2)", "{r.}::DECIMAL(12, 2)",
+          "TRY_CAST(⟦¦round(⟧{p}⟦¦, 1)⟧ AS DECIMAL(4, 1))", "{n}::DECIMAL(18, 2)",
+          "{r.}::DECIMAL(12, 2)",
           "TRY_CAST({s} AS DECIMAL(10, 2))", "coalesce({p}, {n.})", "coalesce({p.}, '2.50')",
           "CASE WHEN {b} THEN {k} ELSE {p} END", "list_sum({lp})::DECIMAL(18, 2)"],
     "q": ["{q} {+|-} {p}", "{q} {+|-} {n}", "{q.} * {k.}", "-{q}", "round({q}, 2)",
@@ -146,7 +147,7 @@ def _parse(rule: str) -> list[str | list[str] | tuple[str, ...]]:
 
 @functools.cache
 def _may_return_null(rule: str) -> bool:
-    return bool(re.search(r"nullif|TRY_|CASE|list_|\)[.[]|->|to_string|ANY|IN ", rule))
+    return bool(re.search(r"nullif|TRY_|CASE|list_|\)[.[]|->|to_string|ANY|IN |\{'[nr]\}", rule))
 
 
 class Scope:
