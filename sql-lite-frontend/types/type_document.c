@@ -219,6 +219,7 @@ static void convert_other(struct parse *p, const struct expr *x, struct expr **a
     static const struct function f = {.name = "document_operand", 2, 2, PURE, read_beside_member};
     const struct expr *other = *at;
 
+    assert(other);
     if (is_member(other)) {
         convert_member(p, at);
     } else if (!is_not_text(p, *at) && !is_plain_key(p, x, *at) &&
