@@ -26,7 +26,8 @@ _MIXED = [("n", "p"), ("p", "q"), ("n", "r"), ("r", "p"), ("k", "n"), ("d", "ts"
 _CASTS_TO_TEXT = ("{A}::TEXT", "CAST({A} AS VARCHAR)")
 RULES = {
     "k": ["-{k.}", "abs({k.})", "({n} % 4)::INTEGER", "{b}::INTEGER", "{k.} + {k.}"],
-    "n": ["{n} {+|-} {n}", "{n} * {n.}", "{n.} {+|-|*} {k}", "{n.} {+|-|*} {'n}⟦¦::BIGINT⟧", "-{n}",
+    "n": ["{n} {+|-} {n}", "{n} * {n.}", "{n.} {+|-|*} {k}",
+          "{n.} {+|-|*} " + _unfolded("{'n}⟦¦::BIGINT⟧"), "-{n}",
           "abs({n})", "{n} {//|%} " + _unfolded("nullif({n}, 0)"), "{n} {&|¬} {n}", "xor({n}, {n})",
           "sign({n})::BIGINT", "round({n}, -1)", "CAST({p} AS BIGINT)", "{r.}::BIGINT",
           "{q}::BIGINT", "{d} - {d}", "TRY_CAST({s} AS BIGINT)", "({n}::TEXT)::BIGINT",
@@ -40,7 +41,7 @@ RULES = {
           "list_count({L})", "list_sum({ln})", "({st}).a", f"({_unfolded('{lt}')})[{{k}}].a",
           "list_reduce(list_prepend({n.}, {ln}), lambda v, w: v + w)"],
     "r": ["{r} {+|-|*} {r}", "{r} {+|-|*} {n}", "{p} {+|*} {r.}::DOUBLE",
-          "{r.} {+|*} {'r}⟦¦::DOUBLE⟧", "-{r}", "{n} / {2|4|8}", "{r} / {2|4}",
+          "{r.} {+|*} " + _unfolded("{'r}⟦¦::DOUBLE⟧"), "-{r}", "{n} / {2|4|8}", "{r} / {2|4}",
           "{abs|floor|ceil|trunc|round}({r})", "round({r}, {1|-1})", "{n}::DOUBLE",
           "CAST({p} AS DOUBLE)", "{r} % {2|2.5e0}", "{k} ^ 2", "epoch({d}) / 86400",
           "TRY_CAST({s} AS DOUBLE)"],
@@ -147,7 +148,7 @@ def _parse(rule: str) -> list[str | list[str] | tuple[str, ...]]:
 
 @functools.cache
 def _may_return_null(rule: str) -> bool:
-    return bool(re.search(r"nullif|TRY_|CASE|list_|\)[.[]|->|to_string|ANY|IN |\{'[nr]\}", rule))
+    return bool(re.search(r"nullif|TRY_|CASE|list_|\)[.[]|->|to_string|ANY|IN ", rule))
 
 
 class Scope:
