@@ -173,10 +173,12 @@ START_TEST(a_query_reads_only_the_values_that_it_uses)
         {"SELECT id FROM (SELECT * FROM m ORDER BY flag, id LIMIT 2)", "1;3", 0},
         {"SELECT sum(id) FROM (SELECT * FROM m UNION ALL SELECT * FROM (SELECT * FROM m LIMIT 1))",
          "7", 0},
-        {"SELECT id FROM (SELECT * FROM m ORDER BY body DESC LIMIT 1)", "3", 3 * BODY_BYTES},
+        {"SELECT id FROM (SELECT * FROM m ORDER BY body DESC LIMIT 1)",
+         "3", UINT64_C(3) * BODY_BYTES},
         {"SELECT count(DISTINCT body) FROM (SELECT * FROM m UNION ALL SELECT * FROM m LIMIT 9)",
-         "3", 6 * BODY_BYTES},
-        {"SELECT count(*) FROM (SELECT body FROM m UNION SELECT 1)", "4", 3 * BODY_BYTES},
+         "3", UINT64_C(6) * BODY_BYTES},
+        {"SELECT count(*) FROM (SELECT body FROM m UNION SELECT 1)",
+         "4", UINT64_C(3) * BODY_BYTES},
         {"SELECT substr(body, -1) FROM m WHERE flag = 1", "b", BODY_BYTES},
         {"SELECT substr(body, -1) FROM m WHERE hex(file) <> '' AND flag", "b", BODY_BYTES + 60000}};
     uint64_t logged;
