@@ -133,6 +133,8 @@ void sdb__change_type_values(struct parse *p, const struct table *table, const i
         if (column && column->affinity <= AFFINITY_BLOB && strict_is_dynamic(column->strict) &&
             !table_is_virtual(table))
             type_unconverted_value(p, table, column, &i->expr);
+        if (p->is_standard && column && strict_is_nested(column->strict))
+            sdb__type_defer_error(p, i->expr); /* as for [day - ?] */
     }
 }
 

@@ -68,9 +68,11 @@ START_TEST(guessed_parameter_types_do_not_fail_windows_or_unnest)
 {
     static const char *const cases[][3] = {
         {"SELECT sum(DATE '2024-01-31' - ?1) OVER ()", "DATE", "2024-01-24"},
-        {"SELECT unnest(?1 || ?1)", "INTEGER[]", "[7]"}};
+        {"SELECT unnest(?1 || ?1)", "INTEGER[]", "[7]"},
+        {"INSERT INTO t VALUES ([DATE '2024-01-31' - ?1]) RETURNING l[1]", "DATE", "2024-01-24"}};
     sdb_stmt *stmt;
 
+    DO("CREATE TABLE t(l INT[])");
     OK(sdb_stmt_prepare(sql, cases[_i][0], SDB_SQL_WHOLE, &stmt, NULL));
     OK(sdb_stmt_bind_typed(stmt, 1, cases[_i][1], cases[_i][2], SDB_SQL_WHOLE));
     OK(sdb_stmt_step(stmt));
@@ -295,7 +297,7 @@ int main(void)
     tcase_add_test(cases, casts_and_literals_mean_what_they_say);
     tcase_add_loop_test(cases, operators_agree_on_rows_and_columns, 0, 2);
     tcase_add_loop_test(cases, every_operand_counts_for_the_type, 0, 2);
-    tcase_add_loop_test(cases, guessed_parameter_types_do_not_fail_windows_or_unnest, 0, 2);
+    tcase_add_loop_test(cases, guessed_parameter_types_do_not_fail_windows_or_unnest, 0, 3);
     tcase_add_test(cases, a_deferred_type_error_is_not_lost_by_create_table_as);
     tcase_add_test(cases, the_type_of_a_parameter_can_add_columns);
     tcase_add_test(cases, a_bound_null_keeps_an_integer_result);
