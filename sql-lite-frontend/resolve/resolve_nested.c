@@ -135,12 +135,14 @@ static bool keeps_parameters_inside(void *lambda, struct expr *x)
     return !x->window && !x->filter && sdb__expr_walk(x, is_not_lambda_parameter, lambda);
 }
 
-static void resolve_lambda(struct resolver *r, struct expr *call, struct select *core)
+/* Returns whether the other arguments were resolved without an error. */
+static bool resolve_lambda(struct resolver *r, struct expr *call, struct select *core)
 {
     struct parse *p = r->p;
     const struct expr *lambda = call->list.first->next->expr;
     const unsigned values = sdb__name_compare(strchr(call->name, '_'), "_reduce") == 0 ? 2 : 1;
     const struct strict element = resolve_lambda_input(r, call, core);
+    const bool has_input = p->status == SDB_OK;
     unsigned position = 0;
 
     if (lambda->list.count < values || lambda->list.count > values + 1)
@@ -159,6 +161,7 @@ static void resolve_lambda(struct resolver *r, struct expr *call, struct select 
         !sdb__expr_walk(lambda->left, keeps_parameters_inside, &call->source))
         sdb__parse_fail(p, SDB_INVALID, lambda->at, "a lambda cannot contain a window function, "
                         "or an aggregate of its parameters");
+    return has_input;
 }
 
 /* ---- the hook ----------------------------------------------------------------------------- */
@@ -195,7 +198,7 @@ static bool resolve_quantified_list(struct resolver *r, struct expr *x, struct s
 
 bool sdb__resolve_nested(struct resolver *r, struct expr *x, struct select *core)
 {
-    bool may_defer;
+    bool may_defer, has_plain_body;
 
     if (x->kind == EXPR_BINARY && x->op >= OP_EQ && x->op <= OP_GE &&
         resolve_quantified_list(r, x, core))
@@ -218,9 +221,11 @@ bool sdb__resolve_nested(struct resolver *r, struct expr *x, struct select *core
         return true;
     }
     /* A failure in a subquery leaves it half resolved, so only the others can be deferred. */
-    may_defer = x->is_standard && r->p->status == SDB_OK && !sdb__expr_has_select(x);
+    may_defer = r->p->status == SDB_OK && !sdb__expr_has_select(x);
+    has_plain_body = !sdb__expr_has_select(x->list.first->next->expr);
     sdb__resolve_call(r, x, core);
-    if (r->p->status == SDB_OK) resolve_lambda(r, x, core);
+    if (r->p->status == SDB_OK && resolve_lambda(r, x, core)) may_defer = has_plain_body;
+    may_defer &= x->is_standard;
     sdb__resolve_strict(r, x);
     if (may_defer) sdb__type_defer_error(r->p, x);
     return true;

@@ -93,7 +93,7 @@ static struct strict unify_plain_types(struct parse *p, struct expr **const *slo
         if (!expr_is_null_literal(*slots[i])) seen |= 1U << certain_type(*slots[i]);
     }
     for (size_t i = 0; i < count && seen & 1U << STRICT_DECIMAL; i++) /* none is a stored result */
-        if (is_compound || !sdb__expr_walk(*slots[i], is_no_param, NULL))
+        if (is_compound || !sdb__expr_walk_deep(*slots[i], is_no_param, NULL))
             strengthen_integer(p, slots[i]);
     if (!(seen & (seen - 1))) return strict_of(STRICT_NONE);
     if (is_compound && seen & text) seen &= ~(1U << STRICT_DECIMAL | 1U << STRICT_BOOLEAN);

@@ -69,7 +69,9 @@ START_TEST(guessed_parameter_types_do_not_fail_windows_or_unnest)
     static const char *const cases[][3] = {
         {"SELECT sum(DATE '2024-01-31' - ?1) OVER ()", "DATE", "2024-01-24"},
         {"SELECT unnest(?1 || ?1)", "INTEGER[]", "[7]"},
-        {"INSERT INTO t VALUES ([DATE '2024-01-31' - ?1]) RETURNING l[1]", "DATE", "2024-01-24"}};
+        {"INSERT INTO t VALUES ([DATE '2024-01-31' - ?1]) RETURNING l[1]", "DATE", "2024-01-24"},
+        {"SELECT list_transform((SELECT ?1), lambda v: v.a)[1]", "STRUCT(a INTEGER)[]",
+         "[{\"a\": 7}]"}};
     sdb_stmt *stmt;
 
     DO("CREATE TABLE t(l INT[])");
@@ -101,6 +103,19 @@ START_TEST(the_type_of_a_parameter_can_add_columns)
     ck_assert_uint_eq(sdb_stmt_columns(stmt), 3);
     ck_assert_str_eq(sdb_stmt_name(stmt, 0), "a");
     ck_assert_str_eq(sdb_stmt_name(stmt, 2), "c");
+    sdb_stmt_free(stmt);
+}
+END_TEST
+
+START_TEST(a_bound_integer_from_a_subquery_widens_to_a_decimal)
+{
+    sdb_stmt *stmt;
+
+    OK(sdb_stmt_prepare(sql, "SELECT coalesce((SELECT min(v) FROM (SELECT ? AS v)), 1.50)::TEXT "
+                             "= '2.00'", SDB_SQL_WHOLE, &stmt, NULL));
+    OK(sdb_stmt_bind_int(stmt, 1, 2));
+    OK(sdb_stmt_step(stmt));
+    ck_assert_int_eq(sdb_stmt_int(stmt, 0), 1);
     sdb_stmt_free(stmt);
 }
 END_TEST
@@ -297,9 +312,10 @@ int main(void)
     tcase_add_test(cases, casts_and_literals_mean_what_they_say);
     tcase_add_loop_test(cases, operators_agree_on_rows_and_columns, 0, 2);
     tcase_add_loop_test(cases, every_operand_counts_for_the_type, 0, 2);
-    tcase_add_loop_test(cases, guessed_parameter_types_do_not_fail_windows_or_unnest, 0, 3);
+    tcase_add_loop_test(cases, guessed_parameter_types_do_not_fail_windows_or_unnest, 0, 4);
     tcase_add_test(cases, a_deferred_type_error_is_not_lost_by_create_table_as);
     tcase_add_test(cases, the_type_of_a_parameter_can_add_columns);
+    tcase_add_test(cases, a_bound_integer_from_a_subquery_widens_to_a_decimal);
     tcase_add_test(cases, a_bound_null_keeps_an_integer_result);
     tcase_add_test(cases, corrected_types_make_stored_results_stale);
     tcase_add_test(cases, functions_give_the_results_of_duckdb);
