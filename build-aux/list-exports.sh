@@ -4,8 +4,9 @@
 #
 # The public functions have no symbol version. The internal ones (sdb__*) that USERS call, which are
 # libsdb-server and the sdb program, are not part of the ABI. Their symbol version names the
-# release, so that the loader refuses a library from another one. The functions of the debug level
-# and of the platform are exported in the same way, for the tests and the SQLite drop-in.
+# release, so that the loader refuses a library from another one. The functions of the debug level,
+# of the platform and of warning lists are exported in the same way, for the tests and the SQLite
+# drop-in.
 set -eu
 echo "SDB_PRIVATE_$1 {"
 # shellcheck disable=SC2086 # the arguments and $NM are lists
@@ -15,6 +16,7 @@ echo "SDB_PRIVATE_$1 {"
 } | awk '
     $1 == "U" { wanted[$2] = 1 }
     $2 == "T" && $3 ~ /^sdb__(invariant|os)_/ { wanted[$3] = 1 }
+    $2 == "T" && $3 ~ /^sdb__warnings_(collect|clear)$/ { wanted[$3] = 1 }
     NF == 3 { found = 1 }
     NF == 3 && $3 ~ /^sdb__/ && $3 in wanted { print (count++ ? "" : "global:\n") "    " $3 ";" }
     END { exit !found }'
