@@ -63,7 +63,7 @@ my %height = map { my $i = $_; map { $_ => $i } @{$layer_lines[$i]} } 0 .. $#lay
 my %in_library = map { my $top = $_; map { $_ => 1 } grep { m{^\Q$top\E(/(?!sqlite3)|$)} } @layers }
     @library;
 my $is_product = qr{^(engine|wal|index|sql-lite-frontend|services|tools|bindings)(/|$)};
-my $may_share_a_line = qr{^(index/kv|sql-lite-frontend)/\w+$};
+my $may_share_a_line = qr{^index/kv/\w+$};
 
 my $number = 0;
 for (split /\n/, slurp('build-aux/lint-allow')) {

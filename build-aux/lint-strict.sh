@@ -20,6 +20,31 @@ outside_product='^(tests|bench|examples)/'
 reexports='^bindings/python/sdb/(__init__|dbapi2)\.py$'
 varargs='va_\(list\|start\|copy\|arg\|end\)'
 
+# tidy CHECKS ARGUMENT...: clang-tidy with the $flags of check_c.
+tidy()
+{
+    checks=$1
+    shift
+    # shellcheck disable=SC2086 # $flags is a list
+    clang-tidy --quiet --config-file=.clang-tidy --checks="$checks" "$@" -- -x c $flags
+}
+
+# The checks that match syntax spend nearly all their time in included headers, so they first run
+# on units of several files. The analyzer does not: in a unit it would explore fewer functions.
+# units_are_clean FILE...
+units_are_clean()
+(
+    top=$PWD
+    units=$(mktemp -d "${TMPDIR:-/tmp}/sdb-lint.XXXXXX") || exit 1
+    trap 'rm -rf "$units"' EXIT
+    list=$(cd "$units" && echo "EXCLUDED= FILES= $*" | perl "$top/build-aux/unity.pl" "$top") ||
+        exit 1
+    # shellcheck disable=SC2046,SC2086 # both are lists
+    tidy '-clang-analyzer-*,-bugprone-suspicious-include' --extra-arg=-w \
+        --header-filter="(^|/)($(echo "$*" | tr ' ' '|'))\$" \
+        $(printf '%s\n' ${list#FILES=} | sed "s|.*/unity-|$units/&|") >/dev/null 2>&1
+)
+
 # check_c FILE...
 check_c()
 {
@@ -35,13 +60,16 @@ check_c()
     # The analyzer's default, 225000 states for each function, takes about ten times as long.
     states=4000
     [ "${SDB_TEST_FULL:-}" != 1 ] || states=225000
+    flags="$flags -Wreserved-identifier -Werror=implicit-function-declaration -Werror=visibility
+        -Xclang -analyzer-config -Xclang max-nodes=$states"
+    [ $# -gt 1 ] || { tidy '' "$1"; return; }
     # In a group, the va_list checker can mistake any call for va_end (see `groups`).
-    checks=
-    [ $# -eq 1 ] || checks='-clang-analyzer-valist.*'
-    # shellcheck disable=SC2086 # $flags is a list
-    clang-tidy --quiet --checks="$checks" "$@" -- -x c $flags -Wreserved-identifier \
-        -Werror=implicit-function-declaration -Werror=visibility \
-        -Xclang -analyzer-config -Xclang max-nodes=$states
+    done_elsewhere='-clang-analyzer-valist.*'
+    # Each test defines the same names, so tests cannot share a unit.
+    if ! echo "$1" | grep -qE "$outside_product" && units_are_clean "$@"; then
+        done_elsewhere=$done_elsewhere',-bugprone-*,-cert-*,-performance-*,*-suspicious-include'
+    fi
+    tidy "$done_elsewhere" "$@"
 }
 
 # check_script FILE: a file that is only sourced has no #! line, and is taken to be POSIX sh.

@@ -9,6 +9,7 @@
 #   headers   each header compiles alone: public ones as C11 and C++17, internal ones as C11
 #   links     each floor links alone against only the floors below it; no installed library
 #             can abort, contains a simulator, or bypasses the platform interface
+#   calls     inside the SQL front end, they go only to lower folders (lint-calls.pl)
 #   symbols   libsdb exports what include/sdb declares; the rest begins with sdb__
 set -u
 LC_ALL=C
@@ -124,6 +125,9 @@ for installed in "$build"/.libs/libsdb*.so; do
         finding "$installed: links: it contains the simulated disk or network"
     fi
 done
+
+# ---- calls ------------------------------------------------------------------------------------
+NM=$nm perl "$src/build-aux/lint-calls.pl" "$src" "$build" || failed=1
 
 # ---- symbols ----------------------------------------------------------------------------------
 # What the public headers declare, one name a line.

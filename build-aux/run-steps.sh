@@ -107,6 +107,7 @@ run_step()
     node | install-node | install-prebuilt) count_tap run_make "check-$1" ;;
     python | install-python) count_tap run_make "check-$1" ;;
     python-full) count_tap run_make check-python SDB_TEST_FULL=1 ;;
+    sql-only-full) count_tap run_make check-sql-only SDB_TEST_FULL=1 ;;
     clang) count_one run_make check-clang ;;
     distcheck) count_one run_make check-package ;;
     install-tarball | install-deb | install-clone | musl | aarch64 | sql-only | upgrade | \

@@ -4,6 +4,7 @@
 #
 # Reads "UNITY_EXCLUDED= SOURCE..." and then any number of "VARIABLE= OBJECT...". Writes C files
 # that each include several sources of a folder, and prints each make VARIABLE with its new objects.
+# A source or header may stand for an object; its units are then listed as sources too.
 # Two sources share a unit only if they, and the project headers that they include, define no name
 # twice. A unit is rewritten only if it changes, so that make rebuilds no more than it must.
 use strict;
@@ -90,7 +91,7 @@ sub write_unit {
 
     for my $source (@{$unit->{sources}}) {
         $text .= qq{#include "$source"\n};
-        $text .= "#undef $_\n" for @{$scans{$source}{macros}};
+        $text .= "#undef $_\n" for $source =~ /\.c$/ ? @{$scans{$source}{macros}} : ();
     }
     if ((read_file("$stem.c") // '') ne $text) {
         make_path($folder);
@@ -103,8 +104,9 @@ sub write_unit {
 sub combine {
     my (@units, @alone);
     for my $object (@_) {
-        my ($stem, $suffix) = $object =~ /^(.+)\.(l?o)$/ or die "unity.pl: bad object $object\n";
+        my ($stem, $suffix) = $object =~ /^(.+)\.(l?o|[ch])$/ or die "unity.pl: bad file $object\n";
         my ($source, $folder) = ("$stem.c", dirname($object));
+        ($source, $suffix) = ($object, 'c') if $suffix =~ /^[ch]$/;
         my $names = visible_names($source);
         if (!$names) {
             push @alone, $object;

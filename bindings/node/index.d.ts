@@ -22,7 +22,10 @@ declare class Connection {
   pragma(source: string, options?: Database.PragmaOptions): unknown;
   /** Returns a function that runs `body` in a transaction, or in a savepoint if one is open. */
   transaction<F extends (...args: any[]) => unknown>(body: F): Database.Transaction<F>;
-  /** Runs `body` in a transaction now, and again after a conflict, for up to `timeout` (10 s). */
+  /**
+   * Runs `body` in a transaction now, and again after a conflict, for up to `timeout`. The default
+   * is 10 s, and at least one retry.
+   */
   runTransaction<T>(body: () => T, options?: { timeout?: number }): T;
   /** Runs `body` in a transaction, or a savepoint, that only its own calls can use. */
   transactionAsync<T>(body: (transaction: Database.AsyncTransaction) => T,

@@ -24,23 +24,10 @@ uint64_t sdb__vector_dictionary_id(void)
 
 bool sdb__vector_date_parse(const uint8_t *text, size_t size, int64_t *out_days)
 {
-    static const uint8_t month_days[12] = {31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
-    int digits = 0, year, month, day;
-    bool is_leap;
+    unsigned date[3];
 
-    if (size != VECTOR_DATE_SIZE || text[4] != '-' || text[7] != '-') return false;
-    for (unsigned i = 0; i < VECTOR_DATE_SIZE; i++) {
-        if (i == 4 || i == 7) continue;
-        if (text[i] < '0' || text[i] > '9') return false;
-        digits = digits * 10 + (text[i] - '0');
-    }
-    year = digits / 10000;
-    month = digits / 100 % 100;
-    day = digits % 100;
-    is_leap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
-    if (month < 1 || month > 12 || day < 1) return false;
-    if (day > month_days[month - 1] + (month == 2 && is_leap)) return false;
-    *out_days = days_of(year, month, day);
+    if (size != VECTOR_DATE_SIZE || !calendar_read_date(text, date)) return false;
+    *out_days = days_of(date[0], date[1], date[2]);
     return true;
 }
 

@@ -61,6 +61,9 @@ struct io_backend {
     void (*submit)(struct io_queue *queue, struct io_op *const *ops, size_t count);
     /* Moves what has finished to the done list, and waits until that holds `least` or all. */
     void (*gather)(struct io_queue *queue, size_t least);
+
+    /* For sdb__io_check_current. NULL: the files cannot be taken away. */
+    sdb_status (*check_current)(struct io *io, bool may_wait);
 };
 
 struct io {

@@ -172,6 +172,11 @@ uint64_t sdb__io_free_space(struct io_file *file)
     return file->io->backend->free_space ? file->io->backend->free_space(file) : UINT64_MAX;
 }
 
+sdb_status sdb__io_check_current(struct io *io, bool may_wait)
+{
+    return io->backend->check_current ? io->backend->check_current(io, may_wait) : SDB_OK;
+}
+
 sdb_status sdb__io_truncate(struct io_file *file, uint64_t bytes)
 {
     const struct write_lease *lease = sdb__write_lease_of(file->io, file->path);

@@ -154,6 +154,12 @@ SDB_MUST_USE sdb_status sdb__io_truncate(struct io_file *file, uint64_t bytes);
 /* Free bytes on the file's disk, regardless of quotas; UINT64_MAX if that is unknown. */
 uint64_t sdb__io_free_space(struct io_file *file);
 /*
+ * Whether cached data is still current, for files that another machine can take over. If the lease
+ * on them has expired, it asks the store, or without `may_wait` fails with SDB_BUSY. After a
+ * take-over it fails with SDB_IO and ESTALE.
+ */
+SDB_MUST_USE sdb_status sdb__io_check_current(struct io *io, bool may_wait);
+/*
  * Locks the whole file for this open file. SDB_BUSY if another holds it (in this process too):
  * *out_holder is then the process id if it can be known, otherwise 0. If it cannot, the answer
  * takes up to three seconds: the holder may have died a moment ago.

@@ -75,6 +75,19 @@ uint64_t sdb__loop_unix_ns(const struct net_loop *loop);
 /* Unpredictable bytes; in a simulation, bytes that follow from the seed. */
 void sdb__loop_random(struct net_loop *loop, void *out_bytes, size_t size);
 
+/*
+ * Limits the memory of all accepted streams whose peers have taken no output for a second. Beyond
+ * it, the longest stalled ones fail with SDB_LIMIT, until one is left. The default is 0: no limit.
+ */
+void sdb__loop_limit_stalls(struct net_loop *loop, uint64_t max_bytes);
+
+struct net_stall_stats {
+    uint64_t bytes;          /* that count against the limit now */
+    uint64_t failed_streams; /* so far */
+};
+
+struct net_stall_stats sdb__loop_stall_stats(const struct net_loop *loop);
+
 /* Tasks and timers. The caller owns their memory: zero it, then set `run` and `context`. */
 
 struct net_task {
@@ -191,6 +204,12 @@ void sdb__stream_cork(struct net_stream *stream, bool corked);
  */
 void sdb__stream_pause(struct net_stream *stream);
 void sdb__stream_resume(struct net_stream *stream);
+
+/*
+ * For a protocol that acts on all that its peer has sent. A lost connection then does not fail the
+ * open stream: its output is discarded, and `hangup`, the remaining `data` and `eof` follow.
+ */
+void sdb__stream_outlive_peer(struct net_stream *stream);
 
 /* The stream fails if `data` leaves more than this unconsumed. Default: NET_INPUT_LIMIT. */
 void sdb__stream_set_input_limit(struct net_stream *stream, size_t max_bytes);

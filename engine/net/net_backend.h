@@ -80,6 +80,13 @@ struct callback_watch {
     uint64_t reported_ns; /* a callback that began before contains the last one reported */
 };
 
+/* net_stalls.c */
+struct net_stalls {
+    struct net_link streams; /* the longest stalled first */
+    uint64_t max_bytes;
+    struct net_stall_stats stats;
+};
+
 struct net_loop {
     const struct net_backend_ops *ops;
     void *backend; /* of the current poller */
@@ -93,6 +100,7 @@ struct net_loop {
     struct net_timer *timers; /* the root of a pairing heap */
     uint64_t timer_sequence;
     struct net_link streams, listeners;
+    struct net_stalls stalls;
     struct chunk_cache small_chunks, large_chunks;
     struct ws_codec *ws_codec; /* zlib state shared by all WebSockets, created on first use */
     void (*free_ws_codec)(struct net_loop *loop);
@@ -164,6 +172,7 @@ struct net_stream {
     bool wants_shutdown, is_shut_down, skips_linger;
     bool is_sending; /* output has been waiting since progress_ns */
     bool input_due, drain_due;
+    bool outlives_peer, has_lost_output, hangup_reported;
     bool is_reading_stale; /* another thread has changed `wants_input` */
 
     struct buffer input; /* unconsumed input starts at input_start */
@@ -175,6 +184,8 @@ struct net_stream {
     bool is_nested_in_tls;
 
     struct net_link link, dirty_link;
+    struct net_link stall_link;
+    size_t stalled_bytes;   /* that it counts against the loop's limit; 0 unless it is stalled */
     struct net_task task;   /* runs the callbacks that are due */
     struct net_timer timer; /* connect, send or linger timeout */
     uint64_t progress_ns, send_timeout_ns;
@@ -309,6 +320,9 @@ void sdb__stream_sent(struct net_stream *stream, size_t size);
 /* Has `send` called at the end of the turn. */
 void sdb__stream_mark_dirty(struct net_stream *stream);
 void sdb__stream_system_error(struct net_stream *stream, int error);
+/* The same for a send, of which no other is in flight, and for a receive. */
+void sdb__stream_send_failed(struct net_stream *stream, int error);
+void sdb__stream_receive_failed(struct net_stream *stream, int error);
 
 /* Both strings are static, and `detail` may be NULL. */
 void sdb__stream_fail(struct net_stream *stream, sdb_status status, const char *failure,
@@ -317,6 +331,15 @@ void sdb__stream_fail(struct net_stream *stream, sdb_status status, const char *
 /* Events from the TLS session: its handshake is complete; decrypted input, as for `received`. */
 void sdb__stream_established(struct net_stream *stream);
 void sdb__stream_deliver(struct net_stream *stream, uint8_t *data, size_t size);
+
+/* net_stalls.c */
+
+#define STALL_NS NET_SECOND
+
+/* The stream has stalled, or has queued more output since. This may fail it, and others. */
+void sdb__stall_count(struct net_stream *stream);
+/* A stalled stream has sent something, or has finished. */
+void sdb__stall_end(struct net_stream *stream);
 
 /* net_tls.c. The session appends records to stream->wire, and fails the stream on an error. */
 

@@ -98,7 +98,7 @@ static void report_send(struct net_stream *stream, const struct iovec *parts, si
 
     for (size_t i = 0; i < count; i++) total += parts[i].iov_len;
     if (sent < 0 && sent != -EAGAIN && sent != -EINTR) {
-        sdb__stream_system_error(stream, (int)-sent);
+        sdb__stream_send_failed(stream, (int)-sent);
         return;
     }
     if (sent < (ssize_t)total) watch_stream(stream, true);
@@ -199,7 +199,7 @@ static void handle_stream(struct epoll_backend *backend, struct net_stream *stre
     } else if (received->result >= 0) {
         sdb__stream_received(stream, received->parts[0].iov_base, (size_t)received->result);
     } else if (received->result != -EAGAIN && received->result != -EINTR) {
-        sdb__stream_system_error(stream, (int)-received->result);
+        sdb__stream_receive_failed(stream, (int)-received->result);
     }
 }
 

@@ -20,6 +20,7 @@ struct net_loop *sdb__loop_alloc(const sdb_allocator *allocator)
     loop->allocator = allocator;
     link_init(&loop->streams);
     link_init(&loop->listeners);
+    link_init(&loop->stalls.streams);
     loop->poller = &loop->pollers[0];
     loop->poller_count = 1;
     sdb__poller_init(loop->poller, loop);

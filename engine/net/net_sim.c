@@ -372,7 +372,10 @@ static void arrive(struct endpoint *endpoint, struct host *host)
         return;
     }
     if (endpoint->reset_ns < next_in_order_ns(endpoint)) {
-        sdb__stream_system_error(stream, endpoint->is_open ? ECONNRESET : ECONNREFUSED);
+        const int error = endpoint->is_open ? ECONNRESET : ECONNREFUSED;
+
+        sdb__stream_send_failed(stream, error);
+        sdb__stream_receive_failed(stream, error);
         return;
     }
     if (!endpoint->is_open) {

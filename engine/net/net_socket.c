@@ -254,7 +254,7 @@ void sdb__socket_receive(struct net_stream *stream, uint8_t buffer[SOCKET_READ_S
     if (size >= 0)
         sdb__stream_received(stream, buffer, (size_t)size);
     else if (errno != EAGAIN && errno != EINTR)
-        sdb__stream_system_error(stream, errno);
+        sdb__stream_receive_failed(stream, errno);
 }
 
 void sdb__socket_shutdown(struct net_stream *stream)

@@ -55,6 +55,7 @@ void sdb__stream_fail(struct net_stream *stream, sdb_status status, const char *
     stream->status = status;
     stream->failure = failure;
     stream->detail = detail;
+    if (stream->stalled_bytes) sdb__stall_end(stream);
     schedule(stream);
 }
 
@@ -80,6 +81,33 @@ void sdb__stream_system_error(struct net_stream *stream, int error)
     stream->error = error;
     sdb__stream_fail(stream, error == ETIMEDOUT ? SDB_TIMEOUT : SDB_IO,
                      stream->is_connected ? "lost the connection with" : "cannot connect to", NULL);
+}
+
+void sdb__stream_outlive_peer(struct net_stream *stream) { stream->outlives_peer = true; }
+
+static bool survives_lost_connection(const struct net_stream *stream)
+{
+    return stream->outlives_peer && stream->state == STREAM_OPEN && stream->is_established &&
+           !MUTANT(net_lost_peer_loses_input);
+}
+
+/* The kernel keeps what arrived before a reset, so reading continues. */
+void sdb__stream_send_failed(struct net_stream *stream, int error)
+{
+    if (!survives_lost_connection(stream)) {
+        sdb__stream_system_error(stream, error);
+        return;
+    }
+    stream->has_lost_output = true;
+    sdb__output_consume(stream->loop, &stream->plain, stream->plain.size);
+    sdb__stream_sent(stream, stream->wire.size);
+    schedule(stream); /* for `hangup` */
+}
+
+void sdb__stream_receive_failed(struct net_stream *stream, int error)
+{
+    if (survives_lost_connection(stream)) sdb__stream_deliver(stream, NULL, 0);
+    else sdb__stream_system_error(stream, error);
 }
 
 void sdb__stream_abort(struct net_stream *stream)
@@ -225,12 +253,19 @@ static void after_input(struct net_stream *stream)
     }
 }
 
+static void report_hangup(struct net_stream *stream)
+{
+    if (stream->hangup_reported) return;
+    stream->hangup_reported = true;
+    if (stream->state == STREAM_OPEN && stream->handler && stream->handler->hangup)
+        stream->handler->hangup(stream->context);
+}
+
 static void end_input(struct net_stream *stream)
 {
     stream->has_eof = true;
     if (is_lingering(stream)) finish(stream);
-    if (stream->state == STREAM_OPEN && stream->handler && stream->handler->hangup)
-        stream->handler->hangup(stream->context);
+    report_hangup(stream);
 }
 
 void sdb__stream_deliver(struct net_stream *stream, uint8_t *data, size_t size)
@@ -310,7 +345,7 @@ size_t sdb__stream_queued(const struct net_stream *stream)
 
 static bool takes_output(const struct net_stream *stream)
 {
-    return stream->state == STREAM_OPEN && !stream->wants_shutdown;
+    return stream->state == STREAM_OPEN && !stream->wants_shutdown && !stream->has_lost_output;
 }
 
 static struct net_queue *output_of(struct net_stream *stream)
@@ -322,6 +357,7 @@ static void after_write(struct net_stream *stream, bool had_memory)
 {
     if (!had_memory) fail_without_memory(stream);
     if (sdb__stream_queued(stream) >= NET_HIGH_WATER) stream->is_full = true;
+    if (stream->stalled_bytes) sdb__stall_count(stream);
     sdb__stream_mark_dirty(stream);
 }
 
@@ -383,6 +419,16 @@ static void end_output(struct net_stream *stream)
     if (is_closing) sdb__timer_start(stream->loop, &stream->timer, LINGER_NS);
 }
 
+/* When to look at a stream again whose output has been waiting for `waited_ns`. */
+static void start_send_timer(struct net_stream *stream, uint64_t waited_ns)
+{
+    uint64_t delay_ns = stream->send_timeout_ns - waited_ns;
+    const uint64_t until_stall_ns = waited_ns < STALL_NS ? STALL_NS - waited_ns : STALL_NS;
+
+    if (stream->loop->stalls.max_bytes && until_stall_ns < delay_ns) delay_ns = until_stall_ns;
+    sdb__timer_start(stream->loop, &stream->timer, delay_ns);
+}
+
 void sdb__stream_flush(struct net_stream *stream)
 {
     struct net_loop *loop = stream->loop;
@@ -400,7 +446,7 @@ void sdb__stream_flush(struct net_stream *stream)
     }
     if (!stream->is_sending) stream->progress_ns = loop->now_ns;
     stream->is_sending = true;
-    if (!stream->timer.active) sdb__timer_start(loop, &stream->timer, stream->send_timeout_ns);
+    if (!stream->timer.active) start_send_timer(stream, 0);
     if (!stream->nested) loop->ops->send(stream);
     else stream->nested->send(stream);
 }
@@ -409,6 +455,7 @@ void sdb__stream_sent(struct net_stream *stream, size_t size)
 {
     if (stream->state >= STREAM_FINISHED) return;
     sdb__output_consume(stream->loop, &stream->wire, size);
+    if (stream->stalled_bytes) sdb__stall_end(stream);
     stream->progress_ns = stream->loop->now_ns;
     stream->is_sending = stream->wire.size > 0;
     if (stream->is_sending || stream->wants_shutdown) sdb__stream_mark_dirty(stream);
@@ -424,6 +471,7 @@ static void run_due_callbacks(void *context)
 {
     struct net_stream *stream = context;
 
+    if (stream->has_lost_output) report_hangup(stream);
     if (stream->drain_due) {
         stream->drain_due = false;
         if (stream->state == STREAM_OPEN && sdb__stream_queued(stream) < NET_HIGH_WATER) {
@@ -438,6 +486,12 @@ static void run_due_callbacks(void *context)
         after_input(stream);
     }
     if (stream->state == STREAM_FINISHED && !stream->task.queued) release(stream);
+}
+
+static void keep_waiting_to_send(struct net_stream *stream, uint64_t waited_ns)
+{
+    start_send_timer(stream, waited_ns);
+    if (waited_ns >= STALL_NS) sdb__stall_count(stream);
 }
 
 static void on_timeout(void *context)
@@ -456,7 +510,7 @@ static void on_timeout(void *context)
     else if (stalled_ns >= stream->send_timeout_ns)
         sdb__stream_fail(stream, SDB_TIMEOUT, "timed out sending to", NULL);
     else
-        sdb__timer_start(stream->loop, &stream->timer, stream->send_timeout_ns - stalled_ns);
+        keep_waiting_to_send(stream, stalled_ns);
 }
 
 void sdb__stream_established(struct net_stream *stream)
@@ -498,6 +552,7 @@ struct net_stream *sdb__stream_alloc(struct net_poller *poller, const struct net
     stream->task = (struct net_task){.run = run_due_callbacks, .context = stream};
     stream->timer = (struct net_timer){.run = on_timeout, .context = stream};
     link_init(&stream->dirty_link);
+    link_init(&stream->stall_link);
     link_append(&loop->streams, &stream->link);
     return stream;
 }

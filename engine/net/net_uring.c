@@ -254,7 +254,7 @@ static void complete_receive(struct net_stream *stream, int result, unsigned fla
     if (result == 0)
         sdb__stream_received(stream, NULL, 0);
     else if (result < 0 && result != -ENOBUFS && result != -ECANCELED && !is_transient(result))
-        sdb__stream_system_error(stream, -result);
+        sdb__stream_receive_failed(stream, -result);
     if (stream->state < STREAM_FINISHED) uring_update_reading(stream);
 }
 
@@ -278,7 +278,7 @@ static void complete_send(struct net_stream *stream, int result)
     else if (result == -ECANCELED || is_transient(result))
         sdb__stream_mark_dirty(stream);
     else
-        sdb__stream_system_error(stream, -result);
+        sdb__stream_send_failed(stream, -result);
 }
 
 static void complete_connect(struct net_stream *stream, int result)

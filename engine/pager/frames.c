@@ -54,11 +54,17 @@ bool sdb__pool_map(struct mapping *mapping, size_t bytes)
  */
 static void *_Atomic spare_words, *_Atomic spare_frames;
 
+/* In its caller, gcc 12 at -O0 would take the result for a dangling pointer. */
+static size_t *take_spare(void *_Atomic *spare)
+{
+    return atomic_exchange(spare, NULL);
+}
+
 /* Only the first `zero_bytes` are sure to be zero. */
 static bool map_first(void *_Atomic *spare, struct mapping *mapping, size_t bytes,
                       size_t zero_bytes)
 {
-    size_t *memory = atomic_exchange(spare, NULL);
+    size_t *memory = take_spare(spare);
 
     if (memory && *memory == bytes) {
         *mapping = (struct mapping){memset(memory, 0, zero_bytes), bytes};

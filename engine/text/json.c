@@ -6,76 +6,110 @@
 
 #include "engine/base/ascii.h"
 #include "engine/text/json_scan.h"
+#include "engine/text/json_walk.h"
 #include "engine/text/utf8.h"
+
+const uint8_t *sdb__json_blanks_end(const uint8_t *at, const uint8_t *end, struct json_notes *n)
+{
+    for (; at < end && (*at == ' ' || *at == '\t' || *at == '\n' || *at == '\r'); at++) {
+        n->has_blanks = true;
+        n->lines += *at == '\n' || (*at == '\r' && (at + 1 == end || at[1] != '\n'));
+    }
+    return at;
+}
 
 static void skip_blanks(const uint8_t **at, const uint8_t *end)
 {
-    while (*at < end && (**at == ' ' || **at == '\t' || **at == '\n' || **at == '\r')) ++*at;
-}
-
-static bool read_string(const uint8_t **at, const uint8_t *end)
-{
-    ++*at;
-    do {
-        *at = json_plain_end(*at, end, false);
-        if (json_take(at, end, '"')) return true;
-    } while (json_take(at, end, '\\') && json_take_escape(at, end) >= 0);
-    return false;
-}
-
-static bool read_value(const uint8_t **at, const uint8_t *end, int depth);
-
-/* An array or object. */
-static bool read_list(const uint8_t **at, const uint8_t *end, int depth)
-{
-    bool object = **at == '{';
-    uint8_t closing = object ? '}' : ']';
-
-    ++*at;
-    skip_blanks(at, end);
-    if (*at < end && **at == closing) {
+    while (*at < end && **at <= ' ' &&
+           (**at == ' ' || **at == '\t' || **at == '\n' || **at == '\r'))
         ++*at;
-        return true;
-    }
-    for (;;) {
-        skip_blanks(at, end);
-        if (object) {
-            if (*at >= end || **at != '"' || !read_string(at, end)) return false;
-            skip_blanks(at, end);
-            if (*at >= end || *(*at)++ != ':') return false;
-            skip_blanks(at, end);
+}
+
+/* After the escape of a surrogate: passes the low one that must follow a high one. */
+static const uint8_t *pass_low_surrogate(const uint8_t *at, const uint8_t *end, int32_t first,
+                                         struct json_notes *n)
+{
+    const uint8_t *next = at;
+    const int32_t second = json_take(&next, end, '\\') ? json_take_code_unit(&next, end) : -1;
+
+    if (first < 0xdc00 && second >= 0xdc00 && second < 0xe000) return next;
+    n->has_lone_surrogate = true;
+    return at;
+}
+
+const uint8_t *sdb__json_string_rest(const uint8_t *at, const uint8_t *end, struct json_notes *n)
+{
+    for (int32_t unit;;) {
+        const bool is_far_from_end = end - at > (ptrdiff_t)sizeof(lanes);
+        const unsigned stops = is_far_from_end ? json_string_stops(at) : 0;
+
+        if (is_far_from_end && !stops) {
+            at += sizeof(lanes);
+            continue;
         }
-        if (!read_value(at, end, depth + 1)) return false;
-        skip_blanks(at, end);
-        if (*at >= end) return false;
-        if (**at == closing) {
-            ++*at;
-            return true;
-        }
-        if (*(*at)++ != ',') return false;
+        at = stops ? at + __builtin_ctz(stops) : json_plain_end(at, end, false);
+        if (json_take(&at, end, '"')) return at;
+        if (!json_take(&at, end, '\\') || (unit = json_take_escape(&at, end)) < 0)
+            return json_fault(at, n);
+        n->is_escaped = true;
+        if (unit >= 0xd800 && unit < 0xe000) at = pass_low_surrogate(at, end, unit, n);
     }
 }
 
-static bool read_value(const uint8_t **at, const uint8_t *end, int depth)
+const uint8_t *sdb__json_scalar_end(const uint8_t *at, const uint8_t *end, struct json_notes *n)
 {
-    if (*at >= end) return false;
-    switch (**at) {
-    case '{': case '[': return depth < DEPTH_JSON && read_list(at, end, depth);
-    case '"': return read_string(at, end);
-    case 't': return json_take_word(at, end, "true");
-    case 'f': return json_take_word(at, end, "false");
-    case 'n': return json_take_word(at, end, "null");
-    default: return json_take_number(at, end);
-    }
+    const bool is_valid = *at == 't'   ? json_take_word(&at, end, "true")
+                          : *at == 'f' ? json_take_word(&at, end, "false")
+                          : *at == 'n' ? json_take_word(&at, end, "null")
+                                       : json_take_number(&at, end);
+
+    return is_valid ? at : json_fault(at, n);
+}
+
+static INLINE const uint8_t *pass_items(const uint8_t *at, const uint8_t *end, bool is_object,
+                                        int depth, struct json_notes *n)
+{
+    struct json_items items = {.is_object = is_object};
+
+    while (json_advance(&at, end, &items, n)) at = json_value_end(at, end, depth, n);
+    return at;
+}
+
+const uint8_t *sdb__json_nested_end(const uint8_t *at, const uint8_t *end, int depth,
+                                    struct json_notes *n)
+{
+    if (depth >= DEPTH_JSON) return json_fault(at, n);
+    return *at == '{' ? pass_items(at, end, true, depth + 1, n)
+                      : pass_items(at, end, false, depth + 1, n);
 }
 
 bool sdb__json_read(const uint8_t **at, const uint8_t *end, struct json *out)
 {
+    struct json_notes notes = {0};
+    const uint8_t *to;
+
     skip_blanks(at, end);
     out->from = *at;
-    if (!read_value(at, end, 0)) return false;
-    out->to = *at;
-    return true;
+    if (*at >= end) return false;
+    to = json_value_end(*at, end, 0, &notes);
+    *at = to ? to : notes.fault;
+    if (to) out->to = to;
+    return to != NULL;
+}
+
+size_t sdb__json_minify(struct json value, uint8_t *to)
+{
+    struct json_notes notes = {0};
+    size_t size = 0;
+
+    for (const uint8_t *at = value.from, *kept = at;; kept = at) {
+        while (at && at < value.to && *at > ' ')
+            at = *at == '"' ? json_string_end(at, value.to, &notes) : at + 1;
+        if (!at) at = value.to;
+        if (to + size != kept) memmove(to + size, kept, (size_t)(at - kept));
+        size += (size_t)(at - kept);
+        if (at++ == value.to) return size;
+    }
 }
 
 bool sdb__json_whole(const uint8_t *text, size_t size, struct json *out)
@@ -130,9 +164,10 @@ unsigned sdb__json_escape(uint8_t byte, char to[6])
 }
 
 /* Puts what the byte or the escape at *from means, at most four bytes, and goes behind it. */
-static size_t unescape_one(const uint8_t **from, const uint8_t *end, uint8_t *to)
+static inline size_t unescape_one(const uint8_t **from, const uint8_t *end, uint8_t *to)
 {
-    static const char letters[] = "bfnrt", meant[] = "\b\f\n\r\t";
+    static const uint8_t meant[128] = {['b'] = '\b', ['f'] = '\f', ['n'] = '\n', ['r'] = '\r',
+                                       ['t'] = '\t'};
     const uint8_t *at = *from;
     uint32_t unit, low;
 
@@ -141,9 +176,7 @@ static size_t unescape_one(const uint8_t **from, const uint8_t *end, uint8_t *to
         return 1;
     }
     if (at[1] != 'u') {
-        const char *letter = strchr(letters, at[1]);
-
-        *to = letter ? (uint8_t)meant[letter - letters] : at[1];
+        *to = at[1] < sizeof meant && meant[at[1]] ? meant[at[1]] : at[1];
         *from += 2;
         return 1;
     }
@@ -215,9 +248,10 @@ static bool read_index(const char **at, const char *end, struct json_step *out)
 /* A quoted name that is no JSON string, as "C:\dir\", is taken literally up to the next quote. */
 static bool read_quoted_name(const char **at, const char *end, struct json_step *out)
 {
-    const uint8_t *from = (const uint8_t *)*at, *to = from, *last = (const uint8_t *)end;
+    const uint8_t *from = (const uint8_t *)*at, *last = (const uint8_t *)end;
+    const uint8_t *to = json_string_end(from, last, &(struct json_notes){0});
 
-    if (read_string(&to, last) && (to == last || *to == '.' || *to == '[')) {
+    if (to && (to == last || *to == '.' || *to == '[')) {
         out->string = (struct json){from, to};
     } else {
         to = memchr(from + 1, '"', (size_t)(last - from - 1));

@@ -3,7 +3,10 @@
  * json_stream.c: a JSON validator for streams, strict by RFC 8259.
  *
  * Unlike engine/text/json.h, it tells a value that is cut short from one that is wrong, says what
- * is wrong and where, counts lines, and does not recurse. UTF-8 is checked by the caller.
+ * is wrong and where, and lists members. UTF-8 is checked by the caller.
+ *
+ * The scanner of json.c accepts the arrays and objects that are complete and valid. The state
+ * machine here reads the rest, to find the fault or to accept NaN and Infinity.
  */
 #include "engine/text/json_stream.h"
 
@@ -12,6 +15,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/text/json_scan.h"
+#include "engine/text/json_walk.h"
 
 struct scanner {
     const uint8_t *at, *end;
@@ -193,16 +197,76 @@ static bool scan_value(struct scanner *s)
     return true;
 }
 
-/* With all calls inlined, the scanner stays in registers. */
-__attribute__((flatten)) enum scan_result sdb__json_scan(const char *at, const char *end,
-                                                         bool is_last, struct json_record *record)
+/* ---- valid arrays and objects ------------------------------------------------------------- */
+
+/* Scanning starts at this depth, so that json.c stops at SDB_IMPORT_DEPTH_MAX. */
+enum { OUTER_DEPTH = DEPTH_JSON - SDB_IMPORT_DEPTH_MAX };
+
+static INLINE struct text_cell cell_between(const uint8_t *from, const uint8_t *to,
+                                            enum cell_kind kind, bool is_escaped)
+{
+    return (struct text_cell){(const char *)from, (uint32_t)(to - from), (uint8_t)kind, is_escaped};
+}
+
+static const uint8_t *list_members(const uint8_t *at, const uint8_t *end,
+                                   struct json_record *record, struct json_notes *n)
+{
+    const bool may_cut = record->members_wanted - 1 < SDB_IMPORT_COLUMNS_MAX;
+    struct json_member *m = record->members;
+    struct json_member *const full =
+        m + (may_cut ? record->members_wanted : SDB_IMPORT_COLUMNS_MAX);
+    struct json_items items = {.is_object = true};
+
+    for (; m < full && json_advance(&at, end, &items, n); m++) {
+        const uint8_t *const from = at;
+
+        m->key = cell_between(items.key.from + 1, items.key.to - 1, CELL_STRING, n->is_escaped);
+        if (*from == '"') {
+            at = json_string_end(from, end, n);
+            if (at) m->value = cell_between(from + 1, at - 1, CELL_STRING, n->is_escaped);
+        } else if (*from <= '9') {
+            at = json_scalar_end(from, end, n);
+            if (at) m->value = cell_between(from, at, CELL_NUMBER, false);
+        } else if (json_opens_items(*from)) {
+            at = sdb__json_nested_end(from, end, OUTER_DEPTH + 1, n);
+            if (at) m->value = cell_between(from, at, CELL_NESTED, false);
+        } else {
+            at = sdb__json_scalar_end(from, end, n);
+            if (at) m->value = cell_between(from, at, *from == 'n' ? CELL_NULL : CELL_TRUTH, false);
+        }
+    }
+    record->count = (unsigned)(m - record->members);
+    record->is_cut = m == full;
+    return record->is_cut && !may_cut ? NULL : at;
+}
+
+static bool accept_nested(const uint8_t *at, const uint8_t *end, struct json_record *record)
+{
+    struct json_notes notes = {0};
+    const uint8_t *to;
+
+    if (at == end || !json_opens_items(*at)) return false;
+    to = *at == '{' && record->members ? list_members(at, end, record, &notes)
+                                       : sdb__json_nested_end(at, end, OUTER_DEPTH, &notes);
+    if (!to || notes.has_lone_surrogate) return false;
+    record->value = cell_between(at, to, CELL_NESTED, false);
+    record->size = (size_t)(to - at);
+    record->lines = notes.lines;
+    record->is_compact = !notes.has_blanks;
+    return true;
+}
+
+/* ---- any other text ----------------------------------------------------------------------- */
+
+static APART enum scan_result scan_by_tokens(const char *at, const char *end, bool is_last,
+                                             struct json_record *record)
 {
     char closers[SDB_IMPORT_DEPTH_MAX];
     struct scanner s;
     bool is_valid;
 
-    *record = (struct json_record){.members = record->members,
-                                   .allows_nonfinite = record->allows_nonfinite};
+    record->count = 0;
+    record->is_cut = false;
     s.at = (const uint8_t *)at;
     s.end = (const uint8_t *)end;
     s.record = record;
@@ -218,4 +282,14 @@ __attribute__((flatten)) enum scan_result sdb__json_scan(const char *at, const c
     if (!is_valid && s.at == s.end) record->problem = "unexpected end of the file";
     if (record->value.kind == CELL_NESTED) record->value.size = (uint32_t)record->size;
     return is_valid ? SCAN_DONE : SCAN_BAD;
+}
+
+enum scan_result sdb__json_scan(const char *at, const char *end, bool is_last,
+                                struct json_record *record)
+{
+    *record = (struct json_record){.members = record->members,
+                                   .allows_nonfinite = record->allows_nonfinite,
+                                   .members_wanted = record->members_wanted};
+    return accept_nested((const uint8_t *)at, (const uint8_t *)end, record)
+               ? SCAN_DONE : scan_by_tokens(at, end, is_last, record);
 }

@@ -15,7 +15,10 @@ struct json_record {
     /* Set by the caller: NULL, or room for the SDB_IMPORT_COLUMNS_MAX members of an object. */
     struct json_member *members;
     bool allows_nonfinite; /* set by the caller: NaN is null, and [-]Infinity is a number */
+    unsigned members_wanted; /* set by the caller: if not 0, the scan may stop after so many */
+    bool is_cut;             /* it has; the size is then that of the part which was read */
     bool has_nonfinite;
+    bool is_compact; /* it is known to have no white space between tokens */
     unsigned count;
     struct text_cell value;   /* the whole value */
     size_t size;         /* of its text; after a failure, the offset of the byte at fault */

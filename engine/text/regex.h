@@ -2,9 +2,10 @@
 /*
  * regex.h: Perl-compatible regular expressions over UTF-8, with bounded cost.
  *
- * PCRE2 does the matching. A match that backtracks too much returns SDB_LIMIT instead of running
- * for hours. Invalid UTF-8 in a subject is allowed and matches nothing. If sdb was built without
- * PCRE2, sdb__regex_new returns SDB_INVALID and says so.
+ * The syntax and the results are PCRE2's. A search for a regular pattern (regex_nfa.h) takes linear
+ * time. Others return SDB_LIMIT if they backtrack too much. Every search polls `cancel`, and ends
+ * with its failure. Invalid UTF-8 in a subject is allowed and matches nothing. If sdb was built
+ * without PCRE2, sdb__regex_new returns SDB_INVALID and says so.
  *
  * A regex holds the result of its last match, so one thread may use it at a time.
  */
@@ -13,6 +14,8 @@
 
 #include <stdbool.h>
 #include <sdb/kv.h>
+
+#include "engine/base/work_meter.h"
 
 enum {
     REGEX_PATTERN_MAX = 32768,     /* bytes */
@@ -45,14 +48,14 @@ void sdb__regex_free(struct regex *regex);
 
 /* Searches from byte offset `start`. Returns SDB_LIMIT if one of the limits above is reached. */
 SDB_MUST_USE sdb_status sdb__regex_match(struct regex *regex, sdb_slice subject, size_t start,
-                                         bool *out_found);
+                                         struct cancel_check cancel, bool *out_found);
 /*
  * Matches a REGEX_TRANSLATED pattern against valid UTF-8, in linear time where possible. It sets no
  * groups. Returns SDB_LIMIT beyond 50 million backtracking steps or 256 MiB. For patterns from
  * untrusted clients, `is_bounded` selects REGEX_STEPS_MAX and REGEX_HEAP_MAX instead.
  */
 SDB_MUST_USE sdb_status sdb__regex_test(struct regex *regex, sdb_slice subject, bool is_bounded,
-                                        bool *out_found);
+                                        struct cancel_check cancel, bool *out_found);
 /* The number of capture groups, not counting the whole match. */
 unsigned sdb__regex_group_count(const struct regex *regex);
 /* The byte range of a group in the last match; 0 is the whole match. False if it is unset. */

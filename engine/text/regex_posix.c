@@ -111,7 +111,7 @@ void sdb__regex_posix_free(struct regex_posix *r)
 }
 
 sdb_status sdb__regex_posix_search(struct regex_posix *r, const char *pattern, const char *subject,
-                                   bool *out_found)
+                                   struct cancel_check cancel, bool *out_found)
 {
     if (!r->pattern || strcmp(r->pattern, pattern) != 0) {
         if (r->is_bounded && strlen(pattern) > REGEX_PATTERN_MAX)
@@ -133,5 +133,5 @@ sdb_status sdb__regex_posix_search(struct regex_posix *r, const char *pattern, c
                                  "run it with the PCRE2 library", r->pattern);
     if (!r->compiled) return search_with_libc(r, subject, out_found);
     return sdb__regex_test(r->compiled, (sdb_slice){subject, strlen(subject)}, r->is_bounded,
-                           out_found);
+                           cancel, out_found);
 }

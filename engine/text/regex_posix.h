@@ -6,6 +6,8 @@
 #include <stdbool.h>
 #include <sdb/status.h>
 
+#include "engine/base/work_meter.h"
+
 /* Holds the last pattern in compiled form. For one thread at a time. */
 struct regex_posix;
 
@@ -15,10 +17,10 @@ void sdb__regex_posix_free(struct regex_posix *r);
 void sdb__regex_posix_bound(struct regex_posix *r);
 
 /*
- * Fails with SDB_INVALID, SDB_LIMIT or SDB_NOMEM. The result depends on LC_CTYPE, so this is for
- * programs that set the locale, and the library itself must not call it.
+ * Fails with SDB_INVALID, SDB_LIMIT, SDB_NOMEM or as `cancel` does. The result depends on LC_CTYPE,
+ * so this is for programs that set the locale, and the library itself must not call it.
  */
 sdb_status sdb__regex_posix_search(struct regex_posix *r, const char *pattern, const char *subject,
-                                   bool *out_found);
+                                   struct cancel_check cancel, bool *out_found);
 
 #endif

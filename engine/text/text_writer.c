@@ -13,6 +13,8 @@
 #include "engine/text/json_scan.h"
 #include "engine/text/percent.h"
 #include "engine/text/utf8.h"
+#include "engine/value/digits.h"
+#include "engine/value/value.h"
 
 static bool grow(struct text_writer *out, size_t need)
 {
@@ -98,15 +100,22 @@ void sdb__write_int(struct text_writer *out, int64_t value)
 
 void sdb__write_real(struct text_writer *out, double value)
 {
-    char text[32];
+    char text[320 + DOUBLE_DIGITS_MAX]; /* as sdb__digits_format asks */
 
     if (!isfinite(value)) {
         write_text(out, isnan(value) ? "null" : value < 0 ? "-9e999" : "9e999");
         return;
     }
+    if (signbit(value)) write_text(out, "-");
+    value = fabs(value);
     for (int digits = 15; digits <= 17; digits++) {
-        (void)c_snprintf(text, sizeof text, "%.*g", digits, value);
-        if (digits == 17 || c_strtod(text, NULL) == value) break;
+        size_t size = sdb__digits_format(text, value, 'g', digits);
+        struct value read;
+
+        if (!size) size = (size_t)c_snprintf(text, sizeof text, "%.*g", digits, value);
+        if (digits == 17) break;
+        (void)sdb__numeral_read(text, size, &read);
+        if (sdb__value_double(&read) == value) break;
     }
     write_text(out, text);
     if (!strpbrk(text, ".e")) write_text(out, ".0");

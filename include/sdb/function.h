@@ -125,6 +125,12 @@ SDB_API void sdb_give_blob(sdb_call *call, const void *data, size_t size);
 /* Ends a row; what was not given of it is nothing. Hand on what it answers, unless it is SDB_OK. */
 SDB_API SDB_MUST_USE sdb_status sdb_give_row(sdb_call *call);
 
+/*
+ * Fails once the statement is cancelled or out of time. A function that can take long calls this
+ * every few milliseconds, and returns the failure.
+ */
+SDB_API SDB_MUST_USE sdb_status sdb_call_check(const sdb_call *call);
+
 /* Leaves a sentence for sdb_errmsg, and returns `status`, for the function to return. */
 SDB_API sdb_status sdb_call_fail(sdb_call *call, sdb_status status, const char *sentence);
 

@@ -307,7 +307,9 @@ SDB_API void sdb_txn_set_durability(sdb_txn *txn, sdb_durability durability);
 typedef sdb_status (*sdb_txn_fn)(sdb_txn *txn, void *context);
 /*
  * Runs `fn` in a new transaction (flags as above) and commits it; on SDB_CONFLICT runs it again
- * with growing, jittered pauses until `timeout_ms` (0: 10 s) have gone, then answers SDB_CONFLICT.
+ * with growing, jittered pauses until `timeout_ms` have gone, then answers SDB_CONFLICT. If it
+ * keeps losing it gets priority: other writers wait until it ends. A timeout of 0 means 10 s, and
+ * at least 3 attempts with priority.
  * If fn returns anything but SDB_OK the transaction is aborted and that is the answer. fn must be
  * fit to run twice, and must close its cursors.
  */
@@ -423,7 +425,7 @@ SDB_API SDB_MUST_USE sdb_status sdb_merge(sdb_txn *txn, sdb_keyspace *keyspace,
  *     sdb_put and sdb_insert give the keyspace's time to live, counted from the call, or none.
  *   - A merge keeps the expiry of the value that it changes. One that finds nothing makes a value
  *     with the keyspace's time to live, counted from the commit.
- *   - If the system's clock is set back, what has not been removed yet may be there again.
+ *   - Expiry waits for pending renewals. Setting the system's clock back by over 5 s can undo it.
  */
 
 /*

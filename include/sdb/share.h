@@ -61,6 +61,9 @@ SDB_API void sdb_share_set_timeout(sdb_db *db, unsigned timeout_ms);
  * The handle's next commit of a SDB_TXN_WRITE transaction with changes releases the lock before it
  * waits for the disk, so that the next holder can share the sync.
  *
+ * If another handle's transaction has priority (sdb_txn_run) without the lock, it first waits for
+ * that, for at most `timeout_ms`. That wait does not fail.
+ *
  * SDB_BUSY: another handle still held it after `timeout_ms` (0: do not wait). SDB_READONLY.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_share_lock(sdb_db *db, unsigned timeout_ms);

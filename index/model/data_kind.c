@@ -5,6 +5,7 @@
 #include "engine/base/mem.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/txn_state.h"
 
 /* Reports the name in `key`, and sets `next` to the lowest key that can have another name. */
 static sdb_status take_name(struct kind_scope *scope, sdb_slice key, size_t offset,
@@ -60,5 +61,20 @@ sdb_status sdb__kind_has_entries(sdb_txn *txn, sdb_keyspace *keyspace)
     TRY(sdb_cursor_open(txn, keyspace, NULL, &cursor));
     status = sdb_cursor_next(cursor, &key, NULL);
     sdb_cursor_close(cursor);
+    return status;
+}
+
+sdb_status sdb__kind_drop_if_empty(sdb_db *db, sdb_keyspace *keyspace)
+{
+    sdb_status status;
+    sdb_txn *txn;
+
+    TRY(sdb_txn_begin(db, SDB_TXN_WRITE, &txn));
+    status = sdb__txn_claim(txn, keyspace); /* which stops transactions, but not batches */
+    if (status == SDB_OK) status = sdb__kind_has_entries(txn, keyspace);
+    if (status == SDB_END)
+        status = sdb__keyspace_drop_unchanged(keyspace, txn->snapshot.commit,
+                                              SDB_DURABILITY_DEFAULT);
+    sdb_txn_abort(txn);
     return status;
 }

@@ -109,6 +109,8 @@ SDB_MUST_USE sdb_status sdb__kind_scan(struct kind_scope *scope, sdb_slice prefi
                                        kind_entry_fn *fn);
 /* SDB_OK if the keyspace has an entry, otherwise SDB_END. */
 SDB_MUST_USE sdb_status sdb__kind_has_entries(sdb_txn *txn, sdb_keyspace *keyspace);
+/* Drops a keyspace that has no entry. It fails, and loses nothing, if another writer is first. */
+SDB_MUST_USE sdb_status sdb__kind_drop_if_empty(sdb_db *db, sdb_keyspace *keyspace);
 
 /* The kinds of the key-value store (storage_kinds.c). */
 extern const struct data_kind sdb__kind_keyspaces, sdb__kind_crdts, sdb__kind_dictionaries,

@@ -223,6 +223,8 @@ void sdb__model_track(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice first, sdb
  */
 SDB_MUST_USE sdb_status sdb__model_guard(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice first,
                                          sdb_slice last);
+/* For a name that was free after the transaction began: the commit conflicts if it is taken. */
+SDB_MUST_USE sdb_status sdb__model_guard_name(sdb_txn *txn, const char *name);
 /*
  * Guards all keys and ranges that are read between these calls. Pass *out_saved, which may be NULL,
  * to the second. In between, the transaction must not end or call sdb__model_guard.

@@ -7,9 +7,11 @@
  */
 #include <assert.h>
 #include <sdb/replication.h>
+#include <string.h>
 
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/catalog_change.h"
 #include "index/kv/txn/txn.h"
 #include "index/model/model.h"
 
@@ -142,6 +144,15 @@ sdb_status sdb__model_guard(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice firs
     TRY(open_guards(txn));
     sdb__reads_add(txn->reads.guards, keyspace->tree.id, bytes_of(first), READ_WITH,
                    bytes_of(last));
+    return SDB_OK;
+}
+
+sdb_status sdb__model_guard_name(sdb_txn *txn, const char *name)
+{
+    const struct bytes key = {(const uint8_t *)name, strlen(name)};
+
+    TRY(open_guards(txn));
+    sdb__reads_add(txn->reads.guards, CATALOG_NAME_GUARDS, key, READ_WITH, key);
     return SDB_OK;
 }
 

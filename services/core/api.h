@@ -13,6 +13,7 @@
 
 #include "engine/net/http.h"
 #include "engine/text/text_writer.h"
+#include "index/kv/core/expiry_clock.h"
 #include "services/core/auth.h"
 #include "services/core/durable.h"
 #include "services/core/reads.h"
@@ -140,6 +141,7 @@ struct api_request {
     struct server_read read;
 
     struct api_request *previous, *next; /* private from here on */
+    struct expiry_hold hold;             /* while a possible write waits for its read barrier */
     struct route_entry *entry;
     uint64_t epoch; /* of the leadership, when the handler was called */
     enum request_stage stage;
@@ -186,6 +188,8 @@ void sdb__api_write(struct api_request *request,
 void sdb__api_reroute(struct api_request *request);
 /* For the replicator: runs a request where its route belongs, or reroutes it. */
 void sdb__api_dispatch(struct api_request *request);
+/* Whether the request could renew a lease, so that nothing may expire while it waits. */
+bool sdb__api_may_renew(const struct api_request *request);
 
 /* Any thread may call the rest. */
 

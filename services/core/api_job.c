@@ -14,6 +14,8 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
+#include "index/kv/core/database.h"
+#include "index/kv/core/priority.h"
 #include "services/core/jobs.h"
 #include "services/core/request_write.h"
 #include "services/core/server_parts.h"
@@ -35,6 +37,7 @@ struct running_job {
     struct job task;
     struct running_statement statement;
     struct durable_wait wait;
+    struct expiry_hold hold; /* until its first step */
     atomic_int interruption;
     bool waits_for_client;
     bool needs_leader; /* a write was refused, because this server does not lead */
@@ -107,6 +110,7 @@ struct attempt {
     sdb_status (*fn)(struct api_job *job);
     bool is_serializable;
     unsigned count;
+    struct contention contention;
 };
 
 static sdb_status call_step(void *context)
@@ -149,9 +153,8 @@ static sdb_status end_transaction(struct api_job *job, sdb_status status)
     return SDB_OK;
 }
 
-static sdb_status try_transaction(void *context)
+static sdb_status run_transaction(struct attempt *attempt)
 {
-    struct attempt *attempt = context;
     struct api_job *job = attempt->job;
     sdb_status status, outcome;
 
@@ -166,6 +169,25 @@ static sdb_status try_transaction(void *context)
     if (status == SDB_OK && outcome == SDB_READONLY)
         ((struct running_job *)job)->needs_leader = true;
     return outcome;
+}
+
+static sdb_status check_waiting_job(void *job)
+{
+    return sdb__api_job_check(job);
+}
+
+static sdb_status try_transaction(void *context)
+{
+    struct attempt *attempt = context;
+    const struct priority_watch outer =
+        sdb__priority_watch((struct priority_watch){check_waiting_job, attempt->job});
+    sdb_status status;
+
+    sdb__attempt_begin(&attempt->contention, sdb_clock_ns());
+    status = run_transaction(attempt);
+    sdb__attempt_end(&attempt->contention, status);
+    (void)sdb__priority_watch(outer);
+    return status;
 }
 
 static int is_conflict(void *context, sdb_status status)
@@ -260,6 +282,7 @@ static void run_step(void *context)
     struct running_job *running = context;
     struct api_job *job = &running->job;
 
+    sdb__expiry_wait_end(&job->server->db->expiry, &running->hold);
     if (job->is_streaming) running->step_start_ns = sdb__clock_now_ns();
     if (!running->statement.server) list_job_as_statement(running);
     running->status = take_step(running);
@@ -499,9 +522,11 @@ static void start_api_job(struct api_request *request, bool is_urgent)
     if (request->is_revoked) running->interruption = REVOKED; /* since its handler was called */
     running->task = (struct job){.run = run_step, .done = after_step, .context = running};
     running->step_start_ns = sdb__clock_now_ns();
+    if (sdb__api_may_renew(request)) sdb__expiry_wait_begin(&server->db->expiry, &running->hold);
     if (is_urgent) sdb__job_queue(&server->parts->readers, &running->task);
     else status = sdb__job_submit(server, &running->task);
     if (status != SDB_OK) {
+        sdb__expiry_release(&server->db->expiry, &running->hold);
         sdb__mem_free(server->allocator, running);
         sdb__api_fail(request, status);
         return;

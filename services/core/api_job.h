@@ -65,6 +65,8 @@ static inline bool api_job_is_full(const struct api_job *job)
 
 /* Fails after a timeout or a cancellation, if the client or its token is gone, or at shutdown. */
 sdb_status sdb__api_job_check(struct api_job *job);
+/* The same, as the callback of a struct cancel_check. */
+static inline sdb_status api_job_poll(void *job) { return sdb__api_job_check(job); }
 /* Fails with SDB_LIMIT if an item, or a reply that is not streamed, would exceed max_result. */
 sdb_status sdb__api_job_check_size(struct api_job *job, size_t size);
 

@@ -27,6 +27,7 @@ struct state_batch {
     uint64_t generation, previous_stamp, stamp;
     bool is_incomplete;    /* it, or a batch that could not be opened before it, lacks a write */
     struct buffer changes;
+    struct expiry_hold hold;
     struct durable_wait *waits, **waits_end;
 };
 
@@ -159,6 +160,7 @@ static void start_load(struct leader_state *state)
     if (state->has_lost_write) drop_memory(state);
     cover_requests(load);
     load->generation = state->generation;
+    load->passed_ms = state->passed_ms;
     load->has_known_stamp = state->is_loaded;
     load->known_stamp = state->stamp;
     sdb__read_submit(state->server, &load->read);
@@ -193,10 +195,12 @@ static void release_requests(struct leader_state *state, sdb_status status)
     state->admitted = NULL;
 }
 
-static void run_ticks(struct leader_state *state)
+/* All requests that arrived before `handled_ms` have been handled. */
+static void run_ticks(struct leader_state *state, uint64_t handled_ms)
 {
+    sdb__expiry_hold(&state->expiry, &state->unhandled, handled_ms, UINT64_MAX);
     for (unsigned i = 0; state->is_loaded && i < MAX_TICKS_PER_TURN; i++) {
-        if (state->type->deadline_ms(state->context) >= sdb__leader_state_now_ms(state)) break;
+        if (state->type->deadline_ms(state->context) >= sdb__expiry_now_ms(&state->expiry)) break;
         state->type->tick(state->context);
     }
     sdb__leader_state_schedule(state);
@@ -225,7 +229,7 @@ static void after_load(void *context, sdb_status status)
         SERVER_LOG(state->server, LEVEL_ERROR, "cannot load the state of a service",
                    LOG_TEXT("keyspace", state->type->keyspace), LOG_TEXT("error", sdb_errmsg()));
     release_requests(state, status);
-    if (status == SDB_OK) run_ticks(state);
+    if (status == SDB_OK) run_ticks(state, load->passed_ms);
     else sdb__timer_start(state->server->loop, &state->timer, 10 * RELOAD_DELAY_NS);
     if (needs_no_read(state)) {
         cover_requests(load);
@@ -276,8 +280,7 @@ void sdb__leader_state_schedule(struct leader_state *state)
         sdb__timer_stop(loop, &state->timer);
     } else {
         /* The extra millisecond makes up for the rounding of the time at which a lease began. */
-        const uint64_t now_ms = sdb__leader_state_now_ms(state);
-        const uint64_t delay_ms = deadline_ms > now_ms ? deadline_ms - now_ms + 1 : 1;
+        const uint64_t delay_ms = sdb__expiry_remaining_ms(&state->expiry, deadline_ms) + 1;
         const uint64_t delay_ns = (delay_ms < MAX_SLEEP_MS ? delay_ms : MAX_SLEEP_MS) * NET_MS;
 
         if (!state->timer.active || state->timer.deadline_ns > sdb__loop_now_ns(loop) + delay_ns)
@@ -286,13 +289,48 @@ void sdb__leader_state_schedule(struct leader_state *state)
 }
 
 /* The end of a read runs the ticks too. */
-static void on_timer(void *context)
+static void load_or_tick(struct leader_state *state)
+{
+    if (read_is_running(&state->load.read)) return;
+    if (needs_no_read(state)) run_ticks(state, state->passed_ms);
+    else start_load(state);
+}
+
+static void after_barrier(void *context, sdb_status status)
 {
     struct leader_state *state = context;
 
-    if (read_is_running(&state->load.read)) return;
-    if (needs_no_read(state)) run_ticks(state);
-    else start_load(state);
+    if (status == SDB_OK) state->passed_ms = state->barrier_ms;
+    state->barrier_ms = 0;
+    if (status == SDB_OK && state->is_leader) load_or_tick(state);
+    else sdb__leader_state_schedule(state);
+    sdb__server_release(state->server);
+}
+
+/* A renewal may be waiting in a read barrier, so a deadline that is due takes the same way. */
+static void on_timer(void *context)
+{
+    struct leader_state *state = context;
+    const uint64_t now_ms = sdb__leader_state_now_ms(state);
+
+    if (!sdb__server_needs_barrier(state->server)) {
+        state->passed_ms = now_ms;
+    } else if (state->is_loaded && state->type->deadline_ms(state->context) < now_ms) {
+        /* The clock must be read meanwhile, or it would skip the time as a gap. */
+        sdb__timer_start(state->server->loop, &state->timer, MAX_SLEEP_MS * NET_MS);
+        if (state->barrier_ms) return;
+        state->barrier_ms = now_ms;
+        state->barrier = (struct durable_wait){.done = after_barrier, .context = state};
+        sdb__server_hold(state->server);
+        sdb__read_barrier(state->server, &state->barrier);
+        return;
+    }
+    load_or_tick(state);
+}
+
+static uint64_t read_source(void *state)
+{
+    return sdb__leader_state_now_ms(state);
 }
 
 void sdb__leader_state_init(struct leader_state *state, sdb_server *server,
@@ -304,6 +342,13 @@ void sdb__leader_state_init(struct leader_state *state, sdb_server *server,
     state->timer = (struct net_timer){.run = on_timer, .context = state};
     state->load.read =
         (struct server_read){.run = read_state, .done = after_load, .context = state};
+    sdb__expiry_clock_init(&state->expiry, read_source, state);
+}
+
+void sdb__leader_state_done(struct leader_state *state)
+{
+    sdb__expiry_release(&state->expiry, &state->unhandled);
+    sdb__expiry_clock_done(&state->expiry);
 }
 
 void sdb__leader_state_lead(struct leader_state *state, bool is_leader)
@@ -371,6 +416,7 @@ static void finish_batch(void *context, sdb_status status)
         next = wait->next;
         wait->done(wait->context, status == SDB_OK ? SDB_OK : FAIL(status, "%s", message));
     }
+    sdb__expiry_release(&state->expiry, &batch->hold);
     sdb__buffer_done(state->server->allocator, &batch->changes);
     sdb__mem_free(state->server->allocator, batch);
 }
@@ -391,6 +437,7 @@ static struct state_batch *open_batch(struct leader_state *state)
     batch->stamp = state->stamp;
     batch->is_incomplete = state->has_lost_write;
     batch->waits_end = &batch->waits;
+    sdb__expiry_hold(&state->expiry, &batch->hold, sdb__leader_state_now_ms(state), UINT64_MAX);
     *(state->first ? &state->last->next : &state->first) = batch;
     state->open = state->last = batch;
     /* One at a time, because a write that is retried loses its place among the others. */
@@ -425,6 +472,8 @@ struct held_reply {
     struct api_request *request;
     int http_status;
     struct text_writer json;
+    const struct leader_state *state;
+    void (*restart)(struct api_request *request); /* or NULL */
 };
 
 static void send_held_reply(void *context, sdb_status status)
@@ -432,6 +481,7 @@ static void send_held_reply(void *context, sdb_status status)
     struct held_reply *held = context;
     const sdb_allocator *allocator = held->request->server->allocator;
 
+    if (status == SDB_OK && held->restart && held->state->is_loaded) held->restart(held->request);
     if (status != SDB_OK)
         sdb__api_fail(held->request, status);
     else if (held->http_status == 204)
@@ -442,17 +492,30 @@ static void send_held_reply(void *context, sdb_status status)
     sdb__mem_free(allocator, held);
 }
 
-void sdb__leader_state_reply(struct leader_state *state, struct api_request *request,
-                             int http_status, struct text_writer *json)
+static void hold_reply(struct leader_state *state, struct api_request *request, int http_status,
+                       struct text_writer *json, void (*restart)(struct api_request *request))
 {
     struct held_reply *held = sdb__mem_alloc(state->server->allocator, sizeof *held);
 
     if (held) {
         *held = (struct held_reply){{.done = send_held_reply, .context = held}, request,
-                                    http_status, *json};
+                                    http_status, *json, state, restart};
         if (sdb__leader_state_wait(state, &held->wait) == SDB_OK) return;
     }
     sdb__mem_free(state->server->allocator, held);
     writer_done(json);
     sdb__api_fail(request, SDB_NOMEM);
+}
+
+void sdb__leader_state_reply(struct leader_state *state, struct api_request *request,
+                             int http_status, struct text_writer *json)
+{
+    hold_reply(state, request, http_status, json, NULL);
+}
+
+void sdb__leader_state_reply_lease(struct leader_state *state, struct api_request *request,
+                                   struct text_writer *json,
+                                   void (*restart)(struct api_request *request))
+{
+    hold_reply(state, request, 200, json, restart);
 }

@@ -7,10 +7,15 @@
  * finds the stamp of the batch before it. So a batch that succeeds proves that the memory was
  * current. After any failure the memory is dropped, and later loaded again. While no batch is
  * pending, a reader compares the stamp first, because another process may have changed the state.
+ *
+ * Deadlines follow an expiry clock (expiry_clock.h) whose source is monotonic. Each pending batch
+ * holds it, and so do the requests that may not have reached their handler yet. Since deadlines are
+ * only in memory, the service needs no extensions: it starts a lease again when it sends the reply.
  */
 #ifndef SDB_SERVICES_CORE_LEADER_STATE_H
 #define SDB_SERVICES_CORE_LEADER_STATE_H
 
+#include "index/kv/core/expiry_clock.h"
 #include "services/core/api.h"
 
 struct leader_state_type {
@@ -32,6 +37,7 @@ struct state_load {
     uint64_t known_stamp, stamp;
     struct buffer records; /* all of them, unless the stamp is the known one */
     uint64_t generation;
+    uint64_t passed_ms; /* that of the state, when the read began */
     struct wait_list covered, later; /* requests from before the start of the read, and since */
 };
 
@@ -45,6 +51,11 @@ struct leader_state {
     bool is_leader, has_lost_write;
     uint64_t generation, stamp;
     uint64_t clock_ns, read_ns;
+    struct expiry_clock expiry;
+    struct expiry_hold unhandled; /* all requests from before its limit have been handled */
+    uint64_t passed_ms;           /* all from before this have passed their read barrier */
+    uint64_t barrier_ms;          /* when `barrier` began; 0 if it is not running */
+    struct durable_wait barrier;
     struct state_batch *first, *last; /* not done yet; only the first has been submitted */
     struct state_batch *open;         /* the last, until it runs */
     struct net_timer timer;
@@ -54,6 +65,7 @@ struct leader_state {
 
 void sdb__leader_state_init(struct leader_state *state, sdb_server *server,
                             const struct leader_state_type *type, void *context);
+void sdb__leader_state_done(struct leader_state *state);
 /* Call it from service.leadership, and with false from service.drain and service.stop. */
 void sdb__leader_state_lead(struct leader_state *state, bool is_leader);
 
@@ -64,8 +76,8 @@ void sdb__leader_state_lead(struct leader_state *state, bool is_leader);
 bool sdb__leader_state_admit(struct leader_state *state, struct api_request *request);
 
 /*
- * Milliseconds on a clock for leases. It follows the monotonic clock, but stands still across a gap
- * of more than a second: the server was then paused and took no renewals, or the clock jumped.
+ * The time from which a lease counts, in milliseconds. It follows the monotonic clock, but skips a
+ * gap of more than a second: the server was then paused and took no renewals, or the clock jumped.
  */
 uint64_t sdb__leader_state_now_ms(struct leader_state *state);
 
@@ -79,6 +91,10 @@ sdb_status sdb__leader_state_wait(struct leader_state *state, struct durable_wai
 /* Like sdb__api_reply, after such a wait. A status of 204 sends no body. */
 void sdb__leader_state_reply(struct leader_state *state, struct api_request *request,
                              int http_status, struct text_writer *json);
+/* The same with status 200. Just before the reply, `restart` starts the request's lease again. */
+void sdb__leader_state_reply_lease(struct leader_state *state, struct api_request *request,
+                                   struct text_writer *json,
+                                   void (*restart)(struct api_request *request));
 /* True if some staged writes have not committed yet. */
 static inline bool leader_state_is_ahead(const struct leader_state *state)
 {

@@ -26,15 +26,19 @@ bool sdb__server_is_leader(const sdb_server *server);
 /*
  * Calls `done`, never before this function returns, when the local database has every commit that
  * was acknowledged anywhere before the call. A read that starts then is linearizable. Without a
- * quorum it fails with SDB_BUSY in bounded time. A read replica does not wait, so its reads may be
- * stale.
+ * quorum, or the lease on its files, it fails with SDB_BUSY in bounded time. A read replica does
+ * not wait, so its reads may be stale.
  */
 void sdb__read_barrier(sdb_server *server, struct durable_wait *wait);
 /* False if a barrier would do nothing, so that the caller may skip it. */
 bool sdb__server_needs_barrier(const sdb_server *server);
+/* Fails, without waiting, if another machine may have taken the files over (engine/io/io.h). */
+sdb_status sdb__server_check_current(const sdb_server *server);
 
 /* True on a member of a cluster that has no data yet, and so cannot serve even a stale read. */
 bool sdb__server_is_joining(const sdb_server *server);
+/* False if even a stale read needs a barrier: the server is joining, or has lost its lease. */
+bool sdb__server_allows_stale_reads(const sdb_server *server);
 
 /* Any thread. Fails with SDB_READONLY and a message that says why this server does not write. */
 sdb_status sdb__server_refuse_write(const sdb_server *server);

@@ -21,6 +21,7 @@
 #include "index/kv/core/sharing.h"
 #include "services/cluster/node/node.h"
 #include "services/core/jobs.h"
+#include "services/core/leadership.h"
 #include "services/core/server_parts.h"
 #include "services/core/settings.h"
 
@@ -105,7 +106,9 @@ static void after_owner_probe(void *context, sdb_status status)
 sdb_status sdb__database_check(sdb_server *server)
 {
     struct readiness *readiness = &server->parts->readiness;
+    const sdb_status currency = sdb__server_check_current(server);
 
+    if (currency != SDB_BUSY) TRY(currency); /* a restart does not help with an expired lease */
     TRY(sdb__db_alive(server->db));
     if (sdb__share_needs_owner(server->db) && !read_is_running(&readiness->owner_probe)) {
         readiness->owner_probe =
@@ -119,8 +122,11 @@ sdb_status sdb__database_check(sdb_server *server)
 static const char *find_unready_reason(sdb_server *server)
 {
     const struct readiness *readiness = &server->parts->readiness;
+    const sdb_status currency = sdb__server_check_current(server);
 
     if (server->is_draining) return UNREADY_STOPPING;
+    if (currency == SDB_BUSY) return UNREADY_NO_LEASE;
+    if (currency != SDB_OK && sdb_errno() == ESTALE) return UNREADY_FENCED;
     for (size_t i = 0; i < readiness->check_count; i++) {
         const char *reason = readiness->checks[i].run(readiness->checks[i].context);
 

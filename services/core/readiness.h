@@ -10,6 +10,7 @@
 #define UNREADY_DISK_FULL "disk_full"
 #define UNREADY_FENCED "fenced"
 #define UNREADY_JOINING "joining"
+#define UNREADY_NO_LEASE "no_lease"
 #define UNREADY_NO_QUORUM "no_quorum"
 #define UNREADY_STOPPING "stopping"
 

@@ -10,6 +10,7 @@
 #include "engine/base/status.h"
 #include "engine/net/loop_threads.h"
 #include "engine/net/url.h"
+#include "index/kv/core/database.h"
 #include "services/core/server_parts.h"
 #include "services/core/sharded.h"
 
@@ -97,11 +98,18 @@ static void after_token_check(void *context, sdb_status status)
     else if (!is_intercepted(request)) run_handler(request);
 }
 
+bool sdb__api_may_renew(const struct api_request *request)
+{
+    return request->credential.role >= SDB_ROLE_WRITE &&
+           strcmp(request->route->method, "GET") != 0 && sdb__server_is_leader(request->server);
+}
+
 /* On a follower, the token was checked against data that may have lacked its revocation. */
 static void after_barrier(void *context, sdb_status status)
 {
     struct api_request *request = context;
 
+    sdb__expiry_wait_end(&request->server->db->expiry, &request->hold);
     if (status != SDB_OK) {
         status = sdb__status_add(status, "the request has not run");
     } else if (!sdb__server_is_leader(request->server)) {
@@ -119,8 +127,7 @@ void sdb__api_dispatch(struct api_request *request)
 
     if (placement == ROUTE_READS && *request->http->query)
         status = read_consistency(request, &is_stale);
-    /* A joining node has no data yet, which is not the same as old data. */
-    if (is_stale && sdb__server_is_joining(request->server)) is_stale = false;
+    if (is_stale && !sdb__server_allows_stale_reads(request->server)) is_stale = false;
     if (status == SDB_OK && is_intercepted(request)) return;
     if (status != SDB_OK) {
         sdb__api_fail(request, status);
@@ -132,6 +139,8 @@ void sdb__api_dispatch(struct api_request *request)
         run_handler(request);
     } else {
         request->stage = STAGE_BARRIER;
+        if (sdb__api_may_renew(request))
+            sdb__expiry_wait_begin(&request->server->db->expiry, &request->hold);
         request->wait = (struct durable_wait){.done = after_barrier, .context = request};
         sdb__read_barrier(request->server, &request->wait);
     }

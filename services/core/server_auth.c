@@ -203,6 +203,9 @@ static sdb_status check_claim(sdb_server *server, const struct token_claim *clai
     format_id(claim->id, digits);
     if (sdb__token_find_cached(server->db, digits, &record) == SDB_OK)
         return judge(server, claim, SDB_OK, &record);
+    /* A reader would wait for the store. The details name files, and the client may be unknown. */
+    if (sdb__server_check_current(server) != SDB_OK)
+        return FAIL(SDB_BUSY, "the server has lost its lease on the database");
     if (claim->has_secret) TRY(sdb__read_check_room(server));
     check = sdb__mem_alloc(server->allocator, sizeof *check);
     if (!check) return FAIL(SDB_NOMEM, "out of memory");

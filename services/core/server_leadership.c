@@ -1,25 +1,44 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* server_leadership.c: connects the services to the replicator, and tells them who leads. */
 #include <assert.h>
+#include <stdio.h>
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/kv/core/database.h"
 #include "services/cluster/node/node.h"
 #include "services/core/server_parts.h"
+
+enum { BARRIER_MESSAGE_BYTES = 512 };
 
 bool sdb__server_is_leader(const sdb_server *server)
 {
     return atomic_load_explicit(&server->parts->leadership.is_leader, memory_order_relaxed);
 }
 
-bool sdb__server_needs_barrier(const sdb_server *server)
+sdb_status sdb__server_check_current(const sdb_server *server)
+{
+    return sdb__io_check_current(server->db->io, false);
+}
+
+static bool has_quorum_barrier(const sdb_server *server)
 {
     return server->parts->leadership.replicator->barrier && !MUTANT(server_skips_read_barrier);
+}
+
+bool sdb__server_needs_barrier(const sdb_server *server)
+{
+    return has_quorum_barrier(server) || sdb__server_check_current(server) != SDB_OK;
 }
 
 bool sdb__server_is_joining(const sdb_server *server)
 {
     return server->node && sdb__node_status(server->node)->state == NODE_JOINING;
+}
+
+bool sdb__server_allows_stale_reads(const sdb_server *server)
+{
+    return !sdb__server_is_joining(server) && sdb__server_check_current(server) == SDB_OK;
 }
 
 bool sdb__server_forwards(const sdb_server *server)
@@ -70,7 +89,7 @@ void sdb__read_barrier(sdb_server *server, struct durable_wait *wait)
 {
     struct leadership *leadership = &server->parts->leadership;
 
-    if (sdb__server_needs_barrier(server)) {
+    if (has_quorum_barrier(server)) {
         leadership->replicator->barrier(leadership->context, wait);
         return;
     }
@@ -80,9 +99,13 @@ void sdb__read_barrier(sdb_server *server, struct durable_wait *wait)
 
 static void pass_barriers(void *context)
 {
-    struct leadership *leadership = &((sdb_server *)context)->parts->leadership;
+    const sdb_server *server = context;
+    const sdb_status status = sdb__server_check_current(server);
+    char message[BARRIER_MESSAGE_BYTES] = "";
 
-    sdb__waits_complete(wait_list_take(&leadership->barriers), SDB_OK, NULL);
+    if (status != SDB_OK) (void)snprintf(message, sizeof message, "%s", sdb_errmsg());
+    sdb__waits_complete(wait_list_take(&server->parts->leadership.barriers),
+                        status == SDB_OK ? SDB_OK : SDB_BUSY, message);
 }
 
 sdb_status sdb__leader_call(sdb_server *server, struct leader_call *call)

@@ -7,6 +7,7 @@
 #include "engine/base/thread.h"
 #include "engine/net/loop_threads.h"
 #include "engine/net/tls.h"
+#include "index/kv/core/database.h"
 #include "services/core/server_parts.h"
 #include "services/core/settings.h"
 #include "services/cluster/node/node.h"
@@ -207,7 +208,7 @@ const char *sdb_server_token_file(const sdb_server *server)
 static bool has_work(const struct server_parts *parts)
 {
     return parts->jobs.count || parts->readers.count || parts->syncer.gathered.first ||
-           parts->syncer.syncing || parts->batcher.first || parts->batcher.batch.first;
+           parts->syncer.syncing || parts->batcher.hold.is_active;
 }
 
 static bool has_forwarded_requests(const struct server_parts *parts)
@@ -267,6 +268,8 @@ static void stop(sdb_server *server)
     sdb__syncer_done(server);
     sdb__loop_stop_threads(server->loop);
     while (sdb__loop_turn(server->loop, 0) == SDB_OK && has_work(parts)) continue;
+    /* If the loop has failed, the database must not keep a pointer into the server. */
+    sdb__expiry_release(&server->db->expiry, &parts->batcher.hold);
 }
 
 sdb_status sdb_server_run(sdb_server *server)

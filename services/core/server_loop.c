@@ -51,6 +51,7 @@ sdb_status sdb__server_loop_init(sdb_server *server)
     if (sdb_share_is_guest(server->db))
         sdb__log(server, LEVEL_WARN, "another process owns the database, and can delay every "
                  "read and write; start the server first, or with --become-owner", NULL);
+    sdb__loop_limit_stalls(server->loop, sdb__setting_number(server, "max_stalled"));
     sdb__loop_watch_callbacks(server->loop,
                               sdb__setting_number(server, "log.slow_callback") * NET_MS,
                               log_slow_callback, server);

@@ -89,6 +89,7 @@ static void write_http(const sdb_server *server, struct text_writer *out)
 {
     const struct router *router = &server->parts->router;
     const struct http_server_stats stats = sdb__http_server_stats(router->http);
+    const struct net_stall_stats stalls = sdb__loop_stall_stats(server->loop);
 
     write_head(out, "sdb_http_requests_total", "counter", "Finished HTTP requests.");
     for (size_t i = 0; i < router->count; i++) write_replies(&router->entries[i], out);
@@ -103,6 +104,11 @@ static void write_http(const sdb_server *server, struct text_writer *out)
                       server->parts->queries.streams);
     sdb__metric_write(out, METRIC_COUNTER, "sdb_http_connections_total",
                       "Accepted HTTP connections.", stats.accepted);
+    sdb__metric_write(out, METRIC_GAUGE, "sdb_stalled_bytes",
+                      "Memory for clients that have stopped reading.", stalls.bytes);
+    sdb__metric_write(out, METRIC_COUNTER, "sdb_stalled_disconnects_total",
+                      "Clients that were disconnected because of max_stalled.",
+                      stalls.failed_streams);
 }
 
 static void write_database(sdb_db *db, struct text_writer *out)

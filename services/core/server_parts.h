@@ -138,6 +138,9 @@ struct batcher {
     size_t expected;   /* writes after which the pause ends early; 0 if it does not */
     uint64_t start_ns; /* of the last batch */
     struct metric writes, batches, blocked_writes, long_batches;
+    struct expiry_hold hold;   /* at the oldest arrival */
+    struct net_task hold_task; /* moves it on after a batch */
+    uint64_t resumed_ms;       /* until then: when that batch's first write was submitted; or 0 */
 };
 
 struct route_entry {

@@ -63,6 +63,8 @@ static const struct setting core_settings[] = {
      "Size of a row, of a value, and of a reply that is not streamed", 1024, 1024 * MIB, NULL},
     {"max_streams", SETTING_COUNT, "64",
      "Large replies that may be streamed at once", 1, 100000, NULL},
+    {"max_stalled", SETTING_BYTES, "0",
+     "Memory for all clients that have stopped reading; 0: no limit", 0, MIB * MIB, NULL},
     {"query_timeout", SETTING_DURATION, "30s",
      "Time that a request may wait for a worker and run", 1, DAY_MS, NULL},
     {"idle_timeout", SETTING_DURATION, "5m",

@@ -15,7 +15,7 @@
 #include "engine/text/text_writer.h"
 #include "engine/text/warning_list.h"
 #include "services/core/auth.h"
-#include "sql-lite-frontend/api/use_guard.h"
+#include "sql-lite-frontend/exec/use_guard.h"
 
 #define SQL_SCOPED_PREPARE "a scoped token cannot use two-phase commit"
 

@@ -10,7 +10,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
-#include "sql-lite-frontend/api/builtin.h"
+#include "sql-lite-frontend/exec/builtin.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 
 /* These touch no stored data, or report what they touch to the use guard. */

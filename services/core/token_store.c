@@ -163,6 +163,16 @@ static sdb_status decode_record(sdb_slice key, sdb_slice value, struct token_rec
     return SDB_OK;
 }
 
+/* Writers can delay the expiry of the record, but must not prolong a token. */
+static sdb_status decode_valid_record(sdb_slice key, sdb_slice value,
+                                      struct token_record *out_record)
+{
+    TRY(decode_record(key, value, out_record));
+    const uint64_t expires_ms = out_record->info.expires_ms;
+
+    return expires_ms && expires_ms <= sdb__clock_unix_ms() ? SDB_NOTFOUND : SDB_OK;
+}
+
 static sdb_status load_token(sdb_keyspace *tokens, const char *id, struct token_record *out_record)
 {
     const sdb_slice key = {id, TOKEN_ID_DIGITS};
@@ -171,7 +181,7 @@ static sdb_status load_token(sdb_keyspace *tokens, const char *id, struct token_
     const sdb_status status = sdb_get_copy(tokens, key, value, sizeof value, &size);
 
     if (status != SDB_OK && status != SDB_LIMIT) return status;
-    return decode_record(key, (sdb_slice){value, size}, out_record);
+    return decode_valid_record(key, (sdb_slice){value, size}, out_record);
 }
 
 static sdb_status load_cached_token(sdb_db *db, const char *keyspace, const char *id,
@@ -184,7 +194,7 @@ static sdb_status load_cached_token(sdb_db *db, const char *keyspace, const char
 
     TRY(sdb__keyspace_cached(db, keyspace, &tokens));
     TRY(sdb__get_cached(tokens, key, value, sizeof value, &size));
-    return decode_record(key, (sdb_slice){value, size}, out_record);
+    return decode_valid_record(key, (sdb_slice){value, size}, out_record);
 }
 
 sdb_status sdb__token_find_cached(sdb_db *db, const char *id, struct token_record *out_record)

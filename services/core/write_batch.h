@@ -6,7 +6,8 @@
  * writes that gather while one batch is in flight form the next batch. They share a transaction,
  * and thus one log record and one sync or one Raft entry. They never conflict with each other, so a
  * write runs again only if its batch conflicts with another thread or process, or fails for another
- * write's sake. A slow write holds up the later ones.
+ * write's sake. A slow write holds up the later ones, but nothing expires meanwhile: the database's
+ * expiry clock stays at the arrival of the oldest write that is not done.
  */
 #ifndef SDB_SERVICES_CORE_WRITE_BATCH_H
 #define SDB_SERVICES_CORE_WRITE_BATCH_H
@@ -49,6 +50,7 @@ struct server_write {
     sdb_status status; /* of `run` */
     char *message;
     unsigned attempts;
+    uint64_t submitted_ms, arrival_ms; /* the first excludes earlier waits, and adds its runs */
 };
 
 /* Queues the write. `done` is called once, never before this returns. It cannot be cancelled. */

@@ -5,6 +5,7 @@
 
 #include <pthread.h>
 
+#include "index/kv/core/expiry_clock.h"
 #include "services/core/write_batch.h"
 
 enum { WRITE_ATTEMPTS_MAX = 100 };
@@ -23,6 +24,8 @@ struct write_batch {
     uint64_t snapshot; /* the last commit that the writes saw */
     sdb_status status; /* unless it has failed: that of the sync */
     char message[512];
+    struct deadline_range deadlines; /* that the writes have set */
+    uint64_t run_ms;                 /* when the first write that set one had run */
 };
 
 struct writer {

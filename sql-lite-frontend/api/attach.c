@@ -24,9 +24,9 @@
 #include "index/kv/core/turns.h"
 #include "index/kv/db/remove_unused.h"
 #include "sql-lite-frontend/api/attach_key.h"
-#include "sql-lite-frontend/api/inherited.h"
+#include "sql-lite-frontend/exec/inherited.h"
 #include "sql-lite-frontend/api/session.h"
-#include "sql-lite-frontend/kinds/kind_list.h"
+#include "sql-lite-frontend/method/kind_list.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/plan/sample.h"
 #include "sql-lite-frontend/pragma/secure_delete.h"
@@ -478,7 +478,7 @@ sdb_status sdb__vacuum_into(struct run *run, const char *name, const char *path)
     if (place == DATABASES_MOST) return FAIL(SDB_INVALID, "unknown database %s", name);
     TRY(sdb__session_may_write(sql));
     if (!sql->databases[place].db) TRY(sdb__attach_temporary(sql));
-    if (!sql->hooks.omission) TRY(sdb_kinds_require_local(sql->databases[place].db));
+    if (!sql->hooks.omission) TRY(sdb__kind_calls.require_local(sql->databases[place].db));
     TRY(refuse_uri_key(path));
     status = find_target(sql, path, &target);
     if (status == SDB_OK)
@@ -486,8 +486,8 @@ sdb_status sdb__vacuum_into(struct run *run, const char *name, const char *path)
             sql->allocator, target, sdb_file_is_encrypted(target) ? main_key(sql) : NULL);
     if (status == SDB_OK) status = sdb_backup(sql->databases[place].db, target, may_copy, &copying);
     if (status == SDB_OK && sql->hooks.omission)
-        status = sdb_kinds_omitted(sql->databases[place].db, SDB_COPY_BACKUP, sql->hooks.omission,
-                                   sql->hooks.omission_context);
+        status = sdb__kind_calls.omitted(sql->databases[place].db, SDB_COPY_BACKUP,
+                                         sql->hooks.omission, sql->hooks.omission_context);
     sdb__mem_free(sql->allocator, target);
     return copying.stopped == SDB_OK ? status : copying.stopped;
 }

@@ -18,46 +18,16 @@
 
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
-#include "sql-lite-frontend/api/inherited.h"
+#include "sql-lite-frontend/api/blob_row.h"
+#include "sql-lite-frontend/exec/inherited.h"
 #include "sql-lite-frontend/api/session.h"
-#include "sql-lite-frontend/api/blob_value.h"
+#include "sql-lite-frontend/exec/blob_value.h"
 #include "sql-lite-frontend/dml/changer.h"
 
 /* In a transaction, complete chunks are stored after so many bytes, to bound a stream's memory. */
 enum { UNSTORED_BYTES_MAX = 16 * CHUNK_BYTES };
 
-struct sdb_blob {
-    struct sdb_sql *sql;
-    struct sdb_blob *next;
-    struct arena names;
-    struct blob_place place;
-    struct blob_value *value; /* NULL: the handle has expired */
-    size_t size;
-    bool writes;
-    bool has_lost; /* its value was dirty when it expired, and not by a rollback */
-};
-
 /* ---- expiry ------------------------------------------------------------------------------- */
-
-static void release_value(struct sdb_blob *b)
-{
-    if (b->value && --b->value->handles == 0) sdb__blob_value_free(b->value);
-    b->value = NULL;
-}
-
-/* Expires all handles of a handle's value. */
-static void expire_value(struct sdb_blob *b)
-{
-    const struct blob_value *v = b->value;
-
-    if (!v) return;
-    for (struct sdb_blob *other = b->sql->blobs; other; other = other->next) {
-        if (other->value != v) continue;
-        other->has_lost = other->has_lost || (v->is_dirty && other->writes);
-        if (other != b) release_value(other);
-    }
-    release_value(b);
-}
 
 static sdb_status fail_expired(void)
 {
@@ -88,7 +58,7 @@ static sdb_status confirm_row(struct sdb_blob *b, sdb_txn *const *txns, struct b
 
     if (status != SDB_OK && status != SDB_NOTFOUND && status != SDB_INVALID) return status;
     if (status == SDB_OK && sdb__blob_value_matches(b->value, row)) return SDB_OK;
-    expire_value(b);
+    sdb__blob_expire(b);
     return FAIL(SDB_CONFLICT, "row %lld of table \"%s\", or the table itself, changed while a blob "
                 "handle was open; reopen the blob and write again", (long long)b->place.rowid,
                 b->place.table);
@@ -218,7 +188,7 @@ static sdb_status store_chunks(struct sdb_blob *b, enum blob_chunks which)
         v->is_uncommitted = !is_alone;
     }
     sdb__arena_done(&s.row.arena);
-    if (status != SDB_OK) expire_value(b);
+    if (status != SDB_OK) sdb__blob_expire(b);
     if (status != SDB_OK && is_alone) sdb__session_tell_rollback(b->sql);
     return status;
 }
@@ -301,24 +271,6 @@ void sdb__blobs_after_commit(struct sdb_sql *sql)
     }
 }
 
-void sdb__blobs_undo(struct sdb_sql *sql)
-{
-    for (struct sdb_blob *b = sql->blobs; b; b = b->next) {
-        if (b->value && b->value->is_dirty) release_value(b);
-        if (!b->value) continue;
-        sdb__blob_value_detach(b->value);
-        b->value->is_doubted = true;
-        b->value->is_uncommitted = false;
-    }
-}
-
-void sdb__blobs_expire(struct sdb_sql *sql, const struct table *table, const int64_t *row)
-{
-    for (struct sdb_blob *b = sql->blobs; b; b = b->next)
-        if (b->value && b->value->rows == table->keyspace && (!row || b->place.rowid == *row))
-            expire_value(b);
-}
-
 /* ---- handles ------------------------------------------------------------------------------ */
 
 /* Stores what was written, and reports whether all of that is in the row. */
@@ -332,7 +284,7 @@ static sdb_status leave_row(struct sdb_blob *b)
     }
     if (status == SDB_OK && b->has_lost)
         status = FAIL(SDB_CANCELLED, "the blob handle expired before its writes were stored");
-    release_value(b);
+    sdb__blob_value_release(b);
     b->has_lost = false;
     b->size = 0;
     return status;
@@ -348,7 +300,7 @@ sdb_status sdb_blob_reopen(sdb_blob *blob, int64_t row)
     blob->place.rowid = row;
     status = end_loan(blob, look_at_row(blob, open_value));
     if (status == SDB_OK) blob->size = blob->value->size;
-    else release_value(blob);
+    else sdb__blob_value_release(blob);
     return status;
 }
 

@@ -3,21 +3,11 @@
 #include <sdb/connection.h>
 
 #include "engine/base/status.h"
-#include "sql-lite-frontend/api/inherited.h"
+#include "sql-lite-frontend/exec/inherited.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/dml/foreign_pending.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/pragma/catalog.h"
-
-int sdb_sql_feature(sdb_sql *sql, sdb_feature feature, int on)
-{
-    if ((unsigned)feature > SDB_FEATURE_STANDARD_ORDER) return 0;
-    if (on >= 0 && session_has(sql, feature) != (on > 0)) {
-        sql->disabled ^= 1u << feature;
-        sql->settings++;
-    }
-    return session_has(sql, feature);
-}
 
 sdb_violation sdb_sql_violation(sdb_sql *sql)
 {

@@ -6,7 +6,6 @@
  * connection's other databases all follow. While a statement is running, the transaction cannot
  * end, and only a savepoint that the statement's callback has set itself can be rolled back.
  */
-#include "sql-lite-frontend/api/lent_txn.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -15,6 +14,7 @@
 #include "sql-lite-frontend/api/language.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/parse/sql_text.h"
+#include "sql-lite-frontend/schema/session_calls.h"
 
 enum { SAVEPOINT_NAME_BYTES = 48 };
 

@@ -20,8 +20,11 @@
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "engine/pager/superblock.h"
-#include "sql-lite-frontend/api/migrate_keys.h"
-#include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/ddl/ddl.h"
+#include "sql-lite-frontend/dml/dump_rows.h"
+#include "sql-lite-frontend/dml/method_write.h"
+#include "sql-lite-frontend/resolve/migrate_keys.h"
+#include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/ddl/ddl_reload.h"
 #include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/method/instance.h"
@@ -46,28 +49,6 @@ static bool needs_rebuild(const struct migration *m, const struct index *index)
 {
     if (m->request.change == KEY_HAS_DUPLICATES && index->id == m->request.index_id) return true;
     return index_is_stale(index) || (m->is_explicit && index->state == INDEX_DUPLICATES);
-}
-
-static const char *part_collation(const struct table *table, const struct part *part)
-{
-    if (part->collation_text) return part->collation_text;
-    return part->column >= 0 ? column_collation(&table->columns[part->column]) : "BINARY";
-}
-
-bool sdb__reindex_selects(const struct sdb_sql *sql, const struct statement *s,
-                          const struct index *index)
-{
-    const struct table *table = index->table;
-
-    if (!s->name)
-        return table->database == DATABASE_MAIN || !sql->databases[table->database].is_readonly;
-    if (s->schema && sdb__name_compare(s->schema, table->schema) != 0) return false;
-    if (!s->schema && index->has_expressions && sdb__name_compare(s->name, "expressions") == 0)
-        return table->database == DATABASE_MAIN || !sql->databases[table->database].is_readonly;
-    for (unsigned i = 0; i < index->count; i++)
-        if (sdb__name_compare(s->name, part_collation(table, &index->parts[i])) == 0) return true;
-    return sdb__name_compare(s->name, index->name) == 0 ||
-           sdb__name_compare(s->name, table->name) == 0;
 }
 
 static bool is_selected(const struct migration *m, const struct index *index)
@@ -463,4 +444,48 @@ sdb_status sdb__migrate_reindex(struct sdb_sql *sql, const struct statement *s)
                             "keys, and PRAGMA integrity_check names the rows; change or delete "
                             "them, then run REINDEX", i->name);
     return SDB_OK;
+}
+
+/* Carries out the request of a statement that has been undone. */
+static sdb_status serve_request(struct sdb_stmt *stmt)
+{
+    struct migration_state *state = &stmt->sql->migration;
+    const struct table_request request = state->request;
+    sdb_status status;
+
+    state->request.change = TABLE_UNCHANGED;
+    if (request.change != TABLE_MIGRATES && stmt->parse.statement->kind == STATEMENT_CREATE_INDEX) {
+        assert(!(state->new_index_changes >> request.change & 1));
+        state->new_index_changes |= 1U << request.change;
+        return SDB_OK;
+    }
+    state->may_restart = false;
+    status = sdb__migrate_table(stmt->sql, request);
+    state->may_restart = status == SDB_OK;
+    /* After a failed migration the statement runs on the stale table, which it may repair. */
+    return request.change != TABLE_MIGRATES || status == SDB_NOMEM || status == SDB_CANCELLED
+               ? status : SDB_OK;
+}
+
+sdb_status sdb__migrate_around(struct sdb_stmt *stmt, sdb_status (*write)(struct sdb_stmt *stmt))
+{
+    struct sdb_sql *sql = stmt->sql;
+    struct migration_state *state = &sql->migration;
+    sdb_status status;
+
+    if (sql->depth || (sql->running > 1 && (sql->methods.depth || sdb__is_called_by_writer(sql))))
+        return write(stmt);
+    if (sql->loads_dump) sdb__dump_note_statement(stmt);
+    state->may_restart = true;
+    state->effects = sql->effects;
+    do status = write(stmt);
+    while (status != SDB_OK && state->request.change && (status = serve_request(stmt)) == SDB_OK);
+    state->request.change = TABLE_UNCHANGED;
+    state->may_restart = state->is_dump_statement = false;
+    state->new_index_changes = state->old_time_databases = 0;
+    /* The statement's outcome is settled. If this fails, the next write tries again. */
+    if (state->deferred.change && status != SDB_NOMEM && status != SDB_CANCELLED)
+        ASIDE(sdb__migrate_table(sql, state->deferred));
+    state->deferred.change = TABLE_UNCHANGED;
+    return status;
 }

@@ -10,7 +10,7 @@
 #include "engine/base/inline.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/function.h"
-#include "sql-lite-frontend/api/inherited.h"
+#include "sql-lite-frontend/exec/inherited.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/types/type_param.h"
 

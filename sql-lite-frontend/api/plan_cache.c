@@ -24,8 +24,10 @@
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/api/plan_template.h"
 #include "sql-lite-frontend/api/stmt_plan.h"
-#include "sql-lite-frontend/api/use_guard.h"
-#include "sql-lite-frontend/plan/varying_literals.h"
+#include "sql-lite-frontend/dml/references.h"
+#include "sql-lite-frontend/exec/use_guard.h"
+#include "sql-lite-frontend/exec/compile/varying_literals.h"
+#include "sql-lite-frontend/plan/plan.h"
 
 enum { TEMPLATES_MAX = 64 };
 

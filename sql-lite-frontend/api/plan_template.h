@@ -3,7 +3,7 @@
  * plan_template.h: the texts that one plan serves.
  *
  * A template is a statement's text with a slot for each literal that varies
- * (plan/varying_literals.h). Another text matches if it has the same bytes between the slots, and
+ * (varying_literals.h). Another text matches if it has the same bytes between the slots, and
  * an acceptable literal in each. It is then the same sequence of tokens but for those literals, so
  * matching needs no parser, and also finds where a statement of a script ends.
  */

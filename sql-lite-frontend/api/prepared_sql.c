@@ -9,7 +9,7 @@
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/method/instance.h"
-#include "sql-lite-frontend/ops/rowsource.h"
+#include "sql-lite-frontend/func/table/rowsource.h"
 
 static sdb_status check_preparable(const struct sdb_sql *sql, sdb_txn *const *txns)
 {
@@ -63,24 +63,4 @@ sdb_status sdb__session_finish_prepared(struct sdb_sql *sql, const char *id, boo
     status = commits ? sdb_prepared_commit(db, id) : sdb_prepared_abort(db, id);
     if (status == SDB_OK) ASIDE(sweep(sql, db));
     return status == SDB_NOTFOUND ? SDB_INVALID : status;
-}
-
-sdb_status sdb__prepared_rows(struct run *run, struct rowset *rows, const struct value *const *args,
-                              unsigned count, int which)
-{
-    sdb_prepared_info info = {.size = sizeof info};
-    sdb_db *db = run->sql->databases[DATABASE_MAIN].db;
-    sdb_status status;
-
-    (void)args;
-    (void)count;
-    (void)which;
-    while ((status = sdb_prepared_next(db, info.id, &info)) == SDB_OK) {
-        const struct value row[] = {
-            value_text(info.id, strlen(info.id)), value_int((int64_t)info.prepared_ms),
-            value_int((int64_t)info.changes), value_int((int64_t)info.bytes)};
-
-        TRY(sdb__rowset_copy(rows, run, row));
-    }
-    return status == SDB_END ? SDB_OK : status;
 }

@@ -4,9 +4,9 @@
 
 #include "engine/base/status.h"
 #include "index/kv/core/database.h"
-#include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/api/recover_schema.h"
-#include "sql-lite-frontend/kinds/kind_list.h"
+#include "sql-lite-frontend/method/kind_list.h"
 
 struct table_repair {
     struct salvage *s;

@@ -5,9 +5,9 @@
  * The rows are inserted into a new table with the same definition. The old one takes its keyspace,
  * which keeps views and triggers intact. The old entries stay available under lost+found/.
  */
-#include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/api/recover_schema.h"
-#include "sql-lite-frontend/kinds/kind_list.h"
+#include "sql-lite-frontend/method/kind_list.h"
 #include "sql-lite-frontend/parse/dialect.h"
 
 sdb_status sdb__reload_run(struct table_reload *r, struct sql_text *text)

@@ -13,7 +13,7 @@
 #include "engine/base/status.h"
 #include "engine/value/record.h"
 #include "index/kv/core/database.h"
-#include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/method/instance.h"
 
 enum { ENTRY_TEXTS = 5, FOUND_COLUMNS_MAX = 2000, FOUND_NAME_ROOM = SDB_KEYSPACE_NAME_MAX + 32 };

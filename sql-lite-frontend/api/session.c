@@ -19,101 +19,22 @@
 #include "index/kv/core/above.h"
 #include "index/kv/core/cache_size.h"
 #include "index/kv/core/txn_base.h"
+#include "sql-lite-frontend/exec/blob_value.h"
+#include "sql-lite-frontend/method/uncommitted_rows.h"
 #include "sql-lite-frontend/pragma/catalog.h"
-#include "sql-lite-frontend/api/inherited.h"
-#include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/exec/inherited.h"
+#include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/api/sql_locking.h"
 #include "sql-lite-frontend/exec/parallel.h"
-#include "sql-lite-frontend/kinds/kind_list.h"
+#include "sql-lite-frontend/method/kind_list.h"
 #include "sql-lite-frontend/dml/foreign_pending.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/plan/sample.h"
 #include "sql-lite-frontend/pragma/secure_delete.h"
+#include "sql-lite-frontend/pragma/settings.h"
 #include "sql-lite-frontend/schema/chunks.h"
 
 /* ---- the schema --------------------------------------------------------------------------- */
-
-static sdb_status is_current(struct sdb_sql *sql, sdb_txn *const *txns, bool *out)
-{
-    bool open = session_is_open(sql) && txns[DATABASE_MAIN] == sql->txns[DATABASE_MAIN];
-    uint64_t stirred = sdb__schema_stirred(false) + 1, version;
-
-    *out = sql->schema && sql->schema->attached == sql->attached;
-    if (!*out || (open && sql->schema_stirred == stirred)) return SDB_OK; /* no other since */
-    if (!open && session_has_only_main(sql) && txns[DATABASE_MAIN]) {
-        const uint64_t sight = sdb__txn_sight(txns[DATABASE_MAIN]);
-
-        if (sight && sight == sql->schema->sights[DATABASE_MAIN]) return SDB_OK;
-    }
-    EACH_DATABASE(i) {
-        uint64_t sight = txns[i] ? sdb__txn_base(txns[i]) : 0;
-
-        if (!txns[i] || (sight && sight == sql->schema->sights[i])) continue;
-        TRY(sdb__schema_version(sql->databases[i].db, txns[i], &version));
-        *out = version == sql->schema->versions[i];
-        if (!*out) return SDB_OK;
-        sql->schema->sights[i] = sight;
-    }
-    if (open) sql->schema_stirred = stirred;
-    return SDB_OK;
-}
-
-sdb_status sdb__session_schema(struct sdb_sql *sql, sdb_txn *const *txns)
-{
-    struct schema *schema;
-    bool same;
-
-    TRY(is_current(sql, txns, &same));
-    if (!same) {
-        const unsigned unread = sdb__locking_unread(sql);
-
-        TRY(sdb__schema_read(sql->databases, txns, sql->attached, sql->allocator, sql->schema,
-                             &schema));
-        sdb__schema_free(sql->schema, sql->allocator);
-        sql->schema = schema;
-        schema->next = sql->schemas;
-        if (schema->next) schema->next->link = &schema->next;
-        schema->link = &sql->schemas;
-        sql->schemas = schema;
-        sdb__locking_keep_unread(sql, unread);
-        if (sql->is_standard != schema->is_standard[DATABASE_MAIN] && !sql->has_set_references)
-            sql->references = !sql->is_standard;
-        sql->is_standard = schema->is_standard[DATABASE_MAIN];
-    }
-    sql->schema->functions = sql->functions;
-    sql->schema->collations = &sql->collations;
-    sql->schema->sql = sql;
-    return SDB_OK;
-}
-
-/* Reading the schema gives SDB_CONFLICT only if the owner of a shared database has gone. */
-sdb_status sdb__session_look(struct sdb_sql *sql)
-{
-    sdb_txn *txns[DATABASES_MOST];
-    sdb_status status;
-
-    if (session_is_open(sql)) {
-        status = sdb__session_schema(sql, sql->txns);
-        return status == SDB_CONFLICT && sql->schema ? SDB_OK : status; /* ROLLBACK must work */
-    }
-    do {
-        TRY(sdb__txns_begin(sql, SDB_TXN_READ, txns));
-        status = sdb__session_schema(sql, txns);
-        sdb__txns_abort(txns);
-    } while (status == SDB_CONFLICT);
-    return status;
-}
-
-sdb_status sdb__session_loosen(struct sdb_sql *sql, int database, sdb_keyspace *keyspace)
-{
-    struct loose *loose = sdb__mem_alloc(sql->allocator, sizeof *loose);
-
-    if (!loose) return SDB_NOMEM;
-    sdb__keyspace_hold(keyspace);
-    *loose = (struct loose){sql->loose, keyspace, database};
-    sql->loose = loose;
-    return SDB_OK;
-}
 
 /* The length of a keyspace's name, without the suffix of an access method's extra keyspace. */
 static size_t owner_length(const char *name)
@@ -223,6 +144,17 @@ void sdb__session_settle(struct sdb_sql *sql)
 
 /* ---- connections -------------------------------------------------------------------------- */
 
+const struct session_calls sdb__session_calls = {
+    .prepare = sdb_stmt_prepare_sqlite,
+    .bind = sdb__stmt_bind,
+    .step = sdb_stmt_step,
+    .reset = sdb_stmt_reset,
+    .release = sdb_stmt_free,
+    .reads_only = sdb_stmt_reads_only,
+    .drop_plans = sdb__plans_done,
+    .warn = sdb_sql_warn,
+};
+
 sdb_status sdb_sql_open(sdb_db *db, const sdb_sql_options *options, sdb_sql **out_sql)
 {
     struct sdb_sql *sql;
@@ -283,33 +215,6 @@ void sdb_sql_close(sdb_sql *sql)
     sdb__databases_end(sql);
     sdb__spare_blocks_done(&sql->spares, sql->allocator);
     sdb__mem_free(sql->allocator, sql);
-}
-
-/* Connections share the cache, so this only makes a request (cache_size.h). */
-sdb_status sdb__session_set_cache(struct sdb_sql *sql, int place, int64_t size)
-{
-    const bool is_valid = size <= INT32_MAX && size >= -INT32_MAX;
-
-    if (place < DATABASES_MOST && sql->databases[place].has_cache_request) {
-        struct database *d = &sql->databases[place];
-        const uint64_t bytes = !is_valid ? CACHE_DEFAULT_SIZE
-                               : size    ? cache_size_bytes(size)
-                                         : CACHE_BYTES_LEAST;
-
-        TRY(sdb__cache_request(d->db, bytes));
-        sdb__cache_withdraw(d->db, d->cache_bytes);
-        d->cache_bytes = bytes;
-    }
-    sql->cache_size = is_valid ? size : 0;
-    return SDB_OK;
-}
-
-void sdb__session_release_memory(struct sdb_sql *sql)
-{
-    sdb__plans_done(sql);
-    sdb__spare_blocks_release(&sql->spares, sql->allocator);
-    EACH_DATABASE(i)
-        if (sql->databases[i].db) sdb__cache_release(sql->databases[i].db);
 }
 
 sdb_txn *sdb_sql_txn(const sdb_sql *sql)
@@ -486,6 +391,7 @@ static sdb_status begin(struct sdb_sql *sql, bool serializable, bool by_savepoin
 
     sql->schema_stirred = 0;
     sql->serializable = serializable;
+    sdb__uncommitted_reset(sql);
     status = sdb__txns_begin(sql, sdb__session_writing(sql), sql->txns);
     if (status != SDB_OK) sql->serializable = false;
     sql->txn_by_savepoint = by_savepoint;

@@ -12,8 +12,9 @@
 #include "engine/base/status.h"
 #include "index/kv/core/takeover.h"
 #include "index/kv/core/turns.h"
-#include "sql-lite-frontend/api/inherited.h"
+#include "sql-lite-frontend/exec/inherited.h"
 #include "sql-lite-frontend/api/stmt_plan.h"
+#include "sql-lite-frontend/pragma/settings.h"
 
 /* DATABASES_MOST if the connection does not have the handle. */
 static int place_of_handle(const struct sdb_sql *sql, const sdb_db *db)
@@ -91,24 +92,8 @@ sdb_use sdb_stmt_use(sdb_stmt *stmt, const sdb_db *db)
 
 /* ---- snapshots ---------------------------------------------------------------------------- */
 
-unsigned sdb__locking_unread(const struct sdb_sql *sql)
-{
-    unsigned unread = 0;
-
-    if (!sql->locking.is_used || !session_is_open(sql)) return 0;
-    for (int i = 0; i < DATABASES_MOST; i++)
-        if (sql->txns[i] && !sdb__txn_has_read(sql->txns[i])) unread |= 1u << i;
-    return unread;
-}
-
-void sdb__locking_keep_unread(struct sdb_sql *sql, unsigned unread)
-{
-    for (int i = 0; unread >> i; i++)
-        if (unread & 1u << i && sql->txns[i]) sdb__txn_disregard_reads(sql->txns[i]);
-}
-
-/* Has the open transaction see the newest commit. SDB_END: it depends on an older one. */
-static sdb_status see_newest_commit(struct sdb_sql *sql, int place)
+/* As see_newest_commit. So many running statements have not used the snapshot yet. */
+static sdb_status renew_if_stale(struct sdb_sql *sql, int place, int starting)
 {
     struct database *d = &sql->databases[place];
     const uint64_t commits = sdb__db_data_version(d->db) - d->own_commits;
@@ -116,8 +101,8 @@ static sdb_status see_newest_commit(struct sdb_sql *sql, int place)
     uint64_t version;
 
     TRY(sdb_share_version(d->db, &version));
-    if (commits == d->begun_commits && version == d->begun_version) return SDB_OK;
-    if (sql->running) return SDB_END;
+    if (!starting && commits == d->begun_commits && version == d->begun_version) return SDB_OK;
+    if (sql->running > starting) return SDB_END;
     TRY(sdb__txn_renew(txn));
     d->begun_commits = commits;
     d->begun_version = version;
@@ -126,6 +111,40 @@ static sdb_status see_newest_commit(struct sdb_sql *sql, int place)
     d->epoch = sdb__txn_epoch(txn);
     sql->schema_stirred = 0;
     return SDB_OK;
+}
+
+/* Has the open transaction see the newest commit. SDB_END: it depends on an older one. */
+static sdb_status see_newest_commit(struct sdb_sql *sql, int place)
+{
+    return renew_if_stale(sql, place, 0);
+}
+
+static sdb_status check_run(void *run)
+{
+    return sdb__run_stop(run);
+}
+
+struct priority_watch sdb__locking_watch(struct sdb_stmt *s)
+{
+    return sdb__priority_watch((struct priority_watch){check_run, &s->run});
+}
+
+sdb_status sdb__locking_await_priority(struct sdb_stmt *s)
+{
+    struct sdb_sql *sql = s->sql;
+    const struct database *d = &sql->databases[DATABASE_MAIN];
+    const sdb_txn *txn = sql->txns[DATABASE_MAIN];
+
+    if (!sdb__priority_is_taken(d->db) || sql->running > 1 || sdb__txn_has_read(txn) ||
+        sdb__txn_has_changed(txn) || sdb__txn_has_priority(txn) ||
+        sdb__share_is_locked_by_caller(d->db))
+        return SDB_OK;
+    const struct priority_watch outer = sdb__locking_watch(s);
+    sdb_status status = sdb__priority_await(d->db);
+
+    (void)sdb__priority_watch(outer);
+    if (status == SDB_OK) status = renew_if_stale(sql, DATABASE_MAIN, 1);
+    return status == SDB_END ? SDB_OK : status;
 }
 
 /* Replaces the stale snapshots from which nothing has been read. SDB_END: there is none. */
@@ -224,26 +243,6 @@ sdb_status sdb_sql_begin_write(sdb_sql *sql, const sdb_db *db)
 }
 
 /* ---- PRAGMA locking_mode ------------------------------------------------------------------ */
-
-bool sdb__locking_is_exclusive(const struct database *d)
-{
-    return d->is_exclusive && d->db && sdb__exclusion_is_possible(d->db);
-}
-
-void sdb__locking_set_mode(struct sdb_sql *sql, int place, bool is_exclusive)
-{
-    if (!sql->locking.is_used) return;
-    if (place == DATABASE_ANY) sql->locking.is_exclusive = is_exclusive;
-    for (int i = 0; i < DATABASES_MOST; i++) {
-        struct database *d = &sql->databases[i];
-
-        if (place != DATABASE_ANY && place != i) continue;
-        d->is_exclusive = is_exclusive;
-        if (is_exclusive) continue;
-        sdb__exclusion_free(d->db, d->exclusion);
-        d->exclusion = NULL;
-    }
-}
 
 void sdb_stmt_refused(sdb_stmt *stmt)
 {

@@ -3,19 +3,17 @@
 #ifndef SDB_SQL_API_SQL_LOCKING_H
 #define SDB_SQL_API_SQL_LOCKING_H
 
+#include "index/kv/core/priority.h"
 #include "sql-lite-frontend/schema/connection.h"
 
 /*
- * Reads between these two calls do not tie the open transaction to its snapshots. That is right
- * for the schema and for planning, which are repeated if a new snapshot has another schema.
+ * For a statement that is about to write in an open transaction. If that has read nothing yet, it
+ * waits for another transaction's priority and moves behind its commit, to avoid a conflict.
  */
-unsigned sdb__locking_unread(const struct sdb_sql *sql);
-void sdb__locking_keep_unread(struct sdb_sql *sql, unsigned unread);
+SDB_MUST_USE sdb_status sdb__locking_await_priority(struct sdb_stmt *s);
+/* Lets what stops the statement also end the thread's waits for priority. Returns the old watch. */
+struct priority_watch sdb__locking_watch(struct sdb_stmt *s);
 /* sdb__stmt_plan. A transaction that has read nothing also finds names defined after its BEGIN. */
 SDB_MUST_USE sdb_status sdb__locking_plan(struct sdb_stmt *s);
-
-bool sdb__locking_is_exclusive(const struct database *d);
-/* DATABASE_ANY means all databases, also those that are attached later. */
-void sdb__locking_set_mode(struct sdb_sql *sql, int place, bool is_exclusive);
 
 #endif

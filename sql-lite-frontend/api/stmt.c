@@ -19,7 +19,12 @@
 #include "index/kv/core/txn_base.h"
 #include "sql-lite-frontend/api/migrate.h"
 #include "sql-lite-frontend/api/sql_locking.h"
-#include "sql-lite-frontend/api/stale_results.h"
+#include "sql-lite-frontend/ddl/ddl.h"
+#include "sql-lite-frontend/dml/migrate_write.h"
+#include "sql-lite-frontend/method/uncommitted_rows.h"
+#include "sql-lite-frontend/plan/plan.h"
+#include "sql-lite-frontend/pragma/settings.h"
+#include "sql-lite-frontend/resolve/stale_results.h"
 #include "sql-lite-frontend/dml/dump_rows.h"
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/ddl/ddl_replace.h"
@@ -29,13 +34,13 @@
 #include "sql-lite-frontend/exec/parallel.h"
 #include "sql-lite-frontend/dml/quota.h"
 #include "sql-lite-frontend/dml/change_counters.h"
-#include "sql-lite-frontend/api/inherited.h"
+#include "sql-lite-frontend/exec/inherited.h"
 #include "sql-lite-frontend/api/language.h"
 #include "sql-lite-frontend/api/stmt_plan.h"
 #include "sql-lite-frontend/api/stmt_read_ahead.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/method/instance.h"
-#include "sql-lite-frontend/method/stmt_warnings.h"
+#include "sql-lite-frontend/exec/stmt_warnings.h"
 
 enum { SIZED_EACH = 64 }; /* runs, behind which a plan is held against the sizes of its tables */
 
@@ -320,6 +325,7 @@ static sdb_status write_alone(void *context, bool *out_again)
     sdb__session_settle(sql); /* of a try before this one */
     /* what it runs has them, too */
     sql->schema_stirred = 0;
+    sdb__uncommitted_reset(sql);
     TRY(sdb__txns_begin(sql, sdb__session_writing(sql), sql->txns));
     base = sdb__txn_base(sql->txns[DATABASE_MAIN]);
     take_txns(s);
@@ -358,6 +364,7 @@ static sdb_status write_within(struct sdb_stmt *s)
     uint64_t savepoints[DATABASES_MOST];
     sdb_status status;
 
+    TRY(sdb__locking_await_priority(s));
     take_txns(s);
     TRY(sdb__methods_begin_statement(s->sql, is_definition(s)));
     status = sdb__txns_mark(s->run.txns, savepoints);
@@ -400,7 +407,10 @@ static sdb_status write_once(struct sdb_stmt *s)
     sdb_status status;
 
     if (session_is_open(s->sql)) return write_within(s);
+    const struct priority_watch outer = sdb__locking_watch(s);
+
     status = sdb__txn_try(write_alone, s, 0);
+    (void)sdb__priority_watch(outer);
     sdb__session_settle(s->sql);
     return status;
 }
@@ -492,6 +502,15 @@ static sdb_status run_copy(struct sdb_stmt *s)
 }
 
 /* Begins to run: SDB_OK: there may be rows. */
+static sdb_status control_transaction(struct sdb_stmt *s)
+{
+    const struct priority_watch outer = sdb__locking_watch(s);
+    const sdb_status status = sdb__session_run(s->sql, s->parse.statement);
+
+    (void)sdb__priority_watch(outer);
+    return status;
+}
+
 static sdb_status begin(struct sdb_stmt *s)
 {
     const struct statement *statement = s->parse.statement;
@@ -526,7 +545,7 @@ static sdb_status begin(struct sdb_stmt *s)
     if (statement->kind == STATEMENT_SELECT || statement->kind == STATEMENT_PRAGMA)
         return begin_reading(s);
     return statement->kind == STATEMENT_REINDEX ? sdb__migrate_reindex(s->sql, statement)
-                                                : sdb__session_run(s->sql, statement);
+                                                : control_transaction(s);
 }
 
 /* The next row: of the plan, or of what RETURNING said. */

@@ -77,40 +77,24 @@ const char *sdb_stmt_sqlite_declared(const sdb_stmt *stmt, unsigned column)
     return fact && fact->type && *fact->type ? sdb__type_reported(fact->type) : NULL;
 }
 
-static const struct value *value_at(const sdb_stmt *s, unsigned column)
-{
-    static const struct value nothing = {.type = VALUE_NULL};
-    const struct binding *b;
-
-    if (s->state != STMT_ROWS || column >= s->column_count) return &nothing;
-    if (!s->rows || s->kept) return &s->present[column];
-    b = &s->rows->bindings[column];
-    return &b->values[s->row & b->mask];
-}
-
-const struct value *sdb__method_column(const sdb_stmt *stmt, unsigned column)
-{
-    return value_at(stmt, column);
-}
-
 sdb_type sdb_stmt_type(const sdb_stmt *stmt, unsigned column)
 {
-    return (sdb_type)value_at(stmt, column)->type;
+    return (sdb_type)stmt_value_at(stmt, column)->type;
 }
 
 int64_t sdb_stmt_int(const sdb_stmt *stmt, unsigned column)
 {
-    return sdb__value_integer(value_at(stmt, column));
+    return sdb__value_integer(stmt_value_at(stmt, column));
 }
 
 double sdb_stmt_real(const sdb_stmt *stmt, unsigned column)
 {
-    return sdb__value_double(value_at(stmt, column));
+    return sdb__value_double(stmt_value_at(stmt, column));
 }
 
 sdb_slice sdb_stmt_text(sdb_stmt *stmt, unsigned column)
 {
-    const struct value *value = value_at(stmt, column);
+    const struct value *value = stmt_value_at(stmt, column);
     struct value text;
 
     if (value_is_bytes(value)) return (sdb_slice){value->data, value->size};

@@ -4,6 +4,7 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/ops/operators.h"
 #include "sql-lite-frontend/pragma/catalog.h"
 
 static sdb_status keep_json(struct sdb_stmt *s)

@@ -5,11 +5,15 @@
 #include "sql-lite-frontend/api/language.h"
 #include "sql-lite-frontend/api/plan_template.h"
 #include "sql-lite-frontend/api/sql_locking.h"
+#include "sql-lite-frontend/ddl/ddl.h"
 #include "sql-lite-frontend/ddl/standardize.h"
 #include "sql-lite-frontend/dml/changer.h"
-#include "sql-lite-frontend/method/stmt_warnings.h"
-#include "sql-lite-frontend/plan/varying_literals.h"
+#include "sql-lite-frontend/exec/stmt_warnings.h"
+#include "sql-lite-frontend/exec/compile/varying_literals.h"
+#include "sql-lite-frontend/plan/plan.h"
+#include "sql-lite-frontend/plan/select/plan_select.h"
 #include "sql-lite-frontend/pragma/catalog.h"
+#include "sql-lite-frontend/pragma/settings.h"
 #include "sql-lite-frontend/types/type_param.h"
 
 void sdb__stmt_unplan(struct sdb_stmt *s)

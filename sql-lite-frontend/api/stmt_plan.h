@@ -13,12 +13,6 @@ static inline bool is_definition(const struct sdb_stmt *s)
            s->parse.statement->kind <= STATEMENT_ANALYZE;
 }
 
-static inline bool is_change(const struct sdb_stmt *s)
-{
-    return s->parse.statement->kind >= STATEMENT_INSERT &&
-           s->parse.statement->kind <= STATEMENT_DELETE;
-}
-
 /* The `name` of a SELECT is that of a function of messaging/builtin.h through which it writes. */
 static inline bool is_writing_select(const struct sdb_stmt *s)
 {

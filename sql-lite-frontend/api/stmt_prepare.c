@@ -3,12 +3,12 @@
 #include <string.h>
 
 #include "engine/base/status.h"
-#include "sql-lite-frontend/api/inherited.h"
+#include "sql-lite-frontend/exec/inherited.h"
 #include "sql-lite-frontend/api/language.h"
 #include "sql-lite-frontend/api/sql_locking.h"
 #include "sql-lite-frontend/api/stmt_plan.h"
 #include "sql-lite-frontend/exec/parallel.h"
-#include "sql-lite-frontend/method/stmt_warnings.h"
+#include "sql-lite-frontend/exec/stmt_warnings.h"
 
 sdb_status sdb__stmt_set_text(struct sdb_stmt *s, const char *text, size_t size)
 {

@@ -6,7 +6,8 @@
  * compute a subquery in FROM for whole batches. Row operators may need less memory where nothing
  * can spill, and may not reach the row whose value does not convert. The new plan shares no state
  * with the failed one, and is used for one execution. It also avoids searching the NOCASE keys of
- * release 0.2.0, which fails for some texts with a NUL (exec/stored_key.h).
+ * release 0.2.0, which fails for some texts with a NUL (exec/stored_key.h). Nor does it search by
+ * x = ANY(list) or by a range on a materialized view, which compute their operands before any row.
  *
  * Invariant: a statement is retried at most once, and only if it has returned and written no row.
  */

@@ -132,6 +132,7 @@ struct node_state {
     struct vector constant, packed; /* the second as coded text in `spare`, unless VECTOR_MIXED */
     struct vector_buffer *spare;
     struct memo memo;
+    struct json_lookup *json; /* of vector_json.c; NULL: not prepared yet */
     struct vector *args;
     struct code *leaves, **leaf_pointers;
     /* What a comparison with constants accepts in vectors of the form of `bound`. */
@@ -278,7 +279,7 @@ struct selection sdb__selection_minus(struct selection all, struct selection som
 void sdb__vector_filter_truth(const struct vector *v, bool wanted, struct selection *s,
                               uint16_t *room);
 
-/* ---- ops/deferred_errors.c ---------------------------------------------------------------- */
+/* ---- batch/deferred_errors.c ---------------------------------------------------------------- */
 
 struct deferred_error {
     sdb_status status;

@@ -18,7 +18,7 @@ sdb_status sdb__spilled_new(struct execution *e, uint64_t relations, bool has_ke
     sdb__memory_pool_init(&rows->pool, &e->pool.allocator, UINT64_MAX);
     rows->max_bytes = sdb__vector_memory_left(e) / 8;
     rows->relations = relations;
-    for (unsigned r = 0; r < e->query->from.count; r++) {
+    for (unsigned r = 0; r < e->query->relation_count; r++) {
         rows->offsets[r] = rows->width;
         if (relations & relation_bit(r)) rows->width += e->query->relations[r].stored_count;
     }

@@ -17,7 +17,7 @@
 #define SDB_SQL_BATCH_SPILLED_ROWS_H
 
 #include "sql-lite-frontend/batch/execution.h"
-#include "sql-lite-frontend/ops/row_partitions.h"
+#include "sql-lite-frontend/batch/row_partitions.h"
 
 /* A relation, a chunk, and a thread's partitions may always take this much memory. */
 enum { JOIN_BYTES_MIN = 256 << 10 };

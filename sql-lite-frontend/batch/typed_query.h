@@ -10,9 +10,9 @@
 #define SDB_SQL_BATCH_TYPED_QUERY_H
 
 #include "engine/batch/kernels.h"
+#include "sql-lite-frontend/exec/join_search.h"
 #include "sql-lite-frontend/method/instance.h"
-#include "sql-lite-frontend/plan/plan_search.h"
-#include "sql-lite-frontend/ops/grouper.h"
+#include "sql-lite-frontend/batch/grouper.h"
 #include "sql-lite-frontend/batch/vector_plan.h"
 #include "sql-lite-frontend/batch/vector_stream.h"
 
@@ -158,7 +158,8 @@ struct typed_query {
     struct typed_query *root; /* itself, unless it is a stage above another (vector_results.c) */
     const struct select *original;
     struct select *core; /* the copy */
-    struct from from;    /* source i is relation i */
+    struct from *from;   /* only for the planner; source i is relation i */
+    unsigned relation_count; /* set when `op` is made */
     struct resolved *resolved;
     struct relation relations[RELATIONS_MAX];
     struct condition *conditions;
@@ -194,107 +195,5 @@ static inline int only_relation(uint64_t set)
 {
     return set && !(set & (set - 1)) ? __builtin_ctzll(set) : -1;
 }
-
-/* ---- vector_analyze.c --------------------------------------------------------------------- */
-
-/* NULL: the source is not a table that has one. */
-const struct vector_source *sdb__vector_source_of(const struct planner *planner,
-                                                  const struct source *source);
-/* Whether a source is a subquery that has one in its FROM, directly or in a further subquery. */
-bool sdb__vector_reads_source(const struct planner *planner, const struct source *source);
-bool sdb__vector_has_source(const struct planner *planner, const struct select *core);
-/* Whether an operator reads all rows of FROM: to group, sort, remove duplicates or for a window. */
-bool sdb__vector_feeds_operator(const struct select *core);
-/* Whether the rows of its joins must come in the order that release 0.3.0 gave them. */
-bool sdb__vector_keeps_join_order(const struct planner *planner, const struct select *core);
-
-/* ---- vector_explain.c --------------------------------------------------------------------- */
-
-/* Adds a line to EXPLAIN that says why row operators do a part. Both strings must last. */
-void sdb__vector_explain_rows(struct planner *planner, const char *part, const char *reason);
-/* The same, with the reason why an expression has no nodes. */
-void sdb__vector_explain_expression(struct planner *planner, const char *part,
-                                    const struct expr *x);
-
-/* ---- vector_unnest.c ---------------------------------------------------------------------- */
-
-/* Adds the conjuncts of WHERE to query->from, and turns the subqueries in them into relations. */
-void sdb__vector_add_where(struct typed_query *query, struct expr *where);
-
-/* ---- vector_compile.c --------------------------------------------------------------------- */
-
-/* Whether an expression compiles without a NODE_ROW. */
-bool sdb__vector_can_compile(const struct typed_query *query, const struct expr *x);
-/* Whether it compiles at all, and its values can be compared without the connection. */
-bool sdb__vector_can_evaluate(const struct expr *x);
-/* These return NULL if planner->p has failed. */
-struct node *sdb__vector_compile(struct typed_query *query, const struct expr *x);
-struct node *sdb__vector_column(struct typed_query *query, unsigned relation, int column);
-/* Makes `into` also check `other`, if both are ranges of one column. */
-bool sdb__vector_merge_ranges(struct typed_query *query, struct node *into, struct node *other);
-
-/* ---- vector_build.c ----------------------------------------------------------------------- */
-
-/* Whether a term is an equality between relations, which may serve as the key of a join. */
-static inline bool is_join_equality(const struct term *t)
-{
-    return (is_op(t->expr, OP_EQ) || is_op(t->expr, OP_IS)) && t->sides[0] && t->sides[1] &&
-           !(t->sides[0] & t->sides[1]);
-}
-
-/* The relation whose scan can check a term; -1: there is none. */
-int sdb__vector_local_relation(const struct typed_query *query, const struct term *t);
-
-/* Gives an operator `width` columns with room for a batch of rows. False: planner->p has failed. */
-bool sdb__vector_give_columns(struct planner *planner, struct op *op, unsigned width);
-
-/* ---- vector_results.c --------------------------------------------------------------------- */
-
-/*
- * A stream operator that computes expressions over the columns of `input`, which is root->op or a
- * stream operator above it, and must have no other user. Only rows that pass `filter` are returned;
- * it may be NULL. NULL: planner->p has failed, or an expression cannot be compiled; then `input` is
- * unchanged.
- */
-struct op *sdb__vector_project(struct typed_query *root, struct op *input,
-                               struct expr *const *exprs, unsigned count, struct expr *filter);
-
-/* ---- ops/op_default_order.c ----------------------------------------------------------------- */
-
-/* The first `width` columns of a stream operator, sorted unless *is_unordered when it is opened. */
-struct op *sdb__vector_default_order(struct planner *planner, struct op *input,
-                                     const struct order *orders, unsigned count, unsigned width,
-                                     const bool *is_unordered);
-/* The same with all columns, by the first `count` and the `is_unordered` of the input's root. */
-struct op *sdb__vector_order_by_keys(struct planner *planner, struct op *input,
-                                     const uint8_t *collations, unsigned count);
-/* Tells the operator of a SELECT that its only reader does not depend on the order of its rows. */
-void sdb__vector_ignore_order(struct op *op);
-/* The same if the operator is a use of a CTE (op_vector_cte.c). Any other is left as it is. */
-void sdb__vector_cte_ignore_order(struct op *op);
-
-/* ---- ops/op_hash_group.c, ops/op_union_all.c ------------------------------------------------ */
-
-/*
- * The first row with each value of the first `key_count` columns, in no order. One more column
- * orders them as they were in `input`. NULL: a collation is user-defined, or planner->p has failed.
- */
-struct op *sdb__vector_distinct(struct typed_query *root, struct op *input,
-                                const uint8_t *collations, unsigned key_count);
-/* The groups of a plan, whose channel 0 has the columns of `input`, in the order of their keys. */
-struct op *sdb__op_hash_group(struct planner *planner, struct op *input,
-                              const struct group_plan *plan);
-/* The two sides of a UNION ALL that has vectors; NULL for any other operator. */
-struct op *const *sdb__union_all_sides(const struct op *op);
-
-/* ---- op_vector.c -------------------------------------------------------------------------- */
-
-/* The operator of a query. Its caller gives it columns. */
-struct op *sdb__op_vector(struct typed_query *query);
-/* The query that was planned for a SELECT; NULL: there is none. */
-struct typed_query *sdb__vector_query_of(const struct planner *planner,
-                                         const struct select *select);
-/* An operator that only describes the scan of a relation. */
-struct op *sdb__op_vector_line(struct planner *planner, const struct relation *relation);
 
 #endif

@@ -221,6 +221,6 @@ sdb_status sdb__vector_aggregate(struct execution *e, struct vector_stream *out)
     TRY(sdb__vector_run(&e->main));
     sdb__vector_end_spills(e);
     sdb__vector_end_workers(e);
-    for (unsigned i = 0; i < e->query->from.count; i++) sdb__vector_close_input(e, i);
+    for (unsigned i = 0; i < e->query->relation_count; i++) sdb__vector_close_input(e, i);
     return sdb__grouper_finish(e->grouper, out);
 }

@@ -61,13 +61,50 @@ struct selection sdb__vector_begin_result(struct node_state *state, const struct
     return sdb__vector_drop_nulls(out, s, state->rows[0]);
 }
 
+sdb_status sdb__vector_call_on_row(struct worker *w, const struct node *node,
+                                   const struct value *first, struct value *out)
+{
+    const struct function *f = node_function(node);
+    const struct call call = {w->eval.run, &w->eval.texts, node->tagged.collation, f};
+    const struct value *args[3] = {first};
+
+    assert(node->arg_count <= 3);
+    for (unsigned i = 1; i < node->arg_count; i++) args[i] = &node->args[i]->value;
+    *out = value_null();
+    return f->scalar(&call, args, node->arg_count, out);
+}
+
 /* ---- casts -------------------------------------------------------------------------------- */
+
+/* Casts text that is a number and nothing else, as ->> returns it in the standard dialect. */
+static sdb_status cast_numerals(KERNEL_PARAMS, enum vector_type type)
+{
+    struct node_state *state = w->states[node->id];
+    const struct vector *v = &state->args[0];
+
+    *out = (struct vector){.type = (uint8_t)type, .ints = state->buffer.ints, .nulls = v->nulls};
+    s = sdb__vector_drop_nulls(v, s, state->rows[0]);
+    for (unsigned i = 0; i < s.count; i++) {
+        const struct value *text = &v->values[s.rows[i]];
+        struct value n;
+
+        if (type == VECTOR_INT) {
+            if (!sdb__vector_parse(VECTOR_DECIMAL, 0, text->data, text->size, &n.i)) return SDB_END;
+            state->buffer.ints[s.rows[i]] = n.i;
+        } else {
+            if (sdb__numeral_read(text->data, text->size, &n) != NUMERAL_WHOLE) return SDB_END;
+            state->buffer.reals[s.rows[i]] = n.type == VALUE_INT ? (double)n.i : n.r;
+        }
+    }
+    return SDB_OK;
+}
 
 static sdb_status cast_to_real(KERNEL_PARAMS)
 {
     struct node_state *state = w->states[node->id];
 
     *out = state->args[0];
+    if (out->type == VECTOR_TEXT) return cast_numerals(w, node, s, out, VECTOR_REAL);
     if (out->type == VECTOR_DECIMAL &&
         !sdb__decimal_to_numbers(out, sdb__vector_drop_nulls(out, s, state->rows[0]),
                                  state->buffer.reals))
@@ -90,6 +127,7 @@ static sdb_status cast_to_integer(KERNEL_PARAMS, bool rounds)
 
     *out = *v;
     if (v->type == VECTOR_INT) return SDB_OK;
+    if (v->type == VECTOR_TEXT) return cast_numerals(w, node, s, out, VECTOR_INT);
     if (v->type == VECTOR_DECIMAL && !rounds) {
         s = sdb__vector_begin_result(state, v, NULL, s, out);
         for (unsigned i = 0; i < s.count; i++)
@@ -191,12 +229,14 @@ call_kernel sdb__vector_kernel_of(const struct node *node)
     const struct named_kernel *const lists[] = {number_kernels, sdb__math_kernels,
                                                 sdb__time_kernels, sdb__string_kernels};
     const struct function *f = node_function(node);
+    const call_kernel json = sdb__json_kernel_of(node);
     const uint8_t op = node->tagged.op;
 
     if (node->tagged.loop == sdb__eval_cast) return plain_cast_kernel;
     if (op == OP_IS_NULL || op == OP_NOT_NULL) return null_test_kernel;
     if (op == OP_NEGATE) return sdb__sign_kernel;
     if (op == OP_CONCAT) return sdb__concat_kernel;
+    if (json) return json;
     if (sdb__function_is_standard(f)) return NULL; /* the kernel of that name is SQLite's */
     for (size_t i = 0; f && i < sizeof lists / sizeof(struct named_kernel *); i++)
         for (const struct named_kernel *each = lists[i]; each->name; each++)

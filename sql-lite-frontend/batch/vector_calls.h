@@ -66,6 +66,14 @@ struct vector_buffer *sdb__vector_spare(struct worker *w, const struct node *nod
 struct selection sdb__vector_begin_result(struct node_state *state, const struct vector *a,
                                           const struct vector *b, struct selection s,
                                           struct vector *out);
+/* Runs the function itself on one row, whose other arguments are constants. */
+SDB_MUST_USE sdb_status sdb__vector_call_on_row(struct worker *w, const struct node *node,
+                                                const struct value *first, struct value *out);
+
+/* ---- vector_json.c ------------------------------------------------------------------------ */
+
+/* NULL: the node does not read a constant path of a JSON document. */
+call_kernel sdb__json_kernel_of(const struct node *node);
 
 /* ---- vector_decimal.c --------------------------------------------------------------------- */
 

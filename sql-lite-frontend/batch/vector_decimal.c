@@ -138,6 +138,26 @@ static bool round_reals(const double *values, unsigned places, struct selection 
     return true;
 }
 
+/* Reads text whose numbers have up to `places` places each, but not all the same. */
+static bool read_uneven_decimals(struct node_state *state, uint8_t places, struct selection s,
+                                 struct vector *v)
+{
+    s = sdb__vector_drop_nulls(v, s, state->rows[0]);
+    for (unsigned i = 0; i < s.count; i++) {
+        const struct value *text = &v->values[s.rows[i]];
+        int64_t n = 0;
+        const uint32_t form = sdb__vector_forms(VECTOR_DECIMAL, text->data, text->size, &n);
+
+        if (!form || __builtin_ctz(form) > places ||
+            __builtin_mul_overflow(n, sdb__powers_of_ten[places - __builtin_ctz(form)],
+                                   &state->ints[s.rows[i]]))
+            return false;
+    }
+    *v = (struct vector){.type = VECTOR_DECIMAL, .scale = places, .ints = state->ints,
+                         .nulls = v->nulls};
+    return true;
+}
+
 sdb_status sdb__decimal_cast_kernel(struct worker *w, const struct node *node, struct strict to,
                                     struct selection s, struct vector *out)
 {
@@ -147,9 +167,11 @@ sdb_status sdb__decimal_cast_kernel(struct worker *w, const struct node *node, s
     bool is_real;
 
     TRY(sdb__vector_coded_arg(w, node, 0, VECTOR_DECIMAL, s, &v));
+    if (to.places > VECTOR_SCALE_MAX) return SDB_END;
+    if (v.type == VECTOR_TEXT && !(to.precision && read_uneven_decimals(state, to.places, s, &v)))
+        return SDB_END;
     is_real = v.type == VECTOR_REAL || v.type == VECTOR_NUMERIC;
     if (is_real ? !to.precision : v.type != VECTOR_INT && v.type != VECTOR_DECIMAL) return SDB_END;
-    if (to.places > VECTOR_SCALE_MAX) return SDB_END;
     s = sdb__vector_begin_result(state, &v, NULL, s, out);
     out->type = VECTOR_DECIMAL;
     out->scale = to.precision ? to.places : v.scale;

@@ -57,7 +57,8 @@ static void estimate_indexes(struct loading *l, const struct execution *e, unsig
         l->row_bytes += LISTED_ROW_BYTES;
         if (isinf(bitmap_bytes)) l->row_bytes += COMPUTED_KEY_BYTES;
     }
-    if (!l->key_count && q->from.count > 1) l->row_bytes = LISTED_ROW_BYTES + COMPUTED_KEY_BYTES;
+    if (!l->key_count && q->relation_count > 1)
+        l->row_bytes = LISTED_ROW_BYTES + COMPUTED_KEY_BYTES;
 }
 
 /* The batches exist beside the table that is made of them, and are freed before the indexes. */

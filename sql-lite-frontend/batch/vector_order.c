@@ -224,9 +224,9 @@ static sdb_status should_load_driver(struct execution *e, unsigned relation, boo
     const bool is_drained = q->aggregation || q->is_drained;
     bool filters_others = false;
 
-    *out = input->source == &sdb__row_source && q->from.count > 1;
+    *out = input->source == &sdb__row_source && q->relation_count > 1;
     /* If it fits, a larger relation that has spilled can drive the join, without partitions. */
-    for (unsigned r = 0; r < q->from.count; r++)
+    for (unsigned r = 0; r < q->relation_count; r++)
         *out |= e->inputs[r].spilled && q->relations[r].role == ROLE_INNER &&
                 input_rows(&e->inputs[r]) / 2 > input_rows(input);
     for (unsigned i = 0; i < 2 * q->condition_count; i++) {
@@ -263,7 +263,7 @@ static unsigned count_reached(const struct typed_query *q, unsigned driver)
 
     do {
         before = placed;
-        for (unsigned r = 0; r < q->from.count; r++)
+        for (unsigned r = 0; r < q->relation_count; r++)
             if (has_key_from(q, r, placed)) placed |= relation_bit(r);
     } while (placed != before);
     return (unsigned)__builtin_popcountll(placed);
@@ -279,7 +279,7 @@ static uint64_t find_drivers(const struct typed_query *q, uint64_t inner)
     for (const struct condition *c = q->conditions; c < q->conditions + q->condition_count; c++)
         has_wide_key |= c->sides[0].node && c->owner < 0 &&
                         (__builtin_popcountll(c->needs) > 2 || c->needs & ~inner);
-    for (unsigned r = 0; has_wide_key && r < q->from.count; r++) {
+    for (unsigned r = 0; has_wide_key && r < q->relation_count; r++) {
         const unsigned reached = inner & relation_bit(r) ? count_reached(q, r) : 0;
 
         if (reached > most) drivers = 0;
@@ -300,9 +300,9 @@ static bool drives_rather(const struct input *a, const struct input *b)
 static sdb_status load_relations(struct execution *e, unsigned *out_driver)
 {
     const struct typed_query *q = e->query;
-    uint64_t pending = relation_bit(q->from.count) - 1, inner = 0, drivers;
+    uint64_t pending = relation_bit(q->relation_count) - 1, inner = 0, drivers;
 
-    for (unsigned r = 0; r < q->from.count; r++)
+    for (unsigned r = 0; r < q->relation_count; r++)
         if (q->relations[r].role == ROLE_INNER) inner |= relation_bit(r);
     drivers = find_drivers(q, inner);
     while (pending && !e->is_empty) {
@@ -316,7 +316,7 @@ static sdb_status load_relations(struct execution *e, unsigned *out_driver)
     }
     assert(drivers);
     *out_driver = (unsigned)__builtin_ctzll(drivers);
-    for (unsigned r = 0; r < q->from.count; r++)
+    for (unsigned r = 0; r < q->relation_count; r++)
         if (drivers & relation_bit(r) && drives_rather(&e->inputs[r], &e->inputs[*out_driver]))
             *out_driver = r;
     return SDB_OK;
@@ -468,7 +468,7 @@ static sdb_status add_step(struct execution *e, unsigned relation, uint64_t plac
 
 sdb_status sdb__vector_prepare_joins(struct execution *e)
 {
-    const unsigned count = e->query->from.count;
+    const unsigned count = e->query->relation_count;
     unsigned driver;
     uint64_t placed;
 

@@ -84,7 +84,7 @@ struct vector_sorter {
     size_t slice_count;
     unsigned cut_count;      /* rows of different slices differ in so many leading terms */
     bool is_split;           /* those are more than the terms of the partitions */
-    bool needs_pages;        /* they are more than the plan allows: see ops/window_pages.h */
+    bool needs_pages;        /* they are more than the plan allows: see window/window_pages.h */
     bool keeps_blocks;       /* the slices will be read again */
     struct sorted_rows slice;
 };

@@ -90,7 +90,7 @@ struct vector_source {
                        struct vector *out);
     /*
      * Whether its feature rewrites a SELECT of this table alone, for row operators. If not, that
-     * rewrite is not applied to the typed plan either. May be NULL.
+     * rewrite must leave the SELECT unchanged. May be NULL.
      */
     bool (*has_own_plan)(struct planner *planner, struct select *core);
 };

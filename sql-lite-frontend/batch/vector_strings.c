@@ -36,20 +36,6 @@ static inline bool is_plain_ascii(const uint8_t *text, size_t size)
     return !(found & ones << 7);
 }
 
-/* Runs the function itself on one row, whose other arguments are constants. */
-static sdb_status call_on_row(struct worker *w, const struct node *node, const struct value *text,
-                              struct value *out)
-{
-    const struct function *f = node_function(node);
-    const struct call call = {w->eval.run, &w->eval.texts, node->tagged.collation, f};
-    const struct value *args[3] = {text};
-
-    assert(node->arg_count <= 3);
-    for (unsigned i = 1; i < node->arg_count; i++) args[i] = &node->args[i]->value;
-    *out = value_null();
-    return f->scalar(&call, args, node->arg_count, out);
-}
-
 static sdb_status length_kernel(KERNEL_PARAMS)
 {
     struct node_state *state = w->states[node->id];
@@ -62,7 +48,7 @@ static sdb_status length_kernel(KERNEL_PARAMS)
         struct value length = value_int(text->size);
 
         if (!counts_bytes && !is_plain_ascii(text->data, text->size))
-            TRY(call_on_row(w, node, text, &length));
+            TRY(sdb__vector_call_on_row(w, node, text, &length));
         state->buffer.ints[s.rows[i]] = length.i;
     }
     return SDB_OK;
@@ -86,7 +72,7 @@ static sdb_status substr_kernel(KERNEL_PARAMS)
         if (start < stop && is_plain_ascii(text->data, stop))
             state->buffer.values[s.rows[i]] = value_text(text->data + start, stop - (size_t)start);
         else
-            TRY(call_on_row(w, node, text, &state->buffer.values[s.rows[i]]));
+            TRY(sdb__vector_call_on_row(w, node, text, &state->buffer.values[s.rows[i]]));
     }
     return SDB_OK;
 }

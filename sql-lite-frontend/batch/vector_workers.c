@@ -24,7 +24,7 @@ void sdb__vector_count_memory(struct execution *e)
 
     e->counted = e->pool.used_bytes + e->chunk_bytes;
     /* Only a join's fixed buffers can fill the budget. They must not starve a later subquery. */
-    if (e->is_streaming && e->can_spill && e->query->from.count > 1 && e->counted > left / 4)
+    if (e->is_streaming && e->can_spill && e->query->relation_count > 1 && e->counted > left / 4)
         e->counted = e->counted > left / 4 + JOIN_BUFFER_BYTES ? e->counted - JOIN_BUFFER_BYTES
                                                                : left / 4;
     run->memory = others + e->counted;

@@ -16,6 +16,8 @@
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/ddl/alter_constraint.h"
 #include "sql-lite-frontend/ddl/column_types.h"
+#include "sql-lite-frontend/ddl/ddl.h"
+#include "sql-lite-frontend/ddl/method_ddl.h"
 #include "sql-lite-frontend/ddl/rebuild.h"
 #include "sql-lite-frontend/ddl/rename.h"
 #include "sql-lite-frontend/dml/matview.h"

@@ -15,6 +15,7 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/ddl/column_types.h"
+#include "sql-lite-frontend/ddl/ddl.h"
 #include "sql-lite-frontend/ddl/rebuild.h"
 #include "sql-lite-frontend/ddl/rename.h"
 #include "sql-lite-frontend/parse/dialect.h"

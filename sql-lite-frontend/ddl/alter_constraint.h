@@ -3,7 +3,7 @@
 #ifndef SDB_SQL_ALTER_CONSTRAINT_H
 #define SDB_SQL_ALTER_CONSTRAINT_H
 
-#include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/exec/stmt_state.h"
 
 /* Runs the statement on `table`, whose DDL lock the transaction holds. */
 SDB_MUST_USE sdb_status sdb__alter_constraint(struct sdb_stmt *stmt, const struct table *table);

@@ -16,9 +16,10 @@
 #include <string.h>
 
 #include "engine/base/status.h"
-#include "sql-lite-frontend/pragma/catalog.h"
-#include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/ddl/ddl.h"
+#include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/exec/op.h"
+#include "sql-lite-frontend/resolve/resolve.h"
 
 enum { LOOK_EACH = 1024 };
 
@@ -110,7 +111,8 @@ static sdb_status look_at_index(struct analysis *a, const struct index *index)
     sdb_status status = counts ? SDB_OK : SDB_NOMEM;
 
     rows = 0;
-    if (counts && !index->spec) status = count_keys(a, index, counts, &rows);
+    if (counts && !index->spec && !index->table->is_view)
+        status = count_keys(a, index, counts, &rows);
     if (status == SDB_OK && rows)
         add_line(a, index->table->name, index->name, rows, counts, index->count);
     sdb__mem_free(allocator, counts);

@@ -3,7 +3,7 @@
 #ifndef SDB_SQL_DDL_CREATE_AS_H
 #define SDB_SQL_DDL_CREATE_AS_H
 
-#include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/exec/stmt_state.h"
 
 /*
  * Writes the CREATE TABLE text for the columns of a resolved select. It is SQLite's, unless a

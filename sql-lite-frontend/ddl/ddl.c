@@ -15,13 +15,14 @@
 #include "engine/base/status.h"
 #include "engine/pager/superblock.h"
 #include "index/kv/core/above.h"
+#include "sql-lite-frontend/ddl/ddl.h"
+#include "sql-lite-frontend/ddl/method_ddl.h"
 #include "sql-lite-frontend/expr/function.h"
-#include "sql-lite-frontend/api/migrate.h"
-#include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/ddl/column_types.h"
 #include "sql-lite-frontend/ddl/create_as.h"
 #include "sql-lite-frontend/ddl/ddl_reload.h"
-#include "sql-lite-frontend/ddl/misread_times.h"
+#include "sql-lite-frontend/resolve/misread_times.h"
 #include "sql-lite-frontend/ddl/ddl_warnings.h"
 #include "sql-lite-frontend/ddl/index_checks.h"
 #include "sql-lite-frontend/ddl/rename.h"
@@ -91,12 +92,6 @@ sdb_status sdb__ddl_text(const struct parse *p, const char **out)
     }
     sdb__text_add_bytes(&t, from, (size_t)(end - from));
     return sdb__text_keep(&t, p->arena, out);
-}
-
-sdb_status sdb__ddl_claim(struct sdb_stmt *stmt, const struct table *table)
-{
-    return table->keyspace ? sdb__txn_claim(stmt->run.txns[table->database], table->keyspace)
-                           : SDB_OK;
 }
 
 /* ---- CREATE ------------------------------------------------------------------------------- */
@@ -443,6 +438,23 @@ static sdb_status make_name_unique(struct sdb_stmt *stmt, struct definition *d)
     return SDB_OK;
 }
 
+static sdb_status create_view_index(struct sdb_stmt *stmt, const struct definition *d,
+                                    const struct table *view)
+{
+    const char *text;
+    struct parse own = stmt->parse;
+    struct table alone = *view;
+    struct index *index;
+
+    alone.indexes = NULL;
+    TRY(limit_judge(stmt->run.limits, SDB_LIMIT_COLUMNS, d->keys.count));
+    TRY(sdb__index_define(&own, d, &alone, &index));
+    TRY(sdb__ddl_text(&stmt->parse, &text));
+    TRY(put_entry(stmt, d->database, "index", d->name, view->name, text, SDB_ENGINE_BTREE, NULL));
+    TRY(sdb__ddl_reload(stmt));
+    return sdb__matview_build_index(stmt, d->database, d->name);
+}
+
 static sdb_status create_index(struct sdb_stmt *stmt, const struct definition *d)
 {
     const struct table *table = sdb__schema_table(stmt->sql->schema, d->database, d->on);
@@ -451,6 +463,7 @@ static sdb_status create_index(struct sdb_stmt *stmt, const struct definition *d
 
     if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
     if (!table) return no_such_target(stmt, d);
+    if (table->materialization) return create_view_index(stmt, d, table);
     if (table->is_view) return FAIL(SDB_INVALID, "views may not be indexed");
     if (table->spec) TRY(sdb__method_allows(table, ALLOW_INDEXES));
     TRY(judge_owner(table->name, true));
@@ -606,15 +619,6 @@ static sdb_status find_database(const struct schema *schema, enum statement_kind
     if (d->database != DATABASE_ANY || kind > STATEMENT_CREATE_TRIGGER) return SDB_OK;
     table = d->on ? sdb__schema_fires(schema, DATABASE_ANY, d) : NULL;
     d->database = table ? table->database : DATABASE_MAIN;
-    return SDB_OK;
-}
-
-sdb_status sdb__ddl_judge_callers(const struct sdb_stmt *stmt)
-{
-    for (const struct sdb_stmt *s = stmt->sql->stmts; s; s = s->next)
-        if (s != stmt && s->steps && !sdb_stmt_reads_only(s) && !s->calls_method)
-            return FAIL(SDB_BUSY, "cannot create an index or alter a table from within an SQL "
-                        "function while the calling statement writes");
     return SDB_OK;
 }
 

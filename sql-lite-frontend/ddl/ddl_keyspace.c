@@ -4,8 +4,8 @@
 
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
-#include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/ddl/ddl_reload.h"
+#include "sql-lite-frontend/ddl/method_ddl.h"
 #include "sql-lite-frontend/method/default_option.h"
 #include "sql-lite-frontend/method/instance.h"
 

@@ -3,7 +3,9 @@
 #include <string.h>
 
 #include "engine/base/status.h"
-#include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/ddl/ddl.h"
+#include "sql-lite-frontend/dml/change.h"
+#include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/ddl/ddl_reload.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 
@@ -56,7 +58,7 @@ static sdb_status run_apart(const struct run *run, const struct schema *schema,
     pass->name = name;
     status = run_change(stmt, schema, pass);
     memset(stmt->run.txns, 0, sizeof stmt->run.txns);
-    sdb_stmt_free(stmt);
+    nested_free(stmt);
     return status;
 }
 

@@ -10,6 +10,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "sql-lite-frontend/schema/session_calls.h"
 
 sdb_status sdb__ddl_write_entry(struct sdb_stmt *stmt, int database, const struct entry *entry)
 {
@@ -33,7 +34,7 @@ sdb_status sdb__ddl_reload(struct sdb_stmt *stmt)
     struct sdb_sql *sql = stmt->sql;
 
     if (sql->schema->log.changes.size && sql->schema->attached == sql->attached) {
-        sdb__plans_done(sql);
+        sdb__session_calls.drop_plans(sql);
         if (is_exclusive(stmt)) {
             if (!MUTANT(plan_outlives_schema_update)) sql->settings++;
             sql->schema_stirred = 0;

@@ -3,7 +3,7 @@
 #ifndef SDB_SQL_DDL_DDL_RELOAD_H
 #define SDB_SQL_DDL_DDL_RELOAD_H
 
-#include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/exec/stmt_state.h"
 
 /* Stores a new entry, or deletes entry->id if entry->kind is NULL. */
 SDB_MUST_USE sdb_status sdb__ddl_write_entry(struct sdb_stmt *stmt, int database,
@@ -27,10 +27,6 @@ SDB_MUST_USE sdb_status sdb__ddl_named_keyspace(struct sdb_sql *sql, int databas
  * hold a reference to the one that `index` belongs to.
  */
 SDB_MUST_USE sdb_status sdb__ddl_reindex(struct sdb_sql *sql, const struct index *index);
-
-/* Does REINDEX ask for this index? Without a name, it skips read-only attached databases. */
-bool sdb__reindex_selects(const struct sdb_sql *sql, const struct statement *s,
-                          const struct index *index);
 
 /* Creates a trigger again, after its entry was dropped (ddl.c). */
 SDB_MUST_USE sdb_status sdb__ddl_put_trigger(struct sdb_stmt *stmt, int database,

@@ -2,6 +2,7 @@
 #include "sql-lite-frontend/ddl/ddl_replace.h"
 
 #include "engine/base/status.h"
+#include "sql-lite-frontend/ddl/ddl.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 
 /* The old table is gone by the time that the query of the new one runs. */

@@ -3,7 +3,7 @@
 #ifndef SDB_SQL_DDL_DDL_REPLACE_H
 #define SDB_SQL_DDL_DDL_REPLACE_H
 
-#include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/exec/stmt_state.h"
 
 SDB_MUST_USE sdb_status sdb__ddl_replace(struct sdb_stmt *stmt);
 

@@ -3,7 +3,7 @@
 #ifndef SDB_SQL_DDL_DDL_WARNINGS_H
 #define SDB_SQL_DDL_DDL_WARNINGS_H
 
-#include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/exec/stmt_state.h"
 
 /* Call it after a definition has succeeded. The schema may still lack a column that it added. */
 void sdb__ddl_warn(struct sdb_stmt *stmt);

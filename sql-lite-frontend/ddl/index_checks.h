@@ -3,7 +3,7 @@
 #ifndef SDB_SQL_DDL_INDEX_CHECKS_H
 #define SDB_SQL_DDL_INDEX_CHECKS_H
 
-#include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/exec/nested.h"
 
 /* Fails if a column of a new index has a failed value (resolve/failed_values.h). */
 SDB_MUST_USE sdb_status sdb__index_check_values(struct sdb_sql *sql, const struct table *table,

@@ -10,6 +10,7 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/ddl/column_types.h"
+#include "sql-lite-frontend/ddl/ddl.h"
 #include "sql-lite-frontend/ddl/ddl_reload.h"
 #include "sql-lite-frontend/ddl/rename.h"
 #include "sql-lite-frontend/dml/foreign_pending.h"

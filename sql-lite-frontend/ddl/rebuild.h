@@ -3,7 +3,7 @@
 #ifndef SDB_SQL_DDL_REBUILD_H
 #define SDB_SQL_DDL_REBUILD_H
 
-#include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/exec/stmt_state.h"
 
 /* A column whose values are replaced by those of an SQL expression over the old row. */
 struct conversion {

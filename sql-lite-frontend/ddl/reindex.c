@@ -8,8 +8,11 @@
 #include <assert.h>
 
 #include "engine/base/status.h"
-#include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/ddl/ddl.h"
+#include "sql-lite-frontend/ddl/method_ddl.h"
+#include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/ddl/ddl_reload.h"
+#include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
@@ -52,6 +55,7 @@ static sdb_status build_again(struct sdb_stmt *stmt, const struct index *index)
     stmt->parse.statement->definition = NULL;
     TRY(status);
     if (method) return sdb__method_open_new(stmt, &definition, method);
+    if (index->table->is_view) return sdb__matview_build_index(stmt, database, index->name);
     return sdb__ddl_pass(stmt, STATEMENT_CREATE_INDEX, index->name, database, index->table->name);
 }
 
@@ -74,7 +78,7 @@ sdb_status sdb__ddl_reindex(struct sdb_sql *sql, const struct index *index)
     sql->depth--;
     sql->last_changer = NULL;
     memset((void *)stmt->run.txns, 0, sizeof stmt->run.txns);
-    sdb_stmt_free(stmt);
+    nested_free(stmt);
     if (status == SDB_OK) return SDB_OK;
     return sdb__status_add(status, "cannot rebuild index \"%s\"", index->name);
 }

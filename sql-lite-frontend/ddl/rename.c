@@ -16,8 +16,8 @@
 #include <string.h>
 
 #include "engine/base/status.h"
+#include "sql-lite-frontend/ddl/method_ddl.h"
 #include "sql-lite-frontend/method/instance.h"
-#include "sql-lite-frontend/pragma/catalog.h"
 
 struct watcher {
     struct watching watching;

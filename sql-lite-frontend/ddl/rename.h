@@ -3,7 +3,7 @@
 #ifndef SDB_SQL_RENAME_H
 #define SDB_SQL_RENAME_H
 
-#include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 
 /* Compares a token with a keyword or punctuation mark, ignoring case. */

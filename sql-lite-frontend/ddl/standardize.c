@@ -13,10 +13,10 @@
 #include "sql-lite-frontend/ddl/standardize.h"
 
 #include "engine/base/ascii.h"
+#include "sql-lite-frontend/ddl/ddl.h"
 #include "sql-lite-frontend/ddl/rebuild.h"
 #include "sql-lite-frontend/ddl/translate.h"
 #include "sql-lite-frontend/parse/dialect.h"
-#include "sql-lite-frontend/pragma/catalog.h"
 
 /* ---- selecting ---------------------------------------------------------------------------- */
 
@@ -272,8 +272,11 @@ static bool is_materialized(const struct subject *s)
 /* Drops what stores results, and replaces the texts of the other views and of triggers. */
 static sdb_status store_before_tables(const struct standardizer *z, const struct subject *s)
 {
+    if (s->index && s->table->is_view) return SDB_OK; /* it went with its view */
     if (s->index || is_materialized(s)) {
         TRY(load_schema(z));
+        for (const struct index *i = s->index ? NULL : s->table->indexes; i; i = i->next)
+            TRY(sdb__ddl_drop_entry(z->stmt, z->database, i->id, i->keyspace));
         return sdb__ddl_drop_entry(z->stmt, z->database, s->index ? s->index->id : s->table->id,
                                    s->index ? s->index->keyspace : s->table->keyspace);
     }

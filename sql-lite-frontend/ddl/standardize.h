@@ -3,7 +3,7 @@
 #ifndef SDB_SQL_DDL_STANDARDIZE_H
 #define SDB_SQL_DDL_STANDARDIZE_H
 
-#include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/exec/stmt_state.h"
 
 static inline bool statement_standardizes(const struct statement *s)
 {

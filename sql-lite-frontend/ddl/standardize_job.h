@@ -4,7 +4,7 @@
 #define SDB_SQL_DDL_STANDARDIZE_JOB_H
 
 #include "engine/base/status.h"
-#include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/ddl/sql_edits.h"
 
 enum subject_kind { SUBJECT_TABLE, SUBJECT_INDEX, SUBJECT_VIEW, SUBJECT_TRIGGER };

@@ -74,12 +74,12 @@ static sdb_status report_rows(struct standardizer *z, const struct subject *s, s
     sdb_stmt *rows = NULL;
     sdb_status status = sdb__nested_prepare(z->sql, t, &rows);
 
-    while (status == SDB_OK && (status = sdb_stmt_step(rows)) == SDB_OK) {
+    while (status == SDB_OK && (status = nested_next(rows)) == SDB_OK) {
         finding.key = key_text(rows, width, key);
         finding.value = sdb__standardize_excerpt(sdb__method_column(rows, width), value);
         status = sdb__standardize_report(z, s, finding);
     }
-    sdb_stmt_free(rows);
+    nested_free(rows);
     return status == SDB_END ? SDB_OK : sdb__standardize_report_status(z, s, NULL, status);
 }
 
@@ -228,11 +228,11 @@ static sdb_status try_insert(void *context)
 
     for (unsigned i = 0; i < table->column_count; i++)
         if (!table->columns[i].generated)
-            TRY(sdb__stmt_bind(c->insert, ++number, old_value(c, i)));
-    status = sdb_stmt_step(c->insert);
+            TRY(nested_bind(c->insert, ++number, old_value(c, i)));
+    status = nested_next(c->insert);
     for (unsigned i = 0; status == SDB_OK && i < table->column_count; i++)
         if (table->columns[i].generated) status = compare_generated(c, i);
-    sdb_stmt_reset(c->insert);
+    nested_reset(c->insert);
     return status == SDB_END ? SDB_OK : status;
 }
 
@@ -243,7 +243,7 @@ static sdb_status check_row(struct row_check *c)
     sdb_status status;
 
     sdb__arena_reset(&c->arena);
-    c->has_rowid_gap |= sdb_stmt_int(c->rows, 0) != ++c->count;
+    c->has_rowid_gap |= sdb__value_integer(stmt_value_at(c->rows, 0)) != ++c->count;
     for (unsigned i = 0; i < c->subject->table->column_count; i++) {
         status = check_value(c, i);
         fits &= status == SDB_OK;
@@ -343,9 +343,9 @@ sdb_status sdb__standardize_check_rows(struct standardizer *z, struct subject *s
     sdb__text_table(&t, s->table);
     status = sdb__nested_prepare(z->sql, &t, &c.rows);
     if (status == SDB_OK) status = prepare_insert(&c);
-    while (status == SDB_OK && (status = sdb_stmt_step(c.rows)) == SDB_OK) status = check_row(&c);
-    sdb_stmt_free(c.insert);
-    sdb_stmt_free(c.rows);
+    while (status == SDB_OK && (status = nested_next(c.rows)) == SDB_OK) status = check_row(&c);
+    nested_free(c.insert);
+    nested_free(c.rows);
     sdb__arena_done(&c.arena);
     if (status == SDB_END) return report_tallies(&c);
     return sdb__standardize_report_status(z, s, NULL, status);

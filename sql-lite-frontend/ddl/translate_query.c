@@ -485,7 +485,7 @@ sdb_status sdb__translate_subject(struct standardizer *z, struct subject *s)
     if (s->kind == SUBJECT_TABLE && !s->new) return SDB_OK;
     if (s->kind >= SUBJECT_VIEW && !s->is_standard) sdb__translate_strings(&t);
     if (s->kind == SUBJECT_VIEW) translate_named(&t, NULL, d->select);
-    if (s->kind == SUBJECT_INDEX) translate_items(&t, &scope, &d->keys);
+    if (s->kind == SUBJECT_INDEX && !s->table->is_view) translate_items(&t, &scope, &d->keys);
     sdb__translate_condition(&t, &scope, d->where);
     for (const struct column_definition *c = d->columns; c; c = c->next)
         translate_constraints(&t, &scope, c->constraints.first, column++);

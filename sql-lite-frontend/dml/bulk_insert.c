@@ -14,9 +14,10 @@
 
 #include "engine/base/status.h"
 #include "engine/batch/vector_table.h"
-#include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/batch/vector_plan.h"
 #include "sql-lite-frontend/dml/changer.h"
+#include "sql-lite-frontend/exec/nested.h"
+#include "sql-lite-frontend/exec/stmt_state.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/schema/standard_table.h"
 #include "sql-lite-frontend/types/stored_value.h"
@@ -289,8 +290,8 @@ static sdb_status prepare_insert(sdb_sql *sql, const struct bulk_insert *insert,
     for (unsigned i = 0; i < insert->column_count; i++) sdb__text_add(&t, i ? ", NULL" : "NULL");
     sdb__text_add(&t, ")");
     status = t.status != SDB_OK ? t.status
-                                : sdb_stmt_prepare_sqlite(sql, (const char *)t.buffer.data,
-                                                          t.buffer.size, out, NULL);
+                                : sdb__session_calls.prepare(sql, (const char *)t.buffer.data,
+                                                             t.buffer.size, out, NULL);
     sdb__buffer_done(sql->allocator, &t.buffer);
     return status;
 }
@@ -304,10 +305,10 @@ sdb_status sdb__bulk_insert(sdb_sql *sql, const struct bulk_insert *insert, uint
 
     TRY(prepare_insert(sql, insert, &bulk.stmt));
     sql->bulk = &bulk;
-    status = sdb_stmt_step(bulk.stmt);
+    status = nested_next(bulk.stmt);
     sql->bulk = outer;
     *out_rows = (uint64_t)sql->changes;
-    sdb_stmt_free(bulk.stmt);
+    nested_free(bulk.stmt);
     sdb__arena_done(&bulk.arrays);
     sdb__arena_done(&bulk.texts);
     if (bulk.tries > 1)

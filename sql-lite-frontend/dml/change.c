@@ -13,15 +13,17 @@
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/dml/changer.h"
+#include "sql-lite-frontend/dml/method_write.h"
+#include "sql-lite-frontend/dml/migrate_write.h"
 #include "sql-lite-frontend/dml/quota.h"
 #include "sql-lite-frontend/dml/row_hook.h"
 #include "sql-lite-frontend/dml/change_counters.h"
 #include "sql-lite-frontend/dml/set_values.h"
-#include "sql-lite-frontend/api/migrate.h"
-#include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/exec/blob_value.h"
 #include "sql-lite-frontend/exec/spool.h"
 #include "sql-lite-frontend/method/instance.h"
-#include "sql-lite-frontend/method/table_method.h"
+#include "sql-lite-frontend/schema/table_method.h"
+#include "sql-lite-frontend/method/uncommitted_rows.h"
 
 /* Tells whoever wants to know; `old`, `row`: as note_row has them. */
 static void tell(const struct changer *c, const struct value *old, const struct value *row)
@@ -609,12 +611,23 @@ static sdb_status run_all(struct changer *changer, struct rowlist *returned)
     return changer->is_direct ? run_direct(changer, returned) : run_kept(changer, returned);
 }
 
+/* About how many rows the statement has added. Each row of a REPLACE or MERGE counts as new. */
+static int64_t growth(const struct changer *changer)
+{
+    const int64_t changes = changer->writer->eval.run->changes;
+
+    if (changer->merge) return changes;
+    if (changer->kind == STATEMENT_INSERT) return changes - (int64_t)changer->upserted;
+    return changer->kind == STATEMENT_DELETE ? -changes : 0;
+}
+
 sdb_status sdb__change_run(struct changer *changer, struct rowlist *returned)
 {
     struct run *run = changer->writer->eval.run;
     sdb_status status = run_all(changer, returned);
 
     run->total_changes += run->changes; /* not before: total_changes() is of those that ended */
+    if (status == SDB_OK) sdb__uncommitted_add(run->sql, changer->writer->table, growth(changer));
     return status;
 }
 

@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* current_values.c: computes generated columns for a scan (current_values.h). */
-#include "sql-lite-frontend/dml/current_values.h"
+#include "sql-lite-frontend/method/current_values.h"
 
 #include <string.h>
 
 #include "engine/base/status.h"
-#include "sql-lite-frontend/api/stale_results.h"
+#include "sql-lite-frontend/dml/writer.h"
+#include "sql-lite-frontend/resolve/stale_results.h"
 #include "sql-lite-frontend/schema/chunks.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 
-struct writer *sdb__current_values_plan(struct planner *planner, const struct source *source)
+static struct writer *current_plan(struct planner *planner, const struct source *source)
 {
     struct sdb_sql *sql = planner->run->sql;
     const struct database_uses uses = sql->locking.planned;
@@ -72,8 +73,8 @@ static sdb_status regenerate_row(struct writer *w)
     return SDB_OK;
 }
 
-sdb_status sdb__current_values_of_record(struct writer *w, sdb_slice key, sdb_slice record,
-                                         const struct value *missing)
+static sdb_status current_of_record(struct writer *w, sdb_slice key, sdb_slice record,
+                                    const struct value *missing)
 {
     sdb__arena_reset(&w->eval.texts);
     if (!w->table->without_rowid) {
@@ -84,7 +85,7 @@ sdb_status sdb__current_values_of_record(struct writer *w, sdb_slice key, sdb_sl
     return regenerate_row(w);
 }
 
-sdb_status sdb__current_values_of_batch(struct writer *w, const struct op *op, unsigned row)
+static sdb_status current_of_batch(struct writer *w, const struct op *op, unsigned row)
 {
     sdb__arena_reset(&w->eval.texts);
     for (const struct binding *b = op->bindings; b < op->bindings + op->width; b++)
@@ -93,7 +94,7 @@ sdb_status sdb__current_values_of_batch(struct writer *w, const struct op *op, u
     return regenerate_row(w);
 }
 
-sdb_status sdb__current_values_put(const struct writer *w, struct op *op, unsigned row)
+static sdb_status current_put(const struct writer *w, struct op *op, unsigned row)
 {
     for (const struct binding *b = op->bindings; b < op->bindings + op->width; b++) {
         if (b->column >= (int)w->table->column_count || !w->table->columns[b->column].generated)
@@ -103,3 +104,11 @@ sdb_status sdb__current_values_put(const struct writer *w, struct op *op, unsign
     }
     return SDB_OK;
 }
+
+const struct current_values sdb__current_values = {
+    .plan = current_plan,
+    .of_record = current_of_record,
+    .of_batch = current_of_batch,
+    .put = current_put,
+    .done = sdb__writer_done,
+};

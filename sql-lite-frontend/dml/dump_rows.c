@@ -4,9 +4,8 @@
 
 #include <string.h>
 
-#include "sql-lite-frontend/api/migrate.h"
-#include "sql-lite-frontend/api/stmt_plan.h"
 #include "sql-lite-frontend/dml/changer.h"
+#include "sql-lite-frontend/exec/stmt_state.h"
 #include "sql-lite-frontend/schema/comparisons.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
 #include "sql-lite-frontend/schema/time_keys.h"

@@ -4,7 +4,9 @@
 
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
-#include "sql-lite-frontend/api/stale_results.h"
+#include "sql-lite-frontend/dml/method_write.h"
+#include "sql-lite-frontend/dml/migrate_write.h"
+#include "sql-lite-frontend/resolve/stale_results.h"
 #include "sql-lite-frontend/schema/row_name.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 #include "sql-lite-frontend/schema/time_keys.h"

@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "engine/base/status.h"
-#include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/schema/time_keys.h"
 #include "sql-lite-frontend/types/typed_value.h"
 
@@ -272,7 +272,7 @@ static sdb_status find_variant(struct sdb_sql *sql, struct child_statement *s,
         if ((*out)->stmt && memcmp((*out)->matches, matches, count) == 0) return SDB_OK;
     *out = &s->variants[s->next_variant];
     s->next_variant = (s->next_variant + 1) % CHILD_VARIANTS;
-    sdb_stmt_free((*out)->stmt);
+    nested_free((*out)->stmt);
     (*out)->stmt = NULL;
     memcpy((*out)->matches, matches, count);
     return prepare_variant(sql, s, *out);
@@ -283,11 +283,11 @@ static sdb_status bind_bounds(sdb_stmt *stmt, unsigned first, const struct value
     const struct value number = number_of_text(key);
     double margin;
 
-    if (number.type == VALUE_INT) return sdb__stmt_bind(stmt, first + 1, number);
+    if (number.type == VALUE_INT) return nested_bind(stmt, first + 1, number);
     assert(number.type == VALUE_REAL);
     margin = isfinite(number.r) ? fabs(number.r) * REAL_TEXT_TOLERANCE : 0;
-    TRY(sdb__stmt_bind(stmt, first, value_real(number.r - margin)));
-    return sdb__stmt_bind(stmt, first + 1, value_real(number.r + margin));
+    TRY(nested_bind(stmt, first, value_real(number.r - margin)));
+    return nested_bind(stmt, first + 1, value_real(number.r + margin));
 }
 
 sdb_status sdb__children_bind(struct sdb_sql *sql, struct child_statement *statement,
@@ -304,9 +304,9 @@ sdb_status sdb__children_bind(struct sdb_sql *sql, struct child_statement *state
                          link_child_column(statement->link, i), &key[i], &matches[i]));
     TRY(find_variant(sql, statement, matches, &variant));
     for (unsigned i = 0; i < count; i++) {
-        TRY(sdb__stmt_bind(variant->stmt, i + 1, key[i]));
+        TRY(nested_bind(variant->stmt, i + 1, key[i]));
         if (new_key && statement->action == CHILDREN_SET_KEY)
-            TRY(sdb__stmt_bind(variant->stmt, count + i + 1, new_key[i]));
+            TRY(nested_bind(variant->stmt, count + i + 1, new_key[i]));
         if (matches[i] >= MATCH_INTEGER_TEXT)
             TRY(bind_bounds(variant->stmt, term_of(statement, i).bounds, &key[i]));
     }
@@ -327,7 +327,7 @@ sdb_status sdb__children_find(struct sdb_sql *sql, struct child_statement *state
 void sdb__children_done(struct child_statement *statement)
 {
     for (unsigned i = 0; i < CHILD_VARIANTS; i++) {
-        sdb_stmt_free(statement->variants[i].stmt);
+        nested_free(statement->variants[i].stmt);
         statement->variants[i].stmt = NULL;
     }
 }

@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "engine/base/status.h"
-#include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/schema/time_keys.h"
 
 /* Whether the parent columns, in any order, are all the parts of a key. */
@@ -149,7 +149,7 @@ sdb_status sdb__link_find_parent(struct sdb_sql *sql, const struct link *link, s
         TRY(sdb__nested_prepare(sql, &t, query));
     }
     for (unsigned i = 0; i < link->reference->count; i++)
-        TRY(sdb__stmt_bind(*query, i + 1, key[i]));
+        TRY(nested_bind(*query, i + 1, key[i]));
     return sdb__nested_step(sql, *query);
 }
 

@@ -6,7 +6,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/dml/foreign_children.h"
 
 enum { CHILD_SCANS_MAX = 4 }; /* for single keys; then one scan checks all rows */
@@ -336,7 +336,7 @@ static void close_checkers(const struct sdb_sql *sql, struct checker *list)
 
         list = c->next;
         c->key->checker = NULL;
-        sdb_stmt_free(c->parent);
+        nested_free(c->parent);
         sdb__children_done(&c->children);
         sdb__children_done(&c->orphans);
         sdb__mem_free(sql->allocator, c);

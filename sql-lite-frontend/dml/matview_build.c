@@ -8,9 +8,12 @@
 #include "engine/base/bytes.h"
 #include "engine/pager/superblock.h"
 #include "index/kv/core/above.h"
-#include "sql-lite-frontend/api/nested.h"
-#include "sql-lite-frontend/dml/matview_query.h"
+#include "sql-lite-frontend/dml/matview.h"
+#include "sql-lite-frontend/exec/nested.h"
+#include "sql-lite-frontend/dml/matview_index.h"
+#include "sql-lite-frontend/method/uncommitted_rows.h"
 #include "sql-lite-frontend/plan/plan_from.h"
+#include "sql-lite-frontend/plan/select/plan_select.h"
 
 sdb_status sdb__matview_open_host(const struct run *run, const struct schema *schema,
                                   sdb_stmt **out)
@@ -91,7 +94,7 @@ static sdb_status find_end_position(const struct run *run, const struct table *v
     struct ordered_value last = {.whole = -1};
     struct matview_entry entry;
     sdb_status status = sdb__matview_reader_start(&reader, table_txn(run, view), view->keyspace,
-                                                  (sdb_slice){&tag, 1}, true);
+                                                  &(sdb_range){.prefix = {&tag, 1}}, true);
 
     if (status == SDB_OK) status = sdb__matview_reader_next(&reader, &entry);
     if (status == SDB_OK &&
@@ -107,6 +110,34 @@ static sdb_status find_end_position(const struct run *run, const struct table *v
 
 /* ---- filling ------------------------------------------------------------------------------ */
 
+enum { CHECK_ONLY = -1 };
+
+/* Indexes the stored rows from a position, or compares the indexes with all of them. */
+static sdb_status run_indexer(sdb_stmt *host, const struct table *view,
+                              const struct matview_query *query, const struct index *only,
+                              int64_t position)
+{
+    struct matview_indexer indexer;
+    sdb_status status;
+
+    host->run.exact_like = false;
+    status = sdb__matview_indexer_plan(&host->planner, view, query, only, &indexer);
+    if (status == SDB_OK)
+        status = position == CHECK_ONLY ? sdb__matview_indexer_check(&indexer)
+                                        : sdb__matview_indexer_fill(&indexer, position);
+    sdb__matview_indexer_done(&indexer);
+    return status;
+}
+
+/* No transaction may commit a change of the view's rows that has not seen this one's. */
+static sdb_status claim_sources(sdb_stmt *host, const struct matview_query *query)
+{
+    if (*query->layout.shape == MATVIEW_SNAPSHOT) return SDB_OK;
+    for (const struct source *s = query->input->from.first; s; s = s->next)
+        TRY(sdb__ddl_claim(host, s->table));
+    return SDB_OK;
+}
+
 /* `stmt` is NULL in a migration, which no authorizer sees. */
 static sdb_status fill_view(sdb_stmt *stmt, sdb_stmt *host, const struct table *view,
                             struct matview_writer *store)
@@ -118,20 +149,20 @@ static sdb_status fill_view(sdb_stmt *stmt, sdb_stmt *host, const struct table *
     TRY(sdb__matview_query(&host->arena, host->run.schema, view,
                            stmt ? session_guard(host->sql) : NULL, host->planner.next_source,
                            &query));
-    if (*query.layout.shape != MATVIEW_SNAPSHOT)
-        for (const struct source *s = query.input->from.first; s; s = s->next)
-            TRY(sdb__ddl_claim(host, s->table));
+    TRY(claim_sources(host, &query));
     TRY(sdb__matview_writer_begin(store, table_txn(&host->run, view), view->keyspace));
     if (!given) {
         TRY(sdb__matview_writer_clear(store));
-        return encode_input(host, &query, encoder);
+    } else {
+        if (!given->values) return SDB_OK; /* CREATE DEFERRED */
+        TRY(resolve_given_rows(stmt, host, &query));
+        TRY(sdb__ddl_claim(host, view));
+        TRY(find_end_position(&host->run, view, &encoder.position));
+        store->writes_bases = true;
     }
-    if (!given->values) return SDB_OK; /* CREATE DEFERRED */
-    TRY(resolve_given_rows(stmt, host, &query));
-    TRY(sdb__ddl_claim(host, view));
-    TRY(find_end_position(&host->run, view, &encoder.position));
-    store->writes_bases = true;
-    return encode_input(host, &query, encoder);
+    TRY(encode_input(host, &query, encoder));
+    sdb__uncommitted_add(host->sql, view, store->growth);
+    return run_indexer(host, view, &query, NULL, encoder.position);
 }
 
 static sdb_status fill_in_host(sdb_stmt *stmt, const struct run *run, const struct table *view)
@@ -144,7 +175,7 @@ static sdb_status fill_in_host(sdb_stmt *stmt, const struct run *run, const stru
     TRY(sdb__matview_open_host(run, run->sql->schema, &host));
     status = matview_named(fill_view(stmt, host, view, &store), view);
     sdb__matview_writer_done(&store);
-    sdb_stmt_free(host);
+    nested_free(host);
     return status;
 }
 
@@ -167,6 +198,40 @@ sdb_status sdb__matview_build(struct sdb_stmt *stmt, const struct table *view)
     return is_new ? sdb__db_need_feature(database->db, FEATURE_SQL_STANDARD) : SDB_OK;
 }
 
+static sdb_status fill_index(sdb_stmt *host, const struct index *index)
+{
+    const struct table *view = index->table;
+    struct matview_query query;
+
+    TRY(sdb__matview_query(&host->arena, host->run.schema, view, NULL, host->planner.next_source,
+                           &query));
+    TRY(claim_sources(host, &query));
+    TRY(sdb__ddl_claim(host, view));
+    return run_indexer(host, view, &query, index, 0);
+}
+
+sdb_status sdb__matview_build_index(struct sdb_stmt *stmt, int database, const char *name)
+{
+    const struct schema *schema = stmt->sql->schema;
+    const struct index *index = sdb__schema_index(schema, database, name);
+    const struct table *view = index->table;
+    sdb_db *db = stmt->sql->databases[database].db;
+    sdb_txn *txn = table_txn(&stmt->run, view);
+    sdb_status status;
+    sdb_stmt *host;
+
+    TRY(sdb__matview_open_host(&stmt->run, schema, &host));
+    status = view->is_stale ? sdb__matview_refill(stmt, view)
+                            : matview_named(fill_index(host, index), view);
+    if (status == SDB_OK && view->is_stale)
+        status = sdb__schema_mark(db, txn, schema, database, view->id, INDEX_READY);
+    /* Now that its view is known, the entry gets the version that excludes earlier releases. */
+    if (status == SDB_OK)
+        status = sdb__schema_mark(db, txn, schema, database, index->id, INDEX_READY);
+    nested_free(host);
+    return status;
+}
+
 sdb_status sdb__matviews_rebuild(struct sdb_stmt *stmt, const struct table *table)
 {
     const struct table *view;
@@ -181,29 +246,31 @@ sdb_status sdb__matviews_rebuild(struct sdb_stmt *stmt, const struct table *tabl
 
 /* ---- checking ----------------------------------------------------------------------------- */
 
-static sdb_status add_to_checksum(void *context, const struct matview_entry *entry)
+sdb_status sdb__matview_add_to_checksum(void *checksum, const struct matview_entry *entry)
 {
     const uint64_t seed = sdb__digest(entry->record.data, entry->record.size,
                                       sdb__digest(entry->key.data, entry->key.size, 0));
     sdb_slice counters = entry->counters;
-    uint64_t *checksum = context;
+    uint64_t *sum = checksum;
 
     for (struct view_counter c; sdb__counters_next(&counters, &c);)
-        *checksum += (sdb__digest(&c.slot, sizeof c.slot, seed) | 1) * (uint64_t)c.value;
+        *sum += (sdb__digest(&c.slot, sizeof c.slot, seed) | 1) * (uint64_t)c.value;
     return SDB_OK;
 }
 
-static sdb_status checksum_entries(const struct run *run, const struct table *view, uint8_t tag,
-                                   uint64_t *checksum)
+sdb_status sdb__matview_checksum(const struct run *run, sdb_txn *txn, sdb_keyspace *keyspace,
+                                 uint64_t *checksum)
 {
+    static const uint8_t tags[] = {MATVIEW_EXTREME, MATVIEW_GROUP + 1};
+    const sdb_slice lower = {&tags[0], 1}, upper = {&tags[1], 1};
     struct matview_reader reader = {.allocator = run->allocator};
     struct matview_entry entry;
-    sdb_status status = sdb__matview_reader_start(&reader, table_txn(run, view), view->keyspace,
-                                                  (sdb_slice){&tag, 1}, false);
+    sdb_status status = sdb__matview_reader_start(
+        &reader, txn, keyspace, &(sdb_range){.lower = &lower, .upper = &upper}, false);
 
     while (status == SDB_OK && (status = sdb__matview_reader_next(&reader, &entry)) == SDB_OK) {
-        (void)add_to_checksum(checksum, &entry);
-        status = run_check(run);
+        status = sdb__matview_add_to_checksum(checksum, &entry);
+        if (status == SDB_OK) status = run_check(run);
     }
     sdb__matview_reader_done(&reader);
     return status == SDB_END ? SDB_OK : status;
@@ -212,17 +279,27 @@ static sdb_status checksum_entries(const struct run *run, const struct table *vi
 static sdb_status check_entries(sdb_stmt *host, const struct table *view, bool compares)
 {
     uint64_t stored = 0, computed = 0;
+    const struct matview_encoder encoder = {.take = sdb__matview_add_to_checksum,
+                                            .context = &computed};
+    const bool checks_indexes = view->indexes && !view->is_stale;
     struct matview_query query;
+    sdb_status status;
 
-    TRY(checksum_entries(&host->run, view, MATVIEW_EXTREME, &stored));
-    TRY(checksum_entries(&host->run, view, MATVIEW_GROUP, &stored));
-    if (!compares) return SDB_OK;
-    TRY(sdb__matview_query(&host->arena, host->run.schema, view, NULL, host->planner.next_source,
-                           &query));
-    TRY(encode_input(host, &query,
-                     (struct matview_encoder){.take = add_to_checksum, .context = &computed}));
-    if (stored == computed) return SDB_OK;
-    return FAIL(SDB_CORRUPT, "its rows differ from its query; run REFRESH MATERIALIZED VIEW");
+    TRY(sdb__matview_checksum(&host->run, table_txn(&host->run, view), view->keyspace, &stored));
+    if (!compares && !checks_indexes) return SDB_OK;
+    status = sdb__matview_query(&host->arena, host->run.schema, view, NULL,
+                                host->planner.next_source, &query);
+    if (status == SDB_INVALID && !compares) { /* it needs a function that this connection lacks */
+        for (const struct index *i = view->indexes; i; i = i->next)
+            TRY(sdb__matview_checksum(&host->run, table_txn(&host->run, view), i->keyspace,
+                                      &stored));
+        return SDB_OK;
+    }
+    TRY(status);
+    if (compares) TRY(encode_input(host, &query, encoder));
+    if (compares && stored != computed)
+        return FAIL(SDB_CORRUPT, "its rows differ from its query; run REFRESH MATERIALIZED VIEW");
+    return checks_indexes ? run_indexer(host, view, &query, NULL, CHECK_ONLY) : SDB_OK;
 }
 
 static sdb_status check_in_host(const struct run *run, const struct table *view, bool compares)
@@ -232,7 +309,7 @@ static sdb_status check_in_host(const struct run *run, const struct table *view,
 
     TRY(sdb__matview_open_host(run, run->schema, &host));
     status = matview_named(check_entries(host, view, compares), view);
-    sdb_stmt_free(host);
+    nested_free(host);
     return status;
 }
 

@@ -18,9 +18,12 @@
 #include "engine/base/status.h"
 #include "engine/value/record.h"
 #include "index/model/model.h"
-#include "sql-lite-frontend/api/nested.h"
-#include "sql-lite-frontend/dml/matview_query.h"
+#include "sql-lite-frontend/dml/matview.h"
+#include "sql-lite-frontend/exec/nested.h"
+#include "sql-lite-frontend/dml/matview_index.h"
+#include "sql-lite-frontend/method/uncommitted_rows.h"
 #include "sql-lite-frontend/plan/plan_from.h"
+#include "sql-lite-frontend/plan/select/plan_select.h"
 #include "sql-lite-frontend/schema/chunks.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 
@@ -40,6 +43,7 @@ struct followed_view {
     const struct table *view;
     struct matview_query query;
     struct delta_plan *plans;
+    struct matview_indexer *indexer;
     bool *reads;          /* by column of the table */
     unsigned occurrences; /* of the table in FROM */
     bool is_unaffected;   /* by the update in progress */
@@ -53,7 +57,34 @@ struct matviews {
     struct buffer record;
     struct matview_encoder encoder;
     struct matview_writer store;
+    const struct followed_view *running;
+    struct buffer unindexed; /* the identity of a row that the indexes lack while it changes */
 };
+
+static sdb_status index_changed_row(struct matviews *m)
+{
+    const sdb_slice identity = matview_slice(&m->unindexed);
+
+    m->unindexed.size = 0;
+    return identity.size ? sdb__matview_indexer_apply(m->running->indexer, identity, 1) : SDB_OK;
+}
+
+/* Takes the entries of the encoder. Consecutive ones of one row change its index entries once. */
+static sdb_status write_entry(void *views, const struct matview_entry *entry)
+{
+    struct matviews *m = views;
+    struct matview_indexer *indexer = m->running->indexer;
+    const sdb_slice identity = *indexer->layout.shape == MATVIEW_GROUPS
+                                   ? matview_slice(&m->encoder.group) : entry->key;
+
+    if (indexer->plans && (identity.size != m->unindexed.size ||
+                           memcmp(identity.data, m->unindexed.data, identity.size) != 0)) {
+        TRY(index_changed_row(m));
+        TRY(sdb__matview_indexer_apply(indexer, identity, -1));
+        TRY(sdb__buffer_append(m->store.allocator, &m->unindexed, identity.data, identity.size));
+    }
+    return sdb__matview_writer_add(&m->store, entry);
+}
 
 /* ---- planning ----------------------------------------------------------------------------- */
 
@@ -77,7 +108,7 @@ static sdb_status allocate_views(struct writer *w)
     m->runs = FIRST_DELTA_RUN;
     m->store.allocator = sdb__db_allocator(planner->run->sql->databases[w->table->database].db);
     m->encoder = (struct matview_encoder){.arena.allocator = planner->run->allocator,
-                                          .take = sdb__matview_writer_add, .context = &m->store};
+                                          .take = write_entry, .context = m};
     w->views = m;
     return SDB_OK;
 }
@@ -120,14 +151,17 @@ static sdb_status follow_view(struct writer *w, const struct table *view)
     struct planner *planner = w->planner;
     struct followed_view *v = sdb__plan_alloc(planner, 1, sizeof *v);
     bool *reads = sdb__plan_alloc(planner, w->table->column_count, sizeof *reads);
+    struct matview_indexer *indexer = sdb__plan_alloc(planner, 1, sizeof *indexer);
     struct group *group;
 
     TRY(planner->p->status);
     if (!w->views) TRY(allocate_views(w));
-    *v = (struct followed_view){.next = w->views->first, .view = view, .reads = reads};
+    *v = (struct followed_view){.next = w->views->first, .view = view, .indexer = indexer,
+                                .reads = reads};
     TRY(sdb__matview_query(planner->p->arena, planner->schema, view, NULL, planner->next_source,
                            &v->query));
     planner->next_source = v->query.next_source;
+    TRY(sdb__matview_indexer_plan(planner, view, &v->query, NULL, indexer));
     for (const struct source *s = v->query.input->from.first; s; s = s->next) {
         if (s->table != w->table) continue;
         v->occurrences++;
@@ -186,6 +220,21 @@ static sdb_status discard_rows(struct op *rows)
     return status == SDB_END ? SDB_OK : status;
 }
 
+/* Additions come first, so that the indexer never reads a group that lacks rows. */
+static sdb_status run_plans(struct matviews *m, const struct followed_view *v, int sign)
+{
+    m->running = v;
+    m->unindexed.size = 0;
+    for (int effect = 1; effect >= -1; effect -= 2)
+        for (struct delta_plan *plan = v->plans; plan; plan = plan->next) {
+            if ((sign < 0 ? -plan->sign : plan->sign) != effect) continue;
+            cells_set(&plan->cells, 0);
+            TRY(sign ? sdb__matview_encode(&m->encoder, &v->query.layout, plan->rows, effect)
+                     : discard_rows(plan->rows));
+        }
+    return index_changed_row(m);
+}
+
 /* With a `sign` of 0, the view does not change. */
 static sdb_status run_deltas(struct writer *w, const struct followed_view *v, int sign)
 {
@@ -194,29 +243,25 @@ static sdb_status run_deltas(struct writer *w, const struct followed_view *v, in
     const bool exact_like = run->exact_like;
     const uint64_t runs = run->runs;
     struct read_set *guarding = NULL;
-    sdb_status status = SDB_OK;
+    sdb_status status;
 
     TRY(sdb__matview_writer_begin(&m->store, writer_txn(w), v->view->keyspace));
     if (v->query.input->from.count > 1 && !MUTANT(view_join_reads_not_validated))
         TRY(sdb__model_guarded_begin(writer_txn(w), &guarding));
     run->exact_like = false;
     run->runs = ++m->runs;
-    for (struct delta_plan *plan = v->plans; plan && status == SDB_OK; plan = plan->next) {
-        cells_set(&plan->cells, 0);
-        status = sign ? sdb__matview_encode(&m->encoder, &v->query.layout, plan->rows,
-                                            sign * plan->sign)
-                      : discard_rows(plan->rows);
-    }
+    status = run_plans(m, v, sign);
     run->runs = runs;
     run->exact_like = exact_like;
     sdb__model_guarded_end(writer_txn(w), guarding);
+    sdb__uncommitted_add(run->sql, v->view, m->store.growth);
     return status;
 }
 
 static sdb_status remove_skipping_failures(struct writer *w, const struct followed_view *v,
                                            sdb_stmt *host)
 {
-    struct followed_view tolerant = {.view = v->view};
+    struct followed_view tolerant = {.view = v->view, .indexer = v->indexer};
     struct planner *planner = &host->planner;
 
     TRY(sdb__matview_query(&host->arena, planner->schema, v->view, NULL, planner->next_source,
@@ -246,7 +291,7 @@ static sdb_status remove_from_view(struct writer *w, const struct followed_view 
     host->run.exact_like = false;
     status = remove_skipping_failures(w, v, host);
     host->run.limits = own_limits;
-    sdb_stmt_free(host);
+    nested_free(host);
     return status;
 }
 
@@ -303,7 +348,10 @@ sdb_status sdb__matviews_add(struct writer *w, bool is_update)
 
 void sdb__matviews_done(struct writer *w)
 {
+    for (const struct followed_view *v = w->views->first; v; v = v->next)
+        sdb__matview_indexer_done(v->indexer);
     sdb__buffer_done(w->views->store.allocator, &w->views->record);
+    sdb__buffer_done(w->views->store.allocator, &w->views->unindexed);
     sdb__matview_writer_done(&w->views->store);
     sdb__matview_encoder_done(&w->views->encoder);
 }

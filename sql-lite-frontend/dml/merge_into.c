@@ -12,6 +12,8 @@
  */
 #include "engine/base/status.h"
 #include "sql-lite-frontend/dml/set_values.h"
+#include "sql-lite-frontend/plan/plan.h"
+#include "sql-lite-frontend/plan/select/plan_select.h"
 #include "sql-lite-frontend/resolve/extended_query.h"
 
 struct merge_step {

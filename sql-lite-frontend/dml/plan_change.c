@@ -6,12 +6,14 @@
 #include <string.h>
 
 #include "engine/base/status.h"
-#include "sql-lite-frontend/api/stale_results.h"
-#include "sql-lite-frontend/ddl/misread_times.h"
+#include "sql-lite-frontend/dml/method_write.h"
+#include "sql-lite-frontend/dml/migrate_write.h"
+#include "sql-lite-frontend/plan/select/plan_select.h"
+#include "sql-lite-frontend/resolve/stale_results.h"
+#include "sql-lite-frontend/resolve/misread_times.h"
 #include "sql-lite-frontend/dml/matview.h"
-#include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/dml/changer.h"
-#include "sql-lite-frontend/plan/packed_values.h"
+#include "sql-lite-frontend/plan/select/packed_values.h"
 #include "sql-lite-frontend/dml/references.h"
 #include "sql-lite-frontend/dml/set_values.h"
 #include "sql-lite-frontend/method/instance.h"

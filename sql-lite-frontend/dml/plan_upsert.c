@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* plan_upsert.c: plans the ON CONFLICT clauses of an INSERT. */
 #include "sql-lite-frontend/dml/changer.h"
+#include "sql-lite-frontend/exec/compile/compile.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 
 /* Has a term of ON CONFLICT name an expression of an index as that one does. */

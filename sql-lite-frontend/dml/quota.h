@@ -13,7 +13,7 @@
 #ifndef SDB_SQL_LITE_FRONTEND_QUOTA_H
 #define SDB_SQL_LITE_FRONTEND_QUOTA_H
 
-#include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/exec/stmt_state.h"
 
 struct quota {
     uint64_t before_bytes[DATABASES_MOST]; /* written when the statement began */

@@ -3,7 +3,7 @@
 #include "sql-lite-frontend/dml/references.h"
 
 #include "engine/base/status.h"
-#include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/dml/foreign_children.h"
 #include "sql-lite-frontend/dml/foreign_pending.h"
@@ -49,7 +49,7 @@ sdb_status sdb__references_empty(struct run *run, const struct table *table)
     if (status == SDB_OK) status = sdb__nested_step(sql, stmt);
     if (status == SDB_CONSTRAINT && stmt && stmt->run.broken == CONFLICT_ROLLBACK)
         run->broken = CONFLICT_ROLLBACK;
-    sdb_stmt_free(stmt);
+    nested_free(stmt);
     return status == SDB_END ? sdb__pending_settle(sql, mark) : status;
 }
 
@@ -423,7 +423,7 @@ uint64_t sdb__references_sum(const struct references *references,
 void sdb__references_done(struct references *references)
 {
     for (struct references *r = references; r; r = r->next) {
-        sdb_stmt_free(r->find_parent);
+        nested_free(r->find_parent);
         r->find_parent = NULL;
         sdb__children_done(&r->find);
         sdb__children_done(&r->remove);

@@ -12,6 +12,7 @@
 
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/method/instance.h"
+#include "sql-lite-frontend/resolve/method_resolve.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 
 struct extraction {

@@ -25,6 +25,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/plan/plan_from.h"
+#include "sql-lite-frontend/resolve/method_resolve.h"
 #include "sql-lite-frontend/types/typed_expr.h"
 
 enum { MANY_ROWS = 1000 }; /* from which a subquery is planned for repeated runs */

@@ -6,6 +6,8 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/dml/change.h"
+#include "sql-lite-frontend/plan/plan.h"
+#include "sql-lite-frontend/plan/select/plan_select.h"
 #include "sql-lite-frontend/schema/connection.h"
 
 struct step {

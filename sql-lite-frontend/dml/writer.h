@@ -11,6 +11,7 @@
 
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/resolve/resolve.h"
+#include "sql-lite-frontend/schema/table_method.h"
 
 /* The row of an AUTOINCREMENT table in sqlite_sequence. */
 struct stored_sequence {
@@ -96,13 +97,6 @@ static inline sdb_txn *writer_txn(const struct writer *w)
 {
     return table_txn(w->eval.run, w->table);
 }
-
-enum written {
-    WRITTEN_ROW,
-    WRITTEN_NOTHING,
-    WRITTEN_IN_THE_WAY, /* DO UPDATE: see other_key */
-    WRITTEN_OUTDATED    /* the effects of a REPLACE may have changed the row: read it and retry */
-};
 
 /* The statement's OR clause, or else the constraint's own ON CONFLICT. */
 static inline enum conflict writer_policy(const struct writer *w, uint8_t own)

@@ -152,52 +152,6 @@ struct op *sdb__op_one(struct planner *planner)
     return op;
 }
 
-/* ---- values ------------------------------------------------------------------------------- */
-
-struct values_op {
-    struct op op;
-    struct code **codes; /* width of them a row */
-    unsigned rows, at;
-};
-
-static sdb_status values_open(struct op *op)
-{
-    ((struct values_op *)op)->at = 0;
-    return SDB_OK;
-}
-
-static sdb_status values_next(struct op *op, unsigned want)
-{
-    struct values_op *v = (struct values_op *)op;
-    const struct value *value;
-
-    if (v->at == v->rows) return SDB_END;
-    sdb__arena_reset(&op->eval.texts);
-    for (op->count = 0; op->count < want && v->at < v->rows; op->count++, v->at++)
-        for (unsigned i = 0; i < op->width; i++) {
-            TRY(sdb__code_value(v->codes[v->at * op->width + i], &op->eval, &value));
-            op->bindings[i].values[op->count] = *value;
-        }
-    return SDB_OK;
-}
-
-struct op *sdb__op_values(struct planner *planner, struct select *core, const struct scope *scope)
-{
-    static const struct op_kind kind = {.name = "values", values_open, values_next,
-                                         sdb__op_nothing};
-    unsigned width = core->values->items.count, at = 0;
-    struct values_op *v = sdb__op_new(planner, &kind, sizeof *v, width, true);
-
-    if (!v) return NULL;
-    for (const struct rows *row = core->values; row; row = row->next) v->rows++;
-    v->codes = sdb__plan_alloc(planner, (size_t)v->rows * width, sizeof *v->codes);
-    for (const struct rows *row = core->values; v->codes && row; row = row->next)
-        for (const struct item *i = row->items.first; i; i = i->next)
-            if (sdb__compile(planner, i->expr, scope, &v->codes[at++]) != SDB_OK) return NULL;
-    v->op.rows = v->rows;
-    return v->codes ? &v->op : NULL;
-}
-
 /* ---- conditions --------------------------------------------------------------------------- */
 
 struct filter_op {
@@ -268,49 +222,6 @@ struct op *sdb__op_filter(struct planner *planner, struct op *child, struct code
     f->once = once;
     f->once_count = once_count;
     return &f->op;
-}
-
-/* ---- one after the other ------------------------------------------------------------------ */
-
-struct both_op {
-    struct op op;
-    struct op *first, *second, *now;
-};
-
-static sdb_status both_open(struct op *op)
-{
-    struct both_op *b = (struct both_op *)op;
-
-    op_close(b->second);
-    b->first->most = b->second->most = op->most;
-    b->now = b->first;
-    return op_open(b->now);
-}
-
-static sdb_status both_next(struct op *op, unsigned want)
-{
-    struct both_op *b = (struct both_op *)op;
-    sdb_status status = op_next(b->now, want);
-
-    if (status == SDB_END && b->now == b->first) {
-        b->now = b->second;
-        TRY(op_open(b->now));
-        status = op_next(b->now, want);
-    }
-    op->count = b->now->count;
-    return status;
-}
-
-struct op *sdb__op_both(struct planner *planner, struct op *first, struct op *second)
-{
-    static const struct op_kind kind = {.name = "both", both_open, both_next, sdb__op_nothing};
-    struct both_op *b = first && second ? sdb__op_new(planner, &kind, sizeof *b, 0, false) : NULL;
-
-    if (!b) return NULL;
-    sdb__op_pass(&b->op, first);
-    b->first = first;
-    b->second = second;
-    return &b->op;
 }
 
 /* ---- results ------------------------------------------------------------------------------ */

@@ -220,6 +220,8 @@ struct planner {
     bool computes_ahead;  /* or may not compute a value that fails in this one */
     bool searches_old_nocase; /* or avoids NOCASE keys that this one may fail to search */
     bool reads_pipe;      /* a second plan would find it empty */
+    bool runs_often;      /* without `runs`: probably more than RUNS_FEW times */
+    bool follows_arm;     /* an earlier arm of a compound may have returned rows by then */
     struct changer *changers; /* of the statement and its triggers, the last one first */
 };
 
@@ -257,23 +259,8 @@ static inline bool op_is_twice(const struct op *op, unsigned i)
 /* Keeps rows[0 … count) of the batch. */
 void sdb__op_pack(struct op *op, const uint16_t *rows, unsigned count);
 
-struct op *sdb__op_scan(struct planner *planner, struct source *source, const struct path *path,
-                        struct code **filters, unsigned filter_count);
-/* The bindings of a scan, before it is made: for its filters. */
-struct binding *sdb__scan_bindings(struct planner *planner, const struct source *source,
-                                   unsigned *out_count);
-/*
- * Estimates the committed rows in the key range of a path whose bounds need no row. Returns -1 if
- * they cannot be computed or counted.
- */
-double sdb__scan_estimate(struct run *run, const struct table *table, const struct path *path);
-/* The rows of one, then those of another that has the same bindings. */
-struct op *sdb__op_both(struct planner *planner, struct op *first, struct op *second);
-/* The distinct values of source->among. `outer` has the rows that they depend on; may be NULL. */
-struct op *sdb__op_among(struct planner *planner, const struct source *source, struct cells *outer);
 /* One row without columns. */
 struct op *sdb__op_one(struct planner *planner);
-struct op *sdb__op_values(struct planner *planner, struct select *core, const struct scope *scope);
 /* Conditions; those that no row matters to are in `once`. */
 struct op *sdb__op_filter(struct planner *planner, struct op *child, struct code **filters,
                           unsigned count, struct code **once, unsigned once_count);
@@ -286,40 +273,12 @@ struct op *sdb__op_project_singly(struct planner *planner, struct op *child, str
 struct op *sdb__op_limit(struct planner *planner, struct op *child, struct code *count,
                          struct code *offset, bool skips);
 
-/*
- * Joins a right side of `right_width` columns, which sdb__join_right is told next: it finds the
- * left row in the cells. `outer`: those of the query; may be NULL.
- */
-struct op *sdb__op_join(struct planner *planner, struct op *left, struct cells *outer,
-                        enum join_kind kind, unsigned right_width, struct cells **out_cells);
-void sdb__join_right(struct op *join, struct op *right);
-
 /* What ORDER BY says of a column. */
 struct order {
     unsigned column;
     uint8_t collation;
     bool descending, nulls_last, nulls_first;
 };
-/* Sorts rows that come by the first `presorted` orders; gives the first `width` columns. */
-struct op *sdb__op_sort(struct planner *planner, struct op *child, const struct order *orders,
-                        unsigned count, unsigned presorted, unsigned width);
-/* The same for unsorted rows. EXPLAIN names the `purpose`, which must last. */
-struct op *sdb__op_sort_for(struct planner *planner, struct op *child, const struct order *orders,
-                            unsigned count, unsigned width, const char *purpose);
-/* `in_order`: rows that are equal come one behind the other. */
-struct op *sdb__op_distinct(struct planner *planner, struct op *child, unsigned width,
-                            const uint8_t *collations, bool in_order);
-/* UNION ALL returns one side and then the other. The other kinds return sorted rows. */
-struct op *sdb__op_compound(struct planner *planner, struct op *left, struct op *right,
-                            enum compound kind, const uint8_t *collations);
-struct op *sdb__op_union_all(struct planner *planner, struct op *left, struct op *right);
-/*
- * EXCEPT or INTERSECT of sides that come in an order of all their columns, which compares bytes;
- * the left one has each row once. It reads no more of them than it needs.
- */
-struct op *sdb__op_compound_in_order(struct planner *planner, struct op *left, struct op *right,
-                                     enum compound kind, const struct order *orders,
-                                     unsigned count);
 
 /* An aggregate to be computed. */
 struct aggregate {
@@ -348,50 +307,9 @@ struct grouping {
     unsigned set_count;
     bool holds_all;      /* all groups stay in memory, so their rows need not be adjacent */
 };
-/* Aggregates an input without keys, or one in which the rows of each group are adjacent. */
-struct op *sdb__op_stream_group(struct planner *planner, struct op *child,
-                                const struct grouping *by);
-
-/* Each row once for each grouping set, whose number is column 0 of source `number`. */
-struct op *sdb__op_rollup(struct planner *planner, struct op *child, unsigned sets, int number);
-/* What those rows are grouped by: each term, or NULL if the set lacks it, and the set's number. */
-struct items sdb__grouping_keys(struct parse *p, const struct select *core, int number);
-/* GROUPING() of some terms, given the column that has the number of the set. */
-struct expr *sdb__grouping_bits(struct parse *p, const struct select *core, const unsigned *terms,
-                                unsigned count, int source, int column);
 
 /* ---- plans -------------------------------------------------------------------------------- */
 
-/* For what it needs of the rows that `outer` has, which may be NULL. */
-struct cells *sdb__cells_within(struct planner *planner, struct cells *outer);
-/* The column of a source, in a batch or in rows outside; NULL: there is none. */
-const struct binding *sdb__scope_find(struct planner *planner, const struct scope *scope,
-                                      int source, int column);
-/* A select: its columns are of source `number`. */
-struct op *sdb__plan_select(struct planner *planner, struct select *select, struct cells *cells,
-                            int number);
-/* ORDER BY of a compound, whose terms are numbers of columns. NULL: planner->p knows. */
-const struct order *sdb__plan_orders(struct planner *planner, const struct select *select);
-/*
- * Has it a minimum or maximum that may be that of the first row of some order? Then *out asks for
- * that row.
- */
-bool sdb__plan_ends(struct planner *planner, const struct select *core, struct select *out);
-/* LIMIT and OFFSET, if it has them. */
-struct op *sdb__plan_limit(struct planner *planner, struct op *op, const struct select *select,
-                           struct cells *cells);
-/* The same, but it also returns the rows before the offset. */
-struct op *sdb__plan_first_rows(struct planner *planner, struct op *op, const struct select *select,
-                                struct cells *cells);
-/* Whether the plan is stale: a table has grown tenfold, or a key range has changed in size. */
-bool sdb__planner_outgrown(const struct planner *planner);
-/* Whether the bound parameters call for another plan: by a pattern's prefix or a range's size. */
-bool sdb__planner_misled(const struct planner *planner);
-/* About how many rows a table has (table->rows), and how many share the first columns of a key. */
-uint64_t sdb__estimate_rows(struct table *table);
-double sdb__estimate_partial(const struct index *index); /* rows in it */
-double sdb__estimate_alike(struct planner *planner, const struct table *table,
-                           const struct index *index, unsigned count);
 /*
  * The key part at position `at` of an index entry, or of the table's key if `index` is NULL. The
  * row's key follows an index's own parts. Returns NULL for the rowid.
@@ -403,68 +321,9 @@ static inline const struct part *key_part_at(const struct table *table, const st
     return table->without_rowid ? &table->key[at - (index ? index->count : 0)] : NULL;
 }
 
-/* Does an index have all columns that are used of a table (covering.c)? */
-bool sdb__index_covers(const struct source *source, const struct index *index);
-/* The part of an index out of which a column can be read; -1: there is none. */
-int sdb__index_part(const struct source *source, const struct index *index, int column);
-/* Sets `is_only_compared` in the columns of a SELECT's tables, before its paths are chosen. */
-void sdb__index_note_compared(const struct select *core);
-/*
- * Reads the part with which the rest of a key begins, and returns its size; texts go to the arena.
- * 0: the row has to tell.
- */
-size_t sdb__index_read(const struct index *index, unsigned part, const uint8_t *at, size_t size,
-                       struct arena *arena, struct value *out);
-/*
- * FROM and WHERE: columns are those of the sources that are used. *out_ordered: their rows come as
- * ORDER BY wants them.
- */
-struct op *sdb__plan_from(struct planner *planner, struct select *core, struct cells *cells,
-                          bool *out_ordered);
-/* Codes for a list of expressions; NULL: one of them failed. */
-struct code **sdb__plan_codes(struct planner *planner, const struct items *list, unsigned extra,
-                              const struct scope *scope);
-
 /* A code that computes nothing, and has the values of a column. NULL: planning has failed. */
 struct code *sdb__code_of_column(struct planner *planner, const struct binding *column);
 
-/* When a node is run whose arguments are the same for all rows. */
-enum when { WHEN_EACH_ROW, WHEN_EACH_BATCH, WHEN_PLANNED /* at once, if they are constants */ };
-/* Gives a node its loop, and room for what it computes. */
-SDB_MUST_USE sdb_status sdb__code_finish(struct planner *planner, struct code *code, code_fn loop,
-                                         enum when when);
-
-/*
- * EXPLAIN: the parts of a plan, as rows; and what it says of a way to a table. `measured`: with
- * what they did.
- */
-struct plan_line {
-    unsigned parent; /* the number of a line, from 1; 0: it is under none */
-    const char *text;
-    const struct measures *measures; /* NULL: it is a query within, which has lines under it */
-};
-/* *out_count of them; NULL: planner->p knows. */
-struct plan_line *sdb__explain(struct planner *planner, bool measured, unsigned *out_count);
-/* All in one text, of JSON. */
-const char *sdb__explain_json(struct planner *planner, bool measured);
-void sdb__explain_scan(struct sql_text *t, const char *name, const struct table *table,
-                       const struct path *path);
-
-/* Rows of WITH, for each of its uses. `once`: this one is opened no more than once. */
-struct op *sdb__op_with(struct planner *planner, struct with *with, int number, bool once,
-                        struct cells *outer);
-/*
- * Makes a materialized CTE keep its rows until *epoch changes, whatever is written meanwhile. Call
- * it after all uses are planned. It does nothing for a CTE that was inlined.
- */
-void sdb__with_pin(struct with *with, const uint64_t *epoch);
-
-/*
- * A SELECT within an expression: args of `code` are what stands before IN. What it has found is
- * kept until the rows outside differ.
- */
-SDB_MUST_USE sdb_status sdb__compile_subquery(struct planner *planner, const struct expr *x,
-                                              const struct scope *scope, struct code *code);
 /* The outer columns that a code with `queries` reads. */
 const struct cells *sdb__subquery_cells(const struct code *code);
 /* Whether it runs again for the same outer values, as one that calls random() does. */
@@ -472,14 +331,6 @@ bool sdb__subquery_is_live(const struct code *code);
 /* Has `x`, the next column of a SELECT that stands for a row, be computed with code `before`. */
 SDB_MUST_USE sdb_status sdb__compile_beside(struct planner *planner, const struct expr *x,
                                             const struct code *before, struct code **out);
-/* Takes what it can of the selects in a core's FROM into it (plan_views.c). False: p has failed. */
-bool sdb__plan_views(struct planner *planner, struct select *core);
-/* Pushes the LIMIT of `core` into its only source, if that is a subquery (plan_pushdown.c). */
-void sdb__plan_push_limit(struct planner *planner, const struct select *core);
-/* Whether a LIMIT or OFFSET, which may be NULL, is cheap and the same each time it is evaluated. */
-bool sdb__limit_is_fixed(const struct expr *x);
-/* Has the select of an EXISTS read no columns for its result. p->status. */
-void sdb__plan_exists(struct parse *p, struct select *core);
 void sdb__subqueries_close(struct subquery *list, struct run *run);
 
 #endif

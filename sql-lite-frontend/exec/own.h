@@ -8,14 +8,6 @@
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/exec/op.h"
 
-struct own_function {
-    struct function function; /* the first: whoever has it has this */
-    struct own_function *next;
-    sdb_function own;
-    struct sdb_sql *sql;
-    bool removed;
-};
-
 struct own_state {
     void *memory;
     uint64_t steps;

@@ -17,9 +17,6 @@ struct row_generator {
     unsigned width;
 };
 
-/* `plan` must call this for each table that its operator reads (plan/estimate.c). */
-void sdb__planner_note_read(struct planner *planner, struct table *table);
-
 /* Both arrays have `generator->width` entries. `names` and all text must outlive the statement. */
 static inline struct select *select_of_generator(struct parse *p, const char *const *names,
                                                  const struct value *sample,

@@ -39,7 +39,4 @@ void sdb__sieve_done(struct sieve *sieve, struct run *run);
 /* Leaves those of rows[0 … *count) of a batch that pass. */
 void sdb__sift(struct sifting *by, const struct op *op, uint16_t *rows, unsigned *count);
 
-/* Has a scan use one on a column of its table (op_scan.c). False: it has enough of them. */
-bool sdb__scan_sift(struct op *scan, const struct sieve *sieve, int column);
-
 #endif

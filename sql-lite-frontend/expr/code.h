@@ -66,7 +66,7 @@ struct run {
     bool is_quick_check;          /* the integrity check that it runs is PRAGMA quick_check */
     struct watch *watch;
     bool measures;                /* EXPLAIN ANALYZE: each operator notes what it does */
-    struct assumption *assumptions; /* stale results that its plan reads (api/stale_results.h) */
+    struct assumption *assumptions; /* stale results that it reads (resolve/stale_results.h) */
     const struct quota *quota;    /* NULL: it may write as much as it likes */
     uint64_t work, morsel_work;   /* so far; and after which others help (parallel.h) */
     uint64_t rows_read;           /* by table and index scans on this thread, before any filter */
@@ -265,10 +265,6 @@ void sdb__cells_forget(struct cells *cells);
 /* ---- making it ---------------------------------------------------------------------------- */
 
 struct planner;
-
-/* Compiles a resolved expression. *out is the planner's memory. */
-SDB_MUST_USE sdb_status sdb__compile(struct planner *planner, const struct expr *x,
-                                     const struct scope *scope, struct code **out);
 
 /* The loops of sdb__compile, by kind. */
 code_fn sdb__eval_binary(enum expr_op op);

@@ -38,7 +38,14 @@ SDB_MUST_USE sdb_status sdb__collate_compare(struct run *run, const struct value
 SDB_MUST_USE sdb_status sdb__collate_key(struct run *run, struct buffer *to, const struct value *v,
                                          unsigned collation);
 
-/* The function of a user-defined collation. SDB_INVALID: the connection lacks it. */
+#define NO_SUCH_COLLATION "no such collation sequence: %s"
+
+struct own_function;
+
+/* The function of a user-defined collation, or NULL. */
+const struct function *sdb__collate_function(const struct own_function *functions,
+                                             const char *name);
+/* The same for a run. SDB_INVALID: the connection lacks it. */
 SDB_MUST_USE sdb_status sdb__collate_find(const struct run *run, const char *name,
                                           const struct function **out);
 /* Compares two texts with such a function. */

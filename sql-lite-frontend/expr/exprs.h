@@ -30,7 +30,6 @@ static inline enum ordered_text time_collation(unsigned declared)
     return declared <= ORDERED_RTRIM ? ORDERED_TIMESTAMP : (enum ordered_text)declared;
 }
 
-
 bool sdb__expr_has_select(const struct expr *x); /* NULL has none */
 /* Is it the same each time for the same rows, unlike random()? `deep`: the selects in it, too. */
 bool sdb__expr_is_steady(const struct expr *x, bool deep);
@@ -62,5 +61,28 @@ bool sdb__expr_walk_deep(struct expr *x, expr_fn fn, void *context);
 /* The same for a select and its sources, without what names of WITH stand for. fn may be NULL. */
 typedef bool (*source_fn)(void *context, struct source *source);
 bool sdb__select_walk(struct select *select, source_fn source, expr_fn fn, void *context);
+
+/* a < b, seen from b */
+static inline enum expr_op turned(enum expr_op op)
+{
+    switch (op) {
+    case OP_LT: return OP_GT;
+    case OP_LE: return OP_GE;
+    case OP_GT: return OP_LT;
+    case OP_GE: return OP_LE;
+    default: return op;
+    }
+}
+
+static inline bool is_op(const struct expr *x, enum expr_op op)
+{
+    return x->kind == EXPR_BINARY && x->op == op;
+}
+
+/* x AND y; either may be NULL. */
+static inline struct expr *conjunction(struct parse *p, struct expr *x, struct expr *y)
+{
+    return x && y ? sdb__parse_binary(p, OP_AND, x, y) : x ? x : y;
+}
 
 #endif

@@ -9,6 +9,7 @@
 #ifndef SDB_SQL_FUNCTION_H
 #define SDB_SQL_FUNCTION_H
 
+#include <sdb/function.h>
 #include <string.h>
 
 #include "engine/text/json.h"
@@ -77,6 +78,15 @@ struct function {
     uint8_t returns;     /* enum strict_type, or RETURNS_... */
     /* May set the type of a call, replace its function or arguments, or fail. Can be NULL. */
     void (*bind)(struct parse *p, struct expr *call);
+};
+
+/* A function that a program has defined. */
+struct own_function {
+    struct function function; /* first, so that its address is that of this struct */
+    struct own_function *next;
+    sdb_function own;
+    struct sdb_sql *sql;
+    bool removed;
 };
 
 enum { MERGE_STATE_MAX = 48 };

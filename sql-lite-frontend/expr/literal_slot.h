@@ -4,7 +4,7 @@
  *
  * The node of such a literal and all its copies point to one slot. Whatever reads the value while
  * the statement is resolved or planned must pin the slot, which makes the value part of the plan's
- * identity. plan/varying_literals.h says which literals have slots.
+ * identity. exec/compile/varying_literals.h says which literals have slots.
  */
 #ifndef SDB_SQL_EXPR_LITERAL_SLOT_H
 #define SDB_SQL_EXPR_LITERAL_SLOT_H

@@ -38,7 +38,7 @@ struct group_stage {
 struct sql_feature {
     const struct method *const *methods;  /* method/method.h; ends with NULL */
     const struct function *functions;     /* expr/function.h; ends with one without a name */
-    const struct builtin *txn_functions;  /* api/builtin.h; each says whether it writes */
+    const struct builtin *txn_functions;  /* exec/builtin.h; each says whether it writes */
     const struct data_kind *const *kinds; /* index/model/data_kind.h; ends with NULL */
 
     /* Returns `found`, or a copy of it that knows where it is called. */

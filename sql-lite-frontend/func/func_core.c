@@ -280,24 +280,3 @@ sdb_status sdb__kept_value_set(const struct call *call, struct kept_value *kept,
     kept->value.data = v->size ? kept->bytes.data : (const uint8_t *)"";
     return SDB_OK;
 }
-
-static const struct function *const core_lists[] = {
-    sdb__functions_core, sdb__functions_text, sdb__functions_encode, sdb__functions_format,
-    sdb__functions_json, sdb__functions_json_build, sdb__functions_json_edit,
-    sdb__functions_json_text, sdb__functions_math, sdb__functions_decimal,
-    sdb__functions_time, sdb__functions_aggregate, sdb__functions_percentile, sdb__functions_id,
-    sdb__functions_traits, sdb__functions_verify};
-
-const struct function *sdb__function_list(size_t index)
-{
-    const size_t core_count = sizeof core_lists / sizeof *core_lists;
-
-    if (index < core_count) return core_lists[index];
-    for (size_t i = 0; sdb__analytic_lists[i]; i++)
-        if (index-- == core_count) return sdb__analytic_lists[i];
-    for (size_t i = 0; sdb__nested_lists[i]; i++)
-        if (index-- == core_count) return sdb__nested_lists[i];
-    EACH_FEATURE(feature)
-        if ((*feature)->functions && index-- == core_count) return (*feature)->functions;
-    return NULL;
-}

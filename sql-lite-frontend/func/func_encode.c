@@ -10,6 +10,7 @@
 #include "engine/text/hex.h"
 #include "engine/text/utf8.h"
 #include "sql-lite-frontend/expr/function.h"
+#include "sql-lite-frontend/expr/run_meter.h"
 
 #define ARGS                                                                                       \
     const struct call *call, const struct value *const *args, unsigned count, struct value *out
@@ -77,6 +78,7 @@ static sdb_status f_encode(ARGS)
 static sdb_status f_unhex(ARGS)
 {
     struct value x, blanks = value_text("", 0);
+    struct work_meter meter = run_meter(call->run);
     uint8_t *data = NULL;
     size_t size = 0;
 
@@ -99,6 +101,7 @@ static sdb_status f_unhex(ARGS)
         while (i + wide < x.size && (x.data[i + wide] & 0xc0) == 0x80) wide++;
         if (!blanks.size || !memmem(blanks.data, blanks.size, x.data + i, wide)) return SDB_OK;
         i += (uint32_t)wide;
+        TRY(work_spend(&meter, blanks.size));
     }
     *out = value_blob(data, size);
     return SDB_OK;

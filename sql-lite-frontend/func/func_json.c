@@ -92,8 +92,8 @@ static sdb_status extract(JSON_ARGS, bool is_binary)
 }
 JSON_FORMS(extract)
 
-/* The right side of -> and ->> is a path, a key or an array index. */
-static sdb_status arrow_path(const struct call *call, const struct value *right, struct value *out)
+sdb_status sdb__json_arrow_path(const struct call *call, const struct value *right,
+                                struct value *out)
 {
     const char *before = "$.\"", *after = "\"";
     struct grown path = {0};
@@ -120,7 +120,7 @@ static sdb_status follow_arrow(const struct call *call, const struct value *cons
 {
     struct value path;
 
-    TRY(arrow_path(call, args[1], &path));
+    TRY(sdb__json_arrow_path(call, args[1], &path));
     return find_element(call, (const struct value *const[]){args[0], &path}, 2, out);
 }
 
@@ -142,6 +142,19 @@ static sdb_status f_long_arrow(JSON_ARGS)
     if (status == SDB_OK) status = sdb__jsonb_value(call, &e, out);
     out->subtype = 0; /* an array or object becomes plain text */
     return json_result(status);
+}
+
+sdb_status sdb__json_extract_string(JSON_ARGS)
+{
+    struct jsonb e;
+    sdb_status status = follow_arrow(call, args, &e);
+
+    (void)count;
+    if (status != SDB_OK) return json_result(status);
+    status = e.kind == JSONB_NULL || e.kind >= JSONB_TEXT ? sdb__jsonb_value(call, &e, out)
+                                                          : sdb__jsonb_to_text(call, &e, 0, out);
+    out->subtype = 0;
+    return status;
 }
 
 const struct function sdb__functions_json[] = {

@@ -2,7 +2,6 @@
 /* func_text.c: functions of text. Characters are Unicode's; a byte that is no UTF-8 is one, too. */
 #include <stdio.h>
 #include <string.h>
-#include <sdb/sync.h>
 #ifdef HAVE_UTF8PROC
 #include <utf8proc.h>
 #endif
@@ -11,6 +10,7 @@
 #include "engine/base/status.h"
 #include "engine/text/utf8.h"
 #include "sql-lite-frontend/expr/function.h"
+#include "sql-lite-frontend/expr/run_meter.h"
 
 #define ARGS                                                                                       \
     const struct call *call, const struct value *const *args, unsigned count, struct value *out
@@ -54,25 +54,6 @@ static sdb_status alloc(const struct call *call, size_t size, uint8_t **out)
     if (size > SDB_VALUE_MAX) return FAIL(SDB_LIMIT, "string or blob too big; the limit is 2 GiB");
     *out = sdb__arena_alloc(call->arena, size);
     return *out ? SDB_OK : SDB_NOMEM;
-}
-
-/* A function with quadratic cost checks for interruption after comparing this many bytes. */
-enum { POLL_BYTES = 1 << 16 };
-
-/* A thread of a parallel scan learns of a cancellation from the other threads. */
-__attribute__((cold, noinline)) static sdb_status poll_interruption(const struct run *run)
-{
-    if (!run->watch) return SDB_OK;
-    if (sdb_fan_is_stopped()) return FAIL(SDB_CANCELLED, "interrupted");
-    return sdb__run_stop(run);
-}
-
-static inline sdb_status count_compared(const struct call *call, size_t *compared, size_t bytes)
-{
-    *compared += bytes;
-    if (*compared < POLL_BYTES) return SDB_OK;
-    *compared = 0;
-    return poll_interruption(call->run);
 }
 
 static sdb_status f_length(ARGS)
@@ -233,7 +214,8 @@ static size_t trims(const struct value *x, const struct value *set, bool at_end)
 static sdb_status trim(ARGS, bool left, bool right)
 {
     struct value x, set = value_text(" ", 1);
-    size_t size, compared = 0;
+    struct work_meter meter = run_meter(call->run);
+    size_t size;
 
     if (args[0]->type == VALUE_NULL || (count > 1 && args[1]->type == VALUE_NULL)) return SDB_OK;
     TRY(text_of(call, args[0], &x));
@@ -242,11 +224,11 @@ static sdb_status trim(ARGS, bool left, bool right)
     while (left && x.size && (size = trims(&x, &set, false)) != 0) {
         x.data += size;
         x.size -= (uint32_t)size;
-        TRY(count_compared(call, &compared, set.size));
+        TRY(work_spend(&meter, set.size));
     }
     while (right && x.size && (size = trims(&x, &set, true)) != 0) {
         x.size -= (uint32_t)size;
-        TRY(count_compared(call, &compared, set.size));
+        TRY(work_spend(&meter, set.size));
     }
     *out = x;
     return SDB_OK;
@@ -446,7 +428,7 @@ static sdb_status matches(const struct call *call, const uint8_t *p, const uint8
                           const uint8_t *s, const uint8_t *s_end, const struct marks *m)
 {
     const uint8_t *again_p = NULL, *again_s = NULL;
-    size_t compared = 0;
+    struct work_meter meter = run_meter(call->run);
 
     for (;;) {
         const uint8_t *at = p;
@@ -483,7 +465,7 @@ static sdb_status matches(const struct call *call, const uint8_t *p, const uint8
             return SDB_OK;
         }
         if (!again_p || again_s >= s_end) return SDB_NOTFOUND;
-        TRY(count_compared(call, &compared, (size_t)((at - again_p) + (s - again_s))));
+        TRY(work_spend(&meter, (size_t)((at - again_p) + (s - again_s))));
         again_s += char_size(again_s, s_end);
         p = again_p;
         s = again_s = skip_to(p, p_end, again_s, s_end, m);

@@ -53,6 +53,12 @@ SDB_MUST_USE sdb_status sdb__jsonb_find(const struct call *call, const struct js
                                         const struct value *path, uint32_t *ancestors,
                                         struct jsonb_place *out);
 
+/* The right side of -> and ->>, which is a path, a key or an array index, as a path. */
+SDB_MUST_USE sdb_status sdb__json_arrow_path(const struct call *call, const struct value *right,
+                                             struct value *out);
+/* ->> in the standard dialect, which returns text also for a number or a Boolean. */
+SDB_MUST_USE sdb_status sdb__json_extract_string(JSON_ARGS);
+
 /* The result of a function that has changed a document. */
 SDB_MUST_USE sdb_status sdb__json_edited(const struct call *call, const struct grown *document,
                                          bool is_binary, struct value *out);

@@ -7,6 +7,7 @@
  * it and is written once, so nested values are not copied at each level.
  */
 #include "engine/base/status.h"
+#include "sql-lite-frontend/expr/run_meter.h"
 #include "sql-lite-frontend/func/jsonb.h"
 
 struct merge_step {
@@ -54,8 +55,8 @@ static bool has_name(const struct member *member, const struct value *name)
            memcmp(member->name.data, name->data, name->size) == 0;
 }
 
-static sdb_status merge_object(const struct call *call, struct member **members,
-                               const struct jsonb *object)
+static sdb_status merge_object(const struct call *call, struct work_meter *meter,
+                               struct member **members, const struct jsonb *object)
 {
     struct jsonb_members patch = jsonb_members_of(object);
     sdb_status status;
@@ -65,7 +66,8 @@ static sdb_status merge_object(const struct call *call, struct member **members,
         struct value name;
 
         TRY(sdb__jsonb_string(call, &patch.key, &name));
-        while (*at && !has_name(*at, &name)) at = &(*at)->next;
+        for (; *at && !has_name(*at, &name); at = &(*at)->next)
+            TRY(work_spend(meter, 1 + (size_t)name.size));
         if (patch.value.kind == JSONB_NULL) {
             if (*at) *at = (*at)->next;
             continue;
@@ -94,7 +96,7 @@ static sdb_status append_verbatim(const struct call *call, struct grown *g, cons
     return sdb__jsonb_replace(call, g, g->size, 0, e->from, jsonb_size(e));
 }
 
-static sdb_status append_patched(const struct call *call, struct grown *g,
+static sdb_status append_patched(const struct call *call, struct work_meter *meter, struct grown *g,
                                  const struct member *whole, int depth)
 {
     const size_t from = g->size;
@@ -104,10 +106,10 @@ static sdb_status append_patched(const struct call *call, struct grown *g,
     if (depth >= DEPTH_JSON) return sdb__json_malformed();
     if (whole->value.kind == JSONB_OBJECT) TRY(list_target(call, &whole->value, &members));
     for (const struct merge_step *s = whole->steps; s; s = s->next)
-        TRY(merge_object(call, &members, &s->object));
+        TRY(merge_object(call, meter, &members, &s->object));
     for (const struct member *m = members; m; m = m->next) {
         TRY(append_verbatim(call, g, &m->key));
-        TRY(append_patched(call, g, m, depth + 1));
+        TRY(append_patched(call, meter, g, m, depth + 1));
     }
     return sdb__jsonb_wrap(call, g, from, JSONB_OBJECT);
 }
@@ -116,7 +118,8 @@ sdb_status sdb__jsonb_patch(const struct call *call, struct grown *g, const stru
                             const struct jsonb *changes)
 {
     struct member whole = {.value = *target};
+    struct work_meter meter = run_meter(call->run);
 
     TRY(change_member(call, &whole, changes));
-    return append_patched(call, g, &whole, 0);
+    return append_patched(call, &meter, g, &whole, 0);
 }

@@ -2,8 +2,8 @@
 /*
  * moving_aggregates.h: forms of the built-in aggregates from which any row can be removed again.
  *
- * A window uses them when rows leave its frame (ops/window_slide.c). A result depends only on the
- * rows that are in the state, not on those that have passed through it.
+ * A window uses them when rows leave its frame (batch/window/window_slide.c). A result depends
+ * only on the rows that are in the state, not on those that have passed through it.
  */
 #ifndef SDB_SQL_FUNC_MOVING_AGGREGATES_H
 #define SDB_SQL_FUNC_MOVING_AGGREGATES_H

@@ -6,7 +6,7 @@
 #include "engine/base/ascii.h"
 #include "engine/text/hex.h"
 #include "sql-lite-frontend/api/session.h"
-#include "sql-lite-frontend/kinds/kind_list.h"
+#include "sql-lite-frontend/kinds/kind_walk.h"
 
 enum { PART_BYTES = 256 * 1024, DUMP_MESSAGE_BYTES = 1024 };
 
@@ -182,3 +182,9 @@ sdb_status sdb__restore_pragma(sdb_sql *sql, const struct statement *pragma)
     if (status != SDB_OK) sdb__restore_stop(sdb_sql_txn(sql));
     return status > SDB_OK ? SDB_INVALID : status;
 }
+
+const struct kind_calls sdb__kind_calls = {
+    .restore = sdb__restore_pragma,
+    .require_local = sdb_kinds_require_local,
+    .omitted = sdb_kinds_omitted,
+};

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "engine/text/utf8.h"
-#include "sql-lite-frontend/kinds/kind_list.h"
+#include "sql-lite-frontend/kinds/kind_walk.h"
 
 enum { NAMES_SHOWN = 10, NAME_BYTES_SHOWN = 256 };
 

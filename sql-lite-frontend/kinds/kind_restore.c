@@ -9,7 +9,7 @@
 #include "index/kv/core/keyspace_settings.h"
 #include "index/kv/core/txn_hook.h"
 #include "sql-lite-frontend/api/session.h"
-#include "sql-lite-frontend/kinds/kind_list.h"
+#include "sql-lite-frontend/kinds/kind_walk.h"
 
 struct catalog_change {
     struct catalog_change *next;
@@ -29,19 +29,6 @@ struct restore {
 
 static const char hook_owner;
 
-static sdb_status drop_if_empty(sdb_db *db, sdb_keyspace *keyspace)
-{
-    sdb_status status;
-    sdb_txn *txn;
-
-    TRY(sdb_txn_begin(db, SDB_TXN_WRITE, &txn));
-    status = sdb__txn_claim(txn, keyspace); /* so that no transaction fills it meanwhile */
-    if (status == SDB_OK) status = sdb__kind_has_entries(txn, keyspace);
-    if (status == SDB_END) status = sdb_keyspace_drop(keyspace);
-    sdb_txn_abort(txn);
-    return status;
-}
-
 static sdb_status alter_keyspace(sdb_keyspace *keyspace, const sdb_keyspace_options *options)
 {
     if (options->engine) TRY(sdb_keyspace_set_engine(keyspace, options->engine));
@@ -59,7 +46,7 @@ static sdb_status on_restore_event(struct txn_hook *hook, enum txn_hook_event ev
     if (event != TXN_COMMITTED && event != TXN_ABORTED) return SDB_OK;
     for (const struct catalog_change *change = restore->changes; change; change = change->next) {
         if (change->verb == (event == TXN_COMMITTED ? REMOVED : CREATED))
-            ASIDE(drop_if_empty(restore->target.db, change->keyspace));
+            ASIDE(sdb__kind_drop_if_empty(restore->target.db, change->keyspace));
         else if (change->verb == ALTERED && event == TXN_ABORTED)
             ASIDE(alter_keyspace(change->keyspace, &change->before));
     }

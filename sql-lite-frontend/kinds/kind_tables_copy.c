@@ -19,7 +19,7 @@
 #include "sql-lite-frontend/ddl/ddl_reload.h"
 #include "sql-lite-frontend/exec/own.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
-#include "sql-lite-frontend/kinds/kind_list.h"
+#include "sql-lite-frontend/kinds/kind_walk.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
 
 enum { ENTRY_KEYSPACE_FIELD = 3, ENTRY_FIELDS_MAX = 16 }; /* docs/format/sql.md */

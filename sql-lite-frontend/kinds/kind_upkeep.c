@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "sql-lite-frontend/api/session.h"
-#include "sql-lite-frontend/kinds/kind_list.h"
+#include "sql-lite-frontend/kinds/kind_walk.h"
 #include "sql-lite-frontend/schema/chunk_audit.h"
 
 enum { PROBLEMS_MAX = 100 /* for each keyspace */, PROBLEM_BYTES = 2048, POLL_ENTRIES = 1024 };
@@ -149,16 +149,6 @@ sdb_status sdb_kinds_check(sdb_sql *sql, sdb_problem_fn problem, sdb_omission_fn
 }
 
 /* ---- vacuum ------------------------------------------------------------------------------- */
-
-sdb_status sdb__kinds_vacuum(sdb_sql *sql, int database)
-{
-    const struct data_kind *kind;
-
-    assert(!session_is_open(sql));
-    for (size_t i = 0; (kind = sdb__kind_at(i)); i++)
-        if (kind->vacuum) TRY(kind->vacuum(sql, database));
-    return SDB_OK;
-}
 
 sdb_status sdb_kinds_vacuum(sdb_sql *sql)
 {

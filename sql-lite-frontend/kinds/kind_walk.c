@@ -3,7 +3,7 @@
 #include "index/kv/core/keyspace_hold.h"
 #include "index/kv/core/keyspace_settings.h"
 #include "sql-lite-frontend/api/session.h"
-#include "sql-lite-frontend/kinds/kind_list.h"
+#include "sql-lite-frontend/kinds/kind_walk.h"
 
 static sdb_status take_snapshot(struct kind_walk *walk)
 {

@@ -8,8 +8,8 @@
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
-#include "sql-lite-frontend/api/use_guard.h"
-#include "sql-lite-frontend/dml/matview.h"
+#include "sql-lite-frontend/exec/nested.h"
+#include "sql-lite-frontend/exec/use_guard.h"
 
 /* ---- methods ------------------------------------------------------------------------------ */
 
@@ -143,7 +143,7 @@ static void free_opened(struct sdb_sql *sql, struct opened *o)
     while (*at && *at != o) at = &(*at)->next;
     if (*at) *at = o->next;
     sql->methods.generation++;
-    sdb_stmt_free(o->key_lookup);
+    nested_free(o->key_lookup);
     put_registration(sql, o->registration);
     sdb__keyspace_holds_done(&o->holds, sql->allocator);
     sdb__arena_done(&o->key_texts);

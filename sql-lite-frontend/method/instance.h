@@ -14,8 +14,6 @@
 #include "sql-lite-frontend/method/method.h"
 
 struct registration;
-struct resolver;
-struct writer;
 
 /* An instance, with the connection's bookkeeping. */
 struct opened {
@@ -53,6 +51,8 @@ static inline const struct method_spec *ref_spec(const struct method_ref *ref)
 
 /* ---- instances (instance.c) --------------------------------------------------------------- */
 
+/* The access method of the stored rows of a materialized view. SQL cannot name it. */
+extern const struct method sdb__matview_method;
 /* NULL: there is none. */
 const struct method *sdb__method_find(const struct sdb_sql *sql, const char *name, bool is_index);
 /* The method of a table or index, which may be a table engine. NULL: there is none. */
@@ -120,111 +120,27 @@ SDB_MUST_USE sdb_status sdb__method_rows_init(struct method_rows *rows, struct o
                                               struct run *run);
 void sdb__method_rows_done(struct method_rows *rows);
 
-/* ---- names (method_resolve.c) ------------------------------------------------------------- */
-
-/* The virtual table that FROM name(…) or an unknown name stands for; NULL: there is none. */
-struct table *sdb__resolve_virtual(struct resolver *r, const struct source *source);
-/* Connects a virtual table that a statement names. False: r->p has failed. */
-bool sdb__resolve_connect(struct resolver *r, const struct source *source, struct table *table);
-/* For PRAGMA table_info: any table, with its columns. NULL: there is none, or `p` has failed. */
-struct table *sdb__method_listed_table(struct parse *p, const struct schema *schema, int database,
-                                       const char *name);
-/* Adds the column of that name that an index of a source in `core` declares. False: none does. */
-bool sdb__resolve_index_column(struct resolver *r, const struct expr *x, struct select *core);
-/* Turns the resolved arguments of FROM t(…) into terms of ON. */
-void sdb__resolve_table_args(struct resolver *r, struct source *source);
-/* Resolves a call as a method's function, if it is one. The arguments are left to the caller. */
-bool sdb__resolve_method_call(struct resolver *r, struct expr *x, struct select *core);
-/* A function's name as a method gets it. NULL: `p` has failed. */
-const char *sdb__method_lower_case(struct parse *p, const char *name);
-/* Such a call has the rowid as an extra, last argument. */
-bool sdb__function_is_method(const struct function *function);
-/*
- * A function that the method of `ref` implements; `id` and `column` are as in struct method_call.
- * NULL: `p` has failed.
- */
-const struct function *sdb__method_function(struct parse *p, struct method_ref ref,
-                                            const char *name, const void *id, int column);
-/* The index whose method implements such a function; NULL for a virtual table. */
-const struct index *sdb__method_function_index(const struct function *function);
-/* Whether a term of the source's ON was written as an argument: FROM t(a, b). */
-bool sdb__is_table_argument(const struct source *source, const struct expr *term);
-/* Whether the table, or one of its indexes, has an access method. */
-bool sdb__table_has_method(const struct table *table);
-/* The function to run for one call site. NULL: planner->p has failed. */
-const struct function *sdb__method_call_site(struct planner *planner,
-                                             const struct function *function);
-/* The method's number for a column of a source; below ROWID if it has none. */
-int sdb__method_column_number(const struct source *source, const struct index *index,
-                              unsigned column);
-
-/* ---- scans (op_method.c) ------------------------------------------------------------------ */
-
-struct method_plan {
-    struct method_ref ref;
-    struct method_path path;
-    unsigned column_count;
-    struct code **operands; /* of the used terms, then of the sorted orders */
-    uint8_t *affinities;    /* for each of those */
-    struct op **lists;      /* by term: the values of one with `wants_list`, which has no operand */
-    uint64_t expected;
-    struct code *page_rows; /* not NULL: the LIMIT, without OFFSET, which replaces `expected` */
-    struct code *threshold; /* not NULL: the scan ends after a batch whose last row fails this */
-};
-
-struct op *sdb__op_method(struct planner *planner, const struct source *source,
-                          const struct method_plan *plan, struct code **filters, unsigned count);
-
-/* ---- writes (method_write.c) -------------------------------------------------------------- */
-
-/* Sets w->method_refs if the table, which has so many indexes, needs any. */
-void sdb__method_plan_writer(struct writer *w, unsigned index_count);
-/* Inserts or deletes the entry with `keys` in the index that `ref` names. */
-SDB_MUST_USE sdb_status sdb__method_write_entry(struct run *run, struct method_ref *ref,
-                                                enum change_kind kind, int64_t rowid,
-                                                const struct value *keys);
-/* Can DELETE empty a table at once? Then sdb__method_clear empties each index with a method. */
-bool sdb__method_can_clear(const struct sdb_sql *sql, const struct table *table);
-SDB_MUST_USE sdb_status sdb__method_clear(struct sdb_sql *sql, const struct index *index);
-
-/* ---- definitions (method_ddl.c) ----------------------------------------------------------- */
-
-/* The page compression for the keyspace that a definition creates. */
-sdb_compression sdb__method_compression(const struct sdb_sql *sql, const struct definition *d);
-/* CREATE … USING, once the name and the table are checked. */
-SDB_MUST_USE sdb_status sdb__method_create(struct sdb_stmt *stmt, const struct definition *d,
-                                           const char *table);
-/* DROP TABLE of a virtual table. */
-SDB_MUST_USE sdb_status sdb__method_drop(struct sdb_stmt *stmt, const struct table *table);
-/* Has the extra keyspaces of `first`, if there are any, dropped after the commit. */
-SDB_MUST_USE sdb_status sdb__method_drop_keyspaces(struct sdb_stmt *stmt, int database,
-                                                   const sdb_keyspace *first);
-/* Called after the entry of a virtual table has got its new name. */
-SDB_MUST_USE sdb_status sdb__method_rename(struct sdb_stmt *stmt, const struct table *table,
-                                           const char *name);
-/* Runs the checks of a virtual table, or of the indexes of a row table. */
-SDB_MUST_USE sdb_status sdb__method_check(struct run *run, const struct table *table);
-/* Opens the instance of a table or index whose entry was just written. */
-SDB_MUST_USE sdb_status sdb__method_open_new(struct sdb_stmt *stmt, const struct definition *d,
-                                             const struct method *method);
-
 /* ---- table engines (table_engine.c) ------------------------------------------------------- */
 
 /* NULL: there is none. */
 const struct method *sdb__engine_find(const char *name);
+/* Hands a new table to its table engine, which sets table->method. Fails `p` if there is none. */
+void sdb__engine_define(struct parse *p, struct table *table, uint32_t at);
 /* Appends the ENGINE clause of a definition, if it has one. */
 void sdb__engine_text(struct sql_text *text, const struct definition *d);
-/* CREATE TABLE, once its entry is written. */
-SDB_MUST_USE sdb_status sdb__engine_create(struct sdb_stmt *stmt, const struct definition *d);
 /* SDB_OK if a table that has a `spec` supports this; otherwise an error that names it. */
 enum method_feature { ALLOW_TRIGGERS, ALLOW_INDEXES, ALLOW_ALTER };
 SDB_MUST_USE sdb_status sdb__method_allows(const struct table *table, enum method_feature feature);
-/* Adds a column of `wider` to a table; if `wider` is NULL, drops that column of the table. */
-SDB_MUST_USE sdb_status sdb__engine_alter(struct sdb_stmt *stmt, const struct table *table,
-                                          const struct table *wider, unsigned column);
-/* DELETE without WHERE. */
-SDB_MUST_USE sdb_status sdb__engine_truncate(struct writer *w);
-/* Stores the writer's row, which is validated, under its own rowid. */
-SDB_MUST_USE sdb_status sdb__engine_rewrite(struct writer *w);
+
+/* Returns the error that says that the engine of a table does not support `what`. */
+sdb_status sdb__engine_refuse(const struct table *table, const char *what);
+
+/* ---- method_traits.c ---------------------------------------------------------------------- */
+
+/* Whether IN is offered to the table's method, so that the planner must not join its values. */
+bool sdb__virtual_takes_lists(const struct table *table);
+/* As the members of struct method. Any table may be asked. */
+bool sdb__virtual_sorts_like_index(const struct table *table);
+int sdb__virtual_number_expression(const struct source *source, const struct expr *x);
 
 #endif

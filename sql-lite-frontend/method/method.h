@@ -101,7 +101,7 @@ enum term_op {
 struct method_term {
     int column;
     uint8_t op;           /* enum term_op */
-    uint8_t collation;    /* of a comparison: enum ordered_text, or a number from collate.h */
+    uint8_t collation;    /* of a comparison or order: enum ordered_text, or as in collate.h */
     const char *function; /* TERM_CALL: its name in lower case */
     bool is_user_function; /* TERM_CALL: the program defined it, so its meaning is unknown */
     unsigned position;    /* TERM_CALL: the argument that is the column */
@@ -132,11 +132,13 @@ enum path_verdict {
 /* A request for the best way to read. The planner makes several, and runs at most one. */
 struct method_path {
     struct run *run; /* has no transaction yet */
+    const struct source *source; /* of the query */
     struct method_term *terms, *orders;
     unsigned term_count, order_count;
     const bool *needed;  /* by column: the query reads it, if only in a term */
     const bool *carried; /* by column: it is read only for an UPDATE to write it back unchanged */
     bool has_limit;      /* LIMIT applies to these rows, if all terms are exact and all sorted */
+    double limit;        /* with `orders`: about how many rows the query returns; 0: all */
     double table_rows;   /* an estimate */
     struct arena *arena; /* the plan's */
     /* Set by the method. */
@@ -241,6 +243,8 @@ struct method {
     bool shares_rows;     /* queries can also read its rows under other names */
     bool calls_through_views; /* a function of a hidden column needs only its value, no rowid */
     bool takes_lists;     /* see struct method_term */
+    /* It is offered orders in any collation, and those of groups and joins under a LIMIT. */
+    bool sorts_like_index;
     bool returns_documents; /* its text is Extended JSON (types/type_document.h) */
     unsigned extra_keyspaces;
     /* If releases without the method could define its tables, which lack those: what to do. */
@@ -279,6 +283,11 @@ struct method {
     /* Estimates of a column over the whole table, valid until the next call. False: unknown. */
     bool (*statistics)(struct instance *instance, int column, struct vector_bounds *out);
     sdb_status (*plan)(struct instance *instance, struct method_path *path);
+    /*
+     * If the table can be searched by an expression of its columns: the column number, from
+     * column_count on, that its terms and orders get. Otherwise it is below ROWID. May be NULL.
+     */
+    int (*number_expression)(const struct source *source, const struct expr *x);
 
     /*
      * Begins a scan. *cursor is NULL, or the cursor of the previous scan of this path in this run.

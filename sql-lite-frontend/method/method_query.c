@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "engine/base/status.h"
-#include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/parse/dialect.h"
 
@@ -23,11 +23,16 @@ sdb_status sdb__method_step(struct run *run, sdb_stmt *stmt)
     stmt->caller = run;
     sql->depth++;
     sql->methods.depth++;
-    status = sdb_stmt_step(stmt);
+    status = nested_next(stmt);
     sql->methods.depth--;
     sql->depth--;
     stmt->caller = NULL;
     return status;
+}
+
+const struct value *sdb__method_column(const sdb_stmt *stmt, unsigned column)
+{
+    return stmt_value_at(stmt, column);
 }
 
 /* ---- the keys of an index ----------------------------------------------------------------- */
@@ -91,13 +96,13 @@ sdb_status sdb__method_read_keys(struct instance *instance, struct run *run, int
 
     if (!o->key_lookup) TRY(prepare_keys(o, true, &o->key_lookup));
     sdb__arena_reset(&o->key_texts);
-    TRY(sdb__stmt_bind(o->key_lookup, 1, value_int(rowid)));
+    TRY(nested_bind(o->key_lookup, 1, value_int(rowid)));
     status = sdb__method_step(run, o->key_lookup);
     for (unsigned i = 0; status == SDB_OK && i < instance->key_count; i++) {
         o->key_values[i] = *sdb__method_column(o->key_lookup, i + 1);
         status = sdb__value_keep(&o->key_texts, &o->key_values[i]);
     }
-    sdb_stmt_reset(o->key_lookup);
+    nested_reset(o->key_lookup);
     *out_keys = o->key_values;
     return status == SDB_END ? SDB_NOTFOUND : status;
 }
@@ -125,6 +130,6 @@ sdb_status sdb__method_rows_next(struct method_rows *rows, int64_t *out_rowid,
 
 void sdb__method_rows_done(struct method_rows *rows)
 {
-    sdb_stmt_free(rows->stmt);
+    nested_free(rows->stmt);
     sdb__mem_free(rows->run->allocator, rows->keys);
 }

@@ -114,7 +114,9 @@ static void offer_orders(struct request *r)
     for (unsigned i = 0; i < r->path->order_count; i++) {
         const struct method_term *order = &r->path->orders[i];
 
-        if (order->op != TERM_COLUMN || order->nulls_last != order->descending) return;
+        if (order->op != TERM_COLUMN ||
+            (order->nulls_last != order->descending && order->column != ROWID))
+            return;
         r->orders[i] = (sdb_order){order->column, order->descending};
     }
     r->order_count = r->path->order_count;

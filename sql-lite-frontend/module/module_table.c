@@ -11,7 +11,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "sql-lite-frontend/api/inherited.h"
+#include "sql-lite-frontend/exec/inherited.h"
 #include "sql-lite-frontend/module/registered.h"
 
 enum { ARGS_ON_STACK = 64 };

@@ -10,6 +10,7 @@
 #include "engine/base/inline.h"
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/expr/exprs.h"
+#include "sql-lite-frontend/ops/operators.h"
 
 struct time_uses {
     int source, column;

@@ -12,7 +12,9 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "sql-lite-frontend/exec/compile/compile.h"
 #include "sql-lite-frontend/exec/op.h"
+#include "sql-lite-frontend/ops/operators.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/exec/spillset.h"
 
@@ -117,28 +119,15 @@ static void among_close(struct op *op)
     a->at = 0;
 }
 
-/* What is given was made for the type that the column of the query has beside `x`. */
-static bool plan_query(struct planner *planner, struct among_op *a, const struct expr *x,
-                       struct cells *cells)
-{
-    struct select *select = sdb__select_copy(planner->p, x->select); /* others may plan it, too */
-    struct group *group = sdb__group_begin(planner, "LIST SUBQUERY", "");
-
-    if (!group || planner->p->status != SDB_OK) return false;
-    a->query = sdb__plan_select(planner, select, cells, planner->next_source++);
-    sdb__group_end(planner, group);
-    return a->query != NULL;
-}
-
-struct op *sdb__op_among(struct planner *planner, const struct source *source, struct cells *outer)
+struct op *sdb__op_among_new(struct planner *planner, const struct source *source,
+                             struct cells *cells)
 {
     static const struct op_kind kind = {.name = "among", among_open, among_next, among_close};
     const struct expr *x = source->among;
     const struct expr other = {.kind = EXPR_COLUMN, .affinity = source->columns[0].affinity,
                                .collation = source->columns[0].collation};
-    struct cells *cells = sdb__cells_within(planner, outer);
     const struct scope scope = {NULL, 0, cells};
-    struct among_op *a = cells ? sdb__op_new(planner, &kind, sizeof *a, 1, true) : NULL;
+    struct among_op *a = sdb__op_new(planner, &kind, sizeof *a, 1, true);
 
     if (!a) return NULL;
     a->cells = cells;
@@ -148,8 +137,13 @@ struct op *sdb__op_among(struct planner *planner, const struct source *source, s
     a->op.rows = source->among_rows;
     sdb__spillset_init(&a->set, planner->run);
     sdb__rowset_init(&a->values, planner->run, 1);
-    if (x->select) return plan_query(planner, a, x, outer ? cells : NULL) ? &a->op : NULL;
+    if (x->select) return &a->op;
     a->count = x->list.count;
     a->codes = sdb__plan_codes(planner, &x->list, 0, &scope);
     return a->codes ? &a->op : NULL;
+}
+
+void sdb__among_query(struct op *among, struct op *query)
+{
+    ((struct among_op *)among)->query = query;
 }

@@ -12,8 +12,8 @@
 #include "engine/base/status.h"
 #include "engine/batch/vector_keys.h"
 #include "sql-lite-frontend/exec/sortkeys.h"
+#include "sql-lite-frontend/ops/operators.h"
 #include "sql-lite-frontend/parse/sql_text.h"
-#include "sql-lite-frontend/plan/plan_asof.h"
 
 enum { HINT_COUNT = 4096 };
 

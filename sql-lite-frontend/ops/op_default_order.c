@@ -7,6 +7,7 @@
  */
 #include "engine/base/status.h"
 #include "sql-lite-frontend/batch/typed_query.h"
+#include "sql-lite-frontend/ops/vector_operators.h"
 
 struct default_order_op {
     struct stream_op base;
@@ -75,6 +76,12 @@ struct op *sdb__vector_order_by_keys(struct planner *planner, struct op *input,
                                      root ? &root->is_unordered : NULL);
 }
 
+bool sdb__vector_feeds_operator(const struct select *core)
+{
+    return core->aggregates || core->group.count || core->windowed || core->distinct ||
+           (core->order.count && !core->before);
+}
+
 void sdb__vector_ignore_order(struct op *op)
 {
     struct op *const *sides = sdb__union_all_sides(op);
@@ -85,7 +92,7 @@ void sdb__vector_ignore_order(struct op *op)
     sdb__vector_cte_ignore_order(op);
     if (!root) return;
     if (core && !sdb__vector_feeds_operator(core) && !core->limit && !root->is_volatile)
-        for (unsigned i = 0; i < root->from.count; i++)
+        for (unsigned i = 0; i < root->relation_count; i++)
             if (root->relations[i].rows) sdb__vector_ignore_order(root->relations[i].rows);
     if (!core || (!core->windowed && !core->distinct)) root->is_unordered = true;
     if (core && (!core->order.count || core->before)) root->is_distinct_unordered = true;

@@ -8,6 +8,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/exec/spillset.h"
+#include "sql-lite-frontend/ops/operators.h"
 
 struct distinct_op {
     struct op op;

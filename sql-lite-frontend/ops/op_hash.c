@@ -19,6 +19,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/ops/keep.h"
+#include "sql-lite-frontend/ops/operators.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/exec/sieve.h"
 #include "sql-lite-frontend/exec/spool.h"

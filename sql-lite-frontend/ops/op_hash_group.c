@@ -10,6 +10,7 @@
 #include "sql-lite-frontend/batch/typed_query.h"
 #include "sql-lite-frontend/exec/spool.h"
 #include "sql-lite-frontend/ops/sort_input.h"
+#include "sql-lite-frontend/ops/vector_operators.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 
 struct set_op {

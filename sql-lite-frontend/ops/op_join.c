@@ -16,6 +16,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/ops/keep.h"
 #include "sql-lite-frontend/exec/memo.h"
+#include "sql-lite-frontend/ops/operators.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/exec/parallel.h"
 #include "sql-lite-frontend/exec/spool.h"

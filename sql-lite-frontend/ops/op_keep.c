@@ -8,6 +8,7 @@
  * Invariants: I1 what is kept is good as long as the rows outside that it was made of are the same,
  *   in this run of the statement.
  */
+#include "sql-lite-frontend/exec/join_search.h"
 #include "sql-lite-frontend/ops/keep.h"
 
 #include <math.h>
@@ -18,7 +19,7 @@
 #include "sql-lite-frontend/exec/finder.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/exec/spool.h"
-#include "sql-lite-frontend/plan/plan_search.h"
+#include "sql-lite-frontend/schema/connection.h"
 
 enum { PASSES = 3 };
 enum { UNINDEXED_OPENS = 16 }; /* so many scans of the rows cost about as much as their sort */
@@ -54,7 +55,7 @@ struct keep_op {
     bool has_index, is_searching;
     uint8_t need;                     /* enum keep_need */
     uint32_t *matches, match_count;   /* of the search, from the last row to the first */
-    bool if_short;
+    bool if_short, has_ended; /* a pass has reached the end of the child */
     bool follows_writes;
     int64_t changes;                  /* the rows that were written before its own were read */
     uint64_t passed_rows, long_rows;  /* with if_short; the child has more than the second */
@@ -262,10 +263,11 @@ static sdb_status try_to_keep(struct keep_op *k)
 {
     const uint64_t known = k->long_rows;
 
-    k->passes = k->passed_rows < 2 * known + ROWS;
+    k->passes = k->passed_rows < 2 * known + ROWS && !k->has_ended;
     if (!k->passes) TRY(ensure_read(k));
     if (k->long_rows == known) return SDB_OK;
     k->passes = true;
+    k->has_ended = false;
     k->read.run = 0;
     return SDB_OK;
 }
@@ -314,6 +316,7 @@ static sdb_status pass_rows(struct keep_op *k, unsigned want)
     sdb_status status = op_next(k->child, want);
 
     if (status == SDB_END && k->by) k->passed = PASSES; /* all were read: now they are kept */
+    k->has_ended = status == SDB_END;
     if (status != SDB_OK) return status;
     k->passed_rows += k->child->count;
     sdb__op_copy(&k->op, k->child);
@@ -453,7 +456,7 @@ static void keep_close(struct op *op)
     sdb__cells_forget(k->cells);
     k->read.run = 0;
     k->passed_rows = k->long_rows = k->passed = 0;
-    k->gave_up = false;
+    k->gave_up = k->has_ended = false;
 }
 
 static void keep_describe(const struct op *op, struct sql_text *to)

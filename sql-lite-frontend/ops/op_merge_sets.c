@@ -2,6 +2,7 @@
 /* op_merge_sets.c: EXCEPT and INTERSECT of two sorted inputs, which are read side by side. */
 #include "engine/base/status.h"
 #include "sql-lite-frontend/exec/op.h"
+#include "sql-lite-frontend/ops/operators.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 
 struct beside_op {

@@ -3,11 +3,11 @@
  * op_range.c: range(), which excludes its end, and generate_series() over times. Each time is the
  * one before it plus the step, as in DuckDB and PostgreSQL.
  */
+#include "sql-lite-frontend/exec/compile/compile.h"
 #include "sql-lite-frontend/func/analytics/date_fields.h"
-#include "sql-lite-frontend/ops/rowsource.h"
+#include "sql-lite-frontend/func/table/rowsource.h"
+#include "sql-lite-frontend/ops/operators.h"
 #include "sql-lite-frontend/parse/sql_text.h"
-#include "sql-lite-frontend/resolve/resolve.h"
-#include "sql-lite-frontend/types/typing.h"
 
 struct range_op {
     struct op op;
@@ -94,8 +94,8 @@ static void range_describe(const struct op *op, struct sql_text *to)
     sdb__text_add(to, ((const struct range_op *)op)->function.name);
 }
 
-static struct op *plan_range(struct planner *planner, const struct source *source,
-                             const struct scope *scope)
+struct op *sdb__op_range(struct planner *planner, const struct source *source,
+                         const struct scope *scope)
 {
     static const struct op_kind kind = {.name = "range", range_open, range_next, range_close,
                                         range_describe};
@@ -105,7 +105,7 @@ static struct op *plan_range(struct planner *planner, const struct source *sourc
     assert(source->column_count == 2 && source->args.count <= 3);
     r->function.name = source->function->name;
     r->function.returns = source->columns[0].strict.type;
-    r->includes_stop = source->function != &sdb__range_function.base;
+    r->includes_stop = source->function != &sdb__range_function;
     r->args = sdb__plan_codes(planner, &source->args, 0, scope);
     r->arg_count = source->args.count;
     for (int i = 0; i < 2; i++) {
@@ -114,82 +114,4 @@ static struct op *plan_range(struct planner *planner, const struct source *sourc
     }
     r->op.rows = ROW_FUNCTION_ROWS;
     return r->args ? &r->op : NULL;
-}
-
-/* ---- resolving ---------------------------------------------------------------------------- */
-
-const struct planned_function sdb__range_function = {
-    {"range", 1, 3, (const char *const[]){"range", "value"}, 2, NULL, ROW_FUNCTION_PLANNED, NULL},
-    plan_range};
-static const struct planned_function time_series_function = {
-    {"generate_series", 1, 3, (const char *const[]){"generate_series", "value"}, 2, NULL,
-     ROW_FUNCTION_PLANNED, NULL}, plan_range};
-
-static bool is_integer_series(const struct row_function *f)
-{
-    return !f->list && !f->own && f->which != ROW_FUNCTION_PLANNED;
-}
-
-static bool cannot_be_interval(void *context MAY_BE_UNUSED, struct expr *x)
-{
-    struct value number;
-
-    if (x->kind == EXPR_CAST) return !x->name || sdb__name_compare(x->name, "interval") != 0;
-    return !expr_is_text_literal(x) ||
-           sdb__numeral_read(x->value.data, x->value.size, &number) != NUMERAL_PART;
-}
-
-static enum strict_type range_value_type(const struct source *source)
-{
-    enum strict_type type = STRICT_INTEGER;
-
-    for (const struct item *i = source->args.first; i; i = i->next) {
-        if (i->expr->strict.type == STRICT_TIMESTAMPTZ) return STRICT_TIMESTAMPTZ;
-        if (strict_is_temporal(i->expr->strict)) type = STRICT_TIMESTAMP;
-    }
-    return type;
-}
-
-static void resolve_arguments_early(struct resolver *r, struct source *source, struct select *core)
-{
-    core->resolving_args = source->has_resolved_args = true;
-    sdb__resolve_items(r, &source->args, core);
-    core->resolving_args = false;
-}
-
-void sdb__resolve_range(struct resolver *r, struct source *source, struct select *core)
-{
-    const bool is_range = source->function == &sdb__range_function.base;
-    enum strict_type type = STRICT_INTEGER;
-
-    if (source->function == &sdb__unnest_function.base && source->args.count) {
-        source->column_count = 0; /* its arguments cannot name its own column */
-        resolve_arguments_early(r, source, core);
-        sdb__unnest_set_columns(r->p, source);
-    }
-    if (r->p->status != SDB_OK || (!is_range && !is_integer_series(source->function))) return;
-    /* Arguments are normally resolved last, because they may name a later table. */
-    if (source->args.count == 3 &&
-        !sdb__expr_walk(source->args.last->expr, cannot_be_interval, NULL)) {
-        resolve_arguments_early(r, source, core);
-        type = range_value_type(source);
-    }
-    if (r->p->status != SDB_OK || (!is_range && type == STRICT_INTEGER && !r->p->is_standard))
-        return;
-    for (struct item *i = source->args.first; type != STRICT_INTEGER && i; i = i->next)
-        sdb__type_promote(&(struct typing){r->p, .origin = TYPING_STATEMENT}, i->expr,
-                          strict_of(STRICT_NONE));
-    if (!is_range) source->function = &time_series_function.base;
-    source->column_count = 2;
-    for (unsigned i = 0; i < 2; i++) /* `value` is a hidden second name */
-        source->columns[i] = (struct fact){
-            .name = source->function->columns[i], .strict = strict_of(type), .hidden = i == 1,
-            .is_argument = i == 1, .affinity = (uint8_t)sdb__strict_affinity(strict_of(type))};
-}
-
-void sdb__check_integer_series(struct parse *p, const struct source *source)
-{
-    if (is_integer_series(source->function) && range_value_type(source) != STRICT_INTEGER)
-        sdb__parse_fail(p, SDB_INVALID, source->at, "generate_series() over times needs a step "
-                        "written as INTERVAL '1 day' or step::INTERVAL");
 }

@@ -10,6 +10,7 @@
  */
 #include "engine/base/status.h"
 #include "sql-lite-frontend/exec/op.h"
+#include "sql-lite-frontend/ops/operators.h"
 #include "sql-lite-frontend/parse/extended.h"
 
 struct rollup_op {

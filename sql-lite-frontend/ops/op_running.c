@@ -10,7 +10,8 @@
 #include <string.h>
 
 #include "engine/base/status.h"
-#include "sql-lite-frontend/batch/vector_window.h"
+#include "sql-lite-frontend/batch/window/vector_window.h"
+#include "sql-lite-frontend/ops/vector_operators.h"
 
 struct running_op {
     struct op op;

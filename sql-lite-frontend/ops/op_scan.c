@@ -14,10 +14,12 @@
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "engine/value/record.h"
-#include "sql-lite-frontend/api/stale_results.h"
-#include "sql-lite-frontend/dml/current_values.h"
+#include "sql-lite-frontend/ops/operators.h"
+#include "sql-lite-frontend/resolve/stale_results.h"
+#include "sql-lite-frontend/method/current_values.h"
 #include "sql-lite-frontend/ops/scan.h"
-#include "sql-lite-frontend/plan/row_outline.h"
+#include "sql-lite-frontend/exec/compile/row_outline.h"
+#include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/schema/chunks.h"
 
 enum { BATCH_BYTES = 256 * 1024 }; /* of copied texts: more would not stay in the CPU's cache */
@@ -47,7 +49,7 @@ static void scan_close(struct op *op)
     if (s->target.data) sdb__buffer_done(op->eval.run->allocator, &s->target);
     if (s->head.data) sdb__buffer_done(op->eval.run->allocator, &s->head);
     if (s->later_keys.data) sdb__buffer_done(op->eval.run->allocator, &s->later_keys);
-    if (s->generator) sdb__writer_done(s->generator);
+    if (s->generator) sdb__current_values.done(s->generator);
 }
 
 static sdb_status scan_open(struct op *op)
@@ -117,6 +119,8 @@ static sdb_status resume_scan(struct scan_op *s, sdb_slice *key, sdb_slice *valu
 static inline sdb_status step(struct scan_op *s, sdb_slice *key, sdb_slice *value)
 {
     if (s->resumes) return resume_scan(s, key, value);
+    if (s->order.moved_nulls || s->order.has_ties_forward)
+        return sdb__scan_next_in_order(s, key, value);
     if (s->path.distinct) return sdb__scan_next_distinct(s, key, value);
     TRY(s->path.backwards ? sdb_cursor_prev(s->cursor, key, value)
                           : sdb_cursor_next(s->cursor, key, value));
@@ -144,7 +148,7 @@ static sdb_status next_entries(struct scan_op *s, unsigned most, struct entries 
                                unsigned *out_count)
 {
     *out_count = 0;
-    if (s->cursor && most > 1 && !path_jumps(&s->path))
+    if (s->cursor && most > 1 && scan_steps(s))
         *out_count = sdb__cursor_list(s->cursor, e->keys, e->values, most, e->room, sizeof e->room);
     if (*out_count) return SDB_OK;
     *out_count = 1;
@@ -162,7 +166,7 @@ static sdb_status keep_texts(struct scan_op *s, const void *record)
 
     for (unsigned i = 0; i < s->wanted_count && !matters; i++) matters = value_is_bytes(s->at[i]);
     if (!matters) return SDB_OK;
-    held = s->cursor && !s->path.index && !path_jumps(&s->path) &&
+    held = s->cursor && !s->path.index && scan_steps(s) &&
            sdb__cursor_holds(s->cursor, record);
     for (unsigned i = 0; i < s->wanted_count && !held; i++) {
         if (!value_is_bytes(s->at[i]) || value_is_reference(s->at[i])) continue;
@@ -256,8 +260,8 @@ static sdb_status take_row(void *scan, sdb_slice key, sdb_slice record)
     TRY(keep_texts(s, record.data));
     TRY(end_row(s, key));
     if (!s->generator) return SDB_OK;
-    TRY(sdb__current_values_of_record(s->generator, key, record, s->missing));
-    return sdb__current_values_put(s->generator, &s->op, s->op.count - 1);
+    TRY(sdb__current_values.of_record(s->generator, key, record, s->missing));
+    return sdb__current_values.put(s->generator, &s->op, s->op.count - 1);
 }
 
 sdb_status sdb__scan_numbers(struct scan_op *s, unsigned most, uint8_t (*keys)[ROW_NUMBER_SIZE],
@@ -417,7 +421,7 @@ static sdb_status scan_skip(struct op *op, int64_t *rows)
 {
     struct scan_op *s = (struct scan_op *)op;
 
-    if (s->filter_count || s->sieve_count || s->feed || !s->cursor || path_jumps(&s->path))
+    if (s->filter_count || s->sieve_count || s->feed || !s->cursor || !scan_steps(s))
         return SDB_OK;
     while (*rows > 0 && !s->done) {
         sdb_slice key;
@@ -490,6 +494,7 @@ static void scan_describe(const struct op *op, struct sql_text *to)
     const struct scan_op *s = (const struct scan_op *)op;
 
     sdb__explain_scan(to, s->name, s->table, &s->path);
+    if (s->order.moved_nulls) sdb__text_add(to, " WITH NULLS MOVED");
 }
 
 struct op *sdb__op_scan(struct planner *planner, struct source *source, const struct path *path,
@@ -538,7 +543,7 @@ struct op *sdb__op_scan(struct planner *planner, struct source *source, const st
     outlined = planner->outlined ? sdb__outline_of(planner, source->number) : NULL;
     s->facts = source->columns;
     if (path->index && index_is_stale(path->index)) sdb__results_assume(planner, path->index);
-    if (table->is_stale) s->generator = sdb__current_values_plan(planner, source);
+    if (table->is_stale) s->generator = sdb__current_values.plan(planner, source);
     s->sized = outlined ? outlined->sized : 0;
     s->valued = outlined ? outlined->valued : UINT64_MAX;
     return &s->op;

@@ -16,6 +16,7 @@
 #include "sql-lite-frontend/exec/ordered_call.h"
 #include "sql-lite-frontend/exec/spillset.h"
 #include "sql-lite-frontend/exec/twin.h"
+#include "sql-lite-frontend/ops/operators.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 
 struct group_op {

@@ -7,6 +7,7 @@
  */
 #include "engine/base/status.h"
 #include "sql-lite-frontend/batch/typed_query.h"
+#include "sql-lite-frontend/ops/vector_operators.h"
 
 /* All sides are open at once, each with a reader for every thread. */
 enum { UNION_SIDES_MAX = 32 };

@@ -15,35 +15,10 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "sql-lite-frontend/batch/vector_plan.h"
-#include "sql-lite-frontend/ops/recursion.h"
-#include "sql-lite-frontend/resolve/resolve.h"
-#include "sql-lite-frontend/exec/rowfile.h"
+#include "sql-lite-frontend/ops/op_with.h"
+#include "sql-lite-frontend/ops/operators.h"
 
 enum { COPIES_BYTES = 1 << 16 }; /* of rows that a queue has given, and still has itself */
-
-struct shared {
-    struct op *first, *again; /* again: NULL: it does not read itself */
-    struct cells *cells;      /* what they need of rows around the statement; NULL: nothing */
-    const uint8_t *collations;
-    bool distinct;            /* UNION: each row once */
-    bool row_by_row;          /* `again` has a DISTINCT, which applies to each input row alone */
-    struct given rows;
-    struct rowfile rest;      /* behind those, if it does not read itself */
-    struct seen seen;
-    struct buffer key;
-    struct value *row;        /* room for one */
-    size_t from, to;          /* the rows of the last step */
-    struct waiting queue;     /* ORDER BY: rows that have still to be given, and read */
-    struct select bounds;     /* LIMIT and OFFSET: for each use from outside */
-    uint64_t run_in;          /* the value of *epoch for which the rows were made */
-    const uint64_t *epoch;    /* run.runs, unless it is pinned (sdb__with_pin) */
-    unsigned readers;         /* uses from outside; one that is opened again counts twice */
-    struct vector_cte *vectors; /* not NULL: it has the rows instead, as vectors */
-    bool begun, done, busy;
-    bool is_read_late;        /* between writes, in SQLite's order */
-    bool forgot;              /* the first rows are gone */
-};
 
 struct with_op {
     struct op op;
@@ -277,85 +252,6 @@ static sdb_status with_next(struct op *op, unsigned want)
     return op->count ? SDB_OK : SDB_END;
 }
 
-/* What is kept of this use is good as long as those are the same. */
-static void need_around(struct planner *planner, const struct shared *s, struct cells *outer)
-{
-    const struct scope scope = {NULL, 0, outer};
-
-    for (const struct cell *c = s->cells ? s->cells->first : NULL; c; c = c->next)
-        (void)sdb__scope_find(planner, &scope, c->source, c->column);
-}
-
-/* The steps of a name that reads itself: `again` is the first one of its selects that does. */
-static sdb_status plan_steps(struct planner *planner, const struct with *with, struct select *last,
-                             struct select *again, struct shared *s)
-{
-    const struct order *orders = NULL;
-    bool unites = again->before != NULL;
-
-    for (struct select *i = last; i != again->before; i = i->before) {
-        unites = unites && i->compound <= COMPOUND_UNION;
-        s->row_by_row = s->row_by_row || i->distinct;
-    }
-    if (!unites) {
-        sdb__parse_fail(planner->p, SDB_INVALID, with->at,
-                        "circular reference: %s; a recursive CTE requires UNION or UNION ALL",
-                        with->name);
-        return planner->p->status;
-    }
-    for (const struct select *i = last; i != again->before; i = i->before)
-        if (i->aggregates || i->group.count || i->windowed)
-            sdb__parse_fail(planner->p, SDB_INVALID, i->at, "%s", i->windowed
-                            ? "cannot use window functions in recursive queries"
-                            : "recursive aggregate queries not supported");
-    TRY(planner->p->status);
-    if (last->order.count) orders = sdb__plan_orders(planner, last);
-    sdb__waiting_init(&s->queue, planner->run, with->fact_count, orders,
-                      orders ? last->order.count : 0);
-    s->row = sdb__plan_alloc(planner, with->fact_count, sizeof *s->row);
-    if (!s->row) return planner->p->status;
-    s->bounds.limit = last->limit;
-    s->bounds.offset = last->offset;
-    last->limit = last->offset = NULL;
-    last->order = (struct items){0};
-    s->distinct = last->compound == COMPOUND_UNION;
-    s->first = sdb__plan_select(planner, again->before, s->cells, planner->next_source++);
-    for (struct select *i = last; i != again; i = i->before) i->compound = COMPOUND_UNION_ALL;
-    again->before = NULL;
-    again->compound = COMPOUND_NONE;
-    s->again = sdb__plan_select(planner, last, s->cells, planner->next_source++);
-    return planner->p->status;
-}
-
-/* Plans its parts, once for all uses. */
-static sdb_status plan_parts(struct planner *planner, struct with *with)
-{
-    struct shared *s = sdb__plan_alloc(planner, 1, sizeof *s);
-    uint8_t *collations = sdb__plan_alloc(planner, with->fact_count, 1);
-    struct select *last = sdb__select_copy(planner->p, with->select), *again = last;
-
-    if (!s || !collations || planner->p->status != SDB_OK) return planner->p->status;
-    if (with->reaches) { /* rows around the statement that it belongs to, whoever reads it */
-        s->cells = sdb__cells_within(planner, with->around);
-        if (!s->cells) return planner->p->status;
-    }
-    with->shared = s;
-    s->epoch = &planner->run->runs;
-    s->is_read_late = planner->live && session_has_sqlite_order(planner->run->sql);
-    s->collations = collations;
-    for (unsigned i = 0; i < with->fact_count; i++)
-        collations[i] = with->select->columns[i].collation;
-    sdb__given_init(&s->rows, planner->run, with->fact_count);
-    sdb__keyset_init(&s->seen.keys, planner->run);
-    if (with->recursive) {
-        for (struct select *i = with->select; i != with->again; i = i->before)
-            again = again->before;
-        return plan_steps(planner, with, last, again, s);
-    }
-    s->first = sdb__plan_select(planner, last, s->cells, planner->next_source++);
-    return planner->p->status;
-}
-
 void sdb__with_pin(struct with *with, const uint64_t *epoch)
 {
     struct shared *s = with->shared;
@@ -363,45 +259,12 @@ void sdb__with_pin(struct with *with, const uint64_t *epoch)
     if (s) s->epoch = epoch;
 }
 
-/* Only a SELECT keeps vectors: in other statements, triggers can make the rows stale meanwhile. */
-static bool keeps_vectors(const struct planner *planner, const struct shared *s)
-{
-    const struct statement *statement = planner->p->statement;
-
-    return statement && statement->kind == STATEMENT_SELECT && s->first && !s->again && !s->cells &&
-           sdb__op_has_vectors(s->first);
-}
-
-static struct op *read_vectors(struct planner *planner, struct shared *s, int number)
-{
-    struct op *op = sdb__op_vector_cte(planner, s->first, &s->vectors);
-
-    for (unsigned i = 0; op && i < op->width; i++) {
-        op->bindings[i].source = number;
-        op->bindings[i].column = (int)i;
-    }
-    if (op) op->rows = 100;
-    return op;
-}
-
-struct op *sdb__op_with(struct planner *planner, struct with *with, int number, bool once,
-                        struct cells *outer)
+struct op *sdb__op_with_reader(struct planner *planner, const struct with *with, int number,
+                               bool inner)
 {
     static const struct op_kind kind = {.name = "with", with_open, with_next, with_close};
-    bool inner = with->busy;
-    struct with_op *w;
+    struct with_op *w = sdb__op_new(planner, &kind, sizeof *w, with->fact_count, true);
 
-    if (!with->shared) {
-        struct group *group = sdb__group_begin(planner, "MATERIALIZE ", with->name);
-
-        with->busy = true;
-        if (plan_parts(planner, with) != SDB_OK) return NULL;
-        with->busy = false;
-        sdb__group_end(planner, group);
-    }
-    if (!inner && keeps_vectors(planner, with->shared))
-        return read_vectors(planner, with->shared, number);
-    w = sdb__op_new(planner, &kind, sizeof *w, with->fact_count, true);
     if (!w) return NULL;
     for (unsigned i = 0; i < with->fact_count; i++) {
         w->op.bindings[i].source = number;
@@ -409,8 +272,6 @@ struct op *sdb__op_with(struct planner *planner, struct with *with, int number, 
     }
     w->shared = with->shared;
     w->inner = inner;
-    w->shared->readers += inner ? 0 : once ? 1 : 2;
-    if (!inner) need_around(planner, w->shared, outer);
     w->op.rows = 100;
-    return inner ? &w->op : sdb__plan_limit(planner, &w->op, &w->shared->bounds, NULL);
+    return &w->op;
 }

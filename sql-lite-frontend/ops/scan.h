@@ -8,6 +8,7 @@
 
 #include "engine/base/arena_cleanup.h"
 #include "sql-lite-frontend/exec/parallel.h"
+#include "sql-lite-frontend/ops/scan_order.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 #include "sql-lite-frontend/exec/sieve.h"
 #include "sql-lite-frontend/types/spelled_keys.h"
@@ -35,6 +36,9 @@ struct scan_op {
     const struct table *table;
     const char *name;          /* as the statement calls it */
     struct path path;
+    struct scan_order order;
+    size_t reordered_at;       /* in `head`, of the last part that `order` affects */
+    uint8_t null_tag;          /* the key of NULL in an ascending part */
     struct code **filters;
     unsigned filter_count, sieve_count;
     struct sifting sieves[SIEVES_MOST];
@@ -57,10 +61,10 @@ struct scan_op {
     bool has_searched_bounds;  /* if they depend on stored keys (exec/stored_key.h) */
     struct buffer later_keys;  /* see struct later_part */
     bool spans_spellings;      /* an equal part is an old TIMESTAMP, so its bytes may vary */
-    struct writer *generator;  /* recomputes stale generated columns (dml/current_values.h) */
+    struct writer *generator;  /* recomputes stale generated columns (method/current_values.h) */
     bool is_estimate;          /* there is no transaction to search in */
     bool has_index_columns;    /* which are NULL here (method/method.h) */
-    uint64_t sized, valued;    /* as in struct outlined (plan/row_outline.h) */
+    uint64_t sized, valued;    /* as in struct outlined (exec/compile/row_outline.h) */
     const struct fact *facts;  /* of the source's columns */
     /* NULL unless the batch has references. Then the keys of those rows; the others' are empty. */
     sdb_slice *chunked_keys;
@@ -79,10 +83,23 @@ struct scan_op {
     struct op *feed;           /* of a twin: a range of numbers; with an index, each of them */
 };
 
+/* Makes a key the first one after all that begin with it. It becomes empty if there is none. */
+static inline void go_behind(struct buffer *key)
+{
+    while (key->size && ++key->data[key->size - 1] == 0) key->size--;
+}
+
 /* Does it go from the entries of an index to rows by their numbers? */
 static inline bool scan_fetches(const struct scan_op *s)
 {
-    return s->path.index && !s->path.one && !s->parts && !s->table->without_rowid && !s->generator;
+    return s->path.index && !s->path.one && !s->parts && !s->table->without_rowid &&
+           !s->generator && !s->order.has_wide_rows;
+}
+
+/* Does its cursor only step from each entry to the next, so that entries can be read in batches? */
+static inline bool scan_steps(const struct scan_op *s)
+{
+    return !path_jumps(&s->path) && !s->order.moved_nulls && !s->order.has_wide_rows;
 }
 
 /* Can its cursor omit the records that are stored outside their pages? */
@@ -103,6 +120,9 @@ SDB_MUST_USE sdb_status sdb__scan_begin(struct scan_op *s);
 SDB_MUST_USE sdb_status sdb__scan_jump(struct scan_op *s, sdb_slice *key, sdb_slice *value);
 /* Moves a loose index scan to the first entry of the next distinct prefix. END. */
 SDB_MUST_USE sdb_status sdb__scan_next_distinct(struct scan_op *s, sdb_slice *key,
+                                                sdb_slice *value);
+/* Moves to the next entry in s->order. s->head has an earlier key, or is empty at first. END. */
+SDB_MUST_USE sdb_status sdb__scan_next_in_order(struct scan_op *s, sdb_slice *key,
                                                 sdb_slice *value);
 /* Opens it for rows with the numbers from `low` to `high`. */
 SDB_MUST_USE sdb_status sdb__scan_between(struct scan_op *s, int64_t low, int64_t high);

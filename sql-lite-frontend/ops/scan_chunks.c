@@ -4,12 +4,12 @@
  *
  * A batch is first decoded with references. The values that a filter reads are loaded before the
  * filters run, and the others only for the rows that pass. A value of which the statement needs
- * only the type or size (plan/row_outline.h, dml/old_values.c) becomes a stand-in. No reference is
+ * only the type or size (row_outline.h, dml/old_values.c) becomes a stand-in. No reference is
  * left when the scan returns the batch, so the connection may then change or delete its rows.
  */
 #include "engine/base/status.h"
 #include "sql-lite-frontend/ops/scan.h"
-#include "sql-lite-frontend/plan/row_outline.h"
+#include "sql-lite-frontend/exec/compile/row_outline.h"
 #include "sql-lite-frontend/schema/chunks.h"
 
 static bool is_sized(const struct scan_op *s, unsigned wanted)

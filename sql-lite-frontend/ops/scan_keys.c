@@ -22,6 +22,8 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "sql-lite-frontend/ops/operators.h"
+#include "sql-lite-frontend/method/uncommitted_rows.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/ops/scan.h"
 #include "sql-lite-frontend/exec/stored_key.h"
@@ -118,12 +120,6 @@ static sdb_status open_numbers(struct scan_op *s)
     s->has_upper = path->upper != NULL && high < INT64_MAX;
     TRY(set_number(s, &s->lower, low));
     return set_number(s, &s->upper, high < INT64_MAX ? high + 1 : high);
-}
-
-/* The first key behind all that begin with this one. */
-static void go_behind(struct buffer *key)
-{
-    while (key->size && ++key->data[key->size - 1] == 0) key->size--;
 }
 
 /* What the values of a part prefer to be. */
@@ -551,10 +547,11 @@ static sdb_status count_range(struct scan_op *s, uint64_t *out_rows)
     if (s->done) return SDB_OK;
     lower = (sdb_slice){s->lower.data, s->lower.size};
     upper = (sdb_slice){s->upper.data, s->upper.size};
-    return sdb_count_approx(s->path.index ? s->path.index->keyspace : s->table->keyspace,
-                            &(sdb_range){.lower = s->has_lower ? &lower : NULL,
-                                         .upper = s->has_upper ? &upper : NULL},
-                            out_rows);
+    return sdb__estimate_keys(s->table,
+                              s->path.index ? s->path.index->keyspace : s->table->keyspace,
+                              &(sdb_range){.lower = s->has_lower ? &lower : NULL,
+                                           .upper = s->has_upper ? &upper : NULL},
+                              out_rows);
 }
 
 double sdb__scan_estimate(struct run *run, const struct table *table, const struct path *path)

@@ -79,6 +79,7 @@ static struct op *twin_with(const struct op *op, struct twin *t, struct op *feed
                           .parts = of->parts, .part_count = of->part_count,
                           .facts = of->facts, .sized = of->sized, .valued = of->valued};
     memcpy(s->sieves, of->sieves, sizeof s->sieves);
+    if (!feed) s->order = of->order;
     s->op.single = op->single;
     for (unsigned i = 0; of->number >= 0 && i < op->width; i++) /* it may stand there twice */
         if (op->bindings[i].values == op->bindings[of->number].values)

@@ -271,7 +271,7 @@ struct with {
     uint8_t keeping;      /* enum keeping */
     uint32_t at;
     /* found out by resolve.c */
-    struct fact *facts;   /* NULL: it has not been resolved */
+    struct fact *facts;   /* NULL: it has not been resolved. `used`: by any reader */
     unsigned fact_count, uses;
     struct nesting height; /* of its select, above whoever reads it */
     bool busy, recursive; /* it is being resolved; it reads itself: */
@@ -297,6 +297,9 @@ struct names {
     struct select *around; /* the select whose rows they may read; NULL: there is none */
     unsigned copies;       /* of the select, which all of them share */
 };
+
+/* What runs the FROM clause of a subquery that the planner has made (plan_engines.c). */
+enum select_engine { ENGINE_ANY, ENGINE_VECTORS, ENGINE_ROWS };
 
 struct select {
     struct with *with;
@@ -329,6 +332,8 @@ struct select {
     bool is_asof;           /* it finds the right row of an ASOF join (op_asof.c) */
     bool aggregates, windowed;
     bool streams;           /* rows come in the order of their groups; the planner's */
+    bool is_unordered;      /* its reader takes all rows, in any order; set by the planner */
+    uint8_t engine;         /* enum select_engine; set by the planner */
     unsigned presorted;     /* they come by so many terms of ORDER BY, if not by all; likewise */
     bool is_approximate;    /* that order is only roughly right, as from a vector index */
     bool may_window;

@@ -1353,6 +1353,11 @@ list_condition(A) ::= LIST_IF expr(X). { A = X; }
 expr(A) ::= expr(X) in(W) list(L). [IN] {
     A = sdb__parse_not(p, W.negated, sdb__parse_call_of_two(p, "list_contains", L, X));
 }
+expr(A) ::= expr(X) in(W) VARIABLE(T). [IN] {
+    struct expr *list = sdb__parse_param(p, T);
+
+    A = sdb__parse_not(p, W.negated, sdb__parse_call_of_two(p, "list_contains", list, X));
+}
 
 %type fields {struct items}
 term(A) ::= LBRACE(T) fields(L) comma_opt RBRACE. {

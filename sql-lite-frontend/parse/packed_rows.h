@@ -4,7 +4,7 @@
  *
  * A literal takes about 300 bytes as a node with its list item and code, and each pass over the
  * tree visits it. So if all rows after the first TREE_ROWS consist of plain literals (literal.h),
- * the grammar does not see them. plan/packed_values.h either inserts them as they are, or adds them
+ * the grammar does not see them. packed_values.h either inserts them as they are, or adds them
  * to the tree. Only the first pass over a text in SQLite's dialect packs rows.
  */
 #ifndef SDB_SQL_PARSE_PACKED_ROWS_H

@@ -13,17 +13,21 @@
 
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "index/kv/read/key_sampler.h"
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/exec/row_generator.h"
-#include "sql-lite-frontend/method/table_method.h"
+#include "sql-lite-frontend/plan/plan_method.h"
+#include "sql-lite-frontend/schema/table_method.h"
+#include "sql-lite-frontend/method/uncommitted_rows.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 #include "sql-lite-frontend/schema/connection.h"
 #include "sql-lite-frontend/plan/key_probe.h"
-#include "sql-lite-frontend/plan/varying_literals.h"
+#include "sql-lite-frontend/exec/compile/varying_literals.h"
 #include "sql-lite-frontend/plan/plan_from.h"
 
 enum { COUNTED_EACH = 32, SMALL = 10000, HOPS = 12, KEY_PART_MOST = 2000 };
 enum { MAY_BE_SKEWED = 400 }; /* rows of the first HOPS prefixes */
+enum { UNCOMMITTED_MAX = 100000 }; /* keys that are counted one by one */
 
 /*
  * Counted anew from time to time only, for that takes as long as the rest of a plan; but always of
@@ -44,14 +48,14 @@ uint64_t sdb__rows_estimate(struct table *table)
 
 uint64_t sdb__estimate_rows(struct table *table)
 {
-    return table->method->estimate(table);
+    return sdb__uncommitted_estimate(table) ? table->rows : table->method->estimate(table);
 }
 
 double sdb__estimate_partial(const struct index *index)
 {
     uint64_t rows = 1000;
 
-    ASIDE(sdb_count_approx(index->keyspace, NULL, &rows));
+    ASIDE(sdb__estimate_keys(index->table, index->keyspace, &(sdb_range){0}, &rows));
     return (double)rows;
 }
 
@@ -80,15 +84,15 @@ static bool has_null(sdb_slice key, const struct part *parts, unsigned count)
     return false;
 }
 
-/* Seeks from prefix to prefix. With a `counted` keyspace, it also counts the rows of each. */
-static void hop(sdb_cursor *cursor, const struct part *parts, unsigned count,
-                sdb_keyspace *counted, struct prefixes *p)
+/* Seeks from prefix to prefix. With `counts`, it also counts the rows of each. */
+static void hop(struct key_sampler *keys, const struct part *parts, unsigned count, bool counts,
+                struct prefixes *p)
 {
     sdb_slice key;
 
     p->end_size = p->count = 0;
     while (p->count < HOPS &&
-           sdb_cursor_seek(cursor, (sdb_slice){p->end, p->end_size}, &key, NULL) == SDB_OK) {
+           sdb__sampler_seek(keys, (sdb_slice){p->end, p->end_size}, &key, NULL) == SDB_OK) {
         const size_t size = key_parts_size(key, parts, count);
         const sdb_slice lower = {p->end, size}, upper = {p->end, size + 8};
         uint64_t rows;
@@ -98,9 +102,9 @@ static void hop(sdb_cursor *cursor, const struct part *parts, unsigned count,
         memset(p->end + size, 0xff, 8); /* behind all that begin so */
         p->end_size = size + 8;
         p->count++;
-        if (!counted || has_null(lower, parts, count) ||
-            sdb_count_approx(counted, &(sdb_range){.lower = &lower, .upper = &upper}, &rows) !=
-                SDB_OK)
+        if (!counts || has_null(lower, parts, count) ||
+            sdb__sampler_count(keys, &(sdb_range){.lower = &lower, .upper = &upper},
+                               UNCOMMITTED_MAX, &rows) != SDB_OK)
             continue;
         p->values++;
         p->rows += rows;
@@ -112,38 +116,37 @@ static void hop(sdb_cursor *cursor, const struct part *parts, unsigned count,
  * The mean rows per prefix. NULL matches no equality, so it is left out. So is a value that
  * dominates the first ones of many: it is typically a placeholder, such as 0 or ''.
  */
-static double mean_rows(sdb_cursor *cursor, sdb_keyspace *keyspace, const struct part *parts,
-                        unsigned count)
+static double mean_rows(struct key_sampler *keys, const struct part *parts, unsigned count)
 {
     struct prefixes p = {.count = 0};
     sdb_slice end = {p.end, 0};
     uint64_t total = 0;
     double mean;
 
-    hop(cursor, parts, count, NULL, &p);
+    hop(keys, parts, count, false, &p);
     end.size = p.end_size;
-    if (!p.count || sdb_count_approx(keyspace, &(sdb_range){.upper = &end}, &total) != SDB_OK)
+    if (!p.count ||
+        sdb__sampler_count(keys, &(sdb_range){.upper = &end}, UNCOMMITTED_MAX, &total) != SDB_OK)
         return 0;
     mean = (double)total / p.count;
     if (total < MAY_BE_SKEWED) return mean;
-    hop(cursor, parts, count, keyspace, &p);
+    hop(keys, parts, count, true, &p);
     if (p.count == HOPS && p.values > 1 && 2 * p.largest > p.rows)
         return (double)(p.rows - p.largest) / (p.values - 1);
     return p.values && p.values < p.count ? (double)p.rows / p.values : mean;
 }
 
-static double look(sdb_db *db, sdb_keyspace *keyspace, const struct part *parts, unsigned count)
+static double look(const struct table *table, sdb_keyspace *keyspace, const struct part *parts,
+                   unsigned count)
 {
-    sdb_cursor *cursor;
-    sdb_txn *txn;
-    double rows = 0;
+    struct key_sampler *keys;
+    double rows;
 
-    if (sdb_txn_begin(db, SDB_TXN_READ, &txn) != SDB_OK) return 0;
-    if (sdb_cursor_open(txn, keyspace, NULL, &cursor) == SDB_OK) {
-        rows = mean_rows(cursor, keyspace, parts, count);
-        sdb_cursor_close(cursor);
-    }
-    sdb_txn_abort(txn);
+    if (!keyspace ||
+        sdb__sampler_open(keyspace, sdb__uncommitted_writer(table, keyspace), &keys) != SDB_OK)
+        return 0;
+    rows = mean_rows(keys, parts, count);
+    sdb__sampler_close(keys);
     return rows;
 }
 
@@ -154,11 +157,11 @@ double sdb__estimate_alike(struct planner *planner, const struct table *table,
     double rows = (double)table->rows;
     bool aside;
 
+    (void)planner;
     if (last->alike > 0 && rows < 4 * last->alike_of && 4 * rows > last->alike_of)
         return last->alike;
     aside = sdb__status_aside(true);
-    last->alike = look(planner->run->sql->databases[table->database].db,
-                       index ? index->keyspace : table->keyspace, parts, count);
+    last->alike = look(table, index ? index->keyspace : table->keyspace, parts, count);
     (void)sdb__status_aside(aside);
     if (last->alike < 1) last->alike = 1;
     last->alike_of = rows + 1;

@@ -17,7 +17,9 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "sql-lite-frontend/method/table_method.h"
+#include "sql-lite-frontend/method/instance.h"
+#include "sql-lite-frontend/plan/plan_method.h"
+#include "sql-lite-frontend/plan/plan_sources.h"
 
 enum { QUERY_ROWS = 25, AMONG_MOST = 4 };
 enum { SEARCH_COST = 100 }; /* keys that are gathered for one search, of a row that may be left */
@@ -28,7 +30,8 @@ bool sdb__source_has_key_on(const struct source *source, const struct expr *x)
     const struct table *table = source->table;
     const int column = sdb__from_column(table->spec ? without_collate(x) : sdb__from_unconverted(x),
                                         source);
-    bool found = column == ROWID || (column > ROWID && table->spec);
+    bool found = column == ROWID || (column > ROWID && table->spec) ||
+                 sdb__virtual_number_expression(source, x) >= 0;
 
     for (unsigned i = 0; i < table->key_count; i++) found = found || table->key[i].column == column;
     for (const struct index *index = table->indexes; index; index = index->next)
@@ -50,8 +53,10 @@ static const struct source *whole_table(const struct select *s)
 double sdb__list_rows(const struct expr *in)
 {
     const struct source *all = whole_table(in->select);
+    const struct source *first = in->select ? in->select->from.first : NULL;
 
     if (all) return (double)sdb__estimate_rows(all->table);
+    if (first && first->is_call && first->among_rows > 0) return first->among_rows;
     return in->select ? QUERY_ROWS : in->list.count;
 }
 
@@ -175,6 +180,7 @@ struct source *sdb__list_source(struct planner *planner, struct expr *in, double
 
     *fact = (struct fact){.name = "value", .used = true};
     if (in->select) {
+        sdb__select_ignore_order(in->select);
         fact->affinity = in->select->columns[0].own_affinity;
         fact->collation = in->select->columns[0].own_collation;
     }
@@ -204,11 +210,27 @@ bool sdb__from_joins_or(const struct from *f, const struct term *term)
     return f->last_right < 0 && table_of_or(f, term);
 }
 
+/* x = ANY(list) as IN, for a table that has no key lists (plan_lists.c); or NULL. */
+static struct expr *membership_as_list(struct from *f, const struct term *term)
+{
+    const struct source *source = table_of(f, term);
+    struct term as_in = *term;
+    struct expr values;
+
+    if (!source || source->table->method == &sdb__row_tables) return NULL;
+    if (f->named > 1 && sdb__from_keeps_released_order(f)) return NULL;
+    as_in.expr = sdb__membership_as_in(f->planner, term->expr);
+    if (!as_in.expr || !is_list(f, &as_in)) return NULL;
+    values = (struct expr){.kind = EXPR_EXISTS, .select = as_in.expr->select};
+    return sdb__from_needs(f, &values) ? NULL : as_in.expr;
+}
+
 /* What a term says as x IN …; NULL: it does not. *out_rows: of how many values, about. */
 static struct expr *as_list(struct from *f, const struct term *term, double cost, double *out_rows)
 {
     struct expr *x = is_list(f, term) ? term->expr : as_column(f, term);
 
+    if (!x) x = membership_as_list(f, term);
     if (!x && !table_of_or(f, term)) return NULL;
     if (!x) {
         const unsigned i = (unsigned)__builtin_ctzll(term->needs);
@@ -217,7 +239,7 @@ static struct expr *as_list(struct from *f, const struct term *term, double cost
         if (x) f->sources[i]->columns[x->left->column].used = true;
         return x;
     }
-    *out_rows = sdb__list_rows(term->expr);
+    *out_rows = sdb__list_rows(term->expr->kind == EXPR_IN ? term->expr : x);
     return x;
 }
 
@@ -257,7 +279,8 @@ double sdb__from_try_lists(struct from *f, double cost)
         list = f->terms[t].done ? NULL : as_list(f, &f->terms[t], cost, &rows);
         if (!list) continue;
         memcpy(order, f->order, sizeof order);
-        f->terms[t].done = f->terms[t].expr->left->kind != EXPR_ROW; /* the list says all of it */
+        f->terms[t].done = f->terms[t].expr->kind != EXPR_CALL && /* the list says all of it */
+                           f->terms[t].expr->left->kind != EXPR_ROW;
         if (!add_source(f, list, rows)) return cost;
         with = sdb__from_order_joins(f);
         if (with >= 0 && with < cost) {

@@ -14,10 +14,12 @@
 
 #include "engine/base/inline.h"
 #include "engine/base/status.h"
-#include "sql-lite-frontend/api/migrate_keys.h"
-#include "sql-lite-frontend/api/stale_results.h"
-#include "sql-lite-frontend/method/table_method.h"
-#include "sql-lite-frontend/ops/rowsource.h"
+#include "sql-lite-frontend/method/instance.h"
+#include "sql-lite-frontend/plan/plan_method.h"
+#include "sql-lite-frontend/resolve/migrate_keys.h"
+#include "sql-lite-frontend/resolve/stale_results.h"
+#include "sql-lite-frontend/schema/table_method.h"
+#include "sql-lite-frontend/func/table/rowsource.h"
 #include "sql-lite-frontend/plan/expr_effects.h"
 #include "sql-lite-frontend/plan/key_probe.h"
 #include "sql-lite-frontend/plan/plan_search.h"
@@ -105,6 +107,7 @@ static bool take_list(const struct from *f, unsigned i, const struct part *part,
 
     for (const struct key_list *list = f->lists; list; list = list->next)
         if (list->equation.sides[0] == UINT64_C(1) << i && !f->terms[list->origin].done &&
+            !(list->keeps_table_order && c->index && !c->equal_count) &&
             (!best || list->values->among_rows < best->values->among_rows) &&
             known_side(f, &list->equation, i, part ? part->column : ROWID, own,
                        part ? sdb__collate_part(f->planner->schema, part) : -1, &op))
@@ -547,7 +550,7 @@ void sdb__from_alone(struct from *f, unsigned i, struct choice *out)
 static bool is_filtered_scan(const struct from *f, unsigned i, const struct choice *c)
 {
     return c->method && !c->is_required && c->cost * SCAN_SHARE > from_rows(f->sources[i]) &&
-           c->cost > SKIPPED_LEAST;
+           c->cost > SKIPPED_LEAST && !sdb__virtual_sorts_like_index(f->sources[i]->table);
 }
 
 /* Whether an index finds the rows of source `i` by a value of an earlier source or an outer row. */

@@ -15,14 +15,16 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "sql-lite-frontend/method/table_method.h"
+#include "sql-lite-frontend/exec/subquery.h"
+#include "sql-lite-frontend/plan/plan_method.h"
+#include "sql-lite-frontend/schema/table_method.h"
 #include "sql-lite-frontend/ops/keep.h"
 #include "sql-lite-frontend/ops/merge_join.h"
 #include "sql-lite-frontend/plan/key_probe.h"
 #include "sql-lite-frontend/plan/plan_search.h"
-#include "sql-lite-frontend/ops/rowsource.h"
+#include "sql-lite-frontend/func/table/rowsource.h"
+#include "sql-lite-frontend/plan/plan_sources.h"
 
-enum { RUNS_FEW = 10 }; /* of a query within, for which nothing is kept at once */
 enum { SIFTED_LEAST = 4096 }; /* rows that a scan reads, for joins to tell it which they want */
 
 static struct code *compile(struct from *f, const struct expr *x, const struct scope *scope)
@@ -121,22 +123,6 @@ static void spend(struct from *f, const struct choice *c, unsigned at, const str
         t->done |= t->expr == by->expr && t->only == by->only;
 }
 
-/* Two scans: of the rows that have something in the next part of the key, and of the others. */
-static struct op *build_apart(struct from *f, struct source *source, const struct path *path,
-                              enum nulls nulls, struct code **filters, unsigned count)
-{
-    static const struct expr nothing = {.kind = EXPR_VALUE};
-    struct path paths[2] = {*path, *path}, *null = &paths[nulls == NULLS_BEHIND];
-    struct op *first;
-
-    paths[nulls != NULLS_BEHIND].not_null = true;
-    null->is |= UINT32_C(1) << null->equal_count;
-    null->equal[null->equal_count++] = compile(f, &nothing, &(struct scope){0});
-    first = sdb__op_scan(f->planner, source, &paths[0], filters, count);
-    return sdb__op_both(f->planner, first,
-                        sdb__op_scan(f->planner, source, &paths[1], filters, count));
-}
-
 struct code **sdb__from_filters(struct from *f, unsigned i, const struct choice *c,
                                 struct scan_place place, unsigned *out_count)
 {
@@ -180,7 +166,7 @@ static struct op *build_path(struct from *f, unsigned i, const struct choice *c,
                         .converts = c->converts, .is_converted_equal = c->is_converted_equal,
                         .later = sdb__later_parts(f, i, c), .lower_included = c->lower_included,
                         .upper_included = c->upper_included, .backwards = c->backwards,
-                        .not_null = c->not_null && !c->nulls && !c->pattern && !c->skipped};
+                        .not_null = c->not_null && !c->pattern && !c->skipped};
     struct code **filters;
     struct op *op;
     unsigned count;
@@ -193,8 +179,8 @@ static struct op *build_path(struct from *f, unsigned i, const struct choice *c,
     if (c->equal_count > c->spelled || c->lower || c->upper || c->pattern || path.not_null)
         path.spelled = c->spelled;
     if (!count && !path.spelled) path.distinct = c->distinct; /* a filter might reject a row */
-    op = c->nulls ? build_apart(f, source, &path, (enum nulls)c->nulls, filters, count)
-                  : sdb__op_scan(f->planner, source, &path, filters, count);
+    op = sdb__op_scan(f->planner, source, &path, filters, count);
+    if (op) sdb__scan_set_order(op, c->order);
     return c->limits_each ? sdb__plan_first_rows(f->planner, op, f->core, place.outer) : op;
 }
 
@@ -217,6 +203,7 @@ struct op *sdb__rows_scan(struct from *f, unsigned i, const struct choice *c,
     struct source *source = f->sources[i];
     struct op *op;
 
+    if (c->exact) return sdb__exact_search_scan(f, i, c, place);
     if (c->method) return sdb__method_scan(f, i, c, place);
     source->bindings = sdb__scan_bindings(f->planner, source, &source->binding_count);
     op = c->lists ? build_lists(f, i, c, c->lists, place) : build_path(f, i, c, place);
@@ -271,7 +258,7 @@ static struct op *build_select(struct from *f, struct source *source, struct cel
     } else {
         group = sdb__group_begin(f->planner, "CO-ROUTINE ", name);
         if (!group) return NULL;
-        op = sdb__plan_select(f->planner, source->select, outer, source->number);
+        op = sdb__subquery_planner.select(f->planner, source->select, outer, source->number);
         sdb__group_end(f->planner, group);
     }
     if (op) op = sdb__plan_real_affinity(f->planner, source, op);
@@ -492,8 +479,7 @@ static struct op *build_first(struct from *f, unsigned i, const struct choice *c
     uint64_t there = UINT64_C(1) << i;
 
     if (c->hash) return build_kept(f, i, f->cells, !is_late(f, i));
-    if (c->nulls || c->method || c->lists)
-        return build_scan(f, i, c, f->cells, there, !is_late(f, i));
+    if (c->method || c->lists) return build_scan(f, i, c, f->cells, there, !is_late(f, i));
     if (source->table) return f->scan = build_scan(f, i, c, f->cells, there, !is_late(f, i));
     if (source->is_call) return build_call(f, i, f->cells, there, !is_late(f, i));
     return build_filtered(f, i, f->cells, there, !is_late(f, i));
@@ -529,6 +515,7 @@ static struct op *build_join(struct from *f, struct op *left, unsigned i, const 
     struct source *source = f->sources[i];
     uint64_t there = f->placed | UINT64_C(1) << i;
     const bool is_kept = source->join & JOIN_RIGHT || (source->is_call && c->hash);
+    const bool runs_often = f->planner->runs_often;
     struct op *join, *right;
     struct cells *cells;
     unsigned width = 0;
@@ -544,11 +531,13 @@ static struct op *build_join(struct from *f, struct op *left, unsigned i, const 
                         source->lateral ? "LATERAL" : source->name);
         return NULL;
     }
+    f->planner->runs_often |= source->lateral && fmin(left->rows, f->wanted) > RUNS_FEW;
     right = is_kept                   ? build_kept(f, i, cells, where)
             : source->is_call         ? build_call(f, i, cells, there, where)
             : source->lateral         ? build_filtered(f, i, cells, there, where)
             : c->by_key ? build_search(f, i, c, (struct scan_place){cells, there, where})
                         : build_kept(f, i, cells, where);
+    f->planner->runs_often = runs_often;
     if (!right) return NULL;
     sdb__join_right(join, right);
     return join;
@@ -632,23 +621,6 @@ bool sdb__from_read(struct from *f, const struct select *core)
     return f->planner->p->status == SDB_OK;
 }
 
-double sdb__from_cost(struct planner *planner, const struct select *core, struct cells *cells,
-                      double *out_reading)
-{
-    struct resolved *resolved = NULL;
-    struct from f = {.planner = planner, .cells = cells, .rows = 1, .last_right = -1,
-                     .wanted = INFINITY, .resolved = &resolved};
-    double cost;
-
-    if (!sdb__from_read(&f, core)) return -1;
-    if (f.count > 2) sdb__from_conclude(&f);
-    f.named = f.count;
-    sdb__from_add_key_lists(&f);
-    cost = sdb__from_order_joins(&f);
-    for (unsigned i = 0; cost >= 0 && i < f.count; i++) out_reading[i] = f.own[i].cost;
-    return cost;
-}
-
 struct op *sdb__plan_from(struct planner *planner, struct select *core, struct cells *cells,
                           bool *out_ordered)
 {
@@ -693,7 +665,11 @@ struct op *sdb__plan_from(struct planner *planner, struct select *core, struct c
     }
     sdb__from_try_order(&f, core, cost);
     if (!sdb__from_take_steps(&f)) return NULL;
+    sdb__from_narrow_steps(&f);
+    if (!count && sdb__from_state_order(&f, core))
+        return sdb__plan_from(planner, core, cells, out_ordered);
     sdb__from_try_searches(&f);
+    sdb__from_hash_memberships(&f);
     op = build_all(&f, core, out_ordered);
     return op ? build_gate(&f, op, once, count) : NULL;
 }

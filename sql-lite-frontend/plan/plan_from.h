@@ -9,11 +9,13 @@
 
 #include <stddef.h>
 
-#include "sql-lite-frontend/exec/op.h"
+#include "sql-lite-frontend/plan/plan.h"
+#include "sql-lite-frontend/ops/scan_order.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 
 enum { PARTS_MOST = 16 }; /* of a key, that lead to rows */
 enum { SOURCES_MOST = 64, ROWS_SUPPOSED = 100 /* of a query in FROM */ };
+enum { RUNS_FEW = 10 }; /* of a query within, for which nothing is kept at once */
 
 struct term {
     struct expr *expr;
@@ -34,6 +36,7 @@ struct key_list {
     struct source *values; /* stands for the list, and is not one of the query's sources */
     unsigned origin;       /* the term that it was made of */
     bool is_exact;         /* it replaces that term */
+    bool keeps_table_order; /* it may not lead the first part of an index (plan_lists.c) */
     double cost;           /* of computing the values once */
 };
 
@@ -50,9 +53,6 @@ struct view_lookup {
  * what kept rows are found by. ALL: those with calls, too: so they see no more rows than without.
  */
 enum waiting { WAIT_NONE, WAIT_EQUATIONS, WAIT_ALL };
-
-/* Where rows come that have nothing in the part of a key behind those that are known. */
-enum nulls { NULLS_IN_PLACE, NULLS_BEFORE, NULLS_BEHIND };
 
 /* How a source's rows may be found, and what that costs for each row so far. */
 struct choice {
@@ -74,7 +74,8 @@ struct choice {
     bool not_null;     /* the part after the known ones is not NULL */
     bool is_guess;     /* `visited` is a mean: the bounds are not known while planning */
     bool limits_each;  /* each value of `lists` is read only up to the query's LIMIT */
-    uint8_t nulls;     /* enum nulls */
+    struct scan_order order;
+    const struct exact_search *exact; /* what an approximate path may give way to, or NULL */
     uint16_t lists;    /* a bit for each of `equal` that takes the values of a key list in turn */
     unsigned spelled;  /* not 0: equal[spelled - 1] is for an old TIMESTAMP: later parts restart */
     unsigned distinct; /* as in struct path */
@@ -146,11 +147,6 @@ struct from {
     enum waiting waiting;
 };
 
-static inline bool is_op(const struct expr *x, enum expr_op op)
-{
-    return x->kind == EXPR_BINARY && x->op == op;
-}
-
 static inline const struct expr *without_collate(const struct expr *x)
 {
     while (x->kind == EXPR_COLLATE) x = x->left;
@@ -181,12 +177,6 @@ static inline struct expr *expr_unary(struct parse *p, enum expr_op op, struct e
 
     *x = (struct expr){.kind = EXPR_UNARY, .op = (uint8_t)op, .left = of, .at = of->at};
     return x;
-}
-
-/* x AND y; either may be NULL. */
-static inline struct expr *conjunction(struct parse *p, struct expr *x, struct expr *y)
-{
-    return x && y ? sdb__parse_binary(p, OP_AND, x, y) : x ? x : y;
 }
 
 static inline struct expr *result_at(const struct select *core, int column)
@@ -251,18 +241,6 @@ bool sdb__from_finds(const struct from *f, const struct term *term, unsigned i,
                      struct expr **out_mine);
 /* The column that an expression is, of a source; below ROWID: it is none. */
 int sdb__from_column(const struct expr *x, const struct source *source);
-
-/* a < b, seen from b */
-static inline enum expr_op turned(enum expr_op op)
-{
-    switch (op) {
-    case OP_LT: return OP_GT;
-    case OP_LE: return OP_GE;
-    case OP_GT: return OP_LT;
-    case OP_GE: return OP_LE;
-    default: return op;
-    }
-}
 
 /* WHERE does not lead to rows on the right of a LEFT JOIN: that there are none counts, too. */
 static inline bool term_may_lead(const struct from *f, const struct term *term, unsigned i)
@@ -371,12 +349,10 @@ double sdb__from_new(const struct from *f, unsigned i);
 void sdb__from_sample(struct from *f);
 /* Whether the rows of a function or subquery are the same for all earlier and outer rows. */
 bool sdb__from_is_independent(const struct from *f, unsigned i);
-/*
- * What joining the sources of a SELECT by row operators costs; negative if they cannot. There must
- * be several. `out_reading` gets, by source, the cost of reading the rows that its own terms leave.
- */
-double sdb__from_cost(struct planner *planner, const struct select *core, struct cells *cells,
-                      double *out_reading);
+/* The sources whose rows are needed to have those of a function, or of LATERAL. */
+uint64_t sdb__from_args_need(const struct from *f, unsigned i);
+/* What it costs to join the other sources to so many rows of those that are `placed`; or -1. */
+double sdb__from_cost_behind(struct from *f, uint64_t placed, double rows);
 /* The best way to a source's rows, given those before it; and as if it were alone. */
 void sdb__from_consider(const struct from *f, unsigned i, struct choice *best);
 void sdb__from_alone(struct from *f, unsigned i, struct choice *out);
@@ -434,7 +410,8 @@ void sdb__plan_flatten(struct planner *planner, struct select *core);
 /* Turns a CTE whose rows are not kept into an ordinary subquery in FROM. */
 void sdb__plan_unfold(struct planner *planner, struct source *s);
 /* Copies the predicates of `core` that need only its source `s` into that subquery. */
-void sdb__push_predicates(struct parse *p, const struct select *core, const struct source *s);
+void sdb__push_predicates(struct planner *planner, const struct select *core,
+                          const struct source *s);
 /* Copies the HAVING predicates on group keys to WHERE. */
 void sdb__push_having(struct parse *p, struct select *core);
 /*
@@ -458,5 +435,23 @@ static inline double from_rows(const struct source *source)
     if (source->table) return (double)source->table->rows;
     return source->among || source->among_rows > 0 ? source->among_rows : ROWS_SUPPOSED;
 }
+
+/* ---- vector_sources.c --------------------------------------------------------------------- */
+
+struct vector_source;
+
+/* NULL: the source is not a table that has one. */
+const struct vector_source *sdb__vector_source_of(const struct planner *planner,
+                                                  const struct source *source);
+/* Whether a source is a subquery that has one in its FROM, directly or in a further subquery. */
+bool sdb__vector_reads_source(const struct planner *planner, const struct source *source);
+bool sdb__vector_has_source(const struct planner *planner, const struct select *core);
+
+/* ---- plan_row_order.c --------------------------------------------------------------------- */
+
+/* Whether the result can show the order in which FROM returns its rows. */
+bool sdb__select_shows_row_order(const struct select *core);
+/* Notes that the reader of a SELECT, which may be a compound, ignores the order of its rows. */
+void sdb__select_ignore_order(struct select *select);
 
 #endif

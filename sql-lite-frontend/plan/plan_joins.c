@@ -12,21 +12,21 @@
  *   comes behind the sources of its arguments.
  * Costs: for n sources n² choices; 2ⁿ × n at most, of a query that takes longer than those.
  * Source: Selinger et al., Access path selection, SIGMOD 1979.
- * Not here: joins of joins: one side is always a single source.
+ * Not here: joins of joins: one side is always a single source. That may be a pipeline of vectors
+ *   over several tables (plan_engines.c).
  */
 #include <math.h>
 #include <string.h>
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "sql-lite-frontend/plan/plan_from.h"
+#include "sql-lite-frontend/plan/plan_sources.h"
 
 enum { ALL_TRIED = 12 }; /* sources */
 #define LONG 20000.0     /* rows read: a query that is worth a sample */
 #define CHOICE 30.0      /* what a choice costs, in rows */
 
-/* The sources whose rows are needed to have those of a function, or of LATERAL. */
-static uint64_t args_need(const struct from *f, unsigned i)
+uint64_t sdb__from_args_need(const struct from *f, unsigned i)
 {
     const struct expr select = {.kind = EXPR_EXISTS, .select = f->sources[i]->select};
     uint64_t needs = f->sources[i]->lateral ? sdb__from_needs(f, &select) : 0;
@@ -45,6 +45,38 @@ static bool is_joined(const struct from *f, unsigned i)
     return false;
 }
 
+static uint64_t find_next(const struct from *f);
+
+/* Whether source `i` is joined to others, but would be part of a cross product if it came next. */
+static bool makes_product(const struct from *f, unsigned i)
+{
+    const uint64_t own = UINT64_C(1) << i;
+    bool is_related = false;
+    struct from after;
+    uint64_t next;
+
+    for (unsigned t = 0; t < f->term_count; t++)
+        is_related |= f->terms[t].needs & own && f->terms[t].needs != own;
+    if (!is_related || f->placed) return is_related && !is_joined(f, i);
+    after = *f;
+    after.placed = own;
+    next = find_next(&after);
+    for (unsigned k = 0; k < f->count; k++)
+        if (next >> k & 1 && (is_joined(&after, k) || sdb__from_args_need(f, k))) return false;
+    return true;
+}
+
+/* A required path only seems cheaper early, because it is kept later (plan_required.c). */
+static uint64_t without_products(const struct from *f, uint64_t next)
+{
+    uint64_t left = next;
+
+    for (unsigned i = 0; i < f->count; i++)
+        if (next >> i & 1 && f->own[i].is_required && makes_product(f, i))
+            left &= ~(UINT64_C(1) << i);
+    return left ? left : next;
+}
+
 /* The sources that may come next. */
 static uint64_t find_next(const struct from *f)
 {
@@ -56,7 +88,7 @@ static uint64_t find_next(const struct from *f)
         bool fixed = f->sources[i]->join & JOIN_CROSS || (int)i <= f->last_right;
 
         if (f->placed >> i & 1) continue;
-        if (args_need(f, i) & ~f->placed) continue;
+        if (sdb__from_args_need(f, i) & ~f->placed) continue;
         if (fixed && next) break; /* those before it come first */
         if (f->sources[i]->join & JOIN_LEFT && ~f->placed & ((UINT64_C(1) << i) - 1) &&
             !MUTANT(left_join_comes_early))
@@ -67,6 +99,7 @@ static uint64_t find_next(const struct from *f)
         if (is_joined(f, i)) joined |= UINT64_C(1) << i;
         if (fixed) break;
     }
+    if (f->count > 2) next = without_products(f, next);
     return f->placed && joined & next ? joined : joined | next;
 }
 
@@ -80,12 +113,14 @@ static unsigned choose(const struct from *f, struct choice *best)
 {
     uint64_t next = find_next(f);
     unsigned chosen = f->count;
+    double least = 0;
     struct choice c;
 
     for (unsigned i = 0; i < f->count; i++) {
         if (!(next >> i & 1)) continue;
         sdb__from_consider(f, i, &c);
-        if (chosen == f->count || weigh(&c) < weigh(best)) {
+        if (chosen == f->count || weigh(&c) < least) {
+            least = weigh(&c);
             *best = c;
             chosen = i;
         }
@@ -108,24 +143,41 @@ static void begin(struct from *f)
     f->rows = 1;
 }
 
-/* The cheapest next one each time, behind `first`; f->count: behind none. */
-static double order_simply(struct from *f, unsigned first, uint8_t *order)
+/* Adds the cheapest next one each time, to those that are placed and cost so much. */
+static double order_rest(struct from *f, double cost, uint8_t *order)
 {
-    double cost = 0;
-    struct choice c;
+    for (unsigned n = (unsigned)__builtin_popcountll(f->placed); n < f->count; n++) {
+        struct choice c = {0};
+        const unsigned i = choose(f, &c);
 
-    begin(f);
-    for (unsigned n = 0; n < f->count; n++) {
-        unsigned i = first;
-
-        if (n || first == f->count)
-            i = choose(f, &c);
-        else
-            sdb__from_consider(f, i, &c);
         if (i == f->count) return -1; /* functions whose arguments are of each other */
         order[n] = (uint8_t)i;
         cost = take(f, i, &c, cost);
     }
+    return cost;
+}
+
+/* The cheapest next one each time, behind `first`; f->count: behind none. */
+static double order_simply(struct from *f, unsigned first, uint8_t *order)
+{
+    struct choice c;
+
+    begin(f);
+    if (first == f->count) return order_rest(f, 0, order);
+    sdb__from_consider(f, first, &c);
+    order[0] = (uint8_t)first;
+    return order_rest(f, take(f, first, &c, 0), order);
+}
+
+double sdb__from_cost_behind(struct from *f, uint64_t placed, double rows)
+{
+    uint8_t order[SOURCES_MOST];
+    double cost;
+
+    f->placed = placed;
+    f->rows = rows;
+    cost = order_rest(f, 0, order);
+    begin(f);
     return cost;
 }
 
@@ -201,7 +253,7 @@ static bool look_alone(struct from *f)
 /* There is no order to be chosen. */
 static double take_only(struct from *f)
 {
-    if (args_need(f, 0)) return -1;
+    if (sdb__from_args_need(f, 0)) return -1;
     if (!f->steps) f->steps = sdb__plan_alloc(f->planner, 1, sizeof *f->steps);
     if (!f->steps) return -1;
     begin(f);
@@ -247,6 +299,7 @@ bool sdb__from_take_steps(struct from *f)
     begin(f);
     for (unsigned n = 0; f->steps && n < f->count; n++) {
         sdb__from_consider(f, f->order[n], &f->steps[n]);
+        sdb__from_keep_required(f, n);
         (void)take(f, f->order[n], &f->steps[n], 0);
     }
     begin(f);

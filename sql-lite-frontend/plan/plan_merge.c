@@ -12,7 +12,7 @@
  */
 #include <math.h>
 
-#include "sql-lite-frontend/api/migrate_keys.h"
+#include "sql-lite-frontend/resolve/migrate_keys.h"
 #include "sql-lite-frontend/plan/plan_from.h"
 
 /* In rows that are read, as in plan_choose.c. */

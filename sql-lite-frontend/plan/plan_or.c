@@ -16,14 +16,13 @@
 #include <math.h>
 #include <string.h>
 
-#include "sql-lite-frontend/plan/plan_from.h"
+#include "sql-lite-frontend/plan/plan_sources.h"
 
 enum { BRANCHES_MAX = 1000, COMMON_MAX = 4 /* predicates that are added to each branch */ };
 
 struct or_plan {
     struct from *from;
     unsigned source;
-    struct expr *key;    /* the column that the branches return */
     struct expr *common; /* may be NULL */
     struct select *all;  /* the compound of the branches so far */
     double cost, rows, max_cost;
@@ -45,31 +44,49 @@ static bool renumber_column(void *context, struct expr *x)
     return true;
 }
 
-/* SELECT key FROM a copy of the table WHERE x. NULL: p has failed. */
-static struct select *select_keys(const struct or_plan *o, struct expr *x)
+/* The rowid, or the first column of the primary key with that key's collation. */
+static struct expr *key_column(const struct planner *planner, const struct source *source)
 {
-    struct planner *planner = o->from->planner;
-    const struct source *source = o->from->sources[o->source];
+    const struct table *table = source->table;
+    struct expr *x = sdb__from_number(planner->p, source);
+
+    if (!table->without_rowid) return x;
+    x->column = table->key[0].column;
+    x->affinity = table->columns[x->column].affinity;
+    x->collation = sdb__collate_part(planner->schema, table->key);
+    if (x->collation == COLLATION_OWN) x->collation = ORDERED_BYTES;
+    return x;
+}
+
+struct select *sdb__from_select_keys(const struct from *f, unsigned i, struct expr *where,
+                                     const struct item *order)
+{
+    struct planner *planner = f->planner;
+    const struct source *source = f->sources[i];
     struct parse *p = planner->p;
     struct source table = {.table = source->table, .name = source->name, .alias = source->alias,
                            .number = source->number, .column_count = source->column_count,
                            .at = source->at};
-    struct select model = {.where = conjunction(p, o->common, x), .from = {&table, &table, 1}};
+    struct select model = {.where = where, .from = {&table, &table, 1}};
     struct fact *facts = sdb__plan_alloc(planner, source->column_count, sizeof *facts);
     struct renumbering renumbering = {.from = source->number};
     struct select *s;
 
-    model.result = sdb__parse_add(p, model.result, o->key, (struct token){0});
+    model.result = sdb__parse_add(p, model.result, key_column(planner, source), (struct token){0});
+    if (order) model.order = sdb__parse_add(p, model.order, order->expr, (struct token){0});
     if (p->status != SDB_OK) return NULL;
+    if (order) *model.order.first = *order;
+    if (order) model.order.first->next = NULL;
     s = sdb__select_copy(p, &model);
     if (p->status != SDB_OK) return NULL;
     memcpy(facts, source->columns, source->column_count * sizeof *facts);
-    for (unsigned i = 0; i < source->column_count; i++) facts[i].used = false;
+    for (unsigned k = 0; k < source->column_count; k++) facts[k].used = false;
     renumbering.to = s->from.first;
     renumbering.to->columns = facts;
     renumbering.to->number = planner->next_source++;
     (void)sdb__expr_walk(s->where, renumber_column, &renumbering);
     (void)sdb__expr_walk(s->result.first->expr, renumber_column, &renumbering);
+    if (order) (void)sdb__expr_walk(s->order.first->expr, renumber_column, &renumbering);
     sdb__resolve_facts(&(struct resolver){.p = p, .schema = planner->schema}, s);
     return p->status == SDB_OK ? s : NULL;
 }
@@ -83,7 +100,7 @@ static bool add_branches(struct or_plan *o, struct expr *x)
     struct choice c;
 
     if (is_op(x, OP_OR)) return add_branches(o, x->left) && add_branches(o, x->right);
-    s = select_keys(o, x);
+    s = sdb__from_select_keys(o->from, o->source, conjunction(g.planner->p, o->common, x), NULL);
     if (!s) return false;
     g.sources[0] = s->from.first;
     sdb__from_say(&g, s->where, -1);
@@ -109,6 +126,7 @@ static bool may_use_key(const struct from *f, unsigned i, const struct expr *x)
     for (const struct index *index = f->sources[i]->table->indexes; index; index = index->next)
         if (index->where || index->spec) return sdb__from_needs(f, x) >> i & 1;
     matched = sdb__from_matched(x);
+    if (!matched) matched = sdb__membership_operand(x);
     for (int side = 0; side < 2; side++) {
         const struct expr *operand = matched ? matched : side ? x->right : x->left;
 
@@ -143,20 +161,6 @@ static struct expr *common_predicates(const struct from *f, unsigned i)
     return all;
 }
 
-/* The rowid, or the first column of the primary key with that key's collation. */
-static struct expr *key_column(const struct planner *planner, const struct source *source)
-{
-    const struct table *table = source->table;
-    struct expr *x = sdb__from_number(planner->p, source);
-
-    if (!table->without_rowid) return x;
-    x->column = table->key[0].column;
-    x->affinity = table->columns[x->column].affinity;
-    x->collation = sdb__collate_part(planner->schema, table->key);
-    if (x->collation == COLLATION_OWN) x->collation = ORDERED_BYTES;
-    return x;
-}
-
 struct expr *sdb__from_or_keys(struct from *f, const struct term *term, unsigned i, double max_cost,
                                double *out_cost, double *out_rows)
 {
@@ -170,11 +174,11 @@ struct expr *sdb__from_or_keys(struct from *f, const struct term *term, unsigned
         count_branches(term->expr) > BRANCHES_MAX)
         return NULL;
     if (sdb__expr_has_select(term->expr) && !sdb__expr_is_repeatable(term->expr)) return NULL;
-    o.key = key_column(f->planner, source);
     o.common = source->table->spec ? NULL : common_predicates(f, i);
     if (p->status != SDB_OK || !add_branches(&o, term->expr)) return NULL;
     in = sdb__parse_alloc(p, sizeof *in);
-    *in = (struct expr){.kind = EXPR_IN, .select = o.all, .left = o.key, .at = term->expr->at};
+    *in = (struct expr){.kind = EXPR_IN, .select = o.all, .at = term->expr->at,
+                        .left = key_column(f->planner, source)};
     *out_cost = o.cost;
     *out_rows = o.rows;
     return p->status == SDB_OK ? in : NULL;

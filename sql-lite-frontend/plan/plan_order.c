@@ -7,25 +7,30 @@
  *   better than the one that was chosen: it is left as soon as there are enough rows, or enough
  *   groups of them for GROUP BY or DISTINCT. That holds for a path that has only the first terms of
  *   ORDER BY, too: its rows are sorted, but none is read behind those that tie with the last one.
- *   Where NULL is wanted at the other end, its rows are read apart from the others.
+ *   Where NULL is wanted at the other end, the scan moves it there (ops/scan_order.c).
+ *   Without a LIMIT, another path is taken only if the rows are so wide that a sort costs more.
  *   Of a join, the table that has the order may be made the first one for that.
  *   A path over a key list has no order, but each of its values needs to be read only up to the
  *   LIMIT if its rows come in order.
  * Invariants: I1 a column that the path has equal to something known is the same in all rows.
  * Costs: what choosing a path costs, once more with a LIMIT.
- * Not here: NULL at the other end of a later part.
  */
 #include <math.h>
 #include <string.h>
 
 #include "engine/base/mutant.h"
+#include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/method/method.h"
-#include "sql-lite-frontend/api/migrate_keys.h"
-#include "sql-lite-frontend/method/table_method.h"
+#include "sql-lite-frontend/plan/plan_method.h"
+#include "sql-lite-frontend/resolve/migrate_keys.h"
+#include "sql-lite-frontend/schema/table_method.h"
+#include "sql-lite-frontend/plan/plan_sources.h"
+#include "sql-lite-frontend/plan/sample.h"
 
 enum { LIMIT_SUPPOSED = 100 }; /* of one that is not known yet */
 #define MAX_REGRET 16.0 /* a path in order may read at most so many times the rows of another */
 #define FETCH_COST 10.0 /* of a row that is found through an index, as in plan_choose.c */
+#define SORTED_BYTES 100.0 /* sorting so many bytes costs as much as reading a row */
 enum { DISTINCT_ROWS = 32 }; /* for each value, from which a loose index scan pays */
 #define DOUBT 2.0 /* rows that are wanted may all lie far behind: it has to be so much better */
 
@@ -78,7 +83,7 @@ static bool is_own(const struct from *f, unsigned i, const struct item *rest)
 /* How far a path has an order. */
 struct match {
     bool whole, backwards;
-    uint8_t nulls;         /* enum nulls */
+    uint16_t nulls;        /* as moved_nulls in struct scan_order */
     unsigned terms, parts; /* the first so many of the order, by so many of the key */
 };
 
@@ -88,14 +93,12 @@ static struct match whole_if(struct match m, bool whole)
     return m;
 }
 
-/* Can NULL be where an item wants it, in the next part of the key? */
-static bool place_nulls(const struct choice *c, const struct item *item, struct match *m)
+/* Can the scan move the NULLs of key part `at`, if the path has any? */
+static bool place_nulls(const struct choice *c, unsigned at, struct match *m)
 {
-    if (m->parts > c->equal_count) return false;
-    if (c->lower || c->upper || c->pattern) return true; /* there is none */
-    for (unsigned k = 0; k < c->equal_count; k++)
-        if (!sdb__expr_is_steady(c->equal[k], true)) return false; /* it is computed twice */
-    m->nulls = item->descending ? NULLS_BEFORE : NULLS_BEHIND;
+    if (at == c->equal_count && (c->lower || c->upper || c->pattern || c->not_null)) return true;
+    if (c->pattern || c->converts || at >= PARTS_MOST) return false;
+    m->nulls |= (uint16_t)(1u << at);
     return true;
 }
 
@@ -144,7 +147,8 @@ static struct match match_each(const struct from *f, unsigned i, const struct ch
         if (!is_item(f, i, part, o)) return m;
         turned = o->descending != (part && part->descending);
         if ((m.parts > c->equal_count && turned != m.backwards) || (turned && c->pattern)) return m;
-        if (moves_nulls(table, part, o) && ((own && at >= own) || !place_nulls(c, o, &m))) return m;
+        if (moves_nulls(table, part, o) && ((own && at >= own) || !place_nulls(c, at, &m)))
+            return m;
         m.backwards = turned;
         m.parts++;
         at++;
@@ -190,7 +194,8 @@ bool sdb__from_comes_by(const struct from *f, const struct items *order)
 {
     const struct match m = match_order(f, f->order[0], f->steps, order);
 
-    return m.whole && m.backwards == f->steps->backwards;
+    return m.whole && m.backwards == f->steps->backwards &&
+           m.nulls == f->steps->order.moved_nulls && !f->steps->order.has_ties_forward;
 }
 
 /* Does one list name all that the other does? */
@@ -257,8 +262,9 @@ static void consider(const struct from *f, unsigned i, struct index *index, bool
     if (c.lists) consider(f, i, index, false, s);
     m = match_each(f, i, &c, &core->order);
     c.backwards = m.backwards;
+    c.order.moved_nulls = m.nulls;
     c.limits_each = c.lists != 0;
-    if (c.lists ? !m.whole || m.nulls : !m.whole && !is_presorted(core, &c, &m)) return;
+    if (!m.whole && (c.lists || !is_presorted(core, &c, &m))) return;
     if (c.visited > s->max_visited) return;
     left = fmin(s->chosen->rows, c.rows); /* by the rest of WHERE */
     if (f->count > 1) left *= select_keeps_rows(core) ? f->yield : fmin(f->yield, 1);
@@ -304,6 +310,42 @@ static bool take_limited(const struct from *f, const struct select *core, unsign
     consider_all(f, i, &s);
     if (s.best.cost >= c->cost) return false;
     *c = s.best;
+    return true;
+}
+
+/*
+ * Makes `c` an index in the order of ORDER BY, if sorting the bytes of the result costs more than
+ * fetching its rows. Rows that tie must come as a sort returns them, in the order of the table.
+ */
+static bool take_for_wide_rows(const struct from *f, const struct select *core, unsigned i,
+                               struct choice *c)
+{
+    const struct table *table = f->sources[i]->table;
+    const double reading = c->by_key ? c->cost : (double)table->rows;
+    struct choice best = {.cost = INFINITY};
+
+    if (sdb__from_limit(core) > 0 || c->method || c->one || table->method != &sdb__row_tables)
+        return false;
+    for (struct index *index = table->indexes; index; index = index->next) {
+        struct choice other;
+        struct match m;
+
+        if (!from_has_keys(f, i, index) || (!is_in_table_order(c) && !is_row_key(index))) continue;
+        sdb__from_path(f, i, index, false, &other);
+        m = match_order(f, i, &other, &core->order);
+        if (!m.whole || m.parts < index->count || other.cost >= best.cost || other.converts ||
+            other.equal_count == index->count || (c->by_key && other.visited > 2 * c->visited))
+            continue;
+        best = other;
+        best.order.has_wide_rows = true;
+        best.order.has_ties_forward = m.backwards && m.parts == index->count && !is_row_key(index);
+    }
+    if (!best.index || fmax(best.cost - reading, c->rows * FETCH_COST / 2) * SORTED_BYTES >=
+                           c->rows * sdb__sample_result_bytes(f->planner, f->sources[i],
+                                                              &core->result))
+        return false;
+    best.rows = c->rows;
+    *c = best;
     return true;
 }
 
@@ -366,11 +408,17 @@ bool sdb__from_groups(const struct from *f, const struct select *core, unsigned 
         return false;
     if (order_by_groups(f, core, &by_keys)) {
         struct match m = match_order(f, i, c, &by_keys.order);
+        struct choice sorted = *c;
 
         if (!m.whole && take_limited(f, &by_keys, i, c)) m = match_order(f, i, c, &by_keys.order);
         if (m.whole) {
             c->backwards = m.backwards;
-            c->nulls = m.nulls;
+            c->order.moved_nulls = m.nulls;
+            return *out_ordered = true;
+        }
+        if (sdb__virtual_sorts_like_index(f->sources[i]->table) &&
+            sdb__method_order(f, &by_keys, i, &sorted) == by_keys.order.count) {
+            *c = sorted;
             return *out_ordered = true;
         }
     }
@@ -437,8 +485,8 @@ static bool try_distinct(const struct from *f, const struct select *core, struct
     const unsigned used = c->equal_count + (c->lower != NULL) + (c->upper != NULL);
     unsigned parts;
 
-    if (!c->parts || c->one || c->backwards || c->nulls || c->lists || c->skipped || c->pattern ||
-        c->method || c->converts || f->term_count > used)
+    if (!c->parts || c->one || c->backwards || c->order.moved_nulls || c->lists || c->skipped ||
+        c->pattern || c->method || c->converts || f->term_count > used)
         return false;
     parts = count_distinct_parts(f, core, c);
     if (!parts ||
@@ -473,13 +521,15 @@ bool sdb__from_distinct(const struct from *f, const struct select *core, struct 
 /* ---- the first source --------------------------------------------------------------------- */
 
 /* The exact alternative to an approximate order reads every row, so it can decide a join order. */
-static void consider_approximate(const struct from *f, unsigned i, double rows,
-                                 struct limited_search *s)
+static void consider_method_order(const struct from *f, unsigned i, double rows,
+                                  struct limited_search *s)
 {
+    const bool is_like_index = sdb__virtual_sorts_like_index(f->sources[i]->table);
     struct choice c = *s->chosen;
 
-    if (s->core->distinct || !select_keeps_rows(s->core) || f->sources[i]->table->spec ||
-        !sdb__method_order(f, s->core, i, &c) || !sdb__method_path(c.method)->is_approximate)
+    if (s->core->distinct || !select_keeps_rows(s->core) ||
+        (f->sources[i]->table->spec && !is_like_index) || !sdb__method_order(f, s->core, i, &c) ||
+        !(is_like_index || sdb__method_path(c.method)->is_approximate))
         return;
     c.cost *= fmin(sdb__from_limit(s->core) / fmax(rows, 1), 1);
     if (c.cost < s->best.cost) s->best = c;
@@ -497,7 +547,7 @@ static double cost_in_order(struct from *f, const struct select *core, unsigned 
     if (core->distinct && !has_duplicates_adjacent(f, core, i)) return INFINITY;
     f->yield = rows / fmax(first.rows, 0.01);
     consider_all(f, i, &s);
-    consider_approximate(f, i, rows, &s);
+    consider_method_order(f, i, rows, &s);
     if (s.best.cost >= INFINITY) return INFINITY;
     if (!select_keeps_rows(core)) rows = fmin(rows, first.rows) / rows_each(f, core, i, &s.best);
     part = fmin(sdb__from_limit(core) / rows, 1);
@@ -538,18 +588,21 @@ bool sdb__from_order(const struct from *f, struct select *core, unsigned i, stru
         take_limited(f, core, i, c))
         m = match_order(f, i, c, &core->order);
     if (c->limits_each) return false;
+    if (!m.whole && take_for_wide_rows(f, core, i, c)) m = match_order(f, i, c, &core->order);
     if (!m.whole && !core->distinct) {
+        const struct choice unordered = *c;
         const unsigned sorted = sdb__method_order(f, core, i, c);
         const bool is_whole = sorted == core->order.count &&
                               !sdb__method_path(c->method)->is_resorted;
 
         if (!is_whole) core->presorted = sorted;
         core->is_approximate = sorted && sdb__method_path(c->method)->is_resorted;
+        if (core->is_approximate) c->exact = sdb__exact_search(f, core, i, c, &unordered);
         if (sorted) return is_whole;
     }
     if (!m.whole && is_presorted(core, c, &m)) core->presorted = m.terms;
     if (!m.whole && !core->presorted) return false;
     c->backwards = m.backwards;
-    c->nulls = m.nulls;
+    c->order.moved_nulls = m.nulls;
     return m.whole;
 }

@@ -14,6 +14,7 @@
  */
 #include "engine/base/mutant.h"
 #include "sql-lite-frontend/plan/plan_from.h"
+#include "sql-lite-frontend/plan/plan_sources.h"
 
 enum { NODES_MAX = 64 }; /* of an expression that is copied in place of a column */
 
@@ -76,6 +77,16 @@ static bool only_compares_keys(const struct source *s, const struct expr *x)
            (compares_key(s, x, x->left) || compares_key(s, x, x->right));
 }
 
+/* Whether `x` is key = ANY(list), for a key whose equal values are identical (I2). */
+static bool tests_key_in_list(const struct source *s, const struct expr *x)
+{
+    const struct expr *key = sdb__membership_operand(x);
+
+    return key && key->kind == EXPR_COLUMN && key->source == s->number &&
+           key->collation == ORDERED_BYTES && key->affinity > AFFINITY_BLOB &&
+           references_of(NULL, s, x, true).own == 1;
+}
+
 /* ---- one arm ------------------------------------------------------------------------------ */
 
 static bool is_parted_by(void *key, struct expr *x)
@@ -108,6 +119,7 @@ struct substitution {
     struct parse *p;
     const struct source *source;
     const struct select *arm;
+    bool may_fail;   /* the statement is planned again if the predicate fails (api/stmt_retry.c) */
     bool keeps_rows; /* I2 does not apply */
     bool has_key;    /* an index of the arm may serve one of the columns */
 };
@@ -159,20 +171,24 @@ static bool arm_accepts(struct substitution *s, const struct expr *x)
 
     if (whole->limit || s->arm->values || s->arm->rolled) return false;
     s->keeps_rows = select_keeps_rows(s->arm) && is_union_all(whole);
-    return (s->keeps_rows || only_compares_keys(s->source, x)) &&
+    return (s->keeps_rows || only_compares_keys(s->source, x) ||
+            (s->may_fail && tests_key_in_list(s->source, x))) &&
            sdb__expr_walk((struct expr *)x, check_column, s);
 }
 
 /* Whether `x` may be pushed at all. Only the arms of a UNION ALL are independent of each other. */
-static bool may_push(const struct source *source, const struct expr *x)
+static bool may_push(const struct source *source, const struct expr *x, bool may_fail)
 {
     const unsigned own = references_of(NULL, source, x, false).own;
 
     if (!own || references_of(NULL, source, x, true).own != own || !sdb__expr_is_repeatable(x))
         return false;
     for (const struct select *arm = is_union_all(source->select) ? NULL : source->select; arm;
-         arm = arm->before)
-        if (!arm_accepts(&(struct substitution){.source = source, .arm = arm}, x)) return false;
+         arm = arm->before) {
+        struct substitution s = {.source = source, .arm = arm, .may_fail = may_fail};
+
+        if (!arm_accepts(&s, x)) return false;
+    }
     return true;
 }
 
@@ -190,7 +206,7 @@ struct expr *sdb__predicate_for_arm(struct parse *p, const struct source *source
 {
     struct substitution s = {.p = p, .source = source, .arm = arm};
 
-    return may_push(source, x) && arm_accepts(&s, x) ? substitute(&s, x) : NULL;
+    return may_push(source, x, false) && arm_accepts(&s, x) ? substitute(&s, x) : NULL;
 }
 
 /* ---- predicates --------------------------------------------------------------------------- */
@@ -213,31 +229,37 @@ static bool goes_into_arm(const struct select *core, struct substitution *s, con
            (!is_costly || s->has_key || (has_pushable_limit(core) && !s->arm->group.count));
 }
 
-static void push(struct parse *p, const struct select *core, const struct source *source,
+static void push(struct planner *planner, const struct select *core, const struct source *source,
                  const struct expr *x)
 {
+    struct parse *p = planner->p;
     struct references r;
+    bool may_fail;
 
     if (!x || p->status != SDB_OK) return;
     if (is_op(x, OP_AND)) {
-        push(p, core, source, x->left);
-        push(p, core, source, x->right);
+        push(planner, core, source, x->left);
+        push(planner, core, source, x->right);
         return;
     }
     r = references_of(core, source, x, true);
-    if (r.has_sibling || !may_push(source, x)) return;
+    /* A malformed list is an error only if the outer query tests a row. */
+    may_fail = !planner->avoids_vectors && tests_key_in_list(source, x);
+    if (r.has_sibling || !may_push(source, x, may_fail)) return;
     for (struct select *arm = source->select; arm; arm = arm->before) {
-        struct substitution s = {.p = p, .source = source, .arm = arm};
+        struct substitution s = {.p = p, .source = source, .arm = arm, .may_fail = may_fail};
 
-        if (goes_into_arm(core, &s, x, r.is_costly))
-            arm->where = conjunction(p, arm->where, substitute(&s, x));
+        if (!goes_into_arm(core, &s, x, r.is_costly)) continue;
+        arm->where = conjunction(p, arm->where, substitute(&s, x));
+        planner->computes_ahead |= may_fail;
     }
 }
 
-void sdb__push_predicates(struct parse *p, const struct select *core, const struct source *s)
+void sdb__push_predicates(struct planner *planner, const struct select *core,
+                          const struct source *s)
 {
-    push(p, core, s, s->on);
-    if (!(s->join & JOIN_LEFT)) push(p, core, s, core->where);
+    push(planner, core, s, s->on);
+    if (!(s->join & JOIN_LEFT)) push(planner, core, s, core->where);
 }
 
 /* The operand that a predicate compares with constants by its own collation, or NULL. */
@@ -323,7 +345,7 @@ static bool is_applied_inside(const struct select *core, const struct expr *x)
     if (!x) return true;
     if (is_op(x, OP_AND))
         return is_applied_inside(core, x->left) && is_applied_inside(core, x->right);
-    if (!may_push(source, x)) return false;
+    if (!may_push(source, x, false)) return false;
     for (const struct select *arm = source->select; arm; arm = arm->before)
         if (!goes_into_arm(core, &(struct substitution){.source = source, .arm = arm}, x,
                            references_of(core, source, x, true).is_costly))

@@ -14,7 +14,8 @@
 #include <math.h>
 #include <string.h>
 
-#include "sql-lite-frontend/method/table_method.h"
+#include "sql-lite-frontend/plan/plan_method.h"
+#include "sql-lite-frontend/schema/table_method.h"
 #include "sql-lite-frontend/plan/sample.h"
 
 enum { REMEMBERED_MOST = 20000 /* searches: memo.h */ };

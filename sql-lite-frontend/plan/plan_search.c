@@ -2,7 +2,7 @@
 /* plan_search.c: turns comparisons, BETWEEN, IN and OR into the branches of a range index. */
 #include "sql-lite-frontend/plan/plan_search.h"
 
-#include "sql-lite-frontend/ops/rowsource.h"
+#include "sql-lite-frontend/func/table/rowsource.h"
 #include "sql-lite-frontend/plan/expr_effects.h"
 
 struct search_builder {

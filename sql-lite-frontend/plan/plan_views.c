@@ -21,7 +21,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/plan/join_rewrites.h"
-#include "sql-lite-frontend/plan/row_outline.h"
+#include "sql-lite-frontend/exec/compile/row_outline.h"
 
 enum { NODES_MOST = 64 }; /* of what is copied for each use: views of views multiply it */
 
@@ -320,17 +320,23 @@ static void mark_unread(struct parse *p, struct source *s, uint64_t read)
         facts[k].is_unread = outline_bit(k) & ~read && !facts[k].strict.nested;
 }
 
-/* Keeps the scans in a subquery from loading large values that it only passes on, unread. */
-static void skip_unread_values(struct parse *p, const struct source *s)
+static bool passes_columns_on(const struct select *arm)
 {
-    if (s->select->before && s->select->order.count) return;
-    for (const struct select *arm = s->select; arm->before; arm = arm->before)
+    return !arm->values && !arm->distinct && !arm->aggregates && !arm->group.count;
+}
+
+/* Keeps the scans in `select` from loading large values that only go into unused `results`. */
+static void skip_unread_values(struct parse *p, const struct select *select,
+                               const struct fact *results)
+{
+    if (select->before && select->order.count) return;
+    for (const struct select *arm = select; arm->before; arm = arm->before)
         if (arm->compound != COMPOUND_UNION_ALL) return;
-    for (const struct select *arm = s->select; arm; arm = arm->before)
-        for (struct source *i = select_keeps_rows(arm) ? arm->from.first : NULL; i; i = i->next)
+    for (const struct select *arm = select; arm; arm = arm->before)
+        for (struct source *i = passes_columns_on(arm) ? arm->from.first : NULL; i; i = i->next)
             if (i->table ? i->table->method == &sdb__row_tables && !i->table->is_stale
                          : i->select != NULL)
-                mark_unread(p, i, columns_read(arm, s->columns, i));
+                mark_unread(p, i, columns_read(arm, results, i));
 }
 
 void sdb__plan_exists(struct parse *p, struct select *core)
@@ -353,10 +359,12 @@ bool sdb__plan_views(struct planner *planner, struct select *core)
     if (p->status == SDB_OK) sdb__plan_outer(core); /* those that have come with views, too */
     for (struct source *s = core->from.first; s && p->status == SDB_OK; s = s->next) {
         if (s->with && !has_join(core, JOIN_RIGHT)) sdb__push_into_cte(planner, core, s);
+        if (s->with && !s->with->recursive && p->status == SDB_OK)
+            skip_unread_values(p, s->with->select, s->with->facts);
         if (!s->select || s->with || has_join(core, JOIN_RIGHT)) continue;
-        sdb__push_predicates(p, core, s);
+        sdb__push_predicates(planner, core, s);
         prune(p, s);
-        if (p->status == SDB_OK) skip_unread_values(p, s);
+        if (p->status == SDB_OK) skip_unread_values(p, s->select, s->columns);
     }
     return p->status == SDB_OK;
 }

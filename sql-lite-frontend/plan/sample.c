@@ -11,7 +11,11 @@
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
 #include "engine/value/record.h"
+#include "sql-lite-frontend/exec/compile/compile.h"
+#include "index/kv/read/key_sampler.h"
 #include "sql-lite-frontend/expr/literal_slot.h"
+#include "sql-lite-frontend/ops/operators.h"
+#include "sql-lite-frontend/method/uncommitted_rows.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 #include "sql-lite-frontend/schema/connection.h"
@@ -44,6 +48,7 @@ static sdb_status add_row(struct sample *s, const struct table *table, sdb_slice
     for (unsigned i = 0; i < width; i++) {
         char digest[sizeof "0123456789abcdef"];
 
+        if (value_is_bytes(&row[i])) s->bytes[i] += row[i].size;
         if (value_is_reference(&row[i])) { /* its digest tells it from other values, unread */
             (void)snprintf(digest, sizeof digest, "%016llx", (unsigned long long)row[i].i);
             row[i] = (struct value){.data = (const uint8_t *)digest, .size = sizeof digest - 1,
@@ -77,48 +82,71 @@ static size_t place_at(sdb_slice first, sdb_slice last, double part, uint8_t to[
 }
 
 /* Reads a few rows at each of the places; or all of them, if there are no more than that. */
-static sdb_status read_rows(struct sample *s, const struct table *table, sdb_cursor *cursor)
+static sdb_status read_rows(struct sample *s, const struct table *table, struct key_sampler *keys,
+                            unsigned places, unsigned each)
 {
     uint8_t first[KEY_MOST], last[KEY_MOST], place[KEY_MOST];
     sdb_slice key, record, ends[2] = {{first, 0}, {last, 0}};
     sdb_status status = SDB_OK;
 
     for (unsigned i = 0; i < 2; i++) {
-        TRY(i ? sdb_cursor_last(cursor, &key, &record) : sdb_cursor_first(cursor, &key, &record));
+        TRY(i ? sdb__sampler_last(keys, &key) : sdb__sampler_seek(keys, ends[0], &key, NULL));
         ends[i].size = key.size < KEY_MOST ? key.size : KEY_MOST;
         memcpy(i ? last : first, key.data, ends[i].size);
     }
-    for (unsigned i = 0; i < SAMPLE_PLACES && status == SDB_OK; i++) {
-        size_t size = place_at(ends[0], ends[1], (double)i / SAMPLE_PLACES, place);
+    for (unsigned i = 0; i < places && status == SDB_OK; i++) {
+        size_t size = place_at(ends[0], ends[1], (double)i / places, place);
 
         if (!s->whole || !i)
-            status = sdb_cursor_seek(cursor, (sdb_slice){place, size}, &key, &record);
-        for (unsigned k = 0; k < SAMPLE_EACH && status == SDB_OK; k++) {
+            status = sdb__sampler_seek(keys, (sdb_slice){place, size}, &key, &record);
+        for (unsigned k = 0; k < each && status == SDB_OK; k++) {
             TRY(add_row(s, table, key, record));
-            status = sdb_cursor_next(cursor, &key, &record);
+            status = sdb__sampler_next(keys, &key, &record);
         }
     }
     return status == SDB_END || status == SDB_NOTFOUND ? SDB_OK : status;
 }
 
-static sdb_status read_sample(struct sample *s, const struct table *table, sdb_db *db)
+static sdb_status read_sample(struct sample *s, const struct table *table, unsigned places,
+                              unsigned each)
 {
-    sdb_cursor *cursor;
-    sdb_txn *txn;
+    const size_t by_column = (table->column_count + 1) * sizeof(double);
+    struct key_sampler *keys;
     sdb_status status;
 
-    s->rows = sdb__arena_alloc(&s->arena, SAMPLE_ROWS * sizeof *s->rows);
-    s->distinct = sdb__arena_alloc(&s->arena, (table->column_count + 1) * sizeof *s->distinct);
-    if (!s->rows || !s->distinct) return SDB_NOMEM;
-    memset(s->distinct, 0, (table->column_count + 1) * sizeof *s->distinct);
-    TRY(sdb_txn_begin(db, SDB_TXN_READ, &txn));
-    status = sdb_cursor_open(txn, table->keyspace, NULL, &cursor);
-    if (status == SDB_OK) {
-        status = read_rows(s, table, cursor);
-        sdb_cursor_close(cursor);
-    }
-    sdb_txn_abort(txn);
+    s->whole = table->rows <= (uint64_t)places * each;
+    s->rows = sdb__arena_alloc(&s->arena, (size_t)places * each * sizeof *s->rows);
+    s->distinct = sdb__arena_alloc(&s->arena, by_column);
+    s->bytes = sdb__arena_alloc(&s->arena, by_column);
+    if (!s->rows || !s->distinct || !s->bytes) return SDB_NOMEM;
+    memset(s->distinct, 0, by_column);
+    memset(s->bytes, 0, by_column);
+    TRY(sdb__sampler_open(table->keyspace, sdb__uncommitted_writer(table, table->keyspace), &keys));
+    status = read_rows(s, table, keys, places, each);
+    sdb__sampler_close(keys);
     return status;
+}
+
+double sdb__sample_result_bytes(const struct planner *planner, const struct source *source,
+                                const struct items *result)
+{
+    enum { PLACES = 8, EACH = 3 };
+    const struct table *table = source->table;
+    struct sample s = {.arena = {.allocator = planner->run->allocator}};
+    sdb_status status = SDB_OK;
+    double bytes = 0;
+
+    for (const struct item *i = result->first; i && status == SDB_OK; i = i->next) {
+        const struct expr *x = i->expr;
+
+        if (!x || x->kind != EXPR_COLUMN || x->source != source->number ||
+            (unsigned)x->column >= table->column_count || x->affinity >= AFFINITY_INTEGER)
+            continue;
+        if (!s.rows) ASIDE(status = read_sample(&s, table, PLACES, EACH));
+        if (status == SDB_OK && s.count) bytes += s.bytes[x->column] / s.count;
+    }
+    sdb__arena_done(&s.arena);
+    return bytes;
 }
 
 /* ---- those of a connection ---------------------------------------------------------------- */
@@ -173,9 +201,8 @@ struct sample *sdb__sample(struct planner *planner, const struct table *table)
         if (!s) return NULL;
         *s = (struct sample){.version = version, .attached = sql->attached, .table = table->id,
                              .database = table->database, .arena = {.allocator = allocator},
-                             .of = rows,
-                             .whole = rows <= SAMPLE_ROWS};
-        ASIDE(status = read_sample(s, table, sql->databases[table->database].db));
+                             .of = rows};
+        ASIDE(status = read_sample(s, table, SAMPLE_PLACES, SAMPLE_EACH));
         if (status != SDB_OK || !s->count) {
             free_one(s, allocator);
             return NULL;

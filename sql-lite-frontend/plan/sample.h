@@ -31,10 +31,17 @@ struct sample {
     bool whole;               /* it is all of them */
     double of;                /* rows the table had */
     double *distinct;         /* by column, how many values there are; 0: nobody has asked */
+    double *bytes;            /* by column, the total size of its texts and blobs in these rows */
 };
 
 /* Those of a table; NULL: it has none, or they cannot be had. Borrowed, while it is planned. */
 struct sample *sdb__sample(struct planner *planner, const struct table *table);
+/*
+ * The mean bytes of text and blobs in those items of a result that are columns of a row table. It
+ * reads 24 rows, without their chunks.
+ */
+double sdb__sample_result_bytes(const struct planner *planner, const struct source *source,
+                                const struct items *result);
 /* How many different values a column has in the whole table, about. */
 double sdb__sample_distinct(struct sample *sample, unsigned column);
 /*

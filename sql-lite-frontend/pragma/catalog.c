@@ -7,14 +7,16 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
+#include "sql-lite-frontend/ops/operators.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/exec/own.h"
-#include "sql-lite-frontend/api/builtin.h"
+#include "sql-lite-frontend/exec/builtin.h"
 #include "sql-lite-frontend/dml/references.h"
 #include "sql-lite-frontend/method/instance.h"
-#include "sql-lite-frontend/ops/rowsource.h"
+#include "sql-lite-frontend/func/table/rowsource.h"
 #include "sql-lite-frontend/pragma/catalog_shadow.h"
 #include "sql-lite-frontend/pragma/listing.h"
+#include "sql-lite-frontend/resolve/method_resolve.h"
 
 static struct value text(const char *s)
 {
@@ -24,19 +26,6 @@ static struct value text(const char *s)
 static void add(struct listing *list, const struct value *values)
 {
     sdb__listing_add(list, values);
-}
-
-int sdb__catalog_of(int database, const char *name)
-{
-    static const char *const names[] = {"sqlite_schema", "sqlite_master", "sqlite_temp_schema",
-                                        "sqlite_temp_master"};
-
-    for (int i = 0; i < 4; i++) {
-        if (sdb__name_compare(name, names[i]) != 0) continue;
-        if (i < 2) return database == DATABASE_ANY ? DATABASE_MAIN : database;
-        if (database == DATABASE_ANY || database == DATABASE_TEMP) return DATABASE_TEMP;
-    }
-    return DATABASE_ANY;
 }
 
 /*
@@ -104,23 +93,6 @@ struct select *sdb__catalog_schema(struct parse *p, const struct schema *schema,
 }
 
 /* ---- PRAGMA ------------------------------------------------------------------------------- */
-
-const struct fact *sdb__catalog_view(struct parse *p, const struct schema *schema,
-                                     const struct table *view, unsigned *out_count)
-{
-    struct parse own = {.arena = p->arena};
-    struct resolver r = {.p = &own, .schema = schema};
-    struct source *source = sdb__parse_alloc(p, sizeof *source);
-    bool aside = sdb__status_aside(true);
-
-    source->schema = view->schema;
-    source->name = view->name;
-    (void)sdb__resolve_table(&r, source, NULL);
-    (void)sdb__status_aside(aside);
-    if (own.status == SDB_NOMEM) p->status = SDB_NOMEM;
-    *out_count = own.status == SDB_OK ? source->column_count : 0;
-    return source->columns;
-}
 
 /* The place that a column has in the primary key; 0: none. */
 static int64_t place_in_key(const struct table *table, unsigned column)
@@ -262,6 +234,30 @@ static bool has_column(const struct index *index, int column)
     for (unsigned i = 0; i < index->count; i++)
         if (index->parts[i].column == column) return true;
     return false;
+}
+
+/* For index_info, or with `is_whole` for index_xinfo. */
+static void list_view_parts(struct listing *list, const struct schema *schema,
+                            const struct index *index, bool is_whole)
+{
+    unsigned count;
+    const struct fact *columns = sdb__catalog_view(list->p, schema, index->table, &count);
+
+    for (unsigned i = 0; i < index->count; i++) {
+        const struct part *part = &index->parts[i];
+        const char *name = view_part_name(part), *collation = part->collation_text;
+        unsigned at = 0;
+
+        while (at < count && sdb__name_compare(columns[at].name, name) != 0) at++;
+        if (is_whole && !collation)
+            collation = at < count && columns[at].collation < ORDERED_TIMESTAMP
+                            ? sdb__collation_name((enum ordered_text)columns[at].collation)
+                            : "BINARY";
+        add(list, (const struct value[]){
+                      value_int(i), at < count ? value_int(at) : value_null(),
+                      text(at < count ? columns[at].name : name), value_int(part->descending),
+                      text(collation), value_int(1)});
+    }
 }
 
 /* The same with how they are ordered, and behind them what leads to the row, or its rest. */
@@ -580,6 +576,10 @@ static struct listing make_list(struct parse *p, const struct schema *schema, in
     if ((kind == LIST_TABLE || kind == LIST_TABLE_WHOLE) && database != DATABASES_MOST &&
         sdb__catalog_of(database, name) != DATABASE_ANY)
         list_own_columns(&list);
+    if (index && index->table->is_view && (kind == LIST_INDEX || kind == LIST_INDEX_WHOLE)) {
+        list_view_parts(&list, schema, index, kind == LIST_INDEX_WHOLE);
+        return list;
+    }
     switch (kind) {
     case LIST_TABLE: list_columns(&list, schema, table, false); break;
     case LIST_TABLE_WHOLE: list_columns(&list, schema, table, true); break;

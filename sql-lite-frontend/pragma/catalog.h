@@ -5,8 +5,6 @@
 
 #include "sql-lite-frontend/schema/schema.h"
 
-/* The database whose schema a table of that name is (sqlite_schema); DATABASE_ANY: it is none. */
-int sdb__catalog_of(int database, const char *name);
 /* VALUES with what a table of that name has, if it is one of a schema's own; otherwise NULL. */
 struct select *sdb__catalog_schema(struct parse *p, const struct schema *schema, int database,
                                    const char *name);
@@ -40,9 +38,6 @@ SDB_MUST_USE sdb_status sdb__catalog_place(const struct run *run, const struct v
 const struct row_function *sdb__setting_function(const char *name);
 /* The names of all pragmas, by numbers from 0; NULL: there are no more (settings.c). */
 const char *sdb__pragma_name(int64_t number);
-/* The columns of a view; none if it is not good any more. */
-const struct fact *sdb__catalog_view(struct parse *p, const struct schema *schema,
-                                     const struct table *view, unsigned *out_count);
 
 /* The argument of a PRAGMA as text; "" if it has none. */
 const char *sdb__catalog_argument(const struct statement *pragma);

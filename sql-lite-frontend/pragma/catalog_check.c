@@ -4,6 +4,7 @@
 
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/pragma/catalog.h"
+#include "sql-lite-frontend/resolve/source_calls.h"
 
 struct select *sdb__catalog_check_query(struct parse *p, const struct schema *schema,
                                         const char *pragma, const char *place, const char *table)
@@ -55,3 +56,11 @@ struct select *sdb__catalog_check(struct parse *p, const struct schema *schema,
                     source->name);
     return NULL;
 }
+
+const struct system_tables sdb__system_tables = {
+    .schema = sdb__catalog_schema,
+    .declare = sdb__catalog_declare,
+    .is_check = sdb__catalog_is_check,
+    .check = sdb__catalog_check,
+    .function = sdb__catalog_function,
+};

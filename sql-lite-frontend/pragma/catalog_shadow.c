@@ -8,9 +8,9 @@
  */
 #include "sql-lite-frontend/pragma/catalog_shadow.h"
 
-#include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/parse/sql_text.h"
+#include "sql-lite-frontend/schema/connection.h"
 
 void sdb__shadow_add(struct parse *p, const struct schema *schema, const struct table *owner,
                      const char *suffix, const char *columns, struct shadow_table **list)

@@ -3,7 +3,8 @@
 #include <string.h>
 
 #include "engine/base/status.h"
-#include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/pragma/settings.h"
+#include "sql-lite-frontend/schema/connection.h"
 
 sdb_status sdb__compatibility_set(struct sdb_sql *sql, const char *name)
 {

@@ -14,6 +14,8 @@
 #include "sql-lite-frontend/dml/references.h"
 #include "sql-lite-frontend/exec/row_generator.h"
 #include "sql-lite-frontend/parse/sql_text.h"
+#include "sql-lite-frontend/plan/plan.h"
+#include "sql-lite-frontend/plan/select/plan_select.h"
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/schema/connection.h"
@@ -80,7 +82,7 @@ static sdb_status open_query(struct check_op *c, const struct checked_key *key)
     const bool may_assume = sql->migration.may_assume;
     struct select *select;
 
-    /* An assumption about an index would outlive this plan (api/stale_results.h). */
+    /* An assumption about an index would outlive this plan (resolve/stale_results.h). */
     sql->migration.may_assume = false;
     parse_init(&c->parse, &c->arena, "");
     c->planner = (struct planner){.p = &c->parse, .schema = c->schema, .run = c->op.eval.run,

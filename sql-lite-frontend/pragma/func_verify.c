@@ -11,8 +11,10 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
-#include "sql-lite-frontend/api/session.h"
-#include "sql-lite-frontend/api/stale_results.h"
+#include "sql-lite-frontend/ddl/ddl.h"
+#include "sql-lite-frontend/ddl/method_ddl.h"
+#include "sql-lite-frontend/pragma/settings.h"
+#include "sql-lite-frontend/resolve/stale_results.h"
 #include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/parse/sql_text.h"

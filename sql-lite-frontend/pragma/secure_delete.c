@@ -12,8 +12,7 @@
 
 #include "engine/base/status.h"
 #include "index/kv/core/erasure.h"
-#include "sql-lite-frontend/api/session.h"
-#include "sql-lite-frontend/dml/matview_store.h"
+#include "sql-lite-frontend/dml/matview/matview_store.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 
@@ -73,6 +72,8 @@ static sdb_status open_schema_models(struct sdb_sql *sql, const struct schema *s
     for (const struct table *t = schema->tables; t; t = t->next) {
         if (t->database != place) continue;
         if (t->is_view && t->keyspace) TRY(sdb__matview_open_model(t->keyspace));
+        for (const struct index *i = t->is_view ? t->indexes : NULL; i; i = i->next)
+            TRY(sdb__matview_open_model(i->keyspace));
         if (open_instance_model(sql, (struct method_ref){.table = t}) != SDB_OK)
             *out_has_all = false;
         for (const struct index *i = t->indexes; i; i = i->next)

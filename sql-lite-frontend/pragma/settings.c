@@ -19,14 +19,14 @@
 #include "engine/base/memory_limit.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
-#include "sql-lite-frontend/kinds/kind_list.h"
+#include "sql-lite-frontend/ddl/ddl.h"
+#include "sql-lite-frontend/method/kind_list.h"
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/pragma/secure_delete.h"
-#include "sql-lite-frontend/api/session.h"
-#include "sql-lite-frontend/api/sql_locking.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/dml/quota.h"
-#include "sql-lite-frontend/ops/rowsource.h"
+#include "sql-lite-frontend/func/table/rowsource.h"
+#include "sql-lite-frontend/pragma/settings.h"
 #include "sql-lite-frontend/resolve/real_digits.h"
 
 enum {
@@ -157,14 +157,6 @@ static sdb_status set_digits(struct sdb_sql *sql, const struct statement *pragma
                     REAL_DIGITS_MAX);
     sql->real_digits = digits == REAL_DIGITS_DEFAULT ? 0 : (uint8_t)digits;
     sql->settings++;
-    return SDB_OK;
-}
-
-sdb_status sdb__session_may_write(const struct sdb_sql *sql)
-{
-    if (sql->query_only && !sql->depth)
-        return FAIL(SDB_READONLY, "attempt to write a readonly database; set PRAGMA query_only = "
-                    "OFF to allow writes");
     return SDB_OK;
 }
 
@@ -451,6 +443,11 @@ static struct value tell_locking(const struct asking *a)
     return value_text(mode, strlen(mode));
 }
 
+static sdb_status set_restored(struct sdb_sql *sql, const struct statement *pragma)
+{
+    return sdb__kind_calls.restore(sql, pragma);
+}
+
 static sdb_status set_locking(struct sdb_sql *sql, const struct statement *pragma)
 {
     const int place = sdb__schema_database(sql->schema, pragma->schema);
@@ -519,9 +516,9 @@ static sdb_status set_locking(struct sdb_sql *sql, const struct statement *pragm
     X(quick_check, LISTS, .tell = NULL)                                                            \
     X(read_uncommitted, 0, SWITCH(reads_uncommitted))                                              \
     X(recursive_triggers, PLANS, SWITCH(recursive_triggers))                                       \
-    X(restore_entry, WRITES, .set = sdb__restore_pragma)                                           \
-    X(restore_keyspace, WRITES, .set = sdb__restore_pragma)                                        \
-    X(restore_part, WRITES, .set = sdb__restore_pragma)                                            \
+    X(restore_entry, WRITES, .set = set_restored)                                           \
+    X(restore_keyspace, WRITES, .set = set_restored)                                        \
+    X(restore_part, WRITES, .set = set_restored)                                            \
     X(reverse_unordered_selects, 0, FIXED(0))                                                      \
     X(schema_version, OF_DATABASE, .tell = tell_schema_version)                                    \
     X(secure_delete, OF_DATABASE | ANSWERS | WHEN_RUN, .tell = tell_secure_delete,                 \

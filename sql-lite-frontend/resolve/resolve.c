@@ -7,13 +7,14 @@
 
 #include "engine/base/inline.h"
 #include "engine/base/status.h"
-#include "sql-lite-frontend/api/use_guard.h"
+#include "sql-lite-frontend/exec/use_guard.h"
 #include "sql-lite-frontend/expr/function.h"
-#include "sql-lite-frontend/api/builtin.h"
+#include "sql-lite-frontend/exec/builtin.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/resolve/extended_query.h"
 #include "sql-lite-frontend/resolve/failed_values.h"
 #include "sql-lite-frontend/resolve/grouped_columns.h"
+#include "sql-lite-frontend/resolve/method_resolve.h"
 #include "sql-lite-frontend/resolve/real_digits.h"
 #include "sql-lite-frontend/resolve/unknown_collation.h"
 #include "sql-lite-frontend/types/type_param.h"
@@ -59,6 +60,7 @@ static void take_column(struct expr *x, const struct source *source, unsigned co
     struct fact *fact = &source->columns[column];
 
     fact->used = true;
+    if (source->with && column < source->with->fact_count) source->with->facts[column].used = true;
     x->kind = EXPR_COLUMN;
     x->source = source->number;
     x->column = (int)column;

@@ -81,6 +81,10 @@ void sdb__ask_select(const struct resolver *r, sdb_action action, struct select 
 /* Whether the authorizer has left a table out of ANALYZE, or an index out of REINDEX. */
 bool sdb__ask_has_ignored(const struct statement *statement, int database, uint32_t id);
 
+/* Does REINDEX ask for this index? Without a name, it skips read-only attached databases. */
+bool sdb__reindex_selects(const struct sdb_sql *sql, const struct statement *s,
+                          const struct index *index);
+
 /* Tells whoever watches of a source, a column at some place, table.*, a name that was resolved. */
 void sdb__watch_source(const struct resolver *r, const struct source *source);
 void sdb__watch_column(const struct resolver *r, const struct source *source, int column,
@@ -217,11 +221,40 @@ void sdb__ask_truth(struct parse *p, struct expr *x, const struct expr *word);
 struct window *sdb__window_whole(struct parse *p, const struct window *w,
                                  const struct select *core, int depth);
 /*
- * Functions in FROM (op_call.c): is one of sdb's called so; its columns; and, once all is resolved,
- * the arguments that its ON and `where` give it.
+ * Functions in FROM (table_function.c): is one of sdb's called so; its columns; and, once all is
+ * resolved, the arguments that its ON and `where` give it.
  */
 bool sdb__name_is_call(const char *name);
 void sdb__resolve_call_source(struct resolver *r, struct source *source);
 void sdb__resolve_call_terms(struct parse *p, struct source *source, struct expr *where);
+
+/* One that the connection has of its own; NULL: there is none, or p has failed (own_source.c). */
+const struct row_function *sdb__own_source(struct resolver *r, const struct source *source);
+/* Gives range(), generate_series() and unnest() their column types. Others stay unchanged. */
+void sdb__resolve_range(struct resolver *r, struct source *source, struct select *core);
+/* Gives unnest() a column for each of its arguments, which are resolved. */
+void sdb__unnest_set_columns(struct parse *p, struct source *source);
+/* Refuses times among the resolved arguments of a generate_series() of integers. */
+void sdb__check_integer_series(struct parse *p, const struct source *source);
+/* The columns of a view; none if it is not good any more. */
+const struct fact *sdb__catalog_view(struct parse *p, const struct schema *schema,
+                                     const struct table *view, unsigned *out_count);
+
+/* ---- resolve_builtin.c -------------------------------------------------------------------- */
+
+/* Like sdb__function_own. It also checks where a writing function is used, and records the use. */
+const struct function *sdb__builtin_resolve(struct resolver *r, const char *name, unsigned count,
+                                            bool is_table, uint32_t at, bool *out_exists);
+/* True if a resolved expression is a call of a writing function. */
+bool sdb__builtin_writes(const struct expr *x);
+/* Refuses a use of a result column's alias if that would repeat a write. */
+void sdb__builtin_check_alias(struct parse *p, const struct item *column, uint32_t at);
+
+/* ---- report_uses.c ------------------------------------------------------------------------ */
+
+/* These fail the resolver. The source and the call have just been resolved. */
+void sdb__use_check_source(const struct resolver *r, const struct source *source);
+void sdb__use_check_call(const struct resolver *r, const struct expr *call);
+void sdb__use_check_target(const struct resolver *r, const struct source *target);
 
 #endif

@@ -9,7 +9,7 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/exec/own.h"
-#include "sql-lite-frontend/api/builtin.h"
+#include "sql-lite-frontend/exec/builtin.h"
 #include "sql-lite-frontend/resolve/unknown_function.h"
 #include "sql-lite-frontend/schema/connection.h"
 #include "sql-lite-frontend/schema/semantics.h"
@@ -284,4 +284,34 @@ void sdb__resolve_json(struct parse *p, struct expr *x, const struct select *cor
         (strncmp(name, "json", 4) != 0 || !is_among(name + 4 + (name[4] == 'b'), telling)))
         return;
     for (unsigned n = expr_arg_count(x); n--; i = i->next) drop_json(p, &i->expr, core);
+}
+
+struct window *sdb__window_whole(struct parse *p, const struct window *w,
+                                 const struct select *core, int depth)
+{
+    struct window *whole = sdb__parse_alloc(p, sizeof *whole);
+    const struct window *base = core->windows;
+
+    if (p->status != SDB_OK) return whole;
+    *whole = *w;
+    whole->base = NULL;
+    whole->partition = sdb__items_copy(p, &w->partition);
+    whole->order = sdb__items_copy(p, &w->order);
+    if (!w->base) return whole;
+    while (base && sdb__name_compare(base->name, w->base) != 0) base = base->next;
+    if (!base || depth > 50) {
+        sdb__parse_fail(p, SDB_INVALID, w->at, "no such window: %s", w->base);
+        return whole;
+    }
+    base = sdb__window_whole(p, base, core, depth + 1);
+    if (w->is_base || p->status != SDB_OK) return (struct window *)base;
+    if (base->has_frame)
+        sdb__parse_fail(p, SDB_INVALID, w->at, "cannot override frame specification of window: %s",
+                        w->base);
+    if (w->partition.count || (w->order.count && base->order.count))
+        sdb__parse_fail(p, SDB_INVALID, w->at, "cannot override %s clause of window: %s",
+                        w->partition.count ? "PARTITION" : "ORDER BY", w->base);
+    whole->partition = base->partition;
+    if (!w->order.count) whole->order = base->order;
+    return whole;
 }

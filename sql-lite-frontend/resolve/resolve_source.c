@@ -10,12 +10,12 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "sql-lite-frontend/api/migrate_keys.h"
-#include "sql-lite-frontend/api/stale_results.h"
-#include "sql-lite-frontend/dml/matview.h"
+#include "sql-lite-frontend/resolve/method_resolve.h"
+#include "sql-lite-frontend/resolve/migrate_keys.h"
+#include "sql-lite-frontend/resolve/source_calls.h"
+#include "sql-lite-frontend/resolve/stale_results.h"
 #include "sql-lite-frontend/method/instance.h"
-#include "sql-lite-frontend/ops/rowsource.h"
-#include "sql-lite-frontend/pragma/catalog.h"
+#include "sql-lite-frontend/func/table/rowsource.h"
 #include "sql-lite-frontend/resolve/extended_query.h"
 #include "sql-lite-frontend/resolve/unknown_collation.h"
 
@@ -64,7 +64,7 @@ static void resolve_view(struct resolver *r, struct source *source, const struct
     own.status = sdb__parse_statement(r->p->arena, view->text, strlen(view->text), &own, &size);
     if (own.status == SDB_OK && view->materialization &&
         (!view->is_stale || sdb__results_may_assume_view(r->schema, view))) {
-        source->select = sdb__matview_resolve(&inner, view);
+        source->select = sdb__stored_views.resolve(&inner, source, view);
     } else if (own.status == SDB_OK) {
         inner.builtins_only = view->is_stale;
         source->select = own.statement->definition->select;
@@ -142,7 +142,7 @@ static void find_index(struct resolver *r, struct source *source, const struct t
         source->not_indexed = true;
         return;
     }
-    source->insists = !resolver_is_stored(r);
+    source->insists = !resolver_is_stored(r) && !table->is_view;
     for (const struct index *i = table->indexes; i; i = i->next) {
         if (sdb__name_compare(i->name, source->indexed_by) != 0) continue;
         if (index_is_readable(r->schema, i) && !sdb__nocase_has_old_results(r->schema, i)) return;
@@ -169,7 +169,7 @@ static void resolve_check(struct resolver *r, struct source *source)
     if (r->p->status != SDB_OK) return;
     own.limits = NULL;
     aside.p = &own;
-    source->select = sdb__catalog_check(&own, r->schema, source);
+    source->select = sdb__system_tables.check(&own, r->schema, source);
     r->p->wrong_at = own.wrong_at;
     if (own.status == SDB_OK) sdb__resolve_select(&aside, source->select, NULL, NULL);
     r->p->status = own.status;
@@ -256,7 +256,7 @@ void sdb__resolve_source(struct resolver *r, struct source *source, struct selec
     int place;
 
     source->number = r->next_source++;
-    if (source->is_call && sdb__catalog_is_check(source->name)) {
+    if (source->is_call && sdb__system_tables.is_check(source->name)) {
         resolve_check(r, source);
         return;
     }
@@ -273,18 +273,18 @@ void sdb__resolve_source(struct resolver *r, struct source *source, struct selec
         sdb__collation_check_result(r, source->select);
     } else if (!sdb__resolve_with(r, source, core)) {
         place = sdb__resolve_place(r, source);
-        source->select = sdb__catalog_schema(r->p, r->schema, place, source->name);
+        source->select = sdb__system_tables.schema(r->p, r->schema, place, source->name);
         if (source->select) {
             struct resolver aside = resolver_aside(r); /* its own VALUES */
 
             sdb__resolve_select(&aside, source->select, NULL, NULL);
             r->next_source = aside.next_source;
-            if (r->p->status == SDB_OK) sdb__catalog_declare(source->select->columns);
+            if (r->p->status == SDB_OK) sdb__system_tables.declare(source->select->columns);
         }
         table = source->select ? NULL : schema_use(r->p, r->schema, place, source->name);
         if (r->p->status != SDB_OK) return;
         if (table && table == r->unseen) table = sdb__table_named(table->next, place, source->name);
-        if (!table && !source->select && sdb__catalog_is_check(source->name)) {
+        if (!table && !source->select && sdb__system_tables.is_check(source->name)) {
             resolve_check(r, source);
             return;
         }
@@ -313,4 +313,21 @@ void sdb__resolve_source(struct resolver *r, struct source *source, struct selec
         take_facts(r, source, source->select->columns, source->select->column_count);
     else
         take_table(r, source, table);
+}
+
+const struct fact *sdb__catalog_view(struct parse *p, const struct schema *schema,
+                                     const struct table *view, unsigned *out_count)
+{
+    struct parse own = {.arena = p->arena};
+    struct resolver r = {.p = &own, .schema = schema};
+    struct source *source = sdb__parse_alloc(p, sizeof *source);
+    bool aside = sdb__status_aside(true);
+
+    source->schema = view->schema;
+    source->name = view->name;
+    (void)sdb__resolve_table(&r, source, NULL);
+    (void)sdb__status_aside(aside);
+    if (own.status == SDB_NOMEM) p->status = SDB_NOMEM;
+    *out_count = own.status == SDB_OK ? source->column_count : 0;
+    return source->columns;
 }

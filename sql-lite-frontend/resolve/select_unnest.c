@@ -7,7 +7,7 @@
  *     SELECT a, u.unnest + 1 FROM (SELECT a, l, o FROM t) CROSS JOIN unnest(l) AS u ORDER BY o
  */
 #include "sql-lite-frontend/func/analytics/list_members.h"
-#include "sql-lite-frontend/ops/rowsource.h"
+#include "sql-lite-frontend/func/table/rowsource.h"
 #include "sql-lite-frontend/parse/nested_syntax.h"
 #include "sql-lite-frontend/resolve/extended_query.h"
 
@@ -267,7 +267,7 @@ void sdb__resolve_unnested(struct resolver *r, struct select *core)
     sources[0] = (struct source){&sources[1], .select = inner, .number = r->next_source++};
     sources[1] = (struct source){.name = "unnest", .is_call = true, .join = JOIN_CROSS,
                                  .number = r->next_source++,
-                                 .function = &sdb__unnest_function.base};
+                                 .function = &sdb__unnest_function};
     *u = (struct unnest_rewrite){.p = p, &sources[0], &sources[1]};
     (void)lift_items(u, result);
     (void)lift_items(u, order);

@@ -8,7 +8,7 @@
  *
  * The second is marked, so that it is never run by scanning b for each row (plan_asof.c).
  */
-#include "sql-lite-frontend/plan/plan_asof.h"
+#include "sql-lite-frontend/resolve/asof_term.h"
 #include "sql-lite-frontend/resolve/extended_query.h"
 
 /* Returns `SELECT FROM right WHERE its ON clause`, over a copy of the source. NULL: no memory. */

@@ -6,7 +6,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/text/spelling.h"
-#include "sql-lite-frontend/api/builtin.h"
+#include "sql-lite-frontend/exec/builtin.h"
 
 /* Names, where * ends a prefix, and what to write instead. The first match counts. */
 static const char *const dialect_equivalents[][2] = {

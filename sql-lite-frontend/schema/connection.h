@@ -204,10 +204,20 @@ struct sdb_sql {
     struct watch watch;
     struct sample *samples;
     struct sdb_ids *ids;       /* NULL: nobody has asked for one yet */
-    sdb_warning_fn warn;       /* may be NULL (method/stmt_warnings.h) */
+    sdb_warning_fn warn;       /* may be NULL (exec/stmt_warnings.h) */
     void *warn_context;
     struct sdb_stmt *planning; /* the outermost statement that is being planned, or NULL */
 };
+
+/* A loop over the database slots for code that every statement runs. Most slots are empty. */
+/* NOLINTNEXTLINE(bugprone-macro-parentheses): `i` is declared */
+#define EACH_DATABASE(i) _Pragma("GCC unroll 12") for (int i = 0; (i) < DATABASES_MOST; (i)++)
+
+/* Whether the main database is the only one that the connection has ever had. */
+static inline bool session_has_only_main(const struct sdb_sql *sql)
+{
+    return sql->attached == 1;
+}
 
 /* Has BEGIN begun a transaction that is open still? */
 static inline bool session_is_open(const struct sdb_sql *sql)
@@ -299,5 +309,26 @@ void sdb__txns_abort(sdb_txn **txns);
 SDB_MUST_USE sdb_status sdb__txns_mark(sdb_txn *const *txns, uint64_t *savepoints);
 SDB_MUST_USE sdb_status sdb__txns_rollback(sdb_txn *const *txns, const uint64_t *savepoints);
 void sdb__txns_release(sdb_txn *const *txns, const uint64_t *savepoints);
+
+/* The transaction may yet take effect, so none of its new keyspaces may be dropped. */
+void sdb__txns_keep_loose(struct sdb_sql *sql);
+
+/* ---- its schema and its switches (connection.c) ------------------------------------------- */
+
+/* Has sql->schema be what the transactions see; sdb__session_look: what a statement would. */
+SDB_MUST_USE sdb_status sdb__session_schema(struct sdb_sql *sql, sdb_txn *const *txns);
+SDB_MUST_USE sdb_status sdb__session_look(struct sdb_sql *sql);
+/* Remembers a keyspace that was made, or is dropped, in the transaction. */
+SDB_MUST_USE sdb_status sdb__session_loosen(struct sdb_sql *sql, int database,
+                                            sdb_keyspace *keyspace);
+/* SDB_READONLY while PRAGMA query_only is on. */
+SDB_MUST_USE sdb_status sdb__session_may_write(const struct sdb_sql *sql);
+
+/*
+ * Reads between these two calls do not tie the open transaction to its snapshots. That is right
+ * for the schema and for planning, which are repeated if a new snapshot has another schema.
+ */
+unsigned sdb__locking_unread(const struct sdb_sql *sql);
+void sdb__locking_keep_unread(struct sdb_sql *sql, unsigned unread);
 
 #endif

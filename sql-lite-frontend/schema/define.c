@@ -15,6 +15,7 @@
 #include "sql-lite-frontend/schema/nested_type.h"
 #include "sql-lite-frontend/schema/schema.h"
 #include "sql-lite-frontend/schema/standard_table.h"
+#include "sql-lite-frontend/schema/table_method.h"
 #include "sql-lite-frontend/schema/vector_column.h"
 
 static void name_own_collation(const struct table *table, struct part *part)
@@ -40,6 +41,10 @@ static struct part *parts_of(struct parse *p, const struct table *table, const s
         if (name && name->kind == EXPR_NAME && !name->table) word = name->name;
         if (name && name->kind == EXPR_VALUE && name->value.type == VALUE_TEXT)
             word = (const char *)name->value.data;
+        if (table->is_view && !word)
+            sdb__parse_fail(p, SDB_INVALID, name ? name->at : 0, "an index of a materialized view "
+                            "cannot have an expression; make it a column of the view");
+        if (table->is_view) word = NULL; /* see view_part_name */
         if (word && is_index && name->quoted && sdb__table_column(table, word) < ROWID &&
             !sdb__name_is_rowid(word))
             word = NULL; /* a text, as in any expression */
@@ -482,7 +487,7 @@ static void take_engine(struct parse *p, struct table *table, const struct defin
         const bool has_key = table->indexes != NULL;
 
         table->indexes = NULL;
-        sdb__engine_define(p, table, d->at);
+        sdb__engine_tables.define(p, table, d->at);
         if (has_key && !table->without_rowid) refused = "PRIMARY KEY";
     }
     if (refused)
@@ -550,9 +555,12 @@ sdb_status sdb__index_define(struct parse *p, const struct definition *definitio
     index->text = p->text;
     index->spec = definition->method;
     if (index->spec) check_method_index(p, definition, table);
+    if (table->is_view && (index->spec || index->where))
+        sdb__parse_fail(p, SDB_INVALID, definition->at, "an index of a materialized view cannot "
+                        "have %s", index->spec ? "USING" : "WHERE");
     index->parts = parts_of(p, table, &definition->keys, true, &index->count);
     TRY(p->status);
-    for (unsigned i = 0; i < index->count; i++) {
+    for (unsigned i = 0; i < index->count && !table->is_view; i++) {
         judge_rule(p, index->parts[i].expr, "index expressions");
         index->has_expressions = index->has_expressions || index->parts[i].expr;
     }

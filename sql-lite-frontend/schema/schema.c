@@ -51,6 +51,7 @@ sdb_status sdb__schema_write(sdb_db *db, sdb_txn *txn, const struct made *made)
     sdb_status status;
 
     if (state != INDEX_STALE) TRY(sdb__semantics_stored(db, txn, entry, true, &version));
+    if (made->index && made->index->table->is_view) version = SEMANTICS_MODIFIERS; /* for its bit */
     is_marked = state == INDEX_DUPLICATES || version || builtins;
     for (int i = 0; i < FIELD_SEMANTICS; i++)
         values[i] = fields[i] ? value_text(fields[i], strlen(fields[i])) : value_null();
@@ -205,7 +206,7 @@ sdb_status sdb__schema_need_features(sdb_db *db, const char *keyspace, sdb_slice
 
 /*
  * While a cluster has a member of release 0.3.0, a new entry gets that release's version, and is
- * filled under its rules (api/stale_results.h). An index method may fill its index in other ways.
+ * filled under its rules (stale_results.h). An index method may fill its index in other ways.
  */
 static sdb_status new_state(sdb_db *db, sdb_txn *txn, struct made *made)
 {
@@ -315,7 +316,7 @@ static sdb_status take_index(struct schema *schema, int database, struct parse *
     struct table *table = table_of(schema, database, made->entry.table);
     struct index **last, *copy;
 
-    if (!table || table->is_view || table->spec) return FAIL(SDB_CORRUPT, "its table is missing");
+    if (!table || !table->keyspace || table->spec) return FAIL(SDB_CORRUPT, "its table is missing");
     if (!before || !table->is_kept || before->index->spec) return make_index(p, made, table);
     copy = sdb__arena_alloc(&schema->arena, sizeof *copy);
     if (!copy) return SDB_NOMEM;
@@ -383,6 +384,7 @@ static sdb_status take_table(struct schema *schema, int database, struct parse *
     } else {
         TRY(sdb__table_define(p, made->definition, &table));
     }
+    if (!table->spec) table->sql = schema->sql;
     table->is_kept = before != NULL;
     table->id = made->entry.id;
     table->name = made->entry.name;

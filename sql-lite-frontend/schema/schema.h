@@ -81,6 +81,14 @@ static inline bool part_has_collation(const struct part *part, uint8_t collation
            (collation != COLLATION_OWN || sdb__name_compare(part->own_collation, name) == 0);
 }
 
+/* A view's columns are not known before its query is resolved, so its indexes have their names. */
+static inline const char *view_part_name(const struct part *part)
+{
+    const struct expr *name = part->expr->kind == EXPR_COLLATE ? part->expr->left : part->expr;
+
+    return name->kind == EXPR_NAME ? name->name : (const char *)name->value.data;
+}
+
 /* Do they have the same column and collation? */
 static inline bool parts_are_alike(const struct part *a, const struct part *b)
 {
@@ -98,7 +106,7 @@ static inline bool parts_have_labels(const struct part *parts, unsigned count)
 enum { ROWID = -1, EXPRESSION = -2, REFERENCE_MOST = 32 };
 enum origin { ORIGIN_CREATED, ORIGIN_UNIQUE, ORIGIN_PRIMARY };
 
-/* The planner reads a READY index, and a STALE one that api/stale_results.c finds to be right. */
+/* The planner reads a READY index, and a STALE one that ddl/verify_results.c finds to be right. */
 enum index_state {
     INDEX_READY,
     INDEX_STALE,      /* holds an earlier release's results; writers do not maintain it */
@@ -107,7 +115,7 @@ enum index_state {
     TABLE_HAS_FAILED_VALUES = INDEX_DUPLICATES /* the meaning of that flag in a table's entry */
 };
 
-/* Whether results that an earlier release stored equal the current ones (api/stale_results.c). */
+/* Whether results that an earlier release stored equal the current ones (ddl/verify_results.c). */
 struct verdict {
     enum { RESULTS_UNKNOWN, RESULTS_CURRENT, RESULTS_DIFFER } results;
     uint64_t epoch, commit; /* sdb__txn_epoch and sdb__txn_base of the comparison */
@@ -212,16 +220,15 @@ struct table {
     const struct table_method *method;
     /*
      * A virtual table has a `spec`, and no columns until sdb__method_connect sets `sql`. A table
-     * with a table engine has a `spec` too, but its columns come from its own definition.
+     * with a table engine has a `spec` too, but its columns come from its own definition. A row
+     * table has `sql` from the start.
      */
     const struct method_spec *spec;
     struct sdb_sql *sql;
     bool computes_hidden, is_direct_only, is_readonly; /* as its method says */
 };
 
-extern const struct table_method sdb__row_tables, sdb__virtual_tables;
-/* Hands a new table to its table engine, which sets table->method. Fails `p` if there is none. */
-void sdb__engine_define(struct parse *p, struct table *table, uint32_t at);
+extern const struct table_method sdb__row_tables, sdb__virtual_tables, sdb__engine_tables;
 
 static inline bool table_has_engine(const struct table *table)
 {
@@ -466,5 +473,8 @@ static inline void sdb__text_table(struct sql_text *t, const struct table *table
 
 /* The type of an unresolved index expression, as far as it decides the order of the keys. */
 struct strict sdb__key_type(const struct table *table, const struct expr *x);
+
+/* The database whose schema a table of that name is (sqlite_schema); DATABASE_ANY: it is none. */
+int sdb__catalog_of(int database, const char *name);
 
 #endif

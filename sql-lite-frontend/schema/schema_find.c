@@ -163,3 +163,16 @@ const char *sdb__semantics_table_text(const struct made_list *list, const struct
     }
     return NULL;
 }
+
+int sdb__catalog_of(int database, const char *name)
+{
+    static const char *const names[] = {"sqlite_schema", "sqlite_master", "sqlite_temp_schema",
+                                        "sqlite_temp_master"};
+
+    for (int i = 0; i < 4; i++) {
+        if (sdb__name_compare(name, names[i]) != 0) continue;
+        if (i < 2) return database == DATABASE_ANY ? DATABASE_MAIN : database;
+        if (database == DATABASE_ANY || database == DATABASE_TEMP) return DATABASE_TEMP;
+    }
+    return DATABASE_ANY;
+}

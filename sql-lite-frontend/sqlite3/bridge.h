@@ -45,6 +45,13 @@ sdb_stmt *bridge_stmt(const sqlite3_stmt *stmt);
  */
 int bridge_begin_concurrent(sqlite3 *db, bool is_serializable);
 
+/*
+ * For a binding's retry loop, which has lost so many attempts, the longest of them after
+ * `longest_ms`. If that calls for it, the thread's next transaction begins with priority
+ * (index/kv/core/priority.h). A call with two zeros withdraws the request.
+ */
+void bridge_request_priority(unsigned conflicts, uint32_t longest_ms);
+
 /* The open transaction, if it can write to the main database without waiting; otherwise NULL. */
 sdb_txn *bridge_writing_txn(const sqlite3 *db);
 

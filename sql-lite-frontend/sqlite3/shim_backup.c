@@ -329,7 +329,8 @@ static int copy_objects(const sqlite3_backup *b)
     int code = shim_prepare_internal(
         b->from, &s, "SELECT type, name, sql FROM \"%w\".sqlite_schema WHERE sql NOT NULL AND "
         "rootpage NOT NULL ORDER BY " /* a computed shadow table has none */
-        "type <> 'table', type <> 'index', type <> 'view', name = 'sqlite_sequence'", b->schema);
+        "type <> 'table', type <> 'index' OR tbl_name IN (SELECT name FROM \"%w\".sqlite_schema "
+        "WHERE type = 'view'), type <> 'view', name = 'sqlite_sequence'", b->schema, b->schema);
 
     if (code != SQLITE_OK) return report(b, b->from, code);
     while (code == SQLITE_OK && sqlite3_step(s) == SQLITE_ROW)

@@ -2,8 +2,10 @@
 /* shim_bridge.c: the calls of language bindings (bridge.h). */
 #include "sql-lite-frontend/sqlite3/bridge.h"
 
+#include <sdb/guard.h>
 #include <sdb/locking.h>
 
+#include "index/kv/core/priority.h"
 #include "sql-lite-frontend/sqlite3/shim.h"
 
 struct bridged_call {
@@ -91,6 +93,11 @@ int bridge_begin_concurrent(sqlite3 *db, bool is_serializable)
     code = shim_note(db, control_txn(db, text));
     db->is_concurrent = code == SQLITE_OK;
     return code;
+}
+
+void bridge_request_priority(unsigned conflicts, uint32_t longest_ms)
+{
+    sdb__contention_request(&(struct contention){conflicts, .longest_ns = longest_ms * SDB_MS_NS});
 }
 
 static int run_call(sqlite3 *db, sdb_txn *txn, struct bridged_call *call)

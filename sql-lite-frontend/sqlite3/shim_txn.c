@@ -21,6 +21,7 @@
 #include "engine/base/ascii.h"
 #include "engine/base/inline.h"
 #include "engine/platform/os.h"
+#include "index/kv/core/priority.h"
 #include "sql-lite-frontend/sqlite3/shim.h"
 #include "sql-lite-frontend/sqlite3/shim_place.h"
 
@@ -220,7 +221,7 @@ static unsigned ms_left(const sqlite3 *db, const struct busy_wait *wait)
 static int lock_file(sqlite3 *db, const struct hold *hold, struct busy_wait *wait)
 {
     for (;;) {
-        const sdb_status status = sdb_share_lock(hold->database->db, ms_left(db, wait));
+        const sdb_status status = sdb__share_lock_at_once(hold->database->db, ms_left(db, wait));
 
         if (status == SDB_OK || status == SDB_READONLY) return SQLITE_OK; /* a write says that */
         if (status != SDB_BUSY || sdb_errno() == ETIMEDOUT) return shim_note(db, status);
@@ -243,6 +244,26 @@ static int await_admission(sqlite3 *db, sdb_sql *sql, const sdb_db *handle, sdb_
             return shim_fail(db, SQLITE_BUSY, "database is locked");
         if (!db->busy) (void)nanosleep(&(struct timespec){0, EXCLUSION_POLL_NS}, NULL);
     }
+}
+
+static sdb_status check_waiting_writer(void *context)
+{
+    sqlite3 *db = context;
+
+    if (!db->internal && atomic_load(&db->interrupted)) return SDB_CANCELLED;
+    return db->progress && shim_progress(db) ? SDB_CANCELLED : SDB_OK;
+}
+
+/* As for a large commit, the wait for a transaction with priority has no timeout. */
+static int admit_writer(sqlite3 *db, sdb_sql *sql, sdb_db *handle, struct busy_wait *wait)
+{
+    const struct priority_watch watch = {check_waiting_writer, db};
+    const sdb_txn *txn = sdb_sql_txn(sql); /* which may have begun on another thread */
+
+    if (!(txn && sdb__txn_has_priority(txn)) &&
+        sdb__priority_await_before_lock(handle, watch) != SDB_OK)
+        return shim_fail(db, SQLITE_INTERRUPT, "interrupted");
+    return await_admission(db, sql, handle, SDB_USE_WRITE, wait);
 }
 
 /* A private connection works under the locking mode of its principal. */
@@ -288,7 +309,7 @@ static int take_writer(sqlite3 *db, struct hold *hold)
 {
     struct database *d = hold->database;
     struct busy_wait wait = {{0, 0}, 0};
-    int code = await_admission(db, locking_connection(db), d->db, SDB_USE_WRITE, &wait);
+    int code = admit_writer(db, locking_connection(db), d->db, &wait);
 
     if (code != SQLITE_OK) return code;
     (void)pthread_mutex_lock(&d->mutex);
@@ -310,7 +331,7 @@ static int join_committers(sqlite3 *db, struct hold *hold)
 {
     struct database *d = hold->database;
     struct busy_wait wait = {{0, 0}, 0};
-    const int code = await_admission(db, db->sql, d->db, SDB_USE_WRITE, &wait);
+    const int code = admit_writer(db, db->sql, d->db, &wait);
 
     if (code != SQLITE_OK) return code;
     (void)pthread_mutex_lock(&d->mutex);
@@ -457,8 +478,16 @@ static int lock_and_begin(sqlite3 *db, sdb_stmt *stmt, bool writes, const char *
     return code == SQLITE_OK ? begin_pending(db) : code;
 }
 
+/* As when a statement starts: an interrupt that was meant for an earlier one ends no wait. */
+static void forget_interrupt(sqlite3 *db)
+{
+    if (atomic_load(&db->interrupted) && !db->steps && !shim_is_reading(db))
+        atomic_store(&db->interrupted, false);
+}
+
 int shim_txn_enter(sqlite3 *db, bool writes, const char *schema)
 {
+    if (writes) forget_interrupt(db);
     return lock_and_begin(db, NULL, writes, schema);
 }
 
@@ -469,7 +498,7 @@ int shim_txn_read(sqlite3 *db)
     return code == SQLITE_OK ? begin_pending(db) : code;
 }
 
-int shim_txn_join_committers(sqlite3 *db)
+static int join_all_committers(sqlite3 *db)
 {
     int code = SQLITE_OK;
 
@@ -478,6 +507,12 @@ int shim_txn_join_committers(sqlite3 *db)
         if (hold->has_changes && !hold->writes && !hold->is_committing)
             code = join_committers(db, hold);
     return code;
+}
+
+int shim_txn_join_committers(sqlite3 *db)
+{
+    forget_interrupt(db);
+    return join_all_committers(db);
 }
 
 static APART int admit_statement(sqlite3_stmt *stmt, bool *out_done)
@@ -498,7 +533,7 @@ static APART int admit_statement(sqlite3_stmt *stmt, bool *out_done)
         return SQLITE_OK;
     }
     *out_done = false;
-    if (db->is_concurrent && stmt->kind == KIND_COMMIT) return shim_txn_join_committers(db);
+    if (db->is_concurrent && stmt->kind == KIND_COMMIT) return join_all_committers(db);
     return lock_and_begin(db, stmt->stmt, writes, NULL);
 }
 

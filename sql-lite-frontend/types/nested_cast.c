@@ -8,7 +8,9 @@
 #include <math.h>
 
 #include "engine/base/status.h"
+#include "engine/text/json_walk.h"
 #include "sql-lite-frontend/schema/standard_table.h"
+#include "sql-lite-frontend/types/nested_canonical.h"
 #include "sql-lite-frontend/types/nested_value.h"
 #include "sql-lite-frontend/types/typed_value.h"
 
@@ -187,6 +189,11 @@ static sdb_status cast_member(struct nested_caster *c, struct json member, struc
         from.type = STRICT_NONE;
         c->is_from_json = true;
     }
+    if (!from.type && c->is_from_json && sdb__json_is_canonical_member(member, to)) {
+        sdb__write_bytes(&c->out, member.from, member_size(member));
+        c->is_from_json = was_from_json;
+        return SDB_OK;
+    }
     if (!from.type) from = type_of_json_member(member, to->type);
     TRY(sdb__member_read(c->arena, member, from, &v));
     if (to->type.type == STRICT_JSON ? c->is_from_json || v.type == VALUE_REAL
@@ -223,6 +230,21 @@ static sdb_status write_as_json(struct nested_caster *c, struct json member, str
     return SDB_OK;
 }
 
+/* Whether a cast between JSON and a list or struct is certain to write the text that it reads. */
+static bool keeps_its_text(const struct value *v, struct strict from, struct strict to)
+{
+    struct json_notes notes = {0};
+
+    if (v->type != VALUE_TEXT || !v->size || v->size > NESTED_BYTES_MAX ||
+        !json_opens_items(*v->data))
+        return false;
+    if (from.type == STRICT_JSON)
+        return sdb__json_is_canonical_member(member_of_text(v), &(struct nested_field){.type = to});
+    return to.type == STRICT_JSON && !sdb__nested_has_json(from) &&
+           sdb__json_nested_end(v->data, v->data + v->size, 0, &notes) == v->data + v->size &&
+           !notes.has_blanks;
+}
+
 sdb_status sdb__nested_cast(struct arena *arena, struct strict from, struct strict to, bool is_try,
                             struct value *v)
 {
@@ -234,6 +256,14 @@ sdb_status sdb__nested_cast(struct arena *arena, struct strict from, struct stri
 
     assert(strict_is_nested(from) || strict_is_nested(to));
     if (v->type == VALUE_NULL || strict_is_dynamic(to)) return SDB_OK;
+    if (keeps_its_text(v, from, to)) {
+        struct value same = value_text(v->data, v->size);
+
+        TRY(sdb__value_keep(arena, &same));
+        if (to.type == STRICT_JSON) same.subtype = SUBTYPE_JSON;
+        *v = same;
+        return SDB_OK;
+    }
     if (to.type == STRICT_JSON) {
         TRY(sdb__nested_open(v, &steps));
         status = write_as_json(&c, steps.of, from);

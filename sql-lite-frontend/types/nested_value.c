@@ -4,6 +4,7 @@
 
 #include "engine/base/status.h"
 #include "engine/text/hex.h"
+#include "engine/text/json_walk.h"
 #include "sql-lite-frontend/types/typed_value.h"
 
 bool sdb__nested_has_json(struct strict type)
@@ -18,6 +19,11 @@ bool sdb__nested_has_json(struct strict type)
     return false;
 }
 
+static sdb_status fail_malformed_nested(void)
+{
+    return FAIL(SDB_INVALID, "malformed list or struct");
+}
+
 sdb_status sdb__nested_open(const struct value *v, struct json_steps *out)
 {
     const struct value text = v->type == VALUE_NULL ? value_text("[]", 2) : *v;
@@ -26,7 +32,31 @@ sdb_status sdb__nested_open(const struct value *v, struct json_steps *out)
     if (text.type == VALUE_TEXT && text.size && sdb__json_whole(text.data, text.size, &out->of) &&
         (*out->of.from == '[' || *out->of.from == '{'))
         return SDB_OK;
-    return FAIL(SDB_INVALID, "malformed list or struct");
+    return fail_malformed_nested();
+}
+
+sdb_status sdb__nested_count(const struct value *v, int64_t position, int64_t *out_count,
+                             struct json *out_member)
+{
+    struct json_notes notes = {0};
+    const uint8_t *at, *end;
+    struct json_items items;
+    int64_t count = 0;
+
+    *out_count = 0;
+    if (v->type == VALUE_NULL) return SDB_OK;
+    if (v->type != VALUE_TEXT || !v->size) return fail_malformed_nested();
+    end = v->data + v->size;
+    at = json_blanks_end(v->data, end, &notes);
+    if (at == end || !json_opens_items(*at)) return fail_malformed_nested();
+    for (items = json_items_at(at); json_advance(&at, end, &items, &notes);) {
+        const uint8_t *const from = at;
+
+        at = json_value_end(from, end, 1, &notes);
+        if (++count == position) *out_member = (struct json){from, at};
+    }
+    *out_count = count;
+    return at && sdb__json_blanks_end(at, end, &notes) == end ? SDB_OK : fail_malformed_nested();
 }
 
 sdb_status sdb__nested_finish(struct text_writer *w, sdb_status status, struct arena *arena,

@@ -37,6 +37,12 @@ static inline int member_compare(struct json a, struct json b)
 bool sdb__nested_has_json(struct strict type);
 /* Starts an iteration with sdb__json_next. NULL has no members. */
 SDB_MUST_USE sdb_status sdb__nested_open(const struct value *v, struct json_steps *out);
+/*
+ * Counts the members in one pass. *out_member is the one at a position from 1, and is unchanged if
+ * there is none. It fails as sdb__nested_open does.
+ */
+SDB_MUST_USE sdb_status sdb__nested_count(const struct value *v, int64_t position,
+                                          int64_t *out_count, struct json *out_member);
 /* The SQL value of a member, which may point into it. */
 SDB_MUST_USE sdb_status sdb__member_read(struct arena *arena, struct json member,
                                          struct strict type, struct value *out);

@@ -7,6 +7,7 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/exprs.h"
+#include "sql-lite-frontend/schema/session_calls.h"
 #include "sql-lite-frontend/types/type_param.h"
 #include "sql-lite-frontend/types/typed_value.h"
 
@@ -116,8 +117,9 @@ static sdb_status warn_if_wrapped(const struct call *call, const struct value *c
     (void)count;
     *out = *args[0];
     if (read_wrapped_date(*out, &t) || read_wrapped_number(*out, &number))
-        sdb_sql_warn(call->run->sql, "a document's date, long or decimal is ordered as the text of "
-                     "its Extended JSON here; cast it, as in (doc ->> 'at')::TIMESTAMP");
+        sdb__session_calls.warn(call->run->sql, "a document's date, long or decimal is ordered as "
+                                "the text of its Extended JSON here; cast it, as in "
+                                "(doc ->> 'at')::TIMESTAMP");
     return SDB_OK;
 }
 

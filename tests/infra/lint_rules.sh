@@ -6,7 +6,7 @@ slow_under_sanitizers
 
 mkdir -p build-aux build wal || exit 1
 cp "$top/.clang-tidy" . && cp "$top/build-aux/lint-strict.sh" "$top/build-aux/lint-source.pl" \
-    build-aux || exit 1
+    "$top/build-aux/unity.pl" build-aux || exit 1
 : >build/config.h
 : >build-aux/lint-allow
 echo wal >LAYERS
@@ -37,6 +37,33 @@ echo 'test_LDFLAGS = -Wl,--wrap=read' >>wal/local.am
 run perl build-aux/lint-source.pl . wal
 like "$status:$out" '1:*test uses --wrap*' "a test with --wrap must link statically"
 rm wal/*
+
+# A prototype in the lower file hides each reference from the check of includes.
+sql='sql-lite-frontend'
+mkdir -p $sql/low $sql/high build/$sql/low/.libs build/$sql/high/.libs || exit 1
+printf '%s\n' $sql/low $sql/high >LAYERS
+# check_calls LOW HIGH TABLES: compiles a file in each folder, and lints the objects.
+check_calls()
+{
+    write_c $sql/low/low.c "$1" && write_c $sql/high/high.c "$2" || exit 1
+    echo "$3" >build-aux/callback-tables
+    for name in low high; do
+        ${CC:-cc} -c -o "build/$sql/$name/.libs/$name.o" "$sql/$name/$name.c" || exit 1
+    done
+    run perl "$top/build-aux/lint-calls.pl" . build
+}
+callee='int callee(void) { return 1; }'
+caller='int callee(void); int caller(void) { return callee(); }'
+check_calls "$callee" "$caller" none
+is "$status:$out" 0: "a call to a lower folder is allowed"
+check_calls "$caller" "$callee" callee
+like "$status:$out" '1:*low.c:1: calls: callee *high.c' "an upward one is not, even if listed"
+reader='extern int table_a; int reader(void) { return table_a; }'
+check_calls "$reader" 'int table_a = 1;' table
+like "$status:$out" '1:*calls: table_a *' "nor is data of a higher folder"
+check_calls "$reader" 'int table_a = 1;' 'table_*'
+is "$status:$out" 0: "unless it is a listed table"
+rm -r $sql && echo wal >LAYERS
 
 if ! command -v clang-tidy >/dev/null || ! command -v shellcheck >/dev/null; then
     skip "clang-tidy or shellcheck is not installed"
@@ -72,6 +99,10 @@ rejected wal/second.c clang-analyzer-core.NullDereference
 write_c wal/second.c '#include <stdarg.h>
 int first(int n, ...) { va_list rest; va_start(rest, n); return n; }'
 rejected wal/second.c clang-analyzer-valist.Unterminated
+write_c wal/second.c 'double half(int n) { return 1.5 * (n / 2); }'
+rejected wal/second.c bugprone-integer-division
+write_c wal/second.h '#define TWICE(n) 2 * n'
+rejected wal/second.h bugprone-macro-parentheses
 rm wal/a_clean.c
 write_c wal/new.c 'unsigned char low(unsigned n) { return n; }'
 rejected wal/new.c conversion

@@ -2,10 +2,12 @@
 /* test_step_down.c: an owner whose handle dies leaves the file to the other handles. */
 #include <pthread.h>
 #include <sdb/replication.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "engine/io/backend.h"
+#include "index/kv/share/file_locks.h"
 #include "tests/safety/failure_states.h"
 
 static sdb_db *create(void)
@@ -76,6 +78,38 @@ START_TEST(deferred_recovery_is_not_stored_after_a_resignation)
     ck_assert_int_eq(after.st_size, before.st_size);
     OK(sdb_close(owner));
     safety_expect(STATE_PATH, "a", "1");
+}
+END_TEST
+
+/* The hold is that of a backup in another process, which reads the file's last checkpoint. */
+START_TEST(hold_that_begins_during_a_deferred_recovery_is_respected)
+{
+    enum { SUPERBLOCKS = SUPERBLOCK_SLOTS * SUPERBLOCK_SIZE };
+    static uint8_t before[MIB], after[MIB];
+    sdb_db *owner = create();
+    struct stat about;
+
+    OK(sdb_checkpoint(owner));
+    safety_put(owner, "a", "2");
+    safety_crash(owner);
+    disk_is_full = true;
+    owner = state_open(0);
+    ck_assert(db_is_deferred(owner));
+    disk_is_full = false;
+    const int fd = open(STATE_PATH, O_RDONLY | O_CLOEXEC);
+
+    SYSTEM_OK(fstat(fd, &about));
+    const size_t size = (size_t)about.st_size - SUPERBLOCKS;
+
+    ck_assert(size <= MIB && sdb__hold_widen(fd, (uint64_t)about.st_size));
+    OK(sdb__recover_store(owner));
+    ck_assert_int_eq(pread(fd, before, size, SUPERBLOCKS), (ssize_t)size);
+    safety_put(owner, "a", "3");
+    OK(sdb_checkpoint(owner));
+    ck_assert_int_eq(pread(fd, after, size, SUPERBLOCKS), (ssize_t)size);
+    ck_assert(memcmp(before, after, size) == 0);
+    OK(sdb_close(owner));
+    SYSTEM_OK(close(fd));
 }
 END_TEST
 
@@ -281,6 +315,7 @@ int main(void)
     tcase_add_test(tests, resigned_lease_is_revoked_when_its_last_section_ends);
     tcase_add_test(tests, dead_owner_gives_up_its_blocks_when_its_last_write_ends);
     tcase_add_test(tests, deferred_recovery_is_not_stored_after_a_resignation);
+    tcase_add_test(tests, hold_that_begins_during_a_deferred_recovery_is_respected);
     tcase_add_test(tests, dead_owner_refuses_calls_and_names_the_failure);
     tcase_add_test(tests, guest_that_has_taken_over_outlives_a_failure_of_its_engine);
     tcase_add_test(tests, open_bulk_load_does_not_delay_the_next_owner);

@@ -173,6 +173,13 @@ START_TEST(a_query_reads_only_the_values_that_it_uses)
         {"SELECT id FROM (SELECT * FROM m ORDER BY flag, id LIMIT 2)", "1;3", 0},
         {"SELECT sum(id) FROM (SELECT * FROM m UNION ALL SELECT * FROM (SELECT * FROM m LIMIT 1))",
          "7", 0},
+        {"WITH c AS (SELECT * FROM m) SELECT sum(a.flag) FROM c a JOIN c b USING(id)", "1", 0},
+        {"WITH c AS (SELECT * FROM m) SELECT id FROM c WHERE id IN (SELECT id FROM c WHERE body"
+         " LIKE '%b')", "2", UINT64_C(3) * BODY_BYTES},
+        {"SELECT id FROM (SELECT *, rank() OVER (ORDER BY flag DESC) r FROM m) WHERE r = 1",
+         "2", 0},
+        {"SELECT id FROM (SELECT *, rank() OVER w r FROM m WINDOW w AS (ORDER BY body DESC))"
+         " WHERE r = 1", "3", UINT64_C(3) * BODY_BYTES},
         {"SELECT id FROM (SELECT * FROM m ORDER BY body DESC LIMIT 1)",
          "3", UINT64_C(3) * BODY_BYTES},
         {"SELECT count(DISTINCT body) FROM (SELECT * FROM m UNION ALL SELECT * FROM m LIMIT 9)",

@@ -40,6 +40,8 @@ static const char *const queries[] = {
     "SELECT id, label FROM @ LEFT JOIN labels ON code = k % 2 + 1 AND (# + code) % 3",
     "SELECT id, label FROM (SELECT # AS id, k FROM @) FULL JOIN labels ON code = k",
     "SELECT id, value FROM @, generate_series(1, # % 2)",
+    "SELECT sum(value), sum(#) FROM @, generate_series(k, k) WHERE id + k > 0",
+    "SELECT sum(value), sum(#) FROM @ JOIN labels ON code = k % 2 + 1, generate_series(1, code)",
     "SELECT id, k FROM @ WHERE id IN (SELECT # * 2 FROM @) AND k NOT IN (SELECT code FROM labels)",
     "SELECT code, label FROM labels "
     "WHERE NOT EXISTS (SELECT 1 FROM @ WHERE k % 2 + 1 = code AND # < 0)",

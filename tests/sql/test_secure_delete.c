@@ -84,7 +84,8 @@ static const struct secret_case cases[] = {
      "DELETE FROM t WHERE kind = 'edge' AND (properties ->> 'g') % 2; "
      "DELETE FROM t WHERE kind = 'node' AND (properties ->> 'g') % 2", ODD_TEXTS},
     {"materialized view", TABLE("v", "", "t") "CREATE MATERIALIZED VIEW m AS SELECT g, max(v), "
-     "count(*) FROM t GROUP BY g; CREATE MATERIALIZED VIEW d AS SELECT DISTINCT v FROM t",
+     "count(*) FROM t GROUP BY g; CREATE MATERIALIZED VIEW d AS SELECT DISTINCT v FROM t; "
+     "CREATE INDEX mv ON m(\"max(v)\"); CREATE INDEX dv ON d(v)",
      DELETE_ODD, ODD_TEXTS},
 };
 

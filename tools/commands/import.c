@@ -17,8 +17,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "engine/base/status.h"
+#include "index/kv/core/turns.h"
 #include "index/kv/db/content_features.h"
 #include "index/kv/recovery/db_history.h"
+#include "index/model/data_kind.h"
 #include "sql-lite-frontend/schema/schema_copy.h"
 #include "tools/commands/commands.h"
 #include "tools/commands/data.h"
@@ -62,6 +65,8 @@ struct import {
     uint64_t keys_before, replaced;
     char **made; /* keyspaces that this import made */
     size_t made_count;
+    sdb_keyspace **unused; /* were found empty, and must still be so at the next commit */
+    size_t unused_count;
 };
 
 static int fail_at(const struct import *job, const char *where, const char *reason)
@@ -221,11 +226,24 @@ static bool count_keys(const struct import *job, uint64_t *out_count)
     return status == SDB_OK;
 }
 
+static int remember_unused(struct import *job)
+{
+    sdb_keyspace **unused = realloc(job->unused, (job->unused_count + 1) * sizeof *unused);
+
+    if (!unused) return tool_fail(job->tool, "out of memory");
+    job->unused = unused;
+    unused[job->unused_count++] = job->keyspace;
+    return STATUS_DONE;
+}
+
 /* The records of two databases have the same ids, so merging them would replace some. */
-static int check_internal_keyspace(const struct import *job, const char *name)
+static int check_internal_keyspace(struct import *job, const char *name)
 {
     uint64_t count = 0;
 
+    if (strcmp(name, "sql/schema") == 0 && !job->tool->force_sql &&
+        !args_has(job->args, OPTION_FORCE))
+        return remember_unused(job);
     if (!sdb_keyspace_is_internal(name) || data_is_sql_keyspace(name) ||
         args_has(job->args, OPTION_FORCE))
         return STATUS_DONE;
@@ -233,7 +251,7 @@ static int check_internal_keyspace(const struct import *job, const char *name)
         return tool_fail(job->tool, "--ttl would also expire the %s in the dump; omit it, or add "
                          "--force", sdb_kind_of_keyspace(name));
     if (!count_keys(job, &count)) return tool_fail(job->tool, "%s", sdb_errmsg());
-    if (!count) return STATUS_DONE;
+    if (!count) return remember_unused(job);
     return tool_fail(job->tool, "the dump would overwrite the %s of this database; import it into "
                      "a new one, or add --force", sdb_kind_of_keyspace(name));
 }
@@ -249,7 +267,7 @@ static int enter_dumped_keyspace(struct import *job, const struct row *row)
     return check_internal_keyspace(job, row->keyspace);
 }
 
-/* Takes away what an import that failed has made. */
+/* Drops the keyspaces that a failed import has created, unless others have written to them. */
 static void drop_made(struct import *job)
 {
     for (size_t i = 0; i < job->made_count; i++) {
@@ -257,7 +275,7 @@ static void drop_made(struct import *job)
         sdb_status status =
             sdb_keyspace_open(job->db, job->made[i], SDB_KEYSPACE_MUST_EXIST, &keyspace);
 
-        if (status == SDB_OK) status = sdb_keyspace_drop(keyspace);
+        if (status == SDB_OK) status = sdb__kind_drop_if_empty(job->db, keyspace);
         if (status < 0) (void)tool_fail_status(job->tool, status);
     }
 }
@@ -341,13 +359,42 @@ static int judge(struct import *job)
     return STATUS_DONE;
 }
 
+/*
+ * The import's batch cannot conflict, so the keyspaces are tested again under the write lock. A
+ * claim would also stop handles that ignore that lock, but its snapshot would make the commit keep
+ * a version of every key.
+ */
+static sdb_status confirm_unused(sdb_txn *txn, void *context)
+{
+    const struct import *job = context;
+
+    for (size_t i = 0; i < job->unused_count; i++) {
+        const sdb_status status = sdb__kind_has_entries(txn, job->unused[i]);
+
+        if (status == SDB_OK)
+            return FAIL(SDB_EXISTS, "the dump would overwrite what another writer has put in %s "
+                        "meanwhile; import it into a new database, or add --force",
+                        sdb_keyspace_name(job->unused[i]));
+        if (status != SDB_END) return status;
+    }
+    return SDB_OK;
+}
+
 static int commit(struct import *job)
 {
     sdb_status status = SDB_OK;
+    bool has_turn = false;
 
     if (job->sink && job->sink->commit(job->sink->context, &job->unknown)) return STATUS_FAILED;
+    if (job->txn && job->unused_count) {
+        status = sdb__turn_begin(job->db, &has_turn);
+        if (status == SDB_OK) status = sdb_txn_run(job->db, SDB_TXN_READ, confirm_unused, job, 0);
+    }
+    job->unused_count = 0;
+    if (status != SDB_OK) sdb_txn_abort(job->txn);
+    else if (job->txn) status = sdb_txn_commit(job->txn);
+    sdb__turn_end(job->db, &has_turn);
     if (job->load) status = sdb_load_commit(job->load);
-    if (job->txn) status = sdb_txn_commit(job->txn);
     job->load = NULL;
     job->txn = NULL;
     job->unknown = status == SDB_IO;
@@ -557,6 +604,7 @@ static int import_keyspaces(struct tool *tool, sdb_db **db, const struct import_
 out:
     for (size_t i = 0; i < job->made_count; i++) free(job->made[i]);
     free(job->made);
+    free(job->unused);
     free(job);
     return done;
 }

@@ -27,6 +27,8 @@ static void free_regexp_state(void *context)
     free(state);
 }
 
+static sdb_status check_call(void *call) { return sdb_call_check(call); }
+
 /* The result is NULL if an argument is NULL or contains a NUL. */
 static sdb_status call_regexp(sdb_call *call)
 {
@@ -46,7 +48,8 @@ static sdb_status call_regexp(sdb_call *call)
     if (!state->regex) return SDB_NOMEM;
     if (state->is_bounded) sdb__regex_posix_bound(state->regex);
     status = sdb__regex_posix_search(state->regex, bytebuf_text(&state->args[REGEXP_PATTERN]),
-                                     bytebuf_text(&state->args[REGEXP_SUBJECT]), &found);
+                                     bytebuf_text(&state->args[REGEXP_SUBJECT]),
+                                     (struct cancel_check){check_call, call}, &found);
     for (unsigned i = 0; i < REGEXP_ARGS; i++)
         if (state->args[i].size > KEPT_ARG_MAX) bytebuf_done(&state->args[i]);
     if (status == SDB_OK) sdb_give_int(call, found);

@@ -33,7 +33,8 @@ enum { POLL = 1000 }; /* rows between looks at the clock, and for Ctrl-C */
 
 #define SCHEMA                                                                                     \
     "SELECT type, name, sql FROM sqlite_schema WHERE sql NOT NULL AND name NOT LIKE 'sqlite\\_%' " \
-    "ESCAPE '\\' ORDER BY instr('table index view trigger', type)"
+    "ESCAPE '\\' ORDER BY instr('table index view trigger', iif(type = 'index' AND tbl_name IN " \
+    "(SELECT name FROM sqlite_schema WHERE type = 'view'), 'trigger', type))"
 
 int sqlitefile_fail(const struct copy *c)
 {

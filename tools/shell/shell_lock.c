@@ -6,9 +6,17 @@
 #include <sdb/locking.h>
 #include <time.h>
 
+#include "engine/base/status.h"
+#include "index/kv/core/priority.h"
 #include "tools/shell/shell.h"
 
 enum { ADMISSION_POLL_NS = 5000000 };
+
+static sdb_status check_shell_interrupt(void *unused)
+{
+    (void)unused;
+    return tool_interrupted() ? FAIL(SDB_CANCELLED, "interrupted") : SDB_OK;
+}
 
 static sdb_status lock_database(const struct shell *shell, sdb_db *db, sdb_use use)
 {
@@ -21,7 +29,8 @@ static sdb_status lock_database(const struct shell *shell, sdb_db *db, sdb_use u
            tool_seconds() < deadline)
         (void)nanosleep(&(struct timespec){0, ADMISSION_POLL_NS}, NULL);
     if (status != SDB_OK || use != SDB_USE_WRITE) return status;
-    status = sdb_share_lock(db, timeout_ms);
+    TRY(sdb__priority_await_before_lock(db, (struct priority_watch){check_shell_interrupt, NULL}));
+    status = sdb__share_lock_at_once(db, timeout_ms);
     if (status == SDB_OK) status = sdb_sql_begin_write(shell->sql, db);
     if (status != SDB_OK) sdb_share_unlock(db);
     return status;

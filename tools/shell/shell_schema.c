@@ -200,7 +200,9 @@ int shell_databases_run(struct shell *shell, const struct args *args)
 }
 
 /* Tables before what stands on them. */
-#define IN_ORDER "place, instr('table index view trigger', type)"
+#define INDEXES_VIEW \
+    "(type = 'index' AND (place, tbl_name) IN (SELECT place, name FROM every WHERE type = 'view'))"
+#define IN_ORDER "place, instr('table index view trigger', iif(" INDEXES_VIEW ", 'trigger', type))"
 
 int shell_schema_run(struct shell *shell, const struct args *args)
 {
@@ -401,6 +403,8 @@ static bool dump_method(struct dumping *d, const char *name, sdb_stmt *row)
         tool_note("sdb: skipped index %s: SQLite has no CREATE INDEX ... USING", name);
     else if (d->for_sqlite && strncmp(bytebuf_text(&text), matview, strlen(matview)) == 0)
         tool_note("sdb: skipped materialized view %s: SQLite has none", name);
+    else if (d->for_sqlite && sdb_stmt_int(row, 3))
+        tool_note("sdb: skipped index %s, which is on a materialized view", name);
     else if (d->for_sqlite && plaintable_is_standard(bytebuf_text(&text)))
         d->done = tool_fail(d->shell->tool, PLAINTABLE_STANDARD_MESSAGE, name);
     else if (vtab_is_on_demand_view(bytebuf_text(&text)))
@@ -531,7 +535,8 @@ int shell_dump_run(struct shell *shell, const struct args *args)
     (void)puts("PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;");
     done = dump_dialect(&d, args, "sqlite");
     if (!done)
-        done = run_of(shell, "SELECT sql, name, type FROM every WHERE sql NOT NULL AND place = 0",
+        done = run_of(shell, "SELECT sql, name, type, " INDEXES_VIEW " FROM every "
+                      "WHERE sql NOT NULL AND place = 0",
                       IN_ORDER ", name = 'sqlite_sequence'", args, dump_one, &d);
     if (!done && d.last.failed) done = tool_fail(shell->tool, "out of memory");
     if (!done) (void)escape_write(stdout, d.last.data, d.last.size);

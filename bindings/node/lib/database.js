@@ -24,7 +24,6 @@ const { Topic } = require('./topic');
 const { Transactions } = require('./transactions');
 
 const BUSY_TIMEOUT_MS = 5000;
-const RETRY_TIMEOUT_MS = 10000;
 const OBJECT_GRACE_MS = 15 * 60_000;
 const DIALECTS = ['sqlite', 'standard'];
 const COMPATIBILITY_LEVELS = ['0.3', '0.4'];
@@ -160,9 +159,9 @@ class Database {
 
   /** @param {unknown} body @param {unknown} [options] */
   runTransaction(body, options) {
-    const { timeout = RETRY_TIMEOUT_MS } = check.options(options, ['timeout']);
+    const { timeout } = check.options(options, ['timeout']);
     return this[TRANSACTIONS].runWithRetries(check.callable(body, 'the transaction'),
-      check.count(timeout, 'the option "timeout"'));
+      timeout === undefined ? undefined : check.count(timeout, 'the option "timeout"'));
   }
 
   /** @param {unknown} body @param {unknown} [options] */

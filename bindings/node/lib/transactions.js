@@ -9,6 +9,7 @@ const { callSynchronous, checkNotAsync } = require('./synchronous-call');
 
 const SAVEPOINT = '"sdb transaction"';
 const PAUSE_MAX_MS = 100;
+const RETRY_TIMEOUT_MS = 10000;
 
 /** @param {number} ms */
 const sleep = ms => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
@@ -94,19 +95,34 @@ class Transactions {
     }
   }
 
-  /** Only the outermost transaction can get a newer snapshot. @param {Function} body */
-  runWithRetries(body, /** @type {number} */ timeout) {
-    const deadline = performance.now() + timeout;
+  /**
+   * Only the outermost transaction can get a newer snapshot.
+   * @param {Function} body @param {number} [timeout]
+   */
+  runWithRetries(body, timeout) {
+    const { connection } = this.#plans;
+    const deadline = performance.now() + (timeout ?? RETRY_TIMEOUT_MS);
+    const lastSureAttempt = timeout === undefined ? 1 : 0;
     checkNotAsync(body);
-    this.#plans.connection.ready();
-    const isNested = this.#plans.connection.inTransaction;
-    for (let attempt = 0; ; attempt++) {
+    connection.ready();
+    const isNested = connection.inTransaction;
+    for (let attempt = 0, longest = 0; ; attempt++) {
+      let begun = performance.now();
+      let isRequesting = attempt > 0;
       try {
-        // A retry takes the write lock first, so that a slow transaction cannot starve.
-        return this.run(attempt ? 'BEGIN IMMEDIATE' : null, () => this.#callGuarded(body));
+        // A retry takes the write lock first. Priority also stops writers that ignore that lock.
+        if (attempt) connection.call(Op.requestPriority, attempt, Math.ceil(longest));
+        return this.run(attempt ? 'BEGIN IMMEDIATE' : null, () => {
+          begun = performance.now();
+          isRequesting = false;
+          return this.#callGuarded(body);
+        });
       } catch (error) {
+        if (isRequesting) connection.call(Op.requestPriority, 0, 0); // BEGIN has failed
         const isConflict = error instanceof SqliteError && error.code.startsWith('SQLITE_BUSY');
-        if (!isConflict || isNested || performance.now() >= deadline) throw error;
+        if (!isConflict || isNested) throw error;
+        if (attempt >= lastSureAttempt && performance.now() >= deadline) throw error;
+        longest = Math.max(longest, performance.now() - begun);
         if (attempt) sleep(Math.random() * Math.min(2 ** attempt, PAUSE_MAX_MS));
       }
     }

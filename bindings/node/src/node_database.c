@@ -67,6 +67,16 @@ static sdb_status begin_concurrent(struct session *s, struct wire_reader *in)
     return session_check(s, bridge_begin_concurrent(s->db, true));
 }
 
+/* conflicts, milliseconds of the longest attempt */
+static sdb_status request_priority(struct session *s, struct wire_reader *in)
+{
+    const unsigned conflicts = (unsigned)take_count(in);
+
+    (void)s;
+    bridge_request_priority(conflicts, (uint32_t)take_count(in));
+    return SDB_OK;
+}
+
 /* Unlike exec, it does not call the logger, which could throw. */
 static sdb_status roll_back(struct session *s, struct wire_reader *in)
 {
@@ -164,6 +174,7 @@ const struct operation database_operations[] = {
     {"checkArchive", check_archive, ACCESS_NONE},
     {"allowSchemaWrites", allow_schema_writes, ACCESS_NONE},
     {"beginConcurrent", begin_concurrent, ACCESS_NONE},
+    {"requestPriority", request_priority, ACCESS_NONE},
     {"rollBack", roll_back, ACCESS_NONE},
     {"release", release_slot, ACCESS_NONE},
     {"loadExtension", load_extension, ACCESS_NONE},

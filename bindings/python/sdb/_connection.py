@@ -419,20 +419,23 @@ class Connection(_native.Connection):
                 self._disown()  # tasks share the implicit transaction again
 
     def run_transaction(
-        self: C, function: Callable[[C], T], *, serializable: bool = False, timeout: Duration = 10
+        self: C, function: Callable[[C], T], *, serializable: bool = False,
+        timeout: Duration | None = None,
     ) -> T:
         """Call function(connection) in a transaction, and return its result.
 
-        After a conflict it is called again, for up to `timeout` seconds. From the fourth attempt
-        on, the transaction takes the write lock, so that faster writers cannot starve it.
+        After a conflict it is called again, for up to `timeout` seconds; by default for 10 seconds
+        and at least 5 attempts. A transaction that keeps losing gets priority over other writers,
+        and from the fourth attempt on it also takes the write lock.
         """
         checked = function if self._follows_0_3 else _tasks.refusing_async(function)
         with self._hold():
             self._join()
             retries = Retries(0 if self.in_transaction else timeout)  # a savepoint cannot retry
             while True:
+                block = self.transaction(serializable=serializable, immediate=retries.locks)
                 try:
-                    with self.transaction(serializable=serializable, immediate=retries.locks):
+                    with retries.attempt(block, self._request_priority):
                         return checked(self)
                 except _errors.ConflictError as conflict:
                     time.sleep(retries.pause_after(conflict))

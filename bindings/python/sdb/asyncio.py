@@ -80,13 +80,15 @@ class Connection(Proxy):
 
     async def run_transaction(
         self, function: Callable[["Connection"], Awaitable[T]], *, serializable: bool = False,
-        timeout: Duration = 10,
+        timeout: Duration | None = None,
     ) -> T:
         """Await function(connection) in a transaction, and again after a conflict."""
         retries = Retries(0 if self.in_transaction else timeout)
         while True:
+            block = self._target.transaction(serializable=serializable, immediate=retries.locks)
+            attempt = retries.attempt(block, self._target._request_priority)
             try:
-                async with self.transaction(serializable=serializable, immediate=retries.locks):
+                async with self._worker.block(attempt):
                     return await function(self)
             except sdb.ConflictError as conflict:
                 await asyncio.sleep(retries.pause_after(conflict))

@@ -213,6 +213,15 @@ static PyObject *connection_begin_concurrent(Connection *self, PyObject *is_seri
     return none_if(ok);
 }
 
+static PyObject *connection_request_priority(Connection *Py_UNUSED(self), PyObject *args)
+{
+    unsigned conflicts = 0, longest_ms = 0;
+
+    if (!PyArg_ParseTuple(args, "II", &conflicts, &longest_ms)) return NULL;
+    bridge_request_priority(conflicts, longest_ms);
+    return none_if(true);
+}
+
 static PyObject *connection_reserve(Connection *self, PyObject *Py_UNUSED(args))
 {
     if (!connection_enter(self)) return NULL;
@@ -311,6 +320,7 @@ static PyMethodDef connection_methods[] = {
     {"_open", METHOD(connection_open), METH_VARARGS, NULL},
     {"_end", METHOD(connection_end), METH_O, NULL},
     {"_begin_concurrent", METHOD(connection_begin_concurrent), METH_O, NULL},
+    {"_request_priority", METHOD(connection_request_priority), METH_VARARGS, NULL},
     {"_reserve", METHOD(connection_reserve), METH_NOARGS, NULL},
     {"_adopt", METHOD(connection_adopt), METH_NOARGS, NULL},
     {"_unreserve", METHOD(connection_end_reservation), METH_NOARGS, NULL},

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 import threading
+from contextlib import closing
 
 import sdb
+from sdb._retries import Retries
 from support import ENDLESS, IS_FULL, DatabaseTest, in_threads
 
 WRITES = (
@@ -94,6 +96,22 @@ class TransactionTest(DatabaseTest):
         self.assertEqual(self.db.run_transaction(contested, timeout=60), "database is locked")
         self.assertEqual(len(attempts), 4)
         self.assertRaises(sdb.ConflictError, self.db.run_transaction, contested, timeout=0)
+
+    def test_other_threads_wait_for_a_retry_with_priority(self):
+        def write():
+            with closing(sdb.connect(self.path, timeout=0)) as db, db.transaction():
+                db.execute("UPDATE t SET n = n || ' theirs'")
+
+        self.db.executescript("INSERT INTO t VALUES (1, '')")
+        retries, thread = Retries(None), threading.Thread(target=write)
+        retries._begun -= 3600
+        retries.pause_after(sdb.ConflictError())
+        with retries.attempt(self.db.transaction(), self.db._request_priority):
+            thread.start()
+            thread.join(0.05)
+            self.db.execute("UPDATE t SET n = 'ours'")
+        thread.join()
+        self.assertEqual(self.db.execute("SELECT n FROM t").fetchall(), [("ours theirs",)])
 
     def test_block_cannot_fail_the_holder_of_the_write_lock(self):
         self.db.execute("INSERT INTO t VALUES (1, 'holder')")

@@ -13,6 +13,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "engine/base/bytes.h"
+#include "engine/base/inline.h"
+
 /* ---- numbers (parse_number.c) ------------------------------------------------------------- */
 
 /* The decimal mark. The other one may separate thousands. */
@@ -40,9 +43,115 @@ struct number {
     bool is_negative;
 };
 
+enum {
+    NUMBER_DOUBLE_DIGITS = 15,    /* any number with so many survives a double */
+    NUMBER_COMPUTED_PLACES = 9,   /* one with so many places is taken for a printed double */
+    NUMBER_PLAIN_DIGITS_MAX = 19,
+    NUMBER_EXACT_POWER_MAX = 22
+};
+
+extern const double sdb__number_powers[NUMBER_EXACT_POWER_MAX + 1]; /* of ten */
+
+static INLINE const char *number_take_digits(const char *at, const char *end, uint64_t *digits)
+{
+    for (unsigned digit; at < end && (digit = (unsigned char)*at - (unsigned)'0') <= 9; at++)
+        *digits = *digits * 10 + digit;
+    return at;
+}
+
+/* The digits of a number, and how many stand before and after its point. */
+struct plain_digits {
+    uint64_t value;
+    size_t head, tail;
+};
+
+/* Reads 1 to 8 bytes as one word, since a loop over them would end at an unpredictable place. */
+static INLINE bool number_take_word(const uint8_t *text, size_t size, struct plain_digits *out)
+{
+    const uint64_t ones = UINT64_MAX / 0xff, pairs = UINT64_C(0x000000ff000000ff);
+    const unsigned gap = 64 - 8 * (unsigned)size; /* which is filled with leading zeros */
+    uint64_t word, others;
+
+    if (size >= 4)
+        word = (uint64_t)get_u32(text) << gap | (uint64_t)get_u32(text + size - 4) << 32;
+    else
+        word = ((uint64_t)*text | (uint64_t)text[size / 2] << size / 2 * 8) << gap |
+               (uint64_t)text[size - 1] << 56;
+    word ^= ones * '0' << gap;
+    others = ((word + ones * (0x80 - 10)) | word) & ones * 0x80;
+    *out = (struct plain_digits){.head = size};
+    if (others) {
+        const uint64_t before = (others >> 7) - 1;
+
+        out->tail = (unsigned)__builtin_clzll(others) / 8;
+        out->head = size - 1 - out->tail;
+        if (others & (others - 1) || !out->tail || text[out->head] != '.') return false;
+        word = (word & ~before << 8) | (word & before) << 8;
+    }
+    word = word * 10 + (word >> 8);
+    out->value = ((word & pairs) * (100 + (UINT64_C(1000000) << 32)) +
+                  (word >> 16 & pairs) * (1 + (UINT64_C(10000) << 32))) >> 32;
+    return true;
+}
+
+static INLINE bool number_take_long(const char *text, size_t size, struct plain_digits *out)
+{
+    const char *const end = text + size, *point;
+
+    *out = (struct plain_digits){0};
+    point = number_take_digits(text, end, &out->value);
+    out->head = (size_t)(point - text);
+    if (point == end) return size <= NUMBER_PLAIN_DIGITS_MAX && out->value <= INT64_MAX;
+    out->tail = size - 1 - out->head;
+    if (*point != '.' || !out->tail || number_take_digits(point + 1, end, &out->value) != end)
+        return false;
+    /* For others, only the general parser can tell whether a double keeps their digits. */
+    return size <= NUMBER_DOUBLE_DIGITS + 1 ||
+           (size <= NUMBER_PLAIN_DIGITS_MAX + 1 && out->tail >= NUMBER_COMPUTED_PLACES &&
+            out->value < UINT64_C(100000000000000000));
+}
+
+/* The first step of sdb__number_parse, for text like -12 or 3.25 that is not empty. */
+static INLINE bool number_parse_plain(const char *text, size_t size, struct number *out)
+{
+    const bool is_negative = *text == '-';
+    struct plain_digits d;
+
+    text += is_negative;
+    size -= is_negative;
+    if (size - 1 < sizeof(uint64_t) ? !number_take_word((const uint8_t *)text, size, &d)
+                                    : !number_take_long(text, size, &d))
+        return false;
+    if (!d.head || (*text == '0' && d.head > 1)) return false;
+    *out = (struct number){.digits = d.value, .tail = (uint16_t)d.tail, .marks = MARK_ANY,
+                           .traits = NUMBER_UNSPACED, .is_negative = is_negative};
+    if (!d.tail) {
+        if (SELDOM(d.head > NUMBER_DOUBLE_DIGITS)) out->traits |= NUMBER_WIDE;
+        return true;
+    }
+    out->fraction = MARK_POINT;
+    if (d.tail == 3 && d.head <= 3 && *text != '0')
+        out->traits |= NUMBER_GROUPED;
+    else
+        out->marks = MARK_POINT;
+    return true;
+}
+
 bool sdb__number_parse(const char *text, size_t size, struct number *out);
 /* The value under the convention `mark`. `text` is what was parsed. */
 double sdb__number_real(const struct number *n, const char *text, size_t size, unsigned mark);
+/* The same under MARK_POINT, for a result of number_parse_plain. */
+static INLINE double number_plain_real(const struct number *n, const char *text, size_t size)
+{
+    const double digits = (double)(int64_t)n->digits;
+
+    if (n->digits >= UINT64_C(1) << 53) {
+        const struct number copy = *n; /* so that the caller's can stay in registers */
+
+        return sdb__number_real(&copy, text, size, MARK_POINT);
+    }
+    return (n->is_negative ? -digits : digits) / sdb__number_powers[n->tail];
+}
 /* Writes it as -?digits[.digits][e±digits]; `to` has room for size + 8 bytes. Returns the size. */
 size_t sdb__number_write(const struct number *n, const char *text, size_t size, unsigned mark,
                          char *to);

@@ -94,14 +94,12 @@ static enum cell_class parse_json(const struct reader_column *c, const struct te
         if (!sdb__number_parse(cell->text, cell->size, n) ||
             (n->traits & NUMBER_CODE && abs(n->exponent) > FINITE_EXPONENT_MAX))
             return CLASS_TEXT;
-        n->marks = MARK_POINT;
-        n->traits &= (uint8_t)~NUMBER_GROUPED;
+        number_of_json(n);
         return CLASS_NUMBER;
     }
     if (is_blob(cell)) return CLASS_BLOB;
-    if (sdb__clock_parse(cell->text, cell->size, &out->moment)) return CLASS_CLOCK;
-    return sdb__moment_parse(cell->text, cell->size, order, &out->moment) ? CLASS_MOMENT
-                                                                          : CLASS_TEXT;
+    if (sdb__moment_parse(cell->text, cell->size, order, &out->moment)) return CLASS_MOMENT;
+    return sdb__clock_parse(cell->text, cell->size, &out->moment) ? CLASS_CLOCK : CLASS_TEXT;
 }
 
 static enum cell_class parse(const struct reader_column *c, const struct text_cell *cell,
@@ -137,9 +135,21 @@ void sdb__cell_parse(const struct reader_column *c, const struct text_cell *cell
 
 /* ---- profiles ----------------------------------------------------------------------------- */
 
-static void set_example(struct example *example, const struct text_cell *cell, uint64_t line)
+static APART void set_example(struct example *example, const struct text_cell *cell, uint64_t line)
 {
     *example = (struct example){line, sdb__import_excerpt(cell->text, cell->size)};
+}
+
+static APART void note_first_of_class(struct column_profile *p, unsigned class,
+                                      const struct text_cell *cell, const struct number *n,
+                                      uint64_t line)
+{
+    struct number amount;
+
+    set_example(&p->firsts[class], cell, line);
+    if (class == CLASS_TEXT) p->has_unit = cell->size && parse_amount(*cell, true, &amount);
+    if (class == CLASS_NUMBER)
+        p->first_number = sdb__number_real(n, cell->text, cell->size, MARK_POINT);
 }
 
 void sdb__profile_add(struct column_profile *p, const struct text_cell *cell,
@@ -167,14 +177,7 @@ void sdb__profile_add(struct column_profile *p, const struct text_cell *cell,
         class = CLASS_TEXT;
     }
     if (is_doubtful && !p->doubt.line) set_example(&p->doubt, cell, line);
-    if (!p->counts[class]++) {
-        struct number amount;
-
-        set_example(&p->firsts[class], cell, line);
-        if (class == CLASS_TEXT) p->has_unit = cell->size && parse_amount(*cell, true, &amount);
-        if (class == CLASS_NUMBER) p->first_number = sdb__number_real(n, cell->text, cell->size,
-                                                                      MARK_POINT);
-    }
+    if (SELDOM(!p->counts[class]++)) note_first_of_class(p, class, cell, n, line);
     if (class == CLASS_TEXT && p->counts[class] == TEXTS_BEYOND_DOUBT)
         p->is_text = cell_count(p) < 2 * p->counts[class];
 }
@@ -220,9 +223,9 @@ static sdb_status convert_integer(const struct number *n, unsigned mark, struct 
     return SDB_OK;
 }
 
-static sdb_status convert_decimal(struct column_format format, const struct number *n,
-                                  const struct text_cell *cell, unsigned mark, struct arena *arena,
-                                  struct value *out)
+static APART sdb_status convert_decimal(struct column_format format, const struct number *n,
+                                        const struct text_cell *cell, unsigned mark,
+                                        struct arena *arena, struct value *out)
 {
     char plain[NUMBER_TEXT_MAX + 8], text[DECIMAL_TEXT];
     struct decimal decimal;

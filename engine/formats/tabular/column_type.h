@@ -88,6 +88,27 @@ static inline const char *reader_import_type_name(const struct reader_column *c)
 void sdb__profile_reset(struct reader_column *c, const sdb_import_options *options);
 bool sdb__profile_is_empty(const struct column_profile *p);
 
+/* JSON has a decimal point, and no thousands marks. */
+static inline void number_of_json(struct number *n)
+{
+    n->marks = MARK_POINT;
+    n->traits &= (uint8_t)~NUMBER_GROUPED;
+}
+
+/* Would a profile that has numbers only count this result of number_parse_plain? */
+static inline bool profile_knows_number(const struct column_profile *p, const struct number *n)
+{
+    return !((p->marks & ~n->marks) | (n->fraction & ~p->fraction) |
+             (n->traits & ~p->number_traits)) &&
+           (!(n->traits & NUMBER_GROUPED) || p->doubtful & MARK_POINT);
+}
+
+/* The same for a profile that has dates, and a result of sdb__moment_parse. */
+static inline bool profile_knows_moment(const struct column_profile *p, const struct moment *m)
+{
+    return !((p->orders & ~m->orders) | (m->traits & ~p->moment_traits));
+}
+
 /* Parses a cell that is trimmed and not empty. */
 void sdb__cell_parse(const struct reader_column *c, const struct text_cell *cell, unsigned order,
                      struct parsed_cell *out);

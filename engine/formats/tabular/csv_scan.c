@@ -21,6 +21,7 @@
 #include <sdb/import.h>
 
 #include "engine/base/ascii.h"
+#include "engine/base/inline.h"
 #include "engine/base/mutant.h"
 #include "engine/formats/tabular/byte_mask.h"
 
@@ -54,7 +55,7 @@ static bool ends_cell(const struct scanner *s, const char *at)
 }
 
 /* Ends the row at a line end, or at the end of the text. */
-static enum scan_result finish(const struct scanner *s, const char *at)
+static INLINE enum scan_result finish(const struct scanner *s, const char *at)
 {
     const bool may_be_pair = at < s->end && *at == '\r' && !s->dialect.line_end;
 
@@ -67,15 +68,19 @@ static enum scan_result finish(const struct scanner *s, const char *at)
     return SCAN_DONE;
 }
 
+static INLINE const char *next_line_end(const struct scanner *s, const char *at)
+{
+    const char *ends = s->special.bytes + 2;
+
+    return mask_find(at, s->end, (struct byte_set){{ends[0], ends[1], ends[0], ends[1]}});
+}
+
 /* A malformed row ends with its first line, whatever its quotes say. */
 static enum scan_result reject(const struct scanner *s, const char *problem)
 {
-    const char *ends = s->special.bytes + 2;
-    const struct byte_set line_ends = {{ends[0], ends[1], ends[0], ends[1]}};
-
     s->row->lines = 0;
     s->row->problem = problem;
-    return finish(s, mask_find(s->begin, s->end, line_ends)) == SCAN_DONE ? SCAN_BAD : SCAN_MORE;
+    return finish(s, next_line_end(s, s->begin)) == SCAN_DONE ? SCAN_BAD : SCAN_MORE;
 }
 
 static struct text_cell make_cell(const char *from, const char *to, enum cell_kind kind)
@@ -121,8 +126,8 @@ static enum scan_result scan_stray(const struct scanner *s, const char *open, co
     return SCAN_DONE;
 }
 
-static enum scan_result scan_quoted(const struct scanner *s, const char *open,
-                                    struct text_cell *out_cell, const char **out_stop)
+static APART enum scan_result scan_quoted(const struct scanner *s, const char *open,
+                                          struct text_cell *out_cell, const char **out_stop)
 {
     const char *at = open + 1;
     uint64_t lines = 0;
@@ -156,7 +161,7 @@ static enum scan_result scan_quoted(const struct scanner *s, const char *open,
  * Does the quote at `at` open the cell that starts at `start`? After spaces it does only if it is
  * closed on the same line, at the end of a cell.
  */
-static bool opens_cell(const struct scanner *s, const char *start, const char *at)
+static APART bool opens_cell(const struct scanner *s, const char *start, const char *at)
 {
     const char *before = at;
 
@@ -169,39 +174,78 @@ static bool opens_cell(const struct scanner *s, const char *start, const char *a
     return at < s->end && *at == s->dialect.quote && ends_cell(s, skip_padding(s, at + 1));
 }
 
-static enum scan_result scan_row(const struct scanner *s)
+/* The special bytes of a row, in order. */
+struct special_bytes {
+    const char *block;
+    uint32_t mask; /* those of the block that are left */
+};
+
+/* Returns the next one, or `end`. */
+static INLINE const char *next_special(struct special_bytes *b, const char *end,
+                                       struct byte_set special)
+{
+    const char *at;
+
+    while (!b->mask) {
+        if (SELDOM(end - b->block <= MASK_BYTES)) return end;
+        b->block += MASK_BYTES;
+        b->mask = mask_of(b->block, end, special);
+    }
+    at = b->block + (unsigned)__builtin_ctz(b->mask);
+    b->mask &= b->mask - 1;
+    return at;
+}
+
+/*
+ * Reads a cell that opens with a quote at its start, if it has no other quote and no line end, and
+ * ends right after its closing quote. Returns the byte after it, or NULL.
+ */
+static INLINE const char *pass_simple_quoted(const struct scanner *s, struct special_bytes *b,
+                                             struct byte_set special)
+{
+    const char *at;
+
+    while ((at = next_special(b, s->end, special)) < s->end && *at == special.bytes[0]) continue;
+    if (at + 1 >= s->end || *at != special.bytes[1]) return NULL;
+    return next_special(b, s->end, special) == at + 1 && at[1] != *at ? at + 1 : NULL;
+}
+
+static INLINE enum scan_result scan_row(const struct scanner *s)
 {
     const struct byte_set special = s->special;
     const char *const end = s->end, separator = s->dialect.separator, quote = s->dialect.quote;
-    struct text_cell *cell = s->row->cells, *const full = cell + SDB_IMPORT_COLUMNS_MAX;
-    const char *start = s->begin, *block = start, *at;
-    uint32_t mask = mask_of(block, end, special);
+    const size_t wanted = s->dialect.cells_wanted;
+    struct text_cell *cell = s->row->cells;
+    struct text_cell *const full = cell + (wanted ? wanted : SDB_IMPORT_COLUMNS_MAX);
+    struct special_bytes b = {s->begin, mask_of(s->begin, end, special)};
+    const char *start = s->begin, *at, *stop;
 
     for (;;) {
-        while (!mask && end - block > MASK_BYTES) {
-            block += MASK_BYTES;
-            mask = mask_of(block, end, special);
-        }
-        at = mask ? block + __builtin_ctz(mask) : end;
-        if (mask && *at == separator) {
+        at = next_special(&b, end, special);
+        if (!SELDOM(at == end || *at != separator)) {
             *cell++ = make_cell(start, at, CELL_PLAIN);
-            mask &= mask - 1;
-        } else if (!mask || *at != quote || !quote) {
+        } else if (at == end || *at != quote || !quote) {
             *cell++ = last_cell(s, start, at);
             break;
+        } else if (at == start && (stop = pass_simple_quoted(s, &b, special)) != NULL) {
+            *cell++ = make_cell(start + 1, stop - 1, CELL_QUOTED);
+            if (*(at = stop) != separator) break;
         } else if (opens_cell(s, start, at)) {
-            const enum scan_result result = scan_quoted(s, at, cell++, &at);
+            const char *after;
+            const enum scan_result result = scan_quoted(s, at, cell++, &after);
 
             if (result != SCAN_DONE) return result;
-            if (at == end || *at != separator) break;
-            block = at + 1;
-            mask = mask_of(block, end, special);
+            if ((at = after) == end || *at != separator) break;
+            b = (struct special_bytes){at + 1, mask_of(at + 1, end, special)};
         } else {
-            mask &= mask - 1;
             continue;
         }
         start = at + 1;
-        if (cell == full) return SCAN_LIMIT;
+        if (cell < full) continue;
+        if (!wanted) return SCAN_LIMIT;
+        s->row->is_cut = true;
+        at = next_line_end(s, start);
+        break;
     }
     s->row->count = (unsigned)(cell - s->row->cells);
     return finish(s, at);
@@ -222,13 +266,17 @@ enum scan_result sdb__csv_scan(const struct csv_dialect *dialect, const char *at
 
 void sdb__csv_unescape(struct text_cell *cell, char quote, char *to)
 {
-    uint32_t size = 0;
+    const char *at = cell->text, *const end = at + cell->size;
+    size_t size = 0;
 
-    for (uint32_t i = 0; i < cell->size; i++) {
-        const char c = cell->text[i];
+    while (at < end) {
+        const char *found = cell->is_escaped ? memchr(at, quote, (size_t)(end - at)) : NULL;
+        const size_t kept = (size_t)((found ? found + 1 : end) - at);
 
-        i += cell->is_escaped && c == quote && i + 1 < cell->size && cell->text[i + 1] == quote;
-        to[size++] = c;
+        if (to + size != at) memmove(to + size, at, kept);
+        size += kept;
+        at += kept;
+        at += at < end && *at == quote;
     }
-    *cell = (struct text_cell){to, size, cell->kind, false};
+    *cell = (struct text_cell){to, (uint32_t)size, cell->kind, false};
 }

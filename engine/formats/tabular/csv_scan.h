@@ -11,6 +11,8 @@ struct csv_dialect {
     char separator;
     char quote;    /* 0: none */
     char line_end; /* 0: LF, CR LF or CR */
+    /* If not 0, the row is known to end with its line, and only so many cells are split off. */
+    uint16_t cells_wanted;
 };
 
 struct csv_row {
@@ -20,6 +22,7 @@ struct csv_row {
     uint64_t lines;       /* line ends in that text */
     bool has_escapes;     /* some cell is_escaped */
     bool has_stray_quote; /* a quoted cell held a quote that was not doubled */
+    bool is_cut;          /* it has more than `cells_wanted` */
     const char *problem;  /* after SCAN_BAD; static storage */
 };
 

@@ -295,7 +295,7 @@ static struct candidate try_separator(struct sample *s, char separator, bool has
 {
     const sdb_import_options *o = s->options;
     struct csv_dialect dialect = {separator, (char)(o->flags & SDB_IMPORT_NO_QUOTES ? 0 : o->quote),
-                                  o->line_end};
+                                  o->line_end, 0};
     struct candidate any = try_dialect(s, dialect), only_lf;
 
     if (!has_lone_cr) return any;

@@ -14,7 +14,7 @@
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "engine/formats/tabular/cell_parse.h"
-#include "engine/text/json.h"
+#include "engine/text/json_walk.h"
 #include "engine/text/text_writer.h"
 #include "engine/text/utf8.h"
 
@@ -41,11 +41,13 @@ struct shape_walk {
     struct json_shape *shape;
     struct arena *arena; /* NULL: the shape must not change */
     bool has_grown;
+    const uint8_t *at, *end; /* `at` is NULL after malformed text */
+    struct json_notes notes;
 };
 
 /* ---- adding values ------------------------------------------------------------------------ */
 
-static unsigned kind_of_number(const char *text, size_t size)
+static APART unsigned kind_of_any_number(const char *text, size_t size)
 {
     struct number n;
     unsigned kind;
@@ -60,18 +62,31 @@ static unsigned kind_of_number(const char *text, size_t size)
     return kind;
 }
 
-static unsigned kind_of_string(const char *text, size_t size)
+/* The text is a valid number. One that is short and has no exponent needs no parsing. */
+static INLINE unsigned kind_of_number(const char *text, size_t size)
+{
+    unsigned kind = SEEN_INTEGER;
+
+    if (size > NUMBER_DOUBLE_DIGITS) return kind_of_any_number(text, size);
+    for (size_t i = 1; i < size; i++) {
+        if (text[i] > '9') return kind_of_any_number(text, size);
+        if (text[i] == '.') kind = SEEN_FRACTION;
+    }
+    return kind;
+}
+
+static APART unsigned kind_of_digit_string(const char *text, size_t size)
 {
     struct moment m;
 
-    if (!size || !ascii_is_digit(*text) || !sdb__moment_parse(text, size, ORDER_YMD, &m) ||
+    if (!sdb__moment_parse(text, size, ORDER_YMD, &m) ||
         m.traits & (MOMENT_RESPELLED | MOMENT_ZONED) ||
         (m.fraction_size && m.fraction[m.fraction_size - 1] == '0'))
         return SEEN_TEXT;
     return m.traits & MOMENT_TIME ? SEEN_TIMESTAMP : SEEN_DATE;
 }
 
-static unsigned kind_of_json(struct json value)
+static INLINE unsigned kind_of_scalar(struct json value)
 {
     const char *text = (const char *)value.from;
     const size_t size = (size_t)(value.to - value.from);
@@ -80,14 +95,13 @@ static unsigned kind_of_json(struct json value)
     case 'n': return 0;
     case 't':
     case 'f': return SEEN_BOOLEAN;
-    case '[': return SEEN_LIST;
-    case '{': return SEEN_STRUCT;
-    case '"': return kind_of_string(text + 1, size - 2);
+    case '"':
+        return ascii_is_digit(text[1]) ? kind_of_digit_string(text + 1, size - 2) : SEEN_TEXT;
     default: return kind_of_number(text, size);
     }
 }
 
-static sdb_status note_kinds(struct shape_walk *w, struct shape_node *node, unsigned kinds)
+static inline sdb_status note_kinds(struct shape_walk *w, struct shape_node *node, unsigned kinds)
 {
     if (!(kinds & ~node->kinds)) return SDB_OK;
     if (!w->arena) return SDB_END;
@@ -138,55 +152,75 @@ static sdb_status add_shape_field(struct shape_walk *w, const struct shape_node 
     return SDB_OK;
 }
 
-static sdb_status add_shape_value(struct shape_walk *w, struct shape_node *node, struct json value,
-                                  unsigned depth);
+static sdb_status add_shape_items(struct shape_walk *w, struct shape_node *node, unsigned depth);
+
+/* Adds the value at w->at, and moves past it. */
+static INLINE sdb_status add_shape_value(struct shape_walk *w, struct shape_node *node,
+                                         unsigned depth)
+{
+    const uint8_t *const from = w->at;
+
+    if (json_opens_items(*from)) return add_shape_items(w, node, depth);
+    w->at = json_value_end(from, w->end, 0, &w->notes);
+    return w->at ? note_kinds(w, node, kind_of_scalar((struct json){from, w->at})) : SDB_OK;
+}
 
 /* Objects mostly list their members in one order, so the search continues after the last match. */
-static sdb_status add_shape_members(struct shape_walk *w, struct shape_node *node,
-                                    struct json object, unsigned depth)
+static sdb_status add_shape_members(struct shape_walk *w, struct shape_node *node, unsigned depth)
 {
     bool is_present[SHAPE_FIELDS_MAX] = {false};
-    struct json_steps steps = {.of = object};
+    const uint8_t *const object = w->at;
+    struct json_items items = {.is_object = true};
     struct shape_node **link = &node->children;
 
-    for (unsigned at = 0; sdb__json_next(&steps); link = &(*link)->next, at++) {
-        if (!*link || !sdb__json_is_key(steps.key, (*link)->name, (*link)->name_size))
+    for (unsigned at = 0; json_advance(&w->at, w->end, &items, &w->notes);
+         link = &(*link)->next, at++) {
+        if (!*link || !json_key_equals(&items, &w->notes, (*link)->name, (*link)->name_size))
             for (link = &node->children, at = 0;
-                 *link && !sdb__json_is_key(steps.key, (*link)->name, (*link)->name_size); at++)
+                 *link && !json_key_equals(&items, &w->notes, (*link)->name, (*link)->name_size);
+                 at++)
                 link = &(*link)->next;
-        if (!*link && at < SHAPE_FIELDS_MAX) TRY(add_shape_field(w, node, steps.key, link));
-        if (!*link || is_present[at]) return note_kinds(w, node, SEEN_OPAQUE);
+        if (!*link && at < SHAPE_FIELDS_MAX) TRY(add_shape_field(w, node, items.key, link));
+        if (!*link || is_present[at]) {
+            w->at = sdb__json_nested_end(object, w->end, 0, &w->notes);
+            return note_kinds(w, node, SEEN_OPAQUE);
+        }
         is_present[at] = true;
-        TRY(add_shape_value(w, *link, steps.value, depth + 1));
+        TRY(add_shape_value(w, *link, depth + 1));
     }
     return SDB_OK;
 }
 
-static sdb_status add_shape_value(struct shape_walk *w, struct shape_node *node, struct json value,
-                                  unsigned depth)
+static sdb_status add_shape_items(struct shape_walk *w, struct shape_node *node, unsigned depth)
 {
-    const unsigned kind = kind_of_json(value);
-    struct json_steps steps = {.of = value};
+    const unsigned kind = *w->at == '{' ? SEEN_STRUCT : SEEN_LIST;
+    struct json_items items = {.is_object = false};
 
     TRY(note_kinds(w, node, kind));
-    if (!(kind & (SEEN_LIST | SEEN_STRUCT)) || node->kinds != kind) return SDB_OK;
-    if (depth == SHAPE_DEPTH_MAX) return note_kinds(w, node, SEEN_OPAQUE);
-    if (kind == SEEN_STRUCT) return add_shape_members(w, node, value, depth);
+    if (node->kinds == kind && depth == SHAPE_DEPTH_MAX) TRY(note_kinds(w, node, SEEN_OPAQUE));
+    if (node->kinds != kind) {
+        w->at = sdb__json_nested_end(w->at, w->end, 0, &w->notes);
+        return SDB_OK;
+    }
+    if (kind == SEEN_STRUCT) return add_shape_members(w, node, depth);
     if (!node->children) TRY(add_shape_node(w, &node->children));
-    while (sdb__json_next(&steps)) TRY(add_shape_value(w, node->children, steps.value, depth + 1));
+    while (json_advance(&w->at, w->end, &items, &w->notes))
+        TRY(add_shape_value(w, node->children, depth + 1));
     return SDB_OK;
 }
 
 sdb_status sdb__shape_add(struct json_shape *shape, struct arena *arena,
                           const struct text_cell *cell)
 {
-    struct shape_walk w = {shape, arena, false};
-    struct json whole;
+    const uint8_t *const text = (const uint8_t *)cell->text;
+    struct shape_walk w = {shape, arena, .end = cell->size ? text + cell->size : text};
+    const uint8_t *const first = json_blanks_end(text, w.end, &w.notes);
 
     if (shape->root.kinds & SEEN_OPAQUE) return SDB_OK;
-    TRY(sdb__json_whole((const uint8_t *)cell->text, cell->size, &whole)
-            ? add_shape_value(&w, &shape->root, whole, 0)
-            : note_kinds(&w, &shape->root, SEEN_OPAQUE));
+    w.at = first == w.end ? NULL : first;
+    if (w.at) TRY(add_shape_value(&w, &shape->root, 0));
+    if (!w.at || (w.at < w.end && sdb__json_blanks_end(w.at, w.end, &w.notes) < w.end))
+        TRY(note_kinds(&w, &shape->root, SEEN_OPAQUE));
     return w.has_grown ? SDB_END : SDB_OK;
 }
 

@@ -16,16 +16,21 @@
 #include "engine/base/ascii.h"
 #include "engine/base/c_locale.h"
 #include "engine/text/text_cell.h"
+#include "engine/value/digits.h"
 #include "engine/value/value.h"
 
 enum {
-    DOUBLE_DIGITS = 15,         /* any number with so many survives a double */
+    DOUBLE_DIGITS = NUMBER_DOUBLE_DIGITS,
     DOUBLE_PRINTED_DIGITS = 17, /* a program prints a double with up to so many */
-    EXACT_POWER_MAX = 22,
+    EXACT_POWER_MAX = NUMBER_EXACT_POWER_MAX,
     EXPONENT_DIGITS_MAX = 3,
     PHONE_DIGITS_MIN = 7,
     NO_BREAK_SPACE = 1 /* stands for the marks of several bytes */
 };
+
+const double sdb__number_powers[EXACT_POWER_MAX + 1] = {
+    1e0,  1e1,  1e2,  1e3,  1e4,  1e5,  1e6,  1e7,  1e8,  1e9,  1e10, 1e11,
+    1e12, 1e13, 1e14, 1e15, 1e16, 1e17, 1e18, 1e19, 1e20, 1e21, 1e22};
 
 /* The shape of the digits and marks. */
 struct layout {
@@ -127,7 +132,6 @@ static void read_marks(const struct layout *l, char first, struct number *n)
 /* Would a double lose digits of this number, which has no exponent? */
 static bool is_wide(const struct layout *l, const struct number *n, const char *text, size_t size)
 {
-    enum { COMPUTED_PLACES_MIN = 9 };
     const unsigned places = n->fraction ? n->tail : 0;
     unsigned seen = 0, significant = 0;
     char written[NUMBER_TEXT_MAX + 8], printed[NUMBER_TEXT_MAX + 8];
@@ -140,7 +144,7 @@ static bool is_wide(const struct layout *l, const struct number *n, const char *
     if (significant <= DOUBLE_DIGITS) return false;
     if (significant > DOUBLE_PRINTED_DIGITS) return true;
     /* With many places it is a printed double. With few it may be a large amount of money. */
-    if (places >= COMPUTED_PLACES_MIN) return false;
+    if (places >= NUMBER_COMPUTED_PLACES) return false;
     written[sdb__number_write(n, text, size, n->fraction, written)] = '\0';
     (void)c_snprintf(printed, sizeof printed, "%.*f", (int)places,
                      sdb__number_real(n, text, size, n->fraction));
@@ -152,7 +156,7 @@ static bool is_word(const char *text, size_t size, const char *word)
     return strlen(word) == size && ascii_ncasecmp(text, word, size) == 0;
 }
 
-static bool parse_any(const char *text, size_t size, struct number *n)
+static APART bool parse_any(const char *text, size_t size, struct number *n)
 {
     struct layout l = {.at = text, .end = text + size};
     const bool is_bracketed = size > 2 && *text == '(' && text[size - 1] == ')';
@@ -194,37 +198,15 @@ static bool parse_any(const char *text, size_t size, struct number *n)
     return true;
 }
 
-/* Most cells are short and look like -12 or 3.25; the rest take the general route. */
 bool sdb__number_parse(const char *text, size_t size, struct number *out)
 {
-    const bool is_negative = *text == '-';
-    const char *first = text + is_negative, *at = first, *end = text + size, *point = NULL;
-    uint64_t digits = 0;
-
-    if (size > DOUBLE_DIGITS) return size <= NUMBER_TEXT_MAX && parse_any(text, size, out);
-    for (; at < end; at++) {
-        const unsigned digit = (unsigned char)*at - (unsigned)'0';
-
-        if (digit <= 9)
-            digits = digits * 10 + digit;
-        else if (*at == '.' && !point)
-            point = at;
-        else
-            return parse_any(text, size, out);
-    }
-    if (first == end || point == first || point == end - 1 ||
-        (*first == '0' && first + 1 != (point ? point : end)))
-        return parse_any(text, size, out);
-    *out = (struct number){.digits = digits, .marks = MARK_ANY, .traits = NUMBER_UNSPACED,
-                           .is_negative = is_negative};
-    if (!point) return true;
-    out->tail = (uint16_t)(end - point - 1);
-    out->fraction = MARK_POINT;
-    if (out->tail == 3 && point - first <= 3 && *first != '0')
-        out->traits |= NUMBER_GROUPED;
-    else
-        out->marks = MARK_POINT;
-    return true;
+    if (!size || size > NUMBER_TEXT_MAX) return false;
+    if (number_parse_plain(text, size, out)) return true;
+    /* Only inf and infinity start with a letter, and a date has a dash after its year. */
+    if (ascii_is_alpha(*text) ? ascii_to_lower(*text) != 'i'
+                              : size > 5 && text[4] == '-' && ascii_is_digit(text[3]))
+        return false;
+    return parse_any(text, size, out);
 }
 
 size_t sdb__number_write(const struct number *n, const char *text, size_t size, unsigned mark,
@@ -249,9 +231,7 @@ size_t sdb__number_write(const struct number *n, const char *text, size_t size, 
 
 double sdb__number_real(const struct number *n, const char *text, size_t size, unsigned mark)
 {
-    static const double powers[EXACT_POWER_MAX + 1] = {
-        1e0,  1e1,  1e2,  1e3,  1e4,  1e5,  1e6,  1e7,  1e8,  1e9,  1e10, 1e11,
-        1e12, 1e13, 1e14, 1e15, 1e16, 1e17, 1e18, 1e19, 1e20, 1e21, 1e22};
+    const double *const powers = sdb__number_powers;
     const int power = n->exponent - (n->fraction & mark ? n->tail : 0);
     char plain[NUMBER_TEXT_MAX + 8];
     struct value value;
@@ -264,6 +244,9 @@ double sdb__number_real(const struct number *n, const char *text, size_t size, u
 
         return power < 0 ? digits / powers[-power] : digits * powers[power];
     }
+    if (!(n->traits & NUMBER_OVERFLOW) && n->digits && abs(power) <= EXACT_POWER_MAX &&
+        sdb__digits_to_double(n->digits, power, &value.r))
+        return n->is_negative ? -value.r : value.r;
     (void)sdb__numeral_read(plain, sdb__number_write(n, text, size, mark, plain), &value);
     return value.type == VALUE_INT ? (double)value.i : value.r;
 }
@@ -274,6 +257,10 @@ int sdb__truth_parse(const char *text, size_t size, bool is_expected)
     static const char *const words[] = {"false", "true", "falsch", "wahr", "faux", "vrai", "0",
                                         "1",     "f",    "t",      "no",   "yes",  "n",    "y"};
 
+    /* As programs write them; the bit makes a letter lower case. */
+    if (size == 4 && (get_u32(text) | 0x20202020) == get_u32("true")) return 1;
+    if (size == 5 && (get_u32(text) | 0x20202020) == get_u32("fals") && (text[4] | 0x20) == 'e')
+        return 0;
     for (size_t i = 0; i < (is_expected ? sizeof words / sizeof *words : CERTAIN); i++)
         if (ascii_to_lower(*text) == *words[i] && is_word(text, size, words[i])) return (int)i % 2;
     return -1;

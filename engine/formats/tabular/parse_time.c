@@ -32,11 +32,13 @@ static bool take(struct cursor *c, char wanted)
     return true;
 }
 
-static bool take_word(struct cursor *c, const char *word)
+static INLINE bool take_word(struct cursor *c, const char *word)
 {
     const size_t size = strlen(word);
 
-    if ((size_t)(c->end - c->at) < size || ascii_ncasecmp(c->at, word, size) != 0) return false;
+    if ((size_t)(c->end - c->at) < size || ascii_to_lower(*c->at) != ascii_to_lower(*word) ||
+        ascii_ncasecmp(c->at, word, size) != 0)
+        return false;
     c->at += size;
     return true;
 }
@@ -67,6 +69,8 @@ static uint16_t take_month(struct cursor *c)
     while (c->at < c->end && (ascii_is_alpha(*c->at) || (unsigned char)*c->at > 127)) c->at++;
     size = (size_t)(c->at - from);
     (void)take(c, '.');
+    /* A day or a year follows, so most words need no comparison. */
+    if (c->end - c->at < 2 || !(ascii_is_digit(c->at[0]) || ascii_is_digit(c->at[1]))) return 0;
     if (size < 3 || (size == 3 && ascii_ncasecmp(from, "jui", 3) == 0)) return 0;
     for (size_t language = 0; language < sizeof names / sizeof *names; language++)
         for (uint16_t month = 0; month < 12; month++)
@@ -74,7 +78,7 @@ static uint16_t take_month(struct cursor *c)
     return 0;
 }
 
-static bool exists(struct date d)
+static inline bool exists(struct date d)
 {
     static const uint8_t days[] = {31, 29, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
 
@@ -182,26 +186,22 @@ static bool take_offset(struct cursor *c, struct moment *m)
     return hours < 24 && minutes < 60;
 }
 
-static bool take_time(struct cursor *c, struct moment *m)
+/* What follows the seconds, or the minutes if there are none. */
+static bool take_time_rest(struct cursor *c, unsigned hour, unsigned minute, unsigned second,
+                           struct moment *m)
 {
-    uint16_t hour, minute, second = 0;
     bool is_pm;
 
-    if (!take_number(c, 2, &hour) || !take(c, ':') || take_number(c, 2, &minute) != 2) return false;
-    m->is_clock = take(c, ':');
-    if (m->is_clock) {
-        if (take_number(c, 2, &second) != 2) return false;
-        if (take(c, '.') || take(c, ',')) {
-            for (m->fraction = c->at; c->at < c->end && ascii_is_digit(*c->at);) c->at++;
-            if (c->at == m->fraction || c->at - m->fraction > FRACTION_DIGITS_MAX) return false;
-            m->fraction_size = (uint8_t)(c->at - m->fraction);
-        }
+    if (m->is_clock && (take(c, '.') || take(c, ','))) {
+        for (m->fraction = c->at; c->at < c->end && ascii_is_digit(*c->at);) c->at++;
+        if (c->at == m->fraction || c->at - m->fraction > FRACTION_DIGITS_MAX) return false;
+        m->fraction_size = (uint8_t)(c->at - m->fraction);
     }
     (void)(take(c, ' ') || take_word(c, "\xe2\x80\xaf")); /* narrow no-break space */
     is_pm = take_word(c, "PM");
     if (is_pm || take_word(c, "AM")) {
         if (hour < 1 || hour > 12) return false;
-        hour = (uint16_t)(hour % 12 + (is_pm ? 12 : 0));
+        hour = hour % 12 + (is_pm ? 12 : 0);
         m->is_clock = true;
         (void)take(c, ' ');
     }
@@ -212,51 +212,76 @@ static bool take_time(struct cursor *c, struct moment *m)
     return hour < 24 && minute < 60 && second < 60 && take_offset(c, m);
 }
 
-/* Returns the value of two digits, or at least 100. */
-static unsigned two_digits(const char *at)
+static bool take_time(struct cursor *c, struct moment *m)
 {
-    const unsigned high = (unsigned char)at[0] - (unsigned)'0';
-    const unsigned low = (unsigned char)at[1] - (unsigned)'0';
+    uint16_t hour, minute, second = 0;
 
-    return high > 9 || low > 9 ? 100 : high * 10 + low;
+    if (!take_number(c, 2, &hour) || !take(c, ':') || take_number(c, 2, &minute) != 2) return false;
+    m->is_clock = take(c, ':');
+    if (m->is_clock && take_number(c, 2, &second) != 2) return false;
+    return take_time_rest(c, hour, minute, second, m);
 }
 
-/* 2024-01-31 or 2024-01-31 23:59:00, which need no rewriting. */
-static bool parse_stored_form(const char *text, size_t size, struct moment *m)
+/* ISO 8601 with fields of full width, as in 2024-01-31 or 2024-01-31T23:59:00.25Z. */
+static INLINE bool parse_iso_form(const char *text, size_t size, struct moment *m)
 {
-    const unsigned century = two_digits(text), year = two_digits(text + 2);
+    unsigned date[3], hour, minute, second;
+    struct cursor rest;
+    uint64_t pairs;
 
-    if (text[4] != '-' || text[7] != '-' || century > 99 || year > 99) return false;
-    *m =
-        (struct moment){.fields = {(uint16_t)(century * 100 + year), (uint16_t)two_digits(text + 5),
-                                   (uint16_t)two_digits(text + 8)}};
-    if (size == DATE_BYTES) return accept_unordered(m);
-    m->traits = MOMENT_TIME | MOMENT_LOCAL;
-    m->hour = (uint8_t)two_digits(text + 11);
-    m->minute = (uint8_t)two_digits(text + 14);
-    m->second = (uint8_t)two_digits(text + 17);
-    return text[10] == ' ' && text[13] == ':' && text[16] == ':' && m->hour < 24 &&
-           m->minute < 60 && m->second < 60 && accept_unordered(m);
+    if (!calendar_read_date(text, date)) return false;
+    *m = (struct moment){.fields = {(uint16_t)date[0], (uint16_t)date[1], (uint16_t)date[2]},
+                         .orders = ORDER_ANY};
+    if (size == DATE_BYTES) return true;
+    if ((text[10] != ' ' && text[10] != 'T') || !calendar_match(text + 11, "00:00:00", &pairs))
+        return false;
+    hour = (uint8_t)pairs;
+    minute = (uint8_t)(pairs >> 24);
+    second = (uint8_t)(pairs >> 48);
+    if (size == TIMESTAMP_BYTES && text[10] == ' ') { /* as SQL stores it */
+        m->traits = MOMENT_TIME | MOMENT_LOCAL;
+        m->hour = (uint8_t)hour;
+        m->minute = (uint8_t)minute;
+        m->second = (uint8_t)second;
+        return hour < 24 && minute < 60 && second < 60;
+    }
+    m->traits = MOMENT_RESPELLED;
+    m->is_clock = true;
+    rest = (struct cursor){text + TIMESTAMP_BYTES, text + size};
+    return take_time_rest(&rest, hour, minute, second, m) && rest.at == rest.end;
+}
+
+static APART bool parse_any_moment(const char *text, size_t size, unsigned preferred,
+                                   struct moment *out)
+{
+    struct cursor c = {text, text + size};
+
+    *out = (struct moment){.traits = MOMENT_RESPELLED};
+    if (!take_date(&c, preferred, out)) return false;
+    if (c.at == c.end) return true;
+    (void)take(&c, ',');
+    if (!take(&c, 'T') && !take(&c, ' ')) return false;
+    (void)take(&c, ' ');
+    return take_time(&c, out) && c.at == c.end;
+}
+
+/* An offset can move the first or last day of the calendar out of it. */
+static APART bool stays_in_calendar(const struct moment *m)
+{
+    char written[MOMENT_TEXT_MAX];
+
+    return sdb__moment_write(m, m->orders & -m->orders, true, written) != 0;
 }
 
 bool sdb__moment_parse(const char *text, size_t size, unsigned preferred, struct moment *out)
 {
     enum { SHORTEST = 6, LONGEST = 64 };
-    struct cursor c = {text, text + size};
-    char written[MOMENT_TEXT_MAX];
 
-    if ((size == DATE_BYTES || size == TIMESTAMP_BYTES) && parse_stored_form(text, size, out))
-        return true;
-    *out = (struct moment){.traits = MOMENT_RESPELLED};
-    if (size < SHORTEST || size > LONGEST || !take_date(&c, preferred, out)) return false;
-    if (c.at == c.end) return true;
-    (void)take(&c, ',');
-    if (!take(&c, 'T') && !take(&c, ' ')) return false;
-    (void)take(&c, ' ');
-    if (!take_time(&c, out) || c.at != c.end) return false;
-    /* An offset can move the first or last day of the calendar out of it. */
-    return !out->offset_minutes ||
-           sdb__moment_write(out, out->orders & -out->orders, true, written);
+    if (size < SHORTEST || size > LONGEST) return false;
+    if (!((size == DATE_BYTES || size >= TIMESTAMP_BYTES) && parse_iso_form(text, size, out)) &&
+        !parse_any_moment(text, size, preferred, out))
+        return false;
+    return !out->offset_minutes || stays_in_calendar(out);
 }
 
 static void put_two_digits(char *to, unsigned value, char after)

@@ -15,6 +15,7 @@
 #include "engine/base/thread.h"
 
 enum { SLOTS = 8, BATCH_VALUES = 16384, BATCH_TEXT_BYTES = 256 << 10, WAIT_MS = 100 };
+enum { NO_COLUMN = UINT16_MAX };
 
 struct slot {
     struct row_batch batch;
@@ -44,6 +45,7 @@ struct read_ahead {
     uint64_t filled, released;
     size_t large_bytes; /* in the overflow of batches that are not released */
     bool is_holding;
+    uint16_t copied[]; /* the needed columns, and then NO_COLUMN */
 };
 
 /* ---- filling ------------------------------------------------------------------------------ */
@@ -102,12 +104,14 @@ static sdb_status prepare_slot(const struct read_ahead *a, struct slot *slot)
 static sdb_status add_row(const struct read_ahead *a, struct slot *slot)
 {
     struct row_batch *batch = &slot->batch;
-    const struct value *from = a->reader->values;
-    const bool *needed = a->reader->needed;
-    struct value *to = batch->values + batch->count;
+    const struct value *const values = a->reader->values;
+    struct value *const row = batch->values + batch->count;
+    const size_t capacity = batch->capacity;
 
-    for (unsigned i = 0; i < a->width; i++, from++, to += batch->capacity) {
-        if (needed && !needed[i]) continue;
+    for (const uint16_t *column = a->copied; *column != NO_COLUMN; column++) {
+        const struct value *from = &values[*column];
+        struct value *to = row + *column * capacity;
+
         *to = *from;
         if (!value_is_bytes(from)) continue;
         if (from->size > BATCH_TEXT_BYTES - slot->text_size) {
@@ -180,7 +184,9 @@ sdb_status sdb__read_ahead_open(sdb_reader *reader, const bool *needed, bool wan
                                 struct read_ahead **out)
 {
     sdb_import_options *options = &reader->input.options;
-    struct read_ahead *a = sdb__mem_zalloc(options->allocator, 1, sizeof *a);
+    struct read_ahead *a = sdb__mem_zalloc(
+        options->allocator, 1, sizeof *a + (reader->shown_count + 1) * sizeof *a->copied);
+    unsigned count = 0;
 
     if (!a) return SDB_NOMEM;
     if (!sdb__cond_init(&a->changed)) {
@@ -192,8 +198,11 @@ sdb_status sdb__read_ahead_open(sdb_reader *reader, const bool *needed, bool wan
     a->options = *options;
     a->wants_vectors = wants_vectors;
     a->has_tried = reader->stop_offset != 0;
-    reader->needed = needed;
+    sdb__reader_select(reader, needed);
     a->width = reader->shown_count;
+    for (unsigned i = 0; i < a->width; i++)
+        if (!needed || needed[i]) a->copied[count++] = (uint16_t)i;
+    a->copied[count] = NO_COLUMN;
     options->notice = options->notice ? defer_notice : NULL;
     options->progress = defer_progress;
     options->context = a;
@@ -235,7 +244,7 @@ void sdb__read_ahead_close(struct read_ahead *ahead)
         sdb__buffer_done(allocator, &slot->notices);
     }
     ahead->reader->input.options = ahead->options;
-    ahead->reader->needed = NULL;
+    sdb__reader_select(ahead->reader, NULL);
     (void)pthread_cond_destroy(&ahead->changed);
     (void)pthread_mutex_destroy(&ahead->mutex);
     sdb__mem_free(allocator, ahead);

@@ -131,6 +131,8 @@ static void accept_trial(const struct round *round, const struct trial *t)
     add_tally(&pass->padded_rows, t->pass.padded_rows, before);
     add_tally(&pass->guards, t->pass.guards, before);
     if (t->pass.rows) pass->total_line = t->pass.total_line ? t->pass.total_line + before : 0;
+    if (t->pass.member_lead > pass->member_lead) pass->member_lead = t->pass.member_lead;
+    pass->has_irregular_lines |= t->pass.has_irregular_lines;
     pass->rows += t->pass.rows;
     pass->has_ended = t->pass.has_ended;
     sdb__input_jump(&r->input, t->end.offset, t->end.line + before);

@@ -7,7 +7,7 @@
 #include "engine/formats/xlsx/xlsx_range.h"
 
 /* Scans the next row and moves past it. The result is SDB_CONSTRAINT if it is malformed. */
-static sdb_status scan(sdb_reader *r, struct csv_row *row)
+static INLINE sdb_status scan(sdb_reader *r, struct csv_row *row)
 {
     struct sdb_input *in = &r->input;
     enum scan_result result = SCAN_MORE;
@@ -36,12 +36,14 @@ static sdb_status scan(sdb_reader *r, struct csv_row *row)
 /* The window is not read again after a row has been scanned, so cells are rewritten in place. */
 static void finish_cells(sdb_reader *r, const struct csv_row *row)
 {
+    const bool may_ignore =
+        (row->count == r->column_count || row->is_cut) && !r->input.stream.is_sheet;
     char *const data = r->input.data;
 
-    for (unsigned i = 0; (row->has_escapes || r->layout.trims) && i < row->count; i++) {
+    for (unsigned i = 0; i < row->count; i++) {
         struct text_cell *cell = &row->cells[i];
 
-        if (cell->is_escaped)
+        if (cell->is_escaped && !(may_ignore && reader_ignores_text(r, i)))
             sdb__csv_unescape(cell, r->layout.dialect.quote, data + (cell->text - data));
         if (r->layout.trims && cell->kind == CELL_PLAIN) *cell = cell_trimmed(*cell);
     }
@@ -393,7 +395,8 @@ static void check_swallowed_rows(sdb_reader *r, const struct csv_row *row)
     uint64_t separators = 0;
 
     if (r->column_count < (separator == ',' ? 3u : 2u) || r->pass.swallowed_rows.count) return;
-    for (const char *at = end - row->size; at < end; at++) separators += *at == separator;
+    for (const char *at = end - row->size; (at = memchr(at, separator, (size_t)(end - at))); at++)
+        separators++;
     if (separators == (r->column_count - 1) * row->lines)
         tally_add(&r->pass.swallowed_rows, r->line);
 }
@@ -405,7 +408,8 @@ static bool is_total(const struct csv_row *row)
     const struct text_cell *cell = &row->cells[!row->cells->size && row->count > 1];
     const int first = cell->size ? ascii_to_lower(*cell->text) : 0;
 
-    for (size_t i = 0; first > '9' && i < sizeof words / sizeof *words; i++) {
+    if (first != 't' && first != 'g' && first != 's') return false;
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
         const size_t size = first == *words[i] ? strlen(words[i]) : SIZE_MAX;
 
         if (cell->size >= size && ascii_ncasecmp(cell->text, words[i], size) == 0 &&
@@ -472,20 +476,32 @@ static void type_sheet_cells(const sdb_reader *r, const struct csv_row *row)
     }
 }
 
+/* Whether the row that was just scanned has a line end after it. */
+static bool ends_line(const sdb_reader *r)
+{
+    const char last = r->input.data[r->input.at - 1], line_end = r->layout.dialect.line_end;
+
+    return line_end ? last == line_end : last == '\n' || last == '\r';
+}
+
 sdb_status sdb__csv_next(sdb_reader *r)
 {
+    const bool is_first_pass = r->phase != PHASE_FINAL; /* only that reports on the rows */
     struct csv_row row;
 
     do {
         if (reader_is_at_stop(r)) return SDB_END;
         TRY(scan(r, &row));
-    } while ((!row.cells->size || row.count == 1) &&
+    } while ((!row.cells->size || row.count == 1) && !row.is_cut &&
              (is_blank_line(r, &row) || is_empty_row(r, &row)));
     if (row.has_stray_quote) tally_add(&r->pass.stray_quotes, r->line);
-    if (row.lines > 1 && !r->input.stream.is_sheet) check_swallowed_rows(r, &row);
-    finish_cells(r, &row);
-    if (r->phase != PHASE_TEXT) r->pass.total_line = is_total(&row) ? r->line : 0;
+    /* The last row may lack a line end, so that one inside it counts as its only one. */
+    if (row.lines > 1 || (r->input.at == r->input.end && row.lines && !ends_line(r)))
+        r->pass.has_irregular_lines = true;
+    if (row.lines > 1 && !r->input.stream.is_sheet && is_first_pass) check_swallowed_rows(r, &row);
+    if (row.has_escapes || r->layout.trims) finish_cells(r, &row);
+    if (r->phase != PHASE_TEXT && is_first_pass) r->pass.total_line = is_total(&row) ? r->line : 0;
     if (r->phase != PHASE_TEXT && r->input.stream.is_sheet) type_sheet_cells(r, &row);
     r->cell_count = r->column_count;
-    return row.count == r->column_count ? SDB_OK : even_out(r, row.count);
+    return row.count == r->column_count || row.is_cut ? SDB_OK : even_out(r, row.count);
 }

@@ -6,8 +6,9 @@
  * "value". Objects mostly list their members in one order, so the column after that of the previous
  * member is tried before the hash table.
  */
+#include "engine/formats/tabular/byte_mask.h"
 #include "engine/formats/tabular/row_reader.h"
-#include "engine/text/json.h"
+#include "engine/text/json_walk.h"
 #include "engine/text/text_writer.h"
 
 bool sdb__json_is_likely(const struct sdb_input *in)
@@ -83,6 +84,18 @@ static sdb_status reject(sdb_reader *r, const struct json_record *record, bool i
                        "line %llu: invalid JSON: %s, near %s", line, record->problem, context.text);
 }
 
+/* Scans the value at the start of the window. One that is cut takes the rest of its line. */
+static enum scan_result scan_window(const struct sdb_input *in, struct json_record *record)
+{
+    const char *const at = in->data + in->at, *const end = in->data + in->end;
+    const enum scan_result result = sdb__json_scan(at, end, in->is_last, record);
+    const struct byte_set line_ends = {{'\n', '\r', '\n', '\r'}};
+
+    if (result != SCAN_DONE || !record->is_cut) return result;
+    record->size = (size_t)(mask_find(at + record->size, end, line_ends) - at);
+    return at + record->size < end || in->is_last ? SCAN_DONE : SCAN_MORE;
+}
+
 /* Scans the value at the start of the window, and moves past it. */
 static sdb_status scan(sdb_reader *r, struct json_record *record)
 {
@@ -90,15 +103,14 @@ static sdb_status scan(sdb_reader *r, struct json_record *record)
     enum scan_result result;
 
     r->line = in->line;
-    while ((result = sdb__json_scan(in->data + in->at, in->data + in->end, in->is_last, record)) ==
-           SCAN_MORE)
-        TRY(sdb__input_extend(in));
+    while ((result = scan_window(in, record)) == SCAN_MORE) TRY(sdb__input_extend(in));
     if (result == SCAN_LIMIT)
         return IMPORT_FAIL(&in->options, SDB_LIMIT, "line %llu: the JSON value %s %s",
                            (unsigned long long)(in->line + record->lines),
                            *record->problem == 'n' ? "is" : "has", record->problem);
     if (result == SCAN_BAD) return reject(r, record, r->layout.is_array);
-    if (record->size > in->options.max_row_bytes) return sdb__input_fail_long_row(in);
+    if (record->size > in->options.max_row_bytes && !record->is_cut)
+        return sdb__input_fail_long_row(in);
     in->at += record->size;
     in->line += record->lines;
     return SDB_OK;
@@ -119,16 +131,9 @@ static sdb_status unescape(sdb_reader *r, struct text_cell *cell)
 /* Drops the white space between tokens, in place, so that indentation does not change a value. */
 static void minify(sdb_reader *r, struct text_cell *cell)
 {
-    char *text = r->input.data + (cell->text - r->input.data);
-    bool is_in_string = false;
-    uint32_t size = 0;
+    uint8_t *text = (uint8_t *)r->input.data + (cell->text - r->input.data);
 
-    for (uint32_t i = 0; i < cell->size; i++) {
-        if (text[i] == '"') is_in_string = !is_in_string;
-        if (text[i] == '\\') text[size++] = text[i++];
-        if (is_in_string || !json_is_space(text[i])) text[size++] = text[i];
-    }
-    cell->size = size;
+    cell->size = (uint32_t)sdb__json_minify((struct json){text, text + cell->size}, text);
 }
 
 /* Rewrites NaN and Infinity in an array or object, so that the value is valid JSON. */
@@ -222,6 +227,7 @@ sdb_status sdb__json_begin(sdb_reader *r)
     in->at += r->layout.is_array;
     r->layout.data_offset = in->offset + in->at;
     r->layout.data_line = in->line;
+    r->line = 0; /* no record has been read */
     if (!(in->options.flags & SDB_IMPORT_DOCUMENTS)) return SDB_OK;
     return sdb__columns_from_header(r, &(struct text_cell){"json", 4, CELL_PLAIN, false}, 1);
 }
@@ -276,14 +282,30 @@ static sdb_status find_element(sdb_reader *r)
     return SDB_OK;
 }
 
-static sdb_status find_column(sdb_reader *r, const struct text_cell *key, unsigned *column)
+/* Moves to the next value of a sequence, which mostly follows one LF. */
+static inline sdb_status find_record(struct sdb_input *in)
+{
+    char next;
+
+    if (in->end - in->at < 2 || in->data[in->at] != '\n' || in->data[in->at + 1] != '{')
+        return peek(in, &next);
+    in->at++;
+    in->line++;
+    return SDB_OK;
+}
+
+static INLINE bool has_key(const struct reader_column *c, const struct text_cell *key)
+{
+    return c->key_size == key->size && json_same_bytes(c->key, key->text, key->size);
+}
+
+/* The column of a key that is not that of *column. */
+static APART sdb_status find_column(sdb_reader *r, const struct text_cell *key, unsigned *column)
 {
     const unsigned known = r->column_count;
     sdb_status status;
 
-    if (*column < known && r->columns[*column].key_size == key->size &&
-        memcmp(r->columns[*column].key, key->text, key->size) == 0)
-        return SDB_OK;
+    if (++*column < known && has_key(&r->columns[*column], key)) return SDB_OK; /* one is missing */
     status = sdb__column_for_key(r, key, r->phase != PHASE_FINAL && !r->is_clone, column);
     if (status == SDB_NOTFOUND) return sdb__reader_fail_changed(r);
     if (status == SDB_OK && *column == known) {
@@ -293,30 +315,67 @@ static sdb_status find_column(sdb_reader *r, const struct text_cell *key, unsign
     return status;
 }
 
-static sdb_status place_members(sdb_reader *r, struct json_member *members, unsigned count,
-                                bool has_nonfinite)
+/* Turns the text of a string, array or object into its value. */
+static APART sdb_status finish_value(sdb_reader *r, const struct json_record *record,
+                                     struct text_cell *value)
 {
-    unsigned column = 0;
+    if (value->is_escaped) return unescape(r, value);
+    if (value->kind != CELL_NESTED) return SDB_OK;
+    if (!record->is_compact && r->phase != PHASE_INFERRING) minify(r, value);
+    return record->has_nonfinite ? replace_nonfinite(r, value) : SDB_OK;
+}
 
-    memset(r->cells, 0, r->column_count * sizeof *r->cells);
+static APART sdb_status fail_repeated(const sdb_reader *r, const struct text_cell *key)
+{
+    return READER_BAD_ROW(r, "the object has the member %s twice", EXCERPT(key->text, key->size));
+}
+
+/* For a target table or a coordinate system, which may change a member's value and key. */
+static APART sdb_status place_converted(sdb_reader *r, const struct json_record *record,
+                                        struct json_member *m, unsigned *column)
+{
+    bool is_renamed = false;
+    struct text_cell *cell;
+
+    TRY(finish_value(r, record, &m->value));
+    if (r->layout.crs && cell_equals(&m->key, "geometry"))
+        TRY(sdb__geojson_add_crs(r, &m->value));
+    if (r->target.count) TRY(sdb__json_decode_bytes(r, m, &is_renamed));
+    if (*column >= r->column_count || !has_key(&r->columns[*column], &m->key))
+        TRY(find_column(r, &m->key, column));
+    cell = &r->cells[*column];
+    /* An export may repeat the bytes of a member under a name that gives their type. */
+    if (cell->text && !(is_renamed && cell->size == m->value.size &&
+                        memcmp(cell->text, m->value.text, cell->size) == 0))
+        return fail_repeated(r, &m->key);
+    *cell = m->value;
+    return SDB_OK;
+}
+
+static sdb_status place_members(sdb_reader *r, const struct json_record *record,
+                                struct json_member *members, unsigned count)
+{
+    const bool converts = r->layout.crs || r->target.count;
+    struct text_cell *const cells = r->cells;
+    unsigned column = 0, found;
+
+    memset(cells, 0, r->column_count * sizeof *cells);
     for (struct json_member *m = members; m < members + count; m++, column++) {
-        bool is_renamed = false;
-
-        if (m->key.is_escaped) TRY(unescape(r, &m->key));
-        if (m->value.is_escaped) TRY(unescape(r, &m->value));
-        if (m->value.kind == CELL_NESTED && r->phase != PHASE_INFERRING) minify(r, &m->value);
-        if (m->value.kind == CELL_NESTED && has_nonfinite) TRY(replace_nonfinite(r, &m->value));
-        if (r->layout.crs && cell_equals(&m->key, "geometry"))
-            TRY(sdb__geojson_add_crs(r, &m->value));
-        if (r->target.count) TRY(sdb__json_decode_bytes(r, m, &is_renamed));
-        TRY(find_column(r, &m->key, &column));
-        /* An export may repeat the bytes of a member under a name that gives their type. */
-        if (r->cells[column].text &&
-            !(is_renamed && r->cells[column].size == m->value.size &&
-              memcmp(r->cells[column].text, m->value.text, m->value.size) == 0))
-            return READER_BAD_ROW(r, "the object has the member %s twice",
-                                  EXCERPT(m->key.text, m->key.size));
-        r->cells[column] = m->value;
+        if (SELDOM(m->key.is_escaped)) TRY(unescape(r, &m->key));
+        if (SELDOM(converts || column >= r->column_count ||
+                   !has_key(&r->columns[column], &m->key))) {
+            found = column;
+            TRY(converts ? place_converted(r, record, m, &found) : find_column(r, &m->key, &found));
+            column = found;
+            if (m - members > column + r->pass.member_lead)
+                r->pass.member_lead = (unsigned)(m - members) - column;
+            if (converts) continue;
+        }
+        if (SELDOM(cells[column].text)) return fail_repeated(r, &m->key);
+        cells[column] = m->value;
+        if (m->value.kind == CELL_NESTED ? !r->unread[column]
+                                         : m->value.is_escaped && !reader_ignores_text(r, column))
+            TRY(finish_value(r, record, &cells[column]));
     }
     r->cell_count = r->column_count;
     return SDB_OK;
@@ -325,14 +384,16 @@ static sdb_status place_members(sdb_reader *r, struct json_member *members, unsi
 sdb_status sdb__json_next_record(sdb_reader *r)
 {
     const bool is_documents = reader_options(r)->flags & SDB_IMPORT_DOCUMENTS;
-    struct json_record record = {.members = r->members, .allows_nonfinite = !is_documents};
+    struct json_record record = {.members = r->members, .allows_nonfinite = !is_documents,
+                                 .members_wanted = r->members_wanted};
     struct json_member only = {.key = {"value", 5, CELL_STRING, false}};
     bool has_nonfinite;
-    char next = 0;
 
-    TRY(r->layout.is_array ? find_element(r) : peek(&r->input, &next));
+    TRY(r->layout.is_array ? find_element(r) : find_record(&r->input));
+    r->pass.has_irregular_lines |= r->input.line == r->line;
     if (reader_is_at_stop(r)) return SDB_END;
     TRY(scan(r, &record));
+    r->pass.has_irregular_lines |= record.lines != 0;
     has_nonfinite = record.has_nonfinite;
     if (is_documents) {
         r->cells[0] = (struct text_cell){r->input.data + r->input.at - record.size,
@@ -340,9 +401,13 @@ sdb_status sdb__json_next_record(sdb_reader *r)
         r->cell_count = 1;
         return SDB_OK;
     }
-    if (r->layout.is_geojson) TRY(sdb__geojson_flatten(r, &record));
+    if (r->layout.is_geojson) {
+        TRY(sdb__geojson_flatten(r, &record));
+        record.has_nonfinite = has_nonfinite; /* these two describe the whole feature */
+        record.is_compact = false;
+    }
     if (record.value.kind == CELL_NESTED && *record.value.text == '{')
-        return place_members(r, record.members, record.count, has_nonfinite);
+        return place_members(r, &record, record.members, record.count);
     only.value = record.value;
-    return place_members(r, &only, 1, has_nonfinite);
+    return place_members(r, &record, &only, 1);
 }

@@ -209,6 +209,7 @@ sdb_status sdb__reader_clone(const sdb_reader *r, int (*progress)(void *, uint64
     status = sdb__input_init_like(&clone->input, &r->input, progress, context);
     if (status == SDB_OK) status = make_row_buffers(clone);
     if (r->files) return hand_over(clone, status, out);
+    clone->layout.rows_are_lines &= clone->input.stream.version == r->input.stream.version;
     if (status == SDB_OK) status = sdb__csv_verify(clone);
     if (status == SDB_OK)
         status = sdb__input_seek(&clone->input, r->layout.data_offset, r->layout.data_line);
@@ -246,7 +247,7 @@ static sdb_status fail_misfit(const sdb_reader *r, unsigned column)
 }
 
 /* Is the cell a missing value in a column of any type? */
-static bool is_missing(const sdb_reader *r, const struct text_cell *cell)
+static INLINE bool is_missing(const sdb_reader *r, const struct text_cell *cell)
 {
     const char *null_text = reader_options(r)->null_text;
 
@@ -298,47 +299,161 @@ static sdb_status take_shape(sdb_reader *r, struct reader_column *c, const struc
     return r->is_clone ? sdb__reader_fail_changed(r) : SDB_OK;
 }
 
-static sdb_status take_typed_row(sdb_reader *r)
+/* Any cell that is not missing. SDB_END: a misfit. */
+static APART sdb_status take_cell(sdb_reader *r, struct reader_column *c, struct text_cell *cell,
+                                  struct value *out)
 {
-    const bool unguards = !(reader_options(r)->flags & SDB_IMPORT_RAW);
     const bool is_final = r->phase == PHASE_FINAL;
-    unsigned misfit = r->column_count;
-    struct value *out = r->values;
 
-    for (unsigned i = 0; i < r->column_count; i++) {
-        struct reader_column *c = &r->columns[i];
-        struct text_cell *cell = &r->cells[i];
-        sdb_status status = SDB_OK;
-
-        /* All cells are known to fit an inferred type, so such a column may be left unread. */
-        if ((r->needed && c->wanted == TYPE_INFERRED && !c->format.is_dropped &&
-             !r->needed[out - r->values]) || is_missing(r, cell)) {
-            *out = value_null();
-        } else if (cell->kind == CELL_BLOB) {
-            *out = value_blob(cell->text, cell->size);
-        } else {
-            *out = value_text(cell->text, cell->size);
-            if (cell->kind == CELL_NESTED && c->has_shape && !is_final) TRY(take_shape(r, c, cell));
-            if (c->format.type != SDB_READER_TEXT || c->format.is_dropped ||
-                (!is_final && !c->profile.is_text))
-                status = take_parsed(r, c, cell, out);
-            if (*cell->text == '\'' && unguards && cell->kind <= CELL_QUOTED && status == SDB_OK &&
-                sdb__cell_unguard(cell)) {
-                *out = value_text(cell->text, cell->size);
-                tally_add(&r->pass.guards, r->line);
-            }
-        }
-        if (status < SDB_OK) return status;
-        if (status == SDB_END && misfit == r->column_count) misfit = i;
-        out += !c->format.is_dropped;
+    if (cell->kind == CELL_BLOB) {
+        *out = value_blob(cell->text, cell->size);
+        return SDB_OK;
     }
-    r->value_count = r->shown_count;
-    if (misfit == r->column_count || r->phase == PHASE_INFERRING) return SDB_OK;
-    if (is_final || !may_fit_later(&r->columns[misfit], &r->cells[misfit],
-                                   options_order(reader_options(r))))
-        return fail_misfit(r, misfit);
+    *out = value_text(cell->text, cell->size);
+    if (cell->kind == CELL_NESTED && c->has_shape && !is_final) TRY(take_shape(r, c, cell));
+    if (c->format.type != SDB_READER_TEXT || c->format.is_dropped ||
+        (!is_final && !c->profile.is_text))
+        TRY(take_parsed(r, c, cell, out));
+    if (*cell->text == '\'' && !(reader_options(r)->flags & SDB_IMPORT_RAW) &&
+        cell->kind <= CELL_QUOTED && sdb__cell_unguard(cell)) {
+        *out = value_text(cell->text, cell->size);
+        tally_add(&r->pass.guards, r->line);
+    }
+    return SDB_OK;
+}
+
+/* As take_cell, for a number like -12 or 3.25 that tells the profile nothing new. */
+static INLINE bool take_plain_number(struct reader_column *c, const struct text_cell *cell,
+                                     enum reader_phase phase, struct value *out)
+{
+    const bool is_integer = c->format.type == SDB_READER_INTEGER;
+    struct number n;
+
+    if (phase != PHASE_FINAL && (!c->profile.counts[CLASS_NUMBER] || c->profile.is_text ||
+                                 c->wanted == SDB_READER_BOOLEAN))
+        return false;
+    if (phase != PHASE_INFERRING && !is_integer && c->format.type != SDB_READER_REAL) return false;
+    if ((cell->kind > CELL_QUOTED && cell->kind != CELL_NUMBER) || !cell->size ||
+        !number_parse_plain(cell->text, cell->size, &n))
+        return false;
+    if (cell->kind == CELL_NUMBER) number_of_json(&n);
+    if (phase != PHASE_FINAL && !profile_knows_number(&c->profile, &n)) return false;
+    if (phase != PHASE_INFERRING) {
+        if (c->format.is_dropped || (n.fraction && (is_integer || c->format.mark != MARK_POINT)))
+            return false;
+        if (!n.fraction && (is_integer || c->format.keeps_integers))
+            *out = value_int(n.is_negative ? -(int64_t)n.digits : (int64_t)n.digits);
+        else
+            *out = value_real(number_plain_real(&n, cell->text, cell->size) + 0.0);
+    }
+    if (phase != PHASE_FINAL) c->profile.counts[CLASS_NUMBER]++;
+    return true;
+}
+
+/* The same for a date or timestamp. */
+static INLINE bool take_known_moment(sdb_reader *r, struct reader_column *c,
+                                     const struct text_cell *cell, enum reader_phase phase,
+                                     struct value *out)
+{
+    struct parsed_cell parsed;
+
+    if (!c->profile.counts[CLASS_MOMENT] || c->profile.is_text || cell->kind > CELL_STRING ||
+        !sdb__moment_parse(cell->text, cell->size, options_order(reader_options(r)),
+                           &parsed.moment) ||
+        (phase != PHASE_FINAL && !profile_knows_moment(&c->profile, &parsed.moment)))
+        return false;
+    parsed.class = CLASS_MOMENT;
+    if (phase != PHASE_INFERRING &&
+        (c->format.is_dropped ||
+         sdb__cell_convert(c->format, cell, &parsed, &r->texts, out) != SDB_OK))
+        return false;
+    if (phase != PHASE_FINAL) c->profile.counts[CLASS_MOMENT]++;
+    return true;
+}
+
+/* The same for a string in a column that is certain to be text. */
+static INLINE bool take_plain_text(const struct reader_column *c, const struct text_cell *cell,
+                                   enum reader_phase phase, struct value *out)
+{
+    if (c->format.type != SDB_READER_TEXT || (phase != PHASE_FINAL && !c->profile.is_text) ||
+        c->format.is_dropped || cell->kind > CELL_STRING || *cell->text == '\'')
+        return false;
+    if (phase != PHASE_INFERRING) *out = value_text(cell->text, cell->size);
+    return true;
+}
+
+static APART sdb_status handle_misfit(sdb_reader *r, unsigned column)
+{
+    if (r->phase == PHASE_FINAL ||
+        !may_fit_later(&r->columns[column], &r->cells[column], options_order(reader_options(r))))
+        return fail_misfit(r, column);
     r->must_restart = true;
     return SDB_OK;
+}
+
+/* `phase` is a constant, so that each pass has a loop of its own. */
+static INLINE sdb_status take_row_in(sdb_reader *r, enum reader_phase phase)
+{
+    const size_t count = r->column_count;
+    struct reader_column *const columns = r->columns;
+    struct text_cell *const cells = r->cells;
+    struct value *out = r->values;
+    size_t misfit = count;
+
+    for (size_t i = 0; i < count; i++) {
+        struct reader_column *c;
+        sdb_status status;
+
+        if (phase == PHASE_FINAL && r->unread[i]) {
+            out += r->unread[i];
+            if ((i += r->unread[i]) == count) break;
+        }
+        c = &columns[i];
+        if (is_missing(r, &cells[i])) {
+            if (phase != PHASE_INFERRING) *out = value_null();
+        } else if (!take_plain_number(c, &cells[i], phase, out) &&
+                   !take_plain_text(c, &cells[i], phase, out) &&
+                   !take_known_moment(r, c, &cells[i], phase, out) &&
+                   (status = take_cell(r, c, &cells[i], out)) != SDB_OK) {
+            if (status != SDB_END) return status;
+            if (misfit == count) misfit = i;
+        }
+        if (phase != PHASE_INFERRING) out += !c->format.is_dropped;
+    }
+    r->value_count = r->shown_count;
+    return misfit == count || phase == PHASE_INFERRING ? SDB_OK
+                                                       : handle_misfit(r, (unsigned)misfit);
+}
+
+static sdb_status take_typed_row(sdb_reader *r)
+{
+    if (r->phase == PHASE_FINAL) return take_row_in(r, PHASE_FINAL);
+    return r->phase == PHASE_INFERRING ? take_row_in(r, PHASE_INFERRING)
+                                       : take_row_in(r, PHASE_PROVISIONAL);
+}
+
+/*
+ * All cells are known to fit an inferred type, so such a column may be left unread. If rows are
+ * lines, the scanner also stops after the last column that is read, and seeks the line's end.
+ */
+void sdb__reader_select(sdb_reader *r, const bool *needed)
+{
+    unsigned run = 0, wanted = 1;
+
+    assert(!needed || r->phase == PHASE_FINAL);
+    r->needed = needed;
+    for (unsigned i = r->column_count, shown = r->shown_count; i-- > 0;) {
+        const struct reader_column *c = &r->columns[i];
+        const bool is_unneeded = needed && !c->format.is_dropped && !needed[--shown];
+
+        run = is_unneeded && c->wanted == TYPE_INFERRED ? run + 1 : 0;
+        r->unread[i] = (uint16_t)run;
+        if (!run && i >= wanted) wanted = i + 1;
+    }
+    if (!r->layout.rows_are_lines || wanted >= r->column_count) wanted = 0;
+    r->layout.dialect.cells_wanted = (uint16_t)wanted;
+    r->members_wanted = wanted && !MUTANT(import_ignores_member_order)
+                            ? wanted + r->layout.member_lead : wanted;
 }
 
 static void take_text_row(sdb_reader *r)
@@ -350,7 +465,7 @@ static void take_text_row(sdb_reader *r)
     r->value_count = r->cell_count;
 }
 
-static void report_skipped(sdb_reader *r)
+static APART void report_skipped(sdb_reader *r)
 {
     const sdb_import_options *o = reader_options(r);
     const size_t prefix = strlen(o->name) + strlen(": ");
@@ -421,6 +536,11 @@ static sdb_status end_pass(sdb_reader *r)
     }
     r->has_reported = true;
     r->total_rows = r->pass.rows;
+    r->layout.member_lead = r->pass.member_lead;
+    r->layout.rows_are_lines = r->phase == PHASE_FINAL && !r->files && !r->pass.skipped &&
+                               !r->pass.has_irregular_lines && !r->pass.empty_rows.count &&
+                               !r->layout.is_array && !r->layout.is_geojson &&
+                               !r->input.stream.is_sheet && r->input.stream.version;
     sdb__report_pass(r);
     return SDB_OK;
 }

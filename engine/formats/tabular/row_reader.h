@@ -37,6 +37,9 @@ struct target {
 struct file_layout {
     sdb_import_format format;
     uint64_t data_offset, data_line; /* where the first row may start */
+    /* A complete pass has found each row valid and alone on one line, in this very file. */
+    bool rows_are_lines;
+    unsigned member_lead; /* of that pass */
     /* CSV */
     struct csv_dialect dialect;
     bool has_header;
@@ -62,6 +65,8 @@ struct pass {
     size_t file; /* the current one of several */
     struct tally stray_quotes, swallowed_rows, empty_rows, padded_rows, guards;
     uint64_t total_line; /* of the last row, if that looks like a sum */
+    bool has_irregular_lines; /* a row spans lines, or shares one */
+    unsigned member_lead;     /* JSON: the most by which a member's position exceeds its column */
     bool has_element;    /* JSON: a comma or the end of the array comes next */
     bool has_ended;
 };
@@ -96,6 +101,7 @@ struct sdb_reader {
     size_t mark_count, mark_capacity;
     uint64_t stop_offset;   /* if not 0, rows that start there or later are not read */
     const bool *needed;     /* by shown column; the values of the others may be wrong. NULL: all */
+    unsigned members_wanted; /* JSON: a record's line is skipped after so many. 0: it is not */
     /* The columns of the file, of which `shown` lists those that are not dropped. */
     struct reader_column *columns;
     size_t column_capacity;
@@ -112,6 +118,8 @@ struct sdb_reader {
     unsigned value_count;
     sdb_reader_value *public_values;
     struct arena texts;
+    /* By column: how many from there on are left unread, because they are not needed. */
+    uint16_t unread[SDB_IMPORT_COLUMNS_MAX + 1];
 };
 
 static inline const sdb_import_options *reader_options(const struct sdb_reader *r)
@@ -122,6 +130,15 @@ static inline const sdb_import_options *reader_options(const struct sdb_reader *
 static inline bool reader_is_at_stop(const struct sdb_reader *r)
 {
     return r->stop_offset && input_offset(&r->input) >= r->stop_offset;
+}
+
+/* Whether only the first bytes of a column's cells matter, so that escapes may stay in them. */
+static inline bool reader_ignores_text(const struct sdb_reader *r, unsigned column)
+{
+    const struct reader_column *c = &r->columns[column];
+
+    return r->unread[column] || (r->phase == PHASE_INFERRING && c->profile.is_text &&
+                                 c->format.type == SDB_READER_TEXT && !c->format.is_dropped);
 }
 
 /* The line of the current row, with the number of its file in the higher bits. */
@@ -161,6 +178,8 @@ SDB_MUST_USE sdb_status sdb__reader_next_cells(sdb_reader *r);
 SDB_MUST_USE sdb_status sdb__reader_infer(sdb_reader *r, uint64_t rows);
 /* Adds the rows up to r->stop_offset, or else up to the end, to the profiles. */
 SDB_MUST_USE sdb_status sdb__reader_profile(sdb_reader *r);
+/* Sets r->needed. Unless that is NULL, the types must be final. */
+void sdb__reader_select(sdb_reader *r, const bool *needed);
 /* As sdb_reader_next, into r->values and r->line. */
 SDB_MUST_USE sdb_status sdb__reader_step(sdb_reader *r);
 /* Frees what only reading needs. The types must be final; clones can still be made. */

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "engine/base/ascii.h"
+#include "engine/base/lanes.h"
 #include "engine/text/utf8.h"
 #include "engine/value/value.h"
 
@@ -86,9 +87,16 @@ size_t sdb__decoder_start(struct text_decoder *d, const uint8_t *data, size_t si
 
 static const uint8_t *skip_ascii(const uint8_t *at, const uint8_t *end)
 {
-    for (uint64_t words[2]; end - at >= (ptrdiff_t)sizeof words; at += sizeof words) {
-        memcpy(words, at, sizeof words);
-        if ((words[0] | words[1]) & UINT64_C(0x8080808080808080)) break;
+    enum { LANE_BYTES = sizeof(lanes), STRIDE_BYTES = 4 * LANE_BYTES };
+
+    while (end - at >= LANE_BYTES) {
+        const unsigned high = lanes_bits((lanes)(lanes_at(at) >= 0x80));
+
+        if (high) return at + __builtin_ctz(high);
+        for (at += LANE_BYTES; end - at >= STRIDE_BYTES; at += STRIDE_BYTES)
+            if (lanes_bits((lanes)((lanes_at(at) | lanes_at(at + 16) | lanes_at(at + 32) |
+                                    lanes_at(at + 48)) >= 0x80)))
+                break;
     }
     while (at < end && *at < 0x80) at++;
     return at;

@@ -328,4 +328,4 @@ const struct io_backend sdb__rados_backend = {
     .folder_remove = rados_folder_remove, .folder_list = rados_folder_list,
     .folder_sync = rados_folder_sync, .run = sdb__rados_run_op, .explain = sdb__rados_explain,
     .queue_new = sdb__rados_queue_new, .queue_free = sdb__rados_queue_free,
-    .submit = sdb__rados_submit, .gather = sdb__rados_gather};
+    .submit = sdb__rados_submit, .gather = sdb__rados_gather, .check_current = sdb__lease_check};

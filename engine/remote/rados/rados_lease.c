@@ -2,8 +2,8 @@
 /*
  * rados_lease.c: the expiring lock that tells a live owner from a dead one.
  *
- * The lock only decides who may open the database. Safety does not depend on it or on any clock,
- * since the epoch fences a writer that has lost it.
+ * The lock decides who may open the database, and who may answer from a cache. The safety of writes
+ * does not depend on it or on any clock, since the epoch fences a writer that has lost it.
  *
  * A holder's cookie is "HOST PID MACHINE RANDOM". MACHINE identifies the boot and the PID
  * namespace, so that a process can see that a holder on its own machine has died.
@@ -91,15 +91,23 @@ static sdb_status evict_holders(struct rados_volume *v)
     return sdb__volume_fail(v, "lock", v->url.base, NULL, error == ENOENT ? 0 : error);
 }
 
+/* `asked_ns` is from before the request, so the lease ends here no later than in the OSD. */
+static void extend_lease(struct rados_volume *v, uint64_t asked_ns)
+{
+    atomic_store(&v->lease_end_ns, asked_ns + v->url.lease_s * SDB_SECOND_NS);
+}
+
 sdb_status sdb__lease_acquire(struct rados_volume *v)
 {
     v->lock = (struct rados_lock){.object = v->url.name, .is_shared = !v->is_writer,
                                   .seconds = v->url.lease_s};
     write_cookie(&v->lock);
     for (unsigned attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+        const uint64_t asked_ns = sdb__clock_now_ns();
         const int error = sdb__rados_lock(&v->client, &v->lock, false);
 
         v->is_locked = !error;
+        if (!error) extend_lease(v, asked_ns);
         if (error != EBUSY) return sdb__volume_fail(v, "lock", v->url.base, NULL, error);
         TRY(evict_holders(v));
     }
@@ -128,11 +136,29 @@ void sdb__lease_release(struct rados_volume *v)
 /* After a pause or an outage the lock may have expired without anyone else having claimed it. */
 static void renew(struct rados_volume *v)
 {
+    const uint64_t asked_ns = sdb__clock_now_ns();
     const int error = sdb__rados_lock(&v->client, &v->lock, true);
 
+    if (!error) extend_lease(v, asked_ns);
     if ((error != ENOENT && error != RADOS_BLOCKLISTED) || sdb__volume_check_owner(v)) return;
     break_own_lock(v);
+    /* Readers may have the lock. A writer may have come and gone before this attempt. */
     (void)sdb__rados_lock(&v->client, &v->lock, false);
+    if (!sdb__volume_check_owner(v)) extend_lease(v, asked_ns);
+}
+
+sdb_status sdb__lease_check(struct io *io, bool may_wait)
+{
+    struct rados_volume *v = (struct rados_volume *)io;
+    int error = atomic_load(&v->failure);
+
+    if (!error && sdb__clock_now_ns() >= atomic_load(&v->lease_end_ns)) {
+        if (!may_wait)
+            return FAIL(SDB_BUSY, "the lease on %s has expired, and the Ceph cluster has not "
+                                  "renewed it: another owner may have taken over", v->url.base);
+        error = sdb__volume_check_owner(v);
+    }
+    return sdb__volume_fail(v, "use", v->url.base, NULL, error);
 }
 
 static void *keep_renewing(void *context)

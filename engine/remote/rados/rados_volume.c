@@ -34,10 +34,11 @@ int sdb__volume_check_owner(struct rados_volume *v)
 {
     uint8_t owner[8];
     struct rados_request read = {RADOS_READ, .memory = owner, .offset = OWNER_OFFSET,
-                                 .size = sizeof owner};
+                                 .size = sizeof owner,
+                                 .guard = v->is_writer ? 0 : v->head.revision};
     const int error = sdb__rados_run(&v->client, v->url.name, &read);
 
-    if (error && error != ENOENT) return error;
+    if (error && error != ENOENT && error != ECANCELED) return error;
     if (!error && read.done == sizeof owner && get_u64(owner) == v->owner) return 0;
     atomic_store(&v->failure, RADOS_FENCED);
     return RADOS_FENCED;

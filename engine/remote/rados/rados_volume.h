@@ -58,6 +58,7 @@ struct rados_volume {
 
     struct rados_lock lock;
     bool is_locked, has_renewer;
+    _Atomic uint64_t lease_end_ns; /* cached data counts as current until then */
     pthread_t renewer;
     pthread_mutex_t renewer_mutex;
     pthread_cond_t renewer_cond;
@@ -95,7 +96,10 @@ int sdb__volume_stamp(struct rados_volume *v);
 
 /* These need no mutex. */
 
-/* Returns RADOS_FENCED if the header names another owner or is gone, else 0 or another error. */
+/*
+ * Returns RADOS_FENCED if the header names another owner, is gone, or has changed since a reader
+ * loaded it. Otherwise returns 0 or another error.
+ */
 int sdb__volume_check_owner(struct rados_volume *v);
 /* Interprets the error of a request, and sets `failure` if no later one may follow. */
 int sdb__volume_diagnose(struct rados_volume *v, enum rados_action action, int error);
@@ -110,6 +114,8 @@ sdb_status sdb__volume_status(int error);
 SDB_MUST_USE sdb_status sdb__lease_acquire(struct rados_volume *v);
 /* Renews the lock in a thread, until sdb__lease_stop. */
 SDB_MUST_USE sdb_status sdb__lease_keep(struct rados_volume *v);
+/* See sdb__io_check_current. */
+SDB_MUST_USE sdb_status sdb__lease_check(struct io *io, bool may_wait);
 void sdb__lease_stop(struct rados_volume *v);
 void sdb__lease_release(struct rados_volume *v);
 

@@ -153,7 +153,8 @@ static sdb_status match(struct evaluation *e, doc_ref subject, doc_ref pattern, 
     if (!slot->regex) return SDB_OK;
     TRY(spend(e, MATCH_STEPS + doc_size(subject) / BYTES_A_STEP));
     e->next_check = 0; /* a match may take far longer than its steps say */
-    return sdb__regex_match(slot->regex, doc_payload(subject), 0, out);
+    return sdb__regex_match(slot->regex, doc_payload(subject), 0,
+                            (struct cancel_check){e->visitor->check, e->visitor->context}, out);
 }
 
 /* ---- filters ------------------------------------------------------------------------------ */

@@ -53,14 +53,9 @@ static bool test_comparison(enum filter_kind kind, doc_ref v, doc_ref operand)
 
 static bool test_regex(const struct doc_filter *leaf, doc_ref v, struct doc_env *env)
 {
-    bool is_found = false;
-
     if (doc_type(v) == DOC_REGEX) return doc_is_identical(v, leaf->operand);
     if (sdb__doc_rank(v) != RANK_STRING || env->status != SDB_OK) return false;
-    env->steps |= 63; /* one match can take long, so poll before each */
-    if (doc_env_step(env))
-        sdb__doc_fail(env, sdb__regex_match(leaf->regex.compiled, doc_payload(v), 0, &is_found));
-    return is_found;
+    return sdb__doc_search_regex(env, leaf->regex.compiled, doc_payload(v), 0);
 }
 
 static bool test_in(const struct doc_filter *leaf, doc_ref v, struct doc_env *env)

@@ -260,9 +260,8 @@ static doc_ref search(const struct doc_call *call, struct regex *regex, sdb_slic
 
     if (call->variant == REGEX_FIND_ALL) sdb__doc_open(&b, TAG_ARRAY);
     do {
-        call->env->steps |= 63; /* one match can take long, so poll before each */
-        if (!doc_env_step(call->env)) return NULL;
-        sdb__doc_fail(call->env, sdb__regex_match(regex, text, from, &is_found));
+        is_found = sdb__doc_search_regex(call->env, regex, text, from);
+        if (call->env->status != SDB_OK) return NULL;
         if (call->variant == REGEX_TEST) return doc_of_bool(is_found);
         if (!is_found || !sdb__regex_group(regex, 0, &start, &end) || start < counted) break;
         index += length_of(between(text, counted, start), IN_CHARACTERS);

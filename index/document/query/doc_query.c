@@ -153,6 +153,24 @@ sdb_status sdb__doc_regex(struct doc_program *p, doc_ref pattern, doc_ref option
     return SDB_OK;
 }
 
+static sdb_status poll_host(void *context)
+{
+    const struct doc_env *env = context;
+
+    return env->host->poll(env->host->context, env->arena->used_bytes);
+}
+
+bool sdb__doc_search_regex(struct doc_env *env, struct regex *regex, sdb_slice text, size_t start)
+{
+    bool is_found = false;
+
+    env->steps |= 63; /* the pattern may be new, and compiling it can take long */
+    if (doc_env_step(env))
+        sdb__doc_fail(env, sdb__regex_match(regex, text, start,
+                                            (struct cancel_check){poll_host, env}, &is_found));
+    return is_found;
+}
+
 doc_ref sdb__doc_fail(struct doc_env *env, sdb_status status)
 {
     if (env->status == SDB_OK) env->status = status;

@@ -122,6 +122,9 @@ static inline bool doc_env_step(struct doc_env *env)
     return env->status == SDB_OK;
 }
 
+/* Searches from byte offset `start`, and polls the host meanwhile. False also after an error. */
+bool sdb__doc_search_regex(struct doc_env *env, struct regex *regex, sdb_slice text, size_t start);
+
 static inline struct doc_builder doc_env_builder(const struct doc_env *env)
 {
     return (struct doc_builder){.arena = env->arena};

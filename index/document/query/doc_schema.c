@@ -223,18 +223,9 @@ static sdb_status compile_pattern(struct doc_program *p, struct schema_rule *rul
     return sdb__doc_regex(p, rule->operand, NULL, &rule->regex);
 }
 
-static bool matches_pattern(struct regex *regex, sdb_slice text, struct doc_env *env)
-{
-    bool is_found = false;
-
-    env->steps |= 63; /* one match can take long, so poll before each */
-    if (doc_env_step(env)) sdb__doc_fail(env, sdb__regex_match(regex, text, 0, &is_found));
-    return is_found;
-}
-
 static bool accepts_pattern(const struct schema_rule *rule, doc_ref v, const struct schema_check *c)
 {
-    return matches_pattern(rule->regex, doc_payload(v), c->env);
+    return sdb__doc_search_regex(c->env, rule->regex, doc_payload(v), 0);
 }
 
 static sdb_status compile_flag(struct doc_program *p, struct schema_rule *rule)
@@ -443,7 +434,7 @@ static bool accepts_patterns(const struct schema_rule *rule, doc_ref v,
 {
     for (struct doc_iter it = doc_iterate(v); doc_next(&it);)
         for (const struct doc_schema *s = rule->schemas; s; s = s->next)
-            if (matches_pattern(s->pattern, it.name, c->env) && !accepts_field(s, &it, c))
+            if (sdb__doc_search_regex(c->env, s->pattern, it.name, 0) && !accepts_field(s, &it, c))
                 return false;
     return true;
 }
@@ -458,7 +449,7 @@ static bool accepts_more_fields(const struct schema_rule *rule, doc_ref v,
         const struct doc_schema *s = patterns ? patterns->schemas : NULL;
 
         if (named && doc_tree_child(&named->names, it.name)) continue;
-        while (s && !matches_pattern(s->pattern, it.name, c->env)) s = s->next;
+        while (s && !sdb__doc_search_regex(c->env, s->pattern, it.name, 0)) s = s->next;
         if (!s && !(rule->schemas ? accepts_field(rule->schemas, &it, c) : blame(c, it.name)))
             return false;
     }

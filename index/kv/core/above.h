@@ -44,6 +44,9 @@ SDB_MUST_USE sdb_status sdb__keyspace_make(sdb_db *db, const char *name,
                                            const sdb_keyspace_options *options,
                                            sdb_durability durability, sdb_keyspace **out_keyspace);
 SDB_MUST_USE sdb_status sdb__keyspace_drop(sdb_keyspace *keyspace, sdb_durability durability);
+/* The same, but SDB_BUSY if a commit after `seen_commit` has changed the keyspace. */
+SDB_MUST_USE sdb_status sdb__keyspace_drop_unchanged(sdb_keyspace *keyspace, uint64_t seen_commit,
+                                                     sdb_durability durability);
 
 /* A number that is another one once anything has been committed to the keyspace's database. */
 uint64_t sdb__keyspace_commits(const sdb_keyspace *keyspace);

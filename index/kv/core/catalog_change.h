@@ -17,6 +17,8 @@
 #include "index/kv/core/database.h"
 
 enum { CATALOG_REQUESTS = 0x7fff0000 };
+/* A guard on this pseudo keyspace has a name as its key, and conflicts with its creation. */
+enum { CATALOG_NAME_GUARDS = CATALOG_REQUESTS | 0xffff };
 enum { CATALOG_CREATE = 'c', CATALOG_DROP = 'd' };
 enum { CATALOG_REQUEST_KEY = 5, CATALOG_CREATE_HEAD = 12 };
 

@@ -32,11 +32,13 @@
 #include "index/kv/core/cache_size.h"
 #include "index/kv/core/commit_request.h"
 #include "index/kv/core/erasure.h"
+#include "index/kv/core/expiry_clock.h"
 #include "index/kv/core/keyspace.h"
 #include "index/kv/core/versions.h"
 #include "index/kv/core/kv_worker.h"
 #include "index/kv/core/log_shipper.h"
 #include "index/kv/core/maintenance.h"
+#include "index/kv/core/priority.h"
 #include "index/kv/core/turns.h"
 #include "index/kv/writeset/writeset.h"
 #include "wal/wal.h"
@@ -286,6 +288,9 @@ struct sdb_db {
     uint64_t recovered_commits, recovery_ms;
     struct prepared_table prepared;
     struct erasure erasure;
+    struct priority priority; /* unless it is on the board of a shared file */
+    struct expiry_clock expiry;  /* its source is sdb__db_now_ms */
+    _Atomic bool has_deadlines;  /* a layer keeps its own, so transactions read that clock */
 };
 
 /* An open transaction, a lone change, a get queue: sdb_close refuses while there is one. */
@@ -391,8 +396,10 @@ uint64_t sdb__snapshot_reap_begin(sdb_db *db, uint64_t now_ms);
 void sdb__snapshot_reap_end(sdb_db *db);
 
 /* ---- expiry.c ---- */
-/* What time it is for expiries and commits: Unix milliseconds. */
+/* The wall clock, in Unix milliseconds. db->expiry decides what has expired. */
 uint64_t sdb__db_now_ms(const sdb_db *db);
+/* Sets commit_ms for a commit of `writes`, which may be NULL. Under commit_lock. */
+SDB_MUST_USE sdb_status sdb__commit_set_time(sdb_db *db, const struct write_set *writes);
 /* Another clock, for tests; NULL: the system's again. Any thread. */
 void sdb__db_set_clock(sdb_db *db, clock_fn clock);
 /* The expiry of a value that is put into the keyspace now, or then, without one of its own. */

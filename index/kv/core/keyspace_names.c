@@ -16,9 +16,11 @@
 #include "index/kv/core/keyspace_hold.h"
 #include "index/kv/core/leaked_trees.h"
 #include "index/kv/core/packing.h"
+#include "index/kv/core/replicating.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/txn_state.h"
 #include "index/kv/lsm/lsm.h"
+#include "index/kv/read/read.h"
 
 static struct bytes text(const char *s)
 {
@@ -136,43 +138,79 @@ static sdb_status find_current(sdb_db *db, const char *name, keep_fn keep,
     return SDB_OK;
 }
 
+enum { SHARDED_ROW_MAX = sizeof "name/" + SDB_KEYSPACE_NAME_MAX };
+
 /*
  * A cluster lists its sharded keyspaces in "sdb/shards" (docs/format/sharding.md). Their keys are
  * in other files, so a local keyspace of the same name would take writes that no client reads.
  * A file that was detached from its cluster may use the names again.
+ *
+ * Returns that list and the row that the name would have in it, or NULL if it cannot be sharded.
  */
-static sdb_status check_not_sharded(sdb_db *db, const char *name)
+static sdb_keyspace *find_sharded_row(sdb_db *db, const char *name, char out_row[SHARDED_ROW_MAX])
 {
-    char row[sizeof "name/" + SDB_KEYSPACE_NAME_MAX], value[1];
-    sdb_keyspace *names;
-    sdb_status status;
-    size_t size;
-
-    if (strncmp(name, "sdb/", 4) == 0 || strncmp(name, "sql/", 4) == 0) return SDB_OK;
+    if (strncmp(name, "sdb/", 4) == 0 || strncmp(name, "sql/", 4) == 0) return NULL;
     if (!db->guest && !db->readonly && !atomic_load(&db->replication) &&
         !atomic_load(&db->is_follower))
-        return SDB_OK;
-    names = sdb__keyspace_by_name(db, "sdb/shards");
-    if (!names) return SDB_OK;
-    (void)snprintf(row, sizeof row, "name/%s", name);
-    status = sdb_get_copy(names, (sdb_slice){row, strlen(row)}, value, sizeof value, &size);
+        return NULL;
+    (void)snprintf(out_row, SHARDED_ROW_MAX, "name/%s", name);
+    return sdb__keyspace_by_name(db, "sdb/shards");
+}
+
+/* `status` is that of the read of the name's row. */
+static sdb_status refuse_if_sharded(sdb_status status, const char *name)
+{
     if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
     return FAIL(SDB_INVALID, "the keyspace %s is sharded, and its keys are not in this file; use "
                 "the cluster's HTTP routes /v1/kv and /v1/shards/transaction", name);
 }
 
+static sdb_status check_not_sharded(sdb_db *db, const char *name)
+{
+    char row[SHARDED_ROW_MAX], value[1];
+    sdb_keyspace *names = find_sharded_row(db, name, row);
+    size_t size;
+
+    if (!names) return SDB_OK;
+    return refuse_if_sharded(
+        sdb_get_copy(names, (sdb_slice){row, strlen(row)}, value, sizeof value, &size), name);
+}
+
+struct creation {
+    sdb_db *db;
+    const char *name;
+};
+
+/* The same under commit_lock. The commit that shards a name has a guard for the other order. */
+static sdb_status confirm_not_sharded(void *context)
+{
+    const struct creation *c = context;
+    char row[SHARDED_ROW_MAX];
+    sdb_keyspace *names = find_sharded_row(c->db, c->name, row);
+    struct stored_value stored = {0};
+
+    if (!names || MUTANT(sharded_name_created)) return SDB_OK;
+    const struct bytes key = text(row), after_key = {key.data, key.size + 1};
+
+    TRY(refuse_if_sharded(sdb__read_unless_large(names, key, c->db->commit_ms, NULL, &stored),
+                          c->name));
+    if (!db_is_replicated(c->db) || !sdb__pending_touches(names, key, &after_key)) return SDB_OK;
+    return FAIL(SDB_BUSY, "the keyspace %s is being sharded; try again", c->name);
+}
+
 /* Commits a single catalog operation, and a time to live if it is not 0. */
 static sdb_status commit_op(sdb_db *db, enum op_code code, uint32_t id, struct bytes name,
-                            struct bytes value, uint64_t ttl_ms, sdb_durability durability)
+                            struct bytes value, uint64_t ttl_ms, struct commit_options options)
 {
     const struct kv_op ttl = {.code = OP_TTL, .keyspace = id, .time = ttl_ms};
     struct write_set writes;
     sdb_status status;
 
     sdb__writes_init(&writes, db->allocator, false);
+    options.writes = &writes;
     status = sdb__writes_add(&writes, code, id, name, value, false);
     if (status == SDB_OK && ttl_ms) status = sdb__writes_add_timed(&writes, &ttl, false);
-    if (status == SDB_OK) status = sdb__commit(db, &writes, NULL, NULL, durability);
+    if (status == SDB_OK) status = sdb__commit_with(db, &options);
     sdb__writes_done(&writes);
     return status;
 }
@@ -201,7 +239,10 @@ static sdb_status make_as_owner(sdb_db *db, const char *name, uint32_t packing, 
     put_u32(options, packing);
     TRY(sdb__keyspace_take_id(db, &id));
     return commit_op(db, OP_MAKE, id, text(name),
-                     (struct bytes){options, packing ? sizeof options : 0}, ttl_ms, durability);
+                     (struct bytes){options, packing ? sizeof options : 0}, ttl_ms,
+                     (struct commit_options){.confirm = confirm_not_sharded,
+                                             .context = &(struct creation){db, name},
+                                             .durability = durability});
 }
 
 /*
@@ -222,17 +263,40 @@ static sdb_status make(sdb_db *db, const char *name, uint32_t packing, uint64_t 
     return status;
 }
 
-static sdb_status drop(sdb_keyspace *keyspace, sdb_durability durability)
+struct conditional_drop {
+    const sdb_keyspace *keyspace;
+    uint64_t seen_commit;
+};
+
+static sdb_status confirm_unchanged(void *context)
+{
+    const struct conditional_drop *c = context;
+    const sdb_keyspace *keyspace = c->keyspace;
+    const bool has_changed = keyspace->state->last_user_commit > c->seen_commit ||
+                             (db_is_replicated(keyspace->db) &&
+                              sdb__pending_touches(keyspace, (struct bytes){NULL, 0}, NULL));
+
+    if (!has_changed || MUTANT(changed_keyspace_dropped)) return SDB_OK;
+    return FAIL(SDB_BUSY, "keyspace \"%s\" was not dropped: another transaction has written to it",
+                keyspace->name);
+}
+
+/* `seen_commit` is UINT64_MAX, or else the last commit that may have changed the keyspace. */
+static sdb_status drop(sdb_keyspace *keyspace, uint64_t seen_commit, sdb_durability durability)
 {
     const struct bytes none = {NULL, 0};
+    struct conditional_drop condition = {keyspace, seen_commit};
+    const struct commit_options options = {
+        .confirm = seen_commit == UINT64_MAX ? NULL : confirm_unchanged, .context = &condition,
+        .durability = durability};
     sdb_db *db = keyspace->db;
     sdb_status status;
 
     if (!sdb__share_hold(db))
-        return db->guest
-                   ? GUEST_ADMIN(db, ADMIN_DROP, .keyspace = keyspace, .durability = durability)
-                   : sdb__share_fail_deposed(db);
-    status = commit_op(db, OP_DROP, keyspace->tree.id, none, none, 0, durability);
+        return db->guest ? GUEST_ADMIN(db, ADMIN_DROP, .keyspace = keyspace, .a = seen_commit + 1,
+                                       .durability = durability)
+                         : sdb__share_fail_deposed(db);
+    status = commit_op(db, OP_DROP, keyspace->tree.id, none, none, 0, options);
     sdb__share_release(db);
     return status;
 }
@@ -366,7 +430,8 @@ sdb_status sdb_keyspace_make(sdb_db *db, const char *name, const sdb_keyspace_op
     return sdb__keyspace_make(db, name, options, SDB_DURABILITY_DEFAULT, out_keyspace);
 }
 
-sdb_status sdb__keyspace_drop(sdb_keyspace *keyspace, sdb_durability durability)
+sdb_status sdb__keyspace_drop_unchanged(sdb_keyspace *keyspace, uint64_t seen_commit,
+                                        sdb_durability durability)
 {
     struct attachment *attachment;
     uint32_t leaked;
@@ -376,7 +441,7 @@ sdb_status sdb__keyspace_drop(sdb_keyspace *keyspace, sdb_durability durability)
     if (keyspace->db->readonly)
         return FAIL(SDB_READONLY, "%s is open read-only", keyspace->db->path);
     leaked = atomic_load(&keyspace->db->leaked);
-    TRY(drop(keyspace, durability));
+    TRY(drop(keyspace, seen_commit, durability));
     attachment = atomic_load(&keyspace->state->attachment);
     if (attachment) {
         sdb__maintenance_lock(&keyspace->db->maintenance);
@@ -388,6 +453,11 @@ sdb_status sdb__keyspace_drop(sdb_keyspace *keyspace, sdb_durability durability)
     /* The drop has committed. If this fails, the next vacuum or backup tries again. */
     if (atomic_load(&keyspace->db->leaked) > leaked) ASIDE(sdb__leaked_reclaim(keyspace->db));
     return SDB_OK;
+}
+
+sdb_status sdb__keyspace_drop(sdb_keyspace *keyspace, sdb_durability durability)
+{
+    return sdb__keyspace_drop_unchanged(keyspace, UINT64_MAX, durability);
 }
 
 sdb_status sdb_keyspace_drop(sdb_keyspace *keyspace)

@@ -250,7 +250,7 @@ enum admin_op {
     ADMIN_PREPARED_NEXT, /* name: after; sdb_prepared_info */
     ADMIN_LOG_STATE,     /* struct log_state */
     ADMIN_MAKE,          /* name; a: packing; b: time to live */
-    ADMIN_DROP,          /* this and the rest need a keyspace */
+    ADMIN_DROP,          /* this and the rest need a keyspace; a: 1 + seen_commit */
     ADMIN_SET_TTL,       /* a: time to live */
     ADMIN_SET_ENGINE,    /* a: engine */
     ADMIN_KEYSPACE_STAT, /* a: 1 for sdb__keyspace_brief; sdb_keyspace_stats */

@@ -39,7 +39,8 @@ void sdb__snapshot_open_locked(sdb_db *db, struct snapshot *snapshot)
     while (atomic_load(&db->quiet)) (void)pthread_cond_wait(&db->snapshot_cond, &db->snapshot_lock);
     *snapshot = (struct snapshot){.before = db->newest, .commit = sdb__snapshot_visible(db)};
     if (atomic_load_explicit(&db->expiring, memory_order_relaxed)) {
-        snapshot->now_ms = sdb__db_now_ms(db);
+        snapshot->now_ms = sdb__expiry_now_ms(&db->expiry);
+        snapshot->commit = sdb__snapshot_visible(db); /* with each renewal up to that time */
         if (snapshot->now_ms < db->reap_ms) snapshot->now_ms = db->reap_ms; /* set back */
     }
     if (db->newest)
@@ -253,7 +254,7 @@ bool sdb__snapshot_between(sdb_db *db, uint64_t from, uint64_t to)
 
 uint64_t sdb__snapshot_floor_ms(sdb_db *db)
 {
-    uint64_t now_ms = sdb__db_now_ms(db);
+    uint64_t now_ms = sdb__expiry_now_ms(&db->expiry);
 
     (void)pthread_mutex_lock(&db->snapshot_lock);
     for (const struct snapshot *s = db->oldest; s; s = s->after)

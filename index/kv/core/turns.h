@@ -30,7 +30,9 @@ struct turns {
 
 /* Sets *has_turn, unless none is needed. SDB_BUSY after the handle's timeout. */
 SDB_MUST_USE sdb_status sdb__turn_begin(sdb_db *db, bool *has_turn);
-/* The same for a turn that covers only a commit. */
+/* Counts the times that this thread has waited for a turn and got SDB_BUSY. */
+uint64_t sdb__turn_timeouts(void);
+/* sdb__turn_begin for a turn that covers only a commit. */
 SDB_MUST_USE sdb_status sdb__turn_begin_commit(sdb_db *db, bool *has_turn);
 /* Takes a turn for the transaction's commit, which may be a long one, unless it has a turn. */
 SDB_MUST_USE sdb_status sdb__turn_begin_txn(sdb_txn *txn);

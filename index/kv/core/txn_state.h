@@ -5,6 +5,7 @@
 
 #include "engine/pager/extent_cache.h"
 #include "index/kv/core/database.h"
+#include "index/kv/core/txn_expiry.h"
 #include "index/kv/core/txn_hook.h"
 #include "index/kv/core/txn_owner.h"
 
@@ -70,6 +71,8 @@ struct sdb_txn {
     const struct txn_owner *owner; /* NULL: the caller of sdb_txn_begin */
     void *owner_context;
     bool must_abort; /* sdb_txn_abort was called while the owner was using it */
+    uint32_t priority_hold; /* 0: it has no priority (priority.h) */
+    struct txn_expiry expiry; /* zero between transactions */
 };
 
 /* Whether the public calls that end the transaction or use its savepoints go to its owner. */

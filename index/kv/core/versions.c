@@ -456,6 +456,15 @@ void sdb__versions_prune(struct versions *v, uint64_t limit)
     if (gives_back) sdb__mem_trim(v->allocator);
 }
 
+bool sdb__versions_has_runs(struct versions *v)
+{
+    lock_to_read(v);
+    const bool has_runs = v->runs != NULL;
+
+    (void)pthread_rwlock_unlock(&v->lock);
+    return has_runs;
+}
+
 /* ---- reading ------------------------------------------------------------------------------ */
 
 /* Readers that queued for run_lock under the store's lock would never let a commit have that. */

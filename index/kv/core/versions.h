@@ -85,6 +85,8 @@ SDB_MUST_USE sdb_status sdb__versions_spill(struct sdb_db *db);
 
 /* Drops the versions of commits <= limit: no snapshot is older. */
 void sdb__versions_prune(struct versions *v, uint64_t limit);
+/* Whether any are spilled. A run is dropped only as a whole, so it may have pruned ones too. */
+bool sdb__versions_has_runs(struct versions *v);
 
 /*
  * True if a commit after `since`, which an open snapshot has, changed this key; and the same for

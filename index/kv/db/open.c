@@ -51,8 +51,14 @@ const char *sdb_version(void)
     return PACKAGE_VERSION;
 }
 
+static uint64_t read_wall_clock(void *db)
+{
+    return sdb__db_now_ms(db);
+}
+
 static void init_locks(sdb_db *db)
 {
+    sdb__expiry_clock_init(&db->expiry, read_wall_clock, db);
     (void)pthread_mutex_init(&db->reap_lock, NULL);
     (void)pthread_mutex_init(&db->checkpoint_lock, NULL);
     (void)pthread_mutex_init(&db->merge_lock, NULL);
@@ -87,6 +93,7 @@ static void done_locks(sdb_db *db)
     (void)pthread_mutex_destroy(&db->commit_lock);
     (void)pthread_mutex_destroy(&db->merge_lock);
     (void)pthread_mutex_destroy(&db->checkpoint_lock);
+    sdb__expiry_clock_done(&db->expiry);
     (void)pthread_mutex_destroy(&db->reap_lock);
 }
 

@@ -144,7 +144,7 @@ sdb_status sdb_explain(sdb_keyspace *keyspace, sdb_slice key, sdb_step_fn fn, vo
     TRY(sdb__db_alive(keyspace->db));
     TRY(sdb__key_judge(key));
     if (db_is_guest(keyspace->db)) return sdb__guest_refuse(keyspace->db, "explain a read");
-    e.now_ms = sdb__db_now_ms(keyspace->db);
+    e.now_ms = sdb__expiry_now_ms(&keyspace->db->expiry);
     sdb__snapshot_open(keyspace->db, &snapshot);
     status = sdb__keyspace_alive(keyspace);
     if (status == SDB_OK)

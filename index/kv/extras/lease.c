@@ -64,7 +64,7 @@ static sdb_status find_in(sdb_txn *txn, struct lease *l)
 static sdb_status take(sdb_txn *txn, void *context)
 {
     struct lease *l = context;
-    uint64_t now_ms = sdb__db_now_ms(l->keyspace->db);
+    uint64_t now_ms = sdb__expiry_start_ms(&l->keyspace->db->expiry), old_ms;
     uint8_t data[KEY_SIZE];
     sdb_status status = find_in(txn, l);
 
@@ -75,6 +75,8 @@ static sdb_status take(sdb_txn *txn, void *context)
                                        "exceeds the maximum: release it first"
                                      : "all lease numbers below %u in keyspace \"%s\" are taken",
                     l->number, l->keyspace->name);
+    if (status == SDB_OK) /* so that the put counts as a renewal */
+        TRY(sdb_expiry_get(txn, l->keyspace, key_of(l->number, data), &old_ms));
     l->until_ms = l->ms < UINT64_MAX - now_ms ? now_ms + l->ms : UINT64_MAX;
     return sdb_put_expiring(txn, l->keyspace, key_of(l->number, data), l->owner, l->until_ms);
 }

@@ -14,6 +14,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
+#include "index/kv/core/priority.h"
 #include "index/kv/txn/txn.h"
 
 enum { BLOCK = 100, VALUE_SIZE = 8 };
@@ -110,7 +111,10 @@ sdb_status sdb_sequence_next(sdb_sequence *s, uint64_t *out_number)
     if (s->keyspace->db->inherited) return sdb__db_alive(s->keyspace->db);
     (void)pthread_mutex_lock(&s->lock);
     if (s->next == s->end) {
+        const bool ignored = sdb__priority_ignore(true); /* its holder may need s->lock */
+
         status = sdb_txn_run(s->keyspace->db, SDB_TXN_WRITE, take, s, 0);
+        (void)sdb__priority_ignore(ignored);
         if (status != SDB_OK) s->next = s->end = 0;
     }
     if (status == SDB_OK) *out_number = s->next++;

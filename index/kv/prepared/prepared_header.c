@@ -6,6 +6,7 @@
  * neighbouring ranges. The header names keyspaces, because their ids differ between members.
  */
 #include "engine/base/status.h"
+#include "index/kv/core/catalog_change.h"
 #include "index/kv/core/keyspace_hold.h"
 #include "index/kv/prepared/prepared_txn.h"
 #include "index/kv/replication/replication_stage.h"
@@ -119,6 +120,9 @@ static sdb_status lock_reads(struct prepared_txn *p, const struct read_set *read
     if (!reads || !reads->active) return SDB_OK;
     p->read_locks.everything |= reads->everything;
     while ((range = sdb__reads_next(reads, range, &view)) != NULL) {
+        if (view.keyspace == CATALOG_NAME_GUARDS)
+            return FAIL(SDB_INVALID, "a transaction that depends on the absence of a keyspace "
+                                     "cannot be prepared");
         if (!use_label(p, view.keyspace)) return SDB_NOMEM;
         add_range(&p->read_locks, view.keyspace, view.lower, upper_of(&view));
     }

@@ -239,6 +239,7 @@ sdb_status sdb_get_async(sdb_get_queue *q, sdb_keyspace *keyspace, sdb_slice key
         return FAIL(SDB_INVALID, "keyspace \"%s\" belongs to a different database than the queue",
                     keyspace->name);
     TRY(sdb__db_alive(q->db));
+    TRY(sdb__io_check_current(q->db->io, true));
     TRY(sdb__key_judge(key));
     if (q->out == q->depth)
         return FAIL(SDB_BUSY,

@@ -7,10 +7,16 @@
 #include "index/kv/core/sharing.h"
 #include "index/kv/read/read.h"
 
+/* Whether the cache may be out of date, which only a thread that can wait finds out. */
+static bool needs_other_thread(const sdb_db *db)
+{
+    return sdb__share_needs_owner(db) || sdb__io_check_current(db->io, false) != SDB_OK;
+}
+
 sdb_status sdb__keyspace_cached(sdb_db *db, const char *name, sdb_keyspace **out_keyspace)
 {
     TRY(sdb__db_alive(db));
-    if (sdb__share_needs_owner(db)) return SDB_BUSY;
+    if (needs_other_thread(db)) return SDB_BUSY;
     *out_keyspace = sdb__keyspace_by_name(db, name);
     return *out_keyspace ? SDB_OK : SDB_NOTFOUND;
 }
@@ -44,7 +50,7 @@ sdb_status sdb__get_cached(sdb_keyspace *keyspace, sdb_slice key, void *buffer, 
     uint64_t missing_page;
 
     TRY(sdb__db_alive(db));
-    if (sdb__share_needs_owner(db) || keyspace->lsm) return SDB_BUSY;
+    if (needs_other_thread(db) || keyspace->lsm) return SDB_BUSY;
     sdb__copy_begin(&c, keyspace, bytes_of(key), buffer, capacity);
     if (atomic_load(&keyspace->dropped) ||
         sdb__btree_get_step(&keyspace->tree, c.key, copy_unversioned, &c, &missing_page, &status) !=

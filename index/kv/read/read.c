@@ -377,10 +377,15 @@ sdb_status sdb__txn_get(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, sdb
         if (out_expiry) *out_expiry = op.time;
         return SDB_OK;
     }
-    status = sdb__read_pinned(keyspace, bytes_of(key), &txn->snapshot, &txn->value, out_expiry);
+    op.time = 0;
+    status = sdb__read_pinned(keyspace, bytes_of(key), &txn->snapshot, &txn->value, &op.time);
     if (status >= SDB_OK) reads_add_key(&txn->reads, keyspace->tree.id, bytes_of(key));
-    if (status == SDB_OK) *out_value = slice_of(read_value_bytes(&txn->value));
-    return status;
+    if (status != SDB_OK) return status;
+    if (op.time && (!txn->expiry.seen_ms || op.time < txn->expiry.seen_ms))
+        txn->expiry.seen_ms = op.time;
+    if (out_expiry) *out_expiry = op.time;
+    *out_value = slice_of(read_value_bytes(&txn->value));
+    return SDB_OK;
 }
 
 sdb_status sdb_get(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, sdb_slice *out_value)
@@ -460,7 +465,8 @@ sdb_status sdb__copy_version(void *context, struct bytes key, const struct versi
 
     (void)key;
     c->found = c->is_extent = false;
-    if (expiry && is_gone(expiry, sdb__db_now_ms(c->keyspace->db))) return SDB_OK;
+    c->has_expired = expiry && is_gone(expiry, sdb__expiry_now_ms(&c->keyspace->db->expiry));
+    if (c->has_expired) return SDB_OK;
     if (version ? version->kind == VERSION_INLINE : value && !value->is_extent) {
         copy_inline(c, version ? version->data : value->data.data,
                     version ? version->size : value->data.size);
@@ -504,13 +510,14 @@ static sdb_status copy_large(struct copying *c)
 /*
  * True if a commit that may repeat a key was published during the copy. It keeps no versions for a
  * reader without a snapshot, which may thus have got a value that the same commit replaces later.
+ * Any commit may also have renewed a value that the reader has found expired at a later time.
  */
 bool sdb__copy_is_overtaken(const struct copying *c)
 {
     const sdb_db *db = c->keyspace->db;
 
-    return atomic_load(&db->last_multiple) > c->visible && sdb__snapshot_visible(db) > c->visible &&
-           !MUTANT(overtaken_copy_kept);
+    return (c->has_expired || atomic_load(&db->last_multiple) > c->visible) &&
+           sdb__snapshot_visible(db) > c->visible && !MUTANT(overtaken_copy_kept);
 }
 
 sdb_status sdb__copy_end(struct copying *c, sdb_status status, size_t *out_size)
@@ -539,13 +546,14 @@ static sdb_status copy_lsm(struct copying *c)
     struct lsm *lsm = keyspace->lsm;
     const struct snapshot now = {.commit = c->visible,
                                  .now_ms = atomic_load(&keyspace->state->expiring)
-                                               ? sdb__db_now_ms(keyspace->db) : 0};
+                                               ? sdb__expiry_now_ms(&keyspace->db->expiry) : 0};
     struct reading r = {.db = keyspace->db, .keyspace = keyspace->tree.id, .key = c->key,
                         .snapshot = &now, .now_ms = now.now_ms, .copy = c};
     uint64_t cuts = atomic_load(&lsm->cuts);
 
     TRY(search(lsm, &r));
     c->found = r.found;
+    c->has_expired = !r.found && r.expiry > EXPIRY_DELETED;
     c->is_extent = (!r.found && atomic_load(&lsm->has_large)) || cuts % 2 ||
                    atomic_load(&lsm->cuts) != cuts || r.from > c->visible;
     if (c->is_extent) c->size = 0; /* not known yet */
@@ -598,6 +606,7 @@ sdb_status sdb_get_copy(sdb_keyspace *keyspace, sdb_slice key, void *buffer, siz
         return FAIL(SDB_INVALID, "sdb_get_copy: an argument is NULL");
     assert(sdb__thread_may_wait());
     TRY(sdb__db_alive(keyspace->db));
+    TRY(sdb__io_check_current(keyspace->db->io, true));
     TRY(sdb__key_judge(key));
     const bool holds_file = db_begin_read(keyspace->db);
     const sdb_status status = get_copy(keyspace, key, buffer, capacity, out_size);

@@ -79,7 +79,7 @@ struct copying {
     void *to;
     size_t capacity, size;
     const struct btree_value *current; /* the tree's, while it is looked at */
-    bool found, is_extent;
+    bool found, is_extent, has_expired;
 };
 
 /* Sets up a copy of the newest committed value. */

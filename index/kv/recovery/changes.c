@@ -478,6 +478,9 @@ static sdb_status wait_for(sdb_changes *c, unsigned timeout_ms, look_fn look, sd
             if (status != SDB_END) return status;
         }
         TRY(sdb__db_alive(c->db));
+        const sdb_status currency = sdb__io_check_current(c->db->io, false);
+
+        if (currency != SDB_BUSY) TRY(currency); /* after a take-over, no commit can come */
         waited_ms = (sdb__clock_now_ns() - begun) / 1000000;
         if (waited_ms >= timeout_ms)
             return FAIL(SDB_TIMEOUT, "no commit became durable within %u ms", timeout_ms);

@@ -18,6 +18,7 @@
 #include "engine/base/status.h"
 #include "engine/io/backend.h"
 #include "engine/io/overlay.h"
+#include "engine/pager/pager_context.h"
 #include "index/kv/core/database.h"
 
 static_assert((int)SUPERBLOCK_SIZE == (int)OVERLAY_BLOCK, "a superblock is flushed on its own");
@@ -39,6 +40,8 @@ static sdb_status store_locked(sdb_db *db)
     TRY(sdb__overlay_flush(db->file, (uint64_t)SUPERBLOCK_SLOTS * SUPERBLOCK_SIZE, UINT64_MAX));
     TRY(flush_superblock(db, newest ^ 1));
     TRY(flush_superblock(db, newest));
+    /* Until now, a reader in another process may have begun on the checkpoint before it. */
+    if (!MUTANT(deferred_store_ignores_holds)) sdb__pager_update_floor(db->pager);
     db->old_log.id = 0;
     TRY(sdb__wal_remove(db->io, db->old_log.folder));
     sdb__overlay_end(db->file);

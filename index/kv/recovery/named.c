@@ -195,6 +195,7 @@ static sdb_status open_named_view(sdb_db *db, const char *name, sdb_db **out_db)
         return status;
     }
     view->frozen_ms = made_at(db, name);
+    sdb__expiry_clock_reset(&view->expiry);
     view->versions.pager = view->pager;
     *out_db = view;
     return SDB_OK;

@@ -13,6 +13,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/kv/core/catalog_change.h"
 #include "index/kv/core/merge.h"
 #include "index/kv/core/txn_state.h"
 #include "index/kv/lsm/lsm.h"
@@ -229,7 +230,11 @@ static sdb_status validate_reads(sdb_replication *r, const struct read_set *read
     while ((range = sdb__reads_next(reads, range, &v)) != NULL) {
         const struct probe p = {v.keyspace, v.lower, v.has_upper ? &v.upper : NULL, false, true};
 
-        if (hits(r, &p)) return conflict(r->db);
+        if (v.keyspace == CATALOG_NAME_GUARDS
+                ? hits_catalog(r, &(struct kv_op){.code = OP_MAKE, .key = v.lower}) &&
+                      !MUTANT(name_guard_ignored)
+                : hits(r, &p))
+            return conflict(r->db);
     }
     return SDB_OK;
 }

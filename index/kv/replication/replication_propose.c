@@ -191,7 +191,7 @@ static sdb_status prepare(struct proposal *p, struct commit_waiter *waiter)
     TRY(check_leader(p));
     TRY(check_room(p));
     TRY(db_may_commit(r->db));
-    r->db->commit_ms = sdb__db_now_ms(r->db);
+    TRY(sdb__commit_set_time(r->db, p->writes));
     TRY(validate(p));
     if (!MUTANT(damaged_page_proposed)) TRY(sdb__writes_probe(r->db, p->writes));
     commit_close_snapshot(r->db, p->options);

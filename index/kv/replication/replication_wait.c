@@ -283,8 +283,12 @@ sdb_status sdb_txn_commit_async(sdb_txn *txn, sdb_outcome_fn done, void *context
     if (!txn) return FAIL(SDB_INVALID, "sdb_txn_commit_async: txn is NULL");
     if (done && txn_is_lent(txn)) return sdb_txn_commit(txn);
     db = txn->db;
+    /* A holder of priority waits for other members, and perhaps for this thread to reach them. */
+    const bool ignored = sdb__priority_ignore(true);
+
     status = done ? sdb__txn_before_commit(txn)
                   : FAIL(SDB_INVALID, "sdb_txn_commit_async: done is NULL");
+    (void)sdb__priority_ignore(ignored);
     if (status == SDB_OK && !txn->writes.count) return sdb__txn_commit_with(txn, NULL);
     if (status == SDB_OK && !(with.pending = new_waiter(db, done, context))) status = SDB_NOMEM;
     if (status != SDB_OK) {

@@ -104,7 +104,7 @@ static sdb_status run_on_keyspace(struct request *r, const struct admin *call, u
 
     TRY(sdb__request_find(r, id, &keyspace));
     switch (call->op) {
-    case ADMIN_DROP: return sdb__keyspace_drop(keyspace, call->durability);
+    case ADMIN_DROP: return sdb__keyspace_drop_unchanged(keyspace, call->a - 1, call->durability);
     case ADMIN_SET_TTL: return sdb_keyspace_set_ttl(keyspace, call->a);
     case ADMIN_SET_ENGINE: return sdb_keyspace_set_engine(keyspace, (sdb_engine)(call->a & 0xff));
     case ADMIN_KEYSPACE_STAT:

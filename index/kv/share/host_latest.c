@@ -91,7 +91,7 @@ static sdb_status open_unserved(struct request *r, uint32_t id, struct published
     sdb_status status;
     sdb_txn *txn;
 
-    TRY(sdb_txn_begin(r->db, id & TXN_MAY_WRITE ? SDB_TXN_WRITE : SDB_TXN_READ, &txn));
+    TRY(sdb__txn_begin_at_once(r->db, id & TXN_MAY_WRITE ? SDB_TXN_WRITE : SDB_TXN_READ, &txn));
     if (txn->snapshot.commit == wanted.commit ||
         sdb__host_copy_orphan(r->session->host, &wanted, txn))
         status = sdb__request_adopt(r, txn, id & TXN_HANDS_OVER ? entry : NULL);

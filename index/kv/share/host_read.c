@@ -120,7 +120,8 @@ static sdb_status begin_published(struct request *r, unsigned flags,
     for (;;) {
         sdb_txn *txn;
 
-        TRY(r->served ? sdb__txn_twin(r->served->txn, &txn) : sdb_txn_begin(r->db, flags, &txn));
+        TRY(r->served ? sdb__txn_twin(r->served->txn, &txn)
+                      : sdb__txn_begin_at_once(r->db, flags, &txn));
         if (wanted->flags && (!txn->has_snapshot || !sdb__host_resume(host, wanted, txn))) {
             sdb_txn_abort(txn);
             return FAIL(SDB_CONFLICT, "the snapshot is no longer available");

@@ -95,8 +95,10 @@ static sdb_status take_ranges(struct request *r, struct read_set *reads)
         const struct bytes upper = sdb__wire_get_bytes(&r->in, BOUND_MAX);
         sdb_keyspace *keyspace;
 
-        if (id_is_provisional((uint32_t)id)) continue;
-        TRY(sdb__request_find(r, id, &keyspace));
+        if (id != CATALOG_NAME_GUARDS) {
+            if (id_is_provisional((uint32_t)id)) continue;
+            TRY(sdb__request_find(r, id, &keyspace));
+        }
         sdb__reads_add(reads, (uint32_t)id, lower, has_upper ? READ_WITHOUT : READ_TO_END, upper);
     }
     return SDB_OK;

@@ -27,13 +27,6 @@ struct member *sdb__writing_member(const sdb_db *db)
                ? &guest->member : NULL;
 }
 
-void sdb_share_unlock(sdb_db *db)
-{
-    const struct member *member = db && !db->inherited ? sdb__writing_member(db) : NULL;
-
-    if (member) sdb__write_lock_release(member->board, member->id);
-}
-
 sdb_status sdb_share_version(sdb_db *db, uint64_t *out_version)
 {
     struct call call;

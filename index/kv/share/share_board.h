@@ -69,6 +69,7 @@ struct board {
         _Atomic uint32_t has_head, is_wanted, bell, turns, holder_syncs;
         _Atomic uint64_t long_turns[BOARD_LONG_TURNS]; /* the ids of members, or 0 */
         _Atomic uint64_t awaited_ns; /* when a handle was last waiting for them, or 0 */
+        struct priority priority;    /* core/priority.h */
     } lock;
 
     /* Numbers of the last commit of each kind. The first four are set before it is logged. */

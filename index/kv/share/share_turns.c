@@ -106,6 +106,43 @@ static APART sdb_status wait_for_write_lock(sdb_db *db, unsigned timeout_ms)
     return SDB_OK;
 }
 
+/* A holder of priority in this handle may be waiting for a lock that the caller has. */
+static bool meets_priority(const struct member *member)
+{
+    const uint64_t holder = member->board->lock.priority.member;
+
+    return holder && holder != member->id && !write_lock_hold(member->board, member->id);
+}
+
+static sdb_status check_deadline(void *deadline_ns)
+{
+    return sdb__clock_now_ns() < *(const uint64_t *)deadline_ns ? SDB_OK : SDB_END;
+}
+
+/* Afterwards the caller takes the lock in any case, so that priority causes no SDB_BUSY. */
+static APART void give_way_to_priority(sdb_db *db, unsigned timeout_ms)
+{
+    uint64_t deadline_ns = sdb__clock_now_ns() + timeout_ms * SDB_MS_NS;
+
+    ASIDE(sdb__priority_await_before_lock(db,
+                                          (struct priority_watch){check_deadline, &deadline_ns}));
+}
+
+/* This thread has asked for a write lock since it last released one. */
+static _Thread_local bool is_locker;
+
+sdb_status sdb__share_lock_at_once(sdb_db *db, unsigned timeout_ms)
+{
+    const struct member *member;
+
+    TRY(sdb__db_alive(db));
+    sdb__share_end_laziness(db);
+    is_locker = true;
+    member = db->readonly ? NULL : sdb__writing_member(db);
+    if (member && sdb__write_lock_try(member) && !others_have_long_turns(member)) return SDB_OK;
+    return wait_for_write_lock(db, timeout_ms);
+}
+
 sdb_status sdb_share_lock(sdb_db *db, unsigned timeout_ms)
 {
     const struct member *member;
@@ -114,8 +151,16 @@ sdb_status sdb_share_lock(sdb_db *db, unsigned timeout_ms)
     TRY(sdb__db_alive(db));
     sdb__share_end_laziness(db);
     member = db->readonly ? NULL : sdb__writing_member(db);
-    if (member && sdb__write_lock_try(member) && !others_have_long_turns(member)) return SDB_OK;
-    return wait_for_write_lock(db, timeout_ms);
+    if (member && timeout_ms && meets_priority(member)) give_way_to_priority(db, timeout_ms);
+    return sdb__share_lock_at_once(db, timeout_ms);
+}
+
+void sdb_share_unlock(sdb_db *db)
+{
+    const struct member *member = db && !db->inherited ? sdb__writing_member(db) : NULL;
+
+    is_locker = false;
+    if (member) sdb__write_lock_release(member->board, member->id);
 }
 
 int sdb_share_has_lock(sdb_db *db)
@@ -123,15 +168,20 @@ int sdb_share_has_lock(sdb_db *db)
     return db && !db->inherited && sdb__share_holds_lock(db);
 }
 
-/* Whether the handle has the write lock from sdb_share_lock, and not for a turn. */
-static bool is_locked_by_caller(sdb_db *db)
+bool sdb__share_is_locked_by_caller(sdb_db *db)
 {
     bool is_locked;
 
+    if (!db->inode || db->inherited) return false;
     (void)pthread_mutex_lock(&db->turns.mutex);
     is_locked = !db->turns.count && sdb__share_holds_lock(db);
     (void)pthread_mutex_unlock(&db->turns.mutex);
     return is_locked;
+}
+
+bool sdb__share_is_locked_by_thread(sdb_db *db)
+{
+    return is_locker && sdb__share_is_locked_by_caller(db);
 }
 
 /*
@@ -154,7 +204,7 @@ static sdb_status lock_for_turn(sdb_db *db, uint64_t deadline_ns)
     return status;
 }
 
-static sdb_status begin_turn(sdb_db *db, bool is_for_commit, bool *has_turn)
+static sdb_status await_turn(sdb_db *db, bool is_for_commit, bool *has_turn)
 {
     struct turns *turns = &db->turns;
     unsigned timeout_ms = db->owner_timeout_ms;
@@ -167,7 +217,7 @@ static sdb_status begin_turn(sdb_db *db, bool is_for_commit, bool *has_turn)
     TRY(sdb__db_alive(db));
     if (!timeout_ms) timeout_ms = SDB_SHARE_TIMEOUT_MS;
     deadline_ns = sdb__clock_now_ns() + timeout_ms * SDB_MS_NS;
-    if (is_locked_by_caller(db)) return SDB_OK;
+    if (sdb__share_is_locked_by_caller(db)) return SDB_OK;
     TRY(await_exclusion(db, timeout_ms));
     if (turns->count && sdb__share_has_others(db)) drain_turns(turns);
     for (;;) {
@@ -179,6 +229,21 @@ static sdb_status begin_turn(sdb_db *db, bool is_for_commit, bool *has_turn)
     }
     status = await_exclusion(db, 0);
     if (status != SDB_OK) sdb__turn_end(db, has_turn);
+    return status;
+}
+
+static _Thread_local uint64_t turn_timeouts;
+
+uint64_t sdb__turn_timeouts(void)
+{
+    return turn_timeouts;
+}
+
+static sdb_status begin_turn(sdb_db *db, bool is_for_commit, bool *has_turn)
+{
+    const sdb_status status = await_turn(db, is_for_commit, has_turn);
+
+    if (status == SDB_BUSY) turn_timeouts++;
     return status;
 }
 
@@ -198,7 +263,7 @@ static bool must_release_for_caller(const sdb_txn *txn)
     sdb_db *db = txn->db;
 
     return db->turns.long_count && !db->inherited && txn->has_snapshot &&
-           !maintenance_in_step(&db->maintenance) && is_locked_by_caller(db);
+           !maintenance_in_step(&db->maintenance) && sdb__share_is_locked_by_caller(db);
 }
 
 sdb_status sdb__turn_begin_txn(sdb_txn *txn)
@@ -245,4 +310,39 @@ void sdb__turn_end(sdb_db *db, bool *has_turn)
     assert(db->turns.count > 0);
     if (--db->turns.count == 0) sdb_share_unlock(db);
     (void)pthread_mutex_unlock(&db->turns.mutex);
+}
+
+/* ---- for core/priority.h ------------------------------------------------------------------ */
+
+struct priority *sdb__share_priority(const sdb_db *db)
+{
+    const struct member *member = db->inherited ? NULL : sdb__writing_member(db);
+
+    return member ? &member->board->lock.priority : NULL;
+}
+
+uint64_t sdb__share_member_id(const sdb_db *db)
+{
+    const struct member *member = sdb__writing_member(db);
+
+    return member ? member->id : 0;
+}
+
+bool sdb__share_member_is_alive(const sdb_db *db, uint64_t id)
+{
+    const struct member *member = sdb__writing_member(db);
+
+    return !member || !id || id == member->id ||
+           sdb__file_lock_conflicts(member->fd, F_WRLCK, LOCKS_ALIVE, id);
+}
+
+bool sdb__share_lock_is_in_use(const sdb_db *db)
+{
+    const struct member *member = sdb__writing_member(db);
+
+    if (!member) return false;
+    const uint64_t holder = member->board->lock.holder % LOCK_NUMBERS;
+
+    return (holder && sdb__share_member_is_alive(db, holder)) || member->board->lock.is_wanted ||
+           db->turns.long_count || others_have_long_turns(member);
 }

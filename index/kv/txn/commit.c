@@ -80,6 +80,7 @@
  * simulator fails if it sees two locks taken in both orders. Of several databases, the commit
  * locks are taken in the order of their files' identities (txn.c).
  *
+ *   priority                 a retried transaction's lease; its waits are bounded (core/priority.h)
  *   write lock, turns.mutex  between processes, for handles that take turns (core/turns.h)
  *   guest->connect_mutex     finding an owner, or becoming one
  *   guest->catalog_mutex     a guest's copy of the list of keyspaces
@@ -101,8 +102,8 @@
  *   pool_lock, map_lock, queue_lock    the pager's (engine/pager/pool.h)
  *   lsm.lock                 the views of an LSM keyspace
  *
- * No lock is taken under snapshot_lock, stream_lock, dead_lock, guest->mutex, or the lock of a
- * worker, and only lsm.lock under keyspace_lock.
+ * No lock is taken under the expiry clock's, stream_lock, dead_lock, guest->mutex, or the lock of a
+ * worker. Only the first is taken under snapshot_lock, and only lsm.lock under keyspace_lock.
  */
 #include "index/kv/txn/commit.h"
 
@@ -223,7 +224,7 @@ static sdb_status validate(struct pipeline *p)
     sdb_db *db = c->db;
 
     TRY(db_may_commit(db));
-    db->commit_ms = sdb__db_now_ms(db);
+    TRY(sdb__commit_set_time(db, writes));
     TRY(c->kind->validate(c));
     add_set(body, c->catalog);
     add_set(body, writes);

@@ -124,6 +124,17 @@ static sdb_status validate_op(void *context, const struct kv_op *op)
     return v->snapshot && has_conflict(v, keyspace, op) ? sdb__keyspace_conflict(keyspace) : SDB_OK;
 }
 
+/* The transaction has found the name free, so any keyspace that has it now is new. */
+static sdb_status validate_name_guard(sdb_db *db, struct bytes name)
+{
+    const sdb_keyspace *taken = sdb_trie_get(db->names, (sdb_slice){name.data, name.size});
+
+    if (!taken || MUTANT(name_guard_ignored)) return SDB_OK;
+    atomic_fetch_add_explicit(&db->conflicts, 1, memory_order_relaxed);
+    return FAIL(SDB_CONFLICT, "keyspace \"%s\" has been created since this transaction began: "
+                "retry it", taken->name);
+}
+
 /* Refuses a serializable transaction that read what was changed meanwhile. */
 static sdb_status validate_reads(sdb_db *db, const struct read_set *reads, uint64_t snapshot)
 {
@@ -140,6 +151,7 @@ static sdb_status validate_reads(sdb_db *db, const struct read_set *reads, uint6
     while ((range = sdb__reads_next(reads, range, &v)) != NULL) {
         const sdb_keyspace *keyspace = sdb__keyspace_by_id(db, v.keyspace);
 
+        if (v.keyspace == CATALOG_NAME_GUARDS) TRY(validate_name_guard(db, v.lower));
         if (id_is_provisional(v.keyspace) || MUTANT(read_ranges_not_validated)) continue;
         if (sdb__keyspace_touched(keyspace, v.lower, v.has_upper ? &v.upper : NULL, snapshot)) {
             atomic_fetch_add_explicit(&db->conflicts, 1, memory_order_relaxed);

@@ -6,6 +6,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
+#include "index/kv/txn/priority_wait.h"
 #include "index/kv/txn/txn.h"
 
 size_t sdb__stamp_prefix(sdb_slice key, uint8_t out_prefix[STAMP_KEY_MAX])
@@ -92,6 +93,9 @@ sdb_status sdb__stamped_change(sdb_txn *txn, sdb_keyspace *keyspace, const struc
     if (txn) return add_both(txn, keyspace, op, is_large);
     TRY(sdb_txn_begin(keyspace->db, SDB_TXN_BATCH, &txn));
     status = add_both(txn, keyspace, op, is_large);
+    if (status == SDB_OK && priority_is_taken(txn->db))
+        status = sdb__priority_before_commit(txn->db, txn);
+    if (status == SDB_OK) status = sdb__turn_begin_txn(txn);
     if (status == SDB_OK) return sdb__txn_commit_with(txn, NULL);
     sdb_txn_abort(txn);
     return status;

@@ -18,7 +18,7 @@
  * Costs: 9 bytes a value that has an expiry; where none has, a branch when a snapshot opens, one a
  *   read. A cell is written as it stands in the log.
  * Source: absolute times in the log, as in Redis' append-only file (EXPIREAT).
- * Not here: removal (reaper.c).
+ * Not here: removal (reaper.c); the time that readers have (core/expiry_clock.h).
  */
 #include "engine/base/status.h"
 #include "index/kv/core/sharing.h"
@@ -35,6 +35,7 @@ uint64_t sdb__db_now_ms(const sdb_db *db)
 void sdb__db_set_clock(sdb_db *db, clock_fn clock)
 {
     atomic_store_explicit(&db->clock, clock, memory_order_relaxed);
+    sdb__expiry_clock_reset(&db->expiry);
 }
 
 uint64_t sdb__keyspace_expiry_at(const sdb_keyspace *keyspace, uint64_t now_ms)
@@ -48,7 +49,7 @@ uint64_t sdb__keyspace_expiry_at(const sdb_keyspace *keyspace, uint64_t now_ms)
 uint64_t sdb__keyspace_expiry(const sdb_keyspace *keyspace)
 {
     if (atomic_load_explicit(&keyspace->state->ttl_ms, memory_order_relaxed) == 0) return 0;
-    return sdb__keyspace_expiry_at(keyspace, sdb__db_now_ms(keyspace->db));
+    return sdb__keyspace_expiry_at(keyspace, sdb__expiry_start_ms(&keyspace->db->expiry));
 }
 
 /* ---- the mark of a keyspace --------------------------------------------------------------- */

@@ -27,6 +27,7 @@ sdb_status sdb__txn_renew(sdb_txn *txn)
     sdb__gaps_clear(&txn->snapshot_gaps);
     sdb__gaps_clear(&txn->writes.gaps);
     sdb__snapshot_close(db, &txn->snapshot);
+    if (txn->expiry.time_ms) txn->expiry.time_ms = sdb__expiry_now_ms(&db->expiry);
     sdb__snapshot_open(db, &txn->snapshot);
     return db_reads_as_guest(db) ? sdb__guest_begin(txn, NULL) : SDB_OK;
 }

@@ -47,6 +47,7 @@
 #include "index/kv/core/takeover.h"
 #include "index/kv/core/two_phase.h"
 #include "index/kv/core/txn_base.h"
+#include "index/kv/txn/priority_wait.h"
 #include "index/kv/txn/txn.h"
 #include "index/kv/writeset/gaps.h"
 
@@ -125,7 +126,10 @@ static void txn_put(sdb_db *db, sdb_txn *txn, bool may_have_committed)
     if (txn->has_fence) sdb__host_unfence(txn);
     if (txn->published) sdb__host_unpublish_writer(txn);
     txn->session = NULL;
+    if (txn->expiry.hold.is_active) sdb__txn_expiry_end(txn, may_have_committed);
+    txn->expiry = (struct txn_expiry){0};
     if (txn->has_turn) sdb__turn_end_txn(txn);
+    if (txn->priority_hold) sdb__priority_release(db, txn->priority_hold);
     if (txn->flags || txn->writes.mark_count) sdb__writes_reset(&txn->writes);
     if (txn->reads.active || txn->reads.sees) sdb__reads_reset(&txn->reads, false, false);
     if (txn->snapshot_gaps) sdb__gaps_clear(&txn->snapshot_gaps);
@@ -156,27 +160,42 @@ static void begin_reads(sdb_txn *txn)
     if (writes) sdb__reads_reset(&txn->reads, validates, !validates);
 }
 
+static inline bool can_conflict(unsigned flags)
+{
+    return (flags & (SDB_TXN_WRITE | SDB_TXN_BATCH)) == SDB_TXN_WRITE;
+}
+
 /* In a guest, it reads what `like` reads, unless that is NULL. */
 static inline sdb_status begin(sdb_db *db, unsigned flags, sdb_txn *like, sdb_txn **out_txn)
 {
     sdb_status status;
     sdb_txn *txn;
+    uint32_t priority_hold = 0;
     bool holds_file;
+    uint64_t time_ms = 0;
 
     TRY(sdb__db_alive(db));
+    TRY(sdb__io_check_current(db->io, true));
     if ((flags & (SDB_TXN_WRITE | SDB_TXN_BATCH)) && db->readonly)
         return FAIL(SDB_READONLY, "%s is open read-only", db->path);
+    if (can_conflict(flags) && priority_may_be_requested())
+        TRY(sdb__priority_take(db, &priority_hold));
     holds_file = db_begin_read(db);
+    if (atomic_load_explicit(&db->has_deadlines, memory_order_relaxed))
+        time_ms = sdb__expiry_now_ms(&db->expiry);
     txn = txn_take(db, !(flags & SDB_TXN_BATCH));
     if (!txn) {
         if (holds_file) sdb__share_end_read(db);
+        if (priority_hold) sdb__priority_release(db, priority_hold);
         db_leave(db);
         return SDB_NOMEM;
     }
     txn->holds_file = holds_file;
+    txn->priority_hold = priority_hold;
     txn->flags = flags;
     txn->durability = SDB_DURABILITY_DEFAULT;
     txn->own_ms = 0;
+    txn->expiry.time_ms = time_ms;
     if (!txn->has_snapshot) txn->snapshot.now_ms = 0;
     txn->cursors = NULL;
     txn->hooks = NULL;
@@ -204,7 +223,14 @@ sdb_status sdb_txn_begin(sdb_db *db, unsigned flags, sdb_txn **out_txn)
         return FAIL(SDB_INVALID, "sdb_txn_begin: unknown flags %#x", flags);
     assert(sdb__thread_may_wait());
     if (flags && (db->options.flags & SDB_OPEN_LAZY)) sdb__share_end_laziness(db);
+    if (can_conflict(flags) && priority_is_taken(db)) TRY(sdb__priority_before_begin(db));
     return begin(db, flags, NULL, out_txn);
+}
+
+sdb_status sdb__txn_begin_at_once(sdb_db *db, unsigned flags, sdb_txn **out_txn)
+{
+    if (flags && (db->options.flags & SDB_OPEN_LAZY)) sdb__share_end_laziness(db);
+    return sdb__txn_begin_lazily(db, flags, out_txn);
 }
 
 sdb_status sdb__txn_begin_lazily(sdb_db *db, unsigned flags, sdb_txn **out_txn)
@@ -217,6 +243,7 @@ sdb_status sdb__txn_twin(sdb_txn *txn, sdb_txn **out)
 {
     if (txn->flags != SDB_TXN_READ) return SDB_END;
     TRY(begin(txn->db, SDB_TXN_READ, txn, out));
+    (*out)->expiry.time_ms = txn->expiry.time_ms;
     if (!txn->snapshot.is_remote && !MUTANT(twin_sees_later))
         sdb__snapshot_copy(txn->db, &txn->snapshot, &(*out)->snapshot);
     return SDB_OK;
@@ -280,6 +307,7 @@ sdb_status sdb__txn_commit_writes(sdb_txn *txn, struct commit_options *options)
     options->reads = &txn->reads;
     options->snapshot = txn->has_snapshot ? &txn->snapshot : NULL;
     options->durability = txn->durability;
+    if (txn->expiry.is_involved) sdb__txn_expiry_commit(txn);
     const sdb_status status = sdb__commit_with(txn->db, options);
 
     txn->has_snapshot = false; /* it has been closed */
@@ -363,6 +391,9 @@ static inline sdb_status before_commit(sdb_txn *txn)
 
         TRY(status == SDB_NOTFOUND ? sdb__txn_lost_keyspace(txn) : status);
     }
+    if (txn->expiry.is_involved && !txn->db->inherited) sdb__txn_expiry_commit(txn);
+    if (txn->writes.count && priority_is_taken(txn->db))
+        TRY(sdb__priority_before_commit(txn->db, txn));
     if ((txn->db->options.flags & SDB_OPEN_TAKE_TURNS) && txn->writes.count)
         TRY(sdb__turn_begin_txn(txn));
     return atomic_load_explicit(&txn->db->has_commit_hooks, memory_order_relaxed)
@@ -371,7 +402,10 @@ static inline sdb_status before_commit(sdb_txn *txn)
 
 sdb_status sdb__txn_before_commit(sdb_txn *txn)
 {
-    return before_commit(txn);
+    const sdb_status status = before_commit(txn);
+
+    if (status != SDB_OK) sdb__txn_expiry_resume(txn);
+    return status;
 }
 
 sdb_status sdb_txn_commit(sdb_txn *txn)
@@ -547,21 +581,28 @@ sdb_status sdb__txn_may_change(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice k
 }
 
 /* A change without a transaction: a batch of its own, which lives on the stack if it is small. */
-static sdb_status change_alone(sdb_db *db, const struct kv_op *op, bool is_large)
+static sdb_status change_alone(sdb_db *db, const struct kv_op *op, bool is_large, bool may_renew)
 {
+    const uint64_t start_ms = may_renew ? sdb__expiry_start_ms(&db->expiry) : 0;
+    struct expiry_hold hold = {0};
     struct write_set writes;
     struct write_room room;
     bool has_turn = false;
     sdb_status status;
 
     db_enter(db);
+    if (may_renew) sdb__expiry_hold(&db->expiry, &hold, start_ms, UINT64_MAX);
     sdb__writes_init(&writes, db->allocator, false);
     sdb__writes_lend(&writes, &room);
     status = sdb__writes_add_timed(&writes, op, is_large);
+    if (status == SDB_OK && priority_is_taken(db)) status = sdb__priority_before_commit(db, NULL);
     if (status == SDB_OK && (db->options.flags & SDB_OPEN_TAKE_TURNS))
         status = sdb__turn_begin_commit(db, &has_turn);
     if (status == SDB_OK) status = sdb__commit(db, &writes, NULL, NULL, SDB_DURABILITY_DEFAULT);
     if (has_turn) sdb__turn_end(db, &has_turn);
+    if (may_renew && status == SDB_OK)
+        sdb__expiry_extend(&db->expiry, (struct deadline_range){op->time, op->time}, start_ms);
+    if (may_renew) sdb__expiry_release(&db->expiry, &hold);
     sdb__writes_done(&writes);
     if (status == SDB_OK) status = tidy(db);
     db_leave(db);
@@ -573,15 +614,21 @@ sdb_status sdb__txn_change(sdb_txn *txn, sdb_keyspace *keyspace, enum op_code co
 {
     const struct kv_op op = {.code = code, .keyspace = keyspace->tree.id, .key = bytes_of(key),
                           .value = bytes_of(value), .time = expiry};
-    bool is_large;
+    bool is_large, may_renew;
 
     TRY(sdb__txn_may_change(txn, keyspace, key, value));
+    may_renew = code == OP_PUT &&
+                (expiry || atomic_load_explicit(&keyspace->state->expiring, memory_order_relaxed));
+    if (may_renew && txn) {
+        sdb__txn_renews(txn, txn->expiry.seen_ms);
+        sdb__txn_sets_deadline(txn, expiry);
+    }
     /* The first test only saves the call, for entries that fit with any page size. */
     is_large = key.size + value.size + OP_TIMED_HEAD > PAGE_SIZE_LEAST / 4 &&
                !sdb__op_is_inline(sdb__pager_page_size(keyspace->db->pager), &op);
     if (atomic_load_explicit(&keyspace->state->edit_stamps, memory_order_relaxed))
         return sdb__stamped_change(txn, keyspace, &op, is_large);
-    if (!txn) return change_alone(keyspace->db, &op, is_large);
+    if (!txn) return change_alone(keyspace->db, &op, is_large, may_renew);
     if (expiry && txn_now_ms(txn) == 0) txn->own_ms = sdb__db_now_ms(txn->db);
     return sdb__writes_add_timed(&txn->writes, &op, is_large);
 }

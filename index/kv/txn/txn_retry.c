@@ -1,32 +1,89 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* txn_retry.c: runs a transaction again after a conflict, with pauses that grow. */
+/* txn_retry.c: runs a transaction again after a conflict, with pauses and then with priority. */
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "index/kv/txn/priority_wait.h"
 #include "index/kv/txn/txn.h"
 
 enum { RUN_TIMEOUT_MS = 10000, RUN_PAUSE_FIRST_NS = 20000, RUN_PAUSE_MOST_NS = 20000000 };
+/*
+ * A transaction gets priority after so many conflicts, or when their number times its longest
+ * attempt reaches that time. Short ones that contend for a hot key do better with pauses alone.
+ */
+enum { PRIORITY_AFTER_CONFLICTS = 16, PRIORITY_AFTER_MS = 100 };
+enum { LEASE_FACTOR = 3, LEASE_MIN_MS = 250 };
+enum { PRIORITY_ATTEMPTS_MIN = 3 }; /* before the default timeout applies */
+
+/* 0 if the next attempt needs no priority. */
+static uint64_t lease_ns(const struct contention *contention)
+{
+    if (contention->conflicts < PRIORITY_AFTER_CONFLICTS &&
+        contention->conflicts * contention->longest_ns < PRIORITY_AFTER_MS * SDB_MS_NS)
+        return 0;
+    return LEASE_FACTOR * contention->longest_ns + LEASE_MIN_MS * SDB_MS_NS;
+}
+
+void sdb__contention_request(const struct contention *contention)
+{
+    (void)sdb__priority_request((struct priority_request){.lease_ns = lease_ns(contention)});
+}
+
+void sdb__attempt_begin(struct contention *contention, uint64_t now_ns)
+{
+    contention->begun_ns = now_ns;
+    if (contention->conflicts) sdb__contention_request(contention);
+}
+
+/* Returns true if the attempt has given way to another transaction's priority, and so lost. */
+static bool end_attempt(struct contention *contention, sdb_status status)
+{
+    if (contention->conflicts) (void)sdb__priority_request((struct priority_request){0});
+    if (status != SDB_CONFLICT) return false;
+    const bool had_priority = lease_ns(contention) != 0;
+    const uint64_t elapsed_ns = sdb__clock_now_ns() - contention->begun_ns;
+    const uint64_t waited_ns = sdb__priority_take_wait_ns(contention->begun_ns);
+
+    contention->priority_conflicts += had_priority;
+    contention->conflicts++;
+    if (elapsed_ns > waited_ns + contention->longest_ns)
+        contention->longest_ns = elapsed_ns - waited_ns;
+    return waited_ns && !had_priority;
+}
+
+void sdb__attempt_end(struct contention *contention, sdb_status status)
+{
+    (void)end_attempt(contention, status);
+}
 
 sdb_status sdb__txn_try(sdb_status (*fn)(void *context, bool *out_again), void *context,
                         unsigned timeout_ms)
 {
     sdb_retry_options options = SDB_RETRY_OPTIONS_INIT;
     sdb_retry retry;
-    uint64_t begun = sdb__clock_now_ns(), pause;
+    struct contention contention = {0};
+    const uint64_t begun = sdb__clock_now_ns();
+    uint64_t pause;
 
     options.first_ns = RUN_PAUSE_FIRST_NS;
     options.most_ns = RUN_PAUSE_MOST_NS;
     options.within_ns = (timeout_ms ? timeout_ms : RUN_TIMEOUT_MS) * SDB_MS_NS;
     sdb_retry_begin(&retry, &options, begun, begun ^ (uintptr_t)&retry); /* unlike another's */
-    for (;;) {
+    for (uint64_t now_ns = begun;; now_ns = sdb__clock_now_ns()) {
         const uint64_t losses = sdb__guest_losses();
         bool again = false;
-        sdb_status status = fn(context, &again);
+        sdb_status status;
 
-        if (status != SDB_CONFLICT || (!again && losses == sdb__guest_losses()) ||
-            !sdb_retry_again(&retry, sdb__clock_now_ns(), &pause))
+        sdb__attempt_begin(&contention, now_ns);
+        status = fn(context, &again);
+        const bool has_given_way = end_attempt(&contention, status);
+
+        if (status != SDB_CONFLICT || (!again && losses == sdb__guest_losses())) return status;
+        if (sdb_retry_again(&retry, sdb__clock_now_ns(), &pause))
+            sdb__clock_sleep_ns(pause);
+        else if (!has_given_way &&
+                 (timeout_ms || contention.priority_conflicts >= PRIORITY_ATTEMPTS_MIN))
             return status;
-        sdb__clock_sleep_ns(pause);
     }
 }
 

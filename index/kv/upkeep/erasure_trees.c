@@ -226,6 +226,8 @@ static sdb_status release_unread(sdb_db *db, uint64_t commit, enum erasure_delay
     TRY(sdb__keyspaces_tidy(db));
     (void)pthread_mutex_lock(&db->commit_lock);
     if (has_readers || atomic_load(&db->unfreed)) *delay = DELAY_TRANSACTION;
+    if (sdb__versions_has_runs(&db->versions) && !MUTANT(spilled_versions_not_reported))
+        *delay = DELAY_TRANSACTION;
     for (size_t i = 0; i < db->keyspace_count && !db->guest; i++)
         if (db->keyspaces[i]->lsm && db->keyspaces[i]->lsm->newest->older)
             *delay = DELAY_TRANSACTION;

@@ -127,7 +127,7 @@ static sdb_status take_step(sdb_keyspace *keyspace, struct reaping *r, size_t mo
 
     *step = (struct step){0};
     sdb__writes_init(&writes, db->allocator, false);
-    limit_ms = sdb__snapshot_reap_begin(db, sdb__db_now_ms(db));
+    limit_ms = sdb__snapshot_reap_begin(db, sdb__expiry_now_ms(&db->expiry));
     status = gather(keyspace, r, limit_ms, most, &writes, step);
     if (status == SDB_OK && writes.count) status = commit_removals(db, &writes);
     sdb__snapshot_reap_end(db);
@@ -172,7 +172,7 @@ static void end_round(struct reaping *r, sdb_keyspace *keyspace, bool whole)
  */
 static sdb_keyspace *find_due(sdb_db *db, uint32_t after, bool rested)
 {
-    uint64_t now_ms = sdb__db_now_ms(db), now_ns = sdb__clock_now_ns();
+    uint64_t now_ms = sdb__expiry_now_ms(&db->expiry), now_ns = sdb__clock_now_ns();
     sdb_keyspace *found = NULL;
 
     (void)pthread_mutex_lock(&db->keyspace_lock);
@@ -249,7 +249,7 @@ static uint64_t next_due_ms(sdb_db *db)
 static void plan_next_round(sdb_db *db, bool is_busy)
 {
     int started = REAPER_STARTED;
-    uint64_t next_ms, now_ms;
+    uint64_t next_ms;
 
     if (sdb__db_alive(db) != SDB_OK) return;
     /* A test's clock may jump, and a running compaction changes when tables become stale. */
@@ -264,8 +264,8 @@ static void plan_next_round(sdb_db *db, bool is_busy)
     (void)pthread_mutex_unlock(&db->commit_lock);
     next_ms = next_due_ms(db);
     if (next_ms == UINT64_MAX) return;
-    now_ms = sdb__db_now_ms(db);
-    next_ms = next_ms > now_ms + INTERVAL_MS ? next_ms - now_ms : INTERVAL_MS;
+    next_ms = sdb__expiry_remaining_ms(&db->expiry, next_ms);
+    if (next_ms < INTERVAL_MS) next_ms = INTERVAL_MS;
     sdb__worker_repeat(&db->reaper, next_ms < SLEEP_MAX_MS ? next_ms : SLEEP_MAX_MS);
 }
 

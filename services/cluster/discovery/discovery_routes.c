@@ -46,6 +46,12 @@ static sdb_status put_instance(struct api_request *request, struct arena *arena,
     return SDB_OK;
 }
 
+static void restart_instance(struct api_request *request)
+{
+    (void)sdb__registry_renew(request->state, request->captures[SERVICE].data,
+                              request->captures[ID].data);
+}
+
 static void register_instance(struct api_request *request)
 {
     struct arena arena = {.allocator = request->server->allocator};
@@ -56,7 +62,8 @@ static void register_instance(struct api_request *request)
     status = put_instance(request, &arena, &out);
     sdb__arena_done(&arena);
     if (status == SDB_OK)
-        sdb__leader_state_reply(&((struct discovery *)request->state)->stored, request, 200, &out);
+        sdb__leader_state_reply_lease(&((struct discovery *)request->state)->stored, request, &out,
+                                      restart_instance);
     else if (status == SDB_FULL)
         sdb__api_error(request, 429, SDB_LIMIT, "%s", sdb_errmsg());
     else

@@ -17,6 +17,7 @@ static void free_discovery(void *state)
 {
     struct discovery *discovery = state;
 
+    sdb__leader_state_done(&discovery->stored);
     sdb__outbound_free(discovery->checker.outbound);
     sdb_table_free(discovery->watch_groups);
     sdb__mem_free(discovery->server->allocator, discovery);

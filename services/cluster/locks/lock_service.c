@@ -9,6 +9,7 @@
  * A restored database cannot know the last token of the history that was undone. Its tokens start
  * above the time of the restore in microseconds, which no earlier history has counted up to.
  */
+#include <assert.h>
 #include <inttypes.h>
 #include <sdb/replication.h>
 
@@ -112,10 +113,28 @@ static void abandon(struct lock_call *call)
         sdb__api_error(call->request, 503, SDB_CANCELLED, "the client has closed the connection");
 }
 
+/* However long the commit has taken, the holder gets a full lease. This changes no record. */
+static void restart_lease(const struct lock_call *call)
+{
+    struct lock_service *service = call->service;
+    const sdb_lock_event event = {.size = sizeof event, .type = SDB_LOCK_RENEW,
+                                  .request = call->number, .name = name_of(call),
+                                  .token = call->reply.token};
+    const sdb_lock_output *output;
+
+    if (!service->table || !event.token || MUTANT(waiting_shortens_lease)) return;
+    const sdb_status status = sdb_lock_table_step(
+        service->table, sdb__leader_state_now_ms(&service->stored), &event, &output);
+
+    assert(status == SDB_OK && !output->write_count);
+    (void)status;
+}
+
 static void on_committed(void *context, sdb_status status)
 {
     struct lock_call *call = context;
 
+    if (status == SDB_OK && !call->has_left) restart_lease(call);
     if (call->has_left)
         abandon(call);
     else if (status != SDB_OK)
@@ -338,6 +357,7 @@ static void free_service(void *state)
 {
     struct lock_service *service = state;
 
+    sdb__leader_state_done(&service->stored);
     sdb_table_free(service->unanswered);
     sdb__mem_free(service->stored.server->allocator, service);
 }

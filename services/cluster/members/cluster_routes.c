@@ -196,10 +196,17 @@ static void after_change(void *context, sdb_status status)
     }
 }
 
+static sdb_status check_shard_quorums(void *context)
+{
+    const struct cluster_change *change = context;
+    const struct sharding_hooks *sharding = change->request->server->sharding;
+
+    return sharding ? sharding->check_removal(sharding->context, change->removed) : SDB_OK;
+}
+
 static sdb_status start_change(struct api_request *request, const char *name, bool is_removal)
 {
     struct cluster *cluster = request->state;
-    const struct sharding_hooks *sharding = request->server->sharding;
     struct cluster_change *change;
     size_t count;
     const struct node_member *members = sdb__node_members(cluster->node, &count), *member = NULL;
@@ -207,13 +214,14 @@ static sdb_status start_change(struct api_request *request, const char *name, bo
     if (name) TRY(sdb__cluster_find_member(members, count, name, &member));
     const uint64_t id = member ? member->peer.id : 0;
 
-    if (is_removal && sharding) TRY(sharding->check_removal(sharding->context, id));
     change = sdb__mem_alloc(request->server->allocator, sizeof *change);
     if (!change) return SDB_NOMEM;
     *change = (struct cluster_change){{.done = after_change, .context = change}, request,
                                       is_removal ? id : 0};
-    if (is_removal) sdb__node_remove_member(cluster->node, id, &change->wait);
-    else sdb__node_transfer(cluster->node, id, &change->wait);
+    if (is_removal)
+        sdb__node_remove_member_if(cluster->node, id, check_shard_quorums, &change->wait);
+    else
+        sdb__node_transfer(cluster->node, id, &change->wait);
     return SDB_OK;
 }
 

@@ -253,7 +253,10 @@ struct node_wait {
     sdb_status status;
     char *error;
     struct raft_node *node;
-    sdb_status (*run)(void *context, sdb_txn *txn);
+    union {
+        sdb_status (*run)(void *context, sdb_txn *txn);
+        sdb_status (*may_remove)(void *context);
+    };
 };
 
 /*
@@ -282,6 +285,12 @@ void sdb__node_check_quorum(struct raft_node *node, struct node_wait *wait);
  * voters that are reachable would be no quorum, or with SDB_IN_DOUBT or SDB_TIMEOUT.
  */
 void sdb__node_remove_member(struct raft_node *node, uint64_t id, struct node_wait *wait);
+/*
+ * The same, unless `may_remove` fails. It is called with wait->context after all earlier changes of
+ * the membership have ended, and just before this one is proposed.
+ */
+void sdb__node_remove_member_if(struct raft_node *node, uint64_t id,
+                                sdb_status (*may_remove)(void *context), struct node_wait *wait);
 
 /*
  * Hands the leadership to a voter, or with id 0 to the most current one, and waits until it leads.

@@ -9,6 +9,7 @@
 
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/priority.h"
 #include "index/kv/core/txn_state.h"
 #include "services/cluster/node/node_state.h"
 
@@ -55,11 +56,14 @@ static sdb_status run_and_propose(const struct raft_node *node, struct node_wait
 
 static sdb_status propose_commits(void *context)
 {
+    const bool ignored = sdb__priority_ignore(true); /* its holder's commit needs this thread */
+
     for (struct node_wait *wait; (wait = take_commit(context, UINT64_MAX)) != NULL;) {
         const sdb_status status = run_and_propose(context, wait);
 
         if (status != SDB_OK) on_outcome(wait, status);
     }
+    (void)sdb__priority_ignore(ignored);
     return SDB_OK;
 }
 

@@ -219,6 +219,12 @@ struct node_levels {
     uint8_t bytes[LEVELS_MAX_BYTES + sizeof(uint64_t)];
 };
 
+/* A reading of the leader's expiry clock, which is valid once the index is applied. */
+struct leader_time {
+    uint64_t index, time_ms;
+    uint64_t ticket; /* of the last read that has asked for it */
+};
+
 struct raft_node {
     struct node_options options; /* with defaults */
     const sdb_allocator *allocator;
@@ -255,6 +261,7 @@ struct raft_node {
     struct member_table decoded_table;
     struct net_link reads, quorum_checks, changes; /* waits, oldest first */
     uint64_t read_ticket;
+    struct leader_time oldest_time, newest_time; /* not adopted yet, unless the first is 0 */
 
     struct node_worker log_worker, apply_worker, copy_worker;
     struct node_job commit_job;
@@ -459,7 +466,16 @@ void sdb__node_send_not_member(struct raft_node *node, const struct peer_node *t
 void sdb__node_on_not_member(struct raft_node *node, const struct node_message *message);
 sdb_status sdb__node_removed_error(const struct raft_node *node);
 
+/* node_expiry.c */
+/* On the leader, before it sends a read reply; and on a follower that has accepted one. */
+void sdb__node_expiry_stamp(const struct raft_node *node, sdb_raft_message *reply);
+void sdb__node_expiry_hear(struct raft_node *node, const sdb_raft_message *reply);
+/* Adopts the leader's time if its index has been applied. Call it before reads are passed. */
+void sdb__node_expiry_run(struct raft_node *node, bool has_new_role);
+
 /* node_waits.c */
+/* The ticket of the oldest read that still waits, or UINT64_MAX. */
+uint64_t sdb__node_first_read_ticket(const struct raft_node *node);
 /* Any thread. Gives a wait its status and sdb_errmsg(); sdb__node_waits_run calls it back. */
 void sdb__node_finish_wait(struct raft_node *node, struct node_wait *wait, sdb_status status);
 /* Advances removals and transfers. */

@@ -10,6 +10,7 @@
 
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
+#include "engine/cluster/raft/raft_read.h"
 #include "services/cluster/node/node_state.h"
 
 enum { MAX_MESSAGE_BYTES = 2 * NODE_MAX_CHUNK_BYTES, MAX_QUEUED_BYTES = 16 * 1024 * 1024 };
@@ -97,10 +98,16 @@ static void send_raft(struct raft_node *node, const sdb_raft_message *message)
 {
     const bool is_log = message->type == SDB_RAFT_APPEND || message->type == SDB_RAFT_APPEND_REPLY;
     struct node_message wrapper = {.type = MESSAGE_RAFT};
+    sdb_raft_message stamped;
 
     if (message->type == SDB_RAFT_SNAPSHOT) {
         sdb__node_source_request(node, message->to);
         return;
+    }
+    if (message->type == SDB_RAFT_READ_REPLY) {
+        stamped = *message;
+        sdb__node_expiry_stamp(node, &stamped);
+        message = &stamped;
     }
     wrapper.data = sdb__node_encode_raft(node, message);
     if (wrapper.data.size && send_on(node, is_log ? PEER_CHANNEL_RAFT_LOG : PEER_CHANNEL_RAFT,
@@ -163,7 +170,12 @@ static void on_raft(struct raft_node *node, const struct peer_node *from, sdb_sl
     if (status == SDB_OK && (message.from != from->id || message.type == SDB_RAFT_SNAPSHOT))
         status = FAIL(SDB_INVALID, "it has the wrong sender or channel");
     if (status == SDB_OK) {
+        const uint64_t confirmed = sdb__raft_confirmed_ticket(node->raft);
+
         status = sdb_raft_step(node->raft, node_now_ms(node), &message);
+        if (message.type == SDB_RAFT_READ_REPLY &&
+            sdb__raft_confirmed_ticket(node->raft) > confirmed)
+            sdb__node_expiry_hear(node, &message);
         if (status == SDB_INVALID && message.type == SDB_RAFT_HEARTBEAT &&
             node_core(node).leader == from->id && message.commit > node_core(node).last_index) {
             end_rolled_back(node, message.commit);
@@ -357,6 +369,7 @@ static sdb_status handle_output(struct raft_node *node, const sdb_raft_output *o
     for (size_t i = 0; i < output->message_count; i++) send_or_hold(node, &output->messages[i]);
     if (output->read_ticket != node->read_ticket) node->status.read_rounds++;
     node->read_ticket = output->read_ticket;
+    sdb__node_expiry_run(node, output->role_changed);
     TRY(sdb__node_storage_add(node, output));
     return sdb__node_apply_add(node, output);
 }

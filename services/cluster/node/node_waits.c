@@ -106,6 +106,11 @@ void sdb__node_read_barrier(struct raft_node *node, struct node_wait *wait)
     if (begin_wait(node, wait, &node->reads, WAIT_READ)) wait->index = sdb_raft_read(node->raft);
 }
 
+uint64_t sdb__node_first_read_ticket(const struct raft_node *node)
+{
+    return link_is_alone(&node->reads) ? UINT64_MAX : wait_of(node->reads.next)->index;
+}
+
 void sdb__node_check_quorum(struct raft_node *node, struct node_wait *wait)
 {
     struct net_link *list = node->status.is_writable ? &node->quorum_checks : &node->reads;
@@ -113,10 +118,17 @@ void sdb__node_check_quorum(struct raft_node *node, struct node_wait *wait)
     if (begin_wait(node, wait, list, WAIT_READ)) wait->index = sdb_raft_read(node->raft);
 }
 
-void sdb__node_remove_member(struct raft_node *node, uint64_t id, struct node_wait *wait)
+void sdb__node_remove_member_if(struct raft_node *node, uint64_t id,
+                                sdb_status (*may_remove)(void *context), struct node_wait *wait)
 {
     wait->id = id;
+    wait->may_remove = may_remove;
     (void)begin_wait(node, wait, &node->changes, WAIT_TO_REMOVE);
+}
+
+void sdb__node_remove_member(struct raft_node *node, uint64_t id, struct node_wait *wait)
+{
+    sdb__node_remove_member_if(node, id, NULL, wait);
 }
 
 void sdb__node_transfer(struct raft_node *node, uint64_t id, struct node_wait *wait)
@@ -171,6 +183,7 @@ static sdb_status start_removal(struct raft_node *node, const sdb_raft_info *cor
     TRY(check_member(node, core, wait->id));
     if (!wait->id) return FAIL(SDB_NOTFOUND, "there is no member 0");
     if (!sdb__node_may_change(node)) return SDB_END;
+    if (wait->may_remove) TRY(wait->may_remove(wait->context));
     TRY(unless_too_early(node, sdb__node_check_removal(node, wait->id)));
     if (wait->id == node->status.id && !has_drained(node)) return SDB_END;
     TRY(sdb__node_change(node, &record, 0, &wait->index));

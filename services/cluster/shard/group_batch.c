@@ -14,11 +14,14 @@
  *
  * A batch takes its time from the host's hybrid clock before it runs, so its replies can carry
  * that.
+ *
+ * The group's expiry clock stays at the arrival of the oldest transaction that has no reply yet.
  */
 #include <assert.h>
 #include <sdb/replication.h>
 #include <stdio.h>
 
+#include "index/kv/core/txn_state.h"
 #include "index/kv/replication/replication_time.h"
 #include "services/core/write_batch.h"
 #include "services/cluster/shard/host_state.h"
@@ -30,6 +33,7 @@ struct request {
     struct peer_node from;
     struct shard_message message;
     uint64_t arrived_ns, first_sequence;
+    uint64_t arrived_ms; /* by the wall clock; UINT64_MAX if it can renew no key */
     struct text_writer reply;
     size_t size;
     uint8_t bytes[];
@@ -38,6 +42,24 @@ struct request {
 static struct request *request_of(struct net_link *link)
 {
     return NET_CONTAINER(link, struct request, link);
+}
+
+static uint64_t first_arrival_ms(struct net_link *list)
+{
+    uint64_t first_ms = UINT64_MAX;
+
+    for (struct net_link *at = list->next; at != list; at = at->next)
+        if (request_of(at)->arrived_ms < first_ms) first_ms = request_of(at)->arrived_ms;
+    return first_ms;
+}
+
+static void move_group_hold(struct group_replica *replica)
+{
+    const uint64_t first_ms = first_arrival_ms(&replica->queue);
+
+    assert(!replica->batch.catalog);
+    if (first_ms == UINT64_MAX) sdb__expiry_release(&replica->db->expiry, &replica->hold);
+    else sdb__expiry_hold(&replica->db->expiry, &replica->hold, first_ms, UINT64_MAX);
 }
 
 /* Sends the stored replies, or else `status` and sdb_errmsg(). */
@@ -62,6 +84,7 @@ static void answer_all(struct group_replica *replica, struct net_link *list, sdb
         writer_done(&request->reply);
         sdb__mem_free(replica->host->allocator, request);
     }
+    if (replica->hold.is_active && !replica->batch.catalog) move_group_hold(replica);
     if (status != SDB_OK) (void)FAIL(status, "%s", message); /* the callers may have changed it */
 }
 
@@ -154,13 +177,14 @@ static sdb_status run_requests(struct group_replica *replica, struct group_store
 static sdb_status run_group_batch(void *context, sdb_txn *txn)
 {
     struct group_replica *replica = context;
-    const struct group_batch *batch = &replica->batch;
+    struct group_batch *batch = &replica->batch;
     struct group_store store = {.txn = txn, .catalog = batch->catalog, .group = replica->group,
                                 .term = batch->term};
     const sdb_status status = sdb__group_store_end(&store, run_requests(replica, &store));
 
     if (status == SDB_NOMEM) return FAIL(SDB_READONLY, "its leader is out of memory");
     if (status != SDB_OK) return SDB_READONLY; /* nothing is in doubt, even after SDB_IO */
+    batch->deadlines = txn->expiry.written;
     return link_is_alone(&batch->members) ? SDB_END : SDB_OK;
 }
 
@@ -216,6 +240,10 @@ static void after_batch_commit(void *context, sdb_status status)
     struct group_replica *replica = context;
     struct group_batch *batch = &replica->batch;
 
+    /* The coordinators have counted the deadlines from before their requests arrived. */
+    if (status == SDB_OK)
+        sdb__expiry_extend(&replica->db->expiry, batch->deadlines,
+                           first_arrival_ms(&batch->members));
     if (status == SDB_OK || (status == SDB_END && link_is_alone(&batch->members))) {
         end_batch(replica, SDB_OK);
     } else if (status != SDB_END) {
@@ -296,6 +324,15 @@ static void answer_export(struct group_replica *replica, const struct peer_node 
     writer_done(&reply);
 }
 
+static void hold_for_request(struct group_replica *replica, struct request *request)
+{
+    struct expiry_clock *clock = &replica->db->expiry;
+
+    request->arrived_ms = sdb__expiry_start_ms(clock);
+    if (!replica->hold.is_active)
+        sdb__expiry_hold(clock, &replica->hold, request->arrived_ms, UINT64_MAX);
+}
+
 sdb_status sdb__group_submit(struct group_replica *replica, const struct peer_node *from,
                              const struct shard_message *message, sdb_slice bytes)
 {
@@ -315,10 +352,11 @@ sdb_status sdb__group_submit(struct group_replica *replica, const struct peer_no
     request = sdb__mem_alloc(replica->host->allocator, sizeof *request + bytes.size);
     if (!request) return FAIL(SDB_NOMEM, "its leader is out of memory");
     *request = (struct request){.from = *from, .arrived_ns = host_now_ns(replica->host),
-                                .first_sequence = UINT64_MAX, .size = bytes.size,
-                                .reply.allocator = replica->host->allocator};
+                                .first_sequence = UINT64_MAX, .arrived_ms = UINT64_MAX,
+                                .size = bytes.size, .reply.allocator = replica->host->allocator};
     memcpy(request->bytes, bytes.data, bytes.size);
     (void)sdb__shard_read_message((sdb_slice){request->bytes, bytes.size}, &request->message);
+    if (message->type <= SHARD_DECIDE) hold_for_request(replica, request);
     replica->queued_count++;
     replica->queued_bytes += bytes.size;
     link_append(goes_first ? replica->queue.next : &replica->queue, &request->link);

@@ -10,6 +10,7 @@
  */
 #include <stdio.h>
 
+#include "index/kv/core/database.h"
 #include "services/cluster/shard/host_state.h"
 
 enum { RETRY_ELECTIONS = 5 };
@@ -115,6 +116,7 @@ void sdb__group_replica_free(struct group_replica *replica)
     host->slots[replica->group].replica = NULL;
     writer_done(&replica->survey.unfinished);
     sdb__node_free(replica->node);
+    if (replica->db) sdb__expiry_release(&replica->db->expiry, &replica->hold);
     if (replica->db && sdb_close(replica->db) != SDB_OK)
         sdb__shard_warn(host, replica->group, "cannot close the replica");
     sdb__mem_free(host->allocator, replica);

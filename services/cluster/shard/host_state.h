@@ -7,6 +7,7 @@
 #include <stdatomic.h>
 
 #include "engine/base/status.h"
+#include "index/kv/core/expiry_clock.h"
 #include "services/cluster/node/node_worker.h"
 #include "services/cluster/shard/group_files.h"
 #include "services/cluster/shard/group_store.h"
@@ -23,6 +24,7 @@ struct group_batch {
     bool is_settled;
     bool has_waiters, is_full;
     uint64_t inherited_term, inherited_sequence; /* kept for the next batch */
+    struct deadline_range deadlines;             /* that it has stored */
 };
 
 /* What the leader reads in each tick. The read worker owns it while `job` is active. */
@@ -50,6 +52,7 @@ struct group_replica {
     bool is_in_doubt; /* a commit has timed out, and may still be pending */
     struct net_task batch_task;
     struct group_batch batch;
+    struct expiry_hold hold; /* at the oldest arrival of a request that may renew a key */
 
     struct group_survey survey;
     struct node_wait change_wait; /* a removal or a transfer */

@@ -5,6 +5,7 @@
 
 #include "engine/base/status.h"
 #include "index/kv/core/txn_hook.h"
+#include "index/model/model.h"
 #include "services/cluster/members/cluster.h"
 #include "services/core/json_schema.h"
 #include "services/core/write_batch.h"
@@ -18,7 +19,6 @@ struct edit {
     sdb_keyspace *store;
     struct shard_catalog *catalog;
     struct member_snapshot cluster;
-    const char *created; /* the name of a new keyspace, or "" */
     struct arena arena;
     struct json_field fields[MAX_FIELDS];
     uint32_t shard; /* for the reply, or 0 */
@@ -55,12 +55,14 @@ static sdb_status grow(struct edit *edit)
     return sdb__shard_add_groups(catalog, &edit->cluster.eligible, (uint32_t)groups);
 }
 
-static sdb_status check_no_local_keyspace(const sdb_server *server, const char *name)
+/* The guard makes the edit conflict with a creation that commits first. */
+static sdb_status check_no_local_keyspace(const struct edit *edit, const char *name)
 {
+    sdb_db *db = edit->request->server->db;
     sdb_keyspace *local = NULL;
 
-    if (sdb_keyspace_open(server->db, name, SDB_KEYSPACE_MUST_EXIST, &local) == SDB_NOTFOUND)
-        return SDB_OK;
+    if (sdb_keyspace_open(db, name, SDB_KEYSPACE_MUST_EXIST, &local) == SDB_NOTFOUND)
+        return sdb__model_guard_name(edit->txn, name);
     return FAIL(SDB_EXISTS, "the keyspace %s exists, and only a new one can be sharded", name);
 }
 
@@ -83,8 +85,7 @@ static sdb_status create_keyspace(struct edit *edit)
                     "that with a rebalance", old_replicas);
     if (strlen(name) != edit->request->captures[0].size) name = "";
     TRY(sdb__shard_add_keyspace(edit->catalog, name, strategy, (uint32_t)shards));
-    TRY(check_no_local_keyspace(edit->request->server, name));
-    edit->created = name;
+    TRY(check_no_local_keyspace(edit, name));
     return sdb_put(edit->txn, edit->store, sdb__sharded_name_row(name, row), (sdb_slice){"", 0});
 }
 
@@ -185,21 +186,14 @@ static sdb_status rebalance(struct edit *edit)
 struct edit_hook {
     struct txn_hook hook;
     struct shard_service *service;
-    char created[SDB_KEYSPACE_NAME_MAX + 1];
 };
 
-/*
- * A later write of the batch does not see the edit, and may have created a local keyspace of the
- * same name. The two then run again, one by one. The reload precedes the reply, so that the
- * client's next request finds the new catalog.
- */
+/* The reload precedes the reply, so that the client's next request finds the new catalog. */
 static sdb_status on_edit_event(struct txn_hook *hook, enum txn_hook_event event)
 {
     struct edit_hook *own = NET_CONTAINER(hook, struct edit_hook, hook);
     const sdb_server *server = own->service->server;
 
-    if (event == TXN_BEFORE_COMMIT && *own->created)
-        return check_no_local_keyspace(server, own->created);
     if (event == TXN_COMMITTED) sdb__shard_host_reload(own->service->host);
     if (event == TXN_COMMITTED || event == TXN_ABORTED) sdb__mem_free(server->allocator, own);
     return SDB_OK;
@@ -212,7 +206,6 @@ static sdb_status add_edit_hook(const struct edit *edit)
     if (!own) return SDB_NOMEM;
     *own = (struct edit_hook){{.owner = own, .notify = on_edit_event},
                               .service = edit->request->state};
-    (void)snprintf(own->created, sizeof own->created, "%s", edit->created);
     sdb__txn_hook_add(edit->txn, &own->hook);
     return SDB_OK;
 }
@@ -244,8 +237,7 @@ static sdb_status run_edit(struct edit *edit, struct text_writer *out)
 static sdb_status edit_catalog(struct api_request *request, sdb_txn *txn, struct text_writer *out)
 {
     struct shard_service *service = request->state;
-    struct edit edit = {.request = request, .txn = txn, .created = "",
-                        .arena.allocator = out->allocator};
+    struct edit edit = {.request = request, .txn = txn, .arena.allocator = out->allocator};
     sdb_status status;
 
     (void)pthread_mutex_lock(&service->lock);

@@ -2,6 +2,7 @@
 /* shard_http_txn.c: POST /v1/shards/transaction, and single keys, which are short transactions. */
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
+#include "index/kv/core/database.h"
 #include "services/core/leadership.h"
 #include "services/core/request_write.h"
 #include "services/protocols/rest/query_values.h"
@@ -62,7 +63,7 @@ static sdb_status read_verb(const struct json_field *fields, struct shard_op *op
 }
 
 static sdb_status read_arguments(const struct json_field *fields, struct arena *arena,
-                                 struct shard_op *op)
+                                 uint64_t now_ms, struct shard_op *op)
 {
     const bool has_value = fields[VALUE].value.from || fields[VALUE_BASE64].value.from;
     uint64_t ttl_ms = 0;
@@ -75,14 +76,14 @@ static sdb_status read_arguments(const struct json_field *fields, struct arena *
     TRY(sdb__field_flag(&fields[EXISTS], &exists));
     if (fields[EXISTS].value.from) op->type = exists ? SHARD_IF_PRESENT : SHARD_IF_ABSENT;
     TRY(sdb__field_duration(&fields[TTL], MAX_TTL_SECONDS, &ttl_ms));
-    if (ttl_ms) op->number = (int64_t)(sdb__clock_unix_ms() + ttl_ms);
+    if (ttl_ms) op->number = (int64_t)(now_ms + ttl_ms);
     if (op->type == SHARD_ADD) TRY(sdb__field_require(&fields[BY]));
     TRY(read_integer(&fields[BY], &op->number));
     return read_integer(&fields[MIN], &op->min);
 }
 
 static sdb_status parse_op(struct shard_catalog *catalog, struct json object, const char *name,
-                           struct arena *arena, struct shard_op *out_op)
+                           struct arena *arena, uint64_t now_ms, struct shard_op *out_op)
 {
     struct json_field fields[FIELD_COUNT] = {
         {.name = "op"},    {.name = "keyspace"},     {.name = "key"}, {.name = "key_base64"},
@@ -94,7 +95,7 @@ static sdb_status parse_op(struct shard_catalog *catalog, struct json object, co
     TRY(sdb__fields_find(object, fields, FIELD_COUNT));
     TRY(read_verb(fields, out_op));
     TRY(sdb__shard_field_bytes(&fields[KEY], arena, &out_op->key));
-    TRY(read_arguments(fields, arena, out_op));
+    TRY(read_arguments(fields, arena, now_ms, out_op));
     TRY(sdb__field_text(&fields[KEYSPACE], arena, &name));
     if (!name) return FAIL(SDB_INVALID, "\"keyspace\" is missing");
     keyspace = sdb__shard_keyspace_named(catalog, (sdb_slice){name, strlen(name)});
@@ -104,8 +105,8 @@ static sdb_status parse_op(struct shard_catalog *catalog, struct json object, co
 }
 
 sdb_status sdb__shard_parse_transaction(struct shard_catalog *catalog, sdb_slice body,
-                                        struct arena *arena, struct shard_op **out_ops,
-                                        size_t *out_count)
+                                        uint64_t now_ms, struct arena *arena,
+                                        struct shard_op **out_ops, size_t *out_count)
 {
     struct json_field fields[] = {{.name = "keyspace"}, {.name = "ops"}};
     const char *name = NULL;
@@ -128,7 +129,7 @@ sdb_status sdb__shard_parse_transaction(struct shard_catalog *catalog, sdb_slice
         sdb_status status;
 
         (void)sdb__json_next(&item);
-        status = parse_op(catalog, item.value, name, arena, &ops[i + 1]);
+        status = parse_op(catalog, item.value, name, arena, now_ms, &ops[i + 1]);
         if (status == SDB_OK) continue;
         (void)sdb__status_add(status, "operation %zu", i);
         return status;
@@ -265,7 +266,8 @@ static sdb_status start_transaction(struct api_request *request)
     struct shard_op *ops = NULL;
     size_t count = 0;
     sdb_status status = sdb__shard_parse_transaction(
-        catalog, (sdb_slice){request->http->body, request->http->body_size}, &arena, &ops, &count);
+        catalog, (sdb_slice){request->http->body, request->http->body_size},
+        sdb__expiry_start_ms(&request->server->db->expiry), &arena, &ops, &count);
 
     if (status == SDB_OK) status = submit(request, ops, count);
     sdb__arena_done(&arena);

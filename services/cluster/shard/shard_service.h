@@ -52,9 +52,9 @@ void sdb__shard_http_scan(struct api_request *request, uint32_t keyspace);
 /* GET, PUT and DELETE /v1/kv/KEYSPACE/KEY. */
 void sdb__shard_http_key(struct api_request *request, uint32_t keyspace);
 void sdb__shard_http_transaction(struct api_request *request);
-/* Parses a transaction into the arena, with one free place before the first operation. */
+/* Parses into the arena, with one free place before the first operation. TTLs start at now_ms. */
 sdb_status sdb__shard_parse_transaction(struct shard_catalog *catalog, sdb_slice body,
-                                        struct arena *arena, struct shard_op **out_ops,
-                                        size_t *out_count);
+                                        uint64_t now_ms, struct arena *arena,
+                                        struct shard_op **out_ops, size_t *out_count);
 
 #endif

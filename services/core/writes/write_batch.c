@@ -39,6 +39,53 @@ static bool is_in_cluster(const sdb_server *server)
     return server->parts->leadership.replicator->has_quorum_commits;
 }
 
+/* ---- the hold on the expiry clock --------------------------------------------------------- */
+
+/*
+ * A connection's next request waits in its buffer until the previous write is done, and may have
+ * arrived right after that write. It is submitted before the hold moves on.
+ */
+static void hold_for_write(sdb_server *server, struct server_write *write)
+{
+    struct batcher *batcher = &server->parts->batcher;
+
+    write->submitted_ms = sdb__expiry_start_ms(&server->db->expiry);
+    write->arrival_ms = batcher->resumed_ms ? batcher->resumed_ms : write->submitted_ms;
+    if (!batcher->hold.is_active)
+        sdb__expiry_hold(&server->db->expiry, &batcher->hold, write->arrival_ms, UINT64_MAX);
+}
+
+static uint64_t oldest_arrival_ms(const struct server_write *write, uint64_t oldest_ms)
+{
+    for (; write; write = write->next)
+        if (write->arrival_ms < oldest_ms) oldest_ms = write->arrival_ms;
+    return oldest_ms;
+}
+
+/* A batch has ended, and its connections are about to go on with what they have buffered. */
+static void hold_for_next_requests(sdb_server *server)
+{
+    struct batcher *batcher = &server->parts->batcher;
+
+    batcher->resumed_ms = UINT64_MAX;
+    for (const struct server_write *write = batcher->batch.first; write; write = write->next)
+        if (write->submitted_ms < batcher->resumed_ms) batcher->resumed_ms = write->submitted_ms;
+    sdb__expiry_hold(&server->db->expiry, &batcher->hold,
+                     oldest_arrival_ms(batcher->first, batcher->resumed_ms), UINT64_MAX);
+}
+
+static void move_hold(void *context)
+{
+    sdb_server *server = context;
+    struct batcher *batcher = &server->parts->batcher;
+    const uint64_t oldest_ms =
+        oldest_arrival_ms(batcher->first, oldest_arrival_ms(batcher->batch.first, UINT64_MAX));
+
+    batcher->resumed_ms = 0;
+    if (oldest_ms == UINT64_MAX) sdb__expiry_release(&server->db->expiry, &batcher->hold);
+    else sdb__expiry_hold(&server->db->expiry, &batcher->hold, oldest_ms, UINT64_MAX);
+}
+
 /* ---- the queue ---------------------------------------------------------------------------- */
 
 static void schedule_batch(sdb_server *server)
@@ -65,6 +112,7 @@ void sdb__write_submit(sdb_server *server, struct server_write *write)
         sdb__timer_stop(server->loop, &batcher->pause_timer);
     write->attempts = 0;
     write->message = NULL;
+    hold_for_write(server, write);
     append_write(batcher, write);
     metric_add(&batcher->writes, 1);
     schedule_batch(server);
@@ -183,12 +231,17 @@ static void finish_batch(void *context, sdb_status status)
 
     if (status != SDB_OK) (void)snprintf(message, sizeof message, "%s", sdb_errmsg());
     else await_returning_clients(server);
+    assert(batcher->hold.is_active);
+    if (status == SDB_OK)
+        sdb__expiry_extend(&server->db->expiry, batcher->batch.deadlines, batcher->batch.run_ms);
+    hold_for_next_requests(server);
     batcher->batch.first = NULL;
     for (struct server_write *next; write; write = next) {
         next = write->next;
         write->own_commit = commit;
         finish_write(server, write, status, message);
     }
+    sdb__loop_defer(server->loop, &batcher->hold_task);
     schedule_batch(server);
 }
 
@@ -272,6 +325,7 @@ void sdb__batcher_init(sdb_server *server)
     struct batcher *batcher = &server->parts->batcher;
 
     batcher->start_task = (struct net_task){.run = start_batch, .context = server};
+    batcher->hold_task = (struct net_task){.run = move_hold, .context = server};
     batcher->pause_timer = (struct net_timer){.run = start_batch, .context = server};
     batcher->batch.finish_task = (struct net_task){.run = after_writer, .context = server};
     db_expect_readers(server->db);

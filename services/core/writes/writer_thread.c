@@ -11,6 +11,8 @@
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/priority.h"
+#include "index/kv/txn/commit.h"
 #include "index/kv/txn/txn.h"
 #include "services/core/server_parts.h"
 
@@ -41,6 +43,40 @@ static sdb_status run_write(const sdb_server *server, struct server_write *write
     return sdb_savepoint_rollback(txn, savepoint);
 }
 
+/*
+ * The time for which a write itself runs is no wait. As in Redis, it counts against the deadlines
+ * that the write sets, and against the requests that its client has pipelined behind it.
+ */
+static sdb_status run_writes(sdb_server *server, struct write_batch *batch, sdb_txn *txn)
+{
+    uint64_t start_ms = sdb__expiry_start_ms(&server->db->expiry);
+
+    for (struct server_write *write = batch->first; write; write = write->next) {
+        const bool has_deadlines = txn->expiry.written.last_ms != 0;
+
+        TRY(run_write(server, write, txn));
+        const uint64_t end_ms = sdb__expiry_start_ms(&server->db->expiry);
+
+        if (end_ms > start_ms) write->submitted_ms += end_ms - start_ms;
+        if (!has_deadlines) batch->run_ms = end_ms;
+        start_ms = end_ms;
+    }
+    return SDB_OK;
+}
+
+/* The writes run after the wait, so that the deadlines which they store count from its end. */
+static void wait_for_commit(sdb_db *db)
+{
+    sdb__commit_lock(db);
+    (void)pthread_mutex_unlock(&db->commit_lock);
+}
+
+static void count_blocked_writes(sdb_server *server, const struct write_batch *batch)
+{
+    for (const struct server_write *write = batch->first; write; write = write->next)
+        metric_add(&server->parts->batcher.blocked_writes, 1);
+}
+
 static sdb_status run_and_commit(sdb_server *server, struct write_batch *batch)
 {
     sdb_txn *txn = NULL;
@@ -49,11 +85,16 @@ static sdb_status run_and_commit(sdb_server *server, struct write_batch *batch)
     bool has_changes;
 
     if (!sdb__server_is_leader(server)) return sdb__server_refuse_write(server);
+    const bool is_blocked = db_has_large_commit(server->db);
+
+    if (is_blocked) {
+        count_blocked_writes(server, batch);
+        wait_for_commit(server->db);
+    }
     status = sdb_txn_begin(server->db, SDB_TXN_WRITE | SDB_TXN_SERIALIZABLE, &txn);
     if (status == SDB_OK) batch->snapshot = txn->snapshot.commit;
     start_ns = sdb_clock_ns();
-    for (struct server_write *write = batch->first; write && status == SDB_OK; write = write->next)
-        status = run_write(server, write, txn);
+    if (status == SDB_OK) status = run_writes(server, batch, txn);
     if (sdb_clock_ns() - start_ns >= LONG_BATCH_NS)
         metric_add(&server->parts->batcher.long_batches, 1);
     if (status == SDB_OK) status = sdb__txn_before_commit(txn);
@@ -62,9 +103,8 @@ static sdb_status run_and_commit(sdb_server *server, struct write_batch *batch)
         return status;
     }
     has_changes = sdb__txn_has_changed(txn);
-    if (db_has_large_commit(server->db))
-        for (const struct server_write *write = batch->first; write; write = write->next)
-            metric_add(&server->parts->batcher.blocked_writes, 1);
+    batch->deadlines = txn->expiry.written;
+    if (!is_blocked && db_has_large_commit(server->db)) count_blocked_writes(server, batch);
     sdb_txn_set_durability(txn, SDB_DURABILITY_NONE);
     TRY(sdb__txn_commit_with(txn, NULL));
     batch->outcome = has_changes ? BATCH_COMMITTED : BATCH_UNCHANGED;
@@ -72,10 +112,22 @@ static sdb_status run_and_commit(sdb_server *server, struct write_batch *batch)
     return batch->syncs ? sdb__sync_log(server) : SDB_OK;
 }
 
-static void run_batch(sdb_server *server, struct write_batch *batch)
+/* `lost` is about the writes that are being retried, which other batches may come between. */
+static void run_batch(sdb_server *server, struct write_batch *batch, struct contention *lost)
 {
+    struct contention contention = {0};
+
+    for (const struct server_write *write = batch->first; write; write = write->next)
+        if (write->attempts > contention.conflicts) contention.conflicts = write->attempts;
+    if (contention.conflicts) contention.longest_ns = lost->longest_ns;
     batch->outcome = BATCH_FAILED;
+    sdb__attempt_begin(&contention, sdb_clock_ns());
     batch->status = run_and_commit(server, batch);
+    sdb__attempt_end(&contention, batch->status);
+    if (batch->status == SDB_CONFLICT && contention.longest_ns > lost->longest_ns)
+        *lost = contention;
+    else if (batch->status != SDB_CONFLICT && contention.conflicts)
+        *lost = (struct contention){0};
     if (batch->status != SDB_OK)
         (void)snprintf(batch->message, sizeof batch->message, "%s", sdb_errmsg());
     sdb__loop_post(server->loop, &batch->finish_task);
@@ -85,6 +137,7 @@ static void *run_writer(void *context)
 {
     sdb_server *server = context;
     struct writer *writer = &server->parts->writer;
+    struct contention lost = {0};
 
     sdb__thread_introduce("sdb-commit", false);
     for (;;) {
@@ -97,7 +150,7 @@ static void *run_writer(void *context)
         writer->batch = NULL;
         (void)pthread_mutex_unlock(&writer->lock);
         if (!batch) return NULL;
-        run_batch(server, batch);
+        run_batch(server, batch, &lost);
     }
 }
 
@@ -108,7 +161,7 @@ void sdb__writer_submit(sdb_server *server, struct write_batch *batch)
     struct writer *writer = &server->parts->writer;
 
     if (!writer->is_running) {
-        run_batch(server, batch);
+        run_batch(server, batch, &(struct contention){0});
         return;
     }
     (void)pthread_mutex_lock(&writer->lock);

@@ -6,7 +6,7 @@
 #include "index/model/data_kind.h"
 #include "services/objects/store/obj_hooks.h"
 #include "services/objects/store/obj_json.h"
-#include "sql-lite-frontend/api/builtin.h"
+#include "sql-lite-frontend/exec/builtin.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 
 #define DB_AND_TXN(call) sdb__builtin_db(call), sdb__builtin_txn(call)

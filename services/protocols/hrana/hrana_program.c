@@ -2,6 +2,7 @@
 /* hrana_program.c: runs the requests of a call in order, on a worker, and frames their results. */
 #include <sdb/connection.h>
 
+#include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "services/protocols/hrana/hrana_encode.h"
 #include "services/protocols/hrana/hrana_session.h"
@@ -107,8 +108,9 @@ static bool rewind_after_conflict(struct hrana_session *session, struct hrana_st
     struct hrana_retry *retry = &program->retry;
 
     if (!retry->is_possible || hrana_in_transaction(session)) return false;
+    sdb__attempt_end(&retry->contention, status);
     retry->is_possible = status == SDB_CONFLICT && program->step > 0 &&
-                         ++retry->conflicts < HRANA_CONFLICT_ATTEMPTS_MAX;
+                         retry->contention.conflicts < HRANA_CONFLICT_ATTEMPTS_MAX;
     if (!retry->is_possible) return false;
     for (size_t i = 0; i <= program->step; i++) steps[i].outcome = HRANA_SKIPPED;
     program->step = 0;
@@ -118,6 +120,18 @@ static bool rewind_after_conflict(struct hrana_session *session, struct hrana_st
     return true;
 }
 
+/* The first step begins the transaction. Later ones may run on other threads. */
+static sdb_status run_batch_step(struct hrana_session *session, struct hrana_step *steps)
+{
+    struct hrana_program *program = &session->program;
+    sdb_status status;
+
+    if (program->step == 0) sdb__attempt_begin(&program->retry.contention, sdb__clock_now_ns());
+    status = run_conditional_step(session, steps);
+    sdb__attempt_end(&program->retry.contention, SDB_OK);
+    return status;
+}
+
 static sdb_status run_hrana_batch(struct hrana_session *session, const struct hrana_request *batch)
 {
     struct hrana_program *program = &session->program;
@@ -125,7 +139,7 @@ static sdb_status run_hrana_batch(struct hrana_session *session, const struct hr
 
     if (!program->has_begun_batch) begin_hrana_batch(session);
     while (program->step < batch->step_count) {
-        const sdb_status status = run_conditional_step(session, batch->steps);
+        const sdb_status status = run_batch_step(session, batch->steps);
         const char *separator = program->step + 1 < batch->step_count ? "," : "";
 
         if (status == SDB_END) return status;

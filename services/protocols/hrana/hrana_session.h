@@ -9,6 +9,7 @@
 #ifndef SDB_SERVICES_PROTOCOLS_HRANA_HRANA_SESSION_H
 #define SDB_SERVICES_PROTOCOLS_HRANA_HRANA_SESSION_H
 
+#include "index/kv/core/priority.h"
 #include "services/protocols/hrana/hrana_stored.h"
 
 enum { HRANA_PART_BYTES = 128 * 1024, HRANA_CONFLICT_ATTEMPTS_MAX = 100 };
@@ -45,7 +46,7 @@ struct hrana_statement {
 /* What it takes to run a batch again after a conflict. */
 struct hrana_retry {
     bool is_possible; /* all steps so far belong to one transaction, which the first one began */
-    unsigned conflicts;
+    struct contention contention;
     size_t output_size; /* before the first result */
     int64_t last_rowid;
 };

@@ -222,6 +222,11 @@ static sdb_status prepare_step(struct hrana_session *session, const struct hrana
     return status == SDB_INVALID ? with_code(session, "ARGS_INVALID", status) : status;
 }
 
+static sdb_status check_waiting_session(void *session)
+{
+    return check_session(session);
+}
+
 static sdb_status become_writer(struct hrana_session *session)
 {
     const sdb_server *server = session->service->server;
@@ -233,6 +238,12 @@ static sdb_status become_writer(struct hrana_session *session)
     if (session->is_read_only) return FAIL(SDB_READONLY, "the transaction is read-only");
     if (!sdb__server_is_leader(server))
         return is_begin ? SDB_OK : sdb__server_refuse_write(server);
+    const sdb_txn *txn = sdb_sql_txn(session->connection->sql);
+
+    /* With the lock, this wait would count against the timeouts of the sessions in its queue. */
+    if (!txn || !sdb__txn_has_priority(txn))
+        TRY(sdb__priority_await_before_lock(
+            server->db, (struct priority_watch){check_waiting_session, session}));
     session->awaits_lock = !sdb__hrana_lock_try(session);
     if (session->awaits_lock) return SDB_END;
     TRY(sdb_sql_begin_write(session->connection->sql, server->db));
@@ -344,12 +355,15 @@ static sdb_status write_returned_rows(struct hrana_session *session, const struc
     struct buffer *output = &session->call->out.buffer;
     const size_t start = output->size;
     const unsigned attempts = hrana_in_transaction(session) ? 1 : HRANA_CONFLICT_ATTEMPTS_MAX;
+    struct contention contention = {0};
     sdb_status status = SDB_CONFLICT;
 
-    for (unsigned i = 0; i < attempts && status == SDB_CONFLICT; i++) {
+    while (contention.conflicts < attempts && status == SDB_CONFLICT) {
         TRY(check_session(session));
         output->size = start;
+        sdb__attempt_begin(&contention, sdb__clock_now_ns());
         status = write_result_or_undo(session, step);
+        sdb__attempt_end(&contention, status);
     }
     return status;
 }

@@ -9,9 +9,7 @@
 #include "services/protocols/live/feed_reader.h"
 
 #include <inttypes.h>
-#include <sdb/sql.h>
 
-#include "engine/base/ascii.h"
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
@@ -36,38 +34,6 @@ static void write_position(struct feed_reader *reader, uint64_t position)
 {
     sdb__write_format(&reader->out, ",\"position\":%" PRIu64, position);
     reader->reported_position = position;
-}
-
-static sdb_status find_table(sdb_stmt *query, struct feed_table *table)
-{
-    sdb_status status;
-
-    sdb_stmt_reset(query);
-    TRY(sdb_stmt_bind_text(query, 1, table->name, strlen(table->name)));
-    status = sdb_stmt_step(query);
-    if (status == SDB_END) return FAIL(SDB_INVALID, "no such row table: %.100s", table->name);
-    TRY(status);
-    table->id = (uint64_t)sdb_stmt_int(query, 0);
-    table->has_rowid = !sdb_stmt_int(query, 1);
-    return SDB_OK;
-}
-
-static sdb_status find_tables(struct feed_reader *reader)
-{
-    static const char text[] = "SELECT s.rowid, l.wr FROM sqlite_schema s JOIN pragma_table_list"
-                               " l ON l.name = s.name WHERE s.type = 'table' AND l.type = 'table'"
-                               " AND s.name = ? COLLATE NOCASE";
-    sdb_stmt *query = NULL;
-    sdb_status status;
-    sdb_sql *sql;
-
-    TRY(sdb_sql_open(reader->db, NULL, &sql));
-    status = sdb_stmt_prepare_sqlite(sql, text, sizeof text - 1, &query, NULL);
-    for (size_t i = 0; status == SDB_OK && i < reader->table_count; i++)
-        status = find_table(query, &reader->tables[i]);
-    sdb_stmt_free(query);
-    ASIDE((sdb_sql_close(sql), 0));
-    return status;
 }
 
 static uint64_t stream_position(const struct feed_reader *reader)
@@ -135,7 +101,7 @@ static sdb_status subscribe(struct feed_reader *reader)
     if (!reader->changes) TRY(open_stream(reader));
     TRY(seek(reader));
     if (reader->position != reader->from) return SDB_OK;
-    if (reader->table_count) TRY(find_tables(reader));
+    if (reader->tables.count) TRY(sdb__feed_tables_bind(&reader->tables, reader->db));
     reader->is_subscribed = true;
     write_text(&reader->out, "{\"type\":\"subscribed\"");
     write_position(reader, reader->position);
@@ -144,26 +110,13 @@ static sdb_status subscribe(struct feed_reader *reader)
     return SDB_OK;
 }
 
-/* The rows of a table are in the keyspace "sql/NAME/ID", with ".N" after a rewrite. */
-static const struct feed_table *table_of(const struct feed_reader *reader, const char *keyspace)
-{
-    const char *at = strrchr(keyspace, '/');
-    uint64_t id = 0;
-
-    if (strncmp(keyspace, "sql/", 4) != 0 || strchr(at, '+')) return NULL;
-    for (at++; ascii_is_digit(*at); at++) id = id * 10 + (uint64_t)(*at - '0');
-    for (size_t i = 0; i < reader->table_count; i++)
-        if (reader->tables[i].id == id) return &reader->tables[i];
-    return NULL;
-}
-
 static bool is_wanted(const struct feed_reader *reader, const char *keyspace)
 {
     if (!*keyspace || (!sdb__keyspace_is_public(keyspace) && !MUTANT(feed_shows_private_keys)))
         return false;
     for (size_t i = 0; i < reader->keyspace_count; i++)
         if (!strcmp(reader->keyspaces[i], keyspace)) return true;
-    return !reader->keyspace_count && !reader->table_count;
+    return !reader->keyspace_count && !reader->tables.count;
 }
 
 static bool is_in_feed_scope(const struct feed_reader *reader, const sdb_change *change)
@@ -261,30 +214,62 @@ static void end_changes(struct feed_reader *reader, bool is_last)
     reader->is_in_commit = !is_last;
 }
 
-static void write_part(struct feed_reader *reader, const sdb_committed *part)
+/* The message that is being written for a part. */
+struct open_message {
+    size_t start, count; /* its offset in the output; its changes */
+};
+
+/* Makes room for one more change, in a new message if the open one is large. */
+static void begin_change(struct feed_reader *reader, const sdb_committed *part,
+                         struct open_message *message)
 {
-    struct text_writer *out = &reader->out;
-    size_t start = out->buffer.size, count = 0;
+    if (message->count && reader->out.buffer.size - message->start >= MESSAGE_BYTES) {
+        end_changes(reader, false);
+        *message = (struct open_message){reader->out.buffer.size, 0};
+    }
+    if (message->count++) write_text(&reader->out, ",");
+    else begin_changes(reader, part);
+}
+
+static void write_changed_tables(struct feed_reader *reader, const sdb_committed *part,
+                                 struct open_message *message)
+{
+    static const sdb_change whole_table = {.kind = SDB_CHANGE_KEYSPACE_LOAD};
+
+    for (size_t i = 0; i < reader->tables.count; i++) {
+        struct feed_table *table = &reader->tables.items[i];
+
+        if (!table->is_changed || (!table->entry_id && part->commit <= reader->tables.snapshot))
+            continue;
+        table->is_changed = false;
+        begin_change(reader, part, message);
+        write_row_change(&reader->out, table, &whole_table);
+    }
+}
+
+static sdb_status write_part(struct feed_reader *reader, const sdb_committed *part)
+{
+    struct open_message message = {reader->out.buffer.size, 0};
 
     for (size_t i = 0; i < part->count; i++) {
         const sdb_change *change = &part->changes[i];
-        const struct feed_table *table = table_of(reader, change->keyspace_name);
+        const struct feed_table *table = sdb__feed_tables_find(&reader->tables, change);
+        const sdb_status status = sdb__feed_tables_follow(&reader->tables, reader->db,
+                                                          &reader->scope, part->commit, change);
 
+        if (status != SDB_OK && message.count) end_changes(reader, false);
+        TRY(status);
         if (!table && !is_wanted(reader, change->keyspace_name)) continue;
         if (!table && !is_in_feed_scope(reader, change)) continue;
-        if (count && out->buffer.size - start >= MESSAGE_BYTES) {
-            end_changes(reader, false);
-            start = out->buffer.size;
-            count = 0;
-        }
-        if (count++) write_text(out, ",");
-        else begin_changes(reader, part);
-        if (table) write_row_change(out, table, change);
+        begin_change(reader, part, &message);
+        if (table) write_row_change(&reader->out, table, change);
         else write_key_change(reader, change);
     }
-    if (!count && part->last && reader->is_in_commit) begin_changes(reader, part);
-    else if (!count) return;
+    if (part->last) write_changed_tables(reader, part, &message);
+    if (!message.count && part->last && reader->is_in_commit) begin_changes(reader, part);
+    else if (!message.count) return SDB_OK;
     end_changes(reader, part->last);
+    return SDB_OK;
 }
 
 static sdb_status read_commits(struct feed_reader *reader)
@@ -298,8 +283,10 @@ static sdb_status read_commits(struct feed_reader *reader)
 
         if (status == SDB_TIMEOUT) reader->is_behind = false;
         if (status != SDB_OK) return status == SDB_TIMEOUT ? SDB_OK : status;
-        write_part(reader, &part);
-        if (part.last) reader->position = stream_position(reader);
+        TRY(write_part(reader, &part));
+        if (!part.last) continue;
+        reader->position = stream_position(reader);
+        TRY(sdb__feed_tables_check(&reader->tables, part.commit));
     }
     return SDB_OK;
 }

@@ -8,14 +8,7 @@
 #include "engine/text/text_writer.h"
 #include "services/core/token_scope.h"
 #include "services/protocols/live/feed_position.h"
-
-enum { FEED_NAMES_MAX = 64 };
-
-struct feed_table {
-    const char *name;
-    uint64_t id; /* as in the names of its keyspaces; set by the first read */
-    bool has_rowid;
-};
+#include "services/protocols/live/feed_tables.h"
 
 /* The caller sets the fields up to `out`, and zeroes the rest. */
 struct feed_reader {
@@ -26,8 +19,8 @@ struct feed_reader {
     const char *id; /* JSON to repeat in the first message, or NULL */
     /* Without any names, the feed has every public keyspace. */
     const char *keyspaces[FEED_NAMES_MAX];
-    struct feed_table tables[FEED_NAMES_MAX];
-    size_t keyspace_count, table_count;
+    size_t keyspace_count;
+    struct feed_tables tables;
     struct token_scope scope; /* filters the changes of keys */
     struct text_writer out; /* messages, each followed by a NUL */
 

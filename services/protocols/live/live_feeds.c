@@ -264,8 +264,8 @@ static sdb_status restrict_feed(const struct live_client *client, struct feed_re
         TRY(sdb__scope_check(&reader->scope, need));
     }
     need.kind = SCOPE_TABLE;
-    for (size_t i = 0; i < reader->table_count; i++) {
-        need.name = scope_name(reader->tables[i].name);
+    for (size_t i = 0; i < reader->tables.count; i++) {
+        need.name = scope_name(reader->tables.items[i].name);
         TRY(sdb__scope_check(&reader->scope, need));
     }
     return SDB_OK;
@@ -279,8 +279,8 @@ static sdb_status configure(struct feed *feed, const struct json_field *fields)
     TRY(sdb__field_number(&fields[LIVE_FROM], 1, INT64_MAX, &reader->from));
     TRY(sdb__field_json(&fields[LIVE_ID], &feed->names, &reader->id));
     TRY(read_names(feed, &fields[LIVE_KEYSPACES], reader->keyspaces, &reader->keyspace_count));
-    TRY(read_names(feed, &fields[LIVE_TABLES], tables, &reader->table_count));
-    for (size_t i = 0; i < reader->table_count; i++) reader->tables[i].name = tables[i];
+    TRY(read_names(feed, &fields[LIVE_TABLES], tables, &reader->tables.count));
+    for (size_t i = 0; i < reader->tables.count; i++) reader->tables.items[i].name = tables[i];
     TRY(restrict_feed(feed->client, reader));
     for (size_t i = 0; i < reader->keyspace_count; i++)
         if (!sdb__keyspace_is_public(reader->keyspaces[i]))

@@ -38,7 +38,8 @@ static sdb_status search_regex(struct iql_query *q, struct iql_expr *pattern, sd
         TRY(sdb__buffer_append(allocator, &q->regexes, (const void *)&pattern->regex,
                                sizeof(void *)));
     }
-    return sdb__regex_match(pattern->regex, text, 0, out_found);
+    return sdb__regex_match(pattern->regex, text, 0, (struct cancel_check){api_job_poll, q->job},
+                            out_found);
 }
 
 sdb_status sdb__iql_selects(struct iql_query *q, struct iql_expr *pattern, const char *name,

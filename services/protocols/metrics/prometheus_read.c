@@ -95,9 +95,11 @@ static sdb_status read_matchers(struct api_job *job, struct remote_read *r, sdb_
 }
 
 /* A label that a series lacks is empty. */
-static sdb_status test_matchers(const struct remote_read *r, const struct series_label *labels,
-                                size_t count, bool *out_passes)
+static sdb_status test_matchers(struct api_job *job, const struct remote_read *r,
+                                const struct series_label *labels, size_t count, bool *out_passes)
 {
+    const struct cancel_check cancel = {api_job_poll, job};
+
     *out_passes = true;
     for (unsigned i = 0; i < r->matcher_count && *out_passes; i++) {
         const struct label_matcher *m = &r->matchers[i];
@@ -107,7 +109,7 @@ static sdb_status test_matchers(const struct remote_read *r, const struct series
         for (size_t j = 0; j < count; j++)
             if (!compare_label_text(labels[j].name, m->name)) value = labels[j].value;
         matches = !compare_label_text(value, m->value);
-        if (m->regex) TRY(sdb__regex_match(m->regex, value, 0, &matches));
+        if (m->regex) TRY(sdb__regex_match(m->regex, value, 0, cancel, &matches));
         *out_passes = matches == (m->type == MATCH_EQUAL || m->type == MATCH_REGEX);
     }
     return SDB_OK;
@@ -279,7 +281,7 @@ static sdb_status add_result_series(struct api_job *job, struct remote_read *r, 
     sdb__arena_reset(&r->scratch);
     TRY(sdb__api_job_check(job));
     TRY(parse_labels(r, name, json, &labels, &count));
-    TRY(test_matchers(r, labels, count, &passes));
+    TRY(test_matchers(job, r, labels, count, &passes));
     if (!passes) return SDB_OK;
     for (size_t i = 0; i < count; i++) {
         struct text_writer label = {.arena = &r->scratch};

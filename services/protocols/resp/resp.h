@@ -129,7 +129,7 @@ struct resp_service {
     const char *keyspace; /* the name of database 0 */
     size_t max_request, max_backlog, script_memory;
     uint64_t timeout_ns, script_timeout_ns;
-    bool chunks_strings;
+    bool chunks_strings, dumps_for_valkey;
 
     /* Only in the service. */
     struct net_listener *listener;
@@ -174,7 +174,7 @@ struct resp_service {
     struct resp_scripts *scripts;
     struct resp_connection stand_in; /* the connection that its commands see */
     const struct resp_connection *sender; /* of the running write, if it is on this node */
-    uint64_t snapshot_ms;            /* when the call began; streams expire by this time */
+    uint64_t snapshot_ms;            /* when the call began, for ids and idle times */
     struct buffer touched;           /* digests of the keys that the running write has changed */
     bool is_touched_incomplete, has_killed_script;
 

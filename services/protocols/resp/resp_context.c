@@ -56,6 +56,7 @@ struct resp_service *sdb__resp_new_context(struct resp_service *service)
         .server = service->server, .origin = service, .keyspace = service->keyspace,
         .max_request = service->max_request, .chunks_strings = service->chunks_strings,
         .script_timeout_ns = service->script_timeout_ns, .script_memory = service->script_memory,
+        .dumps_for_valkey = service->dumps_for_valkey,
         .reply = {.max_size = service->reply.max_size}};
     sdb__resp_init_scratch(context);
     return context;

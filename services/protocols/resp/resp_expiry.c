@@ -7,8 +7,7 @@
  * The others are in it only while events or the size limit need them, and then a second record, by
  * the key's digest, tells which record a later change has to remove.
  */
-#include "engine/base/clock.h"
-#include "services/kinds/redis_clock.h"
+#include "index/kv/core/txn_expiry.h"
 #include "services/protocols/resp/resp_field_expiry.h"
 
 enum { DUE_DIGEST_AT = 17, NOTE_SIZE = 9 };
@@ -80,7 +79,8 @@ sdb_status sdb__expiry_note(struct resp_call *call, sdb_slice key)
     if (old_ms == new_ms) return SDB_OK;
     TRY(sdb__resp_open_to_write(call, RESP_PRIVATE, &keyspace));
     /* A record that is due stays, because its key did expire. */
-    if (old_ms > sdb__clock_unix_ms()) TRY(drop_record(call, due_key(due, old_ms, 0, key)));
+    if (old_ms > sdb__txn_expiry_ms(call->txn))
+        TRY(drop_record(call, due_key(due, old_ms, 0, key)));
     if (!new_ms) return drop_record(call, note_key(note, key));
     resp_expect_expiry(call->service, new_ms);
     put_u64(time, new_ms);
@@ -169,7 +169,7 @@ static sdb_status end_expired_key(struct resp_call *call, sdb_slice key, uint64_
 
 sdb_status sdb__expiry_sweep(struct resp_call *call, unsigned *budget)
 {
-    const uint64_t now_ms = resp_txn_ms(call->txn);
+    const uint64_t now_ms = sdb__txn_expiry_ms(call->txn);
 
     while (*budget) {
         struct resp_entry hash = {0};

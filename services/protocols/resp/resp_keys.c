@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* resp_keys.c: the commands for keys of any type: deletion, renaming and expiry. */
-#include "engine/base/clock.h"
+#include "index/kv/core/database.h"
 #include "services/protocols/resp/resp_field_expiry.h"
 #include "services/protocols/resp/resp_stream.h"
 #include "services/protocols/resp/resp_tracking.h"
@@ -74,9 +74,20 @@ static sdb_status run_rename(struct resp_call *call)
     return sdb__reply_simple(call->reply, "OK");
 }
 
-bool sdb__resp_deadline(int64_t time, unsigned form, int64_t *out_ms)
+int64_t sdb__resp_start_ms(const struct resp_call *call)
 {
-    int64_t base_ms = form & RESP_ABSOLUTE ? 0 : (int64_t)sdb__clock_unix_ms();
+    return (int64_t)sdb__expiry_start_ms(&call->service->server->db->expiry);
+}
+
+uint64_t sdb__resp_report_ms(const struct resp_call *call, uint64_t expiry_ms, unsigned form)
+{
+    if (form & RESP_ABSOLUTE) return expiry_ms;
+    return sdb__expiry_remaining_ms(&call->service->server->db->expiry, expiry_ms);
+}
+
+bool sdb__resp_deadline(const struct resp_call *call, int64_t time, unsigned form, int64_t *out_ms)
+{
+    int64_t base_ms = form & RESP_ABSOLUTE ? 0 : sdb__resp_start_ms(call);
 
     return !__builtin_mul_overflow(time, form & RESP_IN_MS ? 1 : 1000, &time) &&
            !__builtin_add_overflow(time, base_ms, out_ms);
@@ -129,7 +140,7 @@ sdb_status sdb__resp_expire(struct resp_call *call, struct resp_entry *entry, in
 {
     bool existed;
 
-    if (expiry_ms <= (int64_t)sdb__clock_unix_ms())
+    if (expiry_ms <= sdb__resp_start_ms(call))
         return sdb__resp_delete_event(call, entry->key, &existed);
     TRY(sdb__resp_set_expiry(call, entry, (uint64_t)expiry_ms));
     return sdb__resp_notify(call, 'g', "expire", entry->key);
@@ -146,7 +157,7 @@ static sdb_status run_expire(struct resp_call *call)
     if (!parse_conditions(call, &conditions)) return SDB_OK;
     if (!sdb__resp_parse_integer(call->args[2], &new_ms))
         return sdb__reply_error(call->reply, RESP_NOT_INTEGER);
-    if (!sdb__resp_deadline(new_ms, call->command->variant, &new_ms))
+    if (!sdb__resp_deadline(call, new_ms, call->command->variant, &new_ms))
         return sdb__reply_error(call->reply, RESP_BAD_EXPIRY, call->command->name);
     TRY(sdb__resp_find(call, key, &entry));
     TRY(sdb__resp_get_expiry(call, &entry, &old_ms));
@@ -159,7 +170,7 @@ static sdb_status run_expire(struct resp_call *call)
 static sdb_status run_ttl(struct resp_call *call)
 {
     unsigned form = call->command->variant;
-    uint64_t time, base_ms = form & RESP_ABSOLUTE ? 0 : sdb__clock_unix_ms();
+    uint64_t time;
     struct resp_entry entry;
 
     TRY(sdb__resp_find(call, call->args[1], &entry));
@@ -167,7 +178,7 @@ static sdb_status run_ttl(struct resp_call *call)
     TRY(sdb__resp_get_expiry(call, &entry, &time));
     if (!time) return sdb__reply_integer(call->reply, -1);
     if (time > INT64_MAX) time = INT64_MAX;
-    time = time > base_ms ? time - base_ms : 0;
+    time = sdb__resp_report_ms(call, time, form);
     if (!(form & RESP_IN_MS)) time = (time + 500) / 1000;
     return sdb__reply_integer(call->reply, (int64_t)time);
 }

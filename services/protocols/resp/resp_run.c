@@ -70,7 +70,7 @@ static bool reads_current_keys(const struct resp_call *call)
     const struct resp_connection *c = call->connection;
     const unsigned flags = call->command->flags;
 
-    if ((c->reads_stale && !sdb__server_is_joining(call->service->server)) ||
+    if ((c->reads_stale && sdb__server_allows_stale_reads(call->service->server)) ||
         c->credential.role == SDB_ROLE_NONE || !sdb__server_needs_barrier(call->service->server))
         return false;
     if (c->in_multi) return flags & RESP_MAY_READ && !c->queued_writes;
@@ -113,6 +113,15 @@ static void note_admitted(struct resp_call *call)
     if (c->tracker) sdb__tracking_note_command(call);
 }
 
+static void reply_unconfirmed(struct resp_call *call)
+{
+    const sdb_status status = sdb__server_check_current(call->service->server);
+
+    if (status != SDB_OK) (void)sdb__resp_reply_failure(call->service, status);
+    else (void)sdb__reply_error(call->reply, "TRYAGAIN the cluster has no quorum that confirms "
+                                             "this read; READONLY allows stale reads");
+}
+
 /* Returns whether the command may run. If it may not, the reply says why. */
 static bool admit(struct resp_call *call, bool is_in_write)
 {
@@ -144,8 +153,7 @@ static bool admit(struct resp_call *call, bool is_in_write)
     } else if (c->in_multi && c->tracker && strcmp(command->name, "select") == 0) {
         (void)sdb__reply_error(reply, "ERR a client with tracking cannot SELECT inside MULTI");
     } else if (c->has_barrier_failed && !is_in_write && reads_current_keys(call)) {
-        (void)sdb__reply_error(reply, "TRYAGAIN the cluster has no quorum that confirms this "
-                                      "read; READONLY allows stale reads");
+        reply_unconfirmed(call);
     } else if ((wait_ms = sdb__auth_throttle(call->service->server, c->credential)) != 0) {
         (void)sdb__reply_error(reply, "ERR max_request_rate exceeded; retry in %llu ms",
                                (unsigned long long)wait_ms);

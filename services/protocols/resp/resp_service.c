@@ -3,8 +3,8 @@
  * resp_service.c: the listener and the connections of the Redis service.
  *
  * A connection stops reading while its output is full, and while it waits for a write, a read, a
- * barrier, a token or data to pop. In a cluster the service runs even without a listener, for the
- * writes of other nodes.
+ * barrier, a token or data to pop. When its client goes, it still runs the commands that have
+ * arrived. In a cluster the service runs even without a listener, for the writes of other nodes.
  */
 #include "services/core/leadership.h"
 #include "services/core/log.h"
@@ -32,6 +32,9 @@ static const struct setting settings[] = {
     {"resp.chunk_strings", SETTING_FLAG, "off",
      "Let APPEND and SETRANGE store long strings in chunks, which only Redis clients see.", 0, 0,
      NULL},
+    {"resp.dump_format", SETTING_CHOICE, "redis",
+     "The server that can restore what DUMP returns for a hash with expiring fields.", 0, 0,
+     "redis|valkey"},
     {NULL, SETTING_TEXT, NULL, NULL, 0, 0, NULL}};
 
 static void free_connection(struct resp_connection *c)
@@ -209,6 +212,7 @@ static void on_accepted(void *context, struct net_stream *stream)
     metric_add(&service->connection_count, 1);
     sdb__server_hold(server);
     sdb__stream_set_handler(stream, &handler, c);
+    sdb__stream_outlive_peer(stream);
     sdb__stream_set_input_limit(stream, service->max_request + NET_INPUT_LIMIT);
     update_timer(c, false, false);
 }
@@ -293,6 +297,7 @@ static sdb_status start(sdb_server *server, void **out_state)
     service->script_timeout_ns = sdb__setting_number(server, "resp.script_timeout") * NET_MS;
     service->script_memory = sdb__setting_number(server, "resp.script_memory");
     service->chunks_strings = sdb__setting_number(server, "resp.chunk_strings");
+    service->dumps_for_valkey = sdb__setting_number(server, "resp.dump_format");
     service->reply.max_size = sdb__setting_number(server, "resp.max_reply");
     sdb__resp_init_scratch(service);
     status = create_contexts(service);

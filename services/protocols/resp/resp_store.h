@@ -187,7 +187,11 @@ sdb_status sdb__resp_count_keys(struct resp_call *call, struct resp_key_counts *
 enum { RESP_IN_MS = 1 << 0, RESP_ABSOLUTE = 1 << 1 };
 
 /* Converts a time in the given form to Unix milliseconds. Returns false on overflow. */
-bool sdb__resp_deadline(int64_t time, unsigned form, int64_t *out_ms);
+bool sdb__resp_deadline(const struct resp_call *call, int64_t time, unsigned form, int64_t *out_ms);
+/* The time from which a TTL counts. A new deadline that is not later deletes the key or field. */
+int64_t sdb__resp_start_ms(const struct resp_call *call);
+/* A stored deadline as a command reports it: the time that remains, unless RESP_ABSOLUTE. */
+uint64_t sdb__resp_report_ms(const struct resp_call *call, uint64_t expiry_ms, unsigned form);
 /* Returns the bit of NX, XX, GT or LT, or 0 for any other word. */
 unsigned sdb__resp_expiry_condition(sdb_slice word);
 bool sdb__resp_conditions_hold(unsigned conditions, uint64_t old_ms, int64_t new_ms);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* resp_stream_keys.c: maps Redis keys to topics, and renames, expires, lists and deletes them. */
+#include "index/kv/core/txn_expiry.h"
 #include "services/protocols/resp/resp_stream.h"
 
 /* It is fixed, so that streams keep their place if the setting resp.keyspace changes. */
@@ -15,6 +16,7 @@ static sdb_status open_topics(struct resp_call *call)
     if (call->topics.keyspace && !call->txn) TRY(sdb_txn_begin(db, call->txn_flags, &call->txn));
     call->topics.txn = call->txn;
     if (call->service->snapshot_ms) call->topics.now_ms = call->service->snapshot_ms;
+    if (call->topics.keyspace) call->topics.expiry_now_ms = sdb__txn_expiry_ms(call->txn);
     call->has_topics = true;
     return SDB_OK;
 }

@@ -8,7 +8,6 @@
  */
 #include <assert.h>
 
-#include "engine/base/clock.h"
 #include "services/protocols/resp/resp_eviction.h"
 #include "services/protocols/resp/resp_store.h"
 
@@ -106,7 +105,7 @@ static sdb_status split_into_chunks(struct resp_call *call, struct resp_entry *s
     TRY(sdb__resp_open(call, RESP_STRINGS, &strings));
     if (chunked.expiry_ms == RESP_DEFAULT_EXPIRY) {
         if (strings) TRY(sdb_keyspace_ttl(strings, &ttl_ms));
-        chunked.expiry_ms = ttl_ms ? sdb__clock_unix_ms() + ttl_ms : 0;
+        chunked.expiry_ms = ttl_ms ? (uint64_t)sdb__resp_start_ms(call) + ttl_ms : 0;
     }
     TRY(sdb__string_read(call, string, 0, string->count, &whole));
     TRY(sdb__resp_keep(call, &call->service->value, &whole));

@@ -84,7 +84,7 @@ static bool parse_expiry(struct resp_call *call, sdb_slice text, unsigned form, 
         (void)sdb__reply_error(call->reply, RESP_NOT_INTEGER);
         return false;
     }
-    if (time <= 0 || !sdb__resp_deadline(time, form, &time)) {
+    if (time <= 0 || !sdb__resp_deadline(call, time, form, &time)) {
         (void)sdb__reply_error(call->reply, RESP_BAD_EXPIRY, call->command->name);
         return false;
     }

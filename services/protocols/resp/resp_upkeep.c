@@ -7,7 +7,7 @@
  * those and the limit's victims, and takes one step of deleting the members of large keys
  * (resp_lazy_free.c).
  */
-#include "engine/base/clock.h"
+#include "index/kv/core/database.h"
 #include "services/core/leadership.h"
 #include "services/core/log.h"
 #include "services/protocols/resp/resp_eviction.h"
@@ -18,17 +18,19 @@ enum { IDLE_MS = 1000, SWEEP_PAUSE_MS = 20, SWEPT_KEYS_MAX = 500 };
 void sdb__resp_schedule_upkeep(struct resp_service *service, uint64_t due_ms)
 {
     struct resp_upkeep *upkeep = &service->upkeep;
-    uint64_t now_ms;
+    struct expiry_clock *clock = &service->server->db->expiry;
+    uint64_t now_ms, delay_ms;
 
     if (service->server->is_draining || (upkeep->timer.active && upkeep->due_ms <= due_ms)) return;
     if (upkeep->is_busy) {
         if (due_ms < upkeep->due_ms) upkeep->due_ms = due_ms;
         return;
     }
-    now_ms = sdb__clock_unix_ms();
+    now_ms = sdb__expiry_now_ms(clock);
     upkeep->due_ms = due_ms < now_ms + IDLE_MS ? due_ms : now_ms + IDLE_MS;
+    delay_ms = sdb__expiry_remaining_ms(clock, upkeep->due_ms);
     sdb__timer_start(service->server->loop, &upkeep->timer,
-                     upkeep->due_ms > now_ms ? (upkeep->due_ms - now_ms) * NET_MS : 0);
+                     (delay_ms < IDLE_MS ? delay_ms : IDLE_MS) * NET_MS);
 }
 
 /* The next survey is due at this time, or earlier if that was asked for meanwhile. */
@@ -96,7 +98,7 @@ static void after_removal(void *context, sdb_status status)
 {
     struct resp_service *service = context;
     struct resp_upkeep *upkeep = &service->upkeep;
-    const uint64_t now_ms = sdb__clock_unix_ms();
+    const uint64_t now_ms = sdb__expiry_now_ms(&service->server->db->expiry);
 
     upkeep->sweep_ms = upkeep->is_behind ? 0 : now_ms + SWEEP_PAUSE_MS;
     if (status == SDB_OK) {
@@ -176,7 +178,8 @@ static void after_survey(void *context, sdb_status status)
     if (!resp_config_equals(&service->config, &survey->config)) service->is_config_stale = true;
     service->config = survey->config;
     if (status != SDB_OK || service->server->is_draining) rest_upkeep(service, UINT64_MAX);
-    else if (due_ms <= sdb__clock_unix_ms() || sdb__eviction_has_victims(survey))
+    else if (due_ms <= sdb__expiry_now_ms(&service->server->db->expiry) ||
+             sdb__eviction_has_victims(survey))
         sdb__write_submit(service->server, &upkeep->write);
     else rest_upkeep(service, upkeep->has_more ? 0 : due_ms);
 }

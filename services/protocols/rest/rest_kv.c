@@ -10,10 +10,10 @@
 #include <inttypes.h>
 
 #include "engine/base/bytes.h"
-#include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "engine/net/url.h"
 #include "engine/text/duration.h"
+#include "index/kv/core/database.h"
 #include "index/kv/read/cached_read.h"
 #include "services/core/api_job.h"
 #include "services/core/leadership.h"
@@ -48,6 +48,7 @@ static sdb_status open_keyspace(const struct api_request *request, bool creates,
     TRY(check_keyspace_name(request));
     status = sdb_keyspace_open(request->server->db, name, creates ? 0 : SDB_KEYSPACE_MUST_EXIST,
                                out_keyspace);
+    if (status == SDB_INVALID) TRY(check_keyspace_name(request)); /* it may be sharded by now */
     return status == SDB_NOTFOUND ? FAIL(status, "no such keyspace: %s", name) : status;
 }
 
@@ -326,7 +327,7 @@ sdb_status sdb__kv_read_change_query(const struct api_request *request,
     if (found != SDB_NOTFOUND)
         TRY(sdb__duration_or_seconds("ttl", ttl, found == SDB_OK ? strlen(ttl) : 0, MAX_TTL_SECONDS,
                                      &ttl_ms));
-    if (ttl_ms) out_query->expiry_ms = sdb__clock_unix_ms() + ttl_ms;
+    if (ttl_ms) out_query->expiry_ms = sdb__expiry_start_ms(&request->server->db->expiry) + ttl_ms;
     return SDB_OK;
 }
 

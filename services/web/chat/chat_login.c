@@ -59,9 +59,13 @@ sdb_status sdb__chat_check_login(struct chat_store *store, struct chat_key key,
                                  struct chat_name *out_name, struct chat_record *out_account)
 {
     struct chat_record login;
+    uint64_t expires_ms = 0;
 
     TRY(sdb__chat_load_or_empty(store, key, &login));
-    if (login.text.size) {
+    if (login.text.size)
+        TRY(sdb_expiry_get(store->txn, store->keyspace, chat_slice(key.text), &expires_ms));
+    /* Writers can delay the expiry of the record, but must not prolong a login. */
+    if (login.text.size && (!expires_ms || expires_ms > sdb__clock_unix_ms())) {
         TRY(sdb__chat_parse_name(login.text, out_name));
         TRY(sdb__chat_load(store, KEY_USER(out_name->text), out_account));
         if (login.login.generation == out_account->user.generation) return SDB_OK;

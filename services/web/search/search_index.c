@@ -4,15 +4,20 @@
  *
  * An index has up to four keyspaces, which separate commits create and drop. It exists if its
  * options are stored: they are written last and dropped first.
+ *
+ * A creation clears the other keyspaces in the commit that stores the options. A drop removes one
+ * of them only if it is unchanged since a snapshot without options. So a concurrent creation either
+ * keeps its keyspaces, or finds one gone and starts again.
  */
 #include "services/web/search/search_index.h"
 
 #include <math.h>
-#include <pthread.h>
 
 #include "engine/base/c_locale.h"
 #include "index/ann/ann.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/turns.h"
+#include "index/model/model.h"
 #include "index/model/model_transact.h"
 #include "services/web/search/search_vector.h"
 
@@ -20,9 +25,6 @@ enum { FORMAT_VERSION = 1, KEYSPACES = 4, KEY_BYTES = 9, OPTIONS_MAX = 16384 };
 
 static const char *const prefixes[KEYSPACES] = {"sdb/search/", "sdb/search-text/",
                                                 "sdb/search-words/", "sdb/search-near/"};
-
-/* Without it, a new index could adopt keyspaces that a concurrent drop is about to remove. */
-static pthread_mutex_t create_drop_mutex = PTHREAD_MUTEX_INITIALIZER;
 
 /* ---- records ------------------------------------------------------------------------------ */
 
@@ -273,14 +275,14 @@ static bool has_same_schema(const struct index_options *a, const struct index_op
 }
 
 struct creation {
-    sdb_search *index;
+    sdb_db *db;
+    const char *name;
+    sdb_slice options;
     bool replaces_options;
 };
 
-static sdb_status store_options(sdb_txn *txn, void *context)
+static sdb_status store_options(sdb_txn *txn, sdb_search *index, bool replaces)
 {
-    const struct creation *creation = context;
-    sdb_search *index = creation->index;
     struct index_options old;
     const sdb_status status = load_options(txn, index, &old);
 
@@ -292,7 +294,7 @@ static sdb_status store_options(sdb_txn *txn, void *context)
         TRY(sdb__text_api_clear(txn, index->text));
         TRY(sdb__text_api_clear(txn, index->words));
         if (index->ann) TRY(sdb__ann_clear(index->ann, txn));
-    } else if (status != SDB_OK || !creation->replaces_options) {
+    } else if (status != SDB_OK || !replaces) {
         return status;
     } else if (!has_same_schema(&old, &index->options)) {
         return FAIL(SDB_EXISTS, "the search index %s has other fields, vectors or another "
@@ -305,22 +307,30 @@ static sdb_status store_options(sdb_txn *txn, void *context)
     return sdb__site_put(txn, index, RECORD_OPTIONS, 0, written(&index->reply));
 }
 
-static sdb_status create_index(sdb_db *db, const char *name, sdb_slice options, bool replaces)
+static sdb_status try_creation(void *context, bool *out_again)
 {
+    const struct creation *creation = context;
     sdb_search *index = NULL;
+    sdb_txn *txn = NULL;
     sdb_status status;
 
-    TRY(new_handle(db, name, &index));
-    status = read_options(options, &index->arena, &index->options);
-    (void)pthread_mutex_lock(&create_drop_mutex);
+    TRY(new_handle(creation->db, creation->name, &index));
+    status = read_options(creation->options, &index->arena, &index->options);
     if (status == SDB_OK) status = open_texts(index, 0);
     if (status == SDB_OK) status = open_keyspace(index, 0, 0, &index->records);
-    if (status == SDB_OK)
-        status = sdb_txn_run(db, SDB_TXN_WRITE, store_options, &(struct creation){index, replaces},
-                             0);
-    (void)pthread_mutex_unlock(&create_drop_mutex);
+    if (status == SDB_OK) status = sdb_txn_begin(creation->db, SDB_TXN_WRITE, &txn);
+    if (status == SDB_OK) status = store_options(txn, index, creation->replaces_options);
+    if (status == SDB_OK) status = sdb_txn_commit(txn);
+    else sdb_txn_abort(txn);
     sdb_search_close(index);
-    return status;
+    *out_again = true; /* also after a conflict with the claims of another creation */
+    if (status != SDB_NOTFOUND) return status;
+    return FAIL(SDB_CONFLICT, "the search index %s is being dropped", creation->name);
+}
+
+static sdb_status create_index(sdb_db *db, const char *name, sdb_slice options, bool replaces)
+{
+    return sdb__txn_try(try_creation, &(struct creation){db, name, options, replaces}, 0);
 }
 
 sdb_status sdb_search_create(sdb_db *db, const char *name, sdb_slice options)
@@ -362,21 +372,61 @@ sdb_status sdb_search_open(sdb_db *db, const char *name, unsigned flags, sdb_sea
     return status == SDB_NOTFOUND ? FAIL(status, "no such search index: %s", name) : status;
 }
 
+/* SDB_NOTFOUND: the index has no options after the commit *out_commit. */
+static sdb_status find_options(sdb_search *index, uint64_t *out_commit)
+{
+    sdb_slice value;
+    sdb_status status;
+    sdb_txn *txn;
+
+    TRY(sdb_txn_begin(index->db, SDB_TXN_READ, &txn));
+    status = open_keyspace(index, 0, SDB_KEYSPACE_MUST_EXIST, &index->records);
+    if (status == SDB_OK) status = sdb__site_get(txn, index, RECORD_OPTIONS, 0, &value);
+    *out_commit = sdb__model_snapshot(txn);
+    sdb_txn_abort(txn);
+    return status;
+}
+
+static sdb_status drop_unused_keyspaces(void *index, bool *out_again)
+{
+    uint64_t commit = 0;
+    sdb_status status = find_options(index, &commit);
+
+    if (status != SDB_NOTFOUND) return status; /* it has been created again */
+    for (size_t i = 1; status >= SDB_OK && i < KEYSPACES; i++) {
+        sdb_keyspace *keyspace;
+
+        status = open_keyspace(index, i, SDB_KEYSPACE_MUST_EXIST, &keyspace);
+        if (status == SDB_OK)
+            status = sdb__keyspace_drop_unchanged(keyspace, commit, SDB_DURABILITY_DEFAULT);
+    }
+    *out_again = status == SDB_BUSY || status == SDB_CONFLICT;
+    return *out_again ? SDB_CONFLICT : ok_if_missing(status);
+}
+
+/* It also removes what an interrupted drop has left. */
+static sdb_status drop_index(sdb_search *index)
+{
+    sdb_status status = open_keyspace(index, 0, SDB_KEYSPACE_MUST_EXIST, &index->records);
+
+    if (status == SDB_OK) status = sdb_keyspace_drop(index->records);
+    if (status < SDB_OK) return status;
+    TRY(sdb__txn_try(drop_unused_keyspaces, index, 0));
+    return status == SDB_OK ? SDB_OK : FAIL(SDB_NOTFOUND, "no such search index: %s", index->name);
+}
+
 sdb_status sdb_search_drop(sdb_db *db, const char *name)
 {
-    sdb_keyspace *keyspaces[KEYSPACES] = {0};
     sdb_search *index = NULL;
-    sdb_status status = new_handle(db, name, &index);
+    bool has_turn = false;
+    sdb_status status;
 
-    (void)pthread_mutex_lock(&create_drop_mutex);
-    for (size_t i = 0; status == SDB_OK && i < KEYSPACES; i++)
-        status = ok_if_missing(open_keyspace(index, i, SDB_KEYSPACE_MUST_EXIST, &keyspaces[i]));
-    for (size_t i = 0; status == SDB_OK && i < KEYSPACES; i++)
-        if (keyspaces[i]) status = sdb_keyspace_drop(keyspaces[i]);
-    (void)pthread_mutex_unlock(&create_drop_mutex);
+    TRY(new_handle(db, name, &index));
+    status = sdb__turn_begin(db, &has_turn);
+    if (status == SDB_OK) status = drop_index(index);
+    sdb__turn_end(db, &has_turn);
     sdb_search_close(index);
-    TRY(status);
-    return keyspaces[0] ? SDB_OK : FAIL(SDB_NOTFOUND, "no such search index: %s", name);
+    return status;
 }
 
 sdb_status sdb__site_next_index(sdb_db *db, char name[SEARCH_NAME_MAX + 1])

@@ -23,6 +23,7 @@
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/files/import/file_rows.h"
 #include "sql-lite-frontend/method/instance.h"
+#include "sql-lite-frontend/resolve/method_resolve.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/schema/nested_type.h"
 #include "sql-lite-frontend/types/type_nested.h"

@@ -118,7 +118,7 @@ static sdb_status find_first_error(struct chunk_reader *reader)
 
     end_chunk(reader);
     TRY(clone_file(reader->scan, &reader->clone));
-    reader->clone->needed = reader->scan->needed;
+    sdb__reader_select(reader->clone, reader->scan->needed);
     while ((status = sdb__reader_step(reader->clone)) == SDB_OK) continue;
     return status == SDB_END ? sdb__reader_fail_changed(reader->clone) : status;
 }

@@ -8,7 +8,7 @@
  * only on request, because an unknown name is more often a mistake.
  */
 #include "engine/base/ascii.h"
-#include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/files/import/member_merge.h"
 #include "sql-lite-frontend/files/import/table_load.h"
 #include "sql-lite-frontend/parse/dialect.h"

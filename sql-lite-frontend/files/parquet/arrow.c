@@ -21,7 +21,7 @@
 #include "engine/base/mem.h"
 #include "engine/base/status.h"
 #include "engine/formats/parquet/parquet_convert.h"
-#include "sql-lite-frontend/api/inherited.h"
+#include "sql-lite-frontend/exec/inherited.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/schema/standard_table.h"
 #include "sql-lite-frontend/method/method.h"

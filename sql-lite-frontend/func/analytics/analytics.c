@@ -4,7 +4,7 @@
 
 #include <math.h>
 
-#include "sql-lite-frontend/exec/op.h"
+#include "sql-lite-frontend/expr/run_meter.h"
 
 const struct function *const sdb__analytic_lists[] = {
     sdb__functions_strings,   sdb__functions_regexp,    sdb__functions_statistics,
@@ -83,5 +83,5 @@ sdb_status sdb__state_array(const struct call *call, size_t count, size_t size, 
 
 sdb_status sdb__call_poll(const struct call *call)
 {
-    return call->run->watch ? run_check(call->run) : SDB_OK;
+    return sdb__run_poll(call->run);
 }

@@ -40,19 +40,14 @@ static sdb_status narrow_members(const struct call *call, const struct value *fi
 
 static sdb_status f_member_at(SCALAR_PARAMS)
 {
-    struct json_steps steps;
-    int64_t position;
+    struct json member = {NULL, NULL};
+    int64_t position, length;
 
     if (args_have_null(args, count)) return SDB_OK;
-    TRY(sdb__nested_open(args[0], &steps));
     TRY(sdb__arg_integer(call, args[1], &position));
-    if (position < 0) {
-        struct json_steps counting = steps;
-
-        for (position++; sdb__json_next(&counting);) position++;
-    }
-    while (position > 0 && sdb__json_next(&steps))
-        if (!--position) *out = member_text(steps.value);
+    TRY(sdb__nested_count(args[0], position, &length, &member));
+    if (position < 0) TRY(sdb__nested_count(args[0], position + length + 1, &length, &member));
+    if (member.from) *out = member_text(member);
     return SDB_OK;
 }
 
@@ -146,13 +141,14 @@ static void bind_subscript(struct parse *p, struct expr *call)
 
 static sdb_status f_list_length(SCALAR_PARAMS)
 {
-    struct json_steps steps;
+    struct json none;
+    int64_t length;
 
     if (args_have_null(args, count)) return SDB_OK;
     if (count > 1 && sdb__value_integer(args[1]) != 1)
         return FAIL_CALL(call, "%s", "the dimension must be 1");
-    TRY(sdb__nested_open(args[0], &steps));
-    for (*out = value_int(0); sdb__json_next(&steps);) out->i++;
+    TRY(sdb__nested_count(args[0], 0, &length, &none));
+    *out = value_int(length);
     return SDB_OK;
 }
 

@@ -48,6 +48,23 @@ static sdb_status f_quantified(SCALAR_PARAMS)
     return SDB_OK;
 }
 
+bool sdb__call_is_membership(const struct expr *x, struct list_membership *out)
+{
+    const struct item *first = x->kind == EXPR_CALL && x->function ? x->list.first : NULL;
+
+    if (first && x->function->scalar == f_list_contains)
+        *out = (struct list_membership){.list = first->expr, .member = first->next->expr};
+    else if (first && x->function->scalar == f_quantified &&
+             first->next->next->expr->value.i == OP_EQ && !x->list.last->expr->value.i)
+        *out = (struct list_membership){.member = first->expr, .list = first->next->expr};
+    else
+        return false;
+    if (out->member->kind != EXPR_CALL || sdb__expr_type(out->list).type != STRICT_LIST)
+        return false;
+    out->operand = out->member->list.first->expr;
+    return true;
+}
+
 /* ---- sets --------------------------------------------------------------------------------- */
 
 /* The first occurrence of each element but NULL, sorted. */

@@ -2,6 +2,7 @@
 /* func_regexp.c: regular expressions, with DuckDB's arguments and options, matched by PCRE2. */
 #include "engine/base/ascii.h"
 #include "engine/text/utf8.h"
+#include "sql-lite-frontend/expr/run_meter.h"
 #include "sql-lite-frontend/func/analytics/analytics.h"
 #include "sql-lite-frontend/func/analytics/call_cache.h"
 
@@ -47,10 +48,11 @@ static sdb_status prepare_search(const struct call *call, const struct value *co
     return sdb__cached_regex(call->run, texts[1], s->flags | REGEX_STRICT_DOLLAR, &s->regex);
 }
 
-static sdb_status search_from(const struct regexp_search *s, size_t start, bool *out_found)
+static sdb_status search_from(const struct call *call, const struct regexp_search *s, size_t start,
+                              bool *out_found)
 {
     return sdb__regex_match(s->regex, (sdb_slice){s->subject.data, s->subject.size}, start,
-                            out_found);
+                            run_cancel(call->run), out_found);
 }
 
 /* Empty if the group took no part in the last match. */
@@ -69,7 +71,7 @@ static sdb_status regexp_test(SCALAR_PARAMS, unsigned flags)
 
     if (args_have_null(args, count)) return SDB_OK;
     TRY(prepare_search(call, args, count > 2 ? args[2] : NULL, &s));
-    TRY(search_from(&s, 0, &found));
+    TRY(search_from(call, &s, 0, &found));
     *out = value_int(found);
     return SDB_OK;
 }
@@ -92,7 +94,7 @@ static sdb_status regexp_extract(SCALAR_PARAMS)
     if (group < 0 || group > UINT16_MAX)
         return FAIL_CALL(call, "the group must be between 0 and %d", UINT16_MAX);
     TRY(prepare_search(call, args, count > 3 ? args[3] : NULL, &s));
-    TRY(search_from(&s, 0, &found));
+    TRY(search_from(call, &s, 0, &found));
     *out = captured_text(&s, (unsigned)group);
     return SDB_OK;
 }
@@ -129,8 +131,8 @@ static sdb_status regexp_replace(SCALAR_PARAMS)
     if (args_have_null(args, count)) return SDB_OK;
     TRY(sdb__args_texts(call, args + 2, 1, &with));
     TRY(prepare_search(call, args, count > 3 ? args[3] : NULL, &s));
-    for (size_t at = 0, matches = 1;; matches++) {
-        TRY(search_from(&s, at, &found));
+    for (size_t at = 0;;) {
+        TRY(search_from(call, &s, at, &found));
         if (!sdb__regex_group(s.regex, 0, &start, &end)) break;
         /* An empty match right after another match does not count. */
         if (start >= copied && (!has_replaced || end > copied)) {
@@ -141,7 +143,6 @@ static sdb_status regexp_replace(SCALAR_PARAMS)
         }
         if (!s.is_global || end == s.subject.size || at == s.subject.size) break;
         at = end > at ? end : text_next_char(s.subject, at);
-        if (matches % ROWS == 0) TRY(sdb__call_poll(call));
     }
     *out = s.subject;
     if (!has_replaced) return SDB_OK;

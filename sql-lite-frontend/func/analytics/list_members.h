@@ -44,6 +44,15 @@ SDB_MUST_USE sdb_status sdb__list_end(const struct call *call, struct grown *lis
  */
 void sdb__list_bind(struct parse *p, struct expr *call, const char *signature);
 
+/* The parts of a resolved x = ANY(list) or list_contains(list, x). */
+struct list_membership {
+    struct expr *operand; /* x, cast to the type of the elements */
+    struct expr *member;  /* the same as a member */
+    struct expr *list;
+};
+
+bool sdb__call_is_membership(const struct expr *x, struct list_membership *out);
+
 #define LIST_BINDER(name, signature)                                                               \
     static void name(struct parse *p, struct expr *call) { sdb__list_bind(p, call, signature); }
 #define NESTED_SCALAR(word, min_args, max_args, fn, binder)                                        \

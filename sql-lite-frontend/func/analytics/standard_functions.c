@@ -7,6 +7,7 @@
 
 #include "engine/base/clock.h"
 #include "sql-lite-frontend/func/analytics/analytics.h"
+#include "sql-lite-frontend/func/json_document.h"
 #include "sql-lite-frontend/schema/standard_table.h"
 #include "sql-lite-frontend/types/typing.h"
 
@@ -242,16 +243,6 @@ static sdb_status f_levenshtein(SCALAR_PARAMS)
     return SDB_OK;
 }
 
-/* The operator ->>. SQLite's returns a number for a JSON number or Boolean. */
-static sdb_status f_json_extract_string(SCALAR_PARAMS)
-{
-    TRY(sqlite_function("->", 2)->scalar(call, args, count, out));
-    out->subtype = 0;
-    if (out->type != VALUE_TEXT || (*out->data != '"' && *out->data != 'n')) return SDB_OK;
-    *out = value_null();
-    return sqlite_function("->>", 2)->scalar(call, args, count, out);
-}
-
 /* ---- types -------------------------------------------------------------------------------- */
 
 /* (value [, the name of its static type]) */
@@ -286,7 +277,7 @@ static const struct function standard_functions[] = {
     {PURE_SCALAR("hex", 1, 1, f_standard_hex, STRICT_TEXT)},
     {PURE_SCALAR("isfinite", 1, 1, f_isfinite, STRICT_BOOLEAN)},
     {PURE_SCALAR("isinf", 1, 1, f_isinf, STRICT_BOOLEAN)},
-    {PURE_SCALAR("json_extract_string", 2, 2, f_json_extract_string, STRICT_TEXT)},
+    {PURE_SCALAR("json_extract_string", 2, 2, sdb__json_extract_string, STRICT_TEXT)},
     {PURE_SCALAR("levenshtein", 2, 2, f_levenshtein, STRICT_INTEGER)},
     {PURE_SCALAR("ln", 1, 1, f_checked_math, STRICT_REAL)},
     {PURE_SCALAR("log", 1, 2, f_checked_math, STRICT_REAL)},

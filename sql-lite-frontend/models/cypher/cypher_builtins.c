@@ -6,6 +6,7 @@
  * returns all rows as a JSON array of objects. Either way the query is a nested statement, which
  * reads in the caller's transaction. Only the table function may write, and not from stored SQL.
  */
+#include "sql-lite-frontend/exec/compile/compile.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/models/cypher/cypher_source.h"
 #include "sql-lite-frontend/models/cypher/cypher_stmt.h"

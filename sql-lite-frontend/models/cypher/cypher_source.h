@@ -3,7 +3,7 @@
 #ifndef SDB_SQL_MODELS_CYPHER_CYPHER_SOURCE_H
 #define SDB_SQL_MODELS_CYPHER_CYPHER_SOURCE_H
 
-#include "sql-lite-frontend/ops/rowsource.h"
+#include "sql-lite-frontend/func/table/rowsource.h"
 
 extern const struct sql_feature sdb__feature_cypher;
 

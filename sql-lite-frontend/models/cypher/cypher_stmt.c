@@ -7,9 +7,10 @@
  */
 #include "sql-lite-frontend/models/cypher/cypher_stmt.h"
 
-#include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/models/cypher/value/cypher_decoded.h"
 #include "sql-lite-frontend/models/graph/graph_sql.h"
+#include "sql-lite-frontend/ops/operators.h"
 
 enum { SIZE_CHECK_RUNS = 64 };
 

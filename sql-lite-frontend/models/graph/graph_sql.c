@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* graph_sql.c: finds graphs in the schema, for statements and for the C API. */
 #include "engine/base/status.h"
-#include "sql-lite-frontend/api/inherited.h"
+#include "sql-lite-frontend/exec/inherited.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/models/graph/graph_methods.h"

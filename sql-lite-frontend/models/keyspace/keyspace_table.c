@@ -8,7 +8,7 @@
 #include "engine/base/status.h"
 #include "engine/text/utf8.h"
 #include "index/model/data_kind.h"
-#include "sql-lite-frontend/api/use_guard.h"
+#include "sql-lite-frontend/exec/use_guard.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/method/method_args.h"
 

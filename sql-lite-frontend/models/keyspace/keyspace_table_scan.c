@@ -9,7 +9,7 @@
 
 #include "engine/base/status.h"
 #include "index/kv/core/range.h"
-#include "sql-lite-frontend/api/use_guard.h"
+#include "sql-lite-frontend/exec/use_guard.h"
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/models/keyspace/keyspace_table.h"
 

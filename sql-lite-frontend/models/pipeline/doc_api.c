@@ -7,8 +7,9 @@
  */
 #include <sdb/doc.h>
 
-#include "sql-lite-frontend/api/inherited.h"
-#include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/exec/inherited.h"
+#include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/models/pipeline/pipeline_query.h"
 
 enum { KEPT_TEXT_MAX = 1 << 20 }; /* a cursor with a larger buffer is not reused */

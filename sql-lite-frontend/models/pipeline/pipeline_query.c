@@ -25,7 +25,8 @@
 #include "sql-lite-frontend/models/pipeline/pipeline_query.h"
 
 #include "engine/base/ascii.h"
-#include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/models/pipeline/pipeline_graph.h"
 
 enum { SELECTS_MAX = 48 }; /* around one source; each takes up to two levels of SQL */

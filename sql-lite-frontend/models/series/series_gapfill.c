@@ -8,9 +8,11 @@
  * (series_gap_range.c) is open, each series is filled up to its own first or last row.
  */
 #include "engine/base/status.h"
+#include "sql-lite-frontend/exec/compile/compile.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/models/series/series_functions.h"
 #include "sql-lite-frontend/models/series/series_plan.h"
+#include "sql-lite-frontend/ops/operators.h"
 #include "sql-lite-frontend/types/typed_expr.h"
 #include "sql-lite-frontend/types/typed_value.h"
 

@@ -18,6 +18,7 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/models/text/fts_rewrite.h"
+#include "sql-lite-frontend/plan/plan_method.h"
 
 /* The rewrite of one source. */
 struct source_rewrite {

@@ -4,7 +4,8 @@
 #define SDB_SQL_MODELS_TEXT_FTS_REWRITE_H
 
 #include "sql-lite-frontend/method/instance.h"
-#include "sql-lite-frontend/method/table_method.h"
+#include "sql-lite-frontend/resolve/method_resolve.h"
+#include "sql-lite-frontend/schema/table_method.h"
 #include "sql-lite-frontend/models/text/fts_query.h"
 
 /* A full-text table, or one full-text index of a table, as one source of a SELECT reads it. */

@@ -17,6 +17,7 @@
  * conditions give no query, a MATCH anywhere else in the SELECT does.
  */
 #include "sql-lite-frontend/models/text/fts_rewrite.h"
+#include "sql-lite-frontend/plan/plan_from.h"
 
 /* ---- building expressions ----------------------------------------------------------------- */
 

@@ -5,7 +5,7 @@
  */
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
-#include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/models/vector/vector_model.h"
 #include "sql-lite-frontend/parse/dialect.h"

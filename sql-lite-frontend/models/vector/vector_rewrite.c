@@ -8,7 +8,7 @@
  * argument becomes a scalar subquery over a copy of the source.
  */
 #include "sql-lite-frontend/method/instance.h"
-#include "sql-lite-frontend/method/method_order.h"
+#include "sql-lite-frontend/plan/method_order.h"
 #include "sql-lite-frontend/models/vector/vector_model.h"
 
 /* The sources of a SELECT that an expression reads. */

@@ -34,4 +34,7 @@ void insert_flavor(unsigned first, unsigned count, unsigned flavor);
 /* Creates the STRICT table `log`, with four row groups in the order of `id` and `at`. */
 void fill_log(unsigned rows);
 
+/* The cases of vector_json_paths.c. */
+void add_json_cases(Suite *suite);
+
 #endif

@@ -217,6 +217,30 @@ START_TEST(writing_to_a_closed_peer_is_an_error)
     close_pair();
 }
 
+START_TEST(input_can_outlive_a_lost_connection)
+{
+    static const uint8_t piece[NET_HIGH_WATER];
+
+    connect_pair(_i);
+    sdb__stream_outlive_peer(server.stream);
+    sdb__stream_pause(server.stream);
+    raw_send(&client, "last words");
+    RUN_UNTIL(server.stream->input.size == strlen("last words"));
+    sdb__stream_abort(client.stream);
+    while (server.stream && !server.stream->has_lost_output) {
+        sdb__stream_write(server.stream, piece, sizeof piece);
+        run_some_turns();
+    }
+    ck_assert(server.stream);
+    RUN_UNTIL(!sdb__stream_is_full(server.stream));
+    raw_send(&server, "anyone?");
+    ck_assert_uint_eq(sdb__stream_queued(server.stream), 0);
+    sdb__stream_resume(server.stream);
+    RUN_UNTIL(!server.stream);
+    ck_assert_str_eq(raw_text(&server), "last words");
+    close_pair();
+}
+
 static size_t consume_nothing(void *context, uint8_t *data, size_t size)
 {
     (void)context, (void)data, (void)size;
@@ -354,6 +378,50 @@ START_TEST(a_peer_that_never_reads_times_out)
     close_pair();
 }
 
+static void adopt_next(void *context, struct net_stream *stream)
+{
+    struct raw_peer **next = context;
+
+    raw_adopt((*next)++, stream);
+}
+
+START_TEST(stalled_streams_share_one_limit)
+{
+    enum { COUNT = 4, FULL_BYTES = 1536 * 1024 };
+    static const uint8_t piece[1024 * 1024];
+    struct raw_peer clients[COUNT] = {0}, servers[COUNT] = {0}, *next = servers;
+    struct net_listen_options options = {.accepted = adopt_next, .context = &next};
+
+    world_open(WORLD_SIMULATED, net_seed, 20000);
+    options.address = world.address;
+    MUST(sdb__listener_open(world.server, &options, &listener));
+    world.address = *sdb__listener_address(listener);
+    sdb__loop_limit_stalls(world.server, UINT64_C(2) * FULL_BYTES);
+    for (size_t i = 0; i < COUNT; i++) {
+        raw_connect(&clients[i]);
+        RUN_UNTIL(servers[i].stream);
+        if (i) sdb__stream_pause(clients[i].stream);
+        sdb__stream_write(servers[i].stream, piece, sizeof piece);
+        sdb__netsim_run(world.sim, 5 * NET_SECOND);
+    }
+    ck_assert(servers[0].stream && !servers[1].stream && servers[2].stream && servers[3].stream);
+    ck_assert_int_eq(servers[1].status, SDB_LIMIT);
+    ck_assert_uint_eq(sdb__loop_stall_stats(world.server).bytes, UINT64_C(2) * FULL_BYTES);
+
+    /* A backlog that grows counts at once. The last stream may exceed the limit. */
+    for (int i = 0; i < 4; i++) sdb__stream_write(servers[3].stream, piece, sizeof piece);
+    ck_assert(!sdb__stream_is_open(servers[2].stream) && sdb__stream_is_open(servers[3].stream));
+    sdb__stream_resume(clients[3].stream);
+    RUN_UNTIL(clients[3].input.size == 5 * sizeof piece);
+    ck_assert_uint_eq(sdb__loop_stall_stats(world.server).bytes, 0);
+    ck_assert_uint_eq(sdb__loop_stall_stats(world.server).failed_streams, 2);
+    for (size_t i = 0; i < COUNT; i++) {
+        raw_done(&clients[i]);
+        raw_done(&servers[i]);
+    }
+    world_close();
+}
+
 void add_stream_cases(TCase *cases)
 {
     tcase_add_loop_test(cases, bytes_arrive_intact_and_in_order, 0, WORLD_KINDS);
@@ -361,6 +429,7 @@ void add_stream_cases(TCase *cases)
     tcase_add_loop_test(cases, no_reply_leaves_before_the_deferred_tasks, 0, WORLD_KINDS);
     tcase_add_loop_test(cases, a_corked_stream_holds_its_output, 0, WORLD_KINDS);
     tcase_add_loop_test(cases, writing_to_a_closed_peer_is_an_error, 0, WORLD_KINDS);
+    tcase_add_loop_test(cases, input_can_outlive_a_lost_connection, 0, WORLD_KINDS);
     tcase_add_loop_test(cases, unconsumed_input_is_limited, 0, WORLD_KINDS);
     tcase_add_loop_test(cases, ports_report_busy_and_refused, 0, WORLD_KINDS);
     tcase_add_loop_test(cases, running_out_of_descriptors_does_not_spin, WORLD_EPOLL, WORLD_KINDS);
@@ -369,4 +438,5 @@ void add_stream_cases(TCase *cases)
     tcase_add_test(cases, partitions_and_pauses_delay_but_lose_nothing);
     tcase_add_test(cases, a_killed_host_resets_and_then_times_out);
     tcase_add_test(cases, a_peer_that_never_reads_times_out);
+    tcase_add_test(cases, stalled_streams_share_one_limit);
 }

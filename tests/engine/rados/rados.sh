@@ -72,6 +72,7 @@ files "after a take-over every kind of write fails, also to a new object" fence
 check "the subcommands, ATTACH and the server work without a local file" commands
 check "a database of ten times its cache passes sdb check" larger_than_cache
 check "a paused owner resumes and cannot write" paused_owner
+check "a process that has lost its lease does not read, and is not ready" lost_lease
 check "a killed owner loses no acknowledged commit" killed_owner
 check "an owner that is taken over while it commits loses no acknowledged commit" running_owner
 check "a missing or damaged object is named" damage

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """rados_checks.py SDB CHECK: databases in the Ceph pool of build-aux/test-servers.sh."""
+import http.client
 import itertools
 import json
 import os
@@ -278,6 +279,53 @@ def slow_osd() -> None:
     assert owner.stdout.readline() == 'acknowledged\n' and owner.commit('INSERT INTO t VALUES (2)')
     owner.communicate()
     assert sdb(URL, 'SELECT sum(x) FROM t') == '3'
+    check_and_delete()
+
+
+def get(server: sdb_server.Server, path: str) -> tuple:
+    connection = http.client.HTTPConnection(server.address)
+    connection.request('GET', path)
+    with connection.getresponse() as reply:
+        return reply.status, reply.read().decode()
+
+
+def redis_get(server: sdb_server.Server) -> str:
+    with socket.create_connection(('127.0.0.1', server.resp_port)) as connection:
+        connection.sendall(b'GET tea\r\n')
+        return connection.recv(1000).decode()
+
+
+def lost_lease() -> None:
+    osd = int(pathlib.Path(os.environ['CEPH_CONF']).with_name('osd.pid').read_text())
+    tea = '/v1/kv/redis/tea'
+    with sdb_server.serve(SDB, '--no-auth', database=URL + '?lease=2') as server:
+        server.request('PUT', tea, b'3')
+        os.kill(osd, signal.SIGSTOP)
+        try:
+            wait_until(lambda: 'no_lease' in get(server, '/ready')[1])
+            assert get(server, tea)[0] == get(server, tea + '?consistency=stale')[0] == 503
+            assert redis_get(server).startswith('-TRYAGAIN the lease')
+        finally:
+            os.kill(osd, signal.SIGCONT)
+        wait_until(lambda: get(server, tea) == (200, '3'))
+
+        sdb('kv', 'put', URL + '?takeover=1', 'redis', 'tea', '4')
+        wait_until(lambda: 'fenced' in get(server, '/ready')[1])
+        assert 'taken the database over' in get(server, tea)[1]
+        assert 'taken the database over' in redis_get(server)
+        server.process.kill()
+
+    # A paused process finds out with its first read, whether it is the owner or a reader.
+    sdb(URL, 'CREATE TABLE t(x)')
+    for options in [], ['--readonly']:
+        paused = Owner(URL + '?lease=1', *options)
+        assert paused.commit('DELETE FROM t' if not options else 'SELECT * FROM t WHERE x = 0')
+        paused.send_signal(signal.SIGSTOP)
+        wait_until(lambda: succeeds(URL, 'INSERT INTO t VALUES (1)'))
+        paused.send('SELECT count(*) FROM t')
+        paused.send_signal(signal.SIGCONT)
+        printed, error = paused.communicate()
+        assert not printed and 'taken the database over' in error, (printed, error)
     check_and_delete()
 
 

@@ -62,15 +62,16 @@ reports()
     ! "$simulator" "planted_fault=$1" >"$temp/report" && grep -q "$2" "$temp/report"
 }
 
-# The printed command must repeat the failure, with a simpler mix.
+# The printed command must repeat the failure, with a simpler mix. Short runs leave time for that.
 shrinks()
 {
-    "$simulator" --mutant version_forgotten --count 50 --shrink 5 >"$temp/shrunk"
+    "$simulator" --mutant version_forgotten --count 50 --shrink 120 cluster=0 replicated=0 sql=0 \
+        steps=60 keys=30 >"$temp/shrunk"
     replay=$(grep '^# replay' "$temp/shrunk" | sed -n 2p)
     failure=$(sed -n 's/^# shrunk from .* thread switches: //p' "$temp/shrunk")
     seed=${replay#*SEED=} mix=${replay#*MIX=\'}
     # shellcheck disable=SC2086 # a list
-    [ -n "$failure" ] && [ "$mix" != "$replay" ] &&
+    awk '/^# shrunk from/ { is_simpler = $6 < $4 } END { exit !is_simpler }' "$temp/shrunk" &&
         "$simulator" --mutant version_forgotten --seed "${seed%% *}" ${mix%\'} |
         grep '^not ok' | grep -qF "$failure"
 }

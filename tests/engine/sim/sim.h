@@ -61,8 +61,10 @@ void *sim_allocate(size_t size) __attribute__((returns_nonnull));
 /* ---- time and threads ---- */
 
 uint64_t sim_now_ns(void);
-/* The wall clock, which all machines share. */
+/* The wall clock of this machine. */
 uint64_t sim_unix_ms(void);
+/* The latest time that the wall clock of any machine has shown. */
+uint64_t sim_latest_unix_ms(void);
 void sim_sleep(uint64_t ns);
 /* Waits for sim_signal with the same key. Returns false after the timeout. */
 bool sim_await(const void *key, uint64_t timeout_ns);
@@ -82,6 +84,7 @@ struct sim_process;
 /* One in how many first visits of a call stack fails; later visits fail less often. 0: never. */
 struct sim_fault_rates {
     unsigned read, write, sync, allocation;
+    uint64_t sync_ns; /* each sync takes up to so much longer */
 };
 
 /* Runs `body`, a function of the workload, in a new process. Its return ends the process. */
@@ -114,6 +117,10 @@ void sim_machine_lose_power(unsigned machine);
 void sim_machine_replace_disk(unsigned machine);
 /* Leaves so many bytes free on /data; SIM_FOREVER lifts the limit. */
 void sim_machine_limit_space(unsigned machine, uint64_t free_bytes);
+/* Sets its wall clock to differ so much from the true time. Waits that have begun are unchanged. */
+void sim_machine_set_clock(unsigned machine, int64_t skew_ns);
+/* Flips a bit of a random sector that is in use, or fills the sector with zeros or random bytes. */
+void sim_machine_damage(unsigned machine, const char *path);
 /* Removes a file or a whole directory, durably. It need not exist. */
 void sim_machine_remove(unsigned machine, const char *path);
 /* True if any file of the machine, with or without a name, contains the text. */

@@ -141,6 +141,57 @@ START_TEST(chunks_give_the_same_rows_notices_and_errors)
 }
 END_TEST
 
+/* Most files have a row on each line, with cells in any order, and a few have one that differs. */
+static const char *generate_lines(bool is_json)
+{
+    static const char *const usual[2][5] = {
+        {"1,x,2.5,y", "22,\"a,b\",,\"c\"\"\"", ",,3,", "-4,\"\",1e3,\"d\"", "5,z,6,a long tail"},
+        {"{\"a\":1,\"b\":\"x\",\"c\":2.5,\"d\":[1]}", "{\"a\":22,\"b\":\"\\n\"}", "{}",
+         "{\"b\":\"y\", \"d\":[2, 3]} ", "{\"a\":3,\"c\":4}"}};
+    static const char *const unusual[2][5] = {
+        {"6,x,1,\"two\n7,lines\"", ",,,", "", "8,x", "9,x,1,y,z"},
+        {"{\"d\":[],\"c\":1,\"b\":\"z\",\"a\":5}", "{\"a\":6,\"b\":\"\"} {\"a\":7}",
+         "{\"a\":8,\"b\":\"\",\n\"c\":9}", "{\"e\":0,\"a\":9}", "{\"a\":1,\"b\":\"\",\"c\":"}};
+    static const char *const line_ends[] = {"\n", "\n", "\r\n", "\r"};
+    const char *line_end = PICK(line_ends);
+    const unsigned rows = 40 + random_below(100), odd_row = 20 + random_below(rows);
+
+    file_size = 0;
+    add(is_json ? usual[1][0] : "a,b,c,d");
+    for (unsigned row = 0; row < rows; row++) {
+        add(line_end);
+        add(row == odd_row ? PICK(unusual[is_json]) : PICK(usual[is_json]));
+    }
+    if (random_below(2)) add(line_end);
+    return scratch_file(file, file_size);
+}
+
+/* A scan stops at the last column that it needs, and the second query needs the last of all. */
+START_TEST(a_few_columns_are_read_as_among_all)
+{
+    static const char *const results[] = {"count(*)", "sum(a * rowid)", "sum(length(b) * rowid)",
+                                          "count(a), sum(c * rowid)"};
+    char query[600], answer[ANSWER_BYTES];
+
+    state = (uint64_t)_i;
+    for (unsigned round = 0; round < suite_count(60, 3000); round++) {
+        const char *path = generate_lines(_i), *result = PICK(results);
+
+        for (int reads_all = 0; reads_all < 2; reads_all++) {
+            const char *rows;
+
+            (void)snprintf(query, sizeof query, "SELECT %s FROM %s('%s', keep_going = true)%s",
+                           result, _i ? "read_json" : "read_csv", path,
+                           reads_all ? " WHERE quote(d) <> ''" : "");
+            rows = sql_rows(connections[round % 2], query);
+            if (!reads_all) (void)snprintf(answer, sizeof answer, "%s", rows);
+            ck_assert_msg(*rows != 'S' && strcmp(rows, answer) == 0, "%s, not %s: %.1500s", answer,
+                          rows, file);
+        }
+    }
+}
+END_TEST
+
 static const char *write_numbers(const char *row, unsigned count)
 {
     file_size = 0;
@@ -191,6 +242,7 @@ int main(void)
     tcase_set_timeout(chunks, 600);
     tcase_add_checked_fixture(chunks, open_both, close_both);
     tcase_add_loop_test(chunks, chunks_give_the_same_rows_notices_and_errors, 0, 4);
+    tcase_add_loop_test(chunks, a_few_columns_are_read_as_among_all, 0, 2);
     tcase_add_test(chunks, the_first_of_many_errors_is_reported);
     tcase_add_test(chunks, a_prepared_statement_reads_a_file_that_has_been_rewritten);
     suite_add_tcase(suite, chunks);

@@ -122,9 +122,9 @@ static void apply(struct world *w, struct state *state, const struct change *c, 
 }
 
 /* What is committed just now, by itself or as part of a transaction. */
-static void commit(struct world *w, const struct change *c)
+static void commit(struct world *w, const struct change *c, uint64_t now)
 {
-    apply(w, &w->state, c, kv_clock_ms, default_expiry(w, c->space), false);
+    apply(w, &w->state, c, now, w->ttl[c->space] ? now + w->ttl[c->space] : 0, false);
 }
 
 /* ---- looking ------------------------------------------------------------------------------ */
@@ -247,7 +247,23 @@ static void change_alone(struct world *w)
 {
     struct change c;
 
-    if (change(w, NULL, &w->state, kv_clock_ms, &c)) commit(w, &c);
+    if (change(w, NULL, &w->state, kv_clock_ms, &c)) commit(w, &c, kv_clock_ms);
+}
+
+/* A renewal holds the expiry clock back, and a merge must find what readers still see. */
+static uint64_t commit_time(struct world *w, const struct change *changes, unsigned count)
+{
+    const uint64_t held = sdb__expiry_now_ms(&w->db->expiry);
+
+    for (const struct change *c = changes; c < changes + count; c++) {
+        const struct entry *e = &w->state.entries[c->space][c->key];
+        bool is_merge = c->kind == MERGE;
+
+        for (const struct change *later = c + 1; later < changes + count; later++)
+            is_merge &= later->kind == MERGE || later->space != c->space || later->key != c->key;
+        if (is_merge && is_there(e, held) && !is_there(e, kv_clock_ms)) return held;
+    }
+    return kv_clock_ms;
 }
 
 /* Several changes, seen by who makes them at the time at which he began. */
@@ -278,8 +294,9 @@ static void change_together(struct world *w)
         sdb_txn_abort(txn);
         return;
     }
+    now = commit_time(w, changes, count);
     MUST(sdb_txn_commit(txn));
-    for (unsigned i = 0; i < count; i++) commit(w, &changes[i]);
+    for (unsigned i = 0; i < count; i++) commit(w, &changes[i], now);
 }
 
 static void delete_range(struct world *w)

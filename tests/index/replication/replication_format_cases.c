@@ -106,6 +106,22 @@ START_TEST(large_values_stay_in_their_rows_until_all_members_are_new)
 }
 END_TEST
 
+START_TEST(an_index_on_a_view_waits_until_all_members_are_new)
+{
+    sdb_sql *sql = g.leader->sql;
+
+    limit_to(READERS_MEMBERS, FORMAT_LEVEL_0_4);
+    DO("CREATE MATERIALIZED VIEW v AS SELECT a, sum(b) s FROM t GROUP BY a");
+    BALKS("CREATE INDEX i ON v(s)", "has confirmed only that of 0.4.0");
+    limit_to(READERS_MEMBERS, FORMAT_LEVEL_0_5);
+    DO("CREATE INDEX i ON v(s); INSERT INTO t VALUES (1, 5), (2, 3)");
+    member_apply(g.follower);
+    ck_assert_uint_eq(level_of_file(g.follower), FORMAT_LEVEL_0_5);
+    sql = g.follower->sql;
+    GIVES("SELECT a FROM v INDEXED BY i; PRAGMA quick_check", "2;1;ok");
+}
+END_TEST
+
 START_TEST(timestamp_keys_keep_the_old_form_until_all_members_are_new)
 {
     sdb_sql *sql = g.leader->sql;
@@ -246,6 +262,7 @@ TCase *format_cases(void)
     tcase_add_loop_test(cases, a_new_format_waits_for_the_oldest_reader, 0,
                         sizeof new_statements / sizeof *new_statements);
     tcase_add_test(cases, what_the_old_release_accepted_keeps_its_form);
+    tcase_add_test(cases, an_index_on_a_view_waits_until_all_members_are_new);
     tcase_add_test(cases, large_values_stay_in_their_rows_until_all_members_are_new);
     tcase_add_test(cases, timestamp_keys_keep_the_old_form_until_all_members_are_new);
     tcase_add_test(cases, old_comparisons_in_indexes_are_maintained_until_all_members_are_new);

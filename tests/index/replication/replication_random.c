@@ -161,6 +161,14 @@ static void change_keys(uint64_t state, sdb_db *db)
     }
 }
 
+/* A pending commit delays expiry on its leader. The reference has none, so that is turned off. */
+static void advance_clocks(unsigned ms)
+{
+    kv_clock_ms += ms;
+    for (unsigned i = 0; i < MEMBERS; i++)
+        sdb__expiry_follow(&g.members[i].db->expiry, kv_clock_ms);
+}
+
 START_TEST(keys_replicate)
 {
     const unsigned steps = suite_counts(150, 400, 20000);
@@ -170,7 +178,7 @@ START_TEST(keys_replicate)
         const uint64_t state = random_next(&seed);
         uint64_t wanted;
 
-        kv_clock_ms += below(&seed, 20);
+        advance_clocks(below(&seed, 20));
         change_keys(state, g.leader->db);
         change_keys(state, reference);
         disturb();

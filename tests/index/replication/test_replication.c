@@ -5,7 +5,9 @@
 #include <sdb/locking.h>
 
 #include "engine/base/bytes.h"
+#include "index/kv/core/above.h"
 #include "index/kv/core/database.h"
+#include "index/model/model.h"
 #include "tests/index/replication/replication_fixture.h"
 
 static struct group g;
@@ -120,6 +122,94 @@ START_TEST(transactions_conflict_with_pending_commits)
     IS(sdb_txn_commit_async(writing(SDB_TXN_WRITE, "ab", "2"), note_outcome, &other), SDB_CONFLICT);
     OK(sdb_txn_commit(writing(SDB_TXN_WRITE, "b", "2")));
     kv_expect(data, "a", NULL);
+}
+END_TEST
+
+static sdb_txn *sharding;
+
+/* What the route that shards the keyspace "carts" does before its commit. */
+static void begin_sharding(void)
+{
+    sdb_keyspace *names = kv_keyspace(g.leader->db, "sdb/shards");
+
+    sharding = kv_begin(g.leader->db, SDB_TXN_WRITE);
+    OK(sdb__model_guard_name(sharding, "carts"));
+    OK(sdb_put(sharding, names, TEXT("name/carts"), TEXT("")));
+}
+
+static void lose_sharding(void)
+{
+    struct outcome outcome = {0};
+
+    IS(sdb_txn_commit_async(sharding, note_outcome, &outcome), SDB_CONFLICT);
+}
+
+/* The creation is pending, or applied, when the sharding commits. */
+START_TEST(sharding_conflicts_with_the_creation_of_its_name)
+{
+    begin_sharding();
+    if (_i) g.meanwhile = lose_sharding;
+    kv_put_text(kv_keyspace(g.leader->db, "carts"), "k", "v");
+    if (!_i) lose_sharding();
+    kv_expect(kv_keyspace(g.leader->db, "sdb/shards"), "name/carts", NULL);
+}
+END_TEST
+
+/* Such a database creates a keyspace in a commit of its own kind, and not from an entry. */
+START_TEST(a_name_is_guarded_outside_a_cluster_too)
+{
+    sdb_db *db;
+
+    OK(sdb_open(":memory:", NULL, &db));
+    sdb_keyspace *names = kv_keyspace(db, "names");
+    sdb_txn *txn = kv_begin(db, SDB_TXN_WRITE);
+
+    OK(sdb__model_guard_name(txn, "carts"));
+    OK(sdb_put(txn, names, TEXT("carts"), TEXT("")));
+    (void)kv_keyspace(db, _i ? "carts" : "orders");
+    IS(sdb_txn_commit(txn), _i ? SDB_CONFLICT : SDB_OK);
+    OK(sdb_close(db));
+}
+END_TEST
+
+START_TEST(a_name_that_is_being_sharded_is_not_created)
+{
+    struct outcome outcome = {0};
+    sdb_keyspace *carts;
+
+    begin_sharding();
+    (void)kv_keyspace(g.leader->db, "carts2");
+    IS(sdb_txn_commit_async(sharding, note_outcome, &outcome), SDB_END);
+    SAYS(sdb_keyspace_open(g.leader->db, "carts", 0, &carts), SDB_BUSY, "is being sharded");
+    member_apply(g.leader);
+    ck_assert(outcome.calls == 1 && outcome.status == SDB_OK);
+    SAYS(sdb_keyspace_open(g.leader->db, "carts", 0, &carts), SDB_INVALID, "is sharded");
+}
+END_TEST
+
+START_TEST(a_keyspace_with_a_pending_write_is_not_dropped_as_unchanged)
+{
+    const uint64_t seen = sdb__snapshot_visible(g.leader->db);
+    struct outcome outcome;
+
+    put_pending("a", "1", &outcome);
+    IS(sdb__keyspace_drop_unchanged(data, seen, SDB_DURABILITY_DEFAULT), SDB_BUSY);
+    member_apply(g.leader);
+    kv_expect(data, "a", "1");
+}
+END_TEST
+
+START_TEST(priority_begins_after_the_pending_commits)
+{
+    struct outcome outcome;
+    sdb_txn *txn;
+
+    put_pending("a", "1", &outcome);
+    (void)sdb__priority_request((struct priority_request){.lease_ns = 1000 * SDB_MS_NS});
+    txn = writing(SDB_TXN_WRITE, "a", "2");
+    ck_assert(sdb__txn_has_priority(txn));
+    OK(sdb_txn_commit(txn));
+    kv_expect(data, "a", "2");
 }
 END_TEST
 
@@ -543,6 +633,11 @@ int main(void)
     tcase_add_test(commits, nothing_is_visible_before_it_is_applied);
     tcase_add_test(commits, dropped_tables_leave_no_handles);
     tcase_add_test(commits, transactions_conflict_with_pending_commits);
+    tcase_add_loop_test(commits, sharding_conflicts_with_the_creation_of_its_name, 0, 2);
+    tcase_add_loop_test(commits, a_name_is_guarded_outside_a_cluster_too, 0, 2);
+    tcase_add_test(commits, a_name_that_is_being_sharded_is_not_created);
+    tcase_add_test(commits, a_keyspace_with_a_pending_write_is_not_dropped_as_unchanged);
+    tcase_add_test(commits, priority_begins_after_the_pending_commits);
     tcase_add_test(commits, an_index_is_not_built_past_a_pending_row);
     tcase_add_test(commits, merges_build_on_pending_values);
     tcase_add_loop_test(commits, appends_are_replicated_as_operands_on_request, 0, 2);

@@ -30,6 +30,21 @@ exec 3>&- 4<&-
 wait
 is "$(echo app.sdb*)" app.sdb "sharing leaves no file behind"
 
+# The restore finds no table, and then waits for the write lock of a shell that creates one.
+"$sdb" export app.sdb app.dump >/dev/null 2>&1
+"$sdb" new.sdb <input >output &
+exec 3>input 4<output
+echo "BEGIN IMMEDIATE; SELECT 'ready';" >&3
+read -r _ <&4
+"$sdb" import new.sdb app.dump >restore.log 2>&1 3>&- 4<&- &
+restore=$!
+until "$sdb" new.sdb .keyspaces | grep -q notes || ! kill -0 $restore 2>/dev/null; do :; done
+echo "CREATE TABLE mine(a); INSERT INTO mine VALUES (7); COMMIT;" >&3
+exec 3>&- 4<&-
+wait
+run "$sdb" new.sdb "SELECT a FROM mine"
+like "$out $(cat restore.log)" "7 *another writer*" "a restore keeps a concurrent table"
+
 "$sdb" app.sdb <input >output &
 exec 3>input 4<output
 echo "SELECT sum(a) FROM t;" >&3

@@ -36,5 +36,6 @@ TCase *share_large_commit_case(void);
 TCase *share_bypass_case(void);
 TCase *share_access_case(void);
 TCase *share_lazy_case(void);
+TCase *share_priority_case(void);
 
 #endif

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 # sql_only.sh: builds with --with-features=sql, measures static programs, and uses that build on a
-# file with the data of other features.
+# file with the data of other features. Only SDB_TEST_FULL=1 optimizes the build and reports sizes.
 . "${srcdir:-.}/tests/infra/package/common.sh"
 : "${top:?}" "${build:?}" "${work:?}" "${sdb:?}"
 
@@ -15,8 +15,10 @@ refused() # FEATURE ARGUMENT...
 
 run "$top/configure" --with-features=sql,teleport
 like "${status:?}:${err?}" '1:*unknown feature "teleport"*' "configure refuses an unknown feature"
+optimization=CFLAGS=-O0
+[ "${SDB_TEST_FULL:-}" != 1 ] || optimization=
 must "configure succeeds" "$top/configure" --with-features=sql --prefix="$work/prefix" \
-    --disable-tests --enable-werror --disable-dependency-tracking
+    --disable-tests --enable-werror --disable-dependency-tracking $optimization
 must "it builds without warnings" make -j"$(nproc)"
 must "it installs" make install
 small=$work/prefix/bin/sdb
@@ -26,6 +28,7 @@ check_examples static "-static -s $system_libs"
 # Here only sdb is static, so the sizes do not depend on how the system's libraries were built.
 check_examples sized "-s $work/prefix/lib/libsdb.a -Wl,--as-needed $system_libs"
 for example in 01-hello 15-sql; do
+    [ -z "$optimization" ] || break
     echo "# $example: $(wc -c <"sized-$example/program") bytes;" \
         "$(wc -c <"static-$example/program") with -static"
 done

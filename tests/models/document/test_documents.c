@@ -162,7 +162,8 @@ START_TEST(limits_are_named)
                      "'in':{'$concat':['$$value','$$value']}}}}}]"), "error: 16777216 bytes");
 #ifdef HAVE_PCRE2
     SUCCEEDS(insert(c, "{'s':'aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa!'}"));
-    EXPECT(find(c, "{'s':{'$regex':'^(a+)+$'}}"), "error: backtracking");
+    EXPECT(find(c, "{'s':{'$regex':'^(a+)+$'}}"), "");
+    EXPECT(find(c, "{'s':{'$regex':'^(?=a)(a+)+$'}}"), "error: backtracking");
 #endif
 }
 END_TEST

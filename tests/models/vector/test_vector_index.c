@@ -159,6 +159,26 @@ START_TEST(pages_share_no_row)
 }
 END_TEST
 
+#define IN_TOPIC(query)                                                                            \
+    "SELECT id FROM line WHERE topic = 3 ORDER BY l2_distance(v, '" query "') LIMIT "
+
+/* The rows lie on a line. Those of topic 3 are at its end, except for one. */
+START_TEST(a_search_far_from_its_filter_becomes_exact)
+{
+    DO("CREATE TABLE line(id INTEGER PRIMARY KEY, topic INT, v VECTOR(2)) STRICT;"
+       "INSERT INTO line SELECT value, iif(value = 3, 3, value / 1000), json_array(value, 0) "
+       "FROM generate_series(1, 3999);"
+       "CREATE INDEX near ON line USING vector(v); CREATE INDEX by_topic ON line(topic)");
+    ck_assert(USES_INDEX(IN_TOPIC("[0, 0]") "3"));
+    GIVES(IN_TOPIC("[0, 0]") "3", "3;3000;3001");
+    GIVES(IN_TOPIC("[0, 0]") "2 OFFSET 2", "3001;3002");
+    ck_assert(strstr(sql_rows(sql, "EXPLAIN ANALYZE " IN_TOPIC("[0, 0]") "3"), "rows=1001,"));
+    ck_assert(!strstr(sql_rows(sql, "EXPLAIN ANALYZE " IN_TOPIC("[3500, 0]") "3"), "rows=1001,"));
+    DO("UPDATE line SET topic = 4 WHERE id > 3300");
+    ck_assert(!USES_INDEX(IN_TOPIC("[0, 0]") "3"));
+}
+END_TEST
+
 START_TEST(replaced_rows_keep_recall_and_free_their_space)
 {
     int64_t bytes;
@@ -362,6 +382,7 @@ int main(void)
     tcase_add_test(cases, filters_and_joins_keep_their_recall);
     tcase_add_test(cases, the_usual_forms_of_a_search_use_the_index);
     tcase_add_test(cases, pages_share_no_row);
+    tcase_add_test(cases, a_search_far_from_its_filter_becomes_exact);
     tcase_add_loop_test(cases, replaced_rows_keep_recall_and_free_their_space, 0, 2);
     tcase_add_test(cases, centroids_follow_the_data);
     tcase_add_test(cases, every_metric_and_format_is_served);

@@ -300,7 +300,7 @@ static void begin(struct actor *a)
                             : below(3) ? SDB_TXN_WRITE : SDB_TXN_WRITE | SDB_TXN_SERIALIZABLE);
     a->state = w.committed;
     a->snapshot = w.commits;
-    a->now_ms = kv_clock_ms;
+    a->now_ms = sdb__expiry_now_ms(&w.db->expiry); /* another actor may be holding it back */
     a->mark_count = 0;
 }
 

@@ -15,7 +15,8 @@ static sdb_db *db, *plain_db;
 static sdb_sql *sql, *plain;
 
 /* `key` declares the ids; `plain` has none, so that its plans share nothing with the others. */
-static void open_filled(const char *key, sdb_db **out_db, sdb_sql **out_sql)
+static void open_filled(const char *key, const char *before_rows, sdb_db **out_db,
+                        sdb_sql **out_sql)
 {
     char text[200];
 
@@ -24,6 +25,7 @@ static void open_filled(const char *key, sdb_db **out_db, sdb_sql **out_sql)
     (void)snprintf(text, sizeof text, "CREATE TABLE a(id %s, k TEXT, g INT, at INT, state TEXT, v);"
                    "CREATE TABLE b(id %s, k TEXT, g INT, at INT, state TEXT, v)", key, key);
     OK(sdb_sql_exec(*out_sql, text, NULL, NULL));
+    OK(sdb_sql_exec(*out_sql, before_rows, NULL, NULL));
     OK(sdb_sql_exec(*out_sql,
         "INSERT INTO a SELECT value, iif(value % 2, 'k', 'K') || value, nullif(value % 30, 0), "
         "value * 7 % 3000, iif(value > 2990, 'new', 'done'), value FROM generate_series(1, 3000);"
@@ -34,14 +36,30 @@ static void open_filled(const char *key, sdb_db **out_db, sdb_sql **out_sql)
         "CREATE VIEW totals AS SELECT at, count(*) AS n FROM a GROUP BY at", NULL, NULL));
 }
 
+#define INDEXES                                                                                    \
+    "CREATE INDEX a_k ON a(k); CREATE INDEX a_n ON a(k COLLATE NOCASE);"                           \
+    "CREATE INDEX a_l ON a(lower(k)); CREATE INDEX a_g ON a(g, at); CREATE INDEX a_t ON a(at);"    \
+    "CREATE INDEX a_s ON a(state); CREATE INDEX b_k ON b(k); CREATE INDEX b_g ON b(g);"            \
+    "CREATE INDEX b_new ON b(at) WHERE state = 'new';"
+
+/* What runs before and after the tables are filled. */
+static const char *const states[][2] = {{"", INDEXES},
+                                        {INDEXES "BEGIN", ""},
+                                        {"BEGIN", INDEXES},
+                                        {INDEXES "BEGIN", "CREATE TEMP TABLE rereads_schema(x)"},
+                                        {"", "BEGIN;" INDEXES},
+                                        {"", "PRAGMA dialect = standard;" INDEXES}};
+
+static void open_in_state(int state)
+{
+    open_filled("INT", "", &plain_db, &plain);
+    open_filled("INTEGER PRIMARY KEY", states[state][0], &db, &sql);
+    OK(sdb_sql_exec(sql, states[state][1], NULL, NULL));
+}
+
 static void open_both(void)
 {
-    open_filled("INT", &plain_db, &plain);
-    open_filled("INTEGER PRIMARY KEY", &db, &sql);
-    DO("CREATE INDEX a_k ON a(k); CREATE INDEX a_n ON a(k COLLATE NOCASE);"
-       "CREATE INDEX a_l ON a(lower(k)); CREATE INDEX a_g ON a(g, at); CREATE INDEX a_t ON a(at);"
-       "CREATE INDEX a_s ON a(state); CREATE INDEX b_k ON b(k); CREATE INDEX b_g ON b(g);"
-       "CREATE INDEX b_new ON b(at) WHERE state = 'new'");
+    open_in_state(0);
 }
 
 static void close_both(void)
@@ -113,6 +131,29 @@ static const char *const selective[] = {
     "SELECT (SELECT count(*) FROM a WHERE a.id = p.id OR a.k = p.k) FROM p",
     "SELECT (SELECT sum(v) FROM a WHERE id IN (SELECT v FROM b WHERE b.k = p.k)) FROM p",
     "SELECT v FROM a WHERE k = 'k5' OR id IN (SELECT id FROM p) ORDER BY 1",
+    ("SELECT sum(v) FROM a WHERE id IN (1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, "
+     "18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40, "
+     "41, 42, 43, 44, 45, 46, 47, 48, 49, 50)"),
+    "SELECT v FROM a WHERE k = 'k5' OR id = 7", "SELECT v FROM a WHERE state = 'done' AND at = 7",
+    /* lists, whose rows come in the order of the table */
+    "SELECT v FROM a WHERE id = ANY(list_value(9, 3, NULL, 9))",
+    "SELECT v FROM a WHERE list_contains(list_value('k9', 'K8', 'k8', 'k11'), k)",
+    "SELECT v FROM a WHERE at = ANY(json_array(70, '7', 14.0, json('[21]')) ->> '$')",
+    "SELECT v FROM a WHERE lower(k) = ANY(string_split('k2,k1', ',')) OR id = 5",
+    "SELECT v FROM a WHERE state = ANY(list_value('new'))",
+    "SELECT v FROM a WHERE at = ANY((SELECT list(id) FROM p))",
+    "SELECT id FROM a WHERE g = ANY(list_value(1, 2, 3, 4, 5, 6)) ORDER BY at LIMIT 3",
+    "SELECT p.id, a.v FROM p LEFT JOIN a ON a.at = ANY(list_value(p.id, p.id + 1))",
+    "SELECT v FROM w WHERE k = ANY(list_value('k7', 'k5'))",
+    "SELECT at, n FROM totals WHERE at = ANY(list_value(70, 7, NULL, 7))",
+    "SELECT * FROM (SELECT DISTINCT k FROM a) WHERE list_contains(list_value('k9', 'k8'), k)",
+    "SELECT a.v FROM a JOIN a b ON b.id = a.id WHERE b.at = ANY(list_value(70, 7))",
+    /* NULL at the other end */
+    "SELECT id FROM a ORDER BY g NULLS LAST, at NULLS LAST LIMIT 3",
+    "SELECT id FROM a ORDER BY g DESC NULLS FIRST, at DESC NULLS FIRST LIMIT 3",
+    "SELECT id FROM a WHERE g IN (1, 2, 3, 4, 5, 6) ORDER BY at NULLS LAST LIMIT 3",
+    "SELECT id FROM a WHERE (g, at) > (3, 900) ORDER BY g NULLS LAST, at NULLS LAST LIMIT 3",
+    "SELECT g, at, count(*) FROM a GROUP BY 1, 2 ORDER BY g NULLS LAST, at NULLS LAST LIMIT 3",
     /* collations and expressions */
     "SELECT id FROM a WHERE k COLLATE NOCASE = 'K77'",
     "SELECT id FROM a WHERE k COLLATE NOCASE IN ('K77', 'k77', 'k8') ORDER BY 1",
@@ -134,21 +175,138 @@ static const char *const selective[] = {
     "SELECT g, count(*) OVER (PARTITION BY g) FROM a ORDER BY g LIMIT 2",
     "SELECT min(k) FROM a UNION ALL SELECT max(k) FROM a"};
 
+static void expect_few_rows(const char *query)
+{
+    sdb_stmt *stmt = prepare(query);
+    int64_t first;
+    const uint64_t rows = run_counted(stmt, &first);
+
+    ck_assert_msg(rows < FEW, "%s reads %llu rows", query, (unsigned long long)rows);
+    sdb_stmt_free(stmt);
+}
+
 START_TEST(selective_queries_read_few_rows)
 {
     for (size_t i = 0; i < 2 * COUNT(selective); i++) {
-        const char *query = selective[i % COUNT(selective)];
-        sdb_stmt *stmt;
-        int64_t first;
-        uint64_t rows;
-
         if (i == COUNT(selective)) DO("ANALYZE");
-        if (i < COUNT(selective)) expect_same(query);
-        stmt = prepare(query);
-        rows = run_counted(stmt, &first);
-        ck_assert_msg(rows < FEW, "%s reads %llu rows", query, (unsigned long long)rows);
+        if (i < COUNT(selective)) expect_same(selective[i]);
+        expect_few_rows(selective[i % COUNT(selective)]);
+    }
+}
+END_TEST
+
+/* The standard dialect puts NULL last, so its answers are compared too. */
+START_TEST(they_read_few_rows_in_every_state)
+{
+    const bool is_standard = _i == COUNT(states) - 1;
+
+    open_in_state(_i);
+    if (is_standard) OK(sdb_sql_exec(plain, "PRAGMA dialect = standard", NULL, NULL));
+    for (size_t i = 0; i < COUNT(selective); i++) {
+        if (is_standard && (!strstr(selective[i], "ORDER BY") || !strstr(selective[i], "LIMIT")))
+            continue;
+        if (is_standard) expect_same(selective[i]);
+        expect_few_rows(selective[i]);
+    }
+    close_both();
+}
+END_TEST
+
+START_TEST(a_list_parameter_is_searched_like_in)
+{
+    static const char *const queries[] = {
+        "SELECT sum(v) FROM a WHERE id = ANY(?)",
+        "SELECT sum(v) FROM a WHERE at IN ? AND at NOT IN ?2",
+        "UPDATE a SET v = v WHERE list_contains(?, at) RETURNING v"};
+    static const int64_t firsts[] = {7 + 14, 1 + 2, 1};
+
+    for (size_t i = 0; i < COUNT(queries); i++) {
+        sdb_stmt *stmt = prepare(queries[i]);
+        int64_t first;
+
+        if (i == 1) OK(sdb_stmt_bind_text(stmt, 2, "[]", 2));
+        OK(sdb_stmt_bind_text(stmt, 1, "[14, null, 7]", 13));
+        ck_assert_uint_lt(run_counted(stmt, &first), 10);
+        ck_assert_int_eq(first, firsts[i]);
+        OK(sdb_stmt_bind_text(stmt, 1, "[\"7\"]", 5));
+        (void)run_counted(stmt, &first);
+        ck_assert_int_le(first, 0);
         sdb_stmt_free(stmt);
     }
+}
+END_TEST
+
+START_TEST(a_list_on_a_group_key_changes_no_group_and_no_error)
+{
+    sdb_stmt *stmt = prepare("SELECT at FROM totals WHERE n > 1 AND at IN ?");
+    int64_t first;
+
+    OK(sdb_stmt_bind_text(stmt, 1, "[7,", 3));
+    (void)run_counted(stmt, &first);
+    ck_assert_int_eq(first, -1);
+    sdb_stmt_free(stmt);
+    DO("CREATE TABLE c(k TEXT COLLATE NOCASE); CREATE INDEX c_k ON c(k);"
+       "INSERT INTO c VALUES('a'), ('A')");
+    ck_assert_str_eq(sql_rows(sql, "SELECT n FROM (SELECT k, count(*) AS n FROM c GROUP BY k) "
+                                   "WHERE k = ANY(list_value('a'))"), "2");
+}
+END_TEST
+
+START_TEST(a_view_loaded_in_the_open_transaction_is_searched)
+{
+    DO("CREATE TABLE c(at INT);"
+       "CREATE MATERIALIZED VIEW written AS SELECT at, count(*) AS n FROM c GROUP BY at; BEGIN;"
+       "INSERT INTO c SELECT at FROM a; CREATE MATERIALIZED VIEW filled AS SELECT at, v FROM a");
+    expect_few_rows("SELECT n FROM written WHERE at IN (7, 2999)");
+    expect_few_rows("SELECT v FROM filled WHERE at = ANY(list_value(7, 2999))");
+    DO("ROLLBACK");
+}
+END_TEST
+
+static void expect_as_sorted(const char *columns, const char *indexed, const char *clauses)
+{
+    char query[300], *wanted;
+
+    (void)snprintf(query, sizeof query, "SELECT %s FROM n NOT INDEXED %s", columns, clauses);
+    wanted = strdup(sql_rows(sql, query));
+    (void)snprintf(query, sizeof query, "SELECT %s FROM n %s %s", columns, indexed, clauses);
+    ck_assert_msg(!strstr(wanted, "SDB_") && !strcmp(sql_rows(sql, query), wanted), "%s", query);
+    free(wanted);
+    (void)snprintf(query, sizeof query, "EXPLAIN SELECT %s FROM n %s %s", columns, indexed,
+                   clauses);
+    ck_assert_msg(!strstr(sql_rows(sql, query), "SORT"), "%s", query);
+}
+
+START_TEST(an_index_returns_nulls_at_either_end_of_each_part)
+{
+    static const char *const filters[] = {"1", "x > 0", "x IS NULL", "x = 1 AND y < 2"};
+    static const char *const ends[] = {"FIRST", "LAST"}, *const ways[] = {"ASC", "DESC"};
+    char clauses[200];
+
+    DO("CREATE TABLE n AS SELECT nullif(id % 5, 4) AS x, iif(id % 5 = 2, NULL, nullif(id % 3, "
+       "id % 5)) AS y, nullif(id % 7 / 3, id % 4) AS z FROM a WHERE id < 120;"
+       "CREATE INDEX n_all ON n(x, y DESC, z)");
+    for (unsigned i = 0; i < 16 * COUNT(filters); i++) {
+        const char *way = ways[i & 1];
+
+        (void)snprintf(clauses, sizeof clauses, "WHERE %s ORDER BY x %s NULLS %s, y %s NULLS %s, "
+                       "z %s NULLS %s, rowid %s", filters[i / 16], way, ends[i >> 1 & 1],
+                       ways[~i & 1], ends[i >> 2 & 1], way, ends[i >> 3 & 1], way);
+        expect_as_sorted("rowid", "INDEXED BY n_all", clauses);
+    }
+}
+END_TEST
+
+START_TEST(wide_rows_are_not_sorted_if_an_index_has_their_order)
+{
+    static const char *const orders[] = {"ORDER BY name", "ORDER BY g", "ORDER BY g DESC",
+                                         "ORDER BY g NULLS LAST", "ORDER BY g DESC NULLS FIRST",
+                                         "WHERE rowid % 2 ORDER BY g DESC, rowid DESC"};
+
+    DO("CREATE TABLE n(name TEXT PRIMARY KEY, g INT, data BLOB); CREATE INDEX n_g ON n(g);"
+       "INSERT INTO n SELECT k, nullif(id % 7, 3), zeroblob(id * 400) FROM a WHERE id < 40");
+    for (size_t i = 0; i < COUNT(orders); i++) expect_as_sorted("name, data", "", orders[i]);
+    ck_assert_ptr_nonnull(strstr(sql_rows(sql, "EXPLAIN SELECT name FROM n ORDER BY g"), "SORT"));
 }
 END_TEST
 
@@ -400,6 +558,7 @@ int main(void)
 {
     Suite *suite = suite_create("access_paths");
     TCase *indexes = tcase_create("indexes"), *blobs = tcase_create("blobs");
+    TCase *crossed = tcase_create("states");
 
     tcase_set_timeout(indexes, 120);
     tcase_add_checked_fixture(indexes, open_both, close_both);
@@ -409,7 +568,15 @@ int main(void)
     tcase_add_test(indexes, a_plan_follows_a_value_that_becomes_rare);
     tcase_add_loop_test(indexes, a_queue_is_drained_through_its_index, 0, 3);
     tcase_add_test(indexes, a_trigger_searches_for_each_row);
+    tcase_add_test(indexes, a_list_parameter_is_searched_like_in);
+    tcase_add_test(indexes, a_list_on_a_group_key_changes_no_group_and_no_error);
+    tcase_add_test(indexes, a_view_loaded_in_the_open_transaction_is_searched);
+    tcase_add_test(indexes, an_index_returns_nulls_at_either_end_of_each_part);
+    tcase_add_test(indexes, wide_rows_are_not_sorted_if_an_index_has_their_order);
     suite_add_tcase(suite, indexes);
+    tcase_set_timeout(crossed, 120);
+    tcase_add_loop_test(crossed, they_read_few_rows_in_every_state, 1, COUNT(states));
+    suite_add_tcase(suite, crossed);
     tcase_set_timeout(blobs, 120);
     tcase_add_test(blobs, a_blob_handle_reads_only_its_range);
     tcase_add_test(blobs, a_partial_read_detects_damage);

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "sql-lite-frontend/api/session.h"
 #include "tests/lib/suite.h"
 #include "tests/models/work_count.h"
 
@@ -61,11 +62,11 @@ enum { SOURCE_COUNT = sizeof sources / sizeof *sources, FORM_COUNT = sizeof form
 static sdb_db *dbs[2];
 static sdb_sql *connections[2];
 
-static void open_both_sizes(void)
+static void open_sizes(int count)
 {
     char text[TEXT_BYTES];
 
-    for (int i = 0; i < 2; i++) {
+    for (int i = 0; i < count; i++) {
         work_open(&dbs[i], &connections[i]);
         (void)snprintf(text, sizeof text, "CREATE TABLE size AS SELECT count(*) AS n, "
                        "json_group_array(value) AS list FROM generate_series(1, %d);"
@@ -75,6 +76,11 @@ static void open_both_sizes(void)
                        i ? LARGE : SMALL);
         ck_assert_str_eq(sql_rows(connections[i], text), "");
     }
+}
+
+static void open_both_sizes(void)
+{
+    open_sizes(2);
 }
 
 static void close_both_sizes(void)
@@ -95,14 +101,14 @@ static void write_query(char *to, const char *form, const char *a, const char *b
     }
 }
 
-/* How often the plan of a query has scanned the column table by rows, which polls only once. */
-static long count_column_scans(sdb_sql *sql, const char *query)
+/* How often a query has opened a kind of scan that polls only once, as that of a column table. */
+static long count_scans(sdb_sql *sql, const char *query, const char *kind)
 {
     char text[TEXT_BYTES + 20];
     long most = 0;
 
     (void)snprintf(text, sizeof text, "EXPLAIN ANALYZE %s", query);
-    for (const char *at = sql_rows(sql, text); (at = strstr(at, "COLUMNS")) != NULL; at++) {
+    for (const char *at = sql_rows(sql, text); (at = strstr(at, kind)) != NULL; at++) {
         const long opened = strtol(strstr(at, "opened=") + strlen("opened="), NULL, 10);
 
         if (opened > most) most = opened;
@@ -130,8 +136,67 @@ START_TEST(ten_times_the_rows_take_ten_times_the_work)
             work[i] = work_take();
         }
         work_check_tenfold(work, query);
-        ck_assert_msg(count_column_scans(connections[0], query) < 10, "scans: %s", query);
+        ck_assert_msg(count_scans(connections[0], query, "COLUMNS") < 10, "scans: %s", query);
     }
+}
+END_TEST
+
+/* Sources that a method or a feature computes from its arguments. */
+static const char *const functions[] = {
+    "(SELECT " COLUMNS("node") " FROM graph_components('graph'))",
+    "(SELECT " COLUMNS("x") " FROM cypher('MATCH (n:P) RETURN n.k AS x'))",
+    "(SELECT " COLUMNS("x") " FROM words('all'))"};
+
+/* A subquery with computed columns is not always flattened, so these name the function itself. */
+static const char *const direct_forms[] = {
+    "SELECT count(*) FROM graph_pagerank('graph') a JOIN graph_components('graph') b USING (node)",
+    "SELECT count(node) FROM by_row LEFT JOIN graph_components('graph') ON node = k",
+    "SELECT count(node) FROM by_row LEFT JOIN graph_components('graph') ON node BETWEEN k AND k",
+    "SELECT count(w.x) FROM by_row LEFT JOIN words w ON words MATCH 'all' AND w.x = k",
+    ("SELECT count(n) FROM by_row LEFT JOIN "
+     "cypher('MATCH (n:P) WHERE n.k > 0 RETURN count(*) AS n') ON n + k > 0"),
+    ("SELECT count(*) FROM by_row r WHERE NOT EXISTS "
+     "(SELECT 1 FROM cypher('MATCH (n:P) WHERE n.k + 1 < 0 RETURN n.k AS x') WHERE x = r.k)")};
+
+/* All pairs would be a million rows. Of the functions, only Cypher polls as it visits rows. */
+static void expect_linear(const char *query)
+{
+    enum { ROWS_MAX = 30 * SMALL, POLLS_MAX = 20 * SMALL };
+    sdb_stmt *stmt;
+    size_t polls;
+
+    OK(sdb_stmt_prepare(connections[0], query, SDB_SQL_WHOLE, &stmt, NULL));
+    (void)work_take();
+    OK(sdb_stmt_step(stmt));
+    polls = work_take().polls;
+    ck_assert_msg(sdb_stmt_int(stmt, 0) == SMALL && stmt->run.rows_read < ROWS_MAX &&
+                      polls < POLLS_MAX, "%lld after %llu rows and %zu polls: %s",
+                  (long long)sdb_stmt_int(stmt, 0), (unsigned long long)stmt->run.rows_read, polls,
+                  query);
+    sdb_stmt_free(stmt);
+    ck_assert_msg(count_scans(connections[0], query, "VIRTUAL TABLE") < 10, "scans: %s", query);
+}
+
+START_TEST(a_function_is_not_run_again_for_each_row)
+{
+    char query[TEXT_BYTES];
+
+    open_sizes(1);
+    ck_assert_str_eq(sql_rows(connections[0],
+        "CREATE VIRTUAL TABLE graph USING graph; CREATE VIRTUAL TABLE words USING fts5(t, x);"
+        "INSERT INTO graph(id, labels, properties) SELECT k, '[\"P\"]', json_object('k', k) "
+        "FROM by_row; INSERT INTO words SELECT 'all', k FROM by_row"), "");
+    for (size_t i = 0; i < sizeof direct_forms / sizeof *direct_forms; i++)
+        expect_linear(direct_forms[i]);
+    for (unsigned form = 0; form < FORM_COUNT; form++)
+        for (unsigned n = 0; n < suite_counts(1, 3, 9); n++) {
+            const unsigned b = (form + n) % 3;
+
+            write_query(query, forms[form], n % 2 ? functions[(b + n / 2) % 3] : "by_row",
+                        functions[b]);
+            expect_linear(query);
+        }
+    work_close(dbs[0], connections[0]);
 }
 END_TEST
 
@@ -224,7 +289,7 @@ END_TEST
 int main(void)
 {
     Suite *suite = suite_create("join scaling");
-    TCase *joins = tcase_create("joins");
+    TCase *joins = tcase_create("joins"), *calls = tcase_create("functions");
 
     tcase_set_timeout(joins, 300);
     tcase_add_checked_fixture(joins, open_both_sizes, close_both_sizes);
@@ -235,5 +300,8 @@ int main(void)
     tcase_add_test(joins, a_long_series_is_not_kept_for_a_few_rows);
     tcase_add_test(joins, few_groups_need_little_memory);
     suite_add_tcase(suite, joins);
+    tcase_set_timeout(calls, 300);
+    tcase_add_test(calls, a_function_is_not_run_again_for_each_row);
+    suite_add_tcase(suite, calls);
     return suite_run(suite);
 }

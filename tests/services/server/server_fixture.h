@@ -78,6 +78,7 @@ void fixture_pause(void);
 #define ENDLESS_ROWS "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) "
 
 void add_eviction_tests(Suite *suite);
+void add_expiry_tests(Suite *suite);
 void add_flush_tests(Suite *suite);
 void add_long_write_tests(Suite *suite);
 void add_query_tests(Suite *suite);

@@ -312,5 +312,6 @@ int main(void)
     add_wait_tests(suite);
     add_flush_tests(suite);
     add_long_write_tests(suite);
+    add_expiry_tests(suite);
     return suite_run(suite);
 }

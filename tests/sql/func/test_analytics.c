@@ -71,7 +71,47 @@ START_TEST(regular_expressions_are_bounded)
     GIVES("SELECT count_if(regexp_full_match(range, range % 50)) FROM range(200)", "50");
     BALKS("SELECT regexp_matches('a', '(')", "invalid regular expression");
     BALKS("SELECT regexp_replace('a', 'a', '\\1')", "the number of a group");
-    BALKS("SELECT regexp_matches(repeat('a', 50) || '!', '^(a+)+$')", "SDB_LIMIT");
+    GIVES("SELECT regexp_matches(repeat('a', 50) || '!', '^(a+)+$')", "0");
+    BALKS("SELECT regexp_matches(repeat('a', 50) || '!', '^(?=a)(a+)+$')", "SDB_LIMIT");
+}
+END_TEST
+
+static int cancel_at_zero(void *polls) { return --*(int *)polls <= 0; }
+
+static sdb_status check_often(sdb_call *call)
+{
+    sdb_status status = SDB_OK;
+
+    for (int i = 0; i < 100 && status == SDB_OK; i++) status = sdb_call_check(call);
+    return status;
+}
+
+/* Each statement has one row, so only the function itself can poll so often. */
+START_TEST(slow_functions_are_cancelled_inside_one_value)
+{
+    static const char *const statements[] = {
+        "SELECT unhex(b, a || 'z') FROM big", "SELECT ltrim(a, b || 'a') FROM big",
+        "SELECT a LIKE '%' || substr(a, 1, 999) || 'b' FROM big", "SELECT check_often()",
+        "SELECT translate(a, b, b) FROM big", "SELECT json_patch(o, o) FROM big",
+#ifdef HAVE_PCRE2
+        "SELECT regexp_matches(a || ' @', '(\\w+)\\1@') FROM big",
+        "SELECT regexp_replace(a || ' @', '\\w+@|a', '', 'g') FROM big",
+#endif
+    };
+    const sdb_function own = {.size = sizeof own, .name = "check_often", .each = check_often};
+    int polls;
+
+    OK(sdb_sql_define(sql, &own));
+    DO("CREATE TABLE big AS SELECT repeat('a', 20000) AS a, repeat('z', 20000) AS b,"
+       "json_group_object(range, 1) AS o FROM range(3000)");
+    sdb_sql_on_progress(sql, cancel_at_zero, &polls);
+    polls = 30;
+    GIVES("SELECT length(a || b || o) > 0 FROM big", "1");
+    for (size_t i = 0; i < sizeof statements / sizeof *statements; i++) {
+        polls = 30;
+        BALKS(statements[i], "the progress handler cancelled");
+    }
+    sdb_sql_on_progress(sql, NULL, NULL);
 }
 END_TEST
 
@@ -298,6 +338,7 @@ int main(void)
     tcase_set_timeout(cases, 120);
     tcase_add_test(cases, text_functions_count_characters);
     if (has_regex) tcase_add_test(cases, regular_expressions_are_bounded);
+    tcase_add_test(cases, slow_functions_are_cancelled_inside_one_value);
     tcase_add_test(cases, statistics_survive_large_means_and_outliers);
     tcase_add_test(cases, aggregates_keep_types_and_their_order);
     tcase_add_test(cases, distinct_counts_are_exact_and_then_close);

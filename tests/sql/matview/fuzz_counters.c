@@ -2,7 +2,7 @@
 /* fuzz_counters.c: any bytes as the stored counters of a materialized view. */
 #include <stdlib.h>
 
-#include "sql-lite-frontend/dml/matview_counters.h"
+#include "sql-lite-frontend/dml/matview/matview_counters.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

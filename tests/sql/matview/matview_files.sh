@@ -18,9 +18,18 @@ run "$sdb" other.sdb "ATTACH 't.sdb' AS d; CREATE TABLE t(k, x); INSERT INTO t V
     INSERT INTO d.t(k, x) VALUES ('a', 4); REFRESH MATERIALIZED VIEW d.a; SELECT * FROM d.z, a"
 is "$out" "a|7|7" "views follow the tables of their own file"
 
+run "$sdb" other.sdb "ATTACH 't.sdb' AS d; CREATE INDEX d.z_s ON z(s)"
+is "$((($(od -An -tu1 -j14 -N1 t.sdb) | $(od -An -tu1 -j4110 -N1 t.sdb)) & 2))" 2 \
+    "an index on a view sets feature bit 17"
 "$sdb" t.sdb .dump | "$sdb" copy.sdb
-run "$sdb" copy.sdb "DELETE FROM t WHERE x = 1; SELECT * FROM z, a"
-is "$out" "a|6|7" "a dump creates views in the order of their dependencies"
+run "$sdb" copy.sdb "DELETE FROM t WHERE x = 1; SELECT * FROM z INDEXED BY z_s, a"
+is "$out" "a|6|7" "a dump creates views and their indexes in the order of their dependencies"
+is "$("$sdb" t.sdb '.dump --sqlite' 2>dump.log | grep -c z_s)" 0 "a dump for SQLite has neither"
+
+cat t.sdb >standard.sdb
+run "$sdb" standard.sdb "DROP VIEW a; DROP VIEW y; ALTER DATABASE SET DIALECT standard" \
+    "INSERT INTO t(k, x) VALUES ('b', 1); SELECT k FROM z INDEXED BY z_s; PRAGMA integrity_check"
+is "$status:$(echo "$out" | tail -n 3 | xargs)" "0:b a ok" "a conversion keeps the index of a view"
 
 "$sdb" stale.sdb "PRAGMA dialect = standard" "CREATE TABLE t(x TEXT); INSERT INTO t VALUES ('1');
     CREATE MATERIALIZED VIEW \"o n\" REFRESH ON DEMAND AS SELECT json(x), x, x, -value, value > 1,
@@ -41,7 +50,8 @@ grep -abo 'row1000\.' t.sdb | while IFS=: read -r offset _; do
     printf 'damaged!' | dd of=t.sdb bs=1 seek="$offset" conv=notrunc 2>dd.log
 done
 run "$sdb" recover t.sdb recovered.sdb
-run "$sdb" recovered.sdb "SELECT s < 2007, s = (SELECT sum(x) FROM t), a.* FROM z, a"
+run "$sdb" recovered.sdb "SELECT s < 2007, s = (SELECT sum(x) FROM t), a.*
+    FROM z INDEXED BY z_s, a"
 is "$out" "1|1|7" "recovery removes lost rows from the current view"
 
 # The views of release 0.4.0 (semantics4.sql).
@@ -65,6 +75,11 @@ is "$(echo "$out" | xargs): $(pending old.sdb)" "1|1,2|2|2|2|1 ok: listed large"
 run "$sdb" old.sdb "DELETE FROM item WHERE id = 1; UPDATE stock SET sold = false WHERE id = 1;
     $views"
 is "$(echo "$out" | xargs): $(pending old.sdb)" "1|2|2|2|1|1 ok: " "they are then maintained"
+
+cat "$old" >indexed.sdb
+run "$sdb" indexed.sdb "CREATE INDEX listed_id ON listed(id); DELETE FROM item WHERE id = 1;
+    SELECT id FROM listed INDEXED BY listed_id; PRAGMA integrity_check"
+is "$(echo "$out" | xargs)" "2 ok" "a new index recomputes a stale view"
 
 cat "$old" >upgraded.sdb
 run "$sdb" upgraded.sdb "REINDEX; $views"

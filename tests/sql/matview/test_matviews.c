@@ -2,6 +2,7 @@
 /* test_matviews.c: materialized views: results, refusals, definitions and concurrent writers. */
 #include <sdb/access.h>
 #include <sdb/blob.h>
+#include <sdb/function.h>
 
 #include "index/model/model.h"
 #include "tests/sql/sql_memory.h"
@@ -400,6 +401,198 @@ START_TEST(a_primary_key_determines_its_row)
 }
 END_TEST
 
+/* ---- searches and indexes ----------------------------------------------------------------- */
+
+static sdb_status count_visit(sdb_call *call)
+{
+    ++*(unsigned *)sdb_call_context(call);
+    sdb_give_int(call, 1);
+    return SDB_OK;
+}
+
+/* visit() must be the first filter. A full scan of these views visits 600 rows. */
+START_TEST(a_search_visits_few_rows)
+{
+    static const char *const cases[][2] = {
+        {"count(*) FROM v WHERE visit(n) AND day BETWEEN '2020-02-01' AND '2020-02-03'", "9"},
+        {"count(*) FROM v WHERE visit(n) AND day = '2020-02-01' AND shop > 0", "2"},
+        {"count(*) FROM v WHERE visit(n) AND day IN ('2020-01-05', '2020-03-01')", "6"},
+        {"count(*) FROM v WHERE visit(n) AND day IS NULL", "0"},
+        {"day, shop FROM v WHERE visit(n) ORDER BY day DESC LIMIT 2", "2020-07-18|0;2020-07-18|1"},
+        {"shop FROM v WHERE visit(n) ORDER BY day, shop DESC LIMIT 4", "2;1;0;2"},
+        {"min(day) FROM v WHERE visit(n)", "2020-01-01"},
+        {"max(day) FROM v WHERE visit(n) AND day < '2020-03-01'", "2020-02-29"},
+        {"sum(n) FROM v WHERE visit(n) GROUP BY day ORDER BY day DESC LIMIT 2", "6;6"},
+        {"count(*) FROM p JOIN v ON day BETWEEN p.at AND p.at + 1 WHERE visit(n)", "12"},
+        {"total FROM v WHERE visit(n) ORDER BY total DESC LIMIT 1", "598.75"},
+        {"max(total) FROM v WHERE visit(n)", "598.75"},
+        {"count(*) FROM v WHERE visit(n) AND total < 3", "3"},
+        {"count(*) FROM v WHERE visit(n) AND total IN (0.75, 1.25, 7)", "2"},
+        {"count(*) FROM v WHERE visit(n) AND high >= 299", "3"},
+        {"day FROM v WHERE visit(n) AND shop = 1 ORDER BY day DESC LIMIT 1", "2020-07-18"},
+        {"high FROM p JOIN v ON p.id = shop WHERE visit(n) ORDER BY high DESC LIMIT 1", "299.75"},
+        {"count(*) FROM r WHERE visit(shop) AND day > '2020-07-16'", "12"},
+        {"count(*) FROM r WHERE visit(shop) AND price <= 1", "5"},
+        {"count(*) FROM d WHERE visit(n) AND high < 2", "3"}};
+    static unsigned visits;
+    char text[200];
+
+    OK(sdb_sql_define(sql, &(sdb_function){.size = sizeof(sdb_function), .name = "visit", .args = 1,
+                                           .each = count_visit, .context = &visits}));
+    DO("PRAGMA dialect = standard; CREATE TABLE s(day DATE, shop INT, price DECIMAL(8, 2));"
+       "CREATE TABLE p(id INT PRIMARY KEY, at DATE);"
+       "INSERT INTO p VALUES (1, '2020-02-01'), (2, '2020-03-01');"
+       "INSERT INTO s SELECT DATE '2020-01-01' + i // 6, i % 3, i / 4 FROM range(1200) t(i);"
+       VIEW "v AS SELECT day, shop, count(*) n, sum(price) total, max(price) high FROM s "
+       "GROUP BY day, shop;" VIEW "r AS FROM s;" VIEW "d REFRESH ON DEMAND AS FROM v;"
+       "CREATE INDEX ON v(total DESC); CREATE INDEX ON v(high); CREATE INDEX ON r(price);"
+       "CREATE UNIQUE INDEX ON v(shop, day); CREATE INDEX ON d(high)");
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        (void)snprintf(text, sizeof text, "SELECT %s", cases[i][0]);
+        visits = 0;
+        GIVES(text, cases[i][1]);
+        ck_assert_msg(visits <= 150, "%s: %u rows", text, visits);
+    }
+    visits = 0;
+    GIVES("SELECT count(*) FROM v NOT INDEXED WHERE visit(n) AND total < 3", "3");
+    ck_assert_uint_eq(visits, 600);
+}
+END_TEST
+
+/* The answers are those of release 0.4.0, which searched by neither. */
+START_TEST(ranges_and_lists_change_no_order_and_add_no_error)
+{
+    DO("PRAGMA dialect = standard; CREATE TABLE many(id INTEGER PRIMARY KEY, a INT, b INT);"
+       "CREATE INDEX many_a ON many(a); CREATE INDEX many_b ON many(b);"
+       "INSERT INTO many SELECT i, 1000 - i, i % 100 FROM range(1000) r(i);"
+       "CREATE TABLE few(id INTEGER PRIMARY KEY, k INT);"
+       "INSERT INTO few SELECT i, 300 - i FROM range(300) r(i);"
+       "CREATE TABLE none(id INTEGER PRIMARY KEY, at TIMESTAMP);"
+       VIEW "v AS SELECT a, count(*) n FROM many GROUP BY a;"
+       VIEW "w AS SELECT at, count(*) n FROM none GROUP BY at");
+    GIVES("SELECT a FROM few JOIN v ON a BETWEEN k AND k + 1 WHERE id + 0 < 2", "299;300;300;301");
+    GIVES("SELECT m.id FROM few JOIN many m ON b = few.id WHERE m.id = ANY([99, 100])", "100;99");
+    GIVES("SELECT m.id FROM few JOIN many m ON m.id = ANY([k]) WHERE few.id + 0 < 2", "299;300");
+    GIVES("SELECT count(*) FROM w WHERE at > ('x' || 1)::TIMESTAMP", "0");
+    GIVES("SELECT count(*) FROM none WHERE id = ANY(('[1' || ',')::INT[])", "0");
+    DO("DELETE FROM none WHERE id = ANY(('[1' || ',')::INT[])");
+}
+END_TEST
+
+/* The keys share more than the 64 bytes that are stored in order, and need several chunks. */
+START_TEST(long_keys_come_in_order)
+{
+    sdb_sql *small;
+
+    DO("INSERT INTO t(k, x) SELECT printf('%.70c%d', 'a', value * 7 % 500), value % 2 FROM "
+       "generate_series(1, 1000); INSERT INTO t(k) VALUES (NULL), ('a'), ('b');"
+       VIEW "v(k, x, n) AS SELECT k, x, count(*) FROM t GROUP BY k, x");
+    OK(sdb_sql_open(db, &(sdb_sql_options){sizeof(sdb_sql_options), .memory_bytes = 100000},
+                    &small));
+    for (int i = 0; i < 3; i++) {
+        static const char *const tails[] = {"ORDER BY k", "ORDER BY k DESC NULLS FIRST, x DESC",
+                                            "WHERE k > printf('%.70c3', 'a') ORDER BY k DESC"};
+        char text[200], *rows;
+
+        (void)snprintf(text, sizeof text, "SELECT substr(k, 70), x FROM (SELECT DISTINCT k, x "
+                       "FROM t) %s LIMIT 400", tails[i]);
+        rows = strdup(sql_rows(sql, text));
+        (void)snprintf(text, sizeof text, "SELECT substr(k, 70), x FROM v %s LIMIT 400", tails[i]);
+        ck_assert(!strstr(rows, "SDB_") && strcmp(sql_rows(small, text), rows) == 0);
+        free(rows);
+    }
+    sdb_sql_close(small);
+}
+END_TEST
+
+START_TEST(only_an_index_on_an_aggregate_makes_writers_of_a_group_conflict)
+{
+    DO(VIEW "v(k, j, s) AS SELECT k, id % 2, sum(x) FROM t GROUP BY 1, 2; CREATE INDEX j ON v(j)");
+    DO("BEGIN ISOLATION LEVEL SERIALIZABLE; INSERT INTO t VALUES (1, 'a', 1)");
+    OTHER("INSERT INTO t VALUES (3, 'a', 2)", "");
+    GIVES("COMMIT; SELECT * FROM v INDEXED BY j", "a|1|3");
+    DO("BEGIN; INSERT INTO t VALUES (5, 'a', 4)");
+    OTHER("CREATE INDEX s ON v(s)", "");
+    BALKS("COMMIT", "SDB_CONFLICT");
+    DO("BEGIN; INSERT INTO t VALUES (7, 'b', 4)");
+    OTHER("INSERT INTO t VALUES (5, 'a', 8)", "");
+    DO("COMMIT; BEGIN; INSERT INTO t VALUES (9, 'c', 1)");
+    OTHER("INSERT INTO t VALUES (11, 'c', 2)", "");
+    BALKS("COMMIT", "SDB_CONFLICT");
+    GIVES("SELECT k, s FROM v INDEXED BY s", "c|2;b|4;a|11");
+}
+END_TEST
+
+/* Writers remember the cancelled values at each end of a group, until those return. */
+START_TEST(an_index_follows_deleted_and_restored_extremes)
+{
+    static const char *const steps[][2] = {
+        {"BEGIN; DELETE FROM t WHERE x < 30 OR x > 170", "30|170"},
+        {"SAVEPOINT s; DELETE FROM t WHERE x < 60", "60|170"},
+        {"ROLLBACK TO s; DELETE FROM t WHERE x > 140", "30|140"},
+        {"DELETE FROM t WHERE x < 50; INSERT INTO t(k, x) VALUES (1, 5), (1, 190)", "5|190"},
+        {"DELETE FROM t WHERE x IN (5, 190); REFRESH MATERIALIZED VIEW v", "50|140"},
+        {"UPDATE t SET x = 200 - x; COMMIT", "60|150"}};
+
+    DO("INSERT INTO t SELECT value, 1, iif(value > 100, 301 - value, value) FROM "
+       "generate_series(1, 200);"
+       VIEW "v(k, low, high) AS SELECT k, min(x), max(x) FROM t GROUP BY k;"
+       "CREATE INDEX i ON v(low, high)");
+    for (size_t i = 0; i < sizeof steps / sizeof *steps; i++) {
+        DO(steps[i][0]);
+        GIVES("SELECT low, high FROM v INDEXED BY i", steps[i][1]);
+        GIVES("PRAGMA quick_check", "ok");
+    }
+}
+END_TEST
+
+START_TEST(a_failing_index_key_is_reported_to_readers)
+{
+    DO(VIEW "v(k, s) AS SELECT k, sum(x) FROM t GROUP BY k; CREATE INDEX s ON v(s);"
+       "INSERT INTO t VALUES (1, 1, 9223372036854775807), (2, 1, 1), (3, 2, 5)");
+    BALKS("SELECT k FROM v ORDER BY s LIMIT 1", "cannot search index s");
+    GIVES("PRAGMA quick_check; DELETE FROM t WHERE id = 1; SELECT k FROM v ORDER BY s LIMIT 1",
+          "ok;1");
+    BALKS(VIEW "w AS SELECT x FROM t; CREATE INDEX x ON w(x); "
+          "INSERT INTO t(x) VALUES (hex(zeroblob(40000)))", "a key of index x");
+    GIVES("SELECT count(*) FROM w WHERE x > hex(zeroblob(40000)) OR x = hex(zeroblob(40000))", "0");
+}
+END_TEST
+
+START_TEST(indexes_are_defined_listed_repaired_and_dropped)
+{
+    static const char *const refused[][2] = {
+        {"CREATE INDEX n ON v(z)", "no such column: z"},
+        {"CREATE INDEX n ON v(s + 1)", "cannot have an expression"},
+        {"CREATE INDEX n ON v(s) WHERE s > 1", "cannot have WHERE"},
+        {"CREATE INDEX n ON v USING vector(s)", "cannot have USING"},
+        {"CREATE INDEX n ON v(k COLLATE other)", "user-defined collation"},
+        {"CREATE UNIQUE INDEX n ON v(s)", "all terms of its GROUP BY"},
+        {"CREATE UNIQUE INDEX n ON d(x)", "UNIQUE constraint failed"},
+        {"REFRESH MATERIALIZED VIEW d INSERT VALUES (2, 0)", "UNIQUE constraint failed"},
+        {"ALTER TABLE v RENAME TO n", "view"}};
+
+    DO("INSERT INTO t VALUES (1, 'a', 5), (2, 'b', 5);"
+       VIEW "v(k, s) AS SELECT k, sum(x) FROM t GROUP BY k;"
+       VIEW "d REFRESH ON DEMAND AS SELECT id, x FROM t;"
+       "CREATE INDEX i ON v(S DESC, \"k\" COLLATE NOCASE); CREATE UNIQUE INDEX u ON d(id)");
+    for (size_t i = 0; i < sizeof refused / sizeof *refused; i++)
+        BALKS(refused[i][0], refused[i][1]);
+    OTHER("PRAGMA index_list(v); PRAGMA index_info(i); PRAGMA index_xinfo(i)",
+          "0|i|0|c|0;0|1|s;1|0|k;0|1|s|1|BINARY|1;1|0|k|0|NOCASE|1");
+    GIVES("REFRESH MATERIALIZED VIEW d INSERT VALUES (0, 7); SELECT x FROM d INDEXED BY u",
+          "7;5;5");
+    OK(sdb_put(NULL, kv_keyspace(db, "sql/i/4"), TEXT("G\x10\x10G\x10\0\0\0\0\0\0\0\0"),
+               TEXT("\0\0\x02")));
+    BALKS("SELECT * FROM v INDEXED BY i", "run REINDEX");
+    ck_assert(strstr(sql_rows(sql, "PRAGMA quick_check"), "index i differs"));
+    GIVES("REINDEX v; ANALYZE i; ALTER TABLE t ADD CONSTRAINT c UNIQUE (k); PRAGMA quick_check",
+          "ok");
+    GIVES("BEGIN; DROP INDEX i; INSERT INTO t VALUES (3, 'c', 1); ROLLBACK; DROP VIEW d;"
+          "SELECT name FROM sqlite_schema WHERE type = 'index' AND sql NOT NULL", "i");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("materialized views");
@@ -430,6 +623,13 @@ int main(void)
     tcase_add_test(cases, unrelated_migrations_succeed);
     tcase_add_test(cases, lists_and_lambdas_are_maintained);
     tcase_add_test(cases, a_primary_key_determines_its_row);
+    tcase_add_test(cases, a_search_visits_few_rows);
+    tcase_add_test(cases, ranges_and_lists_change_no_order_and_add_no_error);
+    tcase_add_test(cases, long_keys_come_in_order);
+    tcase_add_test(cases, only_an_index_on_an_aggregate_makes_writers_of_a_group_conflict);
+    tcase_add_test(cases, an_index_follows_deleted_and_restored_extremes);
+    tcase_add_test(cases, a_failing_index_key_is_reported_to_readers);
+    tcase_add_test(cases, indexes_are_defined_listed_repaired_and_dropped);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

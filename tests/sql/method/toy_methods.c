@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "engine/base/status.h"
+#include "sql-lite-frontend/method/method.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 
 struct toy_counts toy_counts;

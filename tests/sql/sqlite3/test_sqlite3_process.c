@@ -14,6 +14,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "index/kv/core/priority.h"
 #include "tests/sql/sqlite3/shim_fixture.h"
 
 enum { NOBODY = 65534 };
@@ -418,6 +419,38 @@ START_TEST(a_temporary_trigger_does_not_make_other_writes_lock_the_file)
 }
 END_TEST
 
+/* As the retry loop of a binding does after long attempts. */
+static void *begin_with_priority(void *text)
+{
+    sdb__contention_request(&(struct contention){1, .longest_ns = UINT64_C(3600000000000)});
+    OK(sqlite3_exec(other, text, NULL, NULL, NULL));
+    return NULL;
+}
+
+static int interrupt_writer(void *writer)
+{
+    sqlite3_interrupt(writer);
+    return 0;
+}
+
+START_TEST(priority_keeps_busy_errors_and_interrupts)
+{
+    static char begins[][32] = {"BEGIN IMMEDIATE", "BEGIN; SELECT * FROM t"};
+    pthread_t thread;
+
+    OK(sqlite3_open("a.db", &db));
+    OK(sqlite3_open("a.db", &other));
+    RUN(db, "CREATE TABLE t(n)");
+    OK(pthread_create(&thread, NULL, begin_with_priority, begins[_i]));
+    OK(pthread_join(thread, NULL));
+    if (_i) sqlite3_progress_handler(db, 1, interrupt_writer, db);
+    RETURNS(db, "INSERT INTO t VALUES (1)", _i ? "interrupted" : "database is locked");
+    sqlite3_progress_handler(db, 0, NULL, NULL);
+    RUN(other, "INSERT INTO t VALUES (2); COMMIT");
+    RETURNS(db, "INSERT INTO t VALUES (3); SELECT n FROM t", "2;3");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("sqlite3_process");
@@ -431,6 +464,7 @@ int main(void)
     tcase_add_loop_test(cases, a_write_protected_database_opens_read_only, 0, 2);
     tcase_add_loop_test(cases, a_failed_insert_keeps_the_write_lock_of_its_transaction, 0, 2);
     tcase_add_test(cases, a_write_that_is_refused_for_the_lock_has_changed_no_rows);
+    tcase_add_loop_test(cases, priority_keeps_busy_errors_and_interrupts, 0, 2);
     tcase_add_test(cases, a_transaction_finds_new_tables_until_it_has_read);
     tcase_add_test(cases, a_temporary_trigger_does_not_make_other_writes_lock_the_file);
     tcase_add_test(cases, running_out_of_descriptors_is_named);

@@ -402,7 +402,8 @@ START_TEST(a_backup_has_the_stored_rows_of_materialized_views)
     OK(sqlite3_exec(from, "CREATE TABLE m(x); INSERT INTO m VALUES ('2'), ('1');"
                     "CREATE MATERIALIZED VIEW d REFRESH ON DEMAND AS SELECT json(x), x / 2.0, "
                     "x::BOOLEAN FROM m WHERE x = '1' UNION ALL SELECT x'41', NULL, NULL;"
-                    "CREATE MATERIALIZED VIEW c AS SELECT sum(length(x)) FROM m;"
+                    "CREATE MATERIALIZED VIEW c AS SELECT sum(length(x)) n FROM m;"
+                    "CREATE INDEX c_n ON c(n);"
                     "UPDATE m SET x = 'bad'", NULL, NULL, NULL));
     OK(sqlite3_create_function(db, "length", 1, SQLITE_UTF8, NULL, move_one, NULL, NULL));
     for (int i = 0; i < 2; i++) {
@@ -412,7 +413,7 @@ START_TEST(a_backup_has_the_stored_rows_of_materialized_views)
         OK(sqlite3_backup_finish(backup));
         gives("WITH r(a, b, c) AS (FROM d) SELECT group_concat(quote(a) || quote(b)) || sum(c = 1) "
               "FROM r", "'1'0.5,X'41'NULL1");
-        gives("SELECT * FROM c", "6");
+        gives("SELECT * FROM c INDEXED BY c_n", "6");
     }
     ck_assert_int_eq(sqlite3_exec(db, "CREATE MATERIALIZED VIEW o AS SELECT length(x) FROM m", NULL,
                                   NULL, NULL), SQLITE_ERROR);

@@ -3,9 +3,9 @@
 """Analytic queries on column tables beside DuckDB. `make bench-analytics` runs it.
 
 DuckDB generates each suite's tables as CSV, and both engines load them with the same types. Each
-query has the same text for both. It runs once for its answer, and then several times for the median
-elapsed time, during which its rows are fetched but not formatted. A wrong answer or an error makes
-the exit status 1.
+query has the same text for both, and its title says if sdb runs it in the standard dialect. It runs
+once for its answer, and then several times for the median elapsed time, during which its rows are
+fetched but not formatted. A wrong answer or an error makes the exit status 1.
 """
 import argparse
 import itertools
@@ -24,7 +24,8 @@ from pathlib import Path
 import tpcds
 
 HERE = Path(__file__).resolve().parent
-SUITES = ["clickbench", "groupby", "join", "weblog", "retail", "ssb", "tpcds"]
+SUITES = ["clickbench", "groupby", "join", "weblog", "retail", "ssb", "json", "jsonl", "csv",
+          "tpcds"]
 SLOW_MS = 50  # the slowest ratio is taken among queries that take either engine longer than this
 REAL_TOLERANCE = 1e-9
 
@@ -105,7 +106,8 @@ def measure_sdb(options: argparse.Namespace, folder: Path, query: Query,
                 scratch: Path) -> tuple[float, int] | None:
     """Returns the milliseconds and the peak memory in MB, or None after an error."""
     path = scratch / "ours.sql"
-    path.write_text(query.text)
+    is_standard = query.title.endswith("in the standard dialect")
+    path.write_text("/* sdb:standard */ " * is_standard + query.text)
     half = str(options.memory // 2)
     done = subprocess.run(
         [options.build / "bench/models/column/column_queries", folder / "column.sdb",

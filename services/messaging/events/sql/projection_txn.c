@@ -5,8 +5,9 @@
  * The caller may be an SQL function, which cannot run SAVEPOINT. A change therefore takes the kind
  * of savepoint that a statement does.
  */
-#include "sql-lite-frontend/api/inherited.h"
-#include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/exec/inherited.h"
+#include "sql-lite-frontend/exec/nested.h"
 #include "services/messaging/events/sql/projection.h"
 #include "sql-lite-frontend/method/instance.h"
 

@@ -8,7 +8,7 @@
 #include "index/model/data_kind.h"
 #include "sql-lite-frontend/api/session.h"
 #include "services/messaging/events/sql/projection.h"
-#include "sql-lite-frontend/api/builtin.h"
+#include "sql-lite-frontend/exec/builtin.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 
 static sdb_status optional_text(sdb_call *call, unsigned arg, const char **out_text)

@@ -338,6 +338,10 @@ static sdb_status put_snapshot(struct event_store *store, void *context)
                     PRIu64, stream, snapshot->version, version);
     TRY(sdb__events_is_live(store, stream, snapshot->version, &is_live));
     if (!is_live) return FAIL(SDB_NOTFOUND, "that version of stream \"%s\" was deleted", stream);
+    const sdb_slice event = sdb__events_key(&key, EVENTS_BY_STREAM, stream, snapshot->version);
+
+    /* Otherwise a concurrent deletion would leave the stream's state in the file. */
+    TRY(sdb__model_guard(store->txn, store->keyspace, event, event));
     TRY(sdb__events_put(store, sdb__events_key(&key, EVENTS_SNAPSHOTS, stream, snapshot->version),
                         &(struct event_record){.texts = {snapshot->data}}));
     for (unsigned kept = 0;; kept++, version--) {

@@ -7,6 +7,7 @@
  */
 #include <inttypes.h>
 
+#include "index/model/model.h"
 #include "services/messaging/events/store/event_store.h"
 
 struct stream_deletion {
@@ -33,6 +34,13 @@ static sdb_status delete_stream(struct event_store *store, void *context)
     if (deletion->expected_version >= 0 && (uint64_t)deletion->expected_version != version)
         return FAIL(SDB_CONSTRAINT, "wrong expected version: stream \"%s\" is at version %" PRIu64
                     ", not %" PRId64, deletion->stream, version, deletion->expected_version);
+    if (deletion->expected_version >= 0 && version) { /* against a concurrent append */
+        struct event_key room;
+        const sdb_slice next =
+            sdb__events_key(&room, EVENTS_BY_STREAM, deletion->stream, version + 1);
+
+        TRY(sdb__model_guard(store->txn, store->keyspace, next, next));
+    }
     for (deletion->count = 0; version; version--, deletion->count++) {
         struct event_key room;
         const sdb_slice key = sdb__events_key(&room, EVENTS_BY_STREAM, deletion->stream, version);

@@ -6,7 +6,7 @@
 #include "engine/text/json_fields.h"
 #include "index/model/data_kind.h"
 #include "services/messaging/notify/store/notify_store.h"
-#include "sql-lite-frontend/api/builtin.h"
+#include "sql-lite-frontend/exec/builtin.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 
 enum { MAX_ARGS = 4, ROWS_PER_CALL = 64 };

@@ -4,6 +4,7 @@
 #include "engine/text/json_fields.h"
 #include "services/messaging/notify/store/notify_store.h"
 #include "index/model/commit_signal.h"
+#include "index/model/model.h"
 
 enum { MAX_PROVIDERS = 32 };
 
@@ -126,9 +127,13 @@ static sdb_status check_provider(struct notify_store *store, const char *name, s
     if (old.from && strcmp(notify_field(store->pool, old, "type"),
                            notify_field(store->pool, provider, "type")) != 0)
         return FAIL(SDB_CONSTRAINT, "the type of a provider cannot change; use another name");
-    if (!old.from && store->keyspace) TRY(sdb_count(store->txn, store->keyspace, &all, &count));
-    if (count < MAX_PROVIDERS) return SDB_OK;
-    return FAIL(SDB_LIMIT, "there may be at most %d providers", MAX_PROVIDERS);
+    if (old.from) return SDB_OK;
+    if (!store->keyspace) TRY(sdb_keyspace_open(store->db, NOTIFY_KEYSPACE, 0, &store->keyspace));
+    TRY(sdb_count(store->txn, store->keyspace, &all, &count));
+    if (count >= MAX_PROVIDERS)
+        return FAIL(SDB_LIMIT, "there may be at most %d providers", MAX_PROVIDERS);
+    /* Concurrent additions must conflict, because each has counted without the other. */
+    return sdb__model_lock_key(store->txn, store->keyspace, all.prefix);
 }
 
 static sdb_status put_definition(struct notify_store *store, void *context)

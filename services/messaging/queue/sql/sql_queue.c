@@ -6,7 +6,7 @@
 #include "engine/base/status.h"
 #include "index/model/data_kind.h"
 #include "services/messaging/queue/store/mq.h"
-#include "sql-lite-frontend/api/builtin.h"
+#include "sql-lite-frontend/exec/builtin.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 
 #define DB_AND_TXN(call) sdb__builtin_db(call), sdb__builtin_txn(call)

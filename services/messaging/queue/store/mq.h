@@ -31,7 +31,8 @@ struct mq {
     sdb_txn *txn;
     sdb_keyspace *keyspace;
     const sdb_allocator *allocator;
-    uint64_t now_ms;
+    uint64_t now_ms;       /* for new deadlines, and for delays */
+    uint64_t lease_now_ms; /* by the expiry clock, for leases */
     const char *name; /* borrowed */
     size_t name_size;
     sdb_mq_options options;
@@ -64,6 +65,12 @@ struct sdb_mq_batch {
 static inline bool mq_is_outbox(const char *name)
 {
     return strncmp(name, OUTBOX_PREFIX, strlen(OUTBOX_PREFIX)) == 0;
+}
+
+/* The time by which a message in this state is due or not. */
+static inline uint64_t mq_time_ms(const struct mq *mq, unsigned state)
+{
+    return state == SDB_MQ_LEASED ? mq->lease_now_ms : mq->now_ms;
 }
 
 static inline sdb_slice mq_key_add(struct mq_key *key, const void *data, size_t size)

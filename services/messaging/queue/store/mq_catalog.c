@@ -6,6 +6,7 @@
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/database.h"
+#include "index/kv/core/txn_expiry.h"
 #include "index/model/model.h"
 #include "services/messaging/queue/store/mq.h"
 
@@ -126,7 +127,8 @@ sdb_status sdb__mq_with(sdb_db *db, sdb_txn *txn, const char *name, unsigned fla
     TRY(check_name(name, flags));
     mq = (struct mq){db, txn, .allocator = db->allocator, .name = name, .name_size = strlen(name)};
     if (!txn) TRY(sdb_txn_begin(db, SDB_TXN_READ, &mq.txn));
-    mq.now_ms = sdb__db_now_ms(db);
+    mq.now_ms = sdb__expiry_start_ms(&db->expiry);
+    mq.lease_now_ms = sdb__txn_lease_ms(mq.txn);
     status = sdb_keyspace_open(db, MQ_KEYSPACE, flags & MQ_CREATE ? 0 : SDB_KEYSPACE_MUST_EXIST,
                                &mq.keyspace);
     if (status == SDB_OK && !(flags & MQ_CREATE) && !mq_is_outbox(name)) status = load_options(&mq);

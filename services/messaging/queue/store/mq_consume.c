@@ -3,6 +3,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/guard/backoff.h"
+#include "index/kv/core/txn_expiry.h"
 #include "index/model/commit_signal.h"
 #include "services/messaging/queue/store/mq.h"
 
@@ -29,6 +30,7 @@ static sdb_status change_state(struct mq *mq, struct mq_record *record, sdb_mq_s
     TRY(sdb__mq_unlink(mq, record));
     record->state = (uint8_t)state;
     record->visible_ms = mq->now_ms + duration_ms;
+    if (state == SDB_MQ_LEASED) sdb__txn_sets_deadline(mq->txn, record->visible_ms);
     return sdb__mq_store(mq, record);
 }
 
@@ -101,6 +103,7 @@ sdb_status sdb__mq_settle(struct mq *mq, const struct mq_settlement *settlement)
     struct mq_record record;
 
     TRY(load_delivery(mq, settlement->receipt, &record));
+    sdb__txn_renews(mq->txn, record.visible_ms);
     if (verb == MQ_ACK) return sdb__mq_remove(mq, &record);
     if (verb == MQ_EXTEND) {
         TRY(sdb__mq_check_duration("visibility_ms", duration_ms));

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "engine/base/status.h"
+#include "index/kv/core/database.h"
 #include "index/model/model.h"
 #include "index/model/commit_signal.h"
 #include "services/messaging/queue/store/mq.h"
@@ -46,23 +47,41 @@ static sdb_status next_entry(struct mq *mq, sdb_cursor *cursor, bool skips_lane,
     return entry->lane < LANES ? SDB_OK : sdb__mq_fail_damaged(mq);
 }
 
+static uint64_t lane_time_ms(const struct mq *mq, unsigned lane)
+{
+    return mq_time_ms(mq, SDB_MQ_LEASED - lane % MQ_LANE_STATES);
+}
+
+/* For an entry that is not due. */
+static uint64_t wait_for_entry_ms(const struct mq *mq, const struct lane_entry *entry)
+{
+    if (entry->lane % MQ_LANE_STATES) return entry->time_ms - mq->now_ms;
+    const uint64_t wait_ms = sdb__expiry_remaining_ms(&mq->db->expiry, entry->time_ms);
+
+    return wait_ms ? wait_ms : 1;
+}
+
 sdb_status sdb__mq_find_due(struct mq *mq, void *due)
 {
     struct mq_due *found = due;
     struct lane_entry entry = {0};
     sdb_status status = SDB_OK;
     sdb_cursor *cursor;
+    bool is_due = true;
 
     found->count = 0;
     found->wait_ms = UINT64_MAX;
     TRY(open_table(mq, MQ_LANES, &cursor));
     while (found->count < found->max &&
-           (status = next_entry(mq, cursor, entry.time_ms > mq->now_ms, &entry)) == SDB_OK) {
-        if (entry.time_ms <= mq->now_ms) {
+           (status = next_entry(mq, cursor, !is_due, &entry)) == SDB_OK) {
+        is_due = entry.time_ms <= lane_time_ms(mq, entry.lane);
+        if (is_due) {
             if (found->ids) found->ids[found->count] = entry.id;
             found->count++;
-        } else if (entry.time_ms - mq->now_ms < found->wait_ms) {
-            found->wait_ms = entry.time_ms - mq->now_ms;
+        } else {
+            const uint64_t wait_ms = wait_for_entry_ms(mq, &entry);
+
+            if (wait_ms < found->wait_ms) found->wait_ms = wait_ms;
         }
     }
     sdb_cursor_close(cursor);
@@ -102,7 +121,7 @@ static sdb_status count_lane(const struct counter *counter, unsigned lane)
 {
     const struct mq *mq = counter->mq;
     struct mq_key key;
-    const sdb_slice later = mq_lane_key(&key, mq, lane, mq->now_ms + 1);
+    const sdb_slice later = mq_lane_key(&key, mq, lane, lane_time_ms(mq, lane) + 1);
     const sdb_slice prefix = {later.data, later.size - sizeof mq->now_ms};
     sdb_mq_info *info = counter->info;
 

@@ -143,7 +143,8 @@ static char *copy_text(struct arena *arena, sdb_slice bytes)
 sdb_status sdb__mq_batch_add(struct mq *mq, const struct mq_record *record, bool with_receipt,
                              sdb_mq_batch *batch)
 {
-    const bool is_due = record->state != SDB_MQ_DEAD && record->visible_ms <= mq->now_ms;
+    const bool is_due =
+        record->state != SDB_MQ_DEAD && record->visible_ms <= mq_time_ms(mq, record->state);
     sdb_mq_message message = {.id = record->id,
                               .body = {copy_text(&batch->arena, record->body), record->body.size},
                               .state = is_due ? SDB_MQ_READY : (sdb_mq_state)record->state,

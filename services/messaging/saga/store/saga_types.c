@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* saga_types.c: stores saga types, and their subscriptions to topics. */
 #include "engine/base/status.h"
+#include "index/model/model.h"
 #include "services/messaging/saga/store/saga_store.h"
 
 sdb_status sdb__saga_read_plan(struct saga_store *store, const char *type, struct buffer *copy,
@@ -59,6 +60,8 @@ static sdb_status store_type(struct saga_store *store, void *context)
     if (status == SDB_NOTFOUND) TRY(sdb_count(store->txn, store->keyspace, &types, &count));
     if (count >= SDB_SAGA_TYPES_MAX)
         return FAIL(SDB_LIMIT, "a database may have at most %d saga types", SDB_SAGA_TYPES_MAX);
+    /* Concurrent additions must conflict, because each has counted without the other. */
+    if (status == SDB_NOTFOUND) TRY(sdb__model_lock_key(store->txn, store->keyspace, types.prefix));
     TRY(set_subscriptions(store, &plan->type, true));
     return sdb__saga_write(store, sdb__saga_key(&key, SAGA_TYPES, plan->type.name, NULL),
                            SAGA_RECORD_PLAN, plan, 0);

@@ -18,6 +18,7 @@
 #include "engine/base/ascii.h"
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
+#include "index/kv/core/database.h"
 #include "index/kv/core/range_lock.h"
 #include "index/kv/core/turns.h"
 #include "services/core/settings.h"
@@ -38,7 +39,8 @@ static int must_end_task(void *context, uint64_t done, uint64_t total)
 
     (void)done;
     (void)total;
-    return !run->scheduler->is_active || sdb__clock_unix_ms() >= run->call->deadline_ms;
+    return !run->scheduler->is_active ||
+           sdb__expiry_now_ms(&run->scheduler->server->db->expiry) >= run->call->deadline_ms;
 }
 
 /* The names of one job's backups have the same length, and sort by time. */

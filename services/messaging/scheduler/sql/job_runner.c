@@ -10,6 +10,7 @@
 
 #include "engine/base/status.h"
 #include "index/kv/core/database.h"
+#include "index/kv/core/turns.h"
 #include "index/model/commit_signal.h"
 #include "services/messaging/scheduler/store/job_spec.h"
 #include "services/messaging/scheduler/sql/job_sql.h"
@@ -122,6 +123,20 @@ static sdb_status take_lease(struct job_store *store, void *context)
     return sdb__job_save(store, &attempt->job);
 }
 
+/* An outcome that is not recorded counts as a failure, so this outwaits the write lock's holder. */
+static sdb_status record_outcome(sdb_db *db, struct job_outcome *outcome, uint64_t lease_ms)
+{
+    for (;;) {
+        const uint64_t timeouts = sdb__turn_timeouts();
+        const sdb_status status =
+            sdb__job_transact(db, NULL, SDB_TXN_WRITE, sdb__job_record, outcome);
+
+        if (status != SDB_BUSY || sdb__turn_timeouts() == timeouts ||
+            sdb__db_now_ms(db) >= lease_ms)
+            return status;
+    }
+}
+
 static sdb_status invoke(struct callback_attempt *attempt)
 {
     sdb_job_runner *runner = attempt->runner;
@@ -137,7 +152,7 @@ static sdb_status invoke(struct callback_attempt *attempt)
     (void)sdb_job_fail(SDB_OK, NULL); /* an older message must not pass for the callback's */
     status = runner->callback->run(&attempt->call);
     if (status != SDB_OK) sdb__job_note_failure(&outcome, status);
-    status = sdb__job_transact(runner->db, NULL, SDB_TXN_WRITE, sdb__job_record, &outcome);
+    status = record_outcome(runner->db, &outcome, job->lease_ms);
     if (status == SDB_OK) sdb__job_count(&runner->counts, job->name, &outcome);
     return status == SDB_NOTFOUND ? SDB_OK : status; /* completed, or taken over */
 }

@@ -4,23 +4,28 @@
  *
  * The claim, the statements and the outcome are one transaction, so a crash leaves all or none of
  * them. If it fails, a second transaction repeats the claim and records the failure.
+ *
+ * A conflict or a wait for a lock is no failure of the job. After a conflict the transaction is
+ * repeated with the job's full timeout. If that does not help, the job simply stays due.
  */
 #include "services/messaging/scheduler/sql/job_sql.h"
 
 #include <inttypes.h>
-#include <limits.h>
+#include <sdb/guard.h>
 #include <stdio.h>
 
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/kv/core/priority.h"
+#include "index/kv/core/turns.h"
 #include "services/messaging/scheduler/store/job_spec.h"
 #include "sql-lite-frontend/parse/parse.h"
 
 struct sql_attempt {
     const struct job_connection *connection;
     const struct due_job *due;
-    uint64_t start_ns, timeout_ms;
+    uint64_t first_start_ns, start_ns, timeout_ms;
     bool is_claimed;
     bool is_postponed; /* it did not commit, but does not count as a failure */
     struct stored_job job;
@@ -150,20 +155,33 @@ static sdb_status claim_and_run(struct sql_attempt *attempt)
     return status == SDB_NOTFOUND ? SDB_OK : status; /* the job deleted or replaced itself */
 }
 
+/* A prepared transaction may keep its locks for hours, and other jobs need the thread. */
+static bool may_be_locked(const struct sql_attempt *attempt)
+{
+    const sdb_db *db = attempt->connection->db;
+
+    return sdb__db_has_prepared(db) &&
+           sdb__clock_now_ns() - attempt->first_start_ns >= job_conflict_ms(db) * SDB_MS_NS;
+}
+
 static sdb_status try_transaction(void *context, bool *out_again)
 {
     struct sql_attempt *attempt = context;
     const struct job_connection *connection = attempt->connection;
-    sdb_status status;
+    const uint64_t turn_timeouts = sdb__turn_timeouts();
+    sdb_status outcome, status;
 
     attempt->is_claimed = false;
     sdb__warnings_clear(connection->warnings);
     TRY(connection->begin(connection->context));
-    status = connection->end(connection->context, claim_and_run(attempt));
-    attempt->is_postponed = status == SDB_IN_DOUBT || is_cancelled(connection) ||
-                            (status == SDB_CONFLICT && sdb__db_has_prepared(connection->db) &&
-                             elapsed_ms(attempt) >= job_conflict_ms(connection->db));
-    *out_again = !attempt->is_postponed && !must_stop(attempt);
+    attempt->start_ns = sdb__clock_now_ns();
+    outcome = claim_and_run(attempt);
+    status = connection->end(connection->context, outcome);
+    attempt->is_postponed =
+        status == SDB_IN_DOUBT || is_cancelled(connection) ||
+        (status == SDB_CONFLICT && check_job_connection(connection) == SDB_OK) ||
+        (status == SDB_BUSY && (outcome == SDB_OK || sdb__turn_timeouts() != turn_timeouts));
+    *out_again = attempt->is_postponed && !is_cancelled(connection) && !may_be_locked(attempt);
     return status;
 }
 
@@ -187,7 +205,7 @@ sdb_status sdb__job_run_sql(const struct job_connection *connection, const struc
 {
     struct sql_attempt attempt = {connection, due, sdb__clock_now_ns(),
                                   .timeout_ms = job_conflict_ms(connection->db)};
-    sdb_status status = sdb__txn_try(try_transaction, &attempt, UINT_MAX);
+    sdb_status status = sdb__txn_try(try_transaction, &attempt, 0);
 
     if (status != SDB_OK && attempt.is_claimed && !attempt.is_postponed) {
         sdb__job_note_failure(&attempt.outcome, status);

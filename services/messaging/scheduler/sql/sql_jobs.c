@@ -7,7 +7,7 @@
 #include "index/model/data_kind.h"
 #include "services/messaging/scheduler/sql/job_sql.h"
 #include "services/messaging/scheduler/store/job_json.h"
-#include "sql-lite-frontend/api/builtin.h"
+#include "sql-lite-frontend/exec/builtin.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 
 enum { PAGE_ROWS = 64 };

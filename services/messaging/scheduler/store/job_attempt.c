@@ -15,6 +15,7 @@
 #include "engine/base/status.h"
 #include "engine/guard/backoff.h"
 #include "engine/text/utf8.h"
+#include "index/kv/core/txn_expiry.h"
 #include "services/messaging/queue/store/outbox.h"
 #include "services/messaging/scheduler/store/job_spec.h"
 
@@ -101,6 +102,7 @@ sdb_status sdb__job_record(struct job_store *store, void *outcome)
     struct stored_job job;
 
     TRY(sdb__job_load_leased(store, &((const struct job_outcome *)outcome)->lease, &job));
+    sdb__txn_renews(store->txn, job.lease_ms);
     return sdb__job_end(store, &job, outcome);
 }
 
@@ -148,7 +150,7 @@ sdb_status sdb__job_claim(struct job_store *store, const struct due_job *due,
 
     if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_END : status;
     if (job->spec.kind != due->kind || job_due_ms(job) != due->due_ms ||
-        due->due_ms > store->now_ms)
+        due->due_ms > (job->lease_ms ? store->lease_now_ms : store->now_ms))
         return SDB_END;
     if (job->lease_ms) {
         TRY(sdb__job_end(store, job, &expired));

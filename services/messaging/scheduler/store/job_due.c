@@ -5,6 +5,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
+#include "index/kv/core/database.h"
 #include "services/messaging/scheduler/store/job_attempt.h"
 
 #define ERROR_PAUSE_NS UINT64_C(1000000000)
@@ -61,6 +62,21 @@ sdb_status sdb__job_find_leased(struct job_store *store, const char *callback,
     return status;
 }
 
+/*
+ * Moves the time of a job whose lease has ended by the wall clock, but not by the expiry clock. The
+ * claim reports a job that cannot be loaded.
+ */
+static bool postpone_if_leased(struct job_store *store, struct due_job *due)
+{
+    struct stored_job job;
+
+    if (due->due_ms <= store->lease_now_ms || due->due_ms > store->now_ms ||
+        sdb__job_load(store, due->name, &job) != SDB_OK || !job.lease_ms)
+        return false;
+    due->due_ms = store->now_ms + sdb__expiry_remaining_ms(&store->db->expiry, job.lease_ms) + 1;
+    return true;
+}
+
 sdb_status sdb__job_find_due(struct job_store *store, sdb_job_kind kind, const char *callback,
                              const struct job_exclusions *exclusions, struct due_job *first)
 {
@@ -73,14 +89,15 @@ sdb_status sdb__job_find_due(struct job_store *store, sdb_job_kind kind, const c
 
     if (!store->keyspace) return SDB_OK;
     TRY(sdb_cursor_open(store->txn, store->keyspace, &lane, &cursor));
-    do {
-        status = sdb_cursor_next(cursor, &key, NULL);
-        if (status == SDB_OK)
-            status = sdb__job_name_in_key(key, prefix.size + sizeof found.due_ms, found.name);
-    } while (status == SDB_OK && sdb__job_is_excluded(exclusions, found.name));
-    if (status == SDB_OK) {
+    while ((status = sdb_cursor_next(cursor, &key, NULL)) == SDB_OK) {
+        status = sdb__job_name_in_key(key, prefix.size + sizeof found.due_ms, found.name);
+        if (status != SDB_OK) break;
+        if (sdb__job_is_excluded(exclusions, found.name)) continue;
         found.due_ms = __builtin_bswap64(get_u64((const char *)key.data + prefix.size));
+        const bool is_postponed = postpone_if_leased(store, &found);
+
         if (found.due_ms < first->due_ms) *first = found;
+        if (!is_postponed) break;
     }
     sdb_cursor_close(cursor);
     return status == SDB_END ? SDB_OK : status;

@@ -8,6 +8,7 @@
 #include "index/kv/core/above.h"
 #include "index/kv/core/database.h"
 #include "index/kv/core/format_level.h"
+#include "index/kv/core/txn_expiry.h"
 #include "index/model/data_kind.h"
 #include "index/model/model_transact.h"
 #include "index/model/commit_signal.h"
@@ -31,8 +32,8 @@ struct store_call {
 static sdb_status call_with_store(sdb_txn *txn, void *context)
 {
     const struct store_call *call = context;
-    struct job_store store = {call->db, txn, NULL, sdb__db_now_ms(call->db),
-                              {.allocator = call->db->allocator}};
+    struct job_store store = {call->db, txn, NULL, sdb__expiry_start_ms(&call->db->expiry),
+                              {.allocator = call->db->allocator}, sdb__txn_lease_ms(txn)};
     sdb_status status =
         sdb_keyspace_open(call->db, JOB_KEYSPACE, SDB_KEYSPACE_MUST_EXIST, &store.keyspace);
 
@@ -316,6 +317,7 @@ sdb_status sdb__job_save(struct job_store *store, struct stored_job *job)
         TRY(sdb__db_need_feature(store->db, FEATURE_JOB_DAY_RULE));
     TRY(delete_key(store, index_key_of(job)));
     make_index_key(job);
+    if (job->lease_ms) sdb__txn_sets_deadline(store->txn, job->lease_ms);
     if (job->index_key.size) {
         TRY(sdb_put(store->txn, store->keyspace, index_key_of(job), (sdb_slice){"", 0}));
         if (!job->lease_ms) TRY(sdb__signal_on_commit(store->txn, JOB_KEYSPACE));

@@ -45,7 +45,8 @@ struct job_store {
     sdb_txn *txn;
     sdb_keyspace *keyspace; /* NULL before the first job */
     uint64_t now_ms;
-    struct arena arena; /* holds the strings of loaded records */
+    struct arena arena;    /* holds the strings of loaded records */
+    uint64_t lease_now_ms; /* by the expiry clock; schedules follow now_ms */
 };
 
 typedef sdb_status job_store_fn(struct job_store *store, void *context);

@@ -9,7 +9,7 @@
 #include "engine/text/utf8.h"
 #include "index/model/data_kind.h"
 #include "services/messaging/topic/store/topic_json.h"
-#include "sql-lite-frontend/api/builtin.h"
+#include "sql-lite-frontend/exec/builtin.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 
 #define DB_AND_TXN(call) sdb__builtin_db(call), sdb__builtin_txn(call)

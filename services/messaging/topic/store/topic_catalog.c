@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* topic_catalog.c: creates, finds, lists and drops topics. Data is keyed by id, not by name. */
+#include "index/kv/core/txn_expiry.h"
 #include "services/messaging/topic/store/topic_store.h"
 
 enum { DEFAULT_MESSAGE_BYTES = 1024 * 1024, DEFAULT_TOMBSTONE_MS = 24 * 3600 * 1000 };
@@ -10,7 +11,7 @@ sdb_status sdb__topic_lookup(struct topic_store *store, sdb_slice name_key,
     TRY(sdb__topic_get(store, name_key, out_topic, sizeof *out_topic));
     if (!out_topic->partitions || out_topic->partitions > SDB_TOPIC_PARTITIONS_MAX)
         return topic_fail_damaged();
-    if (!out_topic->expiry_ms || out_topic->expiry_ms > store->now_ms) return SDB_OK;
+    if (!out_topic->expiry_ms || out_topic->expiry_ms > store->expiry_now_ms) return SDB_OK;
     *out_topic = (struct topic_record){0};
     return SDB_NOTFOUND;
 }
@@ -55,6 +56,7 @@ sdb_status sdb__topic_save(struct topic_store *store, sdb_slice name_key,
         TRY(sdb__topic_remove(store, name_key));
         TRY(create_partitions(store, topic));
     }
+    if (topic->expiry_ms) sdb__txn_sets_deadline(store->txn, topic->expiry_ms);
     TRY(sdb__topic_put(store, name_key, topic, sizeof *topic));
     return set_maintained(store, name_key,
                           topic->retention_ms || topic->retention_messages ||
@@ -191,7 +193,7 @@ static sdb_status visit_name(void *context, sdb_slice rest, sdb_slice value)
     if (rest.size < sizeof name) memcpy(name, rest.data, rest.size);
     if (strlen(name) != rest.size || sdb__topic_check_name("topic", name) != SDB_OK) return SDB_OK;
     if (!call->topic) TRY(sdb__topic_decode(&value, &topic, sizeof topic));
-    if (topic.expiry_ms && topic.expiry_ms <= call->store->now_ms) return SDB_OK;
+    if (topic.expiry_ms && topic.expiry_ms <= call->store->expiry_now_ms) return SDB_OK;
     return call->fn(call->context, name);
 }
 

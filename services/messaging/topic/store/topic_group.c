@@ -11,7 +11,9 @@
 #include "services/messaging/topic/store/topic_group.h"
 
 #include "engine/base/mutant.h"
+#include "index/kv/core/txn_expiry.h"
 #include "index/model/commit_signal.h"
+#include "index/model/model.h"
 
 enum { DEFAULT_SESSION_MS = 30000 };
 
@@ -87,7 +89,7 @@ sdb_status sdb__topic_group_load(struct topic_store *store, const char *topic, c
     out_group->exists = true;
     TRY(sdb__topic_group_decode(out_group, value));
     for (unsigned number = out_group->member_count; number; number--)
-        if (out_group->members[number - 1].expiry_ms <= store->now_ms)
+        if (out_group->members[number - 1].expiry_ms <= store->expiry_now_ms)
             remove_member(out_group, number);
     return SDB_OK;
 }
@@ -171,6 +173,8 @@ sdb_status sdb__topic_group_join(struct topic_group *group, const sdb_topic_cons
     }
     member = &group->members[number - 1];
     if (member->expiry_ms < min_ms || member->expiry_ms > max_ms) {
+        sdb__txn_renews(group->log.store->txn, member->expiry_ms);
+        sdb__txn_sets_deadline(group->log.store->txn, max_ms);
         member->expiry_ms = max_ms;
         group->has_changed = true;
     }
@@ -293,8 +297,9 @@ static sdb_status drop_group(struct topic_group *group, const struct group_chang
     struct topic_key key;
 
     if (!group->exists) return FAIL(SDB_NOTFOUND, "no such group: %s", change->group);
+    /* Absent offsets are deleted too, so that a concurrent first commit of one conflicts. */
     for (log->partition = 0; log->partition < log->topic.partitions; log->partition++)
-        TRY(topic_errors_only(sdb_del(store->txn, store->keyspace, offset_key(&key, group))));
+        TRY(sdb__model_lock_key(store->txn, store->keyspace, offset_key(&key, group)));
     TRY(sdb_del(store->txn, store->keyspace, group_key(&key, group)));
     return topic_errors_only(sdb_del(store->txn, store->keyspace,
                                      sdb__topic_push_key(&key, log->topic.id, group->name)));

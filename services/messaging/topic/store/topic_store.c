@@ -5,6 +5,7 @@
 #include "engine/base/ascii.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/database.h"
+#include "index/kv/core/txn_expiry.h"
 #include "index/kv/read/keyspace_lookup.h"
 #include "index/model/model_transact.h"
 
@@ -14,10 +15,11 @@ sdb_status sdb__topic_store_open(sdb_db *db, sdb_txn *txn, struct topic_store *o
     struct model *model;
     sdb_status status;
 
-    *out_store = (struct topic_store){txn, NULL, db->allocator, 0};
+    *out_store = (struct topic_store){txn, NULL, db->allocator, 0, 0};
     status = sdb__keyspace_lookup(db, TOPIC_KEYSPACE, &out_store->keyspace);
     if (status != SDB_OK) return topic_errors_only(status);
-    out_store->now_ms = sdb__db_now_ms(db);
+    out_store->now_ms = sdb__expiry_start_ms(&db->expiry);
+    out_store->expiry_now_ms = txn ? sdb__txn_lease_ms(txn) : sdb__expiry_now_ms(&db->expiry);
     TRY(sdb__model_open(out_store->keyspace, &type, &model));
     sdb__model_expect_runs(model);
     return SDB_OK;

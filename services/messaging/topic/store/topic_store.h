@@ -45,7 +45,8 @@ struct topic_store {
     sdb_txn *txn;
     sdb_keyspace *keyspace; /* NULL before the first topic */
     const sdb_allocator *allocator;
-    uint64_t now_ms;
+    uint64_t now_ms;        /* for ids, ages and new deadlines */
+    uint64_t expiry_now_ms; /* by the expiry clock, for sessions and topics that expire */
 };
 
 struct topic_key {

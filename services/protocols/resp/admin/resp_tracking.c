@@ -10,7 +10,7 @@
 
 #include <assert.h>
 
-#include "engine/base/clock.h"
+#include "index/kv/core/database.h"
 #include "services/protocols/resp/admin/resp_feed.h"
 #include "services/protocols/resp/resp_store.h"
 
@@ -246,10 +246,16 @@ static void flush_trackers(void *context)
 
 static void on_key_expired(void *context)
 {
-    const struct expiry_watch *watch = context;
+    struct expiry_watch *watch = context;
     const struct topic *topic = watch->subscriber.first->topic;
     struct resp_tracking *tracking = watch->tracking;
+    sdb_server *server = tracking->service->server;
+    const uint64_t remaining_ms = sdb__expiry_remaining_ms(&server->db->expiry, watch->expiry_ms);
 
+    if (remaining_ms) { /* the client could read the key again, and cache it */
+        sdb__timer_start(server->loop, &watch->timer, (remaining_ms + 1) * NET_MS);
+        return;
+    }
     report_key(tracking, topic->name.data, key_of_topic(topic), 0, true);
     flush_trackers(tracking);
 }
@@ -266,12 +272,13 @@ static bool has_earlier_timer(const struct topic *topic, uint64_t expiry_ms)
 static sdb_status watch_expiry(struct resp_tracking *tracking, const char *space, sdb_slice key,
                                uint64_t expiry_ms)
 {
-    const uint64_t now_ms = sdb__clock_unix_ms(), longest_ms = UINT64_C(1) << 40;
+    sdb_server *server = tracking->service->server;
+    const uint64_t delay_ms = sdb__expiry_remaining_ms(&server->db->expiry, expiry_ms);
     struct expiry_watch *watch;
     sdb_status status;
     sdb_slice name;
 
-    if (!expiry_ms || expiry_ms > now_ms + longest_ms) return SDB_OK;
+    if (!expiry_ms || delay_ms > UINT64_C(1) << 40) return SDB_OK;
     if (!name_topic(tracking, space, key, &name)) return SDB_NOMEM;
     if (has_earlier_timer(sdb__topics_find(&tracking->keys, name), expiry_ms)) return SDB_OK;
     watch = sdb__mem_alloc(tracking->keys.allocator, sizeof *watch);
@@ -281,8 +288,7 @@ static sdb_status watch_expiry(struct resp_tracking *tracking, const char *space
     link_append(&tracking->expiries, &watch->link);
     status = sdb__topics_subscribe(&tracking->keys, name, &watch->subscriber);
     if (status != SDB_OK) free_expiry_watch(watch);
-    else sdb__timer_start(tracking->service->server->loop, &watch->timer,
-                          (expiry_ms > now_ms ? expiry_ms - now_ms + 1 : 1) * NET_MS);
+    else sdb__timer_start(server->loop, &watch->timer, (delay_ms + 1) * NET_MS);
     return status;
 }
 

@@ -12,7 +12,7 @@
 #include "engine/base/status.h"
 #include "engine/text/utf8.h"
 #include "index/kv/core/above.h"
-#include "services/kinds/redis_clock.h"
+#include "index/kv/core/txn_expiry.h"
 #include "services/kinds/redis_format.h"
 #include "services/messaging/topic/store/topic_store.h"
 #include "sql-lite-frontend/exec/op.h"
@@ -254,7 +254,8 @@ static sdb_status describe_key(struct redis_scan *scan, sdb_slice key, sdb_slice
     if (!entry.id)
         TRY(sdb_expiry_get(scan->txn, scan->is_at_strings ? scan->strings : scan->private, key,
                            &entry.expiry_ms));
-    TRY(resp_count_live(scan->txn, scan->private, &entry, resp_txn_ms(scan->txn), &entry.count));
+    TRY(resp_count_live(scan->txn, scan->private, &entry, sdb__txn_expiry_ms(scan->txn),
+                        &entry.count));
     row[0] = bytes_value(name);
     row[1] = value_text(resp_type_name(entry.type), strlen(resp_type_name(entry.type)));
     row[2] = value_int((int64_t)entry.count);
@@ -265,7 +266,7 @@ static sdb_status describe_key(struct redis_scan *scan, sdb_slice key, sdb_slice
 /* SDB_NOTFOUND: the member is a field that has expired, and awaits its removal. */
 static sdb_status check_field_expiry(const struct redis_scan *scan, sdb_slice key)
 {
-    const uint64_t now_ms = resp_txn_ms(scan->txn);
+    const uint64_t now_ms = sdb__txn_expiry_ms(scan->txn);
     struct buffer name = {0};
     sdb_status status;
     sdb_slice time;

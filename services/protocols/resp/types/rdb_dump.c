@@ -10,6 +10,7 @@ enum { NODE_ENTRIES = 100, NODE_BYTES = 4096 };
 struct dump {
     struct resp_call *call;
     struct resp_entry entry;
+    enum rdb_type type;
     struct buffer bytes;
     sdb_status status; /* the first failure; later writes are ignored */
 };
@@ -258,10 +259,12 @@ static sdb_status dump_member(struct resp_call *call, sdb_slice name, sdb_slice 
     double score;
 
     TRY(sdb__field_get_expiry(call, entry, name, &expiry_ms));
-    if (entry->expiring_fields)
+    if (dump->type == RDB_EXPIRING_HASH)
         emit_length(dump, expiry_ms ? expiry_ms - entry->first_field_ms + 1 : 0);
     if (entry->type != RESP_LIST) emit_string(dump, name);
     if (entry->type == RESP_LIST || entry->type == RESP_HASH) emit_string(dump, value);
+    if (dump->type == RDB_VALKEY_EXPIRING_HASH)
+        emit_fixed(dump, expiry_ms ? expiry_ms : VALKEY_NO_EXPIRY, 8);
     if (entry->type != RESP_SORTED_SET) return dump->status;
     if (value.size != RESP_SCORE_SIZE) return FAIL(SDB_CORRUPT, "a stored score is damaged");
     score = resp_get_score(value.data);
@@ -270,24 +273,32 @@ static sdb_status dump_member(struct resp_call *call, sdb_slice name, sdb_slice 
     return dump->status;
 }
 
-static sdb_status dump_value(struct dump *dump)
+/* Redis and Valkey each refuse the other's form of a hash with expiring fields. */
+static enum rdb_type choose_type(const struct dump *dump)
 {
     static const uint8_t types[RESP_TYPE_COUNT] = {
         [RESP_STRING] = RDB_STRING, [RESP_HASH] = RDB_HASH, [RESP_STREAM] = RDB_STREAM_2,
         [RESP_LIST] = RDB_LIST, [RESP_UNSORTED_SET] = RDB_SET, [RESP_SORTED_SET] = RDB_ZSET};
+
+    if (!dump->entry.expiring_fields) return (enum rdb_type)types[dump->entry.type];
+    return dump->call->service->dumps_for_valkey ? RDB_VALKEY_EXPIRING_HASH : RDB_EXPIRING_HASH;
+}
+
+static sdb_status dump_value(struct dump *dump)
+{
     const struct resp_walk walk = {.needs_values = true, .visit = dump_member, .context = dump};
     const struct resp_entry *entry = &dump->entry;
     uint64_t count;
     sdb_slice text;
 
-    emit_fixed(dump, entry->expiring_fields ? RDB_EXPIRING_HASH : types[entry->type], 1);
+    emit_fixed(dump, dump->type, 1);
     if (entry->type == RESP_STREAM) return dump_stream(dump);
     if (entry->type == RESP_STRING) {
         TRY(sdb__string_read(dump->call, entry, 0, entry->count, &text));
         emit_string(dump, text);
         return dump->status;
     }
-    if (entry->expiring_fields) emit_fixed(dump, entry->first_field_ms, 8);
+    if (dump->type == RDB_EXPIRING_HASH) emit_fixed(dump, entry->first_field_ms, 8);
     TRY(sdb__field_count_live(dump->call, entry, &count));
     emit_length(dump, count);
     return sdb__resp_walk_names(dump->call, entry, &walk);
@@ -297,8 +308,10 @@ static sdb_status reply_payload(struct dump *dump)
 {
     unsigned version = VERSION_OF_REDIS_5;
 
-    if (dump->entry.type == RESP_STREAM) version = VERSION_OF_REDIS_7_0;
-    if (dump->entry.expiring_fields) version = VERSION_OF_REDIS_7_4;
+    dump->type = choose_type(dump);
+    if (dump->type == RDB_STREAM_2) version = VERSION_OF_REDIS_7_0;
+    if (dump->type == RDB_EXPIRING_HASH) version = VERSION_OF_REDIS_7_4;
+    if (dump->type == RDB_VALKEY_EXPIRING_HASH) version = VERSION_OF_VALKEY_9;
     TRY(dump_value(dump));
     emit_fixed(dump, version, 2);
     emit_fixed(dump, sdb__rdb_checksum(resp_bytes_of(&dump->bytes)), 8);

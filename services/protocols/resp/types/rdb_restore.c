@@ -7,7 +7,6 @@
  */
 #include <math.h>
 
-#include "engine/base/clock.h"
 #include "services/protocols/resp/resp_eviction.h"
 #include "services/protocols/resp/resp_field_expiry.h"
 #include "services/protocols/resp/types/rdb.h"
@@ -15,8 +14,6 @@
 #include "services/protocols/resp/types/resp_zset.h"
 
 enum { LIST_NODE_PLAIN = 1, LIST_NODE_PACKED = 2 };
-/* From this version on, the types after RDB_STREAM_3 are Valkey's, and differ from Redis's. */
-enum { FIRST_VALKEY_VERSION = 80 };
 
 static const struct rdb_layout {
     enum resp_type type;
@@ -37,6 +34,7 @@ static const struct rdb_layout {
                    [RDB_STREAM_2] = {RESP_STREAM, RDB_IN_LISTPACK},
                    [RDB_SET_LISTPACK] = {RESP_UNSORTED_SET, RDB_IN_LISTPACK},
                    [RDB_STREAM_3] = {RESP_STREAM, RDB_IN_LISTPACK},
+                   [RDB_VALKEY_EXPIRING_HASH] = {RESP_HASH, RDB_UNPACKED},
                    [RDB_EXPIRING_HASH] = {RESP_HASH, RDB_UNPACKED},
                    [RDB_EXPIRING_HASH_LISTPACK] = {RESP_HASH, RDB_IN_LISTPACK},
                    [RDB_STREAM_4] = {RESP_STREAM, RDB_IN_LISTPACK},
@@ -59,6 +57,18 @@ static sdb_status take_member_text(struct restore *r, struct rdb_pack *pack, sdb
                 : sdb__rdb_take_string(r->call, &r->input, out_text);
 }
 
+/* Sets 0 for a field that does not expire. Valkey's own 0 is a time that has passed. */
+static sdb_status take_valkey_expiry(struct restore *r, uint64_t *out_expiry_ms)
+{
+    TRY(sdb__rdb_take_fixed(&r->input, 8, out_expiry_ms));
+    if (*out_expiry_ms == VALKEY_NO_EXPIRY) *out_expiry_ms = 0;
+    else if (!*out_expiry_ms) *out_expiry_ms = 1;
+    else if (*out_expiry_ms > FIELD_EXPIRY_MAX_MS && *out_expiry_ms <= INT64_MAX)
+        return FAIL(SDB_LIMIT, "a field expires after the latest supported time (%llu ms)",
+                    (unsigned long long)FIELD_EXPIRY_MAX_MS);
+    return SDB_OK;
+}
+
 static sdb_status restore_field(struct restore *r, struct rdb_pack *pack)
 {
     sdb_slice field, value, old;
@@ -69,9 +79,10 @@ static sdb_status restore_field(struct restore *r, struct rdb_pack *pack)
     TRY(take_member_text(r, pack, &field));
     TRY(take_member_text(r, pack, &value));
     if (r->type == RDB_EXPIRING_HASH_LISTPACK) TRY(sdb__rdb_unpack_number(pack, &expiry_ms));
+    if (r->type == RDB_VALKEY_EXPIRING_HASH) TRY(take_valkey_expiry(r, &expiry_ms));
     TRY(sdb__field_get(r->call, &r->entry, field, &old));
     if (old.data || expiry_ms > FIELD_EXPIRY_MAX_MS) return rdb_fail_malformed();
-    if (expiry_ms && expiry_ms <= sdb__clock_unix_ms()) return SDB_OK;
+    if (expiry_ms && expiry_ms <= (uint64_t)sdb__resp_start_ms(r->call)) return SDB_OK;
     TRY(sdb__rank_insert(r->call, &r->entry, field, value));
     return sdb__field_set_expiry(r->call, &r->entry, field, expiry_ms);
 }
@@ -124,7 +135,7 @@ static sdb_status restore_part(struct restore *r, enum rdb_packing packing)
 static sdb_status restore_value(struct restore *r)
 {
     const struct rdb_layout layout = rdb_layouts[r->type];
-    const bool has_expiries = r->type == RDB_EXPIRING_HASH || r->type == RDB_EXPIRING_HASH_LISTPACK;
+    const bool has_base = r->type == RDB_EXPIRING_HASH || r->type == RDB_EXPIRING_HASH_LISTPACK;
     struct resp_call *call = r->call;
     uint64_t parts = 1;
     sdb_slice text;
@@ -136,12 +147,12 @@ static sdb_status restore_value(struct restore *r)
     }
     r->entry = (struct resp_entry){.type = layout.type, .key = call->args[1]};
     if (layout.type == RESP_HASH) TRY(sdb__member_new_id(call, &r->entry));
-    if (has_expiries) TRY(sdb__rdb_take_fixed(&r->input, 8, &r->base_ms));
+    if (has_base) TRY(sdb__rdb_take_fixed(&r->input, 8, &r->base_ms));
     if (layout.packing == RDB_UNPACKED || layout.type == RESP_LIST)
         TRY(sdb__rdb_take_length(&r->input, &parts));
     for (; parts; parts--) TRY(restore_part(r, layout.packing));
     if (r->entry.count) return sdb__resp_save(call, &r->entry);
-    return has_expiries ? SDB_OK : rdb_fail_malformed();
+    return has_base || r->type == RDB_VALKEY_EXPIRING_HASH ? SDB_OK : rdb_fail_malformed();
 }
 
 /* IDLETIME and FREQ are hints for eviction, and are only checked. */
@@ -162,8 +173,15 @@ static sdb_status read_restore_options(struct restore *r)
     }
     TRY(sdb__resp_integer_arg(call, 2, &time));
     if (time < 0) return REFUSE(call, "ERR Invalid TTL value, must be >= 0");
-    if (!time || sdb__resp_deadline(time, form, &r->expiry_ms)) return SDB_OK;
+    if (!time || sdb__resp_deadline(r->call, time, form, &r->expiry_ms)) return SDB_OK;
     return REFUSE(call, RESP_BAD_EXPIRY, call->command->name);
+}
+
+static bool is_known_type(unsigned type, unsigned version)
+{
+    if (type >= sizeof rdb_layouts / sizeof *rdb_layouts || !rdb_layouts[type].type) return false;
+    if (type <= RDB_STREAM_3) return true;
+    return (type == RDB_VALKEY_EXPIRING_HASH) == (version >= VERSION_OF_VALKEY_9);
 }
 
 static sdb_status open_payload(struct restore *r, sdb_slice payload)
@@ -175,8 +193,7 @@ static sdb_status open_payload(struct restore *r, sdb_slice payload)
         get_u64(end - 8) != sdb__rdb_checksum((sdb_slice){bytes, payload.size - 8}))
         return REFUSE(r->call, "ERR DUMP payload version or checksum are wrong");
     version = get_u16(end - RDB_FOOTER_SIZE);
-    if (*bytes >= sizeof rdb_layouts / sizeof *rdb_layouts || !rdb_layouts[*bytes].type ||
-        (*bytes > RDB_STREAM_3 && version >= FIRST_VALKEY_VERSION))
+    if (!is_known_type(*bytes, version))
         return REFUSE(r->call, "ERR sdb cannot restore type %d of RDB version %u", *bytes, version);
     r->type = (enum rdb_type)bytes[0];
     r->input = (sdb_slice){bytes + 1, payload.size - 1 - RDB_FOOTER_SIZE};
@@ -198,7 +215,7 @@ static sdb_status restore_key(struct resp_call *call)
     if (rdb_layouts[r.type].type == RESP_STREAM) TRY(sdb__resp_require_stream(call, key, true));
     TRY(resp_check_room(call));
     TRY(sdb__resp_delete(call, key, &existed));
-    if (!r.expiry_ms || r.expiry_ms > (int64_t)sdb__clock_unix_ms()) {
+    if (!r.expiry_ms || r.expiry_ms > sdb__resp_start_ms(call)) {
         TRY(restore_value(&r));
         if (r.input.size) return rdb_fail_malformed();
     }

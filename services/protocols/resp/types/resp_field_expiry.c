@@ -6,7 +6,7 @@
 
 #include "index/kv/core/above.h"
 #include "index/kv/core/format_level.h"
-#include "services/kinds/redis_clock.h"
+#include "index/kv/core/txn_expiry.h"
 
 #define EXPIRIES_DAMAGED() FAIL(SDB_CORRUPT, "the field expiries of a Redis hash are damaged")
 
@@ -71,6 +71,7 @@ sdb_status sdb__field_set_expiry(struct resp_call *call, struct resp_entry *hash
     }
     if (!expiry_ms) return sdb__member_delete(call, hash, RESP_SECTION_EXPIRIES, field);
     hash->expiring_fields++;
+    sdb__txn_sets_deadline(call->txn, expiry_ms);
     TRY(deadline_name(call, expiry_ms, field, &name));
     TRY(sdb__member_put(call, hash, RESP_SECTION_DEADLINES, name, RESP_EMPTY));
     return sdb__member_put(call, hash, RESP_SECTION_EXPIRIES, field,
@@ -88,7 +89,7 @@ sdb_status sdb__field_remove(struct resp_call *call, struct resp_entry *hash, sd
 
 static bool has_due_fields(const struct resp_call *call, const struct resp_entry *entry)
 {
-    return entry->expiring_fields && resp_has_expired_fields(entry, resp_txn_ms(call->txn));
+    return entry->expiring_fields && resp_has_expired_fields(entry, sdb__txn_expiry_ms(call->txn));
 }
 
 sdb_status sdb__field_is_live(struct resp_call *call, const struct resp_entry *entry,
@@ -98,7 +99,7 @@ sdb_status sdb__field_is_live(struct resp_call *call, const struct resp_entry *e
 
     *out_is_live = true;
     if (has_due_fields(call, entry)) TRY(sdb__field_get_expiry(call, entry, field, &expiry_ms));
-    if (expiry_ms) *out_is_live = expiry_ms > resp_txn_ms(call->txn);
+    if (expiry_ms) *out_is_live = expiry_ms > sdb__txn_expiry_ms(call->txn);
     return SDB_OK;
 }
 
@@ -117,8 +118,8 @@ sdb_status sdb__field_count_live(struct resp_call *call, const struct resp_entry
 {
     *out_count = entry->count;
     if (!entry->expiring_fields) return SDB_OK;
-    return resp_count_live(call->txn, call->keyspaces[RESP_PRIVATE], entry, resp_txn_ms(call->txn),
-                           out_count);
+    return resp_count_live(call->txn, call->keyspaces[RESP_PRIVATE], entry,
+                           sdb__txn_expiry_ms(call->txn), out_count);
 }
 
 /* ---- the fields by time ------------------------------------------------------------------- */
@@ -188,7 +189,7 @@ static sdb_status remove_next_expired(struct resp_call *call, struct resp_entry 
     uint64_t expiry_ms;
 
     TRY(read_deadline(cursor, false, &expiry_ms, &field));
-    if (expiry_ms > resp_txn_ms(call->txn)) return SDB_END;
+    if (expiry_ms > sdb__txn_expiry_ms(call->txn)) return SDB_END;
     TRY(sdb__resp_keep(call, &call->service->value, &field));
     TRY(sdb__member_get(call, hash, RESP_SECTION_MEMBERS, field, &value));
     return value.data ? sdb__field_remove(call, hash, field, value.size) : EXPIRIES_DAMAGED();

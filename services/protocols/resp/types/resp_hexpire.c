@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* resp_hexpire.c: HEXPIRE, HTTL, HPERSIST and their variants, as in Redis 7.4. */
-#include "engine/base/clock.h"
 #include "services/protocols/resp/resp_field_expiry.h"
 
 /* The replies for one field. */
@@ -68,8 +67,8 @@ static sdb_status hexpire(struct resp_call *call)
     TRY(sdb__hash_open_to_write(call, &change.hash));
     TRY(sdb__resp_integer_arg(call, 2, &time));
     if (time < 0) return REFUSE(call, "ERR invalid expire time, must be >= 0");
-    now_ms = (int64_t)sdb__clock_unix_ms();
-    if (!sdb__resp_deadline(time, call->command->variant, &change.expiry_ms) ||
+    now_ms = sdb__resp_start_ms(call);
+    if (!sdb__resp_deadline(call, time, call->command->variant, &change.expiry_ms) ||
         change.expiry_ms > FIELD_EXPIRY_MAX_MS)
         return REFUSE(call, RESP_BAD_EXPIRY, call->command->name);
     change.deletes = !time || change.expiry_ms <= now_ms;
@@ -89,7 +88,6 @@ static sdb_status hpersist(struct resp_call *call)
 static sdb_status httl(struct resp_call *call)
 {
     const unsigned form = call->command->variant;
-    const uint64_t base_ms = form & RESP_ABSOLUTE ? 0 : sdb__clock_unix_ms();
     struct resp_entry hash;
 
     TRY(sdb__resp_open_key(call, call->args[1], RESP_HASH, &hash));
@@ -100,7 +98,7 @@ static sdb_status httl(struct resp_call *call)
 
         TRY(sdb__field_get(call, &hash, call->args[i], &value));
         TRY(sdb__field_get_expiry(call, &hash, call->args[i], &expiry_ms));
-        time = expiry_ms > base_ms ? expiry_ms - base_ms : 0;
+        time = sdb__resp_report_ms(call, expiry_ms, form);
         if (!(form & RESP_IN_MS)) time = (time + 999) / 1000;
         if (!value.data) TRY(sdb__reply_integer(call->reply, FIELD_MISSING));
         else TRY(sdb__reply_integer(call->reply, expiry_ms ? (int64_t)time : FIELD_PERSISTENT));

@@ -38,8 +38,8 @@ static int64_t transaction_ms(struct cy_context *context)
     sdb_txn *txn = context->graph ? sdb__graph_txn(context->graph) : context->run->txns[0];
 
     if (!txn) return sdb__cy_statement_ms(context);
-    if (!txn_now_ms(txn)) txn->own_ms = sdb__db_now_ms(txn->db);
-    return (int64_t)txn_now_ms(txn);
+    if (!txn->own_ms) txn->own_ms = sdb__db_now_ms(txn->db);
+    return (int64_t)txn->own_ms;
 }
 
 /* `zone` may be NULL. */

@@ -3,6 +3,7 @@
 #include <math.h>
 
 #include "engine/text/regex.h"
+#include "sql-lite-frontend/expr/run_meter.h"
 #include "sql-lite-frontend/models/cypher/eval/cypher_temporal.h"
 #include "sql-lite-frontend/models/cypher/value/cypher_records.h"
 
@@ -174,7 +175,8 @@ static sdb_status match_string(struct cy_eval *e, enum cy_expr_kind kind, const 
     if (kind == X_REGEX) {
         TRY(run_check(e->context->run));
         TRY(find_regex(e, part, &regex));
-        TRY(sdb__regex_match(regex, (sdb_slice){text->data, text->size}, 0, &found));
+        TRY(sdb__regex_match(regex, (sdb_slice){text->data, text->size}, 0,
+                             run_cancel(e->context->run), &found));
     } else if (!part->size || part->size > text->size) {
         found = !part->size;
     } else if (kind == X_CONTAINS) {

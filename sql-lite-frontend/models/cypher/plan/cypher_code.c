@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* cypher_code.c: binds expressions to columns, and wraps them as code nodes for SQL's operators. */
+#include "sql-lite-frontend/exec/compile/compile.h"
 #include "sql-lite-frontend/models/cypher/plan/cypher_plan.h"
 
 struct cy_code {

@@ -7,6 +7,7 @@
  */
 #include "engine/base/c_locale.h"
 #include "sql-lite-frontend/models/cypher/plan/cypher_generator.h"
+#include "sql-lite-frontend/ops/operators.h"
 
 #define PLAN_BYTES_ALWAYS_ALLOWED (UINT64_C(64) << 20)
 

@@ -7,7 +7,7 @@
  * and equivalence, and carries the values beside them.
  */
 #include "sql-lite-frontend/models/cypher/plan/cypher_plan.h"
-#include "sql-lite-frontend/plan/plan_group.h"
+#include "sql-lite-frontend/plan/select/plan_group.h"
 
 bool sdb__cy_ignores_duplicates(const struct cy_clause *clause)
 {

@@ -33,6 +33,7 @@ struct inode {
     unsigned links, opens, pins; /* a pin is a name change that power loss can undo */
     bool is_metered;             /* it is on the disk that can be full */
     int memory, seals;
+    uint8_t *view; /* a mapping of `memory`, for reads without a system call; or NULL */
     uint64_t size, durable_size;
     size_t page_count, allocated_pages;
     struct file_page *pages;
@@ -65,6 +66,8 @@ void inode_count_mapping(struct inode *inode, uint64_t offset, uint64_t size, in
 /* After a failure, as on Linux, pages that were not written stay cached but count as clean. */
 void inode_sync(struct inode *inode, bool fails);
 void inode_lose_power(struct inode *inode);
+/* As sim_machine_damage. */
+void inode_damage(struct inode *inode);
 
 /* ---- sim_names.c ---- */
 

@@ -293,6 +293,7 @@ static int sync_file(int fd)
 
     if (!file) return -1;
     wait_for_disk(true);
+    if (current->process->faults.sync_ns) sim_sleep(sim_below(current->process->faults.sync_ns));
     fails = is_fault_due(current->process->faults.sync, "failed syncs");
     sim_trace("sync inode %lu", (unsigned long)file->inode->number);
     if (!S_ISDIR(file->inode->mode)) inode_sync(file->inode, fails);

@@ -47,6 +47,7 @@ void *sim_allocate(size_t size)
 void heap_create(struct sim_process *process)
 {
     process->heap.next = map_fixed(PROCESS_BASE(process->slot), HEAP_BYTES);
+    (void)madvise(process->heap.next, HEAP_BYTES, MADV_HUGEPAGE); /* for fewer page faults */
 }
 
 void heap_destroy(struct sim_process *process)

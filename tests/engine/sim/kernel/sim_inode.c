@@ -8,7 +8,7 @@
 #include "tests/engine/sim/kernel/calls.h"
 #include "tests/engine/sim/kernel/inode.h"
 
-enum { SECTOR_BYTES = 512 };
+enum { SECTOR_BYTES = 512, VIEW_BYTES = 1 << 28 };
 
 #define FILE_BYTES_MAX (UINT64_C(1) << 36)
 
@@ -35,6 +35,10 @@ struct inode *inode_new(struct machine *machine, mode_t mode, bool is_metered)
         inode->memory = memfd_create("simulated", MFD_CLOEXEC);
         require(inode->memory >= 0);
     }
+    if (S_ISREG(mode) && machine) {
+        inode->view = mmap(NULL, VIEW_BYTES, PROT_READ, MAP_SHARED, inode->memory, 0);
+        require(inode->view != MAP_FAILED);
+    }
     if (machine) {
         inode->next = machine->inodes;
         machine->inodes = inode;
@@ -54,6 +58,8 @@ void inode_collect(struct inode *inode)
     for (size_t i = 0; i < inode->page_count; i++) forget_durable(&inode->pages[i]);
     free(inode->pages);
     (void)close(inode->memory);
+    if (inode->view) (void)munmap(inode->view, VIEW_BYTES);
+    inode->view = NULL;
     inode->pages = NULL;
     inode->page_count = inode->allocated_pages = 0;
     inode->memory = -1;
@@ -154,6 +160,10 @@ static void set_size(struct inode *inode, uint64_t size)
 
 size_t inode_read(const struct inode *inode, void *buffer, size_t size, uint64_t offset)
 {
+    if (inode->view && offset + size <= inode->size && offset + size <= VIEW_BYTES) {
+        memcpy(buffer, inode->view + offset, size);
+        return size;
+    }
     const ssize_t done =
         offset < inode->size ? pread(inode->memory, buffer, size, (off_t)offset) : 0;
 
@@ -279,6 +289,29 @@ void inode_lose_power(struct inode *inode)
                   (unsigned)kept_percent, unsynced);
     inode->durable_size = inode->size;
 }
+
+/* ---- damage ---- */
+
+void inode_damage(struct inode *inode)
+{
+    enum { FLIPPED_BIT, ZEROS, RANDOM_BYTES, KINDS, TRIES = 1000 };
+    const uint64_t kind = sim_below(KINDS);
+    uint8_t sector[SECTOR_BYTES] = {0};
+    uint64_t offset = 0;
+
+    for (unsigned i = 0; i < TRIES && memcmp(sector, zeros, sizeof sector) == 0; i++) {
+        offset = sim_below(inode->size / SECTOR_BYTES) * SECTOR_BYTES;
+        (void)inode_read(inode, sector, sizeof sector, offset);
+    }
+    if (kind == FLIPPED_BIT) sector[sim_below(SECTOR_BYTES)] ^= (uint8_t)(1U << sim_below(8));
+    for (size_t i = 0; kind != FLIPPED_BIT && i < SECTOR_BYTES; i++)
+        sector[i] = kind == ZEROS ? 0 : (uint8_t)sim_below(256);
+    sim_trace("damage of kind %u at %zu of inode %u", (unsigned)kind, (size_t)offset,
+              (unsigned)inode->number);
+    require(pwrite(inode->memory, sector, sizeof sector, (off_t)offset) == sizeof sector);
+}
+
+/* ---- searching ---- */
 
 static bool has_text(unsigned number, const char *text, bool only_in_data)
 {

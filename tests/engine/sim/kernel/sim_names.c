@@ -5,6 +5,7 @@
  * Power loss undoes the newest name changes, back to a random one, except those whose directory has
  * been synced. There are no symbolic links and no permissions, and the working directory is /.
  */
+#include <assert.h>
 #include <limits.h>
 
 #include "tests/engine/sim/kernel/calls.h"
@@ -84,6 +85,7 @@ static void drop_change(struct name_change **link)
 {
     const struct name_change *change = *link;
 
+    assert(change->inode);
     *link = change->older;
     change->inode->pins--;
     inode_collect(change->inode);
@@ -263,6 +265,15 @@ void sim_machine_remove(unsigned machine, const char *path)
     if (walk(machine_get(machine)->root, path, &place) != 0) return;
     remove_tree(&place);
     directory_sync(place.directory);
+}
+
+void sim_machine_damage(unsigned machine, const char *path)
+{
+    struct place place;
+    struct inode *inode = walk(machine_get(machine)->root, path, &place) ? NULL : inode_at(&place);
+
+    if (!inode) sim_fail("there is no file %s to damage", path);
+    inode_damage(inode);
 }
 
 void sim_machine_replace_disk(unsigned number)

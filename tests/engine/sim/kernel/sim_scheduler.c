@@ -17,7 +17,7 @@
 #include "tests/engine/sim/kernel/kernel.h"
 #include "tests/engine/sim/kernel/site_table.h"
 
-enum { STEP_NS = 25, FOCUS_SPACING = 24 };
+enum { STEP_NS = 25, FOCUS_SPACING = 24, RECENT_SITES = 4096 };
 
 #define STALL_NS (300 * SIM_SECOND)
 #define STALL_STEPS UINT64_C(400000000)
@@ -28,6 +28,10 @@ unsigned thread_limit;
 uint64_t now_ns = SIM_SECOND;
 
 static struct site_table sites;
+static struct recent_site {
+    const void *address;
+    struct site *site;
+} recent_sites[RECENT_SITES];
 static int64_t quantum;
 static uint64_t steps_since_progress;
 static struct sim_thread *pause_watcher;
@@ -162,17 +166,36 @@ static __attribute__((noinline)) void consider_pause(struct site *site)
     if (site->is_focus || sim_below(100) < policy.pause_percent) pause_thread();
 }
 
-void switch_point(const void *site)
+static __attribute__((noinline)) struct site *look_up_site(const void *address)
+{
+    const struct program *program = current->process->program;
+    const uint64_t offset = (uintptr_t)address - program->base;
+    const bool is_in_kernel = offset >= program->end - program->base;
+
+    return site_find(&sites, is_in_kernel ? (uintptr_t)address : offset);
+}
+
+static __attribute__((noinline)) void visit_site(const void *address, struct recent_site *recent)
 {
     if (!current) return; /* a constructor */
-    const struct program *program = current->process->program;
-    const uint64_t offset = (uintptr_t)site - program->base;
-    const bool is_in_kernel = offset >= program->end - program->base;
-    struct site *const entry = site_find(&sites, is_in_kernel ? (uintptr_t)site : offset);
-
+    if (recent->address != address) *recent = (struct recent_site){address, look_up_site(address)};
     now_ns += STEP_NS;
-    if (--entry->until_choice < 0) consider_pause(entry);
+    if (--recent->site->until_choice < 0) consider_pause(recent->site);
     if (--quantum <= 0) schedule();
+}
+
+/* This is the simulator's hottest code, so the usual case makes no call. */
+void switch_point(const void *site)
+{
+    struct recent_site *const recent = &recent_sites[(uintptr_t)site % RECENT_SITES];
+
+    if (recent->address != site || recent->site->until_choice <= 0 || quantum <= 1) {
+        visit_site(site, recent);
+        return;
+    }
+    now_ns += STEP_NS;
+    recent->site->until_choice--;
+    quantum--;
 }
 
 struct sim_process *sim_await_pause(uint64_t timeout_ns)

@@ -11,6 +11,14 @@ enum { USER_ID = 1000, MEMORY_PAGES = 1 << 20 };
 
 /* ---- clocks ---- */
 
+static int64_t skews_ns[SIM_MACHINES_MAX];
+static uint64_t latest_wall_ns; /* as of the last reading or change */
+
+static uint64_t wall_offset(unsigned machine)
+{
+    return UNIX_EPOCH_NS + (uint64_t)skews_ns[machine];
+}
+
 uint64_t timespec_ns(const struct timespec *time)
 {
     const uint64_t seconds = (uint64_t)time->tv_sec;
@@ -21,7 +29,8 @@ uint64_t timespec_ns(const struct timespec *time)
 
 static uint64_t clock_offset(clockid_t clock)
 {
-    return clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE ? UNIX_EPOCH_NS : 0;
+    if (clock != CLOCK_REALTIME && clock != CLOCK_REALTIME_COARSE) return 0;
+    return wall_offset(current ? sim_machine_self() : 0);
 }
 
 uint64_t clock_deadline(clockid_t clock, const struct timespec *time)
@@ -33,7 +42,21 @@ uint64_t clock_deadline(clockid_t clock, const struct timespec *time)
 
 uint64_t sim_unix_ms(void)
 {
-    return (UNIX_EPOCH_NS + now_ns) / SIM_MS;
+    return (clock_offset(CLOCK_REALTIME) + now_ns) / SIM_MS;
+}
+
+uint64_t sim_latest_unix_ms(void)
+{
+    for (unsigned machine = 0; machine < SIM_MACHINES_MAX; machine++)
+        if (wall_offset(machine) + now_ns > latest_wall_ns)
+            latest_wall_ns = wall_offset(machine) + now_ns;
+    return latest_wall_ns / SIM_MS;
+}
+
+void sim_machine_set_clock(unsigned machine, int64_t skew_ns)
+{
+    (void)sim_latest_unix_ms();
+    skews_ns[machine] = skew_ns;
 }
 
 int sys_clock_gettime(clockid_t clock, struct timespec *out_time)

@@ -18,7 +18,9 @@ struct site {
     bool is_focus;
 };
 
+/* The sites are dense, so that few cache lines and pages hold those in use. */
 struct site_table {
+    uint16_t slots[SITES_MAX]; /* a hash table of indexes of `sites`; 0: empty */
     struct site sites[SITES_MAX];
     unsigned count;
 };
@@ -27,13 +29,14 @@ struct site_table {
 static inline struct site *site_find(struct site_table *table, uint64_t key)
 {
     for (uint64_t at = key * UINT64_C(0x9e3779b97f4a7c15) >> (64 - SITE_BITS);; at++) {
-        struct site *site = &table->sites[at % SITES_MAX];
+        uint16_t *const slot = &table->slots[at % SITES_MAX];
 
-        if (site->key == key) return site;
-        if (site->key) continue;
-        if (++table->count == SITES_MAX) sim_fail("the table of sites is full");
-        site->key = key;
-        return site;
+        if (!*slot) {
+            if (++table->count == SITES_MAX) sim_fail("the table of sites is full");
+            *slot = (uint16_t)table->count;
+            table->sites[*slot].key = key;
+        }
+        if (table->sites[*slot].key == key) return &table->sites[*slot];
     }
 }
 

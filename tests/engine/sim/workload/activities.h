@@ -11,8 +11,11 @@ extern const struct activity keyspace_swappers, format_users;
 extern const struct activity http_clients, number_takers, register_users;
 extern const struct activity sql_writers, sql_readers, schema_changers, sql_contenders;
 extern const struct activity attached_writers, sql_view_writers, secret_erasers, blob_users;
+extern const struct activity slow_committers, long_retriers, lease_holders, name_racers;
 
 /* Whether the seed turns secure delete on, which rules out compression dictionaries. */
 bool erases_secrets(void);
+/* Whether the seed shards names, after which sdb_kinds_copy refuses the database. */
+bool shards_names(void);
 
 #endif

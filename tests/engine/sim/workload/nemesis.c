@@ -11,6 +11,9 @@
 #define POLL_NS (20 * SIM_MS)
 #define EVENT_GAP_MAX_NS (3 * SIM_SECOND)
 #define RUN_MAX_NS (60 * SIM_SECOND)
+#define FAULT_MAX_NS (8 * SIM_SECOND)
+/* Twice this is less than the step back that the expiry clock hides. */
+#define SKEW_MAX_NS (2 * SIM_SECOND)
 
 struct event {
     const char *name; /* of its knob and its counter */
@@ -39,7 +42,7 @@ static void kill_process(struct participant *victim)
 static void stop_process(struct participant *victim)
 {
     world->last_stop_moment = next_moment();
-    sim_process_stop(victim->process, sim_scale(100 * SIM_MS, 8 * SIM_SECOND));
+    sim_process_stop(victim->process, sim_scale(100 * SIM_MS, FAULT_MAX_NS));
 }
 
 static void lose_power(struct participant *victim)
@@ -82,10 +85,22 @@ static void fail_allocations(struct participant *victim)
     set_faults(victim, (struct sim_fault_rates){.allocation = (unsigned)sim_scale(5, 300)});
 }
 
+static void slow_down_disk(struct participant *victim)
+{
+    set_faults(victim, (struct sim_fault_rates){.sync_ns = sim_scale(50 * SIM_MS, 2 * SIM_SECOND)});
+}
+
+static void set_clock(struct participant *victim)
+{
+    const int64_t skew_ns = (int64_t)sim_scale(10 * SIM_MS, SKEW_MAX_NS);
+
+    sim_machine_set_clock(victim->machine, sim_one_in(2) ? skew_ns : -skew_ns);
+}
+
 /* Each direction of each of the victim's links is cut with a chance of one in `one_in`. */
 static void cut_links(const struct participant *victim, unsigned one_in)
 {
-    const uint64_t ns = sim_scale(50 * SIM_MS, 8 * SIM_SECOND);
+    const uint64_t ns = sim_scale(50 * SIM_MS, FAULT_MAX_NS);
 
     for (unsigned other = 0; other < SIM_MACHINES_MAX; other++) {
         if (other == victim->machine) continue;
@@ -125,6 +140,8 @@ static const struct event events[] = {
     {"kills", 55, FAULT_PROCESS, kill_process},
     {"stops", 35, FAULT_PROCESS, stop_process},
     {"power_loss", 35, FAULT_PROCESS, lose_power},
+    {"slow_disks", 15, FAULT_PROCESS, slow_down_disk},
+    {"clock_steps", CLOCK_STEPS_PERCENT, 0, set_clock},
     {"full_disks", 30, FAULT_SPACE, fill_disk},
     {"read_faults", 20, FAULT_DISK, fail_reads},
     {"write_faults", 20, FAULT_DISK, fail_writes},
@@ -201,6 +218,8 @@ static void inject_one(struct nemesis *nemesis)
     sim_trace("event: %s, for %s", chosen->name, victim->name);
     sim_count(chosen->name);
     world->faults |= chosen->fault;
+    world->last_event_moment = next_moment();
+    if (chosen->fault) world->faults_end_ns = sim_now_ns() + FAULT_MAX_NS;
     chosen->inject(victim);
 }
 
@@ -210,6 +229,8 @@ void nemesis_run(struct nemesis *nemesis)
     const uint64_t gap = 2 * steps / (uint64_t)sim_knob("events", 1, 30) + 1;
     const bool has_faults = sim_flag("faults", 85);
 
+    for (unsigned i = 0; has_clock_steps() && i < world->member_count; i++)
+        set_clock(&nemesis->participants[i]);
     while (world->steps < steps && sim_now_ns() < RUN_MAX_NS) {
         await_steps(nemesis, sim_one_in(3) ? 0 : sim_below(gap));
         if (has_faults) inject_one(nemesis);
@@ -232,6 +253,7 @@ void nemesis_calm_down(struct nemesis *nemesis)
 {
     sim_trace("the faults end");
     world->phase = PHASE_PROBE;
+    world->faults_end_ns = sim_now_ns();
     for (unsigned i = 0; i < nemesis->count; i++) {
         struct participant *p = &nemesis->participants[i];
 

@@ -14,13 +14,18 @@
 #include "tests/engine/sim/workload/unshared.h"
 
 #define BASE_BACKUP_PATH "/backup/base"
-#define PROBE_NS (60 * SIM_SECOND)
 
 struct launch {
     struct world *world;
     struct participant *participant;
     bool is_readonly;
 };
+
+/* After the creator, a writer may leave it to the file to remember the archive. */
+static bool relies_on_remembered_archive(void)
+{
+    return world->has_base_backup && sim_flag("remembered_archive", 50);
+}
 
 static sdb_status open_client(struct client *client, unsigned flags)
 {
@@ -30,9 +35,7 @@ static sdb_status open_client(struct client *client, unsigned flags)
     if (client->is_readonly) flags |= SDB_OPEN_READONLY;
     else if (world->is_shared && sim_flag("take_turns", 25)) flags |= SDB_OPEN_TAKE_TURNS;
     options = world_options(flags);
-    /* After the creator, a writer may leave it to the file to remember the archive. */
-    if (world->has_archive && !client->is_readonly &&
-        (!world->has_base_backup || !sim_flag("remembered_archive", 50)))
+    if (world->has_archive && !client->is_readonly && !relies_on_remembered_archive())
         options.archive_folder = ARCHIVE_PATH;
     return CALL(client, sdb_open(DATABASE_PATH, &options, &client->db));
 }
@@ -41,18 +44,18 @@ static sdb_status open_client(struct client *client, unsigned flags)
 
 static bool can_use(struct client *client)
 {
-    sdb_keyspace *keyspace = find_keyspace(client, "probe");
+    sdb_keyspace *keyspace = find_keyspace(client, PROBE_KEYSPACE);
 
     if (!keyspace) return false;
     if (client->is_readonly) return verify_models(client, next_moment());
     /* A transaction that has stayed prepared locks every key if its read set overflowed. */
     return SUCCEEDS(client, sdb_put(NULL, keyspace, slice_of("k", 1), slice_of("v", 1))) ||
-           strstr(sdb_errmsg(), "the prepared transaction");
+           is_locked_by_prepared();
 }
 
 static void probe(struct client *client)
 {
-    const uint64_t end_ns = sim_now_ns() + PROBE_NS;
+    const uint64_t end_ns = sim_now_ns() + RECOVERY_NS;
 
     while (!client->is_unusable && !can_use(client)) {
         if (sim_now_ns() > end_ns)
@@ -69,6 +72,14 @@ static bool close_if_unshared(struct client *client)
     close_client(client);
     client->db = NULL;
     return true;
+}
+
+/* Only a handle that names the archive can take over from a failed owner that stays open. */
+static bool stays_open(const struct client *client)
+{
+    if (!client->is_unusable) return world->phase == PHASE_PROBE;
+    return !relies_on_remembered_archive() &&
+           (world->phase == PHASE_PROBE || (world->is_shared && sim_one_in(3)));
 }
 
 static void *run_client(void *context)
@@ -100,11 +111,13 @@ static void *run_client(void *context)
                                                  : "promoted lazy handles");
     }
     if (client->db && !close_if_unshared(client)) {
-        if (world->phase == PHASE_PROBE) probe(client);
+        if (world->phase == PHASE_PROBE) {
+            probe(client);
+            require_progress(client);
+        }
         self->is_idle = true;
         if (client->is_unusable) sim_count("unusable handles");
-        if (world->phase == PHASE_PROBE ||
-            (client->is_unusable && world->is_shared && sim_one_in(3)))
+        if (stays_open(client))
             for (; world->phase != PHASE_END; sim_progress()) sim_sleep(100 * SIM_MS);
         close_client(client);
     }
@@ -129,7 +142,7 @@ static void *create_database(void *shared)
 
     world_enter(shared);
     REQUIRE(open_client(&client, 0));
-    create_keyspace(&client, "probe");
+    create_keyspace(&client, PROBE_KEYSPACE);
     create_models(&client);
     if (world->has_archive) REQUIRE(sdb_backup(client.db, BASE_BACKUP_PATH, NULL, NULL));
     world->has_base_backup = world->has_archive;
@@ -141,7 +154,7 @@ static void *create_database(void *shared)
 static void *run_newcomer(void *shared)
 {
     struct client client = {.name = "a new process", .is_live = true};
-    const uint64_t end_ns = sim_now_ns() + PROBE_NS;
+    const uint64_t end_ns = sim_now_ns() + RECOVERY_NS;
 
     world_enter(shared);
     sim_progress();
@@ -247,4 +260,5 @@ void run_on_one_file(void)
     for (unsigned i = 0; i < nemesis->count; i++) await_process(nemesis->participants[i].process);
     run_to_end("verifier", verify_database);
     if (sim_flag("rekey", 15)) run_key_change();
+    else if (sim_flag("damaged_blocks", 12)) run_with_damage();
 }

@@ -2,19 +2,33 @@
 /* range_checks.c: compares the reads of a transaction with one version of a range. */
 #include <inttypes.h>
 
+#include "index/kv/core/txn_expiry.h"
 #include "tests/engine/sim/workload/range_model.h"
 
 enum { WALK_MOVES = 24 };
 
+/*
+ * A renewal may hold the expiry clock back. A follower may then show its leader's time, and already
+ * have removed values by its own. So it has to wait until the two agree.
+ */
+static bool read_time(const struct client *client, sdb_txn *txn, uint64_t *out_time_ms)
+{
+    *out_time_ms = sdb__txn_expiry_ms(txn);
+    if (*out_time_ms > sim_unix_ms())
+        sim_fail("%s: the expiry clock is ahead of the wall clock", client->name);
+    return *out_time_ms / TICK_MS == sim_unix_ms() / TICK_MS || client_leads(client);
+}
+
 bool begin_at_known_time(const struct range_model *model, struct client *client, unsigned flags,
                          sdb_txn **out_txn, uint64_t *out_time_ms)
 {
-    for (;;) {
-        const uint64_t from_ms = client->made_from_ms ? client->made_from_ms : sim_unix_ms();
-
+    for (;; sim_sleep(TICK_MS * SIM_MS / 4)) {
         if (!SUCCEEDS(client, sdb_txn_begin(client->db, flags, out_txn))) return false;
         *out_time_ms = client->made_from_ms ? client->made_until_ms : sim_unix_ms();
-        if (!model->has_expiry || from_ms / TICK_MS == *out_time_ms / TICK_MS) return true;
+        if (!model->has_expiry ||
+            (client->made_from_ms ? client->made_from_ms / TICK_MS == *out_time_ms / TICK_MS
+                                  : read_time(client, *out_txn, out_time_ms)))
+            return true;
         sdb_txn_abort(*out_txn);
         if (client->made_from_ms) return false;
     }

@@ -4,6 +4,7 @@
 #include <sdb/async.h>
 #include <string.h>
 
+#include "index/kv/core/txn_expiry.h"
 #include "tests/engine/sim/workload/activities.h"
 #include "tests/engine/sim/workload/range_model.h"
 
@@ -142,15 +143,29 @@ struct point_read {
     uint8_t value[VALUE_BYTES_MAX];
 };
 
-static sdb_slice begin_point_read(const struct range_model *model, const struct version *version,
+/* A guest learns its owner's time only through a transaction. Returns 0 if that fails. */
+static uint64_t read_expiry_clock(sdb_db *db)
+{
+    sdb_txn *txn;
+    uint64_t time_ms;
+
+    if (sdb_txn_begin(db, SDB_TXN_READ, &txn) != SDB_OK) return 0;
+    time_ms = sdb__txn_expiry_ms(txn);
+    sdb_txn_abort(txn);
+    return time_ms;
+}
+
+static sdb_slice begin_point_read(const struct worker *worker, const struct version *version,
                                   struct point_read *read)
 {
+    const struct range_model *model = worker->model;
+
+    read->from_ms = model->has_expiry ? read_expiry_clock(worker->client->db) : 0;
     read->range = version->range;
     read->index = sim_one_in(8)   ? HEAD_KEY
                   : sim_one_in(8) ? (unsigned)sim_below(model->key_count)
                                   : version->hot_keys[sim_below(4)];
     read->moment = next_moment();
-    read->from_ms = sim_unix_ms();
     return range_key(model, read->range, read->index, &read->key_room);
 }
 
@@ -198,7 +213,7 @@ static void read_through_queue(struct worker *worker, const struct version *vers
         return;
     for (struct point_read *r = reads; r < reads + QUEUE_DEPTH; r++)
         (void)SUCCEEDS(worker->client,
-                       sdb_get_async(queue, keyspace, begin_point_read(worker->model, version, r),
+                       sdb_get_async(queue, keyspace, begin_point_read(worker, version, r),
                                      r->value, sizeof r->value, r));
     if (SUCCEEDS(worker->client,
                  sdb_get_queue_wait(queue, results, QUEUE_DEPTH, QUEUE_DEPTH, &count)))
@@ -225,7 +240,7 @@ static void read_points(struct worker *worker)
     if (sim_one_in(10)) read_through_queue(worker, version, keyspace);
     for (unsigned i = 0; i < BURST_READS && (i < 2 || !version_seen_here(version)); i++) {
         size_t size = 0;
-        const sdb_status status = sdb_get_copy(keyspace, begin_point_read(model, version, &read),
+        const sdb_status status = sdb_get_copy(keyspace, begin_point_read(worker, version, &read),
                                                read.value, sizeof read.value, &size);
 
         judge_point_read(worker, &read, status, size);

@@ -309,7 +309,7 @@ static void *create_ranges(struct client *client)
 
     model->key_count = (unsigned)sim_knob_scale("keys", 4, 2000);
     model->space_count = (unsigned)sim_knob("keyspaces", 1, SPACES_MAX);
-    model->has_expiry = sim_flag("expiry", 30);
+    model->has_expiry = sim_flag("expiry", 30) && !has_clock_steps(); /* it assumes one clock */
     model->has_long_keys = sim_flag("long_keys", 30);
     for (unsigned i = 0; i < model->space_count; i++)
         create_keyspace(client, range_space_name(model, i));

@@ -62,8 +62,8 @@ static void *verify_member(void *context)
     world->faults = 0;
     const sdb_options options = world_options(SDB_OPEN_MUST_EXIST);
 
-    client.is_readonly =
-        world->topology == TOPOLOGY_CLUSTER || sim_machine_self() != DATABASE_MACHINE;
+    client.is_readonly = world->topology == TOPOLOGY_CLUSTER || world->promotion ||
+                         sim_machine_self() != DATABASE_MACHINE;
     REQUIRE(sdb_open(DATABASE_PATH, &options, &client.db));
     if (sim_machine_self() == DATABASE_MACHINE) conclude_models(&client);
     if (!verify_and_close(&client, member->goal_moment))
@@ -77,6 +77,7 @@ static void end_run(struct nemesis *nemesis)
     nemesis_calm_down(nemesis);
     for (unsigned i = 0; i < nemesis->count; i++) members[i].goal_moment = next_moment();
     await_members(nemesis, true);
+    if (world->topology == TOPOLOGY_REPLICAS && sim_flag("promotion", 40)) run_promotion(nemesis);
     world->phase = PHASE_END;
     for (unsigned i = 0; i < nemesis->count; i++) await_process(nemesis->participants[i].process);
     for (unsigned i = 0; i < nemesis->count; i++)

@@ -7,11 +7,10 @@
 #ifndef SDB_TESTS_ENGINE_SIM_WORKLOAD_REPLICATED_H
 #define SDB_TESTS_ENGINE_SIM_WORKLOAD_REPLICATED_H
 
+#include <sdb/replica.h>
 #include <stdio.h>
 
 #include "tests/engine/sim/workload/nemesis.h"
-
-#define PROBE_KEYSPACE "probe"
 
 enum { HTTP_PORT = 7070, CLUSTER_PORT = 7171, MEMBERS_MAX = 3, ADDRESS_BYTES = 32 };
 
@@ -34,5 +33,12 @@ static inline char *format_address(const char *scheme, unsigned machine, unsigne
 
 /* The body of a member's process. */
 void *run_member(void *member);
+
+/* ---- promotion.c ---- */
+
+/* Called by the supervisor when a primary and its replicas have converged. */
+void run_promotion(struct nemesis *nemesis);
+/* Called again and again by each member meanwhile. `replica` is NULL in a server. */
+void take_part_in_promotion(struct client *client, sdb_replica *replica);
 
 #endif

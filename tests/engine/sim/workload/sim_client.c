@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* sim_client.c: runs the activities on one handle, and verifies a database against all models. */
+#include <inttypes.h>
+
+#include "index/kv/core/txn_expiry.h"
 #include "tests/engine/sim/workload/activities.h"
 
-enum { WORKERS_MAX = 32 };
+enum { WORKERS_MAX = 40 };
 
 /* A follower seldom tries to write, or its refused steps would use up the run. */
 enum { FOLLOWER_POLLS = 40 };
@@ -17,6 +20,7 @@ const struct activity *const activities[] = {
     &http_clients,   &number_takers,    &register_users,
     &sql_writers,    &sql_readers,      &schema_changers,    &sql_contenders,
     &attached_writers, &sql_view_writers, &secret_erasers, &blob_users,
+    &slow_committers, &long_retriers, &lease_holders, &name_racers,
     NULL};
 
 _Static_assert(sizeof activities / sizeof(const struct activity *) <= ACTIVITIES_MAX,
@@ -56,6 +60,14 @@ void client_sleep(const struct client *client, uint64_t ns)
 
     while (client_goes_on(client) && sim_now_ns() < end_ns)
         sim_sleep(end_ns - sim_now_ns() < SLEEP_SLICE_NS ? end_ns - sim_now_ns() : SLEEP_SLICE_NS);
+}
+
+void client_await_steps(const struct client *client, uint64_t count)
+{
+    const uint64_t due = world->steps + count;
+
+    for (; client_goes_on(client) && world->steps < due; sim_progress())
+        (void)sim_await(&world->steps, SLEEP_SLICE_NS);
 }
 
 static void *run_worker(void *context)
@@ -101,6 +113,60 @@ void client_work(struct client *client)
     while (count) sim_thread_join(workers[--count].thread);
 }
 
+/* ---- progress after the faults ---- */
+
+static bool must_progress(const struct client *client)
+{
+    return !client->is_unusable && !client->is_leaving && client_leads(client);
+}
+
+static void require_clean_step(struct client *client, const struct activity *activity)
+{
+    const uint64_t end_ns = sim_now_ns() + RECOVERY_NS;
+    struct worker worker = {client, .model = model_of(activity)};
+
+    for (; must_progress(client); sim_progress()) {
+        const uint64_t errors = client->errors;
+
+        activity->step(&worker);
+        if (client->errors == errors) break;
+        if (sim_now_ns() > end_ns && must_progress(client))
+            sim_fail("%s: the steps of %s still fail, although the faults have ended: %s",
+                     client->name, activity->name, sdb_errmsg());
+        sim_sleep(sim_scale(10 * SIM_MS, SIM_SECOND));
+    }
+    if (activity->leave) activity->leave(&worker);
+}
+
+/* A hold that was never released would keep everything from expiring. */
+static void require_running_clock(struct client *client)
+{
+    const uint64_t goal_ms = sim_unix_ms(), end_ns = sim_now_ns() + RECOVERY_NS;
+    uint64_t time_ms = 0;
+    sdb_txn *txn;
+
+    for (; must_progress(client); sim_sleep(SLEEP_SLICE_NS)) {
+        if (SUCCEEDS(client, sdb_txn_begin(client->db, SDB_TXN_READ, &txn))) {
+            time_ms = sdb__txn_expiry_ms(txn);
+            sdb_txn_abort(txn);
+        }
+        if (time_ms >= goal_ms) return;
+        if (sim_now_ns() > end_ns)
+            sim_fail("%s: the expiry clock stays %" PRIu64 " ms before the end of the work",
+                     client->name, goal_ms - time_ms);
+    }
+}
+
+void require_progress(struct client *client)
+{
+    if (client->is_readonly) return;
+    for (const struct activity *const *a = activities; *a; a++)
+        if ((*a)->writes && thread_count(*a)) require_clean_step(client, *a);
+    require_running_clock(client);
+}
+
+/* ---- closing ---- */
+
 void close_client(struct client *client)
 {
     const sdb_status status = CALL(client, sdb_close(client->db));
@@ -142,12 +208,18 @@ void conclude_models(struct client *client)
             activities[i]->conclude(world->models[i], client);
 }
 
+bool verify_model(size_t index, struct client *client, uint64_t moment)
+{
+    const struct activity *activity = activities[index];
+
+    return !world->models[index] || !activity->verify || !suits_topology(activity) ||
+           activity->verify(world->models[index], client, moment);
+}
+
 bool verify_models(struct client *client, uint64_t moment)
 {
     for (size_t i = 0; activities[i]; i++)
-        if (world->models[i] && activities[i]->verify && suits_topology(activities[i]) &&
-            !activities[i]->verify(world->models[i], client, moment))
-            return false;
+        if (!verify_model(i, client, moment)) return false;
     return true;
 }
 

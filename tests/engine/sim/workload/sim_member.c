@@ -326,10 +326,14 @@ static void serve(struct running_member *m)
         if (!world->is_forming) work(m);
         else if (!member->has_joined) member->has_joined = is_ready();
     }
+    if (world->phase == PHASE_PROBE && !member->goal_moment && has_data(m->client))
+        require_progress(m->client);
     member->participant->is_idle = true;
-    for (; stays(m->client); wait_a_little())
+    for (; stays(m->client); wait_a_little()) {
         if (member->goal_moment && !member->has_converged)
             member->has_converged = has_converged(m->client, member->goal_moment);
+        if (world->promotion) take_part_in_promotion(m->client, m->replica);
+    }
     m->client->is_leaving = true;
     stop_server(m);
 }

@@ -114,7 +114,8 @@ static void judge_integrity(void *context, sdb_stmt *row)
     const struct client *client = context;
     const sdb_slice text = sdb_stmt_text(row, 0);
 
-    if ((text.size != 2 || memcmp(text.data, "ok", 2) != 0) && !(world->faults & FAULT_DISK))
+    if ((text.size != 2 || memcmp(text.data, "ok", 2) != 0) &&
+        !(world->faults & (FAULT_DISK | FAULT_DAMAGE)))
         sim_fail("%s: integrity_check reports: %.*s", client->name, (int)text.size,
                  (const char *)text.data);
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * sql_view_writers.c: transactions write both sides of a join, beside CREATE, DROP and REFRESH of
- * materialized views. In every snapshot, each view must have the rows of its query.
+ * materialized views and their indexes. In every snapshot, each must have the rows of its query.
  */
 #include <inttypes.h>
 
@@ -22,6 +22,35 @@ static sdb_status create_view(struct connection *c, unsigned view)
                    view_queries[view]);
 }
 
+/* Index 0 is on the keys of most views, and index 1 on an aggregate. */
+static void change_index(struct connection *c)
+{
+    const unsigned view = (unsigned)sim_below(PERMANENT_VIEWS), index = (unsigned)sim_below(2);
+
+    if (sim_one_in(3))
+        (void)run_sql(c, "DROP INDEX IF EXISTS view%u_%u", view, index);
+    else
+        (void)run_sql(c, "CREATE INDEX IF NOT EXISTS view%u_%u ON view%u(%s)", view, index, view,
+                      index ? "b, c" : "a");
+}
+
+static bool compare_index(struct connection *c, unsigned view, unsigned index)
+{
+    int64_t exists, differences;
+
+    if (!query_integer(c, &exists, "SELECT count(*) FROM sqlite_schema WHERE name = 'view%u_%u'",
+                       view, index))
+        return false;
+    if (!exists) return true;
+    if (!query_integer(c, &differences,
+                       "SELECT count(*) FROM (SELECT 1 FROM (SELECT *, 1 AS n FROM view%u INDEXED "
+                       "BY view%u_%u UNION ALL SELECT *, -1 FROM view%u) GROUP BY a, b, c HAVING "
+                       "sum(n))", view, view, index, view))
+        return false;
+    if (differences) sim_fail("%s: index view%u_%u is wrong", c->client->name, view, index);
+    return true;
+}
+
 /* In a transaction, so that the view cannot be dropped between the two statements. */
 static bool compare_view(struct connection *c, unsigned view)
 {
@@ -39,7 +68,7 @@ static bool compare_view(struct connection *c, unsigned view)
     if (differences)
         sim_fail("%s: view%u differs from its query in %" PRId64 " rows", c->client->name, view,
                  differences);
-    return true;
+    return view >= PERMANENT_VIEWS || (compare_index(c, view, 0) && compare_index(c, view, 1));
 }
 
 static sdb_status write_base_table(struct connection *c)
@@ -86,6 +115,7 @@ static void write_under_views(struct worker *worker)
     if (choice == 0) (void)run_sql(c, "REFRESH MATERIALIZED VIEW view0");
     else if (choice == 1) (void)run_sql(c, "DROP MATERIALIZED VIEW IF EXISTS view%u", view);
     else if (choice < 5) (void)create_view(c, view);
+    else if (choice < 7) change_index(c);
     else if (choice < 16) (void)write_base_table(c);
     else write_in_transaction(c);
 }

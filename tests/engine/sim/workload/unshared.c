@@ -3,6 +3,7 @@
 
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/takeover.h"
+#include "index/kv/txn/txn.h"
 
 bool has_opened_unshared(const sdb_db *db)
 {
@@ -18,4 +19,15 @@ bool is_lazy_reader(const sdb_db *db)
 sdb_status begin_lazily(sdb_db *db, unsigned flags, sdb_txn **out_txn)
 {
     return sdb__txn_begin_lazily(db, flags, out_txn);
+}
+
+sdb_status commit_with_callback(sdb_txn *txn, sdb_status (*under_lock)(void *), void *context)
+{
+    const sdb_status status = sdb__txn_before_commit(txn);
+
+    if (status == SDB_OK)
+        return sdb__txn_commit_with(
+            txn, &(struct commit_options){.confirm = under_lock, .context = context});
+    sdb_txn_abort(txn);
+    return status;
 }

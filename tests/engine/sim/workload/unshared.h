@@ -12,5 +12,7 @@ bool has_opened_unshared(const sdb_db *db);
 bool is_lazy_reader(const sdb_db *db);
 /* Begins a transaction as SQL does, so that a lazy handle is promoted at the first change. */
 sdb_status begin_lazily(sdb_db *db, unsigned flags, sdb_txn **out_txn);
+/* sdb_txn_commit, whose pipeline calls `under_lock` while it has the commit lock. */
+sdb_status commit_with_callback(sdb_txn *txn, sdb_status (*under_lock)(void *), void *context);
 
 #endif

@@ -35,6 +35,11 @@ unsigned old_format_level(void)
     return (unsigned)sim_knob("old_format_level", FORMAT_LEVEL_0_3, FORMAT_LEVEL_0_4);
 }
 
+bool has_clock_steps(void)
+{
+    return sim_flag("clock_steps", CLOCK_STEPS_PERCENT);
+}
+
 void world_leave(void)
 {
     sdb_encryption_key_free(secret);
@@ -96,18 +101,37 @@ bool is_in_doubt(sdb_status status)
 
 /* ---- errors ---- */
 
+bool is_locked_by_prepared(void)
+{
+    return strstr(sdb_errmsg(), "the prepared transaction") != NULL;
+}
+
+static bool says_unusable(void)
+{
+    return strstr(sdb_errmsg(), "open it again") != NULL;
+}
+
+/* The faults that can explain an error now. A handle that has failed stays so. */
+static unsigned recent_faults(void)
+{
+    return sim_now_ns() < world->faults_end_ns + RECOVERY_NS || says_unusable() ? world->faults : 0;
+}
+
 static bool is_plausible(sdb_status status)
 {
+    const unsigned faults = recent_faults();
+
     switch (status) {
     case SDB_CONFLICT:
-    case SDB_BUSY: return true;
+    case SDB_BUSY: return true; /* require_progress limits these */
+    case SDB_CORRUPT: return world->faults & FAULT_DAMAGE;
     case SDB_READONLY: /* leaders also change without faults, after a long pause */
     case SDB_IN_DOUBT:
     case SDB_TIMEOUT: return world->topology == TOPOLOGY_CLUSTER;
-    case SDB_IO: return world->faults != 0;
-    case SDB_FULL: return world->faults & FAULT_SPACE;
-    case SDB_NOMEM: return world->faults & FAULT_MEMORY;
-    case SDB_LIMIT: return world->faults & (FAULT_SPACE | FAULT_DISK | FAULT_MEMORY); /* versions */
+    case SDB_IO: return faults != 0;
+    case SDB_FULL: return faults & FAULT_SPACE;
+    case SDB_NOMEM: return faults & FAULT_MEMORY;
+    case SDB_LIMIT: return faults & (FAULT_SPACE | FAULT_DISK | FAULT_MEMORY); /* versions */
     default: return false;
     }
 }
@@ -123,7 +147,8 @@ sdb_status judge(struct client *client, const char *call, sdb_status status)
         sim_fail("%s: %.*s returned %s: %s", client->name, name_size, call, sdb_status_name(status),
                  sdb_errmsg());
     sim_count(status == SDB_CONFLICT ? "conflicts" : "errors");
-    if (strstr(sdb_errmsg(), "open it again")) client->is_unusable = true;
+    client->errors += !is_locked_by_prepared();
+    if (says_unusable()) client->is_unusable = true;
     if (client->is_unusable && !(world->faults & (FAULT_DISK | FAULT_SPACE | FAULT_MEMORY)))
         sim_fail("%s: a handle has failed without a cause: %s", client->name, sdb_errmsg());
     return status;
@@ -140,7 +165,7 @@ sdb_status judge_read(struct client *client, const char *call, sdb_status status
 {
     const bool keeps_snapshots =
         world->topology == TOPOLOGY_ONE_FILE && !(world->faults & ~(unsigned)FAULT_PROCESS);
-    const bool is_unusable = status < 0 && strstr(sdb_errmsg(), "open it again");
+    const bool is_unusable = status < 0 && says_unusable();
 
     if ((status == SDB_FULL && !is_unusable) || (status == SDB_CONFLICT && keeps_snapshots))
         sim_fail("%s: a read, %.*s, returned %s: %s", client->name, (int)strcspn(call, "("), call,

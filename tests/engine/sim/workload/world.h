@@ -16,12 +16,23 @@
 
 #define DATABASE_PATH "/data/db"
 #define ARCHIVE_PATH "/backup/archive"
+#define PROBE_KEYSPACE "probe"
 #define SECRET_TEXT "PLAINTXT" /* in values; no file of an encrypted database may have it */
 
-enum { DATABASE_MACHINE = 1, CLIENTS_MAX = 5, ACTIVITIES_MAX = 32 };
+/* So long after the faults have ended, their effects must have ended too. */
+#define RECOVERY_NS (60 * SIM_SECOND)
+
+enum { DATABASE_MACHINE = 1, CLIENTS_MAX = 5, ACTIVITIES_MAX = 32, CLOCK_STEPS_PERCENT = 10 };
 
 /* Faults that have been injected so far. They decide which errors are plausible. */
-enum { FAULT_PROCESS = 1, FAULT_DISK = 2, FAULT_SPACE = 4, FAULT_MEMORY = 8, FAULT_NETWORK = 16 };
+enum {
+    FAULT_PROCESS = 1,
+    FAULT_DISK = 2,
+    FAULT_SPACE = 4,
+    FAULT_MEMORY = 8,
+    FAULT_NETWORK = 16,
+    FAULT_DAMAGE = 32
+};
 
 enum topology { TOPOLOGY_ONE_FILE, TOPOLOGY_REPLICAS, TOPOLOGY_CLUSTER };
 
@@ -41,12 +52,15 @@ struct world {
     unsigned old_members, known_members;
     enum phase phase;
     unsigned faults;
+    uint64_t faults_end_ns;    /* by then, all that have been injected have ended */
     uint64_t steps;            /* of activities that write */
     uint64_t idle_until_ns;
     uint64_t moment;           /* a logical clock */
     uint64_t durable_moment;   /* what was seen before it survives power loss */
     uint64_t last_stop_moment; /* when a process was last stopped */
+    uint64_t last_event_moment; /* when the nemesis last acted */
     uint64_t last_name;
+    struct promotion *promotion; /* NULL until a replica is to be promoted */
     void *models[ACTIVITIES_MAX];
     bool is_shared, is_lazy, is_encrypted, has_archive, has_base_backup, loses_power;
     char commit_signal;        /* signalled just before a commit */
@@ -59,6 +73,7 @@ struct client {
     const char *name;
     bool is_readonly, is_unusable, is_leaving;
     bool is_live;
+    uint64_t errors;      /* of its calls, except at the locks of a prepared transaction */
     uint64_t reading_ns;  /* for so long after its start, it only reads */
     unsigned writes_left; /* it leaves after so many steps that write; 0: no limit */
     /* For a copy that is frozen in time, such as a named snapshot: when it was made. Else 0. */
@@ -105,6 +120,8 @@ void world_enter(struct world *shared);
 /* Whether members start with an older format level, and are upgraded during the run. */
 bool has_old_releases(void);
 unsigned old_format_level(void);
+/* Whether the machines' clocks differ, and are set during the run. */
+bool has_clock_steps(void);
 uint64_t next_moment(void);
 /* Records that all that was seen before `moment` is durable. */
 void note_durable(uint64_t moment);
@@ -113,6 +130,8 @@ bool choose_durability(sdb_txn *txn);
 /* True if a commit that has returned `status` may or may not have been made. */
 bool is_in_doubt(sdb_status status);
 
+/* True if the thread's last error was such a lock. One that a killed client has left stays. */
+bool is_locked_by_prepared(void);
 /* Returns `status`. Fails the run if it is an error that the mix cannot explain. */
 sdb_status judge(struct client *client, const char *call, sdb_status status);
 #define CALL(client, call) judge(client, #call, call)
@@ -173,10 +192,16 @@ void client_work(struct client *client);
 bool client_goes_on(const struct client *client);
 /* Sleeps, but returns early if the client does not go on. */
 void client_sleep(const struct client *client, uint64_t ns);
+/* Waits for so many steps of the activities that write. It returns early in the same way. */
+void client_await_steps(const struct client *client, uint64_t count);
+/* After the faults: fails unless each activity that writes gets through a step without an error. */
+void require_progress(struct client *client);
 void create_models(struct client *client);
 void models_lose_power(void);
 void conclude_models(struct client *client);
-/* Runs `verify` of each activity. False after an error. */
+/* Runs `verify` of activities[index], if the seed has chosen it. False after an error. */
+bool verify_model(size_t index, struct client *client, uint64_t moment);
+/* The same for each activity. */
 bool verify_models(struct client *client, uint64_t moment);
 /* Also runs sdb_check, and closes the handle. */
 bool verify_and_close(struct client *client, uint64_t moment);
@@ -190,8 +215,9 @@ void check_for_leaks(void);
 /* ---- topologies: each creates the database, runs the clients and the faults, and verifies ---- */
 
 void run_on_one_file(void);
-/* The last step of that (key_change.c). */
+/* The last step of that may be one of these (key_change.c, damaged_blocks.c). */
 void run_key_change(void);
+void run_with_damage(void);
 void run_replicated(void);
 
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_erasure.c: secure delete in the key-value store, judged by the bytes of its files. */
 #include <sdb/encryption.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "engine/base/bytes.h"
@@ -210,6 +211,50 @@ START_TEST(a_transaction_keeps_what_it_reads)
     sdb_txn_abort(txn);
     expect_erasure(db, 1);
     OK(sdb_close(db));
+}
+END_TEST
+
+static struct {
+    sdb_db *db;
+    sdb_txn *reader;
+    const void *notes; /* which an erasure frees before it waits for older readers */
+} relay;
+
+/* A newer reader replaces the old one, and the old values of both are spilled together. */
+static void *relay_readers(void *context, void *memory, size_t size)
+{
+    (void)context;
+    if (size) return realloc(memory, size);
+    if (memory && memory == relay.notes) {
+        sdb_txn *old = relay.reader;
+
+        relay.notes = NULL;
+        relay.reader = kv_begin(relay.db, SDB_TXN_READ);
+        put_marker(kv_keyspace(relay.db, "k"), 2);
+        (void)pthread_mutex_lock(&relay.db->commit_lock);
+        OK(sdb__versions_spill(relay.db));
+        (void)pthread_mutex_unlock(&relay.db->commit_lock);
+        sdb_txn_abort(old);
+    }
+    free(memory);
+    return NULL;
+}
+
+START_TEST(a_deleted_value_that_is_spilled_with_newer_ones_is_reported)
+{
+    static const sdb_allocator allocator = {relay_readers, NULL};
+
+    options.allocator = &allocator;
+    relay.db = open_database(true);
+    put_marker(kv_keyspace(relay.db, "k"), 1);
+    relay.reader = kv_begin(relay.db, SDB_TXN_READ);
+    OK(sdb_del(NULL, kv_keyspace(relay.db, "k"), TEXT("key")));
+    relay.notes = relay.db->erasure.notes.data;
+    expect_delay(relay.db, "an open transaction");
+    ck_assert_ptr_null(relay.notes);
+    sdb_txn_abort(relay.reader);
+    expect_erasure(relay.db, 1);
+    OK(sdb_close(relay.db));
 }
 END_TEST
 
@@ -429,6 +474,7 @@ int main(void)
     tcase_add_loop_test(cases, deleted_keys_leave_no_trace_in_random_trees, 0,
                         (int)suite_count(2, 32));
     tcase_add_test(cases, a_transaction_keeps_what_it_reads);
+    tcase_add_test(cases, a_deleted_value_that_is_spilled_with_newer_ones_is_reported);
     tcase_add_test(cases, a_named_snapshot_keeps_its_data_across_opens);
     tcase_add_test(cases, a_change_stream_keeps_what_it_has_not_read);
     tcase_add_loop_test(cases, recycled_segments_are_erased, 0, 2);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* node_member_cases.c: joining, moving, leaving, leadership transfer and forced recovery. */
+#include "engine/base/status.h"
 #include "index/kv/core/format_level.h"
 #include "tests/services/cluster/node/node_cases.h"
 
@@ -303,6 +304,30 @@ START_TEST(the_last_member_restarts_after_a_removal)
 }
 END_TEST
 
+static sdb_status keep_two_members(void *unused)
+{
+    size_t count = 0;
+
+    (void)unused;
+    (void)sdb__node_members(hosts[0].node, &count);
+    return count > 2 ? SDB_OK : FAIL(SDB_CONSTRAINT, "two members must stay");
+}
+
+START_TEST(the_condition_of_a_removal_sees_the_removal_before_it)
+{
+    struct outcome removals[2];
+
+    cluster_form(3);
+    sdb__netsim_run(network, NET_MS * ELECTION_MS);
+    for (unsigned i = 0; i < 2; i++)
+        sdb__node_remove_member_if(hosts[0].node, status_of(&hosts[1 + i])->id, keep_two_members,
+                                   outcome_begin(&removals[i]));
+    OK(outcome_await(&removals[0]));
+    ck_assert_int_eq(outcome_await(&removals[1]), SDB_CONSTRAINT);
+    OK(host_put(&hosts[0], 1, 10));
+}
+END_TEST
+
 START_TEST(a_leader_that_removed_itself_stays_until_its_successor_knows)
 {
     struct outcome removal;
@@ -428,6 +453,7 @@ void add_member_cases(TCase *cases)
     tcase_add_test(cases, a_removed_member_hears_it_from_a_new_node_at_its_seed);
     tcase_add_test(cases, the_last_member_restarts_after_a_removal);
     tcase_add_test(cases, a_leader_that_removed_itself_stays_until_its_successor_knows);
+    tcase_add_test(cases, the_condition_of_a_removal_sees_the_removal_before_it);
     tcase_add_test(cases, a_member_that_lost_its_disk_is_replaced);
     tcase_add_test(cases, a_transfer_commits_the_writes_before_it);
     tcase_add_test(cases, a_survivor_forces_a_new_cluster);

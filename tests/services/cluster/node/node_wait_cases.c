@@ -177,8 +177,83 @@ START_TEST(only_a_leader_checks_its_quorum_during_an_apply)
 }
 END_TEST
 
+static uint64_t leader_wall_ms(void)
+{
+    return 1000000;
+}
+
+static uint64_t follower_wall_ms;
+
+static uint64_t read_follower_wall(void)
+{
+    return follower_wall_ms;
+}
+
+/* The follower's wall clock is a minute behind the leader's, or ahead of it. */
+START_TEST(a_barrier_gives_a_follower_the_leaders_expiry_clock)
+{
+    struct expiry_hold hold = {0};
+
+    cluster_form(3);
+    struct host *leader = cluster_leader(), *follower = cluster_other(leader);
+    struct expiry_clock *clock = &follower->db->expiry;
+
+    follower_wall_ms = _i ? 940000 : 1060000;
+    sdb__db_set_clock(leader->db, leader_wall_ms);
+    sdb__db_set_clock(follower->db, read_follower_wall);
+    leader->db->has_deadlines = true;
+    sdb__expiry_hold(&leader->db->expiry, &hold, 997000, UINT64_MAX);
+    ck_assert_uint_eq(sdb__expiry_now_ms(clock), follower_wall_ms);
+    OK(host_barrier(follower));
+    ck_assert_uint_eq(sdb__expiry_now_ms(clock), 997000);
+    sdb__expiry_release(&leader->db->expiry, &hold);
+    OK(host_barrier(follower));
+    ck_assert_uint_eq(sdb__expiry_now_ms(clock), 1000000);
+    ck_assert_uint_eq(sdb__expiry_remaining_ms(clock, 1000300), 300);
+    follower_wall_ms += 1000; /* stale reads do not stay at that time */
+    ck_assert_uint_eq(sdb__expiry_now_ms(clock), follower_wall_ms);
+}
+END_TEST
+
+static uint64_t wall_ms;
+
+static uint64_t read_wall_clock(void)
+{
+    return wall_ms;
+}
+
+/* The follower applies the index of the leader's reply in time, or after its read has timed out. */
+START_TEST(a_follower_takes_the_leaders_time_only_for_a_read_that_waits)
+{
+    static struct outcome read; /* it may end with the fixture */
+    struct host *leader = &hosts[0], *follower = &hosts[1];
+    const uint64_t asked_ms = wall_ms = 1700000000000;
+
+    cluster_form(3);
+    sdb__netsim_run(network, NET_SECOND);
+    struct node_worker *worker = &follower->node->apply_worker;
+
+    sdb__db_set_clock(leader->db, read_wall_clock);
+    sdb__db_set_clock(follower->db, read_wall_clock);
+    atomic_store(&leader->db->has_deadlines, true);
+    worker->max_delay_ns = 1000000000 * NET_SECOND;
+    OK(host_put(leader, 1, 10));
+    sdb__node_read_barrier(follower->node, outcome_begin(&read));
+    RUN_UNTIL(follower->node->oldest_time.time_ms == asked_ms);
+    if (_i) IS(outcome_await(&read), SDB_TIMEOUT);
+    wall_ms += 20000;
+    worker->max_delay_ns = 0;
+    sdb__timer_start(follower->loop, &worker->timer, 0);
+    sdb__netsim_run(network, NET_SECOND);
+    ck_assert(read.is_done && host_has(follower, 1));
+    ck_assert_uint_eq(sdb__expiry_now_ms(&follower->db->expiry), _i ? wall_ms : asked_ms);
+}
+END_TEST
+
 void add_wait_cases(TCase *cases)
 {
+    tcase_add_loop_test(cases, a_barrier_gives_a_follower_the_leaders_expiry_clock, 0, 2);
+    tcase_add_loop_test(cases, a_follower_takes_the_leaders_time_only_for_a_read_that_waits, 0, 2);
     tcase_add_loop_test(cases, only_a_leader_checks_its_quorum_during_an_apply, 0, 2);
     tcase_add_test(cases, commits_pass_a_follower_that_waits_for_the_disk);
     tcase_add_test(cases, an_unreadable_log_fails_a_backup_and_stops_a_leader);

@@ -58,7 +58,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     if (store_pair_open(&pair) != SDB_OK) abort();
     read_catalog(in.rest);
-    (void)sdb__shard_parse_transaction(pair.source.catalog, in.rest, &arena, &ops, &count);
+    (void)sdb__shard_parse_transaction(pair.source.catalog, in.rest, 0, &arena, &ops, &count);
     sdb__arena_done(&arena);
     while (!in.failed) run_message(sdb__shard_read_bytes(&in, SHARD_MAX_MESSAGE));
     store_pair_discard(&pair);

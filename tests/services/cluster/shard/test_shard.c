@@ -3,6 +3,7 @@
  * test_shard.c: the simulations of sharding. tests/services/cluster/sim/README.md has the
  * variables.
  */
+#include "index/kv/core/database.h"
 #include "tests/lib/suite.h"
 #include "tests/services/cluster/shard/shard_cases.h"
 #include "tests/services/cluster/shard/shard_sim.h"
@@ -193,13 +194,59 @@ START_TEST(a_hundred_groups_are_balanced_and_grow_with_few_moves)
 }
 END_TEST
 
+/* ---- Expiry ---- */
+
+static _Atomic uint64_t group_time_ms;
+
+static uint64_t tell_group_time(void)
+{
+    return group_time_ms;
+}
+
+static sdb_status add_one_group(struct shard_sim *sim, struct shard_catalog *catalog,
+                                const struct node_set *nodes)
+{
+    (void)sim;
+    catalog->replicas = 1;
+    TRY(sdb__shard_add_groups(catalog, nodes, 1));
+    return sdb__shard_add_keyspace(catalog, "keys", SDB_SHARD_HASH, 0);
+}
+
+START_TEST(a_queued_renewal_holds_the_groups_clock_and_gets_a_full_lease)
+{
+    enum { START = 1000000, LEASE = 1000, WAIT = 3000 };
+    struct shard_op renewal = {SHARD_PUT, 1, .key = {"k", 1}, .number = START + LEASE};
+    bool is_done = false;
+
+    shard_sim_begin(&simulation, 1);
+    shard_sim_grow(&simulation, 1);
+    shard_sim_settle(&simulation, add_one_group);
+    struct shard_host *host = simulation.machines[0].shards;
+    struct group_replica *replica = host->slots[1].replica;
+
+    group_time_ms = START;
+    sdb__db_set_clock(replica->db, tell_group_time);
+    ck_assert_int_eq(sdb__shard_transact(host, &renewal, 1, on_loaded, &is_done), SDB_OK);
+    while (!replica->hold.is_active && !is_done)
+        ck_assert(shard_sim_step(&simulation, simulation.run.now_ms + 1, "a request"));
+    group_time_ms += WAIT;
+    ck_assert_uint_eq(sdb__expiry_now_ms(&replica->db->expiry), START);
+    wait_for(&is_done);
+    ck_assert(!replica->hold.is_active);
+    ck_assert_uint_eq(sdb__expiry_remaining_ms(&replica->db->expiry, START + LEASE), LEASE);
+    shard_sim_end(&simulation);
+    ck_assert_msg(sim_is_sound(&simulation.run), "%s", simulation.run.failure);
+}
+END_TEST
+
 int main(void)
 {
-    static const char *const names[] = {"bank", "repeat", "link", "scale"};
+    static const char *const names[] = {"bank", "repeat", "link", "scale", "expiry"};
     const TTest *const tests[] = {bank_keeps_its_total_under_faults_and_moves,
                                   equal_seeds_give_equal_event_hashes,
                                   transactions_go_on_while_a_link_is_cut,
-                                  a_hundred_groups_are_balanced_and_grow_with_few_moves};
+                                  a_hundred_groups_are_balanced_and_grow_with_few_moves,
+                                  a_queued_renewal_holds_the_groups_clock_and_gets_a_full_lease};
     Suite *suite = suite_create("shard");
 
     suite_add_tcase(suite, shard_map_cases());

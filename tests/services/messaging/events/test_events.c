@@ -71,6 +71,21 @@ static sdb_status append(sdb_txn *txn, const char *stream, int64_t expected, con
 
 /* ---- events ------------------------------------------------------------------------------- */
 
+START_TEST(a_deletion_and_its_checks_are_one_transaction)
+{
+    OK(append(NULL, "a", 0, "1"));
+    sdb_txn *txn = kv_begin(db, SDB_TXN_WRITE);
+
+    OK(sdb_events_delete(db, txn, "a", 1, NULL));
+    OK(append(NULL, "a", 1, "2"));
+    IS(sdb_txn_commit(txn), SDB_CONFLICT);
+    txn = kv_begin(db, SDB_TXN_WRITE);
+    OK(sdb_events_snapshot(db, txn, "a", 2, "\"private\""));
+    OK(sdb_events_delete(db, NULL, "a", 2, NULL));
+    IS(sdb_txn_commit(txn), SDB_CONFLICT);
+}
+END_TEST
+
 START_TEST(refused_or_repeated_append_changes_nothing)
 {
     sdb_event_data events[] = {{"T", "1", "{}", "x"}, {"T", "2", NULL, "y"}};
@@ -358,6 +373,7 @@ int main(void)
     tcase_set_timeout(rules, 300);
     tcase_add_checked_fixture(rules, set_up, tear_down);
     tcase_add_test(rules, refused_or_repeated_append_changes_nothing);
+    tcase_add_test(rules, a_deletion_and_its_checks_are_one_transaction);
     tcase_add_test(rules, positions_follow_commit_order);
     tcase_add_test(rules, rollbacks_leave_no_gaps);
     tcase_add_test(rules, reads_state_as_of_a_version_or_time);

@@ -359,6 +359,18 @@ START_TEST(failed_allocation_leaves_no_message)
 }
 END_TEST
 
+START_TEST(concurrent_providers_keep_the_limit)
+{
+    for (int i = 1; i < 31; i++) OK(PUT(PROVIDER, FORMAT("p%d", i), MAIL "}"));
+    sdb_txn *rival = kv_begin(db, SDB_TXN_WRITE);
+
+    OK(sdb_notify_put(db, rival, SDB_NOTIFY_PROVIDER, "rival", json(MAIL "}")));
+    OK(PUT(PROVIDER, "last", MAIL "}"));
+    IS(sdb_txn_commit(rival), SDB_CONFLICT);
+    SAYS(PUT(PROVIDER, "rival", MAIL "}"), SDB_LIMIT, "at most 32");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("notify");
@@ -377,6 +389,7 @@ int main(void)
     tcase_add_test(rules, item_is_not_suppressed_with_a_digest_of_another_category);
     tcase_add_test(rules, retries_end_in_a_dead_letter_and_states_only_advance);
     tcase_add_test(rules, bad_input_changes_nothing);
+    tcase_add_test(rules, concurrent_providers_keep_the_limit);
     tcase_add_test(rules, reads_version_1_and_reports_other_records);
     tcase_add_test(rules, failed_allocation_leaves_no_message);
     suite_add_tcase(suite, rules);

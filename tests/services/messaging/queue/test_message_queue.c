@@ -119,8 +119,8 @@ START_TEST(only_the_latest_receipt_settles_and_only_once)
     kv_clock_ms += 499;
     RECEIVES(1, "");
     slow = kv_begin(db, SDB_TXN_WRITE);
-    OK(sdb_mq_ack(db, slow, "q", "1-1"));
     kv_clock_ms++;
+    OK(sdb_mq_ack(db, slow, "q", "1-1")); /* too late to keep the lease */
     RECEIVES(1, "a");
     IS(sdb_txn_commit(slow), SDB_CONFLICT);
     SAYS(sdb_mq_ack(db, NULL, "q", "1-1"), SDB_NOTFOUND, "stale");

@@ -293,9 +293,17 @@ START_TEST(bad_input_is_refused)
     SAYS(sdb_saga_define(shop.db, NULL, shop.types), SDB_INVALID, "callbacks and URLs");
     shop.types[3].name = name;
     for (int i = SHOP_TYPES; i <= SDB_SAGA_TYPES_MAX; i++) {
+        sdb_txn *rival = NULL;
+
+        if (i == SDB_SAGA_TYPES_MAX - 1) { /* two transactions want the last place */
+            OK(sdb_txn_begin(shop.db, SDB_TXN_WRITE, &rival));
+            (void)snprintf(name, sizeof name, "rival");
+            OK(sdb_saga_define(shop.db, rival, &shop.types[3]));
+        }
         (void)snprintf(name, sizeof name, "t%d", i);
         IS(sdb_saga_define(shop.db, NULL, &shop.types[3]),
            i < SDB_SAGA_TYPES_MAX ? SDB_OK : SDB_LIMIT);
+        if (rival) IS(sdb_txn_commit(rival), SDB_CONFLICT);
     }
     shop.types[3].name = "stock";
 }

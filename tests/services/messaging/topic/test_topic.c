@@ -186,6 +186,18 @@ START_TEST(commit_must_start_at_the_next_message)
 }
 END_TEST
 
+START_TEST(a_dropped_group_keeps_no_offset)
+{
+    OK(CREATE(.partitions = 2));
+    OK(sdb_topic_seek(db, NULL, "t", "g", 0, 0));
+    sdb_txn *txn = kv_begin(db, SDB_TXN_WRITE);
+
+    OK(sdb_topic_seek(db, txn, "t", "g", 1, 0));
+    OK(sdb_topic_drop_group(db, NULL, "t", "g"));
+    IS(sdb_txn_commit(txn), SDB_CONFLICT);
+}
+END_TEST
+
 START_TEST(retention_finishes_in_several_steps)
 {
     static sdb_topic_message batch[5000];
@@ -377,6 +389,7 @@ int main(void)
     tcase_add_test(rules, bad_batch_changes_nothing);
     tcase_add_test(rules, partitions_move_only_when_released_or_expired);
     tcase_add_test(rules, commit_must_start_at_the_next_message);
+    tcase_add_test(rules, a_dropped_group_keeps_no_offset);
     tcase_add_test(rules, retention_finishes_in_several_steps);
     tcase_add_test(rules, compaction_and_time_lookup_match_a_model);
     tcase_add_test(rules, records_are_stored_in_format_1);

@@ -5,10 +5,11 @@ import json
 import os
 import subprocess
 import sys
+from typing import Any
 
 import websockets
 
-from sdb_server import serve
+from sdb_server import Server, serve
 
 SDB = sys.argv[1]
 
@@ -154,6 +155,82 @@ async def check_feed():
         await ask(keys, op="unsubscribe")
         assert (await ask(keys, op="subscribe", **{"from": start}))["code"] == "notfound"
         await keys.close()
+
+
+async def read_through(feed: Any, last: tuple | None = None) -> list:
+    """Returns (kind, rowid) of each change, up to `last`, or with the code that ends the feed."""
+    seen: list = []
+    while last not in seen:
+        message = await receive(feed)
+        if message["type"] == "unsubscribed":
+            return [*seen, message["code"]]
+        seen += [(change["kind"], change.get("rowid")) for change in message["changes"]]
+    return seen
+
+
+async def follow(server: Server, table: str, token: str | None = None, **request: int) -> tuple:
+    feed = await connect(server, token)
+    reply = await ask(feed, op="subscribe", tables=[table], **request)
+    assert reply["type"] == "subscribed", reply
+    return feed, reply["position"]
+
+
+async def check_migrations(server: Server) -> None:
+    changed = ("changed", None)
+    rebuild = ("CREATE TABLE new(id INTEGER PRIMARY KEY, v TEXT); INSERT INTO new SELECT id, v "
+               "FROM t; DROP TABLE t; ALTER TABLE new RENAME TO t")
+    server.sql("CREATE TABLE t(id INTEGER PRIMARY KEY, v TEXT); INSERT INTO t VALUES (0, 0)")
+    feed, start = await follow(server, "t")
+    migrations = ["ALTER TABLE t ALTER COLUMN v TYPE INTEGER", rebuild,
+                  "DROP TABLE t; CREATE TABLE T(id INTEGER PRIMARY KEY, v)"]
+    for rowid, migration in enumerate(migrations, 1):
+        server.sql(migration)
+        server.sql(f"INSERT INTO t VALUES ({rowid}, 0)")
+    resumed, _ = await follow(server, "t", **{"from": start})
+    for each in feed, resumed:
+        seen = await read_through(each, ("put", 3))
+        for rowid in 1, 2, 3:
+            assert seen[seen.index(("put", rowid)) - 1] == changed, seen
+    await resumed.close()
+
+    for rowid, migration, expected in (
+            (4, "ALTER TABLE t ADD COLUMN w; CREATE INDEX i ON t(v)", []),
+            (5, "ALTER TABLE t RENAME TO u", [changed]),
+            (6, "CREATE TABLE t(id INTEGER PRIMARY KEY); INSERT INTO u(id) VALUES (9)", [changed])):
+        server.sql(migration)
+        server.sql(f"INSERT INTO {'u' if rowid == 5 else 't'}(id) VALUES ({rowid})")
+        assert await read_through(feed, ("put", rowid)) == [*expected, ("put", rowid)]
+    server.sql("DROP TABLE t; CREATE TABLE t(k TEXT PRIMARY KEY) WITHOUT ROWID")
+    server.sql("INSERT INTO t VALUES ('12345'), ('123456'), ('1234567')")
+    server.sql("DROP TABLE t; CREATE VIRTUAL TABLE t USING fts5(v)")
+    assert set(await read_through(feed)) == {changed, "invalid"}
+    await feed.close()
+
+
+async def check_other_tables(server: Server) -> None:
+    """The tables named secret get the id, and at times the keyspace, that drafts had or gets."""
+    create = "CREATE TABLE {}(id INTEGER PRIMARY KEY)".format
+    token = server.request("POST", "/v1/tokens", {"name": "t", "scope": "read:table:drafts"})
+    for code, *steps in (("invalid", "DROP TABLE drafts", create("secret")),
+                         ("invalid", "DROP TABLE drafts; " + create("secret")),
+                         ("denied", "ALTER TABLE drafts RENAME TO secret")):
+        server.sql(create("drafts"))
+        feed, start = await follow(server, "drafts", token["token"])
+        for step in *steps, "INSERT INTO secret VALUES (4711)", "DROP TABLE secret":
+            server.sql(step)
+        assert await read_through(feed) == [("changed", None), code]
+        server.sql(create("drafts"))
+        server.sql("INSERT INTO drafts VALUES (1)")
+        assert (await ask(feed, op="subscribe", tables=["drafts"], **{"from": start}))["position"]
+        assert await read_through(feed, ("put", 1)) == [("changed", None), ("put", 1)]
+        await feed.close()
+        server.sql("DROP TABLE drafts")
+
+
+async def check_schema_changes() -> None:
+    with serve(SDB) as server:
+        await check_migrations(server)
+        await check_other_tables(server)
 
 
 async def check_node():

@@ -12,6 +12,7 @@ script=tests/services/protocols/live/live_clients.py
 python_check "rooms, roles and bad messages" $script rooms
 python_check "a slow member is dropped, and the others receive everything" $script slow_member
 python_check "the change feed filters, splits large commits and resumes" $script feed
+python_check "a feed follows its table through schema changes, or ends" $script schema_changes
 history=tests/services/protocols/live/live_history.py
 python_check "positions of an undone history are refused" $history restore
 python_check "a position is valid on every node, also after a failover" $history nodes

@@ -56,6 +56,7 @@ static void restore_and_dump(struct resp_service *service, const uint8_t *data, 
 
     require(payload);
     if (size) memcpy(payload, data, size);
+    if (payload[0] == RDB_VALKEY_EXPIRING_HASH) put_u16(payload + size, VERSION_OF_VALKEY_9);
     put_u64(payload + total - 8, sdb__rdb_checksum((sdb_slice){payload, total - 8}));
     run_in_txn(service, (sdb_slice[]){{"restore", 7}, {"k", 1}, {"0", 1}, {payload, total}}, 4);
     run_in_txn(service, (sdb_slice[]){{"dump", 4}, {"k", 1}}, 2);

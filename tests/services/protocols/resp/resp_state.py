@@ -173,6 +173,8 @@ def check_dump():
         ours(f"HPEXPIREAT h {LATER} FIELDS 1 b")
         ours("RESTORE copy 0", ours("DUMP h"))
         assert ours("HPEXPIRETIME copy FIELDS 2 a b") == [-1, LATER] and ours("DUMP none") is None
+        assert ours("DUMP h") == sealed(
+            b"\x18" + LATER.to_bytes(8, "little") + b"\2\0\1a\0011\1\1b\0012", 12)
     output("check", "test.sdb")
 
 
@@ -190,8 +192,8 @@ def check_name_ranges():
             assert ours(command) == theirs(command), command
 
 
-def sealed(body):
-    body, crc = body + b"\x09\0", 0
+def sealed(body, version=9):
+    body, crc = body + bytes([version, 0]), 0
     for byte in body:
         crc ^= byte
         for _ in range(8):
@@ -199,9 +201,35 @@ def sealed(body):
     return body + crc.to_bytes(8, "little")
 
 
+def valkey_hash(**expiries: int) -> bytes:
+    """The body of a hash in Valkey's form, in which each field has the value "v"."""
+    return bytes([22, len(expiries)]) + b"".join(
+        bytes([len(name)]) + name.encode() + b"\1v" + time.to_bytes(8, "little", signed=True)
+        for name, time in expiries.items())
+
+
+def check_valkey_hashes(call: Client) -> None:
+    # What Valkey 9.1.0 dumps for {a: 1, b: xyz}, where the field a expires at LATER.
+    recorded = bytes.fromhex("1602 0161 c001 00d8c32cbb030000 0162 0378797a ffffffffffffffff"
+                             "5000 2b443a9131fb9f42")
+    assert call("RESTORE h 0", recorded) == b"OK"
+    assert call("HGETALL h") == [b"a", b"1", b"b", b"xyz"]
+    assert call("HPEXPIRETIME h FIELDS 2 a b") == [LATER, -1]
+    whole = valkey_hash(a=LATER, b=-1, past=1, zero=0)
+    assert call("RESTORE h 0", sealed(whole, 80), "REPLACE") == b"OK"
+    for body in *(whole[:size] for size in range(1, len(whole))), valkey_hash(a=-2):
+        assert call("RESTORE h 0", sealed(body, 80), "REPLACE") == "Bad data format"
+    assert "latest" in call("RESTORE h 0", sealed(valkey_hash(a=1 << 62), 80), "REPLACE")
+    assert "type 22 of RDB version 12" in call("RESTORE h 0", sealed(whole, 12), "REPLACE")
+    assert "type 24 of RDB version 80" in call("RESTORE h 0", sealed(b"\x18", 80), "REPLACE")
+    assert call("DUMP h") == sealed(valkey_hash(a=LATER, b=-1), 80)
+    assert call("HPERSIST h FIELDS 1 a") == [1] and call("DUMP h") == sealed(b"\4\2\1a\1v\1b\1v")
+
+
 def check_damaged_payloads():
-    with serve("--no-auth") as (_, port):
+    with serve("--no-auth", "--set", "resp.dump_format=valkey") as (_, port):
         call = Client(port)
+        check_valkey_hashes(call)
         ziplist = bytes.fromhex("0e0114 14000000 0f000000 0300 000161 03f8 02c0d4fe ff")
         assert call("RESTORE k 0", sealed(ziplist)) == b"OK"
         assert call("RESTORE k 0", sealed(ziplist)).startswith("BUSYKEY")

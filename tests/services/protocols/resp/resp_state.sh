@@ -15,7 +15,7 @@ python_check "the counters of a stream can be set, and go on" $script stream_cou
 python_check "DUMP and RESTORE exchange every type with Redis" $script dump
 python_check "a range of names can span several scores" $script name_ranges
 python_check "RESTORE reads the streams of Redis 8" $script released_entry
-python_check "a damaged payload leaves the old key" $script damaged_payloads
+python_check "RESTORE reads Valkey, and keeps the old key after damage" $script damaged_payloads
 python_check "WAIT counts the copies in a cluster, and DUMP keeps to a scope" $script cluster
 python_check "WAIT counts read replicas" $script replica_wait
 python_check "CLIENT REPLY drops replies, and CLIENT UNBLOCK can fail a wait" $script reply_modes

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "engine/base/clock.h"
@@ -398,6 +399,33 @@ START_TEST(both_glob_matchers_agree)
 }
 END_TEST
 
+/* The first write waits for commit_lock, so the rest is still input when the reset arrives. */
+START_TEST(commands_run_after_their_client_has_gone)
+{
+    static const char commands[] =
+        "SET first 1\nPING\nBLPOP none 0\nWAIT 1 0\nINCR n\nPING\nINCR n\nPING\nINCR n\nPING\n"
+        "SELECT 1\nMULTI\nSET a 1\nSET b 2\nEXEC\nSELECT 0\nRPUSH done yes\n"
+        "MULTI\nSET unfinished 1\nSET cut 1";
+    const struct linger resets = {.l_onoff = _i % 2};
+    int client, other;
+
+    server_start((const char *[]){"event_loop", _i / 2 ? "epoll" : "auto", NULL});
+    client = client_open();
+    other = client_open();
+    expect(client, "PING", "+PONG");
+    (void)pthread_mutex_lock(&db->commit_lock);
+    client_send(client, commands, sizeof commands - 1);
+    ck_assert_int_eq(setsockopt(client, SOL_SOCKET, SO_LINGER, &resets, sizeof resets), 0);
+    ck_assert_int_eq(dup2(other, client), client); /* closes it, and leaves one for the fixture */
+    for (int i = 0; i < 3; i++) expect(other, "PING", "+PONG");
+    (void)pthread_mutex_unlock(&db->commit_lock);
+    expect(other, "BLPOP done 0", "*2|$4|done|$3|yes");
+    expect(other, "MGET first n unfinished cut", "*4|$1|1|$1|3|$-1|$-1");
+    expect(other, "SELECT 1\nMGET a b", "+OK|*2|$1|1|$1|2");
+    server_finish();
+}
+END_TEST
+
 #define COUNT(array) ((int)(sizeof(array) / sizeof((array)[0])))
 
 int main(void)
@@ -418,6 +446,7 @@ int main(void)
     tcase_add_test(cases, scan_returns_each_remaining_key_once);
     tcase_add_test(cases, conflicts_with_the_program_are_retried);
     tcase_add_loop_test(cases, tracking_waits_for_a_checkpoint_off_the_loop, 0, 2);
+    tcase_add_loop_test(cases, commands_run_after_their_client_has_gone, 0, 4);
     tcase_add_test(cases, both_glob_matchers_agree);
     suite_add_tcase(suite, cases);
     return suite_run(suite);

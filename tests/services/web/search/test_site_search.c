@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_site_search.c: robots.txt, page formats, transactions and the stored format. */
+#include <pthread.h>
+
 #include "engine/net/http.h"
 #include "services/web/search/crawler.h"
 #include "services/web/search/sitemap.h"
@@ -300,6 +302,55 @@ START_TEST(attributes_of_earlier_releases_give_full_answers)
 }
 END_TEST
 
+static void *drop_contested_index(void *unused)
+{
+    OK(sdb_search_drop(db, "contested"));
+    return unused;
+}
+
+/* The creation starts when the drop has removed the options, so it must be what remains. */
+START_TEST(an_index_that_is_created_during_a_drop_is_whole)
+{
+    OK(sdb_search_create(db, "contested", BYTES("")));
+    for (unsigned round = 0; round < 50; round++) {
+        sdb_keyspace *records;
+        sdb_search *index;
+        pthread_t thread;
+
+        ck_assert_int_eq(pthread_create(&thread, NULL, drop_contested_index, NULL), 0);
+        while (sdb_keyspace_open(db, "sdb/search/contested", SDB_KEYSPACE_MUST_EXIST, &records) ==
+               SDB_OK)
+            (void)sched_yield();
+        OK(sdb_search_create(db, "contested", BYTES("")));
+        ck_assert_int_eq(pthread_join(thread, NULL), 0);
+        OK(sdb_search_open(db, "contested", SDB_KEYSPACE_MUST_EXIST, &index));
+        sdb_search_close(index);
+    }
+    OK(sdb_search_drop(db, "contested"));
+    ck_assert_int_eq(sdb_keyspace_open(db, "sdb/search-words/contested", SDB_KEYSPACE_MUST_EXIST,
+                                       &(sdb_keyspace *){NULL}), SDB_NOTFOUND);
+}
+END_TEST
+
+static void *create_contested_index(void *unused)
+{
+    OK(sdb_search_create(db, "contested", BYTES("")));
+    return unused;
+}
+
+START_TEST(concurrent_creations_both_succeed)
+{
+    for (unsigned round = 0; round < 50; round++) {
+        pthread_t thread;
+
+        ck_assert_int_eq(pthread_create(&thread, NULL, create_contested_index, NULL), 0);
+        (void)create_contested_index(NULL);
+        ck_assert_int_eq(pthread_join(thread, NULL), 0);
+        OK(sdb_search_drop(db, "contested"));
+    }
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("site_search");
@@ -320,6 +371,8 @@ int main(void)
 #endif
     tcase_add_test(cases, failed_batch_leaves_the_transaction_usable);
     tcase_add_test(cases, a_phrase_lies_within_one_value);
+    tcase_add_test(cases, an_index_that_is_created_during_a_drop_is_whole);
+    tcase_add_test(cases, concurrent_creations_both_succeed);
     tcase_add_test(cases, stored_format_is_stable);
     tcase_add_test(cases, attributes_of_earlier_releases_give_full_answers);
     suite_add_tcase(suite, cases);

@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * nested.h: statements that a statement writes and runs itself, in its transaction: what foreign
+ * keys ask and do, and what ALTER TABLE has to know.
+ */
+#ifndef SDB_SQL_NESTED_H
+#define SDB_SQL_NESTED_H
+
+#include "sql-lite-frontend/exec/stmt_state.h"
+#include "sql-lite-frontend/parse/sql_text.h"
+#include "sql-lite-frontend/schema/session_calls.h"
+
+/* Prepares a statement that runs within another: nobody is asked whether it may. */
+SDB_MUST_USE sdb_status sdb__nested_text(struct sdb_sql *sql, const char *text, size_t size,
+                                         sdb_stmt **out);
+/* Prepares what was written, and frees the text. */
+SDB_MUST_USE sdb_status sdb__nested_prepare(struct sdb_sql *sql, struct sql_text *t,
+                                            sdb_stmt **out);
+/*
+ * Is nothing wrong with what was written? It is planned without foreign keys, and with no trigger
+ * but this one of sql->schema (NULL: none). Frees the text.
+ */
+SDB_MUST_USE sdb_status sdb__nested_judge(struct sdb_sql *sql, struct sql_text *t,
+                                          const struct trigger *trigger);
+/* Runs it up to its first row. OK: there is one; END: there is none. */
+SDB_MUST_USE sdb_status sdb__nested_step(struct sdb_sql *sql, sdb_stmt *stmt);
+/* Does all that, once. */
+SDB_MUST_USE sdb_status sdb__nested_run(struct sdb_sql *sql, struct sql_text *t);
+/* The same for a query with the condition of a CHECK, which is typed as it is for a write. */
+SDB_MUST_USE sdb_status sdb__nested_run_check(struct sdb_sql *sql, struct sql_text *t);
+
+/* For a caller that reads several rows, or keeps the statement. */
+static inline sdb_status nested_bind(sdb_stmt *stmt, unsigned number, struct value value)
+{
+    return sdb__session_calls.bind(stmt, number, value);
+}
+
+static inline sdb_status nested_next(sdb_stmt *stmt) { return sdb__session_calls.step(stmt); }
+static inline void nested_reset(sdb_stmt *stmt) { sdb__session_calls.reset(stmt); }
+/* NULL is allowed. */
+static inline void nested_free(sdb_stmt *stmt) { sdb__session_calls.release(stmt); }
+
+#endif

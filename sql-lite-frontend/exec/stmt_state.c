@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* stmt_state.c: what a running statement asks of the other statements of its connection. */
+#include "sql-lite-frontend/exec/stmt_state.h"
+
+#include <assert.h>
+
+#include "engine/base/status.h"
+#include "sql-lite-frontend/schema/session_calls.h"
+
+sdb_status sdb__ddl_claim(struct sdb_stmt *stmt, const struct table *table)
+{
+    return table->keyspace ? sdb__txn_claim(stmt->run.txns[table->database], table->keyspace)
+                           : SDB_OK;
+}
+
+sdb_status sdb__ddl_judge_callers(const struct sdb_stmt *stmt)
+{
+    for (const struct sdb_stmt *s = stmt->sql->stmts; s; s = s->next)
+        if (s != stmt && s->steps && !sdb__session_calls.reads_only(s) && !s->calls_method)
+            return FAIL(SDB_BUSY, "cannot create an index or alter a table from within an SQL "
+                        "function while the calling statement writes");
+    return SDB_OK;
+}
+
+bool sdb__is_called_by_writer(const struct sdb_sql *sql)
+{
+    unsigned writers = 0;
+
+    for (const struct sdb_stmt *s = sql->stmts; s; s = s->next)
+        writers += s->steps && !sdb__session_calls.reads_only(s);
+    return writers > 1 + (unsigned)sql->depth; /* such as the actions of foreign keys */
+}
+
+bool sdb__migrate_may_request(const struct sdb_sql *sql)
+{
+    return sql->migration.may_restart && sql->migration.effects == sql->effects &&
+           (sql->running == 1 || !sdb__is_called_by_writer(sql));
+}
+
+sdb_status sdb__migrate_request(struct sdb_sql *sql, enum table_change change,
+                                const struct table *table, const struct index *index)
+{
+    assert(sdb__migrate_may_request(sql));
+    sql->migration.request =
+        (struct table_request){change, table->database, table->id, index ? index->id : 0};
+    return FAIL(SDB_INVALID, "table \"%s\" must be migrated first: run REINDEX", table->name);
+}

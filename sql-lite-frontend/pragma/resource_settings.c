@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* resource_settings.c: PRAGMA cache_size, shrink_memory and locking_mode. */
+#include "engine/base/status.h"
+#include "index/kv/core/cache_size.h"
+#include "index/kv/core/turns.h"
+#include "sql-lite-frontend/pragma/settings.h"
+#include "sql-lite-frontend/schema/session_calls.h"
+
+/* Connections share the cache, so this only makes a request (cache_size.h). */
+sdb_status sdb__session_set_cache(struct sdb_sql *sql, int place, int64_t size)
+{
+    const bool is_valid = size <= INT32_MAX && size >= -INT32_MAX;
+
+    if (place < DATABASES_MOST && sql->databases[place].has_cache_request) {
+        struct database *d = &sql->databases[place];
+        const uint64_t bytes = !is_valid ? CACHE_DEFAULT_SIZE
+                               : size    ? cache_size_bytes(size)
+                                         : CACHE_BYTES_LEAST;
+
+        TRY(sdb__cache_request(d->db, bytes));
+        sdb__cache_withdraw(d->db, d->cache_bytes);
+        d->cache_bytes = bytes;
+    }
+    sql->cache_size = is_valid ? size : 0;
+    return SDB_OK;
+}
+
+void sdb__session_release_memory(struct sdb_sql *sql)
+{
+    sdb__session_calls.drop_plans(sql);
+    sdb__spare_blocks_release(&sql->spares, sql->allocator);
+    EACH_DATABASE(i)
+        if (sql->databases[i].db) sdb__cache_release(sql->databases[i].db);
+}
+
+bool sdb__locking_is_exclusive(const struct database *d)
+{
+    return d->is_exclusive && d->db && sdb__exclusion_is_possible(d->db);
+}
+
+void sdb__locking_set_mode(struct sdb_sql *sql, int place, bool is_exclusive)
+{
+    if (!sql->locking.is_used) return;
+    if (place == DATABASE_ANY) sql->locking.is_exclusive = is_exclusive;
+    for (int i = 0; i < DATABASES_MOST; i++) {
+        struct database *d = &sql->databases[i];
+
+        if (place != DATABASE_ANY && place != i) continue;
+        d->is_exclusive = is_exclusive;
+        if (is_exclusive) continue;
+        sdb__exclusion_free(d->db, d->exclusion);
+        d->exclusion = NULL;
+    }
+}
