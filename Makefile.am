@@ -102,7 +102,7 @@ EXTRA_DIST = $(SHELL_TESTS) LAYERS bootstrap .clang-format .ci/run CHANGELOG.md 
   GLOSSARY.md LICENSE README.md SECURITY.md docs build-aux/aarch64-sysroot.sh \
   build-aux/check-cache.sh build-aux/check-suites.sh build-aux/count-tests.sh \
   build-aux/coverage.sh build-aux/lint.sh build-aux/lint-source.pl build-aux/lint-allow \
-  build-aux/lint-calls.pl build-aux/callback-tables \
+  build-aux/lint-calls.pl build-aux/callback-tables build-aux/compiler-cache.sh \
   build-aux/tsan.supp .clang-tidy .eslintrc.json build-aux/lint-exempt build-aux/lint-strict.sh \
   build-aux/area.sh build-aux/list-exports.sh build-aux/quick-libtool.sh build-aux/run-steps.sh \
   build-aux/override/assert.h build-aux/pure-functions tests/areas
