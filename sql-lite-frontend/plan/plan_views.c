@@ -353,13 +353,15 @@ void sdb__plan_exists(struct parse *p, struct select *core)
 bool sdb__plan_views(struct planner *planner, struct select *core)
 {
     struct parse *p = planner->p;
+    /* A write resolves ON CONFLICT and RETURNING later, and they may read more of a CTE. */
+    const bool knows_readers = p->statement && p->statement->kind == STATEMENT_SELECT;
 
     if (core->having && !core->rolled) sdb__push_having(p, core);
     if (p->status == SDB_OK) sdb__plan_flatten(planner, core);
     if (p->status == SDB_OK) sdb__plan_outer(core); /* those that have come with views, too */
     for (struct source *s = core->from.first; s && p->status == SDB_OK; s = s->next) {
         if (s->with && !has_join(core, JOIN_RIGHT)) sdb__push_into_cte(planner, core, s);
-        if (s->with && !s->with->recursive && p->status == SDB_OK)
+        if (s->with && !s->with->recursive && knows_readers && p->status == SDB_OK)
             skip_unread_values(p, s->with->select, s->with->facts);
         if (!s->select || s->with || has_join(core, JOIN_RIGHT)) continue;
         sdb__push_predicates(planner, core, s);

@@ -257,6 +257,18 @@ START_TEST(everything_that_reads_a_changed_row_sees_whole_values)
 }
 END_TEST
 
+START_TEST(the_last_clauses_of_a_write_read_whole_values_of_a_cte)
+{
+    make_mail("");
+    GIVES("CREATE TABLE o(id INTEGER PRIMARY KEY, body);"
+          "WITH c AS MATERIALIZED (SELECT * FROM m) INSERT INTO o(id) SELECT id FROM c "
+          "RETURNING (SELECT substr(body, -1) FROM c WHERE c.id = o.id)", "a;b;c");
+    DO("WITH c AS MATERIALIZED (SELECT * FROM m) INSERT INTO o(id) SELECT id FROM c WHERE true "
+       "ON CONFLICT DO UPDATE SET body = (SELECT body FROM c WHERE c.id = excluded.id)");
+    GIVES("SELECT length(body) FROM o", "50000;50000;50000");
+}
+END_TEST
+
 START_TEST(each_action_of_a_merge_gets_the_values_that_it_needs)
 {
     make_mail("");
@@ -386,6 +398,7 @@ int main(void)
     tcase_add_loop_test(cases, a_query_reads_only_the_values_that_it_uses, 0, 3);
     tcase_add_loop_test(cases, chunks_follow_their_rows, 0, 3 * COUNT(rewrites));
     tcase_add_test(cases, everything_that_reads_a_changed_row_sees_whole_values);
+    tcase_add_test(cases, the_last_clauses_of_a_write_read_whole_values_of_a_cte);
     tcase_add_test(cases, each_action_of_a_merge_gets_the_values_that_it_needs);
     tcase_add_test(cases, typed_temporary_and_attached_tables_keep_their_values);
     tcase_add_test(cases, a_scan_returns_each_row_of_a_mixed_table_once);
