@@ -129,7 +129,7 @@ static bool may_need_retry(const struct engine_choice *c, const struct expr *who
     return (!is_scan || core->group.count) && !has_room(c);
 }
 
-/* Whether the SELECT runs before its statement has returned, written or changed anything. */
+/* Whether the SELECT runs before its statement has returned, written or created anything. */
 static bool may_retry(const struct engine_choice *c, const struct expr *whole)
 {
     return reads_before_writes(c->planner) && !c->cells && !c->planner->follows_arm &&

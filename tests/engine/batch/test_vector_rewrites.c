@@ -409,6 +409,19 @@ START_TEST(an_obstacle_excludes_only_its_source)
 }
 END_TEST
 
+START_TEST(no_pipeline_fails_where_there_is_no_second_plan)
+{
+#define TAG_COUNT "SELECT count(*) AS n" F_DOC "CROSS JOIN json_each(tags)"
+    fill_mixed_tables();
+    run_on_both("UPDATE doc SET tags = '[' WHERE id = 4"); /* which no row of `f` reaches */
+    run_on_both("CREATE TABLE copied AS " TAG_COUNT);
+    run_on_both("CREATE MATERIALIZED VIEW stored REFRESH ON DEMAND AS " TAG_COUNT);
+    ck_assert(agrees(sides[TYPED], "SELECT * FROM copied, stored"));
+    ck_assert(agrees(sides[TYPED], "WITH c AS MATERIALIZED (" TAG_COUNT ") SELECT "
+                                   "iif(id < 900, 0, (SELECT n FROM c)) FROM big WHERE id <= 900"));
+}
+END_TEST
+
 START_TEST(a_module_gets_the_terms_that_it_needs)
 {
     static const char *const cases[][2] = {
@@ -516,6 +529,7 @@ int main(void)
     tcase_add_test(cases, joins_do_not_evaluate_rows_that_nothing_needs);
     tcase_add_test(mixed, mixed_joins_agree_with_row_tables);
     tcase_add_test(mixed, an_obstacle_excludes_only_its_source);
+    tcase_add_test(mixed, no_pipeline_fails_where_there_is_no_second_plan);
     tcase_add_test(mixed, a_module_gets_the_terms_that_it_needs);
     tcase_add_test(mixed, correlated_subqueries_search_groups);
     tcase_add_test(mixed, a_visible_row_order_keeps_its_plan);
