@@ -108,6 +108,9 @@ static void add_membership(struct from *f, unsigned t, unsigned i)
     double cost, rows;
 
     if (!as_in.expr || !may_search_by(f, i, as_in.expr)) return;
+    if (sdb__from_is_guarded(f, i, &f->terms[t],
+                             &(struct expr){.kind = EXPR_EXISTS, .select = as_in.expr->select}))
+        return;
     list = add_list(f, t, i, as_in.expr, sdb__list_rows(as_in.expr));
     if (!list || from_is_top_n(f) || sdb__from_column(as_in.expr->left, f->sources[i]) == ROWID)
         return;

@@ -17,6 +17,7 @@
 #include "sql-lite-frontend/expr/collate.h"
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/method/instance.h"
+#include "sql-lite-frontend/plan/expr_effects.h"
 #include "sql-lite-frontend/plan/plan_sources.h"
 
 static bool has_name_among(const struct expr *call, const char *const *names)
@@ -233,6 +234,17 @@ bool sdb__from_keeps_released_order(const struct from *f)
            sdb__select_shows_row_order(core);
 }
 
+bool sdb__from_is_guarded(const struct from *f, unsigned i, const struct term *term,
+                          const struct expr *operand)
+{
+    const uint64_t own = UINT64_C(1) << i;
+
+    for (const struct term *t = f->terms; t < term; t++)
+        if (t->needs & term->needs & ~own && (t->only == (int)i || t->needs & own))
+            return sdb__expr_may_reject(operand);
+    return false;
+}
+
 bool sdb__from_admit_range(const struct from *f, unsigned i, const struct term *term)
 {
     const bool is_ordering_joins = f->named > 1 && !f->steps;
@@ -240,7 +252,8 @@ bool sdb__from_admit_range(const struct from *f, unsigned i, const struct term *
     if (is_op(term->expr, OP_EQ) || is_op(term->expr, OP_IS) ||
         !sdb__virtual_sorts_like_index(f->sources[i]->table))
         return true;
-    if (f->planner->avoids_vectors || (is_ordering_joins && sdb__from_keeps_released_order(f)))
+    if (f->planner->avoids_vectors || (is_ordering_joins && sdb__from_keeps_released_order(f)) ||
+        sdb__from_is_guarded(f, i, term, term->expr))
         return false;
     f->planner->computes_ahead = true;
     return true;

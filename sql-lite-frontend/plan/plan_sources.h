@@ -28,8 +28,15 @@ void sdb__from_hash_memberships(struct from *f);
  */
 bool sdb__from_keeps_released_order(const struct from *f);
 /*
+ * Whether `operand` of a join term may fail for a row that an earlier term on source `i` rejects. A
+ * search of that source would compute it before that term is tested.
+ */
+bool sdb__from_is_guarded(const struct from *f, unsigned i, const struct term *term,
+                          const struct expr *operand);
+/*
  * Whether to offer a term to the method of table `i`. Only a range on a materialized view is held
- * back: while such a join order is chosen, and in a second plan, because its bound may have failed.
+ * back: while such a join order is chosen, if it is guarded, and in a second plan, because its
+ * bound may have failed.
  */
 bool sdb__from_admit_range(const struct from *f, unsigned i, const struct term *term);
 /* Then has the chosen steps use the lists and ranges that keep the order (plan_lists.c). */
