@@ -132,6 +132,8 @@ struct op *sdb__op_among_new(struct planner *planner, const struct source *sourc
     if (!a) return NULL;
     a->cells = cells;
     a->affinity = (uint8_t)sdb__compare_affinity(x->left, &other);
+    if (a->affinity == AFFINITY_REAL && !x->select)
+        a->affinity = AFFINITY_NUMERIC; /* as in a comparison, which rounds no integer */
     a->collation = (uint8_t)sdb__compare_collation(x->left, &other);
     a->op.bindings[0].source = source->number;
     a->op.rows = source->among_rows;

@@ -212,6 +212,13 @@ START_TEST(they_read_few_rows_in_every_state)
 }
 END_TEST
 
+START_TEST(a_search_of_reals_rounds_no_listed_integer)
+{
+    DO("CREATE TABLE r(x REAL UNIQUE); INSERT INTO r SELECT v FROM a UNION ALL SELECT 1 << 53");
+    ck_assert_str_eq(sql_rows(sql, "SELECT x FROM r WHERE x IN ((1 << 53) + 1, '2')"), "2.0");
+}
+END_TEST
+
 START_TEST(a_list_parameter_is_searched_like_in)
 {
     static const char *const queries[] = {
@@ -568,6 +575,7 @@ int main(void)
     tcase_add_test(indexes, a_plan_follows_a_value_that_becomes_rare);
     tcase_add_loop_test(indexes, a_queue_is_drained_through_its_index, 0, 3);
     tcase_add_test(indexes, a_trigger_searches_for_each_row);
+    tcase_add_test(indexes, a_search_of_reals_rounds_no_listed_integer);
     tcase_add_test(indexes, a_list_parameter_is_searched_like_in);
     tcase_add_test(indexes, a_list_on_a_group_key_changes_no_group_and_no_error);
     tcase_add_test(indexes, a_view_loaded_in_the_open_transaction_is_searched);
