@@ -669,7 +669,7 @@ struct op *sdb__plan_from(struct planner *planner, struct select *core, struct c
     if (!count && sdb__from_state_order(&f, core))
         return sdb__plan_from(planner, core, cells, out_ordered);
     sdb__from_try_searches(&f);
-    sdb__from_hash_memberships(&f);
+    sdb__from_sort_lists(&f);
     op = build_all(&f, core, out_ordered);
     return op ? build_gate(&f, op, once, count) : NULL;
 }

@@ -4,11 +4,11 @@
  *
  * These compare members (types/nested_value.h), without the affinity and collation of `x`. So the
  * list's values only find candidates in an index, and the predicate is still checked. Walking the
- * list for each candidate would be quadratic, so a constant list is searched as a set of members.
+ * list for each candidate would be quadratic, so a constant list is sorted once and searched.
  */
-#include "engine/base/status.h"
 #include "sql-lite-frontend/func/analytics/list_members.h"
 #include "sql-lite-frontend/func/table/rowsource.h"
+#include "sql-lite-frontend/parse/extended.h"
 #include "sql-lite-frontend/plan/plan_sources.h"
 
 enum { LIST_ELEMENTS_SUPPOSED = 10 };
@@ -78,46 +78,52 @@ struct expr *sdb__membership_as_in(struct planner *planner, const struct expr *p
                                      .collation = (uint8_t)sdb__strict_collation(type)});
 }
 
-/* Returns a list of strings, each of which is the text of a member other than NULL. */
-static sdb_status quote_members(const struct call *call, const struct value *const *args,
-                                unsigned count, struct value *out)
-{
-    struct text_writer w = nested_writer(call->arena, UINT32_MAX);
-    struct json_steps steps;
-
-    (void)count;
-    TRY(sdb__nested_open(args[0], &steps));
-    write_text(&w, "[null");
-    while (sdb__json_next(&steps)) {
-        if (member_is_null(steps.value)) continue;
-        write_text(&w, ",");
-        sdb__write_string_replacing(&w, steps.value.from, member_size(steps.value), NULL);
-    }
-    write_text(&w, "]");
-    return sdb__nested_finish(&w, SDB_OK, call->arena, out);
-}
-
 static bool is_constant_list(const struct from *f, const struct expr *list)
 {
     return !sdb__from_needs(f, list) && !sdb__expr_reads_outer_row(list, f->cells) &&
            sdb__expr_is_repeatable(list) && !(f->planner->live && sdb__expr_has_select(list));
 }
 
-void sdb__from_hash_memberships(struct from *f)
+/* (SELECT x), which is computed once and not for each batch. */
+static struct expr *computed_once(struct planner *planner, struct expr *x)
 {
-    static const struct function quoted = {.name = "quoted_members", 1, 1, PURE, quote_members};
-    const struct fact member = {.strict = {.type = STRICT_TEXT}, .collation = ORDERED_NESTED};
+    struct parse *p = planner->p;
+    const struct select model = {.result = items_of_one(p, x), .at = x->at};
+    struct select *select = p->status == SDB_OK ? sdb__select_copy(p, &model) : NULL;
+
+    if (p->status != SDB_OK) return x;
+    sdb__resolve_facts(&(struct resolver){.p = p, .schema = planner->schema}, select);
+    return sdb__expr_clone(p, &(struct expr){.kind = EXPR_SELECT, .select = select, .at = x->at,
+                                             .strict = x->strict});
+}
+
+/* Returns `x` itself if it tests no constant list. Other plans may share it, so it is copied. */
+static struct expr *with_sorted_lists(struct from *f, struct expr *x)
+{
     struct parse *p = f->planner->p;
+    struct list_membership m;
+    const struct function *search = sdb__sorted_list_search(x, &m);
+    struct expr copy = *x, *sorted;
 
-    for (struct term *t = f->terms; t && t < f->terms + f->term_count; t++) {
-        struct list_membership m;
-        struct expr *in;
+    if (search && is_constant_list(f, m.list)) {
+        sorted = sdb__expr_internal_call(p, &sdb__function_sorted_list, m.list,
+                                         strict_of(STRICT_BLOB));
+        copy.function = search;
+        copy.list = items_with(p, items_of_one(p, computed_once(f->planner, sorted)), m.member);
+        return sdb__expr_clone(p, &copy);
+    }
+    if (!is_op(x, OP_AND) && !is_op(x, OP_OR) && !(x->kind == EXPR_UNARY && x->op == OP_NOT))
+        return x;
+    copy.left = with_sorted_lists(f, x->left);
+    if (x->right) copy.right = with_sorted_lists(f, x->right);
+    return copy.left == x->left && copy.right == x->right ? x : sdb__expr_clone(p, &copy);
+}
 
-        if (t->done || !sdb__call_is_membership(t->expr, &m) || !is_constant_list(f, m.list))
-            continue;
-        in = in_elements(f->planner, m.member,
-                         sdb__expr_internal_call(p, &quoted, m.list, strict_of(STRICT_TEXT)),
-                         member);
-        if (in) t->expr = in;
+void sdb__from_sort_lists(struct from *f)
+{
+    for (unsigned t = 0; t < f->term_count; t++) {
+        struct expr *x = f->terms[t].done ? NULL : with_sorted_lists(f, f->terms[t].expr);
+
+        if (x && f->planner->p->status == SDB_OK) f->terms[t].expr = x;
     }
 }

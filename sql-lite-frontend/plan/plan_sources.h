@@ -18,8 +18,8 @@ struct expr *sdb__membership_operand(const struct expr *predicate);
  * true of, and may be true of others. NULL: it is another predicate, or planning has failed.
  */
 struct expr *sdb__membership_as_in(struct planner *planner, const struct expr *predicate);
-/* Has the terms that test a constant list search a hash table of its elements. */
-void sdb__from_hash_memberships(struct from *f);
+/* Has the terms that test a constant list use a binary search, in either engine. */
+void sdb__from_sort_lists(struct from *f);
 
 /*
  * Whether the result shows the order of the rows, and no ORDER BY sorts them (plan_row_order.c).

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "engine/base/ascii.h"
+#include "engine/base/bytes.h"
 #include "sql-lite-frontend/func/analytics/list_members.h"
 
 static sdb_status f_list_position(SCALAR_PARAMS)
@@ -48,21 +49,117 @@ static sdb_status f_quantified(SCALAR_PARAMS)
     return SDB_OK;
 }
 
+/* ---- sorted lists ---------------------------------------------------------------------------- */
+
+/* The blob has a u32 offset for each member and for their end, and then the sorted members. */
+static sdb_status f_sorted_list(SCALAR_PARAMS)
+{
+    struct members list;
+    uint8_t *blob;
+    size_t at;
+
+    if (args_have_null(args, count)) return SDB_OK;
+    TRY(sdb__members_read(call, args[0], &list));
+    sdb__members_sort(list);
+    at = (list.count + 1) * sizeof(uint32_t);
+    if (at + args[0]->size > UINT32_MAX) return FAIL(SDB_LIMIT, "the list is too long to search");
+    blob = sdb__arena_alloc(call->arena, at + args[0]->size);
+    if (!blob) return SDB_NOMEM;
+    put_u32(blob, (uint32_t)at);
+    for (size_t i = 0; i < list.count; i++) {
+        memcpy(blob + at, list.items[i].from, member_size(list.items[i]));
+        at += member_size(list.items[i]);
+        put_u32(blob + (i + 1) * sizeof(uint32_t), (uint32_t)at);
+    }
+    *out = value_blob(blob, at);
+    return SDB_OK;
+}
+
+const struct function sdb__function_sorted_list = {.name = "sorted_list", 1, 1, PURE,
+                                                   f_sorted_list};
+
+static size_t sorted_length(const struct value *sorted)
+{
+    assert(sorted->type == VALUE_NULL || sorted->type == VALUE_BLOB);
+    return sorted->type == VALUE_NULL ? 0 : get_u32(sorted->data) / sizeof(uint32_t) - 1;
+}
+
+static struct json sorted_member(const struct value *sorted, size_t i)
+{
+    const uint8_t *offset = sorted->data + i * sizeof(uint32_t);
+
+    return (struct json){sorted->data + get_u32(offset),
+                         sorted->data + get_u32(offset + sizeof(uint32_t))};
+}
+
+static sdb_status f_sorted_contains(SCALAR_PARAMS)
+{
+    const struct json x = member_of_text(args[1]);
+
+    if (args[0]->type == VALUE_NULL || member_is_null(x)) return SDB_OK;
+    *out = value_int(0);
+    for (size_t low = 0, high = sorted_length(args[0]); low < high && !out->i;) {
+        const size_t middle = low + (high - low) / 2;
+        const int order = member_compare(sorted_member(args[0], middle), x);
+
+        if (order < 0) low = middle + 1;
+        if (order > 0) high = middle;
+        out->i = order == 0;
+    }
+    return SDB_OK;
+}
+
+static sdb_status f_sorted_any(SCALAR_PARAMS)
+{
+    const size_t length = sorted_length(args[0]);
+
+    if (!length) {
+        *out = value_int(0);
+        return SDB_OK;
+    }
+    TRY(f_sorted_contains(call, args, count, out));
+    if (out->type == VALUE_INT && !out->i && member_is_null(sorted_member(args[0], length - 1)))
+        *out = value_null();
+    return SDB_OK;
+}
+
+static sdb_status f_sorted_none(SCALAR_PARAMS)
+{
+    TRY(f_sorted_any(call, args, count, out));
+    if (out->type == VALUE_INT) out->i = !out->i;
+    return SDB_OK;
+}
+
+const struct function *sdb__sorted_list_search(const struct expr *x, struct list_membership *out)
+{
+    static const struct function contains = {.name = "sorted_contains", 2, 2, PURE,
+                                             f_sorted_contains};
+    static const struct function any = {.name = "sorted_any", 2, 2, PURE, f_sorted_any};
+    static const struct function none = {.name = "sorted_none", 2, 2, PURE, f_sorted_none};
+    const struct item *first = x->kind == EXPR_CALL && x->function ? x->list.first : NULL;
+    const struct function *search = NULL;
+
+    if (first && x->function->scalar == f_list_contains) {
+        *out = (struct list_membership){.list = first->expr, .member = first->next->expr};
+        search = &contains;
+    } else if (first && x->function->scalar == f_quantified) {
+        const bool is_all = x->list.last->expr->value.i != 0;
+
+        if (first->next->next->expr->value.i != (is_all ? OP_NE : OP_EQ)) return NULL;
+        *out = (struct list_membership){.member = first->expr, .list = first->next->expr};
+        search = is_all ? &none : &any;
+    }
+    if (!search || out->member->kind != EXPR_CALL || sdb__expr_type(out->list).type != STRICT_LIST)
+        return NULL;
+    out->operand = out->member->list.first->expr;
+    return search;
+}
+
 bool sdb__call_is_membership(const struct expr *x, struct list_membership *out)
 {
-    const struct item *first = x->kind == EXPR_CALL && x->function ? x->list.first : NULL;
+    const struct function *search = sdb__sorted_list_search(x, out);
 
-    if (first && x->function->scalar == f_list_contains)
-        *out = (struct list_membership){.list = first->expr, .member = first->next->expr};
-    else if (first && x->function->scalar == f_quantified &&
-             first->next->next->expr->value.i == OP_EQ && !x->list.last->expr->value.i)
-        *out = (struct list_membership){.member = first->expr, .list = first->next->expr};
-    else
-        return false;
-    if (out->member->kind != EXPR_CALL || sdb__expr_type(out->list).type != STRICT_LIST)
-        return false;
-    out->operand = out->member->list.first->expr;
-    return true;
+    return search && search->scalar != f_sorted_none;
 }
 
 /* ---- sets --------------------------------------------------------------------------------- */

@@ -53,6 +53,14 @@ struct list_membership {
 
 bool sdb__call_is_membership(const struct expr *x, struct list_membership *out);
 
+/* Turns a list into a blob that is fit for a binary search. SQL cannot name it. */
+extern const struct function sdb__function_sorted_list;
+/*
+ * For those two calls and x <> ALL(list): a function of that blob and the member, which has the
+ * same result. NULL: `x` is another expression.
+ */
+const struct function *sdb__sorted_list_search(const struct expr *x, struct list_membership *out);
+
 #define LIST_BINDER(name, signature)                                                               \
     static void name(struct parse *p, struct expr *call) { sdb__list_bind(p, call, signature); }
 #define NESTED_SCALAR(word, min_args, max_args, fn, binder)                                        \

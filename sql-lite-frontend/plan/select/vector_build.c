@@ -10,6 +10,7 @@
 
 #include "sql-lite-frontend/batch/typed_query.h"
 #include "sql-lite-frontend/plan/plan_search.h"
+#include "sql-lite-frontend/plan/plan_sources.h"
 #include "sql-lite-frontend/plan/select/vector_planner.h"
 
 /* Whether a term gives another result at each call, although it reads no column. */
@@ -297,6 +298,7 @@ struct op *sdb__vector_from(struct typed_query *q)
     }
     for (unsigned i = 0; i < q->from->count; i++)
         if (!plan_search(q, i)) return NULL;
+    sdb__from_sort_lists(q->from);
     if (!plan_conditions(q)) return NULL;
     q->op = sdb__op_vector(q, q->from->count);
     if (!q->op || !plan_outputs(q)) return NULL;

@@ -422,6 +422,40 @@ START_TEST(no_pipeline_fails_where_there_is_no_second_plan)
 }
 END_TEST
 
+START_TEST(a_constant_list_is_sorted_once_in_either_engine)
+{
+    static const char *const tests[] = {"k = ANY(l)", "k <> ALL(l)", "list_contains(l, k)"};
+    static const char *const lists[] = {"NULL", "'[]'", "'[null]'", "'[22, 3, 1, 3, 9]'",
+                                        "'[9, null, 1]'", "to_json((SELECT list(id * 2) FROM f))"};
+    /* The last two hide the test from the planner, so that the list is walked. */
+    static const char *const forms[] = {"id = 5 OR ", "NOT ", "id = 5 OR +", "NOT +"};
+    char answers[2][100];
+
+    fill_table("f", 60, 7);
+    for (size_t i = 0; i < 3 * sizeof lists / sizeof *lists; i++) {
+        for (size_t k = 0; k < 4; k++) {
+            const char *test = tests[i % 3], *list = strstr(test, "(l") + 1;
+
+            query.size = 0;
+            put("SELECT count(*), sum(id) FROM f WHERE %s(%.*s%s::INT[]%s)", forms[k],
+                (int)(list - test), test, lists[i / 3], list + 1);
+            if (k >= 2) {
+                ck_assert_str_eq(sql_rows(sides[ROWS_ONLY], query.text), answers[k - 2]);
+                continue;
+            }
+            /* The subquery that sorts is shown only if it holds another. */
+            for (int side = 0; side < 2 && strstr(lists[i / 3], "SELECT"); side++) {
+                const char *first = strstr(plan_of(sides[side], "", query.text), "SCALAR");
+
+                ck_assert_msg(first && strstr(first + 1, "SCALAR"), "%s", query.text);
+            }
+            ck_assert(agrees(sides[TYPED], query.text));
+            (void)snprintf(answers[k], sizeof *answers, "%s", sql_rows(sides[TYPED], query.text));
+        }
+    }
+}
+END_TEST
+
 START_TEST(a_module_gets_the_terms_that_it_needs)
 {
     static const char *const cases[][2] = {
@@ -530,6 +564,7 @@ int main(void)
     tcase_add_test(mixed, mixed_joins_agree_with_row_tables);
     tcase_add_test(mixed, an_obstacle_excludes_only_its_source);
     tcase_add_test(mixed, no_pipeline_fails_where_there_is_no_second_plan);
+    tcase_add_test(mixed, a_constant_list_is_sorted_once_in_either_engine);
     tcase_add_test(mixed, a_module_gets_the_terms_that_it_needs);
     tcase_add_test(mixed, correlated_subqueries_search_groups);
     tcase_add_test(mixed, a_visible_row_order_keeps_its_plan);
