@@ -516,9 +516,9 @@ static sdb_status set_locking(struct sdb_sql *sql, const struct statement *pragm
     X(quick_check, LISTS, .tell = NULL)                                                            \
     X(read_uncommitted, 0, SWITCH(reads_uncommitted))                                              \
     X(recursive_triggers, PLANS, SWITCH(recursive_triggers))                                       \
-    X(restore_entry, WRITES, .set = set_restored)                                           \
-    X(restore_keyspace, WRITES, .set = set_restored)                                        \
-    X(restore_part, WRITES, .set = set_restored)                                            \
+    X(restore_entry, WRITES, .set = set_restored)                                                  \
+    X(restore_keyspace, WRITES, .set = set_restored)                                               \
+    X(restore_part, WRITES, .set = set_restored)                                                   \
     X(reverse_unordered_selects, 0, FIXED(0))                                                      \
     X(schema_version, OF_DATABASE, .tell = tell_schema_version)                                    \
     X(secure_delete, OF_DATABASE | ANSWERS | WHEN_RUN, .tell = tell_secure_delete,                 \
