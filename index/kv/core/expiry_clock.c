@@ -80,17 +80,24 @@ static bool is_following(const struct expiry_clock *clock, uint64_t source_ms)
     return source_ms < clock->leader_until_ms && clock->leader_until_ms - source_ms <= FOLLOW_MS;
 }
 
-/* The source is read under the lock, because an older reading would look like a step back. */
-static uint64_t advance(struct expiry_clock *clock, uint64_t *out_source_ms)
+static uint64_t apply_delays(struct expiry_clock *clock, uint64_t source_ms, bool with_renewals)
 {
-    const uint64_t source_ms = clock->source(clock->context), last_ms = clock->now_ms;
     uint64_t now_ms = apply_extensions(clock, source_ms);
 
     ASSERT_HELD(&clock->lock);
     for (const struct expiry_hold *hold = clock->holds; hold; hold = hold->next)
-        if (source_ms < hold->until_ms && !MUTANT(expiry_ignores_holds))
+        if (source_ms < hold->until_ms && (with_renewals || !hold->is_renewal) &&
+            !MUTANT(expiry_ignores_holds))
             now_ms = earlier(now_ms, hold->limit_ms);
-    if (source_ms < clock->grace.until_ms) now_ms = earlier(now_ms, clock->grace.limit_ms);
+    return source_ms < clock->grace.until_ms ? earlier(now_ms, clock->grace.limit_ms) : now_ms;
+}
+
+/* The source is read under the lock, because an older reading would look like a step back. */
+static uint64_t advance(struct expiry_clock *clock, uint64_t *out_source_ms)
+{
+    const uint64_t source_ms = clock->source(clock->context), last_ms = clock->now_ms;
+    uint64_t now_ms = apply_delays(clock, source_ms, true);
+
     if (last_ms - earlier(last_ms, source_ms) <= EXPIRY_MAX_STEP_BACK_MS)
         now_ms = later(now_ms, last_ms);
     if (is_following(clock, source_ms)) now_ms = clock->leader_ms;
@@ -140,10 +147,10 @@ uint64_t sdb__expiry_remaining_ms(struct expiry_clock *clock, uint64_t deadline_
 
 /* ---- holds -------------------------------------------------------------------------------- */
 
-void sdb__expiry_hold(struct expiry_clock *clock, struct expiry_hold *hold, uint64_t limit_ms,
-                      uint64_t until_ms)
+static void set_hold(struct expiry_clock *clock, struct expiry_hold *hold, uint64_t limit_ms,
+                     uint64_t until_ms)
 {
-    (void)pthread_mutex_lock(&clock->lock);
+    ASSERT_HELD(&clock->lock);
     hold->limit_ms = limit_ms;
     hold->until_ms = until_ms;
     if (!hold->is_active) {
@@ -153,7 +160,31 @@ void sdb__expiry_hold(struct expiry_clock *clock, struct expiry_hold *hold, uint
         if (hold->next) hold->next->link = &hold->next;
         clock->holds = hold;
     }
+}
+
+void sdb__expiry_hold(struct expiry_clock *clock, struct expiry_hold *hold, uint64_t limit_ms,
+                      uint64_t until_ms)
+{
+    (void)pthread_mutex_lock(&clock->lock);
+    set_hold(clock, hold, limit_ms, until_ms);
     unlock_changed(clock);
+}
+
+bool sdb__expiry_hold_renewal(struct expiry_clock *clock, struct expiry_hold *hold,
+                              uint64_t deadline_ms, uint64_t until_ms)
+{
+    uint64_t source_ms = 0;
+
+    (void)pthread_mutex_lock(&clock->lock);
+    const bool is_in_time = advance(clock, &source_ms) < deadline_ms &&
+                            apply_delays(clock, source_ms, false) < deadline_ms;
+
+    if (is_in_time) {
+        set_hold(clock, hold, deadline_ms - 1, until_ms);
+        hold->is_renewal = true;
+    }
+    unlock_changed(clock);
+    return is_in_time;
 }
 
 void sdb__expiry_release(struct expiry_clock *clock, struct expiry_hold *hold)
@@ -163,7 +194,7 @@ void sdb__expiry_release(struct expiry_clock *clock, struct expiry_hold *hold)
     assert(*hold->link == hold);
     *hold->link = hold->next;
     if (hold->next) hold->next->link = hold->link;
-    hold->is_active = false;
+    hold->is_active = hold->is_renewal = false;
     unlock_changed(clock);
 }
 

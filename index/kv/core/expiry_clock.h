@@ -40,6 +40,7 @@ struct expiry_hold {
     struct expiry_hold *next, **link; /* private */
     uint64_t limit_ms, until_ms;      /* its owner may read these */
     bool is_active;                   /* only its owner reads and changes this */
+    bool is_renewal;                  /* private */
 };
 
 /* The earliest and the latest of some deadlines. Both are 0 if there are none. */
@@ -91,6 +92,12 @@ uint64_t sdb__expiry_remaining_ms(struct expiry_clock *clock, uint64_t deadline_
  */
 void sdb__expiry_hold(struct expiry_clock *clock, struct expiry_hold *hold, uint64_t limit_ms,
                       uint64_t until_ms);
+/*
+ * Holds the clock just before a deadline. Returns false, and does nothing, if that has passed or
+ * only such holds keep it from passing: overlapping writes could otherwise stop the clock forever.
+ */
+bool sdb__expiry_hold_renewal(struct expiry_clock *clock, struct expiry_hold *hold,
+                              uint64_t deadline_ms, uint64_t until_ms);
 /* Does nothing if the hold is not active. */
 void sdb__expiry_release(struct expiry_clock *clock, struct expiry_hold *hold);
 /*

@@ -43,6 +43,8 @@ void sdb__txn_sets_deadline(sdb_txn *txn, uint64_t deadline_ms);
 void sdb__txn_expiry_commit(sdb_txn *txn);
 /* That wait has failed, and the transaction may stay open. */
 void sdb__txn_expiry_resume(sdb_txn *txn);
+/* The commit has lost a conflict. If a renewal has waited for that, its retry is still in time. */
+void sdb__txn_expiry_conflict(sdb_txn *txn);
 /* A transaction that holds the clock has ended. */
 void sdb__txn_expiry_end(sdb_txn *txn, bool may_have_committed);
 

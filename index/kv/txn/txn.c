@@ -350,6 +350,7 @@ static inline sdb_status finish(sdb_txn *txn, sdb_status status)
     /* after another failure than a conflict it may be committed all the same */
     if (txn->claims) sdb__claims_end(txn, 0, status != SDB_CONFLICT);
     if (hooks && status != SDB_OK) note_abort(txn);
+    if (status == SDB_CONFLICT) sdb__txn_expiry_conflict(txn);
     txn_put(db, txn, txn->writes.count > 0);
     if (hooks) sdb__txn_hooks_after(hooks, status == SDB_OK ? TXN_COMMITTED : TXN_ABORTED);
     if (status == SDB_OK) status = tidy(db);

@@ -39,13 +39,11 @@ void sdb__txn_renews(sdb_txn *txn, uint64_t deadline_ms)
     if (!deadline_ms || expiry->commit_ms ||
         (expiry->renewed_ms && expiry->renewed_ms <= deadline_ms))
         return;
-    if (deadline_ms <= sdb__expiry_now_ms(clock)) { /* too late; later reads may be in time */
-        if (expiry->seen_ms == deadline_ms) expiry->seen_ms = 0;
-        return;
-    }
-    expiry->renewed_ms = deadline_ms;
-    sdb__expiry_hold(clock, &expiry->hold, deadline_ms - 1,
-                     sdb__expiry_start_ms(clock) + TXN_MAX_HOLD_MS);
+    if (sdb__expiry_hold_renewal(clock, &expiry->hold, deadline_ms,
+                                 sdb__expiry_start_ms(clock) + TXN_MAX_HOLD_MS))
+        expiry->renewed_ms = deadline_ms;
+    else if (expiry->seen_ms == deadline_ms)
+        expiry->seen_ms = 0; /* too late; later reads may be in time */
 }
 
 void sdb__txn_sets_deadline(sdb_txn *txn, uint64_t deadline_ms)
@@ -79,6 +77,20 @@ void sdb__txn_expiry_resume(sdb_txn *txn)
     else
         sdb__expiry_release(&txn->db->expiry, &expiry->hold);
     expiry->commit_ms = 0;
+}
+
+/* The wait counts from the commit's own time, so that a series of conflicts cannot stop expiry. */
+void sdb__txn_expiry_conflict(sdb_txn *txn)
+{
+    struct txn_expiry *expiry = &txn->expiry;
+    struct expiry_clock *clock = &txn->db->expiry;
+
+    if (expiry->renewed_ms && expiry->commit_ms) {
+        sdb__expiry_hold(clock, &expiry->hold, expiry->commit_ms, UINT64_MAX);
+        sdb__expiry_wait_end(clock, &expiry->hold);
+    } else {
+        sdb__expiry_release(clock, &expiry->hold);
+    }
 }
 
 void sdb__txn_expiry_end(sdb_txn *txn, bool may_have_committed)

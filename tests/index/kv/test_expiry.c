@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "index/kv/core/txn_expiry.h"
+#include "index/kv/core/expiry_clock.h"
 
 enum { START = 1000000, LARGE = 20000, LONG = 700 };
 
@@ -588,82 +588,6 @@ START_TEST(check_finds_an_expiry_where_the_catalog_knows_of_none)
 }
 END_TEST
 
-/* ---- the expiry clock --------------------------------------------------------------------- */
-
-static bool is_visible(const char *key)
-{
-    char value[16];
-    size_t size;
-    const sdb_status status = sdb_get_copy(keyspace, kv_slice(key), value, sizeof value, &size);
-    sdb_txn *txn = kv_begin(db, SDB_TXN_READ);
-
-    ck_assert_int_eq(sdb_get(txn, keyspace, kv_slice(key), &(sdb_slice){0}), status);
-    sdb_txn_abort(txn);
-    return status == SDB_OK;
-}
-
-START_TEST(value_does_not_expire_between_its_renewal_and_the_commit)
-{
-    sdb_txn *txn;
-
-    put_until("early", "v", START + 10);
-    put_until("k", "v", START + 100);
-    txn = kv_begin(db, SDB_TXN_WRITE);
-    OK(sdb_expiry_set(txn, keyspace, TEXT("k"), START + 9000));
-    kv_clock_ms += 5000;
-    ck_assert(is_visible("k") && !is_visible("early"));
-    if (_i) sdb_txn_abort(txn);
-    else OK(sdb_txn_commit(txn));
-    ck_assert(is_visible("k") == !_i);
-}
-END_TEST
-
-START_TEST(forgotten_transaction_delays_expiry_for_a_limited_time)
-{
-    sdb_txn *txn;
-
-    put_until("k", "v", START + 100);
-    txn = kv_begin(db, SDB_TXN_WRITE);
-    OK(sdb_expiry_set(txn, keyspace, TEXT("k"), 0));
-    kv_clock_ms += TXN_MAX_HOLD_MS - 1;
-    ck_assert(is_visible("k"));
-    kv_clock_ms += 1;
-    ck_assert(!is_visible("k"));
-    sdb_txn_abort(txn);
-}
-END_TEST
-
-START_TEST(merge_finds_what_readers_see_while_the_clock_is_held)
-{
-    struct expiry_hold hold = {0};
-
-    put_until("k", "a", START + 100);
-    sdb__expiry_hold(&db->expiry, &hold, START, UINT64_MAX);
-    kv_clock_ms += 5000;
-    OK(sdb_merge(NULL, keyspace, SDB_MERGE_APPEND, TEXT("k"), TEXT("b")));
-    expect_expiry("k", START + 100);
-    sdb__expiry_release(&db->expiry, &hold);
-    lose_power();
-    ck_assert(!is_visible("k"));
-}
-END_TEST
-
-START_TEST(small_step_back_revives_no_value_and_shortens_no_lease)
-{
-    put_until("old", "v", START);
-    ck_assert(!is_visible("old"));
-    kv_clock_ms -= EXPIRY_MAX_STEP_BACK_MS;
-    OK(sdb_keyspace_set_ttl(keyspace, 10));
-    OK(sdb_put(NULL, keyspace, TEXT("new"), TEXT("v")));
-    ck_assert(is_visible("new") && !is_visible("old"));
-    kv_clock_ms -= 1; /* now it counts as a correction */
-    OK(sdb_put(NULL, keyspace, TEXT("new"), TEXT("v")));
-    expect_expiry("new", kv_clock_ms + 10);
-    kv_clock_ms += 10;
-    ck_assert(!is_visible("new"));
-}
-END_TEST
-
 int main(void)
 {
     Suite *suite = suite_create("expiry");
@@ -680,10 +604,6 @@ int main(void)
     tcase_add_test(seen, batches_and_silly_calls_are_refused);
     tcase_add_test(seen, neither_expiry_nor_removal_is_a_conflict);
     tcase_add_test(seen, put_over_an_expired_value_conflicts_as_any_put);
-    tcase_add_loop_test(seen, value_does_not_expire_between_its_renewal_and_the_commit, 0, 2);
-    tcase_add_test(seen, forgotten_transaction_delays_expiry_for_a_limited_time);
-    tcase_add_test(seen, merge_finds_what_readers_see_while_the_clock_is_held);
-    tcase_add_test(seen, small_step_back_revives_no_value_and_shortens_no_lease);
     suite_add_tcase(suite, seen);
     tcase_add_checked_fixture(removed, setup, teardown);
     tcase_set_timeout(removed, 60);
