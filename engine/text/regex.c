@@ -273,7 +273,14 @@ static bool lacks_required_byte(const struct regex *r, const uint8_t *text, size
 {
     const int c = r->required_byte;
 
-    return c >= 0 && !memchr(text, c, size) && !(ascii_is_alpha(c) && memchr(text, c ^ 0x20, size));
+    /* By windows, because one of the two cases may not occur in the whole subject. */
+    for (size_t at = 0; c >= 0 && at < size; at += WINDOW_BYTES) {
+        const size_t part = size - at < WINDOW_BYTES ? size - at : WINDOW_BYTES;
+
+        if (memchr(text + at, c, part) || (ascii_is_alpha(c) && memchr(text + at, c ^ 0x20, part)))
+            return false;
+    }
+    return c >= 0;
 }
 
 /* Stage 1 for a long subject. No match begins before *start, which it advances. */
@@ -439,37 +446,71 @@ enum {
     DFA_STATES_MAX = 256,
     DFA_STATES_MIN = 16,
     DFA_BOUNDED_WORK = 1 << 27, /* bytes times pairs of states */
-    DFA_WORKSPACE = 2 + 6 * DFA_STATES_MAX /* ints: two lists of states */
+    DFA_CALLOUT_FACTOR = 2,     /* the callout before an item is a state too */
+    DFA_WORKSPACE = 2 + 6 * DFA_CALLOUT_FACTOR * DFA_STATES_MAX /* ints: two lists of states */
 };
 
-/* A step is cheap unless it compares a back-reference, which may be as long as the subject. */
-static int backtrack_within(struct regex *r, sdb_slice subject, bool has_backrefs, uint32_t steps,
-                            uint32_t heap_kib)
+static uint64_t step_limit(sdb_slice subject, uint32_t steps)
 {
-    const uint64_t limit = steps + (uint64_t)subject.size * STEPS_PER_BYTE;
-
-    (void)pcre2_set_heap_limit(r->limits, heap_kib);
-    if (!may_scan(r, subject.size + steps / QUICK_STEPS)) return STOPPED;
-    if (has_backrefs && subject.size > WINDOW_BYTES) return backtrack_polling(r, subject, 0, limit);
-    return backtrack(r, r->code, subject, 0, 0, limit);
+    return steps + (uint64_t)subject.size * STEPS_PER_BYTE;
 }
 
-static int run_dfa(struct regex *r, PCRE2_SPTR subject, size_t size, bool is_bounded)
+/* One step may scan the subject, or in a regular pattern as many characters as that has states. */
+static int backtrack_quickly(struct regex *r, sdb_slice subject)
 {
-    int workspace[DFA_WORKSPACE];
+    const uint64_t steps = step_limit(subject, QUICK_STEPS);
+    uint64_t unpolled_steps = ATTEMPT_WORK / (subject.size + 1);
+    int result;
+
+    (void)pcre2_set_heap_limit(r->limits, QUICK_HEAP_KIB);
+    if (!may_scan(r, subject.size + 1)) return STOPPED;
+    if (steps > unpolled_steps) {
+        if (!succeeds(r, add_nfa(r))) return STOPPED;
+        if (r->nfa) unpolled_steps = ATTEMPT_WORK / r->nfa->state_count;
+    }
+    if (steps <= unpolled_steps) return backtrack(r, r->code, subject, 0, 0, steps);
+    result = backtrack(r, r->code, subject, 0, 0, unpolled_steps);
+    return result == UNDECIDED ? backtrack_polling(r, subject, 0, steps) : result;
+}
+
+static int run_dfa(struct regex *r, sdb_slice subject, bool is_bounded)
+{
+    int workspace[DFA_WORKSPACE], result;
+    const pcre2_code *code = r->code;
     size_t states = DFA_STATES_MAX;
 
-    while (is_bounded && states > DFA_STATES_MIN && size > DFA_BOUNDED_WORK / (states * states))
+    while (is_bounded && states > DFA_STATES_MIN &&
+           subject.size > DFA_BOUNDED_WORK / (states * states))
         states /= 2;
+    if (subject.size > WINDOW_BYTES) {
+        if (!succeeds(r, add_callouts(r))) return STOPPED;
+        if (r->callout_code) code = r->callout_code;
+        states *= DFA_CALLOUT_FACTOR;
+    }
+    r->last_callout = 0;
     (void)pcre2_set_match_limit(r->limits, UINT32_MAX); /* here it counts lookarounds */
-    return pcre2_dfa_match(r->code, subject, size, 0, PCRE2_NO_UTF_CHECK | PCRE2_DFA_SHORTEST,
-                           r->match, r->limits, workspace, 2 + 6 * states);
+    (void)pcre2_set_callout(r->limits, poll_in_callout, r);
+    result = pcre2_dfa_match(code, subject.data, subject.size, 0,
+                             PCRE2_NO_UTF_CHECK | PCRE2_DFA_SHORTEST, r->match, r->limits,
+                             workspace, 2 + 6 * states);
+    (void)pcre2_set_callout(r->limits, NULL, NULL);
+    return result;
+}
+
+static int test_linearly(struct regex *r, sdb_slice subject, bool is_bounded)
+{
+    uint32_t backrefs = 0;
+
+    if (!succeeds(r, add_nfa(r))) return STOPPED;
+    if (r->nfa) return search_to_end(r, subject, 0);
+    (void)pcre2_pattern_info(r->code, PCRE2_INFO_BACKREFMAX, &backrefs);
+    return backrefs ? UNDECIDED : run_dfa(r, subject, is_bounded);
 }
 
 /*
- * A search has up to three stages:
+ * A search has up to three stages, each of which polls if it can take long:
  * 1. Backtracking, with a few steps for each byte. That decides nearly every search.
- * 2. PCRE2's DFA matcher, which reads the subject once. It cannot match back-references, and it
+ * 2. The NFA or, for other patterns, PCRE2's DFA matcher. That one cannot do back-references, and
  *    gives up beyond DFA_STATES_MAX simultaneous states, because it compares them in pairs.
  * 3. Backtracking again, with STEPS_MAX more steps. Beyond that the search fails with an error.
  */
@@ -478,16 +519,16 @@ sdb_status sdb__regex_test(struct regex *regex, sdb_slice subject, bool is_bound
 {
     const uint32_t steps = is_bounded ? (uint32_t)REGEX_STEPS_MAX : (uint32_t)STEPS_MAX;
     const uint32_t heap_kib = is_bounded ? (uint32_t)REGEX_HEAP_MAX : (uint32_t)HEAP_MAX_KIB;
-    uint32_t backrefs = 0;
     int result;
 
-    (void)pcre2_pattern_info(regex->code, PCRE2_INFO_BACKREFMAX, &backrefs);
     regex->meter.cancel = cancel;
-    result = backtrack_within(regex, subject, backrefs, QUICK_STEPS, QUICK_HEAP_KIB);
-    if (!is_decided(result) && result != STOPPED && !backrefs)
-        result = run_dfa(regex, subject.data, subject.size, is_bounded);
+    result = backtrack_quickly(regex, subject);
     if (!is_decided(result) && result != STOPPED)
-        result = backtrack_within(regex, subject, backrefs, steps, heap_kib);
+        result = test_linearly(regex, subject, is_bounded);
+    if (!is_decided(result) && result != STOPPED) {
+        (void)pcre2_set_heap_limit(regex->limits, heap_kib);
+        result = backtrack_polling(regex, subject, 0, step_limit(subject, steps));
+    }
     *out_found = result >= 0;
     if (is_decided(result)) return SDB_OK;
     if (result == STOPPED) return regex->status;

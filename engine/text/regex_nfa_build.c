@@ -227,6 +227,8 @@ static bool parse_group(struct nfa_builder *b)
         captures = false;
     } else if (peek(b, 0) == '*') {
         b->is_declined = true;
+    } else {
+        captures = !(b->options & PCRE2_NO_AUTO_CAPTURE);
     }
     if (b->is_declined) return true;
     slot = captures ? 2 * (int)++b->groups : 0;

@@ -158,8 +158,9 @@ def regexp():
         assert server.sql("SELECT c FROM codes WHERE c REGEXP '^.A'") == [["ÉA"]]
         long = "printf('%.*c', 50000, 'a')"
         assert server.sql(f"SELECT {long} REGEXP '.*a.*[bc]'") == [[0]]
+        assert server.sql(f"SELECT {long} REGEXP '(a|b)*(a|b){{30}}[cd]'") == [[0]]
         every_block = "(SELECT group_concat(char(value)) FROM generate_series(65536, 1114111, 128))"
-        for sql, cause in ((f"SELECT {long} REGEXP '(a|b)*(a|b){{30}}[cd]'", "10000000"),
+        for sql, cause in ((f"SELECT {long} REGEXP '(a|b)*(a|b)\\2[cd]'", "10000000"),
                            (f"SELECT 'a' REGEXP {long}", "32768 bytes"),
                            (f"SELECT {every_block} REGEXP '{'[[:digit:]]' * 1000}'", "PCRE2"),
                            ("INSERT INTO codes VALUES ('ab')", "CHECK"),
