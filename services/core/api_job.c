@@ -171,16 +171,11 @@ static sdb_status run_transaction(struct attempt *attempt)
     return outcome;
 }
 
-static sdb_status check_waiting_job(void *job)
-{
-    return sdb__api_job_check(job);
-}
-
 static sdb_status try_transaction(void *context)
 {
     struct attempt *attempt = context;
     const struct priority_watch outer =
-        sdb__priority_watch((struct priority_watch){check_waiting_job, attempt->job});
+        sdb__priority_watch((struct priority_watch){api_job_poll, attempt->job});
     sdb_status status;
 
     sdb__attempt_begin(&attempt->contention, sdb_clock_ns());

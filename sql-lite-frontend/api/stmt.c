@@ -501,7 +501,6 @@ static sdb_status run_copy(struct sdb_stmt *s)
     return FAIL(SDB_INVALID, "cannot run COPY%s", sdb__feature_hint("copy"));
 }
 
-/* Begins to run: SDB_OK: there may be rows. */
 static sdb_status control_transaction(struct sdb_stmt *s)
 {
     const struct priority_watch outer = sdb__locking_watch(s);
@@ -511,6 +510,7 @@ static sdb_status control_transaction(struct sdb_stmt *s)
     return status;
 }
 
+/* Begins to run: SDB_OK: there may be rows. */
 static sdb_status begin(struct sdb_stmt *s)
 {
     const struct statement *statement = s->parse.statement;
