@@ -25,6 +25,7 @@
 #include <unistd.h>
 
 #include "engine/base/mem.h"
+#include "engine/base/memory_limit.h"
 #include "engine/base/status.h"
 #include "engine/pager/optimistic.h"
 #include "engine/pager/pool.h"
@@ -251,12 +252,15 @@ void sdb__pager_resize(struct pager *p, uint64_t cache_bytes)
     const uint64_t most = o->cache_most_bytes > o->cache_bytes ? o->cache_most_bytes
                                                                : o->cache_bytes;
     const uint64_t bytes = cache_bytes < most ? cache_bytes : most;
+    const uint64_t extent_bytes = p->extents.bytes;
 
     (void)pthread_mutex_lock(&p->pool_lock);
     if (frames_for(p, bytes) > p->frame_count) p->frame_count = frames_for(p, bytes);
     set_budget(p, bytes);
     sdb__pool_fit_locked(p);
     (void)pthread_mutex_unlock(&p->pool_lock);
+    /* Unlike frames, cached extents are on the heap, which keeps what is freed. */
+    if (p->extents.bytes < extent_bytes) sdb__mem_trim(p->allocator);
 }
 
 /* ---- memory ahead of its use ---------------------------------------------------------------- */

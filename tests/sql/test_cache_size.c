@@ -157,6 +157,29 @@ START_TEST(its_memory_returns_to_the_system)
 }
 END_TEST
 
+static atomic_int heap_trims;
+
+/* Replaces the library's function, whose effect depends on the C library. */
+void sdb__os_heap_trim(void)
+{
+    heap_trims++;
+}
+
+START_TEST(evicting_large_values_trims_the_heap)
+{
+    begin_large();
+    DO("CREATE TABLE large AS SELECT randomblob(3000) AS a FROM generate_series(1, 1000)");
+    OK(sdb_checkpoint(db));
+    GIVES("SELECT max(a) > x'' FROM large", "1");
+    heap_trims = 0;
+    DO("PRAGMA cache_size = -15000");
+    ck_assert_int_eq(heap_trims, 0);
+    DO("PRAGMA cache_size = -1500");
+    ck_assert_int_eq(heap_trims, 1);
+    end();
+}
+END_TEST
+
 START_TEST(the_largest_request_counts)
 {
     sdb_sql *other;
@@ -302,6 +325,7 @@ int main(void)
                             SDB_CACHE_TINYLFU + 1);
         tcase_add_test(cases, it_grows_as_far_as_is_allowed_and_shrinks);
         tcase_add_loop_test(cases, its_memory_returns_to_the_system, 0, 2);
+        tcase_add_test(cases, evicting_large_values_trims_the_heap);
         tcase_add_test(cases, the_largest_request_counts);
         tcase_add_test(cases, large_work_fits_the_smallest_cache);
         tcase_add_test(cases, it_exceeds_its_size_while_all_pages_are_in_use);
