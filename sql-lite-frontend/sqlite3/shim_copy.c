@@ -144,6 +144,12 @@ static unsigned char *serialize_transaction(sqlite3 *db, const char *schema, sdb
     return NULL;
 }
 
+/* Blob handles store their writes before any statement that may see them, such as a PRAGMA. */
+static int store_blob_writes(sqlite3 *db)
+{
+    return db->blobs ? shim_run_internal(db, NULL, "PRAGMA main.user_version") : SQLITE_OK;
+}
+
 unsigned char *sqlite3_serialize(sqlite3 *db, const char *schema, sqlite3_int64 *out_size,
                                  unsigned flags)
 {
@@ -158,7 +164,8 @@ unsigned char *sqlite3_serialize(sqlite3 *db, const char *schema, sqlite3_int64 
     shim_lock(db);
     for (unsigned i = 0; (name = sdb_sql_database(db->sql, i, &handle)); i++)
         if (!schema || sqlite3_stricmp(name, schema) == 0) break;
-    if (name && handle && shim_note(db, sdb_kinds_require_local(handle)) == SQLITE_OK)
+    if (name && handle && store_blob_writes(db) == SQLITE_OK &&
+        shim_note(db, sdb_kinds_require_local(handle)) == SQLITE_OK)
         data = sdb_sql_txn(db->sql) ? serialize_transaction(db, name, handle, out_size)
                                     : serialize_committed(db, handle, out_size);
     shim_unlock(db);

@@ -241,6 +241,23 @@ START_TEST(deserializing_keeps_the_rest_of_the_connection)
 }
 END_TEST
 
+START_TEST(an_image_has_the_writes_of_an_open_blob_handle)
+{
+    sqlite3_blob *blob;
+    sqlite3_int64 size;
+    unsigned char *image;
+
+    RUN(db, "CREATE TABLE t(a); INSERT INTO t VALUES(zeroblob(50000))");
+    OK(sqlite3_blob_open(db, "main", "t", "a", 1, 1, &blob));
+    OK(sqlite3_blob_write(blob, "AB", 2, 0));
+    image = sqlite3_serialize(db, "main", &size, 0);
+    OK(sqlite3_blob_close(blob));
+    OK(sqlite3_open(":memory:", &other));
+    OK(sqlite3_deserialize(other, "main", image, size, size, SQLITE_DESERIALIZE_FREEONCLOSE));
+    RETURNS(other, "SELECT hex(substr(a, 1, 3)) FROM t", "414200");
+}
+END_TEST
+
 /* ---- values ------------------------------------------------------------------------------- */
 
 static void wrap(sqlite3_context *context, int count, sqlite3_value **args)
@@ -540,6 +557,7 @@ int main(void)
     tcase_add_test(cases, memory_databases_are_shared_by_name);
     tcase_add_loop_test(cases, a_path_is_free_once_its_file_has_gone, 0, 2);
     tcase_add_test(cases, deserializing_keeps_the_rest_of_the_connection);
+    tcase_add_test(cases, an_image_has_the_writes_of_an_open_blob_handle);
     tcase_add_test(cases, pointers_and_subtypes_reach_functions);
     tcase_add_test(cases, a_bound_value_is_destroyed_when_it_is_replaced);
     tcase_add_test(cases, a_numbered_parameter_has_a_name);
