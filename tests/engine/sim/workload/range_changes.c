@@ -80,7 +80,8 @@ static sdb_status delete_key(struct change_context *c, struct entry *entry)
 
     expect_answer(c, status, c->version->is_blind || entry_is_live(*entry, c->view->time_ms)
                                  ? SDB_OK : SDB_NOTFOUND);
-    if (status >= 0) *entry = (struct entry){0};
+    /* An expired value stays stored, and a follower whose clock lags can still read it. */
+    if (status == SDB_OK) *entry = (struct entry){0};
     return status;
 }
 
