@@ -509,9 +509,8 @@ static bool choose_kept_rows(struct engine_choice *c)
     const struct expr whole = {.kind = EXPR_EXISTS, .select = c->core};
     const bool runs_often = planner->runs > 0 ? planner->runs > RUNS_FEW : planner->runs_often;
 
-    /* A sum may overflow in a group that no row asks for, which takes a second plan. */
-    if (runs_often && !planner->firing && !planner->follows_arm && has_large_groups(c) &&
-        has_room(c) && sdb__expr_is_steady(&whole, true) && sdb__select_may_nest(c->core))
+    if (runs_often && !planner->firing && has_large_groups(c) && has_room(c) &&
+        sdb__expr_is_steady(&whole, true) && sdb__select_may_nest(c->core))
         planner->computes_ahead |= sdb__vector_group_once(planner, c->core, c->cells);
     return explain_rows(c, c->repeats);
 }

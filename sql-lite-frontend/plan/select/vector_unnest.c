@@ -12,6 +12,7 @@
  * of any other form stays as it is, and a row operator checks its conjunct after the join.
  *
  * If no pipeline can take the last join, the subquery searches the groups, which are computed once.
+ * That may happen too late for a second plan, so a group must not fail unless a row asks for it.
  *
  * Source: Kim, On Optimizing an SQL-like Nested Query, TODS 1982, with the left join that Ganski
  * and Wong (SIGMOD 1987) added for count().
@@ -19,11 +20,13 @@
 #include <string.h>
 
 #include "engine/base/mutant.h"
+#include "engine/base/status.h"
 #include "sql-lite-frontend/batch/typed_query.h"
 #include "sql-lite-frontend/parse/extended.h"
 #include "sql-lite-frontend/plan/expr_effects.h"
 #include "sql-lite-frontend/plan/select/plan_engines.h"
 #include "sql-lite-frontend/plan/select/vector_planner.h"
+#include "sql-lite-frontend/types/typing.h"
 
 enum { CORRELATIONS_MAX = 8 };
 
@@ -376,6 +379,78 @@ static bool add_outer_source(void *query, struct expr *x)
     return true;
 }
 
+/* sum(), with a blob as the result of an overflow. */
+struct unchecked_sum {
+    struct function function; /* first, so that its address is that of this struct */
+    finish_fn finish;
+};
+
+static sdb_status finish_unchecked_sum(const struct call *call, void *state, struct value *out)
+{
+    sdb_status status;
+
+    ASIDE(status = ((const struct unchecked_sum *)call->function)->finish(call, state, out));
+    assert(status == SDB_OK || status == SDB_LIMIT);
+    if (status != SDB_OK) *out = value_blob("", 0);
+    return SDB_OK;
+}
+
+static sdb_status run_check_sum(const struct call *call, const struct value *const *args,
+                                unsigned count, struct value *out)
+{
+    (void)call;
+    (void)count;
+    *out = *args[0];
+    return out->type == VALUE_BLOB ? FAIL(SDB_LIMIT, "integer overflow") : SDB_OK;
+}
+
+/* If `x` reads a sum of the groups, makes it report the overflow in place of the aggregate. */
+static bool defer_overflow(void *context, struct expr *x)
+{
+    static const struct function check = {.name = "check_sum", 1, 1, PURE, run_check_sum};
+    const struct unnesting *u = context;
+    const struct item *result = u->results.first;
+    struct unchecked_sum *sum;
+    struct expr *call;
+    bool exists;
+
+    if (x->kind != EXPR_COLUMN) return true;
+    assert(x->source == u->number && (unsigned)x->column < u->results.count);
+    for (int i = 0; i < x->column; i++) result = result->next;
+    call = result->expr;
+    if (call->function != sdb__function_find(NULL, "sum", 1, &exists)) return true;
+    sum = sdb__parse_alloc(u->p, sizeof *sum);
+    *sum = (struct unchecked_sum){*call->function, call->function->finish};
+    sum->function.finish = finish_unchecked_sum;
+    call->function = &sum->function;
+    call->strict = strict_of(STRICT_NONE);
+    *x = *sdb__expr_internal_call(u->p, &check, sdb__expr_clone(u->p, x), x->strict);
+    return u->p->status == SDB_OK;
+}
+
+/* SQLite's operators never fail. Standard arithmetic may, and so may a function, such as abs(). */
+static bool cannot_overflow(void *context, struct expr *x)
+{
+    (void)context;
+    if (x->kind == EXPR_CALL) return !x->function->scalar || sdb__expr_is_choice(x);
+    return !x->select && !(x->is_standard && x->op >= OP_ADD && x->op <= OP_NEGATE);
+}
+
+/* The row plan also computes the keys and filters of a single source for all of its rows. */
+static bool may_compute_all_groups(const struct unnesting *u)
+{
+    struct select computed = {.result = u->results};
+
+    if (u->select->from.count > 1) {
+        computed.from = u->select->from;
+        computed.where = u->where;
+    } else {
+        for (unsigned k = 0; k < u->join_count; k++)
+            computed.result.first = computed.result.first->next;
+    }
+    return sdb__select_walk(&computed, NULL, cannot_overflow, NULL);
+}
+
 /* Replaces FROM by (SELECT NULL) LEFT JOIN groups. */
 static void search_groups(const struct unnesting *u, struct select *core, struct source *groups)
 {
@@ -417,9 +492,10 @@ bool sdb__vector_group_once(struct planner *planner, struct select *core, struct
     u.select->group = sdb__items_copy(u.p, &u.results);
     for (struct item *i = results.first; i && u.p->status == SDB_OK; i = i->next)
         if (!sdb__expr_walk(i->expr, has_no_collate, NULL) ||
-            !sdb__expr_walk(i->expr, take_aggregate, &u))
+            !sdb__expr_walk(i->expr, take_aggregate, &u) ||
+            !sdb__expr_walk(i->expr, defer_overflow, &u))
             return false;
-    groups = u.p->status == SDB_OK ? unnested_source(&u) : NULL;
+    groups = u.p->status == SDB_OK && may_compute_all_groups(&u) ? unnested_source(&u) : NULL;
     if (!groups) return false;
     core->result = results;
     search_groups(&u, core, groups);

@@ -509,6 +509,14 @@ START_TEST(correlated_subqueries_search_groups)
     ck_assert(agrees(sides[TYPED], "SELECT (SELECT sum(m) FROM f WHERE k = doc.id) FROM doc"));
     ck_assert(agrees(sides[TYPED], "SELECT 1 UNION ALL SELECT (SELECT sum(m) FROM f "
                                    "WHERE k = doc.id) FROM doc"));
+#define LATE(result) "SELECT iif(id < 900, 0, (SELECT " result " FROM f WHERE k = big.k)) " \
+                     "FROM big WHERE id < 920"
+    check_plan(LATE("sum(m)"), "CO-ROUTINE (groups)");
+    ck_assert(agrees(sides[TYPED], LATE("sum(m)")));
+    ck_assert(agrees(sides[TYPED], LATE("max(abs(-m - 1))")));
+    run_on_both("CREATE TABLE late(n); INSERT INTO late " LATE("sum(m)"));
+    ck_assert_int_eq(sdb_sql_exec(sides[TYPED], "SELECT (SELECT sum(m) FROM f WHERE k = big.id) "
+                                                "FROM big", NULL, NULL), SDB_LIMIT);
 }
 END_TEST
 
