@@ -7,7 +7,9 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/mutant.h"
+#include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "sql-lite-frontend/plan/expr_effects.h"
 #include "sql-lite-frontend/plan/sample.h"
 
 enum {
@@ -42,6 +44,9 @@ struct key_probe {
     /* Instead of all that, for a partial index: whether params[0] was this value. */
     const struct value *literal;
     bool was_literal;
+    /* Or, for the operand of a search: whether it failed. Its code is codes[0]. */
+    const struct expr *operand;
+    bool has_failed;
 };
 
 /* ---- bounds ------------------------------------------------------------------------------- */
@@ -252,12 +257,52 @@ bool sdb__probe_parameter(struct planner *planner, const struct expr *parameter,
     return p->was_literal;
 }
 
+static bool operand_fails(const struct key_probe *p, struct run *run)
+{
+    struct eval e = {run, {.allocator = run->allocator}};
+    const struct value *value;
+    sdb_status status;
+
+    ASIDE(status = sdb__code_value(p->codes[0], &e, &value));
+    sdb__arena_done(&e.texts);
+    return status != SDB_OK;
+}
+
+static bool probe_operand(struct planner *planner, const struct expr *x)
+{
+    struct key_probe *p = planner->probes;
+
+    if (!x || x->kind == EXPR_VALUE || x->kind == EXPR_PARAM) return true;
+    if (!is_known(&(struct bound_walk){.planner = planner}, x))
+        return !planner->follows_arm || !sdb__expr_has_select(x) || !sdb__expr_may_reject(x);
+    while (p && p->operand != x) p = p->next;
+    if (p) return !p->has_failed;
+    p = sdb__plan_alloc(planner, 1, sizeof *p);
+    if (!p || !is_known(&(struct bound_walk){planner, p, 0}, x) ||
+        !compile_bound(planner, x, &p->codes[0]))
+        return false;
+    p->operand = x;
+    p->has_failed = operand_fails(p, planner->run);
+    p->next = planner->probes;
+    planner->probes = p;
+    return !p->has_failed;
+}
+
+bool sdb__probe_operands(struct planner *planner, const struct expr *predicate)
+{
+    if (planner->avoids_vectors) return false;
+    for (const struct item *i = predicate->list.first; i; i = i->next)
+        if (!probe_operand(planner, i->expr)) return false;
+    return probe_operand(planner, predicate->left) && probe_operand(planner, predicate->right);
+}
+
 static bool is_stale(struct key_probe *p, struct run *run)
 {
     const double values = fmax(p->listed_count, 1);
     uint64_t state;
     double rows;
 
+    if (p->operand) return p->param_count && operand_fails(p, run) != p->has_failed;
     if (p->literal)
         return is_same_value(p->params[0], p->literal) != p->was_literal &&
                !MUTANT(partial_index_kept_for_other_value);

@@ -26,6 +26,12 @@ double sdb__probe_rows(const struct from *f, unsigned i, const struct choice *c,
  */
 bool sdb__probe_parameter(struct planner *planner, const struct expr *parameter,
                           const struct value *literal);
+/*
+ * Whether the operands of a predicate may be computed before any row is tested. Those that are
+ * constants or bound parameters must not fail; the statement is planned again if that changes.
+ * Others rely on a second plan (api/stmt_retry.c).
+ */
+bool sdb__probe_operands(struct planner *planner, const struct expr *predicate);
 /* Decides which probes the finished plan depends on. `stops_early`: a LIMIT ends its scans. */
 void sdb__probes_settle(const struct from *f, bool stops_early);
 /* Whether a kept probe is far off: one with parameters, or otherwise one of constants. */

@@ -9,6 +9,7 @@
 #include "sql-lite-frontend/func/analytics/list_members.h"
 #include "sql-lite-frontend/func/table/rowsource.h"
 #include "sql-lite-frontend/parse/extended.h"
+#include "sql-lite-frontend/plan/key_probe.h"
 #include "sql-lite-frontend/plan/plan_sources.h"
 
 enum { LIST_ELEMENTS_SUPPOSED = 10 };
@@ -68,8 +69,8 @@ struct expr *sdb__membership_as_in(struct planner *planner, const struct expr *p
     struct list_membership m;
     struct strict type;
 
-    if (!operand || planner->avoids_vectors || !sdb__call_is_membership(predicate, &m) ||
-        !sdb__expr_is_repeatable(predicate))
+    if (!operand || !sdb__call_is_membership(predicate, &m) ||
+        !sdb__expr_is_repeatable(predicate) || !sdb__probe_operands(planner, predicate))
         return NULL;
     planner->computes_ahead = true; /* a scan reads a malformed list only if it tests a row */
     type = element_type(&m);

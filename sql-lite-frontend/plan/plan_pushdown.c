@@ -13,6 +13,7 @@
  * Not here: join predicates, which are pushed only if that is cheaper (plan_lookups.c).
  */
 #include "engine/base/mutant.h"
+#include "sql-lite-frontend/plan/key_probe.h"
 #include "sql-lite-frontend/plan/plan_from.h"
 #include "sql-lite-frontend/plan/plan_sources.h"
 
@@ -244,7 +245,7 @@ static void push(struct planner *planner, const struct select *core, const struc
     }
     r = references_of(core, source, x, true);
     /* A malformed list is an error only if the outer query tests a row. */
-    may_fail = !planner->avoids_vectors && tests_key_in_list(source, x);
+    may_fail = tests_key_in_list(source, x) && sdb__probe_operands(planner, x);
     if (r.has_sibling || !may_push(source, x, may_fail)) return;
     for (struct select *arm = source->select; arm; arm = arm->before) {
         struct substitution s = {.p = p, .source = source, .arm = arm, .may_fail = may_fail};

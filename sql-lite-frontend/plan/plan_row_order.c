@@ -18,6 +18,7 @@
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/plan/expr_effects.h"
+#include "sql-lite-frontend/plan/key_probe.h"
 #include "sql-lite-frontend/plan/plan_sources.h"
 
 static bool has_name_among(const struct expr *call, const char *const *names)
@@ -252,8 +253,9 @@ bool sdb__from_admit_range(const struct from *f, unsigned i, const struct term *
     if (is_op(term->expr, OP_EQ) || is_op(term->expr, OP_IS) ||
         !sdb__virtual_sorts_like_index(f->sources[i]->table))
         return true;
-    if (f->planner->avoids_vectors || (is_ordering_joins && sdb__from_keeps_released_order(f)) ||
-        sdb__from_is_guarded(f, i, term, term->expr))
+    if ((is_ordering_joins && sdb__from_keeps_released_order(f)) ||
+        sdb__from_is_guarded(f, i, term, term->expr) ||
+        !sdb__probe_operands(f->planner, term->expr))
         return false;
     f->planner->computes_ahead = true;
     return true;

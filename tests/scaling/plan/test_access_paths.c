@@ -243,6 +243,21 @@ START_TEST(a_list_parameter_is_searched_like_in)
 }
 END_TEST
 
+START_TEST(a_later_arm_is_searched_unless_its_list_is_malformed)
+{
+    sdb_stmt *stmt = prepare("SELECT 1 UNION ALL SELECT v FROM a WHERE v + 0 < 0 AND id = ANY(?)");
+    int64_t first;
+
+    OK(sdb_stmt_bind_text(stmt, 1, "[7,", 3));
+    OK(sdb_stmt_step(stmt));
+    ck_assert_int_eq(sdb_stmt_step(stmt), SDB_END);
+    sdb_stmt_reset(stmt);
+    OK(sdb_stmt_bind_text(stmt, 1, "[7]", 3));
+    ck_assert_uint_lt(run_counted(stmt, &first), 10);
+    sdb_stmt_free(stmt);
+}
+END_TEST
+
 START_TEST(a_list_on_a_group_key_changes_no_group_and_no_error)
 {
     sdb_stmt *stmt = prepare("SELECT at FROM totals WHERE n > 1 AND at IN ?");
@@ -577,6 +592,7 @@ int main(void)
     tcase_add_test(indexes, a_trigger_searches_for_each_row);
     tcase_add_test(indexes, a_search_of_reals_rounds_no_listed_integer);
     tcase_add_test(indexes, a_list_parameter_is_searched_like_in);
+    tcase_add_test(indexes, a_later_arm_is_searched_unless_its_list_is_malformed);
     tcase_add_test(indexes, a_list_on_a_group_key_changes_no_group_and_no_error);
     tcase_add_test(indexes, a_view_loaded_in_the_open_transaction_is_searched);
     tcase_add_test(indexes, an_index_returns_nulls_at_either_end_of_each_part);

@@ -476,6 +476,10 @@ START_TEST(ranges_and_lists_change_no_order_and_add_no_error)
     GIVES("SELECT count(*) FROM w WHERE at > ('x' || 1)::TIMESTAMP", "0");
     GIVES("SELECT count(*) FROM none WHERE id = ANY(('[1' || ',')::INT[])", "0");
     DO("DELETE FROM none WHERE id = ANY(('[1' || ',')::INT[])");
+    GIVES("SELECT 1 UNION ALL SELECT id FROM none WHERE id = ANY(('[1' || ',')::INT[])", "1");
+    GIVES("SELECT 1 UNION ALL SELECT id FROM none WHERE id = ANY((SELECT '[1,')::INT[])", "1");
+    GIVES("SELECT 1 UNION ALL SELECT 2 FROM w WHERE at > ('x' || 1)::TIMESTAMP", "1");
+    DO("CREATE TABLE copied AS SELECT id FROM none WHERE id = ANY(('[1' || ',')::INT[])");
     DO("CREATE TABLE texts(list TEXT, bound TEXT);"
        "INSERT INTO texts VALUES ('[7]', '1'), ('', '')");
     GIVES("SELECT id FROM texts LEFT JOIN many ON list <> '' AND id = ANY(list::INT[])", "7;NULL");
