@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* matview_keys.c: resolves the keys by which a view can be searched: its own, and its indexes. */
+#include "engine/base/status.h"
 #include "sql-lite-frontend/dml/matview/matview_query.h"
 #include "sql-lite-frontend/plan/plan_from.h"
 
@@ -47,6 +48,7 @@ static int number_result(const struct matview_query *query, const struct expr *x
     return number;
 }
 
+/* Errors have no position, because the text of `p` is not that of the index. */
 static void resolve_part(struct parse *p, const struct table *view,
                          const struct matview_query *query, const struct part *written,
                          struct matview_part *out)
@@ -56,16 +58,16 @@ static void resolve_part(struct parse *p, const struct table *view,
     bool is_written;
 
     if (!result) {
-        sdb__parse_fail(p, SDB_INVALID, NOWHERE, "no such column: %s", name);
+        p->status = FAIL(SDB_INVALID, "no such column: %s", name);
         return;
     }
     out->column = number_result(query, without_collate(result));
     out->expr = sdb__expr_copy(p, without_collate(result));
     out->collation = written->collation_text ? written->collation
                                              : (uint8_t)sdb__expr_collation(result, &is_written);
-    if (out->collation > ORDERED_NESTED)
-        sdb__parse_fail(p, SDB_INVALID, NOWHERE, "an index of a materialized view cannot use a "
-                        "user-defined collation, as column %s does", name);
+    if (out->collation > ORDERED_NESTED && p->status == SDB_OK)
+        p->status = FAIL(SDB_INVALID, "an index of a materialized view cannot use a "
+                         "user-defined collation, as column %s does", name);
 }
 
 /* Whether the part has the same value for all input rows of a group. */
@@ -101,8 +103,8 @@ static struct matview_key *resolve_index(struct parse *p, const struct table *vi
     }
     if (!key || p->status != SDB_OK) return NULL;
     if (index->unique && *layout->shape != MATVIEW_SNAPSHOT && !has_all_group_terms(query, key))
-        sdb__parse_fail(p, SDB_INVALID, NOWHERE, "a UNIQUE index needs a view that is REFRESH ON "
-                        "DEMAND, or must have all terms of its GROUP BY or DISTINCT");
+        p->status = FAIL(SDB_INVALID, "a UNIQUE index needs a view that is REFRESH ON "
+                         "DEMAND, or must have all terms of its GROUP BY or DISTINCT");
     return key;
 }
 

@@ -570,7 +570,7 @@ END_TEST
 START_TEST(indexes_are_defined_listed_repaired_and_dropped)
 {
     static const char *const refused[][2] = {
-        {"CREATE INDEX n ON v(z)", "no such column: z"},
+        {"CREATE INDEX n ON v(z)", "view \"v\": no such column: z"},
         {"CREATE INDEX n ON v(s + 1)", "cannot have an expression"},
         {"CREATE INDEX n ON v(s) WHERE s > 1", "cannot have WHERE"},
         {"CREATE INDEX n ON v USING vector(s)", "cannot have USING"},
