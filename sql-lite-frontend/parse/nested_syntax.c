@@ -199,10 +199,21 @@ static bool parenthesis_follows(const struct parse *p, bool is_query)
 {
     const char *at = p->at;
     struct token word;
+    size_t depth = 0;
 
     if (!skip_sign(&at, p->end, '(')) return false;
-    while (sdb__token_next(&at, p->end, &word) == TK_LP) continue;
-    return token_is_among(word, "select with values from") == is_query;
+    while (sdb__token_next(&at, p->end, &word) == TK_LP) depth++;
+    if (!token_is_among(word, "select with values from")) return !is_query;
+    while (depth--) { /* an enclosed query may be the first operand of an expression */
+        const char *ahead;
+
+        (void)skip_enclosed(&at, p->end, '(', ')');
+        ahead = at;
+        (void)sdb__token_next(&ahead, p->end, &word);
+        if (!token_is_among(word, ") union except intersect order limit offset fetch"))
+            return !is_query;
+    }
+    return is_query;
 }
 
 /* Returns 0 for an ordinary word. */

@@ -69,6 +69,8 @@ START_TEST(columns_compare_by_their_members)
           "[10]|2;[9,null]|1;[9,1]|1");
     GIVES("SELECT count(*) FROM t a JOIN t b USING (l) WHERE l IN (SELECT [10.0])", "4");
     GIVES("SELECT k FROM t WHERE 1 = ANY(l) OR 20 < ALL(l) ORDER BY k", "3;4;5");
+    GIVES("SELECT 1 <> ALL((SELECT '[2]')::INT[]), 1 <> ALL(((SELECT [2])) || [1]), "
+          "1 <> ALL((SELECT 2) UNION (SELECT 1))", "1|0|0");
     BALKS("INSERT INTO t(l) VALUES ('[x]')", "cannot convert 'x' to INTEGER");
     DO("ALTER TABLE t ADD m STRUCT(a INT, b INT) DEFAULT '{b: 2}'; "
        "ALTER TABLE t ALTER l TYPE TEXT[]; UPDATE t SET l = l || ['z'] WHERE k = 1");
