@@ -1356,7 +1356,7 @@ expr(A) ::= expr(X) in(W) list(L). [IN] {
 expr(A) ::= expr(X) in(W) VARIABLE(T). [IN] {
     struct expr *list = sdb__parse_param(p, T);
 
-    A = sdb__parse_not(p, W.negated, sdb__parse_call_of_two(p, "list_contains", list, X));
+    A = sdb__parse_not(p, W.negated, sdb__parse_call_of_two(p, sdb__in_parameter, list, X));
 }
 
 %type fields {struct items}

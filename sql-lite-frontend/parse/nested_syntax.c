@@ -8,6 +8,7 @@
 #include "sql-lite-frontend/parse/sql_text.h"
 
 const char sdb__lambda[] = "lambda";
+const char sdb__in_parameter[] = "list_contains";
 static const char lambda_functions[] = "list_transform array_transform list_apply array_apply "
                                        "list_filter array_filter list_reduce array_reduce";
 

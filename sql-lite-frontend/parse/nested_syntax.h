@@ -39,6 +39,8 @@ bool sdb__has_implicit_field(struct parse *p, const char *name);
 
 /* A lambda is a call of this name. `left` is its body, and its items are named for parameters. */
 extern const char sdb__lambda[];
+/* The name of the call that stands for x IN ?. Its address tells it from a written call. */
+extern const char sdb__in_parameter[];
 /* `head` is "x", "x ->", "(x, i) ->" or "lambda x, i:". */
 struct expr *sdb__parse_lambda(struct parse *p, struct token head, struct expr *body);
 struct expr *sdb__parse_call_of_two(struct parse *p, const char *name, struct expr *first,

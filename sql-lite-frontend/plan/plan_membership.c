@@ -2,7 +2,7 @@
 /*
  * plan_membership.c: plans x = ANY(list), x IN [list] and list_contains(list, x) like IN.
  *
- * These compare members (types/nested_value.h), without the affinity and collation of `x`. So the
+ * These compare members (types/nested_value.h), and some ignore the collation of `x`. So the
  * list's values only find candidates in an index, and the predicate is still checked. Walking the
  * list for each candidate would be quadratic, so a constant list is sorted once and searched.
  */

@@ -600,6 +600,9 @@ static int version_in_table(const struct entry *entry, const char *table_text)
     if (may_use_new_modifiers(kind, text) || may_print_vector(kind, text, table_text) ||
         may_compare_quoted_number(kind, text) || may_generate_decimal_text(kind, text) ||
         may_have_ignored_type(kind, text, table_text) ||
+        highest_score(kind, text, is_call_of, "any") || /* these ignored affinity and collation */
+        highest_score(kind, text, is_call_of, "some") ||
+        highest_score(kind, text, is_call_of, "all") ||
         may_compare_time_difference(kind, text, table_text))
         return SEMANTICS_MODIFIERS;
     if (!table_text) return sdb__semantics_needed(kind, text);

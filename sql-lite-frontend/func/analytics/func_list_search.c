@@ -4,7 +4,9 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/bytes.h"
+#include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/func/analytics/list_members.h"
+#include "sql-lite-frontend/parse/nested_syntax.h"
 
 static sdb_status f_list_position(SCALAR_PARAMS)
 {
@@ -47,6 +49,118 @@ static sdb_status f_quantified(SCALAR_PARAMS)
         }
     }
     return SDB_OK;
+}
+
+/* ---- affinity and collation --------------------------------------------------------------- */
+
+/* Applies an affinity to a member, and replaces text by its key in the collation of the call. */
+static sdb_status convert_to_key(const struct call *call, enum affinity affinity,
+                                 struct json *member)
+{
+    const bool is_text = *member->from == '"';
+    struct text_writer w = nested_writer(call->arena, NESTED_BYTES_MAX);
+    struct strict type = strict_of(STRICT_ANY);
+    struct buffer key = {0};
+    sdb_status status = SDB_OK;
+    struct value v;
+
+    if (is_text ? affinity < AFFINITY_NUMERIC && call->collation == ORDERED_BYTES
+                : affinity != AFFINITY_TEXT)
+        return SDB_OK;
+    TRY(sdb__member_read(call->arena, *member, type, &v));
+    TRY(sdb__value_apply(call->arena, affinity, &v));
+    if (v.type == VALUE_TEXT && call->collation != ORDERED_BYTES) {
+        status = collate_key(call->run, &key, &v, call->collation);
+        v = value_blob(key.data, key.size);
+        type = strict_of(STRICT_BLOB);
+    }
+    if (status == SDB_OK) status = sdb__member_write(&w, call->arena, type, v);
+    sdb__buffer_done(call->run->allocator, &key);
+    TRY(sdb__nested_finish(&w, status, call->arena, &v));
+    *member = member_of_text(&v);
+    return SDB_OK;
+}
+
+/* (member, enum affinity) */
+static sdb_status f_member_key(SCALAR_PARAMS)
+{
+    struct json member = member_of_text(args[0]);
+
+    TRY(convert_to_key(call, (enum affinity)args[1]->i, &member));
+    *out = member_text(member);
+    return SDB_OK;
+}
+
+/* (list, enum affinity) */
+static sdb_status f_list_keys(SCALAR_PARAMS)
+{
+    struct members list;
+
+    if (args_have_null(args, count)) return SDB_OK;
+    TRY(sdb__members_read(call, args[0], &list));
+    for (size_t i = 0; i < list.count; i++)
+        TRY(convert_to_key(call, (enum affinity)args[1]->i, &list.items[i]));
+    return sdb__members_to_list(call, list, out);
+}
+
+static const struct function member_key = {.name = "member_key", 2, 2, PURE, f_member_key};
+static const struct function list_keys = {.name = "list_keys", 2, 2, PURE, f_list_keys};
+
+static void wrap_in_keys(struct parse *p, const struct function *f, struct item *arg,
+                         enum affinity affinity, enum ordered_text collation)
+{
+    const struct strict type = sdb__expr_type(arg->expr);
+    const struct expr collated = {.kind = EXPR_COLLATE, .collation = (uint8_t)collation,
+                                  .was_column = true, .strict = type, .left = arg->expr,
+                                  .at = arg->expr->at};
+    struct expr *call = sdb__expr_internal_call(p, f, sdb__expr_clone(p, &collated), type);
+
+    sdb__call_append(p, call, value_int(affinity));
+    if (p->status == SDB_OK) arg->expr = call;
+}
+
+static struct expr *without_keys(struct expr *x)
+{
+    if (x->kind != EXPR_CALL || (x->function != &member_key && x->function != &list_keys)) return x;
+    x = x->list.first->expr;
+    return x->kind == EXPR_COLLATE ? x->left : x; /* a grouping may have made it a column */
+}
+
+/* Makes two bound arguments compare as in x IN (…). Elements with a type need no affinity. */
+static void compare_as_keys(struct parse *p, struct item *member, struct item *list,
+                            enum affinity affinity, enum ordered_text collation)
+{
+    unsigned type;
+
+    if (p->status != SDB_OK) return;
+    type = list_element_type(sdb__expr_type(list->expr)).type;
+    if (type != STRICT_ANY && type != STRICT_TEXT) return;
+    if (type == STRICT_TEXT) affinity = AFFINITY_NONE;
+    if (affinity > AFFINITY_NUMERIC) affinity = AFFINITY_NUMERIC;
+    if (affinity <= AFFINITY_BLOB && collation == ORDERED_BYTES) return;
+    wrap_in_keys(p, &member_key, member, affinity, collation);
+    wrap_in_keys(p, &list_keys, list, affinity, collation);
+}
+
+static void bind_quantified(struct parse *p, struct expr *call)
+{
+    struct item *x = call->list.first;
+    const enum affinity affinity = sdb__expr_affinity(x->expr);
+    const enum ordered_text collation = sdb__compare_collation(x->expr, x->expr);
+
+    sdb__list_bind(p, call, "b:eLi");
+    compare_as_keys(p, x, x->next, affinity, collation);
+}
+
+/* As in DuckDB, it ignores collations. */
+static void bind_contains(struct parse *p, struct expr *call)
+{
+    struct item *list = call->list.first;
+    const enum affinity affinity = sdb__expr_affinity(list->next->expr);
+
+    sdb__list_bind(p, call, "b:Le");
+    if (call->name == sdb__in_parameter)
+        compare_as_keys(p, list->next, list, affinity, ORDERED_BYTES);
 }
 
 /* ---- sorted lists ---------------------------------------------------------------------------- */
@@ -149,9 +263,10 @@ const struct function *sdb__sorted_list_search(const struct expr *x, struct list
         *out = (struct list_membership){.member = first->expr, .list = first->next->expr};
         search = is_all ? &none : &any;
     }
-    if (!search || out->member->kind != EXPR_CALL || sdb__expr_type(out->list).type != STRICT_LIST)
+    if (!search || without_keys(out->member)->kind != EXPR_CALL ||
+        sdb__expr_type(out->list).type != STRICT_LIST)
         return NULL;
-    out->operand = out->member->list.first->expr;
+    out->operand = without_keys(out->member)->list.first->expr;
     return search;
 }
 
@@ -159,7 +274,9 @@ bool sdb__call_is_membership(const struct expr *x, struct list_membership *out)
 {
     const struct function *search = sdb__sorted_list_search(x, out);
 
-    return search && search->scalar != f_sorted_none;
+    if (!search || search->scalar == f_sorted_none) return false;
+    out->list = without_keys(out->list); /* an index applies its own affinity and collation */
+    return true;
 }
 
 /* ---- sets --------------------------------------------------------------------------------- */
@@ -293,8 +410,6 @@ static sdb_status f_list_reverse_sort(SCALAR_PARAMS)
 }
 
 LIST_BINDER(bind_position, "i:Le")
-LIST_BINDER(bind_contains, "b:Le")
-LIST_BINDER(bind_quantified, "b:eLi")
 LIST_BINDER(bind_set, "L:L")
 LIST_BINDER(bind_unique, "i:L")
 LIST_BINDER(bind_overlap, "b:L")

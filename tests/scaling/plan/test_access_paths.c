@@ -225,7 +225,7 @@ START_TEST(a_list_parameter_is_searched_like_in)
         "SELECT sum(v) FROM a WHERE id = ANY(?)",
         "SELECT sum(v) FROM a WHERE at IN ? AND at NOT IN ?2",
         "UPDATE a SET v = v WHERE list_contains(?, at) RETURNING v"};
-    static const int64_t firsts[] = {7 + 14, 1 + 2, 1};
+    static const int64_t firsts[] = {7 + 14, 1 + 2, 1}, firsts_of_text[] = {7, 1, -1};
 
     for (size_t i = 0; i < COUNT(queries); i++) {
         sdb_stmt *stmt = prepare(queries[i]);
@@ -236,8 +236,8 @@ START_TEST(a_list_parameter_is_searched_like_in)
         ck_assert_uint_lt(run_counted(stmt, &first), 10);
         ck_assert_int_eq(first, firsts[i]);
         OK(sdb_stmt_bind_text(stmt, 1, "[\"7\"]", 5));
-        (void)run_counted(stmt, &first);
-        ck_assert_int_le(first, 0);
+        ck_assert_uint_lt(run_counted(stmt, &first), 10);
+        ck_assert_int_eq(first, firsts_of_text[i]);
         sdb_stmt_free(stmt);
     }
 }

@@ -124,6 +124,35 @@ START_TEST(a_materialized_view_groups_by_a_list)
 }
 END_TEST
 
+START_TEST(any_and_all_apply_collation_and_affinity)
+{
+    static const char *const tables[] = {
+        "CREATE TABLE t(n TEXT COLLATE NOCASE, s TEXT, k INT)",
+        "CREATE TABLE t(n TEXT COLLATE NOCASE UNIQUE, s TEXT UNIQUE, k INT UNIQUE)",
+        "CREATE TABLE t(n TEXT COLLATE NOCASE, s TEXT, k INT) ENGINE = COLUMN"};
+    static const char *const cases[][2] = {
+        {"n = ANY(list_value('A', 'C', NULL))", "2"},
+        {"n <> ALL(list_value('A'))", "3"},
+        {"n < ALL(list_value('B', 'c'))", "2"},
+        {"n COLLATE BINARY = ANY(list_value('A', 'B'))", "3"},
+        {"s COLLATE RTRIM = ANY(list_value('x  '))", "3"},
+        {"list_contains(list_value('A', 'B'), n)", "3"},
+        {"k = ANY('[\"2\", \"x\"]'::JSON)", "2"},
+        {"s = ANY('[2, null]'::JSON)", "2"}};
+    char query[100];
+
+    if (_i % 2) DO("PRAGMA dialect = sqlite");
+    DO(tables[_i / 2]);
+    DO("INSERT INTO t VALUES ('a', '2', 2), ('B', 'x', 3), (NULL, NULL, NULL)");
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        (void)snprintf(query, sizeof query, "SELECT k FROM t WHERE %s", cases[i][0]);
+        GIVES(query, cases[i][1]);
+        (void)snprintf(query, sizeof query, "SELECT sum(k) FILTER (WHERE %s) FROM t", cases[i][0]);
+        GIVES(query, cases[i][1]);
+    }
+}
+END_TEST
+
 START_TEST(list_functions)
 {
     GIVES("SELECT list_sort(l), list_reverse_sort(l, 'NULLS FIRST'), list_distinct(l), "
@@ -418,6 +447,7 @@ int main(void)
     tcase_add_loop_test(cases, unnest_and_lambdas_see_each_row, 0, 2);
     tcase_add_test(cases, alter_table_sees_through_literals_and_fields);
     tcase_add_test(cases, a_materialized_view_groups_by_a_list);
+    tcase_add_loop_test(cases, any_and_all_apply_collation_and_affinity, 0, 6);
     tcase_add_test(cases, list_functions);
     tcase_add_test(cases, the_default_dialect_keeps_its_meanings);
     tcase_add_test(cases, keys_have_the_documented_bytes);

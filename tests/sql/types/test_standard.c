@@ -146,6 +146,8 @@ START_TEST(corrected_types_make_stored_results_stale)
                    {"coalesce(b, 'true')", SEMANTICS_MODIFIERS},
                    {"coalesce(d, NULL::TIMESTAMP)", SEMANTICS_MODIFIERS},
                    {"(b IS NOT TRUE)::TEXT", SEMANTICS_MODIFIERS},
+                   {"s = ANY(['a'])", SEMANTICS_MODIFIERS},
+                   {"s <> ALL(['a'])", SEMANTICS_MODIFIERS},
                    {"b IS NOT TRUE", 0},
                    {"coalesce(s, 'none')", 0}};
     const char *const table = "CREATE TABLE t(x BLOB, b BOOLEAN, d DATE, s TEXT)";
