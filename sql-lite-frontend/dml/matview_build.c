@@ -25,7 +25,7 @@ sdb_status sdb__matview_open_host(const struct run *run, const struct schema *sc
     ((struct schema *)schema)->uses++;
     sdb__schema_free((struct schema *)host->planner.schema, run->sql->allocator);
     host->planner.schema = host->run.schema = schema;
-    host->planner.follows_arm = true; /* as there, a failure gets no second plan */
+    host->planner.cannot_retry = true;
     host->may_be_cached = false;
     memcpy(host->run.txns, run->txns, sizeof run->txns);
     host->run.deadline_ns = run->deadline_ns;

@@ -221,7 +221,7 @@ struct planner {
     bool searches_old_nocase; /* or avoids NOCASE keys that this one may fail to search */
     bool reads_pipe;      /* a second plan would find it empty */
     bool runs_often;      /* without `runs`: probably more than RUNS_FEW times */
-    bool follows_arm;     /* an earlier arm of a compound may have returned rows by then */
+    bool cannot_retry;    /* what is planned may run too late for a second plan, or has none */
     struct changer *changers; /* of the statement and its triggers, the last one first */
 };
 

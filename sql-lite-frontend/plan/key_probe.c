@@ -274,7 +274,7 @@ static bool probe_operand(struct planner *planner, const struct expr *x)
 
     if (!x || x->kind == EXPR_VALUE || x->kind == EXPR_PARAM) return true;
     if (!is_known(&(struct bound_walk){.planner = planner}, x))
-        return !planner->follows_arm || !sdb__expr_has_select(x) || !sdb__expr_may_reject(x);
+        return !planner->cannot_retry || !sdb__expr_has_select(x) || !sdb__expr_may_reject(x);
     while (p && p->operand != x) p = p->next;
     if (p) return !p->has_failed;
     p = sdb__plan_alloc(planner, 1, sizeof *p);

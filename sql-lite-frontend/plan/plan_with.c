@@ -118,12 +118,12 @@ struct op *sdb__op_with(struct planner *planner, struct with *with, int number, 
 
     if (!with->shared) {
         struct group *group = sdb__group_begin(planner, "MATERIALIZE ", with->name);
-        const bool follows_arm = planner->follows_arm;
+        const bool cannot_retry = planner->cannot_retry;
 
         with->busy = true;
-        planner->follows_arm |= outer != NULL; /* any outer row may be the first to read it */
+        planner->cannot_retry |= outer != NULL; /* any outer row may be the first to read it */
         if (plan_parts(planner, with) != SDB_OK) return NULL;
-        planner->follows_arm = follows_arm;
+        planner->cannot_retry = cannot_retry;
         with->busy = false;
         sdb__group_end(planner, group);
     }

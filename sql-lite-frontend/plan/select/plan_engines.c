@@ -132,7 +132,7 @@ static bool may_need_retry(const struct engine_choice *c, const struct expr *who
 /* Whether the SELECT runs before its statement has returned, written or created anything. */
 static bool may_retry(const struct engine_choice *c, const struct expr *whole)
 {
-    return reads_before_writes(c->planner) && !c->cells && !c->planner->follows_arm &&
+    return reads_before_writes(c->planner) && !c->cells && !c->planner->cannot_retry &&
            sdb__expr_is_steady(whole, true);
 }
 

@@ -343,7 +343,7 @@ static struct op *plan_merged(struct planner *planner, struct select *last, stru
 static struct op *plan_chain(struct planner *planner, struct select *last, struct cells *cells,
                              struct firsts firsts)
 {
-    const bool follows_arm = planner->follows_arm;
+    const bool cannot_retry = planner->cannot_retry;
     struct op *left = NULL, *right;
     bool ordered = false;
 
@@ -359,9 +359,9 @@ static struct op *plan_chain(struct planner *planner, struct select *last, struc
         return ordered ? sdb__plan_first_rows(planner, all, &bounds, cells) : all;
     }
     if (last->before && !(left = plan_chain(planner, last->before, cells, firsts))) return NULL;
-    planner->follows_arm |= left != NULL;
+    planner->cannot_retry |= left != NULL;
     right = plan_side(planner, last, cells, &firsts, NULL);
-    planner->follows_arm = follows_arm;
+    planner->cannot_retry = cannot_retry;
     return left ? sdb__op_compound(planner, left, right, (enum compound)last->compound,
                                    collations_of(planner, last, false))
                 : right;
