@@ -414,9 +414,10 @@ static struct value tell_fixed(const struct asking *a)
 
 /* ---- other connections -------------------------------------------------------------------- */
 
+/* A guest counts from a random number, which a double may not hold. SQLite's value has 32 bits. */
 static struct value tell_data_version(const struct asking *a)
 {
-    return value_int((int64_t)a->database->seen_commits + 1);
+    return value_int((int64_t)(a->database->seen_commits % INT32_MAX) + 1);
 }
 
 static struct value tell_timeout(const struct asking *a)

@@ -133,6 +133,26 @@ START_TEST(sees_each_commit_and_stays_lazy_after_writers_have_gone)
 }
 END_TEST
 
+/* JavaScript would round a large number, and miss the change. */
+START_TEST(data_version_changes_and_has_32_bits)
+{
+    create_table();
+    sdb_db *db = share_open(SDB_OPEN_LAZY);
+    sdb_sql *sql = share_connect(db);
+
+    for (char value[] = "1"; *value < '4'; ++*value) {
+        const int64_t before = share_number(sql, "PRAGMA data_version");
+
+        ck_assert_int_gt(before, 0);
+        ck_assert_int_le(before, INT32_MAX);
+        put_and_close(value);
+        ck_assert_int_ne(share_number(sql, "PRAGMA data_version"), before);
+    }
+    sdb_sql_close(sql);
+    OK(sdb_close(db));
+}
+END_TEST
+
 /* In round 1 the transaction is served by the reader of a guest. */
 START_TEST(snapshot_outlasts_other_owners_but_idle_handle_holds_no_space)
 {
@@ -438,6 +458,7 @@ TCase *share_lazy_case(void)
     tcase_add_checked_fixture(tcase, count_inherited_sockets, NULL);
     tcase_add_test(tcase, reading_creates_no_socket_thread_or_file);
     tcase_add_test(tcase, sees_each_commit_and_stays_lazy_after_writers_have_gone);
+    tcase_add_test(tcase, data_version_changes_and_has_32_bits);
     tcase_add_loop_test(tcase, snapshot_outlasts_other_owners_but_idle_handle_holds_no_space, 0, 2);
     tcase_add_loop_test(tcase, transaction_that_has_read_can_write_unless_stale, 0, 3);
     tcase_add_test(tcase, outdated_engine_is_not_promoted);
