@@ -27,6 +27,7 @@
 #include "engine/base/status.h"
 #include "engine/base/table.h"
 #include "engine/base/thread.h"
+#include "engine/sync/cache_limit.h"
 
 enum { PARTS = 16, PARTS_MOST = 256, KEY_MOST = 65536, FIRST_SLOTS = 64, LINE = 64 };
 enum { ITEM_COST = 192 }; /* the item, its slot, and its place in the table */
@@ -600,6 +601,18 @@ void sdb_cache_free(sdb_cache *c)
     } while (had);
     for (unsigned i = 0; i < c->part_count; i++) free_part(c, &c->parts[i]);
     sdb__mem_free(c->allocator, c->memory);
+}
+
+void sdb__cache_set_limit(sdb_cache *c, uint64_t bytes)
+{
+    for (struct part *p = c->parts; p < c->parts + c->part_count; p++) {
+        struct item *gone = NULL;
+
+        lock_part(p);
+        p->bytes_most = bytes / c->part_count;
+        make_room(p, &gone);
+        leave_part(c, p, gone);
+    }
 }
 
 void sdb_cache_stat(sdb_cache *c, sdb_cache_stats *out)

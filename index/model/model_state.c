@@ -8,13 +8,13 @@
  */
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
+#include "index/kv/core/model_caches.h"
 #include "index/kv/core/replicating.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/txn_state.h"
 #include "index/model/data_kind.h"
 #include "index/model/model_private.h"
 
-enum { CACHE_SHARE = 8, CACHE_BYTES_MIN = 1024 * 1024 };
 enum { ID_COUNTER = 0 };
 
 static void clear_entry(struct attachment *attachment)
@@ -148,45 +148,14 @@ sdb_status sdb__model_open(sdb_keyspace *keyspace, const struct model_type *type
     return SDB_OK;
 }
 
-static void free_cached(void *context, void *value)
-{
-    const sdb_db *db = context;
-
-    sdb__mem_free(db->allocator, value);
-}
-
-static sdb_status open_cache(sdb_db *db, sdb_cache *_Atomic *shared, uint64_t bytes,
-                             sdb_cache **out_cache)
-{
-    sdb_cache_options options = SDB_CACHE_OPTIONS_INIT;
-    sdb_cache *created;
-
-    *out_cache = atomic_load(shared);
-    if (*out_cache) return SDB_OK;
-    options.bytes = bytes < CACHE_BYTES_MIN ? CACHE_BYTES_MIN : bytes;
-    options.drop = free_cached;
-    options.context = db;
-    TRY(sdb_cache_new(db->allocator, &options, &created));
-    if (atomic_compare_exchange_strong(shared, out_cache, created))
-        *out_cache = created;
-    else
-        sdb_cache_free(created);
-    return SDB_OK;
-}
-
 sdb_status sdb__model_cache(struct model *model, sdb_cache **out_cache)
 {
-    sdb_db *db = model->db;
-
-    return open_cache(db, &db->maintenance.cache, sdb__cache_bytes(db) / CACHE_SHARE, out_cache);
+    return sdb__model_caches_open(model->db, MODEL_CACHE_DECODED, out_cache);
 }
 
 sdb_status sdb__model_segment_cache(struct model *model, sdb_cache **out_cache)
 {
-    sdb_db *db = model->db;
-
-    return open_cache(db, &db->maintenance.segment_cache, sdb__cache_bytes(db) / 4 * 3,
-                      out_cache);
+    return sdb__model_caches_open(model->db, MODEL_CACHE_SEGMENTS, out_cache);
 }
 
 /* It only affects how leaves split, so it is left to a later call if a commit has the lock. */

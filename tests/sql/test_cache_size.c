@@ -180,6 +180,40 @@ START_TEST(evicting_large_values_trims_the_heap)
 }
 END_TEST
 
+static uint64_t cached_segment_bytes(void)
+{
+    sdb_cache_stats stats = {.size = sizeof stats};
+
+    sdb_cache_stat(db->maintenance.segment_cache, &stats);
+    return stats.bytes;
+}
+
+static uint64_t cached_after_scan(void)
+{
+    GIVES("SELECT count(*) FROM c WHERE a % 2 + b % 2 + d % 2 + e % 2 < 5", "100000");
+    return cached_segment_bytes();
+}
+
+/* _i: whether the page cache is small when the table is first read */
+START_TEST(the_cache_of_column_tables_follows_it)
+{
+    begin_large();
+    if (_i) DO("PRAGMA cache_size = 1");
+    DO("CREATE TABLE c(a INT, b INT, d INT, e INT) ENGINE = COLUMN; INSERT INTO c "
+       "SELECT random(), random(), random(), random() FROM generate_series(1, 100000)");
+    ck_assert_int_eq(cached_after_scan() <= MIB, _i);
+    DO("PRAGMA cache_size = 1");
+    ck_assert_uint_le(cached_segment_bytes(), MIB);
+    ck_assert_uint_le(cached_after_scan(), MIB);
+    DO("PRAGMA cache_size = -16384");
+    ck_assert_uint_gt(cached_after_scan(), MIB);
+    DO("PRAGMA shrink_memory");
+    ck_assert_uint_eq(cached_segment_bytes(), 0);
+    ck_assert_uint_gt(cached_after_scan(), MIB);
+    end();
+}
+END_TEST
+
 START_TEST(the_largest_request_counts)
 {
     sdb_sql *other;
@@ -326,6 +360,7 @@ int main(void)
         tcase_add_test(cases, it_grows_as_far_as_is_allowed_and_shrinks);
         tcase_add_loop_test(cases, its_memory_returns_to_the_system, 0, 2);
         tcase_add_test(cases, evicting_large_values_trims_the_heap);
+        tcase_add_loop_test(cases, the_cache_of_column_tables_follows_it, 0, 2);
         tcase_add_test(cases, the_largest_request_counts);
         tcase_add_test(cases, large_work_fits_the_smallest_cache);
         tcase_add_test(cases, it_exceeds_its_size_while_all_pages_are_in_use);

@@ -6,6 +6,7 @@
 #include "engine/base/memory_limit.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/model_caches.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/txn_state.h"
 
@@ -54,6 +55,7 @@ static void resize_engine(sdb_db *engine, const sdb_db *db)
 void sdb__cache_resize(sdb_db *db, uint64_t bytes)
 {
     if (atomic_exchange(&db->cache_requests.bytes, bytes) == bytes) return;
+    sdb__model_caches_resize(db);
     if (db->guest) sdb__guest_visit_engine(db, resize_engine);
     else sdb__pager_resize(db->pager, bytes);
 }
@@ -133,6 +135,7 @@ void sdb__cache_release(sdb_db *db)
     if (!db->cache_requests.keeps_default) {
         if (db->guest) sdb__guest_visit_engine(db, empty_engine);
         else empty_engine(db, db);
+        sdb__model_caches_release(db);
         sdb__mem_trim(db->allocator);
     }
     (void)pthread_mutex_unlock(&db->cache_requests.lock);
