@@ -23,6 +23,14 @@ sdb_slice sdb__sharded_name_row(const char *name, char out_row[SHARDED_ROW_MAX])
     return (sdb_slice){out_row, strlen(out_row)};
 }
 
+/* `status` is that of the read of the name's row. */
+static sdb_status refuse_listed_name(sdb_status status, const char *name)
+{
+    if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
+    return FAIL(SDB_INVALID, "the keyspace %s is sharded; use the HTTP routes /v1/kv and "
+                "/v1/shards/transaction", name);
+}
+
 sdb_status sdb__keyspace_check_local(const sdb_server *server, const char *name)
 {
     sdb_keyspace *names = open_names(server);
@@ -32,9 +40,17 @@ sdb_status sdb__keyspace_check_local(const sdb_server *server, const char *name)
 
     if (!names) return SDB_OK;
     status = sdb_get_copy(names, sdb__sharded_name_row(name, row), value, sizeof value, &size);
-    if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
-    return FAIL(SDB_INVALID, "the keyspace %s is sharded; use the HTTP routes /v1/kv and "
-                "/v1/shards/transaction", name);
+    return refuse_listed_name(status, name);
+}
+
+sdb_status sdb__keyspace_check_local_in(const sdb_server *server, sdb_txn *txn, const char *name)
+{
+    sdb_keyspace *names = open_names(server);
+    char row[SHARDED_ROW_MAX];
+    sdb_slice value;
+
+    if (!names) return SDB_OK;
+    return refuse_listed_name(sdb_get(txn, names, sdb__sharded_name_row(name, row), &value), name);
 }
 
 /* Leaves `out_name` unchanged after the last. */

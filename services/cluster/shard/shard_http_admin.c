@@ -69,6 +69,7 @@ static sdb_status check_no_local_keyspace(const struct edit *edit, const char *n
 static sdb_status create_keyspace(struct edit *edit)
 {
     const char *name = edit->request->captures[0].data, *strategy_name = "hash";
+    const struct shard_service *service = edit->request->state;
     const uint32_t old_replicas = edit->catalog->group_count ? edit->catalog->replicas : 0;
     sdb_shard_strategy strategy = SDB_SHARD_HASH;
     char row[SHARDED_ROW_MAX];
@@ -86,6 +87,7 @@ static sdb_status create_keyspace(struct edit *edit)
     if (strlen(name) != edit->request->captures[0].size) name = "";
     TRY(sdb__shard_add_keyspace(edit->catalog, name, strategy, (uint32_t)shards));
     TRY(check_no_local_keyspace(edit, name));
+    if (service->check.run) TRY(service->check.run(service->check.context, edit->txn, name));
     return sdb_put(edit->txn, edit->store, sdb__sharded_name_row(name, row), (sdb_slice){"", 0});
 }
 

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* shard_service.c: joins the shard host to the server: its life, hooks, settings and metrics. */
+#include <assert.h>
+
 #include "services/cluster/shard/shard_service.h"
 
 #include "engine/base/status.h"
@@ -64,6 +66,14 @@ static sdb_status check_removal(void *context, uint64_t member)
     return SDB_OK;
 }
 
+static void set_check(void *context, struct sharding_check check)
+{
+    struct shard_service *service = context;
+
+    assert(!service->check.run);
+    service->check = check;
+}
+
 /* With many groups, their elections and joins would drown the rest of the log. */
 static void on_log(void *context, enum node_log_level level, uint32_t group, const char *message)
 {
@@ -98,7 +108,8 @@ static sdb_status start(sdb_server *server, void **out_state)
         .cache_bytes = sdb__setting_number(server, "shard.cache"), .context = service};
 
     if (!service) return SDB_NOMEM;
-    *service = (struct shard_service){server, .hooks = {intercept, check_removal, service}};
+    *service = (struct shard_service){server,
+                                      .hooks = {intercept, check_removal, set_check, service}};
     if (sdb__shard_host_open(&options, &service->host) != SDB_OK) {
         sdb__mem_free(server->allocator, service);
         return SDB_NOMEM;

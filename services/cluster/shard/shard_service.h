@@ -29,6 +29,7 @@ struct shard_service {
     sdb_server *server;
     struct shard_host *host;
     struct sharding_hooks hooks;
+    struct sharding_check check;
     pthread_mutex_t lock;           /* held to copy the next field */
     struct member_snapshot cluster; /* as of the latest request for an edit */
 };

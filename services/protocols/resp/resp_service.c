@@ -11,6 +11,7 @@
 #include "services/core/settings.h"
 #include "services/protocols/resp/resp_eviction.h"
 #include "services/protocols/resp/resp_read.h"
+#include "services/protocols/resp/resp_sharding.h"
 #include "services/protocols/resp/resp_tracking.h"
 
 static const struct setting settings[] = {
@@ -323,6 +324,7 @@ static sdb_status start(sdb_server *server, void **out_state)
     service->block_timer = (struct net_timer){.run = sdb__resp_retry_blocked, .context = service};
     sdb__wakeup_start(server, &service->wakeup, TOPIC_KEYSPACE, sdb__resp_retry_blocked, service);
     sdb__resp_start_upkeep(service);
+    sdb__resp_set_sharding_check(service);
     *out_state = service;
     return SDB_OK;
 }

@@ -7,6 +7,7 @@
 #include "engine/base/clock.h"
 #include "index/kv/core/above.h"
 #include "index/kv/read/keyspace_lookup.h"
+#include "services/core/sharded.h"
 #include "services/protocols/resp/resp_eviction.h"
 #include "services/protocols/resp/resp_field_expiry.h"
 #include "services/protocols/resp/resp_rank_cache.h"
@@ -26,7 +27,10 @@ static sdb_status open_keyspace(struct resp_call *call, enum resp_part part, boo
         memcpy(private_name + sizeof prefix - 1, call->space, strlen(call->space) + 1);
     }
     call->keyspaces[part] = NULL;
-    TRY(sdb__keyspace_check_local(server, call->space));
+    if (part == RESP_PRIVATE && !creates && call->txn && (call->txn_flags & SDB_TXN_WRITE))
+        TRY(sdb__keyspace_check_local_in(server, call->txn, call->space)); /* see resp_sharding.c */
+    else
+        TRY(sdb__keyspace_check_local(server, call->space));
     if (creates) return sdb__write_keyspace(server, name, &call->keyspaces[part]);
     if (part == RESP_PRIVATE) return sdb__keyspace_lookup(server->db, name, &call->keyspaces[part]);
     return sdb_keyspace_open(server->db, name, SDB_KEYSPACE_MUST_EXIST, &call->keyspaces[part]);

@@ -240,6 +240,37 @@ def check_creation_race(leader):
             assert expect(200, [leader], "GET", f"/v1/kv/{name}/key").body == b"value"
 
 
+def redis_keys():
+    """Of a Redis write and the sharding of its keyspace, exactly one succeeds."""
+    with Cluster(SDB, size=1) as cluster, concurrent.futures.ThreadPoolExecutor(2) as pool:
+        redis = cluster.leader().redis()
+
+        def shard(name):
+            reply = send(cluster.nodes, "PUT", f"{KEYSPACES}/{name}", {"shards": 1})
+            assert reply.status in (200, 409), reply
+            return reply.status == 200
+
+        def write(name, words):
+            redis.call("SELECT", name)
+            try:
+                redis.call(*words)
+            except RedisError as error:
+                assert "is sharded" in str(error), error
+                return False
+            return True
+
+        for text in "HSET x f 1", "RPUSH x 1", "SADD x 1", "ZADD x 1 m", "XADD x * f 1":
+            words = text.split()
+            name = words[0]
+            assert write(name, words) and not shard(name), text
+            assert redis.call("DEL", "x") == 1
+            assert shard(name) and not write(name, words), text
+            for raced in (f"{name}{i}" for i in range(4)):
+                pool.submit(expect, 204, cluster.nodes, "PUT", "/v1/kv/ahead/key", b"")
+                sharding = pool.submit(shard, raced)
+                assert write(raced, words) != sharding.result(), text
+
+
 def service(rounds):
     with Cluster(SDB, has_proxies=True) as cluster:
         for name, shards in (("hash", 6), ("range", 1), ("directory", 1)):
@@ -289,4 +320,4 @@ def nodes():
 SEED = int(os.environ.get("SEED", "1"))
 print(f"SEED={SEED}")
 random.seed(SEED)
-{"service": service, "nodes": nodes}[sys.argv[2]](*sys.argv[3:])
+{"service": service, "nodes": nodes, "redis_keys": redis_keys}[sys.argv[2]](*sys.argv[3:])
