@@ -96,12 +96,52 @@ static sdb_status seek(struct feed_reader *reader)
     return SDB_OK;
 }
 
+static sdb_status bind_tables(struct feed_reader *reader)
+{
+    const uint64_t lsn = sdb_changes_position(reader->changes);
+    struct history history;
+
+    TRY(sdb__feed_tables_bind(&reader->tables, reader->db));
+    TRY(sdb__history_read(reader->db, &history));
+    if (lsn >= history.end.lsn) return SDB_OK;
+    return sdb__changes_open_at(reader->db, lsn, reader->keep_bytes, &reader->preview);
+}
+
+/* SDB_END after the snapshot, whose last commits may need a sync before a stream has them. */
+static sdb_status preview_part(struct feed_reader *reader)
+{
+    sdb_committed part;
+    sdb_status status = sdb_changes_next_part(reader->preview, 0, &part);
+
+    if (status == SDB_TIMEOUT) {
+        TRY(sdb_sync(reader->db));
+        status = sdb_changes_next_part(reader->preview, 0, &part);
+    }
+    if (status != SDB_OK) return status == SDB_TIMEOUT ? SDB_END : status;
+    if (part.commit > reader->tables.snapshot) return SDB_END;
+    for (size_t i = 0; i < part.count; i++)
+        sdb__feed_tables_preview(&reader->tables, &part.changes[i]);
+    return part.last && part.commit == reader->tables.snapshot ? SDB_END : SDB_OK;
+}
+
+/* A long log takes several calls. The last one closes the preview. */
+static sdb_status preview_log(struct feed_reader *reader)
+{
+    sdb_status status = SDB_OK;
+
+    for (int i = 0; i < PARTS_PER_READ && status == SDB_OK; i++) status = preview_part(reader);
+    if (status != SDB_END) return status;
+    sdb_changes_close(reader->preview);
+    reader->preview = NULL;
+    return SDB_OK;
+}
+
 static sdb_status subscribe(struct feed_reader *reader)
 {
     if (!reader->changes) TRY(open_stream(reader));
     TRY(seek(reader));
     if (reader->position != reader->from) return SDB_OK;
-    if (reader->tables.count) TRY(sdb__feed_tables_bind(&reader->tables, reader->db));
+    if (reader->tables.count) TRY(bind_tables(reader));
     reader->is_subscribed = true;
     write_text(&reader->out, "{\"type\":\"subscribed\"");
     write_position(reader, reader->position);
@@ -276,7 +316,8 @@ static sdb_status read_commits(struct feed_reader *reader)
 {
     reader->is_behind = true;
     if (!reader->is_subscribed) TRY(subscribe(reader));
-    if (!reader->is_subscribed) return SDB_OK;
+    if (reader->preview) TRY(preview_log(reader));
+    if (!reader->is_subscribed || reader->preview) return SDB_OK;
     for (int i = 0; i < PARTS_PER_READ && reader->out.buffer.size < MESSAGE_BYTES; i++) {
         sdb_committed part;
         sdb_status status = sdb_changes_next_part(reader->changes, 0, &part);
@@ -315,6 +356,7 @@ void sdb__feed_read(struct feed_reader *reader, bool reports_position)
 
 void sdb__feed_reader_done(struct feed_reader *reader)
 {
+    sdb_changes_close(reader->preview);
     sdb_changes_close(reader->changes);
     writer_done(&reader->out);
 }

@@ -27,6 +27,7 @@ struct feed_reader {
     bool has_failed;  /* the last message is an error, and the feed has ended */
     bool is_behind;   /* the latest read stopped before the end of the log */
     sdb_changes *changes;
+    sdb_changes *preview;      /* reads ahead to the snapshot of `tables`; then NULL */
     bool is_subscribed;        /* `changes` has reached `from` */
     uint64_t seek_deadline_ns; /* until which this node may catch up with `from`; 0: not set */
     uint64_t position, reported_position;

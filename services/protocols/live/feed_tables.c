@@ -10,7 +10,8 @@
  * The first bindings come from a snapshot, which can be later than the feed's position. Before that
  * snapshot, an entry that contradicts a binding only suspends it, because the entry that made the
  * binding is still to come. The rows that the feed skips until then are reported as a change of the
- * whole table.
+ * whole table. The log does not say which name an entry has replaced. So the feed first previews
+ * the log up to the snapshot, and a binding starts suspended if its table has an entry there.
  */
 #include "services/protocols/live/feed_tables.h"
 
@@ -132,6 +133,14 @@ sdb_status sdb__feed_tables_bind(struct feed_tables *tables, sdb_db *db)
 
 /* ---- the log ------------------------------------------------------------------------------ */
 
+void sdb__feed_tables_preview(struct feed_tables *tables, const sdb_change *change)
+{
+    if (strcmp(change->keyspace_name, SCHEMA_KEYSPACE) != 0) return;
+    for (size_t i = 0; i < tables->count; i++)
+        if (change->kind == SDB_CHANGE_PUT && entry_id_of(change->key) == tables->items[i].entry_id)
+            unbind_name(&tables->items[i]);
+}
+
 /* A deleted entry has only its id. `is_past`: the commit is part of the first snapshot. */
 static sdb_status follow_entry(struct feed_table *table, const struct entry *entry, bool is_past,
                                const struct token_scope *scope, struct arena *arena)
@@ -139,9 +148,7 @@ static sdb_status follow_entry(struct feed_table *table, const struct entry *ent
     const bool has_rows = is_table_entry(entry) && strcmp(entry->keyspace, table->keyspace) == 0;
 
     if (has_subscribed_name(table, entry)) {
-        /* In the past, there is no telling what the table's first entry has replaced. */
-        if (!has_rows || table->is_renamed || (is_past && table->snapshot_id))
-            return bind_name(table, entry, arena);
+        if (!has_rows || table->is_renamed) return bind_name(table, entry, arena);
         table->entry_id = entry->id;
     } else if (has_rows && !is_past) {
         const struct scope_need need = {SCOPE_TABLE, .name = scope_name(entry->name)};

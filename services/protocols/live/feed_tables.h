@@ -30,6 +30,8 @@ struct feed_tables {
 
 /* Binds the names to the current schema. SDB_INVALID if one is not that of a row table. */
 sdb_status sdb__feed_tables_bind(struct feed_tables *tables, sdb_db *db);
+/* Takes each change from the feed's position up to `snapshot`, before any is followed. */
+void sdb__feed_tables_preview(struct feed_tables *tables, const sdb_change *change);
 /* Takes each change of the log in order, and acts on those of the schema. */
 sdb_status sdb__feed_tables_follow(struct feed_tables *tables, sdb_db *db,
                                    const struct token_scope *scope, uint64_t commit,

@@ -227,10 +227,29 @@ async def check_other_tables(server: Server) -> None:
         server.sql("DROP TABLE drafts")
 
 
+async def check_earlier_names(server: Server) -> None:
+    """A resumed feed omits the rows that its table got under another name."""
+    token = server.request("POST", "/v1/tokens", {"name": "p", "scope": "read:table:pub"})["token"]
+    server.sql("CREATE TABLE pub(v); CREATE TABLE staging(v); CREATE TABLE kept(v)")
+    feed, start = await follow(server, "pub", token)
+    await feed.close()
+    for step in ("INSERT INTO staging(rowid) VALUES (666); INSERT INTO kept(rowid) VALUES (1)",
+                 "DROP TABLE pub; ALTER TABLE staging RENAME TO pub",
+                 "INSERT INTO pub(rowid) VALUES (2); INSERT INTO kept(rowid) VALUES (2)"):
+        server.sql(step)
+    for table, secret, first in ("pub", token, ("changed", None)), ("kept", None, ("put", 1)):
+        feed, _ = await follow(server, table, secret, **{"from": start})
+        assert await read_through(feed, ("put", 2)) == [first, ("put", 2)]
+        await feed.close()
+
+
 async def check_schema_changes() -> None:
     with serve(SDB) as server:
         await check_migrations(server)
         await check_other_tables(server)
+        await check_earlier_names(server)
+    with serve(SDB, "--durability", "everysec", database="unsynced.sdb") as server:
+        await check_earlier_names(server)
 
 
 async def check_node():
