@@ -76,7 +76,7 @@ uint64_t sdb__loop_unix_ns(const struct net_loop *loop);
 void sdb__loop_random(struct net_loop *loop, void *out_bytes, size_t size);
 
 /*
- * Limits the memory of all accepted streams whose peers have taken no output for a second. Beyond
+ * Limits the memory of all accepted streams whose peers have taken no output for 10 s. Beyond
  * it, the longest stalled ones fail with SDB_LIMIT, until one is left. The default is 0: no limit.
  */
 void sdb__loop_limit_stalls(struct net_loop *loop, uint64_t max_bytes);

@@ -334,7 +334,8 @@ void sdb__stream_deliver(struct net_stream *stream, uint8_t *data, size_t size);
 
 /* net_stalls.c */
 
-#define STALL_NS NET_SECOND
+/* TCP reports what a peer has read in steps of 100 KB or more, which can be seconds apart. */
+#define STALL_NS (10 * NET_SECOND)
 
 /* The stream has stalled, or has queued more output since. This may fail it, and others. */
 void sdb__stall_count(struct net_stream *stream);

@@ -193,6 +193,17 @@ sdb_status sdb__socket_send_datagram(struct net_datagram_socket *socket,
     return sdb__socket_fail(errno, "cannot send a datagram");
 }
 
+/*
+ * By default a socket holds megabytes, and is writable again only when a third of them has left.
+ * A peer that reads steadily would seem stalled meanwhile. Bytes in flight are not limited.
+ */
+static void limit_unsent_bytes(int fd)
+{
+    const int bytes = 32 * 1024;
+
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof bytes);
+}
+
 void sdb__socket_accept(struct net_listener *listener)
 {
     if (listener->is_datagram) {
@@ -220,6 +231,7 @@ void sdb__socket_accept(struct net_listener *listener)
             return;
         }
         stream->fd = fd;
+        if (listener->loop->stalls.max_bytes) limit_unsent_bytes(fd);
         sdb__listener_accepted(listener, stream);
     }
 }

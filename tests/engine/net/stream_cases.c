@@ -3,6 +3,8 @@
 #include <errno.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>
+#include <linux/sockios.h>
+#include <sys/ioctl.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
@@ -403,6 +405,8 @@ START_TEST(stalled_streams_share_one_limit)
         if (i) sdb__stream_pause(clients[i].stream);
         sdb__stream_write(servers[i].stream, piece, sizeof piece);
         sdb__netsim_run(world.sim, 5 * NET_SECOND);
+        ck_assert_uint_eq(servers[i].stream->stalled_bytes, 0);
+        sdb__netsim_run(world.sim, 10 * NET_SECOND);
     }
     ck_assert(servers[0].stream && !servers[1].stream && servers[2].stream && servers[3].stream);
     ck_assert_int_eq(servers[1].status, SDB_LIMIT);
@@ -422,6 +426,27 @@ START_TEST(stalled_streams_share_one_limit)
     world_close();
 }
 
+/* What the kernel holds is what a peer may have to read before the stream sees any progress. */
+START_TEST(a_stall_limit_keeps_unsent_output_out_of_the_kernel)
+{
+    static const uint8_t piece[8 * 1024 * 1024];
+    int unsent = 0;
+
+    start_listening((enum world_kind)_i, net_seed, 0);
+    sdb__loop_limit_stalls(world.server, 1);
+    raw_connect(&client);
+    RUN_UNTIL(server.stream);
+    sdb__stream_pause(client.stream);
+    sdb__stream_write(server.stream, piece, sizeof piece);
+    RUN_UNTIL(sdb__stream_queued(server.stream) < sizeof piece);
+    run_some_turns();
+    ck_assert_int_eq(ioctl(server.stream->fd, SIOCOUTQNSD, &unsent), 0);
+    ck_assert_int_le(unsent, NET_HIGH_WATER);
+    sdb__stream_resume(client.stream);
+    RUN_UNTIL(client.input.size == sizeof piece);
+    close_pair();
+}
+
 void add_stream_cases(TCase *cases)
 {
     tcase_add_loop_test(cases, bytes_arrive_intact_and_in_order, 0, WORLD_KINDS);
@@ -439,4 +464,6 @@ void add_stream_cases(TCase *cases)
     tcase_add_test(cases, a_killed_host_resets_and_then_times_out);
     tcase_add_test(cases, a_peer_that_never_reads_times_out);
     tcase_add_test(cases, stalled_streams_share_one_limit);
+    tcase_add_loop_test(cases, a_stall_limit_keeps_unsent_output_out_of_the_kernel, WORLD_EPOLL,
+                        WORLD_KINDS);
 }
