@@ -55,7 +55,7 @@ static sdb_status run_lambda_row(struct code *code, struct eval *e, uint16_t row
     for (int64_t position = 1; sdb__json_next(&steps); position++, has_result = true) {
         struct value values[] = {*result, value_null(), value_int(position)};
 
-        if (position % ROWS == 1) TRY(sdb__call_poll(&call));
+        TRY(sdb__call_poll(&call)); /* the body may read a large value for each element */
         TRY(sdb__member_read(call.arena, steps.value, type, &values[1]));
         if (use == LAMBDA_REDUCE && !has_result)
             *result = values[1];

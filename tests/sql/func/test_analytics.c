@@ -93,6 +93,9 @@ START_TEST(slow_functions_are_cancelled_inside_one_value)
         "SELECT unhex(b, a || 'z') FROM big", "SELECT ltrim(a, b || 'a') FROM big",
         "SELECT a LIKE '%' || substr(a, 1, 999) || 'b' FROM big", "SELECT check_often()",
         "SELECT translate(a, b, b) FROM big", "SELECT json_patch(o, o) FROM big",
+        "SELECT list_transform(range(100), lambda x: length(a || x)) FROM big",
+        "SELECT list_filter(range(100), lambda x: length(a || x) > 0) FROM big",
+        "SELECT list_reduce(range(100), lambda x, y: length(a || y)) FROM big",
 #ifdef HAVE_PCRE2
         "SELECT regexp_matches(a || ' @', '(\\w+)\\1@') FROM big",
         "SELECT regexp_replace(a || ' @', '\\w+@|a', '', 'g') FROM big",
