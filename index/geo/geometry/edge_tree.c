@@ -124,6 +124,7 @@ static struct geo_xy flat(struct geo_vector v) { return (struct geo_xy){v.x, v.y
 struct ray {
     struct geo_xy p;
     bool on_sphere; /* then it runs north along a meridian, otherwise towards +X */
+    bool only_polygons;
     uint32_t polygon;
     bool odd, inside, on_path;
 };
@@ -144,6 +145,7 @@ static void cast_ray(const struct edge_tree *tree, uint32_t index, struct ray *r
             if (may_meet(ray, &tree->nodes[i])) cast_ray(tree, i, ray);
         return;
     }
+    if (ray->only_polygons && !node->polygon) return;
     if (node->polygon != ray->polygon) {
         ray->inside |= ray->odd;
         ray->odd = false;
@@ -170,6 +172,14 @@ enum geo_location sdb__edge_tree_locate(const struct edge_tree *tree, struct geo
 
     cast_ray(tree, tree->node_count - 1, &ray);
     return ray.on_path ? GEO_ON_PATH : ray.inside || ray.odd ? GEO_INSIDE : GEO_OUTSIDE;
+}
+
+bool sdb__edge_tree_covers(const struct edge_tree *tree, struct geo_xy p)
+{
+    struct ray ray = {.p = p, .only_polygons = true};
+
+    cast_ray(tree, tree->node_count - 1, &ray);
+    return ray.on_path || ray.inside || ray.odd;
 }
 
 bool sdb__edge_tree_contains_on_sphere(const struct edge_tree *tree, struct geo_xy p)

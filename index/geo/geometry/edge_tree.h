@@ -22,6 +22,8 @@ SDB_MUST_USE sdb_status sdb__edge_tree_new(const sdb_allocator *a, const struct 
 
 /* As sdb__planar_locate(), with a planar tree. */
 enum geo_location sdb__edge_tree_locate(const struct edge_tree *tree, struct geo_xy p);
+/* Whether p is in a polygon of a planar tree, or on its boundary. Other parts do not count. */
+bool sdb__edge_tree_covers(const struct edge_tree *tree, struct geo_xy p);
 /* As sdb__sphere_contains(), with the planar tree of a geometry less than 180 degrees wide. */
 bool sdb__edge_tree_contains_on_sphere(const struct edge_tree *tree, struct geo_xy p);
 

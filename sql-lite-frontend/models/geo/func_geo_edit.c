@@ -5,6 +5,7 @@
 #include "index/geo/geometry/geo_edit.h"
 #include "index/geo/geometry/geos_bridge.h"
 #include "index/geo/geometry/measure.h"
+#include "index/geo/geometry/nearest_edges.h"
 #include "sql-lite-frontend/models/geo/geo_sql.h"
 
 static sdb_status return_empty(const struct geo_call *c, unsigned type, struct value *out)
@@ -120,11 +121,19 @@ sdb_status sdb__st_reshape(struct geo_call *c, struct value *out)
 sdb_status sdb__st_closest(struct geo_call *c, struct value *out)
 {
     struct geo_xy ends[2];
-    struct geometry line;
+    struct geo_edge edges[2];
+    struct geometry parts[2], line;
     struct geo_walk walk;
 
     if (geo_is_empty(&c->g[0]) || geo_is_empty(&c->g[1])) return SDB_OK;
-    TRY(sdb__geos_build(c->env, GEO_SHORTEST_LINE, &c->g[0], &c->g[1], NULL, c->scratch));
+    TRY(sdb__geo_nearest_edges(c->env, &c->g[0], &c->g[1], edges));
+    for (unsigned i = 0; i < 2; i++) {
+        struct value wkb;
+
+        TRY(sdb__geo_sql_return_positions(c, edges[i].ends, edges[i].count, c->g[i].srid, &wkb));
+        TRY(sdb__geo_view(wkb.data, wkb.size, &parts[i]));
+    }
+    TRY(sdb__geos_build(c->env, GEO_SHORTEST_LINE, &parts[0], &parts[1], NULL, c->scratch));
     TRY(sdb__geo_view(c->scratch->data, c->scratch->size, &line));
     walk = geo_walk_begin(&line);
     if (!sdb__geo_walk_next(&walk)) return SDB_OK;

@@ -201,6 +201,10 @@ START_TEST(a_long_call_can_be_cancelled)
     BALKS("SELECT ST_Distance(a, b) FROM t", "SDB_CANCELLED");
 #ifdef HAVE_GEOS
     calls = 0;
+    BALKS("SELECT ST_ShortestLine(a, b) FROM t", "SDB_CANCELLED");
+    calls = 0;
+    BALKS("SELECT ST_ClosestPoint(ST_MakeLine(a, a), ST_MakeLine(b, b)) FROM t", "SDB_CANCELLED");
+    calls = 0;
     BALKS("SELECT ST_UnaryUnion(ST_MakeLine(a, b)) FROM t", "SDB_CANCELLED");
     sdb_sql_on_progress(sql, NULL, NULL);
     GIVES("SELECT ST_NPoints(ST_Buffer(ST_GeometryN(b, 1), 1)) FROM t", "33");

@@ -86,6 +86,13 @@ static const char *const results[][2] = {
      "ST_NPoints(ST_MinimumBoundingCircle(" LINE ")), "
      "ST_AsText(ST_MinimumBoundingCircle('MULTIPOINT(1 2,1 2)'::geometry))",
      "POLYGON((2 6,6 2,2 -2,-2 2,2 6))|193|POINT(1 2)"},
+    /* Of equally near pairs, the first counts, and lines come before points. */
+    {"ST_AsText(ST_ShortestLine('LINESTRING(9 0,5 0,0 0)', 'LINESTRING(0 1,9 1)'))",
+     "LINESTRING(9 0,9 1)"},
+    {"ST_AsText(ST_ShortestLine('POINT(0 0)', "
+     "'GEOMETRYCOLLECTION(POINT(1 0),LINESTRING(0 1,0 2))'))", "LINESTRING(0 0,0 1)"},
+    {"ST_AsText(ST_ShortestLine('POLYGON((0 0,4 0,0 4,0 0))', 'LINESTRING(1 1,9 9)'))",
+     "LINESTRING(1 1,1 1)"},
     {"ST_MinimumClearance(" RING "), ST_Length(ST_MinimumClearanceLine(" RING ")), "
      "ST_MinimumClearance(ST_Point(1, 2)) > 1e308, "
      "ST_Length(ST_VoronoiLines('MULTIPOINT(0 0,2 0)'::geometry))", "1.0|1.0|1|4.0"},
