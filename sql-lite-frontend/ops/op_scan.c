@@ -360,7 +360,12 @@ static sdb_status fill(struct scan_op *s)
     s->chunked_keys = NULL;
     s->chunks = NULL; /* the next batch may be read in another snapshot */
     if (!s->effort.size) op->eval.run->work += WORK_SEARCH;
+    /* Index entries are read before their rows, so the last batch tells how many of them fit. */
+    if (s->fitting_rows && s->size > s->fitting_rows) s->size = s->fitting_rows;
     TRY(scan_fetches(s) ? fetch_rows(s) : read_rows(s));
+    s->fitting_rows = s->copied >= BATCH_BYTES
+                          ? 1 + (unsigned)((size_t)op->count * BATCH_BYTES / s->copied)
+                      : s->fitting_rows < ROWS ? 2 * s->fitting_rows : 0;
     s->effort.size += op->count;
     op->eval.run->rows_read += op->count;
     if (s->sized && op->count) TRY(sdb__scan_encode_sizes(s));

@@ -78,6 +78,7 @@ struct scan_op {
     bool lent;                 /* texts of the batch are the cursor's */
     bool full;                 /* and it is about to let go of them */
     size_t copied;             /* bytes of its other texts */
+    unsigned fitting_rows; /* the limit on the next batch, after wide rows; 0: none */
     int64_t last;              /* the number of the last row that was read */
     struct effort effort;      /* by rows that were read */
     struct op *feed;           /* of a twin: a range of numbers; with an index, each of them */

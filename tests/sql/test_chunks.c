@@ -303,6 +303,26 @@ START_TEST(a_scan_returns_each_row_of_a_mixed_table_once)
 }
 END_TEST
 
+START_TEST(an_index_scan_holds_few_large_values)
+{
+    enum { STEPS = 22, AHEAD = 12 };
+    sdb_stmt *stmt;
+    uint64_t before;
+
+    make_mail("");
+    DO("CREATE INDEX by_flag ON m(flag); INSERT INTO m SELECT value, big(50000, 'v'), 1, NULL "
+       "FROM generate_series(4, 100)");
+    (void)bytes_read_by("SELECT 1", "1", &before);
+    OK(sdb_stmt_prepare(sql, "SELECT body FROM m INDEXED BY by_flag WHERE flag = 1", SDB_SQL_WHOLE,
+                        &stmt, NULL));
+    before = kv_stats(db).bytes_read;
+    for (int i = 0; i < STEPS; i++) OK(sdb_stmt_step(stmt));
+    ck_assert_uint_lt(kv_stats(db).bytes_read - before, (uint64_t)(STEPS + AHEAD) * BODY_BYTES);
+    sdb_stmt_free(stmt);
+    GIVES("SELECT count(*), sum(length(body)) FROM m WHERE flag = 1", "97|4850000");
+}
+END_TEST
+
 static sdb_status delete_first_row(sdb_call *call)
 {
     OK(sdb_sql_exec(sql, "DELETE FROM m WHERE id = 1", NULL, NULL));
@@ -402,6 +422,7 @@ int main(void)
     tcase_add_test(cases, each_action_of_a_merge_gets_the_values_that_it_needs);
     tcase_add_test(cases, typed_temporary_and_attached_tables_keep_their_values);
     tcase_add_test(cases, a_scan_returns_each_row_of_a_mixed_table_once);
+    tcase_add_test(cases, an_index_scan_holds_few_large_values);
     tcase_add_test(cases, a_query_survives_the_writes_of_its_connection);
     tcase_add_test(cases, only_writers_of_one_row_conflict);
     tcase_add_test(cases, small_values_and_rows_that_expire_get_no_chunks);
