@@ -21,6 +21,7 @@
 #include "engine/base/ascii.h"
 #include "engine/base/inline.h"
 #include "engine/platform/os.h"
+#include "index/kv/core/lock_wait.h"
 #include "index/kv/core/priority.h"
 #include "sql-lite-frontend/sqlite3/shim.h"
 #include "sql-lite-frontend/sqlite3/shim_place.h"
@@ -218,13 +219,15 @@ static unsigned ms_left(const sqlite3 *db, const struct busy_wait *wait)
 }
 
 /* Waits for the writers of other processes. */
-static int lock_file(sqlite3 *db, const struct hold *hold, struct busy_wait *wait)
+static int lock_file(sqlite3 *db, const struct hold *hold, struct busy_wait *wait,
+                     struct expiry_hold *expiry)
 {
     for (;;) {
         const sdb_status status = sdb__share_lock_at_once(hold->database->db, ms_left(db, wait));
 
         if (status == SDB_OK || status == SDB_READONLY) return SQLITE_OK; /* a write says that */
         if (status != SDB_BUSY || sdb_errno() == ETIMEDOUT) return shim_note(db, status);
+        if (db->busy) sdb__lock_wait_begin(hold->database->db, expiry);
         if (!db->busy || !db->busy(db->busy_context, wait->tries++))
             return shim_fail(db, SQLITE_BUSY, "database is locked");
     }
@@ -246,18 +249,28 @@ static int await_admission(sqlite3 *db, sdb_sql *sql, const sdb_db *handle, sdb_
     }
 }
 
+struct waiting_writer {
+    sqlite3 *db;
+    sdb_db *handle;
+    struct expiry_hold *expiry; /* NULL unless a wait for the write lock may follow */
+};
+
 static sdb_status check_waiting_writer(void *context)
 {
-    sqlite3 *db = context;
+    const struct waiting_writer *writer = context;
+    sqlite3 *db = writer->db;
 
+    if (writer->expiry) sdb__lock_wait_begin(writer->handle, writer->expiry);
     if (!db->internal && atomic_load(&db->interrupted)) return SDB_CANCELLED;
     return db->progress && shim_progress(db) ? SDB_CANCELLED : SDB_OK;
 }
 
 /* As for a large commit, the wait for a transaction with priority has no timeout. */
-static int admit_writer(sqlite3 *db, sdb_sql *sql, sdb_db *handle, struct busy_wait *wait)
+static int admit_writer(sqlite3 *db, sdb_sql *sql, sdb_db *handle, struct busy_wait *wait,
+                        struct expiry_hold *expiry)
 {
-    const struct priority_watch watch = {check_waiting_writer, db};
+    struct waiting_writer writer = {db, handle, expiry};
+    const struct priority_watch watch = {check_waiting_writer, &writer};
     const sdb_txn *txn = sdb_sql_txn(sql); /* which may have begun on another thread */
 
     if (!(txn && sdb__txn_has_priority(txn)) &&
@@ -305,14 +318,15 @@ static void free_writer(struct hold *hold, bool committed)
     (void)pthread_mutex_unlock(&d->mutex);
 }
 
-static int take_writer(sqlite3 *db, struct hold *hold)
+static int become_writer(sqlite3 *db, struct hold *hold, struct expiry_hold *expiry)
 {
     struct database *d = hold->database;
     struct busy_wait wait = {{0, 0}, 0};
-    int code = admit_writer(db, locking_connection(db), d->db, &wait);
+    int code = admit_writer(db, locking_connection(db), d->db, &wait, expiry);
 
     if (code != SQLITE_OK) return code;
     (void)pthread_mutex_lock(&d->mutex);
+    if (d->writer || d->committers) sdb__lock_wait_begin(d->db, expiry);
     while (d->writer && code == SQLITE_OK)
         if (!wait_for_writer(db, hold, &wait)) code = SQLITE_BUSY;
     if (code == SQLITE_OK) set_awaited(db, NULL);
@@ -320,10 +334,20 @@ static int take_writer(sqlite3 *db, struct hold *hold)
     while (code == SQLITE_OK && d->committers) (void)pthread_cond_wait(&d->freed, &d->mutex);
     (void)pthread_mutex_unlock(&d->mutex);
     if (code != SQLITE_OK) return shim_fail(db, code, "database is locked");
-    code = lock_file(db, hold, &wait);
+    code = lock_file(db, hold, &wait, expiry);
     if (code == SQLITE_OK) code = begin_write(db, d->db);
     hold->writes = hold->took = code == SQLITE_OK;
     if (code != SQLITE_OK) free_writer(hold, false);
+    return code;
+}
+
+/* The write may renew a lease, so its waits hold the expiry clock. */
+static int take_writer(sqlite3 *db, struct hold *hold)
+{
+    struct expiry_hold expiry = {0};
+    const int code = become_writer(db, hold, &expiry);
+
+    sdb__lock_wait_end(hold->database->db, &expiry, code == SQLITE_BUSY);
     return code;
 }
 
@@ -331,7 +355,7 @@ static int join_committers(sqlite3 *db, struct hold *hold)
 {
     struct database *d = hold->database;
     struct busy_wait wait = {{0, 0}, 0};
-    const int code = admit_writer(db, db->sql, d->db, &wait);
+    const int code = admit_writer(db, db->sql, d->db, &wait, NULL);
 
     if (code != SQLITE_OK) return code;
     (void)pthread_mutex_lock(&d->mutex);

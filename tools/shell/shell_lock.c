@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "engine/base/status.h"
+#include "index/kv/core/lock_wait.h"
 #include "index/kv/core/priority.h"
 #include "tools/shell/shell.h"
 
@@ -43,10 +44,13 @@ sdb_status shell_lock(struct shell *shell, sdb_stmt *stmt)
 
     for (unsigned i = 0; status == SDB_OK && sdb_sql_database(shell->sql, i, &db); i++) {
         sdb_use use = sdb_stmt_use(stmt, db);
+        struct expiry_hold hold = {0};
 
         if (use == SDB_USE_NONE || sdb_share_has_lock(db)) continue;
         if (sdb_is_readonly(db)) use = SDB_USE_READ;
+        if (use == SDB_USE_WRITE) sdb__lock_wait_begin(db, &hold);
         status = lock_database(shell, db, use);
+        sdb__lock_wait_end(db, &hold, status == SDB_BUSY);
     }
     if (status != SDB_OK) shell_unlock(shell);
     return status;

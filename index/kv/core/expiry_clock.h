@@ -15,6 +15,8 @@
  *             put    renew to 1200 .. commit
  *     clock   0      200 ............ 200 1199  1200    first the hold, then the extension
  *
+ * The clocks of the handles that share a file obey each other's delays (expiry_table.h).
+ *
  * A reader must read the clock before it chooses its snapshot. Otherwise it could combine the state
  * before a renewal with a time after the end of the renewal's hold.
  *
@@ -30,7 +32,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "index/kv/core/expiry_table.h"
+
 enum {
+    EXPIRY_MAX_HOLD_MS = 60000,     /* for a hold that depends on an idle or stopped program */
+    EXPIRY_RETRY_MS = 2000,         /* in which a write that was refused keeps its place */
     EXPIRY_MAX_STEP_BACK_MS = 5000, /* a larger step corrects a wrong time, and is followed */
     EXPIRY_MAX_EXTENSIONS = 32      /* further ones are merged, which only makes expiry later */
 };
@@ -59,10 +65,13 @@ struct expiry_clock {
     void *context;
     _Atomic uint64_t now_ms;    /* the last reading */
     _Atomic uint64_t source_ms; /* the time for which that is valid, or 0 */
-    pthread_mutex_t lock;       /* guards changes of these two, and the rest */
+    _Atomic uint64_t changes;   /* of the shared table, for which it is valid */
+    const struct expiry_peer *_Atomic peer; /* or NULL */
+    pthread_mutex_t lock;                   /* guards changes of these four, and the rest */
+    uint64_t posted[DELAY_HOLD_KINDS];      /* tags of the entries that stand for the holds */
     struct expiry_hold *holds;
     struct {
-        uint64_t limit_ms, begun_ms, until_ms;
+        uint64_t limit_ms, begun_ms, until_ms, tag;
     } grace;                             /* see sdb__expiry_wait_end */
     uint64_t leader_ms, leader_until_ms; /* see sdb__expiry_follow */
     size_t extension_count;
@@ -75,11 +84,15 @@ void sdb__expiry_clock_init(struct expiry_clock *clock, uint64_t (*source)(void 
 void sdb__expiry_clock_done(struct expiry_clock *clock);
 /* Forgets the past readings and the extensions, after the source has been replaced. */
 void sdb__expiry_clock_reset(struct expiry_clock *clock);
+/* Joins the clocks of a table, or with NULL leaves them. `peer` must stay valid until then. */
+void sdb__expiry_clock_share(struct expiry_clock *clock, const struct expiry_peer *peer);
 
 /* A deadline has passed if it is not later than this. */
 uint64_t sdb__expiry_now_ms(struct expiry_clock *clock);
 /* The time from which a new lease counts: that of the source, or the clock's if that is later. */
 uint64_t sdb__expiry_start_ms(struct expiry_clock *clock);
+/* The limit for a write that arrives now: that time, or an earlier one if it may be a retry. */
+uint64_t sdb__expiry_arrival_ms(struct expiry_clock *clock);
 /*
  * The time until a deadline passes, or 0 if it has. If only a hold keeps it from passing, the
  * result is a few milliseconds, after which a timer should ask again.
@@ -107,6 +120,18 @@ void sdb__expiry_release(struct expiry_clock *clock, struct expiry_hold *hold);
  */
 void sdb__expiry_wait_begin(struct expiry_clock *clock, struct expiry_hold *hold);
 void sdb__expiry_wait_end(struct expiry_clock *clock, struct expiry_hold *hold);
+/*
+ * The same for the write lock, whose holder may be idle, so the hold lasts EXPIRY_MAX_HOLD_MS at
+ * most. A repeat of the first does nothing. A refusal after a second or more awaits a retry.
+ */
+void sdb__expiry_lock_wait_begin(struct expiry_clock *clock, struct expiry_hold *hold);
+void sdb__expiry_lock_wait_end(struct expiry_clock *clock, struct expiry_hold *hold,
+                               bool is_refused);
+/*
+ * A write has timed out at the write lock of a shared file. Holds the clock at `limit_ms` for
+ * EXPIRY_RETRY_MS, but not beyond EXPIRY_MAX_HOLD_MS after that limit.
+ */
+void sdb__expiry_await_retry(struct expiry_clock *clock, uint64_t limit_ms);
 /*
  * Extends the deadlines of a write that has waited since `start_ms`, a result of
  * sdb__expiry_start_ms. Call it when the write has committed, and before its hold ends.

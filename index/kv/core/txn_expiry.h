@@ -17,7 +17,7 @@
 #include "index/kv/core/expiry_clock.h"
 
 /* A caller may leave a transaction open, so it holds the clock only so long before its commit. */
-enum { TXN_MAX_HOLD_MS = 60000 };
+enum { TXN_MAX_HOLD_MS = EXPIRY_MAX_HOLD_MS };
 
 struct txn_expiry {
     uint64_t time_ms;    /* a reading of the clock that suits the snapshot, or 0 */

@@ -40,6 +40,13 @@ static void remove_sidecars(const struct member *member, const char *path)
     }
 }
 
+static bool is_peer_alive(void *context, uint64_t id)
+{
+    const struct member *member = context;
+
+    return sdb__file_lock_conflicts(member->fd, F_WRLCK, LOCKS_ALIVE, id);
+}
+
 static int map_board(struct member *member, int fd)
 {
     struct board *board = member->board;
@@ -57,11 +64,14 @@ static int map_board(struct member *member, int fd)
         (void)sdb__os_replace_descriptor(copy, member->file.fd);
     } else {
         sdb__descriptor_adopt(&member->file, copy);
+        member->expiry = (struct expiry_peer){&board->expiry, member->db->readonly ? 0 : member->id,
+                                              is_peer_alive, member};
         member->board = board;
         copy = -1;
     }
     if (copy >= 0) (void)close(copy);
     sdb__fork_unblock();
+    if (!error) sdb__expiry_clock_share(&member->db->expiry, &member->expiry);
     return error;
 }
 
@@ -166,6 +176,7 @@ void sdb__board_leave(struct member *member, const char *path)
         about.st_ino == member->inode)
         remove_sidecars(member, path);
     (void)sdb__file_lock_set(member->fd, F_UNLCK, LOCKS_BOARDS, member->inode);
+    sdb__expiry_clock_share(&member->db->expiry, NULL);
     (void)munmap(member->board, sizeof(struct board));
     sdb__descriptor_close(&member->file);
     member->board = NULL;

@@ -13,6 +13,7 @@
 
 #include "engine/io/descriptor.h"
 #include "engine/io/write_lease.h"
+#include "index/kv/core/expiry_table.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/share/file_locks.h"
 
@@ -89,6 +90,7 @@ struct board {
     struct board_keyspace keyspaces[BOARD_KEYSPACES];
     _Atomic uint64_t slot_commits[BOARD_SLOTS]; /* each guest's part of `commits` */
     struct published_snapshot snapshots[BOARD_SNAPSHOTS];
+    _Alignas(64) struct expiry_table expiry;
 };
 
 static inline struct board_keyspace *board_keyspace(struct board *board, uint32_t id)
@@ -120,6 +122,7 @@ struct member {
     struct board *_Atomic board; /* NULL, or an address that stays when the board is replaced */
     struct descriptor file;
     uint64_t inode;
+    struct expiry_peer expiry; /* valid if there is a board */
     _Atomic uint64_t silent_token; /* of an owner that this handle ignores */
     _Atomic bool silent_has_role;  /* of the last such owner, in replication */
 };

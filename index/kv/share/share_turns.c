@@ -7,6 +7,7 @@
 #include "engine/base/inline.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/kv/core/lock_wait.h"
 #include "index/kv/core/range_lock.h"
 #include "index/kv/core/txn_state.h"
 #include "index/kv/share/share_host.h"
@@ -128,6 +129,16 @@ static APART void give_way_to_priority(sdb_db *db, unsigned timeout_ms)
                                           (struct priority_watch){check_deadline, &deadline_ns}));
 }
 
+void sdb__lock_wait_begin(sdb_db *db, struct expiry_hold *hold)
+{
+    if (!db->inherited) sdb__expiry_lock_wait_begin(&db->expiry, hold);
+}
+
+void sdb__lock_wait_end(sdb_db *db, struct expiry_hold *hold, bool is_refused)
+{
+    sdb__expiry_lock_wait_end(&db->expiry, hold, is_refused);
+}
+
 /* This thread has asked for a write lock since it last released one. */
 static _Thread_local bool is_locker;
 
@@ -140,7 +151,13 @@ sdb_status sdb__share_lock_at_once(sdb_db *db, unsigned timeout_ms)
     is_locker = true;
     member = db->readonly ? NULL : sdb__writing_member(db);
     if (member && sdb__write_lock_try(member) && !others_have_long_turns(member)) return SDB_OK;
-    return wait_for_write_lock(db, timeout_ms);
+    struct expiry_hold hold = {0};
+
+    if (timeout_ms) sdb__lock_wait_begin(db, &hold);
+    const sdb_status status = wait_for_write_lock(db, timeout_ms);
+
+    sdb__lock_wait_end(db, &hold, status == SDB_BUSY);
+    return status;
 }
 
 sdb_status sdb_share_lock(sdb_db *db, unsigned timeout_ms)
@@ -151,8 +168,16 @@ sdb_status sdb_share_lock(sdb_db *db, unsigned timeout_ms)
     TRY(sdb__db_alive(db));
     sdb__share_end_laziness(db);
     member = db->readonly ? NULL : sdb__writing_member(db);
-    if (member && timeout_ms && meets_priority(member)) give_way_to_priority(db, timeout_ms);
-    return sdb__share_lock_at_once(db, timeout_ms);
+    struct expiry_hold hold = {0};
+
+    if (member && timeout_ms && meets_priority(member)) {
+        sdb__lock_wait_begin(db, &hold);
+        give_way_to_priority(db, timeout_ms);
+    }
+    const sdb_status status = sdb__share_lock_at_once(db, timeout_ms);
+
+    sdb__lock_wait_end(db, &hold, status == SDB_BUSY);
+    return status;
 }
 
 void sdb_share_unlock(sdb_db *db)
@@ -278,7 +303,11 @@ sdb_status sdb__turn_begin_txn(sdb_txn *txn)
         txn->has_turn = true;
         return SDB_OK;
     }
-    TRY(begin_turn(db, true, &txn->has_turn));
+    const sdb_status status = begin_turn(db, true, &txn->has_turn);
+
+    if (status == SDB_BUSY && txn->expiry.renewed_ms)
+        sdb__expiry_await_retry(&db->expiry, txn->expiry.renewed_ms - 1);
+    TRY(status);
     if (!txn->has_turn || (w->count < LARGE_COMMIT_OPS && !w->range_ops)) return SDB_OK;
     member = sdb__writing_member(db);
     if (!member || !sdb__long_turn_add(member)) return SDB_OK;

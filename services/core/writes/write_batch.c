@@ -50,8 +50,10 @@ static void hold_for_write(sdb_server *server, struct server_write *write)
     struct batcher *batcher = &server->parts->batcher;
 
     write->submitted_ms = sdb__expiry_start_ms(&server->db->expiry);
-    write->arrival_ms = batcher->resumed_ms ? batcher->resumed_ms : write->submitted_ms;
-    if (!batcher->hold.is_active)
+    write->arrival_ms = sdb__expiry_arrival_ms(&server->db->expiry);
+    if (batcher->resumed_ms && batcher->resumed_ms < write->arrival_ms)
+        write->arrival_ms = batcher->resumed_ms;
+    if (!batcher->hold.is_active || write->arrival_ms < batcher->hold.limit_ms)
         sdb__expiry_hold(&server->db->expiry, &batcher->hold, write->arrival_ms, UINT64_MAX);
 }
 

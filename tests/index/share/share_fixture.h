@@ -37,5 +37,6 @@ TCase *share_bypass_case(void);
 TCase *share_access_case(void);
 TCase *share_lazy_case(void);
 TCase *share_priority_case(void);
+TCase *share_expiry_case(void);
 
 #endif

@@ -492,6 +492,7 @@ int main(void)
     suite_add_tcase(suite, share_snapshot_case());
     suite_add_tcase(suite, share_lazy_case());
     suite_add_tcase(suite, share_priority_case());
+    suite_add_tcase(suite, share_expiry_case());
 #ifndef __SANITIZE_THREAD__ /* which cannot follow a fork() of a process with threads */
     suite_add_tcase(suite, share_sql_case());
     suite_add_tcase(suite, share_process_case());

@@ -9,6 +9,7 @@
 #include <netinet/tcp.h>
 #include <sdb/message_queue.h>
 #include <sdb/scheduler.h>
+#include <sdb/share.h>
 #include <unistd.h>
 
 #include "engine/base/clock.h"
@@ -452,6 +453,58 @@ START_TEST(more_extensions_than_fit_shorten_no_lease)
 }
 END_TEST
 
+/* ---- another handle has the write lock ---------------------------------------------------- */
+
+static struct kv_folder shared_folder;
+static sdb_db *locker;
+
+static void start_shared(void)
+{
+    sdb_options options = SDB_OPTIONS_INIT;
+    sdb_db *db;
+
+    kv_folder_make(&shared_folder);
+    options.flags = SDB_OPEN_SHARED | SDB_OPEN_TAKE_TURNS;
+    OK(sdb_open(kv_in(&shared_folder, "t.sdb"), &options, &db));
+    OK(sdb_open(kv_in(&shared_folder, "t.sdb"), &options, &locker));
+    kv_clock_ms = 1800000000000;
+    sdb__db_set_clock(db, kv_tell_time);
+    sdb__db_set_clock(locker, kv_tell_time);
+    server_start(db, "auth = off\nresp.listen = 127.0.0.1:0");
+    sdb_share_set_timeout(db, 1);
+}
+
+static void finish_shared(void)
+{
+    OK(sdb_close(locker));
+    server_finish();
+    kv_folder_remove(&shared_folder);
+}
+
+/* The retry comes after the deadline, and then waits before it runs. */
+START_TEST(the_retry_of_a_refused_renewal_is_in_time)
+{
+    const int holder = redis_open(), retry = redis_open(), reader = redis_open();
+
+    redis_call(holder, "SET k v PX 1000\r\n", "+OK\r\n");
+    OK(sdb_share_lock(locker, 3600000));
+    redis_call(holder, "PEXPIRE k 1000\r\n", "-TRYAGAIN");
+    kv_clock_ms += EXPIRY_RETRY_MS - 1;
+    redis_call(reader, "EXISTS k\r\n", ":1\r\n");
+    sdb_share_unlock(locker);
+    hold_commit(true);
+    redis_submit(retry, "PEXPIRE k 1000\r\n");
+    await_blocked_commit();
+    kv_clock_ms += WAIT_MS;
+    redis_call(reader, "EXISTS k\r\n", ":1\r\n");
+    release_commit();
+    redis_call(retry, "PTTL k\r\n", ":1\r\n:1000\r\n");
+    (void)close(holder);
+    (void)close(retry);
+    (void)close(reader);
+}
+END_TEST
+
 void add_expiry_tests(Suite *suite)
 {
     TCase *tcase = tcase_create("expiry_clock");
@@ -476,5 +529,11 @@ void add_expiry_tests(Suite *suite)
     tcase_add_loop_test(tcase, a_renewal_from_a_thread_wins_a_full_lease, 0, 2);
     tcase_add_test(tcase, a_token_expires_while_the_clock_is_held);
     tcase_add_test(tcase, a_job_keeps_its_lease_while_its_outcome_waits);
+    suite_add_tcase(suite, tcase);
+
+    tcase = tcase_create("expiry_shared");
+    tcase_set_timeout(tcase, suite_count(60, 600));
+    tcase_add_checked_fixture(tcase, start_shared, finish_shared);
+    tcase_add_test(tcase, the_retry_of_a_refused_renewal_is_in_time);
     suite_add_tcase(suite, tcase);
 }
