@@ -201,6 +201,53 @@ START_TEST(endless_refusals_delay_expiry_for_a_limited_time)
 }
 END_TEST
 
+/* ---- jobs --------------------------------------------------------------------------------- */
+
+static void await_two_turns(void)
+{
+    const struct turns *turns = &holder->turns;
+
+    for (unsigned waits = 0; waits < 2; waits++)
+        for (const uint64_t since_ns = turns->since_ns; turns->since_ns == since_ns;)
+            sdb__clock_sleep_ns(POLL_NS);
+}
+
+static void *unlock_after_lease(void *unused)
+{
+    await_two_turns();
+    kv_clock_ms += LEASE_MS + LEASE_MS / 2;
+    await_two_turns();
+    sdb_share_unlock(rival);
+    return unused;
+}
+
+static sdb_status lock_out_outcome(const sdb_job_call *call)
+{
+    ck_assert_uint_eq(call->deadline_ms, kv_clock_ms + LEASE_MS);
+    lock_out_holder();
+    ck_assert_int_eq(pthread_create(&helper, NULL, unlock_after_lease, NULL), 0);
+    return SDB_OK;
+}
+
+START_TEST(a_jobs_outcome_waits_for_the_write_lock_beyond_its_lease)
+{
+    static const sdb_job_callback callback = {"lock", lock_out_outcome};
+    const sdb_job_runner_options options = {sizeof options, &callback, .callback_count = 1};
+    const sdb_job job = {sizeof job, .kind = SDB_JOB_CALLBACK, .target = "lock",
+                         .max_attempts = 1, .timeout_ms = LEASE_MS};
+    sdb_job_runner *runner;
+
+    grant_lease(RIVAL_IS_GUEST);
+    OK(sdb_job_schedule(holder, NULL, "j", &job));
+    OK(sdb_job_runner_open(holder, &options, &runner));
+    OK(sdb_job_runner_step(runner, 0));
+    ck_assert_int_eq(pthread_join(helper, NULL), 0);
+    sdb_job_runner_close(runner);
+    ck_assert_int_eq(share_number(holder_sql, "SELECT successes FROM job_list('j')"), 1);
+    close_handles();
+}
+END_TEST
+
 TCase *share_expiry_case(void)
 {
     TCase *tcase = share_case("expiry");
@@ -212,5 +259,6 @@ TCase *share_expiry_case(void)
     tcase_add_test(tcase, the_next_owner_obeys_a_hold);
     tcase_add_loop_test(tcase, a_refused_renewal_can_be_retried, 0, 2);
     tcase_add_loop_test(tcase, endless_refusals_delay_expiry_for_a_limited_time, 0, 2);
+    tcase_add_test(tcase, a_jobs_outcome_waits_for_the_write_lock_beyond_its_lease);
     return tcase;
 }

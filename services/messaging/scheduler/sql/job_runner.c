@@ -132,7 +132,7 @@ static sdb_status record_outcome(sdb_db *db, struct job_outcome *outcome, uint64
             sdb__job_transact(db, NULL, SDB_TXN_WRITE, sdb__job_record, outcome);
 
         if (status != SDB_BUSY || sdb__turn_timeouts() == timeouts ||
-            sdb__db_now_ms(db) >= lease_ms)
+            sdb__expiry_now_ms(&db->expiry) >= lease_ms)
             return status;
     }
 }
