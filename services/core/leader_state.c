@@ -29,6 +29,7 @@ struct state_batch {
     struct buffer changes;
     struct expiry_hold hold;
     struct durable_wait *waits, **waits_end;
+    char cause[512]; /* why the batch before it has failed, or empty */
 };
 
 /* ---- buffers of records: the sizes of a key and a value (u32), and their bytes ------------- */
@@ -392,7 +393,8 @@ static sdb_status run_batch(void *context, sdb_txn *txn)
     TRY(sdb__write_keyspace(state->server, state->type->keyspace, &keyspace));
     TRY(read_stamp(txn, keyspace, &stamp));
     if (stamp != batch->previous_stamp && !MUTANT(stale_leader_state_commits))
-        return FAIL(SDB_BUSY, "the leader has changed, or an earlier write has failed; try again");
+        return FAIL(SDB_BUSY, "%s",
+                    *batch->cause ? batch->cause : "the leader has changed; try again");
     TRY(apply_changes(&batch->changes, txn, keyspace));
     put_u64(bytes, batch->stamp);
     return sdb_put(txn, keyspace, stamp_key, (sdb_slice){bytes, sizeof bytes});
@@ -402,7 +404,7 @@ static void finish_batch(void *context, sdb_status status)
 {
     struct state_batch *batch = context;
     struct leader_state *state = batch->state;
-    char message[512] = "";
+    char message[sizeof batch->cause] = "";
 
     state->first = batch->next;
     if (state->first) sdb__write_submit(state->server, &state->first->write);
@@ -410,6 +412,7 @@ static void finish_batch(void *context, sdb_status status)
     if (status == SDB_CONFLICT) status = SDB_BUSY; /* services give conflicts their own meaning */
     if (status != SDB_OK) {
         memcpy(message, sdb_errmsg(), strnlen(sdb_errmsg(), sizeof message - 1));
+        if (batch->next) memcpy(batch->next->cause, message, sizeof message);
         if (batch->generation == state->generation) drop_memory(state);
     }
     for (struct durable_wait *wait = batch->waits, *next; wait; wait = next) {

@@ -505,6 +505,24 @@ START_TEST(the_retry_of_a_refused_renewal_is_in_time)
 }
 END_TEST
 
+START_TEST(a_request_behind_a_refused_write_reports_the_write_lock)
+{
+    EXPECT(client_call("", "POST /v1/locks/a/acquire", "{\"ttl_ms\":600000}"), 200, "\"a=1\"");
+    OK(sdb_share_lock(locker, 3600000));
+    hold_commit(true);
+    const int renewal = client_send("", "POST /v1/locks/a/renew", "", TEXT("{\"token\":1}"));
+
+    await_blocked_commit();
+    const int lookup = client_send("", "GET /v1/locks/a", "", TEXT("")), later = redis_open();
+
+    for (unsigned turn = 0; turn < 3; turn++) redis_call(later, "PING\r\n", "+PONG\r\n");
+    release_commit();
+    EXPECT(client_receive(renewal), 503, "holds the write lock");
+    EXPECT(client_receive(lookup), 503, "holds the write lock");
+    (void)close(later);
+}
+END_TEST
+
 void add_expiry_tests(Suite *suite)
 {
     TCase *tcase = tcase_create("expiry_clock");
@@ -535,5 +553,6 @@ void add_expiry_tests(Suite *suite)
     tcase_set_timeout(tcase, suite_count(60, 600));
     tcase_add_checked_fixture(tcase, start_shared, finish_shared);
     tcase_add_test(tcase, the_retry_of_a_refused_renewal_is_in_time);
+    tcase_add_test(tcase, a_request_behind_a_refused_write_reports_the_write_lock);
     suite_add_tcase(suite, tcase);
 }
