@@ -6,8 +6,8 @@
  * for which its commit has certainly waited. A renewal whose put returns by then is in time, and
  * if it commits, no reader may have missed the key in between. An expired key does not come back.
  *
- * The rule is that of the handle that commits. So only an owner or a leader holds leases, and the
- * checks end if it loses that role. Times are those of sim_latest_unix_ms, as clocks may be set.
+ * Without faults, any process of a file holds leases. Otherwise only an owner or a leader does,
+ * until it loses that role. Times are those of sim_latest_unix_ms, as clocks may be set.
  */
 #include <inttypes.h>
 #include <sdb/replication.h>
@@ -47,16 +47,21 @@ static uint64_t applied_term(struct client *client)
     return info.applied.term;
 }
 
-static bool decides_expiry(struct client *client)
+static bool owner_stays(void)
 {
-    return !sdb_share_is_guest(client->db) && client_leads(client) && !client->is_unusable;
+    return world->topology == TOPOLOGY_ONE_FILE && !world->is_lazy && !world->faults;
 }
 
-/* Whether the client's reads have gone by the holder's clock. Without faults, an owner stays. */
+static bool decides_expiry(struct client *client)
+{
+    return (owner_stays() || !sdb_share_is_guest(client->db)) && client_leads(client) &&
+           !client->is_unusable;
+}
+
+/* Whether the client's reads have gone by the holder's clock. */
 static bool shares_clock(struct client *client, const struct lease *lease)
 {
-    if (lease->process != sim_process_self())
-        return world->topology == TOPOLOGY_ONE_FILE && !world->is_lazy && !world->faults;
+    if (lease->process != sim_process_self()) return owner_stays();
     return decides_expiry(client) && applied_term(client) == lease->term;
 }
 
@@ -194,6 +199,7 @@ static bool renew(struct lease *lease)
     is_renewed = write_lease(lease, &slow);
     slow_commit_join(&slow);
     if (is_renewed) sim_count("renewals");
+    if (is_renewed && sdb_share_is_guest(lease->client->db)) sim_count("renewals by guests");
     return is_renewed;
 }
 
