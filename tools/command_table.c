@@ -189,10 +189,6 @@ static const struct command recovery_subcommands[] = {
      "Verify a backup, copy it to FILE, and verify the copy",
      restore_details, ACCEPT(FORCE) | ACCEPT(ARCHIVE) | ACCEPT(LOG) | ACCEPT(UNTIL) | ACCEPT(JSON) |
      ACCEPT(HISTORY) | ACCEPT(PARTIAL) | ACCEPT(KEY_FILE), 2, 2, cmd_restore},
-    {"archive forget", "FILE",
-     "Make a closed database forget its log archive",
-     "Later commits are not archived, and their writers are not warned. The archive is kept.",
-     ACCEPT(JSON) | ACCEPT(KEY_FILE), 1, 1, cmd_archive_forget},
     {"recover", "FILE NEW",
      "Copy all that is readable in a damaged database to a new file",
      RECOVER_DETAILS, ACCEPT(JSON) | ACCEPT(CACHE) | ACCEPT(KEY_FILE), 2, 2, cmd_recover},
@@ -206,6 +202,10 @@ static const struct command recovery_subcommands[] = {
     {"snapshot drop", "FILE NAME",
      "Drop a snapshot and free the space that only it uses",
      NULL, ACCEPT(JSON) | (ACCEPT_READING & ~ACCEPT(READONLY)), 2, 2, cmd_snapshot_drop},
+    {"archive forget", "FILE",
+     "Make a closed database forget its log archive",
+     "Later commits are not archived, and their writers are not warned. The archive is kept.",
+     ACCEPT(JSON) | ACCEPT(KEY_FILE), 1, 1, cmd_archive_forget},
     {0},
 };
 
