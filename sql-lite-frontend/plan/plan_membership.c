@@ -122,7 +122,8 @@ static struct expr *with_sorted_lists(struct from *f, struct expr *x)
 
 void sdb__from_sort_lists(struct from *f)
 {
-    for (unsigned t = 0; t < f->term_count; t++) {
+    /* After a failed allocation, a term may contain a cycle. */
+    for (unsigned t = 0; t < f->term_count && f->planner->p->status == SDB_OK; t++) {
         struct expr *x = f->terms[t].done ? NULL : with_sorted_lists(f, f->terms[t].expr);
 
         if (x && f->planner->p->status == SDB_OK) f->terms[t].expr = x;
