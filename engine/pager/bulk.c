@@ -79,6 +79,11 @@ static sdb_status take(struct bulk *b, uint64_t blocks, enum place_kind kind, ui
 {
     uint64_t skip = kind == PLACE_PAGE ? (0 - b->first) % SPACE_WHOLE : 0, run;
 
+    /* An erasure cannot reach the deleted data in blocks that are taken but not yet written. */
+    if (atomic_load(&b->pager->is_erasing) && !MUTANT(reserved_blocks_not_erased)) {
+        give_rest(b);
+        return sdb__pool_take(b->pager, blocks * SPACE_BLOCK, kind, out_place);
+    }
     if (b->blocks < skip + blocks) {
         give_rest(b);
         b->run = b->run < RUN_LEAST ? RUN_LEAST : b->run < longest_run(b) ? 2 * b->run : b->run;

@@ -6,6 +6,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
+#include "engine/pager/bulk.h"
 #include "index/kv/core/sharing.h"
 #include "tests/index/kv/admin/byte_search.h"
 
@@ -370,6 +371,34 @@ START_TEST(a_guest_has_every_owner_erase)
 }
 END_TEST
 
+/* A compaction writes its pages in this way, and may run beside an erasure. */
+START_TEST(an_unfinished_bulk_write_keeps_no_deleted_data)
+{
+    static char value[200 * KIB + 1];
+    sdb_db *db = open_database(true);
+    sdb_keyspace *keyspace = kv_keyspace(db, "k");
+    struct bulk bulk = {.pager = db->pager};
+    struct page page;
+
+    for (size_t at = 0; at + MARKER_SIZE < sizeof value; at += MARKER_SIZE)
+        make_marker(1, value + at);
+    kv_put_text(keyspace, "key", value);
+    OK(sdb_checkpoint(db));
+    for (unsigned marker = 2; marker < 5; marker++) { /* frees the blocks, but erases nothing */
+        put_marker(keyspace, marker);
+        OK(sdb__db_checkpoint(db, false));
+    }
+    OK(sdb__bulk_page(&bulk, &page));
+    memset(page.data, 0, options.page_size);
+    OK(sdb__bulk_write(&bulk));
+    ck_assert(is_in_files(1));
+    OK(sdb_checkpoint(db));
+    ck_assert(!is_in_files(1));
+    sdb__bulk_done(&bulk);
+    OK(sdb_close(db));
+}
+END_TEST
+
 START_TEST(the_work_ends_after_the_last_user)
 {
     sdb_db *db = open_database(true);
@@ -480,6 +509,7 @@ int main(void)
     tcase_add_loop_test(cases, recycled_segments_are_erased, 0, 2);
     tcase_add_loop_test(cases, either_superblock_opens_the_erased_file, 0, 2);
     tcase_add_test(cases, a_guest_has_every_owner_erase);
+    tcase_add_test(cases, an_unfinished_bulk_write_keeps_no_deleted_data);
     tcase_add_test(cases, the_work_ends_after_the_last_user);
     tcase_add_test(cases, an_erased_file_needs_no_second_full_pass);
     tcase_add_test(cases, a_full_pass_keeps_encrypted_large_values);
