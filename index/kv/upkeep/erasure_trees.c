@@ -28,7 +28,7 @@ enum { READER_POLLS = 50, READER_POLL_NS = 1000000 };
 
 /* The head of a note, which the bytes of its bounds follow. */
 struct note {
-    sdb_keyspace *keyspace;
+    uint32_t keyspace_id; /* its handle may be freed after a drop */
     uint32_t lower_size;
     uint32_t upper_size; /* or one of these: */
 };
@@ -46,7 +46,7 @@ static void mark_keyspace(sdb_keyspace *keyspace, uint8_t marks)
 static void add_note(sdb_keyspace *keyspace, const struct kv_op *op)
 {
     const struct bytes *upper = op->code == OP_DELRANGE ? op_upper(op) : NULL;
-    const struct note note = {keyspace, (uint32_t)op->key.size,
+    const struct note note = {keyspace->tree.id, (uint32_t)op->key.size,
                               op->code != OP_DELRANGE ? NOTE_ONE_KEY
                               : upper                 ? (uint32_t)upper->size : NOTE_UNBOUNDED};
     struct buffer *notes = &keyspace->db->erasure.notes;
@@ -127,6 +127,20 @@ static sdb_status erase_span(sdb_db *db, sdb_keyspace *keyspace, struct btree_sp
     return status == SDB_END ? SDB_OK : status;
 }
 
+static sdb_status erase_span_by_id(sdb_db *db, uint32_t id, struct btree_span span)
+{
+    (void)pthread_mutex_lock(&db->keyspace_lock);
+    sdb_keyspace *keyspace = sdb__keyspace_by_id(db, id);
+
+    if (keyspace) sdb__keyspace_hold(keyspace);
+    (void)pthread_mutex_unlock(&db->keyspace_lock);
+    if (!keyspace) return SDB_OK; /* its pages are free, and are erased as such */
+    const sdb_status status = erase_span(db, keyspace, span, false);
+
+    sdb__keyspace_release(keyspace);
+    return status;
+}
+
 static sdb_status erase_noted(sdb_db *db, const struct buffer *notes)
 {
     for (size_t at = 0; at < notes->size;) {
@@ -139,7 +153,7 @@ static sdb_status erase_noted(sdb_db *db, const struct buffer *notes)
         const struct btree_span span = {lower, note.upper_size == NOTE_ONE_KEY     ? &lower
                                                : note.upper_size == NOTE_UNBOUNDED ? NULL : &upper};
 
-        TRY(erase_span(db, note.keyspace, span, false));
+        TRY(erase_span_by_id(db, note.keyspace_id, span));
         at += sizeof note + lower.size + upper.size;
     }
     return SDB_OK;

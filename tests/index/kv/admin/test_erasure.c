@@ -7,6 +7,8 @@
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
 #include "engine/pager/bulk.h"
+#include "index/kv/core/keyspace_hold.h"
+#include "index/kv/core/keyspace_retire.h"
 #include "index/kv/core/sharing.h"
 #include "tests/index/kv/admin/byte_search.h"
 
@@ -399,6 +401,26 @@ START_TEST(an_unfinished_bulk_write_keeps_no_deleted_data)
 }
 END_TEST
 
+START_TEST(a_deletion_may_outlive_the_handle_of_its_keyspace)
+{
+    sdb_db *db = open_database(true);
+    sdb_keyspace *keyspace;
+
+    OK(sdb__keyspace_open_held(db, "sql/t", 0, &keyspace));
+    put_marker(keyspace, 1);
+    OK(sdb_checkpoint(db));
+    OK(sdb_del(NULL, keyspace, (sdb_slice){"key", 3}));
+    OK(sdb_keyspace_drop(keyspace));
+    sdb__keyspace_release(keyspace);
+    OK(sdb__keyspaces_tidy(db));
+    sdb__keyspaces_retire(db, true);
+    ck_assert_uint_eq(db->keyspace_count + db->retired.handle_count, 0);
+    OK(sdb_checkpoint(db));
+    ck_assert(!is_in_files(1));
+    OK(sdb_close(db));
+}
+END_TEST
+
 START_TEST(the_work_ends_after_the_last_user)
 {
     sdb_db *db = open_database(true);
@@ -510,6 +532,7 @@ int main(void)
     tcase_add_loop_test(cases, either_superblock_opens_the_erased_file, 0, 2);
     tcase_add_test(cases, a_guest_has_every_owner_erase);
     tcase_add_test(cases, an_unfinished_bulk_write_keeps_no_deleted_data);
+    tcase_add_test(cases, a_deletion_may_outlive_the_handle_of_its_keyspace);
     tcase_add_test(cases, the_work_ends_after_the_last_user);
     tcase_add_test(cases, an_erased_file_needs_no_second_full_pass);
     tcase_add_test(cases, a_full_pass_keeps_encrypted_large_values);
