@@ -135,8 +135,9 @@ sdb_status sdb__locking_await_priority(struct sdb_stmt *s)
     const struct database *d = &sql->databases[DATABASE_MAIN];
     const sdb_txn *txn = sql->txns[DATABASE_MAIN];
 
+    /* The rows that an access method has buffered belong to the snapshot's schema too. */
     if (!sdb__priority_is_taken(d->db) || sql->running > 1 || sdb__txn_has_read(txn) ||
-        sdb__txn_has_changed(txn) || sdb__txn_has_priority(txn) ||
+        sdb__txn_has_changed(txn) || sql->methods.writers || sdb__txn_has_priority(txn) ||
         sdb__share_is_locked_by_caller(d->db))
         return SDB_OK;
     const struct priority_watch outer = sdb__locking_watch(s);

@@ -225,6 +225,26 @@ START_TEST(readers_and_the_holders_own_thread_do_not_wait)
 }
 END_TEST
 
+START_TEST(a_transaction_with_buffered_rows_keeps_its_snapshot)
+{
+    open_race(ONE_HANDLE, LONE_PUT);
+    create_counter();
+    sdb_sql *sql = share_connect(race.db), *other = share_connect(race.db);
+
+    share_run(sql, "CREATE TABLE s(time TIMESTAMP, v REAL) ENGINE = SERIES; "
+                   "BEGIN; INSERT INTO s VALUES('2024-01-01', 1)");
+    share_run(other, "ALTER TABLE s ADD COLUMN w REAL");
+    sdb_txn *holder = begin_with_priority(race.db, LONG_LEASE_NS);
+
+    share_run(sql, "UPDATE t SET n = 1");
+    sdb_txn_abort(holder);
+    IS(sdb_sql_exec(sql, "COMMIT", NULL, NULL), SDB_CONFLICT);
+    sdb_sql_close(other);
+    sdb_sql_close(sql);
+    close_race();
+}
+END_TEST
+
 START_TEST(a_writer_that_the_holder_waits_for_goes_on_after_the_lease)
 {
     pthread_t writer;
@@ -578,6 +598,7 @@ TCase *share_priority_case(void)
     tcase_add_test(tcase, a_writer_that_has_given_way_is_retried_after_its_timeout);
     tcase_add_loop_test(tcase, the_write_lock_keeps_its_timeout, 0, 2);
     tcase_add_loop_test(tcase, a_waiting_statement_can_be_cancelled, 0, 4);
+    tcase_add_test(tcase, a_transaction_with_buffered_rows_keeps_its_snapshot);
     tcase_add_test(tcase, an_asynchronous_commit_does_not_wait);
     tcase_add_test(tcase, holders_follow_each_other_and_skip_a_lost_ticket);
 #ifndef __SANITIZE_THREAD__
