@@ -333,6 +333,14 @@ static bool original_has_more(const struct planner *p, const struct timeline_log
             (is_unarchived && (original->log_id || (was_restored && !original->lsn_skipped))));
 }
 
+/* True if a later restore has returned to a branch that the backup's database had abandoned. */
+static bool resumes_abandoned_branch(const struct planner *p, const struct timeline_log *log)
+{
+    if (log->is_allowed || log->first_ms <= p->timeline->backup->restored_ms) return false;
+    while (log && !was_abandoned_before_backup(p, log)) log = log->parent;
+    return log != NULL;
+}
+
 /* The newest log of the database that neither follows nor precedes the backup, if it is later. */
 static const struct timeline_log *find_rival(const struct planner *p,
                                              const struct timeline_log *last)
@@ -345,8 +353,8 @@ static const struct timeline_log *find_rival(const struct planner *p,
     for (; log && !log->precedes_backup; log = sdb__timeline_find(timeline, log->archived.previous))
         log->precedes_backup = true;
     for (log = timeline->logs + 1; log < p->end && !p->named; log++)
-        if (!log->link && !log->precedes_backup && log->first_commit &&
-            sdb__timeline_same_database(log, timeline->logs) &&
+        if ((!log->link || resumes_abandoned_branch(p, log)) && !log->precedes_backup &&
+            log->first_commit && sdb__timeline_same_database(log, timeline->logs) &&
             log->first_ms > (rival ? rival->first_ms : last->last_ms) &&
             (!until_ms || log->first_ms <= until_ms))
             rival = log;

@@ -312,6 +312,49 @@ START_TEST(restore_gives_the_models_commit_or_fails)
 }
 END_TEST
 
+/* Returns whether the restore has warned. */
+static bool restore_in_place(unsigned backup, uint64_t until_commit)
+{
+    const sdb_restore_options options = {.size = sizeof options, .archive_folder = "arch",
+                                         .until_commit = until_commit};
+    sdb_restore_result result = {.size = sizeof result};
+
+    sdb__clock_sleep_ns(2 * SDB_MS_NS);
+    MUST(sdb__restore(model.io, backup_name(backup), "restored", &options, &result));
+    replace_database((int)result.commit - 1);
+    sdb__clock_sleep_ns(2 * SDB_MS_NS);
+    return result.log_ends_early;
+}
+
+static void write_and_back_up(unsigned commits)
+{
+    sdb_options options = kv_options(4096);
+    sdb_db *db;
+
+    options.archive_folder = "arch";
+    MUST(sdb__db_open(model.io, KV_PATH, &options, &db));
+    while (commits--) add_commit(db);
+    add_backup(db);
+    MUST(sdb_close(db));
+}
+
+START_TEST(a_return_to_an_abandoned_branch_is_reported)
+{
+    memset(&model, 0, sizeof model);
+    model.io = kv_disk(1);
+    model.current = NO_COMMIT;
+    write_and_back_up(1);
+    write_and_back_up(3);
+    ck_assert(!restore_in_place(0, 2));
+    write_and_back_up(0); /* backup 2 has abandoned commits 3 and 4 */
+    ck_assert(!restore_in_place(2, 0));
+    ck_assert(!restore_in_place(0, 3));
+    write_and_back_up(1);
+    ck_assert(restore_in_place(2, 0));
+    sdb__io_free(model.io);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("restore model");
@@ -319,6 +362,7 @@ int main(void)
 
     tcase_set_timeout(tcase, 900);
     tcase_add_test(tcase, restore_gives_the_models_commit_or_fails);
+    tcase_add_test(tcase, a_return_to_an_abandoned_branch_is_reported);
     suite_add_tcase(suite, tcase);
     return kv_main(suite);
 }
