@@ -16,6 +16,7 @@ sdb_status sdb__db_content_features(sdb_db *db, uint32_t *out_features)
     } else {
         sdb__pager_pin(db->pager, &pair.slot[pair.newest]);
         sdb__pager_unpin(db->pager);
+        pair.slot[pair.newest].features |= db->needed_features; /* a leader stores them later */
     }
     *out_features = pair.slot[pair.newest].features & ~(uint32_t)FILE_LOCAL_FEATURES;
     return SDB_OK;

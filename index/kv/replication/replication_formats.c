@@ -2,6 +2,8 @@
 /* replication_formats.c: the format limits of a database. See index/kv/core/format_level.h. */
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/kv/core/above.h"
+#include "index/kv/core/sharing.h"
 #include "index/kv/replication/replication_state.h"
 
 void sdb__db_set_format_limit(sdb_db *db, enum format_readers readers,
@@ -77,9 +79,8 @@ static sdb_status refuse_level(unsigned level, const struct format_limit *versio
                 sdb__format_level_release(version->level));
 }
 
-sdb_status sdb__db_check_feature(sdb_db *db, uint32_t feature, bool will_use)
+static sdb_status check_feature(sdb_db *db, sdb_replication *r, uint32_t feature, bool will_use)
 {
-    sdb_replication *r = atomic_load(&db->replication);
     const unsigned level = sdb__format_level_of(feature);
     struct format_limit version;
 
@@ -89,7 +90,32 @@ sdb_status sdb__db_check_feature(sdb_db *db, uint32_t feature, bool will_use)
     if (db_is_follower(db)) return sdb__replication_refuse(db);
     (void)pthread_mutex_lock(&r->lock);
     version = find_version(r);
-    if (will_use && level <= version.level) atomic_fetch_or(&db->needed_features, feature);
+    if (will_use && level <= version.level) {
+        const uint32_t added = feature & ~atomic_fetch_or(&db->needed_features, feature);
+
+        if (r->role != SDB_ROLE_PRIMARY) r->proposed_features |= added;
+    }
     (void)pthread_mutex_unlock(&r->lock);
     return level <= version.level ? SDB_OK : refuse_level(level, &version);
+}
+
+sdb_status sdb__db_check_feature(sdb_db *db, uint32_t feature, bool will_use)
+{
+    return check_feature(db, atomic_load(&db->replication), feature, will_use);
+}
+
+/*
+ * A leader stores a feature that has a level when it applies an entry that states it, as its
+ * followers do. If it lost its term first, only its own file would have the feature, and the next
+ * leader could admit a member that cannot read that file's snapshots.
+ */
+sdb_status sdb__db_need_feature(sdb_db *db, uint32_t feature)
+{
+    sdb_replication *r = db_is_guest(db) ? NULL : atomic_load(&db->replication);
+
+    TRY(check_feature(db, r, feature, true));
+    if (!r || sdb__format_level_of(feature) == FORMAT_LEVEL_0_2 || r->role == SDB_ROLE_PRIMARY)
+        return sdb__db_mark_feature(db, feature);
+    feature &= FILE_LOCAL_FEATURES; /* which no entry states */
+    return feature ? sdb__db_mark_feature(db, feature) : SDB_OK;
 }

@@ -173,6 +173,11 @@ void sdb__replication_set_role(sdb_replication *r, sdb_replication_role role)
     (void)pthread_mutex_lock(&r->lock);
     r->role = role;
     atomic_store(&r->db->is_follower, role == SDB_ROLE_FOLLOWER);
+    /* No transaction of an earlier term can commit now. A new leader holds all three locks. */
+    if (role != SDB_ROLE_FOLLOWER && r->proposed_features && !r->first_pending) {
+        atomic_fetch_and(&r->db->needed_features, r->stored_features | ~r->proposed_features);
+        r->proposed_features = 0;
+    }
     (void)pthread_mutex_unlock(&r->lock);
 }
 

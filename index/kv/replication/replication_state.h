@@ -113,6 +113,7 @@ struct sdb_replication {
     struct replication_record record; /* under all three locks */
     char hint[HINT_MAX + 1];
     struct format_limit limits[READERS_END]; /* one without a reader is not set */
+    uint32_t proposed_features; /* that a leader has begun to use, and may not have stored */
     uint64_t last_serial, finished_serial, pending_bytes; /* also under commit_lock */
     uint64_t abandoned_serial; /* the newest commit whose caller has stopped waiting */
     uint64_t pieces;           /* applied entries of large commits, and of those with several */

@@ -258,12 +258,6 @@ bool sdb__db_may_use_feature(sdb_db *db, uint32_t feature)
     return !is_refused;
 }
 
-sdb_status sdb__db_need_feature(sdb_db *db, uint32_t feature)
-{
-    if (!db_is_guest(db)) TRY(sdb__db_check_feature(db, feature, true));
-    return sdb__db_mark_feature(db, feature);
-}
-
 sdb_status sdb__db_mark_feature(sdb_db *db, uint32_t features)
 {
     bool has;

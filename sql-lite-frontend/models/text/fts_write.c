@@ -14,6 +14,7 @@
 #include "engine/pager/superblock.h"
 #include "index/inverted/store/inv_remove.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/replicating.h"
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/models/text/fts3.h"
 #include "sql-lite-frontend/models/text/fts_locale.h"
@@ -114,7 +115,8 @@ sdb_status sdb__fts_index_row(struct fts_table *table, struct run *run, int64_t 
     /* Earlier releases would drop the locale, and index the row again without it. */
     if (table->config.locale && !table->has_locale_feature && has_locale(table, values)) {
         TRY(sdb__db_need_feature(table->instance->db, FEATURE_SQL_3_54));
-        table->has_locale_feature = true;
+        /* A leader forgets a feature that it never committed. */
+        table->has_locale_feature = !db_is_replicated(table->instance->db);
     }
     TRY(sdb__fts_writer(table, &feed.writer));
     for (unsigned i = table->index.column_count; i < table->config.column_count; i++)

@@ -234,6 +234,26 @@ START_TEST(a_refused_write_does_not_mark_a_follower)
 }
 END_TEST
 
+START_TEST(a_format_that_was_not_committed_ends_with_the_term)
+{
+    struct member *first = g.leader;
+
+    member_apply(g.follower);
+    limit_to(READERS_MEMBERS, FORMAT_LEVEL_CURRENT);
+    OK(sdb__db_need_feature(first->db, FEATURE_SQL_STANDARD));
+    ck_assert_uint_eq(sdb__db_format_level_in_use(first->db), FORMAT_LEVEL_0_4);
+    group_switch(&g);
+    group_switch(&g);
+    ck_assert_ptr_eq(g.leader, first);
+    kv_put_text(kv_keyspace(first->db, "data"), "key", "value");
+    ck_assert_uint_lt(level_of_last_entry(), FORMAT_LEVEL_0_4);
+    ck_assert_uint_lt(level_of_file(first), FORMAT_LEVEL_0_4);
+    OK(sdb__db_need_feature(first->db, FEATURE_SQL_STANDARD));
+    kv_put_text(kv_keyspace(first->db, "data"), "key", "other");
+    ck_assert_uint_eq(level_of_file(first), FORMAT_LEVEL_0_4);
+}
+END_TEST
+
 START_TEST(a_probe_leaves_no_trace)
 {
     uint8_t room[PROBE_ENTRY_BYTES];
@@ -270,6 +290,7 @@ TCase *format_cases(void)
     tcase_add_test(cases, reindex_names_the_old_member_or_waits_for_it);
     tcase_add_test(cases, a_level_in_use_stays_usable_and_is_stated_after_a_restart);
     tcase_add_test(cases, a_refused_write_does_not_mark_a_follower);
+    tcase_add_test(cases, a_format_that_was_not_committed_ends_with_the_term);
     tcase_add_test(cases, a_probe_leaves_no_trace);
     return cases;
 }

@@ -5,6 +5,7 @@
 #include <assert.h>
 
 #include "index/kv/core/above.h"
+#include "index/kv/core/replicating.h"
 #include "index/kv/core/format_level.h"
 #include "index/kv/core/txn_expiry.h"
 
@@ -45,11 +46,15 @@ static sdb_status deadline_name(struct resp_call *call, uint64_t expiry_ms, sdb_
     return SDB_OK;
 }
 
-/* The database keeps a feature for good, and asking for it waits for a running checkpoint. */
+/* Asking for a feature can wait for a checkpoint. A leader forgets one that it never committed. */
 static sdb_status need_field_expiry(struct resp_service *service)
 {
-    if (service->has_field_expiry) return SDB_OK;
-    TRY(sdb__db_need_feature(service->server->db, FEATURE_FIELD_EXPIRY));
+    sdb_db *db = service->server->db;
+
+    if (service->has_field_expiry &&
+        (!db_is_replicated(db) || db->needed_features & FEATURE_FIELD_EXPIRY))
+        return SDB_OK;
+    TRY(sdb__db_need_feature(db, FEATURE_FIELD_EXPIRY));
     service->has_field_expiry = true;
     return SDB_OK;
 }
