@@ -239,14 +239,14 @@ static void rewind_commit(sdb_changes *c)
 }
 
 /* A guest reads the segments itself. Only the owner can tell erased records from damaged ones. */
-static sdb_status explain_bad_record(sdb_changes *c)
+static sdb_status explain_bad_record(sdb_changes *c, sdb_status failure)
 {
     struct log_state now;
     sdb_status status;
 
     ASIDE(status = sdb__log_state(c->db, false, &now));
     if (status != SDB_OK) return FAIL(status, "cannot read the log of %s, or ask why", c->db->path);
-    if (c->resume >= now.first_lsn) return SDB_CORRUPT;
+    if (c->resume >= now.first_lsn) return failure;
     c->log.first_lsn = now.first_lsn;
     return fail_removed(c, c->resume);
 }
@@ -260,7 +260,8 @@ static sdb_status read_part(sdb_changes *c, struct wal *wal)
         TRY(wal ? sdb__wal_stream_open(wal, c->resume, PART_BYTES, &c->stream)
                 : sdb__wal_stream_open_source(&c->source, c->resume, PART_BYTES, &c->stream));
     status = sdb__wal_stream_next(c->stream, &c->part);
-    if (status == SDB_CORRUPT && db_is_guest(c->db)) return explain_bad_record(c);
+    if ((status == SDB_CORRUPT || status == SDB_INVALID) && db_is_guest(c->db))
+        return explain_bad_record(c, status);
     TRY(status);
     status = sdb__body_take(&c->body, &c->part.part);
     if (status == SDB_OK) {
@@ -422,13 +423,8 @@ static sdb_status look_as_guest(sdb_changes *c, look_fn look, sdb_committed *out
             return FAIL(SDB_CONFLICT, "%s has a new owner: read this commit again", db->path);
     }
     status = look(c, NULL, out);
-    if (status != SDB_END && status != SDB_CORRUPT && status != SDB_INVALID) return status;
+    if (status != SDB_END) return status;
     TRY(sdb__log_state(db, true, &now));
-    if (status != SDB_END) { /* secure delete may have zeroed what the stream did not keep */
-        if (now.log_id != c->log.log_id || c->resume >= now.first_lsn) return status;
-        c->log.first_lsn = now.first_lsn;
-        return fail_removed(c, c->resume);
-    }
     if (now.log_id != c->log.log_id && !MUTANT(stream_stays_in_ended_log)) close_log_stream(c);
     c->log = now;
     c->source.durable = now.durable_lsn;

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "engine/base/clock.h"
+#include "index/kv/core/erasure.h"
 #include "tests/index/kv/kv_fixture.h"
 
 static struct kv_folder folder;
@@ -139,6 +140,27 @@ START_TEST(a_stream_that_falls_too_far_behind_is_told)
 }
 END_TEST
 
+START_TEST(a_stream_whose_first_commit_was_erased_is_told_by_the_next_owner)
+{
+    sdb_db *owner = open_shared(0), *guest = open_shared(0);
+    sdb_changes *changes;
+    sdb_committed commit;
+    uint64_t written = 0;
+
+    OK(sdb__erasure_acquire(owner));
+    put_numbers(owner, &written, 1);
+    OK(sdb_changes_open(guest, 0, KIB, &changes));
+    put_numbers(owner, &written, 12);
+    OK(sdb_del_range(NULL, kv_keyspace(owner, "k"), NULL));
+    OK(sdb_checkpoint(owner));
+    OK(sdb_close(owner));
+    for (unsigned i = 0; i < 2; i++)
+        SAYS(sdb_changes_next(changes, 0, &commit), SDB_NOTFOUND, "has been removed");
+    sdb_changes_close(changes);
+    OK(sdb_close(guest));
+}
+END_TEST
+
 START_TEST(a_named_snapshot_stays_open_across_owners)
 {
     sdb_db *owner = open_shared(0), *guest = open_shared(_i ? SDB_OPEN_READONLY : 0), *past;
@@ -175,6 +197,7 @@ int main(void)
     tcase_add_test(tcase, a_stream_gets_each_commit_once_across_owners);
     tcase_add_test(tcase, a_stream_outlasts_a_killed_owner);
     tcase_add_test(tcase, a_stream_that_falls_too_far_behind_is_told);
+    tcase_add_test(tcase, a_stream_whose_first_commit_was_erased_is_told_by_the_next_owner);
     tcase_add_loop_test(tcase, a_named_snapshot_stays_open_across_owners, 0, 2);
     suite_add_tcase(suite, tcase);
     return kv_main(suite);
