@@ -36,6 +36,17 @@ int bridge_note(sqlite3 *db, sdb_status status);
 /* Opens an independent connection to a database of `db`, which may be in memory. */
 int bridge_clone(sqlite3 *db, const char *schema, sqlite3 **out);
 
+/*
+ * `fn` is called, with no mutex of the database held, when the connection has waited a few ms for a
+ * lock of this or another process, also at COMMIT, and every few ms after that. It must not use the
+ * database. The wait keeps its place in the lock's queue, and its hold on expiry. NULL removes it.
+ *
+ * A nonzero result ends the wait with SQLITE_INTERRUPT: the statement has changed nothing, and a
+ * COMMIT has not committed. As after any interrupt, the transaction may have been rolled back.
+ * A commit that has its locks cannot be cancelled, even while it is behind another one.
+ */
+void bridge_on_wait(sqlite3 *db, int (*fn)(void *context), void *context);
+
 /* For reading the current row. Valid until the next step. */
 sdb_stmt *bridge_stmt(const sqlite3_stmt *stmt);
 

@@ -28,6 +28,7 @@
 #include <sdb/module.h>
 
 #include "engine/text/warning_list.h"
+#include "index/kv/core/wait_observer.h"
 #include "sql-lite-frontend/sqlite3/abi.h"
 
 /* A handle that connections share. */
@@ -163,6 +164,9 @@ struct sqlite3 {
     int busy_ms;
     int (*busy)(void *, int);
     void *busy_context;
+    struct wait_observer on_wait; /* of bridge_on_wait; each call works with a copy */
+    struct publication *publication; /* what its readers follow (shim_reader.c), or NULL */
+    struct reader_state *reader;     /* NULL unless it is a reader */
     int (*progress)(void *);
     void *progress_context;
     int progress_steps, progress_left; /* instructions between two calls; until the next */
@@ -327,6 +331,22 @@ static inline void shim_lock(sqlite3 *db)
 static inline void shim_unlock(sqlite3 *db)
 {
     (void)pthread_mutex_unlock(&db->mutex);
+}
+
+/* The lock waits between these two calls report to the callback of bridge_on_wait. */
+struct wait_scope {
+    struct wait_observer observer, *outer;
+};
+
+static inline void shim_waits_begin(const sqlite3 *db, struct wait_scope *scope)
+{
+    scope->observer = (db->principal ? db->principal : db)->on_wait;
+    scope->outer = scope->observer.fn ? sdb__wait_observe(&scope->observer) : NULL;
+}
+
+static inline void shim_waits_end(const struct wait_scope *scope)
+{
+    if (scope->observer.fn) (void)sdb__wait_observe(scope->outer);
 }
 
 /* ---- the rest ------------------------------------------------------------------------------ */

@@ -60,6 +60,11 @@ int bridge_clone(sqlite3 *db, const char *schema, sqlite3 **out)
     return code;
 }
 
+void bridge_on_wait(sqlite3 *db, int (*fn)(void *context), void *context)
+{
+    db->on_wait = (struct wait_observer){.fn = fn, .context = context};
+}
+
 sdb_stmt *bridge_stmt(const sqlite3_stmt *stmt)
 {
     return stmt->stmt;
@@ -85,12 +90,15 @@ static sdb_status control_txn(sqlite3 *db, const char *text)
 int bridge_begin_concurrent(sqlite3 *db, bool is_serializable)
 {
     const char *text = is_serializable ? "BEGIN ISOLATION LEVEL SERIALIZABLE" : "BEGIN";
+    struct wait_scope waits;
     int code;
 
     if (!sqlite3_get_autocommit(db))
         return shim_fail(db, SQLITE_ERROR, "cannot start a transaction within a transaction");
     if (db->database->copy_stamp && shim_refresh_copy(db) != SQLITE_OK) return db->code;
+    shim_waits_begin(db, &waits);
     code = shim_note(db, control_txn(db, text));
+    shim_waits_end(&waits);
     db->is_concurrent = code == SQLITE_OK;
     return code;
 }
@@ -163,12 +171,15 @@ int bridge_call(sqlite3 *db, enum bridge_use use, bridge_fn fn, void *context,
                 sdb_status *out_status)
 {
     struct bridged_call call = {fn, context, SDB_OK};
+    struct wait_scope waits;
     int code = bridge_check_unlocked(db);
 
     if (code != SQLITE_OK) return code;
+    shim_waits_begin(db, &waits);
     code = use == BRIDGE_READ || use == BRIDGE_READ_TXN
                ? run_reading_call(db, use == BRIDGE_READ_TXN, &call)
                : run_writing_call(db, use == BRIDGE_WRITE_TXN, &call);
+    shim_waits_end(&waits);
     if (code == SQLITE_OK) *out_status = call.status;
     return code;
 }

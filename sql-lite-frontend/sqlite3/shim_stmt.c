@@ -545,6 +545,7 @@ static int end_with_error(sqlite3_stmt *s, int code)
 int sqlite3_step(sqlite3_stmt *stmt)
 {
     sqlite3 *db = stmt ? stmt->db : NULL;
+    struct wait_scope waits;
     sqlite3_stmt *outer;
     bool was_internal;
     int code;
@@ -557,7 +558,9 @@ int sqlite3_step(sqlite3_stmt *stmt)
     db->stepping = stmt;
     stmt->stepping = true;
     atomic_store_explicit(&stmt->row_columns, 0, memory_order_relaxed);
+    shim_waits_begin(db, &waits);
     code = step(stmt);
+    shim_waits_end(&waits);
     if (code == SQLITE_ROW) shim_copy_row(stmt);
     stmt->stepping = false;
     db->stepping = outer;

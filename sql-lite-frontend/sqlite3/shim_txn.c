@@ -190,22 +190,6 @@ static bool would_deadlock(const sqlite3 *db, const struct database *d)
     return false;
 }
 
-/* Waits as the program said; false: it does not want to wait longer. */
-static bool wait_for_writer(sqlite3 *db, const struct hold *hold, struct busy_wait *wait)
-{
-    struct database *d = hold->database;
-    bool again;
-
-    set_awaited(db, d);
-    if (would_deadlock(db, d)) return false;
-    if (!db->busy)
-        return db->busy_ms > 0 && sdb__os_cond_wait(&d->freed, &d->mutex, *deadline_of(db, wait));
-    (void)pthread_mutex_unlock(&d->mutex); /* the program sleeps */
-    again = db->busy(db->busy_context, wait->tries++) != 0;
-    (void)pthread_mutex_lock(&d->mutex);
-    return again;
-}
-
 static unsigned ms_left(const sqlite3 *db, const struct busy_wait *wait)
 {
     struct timespec now;
@@ -218,6 +202,55 @@ static unsigned ms_left(const sqlite3 *db, const struct busy_wait *wait)
     return ms > 0 ? (unsigned)ms : 0;
 }
 
+/* Calls the observer of waits, without the mutex of `d`, which the caller holds. */
+static int check_wait_unlocked(struct database *d)
+{
+    (void)pthread_mutex_unlock(&d->mutex);
+    const sdb_status status = sdb__wait_check();
+
+    (void)pthread_mutex_lock(&d->mutex);
+    return status == SDB_OK ? SQLITE_OK : SQLITE_INTERRUPT;
+}
+
+static bool is_observed(const sqlite3 *db)
+{
+    return (db->principal ? db->principal : db)->on_wait.fn != NULL;
+}
+
+/* One step of the wait that the program has asked for. Any result but SQLITE_OK ends the wait. */
+static int wait_for_writer(sqlite3 *db, const struct hold *hold, struct busy_wait *wait)
+{
+    struct database *d = hold->database;
+    bool again = true;
+
+    set_awaited(db, d);
+    if (would_deadlock(db, d) || (!db->busy && db->busy_ms <= 0)) return SQLITE_BUSY;
+    const struct timespec deadline = *deadline_of(db, wait);
+
+    if (is_observed(db) && check_wait_unlocked(d) != SQLITE_OK) return SQLITE_INTERRUPT;
+    if (!d->writer) return SQLITE_OK;
+    if (db->busy) {
+        (void)pthread_mutex_unlock(&d->mutex); /* the program sleeps */
+        again = db->busy(db->busy_context, wait->tries++) != 0;
+        (void)pthread_mutex_lock(&d->mutex);
+    } else if (is_observed(db) && ms_left(db, wait) > WAIT_SLICE_MS) {
+        (void)sdb__os_cond_wait(&d->freed, &d->mutex, in_ms(WAIT_SLICE_MS));
+    } else {
+        again = sdb__os_cond_wait(&d->freed, &d->mutex, deadline);
+    }
+    return again ? SQLITE_OK : SQLITE_BUSY;
+}
+
+/* A committer may itself be waiting for another process. */
+static int wait_for_committers(struct database *d)
+{
+    while (d->committers) {
+        if (check_wait_unlocked(d) != SQLITE_OK) return SQLITE_INTERRUPT;
+        if (d->committers) (void)sdb__os_cond_wait(&d->freed, &d->mutex, in_ms(WAIT_SLICE_MS));
+    }
+    return SQLITE_OK;
+}
+
 /* Waits for the writers of other processes. */
 static int lock_file(sqlite3 *db, const struct hold *hold, struct busy_wait *wait,
                      struct expiry_hold *expiry)
@@ -228,6 +261,7 @@ static int lock_file(sqlite3 *db, const struct hold *hold, struct busy_wait *wai
         if (status == SDB_OK || status == SDB_READONLY) return SQLITE_OK; /* a write says that */
         if (status != SDB_BUSY || sdb_errno() == ETIMEDOUT) return shim_note(db, status);
         if (db->busy) sdb__lock_wait_begin(hold->database->db, expiry);
+        if (sdb__wait_check() != SDB_OK) return shim_note(db, SDB_CANCELLED);
         if (!db->busy || !db->busy(db->busy_context, wait->tries++))
             return shim_fail(db, SQLITE_BUSY, "database is locked");
     }
@@ -243,6 +277,7 @@ static int await_admission(sqlite3 *db, sdb_sql *sql, const sdb_db *handle, sdb_
         if (status == SDB_OK) return SQLITE_OK;
         if (status != SDB_BUSY || sdb_errno() == ETIMEDOUT) return shim_note(db, status);
         (void)deadline_of(db, wait);
+        if (sdb__wait_check() != SDB_OK) return shim_note(db, SDB_CANCELLED);
         if (db->busy ? !db->busy(db->busy_context, wait->tries++) : !ms_left(db, wait))
             return shim_fail(db, SQLITE_BUSY, "database is locked");
         if (!db->busy) (void)nanosleep(&(struct timespec){0, EXCLUSION_POLL_NS}, NULL);
@@ -327,13 +362,15 @@ static int become_writer(sqlite3 *db, struct hold *hold, struct expiry_hold *exp
     if (code != SQLITE_OK) return code;
     (void)pthread_mutex_lock(&d->mutex);
     if (d->writer || d->committers) sdb__lock_wait_begin(d->db, expiry);
-    while (d->writer && code == SQLITE_OK)
-        if (!wait_for_writer(db, hold, &wait)) code = SQLITE_BUSY;
-    if (code == SQLITE_OK) set_awaited(db, NULL);
+    while (d->writer && code == SQLITE_OK) code = wait_for_writer(db, hold, &wait);
+    if (code != SQLITE_BUSY) set_awaited(db, NULL);
     if (code == SQLITE_OK) d->writer = db;
-    while (code == SQLITE_OK && d->committers) (void)pthread_cond_wait(&d->freed, &d->mutex);
+    if (code == SQLITE_OK && (code = wait_for_committers(d)) != SQLITE_OK) {
+        d->writer = NULL; /* free_writer would release the committers' write lock */
+        (void)pthread_cond_broadcast(&d->freed);
+    }
     (void)pthread_mutex_unlock(&d->mutex);
-    if (code != SQLITE_OK) return shim_fail(db, code, "database is locked");
+    if (code != SQLITE_OK) return shim_fail(db, code, sqlite3_errstr(code));
     code = lock_file(db, hold, &wait, expiry);
     if (code == SQLITE_OK) code = begin_write(db, d->db);
     hold->writes = hold->took = code == SQLITE_OK;
@@ -355,15 +392,15 @@ static int join_committers(sqlite3 *db, struct hold *hold)
 {
     struct database *d = hold->database;
     struct busy_wait wait = {{0, 0}, 0};
-    const int code = admit_writer(db, db->sql, d->db, &wait, NULL);
+    int code = admit_writer(db, db->sql, d->db, &wait, NULL);
 
     if (code != SQLITE_OK) return code;
     (void)pthread_mutex_lock(&d->mutex);
-    while (d->writer && wait_for_writer(db, hold, &wait)) continue;
-    hold->is_committing = !d->writer;
+    while (d->writer && code == SQLITE_OK) code = wait_for_writer(db, hold, &wait);
+    hold->is_committing = !d->writer && code != SQLITE_INTERRUPT;
     d->committers += hold->is_committing;
     (void)pthread_mutex_unlock(&d->mutex);
-    return hold->is_committing ? SQLITE_OK : shim_fail(db, SQLITE_BUSY, "database is locked");
+    return hold->is_committing ? SQLITE_OK : shim_fail(db, code, sqlite3_errstr(code));
 }
 
 static void leave_committers(struct hold *hold, bool committed)
@@ -511,8 +548,14 @@ static void forget_interrupt(sqlite3 *db)
 
 int shim_txn_enter(sqlite3 *db, bool writes, const char *schema)
 {
+    struct wait_scope waits;
+    int code;
+
     if (writes) forget_interrupt(db);
-    return lock_and_begin(db, NULL, writes, schema);
+    shim_waits_begin(db, &waits);
+    code = lock_and_begin(db, NULL, writes, schema);
+    shim_waits_end(&waits);
+    return code;
 }
 
 int shim_txn_read(sqlite3 *db)

@@ -7,12 +7,16 @@
 #include "engine/base/inline.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/platform/futex.h"
 #include "index/kv/core/lock_wait.h"
 #include "index/kv/core/range_lock.h"
 #include "index/kv/core/txn_state.h"
+#include "index/kv/core/wait_observer.h"
 #include "index/kv/share/share_host.h"
 
 enum { TURN_SLICE_MS = 50, TURN_DRAIN_MS = 20, TURN_POLL_MS = 5 };
+/* Set in turns.count while one of the threads that it counts is queuing for the write lock. */
+enum { TURN_QUEUING = 1 << 30 };
 
 /* Such a handle becomes a guest before any writer can do anything. */
 static bool reads_without_writers(sdb_db *db)
@@ -46,11 +50,15 @@ sdb_status sdb__exclusion_check(sdb_db *db, bool writes)
 }
 
 /* Overlapping turns would hold the lock forever, so new ones sometimes wait for the rest to end. */
-static void drain_turns(struct turns *turns)
+static sdb_status drain_turns(struct turns *turns)
 {
-    if (sdb__clock_now_ns() < turns->since_ns + TURN_SLICE_MS * SDB_MS_NS) return;
-    for (unsigned ms = 0; turns->count && ms < TURN_DRAIN_MS; ms++) sdb__clock_sleep_ns(SDB_MS_NS);
+    if (sdb__clock_now_ns() < turns->since_ns + TURN_SLICE_MS * SDB_MS_NS) return SDB_OK;
+    for (unsigned ms = 0; turns->count && ms < TURN_DRAIN_MS; ms++) {
+        TRY(sdb__wait_check());
+        sdb__clock_sleep_ns(SDB_MS_NS);
+    }
     turns->since_ns = sdb__clock_now_ns();
+    return SDB_OK;
 }
 
 static sdb_status await_exclusion(sdb_db *db, unsigned timeout_ms)
@@ -60,6 +68,7 @@ static sdb_status await_exclusion(sdb_db *db, unsigned timeout_ms)
         const sdb_status status = sdb__exclusion_check(db, true);
 
         if (status != SDB_BUSY || ms >= timeout_ms) return status;
+        TRY(sdb__wait_check());
         sdb__clock_sleep_ns(TURN_POLL_MS * SDB_MS_NS);
     }
 }
@@ -69,15 +78,22 @@ static unsigned ms_between(uint64_t now_ns, uint64_t deadline_ns)
     return deadline_ns > now_ns ? (unsigned)((deadline_ns - now_ns - 1) / SDB_MS_NS + 1) : 0;
 }
 
-static sdb_status take_write_lock(sdb_db *db, unsigned timeout_ms)
+/* *out_member is NULL if the handle needs no write lock. */
+static sdb_status find_locking_member(sdb_db *db, const struct member **out_member)
 {
-    const struct member *member;
-
     TRY(sdb__db_alive(db));
     if (db->readonly || (db->options.flags & SDB_OPEN_READONLY))
         return FAIL(SDB_READONLY, "%s is open read-only", db->path);
     TRY(sdb__share_need_board(db));
-    member = sdb__writing_member(db);
+    *out_member = sdb__writing_member(db);
+    return SDB_OK;
+}
+
+static sdb_status take_write_lock(sdb_db *db, unsigned timeout_ms)
+{
+    const struct member *member = NULL;
+
+    TRY(find_locking_member(db, &member));
     return member ? sdb__write_lock_take(member, timeout_ms) : SDB_OK;
 }
 
@@ -120,13 +136,14 @@ static sdb_status check_deadline(void *deadline_ns)
     return sdb__clock_now_ns() < *(const uint64_t *)deadline_ns ? SDB_OK : SDB_END;
 }
 
-/* Afterwards the caller takes the lock in any case, so that priority causes no SDB_BUSY. */
-static APART void give_way_to_priority(sdb_db *db, unsigned timeout_ms)
+/* At the timeout the caller still takes the lock, so that priority causes no SDB_BUSY. */
+static APART sdb_status give_way_to_priority(sdb_db *db, unsigned timeout_ms)
 {
     uint64_t deadline_ns = sdb__clock_now_ns() + timeout_ms * SDB_MS_NS;
+    const sdb_status status =
+        sdb__priority_await_before_lock(db, (struct priority_watch){check_deadline, &deadline_ns});
 
-    ASIDE(sdb__priority_await_before_lock(db,
-                                          (struct priority_watch){check_deadline, &deadline_ns}));
+    return status == SDB_END ? SDB_OK : status;
 }
 
 void sdb__lock_wait_begin(sdb_db *db, struct expiry_hold *hold)
@@ -169,13 +186,13 @@ sdb_status sdb_share_lock(sdb_db *db, unsigned timeout_ms)
     sdb__share_end_laziness(db);
     member = db->readonly ? NULL : sdb__writing_member(db);
     struct expiry_hold hold = {0};
+    sdb_status status = SDB_OK;
 
     if (member && timeout_ms && meets_priority(member)) {
         sdb__lock_wait_begin(db, &hold);
-        give_way_to_priority(db, timeout_ms);
+        status = give_way_to_priority(db, timeout_ms);
     }
-    const sdb_status status = sdb__share_lock_at_once(db, timeout_ms);
-
+    if (status == SDB_OK) status = sdb__share_lock_at_once(db, timeout_ms);
     sdb__lock_wait_end(db, &hold, status == SDB_BUSY);
     return status;
 }
@@ -210,20 +227,54 @@ bool sdb__share_is_locked_by_thread(sdb_db *db)
 }
 
 /*
- * Only one thread of a handle queues for the write lock; the others wait for the mutex. A second
- * one in the queue would keep the handle from releasing the lock, and could itself be behind a
- * process that waits for that release.
+ * Only one thread of a handle queues for the write lock; the others wait here. A second one in the
+ * queue would keep the handle from releasing the lock, and could itself be behind a process that
+ * waits for that release. On success the caller holds the mutex.
  */
+static sdb_status await_queuing_thread(struct turns *turns)
+{
+    for (;;) {
+        (void)pthread_mutex_lock(&turns->mutex);
+        const unsigned count = turns->count;
+
+        if (!(count & TURN_QUEUING)) return SDB_OK;
+        (void)pthread_mutex_unlock(&turns->mutex);
+        TRY(sdb__wait_check());
+        (void)sdb__futex_wait(&turns->count, count,
+                              sdb__clock_now_ns() + sdb__wait_slice_ns(TURN_SLICE_MS * SDB_MS_NS));
+    }
+}
+
+/* Releases the mutex while it waits. */
+static APART sdb_status queue_for_turn(struct turns *turns, const struct member *member,
+                                       unsigned timeout_ms)
+{
+    assert(turns->count > 0 && turns->count < TURN_QUEUING);
+    turns->count += TURN_QUEUING;
+    (void)pthread_mutex_unlock(&turns->mutex);
+    const sdb_status status = sdb__write_lock_take(member, timeout_ms);
+
+    (void)pthread_mutex_lock(&turns->mutex);
+    turns->count -= TURN_QUEUING;
+    sdb__futex_wake(&turns->count, FUTEX_ALL);
+    /* Another thread may have taken the lock since, and left its release to this turn. */
+    if (status != SDB_OK && turns->count == 1) sdb__write_lock_release(member->board, member->id);
+    return status;
+}
+
 static sdb_status lock_for_turn(sdb_db *db, uint64_t deadline_ns)
 {
     struct turns *turns = &db->turns;
+    const struct member *member = NULL;
     uint64_t now_ns;
     sdb_status status;
 
-    (void)pthread_mutex_lock(&turns->mutex);
+    TRY(await_queuing_thread(turns));
     now_ns = sdb__clock_now_ns();
     if (turns->count++ == 0) turns->since_ns = now_ns;
-    status = take_write_lock(db, ms_between(now_ns, deadline_ns));
+    status = find_locking_member(db, &member);
+    if (member && !sdb__write_lock_try(member))
+        status = queue_for_turn(turns, member, ms_between(now_ns, deadline_ns));
     if (status != SDB_OK) turns->count--;
     (void)pthread_mutex_unlock(&turns->mutex);
     return status;
@@ -244,7 +295,7 @@ static sdb_status await_turn(sdb_db *db, bool is_for_commit, bool *has_turn)
     deadline_ns = sdb__clock_now_ns() + timeout_ms * SDB_MS_NS;
     if (sdb__share_is_locked_by_caller(db)) return SDB_OK;
     TRY(await_exclusion(db, timeout_ms));
-    if (turns->count && sdb__share_has_others(db)) drain_turns(turns);
+    if (turns->count && sdb__share_has_others(db)) TRY(drain_turns(turns));
     for (;;) {
         TRY(lock_for_turn(db, deadline_ns));
         *has_turn = true;

@@ -11,6 +11,10 @@
  * reserves the lock for it. A holder that is about to wait for the disk hands over at once, so that
  * the next commit shares its sync. The other waiters sleep in the kernel's FIFO queue.
  *
+ * A waiter loses its place in that queue whenever its sleep times out, which is every few ms if it
+ * has an observer (core/wait_observer.h). So the oldest such waiter, the *senior*, posts its time
+ * of arrival and sleeps on that word, and is the next head.
+ *
  * Only `holder` matters for exclusion. Any waiter may be stopped or killed, so the others make
  * themselves heads when the queue does not move. Several heads are harmless.
  *
@@ -24,11 +28,12 @@
 #include "engine/base/status.h"
 #include "engine/platform/futex.h"
 #include "engine/platform/os.h"
+#include "index/kv/core/wait_observer.h"
 #include "index/kv/share/share_board.h"
 
 enum { HOLDER_NONE, HOLDER_RESERVED };
 enum { QUANTUM_MAX_US = 4000, QUANTUM_STEP_US = 1000, STEP_COMMITS_MIN = 2 };
-enum { YIELD_NS = 100000 };
+enum { YIELD_NS = 100000, ARRIVAL_UNIT_NS = 16384 };
 enum { HEAD_POLL_US = 10000, QUEUE_POLL_US = 200000 };
 enum { LONG_TURN_POLL_MS = 1, LONG_TURN_AWAITED_MS = 200 };
 
@@ -38,7 +43,8 @@ static bool sleep_on(_Atomic uint32_t *word, uint32_t seen, uint64_t us, uint64_
     const uint64_t now_ns = sdb__clock_now_ns();
     const uint64_t left_ns = deadline_ns > now_ns ? deadline_ns - now_ns : 0;
 
-    return sdb__futex_wait_shared(word, seen, left_ns < us * 1000 ? left_ns : us * 1000);
+    return sdb__futex_wait_shared(word, seen,
+                                  sdb__wait_slice_ns(left_ns < us * 1000 ? left_ns : us * 1000));
 }
 
 /* The owner may be making a commit that a dead holder had sent. It starts no further one. */
@@ -72,17 +78,63 @@ static bool seize(const struct member *member)
     return true;
 }
 
-/* False at the deadline. */
-static bool become_head(struct board *board, uint64_t deadline_ns)
+/* A senior that is not asleep may be dead, so it has to post its time again. */
+static bool wake_next_waiter(struct board *board)
 {
-    while (atomic_exchange(&board->lock.has_head, true)) {
-        const uint32_t turns = board->lock.turns;
+    uint32_t senior = board->lock.senior;
 
-        if (sleep_on(&board->lock.has_head, true, QUEUE_POLL_US, deadline_ns)) break;
-        if (turns == board->lock.turns) break;
-        if (sdb__clock_now_ns() >= deadline_ns) return false;
+    if (senior && sdb__futex_wake_shared(&board->lock.senior)) return true;
+    if (senior) (void)atomic_compare_exchange_strong(&board->lock.senior, &senior, 0);
+    return sdb__futex_wake_shared(&board->lock.has_head);
+}
+
+static void appoint_next_head(struct board *board)
+{
+    if (wake_next_waiter(board)) return;
+    board->lock.has_head = false;
+    (void)wake_next_waiter(board); /* one that has come in between */
+}
+
+/* Returns false if an older waiter is the senior. Times of arrival wrap around. */
+static bool claim_seniority(struct board *board, uint32_t arrival)
+{
+    uint32_t senior = board->lock.senior;
+
+    while (!senior || (int32_t)(arrival - senior) < 0)
+        if (atomic_compare_exchange_strong(&board->lock.senior, &senior, arrival)) return true;
+    return senior == arrival;
+}
+
+/* True if the waiter was appointed head. */
+static bool sleep_in_queue(struct board *board, uint32_t arrival, bool is_senior,
+                           uint64_t deadline_ns)
+{
+    if (!is_senior) return sleep_on(&board->lock.has_head, true, QUEUE_POLL_US, deadline_ns);
+    if (!sleep_on(&board->lock.senior, arrival, QUEUE_POLL_US, deadline_ns)) return false;
+    /* An older waiter may have displaced it during its sleep. */
+    return claim_seniority(board, arrival) || !sdb__futex_wake_shared(&board->lock.senior);
+}
+
+/* SDB_TIMEOUT at the deadline. */
+static sdb_status become_head(struct board *board, uint64_t deadline_ns)
+{
+    uint64_t moved_ns = sdb__clock_now_ns();
+    uint32_t arrival = (uint32_t)(moved_ns / ARRIVAL_UNIT_NS) | 1U, turns = board->lock.turns;
+    sdb_status status = sdb__wait_check();
+    bool is_senior = false;
+
+    while (status == SDB_OK && atomic_exchange(&board->lock.has_head, true) &&
+           !sleep_in_queue(board, arrival, is_senior, deadline_ns)) {
+        const uint64_t now_ns = sdb__clock_now_ns();
+
+        if (turns != board->lock.turns) moved_ns = now_ns;
+        if (now_ns - moved_ns >= QUEUE_POLL_US * UINT64_C(1000)) break;
+        turns = board->lock.turns;
+        status = now_ns < deadline_ns ? sdb__wait_check() : SDB_TIMEOUT;
+        is_senior = status == SDB_OK && claim_seniority(board, arrival);
     }
-    return true;
+    (void)atomic_compare_exchange_strong(&board->lock.senior, &arrival, 0);
+    return status;
 }
 
 /*
@@ -104,10 +156,11 @@ static void sleep_for_quantum(struct board *board, uint64_t deadline_ns)
     }
 }
 
-static bool wait_as_head(const struct member *member, uint64_t deadline_ns)
+/* SDB_TIMEOUT at the deadline. */
+static sdb_status wait_as_head(const struct member *member, uint64_t deadline_ns)
 {
     struct board *board = member->board;
-    bool has_lock;
+    sdb_status status = SDB_OK;
 
     sleep_for_quantum(board, deadline_ns);
     for (;;) {
@@ -115,16 +168,14 @@ static bool wait_as_head(const struct member *member, uint64_t deadline_ns)
 
         board->lock.is_wanted = true;
         board->lock.turns++;
-        has_lock = seize(member);
-        if (has_lock || sdb__clock_now_ns() >= deadline_ns) break;
+        if (seize(member)) break;
+        status = sdb__clock_now_ns() < deadline_ns ? sdb__wait_check() : SDB_TIMEOUT;
+        if (status != SDB_OK) break;
         (void)sleep_on(&board->lock.bell, bell, HEAD_POLL_US, deadline_ns);
     }
     board->lock.is_wanted = false;
-    if (!sdb__futex_wake_shared(&board->lock.has_head)) {
-        board->lock.has_head = false;
-        (void)sdb__futex_wake_shared(&board->lock.has_head); /* one that has come in between */
-    }
-    return has_lock;
+    appoint_next_head(board);
+    return status;
 }
 
 bool sdb__write_lock_try(const struct member *member)
@@ -155,13 +206,14 @@ sdb_status sdb__write_lock_take(const struct member *member, unsigned timeout_ms
 {
     struct board *board = member->board;
     uint64_t deadline_ns;
+    sdb_status status;
 
     if (sdb__write_lock_try(member) || (timeout_ms && take_after_yielding(member))) return SDB_OK;
     deadline_ns = sdb__clock_now_ns() + timeout_ms * SDB_MS_NS;
-    if (timeout_ms && become_head(board, deadline_ns) ? wait_as_head(member, deadline_ns)
-                                                      : seize(member))
-        return SDB_OK;
-    return fail_held(member);
+    status = timeout_ms ? become_head(board, deadline_ns) : SDB_TIMEOUT;
+    if (status == SDB_OK) status = wait_as_head(member, deadline_ns);
+    else if (status == SDB_TIMEOUT && seize(member)) status = SDB_OK;
+    return status == SDB_TIMEOUT ? fail_held(member) : status;
 }
 
 void sdb__write_lock_release(struct board *board, uint64_t id)
@@ -231,6 +283,7 @@ sdb_status sdb__long_turns_await(const struct member *member, uint64_t deadline_
 
         member->board->lock.awaited_ns = now_ns;
         if (now_ns >= deadline_ns) return fail_held(member);
+        TRY(sdb__wait_check());
         sdb__clock_sleep_ns(LONG_TURN_POLL_MS * SDB_MS_NS);
     }
     return SDB_OK;

@@ -29,6 +29,7 @@
 #include "engine/platform/futex.h"
 #include "index/kv/core/replicating.h"
 #include "index/kv/core/sharing.h"
+#include "index/kv/core/wait_observer.h"
 
 enum { TICKET_SHIFT = 2, DEADLINE_SHIFT = 18, HOLD_FLAG = 1 << 16 };
 enum { CLAIM_MS = 100, POLL_MS = 20, DRAIN_POLL_NS = 200000 };
@@ -107,7 +108,8 @@ static void await_change(const sdb_db *db, struct priority *p, uint64_t state)
         return;
     }
     p->waiters++;
-    if (p->state == state) (void)sdb__futex_wait_shared(&p->bell, bell, POLL_MS * SDB_MS_NS);
+    if (p->state == state)
+        (void)sdb__futex_wait_shared(&p->bell, bell, sdb__wait_slice_ns(POLL_MS * SDB_MS_NS));
     p->waiters--;
     if (p->state == state && phase_of(state) != PRIORITY_FREE &&
         !sdb__share_member_is_alive(db, p->member))
@@ -149,7 +151,7 @@ static sdb_status check_watch(void)
     const sdb_status status = watch.check ? watch.check(watch.context) : SDB_OK;
 
     self.watch = watch;
-    return status;
+    return status == SDB_OK ? sdb__wait_check() : status;
 }
 
 /* The children of a fork() inherit the seed, and must not take each other for the holder. */
@@ -270,19 +272,20 @@ static sdb_status await_own_ticket(const sdb_db *db, struct priority *p, uint16_
 }
 
 /* Returns when there is a holder, or no ticket is left: their threads may have given up or died. */
-static void pass_unclaimed_tickets(const sdb_db *db, struct priority *p)
+static sdb_status pass_unclaimed_tickets(const sdb_db *db, struct priority *p)
 {
     for (uint64_t state = p->state;
          phase_of(state) == PRIORITY_FREE && (uint16_t)p->next_ticket != ticket_of(state);
-         state = p->state)
+         state = p->state) {
+        TRY(sdb__wait_check());
         await_change(db, p, state);
+    }
+    return SDB_OK;
 }
 
 /* False if it skips the queue and there is one. */
-static bool take_ticket(const sdb_db *db, struct priority *p, bool skips_queue,
-                        uint16_t *out_ticket)
+static bool take_ticket(struct priority *p, bool skips_queue, uint16_t *out_ticket)
 {
-    if (skips_queue) pass_unclaimed_tickets(db, p);
     uint32_t next = p->next_ticket;
 
     if (!skips_queue)
@@ -295,15 +298,18 @@ static bool take_ticket(const sdb_db *db, struct priority *p, bool skips_queue,
 }
 
 /* Gives the writers that are already past the current phase time to commit. */
-static void drain_writers(sdb_db *db, uint64_t lease_ns, bool has_write_lock)
+static sdb_status drain_writers(sdb_db *db, uint64_t lease_ns, bool has_write_lock)
 {
     const uint64_t deadline_ns = sdb__clock_now_ns() + lease_ns / 2;
     const uint64_t pause_ns = lease_ns / PAUSE_DIVISOR;
 
     sdb__clock_sleep_ns(pause_ns < PAUSE_MAX_NS ? pause_ns : PAUSE_MAX_NS);
     while ((db->commits_waiting || (!has_write_lock && sdb__share_lock_is_in_use(db))) &&
-           sdb__clock_now_ns() < deadline_ns)
+           sdb__clock_now_ns() < deadline_ns) {
+        TRY(sdb__wait_check());
         sdb__clock_sleep_ns(DRAIN_POLL_NS);
+    }
+    return SDB_OK;
 }
 
 /* If one of these waits fails, so does the transaction, which reports the cause. */
@@ -325,18 +331,20 @@ static void renew_lease(struct priority *p, uint16_t ticket, uint64_t lease_ns)
         (void)change_state(p, state, make_lease(ticket, PRIORITY_HELD, lease_ns));
 }
 
-static void stop_other_writers(sdb_db *db, struct priority *p, uint16_t ticket, uint64_t lease_ns)
+static sdb_status stop_other_writers(sdb_db *db, struct priority *p, uint16_t ticket,
+                                     uint64_t lease_ns)
 {
     const bool has_write_lock = sdb__share_is_locked_by_thread(db);
 
     p->thread = thread_id();
     p->member = sdb__share_member_id(db);
     p->has_write_lock = has_write_lock;
-    drain_writers(db, lease_ns, has_write_lock);
+    TRY(drain_writers(db, lease_ns, has_write_lock));
     renew_lease(p, ticket, lease_ns);
-    drain_writers(db, lease_ns, has_write_lock);
+    TRY(drain_writers(db, lease_ns, has_write_lock));
     await_running_commits(db);
     renew_lease(p, ticket, lease_ns);
+    return SDB_OK;
 }
 
 sdb_status sdb__priority_take(sdb_db *db, uint32_t *out_hold)
@@ -354,12 +362,15 @@ sdb_status sdb__priority_take(sdb_db *db, uint32_t *out_hold)
     const bool skips_queue = request.skips_queue || sdb__share_is_locked_by_caller(db);
     const uint64_t begun_ns = sdb__clock_now_ns();
 
-    if (!may_wait(db, p) || !take_ticket(db, p, skips_queue, &ticket)) return SDB_OK;
+    if (!may_wait(db, p)) return SDB_OK;
+    if (skips_queue) TRY(pass_unclaimed_tickets(db, p));
+    if (!take_ticket(p, skips_queue, &ticket)) return SDB_OK;
     sdb__expiry_wait_begin(&db->expiry, &hold); /* the transaction may be a renewal */
     status = await_own_ticket(db, p, &ticket, request.lease_ns);
     if (status == SDB_OK) {
-        stop_other_writers(db, p, ticket, request.lease_ns);
-        *out_hold = HOLD_FLAG | (uint32_t)ticket;
+        status = stop_other_writers(db, p, ticket, request.lease_ns);
+        if (status == SDB_OK) *out_hold = HOLD_FLAG | (uint32_t)ticket;
+        else sdb__priority_release(db, HOLD_FLAG | (uint32_t)ticket);
     }
     sdb__expiry_wait_end(&db->expiry, &hold);
     note_wait(begun_ns);
