@@ -7,6 +7,7 @@
 #include "engine/base/status.h"
 #include "engine/platform/futex.h"
 #include "index/kv/txn/txn.h"
+#include "index/model/signal_subjects.h"
 
 #define MS_NS UINT64_C(1000000)
 
@@ -17,7 +18,12 @@ static atomic_uint listener_count;
 struct signal_hook {
     struct txn_hook hook; /* its owner is the channel */
     const sdb_db *db;
+    bool concerns_all;
+    size_t size;
+    char subjects[SIGNAL_SUBJECT_BYTES];
 };
+
+static const struct signal_hook *sending; /* under the lock, while listeners are called */
 
 static sdb_status send_signal(struct txn_hook *hook, enum txn_hook_event event)
 {
@@ -25,26 +31,54 @@ static sdb_status send_signal(struct txn_hook *hook, enum txn_hook_event event)
 
     if (event == TXN_COMMITTED && atomic_load(&listener_count)) {
         (void)pthread_mutex_lock(&lock);
+        sending = (struct signal_hook *)hook;
         for (const struct signal_listener *each = listeners; each; each = each->next)
             if (each->db == db && strcmp(each->channel, hook->owner) == 0)
                 each->notify(each->context);
+        sending = NULL;
         (void)pthread_mutex_unlock(&lock);
     }
     if (event == TXN_COMMITTED || event == TXN_ABORTED) sdb__mem_free(db->allocator, hook);
     return SDB_OK;
 }
 
+sdb_slice sdb__signal_subjects(void)
+{
+    assert(sending);
+    return (sdb_slice){sending->subjects, sending->concerns_all ? 0 : sending->size};
+}
+
+/* False if there is no room. */
+static bool add_subject(struct signal_hook *signal, const char *subject)
+{
+    const size_t size = strlen(subject) + 1;
+
+    for (size_t at = 0; at < signal->size; at += strlen(signal->subjects + at) + 1)
+        if (strcmp(signal->subjects + at, subject) == 0) return true;
+    if (size > sizeof signal->subjects - signal->size) return false;
+    memcpy(signal->subjects + signal->size, subject, size);
+    signal->size += size;
+    return true;
+}
+
+sdb_status sdb__signal_subject_on_commit(sdb_txn *txn, const char *channel, const char *subject)
+{
+    struct signal_hook *signal = (struct signal_hook *)sdb__txn_hook_find(txn, channel);
+
+    if (!signal) {
+        signal = sdb__mem_alloc(txn->db->allocator, sizeof *signal);
+        if (!signal) return SDB_NOMEM;
+        *signal = (struct signal_hook){{.owner = channel, .notify = send_signal}, .db = txn->db};
+        sdb__txn_hook_add(txn, &signal->hook);
+    }
+    assert(signal->hook.notify == send_signal);
+    if (!signal->concerns_all) signal->concerns_all = !subject || !add_subject(signal, subject);
+    return SDB_OK;
+}
+
 sdb_status sdb__signal_on_commit(sdb_txn *txn, const char *channel)
 {
-    struct signal_hook *signal;
-
-    if (sdb__txn_hook_find(txn, channel)) return SDB_OK;
-    signal = sdb__mem_alloc(txn->db->allocator, sizeof *signal);
-    if (!signal) return SDB_NOMEM;
-    *signal =
-        (struct signal_hook){{.owner = channel, .notify = send_signal}, txn->db};
-    sdb__txn_hook_add(txn, &signal->hook);
-    return SDB_OK;
+    return sdb__signal_subject_on_commit(txn, channel, NULL);
 }
 
 /* The listeners belong to the parent's threads, and one of those may have held the lock. */

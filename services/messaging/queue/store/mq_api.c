@@ -3,7 +3,6 @@
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "index/model/model.h"
-#include "index/model/commit_signal.h"
 #include "services/messaging/queue/store/mq.h"
 
 /* The arguments and results of any operation. It is the context of `fn`. */
@@ -184,23 +183,6 @@ sdb_status sdb_mq_receive(sdb_db *db, sdb_txn *txn, const char *queue, size_t ma
     struct operation op = {db, queue, receive_messages, .max = max, .visibility_ms = visibility_ms};
 
     return run_for_batch(txn, &op, run_atomically, out_batch);
-}
-
-static sdb_status check_ready(void *context, uint64_t *pause_ms)
-{
-    const struct operation *op = context;
-    struct mq_due due = {.max = 1};
-
-    TRY(sdb__mq_with(op->db, NULL, op->queue, 0, sdb__mq_find_due, &due));
-    if (due.wait_ms < *pause_ms) *pause_ms = due.wait_ms;
-    return due.count ? SDB_OK : SDB_END;
-}
-
-sdb_status sdb_mq_wait(sdb_db *db, const char *queue, uint64_t timeout_ms)
-{
-    struct operation op = {db, .queue = queue};
-
-    return sdb__signal_wait(db, MQ_KEYSPACE, timeout_ms, check_ready, &op);
 }
 
 static sdb_status settle_delivery(struct mq *mq, void *context)

@@ -8,6 +8,7 @@
 #include "index/kv/core/database.h"
 #include "index/kv/core/txn_expiry.h"
 #include "index/model/model.h"
+#include "index/model/signal_subjects.h"
 #include "services/messaging/queue/store/mq.h"
 
 enum { FORMAT_VERSION = 1, NUMBERS = 7, HEADER_BYTES = 2 + 8 * NUMBERS };
@@ -194,6 +195,7 @@ sdb_status sdb__mq_drop(struct mq *mq)
     const sdb_range range = {.prefix = {mq->name, mq->name_size + 1}};
 
     TRY(set_push_entry(mq, false));
+    TRY(sdb__signal_subject_on_commit(mq->txn, MQ_KEYSPACE, mq->name));
     return sdb_del_range(mq->txn, mq->keyspace, &range);
 }
 

@@ -4,7 +4,7 @@
 #include "engine/base/status.h"
 #include "engine/guard/backoff.h"
 #include "index/kv/core/txn_expiry.h"
-#include "index/model/commit_signal.h"
+#include "index/model/signal_subjects.h"
 #include "services/messaging/queue/store/mq.h"
 
 /* Bounds the work of one receive. The next one continues. */
@@ -118,6 +118,6 @@ sdb_status sdb__mq_settle(struct mq *mq, const struct mq_settlement *settlement)
     if (verb == MQ_DEFER) record.attempts--;
     if (verb == MQ_REJECT || record.attempts >= mq->options.max_attempts)
         return change_state(mq, &record, SDB_MQ_DEAD, 0);
-    TRY(sdb__signal_on_commit(mq->txn, MQ_KEYSPACE));
+    TRY(sdb__signal_subject_on_commit(mq->txn, MQ_KEYSPACE, mq->name));
     return change_state(mq, &record, SDB_MQ_DELAYED, duration_ms);
 }

@@ -5,7 +5,7 @@
 #include "engine/base/status.h"
 #include "index/kv/core/database.h"
 #include "index/model/model.h"
-#include "index/model/commit_signal.h"
+#include "index/model/signal_subjects.h"
 #include "services/messaging/queue/store/mq.h"
 
 enum { LANES = (SDB_MQ_PRIORITY_MAX + 1) * MQ_LANE_STATES, LANE_ENTRY_BYTES = 1 + 8 + 8 };
@@ -210,7 +210,7 @@ static sdb_status redrive_record(struct mq *mq, struct mq_record *record, uint64
     record->attempts = record->expires_ms = 0;
     record->visible_ms = mq->now_ms;
     ++*count;
-    TRY(sdb__signal_on_commit(mq->txn, MQ_KEYSPACE));
+    TRY(sdb__signal_subject_on_commit(mq->txn, MQ_KEYSPACE, mq->name));
     return sdb__mq_store(mq, record);
 }
 

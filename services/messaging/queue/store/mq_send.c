@@ -10,7 +10,7 @@
 #include "engine/base/status.h"
 #include "index/kv/core/txn_hook.h"
 #include "index/model/model.h"
-#include "index/model/commit_signal.h"
+#include "index/model/signal_subjects.h"
 #include "services/messaging/queue/store/mq.h"
 
 struct mq_id_hook {
@@ -71,7 +71,7 @@ static sdb_status begin_sending(struct mq *mq)
     TRY(sdb__model_open(mq->keyspace, &mq_type, &model));
     TRY(sdb__model_may_write(model, mq->txn));
     TRY(sdb__model_guard(mq->txn, mq->keyspace, key, key)); /* against a concurrent drop */
-    TRY(sdb__signal_on_commit(mq->txn, MQ_KEYSPACE));
+    TRY(sdb__signal_subject_on_commit(mq->txn, MQ_KEYSPACE, mq->name));
     mq->ids = (struct mq_id_hook *)sdb__txn_hook_find(mq->txn, &mq_type);
     if (mq->ids) return SDB_OK;
     mq->ids = sdb__mem_alloc(mq->allocator, sizeof *mq->ids);
