@@ -2,6 +2,7 @@
 /* stmt_plan.c: chooses the planner for a parsed statement, and sets its result columns. */
 #include "sql-lite-frontend/api/stmt_plan.h"
 
+#include "engine/base/status.h"
 #include "sql-lite-frontend/api/language.h"
 #include "sql-lite-frontend/api/plan_template.h"
 #include "sql-lite-frontend/api/sql_locking.h"
@@ -10,6 +11,7 @@
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/exec/stmt_warnings.h"
 #include "sql-lite-frontend/exec/compile/varying_literals.h"
+#include "sql-lite-frontend/expr/name_guard.h"
 #include "sql-lite-frontend/plan/plan.h"
 #include "sql-lite-frontend/plan/select/plan_select.h"
 #include "sql-lite-frontend/pragma/catalog.h"
@@ -185,6 +187,22 @@ static sdb_status plan_by_kind(struct sdb_stmt *s)
     return s->parse.status;
 }
 
+/* A reader also leaves errors to its main connection, whose names may appear in their hints. */
+static sdb_status plan_under_guard(struct sdb_stmt *s)
+{
+    const struct statement *statement = s->parse.statement;
+
+    if (statement->kind == STATEMENT_PRAGMA || statement->explain || statement->analyze)
+        sdb__guard_trip();
+    if (is_change(s)) sdb__guard_triggers();
+    const sdb_status status = plan_by_kind(s);
+
+    if (status == SDB_INVALID && !s->sql->depth) sdb__guard_trip();
+    if (status != SDB_OK || !sdb__guard_is_tripped()) return status;
+    s->is_planned = false;
+    return s->parse.status = FAIL(SDB_INVALID, "the statement needs the main connection");
+}
+
 sdb_status sdb__stmt_plan(struct sdb_stmt *s)
 {
     struct sdb_sql *sql = s->sql;
@@ -199,7 +217,7 @@ sdb_status sdb__stmt_plan(struct sdb_stmt *s)
     sql->migration.may_assume = !s->language;
     if (s->warnings && !s->inputs) sdb__warnings_clear(&s->warnings->planned);
     if (!sql->planning) sql->planning = s;
-    status = plan_by_kind(s);
+    status = plan_under_guard(s);
     if (sql->planning == s) sql->planning = NULL;
     /* What a run resolves, as CREATE TABLE AS does, is not planned again and must report errors. */
     for (unsigned i = 0; i < s->run.param_count; i++) s->param_types[i].is_unbound = false;

@@ -7,6 +7,7 @@
 
 #include "engine/base/ascii.h"
 #include "sql-lite-frontend/expr/function.h"
+#include "sql-lite-frontend/expr/name_guard.h"
 #include "sql-lite-frontend/parse/token.h"
 
 enum { FUNCTION_SLOTS = 2048 };
@@ -39,6 +40,7 @@ const struct function *sdb__function_own(const struct own_function *functions, c
 {
     const struct function *any = NULL;
 
+    if (functions) sdb__guard_function(name);
     for (const struct own_function *f = functions; f; f = f->next) {
         if (f->removed || !f->own.rows == rows || sdb__name_compare(f->own.name, name) != 0)
             continue;

@@ -10,6 +10,7 @@
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/exec/use_guard.h"
+#include "sql-lite-frontend/expr/name_guard.h"
 
 /* ---- methods ------------------------------------------------------------------------------ */
 
@@ -40,6 +41,7 @@ const struct method *sdb__method_find(const struct sdb_sql *sql, const char *nam
 {
     const struct registration *added = find_registration(sql, name, is_index);
 
+    sdb__guard_module(name);
     if (added) return added->method;
     EACH_BUILTIN_METHOD(m)
         if (is_named(*m, name, is_index)) return *m;
@@ -431,6 +433,7 @@ sdb_status sdb__instance_get(struct sdb_sql *sql, struct method_ref *ref, bool i
         struct opened *o = find_instance(sql, ref);
 
         ref->cached = NULL;
+        if (o) sdb__guard_module(o->instance.method->name);
         if (!o) retire_outdated(sql);
         if (!o) TRY(open_instance(sql, ref, is_new, &o));
         if (planned && planned != o->instance.column_count) {

@@ -6,6 +6,7 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/function.h"
+#include "sql-lite-frontend/expr/name_guard.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/schema/connection.h"
 
@@ -18,6 +19,7 @@ static uint8_t number_of(struct resolver *r, const char *name)
 {
     struct collations *c = r->schema->collations;
 
+    sdb__guard_trip(); /* its function may first be looked for after some rows */
     for (unsigned i = 0; i < c->count; i++)
         if (sdb__name_compare(c->items[i].name, name) == 0)
             return (uint8_t)(COLLATION_FIRST_OWN + i);

@@ -10,6 +10,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "sql-lite-frontend/expr/name_guard.h"
 #include "sql-lite-frontend/resolve/method_resolve.h"
 #include "sql-lite-frontend/resolve/migrate_keys.h"
 #include "sql-lite-frontend/resolve/source_calls.h"
@@ -256,6 +257,7 @@ void sdb__resolve_source(struct resolver *r, struct source *source, struct selec
     int place;
 
     source->number = r->next_source++;
+    if (source->name && sdb__words_contain("pragma_*", source->name)) sdb__guard_trip();
     if (source->is_call && sdb__system_tables.is_check(source->name)) {
         resolve_check(r, source);
         return;

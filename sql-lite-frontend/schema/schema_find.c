@@ -12,6 +12,7 @@
 #include <sdb/trie.h>
 
 #include "engine/base/status.h"
+#include "sql-lite-frontend/expr/name_guard.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
 
 enum { KEY_MOST = 128 };       /* longer names are looked for each time */
@@ -25,6 +26,7 @@ int sdb__schema_database(const struct schema *schema, const char *name)
     while (number < DATABASES_MOST &&
            (!schema->names[number] || sdb__name_compare(schema->names[number], name) != 0))
         number++;
+    if (number != DATABASE_MAIN) sdb__guard_trip();
     return number;
 }
 
@@ -62,6 +64,12 @@ struct table *sdb__table_named(struct table *table, int database, const char *na
     return table;
 }
 
+static struct table *guard_found_table(int database, const char *name, struct table *found)
+{
+    if (database == DATABASE_ANY) sdb__guard_table(name, found != NULL);
+    return found;
+}
+
 struct table *sdb__schema_table(const struct schema *schema, int database, const char *name)
 {
     const struct made *made;
@@ -69,10 +77,11 @@ struct table *sdb__schema_table(const struct schema *schema, int database, const
 
     if (schema->is_whole) {
         made = sdb__lookup_find(schema, database, NAME_TABLE, name);
-        return made ? made->table : NULL;
+        return guard_found_table(database, name, made ? made->table : NULL);
     }
     first = used_table(schema, name);
-    return sdb__table_named(first ? first : schema->tables, database, name);
+    return guard_found_table(database, name,
+                             sdb__table_named(first ? first : schema->tables, database, name));
 }
 
 static sdb_status use(struct schema *schema, const char *name, struct table **out_first)
@@ -101,7 +110,7 @@ sdb_status sdb__schema_use(const struct schema *schema, int database, const char
     }
     first = used_table(schema, name);
     if (!first) TRY(use((struct schema *)schema, name, &first));
-    *out = sdb__table_named(first, database, name);
+    *out = guard_found_table(database, name, sdb__table_named(first, database, name));
     return SDB_OK;
 }
 
@@ -120,6 +129,7 @@ struct index *sdb__schema_index(const struct schema *schema, int database, const
     const struct made *made = sdb__lookup_find(schema, database, NAME_INDEX, name);
 
     assert(schema->is_whole);
+    if (database == DATABASE_ANY) sdb__guard_table(name, made != NULL);
     return made ? made->index : NULL;
 }
 
@@ -172,6 +182,7 @@ int sdb__catalog_of(int database, const char *name)
     for (int i = 0; i < 4; i++) {
         if (sdb__name_compare(name, names[i]) != 0) continue;
         if (i < 2) return database == DATABASE_ANY ? DATABASE_MAIN : database;
+        sdb__guard_trip();
         if (database == DATABASE_ANY || database == DATABASE_TEMP) return DATABASE_TEMP;
     }
     return DATABASE_ANY;

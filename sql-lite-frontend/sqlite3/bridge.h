@@ -89,4 +89,39 @@ typedef sdb_status (*bridge_fn)(const struct bridge_scope *scope, void *context)
 int bridge_call(sqlite3 *db, enum bridge_use use, bridge_fn fn, void *context,
                 sdb_status *out_status);
 
+/* ---- readers: connections that run queries for a main connection, on other threads --------- */
+
+enum { BRIDGE_NEEDS_MAIN = SQLITE_ERROR | 100 << 8 }; /* an extended result code */
+
+/*
+ * Shows readers the current main database and settings of `db`, and the names that only it has.
+ * The thread that may use `db` calls it after each call. It is cheap if nothing has changed. It
+ * cannot fail: without memory, readers return BRIDGE_NEEDS_MAIN, or cannot be opened.
+ */
+void bridge_publish(sqlite3 *db);
+
+/*
+ * Any thread may call this after the first bridge_publish, while `db` is open, even if it is busy.
+ * It does not touch the error state of `db`. Close the reader with sqlite3_close_v2, before or
+ * after `db`. It returns extended result codes, and has its own progress handler, callback for
+ * waits, and warnings.
+ *
+ * The reader follows what was last published as a statement or bridge_call starts. It gives exactly
+ * the answer that `db` would give outside a transaction, or fails with BRIDGE_NEEDS_MAIN and has
+ * changed nothing:
+ * - at prepare, for any statement that it cannot prepare as `db` would, errors included;
+ * - at the first step: writes can be prepared, for their metadata, but not run;
+ * - from bridge_call, perhaps after `fn` has succeeded. The caller then frees what `fn` produced.
+ *
+ * bridge_begin_concurrent, BEGIN, COMMIT and ROLLBACK give it a snapshot over several reads, and
+ * the last two never need `db`. A binding must not send it those of the program.
+ */
+int bridge_open_reader(sqlite3 *db, sqlite3 **out);
+
+/*
+ * Whether the main connection has since closed, or switched to another database. Such a reader only
+ * returns BRIDGE_NEEDS_MAIN. A change of key closes the sdb_db of the readers that are idle.
+ */
+bool bridge_reader_is_stale(sqlite3 *reader);
+
 #endif

@@ -49,7 +49,7 @@ struct database {
     dev_t device;         /* and which file that was: another may have its name by now */
     ino_t file;
     sdb_db *db;
-    unsigned uses;
+    atomic_uint uses;     /* lowered only under the lock of the table of databases */
     pthread_mutex_t mutex; /* of what follows */
     pthread_cond_t freed;
     sqlite3 *writer;      /* NULL: nobody writes */

@@ -7,6 +7,7 @@
 
 #include "index/kv/core/priority.h"
 #include "sql-lite-frontend/sqlite3/shim.h"
+#include "sql-lite-frontend/sqlite3/shim_reader.h"
 
 struct bridged_call {
     bridge_fn fn;
@@ -87,7 +88,7 @@ static sdb_status control_txn(sqlite3 *db, const char *text)
     return status;
 }
 
-int bridge_begin_concurrent(sqlite3 *db, bool is_serializable)
+static int begin_concurrent(sqlite3 *db, bool is_serializable)
 {
     const char *text = is_serializable ? "BEGIN ISOLATION LEVEL SERIALIZABLE" : "BEGIN";
     struct wait_scope waits;
@@ -100,6 +101,20 @@ int bridge_begin_concurrent(sqlite3 *db, bool is_serializable)
     code = shim_note(db, control_txn(db, text));
     shim_waits_end(&waits);
     db->is_concurrent = code == SQLITE_OK;
+    return code;
+}
+
+int bridge_begin_concurrent(sqlite3 *db, bool is_serializable)
+{
+    struct reader_scope scope;
+    int code;
+
+    if (!db->reader) return begin_concurrent(db, is_serializable);
+    shim_lock(db); /* against shim_readers_evict */
+    code = shim_reader_begin(db, &scope);
+    if (code == SQLITE_OK)
+        code = shim_reader_end(db, &scope, begin_concurrent(db, is_serializable));
+    shim_unlock(db);
     return code;
 }
 
@@ -167,6 +182,19 @@ static int run_writing_call(sqlite3 *db, bool needs_txn, struct bridged_call *ca
     return code;
 }
 
+static int run_reader_call(sqlite3 *reader, bool needs_txn, struct bridged_call *call)
+{
+    struct reader_scope scope;
+    int code;
+
+    shim_lock(reader); /* against shim_readers_evict */
+    code = shim_reader_begin(reader, &scope);
+    if (code == SQLITE_OK)
+        code = shim_reader_end(reader, &scope, run_reading_call(reader, needs_txn, call));
+    shim_unlock(reader);
+    return code;
+}
+
 int bridge_call(sqlite3 *db, enum bridge_use use, bridge_fn fn, void *context,
                 sdb_status *out_status)
 {
@@ -176,9 +204,12 @@ int bridge_call(sqlite3 *db, enum bridge_use use, bridge_fn fn, void *context,
 
     if (code != SQLITE_OK) return code;
     shim_waits_begin(db, &waits);
-    code = use == BRIDGE_READ || use == BRIDGE_READ_TXN
-               ? run_reading_call(db, use == BRIDGE_READ_TXN, &call)
-               : run_writing_call(db, use == BRIDGE_WRITE_TXN, &call);
+    if (use == BRIDGE_READ || use == BRIDGE_READ_TXN)
+        code = (db->reader ? run_reader_call : run_reading_call)(db, use == BRIDGE_READ_TXN, &call);
+    else if (db->reader)
+        code = shim_needs_main(db);
+    else
+        code = run_writing_call(db, use == BRIDGE_WRITE_TXN, &call);
     shim_waits_end(&waits);
     if (code == SQLITE_OK) *out_status = call.status;
     return code;

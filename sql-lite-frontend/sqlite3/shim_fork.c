@@ -12,6 +12,7 @@
  * Costs: one comparison per call. The child never frees an unusable connection's memory.
  */
 #include "sql-lite-frontend/sqlite3/shim.h"
+#include "sql-lite-frontend/sqlite3/shim_reader.h"
 
 unsigned shim_forks;
 static pthread_mutex_t adoption_mutex = PTHREAD_MUTEX_INITIALIZER;
@@ -22,6 +23,7 @@ static void reset_in_child(void)
     (void)pthread_mutex_init(&adoption_mutex, NULL);
     shim_databases_after_fork();
     shim_process_after_fork();
+    shim_readers_after_fork();
     shim_vfs_after_fork();
 }
 

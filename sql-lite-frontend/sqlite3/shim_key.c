@@ -15,6 +15,7 @@
 
 #include "engine/base/ascii.h"
 #include "sql-lite-frontend/sqlite3/bridge.h"
+#include "sql-lite-frontend/sqlite3/shim_reader.h"
 
 /* Keeps the connection's last message as the reason why its statements fail. */
 static int note_lock(sqlite3 *db)
@@ -42,6 +43,7 @@ static int unlock_connection(sqlite3 *db)
 
 int bridge_check_unlocked(sqlite3 *db)
 {
+    if (db->reader) return SQLITE_OK; /* on a placeholder, its calls need the main connection */
     if (db->database->is_evicted) return unlock_connection(db);
     return db->database->is_placeholder ? fail_locked(db) : SQLITE_OK;
 }
@@ -67,8 +69,10 @@ int shim_use_placeholder(sqlite3 *db)
 
     if (db->database->is_placeholder) return SQLITE_OK;
     code = shim_reopen(db, &(struct place){.memory = true});
-    if (code == SQLITE_OK) db->database->is_placeholder = true;
-    return code;
+    if (code != SQLITE_OK) return code;
+    db->database->is_placeholder = true;
+    shim_readers_evict(db);
+    return SQLITE_OK;
 }
 
 sdb_status shim_rekey_file(const char *path, const sdb_encryption_key *from,

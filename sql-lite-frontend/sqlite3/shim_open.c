@@ -18,6 +18,7 @@
 
 #include "sql-lite-frontend/sqlite3/shim_key.h"
 #include "engine/platform/os.h"
+#include "sql-lite-frontend/sqlite3/shim_reader.h"
 
 /* PRAGMA cache_size may ask for so much: there are addresses for a thousand such databases. */
 #define CACHE_MOST_BYTES (UINT64_C(64) << 30)
@@ -425,23 +426,20 @@ static int busy_timeout(void *context, int ms)
     return db->busy_ms;
 }
 
-static int open_sql(sqlite3 *db, const struct database *database, sdb_sql **out)
+int shim_connect(sqlite3 *db, struct database *database)
 {
-    sdb_sql_options options = SDB_SQL_OPTIONS_INIT;
-    sdb_status status;
+    const sdb_sql_options options = {.size = sizeof options, .attach = attach, .detach = detach,
+                                     .reads_only = reads_only, .asks_about_main = true,
+                                     .busy_timeout = busy_timeout, .context = db};
 
-    options.attach = attach;
-    options.detach = detach;
-    options.reads_only = reads_only;
-    options.asks_about_main = true;
-    options.busy_timeout = busy_timeout;
-    options.context = db;
-    status = sdb_sql_open(database->db, &options, out);
-    if (status == SDB_OK) sdb_sql_use_locks(*out);
-    if (status == SDB_OK) (void)sdb_sql_feature(*out, SDB_FEATURE_STANDARD_ORDER, 0);
-    if (status == SDB_OK) sdb_sql_on_warning(*out, shim_warn, db);
-    if (status == SDB_OK) shim_watch(db, *out);
-    return shim_note(db, status);
+    db->database = database;
+    shim_txn_join(db, &db->own, database);
+    if (shim_note(db, sdb_sql_open(database->db, &options, &db->sql)) != SQLITE_OK) return db->code;
+    sdb_sql_use_locks(db->sql);
+    (void)sdb_sql_feature(db->sql, SDB_FEATURE_STANDARD_ORDER, 0);
+    sdb_sql_on_warning(db->sql, shim_warn, db);
+    shim_watch(db, db->sql);
+    return SQLITE_OK;
 }
 
 static int open_connection(sqlite3 *db, const char *name, int flags, const char *vfs)
@@ -457,8 +455,7 @@ static int open_connection(sqlite3 *db, const char *name, int flags, const char 
     db->flags = flags;
     db->readonly = place.readonly;
     shim_place_done(&place);
-    if (code == SQLITE_OK) shim_txn_join(db, &db->own, db->database);
-    if (code == SQLITE_OK) code = open_sql(db, db->database, &db->sql);
+    if (code == SQLITE_OK) code = shim_connect(db, db->database);
     if (code == SQLITE_OK) code = shim_add_carray(db);
     if (code == SQLITE_OK) code = shim_start_extensions(db);
     if (code == SQLITE_OK && !place.memory) shim_connections_add(db);
@@ -496,17 +493,13 @@ int shim_open_private(sqlite3 *db, const char *schema, sqlite3 **out)
     if (!database) return shim_failf(db, SQLITE_ERROR, "unknown database %s", schema);
     if (!own) return shim_note(db, SDB_NOMEM);
     own->principal = db;
-    own->database = database;
     own->readonly = db->readonly;
     own->extended = db->extended;
     own->busy_ms = db->busy_ms;
     own->busy = db->busy;
     own->busy_context = db->busy_context;
-    (void)pthread_mutex_lock(&databases_mutex);
-    own->database->uses++;
-    (void)pthread_mutex_unlock(&databases_mutex);
-    shim_txn_join(own, &own->own, own->database);
-    code = open_sql(own, own->database, &own->sql);
+    database->uses++;
+    code = shim_connect(own, database);
     if (code == SQLITE_OK)
         (void)sdb_sql_feature(own->sql, SDB_FEATURE_STANDARD_ORDER,
                               sdb_sql_feature(db->sql, SDB_FEATURE_STANDARD_ORDER, -1));
@@ -557,6 +550,7 @@ static void leave(sqlite3 *db)
 static void release(sqlite3 *db)
 {
     shim_connections_remove(db);
+    shim_readers_leave(db);
     if (db->trace && db->trace_mask & SQLITE_TRACE_CLOSE)
         (void)db->trace(SQLITE_TRACE_CLOSE, db->trace_context, db, NULL);
     db->closing = false; /* a virtual table may still finalize a statement */
@@ -591,6 +585,7 @@ static int replace_main(sqlite3 *db, struct database *d)
     const int code = shim_note(db, sdb_sql_replace(db->sql, "main", d->db));
 
     if (code != SQLITE_OK) return code;
+    shim_readers_switch(db, d);
     shim_txn_leave(db, &db->own);
     leave_database(db->database);
     db->database = d;
@@ -659,7 +654,7 @@ int shim_refresh_copy(sqlite3 *db)
     if (sdb_sql_txn(db->sql) || db->steps || db->blobs || db->backups || shim_is_reading(db) ||
         db->database->copy_stamp == shim_file_stamp(place.name) || access(place.name, F_OK) != 0)
         return SQLITE_OK;
-    return shim_reopen(db, &place);
+    return db->reader ? shim_needs_main(db) : shim_reopen(db, &place);
 }
 
 /* ---- closing ------------------------------------------------------------------------------ */

@@ -7,6 +7,7 @@
 
 #include "sql-lite-frontend/sqlite3/bridge.h"
 #include "sql-lite-frontend/sqlite3/shim_key.h"
+#include "sql-lite-frontend/sqlite3/shim_reader.h"
 #include "sql-lite-frontend/sqlite3/shim_vtab.h"
 
 /* ---- preparing ---------------------------------------------------------------------------- */
@@ -129,8 +130,10 @@ static int prepare_unless_key(sqlite3 *db, const char *text, size_t size, unsign
     const char *substitute = NULL;
     char *new_key = NULL;
     size_t used = 0;
-    int code = shim_key_prepare(db, text, size, &substitute, &used, &new_key);
+    int code;
 
+    if (db->reader) return shim_reader_prepare(prepare, db, text, size, flags, out, tail);
+    code = shim_key_prepare(db, text, size, &substitute, &used, &new_key);
     if (code != SQLITE_OK) return code;
     if (!substitute) return prepare(db, text, size, flags, out, tail);
     code = prepare(db, substitute, strlen(substitute), flags, out, NULL);
@@ -527,7 +530,7 @@ static int end_with_error(sqlite3_stmt *s, int code)
     sqlite3 *db = s->db;
 
     if (!db->steps) shim_forget_callback_errors();
-    if (s->internal) return code;
+    if (s->internal || code == BRIDGE_NEEDS_MAIN) return code;
     if (code == SQLITE_INTERRUPT && !db->steps && s->kind == KIND_OTHER &&
         !sdb_stmt_reads_only(s->stmt) && !sqlite3_get_autocommit(db)) {
         (void)shim_run_internal(db, NULL, "ROLLBACK");
@@ -559,7 +562,7 @@ int sqlite3_step(sqlite3_stmt *stmt)
     stmt->stepping = true;
     atomic_store_explicit(&stmt->row_columns, 0, memory_order_relaxed);
     shim_waits_begin(db, &waits);
-    code = step(stmt);
+    code = db->reader ? shim_reader_step(step, stmt) : step(stmt);
     shim_waits_end(&waits);
     if (code == SQLITE_ROW) shim_copy_row(stmt);
     stmt->stepping = false;

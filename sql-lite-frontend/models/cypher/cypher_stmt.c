@@ -8,6 +8,7 @@
 #include "sql-lite-frontend/models/cypher/cypher_stmt.h"
 
 #include "sql-lite-frontend/exec/nested.h"
+#include "sql-lite-frontend/expr/name_guard.h"
 #include "sql-lite-frontend/models/cypher/value/cypher_decoded.h"
 #include "sql-lite-frontend/models/graph/graph_sql.h"
 #include "sql-lite-frontend/ops/operators.h"
@@ -262,6 +263,7 @@ static sdb_status check_missing(const struct sdb_stmt *s)
 {
     if (options_of(s)->has_graph)
         return FAIL(SDB_INVALID, "no such graph: %s", options_of(s)->graph);
+    sdb__guard_all_tables();
     for (const struct table *t = s->run.schema->tables; t; t = t->next)
         if (t->spec && sdb__name_compare(t->spec->name, "graph") == 0)
             return FAIL(SDB_INVALID, "there is no default graph; name a graph, such as %s",

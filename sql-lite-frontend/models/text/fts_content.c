@@ -11,6 +11,7 @@
 #include "engine/value/record.h"
 #include "index/model/model.h"
 #include "sql-lite-frontend/exec/op.h"
+#include "sql-lite-frontend/expr/name_guard.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 #include "sql-lite-frontend/models/text/fts_locale.h"
@@ -194,6 +195,17 @@ static sdb_status prepare_external(struct fts_table *table, const char *filter, 
     table->is_in_content = false;
     sdb__buffer_done(text.allocator, &text.buffer);
     return status;
+}
+
+void sdb__fts_content_guard(struct fts_table *table)
+{
+    sdb_stmt *stmt = NULL;
+    sdb_status status;
+
+    if (table->config.content != FTS_CONTENT_EXTERNAL || !sdb__guard_is_for_statement()) return;
+    ASIDE(status = prepare_external(table, NULL, NULL, &stmt));
+    if (status == SDB_OK) sdb_stmt_free(stmt);
+    else sdb__guard_trip();
 }
 
 static sdb_status step_external(struct fts_table *table, struct run *run, sdb_stmt *stmt,

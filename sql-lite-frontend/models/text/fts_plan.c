@@ -143,6 +143,7 @@ sdb_status sdb__fts_plan(struct instance *instance, struct method_path *path)
 
     TRY(sdb__fts_check_recursion(table));
     if (!plan) return SDB_NOMEM;
+    sdb__fts_content_guard(table);
     /* A scan that needs the tokenizer reports its error. */
     ASIDE(sdb__fts_tokenizer(table, &tokenizer));
     plan->order = table->config.is_descending ? FTS_BY_ROWID_DESC : FTS_BY_ROWID;

@@ -136,6 +136,8 @@ SDB_MUST_USE sdb_status sdb__fts_content_get(struct fts_table *table, struct run
                                              int64_t rowid, const struct fts_row *row);
 /* The error for a row that the index has and the content lacks. */
 SDB_MUST_USE sdb_status sdb__fts_content_missing(const struct fts_table *table, int64_t rowid);
+/* On a reader, shows its guard the names that external content needs (expr/name_guard.h). */
+void sdb__fts_content_guard(struct fts_table *table);
 
 SDB_MUST_USE sdb_status sdb__fts_record_put(struct fts_table *table, int64_t rowid,
                                             const struct value *values);
