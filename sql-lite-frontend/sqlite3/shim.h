@@ -31,6 +31,8 @@
 #include "index/kv/core/wait_observer.h"
 #include "sql-lite-frontend/sqlite3/abi.h"
 
+#define MEMORY_NAME_PREFIX "memory:"
+
 /* A handle that connections share. */
 struct database {
     struct database *next;
@@ -295,6 +297,8 @@ void *shim_new(size_t size);
 extern unsigned shim_forks; /* written only by the fork handler, while the child has one thread */
 /* Sets db->inherited on the first use after a fork, and makes its mutex usable. */
 void shim_adopt(sqlite3 *db);
+/* In the fork handler: whether new connections of the child may join a database of the parent. */
+bool shim_adopt_database(struct database *d);
 /* Records the error for an inherited handle on `db`, and returns SQLITE_MISUSE. */
 int shim_fail_inherited(sqlite3 *db);
 void shim_init_mutex(sqlite3 *db);

@@ -6,11 +6,12 @@
  *   handler resets the global ones and counts the fork. A connection is examined on its first use
  *   after that. It stays usable only if all its databases are in memory and no call was running on
  *   it. Otherwise its calls return SQLITE_MISUSE, and closing it does nothing: its state may be
- *   half-updated, and its files are the parent's.
+ *   half-updated, and its files are the parent's. A database in memory keeps its name.
  * Invariants: I1 no lock is taken before the fork. The table of databases stays locked during
  *   sdb_open and sdb_close, and waiting for it could deadlock with libsdb's own fork handler.
  * Costs: one comparison per call. The child never frees an unusable connection's memory.
  */
+#include "engine/platform/os.h"
 #include "sql-lite-frontend/sqlite3/shim.h"
 #include "sql-lite-frontend/sqlite3/shim_reader.h"
 
@@ -55,6 +56,21 @@ void shim_adopt(sqlite3 *db)
         atomic_store(&db->forks, shim_forks);
     }
     (void)pthread_mutex_unlock(&adoption_mutex);
+}
+
+static bool was_unlocked(pthread_mutex_t *mutex)
+{
+    return pthread_mutex_trylock(mutex) == 0 && pthread_mutex_unlock(mutex) == 0;
+}
+
+/* A write that was running during the fork would never end. */
+bool shim_adopt_database(struct database *d)
+{
+    if (strncmp(d->name, MEMORY_NAME_PREFIX, strlen(MEMORY_NAME_PREFIX)) != 0 || !d->uses ||
+        !was_unlocked(&d->mutex) || d->committers ||
+        (d->writer && (d->writer->steps || !was_unlocked(&d->writer->mutex))))
+        return false;
+    return sdb__os_cond_init(&d->freed); /* which forgets the parent's waiters */
 }
 
 int shim_fail_inherited(sqlite3 *db)

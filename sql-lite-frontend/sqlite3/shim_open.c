@@ -28,11 +28,13 @@ static struct database *databases;
 
 /* ---- handles ------------------------------------------------------------------------------ */
 
-/* The child shares none of the parent's handles. */
+/* The list is well formed at any moment, even if a thread of the parent held its mutex. */
 void shim_databases_after_fork(void)
 {
     (void)pthread_mutex_init(&databases_mutex, NULL);
-    databases = NULL;
+    for (struct database **at = &databases; *at;)
+        if (shim_adopt_database(*at)) at = &(*at)->next;
+        else *at = (*at)->next;
     shim_connections_after_fork();
 }
 
@@ -132,14 +134,14 @@ static int open_database(sqlite3 *db, const struct place *place, const char *pat
 /* The name by which others find it: the real path, of a new file, too. NULL: no memory. */
 static char *real_name(const struct place *place)
 {
-    return place->memory ? sqlite3_mprintf("memory:%s", place->name)
+    return place->memory ? sqlite3_mprintf(MEMORY_NAME_PREFIX "%s", place->name)
                          : shim_resolve_path(place->name);
 }
 
 /* May a connection share it that opens the name? */
 static bool is_shared(const struct database *d, const struct place *place, const char *name)
 {
-    if (strcmp(d->name, name) != 0 || d->has_moved) return false;
+    if (strcmp(d->name, name) != 0 || d->has_moved || sdb_is_inherited(d->db)) return false;
     if (d->copy_stamp)
         return shim_reads_copy(place, name) && d->copy_stamp == shim_file_stamp(name) &&
                sdb_encryption_key_check(d->db, place->key) == SDB_OK;
@@ -193,6 +195,7 @@ static int join_database(sqlite3 *db, const struct place *place, struct database
         }
         d->name = name;
         d->next = databases;
+        atomic_signal_fence(memory_order_release); /* for shim_databases_after_fork */
         databases = d;
     }
     *out = d;

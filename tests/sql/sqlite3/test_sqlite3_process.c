@@ -297,6 +297,29 @@ START_TEST(a_child_does_not_wait_for_a_thread_of_its_parent)
 }
 END_TEST
 
+START_TEST(a_child_joins_its_copy_of_a_named_database_in_memory)
+{
+    static const char name[] = "file:forked?mode=memory&cache=shared";
+    int status;
+    pid_t child;
+
+    OK(sqlite3_open(name, &db));
+    RUN(db, "CREATE TABLE t(a); INSERT INTO t VALUES('parent')");
+    child = fork();
+    if (child == 0) {
+        OK(sqlite3_open(name, &other));
+        RUN(other, "INSERT INTO t VALUES('child')");
+        RETURNS(db, "SELECT a FROM t", "parent;child");
+        OK(sqlite3_close(db) | sqlite3_close(other));
+        OK(sqlite3_open(name, &db));
+        RETURNS(db, "SELECT a FROM t", "no such table: t");
+        _exit(sqlite3_close(db));
+    }
+    ck_assert(waitpid(child, &status, 0) == child && status == 0);
+    RETURNS(db, "SELECT a FROM t", "parent");
+}
+END_TEST
+
 START_TEST(a_child_opens_the_file_once_its_parent_has_closed_it)
 {
     int closed[2], status;
@@ -470,6 +493,7 @@ int main(void)
     tcase_add_test(cases, running_out_of_descriptors_is_named);
     tcase_add_loop_test(cases, a_child_cannot_use_or_harm_inherited_handles, 0, 2);
     tcase_add_loop_test(cases, a_child_does_not_wait_for_a_thread_of_its_parent, 0, 2);
+    tcase_add_test(cases, a_child_joins_its_copy_of_a_named_database_in_memory);
     tcase_add_test(cases, a_child_opens_the_file_once_its_parent_has_closed_it);
     if (geteuid() == 0) /* it needs two users */
         tcase_add_loop_test(cases, another_user_takes_over_in_a_sticky_folder, 0, 2);
