@@ -13,9 +13,12 @@ declare class Connection {
   /** Cancels pending asynchronous calls, and rolls back an open transaction. */
   close(): this;
 
-  /** Prepares one SQL statement. */
+  /** Prepares one SQL statement. Behind asynchronous calls, errors may come at its first use. */
   prepare<Params extends unknown[] | {} = unknown[], Row = unknown>(sql: string):
     Params extends unknown[] ? Database.Statement<Params, Row> : Database.Statement<[Params], Row>;
+  /** Prepares it in the background, and always reports its errors. */
+  prepareAsync<Params extends unknown[] | {} = unknown[], Row = unknown>(
+    sql: string, signal?: AbortSignal): Promise<Database.Statement<Params, Row>>;
   /** Runs a script, up to the first statement that fails. */
   exec(sql: string): this;
   execAsync(sql: string, signal?: AbortSignal): Promise<void>;
@@ -27,9 +30,12 @@ declare class Connection {
    * is 10 s, and at least one retry.
    */
   runTransaction<T>(body: () => T, options?: { timeout?: number }): T;
-  /** Runs `body` in a transaction, or a savepoint, that only its own calls can use. */
+  /**
+   * Runs `body` in a transaction, or a savepoint, that only its own calls can use. The signal
+   * cancels those calls and rolls back, without waiting for `body`.
+   */
   transactionAsync<T>(body: (transaction: Database.AsyncTransaction) => T,
-    options?: { mode?: 'immediate' | 'deferred' }): Promise<Awaited<T>>;
+    options?: { mode?: 'immediate' | 'deferred' } & Signal): Promise<Awaited<T>>;
   /** Calls `body` now, as a task that is independent of the caller's transactionAsync(). */
   outsideTransaction<T>(body: () => T): T;
 
@@ -93,6 +99,7 @@ declare class Connection {
 /** Returns strings, decoded as UTF-8, instead of Buffers. */
 type Text = { text: true };
 type Binary = { text?: false };
+type Signal = { signal?: AbortSignal };
 type Abortable<Params extends unknown[]> = Params | [...Params, AbortSignal];
 type Acknowledged<T> = T & { acknowledged: boolean };
 
@@ -132,6 +139,8 @@ declare namespace Database {
     key?: string | Buffer;
     /** How long a call waits for another writer or task before SQLITE_BUSY; 5 s. */
     timeout?: number;
+    /** How many asynchronous reads run at once, up to 256; 8. With 0, all calls run in order. */
+    readers?: number;
     /** Called with each SQL statement, with its parameters filled in, before it runs. */
     verbose?: ((sql: string) => void) | null;
   }
@@ -294,6 +303,7 @@ declare namespace Database {
   interface Keyspace<T = Buffer> extends Iterable<[T, T]> {
     readonly name: string;
     get(key: Bytes): T | undefined;
+    getAsync(key: Bytes, signal?: AbortSignal): Promise<T | undefined>;
     /** Reads all keys from one snapshot, and returns the values in their order. */
     getMany(keys: readonly Bytes[]): (T | undefined)[];
     getManyAsync(keys: readonly Bytes[], signal?: AbortSignal): Promise<(T | undefined)[]>;
@@ -308,10 +318,12 @@ declare namespace Database {
     has(key: Bytes): boolean;
     /** Without `ttl` the keyspace's default applies; with null the value does not expire. */
     put(key: Bytes, value: Bytes, options?: { ttl?: number | null }): this;
+    putAsync(key: Bytes, value: Bytes, options?: { ttl?: number | null } & Signal): Promise<void>;
     /** The same as `put`. */
     set(key: Bytes, value: Bytes, options?: { ttl?: number | null }): this;
     /** Returns whether the key existed. */
     delete(key: Bytes): boolean;
+    deleteAsync(key: Bytes, signal?: AbortSignal): Promise<boolean>;
     /** The remaining time; null if the value does not expire, undefined if there is none. */
     ttl(key: Bytes): number | null | undefined;
     /** Sets or removes a TTL. Returns whether the key exists. */
@@ -319,7 +331,7 @@ declare namespace Database {
     range(options?: RangeOptions): IterableIterator<[T, T]>;
     keys(options?: RangeOptions): IterableIterator<T>;
     values(options?: RangeOptions): IterableIterator<T>;
-    rangeAsync(options?: RangeOptions & { signal?: AbortSignal }): AsyncIterableIterator<[T, T]>;
+    rangeAsync(options?: RangeOptions & Signal): AsyncIterableIterator<[T, T]>;
     cursor(bounds?: Bounds): KeyCursor<T>;
     /** `storedBytes` counts only the pages that have been written to the file. */
     stats(): Storage & { pageBytes: number; storedBytes: number; compactions: number };
@@ -484,6 +496,20 @@ declare namespace Database {
     replaceOne(filter: Document, replacement: T, options?: UpdateOptions): UpdateResult<T>;
     deleteOne(filter: Document, options?: Hint): Acknowledged<{ deletedCount: number }>;
     deleteMany(filter: Document, options?: Hint): Acknowledged<{ deletedCount: number }>;
+    insertOneAsync(document: T, options?: Signal): Promise<ReturnType<this['insertOne']>>;
+    insertManyAsync(documents: readonly T[], options?: { ordered?: true } & Signal):
+      Promise<ReturnType<this['insertMany']>>;
+    findOneAsync(filter?: Document, options?: FindOptions & Signal): Promise<WithId<T> | null>;
+    countDocumentsAsync(filter?: Document, options?: Pick<FindOptions, 'skip' | 'limit'> & Signal):
+      Promise<number>;
+    updateOneAsync(filter: Document, update: Update, options?: UpdateOptions & Signal):
+      Promise<UpdateResult<T>>;
+    updateManyAsync(filter: Document, update: Update, options?: UpdateOptions & Signal):
+      Promise<UpdateResult<T>>;
+    deleteOneAsync(filter: Document, options?: Hint & Signal):
+      Promise<Acknowledged<{ deletedCount: number }>>;
+    deleteManyAsync(filter: Document, options?: Hint & Signal):
+      Promise<Acknowledged<{ deletedCount: number }>>;
     findOneAndUpdate(filter: Document, update: Update, options?: ModifyOptions): WithId<T> | null;
     findOneAndReplace(filter: Document, replacement: T, options?: ModifyOptions): WithId<T> | null;
     findOneAndDelete(filter: Document, options?: Pick<FindOptions, 'projection' | 'sort'>):
@@ -557,10 +583,12 @@ declare namespace Database {
     readonly name: string;
     /** Returns the message's id or, for a repeated dedupe key, that of the first message. */
     send(body: Bytes, options?: SendOptions): number;
+    sendAsync(body: Bytes, options?: SendOptions & Signal): Promise<number>;
     receive(options?: ReceiveOptions): Message<T>[];
-    /** The connection stays usable during the wait. */
-    receiveAsync(options?: ReceiveOptions & { signal?: AbortSignal }): Promise<Message<T>[]>;
+    /** The connection stays usable during the wait. Waiting calls are served in FIFO order. */
+    receiveAsync(options?: ReceiveOptions & Signal): Promise<Message<T>[]>;
     ack(message: Delivery): void;
+    ackAsync(message: Delivery, signal?: AbortSignal): Promise<void>;
     /** Reports a failed attempt. */
     nack(message: Delivery, options?: { delay?: number; error?: unknown }): void;
     /** Makes the message a dead letter. */
@@ -628,6 +656,7 @@ declare namespace Database {
     ): Position[];
     /** Reads one partition (0) from an offset (0), without a group. */
     read(options?: Partial<Position> & { max?: number }): TopicMessage<T>[];
+    readAsync(options?: Partial<Position> & { max?: number } & Signal): Promise<TopicMessage<T>[]>;
     offsetAt(time: Date | number, partition?: number): number;
     /** Does not wait. A member reads only its partitions, and keeps them for `session` (30 s). */
     poll(group: string, options?: { member?: string; session?: number; max?: number }):
@@ -682,11 +711,13 @@ declare namespace Database {
     put(key: string, data: Bytes, options?: PutOptions): ObjectVersion;
     get(key: string, options?: GetOptions): Buffer | undefined;
     /** The object appears when the source has ended. */
-    putStream(key: string, source: AsyncIterable<Bytes> | Iterable<Bytes>, options?: PutOptions):
-      Promise<ObjectVersion>;
+    putStream(key: string, source: AsyncIterable<Bytes> | Iterable<Bytes>,
+      options?: PutOptions & Signal): Promise<ObjectVersion>;
     /** Yields blocks of up to 1 MiB. A missing object is an error. */
-    getStream(key: string, options?: GetOptions): AsyncIterableIterator<Buffer>;
+    getStream(key: string, options?: GetOptions & Signal): AsyncIterableIterator<Buffer>;
     head(key: string, options?: { version?: string }): ObjectInfo | undefined;
+    headAsync(key: string, options?: { version?: string } & Signal):
+      Promise<ObjectInfo | undefined>;
     /** The copy shares the data. */
     copy(from: string, to: string): ObjectVersion;
     /** Returns whether it removed something or added a delete marker. */

@@ -10,6 +10,7 @@ const express = require('express');
 const Database = require('sdb');
 
 const DIMENSIONS = 3;
+const TIMEOUT_MS = 10_000;
 const SCHEMA = `
   CREATE TABLE IF NOT EXISTS note(id INTEGER PRIMARY KEY, title TEXT NOT NULL) STRICT;
   CREATE TABLE IF NOT EXISTS passage(
@@ -29,7 +30,7 @@ function vectorOf(numbers) {
   throw new BadRequest(`an embedding is an array of ${DIMENSIONS} numbers in the range of float32`);
 }
 
-/** All requests share the connection. @param {Database.Database} db */
+/** All requests share `db`, and a search waits for no transaction. @param {Database.Database} db */
 function createApp(db) {
   db.exec(SCHEMA);
   const jobs = db.queue('summaries');
@@ -46,20 +47,22 @@ function createApp(db) {
     }
     const id = await db.transactionAsync(async () => {
       const note = await addNote.getAsync(title);
-      jobs.send(JSON.stringify({ note }));
+      await jobs.sendAsync(JSON.stringify({ note }));
       // A bad embedding throws, which also rolls back the note and the job.
       for (const embedding of embeddings) await addPassage.runAsync(note, vectorOf(embedding));
       return note;
-    });
+    }, { signal: AbortSignal.timeout(TIMEOUT_MS) });
     response.status(201).json({ id });
   });
 
   app.post('/search', async (request, response) => {
-    response.json(await nearest.allAsync(vectorOf(request.body?.embedding)));
+    const vector = vectorOf(request.body?.embedding);
+    response.json(await nearest.allAsync(vector, AbortSignal.timeout(TIMEOUT_MS)));
   });
 
   return app.use((error, request, response, next) => {
     if (error instanceof BadRequest) response.status(400).json({ error: error.message });
+    else if (error.name === 'TimeoutError') response.status(503).json({ error: 'timed out' });
     else next(error);
   });
 }

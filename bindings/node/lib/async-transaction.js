@@ -5,8 +5,11 @@
 const { AsyncResource } = require('node:async_hooks');
 const check = require('./check');
 const { Op } = require('./native');
+const { Access } = require('./scheduler');
+const { checkSignal, onAbort } = require('./signals');
 
-/** @import { Connection, Task } from './connection' */
+/** @import { Connection } from './connection' */
+/** @import { Task } from './session' */
 /** @import { Scope } from './ownership' */
 
 const SAVEPOINT = '"sdb async transaction"';
@@ -15,6 +18,8 @@ class AsyncTransaction {
   #connection;
   #scope;
   #isNested;
+  #isCommitting = false;
+  #isBodyRunning = false;
   /** @type {Set<unknown>} The iterators that were open before it, which unsafeMode() allows. */
   #earlier = new Set();
 
@@ -56,9 +61,12 @@ class AsyncTransaction {
       this.#connection.expireIterators(this.#earlier);
       this.#connection.clearStaleSlots(); // COMMIT would read their queries to the end
       if (!commits) return;
+      this.#connection.ownership.checkNotFailed(this.#connection.inTransaction);
+      this.#isCommitting = !this.#isNested;
       yield this.#request(this.#isNested ? `RELEASE ${SAVEPOINT}` : 'COMMIT');
       this.#scope.state = 'committed';
     } finally {
+      this.#isCommitting = false;
       if (this.#scope.state !== 'committed') yield* this.#rollBack();
     }
   }
@@ -70,16 +78,51 @@ class AsyncTransaction {
     else yield this.#connection.request(Op.rollBack);
   }
 
-  /** @param {Function} body @param {string} mode */
-  async run(body, mode) {
-    const connection = this.#connection, context = new AsyncResource('sdb');
+  /** Settles as `body` does, or at once when the scope is aborted. @param {Function} body */
+  #call(body) {
+    const scope = this.#scope, context = new AsyncResource('sdb');
     /** @param {unknown} listener */
     const bind = listener =>
       context.bind(/** @type {() => unknown} */ (check.callable(listener, 'the listener')));
-    let result;
-    await connection.submit(this.#begin(mode));
+    const call = async () => {
+      this.#isBodyRunning = true;
+      try {
+        return await body({ bind });
+      } finally {
+        this.#isBodyRunning = false;
+        if (scope.state === 'failed') scope.aborted = null;
+      }
+    };
+    if (scope.aborted) throw scope.aborted.error;
+    return new Promise((resolve, reject) => {
+      scope.onAbort = reject;
+      call().then(resolve, reject);
+    });
+  }
+
+  /** @param {Function} body @param {string} mode @param {AbortSignal} [signal] */
+  async run(body, mode, signal) {
+    const connection = this.#connection;
+    const stopListening = onAbort(signal, reason => {
+      connection.ownership.abort(this.#scope, reason);
+      connection.scheduler.cancelAborted();
+      if (this.#isCommitting) connection.interrupt(reason);
+    });
     try {
-      result = await body({ bind });
+      await connection.submit(Access.WRITE, () => this.#begin(mode));
+      return await this.#callAndEnd(body);
+    } finally {
+      stopListening();
+      if (!this.#isBodyRunning) this.#scope.aborted = null;
+    }
+  }
+
+  /** @param {Function} body */
+  async #callAndEnd(body) {
+    const connection = this.#connection;
+    let result;
+    try {
+      result = await this.#call(body);
     } catch (error) {
       await this.#finish(false).catch(failure => {
         // Otherwise the transaction was already gone, and `error` tells why.
@@ -92,26 +135,26 @@ class AsyncTransaction {
   }
 
   /** Waits for the savepoints that the function has left running. @param {boolean} commits */
-  async #finish(commits) {
-    const connection = this.#connection;
-    try {
-      await connection.submit(this.#end(commits), undefined, Infinity);
-    } catch (error) {
-      if (connection.isOpen) connection.expireIterators(this.#earlier);
-      throw error;
-    }
+  #finish(commits) {
+    return this.#connection.ownership.whenHeld(async () => {
+      this.#scope.isEnding = true;
+      await this.#connection.submit(Access.CONTROL, () => this.#end(commits));
+    }, Infinity);
   }
 }
 
 /** @param {Connection} connection @param {unknown} body @param {unknown} options */
 async function transactionAsync(connection, body, options) {
   const fn = check.callable(body, 'the transaction'), { ownership } = connection;
-  const mode = check.choice(check.options(options, ['mode']).mode ?? 'immediate',
-    'the option "mode"', ['immediate', 'deferred']);
+  const given = check.options(options, ['mode', 'signal']), signal = checkSignal(given.signal);
+  const mode =
+    check.choice(given.mode ?? 'immediate', 'the option "mode"', ['immediate', 'deferred']);
   connection.checkMaySubmit();
-  return ownership.whenHeld(
-    () => ownership.hold(scope => new AsyncTransaction(connection, scope).run(fn, mode)),
-    connection.timeout);
+  ownership.checkNotRefused();
+  return ownership.whenHeld(async () => {
+    ownership.checkNotRefused();
+    return ownership.hold(scope => new AsyncTransaction(connection, scope).run(fn, mode, signal));
+  }, connection.timeout, signal);
 }
 
 /** @param {Connection} connection @param {unknown} body */

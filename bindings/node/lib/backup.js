@@ -7,8 +7,8 @@ const fs = require('node:fs/promises');
 const path = require('node:path');
 const timers = require('node:timers/promises');
 const check = require('./check');
-const { checkSignal } = require('./connection');
 const { Op } = require('./native');
+const { checkSignal } = require('./signals');
 const { reader } = require('./wire');
 
 /** @import { Connection } from './connection' */

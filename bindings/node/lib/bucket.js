@@ -3,9 +3,11 @@
 'use strict';
 
 const check = require('./check');
-const { BatchIterator } = require('./cursor');
+const { BatchIterator, iterateBatches } = require('./cursor');
 const { SqliteError } = require('./errors');
 const { Op } = require('./native');
+const { Access } = require('./scheduler');
+const { takeSignalOption } = require('./signals');
 const { Slot } = require('./slot');
 const { reader } = require('./wire');
 
@@ -65,7 +67,7 @@ class Bucket {
     const wanted = check.optional(check.boolean, given.versioning, '"versioning"');
     this.#connection = connection;
     this.#name = check.name(name, "a bucket's name");
-    const state = connection.call(Op.findBucket, name).value();
+    const state = connection.lookUp(Op.findBucket, this.#name, reply => reply.value());
     if (wanted !== null && wanted !== (state === VERSIONING_ENABLED)) {
       connection.call(Op.createBucket, name, wanted ? VERSIONING_ENABLED : VERSIONING_SUSPENDED);
     } else if (state === null) {
@@ -94,8 +96,8 @@ class Bucket {
 
   /** @param {unknown} key @param {any} source @param {unknown} [options] */
   async putStream(key, source, options) {
-    const connection = this.#connection;
-    const target = [...this.#nameOf(key), ...encodePutOptions(options)];
+    const connection = this.#connection, { signal, rest } = takeSignalOption(options);
+    const target = [...this.#nameOf(key), ...encodePutOptions(rest)];
     if (typeof source !== 'object' || !source || ArrayBuffer.isView(source)) {
       throw new TypeError('the source must be a stream or another iterable of chunks');
     }
@@ -104,9 +106,9 @@ class Bucket {
       // Nothing is awaited before the loop, which would leave a stream's early error unhandled.
       for await (const chunk of source) {
         await connection.callAsync(Op.writeObject,
-          [this.#name, slot.number, check.bytes(chunk, 'a chunk')]);
+          [this.#name, slot.number, check.bytes(chunk, 'a chunk')], signal);
       }
-      return await connection.ask(Op.commitObject, [...target, slot.number], readVersion);
+      return await connection.ask(Op.commitObject, [...target, slot.number], readVersion, signal);
     } finally {
       slot.release();
     }
@@ -117,6 +119,13 @@ class Bucket {
     const { version } = check.options(options, ['version']);
     this.#connection.call(Op.openObject, ...this.#nameOf(key, version));
     return readObjectIfFound();
+  }
+
+  /** @param {unknown} key @param {unknown} [options] */
+  async headAsync(key, options) {
+    const { version, signal } = check.options(options, ['version', 'signal']);
+    return this.#connection.ask(Op.openObject, this.#nameOf(key, version), readObjectIfFound,
+      signal, Access.READ);
   }
 
   /** @param {unknown} key @param {unknown} [options] */
@@ -140,20 +149,22 @@ class Bucket {
 
   /** @param {unknown} key @param {unknown} [options] */
   async *getStream(key, options) {
-    const connection = this.#connection, { version, start, stop } = readRange(options);
-    const slot = new Slot(connection).track();
-    try {
-      const object = await connection.ask(Op.openObject,
-        [...this.#nameOf(key, version), slot.number], readObjectIfFound);
-      if (!object) throw new SqliteError(`no such object: ${key}`, 'SQLITE_ERROR');
-      for (let at = start, end = Math.min(stop, object.size); at < end;) {
-        const block = await connection.ask(Op.readObject, [slot.number, at, end - at], readBlock);
-        at += block.length;
-        yield block;
+    const { signal, rest } = takeSignalOption(options), { version, start, stop } = readRange(rest);
+    const name = this.#nameOf(key, version);
+    let at = start, end = stop;
+    yield* iterateBatches(this.#connection, function* ({ session, number }, isFirst) {
+      if (isFirst) {
+        yield session.request(Op.openObject).values([...name, number]);
+        const object = readObjectIfFound();
+        if (!object) throw new SqliteError(`no such object: ${key}`, 'SQLITE_ERROR');
+        end = Math.min(stop, object.size);
+        return { items: [], hasMore: at < end };
       }
-    } finally {
-      slot.release();
-    }
+      yield session.request(Op.readObject).values([number, at, end - at]);
+      const block = readBlock();
+      at += block.length;
+      return { items: [block], hasMore: at < end };
+    }, signal, Access.READ, false);
   }
 
   /** @param {unknown} from @param {unknown} to */
@@ -176,7 +187,7 @@ class Bucket {
     const versions = check.flag(given, 'versions');
     const filter = [Number(versions), textOption(given, 'prefix'), textOption(given, 'delimiter')];
     let after = [textOption(given, 'after')];
-    return new BatchIterator(connection, function* (slot, isFirst) {
+    return new BatchIterator(connection, function* ({ number: slot }, isFirst) {
       if (isFirst && !connection.inTransaction) yield connection.request(Op.openSnapshot).int(slot);
       yield connection.request(Op.listObjects).values([name, slot, ...filter, ...after]);
       const items = [];

@@ -42,12 +42,16 @@ class Callbacks {
     return thrown;
   }
 
-  /** Runs the callback that is being read. Returns its answer, or null if it threw. */
-  dispatch() {
+  /**
+   * Runs the callback that is being read. Returns its answer, or null if it threw.
+   * @param {import('./scheduler').Job | null} job @param {boolean} isReader
+   */
+  dispatch(job, isReader) {
     const kind = reader.number(), id = reader.number(), target = this.#targets.get(id);
     try {
       if (kind === Callback.LOG) {
-        this.logger?.call(undefined, reader.string().trimStart());
+        if (!job?.wasLogged) this.logger?.call(undefined, reader.string().trimStart());
+        if (job && isReader) job.wasLogged = true;
       } else if (kind === Callback.WARN) {
         for (const message of reader.list()) {
           process.emitWarning(String(message), { type: 'SdbWarning', code: 'SDB_WARNING' });

@@ -6,12 +6,13 @@ const check = require('./check');
 const { isInternal } = require('./keyspace');
 const { decodeMerge } = require('./merge');
 const { Op } = require('./native');
+const { Access } = require('./scheduler');
+const { checkSignal, onAbort } = require('./signals');
 const { reader } = require('./wire');
 
 /** @import { Connection } from './connection' */
 
 const KEEP_BYTES = 64 * 2 ** 20;
-const WAIT_SLICE_MS = 100; // the library's wait cannot be interrupted
 
 /** Reads the fields that depend on the type. @param {(bytes: Buffer) => unknown} convert */
 function readDetails(convert) {
@@ -50,6 +51,7 @@ class ChangeStream {
     this.#keyspace = check.optional(check.name, given.keyspace, '"keyspace"');
     this.#convert = check.flag(given, 'text') ? String : bytes => bytes;
     this.#signal = given.signal;
+    if (!connection.isOccupied) connection.finishJobs();
     this.#clone = connection.cloneWith(Op.openChanges, BigInt.asIntN(64, from),
       check.count(given.keepBytes ?? KEEP_BYTES, '"keepBytes"'));
     this.#position = readPosition();
@@ -71,10 +73,11 @@ class ChangeStream {
     return changes;
   }
 
-  /** Returns the next commit that has wanted changes, or null if none came within `wait`. */
-  *#nextTask(/** @type {number} */ wait) {
+  /** Returns the next commit that has wanted changes, or null if there is none yet. */
+  *#nextTask(/** @type {boolean} */ waits) {
     for (;;) {
-      yield this.#clone.request(Op.nextChanges).int(wait);
+      yield this.#clone.request(Op.nextChanges).int(Number(waits));
+      this.#clone.throwIfCancelled();
       if (!reader.more()) return null;
       const commit = {
         commit: reader.number(), time: new Date(reader.number()), position: readPosition(),
@@ -83,7 +86,6 @@ class ChangeStream {
       };
       this.#position = commit.position;
       if (commit.changes.length || !commit.first || !commit.last) return commit;
-      this.#clone.throwIfCancelled();
     }
   }
 
@@ -94,7 +96,7 @@ class ChangeStream {
   *[Symbol.iterator]() {
     while (!this.#isClosed) {
       this.#checkNotFollowed();
-      const commit = this.#clone.run(this.#nextTask(0));
+      const commit = this.#clone.run(this.#nextTask(false));
       if (!commit) return;
       yield commit;
     }
@@ -103,14 +105,17 @@ class ChangeStream {
   async *[Symbol.asyncIterator]() {
     this.#checkNotFollowed();
     this.#isFollowed = true;
+    let stopListening;
     try {
+      stopListening = onAbort(checkSignal(this.#signal), reason => this.#clone.closeSoon(reason));
       for (;;) {
-        const commit = await this.#clone.submit(this.#nextTask(WAIT_SLICE_MS), this.#signal);
-        if (commit) yield commit;
+        checkSignal(this.#signal);
+        yield await this.#clone.submit(Access.MAIN_READ, () => this.#nextTask(true));
       }
     } catch (error) {
       if (!this.#isClosed) throw error;
     } finally {
+      stopListening?.();
       this.#isFollowed = false;
       this.close();
     }
@@ -118,7 +123,7 @@ class ChangeStream {
 
   close() {
     this.#isClosed = true;
-    this.#clone.close();
+    this.#clone.closeSoon();
   }
 }
 

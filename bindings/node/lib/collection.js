@@ -8,7 +8,10 @@ const { SqliteError } = require('./errors');
 const { parseExtended, stringifyExtended } = require('./json');
 const { Op } = require('./native');
 const { ObjectId } = require('./object-id');
+const { Access } = require('./scheduler');
+const { takeSignalOption } = require('./signals');
 const { quoteName } = require('./tables');
+const { reader } = require('./wire');
 
 /** @import { Connection } from './connection' */
 /** @import { Document } from './document-cursor' */
@@ -72,6 +75,56 @@ function isCollection(connection, table) {
   }
 }
 
+/**
+ * @param {number} kind @param {string} subject @param {string | null} update
+ * @param {Record<string, unknown>} options
+ */
+function encodeWrite(kind, subject, update = null, options = {}) {
+  const { many = false, upsert = false, hint, arrayFilters } = options;
+  return [
+    kind, subject, update, Number(many), Number(check.boolean(upsert, '"upsert"')),
+    check.optional(check.name, hint, '"hint"'),
+    arrayFilters == null ? null : stringifyExtended(arrayFilters),
+  ];
+}
+
+/** @param {unknown} filter @param {string} update @param {unknown} options @param {boolean} many */
+const encodeUpdate = (filter, update, options, many) => encodeWrite(Write.UPDATE, filterOf(filter),
+  update, { ...check.options(options, ['upsert', 'hint', 'arrayFilters']), many });
+/** @param {unknown} filter @param {unknown} options @param {boolean} many */
+const encodeDelete = (filter, options, many) =>
+  encodeWrite(Write.DELETE, filterOf(filter), null, { ...check.options(options, ['hint']), many });
+
+/** @param {unknown} documents @param {unknown} options */
+function documentsToInsert(documents, options) {
+  if (!Array.isArray(documents)) throw new TypeError('the documents must be an array');
+  if (!check.flag(check.options(options, ['ordered']), 'ordered', true)) {
+    throw new TypeError('insertMany() is atomic, so "ordered" cannot be false');
+  }
+  return Array.from(documents, withId);
+}
+
+const readWrite = () =>
+  ({ matched: reader.number(), modified: reader.number(), id: reader.string() });
+/** @param {Document[]} stored */
+const insertResult = stored => ({
+  acknowledged: true, insertedCount: stored.length,
+  insertedIds: { ...stored.map(document => document._id) },
+});
+/** @param {ReturnType<typeof readWrite>} result */
+const updateResult = ({ matched, modified, id }) => ({
+  acknowledged: true, matchedCount: matched, modifiedCount: modified,
+  upsertedCount: id === null ? 0 : 1, upsertedId: id === null ? null : parseExtended(id),
+});
+/** @param {ReturnType<typeof readWrite>} result */
+const deleteResult = ({ modified }) => ({ acknowledged: true, deletedCount: modified });
+
+/** @param {Record<string, unknown>} options */
+function readCount({ skip = 0, limit = 0 }) {
+  const rest = Math.max(reader.number() - check.count(skip, '"skip"'), 0);
+  return Math.min(rest, check.count(limit, '"limit"') || rest);
+}
+
 class Collection {
   #connection;
   #transactions;
@@ -92,16 +145,15 @@ class Collection {
     return this.#name;
   }
 
-  /**
-   * @param {number} kind @param {string} subject @param {string | null} update
-   * @param {Record<string, unknown>} options
-   */
-  #write(kind, subject, update = null, { many = false, upsert = false, hint, arrayFilters } = {}) {
-    const reply = this.#connection.call(Op.writeDocuments, this.#name, kind, subject, update,
-      Number(many), Number(check.boolean(upsert, '"upsert"')),
-      check.optional(check.name, hint, '"hint"'),
-      arrayFilters == null ? null : stringifyExtended(arrayFilters));
-    return { matched: reply.number(), modified: reply.number(), id: reply.string() };
+  /** @param {unknown[]} request */
+  #write(request) {
+    this.#connection.call(Op.writeDocuments, this.#name, ...request);
+    return readWrite();
+  }
+
+  /** @param {unknown[]} request @param {unknown} signal */
+  #writeAsync(request, signal) {
+    return this.#connection.ask(Op.writeDocuments, [this.#name, ...request], readWrite, signal);
   }
 
   /** @param {unknown} document */
@@ -109,16 +161,25 @@ class Collection {
     return { acknowledged: true, insertedId: this.insertMany([document]).insertedIds[0] };
   }
 
+  /** @param {unknown} document @param {unknown} [options] */
+  async insertOneAsync(document, options) {
+    const { insertedIds } = await this.insertManyAsync([document], options);
+    return { acknowledged: true, insertedId: insertedIds[0] };
+  }
+
   /** @param {unknown} documents @param {unknown} [options] */
   insertMany(documents, options) {
-    if (!Array.isArray(documents)) throw new TypeError('the documents must be an array');
-    if (!check.flag(check.options(options, ['ordered']), 'ordered', true)) {
-      throw new TypeError('insertMany() is atomic, so "ordered" cannot be false');
-    }
-    const stored = Array.from(documents, withId);
-    if (stored.length) this.#write(Write.INSERT, stringifyExtended(stored));
-    const insertedIds = { ...stored.map(document => document._id) };
-    return { acknowledged: true, insertedCount: stored.length, insertedIds };
+    const stored = documentsToInsert(documents, options);
+    if (stored.length) this.#write(encodeWrite(Write.INSERT, stringifyExtended(stored)));
+    return insertResult(stored);
+  }
+
+  /** @param {unknown} documents @param {unknown} [options] */
+  async insertManyAsync(documents, options) {
+    const { signal, rest } = takeSignalOption(options), stored = documentsToInsert(documents, rest);
+    const request = encodeWrite(Write.INSERT, stringifyExtended(stored));
+    if (stored.length) await this.#writeAsync(request, signal);
+    return insertResult(stored);
   }
 
   /** @param {unknown} filter @param {unknown} [options] */
@@ -136,6 +197,12 @@ class Collection {
     return this.find(filter, options).limit(1).toArray().at(0) ?? null;
   }
 
+  /** @param {unknown} [filter] @param {unknown} [options] */
+  async findOneAsync(filter, options) {
+    const { signal, rest } = takeSignalOption(options);
+    return (await this.find(filter, rest).limit(1).toArrayAsync(signal)).at(0) ?? null;
+  }
+
   /** @param {unknown} pipeline @param {unknown} [options] */
   aggregate(pipeline = [], options) {
     const { hint } = check.options(options, ['hint']), stages = stringifyExtended(pipeline);
@@ -145,10 +212,16 @@ class Collection {
 
   /** @param {unknown} filter @param {unknown} [options] */
   countDocuments(filter = {}, options) {
-    const { skip = 0, limit = 0 } = check.options(options, ['skip', 'limit']);
-    const count = this.#connection.call(Op.countDocuments, this.#name, filterOf(filter)).number();
-    const rest = Math.max(count - check.count(skip, '"skip"'), 0);
-    return Math.min(rest, check.count(limit, '"limit"') || rest);
+    const { skip, limit } = check.options(options, ['skip', 'limit']);
+    this.#connection.call(Op.countDocuments, this.#name, filterOf(filter));
+    return readCount({ skip, limit });
+  }
+
+  /** @param {unknown} filter @param {unknown} [options] */
+  async countDocumentsAsync(filter = {}, options) {
+    const { skip, limit, signal } = check.options(options, ['skip', 'limit', 'signal']);
+    return this.#connection.ask(Op.countDocuments, [this.#name, filterOf(filter)],
+      () => readCount({ skip, limit }), signal, Access.READ);
   }
 
   estimatedDocumentCount() {
@@ -175,12 +248,21 @@ class Collection {
 
   /** @param {unknown} filter @param {string} update @param {unknown} options */
   #update(filter, update, options, many = false) {
-    const { matched, modified, id } = this.#write(Write.UPDATE, filterOf(filter), update,
-      { ...check.options(options, ['upsert', 'hint', 'arrayFilters']), many });
-    return {
-      acknowledged: true, matchedCount: matched, modifiedCount: modified,
-      upsertedCount: id === null ? 0 : 1, upsertedId: id === null ? null : parseExtended(id),
-    };
+    return updateResult(this.#write(encodeUpdate(filter, update, options, many)));
+  }
+
+  /** @param {unknown} filter @param {unknown} update @param {unknown} [options] */
+  async updateOneAsync(filter, update, options) {
+    const { signal, rest } = takeSignalOption(options);
+    const request = encodeUpdate(filter, updateOf(update), rest, false);
+    return updateResult(await this.#writeAsync(request, signal));
+  }
+
+  /** @param {unknown} filter @param {unknown} update @param {unknown} [options] */
+  async updateManyAsync(filter, update, options) {
+    const { signal, rest } = takeSignalOption(options);
+    const request = encodeUpdate(filter, updateOf(update), rest, true);
+    return updateResult(await this.#writeAsync(request, signal));
   }
 
   /** @param {unknown} filter @param {unknown} update @param {unknown} [options] */
@@ -198,21 +280,26 @@ class Collection {
     return this.#update(filter, replacementOf(replacement), options);
   }
 
-  /** @param {unknown} filter @param {unknown} options @param {boolean} many */
-  #delete(filter, options, many) {
-    const { modified } = this.#write(Write.DELETE, filterOf(filter), null,
-      { ...check.options(options, ['hint']), many });
-    return { acknowledged: true, deletedCount: modified };
+  /** @param {unknown} filter @param {unknown} [options] */
+  deleteOne(filter, options) {
+    return deleteResult(this.#write(encodeDelete(filter, options, false)));
   }
 
   /** @param {unknown} filter @param {unknown} [options] */
-  deleteOne(filter, options) {
-    return this.#delete(filter, options, false);
+  async deleteOneAsync(filter, options) {
+    const { signal, rest } = takeSignalOption(options);
+    return deleteResult(await this.#writeAsync(encodeDelete(filter, rest, false), signal));
   }
 
   /** @param {unknown} filter @param {unknown} [options] */
   deleteMany(filter, options) {
-    return this.#delete(filter, options, true);
+    return deleteResult(this.#write(encodeDelete(filter, options, true)));
+  }
+
+  /** @param {unknown} filter @param {unknown} [options] */
+  async deleteManyAsync(filter, options) {
+    const { signal, rest } = takeSignalOption(options);
+    return deleteResult(await this.#writeAsync(encodeDelete(filter, rest, true), signal));
   }
 
   /** @param {unknown} filter @param {string | null} update null deletes @param {unknown} options */
@@ -224,7 +311,7 @@ class Collection {
     }
     const conditions = checkDocument(filter, 'the filter');
     const read = (/** @type {unknown} */ id) => this.findOne({ _id: { $eq: id } }, { projection });
-    return this.#transactions.run('BEGIN IMMEDIATE', () => {
+    return this.#transactions.runAsOneWrite(() => {
       const match = this.findOne(conditions, { sort, projection: { _id: 1 } });
       const before = match && returnDocument === 'before' ? read(match._id) : null;
       // The positional operator `$` needs the original conditions.
@@ -258,13 +345,13 @@ class Collection {
   createIndex(fields, options) {
     const key = keyOf(fields), given = check.options(options);
     const name = check.name(given.name ?? [...key].flat().join('_'), "an index's name");
-    this.#write(Write.CREATE_INDEX, stringifyExtended({ key, ...given, name }));
+    this.#write(encodeWrite(Write.CREATE_INDEX, stringifyExtended({ key, ...given, name })));
     return name;
   }
 
   /** @param {unknown} name */
   dropIndex(name) {
-    this.#write(Write.DROP_INDEX, check.name(name, "an index's name"));
+    this.#write(encodeWrite(Write.DROP_INDEX, check.name(name, "an index's name")));
   }
 
   listIndexes() {
@@ -276,7 +363,7 @@ class Collection {
   }
 
   drop() {
-    return this.#transactions.run('BEGIN IMMEDIATE', () => {
+    return this.#transactions.runAsOneWrite(() => {
       const exists = this.#connection.call(Op.findCollection, this.#name).number() !== 0;
       if (exists) this.#connection.call(Op.exec, `DROP TABLE ${quoteName(this.#name)}`);
       return exists;

@@ -1,81 +1,60 @@
 // SPDX-License-Identifier: Apache-2.0
-// A link to a session in C: its state, its synchronous requests, and its queue of background jobs.
+// The main session of a Database or a clone, with the rules for who may use it and when.
 //
-// Requests run in the order in which they are made, so a synchronous one first finishes all jobs.
+// Calls start in the order in which they are made, so a synchronous one first finishes the jobs in
+// the scheduler's line.
 'use strict';
 
-const { AsyncResource } = require('node:async_hooks');
-const { Callbacks } = require('./callbacks');
-const { errorOf } = require('./errors');
-const { native, handlers, Op } = require('./native');
+const { NEEDS_MAIN } = require('./errors');
+const { Op } = require('./native');
 const { Ownership } = require('./ownership');
-const { Kind, reader, writer } = require('./wire');
+const { Readers } = require('./readers');
+const { Receivers } = require('./receivers');
+const { Access, Scheduler } = require('./scheduler');
+const { Session } = require('./session');
+const { checkSignal } = require('./signals');
 
-/**
- * Work that may take several requests. It yields after writing each, and then reads the reply.
- * @template T
- * @typedef {Generator<unknown, T, void>} Task
- */
-/**
- * @typedef {object} Job
- * @property {Task<unknown>} task
- * @property {AsyncResource} context The caller's, in which the task and its callbacks run.
- * @property {boolean} [hasStarted]
- * @property {(value: any) => void} resolve
- * @property {(error: unknown) => void} reject
- * @property {{error: unknown}} [cancelled]
- */
+/** @import { Job } from './scheduler' */
+/** @import { Task } from './session' */
 
 const CLOSED = 'The database connection is not open';
 const BUSY = 'This database connection is busy executing a query';
 const TRANSACTION_ENDED = 'the transaction has already ended, because of an error or a statement';
-const MANUAL_TRANSACTION = 'SQL cannot leave a transaction open while manualTransactions is ' +
-  'false; use transaction() or transactionAsync()';
 const NOT_OWNER = "another task's transaction is open on this connection; " +
   'make this call in transactionAsync(), or use an asynchronous method or another connection';
 
-/** @type {Connection | null} The connection of the innermost synchronous request. */
-let calling = null;
-/** @type {Set<Connection>} Those that have jobs. */
-const working = new Set();
-
-/** @param {number} id */
-function disconnect(id) {
-  writer.begin().int(id).end();
-  native.disconnect();
+/**
+ * @template T
+ * @param {Session} session @param {number} operation @param {unknown[]} values
+ * @param {() => T} read @returns {Task<T>}
+ */
+function* requestTask(session, operation, values, read) {
+  yield session.request(operation).values(values);
+  return read();
 }
-const unreachable = new FinalizationRegistry(disconnect);
 
-class Connection {
-  #id = native.connect();
-  /** @type {Job[]} The first one is running. */
-  #jobs = [];
+class Connection extends Session {
   /** @type {Set<Connection>} */
   #clones = new Set();
   /** @type {Connection | null} */
   #original = null;
-  #slotCount = 1; // C reads "no slot" as 0
-  /** @type {number[]} */
-  #freeSlots = [];
-  /** @type {number[]} Slots whose objects C frees before the next request. */
-  #staleSlots = [];
-  #isInCallback = false;
 
-  callbacks = new Callbacks();
   ownership = new Ownership();
+  /** @type {Scheduler} */
+  scheduler = new Scheduler(this);
+  /** @type {Readers} */
+  readers = new Readers(this);
+  /** @type {Receivers} */
+  receivers = new Receivers(this);
   /** How long a job waits for another task's transaction. */
   timeout = 0;
-  allowsManualTransactions = true;
   /** The option compatibility is '0.3'. */
   follows03 = false;
-  /** Whether the current request begins the transaction of a function. */
-  isBeginning = false;
-  isOpen = true;
+  isInCallback = false;
   isUnsafe = false;
   bigints = false;
-  inTransaction = false;
-  /** Counts the transactions that have ended. */
-  epoch = 0;
+  /** How many synchronous transactions are between their BEGIN and their end, inclusive. */
+  synchronousTransactions = 0;
   /** How many are running. */
   transactionFunctions = 0;
   /** Whether a function of runTransaction() is running, whose calls must not commit singly. */
@@ -85,16 +64,12 @@ class Connection {
   /** @type {Set<{expire(): void}>} The others: asynchronous, and begun outside a transaction. */
   snapshotIterators = new Set();
 
-  constructor() {
-    unreachable.register(this, this.#id, this);
-  }
-
   checkOpen() {
     if (!this.isOpen) throw new TypeError(CLOSED);
   }
 
   checkNotBusy() {
-    if (this.#isInCallback) throw new TypeError(BUSY);
+    if (this.isInCallback) throw new TypeError(BUSY);
   }
 
   get iteratorCount() {
@@ -130,18 +105,34 @@ class Connection {
 
   /** Whether the caller is in the function of a transaction, which ends when that returns. */
   get callerInTransactionFunction() {
-    return this.transactionFunctions > 0 || this.ownership.callerIsInScope;
+    return this.transactionFunctions > 0 || this.ownership.callerTransaction !== null;
+  }
+
+  /** Whether a plain BEGIN or a synchronous iterator has opened one, which all tasks share. */
+  get hasSharedTransaction() {
+    return (this.inTransaction || this.iterators.size > 0) && !this.ownership.hasBegun;
+  }
+
+  /** Whether a look at the schema should use a reader, because it would wait for this session. */
+  get isOccupied() {
+    return this.scheduler.isBusy && this.readers.max > 0;
+  }
+
+  /** The same, or it would see another task's transaction. */
+  get prefersReader() {
+    return this.isOccupied || (this.readers.max > 0 && !this.ownership.callerHolds);
   }
 
   #checkOwner() {
     this.checkOpen();
     this.ownership.checkNotFailed(this.inTransaction);
     if (!this.ownership.callerHolds) throw new TypeError(NOT_OWNER);
+    this.refusesWrites = !this.synchronousTransactions && this.ownership.callerOutlivedRollback;
   }
 
   /** Must precede a synchronous request. */
   ready() {
-    if (this.ownership.isUsed) this.#checkOwner();
+    if (this.ownership.isUsed && this.scheduler.isBusy) this.#checkOwner();
     this.finishJobs();
     if (this.ownership.isUsed) this.#checkOwner(); // a job may have ended the transaction
   }
@@ -151,28 +142,24 @@ class Connection {
     this.checkOpen();
     this.checkNotBusy();
     if (this.needsTransaction && !this.inTransaction) throw new TypeError(TRANSACTION_ENDED);
-    while (this.#jobs.length) this.collect(true);
-    if (this.#staleSlots.length) this.clearStaleSlots();
+    if (this.scheduler.isBusy) this.scheduler.drain();
+    this.clearStaleSlots();
   }
 
-  /** Begins a request. @param {number} operation */
-  request(operation) {
-    return writer.begin().int(this.#id).int(operation);
-  }
-
-  /** Runs the request that was written, and returns the reader of its results. */
-  send() {
-    const large = writer.end(), outer = calling;
-    let delivery;
-    calling = this;
-    try {
-      delivery = large ? native.call(large) : native.call();
-    } finally {
-      calling = outer;
-    }
-    const failure = this.#readReply(reader.open(delivery));
-    if (failure) throw failure.error;
-    return reader;
+  /**
+   * Looks up a keyspace, queue, topic or bucket. One that exists is found without waiting.
+   * @template T @param {number} operation @param {string} name
+   * @param {(reply: typeof import('./wire').reader) => T | null} read null: it does not exist
+   */
+  lookUp(operation, name, read) {
+    this.checkOpen();
+    this.checkNotBusy();
+    const usesReader = this.prefersReader || (this.readers.max && this.ownership.callerWasAborted);
+    const found = !usesReader ? null : this.readers.inspect(session => {
+      session.request(operation).value(name);
+      return read(session.send());
+    });
+    return found ?? read(this.call(operation, name));
   }
 
   /** @param {number} operation @param {unknown[]} values */
@@ -200,65 +187,6 @@ class Connection {
     }
   }
 
-  /** Returns the failure, if it is one. @param {number} kind */
-  #readReply(kind) {
-    const thrown = this.callbacks.takeThrown();
-    const failure = kind === Kind.RESULT ? null
-      : thrown ?? { error: errorOf(reader.number(), reader.string()) };
-    if (this.inTransaction === reader.inTransaction) return failure;
-    if (this.inTransaction) this.epoch++;
-    this.inTransaction = !this.inTransaction;
-    if (!this.inTransaction || this.allowsManualTransactions || this.isBeginning) return failure;
-    this.request(Op.rollBack);
-    this.send();
-    return failure ?? { error: new TypeError(MANUAL_TRANSACTION) };
-  }
-
-  /** Runs the callback that is being read, and writes its answer. @param {boolean} withId */
-  answer(withId) {
-    let values;
-    this.#isInCallback = true;
-    try {
-      values = this.callbacks.dispatch();
-    } finally {
-      this.#isInCallback = false;
-    }
-    try {
-      return this.#writeAnswer(values, withId);
-    } catch (error) {
-      this.callbacks.fail(error);
-      return this.#writeAnswer(null, withId);
-    }
-  }
-
-  /** @param {unknown[] | null} values @param {boolean} withId */
-  #writeAnswer(values, withId) {
-    writer.begin(values ? Kind.RESULT : Kind.FAILURE);
-    if (withId) writer.int(this.#id);
-    return writer.values(values ?? []).end();
-  }
-
-  // ---- slots
-
-  takeSlot() {
-    return this.#freeSlots.pop() ?? this.#slotCount++;
-  }
-
-  /** May be called at any time, but overwrites the current reply. @param {number} slot */
-  releaseSlot(slot) {
-    this.#staleSlots.push(slot);
-    if (this.isOpen && !this.#isInCallback && !this.#jobs.length) this.clearStaleSlots();
-  }
-
-  /** No request may be running. */
-  clearStaleSlots() {
-    for (let slot; (slot = this.#staleSlots.pop());) {
-      this.request(Op.release).int(slot);
-      this.send();
-      this.#freeSlots.push(slot);
-    }
-  }
-
   // ---- jobs
 
   checkMaySubmit() {
@@ -269,33 +197,38 @@ class Connection {
     }
   }
 
-  /**
-   * Runs a task's requests on the connection's thread, outside the transactions of other callers.
-   * @template T
-   * @param {Task<T>} task @param {unknown} [abortSignal]
-   * @returns {Promise<T>}
-   */
-  async submit(task, abortSignal, timeout = this.timeout) {
-    const signal = checkSignal(abortSignal);
-    this.checkMaySubmit();
-    return this.ownership.whenHeld(() => this.#enqueue(task, signal), timeout, signal);
+  /** Called in a job's context as it starts on this session. @param {Job} job */
+  admit(job) {
+    const isControl = job.access === Access.CONTROL;
+    if (!isControl) this.ownership.checkNotFailed(this.inTransaction);
+    this.refusesWrites = !isControl && this.ownership.callerOutlivedRollback;
   }
 
-  /** @template T @param {Task<T>} task @param {AbortSignal} [signal] @returns {Promise<T>} */
-  async #enqueue(task, signal) {
-    this.checkOpen();
-    let abort = () => {};
-    try {
-      return await new Promise((resolve, reject) => {
-        const job = { task, resolve, reject, context: new AsyncResource('sdb') };
-        abort = () => this.#cancel(job, signal?.reason);
-        signal?.addEventListener('abort', abort);
-        working.add(this);
-        if (this.#jobs.push(job) === 1) this.#advance(null);
-      });
-    } finally {
-      signal?.removeEventListener('abort', abort);
-    }
+  /**
+   * Runs a task in the background, outside the transactions of other callers. If a reader cannot
+   * run it, `newTask` is called again for this session.
+   * @template T
+   * @param {number} access @param {(session: Session) => Task<T>} newTask @param {unknown} [signal]
+   * @param {Session} [reader] One that the caller has to itself.
+   */
+  submit(access, newTask, signal, reader) {
+    const checked = checkSignal(signal);
+    this.checkMaySubmit();
+    return this.scheduler.submit(access, newTask, checked, reader);
+  }
+
+  /**
+   * Submits a batch of an iterator, which stays on the session that has run its first batch.
+   * @template T
+   * @param {number} access @param {(session: Session) => Task<T>} newTask @param {unknown} signal
+   * @param {Session | undefined} session
+   */
+  submitBatch(access, newTask, signal, session) {
+    if (!session) return this.submit(access, first => {
+      if (first.isReader && !this.readers.canHoldAnother) throw NEEDS_MAIN;
+      return newTask(first);
+    }, signal);
+    return this.submit(Access.MAIN_READ, newTask, signal, session.isReader ? session : undefined);
   }
 
   /** For a request without results. @param {number} operation @param {unknown[]} values */
@@ -309,71 +242,8 @@ class Connection {
    * @param {number} operation @param {unknown[]} values @param {() => T} read
    * @param {unknown} [signal]
    */
-  ask(operation, values, read, signal) {
-    const write = () => this.request(operation).values(values);
-    return this.submit((function* () {
-      yield write();
-      return read();
-    })(), signal);
-  }
-
-  /** A running write may still commit, and its job then succeeds. @param {Job} job */
-  #cancel(job, /** @type {unknown} */ error) {
-    job.cancelled ??= { error };
-    if (job !== this.#jobs[0]) {
-      this.#jobs = this.#jobs.filter(other => other !== job);
-      job.reject(error);
-      return;
-    }
-    writer.begin().int(this.#id).end();
-    native.cancel();
-  }
-
-  /** For a task to call between requests, where it can stop without having changed anything. */
-  throwIfCancelled() {
-    const cancelled = this.#jobs[0]?.cancelled;
-    if (cancelled) throw cancelled.error;
-  }
-
-  /** @param {Job} job @param {{error: unknown} | null} failure */
-  #step(job, failure) {
-    if (!job.hasStarted) this.ownership.checkNotFailed(this.inTransaction);
-    job.hasStarted = true;
-    return failure ? job.task.throw((job.cancelled ?? failure).error) : job.task.next();
-  }
-
-  /** Resumes jobs until one has submitted a request. @param {{error: unknown} | null} failure */
-  #advance(failure) {
-    for (let job; (job = this.#jobs[0]); failure = null) {
-      try {
-        const step = job.context.runInAsyncScope(this.#step, this, job, failure);
-        if (!step.done) return native.submit(writer.end());
-        job.resolve(step.value);
-      } catch (error) {
-        job.reject(error);
-      }
-      this.clearStaleSlots();
-      this.#jobs.shift();
-    }
-    working.delete(this);
-  }
-
-  /** Handles the thread's next message. @param {boolean} waits */
-  collect(waits) {
-    writer.begin().int(this.#id).int(Number(waits)).end();
-    const delivery = native.collect();
-    if (delivery === null) return;
-    const kind = reader.open(delivery);
-    if (kind !== Kind.CALLBACK) this.#advance(this.#readReply(kind));
-    else if (this.onProgress) this.#jobs[0].context.runInAsyncScope(this.onProgress);
-    else native.answer(this.#jobs[0].context.runInAsyncScope(this.answer, this, true));
-  }
-
-  /** @type {(() => void) | null} A clone's handler of callbacks. The thread waits for `resume`. */
-  onProgress = null;
-
-  resume() {
-    if (this.isOpen) native.answer(this.#writeAnswer([], true));
+  async ask(operation, values, read, signal, access = Access.WRITE) {
+    return this.submit(access, session => requestTask(session, operation, values, read), signal);
   }
 
   // ---- clones and closing
@@ -383,14 +253,21 @@ class Connection {
    * @param {string} schema @param {unknown} [signal]
    */
   clone(schema, signal) {
-    this.checkMaySubmit();
-    return this.#enqueue(this.#cloneTask(schema), checkSignal(signal));
+    return this.submit(Access.CONTROL, () => this.#cloneTask(schema), signal);
   }
 
-  /** Opens a clone now, and runs its first request. @param {number} operation */
-  cloneWith(operation, /** @type {unknown[]} */ ...values) {
-    this.finishJobs();
-    const clone = this.#openClone('main');
+  /** @param {string} schema @returns {Task<Connection>} */
+  *#cloneTask(schema) { // eslint-disable-line require-yield -- C clones only on this thread
+    return this.#openClone(this, schema);
+  }
+
+  /** Opens a clone that only reads, without waiting, and runs its first request. */
+  cloneWith(/** @type {number} */ operation, /** @type {unknown[]} */ ...values) {
+    this.checkOpen();
+    this.checkNotBusy();
+    let clone = this.job && this.readers.inspect(reader => this.#openClone(reader, 'main'));
+    if (!clone && this.job) this.finishJobs();
+    clone ??= this.#openClone(this, 'main');
     try {
       clone.callWith(operation, values);
     } catch (error) {
@@ -400,17 +277,12 @@ class Connection {
     return clone;
   }
 
-  /** @param {string} schema @returns {Task<Connection>} */
-  *#cloneTask(schema) { // eslint-disable-line require-yield -- C clones only on this thread
-    return this.#openClone(schema);
-  }
-
-  /** @param {string} schema */
-  #openClone(schema) {
+  /** @param {Session} source An idle one. @param {string} schema */
+  #openClone(source, schema) {
     const clone = new Connection();
     try {
-      this.request(Op.clone).int(clone.#id).value(schema);
-      this.send();
+      source.request(Op.clone).int(clone.id).value(schema);
+      source.send();
     } catch (error) {
       clone.close();
       throw error;
@@ -420,42 +292,31 @@ class Connection {
     return clone;
   }
 
+  /** Rejects a clone's job now, and closes it when its thread is idle. */
+  closeSoon(/** @type {unknown} */ reason = new TypeError(CLOSED)) {
+    const { job } = this;
+    if (!job) return this.close(reason);
+    if (job.cancelled) return;
+    job.reject(reason);
+    job.resolve = job.reject = () => this.close(reason);
+    this.interrupt(reason);
+  }
+
   /** Jobs are rejected with `reason`. @param {unknown} [reason] */
   close(reason) {
     if (!this.isOpen) return;
-    if (this.#jobs.length) reason ??= new TypeError(CLOSED);
+    reason ??= new TypeError(CLOSED);
+    this.scheduler.cancelWaiting(reason);
+    this.receivers.failAll(reason);
+    for (const session of [this, ...this.#clones]) session.interrupt(reason);
     for (const clone of this.#clones) clone.close();
+    this.readers.close(reason);
     // A clone changes no database, so the outcome of its running job does not matter.
-    for (const job of this.#jobs.splice(this.#original ? 0 : 1)) job.reject(reason);
-    if (this.#jobs.length) this.#cancel(this.#jobs[0], reason);
-    while (this.#jobs.length) this.collect(true);
     if (this.#original) this.#original.#clones.delete(this);
-    this.isOpen = this.inTransaction = false;
-    working.delete(this);
-    unreachable.unregister(this);
-    disconnect(this.#id);
+    else this.scheduler.drain();
+    this.disconnect(reason);
     this.ownership.close();
   }
 }
 
-/** Also throws if the signal is aborted. @param {unknown} value */
-function checkSignal(value) {
-  const signal = /** @type {AbortSignal | undefined} */ (value);
-  if (signal != null && typeof signal.addEventListener !== 'function') {
-    throw new TypeError('the signal must be an AbortSignal');
-  }
-  if (signal?.aborted) throw signal.reason;
-  return signal;
-}
-
-handlers.onCallback = delivery => {
-  reader.open(delivery);
-  return calling?.answer(false);
-};
-handlers.onMessage = () => {
-  for (const connection of [...working]) {
-    if (connection.isOpen) connection.collect(false);
-  }
-};
-
-module.exports = { Connection, checkSignal };
+module.exports = { Connection };

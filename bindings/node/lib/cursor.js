@@ -2,13 +2,15 @@
 // Iterators that read their items in batches, for ranges of keys, documents and objects.
 'use strict';
 
-const { checkSignal } = require('./connection');
+const { Access } = require('./scheduler');
+const { checkSignal } = require('./signals');
 const { Slot } = require('./slot');
 
-/** @import { Connection, Task } from './connection' */
+/** @import { Connection } from './connection' */
+/** @import { Task } from './session' */
 /**
  * @template T
- * @typedef {(slot: number, isFirst: boolean) => Task<{items: T[], hasMore: boolean}>} Fetch
+ * @typedef {(slot: Slot, isFirst: boolean) => Task<{items: T[], hasMore: boolean}>} Fetch
  */
 
 /** @template T */
@@ -35,7 +37,7 @@ class BatchIterator {
   #refill(isFirst) {
     let hasMore = false;
     try {
-      const task = this.#fetch(this.#slot.number, isFirst);
+      const task = this.#fetch(this.#slot, isFirst);
       ({ items: this.#items, hasMore } = this.#connection.run(task));
       this.#index = 0;
     } finally {
@@ -72,27 +74,35 @@ class BatchIterator {
  * Reads each batch in the background, when the previous one has been consumed.
  * @template T
  * @param {Connection} connection @param {Fetch<T>} fetch @param {unknown} signal
+ * @param {boolean} joins Whether it ends with the transaction in which it began.
  */
-async function* iterateBatches(connection, fetch, signal) {
-  const slot = new Slot(connection).track();
-  /** @param {boolean} isFirst */
-  function* task(isFirst) {
-    if (isFirst) slot.joinTransaction();
+async function* iterateBatches(connection, fetch, signal, access = Access.READ, joins = true) {
+  let slot = /** @type {Slot | null} */ (null);
+  /** @param {import('./session').Session} session @param {boolean} isFirst */
+  function* task(session, isFirst) {
+    if (isFirst || !slot) slot = new Slot(session).track();
+    if (isFirst && joins) slot.joinTransaction();
     slot.checkTransaction();
-    return yield* fetch(slot.number, isFirst);
+    let batch;
+    try {
+      return batch = yield* fetch(slot, isFirst);
+    } finally {
+      if (!batch?.hasMore) slot.release();
+    }
   }
   try {
     for (let isFirst = true; ; isFirst = false) {
-      const { items, hasMore } = await connection.submit(task(isFirst), signal);
+      const { items, hasMore } = await connection.submitBatch(access,
+        session => task(session, isFirst), signal, slot?.session);
       for (const item of items) {
-        slot.checkTransaction();
+        slot?.checkTransaction();
         yield item;
         checkSignal(signal);
       }
       if (!hasMore) return;
     }
   } finally {
-    slot.release();
+    slot?.release();
   }
 }
 

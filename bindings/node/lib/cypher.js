@@ -4,7 +4,6 @@
 
 const check = require('./check');
 const { narrow, parseJson, stringifyJson } = require('./json');
-const { Op } = require('./native');
 const { setField } = require('./rows');
 const { reader } = require('./wire');
 
@@ -21,7 +20,7 @@ function readValue() {
   return typeof value === 'bigint' ? narrow(value) : value;
 }
 
-function readResult() {
+function readCypherResult() {
   const names = reader.strings(), rows = [];
   while (reader.more()) {
     /** @type {Record<string, unknown>} */
@@ -33,21 +32,15 @@ function readResult() {
   return Object.defineProperty(rows, 'counters', { value: counters });
 }
 
-/**
- * @param {import('./connection').Connection} connection @param {unknown} text
- * @param {unknown} parameters @param {unknown} graph
- */
-function cypherTask(connection, text, parameters, graph) {
+/** @param {unknown} text @param {unknown} parameters @param {unknown} graph */
+function encodeCypher(text, parameters, graph) {
   parameters ??= {};
   if (!check.isPlainObject(parameters)) throw new TypeError('the parameters must be an object');
   const values = [check.optional(check.name, graph, '"graph"'), check.string(text, 'the query')];
   for (const [name, value] of Object.entries(parameters)) {
     values.push(`$${check.name(name, "a parameter's name")}`, stringifyJson(value));
   }
-  return (function* () {
-    yield connection.request(Op.cypher).values(values);
-    return readResult();
-  })();
+  return values;
 }
 
-module.exports = { cypherTask };
+module.exports = { encodeCypher, readCypherResult };

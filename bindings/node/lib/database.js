@@ -11,12 +11,12 @@ const { ChangeStream } = require('./changes');
 const check = require('./check');
 const { Collection, isCollection } = require('./collection');
 const { Connection } = require('./connection');
-const { cypherTask } = require('./cypher');
+const { encodeCypher, readCypherResult } = require('./cypher');
 const { defineAggregate, defineScalar } = require('./functions');
 const { Keyspace, keyspaceNames } = require('./keyspace');
 const { Op } = require('./native');
-const { Plans } = require('./plans');
 const { Queue } = require('./queue');
+const { Access } = require('./scheduler');
 const { Snapshot, checkSnapshotName, listSnapshots } = require('./snapshot');
 const { Statement } = require('./statement');
 const { defineTable } = require('./tables');
@@ -24,6 +24,7 @@ const { Topic } = require('./topic');
 const { Transactions } = require('./transactions');
 
 const BUSY_TIMEOUT_MS = 5000;
+const READERS = 8, READERS_MAX = 256;
 const OBJECT_GRACE_MS = 15 * 60_000;
 const DIALECTS = ['sqlite', 'standard'];
 const COMPATIBILITY_LEVELS = ['0.3', '0.4'];
@@ -61,24 +62,24 @@ function readSettings(source, options) {
     mustExist: check.flag(given, 'fileMustExist'),
     fileAccess: !('fileAccess' in given) || check.flag(given, 'fileAccess'),
     timeout: check.count(timeout, 'the option "timeout"', 2 ** 31 - 1),
+    readers: check.count(given.readers ?? READERS, 'the option "readers"', READERS_MAX),
     logger: check.optional(check.callable, given.verbose, 'the option "verbose"'),
   };
 }
 
-/** Writes only if the file has another dialect. @param {Plans} plans @param {string} dialect */
-function setDialect(plans, dialect) {
-  if (new Statement(null, plans, 'PRAGMA dialect').pluck().get() === dialect) return;
-  plans.connection.call(Op.exec, `PRAGMA dialect = ${dialect}`);
+/** Writes only if the file has another dialect. @param {Connection} connection */
+function setDialect(connection, /** @type {string} */ dialect) {
+  if (new Statement(null, connection, 'PRAGMA dialect').pluck().get() === dialect) return;
+  connection.call(Op.exec, `PRAGMA dialect = ${dialect}`);
 }
 
 // Not private fields, because programs wrap a Database in a Proxy to open it lazily.
-const CONNECTION = Symbol(), PLANS = Symbol(), TRANSACTIONS = Symbol();
+const CONNECTION = Symbol(), TRANSACTIONS = Symbol();
 
 class Database {
   /** @param {unknown} [source] @param {unknown} [options] */
   constructor(source, options) {
     const settings = readSettings(source, options), connection = new Connection();
-    this[PLANS] = new Plans(connection);
     try {
       connection.call(Op.open, settings.file, Number(settings.readonly), Number(settings.mustExist),
         Number(settings.fileAccess), settings.timeout, settings.logger && 1, settings.image,
@@ -88,7 +89,7 @@ class Database {
       if (settings.compatibility) {
         connection.call(Op.exec, `PRAGMA compatibility = '${settings.compatibility}'`);
       }
-      if (settings.dialect) setDialect(this[PLANS], settings.dialect);
+      if (settings.dialect) setDialect(connection, settings.dialect);
     } catch (error) {
       connection.close();
       throw error;
@@ -97,9 +98,10 @@ class Database {
     connection.allowsManualTransactions = settings.manualTransactions;
     connection.follows03 = settings.compatibility === '0.3';
     connection.timeout = settings.timeout;
+    connection.readers.max = settings.readers;
     this[CONNECTION] = connection;
-    this[TRANSACTIONS] = new Transactions(this[PLANS]);
-    for (const key of [CONNECTION, PLANS, TRANSACTIONS]) {
+    this[TRANSACTIONS] = new Transactions(connection);
+    for (const key of [CONNECTION, TRANSACTIONS]) {
       Object.defineProperty(this, key, { enumerable: false });
     }
     this.name = settings.name;
@@ -125,7 +127,12 @@ class Database {
 
   /** @param {unknown} sql */
   prepare(sql) {
-    return new Statement(this, this[PLANS], check.string(sql, 'the SQL'));
+    return new Statement(this, this[CONNECTION], check.string(sql, 'the SQL'));
+  }
+
+  /** @param {unknown} sql @param {unknown} [signal] */
+  async prepareAsync(sql, signal) {
+    return Statement.prepareAsync(this, this[CONNECTION], check.string(sql, 'the SQL'), signal);
   }
 
   /** @param {unknown} sql */
@@ -145,6 +152,7 @@ class Database {
   pragma(source, options) {
     const isSimple = check.flag(check.options(options), 'simple');
     this[CONNECTION].checkMayWrite();
+    this[CONNECTION].ready();
     const statement = this.prepare(`PRAGMA ${check.string(source, 'the pragma')}`);
     if (statement.reader) return isSimple ? statement.pluck().get() : statement.all();
     statement.run();
@@ -318,13 +326,15 @@ class Database {
   /** @param {unknown} query @param {unknown} [parameters] @param {unknown} [options] */
   cypher(query, parameters, options) {
     const { graph } = check.options(options, ['graph']);
-    return this[CONNECTION].run(cypherTask(this[CONNECTION], query, parameters, graph));
+    this[CONNECTION].callWith(Op.cypher, encodeCypher(query, parameters, graph));
+    return readCypherResult();
   }
 
   /** @param {unknown} query @param {unknown} [parameters] @param {unknown} [options] */
   async cypherAsync(query, parameters, options) {
     const { graph, signal } = check.options(options, ['graph', 'signal']);
-    return this[CONNECTION].submit(cypherTask(this[CONNECTION], query, parameters, graph), signal);
+    const values = encodeCypher(query, parameters, graph);
+    return this[CONNECTION].ask(Op.cypher, values, readCypherResult, signal, Access.UNKNOWN);
   }
 }
 

@@ -6,9 +6,12 @@ const check = require('./check');
 const { BatchIterator, iterateBatches } = require('./cursor');
 const { parseExtended, stringifyExtended } = require('./json');
 const { Op } = require('./native');
+const { Access } = require('./scheduler');
+const { Slot } = require('./slot');
 const { reader } = require('./wire');
 
-/** @import { Connection, Task } from './connection' */
+/** @import { Connection } from './connection' */
+/** @import { Task } from './session' */
 /** @typedef {Record<string, any>} Document */
 
 /**
@@ -93,31 +96,35 @@ class DocumentCursor {
     return this.#set('hint', check.name(index, '"hint"'));
   }
 
-  /** @param {number} slot @param {boolean} isFirst */
-  #request(slot, isFirst, explains = false) {
-    if (!isFirst) return this.#connection.request(Op.fetchDocuments).int(slot);
-    const writes = this.#query[1] === Read.MATERIALIZE;
-    return this.#connection.request(writes ? Op.materializeDocuments : Op.readDocuments).int(slot)
+  get #access() {
+    return this.#query[1] === Read.MATERIALIZE ? Access.WRITE : Access.READ;
+  }
+
+  /** @param {Slot} slot @param {boolean} isFirst */
+  #request({ session, number }, isFirst, explains = false) {
+    if (!isFirst) return session.request(Op.fetchDocuments).int(number);
+    const writes = this.#access === Access.WRITE;
+    return session.request(writes ? Op.materializeDocuments : Op.readDocuments).int(number)
       .values([...this.#query, ...Object.values(this.#options), Number(explains)]);
   }
 
-  /** @returns {Task<Document[]>} */
-  *#readAll(explains = false) {
-    const slot = this.#connection.takeSlot(), documents = [];
+  /** @param {import('./session').Session} session @returns {Task<Document[]>} */
+  *#readAll(session, explains = false) {
+    const slot = new Slot(session), documents = [];
     try {
       for (let isFirst = true; ; isFirst = false) {
         yield this.#request(slot, isFirst, explains);
         const { items, hasMore } = readBatch();
         for (const item of items) documents.push(item);
         if (!hasMore) return documents;
-        this.#connection.throwIfCancelled();
+        session.continueRead();
       }
     } finally {
-      this.#connection.releaseSlot(slot);
+      slot.release();
     }
   }
 
-  /** @param {number} slot @param {boolean} isFirst */
+  /** @param {Slot} slot @param {boolean} isFirst */
   *#fetch(slot, isFirst) {
     if (this.#isClosed) return { items: [], hasMore: false };
     yield this.#request(slot, isFirst);
@@ -133,7 +140,7 @@ class DocumentCursor {
   iterateAsync(signal) {
     this.#checkUnread();
     this.#isReadAsync = true;
-    return iterateBatches(this.#connection, this.#fetch.bind(this), signal);
+    return iterateBatches(this.#connection, this.#fetch.bind(this), signal, this.#access);
   }
 
   hasNext() {
@@ -162,11 +169,11 @@ class DocumentCursor {
   async toArrayAsync(signal) {
     this.#checkUnread();
     this.#isClosed = true;
-    return this.#connection.submit(this.#readAll(), signal);
+    return this.#connection.submit(this.#access, session => this.#readAll(session), signal);
   }
 
   explain() {
-    return this.#connection.run(this.#readAll(true))[0] ?? null;
+    return this.#connection.run(this.#readAll(this.#connection, true))[0] ?? null;
   }
 
   close() {

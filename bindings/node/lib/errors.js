@@ -31,11 +31,22 @@ class SqliteError extends Error {
 Object.defineProperty(SqliteError.prototype, 'name',
   { value: 'SqliteError', writable: true, configurable: true });
 
+/** As BRIDGE_NEEDS_MAIN and SESSION_WRITE_REFUSED in C. */
+const CODE_NEEDS_MAIN = 1 | 100 << 8, CODE_WRITE_REFUSED = 1 | 101 << 8;
+/** A reader's refusal. A program sees it only from an iterator, which cannot start again. */
+const NEEDS_MAIN =
+  new SqliteError("the connection's database or settings changed during the read", 'SQLITE_ABORT');
+
+const rolledBack = () => new TypeError("this task's transaction has already ended; " +
+  'start work that does not depend on it with outsideTransaction()');
+
 /** @param {number} code An extended result code. @param {string} message */
 function errorOf(code, message) {
+  if (code === CODE_NEEDS_MAIN) return NEEDS_MAIN;
+  if (code === CODE_WRITE_REFUSED) return rolledBack();
   const primary = PRIMARY[code & 0xff], detail = EXTENDED[primary]?.[code >> 8];
   if (!primary) return new SqliteError(message, `UNKNOWN_SQLITE_ERROR_${code}`);
   return new SqliteError(message, detail ? `SQLITE_${primary}_${detail}` : `SQLITE_${primary}`);
 }
 
-module.exports = { SqliteError, errorOf };
+module.exports = { NEEDS_MAIN, SqliteError, errorOf, rolledBack };

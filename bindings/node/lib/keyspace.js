@@ -9,6 +9,7 @@ const { KeyCursor } = require('./key-cursor');
 const { decodeInteger, decodeSet, encodeMerge } = require('./merge');
 const { Op } = require('./native');
 const { retain } = require('./parameters');
+const { Access } = require('./scheduler');
 const { reader } = require('./wire');
 
 /** @import { Connection } from './connection' */
@@ -38,6 +39,11 @@ const storageOf = ({ engine, compression, level }) => [
   check.count(check.optional(check.positive, level, '"level"') ?? 0, '"level"', LEVEL_MAX),
 ];
 const readValues = () => reader.list().map(value => value ?? undefined);
+const readStats = () => ({
+  engine: ENGINES[reader.number()], compression: COMPRESSIONS[reader.number()],
+  level: reader.number(), pageBytes: reader.number(), storedBytes: reader.number(),
+  compactions: reader.number(),
+});
 
 /** @param {Connection} connection */
 function keyspaceNames(connection) {
@@ -58,7 +64,7 @@ class Keyspace {
     this.#name = check.name(name, "a keyspace's name");
     this.#asText = Number(check.flag(given, 'text'));
     if (isInternal(this.#name)) throw new TypeError(`the keyspace ${name} is reserved for sdb`);
-    const currentTtl = connection.call(Op.findKeyspace, name).value();
+    const currentTtl = connection.lookUp(Op.findKeyspace, this.#name, reply => reply.value());
     if (!check.flag(given, 'create', true) && currentTtl === null) {
       throw new SqliteError(`no such keyspace: ${name}`, 'SQLITE_ERROR');
     }
@@ -71,7 +77,8 @@ class Keyspace {
   #checkStorage(given) {
     const keys = STORAGE_OPTIONS.filter(key => given[key] != null);
     if (!keys.length) return;
-    const stats = this.stats(), key = keys.find(other => given[other] !== stats[other]);
+    const stats = this.#connection.lookUp(Op.measureKeyspace, this.#name, readStats);
+    const key = stats && keys.find(other => given[other] !== stats[other]);
     if (!key) return;
     throw new SqliteError(`the keyspace ${this.#name} exists with ${key} ${stats[key]}, ` +
       `not ${given[key]}`, 'SQLITE_ERROR');
@@ -91,6 +98,11 @@ class Keyspace {
     return this.#ask(Op.getValue, checkKey(key), this.#asText) ?? undefined;
   }
 
+  /** @param {unknown} key @param {unknown} [signal] */
+  async getAsync(key, signal) {
+    return (await this.getManyAsync([checkKey(key)], signal))[0];
+  }
+
   /** @param {unknown} keys */
   getMany(keys) {
     this.#connection.callWith(Op.getValues,
@@ -101,7 +113,7 @@ class Keyspace {
   /** @param {unknown} keys @param {unknown} [signal] */
   async getManyAsync(keys, signal) {
     const values = [this.#name, this.#asText, ...retain(check.list(check.bytes, keys, 'the keys'))];
-    return this.#connection.ask(Op.getValues, values, readValues, signal);
+    return this.#connection.ask(Op.getValues, values, readValues, signal, Access.READ);
   }
 
   /** @param {unknown} key @param {unknown} operator @param {unknown} operand */
@@ -147,6 +159,20 @@ class Keyspace {
     return this.#ask(Op.deleteValue, checkKey(key)) !== null;
   }
 
+  /** @param {unknown} key @param {unknown} value @param {unknown} [options] */
+  async putAsync(key, value, options) {
+    const { ttl, signal } = check.options(options, ['ttl', 'signal']);
+    const entry = retain([checkKey(key), check.bytes(value, 'a value')]);
+    await this.#connection.callAsync(Op.putValue,
+      [this.#name, ...entry, Number(ttl !== undefined), expiryOf(ttl ?? null)], signal);
+  }
+
+  /** @param {unknown} key @param {unknown} [signal] */
+  async deleteAsync(key, signal) {
+    return this.#connection.ask(Op.deleteValue, retain([this.#name, checkKey(key)]),
+      () => reader.value() !== null, signal);
+  }
+
   /** @param {unknown} key */
   ttl(key) {
     const expiry = this.#ask(Op.getExpiry, checkKey(key));
@@ -182,12 +208,8 @@ class Keyspace {
   }
 
   stats() {
-    const reply = this.#connection.call(Op.measureKeyspace, this.#name);
-    return {
-      engine: ENGINES[reply.number()], compression: COMPRESSIONS[reply.number()],
-      level: reply.number(), pageBytes: reply.number(), storedBytes: reply.number(),
-      compactions: reply.number(),
-    };
+    this.#connection.call(Op.measureKeyspace, this.#name);
+    return readStats();
   }
 
   /** @param {unknown} [signal] */
@@ -207,7 +229,7 @@ class Keyspace {
    * @returns {import('./cursor').Fetch<unknown>}
    */
   #fetcher(given, part) {
-    const connection = this.#connection, name = this.#name;
+    const name = this.#name;
     const fixed = [
       ...retain(boundsOf(given)), Number(check.flag(given, 'reverse')), Number(part !== 'keys'),
       this.#asText,
@@ -215,10 +237,10 @@ class Keyspace {
     let left = check.optional(check.count, given.limit, '"limit"') ?? Number.MAX_SAFE_INTEGER;
     /** @type {unknown} */
     let nextKey = null;
-    return function* (slot, isFirst) {
-      if (isFirst && !connection.inTransaction) yield connection.request(Op.openSnapshot).int(slot);
+    return function* ({ session, number: slot }, isFirst) {
+      if (isFirst && !session.inTransaction) yield session.request(Op.openSnapshot).int(slot);
       const limit = isFirst ? Math.min(left, FIRST_BATCH) : left, items = [];
-      yield connection.request(Op.scanRange).values([name, slot, ...fixed, limit, nextKey]);
+      yield session.request(Op.scanRange).values([name, slot, ...fixed, limit, nextKey]);
       while (reader.more()) {
         const key = reader.value();
         if (part === 'keys') items.push(key);

@@ -13,20 +13,22 @@
  * @property {() => void} disconnect
  * @property {(large?: Buffer) => Delivery} call Runs a request.
  * @property {(large?: Buffer) => void} submit Starts a request on the link's thread.
- * @property {() => Delivery | null} collect Takes that thread's reply or callback, if it has one.
+ * @property {() => Delivery | boolean} collect Takes that thread's reply or callback. If it has
+ *   none, returns whether the request has turned out to be slow.
  * @property {(large?: Buffer) => void} answer Answers that callback.
  * @property {() => void} cancel
+ * @property {(large?: Buffer) => void} watch Adds or removes a watched queue.
  */
 
-/** Set by connection.js. */
+/** Set by session.js. */
 const handlers = {
   /** @type {(delivery: Delivery) => Buffer | undefined} Answers a callback during `call`. */
   onCallback: () => undefined,
-  /** Some thread has a message to collect. */
+  /** @type {(id: number) => void} That link's thread has a message to collect. */
   onMessage: () => {},
 };
 
-/** @returns {{start(onCallback: typeof handlers.onCallback, onMessage: () => void): Addon}} */
+/** @returns {{start(call: typeof handlers.onCallback, wake: typeof handlers.onMessage): Addon}} */
 function load() {
   try {
     // @ts-expect-error: the build creates this file.
@@ -37,6 +39,7 @@ function load() {
   }
 }
 
-const native = load().start(delivery => handlers.onCallback(delivery), () => handlers.onMessage());
+const native =
+  load().start(delivery => handlers.onCallback(delivery), id => handlers.onMessage(id));
 
 module.exports = { native, handlers, Op: { ...native.operations } };

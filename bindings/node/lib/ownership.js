@@ -5,22 +5,24 @@
 // its function starts, and all other code is in the root scope. The innermost scope that has begun
 // holds the connection. Calls from an outer scope wait in that scope's queue, in FIFO order.
 //
-// Work that outlives a committed scope belongs to the enclosing one. Work that outlives a failed
-// scope is refused, because it would commit a part of the transaction.
+// Work that outlives a scope belongs to the enclosing one. After a rollback it can write only in a
+// transaction of its own, because it would otherwise commit a part of the failed one.
 'use strict';
 
 const { AsyncLocalStorage, AsyncResource } = require('node:async_hooks');
-const { SqliteError } = require('./errors');
+const { SqliteError, rolledBack } = require('./errors');
+const { List } = require('./list');
+const { onAbort } = require('./signals');
 const { callerWasRefused, leaveRefusedCall } = require('./synchronous-call');
-
-const ROLLED_BACK = "this task's transaction has already ended; " +
-  'start work that does not depend on it with outsideTransaction()';
 
 /**
  * @typedef {object} Scope
  * @property {Scope | null} parent
  * @property {'starting' | 'open' | 'committed' | 'failed'} state
- * @property {Set<() => void>} waiters
+ * @property {boolean} isEnding Its commit or rollback is in line, so it takes no more calls.
+ * @property {{error: unknown} | null} aborted Set by a signal, until its function has returned.
+ * @property {(error: unknown) => void} onAbort
+ * @property {List<() => void>} waiters
  * @property {number} childBeganAt When the latest scope directly inside it began.
  */
 
@@ -28,9 +30,9 @@ const ROLLED_BACK = "this task's transaction has already ended; " +
 const scopes = new AsyncLocalStorage();
 
 /** @param {Scope | null} parent @param {Scope['state']} state @returns {Scope} */
-const newScope = (parent, state) => ({ parent, state, waiters: new Set(), childBeganAt: 0 });
-/** The scope of work that a refused synchronous transaction function has started. */
-const REFUSED = newScope(null, 'failed');
+const newScope = (parent, state) => ({
+  parent, state, isEnding: false, aborted: null, onAbort() {}, waiters: new List(), childBeganAt: 0,
+});
 
 /** @param {Scope} scope */
 const hasEnded = ({ state }) => state === 'committed' || state === 'failed';
@@ -41,11 +43,17 @@ class Ownership {
   /** False until the first scope, so that other programs pay for no lookup. */
   isUsed = false;
 
-  #callerScope() {
+  /** The caller's innermost scope that has not committed. */
+  #inheritedScope() {
     if (!this.isUsed) return this.#root;
-    if (callerWasRefused(this)) return REFUSED;
     let scope = scopes.getStore()?.get(this) ?? this.#root;
     while (scope.parent && scope.state === 'committed') scope = scope.parent;
+    return scope;
+  }
+
+  #callerScope() {
+    let scope = this.#inheritedScope();
+    while (scope.parent && hasEnded(scope)) scope = scope.parent;
     return scope;
   }
 
@@ -53,15 +61,49 @@ class Ownership {
     return this.#callerScope() === this.#holder;
   }
 
-  get callerIsInScope() {
-    return this.#callerScope() !== this.#root;
+  get callerMayStart() {
+    return this.callerHolds && !this.#holder.isEnding;
   }
 
-  /** Throws if the caller's transaction was rolled back. @param {boolean} inTransaction */
+  get callerTransaction() {
+    const scope = this.#callerScope();
+    return scope === this.#root ? null : scope;
+  }
+
+  get callerWasAborted() {
+    return this.#inheritedScope().aborted !== null;
+  }
+
+  get callerOutlivedRollback() {
+    return this.#inheritedScope().state === 'failed';
+  }
+
+  /** Whether the connection's transaction, if it has one, is that of a scope. */
+  get hasBegun() {
+    const { parent, state } = this.#holder;
+    return parent !== null && (parent !== this.#root || state !== 'starting');
+  }
+
+  /** Throws if the caller is the rest of a function whose transaction was taken away. */
+  checkNotRefused() {
+    if (callerWasRefused(this)) throw rolledBack();
+    const { aborted } = this.#inheritedScope();
+    if (aborted) throw aborted.error;
+  }
+
+  /** Also throws if an error has ended the caller's transaction. @param {boolean} inTransaction */
   checkNotFailed(inTransaction) {
-    const { state, parent } = this.#callerScope();
-    if (state === 'failed' || (parent !== null && state === 'open' && !inTransaction)) {
-      throw new TypeError(ROLLED_BACK);
+    this.checkNotRefused();
+    if (!inTransaction && this.callerTransaction?.state === 'open') throw rolledBack();
+  }
+
+  /** Aborts a scope and those inside it. @param {Scope} outermost @param {unknown} error */
+  abort(outermost, error) {
+    if (hasEnded(outermost)) return;
+    for (let scope = this.#holder; scope.parent; scope = scope.parent) {
+      scope.aborted ??= { error };
+      scope.onAbort(error);
+      if (scope === outermost) break;
     }
   }
 
@@ -72,39 +114,54 @@ class Ownership {
   }
 
   /**
-   * Calls `start` as soon as the caller holds the connection, which may be at once. The timeout
-   * applies to each transaction ahead of the caller.
+   * Calls `retry` when the caller's scope gets the connection or ends. The timeout applies to each
+   * transaction ahead of the caller. Returns a function that ends the wait.
+   * @param {() => void} retry @param {number} timeout @param {(error: Error) => void} onTimeout
+   */
+  wait(retry, timeout, onTimeout) {
+    const scope = this.#callerScope();
+    const leave = () => {
+      scope.waiters.remove(entry);
+      clearTimeout(timer);
+    };
+    const entry = scope.waiters.add(() => {
+      leave();
+      retry();
+    });
+    const checkHolder = () => {
+      const remaining = scope.childBeganAt + timeout - performance.now();
+      if (remaining > 0) {
+        timer = setTimeout(checkHolder, remaining);
+      } else if (!scope.isEnding) {
+        leave();
+        onTimeout(new SqliteError(
+          `another task's transaction has held the connection for ${timeout} ms`, 'SQLITE_BUSY'));
+      }
+    };
+    let timer = timeout === Infinity ? undefined : setTimeout(checkHolder, timeout);
+    return leave;
+  }
+
+  /**
+   * Calls `start` as soon as the caller holds the connection, which may be at once.
    * @template T
    * @param {() => Promise<T>} start @param {number} timeout @param {AbortSignal} [signal]
    * @returns {Promise<T>}
    */
   whenHeld(start, timeout, signal) {
-    const scope = this.#callerScope();
-    if (scope === this.#holder) return start();
-    if (scope.state === 'failed') return Promise.reject(new TypeError(ROLLED_BACK));
+    if (this.callerMayStart) return start();
     return new Promise((resolve, reject) => {
-      const leave = () => {
-        scope.waiters.delete(resume);
-        clearTimeout(timer);
-        signal?.removeEventListener('abort', giveUp);
-      };
-      const resume = AsyncResource.bind(() => {
+      const context = new AsyncResource('sdb');
+      const giveUp = (/** @type {unknown} */ error) => {
+        stopListening();
         leave();
-        resolve(this.whenHeld(start, timeout, signal));
-      });
-      const giveUp = () => {
-        leave();
-        reject(signal?.aborted ? signal.reason : new SqliteError(
-          `another task's transaction has held the connection for ${timeout} ms`, 'SQLITE_BUSY'));
+        reject(error);
       };
-      const checkHolder = () => {
-        const remaining = scope.childBeganAt + timeout - performance.now();
-        if (remaining > 0) timer = setTimeout(checkHolder, remaining);
-        else giveUp();
-      };
-      let timer = timeout === Infinity ? undefined : setTimeout(checkHolder, timeout);
-      signal?.addEventListener('abort', giveUp);
-      scope.waiters.add(resume);
+      const stopListening = onAbort(signal, giveUp);
+      const leave = this.wait(() => {
+        stopListening();
+        resolve(context.runInAsyncScope(() => this.whenHeld(start, timeout, signal)));
+      }, timeout, giveUp);
     });
   }
 
@@ -127,16 +184,17 @@ class Ownership {
   }
 
   #resumeWaiters() {
-    const orphans = [];
+    const ended = [];
     for (; this.#holder.parent && hasEnded(this.#holder); this.#holder = this.#holder.parent) {
-      for (const resume of this.#holder.waiters) orphans.push(resume);
+      ended.push(this.#holder);
     }
     const holder = this.#holder;
-    for (const resume of holder.waiters) {
-      if (this.#holder !== holder) break;
-      resume();
+    while (this.#holder === holder && !holder.isEnding && holder.waiters.first) {
+      holder.waiters.first();
     }
-    for (const resume of orphans) resume();
+    for (const { waiters } of ended) {
+      while (waiters.first) waiters.first();
+    }
   }
 
   /** Fails every scope, after the connection has been closed. */

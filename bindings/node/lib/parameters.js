@@ -61,17 +61,36 @@ class Parameters {
   }
 }
 
-/** Checks values that are used later, and copies those that can change. */
-function retain(/** @type {unknown[]} */ values) {
-  return values.map(value => {
-    checkParameter(value);
-    if (types.isDate(value)) return new Date(value);
-    if (!ArrayBuffer.isView(value)) return value;
-    const bytes = new Uint8Array(value.buffer, value.byteOffset, value.byteLength).slice();
-    const element = elementOf(value);
-    if (element < 0) return bytes;
-    return new (Reflect.get(globalThis, VECTOR_ARRAYS[element]))(bytes.buffer);
-  });
+/** @param {unknown} value */
+function copyValue(value) {
+  if (typeof value !== 'object') return value;
+  if (types.isDate(value)) return new Date(value);
+  if (!ArrayBuffer.isView(value)) return value;
+  const bytes = new Uint8Array(value.buffer, value.byteOffset, value.byteLength).slice();
+  const element = elementOf(value);
+  if (element < 0) return bytes;
+  return new (Reflect.get(globalThis, VECTOR_ARRAYS[element]))(bytes.buffer);
 }
 
-module.exports = { Parameters, retain };
+/** Checks values that are used later, and copies those that can change. */
+function retain(/** @type {unknown[]} */ values) {
+  values.forEach(checkParameter);
+  return values.map(copyValue);
+}
+
+/**
+ * Copies arguments that cannot be matched yet, because their statement has not been prepared.
+ * @param {any} value @param {Map<unknown, unknown>} copies @returns {any}
+ */
+function copyArguments(value, copies = new Map()) {
+  if (!Array.isArray(value) && !isPlainObject(value)) return copyValue(value);
+  if (copies.has(value)) return copies.get(value);
+  const copy = Array.isArray(value) ? [] : Object.create(null);
+  copies.set(value, copy);
+  for (const key of Object.getOwnPropertyNames(value)) {
+    copy[key] = copyArguments(Reflect.get(value, key), copies);
+  }
+  return copy;
+}
+
+module.exports = { Parameters, copyArguments, retain };

@@ -4,9 +4,11 @@
 
 const check = require('./check');
 const { Op } = require('./native');
+const { retain } = require('./parameters');
+const { checkSignal, takeSignalOption } = require('./signals');
 const { reader } = require('./wire');
 
-/** @import { Connection, Task } from './connection' */
+/** @import { Connection } from './connection' */
 
 const ACK = 0, NACK = 1, REJECT = 2, EXTEND = 3;
 const SETTINGS = ['visibility', 'maxAttempts', 'retry', 'maxRetry', 'ttl', 'dedupe'];
@@ -22,6 +24,22 @@ function deadlineOf(wait) {
   return wait === Infinity ? wait : performance.now() + check.count(wait, '"wait"');
 }
 
+/** @param {unknown} body @param {unknown} options */
+function encodeMessage(body, options) {
+  const given = check.options(options, ['priority', 'delay', 'ttl', 'dedupeKey']);
+  return [
+    check.bytes(body, 'the body'), check.count(given.priority ?? 0, '"priority"', PRIORITY_MAX),
+    check.count(given.delay ?? 0, '"delay"'), positiveOption(given, 'ttl'),
+    check.optional(check.name, given.dedupeKey, '"dedupeKey"'),
+  ];
+}
+
+/** @param {Record<string, unknown>} given */
+const encodeReceive = given =>
+  [positiveOption(given, 'max') ?? 1, positiveOption(given, 'visibility')];
+/** @param {any} message */
+const receiptOf = message => check.name(message?.receipt ?? message, 'a receipt');
+
 class Queue {
   #connection;
   #name;
@@ -35,7 +53,7 @@ class Queue {
     this.#connection = connection;
     this.#name = check.name(name, "a queue's name");
     this.#asText = check.flag(given, 'text');
-    if (hasSettings || !this.#call(Op.findQueue).number()) {
+    if (hasSettings || !connection.lookUp(Op.findQueue, this.#name, () => reader.value() || null)) {
       this.#call(Op.createQueue, Number(hasSettings), ...settings);
     }
   }
@@ -63,29 +81,19 @@ class Queue {
 
   /** @param {unknown} body @param {unknown} [options] */
   send(body, options) {
-    const given = check.options(options, ['priority', 'delay', 'ttl', 'dedupeKey']);
-    return this.#call(Op.sendMessage, check.bytes(body, 'the body'),
-      check.count(given.priority ?? 0, '"priority"', PRIORITY_MAX),
-      check.count(given.delay ?? 0, '"delay"'), positiveOption(given, 'ttl'),
-      check.optional(check.name, given.dedupeKey, '"dedupeKey"')).number();
+    return this.#call(Op.sendMessage, ...encodeMessage(body, options)).number();
   }
 
-  /** @param {Record<string, unknown>} given @returns {Task<unknown[]>} */
-  *#receiveTask(given) {
-    const values = [positiveOption(given, 'max') ?? 1, positiveOption(given, 'visibility')];
-    yield this.#connection.request(Op.receiveMessages).values([this.#name, ...values]);
-    return this.#readMessages();
+  /** @param {unknown} body @param {unknown} [options] */
+  async sendAsync(body, options) {
+    const { signal, rest } = takeSignalOption(options);
+    return this.#connection.ask(Op.sendMessage, retain([this.#name, ...encodeMessage(body, rest)]),
+      () => reader.number(), signal);
   }
 
-  /** @param {Connection} connection @param {number} deadline @returns {Task<void>} */
-  *#waitTask(connection, deadline) {
+  #checkMayWait() {
     if (this.#connection.callerInTransaction) {
       throw new TypeError('cannot wait for a message in a transaction, which would not see it');
-    }
-    for (let left; (left = Math.ceil(deadline - performance.now())) > 0;) {
-      yield connection.request(Op.awaitMessage).values([this.#name, Math.min(left, WAIT_SLICE_MS)]);
-      if (reader.number()) return;
-      connection.throwIfCancelled();
     }
   }
 
@@ -93,34 +101,50 @@ class Queue {
   receive(options) {
     const given = check.options(options, RECEIVE_OPTIONS), deadline = deadlineOf(given.wait ?? 0);
     for (;;) {
-      const messages = this.#connection.run(this.#receiveTask(given));
+      this.#call(Op.receiveMessages, ...encodeReceive(given));
+      const messages = this.#readMessages();
       if (messages.length || performance.now() >= deadline) return messages;
-      this.#connection.run(this.#waitTask(this.#connection, deadline));
+      this.#checkMayWait();
+      for (let left; (left = Math.ceil(deadline - performance.now())) > 0;) {
+        if (this.#call(Op.awaitMessage, Math.min(left, WAIT_SLICE_MS)).number()) break;
+      }
     }
   }
 
   /** @param {unknown} [options] */
   async receiveAsync(options) {
-    const given = { ...check.options(options, [...RECEIVE_OPTIONS, 'signal']) };
-    const deadline = deadlineOf(given.wait ?? 0);
-    for (;;) {
-      const messages = await this.#connection.submit(this.#receiveTask(given), given.signal);
+    const connection = this.#connection, { ownership, receivers } = connection;
+    const given = check.options(options, [...RECEIVE_OPTIONS, 'signal']);
+    const deadline = deadlineOf(given.wait ?? 0), signal = checkSignal(given.signal);
+    const values = [this.#name, ...encodeReceive(given)];
+    const take = () =>
+      connection.ask(Op.receiveMessages, values, () => this.#readMessages(), signal);
+    const isFree = !connection.callerInTransaction && !ownership.callerTransaction &&
+      !ownership.callerOutlivedRollback;
+    if (!(given.wait && isFree && receivers.has(this.#name))) {
+      const messages = await take();
       if (messages.length || performance.now() >= deadline) return messages;
-      const clone = await this.#connection.clone('main', given.signal);
-      await clone.submit(this.#waitTask(clone, deadline), given.signal)
-        .finally(() => clone.close());
+      // A consumer that a transaction has started last gets here during the commit.
+      if (!ownership.callerTransaction?.isEnding) this.#checkMayWait();
     }
+    return receivers.receive(this.#name, take, deadline, signal);
   }
 
   /** @param {number} how @param {any} message @param {unknown} error @param {number | null} ms */
   #settle(how, message, error, ms) {
-    this.#call(Op.settleMessage, how, check.name(message?.receipt ?? message, 'a receipt'),
+    this.#call(Op.settleMessage, how, receiptOf(message),
       error == null ? null : String(error), Number(ms !== null), ms);
   }
 
   /** @param {unknown} message */
   ack(message) {
     this.#settle(ACK, message, null, null);
+  }
+
+  /** @param {unknown} message @param {unknown} [signal] */
+  async ackAsync(message, signal) {
+    const values = [this.#name, ACK, receiptOf(message)];
+    await this.#connection.callAsync(Op.settleMessage, values, signal);
   }
 
   /** @param {unknown} message @param {unknown} [options] */

@@ -2,33 +2,39 @@
 // A slot that holds the C object of a cursor or an iterator.
 'use strict';
 
-/** @import { Connection } from './connection' */
+/** @import { Session } from './session' */
 
-/** @type {FinalizationRegistry<{connection: WeakRef<Connection>, number: number}>} */
+/** @param {Session | undefined} session @param {number} number */
+function release(session, number) {
+  session?.releaseSlot(number);
+  session?.dropHolder();
+}
+
+/** @type {FinalizationRegistry<{session: WeakRef<Session>, number: number}>} */
 const abandoned = new FinalizationRegistry(
-  ({ connection, number }) => connection.deref()?.releaseSlot(number));
+  ({ session, number }) => release(session.deref(), number));
 
 class Slot {
-  #connection;
   /** @type {number | null} The transaction that it reads, or null if it has its own snapshot. */
   #epoch = null;
   #isTracked = false;
 
-  /** @param {Connection} connection */
-  constructor(connection) {
-    this.#connection = connection;
+  /** @param {Session} session */
+  constructor(session) {
+    this.session = session;
     /** 0 once it is released. */
-    this.number = connection.takeSlot();
+    this.number = session.takeSlot();
+    session.holders++;
   }
 
   /** Ties it to the open transaction, if there is one. */
   joinTransaction() {
-    this.#epoch = this.#connection.inTransaction ? this.#connection.epoch : null;
+    this.#epoch = this.session.inTransaction ? this.session.epoch : null;
     return this;
   }
 
   checkTransaction() {
-    if (this.#epoch === null || this.#epoch === this.#connection.epoch) return;
+    if (this.#epoch === null || this.#epoch === this.session.epoch) return;
     this.release();
     throw new TypeError("the iterator's transaction has ended");
   }
@@ -36,14 +42,14 @@ class Slot {
   /** Lets garbage collection release it. */
   track() {
     const { number } = this;
-    abandoned.register(this, { connection: new WeakRef(this.#connection), number }, this);
+    abandoned.register(this, { session: new WeakRef(this.session), number }, this);
     this.#isTracked = true;
     return this;
   }
 
   release() {
     if (this.#isTracked) abandoned.unregister(this);
-    if (this.number) this.#connection.releaseSlot(this.number);
+    if (this.number) release(this.session, this.number);
     this.number = 0;
   }
 }

@@ -1,29 +1,35 @@
 // SPDX-License-Identifier: Apache-2.0
 // Prepared statements and their iterators. index.d.ts documents the public methods.
+//
+// db.prepare() never waits for a job. If the main session is occupied, a reader describes the
+// statement. If no reader can, the statement is prepared and checked when it is first used.
 'use strict';
 
 const check = require('./check');
-const { checkSignal } = require('./connection');
+const { Connection } = require('./connection');
 const { Op } = require('./native');
-const { retain } = require('./parameters');
-const { Plans } = require('./plans');
+const { copyArguments, retain } = require('./parameters');
+const { Plan, Prepare } = require('./plans');
+const { Access } = require('./scheduler');
+const { checkSignal, onAbort } = require('./signals');
 const { reader } = require('./wire');
 
-/** @import { Connection, Task } from './connection' */
-/** @import { Plan } from './plans' */
 /** @import { Mode } from './rows' */
+/** @import { Session, Task } from './session' */
+/** @typedef {(session: Session) => Task<{plan: Plan, values: unknown[]}>} Start */
 
 /** Only the first row; the next row; as many rows as fit in a reply. */
 const Fetch = { FIRST: 0, NEXT: 1, BATCH: 2 };
 const ITERATORS_MAX = 65535;
+const ALREADY_BOUND = 'This statement already has bound parameters';
 
 /**
- * @param {Connection} connection @param {Plan} plan @param {number} fetch @param {Mode} mode
+ * @param {Session} session @param {Plan} plan @param {number} fetch @param {Mode} mode
  * @param {unknown[]} values
  */
-function requestRows(connection, plan, fetch, mode, values) {
-  connection.request(Op.query).int(plan.slot).int(fetch).int(mode === 'expand' ? 1 : 0)
-    .parameters(values, connection.follows03);
+function requestRows(session, plan, fetch, mode, values) {
+  session.request(Op.query).int(plan.slot).int(fetch).int(mode === 'expand' ? 1 : 0)
+    .parameters(values, session.main.follows03);
 }
 
 /** Reads the reply to requestRows up to its rows. @param {Plan} plan @param {Mode} mode */
@@ -47,10 +53,28 @@ const readChanges = bigints => ({
   lastInsertRowid: /** @type {number | bigint} */ (reader.value(bigints)),
 });
 
-/** @param {Connection} connection @param {Plan} plan */
-function reset(connection, plan) {
-  connection.request(Op.reset).int(plan.slot);
-  connection.send();
+/** @param {Session} session @param {Plan} plan */
+function reset(session, plan) {
+  session.request(Op.reset).int(plan.slot);
+  session.send();
+}
+
+function readColumns() {
+  const columns = [];
+  while (reader.more()) {
+    columns.push({
+      name: reader.string(), column: reader.string(), table: reader.string(),
+      database: reader.string(), type: reader.string(),
+    });
+  }
+  return columns;
+}
+
+/** @param {Session} session @param {Plan} plan */
+function columnsOf(session, plan) {
+  session.request(Op.describe).int(plan.slot);
+  session.send();
+  return readColumns();
 }
 
 /** Removes a trailing AbortSignal from the arguments. @param {unknown[]} args */
@@ -59,7 +83,7 @@ const takeSignal = args =>
 
 /** Reads one row for each call, so that the query does no more work than its caller asks for. */
 class RowIterator {
-  #plans;
+  #connection;
   #plan;
   #mode;
   #bigints;
@@ -71,18 +95,19 @@ class RowIterator {
   #entry = { expire: () => this.#end('expired') };
 
   /**
-   * @param {Statement} statement @param {Plans} plans @param {Plan} plan @param {Mode} mode
-   * @param {boolean} bigints @param {unknown[]} values @param {() => void} onEnd
+   * @param {Statement} statement @param {Connection} connection @param {Plan} plan
+   * @param {Mode} mode @param {boolean} bigints @param {unknown[]} values
+   * @param {() => void} onEnd
    */
-  constructor(statement, plans, plan, mode, bigints, values, onEnd) {
+  constructor(statement, connection, plan, mode, bigints, values, onEnd) {
     this.statement = statement;
-    this.#plans = plans;
+    this.#connection = connection;
     this.#plan = plan;
     this.#mode = mode;
     this.#bigints = bigints;
     this.#values = values;
     this.#onEnd = onEnd;
-    plans.connection.iterators.add(this.#entry);
+    connection.iterators.add(this.#entry);
     plan.isRunning = true;
     Object.freeze(this);
   }
@@ -90,17 +115,17 @@ class RowIterator {
   /** @param {'done' | 'expired'} state */
   #end(state) {
     this.#state = state;
-    this.#plans.connection.iterators.delete(this.#entry);
+    this.#connection.iterators.delete(this.#entry);
     this.#onEnd();
-    reset(this.#plans.connection, this.#plan);
-    this.#plans.stop(this.#plan);
+    reset(this.#connection, this.#plan);
+    this.#connection.plans.stop(this.#plan);
   }
 
   /** @returns {IteratorResult<unknown, undefined>} */
   next() {
     if (this.#state === 'expired') throw new TypeError("the iterator's transaction has ended");
     if (this.#state === 'done') return { value: undefined, done: true };
-    const { connection } = this.#plans, plan = this.#plan, values = this.#values;
+    const connection = this.#connection, plan = this.#plan, values = this.#values;
     connection.ready();
     this.#values = null;
     try {
@@ -118,7 +143,7 @@ class RowIterator {
 
   /** @returns {IteratorResult<unknown, undefined>} */
   return() {
-    if (this.#state === 'open') this.#plans.connection.finishJobs(); // which may expire it
+    if (this.#state === 'open') this.#connection.finishJobs(); // which may expire it
     if (this.#state === 'open') this.#end('done');
     return { value: undefined, done: true };
   }
@@ -126,6 +151,11 @@ class RowIterator {
   [Symbol.iterator]() {
     return this;
   }
+}
+
+/** A write that is left early would commit where nothing can report its failure. */
+function checkIterable(/** @type {Plan} */ plan) {
+  if (!plan.isReadonly) throw new TypeError('a statement that writes needs allAsync()');
 }
 
 /** @type {FinalizationRegistry<WeakRef<RowBatches>>} */
@@ -136,77 +166,99 @@ const abandoned = new FinalizationRegistry(batches => batches.deref()?.expire())
  * Outside a transaction, the query also has its own snapshot, so others can write.
  */
 class RowBatches {
-  #plans;
+  #connection;
   #mode;
   #bigints;
-  /** @type {Plan | null} While the statement has more rows. */
-  #plan = null;
+  /** @type {{session: Session, plan: Plan} | null} While the statement has more rows. */
+  #query = null;
   #isExpired = false;
   #signal;
-  #onAbort = () => this.expire();
+  #stopListening = () => {};
 
   /**
-   * @param {Plans} plans @param {Mode} mode @param {boolean} bigints @param {AbortSignal} [signal]
+   * @param {Connection} connection @param {Mode} mode @param {boolean} bigints
+   * @param {AbortSignal} [signal]
    */
-  constructor(plans, mode, bigints, signal) {
+  constructor(connection, mode, bigints, signal) {
     this.#signal = signal;
-    this.#plans = plans;
+    this.#connection = connection;
     this.#mode = mode;
     this.#bigints = bigints;
   }
 
-  /** May be called at any time. Freeing the plan ends its query. */
+  /** Freeing the plan ends its query. @param {boolean} isDone */
+  #endQuery(isDone) {
+    if (!this.#query) return;
+    const { session, plan } = this.#query;
+    this.#query = null;
+    if (isDone) session.plans.stop(plan);
+    else session.plans.discard(plan);
+    session.dropHolder();
+  }
+
+  #release() {
+    this.#connection.iterators.delete(this);
+    this.#connection.snapshotIterators.delete(this);
+    this.#stopListening();
+    this.#endQuery(false);
+  }
+
+  /** May be called at any time. */
   expire() {
     this.#isExpired = true;
-    this.#plans.connection.iterators.delete(this);
-    this.#plans.connection.snapshotIterators.delete(this);
-    this.#signal?.removeEventListener('abort', this.#onAbort);
-    if (this.#plan) this.#plans.discard(this.#plan);
-    this.#plan = null;
+    this.#release();
   }
 
   #checkNotExpired() {
     checkSignal(this.#signal);
-    this.#plans.connection.checkOpen();
+    this.#connection.checkOpen();
     if (this.#isExpired) throw new TypeError("the iterator's transaction has ended");
   }
 
-  /** @param {() => Plan} takePlan @param {unknown[]} values @returns {Task<unknown[]>} */
-  *#fetch(takePlan, values) {
+  /** @param {Session} session @param {Start} start @returns {Task<Plan>} */
+  *#open(session, start) {
+    const connection = this.#connection, { plan, values } = yield* start(session);
+    checkIterable(plan);
+    check.count(connection.iteratorCount + 1, 'the number of iterators', ITERATORS_MAX);
+    (session.inTransaction ? connection.iterators : connection.snapshotIterators).add(this);
+    this.#stopListening = onAbort(this.#signal, () => this.expire());
+    this.#query = { session, plan };
+    session.holders++;
+    plan.isRunning = true;
+    try {
+      yield requestRows(session, plan, Fetch.BATCH, this.#mode, values);
+    } catch (error) {
+      this.#release();
+      throw error;
+    }
+    readShape(plan, this.#mode);
+    return plan;
+  }
+
+  /** @param {Session} session @param {Start} start @returns {Task<unknown[]>} */
+  *#fetch(session, start) {
     this.#checkNotExpired();
-    const { connection } = this.#plans, plan = this.#plan ?? takePlan();
+    let plan = this.#query?.plan;
     /** @type {unknown[]} */
     const rows = [];
-    if (this.#plan) {
-      yield connection.request(Op.fetch).int(plan.slot).int(Fetch.BATCH);
-    } else {
-      check.count(connection.iteratorCount + 1, 'the number of iterators', ITERATORS_MAX);
-      (connection.inTransaction ? connection.iterators : connection.snapshotIterators).add(this);
-      this.#signal?.addEventListener('abort', this.#onAbort);
-      this.#plan = plan;
-      plan.isRunning = true;
-      yield requestRows(connection, plan, Fetch.BATCH, this.#mode, values);
-      readShape(plan, this.#mode);
-    }
+    if (plan) yield session.request(Op.fetch).int(plan.slot).int(Fetch.BATCH);
+    else plan = yield* this.#open(session, start);
     this.#checkNotExpired();
-    if (!readRows(plan, this.#mode, this.#bigints, rows)) {
-      this.#plan = null;
-      this.#plans.stop(plan);
-    }
+    if (!readRows(plan, this.#mode, this.#bigints, rows)) this.#endQuery(true);
     return rows;
   }
 
-  /** @param {() => Plan} takePlan @param {unknown[]} values */
-  async *iterate(takePlan, values) {
-    const signal = this.#signal;
+  /** @param {number} access @param {Start} start */
+  async *iterate(access, start) {
     try {
       do {
-        const rows = await this.#plans.connection.submit(this.#fetch(takePlan, values), signal);
+        const rows = await this.#connection.submitBatch(access,
+          session => this.#fetch(session, start), this.#signal, this.#query?.session);
         for (const row of rows) {
           yield row;
           this.#checkNotExpired();
         }
-      } while (this.#plan);
+      } while (this.#query);
       this.#checkNotExpired();
     } finally {
       this.expire();
@@ -214,8 +266,61 @@ class RowBatches {
   }
 }
 
+/**
+ * @param {Session} session @param {Plan} plan @param {Mode} mode @param {boolean} bigints
+ * @param {unknown[]} values @returns {Task<unknown[]>}
+ */
+function* rowsTask(session, plan, mode, bigints, values) {
+  /** @type {unknown[]} */
+  const rows = [];
+  yield requestRows(session, plan, Fetch.BATCH, mode, values);
+  try {
+    readShape(plan, mode);
+    while (readRows(plan, mode, bigints, rows)) {
+      if (plan.isReadonly) session.continueRead();
+      yield session.request(Op.fetch).int(plan.slot).int(Fetch.BATCH);
+    }
+  } catch (error) {
+    reset(session, plan);
+    throw error;
+  }
+  return rows;
+}
+
+/** @param {Session} session @param {Start} start @param {Mode} _mode @param {boolean} bigints */
+function* runTask(session, start, _mode, bigints) {
+  const { plan, values } = yield* start(session);
+  yield session.request(Op.run).int(plan.slot).parameters(values, session.main.follows03);
+  return readChanges(bigints);
+}
+
+/** @param {Session} session @param {Start} start @param {Mode} mode @param {boolean} bigints */
+function* getTask(session, start, mode, bigints) {
+  const { plan, values } = yield* start(session);
+  yield requestRows(session, plan, Fetch.FIRST, mode, values);
+  const shape = readShape(plan, mode);
+  return reader.more() ? shape.read(mode, bigints) : undefined;
+}
+
+/** @param {Session} session @param {Start} start @param {Mode} mode @param {boolean} bigints */
+function* allTask(session, start, mode, bigints) {
+  const { plan, values } = yield* start(session);
+  return yield* rowsTask(session, plan, mode, bigints, values);
+}
+
+/** @param {Connection} connection @param {string} source */
+function prepareWithoutWaiting(connection, source) {
+  if (!connection.isOccupied) {
+    connection.finishJobs();
+    return connection.plans.prepare(source, Prepare.BRIEF);
+  }
+  connection.checkNotBusy();
+  return connection.plans.find(source) ??
+    connection.readers.inspect(({ plans }) => plans.prepare(source, Prepare.BRIEF).detached()) ??
+    new Plan(source);
+}
+
 class Statement {
-  #plans;
   #connection;
   #plan;
   #bigints;
@@ -223,20 +328,51 @@ class Statement {
   #mode = 'object';
   /** @type {unknown[] | null} */
   #bound = null;
+  /** Whether `#bound` still has the arguments of bind(), instead of their values. */
+  #isUnmatched = false;
   #isIterating = false;
+  /** The first run does not repeat the warnings of db.prepare(). */
+  #prepareFlags = Prepare.QUIET;
+  /** @type {ReturnType<typeof readColumns> | null} As last seen. */
+  #columns = null;
 
-  /** @param {unknown} database @param {Plans} plans @param {string} source */
-  constructor(database, plans, source) {
-    if (!(plans instanceof Plans)) throw new TypeError('use db.prepare() to create a statement');
-    this.#plans = plans;
-    this.#connection = plans.connection;
-    this.#connection.finishJobs();
-    this.#plan = plans.prepare(source);
-    this.#bigints = this.#connection.bigints;
+  /**
+   * @param {unknown} database @param {Connection} connection @param {string} source
+   * @param {Plan} [plan]
+   */
+  constructor(database, connection, source, plan) {
+    if (!(connection instanceof Connection)) {
+      throw new TypeError('use db.prepare() to create a statement');
+    }
+    this.#connection = connection;
+    this.#plan = plan ?? prepareWithoutWaiting(connection, source);
+    this.#bigints = connection.bigints;
     this.database = database;
     this.source = source;
     this.reader = this.#plan.returnsRows;
     this.readonly = this.#plan.isReadonly;
+    if (this.#plan.isDescribed) return;
+    this.#prepareFlags = 0;
+    Object.defineProperties(this, {
+      reader: { get: () => this.#describedPlan().returnsRows },
+      readonly: { get: () => this.#describedPlan().isReadonly },
+    });
+  }
+
+  /** @param {unknown} database @param {Connection} connection @param {string} source */
+  static prepareAsync(database, connection, source, /** @type {unknown} */ signal) {
+    return connection.submit(Access.READ, function* (session) {
+      const plan = yield* session.plans.prepareTask(source);
+      const statement = new Statement(database, connection, source, plan.detached());
+      statement.#columns = columnsOf(session, plan);
+      return statement;
+    }, signal);
+  }
+
+  #describedPlan() {
+    if (this.#plan.isDescribed) return this.#plan;
+    this.#connection.finishJobs();
+    return this.#idlePlan();
   }
 
   get busy() {
@@ -249,24 +385,32 @@ class Statement {
   }
 
   #checkReturnsRows() {
-    if (!this.reader) throw new TypeError('This statement does not return data. Use run() instead');
+    if (this.#plan.returnsRows || !this.#plan.isDescribed) return;
+    throw new TypeError('This statement does not return data. Use run() instead');
   }
 
-  /** Checks that the statement may run, and returns its parameters. @param {unknown[]} args */
-  #valuesFor(args, /** @type {boolean} */ wantsRows) {
+  /** @param {unknown[]} args @param {boolean} wantsRows */
+  #checkMayRun(args, wantsRows) {
     if (wantsRows) this.#checkReturnsRows();
     this.#connection.checkOpen();
     this.#checkIdle();
     if (!wantsRows) this.#connection.checkMayWrite();
-    if (!this.#bound) return this.#plan.parameters.match(args);
-    if (args.length) throw new TypeError('This statement already has bound parameters');
-    return this.#bound;
+    if (this.#bound && args.length) throw new TypeError(ALREADY_BOUND);
+  }
+
+  /** Checks that the statement may run, and returns its parameters. @param {unknown[]} args */
+  #valuesFor(args, /** @type {boolean} */ wantsRows) {
+    const { parameters } = this.#plan.isDescribed ? this.#plan : this.#readyPlan();
+    this.#checkMayRun(args, wantsRows);
+    if (!this.#bound) return parameters.match(args);
+    return this.#isUnmatched ? parameters.match(this.#bound) : this.#bound;
   }
 
   #idlePlan() {
     if (!this.#plan.slot || this.#plan.isRunning) {
-      this.#plan = this.#plans.prepare(this.#plan.source);
+      this.#plan = this.#connection.plans.prepare(this.#plan.source, this.#prepareFlags);
     }
+    this.#prepareFlags = 0;
     this.#plan.wasUsed = true;
     return this.#plan;
   }
@@ -295,7 +439,9 @@ class Statement {
 
   /** @param {unknown[]} args */
   all(...args) {
-    return this.#connection.run(this.#rowsTask(Fetch.BATCH, this.#valuesFor(args, true)));
+    const connection = this.#connection, values = this.#valuesFor(args, true);
+    const plan = this.#readyPlan();
+    return connection.run(rowsTask(connection, plan, this.#mode, this.#bigints, values));
   }
 
   /** @param {unknown[]} args */
@@ -303,75 +449,93 @@ class Statement {
     const values = retain(this.#valuesFor(args, true)), plan = this.#readyPlan();
     check.count(this.#connection.iteratorCount + 1, 'the number of iterators', ITERATORS_MAX);
     this.#isIterating = true;
-    return new RowIterator(this, this.#plans, plan, this.#mode, this.#bigints, values,
+    return new RowIterator(this, this.#connection, plan, this.#mode, this.#bigints, values,
       () => this.#isIterating = false);
   }
 
   /**
-   * The defaults take the statement's settings when the task is created, not when it starts.
-   * @param {number} fetch @param {unknown[]} values
-   * @returns {Task<unknown[]>}
+   * Checks an asynchronous call, copies its arguments, and returns the first part of its task.
+   * @param {unknown[]} args @param {boolean} wantsRows @returns {Start}
    */
-  *#rowsTask(fetch, values, mode = this.#mode, bigints = this.#bigints) {
-    const connection = this.#connection, plan = this.#idlePlan();
-    /** @type {unknown[]} */
-    const rows = [];
-    yield requestRows(connection, plan, fetch, mode, values);
-    try {
-      readShape(plan, mode);
-      while (readRows(plan, mode, bigints, rows)) {
-        if (plan.isReadonly) connection.throwIfCancelled();
-        yield connection.request(Op.fetch).int(plan.slot).int(fetch);
-      }
-    } catch (error) {
-      reset(connection, plan);
-      throw error;
+  #starter(args, wantsRows) {
+    const flags = this.#prepareFlags;
+    this.#prepareFlags = 0;
+    if (this.#plan.isDescribed) {
+      const values = retain(this.#valuesFor(args, wantsRows));
+      return session => this.#start(session, flags, () => values);
     }
-    return rows;
+    this.#checkMayRun(args, wantsRows);
+    const copies = this.#bound ?? copyArguments(args);
+    return session => this.#start(session, flags, plan => {
+      if (!this.#plan.isDescribed) this.#plan = plan.detached();
+      if (wantsRows) this.#checkReturnsRows();
+      return retain(plan.parameters.match(copies));
+    });
   }
 
-  /** @param {unknown[]} values @returns {Task<ReturnType<typeof readChanges>>} */
-  *#runTask(values, bigints = this.#bigints) {
-    const { slot } = this.#idlePlan();
-    yield this.#connection.request(Op.run).int(slot).parameters(values, this.#connection.follows03);
-    return readChanges(bigints);
+  /** @param {Session} session @param {number} flags @param {(plan: Plan) => unknown[]} match */
+  *#start({ plans }, flags, match) {
+    let plan = plans.find(this.#plan.source);
+    if (!plan || plan.isRunning) plan = yield* plans.prepareTask(this.#plan.source, flags);
+    plan.wasUsed = true;
+    return { plan, values: match(plan) };
+  }
+
+  get #access() {
+    const { isDescribed, isReadonly, isQuery } = this.#plan;
+    if (isDescribed && !isReadonly) return Access.WRITE;
+    return isDescribed && isQuery ? Access.READ : Access.UNKNOWN;
+  }
+
+  /**
+   * It is not an async function, which would cost two more promises.
+   * @template T @param {unknown[]} args @param {boolean} wantsRows
+   * @param {(session: Session, start: Start, mode: Mode, bigints: boolean) => Task<T>} task
+   */
+  #submit(args, wantsRows, task) {
+    try {
+      const signal = takeSignal(args), start = this.#starter(args, wantsRows);
+      const mode = this.#mode, bigints = this.#bigints;
+      return this.#connection.submit(wantsRows ? this.#access : Access.WRITE,
+        session => task(session, start, mode, bigints), signal);
+    } catch (error) {
+      return Promise.reject(error);
+    }
   }
 
   /** @param {unknown[]} args */
-  async runAsync(...args) {
-    const signal = takeSignal(args), values = retain(this.#valuesFor(args, false));
-    return this.#connection.submit(this.#runTask(values), signal);
+  runAsync(...args) {
+    return this.#submit(args, false, runTask);
   }
 
   /** @param {unknown[]} args */
-  async getAsync(...args) {
-    const signal = takeSignal(args), values = retain(this.#valuesFor(args, true));
-    return (await this.#connection.submit(this.#rowsTask(Fetch.FIRST, values), signal))[0];
+  getAsync(...args) {
+    return this.#submit(args, true, getTask);
   }
 
   /** @param {unknown[]} args */
-  async allAsync(...args) {
-    const signal = takeSignal(args), values = retain(this.#valuesFor(args, true));
-    return this.#connection.submit(this.#rowsTask(Fetch.BATCH, values), signal);
+  allAsync(...args) {
+    return this.#submit(args, true, allTask);
   }
 
   /** @param {unknown[]} args */
   iterateAsync(...args) {
-    const signal = takeSignal(args), values = retain(this.#valuesFor(args, true));
-    // A write that is left early would commit where nothing can report its failure.
-    if (!this.readonly) throw new TypeError('a statement that writes needs allAsync()');
-    const batches = new RowBatches(this.#plans, this.#mode, this.#bigints, signal);
-    const iterator = batches.iterate(() => this.#idlePlan(), values);
+    const signal = takeSignal(args), start = this.#starter(args, true);
+    if (this.#plan.isDescribed) checkIterable(this.#plan);
+    const batches = new RowBatches(this.#connection, this.#mode, this.#bigints, signal);
+    const iterator = batches.iterate(this.#access, start);
     abandoned.register(iterator, new WeakRef(batches));
     return iterator;
   }
 
   /** @param {unknown[]} args */
   bind(...args) {
-    if (this.#bound) throw new TypeError('This statement already has bound parameters');
+    if (this.#bound) throw new TypeError(ALREADY_BOUND);
     this.#connection.checkOpen();
     this.#checkIdle();
-    this.#bound = retain(this.#plan.parameters.match(args));
+    const { isDescribed, parameters } = this.#plan;
+    this.#bound = isDescribed ? retain(parameters.match(args)) : copyArguments(args);
+    this.#isUnmatched = !isDescribed;
     return this;
   }
 
@@ -402,16 +566,32 @@ class Statement {
     return this;
   }
 
-  columns() {
-    this.#checkReturnsRows();
-    const reply = this.#connection.call(Op.describe, this.#readyPlan().slot), columns = [];
-    while (reply.more()) {
-      columns.push({
-        name: reply.string(), column: reply.string(), table: reply.string(),
-        database: reply.string(), type: reply.string(),
-      });
-    }
+  /** @param {Session} session */
+  #currentColumns(session) {
+    const { plans } = session, flags = Prepare.BRIEF | Prepare.QUIET | Prepare.KEEP;
+    if (!session.isReader && this.#plan.slot) return columnsOf(session, this.#plan);
+    const plan = plans.prepare(this.#plan.source, flags), columns = columnsOf(session, plan);
+    plans.discard(plan);
     return columns;
+  }
+
+  columns() {
+    const connection = this.#connection;
+    let columns;
+    this.#checkReturnsRows();
+    connection.checkOpen();
+    connection.checkNotBusy();
+    if (connection.prefersReader && !connection.callerInTransaction && this.#plan.isDescribed) {
+      columns = connection.readers.inspect(other => this.#currentColumns(other)) ?? this.#columns;
+    }
+    if (!columns) {
+      connection.finishJobs();
+      this.#describedPlan();
+      this.#checkReturnsRows();
+      columns = this.#currentColumns(connection);
+    }
+    this.#columns = columns;
+    return columns.map(column => ({ ...column }));
   }
 }
 

@@ -5,6 +5,8 @@
 const { isDate } = require('node:util').types;
 const check = require('./check');
 const { Op } = require('./native');
+const { Access } = require('./scheduler');
+const { takeSignalOption } = require('./signals');
 const { reader } = require('./wire');
 
 /** @import { Connection } from './connection' */
@@ -38,6 +40,12 @@ function encodeMessage(message) {
   return { fields, headerCount: headers.length };
 }
 
+/** @param {unknown} options */
+function encodeRead(options) {
+  const { partition, offset, max } = check.options(options, ['partition', 'offset', 'max']);
+  return [checkPartition(partition), check.count(offset ?? 0, '"offset"'), checkMax(max)];
+}
+
 class Topic {
   #connection;
   #name;
@@ -51,7 +59,7 @@ class Topic {
     this.#connection = connection;
     this.#name = check.name(name, "a topic's name");
     this.#asText = check.flag(given, 'text');
-    if (hasSettings || !this.#call(Op.findTopic).number()) {
+    if (hasSettings || !connection.lookUp(Op.findTopic, this.#name, reply => reply.value())) {
       this.#call(Op.createTopic, Number(hasSettings), ...settings);
     }
   }
@@ -105,10 +113,15 @@ class Topic {
 
   /** @param {unknown} [options] */
   read(options) {
-    const { partition, offset, max } = check.options(options, ['partition', 'offset', 'max']);
-    this.#call(Op.readTopic, checkPartition(partition), check.count(offset ?? 0, '"offset"'),
-      checkMax(max));
+    this.#call(Op.readTopic, ...encodeRead(options));
     return this.#readMessages();
+  }
+
+  /** @param {unknown} [options] */
+  async readAsync(options) {
+    const { signal, rest } = takeSignalOption(options);
+    return this.#connection.ask(Op.readTopic, [this.#name, ...encodeRead(rest)],
+      () => this.#readMessages(), signal, Access.READ);
   }
 
   /** @param {unknown} time @param {unknown} [partition] */

@@ -2,7 +2,7 @@
 // Runs functions in transactions, and in savepoints if a transaction is open.
 'use strict';
 
-const { SqliteError } = require('./errors');
+const { SqliteError, rolledBack } = require('./errors');
 const { Op } = require('./native');
 const { Statement } = require('./statement');
 const { callSynchronous, checkNotAsync } = require('./synchronous-call');
@@ -15,25 +15,27 @@ const RETRY_TIMEOUT_MS = 10000;
 const sleep = ms => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 
 class Transactions {
-  #plans;
+  #connection;
   /** @type {Map<string, Statement>} */
   #statements = new Map();
 
-  /** @param {import('./plans').Plans} plans */
-  constructor(plans) {
-    this.#plans = plans;
+  /** @param {import('./connection').Connection} connection */
+  constructor(connection) {
+    this.#connection = connection;
   }
 
   /** @param {string} sql */
   #execute(sql) {
     let statement = this.#statements.get(sql);
-    if (!statement) this.#statements.set(sql, statement = new Statement(null, this.#plans, sql));
+    if (!statement) {
+      this.#statements.set(sql, statement = new Statement(null, this.#connection, sql));
+    }
     statement.run();
   }
 
   /** @param {string | null} sql */
   #begin(sql) {
-    const { connection } = this.#plans;
+    const connection = this.#connection;
     connection.isBeginning = true;
     try {
       if (sql) this.#execute(sql);
@@ -48,7 +50,7 @@ class Transactions {
    * @param {Function} body @param {unknown} self @param {unknown[]} args
    */
   #callBody(body, self, args) {
-    const { connection } = this.#plans;
+    const connection = this.#connection;
     const earlier = connection.iterators.size ? new Set(connection.iterators) : null;
     connection.transactionFunctions++;
     try {
@@ -64,7 +66,24 @@ class Transactions {
    * @param {Function} body @param {unknown} [self] @param {unknown[]} args
    */
   run(begin, body, self, args = []) {
-    const { connection } = this.#plans;
+    this.#connection.synchronousTransactions++;
+    try {
+      return this.#run(begin, body, self, args);
+    } finally {
+      this.#connection.synchronousTransactions--;
+    }
+  }
+
+  /** For a method that is one write to its caller, but makes several requests. */
+  runAsOneWrite(/** @type {Function} */ body) {
+    this.#connection.ready();
+    if (this.#connection.refusesWrites) throw rolledBack();
+    return this.run('BEGIN IMMEDIATE', body);
+  }
+
+  /** @param {string | null} begin @param {Function} body @param {unknown} self */
+  #run(begin, body, self, /** @type {unknown[]} */ args) {
+    const connection = this.#connection;
     checkNotAsync(body);
     connection.ready();
     const isNested = connection.inTransaction;
@@ -86,7 +105,7 @@ class Transactions {
 
   /** If `body` catches an error that ended the transaction, its later calls throw. */
   #callGuarded(/** @type {Function} */ body) {
-    const { connection } = this.#plans, { needsTransaction } = connection;
+    const connection = this.#connection, { needsTransaction } = connection;
     connection.needsTransaction = true;
     try {
       return body();
@@ -100,7 +119,7 @@ class Transactions {
    * @param {Function} body @param {number} [timeout]
    */
   runWithRetries(body, timeout) {
-    const { connection } = this.#plans;
+    const connection = this.#connection;
     const deadline = performance.now() + (timeout ?? RETRY_TIMEOUT_MS);
     const lastSureAttempt = timeout === undefined ? 1 : 0;
     checkNotAsync(body);

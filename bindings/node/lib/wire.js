@@ -17,7 +17,7 @@ const KIND_AT = 4, TRANSACTION_AT = 5, HEADER_BYTES = 6;
 const FIXED_BYTES = 9; // the most that a value takes beside its text or bytes
 const SHORT = 48; // up to this length, a loop is faster than a call into Node.js
 const MESSAGE_BYTES_MAX = 2 ** 31 - 1;
-const Kind = { RESULT: 0, FAILURE: 1, CALLBACK: 2 };
+const Kind = { RESULT: 0, FAILURE: 1, CALLBACK: 2, READ_ONLY: 3 };
 
 /** @param {Buffer} bytes */
 const viewOf = bytes => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);

@@ -12,9 +12,11 @@
 #include <unistd.h>
 
 #include "bindings/node/src/node_link.h"
+#include "engine/base/clock.h"
 #include "engine/base/dynamic_library.h"
+#include "services/messaging/queue/store/queue_watch.h"
 
-enum { OPERATIONS_MAX = 128, POLLS_PER_CHECK = 64 };
+enum { OPERATIONS_MAX = 128, POLLS_PER_CHECK = 64, SLOW_NS = 1000 * 1000 };
 
 /* One for each thread or context that loads the addon. */
 struct addon {
@@ -64,7 +66,7 @@ static napi_value export_message(const struct link *link, struct wire_writer *me
 
     if (bytes->is_short) return fail(env, "out of memory");
     bytes->data[WIRE_TRANSACTION_AT] =
-        link->session.sql && !sqlite3_get_autocommit(link->session.db);
+        link->session.sql && !link->session.is_reader && !sqlite3_get_autocommit(link->session.db);
     if (message->pool_size &&
         napi_create_string_latin1(env, message->pool, message->pool_size, &pool) != napi_ok)
         return fail(env, "out of memory");
@@ -100,17 +102,25 @@ static struct link *receive(napi_env env, napi_callback_info info, sdb_slice *ou
     return NULL;
 }
 
+static sdb_status open_reader(struct session *s, struct wire_reader *in);
+
+static bool opens_session(const struct operation *operation)
+{
+    return operation == database_operations || operation->run == open_reader;
+}
+
 /* The arguments are copied, because a callback or another connection reuses the shared buffer. */
 static struct link *receive_request(napi_env env, napi_callback_info info)
 {
     struct wire_reader in;
-    struct link *link = receive(env, info, NULL, &in);
+    sdb_slice message;
+    struct link *link = receive(env, info, &message, &in);
     const struct operation *operation;
 
     if (!link) return NULL;
     operation = link->addon->operations[take_count(&in) % OPERATIONS_MAX];
     if (link->is_busy || !operation ||
-        (operation == database_operations ? link->session.db != NULL : !link->session.sql)) {
+        (opens_session(operation) ? link->session.db != NULL : !link->session.sql)) {
         (void)fail(env, "the database connection cannot take this request now");
         return NULL;
     }
@@ -121,6 +131,9 @@ static struct link *receive_request(napi_env env, napi_callback_info info)
         return NULL;
     }
     link->operation = operation;
+    link->first_poll_ns = 0;
+    link->is_slow = link->session.may_need_main = false;
+    link->session.refuses_writes = ((const uint8_t *)message.data)[WIRE_KIND_AT] == WIRE_READ_ONLY;
     link->arguments.at = link->request.data;
     link->arguments.end = link->request.data + link->request.size;
     atomic_store_explicit(&link->is_cancelled, false, memory_order_relaxed);
@@ -152,17 +165,40 @@ static sdb_slice call_javascript(struct session *session)
     return (sdb_slice){link->inbox.data, link->inbox.size};
 }
 
+static bool has_run_long(struct link *link)
+{
+    const uint64_t now = sdb__clock_now_ns();
+
+    if (!link->first_poll_ns) link->first_poll_ns = now;
+    return now - link->first_poll_ns >= SLOW_NS;
+}
+
 static int is_cancelled(void *session)
 {
+    struct session *s = session;
     struct link *link = session;
     napi_value null;
     bool is_equal;
 
-    if (link->session.is_in_background) return atomic_load(&link->is_cancelled);
+    if (s->is_in_background) {
+        if (s->is_reader && !s->may_need_main && !link->is_slow && has_run_long(link))
+            link_report_slow(link);
+        return atomic_load(&link->is_cancelled);
+    }
+    if (s->is_brief && has_run_long(link)) return s->was_cut_short = true;
     if (++link->polls % POLLS_PER_CHECK) return 0;
     /* Node-API refuses to compare once Worker.terminate() has been called. */
     return napi_get_null(link->addon->env, &null) != napi_ok ||
            napi_strict_equals(link->addon->env, null, null, &is_equal) != napi_ok;
+}
+
+static int on_lock_wait(void *session)
+{
+    struct link *link = session;
+
+    if (!link->session.is_in_background) return 0;
+    if (!link->session.may_need_main) link_report_slow(link);
+    return atomic_load(&link->is_cancelled);
 }
 
 static napi_value js_call(napi_env env, napi_callback_info info)
@@ -180,7 +216,18 @@ static napi_value js_call(napi_env env, napi_callback_info info)
 
 static void wake(struct link *link)
 {
-    (void)napi_call_threadsafe_function(link->addon->on_message, NULL, napi_tsfn_nonblocking);
+    void *id = (void *)(uintptr_t)link->id; /* the link may be gone when the call is made */
+
+    (void)napi_call_threadsafe_function(link->addon->on_message, id, napi_tsfn_nonblocking);
+}
+
+static void call_on_message(napi_env env, napi_value function, void *context, void *id)
+{
+    napi_value number;
+
+    (void)context;
+    if (env && napi_create_uint32(env, (uint32_t)(uintptr_t)id, &number) == napi_ok)
+        (void)napi_call_function(env, function, function, 1, &number, NULL);
 }
 
 static void end_background_request(struct addon *addon)
@@ -195,6 +242,7 @@ static napi_value js_submit(napi_env env, napi_callback_info info)
     struct link *link = receive_request(env, info);
 
     if (!link) return NULL;
+    session_publish(&link->session);
     link->session.is_in_background = true;
     if (!link_resume(link)) {
         link->is_busy = link->session.is_in_background = false;
@@ -209,10 +257,11 @@ static napi_value js_collect(napi_env env, napi_callback_info info)
 {
     struct wire_reader in;
     struct link *link = receive(env, info, NULL, &in);
-    struct wire_writer *message = link ? link_collect(link, take_flag(&in)) : NULL;
-    napi_value null;
+    bool is_slow = false;
+    struct wire_writer *message = link ? link_collect(link, take_flag(&in), &is_slow) : NULL;
+    napi_value result;
 
-    if (!message) return napi_get_null(env, &null) == napi_ok ? null : NULL;
+    if (!message) return napi_get_boolean(env, is_slow, &result) == napi_ok ? result : NULL;
     if (message == &link->session.reply) {
         link->is_busy = link->session.is_in_background = false;
         wire_clear(&link->request);
@@ -241,7 +290,21 @@ static napi_value js_cancel(napi_env env, napi_callback_info info)
     struct wire_reader in;
     struct link *link = receive(env, info, NULL, &in);
 
-    if (link) atomic_store(&link->is_cancelled, true);
+    if (link) link_cancel(link);
+    return NULL;
+}
+
+/* whether to add it, the name of a queue */
+static napi_value js_watch(napi_env env, napi_callback_info info)
+{
+    struct wire_reader in;
+    const struct link *link = receive(env, info, NULL, &in);
+
+    if (!link) return NULL;
+    assert(link->session.watch);
+    if (!take_flag(&in)) sdb__queue_watch_remove(link->session.watch, take_string(&in));
+    else if (sdb__queue_watch_add(link->session.watch, take_string(&in)) != SDB_OK)
+        return fail(env, sdb_errmsg());
     return NULL;
 }
 
@@ -270,6 +333,7 @@ static napi_value js_connect(napi_env env, napi_callback_info info)
     link->wake = wake;
     link->session.call_javascript = call_javascript;
     link->session.is_cancelled = is_cancelled;
+    link->session.on_lock_wait = on_lock_wait;
     return napi_create_uint32(env, id, &result) == napi_ok ? result : NULL;
 }
 
@@ -282,8 +346,28 @@ static sdb_status clone_session(struct session *s, struct wire_reader *in)
 
     if (!clone || clone->session.db) return sdb_call_fail(NULL, SDB_INVALID, "no such new link");
     if (s->snapshot) return sdb_call_fail(NULL, SDB_READONLY, "a snapshot is read-only");
+    if (s->is_reader && bridge_reader_is_stale(s->db)) return session_fail(s, BRIDGE_NEEDS_MAIN);
     PROPAGATE(session_check(s, bridge_clone(s->db, take_string(in), &clone->session.db)));
-    clone->session.sql = bridge_sql(clone->session.db);
+    session_attach(&clone->session);
+    return SDB_OK;
+}
+
+/* the id of an open link, which may be busy. Opens this one as its reader. */
+static sdb_status open_reader(struct session *s, struct wire_reader *in)
+{
+    const struct addon *addon = ((struct link *)s)->addon;
+    const uint64_t id = take_count(in);
+    struct session *original;
+
+    assert(!s->is_in_background && id < addon->link_count && addon->links[id]);
+    original = &addon->links[id]->session;
+    session_publish(original);
+    const int code = bridge_open_reader(original->db, &s->db);
+
+    if (code != SQLITE_OK) return session_fail(s, code);
+    s->is_reader = true;
+    s->is_verbose = original->is_verbose;
+    session_attach(s);
     return SDB_OK;
 }
 
@@ -311,7 +395,7 @@ static napi_value js_disconnect(napi_env env, napi_callback_info info)
 static void close_links(struct addon *addon)
 {
     for (uint32_t id = 0; id < addon->link_count; id++)
-        if (addon->links[id]) atomic_store(&addon->links[id]->is_cancelled, true);
+        if (addon->links[id]) link_cancel(addon->links[id]);
     for (int busy = 0; busy <= 1; busy++) {
         for (uint32_t id = 0; id < addon->link_count; id++) {
             struct link *link = addon->links[id];
@@ -352,7 +436,9 @@ static void unload(void *context)
 
 static bool export_operations(struct addon *addon, napi_value exports)
 {
-    static const struct operation link_operations[] = {{"clone", clone_session, ACCESS_NONE}, {0}};
+    static const struct operation link_operations[] = {
+        {"clone", clone_session, ACCESS_NONE}, {"openReader", open_reader, ACCESS_NONE}, {0},
+    };
     static const struct operation *const lists[] = {
         database_operations, statement_operations, function_operations, table_operations,
         keyspace_operations, document_operations, cypher_operations, queue_operations,
@@ -385,6 +471,7 @@ static bool export_functions(struct addon *addon, napi_value exports, napi_value
         {.utf8name = "collect", .method = js_collect, .data = addon},
         {.utf8name = "answer", .method = js_answer, .data = addon},
         {.utf8name = "cancel", .method = js_cancel, .data = addon},
+        {.utf8name = "watch", .method = js_watch, .data = addon},
     };
 
     return napi_define_properties(addon->env, exports, sizeof properties / sizeof *properties,
@@ -407,8 +494,8 @@ static napi_value js_start(napi_env env, napi_callback_info info)
         napi_create_reference(env, shared, 1, &addon->shared_buffer) != napi_ok ||
         napi_create_reference(env, args[0], 1, &addon->on_callback) != napi_ok ||
         napi_create_string_latin1(env, "sdb", NAPI_AUTO_LENGTH, &name) != napi_ok ||
-        napi_create_threadsafe_function(env, args[1], NULL, name, 0, 1, NULL, NULL, NULL, NULL,
-                                        &addon->on_message) != napi_ok ||
+        napi_create_threadsafe_function(env, args[1], NULL, name, 0, 1, NULL, NULL, NULL,
+                                        call_on_message, &addon->on_message) != napi_ok ||
         napi_unref_threadsafe_function(env, addon->on_message) != napi_ok ||
         napi_create_object(env, &exports) != napi_ok || !export_operations(addon, exports) ||
         !export_functions(addon, exports, shared) ||

@@ -225,7 +225,7 @@ static sdb_status open_object(struct session *s, struct wire_reader *in)
     }
     PROPAGATE(status);
     put_description(&s->reply, sdb_object_info(reader));
-    if (slot) return slot_set(s, slot, reader, close_reader);
+    if (slot) return slot_set_pinned(s, slot, reader, close_reader);
     sdb_object_close(reader);
     return SDB_OK;
 }

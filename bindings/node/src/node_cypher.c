@@ -67,11 +67,15 @@ static sdb_status execute(const struct bridge_scope *scope, void *context)
     return status;
 }
 
-static sdb_status run_cypher(struct session *s, struct wire_reader *in)
+static sdb_status prepare_and_run(struct session *s, struct wire_reader *in)
 {
     struct cypher_call call = {&s->reply, NULL};
     sdb_status status = prepare_cypher(s, in, &call.stmt);
 
+    s->may_need_main = false;
+    if (s->is_reader && (status != SDB_OK || !sdb_stmt_reads_only(call.stmt)))
+        status = session_fail(s, BRIDGE_NEEDS_MAIN);
+    if (status == SDB_OK && !sdb_stmt_reads_only(call.stmt)) status = session_check_may_write(s);
     if (status == SDB_OK) status = bind_parameters(call.stmt, in);
     if (status == SDB_OK) {
         const enum bridge_use use = sdb_stmt_reads_only(call.stmt) ? BRIDGE_READ : BRIDGE_WRITE;
@@ -80,6 +84,31 @@ static sdb_status run_cypher(struct session *s, struct wire_reader *in)
         if (code != SQLITE_OK) status = session_check(s, code);
     }
     sdb_stmt_free(call.stmt);
+    return status;
+}
+
+struct reader_call {
+    struct session *session;
+    struct wire_reader *in;
+};
+
+static sdb_status run_for_reader(const struct bridge_scope *scope, void *context)
+{
+    const struct reader_call *call = context;
+
+    (void)scope;
+    return prepare_and_run(call->session, call->in);
+}
+
+/* A reader has the main session's settings and names only inside bridge_call. */
+static sdb_status run_cypher(struct session *s, struct wire_reader *in)
+{
+    struct reader_call call = {s, in};
+    sdb_status status = SDB_OK;
+
+    if (!s->is_reader) return prepare_and_run(s, in);
+    s->may_need_main = true;
+    PROPAGATE(session_check(s, bridge_call(s->db, BRIDGE_READ, run_for_reader, &call, &status)));
     return status;
 }
 

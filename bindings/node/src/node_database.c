@@ -28,7 +28,7 @@ static sdb_status open_database(struct session *s, struct wire_reader *in)
         PROPAGATE(session_check(
             s, sqlite3_deserialize(s->db, "main", (unsigned char *)image.data, (int64_t)image.size,
                                    0, readonly ? SQLITE_DESERIALIZE_READONLY : 0)));
-    s->sql = bridge_sql(s->db);
+    session_attach(s);
     (void)sqlite3_busy_timeout(s->db, timeout_ms);
     (void)sdb_sql_feature(s->sql, SDB_FEATURE_FILES, file_access);
     (void)sdb_sql_feature(s->sql, SDB_FEATURE_STANDARD_ORDER, 1);
@@ -36,7 +36,6 @@ static sdb_status open_database(struct session *s, struct wire_reader *in)
     (void)sdb_sql_feature(s->sql, SDB_FEATURE_QUOTED_STRINGS, 0);
     (void)sdb_sql_feature(s->sql, SDB_FEATURE_SCHEMA_WRITES, 0);
     PROPAGATE(session_check(s, sqlite3_db_config(s->db, DBCONFIG_LOAD_EXTENSION, 1, NULL)));
-    sdb_sql_on_progress(s->sql, s->is_cancelled, s);
     return sdb_sql_exec(s->sql, "PRAGMA foreign_keys = ON", NULL, NULL);
 }
 
@@ -50,6 +49,14 @@ static sdb_status check_archive(struct session *s, struct wire_reader *in)
     if (sqlite3_db_readonly(s->db, "main") == 0)
         status = sdb_log_archive_stat(session_database(s), &archive);
     put_string(&s->reply, status == SDB_OK ? archive.warning : sdb_errmsg());
+    return SDB_OK;
+}
+
+/* -> whether the original of this reader has switched to another database */
+static sdb_status is_stale(struct session *s, struct wire_reader *in)
+{
+    (void)in;
+    put_int(&s->reply, bridge_reader_is_stale(s->db));
     return SDB_OK;
 }
 
@@ -172,6 +179,7 @@ static sdb_status check_replaceable(struct session *s, struct wire_reader *in)
 const struct operation database_operations[] = {
     {"open", open_database, ACCESS_NONE},
     {"checkArchive", check_archive, ACCESS_NONE},
+    {"isStale", is_stale, ACCESS_NONE},
     {"allowSchemaWrites", allow_schema_writes, ACCESS_NONE},
     {"beginConcurrent", begin_concurrent, ACCESS_NONE},
     {"requestPriority", request_priority, ACCESS_NONE},

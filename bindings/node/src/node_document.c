@@ -142,7 +142,7 @@ static sdb_status read_documents(struct session *s, struct wire_reader *in)
     const char *name;
 
     if (!c) return out_of_memory();
-    PROPAGATE(slot_set(s, take_count(in), c, close_cursor));
+    PROPAGATE(slot_set_pinned(s, take_count(in), c, close_cursor));
     name = take_string(in);
     PROPAGATE(open_collection(s, name, false, &c->collection));
     PROPAGATE(start_cursor(c, name, in));

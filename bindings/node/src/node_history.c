@@ -7,6 +7,7 @@
 #include "bindings/node/src/node_session.h"
 
 enum { STREAM_SLOT = 1 }; /* a stream has its session to itself */
+enum { WAIT_SLICE_MS = 20 }; /* the library's wait cannot be interrupted */
 
 static sdb_status check_no_transaction(const struct session *s)
 {
@@ -102,13 +103,16 @@ static void put_commit(struct wire_writer *out, const sdb_committed *part)
     }
 }
 
-/* timeout -> a commit and its changes..., or an empty list */
+/* whether to wait -> a commit and its changes..., or an empty list */
 static sdb_status next_changes(struct session *s, struct wire_reader *in)
 {
+    sdb_changes *stream = slot_get(s, STREAM_SLOT, close_stream);
+    const bool waits = take_flag(in);
     sdb_committed part;
-    const sdb_status status = sdb_changes_next_part(slot_get(s, STREAM_SLOT, close_stream),
-                                                    (unsigned)take_count(in), &part);
+    sdb_status status;
 
+    do status = sdb_changes_next_part(stream, waits ? WAIT_SLICE_MS : 0, &part);
+    while (status == SDB_TIMEOUT && waits && !s->is_cancelled(s));
     if (status == SDB_OK) put_commit(&s->reply, &part);
     put_tag(&s->reply, TAG_END);
     return status == SDB_TIMEOUT ? SDB_OK : status;

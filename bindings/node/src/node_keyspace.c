@@ -261,7 +261,7 @@ static sdb_status open_snapshot(struct session *s, struct wire_reader *in)
     sdb_txn *txn;
 
     PROPAGATE(sdb_txn_begin(session_database(s), SDB_TXN_READ, &txn));
-    return slot_set(s, take_count(in), txn, end_snapshot);
+    return slot_set_pinned(s, take_count(in), txn, end_snapshot);
 }
 
 sdb_txn *take_reading_txn(const struct session *s, struct wire_reader *in)

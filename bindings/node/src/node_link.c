@@ -4,6 +4,8 @@
 
 #include <stdlib.h>
 
+#include "services/messaging/queue/store/queue_watch.h"
+
 enum { STACK_BYTES = 8 * 1024 * 1024 }; /* the deepest query needs about 3 MiB */
 
 struct link *link_new(void)
@@ -24,9 +26,15 @@ static void signal_flag(struct link *link, bool *flag)
     (void)pthread_cond_broadcast(&link->changed);
 }
 
-void link_free(struct link *link)
+void link_cancel(struct link *link)
 {
     atomic_store(&link->is_cancelled, true);
+    if (link->session.watch) sdb__queue_watch_stop(link->session.watch);
+}
+
+void link_free(struct link *link)
+{
+    link_cancel(link);
     signal_flag(link, &link->must_stop);
     if (link->has_thread) (void)pthread_join(link->thread, NULL);
     session_close(&link->session);
@@ -52,14 +60,30 @@ static bool await_turn(struct link *link)
     return goes_on;
 }
 
+/* Releases the mutex first, because the woken thread takes it at once. */
+static void unlock_and_wake(struct link *link)
+{
+    const bool must_stop = link->must_stop;
+
+    (void)pthread_mutex_unlock(&link->mutex);
+    (void)pthread_cond_broadcast(&link->changed);
+    if (!must_stop) link->wake(link);
+}
+
 static void post(struct link *link, struct wire_writer *message)
 {
     (void)pthread_mutex_lock(&link->mutex);
     link->outbox = message;
     link->is_threads_turn = false;
-    if (!link->must_stop) link->wake(link);
-    (void)pthread_mutex_unlock(&link->mutex);
-    (void)pthread_cond_broadcast(&link->changed);
+    unlock_and_wake(link);
+}
+
+void link_report_slow(struct link *link)
+{
+    if (link->is_slow) return;
+    (void)pthread_mutex_lock(&link->mutex);
+    link->is_slow = link->has_slow_report = true;
+    unlock_and_wake(link);
 }
 
 static void *serve_requests(void *context)
@@ -86,14 +110,17 @@ bool link_resume(struct link *link)
     return link->has_thread;
 }
 
-struct wire_writer *link_collect(struct link *link, bool waits)
+struct wire_writer *link_collect(struct link *link, bool waits, bool *out_is_slow)
 {
     struct wire_writer *message;
 
     (void)pthread_mutex_lock(&link->mutex);
-    while (waits && link->is_threads_turn) (void)pthread_cond_wait(&link->changed, &link->mutex);
+    while (waits && link->is_threads_turn && !link->has_slow_report)
+        (void)pthread_cond_wait(&link->changed, &link->mutex);
     message = link->outbox;
     link->outbox = NULL;
+    *out_is_slow = link->has_slow_report;
+    if (message != &link->session.callback) link->has_slow_report = false;
     (void)pthread_mutex_unlock(&link->mutex);
     return message;
 }

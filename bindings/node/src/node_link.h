@@ -22,17 +22,19 @@ struct link {
     uint32_t id;
     bool is_busy; /* a request has no reply yet; for JavaScript's thread only */
     unsigned polls;
+    uint64_t first_poll_ns; /* of the request; 0 before it */
+    bool is_slow;           /* link_report_slow has been called for the request */
     const struct operation *operation;
     struct wire_reader arguments;
     struct wire_buffer request, inbox; /* the copied arguments; the answer to a callback */
     atomic_bool is_cancelled;
-    void (*wake)(struct link *link); /* tells JavaScript's thread that `outbox` is set */
+    void (*wake)(struct link *link); /* tells JavaScript's thread to call link_collect */
 
     bool has_thread;
     pthread_t thread;
     pthread_mutex_t mutex; /* guards what follows */
     pthread_cond_t changed;
-    bool is_threads_turn, must_stop;
+    bool is_threads_turn, must_stop, has_slow_report;
     struct wire_writer *outbox; /* a reply or callback that JavaScript has not collected */
 };
 
@@ -43,8 +45,12 @@ void link_free(struct link *link);
 
 /* Hands the turn to the thread, with a request or an answer. False: it cannot be started. */
 bool link_resume(struct link *link);
-/* Takes the thread's message. NULL if it has none yet and `waits` is false. */
-struct wire_writer *link_collect(struct link *link, bool waits);
+/* Takes the thread's message, or returns NULL. `waits` waits for one, or for link_report_slow. */
+struct wire_writer *link_collect(struct link *link, bool waits, bool *out_is_slow);
+/* Ends the running request soon. A queue watch cannot be used again. */
+void link_cancel(struct link *link);
+/* On the thread: tells JavaScript, once, that other calls should not wait for this request. */
+void link_report_slow(struct link *link);
 /* On the thread: posts the session's callback, and waits for the answer. */
 sdb_slice link_call_back(struct link *link);
 

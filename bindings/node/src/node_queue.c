@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* node_queue.c: work queues. The first argument of each operation is a queue's name. */
+/* node_queue.c: work queues. The first argument of most operations is a queue's name. */
+#include <assert.h>
 #include <sdb/message_queue.h>
 
 #include "bindings/node/src/node_session.h"
+#include "services/messaging/queue/store/queue_watch.h"
 
 enum settlement { SETTLE_ACK, SETTLE_NACK, SETTLE_REJECT, SETTLE_EXTEND }; /* as in lib/queue.js */
 
@@ -124,6 +126,26 @@ static sdb_status await_message(struct session *s, struct wire_reader *in)
     return status == SDB_TIMEOUT ? SDB_OK : status;
 }
 
+static sdb_status open_watch(struct session *s, struct wire_reader *in)
+{
+    (void)in;
+    assert(!s->watch && !s->is_in_background);
+    return sdb__queue_watch_open(session_database(s), &s->watch);
+}
+
+/* -> the name of a watched queue that has a ready message */
+static sdb_status await_queue(struct session *s, struct wire_reader *in)
+{
+    const char *name = NULL;
+    sdb_status status;
+
+    (void)in;
+    do status = sdb__queue_watch_next(s->watch, INT32_MAX, &name);
+    while (status == SDB_TIMEOUT);
+    if (status == SDB_OK) put_string(&s->reply, name);
+    return status;
+}
+
 /* name, settlement, receipt, error, whether there is a duration, that duration */
 static sdb_status settle_message(struct session *s, struct wire_reader *in)
 {
@@ -172,6 +194,8 @@ const struct operation queue_operations[] = {
     {"receiveMessages", receive_messages, ACCESS_WRITE},
     {"peekMessages", peek_messages, ACCESS_READ},
     {"awaitMessage", await_message, ACCESS_NONE},
+    {"openWatch", open_watch, ACCESS_NONE},
+    {"awaitQueue", await_queue, ACCESS_NONE},
     {"settleMessage", settle_message, ACCESS_WRITE},
     {"redriveMessages", redrive_messages, ACCESS_WRITE},
     {"purgeMessages", purge_messages, ACCESS_WRITE},

@@ -4,14 +4,17 @@
 
 #include <stdlib.h>
 
+#include "services/messaging/queue/store/queue_watch.h"
+
 enum { SLOTS_MAX = 1 << 20, BATCH_BYTES = 32 * 1024, BACKGROUND_BATCH_BYTES = 192 * 1024 };
 
 /* ---- errors ------------------------------------------------------------------------------- */
 
 static void put_failure(struct session *s, int code, const char *message)
 {
-    if (s->has_failed) return;
+    if (s->has_failed && code != BRIDGE_NEEDS_MAIN) return;
     s->has_failed = true;
+    if (code == BRIDGE_NEEDS_MAIN && s->db) sdb__warnings_clear(bridge_warnings(s->db));
     wire_begin(&s->reply, WIRE_FAILURE);
     put_int(&s->reply, code);
     put_string(&s->reply, message);
@@ -32,6 +35,23 @@ sdb_status session_note(struct session *s, sdb_status status)
     return status;
 }
 
+sdb_status session_check_may_write(struct session *s)
+{
+    return s->refuses_writes ? session_fail(s, SESSION_WRITE_REFUSED) : SDB_OK;
+}
+
+sdb_status session_fail(struct session *s, int sqlite_code)
+{
+    put_failure(s, sqlite_code, sqlite3_errstr(sqlite_code));
+    return SDB_INVALID;
+}
+
+void session_begin_reply(struct session *s)
+{
+    s->has_failed = false;
+    wire_begin(&s->reply, WIRE_RESULT);
+}
+
 sdb_status out_of_memory(void)
 {
     return sdb_call_fail(NULL, SDB_NOMEM, "out of memory");
@@ -46,6 +66,20 @@ sdb_status fail_missing(const char *kind, const char *name)
 }
 
 /* ---- serving ------------------------------------------------------------------------------ */
+
+void session_attach(struct session *s)
+{
+    s->sql = bridge_sql(s->db);
+    sdb_sql_on_progress(s->sql, s->is_cancelled, s);
+    bridge_on_wait(s->db, s->on_lock_wait, s);
+}
+
+void session_publish(struct session *s)
+{
+    if (s->is_published || s->is_reader) return;
+    s->is_published = true;
+    bridge_publish(s->db);
+}
 
 sdb_db *session_database(const struct session *s)
 {
@@ -68,19 +102,18 @@ static sdb_status attempt(const struct bridge_scope *scope, void *context)
     struct session *s = call.session;
     sdb_status status;
 
-    s->has_failed = false;
-    wire_begin(&s->reply, WIRE_RESULT);
+    session_begin_reply(s);
     s->txn = scope->txn;
     status = session_note(s, call.operation->run(s, &call.arguments));
     s->txn = NULL;
     return status;
 }
 
-/* A named snapshot never changes, so it needs no locks. */
-static sdb_status run_on_snapshot(struct locked_call *call)
+/* For a named snapshot, a reader's scan that has its snapshot, and a reader's lookups. */
+static sdb_status run_without_locks(struct locked_call *call)
 {
     const enum access access = call->operation->access;
-    struct bridge_scope scope = {.db = call->session->snapshot};
+    struct bridge_scope scope = {.db = session_database(call->session)};
     sdb_status status;
 
     if (access == ACCESS_WRITE || access == ACCESS_SQL_WRITE)
@@ -97,7 +130,10 @@ static sdb_status run_with_locks(struct session *s, const struct operation *oper
     struct locked_call call = {s, operation, *in};
     sdb_status status = SDB_OK;
 
-    if (s->snapshot) return run_on_snapshot(&call);
+    if (s->snapshot || (s->is_reader && (s->pinned_count || !s->is_in_background)))
+        return run_without_locks(&call);
+    if (operation->access == ACCESS_WRITE || operation->access == ACCESS_SQL_WRITE)
+        PROPAGATE(session_check_may_write(s));
     PROPAGATE(session_check(
         s, bridge_call(s->db, (enum bridge_use)operation->access, attempt, &call, &status)));
     return status;
@@ -117,12 +153,32 @@ static void send_warnings(struct session *s)
     (void)callback_send(s, NULL);
 }
 
-void session_serve(struct session *s, const struct operation *operation, struct wire_reader *in)
+static void run_operation(struct session *s, const struct operation *operation,
+                          struct wire_reader *in)
 {
-    s->has_failed = false;
-    wire_begin(&s->reply, WIRE_RESULT);
     (void)session_note(s, operation->access == ACCESS_NONE ? operation->run(s, in)
                                                            : run_with_locks(s, operation, in));
+}
+
+/* A change of key closes a reader's database, unless it holds its mutex or has a transaction. */
+static void run_on_reader(struct session *s, const struct operation *operation,
+                          struct wire_reader *in)
+{
+    sqlite3_mutex_enter(sqlite3_db_mutex(s->db));
+    run_operation(s, operation, in);
+    if (s->pinned_count && sqlite3_get_autocommit(s->db))
+        (void)session_check(s, bridge_begin_concurrent(s->db, false));
+    else if (!s->pinned_count && !sqlite3_get_autocommit(s->db))
+        (void)session_check(s, sqlite3_exec(s->db, "ROLLBACK", NULL, NULL, NULL));
+    sqlite3_mutex_leave(sqlite3_db_mutex(s->db));
+}
+
+void session_serve(struct session *s, const struct operation *operation, struct wire_reader *in)
+{
+    session_begin_reply(s);
+    if (s->is_reader) run_on_reader(s, operation, in);
+    else run_operation(s, operation, in);
+    if (s->is_published) bridge_publish(s->db);
     if (s->db) send_warnings(s);
     if (s->reply.bytes.is_short)
         put_failure(s, SQLITE_NOMEM, "out of memory, or a result of more than 2 GiB");
@@ -141,6 +197,7 @@ void session_close(struct session *s)
     s->is_closing = true;
     for (size_t i = 0; i < s->slot_count; i++) slot_clear(s, i);
     free(s->slots);
+    sdb__queue_watch_close(s->watch);
     if (s->snapshot) (void)!sdb_close(s->snapshot);
     (void)sqlite3_close_v2(s->db);
     s->db = NULL;
@@ -163,7 +220,15 @@ sdb_status slot_set(struct session *s, uint64_t number, void *object, destroy_fn
         s->slot_count = count;
     }
     slot_clear(s, number);
-    s->slots[number] = (struct slot){object, destroy};
+    s->slots[number] = (struct slot){object, destroy, false};
+    return SDB_OK;
+}
+
+sdb_status slot_set_pinned(struct session *s, uint64_t number, void *object, destroy_fn destroy)
+{
+    PROPAGATE(slot_set(s, number, object, destroy));
+    s->slots[number].is_pinned = true;
+    s->pinned_count++;
     return SDB_OK;
 }
 
@@ -177,6 +242,7 @@ void slot_clear(struct session *s, uint64_t number)
 {
     if (number >= s->slot_count || !s->slots[number].object) return;
     s->slots[number].destroy(s->slots[number].object);
+    s->pinned_count -= s->slots[number].is_pinned;
     s->slots[number] = (struct slot){0};
 }
 

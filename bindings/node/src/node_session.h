@@ -32,11 +32,14 @@ enum callback {
     CALLBACK_RELEASE, CALLBACK_WARN
 };
 
+enum { SESSION_WRITE_REFUSED = SQLITE_ERROR | 101 << 8 }; /* as in lib/errors.js */
+
 typedef void (*destroy_fn)(void *object);
 
 struct slot {
     void *object;
     destroy_fn destroy; /* also identifies the type of the object */
+    bool is_pinned;
 };
 
 struct session {
@@ -45,14 +48,22 @@ struct session {
     sdb_txn *txn; /* during an operation with ACCESS_READ or ACCESS_WRITE */
     sdb_db *snapshot; /* if set, this named snapshot replaces the database for all but SQL */
     struct slot *slots;
-    size_t slot_count;
+    size_t slot_count, pinned_count;
     bool is_verbose, is_closing, has_failed;
     uint64_t callback_count;
     bool is_in_background;
+    bool is_reader;      /* it was opened by bridge_open_reader */
+    bool is_published;   /* session_publish has been called */
+    bool refuses_writes; /* the request has the kind WIRE_READ_ONLY */
+    bool may_need_main;  /* later calls must not overtake the request yet */
+    bool is_brief;       /* the request is interrupted when it turns out to be slow */
+    bool was_cut_short;  /* that has happened */
+    struct queue_watch *watch;
     struct wire_writer reply, callback;
     /* Delivers `callback`. The answer lasts until the next callback; it is empty on a failure. */
     sdb_slice (*call_javascript)(struct session *session);
     int (*is_cancelled)(void *session);
+    int (*on_lock_wait)(void *session); /* also returns whether the request is cancelled */
 };
 
 enum access {
@@ -74,6 +85,10 @@ extern const struct operation database_operations[], statement_operations[],
     cypher_operations[], queue_operations[], history_operations[], topic_operations[],
     bucket_operations[];
 
+/* Makes the session ready for requests, once `db` is open. */
+void session_attach(struct session *s);
+/* Lets readers follow the session from now on. The first call needs it to be idle. */
+void session_publish(struct session *s);
 /* Runs an operation, and leaves its results or its error in s->reply. */
 void session_serve(struct session *s, const struct operation *operation, struct wire_reader *in);
 /* Rolls back and frees everything but the message buffers. Calls no JavaScript. */
@@ -83,6 +98,10 @@ sdb_db *session_database(const struct session *s);
 /* These put an error into the reply, unless it has one, and return the status to pass on. */
 sdb_status session_check(struct session *s, int sqlite_code);
 sdb_status session_note(struct session *s, sdb_status status);
+sdb_status session_check_may_write(struct session *s);
+sdb_status session_fail(struct session *s, int sqlite_code);
+/* Empties the reply, for another attempt. */
+void session_begin_reply(struct session *s);
 
 /* These only set sdb_errmsg(). */
 sdb_status out_of_memory(void);
@@ -101,6 +120,8 @@ sdb_status slot_set(struct session *s, uint64_t number, void *object, destroy_fn
 /* NULL if the slot has no object of this type. */
 void *slot_get(const struct session *s, uint64_t number, destroy_fn destroy);
 void slot_clear(struct session *s, uint64_t number);
+/* As slot_set, for an object that uses the database outside any statement. */
+sdb_status slot_set_pinned(struct session *s, uint64_t number, void *object, destroy_fn destroy);
 
 /* Begins a call of the JavaScript object `target`, and returns the writer for its arguments. */
 struct wire_writer *callback_begin(struct session *s, enum callback kind, uint64_t target);

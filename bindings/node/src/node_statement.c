@@ -3,13 +3,15 @@
 #include <stdlib.h>
 
 #include "bindings/node/src/node_session.h"
+#include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/api/stmt_read_ahead.h"
 #include "sql-lite-frontend/parse/dialect.h"
 
 enum fetch { FETCH_FIRST, FETCH_NEXT, FETCH_BATCH }; /* as `Fetch` in lib/statement.js */
+enum prepare_flag { PREPARE_BRIEF = 1, PREPARE_QUIET = 2 }; /* as `Prepare` in lib/plans.js */
 enum { KEPT_PARAMETER_BYTES = 4096, SHORT_SCRIPT_BYTES = 16384 };
 
-struct statement {
+struct prepared {
     sqlite3_stmt *stmt;
     bool has_large_parameters;
     struct wire_buffer names; /* of the columns as last reported, each with its NUL */
@@ -17,14 +19,14 @@ struct statement {
 
 static void free_statement(void *object)
 {
-    struct statement *statement = object;
+    struct prepared *statement = object;
 
     (void)sqlite3_finalize(statement->stmt);
     free(statement->names.data);
     free(statement);
 }
 
-static sdb_status take_statement(struct session *s, struct wire_reader *in, struct statement **out)
+static sdb_status take_statement(struct session *s, struct wire_reader *in, struct prepared **out)
 {
     *out = slot_get(s, take_count(in), free_statement);
     if (*out) return SDB_OK;
@@ -65,29 +67,53 @@ static sdb_status prepare_next(struct session *s, sdb_slice *text, sqlite3_stmt 
 }
 
 /*
- * slot, SQL -> the remaining text (NULL: it has no statement), columns, readonly, parameters...,
- * whether it is in the standard dialect
+ * Planning computes constant expressions, and leaves one that is interrupted for the run. Other
+ * slow work, such as finding the columns of a file, fails instead, and is repeated in full.
+ */
+static sdb_status prepare_briefly(struct session *s, sdb_slice *text, sqlite3_stmt **out)
+{
+    sdb_status status;
+
+    s->is_brief = true;
+    status = prepare_next(s, text, out);
+    s->is_brief = false;
+    if (status == SDB_OK || !s->was_cut_short) return status;
+    s->was_cut_short = false;
+    sdb__warnings_clear(bridge_warnings(s->db));
+    session_begin_reply(s);
+    return prepare_next(s, text, out);
+}
+
+/*
+ * slot, flags, SQL -> the remaining text (NULL: it has no statement), columns, readonly,
+ * parameters..., whether it is in the standard dialect, whether its plan is complete
  */
 static sdb_status prepare(struct session *s, struct wire_reader *in)
 {
-    const uint64_t slot = take_count(in);
+    const uint64_t slot = take_count(in), flags = take_count(in);
     sdb_slice text = take_bytes(in);
-    struct statement *statement = calloc(1, sizeof *statement);
-    const sdb_stmt *stmt;
+    struct prepared *statement = calloc(1, sizeof *statement);
+    sdb_stmt *stmt;
 
     if (!statement) return out_of_memory();
     /* This frees the slot's statement first, so that the library can reuse its plan. */
     PROPAGATE(slot_set(s, slot, statement, free_statement));
-    PROPAGATE(prepare_next(s, &text, &statement->stmt));
+    s->was_cut_short = false;
+    PROPAGATE((flags & PREPARE_BRIEF ? prepare_briefly : prepare_next)(s, &text, &statement->stmt));
+    if (flags & PREPARE_QUIET) sdb__warnings_clear(bridge_warnings(s->db));
     put_string(&s->reply, statement->stmt ? text.data : NULL);
     if (!statement->stmt) return SDB_OK;
     stmt = bridge_stmt(statement->stmt);
+    /* A plan with an uncomputed constant computes it for each batch of rows. */
+    if (s->was_cut_short || (s->is_in_background && s->is_cancelled(s)))
+        stmt->may_be_cached = false;
     put_int(&s->reply, sdb_stmt_columns(stmt));
     put_int(&s->reply, sqlite3_stmt_readonly(statement->stmt));
     for (unsigned i = 1; i <= sdb_stmt_params(stmt); i++)
         put_string(&s->reply, sqlite3_bind_parameter_name(statement->stmt, (int)i));
     put_tag(&s->reply, TAG_END);
     put_int(&s->reply, sdb_stmt_is_standard(stmt));
+    put_int(&s->reply, !s->was_cut_short);
     return SDB_OK;
 }
 
@@ -133,24 +159,27 @@ static sdb_status bind_parameter(sdb_stmt *stmt, unsigned number, struct wire_re
     return bind_value(stmt, number, take_value(in));
 }
 
-static sdb_status log_statement(struct session *s, sqlite3_stmt *stmt)
+/* Checks that a statement may run, and logs it. COMMIT and the like count as read-only. */
+static sdb_status admit_statement(struct session *s, sqlite3_stmt *stmt)
 {
+    if (s->refuses_writes && !(sqlite3_stmt_readonly(stmt) && sqlite3_column_count(stmt)))
+        return session_check_may_write(s);
     if (!s->is_verbose) return SDB_OK;
     put_text(callback_begin(s, CALLBACK_LOG, 0), sdb_stmt_show(bridge_stmt(stmt)));
     return callback_send(s, NULL);
 }
 
-static sdb_status start(struct session *s, struct statement *statement, struct wire_reader *in)
+static sdb_status start(struct session *s, struct prepared *statement, struct wire_reader *in)
 {
     sdb_stmt *stmt = bridge_stmt(statement->stmt);
 
     statement->has_large_parameters = in->end - in->at > KEPT_PARAMETER_BYTES;
     for (unsigned i = 1; in->at < in->end; i++) PROPAGATE(bind_parameter(stmt, i, in));
-    return log_statement(s, statement->stmt);
+    return admit_statement(s, statement->stmt);
 }
 
 /* `code` is the result of the last step. */
-static sdb_status finish(struct session *s, const struct statement *statement, int code)
+static sdb_status finish(struct session *s, const struct prepared *statement, int code)
 {
     const sdb_status status = session_check(s, code);
 
@@ -172,7 +201,7 @@ static int step_to_end(sqlite3_stmt *stmt)
 static sdb_status run(struct session *s, struct wire_reader *in)
 {
     const int64_t total_before = sdb_sql_total_changes(s->sql);
-    struct statement *statement;
+    struct prepared *statement;
     int code;
 
     PROPAGATE(take_statement(s, in, &statement));
@@ -187,7 +216,7 @@ static sdb_status run(struct session *s, struct wire_reader *in)
 }
 
 /* A step plans the statement again if the schema has changed, which may change its columns. */
-static bool has_same_names(const struct statement *statement)
+static bool has_same_names(const struct prepared *statement)
 {
     const sdb_stmt *stmt = bridge_stmt(statement->stmt);
     const char *names = (const char *)statement->names.data;
@@ -201,7 +230,7 @@ static bool has_same_names(const struct statement *statement)
     return at == statement->names.size;
 }
 
-static void put_names(struct session *s, struct statement *statement, bool with_tables)
+static void put_names(struct session *s, struct prepared *statement, bool with_tables)
 {
     const sdb_stmt *stmt = bridge_stmt(statement->stmt);
 
@@ -233,7 +262,7 @@ static void put_nested_type(struct wire_writer *out, const sdb_stmt *stmt, unsig
 }
 
 /* -> the values of some rows..., whether more may follow. `code` is the result of a step. */
-static sdb_status put_rows(struct session *s, struct statement *statement, enum fetch fetch,
+static sdb_status put_rows(struct session *s, struct prepared *statement, enum fetch fetch,
                            int code)
 {
     sdb_stmt *stmt = bridge_stmt(statement->stmt);
@@ -276,7 +305,7 @@ static int begin_iteration(const struct session *s, sqlite3_stmt *stmt)
 /* slot, fetch, with tables, parameters... -> the columns if they have changed..., as put_rows */
 static sdb_status query(struct session *s, struct wire_reader *in)
 {
-    struct statement *statement;
+    struct prepared *statement;
     sdb_status status;
     enum fetch fetch;
     bool with_tables;
@@ -300,7 +329,7 @@ static sdb_status query(struct session *s, struct wire_reader *in)
 /* slot, fetch -> as put_rows */
 static sdb_status fetch_more(struct session *s, struct wire_reader *in)
 {
-    struct statement *statement;
+    struct prepared *statement;
     enum fetch fetch;
 
     PROPAGATE(take_statement(s, in, &statement));
@@ -311,7 +340,7 @@ static sdb_status fetch_more(struct session *s, struct wire_reader *in)
 /* slot */
 static sdb_status reset(struct session *s, struct wire_reader *in)
 {
-    struct statement *statement;
+    struct prepared *statement;
 
     PROPAGATE(take_statement(s, in, &statement));
     return finish(s, statement, SQLITE_OK);
@@ -320,7 +349,7 @@ static sdb_status reset(struct session *s, struct wire_reader *in)
 /* slot -> for each column its name, its origin's column, table and database, and its type... */
 static sdb_status describe(struct session *s, struct wire_reader *in)
 {
-    struct statement *statement;
+    struct prepared *statement;
 
     PROPAGATE(take_statement(s, in, &statement));
     for (int i = 0; i < sqlite3_column_count(statement->stmt); i++) {
@@ -346,7 +375,7 @@ static sdb_status exec(struct session *s, struct wire_reader *in)
         PROPAGATE(prepare_next(s, &text, &stmt));
         if (!stmt) break;
         status = s->is_cancelled(s) ? sdb_call_fail(NULL, SDB_CANCELLED, "interrupted")
-                                    : log_statement(s, stmt);
+                                    : admit_statement(s, stmt);
         if (status == SDB_OK) status = session_check(s, step_to_end(stmt));
         (void)sqlite3_finalize(stmt);
     }

@@ -20,7 +20,8 @@ _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "messages are little-e
 
 enum { WIRE_KIND_AT = 4, WIRE_TRANSACTION_AT = 5, WIRE_HEADER_BYTES = 6 };
 enum { WIRE_SHARED_BYTES = 256 * 1024, WIRE_POOL_BYTES = 4096, WIRE_POOLED_MAX = 255 };
-enum wire_kind { WIRE_RESULT, WIRE_FAILURE, WIRE_CALLBACK };
+/* A request has the kind WIRE_RESULT, or WIRE_READ_ONLY if its caller must not write. */
+enum wire_kind { WIRE_RESULT, WIRE_FAILURE, WIRE_CALLBACK, WIRE_READ_ONLY };
 
 enum wire_tag {
     TAG_NULL,

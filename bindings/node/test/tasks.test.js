@@ -36,8 +36,10 @@ test('another task waits or is refused, and never joins the transaction', async 
   ]) throws(call, /another task's transaction/);
   await rejects(db.execAsync('DROP TABLE t', AbortSignal.timeout(1)), { name: 'TimeoutError' });
   const waiting = [add(db, 1), db.transactionAsync(() => add(db, 2)), rowsOf(db)];
+  deepEqual(await waiting[2], []);
   await undo();
-  deepEqual((await Promise.all(waiting))[2], [1, 2]);
+  await Promise.all(waiting);
+  deepEqual(await rowsOf(db), [1, 2]);
 });
 
 test('a wait ends with the timeout or the connection', async t => {
@@ -72,7 +74,7 @@ test('random trees of concurrent savepoints keep exactly the successful writes',
 
 test('work that outlives a rollback commits nothing', async t => {
   const db = openTable(t);
-  for (const write of [add, (_, i) => db.transactionAsync(() => add(db, i))]) {
+  for (const write of [add, (_, i) => db.execAsync(`INSERT INTO t VALUES (${i})`)]) {
     let stray;
     await rejects(db.transactionAsync(async () => {
       stray = rejects(async () => {

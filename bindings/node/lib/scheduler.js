@@ -1,0 +1,255 @@
+// SPDX-License-Identifier: Apache-2.0
+// Decides when each asynchronous call runs, and whether on the main session or on a reader.
+//
+// Every call is a job, and takes a place in the main session's line as soon as no other task's
+// transaction is open. The main session runs the first job of that line. A read outside a
+// transaction is also offered to the readers. It keeps its place until it ends or turns out to be
+// slow, so later writes stay invisible to it, and it runs in order if only the main session can
+// answer it.
+//
+// A barrier is a job in the line that may write, outside transactionAsync(). A read starts after
+// the barriers that precede it, unless the main session is waiting for a lock.
+'use strict';
+
+const assert = require('node:assert');
+const { AsyncResource } = require('node:async_hooks');
+const { NEEDS_MAIN } = require('./errors');
+const { List } = require('./list');
+const { onAbort } = require('./signals');
+
+/** @import { Connection } from './connection' */
+/** @import { Entry } from './list' */
+/** @import { Scope } from './ownership' */
+/** @import { Session, Task } from './session' */
+
+/**
+ * What a job does. UNKNOWN is found out by trying a reader. MAIN_READ needs the main session.
+ * CONTROL is the package's own work, which waits for no transaction and is never refused.
+ */
+const Access = { READ: 0, UNKNOWN: 1, MAIN_READ: 2, WRITE: 3, CONTROL: 4 };
+
+class Job {
+  /** The caller's, in which the task and its callbacks run. */
+  context = new AsyncResource('sdb');
+  /** @type {Session | null} Where it is running. */
+  session = null;
+  /** @type {Scope | null} The transaction that it is part of. */
+  scope = null;
+  /** @type {{error: unknown} | null} */
+  cancelled = null;
+  /** On a reader, nothing waits for it any more. On the main session, it has waited for a lock. */
+  isSlow = false;
+  /** Whether it is running on a reader, or waiting for one. */
+  isOffered = false;
+  /** Whether a reader has passed its statement to the option `verbose`. */
+  wasLogged = false;
+  offeredAt = 0;
+  placedAt = 0;
+  /** @type {Entry<Job> | null} */
+  place = null;
+  /** @type {Entry<Job> | null} */
+  barrier = null;
+  /** @type {Entry<Job> | null} */
+  offer = null;
+  /** @type {(() => void) | null} Ends its wait for another task's transaction. */
+  stopWaiting = null;
+  /** @type {(() => void) | null} */
+  stopListening = null;
+
+  /**
+   * @param {number} access @param {(session: Session) => Task<unknown>} newTask
+   * @param {(value: any) => void} resolve @param {(error: unknown) => void} reject
+   */
+  constructor(access, newTask, resolve, reject) {
+    this.access = access;
+    this.newTask = newTask;
+    this.resolve = resolve;
+    this.reject = reject;
+  }
+}
+
+class Scheduler {
+  #main;
+  /** @type {List<Job>} */
+  #line = new List();
+  /** @type {List<Job>} */
+  #barriers = new List();
+  /** @type {List<Job>} The reads that have not started. */
+  #offers = new List();
+  /** @type {Job[]} Those that have. */
+  #reading = [];
+  #clock = 0;
+  #isDispatching = false;
+
+  /** @param {Connection} main */
+  constructor(main) {
+    this.#main = main;
+  }
+
+  /** Whether a synchronous call would have to wait. */
+  get isBusy() {
+    return this.#line.first !== undefined;
+  }
+
+  /**
+   * @template T
+   * @param {number} access @param {(session: Session) => Task<T>} newTask
+   * @param {AbortSignal} [signal] @param {Session} [reader] One that the caller has to itself.
+   * @returns {Promise<T>}
+   */
+  submit(access, newTask, signal, reader) {
+    return new Promise((resolve, reject) => {
+      const job = new Job(access, newTask, resolve, reject);
+      if (signal) job.stopListening = onAbort(signal, reason => this.cancel(job, reason));
+      if (reader) reader.start(job);
+      else this.#enter(job);
+    });
+  }
+
+  /** Runs in the job's context, and again whenever its wait ends. @param {Job} job */
+  #enter(job) {
+    const { ownership, readers, timeout } = this.#main;
+    job.stopWaiting = null;
+    try {
+      this.#main.checkOpen();
+      if (job.access !== Access.CONTROL) ownership.checkNotRefused();
+    } catch (error) {
+      this.cancel(job, error);
+      return;
+    }
+    job.scope = ownership.callerTransaction;
+    if (job.access <= Access.UNKNOWN && !job.offeredAt && !job.scope && readers.max) {
+      job.isOffered = true;
+      job.offeredAt = ++this.#clock;
+      job.offer = this.#offers.add(job);
+    }
+    if (job.access === Access.CONTROL || ownership.callerMayStart) {
+      this.#place(job);
+    } else {
+      job.stopWaiting = ownership.wait(() => job.context.runInAsyncScope(this.#enter, this, job),
+        timeout, error => job.isOffered ? this.#leaveLine(job) : this.cancel(job, error));
+    }
+    this.#dispatch();
+  }
+
+  /** @param {Job} job */
+  #place(job) {
+    const mayWrite = job.access === Access.UNKNOWN || job.access === Access.WRITE;
+    const logsInOrder = job.isOffered && this.#main.callbacks.logger;
+    job.placedAt = ++this.#clock;
+    job.place = this.#line.add(job);
+    if (!job.scope && (mayWrite || logsInOrder)) job.barrier = this.#barriers.add(job);
+  }
+
+  /** @param {Job} job */
+  #leaveLine(job) {
+    job.stopWaiting?.();
+    this.#line.remove(job.place);
+    this.#barriers.remove(job.barrier);
+    job.stopWaiting = job.place = job.barrier = null;
+  }
+
+  /** Takes a job away from the readers. @param {Job} job */
+  #withdraw(job) {
+    const index = this.#reading.indexOf(job);
+    if (index >= 0) this.#reading.splice(index, 1);
+    this.#offers.remove(job.offer);
+    job.isOffered = job.isSlow = false;
+  }
+
+  #dispatch() {
+    if (this.#isDispatching) return;
+    this.#isDispatching = true;
+    try {
+      while (this.#advanceOffers() || this.#advanceLine());
+    } finally {
+      this.#isDispatching = false;
+    }
+  }
+
+  /** Returns whether it has changed anything. */
+  #advanceOffers() {
+    const job = this.#offers.first, barrier = this.#barriers.first, main = this.#main;
+    if (!job || (barrier && barrier.placedAt < job.offeredAt && !main.job?.isSlow)) return false;
+    if (job.place && main.hasSharedTransaction) {
+      this.#withdraw(job);
+      return true;
+    }
+    if (this.#reading.length >= main.readers.max) return false;
+    this.#offers.remove(job.offer);
+    this.#reading.push(job);
+    try {
+      main.readers.findIdle().start(job);
+    } catch (error) {
+      this.cancel(job, error);
+    }
+    return true;
+  }
+
+  /** Returns whether it has changed anything. */
+  #advanceLine() {
+    const job = this.#line.first;
+    if (!job || job.session) return false;
+    if (!job.isOffered) this.#main.start(job);
+    else if (this.#reading.some(other => !other.isSlow)) return false;
+    else if (job.access === Access.UNKNOWN || this.#main.hasSharedTransaction) this.#withdraw(job);
+    else this.#leaveLine(job);
+    return true;
+  }
+
+  /** @param {Job} job */
+  noteSlow(job) {
+    job.isSlow = true;
+    if (job.isOffered) this.#leaveLine(job);
+    this.#dispatch();
+  }
+
+  /** Settles a job that is not running. @param {Job} job @param {boolean} hasFailed */
+  finish(job, hasFailed, /** @type {unknown} */ outcome) {
+    assert(!job.session);
+    const needsMain = outcome === NEEDS_MAIN && job.isOffered;
+    this.#withdraw(job);
+    if (!needsMain) {
+      this.#leaveLine(job);
+      job.stopListening?.();
+      (hasFailed ? job.reject : job.resolve)(outcome);
+    } else if (!job.place && !job.stopWaiting) {
+      job.context.runInAsyncScope(this.#enter, this, job);
+    }
+    this.#dispatch();
+  }
+
+  /** A running write may still commit, and its job then succeeds. @param {Job} job */
+  cancel(job, /** @type {unknown} */ error) {
+    if (job.session) job.session.interrupt(error);
+    else this.finish(job, true, error);
+  }
+
+  /** Cancels the calls of the transactions that have been aborted. */
+  cancelAborted() {
+    for (const job of this.#line.toArray().reverse()) {
+      const aborted = job.scope?.aborted;
+      if (aborted && job.access !== Access.CONTROL) this.cancel(job, aborted.error);
+    }
+  }
+
+  /** Cancels all that have not started. @param {unknown} error */
+  cancelWaiting(error) {
+    this.#isDispatching = true;
+    for (const job of [...this.#line.toArray(), ...this.#offers.toArray()]) {
+      if (!job.session) this.cancel(job, error);
+    }
+    this.#isDispatching = false;
+  }
+
+  /** Blocks until the line is empty. */
+  drain() {
+    for (let job; (job = this.#line.first);) {
+      const session = job.session ?? this.#reading.find(other => !other.isSlow)?.session;
+      assert(session, 'the first job is running, or waits for a short read');
+      session.collect(true);
+    }
+  }
+}
+
+module.exports = { Access, Job, Scheduler };
