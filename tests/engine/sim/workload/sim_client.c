@@ -5,7 +5,7 @@
 #include "index/kv/core/txn_expiry.h"
 #include "tests/engine/sim/workload/activities.h"
 
-enum { WORKERS_MAX = 40 };
+enum { WORKERS_MAX = 43 };
 
 /* A follower seldom tries to write, or its refused steps would use up the run. */
 enum { FOLLOWER_POLLS = 40 };
@@ -21,6 +21,7 @@ const struct activity *const activities[] = {
     &sql_writers,    &sql_readers,      &schema_changers,    &sql_contenders,
     &attached_writers, &sql_view_writers, &secret_erasers, &blob_users,
     &slow_committers, &long_retriers, &lease_holders, &name_racers,
+    &wait_cancellers, &queue_watchers,
     NULL};
 
 _Static_assert(sizeof activities / sizeof(const struct activity *) <= ACTIVITIES_MAX,
