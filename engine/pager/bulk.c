@@ -79,7 +79,7 @@ static sdb_status take(struct bulk *b, uint64_t blocks, enum place_kind kind, ui
 {
     uint64_t skip = kind == PLACE_PAGE ? (0 - b->first) % SPACE_WHOLE : 0, run;
 
-    /* An erasure cannot reach the deleted data in blocks that are taken but not yet written. */
+    /* An erasure would have to wait for blocks that are taken but not yet written. */
     if (atomic_load(&b->pager->is_erasing) && !MUTANT(reserved_blocks_not_erased)) {
         give_rest(b);
         return sdb__pool_take(b->pager, blocks * SPACE_BLOCK, kind, out_place);
@@ -135,6 +135,7 @@ sdb_status sdb__bulk_write(struct bulk *b)
     struct io_op ops[BULK_ROW], op;
     struct pack_room *room = NULL;
     struct pager *p = b->pager;
+    const bool scrubs = atomic_load(&p->is_erasing);
     struct io_queue *queue;
     sdb_status status;
 
@@ -150,6 +151,8 @@ sdb_status sdb__bulk_write(struct bulk *b)
     sdb__pool_queue_put(p, queue);
     sdb__pool_room_put(p, room);
     if (status == SDB_OK) {
+        for (size_t i = 0; scrubs && i < count; i++)
+            sdb__pool_note_written(p, pages[i].entry.place);
         b->written = b->count;
         atomic_fetch_add_explicit(&p->written, count, memory_order_relaxed);
     }
@@ -193,6 +196,7 @@ sdb_status sdb__bulk_adopt(struct bulk *b)
     }
     while (status != SDB_OK && i) /* the places stay ours: nothing is dropped, nothing can fail */
         ASIDE(sdb__map_set(map, b->pages[--i].id, (struct map_entry){0, 0}, map->epoch, true));
+    while (i) sdb__pool_note_adopted_locked(b->pager, b->pages[--i].entry.place);
     (void)pthread_mutex_unlock(&b->pager->map_lock);
     if (status == SDB_OK) b->count = b->written = 0;
     return status;

@@ -136,8 +136,10 @@ sdb_status sdb__pool_write_map(struct pager *p, struct io_queue *queue, const ui
     status = sdb__pool_clear_last_block(p, at.place);
     if (status == SDB_OK) status = sdb__stored_write(queue, p->options.file, &at, bytes, size);
     if (status != SDB_OK) sdb__pool_untake(p, at.place);
-    else *out_at = at;
-    return status;
+    TRY(status);
+    sdb__pool_note_written(p, at.place);
+    *out_at = at;
+    return SDB_OK;
 }
 
 static sdb_status write_chunks(struct pager *p, struct io_queue *queue, uint8_t *bytes,

@@ -36,6 +36,7 @@ static sdb_status enter(struct pager *p, uint64_t id, struct frame *frame, struc
     if (*out_entered) status = sdb__map_set(&p->map, id, entry, epoch, false);
     if (status != SDB_OK) *out_entered = false;
     if (*out_entered) {
+        map_note_written(&p->map, entry.place); /* no erasure runs during a checkpoint */
         sdb__map_set_seal(&p->map, id, seal, epoch);
         atomic_store_explicit(&frame->leaving, true, memory_order_relaxed);
         atomic_store_explicit(&frame->dirty, false, memory_order_relaxed);

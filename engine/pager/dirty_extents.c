@@ -324,6 +324,7 @@ static sdb_status write_dirty(struct pager *p, struct dirty_extent *entry)
     status = read_value_locked(p, entry->value, 0, data, extent.size);
     (void)pthread_mutex_unlock(&dirty->lock);
     if (status == SDB_OK) status = sdb__extent_store(p, &extent, data);
+    if (status == SDB_OK) sdb__pool_note_written(p, extent.place); /* also with erasing off */
     sdb__mem_free(p->allocator, data);
     (void)pthread_mutex_lock(&dirty->lock);
     if (status == SDB_OK && entry->is_dirty) mark_written(p, entry); /* I3 */
@@ -583,6 +584,16 @@ sdb_status sdb__dirty_extents_store(struct pager *p, uint64_t place)
 bool sdb__dirty_extents_has_locked(struct pager *p, uint64_t place)
 {
     return find_dirty(&p->dirty_extents, place) != NULL;
+}
+
+bool sdb__dirty_extents_has(struct pager *p, uint64_t place)
+{
+    if (!p->dirty_extents.count) return false;
+    (void)pthread_mutex_lock(&p->dirty_extents.lock);
+    const bool has = sdb__dirty_extents_has_locked(p, place);
+
+    (void)pthread_mutex_unlock(&p->dirty_extents.lock);
+    return has;
 }
 
 /* ---- checkpoints -------------------------------------------------------------------------- */

@@ -68,6 +68,7 @@ SDB_MUST_USE sdb_status sdb__dirty_extents_store(struct pager *p, uint64_t place
 SDB_MUST_USE sdb_status sdb__dirty_extents_read(struct pager *p, const struct extent *extent,
                                                 uint64_t offset, void *to, uint64_t size);
 /* True if the extent at `place` is dirty, or a dirty one may need its blocks. */
+bool sdb__dirty_extents_has(struct pager *p, uint64_t place);
 bool sdb__dirty_extents_has_locked(struct pager *p, uint64_t place);
 /* Notes that no checkpoint will name the extent. */
 void sdb__dirty_extents_note_transient(struct pager *p, uint64_t place);

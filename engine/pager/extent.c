@@ -126,8 +126,12 @@ sdb_status sdb__extent_allocate(struct pager *p, uint64_t size, uint64_t digest,
 
 sdb_status sdb__extent_store(struct pager *p, const struct extent *extent, const void *data)
 {
+    const bool clears_padding = atomic_load(&p->is_erasing);
+
     TRY(sdb__pool_clear_last_block(p, extent->place));
-    return move_data(p, IO_WRITE, extent, 0, (void *)(uintptr_t)data, extent->size);
+    TRY(move_data(p, IO_WRITE, extent, 0, (void *)(uintptr_t)data, extent->size));
+    if (clears_padding) sdb__pool_note_written(p, extent->place);
+    return SDB_OK;
 }
 
 sdb_status sdb__pager_extent_write(struct pager *p, const void *data, uint64_t size,
@@ -151,6 +155,7 @@ sdb_status sdb__pager_extent_adopt(struct pager *p, const struct extent *extent,
                                    uint64_t *out_id)
 {
     struct map_entry entry = {extent->place, extent->checksum};
+    const bool is_written_back = sdb__dirty_extents_has(p, extent->place);
     uint64_t id;
     sdb_status status;
 
@@ -158,6 +163,7 @@ sdb_status sdb__pager_extent_adopt(struct pager *p, const struct extent *extent,
     (void)pthread_mutex_lock(&p->map_lock);
     status = sdb__map_set(&p->map, id, entry, p->map.epoch, false);
     if (status != SDB_OK) sdb__pool_give_id_locked(p, id);
+    else if (!is_written_back) sdb__pool_note_adopted_locked(p, extent->place);
     (void)pthread_mutex_unlock(&p->map_lock);
     if (status == SDB_OK) *out_id = id;
     return status;

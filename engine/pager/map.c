@@ -110,8 +110,8 @@ uint64_t sdb__map_bytes(const struct map *map)
 
     return (map->made + map->copied_most) * chunk + map->capacity * sizeof *map->chunks +
            places * sizeof *map->dropped.places +
-           (map->space.word_capacity + map->space.held.capacity + map->space.erased.capacity) *
-               sizeof *map->space.words +
+           (map->space.word_capacity + map->space.held.capacity + map->space.erased.capacity +
+            map->space.unwritten.capacity + map->space.due.capacity) * sizeof *map->space.words +
            map->space.idle_capacity;
 }
 
@@ -123,13 +123,13 @@ struct map_entry sdb__map_get(const struct map *map, uint64_t id)
     return map->chunks[index].entries[id & (map->per_chunk - 1)];
 }
 
-static sdb_status run_list_add(const sdb_allocator *allocator, struct run_list *list,
-                               uint64_t place)
+static void run_list_add(struct map *map, struct run_list *list, uint64_t place)
 {
-    TRY(sdb__mem_reserve(allocator, &list->places, &list->capacity, list->count + 1,
-                         sizeof *list->places));
-    list->places[list->count++] = place;
-    return SDB_OK;
+    if (sdb__mem_reserve(map->allocator, &list->places, &list->capacity, list->count + 1,
+                         sizeof *list->places) == SDB_OK)
+        list->places[list->count++] = place;
+    else
+        map->has_leaked = true;
 }
 
 static void give_back(struct map *map, uint64_t place)
@@ -222,13 +222,12 @@ void sdb__map_set_seal(struct map *map, uint64_t id, const struct page_seal *sea
 
 void sdb__map_drop(struct map *map, uint64_t place)
 {
-    (void)!run_list_add(map->allocator, &map->dropped, place);
+    run_list_add(map, &map->dropped, place);
 }
 
 void sdb__map_drop_since(struct map *map, uint64_t place, uint64_t epoch)
 {
-    (void)!run_list_add(map->allocator, epoch < map->epoch ? &map->dropped_cut : &map->dropped,
-                        place);
+    run_list_add(map, epoch < map->epoch ? &map->dropped_cut : &map->dropped, place);
 }
 
 void sdb__map_cut(struct map *map)
@@ -239,7 +238,7 @@ void sdb__map_cut(struct map *map)
         map->chunks[i].changed = false;
     }
     for (size_t i = 0; i < map->dropped.count; i++)
-        if (run_list_add(map->allocator, &map->dropped_cut, map->dropped.places[i])) break;
+        run_list_add(map, &map->dropped_cut, map->dropped.places[i]);
     map->dropped.count = 0;
     map->epoch++;
     map->cutting = true;
@@ -262,7 +261,7 @@ void sdb__map_encode_chunk(const struct map *map, size_t index, uint8_t *to)
 void sdb__map_retire(struct map *map, uint64_t place, bool pinned)
 {
     if (!pinned) give_back(map, place);
-    else (void)!run_list_add(map->allocator, &map->dropped_pinned, place);
+    else run_list_add(map, &map->dropped_pinned, place);
 }
 
 /* Settles where a chunk or the directory stands, now that the checkpoint has ended. */

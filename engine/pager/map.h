@@ -102,6 +102,7 @@ struct map {
     struct run_list dropped_cut; /* free once the checkpoint being written is durable */
     struct run_list dropped;     /* free once the one after it is */
     struct run_list dropped_pinned; /* free once the pins are gone, too */
+    bool has_leaked;        /* a place is missing from those lists, for lack of memory */
     struct space space;
     struct map_entry directory, directory_next; /* like stored and next of a chunk */
     uint64_t pages, extents; /* ids in use */
@@ -145,6 +146,12 @@ static inline void map_count(struct map *map, uint64_t place, int sign)
     if (place_kind(place) != PLACE_PACKED) return;
     map->packed += by;
     map->packed_blocks += by * place_blocks(place);
+}
+
+/* Every writer of a taken place calls this, or else an erasure waits for it. See space.h. */
+static inline bool map_note_written(struct map *map, uint64_t place)
+{
+    return sdb__space_note_written(&map->space, place_first(place), place_blocks(place));
 }
 
 /* Makes the map reach to `id`. */

@@ -24,7 +24,7 @@
 #include "engine/pager/block_copy.h"
 #include "engine/pager/pager_erase.h"
 
-enum { PIECE = BLOCK_COPY_BYTES };
+enum { PIECE = BLOCK_COPY_BYTES, PADDING_TRIES_MAX = 8 };
 
 void sdb__pager_place(struct pager *p, enum pager_placing placing)
 {
@@ -195,6 +195,8 @@ static sdb_status enter_copy(struct pager *p, uint64_t id, struct map_entry from
         status = sdb__map_set(&p->map, id, to, p->map.epoch, false);
     if (status != SDB_OK)
         sdb__space_give(&p->map.space, place_first(to.place), place_blocks(to.place));
+    else
+        map_note_written(&p->map, to.place);
     (void)pthread_mutex_unlock(&p->map_lock);
     (void)pthread_mutex_unlock(&p->dirty_extents.lock);
     return status == SDB_END ? SDB_OK : status;
@@ -260,12 +262,18 @@ sdb_status sdb__pager_move_extent(struct pager *p, uint64_t id)
 
 sdb_status sdb__pager_erase_padding(struct pager *p, uint64_t id, uint64_t size)
 {
-    struct extent extent;
-    bool found;
+    /* A vacuum may move the extent meanwhile, with its padding. */
+    for (unsigned i = 0; i < PADDING_TRIES_MAX; i++) {
+        struct extent extent;
+        bool found;
 
-    TRY(sdb__pager_extent_find(p, id, size, &extent));
-    TRY(sdb__pool_find_padding(p, extent.place, size, false, &found));
-    return found ? move_extent(p, id, size) : SDB_OK;
+        TRY(sdb__pager_extent_find(p, id, size, &extent));
+        TRY(sdb__pool_find_padding(p, extent.place, size, false, &found));
+        if (found) TRY(move_extent(p, id, size));
+        else if (sdb__pool_entry(p, id).place == extent.place) return SDB_OK;
+    }
+    atomic_store(&p->has_missed_scrub, true);
+    return SDB_OK;
 }
 
 /* ---- what cannot be read ------------------------------------------------------------------ */

@@ -5,18 +5,25 @@
  * Free blocks are erased as they would be written: a run is taken from the free space first, so no
  * durable, pinned or named checkpoint has it, and no other thread can get it meanwhile. A run is
  * read before it is overwritten, which leaves holes as they are.
+ *
+ * An allocated block keeps its old bytes until it is written, and other threads allocate during an
+ * erasure. So an erasure first marks all blocks that may have old bytes as *due* (space.h). It is
+ * complete when each has been zeroed here, or overwritten by the thread that took it.
  */
 #include "engine/pager/pager_erase.h"
 
 #include <assert.h>
 #include <string.h>
 
+#include "engine/base/clock.h"
+#include "engine/base/invariant.h"
 #include "engine/base/mem.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/pager/pool.h"
 
 enum { ERASE_BLOCKS = 512 }; /* in one read */
+enum { WRITER_POLLS = 100, WRITER_POLL_NS = 5000000 };
 
 static const uint8_t zero_block[SPACE_BLOCK];
 
@@ -44,6 +51,20 @@ uint8_t *sdb__pool_scrub(struct pager *p, uint8_t *data, struct pack_room **room
     copy = sdb__pack_room_page(*room, index);
     p->options.scrub(data, p->at.page_size, copy);
     return copy;
+}
+
+void sdb__pool_note_written(struct pager *p, uint64_t place)
+{
+    (void)pthread_mutex_lock(&p->map_lock);
+    map_note_written(&p->map, place);
+    (void)pthread_mutex_unlock(&p->map_lock);
+}
+
+void sdb__pool_note_adopted_locked(struct pager *p, uint64_t place)
+{
+    ASSERT_HELD(&p->map_lock);
+    if (map_note_written(&p->map, place) && atomic_load(&p->is_erasing))
+        atomic_store(&p->has_missed_scrub, true);
 }
 
 /* ---- the padding of extents --------------------------------------------------------------- */
@@ -107,6 +128,15 @@ bool sdb__pager_has_retired_blocks(struct pager *p)
     return has;
 }
 
+bool sdb__pager_has_leaked_blocks(struct pager *p)
+{
+    (void)pthread_mutex_lock(&p->map_lock);
+    const bool has = p->map.has_leaked;
+
+    (void)pthread_mutex_unlock(&p->map_lock);
+    return has;
+}
+
 bool sdb__pager_has_old_readers(struct pager *p)
 {
     bool has;
@@ -163,6 +193,32 @@ static sdb_status erase_runs(struct pager *p, struct io_queue *queue, uint8_t *m
     return status == SDB_END ? SDB_OK : status;
 }
 
+static bool has_due_blocks(struct pager *p)
+{
+    (void)pthread_mutex_lock(&p->map_lock);
+    const bool has = sdb__space_has_due(&p->map.space);
+
+    (void)pthread_mutex_unlock(&p->map_lock);
+    return has && !MUTANT(unwritten_blocks_not_erased);
+}
+
+static sdb_status erase_due_blocks(struct pager *p, struct io_queue *queue, uint8_t *memory)
+{
+    (void)pthread_mutex_lock(&p->map_lock);
+    const sdb_status status = sdb__space_mark_due(&p->map.space);
+
+    (void)pthread_mutex_unlock(&p->map_lock);
+    TRY(status);
+    for (unsigned i = 0; i < WRITER_POLLS; i++) {
+        TRY(erase_runs(p, queue, memory));
+        if (has_due_blocks(p)) TRY(sdb__dirty_extents_flush(p));
+        /* A vacuum may have moved the end of the space before some of them. */
+        if (!has_due_blocks(p)) return sdb__pager_shrink_file(p);
+        sdb__clock_sleep_ns(WRITER_POLL_NS);
+    }
+    return SDB_END;
+}
+
 sdb_status sdb__pager_erase_free(struct pager *p)
 {
     struct io_queue *queue;
@@ -172,8 +228,8 @@ sdb_status sdb__pager_erase_free(struct pager *p)
     TRY(sdb__pager_shrink_file(p));
     TRY(sdb__pool_queue_get(p, &queue));
     memory = sdb__mem_alloc(p->allocator, (size_t)ERASE_BLOCKS * SPACE_BLOCK);
-    status = memory ? erase_runs(p, queue, memory) : SDB_NOMEM;
-    if (status == SDB_OK && sdb__io_sync(queue, p->options.file) != SDB_OK) status = SDB_IO;
+    status = memory ? erase_due_blocks(p, queue, memory) : SDB_NOMEM;
+    if (status >= SDB_OK && sdb__io_sync(queue, p->options.file) != SDB_OK) status = SDB_IO;
     sdb__mem_free(p->allocator, memory);
     sdb__pool_queue_put(p, queue);
     return status;

@@ -10,7 +10,10 @@
  * superblocks have `owes_erasure`.
  */
 void sdb__pager_set_erasing(struct pager *pager, bool is_on);
-/* True if, since the last call, a page was written unscrubbed for lack of memory. */
+/*
+ * True if, since the last call, a page or an extent has entered the map with its unused bytes:
+ * memory was short, or it was written before erasing began.
+ */
 bool sdb__pager_missed_scrub(struct pager *pager);
 
 /* Moves an extent of `size` bytes if the rest of its last block is not zero. Not at a cut. */
@@ -18,6 +21,8 @@ SDB_MUST_USE sdb_status sdb__pager_erase_padding(struct pager *pager, uint64_t i
 
 /* True if a checkpoint may release blocks even though no page has changed. */
 bool sdb__pager_has_retired_blocks(struct pager *pager);
+/* True if, for lack of memory, unused blocks stay allocated until the next open. */
+bool sdb__pager_has_leaked_blocks(struct pager *pager);
 /* True while a backup, a check or another process may be reading an older checkpoint. */
 bool sdb__pager_has_old_readers(struct pager *pager);
 
@@ -31,6 +36,7 @@ SDB_MUST_USE sdb_status sdb__pager_store_erasure(struct pager *pager, bool owes_
 /*
  * Shortens the file, zeroes its free blocks and syncs it. The first call reads all free blocks, and
  * later ones those that were freed since. Not during a checkpoint. SDB_IO is final for the pager.
+ * It also waits for the writes to allocated blocks, and returns SDB_END if one does not come.
  */
 SDB_MUST_USE sdb_status sdb__pager_erase_free(struct pager *pager);
 

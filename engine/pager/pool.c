@@ -215,6 +215,7 @@ static size_t enter_writes(struct pager *p, const uint32_t *frames, size_t count
             continue;
         }
         if (sdb__map_set(&p->map, id, pages[i].entry, epoch, false) != SDB_OK) break;
+        map_note_written(&p->map, pages[i].entry.place);
         sdb__map_set_seal(&p->map, id, &pages[i].seal, epoch);
         sdb__change_buffer_reset_locked(p, id, epoch == p->map.epoch ? pages[i].capacity : 0);
         atomic_store_explicit(&frame->dirty, false, memory_order_relaxed);

@@ -328,6 +328,13 @@ void sdb__pool_release_shared(struct pager *p, uint64_t id);
 
 /* Returns a page that is about to be stored uncompressed, or its scrubbed copy in *room. */
 uint8_t *sdb__pool_scrub(struct pager *p, uint8_t *data, struct pack_room **room, unsigned index);
+/* Takes map_lock for map_note_written. */
+void sdb__pool_note_written(struct pager *p, uint64_t place);
+/*
+ * Extents and bulk pages that were written with erasing off count as unwritten until they enter the
+ * map, because of their unused bytes. This leaves them to a full pass from then on.
+ */
+void sdb__pool_note_adopted_locked(struct pager *p, uint64_t place);
 /* While erasing, zeroes the last block of a new extent, which its bytes may not fill. */
 SDB_MUST_USE sdb_status sdb__pool_clear_last_block(struct pager *p, uint64_t place);
 /* Sets *out_found if bytes follow an extent's `size` bytes in its last block, and may zero them. */

@@ -10,8 +10,8 @@
  *   `used` that of the blocks with one in words or in what is held. I3 if hopeless[0] is h > 0, no
  *   free run below end has h or more blocks; likewise [1] for runs from a multiple of SPACE_WHOLE
  *   on. I4 a unit that is not free is neither idle nor a hole.
- * Costs: memory 1/4000 of the file, twice with kept checkpoints; a search looks at 64 blocks a
- *   step.
+ * Costs: memory 1/4000 of the file for each bitmap, of which 2 always exist; a search looks at 64
+ *   blocks a step.
  * Source: next fit as in Knuth, TAOCP 1, 2.5. Not here: best fit, a tree of runs; durability.
  */
 #include "engine/pager/space.h"
@@ -73,6 +73,12 @@ static void mark(uint64_t *words, uint64_t first, uint64_t count, bool used)
     }
 }
 
+static void remove_blocks(struct block_set *set, uint64_t first, uint64_t count)
+{
+    if (first < set->end)
+        mark(set->words, first, count < set->end - first ? count : set->end - first, false);
+}
+
 /* Somebody takes a run: its units are neither idle nor holes any more, nor erased. */
 static void forget(struct space *space, uint64_t first, uint64_t count)
 {
@@ -80,9 +86,16 @@ static void forget(struct space *space, uint64_t first, uint64_t count)
         space->holes -= space->idle[unit] == SPACE_HOLE;
         space->idle[unit] = 0;
     }
-    if (first < space->erased.end)
-        mark(space->erased.words, first,
-             count < space->erased.end - first ? count : space->erased.end - first, false);
+    remove_blocks(&space->erased, first, count);
+}
+
+static void own_free_run(struct space *space, uint64_t first, uint64_t count)
+{
+    mark(space->words, first, count, true);
+    mark(space->unwritten.words, first, count, true);
+    forget(space, first, count);
+    space->used += count;
+    space->owned += count;
 }
 
 /* Makes a bitmap reach to block `end`. */
@@ -104,6 +117,7 @@ sdb_status sdb__space_reach(struct space *space, uint64_t end)
                          (size_t)(end / SPACE_UNIT + 1), 1));
     if (space->idle_capacity > old)
         memset(space->idle + old, 0, space->idle_capacity - old);
+    TRY(reach(space->allocator, &space->unwritten.words, &space->unwritten.capacity, end));
     return reach(space->allocator, &space->words, &space->word_capacity, end);
 }
 
@@ -123,6 +137,8 @@ void sdb__space_done(struct space *space)
         sdb__mem_free(space->allocator, space->idle);
         sdb__blocks_done(space->allocator, &space->held);
         sdb__blocks_done(space->allocator, &space->erased);
+        sdb__blocks_done(space->allocator, &space->unwritten);
+        sdb__blocks_done(space->allocator, &space->due);
     }
     *space = (struct space){0};
 }
@@ -197,10 +213,7 @@ sdb_status sdb__space_take(struct space *space, uint64_t count, uint64_t *out_fi
         if (first > space->end) hope(space);
         space->end = first + count;
     }
-    mark(space->words, first, count, true);
-    forget(space, first, count);
-    space->used += count;
-    space->owned += count;
+    own_free_run(space, first, count);
     space->cursor = first + count;
     *out_first = first;
     return SDB_OK;
@@ -223,6 +236,7 @@ void sdb__space_give(struct space *space, uint64_t first, uint64_t count)
     assert(count > 0 && first + count <= space->end);
     assert(find(space, first, first + count, NOT_OWNED) == first + count);
     mark(space->words, first, count, false);
+    mark(space->unwritten.words, first, count, false);
     space->used -= count - count_held(space, first, count);
     space->owned -= count;
     if (space->cursor == first + count) space->cursor = first; /* it was taken last */
@@ -236,10 +250,7 @@ sdb_status sdb__space_take_free(struct space *space, uint64_t from, uint64_t lea
 
     if (first == space->end) return SDB_END;
     stop = find(space, first, space->end, USED);
-    mark(space->words, first, stop - first, true);
-    forget(space, first, stop - first);
-    space->used += stop - first;
-    space->owned += stop - first;
+    own_free_run(space, first, stop - first);
     *out_first = first;
     *out_count = stop - first;
     return SDB_OK;
@@ -358,10 +369,7 @@ sdb_status sdb__space_take_idle(struct space *space, uint64_t from, uint64_t cou
     if (run == 0 || run < least) return SDB_END;
     *out_first = unit - run;
     *out_count = run;
-    mark(space->words, *out_first * SPACE_UNIT, run * SPACE_UNIT, true);
-    forget(space, *out_first * SPACE_UNIT, run * SPACE_UNIT);
-    space->used += run * SPACE_UNIT;
-    space->owned += run * SPACE_UNIT;
+    own_free_run(space, *out_first * SPACE_UNIT, run * SPACE_UNIT);
     return SDB_OK;
 }
 
@@ -416,6 +424,39 @@ void sdb__space_give_erased(struct space *space, uint64_t first, uint64_t count)
     sdb__space_give(space, first, count);
     mark(space->erased.words, first, count, true);
     if (first + count > space->erased.end) space->erased.end = first + count;
+    remove_blocks(&space->due, first, count);
+}
+
+bool sdb__space_note_written(struct space *space, uint64_t first, uint64_t count)
+{
+    assert(count > 0 && first + count <= space->end);
+    const bool was_unwritten = space->unwritten.words[first / BITS] >> first % BITS & 1;
+
+    mark(space->unwritten.words, first, count, false);
+    remove_blocks(&space->due, first, count);
+    return was_unwritten;
+}
+
+sdb_status sdb__space_mark_due(struct space *space)
+{
+    TRY(reach(space->allocator, &space->erased.words, &space->erased.capacity, space->end));
+    TRY(reach(space->allocator, &space->due.words, &space->due.capacity, space->end));
+    for (uint64_t i = 0; i * BITS < space->end; i++)
+        space->due.words[i] =
+            space->unwritten.words[i] | ~(space->words[i] | space->erased.words[i]);
+    space->due.end = space->end;
+    return SDB_OK;
+}
+
+bool sdb__space_has_due(const struct space *space)
+{
+    const uint64_t end = space->due.end < space->end ? space->due.end : space->end;
+
+    for (uint64_t at = space->floor; at < end; at += BITS - at % BITS)
+        if (space->due.words[at / BITS] & ~held_word(space, at / BITS) &
+            mask_of(at % BITS, end - at))
+            return true;
+    return false;
 }
 
 /* -------------------------------------------------------------------------------------------- */

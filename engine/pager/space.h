@@ -39,6 +39,8 @@ struct space {
     size_t word_capacity;
     struct block_set held;
     struct block_set erased; /* free blocks that are known to hold only zeros */
+    struct block_set unwritten; /* taken blocks that may still have some of their old bytes */
+    struct block_set due;    /* blocks that the running erasure must see overwritten */
     uint64_t end;         /* blocks from here on have never been used, or were given back */
     uint64_t used;        /* blocks below end that are owned or held */
     uint64_t owned;
@@ -123,6 +125,16 @@ void sdb__space_give_hole(struct space *space, uint64_t first, uint64_t count);
 SDB_MUST_USE sdb_status sdb__space_take_unerased(struct space *space, uint64_t from, uint64_t most,
                                                  uint64_t *out_first, uint64_t *out_count);
 void sdb__space_give_erased(struct space *space, uint64_t first, uint64_t count);
+
+/* A taken run has been overwritten. Returns false if that was known. */
+bool sdb__space_note_written(struct space *space, uint64_t first, uint64_t count);
+/*
+ * Makes the blocks due that are unwritten, or free and not erased. Each stays so until it is erased
+ * or written, however often it is taken and given back.
+ */
+SDB_MUST_USE sdb_status sdb__space_mark_due(struct space *space);
+/* True if a block between the floor and the end is due, and is not held. */
+bool sdb__space_has_due(const struct space *space);
 
 /* Sets the floor, which is given in bytes. */
 void sdb__space_set_floor(struct space *space, uint64_t bytes);

@@ -38,6 +38,8 @@ enum erasure_delay {
     DELAY_MODEL,
     DELAY_DAMAGE,
     DELAY_MEMORY,
+    DELAY_WRITE,
+    DELAY_UNSCRUBBED,
     DELAY_KINDS
 };
 

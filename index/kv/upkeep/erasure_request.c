@@ -224,10 +224,15 @@ static sdb_status erase_files(sdb_db *db, enum erasure_delay *delay)
     sdb_status status;
 
     ASSERT_HELD(&db->checkpoint_lock);
+    /* Another thread's checkpoint may have failed since step 3, and been left half done. */
+    TRY(sdb__db_alive(db));
+    if (sdb__share_is_deposed(db)) return sdb__share_fail_deposed(db);
     if (sdb__pager_superblock(db->pager)->kept_count) *delay = DELAY_NAMED_SNAPSHOT;
     if (has_old_readers) *delay = DELAY_FILE_READER;
     status = sdb__pager_erase_free(db->pager);
-    TRY(status == SDB_IO ? sdb__db_kill(db, status) : status);
+    if (status < SDB_OK) return status == SDB_IO ? sdb__db_kill(db, status) : status;
+    if (status == SDB_END && *delay == DELAY_NONE) *delay = DELAY_WRITE;
+    if (sdb__pager_has_leaked_blocks(db->pager)) *delay = DELAY_MEMORY;
     if (!has_old_readers) TRY(erase_log(db, delay));
     if (sdb__streams_keep_old_logs(db)) *delay = DELAY_CHANGE_STREAM;
     status = sdb__share_remove_undo(db);
@@ -236,7 +241,7 @@ static sdb_status erase_files(sdb_db *db, enum erasure_delay *delay)
     (void)pthread_mutex_lock(&db->commit_lock);
     db->erasure.needs_full_pass = true;
     (void)pthread_mutex_unlock(&db->commit_lock);
-    *delay = DELAY_MEMORY;
+    *delay = DELAY_UNSCRUBBED;
     return status == SDB_END ? SDB_OK : status;
 }
 
@@ -326,7 +331,9 @@ sdb_status sdb__erasure_report(sdb_db *db, enum erasure_delay delay)
         [DELAY_CHANGE_STREAM] = "a change stream, a replica or an archive still needs the log",
         [DELAY_MODEL] = "another transaction holds up the maintenance of a table or index",
         [DELAY_DAMAGE] = "the database is damaged: run sdb check",
-        [DELAY_MEMORY] = "memory was short"};
+        [DELAY_MEMORY] = "memory was short: reopen the database",
+        [DELAY_WRITE] = "an unfinished write has allocated its blocks",
+        [DELAY_UNSCRUBBED] = "some pages were written with their unused bytes"};
 
     if (delay == DELAY_NONE || !db->erasure.users) return SDB_OK;
     return FAIL(SDB_BUSY, "%s: the checkpoint is complete, but deleted data is not yet erased, "

@@ -193,7 +193,8 @@ static sdb_status erase_keyspaces(sdb_db *db, bool is_full_pass)
     return status;
 }
 
-static sdb_status erase_all_noted(sdb_db *db)
+/* May raise *commit, before which a snapshot can keep deleted data. */
+static sdb_status erase_all_noted(sdb_db *db, uint64_t *commit)
 {
     struct erasure *e = &db->erasure;
     bool is_full_pass, has_marks;
@@ -212,6 +213,8 @@ static sdb_status erase_all_noted(sdb_db *db)
     if (status == SDB_OK && !is_full_pass) status = erase_noted(db, &notes);
     /* The catalog has the names of keyspaces, and its changes are not noted. */
     if (status == SDB_OK) status = erase_span(db, NULL, (struct btree_span){0}, is_full_pass);
+    /* A large value that became an old version before the pass reached it still has its padding. */
+    if (is_full_pass) *commit = sdb__snapshot_visible(db);
     sdb__buffer_done(db->allocator, &notes);
     if (status == SDB_OK) return SDB_OK;
     (void)pthread_mutex_lock(&db->commit_lock);
@@ -261,7 +264,7 @@ sdb_status sdb__erase_trees(sdb_db *db, enum erasure_delay *delay)
     commit = sdb__snapshot_visible(db);
     sdb__maintenance_unlock(&db->maintenance);
     (void)pthread_mutex_lock(&db->merge_lock);
-    status = erase_all_noted(db);
+    status = erase_all_noted(db, &commit);
     is_damaged = status == SDB_CORRUPT; /* which must not prevent the checkpoint */
     if (status == SDB_OK || is_damaged) status = release_unread(db, commit, delay);
     if (is_damaged) *delay = DELAY_DAMAGE;

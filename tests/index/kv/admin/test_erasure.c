@@ -6,50 +6,11 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
-#include "engine/pager/bulk.h"
+#include "engine/io/backend.h"
 #include "index/kv/core/keyspace_hold.h"
 #include "index/kv/core/keyspace_retire.h"
 #include "index/kv/core/sharing.h"
-#include "tests/index/kv/admin/byte_search.h"
-
-static struct kv_folder folder;
-static sdb_options options;
-
-static void make_folder(void)
-{
-    kv_folder_make(&folder);
-    options = (sdb_options){.size = sizeof options, .flags = SDB_OPEN_NO_THREADS, .page_size = 4096,
-                            .cache_bytes = MIB, .durability = SDB_DURABILITY_NONE,
-                            .lsm_memory_bytes = UINT64_C(256) * KIB};
-}
-
-static void remove_folder(void)
-{
-    kv_folder_remove(&folder);
-}
-
-static sdb_db *open_database(bool erases)
-{
-    sdb_db *db;
-
-    OK(sdb_open(kv_in(&folder, KV_PATH), &options, &db));
-    if (erases) OK(sdb__erasure_acquire(db));
-    return db;
-}
-
-static bool is_in_files(unsigned marker)
-{
-    read_folder(&folder);
-    return folder_has_marker(marker);
-}
-
-static void put_marker(sdb_keyspace *keyspace, unsigned number)
-{
-    char marker[MARKER_SIZE + 1];
-
-    make_marker(number, marker);
-    kv_put_text(keyspace, "key", marker);
-}
+#include "tests/index/kv/admin/erasure_fixture.h"
 
 /* ---- random trees ------------------------------------------------------------------------- */
 
@@ -184,18 +145,6 @@ START_TEST(deleted_keys_leave_no_trace_in_random_trees)
 END_TEST
 
 /* ---- readers, crashes and other handles --------------------------------------------------- */
-
-static void expect_delay(sdb_db *db, const char *cause)
-{
-    SAYS(sdb_checkpoint(db), SDB_BUSY, cause);
-    ck_assert(is_in_files(1));
-}
-
-static void expect_erasure(sdb_db *db, unsigned marker)
-{
-    OK(sdb_checkpoint(db));
-    ck_assert(!is_in_files(marker));
-}
 
 START_TEST(a_transaction_keeps_what_it_reads)
 {
@@ -373,34 +322,6 @@ START_TEST(a_guest_has_every_owner_erase)
 }
 END_TEST
 
-/* A compaction writes its pages in this way, and may run beside an erasure. */
-START_TEST(an_unfinished_bulk_write_keeps_no_deleted_data)
-{
-    static char value[200 * KIB + 1];
-    sdb_db *db = open_database(true);
-    sdb_keyspace *keyspace = kv_keyspace(db, "k");
-    struct bulk bulk = {.pager = db->pager};
-    struct page page;
-
-    for (size_t at = 0; at + MARKER_SIZE < sizeof value; at += MARKER_SIZE)
-        make_marker(1, value + at);
-    kv_put_text(keyspace, "key", value);
-    OK(sdb_checkpoint(db));
-    for (unsigned marker = 2; marker < 5; marker++) { /* frees the blocks, but erases nothing */
-        put_marker(keyspace, marker);
-        OK(sdb__db_checkpoint(db, false));
-    }
-    OK(sdb__bulk_page(&bulk, &page));
-    memset(page.data, 0, options.page_size);
-    OK(sdb__bulk_write(&bulk));
-    ck_assert(is_in_files(1));
-    OK(sdb_checkpoint(db));
-    ck_assert(!is_in_files(1));
-    sdb__bulk_done(&bulk);
-    OK(sdb_close(db));
-}
-END_TEST
-
 START_TEST(a_deletion_may_outlive_the_handle_of_its_keyspace)
 {
     sdb_db *db = open_database(true);
@@ -418,6 +339,37 @@ START_TEST(a_deletion_may_outlive_the_handle_of_its_keyspace)
     OK(sdb_checkpoint(db));
     ck_assert(!is_in_files(1));
     OK(sdb_close(db));
+}
+END_TEST
+
+static sdb_db *failing_db;
+
+/* A checkpoint asks for the file's size after it has released its lock. */
+static sdb_status fail_handle_at_size(struct io_file *file, uint64_t *out_bytes)
+{
+    if (pthread_mutex_trylock(&failing_db->checkpoint_lock) == 0) {
+        IS(sdb__db_kill(failing_db, SDB_IO), SDB_IO);
+        (void)pthread_mutex_unlock(&failing_db->checkpoint_lock);
+    }
+    return sdb__posix_size(file, out_bytes);
+}
+
+START_TEST(a_handle_that_fails_after_the_checkpoint_erases_nothing)
+{
+    sdb_db *db = failing_db = open_database(true);
+    const struct io_backend *original = db->io->backend;
+    struct io_backend backend = *original;
+
+    put_marker(kv_keyspace(db, "k"), 1);
+    OK(sdb_checkpoint(db));
+    const uint64_t syncs = db->io->counters[COUNT_SYNCS];
+
+    backend.size = fail_handle_at_size;
+    db->io->backend = &backend;
+    IS(sdb_checkpoint(db), SDB_IO);
+    db->io->backend = original;
+    ck_assert_uint_eq(db->io->counters[COUNT_SYNCS], syncs);
+    IS(sdb_close(db), SDB_IO);
 }
 END_TEST
 
@@ -531,8 +483,8 @@ int main(void)
     tcase_add_loop_test(cases, recycled_segments_are_erased, 0, 2);
     tcase_add_loop_test(cases, either_superblock_opens_the_erased_file, 0, 2);
     tcase_add_test(cases, a_guest_has_every_owner_erase);
-    tcase_add_test(cases, an_unfinished_bulk_write_keeps_no_deleted_data);
     tcase_add_test(cases, a_deletion_may_outlive_the_handle_of_its_keyspace);
+    tcase_add_test(cases, a_handle_that_fails_after_the_checkpoint_erases_nothing);
     tcase_add_test(cases, the_work_ends_after_the_last_user);
     tcase_add_test(cases, an_erased_file_needs_no_second_full_pass);
     tcase_add_test(cases, a_full_pass_keeps_encrypted_large_values);
