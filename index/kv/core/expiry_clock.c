@@ -101,6 +101,8 @@ void sdb__expiry_clock_share(struct expiry_clock *clock, const struct expiry_pee
         clock->posted[i] = 0;
     }
     clock->peer = peer;
+    if (peer && !MUTANT(new_owner_revives_values))
+        clock->now_ms = later(clock->now_ms, peer->table->reached_ms);
     post_holds(clock);
     unlock_changed(clock);
 }
@@ -169,6 +171,7 @@ static uint64_t advance(struct expiry_clock *clock, uint64_t *out_source_ms)
     if (last_ms - earlier(last_ms, source_ms) <= EXPIRY_MAX_STEP_BACK_MS)
         now_ms = later(now_ms, last_ms);
     if (is_following(clock, source_ms)) now_ms = clock->leader_ms;
+    sdb__expiry_table_note_time(clock->peer, last_ms, now_ms);
     atomic_store_explicit(&clock->now_ms, now_ms, memory_order_release);
     atomic_store_explicit(&clock->source_ms, source_ms, memory_order_release);
     atomic_store_explicit(&clock->changes, changes, memory_order_release);
@@ -354,6 +357,14 @@ void sdb__expiry_follow(struct expiry_clock *clock, uint64_t leader_ms)
     (void)pthread_mutex_lock(&clock->lock);
     clock->leader_ms = leader_ms;
     clock->leader_until_ms = leader_ms ? clock->source(clock->context) + FOLLOW_MS : 0;
+    unlock_changed(clock);
+}
+
+void sdb__expiry_catch_up(struct expiry_clock *clock)
+{
+    (void)pthread_mutex_lock(&clock->lock);
+    clock->leader_until_ms = 0;
+    clock->now_ms = later(clock->now_ms, clock->source(clock->context));
     unlock_changed(clock);
 }
 

@@ -84,7 +84,10 @@ void sdb__expiry_clock_init(struct expiry_clock *clock, uint64_t (*source)(void 
 void sdb__expiry_clock_done(struct expiry_clock *clock);
 /* Forgets the past readings and the extensions, after the source has been replaced. */
 void sdb__expiry_clock_reset(struct expiry_clock *clock);
-/* Joins the clocks of a table, or with NULL leaves them. `peer` must stay valid until then. */
+/*
+ * Joins the clocks of a table, or with NULL leaves them. `peer` must stay valid until then. Each
+ * call catches up with their latest reading, because a delay may have been posted after its limit.
+ */
 void sdb__expiry_clock_share(struct expiry_clock *clock, const struct expiry_peer *peer);
 
 /* A deadline has passed if it is not later than this. */
@@ -144,6 +147,8 @@ void sdb__expiry_extend(struct expiry_clock *clock, struct deadline_range deadli
  * that have asked for it begin. It may be earlier than the last reading. 0 ends that at once.
  */
 void sdb__expiry_follow(struct expiry_clock *clock, uint64_t leader_ms);
+/* On a new leader: skips to the source's time, which the last leader's clock may have reached. */
+void sdb__expiry_catch_up(struct expiry_clock *clock);
 
 static inline void deadline_range_add(struct deadline_range *range, uint64_t deadline_ms)
 {

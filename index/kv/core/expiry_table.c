@@ -78,6 +78,13 @@ void sdb__expiry_table_remove(const struct expiry_peer *peer, uint64_t tag)
         free_table_entry(peer, tag);
 }
 
+void sdb__expiry_table_note_time(const struct expiry_peer *peer, uint64_t from_ms, uint64_t to_ms)
+{
+    if (!peer || !peer->handle) return;
+    for (uint64_t reached_ms = peer->table->reached_ms; reached_ms < to_ms || to_ms < from_ms;)
+        if (atomic_compare_exchange_weak(&peer->table->reached_ms, &reached_ms, to_ms)) break;
+}
+
 /* ---- reading ------------------------------------------------------------------------------ */
 
 static bool delay_has_ended(const struct expiry_peer *peer, const struct expiry_entry *entry,

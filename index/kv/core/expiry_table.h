@@ -29,6 +29,7 @@ struct expiry_delay {
 /* All zeros is an empty table. It is a part of the protocol between processes. */
 struct expiry_table {
     _Atomic uint64_t changes, last_serial;
+    _Atomic uint64_t reached_ms; /* the latest reading of any clock */
     _Atomic uint64_t end; /* no entry from here on has been used */
     _Atomic uint64_t tags[EXPIRY_TABLE_ENTRIES];
     struct expiry_entry {
@@ -61,6 +62,8 @@ uint64_t sdb__expiry_table_post(const struct expiry_peer *peer, struct expiry_de
                                 uint64_t source_ms);
 /* Does nothing if the tag is 0, or the entry is gone. */
 void sdb__expiry_table_remove(const struct expiry_peer *peer, uint64_t tag);
+/* Records that a clock has moved, forward or back. `peer` may be NULL. */
+void sdb__expiry_table_note_time(const struct expiry_peer *peer, uint64_t from_ms, uint64_t to_ms);
 /* `peer` may be NULL. Also removes the entries that have ended. */
 struct expiry_limits sdb__expiry_table_read(const struct expiry_peer *peer,
                                             const struct expiry_query *query);

@@ -300,6 +300,7 @@ static sdb_status lead_locked(sdb_replication *r, sdb_replication_role role, uin
     sdb__commit_lock(db);
     atomic_store(&r->oldest_writer, db->last_commit);
     if (!r->first_pending) atomic_store(&r->keyspace_mark, sdb__keyspaces_mark(db));
+    if (term != r->term) sdb__expiry_catch_up(&db->expiry);
     r->term = term;
     sdb__replication_set_role(r, role);
     (void)pthread_mutex_unlock(&db->commit_lock);

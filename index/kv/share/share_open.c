@@ -229,8 +229,7 @@ static sdb_status become_host(sdb_db *db, struct guest *guest)
     if (!error) {
         sdb__file_lock_show_pid(fd, lock_type);
         db->host->has_place = true;
-        if (guest->db != db && guest->member.board)
-            sdb__expiry_clock_share(&db->expiry, &guest->member.expiry);
+        if (guest->member.board) sdb__expiry_clock_share(&db->expiry, &guest->member.expiry);
         return sdb__share_archive_for_shipper(db);
     }
     sdb__file_lock_vacate(fd);

@@ -5,6 +5,7 @@
 #include <sdb/locking.h>
 
 #include "engine/base/bytes.h"
+#include "engine/base/clock.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/database.h"
 #include "index/model/model.h"
@@ -623,6 +624,24 @@ START_TEST(first_autoincrement_rows_do_not_conflict)
 }
 END_TEST
 
+START_TEST(a_delay_of_an_earlier_term_revives_no_value)
+{
+    struct expiry_hold hold = {0};
+
+    kv_clock_ms = sdb__clock_unix_ms();
+    for (size_t i = 0; i < MEMBERS; i++) sdb__db_set_clock(g.members[i].db, kv_tell_time);
+    OK(sdb_put_expiring(NULL, data, TEXT("key"), TEXT("value"), kv_clock_ms + 1000));
+    sdb__expiry_wait_begin(&g.leader->db->expiry, &hold);
+    kv_clock_ms += 1000;
+    kv_expect(data, "key", "value");
+    group_switch(&g);
+    kv_expect(kv_keyspace(g.leader->db, "data"), "key", NULL);
+    group_switch(&g);
+    kv_expect(data, "key", NULL);
+    sdb__expiry_release(&g.leader->db->expiry, &hold);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("replication");
@@ -655,6 +674,7 @@ int main(void)
     tcase_add_test(commits, a_rolled_back_schema_is_not_taken_for_the_new_leaders);
     tcase_add_test(commits, a_new_leader_drops_the_keyspace_of_an_unfinished_table);
     tcase_add_loop_test(commits, first_autoincrement_rows_do_not_conflict, 0, 4);
+    tcase_add_test(commits, a_delay_of_an_earlier_term_revives_no_value);
     suite_add_tcase(suite, commits);
     suite_add_tcase(suite, damage_cases());
     suite_add_tcase(suite, format_cases());

@@ -154,6 +154,30 @@ START_TEST(the_next_owner_obeys_a_hold)
 }
 END_TEST
 
+/* A process that was stopped posts a hold for a time that has passed. This uses the real time. */
+START_TEST(an_expired_value_stays_expired_under_the_next_owner)
+{
+    sdb_db *owner = share_open(0), *late = share_open(0), *heir = share_open(0);
+    const uint64_t expiry_ms = sdb__clock_unix_ms() + 50;
+    struct expiry_hold hold = {0};
+    sdb_keyspace *keyspace = kv_keyspace(heir, "k");
+
+    OK(sdb_put_expiring(NULL, keyspace, (sdb_slice){"key", 3}, (sdb_slice){"x", 1}, expiry_ms));
+    sdb_txn *keeper = kv_begin(owner, SDB_TXN_READ); /* delays the value's removal */
+
+    while (sdb__expiry_now_ms(&owner->expiry) < expiry_ms) sdb__clock_sleep_ns(POLL_NS);
+    sdb__expiry_hold(&late->expiry, &hold, expiry_ms - 1, UINT64_MAX);
+    kv_expect(keyspace, "key", NULL);
+    sdb_txn_abort(keeper);
+    OK(sdb_close(owner));
+    kv_expect(keyspace, "key", NULL);
+    ck_assert_uint_ge(sdb__expiry_now_ms(&heir->guest->hosted->expiry), expiry_ms);
+    sdb__expiry_release(&late->expiry, &hold);
+    OK(sdb_close(late));
+    OK(sdb_close(heir));
+}
+END_TEST
+
 /* ---- refusals. The holder is the owner, whose timeout affects only the write lock. --------- */
 
 static void lock_out_holder(void)
@@ -257,6 +281,7 @@ TCase *share_expiry_case(void)
     tcase_add_loop_test(tcase, an_idle_or_stopped_handle_delays_expiry_for_a_limited_time, 0, 2);
     tcase_add_test(tcase, a_hold_ends_with_its_process);
     tcase_add_test(tcase, the_next_owner_obeys_a_hold);
+    tcase_add_test(tcase, an_expired_value_stays_expired_under_the_next_owner);
     tcase_add_loop_test(tcase, a_refused_renewal_can_be_retried, 0, 2);
     tcase_add_loop_test(tcase, endless_refusals_delay_expiry_for_a_limited_time, 0, 2);
     tcase_add_test(tcase, a_jobs_outcome_waits_for_the_write_lock_beyond_its_lease);
