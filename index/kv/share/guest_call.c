@@ -265,6 +265,16 @@ static bool find_session_of(struct call *call, struct session **out_local)
     return ticket != NULL;
 }
 
+/*
+ * True if another thread ended the session while the owner began a transaction. An engine that has
+ * been opened since may have missed that snapshot on the board, and could not resume it.
+ */
+static bool has_begun_too_late(const struct call *call)
+{
+    return *call->out->buffer.data == REQUEST_BEGIN && !call->txn && !call->by_reader &&
+           !guest_is_in_epoch(call->guest, call->epoch);
+}
+
 /* Tries the call in call->epoch. Sets call->is_lost if that session has ended. */
 static sdb_status attempt_call(struct call *call)
 {
@@ -286,6 +296,7 @@ static sdb_status attempt_call(struct call *call)
     call->engine = local ? local->host->db : NULL;
     call->by_reader = local && !local->may_write;
     if (is_live) result = local ? serve_here(call, local) : exchange(call);
+    if (result == CHANNEL_OK && has_begun_too_late(call)) result = CHANNEL_CLOSED;
     if (result == CHANNEL_OK) {
         const sdb_status status = call->is_posted ? SDB_OK : read_reply(call);
 

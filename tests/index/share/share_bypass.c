@@ -8,6 +8,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "engine/base/clock.h"
 #include "index/kv/share/share_guest.h"
 #include "tests/index/share/share_fixture.h"
 
@@ -251,6 +252,49 @@ START_TEST(owner_can_be_deposed_after_a_detach)
 }
 END_TEST
 
+static void *begin_reader(void *db)
+{
+    return kv_begin(db, SDB_TXN_READ);
+}
+
+static void await_requests(struct host *host, unsigned count)
+{
+    for (bool is_reached = false; !is_reached; sdb__clock_sleep_ns(SDB_MS_NS)) {
+        (void)pthread_mutex_lock(&host->mutex);
+        is_reached = host->running == count;
+        (void)pthread_mutex_unlock(&host->mutex);
+    }
+}
+
+/* One thread gives up on the owner, which then answers another. Its snapshot has a time. */
+START_TEST(a_transaction_that_begins_during_the_start_of_a_bypass_can_read)
+{
+    sdb_db *owner = share_open(0);
+
+    OK(sdb_put_expiring(NULL, kv_keyspace(owner, "k"), TEXT("k"), TEXT("0"),
+                        2 * sdb__clock_unix_ms()));
+    sdb_db *db = share_open(0);
+    sdb_keyspace *keyspace = kv_keyspace(db, "k");
+    struct guest *guest = db->guest;
+    pthread_t thread;
+    void *txn;
+
+    await_requests(owner->host, 0);
+    (void)pthread_mutex_lock(&owner->snapshot_lock);
+    ck_assert_int_eq(pthread_create(&thread, NULL, begin_reader, db), 0);
+    await_requests(owner->host, 1);
+    guest->member.silent_token = guest->link.address.token;
+    sdb__guest_disconnect(guest, guest->epoch);
+    OK(sdb__guest_connect(guest));
+    (void)pthread_mutex_unlock(&owner->snapshot_lock);
+    ck_assert_int_eq(pthread_join(thread, &txn), 0);
+    kv_expect_in(txn, keyspace, "k", "0");
+    sdb_txn_abort(txn);
+    OK(sdb_close(db));
+    OK(sdb_close(owner));
+}
+END_TEST
+
 TCase *share_bypass_case(void)
 {
     TCase *tcase = share_case("bypass");
@@ -262,5 +306,6 @@ TCase *share_bypass_case(void)
     tcase_add_test(tcase, accepted_commit_of_a_stopped_primary_is_in_doubt);
     tcase_add_test(tcase, open_sql_transaction_reads_on_after_a_replica);
     tcase_add_test(tcase, owner_can_be_deposed_after_a_detach);
+    tcase_add_test(tcase, a_transaction_that_begins_during_the_start_of_a_bypass_can_read);
     return tcase;
 }
