@@ -63,7 +63,8 @@ sdb_status sdb__verify_step(struct verify_run *run, uint64_t pages)
 
 /* ---- superblocks -------------------------------------------------------------------------- */
 
-sdb_status sdb__verify_look(struct io *io, struct io_file *file, struct verify_slots *out_slots)
+static sdb_status read_both_slots(struct io *io, struct io_file *file,
+                                  struct verify_slots *out_slots)
 {
     struct io_queue *queue;
     sdb_status status = SDB_OK;
@@ -76,6 +77,25 @@ sdb_status sdb__verify_look(struct io *io, struct io_file *file, struct verify_s
     }
     sdb__io_queue_free(queue);
     return status == SDB_NOMEM ? status : SDB_OK;
+}
+
+/* Another process may write a native file between the reads, so two looks must agree. */
+sdb_status sdb__verify_look(struct io *io, struct io_file *file, struct verify_slots *out_slots)
+{
+    enum { LOOKS_MAX = 100 };
+    uint64_t previous = 0;
+
+    for (unsigned i = 0; i < LOOKS_MAX; i++) {
+        TRY(read_both_slots(io, file, out_slots));
+        if (!sdb__io_is_native(io) || !out_slots->is_read[0] || !out_slots->is_read[1])
+            return SDB_OK;
+        const uint64_t digest = sdb__digest(out_slots->bytes, sizeof out_slots->bytes, 0);
+
+        if (i > 0 && digest == previous) return SDB_OK;
+        previous = digest;
+    }
+    return FAIL(SDB_BUSY, "%s: its superblocks changed during each of %d reads: repeat the check",
+                sdb__io_path(file), LOOKS_MAX);
 }
 
 /* Judges two good slots together. */

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "engine/base/clock.h"
+#include "engine/io/backend.h"
 #include "index/kv/share/share_guest.h"
 #include "tests/index/share/share_fixture.h"
 
@@ -207,6 +208,41 @@ START_TEST(reads_beside_commits_are_whole_and_fresh)
 }
 END_TEST
 
+static sdb_db *checkpointer; /* NULL once it has run */
+
+static void checkpoint_between_superblocks(struct io_op *op)
+{
+    if (checkpointer && op->offset == SUPERBLOCK_SIZE) {
+        for (unsigned i = 0; i < 4; i++) {
+            kv_put_text(kv_keyspace(checkpointer, "k"), "k", "new");
+            OK(sdb_checkpoint(checkpointer));
+        }
+        checkpointer = NULL;
+    }
+    sdb__posix_run(op);
+}
+
+START_TEST(a_guest_checks_a_named_snapshot_beside_checkpoints)
+{
+    sdb_db *owner = share_open(0), *guest = share_open(0), *view;
+    const struct io_backend *original = guest->io->backend;
+    struct io_backend backend = *original;
+
+    kv_put_text(kv_keyspace(owner, "k"), "k", "old");
+    OK(sdb_snapshot_make(owner, "s"));
+    OK(sdb_snapshot_open(guest, "s", &view));
+    checkpointer = owner;
+    backend.run = checkpoint_between_superblocks;
+    guest->io->backend = &backend;
+    kv_check_sound(view);
+    guest->io->backend = original;
+    ck_assert_ptr_null(checkpointer);
+    OK(sdb_close(view));
+    OK(sdb_close(guest));
+    OK(sdb_close(owner));
+}
+END_TEST
+
 TCase *share_snapshot_case(void)
 {
     TCase *tcase = share_case("snapshots");
@@ -218,5 +254,6 @@ TCase *share_snapshot_case(void)
     tcase_add_test(tcase, cached_read_needs_no_request);
     tcase_add_test(tcase, overwritten_record_is_a_miss);
     tcase_add_loop_test(tcase, reads_beside_commits_are_whole_and_fresh, 0, 2);
+    tcase_add_test(tcase, a_guest_checks_a_named_snapshot_beside_checkpoints);
     return tcase;
 }
