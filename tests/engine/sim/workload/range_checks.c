@@ -11,23 +11,26 @@ enum { WALK_MOVES = 24 };
  * A renewal may hold the expiry clock back. A follower may then show its leader's time, and already
  * have removed values by its own. So it has to wait until the two agree.
  */
-static bool read_time(const struct client *client, sdb_txn *txn, uint64_t *out_time_ms)
+static bool read_time(const struct client *client, sdb_txn *txn, bool has_led,
+                      uint64_t *out_time_ms)
 {
     *out_time_ms = sdb__txn_expiry_ms(txn);
     if (*out_time_ms > sim_unix_ms())
         sim_fail("%s: the expiry clock is ahead of the wall clock", client->name);
-    return *out_time_ms / TICK_MS == sim_unix_ms() / TICK_MS || client_leads(client);
+    return *out_time_ms / TICK_MS == sim_unix_ms() / TICK_MS || (has_led && client_leads(client));
 }
 
 bool begin_at_known_time(const struct range_model *model, struct client *client, unsigned flags,
                          sdb_txn **out_txn, uint64_t *out_time_ms)
 {
     for (;; sim_sleep(TICK_MS * SIM_MS / 4)) {
+        const bool has_led = client_leads(client);
+
         if (!SUCCEEDS(client, sdb_txn_begin(client->db, flags, out_txn))) return false;
         *out_time_ms = client->made_from_ms ? client->made_until_ms : sim_unix_ms();
         if (!model->has_expiry ||
             (client->made_from_ms ? client->made_from_ms / TICK_MS == *out_time_ms / TICK_MS
-                                  : read_time(client, *out_txn, out_time_ms)))
+                                  : read_time(client, *out_txn, has_led, out_time_ms)))
             return true;
         sdb_txn_abort(*out_txn);
         if (client->made_from_ms) return false;

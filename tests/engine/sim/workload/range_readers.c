@@ -181,14 +181,19 @@ static bool could_give(const struct version *version, const struct point_read *r
 }
 
 /* The answer must be that of a version that was current at some time during the read. */
-static void judge_point_read(struct worker *worker, const struct point_read *read,
-                             sdb_status status, size_t size)
+static void judge_point_read(struct worker *worker, struct point_read *read, sdb_status status,
+                             size_t size)
 {
     struct range *range = &((struct range_model *)worker->model)->ranges[read->range];
     const sdb_slice value = slice_of(read->value, status == SDB_OK ? size : 0);
     const uint32_t floor = range_read_floor(range, read->moment);
 
     if (judge_read(worker->client, "a read without a transaction", status) < 0) return;
+    if (read->from_ms && !client_leads(worker->client)) { /* it may have its leader's time now */
+        const uint64_t now_ms = read_expiry_clock(worker->client->db);
+
+        if (now_ms < read->from_ms) read->from_ms = now_ms;
+    }
     for (uint32_t number = floor; number < range->count; number++) {
         if (!could_give(range->chain[number], read, status == SDB_OK ? &value : NULL)) continue;
         range_mark_seen(range, number);
