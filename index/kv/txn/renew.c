@@ -16,6 +16,18 @@ void sdb__txn_disregard_reads(sdb_txn *txn)
     txn->has_read = false;
 }
 
+/* After a failure the transaction is lost, as with its owner. A local snapshot would look empty. */
+static sdb_status renew_as_guest(sdb_txn *txn)
+{
+    const sdb_status status = sdb__guest_begin(txn, NULL);
+
+    if (status == SDB_OK) return SDB_OK;
+    sdb__guest_end(txn, false);
+    txn->snapshot.is_remote = true;
+    txn->remote.failures = UINT64_MAX;
+    return status;
+}
+
 sdb_status sdb__txn_renew(sdb_txn *txn)
 {
     sdb_db *db = txn->db;
@@ -29,5 +41,5 @@ sdb_status sdb__txn_renew(sdb_txn *txn)
     sdb__snapshot_close(db, &txn->snapshot);
     if (txn->expiry.time_ms) txn->expiry.time_ms = sdb__expiry_now_ms(&db->expiry);
     sdb__snapshot_open(db, &txn->snapshot);
-    return db_reads_as_guest(db) ? sdb__guest_begin(txn, NULL) : SDB_OK;
+    return db_reads_as_guest(db) ? renew_as_guest(txn) : SDB_OK;
 }

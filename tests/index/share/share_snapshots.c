@@ -5,6 +5,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/io/backend.h"
+#include "index/kv/core/above.h"
 #include "index/kv/share/share_guest.h"
 #include "tests/index/share/share_fixture.h"
 
@@ -243,6 +244,28 @@ START_TEST(a_guest_checks_a_named_snapshot_beside_checkpoints)
 }
 END_TEST
 
+/* With an expiring value, a guest must ask the owner for each snapshot. */
+START_TEST(a_transaction_whose_renewal_failed_reads_no_empty_database)
+{
+    sdb_db *owner = share_open(0), *guest = share_open(0);
+    sdb_keyspace *keyspace = kv_keyspace(guest, "k");
+    sdb_slice value;
+
+    OK(sdb_put_expiring(NULL, keyspace, TEXT("k"), TEXT("old"), 2 * sdb__clock_unix_ms()));
+    sdb_txn *txn = kv_begin(guest, SDB_TXN_WRITE);
+
+    owner->dead = SDB_IO;
+    IS(sdb__txn_renew(txn), SDB_IO);
+    owner->dead = SDB_OK;
+    IS(sdb_get(txn, keyspace, TEXT("k"), &value), SDB_CONFLICT);
+    OK(sdb_put(txn, keyspace, TEXT("k"), TEXT("new")));
+    IS(sdb_txn_commit(txn), SDB_CONFLICT);
+    kv_expect(keyspace, "k", "old");
+    OK(sdb_close(guest));
+    OK(sdb_close(owner));
+}
+END_TEST
+
 TCase *share_snapshot_case(void)
 {
     TCase *tcase = share_case("snapshots");
@@ -255,5 +278,6 @@ TCase *share_snapshot_case(void)
     tcase_add_test(tcase, overwritten_record_is_a_miss);
     tcase_add_loop_test(tcase, reads_beside_commits_are_whole_and_fresh, 0, 2);
     tcase_add_test(tcase, a_guest_checks_a_named_snapshot_beside_checkpoints);
+    tcase_add_test(tcase, a_transaction_whose_renewal_failed_reads_no_empty_database);
     return tcase;
 }
