@@ -12,7 +12,6 @@ sdb_status sdb__matview_rows_init(struct matview_rows *rows, const sdb_allocator
     const size_t count = layout->key_count + 1;
 
     rows->layout = *layout;
-    rows->keyspace = keyspace;
     rows->arena.allocator = rows->walk.range.allocator = allocator;
     rows->found.allocator = rows->extremes.allocator = allocator;
     rows->keys = sdb__arena_alloc(&rows->arena, count * sizeof *rows->keys);
@@ -26,6 +25,7 @@ sdb_status sdb__matview_rows_init(struct matview_rows *rows, const sdb_allocator
         rows->key_places[i] = &rows->keys[i];
         rows->key_numbers[i] = (uint16_t)i;
     }
+    rows->keyspace = keyspace; /* last, because it tells an indexer that this has succeeded */
     return SDB_OK;
 }
 

@@ -261,6 +261,48 @@ START_TEST(a_failed_allocation_leaves_views_correct)
 }
 END_TEST
 
+static sdb_status run_and_reset(sdb_stmt *stmt)
+{
+    sdb_status status;
+
+    while ((status = sdb_stmt_step(stmt)) == SDB_OK) continue;
+    sdb_stmt_reset(stmt);
+    return status;
+}
+
+START_TEST(a_statement_runs_again_after_a_failed_allocation)
+{
+    static struct kv_ledger ledger = {.left = -1};
+    const sdb_allocator allocator = kv_ledger_allocator(&ledger);
+    const sdb_options options = {.size = sizeof options, .allocator = &allocator};
+    sdb_status status = SDB_NOMEM;
+
+    close_memory();
+    OK(sdb_open(":memory:", &options, &db));
+    OK(sdb_sql_open(db, NULL, &sql));
+    DO("CREATE TABLE t(k, x); INSERT INTO t VALUES (1, 2), (1, 3);"
+       "CREATE MATERIALIZED VIEW v AS SELECT k, sum(x) s FROM t GROUP BY 1;"
+       "CREATE INDEX i ON v(s); BEGIN");
+    for (long allowed = 0; status == SDB_NOMEM; allowed++) {
+        char text[64]; /* a new one, so that no cached plan is used */
+        sdb_stmt *stmt;
+
+        (void)snprintf(text, sizeof text, "UPDATE t AS a%ld SET x = x + 1", allowed);
+        OK(sdb_stmt_prepare(sql, text, SDB_SQL_WHOLE, &stmt, NULL));
+        ledger.left = allowed;
+        status = run_and_reset(stmt);
+        ledger.left = -1;
+        IS(run_and_reset(stmt), SDB_END);
+        sdb_stmt_free(stmt);
+        GIVES("PRAGMA quick_check", "ok");
+    }
+    IS(status, SDB_END);
+    close_memory();
+    ck_assert_int_eq(ledger.out, 0);
+    open_memory();
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("random materialized views");
@@ -271,6 +313,7 @@ int main(void)
     tcase_add_test(cases, views_equal_their_queries);
     tcase_add_test(cases, damage_is_survived_and_repaired);
     tcase_add_test(cases, a_failed_allocation_leaves_views_correct);
+    tcase_add_test(cases, a_statement_runs_again_after_a_failed_allocation);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
