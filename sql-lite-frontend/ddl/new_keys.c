@@ -16,13 +16,14 @@ sdb_status sdb__migrate_new_key(const struct sdb_sql *sql, int database, const s
     TRY(sdb__database_may_write(&sql->databases[database]));
     *out_text = table->text;
     if (!sdb__key_has_current_time(table, index)) return SDB_OK;
-    if (!sdb__time_keys_may_be_old(table) ||
-        (!(state->new_index_changes >> KEY_KEEPS_ZEROS & 1) &&
-         !(state->old_time_databases >> database & 1) &&
-         !sdb__time_keys_are_all_old(sql->schema, database) &&
-         sdb__db_may_use_feature(db, FEATURE_SQL_TIME_KEYS)))
-        return sdb__db_need_feature(db, FEATURE_SQL_TIME_KEYS);
-    *out_text = NULL;
+    if (!sdb__time_keys_may_be_old(table)) return sdb__db_need_feature(db, FEATURE_SQL_TIME_KEYS);
+    bool is_granted = false;
+
+    if (!(state->new_index_changes >> KEY_KEEPS_ZEROS & 1) &&
+        !(state->old_time_databases >> database & 1) &&
+        !sdb__time_keys_are_all_old(sql->schema, database))
+        TRY(sdb__db_try_feature(db, FEATURE_SQL_TIME_KEYS, &is_granted));
+    if (!is_granted) *out_text = NULL;
     return SDB_OK;
 }
 

@@ -66,11 +66,10 @@ static sdb_status create_chunk_keyspace(struct chunked_row *row)
     sdb_db *db = sdb__keyspace_db(row->table->keyspace);
     char name[SDB_KEYSPACE_NAME_MAX + 1];
     sdb_status status;
+    bool is_granted;
 
-    if (!sdb__db_may_use_feature(db, FEATURE_SQL_CHUNKS)) return SDB_OK;
-    status = sdb__db_need_feature(db, FEATURE_SQL_CHUNKS);
-    if (status == SDB_INVALID) return SDB_OK; /* such a reader has just joined */
-    TRY(status);
+    TRY(sdb__db_try_feature(db, FEATURE_SQL_CHUNKS, &is_granted));
+    if (!is_granted) return SDB_OK;
     sdb__chunk_keyspace_name(row->table->keyspace, name);
     /* No sync: commits survive in order, so the commit of the first chunk makes it durable. */
     status = sdb__keyspace_make_held(db, name, NULL, SDB_DURABILITY_NONE, &row->chunks);

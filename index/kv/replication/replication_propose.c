@@ -433,10 +433,9 @@ sdb_status sdb__replication_commit(sdb_db *db, struct commit_options *options)
 
     TRY(sdb__db_alive(db));
     if (role == SDB_ROLE_FOLLOWER) return sdb__replication_refuse(db);
-    p.may_send_appends = p.writes->merges && (db->options.flags & SDB_OPEN_REPLICATE_APPENDS) &&
-                         sdb__db_may_use_feature(db, FEATURE_REPLICATED_APPENDS);
+    p.may_send_appends = p.writes->merges && (db->options.flags & SDB_OPEN_REPLICATE_APPENDS);
     if (p.may_send_appends && !(atomic_load(&db->needed_features) & FEATURE_REPLICATED_APPENDS))
-        TRY(sdb__db_need_feature(db, FEATURE_REPLICATED_APPENDS));
+        TRY(sdb__db_try_feature(db, FEATURE_REPLICATED_APPENDS, &p.may_send_appends));
     sdb__writes_init(&p.merged, db->allocator, false);
     status = role == SDB_ROLE_LEADER ? commit_as_leader(&p) : commit_as_primary(&p);
     sdb__writes_done(&p.merged);

@@ -254,6 +254,33 @@ START_TEST(a_format_that_was_not_committed_ends_with_the_term)
 }
 END_TEST
 
+static void *join_and_leave(void *stops)
+{
+    while (!*(_Atomic bool *)stops) {
+        limit_to(READERS_MEMBERS, FORMAT_LEVEL_0_4);
+        limit_to(READERS_MEMBERS, FORMAT_LEVEL_CURRENT);
+    }
+    return NULL;
+}
+
+START_TEST(a_merge_commits_while_an_old_reader_joins)
+{
+    sdb_db *db = g.leader->db;
+    sdb_keyspace *data = kv_keyspace(db, "data");
+    _Atomic bool stops = false;
+    pthread_t thread;
+
+    db->options.flags |= SDB_OPEN_REPLICATE_APPENDS;
+    ck_assert_int_eq(pthread_create(&thread, NULL, join_and_leave, (void *)&stops), 0);
+    for (unsigned i = 0; i < 20000; i++) {
+        db->needed_features &= ~(uint32_t)FEATURE_REPLICATED_APPENDS; /* as before its first use */
+        MUST(sdb_merge(NULL, data, SDB_MERGE_APPEND, TEXT("key"), TEXT("")));
+    }
+    stops = true;
+    ck_assert_int_eq(pthread_join(thread, NULL), 0);
+}
+END_TEST
+
 START_TEST(a_probe_leaves_no_trace)
 {
     uint8_t room[PROBE_ENTRY_BYTES];
@@ -291,6 +318,7 @@ TCase *format_cases(void)
     tcase_add_test(cases, a_level_in_use_stays_usable_and_is_stated_after_a_restart);
     tcase_add_test(cases, a_refused_write_does_not_mark_a_follower);
     tcase_add_test(cases, a_format_that_was_not_committed_ends_with_the_term);
+    tcase_add_test(cases, a_merge_commits_while_an_old_reader_joins);
     tcase_add_test(cases, a_probe_leaves_no_trace);
     return cases;
 }

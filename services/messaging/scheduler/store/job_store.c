@@ -294,13 +294,12 @@ sdb_status sdb__job_load(struct job_store *store, const char *name, struct store
 }
 
 /* While a reader of the database lacks the third version, the rule goes on being inferred. */
-static uint8_t version_of_job(sdb_db *db, const struct stored_job *job)
+static uint8_t version_of_job(const struct stored_job *job, bool may_store_rule)
 {
     if (job->day_rule == CRON_LEADING_STAR)
         return *job->spec.headers || job->stores_day_rule ? HEADERS_VERSION : FORMAT_VERSION;
     assert(!*job->spec.headers);
-    return job->stores_day_rule || sdb__db_may_use_feature(db, FEATURE_JOB_DAY_RULE)
-               ? LONE_STAR_VERSION : FORMAT_VERSION;
+    return may_store_rule ? LONE_STAR_VERSION : FORMAT_VERSION;
 }
 
 static sdb_slice index_key_of(const struct stored_job *job)
@@ -310,11 +309,13 @@ static sdb_slice index_key_of(const struct stored_job *job)
 
 sdb_status sdb__job_save(struct job_store *store, struct stored_job *job)
 {
-    const uint8_t version = version_of_job(store->db, job);
+    bool may_store_rule = job->stores_day_rule;
     struct job_key key;
 
-    if (version == LONE_STAR_VERSION && !job->stores_day_rule)
-        TRY(sdb__db_need_feature(store->db, FEATURE_JOB_DAY_RULE));
+    if (job->day_rule != CRON_LEADING_STAR && !may_store_rule)
+        TRY(sdb__db_try_feature(store->db, FEATURE_JOB_DAY_RULE, &may_store_rule));
+    const uint8_t version = version_of_job(job, may_store_rule);
+
     TRY(delete_key(store, index_key_of(job)));
     make_index_key(job);
     if (job->lease_ms) sdb__txn_sets_deadline(store->txn, job->lease_ms);
