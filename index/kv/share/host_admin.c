@@ -54,6 +54,17 @@ static sdb_status make_keyspace(sdb_db *db, const struct admin *call)
     return SDB_OK;
 }
 
+/*
+ * A stopped owner's last sync may have failed, and another one would then succeed without writing.
+ * The refusal makes a writable guest wait for that owner, or for the next (guest_bypass.c).
+ */
+static sdb_status sync_for_guest(const struct host *host)
+{
+    if (host->ignored_token && !host->member->db->readonly)
+        return FAIL(SDB_READONLY, "only the owner of %s can sync its log", host->db->path);
+    return sdb_sync(host->db);
+}
+
 static sdb_status run_on_database(struct request *r, const struct admin *call,
                                   union admin_result *result)
 {
@@ -61,7 +72,7 @@ static sdb_status run_on_database(struct request *r, const struct admin *call,
     sdb_db *db = r->db;
 
     switch (call->op) {
-    case ADMIN_SYNC: return sdb_sync(db);
+    case ADMIN_SYNC: return sync_for_guest(r->session->host);
     case ADMIN_CHECKPOINT:
         return db->readonly ? sdb_checkpoint(db) : sdb__erasure_checkpoint(db, &delay);
     case ADMIN_ERASE: return sdb__erasure_serve(db, call->a != 0, &result->number);

@@ -252,6 +252,25 @@ START_TEST(owner_can_be_deposed_after_a_detach)
 }
 END_TEST
 
+/* The owner may have been stopped just after a failed sync. */
+START_TEST(a_writable_guest_leaves_a_sync_to_the_owner)
+{
+    const pid_t owner = start_replicating(PRIMARY);
+    sdb_db *db = share_open(0), *reader = share_open(SDB_OPEN_READONLY);
+    sdb_status status;
+
+    signal_owner(owner, SIGSTOP);
+    SAYS(sdb_sync(db), SDB_BUSY, STOPPED);
+    OK(sdb_sync(reader));
+    signal_owner(owner, SIGCONT);
+    while ((status = sdb_sync(db)) == SDB_BUSY) continue;
+    OK(status);
+    OK(sdb_close(reader));
+    OK(sdb_close(db));
+    signal_owner(owner, SIGKILL);
+}
+END_TEST
+
 static void *begin_reader(void *db)
 {
     return kv_begin(db, SDB_TXN_READ);
@@ -307,5 +326,6 @@ TCase *share_bypass_case(void)
     tcase_add_test(tcase, open_sql_transaction_reads_on_after_a_replica);
     tcase_add_test(tcase, owner_can_be_deposed_after_a_detach);
     tcase_add_test(tcase, a_transaction_that_begins_during_the_start_of_a_bypass_can_read);
+    tcase_add_test(tcase, a_writable_guest_leaves_a_sync_to_the_owner);
     return tcase;
 }
