@@ -67,7 +67,7 @@ class Bucket {
     const wanted = check.optional(check.boolean, given.versioning, '"versioning"');
     this.#connection = connection;
     this.#name = check.name(name, "a bucket's name");
-    const state = connection.lookUp(Op.findBucket, this.#name, reply => reply.value());
+    const state = connection.lookUp(Op.findBucket, [this.#name], reply => reply.value());
     if (wanted !== null && wanted !== (state === VERSIONING_ENABLED)) {
       connection.call(Op.createBucket, name, wanted ? VERSIONING_ENABLED : VERSIONING_SUSPENDED);
     } else if (state === null) {

@@ -148,18 +148,18 @@ class Connection extends Session {
 
   /**
    * Looks up a keyspace, queue, topic or bucket. One that exists is found without waiting.
-   * @template T @param {number} operation @param {string} name
+   * @template T @param {number} operation @param {unknown[]} values
    * @param {(reply: typeof import('./wire').reader) => T | null} read null: it does not exist
    */
-  lookUp(operation, name, read) {
+  lookUp(operation, values, read) {
     this.checkOpen();
     this.checkNotBusy();
     const usesReader = this.prefersReader || (this.readers.max && this.ownership.callerWasAborted);
     const found = !usesReader ? null : this.readers.inspect(session => {
-      session.request(operation).value(name);
+      session.request(operation).values(values);
       return read(session.send());
     });
-    return found ?? read(this.call(operation, name));
+    return found ?? read(this.callWith(operation, values));
   }
 
   /** @param {number} operation @param {unknown[]} values */

@@ -33,9 +33,8 @@ Object.defineProperty(SqliteError.prototype, 'name',
 
 /** As BRIDGE_NEEDS_MAIN and SESSION_WRITE_REFUSED in C. */
 const CODE_NEEDS_MAIN = 1 | 100 << 8, CODE_WRITE_REFUSED = 1 | 101 << 8;
-/** A reader's refusal. A program sees it only from an iterator, which cannot start again. */
-const NEEDS_MAIN =
-  new SqliteError("the connection's database or settings changed during the read", 'SQLITE_ABORT');
+/** A reader's refusal, after which the call starts again on the main session. */
+const NEEDS_MAIN = new SqliteError('the call needs the main connection', 'SQLITE_ABORT');
 
 const rolledBack = () => new TypeError("this task's transaction has already ended; " +
   'start work that does not depend on it with outsideTransaction()');

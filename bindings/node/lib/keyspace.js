@@ -64,7 +64,7 @@ class Keyspace {
     this.#name = check.name(name, "a keyspace's name");
     this.#asText = Number(check.flag(given, 'text'));
     if (isInternal(this.#name)) throw new TypeError(`the keyspace ${name} is reserved for sdb`);
-    const currentTtl = connection.lookUp(Op.findKeyspace, this.#name, reply => reply.value());
+    const currentTtl = connection.lookUp(Op.findKeyspace, [this.#name], reply => reply.value());
     if (!check.flag(given, 'create', true) && currentTtl === null) {
       throw new SqliteError(`no such keyspace: ${name}`, 'SQLITE_ERROR');
     }
@@ -77,7 +77,7 @@ class Keyspace {
   #checkStorage(given) {
     const keys = STORAGE_OPTIONS.filter(key => given[key] != null);
     if (!keys.length) return;
-    const stats = this.#connection.lookUp(Op.measureKeyspace, this.#name, readStats);
+    const stats = this.#connection.lookUp(Op.measureKeyspace, [this.#name], readStats);
     const key = stats && keys.find(other => given[other] !== stats[other]);
     if (!key) return;
     throw new SqliteError(`the keyspace ${this.#name} exists with ${key} ${stats[key]}, ` +

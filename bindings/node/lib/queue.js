@@ -53,8 +53,9 @@ class Queue {
     this.#connection = connection;
     this.#name = check.name(name, "a queue's name");
     this.#asText = check.flag(given, 'text');
-    if (hasSettings || !connection.lookUp(Op.findQueue, this.#name, () => reader.value() || null)) {
-      this.#call(Op.createQueue, Number(hasSettings), ...settings);
+    const request = [this.#name, Number(hasSettings), ...settings];
+    if (!connection.lookUp(Op.findQueue, request, reply => reply.value())) {
+      connection.callWith(Op.createQueue, request);
     }
   }
 

@@ -59,8 +59,9 @@ class Topic {
     this.#connection = connection;
     this.#name = check.name(name, "a topic's name");
     this.#asText = check.flag(given, 'text');
-    if (hasSettings || !connection.lookUp(Op.findTopic, this.#name, reply => reply.value())) {
-      this.#call(Op.createTopic, Number(hasSettings), ...settings);
+    const request = [this.#name, Number(hasSettings), ...settings];
+    if (!connection.lookUp(Op.findTopic, request, reply => reply.value())) {
+      connection.callWith(Op.createTopic, request);
     }
   }
 

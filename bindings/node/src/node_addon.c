@@ -216,7 +216,8 @@ static napi_value js_call(napi_env env, napi_callback_info info)
 
 static void wake(struct link *link)
 {
-    void *id = (void *)(uintptr_t)link->id; /* the link may be gone when the call is made */
+    /* NOLINTNEXTLINE(performance-no-int-to-ptr): the link may be gone when the call is made */
+    void *id = (void *)(uintptr_t)link->id;
 
     (void)napi_call_threadsafe_function(link->addon->on_message, id, napi_tsfn_nonblocking);
 }

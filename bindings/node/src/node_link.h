@@ -21,9 +21,9 @@ struct link {
     struct addon *addon;
     uint32_t id;
     bool is_busy; /* a request has no reply yet; for JavaScript's thread only */
+    bool is_slow; /* link_report_slow has been called for the request */
     unsigned polls;
     uint64_t first_poll_ns; /* of the request; 0 before it */
-    bool is_slow;           /* link_report_slow has been called for the request */
     const struct operation *operation;
     struct wire_reader arguments;
     struct wire_buffer request, inbox; /* the copied arguments; the answer to a callback */

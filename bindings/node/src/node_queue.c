@@ -4,36 +4,58 @@
 #include <sdb/message_queue.h>
 
 #include "bindings/node/src/node_session.h"
+#include "services/messaging/queue/store/mq.h"
 #include "services/messaging/queue/store/queue_watch.h"
 
 enum settlement { SETTLE_ACK, SETTLE_NACK, SETTLE_REJECT, SETTLE_EXTEND }; /* as in lib/queue.js */
 
-/* name, whether there are options, visibility, attempts, retry, maximum retry, TTL, dedupe */
-static sdb_status create_queue(struct session *s, struct wire_reader *in)
+/* whether there are options, visibility, attempts, retry, maximum retry, TTL, dedupe */
+static sdb_mq_options *take_options(struct wire_reader *in, sdb_mq_options *out)
 {
-    sdb_mq_options options = {.size = sizeof options};
-    const char *name = take_string(in);
-    const bool has_options = take_flag(in);
-
-    options.visibility_ms = take_count(in);
-    options.max_attempts = take_count(in);
-    options.retry_ms = take_count(in);
-    options.max_retry_ms = take_count(in);
-    options.ttl_ms = take_count(in);
-    options.dedupe_ms = take_count(in);
-    return sdb_mq_create(session_database(s), s->txn, name, has_options ? &options : NULL);
+    if (!take_flag(in)) return NULL;
+    *out = (sdb_mq_options){.size = sizeof *out};
+    out->visibility_ms = take_count(in);
+    out->max_attempts = take_count(in);
+    out->retry_ms = take_count(in);
+    out->max_retry_ms = take_count(in);
+    out->ttl_ms = take_count(in);
+    out->dedupe_ms = take_count(in);
+    return out;
 }
 
-/* name -> whether it exists */
+/* name, as take_options */
+static sdb_status create_queue(struct session *s, struct wire_reader *in)
+{
+    const char *name = take_string(in);
+    sdb_mq_options options;
+
+    return sdb_mq_create(session_database(s), s->txn, name, take_options(in, &options));
+}
+
+static sdb_status match_options(struct mq *mq, void *wanted)
+{
+    const sdb_mq_options *a = &mq->options, *b = wanted;
+
+    if (!wanted) return SDB_OK;
+    sdb__mq_fill_defaults(wanted);
+    const bool is_same = a->visibility_ms == b->visibility_ms && a->ttl_ms == b->ttl_ms &&
+                         a->max_attempts == b->max_attempts && a->dedupe_ms == b->dedupe_ms &&
+                         a->retry_ms == b->retry_ms && a->max_retry_ms == b->max_retry_ms &&
+                         a->push_concurrency == b->push_concurrency && !a->at_most_once &&
+                         !*a->push_url && !*a->push_authorization;
+
+    return is_same ? SDB_OK : SDB_NOTFOUND;
+}
+
+/* as create_queue -> 1 if that would change nothing, or else NULL */
 static sdb_status find_queue(struct session *s, struct wire_reader *in)
 {
-    sdb_mq_batch *batch = NULL;
-    const sdb_status status =
-        sdb_mq_peek(session_database(s), s->txn, take_string(in), 0, INT64_MAX, 1, &batch);
+    const char *name = take_string(in);
+    sdb_mq_options options, *wanted = take_options(in, &options);
+    const sdb_status status = sdb__mq_with(session_database(s), s->txn, name,
+                                           wanted ? 0 : MQ_ALLOW_OUTBOX, match_options, wanted);
 
-    sdb_mq_batch_free(batch);
-    put_int(&s->reply, status == SDB_OK);
-    return status == SDB_NOTFOUND ? SDB_OK : status;
+    return put_if_found(s, status, 1);
 }
 
 static sdb_status drop_queue(struct session *s, struct wire_reader *in)

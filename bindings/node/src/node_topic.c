@@ -6,30 +6,47 @@
 
 #include "bindings/node/src/node_session.h"
 
-/* name, whether there are options, the fields of sdb_topic_options */
-static sdb_status create_topic(struct session *s, struct wire_reader *in)
-{
-    sdb_topic_options options = {.size = sizeof options};
-    const char *name = take_string(in);
-    const bool has_options = take_flag(in);
+/* As sdb/topic.h documents them. */
+enum { DEFAULT_MESSAGE_BYTES = 1024 * 1024, DEFAULT_TOMBSTONE_MS = 24 * 3600 * 1000 };
 
-    options.partitions = take_count(in);
-    options.max_message_bytes = take_count(in);
-    options.retention_ms = take_count(in);
-    options.retention_messages = take_count(in);
-    options.retention_bytes = take_count(in);
-    options.compact_after_ms = take_count(in);
-    options.tombstone_ms = take_count(in);
-    return sdb_topic_create(session_database(s), s->txn, name, has_options ? &options : NULL);
+/* whether there are options, the fields of sdb_topic_options */
+static sdb_topic_options *take_options(struct wire_reader *in, sdb_topic_options *out)
+{
+    if (!take_flag(in)) return NULL;
+    *out = (sdb_topic_options){.size = sizeof *out};
+    out->partitions = take_count(in);
+    out->max_message_bytes = take_count(in);
+    out->retention_ms = take_count(in);
+    out->retention_messages = take_count(in);
+    out->retention_bytes = take_count(in);
+    out->compact_after_ms = take_count(in);
+    out->tombstone_ms = take_count(in);
+    return out;
 }
 
-/* name -> 1, or NULL if it does not exist */
+/* name, as take_options */
+static sdb_status create_topic(struct session *s, struct wire_reader *in)
+{
+    const char *name = take_string(in);
+    sdb_topic_options options;
+
+    return sdb_topic_create(session_database(s), s->txn, name, take_options(in, &options));
+}
+
+/* as create_topic -> 1 if that would change nothing, or else NULL */
 static sdb_status find_topic(struct session *s, struct wire_reader *in)
 {
-    sdb_topic_options options = {.size = sizeof options};
+    sdb_topic_options stored = {.size = sizeof stored}, wanted;
+    sdb_status status =
+        sdb_topic_get_options(session_database(s), s->txn, take_string(in), &stored);
 
-    return put_if_found(
-        s, sdb_topic_get_options(session_database(s), s->txn, take_string(in), &options), 1);
+    if (status == SDB_OK && take_options(in, &wanted)) {
+        if (!wanted.partitions) wanted.partitions = stored.partitions;
+        if (!wanted.max_message_bytes) wanted.max_message_bytes = DEFAULT_MESSAGE_BYTES;
+        if (!wanted.tombstone_ms) wanted.tombstone_ms = DEFAULT_TOMBSTONE_MS;
+        if (memcmp(&wanted, &stored, sizeof stored) != 0) status = SDB_NOTFOUND;
+    }
+    return put_if_found(s, status, 1);
 }
 
 static sdb_status drop_topic(struct session *s, struct wire_reader *in)

@@ -56,22 +56,22 @@ test('every model opens and reads behind a lock wait or a transaction', async t 
   const db = openTable(t), other = open(t, db.name);
   db.keyspace('k').put('a', '1');
   db.collection('c').insertOne({ _id: 1 });
-  db.queue('q');
-  db.topic('news').publish('a');
+  db.queue('q', { maxAttempts: 2 });
+  db.topic('news', { partitions: 1 }).publish('a');
   db.bucket('files').put('a', 'data');
   db.cypher('CREATE ()');
   for (const isLocked of [true, false]) {
     if (isLocked) other.exec('BEGIN IMMEDIATE');
     const cancel = occupy(signal => isLocked ? db.execAsync('INSERT INTO t VALUES (1)', signal)
       : db.transactionAsync(() => db.execAsync(`INSERT INTO t VALUES (1); ${ENDLESS}`), { signal }),
-    signal => db.queue('q').sendAsync('a', { signal }));
+    signal => db.queue('q', { maxAttempts: 2 }).sendAsync('a', { signal }));
     const select = db.prepare('SELECT count(*) + ? AS n FROM t').raw().bind(5);
     deepEqual([select.reader, select.columns()[0].name], [true, 'n']);
     deepEqual(await collect(select.iterateAsync()), [[5]]);
     const keys = db.keyspace('k', { text: true, engine: 'btree' });
     deepEqual([await keys.getAsync('a'), await collect(keys.rangeAsync())], ['1', [['a', '1']]]);
     deepEqual(await db.collection('c').findOneAsync(), { _id: 1 });
-    equal((await db.topic('news').readAsync()).length, 1);
+    equal((await db.topic('news', { partitions: 1 }).readAsync()).length, 1);
     equal((await db.bucket('files').headAsync('a')).size, 4);
     equal(String(await collect(db.bucket('files').getStream('a'))), 'data');
     equal((await db.cypherAsync('MATCH (a) RETURN a')).length, 1);
@@ -162,4 +162,15 @@ test('the key can change after reads, but not under an open iterator', async t =
   equal((await collect(iterator)).length, 39);
   await rekey('3');
   equal((await collect(keys.rangeAsync())).length, 40);
+});
+
+test('opening a queue or topic with other settings still replaces them', t => {
+  const db = open(t);
+  db.queue('q', { maxAttempts: 2 }).send('a');
+  const queue = db.queue('q', { maxAttempts: 1 });
+  queue.nack(queue.receive()[0]);
+  equal(queue.stats().dead, 1);
+  const value = 'x'.repeat(999);
+  throws(() => db.topic('news', { maxMessageBytes: 100 }).publish(value), { name: 'SqliteError' });
+  equal(db.topic('news', { partitions: 1 }).publish(value).offset, 0);
 });
