@@ -198,7 +198,8 @@ bool bridge_reader_is_stale(sqlite3 *reader)
 
 int shim_needs_main(sqlite3 *reader)
 {
-    return shim_fail(reader, BRIDGE_NEEDS_MAIN, "the call needs the main connection");
+    (void)shim_fail(reader, BRIDGE_NEEDS_MAIN, "the call needs the main connection");
+    return BRIDGE_NEEDS_MAIN;
 }
 
 static void follow_publication(sqlite3 *reader)
