@@ -27,6 +27,9 @@ int bridge_check_unlocked(sqlite3 *db);
 /* For settings, functions and modules. Reading and writing data needs bridge_call. */
 sdb_sql *bridge_sql(const sqlite3 *db);
 
+/* Identifies the handle of the main database. PRAGMA rekey replaces that, and its keyspaces. */
+uint64_t bridge_handle_id(sqlite3 *db);
+
 /* The warnings since the binding last cleared this list. It lasts as long as the connection. */
 struct warning_list *bridge_warnings(sqlite3 *db);
 

@@ -51,6 +51,7 @@ struct database {
     dev_t device;         /* and which file that was: another may have its name by now */
     ino_t file;
     sdb_db *db;
+    uint64_t id;          /* unlike its address, never used again */
     atomic_uint uses;     /* lowered only under the lock of the table of databases */
     pthread_mutex_t mutex; /* of what follows */
     pthread_cond_t freed;

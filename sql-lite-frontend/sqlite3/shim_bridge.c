@@ -33,6 +33,15 @@ sdb_sql *bridge_sql(const sqlite3 *db)
     return db->sql;
 }
 
+uint64_t bridge_handle_id(sqlite3 *db)
+{
+    if (db->reader) shim_lock(db); /* against shim_readers_evict */
+    const uint64_t id = db->database->id;
+
+    if (db->reader) shim_unlock(db);
+    return id;
+}
+
 struct warning_list *bridge_warnings(sqlite3 *db)
 {
     return &db->warnings;

@@ -57,9 +57,11 @@ static void free_database(struct database *d)
 
 static struct database *new_database(void)
 {
+    static _Atomic uint64_t last_id;
     struct database *d = shim_new(sizeof *d);
 
     if (!d) return NULL;
+    d->id = ++last_id;
     (void)pthread_mutex_init(&d->mutex, NULL);
     (void)sdb__os_cond_init(&d->freed);
     d->uses = 1;

@@ -2,22 +2,61 @@
 """The async counterparts of cursors, keyspaces and the other objects of a connection."""
 
 import asyncio
+import re
 from collections import deque
 from collections.abc import Callable, Coroutine, Generator, Iterator, MappingView
 from concurrent.futures import ThreadPoolExecutor
+from functools import lru_cache, partial
 from itertools import islice
 from typing import Any, Self, TypeVar
 
 import sdb
 
 from . import _native, _waiting
+from ._collection import DocumentCursor
 from ._frames import is_frame
-from ._values import Duration
-from ._worker import Worker, complete
+from ._readers import Lease
+from ._scheduler import Job
+from ._values import Duration, milliseconds
+from ._worker import Worker
 
 T = TypeVar("T")
 
 _READ_AHEAD = 256
+_QUERY = re.compile(r"(?:[\s(]++|--[^\n]*+|/\*.*?\*/)*+(?:select|with|values|from)\b", re.I | re.S)
+# The methods that are tried on a reader first. If one has to write, the reader refuses it.
+_READS: dict[type, set[str]] = {
+    sdb.Connection: {"backup_incremental", "bucket", "collection", "cypher", "keyspace",
+                     "keyspace_names", "list_collection_names", "queue", "snapshots", "topic"},
+    sdb.Keyspace: {"count", "cursor", "get", "get_counter", "get_many", "get_set", "items", "keys",
+                   "range", "stats", "ttl", "values"},
+    sdb.Collection: {"aggregate", "count_documents", "distinct", "estimated_document_count", "find",
+                     "find_one", "index_information", "list_indexes"},
+    sdb.Bucket: {"get", "head", "list"},
+    sdb.Queue: {"peek", "stats"},
+    sdb.Topic: {"groups", "partitions", "read"},
+}
+
+
+def is_query(sql: object) -> bool:
+    return isinstance(sql, str) and _QUERY.match(sql) is not None
+
+
+def _rebind(target: Any, connection: sdb.Connection) -> Any:
+    """Return an object of _READS for the main connection, or for one of its readers."""
+    if isinstance(target, sdb.Connection):
+        return connection
+    field = "connection" if "connection" in vars(target) else "_connection"
+    if getattr(target, field) is connection:
+        return target
+    copy = (_native.keyspace_copy(target, connection) if type(target) is sdb.Keyspace
+            else object.__new__(type(target)))
+    vars(copy).update(vars(target), **{field: connection})
+    return copy
+
+
+def _repeatable(value: Any) -> Any:
+    return list(value) if hasattr(value, "__next__") else value
 
 
 class Call(Coroutine[Any, Any, T]):
@@ -55,11 +94,12 @@ class Call(Coroutine[Any, Any, T]):
 class Proxy:
     """Has the public methods of a synchronous object as coroutines, and reads its attributes."""
 
-    __slots__ = "_worker", "_target"
+    __slots__ = "_worker", "_target", "_lease"
 
-    def __init__(self, worker: Worker, target: Any) -> None:
+    def __init__(self, worker: Worker, target: Any, lease: Lease | None = None) -> None:
         self._worker = worker
         self._target = target
+        self._lease = lease  # of the reader that an iterator is open on
 
     def __repr__(self) -> str:
         return f"<async {self._target!r}>"
@@ -70,19 +110,32 @@ class Proxy:
         member = getattr(self._target, name)
         if not callable(getattr(type(self._target), name, None)) or isinstance(member, type):
             return member
-        return lambda *arguments, **keywords: Call(self._call(member, *arguments, **keywords))
+        return lambda *arguments, **keywords: Call(self._call(name, *arguments, **keywords))
 
-    async def _call(self, method: Callable[..., Any], /, *arguments: Any, **keywords: Any) -> Any:
+    async def _call(self, name: str, /, *arguments: Any, **keywords: Any) -> Any:
         plain = [value._target if isinstance(value, Proxy) else value for value in arguments]
+        is_read = name in _READS.get(type(self._target), ())
+        if is_read:  # the call may be made twice
+            plain = [_repeatable(value) for value in plain]
+            keywords = {key: _repeatable(value) for key, value in keywords.items()}
 
-        def run() -> Any:
-            result = method(*plain, **keywords)
-            if result is self._target:
-                return self
-            kind = next((proxy for base, proxy in _PROXIES if isinstance(result, base)), None)
-            return kind(self._worker, result) if kind else result
+        def run(job: Job) -> Any:
+            target = _rebind(self._target, job.connection) if is_read else self._target
+            result = getattr(target, name)(*plain, **keywords)
+            return self if result is target else self._wrap(result, job)
 
-        return await self._worker.call(run)
+        return await self._run(run, is_read)
+
+    def _run(self, function: Callable[[Job], T], is_read: bool) -> Coroutine[Any, Any, T]:
+        return self._worker.run(self._worker.job(function, is_read))
+
+    def _wrap(self, result: Any, job: Job) -> Any:
+        kind = _proxy_class(result.__class__)
+        if not kind:
+            return result
+        if type(result) in _READS:
+            return kind(self._worker, _rebind(result, self._worker.connection))
+        return kind(self._worker, result, job.lease)
 
     async def __aenter__(self) -> Self:
         return self
@@ -96,14 +149,23 @@ class Items(Proxy):
 
     __slots__ = "_ahead", "_step", "_is_incomplete"
 
-    def __init__(self, worker: Worker, target: Any) -> None:
-        super().__init__(worker, iter(target))
+    def __init__(self, worker: Worker, target: Any, lease: Lease | None = None) -> None:
+        super().__init__(worker, iter(target), lease)
         self._ahead: deque[Any] = deque()
         self._step = 1
         self._is_incomplete = False
 
     def __aiter__(self) -> Self:
         return self
+
+    def _run(self, function: Callable[[Job], T], is_read: bool = True) -> Coroutine[Any, Any, T]:
+        """Continue on the connection that the iterator is open on."""
+        job = self._worker.job(function, True, self._lease)
+        job.is_bound = True
+        return self._worker.run(job)
+
+    async def _fetch(self, count: int | None) -> None:
+        await self._run(lambda job: self._fill(count))
 
     def _check_complete(self) -> None:
         if self._is_incomplete:
@@ -120,7 +182,7 @@ class Items(Proxy):
 
     async def __anext__(self) -> Any:
         if not self._ahead:
-            await self._worker.call(self._fill, self._step)
+            await self._fetch(self._step)
         if not self._ahead:
             raise StopAsyncIteration
         item = self._ahead.popleft()
@@ -130,14 +192,32 @@ class Items(Proxy):
 
     async def to_list(self) -> list[Any]:
         """Return the remaining items."""
-        await self._worker.call(self._fill, None)
+        await self._fetch(None)
         items, self._ahead = list(self._ahead), deque()
         return items
 
     async def close(self) -> None:
         """End the iteration."""
         self._ahead.clear()
-        await self._worker.call(self._target.close)
+        await Proxy._call(self, "close")
+
+
+class Documents(Items):
+    """The result of find(), whose query starts at the first fetch."""
+
+    __slots__ = ()
+
+    def _run(self, function: Callable[[Job], T], is_read: bool = True) -> Coroutine[Any, Any, T]:
+        def start(job: Job) -> T:
+            if self._target._results is None:
+                self._target.collection = _rebind(self._target.collection, job.connection)
+                self._lease, self._is_incomplete = job.lease, False
+            return function(job)
+
+        if self._target._results is None:
+            self._lease = None
+            return Proxy._run(self, start, True)
+        return super()._run(function)
 
 
 class Cursor(Items):
@@ -145,20 +225,50 @@ class Cursor(Items):
 
     __slots__ = ()
 
-    async def _call(self, method: Callable[..., Any], /, *arguments: Any, **keywords: Any) -> Any:
-        executes = method.__name__.startswith("execute")
+    async def _call(self, name: str, /, *arguments: Any, **keywords: Any) -> Any:
+        def execute(job: Job) -> Any:
+            self._move(job)
+            result = getattr(self._target, name)(*arguments, **keywords)
+            return self if result is self._target else result
+
+        executes = name.startswith("execute")
         if not executes:
             self._check_complete()
         if self._ahead and not executes:
-            raise sdb.ProgrammingError(f"{method.__name__}() would miss the rows that `async for` "
-                                       "has read ahead: fetch the remaining rows instead")
+            raise sdb.ProgrammingError(f"{name}() would miss the rows that `async for` has read "
+                                       "ahead: fetch the remaining rows instead")
         self._ahead.clear()
         self._is_incomplete = False
         try:
-            return await super()._call(method, *arguments, **keywords)
+            if not executes:
+                return await super()._call(name, *arguments, **keywords)
+            is_read = (name == "execute" and type(self._target) is sdb.Cursor
+                       and any(map(is_query, arguments[:1])))
+            return await Proxy._run(self, execute, is_read)
         except asyncio.CancelledError:
             self._is_incomplete = True
             raise
+
+    def _move(self, job: Job) -> None:
+        """Give a new statement a cursor of the connection that runs it."""
+        if self._target.connection is not job.connection and not self._target._is_closed:
+            cursor = sdb.Cursor(job.connection)
+            cursor.row_factory = self._target.row_factory
+            self._target, self._lease = cursor, job.lease
+
+    async def _fetch(self, count: int | None) -> None:
+        if self._target._is_exhausted:
+            self._check_complete()
+        else:
+            await self._run(lambda job: self._fill(count))
+
+    async def close(self) -> None:
+        """End the statement, and close the cursor."""
+        if self._target._is_exhausted:
+            self._ahead.clear()
+            self._target._is_closed = True
+        else:
+            await super().close()
 
     async def fetchone(self) -> Any:
         """Return the next row, or None."""
@@ -170,7 +280,7 @@ class Cursor(Items):
         if size < 0:
             return await self.to_list()
         if size > len(self._ahead):
-            await self._worker.call(self._fill, size - len(self._ahead))
+            await self._fetch(size - len(self._ahead))
         return [self._ahead.popleft() for _ in range(min(size, len(self._ahead)))]
 
     async def fetchall(self) -> list[Any]:
@@ -188,17 +298,10 @@ class Queue(Proxy):
     ) -> list[sdb.Message]:
         """Lease up to `max` messages. If none is ready, wait up to `wait` seconds for one."""
         queue: sdb.Queue = self._target
-        found = await self._worker.call(queue._receive_now, max, visibility, bool(wait))
-        if found or not wait:
-            return found
-        watcher, _ = await self._worker.call(_native.watcher_open, self._worker.connection)
-        with ThreadPoolExecutor(1, "sdb-wait") as thread:
-            for timeout_ms in _waiting.slices(wait):
-                waiting = thread.submit(_native.queue_wait, watcher, queue.name, timeout_ms)
-                if await complete(asyncio.wrap_future(waiting)):
-                    if found := await self._worker.call(queue._receive_now, max, visibility, True):
-                        break
-        return found
+        worker, take = self._worker, partial(queue._receive_now, max, visibility, bool(wait))
+        if not wait:
+            return await worker.call(take)
+        return await worker.receivers.receive(worker, queue.name, milliseconds(wait) / 1000, take)
 
 
 class Topic(Proxy):
@@ -222,8 +325,8 @@ class ChangeStream(Proxy):
 
     __slots__ = "_thread", "_commit", "position"
 
-    def __init__(self, worker: Worker, target: sdb.ChangeStream) -> None:
-        super().__init__(worker, target)
+    def __init__(self, worker: Worker, target: sdb.ChangeStream, lease: Lease | None) -> None:
+        super().__init__(worker, target, lease)
         self._thread = ThreadPoolExecutor(1, "sdb-wait")
         self._commit: sdb.Commit | None = None
         self.position = target.position
@@ -236,7 +339,7 @@ class ChangeStream(Proxy):
 
     async def __anext__(self) -> sdb.Commit:
         for timeout_ms in _waiting.slices(self._target._wait):
-            await complete(asyncio.wrap_future(self._thread.submit(self._read, timeout_ms)))
+            await asyncio.wrap_future(self._thread.submit(self._read, timeout_ms))
             commit, self._commit, self.position = self._commit, None, self._target.position
             if commit:
                 return commit
@@ -246,5 +349,10 @@ class ChangeStream(Proxy):
 _PROXIES: list[tuple[Any, type[Proxy]]] = [
     (sdb.Cursor, Cursor), (sdb.Queue, Queue), (sdb.Topic, Topic), (sdb.ChangeStream, ChangeStream),
     ((sdb.Blob, sdb.Bucket, sdb.Collection, sdb.Keyspace, sdb.Snapshot), Proxy),
-    ((Iterator, MappingView), Items),
+    (DocumentCursor, Documents), ((Iterator, MappingView), Items),
 ]
+
+
+@lru_cache(256)
+def _proxy_class(kind: type) -> type[Proxy] | None:
+    return next((proxy for base, proxy in _PROXIES if issubclass(kind, base)), None)

@@ -70,9 +70,7 @@ class Connection(_native.Connection):
             raise ValueError(f"compatibility must be '0.3' or '0.4', got {compatibility!r}")
         if dialect not in (None, "sqlite", "standard"):
             raise ValueError(f"dialect must be 'sqlite' or 'standard', got {dialect!r}")
-        self._scopes: list[_tasks.Scope] = []
-        self._rolled_back: weakref.WeakSet[_tasks.Membership] = weakref.WeakSet()
-        self._variable_frames: dict[str, weakref.ref[_native.Cursor]] = {}
+        self._init_state()
         timeout_ms = int(min(max(timeout, 0) * 1000, 2**31 - 1))
         self._open(
             os.fsencode(database), uri, timeout_ms, check_same_thread, cached_statements,
@@ -94,6 +92,11 @@ class Connection(_native.Connection):
             raise
         self.isolation_level = isolation_level
         self.autocommit = autocommit
+
+    def _init_state(self) -> None:
+        self._scopes: list[_tasks.Scope] = []
+        self._rolled_back: weakref.WeakSet[_tasks.Membership] = weakref.WeakSet()
+        self._variable_frames: dict[str, weakref.ref[_native.Cursor]] = {}
 
     def _unlock(self, key: str | bytes) -> None:
         if isinstance(key, bytes) and len(key) == 32:
@@ -312,8 +315,8 @@ class Connection(_native.Connection):
 
     def _refuse_tasks_of(self, owner: _tasks.Owner) -> None:
         """Keep the tasks that a rolled-back transaction started from committing the rest of it."""
-        owner.membership.is_rolled_back = True
         self._rolled_back.add(owner.membership)
+        owner.mark_leftovers()
         self._has_refused_tasks = True
 
     def _disown(self) -> None:

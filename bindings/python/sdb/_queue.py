@@ -80,7 +80,8 @@ class Queue:
             return found
         watcher, _ = _native.watcher_open(self._connection)
         for timeout_ms in _waiting.slices(wait):
-            if not _native.queue_wait(watcher, self.name, timeout_ms):
+            _native.queue_watch(watcher, self.name, True)
+            if not _native.queue_wait(watcher, timeout_ms):
                 continue
             if self._connection.in_transaction:  # another thread's, which must not get the lease
                 time.sleep(timeout_ms / 1000)

@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """Keeps the asyncio tasks that share a connection out of each other's transactions."""
 
+import gc
 import sys
 import threading
 import weakref
-from collections.abc import Awaitable, Callable, Coroutine
+from collections.abc import Awaitable, Callable, Coroutine, Iterator
 from contextlib import AbstractContextManager
-from contextvars import ContextVar
+from contextvars import Context, ContextVar
 from functools import partial, wraps
 from typing import Any, Generic, ParamSpec, TypeVar
 
@@ -18,6 +19,7 @@ P = ParamSpec("P")
 
 _ASYNC_CODE_FLAGS = 0x80 | 0x200  # CO_COROUTINE and CO_ASYNC_GENERATOR; inspect is slow to import
 _memberships: ContextVar[tuple["Membership", ...]] = ContextVar("sdb_memberships", default=())
+_leftovers: ContextVar[tuple["Membership", ...]] = ContextVar("sdb_leftovers", default=())
 
 
 def _running_loop() -> Any:
@@ -30,16 +32,36 @@ def current_task() -> Any:
     return sys.modules["asyncio"].current_task() if _running_loop() else None
 
 
+def other_contexts(excluded_task: Any) -> Iterator[Context]:
+    """Yield the contexts of the running loop's suspended tasks."""
+    for task in sys.modules["asyncio"].all_tasks() - {excluded_task}:
+        if hasattr(task, "get_context"):
+            context = task.get_context()
+        else:  # Python 3.11 has no accessor
+            context = getattr(task, "_context", None)
+            if context is None:
+                context = next(part for part in gc.get_referents(task) if type(part) is Context)
+        try:
+            context.run(int)
+        except RuntimeError:
+            continue  # it is the current one
+        yield context
+
+
 class Membership:
     """What a task inherits from the transaction that it starts in. It outlives the Owner."""
 
     def __init__(self, owner: "Owner") -> None:
         self.owner = weakref.ref(owner)
-        self.is_rolled_back = False
+        self.is_rolled_back = self.has_marked_leftovers = False
+
+    def is_refused(self) -> bool:
+        """A later task can inherit it without being part of the transaction. See _scopes.py."""
+        return not (self.has_marked_leftovers and current_task()) or self in _leftovers.get()
 
 
 def refuse_members(rolled_back: weakref.WeakSet[Membership]) -> None:
-    if any(membership in rolled_back for membership in _memberships.get()):
+    if any(member in rolled_back and member.is_refused() for member in _memberships.get()):
         raise ProgrammingError("this task was started in a transaction that has been rolled back")
 
 
@@ -50,7 +72,7 @@ class Owner:
         self.task = task
         self.membership = Membership(self)
         self._outer = outer
-        kept = (m for m in _memberships.get() if m.owner() or m.is_rolled_back)
+        kept = (m for m in _memberships.get() if m.owner() or (m.is_rolled_back and m.is_refused()))
         _memberships.set((*kept, self.membership))
 
     def includes_caller(self) -> bool:
@@ -60,6 +82,16 @@ class Owner:
         """End the caller's membership. Return False if the owner can still pass its own on."""
         _memberships.set(tuple(m for m in _memberships.get() if m is not self.membership))
         return current_task() is self.task or bool(self.task.done())
+
+    def mark_leftovers(self) -> None:
+        """After a rollback, mark the tasks that have inherited the membership."""
+        self.membership.is_rolled_back = True
+        inherited, self.membership = weakref.ref(self.membership), Membership(self)
+        if (membership := inherited()) and _running_loop() is self.task.get_loop():
+            for context in other_contexts(self.task):
+                if membership in context.run(_memberships.get):
+                    context.run(_leftovers.set, (*context.run(_leftovers.get), membership))
+            membership.has_marked_leftovers = True
 
     def has_failed(self) -> bool:
         return bool(self.task.done() and (self.task.cancelled() or self.task.exception()))

@@ -3,9 +3,8 @@
 
 import sys
 import warnings
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
-from contextvars import ContextVar
+from collections.abc import Sequence
+from contextvars import Context, ContextVar
 from types import FrameType
 
 from ._errors import DatabaseWarning
@@ -51,21 +50,11 @@ def report(messages: Sequence[str], error: BaseException | None = None) -> None:
         raise raised
 
 
-@contextmanager
-def from_thread() -> Iterator[None]:
-    """Issue, at the end, the warnings of a thread that runs in a copy of this context.
+def defer(context: Context) -> list[str]:
+    """Return the list that collects the warnings of a thread that runs in `context`.
 
-    Such a thread has no frame of the program, and the awaiting task does.
+    Such a thread has no frame of the program, so the awaiting task has to report them.
     """
     messages: list[str] = []
-    failure = None
-    token = _deferred.set(messages)
-    try:
-        yield
-    except BaseException as error:
-        failure = error
-        raise
-    finally:
-        _deferred.reset(token)
-        if messages:
-            report(messages, failure)
+    context.run(_deferred.set, messages)
+    return messages

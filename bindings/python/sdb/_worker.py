@@ -1,209 +1,205 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The thread that runs the calls of an async connection, and the tasks' turns on it."""
+"""The event loop's side of an async connection: awaiting calls, cancellation and transactions."""
 
 import asyncio
-import contextvars
-import threading
-from collections.abc import AsyncIterator, Callable
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import AbstractContextManager, asynccontextmanager
+import os
+from collections.abc import AsyncIterator, Callable, Iterator
+from contextlib import AbstractContextManager, asynccontextmanager, contextmanager
 from typing import Any, TypeVar
 
+from . import _warnings
 from ._connection import Connection
-from ._constants import SQLITE_BUSY
-from ._errors import ProgrammingError, make_error
-from ._tasks import Owner, current_task
-from ._warnings import from_thread
+from ._errors import ProgrammingError
+from ._readers import Lease
+from ._receivers import Receivers
+from ._scheduler import Job, Scheduler
+from ._scopes import Place, Scope, mark_leftovers, move_caller, place_of_caller, within
 
 T = TypeVar("T")
 
-
-async def complete(future: "asyncio.Future[T]", on_cancel: Callable[[], None] = lambda: None) -> T:
-    """Await work of another thread. A cancellation is raised only after that work has ended."""
-    cancellation = None
-    while not future.done():
-        try:
-            await asyncio.wait([future])
-        except asyncio.CancelledError as error:
-            cancellation = error
-            on_cancel()
-    if cancellation:
-        future.exception()  # marks it as retrieved
-        raise cancellation
-    return future.result()
+_CHECK_INTERVAL_MIN = 0.01  # seconds between checks for calls that have waited too long
 
 
 class Worker:
-    """Runs calls in their order. While a task has a transaction open, other tasks wait."""
+    """Passes calls to the threads of a scheduler."""
 
     connection: Connection
 
-    def __init__(self, timeout: float, is_shared: bool) -> None:
-        self._executor = ThreadPoolExecutor(1, "sdb")
+    def __init__(self, timeout: float, is_shared: bool, readers: int = 0) -> None:
+        self._scheduler = Scheduler(readers, is_shared)
+        self._root = self._scheduler.root
         self._timeout = timeout
         self._is_shared = is_shared  # otherwise a pool lends it to one task, as in DB-API
-        self._turn = asyncio.Lock()
-        self._owner: Owner | None = None  # of the transaction that holds the turn
-        self._innermost: Owner | None = None  # of its innermost block
-        self._running: object = None
-        self._running_lock = threading.Lock()
         self._loop: asyncio.AbstractEventLoop | None = None
-        self.is_closed = False
+        self._process = os.getpid()
+        self.receivers = Receivers()
 
     async def open(self, connect: Callable[[], Connection]) -> None:
         try:
-            with from_thread():
-                self.connection = await complete(self._submit(connect))
+            await self.call(connect)
         except BaseException:
-            self._executor.shutdown(wait=False)
+            self.terminate()
             raise
+        self.connection = self._scheduler.main
+
+    def _closing(self) -> Job:
+        job = self.job(lambda job: job.connection.close())
+        job.is_last = True
+        return job
 
     def terminate(self) -> None:
         """Close the connection after its pending calls, without waiting for that."""
-        if not self.is_closed:
-            self.is_closed = True
-            self._executor.submit(self.connection.close)
-            self._executor.shutdown(wait=False)
+        if self._process == os.getpid():
+            self._scheduler.submit(self._closing())
 
     async def close(self) -> None:
-        if not self.in_block():
-            await self._take_turn()
-            self._turn.release()
-        if not self.is_closed:
-            closing = self._submit(self.connection.close)
-            self.terminate()
-            await complete(closing)
+        if self._process != os.getpid():
+            return
+        try:
+            await self.run(self._closing())
+        except ProgrammingError:
+            if not self._scheduler.is_closed:
+                raise
 
-    def _submit(self, function: Callable[[], T]) -> "asyncio.Future[T]":
-        context = contextvars.copy_context()
+    def interrupt(self) -> None:
+        self.connection.interrupt()
+        if self._scheduler.readers:
+            self._scheduler.readers.interrupt()
 
-        def run() -> T:
-            try:
-                return context.run(function)
-            except StopIteration as error:  # which a future cannot hold
-                raise RuntimeError("the function raised StopIteration") from error
+    # ---- calls ----
 
-        if self.is_closed:
-            raise ProgrammingError("Cannot operate on a closed database.")
-        return asyncio.wrap_future(self._executor.submit(run))
+    def job(
+        self, function: Callable[[Job], Any], is_read: bool = False, lease: Lease | None = None
+    ) -> Job:
+        return Job(function, place_of_caller(self._root), is_read, lease)
 
-    def in_block(self) -> bool:
-        """Return whether the calling task is inside the open transaction block."""
-        return self._owner is not None and self._owner.includes_caller()
+    def _change_loop(self, loop: asyncio.AbstractEventLoop) -> None:
+        if self._process != os.getpid():
+            raise ProgrammingError("a connection opened before fork() cannot be used in the child "
+                                   "process: open a new one")
+        if self._is_shared and self._loop and (self._loop.is_running()
+                                               or self._scheduler.holder is not self._root):
+            raise ProgrammingError("this connection is in use by another event loop")
+        self._loop = loop
 
-    async def _take_turn(self) -> None:
-        """Wait in line, unless one transaction keeps the turn for the whole timeout."""
+    async def run(self, job: Job) -> Any:
+        """Return the job's result. A job that has started is interrupted before a cancellation."""
         loop = asyncio.get_running_loop()
         if loop is not self._loop:
-            if self._is_shared and self._loop and (self._loop.is_running() or self._owner):
-                raise ProgrammingError("this connection is in use by another event loop")
-            self._loop, self._turn = loop, asyncio.Lock()
-        while True:
-            owner = self._owner
+            self._change_loop(loop)
+        job.future = loop.create_future()
+        self._scheduler.submit(job)
+        error: BaseException | None = None
+        while not job.is_done:
             try:
-                async with asyncio.timeout(self._timeout if owner else max(self._timeout, 1)):
-                    await self._turn.acquire()
-                return
-            except TimeoutError:
-                if owner and owner is self._owner:
-                    raise make_error(SQLITE_BUSY, b"database is locked: another task has a "
-                                     b"transaction open on this connection") from None
+                await job.future
+            except asyncio.CancelledError as cancellation:
+                if not self._scheduler.cancel(job):
+                    raise
+                error, job.future = cancellation, loop.create_future()
+        error, job.error = error or job.error, None
+        try:
+            if job.warnings:
+                _warnings.report(job.warnings, error)
+            if error:
+                raise error
+        finally:
+            error = None  # its traceback refers to this frame
+        return job.result
 
     async def call(self, function: Callable[..., T], /, *arguments: Any, **keywords: Any) -> T:
-        """Run a function in the caller's transaction, or else between those of other tasks."""
-        is_inside = self.in_block()
-        cancelled = threading.Event()
+        """Run a function in the thread of the main connection, in the caller's transaction."""
+        result: T = await self.run(self.job(lambda job: function(*arguments, **keywords)))
+        return result
 
-        def run() -> T:
-            try:
-                self._set_running(cancelled)
-                if cancelled.is_set():
-                    raise InterruptedError
-                return function(*arguments, **keywords)
-            finally:
-                self._set_running(None)
-                if self._is_shared and not is_inside:
-                    self._refuse_open_transaction()
-
-        def cancel() -> None:
-            with self._running_lock:
-                cancelled.set()
-                if self._running is cancelled:
-                    self.connection._set_cancelled(True)
-
-        if await self._enter():
-            self._turn.release()  # the thread keeps the order from here on
-        with from_thread():
-            return await complete(self._submit(run), cancel)
+    def call_later(self, function: Callable[[], None]) -> None:
+        """Queue a function that cannot fail, outside any transaction."""
+        job = Job(lambda job: function())
+        job.must_run = True
+        self._scheduler.submit(job)
 
     async def call_or_undo(self, function: Callable[[], T], undo: Callable[[T], None]) -> T:
-        """Run a function to its end. If a cancellation discards its result, pass that to `undo`."""
-        has_turn = await self._enter()
+        """Like call(). If a cancellation discards the result, pass that to `undo`."""
+        doing = self.job(lambda job: function())
         try:
-            running = self._submit(function)
-            return await complete(running)
+            result: T = await self.run(doing)
         except asyncio.CancelledError:
-            if not running.exception() and (result := running.result()):
-                await complete(self._submit(lambda: undo(result)))
+            if doing.result:
+                undoing = self.job(lambda job: undo(doing.result))
+                undoing.must_run = True
+                await asyncio.shield(self.run(undoing))
             raise
+        return result
+
+    # ---- transactions ----
+
+    def _open_place(self) -> Place | None:
+        place = place_of_caller(self._root)
+        return place if place and place.open_scope() is not self._root else None
+
+    def in_block(self) -> bool:
+        """Return whether the calling task is inside an open transaction block."""
+        return self._open_place() is not None
+
+    @contextmanager
+    def outside(self) -> Iterator[None]:
+        place = place_of_caller(self._root)
+        move_caller(self._root, None)
+        try:
+            yield
         finally:
-            if has_turn:
-                self._turn.release()
-
-    async def _enter(self) -> bool:
-        """Take the turn and return True, unless the caller is inside the open transaction."""
-        if not self.in_block():
-            await self._take_turn()
-            return True
-        if self._innermost and not self._innermost.includes_caller():
-            raise ProgrammingError("another task has a nested block open in this transaction")
-        return False
-
-    def _set_running(self, call: object) -> None:
-        with self._running_lock:
-            self._running = call
-            self.connection._set_cancelled(False)
-
-    def _refuse_open_transaction(self) -> None:
-        if self.connection._is_usable and self.connection.in_transaction:
-            self.connection._end("ROLLBACK")
-            raise ProgrammingError("other tasks would share the transaction that this call left "
-                                   "open, so it was rolled back: use `async with db.transaction()`")
+            move_caller(self._root, place)
 
     @asynccontextmanager
-    async def block(self, manager: AbstractContextManager[object]) -> AsyncIterator[None]:
-        """Keep the turn while the thread is within a synchronous transaction block."""
-        if self._owner and self.in_block():
-            self._owner.check_control()
-        else:
-            await self._take_turn()
-        owner = Owner(current_task())
-        outer, self._innermost = self._innermost, owner
-        self._owner = self._owner or self._innermost
-        entering, failure = None, None
+    async def block(
+        self, manager: AbstractContextManager[object], has_options: bool
+    ) -> AsyncIterator[None]:
+        """Hold the main connection while its thread is within a synchronous transaction block."""
+        scope, outer = Scope(asyncio.current_task()), self._open_place()
+        if outer and has_options and outer.open_scope().task is not scope.task:
+            outer = None  # a savepoint cannot have them, so it waits for its own turn
+        beginning = Job(lambda job: manager.__enter__(), outer)
+        beginning.opens = scope
         try:
-            entering = self._submit(manager.__enter__)
-            await complete(entering)
-            yield
-        except BaseException as error:
-            failure = error
+            await self.run(beginning)
+            self._limit_waits(scope, self._timeout)
+            with within(self._root, scope, outer):
+                yield
+        except BaseException:
+            if scope.parent and not scope.has_ended:
+                await self._end(scope, manager, commits=False)
             raise
-        finally:
-            self._innermost = outer
-            if not outer:
-                self._owner = None
-                self._turn.release()  # no other task runs before the end is submitted
-            if entering and entering.done() and not entering.exception():
-                left = owner if owner.leave() else None
-                await complete(self._submit(lambda: self._exit(manager, left, failure is None)))
+        await self._end(scope, manager, commits=True)
 
-    def _exit(
-        self, manager: AbstractContextManager[object], owner: Owner | None, commits: bool
+    async def _end(
+        self, scope: Scope, manager: AbstractContextManager[object], commits: bool
     ) -> None:
-        is_committed = False
+        """End a block after its pending calls, and after any savepoint of another task."""
+        def end(job: Job) -> None:
+            if commits and not job.is_cancelled:
+                manager.__exit__(None, None, None)
+                scope.has_committed = True
+            else:
+                manager.__exit__(InterruptedError, None, None)
+
+        ending = Job(end, Place(scope, None))
+        ending.closes = ending.must_run = True
         try:
-            manager.__exit__(None if commits else InterruptedError, None, None)
-            is_committed = commits
+            if not commits:
+                mark_leftovers(self._root, scope)
+            if commits or self._scheduler.holder is scope:
+                await self.run(ending)
+            else:
+                self._scheduler.submit(ending)
         finally:
-            if owner and not is_committed:
-                self.connection._refuse_tasks_of(owner)
+            if commits and not scope.has_committed:
+                mark_leftovers(self._root, scope)
+            if scope.timer and scope.has_ended:
+                scope.timer.cancel()
+            scope.task = None
+
+    def _limit_waits(self, scope: Scope, seconds: float | None) -> None:
+        if seconds is not None:
+            scope.timer = asyncio.get_running_loop().call_later(
+                max(seconds, _CHECK_INTERVAL_MIN),
+                lambda: self._limit_waits(scope, self._scheduler.expire(scope, self._timeout)))

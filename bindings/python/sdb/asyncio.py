@@ -10,16 +10,16 @@
 
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
-from contextlib import asynccontextmanager
+from contextlib import AbstractContextManager, asynccontextmanager
 from typing import Any, TypeVar
 
 import sdb
 
 from . import _frame_names, _tasks
-from ._async_objects import Call, Cursor, Proxy, Queue
+from ._async_objects import Call, Cursor, Proxy, Queue, is_query
 from ._connection import Path
 from ._retries import Retries
-from ._values import Duration
+from ._values import Duration, check_range
 from ._worker import Worker
 
 __all__ = ["Connection", "Cursor", "Queue", "connect"]
@@ -49,22 +49,35 @@ class Connection(Proxy):
     def row_factory(self, factory: Any) -> None:
         self._target.row_factory = factory
 
+    def _cursor(self, create: Callable[[sdb.Connection], Any], is_read: bool) -> Call[Cursor]:
+        async def run() -> Cursor:
+            return await self._run(
+                lambda job: Cursor(self._worker, create(job.connection), job.lease), is_read)
+
+        return Call(run())
+
+    def cursor(self, factory: Callable[[sdb.Connection], Any] | None = None) -> Call[Cursor]:
+        """Return a new cursor."""
+        return self._cursor(lambda db: db.cursor(factory) if factory else db.cursor(), not factory)
+
     def execute(self, sql: str, parameters: Any = (), /) -> Call[Cursor]:
         """Run one statement. Cancelling the task interrupts it."""
-        return Call(self._call(self._target.execute, sql, parameters))
+        return self._cursor(lambda db: db.execute(sql, parameters), is_query(sql))
 
     def executemany(self, sql: str, rows: Iterable[Any], /) -> Call[Cursor]:
         """Run a statement for each set of parameters, atomically."""
-        def run() -> sdb.Cursor:
-            with self._worker.connection._atomic():
-                return self._worker.connection.executemany(sql, rows)
+        def run(db: sdb.Connection) -> sdb.Cursor:
+            with db._atomic():
+                return db.executemany(sql, rows)
 
-        return Call(self._call(run))
+        return self._cursor(run, False)
 
     def sql(self, query: str, parameters: Any = (), /) -> Call[Cursor]:
         """Run a statement in which the caller's data frames are tables."""
         variables = _frame_names.caller_variables()
-        return Call(self._call(_frame_names.execute, self._target, query, parameters, variables))
+        return self._cursor(
+            lambda db: (_frame_names.execute(db, query, parameters, variables)
+                        if db is self._target else db.execute(query, parameters)), is_query(query))
 
     @asynccontextmanager
     async def transaction(
@@ -72,11 +85,16 @@ class Connection(Proxy):
     ) -> AsyncIterator["Connection"]:
         """Run an `async with` block as one transaction, as sdb.Connection.transaction() does.
 
-        Tasks that the block starts are inside it until it ends. All other tasks wait.
+        Tasks that the block starts are inside it until it ends. Other tasks can read, but wait to
+        write.
         """
         manager = self._target.transaction(serializable=serializable, immediate=immediate)
-        async with self._worker.block(manager):
+        async with self._worker.block(manager, serializable or immediate):
             yield self
+
+    def outside_transaction(self) -> AbstractContextManager[None]:
+        """Keep the tasks that a `with` block starts out of the caller's transaction."""
+        return self._worker.outside()
 
     async def run_transaction(
         self, function: Callable[["Connection"], Awaitable[T]], *, serializable: bool = False,
@@ -88,7 +106,7 @@ class Connection(Proxy):
             block = self._target.transaction(serializable=serializable, immediate=retries.locks)
             attempt = retries.attempt(block, self._target._request_priority)
             try:
-                async with self._worker.block(attempt):
+                async with self._worker.block(attempt, serializable):
                     return await function(self)
             except sdb.ConflictError as conflict:
                 await asyncio.sleep(retries.pause_after(conflict))
@@ -104,27 +122,32 @@ class Connection(Proxy):
         )
 
     async def interrupt(self) -> None:
-        """Make the running statement of any task raise OperationalError."""
-        self._target.interrupt()
+        """Make the running statements of all tasks raise OperationalError."""
+        self._worker.interrupt()
 
     async def close(self) -> None:
         """Close the connection, after the calls and transactions that are ahead in line."""
         await self._worker.close()
 
 
-async def _open(database: Path, timeout: float, options: dict[str, Any]) -> Connection:
-    worker = Worker(timeout, is_shared=True)
+async def _open(
+    database: Path, timeout: float, readers: int, options: dict[str, Any]
+) -> Connection:
+    worker = Worker(timeout, is_shared=True, readers=readers)
     await worker.open(
         lambda: sdb.connect(database, timeout, autocommit=True, check_same_thread=False, **options)
     )
     return Connection(worker, worker.connection)
 
 
-def connect(database: Path, timeout: float = 5.0, **options: Any) -> Call[Connection]:
+def connect(
+    database: Path, timeout: float = 5.0, *, readers: int = 8, **options: Any
+) -> Call[Connection]:
     """Open a database. Await the result, or use it in `async with`.
 
-    The options are those of sdb.connect(), without the ones for transactions and threads.
+    Up to `readers` reads run beside other calls. With 0, all calls run strictly in order.
+    The other options are those of sdb.connect(), without the ones for transactions and threads.
     """
     for name in options.keys() & {"autocommit", "check_same_thread", "isolation_level"}:
         raise TypeError(f"sdb.asyncio.connect() has no option {name}")
-    return Call(_open(database, timeout, options))
+    return Call(_open(database, timeout, check_range("readers", readers, 0, 64), options))

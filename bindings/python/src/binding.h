@@ -55,8 +55,8 @@ extern struct module_state {
 extern PyType_Spec connection_spec, cursor_spec, handle_spec, keyspace_spec, row_spec;
 extern PyMethodDef arrow_functions[], blob_functions[], callback_functions[], copy_functions[],
     cypher_functions[], document_functions[], exit_functions[], function_functions[],
-    queue_functions[], range_functions[], snapshot_functions[], storage_functions[],
-    watcher_functions[];
+    queue_functions[], range_functions[], reader_functions[], snapshot_functions[],
+    storage_functions[], watcher_functions[];
 
 /* The last step of every tp_dealloc. */
 void object_free(void *object);
@@ -104,6 +104,7 @@ typedef struct connection {
     unsigned long creator; /* the only thread that may use it, or 0 */
     bool is_inherited;
     unsigned watchers; /* threads that wait for an event, without the lock */
+    unsigned opening_readers; /* threads that use `db` without the lock (py_reader.c) */
 
     /* The recursive lock of I1. The GIL protects it; a waiter receives it through `handoff`. */
     unsigned long holder;
@@ -140,6 +141,9 @@ typedef struct connection {
     PyObject *callback_error;     /* the cause of the next error */
     bool raises_callback_error;   /* it replaces that error instead */
     atomic_bool is_cancelled;     /* interrupts running statements until it is cleared */
+    PyObject *on_delay;           /* called once (../sdb/_scheduler.py); may be NULL */
+    bool reports_long_reads;      /* as delays, and not only waits for a lock */
+    unsigned read_polls;          /* calls of the progress handler since on_delay was set */
 } Connection;
 
 /* Raises ProgrammingError. */
@@ -165,6 +169,8 @@ bool connection_claim(Connection *c, bool is_explicit_begin);
 bool connection_join(Connection *c);
 /* Before a COMMIT statement, raises if another task has rolled back writes of the caller. */
 bool connection_check_commit(Connection *c);
+/* Takes over a library connection that has just been opened. */
+void connection_set_database(Connection *self, sqlite3 *db);
 /* No other thread may be inside the connection. */
 void connection_close_database(Connection *self);
 /* Never returns in a daemon thread once the program has ended (py_exit.c). */
@@ -239,8 +245,10 @@ struct callback_frame callback_enter(Connection *c, PyObject *callable, bool is_
 /* Moves the current exception to callback_error. Leaving does that too. */
 void callback_keep_error(const struct callback_frame *frame, bool must_raise);
 void callback_leave(const struct callback_frame *frame);
-/* Has running statements check for signals and call the progress handler. */
+/* Has statements and lock waits check for signals, and statements call the progress handler. */
 void watch_progress(Connection *c);
+/* Tells an async connection that a call has its snapshot, and may take long. It needs no GIL. */
+void report_long_read(Connection *c);
 
 /* ---- values (py_value.c) ------------------------------------------------------------------- */
 
@@ -337,12 +345,13 @@ typedef struct {
     PyObject_HEAD
     Connection *connection;
     sdb_keyspace *keyspace;
+    uint64_t handle_id; /* of the database handle that owns `keyspace` */
     Handle *snapshot; /* the named snapshot that it belongs to, or NULL */
     unsigned epoch; /* the connection's, for which `keyspace` is valid */
     bool is_text;
 } Keyspace;
 
-bool keyspace_enter(const Keyspace *self);
+bool keyspace_enter(Keyspace *self);
 /* connection_call that also raises if SDB_NOTFOUND is due to a dropped keyspace. */
 sdb_status keyspace_call(const Keyspace *self, enum bridge_use use, bridge_fn fn, void *context);
 /* connection_call on an open named snapshot. The scope has no `sql`, and writes are refused. */

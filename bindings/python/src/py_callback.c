@@ -7,6 +7,7 @@
 
 enum { POLL_STEPS = 400 };     /* about 500 rows */
 enum { SIGNAL_CHECK_MS = 50 }; /* a check needs the GIL, for which it may wait 5 ms */
+enum { LONG_READ_POLLS = 4 };
 enum { ACCESS_DENIED = 1 };
 
 struct callback_frame callback_enter(Connection *c, PyObject *callable, bool is_restricted)
@@ -83,15 +84,42 @@ static bool handler_cancels(Connection *c)
     return cancels;
 }
 
-static int on_progress(void *context)
+static void report_delay(Connection *c, bool waits_for_lock)
 {
-    Connection *c = context;
+    if (!c->on_delay) return;
+    const struct callback_frame frame = callback_enter(c, c->on_delay, true);
 
+    Py_CLEAR(c->on_delay);
+    if (frame.callable) Py_XDECREF(PyObject_CallFunction(frame.callable, "i", waits_for_lock));
+    callback_leave(&frame);
+}
+
+void report_long_read(Connection *c)
+{
+    if (c->reports_long_reads) report_delay(c, false);
+}
+
+static bool must_stop(Connection *c)
+{
     if (c->late_release) {
         *c->late_release = PyEval_SaveThread();
         c->late_release = NULL;
     }
-    if (c->is_cancelled || signal_has_raised(c)) return 1;
+    return c->is_cancelled || signal_has_raised(c);
+}
+
+static int on_wait(void *context)
+{
+    report_delay(context, true);
+    return must_stop(context);
+}
+
+static int on_progress(void *context)
+{
+    Connection *c = context;
+
+    if (c->on_delay && ++c->read_polls > LONG_READ_POLLS) report_long_read(c);
+    if (must_stop(c)) return 1;
     if (!c->progress) return 0;
     c->progress_left -= POLL_STEPS;
     if (c->progress_left > 0) return 0;
@@ -104,6 +132,7 @@ void watch_progress(Connection *c)
     const bool is_frequent = c->progress && c->progress_steps < POLL_STEPS;
 
     sqlite3_progress_handler(c->db, is_frequent ? c->progress_steps : POLL_STEPS, on_progress, c);
+    bridge_on_wait(c->db, on_wait, c);
 }
 
 static void set_callable(PyObject **slot, PyObject *callable)

@@ -3,6 +3,7 @@
 #include "bindings/python/src/binding.h"
 
 #include <sdb/connection.h>
+#include <unistd.h>
 
 int as_connection(PyObject *object, void *out_connection)
 {
@@ -37,6 +38,7 @@ void connection_close_database(Connection *self)
     self->db = NULL;
     self->txn_serial++;
     if (!db) return;
+    while (self->opening_readers) WITHOUT_GIL((void)usleep(1000));
     while (self->resources) resource_release(self->resources);
     PyDict_Clear(self->statements);
     WITHOUT_GIL((void)sqlite3_close_v2(db));
@@ -45,6 +47,15 @@ void connection_close_database(Connection *self)
 static void note_rollback(void *connection)
 {
     ((Connection *)connection)->has_rolled_back = true;
+}
+
+void connection_set_database(Connection *self, sqlite3 *db)
+{
+    self->db = db;
+    self->warnings = bridge_warnings(db);
+    self->epoch++;
+    (void)sqlite3_rollback_hook(db, note_rollback, self);
+    watch_progress(self);
 }
 
 static bool lock_and_close(Connection *self)
@@ -73,16 +84,12 @@ static PyObject *connection_open(Connection *self, PyObject *args)
     if (is_uri) flags |= SQLITE_OPEN_URI;
     WITHOUT_GIL(code = sqlite3_open_v2(path, &db, flags, NULL));
     if (code == SQLITE_OK) {
-        self->db = db;
-        self->warnings = bridge_warnings(db);
-        self->epoch++;
+        connection_set_database(self, db);
         self->timeout_ms = timeout_ms;
         self->creator = checks_thread ? PyThread_get_thread_ident() : 0;
         (void)sqlite3_busy_timeout(db, timeout_ms);
         (void)sdb_sql_feature(bridge_sql(db), SDB_FEATURE_FILES, has_file_access);
         (void)sdb_sql_feature(bridge_sql(db), SDB_FEATURE_STANDARD_ORDER, 1);
-        (void)sqlite3_rollback_hook(db, note_rollback, self);
-        watch_progress(self);
     } else {
         raise_error(sqlite3_extended_errcode(db), sqlite3_errmsg(db));
         WITHOUT_GIL((void)sqlite3_close_v2(db));
@@ -137,6 +144,7 @@ static void connection_dealloc(Connection *self)
     }
     connection_clear(self);
     Py_CLEAR(self->begin);
+    Py_CLEAR(self->on_delay);
     Py_CLEAR(self->callback_error);
     object_free(self);
 }
@@ -258,6 +266,19 @@ static PyObject *connection_set_cancelled(Connection *self, PyObject *flag)
     return Py_NewRef(Py_None);
 }
 
+/* Only the thread that makes the next call may set this. */
+static PyObject *connection_watch_delays(Connection *self, PyObject *args)
+{
+    PyObject *callable;
+    int is_read;
+
+    if (!PyArg_ParseTuple(args, "Op", &callable, &is_read)) return NULL;
+    self->reports_long_reads = is_read;
+    self->read_polls = 0;
+    replace_reference(&self->on_delay, callable == Py_None ? NULL : Py_NewRef(callable));
+    return Py_NewRef(Py_None);
+}
+
 /* ---- settings ------------------------------------------------------------------------------ */
 
 static PyObject *connection_setlimit(Connection *self, PyObject *args)
@@ -325,6 +346,7 @@ static PyMethodDef connection_methods[] = {
     {"_adopt", METHOD(connection_adopt), METH_NOARGS, NULL},
     {"_unreserve", METHOD(connection_end_reservation), METH_NOARGS, NULL},
     {"_set_cancelled", METHOD(connection_set_cancelled), METH_O, NULL},
+    {"_watch_delays", METHOD(connection_watch_delays), METH_VARARGS, NULL},
     {"close", METHOD(connection_close), METH_NOARGS,
      "Close the connection. An open transaction is rolled back."},
     {"cursor", METHOD(connection_cursor), METH_VARARGS | METH_KEYWORDS,

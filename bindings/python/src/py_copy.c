@@ -97,6 +97,7 @@ static int report_update(void *context, uint64_t done, uint64_t total)
     has_raised = PyErr_Occurred() != NULL;
     if (has_raised) callback_keep_error(&frame, true);
     callback_leave(&frame);
+    report_long_read(u->connection);
     return has_raised || u->connection->is_cancelled;
 }
 

@@ -417,6 +417,13 @@ static PyObject *get_lastrowid(Cursor *self, void *Py_UNUSED(closure))
     return self->has_lastrowid ? PyLong_FromLongLong(self->lastrowid) : Py_NewRef(Py_None);
 }
 
+/* Whether a fetch would return no row and raise nothing. It does not wait for the connection. */
+static PyObject *get_is_exhausted(Cursor *self, void *Py_UNUSED(closure))
+{
+    return PyBool_FromLong(!self->statement && !self->exported && !self->is_busy &&
+                           !self->is_closed && self->connection && self->connection->db);
+}
+
 static PyMethodDef cursor_methods[] = {
     {"execute", METHOD(cursor_execute), METH_FASTCALL,
      "execute($self, sql, parameters=(), /)\n--\n\n"
@@ -460,12 +467,16 @@ static PyMemberDef cursor_members[] = {
     {"arraysize", T_INT, offsetof(Cursor, arraysize), 0, "The default size of fetchmany()."},
     {"row_factory", T_OBJECT, offsetof(Cursor, row_factory), 0,
      "None, or a callable such as Row that receives the cursor and a tuple."},
+    {"_is_closed", T_BOOL, offsetof(Cursor, is_closed), 0, NULL},
     {"__weaklistoffset__", T_PYSSIZET, offsetof(Cursor, weak_references), READONLY, NULL},
     {0},
 };
 
 static PyGetSetDef cursor_properties[] = {
-    {"lastrowid", (getter)get_lastrowid, NULL, "The rowid of the last inserted row.", NULL}, {0}};
+    {"lastrowid", (getter)get_lastrowid, NULL, "The rowid of the last inserted row.", NULL},
+    {"_is_exhausted", (getter)get_is_exhausted, NULL, NULL, NULL},
+    {0},
+};
 
 static PyType_Slot cursor_slots[] = {
     {Py_tp_doc, (void *)"Runs SQL statements, and iterates over their rows."},

@@ -240,6 +240,7 @@ sdb_status connection_define(Connection *c, enum bridge_use use, bridge_fn fn, v
     int code;
 
     if (!connection_enter(c)) return status;
+    if (use == BRIDGE_WRITE || use == BRIDGE_WRITE_TXN) c->reports_long_reads = false;
     WITHOUT_GIL(code = bridge_call(c->db, use, fn, context, &status));
     if (code != SQLITE_OK && !connection_in_transaction(c)) c->txn_serial++;
     if (!connection_check(c, code)) status = SDB_INVALID;

@@ -16,13 +16,47 @@ struct entry {
     char *small, *large; /* buffers for a value that is read without a transaction */
 };
 
-bool keyspace_enter(const Keyspace *self)
+struct opening {
+    const char *name;
+    unsigned flags;
+    sdb_keyspace *keyspace;
+};
+
+static sdb_status open_by_name(const struct bridge_scope *scope, void *context)
 {
-    if (!self->connection) return misuse("use Connection.keyspace() to open a keyspace");
-    if (!connection_enter(self->connection)) return false;
-    if (self->epoch == self->connection->epoch) return true;
-    connection_leave(self->connection);
-    return misuse("the database of this keyspace has been replaced: open the keyspace again");
+    struct opening *opening = context;
+
+    return sdb_keyspace_open(scope->db, opening->name, opening->flags, &opening->keyspace);
+}
+
+static bool open_again(Keyspace *self)
+{
+    PyObject *name = PyObject_GetAttrString((PyObject *)self, "name");
+    struct opening opening = {.flags = SDB_KEYSPACE_MUST_EXIST};
+    sdb_status status = SDB_INVALID;
+
+    if (name && PyArg_Parse(name, "s", &opening.name))
+        status = connection_call(self->connection, BRIDGE_READ, open_by_name, &opening);
+    Py_XDECREF(name);
+    if (status > 0) PyErr_SetString(module.operational_error, "the keyspace has been dropped");
+    if (status != SDB_OK) return false;
+    self->keyspace = opening.keyspace;
+    self->handle_id = bridge_handle_id(self->connection->db);
+    return true;
+}
+
+bool keyspace_enter(Keyspace *self)
+{
+    Connection *c = self->connection;
+
+    if (!c) return misuse("use Connection.keyspace() to open a keyspace");
+    if (!connection_enter(c)) return false;
+    if (self->epoch != c->epoch)
+        misuse("the database of this keyspace has been replaced: open the keyspace again");
+    else if (self->snapshot || self->handle_id == bridge_handle_id(c->db) || open_again(self))
+        return true;
+    connection_leave(c);
+    return false;
 }
 
 struct checked_call {
@@ -69,7 +103,7 @@ sdb_status keyspace_call(const Keyspace *self, enum bridge_use use, bridge_fn fn
 }
 
 /* `key` and `value` may be NULL. */
-static sdb_status call_on_entry(const Keyspace *self, enum bridge_use use, bridge_fn fn,
+static sdb_status call_on_entry(Keyspace *self, enum bridge_use use, bridge_fn fn,
                                 PyObject *key, PyObject *value, struct entry *entry)
 {
     struct byte_view key_view = {0}, value_view = {0};
@@ -94,19 +128,6 @@ static PyObject *was_found(sdb_status status)
 }
 
 /* ---- life cycle ---------------------------------------------------------------------------- */
-
-struct opening {
-    const char *name;
-    unsigned flags;
-    sdb_keyspace *keyspace;
-};
-
-static sdb_status open_by_name(const struct bridge_scope *scope, void *context)
-{
-    struct opening *opening = context;
-
-    return sdb_keyspace_open(scope->db, opening->name, opening->flags, &opening->keyspace);
-}
 
 bool keyspace_check_name(const char *name)
 {
@@ -138,6 +159,7 @@ static int keyspace_init(Keyspace *self, PyObject *args, PyObject *Py_UNUSED(key
         self->connection = (Connection *)Py_NewRef((PyObject *)c);
         self->keyspace = opening.keyspace;
         self->snapshot = (Handle *)Py_XNewRef((PyObject *)snapshot);
+        self->handle_id = bridge_handle_id(c->db);
         self->epoch = c->epoch;
         self->is_text = is_text;
     }
@@ -213,7 +235,7 @@ static sdb_status get_value(const struct bridge_scope *scope, void *context)
 }
 
 /* A missing key gives `fallback`, or KeyError if that is NULL. */
-static PyObject *look_up(const Keyspace *self, PyObject *key, PyObject *fallback)
+static PyObject *look_up(Keyspace *self, PyObject *key, PyObject *fallback)
 {
     char small[SMALL_VALUE_BYTES];
     struct byte_view view;
@@ -289,7 +311,7 @@ static sdb_status get_values(const struct bridge_scope *scope, void *context)
 /* Takes a tuple of bytes. Returns the values that exist, and for each key a byte of 1 or 0. */
 static PyObject *keyspace_get_many(Keyspace *self, PyObject *keys)
 {
-    struct lookups l = {.keyspace = self->keyspace, .count = PyTuple_Size(keys)};
+    struct lookups l = {.count = PyTuple_Size(keys)};
     sdb_status status = SDB_INVALID;
     PyObject *result;
     bool ok = true;
@@ -305,6 +327,7 @@ static PyObject *keyspace_get_many(Keyspace *self, PyObject *keys)
         l.keys[i] = (sdb_slice){data, (size_t)size};
     }
     if (ok && keyspace_enter(self)) {
+        l.keyspace = self->keyspace;
         status = keyspace_call(self, BRIDGE_READ_TXN, get_values, &l);
         connection_leave(self->connection);
     }

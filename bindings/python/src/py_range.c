@@ -138,6 +138,7 @@ static sdb_status count_keys(const struct bridge_scope *scope, void *context)
 {
     struct key_range *r = context;
 
+    report_long_read(r->keyspace->connection);
     return sdb_count(scope->txn, r->keyspace->keyspace, &r->range, &r->count);
 }
 

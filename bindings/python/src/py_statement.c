@@ -147,6 +147,7 @@ int statement_step(Connection *c, sqlite3_stmt *stmt, bool may_wait)
     int code;
 
     if (!stmt) return SQLITE_DONE;
+    if (c->reports_long_reads && may_wait) c->reports_long_reads = sqlite3_stmt_readonly(stmt);
     if (may_wait) thread = PyEval_SaveThread();
     else c->late_release = &thread;
     code = sqlite3_step(stmt);

@@ -11,14 +11,16 @@
 #include <sdb/changes.h>
 #include <sdb/function.h>
 #include <sdb/kinds.h>
-#include <sdb/message_queue.h>
 #include <unistd.h>
+
+#include "services/messaging/queue/store/queue_watch.h"
 
 struct watcher {
     struct resource resource;
     sqlite3 *pin; /* keeps `db` open even if the connection switches to another database */
     sdb_db *db;
     sdb_changes *changes;
+    struct queue_watch *queues; /* unless it follows changes */
     unsigned long long from_lsn, keep_bytes;
     bool follows_changes, is_busy;
 };
@@ -27,7 +29,9 @@ static void release_watcher(struct resource *resource)
 {
     struct watcher *w = (struct watcher *)resource;
 
+    if (w->queues) sdb__queue_watch_stop(w->queues);
     while (w->is_busy) WITHOUT_GIL((void)usleep(1000));
+    if (w->queues) sdb__queue_watch_close(w->queues);
     WITHOUT_GIL(sdb_changes_close(w->changes); (void)sqlite3_close_v2(w->pin));
     PyMem_Free(w);
 }
@@ -35,11 +39,13 @@ static void release_watcher(struct resource *resource)
 static sdb_status attach_watcher(const struct bridge_scope *scope, void *context)
 {
     struct watcher *w = context;
-    sdb_status status = SDB_OK;
+    sdb_status status;
 
     w->db = scope->db;
     if (w->follows_changes)
         status = sdb_changes_open(w->db, w->from_lsn, w->keep_bytes, &w->changes);
+    else
+        status = sdb__queue_watch_open(w->db, &w->queues);
     return status > SDB_OK ? SDB_INVALID : status;
 }
 
@@ -69,7 +75,7 @@ static PyObject *watcher_open(PyObject *Py_UNUSED(self), PyObject *args)
     return handle ? Py_BuildValue("NK", handle, from_lsn) : NULL;
 }
 
-static struct watcher *watcher_enter(const Handle *handle)
+static struct watcher *watcher_of(const Handle *handle)
 {
     struct watcher *w = (struct watcher *)handle->resource;
 
@@ -79,6 +85,14 @@ static struct watcher *watcher_enter(const Handle *handle)
         misuse("Cannot operate on a closed handle.");
         return NULL;
     }
+    return w;
+}
+
+static struct watcher *watcher_enter(const Handle *handle)
+{
+    struct watcher *w = watcher_of(handle);
+
+    if (!w) return NULL;
     if (w->is_busy) {
         misuse("another thread is reading this change stream");
         return NULL;
@@ -103,21 +117,41 @@ static bool watcher_leave(const Handle *handle, struct watcher *w, sdb_status st
     return ok;
 }
 
+/* Adds a queue to those of queue_wait, or removes it, also while another thread waits. */
+static PyObject *queue_watch(PyObject *Py_UNUSED(self), PyObject *args)
+{
+    const struct watcher *w;
+    const char *queue;
+    Handle *handle;
+    int adds;
+
+    if (!PyArg_ParseTuple(args, "O!sp", module.handle_type, &handle, &queue, &adds)) return NULL;
+    if (!adds && (!handle->resource || !handle->connection->db)) return Py_NewRef(Py_None);
+    w = watcher_of(handle);
+    if (!w) return NULL;
+    if (!adds) sdb__queue_watch_remove(w->queues, queue);
+    else if (sdb__queue_watch_add(w->queues, queue) != SDB_OK) return PyErr_NoMemory();
+    return Py_NewRef(Py_None);
+}
+
+/* Returns a queue that has a message and is no longer watched, or None after the timeout. */
 static PyObject *queue_wait(PyObject *Py_UNUSED(self), PyObject *args)
 {
+    const char *queue = NULL;
     unsigned timeout_ms;
-    const char *queue;
     struct watcher *w;
     sdb_status status;
+    PyObject *result;
     Handle *handle;
 
-    if (!PyArg_ParseTuple(args, "O!sI", module.handle_type, &handle, &queue, &timeout_ms))
-        return NULL;
+    if (!PyArg_ParseTuple(args, "O!I", module.handle_type, &handle, &timeout_ms)) return NULL;
     w = watcher_enter(handle);
     if (!w) return NULL;
-    WITHOUT_GIL(status = sdb_mq_wait(w->db, queue, timeout_ms));
-    if (status == SDB_NOTFOUND) status = SDB_OK; /* the receive that follows reports it */
-    return watcher_leave(handle, w, status) ? PyBool_FromLong(status == SDB_OK) : NULL;
+    WITHOUT_GIL(status = sdb__queue_watch_next(w->queues, timeout_ms, &queue));
+    if (status == SDB_CANCELLED) status = SDB_TIMEOUT; /* the next call finds it closed */
+    result = Py_BuildValue("z", status == SDB_OK ? queue : NULL);
+    if (!watcher_leave(handle, w, status)) Py_CLEAR(result);
+    return result;
 }
 
 /* Leaves out the keyspaces that sdb uses itself. */
@@ -161,6 +195,7 @@ static PyObject *changes_next(PyObject *Py_UNUSED(self), PyObject *args)
 
 PyMethodDef watcher_functions[] = {
     {"watcher_open", watcher_open, METH_VARARGS, NULL},
+    {"queue_watch", queue_watch, METH_VARARGS, NULL},
     {"queue_wait", queue_wait, METH_VARARGS, NULL},
     {"changes_next", changes_next, METH_VARARGS, NULL},
     {0},

@@ -53,7 +53,7 @@ from_wheel()
     linter=$!
     ok "the C compiles without warnings" compile_strictly
     ok "mypy --strict passes" /usr/bin/python3 -m mypy --config-file "$top/pyproject.toml" \
-        --cache-dir "$work/mypy" "$source/sdb" "$source/packaging" "$source/bench.py" \
+        --cache-dir "$work/mypy" "$source/sdb" "$source/packaging" "$source"/bench*.py \
         "$top"/tests/sql/writes/*.py
     ok "clang-tidy and pyflakes pass" wait $linter
     cat lint.log

@@ -3,6 +3,7 @@ import asyncio
 import contextlib
 import random
 import threading
+import time
 import unittest
 
 import sdb.asyncio
@@ -40,27 +41,34 @@ class AsyncTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
     async def test_children_and_savepoints(self):
         async with self.aio.transaction():
             await asyncio.gather(self.insert(1), self.insert(2))
-            with self.assertRaisesRegex(sdb.ProgrammingError, "only the task"):
-                await asyncio.create_task(self.aio.run_transaction(lambda db: self.insert(3)))
+            await asyncio.create_task(self.aio.run_transaction(lambda db: self.insert(3)))
             earlier = asyncio.create_task(self.insert(4))
-            with self.assertRaisesRegex(sdb.ProgrammingError, "nested block"):
+            with self.assertRaises(KeyError):
                 async with self.aio.transaction():
                     await self.insert(5)
-                    await earlier
+                    self.assertFalse(earlier.done())
+                    raise KeyError
+            await earlier
             self.assertEqual(self.stored(), [])
-        self.assertEqual(self.stored(), [1, 2])
+        self.assertEqual(self.stored(), [1, 2, 3, 4])
 
-    async def test_children_of_a_rolled_back_block_are_refused(self) -> None:
+    async def test_children_of_a_rolled_back_block_cannot_commit_its_rest(self) -> None:
+        async def through_grandchild():
+            await ended.wait()
+            await asyncio.create_task(self.insert(2))
+
         for outer in contextlib.nullcontext(), self.aio.transaction():
             async with outer:
+                ended = asyncio.Event()
                 with self.assertRaises(KeyError):
                     async with self.aio.transaction():
                         await self.insert(1)
-                        children = [asyncio.create_task(self.insert(2)), asyncio.create_task(
-                            self.aio.run_transaction(lambda db: self.insert(2)))]
+                        children = map(asyncio.create_task, [self.insert(2), through_grandchild()])
+                        children = list(children)
                         raise KeyError
+                ended.set()
                 for child in children:
-                    with self.assertRaisesRegex(sdb.ProgrammingError, "rolled back|only the task"):
+                    with self.assertRaisesRegex(sdb.ProgrammingError, "rolled back"):
                         await child
                 await asyncio.create_task(self.insert(3))
         self.assertEqual(self.stored(), [3, 3])
@@ -72,7 +80,8 @@ class AsyncTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
         for group, member in ("g", None), ("h", "ann"):
             task = asyncio.create_task(log.consume(group, member=member))
             await asyncio.sleep(0)
-            self.aio._worker._executor.submit(int).result()  # the call has committed
+            while sum(at.offset for at in self.db.topic("log").groups() if at.group == group) < 4:
+                time.sleep(0.001)  # the loop must not deliver the result
             task.cancel()
             with self.assertRaises(asyncio.CancelledError):
                 await task
@@ -179,7 +188,7 @@ class AsyncTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
         with self.assertRaisesRegex(TypeError, "synchronous"):
             await self.aio.run_sync(asyncio.sleep)
         async with sdb.asyncio.connect(self.path, timeout=0) as db:
-            outsider = asyncio.create_task(db.execute("SELECT 1"))
+            outsider = asyncio.create_task(db.execute("INSERT INTO t VALUES (1)"))
             with self.assertRaisesRegex(sdb.OperationalError, "another task"):
                 async with db.transaction():
                     await outsider

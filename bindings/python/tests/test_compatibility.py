@@ -285,4 +285,6 @@ class OptionTest(TableTest):
             from django.db import connection
             settings.configure(DATABASES={"default": {
                 "ENGINE": "sdb.django", "NAME": "site.sdb", "OPTIONS": {"compatibility": "0.3"}}})
+            import django
+            django.setup()
             print(*connection.cursor().execute("PRAGMA compatibility").fetchone())"""), "0.3\n")

@@ -167,8 +167,11 @@ class FrameworkTest(DatabaseTest):
 
     @needs("fastapi", "httpx")
     def test_fastapi_example(self):
+        from fastapi import __version__
         from fastapi.testclient import TestClient
 
+        if tuple(map(int, __version__.split(".")[:2])) < (0, 95):
+            self.skipTest("needs FastAPI 0.95")
         example = pathlib.Path(__file__).parent.parent / "examples" / "fastapi_notes.py"
         self.enterContext(mock.patch.dict(os.environ, NOTES_DB=self.path))
         client = self.enterContext(TestClient(runpy.run_path(str(example))["app"]))

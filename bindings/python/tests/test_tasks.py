@@ -3,6 +3,7 @@
 
 import asyncio
 import contextlib
+import contextvars
 import unittest
 from typing import Any
 
@@ -36,6 +37,15 @@ class TaskTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
             child = asyncio.create_task(self.put("outlives"))
         await child
         self.assertEqual(self.stored(), ["new", "outlives"])
+
+    async def test_later_task_with_the_context_of_a_rolled_back_block_is_free(self) -> None:
+        for block in self.db, self.db.transaction():
+            with self.assertRaises(KeyError), block:
+                await self.put("undone")
+                context = contextvars.copy_context()
+                raise KeyError
+            await context.run(asyncio.create_task, self.put("later"))
+        self.assertEqual(self.stored(), ["later"])
 
     async def test_savepoint_refuses_earlier_children(self) -> None:
         with self.db.transaction():

@@ -166,7 +166,8 @@ class WarningTest(DatabaseTest):
             import warnings, django.conf, django.db
             django.conf.settings.configure(
                 DATABASES={"default": {"ENGINE": "sdb.django", "NAME": "test.sdb"}})
+            django.setup()
             with warnings.catch_warnings(record=True) as seen:
                 django.db.connection.cursor().execute("SELECT a FROM 'a.csv'")
             print([(w.category.__name__, w.filename, w.lineno) for w in seen])
-            """), "[('DatabaseWarning', '<string>', 6)]\n")
+            """), "[('DatabaseWarning', '<string>', 7)]\n")

@@ -1,0 +1,91 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* py_reader.c: the readers of an async connection (bridge.h, ../sdb/_readers.py). */
+#include "bindings/python/src/binding.h"
+
+/* Opens a new Connection object as a reader of `parent`, which another thread may be using. */
+static PyObject *reader_open(PyObject *Py_UNUSED(self), PyObject *args)
+{
+    Connection *reader, *parent;
+    sqlite3 *db = NULL;
+    int code;
+
+    if (!PyArg_ParseTuple(args, "O&O&", as_connection, &reader, as_connection, &parent) ||
+        !connection_check_open(parent))
+        return NULL;
+    if (reader->epoch) return none_if(misuse("the connection is already open"));
+    sqlite3 *source = parent->db;
+
+    parent->opening_readers++;
+    WITHOUT_GIL(code = bridge_open_reader(source, &db));
+    parent->opening_readers--;
+    if (code != SQLITE_OK) {
+        raise_error(code, sqlite3_errstr(code));
+        return NULL;
+    }
+    reader->cache_size = parent->cache_size;
+    reader->detect_types = parent->detect_types;
+    reader->native_types = parent->native_types;
+    reader->timeout_ms = parent->timeout_ms;
+    reader->follows_0_3 = parent->follows_0_3;
+    connection_set_database(reader, db);
+    return Py_NewRef(Py_None);
+}
+
+/* Copies the settings that the library does not know. False: the reader has to be replaced. */
+static PyObject *reader_follow(PyObject *Py_UNUSED(self), PyObject *args)
+{
+    Connection *reader, *parent;
+
+    if (!PyArg_ParseTuple(args, "O&O&", as_connection, &reader, as_connection, &parent) ||
+        !connection_check_open(parent) || !connection_check_open(reader))
+        return NULL;
+    if (parent->progress) {
+        raise_error(BRIDGE_NEEDS_MAIN, "the main connection has a progress handler");
+        return NULL;
+    }
+    if (bridge_reader_is_stale(reader->db)) return Py_NewRef(Py_False);
+    reader->epoch = parent->epoch;
+    replace_reference(&reader->row_factory, Py_XNewRef(parent->row_factory));
+    replace_reference(&reader->text_factory, Py_XNewRef(parent->text_factory));
+    return Py_NewRef(Py_True);
+}
+
+static PyObject *publish_settings(PyObject *Py_UNUSED(self), PyObject *connection)
+{
+    Connection *c;
+
+    if (!as_connection(connection, &c) || !connection_lock(c)) return NULL;
+    if (c->db) bridge_publish(c->db);
+    connection_leave(c);
+    return Py_NewRef(Py_None);
+}
+
+/* Returns a keyspace for another connection of its pool. They agree on epochs. */
+static PyObject *keyspace_copy(PyObject *Py_UNUSED(self), PyObject *args)
+{
+    Keyspace *original, *copy;
+    Connection *c;
+
+    if (!PyArg_ParseTuple(args, "O!O&", module.keyspace_type, &original, as_connection, &c))
+        return NULL;
+    if (original->snapshot) {
+        raise_error(BRIDGE_NEEDS_MAIN, "a named snapshot belongs to the main connection");
+        return NULL;
+    }
+    copy = (Keyspace *)PyType_GenericAlloc(Py_TYPE((PyObject *)original), 0);
+    if (!copy) return NULL;
+    copy->connection = (Connection *)Py_NewRef((PyObject *)c);
+    copy->keyspace = original->keyspace;
+    copy->handle_id = original->handle_id;
+    copy->epoch = original->epoch;
+    copy->is_text = original->is_text;
+    return (PyObject *)copy;
+}
+
+PyMethodDef reader_functions[] = {
+    {"reader_open", reader_open, METH_VARARGS, NULL},
+    {"reader_follow", reader_follow, METH_VARARGS, NULL},
+    {"publish_settings", publish_settings, METH_O, NULL},
+    {"keyspace_copy", keyspace_copy, METH_VARARGS, NULL},
+    {0},
+};

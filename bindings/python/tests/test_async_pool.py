@@ -1,0 +1,255 @@
+# SPDX-License-Identifier: Apache-2.0
+"""One task of sdb.asyncio does not hold up another, and readers change no answer."""
+
+import asyncio
+import contextlib
+import contextvars
+import gc
+import random
+import subprocess
+import sys
+import threading
+import unittest
+from unittest import mock
+
+import sdb.asyncio
+from support import ENDLESS, IS_FULL, DatabaseTest
+
+HANG_SECONDS = 120  # only ends a test that would never finish
+LOCK_HOLDER = """import sys, sdb
+db = sdb.connect(sys.argv[1])
+db.execute('BEGIN IMMEDIATE')
+print(flush=True)
+sys.stdin.read()
+"""
+# For the comparison with a synchronous connection.
+STATEMENTS = [
+    "INSERT INTO t VALUES ({n})", "DELETE FROM t WHERE n < {n} - 90", "UPDATE t SET n = n + 1",
+    "WITH v(x) AS (VALUES ({n})) INSERT INTO t SELECT x FROM v RETURNING n",
+    "SELECT count(*), sum(n) FROM t", "/* a */ SELECT n FROM main.t ORDER BY n", "FROM v",
+    "SELECT count(*) FROM t, generate_series(1, 3000) WHERE value % 7 = n % 7",
+    "SELECT last_insert_rowid(), changes()", "SELECT 'a' LIKE 'A'", "SELECT twice({n}), abs(-1)",
+    "PRAGMA case_sensitive_like = {bit}", "CREATE TEMP TABLE t(n)", "DROP TABLE temp.t",
+    "CREATE VIEW v AS SELECT max(n) FROM t", "DROP VIEW v", "SELECT queue_send('jobs', 'x') > 0",
+    "ATTACH ':memory:' AS other", "CREATE TABLE other.u AS SELECT {n}", "SELECT * FROM u",
+]
+
+
+class PoolTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
+    async def asyncSetUp(self):
+        asyncio.get_running_loop().set_debug(False)
+        self.aio = await self.enterAsyncContext(sdb.asyncio.connect(self.path, HANG_SECONDS))
+        await self.aio.executescript("PRAGMA synchronous = OFF; CREATE TABLE t(n INTEGER)")
+
+    def insert(self, n):
+        return self.aio.execute("INSERT INTO t VALUES (?)", [n])
+
+    async def rows(self):
+        return [n async for n, in self.aio.execute("SELECT n FROM t ORDER BY n")]
+
+    async def start(self, call):
+        task = asyncio.create_task(call)
+        await asyncio.sleep(0)
+        return task
+
+    async def cancel(self, task):
+        self.assertTrue(task.cancel())
+        await asyncio.wait([task], timeout=HANG_SECONDS / 2)
+        self.assertTrue(task.cancelled())
+
+    @contextlib.contextmanager
+    def lock_of_another_process(self):
+        with subprocess.Popen([sys.executable, "-B", "-c", LOCK_HOLDER, self.path],
+                              stdin=subprocess.PIPE, stdout=subprocess.PIPE) as holder:
+            self.assertEqual(holder.stdout.readline(), b"\n")
+            yield
+
+    async def test_wait_for_the_lock_holds_up_no_read_and_can_be_cancelled(self):
+        async def in_block(immediate):
+            async with self.aio.transaction(immediate=immediate):
+                await self.insert(1)
+
+        space, jobs = await self.aio.keyspace("k"), await self.aio.queue("jobs")
+        for lock in self.db.transaction(immediate=True), self.lock_of_another_process():
+            with lock:
+                for write in (self.insert(1), space.put("a", ""), jobs.send(""), in_block(True),
+                              in_block(False)):
+                    waiting, behind = await self.start(write), await self.start(self.insert(2))
+                    self.assertEqual((await self.rows(), await space.get("a")), ([], None))
+                    await asyncio.sleep(0.02)
+                    await self.cancel(behind)
+                    await self.cancel(waiting)
+        await self.insert(3)
+        self.assertEqual((await self.rows(), await space.count(), await jobs.peek()), ([3], 0, []))
+
+    async def test_long_reads_hold_up_nothing(self):
+        await self.aio.create_function("same", 1, lambda n: n)
+        await self.aio.executemany("INSERT INTO t VALUES (?)", [[1], [2]])
+        cursor = await self.aio.execute("SELECT n FROM t")
+        reports = [await self.start(self.aio.execute(ENDLESS + "SELECT count(*) FROM n"))]
+        await self.insert(3)
+        reports.append(await self.start(self.aio.execute(ENDLESS + "SELECT max(same(i)) FROM n")))
+        self.assertEqual((await cursor.fetchall(), await self.rows()), ([(1,), (2,)], [1, 2, 3]))
+        await self.aio.interrupt()
+        for report in reports:
+            with self.assertRaisesRegex(sdb.OperationalError, "interrupt"):
+                await report
+
+    async def test_every_model_is_read_beside_a_transaction(self):
+        async def write(text):
+            await (await db.keyspace("k")).put(text, text)
+            await (await db.collection("c")).insert_one({"_id": text})
+            await (await db.bucket("box")).put("o", text)
+            await (await db.queue("q")).send(text)
+            await (await db.topic("l")).publish(text)
+            await db.cypher("CREATE (:N {t: $t})", {"t": text})
+
+        db = self.aio
+        await write("old")
+        await db.executescript("CREATE TEMP TABLE scratch(n); PRAGMA foreign_keys = ON")
+        async with db.transaction():
+            await write("new")
+            await self.insert(1)
+            with db.outside_transaction():
+                space = await db.keyspace("k")
+                self.assertEqual([key async for key in space.keys()], [b"old"])
+                self.assertEqual(await space.get_many(iter(["old", "new"])), [b"old", None])
+                found = await (await (await db.collection("c")).find()).sort("_id")
+                self.assertEqual(await found.to_list(), [{"_id": "old"}])
+                self.assertEqual(await (await db.bucket("box")).get("o"), b"old")
+                self.assertEqual((await (await db.queue("q")).stats()).ready, 1)
+                self.assertEqual(len(await (await db.topic("l")).read()), 1)
+                self.assertEqual(await db.cypher("MATCH (n) RETURN n.t AS t"), [{"t": "old"}])
+                cursor = await (await db.cursor()).execute("SELECT n FROM t")
+                self.assertEqual(await cursor.fetchall(), [])
+            self.assertEqual(await (await cursor.execute("SELECT n FROM t")).fetchall(), [(1,)])
+            self.assertEqual(await space.get("new"), b"new")
+
+    async def test_calls_made_together_answer_like_one_connection(self):
+        def expected(sql):
+            try:
+                return model.execute(sql).fetchall()
+            except sdb.Error as error:
+                return str(error)
+
+        async def actual(sql):
+            try:
+                return await (await db.execute(sql)).fetchall()
+            except sdb.Error as error:
+                return str(error)
+
+        def prepare(connection):
+            connection.execute("CREATE TABLE t(n)")
+            connection.queue("jobs")
+            connection.create_function("abs" if seed % 3 else "twice", 1, lambda n: 2 * n)
+
+        for seed in range(200 if IS_FULL else 10):
+            chance = random.Random(seed)
+            script = [sql.format(n=chance.randrange(100), bit=chance.randrange(2))
+                      for sql in chance.choices(STATEMENTS, k=80)]
+            with contextlib.closing(sdb.connect(":memory:", autocommit=True)) as model:
+                async with sdb.asyncio.connect(":memory:", readers=64) as db:
+                    prepare(model)
+                    await db.run_sync(prepare)
+                    for sql, result in zip(script, await asyncio.gather(*map(actual, script))):
+                        self.assertEqual(result, expected(sql), f"seed {seed}: {sql}")
+
+    async def test_readers_follow_the_connection(self):
+        await self.insert(1)
+        space, image = await self.aio.keyspace("k"), await self.aio.serialize()
+        await self.insert(2)
+        self.aio.row_factory = sdb.Row
+        cursors = [await self.aio.execute("SELECT n FROM t") for _ in range(140)]
+        self.assertEqual({(await cursor.fetchall())[1]["n"] for cursor in cursors}, {2})
+        cursors.clear()
+        await self.aio.deserialize(image)
+        self.assertEqual(await self.rows(), [1])
+        with self.assertRaisesRegex(sdb.ProgrammingError, "replaced"):
+            await space.get("a")
+        await self.aio.set_progress_handler(lambda: True, 100)
+        with self.assertRaisesRegex(sdb.OperationalError, "interrupt"):
+            await self.aio.execute(ENDLESS + "SELECT count(*) FROM n")
+
+    async def test_rekey_after_reads_and_waits_keeps_keyspaces_usable(self):
+        async with sdb.asyncio.connect(self.path + "2", key=bytes(32)) as db:
+            space, jobs = await db.keyspace("k"), await db.queue("jobs")
+            for digit in "12":
+                await space.put("a", digit)
+                self.assertEqual(await jobs.receive(wait=0.01), [])
+                await db.execute(f'''PRAGMA rekey = "x'{digit * 64}'"''')
+                self.assertEqual(await space.get("a"), digit.encode())
+
+    async def test_without_readers_a_read_waits_for_the_transaction(self):
+        async with sdb.asyncio.connect(self.path, HANG_SECONDS, readers=0) as self.aio:
+            _, rows = await asyncio.gather(self.aio.run_transaction(lambda db: self.insert(1)),
+                                           self.rows())
+        self.assertEqual(rows, [1])
+
+    async def test_ended_transaction_leaves_other_work_free(self):
+        async def background():
+            await ended.wait()
+            self.assertNotIn(0, await self.rows())
+            await self.aio.run_transaction(lambda db: self.insert(1))
+
+        async def with_options():
+            async with self.aio.transaction(immediate=True):
+                await self.insert(2)
+
+        ended = asyncio.Event()
+        with self.assertRaises(KeyError):
+            async with self.aio.transaction():
+                tasks = [await self.start(background()), await self.start(with_options())]
+                with self.aio.outside_transaction():
+                    tasks.append(await self.start(self.insert(3)))
+                await self.insert(0)
+                context = contextvars.copy_context()
+                raise KeyError
+        ended.set()
+        await asyncio.gather(*tasks, context.run(asyncio.create_task, self.insert(4)))
+        self.assertEqual(await self.rows(), [1, 2, 3, 4])
+
+    async def test_message_wakes_one_receiver(self):
+        queues = [await self.aio.queue(f"q{n}") for n in range(20)]
+        tasks = [await self.start(queue.receive(wait=HANG_SECONDS)) for queue in queues * 10]
+        await self.insert(1)
+        with mock.patch.object(sdb._native, "queue_receive",
+                               wraps=sdb._native.queue_receive) as attempts:
+            await self.cancel(tasks[0])
+            for n in range(1, 6):
+                await queues[0].send(str(n))
+                self.assertEqual([int(message.body) for message in await tasks[20 * n]], [n])
+        self.assertEqual(attempts.call_count, 5)
+        self.assertLess(threading.active_count(), 20)
+        self.assertEqual(await queues[1].receive(wait=0.01), [])
+        waiting = [task for task in tasks if not task.done()]
+        await self.aio.close()
+        for task in waiting:
+            with self.assertRaisesRegex(sdb.ProgrammingError, "closed"):
+                await task
+
+    async def test_threads_end_with_a_forgotten_connection(self):
+        before = set(threading.enumerate())
+        db = await sdb.asyncio.connect(self.path)
+        await db.run_transaction(lambda db: db.execute("INSERT INTO t VALUES (1)"))
+        await db.execute("SELECT 1")
+        threads = set(threading.enumerate()) - before
+        self.assertEqual(len(threads), 2)
+        del db
+        async with asyncio.timeout(HANG_SECONDS):
+            while any(thread.is_alive() for thread in threads):
+                await asyncio.sleep(0.01)
+                gc.collect()
+
+    def test_child_process_is_refused_and_exit_needs_no_close(self):
+        self.assertIn("before fork()", self.python("""
+            import asyncio, os, warnings, sdb.asyncio
+            warnings.simplefilter("ignore", DeprecationWarning)
+            db = asyncio.run(sdb.asyncio.connect("forked.sdb"))
+            rows = asyncio.run(db.execute("VALUES (1), (2)"))
+            if not os.fork():
+                try:
+                    asyncio.run(db.execute("SELECT 1"))
+                except sdb.ProgrammingError as error:
+                    print(error, flush=True)
+                os._exit(0)
+            os.wait()"""))
