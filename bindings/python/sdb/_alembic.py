@@ -16,8 +16,9 @@ _STRICT_SYNONYMS = (
 
 
 def _is_strict(table: Any) -> bool:
-    options = table.kwargs.get("sdb_options") or ""
-    return bool(table.kwargs.get("sqlite_strict") or re.search(r"\bSTRICT\b", options, re.I))
+    keywords = getattr(table, "kwargs", {})  # a column need not belong to a Table
+    options = keywords.get("sdb_options") or ""
+    return bool(keywords.get("sqlite_strict") or re.search(r"\bSTRICT\b", options, re.I))
 
 
 class Migrations(SQLiteImpl):
@@ -26,7 +27,7 @@ class Migrations(SQLiteImpl):
     __dialect__ = "sqlite"
 
     def _is_sdb(self) -> bool:
-        return bool(self.dialect.driver == "sdb")
+        return getattr(self.dialect, "driver", None) == "sdb"  # SQLite's base dialect has none
 
     def add_constraint(self, const: Any, **keywords: Any) -> None:
         (DefaultImpl if self._is_sdb() else SQLiteImpl).add_constraint(self, const, **keywords)

@@ -247,6 +247,27 @@ class DialectTest(DatabaseTest):
             self.assertEqual(connection.exec_driver_sql("SELECT age FROM m").all(), [(30,), (7,)])
 
     @needs("alembic")
+    def test_alembic_compares_columns_without_a_table(self):
+        from alembic import migration
+
+        compare = migration.MigrationContext.configure(url="sdb://").impl.compare_type
+        number = sa.Column("a", sa.Integer)
+        self.assertFalse(compare(number, sa.Column("a", sa.Integer)))
+        self.assertTrue(compare(number, sa.Column("a", sa.Text)))
+        self.assertTrue(compare(number, sa.table("t", sa.column("a", sa.Text)).c.a))
+
+    @needs("alembic")
+    def test_alembic_treats_a_dialect_without_a_driver_as_sqlite(self):
+        from alembic import migration, operations
+        from sdb import _alembic
+
+        context = migration.MigrationContext.configure(dialect=sqlite.base.SQLiteDialect())
+        self.assertIsInstance(context.impl, _alembic.Migrations)
+        self.assertTrue(context.impl.compare_type(Author.__table__.c.id, Author.__table__.c.name))
+        with self.assertRaisesRegex(NotImplementedError, "batch mode"):
+            operations.Operations(context).create_unique_constraint("one", "author", ["name"])
+
+    @needs("alembic")
     def test_alembic(self):
         from alembic import autogenerate, migration, operations
 
