@@ -11,6 +11,7 @@
 #include <openssl/x509v3.h>
 
 #include "engine/base/status.h"
+#include "engine/base/trust_store.h"
 #include "engine/net/net_backend.h"
 #include "engine/net/tls.h"
 #include "engine/net/tls_parts.h"
@@ -26,6 +27,17 @@ static const char *take_error(void)
 
     ERR_clear_error();
     return reason ? reason : "unknown TLS error";
+}
+
+bool sdb__tls_trust_system(SSL_CTX *context)
+{
+    const struct trust_store store = sdb__trust_store_find(
+        (struct trust_store){X509_get_default_cert_file(), X509_get_default_cert_dir()});
+
+    /* As with SSL_CTX_set_default_verify_paths, a bad file fails only handshakes that need it. */
+    if (store.file && SSL_CTX_load_verify_file(context, store.file) != 1) ERR_clear_error();
+    return (!store.folders || SSL_CTX_load_verify_dir(context, store.folders) == 1) &&
+           SSL_CTX_set_default_verify_store(context) == 1;
 }
 
 /* The BIO */
@@ -141,7 +153,7 @@ static sdb_status configure(SSL_CTX *context, const struct net_tls_options *opti
     if (options->ca_file) {
         if (SSL_CTX_load_verify_locations(context, options->ca_file, NULL) != 1)
             return fail_to_load("CA file", options->ca_file);
-    } else if (!is_server && SSL_CTX_set_default_verify_paths(context) != 1) {
+    } else if (!is_server && !sdb__tls_trust_system(context)) {
         return fail_to_load("certificates of", "the system");
     }
     if (!is_server || options->ca_file)

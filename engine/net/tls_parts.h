@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* tls_parts.h: the structures that net_tls.c and tls_certificate.c share. */
+/* tls_parts.h: what the files that call OpenSSL share. */
 #ifndef SDB_ENGINE_NET_TLS_PARTS_H
 #define SDB_ENGINE_NET_TLS_PARTS_H
 
@@ -34,5 +34,8 @@ struct tls_session {
 /* Any thread. The set stays valid until it is released, which accepts NULL. */
 struct tls_identities *sdb__tls_hold_identities(struct net_tls *tls);
 void sdb__tls_release_identities(struct tls_identities *set);
+
+/* Adds the default trust store (trust_store.h). Returns false if memory runs out. */
+bool sdb__tls_trust_system(SSL_CTX *context);
 
 #endif

@@ -194,8 +194,7 @@ bool sdb__outbound_guard_curl(CURL *easy, struct outbound_guard *guard, const ch
            set(easy, CURLOPT_NOSIGNAL, 1L) == CURLE_OK &&
            set(easy, CURLOPT_OPENSOCKETFUNCTION, open_allowed_socket) == CURLE_OK &&
            set(easy, CURLOPT_OPENSOCKETDATA, guard) == CURLE_OK &&
-           (!ca_file || !*ca_file || (set(easy, CURLOPT_CAINFO, ca_file) == CURLE_OK &&
-                                      set(easy, CURLOPT_CAPATH, NULL) == CURLE_OK));
+           sdb__curl_trust(easy, ca_file);
 }
 
 sdb_status sdb__outbound_guard_status(const struct outbound_guard *guard)

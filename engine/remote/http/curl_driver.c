@@ -8,6 +8,7 @@
 
 #include "engine/base/dynamic_library.h"
 #include "engine/base/status.h"
+#include "engine/base/trust_store.h"
 #include "engine/platform/os.h"
 
 #if defined(HAVE_CURL)
@@ -35,6 +36,33 @@ const char *sdb__curl_load(void)
 
     (void)pthread_once(&once, load_once);
     return *problem.text ? problem.text : NULL;
+}
+
+/* Not every TLS library has folders of certificates, or HTTPS proxies. */
+static bool set_if_supported(CURL *easy, CURLoption option, const char *path)
+{
+    const CURLcode code = sdb__curl.easy_setopt(easy, option, path);
+
+    return code == CURLE_OK || code == CURLE_NOT_BUILT_IN || code == CURLE_UNKNOWN_OPTION;
+}
+
+bool sdb__curl_trust(CURL *easy, const char *ca_file)
+{
+    struct trust_store built_in = {0}, proxy, server;
+    char sample[PATH_MAX];
+
+#if CURL_AT_LEAST_VERSION(7, 84, 0)
+    (void)sdb__curl.easy_getinfo(easy, CURLINFO_CAINFO, &built_in.file);
+    (void)sdb__curl.easy_getinfo(easy, CURLINFO_CAPATH, &built_in.folders);
+#endif
+    proxy = sdb__trust_store_find(built_in);
+    /* Given no file, libcurl 8.21 uses its built-in one, and fails if that is missing. */
+    if (!proxy.file && sdb__trust_store_sample(proxy.folders, sample)) proxy.file = sample;
+    server = ca_file && *ca_file ? (struct trust_store){.file = ca_file} : proxy;
+    return sdb__curl.easy_setopt(easy, CURLOPT_CAINFO, server.file) == CURLE_OK &&
+           set_if_supported(easy, CURLOPT_CAPATH, server.folders) &&
+           set_if_supported(easy, CURLOPT_PROXY_CAINFO, proxy.file) &&
+           set_if_supported(easy, CURLOPT_PROXY_CAPATH, proxy.folders);
 }
 
 /*

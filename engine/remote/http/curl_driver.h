@@ -7,6 +7,7 @@
 #define SDB_ENGINE_REMOTE_HTTP_CURL_DRIVER_H
 
 #include <sdb/status.h>
+#include <stdbool.h>
 
 #if defined(HAVE_CURL)
 #define CURL_DISABLE_TYPECHECK
@@ -31,6 +32,12 @@ extern struct curl_library sdb__curl;
 
 /* Returns NULL, or why libcurl is unavailable. Any thread may call it. */
 const char *sdb__curl_load(void);
+
+/*
+ * Makes a transfer trust only `ca_file`, or the default trust store if that is NULL or "". An HTTPS
+ * proxy is always verified against the default. Returns false if libcurl rejects an option.
+ */
+bool sdb__curl_trust(CURL *easy, const char *ca_file);
 
 /*
  * Runs a transfer on the connections of `multi`. `check` is called every 25 ms even while the

@@ -110,10 +110,7 @@ static sdb_status configure(CURL *easy, struct http_transfer *transfer)
     SET(XFERINFODATA, transfer);
     SET(NOPROGRESS, 0L);
     if (x->avoids_proxy || x->config->endpoint.is_loopback) SET(PROXY, "");
-    if (x->config->ca_bundle) {
-        SET(CAINFO, x->config->ca_bundle);
-        (void)sdb__curl.easy_setopt(easy, CURLOPT_CAPATH, NULL); /* not every TLS library has it */
-    }
+    failures += !sdb__curl_trust(easy, x->config->ca_bundle);
     if (x->method[0] == 'P') {
         SET(POSTFIELDSIZE_LARGE, (curl_off_t)x->body_size);
         SET(POSTFIELDS, x->body_size ? x->body : "");
@@ -139,7 +136,8 @@ static sdb_status explain(struct http_transfer *transfer, CURLcode code)
                                ? transfer->error
                                : sdb__curl.easy_strerror(code));
     if (code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE)
-        return FAIL(SDB_IO, "cannot verify the certificate of %s: %s; check AWS_CA_BUNDLE",
+        return FAIL(SDB_IO,
+                    "cannot verify the certificate of %s: %s; check AWS_CA_BUNDLE or SSL_CERT_FILE",
                     x->config->endpoint.host, reason);
     x->is_transient = true;
     return FAIL(SDB_IO, "the store at %s is unreachable: %s", x->config->endpoint.host, reason);

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "engine/base/status.h"
+#include "engine/net/tls_parts.h"
 #include "services/protocols/resp/import/redis_url.h"
 
 enum { TIMEOUT_SECONDS = 60, READ_BYTES = 64 * 1024 };
@@ -45,13 +46,12 @@ static sdb_status connect_socket(struct redis_source *source, const struct url *
     return FAIL(SDB_IO, "cannot connect to %s:%s: %s", url->host, port, strerror(error));
 }
 
-/* It trusts the system's certificates, or those of SSL_CERT_FILE. */
 static sdb_status start_tls(struct redis_source *source, char *host)
 {
     SSL_CTX *context = SSL_CTX_new(TLS_client_method());
     const char *reason;
 
-    if (context && SSL_CTX_set_default_verify_paths(context)) {
+    if (context && sdb__tls_trust_system(context)) {
         SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
         source->tls = SSL_new(context);
     }
