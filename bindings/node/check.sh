@@ -53,6 +53,10 @@ git+*)
     is "$(grep -cE ' -o (tools|bench|tests|engine/net|services/server)/' compiled)" 0 \
         "the server and the sdb command are not compiled"
     ;;
+*)
+    ok "the tarball's metadata matches its files" /usr/bin/python3 \
+        "$top/bindings/packaging/check_metadata.py" node_modules/sdb
+    ;;
 esac
 ln -s "$tools/express" node_modules/express
 version=$(sed -n 's/^Version: //p' "$build/sdb.pc")

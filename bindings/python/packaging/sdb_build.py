@@ -9,7 +9,6 @@ That wheel bundles its shared libraries. One that pip builds for this machine us
 import base64
 import hashlib
 import os
-import platform
 import re
 import shutil
 import subprocess
@@ -37,17 +36,32 @@ COMMAND_LIBRARIES = r"libcurl|libgumbo|libidn2|libnghttp2|liblua5\.1-(cjson|bito
 CONSOLE_LIBRARIES = ("codemirror/lib/codemirror.js", "chart.js/chart.min.js")
 
 
-def _metadata_files(tag: str = TAG) -> dict[str, str]:
+def _describe(fact: str, folder: Path) -> str:
+    script = ROOT / "bindings/packaging/describe.sh"
+    return subprocess.check_output(["sh", script, fact, folder], text=True).strip()
+
+
+def _license_fields(bundled: Path | None) -> str:
+    """The fields of PEP 639, given the folder with the licences of the bundled libraries."""
+    expression, names = PROJECT["license"], ["LICENSE"]
+    if bundled and bundled.exists():
+        expression = _describe("license", bundled)
+        names += sorted(path.name for path in bundled.iterdir())
+    files = "".join(f"License-File: {name}\n" for name in names)
+    return f"License-Expression: {expression}\n{files}"
+
+
+def _metadata_files(tag: str = TAG, licenses: Path | None = None) -> dict[str, str]:
     groups = {"console_scripts": PROJECT["scripts"], **PROJECT["entry-points"]}
     return {
         "METADATA": (
-            f"Metadata-Version: 2.2\nName: {PROJECT['name']}\nVersion: {VERSION}\n"
-            f"Summary: {PROJECT['description']}\nLicense: {PROJECT['license']}\n"
+            f"Metadata-Version: 2.4\nName: {PROJECT['name']}\nVersion: {VERSION}\n"
+            f"Summary: {PROJECT['description']}\n{_license_fields(licenses)}"
             f"Requires-Python: {PROJECT['requires-python']}\n"
             "Description-Content-Type: text/markdown\n\n"
         ) + (ROOT / PROJECT["readme"]).read_text("utf-8"),
         "WHEEL": f"Wheel-Version: 1.0\nGenerator: sdb_build\nRoot-Is-Purelib: false\nTag: {tag}\n",
-        "LICENSE": (ROOT / "LICENSE").read_text("utf-8"),
+        "licenses/LICENSE": (ROOT / "LICENSE").read_text("utf-8"),
         "entry_points.txt": "\n".join(
             f"[{group}]\n" + "".join(f"{name} = {target}\n" for name, target in entries.items())
             for group, entries in groups.items()
@@ -68,7 +82,8 @@ def pack(lib: Path, dist: Path, tag: str = TAG) -> Path:
         str(path.relative_to(lib)): path.read_bytes()
         for path in sorted(lib.rglob("*")) if path.is_file() and path.suffix != ".pyc"
     }
-    files |= {f"{DIST_INFO}/{name}": text.encode() for name, text in _metadata_files(tag).items()}
+    metadata = _metadata_files(tag, lib / DIST_INFO / "licenses")
+    files |= {f"{DIST_INFO}/{name}": text.encode() for name, text in metadata.items()}
     record = "".join(_record_line(name, data) for name, data in files.items())
     files[f"{DIST_INFO}/RECORD"] = f"{record}{DIST_INFO}/RECORD,,\n".encode()
     dist.mkdir(parents=True, exist_ok=True)
@@ -85,6 +100,8 @@ def _bundle(lib: Path) -> str:
     """Add the shared libraries and their licences, and return the wheel's tag."""
     programs = [path for path in (lib / "sdb/bin").rglob("*") if path.is_file()]
     embedded = [Path("/usr/share/javascript", name) for name in CONSOLE_LIBRARIES]
+    if replacements := os.environ.get("BUNDLE_FROM"):
+        embedded += sorted(Path(replacements).glob("*.a"))
     status = subprocess.run([
         "sh", ROOT / "bindings/packaging/bundle-libraries.sh", "-l", COMMAND_LIBRARIES,
         *(f"-e{path}" for path in embedded if path.exists()),
@@ -94,8 +111,7 @@ def _bundle(lib: Path) -> str:
         return TAG
     if status:
         sys.exit("cannot bundle the libraries; `pip wheel .` builds a wheel without them")
-    major, minor = platform.libc_ver()[1].split(".")[:2]
-    return TAG.replace("linux", f"manylinux_{major}_{minor}")
+    return TAG.replace("linux", "manylinux_" + _describe("glibc", lib).replace(".", "_"))
 
 
 def pack_self_contained(lib: Path, dist: Path) -> Path:
@@ -128,7 +144,7 @@ def prepare_metadata_for_build_wheel(
     metadata_directory: str, config_settings: object = None
 ) -> str:
     folder = Path(metadata_directory, DIST_INFO)
-    folder.mkdir()
+    (folder / "licenses").mkdir(parents=True)
     for name, text in _metadata_files().items():
         (folder / name).write_text(text, "utf-8")
     return DIST_INFO

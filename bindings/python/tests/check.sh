@@ -58,6 +58,8 @@ from_wheel()
     ok "clang-tidy and pyflakes pass" wait $linter
     cat lint.log
     install_package /usr/bin/python3 debian "$build"/bindings/python/dist/*.whl
+    ok "the wheel's metadata matches its files" /usr/bin/python3 \
+        "$top/bindings/packaging/check_metadata.py" debian/lib/python3.??/site-packages
     run_tests debian
     awk '/^```/ { inside = $0 == "```python"; next } inside' "$top/README.md" >hello.py
     is "$(debian/bin/python hello.py)" "$(sed -n 's/.*# //p' hello.py)" \
