@@ -71,6 +71,7 @@ def check(command: list[str], client: str, root: Path | None) -> None:
     expect(True, SSL_CERT_FILE="missing", SSL_CERT_DIR="wrong:right")
     if client == "s3":
         expect(False, AWS_CA_BUNDLE=wrong, SSL_CERT_FILE=right, SSL_CERT_DIR="right")
+        expect(True, AWS_CA_BUNDLE=right, SSL_CERT_FILE=wrong)
     if not root:
         return
     for name in SYSTEM_FILES:
