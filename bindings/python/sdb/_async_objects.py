@@ -15,8 +15,8 @@ import sdb
 from . import _native, _waiting
 from ._collection import DocumentCursor
 from ._frames import is_frame
+from ._jobs import Job
 from ._readers import Lease
-from ._scheduler import Job
 from ._values import Duration, milliseconds
 from ._worker import Worker
 
@@ -160,8 +160,8 @@ class Items(Proxy):
 
     def _run(self, function: Callable[[Job], T], is_read: bool = True) -> Coroutine[Any, Any, T]:
         """Continue on the connection that the iterator is open on."""
-        job = self._worker.job(function, True, self._lease)
-        job.is_bound = True
+        job = self._worker.job(function, True)
+        job.is_bound, job.lease = True, self._lease
         return self._worker.run(job)
 
     async def _fetch(self, count: int | None) -> None:
@@ -272,8 +272,9 @@ class Cursor(Items):
 
     async def fetchone(self) -> Any:
         """Return the next row, or None."""
-        rows = await self.fetchmany(1)
-        return rows[0] if rows else None
+        if not self._ahead:
+            await self._fetch(1)
+        return self._ahead.popleft() if self._ahead else None
 
     async def fetchmany(self, size: int = 1) -> list[Any]:
         """Return up to `size` rows."""

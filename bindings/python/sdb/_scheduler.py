@@ -9,9 +9,7 @@ calls that need the main connection.
 The thread that ends a call starts the next one, so a busy event loop does not slow the line.
 """
 
-import asyncio
 import bisect
-import contextvars
 import threading
 import time
 import weakref
@@ -21,55 +19,15 @@ from functools import partial
 from queue import SimpleQueue
 from typing import Any
 
-from . import _native, _warnings
+from . import _native
 from ._connection import Connection
 from ._constants import SQLITE_BUSY
 from ._errors import ProgrammingError, make_error
-from ._readers import NEEDS_MAIN, Lease, Readers
-from ._scopes import Place, Scope
+from ._jobs import Job
+from ._readers import NEEDS_MAIN, Readers
+from ._scopes import Scope
 
-Inbox = SimpleQueue[tuple[Callable[..., None], "Job"] | None]
-
-
-class Job:
-    """A call. Its function receives the job, for `connection` and `lease`."""
-
-    connection: Connection
-    future: "asyncio.Future[None] | None" = None
-    result: Any = None
-    error: BaseException | None = None
-    opens: Scope | None = None
-    closes = False  # the innermost scope
-    is_last = False  # it closes the connection, after the reads before it
-    is_bound = False  # to its lease, or without one to the main connection
-    must_run = False  # even if it is cancelled
-    is_cancelled = is_running = is_delayed = waits_for_lock = is_done = False
-    line: "deque[Job] | None" = None  # where it waits
-    number = 0
-    queued_at = 0.0
-
-    def __init__(
-        self, function: Callable[["Job"], Any], place: Place | None = None, is_read: bool = False,
-        lease: Lease | None = None,
-    ) -> None:
-        self.function = function
-        self.place = place
-        self.is_read = is_read  # it may be one: a reader refuses it otherwise
-        self.lease = lease
-        self.context = contextvars.copy_context()
-        self.warnings = _warnings.defer(self.context)
-
-    def deliver(self) -> None:
-        if self.future:
-            try:
-                self.future.get_loop().call_soon_threadsafe(self._wake)
-            except RuntimeError:
-                pass  # the loop is closed, so no task waits
-
-    def _wake(self) -> None:
-        self.is_done = True
-        if self.future and not self.future.done():
-            self.future.set_result(None)
+Inbox = SimpleQueue[tuple[Callable[..., None], Job] | None]
 
 
 def _serve(inbox: Inbox) -> None:
@@ -148,7 +106,8 @@ class Scheduler:
 
     def _fail(self, job: Job, error: BaseException) -> None:
         job.line, job.error = None, error
-        job.deliver()
+        if job.outbox:
+            job.outbox.put(job)
 
     def _enqueue(self, job: Job) -> None:
         scope = job.place.open_scope() if job.place else self.root
@@ -235,12 +194,11 @@ class Scheduler:
             self._advance()
 
     def _run(self, job: Job, connection: Connection) -> None:
-        with self._lock:
-            if job.is_cancelled and not job.must_run:
-                raise InterruptedError
-            job.connection, job.is_running = connection, True
+        job.connection, job.is_running = connection, True  # before is_cancelled is read
         connection._watch_delays(partial(self._note_delay, job), job.is_read)
         try:
+            if job.is_cancelled and not job.must_run:
+                raise InterruptedError
             job.result = job.context.run(job.function, job)
         except StopIteration as error:  # which a coroutine cannot raise
             raise RuntimeError("the function raised StopIteration") from error
@@ -271,8 +229,8 @@ class Scheduler:
                 job.warnings.clear()
                 self._enqueue_on_main(job, self.root)
             self._advance()
-        if not needs_main:
-            job.deliver()
+        if job.outbox and not needs_main:
+            job.outbox.put(job)
 
     def _run_on_main(self, job: Job, inbox: Inbox) -> None:
         try:
@@ -292,7 +250,8 @@ class Scheduler:
             elif job.closes or (job.opens and job.error):
                 self._end_scope()
             self._advance()
-        job.deliver()
+        if job.outbox:
+            job.outbox.put(job)
 
     def _open(self, job: Job) -> None:
         self.main = job.context.run(job.function, job)

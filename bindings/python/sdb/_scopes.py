@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any
 from ._tasks import other_contexts
 
 if TYPE_CHECKING:
-    from ._scheduler import Job
+    from ._jobs import Job
 
 
 class Scope:

@@ -10,9 +10,9 @@ from typing import Any, TypeVar
 from . import _warnings
 from ._connection import Connection
 from ._errors import ProgrammingError
-from ._readers import Lease
+from ._jobs import Job, Outbox, outbox_of
 from ._receivers import Receivers
-from ._scheduler import Job, Scheduler
+from ._scheduler import Scheduler
 from ._scopes import Place, Scope, mark_leftovers, move_caller, place_of_caller, within
 
 T = TypeVar("T")
@@ -24,6 +24,7 @@ class Worker:
     """Passes calls to the threads of a scheduler."""
 
     connection: Connection
+    _outbox: Outbox
 
     def __init__(self, timeout: float, is_shared: bool, readers: int = 0) -> None:
         self._scheduler = Scheduler(readers, is_shared)
@@ -68,10 +69,8 @@ class Worker:
 
     # ---- calls ----
 
-    def job(
-        self, function: Callable[[Job], Any], is_read: bool = False, lease: Lease | None = None
-    ) -> Job:
-        return Job(function, place_of_caller(self._root), is_read, lease)
+    def job(self, function: Callable[[Job], Any], is_read: bool = False) -> Job:
+        return Job(function, place_of_caller(self._root), is_read)
 
     def _change_loop(self, loop: asyncio.AbstractEventLoop) -> None:
         if self._process != os.getpid():
@@ -80,14 +79,14 @@ class Worker:
         if self._is_shared and self._loop and (self._loop.is_running()
                                                or self._scheduler.holder is not self._root):
             raise ProgrammingError("this connection is in use by another event loop")
-        self._loop = loop
+        self._loop, self._outbox = loop, outbox_of(loop)
 
     async def run(self, job: Job) -> Any:
         """Return the job's result. A job that has started is interrupted before a cancellation."""
         loop = asyncio.get_running_loop()
         if loop is not self._loop:
             self._change_loop(loop)
-        job.future = loop.create_future()
+        job.outbox, job.future = self._outbox, loop.create_future()
         self._scheduler.submit(job)
         error: BaseException | None = None
         while not job.is_done:
