@@ -68,7 +68,7 @@ struct board {
     struct {                                   /* write_lock.c */
         _Alignas(64) _Atomic uint64_t holder; /* a member's id, and above it its generation */
         _Atomic uint32_t has_head, is_wanted, bell, turns, holder_syncs;
-        _Atomic uint32_t senior; /* only a hint, in what is padding for earlier releases */
+        _Atomic uint32_t senior; /* when the next head arrived, or 0 */
         _Atomic uint64_t long_turns[BOARD_LONG_TURNS]; /* the ids of members, or 0 */
         _Atomic uint64_t awaited_ns; /* when a handle was last waiting for them, or 0 */
         struct priority priority;    /* core/priority.h */

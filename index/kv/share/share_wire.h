@@ -21,7 +21,7 @@
  * with a stored format that an earlier release would misread: a guest decodes the values that the
  * owner sends, and does not notice when the file gets a new feature.
  */
-enum { PROTOCOL_VERSION = 15 };
+enum { PROTOCOL_VERSION = 16 };
 
 /* The comments give the arguments, and after the arrow the results. */
 enum request_op {
