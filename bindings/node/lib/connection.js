@@ -17,6 +17,7 @@ const { checkSignal } = require('./signals');
 /** @import { Job } from './scheduler' */
 /** @import { Task } from './session' */
 
+const REKEY = /rekey\b/i;
 const CLOSED = 'The database connection is not open';
 const BUSY = 'This database connection is busy executing a query';
 const TRANSACTION_ENDED = 'the transaction has already ended, because of an error or a statement';
@@ -36,6 +37,8 @@ function* requestTask(session, operation, values, read) {
 class Connection extends Session {
   /** @type {Set<Connection>} */
   #clones = new Set();
+  /** @type {Set<Connection>} Those that close as soon as their threads are idle. */
+  #closingClones = new Set();
   /** @type {Connection | null} */
   #original = null;
 
@@ -118,8 +121,9 @@ class Connection extends Session {
     return this.scheduler.isBusy && this.readers.max > 0;
   }
 
-  /** The same, or it would see another task's transaction. */
+  /** The same, or it would see another task's transaction. A reader would miss the caller's. */
   get prefersReader() {
+    if (this.callerInTransaction) return false;
     return this.isOccupied || (this.readers.max > 0 && !this.ownership.callerHolds);
   }
 
@@ -147,7 +151,7 @@ class Connection extends Session {
   }
 
   /**
-   * Looks up a keyspace, queue, topic or bucket. One that exists is found without waiting.
+   * Looks up a keyspace, queue, topic or bucket. Outside a transaction, finding one does not wait.
    * @template T @param {number} operation @param {unknown[]} values
    * @param {(reply: typeof import('./wire').reader) => T | null} read null: it does not exist
    */
@@ -299,7 +303,14 @@ class Connection extends Session {
     if (job.cancelled) return;
     job.reject(reason);
     job.resolve = job.reject = () => this.close(reason);
+    if (this.#original) this.#original.#closingClones.add(this);
     this.interrupt(reason);
+  }
+
+  /** A change of key fails while a clone has the file open. @param {string} sql It runs next. */
+  closeClonesBefore(sql) {
+    if (!this.#closingClones.size || !REKEY.test(sql)) return;
+    for (const clone of this.#closingClones) clone.close();
   }
 
   /** Jobs are rejected with `reason`. @param {unknown} [reason] */
@@ -312,8 +323,12 @@ class Connection extends Session {
     for (const clone of this.#clones) clone.close();
     this.readers.close(reason);
     // A clone changes no database, so the outcome of its running job does not matter.
-    if (this.#original) this.#original.#clones.delete(this);
-    else this.scheduler.drain();
+    if (this.#original) {
+      this.#original.#clones.delete(this);
+      this.#original.#closingClones.delete(this);
+    } else {
+      this.scheduler.drain();
+    }
     this.disconnect(reason);
     this.ownership.close();
   }

@@ -138,14 +138,16 @@ class Database {
   /** @param {unknown} sql */
   exec(sql) {
     this[CONNECTION].checkMayWrite();
-    this[CONNECTION].call(Op.exec, check.string(sql, 'the SQL'));
+    this[CONNECTION].closeClonesBefore(check.string(sql, 'the SQL'));
+    this[CONNECTION].call(Op.exec, sql);
     return this;
   }
 
   /** @param {unknown} sql @param {unknown} [signal] */
   async execAsync(sql, signal) {
     this[CONNECTION].checkMayWrite();
-    await this[CONNECTION].callAsync(Op.exec, [check.string(sql, 'the SQL')], signal);
+    this[CONNECTION].closeClonesBefore(check.string(sql, 'the SQL'));
+    await this[CONNECTION].callAsync(Op.exec, [sql], signal);
   }
 
   /** @param {unknown} source @param {unknown} [options] */

@@ -396,6 +396,7 @@ class Statement {
     this.#checkIdle();
     if (!wantsRows) this.#connection.checkMayWrite();
     if (this.#bound && args.length) throw new TypeError(ALREADY_BOUND);
+    this.#connection.closeClonesBefore(this.#plan.source);
   }
 
   /** Checks that the statement may run, and returns its parameters. @param {unknown[]} args */
@@ -581,7 +582,7 @@ class Statement {
     this.#checkReturnsRows();
     connection.checkOpen();
     connection.checkNotBusy();
-    if (connection.prefersReader && !connection.callerInTransaction && this.#plan.isDescribed) {
+    if (connection.prefersReader && this.#plan.isDescribed) {
       columns = connection.readers.inspect(other => this.#currentColumns(other)) ?? this.#columns;
     }
     if (!columns) {

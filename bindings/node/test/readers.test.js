@@ -174,3 +174,12 @@ test('opening a queue or topic with other settings still replaces them', t => {
   throws(() => db.topic('news', { maxMessageBytes: 100 }).publish(value), { name: 'SqliteError' });
   equal(db.topic('news', { partitions: 1 }).publish(value).offset, 0);
 });
+
+test('opening a queue behind a running call sees the changes of its transaction', async t => {
+  const db = openTable(t), queue = db.queue('q');
+  await db.transactionAsync(() => {
+    queue.drop();
+    return Promise.all([count(db), db.queue('q').sendAsync('')]);
+  });
+  equal(queue.stats().ready, 1);
+});

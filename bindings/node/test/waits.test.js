@@ -124,3 +124,16 @@ test('a process ends when its last receiver has left', () => {
   equal(stderr, '');
   equal(status, 0);
 });
+
+test('the key can change as soon as a receiver or a change stream has ended', async t => {
+  const db = open(t, newPath(), { key: Buffer.alloc(32) }), queue = db.queue('q');
+  const rekey = digit => `rekey = "x'${digit.repeat(64)}'"`;
+  await queue.receiveAsync({ wait: 20 });
+  db.pragma(rekey('1'));
+  for (const [method, digit] of [['exec', '2'], ['execAsync', '3']]) {
+    const stream = db.changes(), next = stream[Symbol.asyncIterator]().next();
+    stream.close();
+    await Promise.all([db[method](`PRAGMA ${rekey(digit)}`), next]);
+  }
+  equal(open(t, db.close().name, { key: Buffer.alloc(32, 0x33) }).queue('q').stats().ready, 0);
+});
