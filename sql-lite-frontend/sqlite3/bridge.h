@@ -126,5 +126,10 @@ int bridge_open_reader(sqlite3 *db, sqlite3 **out);
  * returns BRIDGE_NEEDS_MAIN. A change of key closes the sdb_db of the readers that are idle.
  */
 bool bridge_reader_is_stale(sqlite3 *reader);
+/*
+ * Makes a reader follow the latest publication now, and from then on only at this call. An
+ * iteration of several calls can then finish under the settings that it began with.
+ */
+void bridge_reader_follow(sqlite3 *reader);
 
 #endif

@@ -34,6 +34,7 @@ struct reader_state {
     struct reader_profile *profile; /* the last that it applied, or NULL */
     uint64_t version, switches;
     bool may_read;                  /* at `version` */
+    bool follows_on_request;
     LIST_ENTRY(reader_state) link;
 };
 
@@ -220,6 +221,16 @@ static void follow_publication(sqlite3 *reader)
     (void)pthread_mutex_unlock(&publications_mutex);
 }
 
+void bridge_reader_follow(sqlite3 *reader)
+{
+    struct reader_state *state = reader->reader;
+
+    shim_lock(reader);
+    state->follows_on_request = true;
+    if (state->version != state->publication->version) follow_publication(reader);
+    shim_unlock(reader);
+}
+
 static void guard_names(const sqlite3 *reader, struct reader_scope *scope)
 {
     assert(reader->reader->profile);
@@ -232,7 +243,9 @@ int shim_reader_begin(sqlite3 *reader, struct reader_scope *scope)
     const struct reader_state *state = reader->reader;
 
     /* A nested call keeps the profile, whose names the outer one is using. */
-    if (state->version != state->publication->version && !reader->steps) follow_publication(reader);
+    if (state->version != state->publication->version && !reader->steps &&
+        (!state->follows_on_request || reader->database->is_placeholder))
+        follow_publication(reader);
     if (!state->may_read) return shim_needs_main(reader);
     guard_names(reader, scope);
     return SQLITE_OK;

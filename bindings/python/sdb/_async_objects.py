@@ -147,22 +147,37 @@ class Proxy:
 class Items(Proxy):
     """An iterator. It reads ahead only where no other method depends on its position."""
 
-    __slots__ = "_ahead", "_step", "_is_incomplete"
+    __slots__ = "_ahead", "_step", "_is_incomplete", "_starting"
 
     def __init__(self, worker: Worker, target: Any, lease: Lease | None = None) -> None:
         super().__init__(worker, iter(target), lease)
         self._ahead: deque[Any] = deque()
         self._step = 1
+        self._starting: asyncio.Event | None = None  # while a call may change its connection
         self._is_incomplete = False
 
     def __aiter__(self) -> Self:
         return self
 
-    def _run(self, function: Callable[[Job], T], is_read: bool = True) -> Coroutine[Any, Any, T]:
+    async def _start(self, function: Callable[[Job], T], is_read: bool) -> T:
+        """Run a query on whichever connection suits it. The iterator's later calls wait."""
+        while self._starting:
+            await self._starting.wait()
+        started = self._starting = asyncio.Event()
+        try:
+            return await super()._run(function, is_read)
+        finally:
+            self._starting = None
+            started.set()
+
+    async def _run(self, function: Callable[[Job], T], is_read: bool = True) -> T:
         """Continue on the connection that the iterator is open on."""
+        while self._starting:
+            await self._starting.wait()
         job = self._worker.job(function, True)
         job.is_bound, job.lease = True, self._lease
-        return self._worker.run(job)
+        result: T = await self._worker.run(job)
+        return result
 
     async def _fetch(self, count: int | None) -> None:
         await self._run(lambda job: self._fill(count))
@@ -207,17 +222,18 @@ class Documents(Items):
 
     __slots__ = ()
 
-    def _run(self, function: Callable[[Job], T], is_read: bool = True) -> Coroutine[Any, Any, T]:
+    async def _run(self, function: Callable[[Job], T], is_read: bool = True) -> T:
         def start(job: Job) -> T:
-            if self._target._results is None:
-                self._target.collection = _rebind(self._target.collection, job.connection)
-                self._lease, self._is_incomplete = job.lease, False
+            self._target.collection = _rebind(self._target.collection, job.connection)
+            self._target._results, self._lease, self._is_incomplete = None, job.lease, False
             return function(job)
 
-        if self._target._results is None:
-            self._lease = None
-            return Proxy._run(self, start, True)
-        return super()._run(function)
+        while self._starting:
+            await self._starting.wait()
+        if self._target._results is not None or self._is_incomplete:
+            return await super()._run(function)
+        self._lease = None
+        return await self._start(start, True)
 
 
 class Cursor(Items):
@@ -244,7 +260,7 @@ class Cursor(Items):
                 return await super()._call(name, *arguments, **keywords)
             is_read = (name == "execute" and type(self._target) is sdb.Cursor
                        and any(map(is_query, arguments[:1])))
-            return await Proxy._run(self, execute, is_read)
+            return await self._start(execute, is_read)
         except asyncio.CancelledError:
             self._is_incomplete = True
             raise
@@ -257,14 +273,14 @@ class Cursor(Items):
             self._target, self._lease = cursor, job.lease
 
     async def _fetch(self, count: int | None) -> None:
-        if self._target._is_exhausted:
+        if self._target._is_exhausted and not self._starting:
             self._check_complete()
         else:
             await self._run(lambda job: self._fill(count))
 
     async def close(self) -> None:
         """End the statement, and close the cursor."""
-        if self._target._is_exhausted:
+        if self._target._is_exhausted and not self._starting:
             self._ahead.clear()
             self._target._is_closed = True
         else:

@@ -39,7 +39,7 @@ class Job:
         self.lease: Lease | None = None
         self.is_bound = False  # to its lease, or without one to the main connection
         self.opens: Scope | None = None
-        self.closes = False  # the innermost scope
+        self.closes: Scope | None = None
         self.is_last = False  # it closes the connection, after the reads before it
         self.must_run = False  # even if it is cancelled
         self.context = contextvars.copy_context()

@@ -3,7 +3,7 @@
 
 import sys
 import time
-from collections.abc import ItemsView, Iterable, Iterator, MutableMapping, ValuesView
+from collections.abc import ItemsView, Iterable, Iterator, KeysView, MutableMapping, ValuesView
 from typing import TYPE_CHECKING, Any, AnyStr
 
 from . import _merge, _native, _storage
@@ -59,6 +59,10 @@ class Keyspace(_native.Keyspace, MutableMapping[Any, AnyStr]):
 
     def __reversed__(self) -> Iterator[AnyStr]:
         return self._scan(self._bounds(), reverse=True)
+
+    def keys(self) -> KeysView[AnyStr]:
+        """Return a view of the keys."""
+        return _Keys(self)
 
     def items(self) -> ItemsView[AnyStr, AnyStr]:
         """Return a view of the (key, value) pairs."""
@@ -219,6 +223,13 @@ def _within(connection: "Connection", serial: int, entries: Iterator[Any]) -> It
             return
         yield entry
     raise ProgrammingError("the transaction in which this iteration began has ended")
+
+
+class _Keys(KeysView[Any]):
+    _mapping: Keyspace[Any]
+
+    def __iter__(self) -> Iterator[Any]:
+        return iter(self._mapping)
 
 
 class _Items(ItemsView[Any, Any]):

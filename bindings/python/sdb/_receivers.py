@@ -12,6 +12,8 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from . import _native, _waiting
+from ._constants import SQLITE_BUSY
+from ._errors import OperationalError
 from ._queue import Message
 
 if TYPE_CHECKING:
@@ -75,8 +77,13 @@ class Receivers:
                 while True:
                     await self._await_message(queue)
                     timeout.reschedule(None)  # it would discard the messages
-                    if found := await worker.call(take):
-                        return found
+                    try:
+                        if found := await worker.call(take):
+                            return found
+                    except OperationalError as error:
+                        if getattr(error, "sqlite_errorcode", 0) != SQLITE_BUSY:
+                            raise
+                        await asyncio.sleep(_waiting.SLICE_MS / 1000)
                     timeout.reschedule(deadline)
         return []
 

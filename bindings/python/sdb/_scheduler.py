@@ -54,6 +54,7 @@ class Scheduler:
         self._lock = threading.Lock()
         self._count = 0
         self._reads: deque[Job] = deque()
+        self._fetches: deque[Job] = deque()  # of open iterators, which have their snapshots
         self._reading: set[Job] = set()
         self._leading: Job | None = None  # the running read that holds up the line
         self._on_main: Job | None = None
@@ -83,7 +84,7 @@ class Scheduler:
             if job.is_running:
                 job.connection._set_cancelled(True)
             if job.line is None:
-                return True
+                return self.main is not None  # opening cannot be interrupted
             if not job.must_run:
                 job.line.remove(job)
                 self._advance()
@@ -114,7 +115,10 @@ class Scheduler:
         self._count = job.number = self._count + 1
         if self.is_closed:
             self._fail(job, ProgrammingError("Cannot operate on a closed database."))
-        elif job.lease or (job.is_read and not job.is_bound and self.readers and scope is self.root):
+        elif job.lease:
+            job.line = self._fetches
+            job.line.append(job)
+        elif job.is_read and not job.is_bound and self.readers and scope is self.root:
             job.line = self._reads
             job.line.append(job)
         else:
@@ -138,12 +142,19 @@ class Scheduler:
         if line and not self._on_main and (is_in_transaction or not self._follows_reads(line[0])):
             job = self._on_main = line.popleft()
             job.line = None
+            self.holder.has_written |= not job.is_read
             if job.opens:
                 job.opens.parent, self.holder, is_in_transaction = self.holder, job.opens, True
             self._main_inbox.put((self._run_on_main, job))
-        if (self._reads and not self._leading and len(self._reading) < self._reads_max
-                and (is_in_transaction or not self._follows_writes(self._reads[0]))):
-            self._start_read(self._reads.popleft())
+        if self._leading:
+            return
+        reads, fetches = self._reads, self._fetches
+        if (reads and len(self._reading) < self._reads_max
+                and not (fetches and fetches[0].number < reads[0].number)
+                and (is_in_transaction or not self._follows_writes(reads[0]))):
+            self._start_read(reads.popleft())
+        elif fetches:
+            self._start_read(fetches.popleft())
 
     def _follows_writes(self, read: Job) -> bool:
         """Return whether a read has to wait for an earlier call for the main connection."""
@@ -156,12 +167,11 @@ class Scheduler:
 
     def _follows_reads(self, job: Job) -> bool:
         """Return whether a call for the main connection has to wait for an earlier read."""
+        if job.is_last and (self._reading or self._fetches):
+            return True
         if self._leading and self._leading.number < job.number:
             return True
-        is_behind = bool(self._reads) and self._reads[0].number < job.number
-        if job.is_last:
-            return is_behind or bool(self._reading)
-        return is_behind and (self._leading is not None or len(self._reading) < self._reads_max)
+        return bool(self._reads) and self._reads[0].number < job.number
 
     def _start_read(self, job: Job) -> None:
         try:
@@ -197,7 +207,7 @@ class Scheduler:
         job.connection, job.is_running = connection, True  # before is_cancelled is read
         connection._watch_delays(partial(self._note_delay, job), job.is_read)
         try:
-            if job.is_cancelled and not job.must_run:
+            if job.is_cancelled and not (job.must_run or job.is_last):
                 raise InterruptedError
             job.result = job.context.run(job.function, job)
         except StopIteration as error:  # which a coroutine cannot raise
@@ -247,7 +257,7 @@ class Scheduler:
             self._on_main = None
             if job.is_last or self.main is None:
                 self._shut_down()
-            elif job.closes or (job.opens and job.error):
+            elif job.closes is self.holder or (job.opens and job.error):
                 self._end_scope()
             self._advance()
         if job.outbox:
@@ -279,4 +289,5 @@ class Scheduler:
             self._end_scope()
         self._requeue(self.root.line)
         self._requeue(self._reads)
+        self._requeue(self._fetches)
         self._stop_threads()

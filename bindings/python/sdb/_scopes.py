@@ -4,21 +4,25 @@
 A transaction or savepoint is a scope. The context carries it into the tasks that it starts, but
 also into unrelated ones: a transport passes the context of resume_reading() on to later requests.
 So a scope that has ended stands for its parent. Only a rollback leaves a trace, in the tasks that
-exist at that moment.
+exist at that moment. While the scope is open, a task factory keeps such requests out of it.
 """
 
 import asyncio
+import sys
 import weakref
 from collections import deque
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
-from contextvars import ContextVar
+from contextvars import ContextVar, copy_context
+from types import FrameType
 from typing import TYPE_CHECKING, Any
 
 from ._tasks import other_contexts
 
 if TYPE_CHECKING:
     from ._jobs import Job
+
+_PROTOCOL_METHODS = {"data_received", "buffer_updated", "datagram_received"}
 
 
 class Scope:
@@ -27,7 +31,7 @@ class Scope:
     parent: "Scope | None" = None  # set when it begins
     place: "weakref.ref[Place] | None" = None  # dead after the block, unless it has been inherited
     timer: asyncio.TimerHandle | None = None
-    has_ended = has_committed = has_marked_leftovers = False
+    has_written = has_ended = has_committed = has_marked_leftovers = False
 
     def __init__(self, task: Any = None) -> None:
         self.task = task
@@ -99,3 +103,34 @@ def mark_leftovers(root: Scope, scope: Scope) -> None:
             if own and place:
                 context.run(move_caller, root, Place(own.scope, own.outer, is_leftover=True))
     scope.has_marked_leftovers = True
+
+
+def _is_receiving_data(frame: FrameType | None) -> bool:
+    while frame and frame.f_code.co_name not in _PROTOCOL_METHODS:
+        frame = frame.f_back
+    return frame is not None
+
+
+class _TaskFactory:
+    """Starts the tasks of a protocol outside all scopes. Otherwise it is the earlier factory."""
+
+    def __init__(self, earlier: Any) -> None:
+        self._earlier = earlier
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._earlier, name)  # anyio inspects it
+
+    def __call__(self, loop: asyncio.AbstractEventLoop, coroutine: Any, **options: Any) -> Any:
+        if _places.get() and not asyncio.current_task(loop) and _is_receiving_data(sys._getframe()):
+            context = copy_context()
+            context.run(_places.set, {})
+            return context.run(self, loop, coroutine, **options)
+        if self._earlier:
+            return self._earlier(loop, coroutine, **options)
+        return asyncio.Task(coroutine, loop=loop, **options)
+
+
+def separate_requests(loop: asyncio.AbstractEventLoop) -> None:
+    factory: Any = loop.get_task_factory()
+    if not isinstance(factory, _TaskFactory):
+        loop.set_task_factory(_TaskFactory(factory))

@@ -13,11 +13,15 @@ from ._errors import ProgrammingError
 from ._jobs import Job, Outbox, outbox_of
 from ._receivers import Receivers
 from ._scheduler import Scheduler
-from ._scopes import Place, Scope, mark_leftovers, move_caller, place_of_caller, within
+from ._scopes import (
+    Place, Scope, mark_leftovers, move_caller, place_of_caller, separate_requests, within,
+)
 
 T = TypeVar("T")
 
 _CHECK_INTERVAL_MIN = 0.01  # seconds between checks for calls that have waited too long
+_ABANDONED = ("a generator was closed within transaction(). That rolls back its writes, and also "
+              "those that its caller made while it was suspended")
 
 
 class Worker:
@@ -111,9 +115,17 @@ class Worker:
         result: T = await self.run(self.job(lambda job: function(*arguments, **keywords)))
         return result
 
-    def call_later(self, function: Callable[[], None]) -> None:
-        """Queue a function that cannot fail, outside any transaction."""
-        job = Job(lambda job: function())
+    def call_later(self, function: Callable[[], None], place: Place | None = None) -> None:
+        """Queue a function that no task awaits. The loop's exception handler gets its error."""
+        def run(job: Job) -> None:
+            try:
+                function()
+            except Exception as error:
+                loop.call_soon_threadsafe(loop.call_exception_handler, {
+                    "message": "sdb could not clean up after a task", "exception": error})
+
+        assert self._loop
+        job, loop = Job(run, place), self._loop
         job.must_run = True
         self._scheduler.submit(job)
 
@@ -124,9 +136,7 @@ class Worker:
             result: T = await self.run(doing)
         except asyncio.CancelledError:
             if doing.result:
-                undoing = self.job(lambda job: undo(doing.result))
-                undoing.must_run = True
-                await asyncio.shield(self.run(undoing))
+                self.call_later(lambda: undo(doing.result), doing.place)
             raise
         return result
 
@@ -140,6 +150,12 @@ class Worker:
         """Return whether the calling task is inside an open transaction block."""
         return self._open_place() is not None
 
+    def is_nesting(self) -> bool:
+        """Return whether a new block would be a savepoint. That of a child task is separate."""
+        place = self._open_place()
+        task = place and place.open_scope().task
+        return task is not None and (task is asyncio.current_task() or task.done())
+
     @contextmanager
     def outside(self) -> Iterator[None]:
         place = place_of_caller(self._root)
@@ -150,46 +166,55 @@ class Worker:
             move_caller(self._root, place)
 
     @asynccontextmanager
-    async def block(
-        self, manager: AbstractContextManager[object], has_options: bool
-    ) -> AsyncIterator[None]:
+    async def block(self, manager: AbstractContextManager[object]) -> AsyncIterator[None]:
         """Hold the main connection while its thread is within a synchronous transaction block."""
-        scope, outer = Scope(asyncio.current_task()), self._open_place()
-        if outer and has_options and outer.open_scope().task is not scope.task:
-            outer = None  # a savepoint cannot have them, so it waits for its own turn
+        def roll_back_if_failed(task: "asyncio.Task[Any]") -> None:
+            if task.cancelled() or task.exception():  # and a generator is still in the block
+                self._scheduler.submit(self._ending(scope, manager, commits=False))
+
+        task = asyncio.current_task()
+        assert task
+        scope, outer = Scope(task), self._open_place() if self.is_nesting() else None
         beginning = Job(lambda job: manager.__enter__(), outer)
-        beginning.opens = scope
+        beginning.opens, commits = scope, False
+        separate_requests(task.get_loop())
+        task.add_done_callback(roll_back_if_failed)
         try:
             await self.run(beginning)
             self._limit_waits(scope, self._timeout)
             with within(self._root, scope, outer):
                 yield
-        except BaseException:
-            if scope.parent and not scope.has_ended:
-                await self._end(scope, manager, commits=False)
+            commits = True
+        except GeneratorExit:
+            if scope.has_written and not scope.has_ended:
+                task.get_loop().call_exception_handler({"message": _ABANDONED})
             raise
-        await self._end(scope, manager, commits=True)
+        finally:
+            task.remove_done_callback(roll_back_if_failed)
+            if commits or (scope.parent and not scope.has_ended):
+                await self._end(scope, manager, commits)
+
+    def _ending(self, scope: Scope, manager: AbstractContextManager[object], commits: bool) -> Job:
+        def end(job: Job) -> None:
+            if commits and scope.has_ended:
+                raise ProgrammingError("the transaction was rolled back when its task failed")
+            if commits and not job.is_cancelled:
+                manager.__exit__(None, None, None)
+                scope.has_committed = True
+            elif not scope.has_ended:
+                manager.__exit__(InterruptedError, None, None)
+
+        if not commits:
+            mark_leftovers(self._root, scope)
+        ending = Job(end, Place(scope, None))
+        ending.closes, ending.must_run = scope, True
+        return ending
 
     async def _end(
         self, scope: Scope, manager: AbstractContextManager[object], commits: bool
     ) -> None:
-        """End a block after its pending calls, and after any savepoint of another task."""
-        def end(job: Job) -> None:
-            if commits and not job.is_cancelled:
-                manager.__exit__(None, None, None)
-                scope.has_committed = True
-            else:
-                manager.__exit__(InterruptedError, None, None)
-
-        ending = Job(end, Place(scope, None))
-        ending.closes = ending.must_run = True
         try:
-            if not commits:
-                mark_leftovers(self._root, scope)
-            if commits or self._scheduler.holder is scope:
-                await self.run(ending)
-            else:
-                self._scheduler.submit(ending)
+            await self.run(self._ending(scope, manager, commits))
         finally:
             if commits and not scope.has_committed:
                 mark_leftovers(self._root, scope)

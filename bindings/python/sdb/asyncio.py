@@ -89,7 +89,7 @@ class Connection(Proxy):
         write.
         """
         manager = self._target.transaction(serializable=serializable, immediate=immediate)
-        async with self._worker.block(manager, serializable or immediate):
+        async with self._worker.block(manager):
             yield self
 
     def outside_transaction(self) -> AbstractContextManager[None]:
@@ -101,12 +101,12 @@ class Connection(Proxy):
         timeout: Duration | None = None,
     ) -> T:
         """Await function(connection) in a transaction, and again after a conflict."""
-        retries = Retries(0 if self.in_transaction else timeout)
+        retries = Retries(0 if self._worker.is_nesting() else timeout)
         while True:
             block = self._target.transaction(serializable=serializable, immediate=retries.locks)
             attempt = retries.attempt(block, self._target._request_priority)
             try:
-                async with self._worker.block(attempt, serializable):
+                async with self._worker.block(attempt):
                     return await function(self)
             except sdb.ConflictError as conflict:
                 await asyncio.sleep(retries.pause_after(conflict))

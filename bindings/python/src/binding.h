@@ -105,6 +105,7 @@ typedef struct connection {
     bool is_inherited;
     unsigned watchers; /* threads that wait for an event, without the lock */
     unsigned opening_readers; /* threads that use `db` without the lock (py_reader.c) */
+    long long last_rowid;     /* for the cursors of its readers */
 
     /* The recursive lock of I1. The GIL protects it; a waiter receives it through `handoff`. */
     unsigned long holder;

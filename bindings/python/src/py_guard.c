@@ -228,7 +228,7 @@ bool connection_check(Connection *c, int code)
     if (code == SQLITE_OK && !raises_cause) return true;
     c->callback_error = NULL;
     if (raises_cause) PyErr_SetObject((PyObject *)Py_TYPE(cause), cause);
-    else if (sqlite3_errcode(c->db) != (code & 0xff)) raise_error(code, sqlite3_errstr(code));
+    else if ((sqlite3_errcode(c->db) ^ code) & 0xff) raise_error(code, sqlite3_errstr(code));
     else raise_from(sqlite3_extended_errcode(c->db), sqlite3_errmsg(c->db), cause);
     Py_XDECREF(cause);
     return false;

@@ -44,7 +44,9 @@ static PyObject *reader_follow(PyObject *Py_UNUSED(self), PyObject *args)
         return NULL;
     }
     if (bridge_reader_is_stale(reader->db)) return Py_NewRef(Py_False);
+    bridge_reader_follow(reader->db);
     reader->epoch = parent->epoch;
+    sqlite3_set_last_insert_rowid(reader->db, parent->last_rowid);
     replace_reference(&reader->row_factory, Py_XNewRef(parent->row_factory));
     replace_reference(&reader->text_factory, Py_XNewRef(parent->text_factory));
     return Py_NewRef(Py_True);
@@ -55,7 +57,10 @@ static PyObject *publish_settings(PyObject *Py_UNUSED(self), PyObject *connectio
     Connection *c;
 
     if (!as_connection(connection, &c) || !connection_lock(c)) return NULL;
-    if (c->db) bridge_publish(c->db);
+    if (c->db) {
+        bridge_publish(c->db);
+        c->last_rowid = sqlite3_last_insert_rowid(c->db);
+    }
     connection_leave(c);
     return Py_NewRef(Py_None);
 }

@@ -41,7 +41,7 @@ async def upload(number: int, request: Request):
 
 
 async def audit(number):
-    async with db.transaction(immediate=True):
+    async with db.transaction():
         await db.execute("INSERT INTO audit VALUES (?)", [number])
 
 

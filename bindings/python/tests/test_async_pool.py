@@ -148,7 +148,7 @@ class PoolTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
             script = [sql.format(n=chance.randrange(100), bit=chance.randrange(2))
                       for sql in chance.choices(STATEMENTS, k=80)]
             with contextlib.closing(sdb.connect(":memory:", autocommit=True)) as model:
-                async with sdb.asyncio.connect(":memory:", readers=64) as db:
+                async with sdb.asyncio.connect(":memory:", readers=seed % 4) as db:
                     prepare(model)
                     await db.run_sync(prepare)
                     for sql, result in zip(script, await asyncio.gather(*map(actual, script))):
@@ -191,14 +191,14 @@ class PoolTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
             self.assertNotIn(0, await self.rows())
             await self.aio.run_transaction(lambda db: self.insert(1))
 
-        async def with_options():
-            async with self.aio.transaction(immediate=True):
+        async def at_once():
+            async with self.aio.transaction():
                 await self.insert(2)
 
         ended = asyncio.Event()
         with self.assertRaises(KeyError):
             async with self.aio.transaction():
-                tasks = [await self.start(background()), await self.start(with_options())]
+                tasks = [await self.start(background()), await self.start(at_once())]
                 with self.aio.outside_transaction():
                     tasks.append(await self.start(self.insert(3)))
                 await self.insert(0)
@@ -207,6 +207,63 @@ class PoolTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
         ended.set()
         await asyncio.gather(*tasks, context.run(asyncio.create_task, self.insert(4)))
         self.assertEqual(await self.rows(), [1, 2, 3, 4])
+
+    async def test_next_request_of_a_transport_stays_out_of_an_open_transaction(self):
+        def data_received():
+            started.set_result(asyncio.create_task(self.insert(1)))
+
+        loop = asyncio.get_running_loop()
+        started = loop.create_future()
+        with self.assertRaises(KeyError):
+            async with self.aio.transaction():
+                loop.call_soon(data_received)
+                request = await started
+                await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(self.insert(2), loop))
+                raise KeyError
+        await request
+        self.assertEqual(await self.rows(), [1])
+
+    async def test_generator_that_is_left_in_a_block(self):
+        async def produce():
+            async with self.aio.transaction():
+                yield await self.insert(1)
+
+        async def consume():
+            await anext(abandoned)
+            raise asyncio.CancelledError
+
+        abandoned, closed = produce(), produce()
+        await asyncio.wait([asyncio.create_task(consume())])
+        await self.insert(2)
+        with self.assertRaisesRegex(sdb.ProgrammingError, "rolled back"):
+            await anext(abandoned)
+        await anext(closed)
+        with self.assertLogs("asyncio") as log:
+            await closed.aclose()
+        self.assertIn("generator was closed", log.output[0])
+        self.assertEqual(await self.rows(), [2])
+
+    async def test_iterators_keep_their_order_and_outlast_new_settings(self):
+        cursor, space = await self.insert(7), await self.aio.keyspace("k")
+        results = await asyncio.gather(cursor.execute("FROM t"), cursor.fetchall(), cursor.close())
+        self.assertEqual((results[1], cursor.lastrowid), ([(7,)], 1))
+        await space.put("a", "")
+        keys = await space.keys()
+        await self.aio.set_trace_callback(len)
+        self.assertEqual([await k.to_list() for k in (keys, await space.keys())], [[b"a"]] * 2)
+
+    async def test_cancelled_close_can_be_repeated(self):
+        await self.cancel(await self.start(self.aio.close()))
+        await self.aio.close()
+        self.assertRaisesRegex(sdb.ProgrammingError, "closed", lambda: self.aio.total_changes)
+
+    async def test_receiver_outwaits_a_transaction(self):
+        async with sdb.asyncio.connect(self.path, timeout=0) as db:
+            receiver = await self.start((await db.queue("q")).receive(wait=HANG_SECONDS))
+            async with db.transaction():
+                self.db.queue("q").send("late")
+                await asyncio.sleep(0.1)
+            self.assertEqual((await receiver)[0].body, b"late")
 
     async def test_message_wakes_one_receiver(self):
         queues = [await self.aio.queue(f"q{n}") for n in range(20)]

@@ -41,7 +41,7 @@ class AsyncTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
     async def test_children_and_savepoints(self):
         async with self.aio.transaction():
             await asyncio.gather(self.insert(1), self.insert(2))
-            await asyncio.create_task(self.aio.run_transaction(lambda db: self.insert(3)))
+            separate = asyncio.create_task(self.aio.run_transaction(lambda db: self.insert(3)))
             earlier = asyncio.create_task(self.insert(4))
             with self.assertRaises(KeyError):
                 async with self.aio.transaction():
@@ -50,6 +50,7 @@ class AsyncTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
                     raise KeyError
             await earlier
             self.assertEqual(self.stored(), [])
+        await separate
         self.assertEqual(self.stored(), [1, 2, 3, 4])
 
     async def test_children_of_a_rolled_back_block_cannot_commit_its_rest(self) -> None:
