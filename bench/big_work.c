@@ -183,8 +183,8 @@ static bool runs_digest(work *w, const char *runs, uint64_t *out_digest, uint64_
         for (uint64_t end = position + count; position < end; position++) {
             if (generation == 0) continue;
             *out_digest += bench_generator_digest(&w->generator,
-                                                  bench_order_at(&w->order, position), generation,
-                                                  w->key, w->value);
+                                                  2 * bench_order_at(&w->order, position),
+                                                  generation, w->key, w->value);
             ++*out_count;
         }
         runs += length;

@@ -9,4 +9,7 @@ void bench_db_bench_head(const bench_config *config);
 void bench_db_bench_result(const bench_config *config, const bench_result *result,
                            bool with_histogram);
 
+/* The lines of `stats` that RocksDB's benchmark.sh reads, from sdb's counters. */
+void bench_db_bench_totals(const bench_stage *stage);
+
 #endif

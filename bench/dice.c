@@ -24,14 +24,16 @@
 
 static const double theta = 0.99;
 
-enum { STREAM_ACTION = 1, STREAM_ENTRY, STREAM_LENGTH, SCATTER_PASS = 1 << 20 };
+enum { STREAM_ACTION = 1, STREAM_ENTRY, STREAM_LENGTH, STREAM_RANGE, SCATTER_PASS = 1 << 20 };
+enum { ZETA_TERMS = 1000000 }; /* an integral replaces the rest of the sum */
 
 void bench_zipf_init(bench_zipf *zipf, uint64_t count, double t)
 {
-    double zeta = 0;
+    uint64_t terms = count < ZETA_TERMS ? count : ZETA_TERMS;
+    double zeta = (pow((double)count + 0.5, 1 - t) - pow((double)terms + 0.5, 1 - t)) / (1 - t);
     double zeta2 = 1 + pow(0.5, t);
 
-    for (uint64_t i = count; i > 0; i--) zeta += pow(1 / (double)i, t);
+    for (uint64_t i = terms; i > 0; i--) zeta += pow(1 / (double)i, t);
     zipf->count = count;
     zipf->zeta = zeta;
     zipf->alpha = 1 / (1 - t);
@@ -81,6 +83,48 @@ static bench_action action_of(const bench_mix *mix, uint64_t random)
     return percent < mix->scan ? BENCH_SCAN : BENCH_MODIFY;
 }
 
+static double range_weight(const bench_graph *g, uint64_t range)
+{
+    double x = (double)range + 1;
+
+    return fmax(0, g->keyrange_a * exp(g->keyrange_b * x) + g->keyrange_c * exp(g->keyrange_d * x));
+}
+
+bench_answer bench_dice_use_graph(bench_dice *dice, const bench_graph *g)
+{
+    bench_generator ranges = {.seed = dice->generator->seed, .count = g->keyrange_num};
+    double total = 0, sum = 0;
+
+    dice->graph = g;
+    if (g->keyrange_a == 0 && g->keyrange_c == 0) return BENCH_OK;
+    for (uint64_t i = 0; i < ranges.count; i++) total += range_weight(g, i);
+    if (!isnormal(total) || ranges.count > dice->generator->count)
+        return bench_fail("the key ranges need a positive, finite weight, and at least 1 key each");
+    for (; dice->ranges < ranges.count; dice->ranges++) {
+        sum += range_weight(g, dice->ranges);
+        dice->range_ends[dice->ranges] = (float)(sum / total);
+    }
+    bench_order_init(&dice->range_order, &ranges, SCATTER_PASS, false);
+    return BENCH_OK;
+}
+
+/* Moves an entry into a key range that is drawn by its weight. */
+static uint64_t cluster(const bench_dice *dice, uint64_t index, uint64_t number)
+{
+    double u = unit(bench_generator_random(dice->generator, STREAM_RANGE, index));
+    uint64_t size = dice->generator->count / dice->ranges, low = 0, high = dice->ranges - 1;
+
+    while (low < high) {
+        uint64_t middle = (low + high) / 2;
+
+        if ((double)dice->range_ends[middle] <= u)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return bench_order_at(&dice->range_order, low) * size + number % size;
+}
+
 /*
  * Z. Cao et al., "Characterizing, Modeling, and Benchmarking RocksDB Key-Value Workloads at
  * Facebook" (FAST 2020): a power law for keys, a generalized Pareto distribution for scan lengths.
@@ -98,6 +142,7 @@ static bench_roll graph_roll(const bench_dice *dice, uint64_t index)
                        .number = bench_order_at(&dice->scattered, (uint64_t)fmod(rank, count))};
     double length;
 
+    if (dice->ranges) roll.number = cluster(dice, index, roll.number);
     if (action < g->get_ratio + g->put_ratio) return roll;
     u = 1 - unit(bench_generator_random(dice->generator, STREAM_LENGTH, index));
     length = g->iter_theta +

@@ -21,7 +21,7 @@ typedef struct bench_zipf {
     double second; /* where the first two ranks end, in units of 1 / zeta */
 } bench_zipf;
 
-/* Takes about 20 ns for each of `count`. theta is above 0 and below 1. */
+/* Takes about 20 ns for each of the first million ranks. theta is above 0 and below 1. */
 void bench_zipf_init(bench_zipf *zipf, uint64_t count, double theta);
 
 /* The rank for a number u that is evenly spread over 0 <= u < 1. */
@@ -48,11 +48,17 @@ typedef struct bench_dice {
     bench_zipf zipf;       /* not for BENCH_UNIFORM */
     bench_order scattered; /* which number each rank of BENCH_ZIPFIAN is */
     bench_order inserts;   /* behind which number operation i inserts */
+    uint64_t ranges;       /* mixgraph's key ranges; 0: hot keys are not clustered */
+    bench_order range_order;
+    float range_ends[BENCH_RANGES_MAX]; /* cumulative probabilities */
 } bench_dice;
 
 /* `mix` and `generator` are borrowed. `inserts`: an order that nothing was inserted by before. */
 void bench_dice_init(bench_dice *dice, const bench_mix *mix, const bench_generator *generator,
                      const bench_order *inserts);
+
+/* Replaces the mix with `graph`, which is borrowed. Fails if its key ranges are invalid. */
+bench_answer bench_dice_use_graph(bench_dice *dice, const bench_graph *graph);
 
 /*
  * Operation `index`, below the generator's count. With BENCH_LATEST the `number` of what does not

@@ -35,12 +35,15 @@ typedef enum bench_durability {
     BENCH_DURABILITY_FULL   /* a commit is on disk when the call returns */
 } bench_durability;
 
+/* The manifest stores these numbers. */
+typedef enum bench_codec { BENCH_CODEC_NONE, BENCH_CODEC_ZSTD, BENCH_CODEC_LZ4 } bench_codec;
+
 typedef enum bench_move {
     BENCH_FIRST,
     BENCH_LAST,
     BENCH_SEEK, /* the first key that is not below the given one */
     BENCH_NEXT, /* after FIRST, SEEK or NEXT */
-    BENCH_PREV  /* after LAST or PREV */
+    BENCH_PREV  /* after LAST, PREV, or SEEK with the same key */
 } bench_move;
 
 typedef struct bench_bytes {
@@ -62,10 +65,12 @@ typedef struct bench_setup {
     unsigned threads; /* the most sessions that are open at once */
     bench_durability durability;
     bool direct; /* O_DIRECT where the engine can; for data that is larger than the cache */
-    bool zstd;   /* compress with zstd; false: not at all. Only of engines that can */
+    bench_codec codec; /* only for engines that can compress */
     uint64_t write_buffer_bytes; /* 0: the engine's default */
     const uint64_t *bloom_bits;  /* NULL: the engine's default */
     bool disable_wal;
+    bool transactions;           /* transaction_begin will be called */
+    const char *rocksdb_options; /* or NULL */
 } bench_setup;
 
 enum { BENCH_COUNTERS_MAX = 24 };
@@ -105,9 +110,9 @@ typedef struct bench_engine {
     const char *name;
     const char *settings; /* how it is opened and used, in a line, for the head of the output */
     const char *files;    /* patterns for the names of its files, separated by spaces */
-    const char *tunables; /* which of write_buffer_size, bloom_bits and disable_wal it has */
+    const char *tunables; /* the tuning flags that it obeys */
     bool can_direct;      /* it heeds bench_setup.direct */
-    bool can_zstd;        /* it heeds bench_setup.zstd */
+    bool can_compress;    /* it heeds bench_setup.codec */
     const bench_queue_calls *queue; /* NULL: its reads come one after the other */
 
     /* The library's version, as text. */
@@ -127,6 +132,10 @@ typedef struct bench_engine {
     bench_answer (*compact)(bench_db *db);
     bench_answer (*counters)(bench_db *db, bench_counters *out_counters);
     bench_answer (*merge)(bench_session *session, bench_bytes key, bench_bytes operand);
+    /* The size of a level of an LSM tree. Returns BENCH_END after the last level. */
+    bench_answer (*level)(bench_db *db, unsigned level, uint64_t *out_tables, uint64_t *out_bytes);
+    /* Like write_begin, but gets are part of it, and write_commit detects conflicts. */
+    bench_answer (*transaction_begin)(bench_session *session);
 
     bench_answer (*session_open)(bench_db *db, bench_session **out_session);
     void (*session_close)(bench_session *session);

@@ -130,8 +130,11 @@ static bench_answer session_open(bench_db *db, bench_session **out_session)
 
 static bench_answer write_begin(bench_session *session)
 {
-    int rc = mdb_txn_begin(session->db->env, NULL, 0, &session->writer);
+    int rc;
 
+    /* The snapshot of the last get would keep LMDB from reusing pages. */
+    if (!session->in_snapshot) mdb_txn_reset(session->reader);
+    rc = mdb_txn_begin(session->db->env, NULL, 0, &session->writer);
     return rc == 0 ? BENCH_OK : failed("mdb_txn_begin", rc);
 }
 
@@ -212,12 +215,12 @@ static bench_answer get(bench_session *session, bench_bytes key, bench_bytes *ou
     MDB_val v;
     int rc;
 
-    if (!session->in_snapshot) {
+    if (!session->in_snapshot && !session->writer) {
         mdb_txn_reset(session->reader);
         rc = mdb_txn_renew(session->reader);
         if (rc != 0) return failed("mdb_txn_renew", rc);
     }
-    rc = mdb_get(session->reader, session->db->dbi, &k, &v);
+    rc = mdb_get(session->writer ? session->writer : session->reader, session->db->dbi, &k, &v);
     if (rc == MDB_NOTFOUND) return BENCH_END;
     if (rc != 0) return failed("mdb_get", rc);
     *out_value = (bench_bytes){.data = v.mv_data, .size = v.mv_size};
@@ -271,6 +274,7 @@ const bench_engine bench_engine_lmdb = {
     .session_open = session_open,
     .session_close = session_close,
     .write_begin = write_begin,
+    .transaction_begin = write_begin,
     .write_commit = write_commit,
     .put = put,
     .del = del,

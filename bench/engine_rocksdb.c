@@ -20,6 +20,7 @@
 enum { FILTER_BITS = 10, BACKGROUND_JOBS = 2, MEMTABLE_BYTES = 64 << 20 };
 
 struct bench_db {
+    rocksdb_optimistictransactiondb_t *transactional; /* owns `db`, unless it is NULL */
     rocksdb_t *db;
     rocksdb_options_t *options;
     rocksdb_cache_t *cache;
@@ -27,6 +28,10 @@ struct bench_db {
 };
 
 struct bench_session {
+    rocksdb_optimistictransactiondb_t *transactional;
+    rocksdb_optimistictransaction_options_t *transaction_options;
+    rocksdb_transaction_t *transaction; /* reused */
+    bool in_transaction;
     rocksdb_t *db;
     rocksdb_writeoptions_t *write_options;
     rocksdb_readoptions_t *read_options;
@@ -64,11 +69,38 @@ static void version(char *out, size_t size)
 
 static void db_free(bench_db *db)
 {
-    if (db->db != NULL) rocksdb_close(db->db);
+    if (db->transactional != NULL) {
+        rocksdb_optimistictransactiondb_close_base_db(db->db);
+        rocksdb_optimistictransactiondb_close(db->transactional);
+    } else if (db->db != NULL) {
+        rocksdb_close(db->db);
+    }
     rocksdb_writeoptions_destroy(db->write_options);
     rocksdb_options_destroy(db->options);
     rocksdb_cache_destroy(db->cache);
     free(db);
+}
+
+static void apply_options(bench_db *db, const char *text, char **error)
+{
+    rocksdb_options_t *changed = rocksdb_options_create();
+
+    rocksdb_get_options_from_string(db->options, text, changed, error);
+    rocksdb_options_destroy(db->options);
+    db->options = changed;
+}
+
+static void open_configured(bench_db *db, const bench_setup *setup, char **error)
+{
+    apply_options(db, "merge_operator=put", error);
+    if (!*error && setup->rocksdb_options) apply_options(db, setup->rocksdb_options, error);
+    if (*error) return;
+    if (!setup->transactions) {
+        db->db = rocksdb_open(db->options, setup->directory, error);
+        return;
+    }
+    db->transactional = rocksdb_optimistictransactiondb_open(db->options, setup->directory, error);
+    if (!*error) db->db = rocksdb_optimistictransactiondb_get_base_db(db->transactional);
 }
 
 static bench_answer db_open(const bench_setup *setup, bench_db **out_db)
@@ -88,8 +120,10 @@ static bench_answer db_open(const bench_setup *setup, bench_db **out_db)
                                                                         : FILTER_BITS));
     db->options = rocksdb_options_create();
     rocksdb_options_set_create_if_missing(db->options, 1);
-    rocksdb_options_set_compression(db->options, setup->zstd ? rocksdb_zstd_compression
-                                                             : rocksdb_no_compression);
+    rocksdb_options_set_compression(db->options,
+                                    setup->codec == BENCH_CODEC_ZSTD  ? rocksdb_zstd_compression
+                                    : setup->codec == BENCH_CODEC_LZ4 ? rocksdb_lz4_compression
+                                                                      : rocksdb_no_compression);
     if (setup->direct) {
         rocksdb_options_set_use_direct_reads(db->options, 1);
         rocksdb_options_set_use_direct_io_for_flush_and_compaction(db->options, 1);
@@ -103,7 +137,7 @@ static bench_answer db_open(const bench_setup *setup, bench_db **out_db)
     db->write_options = rocksdb_writeoptions_create();
     rocksdb_writeoptions_set_sync(db->write_options, setup->durability == BENCH_DURABILITY_FULL);
     rocksdb_writeoptions_disable_WAL(db->write_options, setup->disable_wal);
-    db->db = rocksdb_open(db->options, setup->directory, &error);
+    open_configured(db, setup, &error);
     if (error != NULL) {
         db->db = NULL;
         db_free(db);
@@ -142,6 +176,8 @@ static bench_answer session_open(bench_db *db, bench_session **out_session)
 
     if (session == NULL) return bench_fail("out of memory");
     session->db = db->db;
+    session->transactional = db->transactional;
+    session->transaction_options = rocksdb_optimistictransaction_options_create();
     session->write_options = db->write_options;
     session->read_options = rocksdb_readoptions_create();
     session->batch = rocksdb_writebatch_create();
@@ -175,6 +211,8 @@ static void session_close(bench_session *session)
     if (session == NULL) return;
     cursor_close(session);
     read_end(session);
+    if (session->transaction != NULL) rocksdb_transaction_destroy(session->transaction);
+    rocksdb_optimistictransaction_options_destroy(session->transaction_options);
     rocksdb_writebatch_destroy(session->batch);
     rocksdb_readoptions_destroy(session->read_options);
     free(session);
@@ -187,10 +225,34 @@ static bench_answer write_begin(bench_session *session)
     return BENCH_OK;
 }
 
+static bench_answer transaction_begin(bench_session *session)
+{
+    session->transaction =
+        rocksdb_optimistictransaction_begin(session->transactional, session->write_options,
+                                            session->transaction_options, session->transaction);
+    session->in_transaction = true;
+    return BENCH_OK;
+}
+
+static bench_answer transaction_commit(bench_session *session)
+{
+    char *error = NULL;
+
+    session->in_transaction = false;
+    rocksdb_transaction_commit(session->transaction, &error);
+    if (error == NULL) return BENCH_OK;
+    /* The C interface has no status codes. */
+    if (!strstr(error, "Resource busy") && !strstr(error, "Try again"))
+        return failed("rocksdb_transaction_commit", error);
+    rocksdb_free(error);
+    return BENCH_RETRY;
+}
+
 static bench_answer write_commit(bench_session *session)
 {
     char *error = NULL;
 
+    if (session->in_transaction) return transaction_commit(session);
     session->in_batch = false;
     rocksdb_write(session->db, session->write_options, session->batch, &error);
     return error == NULL ? BENCH_OK : failed("rocksdb_write", error);
@@ -200,6 +262,11 @@ static bench_answer put(bench_session *session, bench_bytes key, bench_bytes val
 {
     char *error = NULL;
 
+    if (session->in_transaction) {
+        rocksdb_transaction_put(session->transaction, key.data, key.size, value.data, value.size,
+                                &error);
+        return error == NULL ? BENCH_OK : failed("rocksdb_transaction_put", error);
+    }
     if (session->in_batch) {
         rocksdb_writebatch_put(session->batch, key.data, key.size, value.data, value.size);
         return BENCH_OK;
@@ -207,6 +274,18 @@ static bench_answer put(bench_session *session, bench_bytes key, bench_bytes val
     rocksdb_put(session->db, session->write_options, key.data, key.size, value.data, value.size,
                 &error);
     return error == NULL ? BENCH_OK : failed("rocksdb_put", error);
+}
+
+static bench_answer merge(bench_session *session, bench_bytes key, bench_bytes value)
+{
+    char *error = NULL;
+
+    if (session->in_batch)
+        rocksdb_writebatch_merge(session->batch, key.data, key.size, value.data, value.size);
+    else
+        rocksdb_merge(session->db, session->write_options, key.data, key.size, value.data,
+                      value.size, &error);
+    return error == NULL ? BENCH_OK : failed("rocksdb_merge", error);
 }
 
 static bench_answer del(bench_session *session, bench_bytes key)
@@ -234,7 +313,10 @@ static bench_answer get(bench_session *session, bench_bytes key, bench_bytes *ou
 
     unpin(session);
     session->pinned =
-        rocksdb_get_pinned(session->db, session->read_options, key.data, key.size, &error);
+        session->in_transaction
+            ? rocksdb_transaction_get_pinned_for_update(session->transaction, session->read_options,
+                                                        key.data, key.size, 1, &error)
+            : rocksdb_get_pinned(session->db, session->read_options, key.data, key.size, &error);
     if (error != NULL) return failed("rocksdb_get_pinned", error);
     if (session->pinned == NULL) return BENCH_END;
     out_value->data = rocksdb_pinnableslice_value(session->pinned, &out_value->size);
@@ -278,14 +360,16 @@ const bench_engine bench_engine_rocksdb = {
         "no compression (zstd if asked), block cache --cache_mb, bloom filter of 10 bits, "
         "dynamic level sizes, memtable 64 MiB, 2 background jobs, WAL on, sync in fillsync only; "
         "reads are pinned; --direct: use_direct_reads, and for flush and compaction",
-    .tunables = "write_buffer_size bloom_bits disable_wal",
+    .tunables = "write_buffer_size bloom_bits disable_wal rocksdb_options",
     .can_direct = true,
-    .can_zstd = true,
+    .can_compress = true,
     .version = version,
     .open = db_open,
     .close = db_close,
     .settle = settle,
     .compact = compact,
+    .merge = merge,
+    .transaction_begin = transaction_begin,
     .session_open = session_open,
     .session_close = session_close,
     .write_begin = write_begin,

@@ -80,7 +80,9 @@ static sdb_status keyspace_open(sdb_db *db, const bench_setup *setup, sdb_engine
     sdb_status status = sdb_keyspace_open(db, name, SDB_KEYSPACE_MUST_EXIST, out);
 
     if (status != SDB_NOTFOUND) return status;
-    options.compression = setup->zstd ? SDB_COMPRESSION_ZSTD : SDB_COMPRESSION_NONE;
+    options.compression = setup->codec == BENCH_CODEC_ZSTD  ? SDB_COMPRESSION_ZSTD
+                          : setup->codec == BENCH_CODEC_LZ4 ? SDB_COMPRESSION_LZ4
+                                                            : SDB_COMPRESSION_NONE;
     options.engine = engine;
     return sdb_keyspace_make(db, name, &options, out);
 }
@@ -215,6 +217,18 @@ static bench_answer counters(bench_db *db, bench_counters *out_counters)
     return BENCH_OK;
 }
 
+static bench_answer level_size(bench_db *db, unsigned level, uint64_t *out_tables,
+                               uint64_t *out_bytes)
+{
+    sdb_level info = {.size = sizeof info};
+    sdb_status status = sdb_keyspace_level(db->keyspace, level, &info);
+
+    *out_tables = info.tables;
+    *out_bytes = info.bytes;
+    if (status == SDB_END) return BENCH_END;
+    return status == SDB_OK ? BENCH_OK : failed("sdb_keyspace_level", status);
+}
+
 static bench_answer session_open(bench_db *db, bench_session **out_session)
 {
     bench_session *session = calloc(1, sizeof *session + db->value_size);
@@ -305,11 +319,19 @@ static bench_answer write_begin(bench_session *session)
     return status == SDB_OK ? BENCH_OK : failed("sdb_txn_begin", status);
 }
 
+static bench_answer transaction_begin(bench_session *session)
+{
+    sdb_status status = sdb_txn_begin(session->db, SDB_TXN_WRITE, &session->writer);
+
+    return status == SDB_OK ? BENCH_OK : failed("sdb_txn_begin", status);
+}
+
 static bench_answer write_commit(bench_session *session)
 {
     sdb_status status = sdb_txn_commit(session->writer);
 
     session->writer = NULL;
+    if (status == SDB_CONFLICT) return BENCH_RETRY;
     return status == SDB_OK ? BENCH_OK : failed("sdb_txn_commit", status);
 }
 
@@ -350,12 +372,13 @@ static void read_end(bench_session *session)
 
 static bench_answer get(bench_session *session, bench_bytes key, bench_bytes *out_value)
 {
+    sdb_txn *txn = session->writer ? session->writer : session->reader;
     sdb_status status;
 
-    if (session->reader != NULL) {
+    if (txn != NULL) {
         sdb_slice value;
 
-        status = sdb_get(session->reader, session->keyspace, slice(key), &value);
+        status = sdb_get(txn, session->keyspace, slice(key), &value);
         if (status == SDB_OK) *out_value = bytes_of(value);
     } else {
         size_t size;
@@ -415,7 +438,8 @@ static void cursor_close(bench_session *session)
 
 /* What both engines are, but for their name and what they make. */
 #define CALLS                                                                                      \
-    .can_direct = true, .can_zstd = true, .queue = &queue_calls, .version = version,               \
+    .can_direct = true, .can_compress = true, .queue = &queue_calls, .version = version,           \
+    .level = level_size, .transaction_begin = transaction_begin,                                   \
     .files = "bench.sdb bench.sdb-wal bench.sdb-new", .counters = counters, .merge = merge,        \
     .close = db_close, .checkpoint = settle, .session_open = session_open,                         \
     .session_close = session_close, .write_begin = write_begin, .write_commit = write_commit,      \

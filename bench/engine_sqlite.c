@@ -25,6 +25,7 @@ typedef enum statement {
     UP,   /* ascending */
     DOWN, /* descending */
     FROM, /* ascending from a key */
+    BELOW, /* descending from before a key */
     BEGIN_WRITE,
     BEGIN_READ,
     COMMIT,
@@ -38,6 +39,7 @@ static const char *const texts[STATEMENTS] = {
     [UP] = "SELECT k, v FROM bench ORDER BY k",
     [DOWN] = "SELECT k, v FROM bench ORDER BY k DESC",
     [FROM] = "SELECT k, v FROM bench WHERE k >= ?1 ORDER BY k",
+    [BELOW] = "SELECT k, v FROM bench WHERE k < ?1 ORDER BY k DESC",
     [BEGIN_WRITE] = "BEGIN IMMEDIATE",
     [BEGIN_READ] = "BEGIN",
     [COMMIT] = "COMMIT",
@@ -258,14 +260,15 @@ static bench_answer cursor_move(bench_session *session, bench_move move, bench_b
                                 bench_entry *out_entry)
 {
     static const statement starts[] = {
-        [BENCH_FIRST] = UP, [BENCH_LAST] = DOWN, [BENCH_SEEK] = FROM};
+        [BENCH_FIRST] = UP, [BENCH_LAST] = DOWN, [BENCH_SEEK] = FROM, [BENCH_PREV] = BELOW};
     sqlite3_stmt *s = session->running;
     bench_answer answer;
 
-    if (move == BENCH_FIRST || move == BENCH_LAST || move == BENCH_SEEK) {
+    if (move == BENCH_FIRST || move == BENCH_LAST || move == BENCH_SEEK ||
+        (move == BENCH_PREV && s == session->statements[FROM])) {
         rest(session);
         s = session->statements[starts[move]];
-        if (move == BENCH_SEEK) bind(s, 1, key);
+        if (move == BENCH_SEEK || move == BENCH_PREV) bind(s, 1, key);
     }
     answer = step(session, s);
     if (answer == BENCH_OK) *out_entry = (bench_entry){.key = column(s, 0), .value = column(s, 1)};

@@ -14,8 +14,6 @@
  *   I1  bench_order_at is one to one on 0 … count-1. Each round (add, multiply by an odd number,
  *       xor with the own upper half), modulo a power of two, can be undone; numbers past the end
  *       are sent through again until they fall inside (cycle walking), which keeps it one to one.
- *   I2  No key of bench_generator_missing is one of bench_generator_key: one is odd, the other
- *       even.
  *
  * Costs: a key 9 ns, a value of 100 bytes 20 ns, a place in an order 4 ns on average (fewer than
  * two walks), a digest of 16 + 100 bytes 9 ns. All engines pay them alike, inside the measured
@@ -77,7 +75,7 @@ static inline void digits_put(uint32_t code, size_t digits, unsigned char *out)
 }
 
 /* In two halves of eight digits: 32-bit divisions, and the two chains of them overlap. */
-static void key_put(const bench_generator *generator, uint64_t code, unsigned char *out)
+void bench_generator_code_key(const bench_generator *generator, uint64_t code, unsigned char *out)
 {
     size_t digits = generator->key_size < BENCH_KEY_DIGITS ? generator->key_size : BENCH_KEY_DIGITS;
 
@@ -88,12 +86,7 @@ static void key_put(const bench_generator *generator, uint64_t code, unsigned ch
 
 void bench_generator_key(const bench_generator *generator, uint64_t number, unsigned char *out)
 {
-    key_put(generator, 2 * number, out);
-}
-
-void bench_generator_missing(const bench_generator *generator, uint64_t number, unsigned char *out)
-{
-    key_put(generator, 2 * number + 1, out);
+    bench_generator_code_key(generator, 2 * number, out);
 }
 
 /* One piece: `size` bytes, at most PIECE, `percent` of them from the sequence at *state. */
@@ -114,7 +107,7 @@ static inline void piece_put(uint64_t *state, unsigned char *out, size_t size, u
 void bench_generator_value(const bench_generator *generator, uint64_t number, uint64_t generation,
                            unsigned char *out)
 {
-    uint64_t head = stamp(generator, number) ^ generation;
+    uint64_t head = stamp(generator, number) ^ (generator->value_size < 8 ? 1 : generation);
     uint64_t state = mix(head);
     size_t size = generator->value_size;
     unsigned char *start = out;
@@ -128,7 +121,7 @@ void bench_generator_value(const bench_generator *generator, uint64_t number, ui
             piece_put(&state, out, PIECE, percent);
     }
     if (size > 0) piece_put(&state, out, size, percent ? percent : 50);
-    memcpy(start, &head, sizeof head);
+    if (generator->value_size >= sizeof head) memcpy(start, &head, sizeof head);
 }
 
 uint64_t bench_generator_generation(const bench_generator *generator, uint64_t number,
@@ -136,6 +129,7 @@ uint64_t bench_generator_generation(const bench_generator *generator, uint64_t n
 {
     uint64_t head;
 
+    if (generator->value_size < sizeof head) return 1;
     memcpy(&head, value, sizeof head);
     return head ^ stamp(generator, number);
 }
@@ -147,7 +141,7 @@ bool bench_generator_valid(const bench_generator *generator, uint64_t number, ui
 
     if (size != generator->value_size) return false;
     generation = bench_generator_generation(generator, number, value);
-    if (generation < oldest || generation > newest) return false;
+    if (size >= 8 && (generation < oldest || generation > newest)) return false;
     bench_generator_value(generator, number, generation, scratch);
     return memcmp(scratch, value, size) == 0;
 }
@@ -217,10 +211,11 @@ uint64_t bench_digest(const void *key, size_t key_size, const void *value, size_
     return (uint64_t)both ^ (uint64_t)(both >> 64);
 }
 
-uint64_t bench_generator_digest(const bench_generator *generator, uint64_t number,
+uint64_t bench_generator_digest(const bench_generator *generator, uint64_t code,
                                 uint64_t generation, unsigned char *key, unsigned char *value)
 {
-    bench_generator_key(generator, number, key);
-    bench_generator_value(generator, number, generation, value);
+    bench_generator_code_key(generator, code, key);
+    bench_generator_value(generator, bench_generator_value_number(generator, code), generation,
+                          value);
     return bench_digest(key, generator->key_size, value, generator->value_size);
 }

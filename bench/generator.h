@@ -5,6 +5,7 @@
  * Words. An *entry* has a number, 0 … count-1. Its key is decimal and says 2 * number, so that the
  * odd numbers between are keys that nobody wrote. Its value follows from the number and from the
  * *generation*: 1 when it is first written, one more with every pass that overwrites it.
+ * A value of under 8 bytes is the same in every generation. The *code* is the number in a key.
  *
  * Everything is a pure function of the seed and of its arguments: any thread may compute any entry,
  * in any order, and so may the one who checks afterwards.
@@ -20,7 +21,7 @@ enum {
     BENCH_KEY_MIN = 8,
     BENCH_KEY_MAX = 256, /* LMDB ends at 511 */
     BENCH_KEY_DIGITS = 16,
-    BENCH_VALUE_MIN = 16,
+    BENCH_VALUE_MIN = 1,
     BENCH_VALUE_MAX = 1 << 20
 };
 
@@ -50,8 +51,14 @@ uint64_t bench_generator_limit(size_t key_size);
 /* Writes the key of entry `number`, key_size bytes. */
 void bench_generator_key(const bench_generator *generator, uint64_t number, unsigned char *out);
 
-/* Writes a key that no entry has, just behind that of entry `number`. */
-void bench_generator_missing(const bench_generator *generator, uint64_t number, unsigned char *out);
+/* Writes the key with this code. */
+void bench_generator_code_key(const bench_generator *generator, uint64_t code, unsigned char *out);
+
+/* The number of a code's value. YCSB inserts odd codes, whose values are numbered from count. */
+static inline uint64_t bench_generator_value_number(const bench_generator *generator, uint64_t code)
+{
+    return code / 2 + (code % 2 ? generator->count : 0);
+}
 
 /* Writes the value of entry `number` in `generation`, value_size bytes. */
 void bench_generator_value(const bench_generator *generator, uint64_t number, uint64_t generation,
@@ -64,7 +71,7 @@ void bench_generator_value(const bench_generator *generator, uint64_t number, ui
 bool bench_generator_valid(const bench_generator *generator, uint64_t number, uint64_t oldest,
                            uint64_t newest, const void *value, size_t size, unsigned char *scratch);
 
-/* The generation that a value of at least 8 bytes claims. The value is not validated. */
+/* The generation that a value claims. The value is not validated. */
 uint64_t bench_generator_generation(const bench_generator *generator, uint64_t number,
                                     const void *value);
 
@@ -91,8 +98,8 @@ uint64_t bench_order_at(const bench_order *order, uint64_t position);
  */
 uint64_t bench_digest(const void *key, size_t key_size, const void *value, size_t value_size);
 
-/* The digest that a faithful engine must arrive at for entry `number`. Buffers as above. */
-uint64_t bench_generator_digest(const bench_generator *generator, uint64_t number,
+/* The digest that a faithful engine must arrive at for `code`. Buffers as above. */
+uint64_t bench_generator_digest(const bench_generator *generator, uint64_t code,
                                 uint64_t generation, unsigned char *key, unsigned char *value);
 
 #endif

@@ -16,12 +16,12 @@
  */
 #include "bench/inflight.h"
 
-#include "bench/measure.h"
+#include "bench/work/pace.h"
 
 #include <stdlib.h>
 
 typedef struct slot {
-    uint64_t number;
+    uint64_t code;
     uint64_t since_ns;
 } slot;
 
@@ -38,13 +38,10 @@ static bench_answer begin(bench_worker *worker, flight *f, uint64_t index)
     const bench_stage *stage = worker->job->stage;
     const bench_generator *generator = &stage->config->generator;
     unsigned at = f->idle[--f->idle_count];
-    uint64_t number = bench_generator_draw(generator, index);
+    uint64_t code = bench_job_draw(worker->job, index);
 
-    f->slots[at] = (slot){.number = number, .since_ns = bench_now_ns()};
-    if (worker->job->workload->missing)
-        bench_generator_missing(generator, number, worker->key);
-    else
-        bench_generator_key(generator, number, worker->key);
+    f->slots[at] = (slot){.code = code, .since_ns = bench_now_ns()};
+    bench_generator_code_key(generator, code, worker->key);
     return stage->engine->queue->get(worker->session,
                                      (bench_bytes){worker->key, generator->key_size}, at);
 }
@@ -60,11 +57,8 @@ static bench_answer take(bench_worker *worker, flight *f)
     for (unsigned i = 0; i < count && answer == BENCH_OK; i++) {
         slot *s = &f->slots[f->done[i].slot];
 
-        if (worker->job->workload->missing)
-            bench_generator_missing(generator, s->number, worker->key);
-        else
-            bench_generator_key(generator, s->number, worker->key);
-        answer = bench_worker_check(worker, s->number, f->done[i].answer, f->done[i].value);
+        bench_generator_code_key(generator, s->code, worker->key);
+        answer = bench_worker_check(worker, s->code, f->done[i].answer, f->done[i].value);
         bench_worker_lap(worker, &s->since_ns);
         f->idle[f->idle_count++] = f->done[i].slot;
         worker->done++;
@@ -94,6 +88,11 @@ bench_answer bench_worker_queue(bench_worker *worker)
         answer = bench_stage_poll(worker->job->stage, i);
         if (answer == BENCH_OK && f.idle_count == 0) answer = take(worker, &f);
         if (answer == BENCH_OK) answer = begin(worker, &f, worker->from + i);
+        if (!worker->job->stage->config->read_rate || (f.idle_count > 0 && i + 1 < worker->quota))
+            continue;
+        /* No read is in flight during the wait, which would count as its latency. */
+        while (answer == BENCH_OK && f.idle_count < depth) answer = take(worker, &f);
+        if (answer == BENCH_OK) answer = bench_pace_wait(worker, i % depth + 1, 0);
     }
     while (answer == BENCH_OK && f.idle_count < depth) answer = take(worker, &f);
     queue->close(worker->session);

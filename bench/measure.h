@@ -29,10 +29,20 @@ static inline uint64_t bench_clock(clockid_t id)
     return (uint64_t)t.tv_sec * 1000000000u + (uint64_t)t.tv_nsec;
 }
 
-/* Now, on a clock that only goes forward. About 25 ns. */
+/* Monotonic time. About 25 ns. CLOCK_MONOTONIC has steps of 1 µs on macOS. */
 static inline uint64_t bench_now_ns(void)
 {
+#ifdef CLOCK_MONOTONIC_RAW
+    return bench_clock(CLOCK_MONOTONIC_RAW);
+#else
     return bench_clock(CLOCK_MONOTONIC);
+#endif
+}
+
+/* A seed that differs from run to run: the time in microseconds, which JSON holds exactly. */
+static inline uint64_t bench_new_seed(void)
+{
+    return bench_clock(CLOCK_REALTIME) / 1000;
 }
 
 /* Reads all the counters. */

@@ -87,7 +87,7 @@ static void compute_sums(struct data *data)
 
     if (!before) check(bench_fail("out of memory"));
     for (uint64_t i = 0; before && i < data->generator.count; i++) {
-        data->digest += bench_generator_digest(&data->generator, i, 1, key, value);
+        data->digest += bench_generator_digest(&data->generator, 2 * i, 1, key, value);
         data->scan_sum += sample(&entry);
         before[i + 1] = data->scan_sum;
     }

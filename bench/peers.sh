@@ -127,8 +127,9 @@ measure()
     shift 2
     echo "run $run of $runs, $label: $engine"
     before=$(wc -l <"$results")
+    # One seed lets medians.awk compare checksums. Each process has a new database.
     timeout -s INT -k 10 "$patience" \
-        "$bench" --num="$num" --db="$db" --cache_mb="$cache_mb" --label="$label" "$@" \
+        "$bench" --num="$num" --db="$db" --cache_mb="$cache_mb" --label="$label" --seed=1 "$@" \
         </dev/null >>"$results" 2>"$out/stderr"
     status=$?
     [ "$interrupted" -eq 0 ] || return

@@ -71,7 +71,7 @@ static void head_json(const bench_config *config, const char *date, const char *
            ",\"threads\":%u,\"cache_mb\":%" PRIu64 ",\"seed\":%" PRIu64 "}\n",
            generator->count, generator->key_size, generator->value_size, config->reads,
            config->syncs, config->nexts, config->batch, config->threads, config->cache_bytes >> 20,
-           generator->seed);
+           config->seed);
 }
 
 static void head_text(const bench_config *config, const char *date, const char *machine,
@@ -89,7 +89,7 @@ static void head_text(const bench_config *config, const char *date, const char *
     printf("# threads %u, batch %" PRIu64 ", reads %" PRIu64 ", syncs %" PRIu64 ", nexts %" PRIu64
            ", cache %" PRIu64 " MiB, durability %s, seed %" PRIu64 "\n",
            config->threads, config->batch, config->reads, config->syncs, config->nexts,
-           config->cache_bytes >> 20, durability_text(config->durability), generator->seed);
+           config->cache_bytes >> 20, durability_text(config->durability), config->seed);
     printf("# every operation is timed, of scans each 32nd; a batch is one operation of the clock\n"
            "# after a workload that changes: settle, wait for quiet, close, sync (cpu, disk and "
            "written bytes count until here); open, read and verify everything\n");
@@ -200,6 +200,22 @@ void bench_report_counters(const bench_report *report, const bench_stage *stage,
     }
     puts(report->json ? "}" : "");
     fflush(stdout);
+}
+
+bench_answer bench_report_levels(const bench_report *report, const bench_stage *stage)
+{
+    if (!report->json) puts("\nLevel Files Size(MB)\n--------------------");
+    for (unsigned level = 0;; level++) {
+        uint64_t tables, bytes;
+        bench_answer answer = stage->engine->level(stage->db, level, &tables, &bytes);
+
+        if (answer != BENCH_OK) return answer == BENCH_END ? BENCH_OK : answer;
+        if (report->json)
+            printf("{\"kind\":\"level\",\"engine\":\"%s\",\"level\":%u,\"tables\":%" PRIu64
+                   ",\"bytes\":%" PRIu64 "}\n", stage->engine->name, level, tables, bytes);
+        else
+            printf("%3u %8" PRIu64 " %8.0f\n", level, tables, (double)bytes / 1048576);
+    }
 }
 
 void bench_report_failure(const bench_report *report, const char *engine,

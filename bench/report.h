@@ -40,6 +40,9 @@ void bench_report_result(const bench_report *report, const char *engine, unsigne
 /* The engine's counters: as a table for `stats`, or in the format of --statistics. */
 void bench_report_counters(const bench_report *report, const bench_stage *stage, bool as_table);
 
+/* The tables and bytes of each level. A B+tree has no levels. */
+bench_answer bench_report_levels(const bench_report *report, const bench_stage *stage);
+
 /* The workload failed: `why` is the sentence. */
 void bench_report_failure(const bench_report *report, const char *engine,
                           const bench_config *config, const char *workload, const char *why);

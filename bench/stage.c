@@ -11,7 +11,7 @@
  *   I3  Every engine goes through the same calls in the same order.
  *
  * Costs: verifying reads the whole database once and computes every entry again, about 60 ns an
- * entry beside the engine's own time. It also warms the caches, of every engine alike.
+ * entry beside the engine's own time. It warms the engine's cache, unless config->reopens is set.
  *
  * Not here: threads and clocks (workload.c).
  */
@@ -61,7 +61,7 @@ void bench_stage_done(bench_stage *stage)
 {
     (void)stage_close(stage);
     bench_ownership_release(stage, true);
-    bench_stage_content(stage, (bench_content){.generation = 0});
+    bench_content_reset(&stage->content, 0, 0);
 }
 
 bench_answer bench_stage_keep(bench_stage *stage)
@@ -69,12 +69,13 @@ bench_answer bench_stage_keep(bench_stage *stage)
     bench_answer answer = stage_close(stage);
 
     bench_ownership_release(stage, false);
-    bench_stage_content(stage, (bench_content){.generation = 0});
+    bench_content_reset(&stage->content, 0, 0);
     return answer;
 }
 
 bench_answer bench_stage_count_begin(bench_stage *stage)
 {
+    stage->count_start_ns = bench_now_ns();
     return stage->engine->counters ? stage->engine->counters(stage->db, &stage->before) : BENCH_OK;
 }
 
@@ -89,45 +90,9 @@ bench_answer bench_stage_count_end(bench_stage *stage)
             now.at[i].value += stage->totals.at[i].value - stage->before.at[i].value;
     }
     stage->totals = now;
+    stage->counted_ns += bench_now_ns() - stage->count_start_ns;
     stage->before.at[0].name = NULL;
     return BENCH_OK;
-}
-
-uint64_t bench_stage_generation(const bench_stage *stage, uint64_t number)
-{
-    const bench_content *content = &stage->content;
-
-    if (content->marks) return content->marks[number] & BENCH_GENERATION_MAX;
-    return content->count > 0 ? content->generation : 0;
-}
-
-bench_answer bench_stage_mark(bench_stage *stage, uint64_t number, uint64_t generation)
-{
-    bench_content *content = &stage->content;
-    uint64_t total = stage->config->generator.count;
-
-    assert(number < total);
-    if (generation > BENCH_GENERATION_MAX)
-        return bench_fail("a key was overwritten more than %d times", BENCH_GENERATION_MAX);
-    if (content->marks == NULL) {
-        assert(content->count == 0 || content->count == total);
-        content->marks = calloc(total, sizeof *content->marks);
-        if (content->marks == NULL) return bench_fail("out of memory");
-        for (uint64_t i = 0; i < content->count; i++)
-            content->marks[i] = (uint32_t)content->generation;
-    }
-    content->count -= bench_stage_generation(stage, number) != 0;
-    content->count += generation != 0;
-    content->marks[number] = (content->marks[number] & BENCH_MARK_INSERTED) | (uint32_t)generation;
-    if (generation > content->generation + content->spread)
-        content->spread = generation - content->generation;
-    return BENCH_OK;
-}
-
-void bench_stage_content(bench_stage *stage, bench_content content)
-{
-    free(stage->content.marks);
-    stage->content = content;
 }
 
 static bench_answer stage_open(bench_stage *stage, bench_durability durability, bool direct,
@@ -144,14 +109,17 @@ static bench_answer stage_open(bench_stage *stage, bench_durability durability, 
         .threads = config->threads + 1,
         .durability = durability,
         .direct = direct && config->direct,
-        .zstd = config->zstd,
+        .codec = config->codec,
+        .transactions = config->transactions,
+        .rocksdb_options = config->rocksdb_options,
         .write_buffer_bytes = config->write_buffer_bytes,
         .bloom_bits = config->bloom_bits,
         .disable_wal = config->disable_wal,
     };
 
-    if (config->zstd && !stage->engine->can_zstd)
-        return bench_fail("%s does not support zstd compression", stage->engine->name);
+    if (config->codec != BENCH_CODEC_NONE && !stage->engine->can_compress)
+        return bench_fail("%s does not support %s compression", stage->engine->name,
+                          config->codec == BENCH_CODEC_ZSTD ? "zstd" : "lz4");
     return stage->engine->open(&setup, &stage->db);
 }
 
@@ -161,7 +129,8 @@ static bench_answer stage_fresh(bench_stage *stage, bench_durability durability,
     if (stage_close(stage) != BENCH_OK) return BENCH_FAILED;
     if (bench_ownership_reset(stage) != BENCH_OK) return BENCH_FAILED;
     stage->passes = 0;
-    bench_stage_content(stage, (bench_content){.generation = 0});
+    stage->content.is_timed = false;
+    bench_content_reset(&stage->content, stage->config->generator.count, 0);
     return stage_open(stage, durability, direct, cache_bytes);
 }
 
@@ -186,18 +155,9 @@ const char *bench_stage_io(const bench_stage *stage)
 
 void bench_stage_order(bench_stage *stage, bool ascending, bench_order *out_order)
 {
-    bench_order_init(out_order, &stage->config->generator, stage->passes++, ascending);
-}
+    bench_generator keys = {.seed = stage->config->seed, .count = stage->config->generator.count};
 
-bool bench_stage_full(const bench_stage *stage)
-{
-    return stage->db != NULL && stage->content.count == stage->config->generator.count &&
-           stage->content.inserted == 0;
-}
-
-bool bench_stage_even(const bench_stage *stage)
-{
-    return bench_stage_full(stage) && stage->content.marks == NULL;
+    bench_order_init(out_order, &keys, stage->passes++, ascending);
 }
 
 bench_answer bench_stage_settle(bench_stage *stage, uint64_t *out_disk_bytes)
@@ -301,9 +261,8 @@ bench_answer bench_stage_fill(bench_stage *stage)
     answer = fill(stage, session, &change);
     stage->engine->session_close(session);
     if (answer != BENCH_OK) return answer;
-    bench_stage_content(
-        stage,
-        (bench_content){.order = order, .count = stage->config->generator.count, .generation = 1});
+    bench_content_reset(&stage->content, config->generator.count, 1);
+    stage->content.order = order;
     if (bench_stage_settle(stage, &disk_bytes) != BENCH_OK) return BENCH_FAILED;
     return bench_stage_verify(stage, &digest);
 }
@@ -317,28 +276,12 @@ uint64_t bench_stage_digest(const bench_stage *stage, uint64_t from, uint64_t to
 
     if (value == NULL) return 0; /* which no engine's digest will equal */
     for (uint64_t i = from; i < to; i++) {
-        uint64_t generation = bench_stage_generation(stage, i);
+        uint64_t code = bench_content_code_at(&stage->content, i);
 
-        if (generation != 0) sum += bench_generator_digest(generator, i, generation, key, value);
+        sum += bench_generator_digest(generator, code,
+                                      bench_content_generation(&stage->content, code), key, value);
     }
     free(value);
-    return sum;
-}
-
-/* The digest of the content, whatever its state. */
-static uint64_t content_digest(const bench_stage *stage, unsigned char *key, unsigned char *value)
-{
-    const bench_generator *generator = &stage->config->generator;
-    const bench_content *content = &stage->content;
-    uint64_t sum = bench_stage_digest(stage, 0, generator->count);
-
-    for (uint64_t number = 0; content->inserted > 0 && number < generator->count; number++) {
-        if ((content->marks[number] & BENCH_MARK_INSERTED) == 0) continue;
-        bench_generator_missing(generator, number, key);
-        bench_generator_value(generator, generator->count + number,
-                              content->generation + content->spread, value);
-        sum += bench_digest(key, generator->key_size, value, generator->value_size);
-    }
     return sum;
 }
 
@@ -348,13 +291,14 @@ static bench_answer adopt(bench_stage *stage, const bench_entry *entry)
     const bench_generator *generator = &stage->config->generator;
     uint64_t code, generation = 0;
 
-    if (bench_generator_code(generator, entry->key.data, entry->key.size, &code) && code % 2 == 0 &&
+    if (bench_generator_code(generator, entry->key.data, entry->key.size, &code) &&
         code / 2 < generator->count && entry->value.size == generator->value_size)
-        generation = bench_generator_generation(generator, code / 2, entry->value.data);
+        generation = bench_generator_generation(
+            generator, bench_generator_value_number(generator, code), entry->value.data);
     if (generation == 0 || generation > BENCH_GENERATION_MAX)
-        return bench_fail("the database has an entry from ycsbd, ycsbe or another program; "
+        return bench_fail("the database has an entry from another program; "
                           "run a fill workload without --use_existing_db");
-    return bench_stage_mark(stage, code / 2, generation);
+    return bench_content_mark(&stage->content, code, generation);
 }
 
 /* Reads all entries; they must ascend. Outputs their number and digest. */
@@ -395,40 +339,27 @@ static bench_answer read_all(bench_stage *stage, bench_session *session, bool ad
 
 static bench_answer verify(bench_stage *stage, bool adopts, uint64_t *out_digest)
 {
-    unsigned char *key = malloc(BENCH_KEY_MAX);
-    unsigned char *value = malloc(stage->config->generator.value_size);
-    bench_session *session = NULL;
-    uint64_t count;
-    uint64_t digest;
-    uint64_t want;
-    bench_answer answer = BENCH_FAILED;
+    const bench_config *config = stage->config;
+    bench_session *session;
+    uint64_t count, want;
+    bench_answer answer;
 
-    if (key == NULL || value == NULL) {
-        answer = bench_fail("out of memory");
-        goto out;
-    }
-    if (stage->db == NULL && stage_open(stage, stage->config->durability, false,
-                                        stage->config->cache_bytes) != BENCH_OK)
-        goto out;
-    if (stage->engine->session_open(stage->db, &session) != BENCH_OK) goto out;
-    if (read_all(stage, session, adopts, &count, &digest) != BENCH_OK) goto out;
-    want = content_digest(stage, key, value);
-    if (count != stage->content.count + stage->content.inserted) {
-        answer = bench_fail("the database has %" PRIu64 " entries, expected %" PRIu64, count,
-                            stage->content.count + stage->content.inserted);
-    } else if (digest != want) {
-        answer = bench_fail("the entries have digest %016" PRIx64 ", expected %016" PRIx64,
-                            digest, want);
-    } else {
-        answer = BENCH_OK;
-        *out_digest = digest;
-    }
-
-out:
+    if (!stage->db && stage_open(stage, config->durability, false, config->cache_bytes) != BENCH_OK)
+        return BENCH_FAILED;
+    if (stage->engine->session_open(stage->db, &session) != BENCH_OK) return BENCH_FAILED;
+    answer = read_all(stage, session, adopts, &count, out_digest);
     stage->engine->session_close(session);
-    free(key);
-    free(value);
-    return answer;
+    if (answer != BENCH_OK || bench_content_index(&stage->content) != BENCH_OK) return BENCH_FAILED;
+    if (count != bench_content_size(&stage->content))
+        return bench_fail("the database has %" PRIu64 " entries, expected %" PRIu64, count,
+                          bench_content_size(&stage->content));
+    want = bench_stage_digest(stage, 0, count);
+    if (*out_digest != want)
+        return bench_fail("the entries have digest %016" PRIx64 ", expected %016" PRIx64,
+                          *out_digest, want);
+    if (!config->reopens) return BENCH_OK;
+    if (stage_close(stage) != BENCH_OK) return BENCH_FAILED;
+    return stage_open(stage, config->durability, false, config->cache_bytes);
 }
 
 bench_answer bench_stage_verify(bench_stage *stage, uint64_t *out_digest)
@@ -441,7 +372,8 @@ bench_answer bench_stage_resume(bench_stage *stage)
     uint64_t digest;
 
     assert(stage->manifest >= 0 && stage->db == NULL);
-    bench_stage_content(stage, (bench_content){.generation = 1, .is_timed = true});
+    bench_content_reset(&stage->content, stage->config->generator.count, 0);
+    stage->content.is_timed = true;
     bench_stage_order(stage, false, &stage->content.order);
     return verify(stage, true, &digest);
 }

@@ -10,23 +10,32 @@
 #define SDB_BENCH_STAGE_H
 
 #include "bench/driver/host.h"
-#include "bench/engine.h"
-#include "bench/generator.h"
+#include "bench/work/content.h"
 
 enum { BENCH_DIRECTORY_SIZE = 2048, BENCH_RETRY_MAX = 1000 };
-enum { BENCH_MARK_INSERTED = 1 << 30, BENCH_GENERATION_MAX = BENCH_MARK_INSERTED - 1 };
+enum { BENCH_RANGES_MAX = 10000 };
 
 /* The parameters of mixgraph, named after db_bench's flags. */
 typedef struct bench_graph {
     double get_ratio, put_ratio, seek_ratio;
     double key_dist_a, key_dist_b;
     double iter_theta, iter_k, iter_sigma;
-    uint64_t max_scan_len;
+    double keyrange_a, keyrange_b, keyrange_c, keyrange_d;
+    uint64_t max_scan_len, keyrange_num;
 } bench_graph;
+
+/* A rate of a * sin(b * seconds + c) + d, which changes at intervals. */
+typedef struct bench_sine {
+    double a, b, c, d, noise;
+    uint64_t write_interval_ms, mix_interval_ms;
+    bool paces_writes; /* in bytes a second */
+    bool paces_mix;    /* in operations of mixgraph a second */
+} bench_sine;
 
 /* What the command line asks, the same for every engine. */
 typedef struct bench_config {
     bench_generator generator;
+    uint64_t seed;  /* chooses the keys of this run; generator.seed determines the values */
     uint64_t reads; /* operations of a reading workload, over all threads */
     uint64_t syncs; /* writes of fillsync */
     uint64_t nexts; /* entries that a seek reads behind the first */
@@ -38,6 +47,18 @@ typedef struct bench_config {
     uint64_t write_buffer_bytes;
     const uint64_t *bloom_bits;
     bench_graph graph;
+    uint64_t deletes;      /* of a delete workload; 0: as `writes` */
+    uint64_t updates;      /* operations of a uniform mix or of transactions; 0: as `reads` */
+    uint64_t read_percent; /* of readrandomwriterandom */
+    uint64_t transaction_sets;
+    uint64_t write_rate, read_rate; /* bytes and reads a second; 0: no limit */
+    bench_sine sine;
+    const char *rocksdb_options; /* or NULL */
+    bool is_paced;      /* some rate is limited */
+    bool transactions;  /* some workload has them */
+    bool reverse;       /* the steps after a seek go backward */
+    bool existing_keys; /* gets and seeks draw only keys that exist */
+    bool reopens;       /* the engine's cache is emptied after a verification */
     const bench_host *host; /* or NULL */
     bool disable_wal;
     bool progress_bar;
@@ -46,7 +67,7 @@ typedef struct bench_config {
     unsigned threads;
     unsigned inflight; /* reads that readrandom keeps in flight in each thread; 1: it waits */
     bool direct;       /* O_DIRECT; of engines without it the page cache is held down */
-    bool zstd;
+    bench_codec codec;
     const char *label; /* a word that tells lines of one table apart */
     uint64_t cache_bytes;
     char cache_policy[16];           /* sdb's; "" for its default */
@@ -55,27 +76,14 @@ typedef struct bench_config {
     char root[BENCH_DIRECTORY_SIZE]; /* a directory for each engine is made in it */
 } bench_config;
 
-typedef struct bench_content {
-    bench_order order;   /* of the last write workload */
-    uint64_t count;      /* entries that exist, without inserted ones */
-    uint64_t generation; /* no entry is older */
-    /*
-     * The generation of each entry, or 0 if it is absent. NULL if the database is empty or even.
-     * BENCH_MARK_INSERTED: behind entry n stands an inserted entry, with the key of
-     * bench_generator_missing(n), and the value of the number count + n in the newest generation.
-     */
-    uint32_t *marks;
-    uint64_t inserted; /* how many such */
-    uint64_t spread;   /* the newest generation less `generation` */
-    bool is_timed;     /* it depends on the engine's speed, so engines cannot be compared by it */
-} bench_content;
-
 typedef struct bench_stage {
     const bench_config *config;
     const bench_engine *engine;
     bench_db *db; /* NULL while nothing is open */
     bench_content content;
     uint64_t passes; /* orders used so far: each pass has another */
+    uint64_t position; /* of the next workload in the run: each draws other keys */
+    uint64_t counted_ns, count_start_ns; /* the time that `totals` covers; that of `before` */
     struct bench_pagecache *keeper; /* borrowed while a workload runs that it bounds; or NULL */
     int manifest;          /* its descriptor while the directory is claimed, or -1 */
     bench_counters totals; /* of the measured workloads */
@@ -105,12 +113,6 @@ bench_answer bench_stage_resume(bench_stage *stage);
 bench_answer bench_stage_count_begin(bench_stage *stage);
 bench_answer bench_stage_count_end(bench_stage *stage);
 
-/* The generation of an entry, or 0 if it is absent. */
-uint64_t bench_stage_generation(const bench_stage *stage, uint64_t number);
-
-/* Records that an entry now has `generation`, or with 0 that it was deleted. */
-bench_answer bench_stage_mark(bench_stage *stage, uint64_t number, uint64_t generation);
-
 /* Makes the database fresh and opens it, with config->direct. */
 bench_answer bench_stage_fresh(bench_stage *stage, bench_durability durability);
 
@@ -138,19 +140,13 @@ bench_answer bench_stage_settle(bench_stage *stage, uint64_t *out_disk_bytes);
 /* A new order for the next writing workload. */
 void bench_stage_order(bench_stage *stage, bool ascending, bench_order *out_order);
 
-bool bench_stage_full(const bench_stage *stage);
-bool bench_stage_even(const bench_stage *stage);
-
-/* Replaces what the content is said to be; frees the marks that it had. */
-void bench_stage_content(bench_stage *stage, bench_content content);
-
 /*
  * Opens the database if it is closed, reads all there is, in order, and compares it with the
  * content. BENCH_FAILED says what differs; BENCH_OK leaves the digest of the content.
  */
 bench_answer bench_stage_verify(bench_stage *stage, uint64_t *out_digest);
 
-/* The digest of the entries from…to-1 that exist. */
+/* The digest of the entries with the ranks from…to-1. */
 uint64_t bench_stage_digest(const bench_stage *stage, uint64_t from, uint64_t to);
 
 /*

@@ -23,6 +23,9 @@
 #include "bench/inflight.h"
 #include "bench/measure.h"
 #include "bench/mix.h"
+#include "bench/work/live_read.h"
+#include "bench/work/pace.h"
+#include "bench/work/transaction.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -42,6 +45,18 @@ static void lap(bench_histogram *histogram, uint64_t *since)
 void bench_worker_lap(bench_worker *worker, uint64_t *since)
 {
     lap(&worker->latency, since);
+}
+
+uint64_t bench_job_draw(const bench_job *job, uint64_t index)
+{
+    const bench_content *content = &job->stage->content;
+    bool existing = job->stage->config->existing_keys;
+    bench_generator draws = {.seed = job->draws.seed,
+                             .count = existing ? bench_content_size(content) : content->total};
+    uint64_t at = bench_generator_draw(&draws, index);
+
+    if (job->workload->scans) at %= draws.count / 16 + 1;
+    return (existing ? bench_content_code_at(content, at) : 2 * at) | job->workload->missing;
 }
 
 unsigned bench_worker_inflight(const bench_job *job)
@@ -90,6 +105,7 @@ static bench_answer loop_write(bench_worker *worker)
             bench_worker_lap(worker, &since);
             worker->done += count;
         }
+        if (bench_pace(worker, 0, count, &since) != BENCH_OK) return BENCH_FAILED;
     }
     return BENCH_OK;
 }
@@ -118,6 +134,7 @@ static bench_answer loop_write_while(bench_worker *worker)
         .order = &job->order,
         .generation = job->generation,
         .batch = job->stage->config->batch,
+        .merges = job->workload->merges,
     };
     uint64_t since = bench_now_ns();
     struct seconds seconds = {.begin_ns = since};
@@ -137,36 +154,25 @@ static bench_answer loop_write_while(bench_worker *worker)
         count_seconds(worker, &seconds, since);
         worker->done += count;
         atomic_store_explicit(&worker->published, worker->done, memory_order_relaxed);
+        if (bench_pace(worker, 0, count, &since) != BENCH_OK) return BENCH_FAILED;
     } while (job->workload->lasts
-                 ? worker->done < total || seconds.count < job->stage->config->seconds
-                 : atomic_load_explicit(&job->reading, memory_order_relaxed) > 0);
+                 ? worker->done < job->stage->content.count[0] ||
+                       seconds.count < job->stage->config->seconds
+                 : !atomic_load(&job->stop) && atomic_load(&job->reading) > 0);
     return BENCH_OK;
 }
 
-bench_answer bench_worker_check(bench_worker *worker, uint64_t number, bench_answer answer,
+bench_answer bench_worker_check(bench_worker *worker, uint64_t code, bench_answer answer,
                                 bench_bytes value)
 {
-    const bench_workload *workload = worker->job->workload;
     const bench_stage *stage = worker->job->stage;
-    const bench_generator *generator = &stage->config->generator;
-    bool absent = workload->missing || (stage->content.count < generator->count &&
-                                        bench_stage_generation(stage, number) == 0);
 
+    if (worker->job->workload->kind == BENCH_KIND_MIXED)
+        return bench_live_check(worker, code, answer, value);
     if (answer != BENCH_OK && answer != BENCH_END) return answer;
-    if ((answer == BENCH_END) != absent)
-        return bench_fail("entry %" PRIu64 " was %s", number,
-                          answer == BENCH_END ? "not found" : "found but never written");
-    worker->absent += absent;
-    if (absent && !workload->missing) return BENCH_OK;
-    if (absent) value.size = 0;
-    if (workload->kind != BENCH_KIND_MIXED) {
-        worker->digest += bench_digest(worker->key, generator->key_size, value.data, value.size);
-        return BENCH_OK;
-    }
-    if (!bench_generator_valid(generator, number, stage->content.generation,
-                               atomic_load(&worker->job->newest), value.data, value.size,
-                               worker->value))
-        return bench_fail("entry %" PRIu64 " has an unexpected value", number);
+    worker->absent += answer == BENCH_END;
+    worker->digest += bench_digest(worker->key, stage->config->generator.key_size, value.data,
+                                   answer == BENCH_END ? 0 : value.size);
     return BENCH_OK;
 }
 
@@ -175,7 +181,7 @@ static bench_answer loop_get(bench_worker *worker)
     const bench_stage *stage = worker->job->stage;
     const bench_engine *engine = stage->engine;
     const bench_generator *generator = &stage->config->generator;
-    bool missing = worker->job->workload->missing;
+    bool multi = worker->job->workload->multi;
     uint64_t batch = stage->config->batch;
     uint64_t in_batch = 0;
     uint64_t since = bench_now_ns();
@@ -183,32 +189,32 @@ static bench_answer loop_get(bench_worker *worker)
 
     for (uint64_t i = worker->from;
          answer == BENCH_OK && bench_worker_continues(worker, worker->done); i++) {
-        uint64_t number = bench_generator_draw(generator, i);
+        uint64_t code = bench_job_draw(worker->job, i);
         bench_bytes value = {.size = 0};
 
         answer = bench_stage_poll(stage, worker->done);
         if (answer != BENCH_OK) break;
-        if (worker->job->workload->scans) number %= generator->count / 16 + 1;
         if (batch > 1 && in_batch == 0) {
             answer = engine->read_begin(worker->session);
             if (answer != BENCH_OK) return answer;
         }
-        if (missing)
-            bench_generator_missing(generator, number, worker->key);
-        else
-            bench_generator_key(generator, number, worker->key);
+        bench_generator_code_key(generator, code, worker->key);
         answer =
             engine->get(worker->session, (bench_bytes){worker->key, generator->key_size}, &value);
-        answer = bench_worker_check(worker, number, answer, value);
+        answer = bench_worker_check(worker, code, answer, value);
         if (batch > 1 && ++in_batch == batch) {
             engine->read_end(worker->session);
             in_batch = 0;
         }
-        bench_worker_lap(worker, &since);
         worker->done++;
+        if (multi && in_batch > 0) continue;
+        bench_worker_lap(worker, &since);
+        if (answer == BENCH_OK) answer = bench_pace(worker, multi ? batch : 1, 0, &since);
     }
     if (in_batch > 0) engine->read_end(worker->session);
-    return answer;
+    if (answer != BENCH_OK || !multi || in_batch == 0) return answer;
+    bench_worker_lap(worker, &since);
+    return bench_pace(worker, in_batch, 0, &since);
 }
 
 static bench_answer loop_scan(bench_worker *worker)
@@ -235,6 +241,8 @@ static bench_answer loop_scan(bench_worker *worker)
             bench_digest(entry.key.data, entry.key.size, entry.value.data, entry.value.size);
         worker->done++;
         move = backward ? BENCH_PREV : BENCH_NEXT;
+        if (!worker->writer) answer = bench_pace(worker, 1, 0, &since);
+        if (answer != BENCH_OK) break;
     }
     engine->cursor_close(worker->session);
     return answer == BENCH_END ? BENCH_OK : answer;
@@ -243,18 +251,14 @@ static bench_answer loop_scan(bench_worker *worker)
 /* The scanner beside the readers: pass after pass over all entries until they are done. */
 static bench_answer loop_scan_while(bench_worker *worker)
 {
-    const bench_stage *stage = worker->job->stage;
-    uint64_t total = stage->config->generator.count;
-    uint64_t wanted = bench_stage_digest(stage, 0, total);
-
     worker->from = 0;
-    worker->to = total;
+    worker->to = bench_content_size(&worker->job->stage->content);
     do {
         uint64_t before = worker->digest;
         bench_answer answer = loop_scan(worker);
 
         if (answer != BENCH_OK) return answer;
-        if (worker->digest - before != wanted)
+        if (worker->digest - before != worker->job->scan_digest)
             return bench_fail("a full scan did not return the data that was written");
     } while (atomic_load_explicit(&worker->job->reading, memory_order_relaxed) > 0);
     return BENCH_OK;
@@ -268,8 +272,11 @@ static bench_answer seek_once(bench_worker *worker, uint64_t index)
     bench_move move = BENCH_SEEK;
     bench_bytes key = {worker->key, generator->key_size};
     bench_entry entry;
+    uint64_t code = bench_job_draw(worker->job, index);
 
-    bench_generator_key(generator, bench_generator_draw(generator, index), worker->key);
+    if (worker->job->workload->kind == BENCH_KIND_MIXED)
+        return bench_live_scan(worker, code, stage->config->nexts, stage->config->reverse);
+    bench_generator_code_key(generator, code, worker->key);
     for (uint64_t i = 0; i <= stage->config->nexts; i++) {
         bench_answer answer = stage->engine->cursor_move(worker->session, move, key, &entry);
 
@@ -277,7 +284,8 @@ static bench_answer seek_once(bench_worker *worker, uint64_t index)
         if (answer != BENCH_OK) return answer;
         worker->digest +=
             bench_digest(entry.key.data, entry.key.size, entry.value.data, entry.value.size);
-        move = BENCH_NEXT;
+        worker->steps += i < stage->config->nexts;
+        move = stage->config->reverse ? BENCH_PREV : BENCH_NEXT;
     }
     return BENCH_OK;
 }
@@ -296,9 +304,10 @@ static bench_answer loop_seek(bench_worker *worker)
         if (answer != BENCH_OK) return answer;
         for (; at < end && answer == BENCH_OK; at++) {
             answer = seek_once(worker, at);
-            if (at + 1 == end) break;
+            if (at + 1 == end || atomic_load(&worker->job->stop)) break;
             bench_worker_lap(worker, &since);
             worker->done++;
+            if (answer == BENCH_OK) answer = bench_pace(worker, 1, 0, &since);
         }
         stage->engine->cursor_close(worker->session);
         if (answer != BENCH_OK) return answer;
@@ -306,6 +315,7 @@ static bench_answer loop_seek(bench_worker *worker)
         bench_worker_lap(worker, &since);
         worker->done++;
         at++;
+        if (bench_pace(worker, 1, 0, &since) != BENCH_OK) return BENCH_FAILED;
     }
     return BENCH_OK;
 }
@@ -332,10 +342,12 @@ static bench_answer loop(bench_worker *worker)
     case BENCH_KIND_SCAN: return loop_scan(worker);
     case BENCH_KIND_SEEK: return loop_seek(worker);
     case BENCH_KIND_COMPACT: return compact(worker);
+    case BENCH_KIND_TRANSACTION: return bench_worker_transact(worker);
+    case BENCH_KIND_SETTLE:
     case BENCH_KIND_STATS: break;
     case BENCH_KIND_MIX: return bench_worker_mix(worker);
     case BENCH_KIND_MIXED:
-        if (!worker->writer) return loop_get(worker);
+        if (!worker->writer) return (worker->job->workload->seeks ? loop_seek : loop_get)(worker);
         return worker->job->workload->scans ? loop_scan_while(worker) : loop_write_while(worker);
     }
     return bench_fail("unknown workload kind");
@@ -359,6 +371,7 @@ void *bench_worker_main(void *argument)
 
     bench_histogram_init(&worker->latency);
     bench_histogram_init(&worker->beside);
+    for (unsigned op = 0; op < BENCH_OPS; op++) bench_histogram_init(&worker->by_op[op]);
     worker->answer = prepare(worker);
     atomic_fetch_add(&job->running, 1);
     pthread_rwlock_rdlock(&job->start);

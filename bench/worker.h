@@ -18,6 +18,11 @@ typedef struct bench_job {
     bench_order order;       /* of the changes */
     uint64_t generation;     /* that the changes write; the first of them in a MIXED job */
     uint64_t batch;          /* WRITE: changes in a commit */
+    bench_generator draws;   /* the data set, with a seed of this job for choosing keys */
+    uint64_t scan_digest;    /* MIXED: of a full scan */
+    uint64_t start_ns;
+    atomic_ullong read_due_ns, write_due_ns; /* the schedules of the rate limits, from start_ns */
+    bench_mix mix;           /* MIX */
     bench_dice dice;         /* MIX */
     uint64_t operations;     /* over all threads; of a scan: entries, for each thread */
     uint64_t duration_s;     /* 0: `operations` ends the job */
@@ -37,7 +42,7 @@ typedef struct bench_worker {
     uint64_t to;
     uint64_t done;
     uint64_t quota;          /* operations to do; a writer cycles through its share */
-    uint64_t gets, seeks;    /* bench_result */
+    uint64_t steps, aborts;  /* bench_result */
     uint64_t absent;         /* bench_result */
     atomic_ullong published; /* a recent count of operations, for the monitor */
     uint64_t least_per_sec; /* bench_result */
@@ -50,6 +55,7 @@ typedef struct bench_worker {
     unsigned char *key;
     unsigned char *value;
     bench_histogram latency;
+    bench_histogram by_op[BENCH_OPS]; /* MIX: in place of `latency` */
     bench_histogram beside;     /* of the commits beside which a checkpoint ran … */
     uint64_t done_beside;       /* … and their operations; neither is in `latency` or `done` */
     pthread_t thread;
@@ -62,14 +68,17 @@ static inline bool bench_worker_continues(bench_worker *worker, uint64_t count)
     return count < worker->quota && !atomic_load_explicit(&worker->job->stop, memory_order_relaxed);
 }
 
+/* The code that the get or seek with this index looks for. */
+uint64_t bench_job_draw(const bench_job *job, uint64_t index);
+
 /* How many reads each reader of the job keeps in flight: 1 where the engine cannot have more. */
 unsigned bench_worker_inflight(const bench_job *job);
 
 /* Counts the time since *since as one operation, and begins the next. */
 void bench_worker_lap(bench_worker *worker, uint64_t *since);
 
-/* What a get of entry `number`, whose key is in worker->key, must answer; adds to the digest. */
-bench_answer bench_worker_check(bench_worker *worker, uint64_t number, bench_answer answer,
+/* Verifies a get of `code`, whose key is in worker->key, or adds it to the digest. */
+bench_answer bench_worker_check(bench_worker *worker, uint64_t code, bench_answer answer,
                                 bench_bytes value);
 
 /* The thread's function; `argument` is the bench_worker, its first four members set. */

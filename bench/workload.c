@@ -20,8 +20,10 @@
 #include "bench/driver/supervisor.h"
 #include "bench/measure.h"
 #include "bench/mix.h"
+#include "bench/work/transaction.h"
 #include "bench/worker.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -75,7 +77,8 @@ const bench_workload bench_workloads[] = {
     {.name = "readrandom", .text = "read --reads random entries", .kind = BENCH_KIND_GET},
     {.name = "multireadrandom",
      .text = "read --reads random entries, --batch_size from each snapshot",
-     .kind = BENCH_KIND_GET},
+     .kind = BENCH_KIND_GET,
+     .multi = true},
     {.name = "readmissing",
      .text = "look up --reads random missing keys",
      .kind = BENCH_KIND_GET,
@@ -83,6 +86,10 @@ const bench_workload bench_workloads[] = {
     {.name = "readseq",
      .text = "read --reads entries in key order, in each thread",
      .kind = BENCH_KIND_SCAN},
+    {.name = "readtocache",
+     .text = "read all entries in key order, in one thread",
+     .kind = BENCH_KIND_SCAN,
+     .whole = true},
     {.name = "readreverse",
      .text = "read --reads entries in reverse key order, in each thread",
      .kind = BENCH_KIND_SCAN,
@@ -93,6 +100,23 @@ const bench_workload bench_workloads[] = {
     {.name = "readwhilewriting",
      .text = "readrandom in --threads, while one more thread overwrites",
      .kind = BENCH_KIND_MIXED},
+    {.name = "readwhilemerging",
+     .text = "readrandom, while one more thread merges",
+     .kind = BENCH_KIND_MIXED,
+     .merges = true},
+    {.name = "multireadwhilewriting",
+     .text = "multireadrandom, while one more thread overwrites",
+     .kind = BENCH_KIND_MIXED,
+     .multi = true},
+    {.name = "seekrandomwhilewriting",
+     .text = "seekrandom, while one more thread overwrites",
+     .kind = BENCH_KIND_MIXED,
+     .seeks = true},
+    {.name = "seekrandomwhilemerging",
+     .text = "seekrandom, while one more thread merges",
+     .kind = BENCH_KIND_MIXED,
+     .seeks = true,
+     .merges = true},
     {.name = "readwhilescanning",
      .text = "readrandom on the first 1/16 of the keys, while another thread scans all",
      .kind = BENCH_KIND_MIXED,
@@ -111,9 +135,9 @@ const bench_workload bench_workloads[] = {
      .kind = BENCH_KIND_MIX,
      .mix = {.modify = 100, .chooser = BENCH_UNIFORM}},
     {.name = "readrandomwriterandom",
-     .text = "90% reads, 10% updates, uniform",
+     .text = "--readwritepercent reads, and otherwise updates, uniform",
      .kind = BENCH_KIND_MIX,
-     .mix = {.read = 90, .update = 10, .chooser = BENCH_UNIFORM}},
+     .by_flag = true},
     {.name = "mixed",
      .text = "50% reads, 50% updates, uniform",
      .kind = BENCH_KIND_MIX,
@@ -146,7 +170,22 @@ const bench_workload bench_workloads[] = {
      .text = "gets, puts and seeks in the proportions of the --mix flags",
      .kind = BENCH_KIND_MIX,
      .graph = true},
+    {.name = "randomtransaction",
+     .text = "transactions that increment --transaction_sets random entries",
+     .kind = BENCH_KIND_TRANSACTION},
     {.name = "compact", .text = "compact the whole database", .kind = BENCH_KIND_COMPACT},
+    {.name = "compactall", .text = "the same as compact", .kind = BENCH_KIND_COMPACT},
+    {.name = "waitforcompaction",
+     .text = "finish the compactions that are due, and write a checkpoint",
+     .kind = BENCH_KIND_SETTLE},
+    {.name = "flush", .text = "the same as waitforcompaction", .kind = BENCH_KIND_SETTLE},
+    {.name = "compact0", .text = "the same as waitforcompaction", .kind = BENCH_KIND_SETTLE},
+    {.name = "compact1", .text = "the same as waitforcompaction", .kind = BENCH_KIND_SETTLE},
+    {.name = "levelstats",
+     .text = "print the size of each level of an LSM tree",
+     .kind = BENCH_KIND_STATS,
+     .levels = true},
+    {.name = "memstats", .text = "the same as stats", .kind = BENCH_KIND_STATS},
     {.name = "stats", .text = "print the engine's sizes and counters", .kind = BENCH_KIND_STATS},
 };
 
@@ -165,74 +204,96 @@ const bench_workload *bench_workload_find(const char *name, size_t length)
 bool bench_workload_is_timed(const bench_workload *workload, const bench_config *config)
 {
     return config->duration_s > 0 && !workload->ascending && !workload->lasts &&
-           workload->mix.insert == 0 && workload->kind != BENCH_KIND_SCAN &&
-           workload->kind != BENCH_KIND_COMPACT;
+           workload->kind != BENCH_KIND_SCAN && workload->kind != BENCH_KIND_COMPACT;
 }
 
-/* Changes begin with any full database; what must be read must be known. */
-static bool is_ready(const bench_stage *stage, bench_kind kind)
+bool bench_workload_needs_fill(const bench_stage *stage, const bench_workload *workload)
 {
-    bool in_place = stage->config->in_place;
+    const bench_content *content = &stage->content;
 
-    if (kind == BENCH_KIND_COMPACT) return stage->db != NULL;
-    if (in_place && (kind == BENCH_KIND_WRITE || kind == BENCH_KIND_GET))
-        return stage->db != NULL && stage->content.inserted == 0;
-    if (in_place || kind == BENCH_KIND_WRITE) return bench_stage_full(stage);
-    if (kind == BENCH_KIND_MIX) return bench_stage_full(stage) && !stage->content.is_timed;
-    return bench_stage_even(stage);
+    if (workload->fresh || workload->kind == BENCH_KIND_TRANSACTION) return false;
+    if (stage->db == NULL) return true;
+    if (stage->config->in_place || workload->kind == BENCH_KIND_COMPACT ||
+        content->count[0] < content->total)
+        return false;
+    /* A comparison of engines replaces a full database, so that all start with the same data. */
+    if (!bench_content_is_full(content)) return true;
+    if (workload->kind == BENCH_KIND_WRITE) return false;
+    return workload->kind == BENCH_KIND_MIX ? content->is_timed : content->marks[0].used > 0;
 }
 
-static bench_answer precondition(bench_stage *stage, const bench_workload *workload,
-                                 bool *out_filled)
-{
-    *out_filled = false;
-    if (workload->fresh)
-        return bench_stage_fresh(stage, workload->sync ? BENCH_DURABILITY_FULL
-                                                       : stage->config->durability);
-    if (!is_ready(stage, workload->kind)) {
-        if (stage->config->use_existing)
-            return bench_fail("it needs exactly %" PRIu64 " entries, but the existing database has "
-                              "%" PRIu64, stage->config->generator.count,
-                              stage->content.count + stage->content.inserted);
-        *out_filled = true;
-        if (bench_stage_fill(stage) != BENCH_OK) return BENCH_FAILED;
-    }
-    return stage->config->direct ? bench_stage_cold(stage) : BENCH_OK;
-}
-
-static void job_init(bench_job *job, bench_stage *stage, const bench_workload *workload)
+static bench_answer precondition(bench_stage *stage, const bench_workload *workload)
 {
     const bench_config *config = stage->config;
-    uint64_t total = config->generator.count;
+    bench_kind kind = workload->kind;
+
+    assert(!bench_workload_needs_fill(stage, workload));
+    if (workload->fresh || stage->db == NULL)
+        return bench_stage_fresh(stage,
+                                 workload->sync ? BENCH_DURABILITY_FULL : config->durability);
+    if (config->existing_keys && bench_content_size(&stage->content) == 0 &&
+        (kind == BENCH_KIND_GET || kind == BENCH_KIND_SEEK || kind == BENCH_KIND_MIXED))
+        return bench_fail("--use_existing_keys needs a database that is not empty");
+    return config->direct ? bench_stage_cold(stage) : BENCH_OK;
+}
+
+static uint64_t operations_of(const bench_stage *stage, const bench_workload *workload)
+{
+    const bench_config *config = stage->config;
+    uint64_t total = config->generator.count, size = bench_content_size(&stage->content);
+    uint64_t updates = config->updates ? config->updates : config->reads;
+
+    if (workload->remove && config->deletes) return config->deletes;
+    if (workload->kind == BENCH_KIND_WRITE)
+        return config->writes ? config->writes : workload->sync ? config->syncs : total;
+    if (workload->kind == BENCH_KIND_COMPACT) return 1;
+    if (workload->kind == BENCH_KIND_SCAN)
+        return workload->whole || config->reads > size ? size : config->reads;
+    if (workload->kind == BENCH_KIND_TRANSACTION) return updates;
+    if (workload->kind != BENCH_KIND_MIX || workload->graph) return config->reads;
+    if (workload->mix.insert > 0 || !config->in_place)
+        return config->reads > total ? total : config->reads;
+    return workload->mix.chooser == BENCH_UNIFORM ? updates : config->reads;
+}
+
+static bench_answer job_init(bench_job *job, bench_stage *stage, const bench_workload *workload)
+{
+    const bench_config *config = stage->config;
 
     memset(job, 0, sizeof *job);
     job->stage = stage;
     job->workload = workload;
+    job->draws = config->generator;
+    job->draws.seed =
+        bench_generator_random(&(bench_generator){.seed = config->seed}, 0, stage->position++);
     job->batch = workload->batch ? workload->batch : config->batch;
-    job->generation = stage->content.generation + stage->content.spread + 1;
+    job->generation = stage->content.newest + 1;
     atomic_init(&job->reading, config->threads);
     atomic_init(&job->newest, job->generation);
     bench_stage_order(stage, workload->ascending, &job->order);
-    job->operations = config->reads;
-    if (workload->kind == BENCH_KIND_WRITE)
-        job->operations = config->writes ? config->writes : workload->sync ? config->syncs : total;
-    if (workload->kind == BENCH_KIND_COMPACT) job->operations = 1;
+    job->operations = operations_of(stage, workload);
     if (bench_workload_is_timed(workload, config)) job->duration_s = config->duration_s;
-    if (workload->kind == BENCH_KIND_SCAN && job->operations > total) job->operations = total;
-    if (workload->kind == BENCH_KIND_MIX) {
-        bool is_capped = workload->mix.insert > 0 || !(config->in_place || workload->graph);
-
-        if (is_capped && job->operations > total) job->operations = total;
-        bench_dice_init(&job->dice, &workload->mix, &config->generator, &job->order);
-        if (workload->graph) job->dice.graph = &config->graph;
+    if (workload->scans)
+        job->scan_digest = bench_stage_digest(stage, 0, bench_content_size(&stage->content));
+    if (workload->kind != BENCH_KIND_MIX) return BENCH_OK;
+    job->mix = workload->mix;
+    if (workload->by_flag) {
+        job->mix.read = (unsigned)config->read_percent;
+        job->mix.update = 100 - job->mix.read;
     }
+    /* The data set determines which keys are hot, and the job which of them are drawn. */
+    bench_dice_init(&job->dice, &job->mix, &config->generator, &job->order);
+    if (workload->graph && bench_dice_use_graph(&job->dice, &config->graph) != BENCH_OK)
+        return BENCH_FAILED;
+    job->dice.generator = &job->draws;
+    return BENCH_OK;
 }
 
 /* Deals the operations out to the workers; a scan is everybody's whole. */
 static void job_deal(bench_job *job, bench_worker *workers, unsigned readers, unsigned count)
 {
     uint64_t total = job->stage->config->generator.count;
-    uint64_t operations = job->duration_s ? UINT64_C(1) << 53 : job->operations;
+    uint64_t operations = job->duration_s && !job->mix.insert ? UINT64_C(1) << 53 : job->operations;
     /* Writers share out the keys, so that the last value of each key is known. */
     uint64_t span =
         job->workload->kind == BENCH_KIND_WRITE && operations > total ? total : operations;
@@ -242,6 +303,7 @@ static void job_deal(bench_job *job, bench_worker *workers, unsigned readers, un
 
         worker->job = job;
         worker->writer = job->workload->kind == BENCH_KIND_WRITE || i >= readers;
+        if (span == 0) continue;
         worker->from = span * i / readers;
         worker->to = span * (i + 1) / readers;
         worker->quota = (uint64_t)((unsigned __int128)operations * worker->to / span -
@@ -261,6 +323,7 @@ static void collect(bench_result *result, const bench_job *job, const bench_work
 
     memset(result, 0, sizeof *result);
     bench_histogram_init(&result->latency);
+    for (unsigned op = 0; op < BENCH_OPS; op++) bench_histogram_init(&result->by_op[op]);
     snprintf(result->workload, sizeof result->workload, "%s", job->workload->name);
     result->threads = to - from;
     result->batch = job->workload->kind == BENCH_KIND_MIX ? 1 : job->batch;
@@ -269,13 +332,17 @@ static void collect(bench_result *result, const bench_job *job, const bench_work
     for (unsigned i = from; i < to; i++) {
         result->operations += workers[i].done;
         result->absent += workers[i].absent;
-        result->gets += workers[i].gets;
-        result->seeks += workers[i].seeks;
+        result->steps += workers[i].steps;
+        result->aborts += workers[i].aborts;
         result->least_per_sec += workers[i].least_per_sec;
         result->cpu_ns += workers[i].cpu_ns;
         result->checksum += workers[i].digest;
         if (workers[i].end_ns > end_ns) end_ns = workers[i].end_ns;
         bench_histogram_merge(&result->latency, &workers[i].latency);
+        for (unsigned op = 0; op < BENCH_OPS; op++) {
+            bench_histogram_merge(&result->by_op[op], &workers[i].by_op[op]);
+            bench_histogram_merge(&result->latency, &workers[i].by_op[op]);
+        }
     }
     result->wall_ns = end_ns - start_ns;
 }
@@ -311,8 +378,8 @@ static bench_answer mark_share(const bench_job *job, uint64_t from, uint64_t to,
     for (uint64_t i = 0; i < to - from && i < written; i++) {
         uint64_t generation = job->generation + (written - 1 - i) / (to - from);
 
-        if (bench_stage_mark(job->stage, bench_order_at(&job->order, from + i),
-                             job->workload->remove ? 0 : generation) != BENCH_OK)
+        if (bench_content_mark(&job->stage->content, 2 * bench_order_at(&job->order, from + i),
+                               job->workload->remove ? 0 : generation) != BENCH_OK)
             return BENCH_FAILED;
     }
     return BENCH_OK;
@@ -331,54 +398,65 @@ static bench_answer content_change(const bench_job *job, const bench_worker *wor
     if (workload->kind == BENCH_KIND_COMPACT) return BENCH_OK;
     stage->content.is_timed |= cycles || job->duration_s;
     if (cycles) return mark_share(job, 0, total, workers[workload->lasts ? 0 : threads].done);
-    if (workload->kind == BENCH_KIND_WRITE) stage->content.order = job->order;
-    if (workload->kind == BENCH_KIND_WRITE && !job->duration_s && job->operations == total) {
-        bench_stage_content(stage, (bench_content){.order = job->order,
-                                                   .count = workload->remove ? 0 : total,
-                                                   .generation = job->generation,
-                                                   .is_timed = stage->content.is_timed});
+    if (workload->kind != BENCH_KIND_MIX) stage->content.order = job->order;
+    if (workload->kind == BENCH_KIND_WRITE && !job->duration_s && job->operations == total &&
+        stage->content.count[1] == 0) {
+        bench_content_reset(&stage->content, total, workload->remove ? 0 : job->generation);
         return BENCH_OK;
     }
     for (const bench_worker *w = workers; w < workers + threads && answer == BENCH_OK; w++)
-        answer = workload->kind == BENCH_KIND_MIX
-                     ? bench_mix_content(stage, w)
+        answer = workload->kind == BENCH_KIND_MIX ? bench_mix_content(stage, w)
+                 : workload->kind == BENCH_KIND_TRANSACTION
+                     ? bench_transaction_content(stage, w)
                      : mark_share(job, w->from, w->to, w->done + w->done_beside);
     return answer;
 }
 
-/* The digest of the get or seek with this index. */
-static uint64_t read_digest(const bench_job *job, uint64_t index)
+/* The digest of the get or seek with this index. Counts its key in *absent if it does not exist. */
+static uint64_t read_digest(const bench_job *job, uint64_t index, uint64_t *absent)
 {
-    const bench_config *config = job->stage->config;
-    uint64_t number = bench_generator_draw(&config->generator, index);
-    uint64_t left = config->generator.count - number;
-    uint64_t nexts = job->workload->kind == BENCH_KIND_SEEK ? config->nexts : 0;
+    const bench_stage *stage = job->stage;
+    const bench_config *config = stage->config;
+    uint64_t code = bench_job_draw(job, index), size = bench_content_size(&stage->content);
+    uint64_t nexts = job->workload->kind == BENCH_KIND_SEEK ? config->nexts : 0, rank;
+    bool exists = bench_content_generation(&stage->content, code) != 0;
     unsigned char key[BENCH_KEY_MAX];
 
-    if (!job->workload->missing)
-        return bench_stage_digest(job->stage, number, number + (nexts < left ? nexts + 1 : left));
-    bench_generator_missing(&config->generator, number, key);
-    return bench_digest(key, config->generator.key_size, NULL, 0);
+    *absent += !exists;
+    if (!exists && job->workload->kind == BENCH_KIND_GET) {
+        bench_generator_code_key(&config->generator, code, key);
+        return bench_digest(key, config->generator.key_size, NULL, 0);
+    }
+    rank = bench_content_rank(&stage->content, code);
+    if (rank == size) return 0;
+    if (config->reverse)
+        return bench_stage_digest(stage, rank > nexts ? rank - nexts : 0, rank + 1);
+    return bench_stage_digest(stage, rank, nexts < size - rank ? rank + nexts + 1 : size);
 }
 
 static bench_answer reads_check(const bench_job *job, const bench_worker *workers,
-                                const bench_result *result)
+                                bench_result *result)
 {
     const bench_stage *stage = job->stage;
-    uint64_t want = 0;
+    uint64_t want = 0, absent = 0;
 
     if (job->workload->kind == BENCH_KIND_SCAN) {
-        uint64_t first = job->workload->backward ? stage->content.count - job->operations : 0;
+        uint64_t first =
+            job->workload->backward ? bench_content_size(&stage->content) - job->operations : 0;
 
         want = result->threads * bench_stage_digest(stage, first, first + job->operations);
     } else {
         for (const bench_worker *w = workers; w < workers + result->threads; w++) {
             for (uint64_t i = 0; i < w->done; i++) {
                 if (bench_stage_poll(stage, i) != BENCH_OK) return BENCH_FAILED;
-                want += read_digest(job, w->from + i);
+                want += read_digest(job, w->from + i, &absent);
             }
         }
     }
+    if (job->workload->kind == BENCH_KIND_GET && result->absent != absent)
+        return bench_fail("%" PRIu64 " keys were not found, expected %" PRIu64, result->absent,
+                          absent);
+    result->absent = absent;
     if (result->checksum == want) return BENCH_OK;
     return bench_fail("the data read has checksum %016" PRIx64 ", expected %016" PRIx64,
                       result->checksum, want);
@@ -394,6 +472,7 @@ static bench_answer finish(bench_job *job, const bench_worker *workers, bench_re
     bool checkpoints = job->workload->checkpoints;
     bool changes = job->workload->kind == BENCH_KIND_WRITE ||
                    job->workload->kind == BENCH_KIND_COMPACT ||
+                   job->workload->kind == BENCH_KIND_TRANSACTION ||
                    job->workload->kind == BENCH_KIND_MIX || (sides > 1 && !scans);
     uint64_t disk_bytes;
     uint64_t digest;
@@ -421,7 +500,7 @@ static bench_answer finish(bench_job *job, const bench_worker *workers, bench_re
                              : "write");
     }
     last->has_checksum = sides == 1 && !job->duration_s &&
-                         (!stage->content.is_timed || stage->content.count == 0);
+                         (!stage->content.is_timed || bench_content_size(&stage->content) == 0);
     if (scans) return BENCH_OK; /* every get and every pass was verified */
     if (!changes) return reads_check(job, workers, last);
     if (bench_stage_verify(stage, &digest) != BENCH_OK) return BENCH_FAILED;
@@ -458,11 +537,10 @@ static bench_answer run_beside(bench_job *job, bench_worker *workers, unsigned c
 }
 
 bench_answer bench_workload_run(bench_stage *stage, const bench_workload *workload,
-                                bench_result results[BENCH_SIDES_MAX], unsigned *out_sides,
-                                bool *out_filled)
+                                bench_result results[BENCH_SIDES_MAX], unsigned *out_sides)
 {
-    unsigned threads =
-        workload->lasts || workload->kind == BENCH_KIND_COMPACT ? 1 : stage->config->threads;
+    bool is_alone = workload->lasts || workload->whole || workload->kind == BENCH_KIND_COMPACT;
+    unsigned threads = is_alone ? 1 : stage->config->threads;
     bool mixed = workload->kind == BENCH_KIND_MIXED;
     unsigned sides = mixed || workload->checkpoints ? 2 : 1;
     unsigned count = threads + (mixed ? 1 : 0);
@@ -472,10 +550,10 @@ bench_answer bench_workload_run(bench_stage *stage, const bench_workload *worklo
     bench_point end = {0};
     bench_job job;
 
-    if (precondition(stage, workload, out_filled) != BENCH_OK) return BENCH_FAILED;
+    if (precondition(stage, workload) != BENCH_OK || job_init(&job, stage, workload) != BENCH_OK)
+        return BENCH_FAILED;
     workers = calloc(count, sizeof *workers);
     if (workers == NULL) return bench_fail("out of memory");
-    job_init(&job, stage, workload);
     job_deal(&job, workers, threads, count);
     answer = run_beside(&job, workers, count, &start, &end);
     if (answer == BENCH_OK) {

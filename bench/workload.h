@@ -14,8 +14,10 @@ typedef enum bench_kind {
     BENCH_KIND_SCAN,
     BENCH_KIND_SEEK,
     BENCH_KIND_COMPACT,
+    BENCH_KIND_TRANSACTION,
+    BENCH_KIND_SETTLE, /* measures nothing; the caller has the engine finish its pending work */
     BENCH_KIND_STATS, /* measures nothing; the caller prints the stage's totals */
-    BENCH_KIND_MIXED, /* threads that get, and one that overwrites or scans */
+    BENCH_KIND_MIXED, /* threads that get or seek, and one that overwrites or scans */
     BENCH_KIND_MIX    /* threads that each do what a mix says (mix.h) */
 } bench_kind;
 
@@ -47,11 +49,16 @@ typedef struct bench_workload {
     bool remove;    /* WRITE: deletes */
     bool lasts;     /* WRITE: one thread, pass after pass, until the time is over */
     bool checkpoints; /* WRITE: one more thread has checkpoints written, half of the time */
-    bool merges;    /* WRITE: through the merge operator */
+    bool merges;    /* WRITE, MIXED: through the merge operator */
     bool large;     /* WRITE: the caller configures 1/1000 of the entries, of 100,000 bytes */
     bool graph;     /* MIX: config->graph replaces `mix` */
     bool missing;   /* GET: keys that are not there */
     bool backward;  /* SCAN */
+    bool whole;     /* SCAN: all entries, whatever --reads is */
+    bool multi;     /* GET, MIXED: a batch of gets has one latency */
+    bool seeks;     /* MIXED: the readers seek */
+    bool by_flag;   /* MIX: config->read_percent sets the shares */
+    bool levels;    /* STATS: of the levels of an LSM tree */
     bool scans;     /* MIXED: the other thread scans; the gets are of the first sixteenth */
     bench_mix mix;  /* MIX */
 } bench_workload;
@@ -75,13 +82,17 @@ typedef struct bench_timeline {
     } at[BENCH_SAMPLES_MAX];
 } bench_timeline;
 
+/* The kinds of operation that a mix times separately. */
+enum { BENCH_OP_READ, BENCH_OP_WRITE, BENCH_OP_SEEK, BENCH_OP_UPDATE, BENCH_OPS };
+
 /* What one side of a workload did. */
 typedef struct bench_result {
     char workload[64]; /* its name; if it has two sides, with ".read", ".between" and so on */
     unsigned threads;
     uint64_t batch;
     uint64_t operations;
-    uint64_t gets, seeks;   /* of a mix, whose other operations write */
+    uint64_t steps;         /* entries that cursors stepped from after their seeks */
+    uint64_t aborts;        /* transactions that were retried */
     uint64_t absent;        /* reads that found no key */
     uint64_t least_per_sec; /* in the slowest whole second of a writer who goes on; otherwise 0 */
     uint64_t wall_ns;
@@ -94,17 +105,17 @@ typedef struct bench_result {
     bool has_checksum; /* false where the outcome depends on timing */
     uint64_t checksum;
     bench_histogram latency; /* nanoseconds; of a scan every 32nd step only */
+    bench_histogram by_op[BENCH_OPS]; /* of a mix */
     bench_timeline timeline; /* empty for a second side */
 } bench_result;
 
 enum { BENCH_SIDES_MAX = 2 };
 
-/*
- * Brings the stage to the workload's natural precondition (*out_filled: it had to be filled first),
- * runs it, and verifies what it did. BENCH_FAILED leaves a sentence; then there are no results.
- */
+/* Whether the caller must call bench_stage_fill before this workload. */
+bool bench_workload_needs_fill(const bench_stage *stage, const bench_workload *workload);
+
+/* Runs the workload, and verifies what it did. After BENCH_FAILED there are no results. */
 bench_answer bench_workload_run(bench_stage *stage, const bench_workload *workload,
-                                bench_result results[BENCH_SIDES_MAX], unsigned *out_sides,
-                                bool *out_filled);
+                                bench_result results[BENCH_SIDES_MAX], unsigned *out_sides);
 
 #endif

@@ -14,6 +14,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
+
+#include "bench/driver/foreign_flags.h"
+#include "bench/measure.h"
 
 #define COUNT_MAX (UINT64_C(1) << 53)
 #define MIB       (UINT64_C(1) << 20)
@@ -31,19 +35,6 @@ struct flag {
 static const char standard_workloads[] =
     "fillseq,fillrandom,overwrite,readrandom,readmissing,readseq,readreverse,seekrandom,"
     "readwhilewriting,deleterandom,fillsync";
-
-/* Flags of db_bench that are reported as having no effect. Any other unknown flag is an error. */
-static const char rocksdb_only[] =
-    "*compaction* *memtable* *blob* *bytes_per_sync *write_buffer_number* *filter* *readahead* "
-    "*pipelined_write *rate_limit* max_background_* max_bytes_for_level_* target_file_size_* "
-    "level0_* num_levels min_level_to_compress universal_* open_files mmap_read mmap_write "
-    "cache_numshardbits cache_high_pri_pool_ratio compressed_cache_size row_cache_size "
-    "compression_level compression_max_dict_bytes verify_checksum checksum_type format_version "
-    "block_restart_interval arena_block_size bloom_locality db_write_buffer_size wal_* "
-    "max_total_wal_size delayed_write_rate delete_obsolete_files_period_micros use_fsync "
-    "num_*_pri_threads prefix_size keys_per_prefix use_plain_table perf_level stats_level "
-    "stats_interval stats_per_interval stats_dump_period_sec report_file report_interval_seconds "
-    "multiread_batched keyrange_* value_k value_sigma value_theta mix_max_value_size sine_*";
 
 bool bench_name_matches(const char *patterns, const char *name)
 {
@@ -154,8 +145,14 @@ static bench_answer take_policy(bench_flags *flags, const struct flag *flag, con
 
 static bench_answer take_codec(bench_flags *flags, const struct flag *flag, const char *text)
 {
-    *(bool *)field_of(flags, flag) = strcmp(text, "zstd") == 0;
-    return bench_name_matches("none zstd", text) ? BENCH_OK : bench_fail("must be none or zstd");
+    static const char *const names[] = {"none", "zstd", "lz4"};
+
+    for (unsigned i = 0; i < sizeof names / sizeof *names; i++) {
+        if (strcasecmp(text, names[i]) != 0) continue;
+        *(bench_codec *)field_of(flags, flag) = (bench_codec)i;
+        return BENCH_OK;
+    }
+    return bench_fail("must be none, lz4 or zstd");
 }
 
 static bench_answer take_durability(bench_flags *flags, const struct flag *flag, const char *text)
@@ -231,15 +228,39 @@ static const struct flag table[] = {
     {"num", NUMBER(config.generator.count, 1, COUNT_MAX), "entries in a full database (1000000)"},
     {"reads", NUMBER(config.reads, 0, COUNT_MAX), "operations per read workload (--num)"},
     {"writes", NUMBER(config.writes, 1, COUNT_MAX), "operations per write workload (--num)"},
+    {"deletes", NUMBER(config.deletes, 1, COUNT_MAX), "operations per delete workload (--writes)"},
     {"duration", NUMBER(config.duration_s, 0, INT32_MAX), "seconds per random workload"},
     {"syncs", NUMBER(config.syncs, 0, UINT64_MAX), "writes in fillsync (--num / 100, min 1000)"},
     {"seconds", NUMBER(config.seconds, 0, UINT64_MAX), "duration of overwritesustained (300)"},
     {"seek_nexts nexts", NUMBER(config.nexts, 0, COUNT_MAX), "entries read after a seek (10)"},
+    {"reverse_iterator", BOOLEAN(config.reverse), "step backward after a seek"},
+    {"use_existing_keys", BOOLEAN(config.existing_keys), "get and seek only keys that exist"},
+    {"readwritepercent", NUMBER(config.read_percent, 0, 100),
+     "share of reads in readrandomwriterandom (90)"},
+    {"transaction_sets", NUMBER(config.transaction_sets, 1, 9999),
+     "entries that a transaction changes (2)"},
+    {"benchmark_write_rate_limit", SIZE(config.write_rate, 0, COUNT_MAX),
+     "bytes written a second (0: no limit)"},
+    {"benchmark_read_rate_limit", NUMBER(config.read_rate, 0, COUNT_MAX),
+     "reads a second (0: no limit)"},
+    {"sine_write_rate", BOOLEAN(config.sine.paces_writes),
+     "bytes written a second follow a sine wave"},
+    {"sine_mix_rate", BOOLEAN(config.sine.paces_mix), "mixgraph's operations a second follow it"},
+    {"sine_a", "X", take_real, AT(config.sine.a), "a in the wave a*sin(b*seconds+c)+d (1)"},
+    {"sine_b", "X", take_real, AT(config.sine.b), "its b (1)"},
+    {"sine_c", "X", take_real, AT(config.sine.c), "its c (0)"},
+    {"sine_d", "X", take_real, AT(config.sine.d), "its d (1)"},
+    {"sine_mix_rate_noise", "X", take_weight, AT(config.sine.noise),
+     "relative width of the noise in mixgraph (0)"},
+    {"sine_write_rate_interval_milliseconds", NUMBER(config.sine.write_interval_ms, 1, COUNT_MAX),
+     "time between changes of the rate (10000)"},
+    {"sine_mix_rate_interval_milliseconds", NUMBER(config.sine.mix_interval_ms, 1, COUNT_MAX),
+     "time between changes of the rate (10000)"},
     {"key_size", SIZE(key_size, BENCH_KEY_MIN, BENCH_KEY_MAX), "bytes in a key (16)"},
     {"value_size", SIZE(value_size, BENCH_VALUE_MIN, BENCH_VALUE_MAX), "bytes in a value (100)"},
     {"compression_ratio", "X", take_percent, AT(config.generator.random_percent),
      "fraction that a value compresses to (0.5)"},
-    {"seed", NUMBER(config.generator.seed, 0, UINT64_MAX), "random seed of the data set (1)"},
+    {"seed", NUMBER(seed, 0, UINT64_MAX), "random seed (0: a new one for each run)"},
     {"threads", NUMBER(threads, 1, 512), "worker threads (1)"},
     {"batch_size batch", NUMBER(config.batch, 1, UINT64_MAX),
      "writes per commit, reads per snapshot (1)"},
@@ -247,8 +268,9 @@ static const struct flag table[] = {
     {"repeat", NUMBER(repeat, 1, INT32_MAX), "runs, alternating between engines (1)"},
     {"sync", NULL, take_sync, AT(config.durability), "the same as --durability=full"},
     {"durability", "LEVEL", take_durability, AT(config.durability), "none, group or full (none)"},
-    {"compression_type compression", "NAME", take_codec, AT(config.zstd), "none or zstd (none)"},
-    {"cache_size cache", SIZE(config.cache_bytes, MIB, MIB << 24), "bytes of cache (1G)"},
+    {"compression_type compression", "NAME", take_codec, AT(config.codec),
+     "none, lz4 or zstd (none)"},
+    {"cache_size cache", SIZE(config.cache_bytes, 0, MIB << 24), "bytes of cache (1G)"},
     {"cache_mb", "N", take_mib, offsetof(bench_flags, config.cache_bytes), 1, 1 << 24,
      "the same in MiB"},
     {"cache_policy", "NAME", take_policy, AT(config.cache_policy),
@@ -258,6 +280,8 @@ static const struct flag table[] = {
      "bytes of the memtable (sdb-lsm, RocksDB)"},
     {"bloom_bits", NUMBER(bloom_bits, 0, 100), "filter bits per key (RocksDB only)"},
     {"disable_wal", BOOLEAN(config.disable_wal), "write no log (RocksDB only)"},
+    {"rocksdb_options", "TEXT", take_text, AT(config.rocksdb_options),
+     "an option string (RocksDB only)"},
     {"merge_operator", "NAME", take_text, AT(merge_operator), "mergerandom always uses put"},
     {"mix_get_ratio", "X", take_weight, AT(config.graph.get_ratio), "mixgraph: share of gets (1)"},
     {"mix_put_ratio", "X", take_weight, AT(config.graph.put_ratio), "mixgraph: share of puts (0)"},
@@ -268,6 +292,13 @@ static const struct flag table[] = {
     {"key_dist_a", "X", take_weight, AT(config.graph.key_dist_a),
      "mixgraph: a in the key distribution a*x^b"},
     {"key_dist_b", "X", take_real, AT(config.graph.key_dist_b), "mixgraph: its b (0: uniform)"},
+    {"keyrange_num", NUMBER(config.graph.keyrange_num, 1, BENCH_RANGES_MAX),
+     "mixgraph: key ranges (1)"},
+    {"keyrange_dist_a", "X", take_real, AT(config.graph.keyrange_a),
+     "mixgraph: a in a range's weight a*e^bx+c*e^dx"},
+    {"keyrange_dist_b", "X", take_real, AT(config.graph.keyrange_b), "mixgraph: its b (0)"},
+    {"keyrange_dist_c", "X", take_real, AT(config.graph.keyrange_c), "mixgraph: its c (0)"},
+    {"keyrange_dist_d", "X", take_real, AT(config.graph.keyrange_d), "mixgraph: its d (0)"},
     {"iter_k", "X", take_real, AT(config.graph.iter_k),
      "mixgraph: Pareto shape of scan lengths (2.517)"},
     {"iter_sigma", "X", take_weight, AT(config.graph.iter_sigma), "mixgraph: its scale (14.236)"},
@@ -282,6 +313,7 @@ static const struct flag table[] = {
     {"label", "WORD", take_label, AT(config.label), "label of each result (-)"},
     {"disk", BOOLEAN(disk), "measure raw syncs and direct reads instead"},
     {"block_size", SIZE(block_size, 1, COUNT_MAX), "bytes per read of --disk (8192)"},
+    {"undefok", "LIST", take_text, AT(undefok), "unknown flags that are not errors"},
     {"helpfull help", BOOLEAN(help), "print this list"},
     {0},
 };
@@ -296,6 +328,46 @@ static const struct flag *find_flag(const char *name)
     for (const struct flag *flag = table; flag->names; flag++)
         if (bench_name_matches(flag->names, name)) return flag;
     return NULL;
+}
+
+/* Takes a flag that is not in the table. An unknown one is judged when --undefok is known. */
+static bench_answer take_foreign(bench_flags *flags, const char *name, const char *value)
+{
+    const char *neutral = bench_foreign_flag_default(name);
+    bool is_set;
+
+    flags->given[flags->given_count].lacks_counterpart = true;
+    flags->given[flags->given_count++].is_unknown = !neutral && !bench_foreign_flag_is_inert(name);
+    if (!neutral || strcmp(value, neutral) == 0) return BENCH_OK;
+    if (strcmp(neutral, "0") == 0 &&
+        (strcmp(value, "0.0") == 0 || (parse_boolean(value, &is_set) == BENCH_OK && !is_set)))
+        return BENCH_OK;
+    return bench_fail("--%s is not supported, and ignoring it would change what the run means; "
+                      "only --%s=%s is accepted", name, name, neutral);
+}
+
+static bool is_listed(const char *list, const char *name)
+{
+    while (list && *list) {
+        const size_t size = strcspn(list, ",");
+
+        if (strlen(name) == size && memcmp(list, name, size) == 0) return true;
+        list += size + (list[size] == ',');
+    }
+    return false;
+}
+
+static bench_answer check_unknown(const bench_flags *flags)
+{
+    for (size_t i = 0; i < flags->given_count; i++) {
+        const char *name = flags->given[i].name;
+
+        if (flags->given[i].is_unknown && !is_listed(flags->undefok, name) &&
+            !(strncmp(name, "no", 2) == 0 && is_listed(flags->undefok, name + 2)))
+            return bench_fail("unknown or unsupported flag --%s; see %s --helpfull", name,
+                              flags->program->name);
+    }
+    return BENCH_OK;
 }
 
 /* Takes the flag at **cursor, and advances past it and its value. */
@@ -317,16 +389,16 @@ static bench_answer take_flag(bench_flags *flags, const char *const **cursor)
     flag = find_flag(name);
     if (!flag && !value && strncmp(name, "no", 2) == 0) {
         flag = find_flag(name + 2);
-        if (flag && flag->value) flag = NULL;
+        if (name[2] != '_' && (!flag || flag->value)) return take_foreign(flags, name + 2, "0");
         value = "0";
     }
-    if (!flag && !bench_name_matches(rocksdb_only, name))
-        return bench_fail("unknown or unsupported flag --%s; see %s --helpfull", name,
-                          flags->program->name);
-    if (value && strcmp(value, "-1") == 0 && bench_name_matches("reads writes bloom_bits", name))
-        return BENCH_OK;
-    flags->given[flags->given_count++].lacks_counterpart = !flag;
-    if (!flag) return BENCH_OK;
+    if (!flag) return take_foreign(flags, name, value ? value : "1");
+    if (value && strcmp(value, "-1") == 0) {
+        if (bench_name_matches("reads writes deletes bloom_bits", name)) return BENCH_OK;
+        if (strcmp(name, "cache_size") == 0) value = "0";
+    }
+    if (value && !*value && bench_name_matches("db merge_operator undefok", name)) return BENCH_OK;
+    flags->given_count++;
     if (!value && flag->value) return bench_fail("--%s needs a value", name);
     if (flag->take(flags, flag, value ? value : "1") == BENCH_OK) return BENCH_OK;
     (void)snprintf(reason, sizeof reason, "%s", bench_errmsg());
@@ -360,6 +432,16 @@ static bench_answer complete(bench_flags *flags)
     config->threads = (unsigned)flags->threads;
     config->inflight = (unsigned)flags->inflight;
     config->cache_bytes -= config->cache_bytes % MIB;
+    flags->is_cache_raised = config->cache_bytes == 0;
+    if (flags->is_cache_raised) config->cache_bytes = MIB;
+    config->seed = config->generator.seed = flags->seed ? flags->seed : bench_new_seed();
+    /* db_bench does not verify, so it starts a workload without the pages that this reads. */
+    config->reopens = !flags->program->compares;
+    config->is_paced = config->write_rate || config->read_rate || config->sine.paces_writes ||
+                       config->sine.paces_mix;
+    config->updates = config->writes > config->reads ? config->writes : config->reads;
+    for (size_t i = 0; i < flags->workload_count; i++)
+        config->transactions |= flags->workloads[i]->kind == BENCH_KIND_TRANSACTION;
     if (bench_flags_given(flags, "bloom_bits")) config->bloom_bits = &flags->bloom_bits;
     if (config->reads == 0) config->reads = num;
     if (config->syncs == 0) config->syncs = num / 100 > 1000 ? num / 100 : 1000;
@@ -375,9 +457,11 @@ bench_answer bench_flags_parse(const bench_program *program, const char *const *
 {
     *out_flags = (bench_flags){
         .program = program,
-        .config = {.generator = {.seed = 1, .count = 1000000},
+        .config = {.generator = {.count = 1000000}, .read_percent = 90, .transaction_sets = 2,
+                   .sine = {.a = 1, .b = 1, .d = 1, .write_interval_ms = 10000,
+                            .mix_interval_ms = 10000},
                    .graph = {.get_ratio = 1, .iter_k = 2.517, .iter_sigma = 14.236,
-                             .max_scan_len = 10000},
+                             .max_scan_len = 10000, .keyrange_num = 1},
                    .batch = 1, .nexts = 10, .seconds = 300, .label = "-", .cache_bytes = 1024 * MIB,
                    .host = program->host, .cancelled = program->cancelled},
         .key_size = 16, .value_size = 100, .threads = 1, .inflight = 1, .repeat = 1,
@@ -390,7 +474,7 @@ bench_answer bench_flags_parse(const bench_program *program, const char *const *
             return bench_fail("a command line may have at most %d flags", BENCH_FLAGS_MAX);
         if (take_flag(out_flags, &arguments) != BENCH_OK) return BENCH_FAILED;
     }
-    return complete(out_flags);
+    return check_unknown(out_flags) == BENCH_OK ? complete(out_flags) : BENCH_FAILED;
 }
 
 bool bench_flags_given(const bench_flags *flags, const char *patterns)
@@ -409,7 +493,7 @@ void bench_flags_help(const bench_program *program)
 
         if (!is_available(program, flag)) continue;
         width = printf("  --%.*s=%s", size, flag->names, flag->value ? flag->value : "0|1");
-        printf("%*s%s", 30 - width, "", flag->help);
+        printf("%s%*s%s", width < 30 ? "" : "\n", width < 30 ? 30 - width : 30, "", flag->help);
         if (flag->names[size]) printf("; also --%s", flag->names + size + 1);
         for (size_t i = 0; flag == find_flag("engine") && i < program->engine_count; i++)
             if (program->engines[i].engine) printf(" %s", program->engines[i].name);
@@ -417,5 +501,5 @@ void bench_flags_help(const bench_program *program)
     }
     printf("\nworkloads:\n");
     for (size_t i = 0; i < bench_workloads_count; i++)
-        printf("  %-21s  %s\n", bench_workloads[i].name, bench_workloads[i].text);
+        printf("  %-22s %s\n", bench_workloads[i].name, bench_workloads[i].text);
 }

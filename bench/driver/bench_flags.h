@@ -5,7 +5,7 @@
 
 #include "bench/driver/bench_main.h"
 
-enum { BENCH_FLAGS_MAX = 256, BENCH_FLAG_NAME_SIZE = 80 };
+enum { BENCH_FLAGS_MAX = 1024, BENCH_FLAG_NAME_SIZE = 80 };
 
 typedef struct bench_flags {
     const bench_program *program;
@@ -14,12 +14,13 @@ typedef struct bench_flags {
     const bench_workload *workloads[BENCH_LIST_MAX];
     size_t engine_count, workload_count;
     uint64_t key_size, value_size, threads, inflight, repeat, block_size, bloom_bits;
-    const char *db, *report, *merge_operator; /* or NULL */
-    bool json, histogram, statistics, keep_db, progress, disk, help;
+    uint64_t seed; /* 0: each run has a new one */
+    const char *db, *report, *merge_operator, *undefok; /* or NULL */
+    bool json, histogram, statistics, keep_db, progress, disk, help, is_cache_raised;
     /* The flags on the command line, without those that ask for the default with -1. */
     struct {
         char name[BENCH_FLAG_NAME_SIZE];
-        bool lacks_counterpart;
+        bool lacks_counterpart, is_unknown;
     } given[BENCH_FLAGS_MAX];
     size_t given_count;
 } bench_flags;

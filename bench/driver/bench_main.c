@@ -15,7 +15,7 @@
 #include "bench/driver/ownership.h"
 #include "bench/measure.h"
 
-enum { LARGE_VALUE_SIZE = 100000, LARGE_DIVISOR = 1000 };
+enum { LARGE_VALUE_SIZE = 100000, LARGE_DIVISOR = 1000, IMPLICIT_FILL_MAX = 1 << 30 };
 
 struct run {
     bench_flags flags;
@@ -38,21 +38,26 @@ static void fail(struct run *run, const bench_stage *stage, const char *step)
     (void)fprintf(run->notes, "%s failed in %s: %s\n", stage->engine->name, step, bench_errmsg());
 }
 
+static unsigned percent_of(const bench_generator *data)
+{
+    return data->random_percent ? data->random_percent : 50;
+}
+
 /* Values are verified against the data set that wrote them, so that one overrides the flags. */
 static bench_answer resume(struct run *run, bench_stage *stage)
 {
     const bench_config *asked = &run->flags.config;
     bench_generator *data = &run->config.generator;
 
-    if (bench_ownership_read(stage, data, &run->config.zstd) != BENCH_OK) return BENCH_FAILED;
+    if (bench_ownership_read(stage, data, &run->config.codec) != BENCH_OK) return BENCH_FAILED;
     if (!bench_flags_given(&run->flags, "num reads")) run->config.reads = data->count;
-    if (data->count != asked->generator.count || data->seed != asked->generator.seed ||
-        data->key_size != asked->generator.key_size || run->config.zstd != asked->zstd ||
+    if (data->count != asked->generator.count ||
+        data->key_size != asked->generator.key_size || run->config.codec != asked->codec ||
         data->value_size != asked->generator.value_size ||
-        data->random_percent != asked->generator.random_percent)
+        percent_of(data) != percent_of(&asked->generator))
         bench_note(run->notes, "the existing database sets --num=%" PRIu64 " --key_size=%zu "
-                               "--value_size=%zu --seed=%" PRIu64 " and the compression",
-                   data->count, data->key_size, data->value_size, data->seed);
+                               "--value_size=%zu and the compression",
+                   data->count, data->key_size, data->value_size);
     return bench_stage_resume(stage);
 }
 
@@ -91,7 +96,43 @@ static bench_answer print_counters(struct run *run, bench_stage *stage, bool as_
     if (bench_stage_count_begin(stage) != BENCH_OK || bench_stage_count_end(stage) != BENCH_OK)
         return BENCH_FAILED;
     bench_report_counters(&run->report, stage, as_table);
+    if (as_table && !run->flags.json) bench_db_bench_totals(stage);
     return BENCH_OK;
+}
+
+static bench_answer settle(struct run *run, bench_stage *stage, const char *name)
+{
+    if (!stage->db) {
+        bench_note(run->notes, "%s does nothing, because no database is open", name);
+        return BENCH_OK;
+    }
+    if (bench_stage_count_begin(stage) != BENCH_OK || stage->engine->settle(stage->db) != BENCH_OK)
+        return BENCH_FAILED;
+    if (!run->flags.json) printf("%s(%s): finished\n", name, stage->directory);
+    return bench_stage_count_end(stage);
+}
+
+/* Says what data a workload will find, and fills a database if it needs one. */
+static bench_answer prepare_data(struct run *run, bench_stage *stage, const bench_workload *work)
+{
+    const bench_generator *data = &run->config.generator;
+
+    if (!bench_workload_needs_fill(stage, work)) {
+        if (!work->fresh && stage->db && stage->content.count[0] < data->count)
+            bench_note(run->notes, "%s starts with %" PRIu64 " of the %" PRIu64 " keys", work->name,
+                       stage->content.count[0], data->count);
+        return BENCH_OK;
+    }
+    if (run->config.in_place &&
+        data->count > IMPLICIT_FILL_MAX / (data->key_size + data->value_size))
+        return bench_fail("there is no data, and --num asks for over 1 GiB; begin --benchmarks "
+                          "with a fill workload, or pass --use_existing_db");
+    if (run->flags.program->compares)
+        bench_report_filled(&run->report, stage->engine->name, work->name, data->count);
+    else
+        bench_note(run->notes, "a new database is filled before %s, outside the measured time",
+                   work->name);
+    return bench_stage_fill(stage);
 }
 
 static bench_answer run_workload(struct run *run, bench_stage *stage, size_t at)
@@ -101,26 +142,24 @@ static bench_answer run_workload(struct run *run, bench_stage *stage, size_t at)
     const bench_engine *engine = stage->engine;
     bench_result results[BENCH_SIDES_MAX];
     unsigned sides = 0;
-    bool filled = false;
 
-    if ((workload->merges && !engine->merge) ||
+    if ((workload->merges && !engine->merge) || (workload->levels && !engine->level) ||
+        (workload->kind == BENCH_KIND_TRANSACTION && !engine->transaction_begin) ||
         (workload->kind == BENCH_KIND_COMPACT && !engine->compact) ||
         (workload->kind == BENCH_KIND_STATS && !engine->counters))
         return bench_fail("this workload is not available for %s", engine->name);
+    if (workload->kind == BENCH_KIND_SETTLE) return settle(run, stage, workload->name);
+    if (workload->levels && stage->db) return bench_report_levels(&run->report, stage);
     if (workload->kind == BENCH_KIND_STATS) return print_counters(run, stage, true);
     if (workload->fresh && flags->config.use_existing) {
         bench_note(run->notes, "%s is skipped, because --use_existing_db is set", workload->name);
         return BENCH_OK;
     }
     if (workload->fresh) choose_data_set(run, workload);
-    if (bench_workload_run(stage, workload, results, &sides, &filled) != BENCH_OK)
+    stage->position = at;
+    if (prepare_data(run, stage, workload) != BENCH_OK ||
+        bench_workload_run(stage, workload, results, &sides) != BENCH_OK)
         return BENCH_FAILED;
-    if (filled && flags->program->compares)
-        bench_report_filled(&run->report, engine->name, workload->name,
-                            run->config.generator.count);
-    else if (filled)
-        bench_note(run->notes, "a new database was filled before %s, outside the measured time",
-                   workload->name);
     for (const bench_result *result = results; result < results + sides; result++) {
         if (!flags->json) bench_db_bench_result(&run->config, result, flags->histogram);
         if (flags->json || flags->program->compares)
@@ -177,6 +216,10 @@ static void run_engines(struct run *run)
     if (has_fields)
         bench_report_head(&run->report, &flags->config, flags->engines, flags->engine_count);
     for (run->number = 1; run->number <= flags->repeat; run->number++) {
+        if (run->number > 1 && !flags->seed) {
+            run->flags.config.generator.seed = ++run->flags.config.seed;
+            memset(run->report.sums, 0, sizeof run->report.sums);
+        }
         for (size_t i = 0; i < flags->engine_count; i++) {
             run_engine(run, flags->engines[i]);
             if (flags->program->cancelled()) return;

@@ -35,7 +35,8 @@ static void note_engine(FILE *notes, const bench_flags *flags, const bench_engin
         {"write_buffer_size", "it applies to --engine=sdb-lsm", flags->config.write_buffer_bytes},
         {"bloom_bits", "sdb-lsm sizes its own filters, and a B+tree has none",
          flags->config.bloom_bits != NULL},
-        {"disable_wal", "commits are still logged", flags->config.disable_wal}};
+        {"disable_wal", "commits are still logged", flags->config.disable_wal},
+        {"rocksdb_options", "it applies to RocksDB", flags->config.rocksdb_options != NULL}};
 
     for (size_t i = 0; i < sizeof tunables / sizeof *tunables; i++)
         if (tunables[i].is_set && !bench_name_matches(engine->tunables, tunables[i].name))
@@ -49,15 +50,24 @@ static void note_workloads(FILE *notes, const bench_flags *flags)
 {
     const bench_config *config = &flags->config;
 
-    if (runs(flags, "seekrandom") && !bench_flags_given(flags, "*nexts"))
+    if (runs(flags, "seekrandom*") && !bench_flags_given(flags, "*nexts"))
         bench_note(notes, "--seek_nexts defaults to %" PRIu64 "; in db_bench it defaults to 0",
                    config->nexts);
     if (runs(flags, "fillrandom") && runs(flags, "*read* seek* mix*"))
         bench_note(notes, "fillrandom takes each key once per pass; db_bench omits some keys");
-    if (runs(flags, "multireadrandom"))
+    if (runs(flags, "multiread*"))
         bench_note(notes, "multireadrandom reads a batch key by key, from one snapshot");
     if (runs(flags, "mixgraph") && config->graph.put_ratio > 0)
         bench_note(notes, "mixgraph puts values of --value_size bytes; db_bench varies the size");
+    if (runs(flags, "compact[01]"))
+        bench_note(notes, "compact0 and compact1 run only the compactions that are due");
+    if (runs(flags, "readwhilescanning"))
+        bench_note(notes, "readwhilescanning gets 1/16 of the keys; db_bench gets all of them");
+    if (config->transactions)
+        bench_note(notes, "randomtransaction is always optimistic, and its sets share --num keys; "
+                          "in db_bench each set has that many");
+    if (config->existing_keys)
+        bench_note(notes, "--use_existing_keys has no effect on writes and mixes");
     if (flags->merge_operator && strcmp(flags->merge_operator, "put") != 0)
         bench_note(notes, "--merge_operator=%s has no effect: mergerandom uses the operator put",
                    flags->merge_operator);
@@ -72,6 +82,7 @@ void bench_note_differences(FILE *notes, const bench_flags *flags)
         if (flags->given[i].lacks_counterpart || strcmp(flags->given[i].name, "block_size") == 0)
             bench_note(notes, "--%s has no counterpart and no effect", flags->given[i].name);
     for (size_t i = 0; i < flags->engine_count; i++) note_engine(notes, flags, flags->engines[i]);
+    if (flags->is_cache_raised) bench_note(notes, "--cache_size is raised to the minimum, 1 MiB");
     if (flags->threads > 1 && !flags->config.duration_s)
         bench_note(notes, "--num, --reads and --writes are totals over the %" PRIu64 " threads; in "
                           "db_bench each thread does that many", flags->threads);

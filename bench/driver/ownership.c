@@ -3,7 +3,7 @@
  * ownership.c: the benchmark's own files.
  *
  * ROOT/sdb_bench-ENGINE holds the database in data/, and a file named manifest. The manifest has a
- * signature line, then six numbers: seed, entries, key size, value size, random percent and zstd.
+ * signature line, then six numbers: seed, entries, key size, value size, random percent and codec.
  *
  * A file is deleted only if the manifest is signed and locked, the file is in data/, and its name
  * is one of the engine's. Symbolic links below ROOT are not followed.
@@ -115,7 +115,7 @@ bench_answer bench_ownership_reset(bench_stage *stage)
     char text[MANIFEST_SIZE];
     const int size = snprintf(text, sizeof text, "%" PRIu64 " %" PRIu64 " %zu %zu %u %d\n",
                               data->seed, data->count, data->key_size, data->value_size,
-                              data->random_percent, stage->config->zstd);
+                              data->random_percent, (int)stage->config->codec);
 
     if (bench_ownership_claim(stage) != BENCH_OK) return BENCH_FAILED;
     if (!delete_database(stage))
@@ -124,9 +124,9 @@ bench_answer bench_ownership_reset(bench_stage *stage)
     return bench_fail("cannot write the manifest of %s: %s", stage->directory, strerror(errno));
 }
 
-bool bench_manifest_parse(const char *text, bench_generator *out_generator, bool *out_zstd)
+bool bench_manifest_parse(const char *text, bench_generator *out_generator, bench_codec *out_codec)
 {
-    enum { SEED, COUNT, KEY, VALUE, PERCENT, ZSTD, FIELDS };
+    enum { SEED, COUNT, KEY, VALUE, PERCENT, CODEC, FIELDS };
     uint64_t field[FIELDS];
 
     if (strncmp(text, signature, sizeof signature - 1) != 0) return false;
@@ -140,21 +140,22 @@ bool bench_manifest_parse(const char *text, bench_generator *out_generator, bool
     }
     if (strcmp(text, "\n") != 0 || field[KEY] < BENCH_KEY_MIN || field[KEY] > BENCH_KEY_MAX ||
         field[VALUE] < BENCH_VALUE_MIN || field[VALUE] > BENCH_VALUE_MAX || field[PERCENT] > 100 ||
-        field[COUNT] == 0 || field[COUNT] > bench_generator_limit(field[KEY]))
+        field[COUNT] == 0 || field[COUNT] > bench_generator_limit(field[KEY]) ||
+        field[CODEC] > BENCH_CODEC_LZ4)
         return false;
     *out_generator = (bench_generator){field[SEED], field[COUNT], field[KEY], field[VALUE],
                                        (unsigned)field[PERCENT]};
-    *out_zstd = field[ZSTD] != 0;
+    *out_codec = (bench_codec)field[CODEC];
     return true;
 }
 
 bench_answer bench_ownership_read(const bench_stage *stage, bench_generator *out_generator,
-                                  bool *out_zstd)
+                                  bench_codec *out_codec)
 {
     char text[MANIFEST_SIZE] = "";
 
     if (pread(stage->manifest, text, sizeof text - 1, 0) > 0 &&
-        bench_manifest_parse(text, out_generator, out_zstd))
+        bench_manifest_parse(text, out_generator, out_codec))
         return BENCH_OK;
     return bench_fail("the manifest of %s describes no data set; run a fill workload first",
                       stage->directory);

@@ -16,12 +16,12 @@ bench_answer bench_ownership_reset(bench_stage *stage);
 
 /* Reads which data set the claimed directory holds. */
 bench_answer bench_ownership_read(const bench_stage *stage, bench_generator *out_generator,
-                                  bool *out_zstd);
+                                  bench_codec *out_codec);
 
 /* Unlocks the directory, if it was claimed. `removes` deletes the closed database first. */
 void bench_ownership_release(bench_stage *stage, bool removes);
 
 /* Parses the text of a manifest. Returns false unless it describes a valid data set. */
-bool bench_manifest_parse(const char *text, bench_generator *out_generator, bool *out_zstd);
+bool bench_manifest_parse(const char *text, bench_generator *out_generator, bench_codec *out_codec);
 
 #endif

@@ -97,6 +97,7 @@ bench_answer bench_supervise(bench_job *job, bench_worker *workers, unsigned cou
     atomic_store(&job->stop, started < count);
     while (atomic_load(&job->running) < started) bench_sleep_ms(1);
     *out_start = bench_measure_point();
+    job->start_ns = out_start->wall_ns;
     pthread_rwlock_unlock(&job->start);
     watch(job, workers, measured, out_start->wall_ns);
     for (unsigned i = 0; i < started; i++) pthread_join(workers[i].thread, NULL);

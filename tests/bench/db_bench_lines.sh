@@ -8,7 +8,7 @@ export TMPDIR="$work"
 
 bench()
 {
-    run "$sdb" bench --num=1000 "$@"
+    run "$sdb" bench --num=1000 --seed=1 "$@"
 }
 
 counter()
@@ -54,7 +54,7 @@ like "$status:$("$sdb" kv get mine.sdb k key):$err" '1:value:*not a benchmark re
 bench --benchmarks=fillrandom,readrandom,stats --writes=300
 like "$status:$(counter commits):$out" '0:300:*([23]?? of 1000 found)*' "--writes fills a part"
 bench --benchmarks=readseq --use_existing_db
-like "$status:$err" '1:*existing database has 300' "an existing database is never refilled"
+like "$status:$out" '0:* 300 operations*' "an existing database is never refilled"
 bench --benchmarks=fillseq,overwrite,readseq,stats --writes=2500 --threads=3 --use_existing_db
 like "$status:$(counter commits):$err" '0:2500:*fillseq is skipped*' "--writes may exceed --num"
 bench --benchmarks=overwrite,readrandom --duration=1 --threads=2 --use_existing_db \

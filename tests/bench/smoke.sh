@@ -35,7 +35,7 @@ is "$(printf '%s\n' "$out" | tail -n 1)" \
 ok "the databases are removed" test ! -e "$work/db"
 
 run "$bench" --engine="$list" --benchmarks="$all" --num=2000 --syncs=50 --threads=3 --batch=64 \
-    --db="$work/db"
+    --reverse_iterator --db="$work/db"
 is "$status" 0 "the same with three threads and batches of 64"
 is "$(printf '%s\n' "$out" | grep -c ' threads=3 .* batch=64 ')" $((count * 12)) \
     "their lines say so"
@@ -46,12 +46,13 @@ is "$status" 0 "overwriting goes on for a time, and leaves what it should"
 like "$out" '*workload=overwritesustained * least_per_sec=[0-9]*' "its slowest second is told"
 
 mixes=ycsba,ycsbb,ycsbc,ycsbd,ycsbe,ycsbf,mixed
-run "$bench" --engine="$list" --benchmarks=$mixes,overwrite,readseq --num=3000 --db="$work/db"
+run "$bench" --engine="$list" --benchmarks=$mixes,overwrite,readseq --num=3000 --seed=1 \
+    --db="$work/db"
 is "$status" 0 "the mixes run, and leave what can be worked on"
 is "$(printf '%s\n' "$out" | tail -n 1)" \
     "checksums agree: $(echo $mixes | tr ',' ' ') overwrite readseq" "all read the same in the end"
 one=$(printf '%s\n' "$out" | sed -n 's/^engine=sdb workload=ycsba .*checksum=\([^ ]*\).*/\1/p')
-run "$bench" --engine=sdb --benchmarks=ycsba --num=3000 --threads=3 --db="$work/db"
+run "$bench" --engine=sdb --benchmarks=ycsba --num=3000 --seed=1 --threads=3 --db="$work/db"
 
 checksum()
 {
@@ -60,12 +61,12 @@ checksum()
 
 is "$(checksum)" "$one" "and with three threads as with one"
 
-run "$bench" --engine=sdb --benchmarks=readrandom --num=2000 --db="$work/db"
+run "$bench" --engine=sdb --benchmarks=readrandom --num=2000 --seed=1 --db="$work/db"
 is "$status" 0 "a reading workload may come first"
 like "$out" '*# sdb: filled with 2000 entries before readrandom*' "it says that it filled"
 first=$(checksum)
 unlike "$first" '' "a read has a checksum"
-run "$bench" --engine=sdb --benchmarks=readrandom --num=2000 --threads=3 --db="$work/db"
+run "$bench" --engine=sdb --benchmarks=readrandom --num=2000 --seed=1 --threads=3 --db="$work/db"
 is "$(checksum)" "$first" "which does not depend on the number of threads"
 
 run "$bench" --engine=sdb --benchmarks=fillrandom,readseq --num=500 --key_size=40 \
@@ -115,7 +116,7 @@ is "$status:$(lines '^[a-z]* *: *[0-9.]* micros/op [0-9]* ops/sec [0-9.]* second
 like "$out" '*batch 10,*nexts 3, cache 8 MiB*=fillbatch * batch=1000 *' "and they take effect"
 like "$out" '*MB/s (2000 of 2000 found)*Percentiles: P50: *(0 of 2000 found)*' "with its details"
 run "$bench" --compression_type=snappy
-like "$status:$err" '2:*must be none or zstd' "a value that cannot be honoured is refused"
+like "$status:$err" '2:*must be none, lz4 or zstd' "a value that cannot be honoured is refused"
 
 mkdir "$work/mine"
 echo keep >"$work/mine/file"

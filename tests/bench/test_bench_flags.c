@@ -55,7 +55,7 @@ START_TEST(mixgraph_follows_its_flags)
     const bench_mix unused = {0};
     bench_dice dice;
 
-    ck_assert(!PARSE("--mix_get_ratio=5", "--mix_put_ratio=3", "--mix_seek_ratio=2",
+    ck_assert(!PARSE("--mix_get_ratio=5", "--mix_put_ratio=3", "--mix_seek_ratio=2", "--seed=1",
                      "--mix_max_scan_len=50", "--key_dist_a=0.1", "--key_dist_b=0.2"));
     bench_dice_init(&dice, &unused, &flags.config.generator, &(bench_order){0});
     dice.graph = &flags.config.graph;
@@ -72,6 +72,37 @@ START_TEST(mixgraph_follows_its_flags)
 }
 END_TEST
 
+START_TEST(foreign_flags_are_noted_or_refused)
+{
+    ck_assert(!PARSE("--noparanoid_checks", "--num_column_families=1", "--simulate_hdd=false"));
+    for (size_t i = 0; i < 3; i++) ck_assert(flags.given[i].lacks_counterpart);
+    ck_assert(!PARSE("--new=1", "--nonew", "--undefok=old,new"));
+    ck_assert(PARSE("--new=1", "--undefok=newer"));
+    ck_assert(PARSE("--nonum"));
+    ck_assert(PARSE("--num_column_families=2", "--undefok=num_column_families"));
+    ck_assert_ptr_nonnull(strstr(bench_errmsg(), "only --num_column_families=1"));
+}
+END_TEST
+
+START_TEST(key_ranges_follow_their_weights)
+{
+    const bench_mix unused = {0};
+    unsigned hottest = 0;
+    bench_dice dice;
+
+    /* The weights are 1/2, 1/4 and so on. */
+    ck_assert(!PARSE("--num=1000", "--keyrange_num=10", "--keyrange_dist_a=1", "--seed=1",
+                     "--keyrange_dist_b=-0.693"));
+    bench_dice_init(&dice, &unused, &flags.config.generator, &(bench_order){0});
+    ck_assert(!bench_dice_use_graph(&dice, &flags.config.graph));
+    for (unsigned i = 0; i < ROUNDS; i++)
+        hottest += bench_dice_roll(&dice, i).number / 100 == bench_order_at(&dice.range_order, 0);
+    ck_assert_double_eq_tol(hottest / (double)ROUNDS, 0.5, 0.02);
+    flags.config.graph.keyrange_b = 1e9;
+    ck_assert(bench_dice_use_graph(&dice, &flags.config.graph));
+}
+END_TEST
+
 static bool is_valid(const bench_generator *data)
 {
     return data->key_size >= BENCH_KEY_MIN && data->key_size <= BENCH_KEY_MAX &&
@@ -85,7 +116,8 @@ START_TEST(mutated_flags_are_refused_or_valid)
     static const char *const seeds[] = {
         "--num=100", "-key_size", "16", "--value_size=1K", "--engine=sdb,absent", "--nosync",
         "--benchmarks=fillseq,,stats", "--compression_ratio=0.1", "--threads=4", "--db=x",
-        "--open_files=-1", "--cache_policy=lru", "--cache_mb=8", "--label=a", "--writes=-1", ""};
+        "--open_files=-1", "--cache_policy=lru", "--cache_mb=8", "--label=a", "--writes=-1", "",
+        "--undefok=a,,b", "--noa", "--no", "--num_multi_db=0", "--cache_size=-1", "--sine_a=2"};
     unsigned accepted = 0;
     uint64_t state = 0;
 
@@ -112,12 +144,12 @@ START_TEST(mutated_manifest_is_refused_or_valid)
     for (unsigned round = 0; round < ROUNDS; round++) {
         char text[WORD_SIZE];
         bench_generator data;
-        bool zstd;
+        bench_codec codec;
 
         mutate(&state, "sdb benchmark database 1\n1 1000 16 100 50 0\n", text);
-        if (!bench_manifest_parse(text, &data, &zstd)) continue;
+        if (!bench_manifest_parse(text, &data, &codec)) continue;
         accepted++;
-        ck_assert_msg(is_valid(&data), "%s", text);
+        ck_assert_msg(is_valid(&data) && codec <= BENCH_CODEC_LZ4, "%s", text);
     }
     ck_assert(accepted > 0 && accepted < ROUNDS);
 }
@@ -130,6 +162,8 @@ int main(void)
 
     tcase_add_test(cases, gflags_spellings_are_accepted);
     tcase_add_test(cases, mixgraph_follows_its_flags);
+    tcase_add_test(cases, foreign_flags_are_noted_or_refused);
+    tcase_add_test(cases, key_ranges_follow_their_weights);
     tcase_add_test(cases, mutated_flags_are_refused_or_valid);
     tcase_add_test(cases, mutated_manifest_is_refused_or_valid);
     suite_add_tcase(suite, cases);

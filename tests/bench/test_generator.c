@@ -100,7 +100,7 @@ START_TEST(keys_ascend_with_their_numbers_and_missing_ones_lie_between)
 
         for (uint64_t i = 0; i < 12345; i++) {
             bench_generator_key(&g, i, key);
-            bench_generator_missing(&g, i, missing);
+            bench_generator_code_key(&g, 2 * i + 1, missing);
             bench_generator_key(&g, i + 1, next);
             ck_assert_int_lt(memcmp(key, missing, sizes[s]), 0);
             ck_assert_int_lt(memcmp(missing, next, sizes[s]), 0);

@@ -26,6 +26,7 @@ static const char *const workloads[] = {
 };
 
 enum { WORKLOADS = sizeof workloads / sizeof *workloads, KEY_SIZE = 16, SYNCS_MAX = 2000 };
+enum { VALUE_MIN = 16 };
 
 /* Makes a folder of ours in `directory`, and its name config->root. */
 static int root_make(const struct tool *tool, const char *directory, bench_config *config)
@@ -51,14 +52,15 @@ static int config_read(struct tool *tool, const struct args *args, bench_config 
     if (value_size && !tool_parse_size(value_size, &bytes))
         return tool_misuse(tool, "--value-size must be a size such as 100 or 4K, got '%s'",
                            value_size);
-    if (bytes < BENCH_VALUE_MIN || bytes > BENCH_VALUE_MAX)
-        return tool_misuse(tool, "--value-size must be between %d and %d bytes", BENCH_VALUE_MIN,
+    if (bytes < VALUE_MIN || bytes > BENCH_VALUE_MAX)
+        return tool_misuse(tool, "--value-size must be between %d and %d bytes", VALUE_MIN,
                            BENCH_VALUE_MAX);
     if (count > bench_generator_limit(KEY_SIZE))
         return tool_misuse(tool, "--num must be at most %s",
                            tool_number(bench_generator_limit(KEY_SIZE)));
     *config = (bench_config){
         .generator = {.seed = 1, .count = count, .key_size = KEY_SIZE, .value_size = bytes},
+        .seed = bench_new_seed(),
         .reads = count,
         .syncs = count < SYNCS_MAX * 100 ? (count + 99) / 100 : SYNCS_MAX,
         .nexts = 10,
@@ -119,9 +121,8 @@ static int run_all(const struct tool *tool, const bench_config *config, bool jso
     for (size_t i = 0; i < WORKLOADS && status == STATUS_DONE; i++) {
         const bench_workload *workload = bench_workload_find(workloads[i], strlen(workloads[i]));
         unsigned sides = 0;
-        bool filled = false;
 
-        if (bench_workload_run(&stage, workload, results, &sides, &filled) == BENCH_OK)
+        if (bench_workload_run(&stage, workload, results, &sides) == BENCH_OK)
             result_print(&results[0], json);
         else
             status = tool_fail(tool, "%s: %s", workload->name, bench_errmsg());
