@@ -216,6 +216,7 @@ include tools/local.am
 include bindings/local.am
 include bench/local.am
 include bench/everyday/local.am
+include bench/current/local.am
 include bench/models/text/local.am
 include bench/models/geo/local.am
 include bench/models/vector/local.am

@@ -3,6 +3,7 @@
 #
 # Draws the page's first table, whose columns begin with work, peer and ratio. Bars start at 1 on a
 # logarithmic axis, so a loss is as long as a win by the same factor.
+# A bar stops at the end of the axis, and its label has the true ratio.
 
 function fail(message) {
     print "overview.awk: " message | "cat >&2"
@@ -19,6 +20,7 @@ function plain(cell) {
 }
 
 function x_of(value) {
+    value = value + 0 < 0.1 ? 0.1 : value + 0 > 10 ? 10 : value
     return int(CENTER + DECADE * log(value) / log(10) + 0.5)
 }
 
@@ -64,8 +66,8 @@ BEGIN {
     work[rows] = plain($2)
     peer[rows] = plain($3)
     ratio[rows] = plain($4)
-    if (ratio[rows] !~ /^[0-9]+(\.[0-9]+)?$/ || ratio[rows] + 0 < 0.1 || ratio[rows] + 0 > 10)
-        fail("line " NR ": the ratio must be between 0.1 and 10, got " ratio[rows])
+    if (ratio[rows] !~ /^[0-9]+(\.[0-9]+)?$/)
+        fail("line " NR ": the ratio must be a number, got " ratio[rows])
     if (peer[rows] != peer[rows - 1]) groups++
 }
 

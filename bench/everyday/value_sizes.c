@@ -126,7 +126,7 @@ static inline uint64_t look_at(bench_bytes value, bool reads_all)
 
 /* The phases return their number of operations, and add what they have read to *sum. */
 static uint64_t get_at_random(const struct store *s, const bench_generator *data, bool reads_all,
-                              uint64_t *sum)
+                              unsigned stream, uint64_t *sum)
 {
     const uint64_t count = reads_all && data->count < SHORT_READS ? data->count : SHORT_READS;
     unsigned char key[KEY_SIZE];
@@ -134,7 +134,7 @@ static uint64_t get_at_random(const struct store *s, const bench_generator *data
 
     check(s->engine->read_begin(s->session));
     for (uint64_t i = 0; i < count; i++) {
-        bench_generator_key(data, bench_generator_random(data, 0, i) % data->count, key);
+        bench_generator_key(data, bench_generator_random(data, stream, i) % data->count, key);
         check(s->engine->get(s->session, (bench_bytes){key, sizeof key}, &value));
         *sum += look_at(value, reads_all);
     }
@@ -173,7 +173,8 @@ static void run_phase(struct store stores[ENGINES], const bench_generator *data,
         const uint64_t start = bench_now_ns();
         const uint64_t count = phase == SCAN_START
                                    ? scan(&stores[e], &sums[e])
-                                   : get_at_random(&stores[e], data, phase == GET_ALL, &sums[e]);
+                                   : get_at_random(&stores[e], data, phase == GET_ALL,
+                                                   phase * ROUNDS + round, &sums[e]);
 
         stores[e].ns[phase][round] = (double)(bench_now_ns() - start) / (double)count;
         if (sums[e] != sums[0]) check(bench_fail("%s and sdb disagree", engines[e]->name));
@@ -220,7 +221,8 @@ int main(int argc, char **argv)
     print_header();
     for (size_t i = 0; i < sizeof value_sizes / sizeof *value_sizes; i++) {
         const uint64_t count = (megabytes << 20) / value_sizes[i];
-        const bench_generator data = {.seed = 1, .count = count < COUNT_MAX ? count : COUNT_MAX,
+        const bench_generator data = {.seed = bench_new_seed(),
+                                      .count = count < COUNT_MAX ? count : COUNT_MAX,
                                       .key_size = KEY_SIZE, .value_size = value_sizes[i]};
 
         for (unsigned e = 0; e < ENGINES; e++) {

@@ -8,7 +8,10 @@ is "$status:$out" "0:$(cat "$top/docs/performance-overview.svg")" "the plot is u
 
 printf '| Work | Peer | Ratio |\n|---|---|---|\n| scan | other | 11 |\n' >page.md
 run awk -f "$top/bench/overview.awk" page.md
-like "$status:$err" "1:*line 3*got 11" "a ratio beyond the axis is refused"
+like "$status:$out" '0:*width="220"*>11<*' "a bar stops at the end of the axis"
+echo '| get | other | fast |' >>page.md
+run awk -f "$top/bench/overview.awk" page.md
+like "$status:$err" "1:*line 4*got fast" "a ratio must be a number"
 
 run awk -f "$top/bench/overview.awk" /dev/null
 like "$status:$err" "1:*no table" "a page without a table is refused"

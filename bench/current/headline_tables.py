@@ -1,0 +1,152 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Puts the output of each headline benchmark into the performance page and the README."""
+import re
+from dataclasses import dataclass
+
+from markdown_tables import find, read_rows, replace_block, replace_rows, table
+
+LONG_QUERY_MS = 50
+ANALYTICS_ANCHOR = "#tpc-ds-star-schemas-and-files"
+
+
+@dataclass
+class Pages:
+    performance: str
+    readme: str
+    version: str = ""  # of the sdb that produced the output
+
+    def headline(self, label: str, *rows: tuple[str, str, str]) -> None:
+        self.performance = replace_rows(self.performance, label,
+                                        [(*cells, self.version) for cells in rows])
+
+    def block(self, name: str, *paragraphs: str) -> None:
+        self.performance = replace_block(self.performance, name, "\n\n".join(paragraphs))
+
+    def quote(self, label: str, anchor: str, peer: str, ratio: str, work: str = "") -> None:
+        """Updates the README's row with this label, if it has one."""
+        if re.search(rf"^\|[^|\n]*{label}", self.readme, re.M):
+            link = f"[{work or label}](docs/performance.md#{anchor})"
+            self.readme = replace_rows(self.readme, label, [(link, peer, ratio)])
+
+
+def by_ratio(rows: list[list[str]]) -> list[list[str]]:
+    if not rows:
+        raise ValueError("the table has no results")
+    return sorted(rows, key=lambda cells: float(cells[3]))
+
+
+def pick(rows: list[list[str]], *start: str) -> list[str]:
+    for cells in rows:
+        if tuple(cells[:len(start)]) == start:
+            return cells
+    raise ValueError(f"the table has no row {', '.join(start)}")
+
+
+def mean(text: str) -> str:
+    return find(r"geometric mean (?:is )?(\d+\.\d+)", text)[1]
+
+
+def peer_version(name: str, text: str) -> str:
+    return name + " " + find(rf"(?i){name} v?(\d+(\.\d+)+)", text)[1]
+
+
+def jobs(pages: Pages, text: str) -> None:
+    rows, peer = by_ratio(read_rows(text, 6)), peer_version("SQLite", text)
+    worst, slower = rows[0], find(r"slower (in \d+ of \d+)", text)[1]
+    pages.headline("everyday jobs",
+                   (f"[{len(rows)} everyday jobs](#everyday-work), mean", peer, mean(text)),
+                   (f"Worst job: {worst[0]}", peer, worst[3]))
+    pages.block("jobs", f"{pages.version} is slower than {peer} {slower} jobs.",
+                table(["Work", "Ratio to SQLite", "sdb's memory, MiB", "SQLite's memory, MiB"],
+                      [[cells[0], *cells[3:]] for cells in reversed(rows)]))
+    pages.quote("everyday SQL jobs", "performance", peer, mean(text),
+                f"{len(rows)} everyday SQL jobs, mean")
+    pages.quote("A commit for each `INSERT`", "everyday-work", peer,
+                pick(rows, "one commit for each INSERT")[3])
+    pages.quote("The worst job", "everyday-work", peer, worst[3], f"The worst job: {worst[0]}")
+
+
+def sweeps(pages: Pages, functions: str, statements: str) -> None:
+    slowest = []
+    for label, text in ("functions and operators", functions), ("kinds of statement", statements):
+        rows = by_ratio(read_rows(text, 4))
+        pages.headline(label, (f"[{len(rows)} {label}](#functions-and-statements), mean",
+                               peer_version("SQLite", text), mean(text)))
+        slowest += [(f"`{cells[0]}`", cells[3]) for cells in rows[:2]]
+    pages.block("sweeps", table(["Work", "Ratio to SQLite"], slowest))
+
+
+def size_name(size: int) -> str:
+    return f"{size >> 20} MiB" if size >> 20 else f"{size >> 10} KiB" if size >> 10 else f"{size} B"
+
+
+def values(pages: Pages, text: str) -> None:
+    rows = read_rows(text, 7)
+    lmdb, rocksdb = peer_version("LMDB", text), peer_version("RocksDB", text)
+    phases = {"get, read all": "get, whole", "get, read 8 bytes": "get, 8 bytes",
+              "cursor, read 8 bytes": "cursor, 8 bytes"}
+    grid = [[size_name(int(size)),
+             *(pick(rows, size, phase)[column] for column in (4, 6) for phase in phases)]
+            for size in dict.fromkeys(cells[0] for cells in rows)]
+
+    def extreme(work: str, which: str, peer: str, column: int) -> tuple[str, str, str]:
+        cells = sorted(grid, key=lambda cells: float(cells[column]))[-1 if which == "best" else 0]
+        return f"{work}, {which} size: {cells[0]}", peer, cells[column]
+
+    get = "Whole-value get"
+    pages.headline(get, extreme(f"[{get}](#value-sizes)", "best", lmdb, 1),
+                   extreme(get, "worst", lmdb, 1), extreme("Cursor step", "worst", lmdb, 3),
+                   extreme(get, "best", rocksdb, 4), extreme(get, "worst", rocksdb, 4))
+    header = [f"{peer}: {phase}" for peer in ("LMDB", "RocksDB") for phase in phases.values()]
+    pages.block("values", f"The cells are ratios of {pages.version} to {lmdb} and {rocksdb}.",
+                table(["Value", *header], grid, 0))
+    pages.quote("Getting cached values of 256 bytes", "value-sizes", lmdb, pick(grid, "256 B")[1])
+    pages.quote("Moving a cursor over values of 1 MiB", "value-sizes", lmdb, pick(grid, "1 MiB")[3])
+
+
+def tpch(pages: Pages, text: str) -> None:
+    rows = read_rows(text, 5)
+    queries = by_ratio([cells for cells in rows if cells[0].startswith("q")])
+    total, size = pick(rows, "sum of 22 queries"), pick(rows, "file, MB")
+    pages.headline("TPC-H queries", ("[TPC-H queries](#tpc-h), all 22 together",
+                                     peer_version("DuckDB", text), total[3]))
+    pages.block("tpch", f"{pages.version} takes {total[1]} ms for the 22 queries. "
+                f"Its file has {size[1]} MB, and DuckDB's {size[2]} MB.",
+                table(["Work", "Ratio to DuckDB"], [("loading", pick(rows, "load, s")[3]),
+                                                    ("best query", queries[-1][3]),
+                                                    ("worst query", queries[0][3])]),
+                find(r"^Within .*", text)[0] + " Half of that budget is for the caches.")
+
+
+def worst_query(text: str) -> tuple[str, list[str]]:
+    """Returns the worst long query or, if none is long, the worst query. The label says which."""
+    rows = by_ratio(read_rows(text, 6))
+    long = [cells for cells in rows if max(float(cells[1]), float(cells[2])) > LONG_QUERY_MS]
+    return ("Worst long", long[0]) if long else ("Worst", rows[0])
+
+
+def tpcds(pages: Pages, text: str) -> None:
+    peer, (label, worst) = peer_version("DuckDB", text), worst_query(text)
+    pages.headline("TPC-DS queries",
+                   (f"[TPC-DS queries]({ANALYTICS_ANCHOR}), mean", peer, mean(text)),
+                   (f"[{label} TPC-DS query]({ANALYTICS_ANCHOR})", peer, worst[3]))
+    pages.quote("TPC-DS queries on generated data, mean", "performance", peer, mean(text))
+
+
+def clickbench(pages: Pages, text: str) -> None:
+    rows, peer = by_ratio(read_rows(text, 6)), peer_version("DuckDB", text)
+    anchor, size = "#clickbench-h2o-and-a-web-log", int(find(r"^(\d+) rows", text)[1])
+    pages.headline("ClickBench queries",
+                   (f"[ClickBench queries]({anchor}), mean", peer, mean(text)),
+                   (f"[Worst ClickBench query]({anchor})", peer, rows[0][3]))
+    pages.block("clickbench", f"ClickBench has {len(rows)} queries on {size:,} rows. "
+                f"These are the worst on {pages.version}:",
+                table(["Query", "sdb, ms", "DuckDB, ms", "Ratio"], [row[:4] for row in rows[:3]]))
+    pages.quote("The worst ClickBench query", "performance", peer, rows[0][3])
+
+
+def retail(pages: Pages, text: str) -> None:
+    peer, (label, worst) = peer_version("DuckDB", text), worst_query(text)
+    pages.headline("Files and unusual joins",
+                   (f"[Files and unusual joins]({ANALYTICS_ANCHOR}), mean", peer, mean(text)),
+                   (f"{label} query: {worst[0].partition(' ')[2]}", peer, worst[3]))
