@@ -36,7 +36,6 @@ static void print_histogram(const bench_histogram *latency, const char *operatio
 {
     static const double percents[] = {50, 75, 99, 99.9, 99.99};
 
-    if (latency->count == 0) return;
     printf("Microseconds per %s:\nCount: %" PRIu64 " Average: %.4f\n", operation,
            latency->count, bench_histogram_mean(latency) / 1000);
     printf("Min: %" PRIu64 "  Median: %.4f  Max: %" PRIu64 "\nPercentiles:",
@@ -63,7 +62,8 @@ static void print_histograms(const bench_workload *workload, const bench_result 
     if (workload->kind == BENCH_KIND_COMPACT || workload->kind == BENCH_KIND_TRANSACTION)
         name = "op";
     if (workload->kind != BENCH_KIND_MIX) print_histogram(&result->latency, name);
-    for (unsigned op = 0; op < BENCH_OPS; op++) print_histogram(&result->by_op[op], names[op]);
+    for (unsigned op = 0; op < BENCH_OPS; op++)
+        if (result->by_op[op].count) print_histogram(&result->by_op[op], names[op]);
 }
 
 /* Outputs the entries that db_bench counts in MB/s. Returns false if the line has no such rate. */

@@ -90,22 +90,31 @@ static double range_weight(const bench_graph *g, uint64_t range)
     return fmax(0, g->keyrange_a * exp(g->keyrange_b * x) + g->keyrange_c * exp(g->keyrange_d * x));
 }
 
-bench_answer bench_dice_use_graph(bench_dice *dice, const bench_graph *g)
+static double total_weight(const bench_graph *g)
+{
+    double total = 0;
+
+    for (uint64_t i = 0; i < g->keyrange_num; i++) total += range_weight(g, i);
+    return total;
+}
+
+bool bench_graph_has_ranges(const bench_graph *g, const bench_generator *generator)
+{
+    return g->keyrange_num <= generator->count && isnormal(total_weight(g));
+}
+
+void bench_dice_use_graph(bench_dice *dice, const bench_graph *g)
 {
     bench_generator ranges = {.seed = dice->generator->seed, .count = g->keyrange_num};
-    double total = 0, sum = 0;
+    double total = total_weight(g), sum = 0;
 
     dice->graph = g;
-    if (g->keyrange_a == 0 && g->keyrange_c == 0) return BENCH_OK;
-    for (uint64_t i = 0; i < ranges.count; i++) total += range_weight(g, i);
-    if (!isnormal(total) || ranges.count > dice->generator->count)
-        return bench_fail("the key ranges need a positive, finite weight, and at least 1 key each");
+    if (!bench_graph_has_ranges(g, dice->generator)) return;
     for (; dice->ranges < ranges.count; dice->ranges++) {
         sum += range_weight(g, dice->ranges);
         dice->range_ends[dice->ranges] = (float)(sum / total);
     }
     bench_order_init(&dice->range_order, &ranges, SCATTER_PASS, false);
-    return BENCH_OK;
 }
 
 /* Moves an entry into a key range that is drawn by its weight. */

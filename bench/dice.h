@@ -57,8 +57,11 @@ typedef struct bench_dice {
 void bench_dice_init(bench_dice *dice, const bench_mix *mix, const bench_generator *generator,
                      const bench_order *inserts);
 
-/* Replaces the mix with `graph`, which is borrowed. Fails if its key ranges are invalid. */
-bench_answer bench_dice_use_graph(bench_dice *dice, const bench_graph *graph);
+/* Whether the key ranges have a positive, finite weight, and at least 1 key each. */
+bool bench_graph_has_ranges(const bench_graph *graph, const bench_generator *generator);
+
+/* Replaces the mix with `graph`, which is borrowed. */
+void bench_dice_use_graph(bench_dice *dice, const bench_graph *graph);
 
 /*
  * Operation `index`, below the generator's count. With BENCH_LATEST the `number` of what does not

@@ -68,9 +68,13 @@ static bench_answer scan_one(bench_worker *worker, uint64_t code, unsigned lengt
 static uint64_t code_by_age(const bench_worker *worker, const inserts *own, uint64_t age)
 {
     const bench_content *content = &worker->job->stage->content;
+    uint64_t size = bench_content_size(content), number;
 
     if (age < own->count) return 2 * own->numbers[own->count - 1 - age] + 1;
-    return 2 * bench_order_at(&content->order, content->total - 1 - (age - own->count));
+    number = bench_order_at(&content->order, content->total - 1 - (age - own->count));
+    if (content->count[0] == content->total || size == 0) return 2 * number;
+    /* A partial fill never reached the end of its order, so existing entries stand in for it. */
+    return bench_content_code_at(content, number % size);
 }
 
 static bench_answer roll_one(bench_worker *worker, inserts *own, bench_roll roll)

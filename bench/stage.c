@@ -108,7 +108,7 @@ static bench_answer stage_open(bench_stage *stage, bench_durability durability, 
         .value_size = generator->value_size,
         .threads = config->threads + 1,
         .durability = durability,
-        .direct = direct && config->direct,
+        .direct = direct,
         .codec = config->codec,
         .transactions = config->transactions,
         .rocksdb_options = config->rocksdb_options,
@@ -136,7 +136,7 @@ static bench_answer stage_fresh(bench_stage *stage, bench_durability durability,
 
 bench_answer bench_stage_fresh(bench_stage *stage, bench_durability durability)
 {
-    return stage_fresh(stage, durability, true, stage->config->cache_bytes);
+    return stage_fresh(stage, durability, stage->config->direct, stage->config->cache_bytes);
 }
 
 bench_answer bench_stage_cold(bench_stage *stage)
@@ -344,7 +344,8 @@ static bench_answer verify(bench_stage *stage, bool adopts, uint64_t *out_digest
     uint64_t count, want;
     bench_answer answer;
 
-    if (!stage->db && stage_open(stage, config->durability, false, config->cache_bytes) != BENCH_OK)
+    if (!stage->db && stage_open(stage, config->durability, stage->verifies_direct,
+                                 config->cache_bytes) != BENCH_OK)
         return BENCH_FAILED;
     if (stage->engine->session_open(stage->db, &session) != BENCH_OK) return BENCH_FAILED;
     answer = read_all(stage, session, adopts, &count, out_digest);
@@ -369,11 +370,15 @@ bench_answer bench_stage_verify(bench_stage *stage, uint64_t *out_digest)
 
 bench_answer bench_stage_resume(bench_stage *stage)
 {
+    const bench_config *config = stage->config;
     uint64_t digest;
 
     assert(stage->manifest >= 0 && stage->db == NULL);
     bench_content_reset(&stage->content, stage->config->generator.count, 0);
     stage->content.is_timed = true;
     bench_stage_order(stage, false, &stage->content.order);
+    /* Not every file system has direct I/O. Any other error recurs when verify opens the file. */
+    stage->verifies_direct = config->reopens && stage_open(stage, config->durability, true,
+                                                           config->cache_bytes) == BENCH_OK;
     return verify(stage, true, &digest);
 }

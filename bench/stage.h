@@ -48,7 +48,7 @@ typedef struct bench_config {
     const uint64_t *bloom_bits;
     bench_graph graph;
     uint64_t deletes;      /* of a delete workload; 0: as `writes` */
-    uint64_t updates;      /* operations of a uniform mix or of transactions; 0: as `reads` */
+    uint64_t updates;      /* operations of db_bench's read-write workloads; 0: as `reads` */
     uint64_t read_percent; /* of readrandomwriterandom */
     uint64_t transaction_sets;
     uint64_t write_rate, read_rate; /* bytes and reads a second; 0: no limit */
@@ -85,6 +85,7 @@ typedef struct bench_stage {
     uint64_t position; /* of the next workload in the run: each draws other keys */
     uint64_t counted_ns, count_start_ns; /* the time that `totals` covers; that of `before` */
     struct bench_pagecache *keeper; /* borrowed while a workload runs that it bounds; or NULL */
+    bool verifies_direct;  /* verification leaves the kernel's cache as it was */
     int manifest;          /* its descriptor while the directory is claimed, or -1 */
     bench_counters totals; /* of the measured workloads */
     bench_counters before; /* while a workload is being counted; otherwise empty */

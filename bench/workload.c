@@ -253,10 +253,10 @@ static uint64_t operations_of(const bench_stage *stage, const bench_workload *wo
     if (workload->kind != BENCH_KIND_MIX || workload->graph) return config->reads;
     if (workload->mix.insert > 0 || !config->in_place)
         return config->reads > total ? total : config->reads;
-    return workload->mix.chooser == BENCH_UNIFORM ? updates : config->reads;
+    return workload->by_flag || workload->mix.modify == 100 ? updates : config->reads;
 }
 
-static bench_answer job_init(bench_job *job, bench_stage *stage, const bench_workload *workload)
+static void job_init(bench_job *job, bench_stage *stage, const bench_workload *workload)
 {
     const bench_config *config = stage->config;
 
@@ -275,7 +275,7 @@ static bench_answer job_init(bench_job *job, bench_stage *stage, const bench_wor
     if (bench_workload_is_timed(workload, config)) job->duration_s = config->duration_s;
     if (workload->scans)
         job->scan_digest = bench_stage_digest(stage, 0, bench_content_size(&stage->content));
-    if (workload->kind != BENCH_KIND_MIX) return BENCH_OK;
+    if (workload->kind != BENCH_KIND_MIX) return;
     job->mix = workload->mix;
     if (workload->by_flag) {
         job->mix.read = (unsigned)config->read_percent;
@@ -283,10 +283,8 @@ static bench_answer job_init(bench_job *job, bench_stage *stage, const bench_wor
     }
     /* The data set determines which keys are hot, and the job which of them are drawn. */
     bench_dice_init(&job->dice, &job->mix, &config->generator, &job->order);
-    if (workload->graph && bench_dice_use_graph(&job->dice, &config->graph) != BENCH_OK)
-        return BENCH_FAILED;
+    if (workload->graph) bench_dice_use_graph(&job->dice, &config->graph);
     job->dice.generator = &job->draws;
-    return BENCH_OK;
 }
 
 /* Deals the operations out to the workers; a scan is everybody's whole. */
@@ -402,6 +400,8 @@ static bench_answer content_change(const bench_job *job, const bench_worker *wor
     if (workload->kind == BENCH_KIND_WRITE && !job->duration_s && job->operations == total &&
         stage->content.count[1] == 0) {
         bench_content_reset(&stage->content, total, workload->remove ? 0 : job->generation);
+        /* An emptied database is comparable again, unless it has the data set of another run. */
+        if (workload->remove) stage->content.is_timed = stage->config->use_existing;
         return BENCH_OK;
     }
     for (const bench_worker *w = workers; w < workers + threads && answer == BENCH_OK; w++)
@@ -550,10 +550,10 @@ bench_answer bench_workload_run(bench_stage *stage, const bench_workload *worklo
     bench_point end = {0};
     bench_job job;
 
-    if (precondition(stage, workload) != BENCH_OK || job_init(&job, stage, workload) != BENCH_OK)
-        return BENCH_FAILED;
+    if (precondition(stage, workload) != BENCH_OK) return BENCH_FAILED;
     workers = calloc(count, sizeof *workers);
     if (workers == NULL) return bench_fail("out of memory");
+    job_init(&job, stage, workload);
     job_deal(&job, workers, threads, count);
     answer = run_beside(&job, workers, count, &start, &end);
     if (answer == BENCH_OK) {

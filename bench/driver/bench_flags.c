@@ -36,6 +36,9 @@ static const char standard_workloads[] =
     "fillseq,fillrandom,overwrite,readrandom,readmissing,readseq,readreverse,seekrandom,"
     "readwhilewriting,deleterandom,fillsync";
 
+/* Release 0.4.0 took any value for these flags, so an invalid one is a note and not an error. */
+static const char lenient_flags[] = "benchmark_*_rate_limit sine_* keyrange_*";
+
 bool bench_name_matches(const char *patterns, const char *name)
 {
     while (patterns && *patterns) {
@@ -95,15 +98,17 @@ static bench_answer take_mib(bench_flags *flags, const struct flag *flag, const 
 static bench_answer parse_real(const char *text, double min, double max, double *out)
 {
     char *end;
+    const double number = strtod(text, &end);
 
-    *out = strtod(text, &end);
-    if (end != text && !*end && *out >= min && *out <= max) return BENCH_OK;
-    return bench_fail("must be between %g and %g", min, max);
+    if (end == text || *end || !(number >= min && number <= max))
+        return bench_fail("must be between %g and %g", min, max);
+    *out = number;
+    return BENCH_OK;
 }
 
 static bench_answer take_real(bench_flags *flags, const struct flag *flag, const char *text)
 {
-    return parse_real(text, -1e9, 1e9, field_of(flags, flag));
+    return parse_real(text, -1e18, 1e18, field_of(flags, flag));
 }
 
 static bench_answer take_weight(bench_flags *flags, const struct flag *flag, const char *text)
@@ -113,7 +118,7 @@ static bench_answer take_weight(bench_flags *flags, const struct flag *flag, con
 
 static bench_answer take_percent(bench_flags *flags, const struct flag *flag, const char *text)
 {
-    double ratio;
+    double ratio = 0;
 
     if (parse_real(text, 0, 1, &ratio) != BENCH_OK) return BENCH_FAILED;
     *(unsigned *)field_of(flags, flag) = (unsigned)fmax(1, round(ratio * 100));
@@ -260,7 +265,7 @@ static const struct flag table[] = {
     {"value_size", SIZE(value_size, BENCH_VALUE_MIN, BENCH_VALUE_MAX), "bytes in a value (100)"},
     {"compression_ratio", "X", take_percent, AT(config.generator.random_percent),
      "fraction that a value compresses to (0.5)"},
-    {"seed", NUMBER(seed, 0, UINT64_MAX), "random seed (0: a new one for each run)"},
+    {"seed", NUMBER(config.seed, 0, UINT64_MAX), "random seed (a new one for each run)"},
     {"threads", NUMBER(threads, 1, 512), "worker threads (1)"},
     {"batch_size batch", NUMBER(config.batch, 1, UINT64_MAX),
      "writes per commit, reads per snapshot (1)"},
@@ -375,6 +380,7 @@ static bench_answer take_flag(bench_flags *flags, const char *const **cursor)
 {
     const char *argument = *(*cursor)++, *next = **cursor, *value = strchr(argument, '=');
     char *name = flags->given[flags->given_count].name, reason[256];
+    const char *problem = "needs a value";
     const struct flag *flag;
 
     if (*argument != '-')
@@ -399,9 +405,16 @@ static bench_answer take_flag(bench_flags *flags, const char *const **cursor)
     }
     if (value && !*value && bench_name_matches("db merge_operator undefok", name)) return BENCH_OK;
     flags->given_count++;
-    if (!value && flag->value) return bench_fail("--%s needs a value", name);
-    if (flag->take(flags, flag, value ? value : "1") == BENCH_OK) return BENCH_OK;
-    (void)snprintf(reason, sizeof reason, "%s", bench_errmsg());
+    if (value || !flag->value) {
+        if (flag->take(flags, flag, value ? value : "1") == BENCH_OK) return BENCH_OK;
+        problem = bench_errmsg();
+    }
+    if (bench_name_matches(lenient_flags, name)) {
+        (void)snprintf(flags->given[flags->given_count - 1].problem, sizeof flags->given->problem,
+                       "%s", problem);
+        return BENCH_OK;
+    }
+    (void)snprintf(reason, sizeof reason, "%s", problem);
     return bench_fail("--%s %s", name, reason);
 }
 
@@ -434,7 +447,8 @@ static bench_answer complete(bench_flags *flags)
     config->cache_bytes -= config->cache_bytes % MIB;
     flags->is_cache_raised = config->cache_bytes == 0;
     if (flags->is_cache_raised) config->cache_bytes = MIB;
-    config->seed = config->generator.seed = flags->seed ? flags->seed : bench_new_seed();
+    if (!bench_flags_given(flags, "seed")) config->seed = bench_new_seed();
+    config->generator.seed = config->seed;
     /* db_bench does not verify, so it starts a workload without the pages that this reads. */
     config->reopens = !flags->program->compares;
     config->is_paced = config->write_rate || config->read_rate || config->sine.paces_writes ||

@@ -14,12 +14,12 @@ typedef struct bench_flags {
     const bench_workload *workloads[BENCH_LIST_MAX];
     size_t engine_count, workload_count;
     uint64_t key_size, value_size, threads, inflight, repeat, block_size, bloom_bits;
-    uint64_t seed; /* 0: each run has a new one */
     const char *db, *report, *merge_operator, *undefok; /* or NULL */
     bool json, histogram, statistics, keep_db, progress, disk, help, is_cache_raised;
     /* The flags on the command line, without those that ask for the default with -1. */
     struct {
         char name[BENCH_FLAG_NAME_SIZE];
+        char problem[48]; /* why its value is ignored, or "" */
         bool lacks_counterpart, is_unknown;
     } given[BENCH_FLAGS_MAX];
     size_t given_count;

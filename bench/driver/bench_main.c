@@ -10,12 +10,13 @@
 #include <unistd.h>
 
 #include "bench/db_bench.h"
+#include "bench/dice.h"
 #include "bench/driver/differences.h"
 #include "bench/driver/html_report.h"
 #include "bench/driver/ownership.h"
 #include "bench/measure.h"
 
-enum { LARGE_VALUE_SIZE = 100000, LARGE_DIVISOR = 1000, IMPLICIT_FILL_MAX = 1 << 30 };
+enum { LARGE_VALUE_SIZE = 100000, LARGE_DIVISOR = 1000 };
 
 struct run {
     bench_flags flags;
@@ -58,7 +59,10 @@ static bench_answer resume(struct run *run, bench_stage *stage)
         bench_note(run->notes, "the existing database sets --num=%" PRIu64 " --key_size=%zu "
                                "--value_size=%zu and the compression",
                    data->count, data->key_size, data->value_size);
-    return bench_stage_resume(stage);
+    if (bench_stage_resume(stage) != BENCH_OK) return BENCH_FAILED;
+    if (asked->reopens && !stage->verifies_direct)
+        bench_note(run->notes, "without direct I/O, verification warms the kernel's cache");
+    return BENCH_OK;
 }
 
 static void print_head(struct run *run, const bench_stage *stage)
@@ -123,15 +127,12 @@ static bench_answer prepare_data(struct run *run, bench_stage *stage, const benc
                        stage->content.count[0], data->count);
         return BENCH_OK;
     }
-    if (run->config.in_place &&
-        data->count > IMPLICIT_FILL_MAX / (data->key_size + data->value_size))
-        return bench_fail("there is no data, and --num asks for over 1 GiB; begin --benchmarks "
-                          "with a fill workload, or pass --use_existing_db");
+    if (!stage->db)
+        bench_note(run->notes, "a new database is filled before %s, outside the measured time: "
+                               "%" PRIu64 " keys, %.1f MiB", work->name, data->count,
+                   (double)data->count * (double)(data->key_size + data->value_size) / 1048576);
     if (run->flags.program->compares)
         bench_report_filled(&run->report, stage->engine->name, work->name, data->count);
-    else
-        bench_note(run->notes, "a new database is filled before %s, outside the measured time",
-                   work->name);
     return bench_stage_fill(stage);
 }
 
@@ -156,6 +157,10 @@ static bench_answer run_workload(struct run *run, bench_stage *stage, size_t at)
         return BENCH_OK;
     }
     if (workload->fresh) choose_data_set(run, workload);
+    if (workload->graph && !bench_graph_has_ranges(&run->config.graph, &run->config.generator) &&
+        bench_flags_given(flags, "keyrange_*"))
+        bench_note(run->notes, "the --keyrange flags have no effect: the ranges need a positive, "
+                               "finite weight, and at least 1 key each");
     stage->position = at;
     if (prepare_data(run, stage, workload) != BENCH_OK ||
         bench_workload_run(stage, workload, results, &sides) != BENCH_OK)
@@ -167,6 +172,9 @@ static bench_answer run_workload(struct run *run, bench_stage *stage, size_t at)
         if (flags->report && bench_html_add(&run->html, engine->name, result) != BENCH_OK)
             return BENCH_FAILED;
     }
+    if (workload->kind == BENCH_KIND_MIX && results[0].absent)
+        bench_note(run->notes, "%" PRIu64 " operations of %s did not find their key",
+                   results[0].absent, workload->name);
     bench_report_sum(&run->report, at, engine->name, &results[0]);
     run->report.sums[at].workload = workload->name;
     return fflush(stdout) == 0 ? BENCH_OK : bench_fail("cannot print: %s", strerror(errno));
@@ -216,7 +224,7 @@ static void run_engines(struct run *run)
     if (has_fields)
         bench_report_head(&run->report, &flags->config, flags->engines, flags->engine_count);
     for (run->number = 1; run->number <= flags->repeat; run->number++) {
-        if (run->number > 1 && !flags->seed) {
+        if (run->number > 1 && !bench_flags_given(flags, "seed")) {
             run->flags.config.generator.seed = ++run->flags.config.seed;
             memset(run->report.sums, 0, sizeof run->report.sums);
         }

@@ -74,6 +74,9 @@ static void note_workloads(FILE *notes, const bench_flags *flags)
     for (size_t i = 0; config->duration_s && i < flags->workload_count; i++)
         if (!bench_workload_is_timed(flags->workloads[i], config))
             bench_note(notes, "--duration does not apply to %s", flags->workloads[i]->name);
+        else if (flags->workloads[i]->mix.insert)
+            bench_note(notes, "%s ends before --duration if it reaches --reads or --num operations",
+                       flags->workloads[i]->name);
 }
 
 void bench_note_differences(FILE *notes, const bench_flags *flags)
@@ -81,6 +84,11 @@ void bench_note_differences(FILE *notes, const bench_flags *flags)
     for (size_t i = 0; i < flags->given_count; i++)
         if (flags->given[i].lacks_counterpart || strcmp(flags->given[i].name, "block_size") == 0)
             bench_note(notes, "--%s has no counterpart and no effect", flags->given[i].name);
+        else if (*flags->given[i].problem)
+            bench_note(notes, "--%s has no effect: it %s", flags->given[i].name,
+                       flags->given[i].problem);
+    if (flags->config.seed == 0)
+        bench_note(notes, "--seed=0 repeats its keys, unlike in db_bench; omit it for new ones");
     for (size_t i = 0; i < flags->engine_count; i++) note_engine(notes, flags, flags->engines[i]);
     if (flags->is_cache_raised) bench_note(notes, "--cache_size is raised to the minimum, 1 MiB");
     if (flags->threads > 1 && !flags->config.duration_s)

@@ -36,7 +36,7 @@ static const char inert[] =
     "num_*_pri_threads prefix_size keys_per_prefix use_plain_table perf_level stats_level "
     "stats_interval stats_per_interval stats_dump_period_sec report_file report_interval_seconds "
     "multiread_batched value_k value_sigma value_theta mix_max_value_size *_cache *_cache_* "
-    "cache_*_pool_ratio cache_type cache_uri simcache_size tiered_adm_policy "
+    "cache_*_pool_ratio cache_type cache_uri simcache_size tiered_adm_policy keyrange_* sine_* "
     "uncache_aggressiveness *manifest* *index* *block_align* *_data_block data_block_* "
     "metadata_block_size read_amp_bytes_per_bit uniform_cv_threshold "
     "max_write_buffer_size_to_maintain compression_manager compression_*zstd* "

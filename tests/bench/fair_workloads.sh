@@ -24,7 +24,7 @@ distinct_checksums()
 
 is "$(distinct_checksums --benchmarks=readmissing,readmissing --repeat=2)" 8 \
     "each workload, repetition and run draws new keys"
-is "$(distinct_checksums --benchmarks=readmissing,readmissing --seed=7)" 2 "a seed repeats a run"
+is "$(distinct_checksums --benchmarks=readmissing,readmissing --seed=0)" 2 "any seed repeats a run"
 bench --benchmarks=fillrandom --writes=250 --seed=1
 for seed in 2 2 3; do
     bench --benchmarks=readrandom --reads=5000 --use_existing_db --seed=$seed
@@ -34,20 +34,42 @@ is "$(uniq found | grep -c found)" 2 "the seed also applies to an existing datab
 bench --benchmarks=readseq,stats --use_existing_db --json
 ok "verification leaves no warm cache" test "$(field cache.miss)" -gt 0
 
+file=db/sdb_bench-sdb/data/bench.sdb
+bench --benchmarks=fillseq --value_size=16K
+if dd if=$file iflag=nocache count=0 2>/dev/null &&
+    dd if=$file iflag=direct count=1 >/dev/null 2>&1 &&
+    [ "$(fincore -nbro RES $file 2>/dev/null)" = 0 ]; then
+    bench --benchmarks=stats --use_existing_db
+    is "$status:$(($(fincore -nbro RES $file) < 4000000))" 0:1 "nor does it warm the kernel's"
+else
+    skip "the kernel's cache cannot be emptied and inspected"
+fi
+
 reads=readseq,readreverse,seekrandom,readwhilescanning
 bench --num=8000000000000 --writes=40 --reads=100 --benchmarks=fillrandom,$reads,ycsbe,updaterandom
 like "$status:$out" '0:*readseq * 40 operations*readreverse * 40 operations*(0 of 100 found)*' \
     "a small part of a huge --num is measured as it is"
 like "$err" '*readseq starts with 40 of the 8000000000000 keys*' "with a note"
-bench --num=8000000000000 --benchmarks=readseq
-like "$status:$err" '1:*over 1 GiB*' "a large fill must be asked for"
 bench --benchmarks=readrandom,readmissing --use_existing_db --use_existing_keys
 like "$status:$out" '0:*(500 of 500 found)*' "--use_existing_keys, on the database that was left"
+# The unknown policy makes the fill fail before it writes.
+bench --num=2097152 --value_size=1008 --benchmarks=readseq --cache_policy=absent
+like "$err" '*filled before readseq*2097152 keys, 2048.0 MiB*unknown sdb cache policy*' \
+    "a large fill is announced, and then begins"
+bench --benchmarks=fillrandom,ycsbd,mixed --writes=50
+unlike "$err" '*of ycsbd did not find*' "ycsbd reads keys that exist"
+like "$status:$out$err" '0:*mixed * 500 operations*of mixed did not find*' "a mix reports misses"
+bench --benchmarks=mixgraph --benchmark_write_rate_limit=-1 --sine_a --sine_x=1 --sine_d=2e9 \
+    --sine_mix_rate --keyrange_num=0 --keyrange_num=501 --keyrange_dist_a=1
+like "$status:$err" '0:*limit has no*sine_a has no*sine_x has no*num has no*flags have no effect*' \
+    "values that release 0.4.0 accepted get a note"
 bench --benchmarks=fillseq,deleteseq,$reads --report=empty.html
 like "$status:$out" '0:*readseq * 0 ops/sec * 0 operations*' "an empty database has no rate"
 is "$(grep -cwE 'nan|inf' empty.html)" 0 "and a finite report"
 bench --benchmarks=fillseq,deleterandom,readseq,seekrandom --deletes=200 --reverse_iterator
 like "$status:$out" '0:*deleterandom * 200 operations*readseq * 300 operations*' "--deletes"
+bench --benchmarks=readwhilewriting,deleteseq,overwrite --json
+like "$out" '*"workloads":*"overwrite"*' "checksums resume after the database is emptied"
 bench --benchmarks=seekrandom --seed=1 --json
 forward=$(field checksum)
 bench --benchmarks=seekrandom --seed=1 --json --reverse_iterator=true

@@ -94,12 +94,12 @@ START_TEST(key_ranges_follow_their_weights)
     ck_assert(!PARSE("--num=1000", "--keyrange_num=10", "--keyrange_dist_a=1", "--seed=1",
                      "--keyrange_dist_b=-0.693"));
     bench_dice_init(&dice, &unused, &flags.config.generator, &(bench_order){0});
-    ck_assert(!bench_dice_use_graph(&dice, &flags.config.graph));
+    bench_dice_use_graph(&dice, &flags.config.graph);
     for (unsigned i = 0; i < ROUNDS; i++)
         hottest += bench_dice_roll(&dice, i).number / 100 == bench_order_at(&dice.range_order, 0);
     ck_assert_double_eq_tol(hottest / (double)ROUNDS, 0.5, 0.02);
     flags.config.graph.keyrange_b = 1e9;
-    ck_assert(bench_dice_use_graph(&dice, &flags.config.graph));
+    ck_assert(!bench_graph_has_ranges(&flags.config.graph, &flags.config.generator));
 }
 END_TEST
 
