@@ -153,7 +153,7 @@ class Worker:
     def is_nesting(self) -> bool:
         """Return whether a new block would be a savepoint. That of a child task is separate."""
         place = self._open_place()
-        task = place and place.open_scope().task
+        task = place.open_scope().task if place else None
         return task is not None and (task is asyncio.current_task() or task.done())
 
     @contextmanager
