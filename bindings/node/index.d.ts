@@ -13,7 +13,7 @@ declare class Connection {
   /** Cancels pending asynchronous calls, and rolls back an open transaction. */
   close(): this;
 
-  /** Prepares one SQL statement. Behind asynchronous calls, errors may come at its first use. */
+  /** Prepares one SQL statement. Behind a long or blocked call, its first use reports errors. */
   prepare<Params extends unknown[] | {} = unknown[], Row = unknown>(sql: string):
     Params extends unknown[] ? Database.Statement<Params, Row> : Database.Statement<[Params], Row>;
   /** Prepares it in the background, and always reports its errors. */

@@ -19,7 +19,6 @@ class AsyncTransaction {
   #scope;
   #isNested;
   #isCommitting = false;
-  #isBodyRunning = false;
   /** @type {Set<unknown>} The iterators that were open before it, which unsafeMode() allows. */
   #earlier = new Set();
 
@@ -84,19 +83,10 @@ class AsyncTransaction {
     /** @param {unknown} listener */
     const bind = listener =>
       context.bind(/** @type {() => unknown} */ (check.callable(listener, 'the listener')));
-    const call = async () => {
-      this.#isBodyRunning = true;
-      try {
-        return await body({ bind });
-      } finally {
-        this.#isBodyRunning = false;
-        if (scope.state === 'failed') scope.aborted = null;
-      }
-    };
     if (scope.aborted) throw scope.aborted.error;
     return new Promise((resolve, reject) => {
       scope.onAbort = reject;
-      call().then(resolve, reject);
+      Promise.resolve(body({ bind })).then(resolve, reject);
     });
   }
 
@@ -113,7 +103,6 @@ class AsyncTransaction {
       return await this.#callAndEnd(body);
     } finally {
       stopListening();
-      if (!this.#isBodyRunning) this.#scope.aborted = null;
     }
   }
 
@@ -150,9 +139,9 @@ async function transactionAsync(connection, body, options) {
   const mode =
     check.choice(given.mode ?? 'immediate', 'the option "mode"', ['immediate', 'deferred']);
   connection.checkMaySubmit();
-  ownership.checkNotRefused();
+  ownership.checkMayBegin();
   return ownership.whenHeld(async () => {
-    ownership.checkNotRefused();
+    ownership.checkMayBegin();
     return ownership.hold(scope => new AsyncTransaction(connection, scope).run(fn, mode, signal));
   }, connection.timeout, signal);
 }

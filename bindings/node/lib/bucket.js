@@ -7,7 +7,7 @@ const { BatchIterator, iterateBatches } = require('./cursor');
 const { SqliteError } = require('./errors');
 const { Op } = require('./native');
 const { Access } = require('./scheduler');
-const { takeSignalOption } = require('./signals');
+const { takeSignalOption, unlessAborted } = require('./signals');
 const { Slot } = require('./slot');
 const { reader } = require('./wire');
 
@@ -102,12 +102,15 @@ class Bucket {
       throw new TypeError('the source must be a stream or another iterable of chunks');
     }
     const slot = new Slot(connection);
-    try {
+    const copy = async () => {
       // Nothing is awaited before the loop, which would leave a stream's early error unhandled.
       for await (const chunk of source) {
         await connection.callAsync(Op.writeObject,
           [this.#name, slot.number, check.bytes(chunk, 'a chunk')], signal);
       }
+    };
+    try {
+      await unlessAborted(copy(), signal);
       return await connection.ask(Op.commitObject, [...target, slot.number], readVersion, signal);
     } finally {
       slot.release();

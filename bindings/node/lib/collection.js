@@ -311,7 +311,7 @@ class Collection {
     }
     const conditions = checkDocument(filter, 'the filter');
     const read = (/** @type {unknown} */ id) => this.findOne({ _id: { $eq: id } }, { projection });
-    return this.#transactions.runAsOneWrite(() => {
+    return this.#transactions.run('BEGIN IMMEDIATE', () => {
       const match = this.findOne(conditions, { sort, projection: { _id: 1 } });
       const before = match && returnDocument === 'before' ? read(match._id) : null;
       // The positional operator `$` needs the original conditions.
@@ -363,7 +363,7 @@ class Collection {
   }
 
   drop() {
-    return this.#transactions.runAsOneWrite(() => {
+    return this.#transactions.run('BEGIN IMMEDIATE', () => {
       const exists = this.#connection.call(Op.findCollection, this.#name).number() !== 0;
       if (exists) this.#connection.call(Op.exec, `DROP TABLE ${quoteName(this.#name)}`);
       return exists;

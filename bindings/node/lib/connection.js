@@ -14,7 +14,7 @@ const { Access, Scheduler } = require('./scheduler');
 const { Session } = require('./session');
 const { checkSignal } = require('./signals');
 
-/** @import { Job } from './scheduler' */
+/** @import { Job, JobOptions } from './scheduler' */
 /** @import { Task } from './session' */
 
 const REKEY = /rekey\b/i;
@@ -56,8 +56,8 @@ class Connection extends Session {
   isInCallback = false;
   isUnsafe = false;
   bigints = false;
-  /** How many synchronous transactions are between their BEGIN and their end, inclusive. */
-  synchronousTransactions = 0;
+  /** Advances with each SQL call that may change the schema. */
+  schemaEpoch = 0;
   /** How many are running. */
   transactionFunctions = 0;
   /** Whether a function of runTransaction() is running, whose calls must not commit singly. */
@@ -131,7 +131,7 @@ class Connection extends Session {
     this.checkOpen();
     this.ownership.checkNotFailed(this.inTransaction);
     if (!this.ownership.callerHolds) throw new TypeError(NOT_OWNER);
-    this.refusesWrites = !this.synchronousTransactions && this.ownership.callerOutlivedRollback;
+    this.refusesWrites = this.ownership.callerOutlivedRollback;
   }
 
   /** Must precede a synchronous request. */
@@ -213,12 +213,12 @@ class Connection extends Session {
    * run it, `newTask` is called again for this session.
    * @template T
    * @param {number} access @param {(session: Session) => Task<T>} newTask @param {unknown} [signal]
-   * @param {Session} [reader] One that the caller has to itself.
+   * @param {JobOptions} [options]
    */
-  submit(access, newTask, signal, reader) {
+  submit(access, newTask, signal, options) {
     const checked = checkSignal(signal);
     this.checkMaySubmit();
-    return this.scheduler.submit(access, newTask, checked, reader);
+    return this.scheduler.submit(access, newTask, checked, options);
   }
 
   /**
@@ -232,7 +232,8 @@ class Connection extends Session {
       if (first.isReader && !this.readers.canHoldAnother) throw NEEDS_MAIN;
       return newTask(first);
     }, signal);
-    return this.submit(Access.MAIN_READ, newTask, signal, session.isReader ? session : undefined);
+    const reader = session.isReader ? session : undefined;
+    return this.submit(Access.MAIN_READ, newTask, signal, { reader });
   }
 
   /** For a request without results. @param {number} operation @param {unknown[]} values */
@@ -244,10 +245,11 @@ class Connection extends Session {
    * Runs one request in the background, and returns what `read` makes of its reply.
    * @template T
    * @param {number} operation @param {unknown[]} values @param {() => T} read
-   * @param {unknown} [signal]
+   * @param {unknown} [signal] @param {number} [access] @param {JobOptions} [options]
    */
-  async ask(operation, values, read, signal, access = Access.WRITE) {
-    return this.submit(access, session => requestTask(session, operation, values, read), signal);
+  async ask(operation, values, read, signal, access = Access.WRITE, options = undefined) {
+    return this.submit(access, session => requestTask(session, operation, values, read), signal,
+      options);
   }
 
   // ---- clones and closing

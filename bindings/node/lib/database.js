@@ -12,6 +12,7 @@ const check = require('./check');
 const { Collection, isCollection } = require('./collection');
 const { Connection } = require('./connection');
 const { encodeCypher, readCypherResult } = require('./cypher');
+const { effectsOf } = require('./effects');
 const { defineAggregate, defineScalar } = require('./functions');
 const { Keyspace, keyspaceNames } = require('./keyspace');
 const { Op } = require('./native');
@@ -138,16 +139,20 @@ class Database {
   /** @param {unknown} sql */
   exec(sql) {
     this[CONNECTION].checkMayWrite();
-    this[CONNECTION].closeClonesBefore(check.string(sql, 'the SQL'));
-    this[CONNECTION].call(Op.exec, sql);
+    const text = check.string(sql, 'the SQL'), effects = effectsOf(text);
+    this[CONNECTION].closeClonesBefore(text);
+    this[CONNECTION].ready();
+    if (effects.mayChangeSchema) this[CONNECTION].schemaEpoch++;
+    this[CONNECTION].call(Op.exec, text);
     return this;
   }
 
   /** @param {unknown} sql @param {unknown} [signal] */
   async execAsync(sql, signal) {
     this[CONNECTION].checkMayWrite();
-    this[CONNECTION].closeClonesBefore(check.string(sql, 'the SQL'));
-    await this[CONNECTION].callAsync(Op.exec, [sql], signal);
+    const text = check.string(sql, 'the SQL'), effects = effectsOf(text);
+    this[CONNECTION].closeClonesBefore(text);
+    await this[CONNECTION].ask(Op.exec, [text], () => {}, signal, Access.WRITE, effects);
   }
 
   /** @param {unknown} source @param {unknown} [options] */

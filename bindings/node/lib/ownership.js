@@ -5,8 +5,8 @@
 // its function starts, and all other code is in the root scope. The innermost scope that has begun
 // holds the connection. Calls from an outer scope wait in that scope's queue, in FIFO order.
 //
-// Work that outlives a scope belongs to the enclosing one. After a rollback it can write only in a
-// transaction of its own, because it would otherwise commit a part of the failed one.
+// Work that outlives a scope belongs to the enclosing one. After a rollback it can only read,
+// because a write or a new transaction would commit a part of the failed one.
 'use strict';
 
 const { AsyncLocalStorage, AsyncResource } = require('node:async_hooks');
@@ -20,7 +20,7 @@ const { callerWasRefused, leaveRefusedCall } = require('./synchronous-call');
  * @property {Scope | null} parent
  * @property {'starting' | 'open' | 'committed' | 'failed'} state
  * @property {boolean} isEnding Its commit or rollback is in line, so it takes no more calls.
- * @property {{error: unknown} | null} aborted Set by a signal, until its function has returned.
+ * @property {{error: unknown} | null} aborted Set by a signal, until the scope has ended.
  * @property {(error: unknown) => void} onAbort
  * @property {List<() => void>} waiters
  * @property {number} childBeganAt When the latest scope directly inside it began.
@@ -91,6 +91,11 @@ class Ownership {
     if (aborted) throw aborted.error;
   }
 
+  checkMayBegin() {
+    this.checkNotRefused();
+    if (this.callerOutlivedRollback) throw rolledBack();
+  }
+
   /** Also throws if an error has ended the caller's transaction. @param {boolean} inTransaction */
   checkNotFailed(inTransaction) {
     this.checkNotRefused();
@@ -115,7 +120,7 @@ class Ownership {
 
   /**
    * Calls `retry` when the caller's scope gets the connection or ends. The timeout applies to each
-   * transaction ahead of the caller. Returns a function that ends the wait.
+   * transaction ahead of the caller. Returns a function that ends the wait, as `onTimeout` may.
    * @param {() => void} retry @param {number} timeout @param {(error: Error) => void} onTimeout
    */
   wait(retry, timeout, onTimeout) {
@@ -133,7 +138,6 @@ class Ownership {
       if (remaining > 0) {
         timer = setTimeout(checkHolder, remaining);
       } else if (!scope.isEnding) {
-        leave();
         onTimeout(new SqliteError(
           `another task's transaction has held the connection for ${timeout} ms`, 'SQLITE_BUSY'));
       }
@@ -179,6 +183,7 @@ class Ownership {
       return await scopes.run(new Map(scopes.getStore()).set(this, scope), body, scope);
     } finally {
       if (!hasEnded(scope)) scope.state = 'failed';
+      scope.aborted = null;
       this.#resumeWaiters();
     }
   }

@@ -6,6 +6,7 @@
 // text share a plan, and one whose plan was evicted prepares it again.
 'use strict';
 
+const { effectsOf } = require('./effects');
 const { Op } = require('./native');
 const { Parameters } = require('./parameters');
 const { Shape } = require('./rows');
@@ -26,6 +27,8 @@ class Plan {
   wasUsed = false;
   /** Whether the next fields are known. */
   isDescribed = false;
+  /** The connection's, when it was prepared. */
+  schemaEpoch = 0;
   returnsRows = false;
   isReadonly = false;
   parameters = new Parameters([]);
@@ -34,6 +37,7 @@ class Plan {
   /** @param {string} source */
   constructor(source) {
     this.source = source;
+    this.effects = effectsOf(source);
     /** Other read-only statements, such as PRAGMA, may change the connection. */
     this.isQuery = QUERY.test(source.replace(BLANK, ''));
   }
@@ -120,6 +124,7 @@ class Plans {
     plan.isReadonly = reader.number() !== 0;
     plan.parameters = new Parameters(reader.strings(), reader.number() !== 0);
     plan.isDescribed = true;
+    plan.schemaEpoch = this.#session.main.schemaEpoch;
     return reader.number() !== 0;
   }
 

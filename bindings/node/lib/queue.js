@@ -5,6 +5,7 @@
 const check = require('./check');
 const { Op } = require('./native');
 const { retain } = require('./parameters');
+const { Access } = require('./scheduler');
 const { checkSignal, takeSignalOption } = require('./signals');
 const { reader } = require('./wire');
 
@@ -118,8 +119,9 @@ class Queue {
     const given = check.options(options, [...RECEIVE_OPTIONS, 'signal']);
     const deadline = deadlineOf(given.wait ?? 0), signal = checkSignal(given.signal);
     const values = [this.#name, ...encodeReceive(given)];
-    const take = () =>
-      connection.ask(Op.receiveMessages, values, () => this.#readMessages(), signal);
+    const expiry = given.wait ? { deadline, result: [] } : undefined;
+    const take = () => connection.ask(Op.receiveMessages, values, () => this.#readMessages(),
+      signal, Access.WRITE, { expiry });
     const isFree = !connection.callerInTransaction && !ownership.callerTransaction &&
       !ownership.callerOutlivedRollback;
     if (!(given.wait && isFree && receivers.has(this.#name))) {

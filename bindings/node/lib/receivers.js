@@ -7,13 +7,11 @@
 
 const { List } = require('./list');
 const { Op } = require('./native');
-const { checkSignal, onAbort } = require('./signals');
+const { TIMER_MAX_MS, checkSignal, onAbort } = require('./signals');
 const { reader } = require('./wire');
 
 /** @import { Connection } from './connection' */
 /** @typedef {{wake(): void, fail(error: unknown): void}} Receiver */
-
-const TIMER_MAX_MS = 2 ** 31 - 1;
 
 class Receivers {
   #connection;

@@ -3,9 +3,9 @@
 //
 // Every call is a job, and takes a place in the main session's line as soon as no other task's
 // transaction is open. The main session runs the first job of that line. A read outside a
-// transaction is also offered to the readers. It keeps its place until it ends or turns out to be
-// slow, so later writes stay invisible to it, and it runs in order if only the main session can
-// answer it.
+// transaction is also offered to the readers. It keeps its place until it ends, or has its snapshot
+// and turns out to be slow. Later writes therefore stay invisible to it, and it runs in order if
+// only the main session can answer it. A read after a pending plain BEGIN is not offered.
 //
 // A barrier is a job in the line that may write, outside transactionAsync(). A read starts after
 // the barriers that precede it, unless the main session is waiting for a lock.
@@ -15,7 +15,7 @@ const assert = require('node:assert');
 const { AsyncResource } = require('node:async_hooks');
 const { NEEDS_MAIN } = require('./errors');
 const { List } = require('./list');
-const { onAbort } = require('./signals');
+const { TIMER_MAX_MS, onAbort } = require('./signals');
 
 /** @import { Connection } from './connection' */
 /** @import { Entry } from './list' */
@@ -28,6 +28,20 @@ const { onAbort } = require('./signals');
  */
 const Access = { READ: 0, UNKNOWN: 1, MAIN_READ: 2, WRITE: 3, CONTROL: 4 };
 
+/** How long finishShortJobs() may block. */
+const SHORT_WAIT_MS = 50;
+/** How long a blocking wait stays with one session: if others may end the wait too, and if not. */
+const POLL_MS = 1, WAIT_SLICE_MS = 1000;
+
+/**
+ * @typedef {object} JobOptions
+ * @property {Session} [reader] One that the caller has to itself.
+ * @property {boolean} [mayBegin] See effects.js.
+ * @property {boolean} [mayChangeSchema]
+ * @property {{deadline: number, result: unknown}} [expiry] Replaces the connection's timeout, and
+ *   its error, in a wait for another task's transaction.
+ */
+
 class Job {
   /** The caller's, in which the task and its callbacks run. */
   context = new AsyncResource('sdb');
@@ -39,6 +53,10 @@ class Job {
   cancelled = null;
   /** On a reader, nothing waits for it any more. On the main session, it has waited for a lock. */
   isSlow = false;
+  /** Whether finishShortJobs() has given up on it. */
+  isLong = false;
+  /** Whether its wait for another task's transaction timed out while it was offered. */
+  isOverdue = false;
   /** Whether it is running on a reader, or waiting for one. */
   isOffered = false;
   /** Whether a reader has passed its statement to the option `verbose`. */
@@ -59,12 +77,18 @@ class Job {
   /**
    * @param {number} access @param {(session: Session) => Task<unknown>} newTask
    * @param {(value: any) => void} resolve @param {(error: unknown) => void} reject
+   * @param {JobOptions} options
    */
-  constructor(access, newTask, resolve, reject) {
+  constructor(access, newTask, resolve, reject, options) {
+    this.options = options;
     this.access = access;
     this.newTask = newTask;
     this.resolve = resolve;
     this.reject = reject;
+  }
+
+  get isRead() {
+    return this.access === Access.READ || this.access === Access.MAIN_READ;
   }
 }
 
@@ -78,6 +102,12 @@ class Scheduler {
   #offers = new List();
   /** @type {Job[]} Those that have. */
   #reading = [];
+  /** @type {Set<Job>} The unfinished jobs that may open a shared transaction. */
+  #begins = new Set();
+  /** @type {Set<Job>} The jobs in the line whose SQL may change the schema. */
+  #schemaChanges = new Set();
+  /** How many jobs in the line are not known to be reads. */
+  #writeCount = 0;
   #clock = 0;
   #isDispatching = false;
 
@@ -91,24 +121,38 @@ class Scheduler {
     return this.#line.first !== undefined;
   }
 
+  /** Whether the main session is idle, and no job in the line can change it. */
+  get isMainCurrent() {
+    return !this.#main.job && !this.#writeCount;
+  }
+
+  /** Whether a job in the line may change the schema that the caller sees. */
+  get hasSchemaChange() {
+    for (const { scope } of this.#schemaChanges) {
+      if (!scope || this.#main.ownership.callerTransaction) return true;
+    }
+    return false;
+  }
+
   /**
    * @template T
    * @param {number} access @param {(session: Session) => Task<T>} newTask
-   * @param {AbortSignal} [signal] @param {Session} [reader] One that the caller has to itself.
+   * @param {AbortSignal} [signal] @param {JobOptions} [options]
    * @returns {Promise<T>}
    */
-  submit(access, newTask, signal, reader) {
+  submit(access, newTask, signal, options = {}) {
     return new Promise((resolve, reject) => {
-      const job = new Job(access, newTask, resolve, reject);
+      const job = new Job(access, newTask, resolve, reject, options);
       if (signal) job.stopListening = onAbort(signal, reason => this.cancel(job, reason));
-      if (reader) reader.start(job);
+      if (options.reader) options.reader.start(job);
       else this.#enter(job);
     });
   }
 
   /** Runs in the job's context, and again whenever its wait ends. @param {Job} job */
   #enter(job) {
-    const { ownership, readers, timeout } = this.#main;
+    const { ownership, readers, allowsManualTransactions } = this.#main;
+    job.isOverdue = false;
     job.stopWaiting = null;
     try {
       this.#main.checkOpen();
@@ -118,18 +162,29 @@ class Scheduler {
       return;
     }
     job.scope = ownership.callerTransaction;
-    if (job.access <= Access.UNKNOWN && !job.offeredAt && !job.scope && readers.max) {
+    if (job.options.mayBegin && !job.scope && allowsManualTransactions) this.#begins.add(job);
+    const mayUseReader = !job.scope && !this.#begins.size && readers.max > 0;
+    if (job.access <= Access.UNKNOWN && !job.offeredAt && mayUseReader) {
       job.isOffered = true;
       job.offeredAt = ++this.#clock;
       job.offer = this.#offers.add(job);
     }
-    if (job.access === Access.CONTROL || ownership.callerMayStart) {
-      this.#place(job);
-    } else {
-      job.stopWaiting = ownership.wait(() => job.context.runInAsyncScope(this.#enter, this, job),
-        timeout, error => job.isOffered ? this.#leaveLine(job) : this.cancel(job, error));
-    }
+    if (job.access === Access.CONTROL || ownership.callerMayStart) this.#place(job);
+    else this.#awaitTransaction(job);
     this.#dispatch();
+  }
+
+  /** @param {Job} job */
+  #awaitTransaction(job) {
+    const { expiry } = job.options;
+    const timeout = !expiry ? this.#main.timeout
+      : Math.min(Math.max(expiry.deadline - performance.now(), 0), TIMER_MAX_MS);
+    const retry = () => job.context.runInAsyncScope(this.#enter, this, job);
+    job.stopWaiting = this.#main.ownership.wait(retry, timeout, error => {
+      if (job.isOffered) job.isOverdue = true;
+      else if (expiry) this.finish(job, false, expiry.result);
+      else this.cancel(job, error);
+    });
   }
 
   /** @param {Job} job */
@@ -138,12 +193,16 @@ class Scheduler {
     const logsInOrder = job.isOffered && this.#main.callbacks.logger;
     job.placedAt = ++this.#clock;
     job.place = this.#line.add(job);
+    if (!job.isRead) this.#writeCount++;
+    if (job.options.mayChangeSchema) this.#schemaChanges.add(job);
     if (!job.scope && (mayWrite || logsInOrder)) job.barrier = this.#barriers.add(job);
   }
 
   /** @param {Job} job */
   #leaveLine(job) {
     job.stopWaiting?.();
+    if (job.place && !job.isRead) this.#writeCount--;
+    if (this.#schemaChanges.delete(job)) this.#main.schemaEpoch++;
     this.#line.remove(job.place);
     this.#barriers.remove(job.barrier);
     job.stopWaiting = job.place = job.barrier = null;
@@ -193,7 +252,7 @@ class Scheduler {
     if (!job.isOffered) this.#main.start(job);
     else if (this.#reading.some(other => !other.isSlow)) return false;
     else if (job.access === Access.UNKNOWN || this.#main.hasSharedTransaction) this.#withdraw(job);
-    else this.#leaveLine(job);
+    else return false;
     return true;
   }
 
@@ -211,9 +270,11 @@ class Scheduler {
     this.#withdraw(job);
     if (!needsMain) {
       this.#leaveLine(job);
+      this.#begins.delete(job);
       job.stopListening?.();
       (hasFailed ? job.reject : job.resolve)(outcome);
-    } else if (!job.place && !job.stopWaiting) {
+    } else if (job.isOverdue || (!job.place && !job.stopWaiting)) {
+      this.#leaveLine(job);
       job.context.runInAsyncScope(this.#enter, this, job);
     }
     this.#dispatch();
@@ -242,13 +303,29 @@ class Scheduler {
     this.#isDispatching = false;
   }
 
+  /** Handles messages that the first job of the line waits for. @param {number} waitMs */
+  #collect(waitMs) {
+    const session = this.#line.first?.session;
+    if (session) return session.collect(waitMs);
+    assert(this.#reading.length, 'the first job is running, or waits for a free reader');
+    [...this.#reading].forEach((job, index) => job.session?.collect(index ? 0 : POLL_MS));
+  }
+
   /** Blocks until the line is empty. */
   drain() {
-    for (let job; (job = this.#line.first);) {
-      const session = job.session ?? this.#reading.find(other => !other.isSlow)?.session;
-      assert(session, 'the first job is running, or waits for a short read');
-      session.collect(true);
+    while (this.isBusy) this.#collect(WAIT_SLICE_MS);
+  }
+
+  /** Blocks until `isMainCurrent`. Returns false instead if a long or blocked job comes first. */
+  finishShortJobs() {
+    const deadline = performance.now() + SHORT_WAIT_MS;
+    for (let job; !this.isMainCurrent && (job = this.#line.first);) {
+      const left = Math.ceil(deadline - performance.now());
+      job.isLong ||= left <= 0;
+      if (job.isLong || job.isSlow) return false;
+      this.#collect(left);
     }
+    return true;
   }
 }
 

@@ -218,11 +218,11 @@ class Session {
     this.main.scheduler.finish(job, hasFailed, outcome);
   }
 
-  /** Handles the thread's next message. @param {boolean} waits */
-  collect(waits) {
+  /** Handles the thread's next message, if it comes in time. @param {number} waitMs */
+  collect(waitMs) {
     const { job } = this;
     assert(job);
-    writer.begin().int(this.#id).int(Number(waits)).end();
+    writer.begin().int(this.#id).int(waitMs).end();
     const delivery = native.collect();
     if (delivery === true) this.main.scheduler.noteSlow(job);
     if (typeof delivery === 'boolean') return;
@@ -274,6 +274,6 @@ handlers.onCallback = delivery => {
   reader.open(delivery);
   return calling?.answer(false);
 };
-handlers.onMessage = id => working[id]?.collect(false);
+handlers.onMessage = id => working[id]?.collect(0);
 
 module.exports = { Session };

@@ -5,6 +5,9 @@
 
 const check = require('./check');
 
+/** The longest delay that setTimeout() accepts. */
+const TIMER_MAX_MS = 2 ** 31 - 1;
+
 /** @type {WeakMap<AbortSignal, {handlers: Set<(reason: unknown) => void>, notify(): void}>} */
 const watched = new WeakMap();
 const nothing = () => {};
@@ -43,10 +46,22 @@ function onAbort(signal, handler) {
   };
 }
 
+/**
+ * Settles as `work` does, or rejects as soon as the signal aborts.
+ * @template T @param {Promise<T>} work @param {unknown} signal @returns {Promise<T>}
+ */
+function unlessAborted(work, signal) {
+  let stopListening = nothing;
+  return new Promise((resolve, reject) => {
+    work.then(resolve, reject);
+    stopListening = onAbort(checkSignal(signal), reject);
+  }).finally(() => stopListening());
+}
+
 /** Separates `signal` from the options of a method's synchronous form. @param {unknown} options */
 function takeSignalOption(options) {
   const given = check.options(options), { signal, ...rest } = given;
   return { signal, rest: 'signal' in given ? rest : given };
 }
 
-module.exports = { checkSignal, onAbort, takeSignalOption };
+module.exports = { TIMER_MAX_MS, checkSignal, onAbort, takeSignalOption, unlessAborted };

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // Prepared statements and their iterators. index.d.ts documents the public methods.
 //
-// db.prepare() never waits for a job. If the main session is occupied, a reader describes the
-// statement. If no reader can, the statement is prepared and checked when it is first used.
+// If the main session is occupied, a reader describes the statement. If none can, or the schema is
+// about to change, db.prepare() waits for short jobs. Behind a long or blocked one, the statement
+// is prepared and checked when it is first used.
 'use strict';
 
 const check = require('./check');
@@ -309,15 +310,26 @@ function* allTask(session, start, mode, bigints) {
 }
 
 /** @param {Connection} connection @param {string} source */
-function prepareWithoutWaiting(connection, source) {
+function describeWithoutMain(connection, source) {
+  const cached = connection.plans.find(source);
+  if (cached?.schemaEpoch === connection.schemaEpoch) return cached;
+  return connection.readers.inspect(({ plans }) => plans.prepare(source, Prepare.BRIEF).detached());
+}
+
+/** @param {Connection} connection @param {string} source */
+function preparePlan(connection, source) {
+  const { plans, scheduler } = connection;
+  connection.checkNotBusy();
   if (!connection.isOccupied) {
     connection.finishJobs();
-    return connection.plans.prepare(source, Prepare.BRIEF);
+  } else if (!scheduler.isMainCurrent) {
+    const plan = describeWithoutMain(connection, source);
+    if (plan && !scheduler.hasSchemaChange) return plan;
+    if (!scheduler.finishShortJobs()) {
+      return (plan ?? plans.find(source))?.detached() ?? new Plan(source);
+    }
   }
-  connection.checkNotBusy();
-  return connection.plans.find(source) ??
-    connection.readers.inspect(({ plans }) => plans.prepare(source, Prepare.BRIEF).detached()) ??
-    new Plan(source);
+  return plans.prepare(source, Prepare.BRIEF);
 }
 
 class Statement {
@@ -345,7 +357,7 @@ class Statement {
       throw new TypeError('use db.prepare() to create a statement');
     }
     this.#connection = connection;
-    this.#plan = plan ?? prepareWithoutWaiting(connection, source);
+    this.#plan = plan ?? preparePlan(connection, source);
     this.#bigints = connection.bigints;
     this.database = database;
     this.source = source;
@@ -418,6 +430,7 @@ class Statement {
 
   #readyPlan() {
     this.#connection.ready();
+    if (this.#plan.effects.mayChangeSchema) this.#connection.schemaEpoch++;
     return this.#idlePlan();
   }
 
@@ -498,7 +511,7 @@ class Statement {
       const signal = takeSignal(args), start = this.#starter(args, wantsRows);
       const mode = this.#mode, bigints = this.#bigints;
       return this.#connection.submit(wantsRows ? this.#access : Access.WRITE,
-        session => task(session, start, mode, bigints), signal);
+        session => task(session, start, mode, bigints), signal, this.#plan.effects);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -582,6 +595,10 @@ class Statement {
     this.#checkReturnsRows();
     connection.checkOpen();
     connection.checkNotBusy();
+    if (connection.scheduler.hasSchemaChange) {
+      connection.finishJobs();
+      this.#plan = this.#plan.detached(); // a prepared plan keeps its columns until it runs
+    }
     if (connection.prefersReader && this.#plan.isDescribed) {
       columns = connection.readers.inspect(other => this.#currentColumns(other)) ?? this.#columns;
     }

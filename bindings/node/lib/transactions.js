@@ -66,26 +66,10 @@ class Transactions {
    * @param {Function} body @param {unknown} [self] @param {unknown[]} args
    */
   run(begin, body, self, args = []) {
-    this.#connection.synchronousTransactions++;
-    try {
-      return this.#run(begin, body, self, args);
-    } finally {
-      this.#connection.synchronousTransactions--;
-    }
-  }
-
-  /** For a method that is one write to its caller, but makes several requests. */
-  runAsOneWrite(/** @type {Function} */ body) {
-    this.#connection.ready();
-    if (this.#connection.refusesWrites) throw rolledBack();
-    return this.run('BEGIN IMMEDIATE', body);
-  }
-
-  /** @param {string | null} begin @param {Function} body @param {unknown} self */
-  #run(begin, body, self, /** @type {unknown[]} */ args) {
     const connection = this.#connection;
     checkNotAsync(body);
     connection.ready();
+    if (connection.refusesWrites) throw rolledBack();
     const isNested = connection.inTransaction;
     connection.checkMayWrite();
     if (isNested) this.#execute(`SAVEPOINT ${SAVEPOINT}`);

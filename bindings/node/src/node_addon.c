@@ -197,7 +197,8 @@ static int on_lock_wait(void *session)
     struct link *link = session;
 
     if (!link->session.is_in_background) return 0;
-    if (!link->session.may_need_main) link_report_slow(link);
+    /* A reader that waits for a lock has no snapshot yet. */
+    if (!link->session.is_reader) link_report_slow(link);
     return atomic_load(&link->is_cancelled);
 }
 
@@ -259,7 +260,7 @@ static napi_value js_collect(napi_env env, napi_callback_info info)
     struct wire_reader in;
     struct link *link = receive(env, info, NULL, &in);
     bool is_slow = false;
-    struct wire_writer *message = link ? link_collect(link, take_flag(&in), &is_slow) : NULL;
+    struct wire_writer *message = link ? link_collect(link, take_count(&in), &is_slow) : NULL;
     napi_value result;
 
     if (!message) return napi_get_boolean(env, is_slow, &result) == napi_ok ? result : NULL;

@@ -4,6 +4,8 @@
 
 #include <stdlib.h>
 
+#include "engine/base/clock.h"
+#include "engine/base/thread.h"
 #include "services/messaging/queue/store/queue_watch.h"
 
 enum { STACK_BYTES = 8 * 1024 * 1024 }; /* the deepest query needs about 3 MiB */
@@ -13,8 +15,11 @@ struct link *link_new(void)
     struct link *link = calloc(1, sizeof *link);
 
     if (!link) return NULL;
+    if (!sdb__cond_init(&link->changed)) {
+        free(link);
+        return NULL;
+    }
     (void)pthread_mutex_init(&link->mutex, NULL);
-    (void)pthread_cond_init(&link->changed, NULL);
     return link;
 }
 
@@ -110,13 +115,15 @@ bool link_resume(struct link *link)
     return link->has_thread;
 }
 
-struct wire_writer *link_collect(struct link *link, bool waits, bool *out_is_slow)
+struct wire_writer *link_collect(struct link *link, uint64_t wait_ms, bool *out_is_slow)
 {
+    const uint64_t deadline_ns = wait_ms ? sdb__clock_now_ns() + wait_ms * 1000 * 1000 : 0;
     struct wire_writer *message;
 
     (void)pthread_mutex_lock(&link->mutex);
-    while (waits && link->is_threads_turn && !link->has_slow_report)
-        (void)pthread_cond_wait(&link->changed, &link->mutex);
+    while (wait_ms && link->is_threads_turn && !link->has_slow_report) {
+        if (!sdb__cond_wait_until(&link->changed, &link->mutex, deadline_ns)) break;
+    }
     message = link->outbox;
     link->outbox = NULL;
     *out_is_slow = link->has_slow_report;

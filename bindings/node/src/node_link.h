@@ -45,8 +45,8 @@ void link_free(struct link *link);
 
 /* Hands the turn to the thread, with a request or an answer. False: it cannot be started. */
 bool link_resume(struct link *link);
-/* Takes the thread's message, or returns NULL. `waits` waits for one, or for link_report_slow. */
-struct wire_writer *link_collect(struct link *link, bool waits, bool *out_is_slow);
+/* Takes the thread's message, or returns NULL. link_report_slow also ends the wait for one. */
+struct wire_writer *link_collect(struct link *link, uint64_t wait_ms, bool *out_is_slow);
 /* Ends the running request soon. A queue watch cannot be used again. */
 void link_cancel(struct link *link);
 /* On the thread: tells JavaScript, once, that other calls should not wait for this request. */

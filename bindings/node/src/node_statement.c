@@ -99,6 +99,7 @@ static sdb_status prepare(struct session *s, struct wire_reader *in)
     /* This frees the slot's statement first, so that the library can reuse its plan. */
     PROPAGATE(slot_set(s, slot, statement, free_statement));
     s->was_cut_short = false;
+    s->may_need_main = true;
     PROPAGATE((flags & PREPARE_BRIEF ? prepare_briefly : prepare_next)(s, &text, &statement->stmt));
     if (flags & PREPARE_QUIET) sdb__warnings_clear(bridge_warnings(s->db));
     put_string(&s->reply, statement->stmt ? text.data : NULL);

@@ -74,7 +74,8 @@ route('upload', (id, signal, request) => {
     const stored = store(id, request);
     // This task inherits the transaction's context, and outlives it.
     track(Promise.allSettled([upload, stored]).then(total)
-      .then(sum => db.transactionAsync(() => record(id, 'audit', sum))));
+      .then(sum => db.outsideTransaction(
+        () => db.transactionAsync(() => record(id, 'audit', sum)))));
     return stored;
   }, { signal });
   return upload;

@@ -4,7 +4,7 @@
 
 const { deepEqual, equal, rejects, throws } = require('node:assert/strict');
 const { test } = require('node:test');
-const { setImmediate } = require('node:timers/promises');
+const { setImmediate, setTimeout } = require('node:timers/promises');
 const { ENDLESS, collect, newPath, open, randomSource, scalar } = require('./helpers');
 
 const openTable = (t, options, file = newPath()) =>
@@ -41,15 +41,81 @@ test('unawaited calls see exactly the earlier writes, wherever they run', async 
   }
 });
 
-test('nothing waits for a long read, or for a read that waits for a reader', async t => {
+test('nothing waits for a long read that has its snapshot', async t => {
   const db = openTable(t, { readers: 2 }), endless = signal => db.prepare(ENDLESS).getAsync(signal);
   const first = occupy(endless);
   equal(await count(db.exec('INSERT INTO t VALUES (1)')), 1);
-  const others = occupy(endless, endless), queued = db.prepare('SELECT 7').pluck().getAsync();
+  const others = occupy(endless);
   await db.transactionAsync(() => db.exec('INSERT INTO t VALUES (2)'));
   equal(scalar(db, 'SELECT count(*) FROM t'), 2);
   await Promise.all([first(), others()]);
-  equal(await queued, 7);
+});
+
+test('a write waits for the reads that wait for a free reader', async t => {
+  const db = openTable(t, { readers: 2 });
+  const cancel = occupy(signal => db.prepare(ENDLESS).getAsync(signal));
+  const sum = db.prepare('SELECT sum(a + value - value) FROM t, generate_series(1, 300000)');
+  for (const method of ['exec', 'execAsync']) {
+    db.exec('INSERT INTO t VALUES (1)');
+    const reads = [1, 2, 3].map(() => sum.pluck().getAsync());
+    await db[method]('DELETE FROM t');
+    deepEqual(await Promise.all(reads), [3e5, 3e5, 3e5]);
+  }
+  await cancel();
+});
+
+test('a write waits for a read whose planning is slow', async t => {
+  const db = openTable(t), read = count(db,
+    "t WHERE NOT regexp_matches(repeat('a', 100000), '(a|aa){50}[bc]')");
+  db.exec('INSERT INTO t VALUES (1)');
+  equal(await read, 0);
+});
+
+test('a read keeps its place behind a transaction that outlasts the timeout', async t => {
+  const db = openTable(t, { readers: 1, timeout: 1 });
+  const cancel = occupy(signal => db.prepare(ENDLESS).getAsync(signal));
+  const held = db.transactionAsync(() => setTimeout(20)), read = count(db);
+  await held;
+  const write = db.execAsync('INSERT INTO t VALUES (1)');
+  await Promise.all([write, setTimeout(20).then(cancel)]);
+  equal(await read, 0);
+});
+
+test('a read joins a plain BEGIN that waits for a lock or a transaction', async t => {
+  const db = openTable(t);
+  for (const holder of [open(t, db.name), db]) {
+    for (const run of [sql => db.execAsync(sql), sql => db.prepare(sql).runAsync()]) {
+      db.exec('INSERT INTO t VALUES (1)');
+      const calls = await holder.transactionAsync(() => holder.outsideTransaction(
+        () => setTimeout(40, [
+          run('/* first */ BEGIN IMMEDIATE'), run('DELETE FROM t'), count(db),
+          run('INSERT INTO t VALUES (2)'), run('COMMIT'),
+        ])));
+      equal((await Promise.all(calls))[2], 0);
+    }
+  }
+});
+
+test('prepare() reports errors at once behind reads and short writes', async t => {
+  const db = openTable(t, { readers: 1 }), endless = signal => db.prepare(ENDLESS).getAsync(signal);
+  t.mock.method(performance, 'now', () => 0); // a write is short, however slow the machine is
+  const cancel = occupy(endless, endless);
+  throws(() => db.prepare('SELECT missing FROM t'), /no such column/);
+  await cancel();
+  for (const method of ['exec', 'execAsync']) {
+    db.exec('CREATE TABLE u(a)').prepare('SELECT a FROM u');
+    const calls = [db[method]('DROP TABLE u'), db.execAsync('INSERT INTO t VALUES (1)')];
+    throws(() => db.prepare('SELECT a FROM u'), /no such table/);
+    await Promise.all(calls);
+  }
+});
+
+test('columns() sees a pending ALTER TABLE', async t => {
+  const db = openTable(t), select = db.prepare('SELECT * FROM t');
+  const altered = db.execAsync(
+    'SELECT sum(value % 7) FROM generate_series(1, 300000); ALTER TABLE t ADD b');
+  deepEqual(select.columns().map(({ name }) => name), ['a', 'b']);
+  await altered;
 });
 
 test('every model opens and reads behind a lock wait or a transaction', async t => {

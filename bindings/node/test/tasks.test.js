@@ -74,7 +74,7 @@ test('random trees of concurrent savepoints keep exactly the successful writes',
 
 test('work that outlives a rollback commits nothing', async t => {
   const db = openTable(t);
-  for (const write of [add, (_, i) => db.execAsync(`INSERT INTO t VALUES (${i})`)]) {
+  for (const write of [add, (_, i) => db.transactionAsync(() => add(db, i))]) {
     let stray;
     await rejects(db.transactionAsync(async () => {
       stray = rejects(async () => {

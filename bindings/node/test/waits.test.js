@@ -4,6 +4,7 @@
 
 const { deepEqual, equal, rejects, throws } = require('node:assert/strict');
 const { once } = require('node:events');
+const { PassThrough } = require('node:stream');
 const { test } = require('node:test');
 const { setImmediate } = require('node:timers/promises');
 const { ENDLESS, PRELUDE, newPath, open, runNode } = require('./helpers');
@@ -55,21 +56,25 @@ test('a signal rolls a transaction back, whatever its function waits for', async
   let rest;
   const aborted = rejects(db.transactionAsync(() => rest = (async () => {
     await Promise.all([once(signal, 'abort'), stop.abort(), aborted]);
-    await rejects(db.transactionAsync(() => add(db, 1)), { name: 'AbortError' });
+    await rejects(db.transactionAsync(() => add(db, 1)), /already ended/);
   })(), { signal }), { name: 'AbortError' });
   await aborted;
   await rest;
   deepEqual(select(db).all(), [2]);
 });
 
-test('after a rollback, a task can read and open transactions, but not write singly', async t => {
+test('after a rollback, a task can read, but writes only in outsideTransaction()', async t => {
   const db = openTable(t), keys = db.keyspace('k'), documents = db.collection('c');
   async function leftover() {
     deepEqual([await select(db).allAsync(), select(db).all(), keys.count()], [[], [], 0]);
-    await db.transactionAsync(() => add(db, 1));
-    db.transaction(() => db.exec('INSERT INTO t VALUES (2)'))();
-    db.runTransaction(() => db.exec('INSERT INTO t VALUES (3)'));
+    await rejects(db.transactionAsync(() => add(db, 9)), /already ended/);
+    await db.outsideTransaction(async () => {
+      await db.transactionAsync(() => add(db, 1));
+      db.transaction(() => db.exec('INSERT INTO t VALUES (2)'))();
+      db.runTransaction(() => db.exec('INSERT INTO t VALUES (3)'));
+    });
     for (const write of [
+      db.transaction(() => keys.put('a', '')), () => db.runTransaction(() => keys.put('a', '')),
       () => db.exec('SELECT 1; DELETE FROM t'), () => keys.put('a', ''), () => db.exec('BEGIN'),
       () => db.prepare('DELETE FROM t RETURNING a').all(), () => documents.findOneAndDelete({}),
     ]) throws(write, /already ended/);
@@ -113,6 +118,34 @@ test('receivers are served in order, and one that leaves passes its turn on', as
   deepEqual((await Promise.all(waiting)).map(([{ body }]) => body), bodies);
   idle.drop();
   await Promise.all([leaving, ...orphans]);
+});
+
+test("a receiver waits behind another task's transaction until its own deadline", async t => {
+  for (const timeout of [1, 2 ** 31 - 1]) {
+    const db = open(t, newPath(), { timeout }), queue = db.queue('q', { text: true });
+    const waiting = [queue.receiveAsync({ wait: Infinity })];
+    queue.send('a');
+    await db.transactionAsync(() => {
+      const other = db.queue('other', { text: true });
+      other.send('b');
+      return db.outsideTransaction(async () => {
+        waiting.push(other.receiveAsync({ wait: 1e6 }));
+        deepEqual(await queue.receiveAsync({ wait: 50 }), []);
+      });
+    });
+    deepEqual((await Promise.all(waiting)).map(([{ body }]) => body), ['a', 'b']);
+  }
+});
+
+test('a signal ends an upload whose source has stalled', async t => {
+  const bucket = open(t).bucket('files'), source = new PassThrough();
+  const closed = new Promise(resolve => source.on('close', resolve));
+  source.write('a');
+  await timesOut(signal => bucket.putStream('a', source, { signal }));
+  await rejects(bucket.putStream('a', new PassThrough(), { signal: AbortSignal.abort() }), /abort/);
+  source.end('b');
+  await closed;
+  equal(bucket.head('a'), undefined);
 });
 
 test('a process ends when its last receiver has left', () => {
