@@ -27,6 +27,9 @@ int bridge_check_unlocked(sqlite3 *db);
 /* For settings, functions and modules. Reading and writing data needs bridge_call. */
 sdb_sql *bridge_sql(const sqlite3 *db);
 
+/* Identifies the handle of the main database. PRAGMA rekey replaces that, and its keyspaces. */
+uint64_t bridge_handle_id(sqlite3 *db);
+
 /* The warnings since the binding last cleared this list. It lasts as long as the connection. */
 struct warning_list *bridge_warnings(sqlite3 *db);
 
@@ -123,5 +126,10 @@ int bridge_open_reader(sqlite3 *db, sqlite3 **out);
  * returns BRIDGE_NEEDS_MAIN. A change of key closes the sdb_db of the readers that are idle.
  */
 bool bridge_reader_is_stale(sqlite3 *reader);
+/*
+ * Makes a reader follow the latest publication now, and from then on only at this call. An
+ * iteration of several calls can then finish under the settings that it began with.
+ */
+void bridge_reader_follow(sqlite3 *reader);
 
 #endif

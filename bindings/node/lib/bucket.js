@@ -7,7 +7,7 @@ const { BatchIterator, iterateBatches } = require('./cursor');
 const { SqliteError } = require('./errors');
 const { Op } = require('./native');
 const { Access } = require('./scheduler');
-const { takeSignalOption } = require('./signals');
+const { takeSignalOption, unlessAborted } = require('./signals');
 const { Slot } = require('./slot');
 const { reader } = require('./wire');
 
@@ -67,7 +67,7 @@ class Bucket {
     const wanted = check.optional(check.boolean, given.versioning, '"versioning"');
     this.#connection = connection;
     this.#name = check.name(name, "a bucket's name");
-    const state = connection.lookUp(Op.findBucket, this.#name, reply => reply.value());
+    const state = connection.lookUp(Op.findBucket, [this.#name], reply => reply.value());
     if (wanted !== null && wanted !== (state === VERSIONING_ENABLED)) {
       connection.call(Op.createBucket, name, wanted ? VERSIONING_ENABLED : VERSIONING_SUSPENDED);
     } else if (state === null) {
@@ -102,12 +102,15 @@ class Bucket {
       throw new TypeError('the source must be a stream or another iterable of chunks');
     }
     const slot = new Slot(connection);
-    try {
+    const copy = async () => {
       // Nothing is awaited before the loop, which would leave a stream's early error unhandled.
       for await (const chunk of source) {
         await connection.callAsync(Op.writeObject,
           [this.#name, slot.number, check.bytes(chunk, 'a chunk')], signal);
       }
+    };
+    try {
+      await unlessAborted(copy(), signal);
       return await connection.ask(Op.commitObject, [...target, slot.number], readVersion, signal);
     } finally {
       slot.release();

@@ -14,9 +14,10 @@ const { Access, Scheduler } = require('./scheduler');
 const { Session } = require('./session');
 const { checkSignal } = require('./signals');
 
-/** @import { Job } from './scheduler' */
+/** @import { Job, JobOptions } from './scheduler' */
 /** @import { Task } from './session' */
 
+const REKEY = /rekey\b/i;
 const CLOSED = 'The database connection is not open';
 const BUSY = 'This database connection is busy executing a query';
 const TRANSACTION_ENDED = 'the transaction has already ended, because of an error or a statement';
@@ -36,6 +37,8 @@ function* requestTask(session, operation, values, read) {
 class Connection extends Session {
   /** @type {Set<Connection>} */
   #clones = new Set();
+  /** @type {Set<Connection>} Those that close as soon as their threads are idle. */
+  #closingClones = new Set();
   /** @type {Connection | null} */
   #original = null;
 
@@ -53,8 +56,8 @@ class Connection extends Session {
   isInCallback = false;
   isUnsafe = false;
   bigints = false;
-  /** How many synchronous transactions are between their BEGIN and their end, inclusive. */
-  synchronousTransactions = 0;
+  /** Advances with each SQL call that may change the schema. */
+  schemaEpoch = 0;
   /** How many are running. */
   transactionFunctions = 0;
   /** Whether a function of runTransaction() is running, whose calls must not commit singly. */
@@ -118,8 +121,9 @@ class Connection extends Session {
     return this.scheduler.isBusy && this.readers.max > 0;
   }
 
-  /** The same, or it would see another task's transaction. */
+  /** The same, or it would see another task's transaction. A reader would miss the caller's. */
   get prefersReader() {
+    if (this.callerInTransaction) return false;
     return this.isOccupied || (this.readers.max > 0 && !this.ownership.callerHolds);
   }
 
@@ -127,7 +131,7 @@ class Connection extends Session {
     this.checkOpen();
     this.ownership.checkNotFailed(this.inTransaction);
     if (!this.ownership.callerHolds) throw new TypeError(NOT_OWNER);
-    this.refusesWrites = !this.synchronousTransactions && this.ownership.callerOutlivedRollback;
+    this.refusesWrites = this.ownership.callerOutlivedRollback;
   }
 
   /** Must precede a synchronous request. */
@@ -147,19 +151,19 @@ class Connection extends Session {
   }
 
   /**
-   * Looks up a keyspace, queue, topic or bucket. One that exists is found without waiting.
-   * @template T @param {number} operation @param {string} name
+   * Looks up a keyspace, queue, topic or bucket. Outside a transaction, finding one does not wait.
+   * @template T @param {number} operation @param {unknown[]} values
    * @param {(reply: typeof import('./wire').reader) => T | null} read null: it does not exist
    */
-  lookUp(operation, name, read) {
+  lookUp(operation, values, read) {
     this.checkOpen();
     this.checkNotBusy();
     const usesReader = this.prefersReader || (this.readers.max && this.ownership.callerWasAborted);
     const found = !usesReader ? null : this.readers.inspect(session => {
-      session.request(operation).value(name);
+      session.request(operation).values(values);
       return read(session.send());
     });
-    return found ?? read(this.call(operation, name));
+    return found ?? read(this.callWith(operation, values));
   }
 
   /** @param {number} operation @param {unknown[]} values */
@@ -209,12 +213,12 @@ class Connection extends Session {
    * run it, `newTask` is called again for this session.
    * @template T
    * @param {number} access @param {(session: Session) => Task<T>} newTask @param {unknown} [signal]
-   * @param {Session} [reader] One that the caller has to itself.
+   * @param {JobOptions} [options]
    */
-  submit(access, newTask, signal, reader) {
+  submit(access, newTask, signal, options) {
     const checked = checkSignal(signal);
     this.checkMaySubmit();
-    return this.scheduler.submit(access, newTask, checked, reader);
+    return this.scheduler.submit(access, newTask, checked, options);
   }
 
   /**
@@ -228,7 +232,8 @@ class Connection extends Session {
       if (first.isReader && !this.readers.canHoldAnother) throw NEEDS_MAIN;
       return newTask(first);
     }, signal);
-    return this.submit(Access.MAIN_READ, newTask, signal, session.isReader ? session : undefined);
+    const reader = session.isReader ? session : undefined;
+    return this.submit(Access.MAIN_READ, newTask, signal, { reader });
   }
 
   /** For a request without results. @param {number} operation @param {unknown[]} values */
@@ -240,10 +245,11 @@ class Connection extends Session {
    * Runs one request in the background, and returns what `read` makes of its reply.
    * @template T
    * @param {number} operation @param {unknown[]} values @param {() => T} read
-   * @param {unknown} [signal]
+   * @param {unknown} [signal] @param {number} [access] @param {JobOptions} [options]
    */
-  async ask(operation, values, read, signal, access = Access.WRITE) {
-    return this.submit(access, session => requestTask(session, operation, values, read), signal);
+  async ask(operation, values, read, signal, access = Access.WRITE, options = undefined) {
+    return this.submit(access, session => requestTask(session, operation, values, read), signal,
+      options);
   }
 
   // ---- clones and closing
@@ -299,7 +305,14 @@ class Connection extends Session {
     if (job.cancelled) return;
     job.reject(reason);
     job.resolve = job.reject = () => this.close(reason);
+    if (this.#original) this.#original.#closingClones.add(this);
     this.interrupt(reason);
+  }
+
+  /** A change of key fails while a clone has the file open. @param {string} sql It runs next. */
+  closeClonesBefore(sql) {
+    if (!this.#closingClones.size || !REKEY.test(sql)) return;
+    for (const clone of this.#closingClones) clone.close();
   }
 
   /** Jobs are rejected with `reason`. @param {unknown} [reason] */
@@ -312,8 +325,12 @@ class Connection extends Session {
     for (const clone of this.#clones) clone.close();
     this.readers.close(reason);
     // A clone changes no database, so the outcome of its running job does not matter.
-    if (this.#original) this.#original.#clones.delete(this);
-    else this.scheduler.drain();
+    if (this.#original) {
+      this.#original.#clones.delete(this);
+      this.#original.#closingClones.delete(this);
+    } else {
+      this.scheduler.drain();
+    }
     this.disconnect(reason);
     this.ownership.close();
   }

@@ -5,6 +5,7 @@
 const check = require('./check');
 const { Op } = require('./native');
 const { retain } = require('./parameters');
+const { Access } = require('./scheduler');
 const { checkSignal, takeSignalOption } = require('./signals');
 const { reader } = require('./wire');
 
@@ -53,8 +54,9 @@ class Queue {
     this.#connection = connection;
     this.#name = check.name(name, "a queue's name");
     this.#asText = check.flag(given, 'text');
-    if (hasSettings || !connection.lookUp(Op.findQueue, this.#name, () => reader.value() || null)) {
-      this.#call(Op.createQueue, Number(hasSettings), ...settings);
+    const request = [this.#name, Number(hasSettings), ...settings];
+    if (!connection.lookUp(Op.findQueue, request, reply => reply.value())) {
+      connection.callWith(Op.createQueue, request);
     }
   }
 
@@ -117,8 +119,9 @@ class Queue {
     const given = check.options(options, [...RECEIVE_OPTIONS, 'signal']);
     const deadline = deadlineOf(given.wait ?? 0), signal = checkSignal(given.signal);
     const values = [this.#name, ...encodeReceive(given)];
-    const take = () =>
-      connection.ask(Op.receiveMessages, values, () => this.#readMessages(), signal);
+    const expiry = given.wait ? { deadline, result: [] } : undefined;
+    const take = () => connection.ask(Op.receiveMessages, values, () => this.#readMessages(),
+      signal, Access.WRITE, { expiry });
     const isFree = !connection.callerInTransaction && !ownership.callerTransaction &&
       !ownership.callerOutlivedRollback;
     if (!(given.wait && isFree && receivers.has(this.#name))) {

@@ -21,9 +21,9 @@ struct link {
     struct addon *addon;
     uint32_t id;
     bool is_busy; /* a request has no reply yet; for JavaScript's thread only */
+    bool is_slow; /* link_report_slow has been called for the request */
     unsigned polls;
     uint64_t first_poll_ns; /* of the request; 0 before it */
-    bool is_slow;           /* link_report_slow has been called for the request */
     const struct operation *operation;
     struct wire_reader arguments;
     struct wire_buffer request, inbox; /* the copied arguments; the answer to a callback */
@@ -45,8 +45,8 @@ void link_free(struct link *link);
 
 /* Hands the turn to the thread, with a request or an answer. False: it cannot be started. */
 bool link_resume(struct link *link);
-/* Takes the thread's message, or returns NULL. `waits` waits for one, or for link_report_slow. */
-struct wire_writer *link_collect(struct link *link, bool waits, bool *out_is_slow);
+/* Takes the thread's message, or returns NULL. link_report_slow also ends the wait for one. */
+struct wire_writer *link_collect(struct link *link, uint64_t wait_ms, bool *out_is_slow);
 /* Ends the running request soon. A queue watch cannot be used again. */
 void link_cancel(struct link *link);
 /* On the thread: tells JavaScript, once, that other calls should not wait for this request. */

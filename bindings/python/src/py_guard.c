@@ -228,7 +228,7 @@ bool connection_check(Connection *c, int code)
     if (code == SQLITE_OK && !raises_cause) return true;
     c->callback_error = NULL;
     if (raises_cause) PyErr_SetObject((PyObject *)Py_TYPE(cause), cause);
-    else if (sqlite3_errcode(c->db) != (code & 0xff)) raise_error(code, sqlite3_errstr(code));
+    else if ((sqlite3_errcode(c->db) ^ code) & 0xff) raise_error(code, sqlite3_errstr(code));
     else raise_from(sqlite3_extended_errcode(c->db), sqlite3_errmsg(c->db), cause);
     Py_XDECREF(cause);
     return false;
@@ -240,6 +240,7 @@ sdb_status connection_define(Connection *c, enum bridge_use use, bridge_fn fn, v
     int code;
 
     if (!connection_enter(c)) return status;
+    if (use == BRIDGE_WRITE || use == BRIDGE_WRITE_TXN) c->reports_long_reads = false;
     WITHOUT_GIL(code = bridge_call(c->db, use, fn, context, &status));
     if (code != SQLITE_OK && !connection_in_transaction(c)) c->txn_serial++;
     if (!connection_check(c, code)) status = SDB_INVALID;
