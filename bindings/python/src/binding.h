@@ -139,11 +139,11 @@ typedef struct connection {
     int progress_steps, progress_left;
     uint64_t signal_check_ms;
     PyThreadState **late_release; /* see statement_step */
+    PyObject *on_delay;           /* called once (../sdb/_scheduler.py); may be NULL */
     PyObject *callback_error;     /* the cause of the next error */
     bool raises_callback_error;   /* it replaces that error instead */
     atomic_bool is_cancelled;     /* interrupts running statements until it is cleared */
-    PyObject *on_delay;           /* called once (../sdb/_scheduler.py); may be NULL */
-    bool reports_long_reads;      /* as delays, and not only waits for a lock */
+    bool reports_long_reads;      /* to on_delay, and not only waits for a lock */
     unsigned read_polls;          /* calls of the progress handler since on_delay was set */
 } Connection;
 
