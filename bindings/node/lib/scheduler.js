@@ -12,7 +12,7 @@
 'use strict';
 
 const assert = require('node:assert');
-const { AsyncResource } = require('node:async_hooks');
+const { AsyncResource, executionAsyncId } = require('node:async_hooks');
 const { NEEDS_MAIN } = require('./errors');
 const { List } = require('./list');
 const { TIMER_MAX_MS, onAbort } = require('./signals');
@@ -61,6 +61,8 @@ class Job {
   isOffered = false;
   /** Whether a reader has passed its statement to the option `verbose`. */
   wasLogged = false;
+  /** Whether its caller has just made a write, with no await between. It passes no transaction. */
+  followsWrite = false;
   offeredAt = 0;
   placedAt = 0;
   /** @type {Entry<Job> | null} */
@@ -108,6 +110,8 @@ class Scheduler {
   #schemaChanges = new Set();
   /** How many jobs in the line are not known to be reads. */
   #writeCount = 0;
+  /** The async id of the code that is running, if it has made a write. */
+  #writerId = -1;
   #clock = 0;
   #isDispatching = false;
 
@@ -134,6 +138,13 @@ class Scheduler {
     return false;
   }
 
+  /** Keeps the caller's next reads behind a write or a transaction that it has not awaited. */
+  noteWrite() {
+    if (this.#main.ownership.callerTransaction) return;
+    if (this.#writerId < 0) queueMicrotask(() => { this.#writerId = -1; });
+    this.#writerId = executionAsyncId();
+  }
+
   /**
    * @template T
    * @param {number} access @param {(session: Session) => Task<T>} newTask
@@ -143,6 +154,8 @@ class Scheduler {
   submit(access, newTask, signal, options = {}) {
     return new Promise((resolve, reject) => {
       const job = new Job(access, newTask, resolve, reject, options);
+      job.followsWrite = this.#writerId === executionAsyncId();
+      if (access === Access.WRITE) this.noteWrite();
       if (signal) job.stopListening = onAbort(signal, reason => this.cancel(job, reason));
       if (options.reader) options.reader.start(job);
       else this.#enter(job);
@@ -163,7 +176,8 @@ class Scheduler {
     }
     job.scope = ownership.callerTransaction;
     if (job.options.mayBegin && !job.scope && allowsManualTransactions) this.#begins.add(job);
-    const mayUseReader = !job.scope && !this.#begins.size && readers.max > 0;
+    const mayUseReader = !job.scope && !this.#begins.size && readers.max > 0 &&
+      (!job.followsWrite || ownership.callerMayStart);
     if (job.access <= Access.UNKNOWN && !job.offeredAt && mayUseReader) {
       job.isOffered = true;
       job.offeredAt = ++this.#clock;

@@ -74,7 +74,7 @@ test('a write waits for a read whose planning is slow', async t => {
 test('a read keeps its place behind a transaction that outlasts the timeout', async t => {
   const db = openTable(t, { readers: 1, timeout: 1 });
   const cancel = occupy(signal => db.prepare(ENDLESS).getAsync(signal));
-  const held = db.transactionAsync(() => setTimeout(20)), read = count(db);
+  const held = db.transactionAsync(() => setTimeout(20)), read = Promise.resolve(db).then(count);
   await held;
   const write = db.execAsync('INSERT INTO t VALUES (1)');
   await Promise.all([write, setTimeout(20).then(cancel)]);
@@ -131,6 +131,7 @@ test('every model opens and reads behind a lock wait or a transaction', async t 
     const cancel = occupy(signal => isLocked ? db.execAsync('INSERT INTO t VALUES (1)', signal)
       : db.transactionAsync(() => db.execAsync(`INSERT INTO t VALUES (1); ${ENDLESS}`), { signal }),
     signal => db.queue('q', { maxAttempts: 2 }).sendAsync('a', { signal }));
+    await Promise.resolve(); // the reads are those of another request
     const select = db.prepare('SELECT count(*) + ? AS n FROM t').raw().bind(5);
     deepEqual([select.reader, select.columns()[0].name], [true, 'n']);
     deepEqual(await collect(select.iterateAsync()), [[5]]);
@@ -189,6 +190,7 @@ test('reads follow the settings, temporary tables and plain BEGIN of the connect
 test('without readers, a read waits for earlier transactions', async t => {
   const db = openTable(t, { readers: 0 });
   db.transactionAsync(() => setImmediate().then(() => db.exec('INSERT INTO t VALUES (1)')));
+  await Promise.resolve();
   equal(await count(db), 1);
   throws(() => openTable(t, { readers: 257 }), /at most 256/);
 });

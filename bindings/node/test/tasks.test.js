@@ -36,10 +36,9 @@ test('another task waits or is refused, and never joins the transaction', async 
   ]) throws(call, /another task's transaction/);
   await rejects(db.execAsync('DROP TABLE t', AbortSignal.timeout(1)), { name: 'TimeoutError' });
   const waiting = [add(db, 1), db.transactionAsync(() => add(db, 2)), rowsOf(db)];
-  deepEqual(await waiting[2], []);
+  deepEqual(await Promise.resolve(db).then(rowsOf), []);
   await undo();
-  await Promise.all(waiting);
-  deepEqual(await rowsOf(db), [1, 2]);
+  deepEqual((await Promise.all(waiting))[2], [1, 2]);
 });
 
 test('a wait ends with the timeout or the connection', async t => {
