@@ -11,11 +11,11 @@ enum { UNSERVED_SHORT_NS = 1000000 };
 /* Takes the session's ticket. The count of foreign commits is torn while the guest commits. */
 static bool enter_session(struct guest *guest, struct remote_txn *remote, struct address *owner)
 {
-    const struct board *board = guest->member.board;
+    const struct board *board = guest->member.board; /* NULL before the first connection */
     bool can;
 
     (void)pthread_mutex_lock(&guest->mutex);
-    can = guest->is_connected && guest->link.ticket->cache && guest->slot &&
+    can = board && guest->is_connected && guest->link.ticket->cache && guest->slot &&
           guest->slot < BOARD_SLOTS && !guest->receipts && !guest->continues_version;
     if (can) {
         remote->ticket = guest->link.ticket;

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "engine/platform/os.h"
+#include "index/kv/share/share_guest.h"
 #include "index/kv/share/share_host.h"
 #include "tests/index/share/share_fixture.h"
 
@@ -209,6 +210,24 @@ START_TEST(transaction_that_has_read_can_write_unless_stale)
 END_TEST
 
 /* Its lease is extended, as if the writer had come just after it last looked. */
+/* This is what a thread sees if another one makes the first connection while it begins. */
+START_TEST(connected_guest_without_a_board_asks_the_owner)
+{
+    sdb_db *owner = share_open(0), *db = share_open(0);
+    uint64_t version;
+
+    kv_put_text(kv_keyspace(owner, "k"), "a", "1");
+    kv_expect(kv_keyspace(db, "k"), "a", "1");
+    struct guest *guest = db->guest;
+    struct board *board = atomic_exchange(&guest->member.board, NULL);
+
+    ck_assert(!sdb__guest_peek_version(guest, &version));
+    guest->member.board = board;
+    OK(sdb_close(db));
+    OK(sdb_close(owner));
+}
+END_TEST
+
 START_TEST(outdated_engine_is_not_promoted)
 {
     put_and_close("0");
@@ -461,6 +480,7 @@ TCase *share_lazy_case(void)
     tcase_add_test(tcase, data_version_changes_and_has_32_bits);
     tcase_add_loop_test(tcase, snapshot_outlasts_other_owners_but_idle_handle_holds_no_space, 0, 2);
     tcase_add_loop_test(tcase, transaction_that_has_read_can_write_unless_stale, 0, 3);
+    tcase_add_test(tcase, connected_guest_without_a_board_asks_the_owner);
     tcase_add_test(tcase, outdated_engine_is_not_promoted);
     tcase_add_loop_test(tcase, stream_from_before_the_first_write_gets_it, 0, 2);
     tcase_add_test(tcase, stream_gets_the_rows_that_another_handle_copies_into_an_empty_file);
