@@ -7,6 +7,7 @@ import io
 import json
 import os
 import re
+import select
 import socket
 import struct
 import subprocess
@@ -16,6 +17,7 @@ import zlib
 from urllib.parse import quote
 
 from chat_user import CHAT, PASSWORD, Socket, User, metric, png, register
+from cluster_harness import wait_for
 from sdb_server import serve
 
 SDB = sys.argv[1]
@@ -213,7 +215,6 @@ def check_concurrency():
         link = socket.create_connection(tuple(server.address.split(":")), 60)
         link.sendall(f"{route} HTTP/1.0\r\nAuthorization: Bearer {token}\r\n"
                      f"Content-Length: {len(body)}\r\n\r\n{body}".encode())
-        User(server.address).call("GET", "/v1/chat")  # needs no worker, and orders the requests
         return link
 
     with serve(SDB, *CHAT, "--set=workers=1", "--set=max_queue=24",
@@ -221,11 +222,14 @@ def check_concurrency():
         a, b = register(server.address, "a", "b")
         endless = begin(server.token, "POST /v1/sql",
                         '{"sql": "SELECT count(*) FROM generate_series(1, 1000000000000)"}')
+        wait_for(lambda: metric(server, "sdb_jobs") >= 1, "the query to take the worker")
         links = [begin(user.token, "GET /v1/chat/me") for user in [a] * 33 + [b]]
+        # Accounts are identified in parallel, so any one of a's requests may be the refused one.
+        assert select.select(links, [], [], 60)[0], "no request was refused"
         endless.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
         endless.close()
         statuses = [int(link.recv(1000).split()[1]) for link in links]
-        assert statuses == [200] * 32 + [429, 200], statuses
+        assert sorted(statuses[:33]) == [200] * 32 + [429] and statuses[33] == 200, statuses
         a.call("GET", "me")
 
 
