@@ -38,7 +38,8 @@ class Note(Point):
 
 @asynccontextmanager
 async def lifespan(app: FastAPI) -> AsyncIterator[None]:
-    async with sdb.asyncio.connect(os.environ.get("NOTES_DB", "notes.sdb")) as db:
+    path = os.environ.get("NOTES_DB", "notes.sdb")
+    async with sdb.asyncio.connect(path, snapshot_reads=True) as db:
         await db.executescript(SCHEMA)
         app.state.db, app.state.reviews = db, await db.queue("reviews")
         yield

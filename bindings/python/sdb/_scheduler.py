@@ -3,8 +3,8 @@
 
 Calls start in their order, one at a time: reads on readers, and all others on the main connection.
 A call stops holding up the line when it reports a delay: a read that has its snapshot and much work
-left, or a call on the main connection that waits for a lock. An open transaction holds up only the
-calls that need the main connection.
+left, or a call on the main connection that waits for a lock. An open transaction holds up the
+calls of other tasks, except for reads while it waits for a lock, or with `snapshot_reads`.
 
 The thread that ends a call starts the next one, so a busy event loop does not slow the line.
 """
@@ -44,13 +44,14 @@ def _stop_threads(inboxes: list[Inbox]) -> None:
 class Scheduler:
     """One lock protects the lines, the scopes and the state of all jobs."""
 
-    def __init__(self, reads_max: int, is_shared: bool) -> None:
+    def __init__(self, reads_max: int, is_shared: bool, snapshot_reads: bool) -> None:
         self.root = self.holder = Scope()  # the holder is the innermost open scope
         self.main: Any = None  # until the first job has opened it
         self.readers: Readers | None = None
         self.is_closed = False
         self._is_shared = is_shared
         self._reads_max = reads_max
+        self._snapshot_reads = snapshot_reads
         self._lock = threading.Lock()
         self._count = 0
         self._reads: deque[Job] = deque()
@@ -95,10 +96,14 @@ class Scheduler:
         with self._lock:
             if scope.has_ended or not scope.parent:
                 return None
-            for job in [job for job in scope.parent.line if not job.must_run]:
+            waiting = [job for job in scope.parent.line if not job.must_run]
+            if scope.parent is self.root:
+                waiting += filter(self._follows_writes, self._reads)
+            for job in sorted(waiting, key=lambda job: job.queued_at):
                 if (remaining := job.queued_at + timeout - time.monotonic()) > 0:
                     return remaining
-                scope.parent.line.remove(job)
+                assert job.line
+                job.line.remove(job)
                 self._fail(job, make_error(SQLITE_BUSY, b"database is locked: another task has a "
                                            b"transaction open on this connection"))
             return timeout
@@ -119,7 +124,7 @@ class Scheduler:
             job.line = self._fetches
             job.line.append(job)
         elif job.is_read and not job.is_bound and self.readers and scope is self.root:
-            job.line = self._reads
+            job.line, job.queued_at = self._reads, time.monotonic()
             job.line.append(job)
         else:
             self._enqueue_on_main(job, scope)
@@ -138,35 +143,39 @@ class Scheduler:
             job.line.append(job)
 
     def _advance(self) -> None:
-        line, is_in_transaction = self.holder.line, self.holder is not self.root
-        if line and not self._on_main and (is_in_transaction or not self._follows_reads(line[0])):
+        line = self.holder.line
+        if line and not self._on_main and not self._follows_reads(line[0]):
             job = self._on_main = line.popleft()
             job.line = None
             self.holder.has_written |= not job.is_read
             if job.opens:
-                job.opens.parent, self.holder, is_in_transaction = self.holder, job.opens, True
+                job.opens.parent, self.holder = self.holder, job.opens
             self._main_inbox.put((self._run_on_main, job))
         if self._leading:
             return
         reads, fetches = self._reads, self._fetches
         if (reads and len(self._reading) < self._reads_max
                 and not (fetches and fetches[0].number < reads[0].number)
-                and (is_in_transaction or not self._follows_writes(reads[0]))):
+                and not self._follows_writes(reads[0])):
             self._start_read(reads.popleft())
         elif fetches:
             self._start_read(fetches.popleft())
 
     def _follows_writes(self, read: Job) -> bool:
-        """Return whether a read has to wait for an earlier call for the main connection."""
+        """Return whether a read has to wait for an earlier write or transaction."""
         running, line = self._on_main, self.root.line
         if running and running.waits_for_lock:
             return False
+        if self.holder is not self.root:
+            return not self._snapshot_reads
         if running and not running.is_delayed and running.number < read.number:
             return True
         return bool(line) and line[0].number < read.number
 
     def _follows_reads(self, job: Job) -> bool:
         """Return whether a call for the main connection has to wait for an earlier read."""
+        if self.holder is not self.root:
+            return False
         if job.is_last and (self._reading or self._fetches):
             return True
         if self._leading and self._leading.number < job.number:

@@ -85,8 +85,8 @@ class Connection(Proxy):
     ) -> AsyncIterator["Connection"]:
         """Run an `async with` block as one transaction, as sdb.Connection.transaction() does.
 
-        Tasks that the block starts are inside it until it ends. Other tasks can read, but wait to
-        write.
+        Tasks that the block starts are inside it until it ends. Other tasks wait, but can read
+        if the connection has `snapshot_reads`.
         """
         manager = self._target.transaction(serializable=serializable, immediate=immediate)
         async with self._worker.block(manager):
@@ -131,9 +131,9 @@ class Connection(Proxy):
 
 
 async def _open(
-    database: Path, timeout: float, readers: int, options: dict[str, Any]
+    database: Path, timeout: float, readers: int, snapshot_reads: bool, options: dict[str, Any]
 ) -> Connection:
-    worker = Worker(timeout, is_shared=True, readers=readers)
+    worker = Worker(timeout, is_shared=True, readers=readers, snapshot_reads=snapshot_reads)
     await worker.open(
         lambda: sdb.connect(database, timeout, autocommit=True, check_same_thread=False, **options)
     )
@@ -141,13 +141,21 @@ async def _open(
 
 
 def connect(
-    database: Path, timeout: float = 5.0, *, readers: int = 8, **options: Any
+    database: Path, timeout: float = 5.0, *, readers: int = 8, snapshot_reads: bool = False,
+    **options: Any
 ) -> Call[Connection]:
     """Open a database. Await the result, or use it in `async with`.
 
     Up to `readers` reads run beside other calls. With 0, all calls run strictly in order.
+    With `snapshot_reads`, a read sees the latest commit instead of waiting for another task's
+    transaction. That is recommended for servers.
     The other options are those of sdb.connect(), without the ones for transactions and threads.
     """
     for name in options.keys() & {"autocommit", "check_same_thread", "isolation_level"}:
         raise TypeError(f"sdb.asyncio.connect() has no option {name}")
-    return Call(_open(database, timeout, check_range("readers", readers, 0, 64), options))
+    readers = check_range("readers", readers, 0, 64)
+    if not isinstance(snapshot_reads, bool):
+        raise TypeError(f"snapshot_reads must be True or False, got {snapshot_reads!r}")
+    if snapshot_reads and not readers:
+        raise ValueError("snapshot_reads needs at least 1 reader, got readers=0")
+    return Call(_open(database, timeout, readers, snapshot_reads, options))

@@ -36,9 +36,14 @@ STATEMENTS = [
 
 
 class PoolTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
+    snapshot_reads = False
+
+    def open(self, timeout):
+        return sdb.asyncio.connect(self.path, timeout, snapshot_reads=self.snapshot_reads)
+
     async def asyncSetUp(self):
         asyncio.get_running_loop().set_debug(False)
-        self.aio = await self.enterAsyncContext(sdb.asyncio.connect(self.path, HANG_SECONDS))
+        self.aio = await self.enterAsyncContext(self.open(HANG_SECONDS))
         await self.aio.executescript("PRAGMA synchronous = OFF; CREATE TABLE t(n INTEGER)")
 
     def insert(self, n):
@@ -95,35 +100,49 @@ class PoolTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
             with self.assertRaisesRegex(sdb.OperationalError, "interrupt"):
                 await report
 
-    async def test_every_model_is_read_beside_a_transaction(self):
-        async def write(text):
-            await (await db.keyspace("k")).put(text, text)
-            await (await db.collection("c")).insert_one({"_id": text})
-            await (await db.bucket("box")).put("o", text)
-            await (await db.queue("q")).send(text)
-            await (await db.topic("l")).publish(text)
-            await db.cypher("CREATE (:N {t: $t})", {"t": text})
-
-        db = self.aio
-        await write("old")
-        await db.executescript("CREATE TEMP TABLE scratch(n); PRAGMA foreign_keys = ON")
-        async with db.transaction():
-            await write("new")
+    async def test_read_of_a_row_that_an_open_transaction_has_announced(self):
+        async with self.aio.transaction():
             await self.insert(1)
-            with db.outside_transaction():
-                space = await db.keyspace("k")
-                self.assertEqual([key async for key in space.keys()], [b"old"])
-                self.assertEqual(await space.get_many(iter(["old", "new"])), [b"old", None])
-                found = await (await (await db.collection("c")).find()).sort("_id")
-                self.assertEqual(await found.to_list(), [{"_id": "old"}])
-                self.assertEqual(await (await db.bucket("box")).get("o"), b"old")
-                self.assertEqual((await (await db.queue("q")).stats()).ready, 1)
-                self.assertEqual(len(await (await db.topic("l")).read()), 1)
-                self.assertEqual(await db.cypher("MATCH (n) RETURN n.t AS t"), [{"t": "old"}])
-                cursor = await (await db.cursor()).execute("SELECT n FROM t")
-                self.assertEqual(await cursor.fetchall(), [])
-            self.assertEqual(await (await cursor.execute("SELECT n FROM t")).fetchall(), [(1,)])
-            self.assertEqual(await space.get("new"), b"new")
+            with self.aio.outside_transaction():
+                await self.cancel(await self.start(self.rows()))
+                read = await self.start(self.rows())
+                later = await self.start(self.insert(3))
+            await self.aio.run_transaction(lambda db: self.insert(2))
+            if self.snapshot_reads:
+                await read
+        await later
+        self.assertEqual(await read, [] if self.snapshot_reads else [1, 2])
+
+    async def test_timeout_ends_only_a_read_that_waits_for_the_transaction(self):
+        async with self.open(timeout=0) as self.aio, self.aio.transaction():
+            with self.aio.outside_transaction():
+                if self.snapshot_reads:
+                    self.assertEqual(await self.rows(), [])
+                else:
+                    with self.assertRaisesRegex(sdb.OperationalError, "another task"):
+                        await self.rows()
+
+    async def test_reads_among_transactions_see_whole_commits_in_order(self):
+        async def call(n, kind):
+            if kind == "read":
+                return await self.rows()
+            with contextlib.suppress(KeyError):
+                async with self.aio.transaction():
+                    await self.insert(n)
+                    await self.insert(n)
+                    if kind == "roll back":
+                        raise KeyError
+
+        for seed in range(100 if IS_FULL else 5):
+            await self.aio.execute("DELETE FROM t")
+            kinds = random.Random(seed).choices(["read", "commit", "roll back"], k=40)
+            states = [[]]
+            for n, rows in enumerate(await asyncio.gather(*map(call, range(40), kinds))):
+                if kinds[n] == "commit":
+                    states.append(states[-1] + [n, n])
+                elif kinds[n] == "read":
+                    self.assertIn(rows, states if self.snapshot_reads else states[-1:], seed)
+            self.assertEqual(await self.rows(), states[-1], seed)
 
     async def test_calls_made_together_answer_like_one_connection(self):
         def expected(sql):
@@ -148,7 +167,8 @@ class PoolTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
             script = [sql.format(n=chance.randrange(100), bit=chance.randrange(2))
                       for sql in chance.choices(STATEMENTS, k=80)]
             with contextlib.closing(sdb.connect(":memory:", autocommit=True)) as model:
-                async with sdb.asyncio.connect(":memory:", readers=seed % 4) as db:
+                async with sdb.asyncio.connect(":memory:", readers=seed % 4 + self.snapshot_reads,
+                                               snapshot_reads=self.snapshot_reads) as db:
                     prepare(model)
                     await db.run_sync(prepare)
                     for sql, result in zip(script, await asyncio.gather(*map(actual, script))):
@@ -258,7 +278,7 @@ class PoolTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
         self.assertRaisesRegex(sdb.ProgrammingError, "closed", lambda: self.aio.total_changes)
 
     async def test_receiver_outwaits_a_transaction(self):
-        async with sdb.asyncio.connect(self.path, timeout=0) as db:
+        async with self.open(timeout=0) as db:
             receiver = await self.start((await db.queue("q")).receive(wait=HANG_SECONDS))
             async with db.transaction():
                 self.db.queue("q").send("late")
@@ -310,3 +330,43 @@ class PoolTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
                     print(error, flush=True)
                 os._exit(0)
             os.wait()"""))
+
+
+class SnapshotReadsPoolTest(PoolTest):
+    snapshot_reads = True
+
+    async def test_every_model_is_read_beside_a_transaction(self):
+        async def write(text):
+            await (await db.keyspace("k")).put(text, text)
+            await (await db.collection("c")).insert_one({"_id": text})
+            await (await db.bucket("box")).put("o", text)
+            await (await db.queue("q")).send(text)
+            await (await db.topic("l")).publish(text)
+            await db.cypher("CREATE (:N {t: $t})", {"t": text})
+
+        db = self.aio
+        await write("old")
+        await db.executescript("CREATE TEMP TABLE scratch(n); PRAGMA foreign_keys = ON")
+        async with db.transaction():
+            await write("new")
+            await self.insert(1)
+            with db.outside_transaction():
+                space = await db.keyspace("k")
+                self.assertEqual([key async for key in space.keys()], [b"old"])
+                self.assertEqual(await space.get_many(iter(["old", "new"])), [b"old", None])
+                found = await (await (await db.collection("c")).find()).sort("_id")
+                self.assertEqual(await found.to_list(), [{"_id": "old"}])
+                self.assertEqual(await (await db.bucket("box")).get("o"), b"old")
+                self.assertEqual((await (await db.queue("q")).stats()).ready, 1)
+                self.assertEqual(len(await (await db.topic("l")).read()), 1)
+                self.assertEqual(await db.cypher("MATCH (n) RETURN n.t AS t"), [{"t": "old"}])
+                cursor = await (await db.cursor()).execute("SELECT n FROM t")
+                self.assertEqual(await cursor.fetchall(), [])
+            self.assertEqual(await (await cursor.execute("SELECT n FROM t")).fetchall(), [(1,)])
+            self.assertEqual(await space.get("new"), b"new")
+
+    def test_invalid_options_are_refused(self):
+        with self.assertRaisesRegex(TypeError, "True or False"):
+            sdb.asyncio.connect(self.path, snapshot_reads="no")
+        with self.assertRaisesRegex(ValueError, "at least 1 reader"):
+            sdb.asyncio.connect(self.path, readers=0, snapshot_reads=True)

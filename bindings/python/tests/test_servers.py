@@ -38,6 +38,8 @@ def upload_size(number):
 
 
 class ServerTest(DatabaseTest):
+    snapshot_reads = False
+
     @contextlib.contextmanager
     def server(self, module):
         log = self.enterContext(open(self.path + ".out", "w+"))
@@ -49,7 +51,8 @@ class ServerTest(DatabaseTest):
                  "--worker-class=uvicorn.workers.UvicornWorker", "--keep-alive=300", "--timeout=0",
                  "--pythonpath", os.path.dirname(os.path.abspath(__file__)),
                  f"--bind=fd://{listener.fileno()}", f"{module}:app"],
-                cwd=self.folder, pass_fds=[listener.fileno()], stderr=log)
+                cwd=self.folder, pass_fds=[listener.fileno()], stderr=log,
+                env={**os.environ, "SNAPSHOT_READS": str(self.snapshot_reads)})
             listener.close()
             try:
                 yield
@@ -116,3 +119,7 @@ class ServerTest(DatabaseTest):
     @needs("django", "uvicorn", "gunicorn")
     def test_django(self):
         self.check("server_django")
+
+
+class SnapshotReadsServerTest(ServerTest):
+    snapshot_reads = True
