@@ -147,13 +147,14 @@ class Proxy:
 class Items(Proxy):
     """An iterator. It reads ahead only where no other method depends on its position."""
 
-    __slots__ = "_ahead", "_step", "_is_incomplete", "_starting"
+    __slots__ = "_ahead", "_step", "_is_incomplete", "_starting", "_pending"
 
     def __init__(self, worker: Worker, target: Any, lease: Lease | None = None) -> None:
         super().__init__(worker, iter(target), lease)
         self._ahead: deque[Any] = deque()
         self._step = 1
         self._starting: asyncio.Event | None = None  # while a call may change its connection
+        self._pending = 0  # its other calls that are queued or running
         self._is_incomplete = False
 
     def __aiter__(self) -> Self:
@@ -176,7 +177,11 @@ class Items(Proxy):
             await self._starting.wait()
         job = self._worker.job(function, True)
         job.is_bound, job.lease = True, self._lease
-        result: T = await self._worker.run(job)
+        self._pending += 1
+        try:
+            result: T = await self._worker.run(job)
+        finally:
+            self._pending -= 1
         return result
 
     async def _fetch(self, count: int | None) -> None:
@@ -275,8 +280,21 @@ class Cursor(Items):
     async def _fetch(self, count: int | None) -> None:
         if self._target._is_exhausted and not self._starting:
             self._check_complete()
-        else:
+        elif not self._take_last_row():
             await self._run(lambda job: self._fill(count))
+
+    def _take_last_row(self) -> bool:
+        """Fetch a point lookup's row, which execute() has computed, without a thread switch."""
+        lease = self._lease
+        if not lease or self._starting or self._pending or not lease.connection.lock.acquire(False):
+            return False
+        try:
+            if not self._target._has_last_row:
+                return False
+            self._fill(1)
+            return True
+        finally:
+            lease.connection.lock.release()
 
     async def close(self) -> None:
         """End the statement, and close the cursor."""

@@ -5,6 +5,7 @@
  * A cursor reads one row ahead, so that its statement ends as soon as the last row is fetched.
  */
 #include "bindings/python/src/binding.h"
+#include "bindings/python/src/point_lookup.h"
 
 static struct statement *statement_of(const Cursor *self)
 {
@@ -424,6 +425,22 @@ static PyObject *get_is_exhausted(Cursor *self, void *Py_UNUSED(closure))
                            !self->is_closed && self->connection && self->connection->db);
 }
 
+static bool has_row_callbacks(const Cursor *self)
+{
+    const PyObject *factory = self->row_factory;
+
+    return self->converters || self->connection->text_factory != (PyObject *)&PyUnicode_Type ||
+           (factory && factory != Py_None && factory != (PyObject *)module.row_type);
+}
+
+/* Whether a fetch would only copy the last row, with no I/O, wait or call of Python code. */
+static PyObject *get_has_last_row(Cursor *self, void *Py_UNUSED(closure))
+{
+    return PyBool_FromLong(self->statement && !self->connection->depth &&
+                           !has_row_callbacks(self) &&
+                           is_point_lookup(bridge_stmt(statement_of(self)->stmt)));
+}
+
 static PyMethodDef cursor_methods[] = {
     {"execute", METHOD(cursor_execute), METH_FASTCALL,
      "execute($self, sql, parameters=(), /)\n--\n\n"
@@ -474,6 +491,7 @@ static PyMemberDef cursor_members[] = {
 
 static PyGetSetDef cursor_properties[] = {
     {"lastrowid", (getter)get_lastrowid, NULL, "The rowid of the last inserted row.", NULL},
+    {"_has_last_row", (getter)get_has_last_row, NULL, NULL, NULL},
     {"_is_exhausted", (getter)get_is_exhausted, NULL, NULL, NULL},
     {0},
 };

@@ -5,6 +5,7 @@ import random
 import threading
 import time
 import unittest
+from unittest import mock
 
 import sdb.asyncio
 from support import ENDLESS, DatabaseTest
@@ -144,6 +145,54 @@ class AsyncTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
                 self.assertEqual((await self.aio.execute("DELETE FROM t")).rowcount, 1000)
                 raise KeyError
         self.assertEqual(await rows.fetchall(), await added.fetchall())
+
+    async def create_notes(self):
+        await self.aio.executescript("""
+            CREATE TABLE note(id INTEGER PRIMARY KEY, title TEXT UNIQUE);
+            INSERT INTO note VALUES (1, 'a'), (2, 'b'), (3, CAST(x'ff' AS TEXT))""")
+        return lambda n: self.aio.execute("SELECT title FROM note WHERE id = ?", [n])
+
+    async def test_only_a_point_lookup_is_fetched_without_a_thread(self):
+        await self.create_notes()
+        scheduler = self.aio._worker._scheduler
+        for rest, jobs in (
+            ("WHERE id = 1", 0), ("WHERE title = 'b' LIMIT 1", 0), ("WHERE id IN (1, 2)", 1),
+            ("WHERE id + 0 = 1", 1), (", generate_series(1, 2) WHERE id = 1", 1),
+            ("WHERE id = 1 UNION ALL SELECT id FROM note WHERE id = 2", 1),
+        ):
+            sql = "SELECT id FROM note " + rest
+            cursor = await self.aio.execute(sql)
+            with mock.patch.object(scheduler, "submit", wraps=scheduler.submit) as submit:
+                self.assertEqual(await cursor.fetchall(), self.db.execute(sql).fetchall())
+                self.assertIsNone(await cursor.fetchone())
+            self.assertEqual(submit.call_count, jobs, sql)
+
+    async def test_point_lookup_keeps_its_row_and_errors_until_the_fetch(self):
+        find = await self.create_notes()
+        first, exported, closed, invalid, late = [await find(n) for n in (1, 1, 1, 3, 1)]
+        await self.aio.execute("DELETE FROM note")
+        self.assertEqual(await first.fetchmany(2), [("a",)])
+        batches, row = await asyncio.gather(exported.batches(), exported.fetchone())
+        self.assertEqual(([len(batch) async for batch in batches], row), ([1], None))
+        with self.assertRaisesRegex(sdb.ProgrammingError, "closed"):
+            await asyncio.gather(closed.close(), closed.fetchone())
+        with self.assertRaisesRegex(sdb.OperationalError, "UTF-8"):
+            await invalid.fetchone()
+        await self.aio.close()
+        with self.assertRaisesRegex(sdb.ProgrammingError, "closed"):
+            await late.fetchone()
+
+    async def test_factories_of_a_point_lookup_stay_off_the_event_loop(self):
+        def thread_name(*arguments):
+            return threading.current_thread().name
+
+        find = await self.create_notes()
+        self.aio.row_factory = thread_name
+        self.assertEqual(await (await find(1)).fetchone(), "sdb")
+        self.aio.row_factory = sdb.Row
+        self.assertEqual((await (await find(1)).fetchone())["title"], "a")
+        await self.aio.run_sync(lambda db: setattr(db, "text_factory", thread_name))
+        self.assertEqual((await (await find(1)).fetchone())["title"], "sdb")
 
     async def test_conflict_is_retried(self):
         space, attempts = await self.aio.keyspace("k"), []
