@@ -27,8 +27,9 @@ static void signal_flag(struct link *link, bool *flag)
 {
     (void)pthread_mutex_lock(&link->mutex);
     *flag = true;
+    atomic_fetch_add(&link->wakeups, 1);
     (void)pthread_mutex_unlock(&link->mutex);
-    (void)pthread_cond_broadcast(&link->changed);
+    sdb__futex_wake(&link->wakeups, 1);
 }
 
 void link_cancel(struct link *link)
@@ -58,8 +59,13 @@ static bool await_turn(struct link *link)
     bool goes_on;
 
     (void)pthread_mutex_lock(&link->mutex);
-    while (!link->is_threads_turn && !link->must_stop)
-        (void)pthread_cond_wait(&link->changed, &link->mutex);
+    while (!link->is_threads_turn && !link->must_stop) {
+        const uint32_t seen = atomic_load(&link->wakeups);
+
+        (void)pthread_mutex_unlock(&link->mutex);
+        (void)sdb__futex_wait(&link->wakeups, seen, FUTEX_FOREVER);
+        (void)pthread_mutex_lock(&link->mutex);
+    }
     goes_on = !link->must_stop;
     (void)pthread_mutex_unlock(&link->mutex);
     return goes_on;

@@ -15,6 +15,7 @@
 #include <stdatomic.h>
 
 #include "bindings/node/src/node_session.h"
+#include "engine/platform/futex.h"
 
 struct link {
     struct session session; /* first, so that its callbacks can find the link */
@@ -32,8 +33,10 @@ struct link {
 
     bool has_thread;
     pthread_t thread;
-    pthread_mutex_t mutex; /* guards what follows */
-    pthread_cond_t changed;
+    pthread_mutex_t mutex;  /* guards what follows */
+    pthread_cond_t changed; /* link_collect waits for it */
+    /* The thread sleeps on this counter. glibc's condition variable costs another system call. */
+    futex wakeups;
     bool is_threads_turn, must_stop, has_slow_report;
     struct wire_writer *outbox; /* a reply or callback that JavaScript has not collected */
 };
