@@ -141,6 +141,11 @@ declare namespace Database {
     timeout?: number;
     /** How many asynchronous reads run at once, up to 256; 8. With 0, all calls run in order. */
     readers?: number;
+    /**
+     * Whether an asynchronous read sees the last commit instead of waiting for another task's
+     * transaction; false. Recommended for servers. It needs at least 1 reader.
+     */
+    snapshotReads?: boolean;
     /** Called with each SQL statement, with its parameters filled in, before it runs. */
     verbose?: ((sql: string) => void) | null;
   }

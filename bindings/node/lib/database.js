@@ -50,11 +50,15 @@ function readSettings(source, options) {
   if ('memory' in given) throw new TypeError('for a database in memory, open ":memory:"');
   if (given.nativeBinding != null) throw new TypeError('sdb has no option "nativeBinding"');
   if (readonly && memory && !image) throw new TypeError('a new memory database cannot be readonly');
+  const snapshotReads = check.flag(given, 'snapshotReads');
+  if (snapshotReads && given.readers === 0) {
+    throw new TypeError('the option "snapshotReads" needs at least 1 reader');
+  }
   if (!memory && !/^(file|rados):/.test(file) && !fs.existsSync(path.dirname(file))) {
     throw new TypeError('Cannot open database because the directory does not exist');
   }
   return {
-    name, file, image, memory, readonly, key: readKey(given.key),
+    name, file, image, memory, readonly, snapshotReads, key: readKey(given.key),
     dialect: given.dialect == null ? null
       : check.choice(given.dialect, 'the option "dialect"', DIALECTS),
     compatibility: given.compatibility == null ? null
@@ -100,6 +104,7 @@ class Database {
     connection.follows03 = settings.compatibility === '0.3';
     connection.timeout = settings.timeout;
     connection.readers.max = settings.readers;
+    connection.scheduler.snapshotReads = settings.snapshotReads;
     this[CONNECTION] = connection;
     this[TRANSACTIONS] = new Transactions(connection);
     for (const key of [CONNECTION, TRANSACTIONS]) {

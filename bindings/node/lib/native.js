@@ -12,7 +12,8 @@
  * @property {() => number} connect Returns the id of a new link.
  * @property {() => void} disconnect
  * @property {(large?: Buffer) => Delivery} call Runs a request.
- * @property {(large?: Buffer) => void} submit Starts a request on the link's thread.
+ * @property {(large?: Buffer) => boolean} submit Starts a request on the link's thread. Returns
+ *   whether the link already had a write lock.
  * @property {() => Delivery | boolean} collect Takes that thread's reply or callback. If it has
  *   none, returns whether the request has turned out to be slow.
  * @property {(large?: Buffer) => void} answer Answers that callback.

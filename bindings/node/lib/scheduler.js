@@ -9,10 +9,13 @@
 //
 // A barrier is a job in the line that may write, outside transactionAsync(). A read starts after
 // the barriers that precede it, unless the main session is waiting for a lock.
+//
+// Behind another task's transaction, a read is deferred: it is offered when it takes its place, or
+// when the main session has to wait for the write lock. With `snapshotReads` it is offered at once.
 'use strict';
 
 const assert = require('node:assert');
-const { AsyncResource, executionAsyncId } = require('node:async_hooks');
+const { AsyncResource } = require('node:async_hooks');
 const { NEEDS_MAIN } = require('./errors');
 const { List } = require('./list');
 const { TIMER_MAX_MS, onAbort } = require('./signals');
@@ -61,8 +64,8 @@ class Job {
   isOffered = false;
   /** Whether a reader has passed its statement to the option `verbose`. */
   wasLogged = false;
-  /** Whether its caller has just made a write, with no await between. It passes no transaction. */
-  followsWrite = false;
+  /** Whether its session's transaction had a write lock before its current request. */
+  hadWriteLock = false;
   offeredAt = 0;
   placedAt = 0;
   /** @type {Entry<Job> | null} */
@@ -104,16 +107,17 @@ class Scheduler {
   #offers = new List();
   /** @type {Job[]} Those that have. */
   #reading = [];
+  /** @type {Set<Job>} The reads that a transaction keeps from being offered. */
+  #deferred = new Set();
   /** @type {Set<Job>} The unfinished jobs that may open a shared transaction. */
   #begins = new Set();
   /** @type {Set<Job>} The jobs in the line whose SQL may change the schema. */
   #schemaChanges = new Set();
   /** How many jobs in the line are not known to be reads. */
   #writeCount = 0;
-  /** The async id of the code that is running, if it has made a write. */
-  #writerId = -1;
   #clock = 0;
   #isDispatching = false;
+  snapshotReads = false;
 
   /** @param {Connection} main */
   constructor(main) {
@@ -138,11 +142,10 @@ class Scheduler {
     return false;
   }
 
-  /** Keeps the caller's next reads behind a write or a transaction that it has not awaited. */
-  noteWrite() {
-    if (this.#main.ownership.callerTransaction) return;
-    if (this.#writerId < 0) queueMicrotask(() => { this.#writerId = -1; });
-    this.#writerId = executionAsyncId();
+  /** A transaction that has written may also wait for a lock, but reads must see its changes. */
+  get #readsPassTransactions() {
+    const { job } = this.#main;
+    return this.snapshotReads || (job !== null && job.isSlow && !job.hadWriteLock);
   }
 
   /**
@@ -154,8 +157,6 @@ class Scheduler {
   submit(access, newTask, signal, options = {}) {
     return new Promise((resolve, reject) => {
       const job = new Job(access, newTask, resolve, reject, options);
-      job.followsWrite = this.#writerId === executionAsyncId();
-      if (access === Access.WRITE) this.noteWrite();
       if (signal) job.stopListening = onAbort(signal, reason => this.cancel(job, reason));
       if (options.reader) options.reader.start(job);
       else this.#enter(job);
@@ -167,6 +168,7 @@ class Scheduler {
     const { ownership, readers, allowsManualTransactions } = this.#main;
     job.isOverdue = false;
     job.stopWaiting = null;
+    this.#deferred.delete(job);
     try {
       this.#main.checkOpen();
       if (job.access !== Access.CONTROL) ownership.checkNotRefused();
@@ -176,16 +178,22 @@ class Scheduler {
     }
     job.scope = ownership.callerTransaction;
     if (job.options.mayBegin && !job.scope && allowsManualTransactions) this.#begins.add(job);
-    const mayUseReader = !job.scope && !this.#begins.size && readers.max > 0 &&
-      (!job.followsWrite || ownership.callerMayStart);
+    const mayUseReader = !job.scope && !this.#begins.size && readers.max > 0;
     if (job.access <= Access.UNKNOWN && !job.offeredAt && mayUseReader) {
-      job.isOffered = true;
-      job.offeredAt = ++this.#clock;
-      job.offer = this.#offers.add(job);
+      if (ownership.callerMayStart || this.#readsPassTransactions) this.#offer(job);
+      else this.#deferred.add(job);
     }
     if (job.access === Access.CONTROL || ownership.callerMayStart) this.#place(job);
     else this.#awaitTransaction(job);
     this.#dispatch();
+  }
+
+  /** @param {Job} job */
+  #offer(job) {
+    assert(!job.offeredAt && !job.session);
+    job.isOffered = true;
+    job.offeredAt = ++this.#clock;
+    job.offer = this.#offers.add(job);
   }
 
   /** @param {Job} job */
@@ -215,6 +223,7 @@ class Scheduler {
   /** @param {Job} job */
   #leaveLine(job) {
     job.stopWaiting?.();
+    this.#deferred.delete(job);
     if (job.place && !job.isRead) this.#writeCount--;
     if (this.#schemaChanges.delete(job)) this.#main.schemaEpoch++;
     this.#line.remove(job.place);
@@ -274,6 +283,10 @@ class Scheduler {
   noteSlow(job) {
     job.isSlow = true;
     if (job.isOffered) this.#leaveLine(job);
+    if (this.#readsPassTransactions) {
+      for (const read of this.#deferred) this.#offer(read);
+      this.#deferred.clear();
+    }
     this.#dispatch();
   }
 

@@ -201,7 +201,10 @@ class Session {
     let outcome, hasFailed = false;
     try {
       const step = job.context.runInAsyncScope(this.#step, this, job, failure);
-      if (!step.done) return native.submit(writer.end());
+      if (!step.done) {
+        job.hadWriteLock = native.submit(writer.end());
+        return;
+      }
       outcome = step.value;
     } catch (error) {
       outcome = error;

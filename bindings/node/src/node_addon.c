@@ -17,6 +17,7 @@
 #include "services/messaging/queue/store/queue_watch.h"
 
 enum { OPERATIONS_MAX = 128, POLLS_PER_CHECK = 64, SLOW_NS = 1000 * 1000 };
+enum { TXN_STATE_WRITE = 2 }; /* a result of sqlite3_txn_state */
 
 /* One for each thread or context that loads the addon. */
 struct addon {
@@ -242,8 +243,12 @@ static void end_background_request(struct addon *addon)
 static napi_value js_submit(napi_env env, napi_callback_info info)
 {
     struct link *link = receive_request(env, info);
+    napi_value result;
 
     if (!link) return NULL;
+    const bool has_write_lock =
+        !link->session.is_reader && sqlite3_txn_state(link->session.db, NULL) == TXN_STATE_WRITE;
+
     session_publish(&link->session);
     link->session.is_in_background = true;
     if (!link_resume(link)) {
@@ -252,7 +257,7 @@ static napi_value js_submit(napi_env env, napi_callback_info info)
     }
     if (link->addon->background_requests++ == 0)
         (void)napi_ref_threadsafe_function(env, link->addon->on_message);
-    return NULL;
+    return napi_get_boolean(env, has_write_lock, &result) == napi_ok ? result : NULL;
 }
 
 static napi_value js_collect(napi_env env, napi_callback_info info)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// bank-server.js FILE: a cluster worker for server.test.js. All its requests share one Database.
+// bank-server.js FILE OPTIONS: a cluster worker for server.test.js, with one shared Database.
 //
 // Every write adds a row to `entry` under the request's id, so that the test can compare the
 // database with the responses. A message from the primary makes the worker finish and exit.
@@ -9,7 +9,8 @@ const { setTimeout } = require('node:timers/promises');
 const express = require('express');
 const Database = require('sdb');
 
-const db = new Database(process.argv[2], { timeout: 60000, manualTransactions: false });
+const db = new Database(process.argv[2],
+  { timeout: 60000, manualTransactions: false, ...JSON.parse(process.argv[3]) });
 db.pragma('synchronous = OFF');
 const app = express(), stop = new AbortController(), running = new Set();
 const REJECTED = new Error('rejected');

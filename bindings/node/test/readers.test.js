@@ -35,9 +35,13 @@ test('unawaited calls see exactly the earlier writes, wherever they run', async 
       () => expect(keys.getAsync('a'), made.key),
       () => expect(db.cypherAsync('MATCH (a:N) RETURN count(a) AS n').then(([{ n }]) => n),
         made.nodes),
-      () => random(4) || db.prepare('INSERT INTO t VALUES (?)').run(++made.t),
     ];
-    await Promise.all(Array.from({ length: 200 }, () => calls[random(calls.length)]()));
+    const insert = db.prepare('INSERT INTO t VALUES (?)');
+    // A synchronous call would be refused during a transaction.
+    for (const write of [a => insert.run(a), a => db.transactionAsync(() => insert.runAsync(a))]) {
+      const mix = [...calls, () => random(4) || write(++made.t)];
+      await Promise.all(Array.from({ length: 200 }, () => mix[random(mix.length)]()));
+    }
   }
 });
 
@@ -72,13 +76,48 @@ test('a write waits for a read whose planning is slow', async t => {
 });
 
 test('a read keeps its place behind a transaction that outlasts the timeout', async t => {
-  const db = openTable(t, { readers: 1, timeout: 1 });
+  const db = openTable(t, { readers: 1, timeout: 1, snapshotReads: true });
   const cancel = occupy(signal => db.prepare(ENDLESS).getAsync(signal));
-  const held = db.transactionAsync(() => setTimeout(20)), read = Promise.resolve(db).then(count);
+  const held = db.transactionAsync(() => setTimeout(20)), read = count(db);
   await held;
   const write = db.execAsync('INSERT INTO t VALUES (1)');
   await Promise.all([write, setTimeout(20).then(cancel)]);
   equal(await read, 0);
+});
+
+test("a read passes transactions that wait for another connection's write lock", async t => {
+  for (const mode of ['immediate', 'deferred']) {
+    const db = openTable(t), other = open(t, db.name).exec('BEGIN IMMEDIATE');
+    const add = () => db.transactionAsync(() => db.execAsync('INSERT INTO t VALUES (1)'), { mode });
+    const writes = [add(), add()];
+    await occupy(signal => db.prepare(ENDLESS).getAsync(signal))();
+    deepEqual([await count(db), await count(db)], [0, 0]); // before and during the wait
+    other.exec('COMMIT');
+    await writes[0];
+    equal(await count(db), 2);
+  }
+});
+
+test('a read waits for a transaction that has written and needs a second lock', async t => {
+  const db = openTable(t), other = openTable(t);
+  db.prepare('ATTACH ? AS other').run(other.name);
+  other.exec('BEGIN IMMEDIATE');
+  const written = db.transactionAsync(() => Promise.all([
+    db.exec('INSERT INTO t VALUES (1)').execAsync('INSERT INTO other.t VALUES (1)'),
+    setTimeout(50).then(() => other.exec('COMMIT')),
+  ]), { mode: 'deferred' });
+  equal(await count(db, 'main.t'), 1);
+  await written;
+});
+
+test('prepare() and opening a keyspace do not wait behind a read that does', async t => {
+  const db = openTable(t);
+  db.keyspace('k').put('a', '1');
+  const cancel = occupy(signal => db.transactionAsync(() => db.execAsync(ENDLESS), { signal }));
+  await setTimeout(20);
+  const reads = [count(db), db.keyspace('k', { text: true }).getAsync('a'), count(db, 't AS u')];
+  await cancel();
+  deepEqual(await Promise.all(reads), [0, '1', 0]);
 });
 
 test('a read joins a plain BEGIN that waits for a lock or a transaction', async t => {
@@ -119,19 +158,19 @@ test('columns() sees a pending ALTER TABLE', async t => {
 });
 
 test('every model opens and reads behind a lock wait or a transaction', async t => {
-  const db = openTable(t), other = open(t, db.name);
-  db.keyspace('k').put('a', '1');
-  db.collection('c').insertOne({ _id: 1 });
-  db.queue('q', { maxAttempts: 2 });
-  db.topic('news', { partitions: 1 }).publish('a');
-  db.bucket('files').put('a', 'data');
-  db.cypher('CREATE ()');
+  const other = openTable(t);
+  other.keyspace('k').put('a', '1');
+  other.collection('c').insertOne({ _id: 1 });
+  other.queue('q', { maxAttempts: 2 });
+  other.topic('news', { partitions: 1 }).publish('a');
+  other.bucket('files').put('a', 'data');
+  other.cypher('CREATE ()');
   for (const isLocked of [true, false]) {
+    const db = open(t, other.name, { timeout: 2 ** 31 - 1, snapshotReads: !isLocked });
     if (isLocked) other.exec('BEGIN IMMEDIATE');
     const cancel = occupy(signal => isLocked ? db.execAsync('INSERT INTO t VALUES (1)', signal)
       : db.transactionAsync(() => db.execAsync(`INSERT INTO t VALUES (1); ${ENDLESS}`), { signal }),
     signal => db.queue('q', { maxAttempts: 2 }).sendAsync('a', { signal }));
-    await Promise.resolve(); // the reads are those of another request
     const select = db.prepare('SELECT count(*) + ? AS n FROM t').raw().bind(5);
     deepEqual([select.reader, select.columns()[0].name], [true, 'n']);
     deepEqual(await collect(select.iterateAsync()), [[5]]);
@@ -146,7 +185,7 @@ test('every model opens and reads behind a lock wait or a transaction', async t 
     await cancel();
     if (isLocked) other.exec('COMMIT');
   }
-  deepEqual([await count(db), db.queue('q').stats().ready], [0, 0]);
+  deepEqual([await count(other), other.queue('q').stats().ready], [0, 0]);
 });
 
 test('a statement that only the busy main connection can prepare is checked later', async t => {
@@ -190,7 +229,6 @@ test('reads follow the settings, temporary tables and plain BEGIN of the connect
 test('without readers, a read waits for earlier transactions', async t => {
   const db = openTable(t, { readers: 0 });
   db.transactionAsync(() => setImmediate().then(() => db.exec('INSERT INTO t VALUES (1)')));
-  await Promise.resolve();
   equal(await count(db), 1);
   throws(() => openTable(t, { readers: 257 }), /at most 256/);
 });

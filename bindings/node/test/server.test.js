@@ -72,13 +72,14 @@ function checkTotals(db, requests) {
   equal(scalar(db, 'PRAGMA integrity_check'), 'ok');
 }
 
-test('no request harms another, and the totals match the responses', async t => {
+async function runMix(t, options) {
   const random = randomSource(t), setup = open(t).exec(`
     CREATE TABLE account(id INTEGER PRIMARY KEY, balance INTEGER);
     CREATE TABLE entry(id INTEGER, kind TEXT, amount INTEGER); CREATE INDEX entry_id ON entry(id);
     INSERT INTO account VALUES (1, 1000), (2, 0)`);
   setup.queue('jobs', { visibility: 600_000 });
-  cluster.setupPrimary({ exec: require.resolve('./bank-server'), args: [setup.close().name] });
+  const args = [setup.close().name, JSON.stringify(options)];
+  cluster.setupPrimary({ exec: require.resolve('./bank-server'), args });
   const workers = [cluster.fork(), cluster.fork()], exits = workers.map(w => once(w, 'exit'));
   t.after(() => workers.forEach(worker => worker.process.kill()));
   const [[{ port }]] = await Promise.all(workers.map(worker => once(worker, 'listening')));
@@ -92,4 +93,9 @@ test('no request harms another, and the totals match the responses', async t => 
   const requests = scripts.flat();
   ok(requests.some(({ reused }, i) => reused && requests[i - 1].status === 422));
   checkTotals(open(t, setup.name), requests);
-});
+}
+
+for (const snapshotReads of [false, true]) {
+  test(`no request harms another, and the totals match, with snapshotReads ${snapshotReads}`,
+    t => runMix(t, { snapshotReads }));
+}

@@ -23,7 +23,7 @@ declare const unmatched:
   | Unmatched<Queue, Database.Queue> | Unmatched<DocumentCursor, Database.FindCursor<object>>;
 unmatched satisfies never;
 
-const db: Database.Database = new Database('app.sdb', { timeout: 100 });
+const db: Database.Database = new Database('app.sdb', { timeout: 100, snapshotReads: true });
 [Database(), new Named()] satisfies Database[];
 const select = db.prepare<number, { name: string }>('SELECT name FROM users WHERE id = ?');
 (await select.allAsync(1, AbortSignal.timeout(5)))[0].name satisfies string;
