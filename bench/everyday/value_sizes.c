@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * value_sizes.c: cached gets and cursors for values of 16 bytes to 1 MiB, beside LMDB and RocksDB.
+ * value_sizes.c: gets and cursors for values of 16 bytes to 1 MiB, beside LMDB and RocksDB.
  *
  *     value_sizes FOLDER MEGABYTES
  *
  * For each size, each engine loads that much data (16-byte keys, at most COUNT_MAX entries) without
  * syncing, and gets a cache that holds it. An untimed pass verifies every byte and warms the cache.
- * The engines then take turns at three timed phases, and the table has the medians of the rounds:
+ * The engines then take turns at timed phases, and the table has the medians of the rounds:
  * random gets in one read transaction that read one byte of each cache line, the same gets reading
- * only 8 bytes, and scans that read 8 bytes of each value.
+ * only 8 bytes, and scans that read 8 bytes of each value. The last phase is a first pass: the
+ * database is reopened, with its file in the kernel's cache, and each value is read once, whole.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,7 +21,7 @@
 
 enum { KEY_SIZE = 16, COUNT_MAX = 1000000, BATCH_BYTES = 1 << 20, CACHE_LINE = 64, ROUNDS = 5 };
 enum { SHORT_READS = 200000, MEGABYTES_MAX = 4096 };
-enum phase { GET_ALL, GET_START, SCAN_START, PHASES };
+enum phase { GET_ALL, GET_START, SCAN_START, GET_FIRST, PHASES };
 
 extern const bench_engine bench_engine_sdb, bench_engine_lmdb, bench_engine_rocksdb;
 
@@ -37,7 +38,7 @@ enum { ENGINES = sizeof engines / sizeof(const bench_engine *) };
 
 static const size_t value_sizes[] = {16, 256, 1024, 4096, 32768, 262144, 1048576};
 static const char *const phase_names[PHASES] = {"get, read all", "get, read 8 bytes",
-                                                "cursor, read 8 bytes"};
+                                                "cursor, read 8 bytes", "get, first pass"};
 
 struct store {
     const bench_engine *engine;
@@ -97,9 +98,14 @@ static void open_store(struct store *s, const bench_generator *data)
                                .cache_bytes = 4 * bytes + (64 << 20), .data_bytes = bytes,
                                .value_size = data->value_size, .durability = BENCH_DURABILITY_NONE};
 
-    if (!bench_directory_make(s->folder)) check(bench_fail("cannot create %s", s->folder));
     check(s->engine->open(&setup, &s->db));
     check(s->engine->session_open(s->db, &s->session));
+}
+
+static void create_store(struct store *s, const bench_generator *data)
+{
+    if (!bench_directory_make(s->folder)) check(bench_fail("cannot create %s", s->folder));
+    open_store(s, data);
     load(s, data);
     s->engine->session_close(s->session);
     check(s->engine->settle(s->db));
@@ -111,6 +117,11 @@ static void close_store(struct store *s)
 {
     s->engine->session_close(s->session);
     check(s->engine->close(s->db));
+}
+
+static void remove_store(struct store *s)
+{
+    close_store(s);
     if (!bench_directory_remove(s->folder)) check(bench_fail("cannot remove %s", s->folder));
 }
 
@@ -142,6 +153,24 @@ static uint64_t get_at_random(const struct store *s, const bench_generator *data
     return count;
 }
 
+static uint64_t get_each_once(const struct store *s, const bench_generator *data, unsigned round,
+                              uint64_t *sum)
+{
+    unsigned char key[KEY_SIZE];
+    bench_order order;
+    bench_bytes value;
+
+    bench_order_init(&order, data, round, false);
+    check(s->engine->read_begin(s->session));
+    for (uint64_t i = 0; i < data->count; i++) {
+        bench_generator_key(data, bench_order_at(&order, i), key);
+        check(s->engine->get(s->session, (bench_bytes){key, sizeof key}, &value));
+        *sum += look_at(value, true);
+    }
+    s->engine->read_end(s->session);
+    return data->count;
+}
+
 static uint64_t scan(const struct store *s, uint64_t *sum)
 {
     const bench_bytes none = {NULL, 0};
@@ -170,13 +199,18 @@ static void run_phase(struct store stores[ENGINES], const bench_generator *data,
     uint64_t sums[ENGINES] = {0};
 
     for (unsigned e = 0; e < ENGINES; e++) {
-        const uint64_t start = bench_now_ns();
-        const uint64_t count = phase == SCAN_START
-                                   ? scan(&stores[e], &sums[e])
-                                   : get_at_random(&stores[e], data, phase == GET_ALL,
-                                                   phase * ROUNDS + round, &sums[e]);
+        struct store *s = &stores[e];
+        uint64_t start, count;
 
-        stores[e].ns[phase][round] = (double)(bench_now_ns() - start) / (double)count;
+        if (phase == GET_FIRST) {
+            close_store(s);
+            open_store(s, data);
+        }
+        start = bench_now_ns();
+        if (phase == SCAN_START) count = scan(s, &sums[e]);
+        else if (phase == GET_FIRST) count = get_each_once(s, data, round, &sums[e]);
+        else count = get_at_random(s, data, phase == GET_ALL, phase * ROUNDS + round, &sums[e]);
+        s->ns[phase][round] = (double)(bench_now_ns() - start) / (double)count;
         if (sums[e] != sums[0]) check(bench_fail("%s and sdb disagree", engines[e]->name));
     }
 }
@@ -229,14 +263,14 @@ int main(int argc, char **argv)
             stores[e].engine = engines[e];
             (void)snprintf(stores[e].folder, sizeof stores[e].folder, "%s/%s", argv[1],
                            engines[e]->name);
-            open_store(&stores[e], &data);
+            create_store(&stores[e], &data);
         }
         for (enum phase phase = GET_ALL; phase < PHASES; phase++) {
             for (unsigned round = 0; round < ROUNDS; round++)
                 run_phase(stores, &data, phase, round);
             print_row(stores, value_sizes[i], phase);
         }
-        for (unsigned e = 0; e < ENGINES; e++) close_store(&stores[e]);
+        for (unsigned e = 0; e < ENGINES; e++) remove_store(&stores[e]);
     }
     return 0;
 }
