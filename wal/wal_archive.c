@@ -179,7 +179,8 @@ static sdb_status judge_longer(struct archiving *a, const char *path, uint64_t *
 
 /*
  * Archives one segment, if it is the log's. *out_whole: all records that it can hold are there;
- * only then others may follow.
+ * only then others may follow. A crash can leave an archived segment half recycled, with its old
+ * name and a new or torn header. It counts as whole.
  */
 static sdb_status archive_one(struct archiving *a, uint64_t number, bool *out_ours,
                               bool *out_whole)
@@ -193,12 +194,15 @@ static sdb_status archive_one(struct archiving *a, uint64_t number, bool *out_ou
     (void)snprintf(part, sizeof part, "%s.part", path);
     TRY(sdb__wal_window_open(&a->r, number, &found));
     *out_ours = found == WAL_FOUND_OURS;
-    if (!*out_ours) return SDB_OK;
+    TRY(archived_size(a, path, &size));
+    if (!*out_ours) {
+        *out_whole = size > 0;
+        return SDB_OK;
+    }
     if (!a->first.number) a->first = a->r.header;
     TRY(measure(a, &end, out_whole));
     a->reached = *out_whole ? wal_header_end(&a->r.header)
                             : a->r.header.first_lsn + (end - WAL_SEGMENT_HEADER);
-    TRY(archived_size(a, path, &size));
     if (size > end && !*out_whole) TRY(judge_longer(a, path, &size, out_whole));
     if (size == 0 && end == WAL_SEGMENT_HEADER) return SDB_OK;
     TRY(make_folder(a->r.io, a->archive));

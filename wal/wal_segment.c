@@ -231,19 +231,32 @@ static uint64_t size_for(const struct wal *wal, uint64_t in_turn, uint64_t comin
     return holding < wal->segment_bytes ? holding : wal->segment_bytes;
 }
 
+/*
+ * Takes the oldest spare, if there is one. A crash while it is recycled then leaves no unreadable
+ * file between readable ones, which the archive would take for damage once its copy is pruned.
+ */
+static struct wal_segment *take_spare_locked(struct wal *wal)
+{
+    struct wal_segment **oldest = wal->spares, *spare;
+
+    for (unsigned i = 1; i < WAL_SPARES; i++)
+        if (wal->spares[i] && (!*oldest || wal->spares[i]->number < (*oldest)->number))
+            oldest = &wal->spares[i];
+    spare = *oldest;
+    *oldest = NULL;
+    return spare;
+}
+
 sdb_status sdb__wal_segment_make(struct wal *wal, uint64_t number, uint64_t first_lsn,
                                  uint64_t coming, struct wal_segment **out_segment)
 {
-    struct wal_segment *spare = NULL;
+    struct wal_segment *spare;
     uint64_t file_bytes;
 
     pthread_mutex_lock(&wal->mutex);
     file_bytes = wal->made_bytes ? wal->made_bytes * 2 : WAL_SEGMENT_LEAST;
     if (file_bytes > wal->segment_bytes) file_bytes = wal->segment_bytes;
-    for (unsigned i = 0; i < WAL_SPARES && !spare; i++) {
-        spare = wal->spares[i];
-        wal->spares[i] = NULL;
-    }
+    spare = take_spare_locked(wal);
     pthread_mutex_unlock(&wal->mutex);
     if (spare) return make_reused(wal, spare, number, first_lsn, out_segment);
     TRY(make_new(wal, number, first_lsn, size_for(wal, file_bytes, coming), coming, out_segment));

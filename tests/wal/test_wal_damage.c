@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_wal_damage.c: a torn tail is cut, damage reported, a wrong body never delivered. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include "engine/base/bytes.h"
@@ -7,6 +8,7 @@
 #include "engine/base/mem.h"
 #include "tests/lib/suite.h"
 #include "tests/wal/wal_fixture.h"
+#include "wal/wal_archive.h"
 #include "wal/wal_internal.h"
 #include "wal/wal_reader.h"
 
@@ -192,6 +194,43 @@ START_TEST(damaged_middle_header_is_corrupt)
     flip(2, 50, 1);
     ck_assert_int_eq(fixture_replay(&f, 0), SDB_CORRUPT);
     ck_assert_ptr_nonnull(strstr(sdb_errmsg(), "header"));
+}
+END_TEST
+
+static sdb_status archive_up_to(const char *archive, uint64_t lsn)
+{
+    return sdb__wal_archive_rest(f.io, f.allocator, FIXTURE_FOLDER, &f.identity, lsn, archive, NULL);
+}
+
+START_TEST(archiving_passes_a_half_recycled_segment)
+{
+    char path[100];
+    size_t size;
+
+    three_segments();
+    OK(archive_up_to("archive", f.ends[6])); /* segments 1 and 2 */
+    flip(2, 50, 1);
+    OK(archive_up_to("archive", f.ends[11]));
+    (void)snprintf(path, sizeof path, "archive/%016llx/0000000000000003.log",
+                   (unsigned long long)f.identity.log_id);
+    free(fixture_read_file(f.io, path, &size));
+    ck_assert_uint_gt(size, 3 * 60000);
+    ck_assert_int_eq(archive_up_to("other", f.ends[11]), SDB_CORRUPT); /* which lacks it */
+}
+END_TEST
+
+START_TEST(oldest_spare_is_recycled_first)
+{
+    fixture_begin(&f);
+    for (int round = 0; round < 10; round++) {
+        for (int i = 0; i < (round ? 5 : 13); i++) fixture_add(&f, 60000);
+        fixture_sync(&f);
+        const uint64_t first = f.wal->tail->number + 1 - fixture_segment_files(f.io);
+
+        for (unsigned i = 0; i < WAL_SPARES; i++) /* so the files' numbers have no gap */
+            ck_assert(!f.wal->spares[i] || f.wal->spares[i]->number >= first);
+        OK(sdb__wal_trim(f.wal, f.ends[f.count - 1]));
+    }
 }
 END_TEST
 
@@ -607,6 +646,8 @@ int main(void)
     tcase_add_test(t, missing_middle_segment_is_corrupt);
     tcase_add_test(t, missing_last_segment_is_the_end);
     tcase_add_test(t, damaged_middle_header_is_corrupt);
+    tcase_add_test(t, archiving_passes_a_half_recycled_segment);
+    tcase_add_test(t, oldest_spare_is_recycled_first);
     tcase_add_test(t, damaged_last_header_with_records_is_corrupt);
     tcase_add_test(t, unfinished_last_header_is_the_end);
     tcase_add_test(t, unfinished_segment_after_a_torn_tail_is_torn);
