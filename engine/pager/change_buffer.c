@@ -15,7 +15,7 @@
  *   I3 the buffer is empty at a checkpoint's cut.
  *   I4 only images written after the last cut have a capacity. Recovery does not use those, so
  *   damage to one cannot stop the replay of a change that was accepted without reading it.
- * Costs: up to 1/6 of the cache's budget, 16 bytes for each frame, and a byte for each page.
+ * Costs: up to half of the cache's budget, 32 bytes for each frame, and a byte for each page.
  */
 #include "engine/pager/change_buffer.h"
 
@@ -32,7 +32,8 @@
 #include "engine/pager/readahead.h"
 
 enum {
-    CACHE_SHARE = 6,       /* the buffer takes at most 1/6 of the cache */
+    CACHE_SHARE = 2,       /* the buffer takes at most half of the cache, */
+    GROWTH_STEPS = 3,      /* and at first a third of that */
     REPLACED_CACHES = 8,   /* replaced images may take this many times the cache, */
     MEMORY_SHARE = 8,      /* and 1/8 of the memory: a recovery on a full disk may hold them */
     RESERVE_CACHES = 2,    /* free disk space for a checkpoint, in caches */
@@ -50,6 +51,10 @@ struct change_cell {
     uint8_t data[CELL_DATA];
 };
 
+struct change_bucket {
+    uint32_t first, last; /* cells */
+};
+
 static uint64_t cells_for(uint64_t bytes)
 {
     return (bytes + CELL_DATA - 1) / CELL_DATA;
@@ -60,23 +65,20 @@ static size_t cost_units(const struct pager *p, size_t cost)
     return (cost * CAPACITY_UNITS + p->at.page_size - 1) / p->at.page_size;
 }
 
-static uint32_t *bucket_of(const struct change_buffer *b, uint64_t id)
+static struct change_bucket *bucket_of(const struct change_buffer *b, uint64_t id)
 {
     return &b->buckets[id % b->bucket_count];
-}
-
-/* The first link from `link` on that leads to a cell of the page, or that ends the bucket. */
-static uint32_t *find_locked(const struct change_buffer *b, uint32_t *link, uint64_t id)
-{
-    while (*link && b->cells[*link].id != id) link = &b->cells[*link].next;
-    return link;
 }
 
 /* ---- for the rest of the pager -------------------------------------------------------------- */
 
 bool sdb__change_buffer_has_locked(struct pager *p, uint64_t id)
 {
-    return p->changes.used_cells && *find_locked(&p->changes, bucket_of(&p->changes, id), id);
+    const struct change_buffer *b = &p->changes;
+    uint32_t at = b->used_cells ? bucket_of(b, id)->first : 0;
+
+    while (at && b->cells[at].id != id) at = b->cells[at].next;
+    return at != 0;
 }
 
 bool sdb__change_buffer_has(struct pager *p, uint64_t id)
@@ -98,7 +100,7 @@ void sdb__change_buffer_apply(struct pager *p, uint64_t id, uint8_t *page)
 
     if (!b->used_cells) return;
     (void)pthread_mutex_lock(&p->map_lock);
-    for (uint32_t at = b->used_cells ? *bucket_of(b, id) : 0; at; at = b->cells[at].next) {
+    for (uint32_t at = b->used_cells ? bucket_of(b, id)->first : 0; at; at = b->cells[at].next) {
         if (b->cells[at].id != id) continue;
         memcpy(change + size, b->cells[at].data, CELL_DATA);
         size = b->cells[at].is_last ? 0 : size + CELL_DATA;
@@ -115,6 +117,29 @@ size_t sdb__change_buffer_capacity(struct pager *p, uint8_t *page)
     return format ? format->capacity(page, p->at.page_size) : 0;
 }
 
+static void drop_changes_locked(struct change_buffer *b, uint64_t id)
+{
+    struct change_bucket *bucket = bucket_of(b, id);
+    uint32_t freed = 0;
+
+    bucket->last = 0;
+    for (uint32_t *link = &bucket->first; *link;) {
+        const uint32_t cell = *link;
+
+        if (b->cells[cell].id != id) {
+            bucket->last = cell;
+            link = &b->cells[cell].next;
+            continue;
+        }
+        *link = b->cells[cell].next;
+        b->cells[cell].next = b->free_cell;
+        b->free_cell = cell;
+        freed++;
+    }
+    b->used_cells -= freed;
+    b->freed_cells += freed;
+}
+
 void sdb__change_buffer_reset_locked(struct pager *p, uint64_t id, size_t capacity)
 {
     struct change_buffer *b = &p->changes;
@@ -122,15 +147,7 @@ void sdb__change_buffer_reset_locked(struct pager *p, uint64_t id, size_t capaci
 
     assert(capacity < p->at.page_size);
     if (!b->buckets) return;
-    for (uint32_t *link = bucket_of(b, id); *(link = find_locked(b, link, id));) {
-        const uint32_t cell = *link;
-
-        *link = b->cells[cell].next;
-        b->cells[cell].next = b->free_cell;
-        b->free_cell = cell;
-        b->used_cells--;
-        b->freed_cells++;
-    }
+    drop_changes_locked(b, id);
     if (capacity && id >= known)
         ASIDE(sdb__mem_reserve(p->allocator, &b->capacities, &b->capacity_count, id + 1, 1));
     if (id >= b->capacity_count) return;
@@ -202,7 +219,8 @@ bool sdb__change_buffer_plan(struct pager *p, struct change_plan *plan, uint64_t
 static void append_locked(struct pager *p, uint64_t id, const uint8_t *change, size_t size)
 {
     struct change_buffer *b = &p->changes;
-    uint32_t *link = find_locked(b, bucket_of(b, id), PAGE_NONE);
+    struct change_bucket *bucket = bucket_of(b, id);
+    uint32_t *link = bucket->last ? &b->cells[bucket->last].next : &bucket->first;
 
     for (size_t at = 0; at < size; at += CELL_DATA) {
         struct change_cell *cell;
@@ -212,14 +230,14 @@ static void append_locked(struct pager *p, uint64_t id, const uint8_t *change, s
             sdb__pool_measure_locked(p);
         }
         assert(b->free_cell <= b->max_cells);
-        *link = b->free_cell;
+        *link = bucket->last = b->free_cell;
         cell = &b->cells[*link];
         b->free_cell = cell->next;
         *cell = (struct change_cell){.id = (uint32_t)id, .is_last = size - at <= CELL_DATA};
         memcpy(cell->data, change + at, cell->is_last ? size - at : CELL_DATA);
         link = &cell->next;
-        b->used_cells++;
     }
+    b->used_cells += (uint32_t)cells_for(size);
     b->added++;
     b->idle_since_ns = 0;
 }
@@ -257,7 +275,7 @@ static unsigned next_pages(struct pager *p, uint64_t *ids, unsigned max)
     (void)pthread_mutex_lock(&p->map_lock);
     for (uint32_t steps = 0; steps < b->bucket_count && count < max; steps++) {
         const unsigned first = count;
-        uint32_t at = b->buckets[b->hand];
+        uint32_t at = b->buckets[b->hand].first;
 
         for (; at && count < max; at = b->cells[at].next) {
             unsigned i = first;
@@ -310,14 +328,36 @@ static void enable_locked(struct pager *p, const struct change_format *format)
 {
     struct change_buffer *b = &p->changes;
     const uint32_t frames = frames_budgeted(p), buckets = frames * BUCKETS_PER_FRAME;
-    const size_t cells = (size_t)frames * p->at.page_size / CACHE_SHARE / sizeof *b->cells;
+    const size_t fitting = (size_t)frames * p->at.page_size / CACHE_SHARE / sizeof *b->cells;
+    const size_t cells = fitting < INT32_MAX ? fitting : INT32_MAX;
 
     if (!sdb__pool_map(&b->memory, cells * sizeof *b->cells + buckets * sizeof *b->buckets)) return;
     b->cells = (void *)b->memory.memory;
-    b->max_cells = (uint32_t)cells - 1;
+    b->mapped_cells = (uint32_t)cells - 1;
+    b->max_cells = b->mapped_cells / GROWTH_STEPS;
+    b->added_seen = b->added;
+    b->evicted_seen = p->evicted;
     b->buckets = (void *)(b->cells + cells);
     b->bucket_count = buckets;
     b->format = format;
+}
+
+/*
+ * A full buffer grows if it has lately taken more changes than the cache has had misses. Its memory
+ * then saves more I/O than pages would. Where readers miss more often, the pages keep it.
+ */
+static void grow_locked(struct pager *p)
+{
+    struct change_buffer *b = &p->changes;
+    const uint32_t step = b->mapped_cells / GROWTH_STEPS;
+    const uint64_t evicted = p->evicted;
+
+    if (evicted - b->evicted_seen < frames_budgeted(p)) return; /* too few to judge by */
+    if (b->added - b->added_seen > evicted - b->evicted_seen &&
+        b->max_cells + step <= b->mapped_cells)
+        b->max_cells += step;
+    b->added_seen = b->added;
+    b->evicted_seen = evicted;
 }
 
 /* Sets how many images may be replaced before a checkpoint is due. */
@@ -346,6 +386,7 @@ void sdb__change_buffer_prepare(struct pager *p, const struct change_format *for
     (void)pthread_mutex_lock(&p->map_lock);
     if (!b->buckets && p->evicted && b->replaced_max) enable_locked(p, format);
     if (cells > b->max_cells / 2) cells = b->max_cells / 2;
+    if (b->used_cells + cells > b->max_cells) grow_locked(p);
     if (b->used_cells + cells > b->max_cells)
         goal = b->freed_cells + b->used_cells + cells - b->max_cells;
     (void)pthread_mutex_unlock(&p->map_lock);

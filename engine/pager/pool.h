@@ -52,9 +52,11 @@ struct change_buffer {
     const struct change_format *_Atomic format; /* NULL: the buffer is off */
     struct mapping memory;       /* the cells, then the buckets */
     struct change_cell *cells;   /* number 0 means none */
-    uint32_t *buckets;
+    struct change_bucket *buckets;
     uint32_t bucket_count, hand; /* `hand` is the bucket to be written next */
     uint32_t max_cells, touched_cells, free_cell;
+    uint32_t mapped_cells;             /* what max_cells may grow to */
+    uint64_t added_seen, evicted_seen; /* when growing was last considered */
     _Atomic uint32_t used_cells;
     _Atomic uint64_t freed_cells; /* ever */
     uint8_t *capacities;          /* by page id: what is left, in 256ths of a page */

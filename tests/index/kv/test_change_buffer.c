@@ -145,7 +145,31 @@ START_TEST(several_puts_share_one_read_and_write)
     after = kv_stats(db);
     ck_assert_uint_lt(after.page_misses - before.page_misses, 2500); /* unbuffered: over 3,000 */
     ck_assert_uint_lt(after.pages_written - before.pages_written, 2500);
-    ck_assert_uint_le(sdb__change_buffer_bytes_locked(db->pager), options.cache_bytes / 5);
+    ck_assert_uint_le(sdb__change_buffer_bytes_locked(db->pager), options.cache_bytes / 100 * 51);
+    finish();
+}
+END_TEST
+
+/* With _i, readers miss the cache more often than puts are buffered. */
+START_TEST(buffer_grows_only_where_puts_dominate)
+{
+    uint64_t peak = 0;
+
+    begin(SDB_COMPRESSION_NONE);
+    OK(sdb_checkpoint(db));
+    for (unsigned i = 0; i < 4000; i++) {
+        const uint64_t bytes = sdb__change_buffer_bytes_locked(db->pager);
+
+        if (bytes > peak) peak = bytes;
+        overwrite(1);
+        for (int reads = 0; reads < 2 * _i; reads++) {
+            const unsigned n = below(KEYS);
+
+            if (!has_entry(n, model[n])) ck_abort_msg("key %u is wrong", n);
+        }
+    }
+    ck_assert_uint_gt(peak, options.cache_bytes / (_i ? 10 : 3));
+    ck_assert_uint_le(peak, options.cache_bytes / 100 * (_i ? 20 : 51));
     finish();
 }
 END_TEST
@@ -417,6 +441,7 @@ int main(void)
 
     tcase_set_timeout(cases, 60);
     tcase_add_test(cases, several_puts_share_one_read_and_write);
+    tcase_add_loop_test(cases, buffer_grows_only_where_puts_dominate, 0, 2);
     tcase_add_loop_test(cases, random_work_matches_the_model, 0, 2);
     tcase_add_test(cases, snapshot_sees_earlier_puts_and_no_later_ones);
     tcase_add_test(cases, dropped_keyspace_leaves_nothing_for_reused_pages);
