@@ -7,6 +7,7 @@
  */
 #include "engine/pager/extent_cache.h"
 
+#include "engine/base/inline.h"
 #include "engine/base/invariant.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
@@ -67,6 +68,21 @@ static bool contains(const struct cached_extent *entry, uint64_t offset, uint64_
     return entry->is_whole || (entry->offset <= offset && end <= entry->offset + entry->size);
 }
 
+/*
+ * The pin waits for the entry's header, and no later load can pass it. So the start of the value
+ * and the next page of memory, which needs its own address translation, are requested first.
+ */
+static INLINE void prefetch_entry(const struct cached_extent *entry)
+{
+    enum { LINE = 64, LINES = 4, MEMORY_PAGE = 4096 };
+    const uintptr_t start = (uintptr_t)entry, next_page = (start | (MEMORY_PAGE - 1)) + 1;
+
+    for (uintptr_t i = 0; i < LINES; i++) {
+        __builtin_prefetch((const void *)(start + i * LINE));
+        __builtin_prefetch((const void *)(next_page + i * LINE));
+    }
+}
+
 struct cached_extent *sdb__extent_cache_find_range(struct pager *p, uint64_t id, uint64_t offset,
                                                    size_t size)
 {
@@ -75,6 +91,7 @@ struct cached_extent *sdb__extent_cache_find_range(struct pager *p, uint64_t id,
 
     (void)pthread_mutex_lock(&shard->lock);
     entry = shard->buckets ? *bucket_of(shard, id) : NULL;
+    if (entry && size == SIZE_MAX) prefetch_entry(entry);
     while (entry && (entry->id != id || !contains(entry, offset, offset + size)))
         entry = entry->next;
     if (entry) {
