@@ -43,14 +43,15 @@ struct remains {
 
 /*
  * Whether another segment is to be made: there is none behind the current one, or a single one
- * while the log goes through segments of the largest size: it may fill one while one is made.
+ * while the log goes through large segments, or its largest: it may fill one while one is made.
  */
 static bool lacks_segment_locked(const struct wal *wal)
 {
     const struct wal_segment *current = wal->current;
 
     return current == wal->tail ||
-           (current->next == wal->tail && current->file_bytes == wal->segment_bytes);
+           (current->next == wal->tail && (current->file_bytes >= WAL_SEGMENT_LARGE ||
+                                           current->file_bytes == wal->segment_bytes));
 }
 
 /* Makes the segment behind the last one, or waits until somebody has. */

@@ -37,6 +37,7 @@ enum {
     WAL_BUFFER_MOST = 1024 * 1024,
     WAL_RUNS = 8,          /* segments one buffer can reach into */
     WAL_SPARES = 4,        /* trimmed segments kept for reuse */
+    WAL_SEGMENT_LARGE = 16 * 1024 * 1024, /* the syncs of one so large cost little */
     WAL_STORE_MOST = 32 * 1024, /* bytes stored through the map at once */
     WAL_PREFAULT = 2048 * 1024, /* bytes brought into the kernel's cache at once */
     WAL_DEPTH = 32,        /* operations in flight */

@@ -232,6 +232,20 @@ static uint64_t size_for(const struct wal *wal, uint64_t in_turn, uint64_t comin
 }
 
 /*
+ * The size of the next new segment. It doubles, but from WAL_SEGMENT_LARGE on only if the log would
+ * fill WAL_SPARES such segments. A log that is trimmed often therefore takes little more space.
+ */
+static uint64_t next_size_locked(const struct wal *wal)
+{
+    const uint64_t made = wal->made_bytes;
+
+    if (!made) return WAL_SEGMENT_LEAST;
+    if (made >= WAL_SEGMENT_LARGE && (wal->position - wal_first_lsn(wal)) / WAL_SPARES < 2 * made)
+        return made;
+    return 2 * made < wal->segment_bytes ? 2 * made : wal->segment_bytes;
+}
+
+/*
  * Takes the oldest spare, if there is one. A crash while it is recycled then leaves no unreadable
  * file between readable ones, which the archive would take for damage once its copy is pruned.
  */
@@ -254,8 +268,7 @@ sdb_status sdb__wal_segment_make(struct wal *wal, uint64_t number, uint64_t firs
     uint64_t file_bytes;
 
     pthread_mutex_lock(&wal->mutex);
-    file_bytes = wal->made_bytes ? wal->made_bytes * 2 : WAL_SEGMENT_LEAST;
-    if (file_bytes > wal->segment_bytes) file_bytes = wal->segment_bytes;
+    file_bytes = next_size_locked(wal);
     spare = take_spare_locked(wal);
     pthread_mutex_unlock(&wal->mutex);
     if (spare) return make_reused(wal, spare, number, first_lsn, out_segment);

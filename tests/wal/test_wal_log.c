@@ -113,6 +113,16 @@ START_TEST(segments_double_up_to_the_limit)
 }
 END_TEST
 
+START_TEST(segments_stay_small_beside_a_short_log)
+{
+    f.segment_bytes = 4 * WAL_SEGMENT_LARGE;
+    fixture_begin(&f);
+    for (int i = 0; i < 200; i++) fixture_add(&f, 200000);
+    ck_assert_uint_eq(f.wal->tail->number, 8); /* doubling would give it 32 MiB */
+    ck_assert_uint_eq(f.wal->tail->file_bytes, WAL_SEGMENT_LARGE);
+}
+END_TEST
+
 START_TEST(a_large_body_gets_a_segment_that_holds_it)
 {
     static const uint64_t sizes[] = {262144, 12 * 262144, 1048576};
@@ -647,6 +657,7 @@ int main(void)
     tcase_add_test(t, bodies_meet_every_room_at_a_segments_end);
     tcase_add_test(t, random_bodies_come_back_from_any_start);
     tcase_add_test(t, segments_double_up_to_the_limit);
+    tcase_add_test(t, segments_stay_small_beside_a_short_log);
     tcase_add_test(t, a_large_body_gets_a_segment_that_holds_it);
     tcase_add_test(t, no_zeros_are_written_where_a_large_body_is_about_to_be);
     tcase_add_test(t, small_records_between_large_ones_cause_no_zeroing);
