@@ -73,6 +73,8 @@ like "$status:$out" '0:{"file_bytes_before":*,"file_bytes":*,"used_bytes":*,"sec
 run "$sdb" vacuum holes.sdb --holes
 if [ "$status" -eq 0 ]; then
     like "$out" "holes made: * on the disk, * before: *" "vacuum --holes"
+    run "$sdb" stat holes.sdb --json
+    like "$out" '*"hole_bytes":[1-9]????*' "a later stat reports the holes"
 else
     skip "this file system has no holes"
 fi

@@ -397,6 +397,18 @@ static bool show_fact(struct render *render, const sdb_stats *stats, const struc
     return show_text(render, label, text);
 }
 
+/* A handle knows only the holes that it has made. The file system knows the earlier ones too. */
+static void count_earlier_holes(const sdb_db *db, sdb_stats *stats)
+{
+    uint64_t taken = bytes_on_disk(sdb_path(db));
+
+    if (!taken || !stats->used_bytes) return;
+    if (taken < stats->used_bytes) taken = stats->used_bytes; /* it may compress */
+    if (taken + stats->hole_bytes >= stats->file_bytes) return;
+    stats->hole_bytes = stats->file_bytes - taken;
+    stats->space_per_mille = taken * 1000 / stats->used_bytes;
+}
+
 int stat_show(struct tool *tool, sdb_db *db, enum render_mode mode)
 {
     const bool has_titles = mode == RENDER_TABLE && !tool_is_0_3(tool);
@@ -409,6 +421,7 @@ int stat_show(struct tool *tool, sdb_db *db, enum render_mode mode)
 
     if (status == SDB_OK) status = sdb_log_archive_stat(db, &archive);
     if (status != SDB_OK) return tool_fail_status(tool, status);
+    count_earlier_holes(db, &stats);
     if (mode == RENDER_JSON) {
         status = stat_json(db, &stats, &archive);
         return status == SDB_OK ? STATUS_DONE : tool_fail_status(tool, status);

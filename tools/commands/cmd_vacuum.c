@@ -13,8 +13,7 @@
 #include "tools/commands/commands.h"
 #include "tools/common/progress.h"
 
-/* Bytes that a file takes on the disk. */
-static uint64_t bytes_on_disk(const char *path)
+uint64_t bytes_on_disk(const char *path)
 {
     struct stat facts;
 

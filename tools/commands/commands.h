@@ -99,6 +99,8 @@ void backup_sync_folder(const char *path);
 /* Makes (or drops) a snapshot, and says so. */
 int snapshot_change(struct tool *tool, sdb_db *db, const char *name, bool make, bool json);
 int snapshot_list(struct tool *tool, sdb_db *db, enum render_mode mode);
+/* Bytes that a file takes on the disk; 0 if the path names no local file. */
+uint64_t bytes_on_disk(const char *path);
 /* Prints the counters of a database. */
 int stat_show(struct tool *tool, sdb_db *db, enum render_mode mode);
 /* Prints how a keyspace is stored. */
