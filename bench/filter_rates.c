@@ -3,7 +3,7 @@
  * filter_rates.c: how many keys that are not there pass the filters of runs, beside theory and
  * RocksDB's filters.
  *
- *     filter_rates [FOLDER]    a table for docs/performance.md; FOLDER: for RocksDB's files (/tmp)
+ *     filter_rates [FOLDER]    prints a table; FOLDER: for RocksDB's files (/tmp)
  *
  * KEYS keys are put, OTHERS that lie between them are asked for. Of RocksDB one table is asked, as
  * its own statistics count. Theory is that of a filter with as many bits set as is best, wherever

@@ -200,6 +200,7 @@ void sdb__worker_stop(struct worker *w)
     joinable = w->joinable;
     w->joinable = false;
     (void)pthread_cond_signal(&w->cond);
+    (void)pthread_cond_broadcast(&w->ended); /* a round that was requested may never run */
     (void)pthread_mutex_unlock(&w->lock);
     if (joinable) (void)pthread_join(w->thread, NULL);
 }
@@ -226,8 +227,9 @@ sdb_status sdb__worker_wait(struct worker *w, char out_why[WORKER_WHY])
 
     (void)pthread_mutex_lock(&w->lock);
     seen = w->rounds;
-    if (w->started && request_locked(w, &w->woken)) {
-        while (w->rounds == seen) (void)pthread_cond_wait(&w->ended, &w->lock);
+    if (w->started && request_locked(w, &w->woken))
+        while (w->rounds == seen && w->started) (void)pthread_cond_wait(&w->ended, &w->lock);
+    if (w->rounds != seen) {
         status = w->status;
         memcpy(out_why, w->why, WORKER_WHY);
     }

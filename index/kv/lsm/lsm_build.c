@@ -24,7 +24,7 @@ void sdb__lsm_build_begin(struct lsm_build *b, sdb_keyspace *keyspace, unsigned 
     sdb_db *db = keyspace->db;
 
     *b = (struct lsm_build){.keyspace = keyspace, .filter_bits = filter_bits,
-                             .bulk = {.pager = db->pager}};
+                             .table_bytes = sdb__lsm_table_bytes(db), .bulk = {.pager = db->pager}};
     b->tree = (struct btree_build){.allocator = db->allocator, .bulk = &b->bulk,
                                    .id = keyspace->tree.id};
 }
@@ -142,7 +142,7 @@ sdb_status sdb__lsm_build_add(struct lsm_build *b, struct bytes key, enum node_k
             SDB_CORRUPT,
             "%s: tables of keyspace \"%s\" are out of order: run sdb check, then restore a backup",
             b->keyspace->db->path, b->keyspace->name);
-    if (b->bytes + b->shorter >= sdb__lsm_table_bytes(b->keyspace->db)) {
+    if (b->bytes + b->shorter >= b->table_bytes) {
         size_t size = separator_size(last, key);
 
         if (size <= LSM_LOWER_MOST) {

@@ -18,6 +18,7 @@ struct lsm_build {
     struct lsm_table **tables; /* that are done: nobody's yet */
     size_t table_count, table_capacity;
     unsigned filter_bits;
+    uint64_t table_bytes; /* where a table ends; sdb__lsm_table_bytes unless it is changed */
     uint64_t unpaced; /* bytes that the pace has not been asked about */
     uint64_t load; /* number of the load that it is for; 0: a merge */
     struct lsm_common *common; /* it is told the keys; NULL: none is */

@@ -30,7 +30,7 @@
 #include "index/kv/lsm/lsm_merge.h"
 
 enum { FROZEN_MOST = 2, PLANNED = 128 };
-enum { BACKLOG_FACTOR = 32, RETAINED_MEMTABLES = 8 };
+enum { BACKLOG_FACTOR = 32 };
 
 /* Finds the newest fresh runs that are neighbours: loads (load.c) may have come between. */
 static size_t find_fresh(const struct lsm_view *view, size_t *out_first)
@@ -176,21 +176,16 @@ static uint64_t work_owed(const struct lsm *lsm, const struct lsm_run *flushed, 
     return owed < (double)INT64_MAX ? (uint64_t)owed : INT64_MAX;
 }
 
-/*
- * Chooses what to merge, and pins it. False: nothing is due. *out_has_ended: the oldest group has
- * just become one run. Under commit_lock.
- */
-static bool choose(struct lsm_merge *m, bool *out_has_ended)
+/* Chooses what to merge, and pins it. False: nothing is due. Under commit_lock. */
+static bool choose(struct lsm_merge *m)
 {
     struct lsm *lsm = m->lsm;
     size_t first, fresh = find_fresh(lsm->newest, &first), end = lsm->newest->count;
 
     if (!fresh && are_groups_in_vain(lsm)) lsm->group_count = 0;
-    *out_has_ended = lsm->group_count > 0;
     while (lsm->group_count &&
            !find_group(lsm->newest, &lsm->groups[lsm->group_count - 1], &m->first, &m->count))
         lsm->group_count--;
-    if (lsm->group_count) *out_has_ended = false;
     if (!lsm->is_idle || !fresh || lsm->owed_bytes) /* else the last ones are to be in it */
         add_group(lsm, behind_fresh(lsm->newest), lsm->group_count ? m->first : end);
     if (!lsm->group_count) lsm->owed_bytes = 0;
@@ -218,32 +213,13 @@ static void pay(struct lsm *lsm, sdb_status status, uint64_t written)
     lsm->owed_bytes = status == SDB_OK && written < lsm->owed_bytes ? lsm->owed_bytes - written : 0;
 }
 
-/*
- * Replaced tables keep their space until the next checkpoint. This asks for one if they take more
- * than all current pages, which therefore bounds what the checkpoint has to sync.
- */
-static void release_replaced_tables(sdb_db *db)
-{
-    struct pager_stats stats;
-    uint64_t content, owned;
-
-    if (!db->has_workers || MUTANT(replaced_tables_wait_for_the_log)) return;
-    sdb__pager_stats(db->pager, &stats);
-    owned = stats.used_bytes - stats.held_bytes;
-    content = sdb__pager_content_bytes(db->pager);
-    if (owned / 2 > content &&
-        (owned - content) / RETAINED_MEMTABLES > db->options.lsm_memory_bytes &&
-        !sdb__worker_wake(&db->checkpointer))
-        ASIDE(sdb__db_checkpoint(db, false)); /* a failure postpones it, or disables the handle */
-}
-
 sdb_status sdb__lsm_merge_due(struct lsm *lsm)
 {
     const uint64_t before = atomic_load(&lsm->merged_bytes);
     struct lsm_merge m = {.lsm = lsm};
     sdb_db *db = lsm->keyspace->db;
     struct live_filter *live;
-    bool chosen = false, has_ended = false;
+    bool chosen = false;
     sdb_status status;
 
     if (atomic_load(&db->closing)) return SDB_END;
@@ -252,11 +228,10 @@ sdb_status sdb__lsm_merge_due(struct lsm *lsm)
     status = sdb__db_alive(db);
     if (status == SDB_OK && atomic_load(&lsm->keyspace->dropped)) status = SDB_END;
     if (status == SDB_OK) status = freeze_full(lsm, &live);
-    if (status == SDB_OK) chosen = choose(&m, &has_ended);
+    if (status == SDB_OK) chosen = choose(&m);
     (void)pthread_mutex_unlock(&db->commit_lock);
     sdb__mem_free(db->allocator, live);
     if (status != SDB_OK) return status;
-    if (has_ended) release_replaced_tables(db);
     if (!chosen) return SDB_END;
     sdb__lsm_common_begin(&m);
     status = sdb__lsm_merge(&m);

@@ -231,6 +231,18 @@ static unsigned filter_bits(const struct lsm_merge *m)
 }
 
 /*
+ * A compaction keeps a partly merged table of each run, and most runs are flushed memtables. So
+ * their tables are small.
+ */
+static uint64_t flushed_table_bytes(const sdb_db *db)
+{
+    enum { FLUSHED_TABLE_BYTES = 2 * 1024 * 1024 };
+    const uint64_t bytes = sdb__lsm_table_bytes(db);
+
+    return bytes < FLUSHED_TABLE_BYTES ? bytes : FLUSHED_TABLE_BYTES;
+}
+
+/*
  * By how much the first table of a fresh run is shorter. Slices end where tables do: if those of
  * all runs ended at about the same keys, one slice would take a table of each.
  */
@@ -238,7 +250,7 @@ static uint64_t stagger(const struct lsm_merge *m)
 {
     uint64_t number = run_of(m, 0)->number;
 
-    return random_next(&number) % (sdb__lsm_table_bytes(m->lsm->keyspace->db) / 8 * 7);
+    return random_next(&number) % (flushed_table_bytes(m->lsm->keyspace->db) / 8 * 7);
 }
 
 /* Puts what the runs say of the part's keys into new tables. */
@@ -253,6 +265,7 @@ static sdb_status fill_part(struct lsm_merge *m, struct lsm_part *part, unsigned
     part->build.stopped = &m->stopped;
     if (m->is_fresh) {
         part->build.common = m->lsm->common;
+        part->build.table_bytes = flushed_table_bytes(m->lsm->keyspace->db);
         part->build.shorter = stagger(m);
     }
     sdb__lsm_build_lower(&part->build, part->begin);

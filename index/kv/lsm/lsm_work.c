@@ -10,12 +10,13 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/pager/space.h"
 #include "index/kv/core/background_error.h"
 #include "index/kv/core/keyspace_hold.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/lsm/lsm.h"
 
-enum { TEND_INTERVAL_MS = 1000, IDLE_PART = 16 };
+enum { TEND_INTERVAL_MS = 1000, IDLE_PART = 16, IDLE_HOLE_BYTES = 1 << 30 };
 enum { DELAY_STEP_NS = 500000, DELAY_MAX_NS = 1000000000 };
 enum tender_state { TENDER_NONE, TENDER_STARTED, TENDER_UNWANTED };
 
@@ -187,6 +188,23 @@ sdb_status sdb_compact(sdb_keyspace *keyspace, unsigned flags, sdb_progress_fn p
 }
 
 /*
+ * Free space becomes holes once it has stayed free through SPACE_IDLE checkpoints, which an idle
+ * database does not make. Each pass here stands for one.
+ */
+static sdb_status release_free_space(sdb_db *db)
+{
+    sdb_status status;
+
+    if (db->options.flags & SDB_OPEN_KEEP_SPACE) return SDB_OK;
+    (void)pthread_mutex_lock(&db->checkpoint_lock);
+    status = sdb__db_alive(db);
+    for (unsigned i = 0; status == SDB_OK && i < SPACE_IDLE && !sdb__share_is_deposed(db); i++)
+        status = sdb__pager_give_back(db->pager, IDLE_HOLE_BYTES);
+    (void)pthread_mutex_unlock(&db->checkpoint_lock);
+    return status;
+}
+
+/*
  * If nothing has been committed since the last look: merges what has been put, and makes what was
  * merged durable (work_off).
  */
@@ -202,7 +220,8 @@ static sdb_status settle(sdb_db *db)
     status = work_off_all(db, true);
     (void)pthread_mutex_unlock(&db->merge_lock);
     if (status != SDB_OK || !atomic_exchange(&db->has_merged, false)) return status;
-    return sdb__db_checkpoint(db, false);
+    TRY(sdb__db_checkpoint(db, false));
+    return atomic_load(&db->visible) == commit ? release_free_space(db) : SDB_OK;
 }
 
 static sdb_status tend(void *context, bool woken)

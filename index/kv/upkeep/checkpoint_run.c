@@ -346,16 +346,55 @@ sdb_status sdb__db_maybe_checkpoint(sdb_db *db)
     return sdb__db_alive(db) != SDB_OK ? SDB_IO : SDB_OK;
 }
 
+enum reclaim { RECLAIM_LATER, RECLAIM_SOON, RECLAIM_NOW };
+
+/*
+ * The log of flushed memtables and the tables that compaction has replaced keep their space until
+ * the next checkpoint. One is worth its syncs when they are large beside the data, and beside the
+ * dirty pages that it would have to write.
+ */
+static enum reclaim reclaim_urgency(sdb_db *db)
+{
+    enum { SOON_SHARE = 8, NOW_SHARE = 6, MEMTABLES = 8 };
+    const uint64_t content = sdb__pager_content_bytes(db->pager);
+    const uint64_t base = content > db->options.checkpoint_bytes ? content
+                                                                 : db->options.checkpoint_bytes;
+    uint64_t owned, replaced, freed;
+    struct pager_stats stats;
+
+    sdb__pager_stats(db->pager, &stats);
+    owned = stats.used_bytes - stats.held_bytes;
+    replaced = owned > content ? owned - content : 0;
+    freed = replaced + log_bytes(db);
+    if (freed < stats.dirty_pages * sdb__pager_page_size(db->pager) ||
+        MUTANT(replaced_tables_wait_for_the_log))
+        return RECLAIM_LATER;
+    if (freed > content / NOW_SHARE && freed > db->options.checkpoint_bytes / 2) return RECLAIM_NOW;
+    if (replaced > content && replaced / MEMTABLES > db->options.lsm_memory_bytes)
+        return RECLAIM_SOON; /* a small database */
+    return freed > base / SOON_SHARE ? RECLAIM_SOON : RECLAIM_LATER;
+}
+
 sdb_status sdb__db_after_merge(sdb_keyspace *keyspace, bool of_top)
 {
     sdb_db *db = keyspace->db;
     uint64_t due = db->options.checkpoint_bytes, next = db->options.lsm_memory_bytes / 4 * 5;
-    bool is_cheap = of_top && next < due / 2 && log_bytes(db) >= due - next;
+    bool is_cheap = of_top && next < due / 2 && log_bytes(db) >= due - next, is_requested;
+    enum reclaim urgency;
+    char why[WORKER_WHY];
 
     TRY(sdb__keyspace_tidy(keyspace));
-    if (db->has_workers && (is_cheap || atomic_load(&db->merged_since) / MERGED_TIMES >= due) &&
-        !sdb__worker_wake(&db->checkpointer))
-        ASIDE(sdb__db_checkpoint(db, false)); /* a failure puts it off, or shows in the handle */
+    if (!db->has_workers) return SDB_OK;
+    urgency = reclaim_urgency(db);
+    if (urgency == RECLAIM_LATER && !is_cheap &&
+        atomic_load(&db->merged_since) / MERGED_TIMES < due)
+        return SDB_OK;
+    /* Slices go into the kernel's cache, and would outrun the checkpoints that free their input. */
+    is_requested = urgency == RECLAIM_NOW && !of_top
+                       ? sdb__worker_wait(&db->checkpointer, why) != SDB_END
+                       : sdb__worker_wake(&db->checkpointer);
+    /* a failure puts it off, or shows in the handle */
+    if (!is_requested) ASIDE(sdb__db_checkpoint(db, false));
     return SDB_OK;
 }
 

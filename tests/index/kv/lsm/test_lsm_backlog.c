@@ -4,6 +4,7 @@
 
 #include <sched.h>
 
+#include "engine/base/clock.h"
 #include "index/kv/lsm/lsm.h"
 
 enum { KEYS = 20000, VALUE_BYTES = 100 };
@@ -115,6 +116,56 @@ START_TEST(a_compaction_that_frees_most_space_asks_for_a_checkpoint)
 }
 END_TEST
 
+static int note_space(void *peak, uint64_t done, uint64_t total)
+{
+    const uint64_t used = kv_stats(db).used_bytes;
+
+    (void)done;
+    (void)total;
+    if (used > *(uint64_t *)peak) *(uint64_t *)peak = used;
+    return 0;
+}
+
+START_TEST(a_full_compaction_frees_its_input_as_it_goes)
+{
+    uint64_t next = 0, before, peak = 0;
+
+    lsm_begin(SDB_ENGINE_LSM);
+    space->lsm->strategy = LSM_TIERED; /* until it is reopened */
+    for (unsigned i = 0; i < 2; i++) overwrite(space, &next, KEYS);
+    options.flags &= ~(unsigned)SDB_OPEN_NO_THREADS;
+    options.checkpoint_bytes = MIB;
+    lsm_reopen();
+    before = kv_stats(db).used_bytes;
+    OK(sdb_compact(space, 0, note_space, &peak));
+    ck_assert_uint_gt(peak, 0);
+    ck_assert_uint_lt(peak, before + before / 4); /* the whole output is half of `before` */
+    lsm_end();
+}
+END_TEST
+
+/* Only the test's timeout ends the wait if no holes are made. */
+START_TEST(an_idle_database_releases_its_free_space)
+{
+    static const char large[MIB];
+    sdb_keyspace *other;
+    uint64_t next = 0;
+
+    lsm_begin(SDB_ENGINE_LSM);
+    options.flags &= ~(unsigned)SDB_OPEN_NO_THREADS;
+    lsm_reopen();
+    other = kv_make(db, "other", SDB_ENGINE_BTREE);
+    for (char key = 0; key < 8; key++)
+        OK(sdb_put(NULL, other, (sdb_slice){&key, 1}, (sdb_slice){large, sizeof large}));
+    OK(sdb_checkpoint(db));
+    for (char key = 0; key < 7; key++) OK(sdb_del(NULL, other, (sdb_slice){&key, 1}));
+    overwrite(space, &next, 1000);
+    while (kv_stats(db).hole_bytes < UINT64_C(4) * MIB) sdb__clock_sleep_ns(10 * SDB_MS_NS);
+    kv_check_sound(db);
+    lsm_end();
+}
+END_TEST
+
 /* The compaction thread has a low priority, and so gets time only while the writer waits. */
 START_TEST(writers_wait_for_compaction_on_one_processor)
 {
@@ -153,6 +204,8 @@ int main(void)
     tcase_add_test(cases, flushes_do_not_outrun_compaction);
     tcase_add_test(cases, a_full_memtable_interrupts_the_compaction_of_another_keyspace);
     tcase_add_test(cases, a_compaction_that_frees_most_space_asks_for_a_checkpoint);
+    tcase_add_test(cases, a_full_compaction_frees_its_input_as_it_goes);
+    tcase_add_test(cases, an_idle_database_releases_its_free_space);
     tcase_add_test(cases, writers_wait_for_compaction_on_one_processor);
     suite_add_tcase(suite, cases);
     return kv_main(suite);
