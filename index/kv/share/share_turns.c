@@ -231,8 +231,10 @@ bool sdb__share_is_locked_by_thread(sdb_db *db)
  * queue would keep the handle from releasing the lock, and could itself be behind a process that
  * waits for that release. On success the caller holds the mutex.
  */
-static sdb_status await_queuing_thread(struct turns *turns)
+static sdb_status await_queuing_thread(sdb_db *db, uint64_t deadline_ns)
 {
+    struct turns *turns = &db->turns;
+
     for (;;) {
         (void)pthread_mutex_lock(&turns->mutex);
         const unsigned count = turns->count;
@@ -240,8 +242,12 @@ static sdb_status await_queuing_thread(struct turns *turns)
         if (!(count & TURN_QUEUING)) return SDB_OK;
         (void)pthread_mutex_unlock(&turns->mutex);
         TRY(sdb__wait_check());
-        (void)sdb__futex_wait(&turns->count, count,
-                              sdb__clock_now_ns() + sdb__wait_slice_ns(TURN_SLICE_MS * SDB_MS_NS));
+        const uint64_t now_ns = sdb__clock_now_ns();
+        const uint64_t wake_ns = now_ns + sdb__wait_slice_ns(TURN_SLICE_MS * SDB_MS_NS);
+
+        if (now_ns >= deadline_ns)
+            return FAIL(SDB_BUSY, "another handle holds the write lock of %s", db->path);
+        (void)sdb__futex_wait(&turns->count, count, wake_ns < deadline_ns ? wake_ns : deadline_ns);
     }
 }
 
@@ -262,6 +268,7 @@ static APART sdb_status queue_for_turn(struct turns *turns, const struct member 
     return status;
 }
 
+/* `deadline_ns` is 0 if the handle has the lock already, so that the call must not time out. */
 static sdb_status lock_for_turn(sdb_db *db, uint64_t deadline_ns)
 {
     struct turns *turns = &db->turns;
@@ -269,7 +276,7 @@ static sdb_status lock_for_turn(sdb_db *db, uint64_t deadline_ns)
     uint64_t now_ns;
     sdb_status status;
 
-    TRY(await_queuing_thread(turns));
+    TRY(await_queuing_thread(db, deadline_ns ? deadline_ns : FUTEX_FOREVER));
     now_ns = sdb__clock_now_ns();
     if (turns->count++ == 0) turns->since_ns = now_ns;
     status = find_locking_member(db, &member);

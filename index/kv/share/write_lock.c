@@ -13,7 +13,9 @@
  *
  * A waiter loses its place in that queue whenever its sleep times out, which is every few ms if it
  * has an observer (core/wait_observer.h). So the oldest such waiter, the *senior*, posts its time
- * of arrival and sleeps on that word, and is the next head.
+ * of arrival and sleeps on that word. The next head is the older of the senior and the first in the
+ * queue. Only the latter can compare them, so it is woken, and passes the wake-up on if it is
+ * younger. That costs it its place, so it then competes for seniority every few ms too.
  *
  * Only `holder` matters for exclusion. Any waiter may be stopped or killed, so the others make
  * themselves heads when the queue does not move. Several heads are harmless.
@@ -79,13 +81,21 @@ static bool seize(const struct member *member)
 }
 
 /* A senior that is not asleep may be dead, so it has to post its time again. */
-static bool wake_next_waiter(struct board *board)
+static bool wake_senior(struct board *board)
 {
     uint32_t senior = board->lock.senior;
 
-    if (senior && sdb__futex_wake_shared(&board->lock.senior)) return true;
-    if (senior) (void)atomic_compare_exchange_strong(&board->lock.senior, &senior, 0);
-    return sdb__futex_wake_shared(&board->lock.has_head);
+    if (sdb__futex_wake_shared(&board->lock.senior)) return true;
+    (void)atomic_compare_exchange_strong(&board->lock.senior, &senior, 0);
+    return false;
+}
+
+static bool wake_next_waiter(struct board *board)
+{
+    if (board->lock.senior)
+        return sdb__futex_wake_shared(&board->lock.has_head) || wake_senior(board);
+    /* A senior that an older waiter has displaced may still sleep on the word. */
+    return wake_senior(board) || sdb__futex_wake_shared(&board->lock.has_head);
 }
 
 static void appoint_next_head(struct board *board)
@@ -95,36 +105,46 @@ static void appoint_next_head(struct board *board)
     (void)wake_next_waiter(board); /* one that has come in between */
 }
 
-/* Returns false if an older waiter is the senior. Times of arrival wrap around. */
+/* Times of arrival wrap around. */
+static bool is_older(uint32_t arrival, uint32_t other)
+{
+    return (int32_t)(arrival - other) < 0;
+}
+
+/* Returns false if an older waiter is the senior. */
 static bool claim_seniority(struct board *board, uint32_t arrival)
 {
     uint32_t senior = board->lock.senior;
 
-    while (!senior || (int32_t)(arrival - senior) < 0)
+    while (!senior || is_older(arrival, senior))
         if (atomic_compare_exchange_strong(&board->lock.senior, &senior, arrival)) return true;
     return senior == arrival;
 }
 
-/* True if the waiter was appointed head. */
+/* True if the waiter was appointed head. Shortens *poll_us if it gives way to the senior. */
 static bool sleep_in_queue(struct board *board, uint32_t arrival, bool is_senior,
-                           uint64_t deadline_ns)
+                           uint64_t deadline_ns, uint64_t *poll_us)
 {
-    if (!is_senior) return sleep_on(&board->lock.has_head, true, QUEUE_POLL_US, deadline_ns);
-    if (!sleep_on(&board->lock.senior, arrival, QUEUE_POLL_US, deadline_ns)) return false;
-    /* An older waiter may have displaced it during its sleep. */
-    return claim_seniority(board, arrival) || !sdb__futex_wake_shared(&board->lock.senior);
+    const bool is_woken = is_senior ? sleep_on(&board->lock.senior, arrival, *poll_us, deadline_ns)
+                                    : sleep_on(&board->lock.has_head, true, *poll_us, deadline_ns);
+    const uint32_t senior = board->lock.senior;
+
+    if (!is_woken) return false;
+    if (!senior || !is_older(senior, arrival) || !wake_senior(board)) return true;
+    *poll_us = WAIT_SLICE_MS * UINT64_C(1000);
+    return false;
 }
 
 /* SDB_TIMEOUT at the deadline. */
 static sdb_status become_head(struct board *board, uint64_t deadline_ns)
 {
-    uint64_t moved_ns = sdb__clock_now_ns();
+    uint64_t moved_ns = sdb__clock_now_ns(), poll_us = QUEUE_POLL_US;
     uint32_t arrival = (uint32_t)(moved_ns / ARRIVAL_UNIT_NS) | 1U, turns = board->lock.turns;
     sdb_status status = sdb__wait_check();
     bool is_senior = false;
 
     while (status == SDB_OK && atomic_exchange(&board->lock.has_head, true) &&
-           !sleep_in_queue(board, arrival, is_senior, deadline_ns)) {
+           !sleep_in_queue(board, arrival, is_senior, deadline_ns, &poll_us)) {
         const uint64_t now_ns = sdb__clock_now_ns();
 
         if (turns != board->lock.turns) moved_ns = now_ns;
