@@ -52,6 +52,9 @@ static sdb_status validate(struct proposal *p)
     TRY(sdb__commit_validate(r->db, p->writes, o->reads, o->snapshot, &(uint64_t){0}));
     status = sdb__pending_validate(r, p->writes, o->reads, o->snapshot);
     if (status == SDB_OK && p->writes->merges) {
+        /* A new term forgets a feature that no entry has stated. */
+        if (!(atomic_load(&r->db->needed_features) & FEATURE_REPLICATED_APPENDS))
+            p->may_send_appends = false;
         sdb__writes_reset(&p->merged);
         status = sdb__commit_resolve_merges(r->db, p->writes,
                                             p->may_send_appends && !p->pieces.count, &p->merged);

@@ -6,9 +6,11 @@
  */
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/commit_request.h"
 #include "index/kv/core/format_level.h"
 #include "index/kv/core/keyspace_settings.h"
 #include "index/kv/core/packing.h"
+#include "index/kv/core/replicating.h"
 #include "index/kv/share/share_host.h"
 
 static const struct {
@@ -65,6 +67,35 @@ static sdb_status sync_for_guest(const struct host *host)
     return sdb_sync(host->db);
 }
 
+static bool file_has_feature(sdb_db *db, uint32_t feature)
+{
+    struct superblock superblock;
+
+    sdb__pager_pin(db->pager, &superblock);
+    sdb__pager_unpin(db->pager);
+    return !(feature & ~superblock.features);
+}
+
+/*
+ * A leader forgets a feature that no entry has stated when its term or its process ends. A guest's
+ * batch outlasts both, so an empty commit states the feature first.
+ */
+static sdb_status grant_feature(sdb_db *db, uint32_t feature)
+{
+    struct write_set empty;
+
+    TRY(sdb__db_need_feature(db, feature));
+    if (!db_is_replicated(db) || file_has_feature(db, feature)) return SDB_OK;
+    sdb__writes_init(&empty, db->allocator, false);
+    const sdb_status status = sdb__commit(db, &empty, NULL, NULL, SDB_DURABILITY_NONE);
+
+    sdb__writes_done(&empty);
+    if (status != SDB_IN_DOUBT) TRY(status); /* no data of the guest is in doubt */
+    if (file_has_feature(db, feature)) return SDB_OK;
+    return FAIL(SDB_BUSY, "not committed: this needs a new storage format, which a majority of the "
+                          "members has not stored yet; try again");
+}
+
 static sdb_status run_on_database(struct request *r, const struct admin *call,
                                   union admin_result *result)
 {
@@ -89,7 +120,7 @@ static sdb_status run_on_database(struct request *r, const struct admin *call,
         return call->a & ~(uint64_t)SUPERBLOCK_FEATURES
                    ? FAIL(SDB_INVALID, "the process that owns %s runs an older version of sdb, "
                           "which lacks a feature that this statement needs", db->path)
-                   : sdb__db_need_feature(db, (uint32_t)call->a);
+                   : grant_feature(db, (uint32_t)call->a);
     case ADMIN_NEXT_SCHEMA:
         if (call->a >= INT64_MAX) return sdb__wire_fail();
         result->number = sdb__db_next_schema(db, call->a);

@@ -6,6 +6,7 @@
 #include "index/kv/core/format_level.h"
 #include "index/kv/replication/replication_entry.h"
 #include "index/kv/replication/replication_probe.h"
+#include "index/kv/replication/replication_state.h"
 #include "tests/index/replication/replication_fixture.h"
 
 static struct group g;
@@ -254,6 +255,107 @@ START_TEST(a_format_that_was_not_committed_ends_with_the_term)
 }
 END_TEST
 
+static void lose_and_regain_the_term(void)
+{
+    group_switch(&g);
+    group_switch(&g);
+}
+
+/* Replaces the leader by a member with a shared file, and returns a guest of it. */
+static sdb_db *lead_with_guest(struct member *owner, const char *path)
+{
+    sdb_replication_options replication = g.leader->replication->options;
+    sdb_options options = SDB_OPTIONS_INIT;
+    sdb_db *guest;
+
+    options.flags = SDB_OPEN_SHARED;
+    replication.context = owner;
+    OK(sdb_open(path, &options, &owner->db));
+    OK(sdb_replication_open(owner->db, &replication, &owner->replication));
+    g.follower = owner;
+    group_switch(&g);
+    OK(sdb_open(path, &options, &guest));
+    return guest;
+}
+
+/* _i: whether its first request finds no majority. */
+START_TEST(a_format_that_a_guest_was_granted_outlasts_the_term)
+{
+    struct member owner = {.group = &g};
+    struct kv_folder folder;
+
+    kv_folder_make(&folder);
+    sdb_db *guest = lead_with_guest(&owner, kv_in(&folder, "db"));
+    sdb_keyspace *data = kv_keyspace(guest, "data");
+
+    g.has_no_quorum = _i;
+    IS(sdb__db_need_feature(guest, FEATURE_SQL_STANDARD), _i ? SDB_BUSY : SDB_OK);
+    g.has_no_quorum = false;
+    member_apply(&owner);
+    const uint64_t last_index = g.last_index;
+
+    OK(sdb__db_need_feature(guest, FEATURE_SQL_STANDARD));
+    ck_assert_uint_eq(g.last_index, last_index);
+    lose_and_regain_the_term();
+    kv_put_text(data, "key", "value");
+    member_apply(g.follower);
+    ck_assert_uint_eq(level_of_last_entry(), FORMAT_LEVEL_0_4);
+    ck_assert_uint_eq(level_of_file(g.follower), FORMAT_LEVEL_0_4);
+    OK(sdb_close(guest));
+    member_close(&owner);
+    kv_folder_remove(&folder);
+}
+END_TEST
+
+START_TEST(a_grant_does_not_conflict_with_the_transaction_that_needs_it)
+{
+    struct member owner = {.group = &g};
+    struct kv_folder folder;
+    sdb_sql *sql;
+
+    kv_folder_make(&folder);
+    sdb_db *guest = lead_with_guest(&owner, kv_in(&folder, "db"));
+
+    OK(sdb_sql_open(guest, NULL, &sql));
+    DO("BEGIN; INSERT INTO t VALUES (1, 2); CREATE INDEX i ON t(a)");
+    DO(new_statements[0]);
+    DO("COMMIT");
+    member_apply(g.follower);
+    ck_assert_str_eq(sql_rows(g.follower->sql, "SELECT b FROM t; SELECT * FROM n"), "2");
+    sdb_sql_close(sql);
+    OK(sdb_close(guest));
+    member_close(&owner);
+    kv_folder_remove(&folder);
+}
+END_TEST
+
+static void expect_commit(void *context, sdb_status status)
+{
+    (void)context;
+    OK(status);
+}
+
+START_TEST(an_append_that_waits_into_a_new_term_sends_the_whole_value)
+{
+    static const char large[20 * KIB];
+    sdb_db *db = g.leader->db;
+    sdb_keyspace *data = kv_keyspace(db, "data");
+    sdb_txn *txn = kv_begin(db, SDB_TXN_BATCH);
+
+    limit_to(READERS_MEMBERS, FORMAT_LEVEL_CURRENT);
+    db->options.flags |= SDB_OPEN_REPLICATE_APPENDS;
+    OK(sdb_put(txn, data, TEXT("key"), (sdb_slice){large, sizeof large}));
+    IS(sdb_txn_commit_async(txn, expect_commit, NULL), SDB_END);
+    const uint64_t last_index = g.last_index;
+
+    g.leader->replication->options.pending_max_bytes = 1; /* so that the append waits */
+    g.meanwhile = lose_and_regain_the_term;
+    OK(sdb_merge(NULL, data, SDB_MERGE_APPEND, TEXT("key"), TEXT("more")));
+    ck_assert_uint_lt(level_of_file(g.leader), FORMAT_LEVEL_0_5);
+    ck_assert_uint_gt(g.last_index - last_index, sizeof large / KIB); /* entries have 1 KiB */
+}
+END_TEST
+
 static void *join_and_leave(void *stops)
 {
     while (!*(_Atomic bool *)stops) {
@@ -318,6 +420,9 @@ TCase *format_cases(void)
     tcase_add_test(cases, a_level_in_use_stays_usable_and_is_stated_after_a_restart);
     tcase_add_test(cases, a_refused_write_does_not_mark_a_follower);
     tcase_add_test(cases, a_format_that_was_not_committed_ends_with_the_term);
+    tcase_add_loop_test(cases, a_format_that_a_guest_was_granted_outlasts_the_term, 0, 2);
+    tcase_add_test(cases, a_grant_does_not_conflict_with_the_transaction_that_needs_it);
+    tcase_add_test(cases, an_append_that_waits_into_a_new_term_sends_the_whole_value);
     tcase_add_test(cases, a_merge_commits_while_an_old_reader_joins);
     tcase_add_test(cases, a_probe_leaves_no_trace);
     return cases;
