@@ -25,6 +25,7 @@
 
 static pthread_mutex_t databases_mutex = PTHREAD_MUTEX_INITIALIZER;
 static struct database *databases;
+static struct database *unusable; /* the parent's, which the child of a fork() has not adopted */
 
 /* ---- handles ------------------------------------------------------------------------------ */
 
@@ -32,9 +33,14 @@ static struct database *databases;
 void shim_databases_after_fork(void)
 {
     (void)pthread_mutex_init(&databases_mutex, NULL);
-    for (struct database **at = &databases; *at;)
-        if (shim_adopt_database(*at)) at = &(*at)->next;
-        else *at = (*at)->next;
+    for (struct database **at = &databases, *d = *at; d; d = *at) {
+        if (shim_adopt_database(d)) at = &d->next;
+        else *at = d->next;
+        if (at == &d->next || !d->uses) continue;
+        d->uses++; /* so that it is never freed */
+        d->next = unusable;
+        unusable = d;
+    }
     shim_connections_after_fork();
 }
 
@@ -175,6 +181,10 @@ static int join_database(sqlite3 *db, const struct place *place, struct database
     int code = SQLITE_OK;
 
     if (!name) return shim_note(db, SDB_NOMEM);
+    for (const struct database *u = unusable; u && place->memory; u = u->next)
+        if (strcmp(u->name, name) == 0)
+            code = shim_fail(db, SQLITE_CANTOPEN, "this in-memory database was in use during "
+                             "fork(), so the child process cannot open it");
     for (; d && code == SQLITE_OK; d = d->next) {
         if (!is_shared(d, place, name)) continue;
         if (place->memory || !shim_has_moved(d)) break;

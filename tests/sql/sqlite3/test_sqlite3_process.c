@@ -320,6 +320,33 @@ START_TEST(a_child_joins_its_copy_of_a_named_database_in_memory)
 }
 END_TEST
 
+#define BUSY_NAME "file:busy?mode=memory&cache=shared"
+
+static void open_busy_database(void)
+{
+    ck_assert_int_eq(sqlite3_open(BUSY_NAME, &other), SQLITE_CANTOPEN);
+    ck_assert_ptr_nonnull(strstr(sqlite3_errmsg(other), "fork()"));
+    OK(sqlite3_close(other));
+    OK(sqlite3_open("file:idle?mode=memory&cache=shared", &other));
+    ck_assert_ptr_nonnull(strstr(query(other, "ATTACH '" BUSY_NAME "' AS busy"), "fork()"));
+}
+
+START_TEST(a_child_cannot_open_a_database_in_memory_that_was_being_written)
+{
+    pthread_t thread;
+
+    OK(sqlite3_open(BUSY_NAME, &db));
+    RUN(db, "CREATE TABLE t(a); BEGIN; INSERT INTO t VALUES(1)");
+    OK(pthread_barrier_init(&barrier, NULL, 2));
+    OK(pthread_create(&thread, NULL, hold_mutex, db));
+    (void)pthread_barrier_wait(&barrier);
+    in_child(open_busy_database);
+    (void)pthread_barrier_wait(&barrier);
+    OK(pthread_join(thread, NULL));
+    RETURNS(db, "COMMIT; SELECT a FROM t", "1");
+}
+END_TEST
+
 START_TEST(a_child_opens_the_file_once_its_parent_has_closed_it)
 {
     int closed[2], status;
@@ -494,6 +521,7 @@ int main(void)
     tcase_add_loop_test(cases, a_child_cannot_use_or_harm_inherited_handles, 0, 2);
     tcase_add_loop_test(cases, a_child_does_not_wait_for_a_thread_of_its_parent, 0, 2);
     tcase_add_test(cases, a_child_joins_its_copy_of_a_named_database_in_memory);
+    tcase_add_test(cases, a_child_cannot_open_a_database_in_memory_that_was_being_written);
     tcase_add_test(cases, a_child_opens_the_file_once_its_parent_has_closed_it);
     if (geteuid() == 0) /* it needs two users */
         tcase_add_loop_test(cases, another_user_takes_over_in_a_sticky_folder, 0, 2);
