@@ -209,7 +209,6 @@ START_TEST(transaction_that_has_read_can_write_unless_stale)
 }
 END_TEST
 
-/* Its lease is extended, as if the writer had come just after it last looked. */
 /* This is what a thread sees if another one makes the first connection while it begins. */
 START_TEST(connected_guest_without_a_board_asks_the_owner)
 {
@@ -228,6 +227,7 @@ START_TEST(connected_guest_without_a_board_asks_the_owner)
 }
 END_TEST
 
+/* Its lease is extended, as if the writer had come just after it last looked. */
 START_TEST(outdated_engine_is_not_promoted)
 {
     put_and_close("0");
