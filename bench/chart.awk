@@ -3,14 +3,7 @@
 #
 # A panel for each workload, a bar for each engine. Rates of different workloads lie four powers of
 # ten apart, so each panel has its own scale, whose end is its fastest engine. sdb is the coloured
-# one. The colours follow the reader's: light or dark. With -v family=NAME, it draws only that
-# family of workloads.
-
-function family_of(name) {
-    if (name ~ /data 4x/) return "disk"
-    if (name ~ /^(mixed|ycsb|readwhile)/) return "mixed"
-    return name ~ /^(read|seek)/ ? "reads" : "writes"
-}
+# one. The colours follow the reader's: light or dark.
 
 function scaled(v) {
     if (v >= 1e7) return sprintf("%.1f M", v / 1e6)
@@ -65,7 +58,7 @@ FNR == 1 { file++ }
 file == 1 && FNR == 1 { date = substr($0, 3) }
 file == 1 && FNR == 2 { machine = substr($0, 3); sub(/; .* on /, ", ", machine) }
 
-file == 2 && $3 != "disk" && (family == "" || family == family_of($4)) {
+file == 2 && $3 != "disk" {
     row = $1 "\t" $2 "\t" $4
     if (!(row in title)) { title[row] = $4; order[++rows] = row }
     if (!($3 in known)) { known[$3] = 1; engine[++engines] = $3 }

@@ -4,6 +4,7 @@
 # Draws the page's first table, whose columns begin with work, peer and ratio. Bars start at 1 on a
 # logarithmic axis, so a loss is as long as a win by the same factor.
 # A bar stops at the end of the axis, and its label has the true ratio.
+# A row with an empty ratio has not been measured, and gets no bar.
 
 function fail(message) {
     print "overview.awk: " message | "cat >&2"
@@ -61,7 +62,7 @@ BEGIN {
     WIDTH = 800; MARGIN = 20; TOP = 62; LINE = 20; CENTER = 545; DECADE = 220
 }
 
-/^\|/ && ++lines > 2 {
+/^\|/ && ++lines > 2 && $4 !~ /^ +$/ {
     rows++
     work[rows] = plain($2)
     peer[rows] = plain($3)

@@ -1,11 +1,9 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# peers.sh SDB_BENCH run|table|docs: the standard table. `make bench-peers`, `bench-table` and
-# `bench-docs` run it.
+# peers.sh SDB_BENCH run|table: the standard table. `make bench-peers` and `bench-table` run it.
 #
 #   run    measures, then makes the table
 #   table  makes the table of what was measured so far, of an interrupted run too
-#   docs   also copies a summary and the chart into docs/; refused below GOAL_NUM entries
 #
 # Every run of every engine is a process of its own, and the engines take turns: first all of them
 # through one configuration, each time beginning with another, then the next, then all again.
@@ -27,17 +25,16 @@
 set -u
 LC_ALL=C
 export LC_ALL
-bench=${1:?usage: peers.sh SDB_BENCH run|table|docs}
+bench=${1:?usage: peers.sh SDB_BENCH run|table}
 what=${2:-run}
 here=$(cd "$(dirname "$0")" && pwd) || exit 1
 num=40000
 goal_num=5000000
 cache_mb=1024
 ours=sdb
-chart=performance
 case ${ENGINE:-btree} in
 btree) goals=$here/goals.txt ;;
-lsm) ours=sdb-lsm goals=$here/goals_lsm.txt chart=performance-lsm num=200000 goal_num=20000000 ;;
+lsm) ours=sdb-lsm goals=$here/goals_lsm.txt num=200000 goal_num=20000000 ;;
 *) echo "peers.sh: ENGINE is btree or lsm, not $ENGINE" >&2; exit 2 ;;
 esac
 num=${NUM:-$num}
@@ -219,49 +216,19 @@ run_all()
     [ "$interrupted" -eq 0 ] || echo "interrupted: the table is of what was measured until then"
 }
 
-# table [AWK-OPTION...]: prints the results as Markdown.
+# table: prints the results as Markdown.
 table()
 {
-    awk -f "$here/table.awk" -v ours="$ours" -v goal_num="$goal_num" "$@" "$out/medians.txt" \
+    awk -f "$here/table.awk" -v ours="$ours" -v goal_num="$goal_num" "$out/medians.txt" \
         "$goals" "$results"
-}
-
-# Replaces what stands in docs/performance.md between the two lines that name the results.
-docs_write()
-{
-    page=$here/../docs/performance.md
-    table -v summary=1 >"$out/summary.md" || exit 1
-    if grep -q '^Goals are not judged' "$out/summary.md"; then
-        echo "peers.sh: docs/ takes only results with NUM=$goal_num or more" >&2
-        exit 1
-    fi
-    awk -v table="$out/summary.md" -v chart="$chart" '
-        $0 ~ "^<!-- " chart " end" { skip = 0 }
-        !skip { print }
-        $0 ~ "^<!-- " chart " begin" {
-            skip = 1
-            print ""
-            while ((getline line <table) > 0) print line
-            print ""
-        }' "$page" >"$out/performance.md" && cat "$out/performance.md" >"$page" || exit 1
-    if [ "$ours" = sdb-lsm ]; then
-        cat "$out/peers.svg" >"$here/../docs/$chart.svg" || exit 1
-    else
-        for family in writes reads mixed disk; do
-            awk -v family="$family" -f "$here/chart.awk" "$results" "$out/medians.txt" \
-                >"$here/../docs/$chart-$family.svg" || exit 1
-        done
-    fi
-    rm -f "$out/performance.md" "$out/summary.md"
-    echo "written: docs/performance.md, docs/$chart*.svg"
 }
 
 case $what in
 run) run_all ;;
-table | docs)
+table)
     [ -s "$results" ] || { echo "peers.sh: there are no results in $out" >&2; exit 1; }
     ;;
-*) echo "peers.sh: run, table or docs, not $what" >&2; exit 2 ;;
+*) echo "peers.sh: run or table, not $what" >&2; exit 2 ;;
 esac
 awk -f "$here/medians.awk" "$results" >"$out/medians.txt" || failed=1
 table >"$out/peers.md" || failed=1
@@ -269,6 +236,5 @@ awk -f "$here/chart.awk" "$results" "$out/medians.txt" >"$out/peers.svg" || fail
 cat "$out/peers.md"
 [ ! -s "$out/previous.txt" ] || compare_previous | tee "$out/previous.md"
 echo "written: $out/peers.md, $out/peers.svg"
-[ "$what" != docs ] || docs_write
 [ "$interrupted" -eq 0 ] || exit 130
 exit $failed

@@ -2,8 +2,6 @@
 # table.awk ours=ENGINE medians.txt goals.txt results.txt: the Markdown of `make bench-peers`.
 # The first file has the figures (medians.awk), the second what sdb is held to, the third the head
 # lines of sdb_bench and what failed. Goals are judged only with goal_num entries or more.
-# summary=1 prints the shorter form for docs/performance.md, with tail latencies in place of goals.
-# That form gives ratios only for rates, so that a higher ratio is always better.
 
 function scaled(v) {
     if (v >= 1e7) return sprintf("%.1fM", v / 1e6)
@@ -53,7 +51,7 @@ function opponent(label, workload, kind, against,    e, name, v, most, who) {
 }
 
 function shown(kind, v, cpu) {
-    if (kind == "rate") return scaled(v) (summary ? "" : sprintf(" (%.2f µs)", cpu))
+    if (kind == "rate") return scaled(v) sprintf(" (%.2f µs)", cpu)
     if (kind == "least") return scaled(v)
     if (kind == "max") return sprintf("%.0f", v)
     if (kind == "size") return sprintf("%.1f MB", v / 1e6)
@@ -61,22 +59,9 @@ function shown(kind, v, cpu) {
     return sprintf("%.2f", v)
 }
 
-# Two cells: the 99th percentile of a workload, and the lowest of the peers.
-function tail_latency(label, workload,    who) {
-    who = opponent(label, workload, "p99", "peers")
-    if (who == "") return "- | -"
-    return sprintf("%.2f | %.2f", best_of[label, workload, ours, "p99"],
-        best_of[label, workload, who, "p99"])
-}
-
-function cpu_time(label, workload, name, kind) {
-    if (kind != "rate" || !has(label, workload, name, kind)) return "-"
-    return sprintf("%.2f", best_of[label, workload, name, "cpu"])
-}
-
 # One line of goals.txt against what was measured.
 function goal_line(line, label, workload, kind, against, goal,    part, other, who, v, w, ratio,
-    held, met, mine, cpu) {
+    held, met, mine) {
     other = label
     if (split(against, part, "@") == 2) { against = part[1]; other = part[2] }
     if (split(against, part, " ") == 3) {
@@ -96,24 +81,14 @@ function goal_line(line, label, workload, kind, against, goal,    part, other, w
         v = best_of[label, workload, ours, kind]
         mine = shown(kind, v, best_of[label, workload, ours, "cpu"])
     }
-    cpu = cpu_time(label, workload, ours, kind)
     if (goal != "-") goals++
     if (mine == "-" || who == "" || !has(other, held, who, kind)) {
         missing++
-        if (summary) printf "| %s | - | not measured | %s | - | %s | - | - | - |\n", line, mine, cpu
-        else printf "| %s | %s | - | - | %s | not measured |\n", line, mine, goal
+        printf "| %s | %s | - | - | %s | not measured |\n", line, mine, goal
         return
     }
     w = best_of[other, held, who, kind]
     ratio = w > 0 ? v / w : 0
-    if (summary) {
-        if (who == "limit") printf "| %s | - | - | %s | - | %s | - | - | - |\n", line, mine, cpu
-        else printf "| %s | %s | %s | %s | %s | %s | %s | %s |\n", line, who,
-            is_rate(kind) ? sprintf("%.2f", ratio) : "-", mine, shown(kind, w),
-            cpu, cpu_time(other, held, who, kind),
-            kind == "rate" && other == label ? tail_latency(label, workload) : "- | -"
-        return
-    }
     met = ""
     if (goal != "-" && num < goal_num + 0) {
         met = "not judged"
@@ -199,15 +174,6 @@ function command() {
     return "make bench-peers" (ours == "sdb" ? "" : " ENGINE=lsm") " NUM=" num " RUNS=" runs
 }
 
-# The command, the machine (the second head line) and each engine's version.
-function print_short_setup(    i, word, versions) {
-    for (i = 1; i <= said_count; i++) {
-        split(lines[i], word, /[ :]/)
-        if (word[1] in known) versions = versions (versions == "" ? "" : ", ") word[1] " " word[2]
-    }
-    printf "\nMeasured with `%s` on %s; %s.\n", command(), lines[2], versions
-}
-
 BEGIN {
     FS = "\t"
     sign["rate"] = sign["least"] = "≥"
@@ -272,14 +238,8 @@ END {
     how = (runs > 1) ? "medians of " runs " runs, engines taking turns" : "one run"
     if (least < runs) how = "medians of " least " to " runs " runs, engines taking turns"
     printf "%d entries, %s. ", num, how
-    if (summary) {
-        print "CPU time is per operation, and p99 is the 99th percentile of latency.\n"
-        print "| workload | best peer | ratio | " ours " | peer | CPU, µs | peer's CPU, µs |",
-            "p99, µs | lowest p99 of a peer, µs |\n|---|---|--:|--:|--:|--:|--:|--:|--:|"
-    } else {
-        print "CPU time per operation is in parentheses.\n"
-        print "| workload | " ours " | best peer | ratio | goal | |\n|---|--:|--:|--:|--:|---|"
-    }
+    print "CPU time per operation is in parentheses.\n"
+    print "| workload | " ours " | best peer | ratio | goal | |\n|---|--:|--:|--:|--:|---|"
     for (g = 1; g <= goal_lines; g++) {
         split(goal_text[g], part, ";")
         for (p = 1; p <= 6; p++) part[p] = trimmed(part[p])
@@ -287,13 +247,8 @@ END {
     }
     if (num < goal_num + 0)
         printf "\nGoals are not judged: they apply from NUM=%d.\n", goal_num
-    else if (!summary)
+    else
         printf "\n%d of %d goals are met; %d rows were not measured.\n", goals_met, goals, missing
-    if (summary) {
-        print_failures()
-        print_short_setup()
-        exit
-    }
     if (disks > 0) {
         print "\n| raw disk | operations/s (CPU µs) | p50, µs | p99, µs |\n|---|--:|--:|--:|"
         for (d = 1; d <= disks; d++) print disk[d]

@@ -2,23 +2,33 @@
 """Measures the first table of docs/performance.md, and rewrites it, its plot, the tables behind it
 and the rows that the README quotes. `make bench-headline` runs it.
 
-The pages change only if every selected part succeeds. Outputs are kept in bench-headline.dir.
+The pages change only if every selected part succeeds. Outputs are kept in bench-headline.dir,
+except that the part `script` shares bench-rocksdb.dir with `make bench-rocksdb`.
 """
 import argparse
 import os
+import shlex
+import shutil
 import subprocess
 import sys
 import tempfile
 from collections.abc import Callable
 from pathlib import Path
 
+import headline_engines as engines
 import headline_tables as tables
-from markdown_tables import find
+from bench_process import describe
+from headline_script import script
 
 TOP = Path(__file__).resolve().parents[2]
+PAGES = ["docs/performance.md", "README.md", "docs/performance-jobs.md"]
 PARTS: dict[str, Callable[..., None]] = {
-    "jobs": tables.jobs, "sweeps": tables.sweeps, "values": tables.values, "tpch": tables.tpch,
-    "tpcds": tables.tpcds, "clickbench": tables.clickbench, "retail": tables.retail}
+    "jobs": tables.jobs, "sweeps": tables.sweeps, "values": tables.values,
+    "overwrites": engines.overwrites, "ordered": engines.ordered, "space": engines.space,
+    "tpch": tables.tpch, "tpcds": tables.tpcds, "clickbench": tables.clickbench,
+    "retail": tables.retail, "script": script}
+ENGINES_PARTS = ["overwrites", "ordered", "space"]
+DUCKDB_PARTS = {"tpch", "tpcds", "clickbench", "retail"}
 TRIAL_ROWS = {"jobs": "^one commit for each INSERT|^printf", "functions": "abs|upper",
               "statements": "PRAGMA"}
 
@@ -31,6 +41,15 @@ def command(options: argparse.Namespace, suite: str, scratch: str) -> list[str |
                 f"--suite={suite}", *(["--runs=1", "--only", TRIAL_ROWS[suite]] if trial else [])]
     if suite == "values":
         return [build / "bench/current/value_sizes", scratch, "1" if trial else "64"]
+    if suite == "overwrites":
+        return ["env", "ENGINE=btree", "LABELS=writes", "ENGINES=sdb,leveldb,rocksdb",
+                *(["NUM=10000", "RUNS=1"] if trial else ["NUM=500000", "RUNS=3"]),
+                f"OUT={scratch}", "sh", TOP / "bench/peers.sh", options.sdb_bench, "run"]
+    if suite == "ordered":
+        return [build / "bench/current/ordered_bench", scratch, "10000" if trial else "2000000"]
+    if suite == "space":
+        return [sys.executable, "-B", TOP / "bench/current/open_space.py", options.sdb_bench,
+                scratch, *(["--keys=250000", "--overwrites=150000"] if trial else [])]
     if suite == "tpch":
         return ["env", "THREADS=2", "DECIMAL=1",
                 *(["SCALE=0.01", "RUNS=1"] if trial else ["SCALE=1", "RUNS=5"]),
@@ -42,23 +61,39 @@ def command(options: argparse.Namespace, suite: str, scratch: str) -> list[str |
             *(["--tpcds", options.tpcds] if suite == "tpcds" else [])]
 
 
-def measure(options: argparse.Namespace, suite: str) -> str:
-    """Returns a suite's output, after a line with the version of sdb."""
-    saved: Path = options.out / f"{suite}.txt"
-    if options.resume and saved.exists():
-        print(f"{suite}: using {saved}", flush=True)
-        return saved.read_text()
-    print(f"{suite}: measuring", flush=True)
+def run_suite(options: argparse.Namespace, suite: str, saved: Path) -> None:
     saved.unlink(missing_ok=True)
-    version = subprocess.check_output([options.build / "sdb", "--version"], text=True)
-    path = f"{os.environ.get('PATH', '')}:{options.build / 'duckdb/bin'}"
+    peers = ["lmdb", "rocksdb", "leveldb"] if suite in ENGINES_PARTS else []
+    setup = describe(options.sdb_bench, ["sdb", *peers], options.out)
     with tempfile.TemporaryDirectory(dir=options.out) as scratch:
-        done = subprocess.run(command(options, suite, scratch), text=True, check=False,
-                              stdout=subprocess.PIPE, env={**os.environ, "PATH": path})
+        done = subprocess.run(command(options, suite, scratch), encoding="utf-8", check=False,
+                              stdout=subprocess.PIPE, env={**os.environ, "PATH": options.path})
     if done.returncode:
         raise ValueError(f"{suite} failed with status {done.returncode}\n{done.stdout}")
-    saved.write_text(version + done.stdout)
-    return version + done.stdout
+    saved.write_text(setup + done.stdout, "utf-8")
+
+
+def run_script(options: argparse.Namespace, folder: Path) -> None:
+    sizes = ["--duration=1", "--cache-mb=1", "--threads=1"] if options.trial else []
+    subprocess.run([sys.executable, "-B", str(TOP / "bench/current/script_jobs.py"),
+                    options.sdb_bench, *sizes, *options.script_flags, f"--out={folder}"],
+                   stdout=subprocess.DEVNULL, check=True)
+
+
+def measure(options: argparse.Namespace, suite: str) -> str:
+    """Returns a suite's output, after the lines with the machine and the engines' versions."""
+    saved: Path = options.out / f"{suite}.txt"
+    if suite == "script":
+        saved = (options.out if options.trial else options.build) / "bench-rocksdb.dir/table.md"
+    if options.resume and saved.exists():
+        print(f"{suite}: using {saved}", flush=True)
+    else:
+        print(f"{suite}: measuring", flush=True)
+        if suite == "script":
+            run_script(options, saved.parent)
+        else:
+            run_suite(options, suite, saved)
+    return saved.read_text("utf-8")
 
 
 def parse_options() -> argparse.Namespace:
@@ -67,11 +102,21 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--peers", type=Path, required=True, help="the prefix with SQLite")
     parser.add_argument("--tpch", type=Path, help="the folder that column.sh needs")
     parser.add_argument("--tpcds", type=Path, help="the folder that tpcds.py needs")
-    parser.add_argument("--parts", nargs="+", choices=PARTS, default=list(PARTS))
+    parser.add_argument("--parts", nargs="+", choices=[*PARTS, "engines"], default=list(PARTS),
+                        help=f"engines stands for {', '.join(ENGINES_PARTS)}")
+    parser.add_argument("--script-flags", type=shlex.split, default=[], metavar="FLAGS",
+                        help='options of script_jobs.py, as in --script-flags="--duration 60"')
     parser.add_argument("--resume", action="store_true", help="reuse the outputs that are saved")
     parser.add_argument("--trial", action="store_true",
                         help="use tiny sizes, and write the pages to bench-headline.dir/trial")
     options = parser.parse_args()
+    options.parts = [part for name in options.parts
+                     for part in (ENGINES_PARTS if name == "engines" else [name])]
+    options.sdb_bench = str(options.build / "bench/current/sdb_bench")
+    options.path = (f"{os.environ.get('PATH', '')}:{options.peers.resolve() / 'bin'}:"
+                    f"{options.build / 'duckdb/bin'}")
+    if DUCKDB_PARTS.intersection(options.parts) and not shutil.which("duckdb", path=options.path):
+        parser.error("there is no duckdb on PATH or among the peers")
     for part, folder in ("tpch", options.tpch), ("tpcds", options.tpcds):
         if part in options.parts and not (folder and folder.is_dir()):
             parser.error(f"--{part} must name the folder with its queries, or --parts omit {part}")
@@ -86,22 +131,21 @@ def main() -> None:
     outputs = {part: [measure(options, suite)
                       for suite in (["functions", "statements"] if part == "sweeps" else [part])]
                for part in options.parts}
-    pages = tables.Pages((TOP / "docs/performance.md").read_text("utf-8"),
-                         (TOP / "README.md").read_text("utf-8"))
+    pages = tables.Pages(*((TOP / name).read_text("utf-8") for name in PAGES))
     for part, texts in outputs.items():
-        pages.version = find(r"\Asdb \d+\.\d+", texts[0])[0]
         try:
+            pages.read_setup(texts[0])
             PARTS[part](pages, *texts)
         except ValueError as error:
             raise ValueError(f"{part}: {error}") from error
     plot = subprocess.check_output(["awk", "-f", TOP / "bench/overview.awk"], encoding="utf-8",
                                    input=pages.performance)
     (target / "docs").mkdir(exist_ok=True)
-    for name, text in (("docs/performance.md", pages.performance), ("README.md", pages.readme),
+    for name, text in (*zip(PAGES, (pages.performance, pages.readme, pages.details)),
                        ("docs/performance-overview.svg", plot)):
         (target / name).write_text(text, "utf-8")
         print(f"wrote {target / name}")
-    print("Check by hand that the prose around the tables, and the hardware it names, still hold.")
+    print("Check that the section 'Where sdb loses' still agrees with the tables.")
 
 
 if __name__ == "__main__":

@@ -1,32 +1,44 @@
 # SPDX-License-Identifier: Apache-2.0
 """Puts the output of each headline benchmark into the performance page and the README."""
-import re
 from dataclasses import dataclass
 
 from markdown_tables import find, read_rows, replace_block, replace_rows, table
 
 LONG_QUERY_MS = 50
-ANALYTICS_ANCHOR = "#tpc-ds-star-schemas-and-files"
 
 
 @dataclass
 class Pages:
     performance: str
     readme: str
-    version: str = ""  # of the sdb that produced the output
+    details: str  # docs/performance-jobs.md
+    version: str = ""
+    machine: str = ""
+
+    def read_setup(self, text: str) -> None:
+        """Takes sdb's version and the machine for the next rows and blocks from an output."""
+        self.version = find(r"^Engines: .*\b(sdb \d+\.\d+)", text)[1]
+        self.machine = find(r"^Machine: (.*)\.$", text)[1]
 
     def headline(self, label: str, *rows: tuple[str, str, str]) -> None:
         self.performance = replace_rows(self.performance, label,
                                         [(*cells, self.version) for cells in rows])
 
     def block(self, name: str, *paragraphs: str) -> None:
-        self.performance = replace_block(self.performance, name, "\n\n".join(paragraphs))
+        text = "\n\n".join([*paragraphs, f"Measured with {self.version} on {self.machine}."])
+        self.performance = replace_block(self.performance, name, text)
 
     def quote(self, label: str, anchor: str, peer: str, ratio: str, work: str = "") -> None:
-        """Updates the README's row with this label, if it has one."""
-        if re.search(rf"^\|[^|\n]*{label}", self.readme, re.M):
-            link = f"[{work or label}](docs/performance.md#{anchor})"
-            self.readme = replace_rows(self.readme, label, [(link, peer, ratio)])
+        """Updates the README's row with this label."""
+        link = f"[{work or label}](docs/performance.md#{anchor})"
+        self.readme = replace_rows(self.readme, label, [(link, peer, ratio)])
+
+
+def ratio_of(ours: str, theirs: str) -> float:
+    rates = [float(rate.replace(",", "")) for rate in (ours, theirs)]
+    if min(rates) <= 0:
+        raise ValueError(f"rates must be positive, got {ours} and {theirs}")
+    return rates[0] / rates[1]
 
 
 def by_ratio(rows: list[list[str]]) -> list[list[str]]:
@@ -84,7 +96,7 @@ def values(pages: Pages, text: str) -> None:
     rows = read_rows(text, 7)
     lmdb, rocksdb = peer_version("LMDB", text), peer_version("RocksDB", text)
     phases = {"get, read all": "get, whole", "get, read 8 bytes": "get, 8 bytes",
-              "cursor, read 8 bytes": "cursor, 8 bytes"}
+              "cursor, read 8 bytes": "cursor, 8 bytes", "get, first pass": "get, first pass"}
     grid = [[size_name(int(size)),
              *(pick(rows, size, phase)[column] for column in (4, 6) for phase in phases)]
             for size in dict.fromkeys(cells[0] for cells in rows)]
@@ -96,7 +108,8 @@ def values(pages: Pages, text: str) -> None:
     get = "Whole-value get"
     pages.headline(get, extreme(f"[{get}](#value-sizes)", "best", lmdb, 1),
                    extreme(get, "worst", lmdb, 1), extreme("Cursor step", "worst", lmdb, 3),
-                   extreme(get, "best", rocksdb, 4), extreme(get, "worst", rocksdb, 4))
+                   extreme("First get after opening", "worst", lmdb, 4),
+                   extreme(get, "best", rocksdb, 5), extreme(get, "worst", rocksdb, 5))
     header = [f"{peer}: {phase}" for peer in ("LMDB", "RocksDB") for phase in phases.values()]
     pages.block("values", f"The cells are ratios of {pages.version} to {lmdb} and {rocksdb}.",
                 table(["Value", *header], grid, 0))
@@ -125,28 +138,35 @@ def worst_query(text: str) -> tuple[str, list[str]]:
     return ("Worst long", long[0]) if long else ("Worst", rows[0])
 
 
+def worst_queries(pages: Pages, suite: str, text: str) -> None:
+    rows, size = by_ratio(read_rows(text, 6)), int(find(r"^(\d+) rows", text)[1])
+    slower = sum(float(cells[3]) < 1 for cells in rows)
+    pages.block(suite, f"On {size:,} rows, sdb is slower in {slower} of {len(rows)} queries. "
+                "These have the lowest ratios:",
+                table(["Query", "sdb, ms", "DuckDB, ms", "Ratio"], [row[:4] for row in rows[:3]]))
+
+
 def tpcds(pages: Pages, text: str) -> None:
     peer, (label, worst) = peer_version("DuckDB", text), worst_query(text)
     pages.headline("TPC-DS queries",
-                   (f"[TPC-DS queries]({ANALYTICS_ANCHOR}), mean", peer, mean(text)),
-                   (f"[{label} TPC-DS query]({ANALYTICS_ANCHOR})", peer, worst[3]))
+                   ("[TPC-DS queries](#tpc-ds), mean", peer, mean(text)),
+                   (f"[{label} TPC-DS query](#tpc-ds)", peer, worst[3]))
+    worst_queries(pages, "tpcds", text)
     pages.quote("TPC-DS queries on generated data, mean", "performance", peer, mean(text))
 
 
 def clickbench(pages: Pages, text: str) -> None:
     rows, peer = by_ratio(read_rows(text, 6)), peer_version("DuckDB", text)
-    anchor, size = "#clickbench-h2o-and-a-web-log", int(find(r"^(\d+) rows", text)[1])
     pages.headline("ClickBench queries",
-                   (f"[ClickBench queries]({anchor}), mean", peer, mean(text)),
-                   (f"[Worst ClickBench query]({anchor})", peer, rows[0][3]))
-    pages.block("clickbench", f"ClickBench has {len(rows)} queries on {size:,} rows. "
-                f"These are the worst on {pages.version}:",
-                table(["Query", "sdb, ms", "DuckDB, ms", "Ratio"], [row[:4] for row in rows[:3]]))
+                   ("[ClickBench queries](#clickbench), mean", peer, mean(text)),
+                   ("[Worst ClickBench query](#clickbench)", peer, rows[0][3]))
+    worst_queries(pages, "clickbench", text)
     pages.quote("The worst ClickBench query", "performance", peer, rows[0][3])
 
 
 def retail(pages: Pages, text: str) -> None:
     peer, (label, worst) = peer_version("DuckDB", text), worst_query(text)
     pages.headline("Files and unusual joins",
-                   (f"[Files and unusual joins]({ANALYTICS_ANCHOR}), mean", peer, mean(text)),
+                   ("[Files and unusual joins](#files-and-unusual-joins), mean", peer, mean(text)),
                    (f"{label} query: {worst[0].partition(' ')[2]}", peer, worst[3]))
+    worst_queries(pages, "retail", text)

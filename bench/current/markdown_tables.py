@@ -30,8 +30,8 @@ def find(pattern: str, text: str) -> re.Match[str]:
 
 
 def replace_rows(page: str, label: str, rows: Sequence[Sequence[str]]) -> str:
-    """Replaces as many rows as it is given, from the first whose first cell matches `label`."""
-    old = find(rf"^\|[^|\n]*{label}.*(\n\|.*){{{len(rows) - 1}}}", page)
+    """Replaces as many rows as it is given, from the first whose first cell contains `label`."""
+    old = find(rf"^\|[^|\n]*{re.escape(label)}.*(\n\|.*){{{len(rows) - 1}}}", page)
     return page[:old.start()] + "\n".join(map(row, rows)) + page[old.end():]
 
 

@@ -4,32 +4,29 @@
 Each job is one process of sdb_bench, and the engines take turns. README.md has the method.
 """
 import argparse
-import contextlib
-import json
-import os
 import shutil
 import subprocess
 import sys
 import tempfile
 import time
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
 
-from markdown_tables import table
+from bench_process import Run, describe, execute
+from markdown_tables import read_rows, table
 
 MIB = 1 << 20
 KEY_SIZE, VALUE_SIZE = 20, 400
-SAMPLE_SECONDS = 0.2
 ENGINES = ["sdb-lsm", "sdb", "rocksdb", "lmdb"]
 DATA_PER_CACHE = {"cached": 0.5, "10x": 10}
 ROCKSDB_OPTIONS = ("block_based_table_factory={block_size=8192};max_write_buffer_number=8;"
                    "max_background_jobs=16;bytes_per_sync=1048576;num_levels=8;"
                    "max_bytes_for_level_multiplier=8;enable_pipelined_write=true;")
 VECTOR_MEMTABLE = "memtable=vector;allow_concurrent_memtable_write=false;"
-HEADER = ["Job", "Engine", "Threads", "Operations/s", "Ratio to RocksDB", "Ratio to LMDB",
-          "p99, µs", "p99.9, µs", "Written, MiB", "Written per operation, bytes", "On disk, MiB",
-          "Peak on disk, MiB", "Peak memory, MiB", "Background writes/s"]
+HEADER = ["Data", "Job", "Engine", "Threads", "Seconds", "Operations/s", "Ratio to RocksDB",
+          "Ratio to LMDB", "p99, µs", "p99.9, µs", "Written, MiB", "Written per operation, bytes",
+          "On disk, MiB", "Peak on disk, MiB", "Peak memory, MiB", "Background writes/s"]
+KEY_COLUMNS = HEADER.index("Seconds")
 
 
 @dataclass(frozen=True)
@@ -45,6 +42,9 @@ class Job:
     @property
     def needs_data(self) -> bool:
         return not self.loads and self.workloads != "randomtransaction"
+
+    def runs_on(self, engine: str) -> bool:
+        return engine != "lmdb" or "merg" not in self.workloads
 
 
 LOAD = "filluniquerandom"  # the later jobs run on its database
@@ -71,48 +71,6 @@ JOBS = {
 }
 
 
-@dataclass
-class Run:
-    records: list[dict[str, Any]] = field(default_factory=list)
-    peak_disk: int = 0
-    peak_memory: int = 0
-    failed: bool = False
-
-    def of_kind(self, kind: str) -> list[dict[str, Any]]:
-        return [record for record in self.records if record["kind"] == kind]
-
-    @property
-    def rate(self) -> float:
-        return 0 if self.failed else float(self.of_kind("result")[0]["ops_per_sec"])
-
-
-def disk_bytes(folder: Path) -> int:
-    total = 0
-    for parent, _, names in os.walk(folder):
-        for name in names:
-            with contextlib.suppress(FileNotFoundError):  # the engine is running
-                total += os.lstat(os.path.join(parent, name)).st_blocks * 512
-    return total
-
-
-def execute(command: list[str], folder: Path, log_path: Path) -> Run:
-    run = Run()
-    with tempfile.TemporaryFile("w+") as output, log_path.open("a") as log:
-        print(*command, file=log, flush=True)
-        with subprocess.Popen(command, stdout=output, stderr=log) as process:
-            ended = 0
-            while not ended:
-                time.sleep(SAMPLE_SECONDS)
-                ended, status, usage = os.wait4(process.pid, os.WNOHANG)
-                run.peak_disk = max(run.peak_disk, disk_bytes(folder))
-        output.seek(0)
-        lines = output.readlines()
-        log.writelines(lines)
-    run.failed, run.peak_memory = status != 0, usage.ru_maxrss * 1024
-    run.records = [] if run.failed else [json.loads(line) for line in lines]
-    return run
-
-
 def key_count(options: argparse.Namespace, size: str) -> int:
     return int(options.cache_mb * MIB * DATA_PER_CACHE[size]) // (KEY_SIZE + VALUE_SIZE)
 
@@ -120,7 +78,7 @@ def key_count(options: argparse.Namespace, size: str) -> int:
 def flags_of(options: argparse.Namespace, size: str, job: Job, engine: str) -> list[str]:
     memtable = options.cache_mb * MIB // 4
     workloads = job.workloads.removesuffix(",compact") if engine == "lmdb" else job.workloads
-    flags = ["--json", "--keep_db", f"--engine={engine}", f"--benchmarks={workloads}",
+    flags = [f"--engine={engine}", f"--benchmarks={workloads}",
              f"--num={key_count(options, size)}", f"--key_size={KEY_SIZE}", "--seek_nexts=10",
              f"--value_size={VALUE_SIZE}", f"--cache_mb={options.cache_mb}",
              f"--write_buffer_size={memtable}", f"--use_existing_db={job.needs_data}",
@@ -139,15 +97,15 @@ def run_job(options: argparse.Namespace, size: str, name: str, threads: int,
             scratch: Path) -> dict[str, Run]:
     job, seed, runs = JOBS[name], time.time_ns() // 1000, {}
     for engine in options.engines:
-        if engine == "lmdb" and "merg" in job.workloads:
+        if not job.runs_on(engine):
             continue
         print(f"{size}, {name}, threads={threads}: {engine}", file=sys.stderr)
         folder = scratch / engine
         if not job.needs_data and folder.exists():
             shutil.rmtree(folder)
-        runs[engine] = execute([options.program, *flags_of(options, size, job, engine),
-                                f"--threads={threads}", f"--seed={seed}", f"--db={folder}"],
-                               folder, options.out / "log.txt")
+        with (options.out / "log.txt").open("a") as log:
+            runs[engine] = execute([options.program, *flags_of(options, size, job, engine),
+                                    f"--threads={threads}", f"--seed={seed}"], folder, log)
         if runs[engine].failed and folder.exists():
             shutil.rmtree(folder)  # later jobs must not measure a partial load
     return runs
@@ -156,7 +114,7 @@ def run_job(options: argparse.Namespace, size: str, name: str, threads: int,
 def figures(engine: str, runs: dict[str, Run]) -> list[str]:
     run = runs[engine]
     if run.failed:
-        return ["FAILED", *"-" * (len(HEADER) - 4)]
+        return ["FAILED", *"-" * (len(HEADER) - HEADER.index("Ratio to RocksDB"))]
     results = run.of_kind("result")
     written, disk = sum(result["written_bytes"] for result in results), results[-1]["disk_bytes"]
     writer = results[-1] if results[-1]["workload"].endswith(".write") else results[0]
@@ -170,18 +128,21 @@ def figures(engine: str, runs: dict[str, Run]) -> list[str]:
             "-" if writer is results[0] else f"{writer['ops_per_sec']:,}"]
 
 
-def report(options: argparse.Namespace, rows: dict[str, list[list[str]]], runs: list[Run]) -> str:
-    facts = [record["machine"] for run in runs for record in run.of_kind("head")]
-    facts += [f"{record['engine']} {record['version']}"
-              for run in runs for record in run.of_kind("engine")]
-    text = (f"{'; '.join(dict.fromkeys(facts))}.\nOptions: `--duration={options.duration} "
-            f"--cache-mb={options.cache_mb} --write-mb={options.write_mb}"
-            f"{' --sync' * options.sync}{' --buffered' * options.buffered}`. "
-            "LMDB has no merge jobs.\n")
-    for size, body in rows.items():
-        text += (f"\n### Data {DATA_PER_CACHE[size]} times the cache: "
-                 f"{key_count(options, size):,} keys\n\n{table(HEADER, body, 2)}\n")
-    return text
+def setup(options: argparse.Namespace) -> str:
+    """Returns the text above the table: all that its rows have in common."""
+    sizes = " and ".join(f"{key_count(options, size):,} keys ({size})" for size in DATA_PER_CACHE)
+    return (f"{describe(options.program, options.engines, options.out)}"
+            f"The cache has {options.cache_mb} MiB, for {sizes}.\n"
+            f"Options: `--cache-mb={options.cache_mb} --write-mb={options.write_mb}"
+            f"{' --sync' * options.sync}{' --buffered' * options.buffered}`.\n\n")
+
+
+def kept_rows(path: Path, heading: str) -> dict[tuple[str, ...], list[str]]:
+    text = path.read_text("utf-8")
+    if not text.startswith(heading):
+        raise ValueError(f"--keep needs the machine, engines and options of {path}, "
+                         f"but this run has:\n{heading.strip()}")
+    return {tuple(cells[:KEY_COLUMNS]): cells for cells in read_rows(text, len(HEADER))}
 
 
 def parse_options() -> argparse.Namespace:
@@ -197,6 +158,8 @@ def parse_options() -> argparse.Namespace:
                         help="MiB a second for the writer beside readers; 0 is unlimited")
     parser.add_argument("--sync", action="store_true", help="commit durably, except in loads")
     parser.add_argument("--buffered", action="store_true", help="let 10x use the kernel's cache")
+    parser.add_argument("--keep", action="store_true",
+                        help="keep the rows of the last table that this run does not measure")
     parser.add_argument("--out", type=Path, default=Path("bench-rocksdb.dir"))
     options = parser.parse_args()
     if min(options.duration, options.cache_mb, *options.threads) < 1 or options.write_mb < 0:
@@ -209,25 +172,27 @@ def parse_options() -> argparse.Namespace:
 def main() -> None:
     options = parse_options()
     options.out.mkdir(parents=True, exist_ok=True)
-    (options.out / "log.txt").write_text("")
+    path, heading = options.out / "table.md", setup(options)
+    rows = kept_rows(path, heading) if options.keep else {}
+    if not options.keep:
+        (options.out / "log.txt").write_text("")
     plan = [(size, name, threads) for size in options.sizes for name, job in JOBS.items()
             if name in options.jobs for threads in ([1] if job.loads else options.threads)]
-    rows: dict[str, list[list[str]]] = {}
-    finished: list[Run] = []
     with tempfile.TemporaryDirectory(dir=options.out) as scratch:
         for size, name, threads in plan:
             runs = run_job(options, size, name, threads, Path(scratch))
-            finished += runs.values()
-            rows.setdefault(size, []).extend(
-                [name, engine, str(threads), *figures(engine, runs)] for engine in runs)
-            (options.out / "table.md").write_text(report(options, rows, finished), "utf-8")
-    print(report(options, rows, finished))
-    if any(run.failed for run in finished):
+            seconds = "-" if JOBS[name].loads else str(options.duration)
+            for engine in runs:
+                key = (size, name, engine, str(threads))
+                rows[key] = [*key, seconds, *figures(engine, runs)]
+            path.write_text(f"{heading}{table(HEADER, rows.values(), 3)}\n", "utf-8")
+    print(path.read_text("utf-8"), end="")
+    if any("FAILED" in cells for cells in rows.values()):
         sys.exit(f"a job failed; see {options.out / 'log.txt'}")
 
 
 if __name__ == "__main__":
     try:
         main()
-    except OSError as failure:
+    except (ValueError, OSError, subprocess.CalledProcessError) as failure:
         sys.exit(f"script_jobs.py: {failure}")

@@ -12,10 +12,17 @@ script_jobs()
 }
 
 script_jobs --jobs=bulkload
-like "$status:$(cat bench-rocksdb.dir/table.md)" '0:*1,248 keys*| bulkload | sdb-lsm | 1 | [1-9]*' \
-    "a job has a row"
+like "$status:$(cat bench-rocksdb.dir/table.md)" \
+    '0:Machine: *1,248 keys*| bulkload | sdb-lsm | 1 | - | [1-9]*' "a job has a row"
+kept=$(grep bulkload bench-rocksdb.dir/table.md)
+script_jobs --keep --jobs=fillseq_enable_wal
+script_jobs --keep --jobs=fillseq_enable_wal
+like "$status:$out" "0:*$kept*" "--keep leaves the rows of other jobs"
+is "$(grep -c fillseq bench-rocksdb.dir/table.md)" 1 "and replaces those of its own"
+script_jobs --keep --jobs=bulkload --cache-mb=2
+like "$status:$err" '1:*--keep needs*' "rows with different settings are not mixed"
 script_jobs --jobs=readrandom --threads=999
-like "$status:$out" '1:*| filluniquerandom |*| readrandom | sdb-lsm | 999 | FAILED |*' \
+like "$status:$out" '1:*| filluniquerandom |*| readrandom | sdb-lsm | 999 | 120 | FAILED |*' \
     "a read gets its load, and a failure is shown"
 is "$(echo bench-rocksdb.dir/*/)" 'bench-rocksdb.dir/*/' "the databases are removed"
 

@@ -13,6 +13,10 @@ echo '| get | other | fast |' >>page.md
 run awk -f "$top/bench/overview.awk" page.md
 like "$status:$err" "1:*line 4*got fast" "a ratio must be a number"
 
+printf '| Work | Peer | Ratio |\n|---|---|---|\n| get | | |\n| scan | other | 2 |\n' >page.md
+run awk -f "$top/bench/overview.awk" page.md
+is "$status:$(echo "$out" | grep -c 'height="13"')" 0:1 "a row that is not measured has no bar"
+
 run awk -f "$top/bench/overview.awk" /dev/null
 like "$status:$err" "1:*no table" "a page without a table is refused"
 done_testing

@@ -34,22 +34,6 @@ run env OUT=out sh "$top/bench/peers.sh" none table
 like "$out" "*| 1.50 | ≥ 1.5 | not judged |*Goals are not judged*" "a small run is not judged"
 unlike "$out" "*missed*" "so it misses no goal"
 
-# bench-docs writes beside the script, so it runs on a copy.
-mkdir -p copy/bench copy/docs
-cp "$top"/bench/*.awk "$top"/bench/goals.txt "$top/bench/peers.sh" copy/bench
-cat "$top/docs/performance.md" >copy/docs/performance.md
-run env OUT=out sh copy/bench/peers.sh none docs
-like "$status:$err" "1:*NUM=5000000*" "a small run is refused for the docs"
-ok "which stay as they were" cmp -s copy/docs/performance.md "$top/docs/performance.md"
-run env OUT=out GOAL_NUM=10 sh copy/bench/peers.sh none docs
-row='| lmdb | 1.50 | 300 | 200 | 1.50 | 2.50 | 2.00 | 2.00 |'
-like "$(cat copy/docs/performance.md)" \
-    "*performance begin*$row*NUM=10 RUNS=1\` on a machine; lmdb 1.2.*## SQL*" \
-    "a full-size run replaces the table in the docs"
-is "$(grep -Eicw 'goals?|met|missed' copy/docs/performance.md)" 0 "which judge no goals"
-like "$(grep '^| bytes on disk after fillrandom |' copy/docs/performance.md | head -n 1)" \
-    "*| lmdb | - | * MB | * MB | - | - | - | - |" "a size has no ratio in the docs"
-
 run env OUT=out GOAL_NUM=10 sh "$top/bench/peers.sh" none table
 is "$status" 0 "what was measured is tabulated again"
 like "$out" "*| readrandom, 1 thread | 300 (1.50 µs) | lmdb 200 (2.50 µs) | 1.50 | ≥ 1.5 | met |*" \

@@ -41,7 +41,7 @@ is "$(printf '%s\n' "$out" | tail -n 3)" "| 100 - 5 rows, 2.5 times | 3.000 | 9.
 | 110 - none | 0.000 | 0.000 | - |
 | total | 6.000 | 12.000 | 2.00 |" "each test and the total have their medians, and a ratio"
 ok "the flags are those that the documents name" \
-    grep -qF "\`$(printf '%s\n' "$out" | sed -n '1s/^# //p')\`" "$top/docs/performance.md"
+    grep -qF "\`$(printf '%s\n' "$out" | sed -n '1s/^# //p')\`" "$top/bench/README.md"
 speedtest FAILS=1
 like "$status:$out:$err" "1::*failed with sdb*" "a run that fails gives no table"
 done_testing

@@ -1,7 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Measures commits across shards, and the stall of a move. usage: shard_bench.py SDB
 
-docs/performance.md describes the method. It needs wrk.
+Three nodes on loopback have 3 groups of 3 replicas and default settings. wrk sends transfers
+between two of 30,000 accounts to one node. Each figure is the median of 3 alternating runs of a
+second. Then a shard of 100,000 values of 256 bytes moves 5 times, while one client writes to it
+without a pause.
 """
 import concurrent.futures
 import http.client

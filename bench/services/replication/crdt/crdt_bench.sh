@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 # crdt_bench.sh SRCDIR BUILDDIR: replays the automerge-paper trace and prints a Markdown table.
-# The trace comes from the outside suites ($SDB_SUITES). docs/performance.md describes the method.
+# The trace comes from the outside suites ($SDB_SUITES). bench/README.md describes the method.
 set -eu
 traces=${SDB_SUITES:-$1/../shared/suites}/distributed/crdt/editing-traces
 trace=$traces/sequential_traces__automerge-paper.json.gz
