@@ -280,10 +280,10 @@ class Cursor(Items):
     async def _fetch(self, count: int | None) -> None:
         if self._target._is_exhausted and not self._starting:
             self._check_complete()
-        elif not self._take_last_row():
+        elif not self._take_last_row(count):
             await self._run(lambda job: self._fill(count))
 
-    def _take_last_row(self) -> bool:
+    def _take_last_row(self, count: int | None) -> bool:
         """Fetch a point lookup's row, which execute() has computed, without a thread switch."""
         lease = self._lease
         if not lease or self._starting or self._pending or not lease.connection.lock.acquire(False):
@@ -291,7 +291,7 @@ class Cursor(Items):
         try:
             if not self._target._has_last_row:
                 return False
-            self._fill(1)
+            self._fill(count)
             return True
         finally:
             lease.connection.lock.release()

@@ -4,7 +4,7 @@
 Calls start in their order, one at a time: reads on readers, and all others on the main connection.
 A call stops holding up the line when it reports a delay: a read that has its snapshot and much work
 left, or a call on the main connection that waits for a lock. An open transaction holds up the
-calls of other tasks, except for reads while it waits for a lock, or with `snapshot_reads`.
+calls of other tasks, except for reads while its BEGIN waits for a lock, or with `snapshot_reads`.
 
 The thread that ends a call starts the next one, so a busy event loop does not slow the line.
 """
@@ -96,6 +96,8 @@ class Scheduler:
         with self._lock:
             if scope.has_ended or not scope.parent:
                 return None
+            if self._on_main and self._on_main.closes is scope:
+                return None  # a commit's wait for a lock has its own timeout
             waiting = [job for job in scope.parent.line if not job.must_run]
             if scope.parent is self.root:
                 waiting += filter(self._follows_writes, self._reads)
@@ -164,10 +166,13 @@ class Scheduler:
     def _follows_writes(self, read: Job) -> bool:
         """Return whether a read has to wait for an earlier write or transaction."""
         running, line = self._on_main, self.root.line
-        if running and running.waits_for_lock:
-            return False
+        waits_for_lock = running and running.waits_for_lock
         if self.holder is not self.root:
-            return not self._snapshot_reads
+            # After its BEGIN, a transaction may have written rows and told other tasks of them.
+            begins = running and running.opens and self.holder.parent is self.root
+            return not (self._snapshot_reads or (begins and waits_for_lock))
+        if waits_for_lock:
+            return False
         if running and not running.is_delayed and running.number < read.number:
             return True
         return bool(line) and line[0].number < read.number

@@ -70,15 +70,14 @@ class PoolTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
             yield
 
     async def test_wait_for_the_lock_holds_up_no_read_and_can_be_cancelled(self):
-        async def in_block(immediate):
-            async with self.aio.transaction(immediate=immediate):
+        async def in_block():
+            async with self.aio.transaction(immediate=True):
                 await self.insert(1)
 
         space, jobs = await self.aio.keyspace("k"), await self.aio.queue("jobs")
         for lock in self.db.transaction(immediate=True), self.lock_of_another_process():
             with lock:
-                for write in (self.insert(1), space.put("a", ""), jobs.send(""), in_block(True),
-                              in_block(False)):
+                for write in self.insert(1), space.put("a", ""), jobs.send(""), in_block():
                     waiting, behind = await self.start(write), await self.start(self.insert(2))
                     self.assertEqual((await self.rows(), await space.get("a")), ([], None))
                     await asyncio.sleep(0.02)
@@ -86,6 +85,40 @@ class PoolTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
                     await self.cancel(waiting)
         await self.insert(3)
         self.assertEqual((await self.rows(), await space.count(), await jobs.peek()), ([3], 0, []))
+
+    async def start_blocked_commit(self, sql: str) -> asyncio.Task[None]:
+        async def write() -> None:
+            async with self.aio.transaction():
+                await self.aio.execute(sql)
+
+        task, scheduler = await self.start(write()), self.aio._worker._scheduler
+        while not ((job := scheduler._on_main) and job.closes and job.waits_for_lock):
+            self.assertFalse(task.done())
+            await asyncio.sleep(0.001)
+        return task
+
+    async def test_read_behind_a_commit_that_waits_for_the_lock(self) -> None:
+        for sql in "INSERT INTO t VALUES (1)", "WITH v AS (SELECT 1) INSERT INTO t SELECT * FROM v":
+            for lock in self.db.transaction(immediate=True), self.lock_of_another_process():
+                await self.aio.execute("DELETE FROM t")
+                with lock:
+                    await self.cancel(await self.start_blocked_commit(sql))
+                    commit = await self.start_blocked_commit(sql)
+                    read = await self.start(self.rows())
+                    await asyncio.wait([read], timeout=None if self.snapshot_reads else 0.02)
+                await commit
+                self.assertEqual(await read, [] if self.snapshot_reads else [1])
+                self.assertEqual(await self.rows(), [1])
+
+    async def test_calls_behind_a_commit_do_not_time_out(self) -> None:
+        async with self.open(timeout=0) as self.aio:
+            await self.aio.execute(f"PRAGMA busy_timeout = {HANG_SECONDS * 1000}")
+            with self.db.transaction(immediate=True):
+                commit = await self.start_blocked_commit("INSERT INTO t VALUES (1)")
+                calls = [await self.start(call) for call in (self.rows(), self.insert(2))]
+                await asyncio.sleep(0.05)
+            await asyncio.gather(commit, *calls)
+            self.assertEqual(await self.rows(), [1, 2])
 
     async def test_long_reads_hold_up_nothing(self):
         await self.aio.create_function("same", 1, lambda n: n)
