@@ -138,7 +138,7 @@ struct wal {
     bool avoids_reuse;   /* wal_erase.h: there are no spares */
     uint64_t erased_lsn; /* the records before it are gone, or going */
     uint64_t zeroed_lsn; /* those before it are gone; belongs to the thread that trims */
-    uint64_t made_bytes; /* least size of the segment made last: of the next new one, half */
+    uint64_t made_bytes; /* least size of the segment made last */
     unsigned waiting;  /* threads that have come for a sync since the last one began */
     unsigned crowd;    /* those whom the last one served, and who came while it ran */
     uint64_t sync_ns;  /* what it took */

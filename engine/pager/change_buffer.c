@@ -34,6 +34,7 @@
 enum {
     CACHE_SHARE = 2,       /* the buffer takes at most half of the cache, */
     GROWTH_STEPS = 3,      /* and at first a third of that */
+    CROWDING = 4,          /* times the cached pages: the cache has shrunk, and needs it back */
     REPLACED_CACHES = 8,   /* replaced images may take this many times the cache, */
     MEMORY_SHARE = 8,      /* and 1/8 of the memory: a recovery on a full disk may hold them */
     RESERVE_CACHES = 2,    /* free disk space for a checkpoint, in caches */
@@ -344,7 +345,8 @@ static void enable_locked(struct pager *p, const struct change_format *format)
 
 /*
  * A full buffer grows if it has lately taken more changes than the cache has had misses. Its memory
- * then saves more I/O than pages would. Where readers miss more often, the pages keep it.
+ * then saves more I/O than pages would. Where readers miss more often, or other uses have left
+ * the pages less than half of the cache, they keep it.
  */
 static void grow_locked(struct pager *p)
 {
@@ -354,7 +356,7 @@ static void grow_locked(struct pager *p)
 
     if (evicted - b->evicted_seen < frames_budgeted(p)) return; /* too few to judge by */
     if (b->added - b->added_seen > evicted - b->evicted_seen &&
-        b->max_cells + step <= b->mapped_cells)
+        b->max_cells + step <= b->mapped_cells && frames_live(p) > frames_budgeted(p) / 2)
         b->max_cells += step;
     b->added_seen = b->added;
     b->evicted_seen = evicted;
@@ -419,7 +421,9 @@ void sdb__change_buffer_resume(struct pager *p)
 bool sdb__change_buffer_wants_checkpoint(struct pager *p)
 {
     const uint64_t max = p->changes.replaced_max;
+    const uint64_t bytes = (uint64_t)p->changes.used_cells * sizeof(struct change_cell);
 
+    if (bytes / CROWDING > (uint64_t)frames_live(p) * p->at.page_size) return true;
     return max ? p->changes.replaced > max : sdb__pager_wants_checkpoint(p);
 }
 

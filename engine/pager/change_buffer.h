@@ -47,7 +47,7 @@ bool sdb__change_buffer_add(struct pager *p, uint64_t id, const uint8_t *change,
 SDB_MUST_USE sdb_status sdb__change_buffer_drain(struct pager *p);
 void sdb__change_buffer_resume(struct pager *p);
 
-/* Whether the page images that only the last checkpoint needs take too much space in the file. */
+/* Whether replaced page images take too much of the file, or the buffer too much of the cache. */
 bool sdb__change_buffer_wants_checkpoint(struct pager *p);
 
 bool sdb__change_buffer_is_empty(struct pager *p);

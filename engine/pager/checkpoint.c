@@ -382,6 +382,16 @@ sdb_status sdb__pager_announce_log(struct pager *p, uint64_t log_id, uint64_t ls
     return status;
 }
 
+bool sdb__pager_is_pinned(struct pager *p)
+{
+    bool is_pinned;
+
+    (void)pthread_mutex_lock(&p->map_lock);
+    is_pinned = p->pins > 0;
+    (void)pthread_mutex_unlock(&p->map_lock);
+    return is_pinned;
+}
+
 void sdb__pager_mark_backup(struct pager *p)
 {
     (void)pthread_mutex_lock(&p->map_lock);

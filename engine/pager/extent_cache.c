@@ -78,8 +78,10 @@ static INLINE void prefetch_entry(const struct cached_extent *entry)
     const uintptr_t start = (uintptr_t)entry, next_page = (start | (MEMORY_PAGE - 1)) + 1;
 
     for (uintptr_t i = 0; i < LINES; i++) {
+        /* NOLINTBEGIN(performance-no-int-to-ptr): these may lie beyond the entry */
         __builtin_prefetch((const void *)(start + i * LINE));
         __builtin_prefetch((const void *)(next_page + i * LINE));
+        /* NOLINTEND(performance-no-int-to-ptr) */
     }
 }
 

@@ -199,7 +199,8 @@ END_TEST
 
 static sdb_status archive_up_to(const char *archive, uint64_t lsn)
 {
-    return sdb__wal_archive_rest(f.io, f.allocator, FIXTURE_FOLDER, &f.identity, lsn, archive, NULL);
+    return sdb__wal_archive_rest(f.io, f.allocator, FIXTURE_FOLDER, &f.identity, lsn, archive,
+                                 NULL);
 }
 
 START_TEST(archiving_passes_a_half_recycled_segment)

@@ -16,7 +16,7 @@
 #include "index/kv/core/sharing.h"
 #include "index/kv/lsm/lsm.h"
 
-enum { TEND_INTERVAL_MS = 1000, IDLE_PART = 16, IDLE_HOLE_BYTES = 1 << 30 };
+enum { TEND_INTERVAL_MS = 1000, IDLE_PART = 16, HOLE_PASS_BYTES = 64 << 20 };
 enum { DELAY_STEP_NS = 500000, DELAY_MAX_NS = 1000000000 };
 enum tender_state { TENDER_NONE, TENDER_STARTED, TENDER_UNWANTED };
 
@@ -189,18 +189,25 @@ sdb_status sdb_compact(sdb_keyspace *keyspace, unsigned flags, sdb_progress_fn p
 
 /*
  * Free space becomes holes once it has stayed free through SPACE_IDLE checkpoints, which an idle
- * database does not make. Each pass here stands for one.
+ * database does not make. Each pass here stands for one. A commit after `commit` ends the work.
  */
-static sdb_status release_free_space(sdb_db *db)
+static sdb_status release_free_space(sdb_db *db, uint64_t commit)
 {
-    sdb_status status;
+    struct pager_stats stats = {0};
+    sdb_status status = SDB_OK;
 
     if (db->options.flags & SDB_OPEN_KEEP_SPACE) return SDB_OK;
-    (void)pthread_mutex_lock(&db->checkpoint_lock);
-    status = sdb__db_alive(db);
-    for (unsigned i = 0; status == SDB_OK && i < SPACE_IDLE && !sdb__share_is_deposed(db); i++)
-        status = sdb__pager_give_back(db->pager, IDLE_HOLE_BYTES);
-    (void)pthread_mutex_unlock(&db->checkpoint_lock);
+    for (unsigned pass = 1; status == SDB_OK && atomic_load(&db->visible) == commit; pass++) {
+        const uint64_t before = stats.hole_bytes;
+
+        if (atomic_load(&db->closing) || sdb__share_is_deposed(db)) break;
+        (void)pthread_mutex_lock(&db->checkpoint_lock);
+        status = sdb__db_alive(db);
+        if (status == SDB_OK) status = sdb__pager_give_back(db->pager, HOLE_PASS_BYTES);
+        (void)pthread_mutex_unlock(&db->checkpoint_lock);
+        sdb__pager_stats(db->pager, &stats);
+        if (pass >= SPACE_IDLE && stats.hole_bytes <= before) break;
+    }
     return status;
 }
 
@@ -221,7 +228,7 @@ static sdb_status settle(sdb_db *db)
     (void)pthread_mutex_unlock(&db->merge_lock);
     if (status != SDB_OK || !atomic_exchange(&db->has_merged, false)) return status;
     TRY(sdb__db_checkpoint(db, false));
-    return atomic_load(&db->visible) == commit ? release_free_space(db) : SDB_OK;
+    return release_free_space(db, commit);
 }
 
 static sdb_status tend(void *context, bool woken)

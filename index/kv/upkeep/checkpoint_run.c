@@ -10,6 +10,7 @@
  * refuses one, the commit that notices does it all.
  * A merge into a large value counts as more log than it writes, because a replay reads the value.
  * While commits miss the cache, the space of replaced pages counts instead of the dirty ones.
+ * An LSM keyspace also asks for one when that would free much space (reclaim_urgency).
  * Invariants: I1 the log is durable up to the cut before a superblock says that it begins there. I2
  *   the log is trimmed only after that superblock is durable.
  * Costs: see engine/pager/checkpoint.c. Not here: recovery (recover.c).
@@ -20,6 +21,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/pager/backup_mark.h"
 #include "engine/pager/change_buffer.h"
 #include "engine/pager/dirty_extents.h"
 #include "index/kv/core/above.h"
@@ -367,7 +369,7 @@ static enum reclaim reclaim_urgency(sdb_db *db)
     replaced = owned > content ? owned - content : 0;
     freed = replaced + log_bytes(db);
     if (freed < stats.dirty_pages * sdb__pager_page_size(db->pager) ||
-        MUTANT(replaced_tables_wait_for_the_log))
+        sdb__pager_is_pinned(db->pager) || MUTANT(replaced_tables_wait_for_the_log))
         return RECLAIM_LATER;
     if (freed > content / NOW_SHARE && freed > db->options.checkpoint_bytes / 2) return RECLAIM_NOW;
     if (replaced > content && replaced / MEMTABLES > db->options.lsm_memory_bytes)
@@ -389,8 +391,11 @@ sdb_status sdb__db_after_merge(sdb_keyspace *keyspace, bool of_top)
     if (urgency == RECLAIM_LATER && !is_cheap &&
         atomic_load(&db->merged_since) / MERGED_TIMES < due)
         return SDB_OK;
-    /* Slices go into the kernel's cache, and would outrun the checkpoints that free their input. */
-    is_requested = urgency == RECLAIM_NOW && !of_top
+    /*
+     * Slices go into the kernel's cache, and would outrun the checkpoints that free their input.
+     * But a checkpoint also feeds the log archive, and a slow archive must not stall compaction.
+     */
+    is_requested = urgency == RECLAIM_NOW && !of_top && !db->archive
                        ? sdb__worker_wait(&db->checkpointer, why) != SDB_END
                        : sdb__worker_wake(&db->checkpointer);
     /* a failure puts it off, or shows in the handle */

@@ -126,9 +126,10 @@ static int note_space(void *peak, uint64_t done, uint64_t total)
     return 0;
 }
 
-START_TEST(a_full_compaction_frees_its_input_as_it_goes)
+/* Every key is stored twice, and the database has background threads. */
+static void begin_with_duplicates(void)
 {
-    uint64_t next = 0, before, peak = 0;
+    uint64_t next = 0;
 
     lsm_begin(SDB_ENGINE_LSM);
     space->lsm->strategy = LSM_TIERED; /* until it is reopened */
@@ -136,6 +137,28 @@ START_TEST(a_full_compaction_frees_its_input_as_it_goes)
     options.flags &= ~(unsigned)SDB_OPEN_NO_THREADS;
     options.checkpoint_bytes = MIB;
     lsm_reopen();
+}
+
+START_TEST(a_compaction_beside_a_backup_makes_no_checkpoints)
+{
+    struct superblock pinned;
+    uint64_t before;
+
+    begin_with_duplicates();
+    sdb__pager_pin(db->pager, &pinned);
+    before = kv_stats(db).checkpoints;
+    OK(sdb_compact(space, 0, NULL, NULL));
+    ck_assert_uint_le(kv_stats(db).checkpoints - before, 2); /* not one for each slice */
+    sdb__pager_unpin(db->pager);
+    lsm_end();
+}
+END_TEST
+
+START_TEST(a_full_compaction_frees_its_input_as_it_goes)
+{
+    uint64_t before, peak = 0;
+
+    begin_with_duplicates();
     before = kv_stats(db).used_bytes;
     OK(sdb_compact(space, 0, note_space, &peak));
     ck_assert_uint_gt(peak, 0);
@@ -204,6 +227,7 @@ int main(void)
     tcase_add_test(cases, flushes_do_not_outrun_compaction);
     tcase_add_test(cases, a_full_memtable_interrupts_the_compaction_of_another_keyspace);
     tcase_add_test(cases, a_compaction_that_frees_most_space_asks_for_a_checkpoint);
+    tcase_add_test(cases, a_compaction_beside_a_backup_makes_no_checkpoints);
     tcase_add_test(cases, a_full_compaction_frees_its_input_as_it_goes);
     tcase_add_test(cases, an_idle_database_releases_its_free_space);
     tcase_add_test(cases, writers_wait_for_compaction_on_one_processor);
