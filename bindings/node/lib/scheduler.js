@@ -12,6 +12,9 @@
 //
 // Behind another task's transaction, a read is deferred: it is offered when it takes its place, or
 // when the main session has to wait for the write lock. With `snapshotReads` it is offered at once.
+//
+// Without `snapshotReads`, a read that follows a write in the same turn of the event loop passes
+// no barrier or transaction. Such reads have their own list of offers, so that others pass them.
 'use strict';
 
 const assert = require('node:assert');
@@ -64,6 +67,8 @@ class Job {
   isOffered = false;
   /** Whether a reader has passed its statement to the option `verbose`. */
   wasLogged = false;
+  /** Whether a call that may write was made earlier in its turn of the event loop. */
+  followsWrite = false;
   /** Whether its session's transaction had a write lock before its current request. */
   hadWriteLock = false;
   offeredAt = 0;
@@ -92,6 +97,10 @@ class Job {
     this.reject = reject;
   }
 
+  get mayWrite() {
+    return this.access === Access.UNKNOWN || this.access === Access.WRITE;
+  }
+
   get isRead() {
     return this.access === Access.READ || this.access === Access.MAIN_READ;
   }
@@ -105,7 +114,9 @@ class Scheduler {
   #barriers = new List();
   /** @type {List<Job>} The reads that have not started. */
   #offers = new List();
-  /** @type {Job[]} Those that have. */
+  /** @type {List<Job>} The same, for those with `followsWrite`. */
+  #offersAfterWrites = new List();
+  /** @type {Job[]} The reads that have started. */
   #reading = [];
   /** @type {Set<Job>} The reads that a transaction keeps from being offered. */
   #deferred = new Set();
@@ -116,6 +127,7 @@ class Scheduler {
   /** How many jobs in the line are not known to be reads. */
   #writeCount = 0;
   #clock = 0;
+  #turnHasWrite = false;
   #isDispatching = false;
   snapshotReads = false;
 
@@ -148,6 +160,15 @@ class Scheduler {
     return this.snapshotReads || (job !== null && job.isSlow && !job.hadWriteLock);
   }
 
+  /** Keeps reads behind the caller's write until the current callback and its microtasks end. */
+  noteWrite() {
+    if (this.#turnHasWrite || this.snapshotReads) return;
+    const scope = this.#main.ownership.callerTransaction;
+    if (scope && !scope.isEnding) return;
+    this.#turnHasWrite = true;
+    queueMicrotask(() => process.nextTick(() => { this.#turnHasWrite = false; }));
+  }
+
   /**
    * @template T
    * @param {number} access @param {(session: Session) => Task<T>} newTask
@@ -157,6 +178,8 @@ class Scheduler {
   submit(access, newTask, signal, options = {}) {
     return new Promise((resolve, reject) => {
       const job = new Job(access, newTask, resolve, reject, options);
+      job.followsWrite = this.#turnHasWrite;
+      if (job.mayWrite) this.noteWrite();
       if (signal) job.stopListening = onAbort(signal, reason => this.cancel(job, reason));
       if (options.reader) options.reader.start(job);
       else this.#enter(job);
@@ -178,7 +201,8 @@ class Scheduler {
     }
     job.scope = ownership.callerTransaction;
     if (job.options.mayBegin && !job.scope && allowsManualTransactions) this.#begins.add(job);
-    const mayUseReader = !job.scope && !this.#begins.size && readers.max > 0;
+    const mayUseReader = !job.scope && !this.#begins.size && readers.max > 0 &&
+      (!job.followsWrite || ownership.callerMayStart);
     if (job.access <= Access.UNKNOWN && !job.offeredAt && mayUseReader) {
       if (ownership.callerMayStart || this.#readsPassTransactions) this.#offer(job);
       else this.#deferred.add(job);
@@ -193,7 +217,12 @@ class Scheduler {
     assert(!job.offeredAt && !job.session);
     job.isOffered = true;
     job.offeredAt = ++this.#clock;
-    job.offer = this.#offers.add(job);
+    job.offer = this.#offersOf(job).add(job);
+  }
+
+  /** @param {Job} job */
+  #offersOf(job) {
+    return job.followsWrite ? this.#offersAfterWrites : this.#offers;
   }
 
   /** @param {Job} job */
@@ -211,13 +240,12 @@ class Scheduler {
 
   /** @param {Job} job */
   #place(job) {
-    const mayWrite = job.access === Access.UNKNOWN || job.access === Access.WRITE;
     const logsInOrder = job.isOffered && this.#main.callbacks.logger;
     job.placedAt = ++this.#clock;
     job.place = this.#line.add(job);
     if (!job.isRead) this.#writeCount++;
     if (job.options.mayChangeSchema) this.#schemaChanges.add(job);
-    if (!job.scope && (mayWrite || logsInOrder)) job.barrier = this.#barriers.add(job);
+    if (!job.scope && (job.mayWrite || logsInOrder)) job.barrier = this.#barriers.add(job);
   }
 
   /** @param {Job} job */
@@ -235,7 +263,7 @@ class Scheduler {
   #withdraw(job) {
     const index = this.#reading.indexOf(job);
     if (index >= 0) this.#reading.splice(index, 1);
-    this.#offers.remove(job.offer);
+    this.#offersOf(job).remove(job.offer);
     job.isOffered = job.isSlow = false;
   }
 
@@ -249,16 +277,24 @@ class Scheduler {
     }
   }
 
+  /** Returns the oldest offer that no barrier holds up. */
+  #nextOffer() {
+    const job = this.#offers.first, follower = this.#offersAfterWrites.first;
+    const limit = this.#barriers.first?.placedAt ?? Infinity;
+    if (follower && follower.offeredAt < Math.min(limit, job?.offeredAt ?? limit)) return follower;
+    return job && (job.offeredAt < limit || this.#main.job?.isSlow) ? job : undefined;
+  }
+
   /** Returns whether it has changed anything. */
   #advanceOffers() {
-    const job = this.#offers.first, barrier = this.#barriers.first, main = this.#main;
-    if (!job || (barrier && barrier.placedAt < job.offeredAt && !main.job?.isSlow)) return false;
+    const job = this.#nextOffer(), main = this.#main;
+    if (!job) return false;
     if (job.place && main.hasSharedTransaction) {
       this.#withdraw(job);
       return true;
     }
     if (this.#reading.length >= main.readers.max) return false;
-    this.#offers.remove(job.offer);
+    this.#offersOf(job).remove(job.offer);
     this.#reading.push(job);
     try {
       main.readers.findIdle().start(job);

@@ -90,11 +90,39 @@ test("a read passes transactions that wait for another connection's write lock",
     const db = openTable(t), other = open(t, db.name).exec('BEGIN IMMEDIATE');
     const add = () => db.transactionAsync(() => db.execAsync('INSERT INTO t VALUES (1)'), { mode });
     const writes = [add(), add()];
+    await setImmediate();
     await occupy(signal => db.prepare(ENDLESS).getAsync(signal))();
     deepEqual([await count(db), await count(db)], [0, 0]); // before and during the wait
     other.exec('COMMIT');
     await writes[0];
     equal(await count(db), 2);
+  }
+});
+
+test('a read stays behind a blocked write of its turn, and later reads pass both', async t => {
+  for (const [snapshotReads, earlier] of [[false, 0], [false, 1], [true, 0]]) {
+    const db = openTable(t, { snapshotReads }), other = open(t, db.name);
+    const insert = () => db.execAsync('INSERT INTO t VALUES (1)');
+    const nodes = async () => (await db.cypherAsync('MATCH (a:N) RETURN a')).length;
+    db.cypher('CREATE (:M)');
+    for (const [write, read] of [
+      [insert, count], [() => db.transactionAsync(insert), count],
+      [() => db.cypherAsync('CREATE (:N)'), nodes],
+    ]) {
+      other.exec('DELETE FROM t; BEGIN IMMEDIATE');
+      const writes = Array.from({ length: earlier }, write);
+      await setImmediate();
+      writes.push(write());
+      const reads = [read(db)];
+      writes.push(write());
+      await null;
+      reads.push(read(db));
+      await (snapshotReads ? Promise.all(reads) : setImmediate());
+      equal(await read(db), 0);
+      other.exec('COMMIT');
+      deepEqual(await Promise.all(reads), snapshotReads ? [0, 0] : [earlier + 1, earlier + 2]);
+      await Promise.all(writes);
+    }
   }
 });
 
@@ -171,6 +199,7 @@ test('every model opens and reads behind a lock wait or a transaction', async t 
     const cancel = occupy(signal => isLocked ? db.execAsync('INSERT INTO t VALUES (1)', signal)
       : db.transactionAsync(() => db.execAsync(`INSERT INTO t VALUES (1); ${ENDLESS}`), { signal }),
     signal => db.queue('q', { maxAttempts: 2 }).sendAsync('a', { signal }));
+    await setImmediate();
     const select = db.prepare('SELECT count(*) + ? AS n FROM t').raw().bind(5);
     deepEqual([select.reader, select.columns()[0].name], [true, 'n']);
     deepEqual(await collect(select.iterateAsync()), [[5]]);

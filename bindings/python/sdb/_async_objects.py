@@ -14,9 +14,10 @@ import sdb
 
 from . import _native, _waiting
 from ._collection import DocumentCursor
+from ._errors import make_error
 from ._frames import is_frame
 from ._jobs import Job
-from ._readers import Lease
+from ._readers import NEEDS_MAIN, Lease
 from ._values import Duration, milliseconds
 from ._worker import Worker
 
@@ -40,6 +41,16 @@ _READS: dict[type, set[str]] = {
 
 def is_query(sql: object) -> bool:
     return isinstance(sql, str) and _QUERY.match(sql) is not None
+
+
+def _is_custom(row_factory: object) -> bool:
+    return row_factory is not None and row_factory is not sdb.Row
+
+
+def check_row_factory(worker: Worker, job: Job, row_factory: object) -> None:
+    """Send a query to the main connection if its row factory may use `cursor.connection`."""
+    if _is_custom(row_factory) and job.lease and not worker.snapshot_reads:
+        raise make_error(NEEDS_MAIN, b"the row factory needs the main connection")
 
 
 def _rebind(target: Any, connection: sdb.Connection) -> Any:
@@ -248,6 +259,7 @@ class Cursor(Items):
 
     async def _call(self, name: str, /, *arguments: Any, **keywords: Any) -> Any:
         def execute(job: Job) -> Any:
+            check_row_factory(self._worker, job, self._target.row_factory)
             self._move(job)
             result = getattr(self._target, name)(*arguments, **keywords)
             return self if result is self._target else result
@@ -281,7 +293,16 @@ class Cursor(Items):
         if self._target._is_exhausted and not self._starting:
             self._check_complete()
         elif not self._take_last_row(count):
-            await self._run(lambda job: self._fill(count))
+            try:
+                await self._run(lambda job: self._fill(count))
+            except sdb.OperationalError as error:
+                if (getattr(error, "sqlite_errorcode", 0) != NEEDS_MAIN
+                        or not _is_custom(self._target.row_factory)):
+                    raise
+                raise sdb.ProgrammingError(
+                    "with snapshot_reads, a row factory's cursor.connection is a reader, which "
+                    "cannot write or use temporary tables or registered functions: run the query "
+                    "in `async with db.transaction()`") from error
 
     def _take_last_row(self, count: int | None) -> bool:
         """Fetch a point lookup's row, which execute() has computed, without a thread switch."""
@@ -289,7 +310,7 @@ class Cursor(Items):
         if not lease or self._starting or self._pending or not lease.connection.lock.acquire(False):
             return False
         try:
-            if not self._target._has_last_row:
+            if self._worker.connection.text_factory is not str or not self._target._has_last_row:
                 return False
             self._fill(count)
             return True

@@ -37,6 +37,7 @@ class Readers:
 
     def __init__(self, main: Connection) -> None:
         self._main = main
+        self.text_factory = main.text_factory  # as of its last call: a running one may replace it
         self._open: set[_Reader] = set()
         self._idle: list[_Reader] = []
 

@@ -6,15 +6,20 @@ A call stops holding up the line when it reports a delay: a read that has its sn
 left, or a call on the main connection that waits for a lock. An open transaction holds up the
 calls of other tasks, except for reads while its BEGIN waits for a lock, or with `snapshot_reads`.
 
+Without `snapshot_reads`, a read that is made together with a write is held: it waits in the line of
+the main connection, where later reads can pass it, and goes to a reader from the front of that.
+
 The thread that ends a call starts the next one, so a busy event loop does not slow the line.
 """
 
+import asyncio
 import bisect
 import threading
 import time
 import weakref
 from collections import deque
 from collections.abc import Callable
+from contextlib import suppress
 from functools import partial
 from queue import SimpleQueue
 from typing import Any
@@ -41,6 +46,14 @@ def _stop_threads(inboxes: list[Inbox]) -> None:
         inbox.put(None)
 
 
+def _insert(line: deque[Job], job: Job) -> None:
+    job.line = line
+    if line and line[-1].number > job.number:
+        bisect.insort(line, job, key=lambda other: other.number)
+    else:
+        line.append(job)
+
+
 class Scheduler:
     """One lock protects the lines, the scopes and the state of all jobs."""
 
@@ -54,6 +67,7 @@ class Scheduler:
         self._snapshot_reads = snapshot_reads
         self._lock = threading.Lock()
         self._count = 0
+        self._recent_write = 0  # the number of a write of this turn of the event loop or the last
         self._reads: deque[Job] = deque()
         self._fetches: deque[Job] = deque()  # of open iterators, which have their snapshots
         self._reading: set[Job] = set()
@@ -110,6 +124,11 @@ class Scheduler:
                                            b"transaction open on this connection"))
             return timeout
 
+    def _forget_write(self, number: int) -> None:
+        with self._lock:
+            if self._recent_write == number:
+                self._recent_write = 0
+
     # ---- under the lock ----
 
     def _fail(self, job: Job, error: BaseException) -> None:
@@ -126,7 +145,8 @@ class Scheduler:
             job.line = self._fetches
             job.line.append(job)
         elif job.is_read and not job.is_bound and self.readers and scope is self.root:
-            job.line, job.queued_at = self._reads, time.monotonic()
+            job.is_held, job.queued_at = self._recent_write > 0, time.monotonic()
+            job.line = scope.line if job.is_held else self._reads
             job.line.append(job)
         else:
             self._enqueue_on_main(job, scope)
@@ -138,15 +158,33 @@ class Scheduler:
                 "this task was started in a transaction that has been rolled back: write in a "
                 "transaction of its own, or within outside_transaction()"))
             return
-        job.line, job.queued_at = scope.line, time.monotonic()
-        if job.line and job.line[-1].number > job.number:
-            bisect.insort(job.line, job, key=lambda other: other.number)
-        else:
-            job.line.append(job)
+        job.queued_at = time.monotonic()
+        _insert(scope.line, job)
+        if (scope is self.root and self.readers and not self._snapshot_reads
+                and job.outbox and not job.is_bound):
+            self._hold_reads_behind(job)
+
+    def _hold_reads_behind(self, write: Job) -> None:
+        """Hold reads until the loop's next turn, since wait_for() may start one a turn late."""
+        while self._reads and self._reads[-1].number > write.number:  # it was taken for a read
+            read = self._reads.pop()
+            read.is_held = True
+            _insert(self.root.line, read)
+        loop = write.future.get_loop()
+        soon = loop.call_soon if asyncio._get_running_loop() is loop else loop.call_soon_threadsafe
+        with suppress(RuntimeError):  # its loop is closed
+            soon(loop.call_soon, self._forget_write, write.number)
+            self._recent_write = write.number
 
     def _advance(self) -> None:
-        line = self.holder.line
-        if line and not self._on_main and not self._follows_reads(line[0]):
+        line, running = self.holder.line, self._on_main
+        if line and line[0].is_held:
+            assert self.holder is self.root
+            may_write = running and (running.waits_for_lock or not running.is_delayed)
+            if not may_write and not self._follows_reads(line[0]):
+                line[0].is_held = False
+                _insert(self._reads, line.popleft())
+        elif line and not running and not self._follows_reads(line[0]):
             job = self._on_main = line.popleft()
             job.line = None
             self.holder.has_written |= not job.is_read
@@ -238,6 +276,7 @@ class Scheduler:
         try:
             job.lease = job.lease or self.readers.lease()
             with job.lease.connection.lock:
+                job.lease.connection.text_factory = self.readers.text_factory
                 self._run(job, job.lease.connection)
         except BaseException as error:
             job.error = error
@@ -293,6 +332,8 @@ class Scheduler:
         if is_left_open:
             self.main._end("ROLLBACK")
         _native.publish_settings(self.main)
+        if self.readers:
+            self.readers.text_factory = self.main.text_factory
         if is_left_open:
             raise ProgrammingError("other tasks would share the transaction that this call left "
                                    "open, so it was rolled back: use `async with db.transaction()`")

@@ -64,6 +64,8 @@ def expiry_after(ttl: Duration) -> int:
 
 
 def check_range(name: str, value: int, low: int = 0, high: int = 2**63 - 1) -> int:
+    if not hasattr(value, "__index__"):
+        raise TypeError(f"{name} must be an integer, got {value!r}")
     if not low <= operator.index(value) <= high:
         raise ValueError(f"{name} must be between {low} and {high}, got {value}")
     return int(value)

@@ -36,6 +36,7 @@ class Worker:
         self._scheduler = Scheduler(readers, is_shared, snapshot_reads)
         self._root = self._scheduler.root
         self._timeout = timeout
+        self.snapshot_reads = snapshot_reads
         self._is_shared = is_shared  # otherwise a pool lends it to one task, as in DB-API
         self._loop: asyncio.AbstractEventLoop | None = None
         self._process = os.getpid()

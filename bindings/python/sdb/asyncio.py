@@ -16,8 +16,9 @@ from typing import Any, TypeVar
 import sdb
 
 from . import _frame_names, _tasks
-from ._async_objects import Call, Cursor, Proxy, Queue, is_query
+from ._async_objects import Call, Cursor, Proxy, Queue, check_row_factory, is_query
 from ._connection import Path
+from ._jobs import Job
 from ._retries import Retries
 from ._values import Duration, check_range
 from ._worker import Worker
@@ -50,9 +51,12 @@ class Connection(Proxy):
         self._target.row_factory = factory
 
     def _cursor(self, create: Callable[[sdb.Connection], Any], is_read: bool) -> Call[Cursor]:
+        def start(job: Job) -> Cursor:
+            check_row_factory(self._worker, job, job.connection.row_factory)
+            return Cursor(self._worker, create(job.connection), job.lease)
+
         async def run() -> Cursor:
-            return await self._run(
-                lambda job: Cursor(self._worker, create(job.connection), job.lease), is_read)
+            return await self._run(start, is_read)
 
         return Call(run())
 

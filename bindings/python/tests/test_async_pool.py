@@ -5,6 +5,7 @@ import asyncio
 import contextlib
 import contextvars
 import gc
+import itertools
 import random
 import subprocess
 import sys
@@ -57,6 +58,11 @@ class PoolTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
         await asyncio.sleep(0)
         return task
 
+    async def next_turns(self) -> None:
+        """Separate the following reads from the writes so far."""
+        for _ in range(2):
+            await asyncio.sleep(0)
+
     async def cancel(self, task):
         self.assertTrue(task.cancel())
         await asyncio.wait([task], timeout=HANG_SECONDS / 2)
@@ -79,12 +85,71 @@ class PoolTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
             with lock:
                 for write in self.insert(1), space.put("a", ""), jobs.send(""), in_block():
                     waiting, behind = await self.start(write), await self.start(self.insert(2))
+                    await self.next_turns()
                     self.assertEqual((await self.rows(), await space.get("a")), ([], None))
                     await asyncio.sleep(0.02)
                     await self.cancel(behind)
                     await self.cancel(waiting)
         await self.insert(3)
         self.assertEqual((await self.rows(), await space.count(), await jobs.peek()), ([3], 0, []))
+
+    async def test_read_made_together_with_a_blocked_write(self) -> None:
+        async def in_block(n: int) -> None:
+            async with self.aio.transaction(immediate=True):
+                await self.insert(n)
+
+        for write, earlier in itertools.product([self.insert, in_block], [[], [0]]):
+            await self.aio.execute("DELETE FROM t")
+            with self.db.transaction(immediate=True):
+                writes = [await self.start(write(n)) for n in earlier]
+                await self.next_turns()
+                calls = asyncio.gather(write(1), self.rows(), write(2))
+                await asyncio.sleep(0)
+                next_read = await self.start(self.rows())
+                await self.next_turns()
+                self.assertEqual(await self.rows(), [])
+            await asyncio.gather(*writes)
+            self.assertEqual([(await calls)[1], await next_read],
+                             [[], []] if self.snapshot_reads else [earlier + [1], earlier + [1, 2]])
+
+    async def test_read_made_together_with_a_blocked_query_that_writes(self) -> None:
+        with self.db.transaction(immediate=True):
+            write = self.aio.execute("WITH v AS (SELECT 1) INSERT INTO t SELECT * FROM v")
+            write, read = map(asyncio.create_task, [write, self.rows()])
+            await asyncio.wait([read], timeout=None if self.snapshot_reads else 0.05)
+        await write
+        self.assertEqual(await read, [] if self.snapshot_reads else [1])
+
+    async def test_row_factory_uses_its_connection(self) -> None:
+        await self.aio.execute("CREATE TEMP TABLE u AS SELECT 5")
+        await self.aio.create_function("five", 0, lambda: 5)
+        self.aio.row_factory = lambda c, row: sdb.Cursor(c.connection).execute(row[0]).fetchall()
+        for sql in "FROM u", "SELECT five()", "INSERT INTO t VALUES (5) RETURNING n":
+            for source in self.aio, await self.aio.cursor():
+                if self.snapshot_reads:
+                    with self.assertRaisesRegex(sdb.ProgrammingError, "row factory.*transaction"):
+                        await (await source.execute("SELECT ?", [sql])).fetchone()
+                block = self.aio.transaction() if self.snapshot_reads else contextlib.nullcontext()
+                async with block:
+                    cursor = await source.execute("SELECT ?", [sql])
+                    self.assertEqual(await cursor.fetchone(), [(5,)])
+
+    async def test_fetch_uses_the_current_text_factory(self) -> None:
+        await self.aio.executescript(
+            "CREATE TABLE u(id INTEGER PRIMARY KEY, v); INSERT INTO u VALUES (1, 'a')")
+        for sql in "SELECT v FROM u WHERE id = 1", "SELECT v FROM u":
+            for factory, value in (bytes, b"a"), (str, "a"):
+                cursor = await self.aio.execute(sql)
+                await self.aio.run_sync(lambda db: setattr(db, "text_factory", factory))
+                self.assertEqual(await cursor.fetchone(), (value,))
+
+    async def test_text_is_decoded_beside_a_blocked_publish(self) -> None:
+        topic = await self.aio.topic("news")
+        with self.db.transaction(immediate=True):
+            publish = await self.start(topic.publish("a"))
+            await self.next_turns()
+            self.assertEqual(await (await self.aio.execute("SELECT 'a'")).fetchall(), [("a",)])
+        await publish
 
     async def start_blocked_commit(self, sql: str) -> asyncio.Task[None]:
         async def write() -> None:
@@ -401,5 +466,7 @@ class SnapshotReadsPoolTest(PoolTest):
     def test_invalid_options_are_refused(self):
         with self.assertRaisesRegex(TypeError, "True or False"):
             sdb.asyncio.connect(self.path, snapshot_reads="no")
+        with self.assertRaisesRegex(TypeError, "readers must be an integer"):
+            sdb.asyncio.connect(self.path, readers="2")
         with self.assertRaisesRegex(ValueError, "at least 1 reader"):
             sdb.asyncio.connect(self.path, readers=0, snapshot_reads=True)
