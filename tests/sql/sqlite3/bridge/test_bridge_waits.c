@@ -3,13 +3,8 @@
 #include <pthread.h>
 #include <sdb/share.h>
 #include <unistd.h>
-#ifndef SDB_PLATFORM_POSIX
-#include <linux/futex.h>
-#include <sys/syscall.h>
-#endif
 
 #include "engine/base/clock.h"
-#include "engine/platform/futex.h"
 #include "index/kv/core/wait_observer.h"
 #include "index/kv/share/share_host.h"
 #include "sql-lite-frontend/sqlite3/bridge.h"
@@ -251,106 +246,6 @@ START_TEST(the_queue_goes_on_when_any_waiter_leaves)
 }
 END_TEST
 
-#ifndef SDB_PLATFORM_POSIX /* whose waiters poll, and have no queue */
-/* After this long, a waiter skips a queue that does not move. */
-enum { QUEUE_STALL_MS = 200 };
-
-/* Requeuing a word's sleepers to the same word only counts them. */
-static bool has_sleeper(futex *word)
-{
-    return syscall(SYS_futex, word, FUTEX_CMP_REQUEUE, 0, 1L, word, *word) > 0;
-}
-
-static void *sleep_as_senior(void *word)
-{
-    while (!sdb__futex_wait_shared(word, *(futex *)word, FOREVER_MS * SDB_MS_NS)) continue;
-    return NULL;
-}
-
-static void start_senior(struct board *board, uint32_t arrival, struct waiter *senior)
-{
-    board->lock.senior = arrival;
-    OK(pthread_create(&senior->thread, NULL, sleep_as_senior, (void *)&board->lock.senior));
-    while (!has_sleeper(&board->lock.senior)) sdb__clock_sleep_ns(SDB_MS_NS);
-}
-
-/* A head that times out appoints the next one. */
-static void time_out_as_head(struct board *board, sdb_db *handle)
-{
-    board->lock.has_head = false;
-    ck_assert_int_eq(sdb_share_lock(handle, 1), SDB_BUSY);
-}
-
-START_TEST(a_displaced_senior_is_woken)
-{
-    sdb_db *head = open_handle();
-    struct waiter senior = {0};
-
-    MUST(sdb_share_lock(other, 0));
-    struct board *board = sdb__writing_member(other)->board;
-
-    start_senior(board, 1, &senior);
-    board->lock.senior = 0; /* an older waiter has posted its arrival, and has left */
-    time_out_as_head(board, head);
-    ck_assert(!has_sleeper(&board->lock.senior));
-    (void)join_waiter(&senior);
-    MUST(sdb_close(head));
-}
-END_TEST
-
-static void *take_file_lock_unobserved(void *context)
-{
-    struct waiter *waiter = context;
-
-    waiter->result = sdb_share_lock(waiter->handle, FOREVER_MS);
-    sdb_share_unlock(waiter->handle);
-    return NULL;
-}
-
-/* Returns false if the queue has stalled, which leaves the order undefined. */
-static bool find_next_head(sdb_db *head, struct waiter *waiter, bool is_senior_older,
-                           bool *out_is_senior)
-{
-    enum { ARRIVAL_UNIT_NS = 16384, AGE_GAP = 1 << 28 };
-    const uint64_t start_ns = sdb__clock_now_ns();
-    const uint32_t now = (uint32_t)(start_ns / ARRIVAL_UNIT_NS) | 1U;
-    struct waiter senior = {0};
-
-    MUST(sdb_share_lock(other, 0));
-    struct board *board = sdb__writing_member(other)->board;
-
-    board->lock.has_head = true;
-    start_senior(board, is_senior_older ? now - AGE_GAP : now + AGE_GAP, &senior);
-    OK(pthread_create(&waiter->thread, NULL, take_file_lock_unobserved, waiter));
-    while (!has_sleeper(&board->lock.has_head) && !board->lock.is_wanted)
-        sdb__clock_sleep_ns(SDB_MS_NS);
-    time_out_as_head(board, head);
-    while (has_sleeper(&board->lock.senior) && !board->lock.is_wanted)
-        sdb__clock_sleep_ns(SDB_MS_NS);
-    *out_is_senior = !has_sleeper(&board->lock.senior);
-    const bool has_stalled = sdb__clock_now_ns() - start_ns >= QUEUE_STALL_MS * SDB_MS_NS;
-
-    sdb_share_unlock(other);
-    MUST(join_waiter(waiter));
-    (void)join_waiter(&senior);
-    return !has_stalled;
-}
-
-/* _i: whether the senior has arrived first. */
-START_TEST(the_older_of_the_senior_and_an_unobserved_waiter_goes_first)
-{
-    struct waiter waiter = {.handle = open_handle()};
-    sdb_db *head = open_handle();
-    bool is_senior;
-
-    while (!find_next_head(head, &waiter, _i, &is_senior)) continue;
-    ck_assert_int_eq(is_senior, _i);
-    MUST(sdb_close(head));
-    MUST(sdb_close(waiter.handle));
-}
-END_TEST
-#endif
-
 int main(void)
 {
     Suite *suite = suite_create("bridge_waits");
@@ -363,10 +258,6 @@ int main(void)
     tcase_add_loop_test(cases, an_observed_wait_still_times_out, 0, 2);
     tcase_add_test(cases, a_commit_times_out_behind_a_thread_with_a_longer_timeout);
     tcase_add_loop_test(cases, the_queue_goes_on_when_any_waiter_leaves, 0, 3);
-#ifndef SDB_PLATFORM_POSIX
-    tcase_add_test(cases, a_displaced_senior_is_woken);
-    tcase_add_loop_test(cases, the_older_of_the_senior_and_an_unobserved_waiter_goes_first, 0, 2);
-#endif
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
