@@ -13,6 +13,7 @@
 #include <string.h>
 #include <sys/random.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 #include <xlocale.h>
 
@@ -20,6 +21,10 @@
 int sdb__os_full_sync(int fd);
 #define fsync(fd) sdb__os_full_sync(fd)
 #define fdatasync(fd) sdb__os_full_sync(fd)
+
+/* As on Linux, timeouts must not run while the machine sleeps. macOS's clock of this name does. */
+#undef CLOCK_MONOTONIC
+#define CLOCK_MONOTONIC CLOCK_UPTIME_RAW
 
 #define st_atim st_atimespec
 #define st_ctim st_ctimespec
