@@ -11,13 +11,11 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "bindings/node/src/node_link.h"
+#include "bindings/node/src/node_dispatch.h"
 #include "engine/base/clock.h"
 #include "engine/base/dynamic_library.h"
-#include "services/messaging/queue/store/queue_watch.h"
 
-enum { OPERATIONS_MAX = 128, POLLS_PER_CHECK = 64, SLOW_NS = 1000 * 1000 };
-enum { TXN_STATE_WRITE = 2 }; /* a result of sqlite3_txn_state */
+enum { POLLS_PER_CHECK = 64, SLOW_NS = 1000 * 1000 };
 
 /* One for each thread or context that loads the addon. */
 struct addon {
@@ -28,9 +26,7 @@ struct addon {
     napi_ref shared_buffer, on_callback;
     napi_threadsafe_function on_message;
     unsigned background_requests; /* they keep the event loop alive */
-    struct link **links;          /* by id */
-    uint32_t link_count;
-    const struct operation *operations[OPERATIONS_MAX];
+    struct link_table links;
 };
 
 static _Thread_local struct addon *addons;
@@ -66,8 +62,7 @@ static napi_value export_message(const struct link *link, struct wire_writer *me
     bool is_made;
 
     if (bytes->is_short) return fail(env, "out of memory");
-    bytes->data[WIRE_TRANSACTION_AT] =
-        link->session.sql && !link->session.is_reader && !sqlite3_get_autocommit(link->session.db);
+    link_seal_message(link, message);
     if (message->pool_size &&
         napi_create_string_latin1(env, message->pool, message->pool_size, &pool) != napi_ok)
         return fail(env, "out of memory");
@@ -91,55 +86,26 @@ static struct link *receive(napi_env env, napi_callback_info info, sdb_slice *ou
     napi_value large;
     size_t count = 1;
     sdb_slice message;
-    uint64_t id;
+    struct link *link;
 
     if (napi_get_cb_info(env, info, &count, &large, NULL, (void **)&addon) != napi_ok) return NULL;
     message = import_message(addon, count ? large : NULL);
     if (out_message) *out_message = message;
     *in = wire_read(message);
-    id = take_count(in);
-    if (id < addon->link_count && addon->links[id]) return addon->links[id];
-    (void)fail(env, "the database connection is not open");
-    return NULL;
+    link = links_find(&addon->links, take_count(in));
+    if (!link) (void)fail(env, LINK_IS_CLOSED);
+    return link;
 }
 
-static sdb_status open_reader(struct session *s, struct wire_reader *in);
-
-static bool opens_session(const struct operation *operation)
-{
-    return operation == database_operations || operation->run == open_reader;
-}
-
-/* The arguments are copied, because a callback or another connection reuses the shared buffer. */
 static struct link *receive_request(napi_env env, napi_callback_info info)
 {
     struct wire_reader in;
     sdb_slice message;
     struct link *link = receive(env, info, &message, &in);
-    const struct operation *operation;
+    const char *problem = link ? link_accept(link, message, &in) : NULL;
 
-    if (!link) return NULL;
-    operation = link->addon->operations[take_count(&in) % OPERATIONS_MAX];
-    if (link->is_busy || !operation ||
-        (opens_session(operation) ? link->session.db != NULL : !link->session.sql)) {
-        (void)fail(env, "the database connection cannot take this request now");
-        return NULL;
-    }
-    wire_clear(&link->request);
-    wire_append(&link->request, in.at, (size_t)(in.end - in.at));
-    if (link->request.is_short) {
-        (void)fail(env, "out of memory");
-        return NULL;
-    }
-    link->operation = operation;
-    link->first_poll_ns = 0;
-    link->is_slow = link->session.may_need_main = false;
-    link->session.refuses_writes = ((const uint8_t *)message.data)[WIRE_KIND_AT] == WIRE_READ_ONLY;
-    link->arguments.at = link->request.data;
-    link->arguments.end = link->request.data + link->request.size;
-    atomic_store_explicit(&link->is_cancelled, false, memory_order_relaxed);
-    link->is_busy = true;
-    return link;
+    if (problem) (void)fail(env, problem);
+    return problem ? NULL : link;
 }
 
 /* ---- synchronous requests ----------------------------------------------------------------- */
@@ -246,11 +212,8 @@ static napi_value js_submit(napi_env env, napi_callback_info info)
     napi_value result;
 
     if (!link) return NULL;
-    const bool has_write_lock =
-        !link->session.is_reader && sqlite3_txn_state(link->session.db, NULL) == TXN_STATE_WRITE;
+    const bool has_write_lock = link_enter_background(link);
 
-    session_publish(&link->session);
-    link->session.is_in_background = true;
     if (!link_resume(link)) {
         link->is_busy = link->session.is_in_background = false;
         return fail(env, "cannot start a thread for an asynchronous query");
@@ -301,18 +264,12 @@ static napi_value js_cancel(napi_env env, napi_callback_info info)
     return NULL;
 }
 
-/* whether to add it, the name of a queue */
 static napi_value js_watch(napi_env env, napi_callback_info info)
 {
     struct wire_reader in;
-    const struct link *link = receive(env, info, NULL, &in);
+    struct link *link = receive(env, info, NULL, &in);
 
-    if (!link) return NULL;
-    assert(link->session.watch);
-    if (!take_flag(&in)) sdb__queue_watch_remove(link->session.watch, take_string(&in));
-    else if (sdb__queue_watch_add(link->session.watch, take_string(&in)) != SDB_OK)
-        return fail(env, sdb_errmsg());
-    return NULL;
+    return link && link_change_watch(link, &in) != SDB_OK ? fail(env, sdb_errmsg()) : NULL;
 }
 
 /* ---- links -------------------------------------------------------------------------------- */
@@ -322,65 +279,16 @@ static napi_value js_connect(napi_env env, napi_callback_info info)
     struct addon *addon;
     struct link *link;
     napi_value result;
-    uint32_t id = 0;
 
     if (napi_get_cb_info(env, info, NULL, NULL, NULL, (void **)&addon) != napi_ok) return NULL;
-    while (id < addon->link_count && addon->links[id]) id++;
-    if (id == addon->link_count) {
-        struct link **links = realloc(addon->links, (id + 1) * sizeof(struct link *));
-
-        if (!links) return fail(env, "out of memory");
-        addon->links = links;
-        addon->link_count++;
-    }
-    addon->links[id] = link = link_new();
+    link = links_add(&addon->links);
     if (!link) return fail(env, "out of memory");
     link->addon = addon;
-    link->id = id;
     link->wake = wake;
     link->session.call_javascript = call_javascript;
     link->session.is_cancelled = is_cancelled;
     link->session.on_lock_wait = on_lock_wait;
-    return napi_create_uint32(env, id, &result) == napi_ok ? result : NULL;
-}
-
-/* the id of a new link, schema. Opens that link on a database of this one. */
-static sdb_status clone_session(struct session *s, struct wire_reader *in)
-{
-    const struct addon *addon = ((struct link *)s)->addon;
-    const uint64_t id = take_count(in);
-    struct link *clone = !s->is_in_background && id < addon->link_count ? addon->links[id] : NULL;
-
-    if (!clone || clone->session.db) return sdb_call_fail(NULL, SDB_INVALID, "no such new link");
-    if (s->snapshot) return sdb_call_fail(NULL, SDB_READONLY, "a snapshot is read-only");
-    if (s->is_reader && bridge_reader_is_stale(s->db)) return session_fail(s, BRIDGE_NEEDS_MAIN);
-    PROPAGATE(session_check(s, bridge_clone(s->db, take_string(in), &clone->session.db)));
-    session_attach(&clone->session);
-    return SDB_OK;
-}
-
-/* the id of an open link, which may be busy. Opens this one as its reader. */
-static sdb_status open_reader(struct session *s, struct wire_reader *in)
-{
-    const struct addon *addon = ((struct link *)s)->addon;
-    const uint64_t id = take_count(in);
-    struct session *original;
-
-    assert(!s->is_in_background && id < addon->link_count && addon->links[id]);
-    original = &addon->links[id]->session;
-    session_publish(original);
-    const int code = bridge_open_reader(original->db, &s->db);
-
-    if (code != SQLITE_OK) return session_fail(s, code);
-    s->is_reader = true;
-    s->is_verbose = original->is_verbose;
-    session_attach(s);
-    return SDB_OK;
-}
-
-static bool is_on_stack(const struct link *link)
-{
-    return link->is_busy && !link->session.is_in_background;
+    return napi_create_uint32(env, link->id, &result) == napi_ok ? result : NULL;
 }
 
 static napi_value js_disconnect(napi_env env, napi_callback_info info)
@@ -389,41 +297,24 @@ static napi_value js_disconnect(napi_env env, napi_callback_info info)
     struct link *link = receive(env, info, NULL, &in);
 
     if (!link) return NULL;
-    if (is_on_stack(link)) return fail(env, "the database connection is running a query");
+    if (link_is_on_stack(link)) return fail(env, LINK_IS_RUNNING);
     if (link->is_busy) end_background_request(link->addon);
-    link->addon->links[link->id] = NULL;
-    link_free(link);
+    links_remove(link);
     return NULL;
 }
 
 /* ---- loading and unloading ---------------------------------------------------------------- */
 
-/* Idle links are closed first, because the others may be waiting for their locks. */
-static void close_links(struct addon *addon)
-{
-    for (uint32_t id = 0; id < addon->link_count; id++)
-        if (addon->links[id]) link_cancel(addon->links[id]);
-    for (int busy = 0; busy <= 1; busy++) {
-        for (uint32_t id = 0; id < addon->link_count; id++) {
-            struct link *link = addon->links[id];
-
-            if (!link || link->is_busy != busy || is_on_stack(link)) continue;
-            addon->links[id] = NULL;
-            link_free(link);
-        }
-    }
-}
-
 /* process.exit() and uncaught exceptions skip the main thread's cleanup hooks. */
 static void close_at_exit(void)
 {
     for (struct addon *addon = addons; addon; addon = addon->next)
-        if (addon->process == getpid()) close_links(addon);
+        if (addon->process == getpid()) links_close(&addon->links);
 }
 
 static void initialize_process(void)
 {
-    bridge_init();
+    dispatch_init();
     sdb__library_isolate_from_host();
     (void)atexit(close_at_exit);
 }
@@ -432,37 +323,25 @@ static void unload(void *context)
 {
     struct addon *addon = context, **at = &addons;
 
-    close_links(addon);
+    links_close(&addon->links);
     while (*at != addon) at = &(*at)->next;
     *at = addon->next;
     (void)napi_delete_reference(addon->env, addon->shared_buffer);
     (void)napi_delete_reference(addon->env, addon->on_callback);
-    free(addon->links);
+    free(addon->links.by_id);
     free(addon);
 }
 
 static bool export_operations(struct addon *addon, napi_value exports)
 {
-    static const struct operation link_operations[] = {
-        {"clone", clone_session, ACCESS_NONE}, {"openReader", open_reader, ACCESS_NONE}, {0},
-    };
-    static const struct operation *const lists[] = {
-        database_operations, statement_operations, function_operations, table_operations,
-        keyspace_operations, document_operations, cypher_operations, queue_operations,
-        history_operations, topic_operations, bucket_operations, link_operations, NULL,
-    };
+    const struct operation *operation;
     napi_value numbers, number;
-    uint32_t count = 0;
 
     if (napi_create_object(addon->env, &numbers) != napi_ok) return false;
-    for (size_t i = 0; lists[i]; i++) {
-        for (const struct operation *operation = lists[i]; operation->name; operation++) {
-            assert(count < OPERATIONS_MAX);
-            addon->operations[count] = operation;
-            if (napi_create_uint32(addon->env, count++, &number) != napi_ok ||
-                napi_set_named_property(addon->env, numbers, operation->name, number) != napi_ok)
-                return false;
-        }
+    for (uint32_t i = 0; (operation = operation_by_number(i)); i++) {
+        if (napi_create_uint32(addon->env, i, &number) != napi_ok ||
+            napi_set_named_property(addon->env, numbers, operation->name, number) != napi_ok)
+            return false;
     }
     return napi_set_named_property(addon->env, exports, "operations", numbers) == napi_ok;
 }
@@ -495,6 +374,7 @@ static napi_value js_start(napi_env env, napi_callback_info info)
 
     if (!addon) return fail(env, "out of memory");
     *addon = (struct addon){.next = addons, .env = env, .process = getpid()};
+    (void)pthread_once(&once, initialize_process);
     /* Cleanup hooks run in reverse order, so the threads end before `on_message` is destroyed. */
     if (napi_get_cb_info(env, info, &count, args, NULL, NULL) != napi_ok ||
         napi_create_buffer(env, WIRE_SHARED_BYTES, (void **)&addon->shared, &shared) != napi_ok ||
@@ -511,7 +391,6 @@ static napi_value js_start(napi_env env, napi_callback_info info)
         return fail(env, "cannot initialize the sdb addon");
     }
     addons = addon;
-    (void)pthread_once(&once, initialize_process);
     return exports;
 }
 

@@ -111,8 +111,9 @@ static sdb_status next_changes(struct session *s, struct wire_reader *in)
     sdb_committed part;
     sdb_status status;
 
-    do status = sdb_changes_next_part(stream, waits ? WAIT_SLICE_MS : 0, &part);
-    while (status == SDB_TIMEOUT && waits && !s->is_cancelled(s));
+    status = sdb_changes_next_part(stream, 0, &part);
+    while (status == SDB_TIMEOUT && waits && !s->is_cancelled(s) && session_may_wait(s))
+        status = sdb_changes_next_part(stream, WAIT_SLICE_MS, &part);
     if (status == SDB_OK) put_commit(&s->reply, &part);
     put_tag(&s->reply, TAG_END);
     return status == SDB_TIMEOUT ? SDB_OK : status;

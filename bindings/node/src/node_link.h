@@ -20,6 +20,7 @@
 struct link {
     struct session session; /* first, so that its callbacks can find the link */
     struct addon *addon;
+    struct link_table *table;
     uint32_t id;
     bool is_busy; /* a request has no reply yet; for JavaScript's thread only */
     bool is_slow; /* link_report_slow has been called for the request */

@@ -162,8 +162,9 @@ static sdb_status await_queue(struct session *s, struct wire_reader *in)
     sdb_status status;
 
     (void)in;
-    do status = sdb__queue_watch_next(s->watch, INT32_MAX, &name);
-    while (status == SDB_TIMEOUT);
+    status = sdb__queue_watch_next(s->watch, 0, &name);
+    while (status == SDB_TIMEOUT && session_may_wait(s))
+        status = sdb__queue_watch_next(s->watch, INT32_MAX, &name);
     if (status == SDB_OK) put_string(&s->reply, name);
     return status;
 }

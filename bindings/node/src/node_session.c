@@ -184,6 +184,12 @@ void session_serve(struct session *s, const struct operation *operation, struct 
         put_failure(s, SQLITE_NOMEM, "out of memory, or a result of more than 2 GiB");
 }
 
+bool session_may_wait(struct session *s)
+{
+    s->must_repeat = s->is_polled;
+    return !s->is_polled;
+}
+
 bool session_reply_is_full(const struct session *s)
 {
     if (s->reply.bytes.is_short) return true;

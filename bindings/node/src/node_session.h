@@ -58,6 +58,8 @@ struct session {
     bool may_need_main;  /* later calls must not overtake the request yet */
     bool is_brief;       /* the request is interrupted when it turns out to be slow */
     bool was_cut_short;  /* that has happened */
+    bool is_polled;      /* it has no thread, so a request must not wait for another commit */
+    bool must_repeat;    /* the request would have waited, and has changed nothing */
     struct queue_watch *watch;
     struct wire_writer reply, callback;
     /* Delivers `callback`. The answer lasts until the next callback; it is empty on a failure. */
@@ -111,6 +113,9 @@ sdb_status fail_missing(const char *kind, const char *name);
 sdb_status put_if_found(struct session *s, sdb_status status, uint64_t value);
 /* Takes a slot. Returns the transaction that openSnapshot has put there, or else s->txn. */
 sdb_txn *take_reading_txn(const struct session *s, struct wire_reader *in);
+
+/* Whether a request that has found nothing may wait. If not, the link repeats it later. */
+bool session_may_wait(struct session *s);
 
 /* Whether a list of results should end here, and continue in the next reply. */
 bool session_reply_is_full(const struct session *s);
