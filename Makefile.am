@@ -372,7 +372,7 @@ check-area: valid-area
 STEPS = tests suites mutants fuzz \
   $(if $(AREA),asan tsan,writes standard instructions clang site distcheck upgrade $(PACKAGE_STEPS))
 PACKAGE_STEPS = install-tarball install-deb install-clone install-node python-full \
-  install-python install-prebuilt manylinux sql-only-full musl posix aarch64 macos
+  install-python install-prebuilt manylinux sql-only-full musl posix aarch64 macos wasm
 check-all: valid-area
 	@AREA='$(AREA)' sh $(srcdir)/build-aux/run-steps.sh . check-all.dir $(STEPS)
 

@@ -16,10 +16,14 @@ AS_CASE([$host_cpu-$host_os],
   [x86_64-linux* | aarch64-linux*], [],
   [x86_64-darwin* | aarch64-darwin* | arm64-darwin*],
     [AC_MSG_WARN([sdb compiles for macOS, but its tests have not been run there])],
+  [wasm64-emscripten], [],
   [powerpc64le-linux* | riscv64-linux* | loongarch64-linux* | mips64el-linux*],
     [AC_MSG_WARN([sdb is not tested on $host_cpu; run make check before you rely on it])],
   [AC_MSG_ERROR([unsupported target $host: $sdb_supported])])
-AS_CASE([$host_os], [darwin*], [sdb_system=darwin], [sdb_system=linux])
+AS_CASE([$host_os], [darwin*], [sdb_system=darwin], [emscripten], [sdb_system=wasm],
+  [sdb_system=linux])
+AM_CONDITIONAL([HOST_LINUX], [test $sdb_system = linux])
+AM_CONDITIONAL([HOST_WASM], [test $sdb_system = wasm])
 AM_CONDITIONAL([HOST_DARWIN], [test $sdb_system = darwin])
 AC_ARG_WITH([platform],
   [AS_HELP_STRING([--with-platform=NAME], [linux (the default on Linux), or posix, which uses
@@ -30,7 +34,7 @@ AS_CASE([$sdb_system/$with_platform],
     AC_DEFINE([SDB_PLATFORM_POSIX], [1], [Define to 1 for the portable platform.])],
   [AC_MSG_ERROR([there is no platform "$with_platform" for $host; use posix, or linux on Linux])])
 AM_CONDITIONAL([PLATFORM_POSIX], [test $with_platform = posix])
-AM_CONDITIONAL([RECORD_LOCKS], [test $sdb_system/$with_platform = linux/posix])
+AM_CONDITIONAL([RECORD_LOCKS], [test $sdb_system != darwin && test $with_platform = posix])
 # On arm64, the compiler does not search Homebrew's folders. Apple's libedit is too old.
 AS_IF([test $sdb_system = darwin && sdb_brew=`brew --prefix 2>/dev/null`],
   [CPPFLAGS="$CPPFLAGS -isystem $sdb_brew/include" LDFLAGS="$LDFLAGS -L$sdb_brew/lib"
@@ -220,8 +224,7 @@ AS_IF([test "$enable_tests" != no], [
 ])
 AM_CONDITIONAL([WITH_TESTS], [test "$have_tests" = yes])
 
-PTHREAD_CFLAGS=-pthread
-PTHREAD_LIBS=-pthread
+AS_IF([test $sdb_system != wasm], [PTHREAD_CFLAGS=-pthread PTHREAD_LIBS=-pthread])
 AC_SUBST([PTHREAD_CFLAGS])
 AC_SUBST([PTHREAD_LIBS])
 

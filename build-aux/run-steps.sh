@@ -111,7 +111,7 @@ run_step()
     clang) count_one run_make check-clang ;;
     distcheck) count_one run_make check-package ;;
     install-tarball | install-deb | install-clone | musl | aarch64 | sql-only | upgrade | \
-        instructions | posix | macos | manylinux | writes | standard)
+        instructions | posix | macos | wasm | manylinux | writes | standard)
         count_tap run_make "check-$1"
         sed -n 's/^ok [0-9]* # SKIP/   skipped:/p' "$log"
         ;;

@@ -26,9 +26,12 @@ if [ "$package" = git ]; then
     chmod +x compiler && compiler=$work/compiler
 else
     cp -R "$source/test" "$source/examples" . && chmod -R u+w test examples
-    quietly "ESLint finds nothing" env -C "$source" NODE_PATH="$tools" "$tools/.bin/eslint" \
-        --max-warnings 0
-    quietly "tsc --strict finds nothing" "$tools/.bin/tsc" -p "$source" --typeRoots "$tools/@types"
+    quietly "ESLint finds nothing" env -C "$top" NODE_PATH="$tools" "$tools/.bin/eslint" \
+        --max-warnings 0 --config "$source/eslint.config.js" bindings/node bindings/wasm tests/wasm
+    for name in node wasm; do
+        quietly "tsc --strict finds nothing in bindings/$name" "$tools/.bin/tsc" \
+            -p "$top/bindings/$name" --typeRoots "$tools/@types"
+    done
     echo 'declare const Chart: any, CodeMirror: any;' >libraries.d.ts
     set -- libraries.d.ts
     for module in panel_documents panel_graph panel_keys panel_sql panel_statements row_editor; do

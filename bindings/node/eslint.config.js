@@ -11,4 +11,10 @@ module.exports = [require('@eslint/js').configs.recommended, {
     'max-lines-per-function': ['error', 70],
     'prefer-const': 'error',
   },
+}, {
+  files: ['**/*.mjs'],
+  languageOptions: { sourceType: 'module' },
+}, {
+  files: ['bindings/wasm/browser/*'],
+  languageOptions: { globals: require('globals').worker },
 }];

@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# install-tools.sh BUILDDIR tools|peer: installs npm packages into BUILDDIR/node-tools or node-peer.
+# install-tools.sh BUILDDIR GROUP: installs a group of npm packages into BUILDDIR/node-GROUP.
 set -eu
 folder=$1/node-$2
 case $2 in
@@ -9,7 +9,9 @@ tools)
         express@5.1.0
     ;;
 peer) set -- better-sqlite3@12 ;;
-*) echo 'usage: install-tools.sh BUILDDIR tools|peer' >&2; exit 2 ;;
+bundler) set -- esbuild@0.25.12 buffer@6.0.3 crc-32@1.2.2 path-browserify@1.0.1 ;;
+browser) set -- playwright-core@1.66.1 @sqlite.org/sqlite-wasm@3.55.0-build1 ;;
+*) echo 'usage: install-tools.sh BUILDDIR tools|peer|bundler|browser' >&2; exit 2 ;;
 esac
 [ "$(cat "$folder/installed" 2>/dev/null)" != "$*" ] || exit 0
 mkdir -p "$folder"

@@ -39,6 +39,13 @@ enum { OS_LISTEN_POLL_MS = -1, OS_IS_LINUX_PLATFORM = 1 };
 #define OS_COARSE_CLOCK CLOCK_MONOTONIC_COARSE
 #endif
 
+/* OS_HAS_THREADS: without them there is no background work, and a file cannot be shared. */
+#ifdef __wasm__
+enum { OS_HAS_THREADS = 0 };
+#else
+enum { OS_HAS_THREADS = 1 };
+#endif
+
 /* OS_USAGE_BLOCK_BYTES: the unit of I/O in getrusage, or 0 if it counts requests of any size. */
 #ifdef __APPLE__
 enum { OS_USAGE_BLOCK_BYTES = 0 };

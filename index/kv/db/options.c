@@ -3,10 +3,12 @@
 #include <inttypes.h>
 #include <string.h>
 #include <unistd.h>
+#include <sdb/share.h>
 
 #include "engine/base/memory_limit.h"
 #include "engine/base/processors.h"
 #include "engine/base/status.h"
+#include "engine/platform/os.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/core/merge.h"
 
@@ -44,6 +46,9 @@ static uint64_t within_memory(uint64_t bytes, uint64_t limit)
 /* Fills in the defaults that depend on the machine. */
 static void fit_machine(sdb_options *o)
 {
+    const unsigned sharing = SDB_OPEN_SHARED | SDB_OPEN_LAZY | SDB_OPEN_TAKE_TURNS;
+
+    if (!OS_HAS_THREADS) o->flags = (o->flags & ~sharing) | SDB_OPEN_NO_THREADS;
     const long processors = o->flags & SDB_OPEN_NO_THREADS ? 1 : sdb__processor_count();
     const uint64_t limit = sdb__memory_limit();
 

@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: Apache-2.0
+// A folder of the origin private file system (OPFS), with files that are opened ahead of their use.
+//
+// OPFS reads and writes synchronously, but opens, renames and removes only asynchronously. So the
+// files have numbers, called slots, and an index maps names to them (docs/format/browser.md).
+// SQLite's opfs-sahpool VFS has the same idea. The browser lets only one worker open the index.
+//
+// A slot that the index does not name is emptied before it is used.
+'use strict';
+
+const { SqliteError } = require('../../node/lib/errors');
+const { systemError } = require('../lib/host');
+const { readIndex, writeIndex } = require('./pool-index');
+
+/** @import { Names } from './pool-index' */
+
+/** The browser releases the files of a page that was closed or reloaded a little later. */
+const BUSY_WAIT_MS = 3000, BUSY_PAUSE_MS = 50;
+
+/** @param {FileSystemDirectoryHandle} folder @param {string} name @param {boolean} create */
+async function openFile(folder, name, create) {
+  const file = await folder.getFileHandle(name, { create });
+  for (const deadline = performance.now() + BUSY_WAIT_MS; ;) {
+    try {
+      return await file.createSyncAccessHandle();
+    } catch (error) {
+      // Safari reports a file in use as InvalidStateError.
+      if (!/^(NoModificationAllowed|InvalidState)Error$/.test(/** @type {Error} */ (error).name)) {
+        throw error;
+      }
+      if (performance.now() >= deadline) {
+        throw new SqliteError(`the storage "${folder.name}" is in use by another tab or worker; ` +
+          'close it there first', 'SQLITE_BUSY');
+      }
+    }
+    await new Promise(resolve => setTimeout(resolve, BUSY_PAUSE_MS));
+  }
+}
+
+class Pool {
+  #folder;
+  #index;
+  #sequence = 0n;
+  #spareCount;
+  /** @type {Map<number, FileSystemSyncAccessHandle>} */
+  #files = new Map();
+  /** @type {number[]} */
+  #spares = [];
+  #isRefilling = false;
+  /** @type {unknown} Why the index may not be what this pool has in memory. */
+  #failure = null;
+  /** @type {Names} As they were when the pool was opened. */
+  names = [];
+
+  /**
+   * @param {FileSystemDirectoryHandle} folder @param {FileSystemSyncAccessHandle} index
+   * @param {number} spareCount
+   */
+  constructor(folder, index, spareCount) {
+    this.#folder = folder;
+    this.#index = index;
+    this.#spareCount = spareCount;
+  }
+
+  /** @param {FileSystemDirectoryHandle} folder @param {number} spareCount */
+  static async open(folder, spareCount) {
+    const pool = new Pool(folder, await openFile(folder, 'index', true), spareCount);
+    try {
+      await pool.#load();
+    } catch (error) {
+      for (const file of [...pool.#files.values(), pool.#index]) file.close();
+      throw error;
+    }
+    return pool;
+  }
+
+  async #load() {
+    const slots = [], index = readIndex(this.#index);
+    for await (const name of this.#folder.keys()) if (/^\d+$/.test(name)) slots.push(Number(name));
+    const named = new Set(index?.names.map(([, slot]) => slot));
+    named.delete(null);
+    // The first index is durable before any slot exists.
+    if ((!index && slots.length) || slots.filter(slot => named.has(slot)).length < named.size) {
+      throw new SqliteError(`the storage "${this.#folder.name}" has a damaged index, or has lost ` +
+        'a file; it has not been changed', 'SQLITE_CORRUPT');
+    }
+    this.#sequence = index?.sequence ?? 0n;
+    this.names = index?.names ?? [];
+    if (index) this.#index.flush();
+    else this.store([]);
+    await this.#openSlots(slots);
+    for (const slot of slots) if (!named.has(slot)) this.giveBack(slot);
+    await this.#addSpares();
+  }
+
+  /** @param {number[]} slots */
+  async #openSlots(slots) {
+    const outcomes = await Promise.allSettled(slots.map(async slot =>
+      this.#files.set(slot, await openFile(this.#folder, `${slot}`, true))));
+    for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
+  }
+
+  /** A full quota refuses new files. The pool works without them, and take() names the cause. */
+  async #addSpares() {
+    /** @type {number[]} */
+    const slots = [];
+    for (let slot = 0; this.#spares.length + slots.length < this.#spareCount; slot++) {
+      if (!this.#files.has(slot)) slots.push(slot);
+    }
+    this.#isRefilling = true;
+    await this.#openSlots(slots).catch(error => console.warn('sdb cannot add files:', error));
+    this.#spares.unshift(...slots.filter(slot => this.#files.has(slot)));
+    this.#isRefilling = false;
+  }
+
+  /** @param {number} slot */
+  file(slot) {
+    return /** @type {FileSystemSyncAccessHandle} */ (this.#files.get(slot));
+  }
+
+  /** Returns the slot of an empty file. */
+  take() {
+    const slot = this.#spares.pop();
+    if (!this.#isRefilling && this.#spares.length < this.#spareCount * 3 / 4) this.#addSpares();
+    if (slot === undefined) {
+      throw systemError('ENOSPC', 'the storage has no spare file left; let the event loop run, ' +
+        'or raise the option "spareFiles"');
+    }
+    this.file(slot).flush(); // otherwise a power failure could bring back its earlier contents
+    return slot;
+  }
+
+  /** @param {number} slot No stored name may refer to it. */
+  giveBack(slot) {
+    if (this.#failure) return;
+    this.file(slot).truncate(0);
+    this.#spares.push(slot);
+  }
+
+  /** @param {Names} names */
+  store(names) {
+    if (this.#failure) throw this.#failure;
+    try {
+      writeIndex(this.#index, { sequence: this.#sequence + 1n, names });
+      this.#sequence++;
+    } catch (error) {
+      if (error instanceof DOMException) this.#failure = error;
+      throw error;
+    }
+  }
+}
+
+module.exports = { Pool };

@@ -1,0 +1,103 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# build-libraries.sh PREFIX FLAG...: compiles sdb's dependencies for WebAssembly, from Debian's
+# source packages, and puts their archives, headers and licences under PREFIX.
+#
+# emcc must be on PATH. apt runs with its own state, so the system is not changed.
+set -eu
+mkdir -p "${1:?usage: build-libraries.sh PREFIX FLAG...}"
+prefix=$(cd "$1" && pwd)
+shift
+flags="$* -O2 -DNDEBUG -w"
+work=$(mktemp -d "${TMPDIR:-/tmp}/sdb-wasm.XXXXXX")
+trap 'rm -rf "$work"' EXIT
+mkdir -p "$prefix/include" "$prefix/lib/pkgconfig" "$prefix/licenses" "$work/lists/partial"
+cd "$work"
+
+apt_sources()
+{
+    apt-get -q -o Dir::Etc::SourceList="$work/sources.list" -o Dir::Etc::SourceParts=/nonexistent \
+        -o Dir::State::Lists="$work/lists" -o Dir::Cache="$work" "$@"
+}
+
+# enter PACKAGE: changes to its unpacked source.
+enter()
+{
+    cd "$work/$1"-*/
+    cp debian/copyright "$prefix/licenses/$1"
+}
+
+# library NAME MODULE ARGUMENT...: compiles libNAME.a, and describes it to pkg-config as MODULE.
+library()
+{
+    name=$1 module=$2
+    shift 2
+    # shellcheck disable=SC2086 # a list
+    emcc $flags -c "$@"
+    emar crs "$prefix/lib/lib$name.a" ./*.o
+    printf '%s\n' "Name: $name" "Description: $name for WebAssembly" \
+        "Version: $(basename "$PWD" | sed 's/^[^-]*-\([0-9.]*[0-9]\).*/\1/')" \
+        "Libs: -l$name" >"$prefix/lib/pkgconfig/$module.pc"
+}
+
+# shellcheck disable=SC2016 # apt's own variables
+apt-get indextargets --format '$(REPO_URI) $(RELEASE) $(COMPONENT)' 'Origin: Debian' | sort -u |
+    sed 's/^/deb-src /' >sources.list
+[ -s sources.list ] || { echo "$0: apt lists no archive of Debian; run apt-get update" >&2; exit 1; }
+apt_sources update
+apt_sources source --only-source xxhash libzstd lz4 libmd utf8proc snowball zlib pcre2 snappy
+
+# Emscripten's C library lacks these macros.
+mkdir -p "$prefix/include/sys"
+cp "/usr/include/$(cc -print-multiarch)/sys/queue.h" "$prefix/include/sys"
+
+enter xxhash
+library xxhash libxxhash xxhash.c
+cp xxhash.h "$prefix/include"
+
+enter libzstd
+library zstd libzstd -Os -DZSTD_LEGACY_SUPPORT=0 lib/common/*.c lib/compress/*.c \
+    lib/decompress/*.c lib/dictBuilder/*.c
+cp lib/zstd.h lib/zstd_errors.h lib/zdict.h "$prefix/include"
+
+enter lz4
+library lz4 liblz4 lib/lz4.c
+cp lib/lz4.h "$prefix/include"
+
+enter libmd
+: >config.h
+library md libmd -I. -Iinclude -include endian.h src/md5.c src/sha1.c src/sha2.c
+cp include/md5.h include/sha1.h include/sha2.h "$prefix/include"
+
+enter utf8proc
+library utf8proc libutf8proc utf8proc.c
+cp utf8proc.h "$prefix/include"
+
+# Snowball's own compiler runs on this machine, and writes the stemmers.
+enter snowball
+make -s CC=cc CFLAGS=-O0 dist_libstemmer_c
+tar -xzf dist/libstemmer_c-*.tar.gz -C "$work"
+cd "$work"/libstemmer_c-*/
+library stemmer libstemmer -Os libstemmer/libstemmer_utf8.c runtime/*.c src_c/stem_UTF_8_*.c
+cp include/libstemmer.h "$prefix/include"
+
+enter zlib
+library z zlib -DHAVE_UNISTD_H adler32.c crc32.c deflate.c inffast.c inflate.c inftrees.c trees.c \
+    zutil.c compress.c uncompr.c
+cp zlib.h zconf.h "$prefix/include"
+
+enter pcre2
+cp src/config.h.generic src/config.h
+cp src/pcre2.h.generic src/pcre2.h
+cp src/pcre2_chartables.c.dist src/pcre2_chartables.c
+# shellcheck disable=SC2046 # a list
+library pcre2-8 libpcre2-8 -Os -DHAVE_CONFIG_H -DHAVE_MEMMOVE -DPCRE2_CODE_UNIT_WIDTH=8 \
+    -DSUPPORT_UNICODE $(printf '%s\n' src/pcre2_*.c |
+        grep -vE 'dftables|fuzzsupport|jit_(match|misc|test)|printint|ucptables')
+cp src/pcre2.h "$prefix/include"
+
+enter snappy
+sed 's/\${HAVE_SYS_UIO_H_01}/1/; s/\${[A-Z_]*}/0/' snappy-stubs-public.h.in >snappy-stubs-public.h
+library snappy snappy -fno-exceptions -fno-rtti snappy.cc snappy-c.cc snappy-sinksource.cc \
+    snappy-stubs-internal.cc
+cp snappy-c.h "$prefix/include"

@@ -1,0 +1,63 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# check.sh TARBALL: installs the WebAssembly package in an empty project, and tests it in Node.js
+# and in Chromium. `make check-node` lints its JavaScript.
+package=$1
+. "${srcdir:-.}/tests/infra/package/common.sh"
+tests=${top:?}/tests/wasm
+suites=${SDB_SUITES:-$top/../shared/suites}
+export SDB="${build:?}/sdb" KILLED_TABS="${KILLED_TABS:-100}"
+export NODE_PATH="$build/node-browser/node_modules:$build/node-tools/node_modules"
+
+# run_tests FILE...
+run_tests()
+{
+    for file; do
+        timeout 1800 node --expose-gc --require ./test/skip.js "$file" >log 2>&1
+        is $? 0 "$file: $(grep '^ok ' log | grep -vc '# SKIP') cases, $(grep -c '# SKIP' log) skipped" ||
+            grep -v '^ok ' log | sed 's/^/# /'
+        grep '^# .* tabs killed' log
+    done
+}
+
+# wrap PROGRAM: writes a script of the same name that runs it.
+wrap()
+{
+    printf '#!/bin/sh\nexec node "%s" "%s" "$@"\n' "$tests/run_program.js" \
+        "$build/wasm.dir/$1.wasm" >"${1##*/}"
+    chmod +x "${1##*/}"
+}
+
+for group in tools browser; do
+    must "the $group group is installed" sh "$top/bindings/node/install-tools.sh" "$build" $group
+done
+echo '{}' >package.json
+must "npm installs the package under the name sdb" \
+    npm install --no-audit --no-fund --offline --cache "${work:?}/cache" "sdb@file:$package"
+cp -R "$top/bindings/node/test" "$top/bindings/node/examples" . && chmod -R u+w test examples
+cp "$tests"/*.js "$tests/skipped.txt" test && mv test/browser.test.js test/chromium.js
+run_tests test/*.test.js
+
+wrap tests/compat/sql_runner
+wrap tests/sql/check_slt
+for replay in "sql $work/sql_runner" "node node_modules"; do
+    # shellcheck disable=SC2086 # two words
+    /usr/bin/python3 -B "$top/tests/compat/corpus/corpus.py" $replay >log 2>&1
+    is $? 0 "the ${replay%% *} corpus gets the recorded answers"
+    sed 's/^/# /' log
+done
+if [ -f "$suites/sql/slt-dev.tar.zst" ]; then
+    STRIDE=16 sh "$top/tests/sql/suite.sh" ./check_slt "$suites/sql/slt-dev.tar.zst" >log 2>&1
+    is $? 0 "the sample of sqllogictest passes"
+    grep -v '^ok ' log | tail -n 20 | sed 's/^#* */# /'
+else
+    skip "sqllogictest is not in $suites"
+fi
+
+require chromium
+run_tests test/chromium.js
+require mkdocs doxygen mandoc
+must "the site is built" sh "$top/build-aux/site/build.sh" site "$work/node_modules/sdb"
+node "$tests/try_page.js" site "$SDB" >log 2>&1
+is $? 0 "the page Try sdb: $(grep -c '^ok ' log) cases" || grep -v '^ok ' log | sed 's/^/# /'
+done_testing
