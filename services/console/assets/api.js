@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* api.js: requests to the server, with the token of this browser tab. */
+import {MAX_CHARACTERS, MAX_ROWS} from "./connection.js";
 import {fromJson, membersOf, splitJson, toJson} from "./values.js";
 
 const TOKEN_KEY = "sdb-token";
-const MAX_ROWS = 100000;
-const MAX_CHARACTERS = 16 << 20;
 
 /** Stores the token, or forgets it if it is empty. @param {string} token */
 export function setToken(token) {
@@ -103,8 +102,12 @@ export async function exactQuery(path, json, signal) {
     rows: splitJson(membersOf(text).get("rows")).map((row) => splitJson(row).map(fromJson))};
 }
 
+/** @param {string} sql @param {AbortSignal} [signal] */
+export const runQuery = (sql, signal) =>
+  exactQuery("v1/sql", JSON.stringify({sql, tag_vectors: true}), signal);
+
 /**
- * Like exactQuery, but the server refuses any write, with the code "readonly".
+ * Like runQuery, but the server refuses any write, with the code "readonly".
  * @param {string} sql @param {string[]} params @param {AbortSignal} [signal]
  */
 export const readQuery = (sql, params, signal) =>
@@ -113,8 +116,3 @@ export const readQuery = (sql, params, signal) =>
 /** @param {string} sql @param {Array} values exact values @returns {string} */
 export const statementJson = (sql, values) =>
   `{"sql":${toJson(sql)},"params":[${values.map(toJson)}]}`;
-
-/** @param {string} name @returns {string} the name as an SQL identifier */
-export function quoted(name) {
-  return `"${name.replace(/"/g, '""')}"`;
-}

@@ -40,7 +40,7 @@ export function exportButtons(load, error) {
     ([title, extension, format]) => button(`Export ${title}`, error.guard(async () => {
       const result = await load();
       if (result.truncated)
-        throw new Error("The result exceeds 100,000 rows or 16 MiB. Use sdb export URL instead.");
+        throw new Error("The result exceeds 100,000 rows or 16 MiB. Use sdb export instead.");
       saveLines(`result.${extension}`, format(result));
     })));
 }

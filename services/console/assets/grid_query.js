@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * grid_query.js: a grid's source for a query. The server sorts, filters and counts, so types and
- * collations apply, and the result may have any size. Every request is read-only.
+ * grid_query.js: a grid's source for a query. The database sorts, filters and counts, so types
+ * and collations apply, and the result may have any size. Every request is read-only.
  */
-import {readQuery} from "./api.js";
 
 /** @typedef {import("./grid.js").View} View */
 
@@ -29,15 +28,16 @@ function aggregates(name) {
 }
 
 /**
+ * @param {import("./connection.js").Read} read
  * @param {string} sql one query without parameters
  * @param {string[]} columns its column names, which may repeat
  * @param {import("./grid.js").Rows} [loaded] its first rows, if they have been read
  * @returns {import("./grid.js").Source}
  */
-export function querySource(sql, columns, loaded) {
+export function querySource(read, sql, columns, loaded) {
   const names = columns.map((_, i) => `c${i}`);
   /** @param {string} list @param {View} view @param {string} tail @param {AbortSignal} signal */
-  const select = (list, {filters}, tail, signal) => readQuery(
+  const select = (list, {filters}, tail, signal) => read(
     `WITH "sdb grid"(${names}) AS (${sql}\n) SELECT ${list} FROM "sdb grid" ` +
       `${filters.length ? "WHERE" : ""} ${filters.map(condition).join(" AND ")} ${tail}`,
     filters.map(({operand}) => operand).filter((operand) => typeof operand === "string"), signal);

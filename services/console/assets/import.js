@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* import.js: reads a dropped or chosen file. Each import is one request, and so is atomic. */
-import {postText, query, quoted, statementJson} from "./api.js";
-import {button, element} from "./dom.js";
+import {postText, query, statementJson} from "./api.js";
+import {element} from "./dom.js";
+import {acceptDrops, fileButton} from "./file_input.js";
 import {openForm} from "./form.js";
 import {jsonType, textType} from "./import_types.js";
 import {isScoped} from "./scope.js";
+import {quoted} from "./sql_text.js";
 import {FORMULA, checkedJson, fromHex, fromJson, isInteger, membersOf, splitJson, toText, utf8}
   from "./values.js";
 
@@ -160,23 +162,11 @@ async function readText(file) {
  * @param {function(string, string, string): Promise} load takes destination, text and file name
  */
 export function importButton(section, kind, load) {
-  const chooser = element("input", {type: "file"});
-  const ask = (files) => Array.from(files).reverse().forEach((file) => {
+  const ask = (files) => files.reverse().forEach((file) => {
     const name = element("input", {required: true, value: file.name.replace(/\.\w+$/, "")});
     openForm(section, `Import ${file.name}`, [[`${kind} (new or existing)`, name]],
       {Import: async () => load(name.value, await readText(file), file.name)});
   });
-  chooser.onchange = () => {
-    ask(chooser.files);
-    chooser.value = "";
-  };
-  for (const type of /** @type {const} */ (["dragover", "dragleave", "drop"]))
-    section.addEventListener(type, (event) => {
-      if (!event.dataTransfer.types.includes("Files")) return;
-      event.preventDefault();
-      event.stopPropagation();
-      section.classList.toggle("dropping", type === "dragover");
-      if (type === "drop") ask(event.dataTransfer.files);
-    }, true);
-  return Object.assign(button("Import…", () => chooser.click()), {title: "Or drop a file here"});
+  acceptDrops(section, ask);
+  return Object.assign(fileButton("Import…", ask), {title: "Or drop a file here"});
 }

@@ -3,7 +3,7 @@
  * import_types.js: the column types of a new table in the standard dialect. They are those that
  * `sdb import` infers, for the spellings that SQL itself accepts. "" is a column without a type.
  */
-import {quoted} from "./api.js";
+import {quoted} from "./sql_text.js";
 import {fromJson, isInteger, membersOf, splitJson} from "./values.js";
 
 const DEPTH_MAX = 32;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* panel_documents.js: finds and edits documents. They stay JSON text, which keeps their types. */
-import {exactQuery, postText, quoted, statementJson} from "./api.js";
+import {exactQuery, postText, statementJson} from "./api.js";
 import {button, element, errorLine, labelled, searchBar, setChoices, toolbar} from "./dom.js";
 import {saveLines} from "./export.js";
 import {openForm} from "./form.js";
@@ -8,6 +8,7 @@ import {importButton, readObjects} from "./import.js";
 import {resultTable} from "./results.js";
 import {tablesUsing} from "./schema.js";
 import {grantedNames, isScoped} from "./scope.js";
+import {quoted} from "./sql_text.js";
 import {checkedJson, membersOf} from "./values.js";
 
 const PAGE = 50;

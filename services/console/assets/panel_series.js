@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* panel_series.js: charts a column of a series table over time. */
-import {query, quoted} from "./api.js";
+import {query} from "./api.js";
 import {LINES_MAX, timeChart} from "./charts.js";
 import {element, errorLine, setChoices} from "./dom.js";
 import {columnsOf, tablesUsing} from "./schema.js";
+import {quoted} from "./sql_text.js";
 
 const POINTS_MAX = 300;
 const BUCKET_SECONDS = [1, 5, 15, 60, 300, 900, 3600, 6 * 3600, 86400];

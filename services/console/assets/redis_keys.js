@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* redis_keys.js: lists the Redis keys of a keyspace, and the contents of each type, through SQL. */
-import {query} from "./api.js";
+import {query, readQuery} from "./api.js";
 import {button} from "./dom.js";
 import {openViewer} from "./form.js";
 import {Grid} from "./grid.js";
@@ -30,8 +30,8 @@ const textLiteral = (text) => `'${text.replace(/'/g, "''")}'`;
  */
 function gridOf(columns, from, action) {
   const names = Object.keys(columns);
-  return new Grid(names, querySource(`SELECT ${Object.values(columns)} FROM ${from}`, names),
-    action);
+  return new Grid(names,
+    querySource(readQuery, `SELECT ${Object.values(columns)} FROM ${from}`, names), action);
 }
 
 /** A scoped token, or a build without Redis, lacks the functions. @returns {Promise<string[]>} */

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* row_editor.js: lists the rows of a table, and edits one by its primary key or rowid. */
-import {exactQuery, quoted, statementJson} from "./api.js";
+import {exactQuery, readQuery, statementJson} from "./api.js";
 import {button, element, labelled, searchBar, setChoices} from "./dom.js";
 import {openForm} from "./form.js";
 import {Grid} from "./grid.js";
 import {querySource} from "./grid_query.js";
 import {columnsOf} from "./schema.js";
+import {quoted} from "./sql_text.js";
 import {checkedJson, fromHex, isInteger, toJson, toText} from "./values.js";
 
 const run = (sql, values = []) => exactQuery("v1/sql", statementJson(sql, values));
@@ -85,7 +86,7 @@ export async function rowEditor(section, table) {
   function newGrid() {
     const sql = `SELECT ${names.map(quoted)}, ${key} FROM ${quoted(table)} ` +
       `WHERE (${filter.value.trim() || 1}\n)`;
-    return new Grid(names, querySource(sql, [...names, ...key]),
+    return new Grid(names, querySource(readQuery, sql, [...names, ...key]),
       (row) => button("Edit", () => edit(row)));
   }
 

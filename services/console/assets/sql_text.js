@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* sql_text.js: finds the statements in a text. */
+/* sql_text.js: finds the statements in a text, and quotes names. */
 
 /* A semicolon, or any token that can contain one. */
 const TOKENS = /;|'[^']*'?|"[^"]*"?|`[^`]*`?|\[[^\]]*\]?|--[^\n]*|\/\*[^]*?(?:\*\/|$)/g;
@@ -21,11 +21,16 @@ export function statementAt(text, cursor) {
 
 /**
  * Returns the only statement if it has the form of a subquery, and otherwise "". It may still
- * write, which only the server can tell.
+ * write, which only the database can tell.
  * @param {string} text @returns {string}
  */
 export function soleQuery(text) {
   const [first, second] = statementsOf(text);
   return first && !second && /^[\s(]*(SELECT|WITH|FROM|VALUES)\b/i.test(first.words)
     ? first.sql : "";
+}
+
+/** @param {string} name @returns {string} the name as an SQL identifier */
+export function quoted(name) {
+  return `"${name.replace(/"/g, '""')}"`;
 }

@@ -190,7 +190,8 @@ def fuzz_sources(page) -> None:
         const literal = () => `'${text().replaceAll("'", "''")}'`;
         const values = [...numbers, "NULL", "x'61'", ...Array.from({length: 40}, literal)];
         const sql = `VALUES ${values.map((value) => `(${value})`)}`;
-        const sources = [loadedSource(await readQuery(sql, [])), querySource(sql, ["v"])];
+        const sources =
+          [loadedSource(await readQuery(sql, [])), querySource(readQuery, sql, ["v"])];
         for (let i = 0; i < 150; i++) {
           const input = pick(["", "", "=", "<>", "<", "<=", ">", ">= "]) + text();
           const view = {filters: parseFilter(input, 0), sort: {column: 0, descends: i % 2}};
