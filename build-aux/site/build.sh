@@ -1,10 +1,11 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# build.sh OUTPUT: builds the manual and the C reference as a static site, and checks its links.
+# build.sh OUTPUT [PACKAGE]: builds the manual and the C reference as a static site, and checks its
+# links. PACKAGE is the folder that `make wasm` fills. The "Try sdb" page is left out without it.
 #
 # It needs no configured build. OUTPUT must be new, empty or an earlier site, which is replaced.
 set -eu
-[ $# -eq 1 ] || { echo "usage: $0 OUTPUT" >&2; exit 2; }
+[ $# -eq 1 ] || [ $# -eq 2 ] || { echo "usage: $0 OUTPUT [PACKAGE]" >&2; exit 2; }
 output=$1
 here=$(cd "$(dirname "$0")" && pwd)
 src=$(cd "$here/../.." && pwd)
@@ -24,6 +25,11 @@ trap 'rm -rf "$temp"' EXIT
 trap 'exit 130' INT TERM
 
 python3 -B "$here/stage.py" "$src" "$temp/pages"
+if [ $# -eq 2 ]; then
+    python3 -B "$here/try_page.py" "$src" "$temp/pages" "$2"
+else
+    echo "site: the Try sdb page is left out, because no WebAssembly package was given"
+fi
 cp "$here/site.css" "$temp/pages"
 cp "$here/mkdocs.yml" "$temp"
 python3 -B "$here/navigation.py" "$temp/pages" >>"$temp/mkdocs.yml"

@@ -13,6 +13,7 @@ from typing import Union
 
 Entries = list[Union[str, dict[str, Union[str, 'Entries']]]]
 INDEX = 'docs/README.md'
+TRY_PAGE = 'try/index.html'
 TITLED_FOLDERS = {'docs/design': 'Design notes', 'docs/format': 'Formats'}
 
 
@@ -41,6 +42,8 @@ def navigation() -> Entries:
     parts: Entries = []
     part = group = add_section(parts, 'Home')
     group += [{'Overview': 'README.md'}, {'Contents': INDEX}]
+    if Path(TRY_PAGE).exists():
+        parts.append({'Try sdb': TRY_PAGE})
     listed = {'README.md', INDEX}
     for line in Path(INDEX).read_text(encoding='utf-8').splitlines():
         if line.startswith('## '):

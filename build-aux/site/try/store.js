@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * store.js: keeps the page's one database in a folder, and replaces it atomically.
+ *
+ * Each database has a generation number N, and its files are named "N.…". The marker "N.ready" is
+ * written after the database has been created or checked. The highest marker names the current
+ * generation, so a refused file or a closed tab leaves the earlier database in place.
+ */
+
+/** @typedef {import("./sdb.js").Database} Database */
+
+const GENERATION = /^\d+\.(sdb|ready)/;
+
+export class Store {
+  /** @param {import("./sdb.js").Sdb} sdb @param {string} folder ends with a slash */
+  constructor(sdb, folder) {
+    this.sdb = sdb;
+    this.folder = folder;
+    this.generation = Math.max(0, ...sdb.files.list(folder)
+      .filter((name) => /^\d+\.ready$/.test(name)).map((name) => parseInt(name, 10)));
+    /** @type {?Database} */
+    this.opened = null;
+    this.removeOtherGenerations();
+  }
+
+  /** The current database, which the first use opens or creates. @returns {Database} */
+  get db() {
+    if (!this.generation) return this.replace(null);
+    this.opened = this.opened ??
+      new this.sdb.Database(`${this.folder}${this.generation}.sdb`, {fileMustExist: true});
+    return this.opened;
+  }
+
+  removeOtherGenerations() {
+    const {files} = this.sdb;
+    const isOther = (/** @type {string} */ name) =>
+      GENERATION.test(name) && parseInt(name, 10) !== this.generation;
+    /* Removing a database also removes its log, so each step needs a new list. */
+    for (let name; (name = files.list(this.folder).find(isOther));)
+      files.remove(this.folder + name);
+  }
+
+  /** @param {?Uint8Array} bytes a database file, or null for an empty database */
+  replace(bytes) {
+    const {Database, files} = this.sdb;
+    const stem = `${this.folder}${this.generation + 1}`;
+    let db;
+    try {
+      if (bytes) files.write(`${stem}.sdb`, bytes);
+      db = new Database(`${stem}.sdb`, bytes ? {fileMustExist: true} : {dialect: "standard"});
+      const verdict = db.pragma("quick_check", {simple: true});
+      if (verdict !== "ok") throw new Error(`the file is damaged: ${verdict}`);
+      files.write(`${stem}.ready`, new Uint8Array(1));
+    } catch (error) {
+      db?.close();
+      this.removeOtherGenerations();
+      throw error;
+    }
+    const earlier = this.opened;
+    this.opened = db;
+    this.generation++;
+    earlier?.close();
+    this.removeOtherGenerations();
+    return db;
+  }
+}
