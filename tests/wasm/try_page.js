@@ -316,13 +316,16 @@ const tests = {
     await tab.start(`${ENDLESS} SELECT count(*) FROM n`);
     await tab.stop();
     assert.deepEqual(await tab.query("SELECT a FROM t"), ["1"]);
+    await tab.start(`${ENDLESS} SELECT count(*) FROM n`);
+    await tab.reload();
+    assert.deepEqual(await tab.query("SELECT a FROM t"), ["1"]);
   },
 
   async "results are bounded, and say so"(tab) {
     await tab.start(`${ENDLESS} SELECT i FROM n`);
     await tab.see(".toolbar [role=status]", "More than 100,000 rows");
     await tab.start("SELECT 1");
-    await tab.see("#activity", "previous result");
+    await tab.see("#activity", "earlier query");
     await tab.stop();
     await tab.query("SELECT 1; SELECT repeat('x', 1000000) FROM generate_series(1, 40)");
     await tab.see(".range", "of the first 17");
@@ -381,6 +384,8 @@ const tests = {
     await page.emulateMedia({colorScheme: "light"});
     await tab.reload();
     await tab.screenshot("narrow");
+    await tab.click("an example from the guide");
+    assert.equal(await focused(), readGuide().examples[0].chapter);
   },
 };
 

@@ -61,9 +61,11 @@ export class Engine extends EventTarget {
     return Boolean(this.worker && this.requests.length);
   }
 
-  /** Whether a request waits for one whose result is no longer wanted. */
+  /** Whether an action of the visitor waits for a query, such as the count of a grid. */
   get isBlocked() {
-    return this.isBusy && this.requests.length > 1 && Boolean(this.requests[0].signal?.aborted);
+    const [first, ...waiting] = this.requests;
+    const signal = this.worker && first?.signal;
+    return signal ? waiting.some(({method}) => signal.aborted || method !== "read") : false;
   }
 
   /** @param {?Uint8Array} [content] replaces the database; null is an empty one */

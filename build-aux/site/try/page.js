@@ -8,7 +8,7 @@ import {SqlWorkspace} from "./sql_workspace.js";
 import {workerConnection} from "./worker_connection.js";
 
 const STOPPED = "Stopped. Commits were kept, and an open transaction was rolled back.";
-const BLOCKED = "Still working on the previous result. Press Stop to end that.";
+const BLOCKED = "Waiting for an earlier query. Press Stop to end it.";
 
 /** @param {string} id @returns {HTMLElement} */
 export const byId = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
@@ -20,6 +20,7 @@ export class Page {
     this.engine = engine;
     this.db = workerConnection(engine);
     this.section = byId("panel-sql");
+    this.offeredSql = ""; /* the notice stays until other SQL runs */
     this.welcome = byId("welcome");
     this.notice = element("div", {id: "notice", role: "status"});
     this.activity = element("span", {id: "activity", className: "warning", role: "status"});
@@ -28,13 +29,17 @@ export class Page {
     this.workspace = new SqlWorkspace(this.section, this.db, {
       tools: [this.stopButton, importer, this.activity],
       cancelled: STOPPED,
-      /* A script that fails, or a query that calls a function, may also change the schema. */
-      onRunning: (isRunning) => void (isRunning || this.workspace.schema.refresh()),
+      onRunning: (isRunning) => this.onRunning(isRunning),
     });
     const {node, schema} = this.workspace;
     node.prepend(this.notice);
     this.section.append(schema.node); /* after the editor, for the keyboard and narrow screens */
-    schema.node.append(exampleList(this, guide));
+    const examples = exampleList(this, guide);
+    schema.node.append(examples);
+    byId("to-examples").onclick = () => {
+      examples.querySelector("summary")?.focus();
+      examples.scrollIntoView();
+    };
     byId("actions").append(
       button("Download", this.guard("download the database",
         async () => saveDatabase((await engine.call("serialize", [])).value))),
@@ -61,6 +66,7 @@ export class Page {
   edit(sql) {
     const {editor} = this.workspace;
     editor.setValue(sql);
+    this.offeredSql = sql;
     editor.setCursor(editor.lineCount(), 0);
     this.focusEditor();
   }
@@ -78,6 +84,13 @@ export class Page {
     this.welcome.hidden = false;
     this.workspace.show("", this.welcome);
     this.workspace.schema.refresh();
+  }
+
+  /** @param {boolean} isRunning */
+  onRunning(isRunning) {
+    /* A script that fails, or a query that calls a function, may also change the schema. */
+    if (!isRunning) this.workspace.schema.refresh();
+    else if (this.workspace.editor.getValue() !== this.offeredSql) this.notify();
   }
 
   stop() {

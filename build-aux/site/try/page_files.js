@@ -15,6 +15,7 @@ const DATA_FILE = /^([^]*)\.(csv|tsv|json|jsonl|ndjson|geojson|parquet)(\.gz|\.z
 /** @type {Record<string, string|undefined>} by extension; the others are JSON */
 const READERS =
   {csv: "read_csv", tsv: "read_csv", geojson: "read_geojson", parquet: "read_parquet"};
+const [IMPORT_FOLDER, IMPORT_PREFIX] = ["/tmp/", "import_"];
 const DOWNLOAD_NAME = "try.sdb";
 
 /** @param {File} file @returns {Promise<Uint8Array>} */
@@ -36,8 +37,8 @@ async function unusedTableName({db}, stem) {
 }
 
 /**
- * If the file is refused, it stays in memory and the editor gets the statement, to which the
- * visitor can add the option that the error names.
+ * If the file is refused, it stays in memory until the next import. The editor gets the statement,
+ * to which the visitor can add the option that the error names.
  * @param {Page} page @param {File} file @returns {Promise<Array<Node|string>>} the report
  */
 async function importTable(page, file) {
@@ -46,9 +47,12 @@ async function importTable(page, file) {
   if (!extension) throw new Error("its name must end in .csv, .tsv, .json, .jsonl or .parquet.");
   const bytes = await bytesOf(file);
   const table = await unusedTableName(page, stem);
-  const path = `/tmp/import_${table}.${(extension + compression).toLowerCase()}`;
+  const suffix = (extension + compression).toLowerCase();
+  const path = `${IMPORT_FOLDER}${IMPORT_PREFIX}${table}.${suffix}`;
   const reader = READERS[extension.toLowerCase()] ?? "read_json";
   const create = `CREATE TABLE ${quoted(table)} AS SELECT * FROM ${reader}('${path}');`;
+  const removeImports = () => engine.call("removeFiles", [IMPORT_FOLDER, IMPORT_PREFIX]);
+  await removeImports();
   await engine.call("writeFile", [path, bytes]);
   const result = await db.run(create).catch((error) => {
     if (error.name === "AbortError") throw error;
@@ -56,7 +60,7 @@ async function importTable(page, file) {
     workspace.show("");
     throw new Error(`${error.message}\nThe editor has the statement, so you can add options.`);
   });
-  await engine.call("removeFile", [path]);
+  await removeImports();
   const query = `SELECT * FROM ${quoted(table)};`;
   page.edit(query);
   await workspace.run(query);
@@ -71,11 +75,15 @@ export const saveDatabase = (bytes) =>
 /** @param {Page} page @param {?File} file a database, or null for an empty one */
 export function replaceDatabase(page, file) {
   async function replace() {
-    await page.engine.call("replace", [file && await bytesOf(file)]);
+    try {
+      await page.engine.call("replace", [file && await bytesOf(file)]);
+    } catch (failure) {
+      throw new Error(`Cannot replace the database: ${/** @type {Error} */ (failure).message}`);
+    }
     page.reset(file ? `Opened ${file.name}.` : "The database is empty.");
   }
   const warning = element("span", {},
-    "This deletes the current database. To keep it, close this dialog and download it first.");
+    "This deletes the current database. To keep it, download it first.");
   openForm(page.section, file ? `Open ${file.name}` : "Start a new database", [["", warning]],
     {"Replace the database": replace});
 }
@@ -96,9 +104,11 @@ export async function takeFiles(page, files) {
     try {
       report.push(...await importTable(page, file));
     } catch (failure) {
-      const {name, message} = /** @type {Error} */ (failure);
+      const {message} = /** @type {Error} */ (failure);
       report.push(element("p", {className: "error"}, `Cannot import ${file.name}: ${message}`));
-      if (name === "AbortError") break;
+      const rest = files.slice(files.indexOf(file) + 1).map(({name}) => name);
+      if (rest.length) report.push(element("p", {}, `Also not imported: ${rest.join(", ")}`));
+      break;
     }
   }
   page.notify(...report);

@@ -53,8 +53,11 @@ const methods = {
   read: (sql, params) => runReadOnly(store.db, sql, params),
   /** @param {string} path @param {Uint8Array} bytes */
   writeFile: (path, bytes) => store.sdb.files.write(path, bytes),
-  /** @param {string} path */
-  removeFile: (path) => store.sdb.files.remove(path),
+  /** @param {string} folder @param {string} prefix of the names of the files */
+  removeFiles(folder, prefix) {
+    const {files} = store.sdb;
+    for (const name of files.list(folder)) if (name.startsWith(prefix)) files.remove(folder + name);
+  },
   /** @param {?Uint8Array} bytes */
   replace(bytes) {
     store.replace(bytes);
