@@ -8,7 +8,6 @@ import {readRows} from "./rows.js";
 const TOKEN = /\s+|--[^\n]*|\/\*[^]*?(?:\*\/|$)|'[^']*'?|"[^"]*"?|`[^`]*`?|\w+|[^]/y;
 const BLANK = /^(\s|--|\/\*)/;
 const TRIGGER = /^(EXPLAIN (QUERY PLAN )?)?CREATE (OR REPLACE )?(TEMP(ORARY)? )?TRIGGER /i;
-const CYPHER_CALL = /\bcypher"?\s*\(/i;
 const HEAD_TOKENS = 9;
 
 /**
@@ -90,9 +89,6 @@ export function runScript(db, script, onCommit) {
  * @param {Database} db @param {string} sql @param {string[]} params
  */
 export function runReadOnly(db, sql, params) {
-  /* query_only does not stop the writes of cypher(). */
-  if (CYPHER_CALL.test(sql))
-    throw Object.assign(new Error("cypher() may write"), {code: "SQLITE_READONLY"});
   const earlier = db.pragma("query_only", {simple: true});
   db.exec("PRAGMA query_only = 1");
   try {

@@ -123,6 +123,9 @@ START_TEST(a_failed_statement_changes_nothing)
     RETURNS("MATCH (n) RETURN count(*)", "0");
     DO("PRAGMA query_only = 1");
     expect_error(sql, "CREATE ()", SDB_READONLY, "");
+    ck_assert_int_eq(sdb_sql_exec(sql, "SELECT * FROM cypher('CREATE ()')", NULL, NULL),
+                     SDB_READONLY);
+    RETURNS("MATCH (n) RETURN count(*)", "0");
     cypher_close(sql);
 }
 END_TEST
