@@ -35,6 +35,11 @@ def replace_rows(page: str, label: str, rows: Sequence[Sequence[str]]) -> str:
     return page[:old.start()] + "\n".join(map(row, rows)) + page[old.end():]
 
 
+def find_block(page: str, name: str) -> re.Match[str]:
+    """Group 1 is the text between the block's markers."""
+    return find(rf"^<!-- {name} begin.*\n([\s\S]*?)^<!-- {name} end -->", page)
+
+
 def replace_block(page: str, name: str, text: str) -> str:
-    old = find(rf"^<!-- {name} begin.*\n([\s\S]*?)^<!-- {name} end -->", page)
+    old = find_block(page, name)
     return f"{page[:old.start(1)]}\n{text}\n\n{page[old.end(1):]}"

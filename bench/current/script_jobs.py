@@ -13,8 +13,9 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from bench_process import Run, describe, execute
-from markdown_tables import read_rows, table
+from markdown_tables import find_block, read_rows, table
 
+PUBLISHED = Path(__file__).resolve().parents[2] / "docs/performance-jobs.md"
 MIB = 1 << 20
 KEY_SIZE, VALUE_SIZE = 20, 400
 ENGINES = ["sdb-lsm", "sdb", "rocksdb", "lmdb"]
@@ -138,7 +139,13 @@ def setup(options: argparse.Namespace) -> str:
 
 
 def kept_rows(path: Path, heading: str) -> dict[tuple[str, ...], list[str]]:
-    text = path.read_text("utf-8")
+    """Returns the rows of the last run's table, or of the published one if there was no run."""
+    if path.exists():
+        text = path.read_text("utf-8")
+    else:
+        path = PUBLISHED
+        text = find_block(path.read_text("utf-8"), "script")[1].lstrip()
+    print(f"keeping the other rows of {path}", file=sys.stderr)
     if not text.startswith(heading):
         raise ValueError(f"--keep needs the machine, engines and options of {path}, "
                          f"but this run has:\n{heading.strip()}")
@@ -159,7 +166,8 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--sync", action="store_true", help="commit durably, except in loads")
     parser.add_argument("--buffered", action="store_true", help="let 10x use the kernel's cache")
     parser.add_argument("--keep", action="store_true",
-                        help="keep the rows of the last table that this run does not measure")
+                        help="keep the rows that this run does not measure: those of the last "
+                             "run, or else of docs/performance-jobs.md")
     parser.add_argument("--out", type=Path, default=Path("bench-rocksdb.dir"))
     options = parser.parse_args()
     if min(options.duration, options.cache_mb, *options.threads) < 1 or options.write_mb < 0:

@@ -21,6 +21,9 @@ like "$status:$out" "0:*$kept*" "--keep leaves the rows of other jobs"
 is "$(grep -c fillseq bench-rocksdb.dir/table.md)" 1 "and replaces those of its own"
 script_jobs --keep --jobs=bulkload --cache-mb=2
 like "$status:$err" '1:*--keep needs*' "rows with different settings are not mixed"
+script_jobs --keep --jobs=bulkload --out=fresh.dir
+like "$status:$err" '1:*--keep needs*docs/performance-jobs.md*' \
+    "without an earlier run, --keep compares its settings with the published table"
 script_jobs --jobs=readrandom --threads=999
 like "$status:$out" '1:*| filluniquerandom |*| readrandom | sdb-lsm | 999 | 120 | FAILED |*' \
     "a read gets its load, and a failure is shown"
