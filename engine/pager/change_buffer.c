@@ -4,7 +4,8 @@
  *
  * When a page is written, its free capacity is noted. While it is not cached, changes within that
  * capacity collect in a hash table. A full buffer is emptied in page order: a batch of pages is
- * read in parallel and written together, with several changes for each.
+ * read in parallel and written together, with several changes for each. A background thread does
+ * that shortly before the buffer is full, and a commit only if the thread has fallen behind.
  *
  * Changes are stored in cells of one size, in a mapping of their own. A general allocator would
  * fragment, and would not return the memory to the cache.
@@ -39,6 +40,7 @@ enum {
     MEMORY_SHARE = 8,      /* and 1/8 of the memory: a recovery on a full disk may hold them */
     RESERVE_CACHES = 2,    /* free disk space for a checkpoint, in caches */
     LIMIT_INTERVAL = 64,   /* replaced images between two checks of those limits */
+    HEADROOM_SHARE = 32,   /* of the buffer, which the background thread keeps free */
     IDLE_SECONDS = 2,
     CAPACITY_UNITS = 256,  /* in a page */
     BUCKETS_PER_FRAME = 4,
@@ -379,20 +381,43 @@ static void limit_replaced(struct pager *p)
     b->replaced_max = bytes / p->at.page_size;
 }
 
+/* Returns the goal for write_until that leaves `cells` free, or 0 if they are free already. */
+static uint64_t plan_room_locked(struct pager *p, uint64_t cells)
+{
+    const struct change_buffer *b = &p->changes;
+
+    if (b->used_cells + cells > b->max_cells) grow_locked(p);
+    if (b->used_cells + cells <= b->max_cells) return 0;
+    return b->freed_cells + b->used_cells + cells - b->max_cells;
+}
+
 void sdb__change_buffer_prepare(struct pager *p, const struct change_format *format, uint64_t bytes)
 {
     struct change_buffer *b = &p->changes;
-    uint64_t cells = 2 * cells_for(bytes + CHANGE_MAX), goal = 0; /* cells are partly empty */
+    uint64_t cells = 2 * cells_for(bytes + CHANGE_MAX), goal; /* cells are partly empty */
 
     limit_replaced(p);
     (void)pthread_mutex_lock(&p->map_lock);
     if (!b->buckets && p->evicted && b->replaced_max) enable_locked(p, format);
     if (cells > b->max_cells / 2) cells = b->max_cells / 2;
-    if (b->used_cells + cells > b->max_cells) grow_locked(p);
-    if (b->used_cells + cells > b->max_cells)
-        goal = b->freed_cells + b->used_cells + cells - b->max_cells;
+    goal = plan_room_locked(p, cells);
     (void)pthread_mutex_unlock(&p->map_lock);
     if (goal) ASIDE(write_until(p, goal));
+}
+
+bool sdb__change_buffer_write_ahead(struct pager *p)
+{
+    const struct change_buffer *b = &p->changes;
+    sdb_status status = SDB_OK;
+    uint64_t goal;
+    bool is_filling;
+
+    (void)pthread_mutex_lock(&p->map_lock);
+    goal = plan_room_locked(p, b->max_cells / HEADROOM_SHARE);
+    is_filling = !b->idle_since_ns && b->used_cells > b->max_cells / 4 * 3;
+    (void)pthread_mutex_unlock(&p->map_lock);
+    if (goal) ASIDE(status = write_until(p, goal));
+    return is_filling && status == SDB_OK;
 }
 
 sdb_status sdb__change_buffer_drain(struct pager *p)

@@ -27,6 +27,13 @@ struct change_format {
 void sdb__change_buffer_prepare(struct pager *p, const struct change_format *format,
                                 uint64_t bytes);
 
+/*
+ * Writes pages until a small part of the buffer is free, so that commits need not. The caller holds
+ * no latch. Returns true if the call should be repeated at once: it did not fail, the buffer is
+ * nearly full, and a change was added since the last sdb__change_buffer_poll.
+ */
+bool sdb__change_buffer_write_ahead(struct pager *p);
+
 /* Changes that are expected to be added. It is empty while `cells` is 0, whatever the rest is. */
 struct change_plan {
     uint64_t cells;

@@ -38,6 +38,7 @@ enum { GIVE_BACK_MOST = 256 * 1024 * 1024 }; /* bytes of holes that a checkpoint
 enum { MERGED_TIMES = 4 }; /* checkpoint_bytes: when merges have written so much one is due, too */
 enum { LOG_CACHES = 4 };   /* times the cache: the log of commits that would miss it in a replay */
 enum { REDO_PER_LOG_BYTE = 8 }; /* a replay processes large values so much faster than the log */
+enum { WRITE_AHEAD_MS = 1 }; /* between two looks at a change buffer that is filling up */
 enum { KEEPER_STACK_BYTES = 512 * 1024 };
 
 /* Whether a snapshot may be made, or dropped. */
@@ -446,11 +447,23 @@ static sdb_status checkpoint_in_background(sdb_db *db)
                                   sdb__db_checkpoint_kind(db, CHECKPOINT_BACKGROUND, NULL));
 }
 
+/* Makes room in the change buffer ahead of commits. Returns true if they are filling it again. */
+static bool write_buffered_pages(sdb_db *db)
+{
+    bool is_filling;
+
+    if (db->readonly || sdb__change_buffer_is_empty(db->pager) || !sdb__share_hold_quietly(db))
+        return false;
+    is_filling = sdb__change_buffer_write_ahead(db->pager);
+    sdb__share_release(db);
+    return is_filling;
+}
+
 /* Failures show in the handle (dead), or are put off to the next round. */
 static sdb_status make_checkpoint(void *context, bool woken)
 {
     sdb_db *db = context;
-    bool is_behind = true;
+    bool is_behind = true, is_filling;
     enum change_use changes;
 
     if (woken) {
@@ -464,11 +477,13 @@ static sdb_status make_checkpoint(void *context, bool woken)
         (void)pthread_mutex_unlock(&db->checkpoint_lock);
     }
     (void)sdb__background_result(db, SDB_BACKGROUND_RECLAIM, sdb__keyspaces_tidy(db));
+    is_filling = write_buffered_pages(db) && !is_behind; /* an archive is not retried that often */
     changes = db->readonly ? CHANGES_NONE : sdb__change_buffer_poll(db->pager);
     if (changes == CHANGES_IDLE) (void)checkpoint_in_background(db);
     if (is_behind || (atomic_load(&db->unfreed) && db_is_writable(db)) ||
         atomic_load(&db->tender.running) || changes != CHANGES_NONE)
-        sdb__worker_repeat(&db->checkpointer, db->options.group_interval_ms);
+        sdb__worker_repeat(&db->checkpointer,
+                           is_filling ? WRITE_AHEAD_MS : db->options.group_interval_ms);
     return SDB_OK;
 }
 

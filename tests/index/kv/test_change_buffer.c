@@ -6,6 +6,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/io/sim_ops.h"
+#include "engine/pager/change_buffer.h"
 #include "engine/pager/pool.h"
 #include "tests/index/kv/kv_fixture.h"
 
@@ -170,6 +171,28 @@ START_TEST(buffer_grows_only_where_puts_dominate)
     }
     ck_assert_uint_gt(peak, options.cache_bytes / (_i ? 10 : 3));
     ck_assert_uint_le(peak, options.cache_bytes / 100 * (_i ? 20 : 51));
+    finish();
+}
+END_TEST
+
+START_TEST(writing_ahead_leaves_room_for_commits)
+{
+    const struct change_buffer *buffer;
+
+    begin(SDB_COMPRESSION_NONE);
+    buffer = &db->pager->changes;
+    while (buffer->max_cells < buffer->mapped_cells / 4 * 3 ||
+           buffer->max_cells - buffer->used_cells >= buffer->max_cells / 32)
+        overwrite(1);
+    ck_assert(sdb__change_buffer_write_ahead(db->pager));
+    ck_assert_uint_ge(buffer->max_cells - buffer->used_cells, buffer->max_cells / 32);
+    ck_assert_uint_gt(buffer->used_cells, buffer->max_cells / 4 * 3);
+
+    const uint64_t written = kv_stats(db).pages_written;
+
+    ck_assert_int_eq(sdb__change_buffer_poll(db->pager), CHANGES_RECENT);
+    ck_assert(!sdb__change_buffer_write_ahead(db->pager)); /* no change was added since */
+    ck_assert_uint_eq(kv_stats(db).pages_written, written);
     finish();
 }
 END_TEST
@@ -412,6 +435,7 @@ static void *write_and_read(void *context)
     return NULL;
 }
 
+/* With _i, the database's own thread writes buffered pages too. */
 START_TEST(threads_read_their_puts_during_checkpoints)
 {
     pthread_t threads[THREADS];
@@ -422,6 +446,14 @@ START_TEST(threads_read_their_puts_during_checkpoints)
     kv_folder_make(&folder);
     OK(sdb_open(kv_in(&folder, KV_PATH), &options, &db));
     load(SDB_COMPRESSION_NONE);
+    if (_i) {
+        options.flags = 0;
+        options.group_interval_ms = 1;
+        OK(sdb_close(db));
+        OK(sdb_open(kv_in(&folder, KV_PATH), &options, &db));
+        keyspace = kv_keyspace(db, "a");
+        overwrite(4000);
+    }
     for (unsigned i = 0; i < THREADS; i++) {
         numbers[i] = i;
         ck_assert_int_eq(pthread_create(&threads[i], NULL, write_and_read, &numbers[i]), 0);
@@ -442,6 +474,7 @@ int main(void)
     tcase_set_timeout(cases, 60);
     tcase_add_test(cases, several_puts_share_one_read_and_write);
     tcase_add_loop_test(cases, buffer_grows_only_where_puts_dominate, 0, 2);
+    tcase_add_test(cases, writing_ahead_leaves_room_for_commits);
     tcase_add_loop_test(cases, random_work_matches_the_model, 0, 2);
     tcase_add_test(cases, snapshot_sees_earlier_puts_and_no_later_ones);
     tcase_add_test(cases, dropped_keyspace_leaves_nothing_for_reused_pages);
@@ -449,7 +482,7 @@ int main(void)
     tcase_add_test(cases, full_disk_keeps_buffered_puts_readable);
     tcase_add_test(cases, commit_that_overflows_a_damaged_leaf_is_refused);
     tcase_add_test(cases, reopening_repairs_damage_under_buffered_puts);
-    tcase_add_test(cases, threads_read_their_puts_during_checkpoints);
+    tcase_add_loop_test(cases, threads_read_their_puts_during_checkpoints, 0, 2);
     tcase_add_test(cases, failed_close_leaves_the_log_synced);
     tcase_add_test(cases, nearly_full_disk_does_not_defer_checkpoints);
     tcase_add_test(cases, idle_buffer_returns_its_memory);
