@@ -76,6 +76,14 @@ shrinks()
         grep '^not ok' | grep -qF "$failure"
 }
 
+# Other snapshots and frequent checkpoints would keep the change buffer from filling.
+fills_change_buffer()
+{
+    "$simulator" --count 2 blind_overwrites=1 pairs_is_lsm=0 cluster=0 replicated=0 no_threads=0 \
+        large_cache=0 cache_kib=1024 page_size=2 checkpoint_kib=4096 group_ms=2 readers=0 \
+        streams=0 sql=0 steps=40
+}
+
 # try_mutant NAME: runs it with the first seeds that reach its code; the others cannot differ.
 try_mutant()
 {
@@ -126,6 +134,7 @@ check-sim)
     check 'a stall is reported' reports 3 '^not ok.*stall: thread main'
     check 'a write after a free is reported' reports 4 '^not ok.*after it was freed'
     check 'a failing run is shrunk' shrinks
+    check 'puts survive a full change buffer' fills_change_buffer
     simulate_in_parallel 1 --count $((${SEEDS:-800} / jobs))
     ;;
 sim-soak)

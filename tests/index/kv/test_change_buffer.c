@@ -186,7 +186,7 @@ START_TEST(writing_ahead_leaves_room_for_commits)
         overwrite(1);
     ck_assert(sdb__change_buffer_write_ahead(db->pager));
     ck_assert_uint_ge(buffer->max_cells - buffer->used_cells, buffer->max_cells / 32);
-    ck_assert_uint_gt(buffer->used_cells, buffer->max_cells / 4 * 3);
+    ck_assert_uint_gt(buffer->used_cells, buffer->max_cells - buffer->max_cells / 4);
 
     const uint64_t written = kv_stats(db).pages_written;
 

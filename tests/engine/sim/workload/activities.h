@@ -8,7 +8,7 @@
 extern const struct activity range_writers, snapshot_readers, point_readers, change_streams;
 extern const struct activity list_appenders, quota_keepers, keyspace_replacers, administrators;
 extern const struct activity keyspace_swappers, format_users;
-extern const struct activity http_clients, number_takers, register_users;
+extern const struct activity http_clients, number_takers, register_users, blind_overwriters;
 extern const struct activity sql_writers, sql_readers, schema_changers, sql_contenders;
 extern const struct activity attached_writers, sql_view_writers, secret_erasers, blob_users;
 extern const struct activity slow_committers, long_retriers, lease_holders, name_racers;
