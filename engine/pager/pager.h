@@ -290,7 +290,8 @@ SDB_MUST_USE sdb_status sdb__pager_set_log_optional(struct pager *pager, bool is
 
 /*
  * Keeps the newest durable checkpoint readable in the file until unpinned (blocks that fall out of
- * use are not given out meanwhile). Pins nest. The superblock is copied.
+ * use are not given out meanwhile). Pins nest. The superblock is copied. A checkpoint frees no
+ * blocks during a pin, so compaction then requests none for that purpose (sdb__pager_is_pinned).
  */
 void sdb__pager_pin(struct pager *pager, struct superblock *out_superblock);
 void sdb__pager_unpin(struct pager *pager);
@@ -352,7 +353,8 @@ SDB_MUST_USE sdb_status sdb__pager_punch(struct pager *pager, uint64_t least,
 /*
  * To be called at the end of a checkpoint, by one thread at a time: makes holes of runs of 1 MiB
  * and more that were free at the ends of two checkpoints, of `most` bytes in all, and leaves free
- * space of a quarter of what is in use alone. Nothing more where the file system cannot.
+ * space of a quarter of what is in use alone. Nothing more where the file system cannot. Each call
+ * counts as one checkpoint, so an idle database can repeat it instead, under the same lock.
  */
 SDB_MUST_USE sdb_status sdb__pager_give_back(struct pager *pager, uint64_t most);
 /*

@@ -107,7 +107,8 @@ enum {
      * Free space inside the file stays on the disk until sdb_vacuum. Otherwise each checkpoint
      * makes holes (at most 256 MiB of them) of runs of 1 MiB and more that the last two left free,
      * where the file system can, and keeps a quarter of what is in use at hand; sdb_close keeps
-     * nothing, if much was written.
+     * nothing, if much was written. A database that becomes idle after an LSM compaction makes
+     * holes without waiting for those checkpoints.
      */
     SDB_OPEN_KEEP_SPACE = 1 << 8,
     /* Open read-only if the file or its folder is write-protected; see sdb_is_readonly. */
@@ -180,7 +181,12 @@ typedef struct sdb_options {
     unsigned flags;            /* SDB_OPEN_… */
     uint32_t page_size;        /* at creation: a power of two, 4096…65536; default 8192 */
     uint64_t cache_bytes;      /* memory for pages and page map; default 256 MiB, at least 1 MiB */
-    uint64_t checkpoint_bytes; /* log written before a checkpoint starts; default 256 MiB */
+    /*
+     * The most log that is written before a checkpoint starts; default 256 MiB. LSM keyspaces start
+     * one sooner if it would free much space, and their compaction may wait for it. A larger value
+     * therefore gives them more speed, and takes more disk space.
+     */
+    uint64_t checkpoint_bytes;
     uint64_t version_bytes;    /* most memory for old versions that open snapshots need; 1 GiB */
     sdb_durability durability; /* of commits that do not choose; default FULL */
     unsigned group_interval_ms; /* for GROUP; default 100 */

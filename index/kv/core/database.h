@@ -256,7 +256,7 @@ struct sdb_db {
     pthread_mutex_t stream_lock;
     sdb_changes *streams;
 
-    struct worker checkpointer; /* makes checkpoints, frees dropped keyspaces */
+    struct worker checkpointer; /* writes checkpoints and buffered puts, frees dropped keyspaces */
     struct worker keeper;   /* log segments and memory ahead of need, GROUP's syncs */
     bool has_workers;
     struct worker reaper;       /* removes expired values; started when there may be some */
@@ -645,9 +645,14 @@ SDB_MUST_USE sdb_status sdb__db_checkpoint_kind(sdb_db *db, enum checkpoint_kind
  */
 SDB_MUST_USE sdb_status sdb__db_maybe_checkpoint(sdb_db *db);
 /*
- * Frees what a merge has replaced: the pages of a frozen top, before anybody writes them. Few are
- * dirty then, so a checkpoint begins that would be due before the next top is merged. One also does
- * when much has been merged: only then is the space of what it replaced used again.
+ * Frees the pages that a memtable flush (`of_top`) or a compaction slice has replaced. With
+ * background threads, it then requests a checkpoint in any of these cases:
+ *   - One would be due before the next flush. Few pages are dirty now, so it is cheap.
+ *   - Much has been compacted since the last one.
+ *   - The log and the replaced tables, which only a checkpoint frees, are large beside the data and
+ *     the dirty pages. This does not apply while a backup or a check has pinned the pager.
+ * If they are very large, a slice also waits for the checkpoint, unless there is a log archive. The
+ * caller must therefore hold neither checkpoint_lock nor commit_lock.
  */
 SDB_MUST_USE sdb_status sdb__db_after_merge(sdb_keyspace *keyspace, bool of_top);
 /* Waits until the log is below its limit. Nothing may be locked. */

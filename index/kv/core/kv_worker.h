@@ -79,7 +79,8 @@ static inline bool sdb__worker_arm(struct worker *worker)
 void sdb__worker_repeat(struct worker *worker, uint64_t delay_ms);
 /*
  * Wakes it and waits until a round that was asked for, perhaps earlier, has ended. Returns its
- * status, with its message in out_why; SDB_END if there is no thread.
+ * status, with its message in out_why. Returns SDB_END if there is no thread, or if the worker is
+ * stopped before such a round ends. The caller must hold no lock that the round takes.
  */
 SDB_MUST_USE sdb_status sdb__worker_wait(struct worker *worker, char out_why[WORKER_WHY]);
 

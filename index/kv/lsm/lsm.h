@@ -21,7 +21,10 @@
  * keyspace with LSM_LARGE set. A key has its value in one of the two.
  *
  * Since all of these are trees in pages, checkpoints, recovery, snapshots with names, backup, check
- * and compression are those of any other keyspace.
+ * and compression are those of any other keyspace. Replaced tables and the log of flushed memtables
+ * keep their space until the next checkpoint. A flush or a compaction slice may therefore request
+ * one, and a slice may wait for it (sdb__db_after_merge). When the database becomes idle after a
+ * compaction, it gets a checkpoint, and most of its free space becomes holes.
  *
  * What nobody sees any more takes space in the older runs until they are merged. So a table knows
  * what part of its keys is new, how many it says are deleted, and when half of what it has will
