@@ -122,7 +122,6 @@ AC_CHECK_HEADER([xxh_x86dispatch.h],
     [AC_DEFINE([HAVE_XXH3_DISPATCH], [1], [libxxhash can choose its instructions when it runs])])])
 SDB_REQUIRE([ZSTD], [libzstd >= 1.4.5], [libzstd-dev], [compression])
 SDB_REQUIRE([LZ4], [liblz4 >= 1.7.0], [liblz4-dev], [fast compression])
-SDB_REQUIRE([MD], [libmd], [libmd-dev], [names and places that others find by MD5 and SHA-1])
 
 AS_IF([test "$with_liburing" != no], [
   SDB_REQUIRE([URING], [liburing >= 2.2], [liburing-dev],

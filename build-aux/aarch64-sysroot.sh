@@ -17,8 +17,8 @@ apt_arm64()
 
 # An unrelated source may fail; the download fails if one that matters did.
 apt_arm64 update || echo 'some package lists could not be fetched' >&2
-apt_arm64 download libxxhash-dev libzstd-dev liblz4-dev libmd-dev liburing-dev libxxhash0 \
-    libzstd1 liblz4-1 libmd0 liburing2 check libsubunit-dev libsubunit0 libutf8proc-dev \
+apt_arm64 download libxxhash-dev libzstd-dev liblz4-dev liburing-dev libxxhash0 \
+    libzstd1 liblz4-1 liburing2 check libsubunit-dev libsubunit0 libutf8proc-dev \
     libutf8proc2 libpcre2-dev libpcre2-8-0 zlib1g-dev zlib1g libstemmer-dev libstemmer0d \
     libsodium-dev libsodium23 libssl-dev libssl3
 for package in "$state"/*.deb; do

@@ -21,11 +21,11 @@ fi
 rm -rf "$conda" "$target"
 CONDA_OVERRIDE_GLIBC=$glibc micromamba create -q -y -p "$conda" --relocate-prefix /usr \
     --override-channels -c conda-forge sysroot_linux-64=$glibc libcurl=8.21.0=hcf29cc6_1 \
-    openssl=3 brotli libexpat libidn2 libmd libsodium libzip zstd
+    openssl=3 brotli libexpat libidn2 libsodium libzip zstd
 
 mkdir -p "$target/include" "$target/lib"
 for name in brotlicommon brotlidec brotlienc com_err crypto curl expat gssapi_krb5 idn2 k5crypto \
-    krb5 krb5support md nghttp2 sodium ssh2 ssl unistring z zip zstd; do
+    krb5 krb5support nghttp2 sodium ssh2 ssl unistring z zip zstd; do
     ln -s "$conda/lib/lib$name".so* "$target/lib"
 done
 # Only the sdb command uses these, so it can link Debian's archives. conda-forge's Lua would bring

@@ -15,4 +15,8 @@ enum { MD5_SIZE = 16, SHA1_SIZE = 20 };
 void sdb__md5(const void *a, size_t a_size, const void *b, size_t b_size, uint8_t out[MD5_SIZE]);
 void sdb__sha1(const void *a, size_t a_size, const void *b, size_t b_size, uint8_t out[SHA1_SIZE]);
 
+/* Starts the MD5 of a stream, which continues with the functions of hash_blocks.h. */
+struct hash_blocks;
+void sdb__md5_begin(struct hash_blocks *hash);
+
 #endif

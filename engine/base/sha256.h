@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* sha256.h: SHA-256 through libmd, which cannot fail. */
+/* sha256.h: SHA-256, which cannot fail. */
 #ifndef SDB_ENGINE_BASE_SHA256_H
 #define SDB_ENGINE_BASE_SHA256_H
 

@@ -2,15 +2,15 @@
 /* sigv4.c: the canonical request, the string to sign, and the chain of HMAC-SHA256 keys. */
 #include "engine/remote/s3/sigv4.h"
 
-#include <sha2.h>
 
 #include "engine/base/ascii.h"
+#include "engine/base/hash_blocks.h"
 #include "engine/base/sha256.h"
 #include "engine/base/status.h"
 #include "engine/remote/s3/s3_text.h"
 #include "engine/text/hex.h"
 
-enum { DIGEST_SIZE = SHA256_DIGEST_LENGTH, BLOCK_SIZE = SHA256_BLOCK_LENGTH };
+enum { DIGEST_SIZE = SHA256_SIZE, BLOCK_SIZE = HASH_BLOCK_BYTES };
 
 void sdb__sigv4_hash(const void *data, size_t size, char out_hex[SIGV4_HEX_SIZE])
 {

@@ -1,26 +1,27 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* obj_hooks.c: the hooks of a program without a server: libmd's MD5, and no remote drives. */
+/* obj_hooks.c: the hooks of a program without a server: a portable MD5, and no remote drives. */
 #include "services/objects/store/obj_hooks.h"
 
-#include <md5.h>
-
+#include "engine/base/hash_blocks.h"
+#include "engine/base/md.h"
 #include "engine/base/status.h"
 
-_Static_assert(sizeof(MD5_CTX) <= OBJ_MD5_STATE_BYTES, "a writer has room for the MD5 state");
+_Static_assert(sizeof(struct hash_blocks) <= OBJ_MD5_STATE_BYTES,
+               "a writer has room for the MD5 state");
 
 static void md5_begin(void *state)
 {
-    MD5Init(state);
+    sdb__md5_begin(state);
 }
 
 static void md5_add(void *state, const void *data, size_t size)
 {
-    MD5Update(state, data, size);
+    sdb__hash_blocks_add(state, data, size);
 }
 
 static void md5_end(void *state, uint8_t *out_digest)
 {
-    MD5Final(out_digest, state);
+    sdb__hash_blocks_end(state, out_digest);
 }
 
 static sdb_status refuse_node(sdb_db *db, const char *url, const struct drive_request *request)

@@ -29,11 +29,11 @@ create_sdk()
     for name in xxhash zstd lz4 md utf8proc stemmer z pcre2-8 edit sqlite3 snappy; do
         stub "$name" >"$sdk/lib/lib$name.tbd"
     done
-    (cd /usr/include && cp -RL xxhash.h zstd*.h zdict.h lz4*.h md5.h sha*.h utf8proc.h \
+    (cd /usr/include && cp -RL xxhash.h zstd*.h zdict.h lz4*.h utf8proc.h \
         libstemmer.h pcre2.h editline histedit.h sqlite3*.h snappy-c.h sodium* openssl brotli \
         expat*.h zip*.h geos geos_c.h proj*.h geodesic.h "$triplet/openssl" "$triplet/curl" \
         "$sdk/include") || return
-    for pair in libxxhash:xxhash libzstd:zstd liblz4:lz4 libmd:md libutf8proc:utf8proc zlib:z \
+    for pair in libxxhash:xxhash libzstd:zstd liblz4:lz4 libutf8proc:utf8proc zlib:z \
         libpcre2-8:pcre2-8 libedit:edit sqlite3:sqlite3 libsodium:c openssl:c libbrotlidec:c \
         libcurl:c expat:c libzip:c geos:c proj:c; do
         name=${pair%:*}

@@ -9,11 +9,11 @@
 link_dependencies()
 {
     mkdir -p deps/include deps/lib
-    for header in xxhash.h zstd.h zstd_errors.h zdict.h lz4.h lz4hc.h md5.h sha1.h sha2.h sha.h \
+    for header in xxhash.h zstd.h zstd_errors.h zdict.h lz4.h lz4hc.h \
         liburing.h liburing; do
         ln -s "/usr/include/$header" deps/include
     done
-    for library in xxhash zstd lz4 md uring; do
+    for library in xxhash zstd lz4 uring; do
         archive=/usr/lib/$1/lib$library.a
         if [ ! -f "$archive" ]; then
             skip "$archive is missing; ./bootstrap deps all installs it"
@@ -26,7 +26,7 @@ link_dependencies()
 # build_sdb CONFIGURE_OPTION...
 build_sdb()
 {
-    for pair in XXHASH:xxhash ZSTD:zstd LZ4:lz4 MD:md URING:uring; do
+    for pair in XXHASH:xxhash ZSTD:zstd LZ4:lz4 URING:uring; do
         set -- "$@" "${pair%:*}_CFLAGS=-isystem $work/deps/include" "${pair%:*}_LIBS=-l${pair#*:}"
     done
     must "configure succeeds" env PKG_CONFIG_LIBDIR="$work/deps" "$top/configure" "$@" CC="$cc" \
@@ -49,7 +49,7 @@ smoke_test()
         must "${golden##*/} passes sdb check" ./sdb check golden.sdb
     done
     check_examples static "-I$top/include $work/.libs/libsdb.a -L$work/deps/lib
-        -lxxhash -lzstd -llz4 -lmd -luring ${extra_libs:-} -pthread -lm"
+        -lxxhash -lzstd -llz4 -luring ${extra_libs:-} -pthread -lm"
 }
 
 cc=musl-gcc
