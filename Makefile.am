@@ -346,6 +346,8 @@ include tests/mutants/local.am
 include tests/fuzz/local.am
 include tests/engine/sim/local.am
 include build-aux/unity.am
+include build-aux/amalgamation/local.am
+include build-aux/cmake/local.am
 
 # ---- targets -----------------------------------------------------------------------------------
 lint: $(lib_LTLIBRARIES)
@@ -372,7 +374,8 @@ check-area: valid-area
 STEPS = tests suites mutants fuzz \
   $(if $(AREA),asan tsan,writes standard instructions clang site distcheck upgrade $(PACKAGE_STEPS))
 PACKAGE_STEPS = install-tarball install-deb install-clone install-node python-full \
-  install-python install-prebuilt manylinux sql-only-full musl posix aarch64 macos
+  install-python install-prebuilt manylinux sql-only-full musl posix aarch64 macos \
+  amalgamation drivers
 check-all: valid-area
 	@AREA='$(AREA)' sh $(srcdir)/build-aux/run-steps.sh . check-all.dir $(STEPS)
 

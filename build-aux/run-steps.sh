@@ -110,7 +110,8 @@ run_step()
     sql-only-full) count_tap run_make check-sql-only SDB_TEST_FULL=1 ;;
     clang) count_one run_make check-clang ;;
     distcheck) count_one run_make check-package ;;
-    install-tarball | install-deb | install-clone | musl | aarch64 | sql-only | upgrade | \
+    amalgamation | drivers | \
+        install-tarball | install-deb | install-clone | musl | aarch64 | sql-only | upgrade | \
         instructions | posix | macos | manylinux | writes | standard)
         count_tap run_make "check-$1"
         sed -n 's/^ok [0-9]* # SKIP/   skipped:/p' "$log"

@@ -8,5 +8,5 @@ slow_under_sanitizers
 
 ok "the comparison and the lists detect what they should" \
     /usr/bin/python3 -B "$top/tests/compat/corpus/test_comparison.py"
-replays sql "$build/tests/compat/sql_runner"
+replays sql "${SQL_RUNNER:-$build/tests/compat/sql_runner}"
 done_testing

@@ -51,6 +51,14 @@ stop_store()
 store='' store_env=''
 trap 'stop_store; tap_end' EXIT
 
+# can_embed_with COMMAND SOURCE_FOLDER...
+can_embed_with()
+{
+    has amalgamation || return
+    reason="$1 or its packages are missing; ./bootstrap deps all installs them"
+    command -v "$1" >/dev/null && shift && ls -d . "$@" >/dev/null 2>&1
+}
+
 # has PREREQUISITE. Instrumented libraries cannot be loaded by ordinary programs.
 has()
 {
@@ -71,6 +79,13 @@ has()
     ceph)
         reason="it runs only with SDB_TEST_FULL=1, in a build with librados"
         [ "${SDB_TEST_FULL:-}" = 1 ] && is_built_with RADOS && start_store ceph
+        ;;
+    amalgamation) reason="make check-drivers runs it" && [ -n "${amalgamation:-}" ] ;;
+    cmake) can_embed_with cmake ;;
+    go) can_embed_with go /usr/share/gocode/src/github.com/mattn/go-sqlite3 ;;
+    cargo)
+        set -- /usr/share/cargo/registry
+        can_embed_with cargo "$1"/rusqlite-* "$1"/bencher-* "$1"/doc-comment-* "$1"/tempfile-*
         ;;
     sqlite) grep -q 'define HAVE_SQLITE_FILES 1' "$build/config.h" ;;
     esac
@@ -105,7 +120,7 @@ run_page()
             continue
         fi
         printf '%s\n' "$store_env" | cat - "$block" >"$block.run"
-        run timeout 120 sh -e "$block.run"
+        run timeout "${block_seconds:-120}" sh -e "$block.run"
         [ "$status" -eq 0 ] || tap_show stderr "$err"
         is "$status" 0 "$page: block $number runs"
         printed=$printed$out

@@ -26,7 +26,8 @@ END
 # walk-through, the later sections are its reference, whose blocks show syntax.
 untested()
 {
-    awk -v needs='aws|cc|ceph|graphql|grpc|libcurl|minio|python|redis|server|sqlite|websockets' \
+    needs='aws|cc|ceph|graphql|grpc|libcurl|minio|python|redis|server|sqlite|websockets'
+    awk -v needs="$needs|amalgamation|cargo|cmake|go" \
         -v programs="$top/$programs" \
         -v readme="$top/README.md" -v languages="$(cut -d' ' -f1 languages | paste -sd'|')" '
         NR == FNR { split($0, cells, "\t"); excepted[cells[1]] = 1; next }

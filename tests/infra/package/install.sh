@@ -16,6 +16,7 @@ check_install()
     like "${out?}" "*SELECT*Missing after recovery: 0.*complete*" "it shows the whole tour"
     check_examples shared "$(pkg-config --cflags --libs sdb)" env LD_LIBRARY_PATH="$2"
     check_examples static "-static $(pkg-config --static --cflags --libs sdb)"
+    ok "the CMake package is installed" test -f "$2/cmake/sdb/sdb-config.cmake"
     ok "the SQLite drop-in is in its own directory" test -f "$2/sdb/libsqlite3.so.0"
 }
 
@@ -71,6 +72,7 @@ from_tarball()
     else
         skip "the source tree is not a git checkout, so the file list cannot be compared"
     fi
+    ok "it holds the amalgamation" ls source/amalgamation/sdb.c source/amalgamation/sdb/sql.h
     hide_generators
     install_source source
     echo >>sql-lite-frontend/parse/grammar.y
