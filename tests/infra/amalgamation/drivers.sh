@@ -1,17 +1,17 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 # drivers.sh: runs docs/embedding.md, and then the tests of mattn/go-sqlite3 and rusqlite on the
-# library that the page has built. Both come from Debian's source packages, without a network.
+# optimized amalgamation, which links with $SYSTEM_LIBS. Both drivers come from Debian's packages.
 . "${srcdir:-.}/tests/infra/package/common.sh"
 . "${top:?}/tests/examples/blocks.sh"
-: "${build:?}" "${work:?}"
+: "${build:?}" "${work:?}" "${SYSTEM_LIBS:?}"
 
 known=$top/tests/infra/amalgamation/known_failures.txt
 amalgamation=$build/check-amalgamation.dir/amalgamation
 crates=/usr/share/cargo/registry
 block_seconds=1200
 unset LD_LIBRARY_PATH PKG_CONFIG_PATH
-CMAKE_PREFIX_PATH=$(find "$build/tests/examples/stage.dir" -path '*/cmake/sdb')
+CMAKE_PREFIX_PATH=$(find "$build/check-amalgamation.dir/stage" -path '*/cmake/sdb')
 export CMAKE_PREFIX_PATH CFLAGS=-O0
 export GO111MODULE=off GOPATH=/usr/share/gocode GOFLAGS='' GOCACHE="$amalgamation-go"
 export CARGO_HOME="$work/cargo" CARGO_TARGET_DIR="$amalgamation-rust" CARGO_PROFILE_DEV_DEBUG=0
@@ -69,10 +69,11 @@ check_cmake_drop_in()
 
 check_go()
 {
+    # The tag sqlite_unlock_notify needs the bundled SQLite, which Debian removes.
     tags='libsqlite3 sqlite_column_metadata sqlite_math_functions sqlite_preupdate_hook'
     must "go-sqlite3's tests compile" \
-        env CGO_LDFLAGS="-L$work/lib -lsqlite3 -lzstd -llz4 -lxxhash -lm" go test -vet=off -c \
-        -tags "$tags sqlite_unlock_notify sqlite_vtable" -o go-tests github.com/mattn/go-sqlite3
+        env CGO_LDFLAGS="$libraries" go test -vet=off -c \
+        -tags "$tags sqlite_vtable" -o go-tests github.com/mattn/go-sqlite3
     contains_sdb "their program" go-tests
     for test in $(./go-tests -test.list '^Test'); do
         judge go "$test" ./go-tests -test.run "^$test\$"
@@ -82,7 +83,7 @@ check_go()
 check_rust()
 {
     cp -RL "$crates"/rusqlite-[0-9]* rusqlite && cd rusqlite || exit 1
-    must "rusqlite's tests compile" env SQLITE3_LIB_DIR="$work/lib" \
+    must "rusqlite's tests compile" env SQLITE3_LIB_DIR="$work/optimized" \
         SQLITE3_INCLUDE_DIR=/usr/include cargo test --no-run --tests --features modern-full,session
     programs=$(printf '%s\n' "$err" | sed -n 's/^ *Executable .*(\(.*\))$/\1/p')
     ok "they are in several programs" test "$(echo "$programs" | wc -l)" -gt 1
@@ -105,6 +106,12 @@ run_page "$top/docs/embedding.md"
 is "${warned?}" "" "the page's commands print no warning"
 check_exports
 if has cmake; then check_cmake_drop_in; fi
+
+mkdir -p optimized/pkgconfig
+ar rcs optimized/libsqlite3.a "$build/check-amalgamation.dir/optimized.o"
+libraries="-L$work/optimized -lsqlite3 $SYSTEM_LIBS"
+printf '%s\n' 'Name: sqlite3' 'Description: sdb' 'Version: 3.54.1' "Libs: $libraries" \
+    >optimized/pkgconfig/sqlite3.pc
 if has go; then check_go; else skip "go-sqlite3's tests: ${reason?}"; fi
 if has cargo; then check_rust; else skip "rusqlite's tests: $reason"; fi
 done_testing
