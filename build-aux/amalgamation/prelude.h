@@ -8,6 +8,8 @@
 #endif
 #define SDB_BUILDING 1
 #define SDB_IN_LIBSDB 1
+/* Some sources set this, but zlib.h is read only once. */
+#define ZLIB_CONST
 
 #if __SIZEOF_POINTER__ != 8 || __BYTE_ORDER__ != __ORDER_LITTLE_ENDIAN__
 #error sdb needs a 64-bit little-endian processor
@@ -45,6 +47,8 @@
 #pragma clang diagnostic ignored "-Wenum-float-conversion"
 #else
 #pragma GCC diagnostic ignored "-Wformat-truncation"
+/* Inlining across sources exposes error paths on which gcc assumes that FAIL returns SDB_OK. */
+#pragma GCC diagnostic ignored "-Wreturn-local-addr"
 #endif
 
 /* The linkage of what the sources share. sdb's own tests call these functions. */
