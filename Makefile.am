@@ -3,7 +3,7 @@
 ACLOCAL_AMFLAGS = -I m4
 LINT_ENV = CC='$(CC)' CXX='$(CXX)' NM='$(NM)' SYSTEM_LIBS='$(SYSTEM_LIBS) $(SERVER_LIBS)' \
   CPPFLAGS='$(CPPFLAGS) $(SYSTEM_CFLAGS)'
-SYSTEM_CFLAGS = $(XXHASH_CFLAGS) $(ZSTD_CFLAGS) $(LZ4_CFLAGS) $(MD_CFLAGS) $(URING_CFLAGS) \
+SYSTEM_CFLAGS = $(XXHASH_CFLAGS) $(ZSTD_CFLAGS) $(LZ4_CFLAGS) $(URING_CFLAGS) \
   $(UTF8PROC_CFLAGS) $(STEMMER_CFLAGS) $(GEOS_CFLAGS) $(ZLIB_CFLAGS) $(PCRE2_CFLAGS) \
   $(PROJ_CFLAGS) $(SODIUM_CFLAGS) $(MAXMINDDB_CFLAGS) \
   $(BROTLI_CFLAGS) $(OPENSSL_CFLAGS) $(CURL_CFLAGS) $(EXPAT_CFLAGS) $(ISAL_CFLAGS) \
@@ -94,7 +94,7 @@ dist_man_MANS =
 CLEANFILES = dist.list libsdb.exports libsdb-test.so libsdb-server-test.so
 CLEAN_FOLDERS = check-all.dir check-asan.dir check-clang.dir check-tsan.dir coverage.dir \
   fuzz-smoke.dir mutants.dir sim.dir sim-coverage.dir
-SYSTEM_LIBS = $(XXHASH_LIBS) $(ZSTD_LIBS) $(LZ4_LIBS) $(MD_LIBS) $(URING_LIBS) \
+SYSTEM_LIBS = $(XXHASH_LIBS) $(ZSTD_LIBS) $(LZ4_LIBS) $(URING_LIBS) \
   $(UTF8PROC_LIBS) $(STEMMER_LIBS) $(ZLIB_LIBS) $(PCRE2_LIBS) $(DL_LIBS) $(PTHREAD_LIBS) -lm
 TEST_LIBS = $(CHECK_LIBS)
 EXTRA_DIST = $(SHELL_TESTS) LAYERS bootstrap .clang-format .ci/run CHANGELOG.md CONTRIBUTING.md \
@@ -346,6 +346,8 @@ include tests/mutants/local.am
 include tests/fuzz/local.am
 include tests/engine/sim/local.am
 include build-aux/unity.am
+include build-aux/amalgamation/local.am
+include build-aux/cmake/local.am
 
 # ---- targets -----------------------------------------------------------------------------------
 lint: $(lib_LTLIBRARIES)
@@ -372,7 +374,8 @@ check-area: valid-area
 STEPS = tests suites mutants fuzz \
   $(if $(AREA),asan tsan,writes standard instructions clang site distcheck upgrade $(PACKAGE_STEPS))
 PACKAGE_STEPS = install-tarball install-deb install-clone install-node python-full \
-  install-python install-prebuilt manylinux sql-only-full musl posix aarch64 macos wasm
+  install-python install-prebuilt manylinux sql-only-full musl posix aarch64 macos \
+  amalgamation drivers wasm
 check-all: valid-area
 	@AREA='$(AREA)' sh $(srcdir)/build-aux/run-steps.sh . check-all.dir $(STEPS)
 

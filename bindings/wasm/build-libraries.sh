@@ -45,7 +45,7 @@ apt-get indextargets --format '$(REPO_URI) $(RELEASE) $(COMPONENT)' 'Origin: Deb
     sed 's/^/deb-src /' >sources.list
 [ -s sources.list ] || { echo "$0: apt lists no archive of Debian; run apt-get update" >&2; exit 1; }
 apt_sources update
-apt_sources source --only-source xxhash libzstd lz4 libmd utf8proc snowball zlib pcre2 snappy
+apt_sources source --only-source xxhash libzstd lz4 utf8proc snowball zlib pcre2 snappy
 
 # Emscripten's C library lacks these macros.
 mkdir -p "$prefix/include/sys"
@@ -63,11 +63,6 @@ cp lib/zstd.h lib/zstd_errors.h lib/zdict.h "$prefix/include"
 enter lz4
 library lz4 liblz4 lib/lz4.c
 cp lib/lz4.h "$prefix/include"
-
-enter libmd
-: >config.h
-library md libmd -I. -Iinclude -include endian.h src/md5.c src/sha1.c src/sha2.c
-cp include/md5.h include/sha1.h include/sha2.h "$prefix/include"
 
 enter utf8proc
 library utf8proc libutf8proc utf8proc.c
