@@ -17,7 +17,7 @@ jobs:
     steps:
       - name: Install git for the checkout
         run: apt-get update -q && apt-get install -qy ca-certificates git
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           persist-credentials: false
       - name: Run all checks
@@ -26,7 +26,7 @@ jobs:
           .ci/run
       - name: Keep the logs
         if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: logs
           path: build/ci
