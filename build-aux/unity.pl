@@ -1,22 +1,26 @@
 #!/usr/bin/perl
 # SPDX-License-Identifier: Apache-2.0
-# unity.pl SRCDIR: plans a unity build in the current directory.
+# unity.pl SRCDIR [--by-callers]: plans a unity build in the current directory.
 #
 # Reads "UNITY_EXCLUDED= SOURCE..." and then any number of "VARIABLE= OBJECT...". Writes C files
 # that each include several sources of a folder, and prints each make VARIABLE with its new objects.
 # A source or header may stand for an object; its units are then listed as sources too.
 # Two sources share a unit only if they, and the project headers that they include, define no name
 # twice. A unit is rewritten only if it changes, so that make rebuilds no more than it must.
+#
+# A static program links whole objects. With --by-callers, two sources therefore share a unit only
+# if the same public functions need them, so that the program links little that it does not use.
 use strict;
 use warnings;
 use File::Basename qw(dirname);
 use File::Path qw(make_path);
-use List::Util qw(first none);
+use List::Util qw(first none uniq);
 
 # Larger units save little more, and leave processors idle at the end of the build.
 my $UNIT_SOURCES_MAX = 20;
-my $srcdir = shift // die "usage: unity.pl SRCDIR <LISTS\n";
-my (%excluded, %scans, %unit_counts);
+my $srcdir = shift // die "usage: unity.pl SRCDIR [--by-callers] <LISTS\n";
+my $by_callers = (shift // '') eq '--by-callers';
+my (%excluded, %scans, %unit_counts, %callers);
 
 # Returns undef if the file does not exist.
 sub read_file {
@@ -76,9 +80,30 @@ sub visible_names {
     return \%files;
 }
 
+# Sets $callers{SOURCE} to a list of the sources with public functions from which calls lead to it.
+# A call that only a header or a macro spells out is missed, which can make a unit too large.
+sub find_callers {
+    my (%definer, %uses, @entries);
+    for my $source (@_) {
+        my $text = read_file("$srcdir/$source") // next;
+        my @defined = $text =~ /^(?!static|extern)(?=\w)[\w *]*?\b(sdb_\w+)(?:[(\[;]| =)/mg;
+        $definer{$_} = $source for @defined;
+        push @entries, $source if grep { !/^sdb__/ } @defined;
+        $text =~ s{/\*.*?\*/}{}sg;
+        $uses{$source} = [$text =~ /\b(sdb_\w+)/g];
+    }
+    $_ = [uniq grep {defined} @definer{@$_}] for values %uses;
+    for my $entry (@entries) {
+        my @pending = ($entry);
+        my %seen = ($entry => 1);
+        push @pending, grep { !$seen{$_}++ } @{$uses{pop @pending}} while @pending;
+        $callers{$_} .= " $entry" for keys %seen;
+    }
+}
+
 sub fits {
-    my ($unit, $folder, $names) = @_;
-    return $unit->{folder} eq $folder && @{$unit->{sources}} < $UNIT_SOURCES_MAX &&
+    my ($unit, $group, $names) = @_;
+    return $unit->{group} eq $group && @{$unit->{sources}} < $UNIT_SOURCES_MAX &&
         none { ($unit->{names}{$_} // $names->{$_}) ne $names->{$_} } keys %$names;
 }
 
@@ -112,8 +137,9 @@ sub combine {
             push @alone, $object;
             next;
         }
-        my $unit = first { fits($_, $folder, $names) } @units;
-        push @units, $unit = {folder => $folder, suffix => $suffix} if !$unit;
+        my $group = $folder . ($callers{$source} // '');
+        my $unit = first { fits($_, $group, $names) } @units;
+        push @units, $unit = {folder => $folder, group => $group, suffix => $suffix} if !$unit;
         push @{$unit->{sources}}, $source;
         @{$unit->{names}}{keys %$names} = values %$names;
     }
@@ -122,6 +148,7 @@ sub combine {
 
 my ($exclusions, @lists) = map { [split ' '] } split /\s+(?=\S+=)/, join '', <STDIN>;
 %excluded = map { $_ => 1 } @$exclusions;
+find_callers(map { /^(.+)\.lo$/ ? "$1.c" : () } map {@$_} @lists) if $by_callers;
 for my $list (@lists) {
     my ($assignment, @objects) = @$list;
     print join(' ', $assignment, combine(@objects)), "\n";

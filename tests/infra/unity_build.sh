@@ -7,13 +7,13 @@ slow_under_sanitizers
 mkdir -p src/wal src/include/sdb || exit 1
 first=wal/unity-wal-1.lo second=wal/unity-wal-2.lo
 
-# plan TEXT_OF_A TEXT_OF_B [EXCLUDED]: prints the objects that replace a.lo and b.lo.
+# plan TEXT_OF_A TEXT_OF_B [EXCLUDED [OPTION]]: prints the objects that replace a.lo and b.lo.
 plan()
 {
     printf '%b\n' "$1" >src/wal/a.c
     printf '%b\n' "$2" >src/wal/b.c
-    echo "UNITY_EXCLUDED= ${3:-} LIST= wal/a.lo wal/b.lo" | perl "$top/build-aux/unity.pl" src |
-        sed 's/^LIST= //'
+    echo "UNITY_EXCLUDED= ${3:-} LIST= wal/a.lo wal/b.lo" |
+        perl "$top/build-aux/unity.pl" src "${4:-}" | sed 's/^LIST= //'
 }
 
 is "$(plan '#define SIZE 1\nstatic int a;' 'static int b; /* static int a; */')" $first \
@@ -41,4 +41,16 @@ for other in '#define ZLIB_CONST\n#include <zlib.h>' '#pragma pack(1)' '#include
     is "$(plan '' "$other")" "$first wal/b.lo" "compiled alone: ${other%%\\*}"
 done
 is "$(plan '' '' wal/a.c)" "$first wal/a.lo" "an excluded source is compiled alone"
+
+# by_callers BODY_OF_SDB_A SIGNATURE_IN_B BODY_IN_B
+by_callers()
+{
+    plan "void sdb_a(void)\n{\n    $1\n}" "void $2\n{\n    $3\n}" '' --by-callers
+}
+
+is "$(by_callers 'sdb__b();' 'sdb__b(void)' '')" $first "a helper shares the unit of its caller"
+is "$(by_callers 'sdb_b();' 'sdb_b(void)' 'sdb_a();')" $first "so do sources that call each other"
+is "$(by_callers 'sdb_b();' 'sdb_b(void)' '')" "$first $second" \
+    "a public function is kept apart from a caller that it does not need"
+is "$(by_callers '/* sdb__b(); */' 'sdb__b(void)' '')" "$first $second" "a comment is no call"
 done_testing
