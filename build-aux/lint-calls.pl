@@ -31,6 +31,7 @@ for my $i (0 .. $#layers) {
             $source_of{$object} = "$folder/$file";
             $folder_of{$object} = $folder;
         }
+        $source_of{$_} = $folder_of{$_} = $folder for glob "$build/$folder/.libs/unity-*.o";
     }
 }
 die "lint-calls.pl: $build has no objects of the SQL front end\n" unless %source_of;

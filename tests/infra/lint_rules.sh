@@ -58,6 +58,10 @@ check_calls "$callee" "$caller" none
 is "$status:$out" 0: "a call to a lower folder is allowed"
 check_calls "$caller" "$callee" callee
 like "$status:$out" '1:*low.c:1: calls: callee *high.c' "an upward one is not, even if listed"
+mv build/$sql/low/.libs/low.o build/$sql/low/.libs/unity-low-1.o || exit 1
+run perl "$top/build-aux/lint-calls.pl" . build
+like "$status:$out" '1:*low:1: calls: callee *high.c' "it is also found in a unity build"
+rm build/$sql/low/.libs/unity-low-1.o
 reader='extern int table_a; int reader(void) { return table_a; }'
 check_calls "$reader" 'int table_a = 1;' table
 like "$status:$out" '1:*calls: table_a *' "nor is data of a higher folder"
