@@ -84,7 +84,12 @@ AC_ARG_ENABLE([simulator],
 AM_CONDITIONAL([WITH_SIMULATOR], [test "$enable_simulator" = yes])
 AC_ARG_ENABLE([unity-build],
   [AS_HELP_STRING([--enable-unity-build], [compile several sources as one and without warnings,
-    which is faster; needs perl and GNU make 4.2])], [], [enable_unity_build=no])
+    which is faster; needs perl and GNU make 4.2. The value auto chooses it on systems with glibc
+    and perl])], [], [enable_unity_build=no])
+# The headers of another C library may declare a name that a source uses for itself.
+AS_IF([test "$enable_unity_build" = auto],
+  [AS_IF([test "$host_os" = linux-gnu && perl -c "$srcdir/build-aux/unity.pl" 2>/dev/null],
+    [enable_unity_build=yes], [enable_unity_build=no])])
 AM_CONDITIONAL([UNITY_BUILD], [test "$enable_unity_build" = yes])
 AC_ARG_ENABLE([tests],
   [AS_HELP_STRING([--disable-tests], [build no tests; by default they are built when the check
@@ -409,4 +414,5 @@ sdb $VERSION
   fuzz targets      $enable_fuzzers
   bench compares    sdb$sdb_peers
 
+  unity build       $enable_unity_build
 SUMMARY

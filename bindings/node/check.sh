@@ -48,7 +48,7 @@ must "npm installs the package" env CC="$compiler" CFLAGS='-O0 -g1' \
     npm install --no-audit --no-fund --offline --cache "${work:?}/cache" "$package"
 case $package in
 git+*)
-    is "$(grep -c '/dynamic_library\.c' compiled) $(grep -c '/node_addon\.c' compiled)" '1 1' \
+    is "$(grep -c '/grammar\.c' compiled) $(grep -c '/node_addon\.c' compiled)" '1 1' \
         "the library and the addon are compiled once"
     is "$(grep -cE ' -o (tools|bench|tests|engine/net|services/server)/' compiled)" 0 \
         "the server and the sdb command are not compiled"

@@ -26,7 +26,7 @@ fi
     sh build-aux/binding-cflags.sh node &&
         { [ -f configure ] || autoreconf -i; } &&
         cd "$build" &&
-        { [ -f Makefile ] || ../configure --disable-tests; } &&
+        { [ -f Makefile ] || ../configure --disable-tests --enable-unity-build=auto; } &&
         "$MAKE" -j"$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN)" node-addon
 } >"$build/log" 2>&1 || fail
 cp bindings/node/sdb.node "$top/bindings/node/"

@@ -135,7 +135,8 @@ def _make(target: str) -> Iterator[Path]:
     with tempfile.TemporaryDirectory(prefix="sdb-build-") as folder:
         build = Path(folder)
         jobs = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count()
-        _run(build, str(ROOT / "configure"), "--disable-tests", "--disable-shared", f"MAKE={MAKE}")
+        options = ("--disable-tests", "--disable-shared", "--enable-unity-build=auto")
+        _run(build, str(ROOT / "configure"), *options, f"MAKE={MAKE}")
         _run(build, MAKE, f"-j{jobs}", f"PYTHON={sys.executable}", target)
         yield build
 
