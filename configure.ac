@@ -281,9 +281,15 @@ SDB_FLAG([-fno-semantic-interposition], [CALL_CFLAGS])
 SDB_FLAG([-fno-plt], [CALL_CFLAGS])
 # A fused multiply-add rounds differently, so results would depend on the processor.
 AS_IF([test "$host_cpu" != x86_64], [SDB_FLAG([-ffp-contract=off], [CALL_CFLAGS])])
+# These passes take a tenth of gcc's time. x86-64 processors reorder instructions themselves, and
+# earlier passes leave few common subexpressions (see make check-instructions).
+AS_IF([test "$host_cpu" = x86_64], [m4_foreach_w([flag],
+  [-fno-schedule-insns2 -fno-gcse -fno-rerun-cse-after-loop],
+  [SDB_FLAG(m4_defn([flag]), [CALL_CFLAGS])])])
+SDB_FLAG([-pipe], [CALL_CFLAGS])
 AC_SUBST([CALL_CFLAGS])
 # make does not notice new flags, but every object depends on config.h.
-AC_DEFINE([SDB_FLAGS_REVISION], [2], [Increased when old objects must be recompiled.])
+AC_DEFINE([SDB_FLAGS_REVISION], [3], [Increased when old objects must be recompiled.])
 
 MODE_CFLAGS= MODE_LDFLAGS= TEST_PATIENCE=5
 AS_IF([test "$enable_sanitizers" != no], [
@@ -408,11 +414,11 @@ sdb $VERSION
   thumbnails        $have_PNG, $have_TURBOJPEG (libpng, TurboJPEG)
   web console       ${JAVASCRIPT_DIR:+yes, with the libraries in }${JAVASCRIPT_DIR:-no}
   tests             $have_tests
+  unity build       $enable_unity_build
   warnings fatal    $enable_werror
   sanitizers        $enable_sanitizers
   coverage          $enable_coverage
   fuzz targets      $enable_fuzzers
   bench compares    sdb$sdb_peers
 
-  unity build       $enable_unity_build
 SUMMARY
