@@ -414,8 +414,14 @@ VARIANT = +@$(MKDIR_P) $@.dir && cd $@.dir && { test -f Makefile || \
   CFLAGS='$(VARIANT_CFLAGS_$(VARIANT_NAME))' $(VARIANT_$(VARIANT_NAME)); } && \
   $(MAKE) $(AM_MAKEFLAGS)
 
+# .ci/run builds the tests ahead of their step, with ASAN_GOAL=test-programs.
+ASAN_GOAL = check-area
 check-asan:
-	$(VARIANT) check-area
+	$(VARIANT) $(ASAN_GOAL)
+
+test-programs:
+	+@$(MAKE) $(AM_MAKEFLAGS) check TESTS= $(without_benchmarks)
+.PHONY: test-programs
 
 # Compiles everything with a second compiler, and runs nothing.
 check-clang:
