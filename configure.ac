@@ -88,7 +88,12 @@ AC_ARG_ENABLE([simulator],
 AM_CONDITIONAL([WITH_SIMULATOR], [test "$enable_simulator" = yes])
 AC_ARG_ENABLE([unity-build],
   [AS_HELP_STRING([--enable-unity-build], [compile several sources as one and without warnings,
-    which is faster; needs perl and GNU make 4.2])], [], [enable_unity_build=no])
+    which is faster; needs perl and GNU make 4.2. The value auto chooses it on systems with glibc
+    and perl])], [], [enable_unity_build=no])
+# The headers of another C library may declare a name that a source uses for itself.
+AS_IF([test "$enable_unity_build" = auto],
+  [AS_IF([test "$host_os" = linux-gnu && perl -c "$srcdir/build-aux/unity.pl" 2>/dev/null],
+    [enable_unity_build=yes], [enable_unity_build=no])])
 AM_CONDITIONAL([UNITY_BUILD], [test "$enable_unity_build" = yes])
 AC_ARG_ENABLE([tests],
   [AS_HELP_STRING([--disable-tests], [build no tests; by default they are built when the check
@@ -278,9 +283,15 @@ SDB_FLAG([-fno-semantic-interposition], [CALL_CFLAGS])
 SDB_FLAG([-fno-plt], [CALL_CFLAGS])
 # A fused multiply-add rounds differently, so results would depend on the processor.
 AS_IF([test "$host_cpu" != x86_64], [SDB_FLAG([-ffp-contract=off], [CALL_CFLAGS])])
+# These passes take a tenth of gcc's time. x86-64 processors reorder instructions themselves, and
+# earlier passes leave few common subexpressions (see make check-instructions).
+AS_IF([test "$host_cpu" = x86_64], [m4_foreach_w([flag],
+  [-fno-schedule-insns2 -fno-gcse -fno-rerun-cse-after-loop],
+  [SDB_FLAG(m4_defn([flag]), [CALL_CFLAGS])])])
+SDB_FLAG([-pipe], [CALL_CFLAGS])
 AC_SUBST([CALL_CFLAGS])
 # make does not notice new flags, but every object depends on config.h.
-AC_DEFINE([SDB_FLAGS_REVISION], [2], [Increased when old objects must be recompiled.])
+AC_DEFINE([SDB_FLAGS_REVISION], [3], [Increased when old objects must be recompiled.])
 
 MODE_CFLAGS= MODE_LDFLAGS= TEST_PATIENCE=5
 AS_IF([test "$enable_sanitizers" != no], [
@@ -405,6 +416,7 @@ sdb $VERSION
   thumbnails        $have_PNG, $have_TURBOJPEG (libpng, TurboJPEG)
   web console       ${JAVASCRIPT_DIR:+yes, with the libraries in }${JAVASCRIPT_DIR:-no}
   tests             $have_tests
+  unity build       $enable_unity_build
   warnings fatal    $enable_werror
   sanitizers        $enable_sanitizers
   coverage          $enable_coverage
