@@ -19,7 +19,7 @@ outside_product='^(tests|bench|examples)/'
 # These only re-export names, which pyflakes reports as unused. mypy checks them.
 reexports='^bindings/python/sdb/(__init__|dbapi2)\.py$'
 # `make check-node` runs a newer ESLint on these.
-newer_javascript='^(bindings/(node|wasm)|tests/wasm)/'
+newer_javascript='^bindings/(node|wasm)/'
 varargs='va_\(list\|start\|copy\|arg\|end\)'
 
 # tidy CHECKS ARGUMENT...: clang-tidy with the $flags of check_c.
@@ -109,7 +109,8 @@ groups()
             { grep -L "$varargs" $sources | xargs -r -n 24 && grep -l "$varargs" $sources; }
     done
     for suffix in js py; do
-        printf '%s\n' "$@" | grep "\\.$suffix\$" | grep -vE "$newer_javascript|$reexports" | xargs -r
+        printf '%s\n' "$@" | grep "\\.$suffix\$" | grep -vE "$newer_javascript|$reexports" |
+            xargs -r
     done
     printf '%s\n' "$@" | grep -v '\.\([ch]\|js\|py\)$'
 }

@@ -27,7 +27,7 @@ if [ "$package" = git ]; then
 else
     cp -R "$source/test" "$source/examples" . && chmod -R u+w test examples
     quietly "ESLint finds nothing" env -C "$top" NODE_PATH="$tools" "$tools/.bin/eslint" \
-        --max-warnings 0 --config "$source/eslint.config.js" bindings/node bindings/wasm tests/wasm
+        --max-warnings 0 --config "$source/eslint.config.js" bindings/node bindings/wasm
     for name in node wasm; do
         quietly "tsc --strict finds nothing in bindings/$name" "$tools/.bin/tsc" \
             -p "$top/bindings/$name" --typeRoots "$tools/@types"

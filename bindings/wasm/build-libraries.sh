@@ -43,7 +43,7 @@ library()
 # shellcheck disable=SC2016 # apt's own variables
 apt-get indextargets --format '$(REPO_URI) $(RELEASE) $(COMPONENT)' 'Origin: Debian' | sort -u |
     sed 's/^/deb-src /' >sources.list
-[ -s sources.list ] || { echo "$0: apt lists no archive of Debian; run apt-get update" >&2; exit 1; }
+[ -s sources.list ] || { echo "$0: apt lists no Debian archive; run apt-get update" >&2; exit 1; }
 apt_sources update
 apt_sources source --only-source xxhash libzstd lz4 utf8proc snowball zlib pcre2 snappy
 

@@ -12,7 +12,7 @@ const assert = require('node:assert');
 const fs = require('node:fs');
 const os = require('node:os');
 const path = require('node:path');
-const { launch } = require('../../../tests/wasm/browser');
+const { launch } = require('../test/browser');
 
 const RUNS = 3;
 

@@ -3,8 +3,8 @@
 'use strict';
 
 const fs = require('node:fs');
-const { Host } = require('../../bindings/wasm/lib/host');
-const { system } = require('../../bindings/wasm/lib/node-system');
+const { Host } = require('../lib/host');
+const { system } = require('../lib/node-system');
 
 const words = process.argv.slice(2).map(word => Buffer.from(`${word}\0`));
 const host = new Host(system), imports = host.imports(() => 0);

@@ -2,7 +2,7 @@
 // try_page.js SITE_FOLDER NATIVE_SDB [SCREENSHOT_FOLDER]: tests the "Try sdb" page in Chromium.
 //
 // It prints TAP, and finds playwright-core through NODE_PATH and chromium on PATH.
-/* global document, DataTransfer, DragEvent, File, innerWidth */
+/* global document, DataTransfer, DragEvent, innerWidth */
 "use strict";
 
 const assert = require("node:assert/strict");

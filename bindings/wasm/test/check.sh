@@ -4,7 +4,7 @@
 # and in Chromium. `make check-node` lints its JavaScript.
 package=$1
 . "${srcdir:-.}/tests/infra/package/common.sh"
-tests=${top:?}/tests/wasm
+tests=${top:?}/bindings/wasm/test
 suites=${SDB_SUITES:-$top/../shared/suites}
 export SDB="${build:?}/sdb" KILLED_TABS="${KILLED_TABS:-100}"
 export NODE_PATH="$build/node-browser/node_modules:$build/node-tools/node_modules"
@@ -14,7 +14,8 @@ run_tests()
 {
     for file; do
         timeout 1800 node --expose-gc --require ./test/skip.js "$file" >log 2>&1
-        is $? 0 "$file: $(grep '^ok ' log | grep -vc '# SKIP') cases, $(grep -c '# SKIP' log) skipped" ||
+        status=$? skipped=$(grep -c '# SKIP' log)
+        is $status 0 "$file: $(($(grep -c '^ok ' log) - skipped)) cases, $skipped skipped" ||
             grep -v '^ok ' log | sed 's/^/# /'
         grep '^# .* tabs killed' log
     done
