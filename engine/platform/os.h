@@ -39,11 +39,14 @@ enum { OS_LISTEN_POLL_MS = -1, OS_IS_LINUX_PLATFORM = 1 };
 #define OS_COARSE_CLOCK CLOCK_MONOTONIC_COARSE
 #endif
 
-/* OS_HAS_THREADS: without them there is no background work, and a file cannot be shared. */
+/*
+ * OS_HAS_THREADS: without them there is no background work, and a file cannot be shared.
+ * OS_NESTED_STATEMENTS_MAX: how many levels of triggers and cascades fit on the stack.
+ */
 #ifdef __wasm__
-enum { OS_HAS_THREADS = 0 };
+enum { OS_HAS_THREADS = 0, OS_NESTED_STATEMENTS_MAX = 100 }; /* calls use JavaScript's stack */
 #else
-enum { OS_HAS_THREADS = 1 };
+enum { OS_HAS_THREADS = 1, OS_NESTED_STATEMENTS_MAX = 1000 };
 #endif
 
 /* OS_USAGE_BLOCK_BYTES: the unit of I/O in getrusage, or 0 if it counts requests of any size. */

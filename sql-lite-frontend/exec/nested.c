@@ -3,6 +3,7 @@
 #include "sql-lite-frontend/exec/nested.h"
 
 #include "engine/base/status.h"
+#include "engine/platform/os.h"
 
 sdb_status sdb__nested_text(struct sdb_sql *sql, const char *text, size_t size, sdb_stmt **out)
 {
@@ -41,9 +42,9 @@ sdb_status sdb__nested_step(struct sdb_sql *sql, sdb_stmt *stmt)
 {
     sdb_status status;
 
-    if (++sql->depth > DEPTH_MOST + 1) /* the last action may look for a parent */
+    if (++sql->depth > OS_NESTED_STATEMENTS_MAX + 1) /* the last action may look for a parent */
         status = FAIL(SDB_LIMIT, "too many levels of trigger recursion; foreign key actions "
-                      "cascade more than %d levels deep", DEPTH_MOST);
+                      "cascade more than %d levels deep", OS_NESTED_STATEMENTS_MAX);
     else
         status = nested_next(stmt);
     nested_reset(stmt);

@@ -3,6 +3,7 @@
 #include "sql-lite-frontend/parse/sql_limit.h"
 
 #include "engine/base/status.h"
+#include "engine/platform/os.h"
 #include "sql-lite-frontend/parse/parse.h"
 
 #define SENTENCE "%s%u%s"
@@ -27,7 +28,8 @@ static const struct limit {
     [SDB_LIMIT_PATTERN_BYTES] = {50000, "LIKE or GLOB pattern too complex" ALLOWS, " bytes"},
     [SDB_LIMIT_PARAM_NUMBER] = {PARAM_MOST, "too many SQL variables" ALLOWS,
                                 " as the highest parameter number"},
-    [SDB_LIMIT_TRIGGER_DEPTH] = {DEPTH_MOST, "too many levels of trigger recursion" ALLOWS,
+    [SDB_LIMIT_TRIGGER_DEPTH] = {OS_NESTED_STATEMENTS_MAX,
+                                 "too many levels of trigger recursion" ALLOWS,
                                  " levels of triggers and foreign key actions"},
     [SDB_LIMIT_QUERY_DEPTH] = {QUERIES_MOST, "queries are nested too deeply" ALLOWS,
                                " levels of views, CTEs and subqueries: store intermediate results "

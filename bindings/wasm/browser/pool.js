@@ -86,8 +86,8 @@ class Pool {
     }
     this.#sequence = index?.sequence ?? 0n;
     this.names = index?.names ?? [];
-    if (index) this.#index.flush();
-    else this.store([]);
+    this.#index.flush(); // the newer copy must be durable before the other is overwritten
+    this.store(this.names);
     await this.#openSlots(slots);
     for (const slot of slots) if (!named.has(slot)) this.giveBack(slot);
     await this.#addSpares();
@@ -137,12 +137,14 @@ class Pool {
     this.#spares.push(slot);
   }
 
-  /** @param {Names} names */
+  /** Writes both copies, so that either may be damaged later. @param {Names} names */
   store(names) {
     if (this.#failure) throw this.#failure;
     try {
-      writeIndex(this.#index, { sequence: this.#sequence + 1n, names });
-      this.#sequence++;
+      for (let copy = 0; copy < 2; copy++) {
+        writeIndex(this.#index, { sequence: this.#sequence + 1n, names });
+        this.#sequence++;
+      }
     } catch (error) {
       if (error instanceof DOMException) this.#failure = error;
       throw error;

@@ -81,8 +81,9 @@ class WasmAddon {
     }
     if (this.#crash) {
       queueMicrotask(() => this.#host.abandon());
-      throw new Error(`sdb's WebAssembly module has stopped (${this.#crash.cause}). Committed ` +
-        'data is safe; start the process or worker again', this.#crash);
+      const message = `sdb's WebAssembly module has stopped (${this.#crash.cause}). Committed ` +
+        'data is safe; start the process or worker again';
+      throw Object.assign(new Error(message, this.#crash), { code: 'SDB_STOPPED' });
     }
     if (result < 0) throw new Error(this.#host.string(this.#exports.problem()));
     return result;

@@ -75,6 +75,33 @@ test('the other data models and the asynchronous calls work', async t => {
   }), ['blue', 5, 6, 'hello', 'blue', 'TypeError']);
 });
 
+test("the deepest SQL fits on a worker's stack", async t => {
+  const tab = await newTab(t, {});
+  const outcomes = await tab.run(() => {
+    const db = new sdb.Database(), chain = (count, link) => Array.from({ length: count }, link);
+    const cascade = rows => `INSERT INTO f SELECT value, nullif(value - 1, 0)
+      FROM generate_series(1, ${rows}); DELETE FROM f WHERE id = 1`;
+    db.exec(`CREATE TABLE f(id INTEGER PRIMARY KEY, p REFERENCES f ON DELETE CASCADE);
+      CREATE TABLE t(x); PRAGMA recursive_triggers = 1; CREATE VIEW v0 AS SELECT x FROM t;
+      CREATE TRIGGER again AFTER INSERT ON t
+      BEGIN INSERT INTO t SELECT new.x${'+1'.repeat(990)}; END`);
+    return [cascade(99), cascade(999), 'INSERT INTO t VALUES (1)',
+      `SELECT x${'+x'.repeat(990)} FROM t`, `SELECT json('${'['.repeat(999)}${']'.repeat(999)}')`,
+      chain(500, (_, i) => `SELECT ${i}`).join(' UNION '),
+      `${chain(999, (_, i) => `CREATE VIEW v${i + 1} AS SELECT x + 1 x FROM v${i} LIMIT 1;
+        SELECT * FROM v${i + 1};`).join('')}`,
+    ].map(sql => {
+      try {
+        return db.exec(sql) && 'ok';
+      } catch (error) {
+        return error.message.match(/too many levels|nested too deeply|$/)[0] || error.message;
+      }
+    });
+  });
+  assert.deepStrictEqual(outcomes,
+    ['ok', 'too many levels', 'too many levels', 'ok', 'ok', 'ok', 'nested too deeply']);
+});
+
 test('a second tab is refused until the first has gone', async t => {
   const first = await newTab(t, { storage: 'shared' }), second = await (await launched).newTab();
   t.after(() => second.page.close());

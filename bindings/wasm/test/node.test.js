@@ -139,6 +139,12 @@ test('SQL reads CSV, JSON and Parquet files', () => {
   assert.strictEqual(native(source, `SELECT n FROM read_parquet('${folder}/b.parquet')`), '42');
 });
 
+test('COPY writes to standard output', () => {
+  const { stdout, stderr } = runNode(['-e', `${PRELUDE}
+    new Database().exec("COPY (SELECT 42 n) TO '/dev/stdout' (FORMAT csv)"); console.log('end')`]);
+  assert.match(stdout, /42\r?\nend/, stderr);
+});
+
 test('local time follows the time zone', () => {
   const { stdout } = spawnSync(process.execPath, ['-p', `${PRELUDE}
     new Database().prepare("SELECT datetime('2020-07-01 12:00', 'localtime')").pluck().get()`],

@@ -143,11 +143,30 @@ test('power failures and a full quota lose nothing that was acknowledged', async
   assert(state.rows > ROUNDS / 4);
 });
 
-test('a damaged index is refused, or falls back to its other copy', async t => {
+test('one damaged copy of the index loses nothing, and is repaired', async t => {
+  const random = randomSource(t), original = new SimulatedDisk(), first = await original.load();
+  new first.Database('app.sdb').exec('CREATE TABLE t(x); INSERT INTO t VALUES (7)');
+  first.files.write('note', 'old');
+  first.files.write('note', 'new');
+  for (const order of [[0, 65536], [65536, 0]]) {
+    let disk = original, sdb;
+    for (const at of order) {
+      disk = disk.afterPowerFailure(random);
+      const index = disk.files.get('index');
+      index.durable[at + 30] = index.bytes[at + 30] ^= 1;
+      sdb = await disk.load();
+    }
+    assert.strictEqual(Buffer.from(sdb.files.read('note')).toString(), 'new');
+    assert.strictEqual(new sdb.Database('app.sdb').prepare('SELECT x FROM t').pluck().get(), 7);
+  }
+});
+
+test('any index is either loaded, or refused without a change', async t => {
   const random = randomSource(t), original = new SimulatedDisk();
   const { files } = await original.load({ spareFiles: 2 });
   files.mkdir('folder');
   files.write('folder/a', 'text');
+  let refusals = 0;
   for (let round = 0; round < 5 * ROUNDS; round++) {
     const disk = original.afterPowerFailure(random), index = disk.files.get('index').bytes;
     for (const copy of [index, index.subarray(65536)]) {
@@ -156,12 +175,13 @@ test('a damaged index is refused, or falls back to its other copy', async t => {
       if (random(4)) copy.writeUInt32LE(crc32(copy.subarray(4, size)));
     }
     const before = [...disk.files.values()].map(file => Buffer.from(file.bytes));
-    const loading = disk.load({ spareFiles: 2 });
-    await loading.then(sdb => assert(sdb.files.list().includes('tmp')), error => {
+    await disk.load({ spareFiles: 2 }).catch(error => {
+      refusals++;
       assert.match(error.code, /^SQLITE_(CORRUPT|CANTOPEN)$/, error.stack);
       assert.deepStrictEqual([...disk.files.values()].map(file => file.bytes), before);
     });
   }
+  assert(refusals > ROUNDS);
 });
 
 test('more files need a turn of the event loop', async () => {

@@ -321,6 +321,16 @@ const tests = {
     assert.deepEqual(await tab.query("SELECT a FROM t"), ["1"]);
   },
 
+  async "a failed engine is restarted, with its commits"(tab) {
+    await tab.query("CREATE TABLE t AS SELECT 1 AS a");
+    await tab.page.workers()[0].evaluate(() => {
+      Date.prototype.getTimezoneOffset = null;
+    });
+    await tab.start("SELECT datetime('now', 'localtime')");
+    await tab.see(".workspace > .error", "was restarted");
+    assert.deepEqual(await tab.query("SELECT a FROM t"), ["1"]);
+  },
+
   async "results are bounded, and say so"(tab) {
     await tab.start(`${ENDLESS} SELECT i FROM n`);
     await tab.see(".toolbar [role=status]", "More than 100,000 rows");

@@ -66,8 +66,8 @@ export function runScript(db, script, onCommit) {
     try {
       runStatement(db, sql, result);
     } catch (failure) {
-      const error = /** @type {Error} */ (failure);
-      if (error instanceof WebAssembly.RuntimeError) throw error;
+      const error = /** @type {Error & {code?: string}} */ (failure);
+      if (error.code === "SDB_STOPPED") throw error;
       const line = script.slice(0, start).split("\n").length;
       if (!isFirst) error.message += `\nThe script stopped at line ${line}.`;
       if (ownsTransaction && db.inTransaction) {

@@ -42,6 +42,24 @@ export class Store {
 
   /** @param {?Uint8Array} bytes a database file, or null for an empty database */
   replace(bytes) {
+    try {
+      return this.addGeneration(bytes);
+    } catch (error) {
+      const {code = ""} = /** @type {{code?: string}} */ (error);
+      if (bytes || !this.generation || !["SQLITE_FULL", "EDQUOT", "ENOSPC"].includes(code))
+        throw error;
+    }
+    /* Starting again is how a visitor frees a full storage, so the old database goes first. */
+    this.opened?.close();
+    this.sdb.files.remove(`${this.folder}${this.generation}.ready`);
+    this.opened = null;
+    this.generation = 0;
+    this.removeOtherGenerations();
+    return this.addGeneration(null);
+  }
+
+  /** @param {?Uint8Array} bytes */
+  addGeneration(bytes) {
     const {Database, files} = this.sdb;
     const stem = `${this.folder}${this.generation + 1}`;
     let db;

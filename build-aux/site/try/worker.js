@@ -72,7 +72,7 @@ const methods = {
 /** @param {unknown} thrown @returns {Failure} */
 function failureOf(thrown) {
   const {message = String(thrown), code} = /** @type {Partial<Failure>} */ (thrown);
-  return {message, code, isFatal: thrown instanceof WebAssembly.RuntimeError};
+  return {message, code, isFatal: code === "SDB_STOPPED"};
 }
 
 /** @param {MessageEvent<{method: keyof Methods, args: unknown[]}>} event */

@@ -25,6 +25,7 @@ enum { FIRST_FD = 3, FILES_MAX = 1024, TRANSFER_MAX = 1 << 30 };
 
 struct open_file {
     int handle, flags;
+    unsigned duplicates; /* its further descriptors */
     bool is_seekable;
     short lock; /* F_UNLCK, or the host's lock that this descriptor has taken */
     uint64_t device, inode;
@@ -43,6 +44,12 @@ static struct open_file *files[FILES_MAX] = {&standard_input, &standard_output, 
 static struct open_file *file_of(int fd)
 {
     return fd >= 0 && fd < FILES_MAX ? files[fd] : NULL;
+}
+
+static int free_descriptor(int fd)
+{
+    while (fd < FILES_MAX && files[fd]) fd++;
+    return fd < FILES_MAX ? fd : -EMFILE;
 }
 
 static int absolute_path(int folder, intptr_t address, char out[PATH_MAX])
@@ -116,7 +123,8 @@ int __syscall_openat(int folder, intptr_t name, int flags, ...)
 {
     char path[PATH_MAX];
     struct open_file *file;
-    int fd = FIRST_FD, mode = 0, result = absolute_path(folder, name, path);
+    const int fd = free_descriptor(FIRST_FD);
+    int mode = 0, result = absolute_path(folder, name, path);
     va_list more;
 
     if (result < 0) return result;
@@ -124,8 +132,7 @@ int __syscall_openat(int folder, intptr_t name, int flags, ...)
     va_start(more, flags);
     if (flags & O_CREAT) mode = va_arg(more, int);
     va_end(more);
-    while (fd < FILES_MAX && files[fd]) fd++;
-    if (fd == FILES_MAX) return -EMFILE;
+    if (fd < 0) return fd;
     file = malloc(sizeof *file + strlen(path) + 1);
     if (!file) return -ENOMEM;
     *file = (struct open_file){.handle = HOST_NO_HANDLE, .flags = flags, .lock = F_UNLCK};
@@ -142,8 +149,12 @@ __wasi_errno_t __wasi_fd_close(__wasi_fd_t fd)
     int result = 0;
 
     if (!file || fd < FIRST_FD) return EBADF;
-    if (file->handle != HOST_NO_HANDLE) result = sdb__js_close(file->handle);
     files[fd] = NULL;
+    if (file->duplicates) {
+        file->duplicates--;
+        return 0;
+    }
+    if (file->handle != HOST_NO_HANDLE) result = sdb__js_close(file->handle);
     free(file->listing);
     free(file);
     return (__wasi_errno_t)-result;
@@ -299,19 +310,32 @@ static int lock_on_host(struct open_file *file, short type)
     return result;
 }
 
+static int duplicate(struct open_file *file, int lowest)
+{
+    const int fd = free_descriptor(lowest > FIRST_FD ? lowest : FIRST_FD);
+
+    if (fd < 0) return fd;
+    files[fd] = file;
+    file->duplicates++;
+    return fd;
+}
+
 int __syscall_fcntl64(int fd, int command, ...)
 {
     struct open_file *file = file_of(fd);
     struct flock *range;
+    intptr_t argument;
     va_list more;
 
     if (!file) return -EBADF;
     if (command == F_GETFL) return file->flags;
     if (command == F_GETFD || command == F_SETFD || command == F_SETFL) return 0;
-    if (command != F_GETLK && command != F_SETLK) return -EINVAL;
+    if (command != F_GETLK && command != F_SETLK && command != F_DUPFD_CLOEXEC) return -EINVAL;
     va_start(more, command);
-    range = va_arg(more, struct flock *);
+    argument = va_arg(more, intptr_t);
     va_end(more);
+    if (command == F_DUPFD_CLOEXEC) return duplicate(file, (int)argument);
+    range = (struct flock *)argument;
     if (command == F_SETLK) return lock_on_host(file, range->l_type);
     range->l_type = F_UNLCK; /* only an attempt to lock finds another process's lock */
     return 0;
