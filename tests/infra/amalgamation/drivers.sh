@@ -112,6 +112,6 @@ ar rcs optimized/libsqlite3.a "$build/check-amalgamation.dir/optimized.o"
 libraries="-L$work/optimized -lsqlite3 $SYSTEM_LIBS"
 printf '%s\n' 'Name: sqlite3' 'Description: sdb' 'Version: 3.54.1' "Libs: $libraries" \
     >optimized/pkgconfig/sqlite3.pc
-if has go; then check_go; else skip "go-sqlite3's tests: ${reason?}"; fi
-if has cargo; then check_rust; else skip "rusqlite's tests: $reason"; fi
+if has cargo; then check_rust; else skip "rusqlite's tests: ${reason?}"; fi
+if has go; then check_go; else skip "go-sqlite3's tests: $reason"; fi
 done_testing
