@@ -133,8 +133,13 @@ class Pool {
   /** @param {number} slot No stored name may refer to it. */
   giveBack(slot) {
     if (this.#failure) return;
-    this.file(slot).truncate(0);
-    this.#spares.push(slot);
+    try {
+      this.file(slot).truncate(0);
+      this.#spares.push(slot);
+    } catch (error) {
+      // The file is gone all the same. The next load tries again.
+      console.warn('sdb cannot free the space of a removed file:', error);
+    }
   }
 
   /** Writes both copies, so that either may be damaged later. @param {Names} names */

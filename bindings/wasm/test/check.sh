@@ -15,8 +15,8 @@ run_tests()
     for file; do
         timeout 1800 node --expose-gc --require ./test/skip.js "$file" >log 2>&1
         status=$? skipped=$(grep -c '# SKIP' log)
-        is $status 0 "$file: $(($(grep -c '^ok ' log) - skipped)) cases, $skipped skipped" ||
-            grep -v '^ok ' log | sed 's/^/# /'
+        is $status 0 "$file: $(($(grep -c '^ok ' log) - skipped)) cases, $skipped skipped"
+        [ $status -eq 0 ] || sed 's/^/# /' log
         grep '^# .* tabs killed' log
     done
 }
@@ -60,5 +60,7 @@ run_tests test/chromium.js
 require mkdocs doxygen mandoc
 must "the site is built" sh "$top/build-aux/site/build.sh" site "$work/node_modules/sdb"
 node "$tests/try_page.js" site "$SDB" >log 2>&1
-is $? 0 "the page Try sdb: $(grep -c '^ok ' log) cases" || grep -v '^ok ' log | sed 's/^/# /'
+status=$?
+is $status 0 "the page Try sdb: $(grep -c '^ok ' log) cases"
+[ $status -eq 0 ] || sed 's/^/# /' log
 done_testing

@@ -72,7 +72,7 @@ static int absolute_path(int folder, intptr_t address, char out[PATH_MAX])
 
 static int describe(int handle, const char *path, bool follows_link, struct stat *out)
 {
-    struct host_stat s;
+    struct host_stat s = {0};
     const int result = sdb__js_stat(handle, host_address_of(path), follows_link,
                                     host_address_of(&s));
 
@@ -174,10 +174,10 @@ static __wasi_errno_t transfer(__wasi_fd_t fd, bool writes, const __wasi_iovec_t
     if (offset && !file->is_seekable) return ESPIPE;
     for (size_t i = 0; i < count; i++) {
         const int size = parts[i].buf_len < TRANSFER_MAX ? (int)parts[i].buf_len : TRANSFER_MAX;
-        const double at = offset ? (double)(*offset + *out_done)
-                                 : file->is_seekable ? (double)file->position : HOST_NO_OFFSET;
+        const off_t at = offset ? (off_t)(*offset + *out_done)
+                                : file->is_seekable ? file->position : HOST_NO_OFFSET;
         const int moved = !size ? 0 : (writes ? sdb__js_write : sdb__js_read)(
-                                          file->handle, host_address_of(parts[i].buf), size, at);
+            file->handle, host_address_of(parts[i].buf), size, (double)at);
 
         if (moved < 0) return (__wasi_errno_t)(*out_done ? 0 : -moved);
         *out_done += (size_t)moved;
