@@ -7,7 +7,7 @@ export interface LoadOptions {
    * to itself until it ends. Without it, there are only `':memory:'` and the files in `/tmp`.
    */
   storage?: string;
-  /** How many files can be created before the event loop has to run. The default is 64. */
+  /** How many files can be created without waiting for `files.ready()`. The default is 64. */
   spareFiles?: number;
   /** Gets each SQL warning in a microtask after its call. The default is `console.warn`. */
   onWarning?: (message: string) => void;
@@ -26,6 +26,8 @@ export interface Files {
   mkdir(path: string): void;
   /** Removes a file, a database with its log, or a folder with its contents. */
   remove(path: string): void;
+  /** Waits until the spare files are replaced, and the space of removed files is free. */
+  ready(): Promise<void>;
 }
 
 export interface Sdb {

@@ -98,6 +98,10 @@ class Files {
     return this.#attempt('list', given, name => this.#volume.list(name));
   }
 
+  ready() {
+    return this.#volume.ready();
+  }
+
   /** @param {unknown} given */
   mkdir(given) {
     this.#attempt('create', given, name => this.#volume.mkdir(name));

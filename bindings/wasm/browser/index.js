@@ -47,7 +47,7 @@ async function transactionAsync() {
   throw new TypeError('transactionAsync() needs Node.js; in a browser, use transaction()');
 }
 
-/** @param {unknown} options @param {URL} defaultModule */
+/** @param {unknown} options @param {() => URL} defaultModule */
 async function load(options, defaultModule) {
   const given = check.options(options, ['storage', 'spareFiles', 'wasm', 'onWarning']);
   const storage = check.optional(check.name, given.storage, 'the option "storage"');
@@ -58,7 +58,7 @@ async function load(options, defaultModule) {
   isLoading = true;
   loaded.warn = onWarning ?? ((/** @type {string} */ text) => console.warn(`SdbWarning: ${text}`));
   try {
-    loaded.module = await compile(given.wasm ?? defaultModule);
+    loaded.module = await compile(given.wasm ?? defaultModule());
     loaded.volume = new Volume(storage === null ? null : await openStorage(storage, spareFiles));
   } catch (error) {
     isLoading = false;

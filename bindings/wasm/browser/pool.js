@@ -46,7 +46,11 @@ class Pool {
   #files = new Map();
   /** @type {number[]} */
   #spares = [];
-  #isRefilling = false;
+  /** @type {Set<number>} Spares that have had contents. */
+  #emptied = new Set();
+  /** @type {Promise<void>} Settles when the refills so far have ended. */
+  #refills = Promise.resolve();
+  #isRefillPending = false;
   /** @type {unknown} Why the index may not be what this pool has in memory. */
   #failure = null;
   /** @type {Names} As they were when the pool was opened. */
@@ -90,7 +94,7 @@ class Pool {
     this.store(this.names);
     await this.#openSlots(slots);
     for (const slot of slots) if (!named.has(slot)) this.giveBack(slot);
-    await this.#addSpares();
+    await this.refill();
   }
 
   /** @param {number[]} slots */
@@ -100,17 +104,35 @@ class Pool {
     for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
   }
 
-  /** A full quota refuses new files. The pool works without them, and take() names the cause. */
-  async #addSpares() {
+  /** Chromium counts a file's largest size against the quota until its handle is closed. */
+  async #replaceSpares() {
     /** @type {number[]} */
     const slots = [];
+    this.#isRefillPending = false;
+    this.#spares = this.#spares.filter(slot => !this.#emptied.has(slot));
+    for (const slot of this.#emptied) {
+      this.file(slot).close();
+      this.#files.delete(slot);
+    }
+    this.#emptied.clear();
     for (let slot = 0; this.#spares.length + slots.length < this.#spareCount; slot++) {
       if (!this.#files.has(slot)) slots.push(slot);
     }
-    this.#isRefilling = true;
-    await this.#openSlots(slots).catch(error => console.warn('sdb cannot add files:', error));
-    this.#spares.unshift(...slots.filter(slot => this.#files.has(slot)));
-    this.#isRefilling = false;
+    try {
+      await this.#openSlots(slots);
+    } finally {
+      this.#spares.unshift(...slots.filter(slot => this.#files.has(slot)));
+    }
+  }
+
+  /** A full quota refuses new files. The pool works without them, and take() names the cause. */
+  refill() {
+    if (!this.#isRefillPending) {
+      this.#isRefillPending = true;
+      this.#refills = this.#refills.then(() => this.#replaceSpares())
+        .catch(error => console.warn('sdb cannot add spare files:', error));
+    }
+    return this.#refills;
   }
 
   /** @param {number} slot */
@@ -121,11 +143,12 @@ class Pool {
   /** Returns the slot of an empty file. */
   take() {
     const slot = this.#spares.pop();
-    if (!this.#isRefilling && this.#spares.length < this.#spareCount * 3 / 4) this.#addSpares();
+    this.refill();
     if (slot === undefined) {
-      throw systemError('ENOSPC', 'the storage has no spare file left; let the event loop run, ' +
-        'or raise the option "spareFiles"');
+      throw systemError('ENOSPC', 'the storage has no spare file left; await files.ready(), or ' +
+        'raise the option "spareFiles"');
     }
+    this.#emptied.delete(slot);
     this.file(slot).flush(); // otherwise a power failure could bring back its earlier contents
     return slot;
   }
@@ -134,7 +157,11 @@ class Pool {
   giveBack(slot) {
     if (this.#failure) return;
     try {
-      this.file(slot).truncate(0);
+      if (this.file(slot).getSize()) {
+        this.file(slot).truncate(0);
+        this.#emptied.add(slot);
+        this.refill();
+      }
       this.#spares.push(slot);
     } catch (error) {
       // The file is gone all the same. The next load tries again.

@@ -3,4 +3,4 @@
 import { load } from './index.js';
 
 /** @param {unknown} [options] */
-export default options => load(options, new URL('sdb.wasm', import.meta.url));
+export default options => load(options, () => new URL('sdb.wasm', import.meta.url));

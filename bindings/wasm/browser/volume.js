@@ -132,6 +132,10 @@ class Volume {
     }
   }
 
+  async ready() {
+    await this.#pool?.refill();
+  }
+
   getcwd() {
     return '/';
   }

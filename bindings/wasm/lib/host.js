@@ -4,6 +4,7 @@
 'use strict';
 
 const { randomBytes } = require('node:crypto');
+const { decodeName, encodeName } = require('./names');
 
 /**
  * @typedef {Record<typeof STAT_FIELDS[number], bigint>} Stat
@@ -49,8 +50,6 @@ const ERRNO = {
 const CLOCK_REALTIME = 0;
 /** The engine subtracts intervals from the monotonic clock, so that must not begin at 0. */
 const UPTIME_MS = 3_600_000;
-
-const encoder = new TextEncoder(), decoder = new TextDecoder();
 
 /** @param {string} code @param {string} [explanation] */
 function systemError(code, explanation) {
@@ -101,7 +100,7 @@ class Host {
 
   /** @param {number} at The address of a C string. */
   string(at) {
-    return decoder.decode(this.bytes.subarray(at, this.bytes.indexOf(0, at)));
+    return decodeName(this.bytes.subarray(at, this.bytes.indexOf(0, at)));
   }
 
   /** Releases the files, and so their locks, of a module that cannot run any more. */
@@ -112,7 +111,7 @@ class Host {
 
   /** @param {string} text @param {number} to @param {number} capacity */
   #giveText(text, to, capacity) {
-    const bytes = encoder.encode(text);
+    const bytes = encodeName(text);
     if (bytes.length <= capacity) this.bytes.set(bytes, to);
     return bytes.length;
   }
@@ -197,7 +196,7 @@ class Host {
 
   #wasiCalls() {
     const [environ_sizes_get, environ_get] = this.wasiList(Object.entries(this.#system.environment)
-      .map(([name, value]) => encoder.encode(`${name}=${value}\0`)));
+      .map(([name, value]) => encodeName(`${name}=${value}\0`)));
     return {
       environ_sizes_get, environ_get,
       proc_exit(/** @type {number} */ status) {

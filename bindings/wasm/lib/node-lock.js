@@ -31,7 +31,7 @@ function lockThroughChild(fd, isExclusive) {
     'util-linux 2.41 or later');
 }
 
-/** @param {string} path @param {number} flags */
+/** @param {fs.PathLike} path @param {number} flags */
 function lockByOpening(path, flags) {
   try {
     return fs.openSync(path, flags);
@@ -43,7 +43,7 @@ function lockByOpening(path, flags) {
 
 /**
  * Locks a whole file. Returns a further descriptor that holds the lock, or null if `fd` does.
- * @param {number} fd @param {string} path @param {boolean} isExclusive
+ * @param {number} fd @param {fs.PathLike} path @param {boolean} isExclusive
  */
 function lockFile(fd, path, isExclusive) {
   const { O_CREAT, O_NONBLOCK, O_RDONLY, O_RDWR } = fs.constants;

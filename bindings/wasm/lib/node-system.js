@@ -5,6 +5,7 @@
 const fs = require('node:fs');
 const os = require('node:os');
 const { Open, systemError } = require('./host');
+const { decodeName, encodeName } = require('./names');
 const { lockFile } = require('./node-lock');
 
 const IS_WINDOWS = process.platform === 'win32';
@@ -15,12 +16,11 @@ const IS_WINDOWS = process.platform === 'win32';
  * @param {string} path
  */
 const windowsPath = path => path.replace(/^.*\/(?=[A-Za-z]:(?:[\\/]|$)|\\\\)/s, '');
-/** @type {(path: string) => string} */
-const toHost = IS_WINDOWS ? windowsPath : path => path;
+const toHost = IS_WINDOWS ? windowsPath : encodeName;
 /** @type {(path: string) => string} */
 const fromHost = path => IS_WINDOWS && /^([A-Za-z]:|\\\\)/.test(path) ? `/${path}` : path;
 
-/** @type {Map<number, {path: string, lockFd: number | null}>} */
+/** @type {Map<number, {path: fs.PathLike, lockFd: number | null}>} */
 const openFiles = new Map();
 
 /** @param {number} flags */
@@ -34,7 +34,7 @@ function openFlags(flags) {
 /** Windows cannot sync a folder, and NTFS logs its changes in order. @param {string} path */
 function syncFolder(path) {
   if (IS_WINDOWS) return;
-  const fd = fs.openSync(path, 'r');
+  const fd = fs.openSync(toHost(path), 'r');
   try {
     fs.fsyncSync(fd);
   } finally {
@@ -84,8 +84,8 @@ const system = {
   remove: (path, isFolder) => (isFolder ? fs.rmdirSync : fs.unlinkSync)(toHost(path)),
   rename: (from, to) => fs.renameSync(toHost(from), toHost(to)),
   link: (from, to) => fs.linkSync(toHost(from), toHost(to)),
-  list: path => fs.readdirSync(toHost(path)),
-  readlink: path => fromHost(fs.readlinkSync(toHost(path))),
+  list: path => fs.readdirSync(toHost(path), 'buffer').map(decodeName),
+  readlink: path => fromHost(decodeName(fs.readlinkSync(toHost(path), 'buffer'))),
 };
 
 module.exports = { system, windowsPath };

@@ -170,13 +170,18 @@ test('a full quota fails a commit, and loses nothing', async t => {
 
   const second = await newTab(t, { storage: 'quota' });
   await checkCommits(second, acknowledged);
-  await browser.limitQuota(null);
-  await checkCommits(second, acknowledged);
-  assert.deepStrictEqual(await second.run(() => {
-    new sdb.Database('app.sdb').exec('DELETE FROM t').close();
+  assert.deepStrictEqual(await second.run(async () => {
     sdb.files.remove('app.sdb');
+    for (const name of 'abc') {
+      await sdb.files.ready();
+      new sdb.Database(name).exec('CREATE TABLE t AS SELECT randomblob(8000000)').close();
+      sdb.files.remove(name);
+    }
+    await sdb.files.ready();
+    sdb.files.write('big', new Uint8Array(30e6));
     return sdb.files.list();
-  }), ['tmp']);
+  }), ['big', 'tmp']);
+  await browser.limitQuota(null);
 });
 
 test('killed tabs lose no commit', async t => {

@@ -139,6 +139,14 @@ test('SQL reads CSV, JSON and Parquet files', () => {
   assert.strictEqual(native(source, `SELECT n FROM read_parquet('${folder}/b.parquet')`), '42');
 });
 
+test('a pattern finds file names that are not UTF-8', () => {
+  const folder = newFolder(), db = new Database();
+  fs.writeFileSync(`${folder}/é😀.csv`, 'x\n1\n');
+  fs.writeFileSync(Buffer.from(`${folder}/caf\xe9.csv`, 'latin1'), 'x\n20\n');
+  assert.strictEqual(scalar(db, `SELECT sum(x) FROM read_csv('${folder}/*.csv')`), 21);
+  db.close();
+});
+
 test('COPY writes to standard output', () => {
   const { stdout, stderr } = runNode(['-e', `${PRELUDE}
     new Database().exec("COPY (SELECT 42 n) TO '/dev/stdout' (FORMAT csv)"); console.log('end')`]);

@@ -184,11 +184,11 @@ test('any index is either loaded, or refused without a change', async t => {
   assert(refusals > ROUNDS);
 });
 
-test('more files need a turn of the event loop', async () => {
+test('more files need a wait for spare ones', async () => {
   const { files } = await new SimulatedDisk().load({ spareFiles: 4 });
   for (const name of 'abcd') files.write(name, name);
   assert.throws(() => files.write('e', 'e'), /no spare file left/);
-  await new Promise(resolve => setImmediate(resolve));
+  await files.ready();
   files.write('e', 'e');
   assert.deepStrictEqual(files.list(), [...'abcde', 'tmp']);
 });
