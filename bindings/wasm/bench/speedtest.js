@@ -31,7 +31,7 @@ async function openEngine(name, run) {
     } };
     return db.pragma('cache_size = -262144') && 'sdb';
   }
-  const sqlite3 = await (await import('./sqlite.mjs')).default();
+  const sqlite3 = await (await import('./sqlite/index.mjs')).default();
   const pool = await sqlite3.installOpfsSAHPoolVfs({ name: `bench-${run}` });
   const db = new pool.OpfsSAHPoolDb('/bench.db');
   db.exec(`PRAGMA locking_mode = exclusive; PRAGMA journal_mode = wal; PRAGMA synchronous = full;
@@ -88,12 +88,10 @@ function measure(rows) {
 }
 
 async function compare(rows, profile) {
-  const folder = path.dirname(require.resolve('@sqlite.org/sqlite-wasm/package.json'));
-  const read = name => fs.readFileSync(path.join(folder, 'dist', name));
-  const browser = await launch(profile, {
-    '/sqlite.mjs': ['text/javascript', read('index.mjs')],
-    '/sqlite3.wasm': ['application/wasm', read('sqlite3.wasm')],
-  });
+  const folder = path.join(require.resolve('@sqlite.org/sqlite-wasm/package.json'), '../dist');
+  const browser = await launch(profile, Object.fromEntries(fs.readdirSync(folder).map(name => [
+    `/sqlite/${name}`, [name.endsWith('.wasm') ? 'application/wasm' : 'text/javascript',
+      fs.readFileSync(path.join(folder, name))]])));
   const runs = [[], []], titles = [], ratios = [];
   try {
     for (let i = 0; i < 2 * RUNS; i++) {
