@@ -15,8 +15,8 @@
 #include <dirent.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <syscall_arch.h>
 #include <wasi/api.h>
@@ -25,21 +25,26 @@ enum { FIRST_FD = 3, FILES_MAX = 1024, TRANSFER_MAX = 1 << 30 };
 
 struct open_file {
     int handle, flags;
-    unsigned duplicates; /* its further descriptors */
+    unsigned descriptors; /* 0: the entry is free */
     bool is_seekable;
     short lock; /* F_UNLCK, or the host's lock that this descriptor has taken */
     uint64_t device, inode;
     off_t position;
     char *listing; /* of a folder, from its first read */
-    int listing_size;
-    char path[];
+    int listing_size, listing_capacity;
+    char *path;
 };
 
 /* The host's handles of the standard streams have the same numbers. */
-static struct open_file standard_input = {.handle = 0, .flags = O_RDONLY, .lock = F_UNLCK},
-                        standard_output = {.handle = 1, .flags = O_WRONLY, .lock = F_UNLCK},
-                        standard_error = {.handle = 2, .flags = O_WRONLY, .lock = F_UNLCK};
-static struct open_file *files[FILES_MAX] = {&standard_input, &standard_output, &standard_error};
+static struct open_file standard_streams[FIRST_FD] = {
+    {.handle = 0, .flags = O_RDONLY, .descriptors = 1, .lock = F_UNLCK},
+    {.handle = 1, .flags = O_WRONLY, .descriptors = 1, .lock = F_UNLCK},
+    {.handle = 2, .flags = O_WRONLY, .descriptors = 1, .lock = F_UNLCK}};
+static struct open_file *files[FILES_MAX] = {standard_streams, standard_streams + 1,
+                                             standard_streams + 2};
+/* Memory that is never touched costs nothing. */
+static struct open_file entries[FILES_MAX];
+static char paths[FILES_MAX][PATH_MAX];
 
 static struct open_file *file_of(int fd)
 {
@@ -60,7 +65,7 @@ static int absolute_path(int folder, intptr_t address, char out[PATH_MAX])
 
     if (!name[0]) return -ENOENT;
     if (name[0] != '/') {
-        if (folder != AT_FDCWD && !parent) return -EBADF;
+        if (folder != AT_FDCWD && (!parent || !parent->path)) return -EBADF;
         used = parent ? snprintf(out, PATH_MAX, "%s", parent->path)
                       : sdb__js_getcwd(host_address_of(out), PATH_MAX);
         if (used < 0 || used >= PATH_MAX - 1) return used < 0 ? used : -ENAMETOOLONG;
@@ -121,26 +126,32 @@ static int open_on_host(struct open_file *file, int mode)
 
 int __syscall_openat(int folder, intptr_t name, int flags, ...)
 {
-    char path[PATH_MAX];
-    struct open_file *file;
     const int fd = free_descriptor(FIRST_FD);
-    int mode = 0, result = absolute_path(folder, name, path);
+    struct open_file *file = entries;
+    int mode = 0, result;
     va_list more;
 
-    if (result < 0) return result;
+    if (fd < 0) return fd;
     if (flags & O_APPEND) return -EOPNOTSUPP;
     va_start(more, flags);
     if (flags & O_CREAT) mode = va_arg(more, int);
     va_end(more);
-    if (fd < 0) return fd;
-    file = malloc(sizeof *file + strlen(path) + 1);
-    if (!file) return -ENOMEM;
-    *file = (struct open_file){.handle = HOST_NO_HANDLE, .flags = flags, .lock = F_UNLCK};
-    memcpy(file->path, path, strlen(path) + 1);
-    result = open_on_host(file, mode);
-    if (result < 0) free(file);
-    else files[fd] = file;
-    return result < 0 ? result : fd;
+    while (file->descriptors) file++; /* there are as many entries as descriptors */
+    *file = (struct open_file){.handle = HOST_NO_HANDLE, .flags = flags, .lock = F_UNLCK,
+                               .path = paths[file - entries]};
+    result = absolute_path(folder, name, file->path);
+    if (result == 0) result = open_on_host(file, mode);
+    if (result < 0) return result;
+    file->descriptors = 1;
+    files[fd] = file;
+    return fd;
+}
+
+static void drop_listing(struct open_file *folder)
+{
+    if (folder->listing) (void)munmap(folder->listing, (size_t)folder->listing_capacity);
+    folder->listing = NULL;
+    folder->listing_capacity = 0;
 }
 
 __wasi_errno_t __wasi_fd_close(__wasi_fd_t fd)
@@ -150,13 +161,9 @@ __wasi_errno_t __wasi_fd_close(__wasi_fd_t fd)
 
     if (!file || fd < FIRST_FD) return EBADF;
     files[fd] = NULL;
-    if (file->duplicates) {
-        file->duplicates--;
-        return 0;
-    }
+    if (--file->descriptors) return 0;
     if (file->handle != HOST_NO_HANDLE) result = sdb__js_close(file->handle);
-    free(file->listing);
-    free(file);
+    drop_listing(file);
     return (__wasi_errno_t)-result;
 }
 
@@ -252,17 +259,17 @@ int __syscall_ftruncate64(int fd, off_t size)
 
 static int read_listing(struct open_file *folder)
 {
-    int capacity = 0;
-
     for (;;) {
         const int size = sdb__js_list(host_address_of(folder->path),
-                                      host_address_of(folder->listing), capacity);
+                                      host_address_of(folder->listing), folder->listing_capacity);
+        char *memory;
 
-        if (size <= capacity) return folder->listing_size = size;
-        capacity = 2 * size;
-        free(folder->listing);
-        folder->listing = malloc((size_t)capacity);
-        if (!folder->listing) return -ENOMEM;
+        if (size <= folder->listing_capacity) return folder->listing_size = size;
+        drop_listing(folder);
+        memory = sdb__os_map_private(2 * (size_t)size);
+        if (memory == MAP_FAILED) return -ENOMEM;
+        folder->listing = memory;
+        folder->listing_capacity = 2 * size;
     }
 }
 
@@ -316,7 +323,7 @@ static int duplicate(struct open_file *file, int lowest)
 
     if (fd < 0) return fd;
     files[fd] = file;
-    file->duplicates++;
+    file->descriptors++;
     return fd;
 }
 
