@@ -9,9 +9,12 @@ use warnings;
 use File::Basename qw(dirname);
 use List::Util qw(any uniq);
 
-# Conditionals that are not listed here, and name neither a feature nor a library, are false.
-my %PLATFORM_CONDITIONS =
-    (HOST_DARWIN => 'defined __APPLE__', PLATFORM_POSIX => 'defined __APPLE__');
+# The conditionals that name neither a feature nor a library.
+my %CONDITIONS = (
+    HOST_DARWIN => 'defined __APPLE__', PLATFORM_POSIX => 'defined __APPLE__',
+    HOST_LINUX => '!defined __APPLE__',
+    map { $_ => 0 } qw(HOST_WASM LOADS_SERVER PRECOMPILED_HEADER RECORD_LOCKS UNITY_BUILD
+        WITH_FUZZERS WITH_SERVER WITH_SIMULATOR WITH_TESTS am__fastdepCC));
 
 sub read_file {
     my ($path) = @_;
@@ -69,7 +72,7 @@ sub condition_of {
     my ($chosen, $conditional) = @_;
     return $chosen->{lc $1} ? 1 : 0 if $conditional =~ /^FEATURE_(\w+)/;
     return "defined $conditional" if $conditional =~ /^HAVE_/;
-    return $PLATFORM_CONDITIONS{$conditional} // 0;
+    return $CONDITIONS{$conditional} // die "amalgamation: SourceList.pm lacks $conditional\n";
 }
 
 sub negate {
