@@ -101,7 +101,8 @@ END_TEST
 START_TEST(library_assertions_follow_the_switch)
 {
     ck_assert(fails(publish_next_commit));
-    ck_assert_ptr_nonnull(strstr(failure.file, "snapshot.c"));
+    /* The second name is that of the amalgamation. */
+    ck_assert(strstr(failure.file, "snapshot.c") || strstr(failure.file, "/sdb.c"));
     sdb__invariant_set_handler(NULL);
     publish_next_commit();
 }
