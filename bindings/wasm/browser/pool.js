@@ -17,9 +17,9 @@ const { readIndex, writeIndex } = require('./pool-index');
 /** The browser releases the files of a page that was closed or reloaded a little later. */
 const BUSY_WAIT_MS = 3000, BUSY_PAUSE_MS = 50;
 
-/** @param {FileSystemDirectoryHandle} folder @param {string} name @param {boolean} create */
-async function openFile(folder, name, create) {
-  const file = await folder.getFileHandle(name, { create });
+/** @param {FileSystemDirectoryHandle} folder @param {string} name */
+async function openFile(folder, name) {
+  const file = await folder.getFileHandle(name, { create: true });
   for (const deadline = performance.now() + BUSY_WAIT_MS; ;) {
     try {
       return await file.createSyncAccessHandle();
@@ -68,7 +68,7 @@ class Pool {
 
   /** @param {FileSystemDirectoryHandle} folder @param {number} spareCount */
   static async open(folder, spareCount) {
-    const pool = new Pool(folder, await openFile(folder, 'index', true), spareCount);
+    const pool = new Pool(folder, await openFile(folder, 'index'), spareCount);
     try {
       await pool.#load();
     } catch (error) {
@@ -100,7 +100,7 @@ class Pool {
   /** @param {number[]} slots */
   async #openSlots(slots) {
     const outcomes = await Promise.allSettled(slots.map(async slot =>
-      this.#files.set(slot, await openFile(this.#folder, `${slot}`, true))));
+      this.#files.set(slot, await openFile(this.#folder, `${slot}`))));
     for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
   }
 

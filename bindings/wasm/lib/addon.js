@@ -89,8 +89,9 @@ class WasmAddon {
     return result;
   }
 
-  get #id() {
-    return this.shared.readInt32LE(HEADER_BYTES + 1);
+  /** @param {Buffer} [message] */
+  #linkOf(message = this.shared) {
+    return message.readInt32LE(HEADER_BYTES + 1);
   }
 
   /** Copies a message into the module, and returns its size. @param {Buffer} [message] */
@@ -162,7 +163,7 @@ class WasmAddon {
     return this.#run(this.#exports.connect);
   }
 
-  disconnect(id = this.#id) {
+  disconnect(id = this.#linkOf()) {
     const job = this.#jobs.get(id);
     if (this.#crash) return;
     if (job?.isRunning) {
@@ -176,14 +177,14 @@ class WasmAddon {
 
   /** @param {Buffer} [large] */
   call(large) {
-    const id = (large ?? this.shared).readInt32LE(HEADER_BYTES + 1);
+    const id = this.#linkOf(large);
     this.#run(this.#exports.accept, this.#send(large), 0);
     return this.#receive(this.#serve(id));
   }
 
   /** @param {Buffer} [large] */
   submit(large) {
-    const id = (large ?? this.shared).readInt32LE(HEADER_BYTES + 1);
+    const id = this.#linkOf(large);
     const hasWriteLock = this.#run(this.#exports.accept, this.#send(large), 1) !== 0;
     const job =
       { isRunning: false, isScheduled: false, mustDisconnect: false, callback: 0, answerSize: 0 };
@@ -193,7 +194,7 @@ class WasmAddon {
   }
 
   collect() {
-    const id = this.#id, job = this.#jobs.get(id);
+    const id = this.#linkOf(), job = this.#jobs.get(id);
     if (!job) return false;
     if (job.isRunning) {
       const { callback } = job;
@@ -218,7 +219,7 @@ class WasmAddon {
 
   /** An answer after the callback has returned is too late. @param {Buffer} [message] */
   answer(message = this.shared) {
-    const job = this.#jobs.get(message.readInt32LE(HEADER_BYTES + 1));
+    const job = this.#jobs.get(this.#linkOf(message));
     if (!job?.isRunning) return;
     const size = message.readUInt32LE(0);
     message.copyWithin(HEADER_BYTES, HEADER_BYTES + ID_BYTES, size);
@@ -227,7 +228,7 @@ class WasmAddon {
   }
 
   cancel() {
-    if (!this.#crash) this.#run(this.#exports.cancel, this.#id);
+    if (!this.#crash) this.#run(this.#exports.cancel, this.#linkOf());
   }
 
   /** @param {Buffer} [large] */
