@@ -108,7 +108,7 @@ sdb_status sdb__session_loosen(struct sdb_sql *sql, int database, sdb_keyspace *
 
 sdb_status sdb__session_may_write(const struct sdb_sql *sql)
 {
-    if (sql->query_only && !sql->depth)
+    if (sql->query_only)
         return FAIL(SDB_READONLY, "attempt to write a readonly database; set PRAGMA query_only = "
                     "OFF to allow writes");
     return SDB_OK;

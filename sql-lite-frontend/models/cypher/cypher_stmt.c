@@ -274,13 +274,9 @@ static sdb_status check_missing(const struct sdb_stmt *s)
 static sdb_status find_graph(struct sdb_stmt *s, struct cy_statement *c)
 {
     const bool writes = c->statement.kind == STATEMENT_UPDATE;
-    sdb_status status;
+    const sdb_status status = sdb__graph_sql_use(&s->run, options_of(s)->schema,
+                                                 options_of(s)->graph, writes, &c->context.graph);
 
-    /* cypher() nests this statement in a SELECT, so neither has been checked. */
-    if (writes && s->sql->query_only)
-        return FAIL(SDB_READONLY, "attempt to write a readonly database");
-    status = sdb__graph_sql_use(&s->run, options_of(s)->schema, options_of(s)->graph, writes,
-                                &c->context.graph);
     if (status != SDB_NOTFOUND) return status;
     c->context.graph = NULL;
     return writes && c->command->kind != CY_DROP_INDEX ? create_graph(s) : check_missing(s);

@@ -29,7 +29,7 @@ static sdb_status compact_table(struct compaction *c, const struct table *table)
 {
     struct model *model;
 
-    if (c->sql->query_only) return FAIL(SDB_READONLY, "attempt to write a readonly database");
+    TRY(sdb__session_may_write(c->sql));
     TRY(sdb__database_may_write(&c->sql->databases[table->database]));
     TRY(sdb__series_open(table->keyspace, &model));
     return sdb__series_compact(model, after_step, c);
