@@ -32,11 +32,11 @@ static void add(struct listing *list, const struct value *values)
  * The trigger of a table that was made behind `last`, or first (NULL). The newest fires first: who
  * makes them anew as they are listed has them fire in the same order.
  */
-static const struct trigger *made_next(const struct table *table, const struct trigger *last)
+static const struct trigger *made_next(const struct trigger *first, const struct trigger *last)
 {
     const struct trigger *next = NULL;
 
-    for (const struct trigger *r = table->triggers; r != last; r = r->next) next = r;
+    for (const struct trigger *r = first; r != last; r = r->next) next = r;
     return next;
 }
 
@@ -56,6 +56,15 @@ void sdb__catalog_declare(struct fact *columns)
 static struct value root_page(uint32_t id)
 {
     return value_int(id ? (int64_t)id + 1 : 0);
+}
+
+static void add_triggers(struct listing *list, const struct trigger *first, int database)
+{
+    for (const struct trigger *r = NULL; (r = made_next(first, r)) != NULL;)
+        if (r->database == database)
+            add(list, (const struct value[]){text("trigger"), text(r->name),
+                                             text(r->table ? r->table->name : r->on), value_int(0),
+                                             text(r->text), value_int(r->id)});
 }
 
 struct select *sdb__catalog_schema(struct parse *p, const struct schema *schema, int database,
@@ -83,12 +92,9 @@ struct select *sdb__catalog_schema(struct parse *p, const struct schema *schema,
             add(&list, (const struct value[]){text("index"), text(i->name), text(t->name),
                                               root_page(i->id), text(i->text),
                                               value_int(i->id)});
-        for (const struct trigger *r = NULL; (r = made_next(t, r)) != NULL;)
-            if (r->database == database)
-                add(&list, (const struct value[]){text("trigger"), text(r->name), text(t->name),
-                                                  value_int(0), text(r->text),
-                                                  value_int(r->id)});
+        add_triggers(&list, t->triggers, database);
     }
+    add_triggers(&list, schema->strays, database);
     return sdb__listing_select(&list);
 }
 

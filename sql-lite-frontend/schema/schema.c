@@ -365,7 +365,7 @@ static sdb_status take_trigger(struct schema *schema, int database, struct made 
     if (!trigger) return SDB_NOMEM;
     while (*list && (*list)->database == DATABASE_TEMP) list = &(*list)->next; /* SQLite's order */
     *trigger = (struct trigger){*list, made->entry.name, made->entry.text, d->time, d->event,
-                                d->keys, made->entry.id, (uint8_t)database, table};
+                                d->keys, made->entry.id, (uint8_t)database, table, d->on};
     *list = made->trigger = trigger;
     return SDB_OK;
 }

@@ -157,6 +157,7 @@ struct trigger {
     uint32_t id;
     uint8_t database;         /* a temporary one may be of a table elsewhere */
     struct table *table;      /* NULL: it is among the schema's `strays` */
+    const char *on;           /* the name of its table, as its definition spells it */
 };
 
 /* REFERENCES */

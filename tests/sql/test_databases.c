@@ -110,6 +110,16 @@ START_TEST(views_and_triggers_go_on_with_the_tables_that_they_were_made_for)
 }
 END_TEST
 
+START_TEST(a_temporary_trigger_stays_listed_without_its_table)
+{
+    DO("ATTACH ':memory:' AS x; CREATE TABLE x.t(a)");
+    DO("CREATE TEMP TRIGGER q AFTER DELETE ON x.t BEGIN SELECT 1; END; DETACH x");
+    GIVES("SELECT name || ' on ' || tbl_name FROM sqlite_temp_schema", "q on t");
+    GIVES("SELECT count(*) FROM sqlite_schema", "0");
+    GIVES("DROP TRIGGER q; SELECT count(*) FROM sqlite_temp_schema", "0");
+}
+END_TEST
+
 START_TEST(temporary_tables_come_and_go_all_day)
 {
     DO("CREATE TABLE t(a)");
@@ -437,6 +447,7 @@ int main(void)
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, temporary_tables_hide_others_and_are_seen_by_nobody_else);
     tcase_add_test(tcase, views_and_triggers_go_on_with_the_tables_that_they_were_made_for);
+    tcase_add_test(tcase, a_temporary_trigger_stays_listed_without_its_table);
     if (!suite_is_quick_tsan())
         tcase_add_test(tcase, temporary_tables_come_and_go_all_day);
     tcase_add_test(tcase, what_is_temporary_is_rolled_back_as_the_rest_is);
