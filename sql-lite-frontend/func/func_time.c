@@ -384,6 +384,15 @@ static bool next_weekday(struct moment *m, const char *text)
     return true;
 }
 
+/* In an hour that the clocks skip, the guesses alternate. SQLite takes the third. */
+static int64_t local_to_utc_ms(int64_t local_ms)
+{
+    int64_t guess = local_ms;
+
+    for (int i = 0; i < 3; i++) guess = local_ms - local_offset_ms(guess);
+    return guess;
+}
+
 /* `first`: it stands right behind the time. */
 static bool modify(struct moment *m, const char *text, bool first)
 {
@@ -406,7 +415,7 @@ static bool modify(struct moment *m, const char *text, bool first)
         m->zone = ZONE_LOCAL;
     } else if (strcmp(text, "utc") == 0) {
         if (m->zone == ZONE_UTC) return true;
-        move_to(m, m->ms - local_offset_ms(m->ms - local_offset_ms(m->ms)));
+        move_to(m, local_to_utc_ms(m->ms));
         m->zone = ZONE_UTC;
         m->past = 0;
     } else if (strncmp(text, "start of ", 9) == 0) {

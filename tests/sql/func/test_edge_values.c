@@ -113,6 +113,19 @@ START_TEST(time_zone_is_converted_once)
 }
 END_TEST
 
+START_TEST(skipped_and_repeated_hours_convert_as_in_sqlite)
+{
+    ck_assert_int_eq(setenv("TZ", "EST5EDT,M3.2.0,M11.1.0", 1), 0);
+    tzset();
+    GIVES("SELECT time('2024-03-10 02:30', 'utc'), time('2024-11-03 01:30', 'utc')",
+          "07:30:00|05:30:00");
+    ck_assert_int_eq(setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3", 1), 0);
+    tzset();
+    GIVES("SELECT time('2024-03-31 02:30', 'utc'), time('2024-10-27 02:30', 'utc')",
+          "00:30:00|01:30:00");
+}
+END_TEST
+
 START_TEST(quoted_keys_of_paths_have_escapes)
 {
     DO("CREATE TABLE t AS SELECT json_object('a\"b', 1, 'c\\', 2, char(10), json('{\"é\":3}')) j");
@@ -209,6 +222,7 @@ int main(void)
     tcase_add_test(cases, modifiers_see_the_date_as_written);
     tcase_add_test(cases, calendar_has_exact_ends);
     tcase_add_test(cases, time_zone_is_converted_once);
+    tcase_add_test(cases, skipped_and_repeated_hours_convert_as_in_sqlite);
     tcase_add_test(cases, quoted_keys_of_paths_have_escapes);
     tcase_add_test(cases, json_patch_applies_repeated_keys_in_order);
     tcase_add_test(cases, json_paths_may_be_null_or_lead_nowhere);
