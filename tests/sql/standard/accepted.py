@@ -23,7 +23,7 @@ or "Limits". These constructs are not generated:
 """
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from decimal import Decimal
 from typing import NamedTuple
 
@@ -100,6 +100,17 @@ def two_constant_nulls_compare(case: Case) -> object:
     """NULL::TIME < NULL::DATE is NULL, as in release 0.4.0."""
     return (_duckdb_fails(case, "Cannot compare values of type TIME and type DATE")
             and case.step.count("NULL=›") == 2 and all(row[1] is None for row in case.ours.rows))
+
+
+@rule
+def year_above_9999_does_not_convert(case: Case) -> object:
+    """sdb's years end at 9999, so TRY_CAST returns NULL for a later date. All else must agree."""
+    def within_range(row: Sequence[object]) -> str:
+        return str([None if "outside the years" in str(value) else value for value in row])
+
+    return (case.aspect == "rows" and "outside the years" in str(case.theirs.rows)
+            and sorted(map(within_range, case.theirs.rows))
+            == sorted(str(list(row)) for row in case.ours.rows))
 
 
 def _days_and_time(interval: str | None) -> tuple[int, Decimal] | None:

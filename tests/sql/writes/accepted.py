@@ -397,8 +397,28 @@ def _stored_orphan(d: Difference) -> bool:
     that is new, or that it has just committed."""
     if d.aspect != "code" or d.got != ["787"]:
         return False
-    before = 0 if d.matches("COMMIT|END|RELEASE") else _orphans(d.sqlite_driver, d.program[:-1])
-    return _orphans(d.sqlite_driver, d.program) > before
+    is_vetoed = d.wanted == ["531"]
+    program = d.program[:-2] + d.program[-1:] if is_vetoed else d.program
+    before = 0 if d.matches("COMMIT|END|RELEASE") else _orphans(d.sqlite_driver, program[:-1])
+    return _orphans(d.sqlite_driver, program) > before
+
+
+@rule("RAISE(FAIL) in the cascade of DROP TABLE")
+def _failed_drop(d: Difference) -> bool:
+    """sdb undoes all of a DROP TABLE that fails, and reports the trigger's error. SQLite undoes it
+    only because the half-finished cascade has left orphans, and reports those."""
+    return (d.aspect in ("code", "message") and d.matches("DROP TABLE") and d.has(r"RAISE\(FAIL")
+            and d.sqlite.get("code") == ["787"] and d.sdb.get("code") == ["1811"])
+
+
+@rule("DROP TABLE whose cascade reaches an R*Tree", ends_program=True)
+def _locked_drop(d: Difference) -> bool:
+    """A bug in SQLite: its R*Tree leaves a blob handle open, which then locks the statement out.
+    Accepted if it agrees when the rows are deleted first."""
+    if d.aspect != "code" or d.wanted != ["6"] or not d.matches("DROP TABLE") or not d.has("rtree"):
+        return False
+    delete = "DELETE FROM " + d.statement.split()[-1]
+    return d.agrees_in(d.program[:-1] + [delete] + d.program[-1:])
 
 
 @rule("half a statement that SQLite keeps", ends_program=True)
@@ -568,6 +588,19 @@ def _first_error(d: Difference) -> bool:
                    for driver in (d.sqlite_driver, d.sdb_driver))
     plan = d.sqlite_driver.run(d.program[:-1] + ["EXPLAIN QUERY PLAN " + d.statement])[-1]
     return wanted == got and b" INDEX " in plan
+
+
+@rule("which error an index scan meets first in a WITHOUT ROWID table")
+def _first_error_without_rowid(d: Difference) -> bool:
+    """The same where SQLite ignores NOT INDEXED. Accepted if both fail, and SQLite agrees once
+    INDEXED BY names the primary key."""
+    table = re.search(r"(\w+)¤", d.program[-1])
+    if not d.both_failed or d.aspect not in ("code", "message", "hooks") or not table:
+        return False
+    query = f"SELECT name FROM pragma_index_list('{table[1]}') WHERE origin = 'pk'"
+    key = re.search(rb"result\t '(\w+)'", d.sqlite_driver.run(d.program[:-1] + [query])[-1])
+    return key is not None and d.has("WITHOUT ROWID") and d.agrees_in(
+        d.program[:-1] + [d.program[-1].replace("¤", " INDEXED BY " + key[1].decode())])
 
 
 @rule("order of an index scan without a hint", ends_program=True)
