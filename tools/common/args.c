@@ -55,7 +55,7 @@ static const struct tool_option table[OPTION_TOTAL] = {
     [OPTION_HOLES] = {"holes", NULL, .help = "punch holes in free space instead of moving data"},
     [OPTION_REWRITE] = {"rewrite", NULL,
                         .help = "recompress all pages now, not only as they change"},
-    [OPTION_FORCE] = {"force", NULL, .help = "replace an existing file, or change a sql/ keyspace"},
+    [OPTION_FORCE] = {"force", NULL, .help = "override a safety check, as on an existing file"},
     [OPTION_COUNT] = {"count", NULL, .help = "count the entries or documents"},
     [OPTION_NUM] = {"num", "N", .help = "number of entries (default 500000)"},
     [OPTION_VALUE_SIZE] = {"value-size", "SIZE", .help = "value size in bytes (default 100)"},

@@ -89,9 +89,10 @@ static int show_config(const sdb_server_config *config)
 
     for (unsigned i = 0; (name = sdb_server_config_at(config, i, &value, &description)); i++) {
         const char *quote = !*value || strpbrk(value, " #") ? "\"" : "";
+        const char *last_stop = strrchr(description, '.');
 
-        (void)printf("%s# %s.\n%s = %s%s%s\n", i ? "\n" : "", description, name, quote, value,
-                     quote);
+        (void)printf("%s# %s%s\n%s = %s%s%s\n", i ? "\n" : "", description,
+                     last_stop && !last_stop[1] ? "" : ".", name, quote, value, quote);
     }
     return STATUS_DONE;
 }
