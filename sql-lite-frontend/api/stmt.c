@@ -471,10 +471,7 @@ static sdb_status begin_reading(struct sdb_stmt *s)
         s->sql->defer_references = false;
     s->run.runs++;
     take_counters(s);
-    /*
-     * A guest's small result is read at once, so that it survives the owner
-     * (docs/engine/processes.md).
-     */
+    /* A guest's small result is read at once, so that it survives the owner. */
     s->want = s->own_txns && s->sql->databases[DATABASE_MAIN].epoch ? ROWS : 1;
     s->run.reads_single_rows = s->reads_single_rows; /* a new plan has a new run */
     if (!s->rows) return SDB_OK;

@@ -2,7 +2,6 @@
 /* sigv4.c: the canonical request, the string to sign, and the chain of HMAC-SHA256 keys. */
 #include "engine/remote/s3/sigv4.h"
 
-
 #include "engine/base/ascii.h"
 #include "engine/base/hash_blocks.h"
 #include "engine/base/sha256.h"
