@@ -386,9 +386,9 @@ VARIANT_asan = $(SANITIZER_OPTIONS) --enable-sanitizers=address,undefined \
   CORE_CFLAGS='-O1 $(call inline_checks,7000)' TEST_CFLAGS='-O0 -fno-sanitize=undefined'
 VARIANT_tsan = $(SANITIZER_OPTIONS) --enable-sanitizers=thread CORE_CFLAGS=-O1
 VARIANT_coverage = --disable-shared --enable-tests --enable-coverage
-VARIANT_fuzz = --disable-shared --disable-tests --enable-fuzzers \
+VARIANT_fuzz = --disable-shared --disable-tests --enable-unity-build --enable-fuzzers \
   --enable-sanitizers=address,undefined
-VARIANT_mutants = --disable-shared --enable-tests CPPFLAGS=-DSDB_MUTANTS
+VARIANT_mutants = --disable-shared --enable-tests --enable-unity-build CPPFLAGS=-DSDB_MUTANTS
 SIMULATOR_OPTIONS = --disable-shared --disable-tests --enable-unity-build --enable-simulator
 VARIANT_sim = $(SIMULATOR_OPTIONS) CORE_CFLAGS=-O1
 VARIANT_sim_coverage = $(SIMULATOR_OPTIONS) CORE_CFLAGS='--coverage -fprofile-update=single' \
