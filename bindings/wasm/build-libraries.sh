@@ -47,10 +47,6 @@ apt-get indextargets --format '$(REPO_URI) $(RELEASE) $(COMPONENT)' 'Origin: Deb
 apt_sources update
 apt_sources source --only-source xxhash libzstd lz4 utf8proc snowball zlib pcre2 snappy
 
-# Emscripten's C library lacks these macros.
-mkdir -p "$prefix/include/sys"
-cp "/usr/include/$(cc -print-multiarch)/sys/queue.h" "$prefix/include/sys"
-
 enter xxhash
 library xxhash libxxhash xxhash.c
 cp xxhash.h "$prefix/include"

@@ -15,8 +15,7 @@ my $ATTRIBUTE = qr/\b(?:__attribute__|_Alignas|alignas|__asm__|_Atomic|__typeof_
 # A macro with the single argument sdb__NAME is a prototype instead.
 my $MACRO_STATEMENT =
     qr/(?:[A-Z_][A-Z_0-9]+|_?[Ss]tatic_assert)(?!\(sdb__\w+\))$PARENS(?= *[;\n])/;
-# What precedes a tag. The macros are those of <sys/queue.h>.
-our $BEFORE_TAG = qr/\b(?:(?:struct|union|enum)\s+|(?:LIST|TAILQ)_(?:ENTRY\(|HEAD\(\w*,\s*))/;
+our $BEFORE_TAG = qr/\b(?:struct|union|enum)\s+/;
 
 sub mask {
     my ($text, $pattern) = @_;

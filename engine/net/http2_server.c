@@ -53,7 +53,7 @@ static struct library_problem ng_problem;
 struct http2_session {
     struct http_connection *connection;
     nghttp2_session *session;
-    struct net_link exchanges;
+    struct list_link exchanges;
     struct net_task flush;
     size_t running;  /* nested streams */
     size_t resets;   /* not yet made up for by completed requests */
@@ -62,7 +62,7 @@ struct http2_session {
 
 /* It lives as long as its HTTP/2 stream. */
 struct http2_exchange {
-    struct net_link link;
+    struct list_link link;
     struct http2_session *owner;
     int32_t id;
     struct http2_request request;
@@ -257,9 +257,9 @@ static void limit_discarding(struct http2_session *owner)
 {
     size_t count = 0;
 
-    for (struct net_link *link = owner->exchanges.previous; link != &owner->exchanges;
+    for (struct list_link *link = owner->exchanges.previous; link != &owner->exchanges;
          link = link->previous) {
-        struct http2_exchange *exchange = NET_CONTAINER(link, struct http2_exchange, link);
+        struct http2_exchange *exchange = CONTAINER_OF(link, struct http2_exchange, link);
 
         if (!exchange->is_discarding) continue;
         if (!owner->is_going_away && ++count <= H2_MAX_STREAMS / 2) continue;
@@ -458,8 +458,8 @@ static void on_session_closed(void *context, sdb_status status)
 
     (void)status;
     ng.session_del(owner->session);
-    for (struct net_link *link; (link = link_pop(&owner->exchanges)) != NULL;)
-        free_h2_exchange(NET_CONTAINER(link, struct http2_exchange, link));
+    for (struct list_link *link; (link = link_pop(&owner->exchanges)) != NULL;)
+        free_h2_exchange(CONTAINER_OF(link, struct http2_exchange, link));
     sdb__loop_undefer(loop, &owner->flush);
     sdb__http_connection_free(owner->connection);
     sdb__mem_free(loop->allocator, owner);

@@ -41,7 +41,7 @@ struct http_call {
     struct http_client *client;
     struct net_loop *loop;
     struct client_connection *connection;
-    struct net_link link;
+    struct list_link link;
     const struct http_call_handler *handler;
     void *context;
     struct net_deadline deadline;
@@ -453,13 +453,13 @@ static int is_usable(void *context, void *resource)
 static void dispatch(void *context)
 {
     struct http_client *client = context;
-    struct net_link *link = client->free_slots ? link_pop(&client->waiting) : NULL;
+    struct list_link *link = client->free_slots ? link_pop(&client->waiting) : NULL;
     struct http_call *call;
     sdb_status status;
     void *resource;
 
     if (!link) return;
-    call = NET_CONTAINER(link, struct http_call, link);
+    call = CONTAINER_OF(link, struct http_call, link);
     link_append(&client->active, link);
     if (!link_is_alone(&client->waiting)) sdb__loop_defer(client->loop, &client->dispatch);
     status = sdb_pool_take(client->pool, 0, &resource);
@@ -656,7 +656,7 @@ sdb_status sdb__http_client_new(struct net_loop *loop, const struct http_client_
 
 void sdb__http_client_free(struct http_client *client)
 {
-    struct net_link *link;
+    struct list_link *link;
     struct net_loop *loop;
     bool owns_loop;
 
@@ -664,7 +664,7 @@ void sdb__http_client_free(struct http_client *client)
     loop = client->loop;
     owns_loop = client->owns_loop;
     while ((link = link_pop(&client->waiting)) || (link = link_pop(&client->active)))
-        end_call(NET_CONTAINER(link, struct http_call, link), false);
+        end_call(CONTAINER_OF(link, struct http_call, link), false);
     sdb_pool_free(client->pool);
     sdb__loop_undefer(loop, &client->dispatch);
     if (client->owns_tls) sdb__tls_free(client->tls);

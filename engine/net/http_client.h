@@ -23,7 +23,7 @@ struct http_client {
 
     sdb_pool *pool;
     unsigned free_slots; /* connections that can be taken without waiting */
-    struct net_link waiting, active;
+    struct list_link waiting, active;
     struct net_task dispatch;
 
     struct arena fetched_head; /* the last response of sdb__http_fetch */

@@ -20,7 +20,7 @@ struct http_server {
     size_t common_headers_size;
     struct net_listener *listener;
     struct net_address address;
-    struct net_link connections;
+    struct list_link connections;
     struct http_server_stats stats;
     size_t body_memory;
     size_t nested_count; /* of stats.connections: requests over HTTP/2 */
@@ -35,7 +35,7 @@ struct http_server {
 struct http_connection {
     struct http_server *server;
     struct net_stream *stream; /* NULL after an upgrade */
-    struct net_link link;
+    struct list_link link;
     struct http_exchange *exchange; /* the unfinished one, or NULL */
     struct http_body body;          /* without an exchange: the rest of an unread body */
     struct net_deadline deadline;

@@ -645,13 +645,13 @@ struct http_server_stats sdb__http_server_stats(const struct http_server *server
 
 static void stop_serving(struct http_server *server)
 {
-    struct net_link *list = &server->connections;
+    struct list_link *list = &server->connections;
 
     sdb__listener_close(server->listener);
     server->listener = NULL;
     server->is_draining = true;
-    for (struct net_link *at = list->next; at != list; at = at->next) {
-        struct http_connection *connection = NET_CONTAINER(at, struct http_connection, link);
+    for (struct list_link *at = list->next; at != list; at = at->next) {
+        struct http_connection *connection = CONTAINER_OF(at, struct http_connection, link);
         struct net_stream *stream = connection->stream;
 
         if (!stream) continue;

@@ -12,9 +12,9 @@
 #include <stdatomic.h>
 
 #include "engine/base/clock.h"
+#include "engine/base/list.h"
 #include "engine/base/mem.h"
 #include "engine/net/datagram.h"
-#include "engine/net/list.h"
 #include "engine/net/loop_threads.h"
 #include "engine/net/output_queue.h"
 
@@ -67,9 +67,9 @@ struct net_poller {
     bool has_thread, is_woken;
     size_t stream_count;
     uint64_t turns;
-    struct net_link dirty;             /* streams with something to send at the end of the turn */
-    struct net_link released;          /* streams that another thread has ended */
-    struct net_link changed_listeners; /* by another thread */
+    struct list_link dirty;            /* streams with something to send at the end of the turn */
+    struct list_link released;         /* streams that another thread has ended */
+    struct list_link changed_listeners; /* by another thread */
 };
 
 struct callback_watch {
@@ -82,7 +82,7 @@ struct callback_watch {
 
 /* net_stalls.c */
 struct net_stalls {
-    struct net_link streams; /* the longest stalled first */
+    struct list_link streams; /* the longest stalled first */
     uint64_t max_bytes;
     struct net_stall_stats stats;
 };
@@ -99,7 +99,7 @@ struct net_loop {
     struct task_list deferred;
     struct net_timer *timers; /* the root of a pairing heap */
     uint64_t timer_sequence;
-    struct net_link streams, listeners;
+    struct list_link streams, listeners;
     struct net_stalls stalls;
     struct chunk_cache small_chunks, large_chunks;
     struct ws_codec *ws_codec; /* zlib state shared by all WebSockets, created on first use */
@@ -125,7 +125,7 @@ struct net_loop {
 struct net_listener {
     struct net_loop *loop;
     struct net_poller *poller;
-    struct net_link link, changed_link;
+    struct list_link link, changed_link;
     struct net_listen_options options;
     struct net_timer retry;
     bool accepting, closed;
@@ -137,7 +137,7 @@ struct net_listener {
 struct net_datagram_socket {
     struct net_listener listener;
     struct net_datagram_options options;
-    struct net_link delayed; /* in a simulation: the datagrams on their way here */
+    struct list_link delayed; /* in a simulation: the datagrams on their way here */
     /* During `received`: how a wildcard socket was addressed, as a control message. */
     _Alignas(size_t) uint8_t destination[64];
     size_t destination_size;
@@ -183,8 +183,8 @@ struct net_stream {
     const struct nested_stream_ops *nested; /* NULL for a socket */
     bool is_nested_in_tls;
 
-    struct net_link link, dirty_link;
-    struct net_link stall_link;
+    struct list_link link, dirty_link;
+    struct list_link stall_link;
     size_t stalled_bytes;   /* that it counts against the loop's limit; 0 unless it is stalled */
     struct net_task task;   /* runs the callbacks that are due */
     struct net_timer timer; /* connect, send or linger timeout */

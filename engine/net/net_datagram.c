@@ -10,7 +10,7 @@
 
 /* A simulated datagram on its way. Its timer is on the receiver's loop. */
 struct delayed_datagram {
-    struct net_link link;
+    struct list_link link;
     struct net_timer timer;
     struct net_datagram_socket *socket;
     struct net_address from;
@@ -81,10 +81,10 @@ void sdb__datagram_deliver_later(struct net_datagram_socket *socket, const struc
 void sdb__datagram_discard_delayed(struct net_datagram_socket *socket)
 {
     struct net_loop *loop = socket->listener.loop;
-    struct net_link *link;
+    struct list_link *link;
 
     while ((link = link_pop(&socket->delayed))) {
-        struct delayed_datagram *datagram = NET_CONTAINER(link, struct delayed_datagram, link);
+        struct delayed_datagram *datagram = CONTAINER_OF(link, struct delayed_datagram, link);
 
         sdb__timer_stop(loop, &datagram->timer);
         sdb__mem_free(loop->allocator, datagram);

@@ -40,7 +40,7 @@ struct epoll_batch {
 struct epoll_backend {
     struct epoll_batch *batch; /* only with threads */
     int epoll_fd, wake_fd;
-    struct net_link closed_listeners; /* freed after the events that may refer to them */
+    struct list_link closed_listeners; /* freed after the events that may refer to them */
     struct epoll_event events[MAX_EVENTS];
     uint8_t input[SOCKET_READ_SIZE];
 };
@@ -223,10 +223,10 @@ static void epoll_unlisten(struct net_listener *listener)
 static void free_closed_listeners(struct net_loop *loop)
 {
     struct epoll_backend *backend = loop->backend;
-    struct net_link *link;
+    struct list_link *link;
 
     while ((link = link_pop(&backend->closed_listeners)))
-        sdb__mem_free(loop->allocator, NET_CONTAINER(link, struct net_listener, link));
+        sdb__mem_free(loop->allocator, CONTAINER_OF(link, struct net_listener, link));
 }
 
 static sdb_status epoll_wait_for_events(struct net_loop *loop, uint64_t timeout_ns)

@@ -178,10 +178,10 @@ void sdb__callback_end(struct net_loop *loop, uint64_t start_ns, const char *kin
 /* Runs no callback, so nothing can be written between the last deferred task and the sends. */
 static void flush_streams(struct net_loop *loop)
 {
-    struct net_link *link;
+    struct list_link *link;
 
     while ((link = link_pop(&loop->poller->dirty)))
-        sdb__stream_flush(NET_CONTAINER(link, struct net_stream, dirty_link));
+        sdb__stream_flush(CONTAINER_OF(link, struct net_stream, dirty_link));
 }
 
 void sdb__loop_dispatch(struct net_loop *loop)
@@ -264,18 +264,18 @@ void sdb__loop_stop(struct net_loop *loop)
 
 void sdb__loop_free(struct net_loop *loop)
 {
-    struct net_link *link;
+    struct list_link *link;
 
     if (!loop) return;
     assert(loop->poller_count == 1);
     do { /* callbacks may open more streams and queue more tasks */
         for (link = loop->streams.next; link != &loop->streams; link = link->next)
-            sdb__stream_abort(NET_CONTAINER(link, struct net_stream, link));
+            sdb__stream_abort(CONTAINER_OF(link, struct net_stream, link));
         run_posted(loop);
         sdb__loop_run_deferred(loop);
     } while (!link_is_alone(&loop->streams) || atomic_load(&loop->posted_count));
     while ((link = link_pop(&loop->listeners)))
-        sdb__listener_close(NET_CONTAINER(link, struct net_listener, link));
+        sdb__listener_close(CONTAINER_OF(link, struct net_listener, link));
     if (loop->ops) loop->ops->destroy(loop);
     if (loop->ws_codec) loop->free_ws_codec(loop);
     sdb__output_free_cache(loop);

@@ -22,7 +22,7 @@ enum { DEFAULT_WINDOW = 256 * 1024, LARGEST_SEGMENT = 64 * 1024, FIRST_FREE_PORT
 #define TURN_NS 1000 /* between two turns of a busy host, so that it cannot stop the clock */
 
 struct segment {
-    struct net_link link;
+    struct list_link link;
     uint64_t arrival_ns;
     size_t size;
     uint8_t data[];
@@ -39,18 +39,18 @@ struct endpoint {
 
     uint64_t handshake_ns, fin_ns, reset_ns; /* arrivals; NET_FOREVER if none is on its way */
     uint64_t last_arrival_ns;
-    struct net_link segments;
+    struct list_link segments;
     size_t unread;
     struct net_timer timer;
 };
 
 struct connection {
-    struct net_link link;
+    struct list_link link;
     struct endpoint client, server;
 };
 
 struct host {
-    struct net_link link;
+    struct list_link link;
     struct net_sim *sim;
     struct net_loop *loop;
     struct net_address address;
@@ -69,7 +69,7 @@ struct net_sim {
     struct net_loop *network; /* never runs; it holds the clock and the endpoints' timers */
     struct net_sim_faults faults;
     uint64_t random, hash;
-    struct net_link hosts, connections;
+    struct list_link hosts, connections;
     struct partition *partitions;
     size_t partition_count, partition_capacity;
 };
@@ -86,8 +86,8 @@ static void record(struct net_sim *sim, uint64_t value)
 
 static struct host *find_host(const struct net_sim *sim, const struct net_address *address)
 {
-    for (struct net_link *at = sim->hosts.next; at != &sim->hosts; at = at->next) {
-        struct host *host = NET_CONTAINER(at, struct host, link);
+    for (struct list_link *at = sim->hosts.next; at != &sim->hosts; at = at->next) {
+        struct host *host = CONTAINER_OF(at, struct host, link);
 
         if (sdb__address_same_host(&host->address, address)) return host;
     }
@@ -97,8 +97,8 @@ static struct host *find_host(const struct net_sim *sim, const struct net_addres
 static struct net_listener *find_listener(const struct net_loop *loop, uint16_t port,
                                           bool is_datagram)
 {
-    for (struct net_link *at = loop->listeners.next; at != &loop->listeners; at = at->next) {
-        struct net_listener *listener = NET_CONTAINER(at, struct net_listener, link);
+    for (struct list_link *at = loop->listeners.next; at != &loop->listeners; at = at->next) {
+        struct net_listener *listener = CONTAINER_OF(at, struct net_listener, link);
 
         if (listener->options.address.port == port && listener->is_datagram == is_datagram)
             return listener;
@@ -121,7 +121,7 @@ static bool is_partitioned(const struct net_sim *sim, const struct net_address *
 static struct segment *first_segment(const struct endpoint *endpoint)
 {
     if (link_is_alone(&endpoint->segments)) return NULL;
-    return NET_CONTAINER(endpoint->segments.next, struct segment, link);
+    return CONTAINER_OF(endpoint->segments.next, struct segment, link);
 }
 
 /* The arrival of the next handshake, segment or FIN that the endpoint would take. */
@@ -156,9 +156,9 @@ static void reschedule(struct endpoint *endpoint)
 
 static void reschedule_all(struct net_sim *sim)
 {
-    for (struct net_link *at = sim->connections.next; at != &sim->connections; at = at->next) {
-        reschedule(&NET_CONTAINER(at, struct connection, link)->client);
-        reschedule(&NET_CONTAINER(at, struct connection, link)->server);
+    for (struct list_link *at = sim->connections.next; at != &sim->connections; at = at->next) {
+        reschedule(&CONTAINER_OF(at, struct connection, link)->client);
+        reschedule(&CONTAINER_OF(at, struct connection, link)->server);
     }
 }
 
@@ -190,10 +190,10 @@ static void send_control(struct endpoint *to, uint64_t *arrival_ns)
 
 static void discard_segments(struct endpoint *endpoint)
 {
-    struct net_link *link;
+    struct list_link *link;
 
     while ((link = link_pop(&endpoint->segments)))
-        sdb__mem_free(endpoint->sim->allocator, NET_CONTAINER(link, struct segment, link));
+        sdb__mem_free(endpoint->sim->allocator, CONTAINER_OF(link, struct segment, link));
     endpoint->unread = 0;
 }
 
@@ -351,7 +351,7 @@ static void accept_connection(struct endpoint *endpoint, struct host *host)
 
 static void receive_segment(struct endpoint *endpoint)
 {
-    struct segment *segment = NET_CONTAINER(link_pop(&endpoint->segments), struct segment, link);
+    struct segment *segment = CONTAINER_OF(link_pop(&endpoint->segments), struct segment, link);
     struct endpoint *peer = endpoint->peer;
     struct net_sim *sim = endpoint->sim;
 
@@ -399,8 +399,8 @@ static struct host *start_turn(struct net_sim *sim, uint64_t until_ns)
     uint64_t at_ns = timer ? timer->deadline_ns : NET_FOREVER;
     struct host *chosen = NULL;
 
-    for (struct net_link *at = sim->hosts.next; at != &sim->hosts; at = at->next) {
-        struct host *host = NET_CONTAINER(at, struct host, link);
+    for (struct list_link *at = sim->hosts.next; at != &sim->hosts; at = at->next) {
+        struct host *host = CONTAINER_OF(at, struct host, link);
         uint64_t work_ns = host->is_paused ? NET_FOREVER : sdb__loop_next_work_ns(host->loop);
 
         if (work_ns < host->next_turn_ns) work_ns = host->next_turn_ns;
@@ -620,8 +620,8 @@ void sdb__netsim_heal(struct net_sim *sim)
 void sdb__netsim_reset(struct net_sim *sim, const struct net_address *a,
                        const struct net_address *b)
 {
-    for (struct net_link *at = sim->connections.next; at != &sim->connections; at = at->next) {
-        struct connection *connection = NET_CONTAINER(at, struct connection, link);
+    for (struct list_link *at = sim->connections.next; at != &sim->connections; at = at->next) {
+        struct connection *connection = CONTAINER_OF(at, struct connection, link);
         const struct net_address *from = &connection->client.address;
         const struct net_address *to = &connection->server.address;
 
@@ -651,11 +651,11 @@ sdb_status sdb__netsim_new(const sdb_allocator *allocator, uint64_t seed, struct
 
 void sdb__netsim_free(struct net_sim *sim)
 {
-    struct net_link *link;
+    struct list_link *link;
 
     if (!sim) return;
     while ((link = link_pop(&sim->hosts)))
-        sdb__loop_free(NET_CONTAINER(link, struct host, link)->loop);
+        sdb__loop_free(CONTAINER_OF(link, struct host, link)->loop);
     sdb__loop_free(sim->network);
     sdb__mem_free(sim->allocator, sim->partitions);
     sdb__mem_free(sim->allocator, sim);

@@ -48,7 +48,7 @@ void sdb__stall_count(struct net_stream *stream)
     while (stalls->stats.bytes > stalls->max_bytes &&
            stalls->streams.next != stalls->streams.previous) {
         struct net_stream *first =
-            NET_CONTAINER(stalls->streams.next, struct net_stream, stall_link);
+            CONTAINER_OF(stalls->streams.next, struct net_stream, stall_link);
 
         stalls->stats.failed_streams++;
         sdb__stream_fail(first, SDB_LIMIT, "too much output is stalled; disconnected", NULL);

@@ -92,12 +92,12 @@ void sdb__loop_wake_others(struct net_loop *loop)
 
 void sdb__poller_take_requests(struct net_loop *loop)
 {
-    struct net_link *link;
+    struct list_link *link;
 
     while ((link = link_pop(&loop->poller->released)))
-        loop->ops->close(NET_CONTAINER(link, struct net_stream, link));
+        loop->ops->close(CONTAINER_OF(link, struct net_stream, link));
     while ((link = link_pop(&loop->poller->changed_listeners))) {
-        struct net_listener *listener = NET_CONTAINER(link, struct net_listener, changed_link);
+        struct net_listener *listener = CONTAINER_OF(link, struct net_listener, changed_link);
 
         if (listener->closed) loop->ops->unlisten(listener);
         else loop->ops->update_accepting(listener);
@@ -168,9 +168,9 @@ static void retire_poller(struct net_loop *loop, struct net_poller *poller)
     become(loop, poller);
     while (has_streams) { /* callbacks may open more */
         has_streams = false;
-        for (struct net_link *link = loop->streams.next; link != &loop->streams;
+        for (struct list_link *link = loop->streams.next; link != &loop->streams;
              link = link->next) {
-            struct net_stream *stream = NET_CONTAINER(link, struct net_stream, link);
+            struct net_stream *stream = CONTAINER_OF(link, struct net_stream, link);
 
             if (stream->poller != poller) continue;
             sdb__stream_abort(stream);
@@ -178,9 +178,9 @@ static void retire_poller(struct net_loop *loop, struct net_poller *poller)
         }
         sdb__loop_run_deferred(loop);
     }
-    for (struct net_link *link = loop->listeners.next, *next; link != &loop->listeners;
+    for (struct list_link *link = loop->listeners.next, *next; link != &loop->listeners;
          link = next) {
-        struct net_listener *listener = NET_CONTAINER(link, struct net_listener, link);
+        struct net_listener *listener = CONTAINER_OF(link, struct net_listener, link);
 
         next = link->next;
         if (listener->poller == poller) sdb__listener_close(listener);

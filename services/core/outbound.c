@@ -7,10 +7,10 @@
 #include <unistd.h>
 
 #include "engine/base/ascii.h"
+#include "engine/base/list.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/net/http_client.h"
-#include "engine/net/list.h"
 #include "engine/net/net_socket.h"
 #include "engine/net/tls.h"
 #include "engine/net/url.h"
@@ -32,7 +32,7 @@ struct outbound {
     struct allow_list list;
     outbound_resolver *resolver;
     struct net_tls *tls;
-    struct net_link queue;
+    struct list_link queue;
     unsigned running;
 };
 
@@ -40,7 +40,7 @@ struct outbound_lookup {
     struct outbound *outbound;
     outbound_resolved *done; /* NULL after a cancellation */
     void *context;
-    struct net_link link;  /* in the queue */
+    struct list_link link; /* in the queue */
     struct net_task task;  /* reports a result that needed no worker */
     struct job job;
     char host[URL_HOST_MAX + 1];
@@ -144,7 +144,7 @@ static void start_queued(struct outbound *outbound)
 {
     while (outbound->running < MAX_RUNNING && !link_is_alone(&outbound->queue)) {
         struct outbound_lookup *lookup =
-            NET_CONTAINER(link_pop(&outbound->queue), struct outbound_lookup, link);
+            CONTAINER_OF(link_pop(&outbound->queue), struct outbound_lookup, link);
         const sdb_status status = sdb__job_submit(outbound->server, &lookup->job);
 
         if (status == SDB_OK) {

@@ -151,8 +151,8 @@ void sdb__statements_write(sdb_server *server, struct credential client, struct 
 
     write_text(out, "[");
     (void)pthread_mutex_lock(&list->lock);
-    for (struct net_link *at = list->running.next; at != &list->running; at = at->next) {
-        const struct running_statement *each = NET_CONTAINER(at, struct running_statement, link);
+    for (struct list_link *at = list->running.next; at != &list->running; at = at->next) {
+        const struct running_statement *each = CONTAINER_OF(at, struct running_statement, link);
 
         if (!may_see_statement(client, each)) continue;
         write_text(out, count++ ? ",\n" : "\n");
@@ -169,8 +169,8 @@ sdb_status sdb__statements_cancel(sdb_server *server, struct credential client, 
     bool is_found = false;
 
     (void)pthread_mutex_lock(&list->lock);
-    for (struct net_link *at = list->running.next; at != &list->running; at = at->next) {
-        struct running_statement *each = NET_CONTAINER(at, struct running_statement, link);
+    for (struct list_link *at = list->running.next; at != &list->running; at = at->next) {
+        struct running_statement *each = CONTAINER_OF(at, struct running_statement, link);
 
         if (each->id != id || !may_see_statement(client, each)) continue;
         each->is_cancelled = is_found = true;

@@ -13,7 +13,7 @@
 #include <sdb/sync.h>
 #include <sdb/table.h>
 
-#include "engine/net/list.h"
+#include "engine/base/list.h"
 #include "services/core/api.h"
 #include "services/core/durable.h"
 #include "services/core/leadership.h"
@@ -73,7 +73,7 @@ struct job_pool {
 
 struct statement_list {
     pthread_mutex_t lock;
-    struct net_link running;
+    struct list_link running;
     uint64_t last_id;
     _Atomic uint64_t slow_ms;
     struct metric slow;

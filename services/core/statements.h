@@ -15,7 +15,7 @@
 
 #include <stdatomic.h>
 
-#include "engine/net/list.h"
+#include "engine/base/list.h"
 #include "services/core/auth.h"
 
 enum { STATEMENT_TEXT_BYTES = 1024 };
@@ -30,7 +30,7 @@ struct running_statement {
     void *context;
 
     sdb_server *server; /* private from here on; NULL unless it is listed */
-    struct net_link link;
+    struct list_link link;
     uint64_t id, start_ns, paused_ns, pause_start_ns;
     atomic_bool is_cancelled;
     char text[STATEMENT_TEXT_BYTES];

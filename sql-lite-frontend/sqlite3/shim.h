@@ -23,10 +23,10 @@
 #include <string.h>
 #include <sys/types.h>
 #include <sdb/connection.h>
-#include <sys/queue.h>
 #include <sdb/hook.h>
 #include <sdb/module.h>
 
+#include "engine/base/list.h"
 #include "engine/text/warning_list.h"
 #include "index/kv/core/wait_observer.h"
 #include "sql-lite-frontend/sqlite3/abi.h"
@@ -140,7 +140,7 @@ struct sqlite3 {
     int flags;             /* of sqlite3_open_v2: ATTACH opens as the connection was */
     char *filename;        /* with its options (shim_uri.c); NULL: it has been replaced */
     sdb_encryption_key *key; /* from sqlite3_key; may be NULL */
-    LIST_ENTRY(sqlite3) listing; /* among the connections to files (shim_new_file.c) */
+    struct list_link listing; /* among the connections to files (shim_new_file.c) */
     unsigned listed_in;    /* 1 + shim_forks of the process in whose list it is, or 0 */
     struct attached *attached;
     int code;              /* of the last call, with what is more exact in its upper bytes */

@@ -21,18 +21,18 @@
 enum { ENCRYPT_PAUSE_NS = 2000000 };
 
 static pthread_mutex_t connections_mutex = PTHREAD_MUTEX_INITIALIZER;
-static LIST_HEAD(, sqlite3) connections;
+static struct list_link connections = {&connections, &connections};
 
 void shim_connections_after_fork(void)
 {
     (void)pthread_mutex_init(&connections_mutex, NULL);
-    LIST_INIT(&connections);
+    link_init(&connections);
 }
 
 void shim_connections_add(sqlite3 *db)
 {
     (void)pthread_mutex_lock(&connections_mutex);
-    LIST_INSERT_HEAD(&connections, db, listing);
+    link_append(&connections, &db->listing);
     db->listed_in = 1 + shim_forks;
     (void)pthread_mutex_unlock(&connections_mutex);
 }
@@ -41,7 +41,7 @@ void shim_connections_remove(sqlite3 *db)
 {
     if (db->listed_in != 1 + shim_forks) return;
     (void)pthread_mutex_lock(&connections_mutex);
-    LIST_REMOVE(db, listing);
+    link_remove(&db->listing);
     (void)pthread_mutex_unlock(&connections_mutex);
 }
 
@@ -57,10 +57,10 @@ static bool is_idle_on_plain_file(const sqlite3 *db, const char *path)
 /* A connection that is in a call or a transaction keeps the file. */
 static void evict_connections(const char *path)
 {
-    sqlite3 *other;
-
     (void)pthread_mutex_lock(&connections_mutex);
-    LIST_FOREACH(other, &connections, listing) {
+    for (struct list_link *link = connections.next; link != &connections; link = link->next) {
+        sqlite3 *other = CONTAINER_OF(link, sqlite3, listing);
+
         if (pthread_mutex_trylock(&other->mutex) != 0) continue;
         if (is_idle_on_plain_file(other, path) && shim_use_placeholder(other) == SQLITE_OK)
             other->database->is_evicted = true;

@@ -25,7 +25,7 @@ struct publication {
     int busy_ms;
     _Atomic uint64_t version;  /* raised with each change of the above */
     _Atomic uint64_t switches; /* raised with each change of `database` */
-    LIST_HEAD(, reader_state) readers;
+    struct list_link readers;
 };
 
 struct reader_state {
@@ -35,7 +35,7 @@ struct reader_state {
     uint64_t version, switches;
     bool may_read;                  /* at `version` */
     bool follows_on_request;
-    LIST_ENTRY(reader_state) link;
+    struct list_link link;
 };
 
 static pthread_mutex_t publications_mutex = PTHREAD_MUTEX_INITIALIZER;
@@ -74,8 +74,11 @@ static void publish_changes(sqlite3 *db)
     if (is_allowed && p && p->profile && p->busy_ms == db->busy_ms &&
         sdb__reader_profile_is_current(p->profile, db->sql))
         return;
-    if (!p) p = shim_new(sizeof *p);
-    if (!p) return;
+    if (!p) {
+        p = shim_new(sizeof *p);
+        if (!p) return;
+        link_init(&p->readers);
+    }
     profile = is_allowed ? sdb__reader_profile_new(db->sql) : NULL;
     if (db->publication && !profile && !p->profile) return;
     (void)pthread_mutex_lock(&publications_mutex);
@@ -103,12 +106,12 @@ void shim_readers_switch(sqlite3 *db, struct database *next)
 
 void shim_readers_evict(const sqlite3 *db)
 {
-    const struct reader_state *each;
-
     if (!db->publication) return;
+    const struct list_link *readers = &db->publication->readers;
+
     (void)pthread_mutex_lock(&publications_mutex);
-    LIST_FOREACH(each, &db->publication->readers, link) {
-        sqlite3 *reader = each->db;
+    for (struct list_link *link = readers->next; link != readers; link = link->next) {
+        sqlite3 *reader = CONTAINER_OF(link, struct reader_state, link)->db;
 
         if (!bridge_reader_is_stale(reader) || pthread_mutex_trylock(&reader->mutex) != 0) continue;
         /* One in a transaction refuses, and then keeps the file busy like any connection. */
@@ -135,7 +138,7 @@ static struct database *subscribe_reader(const sqlite3 *db, sqlite3 *reader,
         database->uses++;
         *state = (struct reader_state){reader, p, .switches = p->switches};
         reader->reader = state;
-        LIST_INSERT_HEAD(&p->readers, state, link);
+        link_append(&p->readers, &state->link);
     }
     (void)pthread_mutex_unlock(&publications_mutex);
     return database;
@@ -180,9 +183,9 @@ void shim_readers_leave(sqlite3 *db)
 
     if (!p) return;
     (void)pthread_mutex_lock(&publications_mutex);
-    if (state) LIST_REMOVE(state, link);
+    if (state) link_remove(&state->link);
     else set_published(p, NULL, NULL);
-    if (!p->database && LIST_EMPTY(&p->readers)) free(p);
+    if (!p->database && link_is_alone(&p->readers)) free(p);
     (void)pthread_mutex_unlock(&publications_mutex);
     if (state) sdb__reader_profile_release(state->profile);
     free(state);

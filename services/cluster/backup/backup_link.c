@@ -14,12 +14,12 @@
 
 static struct backup_call *next_call(struct backup_link *link)
 {
-    struct net_link *first;
+    struct list_link *first;
 
     (void)pthread_mutex_lock(&link->lock);
     first = link_pop(&link->queue);
     (void)pthread_mutex_unlock(&link->lock);
-    return first ? NET_CONTAINER(first, struct backup_call, link) : NULL;
+    return first ? CONTAINER_OF(first, struct backup_call, link) : NULL;
 }
 
 static void start_queued_calls(void *context)

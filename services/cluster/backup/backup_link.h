@@ -16,7 +16,7 @@ struct backup_answer {
 /* Of the request's slices, only `lower` is kept. */
 struct backup_call {
     struct shard_message request;
-    struct net_link link; /* free for `start`, like the next two */
+    struct list_link link; /* free for `start`, like the next two */
     struct net_timer timer;
     void *context;
 
@@ -36,7 +36,7 @@ struct backup_link {
 
     pthread_mutex_t lock; /* private from here on */
     pthread_cond_t finished;
-    struct net_link queue;
+    struct list_link queue;
     struct net_task task;
     bool is_stopped;
 };

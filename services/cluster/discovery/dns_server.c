@@ -9,9 +9,9 @@
 #include <assert.h>
 
 #include "engine/base/clock.h"
+#include "engine/base/list.h"
 #include "engine/base/status.h"
 #include "engine/net/datagram.h"
-#include "engine/net/list.h"
 #include "services/core/log.h"
 #include "services/core/metrics.h"
 #include "services/core/settings.h"
@@ -40,14 +40,14 @@ struct dns_server {
     struct dns_zone zone;
     struct net_datagram_socket *socket;
     struct net_listener *listener;
-    struct net_link connections; /* the longest idle first */
+    struct list_link connections; /* the longest idle first */
     size_t connection_count, read_count;
 };
 
 struct dns_connection {
     struct dns_server *dns;
     struct net_stream *stream;
-    struct net_link link;
+    struct list_link link;
     struct net_timer idle_timer;
     struct dns_read *read; /* of its current query, or NULL */
 };
@@ -156,7 +156,7 @@ static void close_connection(void *context)
 
 static void close_longest_idle(struct dns_server *dns)
 {
-    close_connection(NET_CONTAINER(link_pop(&dns->connections), struct dns_connection, link));
+    close_connection(CONTAINER_OF(link_pop(&dns->connections), struct dns_connection, link));
 }
 
 static void note_activity(struct dns_connection *connection)

@@ -12,8 +12,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "engine/base/list.h"
 #include "engine/base/status.h"
-#include "engine/net/list.h"
 #include "services/cluster/discovery/discovery.h"
 
 #define POLL_NS (20 * NET_MS)
@@ -26,7 +26,7 @@ struct watch_query {
 struct watch_group {
     struct watch_query query; /* its key */
     struct discovery *discovery;
-    struct net_link watches;
+    struct list_link watches;
     bool needs_read; /* another one, after the one that is running */
 
     struct server_read read;       /* owns the rest */
@@ -38,7 +38,7 @@ struct watch_group {
 struct watch {
     struct api_request *request;
     struct watch_group *group;
-    struct net_link link;
+    struct list_link link;
     struct net_timer timer;
     uint64_t index;
     bool is_covered; /* by its group's read */
@@ -147,8 +147,8 @@ static void refresh_group(struct watch_group *group)
     if (group->needs_read) return;
     group->min_seen = UINT64_MAX;
     group->max_seen = 0;
-    for (struct net_link *link = group->watches.next; link != &group->watches; link = link->next) {
-        struct watch *watch = NET_CONTAINER(link, struct watch, link);
+    for (struct list_link *link = group->watches.next; link != &group->watches; link = link->next) {
+        struct watch *watch = CONTAINER_OF(link, struct watch, link);
 
         watch->is_covered = true;
         if (server->is_draining) watch->index = 0;
@@ -164,8 +164,9 @@ static void answer_group(void *context, sdb_status status)
     struct watch_group *group = context;
     const struct buffer *answer = &group->answer.buffer;
 
-    for (struct net_link *link = group->watches.next, *next; link != &group->watches; link = next) {
-        struct watch *watch = NET_CONTAINER(link, struct watch, link);
+    for (struct list_link *link = group->watches.next, *next; link != &group->watches;
+         link = next) {
+        struct watch *watch = CONTAINER_OF(link, struct watch, link);
 
         next = link->next;
         if (!watch->is_covered) continue;

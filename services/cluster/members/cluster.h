@@ -19,8 +19,8 @@ sdb_status sdb__cluster_find_member(const struct node_member *members, size_t co
 /* The rest is private to services/cluster/members. */
 
 struct forwarder {
-    struct net_link forwards; /* every request that is being forwarded */
-    struct net_link idle;     /* connections to the leader, the most recently used last */
+    struct list_link forwards; /* every request that is being forwarded */
+    struct list_link idle;    /* connections to the leader, the most recently used last */
     size_t connection_count;
     uint64_t leader; /* as of the last change */
     bool is_stopped;

@@ -25,7 +25,7 @@ enum { MAX_CONNECTIONS = 2048 };
 
 /* A stream to the leader. */
 struct upstream {
-    struct net_link link; /* in the idle list, while `forward` is NULL */
+    struct list_link link; /* in the idle list, while `forward` is NULL */
     struct cluster *cluster;
     struct forward *forward;
     uint64_t node_id;
@@ -35,7 +35,7 @@ struct upstream {
 };
 
 struct forward {
-    struct net_link link;
+    struct list_link link;
     struct cluster *cluster;
     struct api_request *request; /* exactly one of these two is set */
     struct leader_call *call;
@@ -83,8 +83,8 @@ static void close_idle(void *upstream)
 
 static void close_all_idle(struct forwarder *forwarder)
 {
-    for (struct net_link *link; (link = link_pop(&forwarder->idle)) != NULL;)
-        close_upstream(NET_CONTAINER(link, struct upstream, link));
+    for (struct list_link *link; (link = link_pop(&forwarder->idle)) != NULL;)
+        close_upstream(CONTAINER_OF(link, struct upstream, link));
 }
 
 /* Pools the stream if its reply was read to the end, and closes it otherwise. */
@@ -378,7 +378,7 @@ static struct upstream *take_upstream(struct cluster *cluster, const struct peer
     struct upstream *upstream;
 
     if (!link_is_alone(&forwarder->idle)) {
-        upstream = NET_CONTAINER(forwarder->idle.previous, struct upstream, link);
+        upstream = CONTAINER_OF(forwarder->idle.previous, struct upstream, link);
         link_remove(&upstream->link);
         sdb__timer_stop(loop_of(cluster), &upstream->idle_timer);
         return upstream;
@@ -514,10 +514,10 @@ sdb_status sdb__forward_call(void *cluster, struct leader_call *call)
 /* Requests that were sent get `grace_ns` for their reply, and the others try again at once. */
 static void expire_attempts(struct cluster *cluster, uint64_t kept_leader, uint64_t grace_ns)
 {
-    struct net_link *list = &cluster->forwarder.forwards;
+    struct list_link *list = &cluster->forwarder.forwards;
 
-    for (struct net_link *link = list->next; link != list; link = link->next) {
-        struct forward *forward = NET_CONTAINER(link, struct forward, link);
+    for (struct list_link *link = list->next; link != list; link = link->next) {
+        struct forward *forward = CONTAINER_OF(link, struct forward, link);
         const struct upstream *upstream = forward->upstream;
 
         forward->pause_ns = FIRST_PAUSE_NS;
@@ -594,8 +594,8 @@ void sdb__forwarder_stop(struct cluster *cluster)
 
     forwarder->is_stopped = true;
     sdb__timer_stop(loop_of(cluster), &forwarder->probe_timer);
-    for (struct net_link *link; (link = link_pop(&forwarder->forwards)) != NULL;) {
-        struct forward *forward = NET_CONTAINER(link, struct forward, link);
+    for (struct list_link *link; (link = link_pop(&forwarder->forwards)) != NULL;) {
+        struct forward *forward = CONTAINER_OF(link, struct forward, link);
 
         give_up_on_stream(forward, forward->upstream && forward->upstream->stream);
     }

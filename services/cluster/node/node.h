@@ -24,7 +24,7 @@
 #include <sdb/kv.h>
 #include <sdb/raft.h>
 
-#include "engine/net/list.h"
+#include "engine/base/list.h"
 #include "services/cluster/peer/peer.h"
 
 enum {
@@ -247,7 +247,7 @@ struct node_wait {
     /* Called exactly once, in bounded time. After a failure, sdb_errmsg() has the reason. */
     void (*done)(void *context, sdb_status status);
     void *context;
-    struct net_link link; /* private from here on */
+    struct list_link link; /* private from here on */
     uint64_t deadline_ns, index, id;
     unsigned kind;
     sdb_status status;

@@ -23,11 +23,11 @@ static void on_outcome(void *context, sdb_status status)
 /* Takes the oldest queued commit, unless its deadline is after `until_ns`. */
 static struct node_wait *take_commit(struct raft_node *node, uint64_t until_ns)
 {
-    struct net_link *queue = &node->shared.commits;
+    struct list_link *queue = &node->shared.commits;
     struct node_wait *wait = NULL;
 
     (void)pthread_mutex_lock(&node->shared.lock);
-    if (!link_is_alone(queue)) wait = NET_CONTAINER(queue->next, struct node_wait, link);
+    if (!link_is_alone(queue)) wait = CONTAINER_OF(queue->next, struct node_wait, link);
     if (wait && wait->deadline_ns > until_ns) wait = NULL;
     if (wait) link_remove(&wait->link);
     (void)pthread_mutex_unlock(&node->shared.lock);

@@ -123,8 +123,8 @@ struct node_shared {
     struct proposal *first, *last;
     _Atomic size_t bytes;
     struct node_spool spool;
-    struct net_link commits;  /* waits whose transaction the apply worker has yet to run */
-    struct net_link outcomes; /* waits that have their status */
+    struct list_link commits; /* waits whose transaction the apply worker has yet to run */
+    struct list_link outcomes; /* waits that have their status */
 };
 
 /* A snapshot on its way to one member. */
@@ -259,7 +259,7 @@ struct raft_node {
     size_t notice_count;
     struct buffer header, encoded; /* of the message being sent */
     struct member_table decoded_table;
-    struct net_link reads, quorum_checks, changes; /* waits, oldest first */
+    struct list_link reads, quorum_checks, changes; /* waits, oldest first */
     uint64_t read_ticket;
     struct leader_time oldest_time, newest_time; /* not adopted yet, unless the first is 0 */
 

@@ -14,9 +14,9 @@
 /* `id` is the member. `index` is the CONFIG entry of a removal, or the term of a transfer. */
 enum wait_kind { WAIT_READ, WAIT_TO_REMOVE, WAIT_REMOVING, WAIT_TO_TRANSFER, WAIT_TRANSFERRING };
 
-static struct node_wait *wait_of(struct net_link *link)
+static struct node_wait *wait_of(struct list_link *link)
 {
-    return NET_CONTAINER(link, struct node_wait, link);
+    return CONTAINER_OF(link, struct node_wait, link);
 }
 
 void sdb__node_finish_wait(struct raft_node *node, struct node_wait *wait, sdb_status status)
@@ -34,7 +34,7 @@ static void end_wait(struct raft_node *node, struct node_wait *wait, sdb_status 
     sdb__node_finish_wait(node, wait, status);
 }
 
-static void pass_reads(struct net_link *list, uint64_t ticket)
+static void pass_reads(struct list_link *list, uint64_t ticket)
 {
     while (!link_is_alone(list) && wait_of(list->next)->index <= ticket) {
         struct node_wait *wait = wait_of(link_pop(list));
@@ -66,7 +66,7 @@ void sdb__node_waits_run(struct raft_node *node)
 {
     for (;;) {
         struct node_wait *wait;
-        struct net_link *link;
+        struct list_link *link;
 
         (void)pthread_mutex_lock(&node->shared.lock);
         link = link_pop(&node->shared.outcomes);
@@ -84,7 +84,7 @@ void sdb__node_waits_run(struct raft_node *node)
 }
 
 /* Returns false, and ends the wait, if the node takes no part in a group. */
-static bool begin_wait(struct raft_node *node, struct node_wait *wait, struct net_link *list,
+static bool begin_wait(struct raft_node *node, struct node_wait *wait, struct list_link *list,
                        enum wait_kind kind)
 {
     node_schedule(node);
@@ -113,7 +113,7 @@ uint64_t sdb__node_first_read_ticket(const struct raft_node *node)
 
 void sdb__node_check_quorum(struct raft_node *node, struct node_wait *wait)
 {
-    struct net_link *list = node->status.is_writable ? &node->quorum_checks : &node->reads;
+    struct list_link *list = node->status.is_writable ? &node->quorum_checks : &node->reads;
 
     if (begin_wait(node, wait, list, WAIT_READ)) wait->index = sdb_raft_read(node->raft);
 }
@@ -274,7 +274,7 @@ static sdb_status expiry_status(const struct raft_node *node, const struct node_
     return FAIL(SDB_TIMEOUT, "no other member became the leader within %" PRIu32 " ms", timeout_ms);
 }
 
-static void expire(struct raft_node *node, struct net_link *list, uint64_t grace_ns)
+static void expire(struct raft_node *node, struct list_link *list, uint64_t grace_ns)
 {
     while (!link_is_alone(list)) {
         struct node_wait *wait = wait_of(list->next);

@@ -414,7 +414,7 @@ void sdb__peer_accept(void *context, struct net_stream *stream)
     struct peer_connection *connection = NULL;
 
     if (transport->handshake_count >= PEER_HANDSHAKES_MAX)
-        sdb__peer_drop(NET_CONTAINER(transport->handshakes.next, struct peer_connection, link));
+        sdb__peer_drop(CONTAINER_OF(transport->handshakes.next, struct peer_connection, link));
     if (transport->connection_count < PEER_CONNECTIONS_MAX) connection = new_connection(transport);
     if (!connection) {
         sdb__peer_warn(transport, "refused a cluster connection: out of memory or connections");

@@ -9,8 +9,8 @@
 #ifndef SDB_SERVICES_CLUSTER_PEER_PEER_PARTS_H
 #define SDB_SERVICES_CLUSTER_PEER_PEER_PARTS_H
 
+#include "engine/base/list.h"
 #include "engine/base/mem.h"
-#include "engine/net/list.h"
 #include "services/cluster/peer/peer_protocol.h"
 
 enum { PEER_REASON_SIZE = 256, PEER_ROUTE_BUCKETS = 256, PEER_WARNINGS_MAX = 16 };
@@ -23,7 +23,7 @@ enum peer_state {
 };
 
 struct peer_route {
-    struct net_link link;
+    struct list_link link;
     struct peer_transport *transport;
     enum peer_channel channel;
     struct peer_node node;
@@ -34,7 +34,7 @@ struct peer_route {
 };
 
 struct peer_connection {
-    struct net_link link; /* in `handshakes` or in its channel's `connections` */
+    struct list_link link; /* in `handshakes` or in its channel's `connections` */
     struct peer_transport *transport;
     struct net_stream *stream;
     struct peer_route *route; /* the route that sends on it, or NULL */
@@ -64,7 +64,7 @@ struct peer_connection {
 struct peer_channel_state {
     struct peer_channel_options options;
     bool is_open, is_paused;
-    struct net_link connections;
+    struct list_link connections;
 };
 
 struct peer_transport {
@@ -74,8 +74,8 @@ struct peer_transport {
     struct peer_secret secret, accepted_secret;
     struct net_listener *listener;
     struct peer_channel_state channels[PEER_CHANNEL_COUNT];
-    struct net_link routes[PEER_ROUTE_BUCKETS];
-    struct net_link handshakes; /* incoming, oldest first */
+    struct list_link routes[PEER_ROUTE_BUCKETS];
+    struct list_link handshakes; /* incoming, oldest first */
     size_t handshake_count, connection_count;
     struct peer_connection *delivering; /* inside `message`; cleared if the callback frees it */
     struct peer_stats stats;

@@ -38,7 +38,7 @@ static bool same_node(const struct peer_node *a, const struct peer_node *b)
     return a->id == b->id && (a->id || address_equals(&a->address, &b->address));
 }
 
-static struct net_link *bucket_of(struct peer_transport *transport, enum peer_channel channel,
+static struct list_link *bucket_of(struct peer_transport *transport, enum peer_channel channel,
                                   const struct peer_node *node)
 {
     return &transport->routes[(node->id * 31 + channel) % PEER_ROUTE_BUCKETS];
@@ -47,10 +47,10 @@ static struct net_link *bucket_of(struct peer_transport *transport, enum peer_ch
 static struct peer_route *find_route(struct peer_transport *transport, enum peer_channel channel,
                                      const struct peer_node *node)
 {
-    struct net_link *bucket = bucket_of(transport, channel, node);
+    struct list_link *bucket = bucket_of(transport, channel, node);
 
-    for (struct net_link *at = bucket->next; at != bucket; at = at->next) {
-        struct peer_route *route = NET_CONTAINER(at, struct peer_route, link);
+    for (struct list_link *at = bucket->next; at != bucket; at = at->next) {
+        struct peer_route *route = CONTAINER_OF(at, struct peer_route, link);
 
         if (route->channel == channel && same_node(&route->node, node)) return route;
     }
@@ -113,10 +113,10 @@ void sdb__peer_route_release(struct peer_connection *connection)
 /* A node connects again, to an id or to an address, only after it has given up the last time. */
 static void fail_replaced_connections(const struct peer_connection *newer)
 {
-    struct net_link *list = &newer->transport->channels[newer->channel].connections;
+    struct list_link *list = &newer->transport->channels[newer->channel].connections;
 
-    for (struct net_link *at = list->next; at != list; at = at->next) {
-        struct peer_connection *older = NET_CONTAINER(at, struct peer_connection, link);
+    for (struct list_link *at = list->next; at != list; at = at->next) {
+        struct peer_connection *older = CONTAINER_OF(at, struct peer_connection, link);
 
         if (older->is_outgoing || older->remote.sender.id != newer->remote.sender.id ||
             older->remote.receiver_id != newer->remote.receiver_id)
@@ -236,12 +236,12 @@ void sdb__peer_open_channel(struct peer_transport *transport, enum peer_channel 
     transport->channels[channel].is_open = true;
 }
 
-static void drop_all(struct net_link *list)
+static void drop_all(struct list_link *list)
 {
-    struct net_link *link;
+    struct list_link *link;
 
     while ((link = link_pop(list)))
-        sdb__peer_drop(NET_CONTAINER(link, struct peer_connection, link));
+        sdb__peer_drop(CONTAINER_OF(link, struct peer_connection, link));
 }
 
 void sdb__peer_close_channel(struct peer_transport *transport, enum peer_channel channel)
@@ -256,10 +256,10 @@ void sdb__peer_close_channel(struct peer_transport *transport, enum peer_channel
 void sdb__peer_disconnect(struct peer_transport *transport, enum peer_channel channel,
                           const struct peer_node *node)
 {
-    struct net_link *list = &transport->channels[channel].connections, *next;
+    struct list_link *list = &transport->channels[channel].connections, *next;
 
-    for (struct net_link *at = list->next; at != list; at = next) {
-        struct peer_connection *connection = NET_CONTAINER(at, struct peer_connection, link);
+    for (struct list_link *at = list->next; at != list; at = next) {
+        struct peer_connection *connection = CONTAINER_OF(at, struct peer_connection, link);
 
         next = at->next;
         if ((connection->is_outgoing && same_node(&connection->target, node)) ||
@@ -270,11 +270,11 @@ void sdb__peer_disconnect(struct peer_transport *transport, enum peer_channel ch
 
 void sdb__peer_pause(struct peer_transport *transport, enum peer_channel channel, bool paused)
 {
-    struct net_link *list = &transport->channels[channel].connections;
+    struct list_link *list = &transport->channels[channel].connections;
 
     transport->channels[channel].is_paused = paused;
-    for (struct net_link *at = list->next; at != list; at = at->next) {
-        struct peer_connection *connection = NET_CONTAINER(at, struct peer_connection, link);
+    for (struct list_link *at = list->next; at != list; at = at->next) {
+        struct peer_connection *connection = CONTAINER_OF(at, struct peer_connection, link);
 
         if (connection->state != PEER_ESTABLISHED) continue;
         if (paused)
@@ -407,7 +407,7 @@ sdb_status sdb__peer_open_sender(struct net_loop *loop, const struct peer_transp
 
 void sdb__peer_close(struct peer_transport *transport)
 {
-    struct net_link *link;
+    struct list_link *link;
 
     if (!transport) return;
     sdb__listener_close(transport->listener);
@@ -415,7 +415,7 @@ void sdb__peer_close(struct peer_transport *transport)
     for (size_t i = 0; i < PEER_CHANNEL_COUNT; i++) drop_all(&transport->channels[i].connections);
     for (size_t i = 0; i < PEER_ROUTE_BUCKETS; i++)
         while ((link = link_pop(&transport->routes[i])))
-            free_route(NET_CONTAINER(link, struct peer_route, link));
+            free_route(CONTAINER_OF(link, struct peer_route, link));
     OPENSSL_cleanse(&transport->secret, sizeof transport->secret);
     OPENSSL_cleanse(&transport->accepted_secret, sizeof transport->accepted_secret);
     sdb__mem_free(transport->options.allocator, transport);

@@ -29,7 +29,7 @@
 enum { BATCH_BYTES = 256 * 1024, MAX_QUEUED = 8192, MAX_QUEUED_BYTES = 64 * 1024 * 1024 };
 
 struct request {
-    struct net_link link;
+    struct list_link link;
     struct peer_node from;
     struct shard_message message;
     uint64_t arrived_ns, first_sequence;
@@ -39,16 +39,16 @@ struct request {
     uint8_t bytes[];
 };
 
-static struct request *request_of(struct net_link *link)
+static struct request *request_of(struct list_link *link)
 {
-    return NET_CONTAINER(link, struct request, link);
+    return CONTAINER_OF(link, struct request, link);
 }
 
-static uint64_t first_arrival_ms(struct net_link *list)
+static uint64_t first_arrival_ms(struct list_link *list)
 {
     uint64_t first_ms = UINT64_MAX;
 
-    for (struct net_link *at = list->next; at != list; at = at->next)
+    for (struct list_link *at = list->next; at != list; at = at->next)
         if (request_of(at)->arrived_ms < first_ms) first_ms = request_of(at)->arrived_ms;
     return first_ms;
 }
@@ -63,9 +63,9 @@ static void move_group_hold(struct group_replica *replica)
 }
 
 /* Sends the stored replies, or else `status` and sdb_errmsg(). */
-static void answer_all(struct group_replica *replica, struct net_link *list, sdb_status status)
+static void answer_all(struct group_replica *replica, struct list_link *list, sdb_status status)
 {
-    struct net_link taken, *link;
+    struct list_link taken, *link;
     char message[512] = "";
 
     if (status != SDB_OK) (void)snprintf(message, sizeof message, "%s", sdb_errmsg());
@@ -144,7 +144,7 @@ static sdb_status run_request(const struct group_replica *replica, struct group_
 static sdb_status run_requests(struct group_replica *replica, struct group_store *store)
 {
     struct group_batch *batch = &replica->batch;
-    struct net_link *at = batch->pending.next;
+    struct list_link *at = batch->pending.next;
     size_t bytes = 0;
 
     TRY(sdb__group_rows(replica, &store->rows));
@@ -203,11 +203,11 @@ static sdb_status check_nothing_pending(struct group_replica *replica)
 /* The requests that have not run follow the second phases that have arrived meanwhile. */
 static void requeue_pending(struct group_replica *replica)
 {
-    struct net_link *place = replica->queue.next;
+    struct list_link *place = replica->queue.next;
 
     while (place != &replica->queue && is_second_phase(&request_of(place)->message))
         place = place->next;
-    for (struct net_link *link; (link = link_pop(&replica->batch.pending)) != NULL;)
+    for (struct list_link *link; (link = link_pop(&replica->batch.pending)) != NULL;)
         link_append(place, link);
 }
 
@@ -275,7 +275,7 @@ static void start_batch(struct group_replica *replica)
     bool asks_status = false;
 
     assert(link_is_alone(&batch->pending) && link_is_alone(&batch->members));
-    for (struct net_link *link; (link = link_pop(&replica->queue)) != NULL;) {
+    for (struct list_link *link; (link = link_pop(&replica->queue)) != NULL;) {
         asks_status |= request_of(link)->message.type == SHARD_STATUS;
         link_append(&batch->pending, link);
     }

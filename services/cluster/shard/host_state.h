@@ -19,7 +19,7 @@ enum { CALL_BUCKETS = 256 };
 struct group_batch {
     struct node_wait wait;
     struct shard_catalog *catalog;    /* a share of the host's; NULL while there is no batch */
-    struct net_link pending, members; /* requests that it may still run; those that it has run */
+    struct list_link pending, members; /* requests that it may still run; those that it has run */
     uint64_t now_ns, clock_ms, term, cluster_id, applied_index; /* as of its start */
     bool is_settled;
     bool has_waiters, is_full;
@@ -46,7 +46,7 @@ struct group_replica {
     bool is_closed;   /* its node has stopped entirely, and can be freed */
     bool is_obsolete; /* its files are to be deleted */
 
-    struct net_link queue;             /* requests that are not in the batch */
+    struct list_link queue;            /* requests that are not in the batch */
     size_t queued_count, queued_bytes; /* including the batch */
     bool has_work, has_waiters;
     bool is_in_doubt; /* a commit has timed out, and may still be pending */
@@ -142,7 +142,7 @@ struct shard_host {
     bool is_catching_up;
     bool is_current; /* the catalog is at least as new as at any time before the start */
 
-    struct net_link calls[CALL_BUCKETS];
+    struct list_link calls[CALL_BUCKETS];
     size_t call_count, recovery_count;
     uint64_t last_call, last_txn_time;
     uint64_t clock_ms; /* no earlier than any commit that this node has heard of */

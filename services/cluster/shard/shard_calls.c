@@ -13,7 +13,7 @@
 enum { MAX_CALLS = 65536, REASON_BYTES = 160 };
 
 struct call {
-    struct net_link link;
+    struct list_link link;
     struct shard_host *host;
     enum shard_message_type type;
     uint32_t group;  /* 0: it is only a pause */
@@ -28,9 +28,9 @@ struct call {
     char reason[REASON_BYTES]; /* for the last refusal */
 };
 
-static struct call *call_of(struct net_link *link)
+static struct call *call_of(struct list_link *link)
 {
-    return NET_CONTAINER(link, struct call, link);
+    return CONTAINER_OF(link, struct call, link);
 }
 
 static void finish(struct call *call, struct shard_message reply)
@@ -82,7 +82,7 @@ static void lose_track(struct call *call, const char *reason)
 
 static void on_reply(struct shard_host *host, uint64_t from, const struct shard_message *reply)
 {
-    struct net_link *bucket = &host->calls[reply->call % CALL_BUCKETS], *at = bucket->next;
+    struct list_link *bucket = &host->calls[reply->call % CALL_BUCKETS], *at = bucket->next;
     struct call *call;
 
     while (at != bucket && call_of(at)->id != reply->call) at = at->next;
@@ -181,8 +181,8 @@ void sdb__shard_calls_lost(struct shard_host *host, uint64_t node, bool is_relay
 {
     const uint64_t last_call = host->last_call;
 
-    for (struct net_link *bucket = host->calls; bucket < host->calls + CALL_BUCKETS; bucket++)
-        for (struct net_link *at = bucket->next, *next; at != bucket; at = next) {
+    for (struct list_link *bucket = host->calls; bucket < host->calls + CALL_BUCKETS; bucket++)
+        for (struct list_link *at = bucket->next, *next; at != bucket; at = next) {
             struct call *call = call_of(at);
 
             next = at->next;
@@ -356,7 +356,7 @@ void sdb__shard_calls_stop(struct shard_host *host)
     static const char reason[] = "the server is shutting down";
 
     for (size_t i = 0; i < CALL_BUCKETS; i++)
-        for (struct net_link *link; (link = link_pop(&host->calls[i]));) {
+        for (struct list_link *link; (link = link_pop(&host->calls[i]));) {
             if (call_of(link)->target) lose_track(call_of(link), reason);
             else finish(call_of(link), sdb__shard_failure(FAIL(SDB_CANCELLED, "%s", reason)));
         }

@@ -193,7 +193,7 @@ struct edit_hook {
 /* The reload precedes the reply, so that the client's next request finds the new catalog. */
 static sdb_status on_edit_event(struct txn_hook *hook, enum txn_hook_event event)
 {
-    struct edit_hook *own = NET_CONTAINER(hook, struct edit_hook, hook);
+    struct edit_hook *own = CONTAINER_OF(hook, struct edit_hook, hook);
     const sdb_server *server = own->service->server;
 
     if (event == TXN_COMMITTED) sdb__shard_host_reload(own->service->host);

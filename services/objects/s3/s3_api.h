@@ -3,8 +3,8 @@
 #ifndef SDB_SERVICES_OBJECTS_S3_S3_API_H
 #define SDB_SERVICES_OBJECTS_S3_S3_API_H
 
+#include "engine/base/list.h"
 #include "engine/base/status.h"
-#include "engine/net/list.h"
 #include "engine/remote/s3/s3_text.h"
 #include "engine/remote/s3/sigv4.h"
 #include "services/cluster/members/cluster_master_key.h"
@@ -36,7 +36,7 @@ struct s3_service {
     sdb_server *server;
     struct http_server *listener;
     struct http_server *peer_listener; /* for the writes that followers forward */
-    struct net_link requests, forwards;
+    struct list_link requests, forwards;
     const char *region, *domain;
     uint64_t max_put_size, min_part_size, last_request_id;
     size_t admissions; /* that readers have */
@@ -120,7 +120,7 @@ struct s3_payload {
 
 /* One thread at a time uses a request. It is freed when `http` is finished. */
 struct s3api_request {
-    struct net_link link;
+    struct list_link link;
     struct s3_service *service;
     sdb_db *db;
     struct http_request *http;

@@ -15,7 +15,7 @@
 enum { MAX_REPLY_BYTES = 4 * XML_MAX_BYTES };
 
 struct s3_forward {
-    struct net_link link;
+    struct list_link link;
     struct s3api_request *request;
     uint64_t leader;
     struct peer_connection *dial;
@@ -203,7 +203,7 @@ void sdb__s3api_forwarding_start(struct s3_service *service)
 
 void sdb__s3api_forwarding_stop(struct s3_service *service)
 {
-    for (struct net_link *link; (link = link_pop(&service->forwards)) != NULL;)
-        give_up(NET_CONTAINER(link, struct s3_forward, link), "this server is shutting down");
+    for (struct list_link *link; (link = link_pop(&service->forwards)) != NULL;)
+        give_up(CONTAINER_OF(link, struct s3_forward, link), "this server is shutting down");
     if (service->server->node) sdb__peer_close_channel(service->server->peers, PEER_CHANNEL_S3);
 }

@@ -204,8 +204,8 @@ static void free_service(void *state)
 {
     struct s3_service *service = state;
 
-    for (struct net_link *link; (link = link_pop(&service->requests)) != NULL;)
-        sdb__s3api_request_free(NET_CONTAINER(link, struct s3api_request, link));
+    for (struct list_link *link; (link = link_pop(&service->requests)) != NULL;)
+        sdb__s3api_request_free(CONTAINER_OF(link, struct s3api_request, link));
     sdb__mem_free(service->server->allocator, service);
 }
 

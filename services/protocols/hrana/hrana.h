@@ -7,7 +7,7 @@
 #ifndef SDB_SERVICES_PROTOCOLS_HRANA_HRANA_H
 #define SDB_SERVICES_PROTOCOLS_HRANA_HRANA_H
 
-#include "engine/net/list.h"
+#include "engine/base/list.h"
 #include "services/core/api.h"
 #include "services/core/jobs.h"
 #include "services/core/leadership.h"
@@ -24,7 +24,7 @@ enum {
     HRANA_INLINE_BYTES = 16 * 1024 /* larger JSON is read on a worker */
 };
 
-static inline void *hrana_after(const struct net_link *list, const struct net_link *link)
+static inline void *hrana_after(const struct list_link *list, const struct list_link *link)
 {
     return link->next == list ? NULL : link->next;
 }
@@ -41,14 +41,14 @@ struct hrana_service {
     size_t max_sessions;
     uint64_t idle_timeout_ns, transaction_timeout_ns;
     bool foreign_keys;
-    struct net_link calls, sessions, sockets;
+    struct list_link calls, sessions, sockets;
     struct metric session_count, socket_count, expired_count;
     size_t cursor_count;
     atomic_size_t stored_bytes;
 
     /* The write lock. Workers take and release it, but only the loop touches the queue. */
     _Atomic(struct hrana_session *) writer;
-    struct net_link lock_queue;
+    struct list_link lock_queue;
     atomic_size_t lock_queue_length;
     struct net_task grant_task;
 };
@@ -74,7 +74,7 @@ enum hrana_call_kind {
 
 /* A stream reuses one of these for all its calls. */
 struct hrana_call {
-    struct net_link link;
+    struct list_link link;
     struct hrana_service *service;
     struct credential credential;
     struct net_address peer;

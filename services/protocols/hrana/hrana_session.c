@@ -59,7 +59,7 @@ static void grant_write_lock(void *context)
     struct hrana_session *first;
 
     if (link_is_alone(&service->lock_queue)) return;
-    first = NET_CONTAINER(service->lock_queue.next, struct hrana_session, lock_link);
+    first = CONTAINER_OF(service->lock_queue.next, struct hrana_session, lock_link);
     if (claim_write_lock(first)) leave_lock_queue(first);
 }
 

@@ -66,7 +66,7 @@ struct hrana_program {
 
 struct hrana_session {
     /* For the loop. A worker reads only `service`, `credential`, `call` and `interruption`. */
-    struct net_link link, lock_link;
+    struct list_link link, lock_link;
     struct hrana_service *service;
     struct credential credential;
     struct hrana_ticket ticket;

@@ -7,7 +7,7 @@
 #include "services/protocols/hrana/hrana_stored.h"
 
 struct hrana_message {
-    struct net_link link;
+    struct list_link link;
     bool is_hello;
     enum hrana_type type;
     int32_t request_id, stream_id, cursor_id;
@@ -16,14 +16,14 @@ struct hrana_message {
 };
 
 struct hrana_socket {
-    struct net_link link;
+    struct list_link link;
     struct hrana_service *service;
     struct websocket *ws; /* NULL once it has closed */
     struct net_address peer;
     struct credential credential; /* without a role until the hello */
     struct net_timer timer;       /* for the hello, and for a client that does not read */
     bool is_closing;
-    struct net_link streams;
+    struct list_link streams;
     size_t stream_count, queued_count, queued_bytes;
     size_t cursor_bytes, max_cursor_bytes; /* of the entries that the streams hold for a fetch */
 

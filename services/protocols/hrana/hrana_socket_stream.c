@@ -14,13 +14,13 @@
 enum { SOCKET_STREAMS_MAX = 2048 };
 
 struct hrana_stream {
-    struct net_link link;
+    struct list_link link;
     struct hrana_socket *socket;
     /* These four follow the requests as they arrive, not as they run. */
     int32_t id, cursor_id;
     bool has_cursor, is_closing;
 
-    struct net_link queue;
+    struct list_link queue;
     struct hrana_call call;
     bool has_called; /* for the first request in the queue */
     bool has_failed; /* and a request has been told why */
@@ -31,7 +31,7 @@ struct hrana_stream {
 static void dequeue_message(struct hrana_stream *stream)
 {
     struct hrana_message *message =
-        NET_CONTAINER(link_pop(&stream->queue), struct hrana_message, link);
+        CONTAINER_OF(link_pop(&stream->queue), struct hrana_message, link);
 
     stream->socket->queued_count--;
     stream->socket->queued_bytes -= message->body.buffer.size;
@@ -154,7 +154,7 @@ static void advance_stream(struct hrana_stream *stream)
 
     while (!stream->call.is_active && !socket->is_closing && !link_is_alone(&stream->queue)) {
         const struct hrana_message *message =
-            NET_CONTAINER(stream->queue.next, struct hrana_message, link);
+            CONTAINER_OF(stream->queue.next, struct hrana_message, link);
 
         if (!needs_call(stream, message)) {
             respond_on_stream(stream, message);
@@ -181,9 +181,9 @@ static void after_stream_call(void *context)
 
 void sdb__hrana_streams_resume(struct hrana_socket *socket)
 {
-    for (struct net_link *at = socket->streams.next, *next; at != &socket->streams; at = next) {
+    for (struct list_link *at = socket->streams.next, *next; at != &socket->streams; at = next) {
         next = at->next;
-        advance_stream(NET_CONTAINER(at, struct hrana_stream, link));
+        advance_stream(CONTAINER_OF(at, struct hrana_stream, link));
     }
 }
 

@@ -5,8 +5,8 @@
 
 #include <sdb/changes.h>
 
+#include "engine/base/list.h"
 #include "engine/base/status.h"
-#include "engine/net/list.h"
 #include "engine/net/websocket.h"
 #include "engine/text/json_fields.h"
 #include "services/cluster/peer/fanout.h"
@@ -24,7 +24,7 @@ struct feed; /* live_feeds.c */
 
 /* The change feeds of all clients. One job at a time reads the log for them. */
 struct feeds {
-    struct net_link all;
+    struct list_link all;
     size_t count, max_count;
     uint64_t keep_bytes, resume_ns;
     bool keeps_log_for_others; /* for clients that come from another node */
@@ -47,7 +47,7 @@ struct feeds {
 struct live_service {
     sdb_server *server;
     struct ws_options options;
-    struct net_link clients;
+    struct list_link clients;
     uint64_t last_id;
     struct topics rooms;
     struct feeds feeds;
@@ -55,7 +55,7 @@ struct live_service {
 };
 
 struct live_client {
-    struct net_link link;
+    struct list_link link;
     struct live_service *service;
     struct websocket *ws;
     uint64_t id;

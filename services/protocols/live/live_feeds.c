@@ -21,7 +21,7 @@
 #define POLL_NS (10 * NET_MS)
 
 struct feed {
-    struct net_link link;
+    struct list_link link;
     struct live_client *client; /* NULL once it has left */
     struct arena names;
     struct feed_reader reader;
@@ -220,8 +220,8 @@ static void start_batch(void *context)
         feeds->rotation_ns = now_ns + feeds->resume_ns;
         feeds->is_anchored = feeds->wants_anchor;
     }
-    for (struct net_link *link = feeds->all.next; link != &feeds->all; link = link->next) {
-        struct feed *feed = NET_CONTAINER(link, struct feed, link);
+    for (struct list_link *link = feeds->all.next; link != &feeds->all; link = link->next) {
+        struct feed *feed = CONTAINER_OF(link, struct feed, link);
 
         if (feed->reader.out.buffer.size) continue;
         feed->is_reading = true;

@@ -247,10 +247,10 @@ static void write_metrics(void *state, struct text_writer *out)
                       service->feeds.count);
 }
 
-static struct live_client *next_client(struct live_service *service, struct net_link *after)
+static struct live_client *next_client(struct live_service *service, struct list_link *after)
 {
     return after->next == &service->clients ? NULL
-                                            : NET_CONTAINER(after->next, struct live_client, link);
+                                            : CONTAINER_OF(after->next, struct live_client, link);
 }
 
 static void revoked(void *state, uint64_t token_id)

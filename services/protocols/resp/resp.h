@@ -6,8 +6,8 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include "engine/base/list.h"
 #include "engine/base/status.h"
-#include "engine/net/list.h"
 #include "services/messaging/topic/store/topic_store.h"
 #include "services/core/api.h"
 #include "services/core/durable.h"
@@ -140,7 +140,7 @@ struct resp_service {
     size_t idle_read_count;
     struct resp_tracking *tracking; /* NULL unless a connection tracks */
     struct resp_upkeep upkeep;
-    struct net_link blocked; /* the commands that wait for data, oldest first */
+    struct list_link blocked; /* the commands that wait for data, oldest first */
     struct net_timer block_timer;
     struct resp_poll poll;
     struct wakeup wakeup;

@@ -20,7 +20,7 @@ enum { FOLLOWER_POLL_MS = 5 };
 #define LONGEST_TIMEOUT_MS (UINT64_C(1) << 40)
 
 struct resp_blocked {
-    struct net_link link;
+    struct list_link link;
     struct resp_connection *connection;
     struct net_timer timeout;
     bool writes;
@@ -216,8 +216,8 @@ void sdb__resp_retry_blocked(void *context)
 
     poll->is_due = read_is_running(&poll->read);
     if (poll->is_due) return;
-    for (struct net_link *at = service->blocked.next; at != &service->blocked; at = at->next) {
-        struct resp_blocked *blocked = NET_CONTAINER(at, struct resp_blocked, link);
+    for (struct list_link *at = service->blocked.next; at != &service->blocked; at = at->next) {
+        struct resp_blocked *blocked = CONTAINER_OF(at, struct resp_blocked, link);
 
         if (has_running_attempt(blocked->connection)) continue; /* its end starts a poll */
         blocked->is_polled = true;

@@ -32,7 +32,7 @@ enum { MAX_CURSOR = SDB_VERSIONED_KEY_MAX + HINT_PREFIX };
 
 struct leaderless_backups {
     struct backup_link link;
-    struct net_link calls; /* that wait for a member; `call` in each request is its id */
+    struct list_link calls; /* that wait for a member; `call` in each request is its id */
     uint64_t last_call;
 };
 
@@ -89,9 +89,9 @@ static sdb_status write_page(struct leaderless *service, sdb_slice name, sdb_sli
 
 /* ---- On the loop ---- */
 
-static struct backup_call *pending_call(struct net_link *link)
+static struct backup_call *pending_call(struct list_link *link)
 {
-    return NET_CONTAINER(link, struct backup_call, link);
+    return CONTAINER_OF(link, struct backup_call, link);
 }
 
 static void end_page_call(struct backup_call *call, struct shard_message reply)
@@ -168,7 +168,7 @@ static void on_page_message(void *context, const struct peer_node *from, const u
                             size_t size)
 {
     struct leaderless *service = context;
-    struct net_link *calls = &service->backups->calls, *at = calls->next;
+    struct list_link *calls = &service->backups->calls, *at = calls->next;
     struct field_reader in = {.rest = {data, size}};
     const uint64_t type = sdb__shard_read_number(&in, PAGE_REFUSAL);
     const uint64_t id = sdb__shard_read_number(&in, UINT64_MAX);
@@ -190,10 +190,10 @@ static void on_page_lost(void *context, const struct peer_node *node, enum peer_
                          const char *reason)
 {
     struct leaderless *service = context;
-    struct net_link *calls = &service->backups->calls;
+    struct list_link *calls = &service->backups->calls;
 
     (void)loss;
-    for (struct net_link *at = calls->next, *next; at != calls; at = next) {
+    for (struct list_link *at = calls->next, *next; at != calls; at = next) {
         next = at->next;
         if (service->members[pending_call(at)->request.group].id == node->id)
             end_page_call(pending_call(at), sdb__shard_failure(FAIL(SDB_BUSY, "%s", reason)));

@@ -39,8 +39,8 @@ void sdb__backend_cancel_wait(struct backend_pool *pool, struct pool_waiter *wai
 
 void sdb__backend_wake_waiters(struct backend_pool *pool)
 {
-    for (struct net_link *link; (link = link_pop(&pool->waiters)) != NULL;)
-        sdb__loop_defer(pool_loop(pool), &NET_CONTAINER(link, struct pool_waiter, link)->task);
+    for (struct list_link *link; (link = link_pop(&pool->waiters)) != NULL;)
+        sdb__loop_defer(pool_loop(pool), &CONTAINER_OF(link, struct pool_waiter, link)->task);
 }
 
 static void end_lookup(struct backend *backend)

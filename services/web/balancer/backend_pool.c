@@ -42,8 +42,8 @@ static struct backend *find_or_allocate(struct backend_pool *pool, const struct 
 
     for (size_t i = 0; i < pool->count; i++)
         if (is_same_backend(pool->backends[i], spec)) return pool->backends[i];
-    for (struct net_link *at = pool->removed.next; at != &pool->removed; at = at->next) {
-        backend = NET_CONTAINER(at, struct backend, removed_link);
+    for (struct list_link *at = pool->removed.next; at != &pool->removed; at = at->next) {
+        backend = CONTAINER_OF(at, struct backend, removed_link);
         if (is_same_backend(backend, spec)) return backend;
     }
     backend = sdb__mem_zalloc(pool_allocator(pool), 1, sizeof *backend);
@@ -267,8 +267,8 @@ static struct backend_pool *new_pool(struct balancer *balancer, const char *name
 
 struct backend_pool *sdb__backend_pool_find(const struct balancer *balancer, const char *name)
 {
-    for (struct net_link *at = balancer->pools.next; at != &balancer->pools; at = at->next) {
-        struct backend_pool *pool = NET_CONTAINER(at, struct backend_pool, link);
+    for (struct list_link *at = balancer->pools.next; at != &balancer->pools; at = at->next) {
+        struct backend_pool *pool = CONTAINER_OF(at, struct backend_pool, link);
 
         if (!pool->is_private && strcmp(pool->name, name) == 0) return pool;
     }

@@ -9,8 +9,8 @@
 #ifndef SDB_SERVICES_WEB_BALANCER_BALANCER_H
 #define SDB_SERVICES_WEB_BALANCER_BALANCER_H
 
+#include "engine/base/list.h"
 #include "engine/net/http.h"
-#include "engine/net/list.h"
 #include "services/core/service.h"
 
 extern const struct service sdb__service_balancer;
@@ -90,7 +90,7 @@ void sdb__backend_release(struct backend_pick *pick, enum backend_outcome outcom
 
 /* Waits for the first lookup of a host name or a service. The task is deferred when one ends. */
 struct pool_waiter {
-    struct net_link link;
+    struct list_link link;
     struct net_task task;
 };
 

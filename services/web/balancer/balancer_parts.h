@@ -29,7 +29,7 @@ struct balancer {
     struct refresher catalog;
     struct catalog_query *queries; /* of its running poll */
     bool lacks_queries, has_catalog_failed;
-    struct net_link pools, frontends;
+    struct list_link pools, frontends;
     uint64_t generation; /* counts loads; a definition with an older one was deleted */
     uint64_t random;
     uint32_t last_serial;
@@ -44,7 +44,7 @@ struct backend_specs {
 };
 
 struct backend_pool {
-    struct net_link link;
+    struct list_link link;
     struct balancer *balancer;
     size_t references; /* the definition of a named pool holds one */
     char name[STORED_NAME_MAX + 1];
@@ -57,21 +57,21 @@ struct backend_pool {
     struct buffer draining;
     struct backend **backends;
     size_t count, cursor;
-    struct net_link removed; /* back ends that have left the pool but are still in use */
-    struct net_link waiters;
+    struct list_link removed; /* back ends that have left the pool but are still in use */
+    struct list_link waiters;
     sdb_ring *ring;
     sdb_breaker *breaker;
 };
 
 struct backend {
-    struct net_link removed_link;
+    struct list_link removed_link;
     struct backend_pool *pool;
     uint32_t serial;
     bool is_resolved, is_down, is_draining, is_listed;
     int64_t credit; /* of smooth weighted round robin */
     uint64_t active, requests, failures;
     uint64_t failure_streak, ejected_until_ns;
-    struct net_link idle; /* connections, the most recently used last */
+    struct list_link idle; /* connections, the most recently used last */
     size_t idle_count;
 
     struct outbound_addresses addresses;
@@ -159,7 +159,7 @@ void sdb__backend_set_cookie(const struct backend *backend, struct http_request 
 /* ---- upstream.c: HTTP connections to back ends -------------------------------------------- */
 
 struct upstream {
-    struct net_link link;
+    struct list_link link;
     struct backend *backend;
     struct net_stream *stream;
     struct net_deadline deadline;
@@ -189,7 +189,7 @@ void sdb__tunnel_join(struct backend_pick *pick, struct net_stream *client,
 /* ---- frontend.c: the balancer's listeners ------------------------------------------------- */
 
 struct frontend {
-    struct net_link link;
+    struct list_link link;
     struct balancer *balancer;
     char name[STORED_NAME_MAX + 1];
     uint64_t generation;

@@ -93,10 +93,10 @@ static sdb_status load_kind(struct load *load, const char *kind, stored_document
 
 static void retire_old_listeners(struct balancer *balancer)
 {
-    struct net_link *list = &balancer->frontends;
+    struct list_link *list = &balancer->frontends;
 
-    for (struct net_link *at = list->next, *next; at != list; at = next) {
-        struct frontend *frontend = NET_CONTAINER(at, struct frontend, link);
+    for (struct list_link *at = list->next, *next; at != list; at = next) {
+        struct frontend *frontend = CONTAINER_OF(at, struct frontend, link);
 
         next = at->next;
         if (frontend->generation != balancer->generation) sdb__frontend_retire(frontend);
@@ -105,8 +105,8 @@ static void retire_old_listeners(struct balancer *balancer)
 
 static void undefine_old_pools(struct balancer *balancer)
 {
-    for (struct net_link *at = balancer->pools.next, *next; at != &balancer->pools; at = next) {
-        struct backend_pool *pool = NET_CONTAINER(at, struct backend_pool, link);
+    for (struct list_link *at = balancer->pools.next, *next; at != &balancer->pools; at = next) {
+        struct backend_pool *pool = CONTAINER_OF(at, struct backend_pool, link);
 
         next = at->next;
         if (balancer->is_stopped || (!pool->is_private && pool->generation != balancer->generation))
@@ -266,7 +266,7 @@ static void stop_balancer(void *state)
     sdb__stored_watch_stop(&balancer->watch);
     sdb__refresher_stop(&balancer->catalog);
     while (!link_is_alone(&balancer->frontends))
-        sdb__frontend_free(NET_CONTAINER(balancer->frontends.next, struct frontend, link));
+        sdb__frontend_free(CONTAINER_OF(balancer->frontends.next, struct frontend, link));
     undefine_old_pools(balancer);
 }
 

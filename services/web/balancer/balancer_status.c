@@ -52,8 +52,8 @@ void sdb__backend_pool_write(const struct backend_pool *pool, struct text_writer
     }
     write_text(out, ",\"backends\":[");
     for (size_t i = 0; i < pool->count; i++) write_backend(pool->backends[i], out);
-    for (struct net_link *at = pool->removed.next; at != &pool->removed; at = at->next)
-        write_backend(NET_CONTAINER(at, struct backend, removed_link), out);
+    for (struct list_link *at = pool->removed.next; at != &pool->removed; at = at->next)
+        write_backend(CONTAINER_OF(at, struct backend, removed_link), out);
     write_text(out, "]}");
 }
 
@@ -74,11 +74,11 @@ void sdb__frontend_write(const struct frontend *frontend, struct text_writer *ou
 
 void sdb__balancer_write(const struct balancer *balancer, struct text_writer *out)
 {
-    struct net_link *at;
+    struct list_link *at;
 
     write_text(out, "{\"listeners\":[");
     for (at = balancer->frontends.next; at != &balancer->frontends; at = at->next) {
-        const struct frontend *frontend = NET_CONTAINER(at, struct frontend, link);
+        const struct frontend *frontend = CONTAINER_OF(at, struct frontend, link);
 
         if (frontend->is_retired) continue;
         separate(out);
@@ -86,7 +86,7 @@ void sdb__balancer_write(const struct balancer *balancer, struct text_writer *ou
     }
     write_text(out, "],\"pools\":[");
     for (at = balancer->pools.next; at != &balancer->pools; at = at->next) {
-        const struct backend_pool *pool = NET_CONTAINER(at, struct backend_pool, link);
+        const struct backend_pool *pool = CONTAINER_OF(at, struct backend_pool, link);
 
         if (pool->is_private || !sdb__backend_pool_is_defined(pool)) continue;
         separate(out);
@@ -112,8 +112,8 @@ static void write_backend_metric(const struct balancer *balancer, size_t metric,
 
     sdb__write_format(out, "# HELP %s %s\n# TYPE %s %s\n", name, backend_metrics[metric].help, name,
                       backend_metrics[metric].type);
-    for (struct net_link *at = balancer->pools.next; at != &balancer->pools; at = at->next) {
-        const struct backend_pool *pool = NET_CONTAINER(at, struct backend_pool, link);
+    for (struct list_link *at = balancer->pools.next; at != &balancer->pools; at = at->next) {
+        const struct backend_pool *pool = CONTAINER_OF(at, struct backend_pool, link);
 
         for (size_t i = 0; !pool->is_private && i < pool->count; i++) {
             const struct backend *backend = pool->backends[i];

@@ -123,10 +123,10 @@ void sdb__frontend_retire(struct frontend *frontend)
 
 struct frontend *sdb__frontend_find(const struct balancer *balancer, const char *name)
 {
-    const struct net_link *list = &balancer->frontends;
+    const struct list_link *list = &balancer->frontends;
 
-    for (struct net_link *at = list->next; at != list; at = at->next) {
-        struct frontend *frontend = NET_CONTAINER(at, struct frontend, link);
+    for (struct list_link *at = list->next; at != list; at = at->next) {
+        struct frontend *frontend = CONTAINER_OF(at, struct frontend, link);
 
         if (!frontend->is_retired && strcmp(frontend->name, name) == 0) return frontend;
     }

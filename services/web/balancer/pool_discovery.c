@@ -44,8 +44,8 @@ static void prepare_queries(void *context)
     struct balancer *balancer = context;
 
     balancer->lacks_queries = false;
-    for (struct net_link *at = balancer->pools.next; at != &balancer->pools; at = at->next) {
-        struct backend_pool *pool = NET_CONTAINER(at, struct backend_pool, link);
+    for (struct list_link *at = balancer->pools.next; at != &balancer->pools; at = at->next) {
+        struct backend_pool *pool = CONTAINER_OF(at, struct backend_pool, link);
         struct catalog_query *query = pool->spec.service ? new_catalog_query(pool) : NULL;
 
         if (pool->spec.service && !query) balancer->lacks_queries = true;
@@ -130,8 +130,8 @@ static uint64_t apply_catalog(void *context, sdb_status status)
     if (status == SDB_END || status == SDB_CANCELLED) return NET_FOREVER;
     SERVER_LOG(balancer->server, LEVEL_ERROR, "cannot read back ends from service discovery",
                LOG_TEXT("error", sdb_errmsg()));
-    for (struct net_link *at = balancer->pools.next; at != &balancer->pools; at = at->next)
-        sdb__backend_wake_waiters(NET_CONTAINER(at, struct backend_pool, link));
+    for (struct list_link *at = balancer->pools.next; at != &balancer->pools; at = at->next)
+        sdb__backend_wake_waiters(CONTAINER_OF(at, struct backend_pool, link));
     return NET_SECOND;
 }
 

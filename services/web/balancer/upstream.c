@@ -36,7 +36,7 @@ static void close_connection(void *upstream)
 void sdb__upstream_close_idle(struct backend *backend)
 {
     while (backend->idle_count)
-        close_connection(NET_CONTAINER(backend->idle.next, struct upstream, link));
+        close_connection(CONTAINER_OF(backend->idle.next, struct upstream, link));
 }
 
 /* These bytes would be taken for the response to the next request. */
@@ -86,7 +86,7 @@ static void on_deadline(void *context)
 static struct upstream *take_idle(struct backend *backend)
 {
     while (backend->idle_count) {
-        struct upstream *upstream = NET_CONTAINER(backend->idle.previous, struct upstream, link);
+        struct upstream *upstream = CONTAINER_OF(backend->idle.previous, struct upstream, link);
 
         link_remove(&upstream->link);
         backend->idle_count--;

@@ -8,7 +8,7 @@
 
 #include <sdb/cache.h>
 
-#include "engine/net/list.h"
+#include "engine/base/list.h"
 #include "services/web/balancer/config_store.h"
 #include "services/web/balancer/proxy.h"
 #include "services/core/api.h"
@@ -67,7 +67,7 @@ struct gateway_flight {
     uint64_t tag;
     bool is_leader;
     struct gateway_call *next; /* leader */
-    struct net_link followers;
+    struct list_link followers;
     unsigned waits; /* of a follower, so far */
     struct net_timer timer;
 };
@@ -75,7 +75,7 @@ struct gateway_flight {
 struct gateway_cache {
     sdb_cache *responses;
     struct gateway_flights *flights;
-    struct net_link entries;
+    struct list_link entries;
     uint64_t capacity, filling_bytes;
     uint64_t clock;       /* counts invalidations */
     uint64_t purged_at;   /* the clock after the last purge */
@@ -89,9 +89,9 @@ struct gateway {
     struct balancer *balancer;
     struct outbound *outbound;
     struct http_server *http;
-    struct net_link key_sets;
+    struct list_link key_sets;
     struct translator *translator;
-    struct net_link translations; /* the calls that are in the translator */
+    struct list_link translations; /* the calls that are in the translator */
     struct stored_watch route_watch, purge_watch;
     struct gateway_table table;
     uint64_t last_version, random;
@@ -124,7 +124,7 @@ struct gateway_call {
     struct proxy_options upstream;
     struct gateway_list response_headers; /* expanded */
     struct translate_call *translation;
-    struct net_link link;   /* among the translations, or those that wait for the same event */
+    struct list_link link;  /* among the translations, or those that wait for the same event */
     struct net_task resume; /* after such a wait */
     bool has_waited_for_keys;
     struct server_read key_read; /* of an API key that is not cached; `run` is NULL before it */
@@ -159,7 +159,7 @@ void sdb__gateway_route_release(struct gateway_route *route);
 
 void sdb__gateway_on_request(void *gateway, struct http_request *http);
 /* Empties a list of waiting calls, which continue at the end of the turn. */
-void sdb__gateway_wake(struct net_link *calls);
+void sdb__gateway_wake(struct list_link *calls);
 /* True if the Content-Type is JSON. */
 bool sdb__gateway_is_json(const struct http_header *headers, size_t count);
 /* Adds a header to the reply. */

@@ -20,7 +20,7 @@
 #include "services/web/gateway/gateway.h"
 
 struct gateway_entry {
-    struct net_link link;
+    struct list_link link;
     struct arena arena;
     const char *route, *path, *vary, *tags; /* `vary` and `tags` may be empty */
     struct proxy_response response;         /* the status is 0 in an entry for the Vary names */
@@ -235,8 +235,8 @@ void sdb__gateway_cache_invalidate(struct gateway_call *call)
 void sdb__gateway_cache_purge(struct gateway_cache *cache, const struct gateway_purge *purge)
 {
     cache->purged_at = ++cache->clock;
-    for (struct net_link *link = cache->entries.next; link != &cache->entries; link = link->next) {
-        struct gateway_entry *entry = NET_CONTAINER(link, struct gateway_entry, link);
+    for (struct list_link *link = cache->entries.next; link != &cache->entries; link = link->next) {
+        struct gateway_entry *entry = CONTAINER_OF(link, struct gateway_entry, link);
 
         entry->is_purged |=
             (!purge->route || strcmp(entry->route, purge->route) == 0) &&

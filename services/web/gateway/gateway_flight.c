@@ -64,8 +64,8 @@ void sdb__gateway_flight_end(struct gateway_call *call, enum flight_outcome outc
     flight->is_leader = false;
     while (*place != call) place = &(*place)->flight.next;
     *place = flight->next;
-    for (struct net_link *at = flight->followers.next;
+    for (struct list_link *at = flight->followers.next;
          outcome >= FLIGHT_FAILED && at != &flight->followers; at = at->next)
-        NET_CONTAINER(at, struct gateway_call, link)->flight.waits = FLIGHT_MAX_WAITS;
+        CONTAINER_OF(at, struct gateway_call, link)->flight.waits = FLIGHT_MAX_WAITS;
     sdb__gateway_wake(&flight->followers);
 }

@@ -18,7 +18,7 @@ enum { JWKS_MAX_BYTES = 256 << 10, JWKS_TIMEOUT_MS = 10000, JWKS_FETCHES_PER_REF
 #define JWKS_GRACE_NS (86400 * NET_SECOND)
 
 struct gateway_jwks {
-    struct net_link link, waiters;
+    struct list_link link, waiters;
     struct gateway *gateway;
     size_t references;
     struct jwt_key_set keys;
@@ -119,8 +119,8 @@ sdb_status sdb__gateway_jwks_open(struct gateway *gateway, const struct jwt_poli
     const size_t size = strlen(policy->jwks_url) + 1;
     struct gateway_jwks *set;
 
-    for (struct net_link *at = gateway->key_sets.next; at != &gateway->key_sets; at = at->next) {
-        set = NET_CONTAINER(at, struct gateway_jwks, link);
+    for (struct list_link *at = gateway->key_sets.next; at != &gateway->key_sets; at = at->next) {
+        set = CONTAINER_OF(at, struct gateway_jwks, link);
         if (set->refresh_ns != refresh_ns || strcmp(set->url, policy->jwks_url) != 0) continue;
         set->references++;
         *out_set = set;
@@ -147,8 +147,8 @@ void sdb__gateway_jwks_release(struct gateway_jwks *set)
 
 void sdb__gateway_jwks_stop(struct gateway *gateway)
 {
-    for (struct net_link *at = gateway->key_sets.next; at != &gateway->key_sets; at = at->next) {
-        struct gateway_jwks *set = NET_CONTAINER(at, struct gateway_jwks, link);
+    for (struct list_link *at = gateway->key_sets.next; at != &gateway->key_sets; at = at->next) {
+        struct gateway_jwks *set = CONTAINER_OF(at, struct gateway_jwks, link);
 
         sdb__outbound_http_cancel(set->fetch);
         set->fetch = NULL;

@@ -280,10 +280,10 @@ static void resume_call(void *context)
     else start_routed_call(call);
 }
 
-void sdb__gateway_wake(struct net_link *calls)
+void sdb__gateway_wake(struct list_link *calls)
 {
-    for (struct net_link *link; (link = link_pop(calls)) != NULL;) {
-        struct gateway_call *call = NET_CONTAINER(link, struct gateway_call, link);
+    for (struct list_link *link; (link = link_pop(calls)) != NULL;) {
+        struct gateway_call *call = CONTAINER_OF(link, struct gateway_call, link);
 
         sdb__loop_defer(call->gateway->server->loop, &call->resume);
     }

@@ -285,8 +285,8 @@ static void stop_gateway(void *state)
     if (!gateway->http) return;
     sdb__stored_watch_stop(&gateway->route_watch);
     sdb__stored_watch_stop(&gateway->purge_watch);
-    for (struct net_link *link; (link = link_pop(&gateway->translations)) != NULL;)
-        sdb__gateway_abort(NET_CONTAINER(link, struct gateway_call, link), 0, "the server stopped");
+    for (struct list_link *link; (link = link_pop(&gateway->translations)) != NULL;)
+        sdb__gateway_abort(CONTAINER_OF(link, struct gateway_call, link), 0, "the server stopped");
     sdb__gateway_jwks_stop(gateway);
     sdb__http_server_close(gateway->http);
     sdb__translator_stop(gateway->translator);

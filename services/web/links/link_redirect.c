@@ -28,7 +28,7 @@ struct target {
 };
 
 struct visit {
-    struct net_link link;
+    struct list_link link;
     struct links *links;
     struct http_request *http;
     sdb_status status; /* of the lookup */
@@ -220,8 +220,8 @@ static sdb_status load_targets(void *context)
 {
     struct link_reader *reader = context;
 
-    for (struct net_link *at = reader->visits.next; at != &reader->visits; at = at->next) {
-        struct visit *visit = NET_CONTAINER(at, struct visit, link);
+    for (struct list_link *at = reader->visits.next; at != &reader->visits; at = at->next) {
+        struct visit *visit = CONTAINER_OF(at, struct visit, link);
 
         visit->status = load_target(reader, visit);
         if (visit->status != SDB_OK && visit->status != SDB_NOTFOUND)
@@ -276,8 +276,8 @@ static void after_targets(void *context, sdb_status status)
     struct links *links = reader->links;
 
     (void)status; /* each visit has its own */
-    for (struct net_link *link; (link = link_pop(&reader->visits)) != NULL;)
-        finish_visit(NET_CONTAINER(link, struct visit, link));
+    for (struct list_link *link; (link = link_pop(&reader->visits)) != NULL;)
+        finish_visit(CONTAINER_OF(link, struct visit, link));
     reader->links = NULL;
     start_lookups(links);
 }

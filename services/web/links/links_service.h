@@ -6,7 +6,7 @@
 #include <sdb/cache.h>
 #include <sdb/guard.h>
 
-#include "engine/net/list.h"
+#include "engine/base/list.h"
 #include "services/core/api_job.h"
 #include "services/core/metrics.h"
 #include "services/web/links/link_countries.h"
@@ -23,7 +23,7 @@ struct link_reader {
     struct links *links; /* NULL while it is free */
     sdb_sql *sql;        /* opened at its first visit */
     sdb_stmt *lookup;    /* optional */
-    struct net_link visits;
+    struct list_link visits;
     struct server_read read;
 };
 
@@ -31,7 +31,7 @@ struct links {
     sdb_server *server;
     struct http_server *http; /* the listener for visitors */
     struct link_reader readers[LINK_READERS];
-    struct net_link waiting;  /* visits for which no reader is free */
+    struct list_link waiting; /* visits for which no reader is free */
     size_t loading;           /* visits that the cache has missed, until their replies */
     sdb_cache *targets;       /* by code */
     sdb_cache *buckets;       /* the rate limiters' state, by client address or token */

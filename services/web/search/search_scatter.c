@@ -31,7 +31,7 @@ struct scatter {
     struct arena arena;
     struct query_parameters parameters;
     struct text_writer target, out;
-    struct net_link link;
+    struct list_link link;
     struct net_timer timer;
     struct job job;
     uint64_t deadline_ns;
@@ -294,7 +294,7 @@ sdb_status sdb__scatter_start(struct search_server *service)
 void sdb__scatter_stop(struct search_server *service)
 {
     while (!link_is_alone(&service->scatters))
-        give_up(NET_CONTAINER(link_pop(&service->scatters), struct scatter, link));
+        give_up(CONTAINER_OF(link_pop(&service->scatters), struct scatter, link));
     for (size_t i = 0; i < service->node_count; i++) {
         sdb__http_client_free(service->nodes[i].client);
         service->nodes[i].client = NULL;

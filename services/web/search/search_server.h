@@ -3,7 +3,7 @@
 #ifndef SDB_SERVICES_WEB_SEARCH_SEARCH_SERVER_H
 #define SDB_SERVICES_WEB_SEARCH_SEARCH_SERVER_H
 
-#include "engine/net/list.h"
+#include "engine/base/list.h"
 #include "services/core/api.h"
 #include "services/core/embedded_files.h"
 #include "services/core/jobs.h"
@@ -28,7 +28,7 @@ struct search_server {
     struct search_node nodes[SEARCH_NODES_MAX];
     size_t node_count;
     uint64_t node_timeout_ms;
-    struct net_link scatters;
+    struct list_link scatters;
 
     /* One job at a time gives each crawl a step. It alone uses the next three members. */
     struct crawler *crawler;

@@ -46,7 +46,7 @@ static struct {
 static struct library_problem h2_problem;
 
 struct grpc_connection {
-    struct net_link link, exchanges;
+    struct list_link link, exchanges;
     struct grpc_client *client;
     struct net_address address;
     const struct net_tls *tls;
@@ -101,8 +101,8 @@ static void finish(struct grpc_exchange *exchange, enum grpc_outcome outcome, co
 
 static void close_connection(struct grpc_connection *c, const char *problem)
 {
-    for (struct net_link *link; (link = link_pop(&c->exchanges)) != NULL;) {
-        struct grpc_exchange *exchange = NET_CONTAINER(link, struct grpc_exchange, link);
+    for (struct list_link *link; (link = link_pop(&c->exchanges)) != NULL;) {
+        struct grpc_exchange *exchange = CONTAINER_OF(link, struct grpc_exchange, link);
 
         finish(exchange,
                !c->is_connected ? GRPC_UNREACHABLE : exchange->sent ? GRPC_BROKEN : GRPC_REFUSED,
@@ -121,8 +121,8 @@ static void close_connection(struct grpc_connection *c, const char *problem)
 
 void sdb__grpc_client_done(struct grpc_client *client)
 {
-    for (struct net_link *link; (link = link_pop(&client->connections)) != NULL;)
-        close_connection(NET_CONTAINER(link, struct grpc_connection, link), "");
+    for (struct list_link *link; (link = link_pop(&client->connections)) != NULL;)
+        close_connection(CONTAINER_OF(link, struct grpc_connection, link), "");
 }
 
 /* Callbacks of nghttp2 */
@@ -306,9 +306,9 @@ static struct grpc_connection *choose_connection(struct grpc_client *client,
     struct grpc_connection *least_busy = NULL;
     unsigned count = 0;
 
-    for (struct net_link *at = client->connections.next; at != &client->connections;
+    for (struct list_link *at = client->connections.next; at != &client->connections;
          at = at->next) {
-        struct grpc_connection *c = NET_CONTAINER(at, struct grpc_connection, link);
+        struct grpc_connection *c = CONTAINER_OF(at, struct grpc_connection, link);
 
         if (c->is_draining || c->tls != target->tls ||
             !address_equals(&c->address, &target->address) ||

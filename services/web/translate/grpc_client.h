@@ -8,8 +8,8 @@
 #ifndef SDB_SERVICES_WEB_TRANSLATE_GRPC_CLIENT_H
 #define SDB_SERVICES_WEB_TRANSLATE_GRPC_CLIENT_H
 
+#include "engine/base/list.h"
 #include "engine/net/http.h"
-#include "engine/net/list.h"
 #include "services/web/translate/translate_text.h"
 
 enum {
@@ -22,7 +22,7 @@ enum {
 struct grpc_client {
     const sdb_allocator *allocator;
     struct net_loop *loop;
-    struct net_link connections;
+    struct list_link connections;
 };
 
 enum grpc_outcome {
@@ -48,7 +48,7 @@ struct grpc_exchange {
     char problem[160]; /* unless it was answered */
 
     struct grpc_connection *connection; /* private from here on */
-    struct net_link link;
+    struct list_link link;
     int32_t stream_id;
     size_t sent, metadata_size;
     uint64_t reads_before;

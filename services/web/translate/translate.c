@@ -136,7 +136,7 @@ static void start_next_job(struct translator *translator)
     struct translate_call *call;
 
     if (translator->job_count == MAX_JOBS || link_is_alone(&translator->waiting)) return;
-    call = NET_CONTAINER(link_pop(&translator->waiting), struct translate_call, worker.link);
+    call = CONTAINER_OF(link_pop(&translator->waiting), struct translate_call, worker.link);
     call->worker.is_running = true;
     translator->job_count++;
     sdb__job_continue(translator->server, &call->worker.job);

@@ -11,7 +11,7 @@ struct translator {
     sdb_server *server;
     struct balancer *balancer;
     struct grpc_client grpc; /* also holds the allocator and the loop */
-    struct net_link waiting; /* calls whose conversion waits for a worker */
+    struct list_link waiting; /* calls whose conversion waits for a worker */
     unsigned job_count;
 };
 
@@ -42,7 +42,7 @@ struct translate_call {
 
     struct {
         struct conversion conversion;
-        struct net_link link;
+        struct list_link link;
         struct job job;
         sdb_status status;
         char error[512];

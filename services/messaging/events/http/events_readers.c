@@ -19,7 +19,7 @@
 enum { MAX_WAIT_MS = 300000, HEARTBEAT_MS = 15000, HEARTBEAT_RETRY_MS = 50, MAX_SKIPPED = 100000 };
 
 struct http_reader {
-    struct net_link link; /* in service->waiting; otherwise a page or a check is in progress */
+    struct list_link link; /* in service->waiting; otherwise a page or a check is in progress */
     struct http_reader *next_checked;
     struct api_request *request;
     struct events_service *service;
@@ -322,9 +322,9 @@ struct http_reader *sdb__events_take_readers(struct events_service *service)
 {
     struct http_reader *first = NULL;
 
-    for (struct net_link *link = service->waiting.previous, *previous; link != &service->waiting;
+    for (struct list_link *link = service->waiting.previous, *previous; link != &service->waiting;
          link = previous) {
-        struct http_reader *reader = NET_CONTAINER(link, struct http_reader, link);
+        struct http_reader *reader = CONTAINER_OF(link, struct http_reader, link);
 
         previous = link->previous;
         if (reader->is_blocked) continue;
@@ -356,6 +356,6 @@ void sdb__events_resume_readers(struct http_reader *first)
 
 void sdb__events_end_readers(struct events_service *service)
 {
-    for (struct net_link *link; (link = link_pop(&service->waiting)) != NULL;)
-        finish(NET_CONTAINER(link, struct http_reader, link), SDB_OK);
+    for (struct list_link *link; (link = link_pop(&service->waiting)) != NULL;)
+        finish(CONTAINER_OF(link, struct http_reader, link), SDB_OK);
 }

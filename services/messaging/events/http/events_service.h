@@ -5,7 +5,7 @@
 
 #include <pthread.h>
 
-#include "engine/net/list.h"
+#include "engine/base/list.h"
 #include "services/core/api.h"
 #include "services/core/jobs.h"
 #include "services/core/metrics.h"
@@ -21,7 +21,7 @@ struct events_service {
     struct poller poller; /* enabled until the server drains */
     uint64_t head;        /* of the log, as its read has found it */
 
-    struct net_link waiting;     /* readers that wait for an event or for their client */
+    struct list_link waiting;    /* readers that wait for an event or for their client */
     uint64_t seen_head;          /* up to here, they have been checked, or `must_check` is set */
     bool must_check;             /* the poller's next round takes them */
     struct http_reader *checked; /* the chain of those that its current round has taken */

@@ -11,8 +11,8 @@
 #include <sdb/sync.h>
 #include <stdio.h>
 
+#include "engine/base/list.h"
 #include "engine/base/status.h"
-#include "engine/net/list.h"
 #include "services/core/log.h"
 #include "services/core/metrics.h"
 #include "services/core/settings.h"
@@ -40,7 +40,7 @@ struct sender {
     struct notify_service *service;
     struct sender *next;
     char queue[SDB_MQ_NAME_MAX + 1];
-    struct net_link waiting; /* by priority, then by age */
+    struct list_link waiting; /* by priority, then by age */
     struct send_job *reading; /* the waiting job whose message is being read */
     bool is_outdated;         /* its provider may have changed since that read began */
     struct net_timer timer;
@@ -53,7 +53,7 @@ struct sender {
 struct send_job {
     struct sender *sender;
     struct outbox_delivery *delivery; /* NULL after it was released during the call */
-    struct net_link link;
+    struct list_link link;
     struct notify_attempt attempt;
     struct notify_pass pass;
     size_t slot;
@@ -185,7 +185,7 @@ static void admit_waiting(void *context)
     struct sender *sender = context;
 
     while (!sender->reading && !link_is_alone(&sender->waiting)) {
-        struct send_job *job = NET_CONTAINER(sender->waiting.next, struct send_job, link);
+        struct send_job *job = CONTAINER_OF(sender->waiting.next, struct send_job, link);
 
         if (sender->service->server->is_draining) {
             link_remove(&job->link);
@@ -206,7 +206,7 @@ static void start_job(struct outbox_delivery *delivery)
 {
     struct sender *sender = delivery->context;
     struct send_job *job = sdb__mem_alloc(delivery->server->allocator, sizeof *job);
-    struct net_link *successor = sender->waiting.next;
+    struct list_link *successor = sender->waiting.next;
 
     if (!job) {
         sdb__outbox_finish(delivery, OUTBOX_RETRY, SDB_MQ_BACKOFF, "out of memory");
@@ -217,7 +217,7 @@ static void start_job(struct outbox_delivery *delivery)
                              .completion = {.run = after_call, .context = job}};
     delivery->user = job;
     while (successor != &sender->waiting &&
-           NET_CONTAINER(successor, struct send_job, link)->delivery->message->priority >=
+           CONTAINER_OF(successor, struct send_job, link)->delivery->message->priority >=
                delivery->message->priority)
         successor = successor->next;
     link_append(successor, &job->link);

@@ -15,8 +15,8 @@
 #include <assert.h>
 #include <stdio.h>
 
+#include "engine/base/list.h"
 #include "engine/base/status.h"
-#include "engine/net/list.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/txn_owner.h"
 #include "services/messaging/queue/store/mq.h"
@@ -59,7 +59,7 @@ struct consumer {
     struct outbox_handler handler; /* constant; a push queue has its limits in its options */
     char name[SDB_MQ_NAME_MAX + 1];
     enum consumer_state state;
-    struct net_link deliveries;
+    struct list_link deliveries;
     size_t running; /* deliveries without an outcome */
     uint64_t renew_ns, paused_until_ns;
 
@@ -87,7 +87,7 @@ enum delivery_state {
 struct delivery {
     struct outbox_delivery shared; /* first */
     struct consumer *consumer;
-    struct net_link link;
+    struct list_link link;
     enum delivery_state state;
     bool was_started, is_last_attempt;
     bool is_recorded; /* by the write in progress, or by one that has failed */
@@ -134,9 +134,9 @@ static size_t room_for_messages(const struct consumer *consumer, const struct mq
 static struct delivery *next_delivery(const struct consumer *consumer,
                                       const struct delivery *delivery)
 {
-    struct net_link *link = delivery ? delivery->link.next : consumer->deliveries.next;
+    struct list_link *link = delivery ? delivery->link.next : consumer->deliveries.next;
 
-    return link == &consumer->deliveries ? NULL : NET_CONTAINER(link, struct delivery, link);
+    return link == &consumer->deliveries ? NULL : CONTAINER_OF(link, struct delivery, link);
 }
 
 static void set_outcome(struct delivery *delivery, enum outbox_outcome outcome, uint64_t delay_ms,

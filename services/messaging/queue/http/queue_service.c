@@ -20,13 +20,13 @@ enum { METRIC_QUEUES = 500, METRIC_EXACT_COUNT = 100 };
 
 struct poll_group {
     struct poll_group *next;
-    struct net_link polls;
+    struct list_link polls;
     struct mq_due due;              /* the reader has it during a round */
     char name[SDB_MQ_NAME_MAX + 2]; /* a name that is too long stays so */
 };
 
 struct long_poll {
-    struct net_link link;
+    struct list_link link;
     struct api_request *request;
     struct net_timer timeout;
     size_t max;
@@ -166,9 +166,9 @@ static void count_wanted_messages(void *context)
     service->polled = service->groups;
     for (struct poll_group *group = service->polled; group; group = group->next) {
         group->due = (struct mq_due){0};
-        for (struct net_link *link = group->polls.next;
+        for (struct list_link *link = group->polls.next;
              link != &group->polls && group->due.max < SDB_MQ_BATCH_MAX; link = link->next)
-            group->due.max += NET_CONTAINER(link, struct long_poll, link)->max;
+            group->due.max += CONTAINER_OF(link, struct long_poll, link)->max;
     }
 }
 
@@ -193,8 +193,8 @@ static void wake_polls(void *context, sdb_status status)
     for (struct poll_group *group = service->polled; group; group = group->next) {
         struct mq_due *due = &group->due;
 
-        for (struct net_link *link = group->polls.next; link != &group->polls && due->count;) {
-            struct long_poll *poll = NET_CONTAINER(link, struct long_poll, link);
+        for (struct list_link *link = group->polls.next; link != &group->polls && due->count;) {
+            struct long_poll *poll = CONTAINER_OF(link, struct long_poll, link);
 
             link = link->next;
             due->count -= poll->max < due->count ? poll->max : due->count;
@@ -232,8 +232,8 @@ static void end_polls(void *state)
     struct queue_service *service = state;
 
     for (struct poll_group *group = service->groups; group; group = group->next)
-        for (struct net_link *link; (link = link_pop(&group->polls)) != NULL;)
-            reply_empty(end_poll(NET_CONTAINER(link, struct long_poll, link)));
+        for (struct list_link *link; (link = link_pop(&group->polls)) != NULL;)
+            reply_empty(end_poll(CONTAINER_OF(link, struct long_poll, link)));
 }
 
 /* ---- the service -------------------------------------------------------------------------- */

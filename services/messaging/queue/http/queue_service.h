@@ -3,7 +3,7 @@
 #ifndef SDB_SERVICES_MESSAGING_QUEUE_HTTP_QUEUE_SERVICE_H
 #define SDB_SERVICES_MESSAGING_QUEUE_HTTP_QUEUE_SERVICE_H
 
-#include "engine/net/list.h"
+#include "engine/base/list.h"
 #include "services/messaging/queue/store/mq.h"
 #include "services/core/api.h"
 #include "services/core/outbound.h"

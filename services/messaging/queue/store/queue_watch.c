@@ -11,12 +11,13 @@
  */
 #include "services/messaging/queue/store/queue_watch.h"
 
+#include <assert.h>
 #include <pthread.h>
 #include <sdb/guard.h>
 #include <sdb/trie.h>
-#include <sys/queue.h>
 
 #include "engine/base/clock.h"
+#include "engine/base/list.h"
 #include "engine/base/status.h"
 #include "engine/platform/futex.h"
 #include "index/kv/core/above.h"
@@ -32,7 +33,7 @@ enum watch_state {
 };
 
 struct watched_queue {
-    TAILQ_ENTRY(watched_queue) link;
+    struct list_link link;
     enum watch_state state;
     sdb_status read_status; /* only the waiting thread uses it */
     uint64_t due_ns;        /* in WATCH_DUE_SOON */
@@ -46,7 +47,7 @@ struct queue_watch {
     futex is_asleep;
     pthread_mutex_t mutex; /* of the rest */
     sdb_trie *by_name;
-    TAILQ_HEAD(, watched_queue) lists[WATCH_STATES];
+    struct list_link lists[WATCH_STATES];
     struct watched_queue *current; /* being read, or last returned; the waiting thread frees it */
     bool is_current_removed, is_stopped;
     uint64_t sweep_ns, swept_sight; /* of the next sweep; sdb__txn_sight at the last one */
@@ -59,20 +60,26 @@ static sdb_slice watch_key(const char *name)
     return (sdb_slice){name, strlen(name)};
 }
 
+static struct watched_queue *first_watched(struct queue_watch *watch, enum watch_state state)
+{
+    assert(!link_is_alone(&watch->lists[state]));
+    return CONTAINER_OF(watch->lists[state].next, struct watched_queue, link);
+}
+
 static void set_watch_state(struct queue_watch *watch, struct watched_queue *queue,
                             enum watch_state state)
 {
     if (queue->state == state) return;
-    TAILQ_REMOVE(&watch->lists[queue->state], queue, link);
+    link_remove(&queue->link);
     queue->state = state;
-    TAILQ_INSERT_TAIL(&watch->lists[state], queue, link);
+    link_append(&watch->lists[state], &queue->link);
 }
 
 static void suspect_up_to(struct queue_watch *watch, enum watch_state last)
 {
     for (unsigned state = WATCH_DUE_SOON; state <= last; state++)
-        while (!TAILQ_EMPTY(&watch->lists[state]))
-            set_watch_state(watch, TAILQ_FIRST(&watch->lists[state]), WATCH_SUSPECT);
+        while (!link_is_alone(&watch->lists[state]))
+            set_watch_state(watch, first_watched(watch, state), WATCH_SUSPECT);
 }
 
 static sdb_status insert_watched(struct queue_watch *watch, const char *name)
@@ -84,7 +91,7 @@ static sdb_status insert_watched(struct queue_watch *watch, const char *name)
     memcpy(queue->name, name, size);
     const sdb_status status = sdb_trie_put(watch->by_name, watch_key(name), queue, NULL);
 
-    if (status == SDB_OK) TAILQ_INSERT_TAIL(&watch->lists[WATCH_SUSPECT], queue, link);
+    if (status == SDB_OK) link_append(&watch->lists[WATCH_SUSPECT], &queue->link);
     else sdb__mem_free(watch->allocator, queue);
     return status;
 }
@@ -94,7 +101,7 @@ static void remove_watched(struct queue_watch *watch, const char *name)
     struct watched_queue *queue = sdb_trie_del(watch->by_name, watch_key(name));
 
     if (!queue) return;
-    TAILQ_REMOVE(&watch->lists[queue->state], queue, link);
+    link_remove(&queue->link);
     if (queue == watch->current) watch->is_current_removed = true;
     else sdb__mem_free(watch->allocator, queue);
 }
@@ -108,7 +115,7 @@ static void set_current_queue(struct queue_watch *watch, struct watched_queue *q
 
 static void unlock_and_wake_watch(struct queue_watch *watch)
 {
-    const bool has_work = watch->is_stopped || !TAILQ_EMPTY(&watch->lists[WATCH_SUSPECT]);
+    const bool has_work = watch->is_stopped || !link_is_alone(&watch->lists[WATCH_SUSPECT]);
     const bool wakes = has_work && atomic_exchange(&watch->is_asleep, false);
 
     (void)pthread_mutex_unlock(&watch->mutex);
@@ -146,7 +153,7 @@ sdb_status sdb__queue_watch_open(sdb_db *db, struct queue_watch **out)
     watch->allocator = allocator;
     watch->sweep_ns = sdb__clock_now_ns() + SIGNAL_POLL_MS * SDB_MS_NS;
     (void)pthread_mutex_init(&watch->mutex, NULL);
-    for (unsigned state = 0; state < WATCH_STATES; state++) TAILQ_INIT(&watch->lists[state]);
+    for (unsigned state = 0; state < WATCH_STATES; state++) link_init(&watch->lists[state]);
     watch->listener = (struct signal_listener){db, MQ_KEYSPACE, suspect_signalled, watch, NULL};
     sdb__signal_listen(&watch->listener);
     *out = watch;
@@ -183,8 +190,8 @@ void sdb__queue_watch_close(struct queue_watch *watch)
     sdb__signal_unlisten(&watch->listener);
     set_current_queue(watch, NULL);
     for (unsigned state = 0; state < WATCH_STATES; state++)
-        while (!TAILQ_EMPTY(&watch->lists[state]))
-            remove_watched(watch, TAILQ_FIRST(&watch->lists[state])->name);
+        while (!link_is_alone(&watch->lists[state]))
+            remove_watched(watch, first_watched(watch, state)->name);
     sdb_trie_free(watch->by_name);
     (void)pthread_mutex_destroy(&watch->mutex);
     sdb__mem_free(watch->allocator, watch);
@@ -214,11 +221,13 @@ static uint64_t suspect_due(struct queue_watch *watch, uint64_t now_ns)
 {
     if (!sdb_trie_count(watch->by_name)) return FUTEX_FOREVER;
     if (now_ns >= watch->sweep_ns) sweep_watched(watch);
+    const struct list_link *due_soon = &watch->lists[WATCH_DUE_SOON];
     uint64_t wake_ns = watch->sweep_ns;
 
-    for (struct watched_queue *queue = TAILQ_FIRST(&watch->lists[WATCH_DUE_SOON]), *next; queue;
-         queue = next) {
-        next = TAILQ_NEXT(queue, link);
+    for (struct list_link *link = due_soon->next; link != due_soon;) {
+        struct watched_queue *queue = CONTAINER_OF(link, struct watched_queue, link);
+
+        link = link->next;
         if (queue->due_ns <= now_ns) set_watch_state(watch, queue, WATCH_SUSPECT);
         else if (queue->due_ns < wake_ns) wake_ns = queue->due_ns;
     }
@@ -228,7 +237,7 @@ static uint64_t suspect_due(struct queue_watch *watch, uint64_t now_ns)
 /* True if the first suspect is to be returned. It is then watch->current. */
 static bool read_suspect(struct queue_watch *watch)
 {
-    struct watched_queue *queue = TAILQ_FIRST(&watch->lists[WATCH_SUSPECT]);
+    struct watched_queue *queue = first_watched(watch, WATCH_SUSPECT);
     struct mq_due due = {.max = 1};
 
     set_current_queue(watch, queue);
@@ -251,11 +260,11 @@ static sdb_status await_watched(struct queue_watch *watch, uint64_t deadline_ns)
 {
     for (;;) {
         const uint64_t now_ns = sdb__clock_now_ns(), wake_ns = suspect_due(watch, now_ns);
-        const bool has_suspects = !TAILQ_EMPTY(&watch->lists[WATCH_SUSPECT]);
+        const bool has_suspects = !link_is_alone(&watch->lists[WATCH_SUSPECT]);
 
         /* The round is bounded, because signals may keep adding suspects. */
         for (uint64_t left = sdb_trie_count(watch->by_name);
-             left && !watch->is_stopped && !TAILQ_EMPTY(&watch->lists[WATCH_SUSPECT]); left--)
+             left && !watch->is_stopped && !link_is_alone(&watch->lists[WATCH_SUSPECT]); left--)
             if (read_suspect(watch)) return SDB_OK;
         if (watch->is_stopped) return FAIL(SDB_CANCELLED, "the wait for a message was cancelled");
         if (now_ns >= deadline_ns) return FAIL(SDB_TIMEOUT, "nothing arrived before the timeout");

@@ -27,9 +27,9 @@ static const struct setting settings[] = {
 static struct saga_http_call *next_call(const struct saga_service *service,
                                         const struct saga_http_call *call)
 {
-    struct net_link *link = call ? call->link.next : service->calls.next;
+    struct list_link *link = call ? call->link.next : service->calls.next;
 
-    return link == &service->calls ? NULL : NET_CONTAINER(link, struct saga_http_call, link);
+    return link == &service->calls ? NULL : CONTAINER_OF(link, struct saga_http_call, link);
 }
 
 static void free_call(struct saga_http_call *call)
@@ -42,8 +42,8 @@ static void free_call(struct saga_http_call *call)
 
 static void drop_claims(struct saga_service *service)
 {
-    for (struct net_link *link; (link = link_pop(&service->claimed)) != NULL;)
-        free_call(NET_CONTAINER(link, struct saga_http_call, link));
+    for (struct list_link *link; (link = link_pop(&service->claimed)) != NULL;)
+        free_call(CONTAINER_OF(link, struct saga_http_call, link));
 }
 
 static void drop_calls(struct saga_service *service, bool only_recorded)
@@ -58,10 +58,10 @@ static void drop_calls(struct saga_service *service, bool only_recorded)
 
 static void start_calls(struct saga_service *service)
 {
-    for (struct net_link *link; (link = link_pop(&service->claimed)) != NULL;) {
+    for (struct list_link *link; (link = link_pop(&service->claimed)) != NULL;) {
         link_append(&service->calls, link);
         sdb__server_hold(service->server);
-        sdb__saga_http_start(NET_CONTAINER(link, struct saga_http_call, link));
+        sdb__saga_http_start(CONTAINER_OF(link, struct saga_http_call, link));
     }
 }
 

@@ -3,7 +3,7 @@
 #ifndef SDB_SERVICES_MESSAGING_SAGA_HTTP_SAGA_SERVICE_H
 #define SDB_SERVICES_MESSAGING_SAGA_HTTP_SAGA_SERVICE_H
 
-#include "engine/net/list.h"
+#include "engine/base/list.h"
 #include "services/messaging/saga/store/saga_store.h"
 #include "services/core/api.h"
 #include "services/core/jobs.h"
@@ -27,8 +27,8 @@ struct saga_service {
     size_t max_calls;
 
     /* The loop does not change these while the read or the write of a round runs. */
-    struct net_link calls;
-    struct net_link claimed; /* calls that start when the write is durable */
+    struct list_link calls;
+    struct list_link claimed; /* calls that start when the write is durable */
     bool may_claim, has_outcomes;
     size_t room;      /* for more calls */
     uint64_t idle_ms; /* until the next work */
@@ -40,7 +40,7 @@ struct saga_service {
 
 struct saga_http_call {
     struct saga_service *service;
-    struct net_link link;
+    struct list_link link;
     bool has_ended;
     bool is_recorded; /* it had ended when the current read or write was prepared */
     struct stored_saga *claim;

@@ -143,7 +143,7 @@ sdb_status sdb__topic_apply_poll(struct topic_change *change)
 enum wait_state { WAITING, READY, ABANDONED };
 
 struct topic_waiter {
-    struct net_link link;
+    struct list_link link;
     struct topic_change change; /* its group is NULL for a read */
     struct poll_query poll;
     struct read_query read;
@@ -291,9 +291,9 @@ static void chain_waiters(void *context)
     struct topic_service *service = context;
 
     service->checked = NULL;
-    for (struct net_link *at = service->waiters.previous; at != &service->waiters;
+    for (struct list_link *at = service->waiters.previous; at != &service->waiters;
          at = at->previous) {
-        struct topic_waiter *waiter = NET_CONTAINER(at, struct topic_waiter, link);
+        struct topic_waiter *waiter = CONTAINER_OF(at, struct topic_waiter, link);
 
         waiter->needs_check = waiter->is_busy;
         if (waiter->is_busy) continue;
@@ -335,9 +335,9 @@ void sdb__topic_start_waiters(struct topic_service *service)
 
 void sdb__topic_end_waiters(struct topic_service *service)
 {
-    for (struct net_link *at = service->waiters.next, *next; at != &service->waiters; at = next) {
+    for (struct list_link *at = service->waiters.next, *next; at != &service->waiters; at = next) {
         next = at->next;
-        advance(NET_CONTAINER(at, struct topic_waiter, link), READY);
+        advance(CONTAINER_OF(at, struct topic_waiter, link), READY);
     }
 }
 

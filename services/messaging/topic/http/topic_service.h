@@ -3,7 +3,7 @@
 #ifndef SDB_SERVICES_MESSAGING_TOPIC_HTTP_TOPIC_SERVICE_H
 #define SDB_SERVICES_MESSAGING_TOPIC_HTTP_TOPIC_SERVICE_H
 
-#include "engine/net/list.h"
+#include "engine/base/list.h"
 #include "services/messaging/topic/store/topic_group.h"
 #include "services/messaging/topic/store/topic_json.h"
 #include "services/core/api_job.h"
@@ -24,7 +24,7 @@ struct topic_service {
     struct wakeup wakeup;
 
     struct poller waiter_poller; /* enabled until the server drains */
-    struct net_link waiters;
+    struct list_link waiters;
     struct topic_waiter *checked; /* the chain of those that its round covers */
     uint64_t check_ns;            /* how long its read took */
 

@@ -22,7 +22,7 @@ enum { OPT_IN = 1 << 0, OPT_OUT = 1 << 1, BROADCAST = 1 << 2, NO_LOOP = 1 << 3 }
 
 struct resp_tracking {
     struct resp_service *service;
-    struct net_link trackers, expiries;
+    struct list_link trackers, expiries;
     struct topics keys; /* named by a keyspace, a NUL and a key */
     struct buffer name;
     struct resp_feed *feed;
@@ -31,7 +31,7 @@ struct resp_tracking {
 };
 
 struct resp_tracker {
-    struct net_link link;
+    struct list_link link;
     struct resp_connection *connection;
     struct subscriber keys;
     unsigned options;
@@ -44,7 +44,7 @@ struct resp_tracker {
 /* A subscriber without a context. */
 struct expiry_watch {
     struct subscriber subscriber;
-    struct net_link link;
+    struct list_link link;
     struct resp_tracking *tracking;
     struct net_timer timer;
     uint64_t expiry_ms;
@@ -172,7 +172,7 @@ static void invalidate_topic(struct resp_tracking *tracking, struct topic *topic
 
         next = s->next_in_topic;
         if (!tracker) {
-            free_expiry_watch(NET_CONTAINER(subscriber, struct expiry_watch, subscriber));
+            free_expiry_watch(CONTAINER_OF(subscriber, struct expiry_watch, subscriber));
             continue;
         }
         if (ignores_author(tracker, author_id)) continue;
@@ -196,8 +196,8 @@ static bool name_topic(struct resp_tracking *tracking, const char *space, sdb_sl
 
 static void invalidate_all(struct resp_tracking *tracking)
 {
-    for (struct net_link *at = tracking->trackers.next; at != &tracking->trackers; at = at->next) {
-        struct resp_tracker *tracker = NET_CONTAINER(at, struct resp_tracker, link);
+    for (struct list_link *at = tracking->trackers.next; at != &tracking->trackers; at = at->next) {
+        struct resp_tracker *tracker = CONTAINER_OF(at, struct resp_tracker, link);
 
         sdb__topics_unsubscribe_all(&tracking->keys, &tracker->keys);
         queue_invalidation(tracker, (sdb_slice){NULL, 0});
@@ -223,8 +223,8 @@ static void report_key(struct resp_tracking *tracking, const char *space, sdb_sl
         invalidate_all(tracking);
         return;
     }
-    for (struct net_link *at = tracking->trackers.next; at != &tracking->trackers; at = at->next) {
-        struct resp_tracker *tracker = NET_CONTAINER(at, struct resp_tracker, link);
+    for (struct list_link *at = tracking->trackers.next; at != &tracking->trackers; at = at->next) {
+        struct resp_tracker *tracker = CONTAINER_OF(at, struct resp_tracker, link);
 
         if (broadcasts && wants_broadcast(tracker, space, key) &&
             !ignores_author(tracker, author_id))
@@ -238,8 +238,8 @@ static void flush_trackers(void *context)
 {
     struct resp_tracking *tracking = context;
 
-    for (struct net_link *at = tracking->trackers.next; at != &tracking->trackers; at = at->next)
-        sdb__tracking_flush(NET_CONTAINER(at, struct resp_tracker, link)->connection);
+    for (struct list_link *at = tracking->trackers.next; at != &tracking->trackers; at = at->next)
+        sdb__tracking_flush(CONTAINER_OF(at, struct resp_tracker, link)->connection);
 }
 
 /* ---- reads -------------------------------------------------------------------------------- */
@@ -264,7 +264,7 @@ static bool has_earlier_timer(const struct topic *topic, uint64_t expiry_ms)
 {
     for (struct subscription *s = topic ? topic->first : NULL; s; s = s->next_in_topic)
         if (!s->subscriber->context &&
-            NET_CONTAINER(s->subscriber, struct expiry_watch, subscriber)->expiry_ms <= expiry_ms)
+            CONTAINER_OF(s->subscriber, struct expiry_watch, subscriber)->expiry_ms <= expiry_ms)
             return true;
     return false;
 }
@@ -415,8 +415,8 @@ static bool keeps_own_key(struct resp_tracker *tracker, const char *space, sdb_s
 /* With BCAST or NOLOOP, a key is cached without a read, so a new expiry gets its timer here. */
 static void watch_new_expiry(struct resp_tracking *tracking, struct resp_change change)
 {
-    for (struct net_link *at = tracking->trackers.next; at != &tracking->trackers; at = at->next) {
-        struct resp_tracker *tracker = NET_CONTAINER(at, struct resp_tracker, link);
+    for (struct list_link *at = tracking->trackers.next; at != &tracking->trackers; at = at->next) {
+        struct resp_tracker *tracker = CONTAINER_OF(at, struct resp_tracker, link);
 
         if ((wants_broadcast(tracker, change.space, change.key) ||
              keeps_own_key(tracker, change.space, change.key)) &&
@@ -482,10 +482,10 @@ static void stop_tracking_if_unused(struct resp_service *service)
     struct resp_tracking *tracking = service->tracking;
 
     if (!tracking || tracking->trackers.next != &tracking->trackers) return;
-    for (struct net_link *at = tracking->expiries.next, *next; at != &tracking->expiries;
+    for (struct list_link *at = tracking->expiries.next, *next; at != &tracking->expiries;
          at = next) {
         next = at->next;
-        free_expiry_watch(NET_CONTAINER(at, struct expiry_watch, link));
+        free_expiry_watch(CONTAINER_OF(at, struct expiry_watch, link));
     }
     sdb__resp_feed_close(tracking->feed);
     sdb__topics_done(&tracking->keys);

@@ -38,7 +38,7 @@ struct shard_stats shard_sim_stats(const struct shard_sim *sim)
 
 static void on_stopping(struct sim_host *host, bool is_loop_freed)
 {
-    struct machine *machine = NET_CONTAINER(host, struct machine, host);
+    struct machine *machine = CONTAINER_OF(host, struct machine, host);
 
     sdb__shard_host_stop(machine->shards);
     if (!is_loop_freed || !machine->shards) return;
