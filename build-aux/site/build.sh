@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # build.sh OUTPUT [PACKAGE]: builds the manual and the C reference as a static site, and checks its
 # links. PACKAGE is the folder that `make wasm` fills. The "Try sdb" page is left out without it.
+# $SDB is the program that lists the commands, settings and routes, which are left out without it.
 #
 # It needs no configured build. OUTPUT must be new, empty or an earlier site, which is replaced.
 set -eu
@@ -29,6 +30,11 @@ if [ $# -eq 2 ]; then
     python3 -B "$here/try_page.py" "$src" "$temp/pages" "$2"
 else
     echo "site: the Try sdb page is left out, because no WebAssembly package was given"
+fi
+if [ -n "${SDB:-}" ]; then
+    python3 -B "$here/generated_pages.py" "$temp/pages" "$SDB"
+else
+    echo "site: the lists of commands, settings and routes are left out, because SDB is not set"
 fi
 cp "$here/site.css" "$temp/pages"
 cp "$here/mkdocs.yml" "$temp"
