@@ -216,7 +216,7 @@ const struct tool_feature tool_feature_recovery = {
 
 static const struct command maintenance_subcommands[] = {
     {"check", "FILE",
-     "Verify the integrity of a closed database",
+     "Verify the integrity of a database",
      "Verifies every byte in use, and the records and indexes of each kind of data. Prints\n"
      "\"sound\" and a summary, or lists each problem and exits with status 1.",
      ACCEPT(JSON) | ACCEPT(CACHE) | ACCEPT(BACKEND) | ACCEPT(KEY_FILE), 1, 1, cmd_check},
