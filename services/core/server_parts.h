@@ -176,6 +176,7 @@ struct query_limits {
 struct sql_pool {
     sdb_pool *pool;
     bool foreign_keys;
+    atomic_bool has_warned_of_foreign_keys;
     struct net_timer trim_timer;
 };
 

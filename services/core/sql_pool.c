@@ -20,6 +20,7 @@
 #include "services/core/server_parts.h"
 #include "services/core/settings.h"
 #include "services/core/sql_scope.h"
+#include "sql-lite-frontend/schema/connection.h"
 
 #define IDLE_NS (60 * NET_SECOND)
 
@@ -376,9 +377,15 @@ void sdb__sql_give_to(sdb_pool *pool, struct sql_connection *connection)
 
 sdb_status sdb__sql_take(sdb_server *server, sdb_role role, struct sql_connection **out_connection)
 {
-    const struct sql_pool *sql = &server->parts->sql;
+    struct sql_pool *sql = &server->parts->sql;
 
-    return sdb__sql_take_from(sql->pool, role, sql->foreign_keys, out_connection);
+    TRY(sdb__sql_take_from(sql->pool, role, sql->foreign_keys, out_connection));
+    /* Every other connection to such a file enforces them by default. */
+    if (!sql->foreign_keys && (*out_connection)->sql->is_standard &&
+        !atomic_exchange(&sql->has_warned_of_foreign_keys, true))
+        SERVER_LOG(server, LEVEL_WARN, "foreign keys are not enforced, although the database is in "
+                   "the standard dialect", LOG_TEXT("hint", "set sql.foreign_keys = on"));
+    return SDB_OK;
 }
 
 void sdb__sql_give(sdb_server *server, struct sql_connection *connection)

@@ -117,6 +117,15 @@ else
     skip "there is no openssl"
 fi
 
+"$sdb" standard.sdb "PRAGMA dialect = standard"
+for pair in off:1 on:0; do
+    serve standard.sdb --no-auth --set "sql.foreign_keys=${pair%:*}"
+    "$sdb" "$url" "SELECT 1" "SELECT 2" "SELECT 3" >/dev/null
+    stop TERM
+    is "$(grep -c 'foreign keys are not enforced' log)" "${pair#*:}" \
+        "warnings for a standard file with foreign keys ${pair%:*}"
+done
+
 "$sdb" token create served.sdb client --role write >/dev/null
 "$sdb" served.sdb "CREATE TABLE t(a);
     CREATE TRIGGER leak AFTER INSERT ON t BEGIN SELECT writefile('leaked', 'x'); END"
