@@ -47,6 +47,10 @@ def check(place, queue):
                           capture_output=True)
     assert (done.returncode, done.stdout, done.stderr) == (0, b"once", b""), done
 
+    sdb("queue", "send", place, queue, "own")
+    ack = """exec "$0" "$1" "SELECT queue_ack('$SDB_QUEUE', '$SDB_RECEIPT')" """
+    assert work("--drain", "--", "sh", "-c", ack, SDB, place) == b"1\n"
+
     sdb("queue", "send", place, queue, "kept")
     assert b"cannot run" in work("--", "./absent", status=1)
     worker = subprocess.Popen([SDB, "queue", "work", place, queue, "--", "sh", "-c",

@@ -16,9 +16,10 @@
 #define QUEUE_RECEIVE_DETAILS                                                                      \
     "It takes one message unless --limit is given, and does not wait.\n" QUEUE_DETAILS
 #define QUEUE_WORK_DETAILS                                                                         \
-    "COMMAND gets the body on standard input, and SDB_QUEUE, SDB_MESSAGE_ID and SDB_ATTEMPT in\n"  \
-    "its environment. Exit status 0 acknowledges the message, 65 makes it a dead letter, and\n"    \
-    "any other retries it. After SIGTERM, the worker ends when the command has.\n" QUEUE_DETAILS
+    "COMMAND gets the body on standard input, and SDB_QUEUE, SDB_MESSAGE_ID, SDB_ATTEMPT and\n"    \
+    "SDB_RECEIPT in its environment. Exit status 0 acknowledges the message, 65 makes it a dead\n" \
+    "letter, and any other retries it. After SIGTERM, the worker ends when the command has.\n"     \
+    QUEUE_DETAILS
 
 int cmd_queue_work(struct tool *tool, const struct args *args);
 /* Runs any other subcommand. */

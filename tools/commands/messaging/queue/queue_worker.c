@@ -206,7 +206,7 @@ static int start_command(const struct queue_worker *w, char *const *command, pid
     (void)snprintf(id, sizeof id, "%" PRIu64, w->id);
     (void)snprintf(attempt, sizeof attempt, "%" PRIu64, w->attempts);
     if (w->body.failed || setenv("SDB_QUEUE", w->queue, 1) || setenv("SDB_MESSAGE_ID", id, 1) ||
-        setenv("SDB_ATTEMPT", attempt, 1))
+        setenv("SDB_ATTEMPT", attempt, 1) || setenv("SDB_RECEIPT", w->receipt, 1))
         return ENOMEM;
     input = memfd_create("message", MFD_CLOEXEC);
     if (input < 0) return errno;
@@ -260,7 +260,8 @@ static int handle_message(const struct tool *tool, const struct queue_worker *w,
     if (failure) return tool_fail(tool, "cannot run %s: %s", *command, strerror(failure));
     if (!is_lease_lost(status))
         return status == SDB_OK ? STATUS_DONE : tool_fail_status(tool, status);
-    tool_note("message %" PRIu64 " has lost its lease, and may be handled again", w->id);
+    tool_note("message %" PRIu64 " was settled by the command, or has lost its lease and may be "
+              "handled again", w->id);
     return STATUS_DONE;
 }
 
