@@ -143,8 +143,9 @@ int check_show(struct tool *tool, sdb_db *db, bool json)
     }
     if (status == SDB_CANCELLED) return tool_fail(tool, "interrupted; the check is incomplete");
     if (status != SDB_CORRUPT || !check.problems) return tool_fail_status(tool, status);
-    return tool_fail(tool, "integrity check failed: %s %s", tool_number(check.problems),
-                     check.problems == 1 ? "problem" : "problems");
+    return tool_fail(tool, "integrity check failed: %s %s; before you restore a backup, try "
+                     "REINDEX for an index, or 'sdb recover' to save what is readable",
+                     tool_number(check.problems), check.problems == 1 ? "problem" : "problems");
 }
 
 int cmd_check(struct tool *tool, const struct args *args)
