@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# variant.sh: helpers for the checks that build sdb for another platform or processor.
+# variant.sh: helpers for the checks that build sdb for another platform or with other features.
 . "${srcdir:-.}/tests/infra/package/common.sh"
 jobs=${JOBS:-$(nproc)}
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# common.sh: helpers for install.sh and musl.sh, on top of tests/lib/tap.sh.
+# common.sh: helpers for the checks that build sdb once more, on top of tests/lib/tap.sh.
 . "${srcdir:-.}/tests/lib/tap.sh"
 unset MAKEFLAGS MFLAGS MAKELEVEL CC CFLAGS CPPFLAGS LDFLAGS LD_LIBRARY_PATH
 

@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # sql_only.sh: builds with --with-features=sql, measures static programs, and uses that build on a
 # file with the data of other features. Only SDB_TEST_FULL=1 optimizes the build and reports sizes.
-. "${srcdir:-.}/tests/infra/package/common.sh"
-: "${top:?}" "${build:?}" "${work:?}" "${sdb:?}"
+. "${srcdir:-.}/tests/engine/platform/variant.sh"
+: "${top:?}" "${work:?}" "${sdb:?}"
 
 refused() # FEATURE ARGUMENT...
 {
@@ -15,18 +15,24 @@ refused() # FEATURE ARGUMENT...
 
 run "$top/configure" --with-features=sql,teleport
 like "${status:?}:${err?}" '1:*unknown feature "teleport"*' "configure refuses an unknown feature"
-optimization=CFLAGS=-O0
-[ "${SDB_TEST_FULL:-}" != 1 ] || optimization=
-must "configure succeeds" "$top/configure" --with-features=sql --prefix="$work/prefix" \
-    --disable-tests --enable-werror --disable-dependency-tracking $optimization
-must "it builds without warnings" make -j"$(nproc)"
+if [ "${SDB_TEST_FULL:-}" = 1 ]; then
+    enter_variant sql-only-full
+    optimization=
+else
+    enter_variant sql-only
+    optimization=CFLAGS=-O0
+fi
+prefix=${variant:?}/prefix
+build_variant --with-features=sql --prefix="$prefix" --disable-tests $optimization
+rm -rf "$prefix"
 must "it installs" make install
-small=$work/prefix/bin/sdb
+small=$prefix/bin/sdb
+cd "$work" || exit 1
 
-system_libs=$(PKG_CONFIG_PATH=$work/prefix/lib/pkgconfig pkg-config --static --cflags --libs sdb)
+system_libs=$(PKG_CONFIG_PATH=$prefix/lib/pkgconfig pkg-config --static --cflags --libs sdb)
 check_examples static "-static -s $system_libs"
 # Here only sdb is static, so the sizes do not depend on how the system's libraries were built.
-check_examples sized "-s $work/prefix/lib/libsdb.a -Wl,--as-needed $system_libs"
+check_examples sized "-s $prefix/lib/libsdb.a -Wl,--as-needed $system_libs"
 for example in 01-hello 15-sql; do
     [ -z "$optimization" ] || break
     echo "# $example: $(wc -c <"sized-$example/program") bytes;" \
@@ -34,7 +40,7 @@ for example in 01-hello 15-sql; do
 done
 # shellcheck disable=SC2086 # a list
 must "a key-value program links" "${CC:-cc}" -o layers "$top/examples/01-hello.c" \
-    -I"$work/prefix/include" "$work/prefix/lib/libsdb.a" $system_libs
+    -I"$prefix/include" "$prefix/lib/libsdb.a" $system_libs
 is "$(nm layers | grep -oE ' sdb_(sql_)?open$')" ' sdb_open' "it does not link SQL"
 
 must "the full build writes a file" "$sdb" all.sdb "CREATE TABLE t(a); INSERT INTO t VALUES (1);
@@ -80,7 +86,7 @@ refused graph export t.sdb t.graphml
 refused parquet export t.sdb t.out --table t --format parquet
 
 mkdir lib
-ln -s "$work/prefix/lib/libsdb-sqlite3.so" lib/libsqlite3.so.0
+ln -s "$prefix/lib/libsdb-sqlite3.so" lib/libsqlite3.so.0
 
 keeps() # FEATURE SQL, which creates the table x
 {
@@ -104,7 +110,7 @@ keeps() # FEATURE SQL, which creates the table x
     refused "$1" "$file" .dump
     refused "$1" export "$file" "$1.csv" --table x
     refused "$1" export "$file" "$1.sqlite"
-    run env LD_LIBRARY_PATH="$PWD/lib:$work/prefix/lib" /usr/bin/python3 -c 'import sqlite3, sys
+    run env LD_LIBRARY_PATH="$PWD/lib:$prefix/lib" /usr/bin/python3 -c 'import sqlite3, sys
 sqlite3.connect(sys.argv[1]).backup(sqlite3.connect(":memory:"))' "$file"
     like "$status:$err" "1:*lacks the feature \"$1\"*" "$1: sqlite3_backup fails"
 }
