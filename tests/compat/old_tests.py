@@ -5,6 +5,7 @@ SOURCE is the release's source tree. old_tests.txt names the tests, and the chec
 are expected to fail. Any other failure, and an expected one that does not happen, gives status 1.
 """
 import fnmatch
+import importlib.util
 import os
 import re
 import shutil
@@ -67,6 +68,12 @@ def select(source: Path, patterns: list[str]) -> list[str]:
     return sorted(tests)
 
 
+def has_old_django() -> bool:
+    """Whether the installed Django is too old for the backend of every release."""
+    return (importlib.util.find_spec("django") is not None
+            and importlib.import_module("django").VERSION < (4, 2))
+
+
 def prepare(test: Path, build: Path, folder: Path) -> list[str]:
     """Returns the command that runs a test in an empty folder."""
     if test.suffix == ".py":
@@ -74,6 +81,8 @@ def prepare(test: Path, build: Path, folder: Path) -> list[str]:
         [path] = (build / "bindings/python/dist").glob("*.whl")
         with zipfile.ZipFile(path) as wheel:
             wheel.extractall(folder, fnmatch.filter(wheel.namelist(), "*.dist-info/*"))
+        if has_old_django():
+            (folder / "sitecustomize.py").write_text("import sys\nsys.modules['django'] = None\n")
         return [sys.executable, "-B", "-m", "unittest", "discover", "-v", "-s", str(test.parent),
                 "-p", test.name]
     if test.suffix == ".js":

@@ -17,7 +17,9 @@ ENDLESS = "WITH RECURSIVE n(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n) "
 
 
 def has(*modules):
-    return all(map(importlib.util.find_spec, modules))
+    """Whether all are installed. Debian 12's Django is too old for the backend."""
+    return all(map(importlib.util.find_spec, modules)) and (
+        "django" not in modules or importlib.import_module("django").VERSION >= (4, 2))
 
 
 def needs(*modules):
