@@ -112,7 +112,7 @@ END_TEST
 
 START_TEST(a_temporary_trigger_stays_listed_without_its_table)
 {
-    DO("ATTACH ':memory:' AS x; CREATE TABLE x.t(a)");
+    DO("ATTACH 'two' AS x; CREATE TABLE x.t(a)");
     DO("CREATE TEMP TRIGGER q AFTER DELETE ON x.t BEGIN SELECT 1; END; DETACH x");
     GIVES("SELECT name || ' on ' || tbl_name FROM sqlite_temp_schema", "q on t");
     GIVES("SELECT count(*) FROM sqlite_schema", "0");
