@@ -36,7 +36,7 @@ dependency_flags = -MT $@ -MMD -MP -MF $(@D)/$(DEPDIR)/$(*F).$(1)
 endif
 # Tests spend their time in these folders, so the sanitizer builds optimize only them.
 CORE_FOLDERS = engine/platform engine/base engine/sync engine/value engine/text engine/io \
-  engine/pager wal index/btree index/lsm index/kv \
+  engine/batch engine/pager wal index/btree index/lsm index/kv index/ann \
   $(addprefix sql-lite-frontend/,parse schema expr exec ops dml)
 CORE_OBJECTS = $(addsuffix /%.lo,$(CORE_FOLDERS))
 $(eval $(CORE_OBJECTS): CFLAGS += $$(CORE_CFLAGS))
