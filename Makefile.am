@@ -248,6 +248,7 @@ include examples/local.am
 include docs/local.am
 include debian/local.am
 # Included even without libcheck, because `make dist` takes its list of files from them.
+include tests/long.am
 include tests/lib/local.am
 include tests/engine/platform/local.am
 include tests/engine/base/local.am
@@ -367,12 +368,12 @@ without_benchmarks = $(and $(IS_QUICK_ASAN),\
   check_PROGRAMS='$(filter-out bench/% $(UNIT_TESTS),$(check_PROGRAMS)) $$(UNIT_TESTS)')
 
 check-area: valid-area
-	+@$(call run_tests,$(call in_area,$(TESTS)))
+	+@$(call run_tests,$(call selected,$(TESTS)))
 
 # make check-all [AREA=folder] [STEPS='mutants fuzz']. The steps are in build-aux/run-steps.sh.
-# .ci/run has lint and the sanitizers for the whole tree, so they are not repeated here.
-STEPS = tests suites mutants fuzz \
-  $(if $(AREA),asan tsan,writes standard instructions clang site distcheck upgrade $(PACKAGE_STEPS))
+# For the whole tree, it does not repeat the lint and the sanitizer runs of .ci/run.
+STEPS = tests suites mutants fuzz $(if $(AREA),asan tsan,asan-long tsan-long writes standard \
+  instructions clang site distcheck upgrade $(PACKAGE_STEPS))
 PACKAGE_STEPS = install-tarball install-deb install-clone install-node python-full \
   install-python install-prebuilt manylinux sql-only-full musl posix aarch64 macos \
   amalgamation drivers wasm
@@ -492,7 +493,7 @@ check-tsan:
 thread-tests: $(THREAD_TESTS)
 
 check-threads: valid-area
-	+@$(call run_tests,$(call in_area,$(THREAD_TESTS)))
+	+@$(call run_tests,$(call selected,$(THREAD_TESTS)))
 
 coverage:
 	$(VARIANT) check SDB_TEST_FULL=1
@@ -546,10 +547,10 @@ endif
 
 # For run-steps.sh: the tests that must have left a log.
 list-tests:
-	@echo $(call in_area,$(TESTS))
+	@echo $(call selected,$(TESTS))
 
 list-thread-tests:
-	@echo $(call in_area,$(THREAD_TESTS))
+	@echo $(call selected,$(THREAD_TESTS))
 
 # Automake puts all of DISTFILES, in single quotes, into one argument of the shell, for which Linux
 # allows 128 KiB. This has the shell read the list from a file.

@@ -98,6 +98,12 @@ run_step()
         ;;
     asan) count_logs "$build/check-asan.dir" list-tests run_make check-asan ;;
     tsan) count_logs "$build/check-tsan.dir" list-thread-tests run_make check-tsan ;;
+    asan-long | tsan-long)
+        outer=${LONG_TESTS:-}
+        export LONG_TESTS=only
+        run_step "${1%-long}"
+        LONG_TESTS=$outer
+        ;;
     asan-build) count_one run_make check-asan ASAN_GOAL=test-programs ;;
     sim-build) count_one run_make sim SIM_TARGET= ;;
     tsan-build) count_one run_make check-tsan TSAN_GOAL=thread-tests ;;

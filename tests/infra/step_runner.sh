@@ -29,6 +29,7 @@ mutants: ; @echo 'ok - a'; echo 'not ok - b'; echo 'ok 3 # SKIP c'; false
 fuzz-smoke: ; @echo 'ok - a'; false
 check-area: ; @true
 check-tsan: ; @test -z '$(TSAN_GOAL)' || sleep 0.2; echo '$(or $(TSAN_GOAL),run)' >>order
+check-asan: ; @echo '[$(LONG_TESTS)]' >>selections
 list-tests: ; @echo tests/stale
 END
 echo '100%: Checks: 5, Failures: 0, Errors: 0' >fake/tests/stale.log
@@ -46,6 +47,8 @@ is "$(steps clang lint)" "1:1 passed, 1 failed" "the run continues after a faile
 is "$(steps idle:clang lint)" "1:1 passed, 1 failed" "a step in the background is counted"
 steps idle:tsan-build lint tsan >/dev/null
 is "$(paste -s -d ' ' fake/order)" "thread-tests run" "a step waits for its build in the background"
+LONG_TESTS=skip steps asan-long asan >/dev/null
+is "$(paste -s -d ' ' fake/selections)" "[only] [skip]" "only a long step selects the long tests"
 is "$(steps mutants)" "1:1 passed, 1 failed" "TAP lines are counted, except skipped ones"
 is "$(steps fuzz)" "1:1 passed, 1 failed" "a bad exit status counts without a failing TAP line"
 is "$(steps tests)" "1:0 passed, 1 failed" "the log of an earlier run is not a pass"
