@@ -27,6 +27,7 @@ from collections.abc import Callable, Sequence
 from decimal import Decimal
 from typing import NamedTuple
 
+import template
 from answers import Answer
 from sdb_engine import CRASHED
 from vocabulary import KINDS
@@ -106,11 +107,13 @@ def two_constant_nulls_compare(case: Case) -> object:
 def year_above_9999_does_not_convert(case: Case) -> object:
     """sdb's years end at 9999, so TRY_CAST returns NULL for a later date. All else must agree."""
     def within_range(row: Sequence[object]) -> str:
-        return str([None if "outside the years" in str(value) else value for value in row])
+        return str([None if re.fullmatch(r"day \d+, outside.*", str(x)) else x for x in row])
 
-    return (case.aspect == "rows" and "outside the years" in str(case.theirs.rows)
-            and sorted(map(within_range, case.theirs.rows))
-            == sorted(str(list(row)) for row in case.ours.rows))
+    ours = [str(list(row)) for row in case.ours.rows]
+    theirs = list(map(within_range, case.theirs.rows))
+    if template.ORDERED not in case.step:
+        ours, theirs = sorted(ours), sorted(theirs)
+    return case.aspect == "rows" and ours == theirs and "outside" in str(case.theirs.rows)
 
 
 def _days_and_time(interval: str | None) -> tuple[int, Decimal] | None:

@@ -414,11 +414,13 @@ def _failed_drop(d: Difference) -> bool:
 @rule("DROP TABLE whose cascade reaches an R*Tree", ends_program=True)
 def _locked_drop(d: Difference) -> bool:
     """A bug in SQLite: its R*Tree leaves a blob handle open, which then locks the statement out.
-    Accepted if it agrees when the rows are deleted first."""
+    Accepted if it ends with sdb's schema and rows when the table is emptied first."""
     if d.aspect != "code" or d.wanted != ["6"] or not d.matches("DROP TABLE") or not d.has("rtree"):
         return False
     delete = "DELETE FROM " + d.statement.split()[-1]
-    return d.agrees_in(d.program[:-1] + [delete] + d.program[-1:])
+    wanted = parse(d.sqlite_driver.run(d.program[:-1] + [delete, d.program[-1], ".state"])[-1])
+    got = parse(d.sdb_driver.run(d.program + [".state"])[-1])
+    return not d.got and all(wanted.get(x) == got.get(x) for x in ("schema", "rows"))
 
 
 @rule("half a statement that SQLite keeps", ends_program=True)
@@ -597,9 +599,10 @@ def _first_error_without_rowid(d: Difference) -> bool:
     table = re.search(r"(\w+)¤", d.program[-1])
     if not d.both_failed or d.aspect not in ("code", "message", "hooks") or not table:
         return False
-    query = f"SELECT name FROM pragma_index_list('{table[1]}') WHERE origin = 'pk'"
+    query = (f"SELECT i.name FROM pragma_table_list('{table[1]}') t, pragma_index_list(t.name) i "
+             "WHERE t.wr AND i.origin = 'pk'")
     key = re.search(rb"result\t '(\w+)'", d.sqlite_driver.run(d.program[:-1] + [query])[-1])
-    return key is not None and d.has("WITHOUT ROWID") and d.agrees_in(
+    return key is not None and d.agrees_in(
         d.program[:-1] + [d.program[-1].replace("¤", " INDEXED BY " + key[1].decode())])
 
 
