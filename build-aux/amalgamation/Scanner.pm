@@ -33,7 +33,6 @@ sub declared_name {
     my ($declarator) = @_;
     return $1 if $declarator =~ /^(?:static )?[A-Z_]+\((\w+)\)\s*\z/;    # a macro for a prototype
     $declarator =~ s/\((\w+)\)(?=\()/$1/;
-    $declarator =~ s/\b(?:LIST|TAILQ)_HEAD$PARENS/int/;
     return $1 if $declarator =~ /^[^(]*\(\s*\*[\s*]*(?:(?:const|_Atomic)\s+)*(\w+)/;
     return $declarator =~ /^[^(]*?(\w+)\s*(?:\(|\z)/ && $1 ne 'int' ? $1 : ();
 }
