@@ -41,15 +41,16 @@ check_prefix()
 }
 
 # Replaces PATH with a directory of links to every command except lemon and the autotools.
+# The compiler cache keeps its own directory, because it looks for the compiler later in PATH.
 hide_generators()
 {
     mkdir "$work/path"
-    printf '%s\n' "$PATH" | tr : '\n' | while read -r directory; do
+    printf '%s\n' "$PATH" | tr : '\n' | grep -v '/ccache$' | while read -r directory; do
         ln -s "$directory"/* "$work/path" 2>/dev/null
     done
     (cd "$work/path" && rm -f lemon aclocal* autoconf* autoheader* autom4te* automake* \
         autoreconf* libtool libtoolize m4)
-    export PATH="$work/path"
+    PATH=$(printf '%s\n' "$PATH" | tr : '\n' | grep '/ccache$' | tr '\n' :)$work/path
 }
 
 # Prints the tracked files that the unpacked tarball lacks.
