@@ -50,7 +50,8 @@ hide_generators()
     done
     (cd "$work/path" && rm -f lemon aclocal* autoconf* autoheader* autom4te* automake* \
         autoreconf* libtool libtoolize m4)
-    PATH=$(printf '%s\n' "$PATH" | tr : '\n' | grep '/ccache$' | tr '\n' :)$work/path
+    cache=$(printf '%s\n' "$PATH" | tr : '\n' | grep '/ccache$' | tr '\n' :)
+    export PATH="$cache$work/path"
 }
 
 # Prints the tracked files that the unpacked tarball lacks.
