@@ -382,6 +382,7 @@ sdb_status sdb__sql_take(sdb_server *server, sdb_role role, struct sql_connectio
     TRY(sdb__sql_take_from(sql->pool, role, sql->foreign_keys, out_connection));
     /* Every other connection to such a file enforces them by default. */
     if (!sql->foreign_keys && (*out_connection)->sql->is_standard &&
+        !atomic_load(&sql->has_warned_of_foreign_keys) &&
         !atomic_exchange(&sql->has_warned_of_foreign_keys, true))
         SERVER_LOG(server, LEVEL_WARN, "foreign keys are not enforced, although the database is in "
                    "the standard dialect", LOG_TEXT("hint", "set sql.foreign_keys = on"));
