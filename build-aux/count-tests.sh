@@ -12,6 +12,11 @@ shift
 passed=0
 failed=0
 
+quote()
+{
+    cut -c 1-200 | head -n 120 | sed 's/^/   | /'
+}
+
 for test in "$@"; do
     name=${test%.sh}
     log=$build/$name.log
@@ -40,12 +45,14 @@ for test in "$@"; do
     if test "$bad" -eq 0 && { test "$result" != PASS || test "$summary" -eq 0; }; then
         bad=1
         echo "failed: $test ended with $result and says nothing of it in its log"
+        # A sanitizer's report starts with its cause; anything else ends with it.
+        { grep -aE -A 40 'ERROR: .*Sanitizer|WARNING: ThreadSanitizer|: runtime error: ' "$log" ||
+            tail -n 20 "$log"; } | quote
     elif test "$bad" -ne 0; then
         echo "failed: $test: $bad"
         # What they say: the claims that do not hold, with what follows them, and Check's lines.
         # A Python traceback comes before its claim.
-        grep -aE -A 40 '^not ok |^[^ ]+:[0-9]+:[FE]:|^Traceback ' "$log" | cut -c 1-200 |
-            head -n 120 | sed 's/^/   | /'
+        grep -aE -A 40 '^not ok |^[^ ]+:[0-9]+:[FE]:|^Traceback ' "$log" | quote
     fi
     passed=$((passed + good))
     failed=$((failed + bad))

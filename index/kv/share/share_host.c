@@ -100,6 +100,17 @@ void sdb__session_identify(struct session *session, const struct hello *hello)
     if (board && hello->slot < BOARD_SLOTS) session->commits = &board->slot_commits[hello->slot];
 }
 
+/* Call it only after unlinking the session: sdb_readers_list reads the entries until then. */
+static void free_session(const sdb_allocator *allocator, struct session *session)
+{
+    for (size_t i = 0; i < session->txn_count; i++) {
+        sdb__buffer_done(allocator, &session->txns[i]->value);
+        sdb__mem_free(allocator, session->txns[i]);
+    }
+    sdb__mem_free(allocator, session->txns);
+    sdb__mem_free(allocator, session);
+}
+
 void sdb__session_end(struct session *session)
 {
     struct host *host = session->host;
@@ -120,8 +131,6 @@ void sdb__session_end(struct session *session)
         else if (served->txn && served->published) /* the guest may resume it, here or elsewhere */
             sdb__host_add_orphan(host, served->published, served->commit);
         sdb_txn_abort(served->txn);
-        sdb__buffer_done(db->allocator, &served->value);
-        sdb__mem_free(db->allocator, served);
     }
     sdb__latest_suspend(host);
     sdb__host_drop_orphans(host, ORPHANS_ABANDONED);
@@ -132,8 +141,7 @@ void sdb__session_end(struct session *session)
     host->running--;
     (void)pthread_cond_broadcast(&host->changed);
     (void)pthread_mutex_unlock(&host->mutex);
-    sdb__mem_free(db->allocator, session->txns);
-    sdb__mem_free(db->allocator, session);
+    free_session(db->allocator, session);
 }
 
 uint64_t sdb__session_foreign(const struct session *session)

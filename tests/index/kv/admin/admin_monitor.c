@@ -86,30 +86,68 @@ START_TEST(readers_of_all_handles_are_listed_oldest_first)
 }
 END_TEST
 
+/* Returns a stopped process that has `count` transactions open on the database. */
+static pid_t fork_with_txns(struct handles *h, unsigned flags, unsigned count)
+{
+    const pid_t child = fork();
+    int state;
+
+    ck_assert_int_ge(child, 0);
+    if (child == 0) {
+        sdb_txn *txn;
+
+        if (sdb_open(kv_in(&h->folder, "a"), &h->options, &h->db) != SDB_OK) _exit(1);
+        while (count && sdb_txn_begin(h->db, flags, &txn) == SDB_OK) count--;
+        if (!count) (void)raise(SIGSTOP);
+        _exit(1);
+    }
+    ck_assert(waitpid(child, &state, WUNTRACED) == child && WIFSTOPPED(state));
+    return child;
+}
+
 START_TEST(a_reader_in_another_process_has_its_pid)
 {
     struct handles h;
     int state;
 
     handles_open(&h, _i);
-    const pid_t child = fork();
-
-    ck_assert_int_ge(child, 0);
-    if (child == 0) {
-        sdb_txn *txn;
-
-        if (sdb_open(kv_in(&h.folder, "a"), &h.options, &h.db) == SDB_OK &&
-            sdb_txn_begin(h.db, SDB_TXN_READ, &txn) == SDB_OK)
-            (void)raise(SIGSTOP);
-        _exit(1);
-    }
-    ck_assert(waitpid(child, &state, WUNTRACED) == child && WIFSTOPPED(state));
+    const pid_t child = fork_with_txns(&h, SDB_TXN_READ, 1);
     const struct listed listed = readers_of(h.db);
 
     ck_assert(kill(child, SIGKILL) == 0 && waitpid(child, &state, 0) == child);
     ck_assert_uint_eq(listed.count, 1);
     ck_assert_uint_eq(listed.readers[0].pid, (uint64_t)child);
     while (readers_of(h.db).count) (void)usleep(1000);
+    handles_close(&h);
+}
+END_TEST
+
+static int count_reader(void *context, const sdb_open_reader *reader)
+{
+    (void)reader;
+    ++*(size_t *)context;
+    return 0;
+}
+
+/* The owner ends the transactions of a dead guest one by one, while the list is being read. */
+START_TEST(the_transactions_of_a_killed_process_leave_the_list)
+{
+    enum { TXNS = 500 };
+    struct handles h;
+    size_t count = 0;
+    int state;
+
+    handles_open(&h, _i);
+    const pid_t child = fork_with_txns(&h, SDB_TXN_WRITE, TXNS);
+
+    OK(sdb_readers_list(h.db, count_reader, &count));
+    ck_assert_int_eq(kill(child, SIGKILL), 0);
+    ck_assert_uint_eq(count, TXNS);
+    while (count) {
+        count = 0;
+        MUST(sdb_readers_list(h.db, count_reader, &count));
+    }
+    ck_assert_int_eq(waitpid(child, &state, 0), child);
     handles_close(&h);
 }
 END_TEST
@@ -192,8 +230,10 @@ void add_monitor_cases(TCase *cases)
 {
     tcase_add_loop_test(cases, the_size_of_a_range_counts_keys_and_values, 0, MODES);
     tcase_add_loop_test(cases, readers_of_all_handles_are_listed_oldest_first, 0, MODES);
-    if (!suite_is_quick_tsan())
+    if (!suite_is_quick_tsan()) {
         tcase_add_loop_test(cases, a_reader_in_another_process_has_its_pid, 0, 2);
+        tcase_add_loop_test(cases, the_transactions_of_a_killed_process_leave_the_list, 0, 2);
+    }
     tcase_add_test(cases, a_failed_background_sync_is_reported_as_fatal);
     tcase_add_loop_test(cases, a_guest_that_takes_over_gets_the_reports, 0, 2);
 }
