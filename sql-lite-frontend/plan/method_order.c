@@ -72,7 +72,7 @@ static bool is_same_operand(struct parse *p, const struct expr *x, const struct 
 struct term *sdb__threshold_term(const struct from *f, unsigned i, const struct expr *call,
                                  bool is_descending)
 {
-    for (struct term *t = f->terms; t < f->terms + f->term_count; t++) {
+    for (struct term *t = f->terms; t < terms_end(f); t++) {
         const struct expr *x = t->expr;
 
         if (t->only >= 0 || t->needs != UINT64_C(1) << i || x->kind != EXPR_BINARY ||

@@ -343,7 +343,7 @@ void sdb__from_try_searches(struct from *f)
 
     if (f->cells || f->planner->live || f->last_right >= 0) return;
     for (unsigned n = 0; n < f->count; n++) rows *= f->steps[n].rows;
-    for (struct term *term = f->terms; term && term < f->terms + f->term_count; term++) {
+    for (struct term *term = f->terms; term < terms_end(f); term++) {
         bool negated = term->expr->kind == EXPR_UNARY && term->expr->op == OP_NOT;
         const struct expr *in = negated ? term->expr->left : term->expr;
 

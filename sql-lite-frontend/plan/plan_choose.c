@@ -413,7 +413,7 @@ static bool may_be_guarded(const struct from *f, const struct term *term, unsign
 {
     const uint64_t own = UINT64_C(1) << i;
 
-    for (const struct term *t = f->terms; t < f->terms + f->term_count; t++)
+    for (const struct term *t = f->terms; t < terms_end(f); t++)
         if (t != term && (t->needs & own || t->only == (int)i) && (t->needs != own || t->outside))
             return sdb__expr_may_reject(term->expr);
     return false;

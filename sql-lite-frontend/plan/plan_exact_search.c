@@ -48,7 +48,7 @@ const struct exact_search *sdb__exact_search(const struct from *f, const struct 
     if (rival->method || source->indexed_by || source->table->spec ||
         !sdb__expr_is_repeatable(core->order.first->expr))
         return NULL;
-    for (const struct term *t = f->terms; t < f->terms + f->term_count; t++) {
+    for (const struct term *t = f->terms; t < terms_end(f); t++) {
         if (t->needs != UINT64_C(1) << i || t->only >= 0 || t->runs ||
             !sdb__expr_is_repeatable(t->expr))
             continue;

@@ -119,7 +119,7 @@ static void spend(struct from *f, const struct choice *c, unsigned at, const str
     if (!known || (!keys_say_all(c, at, known, by->expr) && sdb__expr_is_steady(known, false) &&
                    !sdb__expr_has_select(known)))
         return;
-    for (struct term *t = f->terms; t < f->terms + f->term_count; t++)
+    for (struct term *t = f->terms; t < terms_end(f); t++)
         t->done |= t->expr == by->expr && t->only == by->only;
 }
 
@@ -636,7 +636,7 @@ struct op *sdb__plan_from(struct planner *planner, struct select *core, struct c
     *out_ordered = false;
     if (!sdb__from_read(&f, core)) return NULL;
     sdb__from_note_sizes(&f);
-    for (const struct term *t = f.terms; t && t < f.terms + f.term_count; t++)
+    for (const struct term *t = f.terms; t < terms_end(&f); t++)
         if (t->only >= 0 && t->needs >> t->only > 1)
             sdb__parse_fail(planner->p, SDB_INVALID, t->expr->at,
                             "ON clause references tables to its right");

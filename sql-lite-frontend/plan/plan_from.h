@@ -147,6 +147,12 @@ struct from {
     enum waiting waiting;
 };
 
+/* Without terms the array is NULL, to which C does not allow adding even 0. */
+static inline const struct term *terms_end(const struct from *f)
+{
+    return f->terms ? f->terms + f->term_count : NULL;
+}
+
 static inline const struct expr *without_collate(const struct expr *x)
 {
     while (x->kind == EXPR_COLLATE) x = x->left;

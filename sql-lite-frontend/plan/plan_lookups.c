@@ -124,7 +124,7 @@ void sdb__from_push_lookups(struct from *f, unsigned i)
     struct parse *p = f->planner->p;
     const struct source *s = f->sources[i];
 
-    for (const struct term *term = f->terms; term < f->terms + f->term_count; term++) {
+    for (const struct term *term = f->terms; term < terms_end(f); term++) {
         if (!is_join_term(f, term, i) || (term->needs & ~f->placed) != UINT64_C(1) << i) continue;
         for (struct select *arm = s->select; arm && p->status == SDB_OK; arm = arm->before)
             arm->where = conjunction(p, arm->where, sdb__predicate_for_arm(p, s, arm, term->expr));

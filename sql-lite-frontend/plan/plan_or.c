@@ -148,7 +148,7 @@ static struct expr *common_predicates(const struct from *f, unsigned i)
     struct expr *all = NULL;
     unsigned count = 0;
 
-    for (const struct term *t = f->terms; t < f->terms + f->term_count && count < COMMON_MAX; t++) {
+    for (const struct term *t = f->terms; t < terms_end(f) && count < COMMON_MAX; t++) {
         struct expr *x = t->expr;
 
         if (t->needs != UINT64_C(1) << i || !term_may_lead(f, t, i) ||

@@ -15,7 +15,7 @@
 static bool has_same_rows_each_time(const struct from *f, const struct choice *c)
 {
     if (!c->method || sdb__method_path(c->method)->verdict == PATH_IMPOSSIBLE) return false;
-    for (const struct term *t = f->terms; t < f->terms + f->term_count; t++)
+    for (const struct term *t = f->terms; t < terms_end(f); t++)
         if (sdb__method_uses_term(c->method, t) &&
             (t->needs & f->placed || !sdb__expr_is_steady(t->expr, true) ||
              (!f->placed && sdb__expr_reads_outer_row(t->expr, f->cells))))

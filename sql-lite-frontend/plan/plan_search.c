@@ -113,7 +113,7 @@ bool sdb__find_join_search(const struct from *f, unsigned i, uint64_t known, sea
                            const void *context, struct join_search *out)
 {
     struct search_builder b = {.from = f, .own = UINT64_C(1) << i, .known = known, .search = out};
-    const struct term *end = f->terms + f->term_count;
+    const struct term *end = terms_end(f);
     bool has_terms = false;
 
     /* An OR is mostly made of equalities, which select fewer rows than ranges do. */

@@ -128,7 +128,7 @@ void sdb__from_spelled(const struct from *f, unsigned i, bool with_lists, struct
 
     assert(!c->skipped && !c->lower && !c->upper && !c->pattern && c->equal_count < PARTS_MOST);
     if (part->expr || part->column < 0 || MUTANT(converted_column_loses_index)) return;
-    for (const struct term *term = f->terms; term < f->terms + f->term_count; term++) {
+    for (const struct term *term = f->terms; term < terms_end(f); term++) {
         if (!term_may_lead(f, term, i) || !read_spelled_term(f, i, part, term, &t)) continue;
         if (t.op == OP_EQ || t.op == OP_IS) {
             take_equality(c, &t, term);

@@ -311,7 +311,7 @@ void sdb__from_imply_bounds(struct from *f)
 
 static bool has_equality(const struct from *f, const struct expr *column, const struct expr *value)
 {
-    for (const struct term *t = f->terms; t < f->terms + f->term_count; t++)
+    for (const struct term *t = f->terms; t < terms_end(f); t++)
         if (is_op(t->expr, OP_EQ) && sdb__expr_same(t->expr->left, column) &&
             sdb__expr_same(t->expr->right, value))
             return true;
@@ -369,7 +369,7 @@ void sdb__from_imply_arguments(struct from *f)
 /* The constant that WHERE says a column equals, or NULL. */
 static struct expr *constant_of(const struct from *f, const struct expr *column)
 {
-    for (const struct term *t = f->terms; t < f->terms + f->term_count; t++)
+    for (const struct term *t = f->terms; t < terms_end(f); t++)
         if (t->only < 0 && t->needs && is_op(t->expr, OP_EQ) &&
             sdb__expr_same(t->expr->left, column) && sdb__expr_is_constant(t->expr->right))
             return t->expr->right;

@@ -239,7 +239,7 @@ static void find_searches(struct engine_choice *c, unsigned i)
     const struct from *f = &c->from;
     const struct choice path = c->methods & source_bit(i) ? last_path(c, i) : (struct choice){0};
 
-    for (const struct term *t = f->terms; t < f->terms + f->term_count; t++) {
+    for (const struct term *t = f->terms; t < terms_end(f); t++) {
         if (!(t->needs & source_bit(i)) || !is_searched_by(c, i, &path, t)) continue;
         c->depends_on[i] |= t->needs & ~source_bit(i);
         if (t->needs != source_bit(i))
@@ -342,7 +342,7 @@ static bool joins_part(struct engine_choice *c, uint64_t set, unsigned i, bool n
         if (set & source_bit(k) &&
             (c->depends_on[i] & source_bit(k) || c->depends_on[k] & source_bit(i)))
             return true;
-    for (const struct term *t = f->terms; t < f->terms + f->term_count; t++)
+    for (const struct term *t = f->terms; t < terms_end(f); t++)
         if (t->needs & set && t->needs & source_bit(i) &&
             (!needs_equality || is_join_equality(t)) && sdb__part_takes(&larger, t->expr))
             return true;
@@ -485,7 +485,7 @@ static void nest_parts(struct engine_choice *c, const struct division *plan,
 /* The row planner reports this error. */
 static bool names_later_table(const struct from *f)
 {
-    for (const struct term *t = f->terms; t < f->terms + f->term_count; t++)
+    for (const struct term *t = f->terms; t < terms_end(f); t++)
         if (t->only >= 0 && t->needs >> t->only > 1) return true;
     return false;
 }

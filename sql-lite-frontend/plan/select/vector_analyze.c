@@ -65,7 +65,7 @@ static bool is_column(const struct expr *x, const struct source *source, unsigne
 /* Takes the term that gives a hidden column a constant value, and returns that value. */
 static const struct expr *take_argument(struct from *f, unsigned i, unsigned column)
 {
-    for (struct term *t = f->terms; t < f->terms + f->term_count; t++) {
+    for (struct term *t = f->terms; t < terms_end(f); t++) {
         if (t->done || !is_op(t->expr, OP_EQ) || t->sides[1] || (t->only >= 0 && t->only != (int)i))
             continue;
         if (!is_column(t->expr->left, f->sources[i], column)) continue;
@@ -106,7 +106,7 @@ static bool is_not_hidden(void *query, struct expr *x)
 /* Whether a hidden column is read other than as an argument. Only an ordinary scan has those. */
 static bool reads_hidden_column(struct typed_query *q)
 {
-    for (const struct term *t = q->from->terms; t < q->from->terms + q->from->term_count; t++)
+    for (const struct term *t = q->from->terms; t < terms_end(q->from); t++)
         if (!t->done && !sdb__expr_walk_deep(t->expr, is_not_hidden, q)) return true;
     return !sdb__select_walk(q->core, NULL, is_not_hidden, q);
 }
@@ -116,7 +116,7 @@ static bool reads_hidden_column(struct typed_query *q)
 /* Whether a conjunct other than `key` is checked only after some join. It might guard the key. */
 static bool has_late_term(const struct typed_query *q, const struct term *key)
 {
-    for (const struct term *t = q->from->terms; t < q->from->terms + q->from->term_count; t++)
+    for (const struct term *t = q->from->terms; t < terms_end(q->from); t++)
         if (t != key && !t->done &&
             (sdb__vector_local_relation(q, t) < 0 ||
              (t->only < 0 && !sdb__vector_can_compile(q, t->expr))))
@@ -127,7 +127,7 @@ static bool has_late_term(const struct typed_query *q, const struct term *key)
 static const char *obstacle_in_terms(struct typed_query *q)
 {
     if (reads_hidden_column(q)) return "a hidden column";
-    for (const struct term *t = q->from->terms; t < q->from->terms + q->from->term_count; t++) {
+    for (const struct term *t = q->from->terms; t < terms_end(q->from); t++) {
         if (t->done) continue;
         /* A key is computed more than once for a row. */
         if (is_join_equality(t) && !sdb__expr_is_steady(t->expr, true))

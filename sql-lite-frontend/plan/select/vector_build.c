@@ -44,7 +44,7 @@ static bool plan_row_input(struct typed_query *q, unsigned i)
     source->next = NULL;
     source->join = JOIN_INNER;
     core->from = (struct sources){source, source, 1};
-    for (struct term *t = q->from->terms; t < q->from->terms + q->from->term_count; t++) {
+    for (struct term *t = q->from->terms; t < terms_end(q->from); t++) {
         if (t->done || sdb__vector_local_relation(q, t) != (int)i) continue;
         if (is_typed && sdb__vector_can_compile(q, t->expr)) continue;
         core->where =
@@ -194,7 +194,7 @@ static bool plan_conditions(struct typed_query *q)
 
     q->conditions = sdb__plan_alloc(q->planner, q->from->term_count, sizeof *q->conditions);
     if (!q->conditions) return false;
-    for (struct term *t = q->from->terms; t < q->from->terms + q->from->term_count; t++) {
+    for (struct term *t = q->from->terms; t < terms_end(q->from); t++) {
         if (t->done) continue;
         if (sdb__vector_can_compile(q, t->expr)) {
             if (!add_condition(q, t)) return false;
@@ -257,7 +257,7 @@ static bool plan_outputs(struct typed_query *q)
     if (!q->outputs || !sdb__expr_walk_deep(&(struct expr){.kind = EXPR_EXISTS, .select = &rest},
                                             add_output, &search))
         return false;
-    for (const struct term *t = q->from->terms; t < q->from->terms + q->from->term_count; t++)
+    for (const struct term *t = q->from->terms; t < terms_end(q->from); t++)
         if (!t->done && !sdb__expr_walk_deep(t->expr, add_output, &search)) return false;
     if (!sdb__vector_give_columns(q->planner, q->op, search.count)) return false;
     for (unsigned i = 0; i < search.count; i++) {
