@@ -131,7 +131,7 @@ static bool is_packed(const struct bulk_page *page)
 sdb_status sdb__bulk_write(struct bulk *b)
 {
     size_t count = b->count - b->written, writes = 0, placed = 0;
-    struct bulk_page *pages = b->pages + b->written;
+    struct bulk_page *pages;
     struct io_op ops[BULK_ROW], op;
     struct pack_room *room = NULL;
     struct pager *p = b->pager;
@@ -140,6 +140,7 @@ sdb_status sdb__bulk_write(struct bulk *b)
     sdb_status status;
 
     if (count == 0) return SDB_OK;
+    pages = b->pages + b->written;
     TRY(sdb__pool_queue_get(p, &queue));
     do {
         status = place(b, (unsigned)placed, &room, &pages[placed], &op);
