@@ -147,7 +147,7 @@ struct from {
     enum waiting waiting;
 };
 
-/* Without terms the array is NULL, to which C does not allow adding even 0. */
+/* `terms` is NULL when there are none, and NULL + 0 is undefined in C. */
 static inline const struct term *terms_end(const struct from *f)
 {
     return f->terms ? f->terms + f->term_count : NULL;

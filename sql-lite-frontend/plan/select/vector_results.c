@@ -70,7 +70,8 @@ static struct typed_query *new_stage(struct typed_query *root, struct op *input)
     q->is_volatile = root->is_volatile;
     q->is_drained = true;
     q->from = sdb__plan_alloc(planner, 1, sizeof *q->from);
-    if (!q->from) return NULL;
+    q->conditions = sdb__plan_alloc(planner, 1, sizeof *q->conditions);
+    if (!q->from || !q->conditions) return NULL;
     *q->from = (struct from){.planner = planner, .cells = root->from->cells, .count = 1, .named = 1,
                              .sources = {source}};
     q->relations[0] = (struct relation){.source = source, .rows = input};
@@ -90,8 +91,6 @@ static struct expr *copy_to_stage(struct typed_query *q, const struct expr *x)
 
 static bool set_filter(struct typed_query *q, const struct expr *filter)
 {
-    q->conditions = sdb__plan_alloc(q->planner, 1, sizeof *q->conditions);
-    if (!q->conditions) return false;
     q->conditions[q->condition_count++] = (struct condition){
         .node = sdb__vector_compile(q, filter), .needs = 1, .owner = -1, .local = 0};
     return q->conditions->node != NULL;
