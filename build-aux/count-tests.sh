@@ -11,6 +11,7 @@ build=$1
 shift
 passed=0
 failed=0
+sanitizer_report='ERROR: .*Sanitizer|WARNING: ThreadSanitizer|: runtime error: '
 
 quote()
 {
@@ -44,15 +45,14 @@ for test in "$@"; do
     good=$1 bad=$2 summary=$3
     if test "$bad" -eq 0 && { test "$result" != PASS || test "$summary" -eq 0; }; then
         bad=1
-        echo "failed: $test ended with $result and says nothing of it in its log"
-        # A sanitizer's report starts with its cause; anything else ends with it.
-        { grep -aE -A 40 'ERROR: .*Sanitizer|WARNING: ThreadSanitizer|: runtime error: ' "$log" ||
-            tail -n 20 "$log"; } | quote
+        echo "failed: $test ended with $result without reporting a failed check"
+        # Quote a sanitizer's report from its start, or else the end of the log.
+        { grep -aE -A 40 "$sanitizer_report" "$log" || tail -n 20 "$log"; } | quote
     elif test "$bad" -ne 0; then
         echo "failed: $test: $bad"
         # What they say: the claims that do not hold, with what follows them, and Check's lines.
         # A Python traceback comes before its claim.
-        grep -aE -A 40 '^not ok |^[^ ]+:[0-9]+:[FE]:|^Traceback ' "$log" | quote
+        grep -aE -A 40 "^not ok |^[^ ]+:[0-9]+:[FE]:|^Traceback |$sanitizer_report" "$log" | quote
     fi
     passed=$((passed + good))
     failed=$((failed + bad))

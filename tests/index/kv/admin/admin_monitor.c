@@ -129,7 +129,8 @@ static int count_reader(void *context, const sdb_open_reader *reader)
     return 0;
 }
 
-/* The owner ends the transactions of a dead guest one by one, while the list is being read. */
+/* The owner serves the first transaction. The others lengthen the time in which it ends the dead
+ * guest's session while the list is being read. */
 START_TEST(the_transactions_of_a_killed_process_leave_the_list)
 {
     enum { TXNS = 500 };
