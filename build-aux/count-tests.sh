@@ -52,7 +52,7 @@ for test in "$@"; do
         echo "failed: $test: $bad"
         # What they say: the claims that do not hold, with what follows them, and Check's lines.
         # A Python traceback comes before its claim.
-        grep -aE -A 40 "^not ok |^[^ ]+:[0-9]+:[FE]:|^Traceback |$sanitizer_report" "$log" | quote
+        grep -aE -A 40 "^not ok |^[^ ]+:[0-9]+:[FES]:|^Traceback |$sanitizer_report" "$log" | quote
     fi
     passed=$((passed + good))
     failed=$((failed + bad))

@@ -35,12 +35,12 @@ passes()
 }
 
 # first_failure TEST ENVIRONMENT: prints the name of the first case that fails. Check reports each
-# case as it ends, so the closed pipe stops the test early.
+# case as it ends, so the closed pipe stops the test early. S marks a failure in the case's fixture.
 first_failure()
 {
     run "$1" "$2 CK_LOG_FILE_NAME=-" | sed -n '/timeout expired/d
         /^not ok /{p;q;}
-        /:[FE]:/{s/.*:[FE]:[^:]*:\([^:]*\):.*/\1/p;q;}'
+        /:[FES]:/{s/.*:[FES]:[^:]*:\([^:]*\):.*/\1/p;q;}'
 }
 
 # try_mutant NAME BUG TEST ENVIRONMENT

@@ -298,6 +298,29 @@ START_TEST(a_full_disk_refuses_changes_and_nothing_is_lost)
 }
 END_TEST
 
+/* The policy proposes dirty pages, which cannot be written. A fetch tries only once. */
+START_TEST(the_only_clean_frame_is_found_at_once_on_a_full_disk)
+{
+    uint64_t id, newest = 0;
+
+    make_pages(100);
+    OK(rig_checkpoint(&rig));
+    sdb__sim_set_faults(rig.io, &(struct sim_faults){.capacity = 1});
+    while (rig_new(&rig, &id) == SDB_OK) newest = id;
+    OK(rig_free(&rig, newest));
+    ck_assert_uint_eq(rig.pager->dirty_count, rig.pager->frames_used - 1);
+    for (id = 1; id < 20; id++) {
+        uint32_t frame;
+        bool is_taken;
+
+        rig_expect(&rig, rig.versions, id);
+        OK(sdb__pool_try_frame(rig.pager, id + 1, &is_taken, &frame));
+        ck_assert(is_taken);
+        sdb__pool_frame_return(rig.pager, frame);
+    }
+}
+END_TEST
+
 START_TEST(refused_memory_gives_a_checkpoint_up_and_changes_nothing)
 {
     uint64_t state = suite_seed("memory", 13), refused = 0, n = 1;
@@ -584,6 +607,7 @@ int main(void)
                         a_checkpoint_that_was_given_up_leaves_the_pager_as_good_as_before, 0, 8);
     tcase_add_test(simulated, a_failed_sync_or_superblock_is_final);
     tcase_add_test(simulated, a_full_disk_refuses_changes_and_nothing_is_lost);
+    tcase_add_test(simulated, the_only_clean_frame_is_found_at_once_on_a_full_disk);
     tcase_add_test(memory, refused_memory_gives_a_checkpoint_up_and_changes_nothing);
     tcase_add_test(memory, refused_memory_keeps_a_database_from_opening_and_nothing_leaks);
     tcase_add_loop_test(simulated, every_crash_leaves_a_whole_checkpoint, 0,

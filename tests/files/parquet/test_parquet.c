@@ -139,11 +139,11 @@ START_TEST(skipping_row_groups_loses_no_rows)
         else
             (void)snprintf(condition, sizeof condition, "%s IS %s NULL", operands[i / 8][0],
                            i % 2 ? "NOT" : "");
-        /* DELETE reads through the cursor, and SELECT through a typed pipeline. */
+        /* UPDATE reads through the cursor, and SELECT through a typed pipeline. */
         (void)snprintf(query, sizeof query,
-                       "CREATE TEMP TABLE r AS SELECT id FROM t; "
-                       "DELETE FROM r WHERE id NOT IN (SELECT id FROM 't.parquet' WHERE %s); "
-                       "SELECT count(*), total(id) FROM r; DROP TABLE r; "
+                       "CREATE TEMP TABLE ids AS SELECT id AS key, NULL AS found FROM t; "
+                       "UPDATE ids SET found = id FROM 't.parquet' WHERE id = key AND %s; "
+                       "SELECT count(found), total(found) FROM ids; DROP TABLE ids; "
                        "SELECT count(*), total(id) FROM 't.parquet' WHERE %s",
                        condition, condition);
         (void)snprintf(found, sizeof found, "%s", sql_rows(sql, query));

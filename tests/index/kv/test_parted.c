@@ -100,6 +100,8 @@ START_TEST(a_backup_is_rolled_forward_in_its_own_history)
         last = parted + 10;
         commit_many(50);
         OK(sdb_close(db));
+        name[0] = 'c'; /* a copy from where the logs of all histories end */
+        copy_file(KV_PATH, name);
         open_database();
         commit_many(120);
         OK(sdb_close(db));
@@ -113,7 +115,10 @@ START_TEST(a_backup_is_rolled_forward_in_its_own_history)
         flavour = 2000000;
         expect_restored_from("b2", n);
     }
+    flavour = 1000000;
+    expect_restored_from("c1", 0);
     flavour = 2000000;
+    expect_restored_from("c2", 0);
     if (!is_copy) expect_restored_from("b.sdb", 0);
     open_database();
     archive_end();
