@@ -130,6 +130,10 @@ START_TEST(a_full_queue_still_finds_the_minimum)
     GIVES("SELECT count(*) FROM (SELECT value, min(value) OVER (ORDER BY value ROWS BETWEEN "
           "CURRENT ROW AND UNBOUNDED FOLLOWING) AS least FROM generate_series(1, 6000)) "
           "WHERE least = value", "6000");
+    /* A frame with EXCLUDE has a queue for each of its pieces (window_slide.c). */
+    GIVES("SELECT count(*) FROM (SELECT value, min(value) OVER (ORDER BY value ROWS BETWEEN "
+          "CURRENT ROW AND UNBOUNDED FOLLOWING EXCLUDE CURRENT ROW) AS least "
+          "FROM generate_series(1, 6000)) WHERE least = value + 1", "5999");
 }
 END_TEST
 

@@ -267,6 +267,7 @@ START_TEST(recycled_segments_are_erased)
 }
 END_TEST
 
+/* A commit beside the checkpoint keeps it from writing the other superblock as well. */
 START_TEST(either_superblock_opens_the_erased_file)
 {
     static const char zeros[SUPERBLOCK_SIZE];
@@ -278,11 +279,12 @@ START_TEST(either_superblock_opens_the_erased_file)
     kv_put_text(keyspace, "key", "old");
     OK(sdb_checkpoint(db));
     kv_put_text(keyspace, "key", "new");
+    if (_i / 2) db->last_user_commit++; /* as if one came after the cut */
     OK(sdb_checkpoint(db));
     kv_folder_make(&crashed);
     copy_folder(&folder, &crashed);
     file = fopen(kv_in(&crashed, KV_PATH), "r+b");
-    ck_assert(file && fseek(file, (long)_i * SUPERBLOCK_SIZE, SEEK_SET) == 0);
+    ck_assert(file && fseek(file, (long)(_i % 2) * SUPERBLOCK_SIZE, SEEK_SET) == 0);
     ck_assert(fwrite(zeros, sizeof zeros, 1, file) == 1 && fclose(file) == 0);
     OK(sdb_open(kv_in(&crashed, KV_PATH), &options, &copy));
     kv_expect(kv_keyspace(copy, "k"), "key", "new");
@@ -481,7 +483,7 @@ int main(void)
     tcase_add_test(cases, a_named_snapshot_keeps_its_data_across_opens);
     tcase_add_test(cases, a_change_stream_keeps_what_it_has_not_read);
     tcase_add_loop_test(cases, recycled_segments_are_erased, 0, 2);
-    tcase_add_loop_test(cases, either_superblock_opens_the_erased_file, 0, 2);
+    tcase_add_loop_test(cases, either_superblock_opens_the_erased_file, 0, 4);
     tcase_add_test(cases, a_guest_has_every_owner_erase);
     tcase_add_test(cases, a_deletion_may_outlive_the_handle_of_its_keyspace);
     tcase_add_test(cases, a_handle_that_fails_after_the_checkpoint_erases_nothing);

@@ -194,7 +194,7 @@ START_TEST(a_hundred_groups_are_balanced_and_grow_with_few_moves)
 }
 END_TEST
 
-/* ---- Expiry ---- */
+/* ---- Clocks ---- */
 
 static _Atomic uint64_t group_time_ms;
 
@@ -239,14 +239,41 @@ START_TEST(a_queued_renewal_holds_the_groups_clock_and_gets_a_full_lease)
 }
 END_TEST
 
+/* Otherwise, a restore to a time could include a commit but not an earlier one that caused it. */
+START_TEST(a_commit_is_not_earlier_than_one_that_its_sender_knows)
+{
+    const struct shard_op put = {SHARD_PUT, 1, .key = {"k", 1}};
+    sdb_replication_info info = {.size = sizeof info};
+    bool is_done = false;
+
+    shard_sim_begin(&simulation, 1);
+    shard_sim_grow(&simulation, 2);
+    shard_sim_settle(&simulation, add_one_group);
+    const size_t holder = host_replica(simulation.machines[0].shards, 1) ? 0 : 1;
+    const struct group_replica *replica = host_replica(simulation.machines[holder].shards, 1);
+    struct shard_host *sender = simulation.machines[1 - holder].shards;
+
+    sdb__netsim_skew_clock(sender->loop, (int64_t)60 * 1000 * NET_MS);
+    const uint64_t sent_ms = sdb__shard_advance_clock(sender, 0); /* as a commit there does */
+
+    ck_assert_int_eq(sdb__shard_transact(sender, &put, 1, on_loaded, &is_done), SDB_OK);
+    wait_for(&is_done);
+    sdb_replication_stat(sdb_replication_of(replica->db), &info);
+    ck_assert_uint_ge(info.time_ms, sent_ms);
+    shard_sim_end(&simulation);
+    ck_assert_msg(sim_is_sound(&simulation.run), "%s", simulation.run.failure);
+}
+END_TEST
+
 int main(void)
 {
-    static const char *const names[] = {"bank", "repeat", "link", "scale", "expiry"};
+    static const char *const names[] = {"bank", "repeat", "link", "scale", "expiry", "clock"};
     const TTest *const tests[] = {bank_keeps_its_total_under_faults_and_moves,
                                   equal_seeds_give_equal_event_hashes,
                                   transactions_go_on_while_a_link_is_cut,
                                   a_hundred_groups_are_balanced_and_grow_with_few_moves,
-                                  a_queued_renewal_holds_the_groups_clock_and_gets_a_full_lease};
+                                  a_queued_renewal_holds_the_groups_clock_and_gets_a_full_lease,
+                                  a_commit_is_not_earlier_than_one_that_its_sender_knows};
     Suite *suite = suite_create("shard");
 
     suite_add_tcase(suite, shard_map_cases());
