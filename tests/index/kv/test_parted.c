@@ -100,7 +100,7 @@ START_TEST(a_backup_is_rolled_forward_in_its_own_history)
         last = parted + 10;
         commit_many(50);
         OK(sdb_close(db));
-        name[0] = 'c'; /* a copy from where the logs of all histories end */
+        name[0] = 'c'; /* a copy at a commit where each history starts a new log */
         copy_file(KV_PATH, name);
         open_database();
         commit_many(120);

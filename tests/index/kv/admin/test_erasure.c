@@ -267,7 +267,7 @@ START_TEST(recycled_segments_are_erased)
 }
 END_TEST
 
-/* A commit beside the checkpoint keeps it from writing the other superblock as well. */
+/* In runs 2 and 3, a concurrent commit stops the checkpoint from writing the second superblock. */
 START_TEST(either_superblock_opens_the_erased_file)
 {
     static const char zeros[SUPERBLOCK_SIZE];
