@@ -5,6 +5,11 @@
 . "${srcdir:-.}/tests/lib/tap.sh"
 
 export TMPDIR="$work"
+# What --use_existing_db prints on this platform.
+warm=
+if is_configured SDB_PLATFORM_POSIX; then
+    warm="note: without direct I/O, verification warms the kernel's cache"
+fi
 
 bench()
 {
@@ -59,7 +64,8 @@ bench --benchmarks=fillseq,overwrite,readseq,stats --writes=2500 --threads=3 --u
 like "$status:$(counter commits):$err" '0:2500:*fillseq is skipped*' "--writes may exceed --num"
 bench --benchmarks=overwrite,readrandom --duration=1 --threads=2 --use_existing_db \
     --stats_interval_seconds=1
-like "$status:$err" '0:... overwrite: finished*... readrandom: finished*' "--duration, progress"
+like "$status:$err" "0:${warm:+$warm?}... overwrite: finished*... readrandom: finished*" \
+    "--duration, progress"
 
 bench --benchmarks=fillseq,stats --value_size=500 --compression_type=zstd --compression_ratio=1
 large=$(counter file.used.bytes)
@@ -85,7 +91,7 @@ like "$status:$err" '1:*another benchmark is using it' "a database in use is not
 kill $pid
 wait $pid
 bench --benchmarks=readseq --db=db --use_existing_db
-is "$status:$err" 0: "an interrupted run leaves a usable database"
+is "$status:$err" "0:$warm" "an interrupted run leaves a usable database"
 "$sdb" kv put db/sdb_bench-sdb/data/bench.sdb bench 0000000000000002 wrong
 bench --benchmarks=readseq --db=db --use_existing_db
 like "$status:$err" '1:*another program*' "a changed entry is detected"
