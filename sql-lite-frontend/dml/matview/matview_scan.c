@@ -197,7 +197,10 @@ static void match_orders(const struct method_path *path, struct view_path *v)
     }
 }
 
-/* Counts the entries of a range with known operands. Otherwise it leaves v->rows. */
+/*
+ * Counts the entries of a range in the latest commit. It leaves v->rows if an operand is not known,
+ * or if the index or view was dropped after the snapshot of the transaction.
+ */
 static sdb_status count_range(const struct instance *instance, const struct method_path *path,
                               struct view_path *v)
 {
@@ -211,7 +214,7 @@ static sdb_status count_range(const struct instance *instance, const struct meth
                                   &(sdb_range){.lower = &lower, .upper = &upper}, &count);
     if (status == SDB_OK) v->rows = fmin(fmax((double)count, 1), path->table_rows);
     sdb__matview_range_done(&range);
-    return status == SDB_END ? SDB_OK : status;
+    return status == SDB_END || status == SDB_NOTFOUND ? SDB_OK : status;
 }
 
 static sdb_status follow_key(const struct instance *instance, const struct method_path *path,

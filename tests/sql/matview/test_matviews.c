@@ -601,6 +601,20 @@ START_TEST(indexes_are_defined_listed_repaired_and_dropped)
 }
 END_TEST
 
+START_TEST(a_snapshot_searches_what_was_dropped_after_it)
+{
+    static const char *const drops[] = {"DROP INDEX i", "DROP VIEW v", "DROP VIEW v; DROP TABLE t"};
+
+    DO("INSERT INTO t SELECT value, value, -value FROM generate_series(1, 500);"
+       VIEW "v(k, s) AS SELECT k, sum(x) FROM t GROUP BY k; CREATE INDEX i ON v(s);"
+       "CREATE INDEX j ON t(x)");
+    GIVES("BEGIN; SELECT count(*) FROM v", "500");
+    OTHER(drops[_i], "");
+    GIVES("SELECT k FROM v WHERE s > -2; SELECT s FROM v WHERE k > 499;"
+          "SELECT k FROM t WHERE x > -2 AND id < 9; COMMIT", "1;-500;1");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("materialized views");
@@ -638,6 +652,7 @@ int main(void)
     tcase_add_test(cases, an_index_follows_deleted_and_restored_extremes);
     tcase_add_test(cases, a_failing_index_key_is_reported_to_readers);
     tcase_add_test(cases, indexes_are_defined_listed_repaired_and_dropped);
+    tcase_add_loop_test(cases, a_snapshot_searches_what_was_dropped_after_it, 0, 3);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
