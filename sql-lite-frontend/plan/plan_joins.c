@@ -20,6 +20,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "sql-lite-frontend/plan/plan_method.h"
 #include "sql-lite-frontend/plan/plan_sources.h"
 
 enum { ALL_TRIED = 12 }; /* sources */
@@ -43,6 +44,16 @@ static bool is_joined(const struct from *f, unsigned i)
         if ((f->terms[t].needs & ~f->placed) == UINT64_C(1) << i && f->terms[t].needs & f->placed)
             return true;
     return false;
+}
+
+/* Whether the access method of source `i` needs a value from a source that is not placed yet. */
+static bool lacks_argument(const struct from *f, unsigned i)
+{
+    struct choice c;
+
+    if (f->own[i].cost < IMPOSSIBLE_COST) return false;
+    sdb__from_consider(f, i, &c);
+    return c.cost >= IMPOSSIBLE_COST;
 }
 
 static uint64_t find_next(const struct from *f);
@@ -96,7 +107,7 @@ static uint64_t find_next(const struct from *f)
         /* The step of a recursion starts from its new rows. The other sources can be kept. */
         if (!f->placed && f->sources[i]->with && f->sources[i]->with->busy) return UINT64_C(1) << i;
         next |= UINT64_C(1) << i;
-        if (is_joined(f, i)) joined |= UINT64_C(1) << i;
+        if (is_joined(f, i) && !lacks_argument(f, i)) joined |= UINT64_C(1) << i;
         if (fixed) break;
     }
     if (f->count > 2) next = without_products(f, next);

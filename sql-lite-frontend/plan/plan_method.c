@@ -20,9 +20,8 @@
 #include "sql-lite-frontend/plan/plan_sources.h"
 
 enum { OFFERS_MAX = 64, ROWS_DEFAULT = 1000, FUNCTION_NAME_MAX = 64 };
-#define FETCH_COST 10.0      /* of a row that an index finds, as in plan_choose.c */
-#define CALL_COST 10.0       /* of a row in a full scan, which must call what the index serves */
-#define IMPOSSIBLE_COST 1e30 /* any other join order is cheaper */
+#define FETCH_COST 10.0 /* of a row that an index finds, as in plan_choose.c */
+#define CALL_COST 10.0  /* of a row in a full scan, which must call what the index serves */
 
 /* A term or an order as the query has it. */
 struct offer {

@@ -293,6 +293,17 @@ START_TEST(a_pattern_is_found_at_any_place_of_a_long_text)
 }
 END_TEST
 
+START_TEST(a_search_waits_for_a_source_that_no_term_joins)
+{
+    DO("CREATE TABLE t(a, words); INSERT INTO t VALUES (1, '[\"x\", \"y\"]'), (2, '[\"y\"]');"
+       "CREATE VIRTUAL TABLE ft USING fts5(a, body); INSERT INTO ft VALUES (1, 'x'), (3, 'y')");
+    GIVES("SELECT t.a, ft.a FROM t, json_each(words) j, ft WHERE body MATCH j.value AND "
+          "t.a <> ft.a ORDER BY 1", "1|3;2|3");
+    GIVES("SELECT t.a, ft.a FROM t, LATERAL (SELECT max(value) AS w FROM json_each(words)), ft "
+          "WHERE body MATCH w AND t.a <> ft.a ORDER BY 1", "1|3;2|3");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("paths");
@@ -317,6 +328,7 @@ int main(void)
     tcase_add_test(cases, it_fits_a_left_join_only_if_that_has_to_find_a_row);
     tcase_add_test(cases, exists_reads_no_columns_for_its_result);
     tcase_add_test(cases, a_pattern_is_found_at_any_place_of_a_long_text);
+    tcase_add_test(cases, a_search_waits_for_a_source_that_no_term_joins);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
