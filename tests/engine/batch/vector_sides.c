@@ -69,6 +69,7 @@ void create_table(const char *definition, bool is_strict)
 struct digests {
     uint64_t *rows;
     size_t count, capacity;
+    bool ignores_zero_sign;
 };
 
 static int digest_row(void *context, sdb_stmt *stmt)
@@ -79,10 +80,11 @@ static int digest_row(void *context, sdb_stmt *stmt)
     for (unsigned i = 0; i < sdb_stmt_columns(stmt); i++) {
         const sdb_type type = sdb_stmt_type(stmt, i);
         /* Sums may differ in their last bit. The factor moves round numbers away from ties. */
-        const float real = type == SDB_REAL ? (float)(sdb_stmt_real(stmt, i) * (1 + 3.7e-13)) : 0;
+        float real = type == SDB_REAL ? (float)(sdb_stmt_real(stmt, i) * (1 + 3.7e-13)) : 0;
         const sdb_slice bytes =
             type == SDB_REAL ? (sdb_slice){&real, sizeof real} : sdb_stmt_text(stmt, i);
 
+        if (d->ignores_zero_sign && real == 0) real = 0;
         digest = sdb__digest(bytes.size ? bytes.data : "", bytes.size, digest + (uint64_t)type);
     }
     if (sdb__mem_reserve(&sdb__mem_default, (void *)&d->rows, &d->capacity, d->count + 1,
@@ -94,7 +96,9 @@ static int digest_row(void *context, sdb_stmt *stmt)
 
 bool agrees(sdb_sql *typed, const char *text)
 {
-    struct digests got[2] = {{0}, {0}};
+    /* 0.0 and -0.0 are equal, so either is right at a rank that they share. */
+    const struct digests none = {.ignores_zero_sign = strstr(text, "quantile_disc(") != NULL};
+    struct digests got[2] = {none, none};
     bool overflows = false;
     size_t same = 0;
 

@@ -160,7 +160,7 @@ static void compare_view(sdb_sql *connection, unsigned view)
 START_TEST(views_equal_their_queries)
 {
     const unsigned steps = suite_counts(300, 1000, 30000);
-    sdb_sql *other;
+    sdb_sql *other, *indexer = NULL; /* whose open transaction has changed an index */
     unsigned done = 0;
 
     random_state = suite_seed("views_equal_their_queries", 1);
@@ -169,8 +169,15 @@ START_TEST(views_equal_their_queries)
     for (unsigned step = 0; step < steps; step++) {
         sdb_sql *connection = below(3) < 2 ? sql : other;
 
+        if (indexer && !sdb_sql_txn(indexer)) indexer = NULL;
+        /* An autocommit statement would retry for 10 s, and nobody can end that transaction. */
+        if (indexer && !sdb_sql_txn(connection))
+            OK(sdb_sql_exec(connection, "SAVEPOINT s", NULL, NULL));
         done += write_at_random(connection);
-        if (!below(15)) change_index(connection, below(COUNT(queries)), below(2));
+        if (!below(15)) {
+            change_index(connection, below(COUNT(queries)), below(2));
+            if (sdb_sql_txn(connection)) indexer = connection;
+        }
         compare_view(connection, below(COUNT(queries)));
         if (step % 20 == 0) GIVES("PRAGMA quick_check", "ok");
     }

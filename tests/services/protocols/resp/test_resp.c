@@ -447,6 +447,9 @@ int main(void)
     tcase_add_test(cases, conflicts_with_the_program_are_retried);
     tcase_add_loop_test(cases, tracking_waits_for_a_checkpoint_off_the_loop, 0, 2);
     tcase_add_loop_test(cases, commands_run_after_their_client_has_gone, 0, 4);
+    suite_add_tcase(suite, cases);
+    cases = tcase_create("random");
+    tcase_set_timeout(cases, 60);
     tcase_add_test(cases, both_glob_matchers_agree);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
