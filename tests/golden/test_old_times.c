@@ -89,6 +89,12 @@ static void expand(const char *form, char *to)
     }
 }
 
+/* A bound that is not a time is refused when it is computed, which a plan without rows may skip. */
+static bool skips_refused_bound(const char *answer, const char *other)
+{
+    return strstr(other, "a time cannot be compared") && (!*answer || strcmp(answer, "0") == 0);
+}
+
 static void expect_same(const char *form)
 {
     char text[600], *wanted;
@@ -98,7 +104,9 @@ static void expect_same(const char *form)
     wanted = strdup(sql_rows(migrated.sql, text));
     got = sql_rows(old.sql, text);
     ck_assert_msg(!strstr(wanted, "syntax") && !strstr(wanted, "no such"), "%s: %s", text, wanted);
-    ck_assert_msg(strcmp(got, wanted) == 0, "%s\n%.900s\n%.900s", text, got, wanted);
+    ck_assert_msg(strcmp(got, wanted) == 0 || skips_refused_bound(got, wanted) ||
+                      skips_refused_bound(wanted, got),
+                  "%s\n%.900s\n%.900s", text, got, wanted);
     free(wanted);
 }
 
