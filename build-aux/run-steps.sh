@@ -90,7 +90,12 @@ run_step()
     case $1 in
     bootstrap-check) count_logs "$build" list-tests run "$src/bootstrap" check ;;
     warnings) count_one no_warnings ;;
-    tests) count_logs "$build" list-tests run_make check-area SDB_TEST_FULL=1 ;;
+    tests)
+        # At full counts, two processors need over an hour.
+        usual=$step_timeout step_timeout=$((3 * step_timeout))
+        count_logs "$build" list-tests run_make check-area SDB_TEST_FULL=1
+        step_timeout=$usual
+        ;;
     lint | site) count_one run_make "$1" ;;
     suites | suites-sample)
         count_tap run_make "check-$1"
