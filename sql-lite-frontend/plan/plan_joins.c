@@ -85,7 +85,9 @@ static uint64_t without_products(const struct from *f, uint64_t next)
     for (unsigned i = 0; i < f->count; i++)
         if (next >> i & 1 && f->own[i].is_required && makes_product(f, i))
             left &= ~(UINT64_C(1) << i);
-    return left ? left : next;
+    for (unsigned i = 0; i < f->count && left != next; i++)
+        if (left >> i & 1 && !lacks_argument(f, i)) return left;
+    return next;
 }
 
 /* The sources that may come next. */

@@ -295,12 +295,23 @@ END_TEST
 
 START_TEST(a_search_waits_for_a_source_that_no_term_joins)
 {
+    static const char *const firsts[] = {"t", "t, u", "t CROSS JOIN u", "t LEFT JOIN u ON b = t.a"};
+
     DO("CREATE TABLE t(a, words); INSERT INTO t VALUES (1, '[\"x\", \"y\"]'), (2, '[\"y\"]');"
        "CREATE VIRTUAL TABLE ft USING fts5(a, body); INSERT INTO ft VALUES (1, 'x'), (3, 'y')");
     GIVES("SELECT t.a, ft.a FROM t, json_each(words) j, ft WHERE body MATCH j.value AND "
           "t.a <> ft.a ORDER BY 1", "1|3;2|3");
     GIVES("SELECT t.a, ft.a FROM t, LATERAL (SELECT max(value) AS w FROM json_each(words)), ft "
           "WHERE body MATCH w AND t.a <> ft.a ORDER BY 1", "1|3;2|3");
+    DO("CREATE VIRTUAL TABLE fa USING fts5(tag, word); INSERT INTO fa VALUES ('new', 'y');"
+       "CREATE TABLE u(b); INSERT INTO u VALUES (7)");
+    for (size_t i = 0; i < sizeof firsts / sizeof *firsts; i++) {
+        char text[200];
+
+        (void)snprintf(text, sizeof text, "SELECT t.a, ft.a FROM %s, fa, ft WHERE fa MATCH 'new' "
+                       "AND ft MATCH word || ' OR w' || t.a AND t.a <> ft.a ORDER BY 1", firsts[i]);
+        GIVES(text, "1|3;2|3");
+    }
 }
 END_TEST
 
