@@ -38,7 +38,7 @@ file=db/sdb_bench-sdb/data/bench.sdb
 bench --benchmarks=fillseq --value_size=16K
 if is_configured SDB_PLATFORM_POSIX; then
     bench --benchmarks=stats --use_existing_db
-    like "$status:${err?}" '0:*without direct I/O*' "a note says that it warms the kernel's"
+    like "$status:${err?}" '0:*without direct I/O*' "a note says that the kernel's cache is warm"
 elif dd if=$file iflag=nocache count=0 2>/dev/null &&
     dd if=$file iflag=direct count=1 >/dev/null 2>&1 &&
     [ "$(fincore -nbro RES $file 2>/dev/null)" = 0 ]; then

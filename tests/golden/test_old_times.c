@@ -65,8 +65,11 @@ enum { WORD_BYTES = 40 };
 
 #define PICK(list) (list)[below(sizeof(list) / sizeof *(list))]
 
-/* Expands @ (a timestamp), ~ (any bound), # (a number), $ (a table), ^ (an operator), ! (DESC). */
-static void expand(const char *form, char *to)
+/*
+ * Expands @ (a timestamp), ~ (any bound), # (a number), $ (a table), ^ (an operator), ! (DESC).
+ * Returns whether a bound is one of the odd ones, which may not be a time.
+ */
+static bool expand(const char *form, char *to)
 {
     static const char *const fractions[] = {"",   ".0",  ".000",       ".000000000", ".000000001",
                                             ".5", ".50", ".500000000", ".501",       ".05"};
@@ -75,6 +78,7 @@ static void expand(const char *form, char *to)
                                       TEN "+00:00'", TEN ".'", "'2024-05-01T10:00:01'"};
     static const char *const tables[] = {"r", "w", "u"}, *const orders[] = {"", "DESC"};
     static const char *const operators[] = {"=", "=", "IS", "<", "<=", ">", ">="};
+    bool has_odd_bound = false;
 
     for (; *form; form++, to += strlen(to)) {
         const char *word = *form == '$'   ? PICK(tables)
@@ -82,31 +86,34 @@ static void expand(const char *form, char *to)
                            : *form == '!' ? PICK(orders)
                            : *form == '~' && !below(4) ? PICK(odd) : NULL;
 
+        has_odd_bound |= *form == '~' && word;
         if (word) (void)snprintf(to, WORD_BYTES, "%s", word);
         else if (*form == '#') (void)snprintf(to, WORD_BYTES, "%u", below(5));
         else if (*form != '@' && *form != '~') (void)snprintf(to, WORD_BYTES, "%c", *form);
         else (void)snprintf(to, WORD_BYTES, "'2024-05-01 10:00:0%u%s'", below(3), PICK(fractions));
     }
+    return has_odd_bound;
 }
 
 /* A bound that is not a time is refused when it is computed, which a plan without rows may skip. */
-static bool skips_refused_bound(const char *answer, const char *other)
+static bool skips_refused_bound(const char *text, const char *answer, const char *other)
 {
-    return strstr(other, "a time cannot be compared") && (!*answer || strcmp(answer, "0") == 0);
+    return strstr(text, "SELECT") == text && strstr(other, "a time cannot be compared") &&
+           strcmp(answer, strstr(text, "SELECT count(*)") == text ? "0" : "") == 0;
 }
 
 static void expect_same(const char *form)
 {
     char text[600], *wanted;
+    const bool has_odd_bound = expand(form, text);
     const char *got;
 
-    expand(form, text);
     wanted = strdup(sql_rows(migrated.sql, text));
     got = sql_rows(old.sql, text);
     ck_assert_msg(!strstr(wanted, "syntax") && !strstr(wanted, "no such"), "%s: %s", text, wanted);
-    ck_assert_msg(strcmp(got, wanted) == 0 || skips_refused_bound(got, wanted) ||
-                      skips_refused_bound(wanted, got),
-                  "%s\n%.900s\n%.900s", text, got, wanted);
+    if (!has_odd_bound ||
+        !(skips_refused_bound(text, got, wanted) || skips_refused_bound(text, wanted, got)))
+        ck_assert_msg(strcmp(got, wanted) == 0, "%s\n%.900s\n%.900s", text, got, wanted);
     free(wanted);
 }
 

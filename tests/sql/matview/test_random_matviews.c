@@ -157,26 +157,33 @@ static void compare_view(sdb_sql *connection, unsigned view)
     free(rows[1]);
 }
 
+/* An autocommit statement retries for 10 s if it meets another transaction's schema change. */
+static void leave_autocommit(sdb_sql *connection)
+{
+    if (!sdb_sql_txn(connection)) OK(sdb_sql_exec(connection, "SAVEPOINT s", NULL, NULL));
+}
+
 START_TEST(views_equal_their_queries)
 {
     const unsigned steps = suite_counts(300, 1000, 30000);
-    sdb_sql *other, *indexer = NULL; /* whose open transaction has changed an index */
+    sdb_sql *other;
+    bool has_changed_index[2] = {false, false}; /* in the open transaction of `sql`, of `other` */
     unsigned done = 0;
 
     random_state = suite_seed("views_equal_their_queries", 1);
     create_views();
     OK(sdb_sql_open(db, NULL, &other));
     for (unsigned step = 0; step < steps; step++) {
-        sdb_sql *connection = below(3) < 2 ? sql : other;
+        const bool is_other = below(3) == 2;
+        sdb_sql *connection = is_other ? other : sql;
 
-        if (indexer && !sdb_sql_txn(indexer)) indexer = NULL;
-        /* An autocommit statement would retry for 10 s, and nobody can end that transaction. */
-        if (indexer && !sdb_sql_txn(connection))
-            OK(sdb_sql_exec(connection, "SAVEPOINT s", NULL, NULL));
+        if (has_changed_index[!is_other]) leave_autocommit(connection);
         done += write_at_random(connection);
+        if (!sdb_sql_txn(connection)) has_changed_index[is_other] = false;
         if (!below(15)) {
+            if (has_changed_index[!is_other]) leave_autocommit(connection);
             change_index(connection, below(COUNT(queries)), below(2));
-            if (sdb_sql_txn(connection)) indexer = connection;
+            has_changed_index[is_other] = sdb_sql_txn(connection) != NULL;
         }
         compare_view(connection, below(COUNT(queries)));
         if (step % 20 == 0) GIVES("PRAGMA quick_check", "ok");
