@@ -31,7 +31,7 @@ static sdb_status ask_about_operation(struct s3api_request *r, const char *actio
     const unsigned flags = r->operation->flags;
     const char *acl = s3_header(r, "x-amz-acl"), *tags = s3_header(r, "x-amz-tagging");
     const char *version = s3_query(r, "versionId"), *needed[3] = {action};
-    struct s3_question question = {.name = {r->name.bucket, r->name.key}};
+    struct s3_question question = {.name = {.bucket = r->name.bucket, .key = r->name.key}};
 
     if (flags & S3_SETS_ATTRIBUTES && acl && !s3_equals(acl, "private")) needed[1] = "PutObjectAcl";
     if (flags & S3_SETS_ATTRIBUTES && tags && *tags) needed[2] = "PutObjectTagging";

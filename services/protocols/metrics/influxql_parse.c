@@ -189,7 +189,8 @@ static struct iql_value iql_numeral(const void *text, size_t size)
 {
     struct value v;
 
-    if (sdb__numeral_read(text, size, &v) != NUMERAL_WHOLE) return (struct iql_value){IQL_NULL};
+    if (sdb__numeral_read(text, size, &v) != NUMERAL_WHOLE)
+        return (struct iql_value){.type = IQL_NULL};
     return v.type == VALUE_INT ? (struct iql_value){IQL_INTEGER, .integer = v.i}
                                : (struct iql_value){IQL_FLOAT, .real = v.r};
 }
@@ -246,7 +247,7 @@ static struct iql_value iql_parameter(struct iql_parser *p)
                                       .text = {text, sdb__json_unescape(steps.value, text)}};
     }
     iql_fail(p, SDB_INVALID, "missing parameter: %.60s must be a string, number or boolean", name);
-    return (struct iql_value){IQL_NULL};
+    return (struct iql_value){.type = IQL_NULL};
 }
 
 /* ---- expressions -------------------------------------------------------------------------- */

@@ -310,7 +310,7 @@ sdb_status sdb__iql_scan_next(struct iql_query *q)
 struct iql_value sdb__iql_column(const struct iql_query *q, int column)
 {
     const struct iql_column *c = column >= 0 ? &q->scan.measurement->columns[column] : NULL;
-    struct iql_value v = {IQL_NULL};
+    struct iql_value v = {.type = IQL_NULL};
     sdb_stmt *row = q->scan.stmt;
 
     assert(!c || c->place > 0);
@@ -397,7 +397,7 @@ static struct iql_value calculate(enum iql_kind kind, struct iql_value a, struct
 sdb_status sdb__iql_evaluate(struct iql_query *q, struct iql_expr *x, const struct iql_value *calls,
                              struct iql_value *out)
 {
-    struct iql_value left = {IQL_NULL}, right = {IQL_NULL};
+    struct iql_value left = {.type = IQL_NULL}, right = {.type = IQL_NULL};
 
     *out = x->kind == IQL_NAME            ? sdb__iql_column(q, x->column)
            : x->kind == IQL_CALL && calls ? calls[x->column] : x->value;
@@ -421,7 +421,7 @@ static sdb_status evaluate_operand(struct iql_query *q, struct iql_expr *x, stru
 
 static sdb_status test_condition(struct iql_query *q, struct iql_expr *x, bool *out_passes)
 {
-    struct iql_value left = {IQL_NULL}, right = {IQL_NULL};
+    struct iql_value left = {.type = IQL_NULL}, right = {.type = IQL_NULL};
     int order;
 
     if (x->kind == IQL_OR || x->kind == IQL_AND) {

@@ -387,7 +387,7 @@ static struct iql_value fill_call(const struct iql_selection *s, const struct iq
     if (statement->fill == IQL_FILL_NULL && statement->interval && a->call->function == IQL_COUNT &&
         a->call->left->column >= 0)
         return (struct iql_value){IQL_INTEGER, .integer = 0};
-    return (struct iql_value){IQL_NULL};
+    return (struct iql_value){.type = IQL_NULL};
 }
 
 /* Without buckets, a single selector has the time of its point. */
