@@ -461,8 +461,8 @@ static const char *const earlier_values[] = {
     "SELECT n FROM v WHERE v.id = t.id - 1",
     "WITH w AS NOT MATERIALIZED (SELECT * FROM t) SELECT n FROM w WHERE w.id = t.id - 1",
     "SELECT g - 1 FROM t AS o WHERE o.id = t.id - 1",
-    "SELECT value FROM t AS o JOIN (SELECT value, value AS n FROM generate_series(1, 9)) USING (n) "
-    "WHERE o.id = t.id - 1",
+    ("SELECT value FROM t AS o JOIN (SELECT value, value AS n FROM generate_series(1, 9)) "
+     "USING (n) WHERE o.id = t.id - 1"),
 };
 
 START_TEST(sqlite_order_sees_a_changed_column_however_it_is_read)

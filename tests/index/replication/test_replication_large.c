@@ -155,7 +155,7 @@ START_TEST(reads_do_not_wait_in_any_role)
 {
     static const sdb_replication_role roles[] = {SDB_ROLE_LEADER, SDB_ROLE_FOLLOWER,
                                                  SDB_ROLE_PRIMARY};
-    const enum variant variant = _i % VARIANTS;
+    const enum variant variant = (enum variant)(_i % VARIANTS);
 
     open_scene(roles[_i / VARIANTS], variant);
     start_large_commit();
@@ -171,7 +171,7 @@ END_TEST
 
 START_TEST(an_apply_that_fails_before_it_is_logged_can_be_repeated)
 {
-    open_scene(SDB_ROLE_FOLLOWER, _i);
+    open_scene(SDB_ROLE_FOLLOWER, (enum variant)_i);
     prepare_follower();
     scene.lacks_memory = true;
     IS(apply_last_entry(), SDB_NOMEM);
@@ -183,7 +183,7 @@ END_TEST
 
 START_TEST(a_later_failure_disables_the_handle_and_loses_nothing)
 {
-    open_scene(SDB_ROLE_FOLLOWER, _i);
+    open_scene(SDB_ROLE_FOLLOWER, (enum variant)_i);
     start_large_commit();
     slow.lacks_memory = true;
     ck_assert_int_eq(pthread_join(scene.thread, NULL), 0);

@@ -86,7 +86,7 @@ START_TEST(a_renewal_that_waits_for_another_handle_wins_a_full_lease)
 {
     bool locks_first = _i % 2;
 
-    grant_lease(_i / 2);
+    grant_lease((enum roles)(_i / 2));
     OK(sdb_share_lock(rival, 0));
     ck_assert_int_eq(pthread_create(&helper, NULL, renew_patiently, &locks_first), 0);
     while (!sdb__writing_member(rival)->board->lock.is_wanted) sdb__clock_sleep_ns(POLL_NS);

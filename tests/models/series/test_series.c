@@ -329,8 +329,8 @@ START_TEST(counters_of_several_series_are_added)
                "SELECT * FROM (" SAMPLES " WHERE usage >= 105 LIMIT 9))",
         "WITH w AS MATERIALIZED (" SAMPLES ") " GROWTH "w",
         "WITH w AS (" SAMPLES ") " GROWTH "w WHERE time >= (SELECT min(time) FROM w)",
-        "SELECT DISTINCT increase(usage, time) OVER (), round(rate(usage, time) OVER (), 2) "
-        "FROM cpu"};
+        ("SELECT DISTINCT increase(usage, time) OVER (), round(rate(usage, time) OVER (), 2) "
+         "FROM cpu")};
 
     /* b follows a, and c overlaps both. */
     RUN(CPU "; CREATE VIRTUAL TABLE r USING series_rollup(cpu, '1m');"

@@ -164,8 +164,8 @@ START_TEST(a_migration_repeats_no_side_effect)
 {
     static const char *const writes[] = {
         "INSERT INTO other VALUES (9)", "INSERT INTO other VALUES (8 + effect())",
-        "MERGE INTO clash USING (SELECT 8 + effect() AS a) ON false "
-        "WHEN NOT MATCHED THEN INSERT (x) VALUES (a)"};
+        ("MERGE INTO clash USING (SELECT 8 + effect() AS a) ON false "
+         "WHEN NOT MATCHED THEN INSERT (x) VALUES (a)")};
 
     DO("CREATE TABLE other(a); CREATE TRIGGER copy AFTER INSERT ON other "
        "BEGIN INSERT INTO clash(x) VALUES (new.a); END");

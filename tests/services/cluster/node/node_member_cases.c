@@ -148,16 +148,16 @@ static void accept_and_count(void *count, struct net_stream *stream)
 START_TEST(a_join_ends_only_if_the_seed_keeps_closing_without_an_answer)
 {
     const bool keeps_closing = _i;
-    unsigned count = 0;
+    struct { unsigned count; } accepted = {0}; /* clang warns of a loop on a plain variable */
     const struct net_listen_options options = {hosts[0].address, .accepted = accept_and_count,
-                                               .context = &count};
+                                               .context = &accepted.count};
     struct net_listener *listener;
     struct net_loop *loop;
 
     OK(sdb__netsim_add_host(network, NULL, &hosts[0].address, &loop));
     OK(sdb__listener_open(loop, &options, &listener));
     host_join(&hosts[1], &hosts[0]);
-    RUN_UNTIL(count == 2);
+    RUN_UNTIL(accepted.count == 2);
     if (keeps_closing) expect_failure(&hosts[1], NODE_FAILED, "without an answer");
     sdb__loop_free(loop);
     if (keeps_closing) return;

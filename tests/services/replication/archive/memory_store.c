@@ -181,7 +181,8 @@ void memory_client_init(struct memory_client *client, struct memory_bucket *buck
                                                 .abort_uploads = abort_uploads};
 
     *client = (struct memory_client){
-        .store = {&ops, &sdb__mem_default, "s3://test/db"}, .bucket = bucket, .puts_left = -1};
+        .store = {.ops = &ops, .allocator = &sdb__mem_default, .url = "s3://test/db"},
+        .bucket = bucket, .puts_left = -1};
 }
 
 void memory_bucket_clear(struct memory_bucket *bucket)

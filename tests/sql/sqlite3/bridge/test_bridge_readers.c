@@ -104,8 +104,8 @@ static const char schema[] =
     "CREATE VIEW v AS SELECT n, upper(s) AS s FROM t; CREATE VIEW counts AS SELECT changes();";
 
 static const char *const model_schemas[] = {
-    "CREATE VIRTUAL TABLE words USING fts5(s, content = v, content_rowid = n);"
-    "INSERT INTO words(words) VALUES ('rebuild')",
+    ("CREATE VIRTUAL TABLE words USING fts5(s, content = v, content_rowid = n);"
+     "INSERT INTO words(words) VALUES ('rebuild')"),
     "CREATE VIRTUAL TABLE docs USING collection; INSERT INTO docs(doc) VALUES ('{\"_id\":1}')",
     "CREATE VIRTUAL TABLE graph USING graph; SELECT * FROM cypher('CREATE (:A)')",
     "SELECT queue_create('q')"};

@@ -168,8 +168,8 @@ static int cancel_once(void *calls)
 
 START_TEST(a_cancelled_wait_changes_nothing_and_keeps_no_lock)
 {
-    const enum obstacle obstacle = _i / WAYS;
-    const enum way way = _i % WAYS;
+    const enum obstacle obstacle = (enum obstacle)(_i / WAYS);
+    const enum way way = (enum way)(_i % WAYS);
     const bool waits = obstacle != LONG_TURN || (way != CONCURRENT && way != CALL);
     struct waiter helper = {0};
     int calls = 0;
