@@ -44,8 +44,10 @@ for name in brotli curl expat geos gumbo isal javascript libedit lua maxminddb n
     set -- "$@" --with-$name
 done
 headers='-idirafter /usr/include -idirafter /usr/include/x86_64-linux-gnu'
+# libbsd comes after glibc, because it has its own getentropy, which needs libmd.
+libedit='-ledit -ltinfo -lpthread -lc -lbsd'
 "$top/configure" --disable-shared --disable-tests "$@" \
     CC="gcc --sysroot=$sysroot -B$sysroot/usr/lib64" \
     CPPFLAGS="-isystem $target/include $headers" LDFLAGS="-L$target/lib -L$sysroot/usr/lib64" \
-    LIBEDIT_LIBS='-ledit -ltinfo -lbsd' LUA_LIBS='-llua5.1 -Wl,--export-dynamic-symbol=lua*' \
+    LIBEDIT_LIBS="$libedit" LUA_LIBS='-llua5.1 -Wl,--export-dynamic-symbol=lua*' \
     ac_cv_lib_rados_rados_create2=yes ac_cv_lib_snappy_snappy_uncompress=yes
