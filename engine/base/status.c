@@ -4,8 +4,10 @@
  *
  * Idea: one buffer a thread holds the sentence of its last failure, so that a failing call needs no
  * memory and no argument to explain itself.
+ * Failures inside ASIDE go to a second buffer, which is current until the outermost ASIDE ends.
+ * Such a failure can make a handle or a log unusable, which then keeps its message as the cause.
  * Invariants: I1 the buffer is always terminated. I2 recording a sentence leaves errno alone.
- * Costs: 512 bytes a thread that ever failed; nothing on the path of success.
+ * Costs: 1 KiB a thread that ever failed; nothing on the path of success.
  */
 #include "engine/base/status.h"
 
@@ -16,9 +18,26 @@
 
 #include "engine/base/c_locale.h"
 
-static _Thread_local char message[512];
-static _Thread_local int system_error;
-static _Thread_local bool is_aside;
+struct failure {
+    char message[512];
+    int system_error;
+};
+
+static _Thread_local struct failure reported, set_aside;
+static _Thread_local bool is_aside, has_failed_aside;
+
+static const struct failure *last_failure(void)
+{
+    return has_failed_aside ? &set_aside : &reported;
+}
+
+static struct failure *writable_failure(void)
+{
+    if (!is_aside) return &reported;
+    if (!has_failed_aside) set_aside = reported;
+    has_failed_aside = true;
+    return &set_aside;
+}
 
 const char *sdb_status_name(sdb_status status)
 {
@@ -46,12 +65,12 @@ const char *sdb_status_text(sdb_status status)
 
 const char *sdb_errmsg(void)
 {
-    return message;
+    return last_failure()->message;
 }
 
 int sdb_errno(void)
 {
-    return system_error;
+    return last_failure()->system_error;
 }
 
 bool sdb__status_aside(bool aside)
@@ -59,43 +78,44 @@ bool sdb__status_aside(bool aside)
     bool before = is_aside;
 
     is_aside = aside;
+    if (!aside) has_failed_aside = false;
     return before;
 }
 
 sdb_status sdb__status_fail(sdb_status status, const char *format, ...)
 {
     int saved = errno;
+    struct failure *f = writable_failure();
     va_list arguments;
 
-    if (is_aside) return status;
     va_start(arguments, format);
-    (void)c_vsnprintf(message, sizeof message, format, arguments);
+    (void)c_vsnprintf(f->message, sizeof f->message, format, arguments);
     va_end(arguments);
-    system_error = 0;
+    f->system_error = 0;
     errno = saved;
     return status;
 }
 
 sdb_status sdb__status_system(int error, sdb_status status)
 {
-    if (!is_aside) system_error = error;
+    writable_failure()->system_error = error;
     return status;
 }
 
 sdb_status sdb__status_add(sdb_status status, const char *format, ...)
 {
     int saved = errno;
-    char before[sizeof message];
+    struct failure *f = writable_failure();
+    char before[sizeof f->message];
     va_list arguments;
     int length;
 
-    if (is_aside) return status;
-    memcpy(before, message, sizeof before);
+    memcpy(before, f->message, sizeof before);
     va_start(arguments, format);
-    length = c_vsnprintf(message, sizeof message, format, arguments);
+    length = c_vsnprintf(f->message, sizeof f->message, format, arguments);
     va_end(arguments);
-    if (length >= 0 && (size_t)length < sizeof message)
-        (void)snprintf(message + length, sizeof message - (size_t)length, ": %s", before);
+    if (length >= 0 && (size_t)length < sizeof f->message)
+        (void)snprintf(f->message + length, sizeof f->message - (size_t)length, ": %s", before);
     errno = saved;
     return status;
 }

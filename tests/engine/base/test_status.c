@@ -87,6 +87,20 @@ START_TEST(what_fails_aside_says_nothing)
 }
 END_TEST
 
+START_TEST(a_failure_aside_can_be_read_until_the_aside_ends)
+{
+    (void)sdb__status_system(ENOENT, FAIL(SDB_NOTFOUND, "earlier"));
+    (void)sdb__status_aside(true);
+    ck_assert_str_eq(sdb_errmsg(), "earlier");
+    (void)sdb__status_add(sdb__status_system(EIO, FAIL(SDB_IO, "cannot sync")), "a.sdb");
+    ck_assert_str_eq(sdb_errmsg(), "a.sdb: cannot sync");
+    ck_assert_int_eq(sdb_errno(), EIO);
+    (void)sdb__status_aside(false);
+    ck_assert_str_eq(sdb_errmsg(), "earlier");
+    ck_assert_int_eq(sdb_errno(), ENOENT);
+}
+END_TEST
+
 START_TEST(add_puts_the_place_in_front)
 {
     (void)FAIL(SDB_IO, "write failed");
@@ -161,6 +175,7 @@ int main(void)
     tcase_add_test(sentence, no_failure_yet_is_an_empty_sentence);
     tcase_add_test(sentence, fail_keeps_sentence_status_and_errno);
     tcase_add_test(sentence, what_fails_aside_says_nothing);
+    tcase_add_test(sentence, a_failure_aside_can_be_read_until_the_aside_ends);
     tcase_add_test(sentence, add_puts_the_place_in_front);
     tcase_add_test(sentence, long_sentences_are_cut_and_ended);
     tcase_add_test(sentence, each_thread_has_its_own_sentence);

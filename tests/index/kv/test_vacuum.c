@@ -5,6 +5,7 @@
  */
 #include "tests/index/kv/kv_fixture.h"
 
+#include <errno.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -12,6 +13,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "engine/base/status.h"
 #include "engine/io/simulated.h"
 #include "engine/pager/pool.h"
 #include "engine/platform/os.h"
@@ -398,6 +400,32 @@ static sdb_db *open_loose(struct io *io)
     return db;
 }
 
+/* After sdb_checkpoint, each later checkpoint ends with a write whose failure is not returned. */
+START_TEST(an_unusable_handle_names_the_failure_that_caused_it)
+{
+    unsigned unusable = 0;
+    bool has_failed = true;
+
+    for (uint64_t step = 1; has_failed; step++) {
+        struct io *io = kv_disk(step);
+        sdb_db *db = open_loose(io);
+
+        (void)FAIL(SDB_INVALID, "an earlier failure");
+        sdb__sim_power_off_at(io, sdb__sim_steps(io) + step);
+        (void)!sdb_vacuum(db, 0, NULL, NULL);
+        has_failed = sdb__sim_is_off(io);
+        if (sdb__db_alive(db) != SDB_OK) {
+            ck_assert_msg(strstr(sdb_errmsg(), strerror(EIO)), "%s", sdb_errmsg());
+            ck_assert_int_eq(sdb_errno(), EIO);
+            unusable++;
+        }
+        (void)!sdb_close(db);
+        sdb__io_free(io);
+    }
+    ck_assert_uint_gt(unusable, 0);
+}
+END_TEST
+
 START_TEST(power_may_fail_at_any_step)
 {
     sdb_options options = kv_options(4096);
@@ -658,6 +686,7 @@ int main(void)
         tcase_add_loop_test(cases, file_is_hardly_larger_than_what_is_in_it, 0, 3);
     tcase_add_test(cases, a_large_value_at_the_end_is_moved_too);
     tcase_add_test(cases, old_snapshots_read_what_they_saw);
+    tcase_add_test(cases, an_unusable_handle_names_the_failure_that_caused_it);
     tcase_add_test(cases, power_may_fail_at_any_step);
     tcase_add_test(cases, moved_things_wait_for_the_checkpoint);
     tcase_add_test(cases, damaged_large_value_is_not_moved);
