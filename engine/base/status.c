@@ -4,13 +4,14 @@
  *
  * Idea: one buffer a thread holds the sentence of its last failure, so that a failing call needs no
  * memory and no argument to explain itself.
- * Failures inside ASIDE go to a second buffer, which is current until the outermost ASIDE ends.
+ * Failures inside ASIDE go to a second buffer, which is current until that ASIDE ends.
  * Such a failure can make a handle or a log unusable, which then keeps its message as the cause.
  * Invariants: I1 the buffer is always terminated. I2 recording a sentence leaves errno alone.
  * Costs: 1 KiB a thread that ever failed; nothing on the path of success.
  */
 #include "engine/base/status.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -24,19 +25,23 @@ struct failure {
 };
 
 static _Thread_local struct failure reported, set_aside;
-static _Thread_local bool is_aside, has_failed_aside;
+static _Thread_local unsigned aside_depth;
+static _Thread_local unsigned set_aside_depth; /* the ASIDE that set_aside belongs to, or 0 */
 
 static const struct failure *last_failure(void)
 {
-    return has_failed_aside ? &set_aside : &reported;
+    return set_aside_depth ? &set_aside : &reported;
 }
 
+/* The buffer for a failure, or NULL if that holds the failure of an enclosing ASIDE. */
 static struct failure *writable_failure(void)
 {
-    if (!is_aside) return &reported;
-    if (!has_failed_aside) set_aside = reported;
-    has_failed_aside = true;
-    return &set_aside;
+    if (aside_depth == 0) return &reported;
+    if (set_aside_depth == 0) {
+        set_aside = reported;
+        set_aside_depth = aside_depth;
+    }
+    return set_aside_depth == aside_depth ? &set_aside : NULL;
 }
 
 const char *sdb_status_name(sdb_status status)
@@ -73,13 +78,16 @@ int sdb_errno(void)
     return last_failure()->system_error;
 }
 
-bool sdb__status_aside(bool aside)
+void sdb__status_aside_begin(void)
 {
-    bool before = is_aside;
+    aside_depth++;
+}
 
-    is_aside = aside;
-    if (!aside) has_failed_aside = false;
-    return before;
+void sdb__status_aside_end(void)
+{
+    assert(aside_depth > 0);
+    if (set_aside_depth == aside_depth) set_aside_depth = 0;
+    aside_depth--;
 }
 
 sdb_status sdb__status_fail(sdb_status status, const char *format, ...)
@@ -88,6 +96,7 @@ sdb_status sdb__status_fail(sdb_status status, const char *format, ...)
     struct failure *f = writable_failure();
     va_list arguments;
 
+    if (!f) return status;
     va_start(arguments, format);
     (void)c_vsnprintf(f->message, sizeof f->message, format, arguments);
     va_end(arguments);
@@ -98,7 +107,9 @@ sdb_status sdb__status_fail(sdb_status status, const char *format, ...)
 
 sdb_status sdb__status_system(int error, sdb_status status)
 {
-    writable_failure()->system_error = error;
+    struct failure *f = writable_failure();
+
+    if (f) f->system_error = error;
     return status;
 }
 
@@ -110,6 +121,7 @@ sdb_status sdb__status_add(sdb_status status, const char *format, ...)
     va_list arguments;
     int length;
 
+    if (!f) return status;
     memcpy(before, f->message, sizeof before);
     va_start(arguments, format);
     length = c_vsnprintf(f->message, sizeof f->message, format, arguments);

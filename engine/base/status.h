@@ -31,13 +31,18 @@
  */
 #define ASIDE(call)                                                                                \
     do {                                                                                           \
-        bool aside_ = sdb__status_aside(true);                                                     \
+        sdb__status_aside_begin();                                                                 \
         (void)!(call);                                                                             \
-        (void)sdb__status_aside(aside_);                                                           \
+        sdb__status_aside_end();                                                                   \
     } while (0)
 
-/* Whether this thread records sentences no longer; returns whether it did not before. See ASIDE. */
-bool sdb__status_aside(bool aside);
+/*
+ * The two halves of ASIDE, which may nest. A failure between them can be read until the end, which
+ * restores the message and errno of the beginning. If an enclosing ASIDE has recorded a failure,
+ * that stays, and the inner one is not recorded.
+ */
+void sdb__status_aside_begin(void);
+void sdb__status_aside_end(void);
 
 /* Records the sentence (cut at 511 bytes) for this thread, returns `status`. Keeps errno. */
 sdb_status sdb__status_fail(sdb_status status, const char *format, ...)

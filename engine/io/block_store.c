@@ -77,11 +77,10 @@ int sdb__block_store_get(const struct block_store *store, uint64_t offset, uint8
 
 static bool open_file(struct block_store *store)
 {
-    const bool was_aside = sdb__status_aside(true);
-
+    sdb__status_aside_begin();
     if (sdb__io_new(SDB_BACKEND_POSIX, store->memory.allocator, &store->io) == SDB_OK)
         (void)sdb__io_open_temporary(store->io, &store->file);
-    (void)sdb__status_aside(was_aside);
+    sdb__status_aside_end();
     return store->file != NULL;
 }
 

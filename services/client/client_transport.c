@@ -78,10 +78,8 @@ sdb_status sdb_client_open(const char *url, const sdb_client_options *options,
 
 void sdb_client_close(sdb_client *client)
 {
-    bool was_aside;
-
     if (!client) return;
-    was_aside = sdb__status_aside(true);
+    sdb__status_aside_begin();
     sdb__http_client_free(client->http);
     sdb__loop_free(client->loop);
     sdb__tls_free(client->tls);
@@ -91,7 +89,7 @@ void sdb_client_close(sdb_client *client)
     sdb__mem_free(&sdb__mem_default, client->authorization);
     sdb__mem_free(&sdb__mem_default, client->fence);
     sdb__mem_free(&sdb__mem_default, client);
-    (void)sdb__status_aside(was_aside);
+    sdb__status_aside_end();
 }
 
 sdb_status sdb_client_set_fence(sdb_client *client, const char *fence, int is_external)

@@ -177,10 +177,9 @@ sdb_status sdb__server_open(sdb_db *db, const sdb_server_options *options,
     if (status == SDB_OK) {
         *out_server = &whole->server;
     } else {
-        const bool was_aside = sdb__status_aside(true);
-
+        sdb__status_aside_begin();
         sdb_server_close(&whole->server);
-        (void)sdb__status_aside(was_aside);
+        sdb__status_aside_end();
     }
     return status;
 }

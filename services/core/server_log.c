@@ -127,17 +127,16 @@ void sdb__log(sdb_server *server, enum log_level level, const char *message,
               const struct log_field *fields)
 {
     struct logger *logger = &server->parts->logger;
-    bool was_aside;
 
     if (!server->parts->options.log || !logger->limiter || level > logger->level) return;
-    was_aside = sdb__status_aside(true);
+    sdb__status_aside_begin();
     (void)pthread_mutex_lock(&logger->lock);
     if (level > LEVEL_WARN || sdb_limiter_take(logger->limiter, 1, sdb_clock_ns(), NULL))
         emit(server, level, message, fields);
     else
         logger->dropped_lines++;
     (void)pthread_mutex_unlock(&logger->lock);
-    (void)sdb__status_aside(was_aside);
+    sdb__status_aside_end();
 }
 
 void sdb_server_log_error(sdb_server *server, const char *message, const char *error)

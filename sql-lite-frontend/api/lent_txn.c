@@ -47,10 +47,9 @@ static bool abort_lent_txn(void *context)
     struct sdb_sql *sql = context;
 
     if (sql->running) return false;
-    const bool was_aside = sdb__status_aside(true);
-
+    sdb__status_aside_begin();
     sdb__session_rollback(sql);
-    (void)sdb__status_aside(was_aside);
+    sdb__status_aside_end();
     return true;
 }
 

@@ -323,12 +323,10 @@ static void end(struct sdb_sql *sql)
 
 void sdb__session_tell_rollback(const struct sdb_sql *sql)
 {
-    bool aside;
-
     if (!sql->hooks.rollback) return;
-    aside = sdb__status_aside(true); /* what went wrong before is still to be told */
+    sdb__status_aside_begin(); /* what went wrong before is still to be told */
     sql->hooks.rollback(sql->hooks.rollback_context);
-    (void)sdb__status_aside(aside);
+    sdb__status_aside_end();
 }
 
 void sdb__session_rollback(struct sdb_sql *sql)
@@ -366,10 +364,9 @@ static sdb_status commit(struct sdb_sql *sql, const char *id)
     status = sdb__methods_sync(sql);
     if (status == SDB_OK) status = sdb__session_may_commit(sql, sql->txns);
     if (status != SDB_OK) {
-        bool aside = sdb__status_aside(true);
-
+        sdb__status_aside_begin();
         sdb__session_rollback(sql);
-        (void)sdb__status_aside(aside);
+        sdb__status_aside_end();
         return status;
     }
     keep_rows(sql);

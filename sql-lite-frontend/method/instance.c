@@ -157,16 +157,14 @@ static void free_opened(struct sdb_sql *sql, struct opened *o)
 void sdb__instances_collect(struct sdb_sql *sql)
 {
     for (struct opened *o = sql->methods.instances; o;) {
-        bool aside;
-
         if (!o->is_retired || o->users || o->busy || o->instance.txn) {
             o = o->next;
             continue;
         }
         o->users++;
-        aside = sdb__status_aside(true);
+        sdb__status_aside_begin();
         o->instance.method->close(&o->instance);
-        (void)sdb__status_aside(aside);
+        sdb__status_aside_end();
         free_opened(sql, o);
         o = sql->methods.instances;
     }

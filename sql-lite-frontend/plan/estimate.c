@@ -155,14 +155,13 @@ double sdb__estimate_alike(struct planner *planner, const struct table *table,
 {
     struct part *parts = index ? index->parts : table->key, *last = &parts[count - 1];
     double rows = (double)table->rows;
-    bool aside;
 
     (void)planner;
     if (last->alike > 0 && rows < 4 * last->alike_of && 4 * rows > last->alike_of)
         return last->alike;
-    aside = sdb__status_aside(true);
+    sdb__status_aside_begin();
     last->alike = look(table, index ? index->keyspace : table->keyspace, parts, count);
-    (void)sdb__status_aside(aside);
+    sdb__status_aside_end();
     if (last->alike < 1) last->alike = 1;
     last->alike_of = rows + 1;
     return last->alike;

@@ -356,11 +356,11 @@ enum nocase_finding { NOCASE_UNREAD, NOCASE_ABSENT, NOCASE_POSSIBLE };
 static bool may_find_in_keyspace(struct key_check *c, const struct schema *schema,
                                  sdb_keyspace *keyspace, key_visit_fn visit)
 {
-    const bool aside = sdb__status_aside(true);
     const int database = c->table->database;
     bool is_found = true;
     uint64_t version;
 
+    sdb__status_aside_begin();
     if (init_key_check(c, schema->sql) == SDB_OK &&
         sdb_txn_begin(c->db, SDB_TXN_READ, &c->txn) == SDB_OK) {
         if (sdb__schema_version(c->db, c->txn, &version) == SDB_OK &&
@@ -370,7 +370,7 @@ static bool may_find_in_keyspace(struct key_check *c, const struct schema *schem
         sdb_txn_abort(c->txn);
     }
     end_key_check(c);
-    (void)sdb__status_aside(aside);
+    sdb__status_aside_end();
     return is_found;
 }
 

@@ -323,12 +323,12 @@ const struct fact *sdb__catalog_view(struct parse *p, const struct schema *schem
     struct parse own = {.arena = p->arena};
     struct resolver r = {.p = &own, .schema = schema};
     struct source *source = sdb__parse_alloc(p, sizeof *source);
-    bool aside = sdb__status_aside(true);
 
+    sdb__status_aside_begin();
     source->schema = view->schema;
     source->name = view->name;
     (void)sdb__resolve_table(&r, source, NULL);
-    (void)sdb__status_aside(aside);
+    sdb__status_aside_end();
     if (own.status == SDB_NOMEM) p->status = SDB_NOMEM;
     *out_count = own.status == SDB_OK ? source->column_count : 0;
     return source->columns;

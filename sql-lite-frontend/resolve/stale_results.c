@@ -21,20 +21,20 @@ static void resolve_copy(struct resolver *r, struct select *over, const struct e
 static bool expressions_resolve(const struct schema *schema, const struct table *table,
                                 const struct index *index)
 {
-    const bool aside = sdb__status_aside(true);
     struct arena arena = {.allocator = schema->arena.allocator};
     struct source source = {.schema = table->schema, .name = table->name};
     struct parse p;
     struct resolver r = {.p = &p, .schema = schema, .is_definition = true};
     struct select *over;
 
+    sdb__status_aside_begin();
     parse_init(&p, &arena, index && index->text ? index->text : table->text);
     over = sdb__resolve_table(&r, &source, NULL);
     if (index) resolve_copy(&r, over, index->where);
     for (unsigned i = 0; i < (index ? index->count : table->column_count); i++)
         resolve_copy(&r, over, index ? index->parts[i].expr : table->columns[i].generated);
     sdb__arena_done(&arena);
-    (void)sdb__status_aside(aside);
+    sdb__status_aside_end();
     return p.status == SDB_OK || p.status == SDB_NOMEM; /* the caller then fails too, or plans */
 }
 

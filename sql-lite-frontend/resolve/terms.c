@@ -160,12 +160,12 @@ static struct expr *resolve_copy(struct resolver *r, const struct expr *x, struc
 {
     struct expr *copy = sdb__expr_copy(r->p, x);
     struct parse before = *r->p;
-    bool aside = sdb__status_aside(true);
 
+    sdb__status_aside_begin();
     core->may_aggregate = core->aggregates; /* it may be one of those that it has */
     sdb__resolve_over(r, copy, core);
     core->may_aggregate = false;
-    (void)sdb__status_aside(aside);
+    sdb__status_aside_end();
     if (r->p->status == SDB_INVALID) *r->p = before;
     return copy;
 }

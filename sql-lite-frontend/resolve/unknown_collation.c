@@ -10,10 +10,10 @@
 static bool is_known(const struct resolver *r, const char *name)
 {
     const struct column probe = {.collation = COLLATION_OWN, .collation_text = name};
-    const bool was_aside = sdb__status_aside(true);
+    sdb__status_aside_begin();
     const sdb_status status = sdb__collate_judge(r->schema, &probe);
 
-    (void)sdb__status_aside(was_aside);
+    sdb__status_aside_end();
     return status == SDB_OK;
 }
 

@@ -74,7 +74,6 @@ static bool visit_geometry(void *context, doc_ref v, bool is_element)
 {
     const struct geo_visit *g = context;
     struct geometry geometry;
-    bool was_aside;
     sdb_status status;
 
     if (doc_is_nullish(v) || !doc_env_step(g->env)) return g->env->status != SDB_OK;
@@ -83,10 +82,10 @@ static bool visit_geometry(void *context, doc_ref v, bool is_element)
             if (visit_geometry(context, it.value, true)) return true;
         return false;
     }
-    was_aside = g->is_strict ? false : sdb__status_aside(true);
+    if (!g->is_strict) sdb__status_aside_begin();
     status = read_geometry(g->env->arena, v, &geometry);
     if (status == SDB_OK && !g->is_flat) status = sdb__sphere_check(&geometry);
-    if (!g->is_strict) (void)sdb__status_aside(was_aside);
+    if (!g->is_strict) sdb__status_aside_end();
     if (status == SDB_OK) return g->visit(g->context, &geometry);
     if (g->is_strict || status != SDB_INVALID) sdb__doc_fail(g->env, status);
     return g->env->status != SDB_OK;

@@ -207,11 +207,11 @@ const char *sdb__doc_excerpt(doc_ref v, char to[DOC_EXCERPT_SIZE])
     enum { ROOM = 4096, SHOWN = DOC_EXCERPT_SIZE - 4 };
     uint8_t text[ROOM];
     struct doc_builder b = {.data = text, .capacity = ROOM, .max_size = ROOM - 1};
-    const bool was_aside = sdb__status_aside(true);
     size_t size;
 
+    sdb__status_aside_begin();
     sdb__doc_print(&b, v, DOC_JSON_RELAXED);
-    (void)sdb__status_aside(was_aside);
+    sdb__status_aside_end();
     size = b.size < SHOWN ? b.size : SHOWN;
     while (size && size < b.size && (text[size] & 0xc0) == 0x80) size--;
     memcpy(to, text, size);

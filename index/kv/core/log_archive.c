@@ -64,11 +64,11 @@ static sdb_status read_reference(sdb_db *db, const struct superblock *superblock
 {
     uint8_t bytes[SUPERBLOCK_SIZE];
     struct superblock copy;
-    const bool was_aside = sdb__status_aside(true);
+    sdb__status_aside_begin();
     sdb_status status = move_reference(db, false, bytes);
 
     if (status == SDB_OK) status = sdb__superblock_decode(bytes, &copy);
-    (void)sdb__status_aside(was_aside);
+    sdb__status_aside_end();
     *out_link = (struct archive_link){0};
     if (status != SDB_OK) return status == SDB_NOMEM ? status : SDB_OK;
     *out_link = copy.archive;
@@ -113,10 +113,10 @@ static sdb_status stop_listing(void *context, const char *name)
 static bool is_writable_folder(struct io *io, const char *path)
 {
     if (sdb__io_is_native(io)) return access(path, W_OK | X_OK) == 0;
-    const bool was_aside = sdb__status_aside(true);
+    sdb__status_aside_begin();
     const sdb_status status = sdb__io_folder_list(io, path, stop_listing, NULL);
 
-    (void)sdb__status_aside(was_aside);
+    sdb__status_aside_end();
     return status == SDB_OK || status == SDB_END;
 }
 

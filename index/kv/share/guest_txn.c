@@ -149,15 +149,14 @@ static void end_remote(sdb_txn *txn, bool commits)
 
 void sdb__guest_end(sdb_txn *txn, bool commits)
 {
-    const bool was_aside = sdb__status_aside(true);
-
+    sdb__status_aside_begin();
     if (txn->remote.id && !sdb__guest_end_unserved(txn)) end_remote(txn, commits);
     if (txn->remote.has_claims) sdb__guest_forget_claims(txn, 0);
     sdb__ticket_drop(txn->db->guest, txn->remote.ticket);
     txn->remote.ticket = NULL;
     sdb__guest_forget_session(txn->db->guest);
     txn->remote.id = 0;
-    (void)sdb__status_aside(was_aside);
+    sdb__status_aside_end();
 }
 
 /* ---- committing --------------------------------------------------------------------------- */

@@ -225,13 +225,12 @@ static bool promote(struct host *host)
 
 static void promote_or_revoke(struct host *host)
 {
-    const bool was_aside = sdb__status_aside(true); /* a guest's next call reports any failure */
-
+    sdb__status_aside_begin(); /* a guest's next call reports any failure */
     (void)pthread_mutex_lock(&host->lazy_mutex);
     if (host->is_reader && !host_is_deposed(host) && promote(host)) host->is_reader = false;
     else revoke_locked(host);
     (void)pthread_mutex_unlock(&host->lazy_mutex);
-    (void)sdb__status_aside(was_aside);
+    sdb__status_aside_end();
 }
 
 /* The next call then finds an owner, or takes over. Open transactions keep their reader. */

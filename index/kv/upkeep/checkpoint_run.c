@@ -248,16 +248,16 @@ sdb_status sdb__db_checkpoint_kind(sdb_db *db, enum checkpoint_kind kind, const 
 
 bool sdb__db_may_use_feature(sdb_db *db, uint32_t feature)
 {
-    const bool was_aside = sdb__status_aside(true);
     uint64_t is_refused = 0;
 
+    sdb__status_aside_begin();
     /* If the owner cannot answer, as one of an older release, sdb__db_need_feature decides. */
     if (db_reads_as_guest(db))
         (void)!GUEST_ADMIN(db, ADMIN_NEED_FEATURE, .a = ADMIN_FEATURE_QUERY | feature,
                            .result = &is_refused);
     else
         is_refused = sdb__db_check_feature(db, feature, false) != SDB_OK;
-    (void)sdb__status_aside(was_aside);
+    sdb__status_aside_end();
     return !is_refused;
 }
 

@@ -192,12 +192,11 @@ static sdb_status start(sdb_server *server, void **out_state)
     link_init(&cluster->forwarder.idle);
     status = open_member(cluster);
     if (status != SDB_OK) {
-        const bool was_aside = sdb__status_aside(true);
-
+        sdb__status_aside_begin();
         stop(cluster);
         (void)!sdb__loop_turn(server->loop, 0);
         free_cluster(cluster);
-        (void)sdb__status_aside(was_aside);
+        sdb__status_aside_end();
         return status;
     }
     server->peers = cluster->peers;

@@ -441,11 +441,10 @@ sdb_status sdb__node_open(const struct node_options *options, struct raft_node *
     (void)snprintf(node->folder, size, "%s" NODE_FOLDER_SUFFIX, sdb_path(options->db));
     status = attach(node);
     if (status != SDB_OK) {
-        const bool was_aside = sdb__status_aside(true);
-
+        sdb__status_aside_begin();
         node->status.state = NODE_FAILED;
         sdb__node_free(node);
-        (void)sdb__status_aside(was_aside);
+        sdb__status_aside_end();
         return status > 0 ? SDB_INVALID : status;
     }
     self = sdb__node_member(node, node->status.id);

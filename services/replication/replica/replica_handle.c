@@ -102,15 +102,14 @@ static sdb_status attach(sdb_replica *r)
 
 static void free_replica(sdb_replica *r)
 {
-    const bool was_aside = sdb__status_aside(true);
-
+    sdb__status_aside_begin();
     sdb_replication_close(r->replication);
     sdb_client_close(r->client);
     sdb__arena_done(&r->strings);
     (void)pthread_cond_destroy(&r->changed);
     (void)pthread_mutex_destroy(&r->lock);
     sdb__mem_free(&sdb__mem_default, r);
-    (void)sdb__status_aside(was_aside);
+    sdb__status_aside_end();
 }
 
 sdb_status sdb_replica_open(sdb_db *db, const char *url, const sdb_replica_options *options,

@@ -76,14 +76,14 @@ static sdb_status run_once(struct code *code, struct eval *e, const uint16_t *ro
 static void fold(struct planner *planner, struct code *code)
 {
     struct eval e = {planner->run, *planner->p->arena};
-    bool aside = sdb__status_aside(true);
 
+    sdb__status_aside_begin();
     if (code->loop(code, &e, sdb__all_rows, 1) == SDB_OK) {
         code->run = NULL;
         code->constant = true;
     }
     *planner->p->arena = e.texts;
-    (void)sdb__status_aside(aside);
+    sdb__status_aside_end();
 }
 
 sdb_status sdb__code_finish(struct planner *planner, struct code *code, code_fn loop,

@@ -323,7 +323,6 @@ static sdb_status copy_all(struct conversion *c)
 sdb_status sdb__convert_copy(struct conversion *c, sdb_db *db)
 {
     sdb_status status;
-    bool aside;
 
     c->db = db;
     TRY(sdb_sql_open(db, NULL, &c->sql));
@@ -331,9 +330,9 @@ sdb_status sdb__convert_copy(struct conversion *c, sdb_db *db)
     TRY(hide_analytic_functions(c));
     if (c->options.progress) sdb_sql_on_progress(c->sql, poll_statement, c);
     status = copy_all(c);
-    aside = sdb__status_aside(true);
+    sdb__status_aside_begin();
     sdb_sql_close(c->sql);
-    (void)sdb__status_aside(aside);
+    sdb__status_aside_end();
     sdb__mem_free(c->file->allocator, c->objects);
     sdb__arena_done(&c->arena);
     return status;

@@ -58,10 +58,10 @@ static sdb_status add_id(struct doc_program *p, struct doc_filter *conjunction,
     if (v->type == VALUE_INT) sdb__doc_add_number(&b, v->i);
     if (v->type == VALUE_REAL) sdb__doc_add_double(&b, v->r);
     if (v->type == VALUE_TEXT) {
-        const bool was_aside = sdb__status_aside(true);
+        sdb__status_aside_begin();
         const sdb_status status = sdb__doc_parse_value(p, "id", v, &parsed);
 
-        (void)sdb__status_aside(was_aside);
+        sdb__status_aside_end();
         if (status == SDB_NOMEM) return status;
         if (parsed) sdb__doc_add(&b, parsed);
         sdb__doc_add_string(&b, text);

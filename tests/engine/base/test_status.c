@@ -90,14 +90,29 @@ END_TEST
 START_TEST(a_failure_aside_can_be_read_until_the_aside_ends)
 {
     (void)sdb__status_system(ENOENT, FAIL(SDB_NOTFOUND, "earlier"));
-    (void)sdb__status_aside(true);
+    sdb__status_aside_begin();
     ck_assert_str_eq(sdb_errmsg(), "earlier");
     (void)sdb__status_add(sdb__status_system(EIO, FAIL(SDB_IO, "cannot sync")), "a.sdb");
     ck_assert_str_eq(sdb_errmsg(), "a.sdb: cannot sync");
     ck_assert_int_eq(sdb_errno(), EIO);
-    (void)sdb__status_aside(false);
+    sdb__status_aside_end();
     ck_assert_str_eq(sdb_errmsg(), "earlier");
     ck_assert_int_eq(sdb_errno(), ENOENT);
+}
+END_TEST
+
+START_TEST(a_nested_aside_keeps_the_failure_of_the_enclosing_one)
+{
+    (void)FAIL(SDB_BUSY, "earlier");
+    sdb__status_aside_begin();
+    ASIDE(FAIL(SDB_NOTFOUND, "a probe"));
+    ck_assert_str_eq(sdb_errmsg(), "earlier");
+    (void)sdb__status_system(EIO, FAIL(SDB_IO, "cannot sync"));
+    ASIDE(sdb__status_add(sdb__status_system(EROFS, FAIL(SDB_IO, "cannot write")), "a.sdb"));
+    ck_assert_str_eq(sdb_errmsg(), "cannot sync");
+    ck_assert_int_eq(sdb_errno(), EIO);
+    sdb__status_aside_end();
+    ck_assert_str_eq(sdb_errmsg(), "earlier");
 }
 END_TEST
 
@@ -176,6 +191,7 @@ int main(void)
     tcase_add_test(sentence, fail_keeps_sentence_status_and_errno);
     tcase_add_test(sentence, what_fails_aside_says_nothing);
     tcase_add_test(sentence, a_failure_aside_can_be_read_until_the_aside_ends);
+    tcase_add_test(sentence, a_nested_aside_keeps_the_failure_of_the_enclosing_one);
     tcase_add_test(sentence, add_puts_the_place_in_front);
     tcase_add_test(sentence, long_sentences_are_cut_and_ended);
     tcase_add_test(sentence, each_thread_has_its_own_sentence);
