@@ -8,8 +8,8 @@
  *   a set of sources is the best one for one source less, and that one. Sets that already cost more
  *   than the whole does otherwise are left out.
  * Invariants: I1 the right side of a LEFT JOIN comes behind all that is written before it. Up to a
- *   RIGHT one the order is that of the text; nothing passes a CROSS JOIN, either way. I2 a function
- *   comes behind the sources of its arguments.
+ *   RIGHT one the order is that of the text; nothing passes a CROSS JOIN, either way, unless its
+ *   right side waits for an argument. I2 a function comes behind the sources of its arguments.
  * Costs: for n sources n² choices; 2ⁿ × n at most, of a query that takes longer than those.
  * Source: Selinger et al., Access path selection, SIGMOD 1979.
  * Not here: joins of joins: one side is always a single source. That may be a pipeline of vectors
@@ -110,7 +110,7 @@ static uint64_t find_next(const struct from *f)
         if (!f->placed && f->sources[i]->with && f->sources[i]->with->busy) return UINT64_C(1) << i;
         next |= UINT64_C(1) << i;
         if (is_joined(f, i) && !lacks_argument(f, i)) joined |= UINT64_C(1) << i;
-        if (fixed) break;
+        if (fixed && ((int)i <= f->last_right || !lacks_argument(f, i))) break;
     }
     if (f->count > 2) next = without_products(f, next);
     return f->placed && joined & next ? joined : joined | next;

@@ -5,7 +5,8 @@
  * Idea: they are taken apart into terms, of which each has to be true. What follows from them is
  *   added: what each side of an OR says, what it says of one source alone, and that columns are
  *   equal which equal a third one. None of these changes an answer; they lead to rows sooner.
- * Invariants: I1 nothing is concluded between columns that are compared in different ways.
+ * Invariants: I1 nothing is concluded between columns that are compared in different ways, or from
+ *   a hidden column of a virtual table.
  * Costs: the square of the terms, of which EQUAL_MOST are looked at.
  */
 #include <string.h>
@@ -244,6 +245,15 @@ static bool are_alike(const struct expr *x, const struct expr *y)
            sdb__compare_collation(x, y) == sdb__compare_collation(y, x);
 }
 
+/* Whether `x` is a hidden column of a virtual table. Its module decides what `=` means there. */
+static bool is_module_argument(const struct from *f, const struct expr *x)
+{
+    for (unsigned i = 0; i < f->count; i++)
+        if (f->sources[i]->number == x->source)
+            return f->sources[i]->table && f->sources[i]->columns[x->column].is_argument;
+    return false;
+}
+
 void sdb__from_conclude(struct from *f)
 {
     struct expr *x, *y, *equal;
@@ -256,7 +266,8 @@ void sdb__from_conclude(struct from *f)
                 bool known = false;
 
                 if (!a || !b || !sdb__expr_same(a, b) || x->kind != EXPR_COLUMN ||
-                    y->kind != EXPR_COLUMN || sdb__expr_same(x, y) ||
+                    y->kind != EXPR_COLUMN || sdb__expr_same(x, y) || is_module_argument(f, a) ||
+                    is_module_argument(f, x) || is_module_argument(f, y) ||
                     ((!are_alike(a, x) || !are_alike(a, y)) && !MUTANT(unlike_columns_concluded)))
                     continue;
                 equal = sdb__parse_binary(f->planner->p, OP_EQ, x, y);

@@ -190,6 +190,92 @@ START_TEST(random_statements_agree_with_fts5)
 }
 END_TEST
 
+/* ---- random joins ------------------------------------------------------------------------- */
+
+enum { SOURCES_MAX = 4 };
+
+/* Source 0 is a table. Each other one is a table, or a search for a word of a lower source. */
+struct join {
+    unsigned count, order[SOURCES_MAX];
+    int provider[SOURCES_MAX]; /* -1 for a table */
+};
+
+static struct join random_join(void)
+{
+    struct join join = {.count = 2 + below(SOURCES_MAX - 1)};
+
+    for (unsigned i = 0; i < join.count; i++) {
+        const unsigned place = below(i + 1);
+
+        join.provider[i] = i && below(4) ? (int)below(i) : -1;
+        join.order[i] = join.order[place];
+        join.order[place] = i;
+    }
+    return join;
+}
+
+/* A CROSS JOIN is possible only where its left side needs no later source. */
+static bool is_self_contained(const struct join *join, unsigned length)
+{
+    unsigned has = 0, needs = 0;
+
+    for (unsigned n = 0; n < length; n++) {
+        const int provider = join->provider[join->order[n]];
+
+        has |= 1U << join->order[n];
+        if (provider >= 0) needs |= 1U << provider;
+    }
+    return !(needs & ~has);
+}
+
+static void add_join(struct text *text)
+{
+    const struct join join = random_join();
+    const unsigned cross = 1 + below(join.count);
+
+    add(text, "SELECT printf('%%d %%d', count(*), sum(s0.k + 9 * s%u.k)) FROM ", join.count - 1);
+    for (unsigned n = 0; n < join.count; n++) {
+        const unsigned i = join.order[n];
+
+        if (n) add(text, n == cross && is_self_contained(&join, n) ? " CROSS JOIN " : ", ");
+        add(text, "%s AS s%u", join.provider[i] < 0 ? PICK("typed", "untyped") : "f", i);
+    }
+    add(text, " WHERE true");
+    for (unsigned i = 1; i < join.count; i++) {
+        const char *column = PICK("w", "w", "k");
+
+        if (join.provider[i] >= 0)
+            add(text, " AND s%u.%s s%d.w", i, PICK("f =", "f =", "f MATCH", "b MATCH"),
+                join.provider[i]);
+        if (below(2))
+            add(text, " AND s%u.%s %s s%u.%s", i, column, PICK("=", "=", "<>"), below(i), column);
+    }
+}
+
+START_TEST(random_joins_agree_with_fts5)
+{
+    const unsigned steps = suite_count(400, 20000);
+    static struct text statement;
+
+    seed = suite_seed("fts5_joins", 1);
+    answered = 0;
+    ck_assert_int_eq(sqlite3_open(":memory:", &peer), SQLITE_OK);
+    run_both("CREATE TABLE typed(w TEXT, k INTEGER); CREATE TABLE untyped(w, k); "
+             "CREATE VIRTUAL TABLE f USING fts5(w, b, k UNINDEXED); "
+             "INSERT INTO typed VALUES('ab', 1), ('cd', 2), ('gh', 2); "
+             "INSERT INTO untyped VALUES('ab', 2), ('cd', 3), ('ef', 1); "
+             "INSERT INTO f VALUES('ab', 'cd ef', 1), ('cd', 'ab', 2), ('ef', 'ef gh', 2), "
+             "('ab', 'ab', 3)");
+    for (unsigned i = 0; i < steps; i++) {
+        statement.size = 0;
+        add_join(&statement);
+        run_both(statement.data);
+    }
+    ck_assert_uint_ge(answered, steps);
+    ck_assert_int_eq(sqlite3_close(peer), SQLITE_OK);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("fts5_differential");
@@ -203,6 +289,7 @@ int main(void)
     tcase_set_timeout(cases, 300);
     tcase_add_loop_test(cases, random_statements_agree_with_fts5, 0,
                         sizeof shapes / sizeof *shapes);
+    tcase_add_test(cases, random_joins_agree_with_fts5);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
