@@ -8,8 +8,8 @@
  *   a set of sources is the best one for one source less, and that one. Sets that already cost more
  *   than the whole does otherwise are left out.
  * Invariants: I1 the right side of a LEFT JOIN comes behind all that is written before it. Up to a
- *   RIGHT one the order is that of the text; nothing passes a CROSS JOIN, either way, unless its
- *   right side waits for an argument. I2 a function comes behind the sources of its arguments.
+ *   RIGHT one the order is that of the text; nothing passes a CROSS JOIN, either way, unless I2
+ *   requires it. I2 a function or a search comes behind the sources of its arguments.
  * Costs: for n sources n² choices; 2ⁿ × n at most, of a query that takes longer than those.
  * Source: Selinger et al., Access path selection, SIGMOD 1979.
  * Not here: joins of joins: one side is always a single source. That may be a pipeline of vectors
@@ -56,6 +56,17 @@ static bool lacks_argument(const struct from *f, unsigned i)
     return c.cost >= IMPOSSIBLE_COST;
 }
 
+/* The same, for a source of FROM. A list of values can be placed at any time. */
+static bool waits_for_source(const struct from *f, unsigned i)
+{
+    struct from with_lists;
+
+    if (f->own[i].cost < IMPOSSIBLE_COST) return false;
+    with_lists = *f;
+    for (unsigned k = f->named; k < f->count; k++) with_lists.placed |= UINT64_C(1) << k;
+    return lacks_argument(&with_lists, i);
+}
+
 static uint64_t find_next(const struct from *f);
 
 /* Whether source `i` is joined to others, but would be part of a cross product if it came next. */
@@ -93,7 +104,7 @@ static uint64_t without_products(const struct from *f, uint64_t next)
 /* The sources that may come next. */
 static uint64_t find_next(const struct from *f)
 {
-    uint64_t next = 0, joined = f->arguments & ~f->placed;
+    uint64_t next = 0, waiting = 0, joined = f->arguments & ~f->placed;
 
     for (unsigned i = f->named; i < f->count; i++) /* lists of values: whenever it is best */
         if (!(f->placed >> i & 1) && (!f->placed || is_joined(f, i))) joined |= UINT64_C(1) << i;
@@ -102,7 +113,7 @@ static uint64_t find_next(const struct from *f)
 
         if (f->placed >> i & 1) continue;
         if (sdb__from_args_need(f, i) & ~f->placed) continue;
-        if (fixed && next) break; /* those before it come first */
+        if (fixed && next & ~waiting) break; /* those before it come first */
         if (f->sources[i]->join & JOIN_LEFT && ~f->placed & ((UINT64_C(1) << i) - 1) &&
             !MUTANT(left_join_comes_early))
             continue;
@@ -110,7 +121,8 @@ static uint64_t find_next(const struct from *f)
         if (!f->placed && f->sources[i]->with && f->sources[i]->with->busy) return UINT64_C(1) << i;
         next |= UINT64_C(1) << i;
         if (is_joined(f, i) && !lacks_argument(f, i)) joined |= UINT64_C(1) << i;
-        if (fixed && ((int)i <= f->last_right || !lacks_argument(f, i))) break;
+        if ((int)i > f->last_right && waits_for_source(f, i)) waiting |= UINT64_C(1) << i;
+        else if (fixed) break;
     }
     if (f->count > 2) next = without_products(f, next);
     return f->placed && joined & next ? joined : joined | next;

@@ -292,7 +292,7 @@ static void imply_bound(struct from *f, const struct expr *bound, unsigned t)
         const struct source *source;
 
         if (!column || !sdb__expr_same(column, bound->left) || other->kind != EXPR_COLUMN ||
-            !needs || !are_alike(column, other))
+            !needs || !are_alike(column, other) || is_module_argument(f, column))
             continue;
         source = f->sources[__builtin_ctzll(needs)];
         if (!source->table || source->table->spec || !sdb__source_has_key_on(source, other))

@@ -293,6 +293,18 @@ START_TEST(a_pattern_is_found_at_any_place_of_a_long_text)
 }
 END_TEST
 
+START_TEST(a_cross_join_gives_way_only_to_an_argument)
+{
+    DO("CREATE TABLE t(w); INSERT INTO t VALUES ('x'); CREATE TABLE u AS SELECT * FROM t;"
+       "CREATE VIRTUAL TABLE ft USING fts5(w); INSERT INTO ft VALUES ('x'), ('y')");
+    GIVES("SELECT ft.w FROM u CROSS JOIN ft CROSS JOIN t WHERE ft MATCH t.w", "x");
+    GIVES("SELECT ft.w FROM u, ft CROSS JOIN t WHERE ft = t.w AND t.w = u.w", "x");
+    GIVES("SELECT ft.w FROM ft(t.w) CROSS JOIN t", "x");
+    HAS(strstr(sql_rows(sql, "EXPLAIN QUERY PLAN SELECT 1 FROM u CROSS JOIN ft, t AS last "
+                             "WHERE ft IN ('x', 'y') AND last.w = u.w"), "ft"), "last");
+}
+END_TEST
+
 START_TEST(a_search_waits_for_a_source_that_no_term_joins)
 {
     static const char *const firsts[] = {"t", "t, u", "t CROSS JOIN u", "t LEFT JOIN u ON b = t.a"};
@@ -339,6 +351,7 @@ int main(void)
     tcase_add_test(cases, it_fits_a_left_join_only_if_that_has_to_find_a_row);
     tcase_add_test(cases, exists_reads_no_columns_for_its_result);
     tcase_add_test(cases, a_pattern_is_found_at_any_place_of_a_long_text);
+    tcase_add_test(cases, a_cross_join_gives_way_only_to_an_argument);
     tcase_add_test(cases, a_search_waits_for_a_source_that_no_term_joins);
     suite_add_tcase(suite, cases);
     return suite_run(suite);

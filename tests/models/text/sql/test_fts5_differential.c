@@ -214,7 +214,7 @@ static struct join random_join(void)
     return join;
 }
 
-/* A CROSS JOIN is possible only where its left side needs no later source. */
+/* SQLite can run a CROSS JOIN only where its left side needs no later source. */
 static bool is_self_contained(const struct join *join, unsigned length)
 {
     unsigned has = 0, needs = 0;
@@ -242,13 +242,12 @@ static void add_join(struct text *text)
     }
     add(text, " WHERE true");
     for (unsigned i = 1; i < join.count; i++) {
-        const char *column = PICK("w", "w", "k");
+        const char *column = PICK("w", "w", "k"), *comparison = PICK("=", "=", "<>");
 
         if (join.provider[i] >= 0)
             add(text, " AND s%u.%s s%d.w", i, PICK("f =", "f =", "f MATCH", "b MATCH"),
                 join.provider[i]);
-        if (below(2))
-            add(text, " AND s%u.%s %s s%u.%s", i, column, PICK("=", "=", "<>"), below(i), column);
+        if (below(2)) add(text, " AND s%u.%s %s s%u.%s", i, column, comparison, below(i), column);
     }
 }
 
