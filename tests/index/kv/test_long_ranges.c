@@ -238,19 +238,22 @@ START_TEST(a_copy_finds_a_key_that_is_put_back_after_its_range_is_deleted)
 }
 END_TEST
 
-static void *copy_both_until_done(void *unused)
+static _Atomic uint64_t commits; /* that have returned */
+
+/* Both keys are deleted together, and come back together with the number of their commit. */
+static void *sample_both_keys(void *unused)
 {
-    while (!is_done) {
-        uint64_t before, after;
+    for (unsigned i = 0; i < 2000; i++) {
+        const uint64_t earlier = commits;
+        uint64_t number;
         size_t size;
 
-        /* Both keys are deleted together, and come back together with a higher number. */
-        if (sdb_get_copy(big, TEXT("k"), &before, sizeof before, &size) != SDB_OK) continue;
-        while (!is_done && sdb_get_copy(big, TEXT("k"), &before, sizeof before, &size) == SDB_OK)
-            continue;
-        if (!is_done && sdb_get_copy(small, TEXT("k"), &after, sizeof after, &size) == SDB_OK)
-            ck_assert_uint_gt(after, before);
+        if (sdb_get_copy(big, TEXT("k"), &number, sizeof number, &size) == SDB_NOTFOUND &&
+            sdb_get_copy(small, TEXT("k"), &number, sizeof number, &size) == SDB_OK)
+            ck_assert_uint_ge(number, earlier);
+        sdb__clock_sleep_ns(50000); /* waking up interrupts a commit even on one processor */
     }
+    is_done = true;
     return unused;
 }
 
@@ -265,8 +268,8 @@ START_TEST(a_copy_sees_all_range_deletions_of_a_commit_or_none)
     big = kv_keyspace(db, "big");
     small = kv_keyspace(db, "small");
     is_done = false;
-    ck_assert_int_eq(pthread_create(&thread, NULL, copy_both_until_done, NULL), 0);
-    for (uint64_t i = 0; i < 4000; i++) {
+    ck_assert_int_eq(pthread_create(&thread, NULL, sample_both_keys, NULL), 0);
+    for (uint64_t i = 0; !is_done; commits = ++i) {
         sdb_txn *txn;
 
         MUST(sdb_txn_begin(db, SDB_TXN_BATCH, &txn));
@@ -275,7 +278,6 @@ START_TEST(a_copy_sees_all_range_deletions_of_a_commit_or_none)
                        : sdb_put(txn, k, TEXT("k"), (sdb_slice){&i, sizeof i}));
         MUST(sdb_txn_commit(txn));
     }
-    is_done = true;
     ck_assert_int_eq(pthread_join(thread, NULL), 0);
     OK(sdb_close(db));
     sdb__io_free(io);
