@@ -8,6 +8,7 @@
 #include <pthread.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 enum { WRITERS = 4, VALUE = 20000, PUTS = 150 };
 
@@ -66,10 +67,14 @@ START_TEST(writers_wait_for_the_checkpoint)
     options.flags &= ~(unsigned)SDB_OPEN_NO_THREADS;
     OK(sdb_open(kv_in(&folder, "t.sdb"), &options, &db));
     keyspace = kv_keyspace(db, "a");
+    /* Checkpoints could keep up with the writers, so none runs until a writer has to wait. */
+    ck_assert_int_eq(pthread_mutex_lock(&db->checkpoint_lock), 0);
     for (unsigned i = 0; i < WRITERS; i++) {
         numbers[i] = i;
         ck_assert_int_eq(pthread_create(&threads[i], NULL, writer_main, &numbers[i]), 0);
     }
+    while (atomic_load(&db->log_waits) == 0) (void)usleep(1000);
+    ck_assert_int_eq(pthread_mutex_unlock(&db->checkpoint_lock), 0);
     for (unsigned i = 0; i < WRITERS; i++) ck_assert_int_eq(pthread_join(threads[i], NULL), 0);
     ck_assert_uint_ge(kv_stats(db).log_waits, 1);
     OK(sdb_close(db));
