@@ -58,6 +58,11 @@ same "it gets its binary idxStr back" "*Oslo*" \
     ogrinfo -q -dialect sqlite ../town.csv -sql "SELECT * FROM town WHERE name > 'C' AND rowid < 9"
 same "GDAL writes a SpatiaLite database" "" \
     ogr2ogr -f SQLite -dsco SPATIALITE=YES -dsco INIT_WITH_EPSG=NO out.db ../town.csv
+# GDAL takes the extent from its statistics if they are newer than the last insert, and otherwise a
+# rounded one from the index. The two can be written in the same millisecond.
+same "SpatiaLite backdates the last insert" "*backdated|1*" spatialite -silent out.db "
+    UPDATE geometry_columns_time SET last_insert = '2000-01-01T00:00:00.000Z';
+    SELECT 'backdated', changes()"
 same "GDAL searches it" "*Oslo*" ogrinfo -al -spat 9 55 12 62 SQLITE:out.db
 run ogr2ogr new.gpkg town.csv
 like "$status:$err" "1:*must be in SQLite's format*" "GDAL cannot create a GeoPackage"
