@@ -6,13 +6,14 @@
  *   added: what each side of an OR says, what it says of one source alone, and that columns are
  *   equal which equal a third one. None of these changes an answer; they lead to rows sooner.
  * Invariants: I1 nothing is concluded between columns that are compared in different ways, or from
- *   a hidden column of a virtual table.
+ *   a hidden column of a virtual table, except as is_transitive says.
  * Costs: the square of the terms, of which EQUAL_MOST are looked at.
  */
 #include <string.h>
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/plan/key_probe.h"
 #include "sql-lite-frontend/types/type_operand.h"
 
@@ -245,13 +246,31 @@ static bool are_alike(const struct expr *x, const struct expr *y)
            sdb__compare_collation(x, y) == sdb__compare_collation(y, x);
 }
 
-/* Whether `x` is a hidden column of a virtual table. Its module decides what `=` means there. */
-static bool is_module_argument(const struct from *f, const struct expr *x)
+/* The virtual table of which `x` is a hidden column, or NULL. Its module decides what `=` means. */
+static const struct table *table_of_argument(const struct from *f, const struct expr *x)
 {
     for (unsigned i = 0; i < f->count; i++)
-        if (f->sources[i]->number == x->source)
-            return f->sources[i]->table && f->sources[i]->columns[x->column].is_argument;
+        if (f->sources[i]->number == x->source && f->sources[i]->table)
+            return f->sources[i]->columns[x->column].is_argument ? f->sources[i]->table : NULL;
+    return NULL;
+}
+
+static bool has_fixed_order(const struct from *f)
+{
+    for (unsigned i = 0; i < f->count; i++)
+        if (f->sources[i]->join & (JOIN_CROSS | JOIN_RIGHT)) return true;
     return false;
+}
+
+/*
+ * Whether equalities may be derived from those on column `x`. A fixed join order gives way only to
+ * a module that refuses to run without its argument. Any other needs it from an earlier source.
+ */
+static bool is_transitive(const struct from *f, const struct expr *x)
+{
+    const struct table *table = table_of_argument(f, x);
+
+    return !table || (has_fixed_order(f) && sdb__virtual_may_plan_without_argument(table));
 }
 
 void sdb__from_conclude(struct from *f)
@@ -266,8 +285,8 @@ void sdb__from_conclude(struct from *f)
                 bool known = false;
 
                 if (!a || !b || !sdb__expr_same(a, b) || x->kind != EXPR_COLUMN ||
-                    y->kind != EXPR_COLUMN || sdb__expr_same(x, y) || is_module_argument(f, a) ||
-                    is_module_argument(f, x) || is_module_argument(f, y) ||
+                    y->kind != EXPR_COLUMN || sdb__expr_same(x, y) || !is_transitive(f, a) ||
+                    !is_transitive(f, x) || !is_transitive(f, y) ||
                     ((!are_alike(a, x) || !are_alike(a, y)) && !MUTANT(unlike_columns_concluded)))
                     continue;
                 equal = sdb__parse_binary(f->planner->p, OP_EQ, x, y);
@@ -292,7 +311,7 @@ static void imply_bound(struct from *f, const struct expr *bound, unsigned t)
         const struct source *source;
 
         if (!column || !sdb__expr_same(column, bound->left) || other->kind != EXPR_COLUMN ||
-            !needs || !are_alike(column, other) || is_module_argument(f, column))
+            !needs || !are_alike(column, other) || table_of_argument(f, column))
             continue;
         source = f->sources[__builtin_ctzll(needs)];
         if (!source->table || source->table->spec || !sdb__source_has_key_on(source, other))

@@ -21,6 +21,7 @@ const char *probe_events(struct probe *probe);
  * of `stop` is endless. It handles ORDER BY value and LIMIT. Reading the value -13 fails.
  */
 extern const sqlite3_module series_module;
+enum { SERIES_HAS_STOP = 1 }; /* in its idxNum */
 
 /*
  * A table (k UNIQUE, v, secret HIDDEN) that keeps its rows in NAME_rows, with cached statements. It

@@ -7,7 +7,7 @@
 #include "tests/sql/module/sample_modules.h"
 
 enum { VALUE, START, STOP };
-enum { HAS_STOP = 1, HAS_LIMIT = 2, DESCENDS = 4 };
+enum { HAS_STOP = SERIES_HAS_STOP, HAS_LIMIT = 2, DESCENDS = 4 };
 
 struct series {
     sqlite3_vtab base;
