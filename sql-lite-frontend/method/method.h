@@ -243,7 +243,6 @@ struct method {
     bool shares_rows;     /* queries can also read its rows under other names */
     bool calls_through_views; /* a function of a hidden column needs only its value, no rowid */
     bool takes_lists;     /* see struct method_term */
-    bool may_plan_without_argument; /* even if a later source of the join provides it */
     /* It is offered orders in any collation, and those of groups and joins under a LIMIT. */
     bool sorts_like_index;
     bool returns_documents; /* its text is Extended JSON (types/type_document.h) */

@@ -16,11 +16,6 @@ bool sdb__virtual_takes_lists(const struct table *table)
     return method_of_table(table)->takes_lists;
 }
 
-bool sdb__virtual_may_plan_without_argument(const struct table *table)
-{
-    return method_of_table(table)->may_plan_without_argument;
-}
-
 bool sdb__virtual_sorts_like_index(const struct table *table)
 {
     return method_of_table(table)->sorts_like_index;

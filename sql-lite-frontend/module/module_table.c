@@ -223,7 +223,6 @@ static struct method method_of(const sdb_module *m)
         .is_eponymous = (m->flags & (SDB_MODULE_EPONYMOUS | SDB_MODULE_EPONYMOUS_ONLY)) != 0,
         .is_eponymous_only = (m->flags & SDB_MODULE_EPONYMOUS_ONLY) != 0,
         .takes_lists = true,
-        .may_plan_without_argument = true,
         .open = open_table,
         .close = close_table,
         .drop = m->drop ? drop_table : NULL,

@@ -664,6 +664,7 @@ struct op *sdb__plan_from(struct planner *planner, struct select *core, struct c
         return NULL;
     }
     sdb__from_try_order(&f, core, cost);
+    if (f.count > 1) sdb__from_substitute_arguments(&f);
     if (!sdb__from_take_steps(&f)) return NULL;
     sdb__from_narrow_steps(&f);
     if (!count && sdb__from_state_order(&f, core))

@@ -228,6 +228,16 @@ const struct expr *sdb__from_matched(const struct expr *x);
 const struct pattern *sdb__from_pattern(struct planner *planner, const struct expr *x);
 /* a = b AND b = c say a = c, by which c may be joined before b. */
 void sdb__from_conclude(struct from *f);
+/*
+ * For a term `h = b`, where h is a hidden column of source `i` and b is not placed: a known column
+ * that equals b, or NULL. With it, the module can be given its argument before b is joined.
+ */
+struct expr *sdb__from_substitute(const struct from *f, const struct term *term, unsigned i);
+/*
+ * Once the join order is fixed, puts those substitutes in the place of b. An added term would leave
+ * `h = b` to be tested as a comparison, and h need not return its argument.
+ */
+void sdb__from_substitute_arguments(struct from *f);
 
 /* t.k = 5 AND t.x = (SELECT … WHERE k = t.k): the subquery gets the 5, and so runs only once. */
 void sdb__from_propagate_constants(struct from *f);

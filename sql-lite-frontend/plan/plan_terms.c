@@ -5,15 +5,14 @@
  * Idea: they are taken apart into terms, of which each has to be true. What follows from them is
  *   added: what each side of an OR says, what it says of one source alone, and that columns are
  *   equal which equal a third one. None of these changes an answer; they lead to rows sooner.
- * Invariants: I1 nothing is concluded between columns that are compared in different ways, or from
- *   a hidden column of a virtual table, except as is_transitive says.
+ * Invariants: I1 nothing is concluded between columns that are compared in different ways. I2 no
+ *   join term is added for a hidden column of a virtual table; the written one may be replaced.
  * Costs: the square of the terms, of which EQUAL_MOST are looked at.
  */
 #include <string.h>
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/plan/key_probe.h"
 #include "sql-lite-frontend/types/type_operand.h"
 
@@ -246,31 +245,13 @@ static bool are_alike(const struct expr *x, const struct expr *y)
            sdb__compare_collation(x, y) == sdb__compare_collation(y, x);
 }
 
-/* The virtual table of which `x` is a hidden column, or NULL. Its module decides what `=` means. */
-static const struct table *table_of_argument(const struct from *f, const struct expr *x)
+/* Whether `x` is a hidden column of a virtual table. Its module decides what `=` means there. */
+static bool is_module_argument(const struct from *f, const struct expr *x)
 {
     for (unsigned i = 0; i < f->count; i++)
-        if (f->sources[i]->number == x->source && f->sources[i]->table)
-            return f->sources[i]->columns[x->column].is_argument ? f->sources[i]->table : NULL;
-    return NULL;
-}
-
-static bool has_fixed_order(const struct from *f)
-{
-    for (unsigned i = 0; i < f->count; i++)
-        if (f->sources[i]->join & (JOIN_CROSS | JOIN_RIGHT)) return true;
+        if (f->sources[i]->number == x->source)
+            return f->sources[i]->table && f->sources[i]->columns[x->column].is_argument;
     return false;
-}
-
-/*
- * Whether equalities may be derived from those on column `x`. A fixed join order gives way only to
- * a module that refuses to run without its argument. Any other needs it from an earlier source.
- */
-static bool is_transitive(const struct from *f, const struct expr *x)
-{
-    const struct table *table = table_of_argument(f, x);
-
-    return !table || (has_fixed_order(f) && sdb__virtual_may_plan_without_argument(table));
 }
 
 void sdb__from_conclude(struct from *f)
@@ -285,8 +266,8 @@ void sdb__from_conclude(struct from *f)
                 bool known = false;
 
                 if (!a || !b || !sdb__expr_same(a, b) || x->kind != EXPR_COLUMN ||
-                    y->kind != EXPR_COLUMN || sdb__expr_same(x, y) || !is_transitive(f, a) ||
-                    !is_transitive(f, x) || !is_transitive(f, y) ||
+                    y->kind != EXPR_COLUMN || sdb__expr_same(x, y) || is_module_argument(f, a) ||
+                    is_module_argument(f, x) || is_module_argument(f, y) ||
                     ((!are_alike(a, x) || !are_alike(a, y)) && !MUTANT(unlike_columns_concluded)))
                     continue;
                 equal = sdb__parse_binary(f->planner->p, OP_EQ, x, y);
@@ -300,6 +281,61 @@ void sdb__from_conclude(struct from *f)
             }
 }
 
+/* A column of a placed source or of an enclosing query that WHERE equates with `column`. */
+static struct expr *known_equal(const struct from *f, const struct expr *column)
+{
+    for (const struct term *t = f->terms; t < terms_end(f); t++)
+        for (int side = 0; side < 2; side++) {
+            struct expr *other;
+            const struct expr *same = equal_column(t, side, &other);
+
+            if (same && !(t->sides[!side] & ~f->placed) && other->kind == EXPR_COLUMN &&
+                sdb__expr_same(same, column) && are_alike(column, other))
+                return other;
+        }
+    return NULL;
+}
+
+struct expr *sdb__from_substitute(const struct from *f, const struct term *term, unsigned i)
+{
+    const uint64_t own = UINT64_C(1) << i;
+    const int side = term->sides[1] == own;
+    struct expr *value;
+    const struct expr *argument = equal_column(term, side, &value);
+
+    if (!argument || term->sides[side] != own || !(term->sides[!side] & ~(f->placed | own)) ||
+        value->kind != EXPR_COLUMN || !is_module_argument(f, argument) ||
+        !are_alike(argument, value) || !term_may_lead(f, term, i) || f->alone)
+        return NULL;
+    return known_equal(f, value);
+}
+
+static void substitute_for_source(struct from *f, unsigned i)
+{
+    for (unsigned t = 0; t < f->term_count; t++) {
+        const struct term *term = &f->terms[t];
+        struct expr *value = sdb__from_substitute(f, term, i), *x;
+
+        if (!value) continue;
+        x = term->sides[0] >> i & 1 ? term->expr->left : term->expr->right;
+        x = sdb__parse_binary(f->planner->p, OP_EQ, x, value);
+        if (f->planner->p->status == SDB_OK) sdb__from_say(f, x, -1);
+        if (f->planner->p->status != SDB_OK) return;
+        f->terms[t] = f->terms[--f->term_count];
+    }
+}
+
+void sdb__from_substitute_arguments(struct from *f)
+{
+    f->placed = 0;
+    for (unsigned n = 0; n < f->count; n++) {
+        if (f->sources[f->order[n]]->table && f->sources[f->order[n]]->table->spec)
+            substitute_for_source(f, f->order[n]);
+        f->placed |= UINT64_C(1) << f->order[n];
+    }
+    f->placed = 0;
+}
+
 /* Adds `bound` for the column that term `t` equates with the bound's own. */
 static void imply_bound(struct from *f, const struct expr *bound, unsigned t)
 {
@@ -311,7 +347,7 @@ static void imply_bound(struct from *f, const struct expr *bound, unsigned t)
         const struct source *source;
 
         if (!column || !sdb__expr_same(column, bound->left) || other->kind != EXPR_COLUMN ||
-            !needs || !are_alike(column, other) || table_of_argument(f, column))
+            !needs || !are_alike(column, other) || is_module_argument(f, column))
             continue;
         source = f->sources[__builtin_ctzll(needs)];
         if (!source->table || source->table->spec || !sdb__source_has_key_on(source, other))

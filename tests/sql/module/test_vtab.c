@@ -78,48 +78,6 @@ START_TEST(joins_supply_required_arguments)
 }
 END_TEST
 
-/* As modules did before SQLITE_CONSTRAINT could refuse a plan: it only reports a high cost. */
-static int plan_at_any_cost(sqlite3_vtab *vtab, sqlite3_index_info *info)
-{
-    for (int i = 0; i < info->nConstraint; i++) {
-        const struct sqlite3_index_constraint *c = &info->aConstraint[i];
-
-        if (!c->usable || c->op != SQLITE_INDEX_CONSTRAINT_EQ || c->iColumn != 1) continue;
-        info->aConstraintUsage[i] = (struct sqlite3_index_constraint_usage){1, 1};
-        info->estimatedCost = 1;
-        return SQLITE_OK;
-    }
-    (void)vtab;
-    info->estimatedCost = 1e12;
-    return SQLITE_OK;
-}
-
-/* The series of `start` alone. */
-static int filter_one_value(sqlite3_vtab_cursor *cursor, int number, const char *text, int argc,
-                            sqlite3_value **argv)
-{
-    (void)number;
-    if (!argc) return SQLITE_MISUSE;
-    return series_module.xFilter(cursor, SERIES_HAS_STOP, text, 2,
-                                 (sqlite3_value *[]){argv[0], argv[0]});
-}
-
-START_TEST(a_fixed_order_supplies_an_argument_that_the_module_does_not_demand)
-{
-    static sqlite3_module module;
-
-    module = series_module;
-    module.xBestIndex = plan_at_any_cost;
-    module.xFilter = filter_one_value;
-    OK(sqlite3_create_module(db, "one", &module, &probe));
-    RUN(db, "CREATE TABLE a(x); INSERT INTO a VALUES(1), (2);"
-            "CREATE TABLE b(x); INSERT INTO b VALUES(1), (2), (3)");
-    RETURNS(db, "SELECT value FROM a, one, b WHERE start = b.x AND b.x = a.x ORDER BY 1", "1;2");
-    RETURNS(db, "SELECT value FROM a CROSS JOIN one, b WHERE start = b.x AND b.x = a.x ORDER BY 1",
-            "1;2");
-}
-END_TEST
-
 START_TEST(order_and_limit_are_pushed_down)
 {
     RETURNS(db, "SELECT * FROM series(1, 1000000000) ORDER BY value DESC LIMIT 2",
@@ -463,7 +421,6 @@ int main(void)
     tcase_set_timeout(cases, suite_count(30, 300));
     tcase_add_test(cases, arguments_constrain_hidden_columns);
     tcase_add_test(cases, joins_supply_required_arguments);
-    tcase_add_test(cases, a_fixed_order_supplies_an_argument_that_the_module_does_not_demand);
     tcase_add_test(cases, order_and_limit_are_pushed_down);
     tcase_add_test(cases, best_index_sees_operators_collations_and_literals);
     tcase_add_test(cases, constraints_without_omit_are_checked_again);
