@@ -12,12 +12,16 @@
 #include "sql-lite-frontend/plan/plan_search.h"
 #include "sql-lite-frontend/plan/plan_sources.h"
 
-static bool has_same_rows_each_time(const struct from *f, const struct choice *c)
+/* An equality with an outer row goes to the scan, and so cannot also be the key of a hash join. */
+static bool has_same_rows_each_time(const struct from *f, unsigned i, const struct choice *c)
 {
+    struct expr *key;
+
     if (!c->method || sdb__method_path(c->method)->verdict == PATH_IMPOSSIBLE) return false;
     for (const struct term *t = f->terms; t < terms_end(f); t++)
         if (sdb__method_uses_term(c->method, t) &&
-            (t->needs & f->placed || !sdb__expr_is_steady(t->expr, true) ||
+            (t->needs & ~(UINT64_C(1) << i) || !sdb__expr_is_steady(t->expr, true) ||
+             sdb__from_finds(f, t, i, &key) ||
              (!f->placed && sdb__expr_reads_outer_row(t->expr, f->cells))))
             return false;
     return true;
@@ -65,7 +69,7 @@ void sdb__from_keep_required(struct from *f, unsigned n)
 
     if (f->planner->live || f->sources[i]->join & JOIN_RIGHT || follows_one_row(f, n)) return;
     if (n && f->sources[i]->is_call && is_worth_keeping(f, i)) c->hash = true;
-    if (!c->is_required || !has_same_rows_each_time(f, c)) return;
+    if (!c->is_required || !has_same_rows_each_time(f, i, c)) return;
     for (unsigned t = 0; t < f->term_count && !is_searched; t++)
         is_searched = sdb__from_finds(f, &f->terms[t], i, &key);
     is_searched = is_searched || sdb__from_search(f, i, &search);
