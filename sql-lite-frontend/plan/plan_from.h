@@ -229,13 +229,13 @@ const struct pattern *sdb__from_pattern(struct planner *planner, const struct ex
 /* a = b AND b = c say a = c, by which c may be joined before b. */
 void sdb__from_conclude(struct from *f);
 /*
- * For a term `h = b`, where h is a hidden column of source `i` and b is not placed: a known column
- * that equals b, or NULL. With it, the module can be given its argument before b is joined.
+ * For a term `h = b`, where h is a hidden column of source `i`: whether b cannot be joined first,
+ * but equals a column that is known. If b can, it does, as the module may fail on other values.
  */
-struct expr *sdb__from_substitute(const struct from *f, const struct term *term, unsigned i);
+bool sdb__from_must_substitute(const struct from *f, const struct term *term, unsigned i);
 /*
- * Once the join order is fixed, puts those substitutes in the place of b. An added term would leave
- * `h = b` to be tested as a comparison, and h need not return its argument.
+ * Once the join order is fixed, replaces each such b that comes later by the known column. An added
+ * term would leave `h = b` to be tested as a comparison, and h need not return its argument.
  */
 void sdb__from_substitute_arguments(struct from *f);
 

@@ -43,6 +43,9 @@ static bool is_joined(const struct from *f, unsigned i)
     for (unsigned t = 0; t < f->term_count; t++)
         if ((f->terms[t].needs & ~f->placed) == UINT64_C(1) << i && f->terms[t].needs & f->placed)
             return true;
+    if (!f->sources[i]->table || !f->sources[i]->table->spec) return false;
+    for (unsigned t = 0; t < f->term_count; t++)
+        if (sdb__from_must_substitute(f, &f->terms[t], i)) return true;
     return false;
 }
 

@@ -174,7 +174,7 @@ static void collect_terms(struct offers *o)
             continue;
         if (!sdb__from_admit_range(f, o->source, term)) continue;
         offer->only = term->only;
-        if (!offer->usable && sdb__from_substitute(f, term, o->source)) offer->usable = true;
+        offer->usable = offer->usable || sdb__from_must_substitute(f, term, o->source);
         /* The rows of a RIGHT JOIN are read again when the outer rows change. */
         if (f->alone && term->outside && !(f->sources[o->source]->join & JOIN_RIGHT))
             offer->usable = false;

@@ -296,7 +296,8 @@ static struct expr *known_equal(const struct from *f, const struct expr *column)
     return NULL;
 }
 
-struct expr *sdb__from_substitute(const struct from *f, const struct term *term, unsigned i)
+/* For `h = b`, where h is a hidden column of source `i` and b is not placed: what b equals. */
+static struct expr *substitute(const struct from *f, const struct term *term, unsigned i)
 {
     const uint64_t own = UINT64_C(1) << i;
     const int side = term->sides[1] == own;
@@ -310,11 +311,38 @@ struct expr *sdb__from_substitute(const struct from *f, const struct term *term,
     return known_equal(f, value);
 }
 
+/* Whether CROSS JOIN or its arguments keep source `later` behind source `i`. */
+static bool must_follow(const struct from *f, unsigned later, unsigned i)
+{
+    uint64_t needs = UINT64_C(1) << later;
+
+    for (unsigned k = later; k > i; k--) {
+        if ((f->sources[k]->join | f->sources[i]->join) & JOIN_CROSS) return true;
+        if (!(needs >> k & 1)) continue;
+        needs |= sdb__from_args_need(f, k);
+        for (const struct term *t = f->terms; t < terms_end(f); t++) {
+            const int side = t->sides[1] == UINT64_C(1) << k;
+            struct expr *value;
+            const struct expr *column = equal_column(t, side, &value);
+
+            if (column && t->sides[side] == UINT64_C(1) << k && is_module_argument(f, column))
+                needs |= t->needs;
+        }
+    }
+    return needs >> i & 1;
+}
+
+bool sdb__from_must_substitute(const struct from *f, const struct term *term, unsigned i)
+{
+    return substitute(f, term, i) &&
+           must_follow(f, (unsigned)__builtin_ctzll(term->needs & ~(UINT64_C(1) << i)), i);
+}
+
 static void substitute_for_source(struct from *f, unsigned i)
 {
     for (unsigned t = 0; t < f->term_count; t++) {
         const struct term *term = &f->terms[t];
-        struct expr *value = sdb__from_substitute(f, term, i), *x;
+        struct expr *value = substitute(f, term, i), *x;
 
         if (!value) continue;
         x = term->sides[0] >> i & 1 ? term->expr->left : term->expr->right;

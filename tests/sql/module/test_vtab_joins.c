@@ -146,6 +146,8 @@ END_TEST
 START_TEST(the_written_provider_may_depend_on_the_module)
 {
     compare_all_operators("a", "%s v", "LATERAL (SELECT x FROM keyed WHERE x = v.value LIMIT 1) b");
+    RETURNS(db, "SELECT v.value FROM a, costly v, costly(v.value) b "
+                "WHERE v.start = b.stop AND b.stop = a.x ORDER BY 1", "1;2;2;4");
 }
 END_TEST
 
@@ -163,6 +165,24 @@ START_TEST(a_hidden_column_supplies_an_argument)
 }
 END_TEST
 
+/* Reading the value -13 fails, and b does not have it. */
+START_TEST(a_free_order_passes_only_values_of_the_written_provider)
+{
+    RUN(db, "CREATE TABLE few(x); INSERT INTO few VALUES(1), (-13);"
+            "INSERT INTO keyed SELECT value FROM generate_series(100, 2000)");
+    RETURNS(db, "SELECT value FROM few a, refusing v, keyed b WHERE start = b.x AND b.x = a.x",
+            "1;1");
+}
+END_TEST
+
+START_TEST(an_outer_argument_is_not_the_key_of_a_hash_join)
+{
+    RUN(db, "CREATE VIRTUAL TABLE f USING fts5(w); INSERT INTO f VALUES('1 2'), ('2')");
+    RETURNS(db, "SELECT (SELECT count(*) FROM plain CROSS JOIN f WHERE f = a.x) FROM a WHERE x",
+            "5;10;10;0");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("vtab_joins");
@@ -174,6 +194,8 @@ int main(void)
     tcase_add_test(cases, the_written_provider_may_depend_on_the_module);
     tcase_add_test(cases, an_enclosing_query_supplies_an_argument);
     tcase_add_test(cases, a_hidden_column_supplies_an_argument);
+    tcase_add_test(cases, a_free_order_passes_only_values_of_the_written_provider);
+    tcase_add_test(cases, an_outer_argument_is_not_the_key_of_a_hash_join);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
