@@ -13,6 +13,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/plan/key_probe.h"
 #include "sql-lite-frontend/types/type_operand.h"
 
@@ -281,17 +282,30 @@ void sdb__from_conclude(struct from *f)
             }
 }
 
-/* A column of a placed source or of an enclosing query that WHERE equates with `column`. */
-static struct expr *known_equal(const struct from *f, const struct expr *column)
+/*
+ * A column of a placed source or of an enclosing query that WHERE equates with `column`, directly
+ * or by a chain. `seen` has a bit for each term that was followed. A chain does not pass the hidden
+ * column of a built-in method, where `=` may be a search.
+ */
+static struct expr *known_equal(const struct from *f, const struct expr *column, uint64_t *seen)
 {
-    for (const struct term *t = f->terms; t < terms_end(f); t++)
+    for (unsigned t = 0; t < f->term_count; t++)
         for (int side = 0; side < 2; side++) {
             struct expr *other;
-            const struct expr *same = equal_column(t, side, &other);
+            const struct expr *same = equal_column(&f->terms[t], side, &other);
+            const uint64_t needs = f->terms[t].sides[!side];
 
-            if (same && !(t->sides[!side] & ~f->placed) && other->kind == EXPR_COLUMN &&
-                sdb__expr_same(same, column) && are_alike(column, other))
-                return other;
+            if (!same || other->kind != EXPR_COLUMN || !sdb__expr_same(same, column) ||
+                !are_alike(column, other))
+                continue;
+            if (!(needs & ~f->placed)) return other;
+            if (t >= EQUAL_MOST || *seen >> t & 1 ||
+                (is_module_argument(f, other) &&
+                 !sdb__virtual_takes_lists(f->sources[__builtin_ctzll(needs)]->table)))
+                continue;
+            *seen |= UINT64_C(1) << t;
+            other = known_equal(f, other, seen);
+            if (other) return other;
         }
     return NULL;
 }
@@ -301,6 +315,8 @@ static struct expr *substitute(const struct from *f, const struct term *term, un
 {
     const uint64_t own = UINT64_C(1) << i;
     const int side = term->sides[1] == own;
+    const ptrdiff_t number = term - f->terms;
+    uint64_t seen = number < EQUAL_MOST ? UINT64_C(1) << number : 0;
     struct expr *value;
     const struct expr *argument = equal_column(term, side, &value);
 
@@ -308,26 +324,30 @@ static struct expr *substitute(const struct from *f, const struct term *term, un
         value->kind != EXPR_COLUMN || !is_module_argument(f, argument) ||
         !are_alike(argument, value) || !term_may_lead(f, term, i) || f->alone)
         return NULL;
-    return known_equal(f, value);
+    return known_equal(f, value, &seen);
+}
+
+static bool is_no_argument_of(void *context, struct expr *x)
+{
+    const struct source *s = context;
+
+    return x->kind != EXPR_COLUMN || x->source != s->number || !s->columns[x->column].is_argument;
 }
 
 /* Whether CROSS JOIN or its arguments keep source `later` behind source `i`. */
 static bool must_follow(const struct from *f, unsigned later, unsigned i)
 {
-    uint64_t needs = UINT64_C(1) << later;
+    uint64_t needs = UINT64_C(1) << later, done = 0;
 
-    for (unsigned k = later; k > i; k--) {
-        if ((f->sources[k]->join | f->sources[i]->join) & JOIN_CROSS) return true;
-        if (!(needs >> k & 1)) continue;
+    for (unsigned k = i; k <= later; k++)
+        if (f->sources[k]->join & JOIN_CROSS) return true;
+    while (needs & ~done) {
+        const unsigned k = (unsigned)__builtin_ctzll(needs & ~done);
+
+        done |= UINT64_C(1) << k;
         needs |= sdb__from_args_need(f, k);
-        for (const struct term *t = f->terms; t < terms_end(f); t++) {
-            const int side = t->sides[1] == UINT64_C(1) << k;
-            struct expr *value;
-            const struct expr *column = equal_column(t, side, &value);
-
-            if (column && t->sides[side] == UINT64_C(1) << k && is_module_argument(f, column))
-                needs |= t->needs;
-        }
+        for (const struct term *t = f->terms; t < terms_end(f); t++)
+            if (!sdb__expr_walk(t->expr, is_no_argument_of, f->sources[k])) needs |= t->needs;
     }
     return needs >> i & 1;
 }

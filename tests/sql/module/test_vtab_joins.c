@@ -165,6 +165,25 @@ START_TEST(a_hidden_column_supplies_an_argument)
 }
 END_TEST
 
+START_TEST(modules_supply_each_other)
+{
+    static const char *const joins[] = {
+        "a CROSS JOIN costly v, costly w, plain b "
+        "WHERE v.start = w.start AND w.start = b.x AND b.x = a.x",
+        "a, costly w, costly v WHERE v.start = w.stop AND w.stop = a.x AND w.start = v.value",
+        "a, costly v, costly w "
+        "WHERE v.start = w.stop AND w.stop = a.x AND w.start IN (v.value, 9)"};
+    static const char *const wanted[] = {"1;1;2;2", "1;2;2;4", "1;2;2;4"};
+
+    for (unsigned j = 0; j < COUNT(joins); j++) {
+        char text[QUERY_MAX];
+
+        (void)sqlite3_snprintf(sizeof text, text, "SELECT v.value FROM %s ORDER BY 1", joins[j]);
+        RETURNS(db, text, wanted[j]);
+    }
+}
+END_TEST
+
 /* Reading the value -13 fails, and b does not have it. */
 START_TEST(a_free_order_passes_only_values_of_the_written_provider)
 {
@@ -196,6 +215,7 @@ int main(void)
     tcase_add_test(cases, a_hidden_column_supplies_an_argument);
     tcase_add_test(cases, a_free_order_passes_only_values_of_the_written_provider);
     tcase_add_test(cases, an_outer_argument_is_not_the_key_of_a_hash_join);
+    tcase_add_test(cases, modules_supply_each_other);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
