@@ -81,6 +81,8 @@ static void set_up(void)
 
 static void tear_down(void)
 {
+    /* A leader's background merges commit too, and would use the queue. */
+    for (unsigned i = 0; i < 2; i++) sdb_replication_follow(members[i], NULL);
     sdb_queue_close(queue);
     ck_assert_int_eq(pthread_join(applier, NULL), 0);
     sdb_queue_free(queue);
