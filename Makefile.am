@@ -34,7 +34,7 @@ dependency_flags = -MT $@ -MMD -MP -MF $(@D)/$(DEPDIR)/$(*F).$(1)
 %.lo: %.c
 	$(AM_V_CC)$(LTCOMPILE) $(call dependency_flags,Plo) -c -o $@ $<
 endif
-# Tests spend their time in these folders, so the sanitizer builds optimize only them.
+# Tests spend their time in these folders, so the ASan and simulator builds optimize only them.
 CORE_FOLDERS = engine/platform engine/base engine/sync engine/value engine/text engine/io \
   engine/batch engine/pager wal index/btree index/lsm index/kv index/ann \
   $(addprefix sql-lite-frontend/,parse schema expr exec ops dml)
@@ -68,7 +68,9 @@ bin_PROGRAMS =
 noinst_PROGRAMS =
 EXTRA_PROGRAMS =
 check_PROGRAMS = $(UNIT_TESTS)
-TESTS = $(UNIT_TESTS) $(SHELL_TESTS)
+# tests/selection.am takes the long tests out of `make check`.
+TESTS = $(ALL_TESTS)
+ALL_TESTS = $(UNIT_TESTS) $(SHELL_TESTS)
 TEST_EXTENSIONS = .sh
 SH_LOG_COMPILER = $(SHELL)
 # configure prefers bash, which starts and forks more slowly.
@@ -105,7 +107,8 @@ EXTRA_DIST = $(SHELL_TESTS) LAYERS bootstrap .clang-format .ci/run CHANGELOG.md 
   build-aux/lint-calls.pl build-aux/callback-tables build-aux/compiler-cache.sh \
   build-aux/tsan.supp .clang-tidy .eslintrc.json build-aux/lint-exempt build-aux/lint-strict.sh \
   build-aux/area.sh build-aux/list-exports.sh build-aux/quick-libtool.sh build-aux/run-steps.sh \
-  build-aux/override/assert.h build-aux/pure-functions tests/areas
+  build-aux/override/assert.h build-aux/pure-functions build-aux/README.md \
+  build-aux/checks.md build-aux/quick-area.sh build-aux/suites.md
 
 # ---- the library: every floor in one, for users and (with its inside visible) for tests --------
 lib_LTLIBRARIES = libsdb.la
@@ -248,7 +251,7 @@ include examples/local.am
 include docs/local.am
 include debian/local.am
 # Included even without libcheck, because `make dist` takes its list of files from them.
-include tests/long.am
+include tests/selection.am
 include tests/lib/local.am
 include tests/engine/platform/local.am
 include tests/engine/base/local.am
@@ -360,20 +363,33 @@ valid-area:
 	@sh $(srcdir)/build-aux/area.sh '$(AREA)'
 
 # $(call run_tests,LIST). Shell tests may use any program; without them only LIST is built.
-run_tests = $(MAKE) $(AM_MAKEFLAGS) TESTS='$(1)' \
-  $(if $(filter %.sh,$(1)),check $(without_benchmarks),\
-    check-TESTS check_PROGRAMS= check_LTLIBRARIES= check_SCRIPTS=)
+run_tests = $(MAKE) $(AM_MAKEFLAGS) $(default_jobs) TESTS='$(1)' \
+  $(if $(filter %.sh,$(1)),check $(without_benchmarks),$(call check_with,))
+# $(call check_with,PROGRAMS): runs TESTS, and builds only these programs beside them.
+check_with = check-TESTS check_PROGRAMS='$(1)' check_LTLIBRARIES= check_SCRIPTS=
 # Only tests that are slow_under_sanitizers run the benchmark programs.
 without_benchmarks = $(and $(IS_QUICK_ASAN),\
   check_PROGRAMS='$(filter-out bench/% $(UNIT_TESTS),$(check_PROGRAMS)) $$(UNIT_TESTS)')
+# Many tests wait for the disk or a timer.
+default_jobs = $(if $(filter -j%,$(MAKEFLAGS)),,-j$$((2 * $$(getconf _NPROCESSORS_ONLN) + 1)))
 
-check-area: valid-area
-	+@$(call run_tests,$(call selected,$(TESTS)))
+# make check-area AREA=folder [QUICK=1]: the folder's tests, and then its other checks.
+AREA_CHECKS = check-sql-only check-sim check-python check-node
+is_quick = $(filter 1,$(QUICK))
+select_area = sh $(srcdir)/build-aux/$(if $(is_quick),quick-area.sh '$(AREA)' '$(LONG_TESTS)',$\
+  area.sh '$(AREA)')
+area_tests = $(shell $(select_area) $(ALL_TESTS))
+check-area: area-tests
+	+@for check in $(if $(is_quick),,check-suites-sample) $$($(select_area) $(AREA_CHECKS)); do \
+	  $(MAKE) $(AM_MAKEFLAGS) $(default_jobs) $$check || exit 1; done
+
+area-tests:
+	@$(select_area)
+	+@$(call run_tests,$(area_tests))
 
 # make check-all [AREA=folder] [STEPS='mutants fuzz']. The steps are in build-aux/run-steps.sh.
-# For the whole tree, it does not repeat the lint and the sanitizer runs of .ci/run.
-STEPS = tests suites mutants fuzz $(if $(AREA),asan tsan,asan-long tsan-long writes standard \
-  instructions clang site distcheck upgrade $(PACKAGE_STEPS))
+STEPS = tests suites mutants fuzz asan tsan $(if $(AREA),,sim writes standard instructions clang \
+  site distcheck upgrade $(PACKAGE_STEPS))
 PACKAGE_STEPS = install-tarball install-deb install-clone install-node python-full \
   install-python install-prebuilt manylinux sql-only-full musl posix aarch64 macos \
   amalgamation drivers wasm
@@ -384,8 +400,8 @@ check-all: valid-area
 # options. Only clang's has --enable-werror, because sanitizers cause false warnings.
 SANITIZER_OPTIONS = --disable-shared --enable-tests --enable-unity-build
 VARIANT_asan = $(SANITIZER_OPTIONS) --enable-sanitizers=address,undefined \
-  CORE_CFLAGS='-O1 $(call inline_checks,7000)' TEST_CFLAGS='-O0 -fno-sanitize=undefined'
-VARIANT_tsan = $(SANITIZER_OPTIONS) --enable-sanitizers=thread CORE_CFLAGS=-O1
+  CORE_CFLAGS='-Og $(call inline_checks,7000)' TEST_CFLAGS='-O0 -fno-sanitize=undefined'
+VARIANT_tsan = $(SANITIZER_OPTIONS) --enable-sanitizers=thread
 VARIANT_coverage = --disable-shared --enable-tests --enable-coverage
 VARIANT_fuzz = --disable-shared --disable-tests --enable-unity-build --enable-fuzzers \
   --enable-sanitizers=address,undefined
@@ -413,19 +429,24 @@ VARIANT_CFLAGS_sim = -O0 -g1
 VARIANT_CFLAGS_sim_coverage = $(VARIANT_CFLAGS_sim)
 VARIANT_CFLAGS_clang = -O0
 VARIANT_NAME = $(subst -,_,$(patsubst check-%,%,$(@:%-smoke=%)))
-VARIANT = +@$(MKDIR_P) $@.dir && cd $@.dir && { test -f Makefile || \
-  $(abs_top_srcdir)/configure -q CC='$(or $(VARIANT_CC_$(VARIANT_NAME)),$(CC))' \
-  CFLAGS='$(VARIANT_CFLAGS_$(VARIANT_NAME))' $(VARIANT_$(VARIANT_NAME)); } && \
+VARIANT_CC = $(or $(VARIANT_CC_$(VARIANT_NAME)),$(CC))
+VARIANT = +@$(MKDIR_P) $@.dir && cd $@.dir && { test -f Makefile || { \
+  command -v $(firstword $(VARIANT_CC)) >/dev/null || { echo '$@ needs $(VARIANT_CC), which' \
+  './bootstrap deps ci installs' >&2; exit 1; }; $(abs_top_srcdir)/configure -q CC='$(VARIANT_CC)' \
+  CFLAGS='$(VARIANT_CFLAGS_$(VARIANT_NAME))' $(VARIANT_$(VARIANT_NAME)); }; } && \
   $(MAKE) $(AM_MAKEFLAGS)
 
-# .ci/run builds the tests ahead of their step, with ASAN_GOAL=test-programs.
-ASAN_GOAL = check-area
+# .ci/run runs only a sample (tests/selection.am), and builds it ahead with sample-programs.
+SANITIZER_GOAL =
 check-asan:
-	$(VARIANT) $(ASAN_GOAL)
+	$(VARIANT) $(or $(SANITIZER_GOAL),area-tests)
 
-test-programs:
-	+@$(MAKE) $(AM_MAKEFLAGS) check TESTS= $(without_benchmarks)
-.PHONY: test-programs
+sample-programs:
+	+@$(MAKE) $(AM_MAKEFLAGS) $(filter-out %.sh,$(sample_tests)) $(sample_helpers)
+
+sample-tests:
+	+@$(MAKE) $(AM_MAKEFLAGS) $(default_jobs) TESTS='$(sample_tests)' \
+	  $(call check_with,$(sample_helpers))
 
 # Compiles everything with a second compiler, and runs nothing.
 check-clang:
@@ -483,17 +504,11 @@ if HAVE_LIBURING
 THREAD_TESTS += tests/engine/io/test_uring
 endif
 
-# .ci/run builds the tests ahead of their step, with TSAN_GOAL=thread-tests.
-TSAN_GOAL = check-threads
 check-tsan:
-	@command -v $(firstword $(VARIANT_CC_tsan)) >/dev/null || { echo 'check-tsan needs clang' \
-	  '(Debian: apt-get install clang libclang-rt-dev), or VARIANT_CC_tsan=gcc' >&2; exit 1; }
-	$(VARIANT) $(TSAN_GOAL)
-
-thread-tests: $(THREAD_TESTS)
+	$(VARIANT) $(or $(SANITIZER_GOAL),check-threads)
 
 check-threads: valid-area
-	+@$(call run_tests,$(call selected,$(THREAD_TESTS)))
+	+@$(call run_tests,$(call in_area,$(THREAD_TESTS)))
 
 coverage:
 	$(VARIANT) check SDB_TEST_FULL=1
@@ -501,8 +516,6 @@ coverage:
 
 # make fuzz-smoke FUZZ_SECONDS=20: so long for each target.
 fuzz-smoke:
-	@command -v $(VARIANT_CC_fuzz) >/dev/null || { echo 'fuzz-smoke needs clang and its' \
-	  'libFuzzer (Debian: apt-get install clang libclang-rt-dev)' >&2; exit 1; }
 	$(VARIANT) run-fuzzers
 
 AREA_FUZZERS = $(call in_area,$(FUZZERS))
@@ -541,16 +554,22 @@ check-suites check-suites-sample: valid-area all-am tests/lib/sdb bench/cache_si
 	  sh $(srcdir)/build-aux/check-suites.sh '$(srcdir)' '$(abs_top_builddir)'
 
 if !WITH_TESTS
-tests_missing := $(if $(filter check check-area,$(MAKECMDGOALS)), \
+tests_missing := $(if $(filter check check-area area-tests,$(MAKECMDGOALS)), \
   $(error the tests need the check library: install it, then run configure again))
 endif
 
 # For run-steps.sh: the tests that must have left a log.
 list-tests:
-	@echo $(call selected,$(TESTS))
+	@echo $(area_tests)
+
+list-check-tests:
+	@echo $(TESTS)
 
 list-thread-tests:
-	@echo $(call selected,$(THREAD_TESTS))
+	@echo $(call in_area,$(THREAD_TESTS))
+
+list-sample-tests:
+	@echo $(sample_tests)
 
 # Automake puts all of DISTFILES, in single quotes, into one argument of the shell, for which Linux
 # allows 128 KiB. This has the shell read the list from a file.
@@ -564,4 +583,5 @@ clean-local:
 
 .PHONY: lint check-asan check-tsan coverage fuzz-smoke run-fuzzers mutants run-mutants crash-soak \
   sql-soak wake-soak soak check-threads check-suites check-suites-sample list-tests \
-  thread-tests list-thread-tests valid-area check-area check-all check-clang check-package
+  list-check-tests list-thread-tests list-sample-tests valid-area check-area area-tests check-all \
+  check-clang check-package sample-programs sample-tests

@@ -222,7 +222,7 @@ AM_CONDITIONAL([HAVE_LIBEDIT], [test "$have_libedit" = yes])
 
 have_tests=no
 AS_IF([test "$enable_tests" != no], [
-  PKG_CHECK_MODULES([CHECK], [check >= 0.12], [have_tests=yes], [have_tests=no])
+  PKG_CHECK_MODULES([CHECK], [check >= 0.13], [have_tests=yes], [have_tests=no])
   AS_IF([test "$enable_tests$have_tests" = yesno],
     [AC_MSG_ERROR([the tests need the check library (Debian: apt-get install check)])])
 ])
@@ -299,9 +299,12 @@ AS_IF([test "$enable_sanitizers" != no], [
   MODE_LDFLAGS="-fsanitize=$enable_sanitizers"
   TEST_PATIENCE=25
 ])
-AH_BOTTOM([/* gcc defines this macro itself. */
-#if defined __has_feature && !defined __SANITIZE_THREAD__
-#if __has_feature(thread_sanitizer)
+AH_BOTTOM([/* gcc defines these macros itself. */
+#ifdef __has_feature
+#if __has_feature(address_sanitizer) && !defined __SANITIZE_ADDRESS__
+#define __SANITIZE_ADDRESS__ 1
+#endif
+#if __has_feature(thread_sanitizer) && !defined __SANITIZE_THREAD__
 #define __SANITIZE_THREAD__ 1
 #endif
 #endif])

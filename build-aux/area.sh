@@ -2,11 +2,11 @@
 # SPDX-License-Identifier: Apache-2.0
 # area.sh AREA [ITEM...]: prints the items that belong to AREA, one per line.
 #
-# An item is the path of a test or fuzz target, or suite/NAME. AREA is one of:
+# An item is the path of a test or fuzz target, suite/NAME, or a make target. AREA is one of:
 #   empty            every item
 #   a source folder  what tests/areas lists for it and for the folders inside it; if it has no line
 #                    there, for the nearest folder around it. Also every item that no line names.
-#   a test folder    the items inside it
+#   a test folder    the items inside it, and what tests/areas lists for it
 # Exits with 2 for any other AREA.
 set -u
 top=$(dirname "$0")/..
@@ -35,7 +35,7 @@ awk -v area="$area" -v items="$*" '
     }
     END {
         is_test_folder = inside(area, "tests")
-        if (is_test_folder) wanted = area "/"
+        if (is_test_folder) wanted = wanted " " area "/"
         if (wanted == "") wanted = listed[parent]
         if (wanted == "" && area != "") {
             print "AREA=" area " has no line in tests/areas" >"/dev/stderr"

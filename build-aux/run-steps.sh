@@ -3,9 +3,10 @@
 # run-steps.sh BUILDDIR LOGDIR STEP...: runs the steps of .ci/run and of `make check-all`.
 #
 # Each step uses all processors and writes LOGDIR/STEP.log. A failed step does not stop the others.
+# The logs of its failed tests are copied to LOGDIR/STEP.failed, and stay until it runs again.
 # "idle:STEP" runs beside the steps after it, at the lowest priority, and so uses the time in which
-# they wait. It must not build or change anything that they use, except that a step NAME waits for
-# "idle:NAME-build".
+# they wait. It must not build or change anything that they use, except that the step NAME-ANY waits
+# for "idle:NAME-build".
 # The last line is "N passed, N failed": every test case and TAP line counts, and a step without
 # either counts as one. AREA in the environment restricts the steps that run tests (area.sh).
 set -u
@@ -88,35 +89,33 @@ no_warnings()
 run_step()
 {
     case $1 in
-    bootstrap-check) count_logs "$build" list-tests run "$src/bootstrap" check ;;
+    bootstrap-check) count_logs "$build" list-check-tests run "$src/bootstrap" check ;;
     warnings) count_one no_warnings ;;
     tests)
         # At full counts, two processors need over an hour.
         usual=$step_timeout step_timeout=$((3 * step_timeout))
-        count_logs "$build" list-tests run_make check-area SDB_TEST_FULL=1
+        count_logs "$build" list-tests run_make area-tests SDB_TEST_FULL=1
         step_timeout=$usual
         ;;
     lint | site) count_one run_make "$1" ;;
-    suites | suites-sample)
-        count_tap run_make "check-$1"
+    suites)
+        count_tap run_make check-suites
         sed -n 's/^# check-suites:/  /p' "$log"
         ;;
     asan) count_logs "$build/check-asan.dir" list-tests run_make check-asan ;;
     tsan) count_logs "$build/check-tsan.dir" list-thread-tests run_make check-tsan ;;
-    asan-long | tsan-long)
-        outer=${LONG_TESTS:-}
-        export LONG_TESTS=only
-        run_step "${1%-long}"
-        LONG_TESTS=$outer
+    asan-sample | tsan-sample)
+        count_logs "$build/check-${1%-*}.dir" list-sample-tests \
+            run_make "check-${1%-*}" SANITIZER_GOAL=sample-tests
         ;;
-    asan-build) count_one run_make check-asan ASAN_GOAL=test-programs ;;
+    asan-build | tsan-build) count_one run_make "check-${1%-*}" SANITIZER_GOAL=sample-programs ;;
     sim-build) count_one run_make sim SIM_TARGET= ;;
-    tsan-build) count_one run_make check-tsan TSAN_GOAL=thread-tests ;;
     mutants) count_tap run_make mutants ;;
     fuzz)
         count_tap run_make fuzz-smoke FUZZ_SECONDS="${FUZZ_SECONDS:-10}" FUZZ_SEED="${FUZZ_SEED:-1}"
         ;;
     sim) count_tap run_make check-sim ;;
+    sim-seeds) count_tap run_make sim-seeds ;;
     node | install-node | install-prebuilt) count_tap run_make "check-$1" ;;
     python | install-python) count_tap run_make "check-$1" ;;
     python-full) count_tap run_make check-python SDB_TEST_FULL=1 ;;
@@ -124,7 +123,7 @@ run_step()
     clang) count_one run_make check-clang ;;
     distcheck) count_one run_make check-package ;;
     amalgamation | drivers | wasm | \
-        install-tarball | install-deb | install-clone | musl | aarch64 | sql-only | upgrade | \
+        install-tarball | install-deb | install-clone | musl | aarch64 | upgrade | \
         instructions | posix | macos | manylinux | writes | standard)
         count_tap run_make "check-$1"
         sed -n 's/^ok [0-9]* # SKIP/   skipped:/p' "$log"
@@ -136,17 +135,36 @@ run_step()
     esac
 }
 
-# report_step STEP: runs it, and leaves its two counts in LOGDIR/STEP.counts.
+# keep_logs STEP: copies the logs that were written during the step, except those of tests that
+# passed. A later step may run the same tests again, or remove their folder.
+keep_logs()
+(
+    cd "$build" || exit 1
+    find . -name '*.log' -type f -newer "$logs/$1.started" | while read -r file; do
+        [ "$build/${file#./}" != "$logs/${file##*/}" ] || continue
+        grep -qsE '^:global-test-result: *(PASS|SKIP)' "${file%.log}.trs" && continue
+        case $file in *.failed/*) continue ;; esac
+        mkdir -p "$logs/$1.failed/${file%/*}" && cp "$file" "$logs/$1.failed/$file"
+    done
+    [ ! -d "$logs/$1.failed" ] || echo "   its logs are kept in $logs/$1.failed"
+)
+
+# report_step STEP: runs it, and leaves its two counts in LOGDIR/STEP.counts. It is a subshell so
+# that `times` reports the processes of this step alone.
 report_step()
-{
+(
     echo "== $1"
     log=$logs/$1.log
     start=$(date +%s)
-    rm -f "$logs/$1.counts"
+    rm -rf "$logs/$1.counts" "$logs/$1.failed"
+    : >"$logs/$1.started"
     run_step "$1"
-    echo "   $1: $good ok, $bad not ok, $(($(date +%s) - start)) s"
+    [ "$bad" -eq 0 ] || keep_logs "$1"
+    times >"$logs/$1.times"
+    cpu=$(awk -F '[ms ]+' 'END { printf "%d", 60 * ($1 + $3) + $2 + $4 }' "$logs/$1.times")
+    echo "   $1: $good ok, $bad not ok, $(($(date +%s) - start)) s, $cpu s of CPU"
     echo "$good $bad" >"$logs/$1.counts"
-}
+)
 
 add_counts()
 {
@@ -169,7 +187,7 @@ for step; do
         ;;
     *)
         case "$idle_steps " in
-        *" $step-build "*) wait "$(cat "$logs/$step-build.pid")" ;;
+        *" ${step%-*}-build "*) wait "$(cat "$logs/${step%-*}-build.pid")" ;;
         esac
         report_step "$step"
         add_counts "$step"

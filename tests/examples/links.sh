@@ -14,9 +14,7 @@ ok "the pages were found" test "$(wc -l <pages)" -gt 30
 run xargs -a pages perl "$checker" "$top"
 is "$status:$err" 0: "the pages can be read"
 
-# CONTRIBUTING.md invents these to show how to add a test and a fuzz target.
-invented='^[.]/CONTRIBUTING[.]md: missing path (tests/engine/net/test_http|tests/fuzz/.*fuzz_wal)'
-is "$(printf '%s\n' "$out" | grep -Ev "$invented")" "" "all links and paths resolve"
+is "$out" "" "all links and paths resolve"
 
 unlisted=$(sed -En '\,^[.]/docs/(design/|format/|README),d; s,^[.]/docs/,,p' pages |
     while read -r page; do grep -qF "]($page)" "$top/docs/README.md" || echo "$page"; done)

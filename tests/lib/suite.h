@@ -14,6 +14,7 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 enum { SUITE_LINES = 4096 };
 
@@ -27,6 +28,25 @@ static inline void suite_mark(const char *file, int line)
     _mark_point(file, line);
 }
 #define _mark_point(file, line) suite_mark(file, line)
+
+/* The name in SDB_TEST_CASE, or NULL if all cases run. */
+static inline const char *suite_only_case(void)
+{
+    const char *name = getenv("SDB_TEST_CASE");
+
+    return name && *name ? name : NULL;
+}
+
+/* Check itself can select only a whole TCase. */
+static inline void suite_add_case(TCase *group, const TTest *test, int signal_number,
+                                  int exit_status, int first, int end)
+{
+    const char *only = suite_only_case();
+
+    if (!only || strcmp(only, test->name) == 0)
+        _tcase_add_test(group, test, signal_number, exit_status, first, end);
+}
+#define _tcase_add_test suite_add_case
 
 /* SEED from the environment, or `otherwise`; printed, so that a failure can be repeated. */
 static inline uint64_t suite_seed(const char *test, uint64_t otherwise)
@@ -86,6 +106,10 @@ static inline int suite_run(Suite *suite)
     if (setenv("AWS_EC2_METADATA_DISABLED", "true", 1) != 0) abort();
     srunner_run_all(runner, CK_ENV);
     failed = srunner_ntests_failed(runner);
+    if (suite_only_case() && srunner_ntests_run(runner) == 0) {
+        printf("this program has no case named %s\n", suite_only_case());
+        failed = 1;
+    }
     srunner_free(runner);
     return failed ? EXIT_FAILURE : EXIT_SUCCESS;
 }

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 # check.sh wheel|git: installs the Python package outside the checkout, and runs its tests there.
-#   wheel   the wheel of `make python`, after the linters and the type checker
+#   wheel   the wheel of `make python`, after the type checker; `make lint` has the linters
 #   git     the last commit, which pip compiles at -O0
 compiler=${CC:-cc}
 . "${srcdir:-.}/tests/infra/package/common.sh"
@@ -33,12 +33,6 @@ run_tests()
     done
 }
 
-lint()
-(
-    cd "$top" && BUILD=$build sh build-aux/lint-strict.sh bindings/python/src/*.[ch] \
-        bindings/python/*.py bindings/python/*/*.py bindings/python/sdb/django/*.py
-)
-
 # shellcheck disable=SC2317 # `ok` calls it
 compile_strictly()
 {
@@ -49,14 +43,10 @@ compile_strictly()
 
 from_wheel()
 {
-    lint >lint.log 2>&1 &
-    linter=$!
     ok "the C compiles without warnings" compile_strictly
     ok "mypy --strict passes" /usr/bin/python3 -m mypy --config-file "$top/pyproject.toml" \
         --cache-dir "$work/mypy" "$source/sdb" "$source/packaging" "$source"/bench*.py \
         "$top"/tests/sql/writes/*.py
-    ok "clang-tidy and pyflakes pass" wait $linter
-    cat lint.log
     install_package /usr/bin/python3 debian "$build"/bindings/python/dist/*.whl
     ok "the wheel's metadata matches its files" /usr/bin/python3 \
         "$top/bindings/packaging/check_metadata.py" debian/lib/python3.??/site-packages

@@ -84,6 +84,12 @@ fills_change_buffer()
         streams=0 sql=0 steps=40
 }
 
+run_fixed_seeds()
+{
+    check 'puts survive a full change buffer' fills_change_buffer
+    simulate_in_parallel 1 --count $((${SEEDS:-800} / jobs))
+}
+
 # try_mutant NAME: runs it with the first seeds that reach its code; the others cannot differ.
 try_mutant()
 {
@@ -134,9 +140,9 @@ check-sim)
     check 'a stall is reported' reports 3 '^not ok.*stall: thread main'
     check 'a write after a free is reported' reports 4 '^not ok.*after it was freed'
     check 'a failing run is shrunk' shrinks
-    check 'puts survive a full change buffer' fills_change_buffer
-    simulate_in_parallel 1 --count $((${SEEDS:-800} / jobs))
+    run_fixed_seeds
     ;;
+sim-seeds) run_fixed_seeds ;;
 sim-soak)
     simulate_in_parallel "${SEED:-$(date +%s)000}" --seconds "${SOAK_SECONDS:-3600}" \
         --shrink "${SHRINK_SECONDS:-60}" >"$temp/soak"

@@ -3,7 +3,7 @@
 #ifndef SDB_TESTS_SERVICES_CLUSTER_SHARD_SHARD_CASES_H
 #define SDB_TESTS_SERVICES_CLUSTER_SHARD_SHARD_CASES_H
 
-#include <check.h>
+#include "tests/lib/suite.h"
 
 #define TEXT(literal) ((sdb_slice){literal, sizeof(literal) - 1})
 #define SUCCEEDS(call) ck_assert_msg((call) == SDB_OK, "%s", sdb_errmsg())
