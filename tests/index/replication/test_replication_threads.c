@@ -33,7 +33,9 @@ static sdb_status replicate(void *context, uint64_t term, sdb_slice entry)
     (void)context;
     if (!copy) return SDB_NOMEM;
     memcpy(copy, entry.data, entry.size);
-    return sdb_queue_put(queue, &queued, 1, SDB_FOREVER) ? SDB_OK : SDB_BUSY;
+    if (sdb_queue_put(queue, &queued, 1, SDB_FOREVER)) return SDB_OK;
+    free(copy);
+    return SDB_BUSY;
 }
 
 /* The follower comes first, so that it has a commit when that returns. */
@@ -79,17 +81,19 @@ static void set_up(void)
     ck_assert_int_eq(pthread_create(&applier, NULL, apply_all, NULL), 0);
 }
 
+/* A leader's background merges commit too, and so use the queue until replication is closed. */
 static void tear_down(void)
 {
-    /* A leader's background merges commit too, and would use the queue. */
-    for (unsigned i = 0; i < 2; i++) sdb_replication_follow(members[i], NULL);
+    struct queued queued;
+
     sdb_queue_close(queue);
     ck_assert_int_eq(pthread_join(applier, NULL), 0);
-    sdb_queue_free(queue);
     for (unsigned i = 0; i < 2; i++) {
         sdb_replication_close(members[i]);
         OK(sdb_close(dbs[i]));
     }
+    while (sdb_queue_take(queue, &queued, 1, SDB_FOREVER)) free(queued.memory);
+    sdb_queue_free(queue);
     kv_folder_remove(&folder);
 }
 
