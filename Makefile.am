@@ -108,7 +108,7 @@ EXTRA_DIST = $(SHELL_TESTS) LAYERS bootstrap .clang-format .ci/run CHANGELOG.md 
   build-aux/tsan.supp .clang-tidy .eslintrc.json build-aux/lint-exempt build-aux/lint-strict.sh \
   build-aux/area.sh build-aux/list-exports.sh build-aux/quick-libtool.sh build-aux/run-steps.sh \
   build-aux/override/assert.h build-aux/pure-functions build-aux/README.md \
-  build-aux/checks.md build-aux/quick-area.sh build-aux/suites.md
+  build-aux/checks.md build-aux/suites.md
 
 # ---- the library: every floor in one, for users and (with its inside visible) for tests --------
 lib_LTLIBRARIES = libsdb.la
@@ -357,7 +357,7 @@ include build-aux/cmake/local.am
 lint: $(lib_LTLIBRARIES)
 	@$(LINT_ENV) sh $(srcdir)/build-aux/lint.sh '$(srcdir)' . $(FLOORS) $(SERVER_FLOORS)
 
-# AREA=folder restricts the targets below to what tests/areas lists for that folder.
+# AREA=folder restricts the targets below to the tests of that folder.
 in_area = $(shell sh $(srcdir)/build-aux/area.sh '$(AREA)' $(1))
 valid-area:
 	@sh $(srcdir)/build-aux/area.sh '$(AREA)'
@@ -376,11 +376,13 @@ default_jobs = $(if $(filter -j%,$(MAKEFLAGS)),,-j$$((2 * $$(getconf _NPROCESSOR
 # make check-area AREA=folder [QUICK=1]: the folder's tests, and then its other checks.
 AREA_CHECKS = check-sql-only check-sim check-python check-node
 is_quick = $(filter 1,$(QUICK))
-select_area = sh $(srcdir)/build-aux/$(if $(is_quick),quick-area.sh '$(AREA)' '$(LONG_TESTS)',$\
-  area.sh '$(AREA)')
+select_area = sh $(srcdir)/build-aux/area.sh $(if $(is_quick),--quick '$(LONG_TESTS)') '$(AREA)'
+area_checks = $(shell $(select_area) $(AREA_CHECKS))
 area_tests = $(shell $(select_area) $(ALL_TESTS))
 check-area: area-tests
-	+@for check in $(if $(is_quick),,check-suites-sample) $$($(select_area) $(AREA_CHECKS)); do \
+	@test -n '$(firstword $(area_tests) $(area_checks))' || \
+	  { echo 'AREA=$(AREA) has no tests; try the folder around it' >&2; exit 2; }
+	+@for check in $(if $(is_quick),,check-suites-sample) $(area_checks); do \
 	  $(MAKE) $(AM_MAKEFLAGS) $(default_jobs) $$check || exit 1; done
 
 area-tests:
@@ -388,8 +390,8 @@ area-tests:
 	+@$(call run_tests,$(area_tests))
 
 # make check-all [AREA=folder] [STEPS='mutants fuzz']. The steps are in build-aux/run-steps.sh.
-STEPS = tests suites mutants fuzz asan tsan $(if $(AREA),,sim writes standard instructions clang \
-  site distcheck upgrade $(PACKAGE_STEPS))
+STEPS = tests suites mutants fuzz asan tsan $(if $(AREA),$(area_checks:check-%=%),sim writes \
+  standard instructions clang site distcheck upgrade $(PACKAGE_STEPS))
 PACKAGE_STEPS = install-tarball install-deb install-clone install-node python-full \
   install-python install-prebuilt manylinux sql-only-full musl posix aarch64 macos \
   amalgamation drivers wasm

@@ -299,12 +299,9 @@ AS_IF([test "$enable_sanitizers" != no], [
   MODE_LDFLAGS="-fsanitize=$enable_sanitizers"
   TEST_PATIENCE=25
 ])
-AH_BOTTOM([/* gcc defines these macros itself. */
-#ifdef __has_feature
-#if __has_feature(address_sanitizer) && !defined __SANITIZE_ADDRESS__
-#define __SANITIZE_ADDRESS__ 1
-#endif
-#if __has_feature(thread_sanitizer) && !defined __SANITIZE_THREAD__
+AH_BOTTOM([/* gcc defines this macro itself. */
+#if defined __has_feature && !defined __SANITIZE_THREAD__
+#if __has_feature(thread_sanitizer)
 #define __SANITIZE_THREAD__ 1
 #endif
 #endif])

@@ -5,8 +5,8 @@
 # Each step uses all processors and writes LOGDIR/STEP.log. A failed step does not stop the others.
 # The logs of its failed tests are copied to LOGDIR/STEP.failed, and stay until it runs again.
 # "idle:STEP" runs beside the steps after it, at the lowest priority, and so uses the time in which
-# they wait. It must not build or change anything that they use, except that the step NAME-ANY waits
-# for "idle:NAME-build".
+# they wait. It must not build or change anything that they use, except that a step such as
+# asan-sample waits for idle:asan-build.
 # The last line is "N passed, N failed": every test case and TAP line counts, and a step without
 # either counts as one. AREA in the environment restricts the steps that run tests (area.sh).
 set -u
@@ -123,7 +123,7 @@ run_step()
     clang) count_one run_make check-clang ;;
     distcheck) count_one run_make check-package ;;
     amalgamation | drivers | wasm | \
-        install-tarball | install-deb | install-clone | musl | aarch64 | upgrade | \
+        install-tarball | install-deb | install-clone | musl | aarch64 | sql-only | upgrade | \
         instructions | posix | macos | manylinux | writes | standard)
         count_tap run_make "check-$1"
         sed -n 's/^ok [0-9]* # SKIP/   skipped:/p' "$log"

@@ -16,14 +16,14 @@ is "$(selected wal/)" "a fuzz_log e" "a source folder selects its lines and what
 is "$(selected index)" "b c d fuzz_log e" "a folder includes the folders inside it"
 is "$(selected sql-lite-frontend/plan)" "tpch e" "a sub-folder uses the lines of its parent"
 is "$(selected tests/index/kv)" "b c" "a test folder selects its own tests"
-for area in nowhere docs; do
+for area in nowhere .git; do
     run sh "$top/build-aux/area.sh" $area tests/wal/a
     is "$status:$out" 2: "AREA=$area is an error"
 done
 
 quickly_selected()
 {
-    sh "$top/build-aux/quick-area.sh" "$1" 'tests/wal/long tests/index/kv/lsm/long' tests/wal/a \
+    sh "$top/build-aux/area.sh" --quick 'tests/wal/long tests/index/kv/lsm/long' "$1" tests/wal/a \
         tests/wal/long tests/index/kv/lsm/long tests/index/kv/lsm/b tests/index/kv/test_c \
         tests/sql/plan/d tests/sql/func/e check-node | sed 's|tests/||' | paste -s -d ' ' -
 }
@@ -34,11 +34,13 @@ is "$(quickly_selected index)" "index/kv/lsm/b index/kv/test_c" "inner folders a
 is "$(quickly_selected tests/index/kv)" "index/kv/lsm/b index/kv/test_c" "so do inner test folders"
 is "$(quickly_selected bindings/node/src)" check-node "an item can be a make target"
 for area in '' nowhere; do
-    run sh "$top/build-aux/quick-area.sh" "$area" '' tests/wal/a
+    run sh "$top/build-aux/area.sh" --quick '' "$area" tests/wal/a
     is "$status:$out" 2: "QUICK with AREA='$area' is an error"
 done
-is "$(sed '/^#/d' "$top/LAYERS" | xargs -n 1 sh "$top/build-aux/quick-area.sh" 2>&1)" "" \
+is "$(sed '/^#/d' "$top/LAYERS" | xargs -n 1 sh "$top/build-aux/area.sh" 2>&1)" "" \
     "each source folder has a quick selection"
+is "$(sh "$top/build-aux/area.sh" docs tests/examples/a tests/wal/b)" tests/examples/a \
+    "the wide selection includes the quick one"
 
 # unknown_tests: prints the prefixes on the standard input that begin the name of no file of tests.
 unknown_tests()
