@@ -402,7 +402,7 @@ check-all: valid-area
 # options. Only clang's has --enable-werror, because sanitizers cause false warnings.
 SANITIZER_OPTIONS = --disable-shared --enable-tests --enable-unity-build
 VARIANT_asan = $(SANITIZER_OPTIONS) --enable-sanitizers=address,undefined \
-  CORE_CFLAGS='-Og $(call inline_checks,7000)' TEST_CFLAGS='-O0 -fno-sanitize=undefined'
+  CORE_CFLAGS='-O1 $(call inline_checks,7000)' TEST_CFLAGS='-O0 -fno-sanitize=undefined'
 VARIANT_tsan = $(SANITIZER_OPTIONS) --enable-sanitizers=thread
 VARIANT_coverage = --disable-shared --enable-tests --enable-coverage
 VARIANT_fuzz = --disable-shared --disable-tests --enable-unity-build --enable-fuzzers \
