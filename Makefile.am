@@ -385,7 +385,7 @@ check-area: area-tests
 	+@for check in $(if $(is_quick),,check-suites-sample) $(area_checks); do \
 	  $(MAKE) $(AM_MAKEFLAGS) $(default_jobs) $$check || exit 1; done
 
-area-tests:
+area-tests: valid-area
 	@$(select_area)
 	+@$(call run_tests,$(area_tests))
 

@@ -22,7 +22,10 @@ fi
 area=${1%/}
 shift
 
-if ! [ -d "$top/$area" ] || [ "$is_quick:$area" = 1: ]; then
+if [ "$is_quick:$area" = 1: ]; then
+    echo "QUICK=1 needs AREA=folder" >&2
+    exit 2
+elif ! [ -d "$top/$area" ]; then
     echo "AREA=$area is not a folder of the source tree" >&2
     exit 2
 fi
