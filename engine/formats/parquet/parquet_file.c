@@ -141,6 +141,15 @@ static bool is_hint_key_of(const struct parquet_node *node, const struct thrift_
            take_suffix(key->from, &to, TYPE_HINT_KEY ":") && to == key->from;
 }
 
+/* Other writers copy the metadata of the file that they read, even if a column has changed. */
+static bool is_written_by_sdb(const struct thrift_field *creator)
+{
+    const size_t size = strlen(PARQUET_CREATOR);
+
+    return creator->type == THRIFT_BINARY && (size_t)(creator->to - creator->from) >= size &&
+           memcmp(creator->from, PARQUET_CREATOR, size) == 0;
+}
+
 /* Hints are written in the order of the leaves. Any others get a bounded number of searches. */
 static sdb_status read_type_hints(struct parquet_file *file, const struct thrift_field *field)
 {
@@ -198,7 +207,8 @@ static sdb_status parse_footer(struct parquet_env *env, const uint8_t *footer, s
         return FAIL(SDB_INVALID, "the footer is damaged");
     TRY(sdb__parquet_schema_read(env, elements, file));
     read_column_orders(file, &fields[FOOTER_COLUMN_ORDERS]);
-    TRY(read_type_hints(file, &fields[FOOTER_METADATA]));
+    if (is_written_by_sdb(&fields[FOOTER_CREATED_BY]))
+        TRY(read_type_hints(file, &fields[FOOTER_METADATA]));
     file->groups = sdb__arena_alloc(&file->arena, (groups.count + 1) * sizeof *file->groups);
     if (!file->groups) return SDB_NOMEM;
     for (; file->group_count < groups.count; file->group_count++) {

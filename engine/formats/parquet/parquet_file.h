@@ -23,6 +23,7 @@ enum { PARQUET_DEPTH_MAX = 200, PARQUET_PRECISION_MAX = 100, PARQUET_DECIMAL_BYT
  * follow: the column's name, then .NAME for each field and [] for each list.
  */
 #define TYPE_HINT_KEY "sdb:type"
+#define PARQUET_CREATOR "sdb version "
 enum { TYPE_HINT_SIZE = 32 };
 
 /* What the values of a leaf mean. */

@@ -476,7 +476,7 @@ static void put_type_hints(struct thrift_writer *t, const struct parquet_writer 
 
 sdb_status sdb__parquet_writer_finish(struct parquet_writer *w)
 {
-    static const char creator[] = "sdb version " PACKAGE_VERSION;
+    static const char creator[] = PARQUET_CREATOR PACKAGE_VERSION;
     struct thrift_writer *t = &w->header;
     uint8_t size[4];
 
