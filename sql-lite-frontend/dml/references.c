@@ -2,6 +2,7 @@
 /* references.c */
 #include "sql-lite-frontend/dml/references.h"
 
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/dml/changer.h"
@@ -129,6 +130,12 @@ static sdb_status run_action(struct references *r, const struct value *key,
     return SDB_OK;
 }
 
+static uint8_t delete_action(const struct actions *actions)
+{
+    return !actions->on_delete && MUTANT(refused_delete_cascades) ? ACTION_CASCADE
+                                                                  : actions->on_delete;
+}
+
 /*
  * A parent has gone (changed NULL), or has another key: are there children? Their default may be
  * the very key that has gone.
@@ -140,7 +147,7 @@ static sdb_status note_parent(struct references *r, const struct value *key,
     struct sdb_sql *sql = r->run->sql;
     const uint8_t action = !may_act || !session_has(sql, SDB_FEATURE_FOREIGN_KEY_ACTIONS)
                                ? ACTION_NONE
-                               : changed ? ref->actions.on_update : ref->actions.on_delete;
+                               : changed ? ref->actions.on_update : delete_action(&ref->actions);
     bool is_complete = false;
     sdb_status status;
 
@@ -261,7 +268,7 @@ static sdb_status add_one(struct planner *planner, struct link link, bool of_chi
         r->is_uniform = r->is_uniform && sdb__key_types_equal(child, parent);
     }
     r->find = (struct child_statement){&r->link, r->types, .action = CHILDREN_FIND};
-    r->remove = plan_action(r, link.reference->actions.on_delete, CHILDREN_DELETE);
+    r->remove = plan_action(r, delete_action(&link.reference->actions), CHILDREN_DELETE);
     r->change = plan_action(r, link.reference->actions.on_update, CHILDREN_SET_KEY);
     r->pending = (struct pending_source){&r->link, r->types, .is_child = of_child};
     r->next = *list;
@@ -395,7 +402,7 @@ sdb_status sdb__references_list_actions(const struct changer *changer, struct bu
         const struct actions *own = &r->link.reference->actions;
 
         if (!r->may_use_counters) continue;
-        if (own->on_delete > ACTION_RESTRICT &&
+        if (delete_action(own) > ACTION_RESTRICT &&
             (changer->kind == STATEMENT_DELETE || may_replace(changer)))
             TRY(list_action(r->run->sql, &r->remove, false, actions));
         if (own->on_update > ACTION_RESTRICT && may_update_parent(changer, &r->link))

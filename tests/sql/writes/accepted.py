@@ -107,6 +107,10 @@ def _orphans(driver: Driver, program: list[str]) -> int:
     return sum(len(parse(output).get("result", [])) for output in driver.run(program + checks)[-3:])
 
 
+def _rows(driver: Driver, program: list[str]) -> list[str]:
+    return parse(driver.run(program + [".state"])[-1]).get("rows", [])
+
+
 def find_rule(d: Difference) -> Rule | None:
     return next((r for r in RULES if r.applies(d)), None)
 
@@ -380,14 +384,16 @@ def _reprepared(d: Difference) -> bool:
 def _counted_violations(d: Difference) -> bool:
     """SQLite counts violations, and misses some repairs, such as a parent table that is renamed
     into place. Its manual says that only a violation that still exists is an error. Accepted if
-    sdb is left without any."""
+    sdb is left without any, and with the rows that SQLite has before it counts."""
     if d.aspect != "code" or d.wanted != ["787"] or d.got not in ([], ["531"]):
         return False
     program = d.program[:-2] + d.program[-1:] if d.got else d.program  # without the veto
     seen = parse(d.sdb_driver.run(program)[-1])
-    if "code" in seen or (d.matches("COMMIT|RELEASE") and seen.get("rows") != d.sqlite.get("rows")):
+    if "code" in seen or _orphans(d.sdb_driver, program):
         return False
-    return not _orphans(d.sdb_driver, program)
+    unchecked = ([] if d.matches("COMMIT|END|RELEASE")
+                 else ["SAVEPOINT unchecked", "PRAGMA defer_foreign_keys = ON", program[-1]])
+    return _rows(d.sdb_driver, program) == _rows(d.sqlite_driver, program[:-1] + unchecked)
 
 
 @rule("an orphan that SQLite stores", ends_program=True)
@@ -483,7 +489,7 @@ def _stale_copy(d: Difference) -> bool:
 def _pinned(d: Difference) -> bool:
     """The manual defines SQLITE_CONSTRAINT_PINNED for a trigger that deletes the row which is being
     updated. SQLite returns it for any write to the table by the triggers of a REPLACE."""
-    return d.aspect == "code" and d.wanted == ["2835"]
+    return d.aspect == "code" and d.wanted == ["2835"] and d.has("REPLACE")
 
 
 @rule("a change by REPLACE's action that SQLite overwrites", ends_program=True)
