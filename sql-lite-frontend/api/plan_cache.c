@@ -72,7 +72,7 @@ static void forget_old(struct sdb_sql *sql)
 
 bool sdb__plans_want(const struct sdb_sql *sql, size_t size)
 {
-    return size <= PLAN_TEXT_MAX && !sql->depth &&
+    return size <= PLAN_TEXT_MAX && !sql->depth && session_optimizes(sql, OPTIMIZE_SHARED_PLANS) &&
            (!sql->guard.fn || sdb__use_guard_caches_plans(sql));
 }
 
@@ -129,8 +129,7 @@ static bool is_usable(const struct sdb_stmt *s, bool ignores_dialect)
 {
     return stmt_is_current(s) && !sdb__planner_outgrown(&s->planner) &&
            !(s->template && sdb__planner_has_resized_table(&s->planner)) &&
-           s->ignores_dialect == ignores_dialect &&
-           s->run.memory_most == s->sql->options.memory_bytes;
+           s->ignores_dialect == ignores_dialect;
 }
 
 sdb_status sdb__plans_take(struct sdb_sql *sql, const char *text, size_t size, bool ignores_dialect,

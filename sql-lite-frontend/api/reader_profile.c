@@ -16,7 +16,8 @@
     X(unsigned, disabled) X(uint8_t, real_digits) X(bool, is_0_3) X(bool, exact_like)              \
     X(bool, references) X(bool, has_set_references)                                                \
     X(bool, recursive_triggers) X(bool, query_only) X(bool, count_changes)                         \
-    X(bool, ignores_checks) X(bool, bears_mistakes)
+    X(bool, ignores_checks) X(bool, bears_mistakes)                                                \
+    X(uint8_t, disabled_optimizations) X(bool, allows_any_order)
 
 #define DECLARE_SETTING(type, field) type field;
 #define SAVE_SETTING(type, field) profile->field = sql->field;
@@ -149,8 +150,7 @@ bool sdb__reader_profile_is_current(struct reader_profile *profile, const sdb_sq
     sdb_db *temp = sql->databases[DATABASE_TEMP].db;
     sdb_status status = SDB_OK;
     bool differs = profile->settings != sql->settings || profile->attached != sql->attached ||
-                   profile->newest_module != sql->methods.registrations ||
-                   profile->memory_bytes != sql->options.memory_bytes;
+                   profile->newest_module != sql->methods.registrations;
 
     FOLLOWED_SETTINGS(COMPARE_SETTING)
     if (differs || must_run_all_queries(sql)) return false;

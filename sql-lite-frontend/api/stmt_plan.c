@@ -133,6 +133,7 @@ static sdb_status plan_by_kind(struct sdb_stmt *s)
     sdb__params_begin_plan(s);
     s->settings = s->sql->settings;
     s->run.exact_like = s->sql->exact_like;
+    s->run.memory_most = s->sql->options.memory_bytes;
     s->run.schema = s->sql->schema;
     s->planner = (struct planner){.p = &s->parse, .schema = s->sql->schema, .run = &s->run,
                                   .avoids_vectors = s->avoids_vectors};

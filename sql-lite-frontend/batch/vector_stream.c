@@ -196,7 +196,7 @@ sdb_status sdb__stream_threads(struct run *run, uint64_t rows, sdb_workers **out
 
     *out = NULL;
     if (rows / PARALLEL_FACTOR >= run->morsel_work)
-        status = sdb__db_scanners(run->sql->databases[DATABASE_MAIN].db, out);
+        status = session_scanners(run->sql, out);
     return status == SDB_END ? SDB_OK : status;
 }
 

@@ -69,8 +69,11 @@ static sdb_status watch_geometry(const struct call *call, const struct value *co
         if ((*feature)->check_geometry && out->type != VALUE_NULL)
             ASIDE(status = (*feature)->check_geometry(declared, *out, call->arena, NULL));
     if (status == SDB_OK || status == SDB_NOMEM) return status;
-    warn_of_column(call, args, "got a value that is not valid for its spatial type; a cast to "
-                               "that type names the cause");
+    warn_of_column(call, args, sdb__type_name_is_geography(declared)
+                                   ? "got a value that is not valid for its type, as when latitude "
+                                     "and longitude are swapped; a cast to it names the cause"
+                                   : "got a value that is not valid for its spatial type; a cast "
+                                     "to that type names the cause");
     return SDB_OK;
 }
 
@@ -91,20 +94,29 @@ static void watch_value(struct parse *p, const struct function *f, const struct 
     sdb__expr_set_type(p, *at, type);
 }
 
+static const struct function geometry_watcher = {.name = "stored_geometry", 4, 4, PURE_IN_RUN,
+                                                 watch_geometry};
+
+/* Not a geometry column, in which SQLite's spatial extensions keep formats of their own. */
+static bool is_unchecked_geography(const struct table *table, const struct column *column)
+{
+    return !table->is_standard && !table_is_virtual(table) && !column->is_spatial && column->type &&
+           sdb__type_name_is_geography(column->type);
+}
+
 /* For a column that neither converts nor checks its values. */
 static void type_unconverted_value(struct parse *p, const struct table *table,
                                    const struct column *column, struct expr **at)
 {
     static const struct function
         interval = {.name = "stored_interval", 4, 4, PURE_IN_RUN, watch_interval},
-        decimal = {.name = "stored_decimal", 4, 4, PURE_IN_RUN, watch_decimal},
-        geometry = {.name = "stored_geometry", 4, 4, PURE_IN_RUN, watch_geometry};
+        decimal = {.name = "stored_decimal", 4, 4, PURE_IN_RUN, watch_decimal};
     const unsigned type = (*at)->strict.type;
 
     sdb__type_as_stored_number(p, at);
     if (table->is_standard && !column->is_spatial && column->type &&
         sdb__type_name_is_spatial(column->type))
-        watch_value(p, &geometry, table, column, at);
+        watch_value(p, &geometry_watcher, table, column, at);
     else if (type == STRICT_INTERVAL || type == STRICT_DECIMAL)
         watch_value(p, type == STRICT_INTERVAL ? &interval : &decimal, table, column, at);
 }
@@ -133,6 +145,8 @@ void sdb__change_type_values(struct parse *p, const struct table *table, const i
         if (column && column->affinity <= AFFINITY_BLOB && strict_is_dynamic(column->strict) &&
             !table_is_virtual(table))
             type_unconverted_value(p, table, column, &i->expr);
+        if (column && is_unchecked_geography(table, column))
+            watch_value(p, &geometry_watcher, table, column, &i->expr);
         if (p->is_standard && column && strict_is_nested(column->strict))
             sdb__type_defer_error(p, i->expr); /* as for [day - ?] */
     }

@@ -17,6 +17,7 @@ struct near {
 enum { NEAR = 1024 }; /* of these */
 enum { SEEN = 4096, LOOK_EACH = 1024, LOOK_MOST = 16 * 1024 };
 enum { WORTH_PART = 4 };      /* of all searches: so many have to be for something known */
+enum { MEMORY_SHARE = 16 };
 enum { BYTES_MOST = 4 << 20, TWIN_BYTES_MOST = 512 << 10 /* there are many of those */ };
 
 /* Puts what the cells have into m->key, as it is: 1 and 1.0 are searched for each by itself. */
@@ -135,9 +136,17 @@ static sdb_status add(struct memo *m, const struct op *op, bool has_row)
     TRY(sdb__mem_reserve(run->allocator, &m->found, &m->found_capacity, m->keys.count + 1,
                          sizeof *m->found));
     if (has_row) TRY(sdb__rowset_add(&m->rows, run, op->bindings, 0));
-    TRY(sdb__keyset_add(&m->keys, run, m->key.data, m->key.size, &number, &is_new));
-    m->found[number] = has_row ? (uint32_t)m->rows.count - 1 : UINT32_MAX;
-    return SDB_OK;
+    /* The key is added even if that exceeds the memory limit, so its row must be known first. */
+    m->found[m->keys.count] = has_row ? (uint32_t)m->rows.count - 1 : UINT32_MAX;
+    return sdb__keyset_add(&m->keys, run, m->key.data, m->key.size, &number, &is_new);
+}
+
+/* A cache must leave the statement's memory to the operators that cannot do without it. */
+static uint64_t max_bytes(const struct run *run)
+{
+    const uint64_t most = run->is_twin ? TWIN_BYTES_MOST : BYTES_MOST;
+
+    return most < run->memory_most / MEMORY_SHARE ? most : run->memory_most / MEMORY_SHARE;
 }
 
 void sdb__memo_add(struct memo *m, const struct op *op, bool has_row)
@@ -146,6 +155,5 @@ void sdb__memo_add(struct memo *m, const struct op *op, bool has_row)
 
     if (m->state != MEMO_KEEPS || m->full) return;
     ASIDE(status = add(m, op, has_row));
-    m->full = status != SDB_OK || m->rows.counted + m->keys.counted >
-                                      (op->eval.run->is_twin ? TWIN_BYTES_MOST : BYTES_MOST);
+    m->full = status != SDB_OK || m->rows.counted + m->keys.counted > max_bytes(op->eval.run);
 }

@@ -208,7 +208,7 @@ struct op *sdb__op_filter(struct planner *planner, struct op *child, struct code
                           unsigned count, struct code **once, unsigned once_count)
 {
     static const struct op_kind kind = {.name = "filter", filter_open, filter_next, sdb__op_nothing,
-                                         .twin = filter_twin};
+                                         .twin = filter_twin, .adds_no_rows = true};
     struct filter_op *f;
 
     if (!child || count + once_count == 0) return child;
@@ -274,7 +274,7 @@ struct op *sdb__op_project(struct planner *planner, struct op *child, struct cod
 {
     static const struct op_kind kind = {.name = "project", project_open, project_next,
                                          sdb__op_nothing, .twin = project_twin,
-                                         .skip = project_skip};
+                                         .skip = project_skip, .adds_no_rows = true};
     struct project_op *p = child ? sdb__op_new(planner, &kind, sizeof *p, count, false) : NULL;
 
     if (!p) return NULL;
@@ -311,7 +311,7 @@ struct op *sdb__op_project_singly(struct planner *planner, struct op *child, str
                                   unsigned count)
 {
     static const struct op_kind kind = {.name = "project", project_open, project_next_row,
-                                         sdb__op_nothing};
+                                         sdb__op_nothing, .adds_no_rows = true};
     struct project_op *p = child ? sdb__op_new(planner, &kind, sizeof *p, count, true) : NULL;
 
     if (!p) return NULL;
@@ -411,7 +411,7 @@ struct op *sdb__op_limit(struct planner *planner, struct op *child, struct code 
                          struct code *offset, bool skips)
 {
     static const struct op_kind kind = {.name = "limit", limit_open, limit_next, sdb__op_nothing,
-                                         .twin = limit_twin};
+                                         .twin = limit_twin, .adds_no_rows = true};
     struct limit_op *l;
 
     if (!child || (!count && !offset)) return child;

@@ -44,6 +44,7 @@ struct op_kind {
     sdb_status (*skip)(struct op *op, int64_t *rows);
     /* Optional, in place of `open`: its rows as vectors (batch/vector_stream.h). */
     sdb_status (*open_stream)(struct op *op, struct vector_stream *out);
+    bool adds_no_rows; /* it returns at most one row for each row of its child */
 };
 
 /* Operators that EXPLAIN puts under a line of their own: a query within another. */
@@ -157,6 +158,9 @@ SDB_MUST_USE sdb_status sdb__row_key(struct buffer *key, const struct op *from, 
 
 /* ---- making them -------------------------------------------------------------------------- */
 
+/* A value normally takes the affinity of its key part. That of an untyped column does not. */
+enum { UNCONVERTED_LOWER = 1 << 29, UNCONVERTED_UPPER = 1 << 30 };
+
 /* How rows of a table are found. */
 struct path {
     struct index *index;       /* NULL: by the table's own key */
@@ -164,6 +168,7 @@ struct path {
     struct code **equal;       /* the next ones are these */
     unsigned equal_count;
     uint32_t is;               /* of those, a bit each: what is nothing is looked for, too */
+    uint32_t unconverted;      /* a bit for each that is searched as it is, and UNCONVERTED_… */
     struct code *lower, *upper; /* of the part behind them; NULL: open */
     const struct pattern *pattern; /* which that part matches; NULL: none is known */
     /* Not 0: the bounds apply to what that part converts to (enum spelling, spelled_keys.h). */

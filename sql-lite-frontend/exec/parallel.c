@@ -436,7 +436,7 @@ static sdb_status begin(struct effort *effort, struct op *op, const struct shari
     sdb_status status;
 
     if (run->memory_most < MEMORY_LEAST || run->measures) return SDB_END;
-    TRY(sdb__db_scanners(run->sql->databases[DATABASE_MAIN].db, &workers));
+    TRY(session_scanners(run->sql, &workers));
     threads = 1 + sdb__workers_seats(workers);
     p = sdb__mem_alloc(run->allocator, sizeof *p);
     if (!p) return SDB_NOMEM;

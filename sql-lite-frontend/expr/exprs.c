@@ -121,6 +121,17 @@ bool sdb__expr_is_constant(const struct expr *x)
     return x->kind == EXPR_PARAM || sdb__expr_is_literal(x);
 }
 
+static bool reads_no_row(void *context, struct expr *x)
+{
+    (void)context;
+    return x->kind != EXPR_COLUMN && !x->select && (!x->function || x->function->scalar);
+}
+
+bool sdb__expr_is_fixed(const struct expr *x)
+{
+    return sdb__expr_walk((struct expr *)x, reads_no_row, NULL) && sdb__expr_is_steady(x, false);
+}
+
 bool sdb__items_are_constant(const struct items *items)
 {
     for (const struct item *i = items->first; i; i = i->next)

@@ -33,6 +33,8 @@ static inline enum ordered_text time_collation(unsigned declared)
 bool sdb__expr_has_select(const struct expr *x); /* NULL has none */
 /* Is it the same each time for the same rows, unlike random()? `deep`: the selects in it, too. */
 bool sdb__expr_is_steady(const struct expr *x, bool deep);
+/* Whether it is steady and reads no row, as in INTERVAL (2 * ?) DAY. */
+bool sdb__expr_is_fixed(const struct expr *x);
 /* Do they mean the same? Selects never do. */
 bool sdb__expr_same(const struct expr *x, const struct expr *y);
 /* A copy without what was resolved in it; of a tree without selects. */

@@ -47,6 +47,13 @@ enum window_function {
     WINDOW_NTH_VALUE
 };
 
+/* What the order of rows means to an aggregate or window function. One with `merge` ignores it. */
+enum row_order_use {
+    ROW_ORDER_SHOWN,
+    ROW_ORDER_IGNORED, /* except for rounding; by a ranking function, among peers */
+    ROW_ORDER_BREAKS_TIES /* it returns one of the values that compare equal */
+};
+
 /* Steps of an aggregate for many rows: each has its state, and its value of the one argument. */
 struct code;
 typedef void (*steps_fn)(void *const *states, const struct code *arg, const uint16_t *rows,
@@ -78,6 +85,8 @@ struct function {
     uint8_t returns;     /* enum strict_type, or RETURNS_... */
     /* May set the type of a call, replace its function or arguments, or fail. Can be NULL. */
     void (*bind)(struct parse *p, struct expr *call);
+    uint8_t row_order;    /* enum row_order_use */
+    uint8_t integer_args; /* a bit for each argument of which any text would count as a number */
 };
 
 /* A function that a program has defined. */

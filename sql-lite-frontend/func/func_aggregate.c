@@ -261,26 +261,32 @@ static sdb_status finish_joined(FINISH)
     }
 #define SUM(word, finish)                                                                          \
     {                                                                                              \
-        .name = word, 1, 1, PURE, NULL, step_sum, finish, sizeof(struct sum), .steps = steps_sum   \
+        .name = word, 1, 1, PURE, NULL, step_sum, finish, sizeof(struct sum), .steps = steps_sum,  \
+        .row_order = ROW_ORDER_IGNORED                                                             \
     }
+#define EXTREME(word, step)                                                                        \
+    {.name = (word), 1, 1, PURE, NULL, (step), finish_best, sizeof(struct best),                   \
+     .row_order = ROW_ORDER_BREAKS_TIES}
+#define RANK(word, what)                                                                           \
+    {.name = (word), .purity = PURE, .window = (what), .row_order = ROW_ORDER_IGNORED}
 
 const struct function sdb__functions_aggregate[] = {
     SUM("avg", finish_avg),
     {.name = "count", 0, 1, PURE, NULL, step_count, finish_count, sizeof(struct counted),
-     .steps = steps_count},
-    OVER("cume_dist", 0, 0, WINDOW_CUME_DIST),
-    OVER("dense_rank", 0, 0, WINDOW_DENSE_RANK),
+     .steps = steps_count, .row_order = ROW_ORDER_IGNORED},
+    RANK("cume_dist", WINDOW_CUME_DIST),
+    RANK("dense_rank", WINDOW_DENSE_RANK),
     OVER("first_value", 1, 1, WINDOW_FIRST_VALUE),
     AGGREGATE("group_concat", 1, 2, step_joined, finish_joined, struct joined),
     OVER("lag", 1, 3, WINDOW_LAG),
     OVER("last_value", 1, 1, WINDOW_LAST_VALUE),
     OVER("lead", 1, 3, WINDOW_LEAD),
-    AGGREGATE("max", 1, 1, step_max, finish_best, struct best),
-    AGGREGATE("min", 1, 1, step_min, finish_best, struct best),
+    EXTREME("max", step_max),
+    EXTREME("min", step_min),
     OVER("nth_value", 2, 2, WINDOW_NTH_VALUE),
     OVER("ntile", 1, 1, WINDOW_NTILE),
-    OVER("percent_rank", 0, 0, WINDOW_PERCENT_RANK),
-    OVER("rank", 0, 0, WINDOW_RANK),
+    RANK("percent_rank", WINDOW_PERCENT_RANK),
+    RANK("rank", WINDOW_RANK),
     OVER("row_number", 0, 0, WINDOW_ROW_NUMBER),
     AGGREGATE("string_agg", 2, 2, step_joined, finish_joined, struct joined),
     SUM("sum", finish_sum),

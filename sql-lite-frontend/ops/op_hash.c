@@ -156,6 +156,7 @@ static void give_pairs(struct hash_op *h, const struct pairs *p)
         for (unsigned k = 0; k < p->count; k++) to[k] = p->right[k] ? p->right[k][i] : value_null();
     }
     op->count += p->count;
+    op->eval.run->rows_tried += p->count;
 }
 
 /* Adds one pair; `row`: of the batch that `keep` has of the file; ROWS: none. */

@@ -334,6 +334,7 @@ static sdb_status take_rows(struct keep_op *k)
                 : k->by                                  ? k->found.next[k->at]
                                                          : next_match(k);
     }
+    op->eval.run->rows_tried += op->count;
     return op->count ? SDB_OK : next_more(k);
 }
 

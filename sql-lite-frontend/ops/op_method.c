@@ -249,6 +249,7 @@ static sdb_status read_batch(struct method_op *m, unsigned want)
     m->is_over = status != SDB_OK || !batch.count;
     if (m->is_over) return status < SDB_OK ? status : SDB_END;
     op->count = batch.count;
+    op->eval.run->rows_tried += batch.count;
     for (unsigned row = 0; m->rowid_column && row < batch.count; row++)
         m->rowid_column[row] = value_int(m->rowids[row]);
     memcpy(rows, sdb__all_rows, batch.count * sizeof *rows);

@@ -383,7 +383,7 @@ static sdb_status filter(struct scan_op *s)
     memcpy(rows, sdb__all_rows, count * sizeof *rows);
     for (unsigned i = 0; i < s->sieve_count; i++) sdb__sift(&s->sieves[i], op, rows, &count);
     TRY(codes_filter(s->filters, s->filter_count, &op->eval, rows, &count));
-    if (s->chunked_keys) TRY(sdb__scan_load_passed(s, rows, count));
+    if (s->chunked_keys && !s->is_skipping) TRY(sdb__scan_load_passed(s, rows, count));
     sdb__op_pack(op, rows, count);
     return SDB_OK;
 }
@@ -421,13 +421,42 @@ static sdb_status scan_next(struct op *op, unsigned want)
     }
 }
 
-/* Without conditions, each key is a row. */
+/*
+ * Reads and filters the rows, but loads only the large values that the filters need. A long scan
+ * that has met none is left to scan_next, which can use other threads.
+ */
+static sdb_status skip_by_reading(struct scan_op *s, int64_t *rows)
+{
+    struct run *run = s->op.eval.run;
+    bool has_large_values = false;
+    sdb_status status = SDB_OK;
+
+    s->is_skipping = true;
+    while (*rows > 0 && status == SDB_OK && (has_large_values || !effort_is_due(&s->effort, run))) {
+        const uint64_t before = run->work;
+
+        s->size = *rows < ROWS ? (unsigned)*rows : ROWS;
+        status = fill(s);
+        if (status == SDB_OK) status = filter(s);
+        if (status == SDB_OK) status = run_check(run);
+        has_large_values |= s->chunked_keys != NULL;
+        s->effort.work += run->work - before;
+        s->given += s->op.count;
+        *rows -= s->op.count;
+    }
+    s->is_skipping = false;
+    s->size = 1;
+    s->op.count = 0;
+    return status == SDB_END ? SDB_OK : status;
+}
+
 static sdb_status scan_skip(struct op *op, int64_t *rows)
 {
     struct scan_op *s = (struct scan_op *)op;
 
-    if (s->filter_count || s->sieve_count || s->feed || !s->cursor || !scan_steps(s))
-        return SDB_OK;
+    if (s->feed || !s->cursor) return SDB_OK;
+    if (s->filter_count || s->sieve_count || !scan_steps(s)) return skip_by_reading(s, rows);
+    /* Each key is a row. */
     while (*rows > 0 && !s->done) {
         sdb_slice key;
         const sdb_status status = step(s, &key, NULL);

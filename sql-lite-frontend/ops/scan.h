@@ -69,6 +69,7 @@ struct scan_op {
     /* NULL unless the batch has references. Then the keys of those rows; the others' are empty. */
     sdb_slice *chunked_keys;
     sdb_keyspace *chunks;      /* NULL until a chunk has been read */
+    bool is_skipping;          /* the batch is for an OFFSET, and will not be returned */
     bool resumes;              /* the cursor has gone beyond the row after `last` */
     bool done;                 /* nothing (more) is there */
     sdb_cursor *cursor;        /* NULL: the row whose key is `lower` */

@@ -79,7 +79,7 @@ static bool can_wait(const struct scan_op *s, unsigned place)
         if (s->sieves[i].column == place) return false;
     for (unsigned i = 0; i < s->filter_count; i++)
         if (code_reads_values(s->filters[i], s->op.bindings[place].values)) return false;
-    return s->filter_count || s->sieve_count;
+    return s->filter_count || s->sieve_count || s->is_skipping;
 }
 
 static sdb_status load_value(struct scan_op *s, unsigned row, struct value *v)

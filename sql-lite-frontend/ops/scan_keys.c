@@ -122,9 +122,10 @@ static sdb_status open_numbers(struct scan_op *s)
     return set_number(s, &s->upper, high < INT64_MAX ? high + 1 : high);
 }
 
-/* What the values of a part prefer to be. */
-static enum affinity affinity_of(const struct scan_op *s, const struct part *part)
+/* What the values of a part prefer to be. `bit` is that of the value in path.unconverted. */
+static enum affinity affinity_of(const struct scan_op *s, const struct part *part, uint32_t bit)
 {
+    if (s->path.unconverted & bit) return AFFINITY_NONE;
     if (part->expr) return part->is_typed_text ? AFFINITY_TEXT : sdb__expr_affinity(part->expr);
     return part->column >= 0 ? (enum affinity)s->table->columns[part->column].affinity
                              : AFFINITY_INTEGER;
@@ -169,7 +170,9 @@ static sdb_status set_end(struct scan_op *s, struct buffer *to, const struct par
     uint8_t room[TIME_SPELLING_MAX + 1];
 
     if (code) {
-        TRY(bound_value(s, code, affinity_of(s, part), &v));
+        const uint32_t bit = code == s->path.lower ? UNCONVERTED_LOWER : UNCONVERTED_UPPER;
+
+        TRY(bound_value(s, code, affinity_of(s, part, bit), &v));
         s->done = s->done || v.type == VALUE_NULL;
     }
     if (part->is_old_time) v = sdb__time_spelling(part, &v, behind, room);
@@ -234,7 +237,7 @@ static sdb_status open_keys(struct scan_op *s, const struct part *parts)
 
     prefix->size = s->upper.size = 0;
     for (unsigned i = path->spelled; i < path->equal_count; i++) {
-        TRY(bound_value(s, path->equal[i], affinity_of(s, &parts[i]), &v));
+        TRY(bound_value(s, path->equal[i], affinity_of(s, &parts[i], 1U << i), &v));
         s->done = s->done || (v.type == VALUE_NULL && !(path->is >> i & 1));
         if (parts[i].is_old_time && v.type == VALUE_TEXT) {
             const bool is_last = i + 1 == path->equal_count && !path->lower && !path->upper;
@@ -244,6 +247,7 @@ static sdb_status open_keys(struct scan_op *s, const struct part *parts)
         }
         TRY(add_bound(s, prefix, &parts[i], &v, KEY_TO_MATCH));
     }
+    if (prefix->size > SDB_KEY_MAX && !MUTANT(overlong_key_searched)) s->done = true;
     if (path->one) return SDB_OK;
     s->equal_size = prefix->size;
     TRY(sdb__buffer_append(a, &s->upper, prefix->data, prefix->size));
@@ -272,7 +276,8 @@ static sdb_status begin_later_part(struct scan_op *s, const struct part *part,
 {
     struct value v;
 
-    TRY(bound_value(s, later->equal, later->converts ? AFFINITY_NONE : affinity_of(s, part), &v));
+    TRY(bound_value(s, later->equal, later->converts ? AFFINITY_NONE : affinity_of(s, part, 0),
+                    &v));
     s->done |= v.type == VALUE_NULL;
     if (later->converts) {
         sdb__spelled_equal(&later->search, later->converts, &v, part->collation == ORDERED_NOCASE);
@@ -576,7 +581,8 @@ static sdb_status open_spelled_parts(struct scan_op *s)
 
     assert(!whole.skipped && !whole.backwards && !whole.one);
     s->path = (struct path){.index = whole.index, .equal = whole.equal,
-                            .equal_count = whole.spelled, .is = whole.is};
+                            .equal_count = whole.spelled, .is = whole.is,
+                            .unconverted = whole.unconverted};
     status = find_range(s);
     if (status == SDB_OK && !s->done) status = open_cursor(s);
     s->path = whole;

@@ -205,7 +205,7 @@ select(A) ::= with(W) compound(S) order_by(O) limit(L). {
 %type with_item {struct with *}
 with(A) ::= . { A = NULL; }
 with(A) ::= WITH with_list(L). { A = L; }
-with(A) ::= WITH RECURSIVE with_list(L). { A = L; }
+with(A) ::= WITH RECURSIVE with_list(L). { A = L; A->says_recursive = true; }
 with_list(A) ::= with_item(A).
 with_list(A) ::= with_list(L) COMMA with_item(X). { A = sdb__parse_with(p, L, X); }
 with_item(A) ::= name(N) names_opt(L) AS materialized(M) LP select(S) RP. {

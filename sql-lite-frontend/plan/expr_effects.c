@@ -23,7 +23,7 @@ static bool is_unvalidated(const struct expr *x)
 {
     const uint8_t type = x->strict.type;
 
-    return !sdb__expr_is_constant(x) &&
+    return !sdb__expr_is_fixed(x) &&
            (type == STRICT_NONE || type == STRICT_TEXT || type == STRICT_BLOB ||
             type == STRICT_ANY || type == STRICT_JSON || x->strict.flags & TYPE_UNCERTAIN);
 }

@@ -5,6 +5,12 @@
 
 #include "sql-lite-frontend/exec/compile/compile.h"
 #include "sql-lite-frontend/ops/operators.h"
+#include "sql-lite-frontend/schema/connection.h"
+
+static inline bool planner_optimizes(const struct planner *planner, enum optimization which)
+{
+    return session_optimizes(planner->run->sql, which);
+}
 
 /* The distinct values of source->among. `outer` has the rows that they depend on; may be NULL. */
 struct op *sdb__op_among(struct planner *planner, const struct source *source, struct cells *outer);

@@ -22,8 +22,6 @@
 #include "sql-lite-frontend/plan/plan_sources.h"
 
 enum { QUERY_ROWS = 25, AMONG_MOST = 4 };
-enum { SEARCH_COST = 100 }; /* keys that are gathered for one search, of a row that may be left */
-#define WORTH 500.0 /* what a plan costs, in rows, that another one is looked for */
 
 bool sdb__source_has_key_on(const struct source *source, const struct expr *x)
 {
@@ -268,7 +266,7 @@ double sdb__from_try_lists(struct from *f, double cost)
 {
     unsigned terms = f->term_count;
 
-    for (unsigned t = 0; t < terms && cost > WORTH && f->last_right < 0; t++) {
+    for (unsigned t = 0; t < terms && cost > LISTS_TRIED_COST && f->last_right < 0; t++) {
         unsigned count = f->count, term_count = f->term_count;
         struct choice *own = f->own;
         uint8_t order[SOURCES_MOST];
@@ -341,13 +339,16 @@ void sdb__from_try_searches(struct from *f)
     struct parse *p = f->planner->p;
     double rows = 1;
 
-    if (f->cells || f->planner->live || f->last_right >= 0) return;
+    if (f->cells || f->planner->live || f->last_right >= 0 ||
+        !planner_optimizes(f->planner, OPTIMIZE_INDEXES))
+        return;
     for (unsigned n = 0; n < f->count; n++) rows *= f->steps[n].rows;
     for (struct term *term = f->terms; term < terms_end(f); term++) {
         bool negated = term->expr->kind == EXPR_UNARY && term->expr->op == OP_NOT;
         const struct expr *in = negated ? term->expr->left : term->expr;
 
-        if (term->done || term->only >= 0 || !may_search(in, fmax(rows, 1) * SEARCH_COST)) continue;
+        if (term->done || term->only >= 0 || !may_search(in, fmax(rows, 1) * LIST_SEARCH_COST))
+            continue;
         term->expr = negated ? expr_unary(p, OP_NOT, search_doubts(p, in)) : search(p, in, OP_EQ);
         term->runs = true;
     }

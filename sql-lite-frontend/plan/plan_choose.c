@@ -25,14 +25,7 @@
 #include "sql-lite-frontend/plan/plan_search.h"
 #include "sql-lite-frontend/types/spelled_keys.h"
 
-/* Rows that are read while one is searched for, kept, or found by a hash; and for each found. */
-#define SEEK_COST 10.0
-#define KEEP_COST 2.0
-#define HASH_COST 0.3
-#define GIVE_COST 0.3
-#define SPILL_COST 200.0 /* a search among rows in the file */
 #define OPTIMISM 16.0 /* an unknown range may be narrow: then what joins it should be searched */
-#define ENDLESS 1e12
 enum { ROWS_LEAST = 500 }; /* as if a table had them: it may soon, and the plan stays */
 enum { SKIPPED_LEAST = 64 }; /* rows for each value of a part of a key that is skipped */
 enum { FEW = 1000 }; /* searches, of which none is remembered */
@@ -50,15 +43,13 @@ int sdb__from_column(const struct expr *x, const struct source *source)
                ? ROWID : x->column;
 }
 
-/* Would the column's values be compared as they are, and the other side take its affinity? */
+/* Whether the column's values are compared as they are. */
 static bool keeps_column(const struct expr *column, const struct expr *other)
 {
     enum affinity mine = sdb__expr_affinity(column);
     enum affinity compared = sdb__compare_affinity(column, other);
 
-    if (mine >= AFFINITY_NUMERIC) return true;
-    return mine == compared || (compared <= AFFINITY_BLOB && (mine == AFFINITY_BLOB ||
-                                sdb__expr_affinity(other) == AFFINITY_TEXT));
+    return mine >= AFFINITY_NUMERIC || mine == compared || compared <= AFFINITY_BLOB;
 }
 
 /* Is it what an index has: the expression `part`, or if that is NULL a column? */
@@ -171,6 +162,11 @@ static void look_at_part(const struct from *f, unsigned i, const struct part *pa
     c->pattern = NULL;
 }
 
+static bool may_use_keys(const struct from *f, unsigned i)
+{
+    return planner_optimizes(f->planner, OPTIMIZE_INDEXES) || f->sources[i]->indexed_by;
+}
+
 bool sdb__from_has_rows(const struct from *f, unsigned i, const struct index *index)
 {
     const struct source *source = f->sources[i];
@@ -179,6 +175,7 @@ bool sdb__from_has_rows(const struct from *f, unsigned i, const struct index *in
     if (source->indexed_by && (!index || sdb__name_compare(index->name, source->indexed_by) != 0))
         return false;
     if (!index) return true;
+    if (!index->spec && !may_use_keys(f, i)) return false;
     if (!index_is_readable(f->planner->schema, index)) return false;
     where = index->where ? sdb__from_over(f, source, index->where) : NULL;
     return !source->not_indexed && (!index->where || (where && sdb__from_says(f, i, where))) &&
@@ -442,7 +439,7 @@ bool sdb__from_finds(const struct from *f, const struct term *term, unsigned i,
     struct expr *other;
 
     return sdb__from_equation(f, term, i, out_mine, &other) &&
-           (f->placed || !sdb__from_calls(*out_mine)) &&
+           sdb__from_may_hash(f, term, *out_mine) &&
            (term->outside || sdb__from_needs(f, other)); /* if not, it says which rows are kept */
 }
 
@@ -502,7 +499,7 @@ void sdb__rows_consider(const struct from *f, unsigned i, struct choice *best)
         sdb__method_consider_indexes(f, i, best); /* for the arguments of FROM t(…) */
         return;
     }
-    if (consider_trees(f, i, how, best) > 1 && best->by_key && !best->one &&
+    if (may_use_keys(f, i) && consider_trees(f, i, how, best) > 1 && best->by_key && !best->one &&
         table->rows > PROBED_TABLE) { /* the winner's value may be far more common than the mean */
         *best = (struct choice){.cost = scan_cost, .rows = scan_rows};
         (void)consider_trees(f, i, how | KEY_PROBED, best);
@@ -553,30 +550,30 @@ static bool is_filtered_scan(const struct from *f, unsigned i, const struct choi
            c->cost > SKIPPED_LEAST && !sdb__virtual_sorts_like_index(f->sources[i]->table);
 }
 
-/* Whether an index finds the rows of source `i` by a value of an earlier source or an outer row. */
-static bool is_searched(const struct from *f, unsigned i)
+/* Whether a path finds the rows of source `i` by a value of an earlier source or an outer row. */
+static bool is_search(const struct from *f, unsigned i, const struct choice *c)
 {
-    struct choice c = {.cost = INFINITY};
-
-    consider_keys(f, i, &c);
-    for (unsigned k = 0; k < c.equal_count; k++)
-        if (c.equal_by[k]->outside || c.equal_by[k]->needs & f->placed) return true;
+    for (unsigned k = 0; k < c->equal_count; k++)
+        if (c->equal_by[k]->outside || c->equal_by[k]->needs & f->placed) return true;
     /* A search for a timestamp in a large index may be too slow to repeat without bound. */
-    if (c.is_converted_equal && (c.converts != SPELLING_TIMESTAMP || c.cost < ROWS_LEAST))
-        return c.lower_by->outside || c.lower_by->needs & f->placed;
-    return c.by_key && !f->sources[i]->table;
+    if (c->is_converted_equal && (c->converts != SPELLING_TIMESTAMP || c->cost < ROWS_LEAST))
+        return c->lower_by->outside || c->lower_by->needs & f->placed;
+    return c->by_key && !f->sources[i]->table;
 }
 
 /*
  * How many runs of a subquery share the cost of materializing source `i`. An index wins if their
- * number is unknown, and in a subquery that stops after its first rows.
+ * number is unknown. A run that stops after its first rows counts by how far it reads.
  */
 static double count_runs(const struct from *f, unsigned i)
 {
-    const double runs = f->planner->runs;
+    const double runs = f->planner->runs, count = runs > 0 ? fmax(runs, 1) : RUNS_SUPPOSED;
+    struct choice c = {.cost = INFINITY};
 
-    if ((runs <= 0 || (f->core && f->core->limit)) && is_searched(f, i)) return 1;
-    return runs > 0 ? fmax(runs, 1) : RUNS_SUPPOSED;
+    if (runs > 0 && !(f->core && f->core->limit)) return count;
+    consider_keys(f, i, &c);
+    if (!is_search(f, i, &c)) return count;
+    return runs > 0 ? fmax(runs * sdb__from_share_read(f, i, &c), 1) : 1;
 }
 
 /*
@@ -604,7 +601,7 @@ static double cost_of_keeping(const struct from *f, unsigned i, double *out_aski
     double bytes = ROW_BYTES;
 
     *out_asking = 0;
-    if (with && with->recursive && f->wanted < INFINITY) return ENDLESS; /* but for a LIMIT */
+    if (with && with->recursive && f->wanted < INFINITY) return ENDLESS_COST; /* but for a LIMIT */
     for (unsigned k = 0; k < f->sources[i]->column_count; k++)
         bytes += f->sources[i]->columns[k].used ? VALUE_BYTES : 0;
     *out_asking = alone->rows * bytes > (double)f->planner->run->memory_most / 2 ? SPILL_COST : 0;

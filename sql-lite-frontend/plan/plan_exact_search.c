@@ -17,9 +17,6 @@
 #include "sql-lite-frontend/plan/plan.h"
 #include "sql-lite-frontend/plan/plan_sources.h"
 
-#define CANDIDATE_COST 30.0 /* of finding a row in the vector index, and fetching it */
-#define FETCH_COST 10.0     /* as in plan_choose.c; a row with a long vector costs a scan as much */
-
 struct exact_search {
     struct select *select;
     uint64_t max_rejected;

@@ -155,6 +155,22 @@ static struct code **scan_filters(struct from *f, unsigned i, const struct choic
     return f->planner->p->status == SDB_OK ? filters : NULL;
 }
 
+static bool is_unconverted(const struct expr *known, const struct term *by)
+{
+    return known && sdb__expr_affinity(known) == AFFINITY_BLOB && by->expr->kind == EXPR_BINARY &&
+           sdb__compare_affinity(by->expr->left, by->expr->right) <= AFFINITY_BLOB;
+}
+
+static uint32_t unconverted_values(const struct choice *c)
+{
+    uint32_t bits = (is_unconverted(c->lower, c->lower_by) ? UNCONVERTED_LOWER : 0) |
+                    (is_unconverted(c->upper, c->upper_by) ? UNCONVERTED_UPPER : 0);
+
+    for (unsigned k = 0; k < c->equal_count; k++)
+        bits |= (uint32_t)is_unconverted(c->equal[k], c->equal_by[k]) << k;
+    return bits;
+}
+
 /* A scan for one key. */
 static struct op *build_path(struct from *f, unsigned i, const struct choice *c,
                              struct scan_place place)
@@ -166,7 +182,8 @@ static struct op *build_path(struct from *f, unsigned i, const struct choice *c,
                         .converts = c->converts, .is_converted_equal = c->is_converted_equal,
                         .later = sdb__later_parts(f, i, c), .lower_included = c->lower_included,
                         .upper_included = c->upper_included, .backwards = c->backwards,
-                        .not_null = c->not_null && !c->pattern && !c->skipped};
+                        .not_null = c->not_null && !c->pattern && !c->skipped,
+                        .unconverted = unconverted_values(c)};
     struct code **filters;
     struct op *op;
     unsigned count;
@@ -286,7 +303,7 @@ static const struct hashing *build_hashing(struct from *f, unsigned i, const str
         struct expr *own, *other;
 
         if (!sdb__from_equation(f, &f->terms[t], i, &own, &other)) continue;
-        if (!f->placed && sdb__from_calls(own)) continue;
+        if (!sdb__from_may_hash(f, &f->terms[t], own)) continue;
         by->affinities[by->count] = (uint8_t)sdb__compare_affinity(x->left, x->right);
         by->collations[by->count] = (uint8_t)sdb__compare_collation(x->left, x->right);
         by->matches_null[by->count] = x->op == OP_IS;
@@ -653,7 +670,8 @@ struct op *sdb__plan_from(struct planner *planner, struct select *core, struct c
         f.wanted = fmax(sdb__from_limit(core), 1);
     f.named = f.count;
     sdb__from_add_key_lists(&f);
-    if (f.count > 1) sdb__from_add_view_lookups(&f);
+    if (f.count > 1 && planner_optimizes(planner, OPTIMIZE_PUSHDOWN))
+        sdb__from_add_view_lookups(&f);
     sdb__from_add_argument_lists(&f);
     cost = sdb__from_order_joins(&f);
     if (cost >= 0) cost = sdb__from_try_lists(&f, cost);

@@ -9,6 +9,7 @@
 
 #include <stddef.h>
 
+#include "sql-lite-frontend/plan/cost.h"
 #include "sql-lite-frontend/plan/plan.h"
 #include "sql-lite-frontend/ops/scan_order.h"
 #include "sql-lite-frontend/resolve/resolve.h"
@@ -218,6 +219,8 @@ uint64_t sdb__from_needs(const struct from *f, const struct expr *x);
 bool sdb__expr_reads_outer_row(const struct expr *x, struct cells *cells);
 /* Does it call a function, which may refuse values that other terms leave out? */
 bool sdb__from_calls(const struct expr *x);
+/* Whether one side of an equation may be a hash key, and so be computed before other terms. */
+bool sdb__from_may_hash(const struct from *f, const struct term *term, const struct expr *key);
 /* Takes WHERE (only -1) or an ON apart into terms, and adds what else those say. */
 void sdb__from_say(struct from *f, struct expr *x, int only);
 /* Fills an empty `f` with the sources and terms of a SELECT. False: planning has failed. */
@@ -359,6 +362,11 @@ double sdb__from_between(const struct from *f, unsigned i, const struct choice *
 double sdb__from_common(const struct from *f, unsigned i, const struct choice *c);
 /* Rows of source `i` that go with one so far, by equations. */
 double sdb__from_fan(const struct from *f, unsigned i);
+/*
+ * The share of the rows of path `c` that a subquery reads before it has its first result, because
+ * of equations that the path does not use. 0: there are none, or no other path may replace it.
+ */
+double sdb__from_share_read(const struct from *f, unsigned i, const struct choice *c);
 /* Of searches for source `i` by a unique key, the part that is not for what was found before. */
 double sdb__from_new(const struct from *f, unsigned i);
 /* Reads samples, and tries on them what is said of one source. */
@@ -467,6 +475,8 @@ bool sdb__vector_has_source(const struct planner *planner, const struct select *
 
 /* Whether the result can show the order in which FROM returns its rows. */
 bool sdb__select_shows_row_order(const struct select *core);
+/* Whether its plan must then return them in the order that release 0.4.0 gave. */
+bool sdb__plan_keeps_row_order(const struct planner *planner, const struct select *core);
 /* Notes that the reader of a SELECT, which may be a compound, ignores the order of its rows. */
 void sdb__select_ignore_order(struct select *select);
 

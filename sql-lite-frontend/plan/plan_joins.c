@@ -24,8 +24,6 @@
 #include "sql-lite-frontend/plan/plan_sources.h"
 
 enum { ALL_TRIED = 12 }; /* sources */
-#define LONG 20000.0     /* rows read: a query that is worth a sample */
-#define CHOICE 30.0      /* what a choice costs, in rows */
 
 uint64_t sdb__from_args_need(const struct from *f, unsigned i)
 {
@@ -287,7 +285,7 @@ static double take_only(struct from *f)
     begin(f);
     f->order[0] = 0;
     sdb__from_consider(f, 0, f->steps);
-    if (f->steps->cost > LONG && !f->is_sampled && f->sources[0]->table) {
+    if (f->steps->cost > SAMPLED_COST && !f->is_sampled && f->sources[0]->table) {
         sdb__from_sample(f);
         f->is_sampled = true;
         sdb__from_consider(f, 0, f->steps);
@@ -303,13 +301,13 @@ double sdb__from_order_joins(struct from *f)
     if (f->count == 1 && !f->cells) return take_only(f);
     cost = look_alone(f) ? order_simply(f, f->count, order) : -1;
     if (cost < 0) return cost;
-    if (cost > LONG && !f->is_sampled) {
+    if (cost > SAMPLED_COST && !f->is_sampled) {
         sdb__from_sample(f);
         f->is_sampled = true;
         return sdb__from_order_joins(f);
     }
     if (f->count > 1 && f->count <= ALL_TRIED &&
-        (f->count < 4 || CHOICE * f->count * exp2(f->count) < cost))
+        (f->count < 4 || CHOICE_COST * f->count * exp2(f->count) < cost))
         cost = order_best(f, cost, order);
     memcpy(f->order, order, sizeof order);
     begin(f);

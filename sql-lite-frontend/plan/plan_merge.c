@@ -15,11 +15,6 @@
 #include "sql-lite-frontend/resolve/migrate_keys.h"
 #include "sql-lite-frontend/plan/plan_from.h"
 
-/* In rows that are read, as in plan_choose.c. */
-#define STEP_COST 0.3   /* for a row of either side, and for a pair */
-#define ENTRY_COST 1.5  /* more, for an entry of an index */
-#define CACHED_GAIN 1.5 /* of a hash so small that the processor's cache holds it */
-#define SIFTED_COST 1.0 /* for a left row that the sieve of a hash join would have left out */
 enum { CACHED_MOST = 32768 }; /* rows of such a one */
 enum { MERGED_LEAST = 200 }; /* rows of each side */
 
@@ -114,7 +109,7 @@ static double cost_of(const struct from *f, unsigned i, const struct merge *m,
     double read = fmin(m->path.cost, from_rows(f->sources[i]));
 
     if (m->path.index && m->path.index != f->own[i].index)
-        cost += read * (ENTRY_COST + (chosen->hash && read < CACHED_MOST ? CACHED_GAIN : 0));
+        cost += read * (MERGED_ENTRY_COST + (chosen->hash && read < CACHED_MOST ? CACHED_GAIN : 0));
     if (chosen->hash && chosen->rows < 1) cost += rows * (1 - chosen->rows) * SIFTED_COST;
     return cost;
 }

@@ -16,31 +16,11 @@
 #include "sql-lite-frontend/resolve/method_resolve.h"
 #include "sql-lite-frontend/resolve/stale_results.h"
 #include "sql-lite-frontend/expr/exprs.h"
+#include "sql-lite-frontend/plan/method_offer.h"
 #include "sql-lite-frontend/plan/method_order.h"
 #include "sql-lite-frontend/plan/plan_sources.h"
 
-enum { OFFERS_MAX = 64, ROWS_DEFAULT = 1000, FUNCTION_NAME_MAX = 64 };
-#define FETCH_COST 10.0 /* of a row that an index finds, as in plan_choose.c */
-#define CALL_COST 10.0  /* of a row in a full scan, which must call what the index serves */
-
-/* A term or an order as the query has it. */
-struct offer {
-    const struct expr *expr;
-    const struct expr *column; /* the operand that the method knows */
-    int only;                  /* as in struct term */
-    int number;                /* the method's, for that column */
-    bool usable, is_list;
-    bool is_reversed;          /* an order is by a falling function of `expr` */
-};
-
-struct method_choice {
-    struct method_choice *next;
-    const struct source *source;
-    struct method_plan plan;
-    struct offer *offers; /* the terms, then the orders */
-    bool uses_terms;
-    const struct expr *limit, *threshold; /* for the codes of the plan; may be NULL */
-};
+enum { ROWS_DEFAULT = 1000, FUNCTION_NAME_MAX = 64 };
 
 struct offers {
     const struct from *from;
@@ -70,15 +50,6 @@ static unsigned operand_count(const struct expr *x)
 {
     if (x->kind == EXPR_CALL) return x->list.count - sdb__function_is_method(x->function);
     return x->kind == EXPR_BINARY ? 2 : 1;
-}
-
-static const struct expr *operand(const struct expr *x, unsigned number)
-{
-    const struct item *item = x->list.first;
-
-    if (x->kind != EXPR_CALL) return number ? x->right : x->left;
-    while (number--) item = item->next;
-    return item->expr;
 }
 
 /* The method's number for an expression; below ROWID if it has none. */
@@ -113,7 +84,7 @@ static bool match_operands(const struct offers *o, const struct expr *x, struct 
     *out = (struct offer){.expr = x, .only = -1, .usable = true};
     if (!has_known_shape(x)) return false;
     for (unsigned i = 0; i < operand_count(x); i++) {
-        const struct expr *y = operand(x, i);
+        const struct expr *y = term_operand(x, i);
         const uint64_t needs = sdb__from_needs(f, y);
 
         if (!(needs & own)) {
@@ -161,6 +132,19 @@ bool sdb__method_may_use(const struct from *f, const struct term *term, unsigned
     return !(source->join & JOIN_RIGHT) || sdb__is_table_argument(source, term->expr);
 }
 
+/* A program's module may need any condition of the query, and may refuse all others. */
+static bool may_offer(const struct offers *o, const struct offer *offer)
+{
+    const struct from *f = o->from;
+    const struct table *table = f->sources[o->source]->table;
+
+    if (sdb__virtual_takes_lists(table)) return !f->core || offer->expr != f->core->skips_nulls;
+    return planner_optimizes(f->planner, OPTIMIZE_PUSHDOWN) || o->index ||
+           offer->expr->kind == EXPR_CALL ||
+           (offer->number >= 0 && offer->number < (int)table->column_count &&
+            table->columns[offer->number].is_hidden);
+}
+
 static void collect_terms(struct offers *o)
 {
     const struct from *f = o->from;
@@ -172,7 +156,7 @@ static void collect_terms(struct offers *o)
         if (!sdb__method_may_use(f, term, o->source) ||
             (!match_operands(o, term->expr, offer) && !match_list(o, term->expr, offer)))
             continue;
-        if (!sdb__from_admit_range(f, o->source, term)) continue;
+        if (!may_offer(o, offer) || !sdb__from_admit_range(f, o->source, term)) continue;
         offer->only = term->only;
         offer->usable = offer->usable || sdb__from_must_substitute(f, term, o->source);
         /* The rows of a RIGHT JOIN are read again when the outer rows change. */
@@ -261,10 +245,10 @@ static struct method_term describe_offer(struct planner *planner, const struct o
                                     .collation = (uint8_t)sdb__compare_collation(x->left, x->left),
                                     .usable = offer->usable, .is_list = offer->is_list};
     for (unsigned i = 0; i < operand_count(x); i++) {
-        if (operand(x, i) == offer->column)
+        if (term_operand(x, i) == offer->column)
             term.position = i;
         else
-            term.args[term.arg_count++] = literal(planner, operand(x, i));
+            term.args[term.arg_count++] = literal(planner, term_operand(x, i));
     }
     term.op = (uint8_t)(x->kind == EXPR_CALL ? TERM_CALL : comparison(x, term.position == 1));
     if (x->kind == EXPR_CALL) name_function(planner, x, &term);
@@ -305,6 +289,14 @@ static const bool *carried_columns(struct planner *planner, const struct source 
     return carried;
 }
 
+static bool has_limit(const struct offers *o, const struct select *core)
+{
+    const struct from *f = o->from;
+
+    if (f->count > 1 || (f->core && f->core->finds_extreme)) return false;
+    return core ? core->limit && o->orders == core->order.count : f->wanted < INFINITY;
+}
+
 static struct method_choice *new_choice(const struct offers *o, const struct select *core)
 {
     struct planner *planner = o->from->planner;
@@ -332,8 +324,7 @@ static struct method_choice *new_choice(const struct offers *o, const struct sel
         .order_count = o->orders, .table_rows = from_rows(source), .arena = planner->p->arena,
         .needed = needed_columns(planner, source, o->index, c->plan.column_count),
         .carried = carried_columns(planner, source, c->plan.column_count),
-        .has_limit = o->from->count == 1 && (core ? core->limit && o->orders == core->order.count
-                                                  : o->from->wanted < INFINITY)};
+        .has_limit = has_limit(o, core)};
     return planner->p->status == SDB_OK ? c : NULL;
 }
 
@@ -488,6 +479,7 @@ void sdb__method_consider_indexes(const struct from *f, unsigned i, struct choic
         }
         c = choice_of(f, i, m);
         c.is_required = c.is_required || f->sources[i]->indexed_by;
+        if (!c.is_required && !planner_optimizes(f->planner, OPTIMIZE_INDEXES)) continue;
         if (c.is_required > best->is_required ||
             (c.is_required == best->is_required && c.cost < rival_cost(f, i, best)))
             *best = c;
@@ -538,7 +530,8 @@ static unsigned try_order(const struct from *f, const struct select *core, unsig
     }
     found = choice_of(f, i, m);
     if (!is_chosen && !f->sources[i]->indexed_by &&
-        !sdb__order_pays(f, i, sdb__from_limit(&page), c, &found, threshold))
+        (!planner_optimizes(f->planner, OPTIMIZE_INDEXES) ||
+         !sdb__order_pays(f, i, sdb__from_limit(&page), c, &found, threshold)))
         return 0;
     m->plan.expected = (uint64_t)fmin(sdb__from_limit(&page), UINT32_MAX);
     *c = found;
@@ -556,145 +549,4 @@ unsigned sdb__method_order(const struct from *f, const struct select *core, unsi
         if (index->spec && sdb__from_has_rows(f, i, index))
             sorted = try_order(f, core, i, index, c);
     return sorted;
-}
-
-/* ---- the scan ----------------------------------------------------------------------------- */
-
-/* What a comparison converts its other operand to. It never converts the method's column. */
-static enum affinity operand_affinity(const struct offer *offer)
-{
-    const struct expr *x = offer->expr;
-    enum affinity mine, compared;
-
-    if (x->kind != EXPR_BINARY) return AFFINITY_NONE;
-    mine = sdb__expr_affinity(offer->column);
-    compared = sdb__compare_affinity(x->left, x->right);
-    if (mine >= AFFINITY_NUMERIC) return AFFINITY_NUMERIC;
-    return mine == compared ? mine : AFFINITY_NONE;
-}
-
-/* A scan while it is built. */
-struct scan_builder {
-    struct from *from;
-    unsigned source;
-    const struct method_choice *choice;
-    struct method_plan plan;
-    struct scan_place place;
-    /* By term, for one that is scanned per value: the loop, and `column = the current value`. */
-    struct op *loops[OFFERS_MAX];
-    struct expr *equations[OFFERS_MAX];
-};
-
-/* Plans the values of each IN that the path uses. */
-static void plan_lists(struct scan_builder *b)
-{
-    struct planner *planner = b->from->planner;
-    const struct method_path *path = &b->plan.path;
-
-    b->plan.lists = sdb__plan_alloc(planner, path->term_count + 1, sizeof(struct op *));
-    for (unsigned t = 0; t < path->term_count && planner->p->status == SDB_OK; t++) {
-        struct expr *in = (struct expr *)b->choice->offers[t].expr;
-        const struct source *values;
-
-        if (!path->terms[t].used || !path->terms[t].is_list) continue;
-        values = sdb__list_source(planner, in, sdb__list_rows(in), &b->equations[t]);
-        if (!values) return;
-        if (path->terms[t].wants_list)
-            b->plan.lists[t] = sdb__op_among(planner, values, b->place.outer);
-        else
-            b->loops[t] = sdb__list_loop_begin(b->from, b->source, values, &b->place.outer);
-    }
-}
-
-static void compile_operands(struct scan_builder *b)
-{
-    struct planner *planner = b->from->planner;
-    struct method_plan *plan = &b->plan;
-    const unsigned count = plan->path.term_count + plan->path.sorted;
-    const struct scope known = {NULL, 0, b->place.outer};
-    unsigned at = 0;
-
-    plan->operands = sdb__plan_alloc(planner, count * METHOD_TERM_ARGS_MAX + 1,
-                                     sizeof(struct code *));
-    plan->affinities = sdb__plan_alloc(planner, count * METHOD_TERM_ARGS_MAX + 1, 1);
-    for (unsigned t = 0; t < count && planner->p->status == SDB_OK; t++) {
-        const struct offer *offer = &b->choice->offers[t];
-        const struct method_term *term = &plan->path.terms[t];
-        const struct expr *x = b->loops[t] ? b->equations[t] : offer->expr;
-
-        if (term->wants_list || (!term->used && t < plan->path.term_count)) continue;
-        for (unsigned k = 0; k < term->arg_count; k++) {
-            plan->affinities[at] = (uint8_t)operand_affinity(offer);
-            if (sdb__compile(planner, operand(x, k + (k >= term->position)), &known,
-                             &plan->operands[at++]) != SDB_OK)
-                return;
-        }
-    }
-}
-
-static void spend_terms(const struct scan_builder *b)
-{
-    struct from *f = b->from;
-
-    for (unsigned i = 0; i < b->plan.path.term_count; i++) {
-        const struct method_term *term = &b->plan.path.terms[i];
-        const struct offer *offer = &b->choice->offers[i];
-
-        if (!term->exact && !b->loops[i] && !(term->used && MUTANT(inexact_term_trusted)))
-            continue;
-        for (unsigned t = 0; t < f->term_count; t++)
-            if (f->terms[t].expr == offer->expr && f->terms[t].only == offer->only)
-                f->terms[t].done = true;
-    }
-}
-
-/* The scan for one value of IN checks that value, or the next scan could return a row again. */
-static struct op *build_filtered_scan(struct scan_builder *b, const struct choice *c)
-{
-    struct from *f = b->from;
-    const struct source *source = f->sources[b->source];
-    const struct scope scope = {source->bindings, source->binding_count, b->place.outer};
-    unsigned count;
-    struct code **filters = sdb__from_filters(f, b->source, c, b->place, &count);
-
-    if (!filters) return NULL;
-    for (unsigned t = 0; t < b->plan.path.term_count; t++) {
-        if (!b->loops[t] || b->plan.path.terms[t].exact) continue;
-        assert(count < f->term_count); /* the IN term is done, and has left its place */
-        if (sdb__compile(f->planner, b->equations[t], &scope, &filters[count++]) != SDB_OK)
-            return NULL;
-    }
-    if (b->choice->limit &&
-        sdb__compile(f->planner, b->choice->limit, &scope, &b->plan.page_rows) != SDB_OK)
-        return NULL;
-    if (b->choice->threshold &&
-        sdb__compile(f->planner, b->choice->threshold, &scope, &b->plan.threshold) != SDB_OK)
-        return NULL;
-    return sdb__op_method(f->planner, source, &b->plan, filters, count);
-}
-
-struct op *sdb__method_scan(struct from *f, unsigned i, const struct choice *c,
-                            struct scan_place place)
-{
-    struct source *source = f->sources[i];
-    struct scan_builder b = {.from = f, .source = i, .choice = c->method, .place = place};
-    struct op *op;
-
-    if (!c->method || c->method->plan.path.verdict == PATH_IMPOSSIBLE) {
-        sdb__parse_fail(f->planner->p, SDB_INVALID, source->at, "no query solution; %s needs an "
-                        "argument that is missing, or that no join order provides", source->name);
-        return NULL;
-    }
-    b.plan = c->method->plan;
-    if (!b.plan.expected && f->wanted < UINT32_MAX && !f->placed)
-        b.plan.expected = (uint64_t)f->wanted;
-    source->bindings = sdb__scan_bindings(f->planner, source, &source->binding_count);
-    plan_lists(&b);
-    compile_operands(&b);
-    spend_terms(&b);
-    op = build_filtered_scan(&b, c);
-    for (unsigned t = b.plan.path.term_count; t-- > 0;)
-        if (b.loops[t]) op = sdb__list_loop_end(f, b.loops[t], op);
-    if (op) op->rows = c->rows;
-    return op;
 }

@@ -20,9 +20,6 @@ struct op *sdb__rows_scan(struct from *f, unsigned i, const struct choice *c,
 
 /* ---- virtual tables, and indexes with a method -------------------------------------------- */
 
-/* The cost of a path that lacks an argument. Any other join order is cheaper. */
-#define IMPOSSIBLE_COST 1e30
-
 uint64_t sdb__virtual_estimate(struct table *table);
 void sdb__virtual_consider(const struct from *f, unsigned i, struct choice *best);
 /* Whether the joins let a term restrict a method's scan of source `i`. */

@@ -23,14 +23,13 @@
 #include "sql-lite-frontend/method/method.h"
 #include "sql-lite-frontend/plan/plan_method.h"
 #include "sql-lite-frontend/resolve/migrate_keys.h"
+#include "sql-lite-frontend/schema/chunks.h"
 #include "sql-lite-frontend/schema/table_method.h"
 #include "sql-lite-frontend/plan/plan_sources.h"
 #include "sql-lite-frontend/plan/sample.h"
 
 enum { LIMIT_SUPPOSED = 100 }; /* of one that is not known yet */
 #define MAX_REGRET 16.0 /* a path in order may read at most so many times the rows of another */
-#define FETCH_COST 10.0 /* of a row that is found through an index, as in plan_choose.c */
-#define SORTED_BYTES 100.0 /* sorting so many bytes costs as much as reading a row */
 enum { DISTINCT_ROWS = 32 }; /* for each value, from which a loose index scan pays */
 #define DOUBT 2.0 /* rows that are wanted may all lie far behind: it has to be so much better */
 
@@ -323,9 +322,9 @@ static bool take_for_wide_rows(const struct from *f, const struct select *core, 
     const struct table *table = f->sources[i]->table;
     const double reading = c->by_key ? c->cost : (double)table->rows;
     struct choice best = {.cost = INFINITY};
+    double bytes;
 
-    if (sdb__from_limit(core) > 0 || c->method || c->one || table->method != &sdb__row_tables)
-        return false;
+    if (c->method || c->one || table->method != &sdb__row_tables) return false;
     for (struct index *index = table->indexes; index; index = index->next) {
         struct choice other;
         struct match m;
@@ -340,9 +339,11 @@ static bool take_for_wide_rows(const struct from *f, const struct select *core, 
         best.order.has_wide_rows = true;
         best.order.has_ties_forward = m.backwards && m.parts == index->count && !is_row_key(index);
     }
-    if (!best.index || fmax(best.cost - reading, c->rows * FETCH_COST / 2) * SORTED_BYTES >=
-                           c->rows * sdb__sample_result_bytes(f->planner, f->sources[i],
-                                                              &core->result))
+    if (!best.index) return false;
+    bytes = sdb__sample_result_bytes(f->planner, f->sources[i], &core->result);
+    /* A sort for a LIMIT copies few rows, but it does read the chunks of all. */
+    if ((sdb__from_limit(core) > 0 && bytes < CHUNKED_VALUE_MIN) ||
+        fmax(best.cost - reading, c->rows * FETCH_COST / 2) * SORTED_BYTES >= c->rows * bytes)
         return false;
     best.rows = c->rows;
     *c = best;

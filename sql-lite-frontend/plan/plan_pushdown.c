@@ -13,6 +13,7 @@
  * Not here: join predicates, which are pushed only if that is cheaper (plan_lookups.c).
  */
 #include "engine/base/mutant.h"
+#include "sql-lite-frontend/plan/expr_effects.h"
 #include "sql-lite-frontend/plan/key_probe.h"
 #include "sql-lite-frontend/plan/plan_from.h"
 #include "sql-lite-frontend/plan/plan_sources.h"
@@ -26,6 +27,7 @@ struct references {
     const struct source *source;
     unsigned own;     /* columns of `source` */
     bool has_sibling; /* a column of another source of `core` */
+    bool has_outer;   /* a column of any other source */
     bool is_costly;   /* it has a subquery or a call, or depends on an outer row */
 };
 
@@ -38,7 +40,7 @@ static bool note_reference(void *context, struct expr *x)
     } else if (x->source == r->source->number) {
         r->own++;
     } else {
-        r->is_costly = true;
+        r->is_costly = r->has_outer = true;
         for (const struct source *s = r->core ? r->core->from.first : NULL; s; s = s->next)
             r->has_sibling |= s->number == x->source;
     }
@@ -230,6 +232,21 @@ static bool goes_into_arm(const struct select *core, struct substitution *s, con
            (!is_costly || s->has_key || (has_pushable_limit(core) && !s->arm->group.count));
 }
 
+/*
+ * An outer reference in one arm has the whole subquery run again for each outer row. The other arms
+ * then need the predicate too, to search a hash table instead of returning all of their rows.
+ */
+static bool correlates_arms(const struct select *core, const struct source *source,
+                            const struct expr *x, bool may_fail)
+{
+    for (const struct select *arm = source->select; arm; arm = arm->before) {
+        struct substitution s = {.source = source, .arm = arm, .may_fail = may_fail};
+
+        if (goes_into_arm(core, &s, x, true)) return !sdb__expr_may_reject(x);
+    }
+    return false;
+}
+
 static void push(struct planner *planner, const struct select *core, const struct source *source,
                  const struct expr *x)
 {
@@ -247,6 +264,7 @@ static void push(struct planner *planner, const struct select *core, const struc
     /* A malformed list is an error only if the outer query tests a row. */
     may_fail = tests_key_in_list(source, x) && sdb__probe_operands(planner, x);
     if (r.has_sibling || !may_push(source, x, may_fail)) return;
+    if (r.has_outer && correlates_arms(core, source, x, may_fail)) r.is_costly = false;
     for (struct select *arm = source->select; arm; arm = arm->before) {
         struct substitution s = {.p = p, .source = source, .arm = arm, .may_fail = may_fail};
 
@@ -375,7 +393,7 @@ void sdb__plan_push_limit(struct planner *planner, const struct select *core)
 {
     struct select *inner;
 
-    if (!has_pushable_limit(core) ||
+    if (!has_pushable_limit(core) || !planner_optimizes(planner, OPTIMIZE_PUSHDOWN) ||
         (!is_applied_inside(core, core->where) && !MUTANT(limit_pushed_below_filter)))
         return;
     inner = core->from.first->select;

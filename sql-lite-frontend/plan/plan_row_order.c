@@ -5,27 +5,20 @@
  * The two engines return the rows of a join in different orders. Programs rely on the order that
  * a release gave. It also shows in group_concat(), in a bare column, in the ties of an ORDER BY,
  * and in the spelling that stands for equal values, such as 'a' and 'A' under NOCASE. So the
- * engines of such a SELECT are chosen as in release 0.4.0 (select/plan_engines.c).
+ * engines of such a SELECT are chosen as in release 0.4.0 (select/plan_engines.c), unless the
+ * connection has set PRAGMA row_order = any.
  *
  * One test serves GROUP BY and each kind of ORDER BY: the order does not show in an expression
  * that has the same value in all rows with equal keys.
  *
  * What does not count: the rounding of a sum, and whether 1 or 1.0 stands for both.
  */
-#include <string.h>
-
 #include "sql-lite-frontend/expr/collate.h"
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/plan/expr_effects.h"
 #include "sql-lite-frontend/plan/key_probe.h"
 #include "sql-lite-frontend/plan/plan_sources.h"
-
-static bool has_name_among(const struct expr *call, const char *const *names)
-{
-    while (*names && strcmp(call->function->name, *names) != 0) names++;
-    return *names && !call->function->drop; /* or it is user-defined */
-}
 
 /* Whether texts that differ can be equal. */
 static bool merges_spellings(const struct expr *x)
@@ -38,14 +31,10 @@ static bool merges_spellings(const struct expr *x)
 
 static bool aggregate_ignores_order(const struct expr *call)
 {
-    static const char *const extremes[] = {"max", "min", NULL};
-    static const char *const others[] = {
-        "approx_count_distinct", "avg", "count", "decimal_sum", "grouping", "median", "percentile",
-        "percentile_cont", "percentile_disc", "quantile", "quantile_cont", "quantile_disc", "sum",
-        "total", NULL};
+    const struct function *f = call->function;
 
-    if (has_name_among(call, extremes)) return !merges_spellings(call->list.first->expr);
-    return call->function->merge || has_name_among(call, others);
+    if (f->row_order == ROW_ORDER_BREAKS_TIES) return !merges_spellings(call->list.first->expr);
+    return f->merge || f->row_order == ROW_ORDER_IGNORED;
 }
 
 /* ---- rows with equal keys ----------------------------------------------------------------- */
@@ -201,9 +190,7 @@ static bool keys_fix(const struct select *core, const struct items *keys, struct
 
 static bool window_ignores_order(void *core, struct expr *x)
 {
-    static const char *const ranks[] = {"cume_dist", "dense_rank", "percent_rank", "rank", NULL};
-
-    if (!x->window || has_name_among(x, ranks) ||
+    if (!x->window || (x->function->window && x->function->row_order == ROW_ORDER_IGNORED) ||
         (x->window->unit != FRAME_ROWS && !x->function->window && aggregate_ignores_order(x)))
         return true;
     return (unsigned)__builtin_popcountll(check_of_keys(core, x->window->order.first).fixed) ==
@@ -226,13 +213,18 @@ bool sdb__select_shows_row_order(const struct select *core)
            !keys_fix(core, &core->order, &(struct select){.result = core->result});
 }
 
+bool sdb__plan_keeps_row_order(const struct planner *planner, const struct select *core)
+{
+    return !planner->run->sql->allows_any_order && sdb__select_shows_row_order(core);
+}
+
 bool sdb__from_keeps_released_order(const struct from *f)
 {
     const struct select *core = f->core;
 
     return core && !core->only_exists && !from_is_top_n(f) &&
            (!core->order.count || core->before || core->aggregates || core->group.count) &&
-           sdb__select_shows_row_order(core);
+           sdb__plan_keeps_row_order(f->planner, core);
 }
 
 bool sdb__from_is_guarded(const struct from *f, unsigned i, const struct term *term,

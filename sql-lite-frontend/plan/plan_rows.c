@@ -19,6 +19,7 @@
 #include "sql-lite-frontend/plan/sample.h"
 
 enum { REMEMBERED_MOST = 20000 /* searches: memo.h */ };
+enum { SHORT_SEARCH_ROWS = 16 }; /* a search for fewer is never worth a hash table */
 enum { EQUATIONS_MOST = 16, SEEN_LEAST = 4 /* rows of a sample that say something */ };
 
 /* ---- what is said of one source ----------------------------------------------------------- */
@@ -248,6 +249,24 @@ double sdb__from_fan(const struct from *f, unsigned i)
         weight /= 2;
     }
     return rows;
+}
+
+double sdb__from_share_read(const struct from *f, unsigned i, const struct choice *c)
+{
+    double values = 0;
+
+    if (c->visited < SHORT_SEARCH_ROWS ||
+        (!f->core->only_exists && sdb__plan_keeps_row_order(f->planner, f->core)))
+        return 0;
+    for (const struct term *term = f->terms; term < terms_end(f); term++) {
+        struct expr *mine;
+        struct side side;
+
+        if (leads(f, c, term) || !sdb__from_finds(f, term, i, &mine)) continue;
+        side = side_of(f, mine, UINT64_C(1) << i);
+        values = fmax(values, count_values(f, &side, 0.1));
+    }
+    return fmin(values / c->visited, 1);
 }
 
 double sdb__from_new(const struct from *f, unsigned i)

@@ -12,7 +12,6 @@
 #include "sql-lite-frontend/types/type_operand.h"
 
 /* Costs are in rows that are read in order, as in plan_choose.c. */
-#define SPELLED_SEEK_COST 3.0 /* of a seek to a key nearby */
 enum {
     UUID_SEEKS = 8,
     PREFIX_SEEKS = 40,                /* past the other years, months and days, or digits */

@@ -14,6 +14,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/method/instance.h"
+#include "sql-lite-frontend/plan/expr_effects.h"
 #include "sql-lite-frontend/plan/key_probe.h"
 #include "sql-lite-frontend/types/type_operand.h"
 
@@ -65,13 +66,29 @@ bool sdb__expr_reads_outer_row(const struct expr *x, struct cells *cells)
 static bool is_no_call(void *context, struct expr *x)
 {
     (void)context;
-    return (x->kind != EXPR_CALL || sdb__time_is_respelling(x) || sdb__operand_is_respelling(x)) &&
+    return (x->kind != EXPR_CALL || sdb__time_cannot_fail(x) || sdb__operand_is_respelling(x)) &&
            !collation_is_own(x->collation);
+}
+
+static bool has_built_in_collation(void *context, struct expr *x)
+{
+    (void)context;
+    return !collation_is_own(x->collation);
 }
 
 bool sdb__from_calls(const struct expr *x)
 {
     return !sdb__expr_walk((struct expr *)(uintptr_t)x, is_no_call, NULL);
+}
+
+bool sdb__from_may_hash(const struct from *f, const struct term *term, const struct expr *key)
+{
+    if (f->placed || !sdb__from_calls(key)) return true;
+    for (const struct term *t = f->terms; t < terms_end(f); t++)
+        if (t != term && t->needs & term->needs && (t->outside || sdb__from_calls(t->expr)))
+            return false;
+    return sdb__expr_is_steady(key, true) && !sdb__expr_may_reject(key) &&
+           sdb__expr_walk((struct expr *)key, has_built_in_collation, NULL);
 }
 
 /* Is `term` true wherever `x` is, since each side of its ORs says so? */

@@ -261,7 +261,8 @@ void sdb__plan_flatten(struct planner *planner, struct select *core)
 
         if (s->with) sdb__plan_unfold(planner, s);
         may = p->status == SDB_OK && s->select && !s->with && !s->lateral && !core->rolled &&
-              is_flat(s->select) && !has_join(core, JOIN_RIGHT);
+              is_flat(s->select) && !has_join(core, JOIN_RIGHT) &&
+              planner_optimizes(planner, OPTIMIZE_FLATTENING);
         if (may) sdb__plan_flatten(planner, s->select);
         at = may && p->status == SDB_OK && may_flatten(core, s) ? splice(p, core, at) : &s->next;
     }
@@ -355,16 +356,17 @@ bool sdb__plan_views(struct planner *planner, struct select *core)
     struct parse *p = planner->p;
     /* A write resolves ON CONFLICT and RETURNING later, and they may read more of a CTE. */
     const bool knows_readers = p->statement && p->statement->kind == STATEMENT_SELECT;
+    const bool pushes = planner_optimizes(planner, OPTIMIZE_PUSHDOWN);
 
-    if (core->having && !core->rolled) sdb__push_having(p, core);
+    if (pushes && core->having && !core->rolled) sdb__push_having(p, core);
     if (p->status == SDB_OK) sdb__plan_flatten(planner, core);
     if (p->status == SDB_OK) sdb__plan_outer(core); /* those that have come with views, too */
     for (struct source *s = core->from.first; s && p->status == SDB_OK; s = s->next) {
-        if (s->with && !has_join(core, JOIN_RIGHT)) sdb__push_into_cte(planner, core, s);
+        if (pushes && s->with && !has_join(core, JOIN_RIGHT)) sdb__push_into_cte(planner, core, s);
         if (s->with && !s->with->recursive && knows_readers && p->status == SDB_OK)
             skip_unread_values(p, s->with->select, s->with->facts);
         if (!s->select || s->with || has_join(core, JOIN_RIGHT)) continue;
-        sdb__push_predicates(planner, core, s);
+        if (pushes) sdb__push_predicates(planner, core, s);
         prune(p, s);
         if (p->status == SDB_OK) skip_unread_values(p, s->select, s->columns);
     }

@@ -22,6 +22,7 @@
 #include "sql-lite-frontend/ddl/ddl.h"
 #include "sql-lite-frontend/method/kind_list.h"
 #include "sql-lite-frontend/pragma/catalog.h"
+#include "sql-lite-frontend/pragma/handlers.h"
 #include "sql-lite-frontend/pragma/secure_delete.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/dml/quota.h"
@@ -37,16 +38,6 @@ enum {
     KEPT = 1 << 4,        /* in the file */
     LISTS = 1 << 5,       /* catalog.c has its rows */
     WRITES = 1 << 6       /* it changes the database, but is not KEPT */
-};
-
-struct pragma;
-
-/* What a statement asks. */
-struct asking {
-    const struct pragma *pragma;
-    const struct sdb_sql *sql;
-    const struct database *database; /* NULL: there is no such one */
-    const struct expr *given;        /* NULL: nothing is set */
 };
 
 struct pragma {
@@ -69,14 +60,6 @@ static int64_t number_of(const struct expr *x, int64_t otherwise)
     struct value v = x && sdb__expr_is_literal(x) ? sdb__expr_literal(x) : value_int(otherwise);
 
     return sdb__value_integer(&v);
-}
-
-/* The word that it is told, in quotes or not; NULL: it is something else. */
-static const char *word_of(const struct expr *x)
-{
-    if (x->kind == EXPR_NAME) return x->name;
-    if (x->kind != EXPR_VALUE || x->value.type != VALUE_TEXT) return NULL;
-    return (const char *)x->value.data;
 }
 
 static bool is_on(const struct expr *x)
@@ -335,7 +318,10 @@ static struct value tell_limit(const struct asking *a)
 
 static sdb_status set_limit(struct sdb_sql *sql, const struct statement *pragma)
 {
-    sql->options.memory_bytes = limit_of(sql, pragma->expr);
+    const uint64_t limit = limit_of(sql, pragma->expr);
+
+    if (limit != sql->options.memory_bytes) sql->settings++; /* plans depend on it */
+    sql->options.memory_bytes = limit;
     return SDB_OK;
 }
 
@@ -486,6 +472,7 @@ static sdb_status set_locking(struct sdb_sql *sql, const struct statement *pragm
     X(database_list, LISTS, .tell = NULL)                                                          \
     X(defer_foreign_keys, 0, SWITCH(defer_references))                                             \
     X(dialect, OF_DATABASE | WRITES, .tell = tell_dialect, .set = set_dialect)                     \
+    X(disabled_optimizations, 0, .tell = sdb__tell_optimizations, .set = sdb__set_optimizations)   \
     X(empty_result_callbacks, 0, FIXED(0))                                                         \
     X(encoding, 0, WORD("UTF-8"))                                                                  \
     X(foreign_key_check, LISTS, .tell = NULL)                                                      \
@@ -521,6 +508,7 @@ static sdb_status set_locking(struct sdb_sql *sql, const struct statement *pragm
     X(restore_keyspace, WRITES, .set = set_restored)                                               \
     X(restore_part, WRITES, .set = set_restored)                                                   \
     X(reverse_unordered_selects, 0, FIXED(0))                                                      \
+    X(row_order, 0, .tell = sdb__tell_row_order, .set = sdb__set_row_order)                        \
     X(schema_version, OF_DATABASE, .tell = tell_schema_version)                                    \
     X(secure_delete, OF_DATABASE | ANSWERS | WHEN_RUN, .tell = tell_secure_delete,                 \
       .set = set_secure_delete)                                                                    \

@@ -112,7 +112,7 @@ static void resolve_compound(struct resolver *r, struct select *select, struct s
     if (!own) return;
     if (!select->values && !select->is_part) sdb__ask_select(r, SDB_SELECT, select);
     r->with = NULL;
-    *own = (struct names){names, select->with, outer, 0};
+    *own = (struct names){names, select->with, outer, 0, with};
     for (struct select *s = select; s; s = s->before) {
         if (count == COMPOUND_MOST) {
             sdb__parse_fail(r->p, SDB_LIMIT, s->at,

@@ -142,7 +142,7 @@ void sdb__resolve_inspection(struct resolver *r, struct source *source, struct s
 
     if (r->p->status != SDB_OK) return;
     *input = (struct with){.name = INSPECTED, .select = source->select, .at = source->at};
-    *names = (struct names){core->names, source->select ? input : NULL, core->outer, 0};
+    *names = (struct names){core->names, source->select ? input : NULL, core->outer, 0, NULL};
     (void)sdb__resolve_with(r, &(struct source){.name = INSPECTED, .at = source->at},
                             &(struct select){.names = names});
     if (r->p->status != SDB_OK) return;

@@ -11,6 +11,7 @@
 #include "sql-lite-frontend/exec/own.h"
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/types/typed_expr.h"
+#include "sql-lite-frontend/types/typing.h"
 
 enum { ROUND_TRIP_DIGITS = 17, REAL_TEXT_MAX = 48 };
 
@@ -49,13 +50,18 @@ sdb_status sdb__real_to_text(struct arena *arena, int digits, struct value *valu
 static sdb_status call_real_text(const struct call *call, const struct value *const *args,
                                  unsigned count, struct value *out)
 {
-    (void)count;
+    const bool is_json = count > 2;
+
     *out = *args[0];
-    return sdb__real_to_text(call->arena, (int)args[1]->i, out);
+    if (out->type != VALUE_REAL || (is_json && isinf(out->r))) return SDB_OK;
+    TRY(sdb__real_to_text(call->arena, (int)args[1]->i, out));
+    if (is_json) out->subtype = SUBTYPE_JSON;
+    return SDB_OK;
 }
 
+/* (value, digits). With a third argument, the text is a number of JSON. */
 const struct function sdb__function_real_text = {
-    .name = " real text ", .least = 2, .most = 2, .purity = PURE, .scalar = call_real_text};
+    .name = " real text ", .least = 2, .most = 3, .purity = PURE, .scalar = call_real_text};
 
 static bool may_be_real(const struct expr *x)
 {
@@ -66,7 +72,7 @@ static bool may_be_real(const struct expr *x)
            (type == STRICT_NONE || type == STRICT_REAL || type == STRICT_ANY);
 }
 
-static void convert_operand(struct resolver *r, struct expr **operand)
+static void convert_to(struct resolver *r, struct expr **operand, bool is_json)
 {
     struct expr call = {.kind = EXPR_CALL, .name = sdb__function_real_text.name,
                         .function = &sdb__function_real_text, .at = (*operand)->at};
@@ -75,12 +81,26 @@ static void convert_operand(struct resolver *r, struct expr **operand)
 
     if (!may_be_real(*operand)) return;
     call.list = sdb__parse_add(r->p, call.list, *operand, (struct token){0});
-    call.list = sdb__parse_add(r->p, call.list, sdb__expr_clone(r->p, &digits), (struct token){0});
+    for (int i = 0; i < 1 + is_json; i++)
+        call.list =
+            sdb__parse_add(r->p, call.list, sdb__expr_clone(r->p, &digits), (struct token){0});
     *operand = sdb__expr_clone(r->p, &call);
 }
 
+static void convert_operand(struct resolver *r, struct expr **operand)
+{
+    convert_to(r, operand, false);
+}
+
+static bool is_builtin(const struct resolver *r, const struct expr *call)
+{
+    for (const struct own_function *own = r->schema->functions; own; own = own->next)
+        if (&own->function == call->function) return false;
+    return true;
+}
+
 /* How many of the first arguments of a built-in function are texts. */
-static unsigned count_text_arguments(const struct resolver *r, const struct expr *call)
+static unsigned count_text_arguments(const struct expr *call)
 {
     static const struct {
         const char *name;
@@ -92,8 +112,6 @@ static unsigned count_text_arguments(const struct resolver *r, const struct expr
         {"substring", 1}, {"trim", 2}, {"upper", 1}};
     const unsigned count = expr_arg_count(call);
 
-    for (const struct own_function *own = r->schema->functions; own; own = own->next)
-        if (&own->function == call->function) return 0;
     for (size_t i = 0; i < sizeof functions / sizeof *functions; i++)
         if (sdb__name_compare(call->name, functions[i].name) == 0)
             return count < functions[i].count ? count : functions[i].count;
@@ -105,6 +123,17 @@ static void convert_compared(struct resolver *r, const struct expr *other, struc
 {
     if (sdb__expr_affinity(other) == AFFINITY_TEXT && sdb__expr_affinity(*operand) == AFFINITY_NONE)
         convert_operand(r, operand);
+}
+
+/* JSON is data, so it never loses digits to the setting. DISTINCT must compare numbers. */
+static void convert_json_values(struct resolver *r, const struct expr *call)
+{
+    const bool has_labels = strstr(call->function->name, "object") != NULL;
+    bool is_label = has_labels;
+
+    if (r->schema->sql->real_digits <= REAL_DIGITS_DEFAULT || call->distinct) return;
+    for (struct item *i = call->list.first; i; i = i->next, is_label = has_labels && !is_label)
+        if (!is_label) convert_to(r, &i->expr, true);
 }
 
 void sdb__resolve_real_digits(struct resolver *r, struct expr *x)
@@ -121,10 +150,11 @@ void sdb__resolve_real_digits(struct resolver *r, struct expr *x)
         convert_compared(r, x->right, &x->left);
     } else if (x->kind == EXPR_IN) {
         for (struct item *i = x->list.first; i; i = i->next) convert_compared(r, x->left, &i->expr);
-    } else if (x->kind == EXPR_CALL) {
+    } else if (x->kind == EXPR_CALL && is_builtin(r, x)) {
         struct item *argument = x->list.first;
 
-        for (unsigned n = count_text_arguments(r, x); n; n--, argument = argument->next)
+        for (unsigned n = count_text_arguments(x); n; n--, argument = argument->next)
             convert_operand(r, &argument->expr);
+        if (sdb__expr_builds_json(x)) convert_json_values(r, x);
     }
 }

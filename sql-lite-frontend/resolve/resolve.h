@@ -236,6 +236,8 @@ void sdb__resolve_range(struct resolver *r, struct source *source, struct select
 void sdb__unnest_set_columns(struct parse *p, struct source *source);
 /* Refuses times among the resolved arguments of a generate_series() of integers. */
 void sdb__check_integer_series(struct parse *p, const struct source *source);
+/* Whether the resolver is inside the query of that view. */
+bool sdb__view_is_open(const struct resolver *r, const struct table *view);
 /* The columns of a view; none if it is not good any more. */
 const struct fact *sdb__catalog_view(struct parse *p, const struct schema *schema,
                                      const struct table *view, unsigned *out_count);

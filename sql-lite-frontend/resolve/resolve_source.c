@@ -25,15 +25,20 @@ struct open_view {
     const struct table *view;
 };
 
-static bool may_open(struct resolver *r, const struct source *source, const struct table *view)
+bool sdb__view_is_open(const struct resolver *r, const struct table *view)
 {
     for (const struct open_view *v = r->views; v; v = v->outer)
-        if (v->view == view) {
-            sdb__watch_miss(r);
-            sdb__parse_fail(r->p, SDB_INVALID, source->at, "view %s is circularly defined",
-                            view->name);
-            return false;
-        }
+        if (v->view == view) return true;
+    return false;
+}
+
+static bool may_open(struct resolver *r, const struct source *source, const struct table *view)
+{
+    if (sdb__view_is_open(r, view)) {
+        sdb__watch_miss(r);
+        sdb__parse_fail(r->p, SDB_INVALID, source->at, "view %s is circularly defined", view->name);
+        return false;
+    }
     if (!session_has(r->schema->sql, SDB_FEATURE_VIEWS) && view->database != DATABASE_TEMP) {
         sdb__parse_fail(r->p, SDB_INVALID, source->at, "access to view \"%s\" prohibited",
                         view->name);
@@ -251,6 +256,12 @@ static void resolve_unknown_table(struct resolver *r, struct source *source, str
                         : "");
 }
 
+/* The target of a write is the first source of a query without results. It is never a file. */
+static bool is_target(const struct select *core, const struct source *source)
+{
+    return !core->result.count && source == core->from.first;
+}
+
 void sdb__resolve_source(struct resolver *r, struct source *source, struct select *core)
 {
     struct table *table = NULL;
@@ -297,8 +308,7 @@ void sdb__resolve_source(struct resolver *r, struct source *source, struct selec
             sdb__resolve_call_source(r, source);
             return;
         }
-        /* The target of INSERT, UPDATE or DELETE has no result columns, and is never a file. */
-        if (!table && !source->select && core->result.count && resolve_by_feature(r, source))
+        if (!table && !source->select && !is_target(core, source) && resolve_by_feature(r, source))
             return;
         if (!table && !source->select) {
             resolve_unknown_table(r, source, core, place);

@@ -75,19 +75,54 @@ static void resolve(struct resolver *r, struct source *source, struct with *with
     if (r->p->status == SDB_OK) sdb__affinity_of_cte(with);
 }
 
+/* A name of WITH, and the names that it was given with. */
+struct found_with {
+    struct with *with;
+    const struct names *names;
+};
+
+/* By the standard, a CTE sees itself and the ones after it only under WITH RECURSIVE. */
+static struct found_with find_with(const struct names *names, const char *name, bool is_standard)
+{
+    for (const struct with *defined = NULL; names; defined = names->defines, names = names->outer) {
+        const bool hides = is_standard && defined && names->with && !names->with->says_recursive;
+
+        for (struct with *w = hides ? defined->next : names->with; w; w = w->next) /* last first */
+            if (sdb__name_compare(w->name, name) == 0) return (struct found_with){w, names};
+    }
+    return (struct found_with){NULL, NULL};
+}
+
+/* A view cannot read itself, so within its own query it does not count. */
+static bool names_table(struct resolver *r, const struct source *source)
+{
+    const struct table *table =
+        schema_use(r->p, r->schema, sdb__resolve_place(r, source), source->name);
+
+    return table && table != r->unseen && !sdb__view_is_open(r, table) &&
+           !(table->materialization && r->is_materialized);
+}
+
 bool sdb__resolve_with(struct resolver *r, struct source *source, const struct select *core)
 {
-    for (const struct names *names = core->names; names && !source->schema; names = names->outer)
-        for (struct with *w = names->with; w; w = w->next)
-            if (sdb__name_compare(w->name, source->name) == 0) {
-                /* Each step sees one row, where the standard shows it all of the last step. */
-                if (r->p->is_standard && w->busy && core->of && core->of != w)
-                    sdb__parse_fail(r->p, SDB_INVALID, source->at, "recursive table %s cannot be "
-                                    "read by an inner WITH", w->name);
-                resolve(r, source, w, names);
-                (void)sdb__nesting_reach(r, w->height, source->at);
-                if (w->reaches) sdb__with_reaches(core, names->around);
-                return true;
-            }
-    return false;
+    struct found_with found = {NULL, NULL};
+    struct with *w;
+
+    if (!source->schema) found = find_with(core->names, source->name, false);
+    if (found.with && r->p->is_standard) {
+        const struct found_with visible = find_with(core->names, source->name, true);
+
+        /* A name that means nothing else still reads the CTE, as in SQLite. */
+        if (visible.with || names_table(r, source)) found = visible;
+    }
+    w = found.with;
+    if (!w) return false;
+    /* Each step sees one row, where the standard shows it all of the last step. */
+    if (r->p->is_standard && w->busy && core->of && core->of != w)
+        sdb__parse_fail(r->p, SDB_INVALID, source->at, "recursive table %s cannot be read by an "
+                        "inner WITH", w->name);
+    resolve(r, source, w, found.names);
+    (void)sdb__nesting_reach(r, w->height, source->at);
+    if (w->reaches) sdb__with_reaches(core, found.names->around);
+    return true;
 }

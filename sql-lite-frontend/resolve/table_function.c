@@ -30,6 +30,13 @@ static void miscounted(struct parse *p, const struct source *source)
                     source->name);
 }
 
+/* As in SQLite, the values of json_each() are not converted when they are compared with text. */
+static uint8_t column_affinity(const struct resolver *r, const struct row_function *f)
+{
+    if (f->list != sdb__json_each || r->p->is_standard) return AFFINITY_NONE;
+    return !r->is_materialized && session_is_0_3(r->schema->sql) ? AFFINITY_NONE : AFFINITY_BLOB;
+}
+
 void sdb__resolve_call_source(struct resolver *r, struct source *source)
 {
     const struct row_function *f = source->schema ? NULL : sdb__own_source(r, source);
@@ -55,8 +62,9 @@ void sdb__resolve_call_source(struct resolver *r, struct source *source)
     source->columns = sdb__parse_array(r->p, f->width + HIDDEN_MOST, sizeof *source->columns);
     for (unsigned i = 0; r->p->status == SDB_OK && i < f->width; i++) {
         const struct fact number = {.name = "", .affinity = AFFINITY_INTEGER, .hidden = true};
+        const struct fact named = {.name = f->columns[i], .affinity = column_affinity(r, f)};
 
-        source->columns[i] = f->columns[i] ? (struct fact){.name = f->columns[i]} : number;
+        source->columns[i] = f->columns[i] ? named : number;
         source->column_count = i + 1;
     }
     for (unsigned i = 0; r->p->status == SDB_OK && arguments && i < f->most; i++)

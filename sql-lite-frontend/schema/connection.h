@@ -11,6 +11,7 @@
 #include "engine/batch/memory_pool.h"
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/expr/collate.h"
+#include "sql-lite-frontend/expr/optimizations.h"
 #include "sql-lite-frontend/schema/schema.h"
 
 /* What all connections to one database handle share. */
@@ -168,6 +169,8 @@ struct sdb_sql {
     bool is_standard;          /* the dialect of the main database in `schema` */
     bool is_0_3;               /* PRAGMA compatibility = '0.3' */
     uint8_t real_digits;       /* PRAGMA fp_digits; 0: the default of 15 */
+    uint8_t disabled_optimizations; /* enum optimization */
+    bool allows_any_order;     /* PRAGMA row_order = any */
     bool loads_dump;           /* from the first line of a dump until a transaction ends */
     unsigned settings;         /* raised when a statement has to be planned anew */
     bool defer_references;     /* PRAGMA defer_foreign_keys: until the transaction ends */
@@ -207,6 +210,7 @@ struct sdb_sql {
     sdb_warning_fn warn;       /* may be NULL (exec/stmt_warnings.h) */
     void *warn_context;
     struct sdb_stmt *planning; /* the outermost statement that is being planned, or NULL */
+    char disabled_optimization_names[OPTIMIZATION_LIST_SIZE]; /* as the pragma returns them */
 };
 
 /* A loop over the database slots for code that every statement runs. Most slots are empty. */
@@ -228,6 +232,18 @@ static inline bool session_is_open(const struct sdb_sql *sql)
 static inline bool session_has(const struct sdb_sql *sql, sdb_feature feature)
 {
     return !sql || !(sql->disabled & 1u << feature);
+}
+
+static inline bool session_optimizes(const struct sdb_sql *sql, unsigned optimization)
+{
+    return !(sql->disabled_optimizations & optimization);
+}
+
+/* The threads that help with queries. SDB_END: there are none. */
+static inline sdb_status session_scanners(const struct sdb_sql *sql, sdb_workers **out)
+{
+    return session_optimizes(sql, OPTIMIZE_THREADS)
+               ? sdb__db_scanners(sql->databases[DATABASE_MAIN].db, out) : SDB_END;
 }
 
 /* PRAGMA write_order = sqlite */

@@ -77,6 +77,11 @@ const char *sdb__standard_name(struct strict type, const char *declared,
     }
 }
 
+bool sdb__type_name_is_geography(const char *name)
+{
+    return type_is_among(name, "geography");
+}
+
 bool sdb__type_name_is_spatial(const char *name)
 {
     return type_is_among(name, "geometry geography");

@@ -29,6 +29,7 @@ const char *sdb__standard_name(struct strict type, const char *declared,
                                char buffer[STRICT_NAME_MAX]);
 /* Gives a column its declared type. False: the rules of STRICT tables must decide. */
 bool sdb__standard_column_define(struct column *column);
+bool sdb__type_name_is_geography(const char *name);
 /* Whether a declared type is geometry or geography, with or without a modifier. */
 bool sdb__type_name_is_spatial(const char *name);
 /* `column` was parsed from the text that `p` has. */

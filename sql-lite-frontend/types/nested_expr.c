@@ -220,6 +220,11 @@ static sdb_status run_from_member(const struct call *call, const struct value *c
                             out);
 }
 
+bool sdb__expr_reads_member(const struct expr *x)
+{
+    return x->kind == EXPR_CALL && x->function && x->function->scalar == run_from_member;
+}
+
 void sdb__expr_from_member(struct parse *p, struct expr *x, struct strict type)
 {
     static const struct function f = {.name = "from_member", 2, 2, PURE, run_from_member};

@@ -180,6 +180,14 @@ bool sdb__time_is_respelling(const struct expr *x)
            ((const struct time_conversion *)x->function)->refuses == REFUSES_NOTHING;
 }
 
+bool sdb__time_cannot_fail(const struct expr *x)
+{
+    if (x->kind != EXPR_CALL || !x->function || x->function->scalar != call_conversion)
+        return false;
+    return sdb__time_is_respelling(x) || (strict_is_datetime(x->list.first->expr->strict) &&
+                                          !(x->list.first->expr->strict.flags & TYPE_UNCERTAIN));
+}
+
 bool sdb__time_respells_as_date(const struct expr *x)
 {
     assert(sdb__time_is_respelling(x));
@@ -194,17 +202,6 @@ int sdb__time_conversion_form(const struct function *f)
     if (form == FORM_SHORTEST) return TIMESTAMP_TRIMMED;
     if (form == FORM_SERIES) return TIMESTAMP_GROUPED;
     return form == FORM_ZONED ? TIMESTAMP_ZONED : -1;
-}
-
-static bool is_row_independent(void *context, struct expr *x)
-{
-    (void)context;
-    return x->kind != EXPR_COLUMN && !x->select && (!x->function || x->function->scalar);
-}
-
-static bool is_fixed_time(struct expr *x)
-{
-    return sdb__expr_walk(x, is_row_independent, NULL) && sdb__expr_is_steady(x, false);
 }
 
 static bool is_range_operator(unsigned op) { return op >= OP_LT && op <= OP_GE; }
@@ -287,7 +284,7 @@ static int form_rank(struct expr *x)
 {
     if (x->strict.flags & TIME_OF_SERIES) return 5;
     if (!strict_is_datetime(x->strict)) return x->strict.flags & TIME_UNCHECKED ? 1 : 0;
-    return is_fixed_time(x) ? 2 : may_have_index(x) ? 4 : 3;
+    return sdb__expr_is_fixed(x) ? 2 : may_have_index(x) ? 4 : 3;
 }
 
 /* An unchecked DATE column is not converted, and neither is a text column in a definition. */

@@ -179,10 +179,28 @@ static void unify_searched(struct parse *p, struct expr **left, struct select *s
     if (p->status == SDB_OK) sdb__column_set_type(select, column, type);
 }
 
-static void type_nested_operator(struct parse *p, struct expr *x, struct strict type)
+/* Whether `||` has a list and then a value like its elements, which PostgreSQL would append. */
+static bool appends_element(const struct expr *x)
 {
+    struct strict element, value;
+
+    if (!x->is_standard || x->op != OP_CONCAT || x->left->strict.type != STRICT_LIST ||
+        sdb__expr_may_be_list(x->right) || expr_is_text_literal(x->right))
+        return false;
+    element = sdb__nested_type(x->left->strict)->fields->type;
+    value = sdb__member_type_of(x->right);
+    return element.type == value.type || (strict_is_number(element) && strict_is_number(value));
+}
+
+static void type_nested_operator(const struct typing *t, struct expr *x, struct strict type)
+{
+    struct parse *p = t->p;
+
     if (x->kind == EXPR_IN || x->kind == EXPR_CASE || (x->op >= OP_EQ && x->op <= OP_IS_NOT)) {
         if (x->left) unify_compared(p, x);
+    } else if (t->origin == TYPING_STATEMENT && appends_element(x)) {
+        sdb__type_refuse(t, x, "|| does not append to a list; use list_append(), or cast the list "
+                         "to TEXT");
     } else if (x->op == OP_CONCAT && expr_is_text_literal(x->right) && !x->is_standard) {
         sdb__nested_coerce(p, &x->left, strict_of(STRICT_TEXT), false);
     } else if (x->op == OP_CONCAT && type.type == STRICT_STRUCT &&
@@ -220,7 +238,7 @@ bool sdb__type_nested(const struct typing *t, struct expr *x)
     } else if (operand && x->kind == EXPR_CALL) {
         if (x->function) type_call_of_nested(t->p, x);
     } else if (operand) {
-        type_nested_operator(t->p, x, operand->strict);
+        type_nested_operator(t, x, operand->strict);
     }
     return t->p->status != SDB_OK;
 }

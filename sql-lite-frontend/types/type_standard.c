@@ -336,10 +336,39 @@ static void convert_arithmetic(struct parse *p, struct expr *x)
     if (x->left->strict.type == STRICT_DECIMAL) strengthen_integer(p, &x->right);
 }
 
+static sdb_status check_numeric_text(const struct call *call, const struct value *const *args,
+                                     unsigned count, struct value *out)
+{
+    enum { SHOWN_MAX = 40 };
+    struct value number;
+
+    (void)call;
+    (void)count;
+    *out = *args[0];
+    if (out->type != VALUE_TEXT ||
+        sdb__numeral_read(out->data, out->size, &number) == NUMERAL_WHOLE)
+        return SDB_OK;
+    return FAIL(SDB_INVALID, "a position or length must be a number, got '%.*s'; to search for a "
+                "pattern, use regexp_extract()",
+                (int)(out->size < SHOWN_MAX ? out->size : SHOWN_MAX), (const char *)out->data);
+}
+
+/* SQLite's functions take text that is not a number for 0, as in substring(s FROM 'pattern'). */
+static void check_integer_arguments(const struct typing *t, const struct expr *x)
+{
+    static const struct function f = {.name = "NUMERIC_TEXT", 1, 1, PURE, check_numeric_text};
+    unsigned bits = t->origin == TYPING_STATEMENT ? x->function->integer_args : 0;
+
+    for (struct item *i = x->list.first; i && bits; i = i->next, bits >>= 1)
+        if (bits & 1 && certain_type(i->expr) == STRICT_TEXT)
+            i->expr = sdb__expr_internal_call(t->p, &f, i->expr, strict_of(STRICT_ANY));
+}
+
 static void convert_arguments(const struct typing *t, struct expr *x)
 {
     struct expr *first = x->list.first->expr;
 
+    check_integer_arguments(t, x);
     if (sdb__expr_calls(x, " abs ceil ceiling floor trunc sum ") ||
         (x->function->bind && sdb__words_contain("round typeof", x->function->name)))
         sdb__standard_literals(t->p, &x->list);

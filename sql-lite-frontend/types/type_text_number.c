@@ -3,6 +3,7 @@
 #include "sql-lite-frontend/types/type_text_number.h"
 
 #include "sql-lite-frontend/expr/exprs.h"
+#include "sql-lite-frontend/types/type_nested.h"
 #include "sql-lite-frontend/types/type_operand.h"
 
 bool sdb__expr_is_plain_number(const struct expr *x)
@@ -34,6 +35,13 @@ static bool may_choose_text_param(struct expr *x)
            !sdb__expr_walk(x, is_not_text_param, NULL);
 }
 
+/* Whether it is a member of type ANY of a list or struct, such as "7" among a file's numbers. */
+static bool is_mixed_member(const struct expr *x)
+{
+    if (x->strict.type != STRICT_ANY) return false;
+    return x->kind == EXPR_COLUMN ? x->affinity == AFFINITY_NONE : sdb__expr_reads_member(x);
+}
+
 /*
  * Text that is compared with a number must be one. With a parameter on either side, other text
  * equals no number instead, so that a program can look for any key that it is given.
@@ -45,6 +53,12 @@ static void compare_as_number(const struct typing *t, bool orders, struct expr *
     const unsigned type = certain_type(other);
     unsigned spelled;
 
+    if (t->origin != TYPING_DEFINITION && is_mixed_member(*at) &&
+        sdb__expr_is_plain_number(other)) {
+        sdb__operand_convert(p, at, strict_of(STRICT_REAL),
+                             orders ? OPERAND_REFUSED : OPERAND_ACCEPTED);
+        return;
+    }
     if (!sdb__expr_is_plain_number(other) ||
         (certain_type(*at) != STRICT_TEXT && !(orders && may_choose_text_param(*at))))
         return;

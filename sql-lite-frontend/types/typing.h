@@ -150,6 +150,8 @@ void sdb__type_comparison(const struct typing *t, struct expr *x);
 void sdb__time_resolve(const struct typing *t, struct expr *x);
 /* Whether it is a call that only changes the form of a time, and refuses no value. */
 bool sdb__time_is_respelling(const struct expr *x);
+/* The same, or any such conversion of a value that is certain to be a time. */
+bool sdb__time_cannot_fail(const struct expr *x);
 /* Whether that form is a date's. */
 bool sdb__time_respells_as_date(const struct expr *x);
 /* The form of VECTOR_TIMESTAMP in which a function writes every time; -1: it is no such one. */

@@ -206,7 +206,7 @@ static sdb_status infer_types(struct file_table *table)
     sdb_status status = SDB_END;
 
     if (sdb__chunks_are_possible(table->reader, chunk_bytes))
-        status = sdb__db_scanners(sql->databases[DATABASE_MAIN].db, &workers);
+        status = session_scanners(sql, &workers);
     return status < SDB_OK ? status : sdb__chunks_infer(table->reader, chunk_bytes, workers);
 }
 

@@ -101,6 +101,7 @@ bool sdb__plan_ends(struct planner *planner, const struct select *core, struct s
     smallest = strcmp(e.call->function->name, "min") == 0;
     *out = *core;
     out->aggregates = out->distinct = false;
+    out->finds_extreme = true;
     out->before = NULL;
     out->having = NULL;
     out->limit = sdb__parse_alloc(p, sizeof *out->limit);
@@ -113,7 +114,7 @@ bool sdb__plan_ends(struct planner *planner, const struct select *core, struct s
         out->order.first->nulls_last = true;
         return true;
     }
-    there = expr_unary(p, OP_NOT_NULL, x);
+    out->skips_nulls = there = expr_unary(p, OP_NOT_NULL, x);
     out->where = core->where ? sdb__parse_binary(p, OP_AND, core->where, there) : there;
     return true;
 }

@@ -39,13 +39,6 @@ enum { SMALL_ROW_TABLES = 10000 }; /* so many rows of row tables may always be r
 enum { HELD_ROW_BYTES = 256 };
 enum { GROUP_ROWS_MIN = 8 };       /* for each group, to be worth computing all groups ahead */
 
-/* In the units of plan_choose.c. */
-#define VECTOR_ROW_COST 0.1
-#define LOADED_ROW_COST 2.0
-#define RETURNED_ROW_COST 1.0 /* of a pipeline, to a row operator */
-#define RESTART_COST 1000.0   /* of a pipeline that runs for each outer row */
-#define NO_PLAN_COST 1e27     /* a method has refused the plan */
-
 struct engine_choice {
     struct planner *planner;
     struct select *core;
@@ -562,7 +555,7 @@ bool sdb__choose_engines(struct planner *planner, struct select *core, struct ce
     c = core->engine == ENGINE_ROWS ? NULL : sdb__plan_alloc(planner, 1, sizeof *c);
     if (!c) return false;
     *c = (struct engine_choice){.planner = planner, .core = core, .cells = cells};
-    if (sdb__select_shows_row_order(core) || sdb__vector_keeps_join_order(planner, core))
+    if (sdb__plan_keeps_row_order(planner, core) || sdb__vector_keeps_join_order(planner, core))
         c->keeps_plan = "the row order of release 0.4.0";
     obstacle = core->engine == ENGINE_VECTORS ? excluded_term : obstacle_in_statement(c);
     if (obstacle) return explain_rows(c, obstacle);

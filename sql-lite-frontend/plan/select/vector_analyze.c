@@ -50,7 +50,8 @@ bool sdb__vector_may_run(struct planner *planner, struct select *core)
 {
     const struct vector_source *source;
 
-    if (!sdb__vector_has_source(planner, core)) return false;
+    if (!sdb__vector_has_source(planner, core) || !planner_optimizes(planner, OPTIMIZE_VECTORS))
+        return false;
     source = core->from.count == 1 ? sdb__vector_source_of(planner, core->from.first) : NULL;
     return !source || !source->has_own_plan || !source->has_own_plan(planner, core);
 }

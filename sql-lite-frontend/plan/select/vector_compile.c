@@ -7,6 +7,7 @@
  */
 #include <string.h>
 
+#include "engine/base/mutant.h"
 #include "sql-lite-frontend/batch/vector_calls.h"
 #include "sql-lite-frontend/plan/expr_effects.h"
 #include "sql-lite-frontend/plan/select/vector_planner.h"
@@ -82,16 +83,25 @@ static struct node *new_node(struct typed_query *q, enum node_kind kind, struct 
     return node;
 }
 
+/* A row plan also returns the columns of sources that it has added, such as the values of IN. */
+static int place_in_rows(const struct relation *r, int column)
+{
+    const struct binding *bindings = r->rows->bindings;
+    unsigned i = 0;
+
+    while (i < r->rows->width &&
+           ((bindings[i].source != r->source->number && !MUTANT(column_of_other_source_read)) ||
+            bindings[i].column != column))
+        i++;
+    assert(i < r->rows->width);
+    return (int)i;
+}
+
 static int source_column(struct relation *r, int column)
 {
     const struct table *table = r->source->table;
 
-    if (!r->vectors) {
-        unsigned i = 0;
-
-        while (i + 1 < r->rows->width && r->rows->bindings[i].column != column) i++;
-        return (int)i;
-    }
+    if (!r->vectors) return place_in_rows(r, column);
     if (column == (int)table->column_count || column == table->rowid) {
         r->needs_rowids = true;
         return ROWID;
@@ -122,6 +132,7 @@ static struct node *compile_column(struct typed_query *q, const struct expr *x)
     unsigned i = 0;
 
     while (i + 1 < q->from->count && q->from->sources[i]->number != x->source) i++;
+    assert(q->from->sources[i]->number == x->source);
     return sdb__vector_column(q, i, x->column);
 }
 

@@ -19,7 +19,7 @@ struct cursor {
 };
 
 static sqlite3 *db;
-static int scans;
+static int scans, inequalities; /* the latter: constraints other than = that were offered */
 
 static int connect_table(sqlite3 *connection, void *context, int count, const char *const *args,
                          sqlite3_vtab **out, char **error)
@@ -49,6 +49,7 @@ static int best_index(sqlite3_vtab *table, sqlite3_index_info *info)
         const struct sqlite3_index_constraint *c = &info->aConstraint[i];
         const int is_list = sqlite3_vtab_in(info, i, -1);
 
+        inequalities += c->op != SQLITE_INDEX_CONSTRAINT_EQ;
         if (c->op != SQLITE_INDEX_CONSTRAINT_EQ) ck_assert(!is_list);
         if (c->op != SQLITE_INDEX_CONSTRAINT_EQ || !c->usable) continue;
         ck_assert_int_eq(sqlite3_vtab_in(info, i, 1), is_list);
@@ -245,6 +246,15 @@ START_TEST(a_scan_knows_that_its_argument_was_bound)
 }
 END_TEST
 
+START_TEST(min_and_max_offer_no_constraint_of_their_own)
+{
+    inequalities = 0;
+    RETURNS(db, "SELECT min(loose) FROM best", "1");
+    RETURNS(db, "SELECT max(rowid) FROM best", "2");
+    ck_assert_int_eq(inequalities, 0);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("vtab_in");
@@ -256,6 +266,7 @@ int main(void)
     tcase_add_test(cases, other_lists_are_scanned_for_each_value);
     tcase_add_test(cases, lists_follow_their_parameters);
     tcase_add_test(cases, a_scan_knows_that_its_argument_was_bound);
+    tcase_add_test(cases, min_and_max_offer_no_constraint_of_their_own);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* optimization_setting.c: PRAGMA disabled_optimizations and PRAGMA row_order. */
+#include <assert.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "engine/base/ascii.h"
+#include "engine/base/status.h"
+#include "sql-lite-frontend/pragma/handlers.h"
+
+/* In the order of their bits. */
+static const char *const optimization_names[] = {"indexes",    "vectors",  "threads",
+                                                 "flattening", "pushdown", "shared_plans"};
+enum { OPTIMIZATION_COUNT = sizeof optimization_names / sizeof *optimization_names };
+_Static_assert(OPTIMIZE_ALL == (1 << OPTIMIZATION_COUNT) - 1, "each optimization has a name");
+
+static bool is_name(const char *word, size_t size, const char *name)
+{
+    return size == strlen(name) && ascii_ncasecmp(word, name, size) == 0;
+}
+
+/* 0: the word names none. */
+static unsigned optimizations_named(const char *word, size_t size)
+{
+    for (unsigned i = 0; i < OPTIMIZATION_COUNT; i++)
+        if (is_name(word, size, optimization_names[i])) return 1U << i;
+    return is_name(word, size, "all") ? OPTIMIZE_ALL : 0;
+}
+
+static void write_names(struct sdb_sql *sql)
+{
+    char *text = sql->disabled_optimization_names;
+    size_t size = 0;
+
+    *text = '\0';
+    for (unsigned i = 0; i < OPTIMIZATION_COUNT; i++) {
+        if (session_optimizes(sql, 1U << i)) continue;
+        size += (size_t)snprintf(text + size, OPTIMIZATION_LIST_SIZE - size, "%s%s",
+                                 size ? "," : "", optimization_names[i]);
+        assert(size < OPTIMIZATION_LIST_SIZE);
+    }
+}
+
+sdb_status sdb__set_optimizations(struct sdb_sql *sql, const struct statement *pragma)
+{
+    const char *list = word_of(pragma->expr);
+    unsigned disabled = 0;
+
+    if (!list) return FAIL(SDB_INVALID, "PRAGMA disabled_optimizations takes a list in quotes");
+    while (*(list += strspn(list, ", "))) {
+        const size_t size = strcspn(list, ", ");
+        const unsigned named = optimizations_named(list, size);
+
+        if (!named)
+            return FAIL(SDB_INVALID, "unknown optimization \"%.*s\"; use all, indexes, vectors, "
+                        "threads, flattening, pushdown or shared_plans", (int)size, list);
+        disabled |= named;
+        list += size;
+    }
+    if (disabled != sql->disabled_optimizations) sql->settings++;
+    sql->disabled_optimizations = (uint8_t)disabled;
+    write_names(sql);
+    return SDB_OK;
+}
+
+struct value sdb__tell_optimizations(const struct asking *a)
+{
+    const char *names = a->sql->disabled_optimization_names;
+
+    return value_text(names, strlen(names));
+}
+
+struct value sdb__tell_row_order(const struct asking *a)
+{
+    const char *name = a->sql->allows_any_order ? "any" : "stable";
+
+    return value_text(name, strlen(name));
+}
+
+sdb_status sdb__set_row_order(struct sdb_sql *sql, const struct statement *pragma)
+{
+    const char *word = word_of(pragma->expr);
+    const bool is_any = word && sdb__name_compare(word, "any") == 0;
+
+    if (!is_any && (!word || sdb__name_compare(word, "stable") != 0))
+        return FAIL(SDB_INVALID, "PRAGMA row_order must be stable or any");
+    if (is_any != sql->allows_any_order) sql->settings++;
+    sql->allows_any_order = is_any;
+    return SDB_OK;
+}
