@@ -39,11 +39,18 @@ static bool token_spells(struct token token, const char *name)
     return at == end && !*name;
 }
 
+unsigned sdb__standardize_count_name(const struct edited_token *first,
+                                     const struct edited_token *end, const char *name)
+{
+    unsigned count = 0;
+
+    for (; first < end; first++) count += token_spells(first->token, name);
+    return count;
+}
+
 bool sdb__standardize_mentions(const struct subject *s, const char *name)
 {
-    for (const struct edited_token *t = s->edits.tokens; t->token.size; t++)
-        if (token_spells(t->token, name)) return true;
-    return false;
+    return sdb__standardize_count_name(s->edits.tokens, s->edits.tokens + s->edits.count, name) > 0;
 }
 
 static sdb_status add_subject(struct standardizer *z, struct subject ***last, struct subject new,
@@ -182,6 +189,61 @@ static sdb_status parse_subject(struct standardizer *z, struct subject *s)
     return s->kind == SUBJECT_TABLE ? sdb__standardize_types(z, s) : SDB_OK;
 }
 
+static sdb_status new_text_of(const struct standardizer *z, const struct subject *s,
+                              const char **out)
+{
+    struct sql_text t = standardizer_text(z, "");
+
+    sdb__edits_write(s->edits.tokens, s->edits.tokens + s->edits.count, &t);
+    return sdb__text_keep(&t, &z->stmt->arena, out);
+}
+
+static sdb_status report_foreign_keys(struct standardizer *z, const struct subject *s)
+{
+    for (const struct reference *key = s->table->references; key; key = key->next) {
+        const bool acts = key->actions.on_delete > ACTION_RESTRICT ||
+                          key->actions.on_update > ACTION_RESTRICT;
+        struct finding finding = {.column = s->table->columns[key->columns[0]].name,
+                                  .value = key->parent};
+
+        if (!sdb__schema_table(z->schema, z->database, key->parent))
+            finding.reason = "foreign keys will be enforced by default, and writes will then fail, "
+                             "because this parent table does not exist";
+        else if (acts)
+            finding.reason = "foreign keys will be enforced by default, so deleting, updating or "
+                             "replacing a row of this parent table can change its children";
+        else
+            finding.reason = "foreign keys will be enforced by default, so a write that leaves a "
+                             "row without a parent in this table will fail";
+        TRY(sdb__standardize_report(z, s, finding));
+    }
+    return sdb__standardize_check_orphans(z, s);
+}
+
+/* Whether the translation has changed more of an index's definition than its quotes. */
+static bool has_translated_keys(const struct subject *s)
+{
+    for (const struct edited_token *t = sdb__edits_at(&s->edits, s->definition->at) + 1;
+         t->token.size; t++)
+        if (t->prefix || t->suffix || (t->replacement && !strchr("\"[", *t->token.text)))
+            return true;
+    return false;
+}
+
+static sdb_status report_index_expressions(struct standardizer *z, const struct subject *s)
+{
+    struct finding finding = {.reason = "its expressions may serve only queries in the standard "
+                                        "dialect"};
+
+    if (!z->is_whole && !z->schema->is_standard[z->database])
+        TRY(sdb__standardize_report(z, s, finding));
+    if (!has_translated_keys(s)) return SDB_OK;
+    finding.reason = "it serves only queries and ON CONFLICT targets that write its expressions as "
+                     "in this new definition";
+    TRY(new_text_of(z, s, &finding.value));
+    return sdb__standardize_report(z, s, finding);
+}
+
 static sdb_status check_subjects(struct standardizer *z)
 {
     bool has_selected = false;
@@ -191,15 +253,12 @@ static sdb_status check_subjects(struct standardizer *z)
     for (struct subject *s = z->subjects; s; s = s->next) {
         if (z->is_whole && !z->schema->is_standard[z->database] && s->kind == SUBJECT_TABLE &&
             s->table->database == z->database && s->table->references)
-            TRY(sdb__standardize_check_orphans(z, s));
+            TRY(report_foreign_keys(z, s));
         if (!s->is_selected) continue;
         has_selected = true;
         TRY(sdb__translate_subject(z, s));
-        if (s->index && !s->is_standard && (s->index->has_expressions || s->index->where) &&
-            !z->is_whole && !z->schema->is_standard[z->database])
-            TRY(sdb__standardize_report(
-                z, s, (struct finding){.reason = "its expressions may serve only queries in the "
-                                                 "standard dialect"}));
+        if (s->index && !s->is_standard && (s->index->has_expressions || s->index->where))
+            TRY(report_index_expressions(z, s));
         if (s->kind == SUBJECT_VIEW && s->table->materialization == MATERIALIZED_ON_DEMAND)
             TRY(sdb__standardize_report(
                 z, s, (struct finding){.severity = SEVERITY_CHANGE,
@@ -233,15 +292,6 @@ sdb_status sdb__standardize_create(const struct standardizer *z, const struct su
     }
     sdb__edits_write(rest, tokens + s->edits.count, &t);
     return standardizer_run(z, &t);
-}
-
-static sdb_status new_text_of(const struct standardizer *z, const struct subject *s,
-                              const char **out)
-{
-    struct sql_text t = standardizer_text(z, "");
-
-    sdb__edits_write(s->edits.tokens, s->edits.tokens + s->edits.count, &t);
-    return sdb__text_keep(&t, &z->stmt->arena, out);
 }
 
 static sdb_status replace_entry(const struct standardizer *z, const struct subject *s)

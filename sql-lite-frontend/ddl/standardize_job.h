@@ -87,6 +87,9 @@ static inline bool status_is_finding(sdb_status status)
 struct subject *sdb__standardize_subject(const struct standardizer *z, const struct table *table);
 /* Whether any token of a subject's text has a name in it, whatever it means there. */
 bool sdb__standardize_mentions(const struct subject *s, const char *name);
+/* How many of some tokens do. */
+unsigned sdb__standardize_count_name(const struct edited_token *first,
+                                     const struct edited_token *end, const char *name);
 /* Runs the converted CREATE in a database. In temp, a materialized view is a plain one. */
 SDB_MUST_USE sdb_status sdb__standardize_create(const struct standardizer *z,
                                                 const struct subject *s, int database);

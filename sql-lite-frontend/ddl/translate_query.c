@@ -249,8 +249,26 @@ static void check_hidden_columns(struct translator *t, const struct name_scope *
             sdb__translate_differs(t, x, SEVERITY_CHANGE, "an alias hides the column of its name");
 }
 
+/* Without RECURSIVE, a table would hide a CTE from itself and from the ones before it. */
+static void keep_recursion(const struct translator *t, const struct with *list)
+{
+    struct edited_token *first = NULL;
+
+    for (const struct with *w = list; w; w = w->next) /* which begins with the last */
+        first = sdb__edits_at(&t->subject->edits, w->at);
+    for (const struct with *w = list; w; w = w->next) {
+        struct edited_token *name = sdb__edits_at(&t->subject->edits, w->at);
+        const struct edited_token *end =
+            sdb__edits_seek(name + 1, ", SELECT VALUES FROM INSERT REPLACE UPDATE DELETE");
+
+        if (sdb__standardize_count_name(first, end, w->name) > 1) first->prefix = "RECURSIVE ";
+    }
+}
+
 static void translate_withs(struct translator *t, const struct name_scope *scope)
 {
+    if (scope->with && !scope->with->says_recursive && !t->lookups && !t->subject->is_standard)
+        keep_recursion(t, scope->with);
     for (const struct with *w = scope->with; w; w = w->next) translate_named(t, scope, w->select);
 }
 
