@@ -391,7 +391,7 @@ area-tests: valid-area
 
 # make check-all [AREA=folder] [STEPS='mutants fuzz']. The steps are in build-aux/run-steps.sh.
 STEPS = tests suites mutants fuzz asan tsan $(if $(AREA),$(area_checks:check-%=%),sim writes \
-  standard instructions clang site distcheck upgrade $(PACKAGE_STEPS))
+  standard answers instructions clang site distcheck upgrade $(PACKAGE_STEPS))
 PACKAGE_STEPS = install-tarball install-deb install-clone install-node python-full \
   install-python install-prebuilt manylinux sql-only-full musl posix aarch64 macos \
   amalgamation drivers wasm

@@ -124,7 +124,7 @@ run_step()
     distcheck) count_one run_make check-package ;;
     amalgamation | drivers | wasm | \
         install-tarball | install-deb | install-clone | musl | aarch64 | sql-only | upgrade | \
-        instructions | posix | macos | manylinux | writes | standard)
+        instructions | posix | macos | manylinux | writes | standard | answers)
         count_tap run_make "check-$1"
         sed -n 's/^ok [0-9]* # SKIP/   skipped:/p' "$log"
         ;;

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* standard_driver.c: runs programs from standard input, and prints each step's answer as JSON. */
-#include <math.h>
 #include <sdb/import.h>
 #include <sdb/sql.h>
 #include <stdbool.h>
@@ -8,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+
+#include "tests/sql/standard/json_driver.h"
 
 /* A program that takes longer is taken to hang, and SIGALRM ends the driver. */
 enum { PROGRAM_SECONDS_MAX = 240 };
@@ -18,75 +19,6 @@ struct program {
     const char *stmt_text; /* its text */
 };
 
-static void fail(const char *what)
-{
-    (void)fprintf(stderr, "driver: %s: %s\n", what, sdb_errmsg());
-    exit(2);
-}
-
-static void print_string(const char *text, size_t size)
-{
-    putchar('"');
-    for (size_t i = 0; i < size; i++) {
-        unsigned char byte = (unsigned char)text[i];
-
-        if (byte < ' ' || byte == '"' || byte == '\\')
-            printf("\\u%04x", byte);
-        else
-            putchar(byte);
-    }
-    putchar('"');
-}
-
-/* A blob is an array with one string of hexadecimal digits, so that it differs from any text. */
-static void print_value(sdb_stmt *stmt, unsigned column)
-{
-    sdb_slice bytes;
-    double real;
-
-    switch (sdb_stmt_type(stmt, column)) {
-    case SDB_NULL: printf("null"); break;
-    case SDB_INTEGER: printf("%lld", (long long)sdb_stmt_int(stmt, column)); break;
-    case SDB_REAL:
-        real = sdb_stmt_real(stmt, column);
-        if (isinf(real))
-            printf("%s9e999", real < 0 ? "-" : "");
-        else
-            printf("%.16e", real);
-        break;
-    case SDB_TEXT:
-        bytes = sdb_stmt_text(stmt, column);
-        print_string(bytes.data, bytes.size);
-        break;
-    case SDB_BLOB:
-        bytes = sdb_stmt_text(stmt, column);
-        printf("[\"");
-        for (size_t i = 0; i < bytes.size; i++) printf("%02x", ((const uint8_t *)bytes.data)[i]);
-        printf("\"]");
-        break;
-    }
-}
-
-/* A parameter is TYPE=VALUE. A blob is in hexadecimal. */
-static sdb_status bind(sdb_stmt *stmt, unsigned number, char *value)
-{
-    const char *type = strsep(&value, "=");
-    size_t size;
-
-    if (!value) fail("a parameter has no value");
-    if (strcmp(type, "NULL") == 0) return sdb_stmt_bind_null(stmt, number);
-    if (strcmp(type, "BIGINT") == 0)
-        return sdb_stmt_bind_int(stmt, number, strtoll(value, NULL, 10));
-    if (strcmp(type, "DOUBLE") == 0) return sdb_stmt_bind_real(stmt, number, strtod(value, NULL));
-    if (strcmp(type, "TEXT") == 0) return sdb_stmt_bind_text(stmt, number, value, strlen(value));
-    if (strcmp(type, "BLOB") != 0)
-        return sdb_stmt_bind_typed(stmt, number, type, value, SDB_SQL_WHOLE);
-    size = strlen(value) / 2;
-    for (size_t i = 0; i < size; i++)
-        value[i] = (char)strtol((char[]){value[2 * i], value[2 * i + 1], 0}, NULL, 16);
-    return sdb_stmt_bind_blob(stmt, number, value, size);
-}
-
 static void print_types(sdb_stmt *stmt)
 {
     printf("\"types\":[");
@@ -95,7 +27,7 @@ static void print_types(sdb_stmt *stmt)
         const char *name = type.name ? type.name : "ANY";
 
         if (column) putchar(',');
-        print_string(name, strlen(name));
+        driver_print_string(name, strlen(name));
     }
     printf("],");
 }
@@ -110,7 +42,7 @@ static sdb_status print_rows(sdb_stmt *stmt)
         printf("%s[", is_first ? "" : ",");
         for (unsigned column = 0; column < sdb_stmt_columns(stmt); column++) {
             if (column) putchar(',');
-            print_value(stmt, column);
+            driver_print_value(stmt, column);
         }
         putchar(']');
     }
@@ -133,7 +65,7 @@ static sdb_status run_statement(struct program *p, char *line)
         status = sdb_stmt_prepare(p->sql, text, SDB_SQL_WHOLE, &p->stmt, NULL);
     }
     for (unsigned number = 1; status == SDB_OK && line; number++)
-        status = bind(p->stmt, number, strsep(&line, "\t"));
+        status = driver_bind(p->stmt, number, strsep(&line, "\t"));
     return status == SDB_OK ? print_rows(p->stmt) : status;
 }
 
@@ -142,7 +74,7 @@ static sdb_status run_import(struct program *p, char *arguments)
 {
     const char *path = strsep(&arguments, " "), *table = strsep(&arguments, " ");
 
-    if (!table) fail("an import has no table");
+    if (!table) driver_fail("an import has no table");
     return sdb_import_table(p->sql, path, table, arguments, NULL, NULL);
 }
 
@@ -160,10 +92,10 @@ static void run_step(struct program *p, char *line)
         printf("\"changes\":%lld", (long long)sdb_sql_changes(p->sql));
     } else {
         printf("\"error\":");
-        print_string(sdb_errmsg(), strlen(sdb_errmsg()));
+        driver_print_string(sdb_errmsg(), strlen(sdb_errmsg()));
     }
     printf("}\n");
-    if (fflush(stdout) != 0) fail("output"); /* so that a crash shows its step */
+    if (fflush(stdout) != 0) driver_fail("output"); /* so that a crash shows its step */
 }
 
 static void run_program(char *text)
@@ -173,11 +105,11 @@ static void run_program(char *text)
 
     if (sdb_open(":memory:", NULL, &db) != SDB_OK || sdb_sql_open(db, NULL, &p.sql) != SDB_OK ||
         sdb_sql_exec(p.sql, "PRAGMA dialect = standard", NULL, NULL) != SDB_OK)
-        fail("open");
+        driver_fail("open");
     while (text) run_step(&p, strsep(&text, "\n"));
     sdb_stmt_free(p.stmt);
     sdb_sql_close(p.sql);
-    if (sdb_close(db) != SDB_OK) fail("close");
+    if (sdb_close(db) != SDB_OK) driver_fail("close");
 }
 
 /* A program has a step on each line, and ends with a zero byte. So does its output. */

@@ -1,0 +1,309 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* test_answers.c: answers that must not depend on a plan, and plans that must not be quadratic. */
+#include <sdb/hook.h>
+#include <stdio.h>
+
+#include "sql-lite-frontend/exec/stmt_state.h"
+#include "tests/sql/sql_memory.h"
+
+#define STANDARD "PRAGMA dialect = standard;"
+#define COUNT(array) ((int)(sizeof(array) / sizeof *(array)))
+
+/* Checks a query's only value, and returns how many rows it has visited. */
+static uint64_t rows_visited(const char *query, int64_t answer)
+{
+    sdb_stmt *stmt;
+    uint64_t rows;
+
+    OK(sdb_stmt_prepare(sql, query, SDB_SQL_WHOLE, &stmt, NULL));
+    OK(sdb_stmt_step(stmt));
+    ck_assert_int_eq(sdb_stmt_int(stmt, 0), answer);
+    rows = stmt->run.rows_read + stmt->run.rows_tried;
+    sdb_stmt_free(stmt);
+    return rows;
+}
+
+/* ---- settings ----------------------------------------------------------------------------- */
+
+START_TEST(optimizations_are_disabled_by_name)
+{
+    GIVES("PRAGMA disabled_optimizations = 'Threads, indexes'; PRAGMA disabled_optimizations",
+          "indexes,threads");
+    BALKS("PRAGMA disabled_optimizations = 'indexes,fast'", "unknown optimization \"fast\"");
+    GIVES("PRAGMA disabled_optimizations", "indexes,threads");
+    DO("CREATE TABLE t(id INTEGER PRIMARY KEY);"
+       "INSERT INTO t SELECT value FROM generate_series(1, 99)");
+    ck_assert_uint_eq(rows_visited("SELECT count(*) FROM t WHERE id < 3", 2), 99);
+    DO("PRAGMA disabled_optimizations = ''");
+    ck_assert_uint_le(rows_visited("SELECT count(*) FROM t WHERE id < 3", 2), 3);
+    GIVES("PRAGMA row_order; PRAGMA row_order = any; PRAGMA row_order", "stable;any");
+    BALKS("PRAGMA row_order = none", "stable or any");
+}
+END_TEST
+
+START_TEST(a_prepared_statement_obeys_the_current_memory_limit)
+{
+    sdb_stmt *stmt;
+
+    OK(sdb_stmt_prepare(sql, "SELECT length(group_concat(value)) FROM generate_series(1, 99999)",
+                        SDB_SQL_WHOLE, &stmt, NULL));
+    for (int round = 0; round < 4; round++) {
+        (void)sql_rows(sql, round % 2 ? "PRAGMA soft_heap_limit = 100000000"
+                                      : "PRAGMA soft_heap_limit = 200000");
+        ck_assert_int_eq(sdb_stmt_step(stmt), round % 2 ? SDB_OK : SDB_LIMIT);
+        (void)sdb_stmt_reset(stmt);
+    }
+    sdb_stmt_free(stmt);
+}
+END_TEST
+
+START_TEST(a_memory_limit_does_not_change_what_a_join_finds)
+{
+    char text[400];
+
+    DO("CREATE TABLE owner(id INTEGER PRIMARY KEY, twice INT); CREATE TABLE pet(owner INT);"
+       "INSERT INTO owner SELECT value, 2 * value FROM generate_series(1, 100000);"
+       "INSERT INTO pet SELECT 1 + (value / 8 + value % 8) * 17 FROM generate_series(1, 40000)");
+    for (int limit = 200000; limit < 1500000; limit += 100000) {
+        (void)snprintf(text, sizeof text, "PRAGMA soft_heap_limit = %d", limit);
+        (void)sql_rows(sql, text);
+        GIVES("SELECT sum(twice IS 2 * owner) FROM pet LEFT JOIN owner ON id = owner", "40000");
+    }
+}
+END_TEST
+
+/* ---- wrong answers ------------------------------------------------------------------------ */
+
+START_TEST(a_list_of_keys_does_not_replace_the_first_column)
+{
+    DO("CREATE TABLE member(card INT, mail TEXT, nick TEXT);"
+       "CREATE INDEX by_mail ON member(mail); CREATE INDEX by_nick ON member(nick);"
+       "INSERT INTO member SELECT 500 + value, 'm' || value, 'n' || value "
+       "FROM generate_series(1, 2000);"
+       "CREATE TABLE loan(card INT) ENGINE = COLUMN;"
+       "INSERT INTO loan SELECT value FROM generate_series(1, 2000)");
+    GIVES("SELECT sum(l.card) FROM member m JOIN loan l USING (card) "
+          "WHERE mail = 'm4' OR nick = 'n9'", "1013");
+    GIVES("SELECT sum(l.card) FROM member m JOIN loan l USING (card) WHERE mail IN ('m1', 'm2')",
+          "1003");
+}
+END_TEST
+
+START_TEST(a_cte_without_recursive_reads_the_table_of_its_name)
+{
+    DO(STANDARD "CREATE TABLE t(n INT); INSERT INTO t VALUES (1), (2), (3)");
+    GIVES("WITH t AS (FROM t WHERE n > 1) SELECT sum(n) FROM t", "5");
+    GIVES("WITH t AS (SELECT 9 AS n UNION ALL FROM t) SELECT sum(n) FROM t", "15");
+    GIVES("WITH a AS (FROM t), t AS (SELECT 9 AS n) SELECT sum(n) FROM a", "6");
+    GIVES("WITH t AS (SELECT 9 AS n), a AS (FROM t) SELECT sum(n) FROM a", "9");
+    GIVES("WITH RECURSIVE t(n) AS (SELECT 8 UNION SELECT n + 1 FROM t WHERE n < 9) FROM t", "8;9");
+    GIVES("WITH u(n) AS (SELECT 8 UNION SELECT n + 1 FROM u WHERE n < 9) FROM u", "8;9");
+}
+END_TEST
+
+START_TEST(the_standard_dialect_takes_no_value_for_another)
+{
+    DO(STANDARD "CREATE TABLE t(note TEXT, tags TEXT[], at TEXT);"
+       "INSERT INTO t VALUES ('room 12', ['a'], '6')");
+    BALKS("SELECT substring(note FROM '[0-9]+') FROM t", "must be a number");
+    GIVES("SELECT substr(note, at) FROM t", "12");
+    BALKS("SELECT tags || note FROM t", "list_append");
+    BALKS("SELECT [1, 2] || 3", "list_append");
+    GIVES("SELECT len(tags || tags), 'tags: ' || tags FROM t", "2|tags: [\"a\"]");
+}
+END_TEST
+
+START_TEST(files_are_sources_like_tables)
+{
+    struct kv_folder folder;
+    char text[700];
+    FILE *file;
+
+    kv_folder_make(&folder);
+    file = fopen(kv_in(&folder, "a.jsonl"), "w");
+    ck_assert_ptr_nonnull(file);
+    ck_assert_int_ge(fputs("{\"id\":1,\"box\":{\"n\":4}}\n{\"id\":2,\"box\":{\"n\":\"6\"}}\n"
+                           "{\"id\":3,\"box\":{\"n\":80}}\n", file), 0);
+    ck_assert_int_eq(fclose(file), 0);
+    DO(STANDARD "CREATE TABLE t(id INT); INSERT INTO t VALUES (1), (2), (3)");
+    (void)snprintf(text, sizeof text, "DELETE FROM t USING '%s' a WHERE a.id = t.id AND box.n > 10;"
+                   "FROM t ORDER BY id", kv_in(&folder, "a.jsonl"));
+    GIVES(text, "1;2");
+    kv_folder_remove(&folder);
+}
+END_TEST
+
+/* Changes the first letter of the name that a Parquet file gives for its writer. */
+static void rename_writer(const char *path)
+{
+    static char bytes[4096];
+    FILE *file = fopen(path, "r+");
+    size_t size, at = 0;
+
+    ck_assert_ptr_nonnull(file);
+    size = fread(bytes, 1, sizeof bytes - 1, file);
+    while (at < size && strncmp(bytes + at, "sdb version", strlen("sdb version")) != 0) at++;
+    ck_assert_uint_lt(at, size);
+    ck_assert_int_eq(fseek(file, (long)at, SEEK_SET), 0);
+    ck_assert_int_eq(fputc('x', file), 'x');
+    ck_assert_int_eq(fclose(file), 0);
+}
+
+START_TEST(only_a_parquet_file_that_sdb_wrote_has_its_recorded_types)
+{
+    struct kv_folder folder;
+    char text[700];
+
+    kv_folder_make(&folder);
+    DO(STANDARD "CREATE TABLE t(d DECIMAL); INSERT INTO t VALUES (7)");
+    for (int i = 0; i < 2; i++) {
+        const char *path = kv_in(&folder, i ? "other.parquet" : "own.parquet");
+
+        (void)snprintf(text, sizeof text, "COPY t TO '%s'", path);
+        (void)sql_rows(sql, text);
+        if (i) rename_writer(path);
+        (void)snprintf(text, sizeof text, "SELECT typeof(d) FROM '%s'", path);
+        GIVES(text, i ? "VARCHAR" : "DECIMAL");
+    }
+    kv_folder_remove(&folder);
+}
+END_TEST
+
+START_TEST(json_keeps_the_digits_that_were_asked_for)
+{
+    GIVES("SELECT json_array(0.1 + 0.2)", "[0.3]");
+    GIVES("PRAGMA fp_digits = 17; SELECT json_set('{}', '$.a', 0.1 + 0.2, '$.b', 0.5) ",
+          "{\"a\":0.30000000000000004,\"b\":0.5}");
+    GIVES("SELECT json_group_array(DISTINCT column1) FROM (VALUES (1), (1.0), (0.5), ('0.5'))",
+          "[1,0.5,\"0.5\"]");
+    BALKS("SELECT json_object(0.5, 1)", "TEXT");
+}
+END_TEST
+
+START_TEST(an_index_causes_no_error_and_no_conversion)
+{
+    DO("CREATE TABLE t(s TEXT PRIMARY KEY, u TEXT); CREATE INDEX by_u ON t(u); CREATE TABLE any(v);"
+       "INSERT INTO t SELECT value, value FROM generate_series(1, 3000);"
+       "INSERT INTO any VALUES (5), ('6')");
+    GIVES("SELECT count(*) FROM t WHERE s = printf('%.70000c', '7')", "0");
+    GIVES("SELECT count(*) FROM t WHERE u IN ('1', printf('%.70000c', '7'))", "1");
+    ck_assert_uint_le(rows_visited("SELECT sum(s) FROM any JOIN t ON s = v", 6), 9);
+    ck_assert_uint_le(rows_visited("SELECT count(*) FROM any JOIN t ON u < v AND u > '599'", 0), 9);
+}
+END_TEST
+
+static void count_warning(void *count, const char *message)
+{
+    *(int *)count += strstr(message, "place.spot") != NULL;
+}
+
+START_TEST(a_geography_column_warns_in_sqlites_dialect)
+{
+    int warnings = 0;
+
+    sdb_sql_on_warning(sql, count_warning, &warnings);
+    DO("CREATE TABLE place(spot geography); INSERT INTO place VALUES (ST_Point(100, 80)), (NULL)");
+    ck_assert_int_eq(warnings, 0);
+    DO("INSERT INTO place VALUES (ST_Point(80, 100))");
+    ck_assert_int_eq(warnings, 1);
+}
+END_TEST
+
+START_TEST(an_offset_returns_whole_large_values)
+{
+    DO("CREATE TABLE t(id INTEGER PRIMARY KEY, name TEXT UNIQUE, body TEXT);"
+       "INSERT INTO t SELECT value, 999 - value, printf('%.30000c', 'x') || value "
+       "FROM generate_series(1, 90)");
+    GIVES("SELECT id, substr(body, 30000) FROM (SELECT * FROM t ORDER BY name LIMIT 2 OFFSET 80)",
+          "10|x10;9|x9");
+    GIVES("SELECT substr(body, 30000) FROM t WHERE id % 2 LIMIT 2 OFFSET 40", "x81;x83");
+    GIVES("SELECT id FROM t WHERE body LIKE '%7' LIMIT 9 OFFSET 7", "77;87");
+    ck_assert_ptr_null(
+        strstr(sql_rows(sql, "EXPLAIN SELECT * FROM t ORDER BY name LIMIT 2 OFFSET 80"), "SORT"));
+}
+END_TEST
+
+START_TEST(a_hash_key_is_not_computed_for_rows_that_another_term_excludes)
+{
+    DO(STANDARD "CREATE TABLE t AS SELECT value AS k, value AS v FROM generate_series(1, 900);"
+       "INSERT INTO t VALUES (0, 1099511627776)");
+    GIVES("SELECT sum((SELECT count(*) FROM t WHERE k = o.k AND v::INT = o.k)) FROM t o "
+          "WHERE k > 0", "900");
+}
+END_TEST
+
+START_TEST(standardize_says_what_will_change)
+{
+    const char *findings;
+
+    DO("CREATE TABLE p(id INTEGER PRIMARY KEY, n INT); CREATE INDEX half ON p(n / 2);"
+       "CREATE INDEX next ON p(n + 1);"
+       "CREATE TABLE c(p INT REFERENCES p ON DELETE CASCADE, q INT REFERENCES gone)");
+    findings = sql_rows(sql, "ALTER DATABASE SET DIALECT standard DRY RUN");
+    ck_assert_ptr_nonnull(strstr(findings, "can change its children"));
+    ck_assert_ptr_nonnull(strstr(findings, "does not exist"));
+    ck_assert_ptr_nonnull(strstr(findings, "p(n // 2)"));
+    ck_assert_ptr_null(strstr(findings, "next"));
+    DO("CREATE VIEW v AS WITH p(n) AS (SELECT 1 UNION SELECT n + 1 FROM p WHERE n < 4) FROM p");
+    (void)sql_rows(sql, "ALTER DATABASE SET DIALECT standard FORCE");
+    GIVES("PRAGMA dialect; SELECT sum(n) FROM v", "standard;10");
+}
+END_TEST
+
+/* ---- slow plans --------------------------------------------------------------------------- */
+
+enum { TABLE_ROWS = 3000, VISITS_PER_ROW_MAX = 30 };
+
+static const struct {
+    const char *query;
+    int64_t answer;
+} linear_queries[] = {
+    {"SELECT count(*) FROM t WHERE EXISTS (FROM poor p WHERE p.kind = t.kind AND p.id = t.id)",
+     3000},
+    {"SELECT count(*) FROM timed s WHERE NOT EXISTS (FROM t WHERE t.tag = s.tag AND t.at = s.at)",
+     0},
+    {"SELECT count(*) FROM t a WHERE EXISTS (FROM t b WHERE abs(b.id) = a.id + 1)", 2999},
+    {"SELECT sum((SELECT count(*) FROM mixed m WHERE m.id = t.id)) FROM t", 6000},
+    {"SELECT count(*) FROM t a JOIN t b ON b.at BETWEEN a.at AND a.at + INTERVAL 1 MINUTE", 5999},
+};
+
+START_TEST(no_plan_runs_its_inner_side_for_each_row)
+{
+    DO(STANDARD "CREATE TABLE t(id INT, kind INT, tag TEXT, at TIMESTAMP);"
+       "INSERT INTO t SELECT value, value % 3, 'a' || value % 3,"
+       "  TIMESTAMP '2025-06-01' + INTERVAL (value) MINUTE FROM generate_series(1, 3000);"
+       "CREATE TABLE poor AS FROM t; CREATE INDEX by_kind ON poor(kind);"
+       "CREATE TABLE timed(at TIMESTAMP, tag TEXT, x DOUBLE) ENGINE = SERIES;"
+       "INSERT INTO timed SELECT at, tag, id FROM t;"
+       "CREATE TABLE columns ENGINE = COLUMN AS FROM t;"
+       "CREATE VIEW mixed AS FROM t UNION ALL FROM columns");
+    ck_assert_uint_le(rows_visited(linear_queries[_i].query, linear_queries[_i].answer),
+                      (uint64_t)VISITS_PER_ROW_MAX * TABLE_ROWS);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("answers");
+    TCase *cases = tcase_create("answers");
+
+    tcase_add_checked_fixture(cases, open_memory, close_memory);
+    tcase_set_timeout(cases, 60);
+    tcase_add_test(cases, optimizations_are_disabled_by_name);
+    tcase_add_test(cases, a_prepared_statement_obeys_the_current_memory_limit);
+    tcase_add_test(cases, a_memory_limit_does_not_change_what_a_join_finds);
+    tcase_add_test(cases, a_list_of_keys_does_not_replace_the_first_column);
+    tcase_add_test(cases, a_cte_without_recursive_reads_the_table_of_its_name);
+    tcase_add_test(cases, the_standard_dialect_takes_no_value_for_another);
+    tcase_add_test(cases, files_are_sources_like_tables);
+    tcase_add_test(cases, only_a_parquet_file_that_sdb_wrote_has_its_recorded_types);
+    tcase_add_test(cases, json_keeps_the_digits_that_were_asked_for);
+    tcase_add_test(cases, an_index_causes_no_error_and_no_conversion);
+    tcase_add_test(cases, a_geography_column_warns_in_sqlites_dialect);
+    tcase_add_test(cases, an_offset_returns_whole_large_values);
+    tcase_add_test(cases, a_hash_key_is_not_computed_for_rows_that_another_term_excludes);
+    tcase_add_test(cases, standardize_says_what_will_change);
+    tcase_add_loop_test(cases, no_plan_runs_its_inner_side_for_each_row, 0, COUNT(linear_queries));
+    suite_add_tcase(suite, cases);
+    return suite_run(suite);
+}
