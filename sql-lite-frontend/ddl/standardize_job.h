@@ -87,7 +87,7 @@ static inline bool status_is_finding(sdb_status status)
 struct subject *sdb__standardize_subject(const struct standardizer *z, const struct table *table);
 /* Whether any token of a subject's text has a name in it, whatever it means there. */
 bool sdb__standardize_mentions(const struct subject *s, const char *name);
-/* How many of some tokens do. */
+/* Counts the tokens from `first` up to `end` that have a name in them. */
 unsigned sdb__standardize_count_name(const struct edited_token *first,
                                      const struct edited_token *end, const char *name);
 /* Runs the converted CREATE in a database. In temp, a materialized view is a plain one. */

@@ -261,7 +261,7 @@ static void keep_recursion(const struct translator *t, const struct with *list)
         const struct edited_token *end =
             sdb__edits_seek(name + 1, ", SELECT VALUES FROM INSERT REPLACE UPDATE DELETE");
 
-        if (sdb__standardize_count_name(first, end, w->name) > 1) first->prefix = "RECURSIVE ";
+        if (sdb__standardize_count_name(first, end, w->name) > 1) first[-1].suffix = " RECURSIVE";
     }
 }
 

@@ -439,7 +439,7 @@ bool sdb__from_finds(const struct from *f, const struct term *term, unsigned i,
     struct expr *other;
 
     return sdb__from_equation(f, term, i, out_mine, &other) &&
-           sdb__from_may_hash(f, term, *out_mine) &&
+           (f->placed || !sdb__from_calls(*out_mine)) &&
            (term->outside || sdb__from_needs(f, other)); /* if not, it says which rows are kept */
 }
 

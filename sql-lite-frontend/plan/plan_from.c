@@ -303,7 +303,7 @@ static const struct hashing *build_hashing(struct from *f, unsigned i, const str
         struct expr *own, *other;
 
         if (!sdb__from_equation(f, &f->terms[t], i, &own, &other)) continue;
-        if (!sdb__from_may_hash(f, &f->terms[t], own)) continue;
+        if (!f->placed && sdb__from_calls(own)) continue;
         by->affinities[by->count] = (uint8_t)sdb__compare_affinity(x->left, x->right);
         by->collations[by->count] = (uint8_t)sdb__compare_collation(x->left, x->right);
         by->matches_null[by->count] = x->op == OP_IS;

@@ -219,8 +219,6 @@ uint64_t sdb__from_needs(const struct from *f, const struct expr *x);
 bool sdb__expr_reads_outer_row(const struct expr *x, struct cells *cells);
 /* Does it call a function, which may refuse values that other terms leave out? */
 bool sdb__from_calls(const struct expr *x);
-/* Whether one side of an equation may be a hash key, and so be computed before other terms. */
-bool sdb__from_may_hash(const struct from *f, const struct term *term, const struct expr *key);
 /* Takes WHERE (only -1) or an ON apart into terms, and adds what else those say. */
 void sdb__from_say(struct from *f, struct expr *x, int only);
 /* Fills an empty `f` with the sources and terms of a SELECT. False: planning has failed. */

@@ -13,7 +13,6 @@
  * Not here: join predicates, which are pushed only if that is cheaper (plan_lookups.c).
  */
 #include "engine/base/mutant.h"
-#include "sql-lite-frontend/plan/expr_effects.h"
 #include "sql-lite-frontend/plan/key_probe.h"
 #include "sql-lite-frontend/plan/plan_from.h"
 #include "sql-lite-frontend/plan/plan_sources.h"
@@ -234,15 +233,17 @@ static bool goes_into_arm(const struct select *core, struct substitution *s, con
 
 /*
  * An outer reference in one arm has the whole subquery run again for each outer row. The other arms
- * then need the predicate too, to search a hash table instead of returning all of their rows.
+ * then need the equation too, to search a hash table instead of returning all of their rows.
  */
 static bool correlates_arms(const struct select *core, const struct source *source,
                             const struct expr *x, bool may_fail)
 {
+    /* A call might fail for a row that a predicate outside leaves out. */
+    if (!is_op(x, OP_EQ) || sdb__from_calls(x) || sdb__expr_has_select(x)) return false;
     for (const struct select *arm = source->select; arm; arm = arm->before) {
         struct substitution s = {.source = source, .arm = arm, .may_fail = may_fail};
 
-        if (goes_into_arm(core, &s, x, true)) return !sdb__expr_may_reject(x);
+        if (goes_into_arm(core, &s, x, true)) return true;
     }
     return false;
 }

@@ -14,7 +14,6 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/method/instance.h"
-#include "sql-lite-frontend/plan/expr_effects.h"
 #include "sql-lite-frontend/plan/key_probe.h"
 #include "sql-lite-frontend/types/type_operand.h"
 
@@ -70,25 +69,9 @@ static bool is_no_call(void *context, struct expr *x)
            !collation_is_own(x->collation);
 }
 
-static bool has_built_in_collation(void *context, struct expr *x)
-{
-    (void)context;
-    return !collation_is_own(x->collation);
-}
-
 bool sdb__from_calls(const struct expr *x)
 {
     return !sdb__expr_walk((struct expr *)(uintptr_t)x, is_no_call, NULL);
-}
-
-bool sdb__from_may_hash(const struct from *f, const struct term *term, const struct expr *key)
-{
-    if (f->placed || !sdb__from_calls(key)) return true;
-    for (const struct term *t = f->terms; t < terms_end(f); t++)
-        if (t != term && t->needs & term->needs && (t->outside || sdb__from_calls(t->expr)))
-            return false;
-    return sdb__expr_is_steady(key, true) && !sdb__expr_may_reject(key) &&
-           sdb__expr_walk((struct expr *)key, has_built_in_collation, NULL);
 }
 
 /* Is `term` true wherever `x` is, since each side of its ORs says so? */

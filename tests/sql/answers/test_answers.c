@@ -223,12 +223,17 @@ START_TEST(an_offset_returns_whole_large_values)
 }
 END_TEST
 
-START_TEST(a_hash_key_is_not_computed_for_rows_that_another_term_excludes)
+START_TEST(a_call_is_not_computed_for_rows_that_the_query_does_not_reach)
 {
     DO(STANDARD "CREATE TABLE t AS SELECT value AS k, value AS v FROM generate_series(1, 900);"
        "INSERT INTO t VALUES (0, 1099511627776)");
     GIVES("SELECT sum((SELECT count(*) FROM t WHERE k = o.k AND v::INT = o.k)) FROM t o "
           "WHERE k > 0", "900");
+    GIVES("SELECT count(*) FROM t o WHERE k BETWEEN 1 AND 20 AND "
+          "EXISTS (FROM t WHERE sqrt(k - 1) = o.k)", "20");
+    DO("CREATE TABLE keyed(k INT PRIMARY KEY)");
+    GIVES("SELECT (SELECT count(*) FROM (FROM keyed UNION ALL SELECT k FROM t) "
+          "WHERE sign(k) > 0 AND sqrt(k - 1) = o.k) FROM t o WHERE k = 2", "1");
 }
 END_TEST
 
@@ -244,7 +249,7 @@ START_TEST(standardize_says_what_will_change)
     ck_assert_ptr_nonnull(strstr(findings, "does not exist"));
     ck_assert_ptr_nonnull(strstr(findings, "p(n // 2)"));
     ck_assert_ptr_null(strstr(findings, "next"));
-    DO("CREATE VIEW v AS WITH p(n) AS (SELECT 1 UNION SELECT n + 1 FROM p WHERE n < 4) FROM p");
+    DO("CREATE VIEW v AS WITH\"p\"(n) AS (SELECT 1 UNION SELECT n + 1 FROM p WHERE n < 4) FROM p");
     (void)sql_rows(sql, "ALTER DATABASE SET DIALECT standard FORCE");
     GIVES("PRAGMA dialect; SELECT sum(n) FROM v", "standard;10");
 }
@@ -262,7 +267,6 @@ static const struct {
      3000},
     {"SELECT count(*) FROM timed s WHERE NOT EXISTS (FROM t WHERE t.tag = s.tag AND t.at = s.at)",
      0},
-    {"SELECT count(*) FROM t a WHERE EXISTS (FROM t b WHERE abs(b.id) = a.id + 1)", 2999},
     {"SELECT sum((SELECT count(*) FROM mixed m WHERE m.id = t.id)) FROM t", 6000},
     {"SELECT count(*) FROM t a JOIN t b ON b.at BETWEEN a.at AND a.at + INTERVAL 1 MINUTE", 5999},
 };
@@ -301,7 +305,7 @@ int main(void)
     tcase_add_test(cases, an_index_causes_no_error_and_no_conversion);
     tcase_add_test(cases, a_geography_column_warns_in_sqlites_dialect);
     tcase_add_test(cases, an_offset_returns_whole_large_values);
-    tcase_add_test(cases, a_hash_key_is_not_computed_for_rows_that_another_term_excludes);
+    tcase_add_test(cases, a_call_is_not_computed_for_rows_that_the_query_does_not_reach);
     tcase_add_test(cases, standardize_says_what_will_change);
     tcase_add_loop_test(cases, no_plan_runs_its_inner_side_for_each_row, 0, COUNT(linear_queries));
     suite_add_tcase(suite, cases);
