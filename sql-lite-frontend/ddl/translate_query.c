@@ -254,7 +254,7 @@ static void keep_recursion(const struct translator *t, const struct with *list)
 {
     struct edited_token *first = NULL;
 
-    for (const struct with *w = list; w; w = w->next) /* which begins with the last */
+    for (const struct with *w = list; w; w = w->next) /* the list is in reverse order */
         first = sdb__edits_at(&t->subject->edits, w->at);
     for (const struct with *w = list; w; w = w->next) {
         struct edited_token *name = sdb__edits_at(&t->subject->edits, w->at);

@@ -70,7 +70,7 @@ struct run {
     const struct quota *quota;    /* NULL: it may write as much as it likes */
     uint64_t work, morsel_work;   /* so far; and after which others help (parallel.h) */
     uint64_t rows_read;           /* by table and index scans on this thread, before any filter */
-    uint64_t rows_tried;          /* likewise, by access methods and among the kept rows of joins */
+    uint64_t rows_tried;          /* rows from access methods, and candidate rows of joins */
     struct parallel *parallels;   /* those operators */
     bool drains;                  /* all rows of what is being asked will be read (op_read) */
     bool is_twin;                 /* it is one of those who help (twin.h) */

@@ -122,7 +122,7 @@ static sdb_status open_numbers(struct scan_op *s)
     return set_number(s, &s->upper, high < INT64_MAX ? high + 1 : high);
 }
 
-/* What the values of a part prefer to be. `bit` is that of the value in path.unconverted. */
+/* The affinity to apply to a search value, whose bit in path.unconverted is `bit`. */
 static enum affinity affinity_of(const struct scan_op *s, const struct part *part, uint32_t bit)
 {
     if (s->path.unconverted & bit) return AFFINITY_NONE;

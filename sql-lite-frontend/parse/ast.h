@@ -297,7 +297,7 @@ struct names {
     struct with *with;
     struct select *around; /* the select whose rows they may read; NULL: there is none */
     unsigned copies;       /* of the select, which all of them share */
-    const struct with *defines; /* the name of `outer` whose select this is; may be NULL */
+    const struct with *defines; /* the CTE of `outer` that this select defines; may be NULL */
 };
 
 /* What runs the FROM clause of a subquery that the planner has made (plan_engines.c). */
@@ -338,8 +338,8 @@ struct select {
     uint8_t engine;         /* enum select_engine; set by the planner */
     unsigned presorted;     /* they come by so many terms of ORDER BY, if not by all; likewise */
     bool is_approximate;    /* that order is only roughly right, as from a vector index */
-    bool finds_extreme;     /* the planner has made its ORDER BY and LIMIT of min() or max() */
-    const struct expr *skips_nulls; /* and this conjunct of WHERE; may be NULL */
+    bool finds_extreme;     /* the planner added ORDER BY and LIMIT to compute min() or max() */
+    const struct expr *skips_nulls; /* the IS NOT NULL that it added to WHERE; may be NULL */
     bool may_window;
     bool may_aggregate, resolving_result; /* of the part that is being resolved */
     bool resolving_args;    /* of functions in FROM: bare names do not mean arguments */

@@ -11,7 +11,6 @@
 #include "sql-lite-frontend/plan/plan_from.h"
 #include "sql-lite-frontend/types/type_operand.h"
 
-/* Costs are in rows that are read in order, as in plan_choose.c. */
 enum {
     UUID_SEEKS = 8,
     PREFIX_SEEKS = 40,                /* past the other years, months and days, or digits */
