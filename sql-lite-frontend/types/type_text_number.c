@@ -53,7 +53,8 @@ static void compare_as_number(const struct typing *t, bool orders, struct expr *
     const unsigned type = certain_type(other);
     unsigned spelled;
 
-    if (t->origin != TYPING_DEFINITION && is_mixed_member(*at) &&
+    /* A stored query may belong to a materialized view, whose rows it must go on matching. */
+    if (t->origin == TYPING_STATEMENT && is_mixed_member(*at) &&
         sdb__expr_is_plain_number(other)) {
         sdb__operand_convert(p, at, strict_of(STRICT_REAL),
                              orders ? OPERAND_REFUSED : OPERAND_ACCEPTED);

@@ -129,6 +129,12 @@ START_TEST(files_are_sources_like_tables)
     (void)snprintf(text, sizeof text, "DELETE FROM t USING '%s' a WHERE a.id = t.id AND box.n > 10;"
                    "FROM t ORDER BY id", kv_in(&folder, "a.jsonl"));
     GIVES(text, "1;2");
+    /* Release 0.5.0 stored the row with "6" in such a view, so a DELETE must find it there. */
+    (void)snprintf(text, sizeof text, "CREATE TABLE a AS FROM '%s'", kv_in(&folder, "a.jsonl"));
+    DO(text);
+    GIVES("CREATE MATERIALIZED VIEW m AS SELECT id FROM a WHERE box.n > 10; FROM m ORDER BY id",
+          "2;3");
+    GIVES("DELETE FROM a WHERE id = 2; FROM m; PRAGMA integrity_check", "3;ok");
     kv_folder_remove(&folder);
 }
 END_TEST
