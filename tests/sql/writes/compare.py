@@ -1,12 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Finds the first difference between SQLite and sdb that accepted.py does not list."""
+"""Finds the first difference between SQLite and sdb that no rule accepts."""
 
 import collections
 import re
 from dataclasses import dataclass, field
 
-from accepted import Difference, Rule, find_rule
+import diverging
+from accepted import find_rule
+from difference import Difference
 from drivers import Driver, DriverDied, parse
+from stored_data import read_data
 
 # The gravest first.
 ASPECTS = ("code", "autocommit", "schema", "rows", "sqlite_sequence", "result", "message",
@@ -19,7 +22,7 @@ class Outcome:
     agreed: int  # the number of steps that were compared without an unlisted difference
     refused: int = 0  # of those, the number that SQLite refused
     accepted: "collections.Counter[str]" = field(default_factory=collections.Counter)
-    ending_rule: Rule | None = None
+    ending_rule: str | None = None
     kind: str = ""  # a summary of the unlisted difference, if any
     report: str = ""
 
@@ -45,12 +48,44 @@ def _report(d: Difference) -> str:
     return "\n".join(lines)
 
 
-def _find_unseen_rule(d: Difference) -> Rule | None:
-    """Finds the rule for an earlier step, if its rows differed but were not read."""
+def _find_diverging_rule(d: Difference) -> diverging.Rule | None:
+    """Finds a rule that expects exactly the data that sdb holds."""
+    held = read_data(d.sdb_driver, d.program)
+    if ".read-seldom" not in d.program and held.rows != d.sdb.get("rows", []):
+        return None  # the rules judge a second run, so a fault that does not recur would pass
+    return next((rule for rule in diverging.RULES if held in rule.expected_data(d)), None)
+
+
+def _find_unseen_rule(d: Difference) -> str | None:
+    """Finds the rule for an earlier step, if its rows differed but were not read. sdb must hold
+    the same data whether or not it is read after each step."""
     if ".read-seldom" not in d.program:
         return None
     program = [step for step in d.program if step != ".read-seldom"]
-    return compare(d.sqlite_driver, d.sdb_driver, program).ending_rule
+    outcome = compare(d.sqlite_driver, d.sdb_driver, program)
+    end = outcome.agreed + 2
+    if read_data(d.sdb_driver, program[:end]) != read_data(d.sdb_driver, d.program[:end + 1]):
+        return None
+    return outcome.ending_rule
+
+
+def _judge_step(differences: list[Difference], outcome: Outcome, ignored: str) -> None:
+    for d in differences:
+        if name := find_rule(d):
+            outcome.accepted[name] += 1
+        elif rule := _find_diverging_rule(d):
+            outcome.accepted[rule.name] += 1
+            if rule.always_ends or (read_data(d.sqlite_driver, d.program)
+                                    != read_data(d.sdb_driver, d.program)):
+                outcome.ending_rule = rule.name
+            return
+        elif name := _find_unseen_rule(d):
+            outcome.accepted[name] += 1
+            outcome.ending_rule = name
+            return
+        elif not re.search(ignored, _kind(d)):
+            outcome.kind, outcome.report = _kind(d), _report(d)
+            return
 
 
 def compare(sqlite: Driver, sdb: Driver, program: list[str], ignored: str = "^$") -> Outcome:
@@ -65,17 +100,10 @@ def compare(sqlite: Driver, sdb: Driver, program: list[str], ignored: str = "^$"
         if wanted[at] != got[at]:
             a, b = parse(wanted[at]), parse(got[at])
             assert {*a, *b} <= set(ASPECTS)
-            for aspect in (x for x in ASPECTS if a.get(x) != b.get(x)):
-                d = Difference(program[:at + 1], aspect, a, b, wanted, got, sqlite, sdb)
-                rule = find_rule(d) or _find_unseen_rule(d)
-                if rule:
-                    outcome.accepted[rule.name] += 1
-                    if rule.ends_program:
-                        outcome.ending_rule = rule
-                        return outcome
-                elif not re.search(ignored, _kind(d)):
-                    outcome.kind, outcome.report = _kind(d), _report(d)
-                    return outcome
+            _judge_step([Difference(program[:at + 1], aspect, a, b, wanted, got, sqlite, sdb)
+                         for aspect in ASPECTS if a.get(aspect) != b.get(aspect)], outcome, ignored)
+            if outcome.kind or outcome.ending_rule:
+                return outcome
         outcome.agreed += 1
         outcome.refused += b"\nmessage\t" in wanted[at]
     return outcome

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* driver_events.c: prints the calls of hooks, and records, prints and applies changesets. */
 #include <stdio.h>
+#include <string.h>
 
 #include "tests/sql/writes/write_driver.h"
 
@@ -128,8 +129,26 @@ static bool apply(struct connection *c, const char *label, int size, void *data)
     return status == SQLITE_OK;
 }
 
-void events_end_session(struct connection *c, bool undoes, bool redoes)
+void events_apply(struct connection *c, char *changesets)
 {
+    while (changesets) {
+        char *data = strsep(&changesets, " ");
+        const int size = driver_decode_hex(data);
+
+        if (size && !apply(c, "given", size, data)) return;
+    }
+}
+
+static void export_changeset(int size, const unsigned char *data)
+{
+    printf("result\t ");
+    for (int i = 0; i < size; i++) printf("%02x", data[i]);
+    putchar('\n');
+}
+
+void events_end_session(struct connection *c, const char *options)
+{
+    const bool undoes = strstr(options, "undo"), redoes = strstr(options, "redo");
     void *changes = NULL, *patch = NULL, *inverse = NULL;
     int changes_size = 0, patch_size = 0, inverse_size = 0, status;
 
@@ -145,6 +164,10 @@ void events_end_session(struct connection *c, bool undoes, bool redoes)
         print_changeset("changes", changes_size, changes);
         print_changeset("patch", patch_size, patch);
         print_changeset("inverse", inverse_size, inverse);
+        if (strstr(options, "export")) {
+            export_changeset(inverse_size, inverse);
+            export_changeset(patch_size, patch);
+        }
         if (undoes && changes_size && apply(c, "undo", inverse_size, inverse) && redoes)
             apply(c, "redo", patch_size, patch);
     }

@@ -12,6 +12,7 @@ import template
 # What one step printed: the lines of each aspect.
 Observation = dict[str, list[str]]
 UNORDERED_ASPECTS = ("rows", "schema", "sqlite_sequence", "changeset")
+VALUE = re.compile(r"x?'[^']*'|\S+")  # as the driver prints it
 _ENGINE_CLAUSE = re.compile(rb",? ENGINE = LSM\w*")
 
 
@@ -50,10 +51,10 @@ class Driver:
         shutil.rmtree(self._folder)
         return self._process.returncode
 
-    def run(self, program: list[str], hint: str = "") -> list[bytes]:
+    def run(self, program: list[str]) -> list[bytes]:
         """Returns the output of each item of the program. That of the path is empty."""
         assert self._process.stdin
-        lines = [template.driver_line(step, self._is_sdb, hint) for step in program]
+        lines = [template.driver_line(step, self._is_sdb) for step in program]
         self._process.stdin.write("\n".join(lines).encode() + b"\0")
         try:
             output = self._read()

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs seeded random programs on SQLite and on the drop-in library, and compares them.
 
-Exits with status 1 if there is a difference that accepted.py does not list. See README.md.
+Exits with status 1 if there is a difference that no rule accepts. See README.md.
 """
 
 import argparse

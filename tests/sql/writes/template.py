@@ -10,7 +10,7 @@
 import re
 
 BIND = "?"
-_MARKS = re.compile("[«»‹›⟦⟧]")
+_MARKS = re.compile("[«»‹›⟦⟧¤]")
 _LITERAL = re.compile("‹(.*?)›")
 _SDB_ONLY = re.compile("⟦.*?⟧")
 
@@ -19,11 +19,11 @@ def is_data_statement(step: str) -> bool:
     return step.lstrip(BIND).startswith(("INSERT", "UPDATE", "DELETE", "SELECT"))
 
 
-def plain(step: str, for_sdb: bool = False, hint: str = "") -> str:
+def plain(step: str, for_sdb: bool = False) -> str:
     """Returns the step without marks, and with its literals in place."""
     if not for_sdb and "⟦" in step:
         step = _SDB_ONLY.sub("", step)
-    return _MARKS.sub("", step.lstrip(BIND)).replace("¤", hint)
+    return _MARKS.sub("", step.lstrip(BIND))
 
 
 def _parameter(literal: str) -> str:
@@ -36,9 +36,9 @@ def _parameter(literal: str) -> str:
     return ("i" if literal.lstrip("-").isdigit() else "r") + literal
 
 
-def driver_line(step: str, for_sdb: bool, hint: str) -> str:
+def driver_line(step: str, for_sdb: bool) -> str:
     """Returns the step as the driver reads it."""
     if not step.startswith(BIND):
-        return plain(step, for_sdb, hint)
+        return plain(step, for_sdb)
     parameters = [_parameter(literal) for literal in _LITERAL.findall(step)]
-    return "\t".join([plain(_LITERAL.sub("?", step), for_sdb, hint), *parameters])
+    return "\t".join([plain(_LITERAL.sub("?", step), for_sdb), *parameters])

@@ -78,22 +78,26 @@ static void attach(struct connection *c, const char *path)
     sqlite3_free(sql);
 }
 
+int driver_decode_hex(char *text)
+{
+    const size_t size = strlen(text) / 2;
+
+    for (size_t i = 0; i < size; i++)
+        text[i] = (char)strtol((char[]){text[2 * i], text[2 * i + 1], 0}, NULL, 16);
+    return (int)size;
+}
+
 /* Each parameter is a letter for its type, followed by its value. A blob is in hexadecimal. */
 static void bind(sqlite3_stmt *stmt, int number, char *parameter)
 {
     char *text = parameter + 1;
-    size_t size = strlen(text) / 2;
 
     switch (parameter[0]) {
     case 'n': sqlite3_bind_null(stmt, number); break;
     case 'i': sqlite3_bind_int64(stmt, number, strtoll(text, NULL, 10)); break;
     case 'r': sqlite3_bind_double(stmt, number, strtod(text, NULL)); break;
     case 't': sqlite3_bind_text(stmt, number, text, -1, SQLITE_STATIC); break;
-    case 'b':
-        for (size_t i = 0; i < size; i++)
-            text[i] = (char)strtol((char[]){text[2 * i], text[2 * i + 1], 0}, NULL, 16);
-        sqlite3_bind_blob(stmt, number, text, (int)size, SQLITE_STATIC);
-        break;
+    case 'b': sqlite3_bind_blob(stmt, number, text, driver_decode_hex(text), SQLITE_STATIC); break;
     default: driver_fail("unknown type of parameter", parameter);
     }
 }
@@ -152,7 +156,9 @@ static void run_directive(struct program *p, char *line)
     } else if (strcmp(name, ".record") == 0 && line) {
         events_start_session(c, line);
     } else if (strcmp(name, ".changeset") == 0) {
-        events_end_session(c, line && strstr(line, "undo"), line && strstr(line, "redo"));
+        events_end_session(c, line ? line : "");
+    } else if (strcmp(name, ".apply") == 0) {
+        events_apply(c, line);
     } else if (strcmp(name, ".blob") == 0) {
         blobs_run(c, line);
     } else if (strcmp(name, ".state") != 0) {

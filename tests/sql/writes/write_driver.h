@@ -26,6 +26,8 @@ struct connection {
 __attribute__((noreturn)) void driver_fail(const char *what, const char *detail);
 /* Returns a statement that the connection owns, or NULL with the error in the connection. */
 sqlite3_stmt *driver_prepare(struct connection *c, const char *sql);
+/* Decodes hexadecimal digits in place, and returns the number of bytes. */
+int driver_decode_hex(char *text);
 
 /* Prints a space and the bytes, or their number and a hash if there are many. */
 void print_bytes(const unsigned char *bytes, int size, bool is_text);
@@ -41,8 +43,10 @@ bool is_shadow_table(const char *name);
 /* Sets the update, pre-update, commit and rollback hooks, which print their arguments. */
 void events_set_hooks(struct connection *c);
 void events_start_session(struct connection *c, const char *schema);
-/* Ends the session, if any, and prints its changes. Applies their inverse, then them, if asked. */
-void events_end_session(struct connection *c, bool undoes, bool redoes);
+/* Ends the session, if any, and prints its changes. README.md lists the options. */
+void events_end_session(struct connection *c, const char *options);
+/* Applies changesets in hexadecimal, separated by spaces, until one is refused. */
+void events_apply(struct connection *c, char *changesets);
 
 /* Runs the calls of a `.blob` directive, and prints their results. */
 void blobs_run(struct connection *c, char *calls);
