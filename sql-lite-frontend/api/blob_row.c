@@ -30,7 +30,7 @@ static const char *find_blob_dependents(const struct sdb_sql *sql, struct blob_r
             if (i->parts[k].column == row->column || uses_blob_column(row, i->parts[k].expr))
                 return "indexed";
     }
-    for (const struct reference *r = table->references; r && sql->references; r = r->next)
+    for (const struct reference *r = table->references; r && sql->pragmas.references; r = r->next)
         for (unsigned k = 0; k < r->count; k++)
             if (r->columns[k] == row->column) return "foreign key";
     for (unsigned i = 0; i < table->column_count; i++)

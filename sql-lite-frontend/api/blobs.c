@@ -206,7 +206,8 @@ static bool is_apart(const struct sdb_stmt *s, const struct blob_value *v)
     if (!s->changer) return s->parse.statement->kind == STATEMENT_SELECT;
     changed = s->changer->writer->table;
     /* These run statements within it. What was stored for them would be undone if it fails. */
-    if (changed->triggers || changed->spec || s->sql->references || s->sql->functions) return false;
+    if (changed->triggers || changed->spec || s->sql->pragmas.references || s->sql->functions)
+        return false;
     return session_is_open(s->sql) && changed->keyspace != v->rows;
 }
 

@@ -363,7 +363,7 @@ static bool may_migrate_before(const struct sdb_stmt *stmt)
     const struct sdb_sql *sql = stmt->sql;
     const struct statement *s = stmt->parse.statement;
 
-    if (sql->depth || sql->running > 1 || sql->query_only || s->kind == STATEMENT_REINDEX)
+    if (sql->depth || sql->running > 1 || sql->pragmas.query_only || s->kind == STATEMENT_REINDEX)
         return false;
     if (session_is_open(sql)) /* only a transaction that writes anyway */
         return (s->kind >= STATEMENT_INSERT && s->kind <= STATEMENT_DELETE) ||

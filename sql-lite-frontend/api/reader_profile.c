@@ -11,23 +11,10 @@
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
 
-/* The fields of struct sdb_sql that a reader adopts, besides its limits and memory. */
-#define FOLLOWED_SETTINGS(X)                                                                       \
-    X(unsigned, disabled) X(uint8_t, real_digits) X(bool, is_0_3) X(bool, exact_like)              \
-    X(bool, references) X(bool, has_set_references)                                                \
-    X(bool, recursive_triggers) X(bool, query_only) X(bool, count_changes)                         \
-    X(bool, ignores_checks) X(bool, bears_mistakes)                                                \
-    X(uint8_t, disabled_optimizations) X(bool, allows_any_order)
-
-#define DECLARE_SETTING(type, field) type field;
-#define SAVE_SETTING(type, field) profile->field = sql->field;
-#define APPLY_SETTING(type, field) reader->field = profile->field;
-#define COMPARE_SETTING(type, field) differs |= profile->field != sql->field;
-
 struct reader_profile {
     atomic_uint uses;
     struct private_names names;
-    FOLLOWED_SETTINGS(DECLARE_SETTING)
+    struct sql_pragmas pragmas;
     uint32_t limits[LIMITS];
     uint64_t memory_bytes;
     /* The main connection uses the rest to notice changes. */
@@ -117,7 +104,7 @@ struct reader_profile *sdb__reader_profile_new(const sdb_sql *sql)
     ASIDE(profile = sdb__mem_zalloc(&sdb__mem_default, 1, sizeof *profile));
     if (!profile) return NULL;
     atomic_init(&profile->uses, 1);
-    FOLLOWED_SETTINGS(SAVE_SETTING)
+    memcpy(&profile->pragmas, &sql->pragmas, sizeof sql->pragmas);
     memcpy(profile->limits, sql->limits, sizeof profile->limits);
     profile->memory_bytes = sql->options.memory_bytes;
     profile->settings = sql->settings;
@@ -149,10 +136,10 @@ bool sdb__reader_profile_is_current(struct reader_profile *profile, const sdb_sq
 {
     sdb_db *temp = sql->databases[DATABASE_TEMP].db;
     sdb_status status = SDB_OK;
-    bool differs = profile->settings != sql->settings || profile->attached != sql->attached ||
-                   profile->newest_module != sql->methods.registrations;
+    const bool differs = profile->settings != sql->settings || profile->attached != sql->attached ||
+                         profile->newest_module != sql->methods.registrations ||
+                         memcmp(&profile->pragmas, &sql->pragmas, sizeof sql->pragmas) != 0;
 
-    FOLLOWED_SETTINGS(COMPARE_SETTING)
     if (differs || must_run_all_queries(sql)) return false;
     if (temp && sdb__db_data_version(temp) != profile->temp_commits)
         ASIDE(status = pass_temp_commits(profile, temp));
@@ -199,8 +186,8 @@ sdb_status sdb__reader_profile_enroll(sdb_sql *reader)
 
 void sdb__reader_profile_apply(const struct reader_profile *profile, sdb_sql *reader)
 {
-    FOLLOWED_SETTINGS(APPLY_SETTING)
-    if (!reader->has_set_references) reader->references = reader->is_standard;
+    reader->pragmas = profile->pragmas;
+    if (!reader->pragmas.has_set_references) reader->pragmas.references = reader->is_standard;
     memcpy(reader->limits, profile->limits, sizeof reader->limits);
     reader->options.memory_bytes = profile->memory_bytes;
     reader->settings++;

@@ -109,14 +109,15 @@ sdb_status sdb__recover_reload(struct salvage *s, sdb_sql *sql, const struct sav
 {
     struct table_reload r = {.s = s, .db = sql->databases[DATABASE_MAIN].db, .sql = sql,
                              .saved = saved};
-    const bool ignored_checks = sql->ignores_checks;
+    const bool ignored_checks = sql->pragmas.ignores_checks;
     sdb_status status;
 
     TRY(sdb_keyspace_open(r.db, saved->entry.keyspace, SDB_KEYSPACE_MUST_EXIST, &r.damaged));
     TRY(create_staging(&r));
-    sql->ignores_checks = true; /* an old table may hold vectors that a new one would refuse */
+    /* an old table may hold vectors that a new one would refuse */
+    sql->pragmas.ignores_checks = true;
     status = fill_staging(&r);
-    sql->ignores_checks = ignored_checks;
+    sql->pragmas.ignores_checks = ignored_checks;
     if (status == SDB_OK)
         status = sdb__recover_set_aside(s, r.db, r.damaged, "it holds the old data of a table that "
             "was reloaded from its readable rows");

@@ -60,7 +60,7 @@ static bool writes_database(const struct sdb_stmt *s, int place)
     if (sdb_stmt_reads_only(s)) return false;
     if (s->uses.writes & 1u << place) return true;
     /* The actions of foreign keys, and the triggers that they fire, are planned when they run. */
-    if (s->is_planned && s->changer && !s->sql->references) return false;
+    if (s->is_planned && s->changer && !s->sql->pragmas.references) return false;
     return names_database(s, place);
 }
 
@@ -252,5 +252,5 @@ void sdb_stmt_refused(sdb_stmt *stmt)
 
 int sdb_sql_is_query_only(const sdb_sql *sql)
 {
-    return sql && sql->query_only;
+    return sql && sql->pragmas.query_only;
 }

@@ -172,7 +172,7 @@ static bool has_changed_input(const struct sdb_stmt *s)
     const struct plan_input *input = s->inputs;
 
     while (input && !input->has_changed(input)) input = input->next;
-    return input && !s->planner.reads_pipe;
+    return input && !s->planner.retry.reads_pipe;
 }
 
 /* Has the plan be one for the schema that its transaction sees. */
@@ -185,7 +185,7 @@ static sdb_status follow_schema(struct sdb_stmt *s)
     if (!stmt_is_current(s) || s->parse.status != SDB_OK || has_changed_input(s))
         return sdb__stmt_replan(s);
     return !sdb__params_change_plan(s) && !sdb__planner_misled(&s->planner) &&
-                   !s->avoids_vectors && !s->planner.avoids_vectors &&
+                   !s->avoids_vectors && !s->planner.retry.is_second_plan &&
                    ((s->run.runs + 1) % SIZED_EACH || !sdb__planner_outgrown(&s->planner))
                ? SDB_OK : reoptimize(s);
 }

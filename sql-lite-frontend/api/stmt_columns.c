@@ -98,10 +98,10 @@ sdb_slice sdb_stmt_text(sdb_stmt *stmt, unsigned column)
     struct value text;
 
     if (value_is_bytes(value)) return (sdb_slice){value->data, value->size};
-    if (value->type != VALUE_REAL || !stmt->sql->real_digits)
+    if (value->type != VALUE_REAL || !stmt->sql->pragmas.real_digits)
         return sdb__value_slice(&stmt->texts, value);
     text = *value;
-    if (sdb__real_to_text(&stmt->texts, stmt->sql->real_digits, &text) != SDB_OK)
+    if (sdb__real_to_text(&stmt->texts, stmt->sql->pragmas.real_digits, &text) != SDB_OK)
         return (sdb_slice){NULL, 0};
     return sdb__value_slice(&stmt->texts, &text);
 }
@@ -151,7 +151,8 @@ const char *sdb_stmt_database(const sdb_stmt *stmt)
     if (stmt->changer) {
         const struct table *table = stmt->changer->writer->table;
 
-        if ((table->triggers || (stmt->sql->references && sdb__table_cascades(schema, table))) &&
+        if ((table->triggers ||
+             (stmt->sql->pragmas.references && sdb__table_cascades(schema, table))) &&
             has_temporary_triggers(schema))
             return NULL;
         return schema->names[table->database];

@@ -132,18 +132,18 @@ static sdb_status plan_by_kind(struct sdb_stmt *s)
 
     sdb__params_begin_plan(s);
     s->settings = s->sql->settings;
-    s->run.exact_like = s->sql->exact_like;
+    s->run.exact_like = s->sql->pragmas.exact_like;
     s->run.memory_most = s->sql->options.memory_bytes;
     s->run.schema = s->sql->schema;
     s->planner = (struct planner){.p = &s->parse, .schema = s->sql->schema, .run = &s->run,
-                                  .avoids_vectors = s->avoids_vectors};
+                                  .retry.is_second_plan = s->avoids_vectors};
     s->avoids_vectors = false;
     s->sql->schema->uses++; /* it has the tables that the plan reads */
     if (!s->sql->depth) sdb__limits_hold(&s->parse, s->sql->limits);
     if (!session_has(s->sql, SDB_FEATURE_COMMENTS) && !s->sql->depth && !s->language)
         refuse_comments(s);
     s->parse.is_untrusted = s->is_untrusted;
-    if (is_definition(s) || is_copy(s) || (is_change(s) && s->sql->references))
+    if (is_definition(s) || is_copy(s) || (is_change(s) && s->sql->pragmas.references))
         (void)schema_complete(&s->parse, s->sql->schema);
     s->is_ignored = s->parse.status != SDB_OK ||
                     (!s->language && !sdb__ask_statement(&r, statement));
@@ -169,13 +169,13 @@ static sdb_status plan_by_kind(struct sdb_stmt *s)
         sdb__standardize_plan(s);
     } else if (sdb__redefine_is_asked(s)) {
         s->entries = sdb__redefine_plan(s, &r);
-        if (s->entries && s->sql->count_changes) plan_count(s);
+        if (s->entries && s->sql->pragmas.count_changes) plan_count(s);
     } else if (is_change(s)) {
         s->changer = sdb__change_plan(&s->planner, &r, statement, NULL, NULL);
         if (s->changer && sdb__change_returning(s->changer)) {
             s->columns = sdb__change_returning(s->changer)->columns;
             s->column_count = sdb__change_returning(s->changer)->column_count;
-        } else if (s->changer && s->sql->count_changes && !s->sql->depth) {
+        } else if (s->changer && s->sql->pragmas.count_changes && !s->sql->depth) {
             plan_count(s);
         }
     }
@@ -183,7 +183,7 @@ static sdb_status plan_by_kind(struct sdb_stmt *s)
     sdb__rowset_init(&s->returned.rows, &s->run, s->column_count);
     if (statement->analyze && s->parse.status == SDB_OK) name_plan(s);
     if (s->sql->plans.heads != heads) s->may_be_cached = false;
-    s->planner.reads_pipe = s->sql->effects != effects;
+    s->planner.retry.reads_pipe = s->sql->effects != effects;
     s->is_planned = s->parse.status == SDB_OK;
     return s->parse.status;
 }

@@ -17,11 +17,12 @@ bool sdb__stmt_should_retry(struct sdb_stmt *s, sdb_status status, uint64_t effe
 {
     const struct planner *planner = &s->planner;
 
-    if (!(status == SDB_LIMIT && planner->holds_rows) &&
-        !(status == SDB_INVALID && (planner->computes_ahead || planner->searches_old_nocase)))
+    if (!(status == SDB_LIMIT && planner->retry.holds_rows) &&
+        !(status == SDB_INVALID &&
+          (planner->retry.computes_ahead || planner->retry.searches_old_nocase)))
         return false;
-    assert(!planner->avoids_vectors);
-    if (planner->reads_pipe) return false;
+    assert(!planner->retry.is_second_plan);
+    if (planner->retry.reads_pipe) return false;
     /* Release 0.3.0 called the program's functions again, whatever they did. */
     if (!s->is_planned || s->language || (effects != s->sql->effects && !session_is_0_3(s->sql)))
         return false;

@@ -113,7 +113,7 @@ static sdb_status visit_constraints(struct renaming *r, const char *text,
                       sdb__name_compare(c->text, r->table->name) == 0;
         const char *at = text + c->at, *end = text + strlen(text);
 
-        if (refers && r->of_table && (!r->is_alone || r->stmt->sql->references)) {
+        if (refers && r->of_table && (!r->is_alone || r->stmt->sql->pragmas.references)) {
             struct token word = next_word(&at, end);
 
             while (word.size && !is_word(word, "REFERENCES")) word = next_word(&at, end);
@@ -381,7 +381,7 @@ static sdb_status judge_column(struct sdb_stmt *stmt, const struct table *table,
             return FAIL(SDB_INVALID, "Cannot add a %s column", c->kind == CONSTRAINT_UNIQUE
                         ? "UNIQUE" : "PRIMARY KEY");
         needs_value = needs_value || c->kind == CONSTRAINT_NOT_NULL;
-        refers = refers || (c->kind == CONSTRAINT_REFERENCES && stmt->sql->references);
+        refers = refers || (c->kind == CONSTRAINT_REFERENCES && stmt->sql->pragmas.references);
         if (c->kind == CONSTRAINT_DEFAULT) standard = c->expr;
         is_computed = is_computed || c->kind == CONSTRAINT_GENERATED;
     }
@@ -513,7 +513,7 @@ static sdb_status add_column(struct sdb_stmt *stmt, const struct table *table,
         TRY(widen_rows(stmt, database, name, column->name));
     for (const struct constraint *c = column->constraints.first; c && status == SDB_OK;
          c = c->next) {
-        if (c->kind != CONSTRAINT_CHECK || stmt->sql->ignores_checks) continue;
+        if (c->kind != CONSTRAINT_CHECK || stmt->sql->pragmas.ignores_checks) continue;
         status = find_row(stmt, database, name, stmt->parse.text + c->at, c->size, &broken);
         if (status == SDB_OK && broken)
             status = FAIL(SDB_CONSTRAINT, "CHECK constraint failed: %.*s", (int)c->size,

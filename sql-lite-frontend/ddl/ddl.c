@@ -52,7 +52,7 @@ static sdb_status name_taken(const struct definition *d, const char *kind, bool 
 /* SQLite's shell creates temp.sqlite_parameters, under PRAGMA writable_schema. */
 static bool is_reserved_name(const struct sdb_sql *sql, const struct definition *d)
 {
-    if (sql->bears_mistakes && strcmp(d->name, "sqlite_parameters") == 0)
+    if (sql->pragmas.bears_mistakes && strcmp(d->name, "sqlite_parameters") == 0)
         return d->database != DATABASE_TEMP;
     return strncmp(d->name, "sqlite_", 7) == 0;
 }
@@ -531,7 +531,7 @@ static bool is_needed(const char *table)
 /* In SQLite's dialect, dropping a table deletes its rows first, and that cascades. */
 static sdb_status refuse_referenced(const struct sdb_stmt *stmt, const struct table *table)
 {
-    if (!stmt->parse.is_standard || !stmt->sql->references) return SDB_OK;
+    if (!stmt->parse.is_standard || !stmt->sql->pragmas.references) return SDB_OK;
     for (struct child_key key = {0}; sdb__schema_next_child(stmt->sql->schema, table, &key);)
         if (key.table != table)
             return FAIL(SDB_CONSTRAINT, "cannot drop %s: a foreign key of %s refers to it",
@@ -648,7 +648,7 @@ static sdb_status run_definition(struct sdb_stmt *stmt)
                     ? "parameters are not allowed in views"
                     : kind == STATEMENT_CREATE_TRIGGER ? "trigger cannot use variables"
                     : "parameters are not allowed in table or index definitions");
-    if (kind == STATEMENT_CREATE_TABLE && stmt->sql->bears_mistakes &&
+    if (kind == STATEMENT_CREATE_TABLE && stmt->sql->pragmas.bears_mistakes &&
         strcmp(d->name, "sqlite_sequence") == 0)
         return create_sequences(stmt, d);
     switch (stmt->parse.statement->kind) {

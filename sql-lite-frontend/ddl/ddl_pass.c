@@ -35,7 +35,7 @@ static sdb_status run_change(struct sdb_stmt *stmt, const struct schema *schema,
     ((struct schema *)schema)->uses++;
     sdb__schema_free((struct schema *)stmt->planner.schema, stmt->sql->allocator);
     stmt->planner.schema = stmt->run.schema = schema;
-    stmt->planner.cannot_retry = true;
+    stmt->planner.retry.is_impossible = true;
     changer = sdb__change_plan(&stmt->planner, &r, s, NULL, NULL);
     if (!changer) return stmt->parse.status;
     status = sdb__change_run(changer, &stmt->returned);

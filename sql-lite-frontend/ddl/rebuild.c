@@ -373,16 +373,16 @@ static sdb_status run_unobserved(const struct rebuild *r)
 {
     struct sdb_sql *sql = r->stmt->sql;
     const struct hooks hooks = sql->hooks;
-    const bool checks_foreign_keys = sql->references, calls_method = r->stmt->calls_method;
+    const bool checks_foreign_keys = sql->pragmas.references, calls_method = r->stmt->calls_method;
     sdb_status status;
 
     sql->hooks.row = NULL;
     sql->hooks.before_row = NULL;
-    sql->references = false;
+    sql->pragmas.references = false;
     r->stmt->calls_method = true; /* allows nested definitions */
     status = run_steps(r);
     r->stmt->calls_method = calls_method;
-    sql->references = checks_foreign_keys;
+    sql->pragmas.references = checks_foreign_keys;
     sql->hooks = hooks;
     if (status != SDB_OK || (!checks_foreign_keys && !sql->pending.keys)) return status;
     return sdb__pending_check_copy(sql, r->old);

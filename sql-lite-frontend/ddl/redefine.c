@@ -36,7 +36,7 @@ bool sdb__redefine_is_asked(const struct sdb_stmt *stmt)
 {
     const struct statement *s = stmt->parse.statement;
 
-    return stmt->sql->bears_mistakes && session_has(stmt->sql, SDB_FEATURE_SCHEMA_WRITES) &&
+    return stmt->sql->pragmas.bears_mistakes && session_has(stmt->sql, SDB_FEATURE_SCHEMA_WRITES) &&
            (s->kind == STATEMENT_UPDATE || s->kind == STATEMENT_DELETE) &&
            sdb__catalog_of(sdb__schema_database(stmt->sql->schema, s->change->table->schema),
                            s->change->table->name) != DATABASE_ANY;
@@ -292,13 +292,13 @@ static sdb_status find_short_row(struct sdb_stmt *stmt, const struct table *tabl
 static sdb_status keep_standards(struct sdb_stmt *stmt, const struct table *table,
                                  const struct table *new)
 {
-    const bool ignores = stmt->sql->ignores_checks;
+    const bool ignores = stmt->sql->pragmas.ignores_checks;
     sdb_status status = find_short_row(stmt, table, columns_needed(table, new));
 
     if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
-    stmt->sql->ignores_checks = true;
+    stmt->sql->pragmas.ignores_checks = true;
     status = sdb__ddl_pass_apart(&stmt->run, stmt->sql->schema, STATEMENT_WIDEN, table);
-    stmt->sql->ignores_checks = ignores;
+    stmt->sql->pragmas.ignores_checks = ignores;
     return status;
 }
 
@@ -327,7 +327,8 @@ sdb_status sdb__redefine_validate_rows(struct sdb_stmt *stmt, const struct table
 static sdb_status judge_checks(struct sdb_stmt *stmt, const struct table *table,
                                const struct table *new)
 {
-    for (const struct check *c = new->checks; c && !stmt->sql->ignores_checks; c = c->next) {
+    for (const struct check *c = new->checks; c && !stmt->sql->pragmas.ignores_checks;
+         c = c->next) {
         const struct check *was = table->checks;
 
         while (was && strcmp(was->text, c->text) != 0) was = was->next;
@@ -364,7 +365,7 @@ static sdb_status convert_stored_rows(struct sdb_stmt *stmt, const struct table 
     schema = sql->schema;
     TRY(sdb__schema_parse(schema, NULL));
     table = sdb__schema_table(schema, old->database, old->name);
-    if (sql->references && is_parent_or_child(schema, table))
+    if (sql->pragmas.references && is_parent_or_child(schema, table))
         return FAIL(SDB_INVALID, "changing a column's type could break a foreign key from or to "
                     "%s; turn foreign keys off, and run PRAGMA foreign_key_check afterwards",
                     table->name);

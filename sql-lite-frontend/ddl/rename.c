@@ -72,7 +72,7 @@ static bool is_in_the_way(const struct watcher *w, int database)
 {
     const struct renaming *r = w->r;
 
-    return w->watching.has_missed && !r->is_alone && !r->stmt->sql->bears_mistakes &&
+    return w->watching.has_missed && !r->is_alone && !r->stmt->sql->pragmas.bears_mistakes &&
            (database == r->table->database || database == DATABASE_TEMP);
 }
 
@@ -90,7 +90,8 @@ static sdb_status add(struct watcher *w, struct renamed ***last, struct renamed 
     *to = user;
     to->is_judged = was_good && !w->watching.is_unsure && !r->is_alone && (r->new || named);
     w->watching.is_unsure = w->watching.has_missed = false;
-    if ((r->count && !r->new) || (may_mean && !r->is_alone && !r->stmt->sql->bears_mistakes))
+    if ((r->count && !r->new) ||
+        (may_mean && !r->is_alone && !r->stmt->sql->pragmas.bears_mistakes))
         return sdb__rename_refuse(user.kind, user.name, r->old);
     if (r->count) TRY(sdb__rename_write(r, text, &to->text));
     **last = to;
@@ -111,7 +112,7 @@ static sdb_status look_at_view(struct renaming *r, struct watcher *w, const stru
     if (own.status == SDB_NOMEM) return SDB_NOMEM;
     if (own.status != SDB_OK && is_in_the_way(w, view->database))
         return sdb__status_add(own.status, "error in view %s", view->name);
-    if (own.status != SDB_OK && r->stmt->sql->bears_mistakes) r->count = 0;
+    if (own.status != SDB_OK && r->stmt->sql->pragmas.bears_mistakes) r->count = 0;
     return add(w, last,
                (struct renamed){.database = view->database, .id = view->id, .kind = "view",
                                 .name = view->name, .table = view->name,
@@ -130,7 +131,7 @@ static sdb_status look_at_trigger(struct renaming *r, struct watcher *w, const s
     r->stmt->sql->watching = NULL;
     if (status == SDB_NOMEM) return status;
     if (status != SDB_OK && is_in_the_way(w, trigger->database)) return status;
-    if (status != SDB_OK && r->stmt->sql->bears_mistakes) r->count = 0;
+    if (status != SDB_OK && r->stmt->sql->pragmas.bears_mistakes) r->count = 0;
     if (own && r->of_table) TRY(sdb__rename_note_behind(r, trigger->text, "ON"));
     for (const struct item *i = trigger->columns.first; own && !r->of_table && i; i = i->next)
         if (r->new && sdb__name_compare(i->name, r->old) == 0) TRY(sdb__rename_note(r, i->at));

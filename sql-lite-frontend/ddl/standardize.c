@@ -389,12 +389,13 @@ static sdb_status convert_unobserved(struct standardizer *z, bool is_dry)
 {
     struct sdb_sql *sql = z->sql;
     const struct hooks hooks = sql->hooks;
-    const bool checks_foreign_keys = sql->references, ignores_checks = sql->ignores_checks;
+    const bool checks_foreign_keys = sql->pragmas.references;
+    const bool ignores_checks = sql->pragmas.ignores_checks;
     sdb_status status;
 
     sql->hooks.row = NULL;
     sql->hooks.before_row = NULL;
-    sql->references = sql->ignores_checks = false;
+    sql->pragmas.references = sql->pragmas.ignores_checks = false;
     sql->settings++;
     sql->depth++;
     z->stmt->calls_method = true; /* allows nested definitions */
@@ -402,8 +403,8 @@ static sdb_status convert_unobserved(struct standardizer *z, bool is_dry)
     z->stmt->calls_method = false;
     sql->depth--;
     sql->settings++;
-    sql->references = checks_foreign_keys;
-    sql->ignores_checks = ignores_checks;
+    sql->pragmas.references = checks_foreign_keys;
+    sql->pragmas.ignores_checks = ignores_checks;
     sql->hooks = hooks;
     return status;
 }

@@ -49,7 +49,7 @@ static unsigned translate_like(struct translator *t, const struct expr *x,
         is_ascii = pattern->value.data[i] < 0x80;
     }
     sdb__translate_as_text(t, x, (args.first | args.rest) & (KIND_RETYPED | KIND_WIDENED));
-    if (word && !t->z->sql->exact_like && (has_letter || !is_ascii)) {
+    if (word && !t->z->sql->pragmas.exact_like && (has_letter || !is_ascii)) {
         word->replacement = "ILIKE";
         sdb__translate_differs(t, x, is_ascii ? SEVERITY_NOTE : SEVERITY_CHANGE,
                                "LIKE becomes ILIKE, which also ignores case outside ASCII");

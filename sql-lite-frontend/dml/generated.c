@@ -204,7 +204,8 @@ sdb_status sdb__writer_generate(struct writer *w)
     const struct table *table = w->table;
     const struct value *value;
 
-    if (w->eval.run->sql->real_digits) TRY(apply_real_digits(w, w->eval.run->sql->real_digits));
+    if (w->eval.run->sql->pragmas.real_digits)
+        TRY(apply_real_digits(w, w->eval.run->sql->pragmas.real_digits));
     if (!w->generated_count && !table->triggers) return SDB_OK;
     for (unsigned i = 0; i < table->column_count; i++)
         if (!table->columns[i].generated && (int)i != table->rowid)

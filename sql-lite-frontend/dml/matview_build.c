@@ -25,7 +25,7 @@ sdb_status sdb__matview_open_host(const struct run *run, const struct schema *sc
     ((struct schema *)schema)->uses++;
     sdb__schema_free((struct schema *)host->planner.schema, run->sql->allocator);
     host->planner.schema = host->run.schema = schema;
-    host->planner.cannot_retry = true;
+    host->planner.retry.is_impossible = true;
     host->may_be_cached = false;
     memcpy(host->run.txns, run->txns, sizeof run->txns);
     host->run.deadline_ns = run->deadline_ns;
@@ -193,7 +193,8 @@ sdb_status sdb__matview_build(struct sdb_stmt *stmt, const struct table *view)
 
     TRY(sdb__database_may_write(database));
     TRY(sdb__ddl_judge_callers(stmt));
-    if (is_new && view->materialization == MATERIALIZED_CURRENT && !stmt->sql->bears_mistakes)
+    if (is_new && view->materialization == MATERIALIZED_CURRENT &&
+        !stmt->sql->pragmas.bears_mistakes)
         TRY(matview_named(sdb__matview_check_connection(stmt), view));
     TRY(fill_in_host(stmt, &stmt->run, view));
     return is_new ? sdb__db_need_feature(database->db, FEATURE_SQL_STANDARD) : SDB_OK;

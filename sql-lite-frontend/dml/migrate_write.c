@@ -97,7 +97,7 @@ sdb_status sdb__migrate_ahead(struct sdb_stmt *stmt)
     const bool uses_each_row_once = sql->bulk || sql->hooks.row || sql->hooks.before_row;
 
     if (sql->depth || sql->migration.is_dump_statement) return SDB_OK;
-    sql->effects += stmt->planner.reads_pipe;
+    sql->effects += stmt->planner.retry.reads_pipe;
     if (!uses_each_row_once && !sql->functions) return SDB_OK;
     for (const struct changer *c = stmt->planner.changers; c && sdb__migrate_may_request(sql);
          c = c->earlier)

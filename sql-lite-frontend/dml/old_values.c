@@ -15,7 +15,8 @@ static bool is_discarded(const struct changer *c, const struct change *change, i
 
     if (table->without_rowid || column == table->rowid) return false;
     if (c->kind != STATEMENT_CREATE_INDEX &&
-        (table->triggers || sql->references || sql->hooks.before_row || change->returning.count))
+        (table->triggers || sql->pragmas.references || sql->hooks.before_row ||
+         change->returning.count))
         return false;
     for (const struct index *i = table->indexes; i && !MUTANT(indexed_value_discarded);
          i = i->next) {

@@ -421,8 +421,8 @@ static bool plan_triggers(struct planner *planner, struct changer *c)
     for (const struct index *i = w->table->indexes; i; i = i->next)
         replaces = replaces || i->conflict == CONFLICT_REPLACE;
     if (session_has_sqlite_order(planner->run->sql)) w->conflict = CONFLICT_REPLACE; /* inherited */
-    if (planner->run->sql->recursive_triggers && c->kind != STATEMENT_DELETE && !c->is_view &&
-        replaces &&
+    if (planner->run->sql->pragmas.recursive_triggers && c->kind != STATEMENT_DELETE &&
+        !c->is_view && replaces &&
         sdb__triggers_plan(planner, w, STATEMENT_DELETE, NULL, 0, w->other, &w->removal) != SDB_OK)
         return false;
     w->conflict = conflict;
@@ -470,7 +470,7 @@ static void spare_checks(struct changer *c)
     struct code **code = c->writer->checks;
 
     for (const struct check *check = c->writer->table->checks; check; check = check->next, code++)
-        if (c->writer->eval.run->sql->ignores_checks ||
+        if (c->writer->eval.run->sql->pragmas.ignores_checks ||
             (c->kind == STATEMENT_UPDATE && sdb__expr_walk(check->expr, stays_as_it_is, c)))
             *code = NULL;
     sdb__type_checks_plan(c);
@@ -604,6 +604,7 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
                           .cells = cells, .is_merge_action = change->is_merge_action};
     if (change->merge) return sdb__merge_plan(planner, r, change, c) ? c : NULL;
     c->pins_ctes = change->with && has_late_subquery(change);
+    for (struct with *w = change->with; w; w = w->next) w->has_late_readers = c->pins_ctes;
     names->with = change->with;
     over = sdb__resolve_table(r, change->table, NULL);
     sdb__parse_count(r->p, SDB_LIMIT_COLUMNS, change->columns.count, change->table->at);

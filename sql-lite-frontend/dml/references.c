@@ -41,7 +41,8 @@ sdb_status sdb__references_empty(struct run *run, const struct table *table)
     const struct pending_mark mark = sql->pending.size;
     sdb_status status;
 
-    if (!sql->references || !sdb__schema_next_child(sql->schema, table, &key)) return SDB_OK;
+    if (!sql->pragmas.references || !sdb__schema_next_child(sql->schema, table, &key))
+        return SDB_OK;
     sdb__text_add(&t, "DELETE FROM ");
     sdb__text_table(&t, table);
     sql->no_triggers++;
@@ -283,7 +284,7 @@ sdb_status sdb__references_plan(struct planner *planner, const struct table *tab
     sdb_status status = SDB_OK;
 
     *out = NULL;
-    if (!planner->run->sql->references) return SDB_OK; /* whoever turns it on plans anew */
+    if (!planner->run->sql->pragmas.references) return SDB_OK; /* whoever turns it on plans anew */
     if (planner->run->sql->is_judging) return SDB_OK;
     for (const struct reference *r = table->references; r && status == SDB_OK; r = r->next) {
         const struct link link = sdb__link_resolve(planner->schema, table, r);

@@ -197,7 +197,7 @@ sdb_status sdb__triggers_plan(struct planner *planner, struct writer *writer,
         if (sql->is_judging ? t != sql->judged || t->event != kind
                             : !sdb__trigger_is_fired(t, writer->table, kind, targets, target_count))
             continue;
-        if (is_among(planner->firing, t) && !sql->recursive_triggers) continue;
+        if (is_among(planner->firing, t) && !sql->pragmas.recursive_triggers) continue;
         if (!session_has(sql, SDB_FEATURE_TRIGGERS) && t->database != DATABASE_TEMP) continue;
         *out = sdb__plan_alloc(planner, 1, sizeof **out);
         if (!*out) return SDB_NOMEM;
@@ -263,7 +263,8 @@ static sdb_status run_one(struct triggers *t)
     sdb_status status;
 
     /* A foreign key action is planned alone, without knowing which triggers have led to it. */
-    if (sql->depth && !sql->recursive_triggers && is_among(sql->firing, t->trigger)) return SDB_OK;
+    if (sql->depth && !sql->pragmas.recursive_triggers && is_among(sql->firing, t->trigger))
+        return SDB_OK;
     if (t->again && !t->deeper) TRY(plan_deeper(t));
     TRY(session_descend(sql));
     sql->firing = &firing;

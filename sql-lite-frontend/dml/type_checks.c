@@ -29,7 +29,7 @@ void sdb__type_checks_plan(const struct changer *c)
     struct writer *w = c->writer;
     const unsigned count = w->table->column_count;
 
-    if (w->eval.run->sql->ignores_checks) return;
+    if (w->eval.run->sql->pragmas.ignores_checks) return;
     for (unsigned i = 0; w->table->columns && i < count; i++) {
         if (!column_checks_vectors(&w->table->columns[i]) || !may_change_column(c, i)) continue;
         if (!w->type_checks) w->type_checks = sdb__plan_alloc(w->planner, count, sizeof(bool));

@@ -106,7 +106,7 @@ static bool is_fired_by(const struct changer *c, const struct row_effects *e,
                         const struct trigger *t)
 {
     if (t->event == STATEMENT_DELETE && e->may_replace)
-        return c->writer->eval.run->sql->recursive_triggers;
+        return c->writer->eval.run->sql->pragmas.recursive_triggers;
     return sdb__trigger_is_fired(t, c->writer->table, (enum statement_kind)c->kind, c->targets,
                                  c->target_count);
 }
@@ -156,7 +156,8 @@ bool sdb__row_effects(struct planner *planner, const struct changer *c, struct r
     note_keys(c->writer, out);
     for (const struct trigger *t = table->triggers; t; t = t->next)
         out->has_triggers |= is_fired_by(c, out, t);
-    if (!planner->run->sql->references || c->is_view || planner->run->sql->is_judging) return true;
+    if (!planner->run->sql->pragmas.references || c->is_view || planner->run->sql->is_judging)
+        return true;
     if (!schema_complete(planner->p, planner->schema)) return false;
     note_foreign_keys(planner->schema, c, out);
     return true;

@@ -23,6 +23,7 @@ struct hashing {
     uint8_t *collations, *affinities;
     bool *matches_null; /* by key: it is compared with IS */
     unsigned count;
+    unsigned speculative; /* the last so many are given up if computing them fails (ops/keep.h) */
 };
 
 /* The first row with a number, and the last one so far, each + 1; 0: there is none. */

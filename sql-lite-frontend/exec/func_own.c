@@ -186,6 +186,7 @@ static struct function describe(const sdb_function *f)
         .inverse = f->inverse ? own_inverse : NULL,
         .drop = f->step ? own_drop : NULL,
         .state = f->step ? sizeof(struct own_state) : 0,
+        .is_user_defined = true,
     };
 }
 

@@ -196,6 +196,16 @@ struct firing {
     const struct trigger *trigger;
 };
 
+/* What decides whether a failed statement runs again with a plainer plan (api/stmt_retry.c). */
+struct retry {
+    bool is_second_plan;      /* the first has failed, so this one avoids vectors */
+    bool holds_rows;          /* a second plan may need less memory than this one */
+    bool computes_ahead;      /* or may not compute a value that fails in this one */
+    bool searches_old_nocase; /* or avoids NOCASE keys that this one may fail to search */
+    bool reads_pipe;          /* a second plan would find it empty */
+    bool is_impossible;       /* what is planned may run too late for a second plan, or has none */
+};
+
 enum { SIZED_MOST = 16 };
 
 struct planner {
@@ -220,13 +230,8 @@ struct planner {
     unsigned groups;      /* that there are */
     double runs;          /* how often a query within is run, about; 0: nobody knows */
     bool live;            /* what is planned runs while the statement changes rows, and sees them */
-    bool avoids_vectors;  /* the first plan has failed (api/stmt_retry.c) */
-    bool holds_rows;      /* such a plan may need less memory than this one */
-    bool computes_ahead;  /* or may not compute a value that fails in this one */
-    bool searches_old_nocase; /* or avoids NOCASE keys that this one may fail to search */
-    bool reads_pipe;      /* a second plan would find it empty */
+    struct retry retry;
     bool runs_often;      /* without `runs`: probably more than RUNS_FEW times */
-    bool cannot_retry;    /* what is planned may run too late for a second plan, or has none */
     struct changer *changers; /* of the statement and its triggers, the last one first */
 };
 

@@ -278,6 +278,7 @@ struct walk {
     struct with **withs; /* of WITH, that it was in, the last first; NULL: it goes into none */
     const struct table *table; /* it ends where that is read, in any name of WITH; may be NULL */
     source_fn source;          /* may be NULL */
+    bool enters_ctes; /* also those that read no outer row */
 };
 
 static bool walk_expr(const struct walk *w, struct expr *x);
@@ -294,7 +295,7 @@ static bool walk_select(const struct walk *w, struct select *s);
 /* What a name of WITH needs of rows around it; once, though it is read by others, or by itself. */
 static bool walk_with(const struct walk *w, struct with *with)
 {
-    if (!with || (!with->reaches && !w->table) || !w->withs || with->walked) return true;
+    if (!with || (!with->reaches && !w->enters_ctes) || !w->withs || with->walked) return true;
     with->walked = *w->withs ? *w->withs : with;
     *w->withs = with;
     return walk_select(w, with->select);
@@ -392,7 +393,13 @@ bool sdb__select_reads(const struct select *select, const struct table *table)
 {
     struct expr whole = {.kind = EXPR_EXISTS, .select = (struct select *)(uintptr_t)select};
 
-    return !walk_deep(&whole, (struct walk){.fn = go_on, .table = table});
+    return !walk_deep(&whole, (struct walk){.fn = go_on, .table = table, .enters_ctes = true});
+}
+
+void sdb__select_each_source(struct select *select, source_fn source, void *context)
+{
+    (void)walk_deep(&(struct expr){.kind = EXPR_EXISTS, .select = select},
+                    (struct walk){go_on, context, .source = source, .enters_ctes = true});
 }
 
 static bool is_not_last_rowid(void *context, struct expr *x)

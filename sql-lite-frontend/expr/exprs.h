@@ -63,6 +63,8 @@ bool sdb__expr_walk_deep(struct expr *x, expr_fn fn, void *context);
 /* The same for a select and its sources, without what names of WITH stand for. fn may be NULL. */
 typedef bool (*source_fn)(void *context, struct source *source);
 bool sdb__select_walk(struct select *select, source_fn source, expr_fn fn, void *context);
+/* Visits the sources of a select, of its subqueries, and of each CTE that those read. */
+void sdb__select_each_source(struct select *select, source_fn source, void *context);
 
 /* a < b, seen from b */
 static inline enum expr_op turned(enum expr_op op)

@@ -54,6 +54,13 @@ enum row_order_use {
     ROW_ORDER_BREAKS_TIES /* it returns one of the values that compare equal */
 };
 
+/* What a call needs besides its arguments and the statement's snapshot (name_guard.h). */
+enum function_need {
+    NEEDS_NOTHING,
+    NEEDS_CONNECTION, /* it uses the state of its connection, or writes */
+    NEEDS_TABLES      /* it looks up tables by name when it runs */
+};
+
 /* Steps of an aggregate for many rows: each has its state, and its value of the one argument. */
 struct code;
 typedef void (*steps_fn)(void *const *states, const struct code *arg, const uint16_t *rows,
@@ -87,6 +94,11 @@ struct function {
     void (*bind)(struct parse *p, struct expr *call);
     uint8_t row_order;    /* enum row_order_use */
     uint8_t integer_args; /* a bit for each argument of which any text would count as a number */
+    uint8_t text_args;    /* so many leading arguments are read as text; TEXT_ARGS_ALL */
+    uint8_t needs;        /* enum function_need */
+    int8_t extreme;       /* 1 for the aggregate max(), -1 for min(); the state is the best value */
+    bool has_labels;      /* its arguments are pairs of a label and a value */
+    bool is_user_defined; /* the program can observe its calls */
 };
 
 /* A function that a program has defined. */
@@ -98,7 +110,7 @@ struct own_function {
     bool removed;
 };
 
-enum { MERGE_STATE_MAX = 48 };
+enum { MERGE_STATE_MAX = 48, TEXT_ARGS_ALL = UINT8_MAX };
 
 /* The argument of an aggregate call that gives it its collation. The call must have one. */
 static inline const struct expr *aggregate_compared_arg(const struct expr *x)

@@ -87,6 +87,8 @@ const struct function *sdb__function_find(const struct own_function *own, const 
     for (size_t at = function_name_hash(name); (f = function_slots[at % FUNCTION_SLOTS]); at++) {
         if (sdb__name_compare(f->name, name) != 0) continue;
         *out_exists = true;
+        if (own && f->needs == NEEDS_CONNECTION) sdb__guard_trip();
+        if (own && f->needs == NEEDS_TABLES) sdb__guard_late_tables(false);
         if (count >= (unsigned)f->least && count <= (unsigned)f->most) return f;
     }
     return NULL;

@@ -5,15 +5,6 @@
 #include <string.h>
 
 #include "engine/base/ascii.h"
-#include "sql-lite-frontend/expr/sql_feature.h"
-
-/* These use the state of their connection, or write. uuid7() ascends within a connection. */
-#define CONNECTION_FUNCTIONS                                                                       \
-    "changes fts5 integrity_check last_insert_rowid series_compact setting total_changes uuid7"
-#define CONNECTION_MODULES "dbstat"
-/* These find tables, or plan SQL, only when they run. Any eponymous module may do the former. */
-#define LATE_TABLE_FUNCTIONS "cypher rtreecheck"
-#define LATE_SQL_FUNCTIONS "doc_aggregate"
 
 static _Thread_local struct name_guard *thread_guard;
 
@@ -63,28 +54,21 @@ void sdb__guard_all_tables(void)
         sdb__guard_trip();
 }
 
-void sdb__guard_late_tables(const char *function)
+void sdb__guard_late_tables(bool prepares_sql)
 {
     if (!sdb__guard_is_for_statement()) return;
     sdb__guard_all_tables();
-    if (thread_guard->names->functions.size && sdb__words_contain(LATE_SQL_FUNCTIONS, function))
-        sdb__guard_trip();
+    if (prepares_sql && thread_guard->names->functions.size) sdb__guard_trip();
 }
 
 void sdb__guard_function(const char *name)
 {
-    if (!thread_guard) return;
-    if (sdb__words_contain(LATE_TABLE_FUNCTIONS, name)) sdb__guard_late_tables(name);
-    if (sdb__words_contain(CONNECTION_FUNCTIONS, name) ||
-        has_private_name(&thread_guard->names->functions, name))
-        sdb__guard_trip();
+    if (thread_guard && has_private_name(&thread_guard->names->functions, name)) sdb__guard_trip();
 }
 
 void sdb__guard_module(const char *name)
 {
-    if (thread_guard && (sdb__words_contain(CONNECTION_MODULES, name) ||
-                         has_private_name(&thread_guard->names->modules, name)))
-        sdb__guard_trip();
+    if (thread_guard && has_private_name(&thread_guard->names->modules, name)) sdb__guard_trip();
 }
 
 void sdb__guard_triggers(void)

@@ -42,8 +42,8 @@ void sdb__guard_trip(void);
 void sdb__guard_table(const char *name, bool is_found);
 /* The result may depend on any table of any database. */
 void sdb__guard_all_tables(void);
-/* A function is planned whose arguments may name tables when it runs. */
-void sdb__guard_late_tables(const char *function);
+/* A function is planned whose arguments may name tables when it runs, or become SQL then. */
+void sdb__guard_late_tables(bool prepares_sql);
 void sdb__guard_function(const char *name);
 void sdb__guard_module(const char *name);
 /* A change is planned, with the triggers that it fires. */

@@ -255,18 +255,17 @@ static sdb_status finish_joined(FINISH)
         .name = word, least, most, PURE, .window = what                                            \
     }
 
-#define AGGREGATE(word, least, most, step, finish, state)                                          \
-    {                                                                                              \
-        .name = word, least, most, PURE, NULL, step, finish, sizeof(state)                         \
-    }
 #define SUM(word, finish)                                                                          \
     {                                                                                              \
         .name = word, 1, 1, PURE, NULL, step_sum, finish, sizeof(struct sum), .steps = steps_sum,  \
         .row_order = ROW_ORDER_IGNORED                                                             \
     }
-#define EXTREME(word, step)                                                                        \
+#define EXTREME(word, step, sign)                                                                  \
     {.name = (word), 1, 1, PURE, NULL, (step), finish_best, sizeof(struct best),                   \
-     .row_order = ROW_ORDER_BREAKS_TIES}
+     .row_order = ROW_ORDER_BREAKS_TIES, .extreme = (sign)}
+#define JOINED(word, args_min)                                                                     \
+    {.name = (word), (args_min), 2, PURE, NULL, step_joined, finish_joined, sizeof(struct joined), \
+     .text_args = 2}
 #define RANK(word, what)                                                                           \
     {.name = (word), .purity = PURE, .window = (what), .row_order = ROW_ORDER_IGNORED}
 
@@ -277,18 +276,18 @@ const struct function sdb__functions_aggregate[] = {
     RANK("cume_dist", WINDOW_CUME_DIST),
     RANK("dense_rank", WINDOW_DENSE_RANK),
     OVER("first_value", 1, 1, WINDOW_FIRST_VALUE),
-    AGGREGATE("group_concat", 1, 2, step_joined, finish_joined, struct joined),
+    JOINED("group_concat", 1),
     OVER("lag", 1, 3, WINDOW_LAG),
     OVER("last_value", 1, 1, WINDOW_LAST_VALUE),
     OVER("lead", 1, 3, WINDOW_LEAD),
-    EXTREME("max", step_max),
-    EXTREME("min", step_min),
+    EXTREME("max", step_max, 1),
+    EXTREME("min", step_min, -1),
     OVER("nth_value", 2, 2, WINDOW_NTH_VALUE),
     OVER("ntile", 1, 1, WINDOW_NTILE),
     RANK("percent_rank", WINDOW_PERCENT_RANK),
     RANK("rank", WINDOW_RANK),
     OVER("row_number", 0, 0, WINDOW_ROW_NUMBER),
-    AGGREGATE("string_agg", 2, 2, step_joined, finish_joined, struct joined),
+    JOINED("string_agg", 2),
     SUM("sum", finish_sum),
     SUM("total", finish_total),
     {.name = NULL},

@@ -39,6 +39,6 @@ static sdb_status f_uuid7(const struct call *call, const struct value *const *ar
 
 const struct function sdb__functions_id[] = {
     {.name = "uuid", 0, 0, IMPURE, f_uuid},
-    {.name = "uuid7", 0, 0, IMPURE, f_uuid7},
+    {.name = "uuid7", 0, 0, IMPURE, f_uuid7, .needs = NEEDS_CONNECTION},
     {.name = NULL},
 };

@@ -101,12 +101,12 @@ static sdb_status finish_items(const struct call *call, void *state, struct valu
 const struct function sdb__functions_json_build[] = {
     {.name = "json_array", 0, ARGS_MOST, PURE, text_make_array},
     {.name = "json_group_array", 1, 1, PURE, ITEMS},
-    {.name = "json_group_object", 2, 2, PURE, ITEMS},
-    {.name = "json_object", 0, ARGS_MOST, PURE, text_make_object},
+    {.name = "json_group_object", 2, 2, PURE, ITEMS, .has_labels = true},
+    {.name = "json_object", 0, ARGS_MOST, PURE, text_make_object, .has_labels = true},
     {.name = "json_quote", 1, 1, PURE, f_quote},
     {.name = "jsonb_array", 0, ARGS_MOST, PURE, binary_make_array},
     {.name = "jsonb_group_array", 1, 1, PURE, ITEMS},
-    {.name = "jsonb_group_object", 2, 2, PURE, ITEMS},
-    {.name = "jsonb_object", 0, ARGS_MOST, PURE, binary_make_object},
+    {.name = "jsonb_group_object", 2, 2, PURE, ITEMS, .has_labels = true},
+    {.name = "jsonb_object", 0, ARGS_MOST, PURE, binary_make_object, .has_labels = true},
     {.name = NULL},
 };

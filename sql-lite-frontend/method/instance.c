@@ -43,8 +43,11 @@ const struct method *sdb__method_find(const struct sdb_sql *sql, const char *nam
 
     sdb__guard_module(name);
     if (added) return added->method;
-    EACH_BUILTIN_METHOD(m)
-        if (is_named(*m, name, is_index)) return *m;
+    EACH_BUILTIN_METHOD(m) {
+        if (!is_named(*m, name, is_index)) continue;
+        if ((*m)->needs_connection) sdb__guard_trip();
+        return *m;
+    }
     return NULL;
 }
 
@@ -432,6 +435,7 @@ sdb_status sdb__instance_get(struct sdb_sql *sql, struct method_ref *ref, bool i
 
         ref->cached = NULL;
         if (o) sdb__guard_module(o->instance.method->name);
+        if (o && o->instance.method->needs_connection) sdb__guard_trip();
         if (!o) retire_outdated(sql);
         if (!o) TRY(open_instance(sql, ref, is_new, &o));
         if (planned && planned != o->instance.column_count) {

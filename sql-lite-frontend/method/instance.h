@@ -139,6 +139,7 @@ sdb_status sdb__engine_refuse(const struct table *table, const char *what);
 
 /* Whether IN is offered to the table's method, so that the planner must not join its values. */
 bool sdb__virtual_takes_lists(const struct table *table);
+bool sdb__virtual_is_user_defined(const struct table *table);
 /* As the members of struct method. Any table may be asked. */
 bool sdb__virtual_sorts_like_index(const struct table *table);
 int sdb__virtual_number_expression(const struct source *source, const struct expr *x);

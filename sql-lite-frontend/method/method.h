@@ -243,6 +243,10 @@ struct method {
     bool shares_rows;     /* queries can also read its rows under other names */
     bool calls_through_views; /* a function of a hidden column needs only its value, no rowid */
     bool takes_lists;     /* see struct method_term */
+    /* It may need any condition of a query in order to list its rows, and may refuse others. */
+    bool is_user_defined;
+    bool needs_connection; /* its rows depend on the connection (expr/name_guard.h) */
+    bool prepares_sql;     /* a scan may prepare SQL, which can call the program's functions */
     /* It is offered orders in any collation, and those of groups and joins under a LIMIT. */
     bool sorts_like_index;
     bool returns_documents; /* its text is Extended JSON (types/type_document.h) */

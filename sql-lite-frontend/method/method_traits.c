@@ -16,6 +16,11 @@ bool sdb__virtual_takes_lists(const struct table *table)
     return method_of_table(table)->takes_lists;
 }
 
+bool sdb__virtual_is_user_defined(const struct table *table)
+{
+    return method_of_table(table)->is_user_defined;
+}
+
 bool sdb__virtual_sorts_like_index(const struct table *table)
 {
     return method_of_table(table)->sorts_like_index;

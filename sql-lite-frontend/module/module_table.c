@@ -222,7 +222,7 @@ static struct method method_of(const sdb_module *m)
         .name = m->name,
         .is_eponymous = (m->flags & (SDB_MODULE_EPONYMOUS | SDB_MODULE_EPONYMOUS_ONLY)) != 0,
         .is_eponymous_only = (m->flags & SDB_MODULE_EPONYMOUS_ONLY) != 0,
-        .takes_lists = true,
+        .takes_lists = true, .is_user_defined = true,
         .open = open_table,
         .close = close_table,
         .drop = m->drop ? drop_table : NULL,

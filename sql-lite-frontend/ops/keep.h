@@ -14,12 +14,18 @@ struct join_search;
 
 /* The rows of `child`, kept. `cells`: what the child needs of rows outside. */
 struct op *sdb__op_keep(struct planner *planner, struct op *child, struct cells *cells);
-/* Of kept rows, only those are given that fit. by may be NULL. */
+/*
+ * Of kept rows, only those are given that fit. by may be NULL. The filters check its equations too,
+ * so a speculative key that fails is left out, and they raise the error if the query reaches it.
+ */
 void sdb__keep_by(struct op *keep, const struct hashing *by, struct code **filters,
                   unsigned filter_count);
 /* Which of the matching rows the reader needs. All but the last are in the order of the child. */
 enum keep_need { KEEP_ALL, KEEP_FIRST, KEEP_ANY };
-/* Without keys: finds the candidates for its filters in a range index, if it is opened often. */
+/*
+ * Without keys: finds the candidates for its filters in a range index, if it is opened often. All
+ * keys and bounds are speculative.
+ */
 void sdb__keep_search(struct op *keep, const struct join_search *search, enum keep_need need);
 /* The same as sdb__keep_by, for sdb__keep_find. EXPLAIN then shows only the join. */
 void sdb__keep_for_batches(struct op *keep, const struct hashing *by);

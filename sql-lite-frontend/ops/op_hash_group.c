@@ -92,8 +92,8 @@ static struct set_op *new_set_op(struct planner *planner, struct op *left,
     s->channels[0].width = s->channels[1].width = layout.value_count;
     s->plan = (struct group_plan){.layout = layout, .channels = s->channels, .channel_count = 1,
                                   .inputs = s->counts, .position_column = NO_COLUMN,
-                                  .keeps_table = planner->avoids_vectors};
-    planner->holds_rows |= !planner->avoids_vectors && !sdb__run_has_file(planner->run);
+                                  .keeps_table = planner->retry.is_second_plan};
+    planner->retry.holds_rows |= !planner->retry.is_second_plan && !sdb__run_has_file(planner->run);
     return s;
 }
 
@@ -119,7 +119,7 @@ struct op *sdb__op_hash_group(struct planner *planner, struct op *input,
     if (!s) return NULL;
     s->name = "HASH FOR GROUP BY";
     s->plan = *plan;
-    s->plan.keeps_table = planner->avoids_vectors;
+    s->plan.keeps_table = planner->retry.is_second_plan;
     s->base.op.rows = input->rows / 10 + 1;
     return sdb__vector_order_by_keys(planner, &s->base.op, plan->layout.collations,
                                      plan->layout.key_count);

@@ -29,6 +29,9 @@ struct keep_op {
     struct op *child;
     struct cells *cells;       /* what the child needs of rows outside */
     const struct hashing *by;  /* NULL: all rows are given */
+    const struct hashing *planned_by; /* `by` until a speculative key fails */
+    struct hashing certain;    /* then its other keys */
+    bool lists_all;            /* a speculative probe has failed for the present row outside */
     struct code **filters;
     unsigned filter_count;
     struct rowset rows;
@@ -106,6 +109,37 @@ static void forget_rows(struct keep_op *k)
     k->has_index = false;
 }
 
+/* False: it has failed. */
+static bool speculate(struct keep_op *k, struct code *code, unsigned count)
+{
+    sdb_status status;
+
+    ASIDE(status = code_run(code, &k->op.eval, sdb__all_rows, count));
+    return status == SDB_OK;
+}
+
+/* Computes the keys or the probes of k->by for so many rows. SDB_END: a speculative one failed. */
+static sdb_status compute_keys(struct keep_op *k, struct code **codes, unsigned count)
+{
+    const unsigned certain = k->by->count - k->by->speculative;
+
+    sdb__arena_reset(&k->op.eval.texts);
+    for (unsigned i = 0; i < certain; i++)
+        TRY(code_run(codes[i], &k->op.eval, sdb__all_rows, count));
+    for (unsigned i = certain; i < k->by->count; i++)
+        if (!speculate(k, codes[i], count)) return SDB_END;
+    return SDB_OK;
+}
+
+static void drop_speculative_keys(struct keep_op *k)
+{
+    assert(k->by == k->planned_by && k->by->speculative);
+    k->certain = *k->by;
+    k->certain.count -= k->certain.speculative;
+    k->certain.speculative = 0;
+    k->by = k->found.by = k->certain.count ? &k->certain : NULL;
+}
+
 static sdb_status read_child(struct keep_op *k)
 {
     struct run *run = k->op.eval.run;
@@ -115,9 +149,12 @@ static sdb_status read_child(struct keep_op *k)
     if (k->by && !run_is_tight(run)) TRY(sdb__finder_expect(&k->found, run, k->child->rows));
     TRY(op_open(k->child));
     while ((status = op_drain(k->child)) == SDB_OK) {
-        sdb__arena_reset(&k->op.eval.texts);
-        for (unsigned i = 0; k->by && i < k->by->count; i++)
-            TRY(code_run(k->by->keys[i], &k->op.eval, sdb__all_rows, k->child->count));
+        if (k->by) status = compute_keys(k, k->by->keys, k->child->count);
+        if (status == SDB_END && k->by->speculative) {
+            drop_speculative_keys(k);
+            return read_child(k);
+        }
+        TRY(status);
         if (k->by) sdb__finder_look(&k->found, k->by->keys, k->child->count);
         for (unsigned row = 0; row < k->child->count; row++) {
             k->gave_up = k->late && run_is_tight(run) && !sdb__run_has_file(run);
@@ -160,7 +197,7 @@ static void copy_row(struct keep_op *k, size_t number, unsigned to)
     if (k->numbers) k->numbers[to].i = (int64_t)number;
 }
 
-/* SDB_END: the index does not fit into the memory that is left. */
+/* SDB_END: the index does not fit into the memory that is left, or a key has failed. */
 static sdb_status fill_index(struct keep_op *k)
 {
     const struct search_key *keys = k->search->keys;
@@ -176,7 +213,7 @@ static sdb_status fill_index(struct keep_op *k)
                 return SDB_END;
             sdb__arena_reset(&e->texts);
             for (unsigned row = 0; row < count; row++) copy_row(k, first + row, row);
-            TRY(code_run(keys[key].own.code, e, sdb__all_rows, count));
+            if (!speculate(k, keys[key].own.code, count)) return SDB_END;
             for (unsigned row = 0; row < count; row++)
                 TRY(sdb__range_index_set(&k->ranges, key, first + row,
                                          *code_at(keys[key].own.code, row)));
@@ -247,11 +284,9 @@ static sdb_status begin_search(struct keep_op *k)
     sdb__range_cursor_init(&k->ranges, &k->cursor);
     for (const struct search_bound *b = search->bounds; b < search->bounds + search->bound_count;
          b++) {
-        const struct value *value;
-
-        TRY(sdb__code_value(b->other.code, e, &value));
+        if (!speculate(k, b->other.code, 1)) return SDB_OK;
         TRY(sdb__range_cursor_narrow(&k->ranges, &k->cursor, b->key, (enum range_test)b->test,
-                                     *value, &e->texts));
+                                     *b->other.code->out, &e->texts));
     }
     k->is_searching = k->need == KEEP_ANY || sort_matches(k);
     if (k->is_searching) k->at = next_match(k);
@@ -275,6 +310,7 @@ static sdb_status try_to_keep(struct keep_op *k)
 static sdb_status keep_open(struct op *op)
 {
     struct keep_op *k = (struct keep_op *)op;
+    sdb_status status;
     uint32_t first;
     bool whole;
 
@@ -286,11 +322,11 @@ static sdb_status keep_open(struct op *op)
         return op_open(k->child);
     }
     k->at = 0;
-    k->at_more = k->is_none = k->is_searching = false;
+    k->at_more = k->is_none = k->is_searching = k->lists_all = false;
     if (!k->by) return k->search ? begin_search(k) : SDB_OK;
-    sdb__arena_reset(&op->eval.texts);
-    for (unsigned i = 0; i < k->by->count; i++)
-        TRY(code_run(k->by->probes[i], &op->eval, sdb__all_rows, 1));
+    status = compute_keys(k, k->by->probes, 1);
+    k->lists_all = status == SDB_END && k->by->speculative;
+    if (status != SDB_OK) return k->lists_all ? SDB_OK : status;
     TRY(sdb__finder_find(&k->found, &op->eval, k->by->probes, 1, &first));
     k->at = first;
     if (!k->more.sorter) return SDB_OK;
@@ -299,13 +335,19 @@ static sdb_status keep_open(struct op *op)
     return SDB_OK;
 }
 
+/* Whether the next rows are those with the present key. */
+static bool follows_key(const struct keep_op *k)
+{
+    return k->by && !k->rests && !k->lists_all;
+}
+
 /* Rows that are in the file. */
 static sdb_status next_more(struct keep_op *k)
 {
     const sdb_slice key = found_key(k);
 
     if (!k->more.sorter || k->is_none) return SDB_END;
-    if (!k->at_more) TRY(sdb__spool_seek(&k->more, k->by && !k->rests ? &key : NULL));
+    if (!k->at_more) TRY(sdb__spool_seek(&k->more, follows_key(k) ? &key : NULL));
     k->at_more = true;
     return sdb__spool_read(&k->more, k->out, spooled_width(k), &k->op.count);
 }
@@ -330,9 +372,9 @@ static sdb_status take_rows(struct keep_op *k)
 
     for (op->count = 0; op->count < ROWS && k->at < k->rows.count; op->count++) {
         copy_row(k, k->at, op->count);
-        k->at = k->rests || (!k->by && !k->is_searching) ? k->at + 1
-                : k->by                                  ? k->found.next[k->at]
-                                                         : next_match(k);
+        k->at = follows_key(k)                 ? k->found.next[k->at]
+                : k->is_searching && !k->rests ? next_match(k)
+                                               : k->at + 1;
     }
     op->eval.run->rows_tried += op->count;
     return op->count ? SDB_OK : next_more(k);
@@ -454,6 +496,7 @@ static void keep_close(struct op *op)
     forget_rows(k);
     sdb__mem_free(a, k->given);
     k->given = NULL;
+    k->by = k->found.by = k->planned_by;
     sdb__cells_forget(k->cells);
     k->read.run = 0;
     k->passed_rows = k->long_rows = k->passed = 0;
@@ -491,7 +534,8 @@ void sdb__keep_for_batches(struct op *keep, const struct hashing *by)
 {
     struct keep_op *k = (struct keep_op *)keep;
 
-    k->by = k->found.by = by;
+    assert(!by->speculative);
+    k->by = k->found.by = k->planned_by = by;
     k->for_batches = true;
 }
 
@@ -531,7 +575,7 @@ void sdb__keep_by(struct op *keep, const struct hashing *by, struct code **filte
     struct keep_op *k = (struct keep_op *)keep;
 
     if (!keep) return;
-    k->by = k->found.by = by;
+    k->by = k->found.by = k->planned_by = by;
     k->filters = filters;
     k->filter_count = filter_count;
     if (by) k->op.rows = k->op.rows / 10 + 1;

@@ -580,7 +580,8 @@ struct op *sdb__op_scan(struct planner *planner, struct source *source, const st
     if (table->is_stale) s->generator = sdb__current_values.plan(planner, source);
     s->sized = outlined ? outlined->sized : 0;
     s->valued = outlined ? outlined->valued : UINT64_MAX;
-    return &s->op;
+    if (outlined && outlined->guards) sdb__scan_plan_guards(planner, s, outlined->guards);
+    return planner->p->status == SDB_OK ? &s->op : NULL;
 }
 
 bool sdb__scan_sift(struct op *scan, const struct sieve *sieve, int column)

@@ -521,8 +521,7 @@ static bool plan_states(struct planner *planner, struct group_op *g)
         const unsigned width = f->distinct || f->order_count ? 1 + f->arg_count + f->order_count
                                                              : 0;
 
-        g->is_extreme[i] =
-            strcmp(f->function->name, "min") == 0 || strcmp(f->function->name, "max") == 0;
+        g->is_extreme[i] = f->function->extreme != 0;
         g->follows_extreme |= g->is_extreme[i] && by->bare_count;
         if (g->waiting_width < width) g->waiting_width = width;
     }

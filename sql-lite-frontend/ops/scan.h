@@ -65,6 +65,7 @@ struct scan_op {
     bool is_estimate;          /* there is no transaction to search in */
     bool has_index_columns;    /* which are NULL here (method/method.h) */
     uint64_t sized, valued;    /* as in struct outlined (exec/compile/row_outline.h) */
+    struct code **guards;      /* by wanted column (value_guards.h); it and each may be NULL */
     const struct fact *facts;  /* of the source's columns */
     /* NULL unless the batch has references. Then the keys of those rows; the others' are empty. */
     sdb_slice *chunked_keys;
@@ -137,6 +138,10 @@ SDB_MUST_USE sdb_status sdb__scan_take_references(struct scan_op *s, sdb_slice k
                                                   sdb_slice record);
 /* Replaces the blobs of the batch's `sized` columns with their sizes. */
 SDB_MUST_USE sdb_status sdb__scan_encode_sizes(struct scan_op *s);
+/* Compiles the guards that belong to its columns. A failure is planner->p's. */
+struct value_guard;
+void sdb__scan_plan_guards(struct planner *planner, struct scan_op *s,
+                           const struct value_guard *guards);
 /* Resolves the batch's references, except those that can wait until its filters have run. */
 SDB_MUST_USE sdb_status sdb__scan_load_for_filters(struct scan_op *s);
 /* Resolves the remaining references in the rows that have passed. */

@@ -4,11 +4,13 @@
  *
  * A batch is first decoded with references. The values that a filter reads are loaded before the
  * filters run, and the others only for the rows that pass. A value of which the statement needs
- * only the type or size (row_outline.h, dml/old_values.c) becomes a stand-in. No reference is
- * left when the scan returns the batch, so the connection may then change or delete its rows.
+ * only the type or size (row_outline.h, dml/old_values.c) becomes a stand-in, and so does one
+ * whose guard is not true (value_guards.h). No reference is left when the scan returns the batch,
+ * so the connection may then change or delete its rows.
  */
 #include "engine/base/status.h"
 #include "sql-lite-frontend/ops/scan.h"
+#include "sql-lite-frontend/exec/compile/compile.h"
 #include "sql-lite-frontend/exec/compile/row_outline.h"
 #include "sql-lite-frontend/schema/chunks.h"
 
@@ -92,8 +94,58 @@ static sdb_status load_value(struct scan_op *s, unsigned row, struct value *v)
     return status;
 }
 
+void sdb__scan_plan_guards(struct planner *planner, struct scan_op *s,
+                           const struct value_guard *guards)
+{
+    const struct scope scope = {s->op.bindings, s->op.width, NULL};
+
+    s->guards = sdb__plan_alloc(planner, s->wanted_count, sizeof(struct code *));
+    for (; s->guards && guards; guards = guards->next)
+        for (unsigned i = 0; i < s->wanted_count; i++)
+            if (s->wanted[i] == guards->column &&
+                sdb__compile(planner, guards->condition, &scope, &s->guards[i]) != SDB_OK)
+                return;
+}
+
+/* Whether a column's guard would read another value of the row that has not been loaded. */
+static bool guard_lacks_value(const struct scan_op *s, unsigned wanted, unsigned row)
+{
+    for (unsigned i = 0; i < s->wanted_count; i++) {
+        const struct value *values = s->op.bindings[s->places[i]].values;
+
+        if (i != wanted && value_is_reference(&values[row]) &&
+            code_reads_values(s->guards[wanted], values))
+            return true;
+    }
+    return false;
+}
+
+/* If a guard fails, the values stay, and the query raises the error if it reaches that row. */
+static void apply_guard(struct scan_op *s, unsigned wanted)
+{
+    struct value *values = s->op.bindings[s->places[wanted]].values, references[ROWS];
+    uint16_t rows[ROWS], needed[ROWS];
+    unsigned count = 0, needed_count;
+    sdb_status status;
+
+    for (unsigned row = 0; row < s->op.count; row++) {
+        if (!value_is_reference(&values[row]) || guard_lacks_value(s, wanted, row)) continue;
+        references[row] = values[row];
+        values[row] = chunk_stand_in(&values[row]);
+        rows[count] = needed[count] = (uint16_t)row;
+        count++;
+    }
+    needed_count = count;
+    ASIDE(status = codes_filter(&s->guards[wanted], 1, &s->op.eval, needed, &needed_count));
+    if (status == SDB_OK) count = needed_count;
+    for (const uint16_t *row = status == SDB_OK ? needed : rows; count; count--, row++)
+        values[*row] = references[*row];
+}
+
 sdb_status sdb__scan_load_for_filters(struct scan_op *s)
 {
+    for (unsigned i = 0; s->guards && i < s->wanted_count; i++)
+        if (s->guards[i]) apply_guard(s, i);
     for (unsigned i = 0; i < s->wanted_count; i++) {
         struct value *values = s->op.bindings[s->places[i]].values;
         const bool waits = can_wait(s, s->places[i]);

@@ -98,6 +98,7 @@ static struct op *twin_with(const struct op *op, struct twin *t, struct op *feed
     }
     if (!sdb__twin_columns(t, op, &s->op)) return NULL;
     s->filters = sdb__twin_codes(t, of->filters, of->filter_count);
+    if (of->guards) s->guards = sdb__twin_codes(t, of->guards, of->wanted_count);
     return &s->op;
 }
 

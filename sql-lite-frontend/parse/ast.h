@@ -269,6 +269,7 @@ struct with {
     struct items columns; /* names; may be none */
     struct select *select;
     uint8_t keeping;      /* enum keeping */
+    bool has_late_readers; /* of a write: they may be resolved after it has been planned */
     bool says_recursive;  /* WITH RECURSIVE; set in the head of a list */
     uint32_t at;
     /* found out by resolve.c */

@@ -558,6 +558,7 @@ struct statement *sdb__parse_change(struct parse *p, enum statement_kind kind, s
 
     s->change = sdb__parse_alloc(p, sizeof *s->change);
     s->change->with = with;
+    for (; with; with = with->next) with->has_late_readers = true;
     s->change->table = table;
     if (alias.size) table->alias = sdb__parse_name(p, alias);
     return s;

@@ -12,6 +12,20 @@
 #define CALL_COST 10.0          /* of a row in a scan that calls what an index serves */
 #define LIST_SEARCH_COST 100.0  /* of searching the table behind IN, in keys that are gathered */
 
+/* ---- access methods (method/method.h) ----------------------------------------------------- */
+
+#define TEXT_QUERY_COST 40.0     /* of parsing a full-text query, and looking up its terms */
+#define RTREE_SEARCH_COST 30.0   /* of descending an R*Tree table */
+#define NEAR_SEARCH_COST 40.0    /* of beginning a search in a spatial or vector index */
+#define DISTANCE_COST 20.0       /* of each row that it orders by distance */
+#define DOCUMENT_COST 4.0        /* of a document that an index of its collection finds */
+#define VIEW_ENTRY_COST 3.0      /* of a row of a materialized view */
+#define GRAPH_ROW_COST 100.0     /* of a row that a graph algorithm returns */
+#define SEGMENT_SCAN_COST 100.0  /* of opening a scan of a column or series table */
+#define PREDICATE_COST 0.1       /* of a row that a column table's own predicate rejects */
+#define FILE_OPEN_COST 1000.0    /* of opening a CSV or JSON file */
+#define FILE_ROW_COST 4.0        /* of parsing one of its rows */
+
 /* ---- hash joins, merge joins and sorts ---------------------------------------------------- */
 
 #define KEEP_COST 2.0      /* of storing a row in memory */

@@ -274,7 +274,8 @@ static bool probe_operand(struct planner *planner, const struct expr *x)
 
     if (!x || x->kind == EXPR_VALUE || x->kind == EXPR_PARAM) return true;
     if (!is_known(&(struct bound_walk){.planner = planner}, x))
-        return !planner->cannot_retry || !sdb__expr_has_select(x) || !sdb__expr_may_reject(x);
+        return !planner->retry.is_impossible || !sdb__expr_has_select(x) ||
+               !sdb__expr_may_reject(x);
     while (p && p->operand != x) p = p->next;
     if (p) return !p->has_failed;
     p = sdb__plan_alloc(planner, 1, sizeof *p);
@@ -290,7 +291,7 @@ static bool probe_operand(struct planner *planner, const struct expr *x)
 
 bool sdb__probe_operands(struct planner *planner, const struct expr *predicate)
 {
-    if (planner->avoids_vectors) return false;
+    if (planner->retry.is_second_plan) return false;
     for (const struct item *i = predicate->list.first; i; i = i->next)
         if (!probe_operand(planner, i->expr)) return false;
     return probe_operand(planner, predicate->left) && probe_operand(planner, predicate->right);

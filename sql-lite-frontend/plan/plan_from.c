@@ -298,12 +298,14 @@ static const struct hashing *build_hashing(struct from *f, unsigned i, const str
     by->affinities = sdb__plan_alloc(f->planner, most, 1);
     by->collations = sdb__plan_alloc(f->planner, most, 1);
     by->matches_null = sdb__plan_alloc(f->planner, most, sizeof *by->matches_null);
-    for (unsigned t = 0; f->planner->p->status == SDB_OK && t < most; t++) {
-        const struct expr *x = f->terms[t].expr;
+    for (unsigned t = 0; f->planner->p->status == SDB_OK && t < 2 * most; t++) {
+        const struct expr *x = f->terms[t % most].expr;
         struct expr *own, *other;
 
-        if (!sdb__from_equation(f, &f->terms[t], i, &own, &other)) continue;
-        if (!f->placed && sdb__from_calls(own)) continue;
+        if (!sdb__from_hashes(f, &f->terms[t % most], i, &own, &other) ||
+            sdb__from_speculates(f, x) != (t >= most))
+            continue;
+        by->speculative += t >= most;
         by->affinities[by->count] = (uint8_t)sdb__compare_affinity(x->left, x->right);
         by->collations[by->count] = (uint8_t)sdb__compare_collation(x->left, x->right);
         by->matches_null[by->count] = x->op == OP_IS;

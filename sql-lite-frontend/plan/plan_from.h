@@ -253,6 +253,11 @@ void sdb__from_imply_arguments(struct from *f);
  */
 bool sdb__from_equation(const struct from *f, const struct term *term, unsigned i,
                         struct expr **out_mine, struct expr **out_other);
+/* The same, if a hash table of the source's rows may have that as a key. */
+bool sdb__from_hashes(const struct from *f, const struct term *term, unsigned i,
+                      struct expr **out_mine, struct expr **out_other);
+/* Whether such an equation of a subquery's first source is a speculative key (ops/keep.h). */
+bool sdb__from_speculates(const struct from *f, const struct expr *equation);
 /* Does it say which of the rows that are kept of source `i` go with those before it? */
 bool sdb__from_finds(const struct from *f, const struct term *term, unsigned i,
                      struct expr **out_mine);

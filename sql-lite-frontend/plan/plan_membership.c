@@ -72,7 +72,7 @@ struct expr *sdb__membership_as_in(struct planner *planner, const struct expr *p
     if (!operand || !sdb__call_is_membership(predicate, &m) ||
         !sdb__expr_is_repeatable(predicate) || !sdb__probe_operands(planner, predicate))
         return NULL;
-    planner->computes_ahead = true; /* a scan reads a malformed list only if it tests a row */
+    planner->retry.computes_ahead = true; /* a scan reads a malformed list only if it tests a row */
     type = element_type(&m);
     return in_elements(planner, operand, m.list,
                        (struct fact){.strict = type,

@@ -138,7 +138,8 @@ static bool may_offer(const struct offers *o, const struct offer *offer)
     const struct from *f = o->from;
     const struct table *table = f->sources[o->source]->table;
 
-    if (sdb__virtual_takes_lists(table)) return !f->core || offer->expr != f->core->skips_nulls;
+    if (sdb__virtual_is_user_defined(table))
+        return !f->core || offer->expr != f->core->skips_nulls;
     return planner_optimizes(f->planner, OPTIMIZE_PUSHDOWN) || o->index ||
            offer->expr->kind == EXPR_CALL ||
            (offer->number >= 0 && offer->number < (int)table->column_count &&
@@ -222,11 +223,8 @@ static const struct value *literal(struct planner *planner, const struct expr *x
 
 static void name_function(struct planner *planner, const struct expr *x, struct method_term *term)
 {
-    bool exists;
-
     term->function = sdb__method_lower_case(planner->p, x->name);
-    term->is_user_function = x->function == sdb__function_own(planner->schema->functions, x->name,
-                                                              x->list.count, false, &exists);
+    term->is_user_function = x->function->is_user_defined;
 }
 
 static struct method_term describe_offer(struct planner *planner, const struct offer *offer)

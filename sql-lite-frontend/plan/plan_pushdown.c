@@ -271,7 +271,7 @@ static void push(struct planner *planner, const struct select *core, const struc
 
         if (!goes_into_arm(core, &s, x, r.is_costly)) continue;
         arm->where = conjunction(p, arm->where, substitute(&s, x));
-        planner->computes_ahead |= may_fail;
+        planner->retry.computes_ahead |= may_fail;
     }
 }
 

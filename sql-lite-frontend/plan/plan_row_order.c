@@ -215,7 +215,7 @@ bool sdb__select_shows_row_order(const struct select *core)
 
 bool sdb__plan_keeps_row_order(const struct planner *planner, const struct select *core)
 {
-    return !planner->run->sql->allows_any_order && sdb__select_shows_row_order(core);
+    return !planner->run->sql->pragmas.allows_any_order && sdb__select_shows_row_order(core);
 }
 
 bool sdb__from_keeps_released_order(const struct from *f)
@@ -249,7 +249,7 @@ bool sdb__from_admit_range(const struct from *f, unsigned i, const struct term *
         sdb__from_is_guarded(f, i, term, term->expr) ||
         !sdb__probe_operands(f->planner, term->expr))
         return false;
-    f->planner->computes_ahead = true;
+    f->planner->retry.computes_ahead = true;
     return true;
 }
 

@@ -9,14 +9,15 @@ struct search_builder {
     const struct from *from;
     uint64_t own, known;
     struct join_search *search;
-    bool is_joined; /* the current branch has a bound that is not a constant */
+    bool speculates; /* the operator does without the index if computing a key or bound fails */
+    bool is_joined;  /* the current branch has a bound that is not a constant */
 };
 
 /* Keys and bounds are computed for rows that other terms would have left out. */
-static bool is_safe_operand(const struct expr *x)
+static bool is_safe_operand(const struct search_builder *b, const struct expr *x)
 {
     return x->kind != EXPR_ROW && !sdb__expr_has_select(x) && sdb__expr_is_steady(x, true) &&
-           !sdb__expr_may_reject(x);
+           (!sdb__expr_may_reject(x) || (b->speculates && sdb__expr_may_speculate(x)));
 }
 
 static enum range_test test_of(enum expr_op op)
@@ -41,8 +42,8 @@ static void add_comparison(struct search_builder *b, enum expr_op op, const stru
 
     if (sdb__from_needs(b->from, own) != b->own || needs & ~b->known ||
         sdb__expr_is_constant(other) || collation_is_own(rule.collation) ||
-        !is_safe_operand(own) || !is_safe_operand(other) || s->bound_count == SEARCH_BOUNDS_MAX ||
-        sdb__expr_reads_outer_row(own, b->from->cells))
+        !is_safe_operand(b, own) || !is_safe_operand(b, other) ||
+        s->bound_count == SEARCH_BOUNDS_MAX || sdb__expr_reads_outer_row(own, b->from->cells))
         return;
     for (unsigned key = 2 * s->branch_count; key < 2 * s->branch_count + 2; key++) {
         struct search_key *k = &s->keys[key];
@@ -109,10 +110,11 @@ static bool add_branches(struct search_builder *b, const struct expr *x)
     return x->list.count > 0;
 }
 
-bool sdb__find_join_search(const struct from *f, unsigned i, uint64_t known, search_term_fn applies,
-                           const void *context, struct join_search *out)
+static bool find_search(struct search_builder b, unsigned i, search_term_fn applies,
+                        const void *context)
 {
-    struct search_builder b = {.from = f, .own = UINT64_C(1) << i, .known = known, .search = out};
+    const struct from *f = b.from;
+    struct join_search *out = b.search;
     const struct term *end = terms_end(f);
     bool has_terms = false;
 
@@ -133,6 +135,14 @@ bool sdb__find_join_search(const struct from *f, unsigned i, uint64_t known, sea
     return end_branch(&b);
 }
 
+bool sdb__find_join_search(const struct from *f, unsigned i, uint64_t known, search_term_fn applies,
+                           const void *context, struct join_search *out)
+{
+    const struct search_builder b = {f, UINT64_C(1) << i, known, out, .speculates = false};
+
+    return find_search(b, i, applies, context);
+}
+
 static bool leads_to_rows(const struct from *f, const struct term *term, unsigned i,
                           const void *context)
 {
@@ -142,7 +152,9 @@ static bool leads_to_rows(const struct from *f, const struct term *term, unsigne
 
 bool sdb__from_search(const struct from *f, unsigned i, struct join_search *out)
 {
-    return !f->planner->live && sdb__find_join_search(f, i, f->placed, leads_to_rows, NULL, out);
+    const struct search_builder b = {f, UINT64_C(1) << i, f->placed, out, .speculates = true};
+
+    return !f->planner->live && find_search(b, i, leads_to_rows, NULL);
 }
 
 bool sdb__from_is_independent(const struct from *f, unsigned i)

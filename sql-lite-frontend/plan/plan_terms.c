@@ -301,7 +301,7 @@ static struct expr *known_equal(const struct from *f, const struct expr *column,
             if (!(needs & ~f->placed)) return other;
             if (t >= EQUAL_MOST || *seen >> t & 1 ||
                 (is_module_argument(f, other) &&
-                 !sdb__virtual_takes_lists(f->sources[__builtin_ctzll(needs)]->table)))
+                 !sdb__virtual_is_user_defined(f->sources[__builtin_ctzll(needs)]->table)))
                 continue;
             *seen |= UINT64_C(1) << t;
             other = known_equal(f, other, seen);

@@ -21,7 +21,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/plan/join_rewrites.h"
-#include "sql-lite-frontend/exec/compile/row_outline.h"
+#include "sql-lite-frontend/plan/unread_values.h"
 
 enum { NODES_MOST = 64 }; /* of what is copied for each use: views of views multiply it */
 
@@ -280,66 +280,6 @@ static void prune(struct parse *p, const struct source *s)
         if (!fact++->used) i->expr = sdb__parse_alloc(p, sizeof *i->expr);
 }
 
-struct reads {
-    int source;
-    uint64_t columns; /* see outline_bit */
-};
-
-static bool note_read(void *context, struct expr *x)
-{
-    struct reads *r = context;
-
-    if (x->kind == EXPR_COLUMN && x->source == r->source) r->columns |= outline_bit(x->column);
-    return true;
-}
-
-/* The columns of `inner` that `arm` needs in order to compute the `results` that are read. */
-static uint64_t columns_read(const struct select *arm, const struct fact *results,
-                             const struct source *inner)
-{
-    struct reads r = {inner->number, 0};
-    struct select clauses = *arm;
-
-    clauses.result = (struct items){0};
-    walk_core(&clauses, note_read, &r);
-    for (const struct item *i = arm->result.first; i; i = i->next, results++)
-        if ((results->used && !results->is_unread) || i->expr->kind != EXPR_COLUMN)
-            (void)sdb__expr_walk_deep(i->expr, note_read, &r);
-    return r.columns;
-}
-
-/* The columns stay in use, so that the plan, and with it the order of rows, stays the same. */
-static void mark_unread(struct parse *p, struct source *s, uint64_t read)
-{
-    struct fact *facts = sdb__parse_array(p, s->column_count, sizeof *facts);
-
-    if (!facts) return;
-    s->columns = memcpy(facts, s->columns, s->column_count * sizeof *facts); /* I2 */
-    for (unsigned k = 0; s->table && k < s->table->key_count; k++) /* a plan may add terms on it */
-        read |= outline_bit(s->table->key[k].column);
-    for (int k = 0; k < (int)s->column_count; k++)
-        facts[k].is_unread = outline_bit(k) & ~read && !facts[k].strict.nested;
-}
-
-static bool passes_columns_on(const struct select *arm)
-{
-    return !arm->values && !arm->distinct && !arm->aggregates && !arm->group.count;
-}
-
-/* Keeps the scans in `select` from loading large values that only go into unused `results`. */
-static void skip_unread_values(struct parse *p, const struct select *select,
-                               const struct fact *results)
-{
-    if (select->before && select->order.count) return;
-    for (const struct select *arm = select; arm->before; arm = arm->before)
-        if (arm->compound != COMPOUND_UNION_ALL) return;
-    for (const struct select *arm = select; arm; arm = arm->before)
-        for (struct source *i = passes_columns_on(arm) ? arm->from.first : NULL; i; i = i->next)
-            if (i->table ? i->table->method == &sdb__row_tables && !i->table->is_stale
-                         : i->select != NULL)
-                mark_unread(p, i, columns_read(arm, results, i));
-}
-
 void sdb__plan_exists(struct parse *p, struct select *core)
 {
     struct source *s = core->from.first;
@@ -354,8 +294,6 @@ void sdb__plan_exists(struct parse *p, struct select *core)
 bool sdb__plan_views(struct planner *planner, struct select *core)
 {
     struct parse *p = planner->p;
-    /* A write resolves ON CONFLICT and RETURNING later, and they may read more of a CTE. */
-    const bool knows_readers = p->statement && p->statement->kind == STATEMENT_SELECT;
     const bool pushes = planner_optimizes(planner, OPTIMIZE_PUSHDOWN);
 
     if (pushes && core->having && !core->rolled) sdb__push_having(p, core);
@@ -363,12 +301,12 @@ bool sdb__plan_views(struct planner *planner, struct select *core)
     if (p->status == SDB_OK) sdb__plan_outer(core); /* those that have come with views, too */
     for (struct source *s = core->from.first; s && p->status == SDB_OK; s = s->next) {
         if (pushes && s->with && !has_join(core, JOIN_RIGHT)) sdb__push_into_cte(planner, core, s);
-        if (s->with && !s->with->recursive && knows_readers && p->status == SDB_OK)
-            skip_unread_values(p, s->with->select, s->with->facts);
+        if (s->with && !s->with->recursive && !s->with->has_late_readers && p->status == SDB_OK)
+            sdb__skip_unread_values(p, s->with->select, s->with->facts);
         if (!s->select || s->with || has_join(core, JOIN_RIGHT)) continue;
         if (pushes) sdb__push_predicates(planner, core, s);
         prune(p, s);
-        if (p->status == SDB_OK) skip_unread_values(p, s->select, s->columns);
+        if (p->status == SDB_OK) sdb__skip_unread_values(p, s->select, s->columns);
     }
     return p->status == SDB_OK;
 }

@@ -118,12 +118,13 @@ struct op *sdb__op_with(struct planner *planner, struct with *with, int number, 
 
     if (!with->shared) {
         struct group *group = sdb__group_begin(planner, "MATERIALIZE ", with->name);
-        const bool cannot_retry = planner->cannot_retry;
+        const bool cannot_retry = planner->retry.is_impossible;
 
         with->busy = true;
-        planner->cannot_retry |= outer != NULL; /* any outer row may be the first to read it */
+        /* any outer row may be the first to read it */
+        planner->retry.is_impossible |= outer != NULL;
         if (plan_parts(planner, with) != SDB_OK) return NULL;
-        planner->cannot_retry = cannot_retry;
+        planner->retry.is_impossible = cannot_retry;
         with->busy = false;
         sdb__group_end(planner, group);
     }

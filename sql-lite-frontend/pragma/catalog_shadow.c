@@ -95,7 +95,7 @@ const struct shadow_table *sdb__shadow_listed(struct parse *p, const struct sche
 
     if (!sql || !session_is_open(sql) || !p->statement || p->statement->kind != STATEMENT_SELECT)
         return NULL;
-    return sql->bears_mistakes || (session_is_0_3(sql) ? is_dump_query(p)
+    return sql->pragmas.bears_mistakes || (session_is_0_3(sql) ? is_dump_query(p)
                                                        : looks_up_definitions(p->statement->select))
                ? shadows_of(p, schema, owner) : NULL;
 }

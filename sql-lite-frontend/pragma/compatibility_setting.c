@@ -12,12 +12,12 @@ sdb_status sdb__compatibility_set(struct sdb_sql *sql, const char *name)
 
     if (!is_0_3 && (!name || strcmp(name, "0.4") != 0))
         return FAIL(SDB_INVALID, "compatibility must be '0.3' or '0.4'");
-    if (is_0_3 != sql->is_0_3) sql->settings++;
-    sql->is_0_3 = is_0_3;
+    if (is_0_3 != sql->pragmas.is_0_3) sql->settings++;
+    sql->pragmas.is_0_3 = is_0_3;
     return SDB_OK;
 }
 
 const char *sdb_sql_compatibility(const sdb_sql *sql)
 {
-    return sql->is_0_3 ? "0.3" : "0.4";
+    return sql->pragmas.is_0_3 ? "0.3" : "0.4";
 }

@@ -14,6 +14,7 @@
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/schema/chunks.h"
+#include "sql-lite-frontend/plan/cost.h"
 
 enum {
     DBSTAT_NAME, DBSTAT_PATH, DBSTAT_PAGE, DBSTAT_TYPE, DBSTAT_CELLS, DBSTAT_PAYLOAD, DBSTAT_UNUSED,
@@ -85,7 +86,7 @@ static sdb_status dbstat_plan(struct instance *instance, struct method_path *pat
         else if (is_argument) path->verdict = PATH_IMPOSSIBLE;
     }
     path->rows = is_given[DBSTAT_NAME] ? 100 : 10000;
-    path->cost = 10 * path->rows;
+    path->cost = SEEK_COST * path->rows;
     return SDB_OK;
 }
 
@@ -312,7 +313,8 @@ static void dbstat_close_cursor(void *cursor)
 }
 
 static const struct method dbstat_method = {
-    .name = "dbstat", .is_eponymous = true, .open = dbstat_open, .close = dbstat_close,
+    .name = "dbstat", .is_eponymous = true, .needs_connection = true,
+    .open = dbstat_open, .close = dbstat_close,
     .plan = dbstat_plan, .start = dbstat_start, .next = dbstat_next,
     .close_cursor = dbstat_close_cursor};
 

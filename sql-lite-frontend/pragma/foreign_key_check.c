@@ -86,7 +86,7 @@ static sdb_status open_query(struct check_op *c, const struct checked_key *key)
     sql->migration.may_assume = false;
     parse_init(&c->parse, &c->arena, "");
     c->planner = (struct planner){.p = &c->parse, .schema = c->schema, .run = c->op.eval.run,
-                                  .avoids_vectors = true};
+                                  .retry.is_second_plan = true};
     select = parse_query(c, key);
     if (select) sdb__resolve_select(&r, select, NULL, NULL);
     c->planner.next_source = r.next_source + 1;

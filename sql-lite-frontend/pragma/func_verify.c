@@ -35,7 +35,7 @@ static sdb_status report_stale(struct run *run, const struct table *table,
     const struct sdb_sql *sql = run->sql;
     bool is_computable;
 
-    if (sql->query_only || sql->databases[table->database].is_readonly) return SDB_OK;
+    if (sql->pragmas.query_only || sql->databases[table->database].is_readonly) return SDB_OK;
     TRY(sdb__results_are_computable(run, table, &is_computable));
     if (is_computable) return SDB_OK;
     add_problem(problems, table->is_view ? "rows of " : "indexes or generated columns of ");
@@ -140,7 +140,7 @@ static sdb_status f_setting(const struct call *call, const struct value *const *
 }
 
 const struct function sdb__functions_verify[] = {
-    {.name = "setting", 2, 2, IMPURE, f_setting},
-    {.name = "integrity_check", 2, 2, IMPURE, f_integrity},
+    {.name = "setting", 2, 2, IMPURE, f_setting, .needs = NEEDS_CONNECTION},
+    {.name = "integrity_check", 2, 2, IMPURE, f_integrity, .needs = NEEDS_CONNECTION},
     {.name = NULL},
 };

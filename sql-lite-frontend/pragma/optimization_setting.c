@@ -57,8 +57,8 @@ sdb_status sdb__set_optimizations(struct sdb_sql *sql, const struct statement *p
         disabled |= named;
         list += size;
     }
-    if (disabled != sql->disabled_optimizations) sql->settings++;
-    sql->disabled_optimizations = (uint8_t)disabled;
+    if (disabled != sql->pragmas.disabled_optimizations) sql->settings++;
+    sql->pragmas.disabled_optimizations = (uint8_t)disabled;
     write_names(sql);
     return SDB_OK;
 }
@@ -72,7 +72,7 @@ struct value sdb__tell_optimizations(const struct asking *a)
 
 struct value sdb__tell_row_order(const struct asking *a)
 {
-    const char *name = a->sql->allows_any_order ? "any" : "stable";
+    const char *name = a->sql->pragmas.allows_any_order ? "any" : "stable";
 
     return value_text(name, strlen(name));
 }
@@ -84,7 +84,7 @@ sdb_status sdb__set_row_order(struct sdb_sql *sql, const struct statement *pragm
 
     if (!is_any && (!word || sdb__name_compare(word, "stable") != 0))
         return FAIL(SDB_INVALID, "PRAGMA row_order must be stable or any");
-    if (is_any != sql->allows_any_order) sql->settings++;
-    sql->allows_any_order = is_any;
+    if (is_any != sql->pragmas.allows_any_order) sql->settings++;
+    sql->pragmas.allows_any_order = is_any;
     return SDB_OK;
 }

@@ -82,8 +82,8 @@ static sdb_status set_switch(struct sdb_sql *sql, const struct statement *pragma
     bool *at = (bool *)((char *)sql + which->number);
 
     /* as others have it: not within a transaction, which may have broken some */
-    if (at == &sql->references && session_is_open(sql)) return SDB_OK;
-    sql->has_set_references |= at == &sql->references;
+    if (at == &sql->pragmas.references && session_is_open(sql)) return SDB_OK;
+    sql->pragmas.has_set_references |= at == &sql->pragmas.references;
     if (which->flags & PLANS && *at != is_on(pragma->expr)) sql->settings++;
     *at = is_on(pragma->expr);
     return SDB_OK;
@@ -128,7 +128,9 @@ static sdb_status set_write_order(struct sdb_sql *sql, const struct statement *p
 
 static struct value tell_digits(const struct asking *a)
 {
-    return value_int(a->sql->real_digits ? a->sql->real_digits : REAL_DIGITS_DEFAULT);
+    const unsigned digits = a->sql->pragmas.real_digits;
+
+    return value_int(digits ? digits : REAL_DIGITS_DEFAULT);
 }
 
 static sdb_status set_digits(struct sdb_sql *sql, const struct statement *pragma)
@@ -138,7 +140,7 @@ static sdb_status set_digits(struct sdb_sql *sql, const struct statement *pragma
     if (digits < REAL_DIGITS_MIN || digits > REAL_DIGITS_MAX)
         return FAIL(SDB_INVALID, "PRAGMA fp_digits must be between %d and %d", REAL_DIGITS_MIN,
                     REAL_DIGITS_MAX);
-    sql->real_digits = digits == REAL_DIGITS_DEFAULT ? 0 : (uint8_t)digits;
+    sql->pragmas.real_digits = digits == REAL_DIGITS_DEFAULT ? 0 : (uint8_t)digits;
     sql->settings++;
     return SDB_OK;
 }
@@ -462,12 +464,12 @@ static sdb_status set_locking(struct sdb_sql *sql, const struct statement *pragm
     X(busy_timeout, ANSWERS | WHEN_RUN, .tell = tell_timeout, .set = set_timeout)                  \
     X(cache_size, 0, .tell = tell_cache, .set = set_cache, .number = CACHE_KIB)                    \
     X(cache_spill, 0, SWITCH(cache_spill))                                                         \
-    X(case_sensitive_like, PLANS, .set = set_switch, .number = AT(exact_like))                     \
+    X(case_sensitive_like, PLANS, .set = set_switch, .number = AT(pragmas.exact_like))             \
     X(checkpoint_fullfsync, 0, FIXED(0))                                                           \
     X(collation_list, LISTS, .tell = NULL)                                                         \
     X(compatibility, WHEN_RUN, .tell = tell_compatibility, .set = set_compatibility)               \
     X(compile_options, LISTS, .tell = NULL)                                                        \
-    X(count_changes, PLANS, SWITCH(count_changes))                                                 \
+    X(count_changes, PLANS, SWITCH(pragmas.count_changes))                                         \
     X(data_version, OF_DATABASE | ANSWERS | WHEN_RUN, .tell = tell_data_version)                   \
     X(database_list, LISTS, .tell = NULL)                                                          \
     X(defer_foreign_keys, 0, SWITCH(defer_references))                                             \
@@ -477,14 +479,14 @@ static sdb_status set_locking(struct sdb_sql *sql, const struct statement *pragm
     X(encoding, 0, WORD("UTF-8"))                                                                  \
     X(foreign_key_check, LISTS, .tell = NULL)                                                      \
     X(foreign_key_list, LISTS, .tell = NULL)                                                       \
-    X(foreign_keys, PLANS, SWITCH(references))                                                     \
+    X(foreign_keys, PLANS, SWITCH(pragmas.references))                                             \
     X(fp_digits, 0, .tell = tell_digits, .set = set_digits)                                        \
     X(freelist_count, OF_DATABASE, FIGURE(FREE_PAGES))                                             \
     X(full_column_names, 0, FIXED(0))                                                              \
     X(fullfsync, 0, FIXED(0))                                                                      \
     X(function_list, LISTS, .tell = NULL)                                                          \
     X(hard_heap_limit, ANSWERS, FIXED(0))                                                          \
-    X(ignore_check_constraints, PLANS, SWITCH(ignores_checks))                                     \
+    X(ignore_check_constraints, PLANS, SWITCH(pragmas.ignores_checks))                             \
     X(index_info, LISTS, .tell = NULL)                                                             \
     X(index_list, LISTS, .tell = NULL)                                                             \
     X(index_xinfo, LISTS, .tell = NULL)                                                            \
@@ -500,10 +502,10 @@ static sdb_status set_locking(struct sdb_sql *sql, const struct statement *pragm
     X(page_count, OF_DATABASE, FIGURE(PAGES))                                                      \
     X(page_size, OF_DATABASE, FIGURE(PAGE_BYTES))                                                  \
     X(pragma_list, LISTS, .tell = NULL)                                                            \
-    X(query_only, 0, SWITCH(query_only))                                                           \
+    X(query_only, 0, SWITCH(pragmas.query_only))                                                   \
     X(quick_check, LISTS, .tell = NULL)                                                            \
     X(read_uncommitted, 0, SWITCH(reads_uncommitted))                                              \
-    X(recursive_triggers, PLANS, SWITCH(recursive_triggers))                                       \
+    X(recursive_triggers, PLANS, SWITCH(pragmas.recursive_triggers))                               \
     X(restore_entry, WRITES, .set = set_restored)                                                  \
     X(restore_keyspace, WRITES, .set = set_restored)                                               \
     X(restore_part, WRITES, .set = set_restored)                                                   \
@@ -525,7 +527,7 @@ static sdb_status set_locking(struct sdb_sql *sql, const struct statement *pragm
     X(user_version, KEPT | WHEN_RUN, .set = keep_setting)                                          \
     X(wal_autocheckpoint, OF_DATABASE | ANSWERS, FIGURE(CHECKPOINT_PAGES))                         \
     X(wal_checkpoint, WHEN_RUN, .set = checkpoint)                                                 \
-    X(writable_schema, PLANS, SWITCH(bears_mistakes))                                              \
+    X(writable_schema, PLANS, SWITCH(pragmas.bears_mistakes))                                      \
     X(write_order, WHEN_RUN, .tell = tell_write_order, .set = set_write_order)
 
 #define AS_NUMBER(id, ...) PRAGMA_##id,

@@ -256,7 +256,8 @@ static bool ask_change(const struct resolver *r, const struct statement *s)
         if (s->kind == STATEMENT_INSERT) return false;
         if (!change->where) change->where = integer_literal(r->p, 1); /* deletes row by row */
     }
-    if (table && r->guard->is_sqlite && r->schema->sql->references) ask_foreign_keys(r, s, table);
+    if (table && r->guard->is_sqlite && r->schema->sql->pragmas.references)
+        ask_foreign_keys(r, s, table);
     return r->p->status == SDB_OK;
 }
 
@@ -312,7 +313,7 @@ static bool ask_dropped_table(const struct resolver *r, const struct table *tabl
     for (const struct trigger *t = table->triggers; t; t = t->next)
         (void)ask(r, t->database == DATABASE_TEMP ? SDB_DROP_TEMP_TRIGGER : SDB_DROP_TRIGGER,
                   t->name, table->name, r->schema->names[t->database], at);
-    if (r->schema->sql->references)
+    if (r->schema->sql->pragmas.references)
         ask_cascades(r, &(struct cascade){NULL, table, ROWS_DELETED}, at);
     return r->p->status == SDB_OK;
 }

@@ -85,7 +85,7 @@ struct table *sdb__resolve_virtual(struct resolver *r, const struct source *sour
     if (r->p->status != SDB_OK || (source->schema && place != DATABASE_MAIN)) return NULL;
     method = sdb__method_find(r->schema->sql, source->name, false);
     if (!method || (!method->is_eponymous && !method->is_eponymous_only)) return NULL;
-    if (!method->resolve_call) sdb__guard_late_tables(method->name);
+    if (!method->resolve_call) sdb__guard_late_tables(method->prepares_sql);
     return new_eponymous(r, method);
 }
 

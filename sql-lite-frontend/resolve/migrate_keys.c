@@ -409,9 +409,10 @@ bool sdb__nocase_has_old_order(const struct schema *schema, const struct table *
 bool sdb__nocase_may_search(struct planner *planner, const struct table *table,
                             const struct part *part)
 {
-    if (planner->avoids_vectors) return !sdb__nocase_has_old_order(planner->schema, table, part);
+    if (planner->retry.is_second_plan)
+        return !sdb__nocase_has_old_order(planner->schema, table, part);
     if (is_nocase_part(part) && awaits_nocase_check(planner->schema, table))
-        planner->searches_old_nocase = true;
+        planner->retry.searches_old_nocase = true;
     return true;
 }
 

@@ -77,7 +77,7 @@ static void convert_to(struct resolver *r, struct expr **operand, bool is_json)
     struct expr call = {.kind = EXPR_CALL, .name = sdb__function_real_text.name,
                         .function = &sdb__function_real_text, .at = (*operand)->at};
     const struct expr digits = {.kind = EXPR_VALUE, .at = call.at,
-                                .value = value_int(r->schema->sql->real_digits)};
+                                .value = value_int(r->schema->sql->pragmas.real_digits)};
 
     if (!may_be_real(*operand)) return;
     call.list = sdb__parse_add(r->p, call.list, *operand, (struct token){0});
@@ -92,32 +92,6 @@ static void convert_operand(struct resolver *r, struct expr **operand)
     convert_to(r, operand, false);
 }
 
-static bool is_builtin(const struct resolver *r, const struct expr *call)
-{
-    for (const struct own_function *own = r->schema->functions; own; own = own->next)
-        if (&own->function == call->function) return false;
-    return true;
-}
-
-/* How many of the first arguments of a built-in function are texts. */
-static unsigned count_text_arguments(const struct expr *call)
-{
-    static const struct {
-        const char *name;
-        unsigned count;
-    } functions[] = {
-        {"concat", ARGS_MOST}, {"concat_ws", ARGS_MOST}, {"glob", 2}, {"group_concat", 2},
-        {"hex", 1}, {"instr", 2}, {"length", 1}, {"like", 2}, {"lower", 1}, {"ltrim", 2},
-        {"octet_length", 1}, {"replace", 3}, {"rtrim", 2}, {"string_agg", 2}, {"substr", 1},
-        {"substring", 1}, {"trim", 2}, {"upper", 1}};
-    const unsigned count = expr_arg_count(call);
-
-    for (size_t i = 0; i < sizeof functions / sizeof *functions; i++)
-        if (sdb__name_compare(call->name, functions[i].name) == 0)
-            return count < functions[i].count ? count : functions[i].count;
-    return 0;
-}
-
 /* A comparison applies TEXT affinity to an operand that has none. */
 static void convert_compared(struct resolver *r, const struct expr *other, struct expr **operand)
 {
@@ -128,10 +102,10 @@ static void convert_compared(struct resolver *r, const struct expr *other, struc
 /* JSON is data, so it never loses digits to the setting. DISTINCT must compare numbers. */
 static void convert_json_values(struct resolver *r, const struct expr *call)
 {
-    const bool has_labels = strstr(call->function->name, "object") != NULL;
+    const bool has_labels = call->function->has_labels;
     bool is_label = has_labels;
 
-    if (r->schema->sql->real_digits <= REAL_DIGITS_DEFAULT || call->distinct) return;
+    if (r->schema->sql->pragmas.real_digits <= REAL_DIGITS_DEFAULT || call->distinct) return;
     for (struct item *i = call->list.first; i; i = i->next, is_label = has_labels && !is_label)
         if (!is_label) convert_to(r, &i->expr, true);
 }
@@ -150,10 +124,12 @@ void sdb__resolve_real_digits(struct resolver *r, struct expr *x)
         convert_compared(r, x->right, &x->left);
     } else if (x->kind == EXPR_IN) {
         for (struct item *i = x->list.first; i; i = i->next) convert_compared(r, x->left, &i->expr);
-    } else if (x->kind == EXPR_CALL && is_builtin(r, x)) {
+    } else if (x->kind == EXPR_CALL && x->function && !x->function->is_user_defined) {
+        const unsigned texts = x->function->text_args;
         struct item *argument = x->list.first;
 
-        for (unsigned n = count_text_arguments(x); n; n--, argument = argument->next)
+        for (unsigned n = 0; n < expr_arg_count(x) && (n < texts || texts == TEXT_ARGS_ALL);
+             n++, argument = argument->next)
             convert_operand(r, &argument->expr);
         if (sdb__expr_builds_json(x)) convert_json_values(r, x);
     }

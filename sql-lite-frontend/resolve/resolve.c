@@ -325,7 +325,8 @@ static void resolve_operation(struct resolver *r, struct expr *x, struct select 
     }
     if (r->p->status != SDB_OK) return;
     if (x->kind == EXPR_CALL) sdb__resolve_json(r->p, x, core);
-    if (r->schema && r->schema->sql && r->schema->sql->real_digits) sdb__resolve_real_digits(r, x);
+    if (r->schema && r->schema->sql && r->schema->sql->pragmas.real_digits)
+        sdb__resolve_real_digits(r, x);
     if (r->p->status != SDB_OK) return;
     if (is_aggregate) sdb__resolve_aggregate(r, x, core);
     if (truth && truth->kind == EXPR_VALUE) sdb__ask_truth(r->p, x, truth);

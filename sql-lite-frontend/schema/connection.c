@@ -67,8 +67,9 @@ sdb_status sdb__session_schema(struct sdb_sql *sql, sdb_txn *const *txns)
         for (struct table *table = schema->tables; table; table = table->next)
             if (!table->spec) table->sql = sql; /* those parsed later take it from the schema */
         sdb__locking_keep_unread(sql, unread);
-        if (sql->is_standard != schema->is_standard[DATABASE_MAIN] && !sql->has_set_references)
-            sql->references = !sql->is_standard;
+        if (sql->is_standard != schema->is_standard[DATABASE_MAIN] &&
+            !sql->pragmas.has_set_references)
+            sql->pragmas.references = !sql->is_standard;
         sql->is_standard = schema->is_standard[DATABASE_MAIN];
     }
     sql->schema->functions = sql->functions;
@@ -108,7 +109,7 @@ sdb_status sdb__session_loosen(struct sdb_sql *sql, int database, sdb_keyspace *
 
 sdb_status sdb__session_may_write(const struct sdb_sql *sql)
 {
-    if (sql->query_only)
+    if (sql->pragmas.query_only)
         return FAIL(SDB_READONLY, "attempt to write a readonly database; set PRAGMA query_only = "
                     "OFF to allow writes");
     return SDB_OK;
@@ -118,7 +119,7 @@ int sdb_sql_feature(sdb_sql *sql, sdb_feature feature, int on)
 {
     if ((unsigned)feature > SDB_FEATURE_STANDARD_ORDER) return 0;
     if (on >= 0 && session_has(sql, feature) != (on > 0)) {
-        sql->disabled ^= 1u << feature;
+        sql->pragmas.disabled ^= 1u << feature;
         sql->settings++;
     }
     return session_has(sql, feature);

@@ -137,6 +137,21 @@ struct migration_state {
     bool has_left_dump;          /* an earlier one of the transaction has not */
 };
 
+/* The settings that can change a query. Readers copy and compare its bytes (reader_profile.h). */
+struct sql_pragmas {
+    unsigned disabled;              /* a bit for each sdb_feature that is off */
+    uint8_t real_digits;            /* fp_digits; 0: the default of 15 */
+    uint8_t disabled_optimizations; /* enum optimization */
+    bool references;                /* foreign_keys */
+    bool has_set_references;        /* otherwise `references` follows the dialect */
+    bool is_0_3;                    /* compatibility = '0.3' */
+    bool allows_any_order;          /* row_order = any */
+    bool exact_like;                /* case_sensitive_like */
+    bool ignores_checks;            /* ignore_check_constraints */
+    bool bears_mistakes;            /* writable_schema: ALTER skips invalid definitions */
+    bool recursive_triggers, query_only, count_changes;
+};
+
 struct sdb_sql {
     struct migration_state migration;
     struct hooks hooks;
@@ -164,13 +179,8 @@ struct sdb_sql {
     int64_t cache_size;        /* as PRAGMA was told; 0: it was not */
     bool cache_spill;          /* changes beyond that go to the file before the commit */
     bool has_quota;            /* one of its databases was given a `pages_most` */
-    bool references;           /* PRAGMA foreign_keys */
-    bool has_set_references;   /* otherwise `references` follows the dialect */
+    struct sql_pragmas pragmas;
     bool is_standard;          /* the dialect of the main database in `schema` */
-    bool is_0_3;               /* PRAGMA compatibility = '0.3' */
-    uint8_t real_digits;       /* PRAGMA fp_digits; 0: the default of 15 */
-    uint8_t disabled_optimizations; /* enum optimization */
-    bool allows_any_order;     /* PRAGMA row_order = any */
     bool loads_dump;           /* from the first line of a dump until a transaction ends */
     unsigned settings;         /* raised when a statement has to be planned anew */
     bool defer_references;     /* PRAGMA defer_foreign_keys: until the transaction ends */
@@ -180,13 +190,8 @@ struct sdb_sql {
     bool is_converting;        /* user-defined collations are only placeholders (files/convert) */
     bool is_judging;           /* sdb__nested_judge plans, with this trigger alone: */
     const struct trigger *judged;
-    bool recursive_triggers;   /* PRAGMA recursive_triggers, and those of these names: */
-    bool query_only, count_changes, exact_like; /* exact_like: case_sensitive_like */
     bool renames_alone;        /* legacy_alter_table: others go on saying a table's old name */
-    bool ignores_checks;       /* ignore_check_constraints */
-    bool bears_mistakes;       /* writable_schema, by which ALTER passes over what is not good */
     bool reads_uncommitted;    /* only remembered: no connection sees uncommitted rows */
-    unsigned disabled;         /* a bit for each sdb_feature that is off */
     sdb_violation violation;   /* of the running or last statement */
     unsigned trigger_depth;    /* triggers and foreign keys' actions that run */
     const struct firing *firing; /* the triggers that run, innermost first */
@@ -231,12 +236,12 @@ static inline bool session_is_open(const struct sdb_sql *sql)
 
 static inline bool session_has(const struct sdb_sql *sql, sdb_feature feature)
 {
-    return !sql || !(sql->disabled & 1u << feature);
+    return !sql || !(sql->pragmas.disabled & 1u << feature);
 }
 
 static inline bool session_optimizes(const struct sdb_sql *sql, unsigned optimization)
 {
-    return !(sql->disabled_optimizations & optimization);
+    return !(sql->pragmas.disabled_optimizations & optimization);
 }
 
 /* The threads that help with queries. SDB_END: there are none. */
@@ -255,7 +260,7 @@ static inline bool session_has_sqlite_order(const struct sdb_sql *sql)
 /* Whether the connection keeps the behavior of 0.3.0. Stored results must not depend on it. */
 static inline bool session_is_0_3(const struct sdb_sql *sql)
 {
-    return sql && sql->is_0_3;
+    return sql && sql->pragmas.is_0_3;
 }
 
 /* The statement that is being planned reads a database. DATABASE_ANY stands for main. */
@@ -291,7 +296,8 @@ static inline sdb_status session_descend(struct sdb_sql *sql)
  */
 static inline unsigned sdb__session_writing(const struct sdb_sql *sql)
 {
-    return SDB_TXN_WRITE | (sql->references || sql->serializable ? SDB_TXN_SERIALIZABLE : 0u);
+    return SDB_TXN_WRITE |
+           (sql->pragmas.references || sql->serializable ? SDB_TXN_SERIALIZABLE : 0u);
 }
 
 /* ---- a transaction of each database (txns.c) ---------------------------------------------- */

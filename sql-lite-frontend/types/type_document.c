@@ -90,7 +90,7 @@ static int compare_members(struct value a, struct value b)
 static sdb_status step_extreme_member(const struct call *call, void *state,
                                       const struct value *const *args, unsigned count)
 {
-    const int sign = strcmp(call->function->name, "max") == 0 ? 1 : -1;
+    const int sign = (int)call->function->extreme;
     struct value *best = state;
 
     (void)count;
@@ -150,13 +150,13 @@ static void watch_member(struct parse *p, struct expr **at)
         *at = sdb__expr_internal_call(p, &f, *at, (*at)->strict);
 }
 
-#define EXTREME(word)                                                                              \
+#define EXTREME(word, sign)                                                                        \
     {.name = (word), 1, 1, PURE, NULL, step_extreme_member, finish_extreme_member,                 \
-     sizeof(struct value), .row_order = ROW_ORDER_BREAKS_TIES}
+     sizeof(struct value), .row_order = ROW_ORDER_BREAKS_TIES, .extreme = (sign)}
 
 void sdb__type_as_member(struct parse *p, struct expr *x)
 {
-    static const struct function min = EXTREME("min"), max = EXTREME("max");
+    static const struct function min = EXTREME("min", -1), max = EXTREME("max", 1);
     bool is_written;
 
     if (expr_is_typed(x)) return;

@@ -269,7 +269,7 @@ static sdb_status run_sums(struct window_work *work, struct operands *o)
 static sdb_status compute_extremes(const struct window_work *work, struct frame_cursor *c)
 {
     const struct operands *o = work->context;
-    const uint64_t flip = strcmp(work->call->function->name, "max") == 0 ? UINT64_MAX : 0;
+    const uint64_t flip = work->call->function->extreme > 0 ? UINT64_MAX : 0;
     uint32_t *queue = o->queue + c->first, head = 0, tail = 0, from = 0, to = 0;
 
     while (sdb__frames_next(c))

@@ -83,7 +83,7 @@ static sdb_status add_extreme(struct bounded_frame *f, uint32_t position, int si
 static sdb_status move_extremes(struct bounded_frame *f, uint32_t from, uint32_t to,
                                 struct value *out)
 {
-    const int sign = strcmp(f->call.function->name, "max") == 0 ? 1 : -1;
+    const int sign = (int)f->call.function->extreme;
     struct extreme_queue *q = f->state;
 
     q->texts.allocator = f->call.arena->allocator;

@@ -60,7 +60,7 @@ static bool check_connection_call(void *context, struct expr *x)
     if (x->kind != EXPR_CALL || !x->name) return true;
     if (sdb__function_own(c->sql->schema->functions, x->name, expr_arg_count(x), false, &exists))
         sdb__matview_refuse(&c->p, "a function that this connection defines", x->name);
-    if (c->sql->exact_like && !x->is_standard && sdb__name_compare(x->name, "like") == 0)
+    if (c->sql->pragmas.exact_like && !x->is_standard && sdb__name_compare(x->name, "like") == 0)
         sdb__matview_refuse(&c->p, "LIKE under PRAGMA case_sensitive_like", "");
     /* This is not among the rules for a stored view, whose tables must stay writable. */
     if (sdb__name_compare(x->name, "time_bucket_gapfill") == 0 && !c->sql->loads_dump &&

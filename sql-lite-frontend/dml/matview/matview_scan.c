@@ -16,10 +16,9 @@
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/method/method.h"
 #include "sql-lite-frontend/plan/plan_from.h"
+#include "sql-lite-frontend/plan/cost.h"
 
 enum {
-    SEARCH_COST = 10,
-    ENTRY_COST = 3,
     SORT_COST = 3,
     ASSUMED_ENTRIES = 100,
     BOUND_SHARE = 8 /* an unknown bound leaves one in so many rows */
@@ -236,7 +235,7 @@ static sdb_status follow_key(const struct instance *instance, const struct metho
     if ((v->has_lower || v->has_upper || (key->index && v->fixed)) &&
         path->table_rows > ASSUMED_ENTRIES)
         TRY(count_range(instance, path, v));
-    v->cost = SEARCH_COST + v->rows * (key->index ? SEARCH_COST + ENTRY_COST : ENTRY_COST);
+    v->cost = SEEK_COST + v->rows * (VIEW_ENTRY_COST + (key->index ? FETCH_COST : 0));
     return SDB_OK;
 }
 

@@ -53,6 +53,21 @@ struct cells *sdb__cells_within(struct planner *planner, struct cells *outer)
     return cells;
 }
 
+static bool is_unobservable(void *context, struct expr *x)
+{
+    const struct function *f = x->kind == EXPR_CALL ? x->function : NULL;
+
+    (void)context;
+    return !x->select && !collation_is_own(x->collation) &&
+           (!f || (f->scalar && f->purity != IMPURE && !f->is_user_defined &&
+                   !sdb__function_is_method(f)));
+}
+
+bool sdb__expr_may_speculate(const struct expr *x)
+{
+    return sdb__expr_walk((struct expr *)x, is_unobservable, NULL);
+}
+
 enum { HASHED_FROM = 16 }; /* values behind IN */
 
 static struct code *new_code(struct planner *planner, unsigned count)

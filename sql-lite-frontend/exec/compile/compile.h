@@ -17,6 +17,12 @@ const struct binding *sdb__scope_find(struct planner *planner, const struct scop
 struct code **sdb__plan_codes(struct planner *planner, const struct items *list, unsigned extra,
                               const struct scope *scope);
 
+/*
+ * Whether `x` may also be computed for rows that the query would not compute it for, provided that
+ * its errors are ignored. The program cannot tell that this has happened.
+ */
+bool sdb__expr_may_speculate(const struct expr *x);
+
 /* When a node is run whose arguments are the same for all rows. */
 enum when { WHEN_EACH_ROW, WHEN_EACH_BATCH, WHEN_PLANNED /* at once, if they are constants */ };
 /* Gives a node its loop, and room for what it computes. */

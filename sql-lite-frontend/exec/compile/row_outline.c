@@ -11,7 +11,8 @@ static bool is_builtin(const struct expr *x, const char *name)
 {
     bool exists;
 
-    return x->kind == EXPR_CALL && x->list.count == 1 && strcmp(x->function->name, name) == 0 &&
+    return x->kind == EXPR_CALL && x->list.count == 1 && x->function &&
+           strcmp(x->function->name, name) == 0 &&
            x->function == sdb__function_find(NULL, name, 1, &exists);
 }
 
@@ -25,8 +26,7 @@ static bool is_null_literal(const struct expr *x)
     return x->kind == EXPR_VALUE && x->value.type == VALUE_NULL;
 }
 
-/* The operand of which `x` needs only the type, or NULL. */
-static const struct expr *typed_operand(const struct expr *x)
+const struct expr *sdb__typed_operand(const struct expr *x)
 {
     if (x->kind == EXPR_CALL)
         return is_builtin(x, "typeof") || (is_builtin(x, "count") && !x->distinct && !x->window)
@@ -63,7 +63,7 @@ static bool note_use(void *context, struct expr *x)
         return true;
     }
     is_size = asks_size(x);
-    operand = is_size ? x->list.first->expr : typed_operand(x);
+    operand = is_size ? x->list.first->expr : sdb__typed_operand(x);
     if (!is_stored_column(u, operand)) return true;
     if (is_size) u->sized |= outline_bit(operand->column);
     u->size_calls += is_size;
@@ -106,7 +106,7 @@ static bool has_type_test(const struct uses *u, const struct expr *x)
     if (!x) return false;
     if (x->kind == EXPR_BINARY && x->op == OP_AND)
         return has_type_test(u, x->left) || has_type_test(u, x->right);
-    return is_stored_column(u, typed_operand(x));
+    return is_stored_column(u, sdb__typed_operand(x));
 }
 
 /*
@@ -149,11 +149,15 @@ void sdb__outline_sources(struct planner *planner, const struct select *core)
 {
     for (const struct source *s = core->from.first; s; s = s->next) {
         struct uses u = {.core = core, .source = s};
+        const struct value_guard *guards = sdb__value_guards(planner->p, core, s);
+        const bool is_outlined = needs_only_outline(&u);
         struct outlined *entry =
-            needs_only_outline(&u) ? sdb__plan_alloc(planner, 1, sizeof *entry) : NULL;
+            is_outlined || guards ? sdb__plan_alloc(planner, 1, sizeof *entry) : NULL;
 
         if (!entry) continue;
-        *entry = (struct outlined){planner->outlined, s->number, u.sized & ~u.valued, u.valued};
+        if (!is_outlined) u.valued = UINT64_MAX;
+        *entry = (struct outlined){planner->outlined, s->number, u.sized & ~u.valued, u.valued,
+                                   guards};
         planner->outlined = entry;
     }
 }

@@ -12,6 +12,7 @@
 #ifndef SDB_SQL_PLAN_ROW_OUTLINE_H
 #define SDB_SQL_PLAN_ROW_OUTLINE_H
 
+#include "sql-lite-frontend/exec/compile/value_guards.h"
 #include "sql-lite-frontend/exec/op.h"
 
 /* A source of which some columns are needed only in outline, while its SELECT is being planned. */
@@ -20,6 +21,7 @@ struct outlined {
     int source;
     uint64_t sized;  /* a bit for each column of which only the length is needed */
     uint64_t valued; /* and for each whose value is */
+    const struct value_guard *guards; /* of columns whose values only some rows need */
 };
 
 enum { SIZED_COLUMNS_MAX = 64 };
@@ -29,6 +31,8 @@ static inline uint64_t outline_bit(int column)
     return column < SIZED_COLUMNS_MAX ? UINT64_C(1) << column : 0;
 }
 
+/* The operand of which `x` needs only the type, or NULL. */
+const struct expr *sdb__typed_operand(const struct expr *x);
 /* Adds the sources of `core` that qualify to planner->outlined. The caller restores that later. */
 void sdb__outline_sources(struct planner *planner, const struct select *core);
 /* The entry of a source, or NULL. */

@@ -18,6 +18,7 @@
 #include "sql-lite-frontend/files/import/file_stamp.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/types/nested_value.h"
+#include "sql-lite-frontend/plan/cost.h"
 
 /* The callback of sdb_import_on_notice. */
 struct notice_listener {
@@ -58,12 +59,10 @@ sdb_status sdb__file_cursor_next(struct file_cursor *cursor, struct method_batch
 
 sdb_status sdb__file_rows_plan(struct instance *instance, struct method_path *path)
 {
-    enum { OPENING_COST = 1000, ROW_COST = 4 };
-
     (void)instance;
     path->verdict = PATH_FOUND;
     path->rows = path->table_rows;
-    path->cost = OPENING_COST + ROW_COST * path->rows;
+    path->cost = FILE_OPEN_COST + FILE_ROW_COST * path->rows;
     return SDB_OK;
 }
 

@@ -8,9 +8,8 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/models/column/column_method.h"
+#include "sql-lite-frontend/plan/cost.h"
 
-#define OPEN_COST 100.0     /* of opening a scan, in rows that are read in sequence */
-#define PREDICATE_COST 0.1  /* of a row that a pushed-down predicate rejects */
 #define DEFAULT_EQUAL 0.1   /* selectivities without statistics */
 #define DEFAULT_RANGE 0.33
 
@@ -107,7 +106,7 @@ sdb_status sdb__column_plan(struct instance *instance, struct method_path *path)
     }
     path->verdict = PATH_FOUND;
     path->rows = fmax(scanned * share, 1);
-    path->cost = OPEN_COST + path->rows + (share < 1 ? scanned * PREDICATE_COST : 0);
+    path->cost = SEGMENT_SCAN_COST + path->rows + (share < 1 ? scanned * PREDICATE_COST : 0);
     path->description = description;
     if (path->order_count && path->orders[0].op == TERM_COLUMN && path->orders[0].column == ROWID)
         path->sorted = !path->orders[0].descending;

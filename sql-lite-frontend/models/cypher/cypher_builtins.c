@@ -7,6 +7,7 @@
  * reads in the caller's transaction. Only the table function may write, and not from stored SQL.
  */
 #include "sql-lite-frontend/exec/compile/compile.h"
+#include "sql-lite-frontend/expr/name_guard.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/models/cypher/cypher_source.h"
 #include "sql-lite-frontend/models/cypher/cypher_stmt.h"
@@ -214,6 +215,7 @@ const struct row_function *sdb__cypher_source(struct resolver *r, const struct s
     sdb_status status;
 
     if (!call) return NULL;
+    sdb__guard_late_tables(false);
     call->schema = calling_schema(r);
     f = &call->as.rows.base;
     for (const struct item *i = source->args.first; i; i = i->next, number++)
@@ -299,7 +301,7 @@ static const struct function *bind_scalar(struct resolver *r, const struct funct
 }
 
 static const struct function cypher_functions[] = {
-    {.name = "cypher", 1, ARG_COUNT, IMPURE, f_cypher},
+    {.name = "cypher", 1, ARG_COUNT, IMPURE, f_cypher, .needs = NEEDS_TABLES},
     {.name = NULL},
 };
 

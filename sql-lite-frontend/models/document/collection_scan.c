@@ -9,6 +9,7 @@
 #include "index/document/value/doc_extended.h"
 #include "index/document/value/doc_key.h"
 #include "sql-lite-frontend/models/document/collection_method.h"
+#include "sql-lite-frontend/plan/cost.h"
 
 enum { FIND_COLLECTION = COLLECTION_FILTER, FIND_FILTER = COLLECTION_COMMAND };
 enum { BATCH_BYTES = 1 << 20 }; /* a batch of large documents ends early */
@@ -133,7 +134,7 @@ static sdb_status estimate_literal(struct instance *instance, struct method_path
         path->cost = path->table_rows + 1;
     } else if (!access.text && !access.near) {
         path->rows = sdb__doc_estimate(&table->collection, access.ranges) + 1;
-        path->cost = 10 + 4 * path->rows;
+        path->cost = SEEK_COST + DOCUMENT_COST * path->rows;
     }
     return SDB_OK;
 }
@@ -185,7 +186,7 @@ sdb_status sdb__collection_plan(struct instance *instance, struct method_path *p
     path->description = !used ? "full scan" : path->rows == 1 ? "index _id_"
                                                               : "index chosen at run time";
     if (!used) path->rows = path->table_rows;
-    path->cost = used ? 10 + path->rows : path->rows + 1;
+    path->cost = used ? SEEK_COST + path->rows : path->rows + 1;
     if (used && !unknown && path->verdict == PATH_FOUND) plan_literal(instance, path);
     return SDB_OK;
 }

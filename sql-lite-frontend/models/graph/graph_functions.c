@@ -10,6 +10,7 @@
 #include "index/graph/algo/graph_algorithm.h"
 #include "sql-lite-frontend/models/graph/graph_methods.h"
 #include "sql-lite-frontend/parse/sql_text.h"
+#include "sql-lite-frontend/plan/cost.h"
 
 enum column_role {
     END_OF_COLUMNS,
@@ -85,7 +86,7 @@ static sdb_status open_function(struct instance *instance, bool is_new)
 /* A whole-graph algorithm is costly, so that the planner does not run it for each outer row. */
 static sdb_status plan_function(struct instance *instance, struct method_path *path)
 {
-    enum { SEARCH_ROWS = 1000, GRAPH_ROWS = 100000, ROW_COST = 100 };
+    enum { SEARCH_ROWS = 1000, GRAPH_ROWS = 100000 };
     const struct signature *signature = signature_of(instance);
     uint32_t given = 0, waiting = 0;
 
@@ -99,7 +100,7 @@ static sdb_status plan_function(struct instance *instance, struct method_path *p
     }
     path->verdict = waiting & ~given ? PATH_IMPOSSIBLE : PATH_FOUND;
     path->rows = signature->required ? SEARCH_ROWS : GRAPH_ROWS;
-    path->cost = path->rows * ROW_COST;
+    path->cost = path->rows * GRAPH_ROW_COST;
     return SDB_OK;
 }
 

@@ -8,6 +8,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/models/graph/graph_json.h"
 #include "sql-lite-frontend/models/graph/graph_methods.h"
+#include "sql-lite-frontend/plan/cost.h"
 
 struct shape {
     unsigned kinds; /* a bit for each enum graph_row_kind */
@@ -38,7 +39,7 @@ static enum graph_field field_of(const struct instance *instance, int column)
 
 sdb_status sdb__graph_rows_plan(struct instance *instance, struct method_path *path)
 {
-    enum { UNKNOWN_ROWS = 100000, DEGREE = 10, SEARCH_COST = 10 };
+    enum { UNKNOWN_ROWS = 100000, DEGREE = 10 };
     bool has[FIELD_COUNT] = {false}, is_waiting[FIELD_COUNT] = {false};
 
     for (unsigned i = 0; i < path->term_count; i++) {
@@ -66,7 +67,7 @@ sdb_status sdb__graph_rows_plan(struct instance *instance, struct method_path *p
                          ? path->table_rows : UNKNOWN_ROWS;
         if (has[FIELD_KIND] || has[FIELD_TYPE]) path->rows /= 2;
     }
-    path->cost = SEARCH_COST + path->rows;
+    path->cost = SEEK_COST + path->rows;
     return SDB_OK;
 }
 

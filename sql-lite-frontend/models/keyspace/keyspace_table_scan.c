@@ -12,6 +12,7 @@
 #include "sql-lite-frontend/exec/use_guard.h"
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/models/keyspace/keyspace_table.h"
+#include "sql-lite-frontend/plan/cost.h"
 
 /* A batch ends after this many bytes, which bounds the memory for large values. */
 enum { ENTRY_BATCH_BYTES = 1 << 20 };
@@ -54,7 +55,7 @@ static sdb_status plan_keyspace_argument(const struct instance *instance, struct
 sdb_status sdb__keyspace_table_plan(struct instance *instance, struct method_path *path)
 {
     /* Plans are cached, and the keyspace can grow without SQL, so it is assumed to be large. */
-    enum { ASSUMED_ROWS = 1000000, ROWS_PER_MATCH = 10, SEARCH_COST = 10 };
+    enum { ASSUMED_ROWS = 1000000, ROWS_PER_MATCH = 10 };
     const struct keyspace_table *table = instance->self;
     const struct method_term *order = path->order_count ? path->orders : NULL;
     bool is_point = false;
@@ -74,7 +75,7 @@ sdb_status sdb__keyspace_table_plan(struct instance *instance, struct method_pat
     }
     path->sorted = order && order->op == TERM_COLUMN && order->column == ENTRY_KEY &&
                    order->collation == ORDERED_BYTES;
-    path->cost = SEARCH_COST + path->rows;
+    path->cost = SEEK_COST + path->rows;
     return SDB_OK;
 }
 

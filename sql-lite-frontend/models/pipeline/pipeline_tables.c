@@ -247,7 +247,7 @@ static void close_aggregate(void *self)
 }
 
 const struct method sdb__doc_aggregate_method = {
-    .name = "doc_aggregate", .is_eponymous = true, .is_eponymous_only = true,
+    .name = "doc_aggregate", .is_eponymous = true, .is_eponymous_only = true, .prepares_sql = true,
     .open = open_aggregate, .close = sdb__doc_close_function, .plan = plan_function,
     .start = start_aggregate, .next = next_aggregated, .close_cursor = close_aggregate,
     .returns_documents = true};

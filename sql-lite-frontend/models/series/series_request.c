@@ -10,9 +10,9 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/models/series/series_table.h"
+#include "sql-lite-frontend/plan/cost.h"
 
 enum { ROWS_PER_CHUNK = 512, YEAR_DIGITS = 4 };
-#define START_COST 100.0
 
 static uint64_t count_keys(sdb_keyspace *keyspace, const struct store_key *prefix)
 {
@@ -91,7 +91,7 @@ sdb_status sdb__series_plan(struct instance *instance, struct method_path *path)
         }
     }
     path->rows = fmax(path->rows, 1);
-    path->cost = START_COST + path->rows;
+    path->cost = SEGMENT_SCAN_COST + path->rows;
     sdb__text_add(&text, has_tags ? "(tags" : "(all series");
     sdb__text_add(&text, has_time ? ", time range" : "");
     sdb__text_add(&text, hint);

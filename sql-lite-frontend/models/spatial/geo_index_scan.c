@@ -18,6 +18,7 @@
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/models/geo/geo_sql.h"
 #include "sql-lite-frontend/models/spatial/geo_index.h"
+#include "sql-lite-frontend/plan/cost.h"
 
 enum use { USE_BOXES, USE_ROUNDED_BOXES, USE_EQUALS, USE_GLOBE, USE_RADIUS, USE_NEAREST };
 
@@ -123,7 +124,7 @@ static const struct form *form_of(const struct method_term *term)
 /* A window is preferred to an order: with both, the few rows that it selects are sorted. */
 sdb_status sdb__geo_index_plan(struct instance *instance, struct method_path *path)
 {
-    enum { SEARCH_COST = 40, WINDOW_SELECTIVITY = 1000, MEASURE_COST = 20 };
+    enum { WINDOW_SELECTIVITY = 1000 };
     const struct form *form;
 
     (void)instance;
@@ -135,7 +136,7 @@ sdb_status sdb__geo_index_plan(struct instance *instance, struct method_path *pa
         path->data = form;
         path->description = form->function;
         path->rows = 1 + path->table_rows / WINDOW_SELECTIVITY;
-        path->cost = SEARCH_COST + path->rows;
+        path->cost = NEAR_SEARCH_COST + path->rows;
         return SDB_OK;
     }
     form = path->order_count ? form_of(&path->orders[0]) : NULL;
@@ -146,7 +147,7 @@ sdb_status sdb__geo_index_plan(struct instance *instance, struct method_path *pa
     path->data = form;
     path->description = "nearest first";
     path->rows = path->table_rows;
-    path->cost = SEARCH_COST + MEASURE_COST * path->rows;
+    path->cost = NEAR_SEARCH_COST + DISTANCE_COST * path->rows;
     return SDB_OK;
 }
 

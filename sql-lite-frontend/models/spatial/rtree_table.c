@@ -267,7 +267,8 @@ static sdb_status rtreecheck(const struct call *call, const struct value *const 
 }
 
 static const struct function spatial_functions[] = {
-    {.name = "rtreecheck", .least = 1, .most = 2, .purity = IMPURE, .scalar = rtreecheck},
+    {.name = "rtreecheck", .least = 1, .most = 2, .purity = IMPURE, .scalar = rtreecheck,
+     .needs = NEEDS_TABLES},
     {.name = NULL}};
 
 #define RTREE_TABLE_CALLBACKS                                                                      \

@@ -13,6 +13,7 @@
 #include "engine/value/record.h"
 #include "index/geo/spatial/rtree_region.h"
 #include "sql-lite-frontend/models/spatial/rtree_table.h"
+#include "sql-lite-frontend/plan/cost.h"
 
 enum table_path { PATH_BY_ID, PATH_BY_BOX, PATH_ALL_ROWS };
 
@@ -63,7 +64,7 @@ static sdb_status choose(struct method_path *path, enum table_path choice, doubl
 
 sdb_status sdb__rtree_table_plan(struct instance *instance, struct method_path *path)
 {
-    enum { LOOKUP_COST = 10, SEARCH_COST = 30, SELECTIVITY = 4 };
+    enum { SELECTIVITY = 4 };
     const struct rtree_table *table = instance->self;
     double rows = path->table_rows;
     bool has_bound = false;
@@ -83,18 +84,18 @@ sdb_status sdb__rtree_table_plan(struct instance *instance, struct method_path *
 
         if (!term->usable || term->op != TERM_EQ || !is_id(term->column)) continue;
         term->used = term->exact = true;
-        return choose(path, PATH_BY_ID, 1, LOOKUP_COST);
+        return choose(path, PATH_BY_ID, 1, SEEK_COST);
     }
     for (unsigned i = 0; i < path->term_count; i++) {
         if (!is_bound(table, &path->terms[i])) continue;
         path->terms[i].used = path->terms[i].exact = has_bound = true;
         rows /= SELECTIVITY;
     }
-    if (has_bound) return choose(path, PATH_BY_BOX, rows + 1, SEARCH_COST + rows / 2);
+    if (has_bound) return choose(path, PATH_BY_BOX, rows + 1, RTREE_SEARCH_COST + rows / 2);
     if (path->order_count && path->orders[0].op == TERM_COLUMN && is_id(path->orders[0].column) &&
         !path->orders[0].descending)
         path->sorted = 1;
-    return choose(path, PATH_ALL_ROWS, rows, LOOKUP_COST + rows);
+    return choose(path, PATH_ALL_ROWS, rows, SEEK_COST + rows);
 }
 
 /* ---- comparisons -------------------------------------------------------------------------- */

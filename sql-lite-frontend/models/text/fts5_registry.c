@@ -183,7 +183,7 @@ static sdb_status hand_out_api(const struct call *call, const struct value *cons
 }
 
 const struct function sdb__fts5_functions[] = {
-    {.name = "fts5", 1, 1, IMPURE, hand_out_api},
+    {.name = "fts5", 1, 1, IMPURE, hand_out_api, .needs = NEEDS_CONNECTION},
     {.name = "fts5_insttoken", 1, 1, PURE, sdb__fts5_insttoken},
     {.name = "fts5_locale", 2, 2, PURE, sdb__fts5_locale},
     {0},

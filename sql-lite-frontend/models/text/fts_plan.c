@@ -7,12 +7,11 @@
  */
 #include "engine/base/status.h"
 #include "sql-lite-frontend/models/text/fts_query.h"
+#include "sql-lite-frontend/plan/cost.h"
 
 /* Guesses: no query is known while planning. */
 #define MATCH_FRACTION 0.05
 #define MATCH_ROWS_MAX 200.0
-#define QUERY_COST 40.0  /* parsing a query, and looking up its terms */
-#define SEARCH_COST 10.0 /* one row by rowid */
 
 static enum fts_role pattern_role(const struct fts_table *table, const struct method_term *term)
 {
@@ -122,7 +121,7 @@ static void estimate(struct method_path *path, const struct summary *summary)
     if (has_query && path->rows > MATCH_ROWS_MAX) path->rows = MATCH_ROWS_MAX;
     for (unsigned i = 0; i < summary->bounds && i < 2; i++) path->rows /= 4;
     if (summary->has_rowid || path->rows < 1) path->rows = 1;
-    path->cost = SEARCH_COST + path->rows + (has_query ? QUERY_COST : 0);
+    path->cost = SEEK_COST + path->rows + (has_query ? TEXT_QUERY_COST : 0);
 }
 
 static const char *describe(const struct summary *summary, const struct fts_plan *plan)

@@ -23,6 +23,7 @@
 #include "sql-lite-frontend/method/method_args.h"
 #include "sql-lite-frontend/models/text/fts3.h"
 #include "sql-lite-frontend/models/text/fts5_segment.h"
+#include "sql-lite-frontend/plan/cost.h"
 
 enum view_kind { VIEW_ROW, VIEW_COL, VIEW_INSTANCE, VIEW_AUX, VIEW_DOCUMENTS, VIEW_SIZES,
                  VIEW_BLOCKS, VIEW_CONFIG };
@@ -184,7 +185,7 @@ static sdb_status plan_view(struct instance *instance, struct method_path *path)
     if (path->order_count && path->orders->op == TERM_COLUMN && !path->orders->descending &&
         is_on_term(view, path->orders))
         path->sorted = 1;
-    path->cost = 10 + path->rows;
+    path->cost = SEEK_COST + path->rows;
     return SDB_OK;
 }
 

@@ -8,6 +8,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/models/vector/vector_model.h"
+#include "sql-lite-frontend/plan/cost.h"
 
 /* ---- searches ----------------------------------------------------------------------------- */
 
@@ -73,7 +74,6 @@ void sdb__nearest_done(struct nearest_rows *rows)
  */
 sdb_status sdb__vector_index_plan(struct instance *instance, struct method_path *path)
 {
-    enum { SEARCH_COST = 40, MEASURE_COST = 20 };
     const struct vector_index *index = instance->self;
     struct method_term *order = path->order_count ? path->orders : NULL;
     const struct distance_function *f;
@@ -93,7 +93,7 @@ sdb_status sdb__vector_index_plan(struct instance *instance, struct method_path 
     path->data = f;
     path->description = f->name;
     path->rows = path->table_rows;
-    path->cost = SEARCH_COST + MEASURE_COST * path->rows;
+    path->cost = NEAR_SEARCH_COST + DISTANCE_COST * path->rows;
     return SDB_OK;
 }
 

@@ -10,8 +10,6 @@
  *   columns are asked for, which must be those of some row, it is read last.
  * Not here: min and max in one query, or beside other functions.
  */
-#include <string.h>
-
 #include "engine/base/status.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/plan/plan_from.h"
@@ -33,8 +31,7 @@ static bool note(void *context, struct expr *x)
     e->others = e->others || x->select;
     if (x->kind != EXPR_CALL || x->owner != e->core) return true;
     e->others = e->others || x->window || x->filter || x->list.count != 1 ||
-                (e->call && !sdb__expr_same(e->call, x)) ||
-                (strcmp(x->function->name, "min") != 0 && strcmp(x->function->name, "max") != 0);
+                (e->call && !sdb__expr_same(e->call, x)) || !x->function->extreme;
     e->call = x;
     e->calls++;
     return !e->others;
@@ -98,7 +95,7 @@ bool sdb__plan_ends(struct planner *planner, const struct select *core, struct s
     if (core->having) (void)sdb__expr_walk(core->having, note, &e);
     x = e.call && !e.others ? e.call->list.first->expr : NULL;
     if (!x || !may_be_ordered(&argument, x)) return false;
-    smallest = strcmp(e.call->function->name, "min") == 0;
+    smallest = e.call->function->extreme < 0;
     *out = *core;
     out->aggregates = out->distinct = false;
     out->finds_extreme = true;

@@ -125,7 +125,7 @@ static bool may_need_retry(const struct engine_choice *c, const struct expr *who
 /* Whether the SELECT runs before its statement has returned, written or created anything. */
 static bool may_retry(const struct engine_choice *c, const struct expr *whole)
 {
-    return reads_before_writes(c->planner) && !c->cells && !c->planner->cannot_retry &&
+    return reads_before_writes(c->planner) && !c->cells && !c->planner->retry.is_impossible &&
            sdb__expr_is_steady(whole, true);
 }
 
@@ -138,7 +138,7 @@ static const char *obstacle_in_statement(struct engine_choice *c)
     const struct expr whole = {.kind = EXPR_EXISTS, .select = &alone};
 
     alone.before = NULL;
-    if (planner->avoids_vectors) return "the vectorized plan has failed";
+    if (planner->retry.is_second_plan) return "the vectorized plan has failed";
     if (core->from.count > SOURCES_MOST) return "a join of more than 64 tables";
     if (planner->live || planner->firing)
         c->repeats = "a trigger or a correlated write";
@@ -224,7 +224,7 @@ static bool is_searched_by(const struct engine_choice *c, unsigned i, const stru
     if (sdb__expr_needs_method(t->expr, s)) return true;
     if (!path->method || !sdb__method_uses_term(path->method, t)) return false;
     /* A program's module may be unable to list its rows. */
-    return !is_join_equality(t) || sdb__virtual_takes_lists(s->table);
+    return !is_join_equality(t) || sdb__virtual_is_user_defined(s->table);
 }
 
 static void find_searches(struct engine_choice *c, unsigned i)
@@ -504,7 +504,7 @@ static bool choose_kept_rows(struct engine_choice *c)
 
     if (runs_often && !planner->firing && has_large_groups(c) && has_room(c) &&
         sdb__expr_is_steady(&whole, true) && sdb__select_may_nest(c->core))
-        planner->computes_ahead |= sdb__vector_group_once(planner, c->core, c->cells);
+        planner->retry.computes_ahead |= sdb__vector_group_once(planner, c->core, c->cells);
     return explain_rows(c, c->repeats);
 }
 
@@ -530,7 +530,7 @@ static bool choose_by_cost(struct engine_choice *c)
     else if (may_nest)
         plan_mixed(c, &other);
     /* The new plan may compute a value for a row that row operators would not reach. */
-    c->planner->computes_ahead |= !c->keeps_plan && (other.count || whole.cost <= other.cost);
+    c->planner->retry.computes_ahead |= !c->keeps_plan && (other.count || whole.cost <= other.cost);
     if (whole.cost <= other.cost) {
         nest_parts(c, &whole, ENGINE_ROWS);
         return true;

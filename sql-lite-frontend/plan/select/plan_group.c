@@ -223,8 +223,7 @@ static bool compile_calls(struct groups *g)
             .function = x->function, .arg_count = expr_arg_count(x), .distinct = x->distinct};
         a->args = sdb__plan_codes(planner, &x->list, 0, g->scope);
         if (!a->args) return false;
-        if (x->sorted && strcmp(x->function->name, "min") != 0 && /* which need none */
-            strcmp(x->function->name, "max") != 0 && !order_call(g, x, a))
+        if (x->sorted && !x->function->extreme && !order_call(g, x, a))
             return false;
         if (x->list.first)
             a->collation = (uint8_t)sdb__expr_collation(aggregate_compared_arg(x), &written);
@@ -295,8 +294,9 @@ static struct op *plan_row_groups(struct planner *planner, struct op *child, str
     bool saves_memory = !sdb__run_has_file(planner->run);
 
     for (unsigned i = 0; i < by.count; i++) saves_memory &= !by.aggregates[i].order_count;
-    by.holds_all = saves_memory && (planner->avoids_vectors || session_is_0_3(planner->run->sql));
-    planner->holds_rows |= saves_memory && !by.holds_all;
+    by.holds_all = saves_memory &&
+                   (planner->retry.is_second_plan || session_is_0_3(planner->run->sql));
+    planner->retry.holds_rows |= saves_memory && !by.holds_all;
     return by.holds_all ? sdb__op_stream_group(planner, child, &by)
                         : plan_sorted_groups(planner, child, by);
 }

@@ -125,7 +125,7 @@ bool sdb__source_wants_term(const struct source *source, const struct expr *x)
 {
     /* A program's module may need a term on any column. */
     return source->table &&
-           (sdb__virtual_takes_lists(source->table) || sdb__expr_needs_method(x, source));
+           (sdb__virtual_is_user_defined(source->table) || sdb__expr_needs_method(x, source));
 }
 
 bool sdb__part_takes(const struct join_part *part, const struct expr *x)

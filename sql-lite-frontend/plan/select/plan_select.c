@@ -12,6 +12,7 @@
 #include "sql-lite-frontend/plan/select/vector_planner.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/exec/compile/row_outline.h"
+#include "sql-lite-frontend/plan/unread_values.h"
 #include "sql-lite-frontend/plan/select/window.h"
 #include "sql-lite-frontend/plan/select/plan_asof.h"
 #include "sql-lite-frontend/plan/select/plan_group.h"
@@ -343,7 +344,7 @@ static struct op *plan_merged(struct planner *planner, struct select *last, stru
 static struct op *plan_chain(struct planner *planner, struct select *last, struct cells *cells,
                              struct firsts firsts)
 {
-    const bool cannot_retry = planner->cannot_retry;
+    const bool cannot_retry = planner->retry.is_impossible;
     struct op *left = NULL, *right;
     bool ordered = false;
 
@@ -359,9 +360,9 @@ static struct op *plan_chain(struct planner *planner, struct select *last, struc
         return ordered ? sdb__plan_first_rows(planner, all, &bounds, cells) : all;
     }
     if (last->before && !(left = plan_chain(planner, last->before, cells, firsts))) return NULL;
-    planner->cannot_retry |= left != NULL;
+    planner->retry.is_impossible |= left != NULL;
     right = plan_side(planner, last, cells, &firsts, NULL);
-    planner->cannot_retry = cannot_retry;
+    planner->retry.is_impossible = cannot_retry;
     return left ? sdb__op_compound(planner, left, right, (enum compound)last->compound,
                                    collations_of(planner, last, false))
                 : right;
@@ -390,6 +391,7 @@ struct op *sdb__plan_select(struct planner *planner, struct select *select, stru
         with->around = cells;
         if (with->reaches) with->shared = NULL; /* that was made for others */
     }
+    if (select->with) sdb__note_unread_cte_columns(planner->p, select);
     if (select->before && select->order.count && !(orders = sdb__plan_orders(planner, select)))
         return NULL;
     if (orders && select->limit && sdb__limit_is_fixed(select->limit) &&

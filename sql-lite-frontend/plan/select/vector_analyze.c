@@ -239,8 +239,8 @@ struct typed_query *sdb__vector_analyze(struct planner *planner, struct select *
         (void)sdb__choose_engines(planner, core, cells, obstacle);
         return NULL;
     }
-    planner->holds_rows = true;
-    planner->computes_ahead |= has_rejecting_subquery(core);
+    planner->retry.holds_rows = true;
+    planner->retry.computes_ahead |= has_rejecting_subquery(core);
     q->core->before = before;
     *out_copy = q->core;
     return q;

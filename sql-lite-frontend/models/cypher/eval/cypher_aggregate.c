@@ -289,7 +289,6 @@ static sdb_status percentile_finish(FINISH)
     return SDB_OK;
 }
 
-/* The operator treats functions named "min" and "max" specially, so none has those names. */
 #define AGGREGATE(kind, type) \
     .name = #kind, .step = kind##_step, .finish = kind##_finish, .state = sizeof(type)
 
