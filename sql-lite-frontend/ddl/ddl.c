@@ -559,11 +559,11 @@ static sdb_status drop_table(struct sdb_stmt *stmt, const struct definition *d, 
     TRY(refuse_referenced(stmt, table));
     database = table->database;
     if (table_is_virtual(table)) return sdb__method_drop(stmt, table);
+    TRY(counted_emptying(&stmt->run, table)); /* first, since its triggers may use the sequence */
     if (table->autoincrement)
         TRY(sdb__ddl_forget(stmt->sql, database, "sqlite_sequence", "name", table->name));
     TRY(sdb__ddl_forget(stmt->sql, database, "sqlite_stat1", "tbl", table->name));
     table = sdb__schema_table(stmt->sql->schema, database, d->name);
-    TRY(counted_emptying(&stmt->run, table));
     for (const struct index *i = table->indexes; i; i = i->next)
         TRY(sdb__ddl_drop_entry(stmt, database, i->id, i->keyspace));
     for (const struct trigger *t = table->triggers; t; t = t->next)

@@ -52,7 +52,8 @@ static unsigned translate_like(struct translator *t, const struct expr *x,
     if (word && !t->z->sql->pragmas.exact_like && (has_letter || !is_ascii)) {
         word->replacement = "ILIKE";
         sdb__translate_differs(t, x, is_ascii ? SEVERITY_NOTE : SEVERITY_CHANGE,
-                               "LIKE becomes ILIKE, which also ignores case outside ASCII");
+                               "LIKE becomes ILIKE, which also ignores case outside ASCII, and "
+                               "searches no index");
     }
     return x->is_standard ? KIND_TYPED : KIND_BOOLEAN;
 }

@@ -150,6 +150,7 @@ static sdb_status fill_view(sdb_stmt *stmt, sdb_stmt *host, const struct table *
     TRY(sdb__matview_query(&host->arena, host->run.schema, view,
                            stmt ? session_guard(host->sql) : NULL, host->planner.next_source,
                            &query));
+    if (stmt && query.advice) sdb__session_calls.warn(stmt->sql, query.advice);
     TRY(claim_sources(host, &query));
     TRY(sdb__matview_writer_begin(store, table_txn(&host->run, view), view->keyspace));
     if (!given) {

@@ -281,16 +281,31 @@ static bool follows_no_table(const struct from *f)
     return true;
 }
 
+/* Whether a hash join with the sources so far would have a key that path `c` lacks. */
+static bool lacks_equation(const struct from *f, unsigned i, const struct choice *c)
+{
+    struct expr *mine;
+
+    for (const struct term *t = f->terms; t < terms_end(f); t++) {
+        bool is_used = c->method && sdb__method_uses_term(c->method, t);
+
+        for (unsigned k = 0; k < c->equal_count; k++) is_used |= c->equal_by[k] == t;
+        if (!is_used && t->needs & f->placed && sdb__from_finds(f, t, i, &mine)) return true;
+    }
+    return false;
+}
+
 /*
  * What reading rows through an index may cost at most for each row so far, if their number is a
  * guess: less than a scan. The values of a list share that, since each finds other rows.
  */
-static double max_guessed_cost(const struct from *f, const struct choice *c, double rows)
+static double max_guessed_cost(const struct from *f, unsigned i, const struct choice *c)
 {
+    const double rows = (double)f->sources[i]->table->rows;
     const double cost = fmax(rows, ROWS_LEAST) * (0.5 + 0.4 * fmin(c->visited / fmax(rows, 1), 1));
 
     if (!c->equal_count || !f->placed) return cost;
-    if (follows_no_table(f)) return cost / fmax(f->rows, 1);
+    if (follows_no_table(f) && !lacks_equation(f, i, c)) return cost / fmax(f->rows, 1);
     return f->rows <= 2 ? cost : INFINITY;
 }
 
@@ -342,7 +357,7 @@ static void estimate_path(const struct from *f, unsigned i, double rows, double 
         !f->placed)
         c->rows /= OPTIMISM;
     if (is_range && c->index && beats_scan(f, c, looks))
-        fetching = fmin(fetching, max_guessed_cost(f, c, (double)f->sources[i]->table->rows));
+        fetching = fmin(fetching, max_guessed_cost(f, i, c));
     c->cost += SEEK_COST * (keys + 2 * skips) + fetching;
     if (c->converts) c->cost += keys * sdb__spelled_cost(f, i, c, rows);
     if (c->one && f->placed && f->rows > FEW) c->cost = c->cost * sdb__from_new(f, i) + 1;
@@ -576,12 +591,22 @@ static bool follows_only_tables(const struct from *f)
     return true;
 }
 
+/* Whether a path is the same for all rows of earlier sources, and for all outer rows. */
+static bool is_fixed_path(const struct from *f, unsigned i, const struct choice *c)
+{
+    for (const struct term *t = f->terms; c->method && t < terms_end(f); t++)
+        if ((t->outside || t->needs & f->placed) && sdb__method_uses_term(c->method, t))
+            return false;
+    return !c->lists && !c->one && !c->lower && !c->upper && !c->pattern && !is_search(f, i, c);
+}
+
 /* Whether a range index of the kept rows would find fewer of them than the best path so far. */
 static bool has_better_search(const struct from *f, unsigned i, const struct choice *best)
 {
     struct join_search search;
 
-    if (best->converts && !best->is_converted_equal) return sdb__from_search(f, i, &search);
+    if ((best->converts && !best->is_converted_equal) || is_fixed_path(f, i, best))
+        return sdb__from_search(f, i, &search);
     if (best->by_key && !is_filtered_scan(f, i, best) &&
         (best->method || best->equal_count || !best->lower == !best->upper))
         return false;
@@ -609,10 +634,13 @@ static void consider_hash(const struct from *f, unsigned i, double rows, struct 
     if (!f->placed && !f->sources[i]->table && !sdb__from_is_independent(f, i)) return;
     uses = count_uses(f, i);
     /* If the number of uses is a guess, repeated scans could cost without bound. */
-    if (is_filtered_scan(f, i, best) && (f->placed ? !follows_only_tables(f) : uses > 1))
+    if ((is_filtered_scan(f, i, best) ||
+         (best->method && best->rows > 1 && lacks_equation(f, i, best))) &&
+        (f->placed ? !follows_only_tables(f) : uses > 1))
         uses = fmax(uses, 4 * SCAN_SHARE);
+    if (is_filtered_scan(f, i, best) && best->by_key) hash.rows = fmin(rows, best->rows);
     hash.cost = cost_of_keeping(f, i, &asking) / uses;
-    hash.cost += (found ? HASH_COST : SEEK_COST) + asking + rows * GIVE_COST;
+    hash.cost += (found ? HASH_COST : SEEK_COST) + asking + hash.rows * GIVE_COST;
     if (hash.cost < best->cost) *best = hash;
 }
 

@@ -61,7 +61,8 @@ static void resolve_view(struct resolver *r, struct source *source, const struct
                              .views = &(struct open_view){r->views, view}, .unseen = r->unseen,
                              .guard = MUTANT(view_read_unasked) ? NULL : r->guard,
                              .within = view->name, .watch = r->watch ? &within : NULL,
-                             .is_materialized = r->is_materialized};
+                             .is_materialized = r->is_materialized,
+                             .is_maintained = r->is_maintained};
     const struct item *name = view->names.first;
     size_t size;
 

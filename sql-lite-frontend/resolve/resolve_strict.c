@@ -41,9 +41,11 @@ struct strict sdb__resolve_column_type(const struct table *table, const struct c
 static struct typing typing_of(const struct resolver *r)
 {
     if (r->is_definition || r->has_digit_booleans)
-        return (struct typing){r->p, TYPING_DEFINITION, r->has_digit_booleans, false};
+        return (struct typing){r->p, TYPING_DEFINITION,
+                               .has_digit_booleans = r->has_digit_booleans};
     return (struct typing){r->p, resolver_is_stored(r) ? TYPING_STORED : TYPING_STATEMENT, false,
-                           !r->is_materialized && r->schema && session_is_0_3(r->schema->sql)};
+                           !r->is_materialized && r->schema && session_is_0_3(r->schema->sql),
+                           r->is_maintained};
 }
 
 bool sdb__select_is_returned(const struct parse *p, const struct select *core)
@@ -176,10 +178,13 @@ static void apply_type_rules(struct resolver *r, struct typing t, struct expr *x
 static APART void apply_standard_rules(struct resolver *r, struct expr *x)
 {
     const struct typing t = {r->p, .origin = resolver_is_stored(r) ? TYPING_STORED
-                                                                   : TYPING_STATEMENT};
+                                                                   : TYPING_STATEMENT,
+                             .is_maintained = r->is_maintained};
+    struct typing of_operands = t;
     const struct expr written = *x;
 
-    sdb__standard_operands(&(struct typing){t.p, t.origin, .is_0_3 = typing_of(r).is_0_3}, x);
+    of_operands.is_0_3 = typing_of(r).is_0_3;
+    sdb__standard_operands(&of_operands, x);
     apply_type_rules(r, t, x);
     sdb__standard_result(&t, x, &written);
     if (r->p->status == SDB_INVALID && written.window && written.list.first) {

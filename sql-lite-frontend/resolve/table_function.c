@@ -37,6 +37,12 @@ static uint8_t column_affinity(const struct resolver *r, const struct row_functi
     return !r->is_materialized && session_is_0_3(r->schema->sql) ? AFFINITY_NONE : AFFINITY_BLOB;
 }
 
+/* json_each() returns its arguments as text. As in SQLite, they equal the numbers that it got. */
+static uint8_t argument_affinity(const struct resolver *r, const struct row_function *f)
+{
+    return column_affinity(r, f) == AFFINITY_BLOB ? AFFINITY_NUMERIC : AFFINITY_NONE;
+}
+
 void sdb__resolve_call_source(struct resolver *r, struct source *source)
 {
     const struct row_function *f = source->schema ? NULL : sdb__own_source(r, source);
@@ -69,7 +75,8 @@ void sdb__resolve_call_source(struct resolver *r, struct source *source)
     }
     for (unsigned i = 0; r->p->status == SDB_OK && arguments && i < f->most; i++)
         source->columns[source->column_count++] =
-            (struct fact){.name = arguments[i].name, .hidden = true, .is_argument = true};
+            (struct fact){.name = arguments[i].name, .hidden = true, .is_argument = true,
+                          .affinity = argument_affinity(r, f)};
 }
 
 static bool is_of_others(void *source, struct expr *x)

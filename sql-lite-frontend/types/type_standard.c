@@ -357,10 +357,12 @@ static sdb_status check_numeric_text(const struct call *call, const struct value
 static void check_integer_arguments(const struct typing *t, const struct expr *x)
 {
     static const struct function f = {.name = "NUMERIC_TEXT", 1, 1, PURE, check_numeric_text};
-    unsigned bits = t->origin == TYPING_STATEMENT ? x->function->integer_args : 0;
+    unsigned bits = x->function->integer_args;
 
     for (struct item *i = x->list.first; i && bits; i = i->next, bits >>= 1)
-        if (bits & 1 && certain_type(i->expr) == STRICT_TEXT)
+        if (bits & 1 && certain_type(i->expr) == STRICT_TEXT &&
+            typing_corrects(t, "a materialized view takes a text position that is no number for "
+                               "0; to match a pattern, use regexp_extract()"))
             i->expr = sdb__expr_internal_call(t->p, &f, i->expr, strict_of(STRICT_ANY));
 }
 

@@ -53,9 +53,9 @@ static void compare_as_number(const struct typing *t, bool orders, struct expr *
     const unsigned type = certain_type(other);
     unsigned spelled;
 
-    /* A stored query may belong to a materialized view, whose rows it must go on matching. */
-    if (t->origin == TYPING_STATEMENT && is_mixed_member(*at) &&
-        sdb__expr_is_plain_number(other)) {
+    if (is_mixed_member(*at) && sdb__expr_is_plain_number(other) &&
+        typing_corrects(t, "a materialized view takes a quoted number in a member of type ANY "
+                           "for text; cast the member to DOUBLE")) {
         sdb__operand_convert(p, at, strict_of(STRICT_REAL),
                              orders ? OPERAND_REFUSED : OPERAND_ACCEPTED);
         return;

@@ -23,7 +23,18 @@ struct typing {
     enum typing_origin origin;
     bool has_digit_booleans; /* only :: turns a BOOLEAN into the text true or false */
     bool is_0_3;             /* the connection asks for that release, and no result is stored */
+    bool is_maintained;      /* as in struct resolver */
 };
+
+/*
+ * Whether a rule applies that corrects a result of release 0.5.0. A maintained view must go on
+ * matching the rows that it has, so it is only noted there, as `advice`.
+ */
+static inline bool typing_corrects(const struct typing *t, const char *advice)
+{
+    if (t->is_maintained) t->p->typing_advice = advice;
+    return t->origin != TYPING_DEFINITION && !t->is_maintained;
+}
 
 /*
  * One more enum strict_flag, beside TIME_PADDED. A file may write a fraction in another way than

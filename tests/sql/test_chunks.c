@@ -186,6 +186,23 @@ START_TEST(a_query_reads_only_the_values_that_it_uses)
          "3", UINT64_C(6) * BODY_BYTES},
         {"SELECT count(*) FROM (SELECT body FROM m UNION SELECT 1)",
          "4", UINT64_C(3) * BODY_BYTES},
+        {"WITH c AS MATERIALIZED (FROM m), d AS MATERIALIZED (FROM c) SELECT sum(id), count(body)"
+         " FROM (FROM d) WHERE EXISTS (FROM c WHERE c.id = flag + 1)", "6|3", 0},
+        {"WITH c AS MATERIALIZED (FROM m) UPDATE m SET flag = 1 WHERE id IN (SELECT id FROM c"
+         " WHERE flag)", "", 0},
+        {"WITH c AS MATERIALIZED (FROM m WHERE id = 3) UPDATE m SET flag = 0 WHERE id IN (SELECT id"
+         " FROM c) RETURNING (SELECT substr(body, -1) FROM c)", "c", BODY_BYTES + 20000},
+        {"SELECT CASE WHEN flag THEN substr(body, -1) END FROM m", "NULL;b;NULL", BODY_BYTES},
+        {"SELECT max(CASE id WHEN 1 THEN 0 WHEN 2 THEN 1 ELSE instr(body, 'c') END) FROM m",
+         "1", BODY_BYTES},
+        {"SELECT iif(typeof(file) = 'blob', '?', file), coalesce(id, body) FROM m",
+         "?|1;?|2;?|3", 0},
+        {"SELECT iif(abs(-9223372036854775807 - flag), substr(body, -1), 0) FROM m WHERE NOT flag",
+         "a;c", UINT64_C(2) * BODY_BYTES},
+        {"SELECT iif(flag, substr(lag(body) OVER (ORDER BY id), -1), 0) FROM m",
+         "0;a;0", UINT64_C(3) * BODY_BYTES},
+        {"SELECT iif(flag = 0, substr(max(body), -1), 0) FROM m WHERE id < 3 GROUP BY flag < 0",
+         "0", UINT64_C(2) * BODY_BYTES},
         {"SELECT substr(body, -1) FROM m WHERE flag = 1", "b", BODY_BYTES},
         {"SELECT substr(body, -1) FROM m WHERE hex(file) <> '' AND flag", "b", BODY_BYTES + 60000}};
     uint64_t logged;

@@ -316,7 +316,7 @@ static sdb_status split_view(struct resolver *r, struct matview_query *out)
 
     *out = (struct matview_query){.store = r->next_source++};
     r->is_materialized = true;
-    r->builtins_only = is_maintained;
+    r->builtins_only = r->is_maintained = is_maintained;
     if (is_maintained) sdb__matview_check_syntax(r, d->select);
     TRY(r->p->status);
     resolve_definition(r, d->select);
@@ -326,6 +326,7 @@ static sdb_status split_view(struct resolver *r, struct matview_query *out)
                         d->select->column_count);
     if (is_maintained) sdb__matview_check_resolved(r, d->select);
     TRY(r->p->status);
+    out->advice = r->p->typing_advice;
     if (is_maintained) split_maintained(&s, r, d->select);
     else split_snapshot(&s, d->select);
     TRY(r->p->status);

@@ -27,6 +27,7 @@
 #include "sql-lite-frontend/batch/typed_query.h"
 #include "sql-lite-frontend/exec/spool.h"
 #include "sql-lite-frontend/plan/plan_method.h"
+#include "sql-lite-frontend/plan/plan_search.h"
 #include "sql-lite-frontend/plan/select/vector_planner.h"
 #include "sql-lite-frontend/resolve/method_resolve.h"
 #include "sql-lite-frontend/schema/table_method.h"
@@ -243,6 +244,36 @@ static void find_searches(struct engine_choice *c, unsigned i)
         if (f->last_right >= 0 && c->methods & source_bit(i))
             note_source(c, i, &c->excluded, "a search in a RIGHT or FULL JOIN");
     }
+}
+
+static bool is_inequality(const struct from *f, const struct term *t, unsigned i,
+                          const void *unused)
+{
+    (void)unused;
+    return !is_join_equality(t) && term_may_lead(f, t, i);
+}
+
+/*
+ * A pipeline has no range index on operands that may fail, nor for an inner join with a source that
+ * an outer join may fill with NULLs. It would try all pairs of rows.
+ */
+static bool only_rows_can_search(struct engine_choice *c, unsigned i)
+{
+    struct from *f = &c->from;
+    struct join_search search;
+    bool is_searched;
+
+    for (const struct term *t = f->terms; t < terms_end(f); t++)
+        if (t->needs & source_bit(i) && is_join_equality(t)) return false;
+    f->placed = c->all & ~source_bit(i);
+    is_searched = sdb__from_search(f, i, &search);
+    f->placed = 0;
+    for (unsigned k = 0; is_searched && !(f->sources[i]->join & JOIN_LEFT) && k < f->count; k++)
+        if ((f->sources[k]->join & JOIN_LEFT || (int)k < f->last_right) &&
+            search.bounds->needs & source_bit(k))
+            return true;
+    return is_searched &&
+           !sdb__find_join_search(f, i, ~source_bit(i), is_inequality, NULL, &search);
 }
 
 /* Whether a table can supply the first term of ORDER BY, so that LIMIT ends its row join early. */
@@ -519,8 +550,10 @@ static bool choose_by_cost(struct engine_choice *c)
     if (other.cost < 0) return explain_rows(c, "the arguments of a table are not constants");
     if (names_later_table(&c->from))
         return explain_rows(c, "an ON clause that names a later table");
-    for (unsigned i = 0; !c->keeps_plan && i < c->from.count; i++)
+    for (unsigned i = 0; !c->keeps_plan && i < c->from.count; i++) {
         if (c->from.sources[i]->table) find_searches(c, i);
+        if (only_rows_can_search(c, i)) forbid_whole(c, "a join that only rows can index");
+    }
     if (c->repeats && keeps_vector_source(c)) return choose_kept_rows(c);
     if (may_stop_early(c)) return explain_rows(c, "LIMIT can end the join early");
     plan_whole(c, may_nest, &whole);
@@ -541,6 +574,13 @@ static bool choose_by_cost(struct engine_choice *c)
     explain_mixed(c, other.parts->set);
     nest_parts(c, &other, ENGINE_VECTORS);
     return false;
+}
+
+static bool join_may_reject(const struct select *core)
+{
+    for (const struct source *s = core->from.first; s; s = s->next)
+        if (s->on && sdb__expr_may_reject(s->on)) return true;
+    return core->from.count > 1 && core->where && sdb__expr_may_reject(core->where);
 }
 
 bool sdb__choose_engines(struct planner *planner, struct select *core, struct cells *cells,
@@ -569,7 +609,8 @@ bool sdb__choose_engines(struct planner *planner, struct select *core, struct ce
     }
     for (unsigned i = 0; i < c->from.count; i++) classify_source(c, i);
     if (c->reason && c->keeps_plan) return explain_rows(c, c->reason);
-    if (!c->reason && !c->repeats && !c->methods && c->row_table_rows <= SMALL_ROW_TABLES)
+    if (!c->reason && !c->repeats && !c->methods && c->row_table_rows <= SMALL_ROW_TABLES &&
+        (c->keeps_plan || !join_may_reject(core)))
         return true;
     is_whole = choose_by_cost(c);
     planner->method_choices = answers; /* those were given for other joins */

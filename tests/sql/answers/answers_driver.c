@@ -8,6 +8,7 @@
  * allocation of that number fails. 0 sets no limit.
  */
 #include <inttypes.h>
+#include <sdb/function.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,7 +18,7 @@
 #include "sql-lite-frontend/exec/stmt_state.h"
 #include "tests/sql/standard/json_driver.h"
 
-enum { RESULT_ROWS_MAX = 40000, CALLS_PER_CLOCK_READ = 64 };
+enum { RESULT_ROWS_MAX = 40000, CALLS_PER_CLOCK_READ = 64, COLLATED_BYTES_MAX = 64 };
 
 struct driver {
     sdb_sql *sql;
@@ -102,6 +103,31 @@ static void run_statement(struct driver *d, char *line)
     if (fflush(stdout) != 0) driver_fail("output");
 }
 
+/* twice(x) and the collation `backwards` are a program's own, which plans must treat with care. */
+static sdb_status call_twice(sdb_call *call)
+{
+    if (sdb_arg_type(call, 0) != SDB_NULL) sdb_give_int(call, 2 * sdb_arg_int(call, 0));
+    return SDB_OK;
+}
+
+static sdb_status key_backwards(sdb_call *call)
+{
+    const sdb_slice text = sdb_arg_text(call, 0);
+    const size_t size = text.size < COLLATED_BYTES_MAX ? text.size : COLLATED_BYTES_MAX;
+    char key[COLLATED_BYTES_MAX];
+
+    for (size_t i = 0; i < size; i++) key[i] = ((const char *)text.data)[text.size - 1 - i];
+    sdb_give_blob(call, key, size);
+    return SDB_OK;
+}
+
+static void define_function(sdb_sql *sql, const char *name, sdb_call_fn each)
+{
+    const sdb_function function = {sizeof function, name, 1, SDB_FUNCTION_PURE, .each = each};
+
+    if (sdb_sql_define(sql, &function) != SDB_OK) driver_fail(name);
+}
+
 static void set_limits(struct driver *d, char *numbers)
 {
     d->max_rows = strtoull(numbers, &numbers, 10);
@@ -128,6 +154,8 @@ int main(int argc, char **argv)
     if (sdb_open(argv[1], &options, &db) != SDB_OK ||
         sdb_sql_open(db, &sql_options, &d.sql) != SDB_OK)
         driver_fail("open");
+    define_function(d.sql, "twice", call_twice);
+    define_function(d.sql, "collate backwards", key_backwards);
     sdb_sql_on_progress(d.sql, exceeds_limits, &d);
     while (getline(&line, &capacity, stdin) > 0) {
         line[strcspn(line, "\n")] = '\0';

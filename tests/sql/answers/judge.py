@@ -10,8 +10,8 @@ from template import render, simpler, statements_of
 SLOWER = 20
 # Below these, a plan is never called slow.
 SLOW_ROWS_MIN, SLOW_MS_MIN = 100_000, 100
-REFERENCE_ROWS_MAX, REFERENCE_MS_MAX = 1_000_000, 400
-FAILURES = ("wrong", "error")
+REFERENCE_ROWS_MAX, REFERENCE_MS_MAX, SUBJECT_MS_MAX = 1_000_000, 400, 2000
+FAILURES = ("wrong", "error", "index lost")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -33,6 +33,7 @@ class Outcome:
     visited: int = 0
     ms: float = 0
     allocations: int = 0
+    indexes: set | None = None
 
 
 def is_write(sql):
@@ -62,9 +63,10 @@ def run(db, sql, **limits):
     return outcome
 
 
-def hides_match(text, settings):
+def is_hidden_match(outcome, sql, settings):
     """MATCH on a view of an FTS5 table needs flattening, which an outer join can prevent."""
-    return "flattening" in settings.disabled or re.search("LEFT|RIGHT|FULL", render(text))
+    return "unable to use function MATCH" in outcome.message and (
+        "flattening" in settings.disabled or re.search("LEFT|RIGHT|FULL", sql))
 
 
 def difference(got, want):
@@ -102,11 +104,10 @@ class Judge:
         if want.status != "SDB_OK":
             return "skipped", want.message
         max_rows = max(SLOWER * want.visited, SLOW_ROWS_MIN)
-        max_ms = max(SLOWER * want.ms, SLOW_MS_MIN)
-        got = self.run_subject(text, settings, max_rows=max_rows, max_ms=int(min(2 * max_ms, 2000)))
+        got = self.run_subject(text, settings, max_rows=max_rows, max_ms=SUBJECT_MS_MAX)
         if got.status == "SDB_LIMIT" and settings.memory and "memory" in got.message:
             return "short of memory", got.message
-        if "unable to use function MATCH" in got.message and hides_match(text, settings):
+        if is_hidden_match(got, render(text), settings):
             return "skipped", got.message
         if got.status not in ("SDB_OK", "SDB_CANCELLED"):
             return "error", got.message
@@ -115,8 +116,11 @@ class Judge:
         if not settings.memory and not settings.disabled and "§" not in text:
             if got.visited > max_rows:
                 return "slow", f"visits over {max_rows} rows, and the plain plan {want.visited}"
-            if got.ms > max_ms:
-                return "costly", f"takes over {got.ms:.0f} ms, and the plain plan {want.ms:.0f} ms"
+            if got.ms > max(SLOWER * want.ms, SLOW_MS_MIN):
+                # Some sources cost more to read or write, whatever the plan.
+                plain = self.run_subject(text, Settings(disabled="all"), max_ms=SUBJECT_MS_MAX)
+                if plain.status == "SDB_OK" and got.ms > SLOWER * plain.ms:
+                    return "costly", f"takes {got.ms:.0f} ms, and the plain plan {plain.ms:.0f} ms"
         return "same" if got.status == "SDB_OK" else "skipped", ""
 
     def fail_allocations(self, text, settings, dice, count):
@@ -124,7 +128,7 @@ class Judge:
         want = self.run_reference(text)
         total = self.run_subject(text, settings).allocations
         for number in dice.sample(range(1, total + 1), min(count, total)):
-            got = self.run_subject(text, settings, failing_allocation=number, max_ms=2000)
+            got = self.run_subject(text, settings, failing_allocation=number, max_ms=SUBJECT_MS_MAX)
             if got.status == "SDB_OK" and got.rows != want.rows:
                 return "wrong", f"if allocation {number} fails: {difference(got, want)}"
             if got.status not in ("SDB_OK", "SDB_NOMEM", "SDB_LIMIT", "SDB_CANCELLED"):

@@ -11,6 +11,7 @@ import time
 from contextlib import ExitStack, closing
 
 from connection import Connection, Crash
+from conversion import check_conversion
 from judge import FAILURES, Judge, Settings, is_write
 from sources import Data
 from statements import Generator
@@ -74,6 +75,8 @@ def check_seed(seed, options):
                 subject.execute("COMMIT")
             judge = Judge(subject, reference, lambda: data.update(subject))
             check_statements(seed, options, judge, data, counts)
+            if data.dialect == "sqlite":
+                check_conversion(seed, options.statements // 6, subject, data, counts)
     except Crash as crash:
         print(f"error: seed {seed}: {crash}", flush=True)
         counts["error"] += 1

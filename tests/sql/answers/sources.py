@@ -14,7 +14,7 @@ SEARCHED = TABLES[:-2] + "kept grouped stored fts rtree documents keyspace".spli
 
 KEYS = ["f", "f DESC", "k, f", "x", "s", "s COLLATE NOCASE", "code", "t DESC", "tag, t", "k",
         "f, x"]
-EXPRESSION_AND_PARTIAL_KEYS = ["f + 1", "f) WHERE (k = 3", "s) WHERE (s IS NOT NULL"]
+EXPRESSION_AND_PARTIAL_KEYS = ["f + 1", "f / 2", "lower(s)", "f) WHERE (k = 3", "s) WHERE (s IS NOT NULL"]
 ROWS_PER_INSERT = 100
 
 
@@ -23,7 +23,7 @@ def value(column, n):
     if column == "t":
         return str(datetime.datetime(2024, 1, 1) + datetime.timedelta(minutes=90 * n))
     if column == "body":
-        return f"a{n % 40} b{n % 900}" + " long" * 1500 * (n % 700 == 33)
+        return f"a{n % 40} b{n % 900}" + " long" * 1500 * (n % 700 in (5, 33))
     return {"k": n % 7, "x": n / 2 - 3, "s": "wWé"[n % 3] + str(n // 3), "code": f"c{n:05}",
             "tag": f"t{n % 5}"}.get(column, n)
 

@@ -11,7 +11,10 @@ LONGER_THAN_A_KEY = "replace(hex(zeroblob(35000)), '0', 'w')"
 EXPRESSIONS = ["upper($.s)", "substr($.code, 3, 3)", "length($.s)", "$.s || $.tag", "abs($.x)",
                "replace($.code, '0', '')", "instr($.code, '1')", "round($.x)", "floor($.x)",
                "$.f % 7", "$.f * 2 - $.k", "nullif($.k, 3)", "strftime('%m-%d', $.t)",
-               "CASE WHEN $.k < 3 THEN $.s ELSE $.tag END"]
+               "CASE WHEN $.k < 3 THEN $.s ELSE $.tag END", "twice($.f)",
+               # Some bodies are stored in chunks, which are read only where a branch needs them.
+               "CASE $.k WHEN 1 THEN $.body WHEN 2 THEN upper($.body) ELSE $.s END",
+               "iif($.x > 9, 0, length($.body))", "coalesce($.s, $.body)", "typeof($.body)"]
 STANDARD_EXPRESSIONS = ["$.x::DECIMAL(9, 1) * 1.5", "date_trunc('day', $.t)", "hour($.t)",
                         "$.t + INTERVAL 1 MONTH", "$.t::DATE", "$.f // 3"]
 
@@ -59,7 +62,8 @@ class Generator:
             f"{x} IN ({listed}«, NULL¦»)", f"{x} NOT IN ({listed})", f"coalesce({x}, {y}) = {y}",
             f"{a}.k = {n % 5}", f"{a}.f + 1 = {n}", f"{a}.f = ANY(list_value({n}, 3, 3, 8))",
             f"{a}.s LIKE '{self.pick('w', 'W', '%')}{n}%'", f"{a}.s = 'w{n}' COLLATE NOCASE",
-            f"{a}.code GLOB 'c{n:04}*'", f"{a}.k < {a}.x",
+            f"{a}.code GLOB 'c{n:04}*'", f"{a}.k < {a}.x", f"{a}.f / 2 = {n}",
+            f"lower({a}.s) = 'w{n}'", f"{a}.code > 'c{n:05}' COLLATE backwards",
             f"{a}.{self.pick('s', 'code', 'code')} {self.pick(*'==<>')} {LONGER_THAN_A_KEY}",
             f"({a}.k, {a}.f) {self.pick('<', '>=')} ({n % 7}, {n})",
             f"{a}.{other_name} {self.pick('=', '<', '>=')} {other_type}",
@@ -80,7 +84,7 @@ class Generator:
                  else f"datetime({a}.t, '+3 hours')")
         link = self.pick(
             *[f"{a}.{x} = {b}.{y}"] * 12, f"{a}.id IS NOT DISTINCT FROM {b}.f",
-            f"{b}.f + 1 = {a}.id",
+            f"{b}.f + 1 = {a}.id", f"abs({b}.x) = {a}.id", f"lower({b}.s) = {a}.s",
             f"{b}.id IN ({a}.f, {a}.k)", f"({a}.id = {b}.f OR {a}.f = {b}.id)",
             f"{a}.s = {b}.s COLLATE NOCASE", f"{b}.id BETWEEN {a}.f AND {a}.f + 2",
             f"{b}.t BETWEEN {a}.t AND {later}", f"{a}.tag = {b}.tag AND {a}.t = {b}.t",
@@ -104,6 +108,10 @@ class Generator:
             f"{rows} WHERE {self.filter('q')} ORDER BY {order}{down} "
             f"LIMIT 9 OFFSET {self.pick(2, 200)}",
             f"{rows} ORDER BY l2_distance({VECTOR}, '[{self.number()}.25,0]', 1000) LIMIT 6",
+            f"{rows} WHERE id > {self.number()} ORDER BY l2_distance({VECTOR}, '[0,0]', 1000) "
+            "LIMIT 6",
+            rows.replace(" k,", f" {self.pick('count(*)', 'lead(k)', 'max(k)')} OVER "
+                         f"(ORDER BY id ROWS UNBOUNDED PRECEDING) AS k,") + " ORDER BY id LIMIT 30",
             rows.replace(" k,", f" row_number() OVER (PARTITION BY f ORDER BY id{down}) AS k,"),
             rows.replace(" k,", " coalesce(k, 3) AS k,")
                 .replace("SELECT", self.pick("SELECT", "SELECT DISTINCT")),
@@ -172,6 +180,19 @@ class Generator:
             "SELECT value, count(n) FROM generate_series(0, 9) LEFT JOIN w ON n = value GROUP BY 1",
             ", r(v) AS (SELECT 1 UNION SELECT CAST(n + 1 AS INT) FROM r JOIN w ON n = v) FROM r")
 
+    def shared_cte(self):
+        return (f"WITH w AS {self.pick('', '', 'MATERIALIZED ')}(FROM {self.source('b')}), "
+                f"v AS {self.pick('', 'MATERIALIZED ')}(FROM w) "
+                f"SELECT a.id, {self.expression('a')}, b.{self.pick('s', 'body', 'body IS NULL')} "
+                f"FROM w a JOIN {self.pick('w', 'v')} b ON a.f = b.id "
+                f"WHERE {self.filter('a')} AND {self.filter('b')}")
+
+    def ordered_compound(self):
+        left, right = self.pick(*LINKED_COLUMNS[:6]).split("=")
+        return (f"SELECT {left} FROM {self.table('a')} a{self.where('a')} "
+                f"{self.pick('EXCEPT', 'INTERSECT')} SELECT {right} FROM {self.table('z')} "
+                f"ORDER BY 1{self.pick('', ' DESC')} LIMIT {self.pick(1, 7, 300)}")
+
     def query(self):
         sources, aliases = self.joins()
 
@@ -207,6 +228,7 @@ class Generator:
             f"SELECT {column()}, {call} "
             f"OVER (PARTITION BY {column()} ORDER BY {column()}{frame}){rest}",
             *[self.analysis(f"SELECT {column()}, {column()}, {column('id f k x')}{rest}")] * 3,
+            self.pick(self.shared_cte, self.ordered_compound)(),
             f"SELECT {three}{rest} § {self.filter(self.pick(*aliases))}")
 
     def write(self):

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_answers.c: answers that must not depend on a plan, and plans that must not be quadratic. */
+#include <sdb/function.h>
 #include <sdb/hook.h>
 #include <stdio.h>
 
@@ -21,6 +22,18 @@ static uint64_t rows_visited(const char *query, int64_t answer)
     rows = stmt->run.rows_read + stmt->run.rows_tried;
     sdb_stmt_free(stmt);
     return rows;
+}
+
+struct warnings {
+    const char *text;
+    unsigned count; /* of those that contain it */
+};
+
+static void count_warning(void *context, const char *message)
+{
+    struct warnings *warnings = context;
+
+    warnings->count += strstr(message, warnings->text) != NULL;
 }
 
 /* ---- settings ----------------------------------------------------------------------------- */
@@ -109,6 +122,8 @@ START_TEST(the_standard_dialect_takes_no_value_for_another)
     GIVES("SELECT substr(note, at) FROM t", "12");
     BALKS("SELECT tags || note FROM t", "list_append");
     BALKS("SELECT [1, 2] || 3", "list_append");
+    BALKS("CREATE VIEW v AS SELECT substring(note FROM '[0-9]+') FROM t; FROM v", "be a number");
+    BALKS("CREATE VIEW w AS SELECT tags || note FROM t; FROM w", "list_append");
     GIVES("SELECT len(tags || tags), 'tags: ' || tags FROM t", "2|tags: [\"a\"]");
 }
 END_TEST
@@ -116,6 +131,7 @@ END_TEST
 START_TEST(files_are_sources_like_tables)
 {
     struct kv_folder folder;
+    struct warnings warnings = {"quoted number", 0};
     char text[700];
     FILE *file;
 
@@ -129,12 +145,16 @@ START_TEST(files_are_sources_like_tables)
     (void)snprintf(text, sizeof text, "DELETE FROM t USING '%s' a WHERE a.id = t.id AND box.n > 10;"
                    "FROM t ORDER BY id", kv_in(&folder, "a.jsonl"));
     GIVES(text, "1;2");
-    /* Release 0.5.0 stored the row with "6" in such a view, so a DELETE must find it there. */
     (void)snprintf(text, sizeof text, "CREATE TABLE a AS FROM '%s'", kv_in(&folder, "a.jsonl"));
     DO(text);
+    GIVES("CREATE VIEW v AS SELECT id FROM a WHERE box.n > 10; FROM v;"
+          "CREATE MATERIALIZED VIEW d REFRESH ON DEMAND AS FROM v; FROM d", "3;3");
+    /* Release 0.5.0 stored the row with "6" in such a view, so a DELETE must find it there. */
+    sdb_sql_on_warning(sql, count_warning, &warnings);
     GIVES("CREATE MATERIALIZED VIEW m AS SELECT id FROM a WHERE box.n > 10; FROM m ORDER BY id",
           "2;3");
     GIVES("DELETE FROM a WHERE id = 2; FROM m; PRAGMA integrity_check", "3;ok");
+    ck_assert_uint_eq(warnings.count, 1);
     kv_folder_remove(&folder);
 }
 END_TEST
@@ -186,6 +206,50 @@ START_TEST(json_keeps_the_digits_that_were_asked_for)
 }
 END_TEST
 
+START_TEST(json_each_compares_as_in_sqlite)
+{
+    DO("CREATE TABLE t(k INTEGER, s TEXT); INSERT INTO t VALUES (1, '1'), (2, '2')");
+    GIVES("SELECT count(*) FROM t, json_each('[1, \"2\"]') WHERE value = s", "1");
+    GIVES("SELECT count(*) FROM t, json_each(k) WHERE json = k + 0", "2");
+    GIVES("SELECT count(*) FROM t, json_each WHERE json = k AND json = +k", "2");
+}
+END_TEST
+
+static sdb_status count_row(sdb_call *call)
+{
+    int64_t *rows = sdb_call_state(call, sizeof *rows);
+
+    if (!rows) return SDB_NOMEM;
+    ++*rows;
+    return SDB_OK;
+}
+
+static sdb_status give_count(sdb_call *call)
+{
+    const int64_t *rows = sdb_call_state(call, 0);
+
+    sdb_give_int(call, rows ? *rows : 0);
+    return SDB_OK;
+}
+
+START_TEST(a_programs_own_max_sees_every_row)
+{
+    OK(sdb_sql_define(sql, &(sdb_function){sizeof(sdb_function), "max", 1, .step = count_row,
+                                           .finish = give_count}));
+    DO("CREATE TABLE t(id INTEGER PRIMARY KEY); INSERT INTO t VALUES (7), (8), (9)");
+    GIVES("SELECT max(id) FROM t", "3");
+}
+END_TEST
+
+START_TEST(a_dropped_table_leaves_no_sequence)
+{
+    DO("PRAGMA foreign_keys = ON;"
+       "CREATE TABLE t(id INTEGER PRIMARY KEY AUTOINCREMENT, up REFERENCES t ON DELETE CASCADE);"
+       "CREATE TRIGGER again AFTER DELETE ON t BEGIN INSERT INTO t(up) VALUES (NULL); END");
+    GIVES("DROP TABLE t; SELECT count(*) FROM sqlite_sequence", "0");
+}
+END_TEST
+
 START_TEST(an_index_causes_no_error_and_no_conversion)
 {
     DO("CREATE TABLE t(s TEXT PRIMARY KEY, u TEXT); CREATE INDEX by_u ON t(u); CREATE TABLE any(v);"
@@ -198,20 +262,15 @@ START_TEST(an_index_causes_no_error_and_no_conversion)
 }
 END_TEST
 
-static void count_warning(void *count, const char *message)
-{
-    *(int *)count += strstr(message, "place.spot") != NULL;
-}
-
 START_TEST(a_geography_column_warns_in_sqlites_dialect)
 {
-    int warnings = 0;
+    struct warnings warnings = {"place.spot", 0};
 
     sdb_sql_on_warning(sql, count_warning, &warnings);
     DO("CREATE TABLE place(spot geography); INSERT INTO place VALUES (ST_Point(100, 80)), (NULL)");
-    ck_assert_int_eq(warnings, 0);
+    ck_assert_uint_eq(warnings.count, 0);
     DO("INSERT INTO place VALUES (ST_Point(80, 100))");
-    ck_assert_int_eq(warnings, 1);
+    ck_assert_uint_eq(warnings.count, 1);
 }
 END_TEST
 
@@ -233,13 +292,21 @@ START_TEST(a_call_is_not_computed_for_rows_that_the_query_does_not_reach)
 {
     DO(STANDARD "CREATE TABLE t AS SELECT value AS k, value AS v FROM generate_series(1, 900);"
        "INSERT INTO t VALUES (0, 1099511627776)");
-    GIVES("SELECT sum((SELECT count(*) FROM t WHERE k = o.k AND v::INT = o.k)) FROM t o "
+    GIVES("SELECT sum((SELECT count(*) FROM t WHERE k = o.k AND v::SMALLINT = o.k)) FROM t o "
           "WHERE k > 0", "900");
     GIVES("SELECT count(*) FROM t o WHERE k BETWEEN 1 AND 20 AND "
           "EXISTS (FROM t WHERE sqrt(k - 1) = o.k)", "20");
     DO("CREATE TABLE keyed(k INT PRIMARY KEY)");
     GIVES("SELECT (SELECT count(*) FROM (FROM keyed UNION ALL SELECT k FROM t) "
           "WHERE sign(k) > 0 AND sqrt(k - 1) = o.k) FROM t o WHERE k = 2", "1");
+    /* A range key, a bound and a probe that fail; and an error that the query does reach. */
+    GIVES("SELECT count(*) FROM t o JOIN t ON t.k > o.k - 999 AND sign(t.k) > o.k / 999 AND "
+          "t.v::SMALLINT BETWEEN o.k AND o.k + 1 WHERE o.k > 0", "1799");
+    GIVES("SELECT count(*) FROM t o WHERE EXISTS (FROM t WHERE sign(k * o.k) > 0 AND "
+          "k BETWEEN o.v::SMALLINT AND o.v::SMALLINT + 1)", "900");
+    GIVES("SELECT count(*) FROM (FROM t ORDER BY v) o WHERE EXISTS (FROM t WHERE "
+          "sign(k * o.k) > 0 AND abs(k) = o.v::SMALLINT)", "900");
+    BALKS("SELECT count(*) FROM t o WHERE EXISTS (FROM t WHERE v::SMALLINT = o.k)", "out of range");
 }
 END_TEST
 
@@ -275,6 +342,13 @@ static const struct {
      0},
     {"SELECT sum((SELECT count(*) FROM mixed m WHERE m.id = t.id)) FROM t", 6000},
     {"SELECT count(*) FROM t a JOIN t b ON b.at BETWEEN a.at AND a.at + INTERVAL 1 MINUTE", 5999},
+    {"SELECT count(*) FROM t WHERE EXISTS (FROM notes WHERE (doc ->> 'id')::INT = t.id)", 3000},
+    {"SELECT count(*) FROM t a JOIN notes ON (doc ->> 'id')::INT IN (a.id, a.id + 1)", 5999},
+    {"SELECT count(*) FROM t ANTI JOIN mixed m ON m.id = t.id + 1 OR m.id = -t.id", 1},
+    {"SELECT sum((SELECT max(kind) FROM poor p WHERE p.id BETWEEN t.id AND t.id + 2 "
+     "AND kind = 1)) FROM t", 2998},
+    {"SELECT count(*) FROM (FROM t LIMIT 9999) a JOIN poor p ON p.kind = a.kind AND p.id = a.id",
+     3000},
 };
 
 START_TEST(no_plan_runs_its_inner_side_for_each_row)
@@ -286,6 +360,7 @@ START_TEST(no_plan_runs_its_inner_side_for_each_row)
        "CREATE TABLE timed(at TIMESTAMP, tag TEXT, x DOUBLE) ENGINE = SERIES;"
        "INSERT INTO timed SELECT at, tag, id FROM t;"
        "CREATE TABLE columns ENGINE = COLUMN AS FROM t;"
+       "CREATE TABLE notes AS SELECT json_object('id', id) AS doc FROM t;"
        "CREATE VIEW mixed AS FROM t UNION ALL FROM columns");
     ck_assert_uint_le(rows_visited(linear_queries[_i].query, linear_queries[_i].answer),
                       (uint64_t)VISITS_PER_ROW_MAX * TABLE_ROWS);
@@ -308,6 +383,9 @@ int main(void)
     tcase_add_test(cases, files_are_sources_like_tables);
     tcase_add_test(cases, only_a_parquet_file_that_sdb_wrote_has_its_recorded_types);
     tcase_add_test(cases, json_keeps_the_digits_that_were_asked_for);
+    tcase_add_test(cases, json_each_compares_as_in_sqlite);
+    tcase_add_test(cases, a_programs_own_max_sees_every_row);
+    tcase_add_test(cases, a_dropped_table_leaves_no_sequence);
     tcase_add_test(cases, an_index_causes_no_error_and_no_conversion);
     tcase_add_test(cases, a_geography_column_warns_in_sqlites_dialect);
     tcase_add_test(cases, an_offset_returns_whole_large_values);
