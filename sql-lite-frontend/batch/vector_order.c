@@ -256,15 +256,29 @@ static bool has_key_from(const struct typed_query *q, unsigned relation, uint64_
     return false;
 }
 
+/* Whether the relations that are `placed` give a bound for each branch of a range search. */
+static bool has_bounds_from(const struct join_search *search, uint64_t placed)
+{
+    unsigned branches = 0;
+
+    if (!search) return false;
+    for (const struct search_bound *b = search->bounds; b < search->bounds + search->bound_count;
+         b++)
+        if (!(b->needs & ~placed)) branches |= 1u << b->key / 2;
+    return branches == (1u << search->branch_count) - 1;
+}
+
 /* How many relations a driver reaches by keys. It cannot be probed by a key that reads several. */
-static unsigned count_reached(const struct typed_query *q, unsigned driver)
+static unsigned count_reached(const struct typed_query *q, unsigned driver, bool with_searches)
 {
     uint64_t placed = relation_bit(driver), before;
 
     do {
         before = placed;
         for (unsigned r = 0; r < q->relation_count; r++)
-            if (has_key_from(q, r, placed)) placed |= relation_bit(r);
+            if (has_key_from(q, r, placed) ||
+                (with_searches && has_bounds_from(q->relations[r].search, placed)))
+                placed |= relation_bit(r);
     } while (placed != before);
     return (unsigned)__builtin_popcountll(placed);
 }
@@ -274,19 +288,24 @@ static uint64_t find_drivers(const struct typed_query *q, uint64_t inner)
 {
     uint64_t drivers = 0;
     unsigned most = 0;
-    bool has_wide_key = false;
+    bool has_wide_key = false, has_search = false;
 
     for (const struct condition *c = q->conditions; c < q->conditions + q->condition_count; c++)
         has_wide_key |= c->sides[0].node && c->owner < 0 &&
                         (__builtin_popcountll(c->needs) > 2 || c->needs & ~inner);
-    for (unsigned r = 0; has_wide_key && r < q->relation_count; r++) {
-        const unsigned reached = inner & relation_bit(r) ? count_reached(q, r) : 0;
+    for (unsigned r = 0; q->relation_count > 2 && r < q->relation_count; r++)
+        has_search |= q->relations[r].search != NULL;
+    for (unsigned r = 0; r < q->relation_count; r++) {
+        unsigned reached = 0;
 
+        if (!(inner & relation_bit(r))) continue;
+        if (has_search) reached += count_reached(q, r, true) * (RELATIONS_MAX + 1);
+        if (has_wide_key) reached += count_reached(q, r, false);
         if (reached > most) drivers = 0;
-        if (reached >= most && reached) drivers |= relation_bit(r);
+        if (reached >= most) drivers |= relation_bit(r);
         if (reached > most) most = reached;
     }
-    return has_wide_key ? drivers : inner;
+    return drivers;
 }
 
 /* The relation that has not been read drives the join, or else a spilled one, or the largest. */
@@ -351,14 +370,8 @@ struct candidate {
 
 static bool can_search(const struct input *input, uint64_t placed)
 {
-    const struct join_search *search = input->relation->search;
-    unsigned branches = 0;
-
-    if (!search || input->spilled || input->table.rows < RANGE_INDEX_ROWS_MIN) return false;
-    for (const struct search_bound *b = search->bounds; b < search->bounds + search->bound_count;
-         b++)
-        if (!(b->needs & ~placed)) branches |= 1u << b->key / 2;
-    return branches == (1u << search->branch_count) - 1;
+    return !input->spilled && input->table.rows >= RANGE_INDEX_ROWS_MIN &&
+           has_bounds_from(input->relation->search, placed);
 }
 
 static sdb_status consider(struct execution *e, unsigned relation, uint64_t placed,

@@ -546,6 +546,8 @@ static double count_runs(const struct from *f, unsigned i)
     const double runs = f->planner->runs, count = runs > 0 ? fmax(runs, 1) : RUNS_SUPPOSED;
     struct choice c = {.cost = INFINITY};
 
+    /* The number may be too low, and the first runs keep nothing anyway (sdb__keep_late). */
+    if (!f->sources[i]->table && !f->placed && !f->lookups) return fmax(count, RUNS_FEW);
     if (runs > 0 && !(f->core && f->core->limit)) return count;
     consider_keys(f, i, &c);
     if (!is_search(f, i, &c)) return count;

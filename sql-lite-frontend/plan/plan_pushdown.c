@@ -248,8 +248,22 @@ static bool correlates_arms(const struct select *core, const struct source *sour
     return false;
 }
 
+/* Whether `x` has an equation with an outer row that some arm cannot take. */
+static bool needs_hashing(const struct select *core, const struct source *source,
+                          const struct expr *x)
+{
+    struct references r;
+
+    if (x && is_op(x, OP_AND))
+        return needs_hashing(core, source, x->left) || needs_hashing(core, source, x->right);
+    if (!x || (!is_op(x, OP_EQ) && !is_op(x, OP_IS))) return false;
+    r = references_of(core, source, x, true);
+    return r.own && r.has_outer && !r.has_sibling && !may_push(source, x, false);
+}
+
+/* `is_hashed`: the subquery is best computed once, so only a search is worth an outer reference. */
 static void push(struct planner *planner, const struct select *core, const struct source *source,
-                 const struct expr *x)
+                 const struct expr *x, bool is_hashed)
 {
     struct parse *p = planner->p;
     struct references r;
@@ -257,14 +271,15 @@ static void push(struct planner *planner, const struct select *core, const struc
 
     if (!x || p->status != SDB_OK) return;
     if (is_op(x, OP_AND)) {
-        push(planner, core, source, x->left);
-        push(planner, core, source, x->right);
+        push(planner, core, source, x->left, is_hashed);
+        push(planner, core, source, x->right, is_hashed);
         return;
     }
     r = references_of(core, source, x, true);
     /* A malformed list is an error only if the outer query tests a row. */
     may_fail = tests_key_in_list(source, x) && sdb__probe_operands(planner, x);
     if (r.has_sibling || !may_push(source, x, may_fail)) return;
+    if (r.has_outer && is_hashed && !is_op(x, OP_EQ)) return;
     if (r.has_outer && correlates_arms(core, source, x, may_fail)) r.is_costly = false;
     for (struct select *arm = source->select; arm; arm = arm->before) {
         struct substitution s = {.p = p, .source = source, .arm = arm, .may_fail = may_fail};
@@ -278,8 +293,10 @@ static void push(struct planner *planner, const struct select *core, const struc
 void sdb__push_predicates(struct planner *planner, const struct select *core,
                           const struct source *s)
 {
-    push(planner, core, s, s->on);
-    if (!(s->join & JOIN_LEFT)) push(planner, core, s, core->where);
+    const bool is_hashed = !planner->live && needs_hashing(core, s, core->where);
+
+    push(planner, core, s, s->on, is_hashed);
+    if (!(s->join & JOIN_LEFT)) push(planner, core, s, core->where, is_hashed);
 }
 
 /* The operand that a predicate compares with constants by its own collation, or NULL. */

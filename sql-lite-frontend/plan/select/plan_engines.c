@@ -253,27 +253,21 @@ static bool is_inequality(const struct from *f, const struct term *t, unsigned i
     return !is_join_equality(t) && term_may_lead(f, t, i);
 }
 
-/*
- * A pipeline has no range index on operands that may fail, nor for an inner join with a source that
- * an outer join may fill with NULLs. It would try all pairs of rows.
- */
+/* A pipeline does not search by operands that may fail, and would try most pairs of rows. */
 static bool only_rows_can_search(struct engine_choice *c, unsigned i)
 {
     struct from *f = &c->from;
-    struct join_search search;
+    struct join_search by_rows, by_vectors;
     bool is_searched;
 
     for (const struct term *t = f->terms; t < terms_end(f); t++)
         if (t->needs & source_bit(i) && is_join_equality(t)) return false;
     f->placed = c->all & ~source_bit(i);
-    is_searched = sdb__from_search(f, i, &search);
+    is_searched = sdb__from_search(f, i, &by_rows);
     f->placed = 0;
-    for (unsigned k = 0; is_searched && !(f->sources[i]->join & JOIN_LEFT) && k < f->count; k++)
-        if ((f->sources[k]->join & JOIN_LEFT || (int)k < f->last_right) &&
-            search.bounds->needs & source_bit(k))
-            return true;
     return is_searched &&
-           !sdb__find_join_search(f, i, ~source_bit(i), is_inequality, NULL, &search);
+           (!sdb__find_join_search(f, i, ~source_bit(i), is_inequality, NULL, &by_vectors) ||
+            by_vectors.bound_count < by_rows.bound_count);
 }
 
 /* Whether a table can supply the first term of ORDER BY, so that LIMIT ends its row join early. */
@@ -552,7 +546,7 @@ static bool choose_by_cost(struct engine_choice *c)
         return explain_rows(c, "an ON clause that names a later table");
     for (unsigned i = 0; !c->keeps_plan && i < c->from.count; i++) {
         if (c->from.sources[i]->table) find_searches(c, i);
-        if (only_rows_can_search(c, i)) forbid_whole(c, "a join that only rows can index");
+        if (only_rows_can_search(c, i)) forbid_whole(c, "a range join on a value that may fail");
     }
     if (c->repeats && keeps_vector_source(c)) return choose_kept_rows(c);
     if (may_stop_early(c)) return explain_rows(c, "LIMIT can end the join early");

@@ -349,6 +349,8 @@ static const struct {
      "AND kind = 1)) FROM t", 2998},
     {"SELECT count(*) FROM (FROM t LIMIT 9999) a JOIN poor p ON p.kind = a.kind AND p.id = a.id",
      3000},
+    {"SELECT count(*) FROM t SEMI JOIN (SELECT DISTINCT id, tag, kind FROM poor) p "
+     "ON p.id + 1 = t.id AND p.kind <> t.kind", 2999},
 };
 
 START_TEST(no_plan_runs_its_inner_side_for_each_row)
