@@ -602,17 +602,25 @@ static bool is_fixed_path(const struct from *f, unsigned i, const struct choice 
     return !c->lists && !c->one && !c->lower && !c->upper && !c->pattern && !is_search(f, i, c);
 }
 
+/* A search of an index's range does not yield to speculative keys, which may prove useless. */
+static bool yields_to_speculation(const struct from *f, unsigned i, const struct choice *c)
+{
+    return !c->by_key || is_filtered_scan(f, i, c) || is_fixed_path(f, i, c) ||
+           (c->equal_count && !c->lower && !c->upper);
+}
+
 /* Whether a range index of the kept rows would find fewer of them than the best path so far. */
 static bool has_better_search(const struct from *f, unsigned i, const struct choice *best)
 {
+    const bool speculates = yields_to_speculation(f, i, best);
     struct join_search search;
 
     if ((best->converts && !best->is_converted_equal) || is_fixed_path(f, i, best))
-        return sdb__from_search(f, i, &search);
+        return sdb__from_search_if(f, i, speculates, &search);
     if (best->by_key && !is_filtered_scan(f, i, best) &&
         (best->method || best->equal_count || !best->lower == !best->upper))
         return false;
-    return sdb__from_search(f, i, &search) &&
+    return sdb__from_search_if(f, i, speculates, &search) &&
            (!best->by_key || best->method || search.keys[1].own.expr);
 }
 
@@ -631,7 +639,8 @@ static void consider_hash(const struct from *f, unsigned i, double rows, struct 
     /* Between writes, only the rows of a materialized CTE stay the same. */
     if (f->planner->live && !(f->sources[i]->with && sdb__from_is_independent(f, i))) return;
     for (unsigned t = 0; t < f->term_count && !found; t++)
-        found = sdb__from_finds(f, &f->terms[t], i, &mine);
+        found = sdb__from_finds(f, &f->terms[t], i, &mine) &&
+                (f->placed || !sdb__from_calls(mine) || yields_to_speculation(f, i, best));
     if (!found && !has_better_search(f, i, best)) return;
     if (!f->placed && !f->sources[i]->table && !sdb__from_is_independent(f, i)) return;
     uses = count_uses(f, i);

@@ -124,6 +124,7 @@ struct substitution {
     bool may_fail;   /* the statement is planned again if the predicate fails (api/stmt_retry.c) */
     bool keeps_rows; /* I2 does not apply */
     bool has_key;    /* an index of the arm may serve one of the columns */
+    bool is_opaque;  /* the arm computes one in a way that it could not hash for an outer row */
 };
 
 /* Whether filtering the arm's input by this result column is the same as filtering its output. */
@@ -144,6 +145,7 @@ static bool check_column(void *context, struct expr *x)
     for (const struct source *from = arm->from.first; from; from = from->next)
         s->has_key |= !from->table || sdb__source_has_key_on(from, own) ||
                       sdb__expr_is_constant(own);
+    s->is_opaque |= !sdb__expr_may_speculate(own);
     if (s->keeps_rows) return true;
     if (sdb__expr_collation(own, &written) != x->collation ||
         (arm->windowed && !parts_windows(arm, own)))
@@ -228,7 +230,9 @@ static bool goes_into_arm(const struct select *core, struct substitution *s, con
                           bool is_costly)
 {
     return arm_accepts(s, x) &&
-           (!is_costly || s->has_key || (has_pushable_limit(core) && !s->arm->group.count));
+           (!is_costly || s->has_key ||
+            (has_pushable_limit(core) && !s->arm->group.count &&
+             !(s->is_opaque && references_of(core, s->source, x, false).has_outer)));
 }
 
 /*
@@ -248,7 +252,7 @@ static bool correlates_arms(const struct select *core, const struct source *sour
     return false;
 }
 
-/* Whether `x` has an equation with an outer row that some arm cannot take. */
+/* Whether `x` has an equation with an outer row that stays outside the subquery. */
 static bool needs_hashing(const struct select *core, const struct source *source,
                           const struct expr *x)
 {
@@ -258,7 +262,10 @@ static bool needs_hashing(const struct select *core, const struct source *source
         return needs_hashing(core, source, x->left) || needs_hashing(core, source, x->right);
     if (!x || (!is_op(x, OP_EQ) && !is_op(x, OP_IS))) return false;
     r = references_of(core, source, x, true);
-    return r.own && r.has_outer && !r.has_sibling && !may_push(source, x, false);
+    if (!r.own || !r.has_outer || r.has_sibling) return false;
+    return !may_push(source, x, false) ||
+           !goes_into_arm(core, &(struct substitution){.source = source, .arm = source->select}, x,
+                          true);
 }
 
 /* `is_hashed`: the subquery is best computed once, so only a search is worth an outer reference. */

@@ -152,7 +152,12 @@ static bool leads_to_rows(const struct from *f, const struct term *term, unsigne
 
 bool sdb__from_search(const struct from *f, unsigned i, struct join_search *out)
 {
-    const struct search_builder b = {f, UINT64_C(1) << i, f->placed, out, .speculates = true};
+    return sdb__from_search_if(f, i, true, out);
+}
+
+bool sdb__from_search_if(const struct from *f, unsigned i, bool speculates, struct join_search *out)
+{
+    const struct search_builder b = {f, UINT64_C(1) << i, f->placed, out, .speculates = speculates};
 
     return !f->planner->live && find_search(b, i, leads_to_rows, NULL);
 }

@@ -19,5 +19,8 @@ bool sdb__find_join_search(const struct from *f, unsigned i, uint64_t known, sea
                            const void *context, struct join_search *out);
 /* The same for a row operator that follows f->placed. */
 bool sdb__from_search(const struct from *f, unsigned i, struct join_search *out);
+/* Without `speculates`, it has only keys and bounds that cannot fail (ops/keep.h). */
+bool sdb__from_search_if(const struct from *f, unsigned i, bool speculates,
+                         struct join_search *out);
 
 #endif
