@@ -194,6 +194,10 @@ unsigned sdb__translate_call(struct translator *t, const struct name_scope *scop
             calls_one_of(x, "nullif likely unlikely likelihood lag lead first_value "
                             "last_value nth_value"))
             return args.first;
+        if (f->integer_args && args.rest & KIND_TEXT && t->subject->kind != SUBJECT_TABLE &&
+            !t->subject->index)
+            sdb__translate_differs(t, x, args.rest & KIND_BLOB ? SEVERITY_NOTE : SEVERITY_CHANGE,
+                                   "a position that is text must be a number");
         keep_time_text(t, x, args.first);
         check_dialect_of_call(t, x, args);
     }

@@ -74,6 +74,15 @@ static bool is_integer_text(const struct expr *x)
            number.type == VALUE_INT;
 }
 
+static bool may_be_json_value(const struct translator *t, const struct expr *x, unsigned kind)
+{
+    if (x->kind != EXPR_NAME || !is_any(kind) || !sdb__words_contain("key value atom", x->name))
+        return false;
+    for (const struct edited_token *i = t->subject->edits.tokens; i->token.size; i++)
+        if (sdb__edits_is(i, "json_each json_tree jsonb_each jsonb_tree")) return true;
+    return false;
+}
+
 void sdb__translate_comparison(struct translator *t, enum expr_op op, const struct expr *a,
                                unsigned a_kind, const struct expr *b, unsigned b_kind)
 {
@@ -93,6 +102,10 @@ void sdb__translate_comparison(struct translator *t, enum expr_op op, const stru
         if (a->kind == EXPR_NAME && is_integer_text(b)) return; /* the column's affinity did that */
         sdb__translate_differs(t, a, SEVERITY_CHANGE,
                                "text that is compared with a number must be a number");
+    } else if (b && ((a_kind == KIND_TEXT && may_be_json_value(t, b, b_kind)) ||
+                     (b_kind == KIND_TEXT && may_be_json_value(t, a, a_kind)))) {
+        sdb__translate_differs(t, a, SEVERITY_NOTE,
+                               "a number from json_each() or json_tree() is compared as text");
     }
 }
 

@@ -453,6 +453,7 @@ static struct with *copy_withs(struct parse *p, struct with *list)
     for (struct with *with = list; with && p->status == SDB_OK; with = with->next) {
         struct with *own = with->reaches ? sdb__parse_array(p, 1, sizeof *own) : NULL;
 
+        with->is_in_copies |= !own;
         if (!own) continue;
         *own = *with;
         own->next = copies;

@@ -23,8 +23,8 @@ void sdb__keep_by(struct op *keep, const struct hashing *by, struct code **filte
 /* Which of the matching rows the reader needs. All but the last are in the order of the child. */
 enum keep_need { KEEP_ALL, KEEP_FIRST, KEEP_ANY };
 /*
- * Without keys: finds the candidates for its filters in a range index, if it is opened often. All
- * keys and bounds are speculative.
+ * Finds the candidates for its filters in a range index, once it has tried so many that this pays.
+ * All keys and bounds are speculative.
  */
 void sdb__keep_search(struct op *keep, const struct join_search *search, enum keep_need need);
 /* The same as sdb__keep_by, for sdb__keep_find. EXPLAIN then shows only the join. */

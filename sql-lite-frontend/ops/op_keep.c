@@ -54,8 +54,8 @@ struct keep_op {
     struct range_index ranges;        /* of the rows in memory */
     struct range_cursor cursor;
     uint64_t ranges_counted;
-    unsigned opens;                   /* since the rows were read, up to UNINDEXED_OPENS */
-    bool has_index, is_searching;
+    uint64_t tried;                   /* candidates, since the rows were read */
+    bool has_tried_index, has_index, is_searching;
     uint8_t need;                     /* enum keep_need */
     uint32_t *matches, match_count;   /* of the search, from the last row to the first */
     bool if_short, has_ended; /* a pass has reached the end of the child */
@@ -105,8 +105,8 @@ static void forget_rows(struct keep_op *k)
     sdb__spool_done(&k->more);
     if (k->search) sdb__arena_done(&k->ranges.arena);
     run->memory -= k->ranges_counted;
-    k->ranges_counted = k->count = k->opens = 0;
-    k->has_index = false;
+    k->ranges_counted = k->count = k->tried = 0;
+    k->has_index = k->has_tried_index = false;
 }
 
 /* False: it has failed. */
@@ -235,6 +235,7 @@ static sdb_status index_ranges(struct keep_op *k)
     struct run *run = k->op.eval.run;
     sdb_status status;
 
+    k->has_tried_index = true;
     sdb__range_index_init(&k->ranges, run->allocator, (uint32_t)k->rows.count);
     k->matches = sdb__arena_alloc(&k->ranges.arena, most_matches(k) * sizeof *k->matches);
     status = k->matches ? fill_index(k) : SDB_NOMEM;
@@ -278,7 +279,8 @@ static sdb_status begin_search(struct keep_op *k)
     struct eval *e = &k->op.eval;
 
     if (k->rows.count < RANGE_INDEX_ROWS_MIN) return SDB_OK;
-    if (k->opens < UNINDEXED_OPENS && ++k->opens == UNINDEXED_OPENS) TRY(index_ranges(k));
+    if (!k->by) k->tried += k->rows.count;
+    if (!k->has_tried_index && k->tried >= UNINDEXED_OPENS * k->rows.count) TRY(index_ranges(k));
     if (!k->has_index) return SDB_OK;
     sdb__arena_reset(&e->texts);
     sdb__range_cursor_init(&k->ranges, &k->cursor);
@@ -307,14 +309,21 @@ static sdb_status try_to_keep(struct keep_op *k)
     return SDB_OK;
 }
 
+/* Computed keys are costly, so runs that end early go on until they have cost a whole scan. */
+static bool passes_more(const struct keep_op *k)
+{
+    return k->by && k->by->speculative == k->by->count && !k->if_short && !k->has_ended &&
+           (double)k->passed_rows < k->child->rows;
+}
+
 static sdb_status keep_open(struct op *op)
 {
     struct keep_op *k = (struct keep_op *)op;
     sdb_status status;
     uint32_t first;
-    bool whole;
+    bool whole = true;
 
-    k->passes = k->late && (k->gave_up || (!k->often && k->passed++ < PASSES));
+    k->passes = k->late && (k->gave_up || (!k->often && k->passed++ < PASSES) || passes_more(k));
     if (!k->passes) TRY(k->if_short ? try_to_keep(k) : ensure_read(k));
     if (k->passes || k->gave_up) {
         k->passes = true;
@@ -329,10 +338,9 @@ static sdb_status keep_open(struct op *op)
     if (status != SDB_OK) return k->lists_all ? SDB_OK : status;
     TRY(sdb__finder_find(&k->found, &op->eval, k->by->probes, 1, &first));
     k->at = first;
-    if (!k->more.sorter) return SDB_OK;
-    TRY(sdb__finder_key(&k->found, &op->eval, k->by->probes, 0, &whole));
-    k->is_none = !whole;
-    return SDB_OK;
+    if (k->more.sorter) TRY(sdb__finder_key(&k->found, &op->eval, k->by->probes, 0, &whole));
+    k->is_none = k->more.sorter && !whole;
+    return k->search && first != NO_ROW ? begin_search(k) : SDB_OK;
 }
 
 /* Whether the next rows are those with the present key. */
@@ -372,11 +380,12 @@ static sdb_status take_rows(struct keep_op *k)
 
     for (op->count = 0; op->count < ROWS && k->at < k->rows.count; op->count++) {
         copy_row(k, k->at, op->count);
-        k->at = follows_key(k)                 ? k->found.next[k->at]
-                : k->is_searching && !k->rests ? next_match(k)
-                                               : k->at + 1;
+        k->at = k->is_searching && !k->rests ? next_match(k)
+                : follows_key(k)             ? k->found.next[k->at]
+                                             : k->at + 1;
     }
     op->eval.run->rows_tried += op->count;
+    if (k->by) k->tried += op->count;
     return op->count ? SDB_OK : next_more(k);
 }
 

@@ -100,6 +100,7 @@ struct expr {
     uint8_t promoted;   /* the passes of sdb__type_promote() that have seen it */
     bool is_written_cast; /* the result of :: or TRY_CAST, even if that was folded */
     bool keeps_fraction;  /* a division with it is not one of integers (types/type_division.c) */
+    bool is_mixed_member; /* it is or chooses a member of type ANY (types/type_text_number.c) */
     bool has_only_params; /* it chooses among parameters and literals, or computes with them */
     uint8_t param_type;   /* of the parameters that a subquery passes on (types/type_param.c) */
     bool is_standard;     /* it was written in the standard dialect (dialect.h) */
@@ -221,6 +222,7 @@ struct fact {
      */
     const struct fact *origin, *inner_origin;
     bool keeps_fraction; /* as of an expression */
+    bool is_mixed_member; /* likewise */
     uint8_t param_type;  /* likewise */
     bool needs_real;    /* it has REAL affinity, but an arm of its compound may return integers */
     bool hidden;        /* not one of *: the row's number, or: */
@@ -269,6 +271,7 @@ struct with {
     struct items columns; /* names; may be none */
     struct select *select;
     uint8_t keeping;      /* enum keeping */
+    bool is_in_copies;    /* copies of its select share it, and may read other columns */
     bool has_late_readers; /* of a write: they may be resolved after it has been planned */
     bool says_recursive;  /* WITH RECURSIVE; set in the head of a list */
     uint32_t at;

@@ -20,6 +20,7 @@
 #define DISTANCE_COST 20.0       /* of each row that it orders by distance */
 #define DOCUMENT_COST 4.0        /* of a document that an index of its collection finds */
 #define VIEW_ENTRY_COST 3.0      /* of a row of a materialized view */
+#define VIEW_SORT_COST 3.0       /* of sorting one */
 #define GRAPH_ROW_COST 100.0     /* of a row that a graph algorithm returns */
 #define SEGMENT_SCAN_COST 100.0  /* of opening a scan of a column or series table */
 #define PREDICATE_COST 0.1       /* of a row that a column table's own predicate rejects */

@@ -593,13 +593,18 @@ static bool follows_only_tables(const struct from *f)
     return true;
 }
 
+static bool varies(const struct from *f, const struct term *term)
+{
+    return term->outside || term->needs & f->placed;
+}
+
 /* Whether a path is the same for all rows of earlier sources, and for all outer rows. */
 static bool is_fixed_path(const struct from *f, unsigned i, const struct choice *c)
 {
     for (const struct term *t = f->terms; c->method && t < terms_end(f); t++)
-        if ((t->outside || t->needs & f->placed) && sdb__method_uses_term(c->method, t))
-            return false;
-    return !c->lists && !c->one && !c->lower && !c->upper && !c->pattern && !is_search(f, i, c);
+        if (varies(f, t) && sdb__method_uses_term(c->method, t)) return false;
+    return !c->lists && !c->one && !is_search(f, i, c) && !(c->lower && varies(f, c->lower_by)) &&
+           !(c->upper && varies(f, c->upper_by));
 }
 
 /* A search of an index's range does not yield to speculative keys, which may prove useless. */
@@ -616,11 +621,11 @@ static bool has_better_search(const struct from *f, unsigned i, const struct cho
     struct join_search search;
 
     if ((best->converts && !best->is_converted_equal) || is_fixed_path(f, i, best))
-        return sdb__from_search_if(f, i, speculates, &search);
+        return sdb__from_search(f, i, speculates, &search);
     if (best->by_key && !is_filtered_scan(f, i, best) &&
         (best->method || best->equal_count || !best->lower == !best->upper))
         return false;
-    return sdb__from_search_if(f, i, speculates, &search) &&
+    return sdb__from_search(f, i, speculates, &search) &&
            (!best->by_key || best->method || search.keys[1].own.expr);
 }
 
@@ -665,7 +670,7 @@ static struct choice consider_call(const struct from *f, unsigned i)
     if (f->planner->live || !f->sources[i]->is_call || (!f->placed && !f->cells)) return c;
     for (unsigned t = 0; t < f->term_count && !c.hash; t++)
         c.hash = sdb__from_finds(f, &f->terms[t], i, &mine);
-    c.hash = (c.hash || sdb__from_search(f, i, &search)) && sdb__from_is_independent(f, i);
+    c.hash = (c.hash || sdb__from_search(f, i, true, &search)) && sdb__from_is_independent(f, i);
     if (c.hash)
         c.rows = 1;
     else if (!follows_only_tables(f) && sdb__from_is_independent(f, i))

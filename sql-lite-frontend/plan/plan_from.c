@@ -51,7 +51,7 @@ static bool waits(const struct from *f, const struct term *term, unsigned i, uin
     if (term->runs && term->only < 0 && there != UINT64_MAX >> (64 - f->count)) return true;
     if (f->waiting == WAIT_ALL && sdb__from_calls(term->expr)) return true;
     if (!term->outside || f->waiting == WAIT_NONE) return false;
-    return f->waiting == WAIT_ALL || sdb__from_equation(f, term, i, &mine, &other);
+    return f->waiting >= WAIT_OUTSIDE || sdb__from_equation(f, term, i, &mine, &other);
 }
 
 /* The terms that can be tried now. `needs`: only those that need source `i`; then they are done. */
@@ -339,11 +339,13 @@ static struct op *keep_rows(struct from *f, unsigned i, bool where, struct scope
 
     if (!cells) return NULL;
     all.whole = f->sources[i]->join & JOIN_RIGHT;
-    f->waiting = f->placed ? WAIT_EQUATIONS : WAIT_ALL;
+    f->waiting = !f->placed                                 ? WAIT_ALL
+                 : sdb__from_is_searched_from_outside(f, i) ? WAIT_OUTSIDE : WAIT_EQUATIONS;
     child = f->sources[i]->table ? build_scan(f, i, &all, cells, UINT64_C(1) << i, where)
             : all.whole          ? build_select(f, f->sources[i], cells)
                                  : build_filtered(f, i, cells, UINT64_C(1) << i, where);
     f->waiting = WAIT_NONE;
+    if (child && !f->placed && where) child = sdb__from_prefilter(f, i, child);
     keep = sdb__op_keep(f->planner, child, cells);
     if (keep && !f->sources[i]->with) sdb__keep_follow_writes(f->planner, keep);
     if (keep) *out_mine = (struct scope){child->bindings, child->width, cells};
@@ -356,7 +358,7 @@ static void build_search_of_kept(struct from *f, unsigned i, struct op *keep,
     const struct scope kept = {keep->bindings, keep->width, NULL};
     struct join_search found, *search;
 
-    if (!sdb__from_search(f, i, &found)) return;
+    if (!sdb__from_search(f, i, true, &found)) return;
     search = sdb__plan_alloc(f->planner, 1, sizeof *search);
     if (!search) return;
     *search = found;
@@ -386,7 +388,7 @@ static struct op *build_kept(struct from *f, unsigned i, struct cells *outer, bo
 
     if (!keep) return NULL;
     by = build_hashing(f, i, &mine, &known);
-    if (!by) build_search_of_kept(f, i, keep, &known);
+    if (!by || sdb__from_has_window(f, i)) build_search_of_kept(f, i, keep, &known);
     kept = (struct scope){keep->bindings, keep->width, outer};
     filters = take_terms(f, i, f->placed | UINT64_C(1) << i, where, &kept, &count);
     if (!filters) return NULL;
@@ -397,29 +399,6 @@ static struct op *build_kept(struct from *f, unsigned i, struct cells *outer, bo
         sdb__keep_late(keep, f->planner->runs > RUNS_FEW);
     if (f->sources[i]->join & JOIN_RIGHT && !sdb__keep_marks(f->planner, keep)) return NULL;
     return keep;
-}
-
-/*
- * Can source `i` be joined a batch at a time? By equations; of a LEFT JOIN, if nothing else is said
- * of both sides.
- */
-static bool can_batch(const struct from *f, unsigned i)
-{
-    struct expr *mine;
-    bool equal = false;
-
-    if (f->planner->live || f->sources[i]->is_call || f->sources[i]->lateral ||
-        f->sources[i]->join & JOIN_RIGHT)
-        return false;
-    for (unsigned t = 0; t < f->term_count; t++) {
-        const struct term *term = &f->terms[t];
-
-        if (sdb__from_finds(f, term, i, &mine))
-            equal = true;
-        else if (!term->done && term->only == (int)i && term->needs & f->placed)
-            return false;
-    }
-    return equal;
 }
 
 /* Has the first scan leave out rows for which source `i` has none that equals `probe`. */
@@ -567,7 +546,7 @@ static struct op *build_next(struct from *f, struct op *left, double rows, unsig
                              const struct choice *c)
 {
     struct merge merge;
-    bool late = is_late(f, i), batches = can_batch(f, i);
+    bool late = is_late(f, i), batches = sdb__from_can_batch(f, i, c);
     bool merges = batches && sdb__from_merges(f, i, c, rows, &merge);
     struct code **filters;
     struct scope scope;
@@ -663,6 +642,7 @@ struct op *sdb__plan_from(struct planner *planner, struct select *core, struct c
     if (f.term_count > 1) sdb__from_imply_arguments(&f);
     if (f.count > 2) sdb__from_conclude(&f);
     if (f.count > 1) sdb__from_imply_bounds(&f);
+    sdb__from_imply_members(&f);
     sdb__from_judge_indexed(&f, core);
     once = take_terms(&f, SOURCES_MOST, 0, true, &none, &count);
     if (!once) return NULL;

@@ -53,7 +53,7 @@ struct view_lookup {
  * Terms that wait while all rows of a source are read, to be kept: those with rows outside, or only
  * what kept rows are found by. ALL: those with calls, too: so they see no more rows than without.
  */
-enum waiting { WAIT_NONE, WAIT_EQUATIONS, WAIT_ALL };
+enum waiting { WAIT_NONE, WAIT_EQUATIONS, WAIT_OUTSIDE, WAIT_ALL };
 
 /* How a source's rows may be found, and what that costs for each row so far. */
 struct choice {
@@ -244,6 +244,8 @@ void sdb__from_substitute_arguments(struct from *f);
 void sdb__from_propagate_constants(struct from *f);
 /* a = b AND b > 5 imply a > 5, which an index on a may use. */
 void sdb__from_imply_bounds(struct from *f);
+/* Adds the terms by which an index on a member of type ANY finds numbers (plan_members.c). */
+void sdb__from_imply_members(struct from *f);
 /* a = 5 AND b = a imply b = 5, which a virtual table needs if b is one of its arguments. */
 void sdb__from_imply_arguments(struct from *f);
 
@@ -258,6 +260,17 @@ bool sdb__from_hashes(const struct from *f, const struct term *term, unsigned i,
                       struct expr **out_mine, struct expr **out_other);
 /* Whether such an equation of a subquery's first source is a speculative key (ops/keep.h). */
 bool sdb__from_speculates(const struct from *f, const struct expr *equation);
+/* Whether an outer row decides by an equation or a range which rows of source `i` match. */
+bool sdb__from_is_searched_from_outside(const struct from *f, unsigned i);
+/* Whether path `c` can be joined by equations, a batch at a time. A LEFT JOIN needs only those. */
+bool sdb__from_can_batch(const struct from *f, unsigned i, const struct choice *c);
+/* Whether the terms bound an expression of source `i` from both sides, beside any equations. */
+bool sdb__from_has_window(const struct from *f, unsigned i);
+/*
+ * Filters the rows that `child` is about to keep by those waiting terms that need no other row, as
+ * far as that raises no error. They remain to be checked. NULL: planning has failed.
+ */
+struct op *sdb__from_prefilter(struct from *f, unsigned i, struct op *child);
 /* Does it say which of the rows that are kept of source `i` go with those before it? */
 bool sdb__from_finds(const struct from *f, const struct term *term, unsigned i,
                      struct expr **out_mine);

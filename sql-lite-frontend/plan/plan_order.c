@@ -296,14 +296,6 @@ static double max_visited(double cost, double rows)
     return MAX_REGRET * fmax(cost / FETCH_COST, rows);
 }
 
-/* Whether a path finds rows by values that are not known yet, and so may find very few. */
-static bool may_be_narrow(const struct choice *c)
-{
-    return c->is_guess && !c->skipped &&
-           (c->equal_count || c->is_converted_equal ||
-            (c->lower && c->upper && c->lower_by->outside && c->upper_by->outside));
-}
-
 /* Makes `c` a path in the order of ORDER BY, if a LIMIT makes that better. */
 static bool take_limited(const struct from *f, const struct select *core, unsigned i,
                          struct choice *c)
@@ -311,8 +303,9 @@ static bool take_limited(const struct from *f, const struct select *core, unsign
     struct limited_search s = {core, c, INFINITY, *c, false};
 
     if (sdb__from_limit(core) <= 0 || (f->count > 1 && f->yield <= 0)) return false;
-    if (f->count == 1 && c->by_key && !c->method)
-        s.max_visited = may_be_narrow(c) ? c->visited : max_visited(c->cost, c->visited);
+    if (f->count == 1 && c->by_key && !c->method) /* an unknown value may be a rare one */
+        s.max_visited = c->is_guess && (c->equal_count || c->is_converted_equal) && !c->skipped
+                            ? c->visited : max_visited(c->cost, c->visited);
     consider_all(f, i, &s);
     if (s.best.cost >= c->cost) return false;
     *c = s.best;

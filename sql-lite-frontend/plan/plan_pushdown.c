@@ -124,7 +124,7 @@ struct substitution {
     bool may_fail;   /* the statement is planned again if the predicate fails (api/stmt_retry.c) */
     bool keeps_rows; /* I2 does not apply */
     bool has_key;    /* an index of the arm may serve one of the columns */
-    bool is_opaque;  /* the arm computes one in a way that it could not hash for an outer row */
+    bool is_hashed;  /* the outer query searches the subquery's rows, so it should run only once */
 };
 
 /* Whether filtering the arm's input by this result column is the same as filtering its output. */
@@ -145,7 +145,6 @@ static bool check_column(void *context, struct expr *x)
     for (const struct source *from = arm->from.first; from; from = from->next)
         s->has_key |= !from->table || sdb__source_has_key_on(from, own) ||
                       sdb__expr_is_constant(own);
-    s->is_opaque |= !sdb__expr_may_speculate(own);
     if (s->keeps_rows) return true;
     if (sdb__expr_collation(own, &written) != x->collation ||
         (arm->windowed && !parts_windows(arm, own)))
@@ -231,19 +230,18 @@ static bool goes_into_arm(const struct select *core, struct substitution *s, con
 {
     return arm_accepts(s, x) &&
            (!is_costly || s->has_key ||
-            (has_pushable_limit(core) && !s->arm->group.count &&
-             !(s->is_opaque && references_of(core, s->source, x, false).has_outer)));
+            (has_pushable_limit(core) && !s->arm->group.count && !s->is_hashed));
 }
 
 /*
  * An outer reference in one arm has the whole subquery run again for each outer row. The other arms
- * then need the equation too, to search a hash table instead of returning all of their rows.
+ * then need the predicate too, to search their kept rows instead of returning all of their rows.
  */
 static bool correlates_arms(const struct select *core, const struct source *source,
                             const struct expr *x, bool may_fail)
 {
     /* A call might fail for a row that a predicate outside leaves out. */
-    if (!is_op(x, OP_EQ) || sdb__from_calls(x) || sdb__expr_has_select(x)) return false;
+    if (sdb__from_calls(x) || sdb__expr_has_select(x)) return false;
     for (const struct select *arm = source->select; arm; arm = arm->before) {
         struct substitution s = {.source = source, .arm = arm, .may_fail = may_fail};
 
@@ -256,19 +254,17 @@ static bool correlates_arms(const struct select *core, const struct source *sour
 static bool needs_hashing(const struct select *core, const struct source *source,
                           const struct expr *x)
 {
+    struct substitution s = {.source = source, .arm = source->select};
     struct references r;
 
     if (x && is_op(x, OP_AND))
         return needs_hashing(core, source, x->left) || needs_hashing(core, source, x->right);
     if (!x || (!is_op(x, OP_EQ) && !is_op(x, OP_IS))) return false;
     r = references_of(core, source, x, true);
-    if (!r.own || !r.has_outer || r.has_sibling) return false;
-    return !may_push(source, x, false) ||
-           !goes_into_arm(core, &(struct substitution){.source = source, .arm = source->select}, x,
-                          true);
+    return r.own && r.has_outer && !r.has_sibling &&
+           !(may_push(source, x, false) && arm_accepts(&s, x));
 }
 
-/* `is_hashed`: the subquery is best computed once, so only a search is worth an outer reference. */
 static void push(struct planner *planner, const struct select *core, const struct source *source,
                  const struct expr *x, bool is_hashed)
 {
@@ -286,10 +282,11 @@ static void push(struct planner *planner, const struct select *core, const struc
     /* A malformed list is an error only if the outer query tests a row. */
     may_fail = tests_key_in_list(source, x) && sdb__probe_operands(planner, x);
     if (r.has_sibling || !may_push(source, x, may_fail)) return;
-    if (r.has_outer && is_hashed && !is_op(x, OP_EQ)) return;
+    if (r.has_outer && is_hashed && (is_op(x, OP_NE) || is_op(x, OP_IS_NOT))) return;
     if (r.has_outer && correlates_arms(core, source, x, may_fail)) r.is_costly = false;
     for (struct select *arm = source->select; arm; arm = arm->before) {
-        struct substitution s = {.p = p, .source = source, .arm = arm, .may_fail = may_fail};
+        struct substitution s = {.p = p, .source = source, .arm = arm, .may_fail = may_fail,
+                                 .is_hashed = is_hashed && r.has_outer};
 
         if (!goes_into_arm(core, &s, x, r.is_costly)) continue;
         arm->where = conjunction(p, arm->where, substitute(&s, x));

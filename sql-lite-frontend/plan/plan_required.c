@@ -72,7 +72,7 @@ void sdb__from_keep_required(struct from *f, unsigned n)
     if (!c->is_required || !has_same_rows_each_time(f, i, c)) return;
     for (unsigned t = 0; t < f->term_count && !is_searched; t++)
         is_searched = sdb__from_finds(f, &f->terms[t], i, &key);
-    is_searched = is_searched || sdb__from_search(f, i, &search);
+    is_searched = is_searched || sdb__from_search(f, i, true, &search);
     own = program_method(f->planner, f->sources[i]->table);
     if (!is_searched && (own || !n)) return;
     /* A program's rows may have no end, and its functions may read the row at its cursor. */

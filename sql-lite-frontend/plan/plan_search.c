@@ -40,6 +40,7 @@ static void add_comparison(struct search_builder *b, enum expr_op op, const stru
     const struct expr *own = is_turned ? right : left, *other = is_turned ? left : right;
     const uint64_t needs = sdb__from_needs(b->from, other);
 
+    if (rule.affinity > AFFINITY_NUMERIC) rule.affinity = AFFINITY_NUMERIC; /* they compare alike */
     if (sdb__from_needs(b->from, own) != b->own || needs & ~b->known ||
         sdb__expr_is_constant(other) || collation_is_own(rule.collation) ||
         !is_safe_operand(b, own) || !is_safe_operand(b, other) ||
@@ -150,12 +151,7 @@ static bool leads_to_rows(const struct from *f, const struct term *term, unsigne
     return term_may_lead(f, term, i);
 }
 
-bool sdb__from_search(const struct from *f, unsigned i, struct join_search *out)
-{
-    return sdb__from_search_if(f, i, true, out);
-}
-
-bool sdb__from_search_if(const struct from *f, unsigned i, bool speculates, struct join_search *out)
+bool sdb__from_search(const struct from *f, unsigned i, bool speculates, struct join_search *out)
 {
     const struct search_builder b = {f, UINT64_C(1) << i, f->placed, out, .speculates = speculates};
 

@@ -17,10 +17,7 @@ typedef bool (*search_term_fn)(const struct from *f, const struct term *term, un
 /* Finds the best search of source `i` by the sources in `known`. False: there is none. */
 bool sdb__find_join_search(const struct from *f, unsigned i, uint64_t known, search_term_fn applies,
                            const void *context, struct join_search *out);
-/* The same for a row operator that follows f->placed. */
-bool sdb__from_search(const struct from *f, unsigned i, struct join_search *out);
-/* Without `speculates`, it has only keys and bounds that cannot fail (ops/keep.h). */
-bool sdb__from_search_if(const struct from *f, unsigned i, bool speculates,
-                         struct join_search *out);
+/* The same for a row operator that follows f->placed. `speculates`: operands may fail (keep.h). */
+bool sdb__from_search(const struct from *f, unsigned i, bool speculates, struct join_search *out);
 
 #endif

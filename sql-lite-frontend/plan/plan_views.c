@@ -301,12 +301,13 @@ bool sdb__plan_views(struct planner *planner, struct select *core)
     if (p->status == SDB_OK) sdb__plan_outer(core); /* those that have come with views, too */
     for (struct source *s = core->from.first; s && p->status == SDB_OK; s = s->next) {
         if (pushes && s->with && !has_join(core, JOIN_RIGHT)) sdb__push_into_cte(planner, core, s);
-        if (s->with && !s->with->recursive && !s->with->has_late_readers && p->status == SDB_OK)
+        if (pushes && s->with && !s->with->recursive && !s->with->has_late_readers &&
+            p->status == SDB_OK)
             sdb__skip_unread_values(p, s->with->select, s->with->facts);
         if (!s->select || s->with || has_join(core, JOIN_RIGHT)) continue;
         if (pushes) sdb__push_predicates(planner, core, s);
         prune(p, s);
-        if (p->status == SDB_OK) sdb__skip_unread_values(p, s->select, s->columns);
+        if (pushes && p->status == SDB_OK) sdb__skip_unread_values(p, s->select, s->columns);
     }
     return p->status == SDB_OK;
 }

@@ -113,13 +113,16 @@ static void mark_readers(struct parse *p, const struct select *select, uint64_t 
 struct readers {
     const struct with *with;
     uint64_t columns;
+    unsigned count;
 };
 
 static bool note_reader(void *context, struct source *s)
 {
     struct readers *r = context;
 
-    if (s->with == r->with) r->columns |= needed_columns(s->columns, s->column_count);
+    if (s->with != r->with) return true;
+    r->columns |= needed_columns(s->columns, s->column_count);
+    r->count++;
     return true;
 }
 
@@ -134,8 +137,9 @@ void sdb__note_unread_cte_columns(struct parse *p, struct select *owner)
     for (struct with *with = owner->with; with && p->status == SDB_OK; with = with->next) {
         struct readers readers = {.with = with};
 
-        if (!with->facts || with->recursive) continue;
+        if (!with->facts || with->recursive || with->is_in_copies) continue;
         sdb__select_each_source(owner, note_reader, &readers);
+        if (readers.count != with->uses) continue; /* a walk omits the bounds of window frames */
         mark_unread(p, &with->facts, with->fact_count, readers.columns);
         mark_readers(p, with->select, readers.columns);
     }

@@ -20,6 +20,7 @@ static void take_names(struct parse *p, struct select *const *arms, unsigned cou
         *fact = arms[count - 1]->columns[i];
         fact->collation = compared->collation;
         fact->keeps_fraction = compared->keeps_fraction;
+        fact->is_mixed_member = compared->is_mixed_member;
         fact->inner_origin = compared->inner_origin;
         fact->own_affinity = compared->own_affinity;
         fact->own_collation = compared->own_collation;

@@ -68,6 +68,7 @@ static void take_column(struct expr *x, const struct source *source, unsigned co
     x->collation = fact->collation;
     x->strict = fact->strict;
     x->keeps_fraction = fact->keeps_fraction;
+    x->is_mixed_member = fact->is_mixed_member;
     x->param_type = fact->param_type;
     x->name = fact->hidden && !fact->is_argument ? "rowid" : fact->name;
 }

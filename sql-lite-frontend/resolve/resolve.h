@@ -55,6 +55,12 @@ static inline bool resolver_is_stored(const struct resolver *r)
     return r->within != NULL;
 }
 
+/* Whether what it resolves has stored results, which later writes must compute alike. */
+static inline bool resolver_keeps_results(const struct resolver *r)
+{
+    return r->is_definition || r->is_maintained;
+}
+
 /* For what stands in a table's definition: nobody watches that, or is asked. */
 static inline struct resolver resolver_aside(const struct resolver *r)
 {

@@ -4,6 +4,7 @@
 #include "sql-lite-frontend/parse/nested_syntax.h"
 #include "sql-lite-frontend/resolve/extended_query.h"
 #include "sql-lite-frontend/types/type_param.h"
+#include "sql-lite-frontend/types/type_text_number.h"
 
 /* ---- fields ------------------------------------------------------------------------------- */
 
@@ -102,6 +103,7 @@ static struct expr *lambda_parameter(struct parse *p, int lambda, unsigned posit
     sdb__call_append(p, x, value_int(position));
     if (type.type < STRICT_BLOB) x = sdb__expr_plain_cast(p, x, sdb__strict_affinity(type));
     sdb__expr_set_type(p, x, type);
+    x->is_mixed_member = type.type == STRICT_ANY;
     return x;
 }
 
@@ -176,7 +178,7 @@ bool sdb__calls_builtin(const struct resolver *r, const struct expr *x, const ch
 
 static bool resolve_quantified_list(struct resolver *r, struct expr *x, struct select *core)
 {
-    const bool is_all = sdb__calls_builtin(r, x->right, "all", 1);
+    const bool is_all = sdb__calls_builtin(r, x->right, "all", 1), is_standard = x->is_standard;
     struct expr *call;
 
     if (!is_all && !sdb__calls_builtin(r, x->right, "any", 1) &&
@@ -192,6 +194,9 @@ static bool resolve_quantified_list(struct resolver *r, struct expr *x, struct s
         expr_row_to_struct(i->expr);
         sdb__resolve_over(r, i->expr, core);
     }
+    if (is_standard && r->p->status == SDB_OK)
+        sdb__text_number_quantified(
+            &(struct typing){r->p, .keeps_results = resolver_keeps_results(r)}, x);
     sdb__resolve_strict(r, x);
     return true;
 }

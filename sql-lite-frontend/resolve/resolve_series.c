@@ -14,7 +14,8 @@ void sdb__unnest_set_columns(struct parse *p, struct source *source)
 
         source->columns[source->column_count++] = (struct fact){
             .name = "unnest", .strict = type, .affinity = (uint8_t)sdb__strict_affinity(type),
-            .collation = (uint8_t)sdb__strict_collation(type)};
+            .collation = (uint8_t)sdb__strict_collation(type),
+            .is_mixed_member = type.type == STRICT_ANY};
     }
 }
 

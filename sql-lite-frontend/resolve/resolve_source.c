@@ -260,7 +260,7 @@ static void resolve_unknown_table(struct resolver *r, struct source *source, str
 /* The target of a write is the first source of a query without results. It is never a file. */
 static bool is_target(const struct select *core, const struct source *source)
 {
-    return !core->result.count && source == core->from.first;
+    return !core->result.count && (source == core->from.first || MUTANT(using_takes_no_file));
 }
 
 void sdb__resolve_source(struct resolver *r, struct source *source, struct select *core)

@@ -8,6 +8,7 @@
 #include "sql-lite-frontend/schema/connection.h"
 #include "sql-lite-frontend/schema/vector_column.h"
 #include "sql-lite-frontend/types/type_document.h"
+#include "sql-lite-frontend/types/type_text_number.h"
 #include "sql-lite-frontend/types/type_nested.h"
 #include "sql-lite-frontend/types/type_param.h"
 #include "sql-lite-frontend/types/type_standard.h"
@@ -179,7 +180,7 @@ static APART void apply_standard_rules(struct resolver *r, struct expr *x)
 {
     const struct typing t = {r->p, .origin = resolver_is_stored(r) ? TYPING_STORED
                                                                    : TYPING_STATEMENT,
-                             .is_maintained = r->is_maintained};
+                             .keeps_results = resolver_keeps_results(r)};
     struct typing of_operands = t;
     const struct expr written = *x;
 
@@ -187,6 +188,7 @@ static APART void apply_standard_rules(struct resolver *r, struct expr *x)
     sdb__standard_operands(&of_operands, x);
     apply_type_rules(r, t, x);
     sdb__standard_result(&t, x, &written);
+    if (r->p->status == SDB_OK) sdb__type_note_mixed_member(x);
     if (r->p->status == SDB_INVALID && written.window && written.list.first) {
         *x = written; /* its select has listed the call, so only its argument can go */
         x = x->list.first->expr;

@@ -70,6 +70,7 @@ static void resolve(struct resolver *r, struct source *source, struct with *with
     for (unsigned i = 0; r->p->status == SDB_OK && i < with->fact_count; i++) {
         with->facts[i].inner_origin = with->select->columns[i].inner_origin;
         with->facts[i].keeps_fraction = with->select->columns[i].keeps_fraction;
+        with->facts[i].is_mixed_member = with->select->columns[i].is_mixed_member;
     }
     sdb__collation_check_result(r, with->select);
     if (r->p->status == SDB_OK) sdb__affinity_of_cte(with);

@@ -97,6 +97,9 @@ void sdb__resolve_facts(struct resolver *r, struct select *core)
         fact->keeps_fraction = i->expr->keeps_fraction ||
                                (core->before && count < core->before->column_count &&
                                 core->before->columns[count].keeps_fraction);
+        fact->is_mixed_member = i->expr->is_mixed_member ||
+                                (core->before && count < core->before->column_count &&
+                                 core->before->columns[count].is_mixed_member);
         if (!fact->strict.type && strict_is_plain_bits(i->expr->strict))
             fact->strict.places = PLACES_OF_BIT_FIELD;
         fact->drops_json = !from || from->drops_json || (!from->of && !hands_on(core));

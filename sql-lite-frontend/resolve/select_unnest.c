@@ -133,6 +133,7 @@ void sdb__resolve_unnest_call(struct resolver *r, struct expr *x, struct select 
     }
     x->function = &unnest_marker;
     sdb__expr_set_type(r->p, x, type.type ? type : strict_of(STRICT_ANY));
+    x->is_mixed_member = type.type == STRICT_ANY;
     if (r->p->status == SDB_OK && is_recursive && type.type == STRICT_STRUCT)
         unnest_struct(r, x, x, core, true);
 }

@@ -59,6 +59,12 @@ void sdb__resolve_semi_join(struct resolver *r, struct select *core, struct sour
     select = matches_of(r, core, right);
     if (!select) return;
     select->result = items_of_one(p, sdb__parse_constant(p, value_int(1), right->at));
+    if (!right->table) { /* the planner hashes a subquery only on the right side of a join */
+        select->from.first = sdb__parse_alloc(p, sizeof *right);
+        select->from.last->join = JOIN_CROSS;
+        select->from.count++;
+        make_unit_source(r, select->from.first, select->from.last);
+    }
     if (p->status == SDB_OK) sdb__resolve_facts(r, select);
     exists = sdb__parse_select(p, EXPR_EXISTS, (struct token){0}, NULL, select);
     make_unit_source(r, right, right->next);

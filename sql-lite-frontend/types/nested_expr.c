@@ -220,11 +220,6 @@ static sdb_status run_from_member(const struct call *call, const struct value *c
                             out);
 }
 
-bool sdb__expr_reads_member(const struct expr *x)
-{
-    return x->kind == EXPR_CALL && x->function && x->function->scalar == run_from_member;
-}
-
 void sdb__expr_from_member(struct parse *p, struct expr *x, struct strict type)
 {
     static const struct function f = {.name = "from_member", 2, 2, PURE, run_from_member};
@@ -236,5 +231,6 @@ void sdb__expr_from_member(struct parse *p, struct expr *x, struct strict type)
     sdb__call_append(p, call, value_int(strict_to_code(type)));
     if (type.type < STRICT_BLOB) call = sdb__expr_plain_cast(p, call, sdb__strict_affinity(type));
     sdb__expr_set_type(p, call, type);
+    call->is_mixed_member = type.type == STRICT_ANY;
     if (p->status == SDB_OK) *x = *call;
 }

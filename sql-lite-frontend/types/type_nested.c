@@ -199,8 +199,8 @@ static void type_nested_operator(const struct typing *t, struct expr *x, struct 
     if (x->kind == EXPR_IN || x->kind == EXPR_CASE || (x->op >= OP_EQ && x->op <= OP_IS_NOT)) {
         if (x->left) unify_compared(p, x);
     } else if (appends_element(x) &&
-               typing_corrects(t, "in a materialized view, || joins a list and a value as text; "
-                                  "to append, use list_append()")) {
+               typing_corrects(t, "|| would join a list and a value as text; to append, use "
+                                  "list_append()")) {
         sdb__type_refuse(t, x, "|| does not append to a list; use list_append(), or cast the list "
                          "to TEXT");
     } else if (x->op == OP_CONCAT && expr_is_text_literal(x->right) && !x->is_standard) {

@@ -39,8 +39,6 @@ struct strict sdb__expr_require_list(struct parse *p, struct expr **at, const ch
 void sdb__expr_to_member(struct parse *p, struct expr **at, struct strict type);
 /* The reverse, for a resolved call that returns a member of `type`, or NULL. */
 void sdb__expr_from_member(struct parse *p, struct expr *x, struct strict type);
-/* Whether it is the call that this has made, without a cast. */
-bool sdb__expr_reads_member(const struct expr *x);
 /* Appends a constant to the arguments of a call. */
 void sdb__call_append(struct parse *p, struct expr *call, struct value v);
 

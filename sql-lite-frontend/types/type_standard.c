@@ -203,10 +203,10 @@ static void convert_compared(const struct typing *t, struct expr *x)
         sdb__text_number_pair(t, x, &x->left, &x->right);
         sdb__text_number_pair(t, x, &x->right, &x->left);
     } else if (x->select && x->left->kind != EXPR_ROW) {
-        sdb__text_number_search(p, x, &x->left, 0);
+        sdb__text_number_search(t, x, &x->left, 0);
     } else if (x->select) {
         for (struct item *i = x->left->list.first; i; i = i->next)
-            sdb__text_number_search(p, x, &i->expr, column++);
+            sdb__text_number_search(t, x, &i->expr, column++);
     }
     for (struct item *i = x->list.first; i; i = has_results ? i->next->next : i->next)
         sdb__text_number_pair(t, x, &x->left, &i->expr);
@@ -353,6 +353,17 @@ static sdb_status check_numeric_text(const struct call *call, const struct value
                 (int)(out->size < SHOWN_MAX ? out->size : SHOWN_MAX), (const char *)out->data);
 }
 
+/* Whether an argument may be text that spells no number. */
+static bool may_be_other_text(const struct expr *x)
+{
+    struct value number;
+
+    if (expr_is_text_literal(x))
+        return sdb__numeral_read(x->value.data, x->value.size, &number) != NUMERAL_WHOLE;
+    return certain_type(x) == STRICT_TEXT || x->is_mixed_member ||
+           (x->kind == EXPR_COLUMN && x->affinity < AFFINITY_NUMERIC && has_any_type(x));
+}
+
 /* SQLite's functions take text that is not a number for 0, as in substring(s FROM 'pattern'). */
 static void check_integer_arguments(const struct typing *t, const struct expr *x)
 {
@@ -360,9 +371,10 @@ static void check_integer_arguments(const struct typing *t, const struct expr *x
     unsigned bits = x->function->integer_args;
 
     for (struct item *i = x->list.first; i && bits; i = i->next, bits >>= 1)
-        if (bits & 1 && certain_type(i->expr) == STRICT_TEXT &&
-            typing_corrects(t, "a materialized view takes a text position that is no number for "
-                               "0; to match a pattern, use regexp_extract()"))
+        if (bits & 1 && may_be_other_text(i->expr) &&
+            typing_corrects(t, expr_is_text_literal(i->expr)
+                                   ? "a position would count as 0, because it is no number; to "
+                                     "search for a pattern, use regexp_extract()" : NULL))
             i->expr = sdb__expr_internal_call(t->p, &f, i->expr, strict_of(STRICT_ANY));
 }
 

@@ -35,11 +35,38 @@ static bool may_choose_text_param(struct expr *x)
            !sdb__expr_walk(x, is_not_text_param, NULL);
 }
 
-/* Whether it is a member of type ANY of a list or struct, such as "7" among a file's numbers. */
-static bool is_mixed_member(const struct expr *x)
+void sdb__type_note_mixed_member(struct expr *x)
 {
-    if (x->strict.type != STRICT_ANY) return false;
-    return x->kind == EXPR_COLUMN ? x->affinity == AFFINITY_NONE : sdb__expr_reads_member(x);
+    unsigned position = 0;
+
+    if (x->kind == EXPR_SELECT && (unsigned)x->column < x->select->column_count)
+        x->is_mixed_member = x->select->columns[x->column].is_mixed_member;
+    if (x->kind == EXPR_COLLATE) x->is_mixed_member = x->left->is_mixed_member;
+    /* min() and max() have ordered their values by type, so a conversion would come too late. */
+    if (!sdb__expr_is_choice(x) || (x->kind == EXPR_CALL && x->function->extreme)) return;
+    x->is_mixed_member = x->right && x->right->is_mixed_member;
+    for (const struct item *i = x->list.first; i; i = i->next, position++)
+        x->is_mixed_member |= i->expr->is_mixed_member && sdb__choice_returns(x, position);
+}
+
+/* Whether the quoted numbers of a member of type ANY are to be read as numbers. */
+static bool reads_quoted_numbers(const struct typing *t, bool is_mixed, const struct expr *other)
+{
+    return is_mixed && sdb__expr_is_plain_number(other) &&
+           typing_corrects(t, "a quoted number in a member of type ANY would be compared as text; "
+                              "cast the member to DOUBLE");
+}
+
+void sdb__text_number_quantified(const struct typing *t, struct expr *call)
+{
+    struct item *x = call->list.first;
+    const struct strict list = x->next->expr->strict;
+    const bool is_mixed = list.type == STRICT_LIST && list_element_type(list).type == STRICT_ANY &&
+                          x->next->expr->kind != EXPR_PARAM;
+
+    if (sdb__expr_affinity(x->expr) < AFFINITY_NUMERIC &&
+        reads_quoted_numbers(t, is_mixed, x->expr))
+        x->expr = sdb__expr_plain_cast(t->p, x->expr, AFFINITY_NUMERIC); /* for the elements too */
 }
 
 /*
@@ -53,9 +80,7 @@ static void compare_as_number(const struct typing *t, bool orders, struct expr *
     const unsigned type = certain_type(other);
     unsigned spelled;
 
-    if (is_mixed_member(*at) && sdb__expr_is_plain_number(other) &&
-        typing_corrects(t, "a materialized view takes a quoted number in a member of type ANY "
-                           "for text; cast the member to DOUBLE")) {
+    if (reads_quoted_numbers(t, (*at)->is_mixed_member && has_any_type(*at), other)) {
         sdb__operand_convert(p, at, strict_of(STRICT_REAL),
                              orders ? OPERAND_REFUSED : OPERAND_ACCEPTED);
         return;
@@ -132,11 +157,12 @@ void sdb__text_number_pair(const struct typing *t, const struct expr *x, struct 
     }
 }
 
-void sdb__text_number_search(struct parse *p, const struct expr *x, struct expr **left,
+void sdb__text_number_search(const struct typing *t, const struct expr *x, struct expr **left,
                              unsigned column)
 {
     const enum operand_check check = sdb__comparison_orders(x) ? OPERAND_REFUSED : OPERAND_ACCEPTED;
     struct expr result = {.kind = EXPR_COLUMN};
+    struct parse *p = t->p;
     struct expr ***slots;
     size_t count;
 
@@ -144,10 +170,13 @@ void sdb__text_number_search(struct parse *p, const struct expr *x, struct expr 
     result.strict = x->select->columns[column].strict;
     if (expr_is_typed(&result)) return;
     sdb__type_param_storage(p, *left);
-    if (certain_type(*left) == STRICT_TEXT && sdb__expr_is_plain_number(&result) &&
-        ((*left)->kind != EXPR_COLUMN || check == OPERAND_REFUSED))
+    if ((certain_type(*left) == STRICT_TEXT && sdb__expr_is_plain_number(&result) &&
+         ((*left)->kind != EXPR_COLUMN || check == OPERAND_REFUSED)) ||
+        reads_quoted_numbers(t, (*left)->is_mixed_member, &result))
         sdb__operand_convert(p, left, strict_of(STRICT_REAL), check);
-    if (!sdb__expr_is_plain_number(*left) || certain_type(&result) != STRICT_TEXT) return;
+    if (!(sdb__expr_is_plain_number(*left) && certain_type(&result) == STRICT_TEXT) &&
+        !reads_quoted_numbers(t, x->select->columns[column].is_mixed_member, *left))
+        return;
     slots = sdb__column_slots(p, x->select, column, &count);
     for (size_t i = 0; i < count; i++)
         sdb__operand_convert(p, slots[i], strict_of(STRICT_REAL), check);

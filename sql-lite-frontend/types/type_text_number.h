@@ -19,6 +19,11 @@ static inline unsigned certain_type(const struct expr *x)
     return type.type == STRICT_INT ? STRICT_INTEGER : type.type;
 }
 
+static inline bool has_any_type(const struct expr *x)
+{
+    return certain_type(x) == STRICT_NONE || certain_type(x) == STRICT_ANY;
+}
+
 static inline bool spells_number(const struct parse *p, const struct expr *x)
 {
     const enum strict_type spelled = sdb__expr_spelled_type(p, x);
@@ -32,7 +37,11 @@ bool sdb__expr_is_plain_number(const struct expr *x);
 void sdb__text_number_pair(const struct typing *t, const struct expr *x, struct expr **at,
                            struct expr **other);
 /* The same for *left and a column of the subquery of `x`, which is an IN or an ANY. */
-void sdb__text_number_search(struct parse *p, const struct expr *x, struct expr **left,
+void sdb__text_number_search(const struct typing *t, const struct expr *x, struct expr **left,
                              unsigned column);
+/* The same for `x op ANY(list)` or ALL, if the list's elements have type ANY. */
+void sdb__text_number_quantified(const struct typing *t, struct expr *call);
+/* Sets x->is_mixed_member, if it returns the value of an operand that has it. */
+void sdb__type_note_mixed_member(struct expr *x);
 
 #endif

@@ -23,17 +23,17 @@ struct typing {
     enum typing_origin origin;
     bool has_digit_booleans; /* only :: turns a BOOLEAN into the text true or false */
     bool is_0_3;             /* the connection asks for that release, and no result is stored */
-    bool is_maintained;      /* as in struct resolver */
+    bool keeps_results;      /* of an index, constraint, generated column or maintained view */
 };
 
 /*
- * Whether a rule applies that corrects a result of release 0.5.0. A maintained view must go on
- * matching the rows that it has, so it is only noted there, as `advice`.
+ * Whether a rule applies that corrects a result of release 0.5.0. Stored results must go on
+ * matching their definition, so there it is only noted, as `advice`, which may be NULL.
  */
 static inline bool typing_corrects(const struct typing *t, const char *advice)
 {
-    if (t->is_maintained) t->p->typing_advice = advice;
-    return t->origin != TYPING_DEFINITION && !t->is_maintained;
+    if (t->keeps_results && advice) t->p->typing_advice = advice;
+    return t->origin != TYPING_DEFINITION && !t->keeps_results;
 }
 
 /*

@@ -20,7 +20,7 @@ struct matview_query {
     int next_source;
     unsigned group_terms;  /* the leading keys that GROUP BY or DISTINCT lists */
     bool join_may_fail;    /* for rows that another plan of the input would not test */
-    const char *advice;    /* for a warning when the view is filled; may be NULL */
+    const char *advice;    /* why its results may be wrong (typing_corrects); may be NULL */
 };
 
 /* Parses and splits a view. Its sources are numbered from `first_source`. `guard` may be NULL. */

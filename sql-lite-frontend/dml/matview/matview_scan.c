@@ -19,7 +19,6 @@
 #include "sql-lite-frontend/plan/cost.h"
 
 enum {
-    SORT_COST = 3,
     ASSUMED_ENTRIES = 100,
     BOUND_SHARE = 8 /* an unknown bound leaves one in so many rows */
 };
@@ -243,7 +242,7 @@ static sdb_status follow_key(const struct instance *instance, const struct metho
 static double cost_with_order(const struct method_path *path, const struct view_path *v,
                               double results)
 {
-    const double sorting = v->sorted < path->order_count ? results * SORT_COST : 0;
+    const double sorting = v->sorted < path->order_count ? results * VIEW_SORT_COST : 0;
     const double share = v->order.count && path->limit > 0 ? fmin(path->limit / results, 1) : 1;
 
     return (v->cost + sorting) * share;

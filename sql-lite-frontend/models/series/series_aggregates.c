@@ -356,7 +356,6 @@ static SERIES_FINISH(max_time_finish)
     return s->count ? sdb__series_time_text(call->arena, s->max.i, out) : SDB_OK;
 }
 
-/* The planner gives a meaning to the names min and max, so these have others. */
 #define COMBINE(step, finish)                                                                      \
     {.name = "series aggregate", 1, 2, PURE, NULL, step, finish, sizeof(struct series_summary)}
 #define COUNTER(word, finish)                                                                      \

@@ -263,7 +263,7 @@ static bool only_rows_can_search(struct engine_choice *c, unsigned i)
     for (const struct term *t = f->terms; t < terms_end(f); t++)
         if (t->needs & source_bit(i) && is_join_equality(t)) return false;
     f->placed = c->all & ~source_bit(i);
-    is_searched = sdb__from_search(f, i, &by_rows);
+    is_searched = sdb__from_search(f, i, true, &by_rows);
     f->placed = 0;
     return is_searched &&
            (!sdb__find_join_search(f, i, ~source_bit(i), is_inequality, NULL, &by_vectors) ||

@@ -214,7 +214,7 @@ static struct op *plan_core(struct planner *planner, struct select *core, struct
     if (!typed) {
         const struct outlined *outer = planner->outlined;
 
-        sdb__outline_sources(planner, core);
+        if (planner_optimizes(planner, OPTIMIZE_PUSHDOWN)) sdb__outline_sources(planner, core);
         sdb__index_note_compared(core);
         op = plan_clauses(planner, core, cells, skips_offset, out_ordered, NULL, stage);
         planner->outlined = outer;
@@ -391,7 +391,8 @@ struct op *sdb__plan_select(struct planner *planner, struct select *select, stru
         with->around = cells;
         if (with->reaches) with->shared = NULL; /* that was made for others */
     }
-    if (select->with) sdb__note_unread_cte_columns(planner->p, select);
+    if (select->with && planner_optimizes(planner, OPTIMIZE_PUSHDOWN))
+        sdb__note_unread_cte_columns(planner->p, select);
     if (select->before && select->order.count && !(orders = sdb__plan_orders(planner, select)))
         return NULL;
     if (orders && select->limit && sdb__limit_is_fixed(select->limit) &&

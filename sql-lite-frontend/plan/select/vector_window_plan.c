@@ -37,7 +37,7 @@ static enum window_kernel kernel_of(const struct window_call *call)
     if (f->window) return f->window <= WINDOW_NTILE ? KERNEL_RANKING : KERNEL_NTH;
     if (call->exclude || collation_is_own(call->collation)) return KERNEL_AGGREGATE;
     if (is_builtin(f, "count")) return KERNEL_COUNT;
-    if (is_builtin(f, "min") || is_builtin(f, "max")) return KERNEL_EXTREME;
+    if (f->extreme && is_builtin(f, f->name)) return KERNEL_EXTREME;
     return is_builtin(f, "sum") || is_builtin(f, "avg") || is_builtin(f, "total") ||
                    is_builtin(f, "decimal_sum")
                ? KERNEL_SUM : KERNEL_AGGREGATE;

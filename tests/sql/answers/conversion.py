@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Checks that converting a database to the standard dialect keeps its answers and its indexes.
 
-Generated queries are stored as views, which the conversion translates. Unless it reports a change for
-a view, that must give the same rows afterwards. A program's own queries are not translated. If one
-of them or a view loses an index and becomes slower, a finding must say so.
+Generated queries are stored as views, which the conversion translates. Unless it reports a change
+for a view, that must give the same rows afterwards. A program's own queries are not translated. If
+one of them or a view loses an index and becomes slower, a finding must say so.
 """
 import collections
 import random

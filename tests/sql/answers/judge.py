@@ -124,7 +124,7 @@ class Judge:
         return "same" if got.status == "SDB_OK" else "skipped", ""
 
     def fail_allocations(self, text, settings, dice, count):
-        """Fails some allocations of a query, one at a time. Returns a verdict and its evidence."""
+        """Fails up to `count` allocations of a query in turn. Returns a verdict and evidence."""
         want = self.run_reference(text)
         total = self.run_subject(text, settings).allocations
         for number in dice.sample(range(1, total + 1), min(count, total)):

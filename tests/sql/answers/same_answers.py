@@ -22,6 +22,8 @@ SMALL_SIZES = {"small": 50, "mid": 300, "big": 1200}
 OPTIMIZATIONS = "indexes vectors threads flattening pushdown shared_plans".split()
 # A change of the settings empties the plan cache, so they last for several statements.
 STATEMENTS_PER_SETTING = 6
+# For a few queries every allocation fails in turn, unless there are more than this.
+FAILED_ALLOCATIONS_MAX = 300
 
 
 def choose_settings(dice, data):
@@ -42,8 +44,8 @@ def check_statements(seed, options, judge, data, counts):
         verdict, evidence = judge.verdict(text, settings)
         shown = settings
         if verdict == "same" and number % 10 == 0 and not is_write(text):
-            verdict, evidence = judge.fail_allocations(
-                text, settings, random.Random(number), options.failed_allocations)
+            count = FAILED_ALLOCATIONS_MAX if number % 200 == 100 else options.failed_allocations
+            verdict, evidence = judge.fail_allocations(text, settings, random.Random(number), count)
         counts[verdict] += 1
         is_slow = verdict in ("slow", "costly")
         if verdict in FAILURES or (is_slow and counts[verdict] <= options.shown):

@@ -14,7 +14,8 @@ SEARCHED = TABLES[:-2] + "kept grouped stored fts rtree documents keyspace".spli
 
 KEYS = ["f", "f DESC", "k, f", "x", "s", "s COLLATE NOCASE", "code", "t DESC", "tag, t", "k",
         "f, x"]
-EXPRESSION_AND_PARTIAL_KEYS = ["f + 1", "f / 2", "lower(s)", "f) WHERE (k = 3", "s) WHERE (s IS NOT NULL"]
+EXPRESSION_AND_PARTIAL_KEYS = ["f + 1", "f / 2", "lower(s)", "f) WHERE (k = 3",
+                               "s) WHERE (s IS NOT NULL"]
 ROWS_PER_INSERT = 100
 
 

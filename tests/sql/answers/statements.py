@@ -88,7 +88,8 @@ class Generator:
             f"{b}.id IN ({a}.f, {a}.k)", f"({a}.id = {b}.f OR {a}.f = {b}.id)",
             f"{a}.s = {b}.s COLLATE NOCASE", f"{b}.id BETWEEN {a}.f AND {a}.f + 2",
             f"{b}.t BETWEEN {a}.t AND {later}", f"{a}.tag = {b}.tag AND {a}.t = {b}.t",
-            f"{a}.k = {b}.k AND {a}.id = {b}.id")
+            f"{a}.k = {b}.k AND {a}.id = {b}.id",
+            f"{a}.tag = {b}.tag AND {b}.id BETWEEN {a}.f AND {a}.f + 9")
         return (link + self.maybe(0.25, " AND " + self.filter(self.pick(a, b, b)))
                 + self.maybe(0.1, f" AND {a}.k {self.pick('<', '<>', '=')} {b}.k"))
 
@@ -182,9 +183,11 @@ class Generator:
 
     def shared_cte(self):
         return (f"WITH w AS {self.pick('', '', 'MATERIALIZED ')}(FROM {self.source('b')}), "
-                f"v AS {self.pick('', 'MATERIALIZED ')}(FROM w) "
+                "u AS (FROM w), "
+                f"v AS {self.pick('', 'MATERIALIZED ', 'NOT MATERIALIZED ')}"
+                f"({self.pick('', 'WITH w AS MATERIALIZED (FROM u) ')}FROM w) "
                 f"SELECT a.id, {self.expression('a')}, b.{self.pick('s', 'body', 'body IS NULL')} "
-                f"FROM w a JOIN {self.pick('w', 'v')} b ON a.f = b.id "
+                f"FROM {self.pick(*'wv')} a JOIN {self.pick(*'wv')} b ON a.f = b.id "
                 f"WHERE {self.filter('a')} AND {self.filter('b')}")
 
     def ordered_compound(self):

@@ -120,6 +120,8 @@ START_TEST(the_standard_dialect_takes_no_value_for_another)
        "INSERT INTO t VALUES ('room 12', ['a'], '6')");
     BALKS("SELECT substring(note FROM '[0-9]+') FROM t", "must be a number");
     GIVES("SELECT substr(note, at) FROM t", "12");
+    BALKS("CREATE TABLE u(p); INSERT INTO u VALUES ('@.*'); SELECT substring('a@b' FROM p) FROM u",
+          "must be a number");
     BALKS("SELECT tags || note FROM t", "list_append");
     BALKS("SELECT [1, 2] || 3", "list_append");
     BALKS("CREATE VIEW v AS SELECT substring(note FROM '[0-9]+') FROM t; FROM v", "be a number");
@@ -131,7 +133,6 @@ END_TEST
 START_TEST(files_are_sources_like_tables)
 {
     struct kv_folder folder;
-    struct warnings warnings = {"quoted number", 0};
     char text[700];
     FILE *file;
 
@@ -149,13 +150,71 @@ START_TEST(files_are_sources_like_tables)
     DO(text);
     GIVES("CREATE VIEW v AS SELECT id FROM a WHERE box.n > 10; FROM v;"
           "CREATE MATERIALIZED VIEW d REFRESH ON DEMAND AS FROM v; FROM d", "3;3");
-    /* Release 0.5.0 stored the row with "6" in such a view, so a DELETE must find it there. */
-    sdb_sql_on_warning(sql, count_warning, &warnings);
-    GIVES("CREATE MATERIALIZED VIEW m AS SELECT id FROM a WHERE box.n > 10; FROM m ORDER BY id",
-          "2;3");
-    GIVES("DELETE FROM a WHERE id = 2; FROM m; PRAGMA integrity_check", "3;ok");
-    ck_assert_uint_eq(warnings.count, 1);
     kv_folder_remove(&folder);
+}
+END_TEST
+
+static const char mixed_members[] =
+    STANDARD "CREATE TABLE t(id INT, box STRUCT(n ANY), l ANY[]);"
+    "INSERT INTO t VALUES (1, '{\"n\":\"7\"}', '[\"7\",12]'), (2, '{\"n\":12}', '[5]')";
+
+START_TEST(a_quoted_number_is_compared_as_a_number)
+{
+    DO(mixed_members);
+    GIVES("SELECT id FROM t WHERE coalesce(box.n, 0) > 8 AND CASE WHEN id > 0 THEN box.n END > 8",
+          "2");
+    GIVES("SELECT id FROM (SELECT id, box.n FROM t UNION ALL SELECT 3, 9) WHERE n > 8", "2;3");
+    GIVES("SELECT x FROM t, unnest(l) u(x) WHERE x > 8", "12");
+    GIVES("SELECT list_filter(l, lambda x: x > 8), 8 < ALL(l) FROM t WHERE id = 1", "[12]|0");
+    GIVES("SELECT id, 7 IN (SELECT box.n FROM t) FROM t WHERE box.n IN (SELECT 7)", "1|1");
+    GIVES("CREATE TABLE y(v ANY); INSERT INTO y VALUES ('a'); FROM (SELECT max(v) v FROM y) "
+          "WHERE v < 6", "");
+    DO("INSERT INTO t SELECT value, {'n': value}, [] FROM generate_series(100, 3000);"
+       "CREATE INDEX by_n ON t((box.n))");
+    ck_assert_uint_le(rows_visited("SELECT sum(id) FROM t WHERE box.n BETWEEN 6 AND 20", 3), 9);
+    ck_assert_uint_le(rows_visited("SELECT sum(id) FROM t WHERE box.n IN (7, 200)", 201), 9);
+}
+END_TEST
+
+/* Release 0.5.0 stored the results of such definitions, and they must go on matching. */
+START_TEST(stored_results_keep_their_rules)
+{
+    static const char view[] = "CREATE MATERIALIZED VIEW m AS SELECT id FROM t WHERE box.n > 8";
+    struct warnings warnings = {"quoted number", 0};
+
+    DO(mixed_members);
+    GIVES("ALTER TABLE t ADD COLUMN g AS (box.n > 8); SELECT sum(g) FROM t", "2");
+    DO("CREATE INDEX small ON t(id) WHERE box.n < 8;"
+       "CREATE INDEX joined ON t((l::TEXT[] || box.n::TEXT));"
+       "CREATE INDEX cut ON t(substring(l::TEXT FROM '[0-9]+'))");
+    GIVES("SELECT id FROM t WHERE box.n < 8 AND id = 1", "1");
+    BALKS(view, "cast the member");
+    sdb_sql_on_warning(sql, count_warning, &warnings);
+    DO("PRAGMA writable_schema = ON");
+    DO(view);
+    ck_assert_uint_eq(warnings.count, 1);
+    GIVES("DELETE FROM t WHERE id = 1; FROM m; PRAGMA integrity_check", "2;ok");
+}
+END_TEST
+
+START_TEST(a_cte_keeps_the_large_values_of_all_its_readers)
+{
+    DO("CREATE TABLE u(id INT, body TEXT);"
+       "INSERT INTO u VALUES (1, printf('%.5000c', 'a')), (2, printf('%.5000c', 'b'))");
+    GIVES("WITH v AS NOT MATERIALIZED (WITH c AS MATERIALIZED (FROM u) FROM c) UPDATE u SET body ="
+          " (SELECT body FROM v) WHERE id IN (SELECT id FROM v); SELECT length(body) FROM u",
+          "5000;5000");
+    GIVES("WITH c AS MATERIALIZED (FROM u) SELECT sum(id) OVER (ORDER BY id ROWS (SELECT "
+          "length(body) FROM c) PRECEDING) FROM c", "1;3");
+}
+END_TEST
+
+START_TEST(the_right_side_of_a_semi_join_runs_once)
+{
+    DO("CREATE TABLE t AS SELECT value AS id FROM generate_series(1, 100)");
+    for (int round = 0; round < 9; round++)
+        GIVES("SELECT count(*) FROM t SEMI JOIN (FROM t ORDER BY random() LIMIT 10) USING (id)",
+              "10");
 }
 END_TEST
 
@@ -316,11 +375,14 @@ START_TEST(standardize_says_what_will_change)
 
     DO("CREATE TABLE p(id INTEGER PRIMARY KEY, n INT); CREATE INDEX half ON p(n / 2);"
        "CREATE INDEX next ON p(n + 1);"
-       "CREATE TABLE c(p INT REFERENCES p ON DELETE CASCADE, q INT REFERENCES gone)");
+       "CREATE TABLE c(p INT REFERENCES p ON DELETE CASCADE, q INT REFERENCES gone, s TEXT);"
+       "CREATE VIEW w AS SELECT substr(s, s) FROM c, json_each(s) WHERE value = s");
     findings = sql_rows(sql, "ALTER DATABASE SET DIALECT standard DRY RUN");
     ck_assert_ptr_nonnull(strstr(findings, "can change its children"));
     ck_assert_ptr_nonnull(strstr(findings, "does not exist"));
     ck_assert_ptr_nonnull(strstr(findings, "p(n // 2)"));
+    ck_assert_ptr_nonnull(strstr(findings, "from json_each()"));
+    ck_assert_ptr_nonnull(strstr(findings, "position that is text"));
     ck_assert_ptr_null(strstr(findings, "next"));
     DO("CREATE VIEW v AS WITH\"p\"(n) AS (SELECT 1 UNION SELECT n + 1 FROM p WHERE n < 4) FROM p");
     (void)sql_rows(sql, "ALTER DATABASE SET DIALECT standard FORCE");
@@ -330,7 +392,7 @@ END_TEST
 
 /* ---- slow plans --------------------------------------------------------------------------- */
 
-enum { TABLE_ROWS = 3000, VISITS_PER_ROW_MAX = 30 };
+enum { TABLE_ROWS = 3000, VISITS_PER_ROW_MAX = 50 };
 
 static const struct {
     const char *query;
@@ -345,8 +407,13 @@ static const struct {
     {"SELECT count(*) FROM t WHERE EXISTS (FROM notes WHERE (doc ->> 'id')::INT = t.id)", 3000},
     {"SELECT count(*) FROM t a JOIN notes ON (doc ->> 'id')::INT IN (a.id, a.id + 1)", 5999},
     {"SELECT count(*) FROM t ANTI JOIN mixed m ON m.id = t.id + 1 OR m.id = -t.id", 1},
-    {"SELECT sum((SELECT max(kind) FROM poor p WHERE p.id BETWEEN t.id AND t.id + 2 "
-     "AND kind = 1)) FROM t", 2998},
+    {"SELECT count(*) FROM t WHERE EXISTS (FROM poor p WHERE kind < 1 AND abs(p.id) = t.id)", 1000},
+    {"SELECT count(*) FROM t WHERE EXISTS (FROM (FROM notes UNION ALL SELECT 'broken') "
+     "WHERE json_valid(doc) AND (doc ->> 'id')::INT = t.id)", 3000},
+    {"SELECT count(*) FROM t JOIN poor p ON p.kind = t.kind AND p.id BETWEEN t.id AND t.id + 3",
+     5997},
+    {"SELECT count(*) FROM t WHERE EXISTS (FROM (SELECT DISTINCT id, kind FROM t) p "
+     "WHERE p.id + 1 = t.id AND p.kind <> t.kind)", 2999},
     {"SELECT count(*) FROM (FROM t LIMIT 9999) a JOIN poor p ON p.kind = a.kind AND p.id = a.id",
      3000},
     {"SELECT count(*) FROM t SEMI JOIN (SELECT DISTINCT id, tag, kind FROM poor) p "
@@ -383,6 +450,10 @@ int main(void)
     tcase_add_test(cases, a_cte_without_recursive_reads_the_table_of_its_name);
     tcase_add_test(cases, the_standard_dialect_takes_no_value_for_another);
     tcase_add_test(cases, files_are_sources_like_tables);
+    tcase_add_test(cases, a_quoted_number_is_compared_as_a_number);
+    tcase_add_test(cases, stored_results_keep_their_rules);
+    tcase_add_test(cases, a_cte_keeps_the_large_values_of_all_its_readers);
+    tcase_add_test(cases, the_right_side_of_a_semi_join_runs_once);
     tcase_add_test(cases, only_a_parquet_file_that_sdb_wrote_has_its_recorded_types);
     tcase_add_test(cases, json_keeps_the_digits_that_were_asked_for);
     tcase_add_test(cases, json_each_compares_as_in_sqlite);

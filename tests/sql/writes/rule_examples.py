@@ -72,7 +72,8 @@ EXAMPLES = [
     Example("old SQLite: conflict actions of FTS5", """:memory:
         CREATE VIRTUAL TABLE f1 USING fts5(a, b)
         INSERT INTO f1(rowid, a) VALUES (7, 'red')
-        INSERT OR IGNORE INTO f1(rowid, a) VALUES (7, 'blue'), (8, 'green')""", needs_old_sqlite=True),
+        INSERT OR IGNORE INTO f1(rowid, a) VALUES (7, 'blue'), (8, 'green')""",
+        needs_old_sqlite=True),
     Example("old SQLite: ADD COLUMN in a STRICT table", """:memory:
         CREATE TABLE t1(id INTEGER PRIMARY KEY, c2 TEXT) STRICT
         INSERT INTO t1 VALUES (1, 'b')
