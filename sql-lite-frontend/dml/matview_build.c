@@ -139,16 +139,11 @@ static sdb_status claim_sources(sdb_stmt *host, const struct matview_query *quer
     return SDB_OK;
 }
 
-/* A new view is refused. One that exists, or that a dump restores, must go on working. */
-static sdb_status report_advice(sdb_stmt *stmt, const char *advice)
+/* A view with wrong results is refused. One that exists, or that a dump restores, keeps them. */
+static bool creates_new_view(const sdb_stmt *stmt)
 {
-    sdb_sql *sql = stmt->sql;
-
-    if (stmt->parse.statement->kind == STATEMENT_CREATE_VIEW && !sql->depth && !sql->loads_dump &&
-        !sql->pragmas.bears_mistakes && !session_is_0_3(sql))
-        return FAIL(SDB_INVALID, "%s", advice);
-    sdb__session_calls.warn(sql, advice);
-    return SDB_OK;
+    return stmt && stmt->parse.statement->kind == STATEMENT_CREATE_VIEW && !stmt->sql->depth &&
+           matview_refuses_wrong_results(stmt->sql);
 }
 
 /* `stmt` is NULL in a migration, which no authorizer sees. */
@@ -162,7 +157,8 @@ static sdb_status fill_view(sdb_stmt *stmt, sdb_stmt *host, const struct table *
     TRY(sdb__matview_query(&host->arena, host->run.schema, view,
                            stmt ? session_guard(host->sql) : NULL, host->planner.next_source,
                            &query));
-    if (stmt && query.advice) TRY(report_advice(stmt, query.advice));
+    host->run.adds_view_rows = creates_new_view(stmt);
+    if (query.advice && host->run.adds_view_rows) return FAIL(SDB_INVALID, "%s", query.advice);
     TRY(claim_sources(host, &query));
     TRY(sdb__matview_writer_begin(store, table_txn(&host->run, view), view->keyspace));
     if (!given) {

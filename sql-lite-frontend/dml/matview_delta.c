@@ -250,7 +250,9 @@ static sdb_status run_deltas(struct writer *w, const struct followed_view *v, in
         TRY(sdb__model_guarded_begin(writer_txn(w), &guarding));
     run->exact_like = false;
     run->runs = ++m->runs;
+    run->adds_view_rows = sign > 0 && matview_refuses_wrong_results(run->sql);
     status = run_plans(m, v, sign);
+    run->adds_view_rows = false;
     run->runs = runs;
     run->exact_like = exact_like;
     sdb__model_guarded_end(writer_txn(w), guarding);

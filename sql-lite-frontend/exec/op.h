@@ -231,6 +231,7 @@ struct planner {
     double runs;          /* how often a query within is run, about; 0: nobody knows */
     bool live;            /* what is planned runs while the statement changes rows, and sees them */
     struct retry retry;
+    bool is_in_step;      /* what is planned runs in each step of a recursion */
     bool runs_often;      /* without `runs`: probably more than RUNS_FEW times */
     struct changer *changers; /* of the statement and its triggers, the last one first */
 };

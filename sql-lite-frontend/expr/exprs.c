@@ -197,10 +197,17 @@ static bool same_values(const struct expr *x, const struct expr *y)
            sdb__value_compare(&x->value, &y->value, ORDERED_BYTES) == 0;
 }
 
+static bool is_check(const struct expr *x)
+{
+    return x->kind == EXPR_CALL && x->function && x->function->only_checks;
+}
+
 bool sdb__expr_same(const struct expr *x, const struct expr *y)
 {
     if (!x || !y) return x == y;
     if (x == y) return true;
+    if (is_check(x) != is_check(y))
+        return is_check(x) ? sdb__expr_same(x->list.first->expr, y) : sdb__expr_same(y, x);
     if (x->kind != y->kind || x->op != y->op || x->select || y->select ||
         x->function != y->function ||
         expr_is_standard_arithmetic(x) != expr_is_standard_arithmetic(y))
@@ -254,6 +261,8 @@ static struct expr *copy(struct parse *p, const struct expr *x, bool deep)
         *window = *x->window;
         window->partition = copy_items(p, &x->window->partition, true);
         window->order = copy_items(p, &x->window->order, true);
+        window->from.offset = copy(p, x->window->from.offset, true);
+        window->to.offset = copy(p, x->window->to.offset, true);
         y->window = window;
     }
     return y;
@@ -326,7 +335,9 @@ static bool walk_expr(const struct walk *w, struct expr *x)
     return (!x->left || walk_expr(w, x->left)) && (!x->right || walk_expr(w, x->right)) &&
            (!x->filter || walk_expr(w, x->filter)) && walk_items(w, &x->list) &&
            (!x->window || (walk_items(w, &x->window->partition) &&
-                           walk_items(w, &x->window->order))) &&
+                           walk_items(w, &x->window->order) &&
+                           walk_expr(w, x->window->from.offset) &&
+                           walk_expr(w, x->window->to.offset))) &&
            (!x->select || !w->deep || walk_select(w, x->select));
 }
 

@@ -97,6 +97,7 @@ struct function {
     uint8_t text_args;    /* so many leading arguments are read as text; TEXT_ARGS_ALL */
     uint8_t needs;        /* enum function_need */
     int8_t extreme;       /* 1 for the aggregate max(), -1 for min(); the state is the best value */
+    bool only_checks;     /* it returns its argument or fails, and an index need not have it */
     bool has_labels;      /* its arguments are pairs of a label and a value */
     bool is_user_defined; /* the program can observe its calls */
 };

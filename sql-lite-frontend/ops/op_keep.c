@@ -54,7 +54,7 @@ struct keep_op {
     struct range_index ranges;        /* of the rows in memory */
     struct range_cursor cursor;
     uint64_t ranges_counted;
-    uint64_t tried;                   /* candidates, since the rows were read */
+    uint64_t tried, opens;            /* candidates, from when the rows were read to the index */
     bool has_tried_index, has_index, is_searching;
     uint8_t need;                     /* enum keep_need */
     uint32_t *matches, match_count;   /* of the search, from the last row to the first */
@@ -105,7 +105,7 @@ static void forget_rows(struct keep_op *k)
     sdb__spool_done(&k->more);
     if (k->search) sdb__arena_done(&k->ranges.arena);
     run->memory -= k->ranges_counted;
-    k->ranges_counted = k->count = k->tried = 0;
+    k->ranges_counted = k->count = k->tried = k->opens = 0;
     k->has_index = k->has_tried_index = false;
 }
 
@@ -227,6 +227,7 @@ static uint32_t most_matches(const struct keep_op *k)
 {
     const double rows = (double)k->rows.count;
 
+    if (k->by) return (uint32_t)fmin((double)k->tried / (double)k->opens / 4, rows); /* of a key */
     return (uint32_t)(k->need == KEEP_FIRST ? fmin(rows / 8, 4 * sqrt(rows)) : rows / 8);
 }
 
@@ -269,7 +270,7 @@ static bool sort_matches(struct keep_op *k)
 
 static uint32_t next_match(struct keep_op *k)
 {
-    if (k->need == KEEP_ANY) return sdb__range_cursor_next(&k->ranges, &k->cursor);
+    if (k->need == KEEP_ANY && !k->by) return sdb__range_cursor_next(&k->ranges, &k->cursor);
     return k->match_count ? k->matches[--k->match_count] : RANGE_END;
 }
 
@@ -279,8 +280,13 @@ static sdb_status begin_search(struct keep_op *k)
     struct eval *e = &k->op.eval;
 
     if (k->rows.count < RANGE_INDEX_ROWS_MIN) return SDB_OK;
-    if (!k->by) k->tried += k->rows.count;
-    if (!k->has_tried_index && k->tried >= UNINDEXED_OPENS * k->rows.count) TRY(index_ranges(k));
+    if (!k->has_tried_index) {
+        k->opens++;
+        if (!k->by) k->tried += k->rows.count;
+        if (k->tried >= UNINDEXED_OPENS * k->rows.count &&
+            k->tried >= RANGE_INDEX_ROWS_MIN * k->opens)
+            TRY(index_ranges(k));
+    }
     if (!k->has_index) return SDB_OK;
     sdb__arena_reset(&e->texts);
     sdb__range_cursor_init(&k->ranges, &k->cursor);
@@ -290,7 +296,7 @@ static sdb_status begin_search(struct keep_op *k)
         TRY(sdb__range_cursor_narrow(&k->ranges, &k->cursor, b->key, (enum range_test)b->test,
                                      *b->other.code->out, &e->texts));
     }
-    k->is_searching = k->need == KEEP_ANY || sort_matches(k);
+    k->is_searching = (k->need == KEEP_ANY && !k->by) || sort_matches(k);
     if (k->is_searching) k->at = next_match(k);
     return SDB_OK;
 }
@@ -385,7 +391,7 @@ static sdb_status take_rows(struct keep_op *k)
                                              : k->at + 1;
     }
     op->eval.run->rows_tried += op->count;
-    if (k->by) k->tried += op->count;
+    if (k->by && !k->has_tried_index) k->tried += op->count;
     return op->count ? SDB_OK : next_more(k);
 }
 

@@ -4,6 +4,7 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/plan/expr_effects.h"
+#include "sql-lite-frontend/plan/plan_method.h"
 #include "sql-lite-frontend/plan/plan_search.h"
 
 enum { WINDOWED_ROWS = 8 }; /* for each key, above which a range on them may be worth an index */
@@ -147,4 +148,17 @@ struct op *sdb__from_prefilter(struct from *f, unsigned i, struct op *child)
     }
     if (!filters) return NULL;
     return count ? sdb__op_filter(f->planner, child, filters, count, NULL, 0) : child;
+}
+
+bool sdb__from_lacks_equation(const struct from *f, unsigned i, const struct choice *c)
+{
+    struct expr *mine;
+
+    for (const struct term *t = f->terms; t < terms_end(f); t++) {
+        bool is_used = c->method && sdb__method_uses_term(c->method, t);
+
+        for (unsigned k = 0; k < c->equal_count; k++) is_used |= c->equal_by[k] == t;
+        if (!is_used && t->needs & f->placed && sdb__from_finds(f, t, i, &mine)) return true;
+    }
+    return false;
 }

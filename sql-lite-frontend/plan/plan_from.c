@@ -51,7 +51,7 @@ static bool waits(const struct from *f, const struct term *term, unsigned i, uin
     if (term->runs && term->only < 0 && there != UINT64_MAX >> (64 - f->count)) return true;
     if (f->waiting == WAIT_ALL && sdb__from_calls(term->expr)) return true;
     if (!term->outside || f->waiting == WAIT_NONE) return false;
-    return f->waiting >= WAIT_OUTSIDE || sdb__from_equation(f, term, i, &mine, &other);
+    return f->waiting == WAIT_ALL || sdb__from_equation(f, term, i, &mine, &other);
 }
 
 /* The terms that can be tried now. `needs`: only those that need source `i`; then they are done. */
@@ -339,13 +339,12 @@ static struct op *keep_rows(struct from *f, unsigned i, bool where, struct scope
 
     if (!cells) return NULL;
     all.whole = f->sources[i]->join & JOIN_RIGHT;
-    f->waiting = !f->placed                                 ? WAIT_ALL
-                 : sdb__from_is_searched_from_outside(f, i) ? WAIT_OUTSIDE : WAIT_EQUATIONS;
+    f->waiting = !f->placed || sdb__from_is_searched_from_outside(f, i) ? WAIT_ALL : WAIT_EQUATIONS;
     child = f->sources[i]->table ? build_scan(f, i, &all, cells, UINT64_C(1) << i, where)
             : all.whole          ? build_select(f, f->sources[i], cells)
                                  : build_filtered(f, i, cells, UINT64_C(1) << i, where);
+    if (child && f->waiting == WAIT_ALL && where) child = sdb__from_prefilter(f, i, child);
     f->waiting = WAIT_NONE;
-    if (child && !f->placed && where) child = sdb__from_prefilter(f, i, child);
     keep = sdb__op_keep(f->planner, child, cells);
     if (keep && !f->sources[i]->with) sdb__keep_follow_writes(f->planner, keep);
     if (keep) *out_mine = (struct scope){child->bindings, child->width, cells};

@@ -16,6 +16,7 @@
 
 enum { PARTS_MOST = 16 }; /* of a key, that lead to rows */
 enum { SOURCES_MOST = 64, ROWS_SUPPOSED = 100 /* of a query in FROM */ };
+enum { ROWS_LEAST = 500 }; /* as if a table had them: it may soon, and the plan stays */
 enum { RUNS_FEW = 10 }; /* of a query within, for which nothing is kept at once */
 
 struct term {
@@ -53,7 +54,7 @@ struct view_lookup {
  * Terms that wait while all rows of a source are read, to be kept: those with rows outside, or only
  * what kept rows are found by. ALL: those with calls, too: so they see no more rows than without.
  */
-enum waiting { WAIT_NONE, WAIT_EQUATIONS, WAIT_OUTSIDE, WAIT_ALL };
+enum waiting { WAIT_NONE, WAIT_EQUATIONS, WAIT_ALL };
 
 /* How a source's rows may be found, and what that costs for each row so far. */
 struct choice {
@@ -264,6 +265,8 @@ bool sdb__from_speculates(const struct from *f, const struct expr *equation);
 bool sdb__from_is_searched_from_outside(const struct from *f, unsigned i);
 /* Whether path `c` can be joined by equations, a batch at a time. A LEFT JOIN needs only those. */
 bool sdb__from_can_batch(const struct from *f, unsigned i, const struct choice *c);
+/* Whether a hash join with the sources so far would have a key that path `c` lacks. */
+bool sdb__from_lacks_equation(const struct from *f, unsigned i, const struct choice *c);
 /* Whether the terms bound an expression of source `i` from both sides, beside any equations. */
 bool sdb__from_has_window(const struct from *f, unsigned i);
 /*

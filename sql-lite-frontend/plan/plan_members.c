@@ -10,53 +10,79 @@
 #include "sql-lite-frontend/plan/plan_from.h"
 #include "sql-lite-frontend/types/type_operand.h"
 
-/* The member that a term compares, and in *out_plain the same term without its conversion. */
-static struct expr *compared_member(const struct from *f, const struct term *term,
-                                    struct expr *out_plain)
+struct member_search {
+    const struct from *from;
+    const struct expr *member; /* without COLLATE; NULL: none has been found */
+};
+
+static bool is_key_of_index(const struct from *f, const struct expr *member)
 {
-    const struct expr *x = term->expr;
-    const bool is_comparison =
-        x->kind == EXPR_BINARY && x->op >= OP_EQ && x->op <= OP_IS && x->op != OP_NE;
-    struct expr *member = NULL;
+    const uint64_t needs = sdb__from_needs(f, member);
+    const struct source *source = needs ? f->sources[__builtin_ctzll(needs)] : NULL;
 
-    if (term->done || (!is_comparison && x->kind != EXPR_IN)) return NULL;
-    *out_plain = *x;
-    if ((member = sdb__operand_mixed_member(x->left))) out_plain->left = member;
-    else if (is_comparison && (member = sdb__operand_mixed_member(x->right)))
-        out_plain->right = member;
-    return member && !x->select && sdb__expr_is_repeatable(x) && sdb__from_needs(f, member)
-               ? member : NULL;
-}
-
-static bool is_indexed(const struct from *f, const struct expr *member)
-{
-    const struct source *source = f->sources[__builtin_ctzll(sdb__from_needs(f, member))];
-
-    for (const struct index *i = source->table ? source->table->indexes : NULL; i; i = i->next)
-        for (unsigned k = 0; k < i->count && !i->spec; k++) {
-            const struct expr *key = i->parts[k].expr;
-
-            if (key && (key = sdb__from_over(f, source, key)) && sdb__expr_same(key, member))
+    if (!source || !source->table || source->indexed_by) return false;
+    for (const struct index *i = source->table->indexes; i; i = i->next)
+        for (unsigned k = 0; k < i->count && !i->spec; k++)
+            if (i->parts[k].expr &&
+                sdb__expr_same(sdb__from_over(f, source, i->parts[k].expr), member))
                 return true;
-        }
     return false;
 }
 
-/* The plain forms of the terms from `first` on that compare `member`. NULL: an earlier one does. */
+static bool converts_no_indexed_member(void *context, struct expr *x)
+{
+    struct member_search *s = context;
+    const struct expr *member = sdb__operand_number_input(x);
+
+    if (member && without_collate(member)->is_mixed_member &&
+        is_key_of_index(s->from, without_collate(member)))
+        s->member = without_collate(member);
+    return !s->member;
+}
+
+/* The first indexed member that a term converts, or NULL. */
+static const struct expr *converted_member(const struct from *f, const struct term *term)
+{
+    struct member_search search = {.from = f};
+
+    if (term->done || sdb__expr_walk(term->expr, converts_no_indexed_member, &search)) return NULL;
+    return !sdb__expr_has_select(term->expr) && sdb__expr_is_repeatable(term->expr) ? search.member
+                                                                                    : NULL;
+}
+
+static bool drop_conversion(void *member, struct expr *x)
+{
+    const struct expr *input = sdb__operand_number_input(x);
+
+    if (input && sdb__expr_same(without_collate(input), member)) *x = *input;
+    return true;
+}
+
+/* The terms from `first` on that convert `member`, without that. NULL: an earlier one does. */
 static struct expr *plain_terms(const struct from *f, unsigned first, const struct expr *member)
 {
     struct parse *p = f->planner->p;
-    struct expr *all = NULL, plain;
+    struct expr *all = NULL;
 
     for (unsigned t = 0; t < f->term_count && p->status == SDB_OK; t++) {
-        const struct expr *own = compared_member(f, &f->terms[t], &plain);
-
-        if (!own || f->terms[t].only != f->terms[first].only || !sdb__expr_same(own, member))
+        if (f->terms[t].only != f->terms[first].only ||
+            !sdb__expr_same(converted_member(f, &f->terms[t]), member))
             continue;
         if (t < first) return NULL;
-        all = conjunction(p, all, sdb__expr_clone(p, &plain));
+        all = conjunction(p, all, sdb__expr_copy(p, f->terms[t].expr));
     }
-    return p->status == SDB_OK ? all : NULL;
+    if (p->status != SDB_OK) return NULL;
+    (void)sdb__expr_walk(all, drop_conversion, (void *)member);
+    return all;
+}
+
+static bool has_expression_index(const struct from *f)
+{
+    for (unsigned k = 0; k < f->count; k++)
+        for (const struct index *i = f->sources[k]->table ? f->sources[k]->table->indexes : NULL; i;
+             i = i->next)
+            if (i->has_expressions) return true;
+    return false;
 }
 
 void sdb__from_imply_members(struct from *f)
@@ -64,13 +90,14 @@ void sdb__from_imply_members(struct from *f)
     struct parse *p = f->planner->p;
     const unsigned count = f->term_count;
 
+    if (!has_expression_index(f)) return;
     for (unsigned t = 0; t < count && p->status == SDB_OK; t++) {
-        struct expr plain, *member = compared_member(f, &f->terms[t], &plain);
-        struct expr *numbers = member && is_indexed(f, member) ? plain_terms(f, t, member) : NULL;
-        struct expr *either;
+        const struct expr *member = converted_member(f, &f->terms[t]);
+        struct expr *numbers = member ? plain_terms(f, t, member) : NULL, *either;
 
         if (!numbers) continue;
-        either = sdb__parse_binary(p, OP_GE, member, sdb__expr_constant(p, value_text("", 0)));
+        either = sdb__parse_binary(p, OP_GE, sdb__expr_copy(p, member),
+                                   sdb__expr_constant(p, value_text("", 0)));
         either = sdb__parse_binary(p, OP_OR, numbers, either);
         if (p->status == SDB_OK) sdb__from_say(f, either, f->terms[t].only);
     }

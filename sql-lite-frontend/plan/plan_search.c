@@ -130,9 +130,11 @@ static bool find_search(struct search_builder b, unsigned i, search_term_fn appl
     }
     if (!has_terms) return false;
     *out = (struct join_search){.branch_count = 0};
-    for (const struct term *t = f->terms; t < end; t++)
-        if (t->needs & b.own && (t->needs != b.own || t->outside) && applies(f, t, i, context))
-            add_conjuncts(&b, t->expr);
+    for (int equations = 0; equations < 2; equations++) /* last, since a hash table has them too */
+        for (const struct term *t = f->terms; t < end; t++)
+            if (is_op(t->expr, OP_EQ) == equations && t->needs & b.own &&
+                (t->needs != b.own || t->outside) && applies(f, t, i, context))
+                add_conjuncts(&b, t->expr);
     return end_branch(&b);
 }
 

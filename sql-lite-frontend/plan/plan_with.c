@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* plan_with.c: plans a name in WITH once, and an operator (ops/op_with.c) for each use. */
 #include "sql-lite-frontend/batch/vector_plan.h"
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/exec/subquery.h"
 #include "sql-lite-frontend/ops/op_with.h"
@@ -22,6 +23,7 @@ static sdb_status plan_steps(struct planner *planner, const struct with *with, s
                              struct select *again, struct shared *s)
 {
     const struct order *orders = NULL;
+    const bool was_in_step = planner->is_in_step;
     bool unites = again->before != NULL;
 
     for (struct select *i = last; i != again->before; i = i->before) {
@@ -55,7 +57,9 @@ static sdb_status plan_steps(struct planner *planner, const struct with *with, s
     for (struct select *i = last; i != again; i = i->before) i->compound = COMPOUND_UNION_ALL;
     again->before = NULL;
     again->compound = COMPOUND_NONE;
+    planner->is_in_step = true;
     s->again = sdb__subquery_planner.select(planner, last, s->cells, planner->next_source++);
+    planner->is_in_step = was_in_step;
     return planner->p->status;
 }
 
@@ -133,7 +137,8 @@ struct op *sdb__op_with(struct planner *planner, struct with *with, int number, 
     if (!inner && keeps_vectors(planner, s)) return read_vectors(planner, s, number);
     op = sdb__op_with_reader(planner, with, number, inner);
     if (!op || inner) return op;
-    s->readers += once ? 1 : 2;
+    /* A join that is short of memory frees its rows, and reads them again in the next step. */
+    s->readers += once && (!planner->is_in_step || MUTANT(step_rereads_forgotten_rows)) ? 1 : 2;
     need_around(planner, s, outer);
     return sdb__plan_limit(planner, op, &s->bounds, NULL);
 }

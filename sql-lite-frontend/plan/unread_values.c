@@ -113,16 +113,13 @@ static void mark_readers(struct parse *p, const struct select *select, uint64_t 
 struct readers {
     const struct with *with;
     uint64_t columns;
-    unsigned count;
 };
 
 static bool note_reader(void *context, struct source *s)
 {
     struct readers *r = context;
 
-    if (s->with != r->with) return true;
-    r->columns |= needed_columns(s->columns, s->column_count);
-    r->count++;
+    if (s->with == r->with) r->columns |= needed_columns(s->columns, s->column_count);
     return true;
 }
 
@@ -139,7 +136,6 @@ void sdb__note_unread_cte_columns(struct parse *p, struct select *owner)
 
         if (!with->facts || with->recursive || with->is_in_copies) continue;
         sdb__select_each_source(owner, note_reader, &readers);
-        if (readers.count != with->uses) continue; /* a walk omits the bounds of window frames */
         mark_unread(p, &with->facts, with->fact_count, readers.columns);
         mark_readers(p, with->select, readers.columns);
     }

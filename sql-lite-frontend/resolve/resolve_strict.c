@@ -46,7 +46,7 @@ static struct typing typing_of(const struct resolver *r)
                                .has_digit_booleans = r->has_digit_booleans};
     return (struct typing){r->p, resolver_is_stored(r) ? TYPING_STORED : TYPING_STATEMENT, false,
                            !r->is_materialized && r->schema && session_is_0_3(r->schema->sql),
-                           r->is_maintained};
+                           r->is_maintained, r->is_maintained};
 }
 
 bool sdb__select_is_returned(const struct parse *p, const struct select *core)
@@ -180,7 +180,8 @@ static APART void apply_standard_rules(struct resolver *r, struct expr *x)
 {
     const struct typing t = {r->p, .origin = resolver_is_stored(r) ? TYPING_STORED
                                                                    : TYPING_STATEMENT,
-                             .keeps_results = resolver_keeps_results(r)};
+                             .keeps_results = resolver_keeps_results(r),
+                             .is_maintained = r->is_maintained};
     struct typing of_operands = t;
     const struct expr written = *x;
 

@@ -301,10 +301,9 @@ void sdb__operand_convert(struct parse *p, struct expr **at, struct strict type,
         *at = sdb__expr_internal_call(p, &kinds[i][check].function, *at, strict_of(STRICT_ANY));
 }
 
-struct expr *sdb__operand_mixed_member(const struct expr *x)
+const struct expr *sdb__operand_number_input(const struct expr *x)
 {
     return x->kind == EXPR_CALL && x->function && x->function->scalar == call_operand_conversion &&
-                   x->list.first->expr->is_mixed_member &&
                    ((const struct operand_conversion *)x->function)->type == STRICT_REAL
                ? x->list.first->expr : NULL;
 }

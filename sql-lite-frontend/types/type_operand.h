@@ -35,8 +35,8 @@ void sdb__operand_order_with_number(struct parse *p, struct expr **time, struct 
 bool sdb__operand_is_lowest_bound(const struct expr *x);
 /* Whether it is a conversion that refuses no value. */
 bool sdb__operand_is_respelling(const struct expr *x);
-/* The member of type ANY that `x` converts to a number, or NULL. Numbers stay as they are. */
-struct expr *sdb__operand_mixed_member(const struct expr *x);
+/* What `x` converts to a number, or NULL. Only text is changed by that. */
+const struct expr *sdb__operand_number_input(const struct expr *x);
 /* Whether it is a conversion to a date or timestamp. */
 bool sdb__operand_is_time(const struct expr *x);
 /* If `x` converts a column whose index can be searched for the results, sets *out_column. */

@@ -209,6 +209,9 @@ static void convert_compared(const struct typing *t, struct expr *x)
             sdb__text_number_search(t, x, &i->expr, column++);
     }
     for (struct item *i = x->list.first; i; i = has_results ? i->next->next : i->next)
+        if (!sdb__expr_is_plain_number(i->expr) && !expr_is_null_literal(i->expr))
+            x->left->is_mixed_member = false; /* it must still equal the text among them */
+    for (struct item *i = x->list.first; i; i = has_results ? i->next->next : i->next)
         sdb__text_number_pair(t, x, &x->left, &i->expr);
     for (struct item *i = x->list.first; i; i = has_results ? i->next->next : i->next)
         sdb__text_number_pair(t, x, &i->expr, &x->left);
@@ -367,7 +370,8 @@ static bool may_be_other_text(const struct expr *x)
 /* SQLite's functions take text that is not a number for 0, as in substring(s FROM 'pattern'). */
 static void check_integer_arguments(const struct typing *t, const struct expr *x)
 {
-    static const struct function f = {.name = "NUMERIC_TEXT", 1, 1, PURE, check_numeric_text};
+    static const struct function f = {.name = "NUMERIC_TEXT", 1, 1, PURE, check_numeric_text,
+                                      .only_checks = true};
     unsigned bits = x->function->integer_args;
 
     for (struct item *i = x->list.first; i && bits; i = i->next, bits >>= 1)

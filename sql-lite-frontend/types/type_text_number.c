@@ -2,6 +2,7 @@
 /* type_text_number.c: see type_text_number.h. */
 #include "sql-lite-frontend/types/type_text_number.h"
 
+#include "engine/base/status.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/types/type_nested.h"
 #include "sql-lite-frontend/types/type_operand.h"
@@ -42,6 +43,9 @@ void sdb__type_note_mixed_member(struct expr *x)
     if (x->kind == EXPR_SELECT && (unsigned)x->column < x->select->column_count)
         x->is_mixed_member = x->select->columns[x->column].is_mixed_member;
     if (x->kind == EXPR_COLLATE) x->is_mixed_member = x->left->is_mixed_member;
+    if (x->kind == EXPR_CALL && x->function && x->function->returns == RETURNS_FIRST &&
+        !x->function->scalar && !x->function->extreme && x->list.first)
+        x->is_mixed_member = x->list.first->expr->is_mixed_member;
     /* min() and max() have ordered their values by type, so a conversion would come too late. */
     if (!sdb__expr_is_choice(x) || (x->kind == EXPR_CALL && x->function->extreme)) return;
     x->is_mixed_member = x->right && x->right->is_mixed_member;
@@ -49,23 +53,47 @@ void sdb__type_note_mixed_member(struct expr *x)
         x->is_mixed_member |= i->expr->is_mixed_member && sdb__choice_returns(x, position);
 }
 
-/* Whether the quoted numbers of a member of type ANY are to be read as numbers. */
-static bool reads_quoted_numbers(const struct typing *t, bool is_mixed, const struct expr *other)
+static sdb_status refuse_quoted_number(const struct call *call, const struct value *const *args,
+                                       unsigned count, struct value *out)
 {
-    return is_mixed && sdb__expr_is_plain_number(other) &&
-           typing_corrects(t, "a quoted number in a member of type ANY would be compared as text; "
-                              "cast the member to DOUBLE");
+    struct value number;
+
+    (void)count;
+    *out = *args[0];
+    if (!call->run->adds_view_rows || out->type != VALUE_TEXT ||
+        sdb__numeral_read(out->data, out->size, &number) != NUMERAL_WHOLE)
+        return SDB_OK;
+    return FAIL(SDB_INVALID, "a quoted number in a member of type ANY would be compared as text; "
+                             "cast the member to DOUBLE");
+}
+
+/*
+ * Reads the quoted numbers of a member of type ANY as numbers. A maintained view must find the rows
+ * again that it has stored without that, and so refuses only to add such rows.
+ */
+static void read_quoted_numbers(const struct typing *t, struct expr **at, enum operand_check check)
+{
+    static const struct function refuse = {.name = "unquoted", 1, 1, PURE, refuse_quoted_number,
+                                           .only_checks = true};
+
+    if (typing_corrects(t, NULL))
+        sdb__operand_convert(t->p, at, strict_of(STRICT_REAL), check);
+    else if (t->is_maintained)
+        *at = sdb__expr_internal_call(t->p, &refuse, *at, strict_of(STRICT_ANY));
 }
 
 void sdb__text_number_quantified(const struct typing *t, struct expr *call)
 {
     struct item *x = call->list.first;
-    const struct strict list = x->next->expr->strict;
-    const bool is_mixed = list.type == STRICT_LIST && list_element_type(list).type == STRICT_ANY &&
-                          x->next->expr->kind != EXPR_PARAM;
+    const struct expr *list = x->next->expr;
+    const struct strict element =
+        list->strict.type == STRICT_LIST ? list_element_type(list->strict) : strict_of(STRICT_NONE);
 
-    if (sdb__expr_affinity(x->expr) < AFFINITY_NUMERIC &&
-        reads_quoted_numbers(t, is_mixed, x->expr))
+    if (x->expr->is_mixed_member && strict_is_number(element))
+        read_quoted_numbers(t, &x->expr, OPERAND_ACCEPTED);
+    else if (element.type == STRICT_ANY && list->kind != EXPR_PARAM &&
+             sdb__expr_is_plain_number(x->expr) && sdb__expr_affinity(x->expr) < AFFINITY_NUMERIC &&
+             typing_corrects(t, NULL))
         x->expr = sdb__expr_plain_cast(t->p, x->expr, AFFINITY_NUMERIC); /* for the elements too */
 }
 
@@ -80,9 +108,8 @@ static void compare_as_number(const struct typing *t, bool orders, struct expr *
     const unsigned type = certain_type(other);
     unsigned spelled;
 
-    if (reads_quoted_numbers(t, (*at)->is_mixed_member && has_any_type(*at), other)) {
-        sdb__operand_convert(p, at, strict_of(STRICT_REAL),
-                             orders ? OPERAND_REFUSED : OPERAND_ACCEPTED);
+    if ((*at)->is_mixed_member && has_any_type(*at) && sdb__expr_is_plain_number(other)) {
+        read_quoted_numbers(t, at, orders ? OPERAND_REFUSED : OPERAND_ACCEPTED);
         return;
     }
     if (!sdb__expr_is_plain_number(other) ||
@@ -157,6 +184,14 @@ void sdb__text_number_pair(const struct typing *t, const struct expr *x, struct 
     }
 }
 
+/* Not through EXCEPT or INTERSECT, whose arms must be compared as they are. */
+static bool returns_mixed_member(const struct select *select, unsigned column)
+{
+    for (const struct select *arm = select; arm; arm = arm->before)
+        if (arm->compound >= COMPOUND_EXCEPT) return false;
+    return select->columns[column].is_mixed_member;
+}
+
 void sdb__text_number_search(const struct typing *t, const struct expr *x, struct expr **left,
                              unsigned column)
 {
@@ -170,12 +205,14 @@ void sdb__text_number_search(const struct typing *t, const struct expr *x, struc
     result.strict = x->select->columns[column].strict;
     if (expr_is_typed(&result)) return;
     sdb__type_param_storage(p, *left);
-    if ((certain_type(*left) == STRICT_TEXT && sdb__expr_is_plain_number(&result) &&
-         ((*left)->kind != EXPR_COLUMN || check == OPERAND_REFUSED)) ||
-        reads_quoted_numbers(t, (*left)->is_mixed_member, &result))
+    if (certain_type(*left) == STRICT_TEXT && sdb__expr_is_plain_number(&result) &&
+        ((*left)->kind != EXPR_COLUMN || check == OPERAND_REFUSED))
         sdb__operand_convert(p, left, strict_of(STRICT_REAL), check);
-    if (!(sdb__expr_is_plain_number(*left) && certain_type(&result) == STRICT_TEXT) &&
-        !reads_quoted_numbers(t, x->select->columns[column].is_mixed_member, *left))
+    else if ((*left)->is_mixed_member && sdb__expr_is_plain_number(&result))
+        read_quoted_numbers(t, left, check);
+    if (!sdb__expr_is_plain_number(*left) ||
+        (certain_type(&result) != STRICT_TEXT &&
+         !(returns_mixed_member(x->select, column) && typing_corrects(t, NULL))))
         return;
     slots = sdb__column_slots(p, x->select, column, &count);
     for (size_t i = 0; i < count; i++)

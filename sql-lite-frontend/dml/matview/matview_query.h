@@ -23,6 +23,12 @@ struct matview_query {
     const char *advice;    /* why its results may be wrong (typing_corrects); may be NULL */
 };
 
+/* Whether rows are refused for which the rules of a maintained view would give a wrong result. */
+static inline bool matview_refuses_wrong_results(const struct sdb_sql *sql)
+{
+    return !sql->loads_dump && !sql->pragmas.bears_mistakes && !session_is_0_3(sql);
+}
+
 /* Parses and splits a view. Its sources are numbered from `first_source`. `guard` may be NULL. */
 SDB_MUST_USE sdb_status sdb__matview_query(struct arena *arena, const struct schema *schema,
                                            const struct table *view, const struct guard *guard,

@@ -63,7 +63,10 @@ def compare(db, name, query, before, findings):
         # The estimates change a little with the types, which may decide between equal plans.
         if old.status == new.status == "SDB_OK" and new.visited > 2 * old.visited + 100:
             lost |= old.indexes - new.indexes - reported("serves only")
-    return ("index lost", f"no longer searches {sorted(lost)}") if lost else ("same", "")
+    if not lost:
+        return "same", ""
+    # In a join, another order may also explain it.
+    return "slow" if " JOIN " in query else "index lost", f"no longer searches {sorted(lost)}"
 
 
 def check_conversion(seed, count, db, data, counts):

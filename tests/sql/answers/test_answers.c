@@ -85,6 +85,22 @@ START_TEST(a_memory_limit_does_not_change_what_a_join_finds)
 }
 END_TEST
 
+START_TEST(a_recursion_reads_a_cte_whole_in_each_step)
+{
+    char text[100];
+
+    for (int limit = 150000; limit < 900000; limit += 50000) {
+        (void)snprintf(text, sizeof text, "PRAGMA soft_heap_limit = %d", limit);
+        (void)sql_rows(sql, text);
+        const char *rows = sql_rows(
+            sql, "WITH w(n) AS MATERIALIZED (FROM generate_series(1, 3000)), r(v) AS (SELECT 1 "
+                 "UNION SELECT n + 1 FROM r JOIN w ON n = v WHERE v < 5) SELECT count(*) FROM r");
+
+        ck_assert_msg(strcmp(rows, "5") == 0 || strstr(rows, "SDB_LIMIT"), "%d: %s", limit, rows);
+    }
+}
+END_TEST
+
 /* ---- wrong answers ------------------------------------------------------------------------ */
 
 START_TEST(a_list_of_keys_does_not_replace_the_first_column)
@@ -167,12 +183,17 @@ START_TEST(a_quoted_number_is_compared_as_a_number)
     GIVES("SELECT x FROM t, unnest(l) u(x) WHERE x > 8", "12");
     GIVES("SELECT list_filter(l, lambda x: x > 8), 8 < ALL(l) FROM t WHERE id = 1", "[12]|0");
     GIVES("SELECT id, 7 IN (SELECT box.n FROM t) FROM t WHERE box.n IN (SELECT 7)", "1|1");
+    GIVES("SELECT id FROM t WHERE box.n IN (1, '7') AND NOT box.n > ALL([8])", "1");
+    GIVES("SELECT first(box.n) > 8 FROM t WHERE id = 1", "0");
     GIVES("CREATE TABLE y(v ANY); INSERT INTO y VALUES ('a'); FROM (SELECT max(v) v FROM y) "
           "WHERE v < 6", "");
     DO("INSERT INTO t SELECT value, {'n': value}, [] FROM generate_series(100, 3000);"
        "CREATE INDEX by_n ON t((box.n))");
     ck_assert_uint_le(rows_visited("SELECT sum(id) FROM t WHERE box.n BETWEEN 6 AND 20", 3), 9);
     ck_assert_uint_le(rows_visited("SELECT sum(id) FROM t WHERE box.n IN (7, 200)", 201), 9);
+    ck_assert_uint_le(
+        rows_visited("SELECT sum(id) FROM (SELECT id, box.n FROM t) WHERE n = 7 OR n = 200", 201),
+        9);
 }
 END_TEST
 
@@ -180,7 +201,6 @@ END_TEST
 START_TEST(stored_results_keep_their_rules)
 {
     static const char view[] = "CREATE MATERIALIZED VIEW m AS SELECT id FROM t WHERE box.n > 8";
-    struct warnings warnings = {"quoted number", 0};
 
     DO(mixed_members);
     GIVES("ALTER TABLE t ADD COLUMN g AS (box.n > 8); SELECT sum(g) FROM t", "2");
@@ -189,11 +209,14 @@ START_TEST(stored_results_keep_their_rules)
        "CREATE INDEX cut ON t(substring(l::TEXT FROM '[0-9]+'))");
     GIVES("SELECT id FROM t WHERE box.n < 8 AND id = 1", "1");
     BALKS(view, "cast the member");
-    sdb_sql_on_warning(sql, count_warning, &warnings);
+    BALKS("CREATE MATERIALIZED VIEW m AS SELECT substring(l::TEXT FROM 'a+') FROM t", "no number");
     DO("PRAGMA writable_schema = ON");
     DO(view);
-    ck_assert_uint_eq(warnings.count, 1);
+    DO("PRAGMA writable_schema = OFF");
+    BALKS("INSERT INTO t(id, box) VALUES (3, '{\"n\":\"1\"}')", "cast the member");
     GIVES("DELETE FROM t WHERE id = 1; FROM m; PRAGMA integrity_check", "2;ok");
+    DO("DROP MATERIALIZED VIEW m");
+    DO(view);
 }
 END_TEST
 
@@ -206,6 +229,8 @@ START_TEST(a_cte_keeps_the_large_values_of_all_its_readers)
           "5000;5000");
     GIVES("WITH c AS MATERIALIZED (FROM u) SELECT sum(id) OVER (ORDER BY id ROWS (SELECT "
           "length(body) FROM c) PRECEDING) FROM c", "1;3");
+    GIVES("WITH c AS MATERIALIZED (FROM u) SELECT (SELECT sum(id) OVER (ORDER BY id ROWS "
+          "length(c.body) PRECEDING) FROM u ORDER BY 1 DESC) FROM c", "3;3");
 }
 END_TEST
 
@@ -365,6 +390,8 @@ START_TEST(a_call_is_not_computed_for_rows_that_the_query_does_not_reach)
           "k BETWEEN o.v::SMALLINT AND o.v::SMALLINT + 1)", "900");
     GIVES("SELECT count(*) FROM (FROM t ORDER BY v) o WHERE EXISTS (FROM t WHERE "
           "sign(k * o.k) > 0 AND abs(k) = o.v::SMALLINT)", "900");
+    GIVES("SELECT count(*) FROM t o SEMI JOIN (FROM t LIMIT 999) n ON n.v <= o.k AND "
+          "n.v::SMALLINT > 0", "900");
     BALKS("SELECT count(*) FROM t o WHERE EXISTS (FROM t WHERE v::SMALLINT = o.k)", "out of range");
 }
 END_TEST
@@ -412,6 +439,8 @@ static const struct {
      "WHERE json_valid(doc) AND (doc ->> 'id')::INT = t.id)", 3000},
     {"SELECT count(*) FROM t JOIN poor p ON p.kind = t.kind AND p.id BETWEEN t.id AND t.id + 3",
      5997},
+    {"SELECT count(*) FROM t JOIN poor p ON t.id BETWEEN p.id AND p.id + 3 AND p.kind = t.kind",
+     5997},
     {"SELECT count(*) FROM t WHERE EXISTS (FROM (SELECT DISTINCT id, kind FROM t) p "
      "WHERE p.id + 1 = t.id AND p.kind <> t.kind)", 2999},
     {"SELECT count(*) FROM (FROM t LIMIT 9999) a JOIN poor p ON p.kind = a.kind AND p.id = a.id",
@@ -446,6 +475,7 @@ int main(void)
     tcase_add_test(cases, optimizations_are_disabled_by_name);
     tcase_add_test(cases, a_prepared_statement_obeys_the_current_memory_limit);
     tcase_add_test(cases, a_memory_limit_does_not_change_what_a_join_finds);
+    tcase_add_test(cases, a_recursion_reads_a_cte_whole_in_each_step);
     tcase_add_test(cases, a_list_of_keys_does_not_replace_the_first_column);
     tcase_add_test(cases, a_cte_without_recursive_reads_the_table_of_its_name);
     tcase_add_test(cases, the_standard_dialect_takes_no_value_for_another);
