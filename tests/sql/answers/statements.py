@@ -14,7 +14,7 @@ EXPRESSIONS = ["upper($.s)", "substr($.code, 3, 3)", "length($.s)", "$.s || $.ta
                "CASE WHEN $.k < 3 THEN $.s ELSE $.tag END", "twice($.f)",
                # Some bodies are stored in chunks, which are read only where a branch needs them.
                "CASE $.k WHEN 1 THEN $.body WHEN 2 THEN upper($.body) ELSE $.s END",
-               "iif($.x > 9, 0, length($.body))", "coalesce($.s, $.body)", "typeof($.body)"]
+               "iif($.x > 9, 0, length($.body))", "coalesce($.s, $.body)", "$.body IS NULL"]
 STANDARD_EXPRESSIONS = ["$.x::DECIMAL(9, 1) * 1.5", "date_trunc('day', $.t)", "hour($.t)",
                         "$.t + INTERVAL 1 MONTH", "$.t::DATE", "$.f // 3"]
 
