@@ -188,11 +188,11 @@ static bool begin_unnesting(struct unnesting *u, struct typed_query *q, const st
 {
     *u = (struct unnesting){.query = q, .p = q->planner->p, .number = q->planner->next_source++};
     u->select = sdb__select_copy(u->p, select);
+    if (u->p->status != SDB_OK) return false;
     /* It would also be computed for keys that no outer row has. */
     if (sdb__expr_may_reject(&(struct expr){.kind = EXPR_EXISTS, .select = u->select}))
         return false;
-    return u->p->status == SDB_OK && u->select->where && split_where(u, u->select->where) &&
-           u->join_count;
+    return u->select->where && split_where(u, u->select->where) && u->join_count;
 }
 
 /* The subquery as a source. NULL: it is still correlated, or u->p has failed. */
