@@ -173,7 +173,7 @@ static struct sources join_first(struct parse *p, struct sources from)
     if (!is_apart) return from;
     all = sdb__parse_alloc(p, sizeof *all);
     all->select = sdb__parse_all_of(p, (struct token){p->text, 0}, from);
-    all->select->grouped = true;
+    if (p->status == SDB_OK) all->select->grouped = true;
     return (struct sources){all, all, 1};
 }
 
@@ -218,6 +218,7 @@ static struct op *plan_old_rows(struct planner *planner, struct resolver *r,
     struct source *copy = sdb__parse_alloc(r->p, sizeof *copy);
     const struct sources from = join_first(r->p, change->from);
 
+    if (r->p->status != SDB_OK) return NULL;
     *copy = *change->table;
     copy->select = NULL; /* it is resolved anew: it may be a view, but no name of WITH */
     copy->table = NULL;

@@ -33,7 +33,8 @@ static void running_close(struct op *op)
 {
     struct running_op *r = (struct running_op *)op;
 
-    for (unsigned i = 0; i < r->by->call_count; i++) {
+    /* If planning ran out of memory, states are missing. */
+    for (unsigned i = 0; r->states && i < r->by->call_count && r->states[i]; i++) {
         const struct call call = call_of(r, i);
 
         if (call.function->drop) call.function->drop(&call, r->states[i]);

@@ -194,7 +194,7 @@ void sdb__from_say(struct from *f, struct expr *x, int only)
     struct term *terms = f->terms;
     struct needing deep = {.from = f}, flat = {.from = f};
 
-    if (!x) return;
+    if (!x || f->planner->p->status != SDB_OK) return;
     if (x->kind == EXPR_CALL) x = (struct expr *)(uintptr_t)sdb__expr_bare(x);
     if (is_op(x, OP_AND)) {
         sdb__from_say(f, x->left, only);
@@ -202,10 +202,11 @@ void sdb__from_say(struct from *f, struct expr *x, int only)
         return;
     }
     x = sdb__from_as_list(f->planner->p, as_null_safe_equality(f->planner->p, x));
-    if (is_op(x, OP_OR) && sdb__expr_is_steady(x, false)) {
+    if (f->planner->p->status == SDB_OK && is_op(x, OP_OR) && sdb__expr_is_steady(x, false)) {
         add_said(f, x, only);
         add_bound(f, x, only);
     }
+    if (f->planner->p->status != SDB_OK) return;
     terms = f->terms;
     if (f->term_count == f->capacity) {
         f->capacity = f->capacity ? 2 * f->capacity : 16;
