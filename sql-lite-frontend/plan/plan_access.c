@@ -154,9 +154,10 @@ static bool yields_to_speculation(const struct from *f, unsigned i, const struct
 /* Whether a method's search finds several rows, of which other join terms may leave few. */
 static bool is_partial_search(const struct from *f, unsigned i, const struct choice *c)
 {
-    return c->method && c->by_key && c->rows > 1 &&
-           (sdb__from_lacks_equation(f, i, c) ||
-            (c->rows > WIDE_SEARCH_ROWS && sdb__from_has_window(f, i)));
+    const double found = c->method && c->by_key ? sdb__method_path(c->method)->rows : 0;
+
+    return found > 1 && (sdb__from_lacks_equation(f, i, c) ||
+                         (found > WIDE_SEARCH_ROWS && sdb__from_has_window(f, i)));
 }
 
 /* Whether a range index of the kept rows would find fewer of them than the best path so far. */

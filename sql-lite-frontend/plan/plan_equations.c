@@ -92,6 +92,8 @@ bool sdb__from_has_window(const struct from *f, unsigned i)
 
 bool sdb__from_can_batch(const struct from *f, unsigned i, const struct choice *c)
 {
+    const struct table *table = f->sources[i]->table;
+    const bool is_guess = !table || table->spec; /* only row tables have samples */
     struct expr *mine;
     bool equal = false;
 
@@ -106,7 +108,8 @@ bool sdb__from_can_batch(const struct from *f, unsigned i, const struct choice *
         else if (!term->done && term->only == (int)i && term->needs & f->placed)
             return false;
     }
-    return equal && !(c->hash && c->rows > WINDOWED_ROWS && sdb__from_has_window(f, i));
+    return equal &&
+           !(c->hash && (c->rows > WINDOWED_ROWS || is_guess) && sdb__from_has_window(f, i));
 }
 
 /* If its argument fails, all rows pass. */

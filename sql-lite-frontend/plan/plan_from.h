@@ -383,7 +383,8 @@ double sdb__from_common(const struct from *f, unsigned i, const struct choice *c
 double sdb__from_fan(const struct from *f, unsigned i);
 /*
  * The share of the rows of path `c` that a subquery reads before it has its first result, because
- * of equations that the path does not use. 0: there are none, or no other path may replace it.
+ * of equations or a window that the path does not use. 0: there are none, or no other path may
+ * replace it.
  */
 double sdb__from_share_read(const struct from *f, unsigned i, const struct choice *c);
 /* Of searches for source `i` by a unique key, the part that is not for what was found before. */

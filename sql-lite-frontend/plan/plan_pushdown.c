@@ -233,6 +233,23 @@ static bool goes_into_arm(const struct select *core, struct substitution *s, con
             (has_pushable_limit(core) && !s->arm->group.count && !s->is_hashed));
 }
 
+static bool calls_nothing_on(void *source, struct expr *x)
+{
+    return x->kind != EXPR_CALL || !references_of(NULL, source, x, false).own;
+}
+
+/* Whether a call in `x` might fail for a row of `source` that another predicate leaves out. */
+static bool may_be_protected(const struct select *core, const struct source *source,
+                             const struct expr *x)
+{
+    const unsigned uses = references_of(NULL, source, core->where, true).own +
+                          references_of(NULL, source, source->on, true).own;
+
+    return !sdb__expr_may_speculate(x) ||
+           (uses > references_of(NULL, source, x, true).own &&
+            !sdb__expr_walk((struct expr *)x, calls_nothing_on, (void *)source));
+}
+
 /*
  * An outer reference in one arm has the whole subquery run again for each outer row. The other arms
  * then need the predicate too, to search their kept rows instead of returning all of their rows.
@@ -240,8 +257,8 @@ static bool goes_into_arm(const struct select *core, struct substitution *s, con
 static bool correlates_arms(const struct select *core, const struct source *source,
                             const struct expr *x, bool may_fail)
 {
-    /* A call might fail for a row that a predicate outside leaves out. */
-    if (sdb__from_calls(x) || sdb__expr_has_select(x)) return false;
+    if (sdb__expr_has_select(x) || (sdb__from_calls(x) && may_be_protected(core, source, x)))
+        return false;
     for (const struct select *arm = source->select; arm; arm = arm->before) {
         struct substitution s = {.source = source, .arm = arm, .may_fail = may_fail};
 

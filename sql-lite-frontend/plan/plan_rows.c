@@ -266,6 +266,7 @@ double sdb__from_share_read(const struct from *f, unsigned i, const struct choic
         side = side_of(f, mine, UINT64_C(1) << i);
         values = fmax(values, count_values(f, &side, 0.1));
     }
+    if (!c->lower && !c->upper && sdb__from_has_window(f, i)) values = fmax(values, c->visited / 2);
     return fmin(values / c->visited, 1);
 }
 

@@ -434,6 +434,11 @@ static const struct {
     {"SELECT count(*) FROM t WHERE EXISTS (FROM notes WHERE (doc ->> 'id')::INT = t.id)", 3000},
     {"SELECT count(*) FROM t a JOIN notes ON (doc ->> 'id')::INT IN (a.id, a.id + 1)", 5999},
     {"SELECT count(*) FROM t ANTI JOIN mixed m ON m.id = t.id + 1 OR m.id = -t.id", 1},
+    {"SELECT count(*) FROM t ANTI JOIN mixed m ON abs(m.id - 2) = t.id", 2},
+    {"SELECT count(*) FROM t ANTI JOIN mixed m "
+     "ON m.at BETWEEN t.at + INTERVAL 1 MINUTE AND t.at + INTERVAL 2 MINUTE", 1},
+    {"SELECT count(*) FROM t SEMI JOIN poor p ON p.kind = t.kind "
+     "AND p.id BETWEEN t.id AND t.id + 2", 3000},
     {"SELECT count(*) FROM t WHERE EXISTS (FROM poor p WHERE kind < 1 AND abs(p.id) = t.id)", 1000},
     {"SELECT count(*) FROM t WHERE EXISTS (FROM (FROM notes UNION ALL SELECT 'broken') "
      "WHERE json_valid(doc) AND (doc ->> 'id')::INT = t.id)", 3000},
