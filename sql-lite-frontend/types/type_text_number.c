@@ -38,16 +38,17 @@ static bool may_choose_text_param(struct expr *x)
 
 void sdb__type_note_mixed_member(struct expr *x)
 {
+    const struct function *function = x->kind == EXPR_CALL ? x->function : NULL;
     unsigned position = 0;
 
     if (x->kind == EXPR_SELECT && (unsigned)x->column < x->select->column_count)
         x->is_mixed_member = x->select->columns[x->column].is_mixed_member;
     if (x->kind == EXPR_COLLATE) x->is_mixed_member = x->left->is_mixed_member;
-    if (x->kind == EXPR_CALL && x->function && x->function->returns == RETURNS_FIRST &&
-        !x->function->scalar && !x->function->extreme && x->list.first)
+    if (function && function->returns == RETURNS_FIRST && !function->scalar && !function->extreme &&
+        x->list.first)
         x->is_mixed_member = x->list.first->expr->is_mixed_member;
     /* min() and max() have ordered their values by type, so a conversion would come too late. */
-    if (!sdb__expr_is_choice(x) || (x->kind == EXPR_CALL && x->function->extreme)) return;
+    if (!sdb__expr_is_choice(x) || (function && function->extreme)) return;
     x->is_mixed_member = x->right && x->right->is_mixed_member;
     for (const struct item *i = x->list.first; i; i = i->next, position++)
         x->is_mixed_member |= i->expr->is_mixed_member && sdb__choice_returns(x, position);
