@@ -24,6 +24,7 @@ struct hashing {
     bool *matches_null; /* by key: it is compared with IS */
     unsigned count;
     unsigned speculative; /* the last so many are given up if computing them fails (ops/keep.h) */
+    unsigned computed;    /* so many of `keys` call a function */
 };
 
 /* The first row with a number, and the last one so far, each + 1; 0: there is none. */

@@ -35,6 +35,12 @@ void sdb__keep_for_batches(struct op *keep, const struct hashing *by);
  * wants few rows reads few.
  */
 void sdb__keep_late(struct op *keep, bool often);
+/*
+ * Later still, for costly keys: runs that end early go on until they have cost a whole scan.
+ * The child must return its first rows without reading all of its input. Opening it costs as much
+ * as reading `open_rows` rows.
+ */
+void sdb__keep_after_a_scan(struct op *keep, unsigned open_rows);
 /* In SQLite's order, a plan that runs between writes reads the rows again after each write. */
 void sdb__keep_follow_writes(const struct planner *planner, struct op *keep);
 /* For a child that may be very long: it is kept only if it has fewer rows than were passed on. */

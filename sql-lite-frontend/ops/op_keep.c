@@ -61,6 +61,8 @@ struct keep_op {
     bool if_short, has_ended; /* a pass has reached the end of the child */
     bool follows_writes;
     int64_t changes;                  /* the rows that were written before its own were read */
+    unsigned open_rows;               /* of sdb__keep_after_a_scan; otherwise 0 */
+    uint64_t passed_work;             /* what the passes have cost, in rows */
     uint64_t passed_rows, long_rows;  /* with if_short; the child has more than the second */
 };
 
@@ -315,11 +317,9 @@ static sdb_status try_to_keep(struct keep_op *k)
     return SDB_OK;
 }
 
-/* Computed keys are costly, so runs that end early go on until they have cost a whole scan. */
 static bool passes_more(const struct keep_op *k)
 {
-    return k->by && k->by->speculative == k->by->count && !k->if_short && !k->has_ended &&
-           (double)k->passed_rows < k->child->rows;
+    return k->open_rows && k->by && !k->has_ended && (double)k->passed_work < k->child->rows;
 }
 
 static sdb_status keep_open(struct op *op)
@@ -333,6 +333,7 @@ static sdb_status keep_open(struct op *op)
     if (!k->passes) TRY(k->if_short ? try_to_keep(k) : ensure_read(k));
     if (k->passes || k->gave_up) {
         k->passes = true;
+        k->passed_work += k->open_rows;
         cells_set(k->cells, 0);
         return op_open(k->child);
     }
@@ -369,12 +370,16 @@ static sdb_status next_more(struct keep_op *k)
 /* The child's next rows. */
 static sdb_status pass_rows(struct keep_op *k, unsigned want)
 {
+    const struct run *run = k->op.eval.run;
+    const uint64_t before = run->rows_read + run->rows_tried;
     sdb_status status = op_next(k->child, want);
+    const uint64_t visited = run->rows_read + run->rows_tried - before;
 
     if (status == SDB_END && k->by) k->passed = PASSES; /* all were read: now they are kept */
     k->has_ended = status == SDB_END;
     if (status != SDB_OK) return status;
     k->passed_rows += k->child->count;
+    k->passed_work += visited > k->child->count ? visited : k->child->count;
     sdb__op_copy(&k->op, k->child);
     return SDB_OK;
 }
@@ -514,7 +519,7 @@ static void keep_close(struct op *op)
     k->by = k->found.by = k->planned_by;
     sdb__cells_forget(k->cells);
     k->read.run = 0;
-    k->passed_rows = k->long_rows = k->passed = 0;
+    k->passed_rows = k->passed_work = k->long_rows = k->passed = 0;
     k->gave_up = k->has_ended = false;
 }
 
@@ -566,6 +571,14 @@ void sdb__keep_if_short(struct op *keep)
 {
     sdb__keep_late(keep, true);
     ((struct keep_op *)keep)->if_short = true;
+}
+
+void sdb__keep_after_a_scan(struct op *keep, unsigned open_rows)
+{
+    struct keep_op *k = (struct keep_op *)keep;
+
+    assert(k->late && !k->if_short && open_rows);
+    k->open_rows = open_rows;
 }
 
 void sdb__keep_late(struct op *keep, bool often)

@@ -306,6 +306,7 @@ static const struct hashing *build_hashing(struct from *f, unsigned i, const str
             sdb__from_speculates(f, x) != (t >= most))
             continue;
         by->speculative += t >= most;
+        by->computed += sdb__from_calls(own);
         by->affinities[by->count] = (uint8_t)sdb__compare_affinity(x->left, x->right);
         by->collations[by->count] = (uint8_t)sdb__compare_collation(x->left, x->right);
         by->matches_null[by->count] = x->op == OP_IS;
@@ -375,9 +376,25 @@ static bool may_be_endless(const struct source *source)
            !(source->join & JOIN_RIGHT);
 }
 
+/* Whether a source can return its first rows without reading all of its input. */
+static bool streams(const struct source *source)
+{
+    if (source->with && with_is_kept(source->with)) return true;
+    for (const struct select *arm = source->select; arm; arm = arm->before) {
+        const struct source *from = arm->from.first;
+
+        if (!select_keeps_rows(arm) || arm->order.count ||
+            (arm->before && arm->compound != COMPOUND_UNION_ALL) ||
+            (from && (from->next || !streams(from))))
+            return false;
+    }
+    return true;
+}
+
 /* Those that go with the row in `outer`. */
 static struct op *build_kept(struct from *f, unsigned i, struct cells *outer, bool where)
 {
+    const struct table *table = f->sources[i]->table;
     const struct scope known = {NULL, 0, outer};
     struct scope mine, kept;
     const struct hashing *by;
@@ -392,10 +409,13 @@ static struct op *build_kept(struct from *f, unsigned i, struct cells *outer, bo
     filters = take_terms(f, i, f->placed | UINT64_C(1) << i, where, &kept, &count);
     if (!filters) return NULL;
     sdb__keep_by(keep, by, filters, count);
-    if (may_be_endless(f->sources[i]) && f->core && f->core->limit)
+    if (may_be_endless(f->sources[i]) && f->core && f->core->limit) {
         sdb__keep_if_short(keep);
-    else if (!f->placed)
+    } else if (!f->placed) {
         sdb__keep_late(keep, f->planner->runs > RUNS_FEW);
+        if (by && by->computed == by->count && streams(f->sources[i]))
+            sdb__keep_after_a_scan(keep, table && !table->spec ? 1 : ROWS);
+    }
     if (f->sources[i]->join & JOIN_RIGHT && !sdb__keep_marks(f->planner, keep)) return NULL;
     return keep;
 }

@@ -42,6 +42,7 @@ static const char *const forms[] = {
     "SELECT count(*) FROM A a JOIN B b ON a.k < b.next AND b.k < a.next",
     "SELECT count(*) FROM A a FULL JOIN B b ON a.k >= b.k AND a.k < b.next",
     "SELECT count(*) FROM A a WHERE EXISTS (SELECT 1 FROM B b WHERE b.maybe IS a.maybe)",
+    "SELECT count(*) FROM A a WHERE EXISTS (SELECT 1 FROM B b WHERE abs(b.k) = a.k)",
     "SELECT count(*) FROM A a WHERE EXISTS (SELECT 1 FROM B b WHERE b.k = a.k AND b.next > a.k)",
     "SELECT count(*) FROM A a WHERE EXISTS (SELECT 1 FROM B b WHERE b.k <= a.k AND b.next > a.k)",
     ("SELECT count(*) FROM A a "
