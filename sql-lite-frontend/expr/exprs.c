@@ -197,7 +197,7 @@ static bool same_values(const struct expr *x, const struct expr *y)
            sdb__value_compare(&x->value, &y->value, ORDERED_BYTES) == 0;
 }
 
-static bool is_check(const struct expr *x)
+bool sdb__expr_is_check(const struct expr *x)
 {
     return x->kind == EXPR_CALL && x->function && x->function->only_checks;
 }
@@ -206,8 +206,9 @@ bool sdb__expr_same(const struct expr *x, const struct expr *y)
 {
     if (!x || !y) return x == y;
     if (x == y) return true;
-    if (is_check(x) != is_check(y))
-        return is_check(x) ? sdb__expr_same(x->list.first->expr, y) : sdb__expr_same(y, x);
+    if (sdb__expr_is_check(x) != sdb__expr_is_check(y))
+        return sdb__expr_is_check(x) ? sdb__expr_same(x->list.first->expr, y)
+                                     : sdb__expr_same(y, x);
     if (x->kind != y->kind || x->op != y->op || x->select || y->select ||
         x->function != y->function ||
         expr_is_standard_arithmetic(x) != expr_is_standard_arithmetic(y))
@@ -288,6 +289,7 @@ struct walk {
     const struct table *table; /* it ends where that is read, in any name of WITH; may be NULL */
     source_fn source;          /* may be NULL */
     bool enters_ctes; /* also those that read no outer row */
+    bool skips_frames; /* the offsets outside of subqueries */
 };
 
 static bool walk_expr(const struct walk *w, struct expr *x);
@@ -312,6 +314,12 @@ static bool walk_with(const struct walk *w, struct with *with)
 
 static bool walk_select(const struct walk *w, struct select *s)
 {
+    if (w->skips_frames) {
+        struct walk inner = *w;
+
+        inner.skips_frames = false;
+        return walk_select(&inner, s);
+    }
     for (; s; s = s->before) {
         for (struct source *f = s->from.first; f; f = f->next)
             if ((w->table && f->table == w->table) || (w->source && !w->source(w->context, f)) ||
@@ -336,8 +344,8 @@ static bool walk_expr(const struct walk *w, struct expr *x)
            (!x->filter || walk_expr(w, x->filter)) && walk_items(w, &x->list) &&
            (!x->window || (walk_items(w, &x->window->partition) &&
                            walk_items(w, &x->window->order) &&
-                           walk_expr(w, x->window->from.offset) &&
-                           walk_expr(w, x->window->to.offset))) &&
+                           (w->skips_frames || (walk_expr(w, x->window->from.offset) &&
+                                                walk_expr(w, x->window->to.offset))))) &&
            (!x->select || !w->deep || walk_select(w, x->select));
 }
 
@@ -367,6 +375,11 @@ static bool walk_deep(struct expr *x, struct walk w)
 bool sdb__expr_walk_deep(struct expr *x, expr_fn fn, void *context)
 {
     return walk_deep(x, (struct walk){.fn = fn, .context = context});
+}
+
+bool sdb__expr_walk_per_row(struct expr *x, expr_fn fn, void *context)
+{
+    return walk_deep(x, (struct walk){.fn = fn, .context = context, .skips_frames = true});
 }
 
 static bool is_no_select(void *context, struct expr *x)

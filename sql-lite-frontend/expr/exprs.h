@@ -37,6 +37,8 @@ bool sdb__expr_is_steady(const struct expr *x, bool deep);
 bool sdb__expr_is_fixed(const struct expr *x);
 /* Do they mean the same? Selects never do. */
 bool sdb__expr_same(const struct expr *x, const struct expr *y);
+/* Whether it only checks its argument. It is the same as that, but must not be replaced by it. */
+bool sdb__expr_is_check(const struct expr *x);
 /* A copy without what was resolved in it; of a tree without selects. */
 struct expr *sdb__expr_copy(struct parse *p, const struct expr *x);
 struct items sdb__items_copy(struct parse *p, const struct items *items);
@@ -60,6 +62,8 @@ typedef bool (*expr_fn)(void *context, struct expr *x);
 bool sdb__expr_walk(struct expr *x, expr_fn fn, void *context);
 /* The same with all that is in selects in it, too. */
 bool sdb__expr_walk_deep(struct expr *x, expr_fn fn, void *context);
+/* The same without the frame offsets of its own select, which are computed before any row. */
+bool sdb__expr_walk_per_row(struct expr *x, expr_fn fn, void *context);
 /* The same for a select and its sources, without what names of WITH stand for. fn may be NULL. */
 typedef bool (*source_fn)(void *context, struct source *source);
 bool sdb__select_walk(struct select *select, source_fn source, expr_fn fn, void *context);

@@ -98,7 +98,8 @@ void sdb__from_imply_members(struct from *f)
         if (!numbers) continue;
         either = sdb__parse_binary(p, OP_GE, sdb__expr_copy(p, member),
                                    sdb__expr_constant(p, value_text("", 0)));
-        either = sdb__parse_binary(p, OP_OR, numbers, either);
+        /* Text comes first: for it, `numbers` may reach a branch that the real terms skip. */
+        either = sdb__parse_binary(p, OP_OR, either, numbers);
         if (p->status == SDB_OK) sdb__from_say(f, either, f->terms[t].only);
     }
     for (unsigned t = count; t < f->term_count; t++) f->terms[t].is_implied = true;

@@ -54,6 +54,9 @@ void sdb__type_note_mixed_member(struct expr *x)
         x->is_mixed_member |= i->expr->is_mixed_member && sdb__choice_returns(x, position);
 }
 
+static const char cast_advice[] =
+    "a quoted number in a member of type ANY would be compared as text; cast the member to DOUBLE";
+
 static sdb_status refuse_quoted_number(const struct call *call, const struct value *const *args,
                                        unsigned count, struct value *out)
 {
@@ -64,8 +67,7 @@ static sdb_status refuse_quoted_number(const struct call *call, const struct val
     if (!call->run->adds_view_rows || out->type != VALUE_TEXT ||
         sdb__numeral_read(out->data, out->size, &number) != NUMERAL_WHOLE)
         return SDB_OK;
-    return FAIL(SDB_INVALID, "a quoted number in a member of type ANY would be compared as text; "
-                             "cast the member to DOUBLE");
+    return FAIL(SDB_INVALID, "%s", cast_advice);
 }
 
 /*
@@ -83,6 +85,16 @@ static void read_quoted_numbers(const struct typing *t, struct expr **at, enum o
         *at = sdb__expr_internal_call(t->p, &refuse, *at, strict_of(STRICT_ANY));
 }
 
+void sdb__text_number_unstored(struct parse *p, struct expr *x)
+{
+    struct expr *member;
+
+    if (!sdb__expr_is_check(x) || x->function->scalar != refuse_quoted_number) return;
+    member = x->list.first->expr;
+    sdb__operand_convert(p, &member, strict_of(STRICT_REAL), OPERAND_ACCEPTED);
+    if (p->status == SDB_OK) *x = *member;
+}
+
 void sdb__text_number_quantified(const struct typing *t, struct expr *call)
 {
     struct item *x = call->list.first;
@@ -94,7 +106,7 @@ void sdb__text_number_quantified(const struct typing *t, struct expr *call)
         read_quoted_numbers(t, &x->expr, OPERAND_ACCEPTED);
     else if (element.type == STRICT_ANY && list->kind != EXPR_PARAM &&
              sdb__expr_is_plain_number(x->expr) && sdb__expr_affinity(x->expr) < AFFINITY_NUMERIC &&
-             typing_corrects(t, NULL))
+             typing_corrects(t, cast_advice))
         x->expr = sdb__expr_plain_cast(t->p, x->expr, AFFINITY_NUMERIC); /* for the elements too */
 }
 
@@ -213,7 +225,7 @@ void sdb__text_number_search(const struct typing *t, const struct expr *x, struc
         read_quoted_numbers(t, left, check);
     if (!sdb__expr_is_plain_number(*left) ||
         (certain_type(&result) != STRICT_TEXT &&
-         !(returns_mixed_member(x->select, column) && typing_corrects(t, NULL))))
+         !(returns_mixed_member(x->select, column) && typing_corrects(t, cast_advice))))
         return;
     slots = sdb__column_slots(p, x->select, column, &count);
     for (size_t i = 0; i < count; i++)

@@ -16,6 +16,7 @@
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/plan/plan_from.h"
 #include "sql-lite-frontend/resolve/unknown_collation.h"
+#include "sql-lite-frontend/types/type_text_number.h"
 #include "sql-lite-frontend/types/typed_expr.h"
 
 enum { STATES_MAX = 256 };
@@ -141,7 +142,8 @@ static bool split_grouped(void *context, struct expr *x)
     unsigned column = 0;
 
     if (s->p->status != SDB_OK) return false;
-    if (x->kind == EXPR_VALUE || is_from_store(s, x)) return true;
+    sdb__text_number_unstored(s->p, x);
+    if (x->kind == EXPR_VALUE || sdb__expr_is_check(x) || is_from_store(s, x)) return true;
     for (; key && !sdb__expr_same(without_collate(key->expr), x); key = key->next) column++;
     if (key)
         read_key_from_store(s, x, column, key->expr);

@@ -129,7 +129,8 @@ static bool regroup(void *context, struct expr *x)
     if (x->kind == EXPR_CALL && g->core->rolled && strcmp(x->function->name, "grouping") == 0)
         return take_grouping(g, x);
     for (i = 0; i < g->core->group.count; i++)
-        if (g->key_places[i] == x || sdb__expr_same(g->keys[i], x)) return become(x, g, i);
+        if (g->key_places[i] == x || (sdb__expr_same(g->keys[i], x) && !sdb__expr_is_check(x)))
+            return become(x, g, i);
     if (x->kind == EXPR_CALL && x->owner == g->core && !x->window) return take_call(g, x);
     if (x->kind != EXPR_COLUMN || !is_own(g->core, x->source)) return true;
     for (i = 0; i < g->by.bare_count && !sdb__expr_same(g->bare[i], x); i++) continue;
@@ -157,10 +158,10 @@ static bool settle(void *context, struct expr *x)
 static void rewrite(struct groups *g, expr_fn fn)
 {
     for (struct item *i = g->core->result.first; i; i = i->next)
-        (void)sdb__expr_walk_deep(i->expr, fn, g);
-    (void)sdb__expr_walk_deep(g->core->having, fn, g);
+        (void)sdb__expr_walk_per_row(i->expr, fn, g);
+    (void)sdb__expr_walk_per_row(g->core->having, fn, g);
     for (struct item *i = g->core->order.first; i; i = i->next)
-        (void)sdb__expr_walk_deep(i->expr, fn, g);
+        (void)sdb__expr_walk_per_row(i->expr, fn, g);
 }
 
 static bool compile_keys(struct groups *g)

@@ -220,6 +220,21 @@ START_TEST(stored_results_keep_their_rules)
 }
 END_TEST
 
+START_TEST(a_group_key_replaces_no_check_and_no_frame_offset)
+{
+    DO(STANDARD "CREATE TABLE t(k INT, s TEXT, p TEXT, box STRUCT(n ANY), l ANY[]);"
+       "INSERT INTO t VALUES (1, 'abc1', '[0-9]+', '{\"n\":\"5\"}', '[\"7\"]'),"
+       "  (2, 'abc2', '[0-9]+', '{\"n\":9}', '[9]')");
+    GIVES("SELECT 1, sum(k) OVER (ORDER BY k ROWS 1 PRECEDING) FROM t GROUP BY 1, k", "1|1;1|3");
+    BALKS("SELECT substring(s FROM p) FROM t GROUP BY s, p", "must be a number");
+    GIVES("CREATE MATERIALIZED VIEW m AS SELECT box.n, count(*) FROM t GROUP BY box.n "
+          "HAVING box.n > 8; FROM m", "9|1");
+    BALKS("CREATE MATERIALIZED VIEW n AS SELECT k FROM t WHERE 8 < ANY(l)", "cast the member");
+    GIVES("CREATE INDEX by_n ON t((box.n));"
+          "SELECT k FROM t WHERE box.n IN (5, 9) OR s::INT > 0", "1;2");
+}
+END_TEST
+
 START_TEST(a_cte_keeps_the_large_values_of_all_its_readers)
 {
     DO("CREATE TABLE u(id INT, body TEXT);"
@@ -487,6 +502,7 @@ int main(void)
     tcase_add_test(cases, files_are_sources_like_tables);
     tcase_add_test(cases, a_quoted_number_is_compared_as_a_number);
     tcase_add_test(cases, stored_results_keep_their_rules);
+    tcase_add_test(cases, a_group_key_replaces_no_check_and_no_frame_offset);
     tcase_add_test(cases, a_cte_keeps_the_large_values_of_all_its_readers);
     tcase_add_test(cases, the_right_side_of_a_semi_join_runs_once);
     tcase_add_test(cases, only_a_parquet_file_that_sdb_wrote_has_its_recorded_types);
