@@ -284,7 +284,8 @@ sdb_status sdb__references_plan(struct planner *planner, const struct table *tab
     sdb_status status = SDB_OK;
 
     *out = NULL;
-    if (!planner->run->sql->pragmas.references) return SDB_OK; /* whoever turns it on plans anew */
+    /* Enabling PRAGMA foreign_keys replans the statement. */
+    if (!planner->run->sql->pragmas.references) return SDB_OK;
     if (planner->run->sql->is_judging) return SDB_OK;
     for (const struct reference *r = table->references; r && status == SDB_OK; r = r->next) {
         const struct link link = sdb__link_resolve(planner->schema, table, r);

@@ -222,8 +222,8 @@ struct fact {
      */
     const struct fact *origin, *inner_origin;
     bool keeps_fraction; /* as of an expression */
-    bool is_mixed_member; /* likewise */
-    uint8_t param_type;  /* likewise */
+    bool is_mixed_member; /* the column holds a member of type ANY (struct expr) */
+    uint8_t param_type;  /* as in struct expr */
     bool needs_real;    /* it has REAL affinity, but an arm of its compound may return integers */
     bool hidden;        /* not one of *: the row's number, or: */
     bool is_argument;   /* what a function in FROM was called with */

@@ -39,7 +39,7 @@ struct resolver {
     bool is_aside;      /* made by resolver_aside */
     bool has_digit_booleans; /* as in struct typing */
     bool is_materialized;    /* the query of a materialized view, whose results are stored */
-    bool is_maintained;      /* and later found again by computing them anew */
+    bool is_maintained;      /* that view is maintained: a write recomputes rows to find them */
     bool builtins_only; /* the library wrote this query: ignore user-defined functions */
     struct with *with; /* whose select is resolved next */
     struct watching *watch; /* NULL: nobody */

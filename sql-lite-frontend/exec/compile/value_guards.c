@@ -5,6 +5,7 @@
 #include "sql-lite-frontend/exec/compile/compile.h"
 #include "sql-lite-frontend/exec/compile/row_outline.h"
 #include "sql-lite-frontend/expr/exprs.h"
+#include "sql-lite-frontend/types/typed_expr.h"
 
 enum { GUARDED_EXPRESSIONS_MAX = 64 }; /* for one column; beyond that, it is always loaded */
 
@@ -72,10 +73,7 @@ static bool is_known_early(struct column_id of, struct expr *x)
 
 static struct expr *new_truth(struct parse *p, bool is_true)
 {
-    struct expr *x = sdb__parse_alloc(p, sizeof *x);
-
-    *x = (struct expr){.kind = EXPR_VALUE, .value = value_int(is_true)};
-    return x;
+    return sdb__expr_constant(p, value_int(is_true));
 }
 
 static struct expr *guard_of_branches(struct parse *p, struct column_id of, struct expr *x);
@@ -121,12 +119,13 @@ static struct expr *guard_of_branches(struct parse *p, struct column_id of, stru
 
 /* ---- the guard of a query ----------------------------------------------------------------- */
 
-/* A walk in preorder. The next `guarded` uses lie within an expression that has a guard. */
+/* The state of a walk in preorder. */
 struct guard_search {
     struct parse *p;
     const struct select *core;
     struct use_count uses;
-    unsigned guarded, aggregated; /* the second counts those within an aggregate likewise */
+    unsigned guarded;    /* the column's remaining uses in the current guarded expression */
+    unsigned aggregated; /* its remaining uses in the current aggregate call */
     unsigned guard_count;
     bool is_grouped; /* outside aggregates, two columns need not be of the same row */
     struct expr *condition;

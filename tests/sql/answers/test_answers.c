@@ -434,9 +434,9 @@ END_TEST
 
 /* ---- slow plans --------------------------------------------------------------------------- */
 
-enum { TABLE_ROWS = 3000, VISITS_PER_ROW_MAX = 50 };
+enum { TABLE_ROWS = 3000, VISITS_PER_ROW_MAX = 30, UNION_VISITS_PER_ROW_MAX = 50 };
 
-static const struct {
+static const struct counted_query {
     const char *query;
     int64_t answer;
 } linear_queries[] = {
@@ -448,10 +448,7 @@ static const struct {
     {"SELECT count(*) FROM t a JOIN t b ON b.at BETWEEN a.at AND a.at + INTERVAL 1 MINUTE", 5999},
     {"SELECT count(*) FROM t WHERE EXISTS (FROM notes WHERE (doc ->> 'id')::INT = t.id)", 3000},
     {"SELECT count(*) FROM t a JOIN notes ON (doc ->> 'id')::INT IN (a.id, a.id + 1)", 5999},
-    {"SELECT count(*) FROM t ANTI JOIN mixed m ON m.id = t.id + 1 OR m.id = -t.id", 1},
     {"SELECT count(*) FROM t ANTI JOIN mixed m ON abs(m.id - 2) = t.id", 2},
-    {"SELECT count(*) FROM t ANTI JOIN mixed m "
-     "ON m.at BETWEEN t.at + INTERVAL 1 MINUTE AND t.at + INTERVAL 2 MINUTE", 1},
     {"SELECT count(*) FROM t SEMI JOIN poor p ON p.kind = t.kind "
      "AND p.id BETWEEN t.id AND t.id + 2", 3000},
     {"SELECT count(*) FROM t WHERE EXISTS (FROM poor p WHERE kind < 1 AND abs(p.id) = t.id)", 1000},
@@ -469,7 +466,14 @@ static const struct {
      "ON p.id + 1 = t.id AND p.kind <> t.kind", 2999},
 };
 
-START_TEST(no_plan_runs_its_inner_side_for_each_row)
+/* These search ranges in both arms of a UNION ALL. */
+static const struct counted_query union_queries[] = {
+    {"SELECT count(*) FROM t ANTI JOIN mixed m ON m.id = t.id + 1 OR m.id = -t.id", 1},
+    {"SELECT count(*) FROM t ANTI JOIN mixed m "
+     "ON m.at BETWEEN t.at + INTERVAL 1 MINUTE AND t.at + INTERVAL 2 MINUTE", 1},
+};
+
+static void create_joined_tables(void)
 {
     DO(STANDARD "CREATE TABLE t(id INT, kind INT, tag TEXT, at TIMESTAMP);"
        "INSERT INTO t SELECT value, value % 3, 'a' || value % 3,"
@@ -480,6 +484,19 @@ START_TEST(no_plan_runs_its_inner_side_for_each_row)
        "CREATE TABLE columns ENGINE = COLUMN AS FROM t;"
        "CREATE TABLE notes AS SELECT json_object('id', id) AS doc FROM t;"
        "CREATE VIEW mixed AS FROM t UNION ALL FROM columns");
+}
+
+START_TEST(a_range_search_of_a_union_is_linear)
+{
+    create_joined_tables();
+    ck_assert_uint_le(rows_visited(union_queries[_i].query, union_queries[_i].answer),
+                      (uint64_t)UNION_VISITS_PER_ROW_MAX * TABLE_ROWS);
+}
+END_TEST
+
+START_TEST(no_plan_runs_its_inner_side_for_each_row)
+{
+    create_joined_tables();
     ck_assert_uint_le(rows_visited(linear_queries[_i].query, linear_queries[_i].answer),
                       (uint64_t)VISITS_PER_ROW_MAX * TABLE_ROWS);
 }
@@ -516,6 +533,7 @@ int main(void)
     tcase_add_test(cases, a_call_is_not_computed_for_rows_that_the_query_does_not_reach);
     tcase_add_test(cases, standardize_says_what_will_change);
     tcase_add_loop_test(cases, no_plan_runs_its_inner_side_for_each_row, 0, COUNT(linear_queries));
+    tcase_add_loop_test(cases, a_range_search_of_a_union_is_linear, 0, COUNT(union_queries));
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
