@@ -7,6 +7,7 @@
  *
  *     number(m) >= 5 AND number(m) <= 9        (m >= 5 AND m <= 9) OR m >= ''
  */
+#include "sql-lite-frontend/plan/expr_effects.h"
 #include "sql-lite-frontend/plan/plan_from.h"
 #include "sql-lite-frontend/types/type_operand.h"
 
@@ -40,14 +41,34 @@ static bool converts_no_indexed_member(void *context, struct expr *x)
     return !s->member;
 }
 
-/* The first indexed member that a term converts, or NULL. */
+static bool is_other_node(void *node, struct expr *x)
+{
+    return !sdb__expr_same(node, x);
+}
+
+/* False at a node that may fail for a row of the member's table, other than the member. */
+static bool cannot_fail_for_row(void *context, struct expr *x)
+{
+    const struct member_search *s = context;
+    const struct expr *input = sdb__operand_number_input(x);
+
+    return sdb__expr_is_infallible_node(NULL, x) ||
+           !(sdb__from_needs(s->from, x) & sdb__from_needs(s->from, s->member)) ||
+           (input && sdb__expr_same(without_collate(input), s->member)) ||
+           !sdb__expr_walk((struct expr *)s->member, is_other_node, x);
+}
+
+/*
+ * The first indexed member that a term converts, or NULL. A term that may fail is left out, because
+ * its copy would run without the terms that guard it.
+ */
 static const struct expr *converted_member(const struct from *f, const struct term *term)
 {
     struct member_search search = {.from = f};
 
     if (term->done || sdb__expr_walk(term->expr, converts_no_indexed_member, &search)) return NULL;
-    return !sdb__expr_has_select(term->expr) && sdb__expr_is_repeatable(term->expr) ? search.member
-                                                                                    : NULL;
+    if (sdb__expr_has_select(term->expr) || !sdb__expr_is_repeatable(term->expr)) return NULL;
+    return sdb__expr_walk(term->expr, cannot_fail_for_row, &search) ? search.member : NULL;
 }
 
 static bool drop_conversion(void *member, struct expr *x)
@@ -98,7 +119,6 @@ void sdb__from_imply_members(struct from *f)
         if (!numbers) continue;
         either = sdb__parse_binary(p, OP_GE, sdb__expr_copy(p, member),
                                    sdb__expr_constant(p, value_text("", 0)));
-        /* Text comes first: for it, `numbers` may reach a branch that the real terms skip. */
         either = sdb__parse_binary(p, OP_OR, either, numbers);
         if (p->status == SDB_OK) sdb__from_say(f, either, f->terms[t].only);
     }

@@ -3,6 +3,7 @@
 #include "sql-lite-frontend/types/type_text_number.h"
 
 #include "engine/base/status.h"
+#include "engine/text/json.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/types/type_nested.h"
 #include "sql-lite-frontend/types/type_operand.h"
@@ -57,18 +58,60 @@ void sdb__type_note_mixed_member(struct expr *x)
 static const char cast_advice[] =
     "a quoted number in a member of type ANY would be compared as text; cast the member to DOUBLE";
 
-static sdb_status refuse_quoted_number(const struct call *call, const struct value *const *args,
-                                       unsigned count, struct value *out)
+static sdb_status refuse_numeral(const uint8_t *text, size_t size)
 {
     struct value number;
 
-    (void)count;
-    *out = *args[0];
-    if (!call->run->adds_view_rows || out->type != VALUE_TEXT ||
-        sdb__numeral_read(out->data, out->size, &number) != NUMERAL_WHOLE)
-        return SDB_OK;
+    if (sdb__numeral_read(text, size, &number) != NUMERAL_WHOLE) return SDB_OK;
     return FAIL(SDB_INVALID, "%s", cast_advice);
 }
+
+static sdb_status refuse_quoted_number(const struct call *call, const struct value *const *args,
+                                       unsigned count, struct value *out)
+{
+    (void)count;
+    *out = *args[0];
+    if (!call->run->adds_view_rows || out->type != VALUE_TEXT) return SDB_OK;
+    return refuse_numeral(out->data, out->size);
+}
+
+static sdb_status refuse_quoted_element(const struct call *call, const struct value *const *args,
+                                        unsigned count, struct value *out)
+{
+    struct json_steps steps = {0};
+
+    (void)call;
+    (void)count;
+    *out = *args[0];
+    if (out->type != VALUE_TEXT || !sdb__json_whole(out->data, out->size, &steps.of) ||
+        *steps.of.from != '[')
+        return SDB_OK;
+    while (sdb__json_next(&steps)) {
+        const struct json element = steps.value;
+
+        if (*element.from == '"')
+            TRY(refuse_numeral(element.from + 1, (size_t)(element.to - element.from) - 2));
+    }
+    return SDB_OK;
+}
+
+static sdb_status refuse_new_element(const struct call *call, const struct value *const *args,
+                                     unsigned count, struct value *out)
+{
+    *out = *args[0];
+    return call->run->adds_view_rows ? refuse_quoted_element(call, args, count, out) : SDB_OK;
+}
+
+/* They stand where a query has a conversion. */
+static const struct function member_checks[] = {
+    [OPERAND_ACCEPTED] = {.name = "unquoted", 1, 1, PURE, refuse_quoted_number,
+                          .only_checks = true},
+    [OPERAND_REFUSED] = {.name = "unquoted", 1, 1, PURE, refuse_quoted_number,
+                         .only_checks = true}};
+static const struct function element_check = {.name = "unquoted", 1, 1, PURE,
+                                              refuse_new_element, .only_checks = true};
+static const struct function element_read_check = {.name = "unquoted", 1, 1, PURE,
+                                                   refuse_quoted_element, .only_checks = true};
 
 /*
  * Reads the quoted numbers of a member of type ANY as numbers. A maintained view must find the rows
@@ -76,38 +119,43 @@ static sdb_status refuse_quoted_number(const struct call *call, const struct val
  */
 static void read_quoted_numbers(const struct typing *t, struct expr **at, enum operand_check check)
 {
-    static const struct function refuse = {.name = "unquoted", 1, 1, PURE, refuse_quoted_number,
-                                           .only_checks = true};
-
+    assert(check == OPERAND_ACCEPTED || check == OPERAND_REFUSED);
     if (typing_corrects(t, NULL))
         sdb__operand_convert(t->p, at, strict_of(STRICT_REAL), check);
     else if (t->is_maintained)
-        *at = sdb__expr_internal_call(t->p, &refuse, *at, strict_of(STRICT_ANY));
+        *at = sdb__expr_internal_call(t->p, &member_checks[check], *at, strict_of(STRICT_ANY));
 }
 
-void sdb__text_number_unstored(struct parse *p, struct expr *x)
+bool sdb__text_number_unstored(struct parse *p, struct expr *x)
 {
     struct expr *member;
 
-    if (!sdb__expr_is_check(x) || x->function->scalar != refuse_quoted_number) return;
+    if (!sdb__expr_is_check(x)) return false;
+    if (x->function == &element_check) x->function = &element_read_check;
+    if (x->function->scalar != refuse_quoted_number) return false;
     member = x->list.first->expr;
-    sdb__operand_convert(p, &member, strict_of(STRICT_REAL), OPERAND_ACCEPTED);
+    sdb__operand_convert(p, &member, strict_of(STRICT_REAL),
+                         (enum operand_check)(x->function - member_checks));
     if (p->status == SDB_OK) *x = *member;
+    return true;
 }
 
 void sdb__text_number_quantified(const struct typing *t, struct expr *call)
 {
     struct item *x = call->list.first;
-    const struct expr *list = x->next->expr;
+    struct expr *list = x->next->expr;
     const struct strict element =
         list->strict.type == STRICT_LIST ? list_element_type(list->strict) : strict_of(STRICT_NONE);
 
     if (x->expr->is_mixed_member && strict_is_number(element))
         read_quoted_numbers(t, &x->expr, OPERAND_ACCEPTED);
-    else if (element.type == STRICT_ANY && list->kind != EXPR_PARAM &&
-             sdb__expr_is_plain_number(x->expr) && sdb__expr_affinity(x->expr) < AFFINITY_NUMERIC &&
-             typing_corrects(t, cast_advice))
+    else if (element.type != STRICT_ANY || list->kind == EXPR_PARAM ||
+             !sdb__expr_is_plain_number(x->expr) || sdb__expr_affinity(x->expr) >= AFFINITY_NUMERIC)
+        return;
+    else if (typing_corrects(t, NULL))
         x->expr = sdb__expr_plain_cast(t->p, x->expr, AFFINITY_NUMERIC); /* for the elements too */
+    else if (t->is_maintained)
+        x->next->expr = sdb__expr_internal_call(t->p, &element_check, list, list->strict);
 }
 
 /*

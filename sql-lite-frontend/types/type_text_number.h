@@ -41,8 +41,11 @@ void sdb__text_number_search(const struct typing *t, const struct expr *x, struc
                              unsigned column);
 /* The same for `x op ANY(list)` or ALL, if the list's elements have type ANY. */
 void sdb__text_number_quantified(const struct typing *t, struct expr *call);
-/* For a node that a maintained view computes when it is read: converts instead of refusing. */
-void sdb__text_number_unstored(struct parse *p, struct expr *x);
+/*
+ * For a node that a maintained view computes when it is read: converts a member, and refuses a
+ * list that has a quoted number. Returns whether the node can now have another value.
+ */
+bool sdb__text_number_unstored(struct parse *p, struct expr *x);
 /* Sets x->is_mixed_member, if it returns the value of an operand that has it. */
 void sdb__type_note_mixed_member(struct expr *x);
 

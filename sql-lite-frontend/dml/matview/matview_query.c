@@ -142,7 +142,6 @@ static bool split_grouped(void *context, struct expr *x)
     unsigned column = 0;
 
     if (s->p->status != SDB_OK) return false;
-    sdb__text_number_unstored(s->p, x);
     if (x->kind == EXPR_VALUE || sdb__expr_is_check(x) || is_from_store(s, x)) return true;
     for (; key && !sdb__expr_same(without_collate(key->expr), x); key = key->next) column++;
     if (key)
@@ -376,6 +375,30 @@ static bool describe_store_column(void *context, struct expr *x)
     return true;
 }
 
+struct correction {
+    struct parse *p;
+    bool is_made;
+};
+
+static bool correct_node(void *context, struct expr *x)
+{
+    struct correction *c = context;
+
+    c->is_made |= sdb__text_number_unstored(c->p, x);
+    return c->p->status == SDB_OK;
+}
+
+/* What is computed at each read gets the corrected typing. Indexes keep what they have stored. */
+static void correct_output(struct parse *p, struct select *output, struct matview_key *keys)
+{
+    struct correction c = {.p = p};
+
+    (void)sdb__expr_walk(output->where, correct_node, &c);
+    for (struct matview_key *key = keys; key; key = key->next)
+        key->may_lack_groups = c.is_made && key->locks_groups;
+    (void)sdb__select_walk(output, NULL, correct_node, &c);
+}
+
 struct select *sdb__matview_resolve(struct resolver *r, const struct source *named,
                                     const struct table *view)
 {
@@ -395,6 +418,7 @@ struct select *sdb__matview_resolve(struct resolver *r, const struct source *nam
         .indexed_by = named->indexed_by, .not_indexed = named->not_indexed};
     if (s->store.keys && !view->is_stale)
         s->store.keys->next = sdb__matview_index_keys(r->p, view, &s->query);
+    if (r->p->status == SDB_OK) correct_output(r->p, s->query.output, s->store.keys);
     if (r->p->status != SDB_OK) return NULL;
     r->p->status = sdb__method_connect(r->schema, r->p->arena, &s->store.table, NULL);
     if (r->p->status != SDB_OK) return NULL;

@@ -60,6 +60,7 @@ struct matview_key {
     } *parts;
     unsigned count;
     bool locks_groups; /* its values depend on which input rows a group has */
+    bool may_lack_groups; /* it applies a HAVING that compares quoted numbers as text */
 };
 
 /* The table that the output query reads. */

@@ -119,6 +119,20 @@ static bool take_call(struct groups *g, struct expr *x)
     return become(x, g, CALL_COLUMN + i);
 }
 
+static bool is_item(const struct items *items, const struct expr *x)
+{
+    for (const struct item *i = items->first; i; i = i->next)
+        if (i->expr == x) return true;
+    return false;
+}
+
+/* A literal in an expression only happens to equal a key, which a grouping set may make NULL. */
+static bool may_stand_for_key(const struct select *core, const struct expr *x)
+{
+    if (x->kind != EXPR_VALUE) return !sdb__expr_is_check(x);
+    return x->is_alias || is_item(&core->result, x) || is_item(&core->order, x);
+}
+
 static bool regroup(void *context, struct expr *x)
 {
     struct groups *g = context;
@@ -129,7 +143,8 @@ static bool regroup(void *context, struct expr *x)
     if (x->kind == EXPR_CALL && g->core->rolled && strcmp(x->function->name, "grouping") == 0)
         return take_grouping(g, x);
     for (i = 0; i < g->core->group.count; i++)
-        if (g->key_places[i] == x || (sdb__expr_same(g->keys[i], x) && !sdb__expr_is_check(x)))
+        if (g->key_places[i] == x ||
+            (sdb__expr_same(g->keys[i], x) && may_stand_for_key(g->core, x)))
             return become(x, g, i);
     if (x->kind == EXPR_CALL && x->owner == g->core && !x->window) return take_call(g, x);
     if (x->kind != EXPR_COLUMN || !is_own(g->core, x->source)) return true;

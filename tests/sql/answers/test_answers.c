@@ -229,9 +229,44 @@ START_TEST(a_group_key_replaces_no_check_and_no_frame_offset)
     BALKS("SELECT substring(s FROM p) FROM t GROUP BY s, p", "must be a number");
     GIVES("CREATE MATERIALIZED VIEW m AS SELECT box.n, count(*) FROM t GROUP BY box.n "
           "HAVING box.n > 8; FROM m", "9|1");
-    BALKS("CREATE MATERIALIZED VIEW n AS SELECT k FROM t WHERE 8 < ANY(l)", "cast the member");
+    GIVES("SELECT 1 AS one, k + 1, (SELECT count(*) FROM t u WHERE u.k = 1 LIMIT 1) FROM t "
+          "GROUP BY k, ROLLUP(one) HAVING one IS NULL ORDER BY k", "NULL|2|1;NULL|3|1");
     GIVES("CREATE INDEX by_n ON t((box.n));"
           "SELECT k FROM t WHERE box.n IN (5, 9) OR s::INT > 0", "1;2");
+}
+END_TEST
+
+START_TEST(a_maintained_view_compares_members_as_its_query_does)
+{
+    DO(STANDARD "CREATE TABLE t(k INT, box STRUCT(n ANY), l ANY[]);"
+       "INSERT INTO t SELECT value, json_object('n', value + 100), '[9, \"x\"]' "
+       "  FROM generate_series(1, 500);"
+       "CREATE MATERIALIZED VIEW listed AS SELECT k FROM t WHERE 9 = ANY(l)");
+    BALKS("INSERT INTO t(l) VALUES ('[1, \"9\"]')", "cast the member");
+    DO("DROP MATERIALIZED VIEW listed; INSERT INTO t VALUES (0, '{\"n\":\"5\"}', '[\"7\"]');"
+       "CREATE MATERIALIZED VIEW flags AS SELECT box.n, box.n < 8 AS b FROM t GROUP BY box.n;"
+       "CREATE MATERIALIZED VIEW small AS SELECT box.n, sum(k) AS s FROM t GROUP BY box.n "
+       "  HAVING box.n < 8;"
+       "CREATE MATERIALIZED VIEW lists AS SELECT count(*) FROM t GROUP BY l HAVING 7 = ANY(l);"
+       "CREATE INDEX by_flag ON flags(b); CREATE INDEX by_sum ON small(s)");
+    GIVES("SELECT n FROM flags WHERE b = true; SELECT n FROM small WHERE s = 0;"
+          "PRAGMA integrity_check", "5;5;ok");
+    BALKS("FROM lists", "cast the member");
+    DO("INSERT INTO t(box) VALUES ('{\"n\":\"abc\"}')");
+    BALKS("FROM small", "cannot be compared");
+}
+END_TEST
+
+START_TEST(an_index_on_a_member_runs_no_guarded_cast)
+{
+    DO(STANDARD "CREATE TABLE b(k INT, s TEXT, box STRUCT(n ANY));"
+       "INSERT INTO b SELECT value, '1', json_object('n', value + 100) "
+       "  FROM generate_series(1, 3000);"
+       "INSERT INTO b VALUES (-1, 'abc', '{\"n\":\"5\"}'), (-2, 'abc', '{\"n\":7}');"
+       "CREATE INDEX by_n ON b((box.n))");
+    GIVES("SELECT sum(k) FROM b WHERE box.n > 3098 AND box.n > s::INT", "5999");
+    GIVES("SELECT sum(k) FROM b WHERE (box.n > 3098 AND s::INT > 0) OR box.n = 200", "6099");
+    GIVES("SELECT sum(k) FROM b WHERE s <> 'abc' AND box.n < 103 AND box.n > s::INT", "3");
 }
 END_TEST
 
@@ -520,6 +555,8 @@ int main(void)
     tcase_add_test(cases, a_quoted_number_is_compared_as_a_number);
     tcase_add_test(cases, stored_results_keep_their_rules);
     tcase_add_test(cases, a_group_key_replaces_no_check_and_no_frame_offset);
+    tcase_add_test(cases, a_maintained_view_compares_members_as_its_query_does);
+    tcase_add_test(cases, an_index_on_a_member_runs_no_guarded_cast);
     tcase_add_test(cases, a_cte_keeps_the_large_values_of_all_its_readers);
     tcase_add_test(cases, the_right_side_of_a_semi_join_runs_once);
     tcase_add_test(cases, only_a_parquet_file_that_sdb_wrote_has_its_recorded_types);
