@@ -104,7 +104,7 @@ struct expr {
     bool has_only_params; /* it chooses among parameters and literals, or computes with them */
     uint8_t param_type;   /* of the parameters that a subquery passes on (types/type_param.c) */
     bool is_standard;     /* it was written in the standard dialect (dialect.h) */
-    bool is_alias;        /* it is the copy of a result whose alias was written here */
+    bool is_named_result; /* a result that an alias or position refers to, or its copy there */
     uint16_t depth;     /* of the tree below it */
     union {
         uint16_t among;  /* of a SELECT: how many columns it has, of which this is one; 0: 1 */

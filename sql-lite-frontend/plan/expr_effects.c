@@ -48,12 +48,6 @@ static bool cte_cannot_reject(void *context, struct source *source)
            sdb__select_walk(source->with->select, cte_cannot_reject, cannot_reject, context);
 }
 
-bool sdb__expr_is_infallible_node(void *context, struct expr *x)
-{
-    (void)context;
-    return x->kind != EXPR_CALL && x->kind != EXPR_CAST && !expr_is_standard_arithmetic(x);
-}
-
 bool sdb__expr_may_reject(const struct expr *x)
 {
     struct select holder = {.where = (struct expr *)x};

@@ -18,7 +18,5 @@ struct expr;
  * not compute them for additional rows. Overflow and size limits do not count.
  */
 bool sdb__expr_may_reject(const struct expr *x);
-/* For sdb__expr_walk: false at any node that may fail, also by an overflow. */
-bool sdb__expr_is_infallible_node(void *context, struct expr *x);
 
 #endif

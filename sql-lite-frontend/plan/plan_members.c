@@ -46,53 +46,73 @@ static bool is_other_node(void *node, struct expr *x)
     return !sdb__expr_same(node, x);
 }
 
-/* False at a node that may fail for a row of the member's table, other than the member. */
-static bool cannot_fail_for_row(void *context, struct expr *x)
+static bool converts_other_than(void *member, struct expr *x)
 {
-    const struct member_search *s = context;
     const struct expr *input = sdb__operand_number_input(x);
 
-    return sdb__expr_is_infallible_node(NULL, x) ||
+    return !input || !sdb__expr_same(without_collate(input), member);
+}
+
+/* False at a call that may reject a row of the member's table, unless it compares the member. */
+static bool accepts_every_row(void *context, struct expr *x)
+{
+    const struct member_search *s = context;
+
+    return x->kind != EXPR_CALL || sdb__operand_is_respelling(x) || !sdb__expr_may_reject(x) ||
            !(sdb__from_needs(s->from, x) & sdb__from_needs(s->from, s->member)) ||
-           (input && sdb__expr_same(without_collate(input), s->member)) ||
+           !sdb__expr_walk(x, converts_other_than, (void *)s->member) ||
            !sdb__expr_walk((struct expr *)s->member, is_other_node, x);
 }
 
-/*
- * The first indexed member that a term converts, or NULL. A term that may fail is left out, because
- * its copy would run without the terms that guard it.
- */
+/* The first indexed member that a term converts, or NULL. */
 static const struct expr *converted_member(const struct from *f, const struct term *term)
 {
     struct member_search search = {.from = f};
 
     if (term->done || sdb__expr_walk(term->expr, converts_no_indexed_member, &search)) return NULL;
-    if (sdb__expr_has_select(term->expr) || !sdb__expr_is_repeatable(term->expr)) return NULL;
-    return sdb__expr_walk(term->expr, cannot_fail_for_row, &search) ? search.member : NULL;
+    return !sdb__expr_has_select(term->expr) && sdb__expr_is_repeatable(term->expr) ? search.member
+                                                                                    : NULL;
 }
 
 static bool drop_conversion(void *member, struct expr *x)
 {
-    const struct expr *input = sdb__operand_number_input(x);
-
-    if (input && sdb__expr_same(without_collate(input), member)) *x = *input;
+    if (!converts_other_than(member, x)) *x = *sdb__operand_number_input(x);
     return true;
+}
+
+/*
+ * A copy of `x` with TRUE for each condition that may fail, which would run without its guards.
+ * NULL if only TRUE is left.
+ */
+static struct expr *safe_part(struct member_search *s, struct expr *x)
+{
+    struct parse *p = s->from->planner->p;
+    struct expr *left, *right;
+
+    if (x->kind != EXPR_BINARY || (x->op != OP_AND && x->op != OP_OR))
+        return sdb__expr_walk(x, accepts_every_row, s) ? sdb__expr_copy(p, x) : NULL;
+    left = safe_part(s, x->left);
+    right = safe_part(s, x->right);
+    if (left && right) return sdb__parse_binary(p, x->op, left, right);
+    return x->op == OP_OR ? NULL : left ? left : right;
 }
 
 /* The terms from `first` on that convert `member`, without that. NULL: an earlier one does. */
 static struct expr *plain_terms(const struct from *f, unsigned first, const struct expr *member)
 {
     struct parse *p = f->planner->p;
-    struct expr *all = NULL;
+    struct member_search search = {f, member};
+    struct expr *all = NULL, *part;
 
     for (unsigned t = 0; t < f->term_count && p->status == SDB_OK; t++) {
         if (f->terms[t].only != f->terms[first].only ||
             !sdb__expr_same(converted_member(f, &f->terms[t]), member))
             continue;
         if (t < first) return NULL;
-        all = conjunction(p, all, sdb__expr_copy(p, f->terms[t].expr));
+        part = safe_part(&search, f->terms[t].expr);
+        if (part) all = conjunction(p, all, part);
     }
-    if (p->status != SDB_OK) return NULL;
+    if (p->status != SDB_OK || !all) return NULL;
     (void)sdb__expr_walk(all, drop_conversion, (void *)member);
     return all;
 }

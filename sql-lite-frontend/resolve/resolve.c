@@ -168,7 +168,7 @@ static bool find_alias(struct parse *p, struct expr *x, const struct select *cor
             sdb__builtin_check_alias(p, i, at);
             if (p->status == SDB_OK) *x = *copy.first->expr;
             x->at = at;
-            x->is_alias = true;
+            x->is_named_result = i->expr->is_named_result = true;
             return true;
         }
     return false;

@@ -10,7 +10,6 @@
  * plan. Rows that fail a term were never added to the view, so a delete can skip them.
  */
 #include "sql-lite-frontend/dml/matview/matview_query.h"
-#include "sql-lite-frontend/plan/expr_effects.h"
 #include "sql-lite-frontend/plan/plan_from.h"
 #include "sql-lite-frontend/types/typed_expr.h"
 
@@ -22,6 +21,12 @@ static void list_conjuncts(struct parse *p, struct items *list, struct expr *x)
     } else if (x) {
         *list = sdb__parse_add(p, *list, x, (struct token){0});
     }
+}
+
+static bool is_infallible_node(void *context, struct expr *x)
+{
+    (void)context;
+    return x->kind != EXPR_CALL && x->kind != EXPR_CAST && !expr_is_standard_arithmetic(x);
 }
 
 static bool has_same_source(void *context, struct expr *x)
@@ -50,9 +55,9 @@ static bool is_absent_from_term(void *term, struct expr *x)
 /* Join terms stay, for indexes to use. So does a filter such as json_valid() that may guard one. */
 static bool is_late_filter(const struct items *terms, struct expr *x)
 {
-    if (sdb__expr_walk(x, sdb__expr_is_infallible_node, NULL) || is_join_term(x)) return false;
+    if (sdb__expr_walk(x, is_infallible_node, NULL) || is_join_term(x)) return false;
     for (const struct item *i = terms->first; i; i = i->next)
-        if (is_join_term(i->expr) && !sdb__expr_walk(i->expr, sdb__expr_is_infallible_node, NULL) &&
+        if (is_join_term(i->expr) && !sdb__expr_walk(i->expr, is_infallible_node, NULL) &&
             !sdb__expr_walk(x, is_absent_from_term, i->expr))
             return false;
     return true;
@@ -96,7 +101,7 @@ void sdb__matview_order_filters(struct parse *p, struct matview_query *query)
             list_conjuncts(p, &late, i->expr);
             continue;
         }
-        query->join_may_fail |= !sdb__expr_walk(i->expr, sdb__expr_is_infallible_node, NULL);
+        query->join_may_fail |= !sdb__expr_walk(i->expr, is_infallible_node, NULL);
         require_in_case(p, &choice, sdb__expr_copy(p, i->expr));
         input->where = conjunction(p, input->where, i->expr);
     }
@@ -142,7 +147,7 @@ static struct expr *null_on_failure(struct parse *p, struct expr *x)
                                             .loop = eval_or_null};
     struct expr call = {.kind = EXPR_CALL, .name = or_null.name, .function = &or_null};
 
-    if (sdb__expr_walk(x, sdb__expr_is_infallible_node, NULL)) return x;
+    if (sdb__expr_walk(x, is_infallible_node, NULL)) return x;
     call.list = sdb__parse_add(p, call.list, x, (struct token){0});
     return sdb__expr_clone(p, &call);
 }

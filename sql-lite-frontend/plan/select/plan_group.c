@@ -119,18 +119,14 @@ static bool take_call(struct groups *g, struct expr *x)
     return become(x, g, CALL_COLUMN + i);
 }
 
-static bool is_item(const struct items *items, const struct expr *x)
-{
-    for (const struct item *i = items->first; i; i = i->next)
-        if (i->expr == x) return true;
-    return false;
-}
-
-/* A literal in an expression only happens to equal a key, which a grouping set may make NULL. */
-static bool may_stand_for_key(const struct select *core, const struct expr *x)
+/*
+ * Whether an expression that equals a key is that key, which a grouping set may make NULL. If the
+ * key names a literal by its alias or position, another literal only happens to equal it.
+ */
+static bool stands_for_key(const struct expr *key, const struct expr *x)
 {
     if (x->kind != EXPR_VALUE) return !sdb__expr_is_check(x);
-    return x->is_alias || is_item(&core->result, x) || is_item(&core->order, x);
+    return x->is_named_result || !key->is_named_result;
 }
 
 static bool regroup(void *context, struct expr *x)
@@ -144,7 +140,7 @@ static bool regroup(void *context, struct expr *x)
         return take_grouping(g, x);
     for (i = 0; i < g->core->group.count; i++)
         if (g->key_places[i] == x ||
-            (sdb__expr_same(g->keys[i], x) && may_stand_for_key(g->core, x)))
+            (sdb__expr_same(g->keys[i], x) && stands_for_key(g->keys[i], x)))
             return become(x, g, i);
     if (x->kind == EXPR_CALL && x->owner == g->core && !x->window) return take_call(g, x);
     if (x->kind != EXPR_COLUMN || !is_own(g->core, x->source)) return true;

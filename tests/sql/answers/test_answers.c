@@ -231,6 +231,8 @@ START_TEST(a_group_key_replaces_no_check_and_no_frame_offset)
           "HAVING box.n > 8; FROM m", "9|1");
     GIVES("SELECT 1 AS one, k + 1, (SELECT count(*) FROM t u WHERE u.k = 1 LIMIT 1) FROM t "
           "GROUP BY k, ROLLUP(one) HAVING one IS NULL ORDER BY k", "NULL|2|1;NULL|3|1");
+    GIVES("SELECT 2::DECIMAL(5, 2) IN (SELECT 1 AS c FROM t GROUP BY ROLLUP(c))", "NULL");
+    GIVES("SELECT 'x', count(*) FROM t GROUP BY ROLLUP('x') HAVING 'x' IS NULL", "NULL|2");
     GIVES("CREATE INDEX by_n ON t((box.n));"
           "SELECT k FROM t WHERE box.n IN (5, 9) OR s::INT > 0", "1;2");
 }
@@ -267,6 +269,10 @@ START_TEST(an_index_on_a_member_runs_no_guarded_cast)
     GIVES("SELECT sum(k) FROM b WHERE box.n > 3098 AND box.n > s::INT", "5999");
     GIVES("SELECT sum(k) FROM b WHERE (box.n > 3098 AND s::INT > 0) OR box.n = 200", "6099");
     GIVES("SELECT sum(k) FROM b WHERE s <> 'abc' AND box.n < 103 AND box.n > s::INT", "3");
+    ck_assert_uint_le(rows_visited("SELECT sum(k) FROM b WHERE box.n = ANY([105, 106])", 11), 20);
+    ck_assert_uint_le(
+        rows_visited("SELECT sum(k) FROM b WHERE (box.n = 105 AND s LIKE '1%') OR box.n = 106", 11),
+        20);
 }
 END_TEST
 
