@@ -24,6 +24,7 @@ $(eval tests/%.o: CFLAGS += $$(TEST_CFLAGS))
 # In the libraries, `assert` follows a run-time switch (engine/base/invariant.h).
 LIBRARY_OBJECTS = $(addsuffix /%.lo,engine wal index sql-lite-frontend services)
 $(eval $(LIBRARY_OBJECTS): AM_CPPFLAGS += -I$$(top_srcdir)/build-aux/override)
+$(eval $(LIBRARY_OBJECTS): AM_CFLAGS += $$(FRAME_CFLAGS))
 $(eval $(FLOORS): AM_CPPFLAGS += -DSDB_IN_LIBSDB)
 if am__fastdepCC
 # These replace Automake's rules, which start four more processes for each object. Leaving out the

@@ -277,10 +277,17 @@ AS_IF([test "$enable_unity_build" = yes], [
   SDB_FLAG([-ftrack-macro-expansion=0], [WARNING_CFLAGS])
 ])
 AC_SUBST([WARNING_CFLAGS])
+# The libraries run on their host's stacks. A frame may hold a buffer of 16 KiB, and little else.
+FRAME_CFLAGS=
+AS_IF([test "$enable_unity_build" = no && test "$enable_sanitizers" = no],
+  [SDB_FLAG([-Wframe-larger-than=17408], [FRAME_CFLAGS])])
+AC_SUBST([FRAME_CFLAGS])
 # Nobody replaces a function of the library within it, so its own calls need no detour.
 CALL_CFLAGS=
 SDB_FLAG([-fno-semantic-interposition], [CALL_CFLAGS])
 SDB_FLAG([-fno-plt], [CALL_CFLAGS])
+# A frame that is larger than the guard page would otherwise skip it, and overwrite other memory.
+SDB_FLAG([-fstack-clash-protection], [CALL_CFLAGS])
 # A fused multiply-add rounds differently, so results would depend on the processor.
 AS_IF([test "$host_cpu" != x86_64], [SDB_FLAG([-ffp-contract=off], [CALL_CFLAGS])])
 # These passes take a tenth of gcc's time. x86-64 processors reorder instructions themselves, and
@@ -291,7 +298,7 @@ AS_IF([test "$host_cpu" = x86_64], [m4_foreach_w([flag],
 SDB_FLAG([-pipe], [CALL_CFLAGS])
 AC_SUBST([CALL_CFLAGS])
 # make does not notice new flags, but every object depends on config.h.
-AC_DEFINE([SDB_FLAGS_REVISION], [3], [Increased when old objects must be recompiled.])
+AC_DEFINE([SDB_FLAGS_REVISION], [4], [Increased when old objects must be recompiled.])
 
 MODE_CFLAGS= MODE_LDFLAGS= TEST_PATIENCE=5
 AS_IF([test "$enable_sanitizers" != no], [
