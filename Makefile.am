@@ -390,9 +390,17 @@ area-tests: valid-area
 	@$(select_area)
 	+@$(call run_tests,$(area_tests))
 
+# make check-stack [STACK_KIB=48]: the C tests of storage and SQL, on threads with so much stack.
+STACK_FOLDERS = engine/pager wal index crash safety sql models files
+stack_tests = $(filter-out $(LARGE_STACK_TESTS),\
+  $(filter $(STACK_FOLDERS:%=tests/%/%),$(UNIT_TESTS)))
+check-stack:
+	+@export SDB_TEST_STACK=$(or $(STACK_KIB),48); $(call run_tests,$(stack_tests))
+.PHONY: check-stack
+
 # make check-all [AREA=folder] [STEPS='mutants fuzz']. The steps are in build-aux/run-steps.sh.
 STEPS = tests suites mutants fuzz asan tsan $(if $(AREA),$(area_checks:check-%=%),sim writes \
-  standard answers instructions clang site distcheck upgrade $(PACKAGE_STEPS))
+  standard answers stack instructions clang site distcheck upgrade $(PACKAGE_STEPS))
 PACKAGE_STEPS = install-tarball install-deb install-clone install-node python-full \
   install-python install-prebuilt manylinux sql-only-full musl posix aarch64 macos \
   amalgamation drivers wasm

@@ -98,6 +98,7 @@ run_step()
         step_timeout=$usual
         ;;
     lint | site) count_one run_make "$1" ;;
+    stack) count_one run_make check-stack ;;
     suites)
         count_tap run_make check-suites
         sed -n 's/^# check-suites:/  /p' "$log"

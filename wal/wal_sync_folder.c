@@ -6,7 +6,7 @@
 #include "engine/base/status.h"
 #include "wal/wal_internal.h"
 
-enum { REWRITE_BYTES = 16 * 1024 }; /* in one write */
+enum { REWRITE_BYTES = 8 * 1024 }; /* in one write */
 
 struct folder_sync {
     struct io *io;

@@ -9,6 +9,7 @@
 #include "engine/pager/optimistic.h"
 #include "engine/pager/pager_context.h"
 #include "engine/pager/pool.h"
+#include "engine/pager/scratch.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -39,6 +40,10 @@ static sdb_status pager_new(const struct pager_options *options, uint32_t page_s
     p->map.has_seals = sdb__io_cipher(options->file) != NULL;
     if (status == SDB_OK) status = sdb__pool_reach_words(p, PAGE_NONE + 1);
     if (status == SDB_OK) status = sdb__pool_init(p);
+    if (status == SDB_OK && !options->readonly) {
+        p->scratch = sdb__pager_scratch_take(p);
+        if (!p->scratch) status = SDB_NOMEM;
+    }
     if (status != SDB_OK) {
         sdb__pager_close(p);
         return status;
@@ -187,6 +192,7 @@ void sdb__pager_close(struct pager *p)
     sdb__mem_free(p->allocator, p->queues);
     sdb__pack_rooms_done(&p->rooms);
     sdb__mem_free(p->allocator, p->free_ids);
+    sdb__mem_free(p->allocator, p->scratch);
     sdb__change_buffer_done(p);
     sdb__extent_cache_done(p);
     sdb__dirty_extents_done(p);

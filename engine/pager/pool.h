@@ -106,6 +106,7 @@ struct pager {
     pthread_mutex_t map_lock;
     struct map map;
     struct change_buffer changes;
+    uint8_t *_Atomic scratch; /* scratch.h; NULL while it is taken */
     bool packs; /* what is moved shall come closer to the beginning; under map_lock */
     _Atomic uint64_t epoch; /* map.epoch and map.cutting, readable without the lock */
     _Atomic bool cutting;

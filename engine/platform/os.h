@@ -89,6 +89,11 @@ static inline uint64_t os_clock_ns(clockid_t clock)
 
 /* The stack that a deeply nested query needs, or 0 if the default is enough. */
 size_t sdb__os_thread_stack_bytes(void);
+/* The addresses that the stack of the thread at `here` can have. Both are 0 if that is unknown. */
+struct os_stack {
+    uintptr_t low, high;
+};
+struct os_stack sdb__os_stack(uintptr_t here);
 /* Hints: the calling thread's name, of up to 15 bytes, and whether it gives way to others. */
 void sdb__os_thread_describe(const char *name, bool has_low_priority);
 /* The processors that a process, or for 0 the calling thread, may use. Below 1 if unknown. */

@@ -15,7 +15,7 @@
 #define PLATFORM_THREADS(X)                                                                        \
     X(pthread_create) X(pthread_detach) X(pthread_join) X(pthread_self) X(pthread_once)            \
     X(pthread_sigmask) X(sched_yield) X(sched_getaffinity) X(sched_getcpu) X(nice) X(prctl)        \
-    X(gettid) X(__tls_get_addr)
+    X(gettid) X(pthread_getattr_np) X(__tls_get_addr)
 
 /* `syscall` is here for futexes. Its other uses are file calls that musl has no function for. */
 #define PLATFORM_LOCKS(X)                                                                          \

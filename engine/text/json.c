@@ -66,21 +66,29 @@ const uint8_t *sdb__json_scalar_end(const uint8_t *at, const uint8_t *end, struc
     return is_valid ? at : json_fault(at, n);
 }
 
-static INLINE const uint8_t *pass_items(const uint8_t *at, const uint8_t *end, bool is_object,
-                                        int depth, struct json_notes *n)
-{
-    struct json_items items = {.is_object = is_object};
-
-    while (json_advance(&at, end, &items, n)) at = json_value_end(at, end, depth, n);
-    return at;
-}
-
+/* It does not recurse, because its callers could not tell a short stack from invalid text. */
 const uint8_t *sdb__json_nested_end(const uint8_t *at, const uint8_t *end, int depth,
                                     struct json_notes *n)
 {
+    bool is_object[DEPTH_JSON]; /* of the arrays and objects around the current one */
+    struct json_items items = json_items_at(at);
+    int level = 0;
+
     if (depth >= DEPTH_JSON) return json_fault(at, n);
-    return *at == '{' ? pass_items(at, end, true, depth + 1, n)
-                      : pass_items(at, end, false, depth + 1, n);
+    for (;;) {
+        if (!json_advance(&at, end, &items, n)) {
+            if (!at || !level) return at;
+            items.is_object = is_object[--level];
+        } else if (*at == '"') {
+            at = json_string_end(at, end, n);
+        } else if (!json_opens_items(*at)) {
+            at = json_scalar_end(at, end, n);
+        } else {
+            if (depth + level + 1 >= DEPTH_JSON) return json_fault(at, n);
+            is_object[level++] = items.is_object;
+            items = json_items_at(at);
+        }
+    }
 }
 
 bool sdb__json_read(const uint8_t **at, const uint8_t *end, struct json *out)

@@ -19,6 +19,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/mem.h"
+#include "engine/base/stack.h"
 #include "engine/base/status.h"
 #include "engine/text/utf8.h"
 
@@ -88,6 +89,13 @@ static uint32_t compile_options(unsigned flags)
            (flags & REGEX_WHOLE ? PCRE2_ANCHORED | PCRE2_ENDANCHORED : 0);
 }
 
+/* PCRE2 calls it at each open parenthesis, and stops unless it returns 0. */
+static int lacks_stack(uint32_t depth, void *unused)
+{
+    (void)unused;
+    return depth > 4 && !sdb__stack_has(STACK_FOR_VALUES);
+}
+
 static pcre2_code *compile_text(struct regex *r, sdb_slice text, uint32_t options, int *out_error,
                                 size_t *out_offset)
 {
@@ -98,6 +106,7 @@ static pcre2_code *compile_text(struct regex *r, sdb_slice text, uint32_t option
     if (!context) return NULL;
     pcre2_set_parens_nest_limit(
         context, r->flags & REGEX_TRANSLATED ? 2 * REGEX_POSIX_NESTING_MAX : REGEX_NESTING_MAX);
+    pcre2_set_compile_recursion_guard(context, lacks_stack, NULL);
     code = pcre2_compile(text.data, text.size, compile_options(r->flags) | options, out_error,
                          out_offset, context);
     pcre2_compile_context_free(context);
@@ -126,6 +135,7 @@ static sdb_status compile(struct regex *r)
     r->code = compile_text(r, r->pattern, 0, &error, &offset);
     if (!r->code) {
         if (error == PCRE2_ERROR_HEAP_FAILED) return SDB_NOMEM;
+        if (error == PCRE2_ERROR_PARENTHESES_STACK_CHECK) return sdb__stack_fail();
         pcre2_get_error_message(error, reason, sizeof reason);
         return FAIL(SDB_INVALID, "invalid regular expression at offset %zu: %s", offset, reason);
     }

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/stack.h"
 #include "engine/base/status.h"
 #include "engine/text/regex.h"
 #include "engine/text/regex_limits.h"
@@ -28,8 +29,18 @@ struct regex_posix {
     struct regex *compiled;
 };
 
+/* regcomp recurses for each group, and along the operators that can match nothing. */
+static sdb_status check_stack_for_libc(const char *pattern)
+{
+    size_t bytes = 0;
+
+    for (; *pattern; pattern++) bytes += *pattern == '(' ? 1024 : strchr("|?*", *pattern) ? 128 : 0;
+    return stack_check(bytes, STACK_FOR_STORAGE);
+}
+
 static sdb_status search_with_libc(struct regex_posix *r, const char *subject, bool *out_found)
 {
+    if (!r->has_posix) TRY(check_stack_for_libc((const char *)r->expanded.buffer.data));
     if (!r->has_posix) {
         const char *pattern = (const char *)r->expanded.buffer.data;
         const char *limit = sdb__regex_exceeded_limit(pattern);

@@ -18,6 +18,7 @@
 #include <wctype.h>
 
 #include "engine/base/ascii.h"
+#include "engine/base/stack.h"
 #include "engine/text/regex.h"
 #include "engine/text/regex_limits.h"
 
@@ -318,7 +319,8 @@ static enum atom translate_group(struct translator *t, unsigned depth)
     const unsigned group = ++t->groups;
 
     add_char(t->text, '(');
-    if (depth == REGEX_POSIX_NESTING_MAX || !translate_sequence(t, depth + 1) || *t->at != ')')
+    if (depth == REGEX_POSIX_NESTING_MAX || !stack_admits_level((int)depth) ||
+        !translate_sequence(t, depth + 1) || *t->at != ')')
         return ATOM_INVALID;
     add_char(t->text, *t->at++);
     if (group < BACKREFS) t->is_closed[group] = true;

@@ -53,10 +53,10 @@ static bool plan_leaf(struct node leaf, const struct btree_entry *entries, size_
 
 /* Prefetches a page at `ahead` as the leaf fills. That address need not be valid. */
 static __attribute__((noinline)) void fill_leaf(struct node leaf, const struct btree_entry *entries,
-                                                const struct leaf_plan *plan, const uint8_t *ahead)
+                                                const struct leaf_plan *plan, const uint8_t *ahead,
+                                                uint8_t *memory)
 {
     enum { LINE = 64 };
-    uint8_t memory[PAGE_SIZE_MOST];
     const struct node old = {memory, leaf.size};
     const size_t heap = get_u32(leaf.data + 4);
     size_t prefix, gap, fetched = 0;
@@ -84,7 +84,7 @@ static __attribute__((noinline)) void fill_leaf(struct node leaf, const struct b
 /* Completes `*leaf`, and replaces it with a new, empty last leaf. */
 static sdb_status complete_leaf(const struct btree *tree, const struct page *parent,
                                 struct page *leaf, const struct btree_entry *entries,
-                                const struct leaf_plan *plan)
+                                const struct leaf_plan *plan, uint8_t *scratch)
 {
     const struct node above = node_of(tree, parent);
     uint8_t id[NODE_CHILD];
@@ -94,7 +94,7 @@ static sdb_status complete_leaf(const struct btree *tree, const struct page *par
     TRY(sdb__pager_dirty(tree->pager, leaf));
     TRY(sdb__pager_page_new(tree->pager, &next));
     /* A cache that is still growing hands out its frames in address order. */
-    fill_leaf(node_of(tree, leaf), entries, plan, next.data + above.size);
+    fill_leaf(node_of(tree, leaf), entries, plan, next.data + above.size, scratch);
     sdb__node_init_zeroed(node_of(tree, &next), 0, tree->id, next.id, plan->upper, NULL);
     put_u64(id, next.id);
     sdb__node_insert(above, node_count(above), plan->upper, NODE_INLINE,
@@ -140,7 +140,11 @@ sdb_status sdb__btree_append_leaves(const struct btree *tree, const struct btree
     while (status == SDB_OK && node_count(node_of(tree, &leaf)) != 1 &&
            plan_leaf(node_of(tree, &leaf), entries + *out_added, count - *out_added, &plan) &&
            sdb__node_room(node_of(tree, &parent)) >= separator_most(tree)) {
-        status = complete_leaf(tree, &parent, &leaf, entries + *out_added, &plan);
+        uint8_t *scratch = sdb__pager_scratch_take(tree->pager);
+
+        status = scratch ? complete_leaf(tree, &parent, &leaf, entries + *out_added, &plan, scratch)
+                         : SDB_NOMEM;
+        sdb__pager_scratch_return(tree->pager, scratch);
         if (status == SDB_OK) *out_added += plan.added;
     }
     unlatch(tree, &leaf, true);

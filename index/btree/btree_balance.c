@@ -154,10 +154,11 @@ static bool build_left(struct node n, unsigned at, struct bytes separator, struc
 /*
  * Splits `page`, to which slot `slot` of `parent` leads. All are latched exclusively, *right too.
  */
-static sdb_status split_page(const struct btree *tree, const struct page *parent, unsigned slot,
-                             const struct page *page, struct bytes key, struct page *right)
+static sdb_status split_with(const struct btree *tree, const struct page *parent, unsigned slot,
+                             const struct page *page, struct bytes key, struct page *right,
+                             uint8_t *memory)
 {
-    uint8_t memory[PAGE_SIZE_MOST], separator_room[PART_ROOM], id[NODE_CHILD];
+    uint8_t *separator_room = scratch_key(tree, memory), id[NODE_CHILD];
     struct node n = node_of(tree, page), p = node_of(tree, parent), r;
     struct node scratch = {memory, n.size};
     struct bytes separator, upper = node_upper(n);
@@ -187,6 +188,18 @@ static sdb_status split_page(const struct btree *tree, const struct page *parent
     sdb__node_insert(p, slot + 1, separator, NODE_INLINE, (struct bytes){id, NODE_CHILD});
     memcpy(n.data, scratch.data, n.size);
     return SDB_OK;
+}
+
+static sdb_status split_page(const struct btree *tree, const struct page *parent, unsigned slot,
+                             const struct page *page, struct bytes key, struct page *right)
+{
+    uint8_t *scratch = sdb__pager_scratch_take(tree->pager);
+    sdb_status status;
+
+    if (!scratch) return SDB_NOMEM;
+    status = split_with(tree, parent, slot, page, key, right, scratch);
+    sdb__pager_scratch_return(tree->pager, scratch);
+    return status;
 }
 
 sdb_status sdb__btree_halve(const struct btree *tree, const struct page *parent, unsigned slot,
@@ -365,9 +378,8 @@ static bool build_merged(struct node left, struct node right, struct node merged
  * which is unlatched in any case. `slot` of the parent leads to left.
  */
 static sdb_status merge_pair(const struct btree *tree, const struct page *parent, unsigned slot,
-                             const struct page *left, const struct page *right)
+                             const struct page *left, const struct page *right, uint8_t *memory)
 {
-    uint8_t memory[PAGE_SIZE_MOST];
     struct node l = node_of(tree, left), r = node_of(tree, right);
     struct node scratch = {memory, l.size};
     sdb_status status = SDB_OK;
@@ -394,11 +406,10 @@ static sdb_status merge_pair(const struct btree *tree, const struct page *parent
  * freed.
  */
 static sdb_status shrink_root(const struct btree *tree, const struct page *root,
-                              const struct page *child)
+                              const struct page *child, uint8_t *memory)
 {
     sdb_status status = sdb__pager_dirty(tree->pager, root);
     struct node n = node_of(tree, root), c = node_of(tree, child);
-    uint8_t memory[PAGE_SIZE_MOST];
 
     if (status == SDB_OK) status = sdb__pager_dirty(tree->pager, child);
     if (status != SDB_OK) {
@@ -418,7 +429,7 @@ static sdb_status shrink_root(const struct btree *tree, const struct page *root,
  * behind.)
  */
 static sdb_status merge_child(const struct btree *tree, const struct page *parent,
-                              struct bytes key)
+                              struct bytes key, uint8_t *scratch)
 {
     for (unsigned side = 0; side < 2; side++) {
         struct node p = node_of(tree, parent);
@@ -429,7 +440,7 @@ static sdb_status merge_child(const struct btree *tree, const struct page *paren
         if (side == 0 ? slot + 1 == node_count(p) : slot == 0) continue;
         TRY(latch_pair(tree, parent, slot - side, &left, &right));
         if (is_sparse(node_of(tree, side == 0 ? &left : &right))) {
-            status = merge_pair(tree, parent, slot - side, &left, &right);
+            status = merge_pair(tree, parent, slot - side, &left, &right, scratch);
         } else {
             unlatch(tree, &right, true);
             status = SDB_OK;
@@ -440,10 +451,10 @@ static sdb_status merge_child(const struct btree *tree, const struct page *paren
     return SDB_OK;
 }
 
-sdb_status sdb__btree_merge(const struct btree *tree, struct bytes whole, unsigned depth)
+static sdb_status merge_path(const struct btree *tree, struct bytes whole, unsigned depth,
+                             uint8_t *scratch)
 {
-    uint8_t room[PART_ROOM];
-    struct part part = {.rest = whole, .room = room};
+    struct part part = {.rest = whole, .room = scratch_key(tree, scratch)};
     struct page page;
     uint64_t root;
     sdb_status status = sdb__btree_enter(tree, &part, depth, &page);
@@ -459,19 +470,30 @@ sdb_status sdb__btree_merge(const struct btree *tree, struct bytes whole, unsign
         if (status != SDB_OK) break;
         if (node_count(n) > 1 && is_sparse(node_of(tree, &child))) {
             unlatch(tree, &child, true);
-            status = merge_child(tree, &page, part.here);
+            status = merge_child(tree, &page, part.here, scratch);
             if (status != SDB_OK) break;
             slot = sdb__node_route(n, part.here, false);
             status = sdb__btree_latch_child(tree, &page, slot, &child);
             if (status != SDB_OK) break;
         }
         if (page.id == root && node_count(n) == 1) {
-            status = shrink_root(tree, &page, &child);
+            status = shrink_root(tree, &page, &child, scratch);
             continue;
         }
         unlatch(tree, &page, true);
         page = child;
     }
     unlatch(tree, &page, true);
+    return status;
+}
+
+sdb_status sdb__btree_merge(const struct btree *tree, struct bytes whole, unsigned depth)
+{
+    uint8_t *scratch = sdb__pager_scratch_take(tree->pager);
+    sdb_status status;
+
+    if (!scratch) return SDB_NOMEM;
+    status = merge_path(tree, whole, depth, scratch);
+    sdb__pager_scratch_return(tree->pager, scratch);
     return status;
 }

@@ -27,7 +27,7 @@ static size_t leaf_capacity(uint8_t *page, uint32_t page_size)
         (void)node_take_expiry(&kind, &payload);
         if (kind == NODE_EXTENT && !MUTANT(buffered_put_replaces_extent)) return 0;
     }
-    /* Only the contiguous room: compacting a page would take too much of a reader's stack. */
+    /* Only the contiguous room: a reader should not have to compact a page. */
     return get_u32(page + 4) - NODE_HEADER - (size_t)node_count(leaf) * NODE_SLOT;
 }
 

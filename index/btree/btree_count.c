@@ -19,6 +19,7 @@
 #include <string.h>
 
 #include "engine/base/clock.h"
+#include "engine/base/heap_local.h"
 #include "engine/base/status.h"
 #include "index/btree/btree_inner.h"
 #include "index/btree/btree_size.h"
@@ -190,16 +191,18 @@ static sdb_status count_layer(struct counting *c, unsigned depth, const struct b
 {
     const struct btree *tree = c->tree;
     size_t key_most = btree_key_most(sdb__pager_page_size(tree->pager));
-    uint8_t room[PART_ROOM], lower_room[PART_ROOM], upper_room[PART_ROOM];
-    struct part part = {.rest = lower ? *lower : *upper, .room = room};
+    const bool is_long = (lower && lower->size > key_most) || (upper && upper->size > key_most);
+    HEAP_LOCAL(uint8_t[PART_ROOM], rooms, is_long ? 3u : 0u, sdb__pager_allocator(tree->pager));
+    struct part part = {.rest = lower ? *lower : *upper, .room = rooms ? rooms[0] : NULL};
     struct bytes low = {NULL, 0}, high = {NULL, 0};
     uint64_t root = tree->root;
     struct page page, held;
     sdb_status status;
 
+    if (is_long && !rooms) return SDB_NOMEM;
     c->depth = depth;
-    if (lower) low = local_bound(key_most, *lower, depth, true, lower_room);
-    if (upper) high = local_bound(key_most, *upper, depth, false, upper_room);
+    if (lower) low = local_bound(key_most, *lower, depth, true, rooms ? rooms[1] : NULL);
+    if (upper) high = local_bound(key_most, *upper, depth, false, rooms ? rooms[2] : NULL);
     for (unsigned at = 0; at < depth; at++) {
         enum node_kind kind;
         unsigned slot;

@@ -26,16 +26,21 @@
  */
 #include <string.h>
 
+#include "engine/base/heap_local.h"
 #include "engine/base/status.h"
 #include "index/btree/btree_inner.h"
 
-enum { KEY_MOST = 65536, TIDY_MOST = 4 * DEPTH_MOST };
+enum { TIDY_MOST = 4 * DEPTH_MOST };
+
+/* The keys that a cut holds at once. */
+enum { ENTERED, LOWER, UPPER, CHILD_LOWER, CHILD_UPPER, ROOMS };
 
 struct cutting {
     const struct btree *tree;
     btree_visit_fn visit;
     btree_cut_fn cut;
     void *context;
+    uint8_t *rooms[ROOMS];
     bool diverged; /* the last path left the other edge to another child */
 };
 
@@ -131,7 +136,7 @@ static sdb_status touch_last(struct cutting *c, const struct page *page)
 static sdb_status cut_children(struct cutting *c, const struct page *page, unsigned from,
                                unsigned to)
 {
-    uint8_t lower_room[PART_ROOM], upper_room[PART_ROOM];
+    uint8_t *lower_room = c->rooms[CHILD_LOWER], *upper_room = c->rooms[CHILD_UPPER];
     struct node n = node_of(c->tree, page);
     struct bytes lower = {lower_room, sdb__node_key(n, from, lower_room)}, upper = node_upper(n);
     bool is_last = to == node_count(n) && node_is_last(n);
@@ -262,9 +267,10 @@ static void tidy(const struct btree *tree, struct bytes key, unsigned depth, boo
                  const struct bytes *bound)
 {
     size_t outer = depth * btree_key_most(sdb__pager_page_size(tree->pager));
-    uint8_t whole[KEY_MOST + PART_ROOM];
+    HEAP_LOCAL(uint8_t, whole, outer + PART_ROOM, sdb__pager_allocator(tree->pager));
     struct bytes least = {whole, outer + 1}, at = first ? least : key;
 
+    if (!whole) return;
     if (outer) memcpy(whole, key.data, outer);
     whole[outer] = 0; /* no key of a layer is less */
     for (unsigned i = 0; i < TIDY_MOST; i++) {
@@ -281,7 +287,7 @@ static sdb_status cut_layer(struct cutting *c, unsigned depth, const struct byte
 {
     const struct btree *tree = c->tree;
     size_t key_most = btree_key_most(sdb__pager_page_size(tree->pager));
-    uint8_t room[PART_ROOM], lower_room[PART_ROOM], upper_room[PART_ROOM];
+    uint8_t *room = c->rooms[ENTERED], *lower_room = c->rooms[LOWER], *upper_room = c->rooms[UPPER];
     struct bytes low = {NULL, 0}, high = {NULL, 0}, key = lower ? *lower : *upper;
     sdb_status status = SDB_OK;
     struct page root;
@@ -332,7 +338,7 @@ static sdb_status cut_all(struct cutting *c)
 sdb_status sdb__btree_cut(const struct btree *tree, struct bytes lower, const struct bytes *upper,
                           btree_visit_fn visit, btree_cut_fn cut, void *context)
 {
-    struct cutting c = {tree, visit, cut, context, false};
+    struct cutting c = {tree, visit, cut, context, {NULL}, false};
     size_t key_most = btree_key_most(sdb__pager_page_size(tree->pager));
     unsigned low = layers_of(key_most, lower), high = upper ? layers_of(key_most, *upper) : 0;
     unsigned common = common_layers(key_most, lower, upper);
@@ -340,6 +346,10 @@ sdb_status sdb__btree_cut(const struct btree *tree, struct bytes lower, const st
     if (upper && compare_bytes(lower.data, lower.size, upper->data, upper->size) >= 0)
         return SDB_OK;
     if (lower.size == 0 && !upper) return cut_all(&c);
+    HEAP_LOCAL(uint8_t, rooms, (size_t)ROOMS * PART_ROOM, sdb__pager_allocator(tree->pager));
+
+    if (!rooms) return SDB_NOMEM;
+    for (size_t i = 0; i < ROOMS; i++) c.rooms[i] = rooms + i * PART_ROOM;
     TRY(cut_layer(&c, common, &lower, upper));
     for (unsigned depth = common + 1; depth <= low; depth++)
         TRY(cut_layer(&c, depth, &lower, NULL));

@@ -214,9 +214,9 @@ static sdb_status remove_empty_leaf(const struct btree *tree, struct renewal *r)
 sdb_status sdb__btree_renew_fence(const struct btree *tree, uint64_t root, struct bytes key,
                                   bool *out_is_torn)
 {
-    uint8_t memory[PAGE_SIZE_MOST];
+    uint8_t *memory = sdb__pager_scratch_take(tree->pager);
     struct renewal r = {.scratch = {memory, sdb__pager_page_size(tree->pager)}};
-    sdb_status status = latch_path(tree, root, key, &r.path);
+    sdb_status status = memory ? latch_path(tree, root, key, &r.path) : SDB_NOMEM;
 
     if (status == SDB_OK) {
         assert(sdb__btree_has_stale_fence(last_node(tree, &r.path)));
@@ -225,6 +225,7 @@ sdb_status sdb__btree_renew_fence(const struct btree *tree, uint64_t root, struc
     }
     unlatch_path(tree, &r.edge);
     unlatch_path(tree, &r.path);
+    sdb__pager_scratch_return(tree->pager, memory);
     *out_is_torn = r.is_torn;
     return status;
 }
@@ -232,9 +233,9 @@ sdb_status sdb__btree_renew_fence(const struct btree *tree, uint64_t root, struc
 sdb_status sdb__btree_dirty_unscrubbed(const struct btree *tree, uint64_t root, struct bytes key)
 {
     const uint32_t size = sdb__pager_page_size(tree->pager);
-    uint8_t scrubbed[PAGE_SIZE_MOST];
+    uint8_t *scrubbed = sdb__pager_scratch_take(tree->pager);
     struct fence_path path = {.count = 0};
-    sdb_status status = latch_path(tree, root, key, &path);
+    sdb_status status = scrubbed ? latch_path(tree, root, key, &path) : SDB_NOMEM;
 
     for (unsigned i = path.count; status == SDB_OK && i-- > 0 && path.slots[i] == 0;) {
         sdb__node_scrub(path.pages[i].data, size, scrubbed);
@@ -242,5 +243,6 @@ sdb_status sdb__btree_dirty_unscrubbed(const struct btree *tree, uint64_t root, 
             status = sdb__pager_dirty(tree->pager, &path.pages[i]);
     }
     unlatch_path(tree, &path);
+    sdb__pager_scratch_return(tree->pager, scrubbed);
     return status;
 }

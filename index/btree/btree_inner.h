@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "engine/pager/scratch.h"
 #include "index/btree/btree.h"
 
 static inline struct node node_of(const struct btree *tree, const struct page *page)
@@ -12,7 +13,20 @@ static inline struct node node_of(const struct btree *tree, const struct page *p
     return (struct node){page->data, sdb__pager_page_size(tree->pager)};
 }
 
-/* The same of a page that is only looked at (optimistic.h). */
+/* Node number `i` of a scratch block. After the last one there is room for a separator. */
+static inline struct node scratch_node(const struct btree *tree, uint8_t *scratch, unsigned i)
+{
+    const uint32_t size = sdb__pager_page_size(tree->pager);
+
+    return (struct node){scratch + (size_t)i * size, size};
+}
+
+static inline uint8_t *scratch_key(const struct btree *tree, uint8_t *scratch)
+{
+    return scratch_node(tree, scratch, SCRATCH_PAGES).data;
+}
+
+/* The node of a page that is only looked at (optimistic.h). */
 static inline struct node seen_node(const struct btree *tree, const struct optimistic *seen)
 {
     return (struct node){(uint8_t *)(uintptr_t)seen->data, sdb__pager_page_size(tree->pager)};

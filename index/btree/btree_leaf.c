@@ -166,13 +166,13 @@ sdb_status sdb__btree_leaf_read(const struct btree *tree, struct btree_place pla
                                 struct btree_leaf *leaf)
 {
     size_t key_most = btree_key_most(sdb__pager_page_size(tree->pager));
-    uint8_t room[PART_ROOM], top[PART_ROOM + 1];
+    /* It is longer than any key in a node, and greater. */
+    static const uint8_t top[PART_ROOM + 1] = {[0 ... PART_ROOM] = 0xff};
+    uint8_t room[PART_ROOM];
     struct part part = {.rest = place.key, .room = room};
     uint64_t root = tree->root;
     struct page page, held;
     sdb_status status;
-
-    if (place.end) memset(top, 0xff, sizeof top); /* longer than any key in a node, and greater */
 
     for (unsigned layers = 0;; layers++) {
         unsigned slot;

@@ -20,7 +20,7 @@
 #include "engine/base/status.h"
 #include "index/btree/btree_inner.h"
 
-enum { TRIES = 16, INLINE_MOST = 0x3fff, NO_GUESS = UINT16_MAX };
+enum { TRIES = 16, INLINE_MOST = 0x3fff, COPIED_MOST = 4096, NO_GUESS = UINT16_MAX };
 enum { STEP_MOST = 8 }; /* between keys that are taken for neighbours */
 enum { GLANCED_MOST = 16384 }; /* bytes of a page that is read to the stack */
 
@@ -133,6 +133,22 @@ bool sdb__btree_latch_leaf(const struct btree *tree, uint64_t root, struct bytes
     return false;
 }
 
+/* Only pages over 16 KiB have such a payload. Not inlined, to keep its copy off other stacks. */
+static __attribute__((noinline)) bool visit_long(const struct btree *tree,
+                                                 const struct optimistic *leaf, enum node_kind kind,
+                                                 struct bytes payload, btree_visit_fn visit,
+                                                 void *context, sdb_status *out_status)
+{
+    uint8_t copy[INLINE_MOST];
+    struct btree_value value;
+
+    memcpy(copy, payload.data, payload.size);
+    if (!sdb__optimistic_holds(tree->pager, leaf)) return false;
+    value = cell_value(kind, (struct bytes){copy, payload.size});
+    *out_status = visit(context, &value);
+    return sdb__optimistic_holds(tree->pager, leaf);
+}
+
 /*
  * Visits what a key has in a leaf; `slot`: where it may be, or NO_GUESS. False: the leaf is not the
  * key's, or changed meanwhile.
@@ -141,7 +157,7 @@ static inline bool try_leaf(const struct btree *tree, const struct optimistic *l
                             struct bytes key, btree_visit_fn visit, void *context,
                             sdb_status *out_status)
 {
-    uint8_t copy[INLINE_MOST];
+    uint8_t copy[COPIED_MOST];
     struct bytes payload = {copy, 0};
     struct btree_value value;
     enum node_kind kind = NODE_INLINE;
@@ -153,6 +169,8 @@ static inline bool try_leaf(const struct btree *tree, const struct optimistic *l
     if (!found && !sdb__btree_holds(n, key, false)) return false;
     if (found) {
         payload = node_payload(n, slot, &kind);
+        if (payload.size > sizeof copy)
+            return visit_long(tree, leaf, kind, payload, visit, context, out_status);
         memcpy(copy, payload.data, payload.size);
         payload.data = copy;
     }

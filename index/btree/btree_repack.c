@@ -153,12 +153,11 @@ static sdb_status survey(const struct btree *tree, struct btree_repack *r, const
  * does not fit, and is still latched. Otherwise `right` is unlatched.
  */
 static sdb_status absorb(const struct btree *tree, const struct page *parent, unsigned slot,
-                         const struct page *left, const struct page *right)
+                         const struct page *left, const struct page *right, uint8_t *memory)
 {
     const struct page *const changed[] = {parent, left, right};
     const struct node l = node_of(tree, left), r = node_of(tree, right);
     const struct bytes upper = node_upper(r);
-    uint8_t memory[PAGE_SIZE_MOST];
     const struct node both = {memory, l.size};
     const unsigned lost = MUTANT(repack_loses_a_cell) && node_level(r) == 0 && node_count(r) > 0;
 
@@ -185,11 +184,18 @@ static sdb_status fill_from_right(const struct btree *tree, struct btree_repack 
 {
     const struct node parent = node_of(tree, &w->parent);
     struct page right;
+    uint8_t *scratch;
     sdb_status status;
 
     /* The survey has checked the fences of both, so they are different pages. */
     TRY(sdb__btree_latch_child(tree, &w->parent, w->slot + 1, &right));
-    status = absorb(tree, &w->parent, w->slot, left, &right);
+    scratch = sdb__pager_scratch_take(tree->pager);
+    if (!scratch) {
+        unlatch(tree, &right, true);
+        return SDB_NOMEM;
+    }
+    status = absorb(tree, &w->parent, w->slot, left, &right, scratch);
+    sdb__pager_scratch_return(tree->pager, scratch);
     if (status == SDB_OK) *(r->level ? &r->has_merged_inner : &r->has_merged_leaves) = true;
     if (status != SDB_END) return status;
     status = SDB_OK;

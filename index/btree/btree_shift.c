@@ -74,11 +74,10 @@ static bool fits(const struct row *row, unsigned cells, size_t bytes, struct byt
 }
 
 /* How many cells the left leaf can have at most, or, with `fill_right`, must have at least. */
-static unsigned choose_part(const struct row *row, bool fill_right)
+static unsigned choose_part(const struct row *row, bool fill_right, uint8_t *room)
 {
     struct bytes lower = node_lower(row->left), upper = node_upper(row->right);
     unsigned best = row->left_count;
-    uint8_t room[PART_ROOM];
     size_t bytes = 0;
 
     for (unsigned i = 0; !fill_right && i < row->left_count; i++) bytes += row_bytes(row, i);
@@ -118,20 +117,21 @@ static bool build(const struct row *row, unsigned at, struct bytes part, struct 
            sdb__node_copy(right, r, in_right, node_count(r));
 }
 
-sdb_status sdb__btree_shift(const struct btree *tree, const struct page *parent, unsigned slot,
-                            const struct page *left, const struct page *right, bool fill_right)
+static sdb_status shift(const struct btree *tree, const struct page *parent, unsigned slot,
+                        const struct page *left, const struct page *right, bool fill_right,
+                        uint8_t *scratch)
 {
-    uint8_t left_memory[PAGE_SIZE_MOST], right_memory[PAGE_SIZE_MOST], room[PART_ROOM];
-    uint8_t id[NODE_CHILD];
+    uint8_t id[NODE_CHILD], *room = scratch_key(tree, scratch);
     struct node p = node_of(tree, parent), l = node_of(tree, left), r = node_of(tree, right);
-    struct node new_left = {left_memory, l.size}, new_right = {right_memory, r.size};
+    struct node new_left = scratch_node(tree, scratch, 0);
+    struct node new_right = scratch_node(tree, scratch, 1);
     struct row row = {l, r, node_count(l), node_count(l) + node_count(r)};
     struct bytes part;
     unsigned at;
     size_t moved = 0;
 
     if (node_count(l) == 0 || node_count(r) == 0) return SDB_OK;
-    at = choose_part(&row, fill_right);
+    at = choose_part(&row, fill_right, room);
     for (unsigned i = row.left_count; i < at; i++) moved += row_bytes(&row, i);
     for (unsigned i = at; i < row.left_count; i++) moved += row_bytes(&row, i);
     if (moved < l.size / 32) return SDB_OK; /* as full as it will be */
@@ -146,4 +146,16 @@ sdb_status sdb__btree_shift(const struct btree *tree, const struct page *parent,
     memcpy(l.data, new_left.data, l.size);
     memcpy(r.data, new_right.data, r.size);
     return SDB_OK;
+}
+
+sdb_status sdb__btree_shift(const struct btree *tree, const struct page *parent, unsigned slot,
+                            const struct page *left, const struct page *right, bool fill_right)
+{
+    uint8_t *scratch = sdb__pager_scratch_take(tree->pager);
+    sdb_status status;
+
+    if (!scratch) return SDB_NOMEM;
+    status = shift(tree, parent, slot, left, right, fill_right, scratch);
+    sdb__pager_scratch_return(tree->pager, scratch);
+    return status;
 }

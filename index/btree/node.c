@@ -23,7 +23,7 @@
 
 #include "engine/pager/superblock.h"
 
-enum { FLAG_LAST = 1, NARROWED = 4 };
+enum { FLAG_LAST = 1, NARROWED = 4, COMPACT_WINDOW = 8192 };
 
 static uint32_t get_heap(struct node n)
 {
@@ -251,21 +251,54 @@ static size_t cell_size(struct node n, unsigned i)
     return s.size + NODE_VALUE_HEAD + (get_u16(s.data + s.size) & 0x3fff);
 }
 
-/* Closes the holes between cells. */
+/* Moves the last cell that begins in [from, to) up to `heap`, and returns where it began. */
+static size_t pack_last_cell(struct node n, size_t from, size_t to, uint32_t *heap)
+{
+    size_t last = to, size;
+    unsigned found = 0;
+
+    for (unsigned i = 0; i < node_count(n); i++) {
+        const size_t at = get_u16(node_slot(n, i) + 4);
+
+        if (at < from || at >= to || (last < to && at < last)) continue;
+        last = at;
+        found = i;
+    }
+    if (last == to) return from;
+    size = cell_size(n, found);
+    *heap -= (uint32_t)size;
+    memmove(n.data + *heap, n.data + last, size);
+    put_u16(n.data + NODE_HEADER + (size_t)found * NODE_SLOT + 4, (uint16_t)*heap);
+    return last;
+}
+
+/*
+ * Closes the holes between cells. It copies a window of the page at a time, from the end. Only the
+ * last cell that begins in a window can reach beyond it, so that one moves first.
+ */
 static void compact(struct node n)
 {
-    uint8_t copy[PAGE_SIZE_MOST];
+    uint8_t copy[COMPACT_WINDOW];
     uint32_t heap = (uint32_t)(n.size - node_fence_bytes(n));
+    const size_t window = n.size < sizeof copy ? n.size : sizeof copy;
+    const uint8_t *end = n.data + NODE_HEADER + (size_t)node_count(n) * NODE_SLOT;
+    const bool is_leaf = node_level(n) == 0;
 
-    memcpy(copy, n.data, n.size);
-    for (unsigned i = 0; i < node_count(n); i++) {
-        uint8_t *slot = n.data + NODE_HEADER + (size_t)i * NODE_SLOT;
-        struct node old = {copy, n.size};
-        size_t size = cell_size(old, i);
+    for (size_t to = n.size; to > get_heap(n); to -= window) {
+        const size_t from = to - window;
+        const size_t copied = (to == n.size ? to : pack_last_cell(n, from, to, &heap)) - from;
 
-        heap -= (uint32_t)size;
-        memcpy(n.data + heap, copy + get_u16(slot + 4), size);
-        put_u16(slot + 4, (uint16_t)heap);
+        memcpy(copy, n.data + from, copied);
+        for (uint8_t *slot = n.data + NODE_HEADER; slot < end; slot += NODE_SLOT) {
+            const size_t at = get_u16(slot + 4) - from, suffix = get_u16(slot + 6);
+            size_t size = suffix + NODE_CHILD;
+
+            if (at >= copied) continue;
+            if (is_leaf) size = suffix + NODE_VALUE_HEAD + (get_u16(copy + at + suffix) & 0x3fff);
+            heap -= (uint32_t)size;
+            memcpy(n.data + heap, copy + at, size);
+            put_u16(slot + 4, (uint16_t)heap);
+        }
     }
     put_u32(n.data + 4, heap);
     put_u32(n.data + 8, 0);

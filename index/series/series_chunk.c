@@ -5,6 +5,7 @@
  * A chunk is a header and a list of sections: the times, the operations if any is not a merge, and
  * one for each column. Every section starts with its size, so a query decodes only what it needs.
  */
+#include "engine/base/heap_local.h"
 #include "engine/base/status.h"
 #include "index/series/series_rows.h"
 
@@ -98,9 +99,8 @@ static uint8_t *put_corrected(uint8_t *to, const struct dense_column *c, unsigne
     return sdb__series_put_integers(to, scaled, c->count);
 }
 
-static uint8_t *put_reals(uint8_t *to, const struct dense_column *c)
+static uint8_t *put_reals(uint8_t *to, const struct dense_column *c, int64_t scaled[CHUNK_ROWS])
 {
-    int64_t scaled[CHUNK_ROWS];
     unsigned exponent = 0;
     const enum decimal_fit fit = sdb__series_scale(c->values, c->count, &exponent, scaled);
     uint8_t *end = to, *other_end;
@@ -114,14 +114,19 @@ static uint8_t *put_reals(uint8_t *to, const struct dense_column *c)
     return to + (other_end - end);
 }
 
+struct encoding_room {
+    int64_t integers[CHUNK_ROWS];
+    union series_cell dense[CHUNK_ROWS];
+};
+
 static uint8_t *put_column(uint8_t *to, const struct series_layout *layout,
                            const struct series_rows *rows, unsigned column, size_t from,
-                           size_t count)
+                           size_t count, struct encoding_room *work)
 {
     const uint8_t *nulls = rows_nulls(rows, column) + from;
     struct dense_column c = {rows_cells(rows, column) + from, NULL, count, count,
                              !layout->is_rollup};
-    union series_cell dense[CHUNK_ROWS];
+    union series_cell *dense = work->dense;
 
     if (memchr(nulls, 1, count)) {
         c.count = 0;
@@ -134,7 +139,7 @@ static uint8_t *put_column(uint8_t *to, const struct series_layout *layout,
     if (layout_is_string(layout, column))
         return sdb__series_put_strings(put_column_head(to, &c, ENCODING_INTEGER, 0), &rows->texts,
                                        c.values, c.count);
-    return column_is_real(layout, column) ? put_reals(to, &c)
+    return column_is_real(layout, column) ? put_reals(to, &c, work->integers)
                                           : put_exact(to, &c, ENCODING_INTEGER, 0, &c.values->i);
 }
 
@@ -172,10 +177,13 @@ sdb_status sdb__series_chunk_encode(const struct series_layout *layout,
 {
     const size_t count = to - from;
     const int64_t first = rows->times[from];
-    int64_t integers[CHUNK_ROWS];
+    HEAP_LOCAL(struct encoding_room, work, 1, rows->allocator);
     bool has_ops = false;
+    int64_t *integers;
     uint8_t *at;
 
+    if (!work) return SDB_NOMEM;
+    integers = work->integers;
     for (size_t i = from; i < to; i++) has_ops |= rows->ops[i] != SERIES_MERGE;
     TRY(sdb__buffer_reserve(rows->allocator, out, HEADER_MAX));
     at = codec_put(out->data, count << 1 | has_ops);
@@ -197,7 +205,7 @@ sdb_status sdb__series_chunk_encode(const struct series_layout *layout,
             room += cell_string(&rows->texts, rows_cells(rows, c)[i]).size / 8;
         at = begin_section(rows->allocator, out, room);
         if (!at) return SDB_NOMEM;
-        end_section(out, put_column(at, layout, rows, c, from, count));
+        end_section(out, put_column(at, layout, rows, c, from, count, work));
     }
     return SDB_OK;
 }

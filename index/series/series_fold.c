@@ -13,6 +13,7 @@
  */
 #include "index/series/series_fold.h"
 
+#include "engine/base/heap_local.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/series/series_aliases.h"
@@ -367,11 +368,12 @@ static sdb_status read_pending(struct series_fold *f, uint64_t last_id,
 
 static sdb_status take_pending(struct series_fold *f, uint64_t last_id)
 {
-    struct pending taken[PENDING_MAX];
+    HEAP_LOCAL(struct pending, taken, PENDING_MAX, f->own.changes.allocator);
     sdb_status status;
     struct store_key k;
     size_t count = 0;
 
+    if (!taken) return SDB_NOMEM;
     f->own.changes.count = 0;
     status = read_pending(f, last_id, taken, &count);
     for (size_t i = 0; i < count && status >= SDB_OK; i++) {

@@ -21,6 +21,7 @@
 #include "sql-lite-frontend/api/sql_locking.h"
 #include "sql-lite-frontend/ddl/ddl.h"
 #include "sql-lite-frontend/dml/migrate_write.h"
+#include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/method/uncommitted_rows.h"
 #include "sql-lite-frontend/plan/plan.h"
 #include "sql-lite-frontend/pragma/settings.h"
@@ -586,6 +587,8 @@ static sdb_status first_row(struct sdb_stmt *s)
 /* An autocommit query restarts if the owner of a shared database goes before its first row. */
 static sdb_status start(struct sdb_stmt *s)
 {
+    /* Another thread may have planned it. */
+    TRY(nested_check_stack((unsigned)s->sql->running, stmt_stack(s)));
     for (bool is_first = true;; is_first = false) {
         const uint64_t losses = sdb__guest_losses(), effects = s->sql->effects;
         const sdb_status status = first_row(s);

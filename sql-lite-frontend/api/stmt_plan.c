@@ -2,6 +2,7 @@
 /* stmt_plan.c: chooses the planner for a parsed statement, and sets its result columns. */
 #include "sql-lite-frontend/api/stmt_plan.h"
 
+#include "engine/base/stack.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/api/language.h"
 #include "sql-lite-frontend/api/plan_template.h"
@@ -143,6 +144,7 @@ static sdb_status plan_by_kind(struct sdb_stmt *s)
     if (!session_has(s->sql, SDB_FEATURE_COMMENTS) && !s->sql->depth && !s->language)
         refuse_comments(s);
     s->parse.is_untrusted = s->is_untrusted;
+    if (s->parse.status == SDB_OK) s->parse.status = stack_check(stmt_stack(s), STACK_FOR_STORAGE);
     if (is_definition(s) || is_copy(s) || (is_change(s) && s->sql->pragmas.references))
         (void)schema_complete(&s->parse, s->sql->schema);
     s->is_ignored = s->parse.status != SDB_OK ||

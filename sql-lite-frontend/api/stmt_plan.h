@@ -58,4 +58,12 @@ SDB_MUST_USE sdb_status sdb__stmt_parse_prefix(struct sdb_stmt *s, const char *t
  */
 bool sdb__stmt_should_retry(struct sdb_stmt *s, sdb_status status, uint64_t effects);
 
+/* What the nesting of a statement, and of the definitions that it may meet, takes of the stack. */
+static inline uint32_t stmt_stack(const struct sdb_stmt *s)
+{
+    const uint32_t stored = s->sql->schema ? s->sql->schema->parsed->stack_bytes : 0;
+
+    return s->parse.stack_bytes > stored ? s->parse.stack_bytes : stored;
+}
+
 #endif

@@ -2,6 +2,7 @@
 /* vector_stream.c: rows as a stream, a stream as rows, and reading a stream on several threads. */
 #include "sql-lite-frontend/batch/vector_stream.h"
 
+#include "engine/base/heap_local.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/batch/typed_query.h"
@@ -248,26 +249,28 @@ static sdb_status open_seats(struct drain *d, const struct vector_stream *stream
 sdb_status sdb__stream_drain(struct run *run, const struct vector_stream *stream,
                              const struct stream_sink *sink)
 {
-    struct drain d = {.run = run, .sink = sink,
-                      .morsels = stream->info.is_parallel ? sink->morsels : NULL};
+    HEAP_LOCAL(struct drain, d, 1, run->allocator);
     sdb_workers *threads = NULL;
     sdb_fan fan = SDB_FAN_INIT;
     sdb_status status;
 
+    if (!d) return SDB_NOMEM;
+    *d = (struct drain){.run = run, .sink = sink,
+                        .morsels = stream->info.is_parallel ? sink->morsels : NULL};
     if (stream->info.is_parallel) TRY(sdb__stream_threads(run, stream->info.rows, &threads));
     fan.count = stream->info.morsel_count;
     fan.part = drain_morsel;
-    fan.context = &d;
+    fan.context = d;
     fan.most_at_once = STREAM_SEATS_MAX;
-    status = open_seats(&d, stream, threads ? sdb_fan_seats(threads, &fan) : 1);
-    if (status == SDB_OK && sink->begin) status = sink->begin(sink->context, d.seats);
-    fan.most_at_once = d.seats;
-    if (status == SDB_OK && d.seats > 1) status = sdb_fan_run(threads, &fan);
-    for (size_t i = 0; d.seats == 1 && i < fan.count && status == SDB_OK; i++)
-        status = drain_morsel(&d, i, 0);
-    for (unsigned i = 0; i < d.seats; i++) {
-        stream->source->close_reader(d.batches[i].reader);
-        sdb__mem_free(run->allocator, d.batches[i].buffers);
+    status = open_seats(d, stream, threads ? sdb_fan_seats(threads, &fan) : 1);
+    if (status == SDB_OK && sink->begin) status = sink->begin(sink->context, d->seats);
+    fan.most_at_once = d->seats;
+    if (status == SDB_OK && d->seats > 1) status = sdb_fan_run(threads, &fan);
+    for (size_t i = 0; d->seats == 1 && i < fan.count && status == SDB_OK; i++)
+        status = drain_morsel(d, i, 0);
+    for (unsigned i = 0; i < d->seats; i++) {
+        stream->source->close_reader(d->batches[i].reader);
+        sdb__mem_free(run->allocator, d->batches[i].buffers);
     }
     return status;
 }

@@ -6,6 +6,7 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/dml/change.h"
+#include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/plan/plan.h"
 #include "sql-lite-frontend/plan/select/plan_select.h"
 #include "sql-lite-frontend/schema/connection.h"
@@ -25,6 +26,7 @@ struct triggers {
     struct code *when;
     struct eval eval;   /* for `when` */
     struct step *steps;
+    uint32_t stack_bytes; /* as in struct parse */
     struct scope scope; /* new and old */
     /*
      * Of one that the statement has planned before, in another place: here that is done when it is
@@ -129,8 +131,11 @@ static sdb_status plan_one(struct planner *planner, struct writer *w, const stru
     double runs = planner->runs;
     struct select *over;
     size_t size;
+    unsigned level = planner->run->sql->trigger_depth;
 
     if (!t || !bindings) return planner->p->status;
+    for (const struct firing *f = planner->firing; f; f = f->outer) level++;
+    TRY(nested_check_stack(level, 0));
     r.watch = planner->run->sql->watching;
     TRY(sdb__parse_statement(own.arena, trigger->text, strlen(trigger->text), &own, &size));
     over = sdb__parse_alloc(&own, sizeof *over);
@@ -163,6 +168,7 @@ static sdb_status plan_one(struct planner *planner, struct writer *w, const stru
     for (const struct source *row = over->from.first; row; row = row->next)
         sdb__writer_note_reads(w, row);
     planner->runs = runs;
+    t->stack_bytes = own.stack_bytes;
     *out = t;
     return SDB_OK;
 }
@@ -266,6 +272,7 @@ static sdb_status run_one(struct triggers *t)
     if (sql->depth && !sql->pragmas.recursive_triggers && is_among(sql->firing, t->trigger))
         return SDB_OK;
     if (t->again && !t->deeper) TRY(plan_deeper(t));
+    TRY(nested_check_stack(sql->trigger_depth, (t->again ? t->deeper : t)->stack_bytes));
     TRY(session_descend(sql));
     sql->firing = &firing;
     status = run_body(t->again ? t->deeper : t);

@@ -6,6 +6,7 @@
 #ifndef SDB_SQL_NESTED_H
 #define SDB_SQL_NESTED_H
 
+#include "engine/base/stack.h"
 #include "sql-lite-frontend/exec/stmt_state.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/schema/session_calls.h"
@@ -39,5 +40,14 @@ static inline sdb_status nested_next(sdb_stmt *stmt) { return sdb__session_calls
 static inline void nested_reset(sdb_stmt *stmt) { sdb__session_calls.reset(stmt); }
 /* NULL is allowed. */
 static inline void nested_free(sdb_stmt *stmt) { sdb__session_calls.release(stmt); }
+
+/* Whether the stack has room for a statement that runs inside `level` others, or their triggers. */
+static inline sdb_status nested_check_stack(unsigned level, uint32_t stack_bytes)
+{
+    enum { UNCHECKED_LEVELS = 3 };
+
+    if (level <= UNCHECKED_LEVELS) return stack_check(stack_bytes, STACK_FOR_STORAGE);
+    return sdb__stack_has(stack_bytes + STACK_FOR_STORAGE) ? SDB_OK : sdb__stack_fail();
+}
 
 #endif

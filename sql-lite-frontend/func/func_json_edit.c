@@ -6,6 +6,7 @@
  * sizes in the headers of its ancestors. Nothing else is decoded.
  */
 #include "engine/base/mutant.h"
+#include "engine/base/stack.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/func/json_document.h"
 
@@ -91,6 +92,7 @@ static sdb_status append_new_member(const struct call *call, struct grown *g, co
     if (at == end) return sdb__jsonb_append_value(call, g, value);
     if (depth > DEPTH_JSON)
         return FAIL(SDB_LIMIT, "JSON path too deep; the limit is %d steps", DEPTH_JSON);
+    TRY(stack_check_level((int)depth));
     from = g->size;
     TRY(append_new_member(call, g, at, end, value, depth + 1));
     return sdb__jsonb_wrap(call, g, from, *at == '.' ? JSONB_OBJECT : JSONB_ARRAY);

@@ -2,6 +2,7 @@
 /* func_json_text.c: is it JSON, where is it not, and how does it read well? */
 #include <string.h>
 
+#include "engine/base/stack.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/func/json5.h"
@@ -104,6 +105,7 @@ static sdb_status lay_out(struct layout *l, const struct jsonb *e, int depth)
 
     if (!jsonb_is_nested(e) || e->body == e->end || depth == DEPTH_JSON)
         return sdb__jsonb_render(l->call, e, depth, &l->text);
+    TRY(stack_check_level(depth));
     TRY(sdb__grown_add(l->call, &l->text, members.is_object ? "{" : "[", 1));
     while ((status = jsonb_next(&members)) == SDB_OK) {
         TRY(new_line(l, depth + 1));

@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "engine/base/stack.h"
 #include "engine/text/json.h"
 
 struct reader {
@@ -298,7 +299,10 @@ static bool read_value(struct reader *r, int depth)
 
     skip(r);
     c = peek(r, 0);
-    if (c == '{' || c == '[') return depth < DEPTH_JSON && read_list(r, depth);
+    if (c == '{' || c == '[') {
+        if (!stack_admits_level(depth)) r->status = sdb__stack_fail();
+        return r->status == SDB_OK && depth < DEPTH_JSON && read_list(r, depth);
+    }
     if (c == '"' || c == '\'') return read_text(r);
     if (begins_number(r)) return read_number(r);
     return read_word(r);

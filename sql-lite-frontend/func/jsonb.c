@@ -2,6 +2,7 @@
 /* jsonb.c: reading JSONB as text and as SQL values. */
 #include "sql-lite-frontend/func/jsonb.h"
 
+#include "engine/base/stack.h"
 #include "engine/base/status.h"
 #include "engine/text/json_scan.h"
 #include "sql-lite-frontend/func/json5.h"
@@ -55,6 +56,7 @@ bool sdb__jsonb_is_canonical(const struct jsonb *e, int depth)
     case JSONB_ARRAY: case JSONB_OBJECT: break;
     default: return false;
     }
+    if (!stack_admits_level(depth)) return false; /* it is rendered instead */
     while (depth < DEPTH_JSON && (status = jsonb_next(&members)) == SDB_OK)
         if ((members.is_object && !sdb__jsonb_is_canonical(&members.key, depth)) ||
             !sdb__jsonb_is_canonical(&members.value, depth + 1))
@@ -109,6 +111,7 @@ sdb_status sdb__jsonb_render(const struct call *call, const struct jsonb *e, int
 
     if (!jsonb_is_nested(e)) return render_scalar(call, e, out);
     if (depth >= DEPTH_JSON) return sdb__json_malformed();
+    TRY(stack_check_level(depth));
     TRY(sdb__grown_add(call, out, members.is_object ? "{" : "[", 1));
     while ((status = jsonb_next(&members)) == SDB_OK) {
         if (members.is_object) {

@@ -6,6 +6,7 @@
  * the first member of the target with its key. A member collects the objects that are merged into
  * it and is written once, so nested values are not copied at each level.
  */
+#include "engine/base/stack.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/run_meter.h"
 #include "sql-lite-frontend/func/jsonb.h"
@@ -104,6 +105,7 @@ static sdb_status append_patched(const struct call *call, struct work_meter *met
 
     if (!whole->steps) return append_verbatim(call, g, &whole->value);
     if (depth >= DEPTH_JSON) return sdb__json_malformed();
+    TRY(stack_check_level(depth));
     if (whole->value.kind == JSONB_OBJECT) TRY(list_target(call, &whole->value, &members));
     for (const struct merge_step *s = whole->steps; s; s = s->next)
         TRY(merge_object(call, meter, &members, &s->object));

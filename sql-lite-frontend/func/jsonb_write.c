@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* jsonb_write.c: making JSONB of text and of SQL values. */
 #include "engine/base/inline.h"
+#include "engine/base/stack.h"
 #include "engine/base/status.h"
 #include "engine/text/json_scan.h"
 #include "sql-lite-frontend/func/json5.h"
@@ -96,6 +97,7 @@ static const uint8_t *parse_nested(struct json_parser *p, const uint8_t *at, int
     unsigned header_size;
     size_t size;
 
+    if (!stack_admits_level(depth)) return NULL;
     p->to += USUAL_HEADER;
     at = skip_space(at + 1, end);
     for (bool has_more = at == end || *at != (is_object ? '}' : ']'); has_more;) {
@@ -147,8 +149,11 @@ sdb_status sdb__jsonb_of_text(const struct call *call, struct value text, struct
     if (status != SDB_END) return status;
     text = text_to_nul(text);
     TRY(sdb__json5_read(call, text.data, text.size, &strict, &wrong));
-    if (wrong == JSON5_GOOD) status = parse_in_arena(call, strict.data, strict.size, out);
-    return status == SDB_END ? sdb__json_malformed() : status;
+    if (wrong != JSON5_GOOD) return sdb__json_malformed();
+    status = parse_in_arena(call, strict.data, strict.size, out);
+    if (status != SDB_END) return status;
+    return sdb__json_whole(strict.data, strict.size, &(struct json){0}) ? sdb__stack_fail()
+                                                                        : sdb__json_malformed();
 }
 
 /* ---- building ------------------------------------------------------------------------------- */

@@ -2,6 +2,7 @@
 /* function_accumulators.c: any aggregate function inside a typed pipeline. */
 #include "sql-lite-frontend/ops/function_accumulators.h"
 
+#include "engine/base/heap_local.h"
 #include "engine/base/status.h"
 #include "engine/batch/join_index.h"
 #include "sql-lite-frontend/func/analytics/moments.h"
@@ -11,22 +12,68 @@ static const struct aggregate *aggregate_of(const struct accumulator *a)
     return ((const struct function_call *)a->detail)->aggregate;
 }
 
+/* The arguments of one row. Only a call with many of them allocates. */
+enum { FEW_ARGS = 8 };
+
+struct row_args {
+    const struct value **pointers;
+    struct value *values;
+    uint8_t (*texts)[VECTOR_TEXT_MAX];
+};
+
+typedef sdb_status (*row_args_fn)(const struct accumulator *a, const struct accumulator_input *in,
+                                  unsigned row, void *context, const struct row_args *args);
+
+static inline sdb_status call_with(const struct accumulator *a, const struct accumulator_input *in,
+                                   unsigned row, row_args_fn fn, void *context,
+                                   const struct row_args *args)
+{
+    for (unsigned i = 0; i < aggregate_of(a)->arg_count; i++) {
+        args->values[i] = sdb__vector_get(&in->args[i], row, args->texts[i]);
+        args->pointers[i] = &args->values[i];
+    }
+    return fn(a, in, row, context, args);
+}
+
+static sdb_status with_many_args(const struct accumulator *a, const struct accumulator_input *in,
+                                 unsigned row, row_args_fn fn, void *context)
+{
+    const sdb_allocator *allocator = in->context.arena->allocator;
+    const size_t count = aggregate_of(a)->arg_count;
+    HEAP_LOCAL(const struct value *, pointers, count, allocator);
+    HEAP_LOCAL(struct value, values, count, allocator);
+    HEAP_LOCAL(uint8_t[VECTOR_TEXT_MAX], texts, count, allocator);
+
+    if (!pointers || !values || !texts) return SDB_NOMEM;
+    return call_with(a, in, row, fn, context, &(struct row_args){pointers, values, texts});
+}
+
+static inline sdb_status with_args(const struct accumulator *a, const struct accumulator_input *in,
+                                   unsigned row, row_args_fn fn, void *context)
+{
+    const struct value *pointers[FEW_ARGS];
+    struct value values[FEW_ARGS];
+    uint8_t texts[FEW_ARGS][VECTOR_TEXT_MAX];
+
+    if (aggregate_of(a)->arg_count > FEW_ARGS) return with_many_args(a, in, row, fn, context);
+    return call_with(a, in, row, fn, context, &(struct row_args){pointers, values, texts});
+}
+
 /* ---- a step for each row ------------------------------------------------------------------ */
+
+static sdb_status step_with(const struct accumulator *a, const struct accumulator_input *in,
+                            unsigned row, void *own, const struct row_args *args)
+{
+    const struct call call = call_in(a, &in->context);
+
+    (void)row;
+    return call.function->step(&call, own, args->pointers, aggregate_of(a)->arg_count);
+}
 
 sdb_status sdb__accumulator_step(const struct accumulator *a, const struct accumulator_input *in,
                                  unsigned row, void *own)
 {
-    const struct call call = call_in(a, &in->context);
-    const unsigned count = aggregate_of(a)->arg_count;
-    uint8_t texts[ARGS_MOST][VECTOR_TEXT_MAX];
-    const struct value *args[ARGS_MOST];
-    struct value values[ARGS_MOST];
-
-    for (unsigned i = 0; i < count; i++) {
-        values[i] = sdb__vector_get(&in->args[i], row, texts[i]);
-        args[i] = &values[i];
-    }
-    return call.function->step(&call, own, args, count);
+    return with_args(a, in, row, step_with, own);
 }
 
 static sdb_status step_each(const struct accumulator *a, const struct accumulator_input *in,
@@ -190,27 +237,32 @@ static struct collected_row *add_to_tree(const struct row_order *by, struct coll
 }
 
 /* `by` compares the arguments. A row whose first one is NULL is never a repeat. */
+struct collection {
+    struct row_order by;
+    struct collected_rows *rows;
+};
+
 static sdb_status collect_row(const struct accumulator *a, const struct accumulator_input *in,
-                              const struct row_order *by, unsigned at, struct collected_rows *rows)
+                              unsigned at, void *context, const struct row_args *row_args)
 {
+    const struct row_order *by = &((struct collection *)context)->by;
+    struct collected_rows *rows = ((struct collection *)context)->rows;
     const struct aggregate *f = aggregate_of(a);
     const unsigned width = f->arg_count + f->order_count;
-    uint8_t texts[ARGS_MOST][VECTOR_TEXT_MAX];
-    struct value args[ARGS_MOST];
+    const struct value *args = row_args->values;
+    uint8_t text[VECTOR_TEXT_MAX];
     struct collected_row *row;
     bool is_unique;
 
-    for (unsigned k = 0; k < f->arg_count; k++)
-        args[k] = sdb__vector_get(&in->args[k], at, texts[k]);
     is_unique = f->distinct && f->arg_count && args->type != VALUE_NULL;
     if (is_unique && is_in_tree(by, rows->root, args)) return SDB_OK;
-    if (!f->order_count) TRY(sdb__accumulator_step(a, in, at, rows + 1));
+    if (!f->order_count) TRY(step_with(a, in, at, rows + 1, row_args));
     if (!f->order_count && !is_unique) return SDB_OK;
     row = sdb__arena_alloc(in->context.arena, sizeof *row + width * sizeof *row->values);
     if (!row) return SDB_NOMEM;
     *row = (struct collected_row){.previous = rows->last};
     for (unsigned k = 0; k < width; k++) {
-        row->values[k] = sdb__vector_get(&in->args[k], at, *texts);
+        row->values[k] = sdb__vector_get(&in->args[k], at, text);
         TRY(sdb__value_keep(in->context.arena, &row->values[k]));
     }
     if (is_unique) rows->root = add_to_tree(by, rows->root, row);
@@ -230,8 +282,9 @@ static sdb_status collect_each(const struct accumulator *a, const struct accumul
         terms[i] = (struct order){.column = i, .collation = i == f->function->compares_second
                                                                 ? a->collation : ORDERED_BYTES};
     for (unsigned i = 0; i < s.count; i++)
-        TRY(collect_row(a, in, &(struct row_order){terms, f->arg_count, 0}, s.rows[i],
-                        state_of(a, states[s.rows[i]])));
+        TRY(with_args(a, in, s.rows[i], collect_row,
+                      &(struct collection){{terms, f->arg_count, 0},
+                                           state_of(a, states[s.rows[i]])}));
     return SDB_OK;
 }
 

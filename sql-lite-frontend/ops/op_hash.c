@@ -16,6 +16,7 @@
  */
 #include <string.h>
 
+#include "engine/base/inline.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/ops/keep.h"
@@ -226,11 +227,24 @@ static sdb_status copy_left(struct hash_op *h, unsigned *copied)
     return SDB_OK;
 }
 
+/* Not inlined: its arrays must not be on the stack once for each table of a join. */
+static APART sdb_status join_some(struct hash_op *h, unsigned from)
+{
+    struct pairs pairs;
+
+    if (h->in_file) {
+        TRY(join_file(h));
+    } else {
+        find_pairs(h, ROWS - from, &pairs);
+        give_pairs(h, &pairs);
+    }
+    return filter(h, from);
+}
+
 static sdb_status hash_next(struct op *op, unsigned want)
 {
     struct hash_op *h = (struct hash_op *)op;
     unsigned copied = 0;
-    struct pairs pairs;
 
     op->count = 0;
     sdb__arena_reset(&op->eval.texts);
@@ -247,13 +261,7 @@ static sdb_status hash_next(struct op *op, unsigned want)
             if (status < SDB_OK) return status;
             continue;
         }
-        if (h->in_file) {
-            TRY(join_file(h));
-        } else {
-            find_pairs(h, ROWS - from, &pairs);
-            give_pairs(h, &pairs);
-        }
-        TRY(filter(h, from));
+        TRY(join_some(h, from));
     }
     if (op->count) return SDB_OK;
     if (run_is_tight(op->eval.run)) op_close(h->keep);

@@ -175,11 +175,10 @@ static void select_word(int64_t *words, size_t count, size_t rank)
 
 /* Bounds between which the word of that rank almost certainly lies. */
 static void bound_by_sample(const struct quantile_words *q, size_t count, size_t rank,
-                            int64_t bounds[2])
+                            int64_t sample[SAMPLE_SIZE], int64_t bounds[2])
 {
     const size_t middle = (size_t)((double)rank / (double)count * SAMPLE_SIZE);
     const struct word_chunk *chunk = q->first;
-    int64_t sample[SAMPLE_SIZE];
     size_t skipped = 0;
 
     for (size_t i = 0; i < SAMPLE_SIZE; i++) {
@@ -237,10 +236,9 @@ static sdb_status find_neighbours(const struct quantile_words *q, size_t count, 
     int64_t bounds[2] = {INT64_MIN, INT64_MAX}, *words;
     size_t below;
 
-    if (count >= SAMPLED_COUNT)
-        bound_by_sample(q, count, rank, bounds);
-    else
-        TRY(sdb__buffer_reserve(a, room, count * sizeof *words));
+    TRY(sdb__buffer_reserve(a, room,
+                            (count >= SAMPLED_COUNT ? SAMPLE_SIZE : count) * sizeof *words));
+    if (count >= SAMPLED_COUNT) bound_by_sample(q, count, rank, (void *)room->data, bounds);
     TRY(gather_words(q, bounds, a, room, &below));
     if (rank < below || last >= below + room->size / sizeof *words)
         TRY(gather_words(q, all, a, room, &below));

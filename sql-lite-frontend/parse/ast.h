@@ -256,9 +256,18 @@ enum compound { COMPOUND_NONE, COMPOUND_UNION_ALL, COMPOUND_UNION, COMPOUND_EXCE
  */
 struct nesting {
     uint32_t queries, steps;
+    uint32_t stack_bytes; /* the most that planning or running takes to get there */
+    uintptr_t stack_top;  /* where resolving began; 0 in a height */
 };
 
 enum { QUERIES_MOST = 100, STEPS_MOST = 2000 };
+/* The stack of one level, which tests/safety/test_deep_sql.c checks. */
+enum {
+    STACK_PER_QUERY = 2304,
+    STACK_PER_BRANCHING = 672, /* OR, IN, CASE and calls, which hold a list of rows */
+    STACK_PER_STEP = 448,      /* another operator, an arm of a compound, or a window */
+    STACK_PER_TABLE = 256
+};
 /* How often views are read, or one SELECT is copied: each level may have the one below twice. */
 enum { COPIES_MOST = 10000 };
 

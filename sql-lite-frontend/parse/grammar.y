@@ -24,6 +24,7 @@
 #include <string.h>
 #include <sdb/sql.h>
 
+#include "engine/base/heap_local.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/parse/extended.h"
@@ -1852,9 +1853,8 @@ static int code_in_context(struct parse *p, int code, int last)
     }
 }
 
-static void read_words(struct parse *p, struct later_syntax *watch)
+static void read_words(struct parse *p, yyParser *engine, struct later_syntax *watch)
 {
-    yyParser engine;
     const yyStackEntry *deepest;
     enum method_clause clause = CLAUSE_NONE;
     struct engine_clause options = {0};
@@ -1864,8 +1864,8 @@ static void read_words(struct parse *p, struct later_syntax *watch)
     bool ended, is_plain = false; /* a query or change in the first pass */
 
     static_assert(YYSTACKDEPTH == PARSER_DEPTH_MAX, "the limit starts at the stack's size");
-    sdb__grammarInit(&engine);
-    deepest = engine.yytos;
+    sdb__grammarInit(engine);
+    deepest = engine->yytos;
     do {
         do {
             p->at += p->at < p->end && *p->at == ' '; /* the usual blank needs no call */
@@ -1874,8 +1874,8 @@ static void read_words(struct parse *p, struct later_syntax *watch)
             p->at += p->last.size;
         } while (code == TOKEN_BLANK);
         if (!is_plain) {
-            if (p->is_standard) code = sdb__dialect_token(p, &engine, code);
-            if (p->is_extended) code = sdb__nested_token(p, &engine, &nested, code);
+            if (p->is_standard) code = sdb__dialect_token(p, engine, code);
+            if (p->is_extended) code = sdb__nested_token(p, engine, &nested, code);
             if (!last && (code == TK_ID || code == TK_COMMIT || code == TK_ROLLBACK))
                 code = read_two_phase(p, code);
             if (clause || last == TK_CREATE || last == TK_UNIQUE)
@@ -1898,24 +1898,29 @@ static void read_words(struct parse *p, struct later_syntax *watch)
         p->ended = ended;
         last = code;
         if (watch) sdb__later_syntax_note(watch, p, code);
-        sdb__grammar(&engine, code, p->last, p);
-        if (engine.yytos > deepest) {
-            deepest = engine.yytos;
-            sdb__parse_count(p, SDB_LIMIT_PARSER_DEPTH, (uint32_t)(deepest - engine.yystack),
+        sdb__grammar(engine, code, p->last, p);
+        if (engine->yytos > deepest) {
+            deepest = engine->yytos;
+            sdb__parse_count(p, SDB_LIMIT_PARSER_DEPTH, (uint32_t)(deepest - engine->yystack),
                              PLACE(p->last));
         }
     } while (code != TOKEN_END && p->status == SDB_OK);
-    sdb__grammarFinalize(&engine);
+    sdb__grammarFinalize(engine);
     if (packer.packed && p->status == SDB_OK) p->statement->change->packed = packer.packed;
 }
 
 /* A rule cannot stop the rules behind it. They own nothing but the arena: so they are just left. */
 static void run_pass(struct parse *p, struct later_syntax *watch)
 {
+    HEAP_LOCAL(yyParser, engine, 1, p->arena->allocator);
     jmp_buf escape;
 
+    if (!engine) {
+        p->status = SDB_NOMEM;
+        return;
+    }
     p->escape = &escape;
-    if (setjmp(escape) == 0) read_words(p, watch);
+    if (setjmp(escape) == 0) read_words(p, engine, watch);
     p->escape = NULL;
 }
 

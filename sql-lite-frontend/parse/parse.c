@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "engine/base/ascii.h"
+#include "engine/base/stack.h"
 #include "engine/base/status.h"
 #include "engine/text/hex.h"
 #include "sql-lite-frontend/parse/dialect.h"
@@ -136,6 +137,9 @@ static void put_over(struct parse *p, struct expr *x, const struct expr *child)
     if (x->depth > DEPTH_MOST)
         sdb__parse_fail(p, SDB_LIMIT, x->at, "Expression tree is too large (maximum depth %d)",
                         DEPTH_MOST);
+    if (x->depth * (uint32_t)STACK_PER_STEP <= p->stack_bytes) return;
+    p->stack_bytes = x->depth * (uint32_t)STACK_PER_STEP;
+    if (p->status == SDB_OK) p->status = stack_check(p->stack_bytes, STACK_FOR_VALUES);
 }
 
 struct expr *sdb__parse_unary(struct parse *p, enum expr_op op, struct token at, struct expr *x)

@@ -45,6 +45,7 @@ struct parse {
     struct peak {
         uint32_t count, at;
     } peaks[LIMITS];             /* the most that it has of what may be limited, and where */
+    uint32_t stack_bytes;        /* what its deepest nesting takes, as far as that is known */
     const uint32_t *limits;      /* that it is held to; NULL: none */
     uint64_t spare[64];          /* what is given when there is no memory; the last */
 };

@@ -13,6 +13,7 @@
  */
 #include <math.h>
 
+#include "engine/base/heap_local.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/exec/subquery.h"
@@ -638,58 +639,71 @@ bool sdb__from_read(struct from *f, const struct select *core)
     return f->planner->p->status == SDB_OK;
 }
 
-struct op *sdb__plan_from(struct planner *planner, struct select *core, struct cells *cells,
-                          bool *out_ordered)
+static struct op *plan_sources(struct from *f, struct select *core, bool *out_ordered)
 {
-    struct resolved *resolved = NULL;
-    struct from f = {.planner = planner, .cells = cells, .rows = 1, .last_right = -1,
-                     .wanted = INFINITY, .resolved = &resolved, .core = core};
+    struct planner *planner = f->planner;
+    struct cells *cells = f->cells;
     const struct scope none = {NULL, 0, cells};
     struct code **once;
     struct op *op;
     double cost;
     unsigned count;
 
-    *out_ordered = false;
-    if (!sdb__from_read(&f, core)) return NULL;
-    sdb__from_note_sizes(&f);
-    for (const struct term *t = f.terms; t < terms_end(&f); t++)
+    if (!sdb__from_read(f, core)) return NULL;
+    sdb__from_note_sizes(f);
+    for (const struct term *t = f->terms; t < terms_end(f); t++)
         if (t->only >= 0 && t->needs >> t->only > 1)
             sdb__parse_fail(planner->p, SDB_INVALID, t->expr->at,
                             "ON clause references tables to its right");
-    if (f.term_count > 1) sdb__from_propagate_constants(&f);
-    if (f.term_count > 1) sdb__from_imply_arguments(&f);
-    if (f.count > 2) sdb__from_conclude(&f);
-    if (f.count > 1) sdb__from_imply_bounds(&f);
-    sdb__from_imply_members(&f);
-    sdb__from_judge_indexed(&f, core);
-    once = take_terms(&f, SOURCES_MOST, 0, true, &none, &count);
+    if (f->term_count > 1) sdb__from_propagate_constants(f);
+    if (f->term_count > 1) sdb__from_imply_arguments(f);
+    if (f->count > 2) sdb__from_conclude(f);
+    if (f->count > 1) sdb__from_imply_bounds(f);
+    sdb__from_imply_members(f);
+    sdb__from_judge_indexed(f, core);
+    once = take_terms(f, SOURCES_MOST, 0, true, &none, &count);
     if (!once) return NULL;
-    if (!f.count) return build_gate(&f, sdb__op_one(planner), once, count);
+    if (!f->count) return build_gate(f, sdb__op_one(planner), once, count);
     if (!core->order.count && !core->aggregates && !core->group.count && !core->distinct &&
         !core->windowed && core->limit)
-        f.wanted = fmax(sdb__from_limit(core), 1);
-    f.named = f.count;
-    sdb__from_add_key_lists(&f);
-    if (f.count > 1 && planner_optimizes(planner, OPTIMIZE_PUSHDOWN))
-        sdb__from_add_view_lookups(&f);
-    sdb__from_add_argument_lists(&f);
-    cost = sdb__from_order_joins(&f);
-    if (cost >= 0) cost = sdb__from_try_lists(&f, cost);
+        f->wanted = fmax(sdb__from_limit(core), 1);
+    f->named = f->count;
+    sdb__from_add_key_lists(f);
+    if (f->count > 1 && planner_optimizes(planner, OPTIMIZE_PUSHDOWN))
+        sdb__from_add_view_lookups(f);
+    sdb__from_add_argument_lists(f);
+    cost = sdb__from_order_joins(f);
+    if (cost >= 0) cost = sdb__from_try_lists(f, cost);
     if (cost < 0) {
         sdb__parse_fail(planner->p, SDB_INVALID, core->at,
                         "a table-valued function or LATERAL subquery references tables to its "
                         "right");
         return NULL;
     }
-    sdb__from_try_order(&f, core, cost);
-    if (f.count > 1) sdb__from_substitute_arguments(&f);
-    if (!sdb__from_take_steps(&f)) return NULL;
-    sdb__from_narrow_steps(&f);
-    if (!count && sdb__from_state_order(&f, core))
+    sdb__from_try_order(f, core, cost);
+    if (f->count > 1) sdb__from_substitute_arguments(f);
+    if (!sdb__from_take_steps(f)) return NULL;
+    sdb__from_narrow_steps(f);
+    if (!count && sdb__from_state_order(f, core))
         return sdb__plan_from(planner, core, cells, out_ordered);
-    sdb__from_try_searches(&f);
-    sdb__from_sort_lists(&f);
-    op = build_all(&f, core, out_ordered);
-    return op ? build_gate(&f, op, once, count) : NULL;
+    sdb__from_try_searches(f);
+    sdb__from_sort_lists(f);
+    op = build_all(f, core, out_ordered);
+    return op ? build_gate(f, op, once, count) : NULL;
+}
+
+struct op *sdb__plan_from(struct planner *planner, struct select *core, struct cells *cells,
+                          bool *out_ordered)
+{
+    HEAP_LOCAL(struct from, f, 1, planner->p->arena->allocator);
+    struct resolved *resolved = NULL;
+
+    *out_ordered = false;
+    if (!f) {
+        planner->p->status = SDB_NOMEM;
+        return NULL;
+    }
+    *f = (struct from){.planner = planner, .cells = cells, .rows = 1, .last_right = -1,
+                       .wanted = INFINITY, .resolved = &resolved, .core = core};
+    return plan_sources(f, core, out_ordered);
 }

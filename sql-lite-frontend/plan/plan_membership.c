@@ -6,6 +6,7 @@
  * list's values only find candidates in an index, and the predicate is still checked. Walking the
  * list for each candidate would be quadratic, so a constant list is sorted once and searched.
  */
+#include "engine/base/inline.h"
 #include "sql-lite-frontend/func/analytics/list_members.h"
 #include "sql-lite-frontend/func/table/rowsource.h"
 #include "sql-lite-frontend/parse/extended.h"
@@ -98,26 +99,41 @@ static struct expr *computed_once(struct planner *planner, struct expr *x)
                                              .strict = x->strict});
 }
 
-/* Returns `x` itself if it tests no constant list. Other plans may share it, so it is copied. */
-static struct expr *with_sorted_lists(struct from *f, struct expr *x)
+/* This and the next are not inlined, to keep their nodes off the stack of the recursion. */
+static APART struct expr *with_sorted_list(struct from *f, struct expr *x)
 {
     struct parse *p = f->planner->p;
     struct list_membership m;
     const struct function *search = sdb__sorted_list_search(x, &m);
     struct expr copy = *x, *sorted;
 
-    if (search && is_constant_list(f, m.list)) {
-        sorted = sdb__expr_internal_call(p, &sdb__function_sorted_list, m.list,
-                                         strict_of(STRICT_BLOB));
-        copy.function = search;
-        copy.list = items_with(p, items_of_one(p, computed_once(f->planner, sorted)), m.member);
-        return sdb__expr_clone(p, &copy);
-    }
+    if (!search || !is_constant_list(f, m.list)) return x;
+    sorted = sdb__expr_internal_call(p, &sdb__function_sorted_list, m.list, strict_of(STRICT_BLOB));
+    copy.function = search;
+    copy.list = items_with(p, items_of_one(p, computed_once(f->planner, sorted)), m.member);
+    return sdb__expr_clone(p, &copy);
+}
+
+static APART struct expr *with_operands(struct parse *p, const struct expr *x, struct expr *left,
+                                        struct expr *right)
+{
+    struct expr copy = *x;
+
+    copy.left = left;
+    copy.right = right;
+    return sdb__expr_clone(p, &copy);
+}
+
+/* Returns `x` itself if it tests no constant list. Other plans may share it, so it is copied. */
+static struct expr *with_sorted_lists(struct from *f, struct expr *x)
+{
+    struct expr *left, *right;
+
     if (!is_op(x, OP_AND) && !is_op(x, OP_OR) && !(x->kind == EXPR_UNARY && x->op == OP_NOT))
-        return x;
-    copy.left = with_sorted_lists(f, x->left);
-    if (x->right) copy.right = with_sorted_lists(f, x->right);
-    return copy.left == x->left && copy.right == x->right ? x : sdb__expr_clone(p, &copy);
+        return with_sorted_list(f, x);
+    left = with_sorted_lists(f, x->left);
+    right = x->right ? with_sorted_lists(f, x->right) : NULL;
+    return left == x->left && right == x->right ? x : with_operands(f->planner->p, x, left, right);
 }
 
 void sdb__from_sort_lists(struct from *f)

@@ -16,6 +16,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "engine/base/inline.h"
 #include "sql-lite-frontend/plan/plan_sources.h"
 
 enum { BRANCHES_MAX = 1000, COMMON_MAX = 4 /* predicates that are added to each branch */ };
@@ -91,15 +92,14 @@ struct select *sdb__from_select_keys(const struct from *f, unsigned i, struct ex
     return p->status == SDB_OK ? s : NULL;
 }
 
-/* Adds the branches of `x` to the compound. False: one needs a scan, or they cost too much. */
-static bool add_branches(struct or_plan *o, struct expr *x)
+/* Not inlined, to keep its search off the stack of the recursion. */
+static APART bool add_branch(struct or_plan *o, struct expr *x)
 {
     struct from g = {.planner = o->from->planner, .count = 1, .named = 1, .rows = 1,
                      .last_right = -1, .wanted = INFINITY, .resolved = o->from->resolved};
     struct select *s;
     struct choice c;
 
-    if (is_op(x, OP_OR)) return add_branches(o, x->left) && add_branches(o, x->right);
     s = sdb__from_select_keys(o->from, o->source, conjunction(g.planner->p, o->common, x), NULL);
     if (!s) return false;
     g.sources[0] = s->from.first;
@@ -113,6 +113,13 @@ static bool add_branches(struct or_plan *o, struct expr *x)
     s->compound = o->all ? COMPOUND_UNION_ALL : COMPOUND_NONE;
     o->all = s;
     return c.by_key && o->cost <= o->max_cost;
+}
+
+/* Adds the branches of `x` to the compound. False: one needs a scan, or they cost too much. */
+static bool add_branches(struct or_plan *o, struct expr *x)
+{
+    if (!is_op(x, OP_OR)) return add_branch(o, x);
+    return add_branches(o, x->left) && add_branches(o, x->right);
 }
 
 /* Whether a predicate could bound a key of source `i`. This check is cheap and optimistic. */

@@ -45,20 +45,27 @@ static void resolve_part(struct resolver *r, struct select *core, unsigned behin
     const bool has_unnest = !is_qualified && sdb__select_has_unnest(r, core);
     /* A join has much on the stack, and so have the subqueries of qualify.c. */
     const uint32_t steps = behind + 2 * core->from.count + (is_qualified || has_unnest ? 16 : 0);
+    const uint32_t stack_bytes = behind * STACK_PER_STEP + core->from.count * STACK_PER_TABLE +
+                                 (is_qualified || has_unnest ? 2 * STACK_PER_QUERY : 0);
     struct nesting height;
+    uint32_t windows = 0;
 
     r->at.steps += steps;
+    r->at.stack_bytes += stack_bytes;
     if (sdb__nesting_reach(r, (struct nesting){0}, core->at))
         (is_qualified ? sdb__resolve_qualified
          : has_unnest ? sdb__resolve_unnested : sdb__resolve_arm)(r, core);
     if (core->from.count > 1) sdb__rewrite_special_joins(r, core);
+    r->at.stack_bytes -= stack_bytes;
     r->at.steps -= steps;
     height = sdb__nesting_end(r, before);
     if (r->p->status != SDB_OK || !core->windowed) return;
     for (const struct item *i = core->result.first; i; i = i->next)
-        (void)sdb__expr_walk(i->expr, count_window, &height.steps);
+        (void)sdb__expr_walk(i->expr, count_window, &windows);
     for (const struct item *i = core->order.first; i; i = i->next)
-        (void)sdb__expr_walk(i->expr, count_window, &height.steps);
+        (void)sdb__expr_walk(i->expr, count_window, &windows);
+    height.steps += windows;
+    height.stack_bytes += windows * STACK_PER_STEP;
     (void)sdb__nesting_reach(r, height, core->at);
 }
 
@@ -164,7 +171,11 @@ static void resolve_compound(struct resolver *r, struct select *select, struct s
 void sdb__resolve_select(struct resolver *r, struct select *select, struct select *outer,
                          const struct names *names)
 {
+    const uint32_t stack_bytes = r->at.queries ? STACK_PER_QUERY : 0;
+
     r->at.queries++;
+    r->at.stack_bytes += stack_bytes;
     resolve_compound(r, select, outer, names);
+    r->at.stack_bytes -= stack_bytes;
     r->at.queries--;
 }

@@ -34,13 +34,14 @@ static bool ask_names(struct resolver *r, const struct source *source, struct ro
     struct parse *p = r->p;
     struct sdb_sql *sql = ((const struct own_function *)out->own)->sql;
     struct run run = {.sql = sql, .allocator = p->arena->allocator, .limits = sql->limits};
-    struct value values[ARGS_MOST];
-    const struct value *args[ARGS_MOST];
+    struct value *values = sdb__parse_array(p, source->args.count + 1, sizeof *values);
+    const struct value **args = sdb__parse_array(p, source->args.count + 1, sizeof(void *));
     const struct call outer = {&run, p->arena, 0, out->own};
     struct giving giving = {.width = HEAD_MOST, .texts = {.allocator = run.allocator}};
     struct sdb_call call = {.call = &outer, .args = args, .giving = &giving};
     const char **names;
 
+    if (!values || !args) return false;
     for (const struct item *i = source->args.first; i; i = i->next, call.count++) {
         if (!sdb__expr_is_literal(i->expr)) {
             sdb__parse_fail(p, SDB_INVALID, i->expr->at, "the arguments of %s() must be literals, "

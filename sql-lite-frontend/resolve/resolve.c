@@ -339,6 +339,13 @@ static void resolve_operation(struct resolver *r, struct expr *x, struct select 
     if (r->p->status == SDB_OK) sdb__resolve_between(r->p, x, true);
 }
 
+static uint32_t stack_of_operation(const struct expr *x)
+{
+    const bool is_plain = x->kind == EXPR_UNARY || (x->kind == EXPR_BINARY && x->op != OP_OR);
+
+    return is_plain ? STACK_PER_STEP : STACK_PER_BRANCHING;
+}
+
 static void resolve_expr(struct resolver *r, struct expr *x, struct select *core)
 {
     if (x && x->kind == EXPR_PARAM) sdb__type_nested_param(r->p, x);
@@ -351,9 +358,14 @@ static void resolve_expr(struct resolver *r, struct expr *x, struct select *core
         resolve_name(r, x, core);
         return;
     }
+    const uint32_t stack_bytes = stack_of_operation(x);
+
     r->at.steps++;
-    if (r->at.steps <= r->deepest.steps || sdb__nesting_reach(r, (struct nesting){0}, x->at))
+    r->at.stack_bytes += stack_bytes;
+    if ((r->at.steps <= r->deepest.steps && r->at.stack_bytes <= r->deepest.stack_bytes) ||
+        sdb__nesting_reach(r, (struct nesting){0}, x->at))
         resolve_operation(r, x, core);
+    r->at.stack_bytes -= stack_bytes;
     r->at.steps--;
 }
 

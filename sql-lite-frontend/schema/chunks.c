@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "engine/base/bytes.h"
+#include "engine/base/heap_local.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/schema/rowkey.h"
@@ -123,8 +124,6 @@ sdb_status sdb__chunks_read(struct chunked_row *row, const struct value *referen
 sdb_status sdb__chunks_write(struct chunked_row *row, struct value *reference, size_t offset,
                              const void *from, size_t size)
 {
-    uint8_t patched[CHUNK_BYTES];
-
     assert(offset <= reference->size && size <= reference->size - offset);
     for (size_t done = 0; done < size;) {
         const size_t at = offset + done, piece = piece_in_chunk(at, size - done);
@@ -133,7 +132,11 @@ sdb_status sdb__chunks_write(struct chunked_row *row, struct value *reference, s
         uint64_t digest = (uint64_t)reference->i;
 
         TRY(sdb__chunk_get(row, reference, number, &old));
+        HEAP_LOCAL(uint8_t, patched, piece < old.size ? old.size : 0,
+                   sdb__db_allocator(sdb__keyspace_db(row->chunks)));
+
         if (piece < old.size) {
+            if (!patched) return SDB_NOMEM;
             memcpy(patched, old.data, old.size);
             memcpy(patched + at % CHUNK_BYTES, chunk.data, piece);
             chunk = (sdb_slice){patched, old.size};

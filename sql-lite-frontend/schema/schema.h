@@ -272,6 +272,8 @@ struct parsed {
     struct arena arena;
     uint64_t whole; /* bytes, when all of a schema had been parsed */
     unsigned uses;
+    /* Of the deepest definition that writes evaluate. Each statement needs it. */
+    uint32_t stack_bytes;
 };
 
 /* A hash table of names (schema_lookup.c). */

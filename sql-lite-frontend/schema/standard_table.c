@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "engine/base/mem.h"
+#include "engine/base/stack.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
@@ -116,7 +117,7 @@ sdb_status sdb__has_later_column(const char *text, bool *out_has)
         *out_has |= sdb__column_has_mark(&p, c) ||
                     (d->strict && !d->is_standard && sdb__type_name_is_spatial(c->type));
     sdb__arena_done(&arena);
-    return status == SDB_NOMEM ? SDB_NOMEM : SDB_OK;
+    return status == SDB_LIMIT ? sdb__stack_fail() : status == SDB_NOMEM ? SDB_NOMEM : SDB_OK;
 }
 
 bool sdb__standard_column_define(struct column *column)

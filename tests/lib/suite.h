@@ -9,6 +9,7 @@
 #define SDB_TESTS_LIB_SUITE_H
 
 #include <check.h>
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -96,6 +97,33 @@ static inline bool suite_runs_large_cases(void)
     return suite_counts(false, true, true);
 }
 
+/* Calls `body` on a thread with so much stack, above a guard that no frame can skip. */
+static inline void suite_call_on_stack(size_t kib, void *(*body)(void *context), void *context)
+{
+    pthread_attr_t attributes;
+    pthread_t thread;
+
+    if (pthread_attr_init(&attributes) || pthread_attr_setstacksize(&attributes, kib << 10) ||
+        pthread_attr_setguardsize(&attributes, 1 << 20) ||
+        pthread_create(&thread, &attributes, body, context) || pthread_join(thread, NULL))
+        abort();
+    (void)pthread_attr_destroy(&attributes);
+}
+
+/* SDB_TEST_STACK, the KiB on which `make check-stack` runs the cases; otherwise 0. */
+static inline size_t suite_stack_kib(void)
+{
+    const char *text = getenv("SDB_TEST_STACK");
+
+    return text ? strtoul(text, NULL, 10) : 0;
+}
+
+static inline void *suite_run_cases(void *runner)
+{
+    srunner_run_all(runner, CK_ENV);
+    return NULL;
+}
+
 /* Runs the suite, which it takes, as check's environment (CK_VERBOSITY …) says. */
 static inline int suite_run(Suite *suite)
 {
@@ -104,7 +132,10 @@ static inline int suite_run(Suite *suite)
 
     /* A test must not ask a cloud's services for credentials. */
     if (setenv("AWS_EC2_METADATA_DISABLED", "true", 1) != 0) abort();
-    srunner_run_all(runner, CK_ENV);
+    if (suite_stack_kib())
+        suite_call_on_stack(suite_stack_kib(), suite_run_cases, runner);
+    else
+        (void)suite_run_cases(runner);
     failed = srunner_ntests_failed(runner);
     if (suite_only_case() && srunner_ntests_run(runner) == 0) {
         printf("this program has no case named %s\n", suite_only_case());

@@ -10,6 +10,7 @@
  */
 #include <stdio.h>
 
+#include "engine/base/stack.h"
 #include "engine/base/status.h"
 #include "engine/formats/parquet/parquet_file.h"
 
@@ -182,6 +183,7 @@ static sdb_status read_children(struct builder *b, struct parquet_node *node, in
     if (depth > PARQUET_DEPTH_MAX)
         return sdb__parquet_blame(node, FAIL(SDB_LIMIT, "the schema is nested more than %d levels "
                                              "deep", PARQUET_DEPTH_MAX));
+    TRY(stack_check((size_t)depth * 512, STACK_FOR_STORAGE)); /* for reading the values */
     for (int64_t i = 0; i < count; i++) {
         struct parquet_node *child;
 

@@ -8,6 +8,7 @@
  * Offsets could make the items of a container overlap, and so expand a small value exponentially.
  * Every item takes at least one byte, so the decoder accepts no more items than there are bytes.
  */
+#include "engine/base/stack.h"
 #include "engine/base/status.h"
 #include "engine/formats/parquet/parquet_convert.h"
 #include "engine/formats/parquet/parquet_json.h"
@@ -130,6 +131,7 @@ static sdb_status add_container(struct variant *v, bool is_object, unsigned head
 
     if (depth == PARQUET_DEPTH_MAX)
         return FAIL(SDB_LIMIT, "a variant is nested more than %d levels deep", PARQUET_DEPTH_MAX);
+    TRY(stack_check_level((int)depth));
     TRY(expect(take_number(&rest, is_large ? 4 : 1, &count) && take(&rest, count * id_size, &ids) &&
                take(&rest, (count + 1) * offset_size, &offsets)));
     TRY(json_add_char(v->w, is_object ? '{' : '['));

@@ -32,6 +32,14 @@ size_t sdb__os_thread_stack_bytes(void)
     return (size_t)8 << 20; /* the default is 512 KiB */
 }
 
+struct os_stack sdb__os_stack(uintptr_t here)
+{
+    const uintptr_t high = (uintptr_t)pthread_get_stackaddr_np(pthread_self());
+
+    (void)here;
+    return (struct os_stack){high - pthread_get_stacksize_np(pthread_self()), high};
+}
+
 bool sdb__os_cond_init(pthread_cond_t *cond)
 {
     return pthread_cond_init(cond, NULL) == 0;

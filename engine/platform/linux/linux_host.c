@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/auxv.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/vfs.h>
 #include <sys/xattr.h>
@@ -17,12 +18,52 @@
 
 size_t sdb__os_thread_stack_bytes(void)
 {
+    const size_t wanted = (size_t)8 << 20; /* musl's default is 128 KiB */
 #ifdef __GLIBC__
-    return 0;
-#else
-    return (size_t)8 << 20; /* musl's default is 128 KiB */
+    struct rlimit limit;
+
+    if (getrlimit(RLIMIT_STACK, &limit) != 0 || limit.rlim_cur >= wanted / 2) return 0;
 #endif
+    return wanted;
 }
+
+#ifdef SDB_SIMULATED
+struct os_stack sdb__os_stack(uintptr_t here)
+{
+    (void)here;
+    return (struct os_stack){0}; /* simulated threads are coroutines */
+}
+#else
+/*
+ * For the main thread, glibc's pthread_getattr_np needs /proc, and musl's gives only the part that
+ * is in use. That stack begins with the program's name, and may grow to its limit.
+ */
+static struct os_stack main_stack(void)
+{
+    const uintptr_t name = getauxval(AT_EXECFN), page = (uintptr_t)sysconf(_SC_PAGESIZE);
+    struct rlimit limit;
+    uintptr_t high;
+
+    if (!name || getrlimit(RLIMIT_STACK, &limit) != 0 || limit.rlim_cur >= name)
+        return (struct os_stack){0};
+    high = (name + page) & ~(page - 1);
+    return (struct os_stack){high - limit.rlim_cur + page, high}; /* the name may span two pages */
+}
+
+struct os_stack sdb__os_stack(uintptr_t here)
+{
+    const struct os_stack first = main_stack();
+    pthread_attr_t attributes;
+    void *low = NULL;
+    size_t size = 0;
+
+    if (here >= first.low && here < first.high) return first;
+    if (pthread_getattr_np(pthread_self(), &attributes) != 0) return (struct os_stack){0};
+    (void)pthread_attr_getstack(&attributes, &low, &size);
+    (void)pthread_attr_destroy(&attributes);
+    return (struct os_stack){(uintptr_t)low, (uintptr_t)low + size};
+}
+#endif
 
 bool sdb__os_cond_init(pthread_cond_t *cond)
 {

@@ -53,6 +53,13 @@ size_t sdb__os_thread_stack_bytes(void)
     return 0;
 }
 
+/* Calls use JavaScript's stack, whose size the module cannot learn. */
+struct os_stack sdb__os_stack(uintptr_t here)
+{
+    (void)here;
+    return (struct os_stack){0};
+}
+
 char *sdb__os_strerror(int error)
 {
     static char text[200];

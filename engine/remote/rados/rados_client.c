@@ -14,6 +14,7 @@
 #include <rados/librados.h>
 
 #include "engine/base/clock.h"
+#include "engine/base/heap_local.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/base/dynamic_library.h"
@@ -423,19 +424,26 @@ int sdb__rados_unlock(struct rados_client *client, const struct rados_lock *lock
 }
 
 int sdb__rados_holders(struct rados_client *client, const struct rados_lock *lock,
-                       struct rados_holder *out_holders, size_t *out_count)
+                       const sdb_allocator *allocator, struct rados_holder *out_holders,
+                       size_t *out_count)
 {
-    char tag[64], clients[HOLDER_TEXT_SIZE / 4], cookies[HOLDER_TEXT_SIZE];
-    char addresses[HOLDER_TEXT_SIZE / 2];
-    size_t sizes[] = {sizeof tag, sizeof clients, sizeof cookies, sizeof addresses};
-    const char *name = clients, *cookie = cookies;
+    struct holder_texts {
+        char tag[64], clients[HOLDER_TEXT_SIZE / 4], cookies[HOLDER_TEXT_SIZE];
+        char addresses[HOLDER_TEXT_SIZE / 2];
+    };
+    HEAP_LOCAL(struct holder_texts, t, 1, allocator);
+    size_t sizes[] = {sizeof t->tag, sizeof t->clients, sizeof t->cookies, sizeof t->addresses};
+
+    *out_count = 0;
+    if (!t) return ENOMEM;
+    const char *name = t->clients, *cookie = t->cookies;
     struct rados_session *session = enter_session(client);
     int is_exclusive;
     const ssize_t count =
-        rados.list_lockers(session->pool, lock->object, LOCK_NAME, &is_exclusive, tag, &sizes[0],
-                           clients, &sizes[1], cookies, &sizes[2], addresses, &sizes[3]);
+        rados.list_lockers(session->pool, lock->object, LOCK_NAME, &is_exclusive, t->tag, &sizes[0],
+                           t->clients, &sizes[1], t->cookies, &sizes[2], t->addresses, &sizes[3]);
 
-    for (*out_count = 0; (ssize_t)*out_count < count && *out_count < RADOS_HOLDERS_MAX;) {
+    while ((ssize_t)*out_count < count && *out_count < RADOS_HOLDERS_MAX) {
         struct rados_holder *holder = &out_holders[(*out_count)++];
 
         (void)snprintf(holder->client, sizeof holder->client, "%.63s", name);

@@ -14,6 +14,7 @@
 
 #include <errno.h>
 #include <pthread.h>
+#include <sdb/db.h>
 
 #include "engine/remote/rados/rados_format.h"
 
@@ -106,7 +107,8 @@ int sdb__rados_lock(struct rados_client *client, const struct rados_lock *lock, 
 int sdb__rados_unlock(struct rados_client *client, const struct rados_lock *lock);
 /* Returns up to RADOS_HOLDERS_MAX of the holders. */
 int sdb__rados_holders(struct rados_client *client, const struct rados_lock *lock,
-                       struct rados_holder *out_holders, size_t *out_count);
+                       const sdb_allocator *allocator, struct rados_holder *out_holders,
+                       size_t *out_count);
 int sdb__rados_break_lock(struct rados_client *client, const struct rados_lock *lock,
                           const struct rados_holder *holder);
 

@@ -76,7 +76,7 @@ static sdb_status evict_holders(struct rados_volume *v)
 {
     struct rados_holder holders[RADOS_HOLDERS_MAX];
     size_t count;
-    int error = sdb__rados_holders(&v->client, &v->lock, holders, &count);
+    int error = sdb__rados_holders(&v->client, &v->lock, v->base.allocator, holders, &count);
 
     for (size_t i = 0; i < count && (!error || error == ENOENT); i++) {
         const struct holder_process process = read_cookie(holders[i].cookie);
@@ -120,7 +120,7 @@ static void break_own_lock(struct rados_volume *v)
     struct rados_holder holders[RADOS_HOLDERS_MAX];
     size_t count;
 
-    (void)sdb__rados_holders(&v->client, &v->lock, holders, &count);
+    (void)sdb__rados_holders(&v->client, &v->lock, v->base.allocator, holders, &count);
     for (size_t i = 0; i < count; i++)
         if (!strcmp(holders[i].cookie, v->lock.cookie))
             (void)sdb__rados_break_lock(&v->client, &v->lock, &holders[i]);

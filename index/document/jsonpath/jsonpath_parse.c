@@ -2,6 +2,7 @@
 /* jsonpath_parse.c: a recursive-descent parser for the grammar and the typing rules of RFC 9535. */
 #include "engine/base/ascii.h"
 #include "engine/base/mutant.h"
+#include "engine/base/stack.h"
 #include "engine/base/status.h"
 #include "engine/text/utf8.h"
 #include "engine/value/value.h"
@@ -164,7 +165,7 @@ static sdb_status new_term(struct parser *p, enum term_kind kind, struct path_te
 
 static sdb_status descend(struct parser *p)
 {
-    if (++p->depth <= JSONPATH_NESTING_MAX) return SDB_OK;
+    if (++p->depth <= JSONPATH_NESTING_MAX) return stack_check_level((int)p->depth);
     return FAIL(SDB_LIMIT, "a JSONPath query is nested more than %d levels deep",
                 JSONPATH_NESTING_MAX);
 }

@@ -9,6 +9,7 @@
 #include <stdio.h>
 
 #include "engine/base/mutant.h"
+#include "engine/base/stack.h"
 #include "engine/base/status.h"
 #include "engine/text/json.h"
 #include "engine/text/regex.h"
@@ -347,6 +348,7 @@ static sdb_status apply(struct sink *sink, const struct path_segment *segment,
     if (e->depth == JSONPATH_DEPTH_MAX)
         return FAIL(SDB_LIMIT, "the JSONPath query descends more than %d levels in all",
                     JSONPATH_DEPTH_MAX);
+    TRY(stack_check_level((int)e->depth));
     e->depth++;
     for (const struct path_selector *s = segment->selectors; s && status == SDB_OK; s = s->next) {
         e->steps++;

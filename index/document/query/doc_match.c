@@ -173,8 +173,10 @@ static bool test_all(const struct doc_filter *leaf, doc_ref v, struct doc_env *e
 static bool test_expression(const struct doc_filter *f, struct doc_env *env)
 {
     /* Unlike the other tests, an expression or a schema recurses into the document. */
-    if (sdb__doc_validate(env->root, doc_size(env->root)) != SDB_OK) {
-        sdb__doc_fail(env, SDB_CORRUPT);
+    const sdb_status status = sdb__doc_validate_stored(env->root, doc_size(env->root));
+
+    if (status != SDB_OK) {
+        sdb__doc_fail(env, status);
         return false;
     }
     if (f->kind == FILTER_SCHEMA) return sdb__doc_schema_accepts(f->schema, env->root, env, NULL);

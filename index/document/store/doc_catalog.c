@@ -60,7 +60,7 @@ static sdb_status decode(struct doc_catalog *catalog, sdb_slice value)
     if (!copy) return SDB_NOMEM;
     if (!value.size) return FAIL(SDB_CORRUPT, "it is empty");
     catalog->stored = (sdb_slice){memcpy(copy, value.data, value.size), value.size};
-    TRY(sdb__doc_validate(copy + 1, value.size - 1));
+    TRY(sdb__doc_validate_stored(copy + 1, value.size - 1));
     if (!*copy || !doc_is_array(copy + 1))
         return FAIL(SDB_CORRUPT, "its header is invalid");
     for (struct doc_iter it = doc_iterate(copy + 1); doc_next(&it);) {
@@ -99,7 +99,7 @@ static sdb_status load(struct doc_collection *c, sdb_slice value)
     status = decode(catalog, value);
     sdb__catalog_release(status == SDB_OK ? c->catalog : catalog);
     if (status == SDB_OK) c->catalog = catalog;
-    if (status == SDB_OK || status == SDB_NOMEM) return status;
+    if (status == SDB_OK || status == SDB_NOMEM || status == SDB_LIMIT) return status;
     return sdb__status_add(SDB_CORRUPT, "cannot read the index list of collection %s", c->name);
 }
 

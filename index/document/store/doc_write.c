@@ -47,9 +47,11 @@ sdb_status sdb__record_decode(const struct doc_collection *c, sdb_slice key, sdb
 
 sdb_status sdb__record_validate(const struct doc_collection *c, const struct doc_record *record)
 {
-    if (sdb__doc_validate(record->document, doc_size(record->document)) == SDB_OK &&
-        slice_is(sdb__doc_first_name(record->document), "_id"))
-        return SDB_OK;
+    const sdb_status status =
+        sdb__doc_validate_stored(record->document, doc_size(record->document));
+
+    if (status == SDB_LIMIT) return status;
+    if (status == SDB_OK && slice_is(sdb__doc_first_name(record->document), "_id")) return SDB_OK;
     return fail_damaged(c);
 }
 

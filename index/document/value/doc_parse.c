@@ -5,6 +5,7 @@
  * The scanner of SQL's JSON functions (engine/text/json.h) reads and unescapes the tokens. ASCII
  * strings without escapes and short numbers take a faster path here.
  */
+#include "engine/base/stack.h"
 #include "index/document/value/doc_json.h"
 
 #include <math.h>
@@ -209,6 +210,10 @@ static bool parse_value(struct parser *p, unsigned depth)
 
     switch (first) {
     case '{': case '[':
+        if (!stack_admits((size_t)depth * DOC_STACK_PER_LEVEL, STACK_FOR_VALUES)) {
+            p->b->status = sdb__stack_fail();
+            return false;
+        }
         return depth < DOC_DEPTH_MAX ? parse_container(p, depth, first == '{') : fail(p, NULL);
     case '"': return parse_string(p, false);
     case 't': return parse_literal(p, TAG_TRUE);

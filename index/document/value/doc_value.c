@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* doc_value.c: lookup in encoded values, their validation, and the builder. */
+#include "engine/base/stack.h"
 #include "index/document/value/doc_builder.h"
 
 #include "engine/base/status.h"
@@ -75,20 +76,31 @@ static sdb_status validate(doc_ref v, unsigned depth)
     case DOC_OBJECT: case DOC_ARRAY: break;
     default: return SDB_OK;
     }
-    if (depth == DOC_DEPTH_MAX) return SDB_LIMIT;
+    if (depth == DOC_DEPTH_MAX) return SDB_END;
+    TRY(stack_check((size_t)depth * DOC_STACK_PER_LEVEL, STACK_FOR_VALUES));
     for (it = doc_iterate(v); doc_next(&it);)
         if (*it.value >= TAG_DECIMAL) TRY(validate(it.value, depth + 1));
     return it.at == it.end ? SDB_OK : SDB_CORRUPT;
 }
 
-sdb_status sdb__doc_validate(const void *data, size_t size)
+static sdb_status validate_whole(const void *data, size_t size, sdb_status if_too_deep)
 {
     const sdb_status status = size && doc_size_within(data, (const uint8_t *)data + size) == size
                                   ? validate(data, 0) : SDB_CORRUPT;
 
-    if (status == SDB_LIMIT)
-        return FAIL(status, "a document may be nested at most %d levels deep", DOC_DEPTH_MAX);
-    return status == SDB_OK ? status : FAIL(status, "an encoded document is malformed");
+    if (status == SDB_END)
+        return FAIL(if_too_deep, "a document may be nested at most %d levels deep", DOC_DEPTH_MAX);
+    return status == SDB_CORRUPT ? FAIL(status, "an encoded document is malformed") : status;
+}
+
+sdb_status sdb__doc_validate(const void *data, size_t size)
+{
+    return validate_whole(data, size, SDB_LIMIT);
+}
+
+sdb_status sdb__doc_validate_stored(const void *data, size_t size)
+{
+    return validate_whole(data, size, SDB_CORRUPT);
 }
 
 /* ---- the builder -------------------------------------------------------------------------- */

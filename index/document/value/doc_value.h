@@ -20,6 +20,7 @@
 #include "engine/base/bytes.h"
 
 enum {
+    DOC_STACK_PER_LEVEL = 1408,      /* the most that a pass over a document or a query takes */
     DOC_DEPTH_MAX = 128,             /* of arrays and objects inside each other */
     DOC_SIZE_MAX = 16 * 1024 * 1024, /* of an encoded value */
     DOC_OID_SIZE = 12
@@ -203,9 +204,11 @@ size_t sdb__doc_count(doc_ref container);
 
 /*
  * SDB_OK if the bytes are exactly one well-formed value. SDB_LIMIT if it is nested deeper than
- * DOC_DEPTH_MAX, otherwise SDB_CORRUPT.
+ * DOC_DEPTH_MAX or than the stack allows, otherwise SDB_CORRUPT.
  */
 SDB_MUST_USE sdb_status sdb__doc_validate(const void *data, size_t size);
+/* The same for a stored value, which only damage can have made deeper than DOC_DEPTH_MAX. */
+SDB_MUST_USE sdb_status sdb__doc_validate_stored(const void *data, size_t size);
 
 /*
  * BSON's total order. Types sort as MinKey, undefined and missing, null, numbers, strings, objects,

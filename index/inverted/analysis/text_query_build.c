@@ -5,6 +5,8 @@
  */
 #include "index/inverted/analysis/text_query_build.h"
 
+#include "engine/base/stack.h"
+
 void *sdb__query_builder_alloc(struct query_builder *builder, size_t size)
 {
     void *memory = sdb__arena_alloc(&builder->query->arena, size);
@@ -203,7 +205,8 @@ sdb_status sdb__query_builder_join(struct query_builder *builder, enum text_node
         *left = parent;
     }
     adopt(parent, right);
-    return parent->node.height > TEXT_QUERY_DEPTH_MAX ? TEXT_QUERY_TOO_DEEP() : SDB_OK;
+    if (parent->node.height > TEXT_QUERY_DEPTH_MAX) return TEXT_QUERY_TOO_DEEP();
+    return stack_check((size_t)parent->node.height * 640, STACK_FOR_STORAGE); /* for the search */
 }
 
 /* Fills in the child arrays, and numbers the phrases from left to right. */

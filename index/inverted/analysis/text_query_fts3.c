@@ -8,6 +8,7 @@
  * The tokenizer decides where a word ends, and other punctuation is ignored: `e-mail` is `e AND
  * mail`. Empty parentheses are ignored too. Both sides of NEAR must be phrases.
  */
+#include "engine/base/stack.h"
 #include "index/inverted/analysis/text_query_build.h"
 
 enum { QUOTED_QUERY_MAX = 400 }; /* bytes of the query in an error message */
@@ -174,6 +175,7 @@ static sdb_status read_fts3_operand(struct fts3_parser *p)
     if (++p->nesting > TEXT_QUERY_NESTING_MAX)
         return FAIL(SDB_LIMIT, "FTS expression tree is too large (maximum depth %d)",
                     TEXT_QUERY_NESTING_MAX);
+    TRY(stack_check_level((int)p->nesting));
     p->at++;
     TRY(parse_fts3_until(p, SYMBOL_CLOSE, &group));
     p->nesting--;

@@ -18,6 +18,7 @@
  * complete, so a query with several errors gets the same message from both.
  */
 #include "engine/base/mutant.h"
+#include "engine/base/stack.h"
 #include "index/inverted/analysis/text_query_build.h"
 
 /* Punctuation is its own character. */
@@ -326,6 +327,7 @@ static sdb_status parse_parentheses(struct query_parser *parser, struct query_no
     if (++parser->depth > TEXT_QUERY_NESTING_MAX)
         return FAIL(SDB_LIMIT, "fts5: parser stack overflow (maximum %d nested parentheses)",
                     TEXT_QUERY_NESTING_MAX);
+    TRY(stack_check_level((int)parser->depth));
     TRY(advance(parser));
     TRY(parse_operator(parser, 0, out));
     parser->depth--;

@@ -25,6 +25,7 @@
  *   is is only in memory: after a restart the plan decides anew, from what the slices have left.
  * Costs: a pass over the runs for each slice. Not here: the merge (lsm_merge.c).
  */
+#include "engine/base/heap_local.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/lsm/lsm_merge.h"
@@ -216,28 +217,31 @@ static void pay(struct lsm *lsm, sdb_status status, uint64_t written)
 sdb_status sdb__lsm_merge_due(struct lsm *lsm)
 {
     const uint64_t before = atomic_load(&lsm->merged_bytes);
-    struct lsm_merge m = {.lsm = lsm};
     sdb_db *db = lsm->keyspace->db;
+    HEAP_LOCAL(struct lsm_merge, m, 1, db->allocator);
     struct live_filter *live;
     bool chosen = false;
     sdb_status status;
 
     if (atomic_load(&db->closing)) return SDB_END;
+    if (!m) return SDB_NOMEM;
+    memset(m, 0, sizeof *m);
+    m->lsm = lsm;
     live = is_wanted(lsm) ? sdb__lsm_live(lsm) : NULL; /* while commits need not wait */
     (void)pthread_mutex_lock(&db->commit_lock);
     status = sdb__db_alive(db);
     if (status == SDB_OK && atomic_load(&lsm->keyspace->dropped)) status = SDB_END;
     if (status == SDB_OK) status = freeze_full(lsm, &live);
-    if (status == SDB_OK) chosen = choose(&m);
+    if (status == SDB_OK) chosen = choose(m);
     (void)pthread_mutex_unlock(&db->commit_lock);
     sdb__mem_free(db->allocator, live);
     if (status != SDB_OK) return status;
     if (!chosen) return SDB_END;
-    sdb__lsm_common_begin(&m);
-    status = sdb__lsm_merge(&m);
-    if (!m.is_fresh) pay(lsm, status, atomic_load(&lsm->merged_bytes) - before);
+    sdb__lsm_common_begin(m);
+    status = sdb__lsm_merge(m);
+    if (!m->is_fresh) pay(lsm, status, atomic_load(&lsm->merged_bytes) - before);
     TRY(status);
-    return sdb__db_after_merge(lsm->keyspace, m.is_fresh);
+    return sdb__db_after_merge(lsm->keyspace, m->is_fresh);
 }
 
 /* ---- all of it ------------------------------------------------------------------------------ */
@@ -330,14 +334,19 @@ sdb_status sdb__lsm_erase(struct lsm *lsm, bool rewrites_all)
     (void)pthread_mutex_unlock(&db->commit_lock);
     TRY(sdb__lsm_merge_all(lsm, NULL, NULL));
     for (;;) {
-        struct lsm_merge m = {.lsm = lsm, .is_erasing = true, .erase_below = erase_below};
+        HEAP_LOCAL(struct lsm_merge, m, 1, db->allocator);
         bool is_chosen;
 
+        if (!m) return SDB_NOMEM;
+        memset(m, 0, sizeof *m);
+        m->lsm = lsm;
+        m->is_erasing = true;
+        m->erase_below = erase_below;
         (void)pthread_mutex_lock(&db->commit_lock);
-        is_chosen = choose_traces(&m);
+        is_chosen = choose_traces(m);
         (void)pthread_mutex_unlock(&db->commit_lock);
         if (!is_chosen) return SDB_OK;
-        TRY(sdb__lsm_merge(&m));
+        TRY(sdb__lsm_merge(m));
         TRY(sdb__db_after_merge(lsm->keyspace, false));
     }
 }

@@ -52,7 +52,7 @@ static sdb_status inflate_all(struct api_job *job, z_stream *stream, struct text
     const uint64_t max_body = sdb__setting_number(job->server, "max_body");
 
     for (;;) {
-        uint8_t piece[32 * 1024];
+        uint8_t piece[16 * 1024];
         int result;
 
         stream->next_out = piece;

@@ -10,6 +10,7 @@
 #include <inttypes.h>
 
 #include "engine/base/bytes.h"
+#include "engine/base/heap_local.h"
 #include "engine/base/status.h"
 #include "engine/net/url.h"
 #include "engine/text/duration.h"
@@ -146,13 +147,14 @@ static void after_small_value(void *context, sdb_status status)
 static bool answer_from_cache(struct api_request *request)
 {
     const sdb_slice name = request->captures[KEYSPACE];
-    char bytes[SMALL_VALUE_BYTES];
+    HEAP_LOCAL(char, bytes, SMALL_VALUE_BYTES, request->server->allocator);
     sdb_keyspace *keyspace = NULL;
     size_t size = 0;
 
-    if (strlen(name.data) != name.size || !sdb__keyspace_is_public(name.data) ||
+    if (!bytes || strlen(name.data) != name.size || !sdb__keyspace_is_public(name.data) ||
         sdb__keyspace_cached(request->server->db, name.data, &keyspace) != SDB_OK ||
-        sdb__get_cached(keyspace, request->captures[KEY], bytes, sizeof bytes, &size) != SDB_OK)
+        sdb__get_cached(keyspace, request->captures[KEY], bytes, SMALL_VALUE_BYTES, &size) !=
+            SDB_OK)
         return false;
     sdb__http_reply(request->http, 200, CONTENT_BYTES, bytes, size);
     return true;

@@ -4,6 +4,7 @@
 
 #include <math.h>
 
+#include "engine/base/heap_local.h"
 #include "engine/base/status.h"
 
 enum { WINDOW_TASK_ROWS = 16 * VECTOR_ROWS };
@@ -14,12 +15,13 @@ static sdb_status run_window_task(void *context, size_t task, unsigned seat)
 {
     const struct window_work *work = context;
     const uint32_t first = (uint32_t)task * WINDOW_TASK_ROWS, left = work->sorted->count - first;
-    struct frame_cursor cursor;
+    HEAP_LOCAL(struct frame_cursor, cursor, 1, work->sorter->run->allocator);
 
     (void)seat;
-    sdb__frames_begin(&cursor, work->call, work->sorter, first,
+    if (!cursor) return SDB_NOMEM;
+    sdb__frames_begin(cursor, work->call, work->sorter, first,
                       first + (left < WINDOW_TASK_ROWS ? left : WINDOW_TASK_ROWS));
-    return work->compute(work, &cursor);
+    return work->compute(work, cursor);
 }
 
 sdb_status sdb__window_run(struct window_work *work)

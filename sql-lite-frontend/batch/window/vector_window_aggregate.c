@@ -9,6 +9,7 @@
  */
 #include <math.h>
 
+#include "engine/base/heap_local.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/batch/window/window_pages.h"
@@ -335,13 +336,15 @@ static sdb_status run_tagged(struct window_work *work)
     struct arena *room = &work->result->texts;
     struct value *out = sdb__window_new_vector(work, VECTOR_MIXED, false);
     struct slider *slider = NULL;
-    struct frame_cursor c;
-    sdb_status status = out ? sdb__slider_new(work, room, &slider) : SDB_NOMEM;
+    HEAP_LOCAL(struct frame_cursor, c, 1, work->sorter->run->allocator);
+    sdb_status status;
 
-    sdb__frames_begin(&c, work->call, work->sorter, 0, work->sorted->count);
-    while (status == SDB_OK && sdb__frames_next(&c))
-        for (uint32_t i = 0; i < c.count && status == SDB_OK; i++)
-            status = sdb__slider_move(slider, &c, i, &out[c.first + i]);
+    if (!out || !c) return SDB_NOMEM;
+    status = sdb__slider_new(work, room, &slider);
+    sdb__frames_begin(c, work->call, work->sorter, 0, work->sorted->count);
+    while (status == SDB_OK && sdb__frames_next(c))
+        for (uint32_t i = 0; i < c->count && status == SDB_OK; i++)
+            status = sdb__slider_move(slider, c, i, &out[c->first + i]);
     sdb__slider_end(slider);
     return status;
 }

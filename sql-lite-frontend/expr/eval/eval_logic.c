@@ -4,6 +4,7 @@
  */
 #include <string.h>
 
+#include "engine/base/heap_local.h"
 #include "engine/base/inline.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/function.h"
@@ -154,11 +155,15 @@ sdb_status sdb__eval_cast(struct code *c, struct eval *e, const uint16_t *rows, 
 static APART sdb_status call_each_row(struct code *c, struct eval *e, const uint16_t *rows,
                                       unsigned n)
 {
+    enum { FEW_ARGS = 32 };
     const struct function *function = c->data;
     const struct call call = {e->run, &e->texts, c->collation, function};
     const uint32_t most = e->run->limits[SDB_LIMIT_VALUE_BYTES];
-    const struct value *args[ARGS_MOST];
+    HEAP_LOCAL(const struct value *, many, c->arg_count > FEW_ARGS ? c->arg_count : 0,
+               e->run->allocator);
+    const struct value *few[FEW_ARGS], **args = c->arg_count > FEW_ARGS ? many : few;
 
+    if (!args) return SDB_NOMEM;
     for (unsigned k = 0; k < n; k++) {
         struct value out = value_null();
 

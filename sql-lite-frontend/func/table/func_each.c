@@ -4,6 +4,7 @@
  *
  * `id` numbers values and the names of members in the order of the text, from 0 for the document.
  */
+#include "engine/base/stack.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/func/json_document.h"
 #include "sql-lite-frontend/func/table/rowsource.h"
@@ -16,6 +17,7 @@ struct listing {
     bool deep, binary;
     unsigned unused; /* a bit for each column that need not be computed */
     int64_t next;    /* id */
+    unsigned depth;
 };
 
 static bool is_used(const struct listing *l, unsigned column)
@@ -38,6 +40,7 @@ static sdb_status skip_ids(struct listing *l, const struct jsonb *e, int depth)
     l->next++;
     if (!jsonb_is_nested(e)) return SDB_OK;
     if (depth >= DEPTH_JSON) return sdb__json_malformed();
+    TRY(stack_check_level(depth));
     while ((status = jsonb_next(&members)) == SDB_OK) {
         l->next += members.is_object;
         TRY(skip_ids(l, &members.value, depth + 1));
@@ -119,7 +122,12 @@ static sdb_status list_one(struct listing *l, const struct jsonb *e, const struc
     if (!l->deep || !nested)
         return is_used(l, ID) || is_used(l, PARENT) ? skip_ids(l, e, 0) : SDB_OK;
     l->next++;
-    return list_members(l, e, &place->full, id);
+    if (l->depth >= STACK_UNCHECKED_LEVELS && !sdb__stack_has(STACK_FOR_STORAGE))
+        return sdb__stack_fail(); /* the rows may spill */
+    l->depth++;
+    TRY(list_members(l, e, &place->full, id));
+    l->depth--;
+    return SDB_OK;
 }
 
 static sdb_status list_members(struct listing *l, const struct jsonb *e, const struct value *path,
@@ -186,7 +194,7 @@ sdb_status sdb__json_each(struct run *run, struct rowset *rows, const struct val
 {
     struct arena arena = {.allocator = run->allocator};
     struct listing l = {{run, &arena, 0, NULL}, rows, flags & JSON_EACH_DEEP,
-                        flags & JSON_EACH_BINARY, (unsigned)flags >> JSON_EACH_UNUSED_SHIFT, 0};
+                        flags & JSON_EACH_BINARY, (unsigned)flags >> JSON_EACH_UNUSED_SHIFT, 0, 0};
     sdb_status status;
 
     /* Nothing has validated a blob yet. Reading its keys and values does. */

@@ -3,6 +3,7 @@
 #include "sql-lite-frontend/models/column/column_method.h"
 
 #include "engine/base/ascii.h"
+#include "engine/base/heap_local.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/exec/op.h"
 
@@ -95,12 +96,14 @@ static sdb_status column_fetch(struct instance *instance, struct run *run, int64
 {
     sdb_txn *txn = instance_txn(instance, run);
     struct column_reader *reader = NULL;
-    struct vector_buffer buffer;
+    HEAP_LOCAL(struct vector_buffer, buffer, 1, run->allocator);
     struct column_view view;
-    sdb_status status = sdb__column_instance_view(instance, txn, rowid, rowid, &view);
+    sdb_status status;
 
+    if (!buffer) return SDB_NOMEM;
+    status = sdb__column_instance_view(instance, txn, rowid, rowid, &view);
     if (status == SDB_OK) status = sdb__column_reader_open(&view, txn, NULL, &reader);
-    if (status == SDB_OK) status = read_row(reader, view.layout.count, arena, &buffer, out_row);
+    if (status == SDB_OK) status = read_row(reader, view.layout.count, arena, buffer, out_row);
     sdb__column_reader_close(reader);
     sdb__column_view_close(&view);
     return status == SDB_END ? SDB_NOTFOUND : status;

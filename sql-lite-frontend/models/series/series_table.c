@@ -9,6 +9,7 @@
 
 #include <assert.h>
 
+#include "engine/base/heap_local.h"
 #include "engine/base/status.h"
 #include "index/series/series_aliases.h"
 #include "engine/batch/vector.h"
@@ -254,12 +255,12 @@ static sdb_status series_write(struct instance *instance, struct method_change *
 static sdb_status series_append(struct instance *instance, const struct vector *columns,
                                 unsigned count, int64_t *out_last_rowid)
 {
-    enum { WIDTH_MAX = 1 + SERIES_TAGS_MAX + SERIES_METRICS_MAX };
-    uint8_t dates[WIDTH_MAX][VECTOR_TEXT_MAX];
-    struct value row[WIDTH_MAX] = {0};
     struct series_table *t = instance->self;
+    HEAP_LOCAL(uint8_t[VECTOR_TEXT_MAX], dates, t->column_count, t->arena.allocator);
+    HEAP_LOCAL(struct value, row, t->column_count, t->arena.allocator);
 
     (void)out_last_rowid;
+    if (!dates || !row) return SDB_NOMEM;
     TRY(begin_writing(t));
     for (unsigned r = 0; r < count; r++) {
         for (unsigned i = 0; i < t->column_count; i++) {

@@ -6,6 +6,7 @@
  * a range of its times if there are too few to share between threads. Metrics are passed on in the
  * arrays that their chunks were decoded into.
  */
+#include "engine/base/heap_local.h"
 #include "engine/base/status.h"
 #include "engine/batch/kernels.h"
 #include "sql-lite-frontend/batch/vector_source.h"
@@ -83,9 +84,13 @@ static sdb_status prepare_scan(struct series_vector_scan *scan,
                                const struct vector_request *request)
 {
     const struct series_table *t = scan->table;
-    struct series_list list = {.stop = sdb__series_stop, .context = request->run};
+    HEAP_LOCAL(struct series_list, list, 1, scan->arena.allocator);
     sdb_status status;
 
+    if (!list) return SDB_NOMEM;
+    memset(list, 0, sizeof *list);
+    list->stop = sdb__series_stop;
+    list->context = request->run;
     for (unsigned i = 0; i < t->column_count; i++) {
         if (!request->needed[i] || !role_is_metric(t->columns[i].role)) continue;
         scan->places[t->columns[i].number] = (uint16_t)scan->metric_count;
@@ -97,8 +102,8 @@ static sdb_status prepare_scan(struct series_vector_scan *scan,
     scan->request.first =
         time_later(scan->request.first, sdb__series_cutoff(&scan->view, scan->view.config.levels));
     if (scan->request.first > scan->request.last) return SDB_OK;
-    status = list_series(scan, &list, request->run);
-    sdb__series_list_done(&list);
+    status = list_series(scan, list, request->run);
+    sdb__series_list_done(list);
     return status;
 }
 

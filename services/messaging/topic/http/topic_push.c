@@ -9,6 +9,7 @@
 #include <stdio.h>
 
 #include "engine/base/ascii.h"
+#include "engine/base/heap_local.h"
 #include "engine/net/url.h"
 #include "engine/remote/http/reply_policy.h"
 #include "index/model/model.h"
@@ -91,13 +92,14 @@ sdb_status sdb__topic_apply_subscribe(struct topic_change *change)
     const char *texts[TEXTS] = {change->topic, change->group, "", ""};
     struct subscription push = {0};
     struct topic_store store;
-    struct topic_group group;
+    HEAP_LOCAL(struct topic_group, group, 1, change->arena.allocator);
     sdb_keyspace *outbox;
     struct url url;
 
+    if (!group) return SDB_NOMEM;
     TRY(sdb__topic_store_open(change->db, change->txn, &store));
-    TRY(sdb__topic_group_load(&store, change->topic, change->group, &group));
-    TRY(topic_errors_only(load_subscription(&store, group.log.topic.id, change->group, &push)));
+    TRY(sdb__topic_group_load(&store, change->topic, change->group, group));
+    TRY(topic_errors_only(load_subscription(&store, group->log.topic.id, change->group, &push)));
     push.record.limit = TOPIC_DEFAULT_PAGE;
     push.record.max_attempts = DEFAULT_ATTEMPTS;
     TRY(sdb__fields_find(change->body, fields, sizeof fields / sizeof *fields));
@@ -112,8 +114,8 @@ sdb_status sdb__topic_apply_subscribe(struct topic_change *change)
     TRY(sdb__url_parse(texts[URL], &url));
     TRY(sdb__outbound_precheck(service->outbound, url.host, url.port));
     TRY(sdb__write_keyspace(service->server, MQ_KEYSPACE, &outbox));
-    TRY(sdb__topic_group_save(&group));
-    return save_subscription(&group.log, &push);
+    TRY(sdb__topic_group_save(group));
+    return save_subscription(&group->log, &push);
 }
 
 /* ---- filling the outbox ------------------------------------------------------------------- */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* topic_consume.c: reads messages by offset or for a consumer group, and describes partitions. */
+#include "engine/base/heap_local.h"
 #include "services/messaging/topic/store/topic_group.h"
 
 enum { DEFAULT_POLL_LIMIT = 100 };
@@ -130,13 +131,14 @@ sdb_status sdb__topic_predict_poll(struct topic_store *store, const sdb_topic_co
                                    enum poll_outlook *out_outlook)
 {
     uint64_t next_ms[SDB_TOPIC_PARTITIONS_MAX];
-    struct topic_group group;
+    HEAP_LOCAL(struct topic_group, group, 1, store->allocator);
 
-    TRY(sdb__topic_group_load(store, consumer->topic, consumer->group, &group));
-    TRY(sdb__topic_group_join(&group, consumer));
-    TRY(find_backlog(&group, consumer->member, next_ms));
-    *out_outlook = group.has_changed && consumer->member ? POLL_CHANGES_GROUP : POLL_IS_IDLE;
-    for (unsigned i = 0; i < group.log.topic.partitions; i++)
+    if (!group) return SDB_NOMEM;
+    TRY(sdb__topic_group_load(store, consumer->topic, consumer->group, group));
+    TRY(sdb__topic_group_join(group, consumer));
+    TRY(find_backlog(group, consumer->member, next_ms));
+    *out_outlook = group->has_changed && consumer->member ? POLL_CHANGES_GROUP : POLL_IS_IDLE;
+    for (unsigned i = 0; i < group->log.topic.partitions; i++)
         if (next_ms[i] != UINT64_MAX) *out_outlook = POLL_HAS_MESSAGES;
     return SDB_OK;
 }
@@ -144,11 +146,12 @@ sdb_status sdb__topic_predict_poll(struct topic_store *store, const sdb_topic_co
 sdb_status sdb__topic_heartbeat(struct topic_store *store, void *consumer)
 {
     const sdb_topic_consumer *names = consumer;
-    struct topic_group group;
+    HEAP_LOCAL(struct topic_group, group, 1, store->allocator);
 
-    TRY(sdb__topic_group_load(store, names->topic, names->group, &group));
-    TRY(sdb__topic_group_join(&group, consumer));
-    return sdb__topic_group_save(&group);
+    if (!group) return SDB_NOMEM;
+    TRY(sdb__topic_group_load(store, names->topic, names->group, group));
+    TRY(sdb__topic_group_join(group, consumer));
+    return sdb__topic_group_save(group);
 }
 
 static sdb_status read_for_group(struct topic_store *store, void *context)
@@ -156,16 +159,17 @@ static sdb_status read_for_group(struct topic_store *store, void *context)
     struct topic_reader *reader = context;
     const sdb_topic_consumer *consumer = &reader->consumer;
     uint64_t next_ms[SDB_TOPIC_PARTITIONS_MAX];
-    struct topic_group group;
+    HEAP_LOCAL(struct topic_group, group, 1, store->allocator);
 
+    if (!group) return SDB_NOMEM;
     reader->allocator = store->allocator;
-    TRY(sdb__topic_group_load(store, consumer->topic, consumer->group, &group));
-    TRY(find_backlog(&group, consumer->member, next_ms));
+    TRY(sdb__topic_group_load(store, consumer->topic, consumer->group, group));
+    TRY(find_backlog(group, consumer->member, next_ms));
     while (consumer->limit) {
-        TRY(select_oldest(&group, next_ms, &reader->offset));
-        reader->partition = group.log.partition;
-        TRY(sdb__topic_walk(&group.log, reader->offset, false, deliver_entry, reader));
-        if (consumer->auto_commit) TRY(sdb__topic_group_set_offset(&group, reader->offset));
+        TRY(select_oldest(group, next_ms, &reader->offset));
+        reader->partition = group->log.partition;
+        TRY(sdb__topic_walk(&group->log, reader->offset, false, deliver_entry, reader));
+        if (consumer->auto_commit) TRY(sdb__topic_group_set_offset(group, reader->offset));
     }
     return SDB_OK;
 }
@@ -192,21 +196,22 @@ static sdb_status describe_partitions(struct topic_store *store, void *context)
 {
     const struct topic_reader *reader = context;
     const char *topic = reader->consumer.topic, *name = reader->consumer.group;
-    struct topic_group group;
+    HEAP_LOCAL(struct topic_group, group, 1, store->allocator);
 
-    TRY(name ? sdb__topic_group_load(store, topic, name, &group)
-             : sdb__topic_open(store, topic, &group.log));
-    if (name && !group.exists) return FAIL(SDB_NOTFOUND, "no such group: %s", name);
-    for (unsigned i = 0; i < group.log.topic.partitions; i++) {
-        const struct partition_head *head = &group.log.head;
-        const unsigned owner = name ? group.owners[i] : 0;
+    if (!group) return SDB_NOMEM;
+    TRY(name ? sdb__topic_group_load(store, topic, name, group)
+             : sdb__topic_open(store, topic, &group->log));
+    if (name && !group->exists) return FAIL(SDB_NOTFOUND, "no such group: %s", name);
+    for (unsigned i = 0; i < group->log.topic.partitions; i++) {
+        const struct partition_head *head = &group->log.head;
+        const unsigned owner = name ? group->owners[i] : 0;
         sdb_topic_partition partition;
         uint64_t offset = 0;
 
-        TRY(name ? sdb__topic_group_select(&group, i, &offset) : sdb__topic_select(&group.log, i));
+        TRY(name ? sdb__topic_group_select(group, i, &offset) : sdb__topic_select(&group->log, i));
         partition = (sdb_topic_partition){i, head->first_offset, head->next_offset, head->messages,
                                           head->bytes, offset,
-                                          owner ? group.members[owner - 1].name : NULL};
+                                          owner ? group->members[owner - 1].name : NULL};
         TRY(reader->partition_fn(reader->context, &partition));
     }
     return SDB_OK;

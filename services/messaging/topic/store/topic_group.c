@@ -10,6 +10,7 @@
  */
 #include "services/messaging/topic/store/topic_group.h"
 
+#include "engine/base/heap_local.h"
 #include "engine/base/mutant.h"
 #include "index/kv/core/txn_expiry.h"
 #include "index/model/commit_signal.h"
@@ -222,10 +223,11 @@ struct group_change {
 static sdb_status change_group(struct topic_store *store, void *context)
 {
     const struct group_change *change = context;
-    struct topic_group group;
+    HEAP_LOCAL(struct topic_group, group, 1, store->allocator);
 
-    TRY(sdb__topic_group_load(store, change->topic, change->group, &group));
-    return change->apply(&group, change);
+    if (!group) return SDB_NOMEM;
+    TRY(sdb__topic_group_load(store, change->topic, change->group, group));
+    return change->apply(group, change);
 }
 
 static sdb_status commit_range(struct topic_group *group, const struct group_change *change)

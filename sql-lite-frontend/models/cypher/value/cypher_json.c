@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* cypher_json.c: JSON text as a Cypher value, for parameters. engine/value does the parsing. */
+#include "engine/base/stack.h"
 #include "sql-lite-frontend/models/cypher/value/cypher_value.h"
 
 static sdb_status convert(struct cy_eval *e, struct json piece, unsigned depth, struct value *out);
@@ -15,6 +16,7 @@ static sdb_status convert_members(struct cy_eval *e, struct json piece, unsigned
     if (depth >= CY_VALUE_DEPTH_MAX)
         return FAIL(SDB_LIMIT, "a parameter may be nested at most %d levels deep",
                     CY_VALUE_DEPTH_MAX);
+    TRY(stack_check((size_t)depth * STACK_PER_STEP, STACK_FOR_VALUES));
     while (sdb__json_next(&steps)) {
         if (is_map) {
             TRY(convert(e, steps.key, depth, &item));

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "engine/base/bytes.h"
+#include "engine/base/stack.h"
 
 sdb_status sdb__cy_fail(const struct cy_eval *e, enum cy_error error, const char *format, ...)
 {
@@ -157,7 +158,7 @@ uint64_t sdb__cy_new_stamp(void)
 
 sdb_status sdb__cy_check_nesting(const struct cy_eval *e, unsigned depth)
 {
-    if (depth < CY_VALUE_DEPTH_MAX) return SDB_OK;
+    if (depth < CY_VALUE_DEPTH_MAX) return stack_check_level((int)depth);
     return CY_FAIL(e, CY_E_LIMIT, "lists and maps may be nested at most %d levels deep",
                    CY_VALUE_DEPTH_MAX);
 }
