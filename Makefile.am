@@ -392,10 +392,13 @@ area-tests: valid-area
 
 # make check-stack [STACK_KIB=48]: the C tests of storage and SQL, on threads with so much stack.
 STACK_FOLDERS = engine/pager wal index crash safety sql models files
-stack_tests = $(filter-out $(LARGE_STACK_TESTS),\
+STACK_KIB = 48
+stack_tests = $(filter-out $(OWN_STACK_TESTS) $(LARGE_FRAME_TESTS),\
   $(filter $(STACK_FOLDERS:%=tests/%/%),$(UNIT_TESTS)))
 check-stack:
-	+@export SDB_TEST_STACK=$(or $(STACK_KIB),48); $(call run_tests,$(stack_tests))
+	+@export SDB_TEST_STACK=$(STACK_KIB); $(call run_tests,$(stack_tests))
+	+@export SDB_TEST_STACK=$$(($(STACK_KIB) + 80)); \
+	  $(call run_tests,$(filter $(LARGE_FRAME_TESTS),$(UNIT_TESTS)))
 .PHONY: check-stack
 
 # make check-all [AREA=folder] [STEPS='mutants fuzz']. The steps are in build-aux/run-steps.sh.

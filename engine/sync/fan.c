@@ -20,6 +20,7 @@
 #include <string.h>
 #include <sdb/sync.h>
 
+#include "engine/base/inline.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/platform/futex.h"
@@ -47,9 +48,9 @@ struct run {
     futex turns;             /* the same, modulo 2^32, for those who wait */
     struct {
         bool is_done;
-        sdb_status status;
+        int8_t status;
     } window[WINDOW];        /* of those behind `told` */
-    struct seat seats[SEATS_MOST];
+    struct seat *seats;
 };
 
 static void note_failure_locked(struct run *r, size_t index, sdb_status status)
@@ -67,7 +68,7 @@ static void tell_locked(struct run *r)
 
     for (; r->window[r->told % WINDOW].is_done; r->told++) {
         r->window[r->told % WINDOW].is_done = false;
-        r->fan->ended(r->fan->context, r->told, r->window[r->told % WINDOW].status);
+        r->fan->ended(r->fan->context, r->told, (sdb_status)r->window[r->told % WINDOW].status);
     }
     if (r->told == before) return;
     atomic_store(&r->turns, (uint32_t)r->told);
@@ -87,7 +88,7 @@ static void end_part(struct run *r, size_t index, sdb_status status)
     if (r->fan->ended && r->fan->any_order) {
         r->fan->ended(r->fan->context, index, status);
     } else if (r->fan->ended) {
-        r->window[index % WINDOW].status = status;
+        r->window[index % WINDOW].status = (int8_t)status;
         r->window[index % WINDOW].is_done = true;
         tell_locked(r);
     }
@@ -153,18 +154,15 @@ unsigned sdb_fan_seats(const sdb_workers *workers, const sdb_fan *fan)
     return seats > fan->count ? (unsigned)fan->count : seats;
 }
 
-sdb_status sdb_fan_run(sdb_workers *workers, const sdb_fan *fan)
+static sdb_status run_on_seats(sdb_workers *workers, const sdb_fan *fan, struct seat *room,
+                               unsigned seats)
 {
-    struct run r = {.fan = fan};
-    unsigned seats, given = 1;
+    struct run r = {.fan = fan, .seats = room};
+    unsigned given = 1;
     uint32_t here;
 
-    if (!fan || fan->size != sizeof *fan || !fan->part)
-        return FAIL(SDB_INVALID,
-                    "sdb_fan_run: initialize with SDB_FAN_INIT, and set count and part");
     r.failed = fan->count;
     (void)pthread_mutex_init(&r.lock, NULL);
-    seats = sdb_fan_seats(workers, fan);
     for (; given < seats; given++) {
         struct seat *seat = &r.seats[given];
 
@@ -180,4 +178,25 @@ sdb_status sdb_fan_run(sdb_workers *workers, const sdb_fan *fan)
     while ((here = atomic_load(&r.here)) != 0) (void)sdb__futex_wait(&r.here, here, FUTEX_FOREVER);
     (void)pthread_mutex_destroy(&r.lock);
     return r.failed < fan->count ? FAIL(r.status, "%s", r.why) : SDB_OK;
+}
+
+/* Not inlined, so that a usual run has a small frame. */
+static APART sdb_status run_on_many_seats(sdb_workers *workers, const sdb_fan *fan, unsigned seats)
+{
+    struct seat room[SEATS_MOST];
+
+    return run_on_seats(workers, fan, room, seats);
+}
+
+sdb_status sdb_fan_run(sdb_workers *workers, const sdb_fan *fan)
+{
+    struct seat room[SEATS_MOST / 4];
+    unsigned seats;
+
+    if (!fan || fan->size != sizeof *fan || !fan->part)
+        return FAIL(SDB_INVALID,
+                    "sdb_fan_run: initialize with SDB_FAN_INIT, and set count and part");
+    seats = sdb_fan_seats(workers, fan);
+    return seats > SEATS_MOST / 4 ? run_on_many_seats(workers, fan, seats)
+                                  : run_on_seats(workers, fan, room, seats);
 }

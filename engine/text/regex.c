@@ -19,8 +19,8 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/mem.h"
-#include "engine/base/stack.h"
 #include "engine/base/status.h"
+#include "engine/sync/stack.h"
 #include "engine/text/utf8.h"
 
 #ifdef HAVE_PCRE2
@@ -61,6 +61,8 @@ struct regex {
 };
 
 #define CALLOUT "(?C)"
+
+enum { COMPILER_STACK_BYTES = 24 << 10 }; /* pcre2_compile has a frame of 18 KiB */
 
 static void *allocate(size_t size, void *regex)
 {
@@ -130,6 +132,7 @@ static sdb_status compile(struct regex *r)
     size_t offset = 0;
     int error = 0;
 
+    if (!sdb__stack_has(COMPILER_STACK_BYTES)) return sdb__stack_fail();
     r->general = pcre2_general_context_create(allocate, release, r);
     if (!r->general) return SDB_NOMEM;
     r->code = compile_text(r, r->pattern, 0, &error, &offset);

@@ -12,8 +12,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "engine/base/stack.h"
 #include "engine/base/status.h"
+#include "engine/sync/stack.h"
 #include "engine/text/regex.h"
 #include "engine/text/regex_limits.h"
 #include "engine/text/regex_translate.h"

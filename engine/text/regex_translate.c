@@ -18,7 +18,7 @@
 #include <wctype.h>
 
 #include "engine/base/ascii.h"
-#include "engine/base/stack.h"
+#include "engine/sync/stack.h"
 #include "engine/text/regex.h"
 #include "engine/text/regex_limits.h"
 

@@ -16,6 +16,7 @@
  */
 #include "index/btree/node.h"
 
+#include "engine/base/inline.h"
 #include "engine/base/mutant.h"
 
 #include <assert.h>
@@ -511,14 +512,27 @@ static bool claim(uint64_t *bytes, size_t from, size_t size)
 }
 
 /* Do no two cells share a byte? */
-static bool are_apart(struct node n)
+static bool claim_all(struct node n, uint64_t *claimed)
 {
-    uint64_t claimed[PAGE_SIZE_MOST / 64];
-
     memset(claimed, 0, n.size / 8);
     for (unsigned i = 0; i < node_count(n); i++)
         if (!claim(claimed, get_u16(node_slot(n, i) + 4), cell_size(n, i))) return false;
     return true;
+}
+
+/* Not inlined, so that a usual page needs a small frame. */
+static APART bool are_apart_in_large_page(struct node n)
+{
+    uint64_t claimed[PAGE_SIZE_MOST / 64];
+
+    return claim_all(n, claimed);
+}
+
+static bool are_apart(struct node n)
+{
+    uint64_t claimed[256];
+
+    return n.size / 8 > sizeof claimed ? are_apart_in_large_page(n) : claim_all(n, claimed);
 }
 
 /* Are the first and the last key of a node, which are in order, between its fences? */

@@ -368,7 +368,7 @@ static sdb_status read_pending(struct series_fold *f, uint64_t last_id,
 
 static sdb_status take_pending(struct series_fold *f, uint64_t last_id)
 {
-    HEAP_LOCAL(struct pending, taken, PENDING_MAX, f->own.changes.allocator);
+    HEAP_LOCAL(struct pending, taken, PENDING_MAX, f->view->model->allocator);
     sdb_status status;
     struct store_key k;
     size_t count = 0;

@@ -2,8 +2,8 @@
 /* stmt_plan.c: chooses the planner for a parsed statement, and sets its result columns. */
 #include "sql-lite-frontend/api/stmt_plan.h"
 
-#include "engine/base/stack.h"
 #include "engine/base/status.h"
+#include "engine/sync/stack.h"
 #include "sql-lite-frontend/api/language.h"
 #include "sql-lite-frontend/api/plan_template.h"
 #include "sql-lite-frontend/api/sql_locking.h"

@@ -6,7 +6,7 @@
 #ifndef SDB_SQL_NESTED_H
 #define SDB_SQL_NESTED_H
 
-#include "engine/base/stack.h"
+#include "engine/sync/stack.h"
 #include "sql-lite-frontend/exec/stmt_state.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/schema/session_calls.h"

@@ -6,8 +6,8 @@
  * sizes in the headers of its ancestors. Nothing else is decoded.
  */
 #include "engine/base/mutant.h"
-#include "engine/base/stack.h"
 #include "engine/base/status.h"
+#include "engine/sync/stack.h"
 #include "sql-lite-frontend/func/json_document.h"
 
 enum { EDIT_REPLACES = 1, EDIT_ADDS = 2, EDIT_SHIFTS = 4 };

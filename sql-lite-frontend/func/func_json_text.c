@@ -2,8 +2,8 @@
 /* func_json_text.c: is it JSON, where is it not, and how does it read well? */
 #include <string.h>
 
-#include "engine/base/stack.h"
 #include "engine/base/status.h"
+#include "engine/sync/stack.h"
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/func/json5.h"
 #include "sql-lite-frontend/func/json_document.h"

@@ -12,7 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "engine/base/stack.h"
+#include "engine/sync/stack.h"
 #include "engine/text/json.h"
 
 struct reader {

@@ -2,8 +2,8 @@
 /* jsonb.c: reading JSONB as text and as SQL values. */
 #include "sql-lite-frontend/func/jsonb.h"
 
-#include "engine/base/stack.h"
 #include "engine/base/status.h"
+#include "engine/sync/stack.h"
 #include "engine/text/json_scan.h"
 #include "sql-lite-frontend/func/json5.h"
 

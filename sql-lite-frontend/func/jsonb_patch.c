@@ -6,8 +6,8 @@
  * the first member of the target with its key. A member collects the objects that are merged into
  * it and is written once, so nested values are not copied at each level.
  */
-#include "engine/base/stack.h"
 #include "engine/base/status.h"
+#include "engine/sync/stack.h"
 #include "sql-lite-frontend/expr/run_meter.h"
 #include "sql-lite-frontend/func/jsonb.h"
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* jsonb_write.c: making JSONB of text and of SQL values. */
 #include "engine/base/inline.h"
-#include "engine/base/stack.h"
 #include "engine/base/status.h"
+#include "engine/sync/stack.h"
 #include "engine/text/json_scan.h"
 #include "sql-lite-frontend/func/json5.h"
 #include "sql-lite-frontend/func/jsonb.h"

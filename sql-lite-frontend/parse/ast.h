@@ -264,7 +264,7 @@ enum { QUERIES_MOST = 100, STEPS_MOST = 2000 };
 /* The stack of one level, which tests/safety/test_deep_sql.c checks. */
 enum {
     STACK_PER_QUERY = 2304,
-    STACK_PER_BRANCHING = 672, /* OR, IN, CASE and calls, which hold a list of rows */
+    STACK_PER_BRANCHING = 672, /* OR, IN and CASE, which hold a list of rows */
     STACK_PER_STEP = 448,      /* another operator, an arm of a compound, or a window */
     STACK_PER_TABLE = 256
 };

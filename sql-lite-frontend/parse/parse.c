@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "engine/base/ascii.h"
-#include "engine/base/stack.h"
 #include "engine/base/status.h"
+#include "engine/sync/stack.h"
 #include "engine/text/hex.h"
 #include "sql-lite-frontend/parse/dialect.h"
 

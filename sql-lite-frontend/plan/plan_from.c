@@ -13,7 +13,6 @@
  */
 #include <math.h>
 
-#include "engine/base/heap_local.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/exec/subquery.h"
@@ -639,7 +638,7 @@ bool sdb__from_read(struct from *f, const struct select *core)
     return f->planner->p->status == SDB_OK;
 }
 
-static struct op *plan_sources(struct from *f, struct select *core, bool *out_ordered)
+struct op *sdb__from_plan(struct from *f, struct select *core, bool *out_ordered)
 {
     struct planner *planner = f->planner;
     struct cells *cells = f->cells;
@@ -690,20 +689,4 @@ static struct op *plan_sources(struct from *f, struct select *core, bool *out_or
     sdb__from_sort_lists(f);
     op = build_all(f, core, out_ordered);
     return op ? build_gate(f, op, once, count) : NULL;
-}
-
-struct op *sdb__plan_from(struct planner *planner, struct select *core, struct cells *cells,
-                          bool *out_ordered)
-{
-    HEAP_LOCAL(struct from, f, 1, planner->p->arena->allocator);
-    struct resolved *resolved = NULL;
-
-    *out_ordered = false;
-    if (!f) {
-        planner->p->status = SDB_NOMEM;
-        return NULL;
-    }
-    *f = (struct from){.planner = planner, .cells = cells, .rows = 1, .last_right = -1,
-                       .wanted = INFINITY, .resolved = &resolved, .core = core};
-    return plan_sources(f, core, out_ordered);
 }

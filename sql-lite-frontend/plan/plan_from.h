@@ -224,6 +224,8 @@ bool sdb__from_calls(const struct expr *x);
 void sdb__from_say(struct from *f, struct expr *x, int only);
 /* Fills an empty `f` with the sources and terms of a SELECT. False: planning has failed. */
 bool sdb__from_read(struct from *f, const struct select *core);
+/* sdb__plan_from, for a `from` that is too large for the stack. */
+struct op *sdb__from_plan(struct from *f, struct select *core, bool *out_ordered);
 /* What a LIKE or GLOB is tried on; NULL: it is none. */
 const struct expr *sdb__from_matched(const struct expr *x);
 /* Its pattern, if that has a beginning by which rows can be found; else NULL. */

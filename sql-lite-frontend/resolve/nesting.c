@@ -9,8 +9,8 @@
  *   wrote its text. The statement's own query lies within none, and does not count. I2 none is
  *   deeper than the stack of the thread that resolved it has room for.
  */
-#include "engine/base/stack.h"
 #include "engine/base/status.h"
+#include "engine/sync/stack.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 
 static void deepen(struct nesting *deepest, struct nesting by)

@@ -341,9 +341,10 @@ static void resolve_operation(struct resolver *r, struct expr *x, struct select 
 
 static uint32_t stack_of_operation(const struct expr *x)
 {
-    const bool is_plain = x->kind == EXPR_UNARY || (x->kind == EXPR_BINARY && x->op != OP_OR);
+    const bool branches = x->kind == EXPR_CASE || x->kind == EXPR_IN ||
+                          (x->kind == EXPR_BINARY && x->op == OP_OR);
 
-    return is_plain ? STACK_PER_STEP : STACK_PER_BRANCHING;
+    return branches ? STACK_PER_BRANCHING : STACK_PER_STEP;
 }
 
 static void resolve_expr(struct resolver *r, struct expr *x, struct select *core)

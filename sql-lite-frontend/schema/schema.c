@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* schema.c: the entries of the schema, read and written. define.c makes tables of their texts. */
-#include "engine/base/stack.h"
+#include "engine/sync/stack.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
 
 #include <assert.h>
@@ -410,15 +410,6 @@ static bool defines(const struct statement *statement, const char *kind)
     }
 }
 
-/* Views and triggers are checked when a statement resolves them. */
-static sdb_status note_stack(struct parsed *parsed, const struct parse *p,
-                             const struct entry *entry)
-{
-    if (!entry->keyspace && strcmp(entry->kind, "table") != 0) return SDB_OK;
-    if (p->stack_bytes > parsed->stack_bytes) parsed->stack_bytes = p->stack_bytes;
-    return stack_check(p->stack_bytes, STACK_FOR_STORAGE);
-}
-
 /* `before`: what the same entry was made into; NULL: it is new, or another one by now. */
 static sdb_status take_entry(struct schema *schema, int database, struct made *made,
                              const struct made *before)
@@ -435,7 +426,11 @@ static sdb_status take_entry(struct schema *schema, int database, struct made *m
         made->definition = p.statement->definition;
         if (!defines(p.statement, entry->kind) || p.params)
             return FAIL(SDB_CORRUPT, "its SQL text is not a definition of this type of object");
-        TRY(note_stack(schema->parsed, &p, entry));
+        if (entry->keyspace || strcmp(entry->kind, "table") == 0) { /* others are resolved */
+            TRY(stack_check(p.stack_bytes, STACK_FOR_STORAGE));
+            if (p.stack_bytes > schema->parsed->stack_bytes)
+                schema->parsed->stack_bytes = p.stack_bytes;
+        }
     }
     if (strcmp(entry->kind, "index") == 0) {
         TRY(take_index(schema, database, &p, made, before));

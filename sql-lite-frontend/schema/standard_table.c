@@ -5,8 +5,8 @@
 #include <stdio.h>
 
 #include "engine/base/mem.h"
-#include "engine/base/stack.h"
 #include "engine/base/status.h"
+#include "engine/sync/stack.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/parse/dialect.h"

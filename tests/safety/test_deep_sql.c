@@ -9,7 +9,7 @@
 #include <sdb/sdb.h>
 #include <sdb/sql.h>
 
-#include "engine/base/stack.h"
+#include "engine/sync/stack.h"
 #include "tests/lib/suite.h"
 #include "tests/safety/deep_statements.h"
 
@@ -34,7 +34,8 @@ static char *append(char *to, const char *pattern, int level, int depth)
         const char c = *pattern;
 
         if (strchr("#@^", c))
-            to += sprintf(to, "%d", c == '#' ? level : c == '@' ? level + 1 : depth + 1);
+            to += snprintf(to, sizeof "1000", "%d",
+                           c == '#' ? level : c == '@' ? level + 1 : depth + 1);
         else
             *to++ = c;
     }
@@ -156,7 +157,7 @@ START_TEST(nesting_gets_its_answer_or_an_error)
         depth = deepest_admitted(shape, kib);
         printf("%s: %d levels in %zu KiB\n", shape->name, depth, kib);
         (void)fflush(stdout);
-        ck_assert_msg(depth >= 1, "%s is refused at any depth", shape->name);
+        ck_assert_msg(depth >= 2, "%s is refused at an ordinary depth", shape->name);
     }
 }
 END_TEST

@@ -10,9 +10,9 @@
  */
 #include <stdio.h>
 
-#include "engine/base/stack.h"
 #include "engine/base/status.h"
 #include "engine/formats/parquet/parquet_file.h"
+#include "engine/sync/stack.h"
 
 /* A node, with what only the second pass needs. */
 struct element {

@@ -8,10 +8,10 @@
  * Offsets could make the items of a container overlap, and so expand a small value exponentially.
  * Every item takes at least one byte, so the decoder accepts no more items than there are bytes.
  */
-#include "engine/base/stack.h"
 #include "engine/base/status.h"
 #include "engine/formats/parquet/parquet_convert.h"
 #include "engine/formats/parquet/parquet_json.h"
+#include "engine/sync/stack.h"
 
 enum { BASIC_PRIMITIVE, BASIC_SHORT_STRING, BASIC_OBJECT, BASIC_ARRAY };
 enum { PRIMITIVE_NULL, PRIMITIVE_TRUE, PRIMITIVE_FALSE, PRIMITIVE_FIRST_TYPED };

@@ -2,8 +2,8 @@
 /* jsonpath_parse.c: a recursive-descent parser for the grammar and the typing rules of RFC 9535. */
 #include "engine/base/ascii.h"
 #include "engine/base/mutant.h"
-#include "engine/base/stack.h"
 #include "engine/base/status.h"
+#include "engine/sync/stack.h"
 #include "engine/text/utf8.h"
 #include "engine/value/value.h"
 #include "index/document/jsonpath/jsonpath_tree.h"

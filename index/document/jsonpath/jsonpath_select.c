@@ -9,8 +9,8 @@
 #include <stdio.h>
 
 #include "engine/base/mutant.h"
-#include "engine/base/stack.h"
 #include "engine/base/status.h"
+#include "engine/sync/stack.h"
 #include "engine/text/json.h"
 #include "engine/text/regex.h"
 #include "index/document/jsonpath/jsonpath_tree.h"

@@ -5,7 +5,7 @@
  * The scanner of SQL's JSON functions (engine/text/json.h) reads and unescapes the tokens. ASCII
  * strings without escapes and short numbers take a faster path here.
  */
-#include "engine/base/stack.h"
+#include "engine/sync/stack.h"
 #include "index/document/value/doc_json.h"
 
 #include <math.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* doc_value.c: lookup in encoded values, their validation, and the builder. */
-#include "engine/base/stack.h"
+#include "engine/sync/stack.h"
 #include "index/document/value/doc_builder.h"
 
 #include "engine/base/status.h"

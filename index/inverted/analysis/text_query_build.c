@@ -5,7 +5,8 @@
  */
 #include "index/inverted/analysis/text_query_build.h"
 
-#include "engine/base/stack.h"
+#include "engine/sync/stack.h"
+
 
 void *sdb__query_builder_alloc(struct query_builder *builder, size_t size)
 {

@@ -8,7 +8,7 @@
  * The tokenizer decides where a word ends, and other punctuation is ignored: `e-mail` is `e AND
  * mail`. Empty parentheses are ignored too. Both sides of NEAR must be phrases.
  */
-#include "engine/base/stack.h"
+#include "engine/sync/stack.h"
 #include "index/inverted/analysis/text_query_build.h"
 
 enum { QUOTED_QUERY_MAX = 400 }; /* bytes of the query in an error message */

@@ -18,7 +18,7 @@
  * complete, so a query with several errors gets the same message from both.
  */
 #include "engine/base/mutant.h"
-#include "engine/base/stack.h"
+#include "engine/sync/stack.h"
 #include "index/inverted/analysis/text_query_build.h"
 
 /* Punctuation is its own character. */

@@ -14,6 +14,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "engine/base/heap_local.h"
 #include "engine/base/status.h"
 #include "engine/pager/stored.h"
 #include "engine/remote/rados/rados_io.h"
@@ -45,13 +46,14 @@ static sdb_status verify(const struct verify *what, sdb_check_result *out_result
 static sdb_status check_here(sdb_db *db, sdb_problem_fn report, sdb_progress_fn progress,
                              void *context, sdb_check_result *out_result)
 {
-    struct verify_slots slots;
+    HEAP_LOCAL(struct verify_slots, slots, 1, db->allocator);
     struct superblock pinned;
     sdb_db *owner; /* of the file: its checkpoints write the superblocks */
-    struct verify what = {.slots = &slots, .pinned = &pinned, .report = report,
+    struct verify what = {.slots = slots, .pinned = &pinned, .report = report,
                           .progress = progress, .context = context};
     sdb_status status;
 
+    if (!slots) return SDB_NOMEM;
     if (!db->readonly) TRY(sdb__db_checkpoint(db, false));
     what.allocator = db->allocator;
     what.io = db->io;
@@ -63,7 +65,7 @@ static sdb_status check_here(sdb_db *db, sdb_problem_fn report, sdb_progress_fn 
     (void)pthread_mutex_lock(&owner->commit_lock);
     sdb__pager_pin(db->pager, &pinned);
     sdb__pager_use_kept(db->pager);
-    status = sdb__verify_look(db->io, db->file, &slots);
+    status = sdb__verify_look(db->io, db->file, slots);
     (void)pthread_mutex_unlock(&owner->commit_lock);
     (void)pthread_mutex_unlock(&owner->checkpoint_lock);
     if (status == SDB_OK) status = verify(&what, out_result);
@@ -135,12 +137,13 @@ static sdb_status lock_shared(struct io_file *file)
 static sdb_status check_opened(struct verify what, const char *given_path,
                                sdb_check_result *out_result)
 {
-    struct verify_slots slots;
+    HEAP_LOCAL(struct verify_slots, slots, 1, what.allocator);
     struct superblock_pair pair;
     struct superblock newest = {0};
     char *folder;
     sdb_status status;
 
+    if (!slots) return SDB_NOMEM;
     what.shares = what.shares && sdb__io_is_native(what.io) && sdb__hold_take(what.file);
     if (what.shares && sdb__hold_meets_owner(what.file))
         return FAIL(SDB_BUSY, "%s is open for writing: check it through a handle", given_path);
@@ -148,13 +151,13 @@ static sdb_status check_opened(struct verify what, const char *given_path,
     TRY(judge_birth(what.io, what.allocator, sdb__io_path(what.file), what.file));
     status = what.key ? sdb__superblock_unlock(what.io, what.file, what.key) : SDB_OK;
     if (status != SDB_CORRUPT) TRY(status); /* the check reports that */
-    TRY(sdb__verify_look(what.io, what.file, &slots));
+    TRY(sdb__verify_look(what.io, what.file, slots));
     if (what.shares) sdb__hold_narrow(what.file);
     /* Without a readable superblock the check reports that, and there is no log to look for. */
     if (sdb__io_is_native(what.io) && sdb__superblock_look(what.io, what.file, &pair) == SDB_OK)
         newest = pair.slot[pair.newest];
     TRY(sdb__log_folder_find(what.io, what.allocator, what.file, given_path, &newest, &folder));
-    what.slots = &slots;
+    what.slots = slots;
     what.log_folder = folder;
     status = verify(&what, out_result);
     sdb__mem_free(what.allocator, folder);

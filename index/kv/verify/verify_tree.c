@@ -24,6 +24,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/digest.h"
+#include "engine/base/heap_local.h"
 #include "engine/base/mem.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
@@ -54,6 +55,10 @@ struct expected {
     bool may_end_before; /* the upper fence may be lower than that */
 };
 
+struct key_rooms {
+    uint8_t shown[PAGE_SIZE_MOST / 8], lower[PAGE_SIZE_MOST / 8], upper[PAGE_SIZE_MOST / 8];
+};
+
 struct walk {
     struct verify_run *run;
     const struct verify_tree *tree;
@@ -62,6 +67,7 @@ struct walk {
     size_t capacity;
     size_t key_most;
     uint8_t *piece;     /* PIECE bytes of an extent */
+    struct key_rooms *rooms;
     struct verify_tree *trees;
     size_t tree_count, tree_capacity;
     uint64_t next_keyspace;
@@ -100,7 +106,7 @@ static void show(char *to, size_t room, const char *before, struct bytes key, co
 /* "keyspace 'users'", with the beginning of the keys of the layer that the walk is in. */
 static const char *show_tree(const struct walk *w, unsigned layer, char to[TEXT_ROOM])
 {
-    uint8_t key[PAGE_SIZE_MOST / 8];
+    uint8_t *key = w->rooms->shown;
 
     if (w->tree->id == CATALOG_TREE)
         (void)snprintf(to, TEXT_ROOM, "the catalog");
@@ -546,7 +552,7 @@ static void judge_table_key(struct walk *w, const struct step *leaf, struct byte
 static sdb_status leaf_slot(struct walk *w, unsigned slot)
 {
     struct step *leaf = &w->steps[w->depth - 1];
-    uint8_t room[PAGE_SIZE_MOST / 8];
+    uint8_t *room = w->rooms->lower;
     struct bytes key = {room, sdb__node_key(leaf->node, slot, room)}, payload;
     enum node_kind kind;
     uint64_t expiry;
@@ -594,7 +600,7 @@ static sdb_status inner_slot(struct walk *w, unsigned slot)
 {
     struct step *step = &w->steps[w->depth - 1];
     struct node n = step->node;
-    uint8_t lower[PAGE_SIZE_MOST / 8], upper[PAGE_SIZE_MOST / 8];
+    uint8_t *lower = w->rooms->lower, *upper = w->rooms->upper;
     struct expected e = {.id = node_child(n, slot), .parent = node_id(n),
                          .level = node_level(n) - 1, .layer = step->layer};
     bool is_end = slot + 1 == node_count(n);
@@ -652,11 +658,12 @@ sdb_status sdb__verify_trees(struct verify_run *run)
 {
     const sdb_allocator *allocator = run->what->allocator;
     struct verify_tree catalog = {.root = run->superblock.catalog_root, .id = CATALOG_TREE};
-    struct walk w = {.run = run, .key_most = btree_key_most(run->page_size)};
+    HEAP_LOCAL(struct key_rooms, rooms, 1, allocator);
+    struct walk w = {.run = run, .rooms = rooms, .key_most = btree_key_most(run->page_size)};
     sdb_status status;
 
     w.piece = sdb__mem_alloc(allocator, PIECE);
-    status = w.piece ? walk_tree(&w, &catalog) : SDB_NOMEM;
+    status = w.piece && rooms ? walk_tree(&w, &catalog) : SDB_NOMEM;
     sdb__verify_order(w.trees, w.tree_count);
     if (status == SDB_OK && !run->incomplete)
         sdb__verify_named(run, w.trees, w.tree_count, w.next_keyspace);

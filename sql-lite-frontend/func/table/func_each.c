@@ -4,8 +4,8 @@
  *
  * `id` numbers values and the names of members in the order of the text, from 0 for the document.
  */
-#include "engine/base/stack.h"
 #include "engine/base/status.h"
+#include "engine/sync/stack.h"
 #include "sql-lite-frontend/func/json_document.h"
 #include "sql-lite-frontend/func/table/rowsource.h"
 

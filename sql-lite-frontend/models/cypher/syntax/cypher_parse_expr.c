@@ -5,7 +5,7 @@
  * A pattern predicate becomes an EXISTS subquery, and a pattern comprehension a COLLECT subquery.
  * Chains of AND, OR and XOR become one node, so their length does not count as depth.
  */
-#include "engine/base/stack.h"
+#include "engine/sync/stack.h"
 #include "sql-lite-frontend/models/cypher/syntax/cypher_parser.h"
 
 enum precedence {

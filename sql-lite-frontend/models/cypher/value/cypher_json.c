@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* cypher_json.c: JSON text as a Cypher value, for parameters. engine/value does the parsing. */
-#include "engine/base/stack.h"
+#include "engine/sync/stack.h"
 #include "sql-lite-frontend/models/cypher/value/cypher_value.h"
 
 static sdb_status convert(struct cy_eval *e, struct json piece, unsigned depth, struct value *out);

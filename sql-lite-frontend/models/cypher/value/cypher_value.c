@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "engine/base/bytes.h"
-#include "engine/base/stack.h"
+#include "engine/sync/stack.h"
 
 sdb_status sdb__cy_fail(const struct cy_eval *e, enum cy_error error, const char *format, ...)
 {

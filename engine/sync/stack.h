@@ -5,8 +5,8 @@
  * Shallow input is never checked, because it fits in the 48 KiB that docs/engine/host.md asks for.
  * On a stack that the system does not know, such as a coroutine's, every check passes.
  */
-#ifndef SDB_ENGINE_BASE_STACK_H
-#define SDB_ENGINE_BASE_STACK_H
+#ifndef SDB_ENGINE_SYNC_STACK_H
+#define SDB_ENGINE_SYNC_STACK_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -15,7 +15,7 @@
 enum {
     STACK_UNCHECKED = 8 << 10,    /* what nesting may take without a check */
     STACK_FOR_VALUES = 10 << 10,  /* below the deepest level of a value: a buffer, or a message */
-    STACK_FOR_STORAGE = 28 << 10, /* below the deepest level of a statement: a function, or I/O */
+    STACK_FOR_STORAGE = 24 << 10, /* below the deepest level of a statement: a function, or I/O */
     STACK_UNCHECKED_LEVELS = 16
 };
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* stack.c: see stack.h. Stacks grow downward on every supported processor. */
-#include "engine/base/stack.h"
+#include "engine/sync/stack.h"
 
 #include "engine/base/status.h"
 #include "engine/platform/os.h"
