@@ -249,4 +249,7 @@ SDB_MUST_USE sdb_status sdb__wal_find(struct io *io, const char *folder,
                                       const uint8_t database_id[16], uint64_t lsn,
                                       struct wal_identity *out_identity);
 
+/* Lowers `segment_bytes` for the segments that are made or kept from now on, or restores it. */
+void sdb__wal_limit_segments(struct wal *wal, uint64_t bytes);
+
 #endif

@@ -376,6 +376,7 @@ static bool keep_as_spare_locked(struct wal *wal, struct wal_segment *segment)
 {
     if (wal->avoids_reuse) return false;
     if (segment->file_bytes < wal->made_bytes) return false; /* the log has outgrown it */
+    if (segment->file_bytes > wal->segment_bytes) return false;
     for (unsigned i = 0; i < WAL_SPARES; i++) {
         if (wal->spares[i]) continue;
         wal->spares[i] = segment;
@@ -395,6 +396,12 @@ static struct wal_segment *detach_locked(struct wal *wal, uint64_t lsn)
     struct wal_segment *gone = NULL;
 
     ASSERT_HELD(&wal->mutex);
+    for (unsigned i = 0; i < WAL_SPARES; i++) {
+        if (!wal->spares[i] || wal->spares[i]->file_bytes <= wal->segment_bytes) continue;
+        wal->spares[i]->next = gone;
+        gone = wal->spares[i];
+        wal->spares[i] = NULL;
+    }
     while (wal->head != wal->current && wal_segment_end(wal->head) <= limit) {
         struct wal_segment *segment = wal->head;
 

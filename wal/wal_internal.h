@@ -88,7 +88,8 @@ struct wal {
     struct wal_identity identity;
     uint64_t previous; /* id of the log before */
     uint64_t skipped;  /* see wal_options */
-    uint64_t segment_bytes;
+    uint64_t usual_segment_bytes;
+    _Atomic uint64_t segment_bytes; /* the same, or less; changed under the mutex */
     char *archive; /* NULL: none */
     struct wal_statement statement; /* for the archive; belongs to the thread that trims */
     bool packing;  /* records are packed */

@@ -245,6 +245,20 @@ static uint64_t next_size_locked(const struct wal *wal)
     return 2 * made < wal->segment_bytes ? 2 * made : wal->segment_bytes;
 }
 
+void sdb__wal_limit_segments(struct wal *wal, uint64_t bytes)
+{
+    uint64_t most = WAL_SEGMENT_LEAST;
+
+    /* Powers of two, so that a small change of `bytes` leaves the spares usable. */
+    while (most <= bytes / 2 && most < wal->usual_segment_bytes) most *= 2;
+    if (most > wal->usual_segment_bytes) most = wal->usual_segment_bytes;
+    if (most == wal->segment_bytes) return;
+    pthread_mutex_lock(&wal->mutex);
+    wal->segment_bytes = most;
+    if (wal->made_bytes > most) wal->made_bytes = most;
+    pthread_mutex_unlock(&wal->mutex);
+}
+
 /*
  * Takes the oldest spare, if there is one. A crash while it is recycled then leaves no unreadable
  * file between readable ones, which the archive would take for damage once its copy is pruned.
@@ -274,7 +288,7 @@ sdb_status sdb__wal_segment_make(struct wal *wal, uint64_t number, uint64_t firs
     if (spare) return make_reused(wal, spare, number, first_lsn, out_segment);
     TRY(make_new(wal, number, first_lsn, size_for(wal, file_bytes, coming), coming, out_segment));
     pthread_mutex_lock(&wal->mutex);
-    wal->made_bytes = file_bytes;
+    wal->made_bytes = file_bytes < wal->segment_bytes ? file_bytes : wal->segment_bytes;
     pthread_mutex_unlock(&wal->mutex);
     return SDB_OK;
 }

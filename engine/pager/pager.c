@@ -300,6 +300,11 @@ bool sdb__pager_wants_checkpoint(struct pager *p)
     return atomic_load_explicit(&p->dirty_count, memory_order_relaxed) > frames_live(p) / 8 * 7;
 }
 
+uint64_t sdb__pager_dirty_bytes(struct pager *p)
+{
+    return (uint64_t)atomic_load_explicit(&p->dirty_count, memory_order_relaxed) * p->at.page_size;
+}
+
 uint64_t sdb__pager_free_space(struct pager *p)
 {
     const uint64_t now_ns = sdb__clock_now_ns();

@@ -397,6 +397,8 @@ void sdb__pager_release_memory(struct pager *pager);
 
 /* Free bytes on the file's disk, as they were at most a second ago. Any thread may call it. */
 uint64_t sdb__pager_free_space(struct pager *pager);
+/* About what a checkpoint would write now. */
+uint64_t sdb__pager_dirty_bytes(struct pager *pager);
 
 struct pager_stats {
     uint64_t file_bytes, used_bytes;

@@ -369,6 +369,48 @@ START_TEST(blocks_stay_in_memory_when_the_temporary_file_cannot_grow)
 }
 END_TEST
 
+/* Large values, or small rows in random order, with and without background threads. */
+START_TEST(the_log_leaves_the_disk_to_the_data)
+{
+    enum { DISK = 16 * MIB, ROWS_IN_COMMIT = 200 };
+    const size_t size = _i & 1 ? LARGE : 100;
+    sdb_options options = SDB_OPTIONS_INIT;
+    struct io *io = kv_disk(1);
+    sdb_stats stats = {.size = sizeof stats};
+    sdb_status status = SDB_OK;
+    uint64_t rows = 0;
+    sdb_keyspace *tree;
+    sdb_db *db;
+
+    options.flags = _i & 2 ? SDB_OPEN_NO_THREADS : 0;
+    sdb__sim_set_faults(io, &(struct sim_faults){.capacity = DISK});
+    db = kv_open(io, &options);
+    tree = kv_keyspace(db, "tree");
+    kv_fill(buffer, size, 0);
+    while (status == SDB_OK) {
+        sdb_txn *txn;
+
+        MUST(sdb_txn_begin(db, SDB_TXN_WRITE, &txn));
+        for (unsigned i = 0; i < (_i & 1 ? 1 : ROWS_IN_COMMIT); i++) {
+            const uint64_t key = ++rows * UINT64_C(0x9e3779b97f4a7c15);
+
+            MUST(sdb_put(txn, tree, (sdb_slice){&key, sizeof key}, (sdb_slice){buffer, size}));
+        }
+        status = sdb_txn_commit(txn);
+    }
+    ck_assert_int_eq(status, SDB_FULL);
+    OK(sdb_stat(db, &stats));
+    printf("%zu-byte values: %llu bytes of them, in %llu of pages and extents\n", size,
+           (unsigned long long)(rows * size), (unsigned long long)stats.used_bytes);
+    fflush(stdout);
+    ck_assert_uint_ge(stats.used_bytes, DISK / 4 * 3);
+    make_room(io);
+    kv_check_sound(db);
+    OK(sdb_close(db));
+    sdb__io_free(io);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("full disk");
@@ -380,6 +422,7 @@ int main(void)
     tcase_add_test(tests, sync_covers_a_recovered_commit_whose_own_sync_failed);
     tcase_add_test(tests, power_may_fail_while_a_deferred_recovery_is_stored);
     tcase_add_loop_test(tests, write_through_log_refuses_a_commit_and_carries_on, 0, 2);
+    tcase_add_loop_test(tests, the_log_leaves_the_disk_to_the_data, 0, 4);
     tcase_add_test(tests, checkpoint_survives_a_full_disk_at_every_write);
     tcase_add_loop_test(tests, reads_go_on_when_dirty_pages_fill_the_cache, SDB_CACHE_S3FIFO,
                         SDB_CACHE_TINYLFU + 1);

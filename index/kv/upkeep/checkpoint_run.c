@@ -3,11 +3,11 @@
  * checkpoint_run.c: when checkpoints are made, and the database's own threads.
  *
  * Idea: a checkpoint is due when the log that a crash would replay has grown to checkpoint_bytes or
- * half of its limit, or when seven eighths of the cache are dirty. Commits that find the log at its
- * limit wait for it. A thread makes it, and frees dropped keyspaces; another one looks after the
- * log meanwhile: it makes the next segment before a commit has to wait for it, and syncs for GROUP
- * commits. Each thread runs only while it has work (kv_worker.h). Without threads, or if the system
- * refuses one, the commit that notices does it all.
+ * half of its limit (log_budget.h), or when seven eighths of the cache are dirty. Commits that find
+ * the log at its limit wait for it. A thread makes it, and frees dropped keyspaces; another one
+ * looks after the log meanwhile: it makes the next segment before a commit has to wait for it, and
+ * syncs for GROUP commits. Each thread runs only while it has work (kv_worker.h). Without threads,
+ * or if the system refuses one, the commit that notices does it all.
  * A merge into a large value counts as more log than it writes, because a replay reads the value.
  * While commits miss the cache, the space of replaced pages counts instead of the dirty ones.
  * An LSM keyspace also asks for one when that would free much space (reclaim_urgency).
@@ -33,6 +33,7 @@
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/two_phase.h"
 #include "index/kv/lsm/lsm.h"
+#include "index/kv/upkeep/log_budget.h"
 
 enum { GIVE_BACK_MOST = 256 * 1024 * 1024 }; /* bytes of holes that a checkpoint makes */
 enum { MERGED_TIMES = 4 }; /* checkpoint_bytes: when merges have written so much one is due, too */
@@ -281,26 +282,32 @@ sdb_status sdb__db_mark_feature(sdb_db *db, uint32_t features)
 }
 
 /* Bytes of log that a crash now would replay, with their equivalent for the work of merges. */
+static inline uint64_t log_bytes_before(sdb_db *db, uint64_t end)
+{
+    const uint64_t from = atomic_load(&db->checkpoint_lsn);
+
+    return end > from ? end - from + sdb__pager_redo_bytes(db->pager) / REDO_PER_LOG_BYTE : 0;
+}
+
 static uint64_t log_bytes(sdb_db *db)
 {
     struct wal *wal = atomic_load_explicit(&db->wal, memory_order_acquire);
-    uint64_t from = atomic_load(&db->checkpoint_lsn), end;
 
-    if (!wal) return 0;
-    end = sdb__wal_end(wal);
-    return end > from ? end - from + sdb__pager_redo_bytes(db->pager) / REDO_PER_LOG_BYTE : 0;
+    return wal ? log_bytes_before(db, sdb__wal_end(wal)) : 0;
 }
 
 /* True when the log or the cache asks for a checkpoint. */
 static bool is_due(sdb_db *db)
 {
-    uint64_t bytes = log_bytes(db);
+    struct wal *wal = atomic_load_explicit(&db->wal, memory_order_acquire);
+    uint64_t end, bytes, budget;
 
-    if (!atomic_load_explicit(&db->wal, memory_order_acquire)) return false;
-    if (bytes >= db->options.log_limit_bytes)
-        atomic_store_explicit(&db->log_full, true, memory_order_relaxed);
-    if (bytes >= db->options.checkpoint_bytes || bytes >= db->options.log_limit_bytes / 2)
-        return true;
+    if (!wal) return false;
+    end = sdb__wal_end(wal);
+    bytes = log_bytes_before(db, end);
+    budget = log_budget(db, wal, end);
+    if (bytes >= budget) atomic_store_explicit(&db->log_full, true, memory_order_relaxed);
+    if (bytes >= db->options.checkpoint_bytes || bytes >= budget / 2) return true;
     if (db->host && sdb__share_wants_checkpoint(db, bytes)) return true;
     /* Commits that miss the cache keep it dirty, and each checkpoint resets the change buffer. */
     if (atomic_load_explicit(&db->looking, memory_order_relaxed))
@@ -429,13 +436,18 @@ sdb_status sdb__db_wait_for_log(sdb_db *db)
     sdb_status status;
 
     if (!atomic_load_explicit(&db->log_full, memory_order_relaxed)) return SDB_OK;
-    if (log_bytes(db) >= db->options.log_limit_bytes) atomic_fetch_add(&db->log_waits, 1);
-    while (log_bytes(db) >= db->options.log_limit_bytes) {
+    if (log_bytes(db) >= atomic_load(&db->log_budget)) atomic_fetch_add(&db->log_waits, 1);
+    for (bool is_first = true; log_bytes(db) >= atomic_load(&db->log_budget); is_first = false) {
         TRY(sdb__db_alive(db));
         status = make_room(db, why);
         TRY(sdb__db_alive(db));
-        if (status != SDB_OK && log_bytes(db) >= db->options.log_limit_bytes)
-            return log_is_full(db, status, why);
+        if (log_bytes(db) >= db->options.log_limit_bytes) {
+            if (status != SDB_OK) return log_is_full(db, status, why);
+        } else if (status != SDB_OK) {
+            sdb__log_budget_suspend(db);
+        } else if (!is_first) {
+            break; /* the first checkpoint may have begun before the last commits */
+        }
     }
     atomic_store_explicit(&db->log_full, false, memory_order_relaxed);
     return SDB_OK;
