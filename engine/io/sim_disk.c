@@ -17,6 +17,7 @@
  * Not here: chance (simulated_crash.c), faults and steps (simulated.c).
  */
 #include "engine/io/sim_disk.h"
+#include "engine/base/heap_local.h"
 #include "engine/base/mem.h"
 #include "engine/base/status.h"
 
@@ -360,9 +361,11 @@ sdb_status sdb__sim_disk_move(struct sim_disk *disk, const struct ram_place *fro
 
 sdb_status sdb__sim_disk_sync_folder(struct sim_disk *disk, const struct ram_node *folder)
 {
-    const struct ram_node *also[2 * MOVES_MOST + 1] = {folder}; /* their older moves go too */
+    HEAP_LOCAL(const struct ram_node *, also, 2 * disk->move_count + 1, disk->allocator);
     size_t count = 1;
 
+    if (!also) return SDB_NOMEM;
+    also[0] = folder; /* the older moves of these go too */
     /* Newest first: a move between two folders takes along what came before it in either. */
     for (size_t i = disk->move_count; i-- > 0;) {
         struct sim_move *move = &disk->moves[i];
@@ -370,7 +373,6 @@ sdb_status sdb__sim_disk_sync_folder(struct sim_disk *disk, const struct ram_nod
         for (size_t k = 0; k < count && !move->is_chosen; k++)
             move->is_chosen = move->from == also[k] || move->to == also[k];
         if (!move->is_chosen || !move->from || !move->to || move->from == move->to) continue;
-        assert(i < MOVES_MOST);
         also[count++] = move->from;
         also[count++] = move->to;
     }

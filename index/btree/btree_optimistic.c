@@ -195,17 +195,30 @@ static __attribute__((noinline)) bool try_glance(const struct btree *tree, struc
                                                  btree_visit_fn visit, void *context,
                                                  sdb_status *out_status)
 {
+    alignas(64) uint8_t room[GLANCED_MOST / 2];
+
+    return try_get(tree, key, visit, context, (struct absent){.room = room}, out_status);
+}
+
+static __attribute__((noinline)) bool try_long_glance(const struct btree *tree, struct bytes key,
+                                                      btree_visit_fn visit, void *context,
+                                                      sdb_status *out_status)
+{
     alignas(64) uint8_t room[GLANCED_MOST];
 
-    return sdb__pager_page_size(tree->pager) <= sizeof room &&
-           try_get(tree, key, visit, context, (struct absent){.room = room}, out_status);
+    return try_get(tree, key, visit, context, (struct absent){.room = room}, out_status);
 }
 
 bool sdb__btree_see(const struct btree *tree, struct bytes key, btree_visit_fn visit,
                     void *context, sdb_status *out_status)
 {
-    if (key.size > btree_key_most(sdb__pager_page_size(tree->pager))) return false;
-    if (tree->plain && try_glance(tree, key, visit, context, out_status)) return true;
+    const uint32_t page_size = sdb__pager_page_size(tree->pager);
+
+    if (key.size > btree_key_most(page_size)) return false;
+    if (tree->plain && page_size <= GLANCED_MOST &&
+        (page_size < GLANCED_MOST ? try_glance : try_long_glance)(tree, key, visit, context,
+                                                                  out_status))
+        return true;
     for (unsigned i = 0; i < TRIES; i++)
         if (try_get(tree, key, visit, context, (struct absent){0}, out_status)) return true;
     return false;

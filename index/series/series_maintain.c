@@ -12,6 +12,7 @@
  */
 #include <stdatomic.h>
 
+#include "engine/base/heap_local.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "index/series/series_fold.h"
@@ -270,15 +271,17 @@ static sdb_status run_step(struct step *s, enum model_backlog *out_backlog)
 
 static sdb_status step(struct model *model, sdb_txn *txn, enum model_backlog *out_backlog)
 {
-    struct step s = {.fold.view = &s.view};
+    HEAP_LOCAL(struct step, s, 1, model->allocator);
     sdb_status status;
 
-    TRY(sdb__series_view(model, txn, &s.view));
-    status = sdb__series_get_progress(txn, model->keyspace, &s.view.progress, &s.position);
-    if (status == SDB_OK) status = run_step(&s, out_backlog);
-    sdb_cursor_close(s.cursor);
-    sdb__series_fold_done(&s.fold);
-    sdb__buffer_done(model->allocator, &s.position);
+    if (!s) return SDB_NOMEM;
+    *s = (struct step){.fold.view = &s->view};
+    TRY(sdb__series_view(model, txn, &s->view));
+    status = sdb__series_get_progress(txn, model->keyspace, &s->view.progress, &s->position);
+    if (status == SDB_OK) status = run_step(s, out_backlog);
+    sdb_cursor_close(s->cursor);
+    sdb__series_fold_done(&s->fold);
+    sdb__buffer_done(model->allocator, &s->position);
     return status;
 }
 

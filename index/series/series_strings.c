@@ -7,6 +7,7 @@
 #include <assert.h>
 
 #include "engine/base/bytes.h"
+#include "engine/base/inline.h"
 #include "engine/base/status.h"
 #include "index/series/series_rows.h"
 
@@ -51,12 +52,12 @@ size_t sdb__series_chunk_rows(const struct series_rows *rows, size_t from, size_
 
 /* ---- dictionaries ------------------------------------------------------------------------- */
 
-uint8_t *sdb__series_put_strings(uint8_t *to, const struct buffer *texts,
-                                 const union series_cell *values, size_t count)
+/* Numbers the distinct texts, and returns their count. Not inlined, for the size of its frame. */
+static APART uint16_t assign_codes(const struct buffer *texts, const union series_cell *values,
+                                   size_t count, int64_t *codes, uint16_t *firsts)
 {
     enum { SLOTS = 2 * CHUNK_ROWS };
-    uint16_t slots[SLOTS] = {0}, firsts[CHUNK_ROWS]; /* a code + 1; by code, its first value */
-    int64_t codes[CHUNK_ROWS];
+    uint16_t slots[SLOTS] = {0}; /* a code + 1 */
     uint16_t distinct = 0;
 
     assert(count && count <= CHUNK_ROWS);
@@ -76,6 +77,16 @@ uint8_t *sdb__series_put_strings(uint8_t *to, const struct buffer *texts,
         }
         codes[i] = slots[slot] - 1;
     }
+    return distinct;
+}
+
+uint8_t *sdb__series_put_strings(uint8_t *to, const struct buffer *texts,
+                                 const union series_cell *values, size_t count)
+{
+    uint16_t firsts[CHUNK_ROWS]; /* by code, its first value */
+    int64_t codes[CHUNK_ROWS];
+    const uint16_t distinct = assign_codes(texts, values, count, codes, firsts);
+
     to = codec_put(sdb__series_put_integers(to, codes, count), distinct);
     for (size_t i = 0; i < distinct; i++) {
         const sdb_slice text = cell_string(texts, values[firsts[i]]);

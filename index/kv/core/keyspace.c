@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "engine/base/bytes.h"
+#include "engine/base/heap_local.h"
 #include "engine/base/status.h"
 #include "index/kv/core/catalog_change.h"
 #include "index/kv/core/database.h"
@@ -319,9 +320,11 @@ static sdb_status load_entries(sdb_db *db, entry_fn take)
 {
     struct btree_leaf leaf = {.allocator = db->allocator};
     struct btree_place place = {{NULL, 0}, BTREE_NATURAL, false};
-    uint8_t room[PAGE_SIZE_MOST / 8 + 8], key[PAGE_SIZE_MOST / 8];
+    HEAP_LOCAL(uint8_t, room, PAGE_SIZE_MOST / 8 + 8, db->allocator);
+    HEAP_LOCAL(uint8_t, key, PAGE_SIZE_MOST / 8, db->allocator);
     sdb_status status = SDB_OK;
 
+    if (!room || !key) return SDB_NOMEM;
     do {
         if (status == SDB_OK)
             status = sdb__btree_leaf_read(&db->catalog, place, false, 0, NULL, NULL, &leaf);

@@ -23,6 +23,7 @@
 #include <string.h>
 
 #include "engine/base/clock.h"
+#include "engine/base/heap_local.h"
 #include "engine/base/mem.h"
 #include "engine/base/status.h"
 
@@ -254,20 +255,23 @@ sdb_status sdb__log_folder_find(struct io *io, const sdb_allocator *allocator,
                                 const struct io_file *file, const char *given_path,
                                 const struct superblock *superblock, char **out_folder)
 {
-    struct search search = {.io = io, .file = file, .superblock = superblock};
+    HEAP_LOCAL(struct search, search, 1, allocator);
     const char *path = sdb__io_path(file);
-    sdb_status status = try_path(&search, path);
+    sdb_status status;
 
-    if (status == SDB_OK) status = try_path(&search, given_path);
+    if (!search) return SDB_NOMEM;
+    *search = (struct search){.io = io, .file = file, .superblock = superblock};
+    status = try_path(search, path);
+    if (status == SDB_OK) status = try_path(search, given_path);
     if (status == SDB_OK && superblock->log_id && sdb__io_is_native(io)) {
-        status = try_neighbours(&search, given_path);
-        if (status == SDB_OK) status = try_neighbours(&search, path);
+        status = try_neighbours(search, given_path);
+        if (status == SDB_OK) status = try_neighbours(search, path);
     }
-    if (status == SDB_OK && search.fallback[0])
-        memcpy(search.found, search.fallback, sizeof search.found);
+    if (status == SDB_OK && search->fallback[0])
+        memcpy(search->found, search->fallback, sizeof search->found);
     else if (status == SDB_OK)
-        name_absent_log(io, path, search.found);
+        name_absent_log(io, path, search->found);
     else if (status != SDB_END)
         return status;
-    return sdb__io_resolve(io, allocator, search.found, 0, out_folder);
+    return sdb__io_resolve(io, allocator, search->found, 0, out_folder);
 }

@@ -13,6 +13,7 @@
  * Costs: opening a database reads one page of each filter.
  * Not here: what the top is: the tree of the keyspace's own entry.
  */
+#include "engine/base/heap_local.h"
 #include "index/kv/lsm/lsm.h"
 
 #include <limits.h>
@@ -393,12 +394,15 @@ static sdb_status find_large(sdb_db *db)
 sdb_status sdb__lsm_load(sdb_db *db)
 {
     struct btree_leaf leaf = {.allocator = db->allocator};
-    uint8_t room[PAGE_SIZE_MOST / 8 + 8], key[PAGE_SIZE_MOST / 8], from[1] = {'l'};
+    HEAP_LOCAL(uint8_t, room, PAGE_SIZE_MOST / 8 + 8, db->allocator);
+    HEAP_LOCAL(uint8_t, key, PAGE_SIZE_MOST / 8, db->allocator);
+    uint8_t from[1] = {'l'};
     struct btree_place place = {{from, sizeof from}, BTREE_NATURAL, false};
     struct found found = {.tables = NULL};
     sdb_status status = SDB_OK;
     bool more = true;
 
+    if (!room || !key) return SDB_NOMEM;
     TRY(find_large(db));
     while (status == SDB_OK && more) {
         status = sdb__btree_leaf_read(&db->catalog, place, false, 0, NULL, NULL, &leaf);

@@ -17,7 +17,7 @@
 
 #include "engine/base/inline.h"
 
-enum { FEW = 16, BYTES = 12, LEVELS_MOST = 32 /* a KiB of stack each */ };
+enum { FEW = 16, BYTES = 12, LEVELS_MOST = 32 };
 
 static int compare_placed(const void *left, const void *right)
 {
@@ -64,20 +64,19 @@ static void insert_few(struct placed *placed, size_t count)
     }
 }
 
-/* Puts all where their byte belongs; out_ends: where each value's end. */
-static APART void part(struct placed *placed, size_t count, unsigned place, uint32_t out_ends[256])
+/* Orders them by one byte. Not inlined, to keep its arrays off the stack of the recursion. */
+static APART void part(struct placed *placed, size_t count, unsigned place)
 {
-    uint32_t next[256], sum = 0;
+    uint32_t next[256], ends[256] = {0}, sum = 0;
 
-    memset(out_ends, 0, 256 * sizeof *out_ends);
-    for (size_t i = 0; i < count; i++) out_ends[byte_at(&placed[i], place)]++;
+    for (size_t i = 0; i < count; i++) ends[byte_at(&placed[i], place)]++;
     for (unsigned b = 0; b < 256; b++) {
         next[b] = sum;
-        sum += out_ends[b];
-        out_ends[b] = sum;
+        sum += ends[b];
+        ends[b] = sum;
     }
     for (unsigned b = 0; b < 256; b++)
-        while (next[b] < out_ends[b]) {
+        while (next[b] < ends[b]) {
             struct placed p = placed[next[b]];
 
             for (uint8_t to; (to = byte_at(&p, place)) != b;) {
@@ -108,7 +107,6 @@ static bool take_heads(struct placed *placed, size_t count, size_t skip)
 static void sort(struct placed *placed, size_t count, size_t skip, unsigned level)
 {
     const uint64_t head = placed->head;
-    uint32_t ends[256], from = 0;
     unsigned place;
 
     if (count <= FEW) {
@@ -117,9 +115,13 @@ static void sort(struct placed *placed, size_t count, size_t skip, unsigned leve
     }
     place = differing_byte(placed, count);
     if (level < LEVELS_MOST && place < BYTES) {
-        part(placed, count, place, ends);
-        for (unsigned b = 0; b < 256; from = ends[b++])
-            if (ends[b] - from > 1) sort(placed + from, ends[b] - from, skip, level + 1);
+        part(placed, count, place);
+        for (size_t from = 0, to = 0; from < count; from = to) {
+            const uint8_t byte = byte_at(&placed[from], place);
+
+            while (++to < count && byte_at(&placed[to], place) == byte) continue;
+            if (to - from > 1) sort(placed + from, to - from, skip, level + 1);
+        }
     } else if (level < LEVELS_MOST && take_heads(placed, count, skip + sizeof head)) {
         sort(placed, count, skip + sizeof head, level + 1);
     } else {

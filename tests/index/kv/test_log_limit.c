@@ -92,6 +92,7 @@ START_TEST(full_log_on_a_full_disk_says_so)
     keyspace = kv_keyspace(db, "a");
     for (unsigned i = 0; i < 10; i++) put(1, i);
     db->options.log_limit_bytes = 1000; /* as if so much had been written */
+    atomic_store(&db->log_budget, 1000);
     atomic_store(&db->log_full, true);
     sdb__sim_set_faults(io, &full);
     SAYS(sdb_put(NULL, keyspace, TEXT("k"), TEXT("v")), SDB_FULL, "reached its limit of 1000");
