@@ -209,6 +209,14 @@ static sdb_status run_partitioning(struct execution *e, struct partitioning *p, 
     return sdb__spilled_finish(p->target);
 }
 
+/* Of these relations, those that have a current row: a semi or anti join only filters. */
+static uint64_t with_rows(const struct typed_query *q, uint64_t relations)
+{
+    for (unsigned r = 0; r < q->relation_count; r++)
+        if (q->relations[r].role > ROLE_LEFT) relations &= ~relation_bit(r);
+    return relations;
+}
+
 /* Runs the steps before a spilled one, and makes e->main begin with that. */
 static sdb_status divide_pipeline(struct execution *e, unsigned number)
 {
@@ -223,7 +231,7 @@ static sdb_status divide_pipeline(struct execution *e, unsigned number)
     /* NOT IN is true of nothing if there is a NULL, and otherwise of unmatched keys. */
     if (step->role == ROLE_NOT_IN && build.target->has_null_key) probe.pipeline.morsel_count = 0;
     if (step->role == ROLE_NOT_IN) step->role = ROLE_ANTI;
-    TRY(run_partitioning(e, &probe, step->earlier));
+    TRY(run_partitioning(e, &probe, with_rows(e->query, step->earlier)));
     step->spilled = build.target;
     e->main.spilled = probe.target;
     e->main.morsel_count = PARTITION_COUNT;

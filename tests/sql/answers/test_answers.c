@@ -85,6 +85,25 @@ START_TEST(a_memory_limit_does_not_change_what_a_join_finds)
 }
 END_TEST
 
+START_TEST(a_join_that_spills_reads_no_row_of_an_anti_join)
+{
+    char text[100];
+
+    DO(STANDARD "CREATE TABLE sale(code TEXT, item INT) ENGINE = COLUMN;"
+       "CREATE TABLE banned(code TEXT) ENGINE = COLUMN;"
+       "CREATE TABLE item(id INT, name TEXT) ENGINE = COLUMN;"
+       "INSERT INTO sale SELECT 'c' || value % 40, value FROM generate_series(1, 40000);"
+       "INSERT INTO banned SELECT 'c' || value % 20 FROM generate_series(1, 3000);"
+       "INSERT INTO item SELECT value, 'item ' || value FROM generate_series(1, 30000)");
+    for (int limit = 600000; limit < 2000000; limit += 200000) {
+        (void)snprintf(text, sizeof text, "PRAGMA soft_heap_limit = %d", limit);
+        (void)sql_rows(sql, text);
+        GIVES("SELECT count(name) FROM sale ANTI JOIN banned USING (code) "
+              "LEFT JOIN item ON id = item", "15000");
+    }
+}
+END_TEST
+
 START_TEST(a_recursion_reads_a_cte_whole_in_each_step)
 {
     char text[100];
@@ -553,6 +572,7 @@ int main(void)
     tcase_add_test(cases, optimizations_are_disabled_by_name);
     tcase_add_test(cases, a_prepared_statement_obeys_the_current_memory_limit);
     tcase_add_test(cases, a_memory_limit_does_not_change_what_a_join_finds);
+    tcase_add_test(cases, a_join_that_spills_reads_no_row_of_an_anti_join);
     tcase_add_test(cases, a_recursion_reads_a_cte_whole_in_each_step);
     tcase_add_test(cases, a_list_of_keys_does_not_replace_the_first_column);
     tcase_add_test(cases, a_cte_without_recursive_reads_the_table_of_its_name);
