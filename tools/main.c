@@ -263,6 +263,8 @@ static int run_shell(struct tool *tool, struct word *words, size_t count)
         if (!done && tool_is_url(path)) done = open_backend(tool, &args);
         if (!done && !tool_is_url(path) && args_has(&args, OPTION_FENCE))
             done = tool_misuse(tool, "--fence needs the URL of a server");
+        if (!done && tool_is_url(path) && tool->distrusts_schema)
+            done = tool_misuse(tool, "--untrusted needs a file; a server runs its own stored SQL");
         if (!done && !may_be_file(path))
             done = no_such_name(tool, path);
         else if (!done && args.count > 1)

@@ -18,7 +18,7 @@ typedef enum sdb_feature {
     SDB_FEATURE_TRIGGERS,       /* off: only TEMP triggers fire */
     SDB_FEATURE_VIEWS,          /* off: only TEMP views can be read */
     SDB_FEATURE_SCHEMA_WRITES,  /* off: sqlite_schema is read-only despite PRAGMA writable_schema */
-    SDB_FEATURE_TRUSTED_SCHEMA, /* off: functions are direct-only unless SDB_FUNCTION_INNOCUOUS */
+    SDB_FEATURE_TRUSTED_SCHEMA, /* off: stored SQL uses only innocuous functions and modules */
     SDB_FEATURE_QUOTED_STRINGS, /* off: "word" that names no column is an error, not a string */
     SDB_FEATURE_FILES,          /* off: COPY, read_csv and the other file functions are refused */
     SDB_FEATURE_COMMENTS,       /* off: a comment in a statement is a syntax error */
@@ -29,7 +29,8 @@ typedef enum sdb_feature {
 /*
  * Turns a feature on (`on` > 0) or off (0), or leaves it (< 0). Returns whether it is on now. All
  * are on by default, except SDB_FEATURE_FILES on a connection with an `attach` callback. Prepared
- * statements follow the change from their next run.
+ * statements follow the change from their next run. PRAGMA trusted_schema is the same setting as
+ * SDB_FEATURE_TRUSTED_SCHEMA.
  */
 SDB_API int sdb_sql_feature(sdb_sql *sql, sdb_feature feature, int on);
 

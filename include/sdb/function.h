@@ -52,9 +52,16 @@ enum {
      * exempt. Set it on functions with side effects, so that an untrusted file cannot run them.
      */
     SDB_FUNCTION_DIRECT_ONLY = 1 << 1,
-    SDB_FUNCTION_INNOCUOUS = 1 << 2, /* see SDB_FEATURE_TRUSTED_SCHEMA in sdb/connection.h */
+    /* It is harmless with any arguments, so stored SQL may call it with trusted_schema off. */
+    SDB_FUNCTION_INNOCUOUS = 1 << 2,
     /* Direct-only for SQL stored in a database that has been served, or has server tokens. */
-    SDB_FUNCTION_DIRECT_ONLY_IF_SERVED = 1 << 3
+    SDB_FUNCTION_DIRECT_ONLY_IF_SERVED = 1 << 3,
+    /*
+     * It acts outside the database, for example by writing a file or running a program. A call from
+     * stored SQL reports a warning (sdb/hook.h), and is never made for PRAGMA integrity_check,
+     * quick_check or foreign_key_check. This overrides SDB_FUNCTION_PURE and _INNOCUOUS.
+     */
+    SDB_FUNCTION_SIDE_EFFECTS = 1 << 4
 };
 
 /*

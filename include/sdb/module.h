@@ -61,6 +61,12 @@ typedef struct sdb_vtab_info {
  */
 SDB_API SDB_MUST_USE sdb_status sdb_vtab_declare(sdb_vtab_info *info, const char *text);
 
+/*
+ * `open` may call this to say whether the table is harmless with any arguments. Stored views and
+ * triggers can use such a table even with PRAGMA trusted_schema = OFF. By default it is not.
+ */
+SDB_API void sdb_vtab_set_innocuous(sdb_vtab_info *info, int is_innocuous);
+
 /* ---- planning ----------------------------------------------------------------------------- */
 
 typedef enum sdb_term_op {

@@ -17,6 +17,7 @@
 #include "engine/base/inline.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/exec/inherited.h"
+#include "sql-lite-frontend/exec/side_effects.h"
 #include "sql-lite-frontend/exec/stmt_state.h"
 #include "sql-lite-frontend/expr/run_meter.h"
 
@@ -26,6 +27,7 @@ static INLINE sdb_status run_own(struct sdb_call *call, sdb_call_fn fn)
 {
     sdb_status status;
 
+    TRY(own_call_begin(call->call->function));
     call->call->run->sql->effects += call->call->function->purity == IMPURE;
     status = fn(call);
     if (status > 0)
@@ -220,6 +222,8 @@ sdb_status sdb_sql_define(sdb_sql *sql, const sdb_function *function)
     f->own = *function;
     f->own.name = name;
     f->own.columns = columns;
+    if (own.flags & SDB_FUNCTION_SIDE_EFFECTS)
+        f->own.flags &= ~(unsigned)(SDB_FUNCTION_PURE | SDB_FUNCTION_INNOCUOUS);
     f->function = describe(&f->own);
     f->removed = is_removal(function);
     if (f->removed) done(function);

@@ -109,6 +109,7 @@ struct own_function {
     sdb_function own;
     struct sdb_sql *sql;
     bool removed;
+    bool is_stored_call; /* this is the copy in a struct stored_call (exec/side_effects.h) */
 };
 
 enum { MERGE_STATE_MAX = 48, TEXT_ARGS_ALL = UINT8_MAX };

@@ -385,6 +385,10 @@ static sdb_status open_instance(struct sdb_sql *sql, const struct method_ref *re
     if (!method)
         return FAIL(SDB_INVALID, "no such %s: %s%s", ref->index ? "index method" : "module", name,
                     sdb__feature_hint(name));
+    /* Otherwise a definition could pass a path to read_csv, which only a query may do. */
+    if (method->is_eponymous_only && !method->is_user_defined && ref_keyspace(ref))
+        return FAIL(SDB_INVALID, "no such module: %s; the built-in %s is only a table function",
+                    name, name);
     if (sdb__method_predates(method, ref->table))
         return FAIL(SDB_INVALID, "table %s was stored without the module %s; %s", ref->table->name,
                     name, method->upgrade_advice);
@@ -570,6 +574,7 @@ sdb_status sdb__method_connect(const struct schema *schema, struct arena *arena,
         table->computes_hidden = o->instance.method->computes_hidden;
         table->is_readonly = !o->instance.method->write;
         table->is_direct_only = o->instance.is_direct_only;
+        table->needs_trust = o->instance.needs_trust;
         table->sql = schema->sql;
     }
     sdb__instance_put(o);

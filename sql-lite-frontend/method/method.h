@@ -63,6 +63,7 @@ struct instance {
     unsigned column_count;
     bool without_rowid;
     bool is_direct_only; /* `open` may set it: views and triggers in a file cannot use the table */
+    bool needs_trust;    /* the same, but only with PRAGMA trusted_schema = OFF */
 };
 
 /* The transaction in which a statement reads. It may be older than instance->txn. */

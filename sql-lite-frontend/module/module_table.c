@@ -29,7 +29,7 @@ sdb_status sdb__module_result(const struct instance *instance, const char *callb
 struct opening {
     sdb_vtab_info info; /* first, so that sdb_vtab_declare finds the rest */
     struct instance *instance;
-    bool is_declared;
+    bool is_declared, is_innocuous;
 };
 
 sdb_status sdb_vtab_declare(sdb_vtab_info *info, const char *text)
@@ -43,6 +43,11 @@ sdb_status sdb_vtab_declare(sdb_vtab_info *info, const char *text)
     TRY(sdb__method_declare(opening->instance, text));
     opening->is_declared = true;
     return SDB_OK;
+}
+
+void sdb_vtab_set_innocuous(sdb_vtab_info *info, int is_innocuous)
+{
+    if (info) ((struct opening *)info)->is_innocuous = is_innocuous != 0;
 }
 
 static void close_table(struct instance *instance)
@@ -64,6 +69,7 @@ static sdb_status open_table(struct instance *instance, bool is_new)
     TRY(sdb__module_result(instance, "open",
                            module->open(module->context, &opening.info, &instance->self)));
     instance->is_direct_only = opening.info.direct_only != 0;
+    instance->needs_trust = !opening.is_innocuous;
     return SDB_OK;
 }
 

@@ -2,6 +2,7 @@
 /* catalog_check.c: the queries behind PRAGMA integrity_check, quick_check and foreign_key_check. */
 #include <string.h>
 
+#include "sql-lite-frontend/exec/stmt_state.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/resolve/source_calls.h"
@@ -13,6 +14,7 @@ struct select *sdb__catalog_check_query(struct parse *p, const struct schema *sc
     struct sql_text t = {.allocator = p->arena->allocator};
     bool whole = sdb__name_compare(pragma, "integrity_check") == 0;
 
+    if (schema->sql && schema->sql->planning) schema->sql->planning->is_check = true;
     if (database == DATABASES_MOST) {
         sdb__parse_fail(p, SDB_INVALID, 0, "unknown database %s", place);
         return NULL;

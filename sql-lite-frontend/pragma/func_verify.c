@@ -13,6 +13,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/ddl/ddl.h"
 #include "sql-lite-frontend/ddl/method_ddl.h"
+#include "sql-lite-frontend/exec/side_effects.h"
 #include "sql-lite-frontend/pragma/settings.h"
 #include "sql-lite-frontend/resolve/stale_results.h"
 #include "sql-lite-frontend/dml/matview.h"
@@ -97,6 +98,7 @@ static sdb_status f_integrity(const struct call *call, const struct value *const
     if (args[0]->type == VALUE_TEXT && args[0]->size)
         name = sdb__string_keep(call->arena, args[0]->data, args[0]->size);
     if (!name) return SDB_NOMEM;
+    sdb__run_mark_check(call->run);
     if (!*name && sdb__value_truth(args[1]) == 1)
         status = verify_files(call->run->sql, &problems);
     call->run->is_quick_check = sdb__value_truth(args[1]) != 1;

@@ -3,6 +3,9 @@
 #ifndef SDB_SQL_PRAGMA_HANDLERS_H
 #define SDB_SQL_PRAGMA_HANDLERS_H
 
+#include <stdlib.h>
+
+#include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/parse/ast.h"
 #include "sql-lite-frontend/schema/connection.h"
 
@@ -23,6 +26,32 @@ static inline const char *word_of(const struct expr *x)
     if (x->kind != EXPR_VALUE || x->value.type != VALUE_TEXT) return NULL;
     return (const char *)x->value.data;
 }
+
+/* The number that a PRAGMA is told; `otherwise`: it is told something else, or nothing. */
+static inline int64_t number_of(const struct expr *x, int64_t otherwise)
+{
+    struct value v = x && sdb__expr_is_literal(x) ? sdb__expr_literal(x) : value_int(otherwise);
+
+    return sdb__value_integer(&v);
+}
+
+static inline bool is_on(const struct expr *x)
+{
+    const char *word = word_of(x);
+
+    if (!word) return number_of(x, 0) != 0;
+    return sdb__name_compare(word, "on") == 0 || sdb__name_compare(word, "true") == 0 ||
+           sdb__name_compare(word, "yes") == 0 || strtol(word, NULL, 10) != 0;
+}
+
+/* ---- safety_settings.c -------------------------------------------------------------------- */
+
+struct value sdb__tell_trust(const struct asking *a);
+SDB_MUST_USE sdb_status sdb__set_trust(struct sdb_sql *sql, const struct statement *pragma);
+SDB_MUST_USE sdb_status sdb__set_heap_limit(struct sdb_sql *sql, const struct statement *pragma);
+/* Warns if the pragma asks for a maximum below `actual`, which is negative if there is none. */
+void sdb__pragma_warn_of_maximum(struct sdb_sql *sql, const struct statement *pragma,
+                                 int64_t actual);
 
 /* ---- optimization_setting.c --------------------------------------------------------------- */
 

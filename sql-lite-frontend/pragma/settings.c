@@ -5,8 +5,8 @@
  *
  * Idea: one table has all pragmas, with who sets and who tells each; statements, the tables
  *   pragma_… and PRAGMA pragma_list go by it. One that is not in it is passed over, as in SQLite.
- * Invariants: I1 what is told holds. A setting that sdb cannot obey has nobody who sets it, so the
- *   value that it was given is kept nowhere.
+ * Invariants: I1 what is told holds. A setting that sdb cannot obey is kept nowhere, and may report
+ *   a warning (safety_settings.c).
  * Not here: the rows of those that list or check something (catalog.c).
  */
 #include <limits.h>
@@ -53,23 +53,6 @@ struct pragma {
 static const struct pragma *find_pragma(const char *name);
 
 /* ---- switches ----------------------------------------------------------------------------- */
-
-/* The number that a PRAGMA is told; `otherwise`: it is told something else, or nothing. */
-static int64_t number_of(const struct expr *x, int64_t otherwise)
-{
-    struct value v = x && sdb__expr_is_literal(x) ? sdb__expr_literal(x) : value_int(otherwise);
-
-    return sdb__value_integer(&v);
-}
-
-static bool is_on(const struct expr *x)
-{
-    const char *word = word_of(x);
-
-    if (!word) return number_of(x, 0) != 0;
-    return sdb__name_compare(word, "on") == 0 || sdb__name_compare(word, "true") == 0 ||
-           sdb__name_compare(word, "yes") == 0 || strtol(word, NULL, 10) != 0;
-}
 
 static struct value tell_switch(const struct asking *a)
 {
@@ -383,6 +366,18 @@ static struct value tell_figure(const struct asking *a)
     }
 }
 
+/* The options of the database decide these figures. */
+static sdb_status set_maximum(struct sdb_sql *sql, const struct statement *pragma)
+{
+    const int place = place_of(sql, pragma);
+    const struct value actual = tell_figure(&(struct asking){
+        find_pragma(pragma->name), sql, place < DATABASES_MOST ? &sql->databases[place] : NULL,
+        pragma->expr});
+
+    if (actual.type == VALUE_INT) sdb__pragma_warn_of_maximum(sql, pragma, actual.i);
+    return SDB_OK;
+}
+
 static struct value tell_cache(const struct asking *a)
 {
     return a->sql->cache_size ? value_int(a->sql->cache_size) : tell_figure(a);
@@ -441,9 +436,12 @@ static sdb_status set_locking(struct sdb_sql *sql, const struct statement *pragm
 {
     const int place = sdb__schema_database(sql->schema, pragma->schema);
     const char *word = word_of(pragma->expr);
+    const bool is_exclusive = word && sdb__name_compare(word, "exclusive") == 0;
 
     if (place == DATABASES_MOST) return no_database(pragma);
-    if (word && sdb__name_compare(word, "exclusive") == 0) sdb__locking_set_mode(sql, place, true);
+    if (is_exclusive && !sql->locking.is_used)
+        sdb_sql_warn(sql, "PRAGMA locking_mode has no effect: this connection takes no locks");
+    if (is_exclusive) sdb__locking_set_mode(sql, place, true);
     if (word && sdb__name_compare(word, "normal") == 0) sdb__locking_set_mode(sql, place, false);
     return SDB_OK;
 }
@@ -485,7 +483,7 @@ static sdb_status set_locking(struct sdb_sql *sql, const struct statement *pragm
     X(full_column_names, 0, FIXED(0))                                                              \
     X(fullfsync, 0, FIXED(0))                                                                      \
     X(function_list, LISTS, .tell = NULL)                                                          \
-    X(hard_heap_limit, ANSWERS, FIXED(0))                                                          \
+    X(hard_heap_limit, ANSWERS, FIXED(0), .set = sdb__set_heap_limit)                              \
     X(ignore_check_constraints, PLANS, SWITCH(pragmas.ignores_checks))                             \
     X(index_info, LISTS, .tell = NULL)                                                             \
     X(index_list, LISTS, .tell = NULL)                                                             \
@@ -493,7 +491,7 @@ static sdb_status set_locking(struct sdb_sql *sql, const struct statement *pragm
     X(inline_values, KEPT | WHEN_RUN, .set = keep_setting)                                         \
     X(integrity_check, LISTS, .tell = NULL)                                                        \
     X(journal_mode, ANSWERS, WORD("wal"))                                                          \
-    X(journal_size_limit, OF_DATABASE | ANSWERS, FIGURE(LOG_BYTES))                                \
+    X(journal_size_limit, OF_DATABASE | ANSWERS, FIGURE(LOG_BYTES), .set = set_maximum)            \
     X(legacy_alter_table, 0, SWITCH(renames_alone))                                                \
     X(locking_mode, OF_DATABASE | ANSWERS | WHEN_RUN, .tell = tell_locking, .set = set_locking)    \
     X(max_page_count, OF_DATABASE | ANSWERS, .tell = tell_quota, .set = set_quota)                 \
@@ -522,8 +520,8 @@ static sdb_status set_locking(struct sdb_sql *sql, const struct statement *pragm
     X(table_list, LISTS, .tell = NULL)                                                             \
     X(table_xinfo, LISTS, .tell = NULL)                                                            \
     X(temp_store, 0, FIXED(2))                                                                     \
-    X(threads, OF_DATABASE | ANSWERS, FIGURE(HELPERS))                                             \
-    X(trusted_schema, 0, FIXED(1))                                                                 \
+    X(threads, OF_DATABASE | ANSWERS, FIGURE(HELPERS), .set = set_maximum)                         \
+    X(trusted_schema, WHEN_RUN, .tell = sdb__tell_trust, .set = sdb__set_trust)                    \
     X(user_version, KEPT | WHEN_RUN, .set = keep_setting)                                          \
     X(wal_autocheckpoint, OF_DATABASE | ANSWERS, FIGURE(CHECKPOINT_PAGES))                         \
     X(wal_checkpoint, WHEN_RUN, .set = checkpoint)                                                 \

@@ -16,6 +16,7 @@
 #include "sql-lite-frontend/resolve/method_resolve.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/types/type_param.h"
+#include "sql-lite-frontend/resolve/schema_trust.h"
 
 /* Adds the position in the statement to the error of a method. */
 static bool succeeds(struct resolver *r, sdb_status status, uint32_t at)
@@ -97,10 +98,7 @@ bool sdb__resolve_connect(struct resolver *r, const struct source *source, struc
         sdb__watch_miss(r);
         return false;
     }
-    if (table->is_direct_only &&
-        (r->p->is_untrusted || (resolver_is_stored(r) && r->only && !r->watch)))
-        sdb__parse_fail(r->p, SDB_INVALID, source->at, "unsafe use of virtual table \"%s\"",
-                        table->name);
+    sdb__trust_virtual_table(r, table, source->at);
     return r->p->status == SDB_OK;
 }
 

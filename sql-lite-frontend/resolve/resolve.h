@@ -136,10 +136,6 @@ void sdb__resolve_items(struct resolver *r, const struct items *items, struct se
 /* A function, before its arguments are resolved; and, once they are, whose rows an aggregate is of
  * (resolve_call.c). */
 void sdb__resolve_call(struct resolver *r, struct expr *x, struct select *core);
-/* Fails r->p if stored SQL calls `function` and that is SDB_FUNCTION_DIRECT_ONLY. */
-struct own_function;
-void sdb__resolve_direct_only(struct resolver *r, const struct own_function *function,
-                              const struct select *core, uint32_t at);
 void sdb__resolve_aggregate(struct resolver *r, struct expr *x, struct select *core);
 /* Has a function that tells JSON from text take what a query in FROM made for text, by this. */
 extern const struct function sdb__function_plain;

@@ -16,6 +16,7 @@
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/func/analytics/standard_functions.h"
 #include "sql-lite-frontend/resolve/resolve.h"
+#include "sql-lite-frontend/resolve/schema_trust.h"
 #include "sql-lite-frontend/types/typed_expr.h"
 
 static void resolve_window(struct resolver *r, struct expr *x, struct select *core)
@@ -61,51 +62,6 @@ const struct function *sdb__watch_any(const struct resolver *r)
     return sdb__function_find(NULL, "char", 1, &exists); /* which takes any number of arguments */
 }
 
-/* Is the text being resolved stored in a database other than temp, and planned in order to run? */
-static bool runs_stored_sql(const struct resolver *r, const struct sdb_sql *sql,
-                            const struct select *core)
-{
-    const struct table *table = core && core->from.first ? core->from.first->table : NULL;
-
-    /* Nested statements quote a table's definition: ON DELETE SET DEFAULT does, for example. */
-    if (r->is_aside || (sql->depth && !r->within && !r->is_definition))
-        return !table || table->database != DATABASE_TEMP;
-    /* ALTER TABLE resolves views and triggers only to find the names in them. */
-    return r->within && r->only && !r->watch && !sql->is_judging;
-}
-
-/*
- * Could a server's client have stored the text being resolved? Every server creates the keyspace of
- * tokens. The database of a table's definition is not known here, so then each one counts.
- */
-static bool may_be_from_client(const struct resolver *r, const struct sdb_sql *sql)
-{
-    for (int i = 0; i < DATABASES_MOST; i++) {
-        sdb_db *db = sql->databases[i].db;
-        sdb_keyspace *tokens;
-
-        if (!db || (!r->is_aside && r->within && r->only != i + 1)) continue;
-        if (sdb_keyspace_open(db, "sdb/tokens", SDB_KEYSPACE_MUST_EXIST, &tokens) != SDB_NOTFOUND)
-            return true;
-    }
-    return false;
-}
-
-void sdb__resolve_direct_only(struct resolver *r, const struct own_function *function,
-                              const struct select *core, uint32_t at)
-{
-    const unsigned flags = function->own.flags;
-    const bool is_trusted = flags & SDB_FUNCTION_INNOCUOUS ||
-                            session_has(function->sql, SDB_FEATURE_TRUSTED_SCHEMA);
-
-    if (!r->p->is_untrusted && !runs_stored_sql(r, function->sql, core)) return;
-    if (flags & SDB_FUNCTION_DIRECT_ONLY || !is_trusted ||
-        (flags & SDB_FUNCTION_DIRECT_ONLY_IF_SERVED && may_be_from_client(r, function->sql)))
-        sdb__parse_fail(r->p, SDB_INVALID, at,
-                        "unsafe use of %s(); stored SQL cannot call a direct-only function",
-                        function->own.name);
-}
-
 static void check_stored_builtin(struct resolver *r, const struct expr *x)
 {
     const char *caller = sdb__function_is_analytic(x->function) ||
@@ -130,7 +86,7 @@ void sdb__resolve_call(struct resolver *r, struct expr *x, struct select *core)
         x->function = sdb__function_find(defined, x->name, count, &exists);
     }
     while (defined && &defined->function != x->function) defined = defined->next;
-    if (defined) sdb__resolve_direct_only(r, defined, core, x->at);
+    if (defined) x->function = sdb__trust_function(r, defined, core, x->at);
     if (x->is_standard && !defined && sdb__standard_function(x->name, count))
         x->function = sdb__standard_function(x->name, count);
     if (r->is_definition && !r->watch && !defined) check_stored_builtin(r, x);

@@ -13,6 +13,7 @@
 #include "sql-lite-frontend/expr/name_guard.h"
 #include "sql-lite-frontend/resolve/method_resolve.h"
 #include "sql-lite-frontend/resolve/migrate_keys.h"
+#include "sql-lite-frontend/resolve/schema_trust.h"
 #include "sql-lite-frontend/resolve/source_calls.h"
 #include "sql-lite-frontend/resolve/stale_results.h"
 #include "sql-lite-frontend/method/instance.h"
@@ -173,6 +174,8 @@ static void resolve_check(struct resolver *r, struct source *source)
     struct parse own = *r->p; /* the query has its own text, and the limits do not apply to it */
 
     sdb__ask_call_source(r, source);
+    /* A nested statement is exempt, because ALTER TABLE runs this check in one. */
+    if (r->within || r->p->is_untrusted) sdb__trust_pragma_table(r, source);
     if (r->p->status != SDB_OK) return;
     own.limits = NULL;
     aside.p = &own;
@@ -269,6 +272,7 @@ void sdb__resolve_source(struct resolver *r, struct source *source, struct selec
     int place;
 
     source->number = r->next_source++;
+    if (source->schema && source->name) sdb__trust_database(r, source);
     if (source->name && sdb__words_contain("pragma_*", source->name)) sdb__guard_trip();
     if (source->is_call && sdb__system_tables.is_check(source->name)) {
         resolve_check(r, source);

@@ -8,6 +8,7 @@
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/func/table/rowsource.h"
 #include "sql-lite-frontend/resolve/resolve.h"
+#include "sql-lite-frontend/resolve/schema_trust.h"
 #include "sql-lite-frontend/resolve/source_calls.h"
 #include "sql-lite-frontend/resolve/unknown_function.h"
 
@@ -53,7 +54,9 @@ void sdb__resolve_call_source(struct resolver *r, struct source *source)
             f = (*feature)->find_source(r, source);
     sdb__parse_count(r->p, SDB_LIMIT_FUNCTION_ARGS, source->args.count, source->at);
     if (r->p->status != SDB_OK) return;
-    if (!f) f = find_function(source->name);
+    if (!f) f = sdb__row_function_find(source->name);
+    if (!f && (f = sdb__system_tables.function(source->name)) != NULL)
+        sdb__trust_pragma_table(r, source);
     if (!f && sdb__name_compare(source->name, "range") == 0) f = &sdb__range_function;
     if (!f && sdb__name_compare(source->name, "unnest") == 0) f = &sdb__unnest_function;
     /* As in SQLite, the name of a database before a built-in function means nothing. */

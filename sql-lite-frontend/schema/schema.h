@@ -226,7 +226,7 @@ struct table {
      */
     const struct method_spec *spec;
     struct sdb_sql *sql;
-    bool computes_hidden, is_direct_only, is_readonly; /* as its method says */
+    bool computes_hidden, is_direct_only, is_readonly, needs_trust; /* as its method says */
 };
 
 extern const struct table_method sdb__row_tables, sdb__virtual_tables, sdb__engine_tables;

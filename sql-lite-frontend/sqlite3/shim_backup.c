@@ -438,6 +438,9 @@ static int borrow_functions(const sqlite3_backup *b)
 {
     int code = shim_lend_functions(b->from, b->writer);
 
+    if (!sdb_sql_feature(b->from->sql, SDB_FEATURE_TRUSTED_SCHEMA, -1) ||
+        !sdb_sql_feature(b->to->sql, SDB_FEATURE_TRUSTED_SCHEMA, -1))
+        (void)sdb_sql_feature(b->writer->sql, SDB_FEATURE_TRUSTED_SCHEMA, 0);
     if (code == SQLITE_OK) code = shim_lend_collations(b->from, b->writer);
     if (code == SQLITE_OK) code = shim_lend_functions(b->to, b->writer);
     if (code == SQLITE_OK) code = shim_lend_collations(b->to, b->writer);

@@ -38,7 +38,13 @@ int sqlite3_declare_vtab(sqlite3 *db, const char *text)
     return code;
 }
 
-/* Stored SQL is always trusted (PRAGMA trusted_schema), so innocuous only undoes direct-only. */
+/* Of SQLITE_VTAB_INNOCUOUS and SQLITE_VTAB_DIRECTONLY, the last one counts. */
+static void set_risk(sdb_vtab_info *info, int what)
+{
+    info->direct_only = what == SQLITE_VTAB_DIRECTONLY;
+    sdb_vtab_set_innocuous(info, what == SQLITE_VTAB_INNOCUOUS);
+}
+
 int sqlite3_vtab_config(sqlite3 *db, int what, ...)
 {
     int code = SQLITE_OK;
@@ -53,7 +59,7 @@ int sqlite3_vtab_config(sqlite3 *db, int what, ...)
     else if (what == SQLITE_VTAB_CONSTRAINT_SUPPORT)
         db->connecting->supports_constraints = va_arg(list, int) != 0;
     else if (what != SQLITE_VTAB_USES_ALL_SCHEMAS) /* every statement has a snapshot of all */
-        db->connecting->info->direct_only = what == SQLITE_VTAB_DIRECTONLY;
+        set_risk(db->connecting->info, what);
     va_end(list);
     shim_unlock(db);
     return code;

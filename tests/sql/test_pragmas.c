@@ -63,10 +63,10 @@ START_TEST(what_cannot_be_obeyed_is_not_echoed)
     GIVES("PRAGMA mmap_size = 1000000; PRAGMA busy_timeout = 50;"
           "PRAGMA locking_mode = EXCLUSIVE; PRAGMA analysis_limit = 9; PRAGMA hard_heap_limit = 9",
           "0;0;normal;0;0");
-    DO("PRAGMA temp_store = FILE; PRAGMA automatic_index = OFF; PRAGMA trusted_schema = OFF;"
+    DO("PRAGMA temp_store = FILE; PRAGMA automatic_index = OFF;"
        "PRAGMA read_uncommitted = ON; PRAGMA full_column_names = ON; PRAGMA no_such");
-    GIVES("PRAGMA temp_store; PRAGMA automatic_index; PRAGMA trusted_schema;"
-          "PRAGMA read_uncommitted; PRAGMA full_column_names", "2;1;1;1;0");
+    GIVES("PRAGMA temp_store; PRAGMA automatic_index;"
+          "PRAGMA read_uncommitted; PRAGMA full_column_names", "2;1;1;0");
     GIVES("SELECT timeout, temp_store FROM pragma_busy_timeout, pragma_temp_store", "0|2");
 }
 END_TEST

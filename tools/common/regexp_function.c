@@ -60,6 +60,7 @@ static sdb_status define_regexp(sdb_sql *sql, bool is_bounded)
 {
     struct regexp_state *state = calloc(1, sizeof *state);
     const sdb_function regexp = {.size = sizeof regexp, .name = "regexp", .args = REGEXP_ARGS,
+                                 .flags = SDB_FUNCTION_INNOCUOUS,
                                  .each = call_regexp, .context = state, .done = free_regexp_state};
 
     if (!state) return SDB_NOMEM;

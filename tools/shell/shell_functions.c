@@ -236,7 +236,8 @@ sdb_status shell_functions(sdb_sql *sql)
     const unsigned flags = SDB_FUNCTION_DIRECT_ONLY_IF_SERVED;
     const sdb_function functions[] = {
         {.name = "readfile", .args = 1, .each = read_file, .flags = flags},
-        {.name = "writefile", .args = 2, .each = write_file, .flags = flags},
+        {.name = "writefile", .args = 2, .each = write_file,
+         .flags = flags | SDB_FUNCTION_SIDE_EFFECTS},
         {.name = "csv", .args = SDB_ARGS_ANY, .rows = csv_rows, .head = csv_head,
          .finish = csv_finish, .flags = flags},
     };

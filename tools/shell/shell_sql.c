@@ -5,6 +5,7 @@
  * Idea: the transaction that `begin` starts is SQL's, and the key-value commands work in it too.
  * Not here: which commands are SQL, and where they end (reader.h).
  */
+#include <sdb/connection.h>
 #include <sdb/hook.h>
 #include <sdb/locking.h>
 #include <stdlib.h>
@@ -54,6 +55,8 @@ int shell_sql_open(struct shell *shell)
     if (!shell->sql) {
         status = sdb_sql_open(shell->db, &options, &shell->sql);
         if (status == SDB_OK) sdb_sql_use_locks(shell->sql);
+        if (status == SDB_OK && shell->tool->distrusts_schema)
+            (void)sdb_sql_feature(shell->sql, SDB_FEATURE_TRUSTED_SCHEMA, 0);
         if (status == SDB_OK) status = shell_functions(shell->sql);
     }
     if (status != SDB_OK) return tool_fail_status(shell->tool, status);
@@ -91,6 +94,9 @@ int shell_sql_ready(struct shell *shell)
 void shell_sql_close(struct shell *shell)
 {
     if (shell->sql && !shell->txn_reads) shell->txn = NULL; /* it was the connection's */
+    /* .open and .restore replace the connection, which must not end the protection. */
+    if (shell->sql && !sdb_sql_feature(shell->sql, SDB_FEATURE_TRUSTED_SCHEMA, -1))
+        shell->tool->distrusts_schema = true;
     shell_vtab_forget(shell);
     shell_extensions_close(shell);
     sdb_sql_close(shell->sql);

@@ -21,6 +21,7 @@ static const struct {
     {"echo", NULL, ".echo on", "print commands before running them"},
     {"guard", NULL, ".guard on", "guard csv and tabs cells that look like formulas"},
     {"dialect", "NAME", "PRAGMA dialect =", "store the SQL dialect: sqlite or standard"},
+    {"untrusted", NULL, NULL, "open every database with PRAGMA trusted_schema = OFF"},
     {"ascii", NULL, ".mode ascii", NULL},
     {"box", NULL, ".mode box", NULL},
     {"column", NULL, ".mode column", NULL},
@@ -61,7 +62,7 @@ static void add_line(struct bytebuf *out, size_t option, const struct word *valu
     bytebuf_add(out, "\n", 2); /* with the NUL */
 }
 
-int startup_take(const struct tool *tool, const struct command *command, struct word *words,
+int startup_take(struct tool *tool, const struct command *command, struct word *words,
                  size_t *count, struct bytebuf *out, bool *interactive)
 {
     size_t kept = 0, operands = 0, at = 0;
@@ -76,6 +77,8 @@ int startup_take(const struct tool *tool, const struct command *command, struct 
             words[kept++] = words[at];
             if (args_takes_next(command, &words[at]) && at + 1 < *count)
                 words[kept++] = words[++at];
+        } else if (strcmp(table[option].name, "untrusted") == 0) {
+            tool->distrusts_schema = true;
         } else if (!table[option].value && !table[option].line) {
             *interactive = strcmp(table[option].name, "interactive") == 0;
         } else if (!table[option].value) {

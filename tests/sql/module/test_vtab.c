@@ -239,6 +239,7 @@ START_TEST(triggers_and_views_use_tables_unless_direct_only)
     RETURNS(db, "SELECT max(k) FROM of_t", "8");
     FAILS("SELECT * FROM of_d", SQLITE_ERROR, "unsafe use of virtual table \"d\"");
     FAILS("DELETE FROM log", SQLITE_ERROR, "unsafe use of virtual table \"d\"");
+    RETURNS(db, "PRAGMA trusted_schema = OFF; SELECT max(k) FROM of_t", "8"); /* it is innocuous */
 }
 END_TEST
 

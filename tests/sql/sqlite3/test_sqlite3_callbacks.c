@@ -273,6 +273,41 @@ START_TEST(temporary_objects_can_call_a_direct_only_function)
 }
 END_TEST
 
+START_TEST(the_pragma_and_the_option_trusted_schema_are_one_setting)
+{
+    enum { DBCONFIG_TRUSTED_SCHEMA = 1017 };
+    int is_trusted = 1;
+
+    define(db, "f", 0);
+    ck_assert_str_eq(create_stored(db, _i, "main"), "");
+    RUN(db, "PRAGMA trusted_schema = OFF");
+    OK(sqlite3_db_config(db, DBCONFIG_TRUSTED_SCHEMA, -1, &is_trusted));
+    ck_assert_int_eq(is_trusted, 0);
+    calls = 0;
+    RETURNS(db, stored[_i].use, "unsafe use of f()");
+    ck_assert_int_eq(calls, 0);
+    OK(sqlite3_db_config(db, DBCONFIG_TRUSTED_SCHEMA, 1, NULL));
+    RETURNS(db, "PRAGMA trusted_schema", "1");
+    OK(sqlite3_exec(db, stored[_i].use, NULL, NULL, NULL));
+}
+END_TEST
+
+START_TEST(a_backup_does_not_run_untrusted_definitions)
+{
+    sqlite3_backup *backup;
+
+    define(db, "f", 0);
+    RUN(db, "CREATE TABLE t(a); CREATE INDEX i ON t(f(a)); INSERT INTO t VALUES(1);"
+            "PRAGMA trusted_schema = OFF");
+    calls = 0;
+    backup = sqlite3_backup_init(other, "main", db, "main");
+    (void)sqlite3_backup_step(backup, -1);
+    ck_assert_int_eq(sqlite3_backup_finish(backup), SQLITE_ERROR);
+    ck_assert_ptr_nonnull(strstr(sqlite3_errmsg(other), "unsafe use of f()"));
+    ck_assert_int_eq(calls, 0);
+}
+END_TEST
+
 START_TEST(direct_calls_and_schema_changes_are_allowed)
 {
     define(db, "f", 0);
@@ -326,6 +361,8 @@ int main(void)
     tcase_add_loop_test(cases, the_authorizer_decides_on_begin_and_commit_when_they_run, 0, 2);
     tcase_add_loop_test(cases, stored_sql_cannot_call_a_direct_only_function, 0, kinds);
     tcase_add_loop_test(cases, temporary_objects_can_call_a_direct_only_function, 0, kinds);
+    tcase_add_loop_test(cases, the_pragma_and_the_option_trusted_schema_are_one_setting, 0, kinds);
+    tcase_add_test(cases, a_backup_does_not_run_untrusted_definitions);
     tcase_add_test(cases, direct_calls_and_schema_changes_are_allowed);
     tcase_add_loop_test(cases, bindings_of_a_running_statement_are_cleared_when_it_ends, 0, 2);
     suite_add_tcase(suite, cases);

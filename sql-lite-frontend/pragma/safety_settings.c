@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * safety_settings.c: pragmas that a program sets to protect itself.
+ *
+ * One that sdb cannot obey reports a warning, unless it asks for no more than sdb does anyway.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "sql-lite-frontend/pragma/handlers.h"
+
+struct value sdb__tell_trust(const struct asking *a)
+{
+    return value_int(session_has(a->sql, SDB_FEATURE_TRUSTED_SCHEMA));
+}
+
+sdb_status sdb__set_trust(struct sdb_sql *sql, const struct statement *pragma)
+{
+    (void)sdb_sql_feature(sql, SDB_FEATURE_TRUSTED_SCHEMA, is_on(pragma->expr));
+    return SDB_OK;
+}
+
+sdb_status sdb__set_heap_limit(struct sdb_sql *sql, const struct statement *pragma)
+{
+    if (number_of(pragma->expr, 0) > 0)
+        sdb_sql_warn(sql, "PRAGMA hard_heap_limit has no effect: use PRAGMA soft_heap_limit to "
+                          "limit the memory of each statement");
+    return SDB_OK;
+}
+
+void sdb__pragma_warn_of_maximum(struct sdb_sql *sql, const struct statement *pragma,
+                                 int64_t actual)
+{
+    const int64_t wanted = number_of(pragma->expr, -1);
+    char message[160];
+
+    if (wanted < 0 || (actual >= 0 && actual <= wanted)) return;
+    (void)snprintf(message, sizeof message, "PRAGMA %.32s has no effect: the options that the "
+                   "database was opened with set it to %" PRId64, pragma->name, actual);
+    sdb_sql_warn(sql, message);
+}
