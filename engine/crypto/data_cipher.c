@@ -271,24 +271,47 @@ static sdb_status encrypt_message(struct cipher *base, const struct cipher_label
     return end_message(context, is_done ? SDB_OK : SDB_NOMEM);
 }
 
-static sdb_status decrypt_message(struct cipher *base, const struct cipher_label *label,
-                                  const void *from, void *to, size_t size, const uint8_t *seal)
+/* After SDB_CORRUPT, `to` has the decrypted bytes, which are not authentic. */
+static inline sdb_status decrypt_in_context(const struct data_cipher *cipher,
+                                            struct context *context,
+                                            const struct cipher_label *label, const void *from,
+                                            void *to, size_t size, const uint8_t *seal)
 {
-    struct data_cipher *cipher = (struct data_cipher *)base;
-    struct context *context = take_context(cipher, DECRYPTING);
     const OSSL_PARAM tag[] = {
         OSSL_PARAM_octet_string(OSSL_CIPHER_PARAM_AEAD_TAG, (void *)(seal + NONCE_BYTES),
                                 TAG_BYTES),
         OSSL_PARAM_END};
     struct message message;
     const struct subkey *subkey = start_message(cipher, context, DECRYPTING, label, seal, &message);
-    sdb_status status = SDB_NOMEM;
 
-    if (subkey && subkey->aead->decrypt_init(subkey->state, NULL, 0, message.iv, IV_BYTES, tag))
-        status = transform_message(subkey, &message, from, to, size);
+    if (!subkey || !subkey->aead->decrypt_init(subkey->state, NULL, 0, message.iv, IV_BYTES, tag))
+        return SDB_NOMEM;
+    return transform_message(subkey, &message, from, to, size);
+}
+
+static sdb_status decrypt_message(struct cipher *base, const struct cipher_label *label,
+                                  const void *from, void *to, size_t size, const uint8_t *seal)
+{
+    struct data_cipher *cipher = (struct data_cipher *)base;
+    struct context *context = take_context(cipher, DECRYPTING);
+    sdb_status status = decrypt_in_context(cipher, context, label, from, to, size, seal);
+
     if (status == SDB_CORRUPT && MUTANT(cipher_tag_ignored)) status = SDB_OK;
     if (status == SDB_CORRUPT) sdb__crypto.sodium_memzero(to, size);
     return end_message(context, status);
+}
+
+/* The label affects only the tag, so any will do. */
+static sdb_status decrypt_unverified(struct cipher *base, const void *from, void *to, size_t size,
+                                     const uint8_t *seal)
+{
+    struct data_cipher *cipher = (struct data_cipher *)base;
+    struct context *context = take_context(cipher, DECRYPTING);
+    const sdb_status status = decrypt_in_context(
+        cipher, context, &(struct cipher_label){CIPHER_PAGE, {0}}, from, to, size, seal);
+
+    if (status == SDB_CORRUPT) sdb__crypto.ERR_clear_error();
+    return end_message(context, status == SDB_CORRUPT ? SDB_OK : status);
 }
 
 /* ---- opening and closing ------------------------------------------------------------------ */
@@ -347,7 +370,8 @@ sdb_status sdb__data_cipher_new(struct user_key *user_key, const uint8_t *data_k
                                    .encrypt = encrypt_message, .decrypt = decrypt_message,
                                    .sign = sign_data, .verify = verify_data,
                                    .write_run = sdb__sealed_run_write,
-                                   .read_run = sdb__sealed_run_read};
+                                   .read_run = sdb__sealed_run_read,
+                                   .decrypt_unverified = decrypt_unverified};
     memcpy(cipher->base.header, header, KEY_HEADER_BYTES);
     memcpy(cipher->data_key, data_key, DATA_KEY_BYTES);
     if (!MUTANT(nonce_salt_constant)) sdb__crypto.randombytes_buf(cipher->salt, SALT_BYTES);

@@ -92,6 +92,13 @@ struct cipher {
     /* Reads any range. If `to` is NULL, the range is only authenticated. */
     sdb_status (*read_run)(struct cipher *cipher, const struct sealed_run *run, uint64_t at,
                            void *to, size_t size);
+    /*
+     * Decrypts WITHOUT authentication, for salvage only. Damage garbles just the 16-byte blocks
+     * that it touches. `size` is that of the message, or a smaller multiple of 16. Only the nonce
+     * of the seal is used. Errors: SDB_NOMEM.
+     */
+    sdb_status (*decrypt_unverified)(struct cipher *cipher, const void *from, void *to, size_t size,
+                                     const uint8_t *seal);
 };
 
 /* NULL unless the file is an encrypted database that has been unlocked. */
