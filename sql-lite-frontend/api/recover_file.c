@@ -159,6 +159,36 @@ static sdb_status repair_tables(struct salvage *s, sdb_db *db)
     return status;
 }
 
+static sdb_status create_empty_file(struct io *io, const char *path)
+{
+    struct io_file *file;
+
+    TRY(sdb__io_open(io, path, IO_OPEN_WRITE | IO_OPEN_CREATE | IO_OPEN_NEW, &file));
+    sdb__io_close(file);
+    return SDB_OK;
+}
+
+/* Names that the catalog has lost are inferred from a first copy, which a second then replaces. */
+static sdb_status copy_keyspaces(struct salvage *s, struct io *io, const char *part)
+{
+    const size_t findings = s->finding_count;
+    bool has_named = false;
+    sdb_status status;
+    sdb_db *db;
+
+    TRY(sdb__salvage_copy(s, io, part));
+    if (!s->has_bad_catalog) return SDB_OK;
+    TRY(sdb__db_open(io, part, &s->options, &db));
+    status = sdb__recover_names(s, db, &has_named);
+    if (status != SDB_OK) ASIDE(sdb_close(db));
+    TRY(status == SDB_OK ? sdb_close(db) : status);
+    if (!has_named) return SDB_OK;
+    s->finding_count = findings;
+    TRY(sdb__io_remove(io, part));
+    TRY(create_empty_file(io, part));
+    return sdb__salvage_copy(s, io, part);
+}
+
 static sdb_status fill_part_file(struct salvage *s, struct io *io, const char *part)
 {
     char message[512];
@@ -167,7 +197,7 @@ static sdb_status fill_part_file(struct salvage *s, struct io *io, const char *p
     sdb_db *db;
 
     TRY(sdb__salvage_catalog(s));
-    TRY(sdb__salvage_copy(s, io, part));
+    TRY(copy_keyspaces(s, io, part));
     needs_repair = has_loss(s, NULL);
     TRY(sdb__db_open(io, part, &s->options, &db));
     status = needs_repair ? SDB_OK : sdb__recover_has_bad_chunks(s, db, &needs_repair);
@@ -180,15 +210,6 @@ static sdb_status fill_part_file(struct salvage *s, struct io *io, const char *p
     if (status == SDB_OK) return sdb_close(db);
     ASIDE(sdb_close(db));
     return status;
-}
-
-static sdb_status create_empty_file(struct io *io, const char *path)
-{
-    struct io_file *file;
-
-    TRY(sdb__io_open(io, path, IO_OPEN_WRITE | IO_OPEN_CREATE | IO_OPEN_NEW, &file));
-    sdb__io_close(file);
-    return SDB_OK;
 }
 
 /* The rename replaces only a file that this call has created. */

@@ -124,6 +124,15 @@ static sdb_status validate_entry(struct schema_repair *r, struct saved_entry *sa
     return e->keyspace ? sdb__index_define(&p, statement->definition, table, &index) : SDB_OK;
 }
 
+sdb_status sdb__recover_read_table(struct salvage *s, sdb_slice record, struct saved_entry *out)
+{
+    struct schema_repair r = {.s = s};
+
+    TRY(decode_entry(&r, record, &out->entry));
+    if (strcmp(out->entry.kind, "table") != 0) return SDB_CORRUPT;
+    return validate_entry(&r, out);
+}
+
 /* Lists an entry, and creates its keyspace if that is missing. */
 static sdb_status save_entry(struct schema_repair *r, struct saved_entry saved)
 {

@@ -20,6 +20,14 @@ SDB_MUST_USE sdb_status sdb__recover_schema(struct salvage *s, sdb_db *db,
                                             struct saved_entry **out_entries);
 /* The entry that owns a keyspace, or NULL. */
 const struct entry *sdb__recover_owner(const struct saved_entry *entries, const char *keyspace);
+/* Decodes the schema entry of a table that has a keyspace. Anything else is an error. */
+SDB_MUST_USE sdb_status sdb__recover_read_table(struct salvage *s, sdb_slice record,
+                                                struct saved_entry *out);
+/*
+ * recover_names.c. Calls sdb__salvage_name for the nameless keyspaces of `db`, a first copy, that
+ * hold the schema, rows or chunks.
+ */
+SDB_MUST_USE sdb_status sdb__recover_names(struct salvage *s, sdb_db *db, bool *out_has_named);
 
 typedef sdb_status (*repair_fn)(void *context, sdb_slice key, sdb_slice value);
 /* Calls `fn` for each entry of a snapshot, up to the first error. */

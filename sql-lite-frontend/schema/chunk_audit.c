@@ -32,9 +32,8 @@ static sdb_status poll_audit(struct audit_scan *scan)
     return ++scan->entries % AUDIT_POLL_ENTRIES ? SDB_OK : scan->audit->poll(scan->audit->context);
 }
 
-/* A record that cannot be decoded has no columns here. Reporting it is left to other checks. */
-static sdb_status decode_any_record(struct arena *arena, sdb_slice record, struct value **out,
-                                    unsigned *out_count)
+sdb_status sdb__audit_decode_row(struct arena *arena, sdb_slice record, struct value **out,
+                                 unsigned *out_count)
 {
     const uint8_t *bytes = record.data;
     uint64_t count;
@@ -157,7 +156,7 @@ static sdb_status audit_row(struct audit_scan *scan, sdb_slice key, sdb_slice re
 
     TRY(keep_key(scan, &key));
     if (!record.size) TRY(sdb_get(scan->audit->txn, scan->audit->rows, key, &record));
-    TRY(decode_any_record(&scan->arena, record, &values, &count));
+    TRY(sdb__audit_decode_row(&scan->arena, record, &values, &count));
     for (unsigned i = 0; i < count; i++)
         if (value_is_reference(&values[i])) TRY(audit_value(scan, key, i, &values[i]));
     return SDB_OK;
@@ -185,7 +184,7 @@ static sdb_status audit_chunk(struct audit_scan *scan, sdb_slice key, sdb_slice 
     if (!sdb__chunk_key_parse(key, &chunk))
         return audit->report(audit->context, scan->chunks, key, "a chunk has an invalid key");
     status = sdb_get(audit->txn, audit->rows, chunk.row, &record);
-    if (status == SDB_OK) status = decode_any_record(&scan->arena, record, &values, &count);
+    if (status == SDB_OK) status = sdb__audit_decode_row(&scan->arena, record, &values, &count);
     if (status != SDB_NOTFOUND) TRY(status);
     for (unsigned i = 0; i < count; i++)
         if (value_is_reference(&values[i]) && values[i].spare == chunk.slot &&

@@ -34,4 +34,8 @@ SDB_MUST_USE sdb_status sdb__table_check_chunks(sdb_txn *txn, const struct table
                                                 const struct watch *watch, sdb_problem_fn problem,
                                                 void *context);
 
+/* Decodes a record, references included. One that is malformed has no columns. */
+SDB_MUST_USE sdb_status sdb__audit_decode_row(struct arena *arena, sdb_slice record,
+                                              struct value **out, unsigned *out_count);
+
 #endif

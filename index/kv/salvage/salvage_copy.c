@@ -18,7 +18,7 @@
 
 enum { COPY_BATCH_BYTES = 256 * 1024 };
 
-static sdb_status apply_batch(struct salvage_copy *c)
+sdb_status sdb__salvage_apply(struct salvage_copy *c)
 {
     for (const struct write_chunk *chunk = c->writes.first; chunk; chunk = chunk->next)
         TRY(sdb__apply(c->db, chunk->data, chunk->used, c->db->last_commit, false, NULL));
@@ -33,6 +33,7 @@ static sdb_status copy_cell(void *context, struct bytes key, struct bytes value,
     struct kv_op op = {.code = OP_DEL, .keyspace = c->keyspace->tree.id, .key = key};
 
     if (compare_keys(key, c->lower) < 0) return SDB_OK;
+    c->cells++;
     if (expiry != EXPIRY_DELETED) {
         op.code = OP_PUT;
         op.value = value;
@@ -40,19 +41,30 @@ static sdb_status copy_cell(void *context, struct bytes key, struct bytes value,
         c->s->result.entries++;
     }
     TRY(sdb__writes_add_timed(&c->writes, &op, false));
-    return c->writes.bytes < COPY_BATCH_BYTES ? SDB_OK : apply_batch(c);
+    return c->writes.bytes < COPY_BATCH_BYTES ? SDB_OK : sdb__salvage_apply(c);
+}
+
+/* SQL verifies both again: a definition must parse, and chunks must match their row's digest. */
+static enum salvage_content content_of(const char *keyspace)
+{
+    const char *mark = strrchr(keyspace, '+');
+
+    if (strcmp(keyspace, "sql/schema") == 0) return SALVAGE_SCHEMA;
+    return strncmp(keyspace, "sql/", 4) == 0 && mark && strcmp(mark, "+chunks") == 0
+               ? SALVAGE_CHUNKS : SALVAGE_OPAQUE;
 }
 
 sdb_status sdb__salvage_copy_tree(struct salvage_copy *c, struct salvage_tree tree,
                                   struct bytes lower)
 {
     tree.keyspace = c->keyspace->name;
-    tree.is_metadata = strcmp(tree.keyspace, "sql/schema") == 0;
+    tree.content = content_of(tree.keyspace);
     tree.visit = copy_cell;
+    tree.lose = sdb__salvage_withdraw_older;
     tree.context = c;
     c->lower = lower;
     TRY(sdb__salvage_walk(c->s, &tree));
-    return apply_batch(c);
+    return sdb__salvage_apply(c);
 }
 
 static sdb_keyspace *keyspace_named(const struct salvage_copy *c, const char *name)
@@ -70,8 +82,9 @@ static sdb_status create_keyspace(struct salvage_copy *c, uint32_t id, const cha
     return SDB_OK;
 }
 
-/* Creates keyspace `id` for data of tree `tree`, whose catalog entry is lost. */
-static sdb_status create_nameless(struct salvage_copy *c, uint32_t id, uint32_t tree)
+/* Creates keyspace `id` in lost+found/ for data of tree `tree`, and reports it. */
+static sdb_status create_numbered(struct salvage_copy *c, uint32_t id, uint32_t tree,
+                                  const char *message)
 {
     char name[64];
     unsigned serial = 0;
@@ -82,8 +95,15 @@ static sdb_status create_nameless(struct salvage_copy *c, uint32_t id, uint32_t 
         serial++;
     } while (keyspace_named(c, name));
     TRY(create_keyspace(c, id, name, 0));
-    return sdb__salvage_report(c->s, (sdb_finding){SDB_FINDING_UNCERTAIN,
-        "it holds entries whose keyspace is unknown", .keyspace = name});
+    return sdb__salvage_report(c->s, (sdb_finding){SDB_FINDING_UNCERTAIN, message,
+                                                   .keyspace = name});
+}
+
+static sdb_status create_nameless(struct salvage_copy *c, uint32_t id, uint32_t tree)
+{
+    return create_numbered(c, id, tree, c->s->has_bad_catalog
+        ? "it holds entries whose keyspace is unknown"
+        : "it holds the tails of long keys whose beginning is lost, with their values");
 }
 
 static sdb_status create_keyspaces(struct salvage_copy *c)
@@ -108,43 +128,68 @@ static sdb_status copy_dictionary(struct salvage_copy *c, struct bytes data)
     return SDB_OK;
 }
 
+/* `oldest` is the first tree of the keyspace. */
+static sdb_status copy_listed_tree(struct salvage_copy *c, const struct salvage_entry *entry,
+                                   const struct salvage_entry *oldest)
+{
+    struct salvage_tree tree = {entry->root, entry->filter_root, .id = entry->keyspace};
+    const uint64_t cells = c->cells;
+
+    if (!c->keyspace) TRY(create_nameless(c, entry->keyspace, entry->keyspace));
+    if (entry == oldest) c->filled_trees = 0;
+    if (c->s->has_bad_catalog && tree.root < c->s->superblock.page_limit &&
+        c->s->ids[tree.root].is_visited)
+        return SDB_OK; /* an outdated entry names the same tree */
+    if (entry->type == 'b') tree.id |= LSM_LARGE;
+    tree.hides_older = oldest->order < entry->order || (entry->weight && entry != oldest);
+    TRY(sdb__salvage_copy_tree(c, tree, entry->data));
+    if (c->cells == cells || entry->type == 'b' || ++c->filled_trees != 2 || !c->s->has_bad_catalog)
+        return SDB_OK;
+    return sdb__salvage_report(c->s, (sdb_finding){SDB_FINDING_UNCERTAIN,
+        "the order of its LSM tables is not certain: keys may be outdated or undeleted",
+        .keyspace = c->keyspace->name});
+}
+
 static sdb_status copy_entries(struct salvage_copy *c)
 {
     const struct salvage_entry *oldest = NULL; /* the first tree of the current keyspace */
 
     for (size_t i = 0; i < c->s->entry_count; i++) {
         const struct salvage_entry *entry = &c->s->entries[i];
-        struct salvage_tree tree = {.root = entry->root, .id = entry->keyspace};
 
         c->keyspace = sdb__keyspace_by_id(c->db, entry->keyspace);
         if (entry->type == 'z') {
             if (c->keyspace) TRY(copy_dictionary(c, entry->data));
         } else if (entry->type == 't') {
             if (c->keyspace) TRY(sdb__keyspace_apply_ttl(c->keyspace, entry->ttl_ms));
+        } else if (entry->reason) {
+            TRY(sdb__salvage_report(c->s, (sdb_finding){SDB_FINDING_UNCERTAIN, entry->reason,
+                                                        .keyspace = entry->name}));
         } else if (entry->type != 'c') { /* the log decides whether a bulk load was committed */
-            if (!c->keyspace) TRY(create_nameless(c, entry->keyspace, entry->keyspace));
             if (!oldest || oldest->keyspace != entry->keyspace) oldest = entry;
-            if (entry->type == 'b') tree.id |= LSM_LARGE;
-            tree.hides_older = oldest->order < entry->order;
-            TRY(sdb__salvage_copy_tree(c, tree, entry->data));
+            TRY(copy_listed_tree(c, entry, oldest));
         }
     }
     return SDB_OK;
 }
 
 /*
- * Saves the trees that a damaged catalog no longer names. Before the replay, they get their own
- * ids, which the log may use. Those whose id is taken get new ones after it.
+ * Saves the subtrees that nothing names any more: those below a lost root that a damaged catalog
+ * does not name either, and the tails of long keys whose beginning is lost. Before the replay, they
+ * get their own ids, which the log may use. Those whose id is taken get new ones after it.
  */
 static sdb_status copy_orphans(struct salvage_copy *c, bool is_replayed)
 {
     uint32_t current = CATALOG_TREE;
 
-    for (size_t i = 0; c->s->has_bad_catalog && i < c->s->orphans.count; i++) {
+    for (size_t i = 0; i < c->s->orphans.count; i++) {
         const struct salvage_page *orphan = &c->s->orphans.items[i];
         const uint32_t id = orphan->tree & ~LSM_LARGE;
 
         if (id == CATALOG_TREE || !orphan->cells || c->s->ids[orphan->id].is_visited) continue;
+        if (!c->s->has_bad_catalog &&
+            (!orphan->is_last || orphan->lower.size || !sdb__keyspace_by_id(c->db, id)))
+            continue;
         if (id != current) {
             if (!is_replayed && sdb__keyspace_by_id(c->db, id)) continue;
             TRY(create_nameless(c, is_replayed ? c->db->next_keyspace : id, id));
@@ -156,6 +201,24 @@ static sdb_status copy_orphans(struct salvage_copy *c, bool is_replayed)
     return SDB_OK;
 }
 
+/* Writes the values that sdb__salvage_withdraw_older has collected to lost+found/. */
+static sdb_status save_withdrawn(struct salvage_copy *c)
+{
+    uint32_t current = CATALOG_TREE;
+
+    for (const struct salvage_withdrawn *w = c->withdrawn; w; w = w->next) {
+        if (w->keyspace != current) {
+            TRY(create_numbered(c, c->db->next_keyspace, w->keyspace,
+                                "it holds older values of LSM keys whose last change may be lost"));
+            current = w->keyspace;
+        }
+        TRY(sdb__writes_add_timed(&c->writes, &(struct kv_op){.code = OP_PUT,
+            .keyspace = c->keyspace->tree.id, .key = w->key, .value = w->value}, false));
+        TRY(sdb__salvage_apply(c));
+    }
+    return SDB_OK;
+}
+
 /* A copy that may lack data must not claim a position in a replicated log. */
 static sdb_status forget_replication(struct salvage_copy *c)
 {
@@ -163,7 +226,7 @@ static sdb_status forget_replication(struct salvage_copy *c)
 
     if (!keyspace) return SDB_OK;
     TRY(sdb__writes_add_range(&c->writes, keyspace->tree.id, (struct bytes){0}, NULL));
-    TRY(apply_batch(c));
+    TRY(sdb__salvage_apply(c));
     return sdb__salvage_report(c->s, (sdb_finding){SDB_FINDING_OMITTED, .message =
         "the replication position: the new database is not a cluster member or a replica"});
 }
@@ -190,6 +253,7 @@ static sdb_status fill_database(struct salvage_copy *c)
     TRY(copy_orphans(c, false));
     TRY(sdb__salvage_replay(c));
     TRY(copy_orphans(c, true));
+    TRY(save_withdrawn(c));
     TRY(forget_replication(c));
     inherit_archive(c);
     if (!super->kept_count) return SDB_OK;
@@ -216,14 +280,18 @@ static sdb_status copy_once(struct salvage_copy *c, struct io *io, const char *p
 
 sdb_status sdb__salvage_copy(struct salvage *s, struct io *io, const char *path)
 {
-    struct salvage_copy c = {.s = s, .log_until = UINT64_MAX};
     const size_t findings = s->finding_count;
+    uint64_t log_until = UINT64_MAX;
     sdb_status status;
 
-    while ((status = copy_once(&c, io, path)) == SDB_END) {
+    do {
+        struct salvage_copy c = {.s = s, .log_until = log_until};
+
         s->finding_count = findings;
         s->result = (sdb_recover_result){0};
         for (uint64_t id = 0; id < s->superblock.page_limit; id++) s->ids[id].is_visited = false;
-    }
+        status = copy_once(&c, io, path);
+        log_until = c.log_until;
+    } while (status == SDB_END);
     return status;
 }

@@ -99,6 +99,7 @@ static sdb_status copy_load(struct salvage_copy *c, const struct kv_op *op)
 
         if (sdb__lsm_read(op->keyspace, 1, load_record_next(&record), &table)) return SDB_CORRUPT;
         tree.root = table.tree.root;
+        tree.filter_root = table.filter_root;
         if (has_loaded_table(c->s, record.id, tree.root))
             TRY(sdb__salvage_copy_tree(c, tree, lsm_lower(&table)));
         else

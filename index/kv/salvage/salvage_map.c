@@ -6,8 +6,8 @@
  * the entries of the directory or of a chunk are still used, because each has the checksum of what
  * it points to. Without a superblock, the file is searched for a directory.
  *
- * Of an encrypted file, only what is authentic is used. It needs one intact superblock, and a bit
- * is corrected only in a page, because nothing else has a checksum.
+ * An encrypted file needs one intact superblock, and a bit is corrected only in a page, because
+ * nothing else has a checksum.
  */
 #include <stdio.h>
 
@@ -15,11 +15,10 @@
 #include "engine/pager/stored.h"
 #include "engine/remote/rados/rados_io.h"
 #include "index/btree/node_dense.h"
-#include "index/kv/salvage/salvage.h"
+#include "index/kv/salvage/salvage_rebuild.h"
 
-/* A trial of n bytes hashes 8 n^2 bytes. The second limit is for all trials that fail. */
+/* A trial of n bytes hashes 8 n^2 bytes. */
 enum { TRIAL_SIZE_MAX = 65536, DIRECTORIES_MAX = 64, SLOT_BODY = SUPERBLOCK_SIZE - 8 };
-#define TRIAL_BYTES_MAX (UINT64_C(64) << 30)
 
 void *sdb__salvage_keep(struct salvage *s, const void *data, size_t size)
 {
@@ -112,6 +111,7 @@ sdb_status sdb__salvage_read(struct salvage *s, struct salvage_id *id, uint8_t *
     if (!s->seals) return read_corrected(s, id, to, size);
     if (place_is_page(id->entry.place)) {
         TRY(read_corrected(s, id, to, size));
+        if (id->has_no_tag) return sdb__salvage_decrypt(s, to, size, &s->seals[id - s->ids]);
         return sdb__stored_open_page(s->file, 0, &s->seals[id - s->ids], to, size);
     }
     status = place_kind(id->entry.place) == PLACE_EXTENT
@@ -122,21 +122,30 @@ sdb_status sdb__salvage_read(struct salvage *s, struct salvage_id *id, uint8_t *
 
 /* ---- superblocks -------------------------------------------------------------------------- */
 
-static struct map_entry stored_entry(const uint8_t *entries, uint64_t index)
+/*
+ * The slots differ mostly in their first and last sector. So a sector in between is replaced by
+ * that of the other slot, if the checksum then matches.
+ */
+static sdb_status splice_slot(struct salvage *s, uint64_t slot, uint8_t *bytes)
 {
-    const uint8_t *at = entries + index * MAP_ENTRY_SIZE;
-
-    return (struct map_entry){get_u64(at), get_u64(at + 8)};
+    for (size_t at = SPACE_BLOCK; at < SUPERBLOCK_SIZE - SPACE_BLOCK; at += SPACE_BLOCK) {
+        TRY(sdb__salvage_read_raw(s, slot * SUPERBLOCK_SIZE, bytes, SUPERBLOCK_SIZE));
+        TRY(sdb__salvage_read_raw(s, (slot ^ 1) * SUPERBLOCK_SIZE + at, bytes + at, SPACE_BLOCK));
+        if (sdb__digest(bytes, SLOT_BODY, 0) == get_u64(bytes + SLOT_BODY))
+            return sdb__salvage_report(s, (sdb_finding){SDB_FINDING_REPAIRED, .message =
+                "restored a sector of a superblock from the other one"});
+    }
+    return SDB_CORRUPT;
 }
 
 /* SDB_INVALID: it is intact, and of a newer format. */
-static sdb_status read_slot(struct salvage *s, uint64_t slot, struct superblock *out)
+static sdb_status read_slot(struct salvage *s, uint64_t slot, uint8_t *bytes,
+                            struct superblock *out)
 {
     struct salvage_id id = {.entry.place = slot * SUPERBLOCK_SIZE / SPACE_BLOCK};
-    uint8_t bytes[SUPERBLOCK_SIZE];
     uint64_t digest;
 
-    TRY(sdb__salvage_read_raw(s, slot * SUPERBLOCK_SIZE, bytes, sizeof bytes));
+    TRY(sdb__salvage_read_raw(s, slot * SUPERBLOCK_SIZE, bytes, SUPERBLOCK_SIZE));
     id.entry.checksum = get_u64(bytes + SLOT_BODY);
     digest = sdb__digest(bytes, SLOT_BODY, 0);
     if (__builtin_popcountll(digest ^ id.entry.checksum) == 1) {
@@ -144,7 +153,9 @@ static sdb_status read_slot(struct salvage *s, uint64_t slot, struct superblock 
         TRY(sdb__salvage_report(s, (sdb_finding){SDB_FINDING_REPAIRED, .message =
             "corrected a flipped bit in the checksum of a superblock"}));
     } else {
-        TRY(sdb__salvage_read(s, &id, bytes, SLOT_BODY));
+        const sdb_status status = read_corrected(s, &id, bytes, SLOT_BODY);
+
+        TRY(status == SDB_CORRUPT ? splice_slot(s, slot, bytes) : status);
     }
     return sdb__superblock_decode_signed(s->file, bytes, out);
 }
@@ -218,7 +229,7 @@ static sdb_status choose_superblock(struct salvage *s, uint8_t *scratch)
 {
     for (unsigned slot = 0; slot < SUPERBLOCK_SLOTS; slot++) {
         struct superblock found;
-        const sdb_status status = read_slot(s, slot, &found);
+        const sdb_status status = read_slot(s, slot, scratch, &found);
 
         if (status == SDB_CORRUPT) {
             s->has_bad_slot = true;
@@ -237,33 +248,9 @@ static sdb_status choose_superblock(struct salvage *s, uint8_t *scratch)
 
 /* ---- the page map ------------------------------------------------------------------------- */
 
-static sdb_status read_chunks(struct salvage *s, uint8_t *directory, uint8_t *chunk)
-{
-    const struct superblock *super = &s->superblock;
-    const uint64_t per_chunk = super->page_size / MAP_ENTRY_SIZE;
-    const size_t chunk_bytes = map_chunk_bytes((uint32_t)per_chunk, s->seals);
-    struct salvage_id part = {.entry = {super->directory_place, super->directory_checksum}};
-    sdb_status status = sdb__salvage_read(s, &part, directory, super->chunks * MAP_ENTRY_SIZE);
-
-    for (uint64_t id = 0; id < super->page_limit; id++) {
-        if (id % per_chunk == 0 && (status == SDB_OK || status == SDB_CORRUPT)) {
-            part = (struct salvage_id){.entry = stored_entry(directory, id / per_chunk)};
-            status = sdb__salvage_read(s, &part, chunk, chunk_bytes);
-        }
-        if (status != SDB_CORRUPT) TRY(status);
-        s->ids[id].entry = stored_entry(chunk, id % per_chunk);
-        if (s->seals)
-            s->seals[id] = ((const struct page_seal *)(chunk + super->page_size))[id % per_chunk];
-        s->ids[id].is_unmapped = status != SDB_OK;
-        if (place_is_page(s->ids[id].entry.place)) s->total += 2;
-    }
-    return SDB_OK;
-}
-
 static sdb_status read_map(struct salvage *s, uint8_t *scratch)
 {
     const struct superblock *super = &s->superblock;
-    uint8_t *directory;
 
     TRY(choose_superblock(s, scratch));
     if ((super->features & FEATURE_ENCRYPTED) && !s->options.encryption_key)
@@ -271,11 +258,10 @@ static sdb_status read_map(struct salvage *s, uint8_t *scratch)
     if (super->chunks > s->file_bytes / super->page_size)
         return FAIL(SDB_CORRUPT, "%s is too short to recover anything from", s->path);
     s->ids = sdb__mem_zalloc(s->options.allocator, super->page_limit, sizeof *s->ids);
-    directory = sdb__arena_alloc(&s->arena, super->chunks * MAP_ENTRY_SIZE);
     if (s->options.encryption_key)
         s->seals = sdb__mem_zalloc(s->options.allocator, super->page_limit, sizeof *s->seals);
-    if (!s->ids || !directory || (s->options.encryption_key && !s->seals)) return SDB_NOMEM;
-    return read_chunks(s, directory, scratch);
+    if (!s->ids || (s->options.encryption_key && !s->seals)) return SDB_NOMEM;
+    return sdb__salvage_load_map(s, scratch);
 }
 
 sdb_status sdb__salvage_open(struct salvage *s)
@@ -311,7 +297,9 @@ sdb_status sdb__salvage_open(struct salvage *s)
 void sdb__salvage_done(struct salvage *s)
 {
     sdb__pack_room_free(s->room);
+    sdb__salvage_forget_dictionaries(s);
     sdb__dictionaries_done(&s->dictionaries);
+    sdb__salvage_free_map(s);
     sdb__io_queue_free(s->queue);
     sdb__io_close(s->file);
     if (s->io) sdb__io_free(s->io);

@@ -29,37 +29,98 @@ struct tree_walk {
 
 static sdb_status walk_page(struct tree_walk *w, uint64_t id, struct key_span span, bool is_leaf);
 
+/* Puts the bounds of a span into w->key and w->upper. An empty bound means none. */
+static void spell_span(struct tree_walk *w, struct key_span span, sdb_slice *out_lower,
+                       sdb_slice *out_upper)
+{
+    *out_lower = (sdb_slice){w->key, span.prefix + span.lower.size};
+    *out_upper = (sdb_slice){w->upper, span.prefix};
+    memcpy(w->upper, w->key, span.prefix);
+    if (span.lower.size) memcpy(w->key + span.prefix, span.lower.data, span.lower.size);
+    if (span.is_last) { /* the first key without the prefix */
+        while (out_upper->size && ++w->upper[out_upper->size - 1] == 0) out_upper->size--;
+    } else if (span.upper.size) {
+        memcpy(w->upper + span.prefix, span.upper.data, span.upper.size);
+        out_upper->size += span.upper.size;
+    }
+}
+
 static sdb_status report_span(struct tree_walk *w, sdb_finding_type type, struct key_span span,
                               const char *message)
 {
-    const sdb_slice lower = {w->key, span.prefix + span.lower.size};
-    sdb_slice upper = {w->upper, span.prefix};
+    sdb_slice lower, upper;
 
-    if (type == SDB_FINDING_UNCERTAIN && w->is_uncertain) return SDB_OK;
+    if (w->s->is_rehearsal || (type == SDB_FINDING_UNCERTAIN && w->is_uncertain)) return SDB_OK;
     w->is_uncertain |= type == SDB_FINDING_UNCERTAIN;
     if (!w->tree->keyspace && type != SDB_FINDING_REPAIRED) {
         w->s->has_bad_catalog = true;
         return sdb__salvage_report(w->s, (sdb_finding){type, .message =
             "the keyspace catalog is damaged: keyspaces may lack their name, settings or data"});
     }
-    memcpy(w->upper, w->key, span.prefix);
-    if (span.lower.size) memcpy(w->key + span.prefix, span.lower.data, span.lower.size);
-    if (span.is_last) { /* the first key without the prefix */
-        while (upper.size && ++w->upper[upper.size - 1] == 0) upper.size--;
-    } else if (span.upper.size) {
-        memcpy(w->upper + span.prefix, span.upper.data, span.upper.size);
-        upper.size += span.upper.size;
-    }
+    spell_span(w, span, &lower, &upper);
     return sdb__salvage_report(w->s, (sdb_finding){type, message, w->tree->keyspace, NULL,
                                                    lower.size ? &lower : NULL,
                                                    upper.size ? &upper : NULL});
 }
 
+/* `leaf` is the damaged page that held the span, or 0. */
+static sdb_status lose_span(struct tree_walk *w, struct key_span span, uint64_t leaf,
+                            const char *message)
+{
+    struct salvage_loss loss = {.leaf = leaf, .shared = span.prefix};
+    const bool was_uncertain = w->is_uncertain;
+    bool is_exact;
+    sdb_slice upper;
+
+    TRY(report_span(w, SDB_FINDING_LOST, span, message));
+    if (!w->tree->hides_older) return SDB_OK;
+    spell_span(w, span, &loss.lower, &upper);
+    if (upper.size) loss.upper = &upper;
+    if (!span.is_last) loss.shared += common_size(span.lower, span.upper);
+    TRY(w->tree->lose(w->tree->context, w->tree, &loss, &is_exact));
+    if (is_exact) return SDB_OK;
+    TRY(report_span(w, SDB_FINDING_UNCERTAIN, span,
+                    "recent changes are lost: some of these keys may be outdated or undeleted"));
+    w->is_uncertain = was_uncertain;
+    return SDB_OK;
+}
+
 static sdb_status report_lost(struct tree_walk *w, struct key_span span)
 {
-    return report_span(w, SDB_FINDING_LOST, span, w->tree->hides_older
-        ? "a page is unreadable; keys in its range may be missing, outdated or undeleted"
-        : "a page is unreadable");
+    return lose_span(w, span, 0, "a page is unreadable");
+}
+
+static sdb_status note_guessed_chunk(struct tree_walk *w, size_t key_size)
+{
+    const struct salvage_guess guess = {w->s->guesses, w->tree->id,
+                                        {sdb__salvage_keep(w->s, w->key, key_size), key_size}};
+
+    w->s->guesses = sdb__salvage_keep(w->s, &guess, sizeof guess);
+    return guess.key.data && w->s->guesses ? SDB_OK : SDB_NOMEM;
+}
+
+/* Reads the extent of a cell into w->value. SDB_END: the cell is to be left out. */
+static sdb_status read_large_value(struct tree_walk *w, struct bytes payload, struct key_span key)
+{
+    const uint64_t id = get_u64(payload.data);
+    sdb_status status = sdb__salvage_extent(w->s, id, get_u64(payload.data + 8), &w->value);
+
+    if (w->tree->content == SALVAGE_CHUNKS && id < w->s->superblock.page_limit &&
+        w->s->ids[id].is_doubtful && (status == SDB_OK || status == SDB_CORRUPT)) {
+        w->s->has_unowned_chunks = true; /* its row will confirm it, or be reported */
+        return status == SDB_OK ? note_guessed_chunk(w, key.prefix) : SDB_END;
+    }
+    /* A guessed address is only as good as the checks that the value will have to pass. */
+    if (status == SDB_OK && w->s->ids[id].is_lost && w->tree->content == SALVAGE_OPAQUE)
+        status = SDB_CORRUPT;
+    if (status == SDB_CORRUPT) {
+        /* The catalog's extents are dictionaries. The pages that need one report the loss. */
+        TRY(w->tree->keyspace ? lose_span(w, key, 0, "a large value is unreadable")
+                              : sdb__salvage_add_damaged_dictionary(
+                                    w->s, (struct bytes){w->key, key.prefix}, &w->value));
+        return SDB_END;
+    }
+    return status;
 }
 
 static sdb_status walk_cell(struct tree_walk *w, struct node n, unsigned slot, size_t prefix)
@@ -75,14 +136,9 @@ static sdb_status walk_cell(struct tree_walk *w, struct node n, unsigned slot, s
         return walk_page(w, get_u64(value.data),
                          (struct key_span){.prefix = size - 1, .is_last = true}, false);
     if (kind == NODE_EXTENT) {
-        const sdb_status status =
-            sdb__salvage_extent(w->s, get_u64(value.data), get_u64(value.data + 8), &w->value);
+        const sdb_status status = read_large_value(w, value, one_key);
 
-        /* The catalog's extents are dictionaries. The pages that need one report the loss. */
-        if (status == SDB_CORRUPT && !w->tree->keyspace) return SDB_OK;
-        if (status == SDB_CORRUPT)
-            return report_span(w, SDB_FINDING_LOST, one_key, "a large value is unreadable");
-        TRY(status);
+        if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
         value = (struct bytes){w->value.data, w->value.size};
     }
     return w->tree->visit(w->tree->context, (struct bytes){w->key, size}, value, expiry);
@@ -158,25 +214,61 @@ static sdb_status walk_orphans(struct tree_walk *w, struct key_span rest)
     return rest.is_last || compare_keys(rest.lower, rest.upper) < 0 ? report_lost(w, rest) : SDB_OK;
 }
 
+/* An extent does not carry its id, so only a verified page map shows that it is the right one. */
+static bool has_unmapped_extent(const struct salvage *s, struct node n)
+{
+    for (unsigned i = 0; !node_level(n) && i < node_count(n); i++) {
+        enum node_kind kind;
+        struct bytes payload = node_payload(n, i, &kind);
+
+        (void)node_take_expiry(&kind, &payload);
+        if (kind == NODE_EXTENT && get_u64(payload.data) < s->superblock.page_limit &&
+            s->ids[get_u64(payload.data)].is_unmapped)
+            return true;
+    }
+    return false;
+}
+
+static sdb_status walk_damaged_leaf(struct tree_walk *w, uint64_t id, struct key_span span,
+                                    struct node n)
+{
+    bool is_whole = false;
+
+    sdb__node_init(n, 0, w->tree->id, id, span.lower, span.is_last ? NULL : &span.upper);
+    if (w->tree->content != SALVAGE_OPAQUE && !span.prefix)
+        TRY(sdb__salvage_cells(w->s, w->tree, id, n, &is_whole));
+    w->s->has_unowned_chunks |= w->tree->content == SALVAGE_CHUNKS && !is_whole;
+    if (!node_count(n)) return lose_span(w, span, id, "a page is unreadable");
+    if (is_whole)
+        TRY(report_span(w, SDB_FINDING_UNCERTAIN, span,
+                        "a page is damaged; its entries were taken without a checksum"));
+    else
+        TRY(lose_span(w, span, id, "a page is damaged; some of its entries may be missing, and the "
+                                   "others were taken without a checksum"));
+    return walk_node(w, n, span.prefix, n.data + n.size);
+}
+
 /* `n` has room for two pages. */
 static sdb_status read_and_walk(struct tree_walk *w, uint64_t id, struct key_span span,
                                 bool is_leaf, struct node n)
 {
     struct salvage_id *page = &w->s->ids[id];
-    sdb_status status = sdb__salvage_page(w->s, id, n.data);
-    const bool has_orphans = status == SDB_CORRUPT && !is_leaf && has_children(w, span);
+    const sdb_status status = sdb__salvage_page(w->s, id, n.data);
 
     if (status == SDB_OK && node_tree(n) != w->tree->id) return report_lost(w, span);
     page->is_visited = true;
-    if (status == SDB_CORRUPT && (page->is_unmapped || (w->tree->is_metadata && !has_orphans))) {
-        status = sdb__salvage_guess_page(w->s, id, w->tree->id, n.data);
-        if (status == SDB_OK && has_orphans && !node_level(n)) status = SDB_CORRUPT;
-        if (status == SDB_OK)
-            TRY(report_span(w, SDB_FINDING_UNCERTAIN, span,
-                            "a page was taken without a checksum, and may be outdated or wrong"));
-    }
-    if (status == SDB_CORRUPT) return has_orphans ? walk_orphans(w, span) : report_lost(w, span);
+    if (status == SDB_CORRUPT)
+        return !is_leaf && has_children(w, span) ? walk_orphans(w, span)
+                                                 : walk_damaged_leaf(w, id, span, n);
     TRY(status);
+    if (sdb__salvage_was_partial(w->s, id))
+        TRY(lose_span(w, span, 0, "some entries depend on the damaged part of a dictionary"));
+    if (page->is_doubtful)
+        TRY(report_span(w, SDB_FINDING_UNCERTAIN, span,
+                        "a page was found without the page map, and may be outdated or wrong"));
+    if (w->tree->content != SALVAGE_CHUNKS && has_unmapped_extent(w->s, n))
+        TRY(report_span(w, SDB_FINDING_UNCERTAIN, span,
+                        "large values were found through a damaged part of the page map"));
     return walk_node(w, n, span.prefix, n.data + n.size);
 }
 

@@ -158,7 +158,7 @@ def pages_are_found_without_superblocks_or_map():
     data = tables()
     for role in "superblock", "directory", "map":
         wipe(data, *with_role(data, role))
-        assert recover()["uncertain"]
+        assert bool(recover()["uncertain"]) == (role == "superblock"), role
         assert sdb("new.sdb", ".dump") == sdb("a.sdb", ".dump"), role
 
 
@@ -170,8 +170,38 @@ def rows_outlive_their_schema_and_catalog():
     assert sdb("new.sdb", "SELECT count(c2) FROM lost_and_found_t_1") == "1000"
     wipe(data, *with_role(data, "catalog"))
     recover()
+    everything = ".schema", "SELECT * FROM t, other ORDER BY id"
+    assert sdb("new.sdb", *everything) == sdb("a.sdb", *everything)
+    wipe(data, *with_role(data, "catalog"), *holding(data, b"CREATE TABLE"))
+    recover()
     tree = holding(data, b"marker0500")[0].tree
     assert sdb("kv", "count", "new.sdb", f"lost+found/{tree}") == "1000"
+
+
+@case
+def rows_that_fit_two_tables_are_given_to_neither():
+    sdb("a.sdb", "CREATE TABLE a(x); CREATE TABLE b(x); CREATE TABLE c(x, y);"
+        "INSERT INTO a VALUES (1); INSERT INTO b VALUES (2); INSERT INTO c VALUES (3, 4)")
+    data = read("a.sdb")
+    wipe(data, *with_role(data, "catalog"))
+    recover()
+    assert sdb("new.sdb", "SELECT x FROM a; SELECT x FROM b; SELECT x FROM c") == "3"
+    found = sdb("new.sdb", "SELECT name FROM sqlite_schema WHERE name GLOB 'lost_and_found_*'")
+    assert [sdb("new.sdb", f"SELECT * FROM {name}") for name in found.split()] == ["1", "2"]
+
+
+@case
+def a_bad_sector_in_a_superblock_costs_no_commit_after_a_crash():
+    tables()
+    sdb("a.sdb", "UPDATE t SET b = 1; PRAGMA wal_checkpoint(TRUNCATE)", "UPDATE t SET b = 2",
+        "PRAGMA wal_checkpoint(TRUNCATE)", "INSERT INTO other VALUES (1)",
+        ".system cp a.sdb crashed.sdb && cp -R a.sdb-wal bad.sdb-wal")
+    data = read("crashed.sdb")
+    for at in 0, 512, 3584, 4096, 4608, 7680:
+        write_bad(data[:at] + b"#" * 512 + data[at + 512:])
+        report = recover()
+        assert (report["lost"], report["uncertain"]) == (0, 0), (at, report)
+        assert sdb("new.sdb", ".dump") == sdb("a.sdb", ".dump"), at
 
 
 @case
