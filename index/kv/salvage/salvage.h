@@ -111,7 +111,7 @@ struct salvage {
     struct page_seal *seals; /* as many; NULL if the file is not encrypted */
     struct dictionaries dictionaries;
     struct salvage_damaged_dictionaries *damaged_dictionaries; /* NULL: there are none */
-    struct pack_room *room;
+    struct pack_room *room; /* any read may start a scan, which uses its page 1 */
     struct salvage_pages orphans; /* by tree and lower fence */
     struct salvage_pages images;  /* by id */
     struct salvage_entry *entries;

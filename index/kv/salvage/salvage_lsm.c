@@ -57,15 +57,12 @@ static sdb_status scan_range(struct withdrawal *w, range_fn visit)
 static sdb_status append_filter_page(struct withdrawal *w, uint64_t id, uint32_t tree)
 {
     struct salvage *s = w->c->s;
-    struct node n = {.size = s->superblock.page_size};
+    const struct node n = {sdb__pack_room_page(s->room, 2), s->superblock.page_size};
 
-    TRY(sdb__buffer_reserve(s->options.allocator, &w->pages, w->pages.size + n.size));
-    n.data = w->pages.data + w->pages.size;
     TRY(sdb__salvage_page(s, id, n.data));
     if (!sdb__filter_is_page(n.data) || node_tree(n) != tree || s->ids[id].is_doubtful)
         return SDB_CORRUPT;
-    w->pages.size += n.size;
-    return SDB_OK;
+    return sdb__buffer_append(s->options.allocator, &w->pages, n.data, n.size);
 }
 
 static sdb_status load_filter(struct withdrawal *w, const struct salvage_tree *tree)

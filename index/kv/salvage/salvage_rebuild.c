@@ -14,7 +14,7 @@
 #include "engine/pager/stored.h"
 
 enum {
-    GUESS_ROUNDS_MAX = 16,
+    GUESS_ROUNDS_MAX = 256,       /* a long key is a chain of up to that many pages */
     SEARCH_BYTES_MAX = 256 << 20, /* that one search may hash */
     CHOICE_COST_BYTES = 256,      /* what a call of `choose` counts for at least */
     FIRST_DATA_BLOCK = SUPERBLOCK_SLOTS * SUPERBLOCK_SIZE / SPACE_BLOCK
