@@ -8,7 +8,7 @@
 #include "engine/base/status.h"
 #include "engine/platform/os.h"
 
-static _Thread_local bool is_internal, is_low_priority, must_not_wait;
+static _Thread_local bool is_low_priority, must_not_wait;
 
 /* Returns 0 or an errno. */
 static int create_with_stack(pthread_t *out_thread, size_t stack_bytes,
@@ -77,11 +77,6 @@ bool sdb__thread_may_wait(void)
     return !must_not_wait;
 }
 
-bool sdb__thread_is_internal(void)
-{
-    return is_internal;
-}
-
 bool sdb__thread_gives_way(void)
 {
     return is_low_priority;
@@ -90,7 +85,6 @@ bool sdb__thread_gives_way(void)
 void sdb__thread_introduce(const char *name, bool gives_way)
 {
     sdb__os_thread_describe(name, gives_way);
-    is_internal = true;
     is_low_priority = gives_way;
 }
 

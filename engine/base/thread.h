@@ -23,8 +23,6 @@ bool sdb__thread_start_small(pthread_t *out_thread, size_t stack_bytes,
                              void *(*body)(void *context), void *context);
 /* Records that no thread could be started for `purpose`. Returns SDB_NOMEM; sdb_errno is EAGAIN. */
 sdb_status sdb__thread_fail(const char *purpose);
-/* True in a thread that has called sdb__thread_introduce, false in the application's threads. */
-bool sdb__thread_is_internal(void);
 /* True in a thread that has lowered its priority with sdb__thread_introduce. */
 bool sdb__thread_gives_way(void);
 

@@ -84,6 +84,8 @@ struct io_file {
     unsigned flags;
     struct io_overlay *overlay; /* overlay.h; usually NULL */
     struct cipher *cipher;      /* cipher.h; owned; NULL unless it is an encrypted database */
+    _Atomic uint64_t min_bytes;   /* the size that this handle knows it to have (file_state.c) */
+    _Atomic uint64_t truncations; /* by this handle */
 };
 
 struct io_queue {
@@ -92,6 +94,11 @@ struct io_queue {
     size_t done_count;
     struct io_op *done_head; /* finished, not yet collected, oldest first */
     struct io_op **done_tail;
+    struct {
+        struct io_op *head, *last; /* oldest first */
+        unsigned count;
+        unsigned polls; /* that have found `head` not ready */
+    } hinted;           /* hinted_reads.c */
 };
 
 /* The status of an operation that failed with this errno: SDB_FULL, SDB_INVALID or SDB_IO. */
@@ -129,8 +136,19 @@ bool sdb__direct_is_cut(const struct io_op *op);
 /* Runs one operation now, through a buffer if need be. */
 void sdb__direct_run(struct io_op *op);
 
+/* ---- queues ---- */
+
 /* Appends an ended operation to the done list and counts it. */
 void sdb__io_finish(struct io_queue *queue, struct io_op *op);
+/* The same for one that another queue has counted. */
+void sdb__io_append_done(struct io_queue *queue, struct io_op *op);
+/* sdb__io_submit by system calls on this thread. Reads that miss the page cache stay in flight. */
+void sdb__io_submit_plain(struct io_queue *queue, struct io_op *const *ops, size_t count);
+
+/* Starts a judged, unlinked read. False if it is not of a kind that the page cache can serve. */
+bool sdb__hinted_read_begin(struct io_queue *queue, struct io_op *op);
+/* Finishes those that are ready, and waits until the done list holds `least` or all. */
+void sdb__hinted_reads_gather(struct io_queue *queue, size_t least);
 
 /* Prepares the common part of a queue. */
 void sdb__io_queue_init(struct io_queue *queue, struct io *io, unsigned depth);
@@ -197,8 +215,8 @@ sdb_status sdb__posix_folder_sync(struct io *io, const char *path);
 
 /*
  * A backend on io_uring. SDB_INVALID with a sentence where the kernel or the build does not have
- * it. With `fall_back` a queue creates its ring when it first needs one, and uses plain system
- * calls if the kernel refuses then.
+ * it. With `fall_back` only the threads of io_choice.h use a ring. A queue creates its ring when it
+ * first needs one, and uses plain system calls if the kernel refuses then.
  */
 sdb_status sdb__uring_new(const sdb_allocator *allocator, bool fall_back, struct io **out_io);
 

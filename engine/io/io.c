@@ -16,6 +16,7 @@
 #include "engine/base/mem.h"
 #include "engine/base/status.h"
 #include "engine/io/cipher.h"
+#include "engine/io/file_state.h"
 #include "engine/io/overlay.h"
 
 #include <assert.h>
@@ -143,6 +144,8 @@ sdb_status sdb__io_open(struct io *io, const char *path, unsigned flags, struct 
     file->flags = flags;
     file->overlay = NULL;
     file->cipher = NULL;
+    atomic_init(&file->min_bytes, 0);
+    atomic_init(&file->truncations, 0);
     *out_file = file;
     return SDB_OK;
 }
@@ -188,6 +191,7 @@ sdb_status sdb__io_truncate(struct io_file *file, uint64_t bytes)
     if (bytes > INT64_MAX)
         return FAIL(SDB_FULL, "cannot resize %s to %llu bytes: that exceeds the maximum file size",
                     file->path, (unsigned long long)bytes);
+    sdb__io_before_truncate(file, bytes);
     if (sdb__overlay_truncate(file, bytes)) return SDB_OK;
     TRY(sdb__write_lease_begin(lease, file->path));
     status = file->io->backend->truncate(file, bytes);
@@ -349,6 +353,7 @@ void sdb__io_count(struct io_op *op)
 
     if (op->kind != IO_READ) sdb__write_lease_end_op(op);
     if (op->status == SDB_CANCELLED) return;
+    if (op->kind == IO_WRITE) sdb__io_after_write(op);
     switch (op->kind) {
     case IO_READ: counter = COUNT_READS; break;
     case IO_WRITE: counter = COUNT_WRITES; break;
@@ -360,17 +365,21 @@ void sdb__io_count(struct io_op *op)
         atomic_fetch_add_explicit(&io->counters[counter + 1], op->done, memory_order_relaxed);
 }
 
-void sdb__io_finish(struct io_queue *queue, struct io_op *op)
+void sdb__io_append_done(struct io_queue *queue, struct io_op *op)
 {
-    sdb__io_count(op);
     op->next_ = NULL;
     *queue->done_tail = op;
     queue->done_tail = &op->next_;
     queue->done_count++;
 }
 
-/* submit for backends that run operations in the caller's thread. */
-static void submit_each(struct io_queue *queue, struct io_op *const *ops, size_t count)
+void sdb__io_finish(struct io_queue *queue, struct io_op *op)
+{
+    sdb__io_count(op);
+    sdb__io_append_done(queue, op);
+}
+
+void sdb__io_submit_plain(struct io_queue *queue, struct io_op *const *ops, size_t count)
 {
     bool broken = false; /* the operation in front is linked to this one, and did not succeed */
 
@@ -378,6 +387,7 @@ static void submit_each(struct io_queue *queue, struct io_op *const *ops, size_t
         if (broken) {
             sdb__io_cancel(ops[i]);
         } else if (sdb__io_judge(ops[i])) {
+            if (!(ops[i]->flags & IO_LINK) && sdb__hinted_read_begin(queue, ops[i])) continue;
             sdb__io_run_now(ops[i]);
         }
         broken = (ops[i]->flags & IO_LINK) && ops[i]->status != SDB_OK;
@@ -410,7 +420,7 @@ sdb_status sdb__io_queue_new(struct io *io, unsigned depth, struct io_queue **ou
 void sdb__io_queue_free(struct io_queue *queue)
 {
     if (!queue) return;
-    assert(queue->done_count == 0);
+    assert(queue->done_count == 0 && queue->hinted.count == 0);
     if (queue->io->backend->queue_free)
         queue->io->backend->queue_free(queue);
     else
@@ -426,7 +436,7 @@ void sdb__io_submit(struct io_queue *queue, struct io_op *const *ops, size_t cou
     if (queue->io->backend->submit && !has_overlay)
         queue->io->backend->submit(queue, ops, count);
     else
-        submit_each(queue, ops, count);
+        sdb__io_submit_plain(queue, ops, count);
 }
 
 size_t sdb__io_wait(struct io_queue *queue, struct io_op **out_ops, size_t capacity, size_t least)
@@ -435,6 +445,7 @@ size_t sdb__io_wait(struct io_queue *queue, struct io_op **out_ops, size_t capac
 
     if (least > capacity) least = capacity;
     if (queue->io->backend->gather) queue->io->backend->gather(queue, least);
+    if (queue->hinted.count) sdb__hinted_reads_gather(queue, least);
     while (count < capacity && queue->done_head) {
         struct io_op *op = queue->done_head;
         queue->done_head = op->next_;

@@ -3,7 +3,7 @@
  * posix.c
  *
  * Idea: the plain backend. An operation is a system call in the caller's thread: submit has done it
- * all, and waiting only hands it back.
+ * all, except reads that miss the page cache (hinted_reads.c), and waiting only hands it back.
  * Invariants: I1 an interrupted call is called again, and a short one is carried on from where it
  * stopped. I2 a failed sync is reported and never repeated: the kernel has then forgotten which
  * pages were dirty, and a second one would say yes to a loss ("Can Applications Recover from fsync

@@ -17,7 +17,8 @@
  * larger than PIECE is the last of its window, since what is linked to it must wait for its last
  * piece. I3 a chain is settled only when none of its answers is outstanding, so the order in which
  * they arrive is of no importance. I4 whatever the ring refuses to take is run by the plain call,
- * so submitting never fails.
+ * so submitting never fails. I5 with SDB_BACKEND_AUTO, only the threads of io_choice.h create or
+ * enter a ring. Others use plain calls, and give their direct I/O to a relay (uring_relay.h).
  * Costs: one system call a batch, one to wait for it, and none where answers are there already.
  * fdatasync and buffered writes that would block go to a kernel thread.
  * Source: "Efficient IO with io_uring", Axboe 2019; io_uring_enter(2) on links and short transfers.
@@ -27,9 +28,9 @@
 #include "engine/base/clock.h"
 #include "engine/base/mem.h"
 #include "engine/base/status.h"
-#include "engine/base/thread.h"
+#include "engine/io/io_choice.h"
+#include "engine/io/uring_relay.h"
 #include "engine/io/uring_ring.h"
-#include "engine/platform/linux/linux_calls.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -61,6 +62,7 @@ struct uring_queue {
     bool has_ring;
     bool ring_failed; /* the kernel refused one; everything is run by plain calls */
     struct kernel_ring kernel;
+    struct uring_relay *relay; /* NULL until it is needed */
     unsigned reserved; /* by all chains */
     unsigned flying;   /* entries in the kernel */
     struct slot *slots;
@@ -168,14 +170,9 @@ static void push_window(struct uring_queue *queue, unsigned index)
     chain->outstanding = chain->window;
 }
 
-/* Completes a read from the page cache. Returns false if it would have to wait for the disk. */
-static bool read_if_cached(struct io_op *op)
+static bool may_use_ring(const struct uring_queue *queue)
 {
-    if (sdb__linux_read_cached(posix_fd(op->file), op->memory, op->size, op->offset) !=
-        (ssize_t)op->size)
-        return false;
-    op->done = op->size;
-    return true;
+    return !((const struct uring_io *)queue->base.io)->falls_back || sdb__io_may_use_rings();
 }
 
 static bool ensure_ring(struct uring_queue *queue)
@@ -193,23 +190,11 @@ static bool ensure_ring(struct uring_queue *queue)
 /*
  * Runs the chain's first operation by a plain call and returns true, or returns false if it is to
  * go through the ring.
- *
- * When a ring is closed, the kernel interrupts each thread that has used it: epoll_wait fails there
- * with EINTR. So with SDB_BACKEND_AUTO an application's thread uses the ring only where it would
- * otherwise wait for the disk one operation at a time: for direct I/O and uncached reads.
  */
 static bool run_without_ring(struct uring_queue *queue, const struct chain *chain)
 {
-    struct io_op *op = chain->head;
-    bool wants_ring = !chain->is_refused;
-
-    if (wants_ring && !chain->is_carried && ((struct uring_io *)queue->base.io)->falls_back &&
-        !sdb__io_is_direct(op->file) && !sdb__thread_is_internal()) {
-        if (op->kind == IO_READ && read_if_cached(op)) return true;
-        wants_ring = op->kind == IO_READ;
-    }
-    if (wants_ring && ensure_ring(queue)) return false;
-    sdb__posix_run(op);
+    if (!chain->is_refused && may_use_ring(queue) && ensure_ring(queue)) return false;
+    sdb__posix_run(chain->head);
     return true;
 }
 
@@ -346,12 +331,13 @@ static void reap(struct uring_queue *queue)
 /*
  * Waits for `count` answers. The kernel holds our callers' memory until it has answered, so there
  * is no giving up: an error other than an interruption (which no kernel is known to give here) is
- * slept over.
+ * slept over. So is the wait of a thread that has taken the queue over, and may not enter the ring.
  */
 static void wait_for(struct uring_queue *queue, unsigned count)
 {
     struct io_uring_cqe *cqe;
-    int error = io_uring_wait_cqe_nr(&queue->kernel.ring, &cqe, count);
+    int error =
+        may_use_ring(queue) ? io_uring_wait_cqe_nr(&queue->kernel.ring, &cqe, count) : -EPERM;
 
     if (error != 0 && error != -EINTR) sdb__clock_sleep_ns(1000000);
 }
@@ -360,6 +346,7 @@ static void gather(struct io_queue *base, size_t least)
 {
     struct uring_queue *queue = (struct uring_queue *)base;
 
+    if (queue->relay) sdb__relay_gather(queue->relay, least);
     reap(queue);
     drive(queue);
     while (base->done_count < least && queue->flying > 0) {
@@ -382,10 +369,26 @@ static void make_room(struct uring_queue *queue, unsigned need)
     }
 }
 
+/* False if the batch has nothing to gain from a relay, or there is none to be had. */
+static bool submit_to_relay(struct uring_queue *queue, struct io_op *const *ops, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if ((ops[i]->flags & IO_LINK) || !sdb__io_is_direct(ops[i]->file)) return false;
+    if (!queue->relay) ASIDE(queue->relay = sdb__relay_new(&queue->base));
+    if (queue->relay && sdb__relay_submit(queue->relay, ops, count)) return true;
+    atomic_store(&queue->base.io->late_note,
+                 "no thread could be started for io_uring; direct I/O uses posix");
+    return false;
+}
+
 static void submit(struct io_queue *base, struct io_op *const *ops, size_t count)
 {
     struct uring_queue *queue = (struct uring_queue *)base;
 
+    if (!may_use_ring(queue)) {
+        if (!submit_to_relay(queue, ops, count)) sdb__io_submit_plain(base, ops, count);
+        return;
+    }
     for (size_t i = 0; i < count;) {
         size_t length = 1;
         unsigned need, index;
@@ -416,6 +419,7 @@ static void queue_free(struct io_queue *base)
     /* It has to be empty. If it is not: the kernel must not write to memory that is given back. */
     assert(queue->reserved == 0);
     if (queue->flying > 0) gather(base, SIZE_MAX);
+    sdb__relay_free(queue->relay);
     if (queue->has_ring) sdb__uring_ring_close(&queue->kernel);
     sdb__mem_free(allocator, queue->slots);
     sdb__mem_free(allocator, queue->chains);

@@ -29,6 +29,7 @@
 #include "engine/base/status.h"
 #include "engine/pager/archive_mark.h"
 #include "engine/pager/backup_mark.h"
+#include "engine/pager/file_check.h"
 #include "engine/pager/pager_erase.h"
 
 void sdb__pager_checkpoint_cut(struct pager *p)
@@ -256,7 +257,10 @@ static sdb_status write_slots(struct pager *p, struct io_queue *queue, unsigned 
 
     ASSERT_NOT_HELD(&p->map_lock);
     assert(slot != p->slot && next->sequence == p->superblock.sequence + 1); /* I3 */
+    TRY(sdb__pager_check_file(p));
+    atomic_store(&p->watch.next_sequence, next->sequence);
     status = sdb__superblock_write(queue, p->options.file, slot, next);
+    if (status == SDB_FULL) atomic_store(&p->watch.next_sequence, 0);
     if (status != SDB_OK) return status == SDB_FULL ? status : SDB_IO;
     status = sdb__io_sync(queue, p->options.file);
     if (status != SDB_OK) { /* whoever reads it in the system's memory shall not believe it */

@@ -20,6 +20,7 @@
  */
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/pager/file_check.h"
 #include "engine/pager/pool.h"
 
 enum {
@@ -40,7 +41,8 @@ static sdb_status punch(struct pager *p, struct io_queue *queue, uint64_t first,
     sdb_status status;
 
     if (MUTANT(hole_reaches_too_far)) op.size += (size_t)SPACE_UNIT * SPACE_BLOCK;
-    status = sdb__io_run(queue, &op, 1);
+    status = sdb__pager_check_file_if_due(p);
+    if (status == SDB_OK) status = sdb__io_run(queue, &op, 1);
     (void)pthread_mutex_lock(&p->map_lock);
     if (status == SDB_OK)
         sdb__space_give_hole(&p->map.space, first, count);

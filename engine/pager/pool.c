@@ -23,6 +23,7 @@
 #include "engine/base/mem.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/pager/file_check.h"
 
 enum { QUEUE_DEPTH = 64, EVICT_PATIENCE_MS = 10000, FULL_PATIENCE_MS = 200, FOLDS_A_ROUND = 16 };
 enum { OVERDRAW_AFTER_MS = 2 };
@@ -79,6 +80,7 @@ sdb_status sdb__pool_take(struct pager *p, uint64_t bytes, enum place_kind kind,
     uint64_t blocks = (bytes + SPACE_BLOCK - 1) / SPACE_BLOCK, first;
     sdb_status status;
 
+    TRY(sdb__pager_check_file_if_due(p));
     (void)pthread_mutex_lock(&p->map_lock);
     status = sdb__space_take(&p->map.space, blocks, &first);
     (void)pthread_mutex_unlock(&p->map_lock);

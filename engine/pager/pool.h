@@ -143,6 +143,11 @@ struct pager {
     struct counters counters[POOL_SHARDS];
     struct extent_cache extents;
     struct dirty_extents dirty_extents;
+    struct {
+        _Atomic bool is_on, is_overwritten, is_deleted;
+        _Atomic uint64_t next_sequence; /* of the superblock that is, or was last, being written */
+        _Atomic uint64_t due_ns;
+    } watch; /* file_check.c */
 };
 
 static_assert(offsetof(struct pager, at) == 0, "a pager begins with it");

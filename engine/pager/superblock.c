@@ -19,6 +19,8 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/io/backend.h"
+#include "engine/io/file_state.h"
+#include "engine/pager/file_check.h"
 #include "engine/pager/space.h"
 #include "engine/pager/stored.h"
 
@@ -175,6 +177,21 @@ bool sdb__superblock_is_foreign(const uint8_t from[SUPERBLOCK_SIZE], uint64_t *o
         return false;
     *out_sequence = get_u64(from + 40);
     return sdb__superblock_decode(from, &s) == SDB_INVALID;
+}
+
+sdb_status sdb__superblock_peek(const struct io_file *file, unsigned slot,
+                                struct superblock_head *out_head)
+{
+    _Alignas(IO_BLOCK) uint8_t from[IO_BLOCK];
+
+    if (!sdb__io_peek(file, (uint64_t)slot * SUPERBLOCK_SIZE, from)) return SDB_IO;
+    if (memcmp(from, magic, sizeof magic) != 0) return SDB_END;
+    memcpy(out_head->database_id, from + 24, sizeof out_head->database_id);
+    out_head->sequence = get_u64(from + 40);
+    out_head->commit = get_u64(from + 56);
+    out_head->log_id = get_u64(from + 64);
+    out_head->written_ms = get_u64(from + 128);
+    return SDB_OK;
 }
 
 /* Says what a file is that is too short to hold both slots. */

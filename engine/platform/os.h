@@ -164,6 +164,8 @@ int sdb__os_reserve_for_mapping(int fd, size_t size);
 enum os_writeback { OS_WRITEBACK_PROBE, OS_WRITEBACK_START, OS_WRITEBACK_WAIT };
 /* Sends a range to the disk, which does not make it durable. */
 int sdb__os_write_back(int fd, uint64_t offset, uint64_t size, enum os_writeback mode);
+/* pread(2) that fails with EAGAIN instead of waiting for the disk. */
+ssize_t sdb__os_read_cached(int fd, void *to, size_t size, uint64_t offset);
 /* Hint: the range will be read. */
 void sdb__os_will_read(int fd, uint64_t offset, uint64_t size);
 /* Syncs the names in a folder that may not be read, with all of its file system. */

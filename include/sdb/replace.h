@@ -30,6 +30,13 @@ SDB_API SDB_MUST_USE sdb_status sdb_replace_lock_take(const char *path,
 /* Releases the lock. NULL is allowed. */
 SDB_API void sdb_replace_lock_free(sdb_replace_lock *lock);
 
+/*
+ * Nonzero if another program has overwritten or truncated the file of this handle, as
+ * `cp backup app.sdb` does. The handle then returns SDB_IO: close it, and open the file again.
+ * This call reads the start of the file. An unshared read-only handle always gets 0.
+ */
+SDB_API int sdb_is_overwritten(sdb_db *db);
+
 #ifdef __cplusplus
 }
 #endif

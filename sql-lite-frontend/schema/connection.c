@@ -81,7 +81,9 @@ sdb_status sdb__session_schema(struct sdb_sql *sql, sdb_txn *const *txns)
 /* Reading the schema gives SDB_CONFLICT only if the owner of a shared database has gone. */
 sdb_status sdb__session_look(struct sdb_sql *sql)
 {
+    enum { ATTEMPTS_MAX = 1000 };
     sdb_txn *txns[DATABASES_MOST];
+    unsigned attempts = 0;
     sdb_status status;
 
     if (session_is_open(sql)) {
@@ -92,7 +94,7 @@ sdb_status sdb__session_look(struct sdb_sql *sql)
         TRY(sdb__txns_begin(sql, SDB_TXN_READ, txns));
         status = sdb__session_schema(sql, txns);
         sdb__txns_abort(txns);
-    } while (status == SDB_CONFLICT);
+    } while (status == SDB_CONFLICT && ++attempts < ATTEMPTS_MAX);
     return status;
 }
 

@@ -4,11 +4,7 @@
 #define SDB_ENGINE_PLATFORM_LINUX_LINUX_CALLS_H
 
 #include <stdbool.h>
-#include <stdint.h>
-#include <sys/types.h>
 
-/* pread(2) that fails instead of waiting for the disk. */
-ssize_t sdb__linux_read_cached(int fd, void *to, size_t size, uint64_t offset);
 /* Closes every descriptor from `first` on. False if the kernel is too old. */
 bool sdb__linux_close_from(int first);
 

@@ -43,7 +43,7 @@ ssize_t sdb__os_write_uncached(int fd, const void *data, size_t size, uint64_t o
     return syscall(SYS_pwritev2, (long)fd, &part, 1L, (long)offset, 0L, (long)RWF_DONTCACHE);
 }
 
-ssize_t sdb__linux_read_cached(int fd, void *to, size_t size, uint64_t offset)
+ssize_t sdb__os_read_cached(int fd, void *to, size_t size, uint64_t offset)
 {
     const struct iovec part = {to, size};
 

@@ -57,6 +57,13 @@ int sdb__os_write_back(int fd, uint64_t offset, uint64_t size, enum os_writeback
     return os_fail(EOPNOTSUPP);
 }
 
+ssize_t sdb__os_read_cached(int fd, void *to, size_t size, uint64_t offset)
+{
+    (void)fd, (void)to, (void)size, (void)offset;
+    errno = EOPNOTSUPP;
+    return -1;
+}
+
 void sdb__os_will_read(int fd, uint64_t offset, uint64_t size)
 {
     (void)fd, (void)offset, (void)size;

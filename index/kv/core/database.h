@@ -119,6 +119,18 @@ struct reaping {
     struct buffer place; /* keys before it have been looked at */
     uint64_t next;       /* the earliest expiry that was met and is still to come */
     uint64_t begun_ns;
+    uint64_t next_step_ns; /* if there is no thread: when a commit takes the next step */
+};
+
+/* Ended transactions (txn_pool.h). Under snapshot_lock. */
+enum { IDLE_TXNS_MAX = 32 };
+struct txn_pool {
+    size_t idle_count;
+    struct idle_txn {
+        uintptr_t thread; /* that has ended it */
+        struct sdb_txn *txn;
+    } idle[IDLE_TXNS_MAX]; /* oldest first */
+    struct sdb_txn *spent; /* older ones, without their buffers */
 };
 
 /* What an earlier handle left behind, as found by sdb_open. */
@@ -182,6 +194,7 @@ struct sdb_db {
     pthread_mutex_t commit_lock;
     _Atomic unsigned commits_waiting; /* that found the lock taken: freeing.c lets them pass */
     uint64_t commit_ms;        /* the time of the commit that is being made, as the log has it */
+    uint64_t file_checked_ms;  /* commit_ms of the last commit that has checked the file */
     uint64_t last_commit;      /* number of the last commit that was applied */
     uint64_t last_user_commit; /* the same, without maintenance steps */
     unsigned claims;           /* keyspaces that somebody has to himself */
@@ -226,11 +239,10 @@ struct sdb_db {
     uint64_t large_commit_start_ns;
     _Atomic uint64_t last_large_end_ns, last_large_duration_ns; /* of the last one that has ended */
     _Atomic uint64_t last_multiple; /* the last commit that has several operations */
-    const void *user;          /* the thread that began a transaction last; NULL: none has */
+    uintptr_t user;            /* the thread that began a transaction last; 0: none has */
     _Atomic bool shared;       /* several threads have read */
     _Atomic unsigned looking;  /* so many commits look first for what they have to read (bring.c) */
-    struct sdb_txn *idle_txns; /* for reuse */
-    unsigned idle_count;
+    struct txn_pool txns;
 
     struct versions versions;
     _Atomic uint64_t spilled_bytes; /* by write sets, in all */
@@ -351,6 +363,8 @@ SDB_MUST_USE sdb_status sdb__db_alive(sdb_db *db);
  * NOMEM.
  */
 sdb_status sdb__db_kill(sdb_db *db, sdb_status status);
+/* Kills the handle if another program has overwritten its file (engine/pager/file_check.h). */
+SDB_MUST_USE sdb_status sdb__db_check_file(sdb_db *db);
 /* The callback of a handle's fork_watch. */
 void sdb__db_after_fork(void *context);
 
@@ -427,12 +441,18 @@ void sdb__commit_has_read(sdb_db *db, uint64_t misses);
 /* Starts the thread that removes expired values, if there may be some and it has none yet. */
 void sdb__reaper_start(sdb_db *db);
 void sdb__reaper_stop(sdb_db *db);
-/* The same after a commit: a branch if there is nothing to do. */
+/* Takes a step of that thread's work if the system refuses the thread. The caller has no lock. */
+void sdb__reaper_stand_in(sdb_db *db);
+/* Whether the thread is needed, and has not been started. */
+static inline bool db_lacks_reaper(const sdb_db *db)
+{
+    return atomic_load_explicit(&db->expiring, memory_order_relaxed) &&
+           atomic_load_explicit(&db->reaper_state, memory_order_relaxed) == 0;
+}
+/* Starts it after a commit: a branch if there is nothing to do. */
 static inline void sdb__reaper_need(sdb_db *db)
 {
-    if (atomic_load_explicit(&db->expiring, memory_order_relaxed) &&
-        atomic_load_explicit(&db->reaper_state, memory_order_relaxed) == 0)
-        sdb__reaper_start(db);
+    if (db_lacks_reaper(db)) sdb__reaper_start(db);
 }
 
 /* ---- keyspace.c ---- */
@@ -540,7 +560,7 @@ SDB_MUST_USE sdb_status sdb__db_move_pages(sdb_db *db, uint64_t *ids, size_t cou
 /* Shortens the file if most of its free space is what this handle's spills have left. */
 SDB_MUST_USE sdb_status sdb__vacuum_spill_space(sdb_db *db);
 
-/* ---- txn.c ---- */
+/* ---- txn_pool.c ---- */
 /* Frees the transactions kept for reuse. */
 void sdb__txns_done(sdb_db *db);
 

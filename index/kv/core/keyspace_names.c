@@ -327,6 +327,8 @@ sdb_status sdb__keyspace_prepared(sdb_db *db, sdb_keyspace **out_keyspace)
     return open_unlisted(db, PREPARED_NAME, &db->prepared.keyspace, out_keyspace);
 }
 
+enum { CREATE_ATTEMPTS_MAX = 1000 };
+
 /* Opens a keyspace, or makes one with a packing and a time to live. */
 static sdb_status open_or_make(sdb_db *db, const char *name, unsigned flags, uint32_t packing,
                                uint64_t ttl_ms, sdb_durability durability, keep_fn keep,
@@ -336,7 +338,7 @@ static sdb_status open_or_make(sdb_db *db, const char *name, unsigned flags, uin
     sdb_status status;
 
     TRY(sdb__db_alive(db));
-    for (;;) {
+    for (unsigned attempt = 0; attempt < CREATE_ATTEMPTS_MAX; attempt++) {
         TRY(find_current(db, name, keep, &keyspace));
         if (keyspace && (flags & SDB_KEYSPACE_MUST_MAKE)) {
             discard_found(keyspace, keep);
@@ -357,6 +359,9 @@ static sdb_status open_or_make(sdb_db *db, const char *name, unsigned flags, uin
         if (status != SDB_OK && status != SDB_EXISTS) return status;
         if (status == SDB_OK) flags &= ~(unsigned)SDB_KEYSPACE_MUST_MAKE;
     }
+    return FAIL(SDB_BUSY, "keyspace \"%s\" was gone again after each of %d attempts to create it: "
+                "others keep dropping it, or %s was overwritten", name, CREATE_ATTEMPTS_MAX,
+                db->path);
 }
 
 sdb_status sdb__keyspace_create(sdb_db *db, const char *name, uint32_t packing, uint64_t ttl_ms,

@@ -13,6 +13,7 @@
  */
 #include "index/kv/core/kv_worker.h"
 
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
@@ -22,6 +23,8 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
+#include "engine/io/io_choice.h"
+#include "engine/platform/tunable.h"
 
 enum { IDLE_ROUNDS = 2, RETRY_MS = 1000 };
 
@@ -33,6 +36,8 @@ static const uint64_t ms_ns = 1000000;
  */
 static const rlim_t address_space_per_thread = (rlim_t)192 << 20;
 static _Atomic unsigned threads_in_process;
+/* The simulator lowers it, as a system that refuses threads for good would. */
+#define THREADS_MAX TUNABLE("background_threads", INT_MAX, 1)
 
 /* Counts a new thread, or returns false. Jobs that give way have no cheap way to do without one. */
 static bool admit_thread(const struct worker_job *job)
@@ -44,8 +49,9 @@ static bool admit_thread(const struct worker_job *job)
 
     if (before != 0 && before != self) atomic_store(&threads_in_process, 0); /* after fork() */
     others = atomic_fetch_add(&threads_in_process, 1);
-    if (job->gives_way || getrlimit(RLIMIT_AS, &limit) != 0 || limit.rlim_cur == RLIM_INFINITY ||
-        others < limit.rlim_cur / address_space_per_thread)
+    if (others < (unsigned)THREADS_MAX &&
+        (job->gives_way || getrlimit(RLIMIT_AS, &limit) != 0 || limit.rlim_cur == RLIM_INFINITY ||
+         others < limit.rlim_cur / address_space_per_thread))
         return true;
     atomic_fetch_sub(&threads_in_process, 1);
     return false;
@@ -110,6 +116,7 @@ static void *worker_main(void *context)
 
     sdb__thread_introduce(w->job.name, w->job.gives_way);
     sdb__worker_mark_engine_thread();
+    sdb__io_allow_rings();
     (void)pthread_mutex_lock(&w->lock);
     w->repeat_ms = 0;
     while (idle_rounds < IDLE_ROUNDS || w->repeat_ms || w->woken ||

@@ -10,6 +10,7 @@
 #include <stdio.h>
 
 #include "engine/base/status.h"
+#include "engine/pager/file_check.h"
 #include "index/kv/core/database.h"
 #include "index/kv/core/sharing.h"
 
@@ -40,6 +41,11 @@ sdb_status sdb__db_kill(sdb_db *db, sdb_status status)
     (void)pthread_mutex_unlock(&db->dead_lock);
     sdb__share_resign(db);
     return status;
+}
+
+sdb_status sdb__db_check_file(sdb_db *db)
+{
+    return sdb__pager_check_file(db->pager) == SDB_OK ? SDB_OK : sdb__db_kill(db, SDB_IO);
 }
 
 void sdb__db_after_fork(void *context)

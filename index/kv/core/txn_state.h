@@ -3,6 +3,7 @@
 #ifndef SDB_INDEX_KV_CORE_TXN_STATE_H
 #define SDB_INDEX_KV_CORE_TXN_STATE_H
 
+#include "engine/base/status.h"
 #include "engine/pager/extent_cache.h"
 #include "index/kv/core/database.h"
 #include "index/kv/core/txn_expiry.h"
@@ -56,7 +57,8 @@ struct sdb_txn {
     sdb_durability durability;
     struct sdb_cursor *cursors; /* open ones */
     struct sdb_cursor *spare;   /* a closed one, for the next to open */
-    struct sdb_txn *next_idle;
+    struct sdb_cursor *closed;  /* the other closed ones, without their buffers */
+    struct sdb_txn *next_spent; /* txn_pool.h */
     sdb_keyspace *claims;     /* the last one that it has claimed (claim.c) */
     bool numbers;             /* it has taken some (numbers.c) */
     struct read_value before; /* `value` of the sdb_get before: the next one's key may lie there */
@@ -74,6 +76,17 @@ struct sdb_txn {
     uint32_t priority_hold; /* 0: it has no priority (priority.h) */
     struct txn_expiry expiry; /* zero between transactions */
 };
+
+/* Whether it has been committed or aborted. A read-only one has its snapshot until then. */
+static inline bool txn_has_ended(const sdb_txn *txn)
+{
+    return !txn->flags && !txn->has_snapshot;
+}
+
+static inline sdb_status txn_fail_ended(void)
+{
+    return FAIL(SDB_INVALID, "the transaction has ended: a commit ends it even if it fails");
+}
 
 /* Whether the public calls that end the transaction or use its savepoints go to its owner. */
 static inline bool txn_is_lent(const sdb_txn *txn)

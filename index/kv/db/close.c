@@ -21,6 +21,7 @@ static sdb_status close_cleanly(sdb_db *db)
     if (!db_is_writable(db) || db->is_memory || sdb__share_is_deposed(db) ||
         sdb__share_is_lazy_reader(db))
         return SDB_OK;
+    TRY(sdb__db_check_file(db));
     archived = sdb__log_archive_close(db); /* before the file says that there is no log */
     if (archived != SDB_CORRUPT) TRY(archived); /* else the log could not be replayed either */
     (void)pthread_mutex_lock(&db->commit_lock);

@@ -8,6 +8,7 @@
  */
 #include "index/kv/db/moved_file.h"
 
+#include <sdb/replace.h>
 #include <stdio.h>
 
 #include "engine/base/status.h"
@@ -15,6 +16,7 @@
 #include "index/kv/core/log_archive.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/takeover.h"
+#include "index/kv/share/share_guest.h"
 
 sdb_status sdb__db_set_path(sdb_db *db, const char *path, const char *name)
 {
@@ -70,4 +72,18 @@ sdb_status sdb_release_path(sdb_db *db)
     TRY(sdb__log_archive_close(db));
     TRY(sdb__io_folder_list(db->io, db->wal_folder, remove_segment, db));
     return sdb__wal_remove(db->io, db->wal_folder);
+}
+
+int sdb_is_overwritten(sdb_db *db)
+{
+    struct guest *guest;
+    bool is_overwritten;
+
+    if (!db || db->inherited || db->is_memory) return 0;
+    guest = db->host ? db->host->standby : db->guest;
+    sdb__status_aside_begin();
+    is_overwritten = sdb__db_check_file(db) != SDB_OK ||
+                     (guest && sdb__guest_check_history(guest) != SDB_OK);
+    sdb__status_aside_end();
+    return is_overwritten;
 }

@@ -21,6 +21,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/io/overlay.h"
+#include "engine/pager/file_check.h"
 #include "engine/remote/rados/rados_io.h"
 #include "index/btree/btree_erase.h"
 #include "index/btree/node_dense.h"
@@ -415,7 +416,8 @@ static sdb_status finish_open(sdb_db *db, bool in_memory, sdb_db **out_db)
         return SDB_OK;
     }
     db->versions.pager = db->pager;
-    atomic_store(&db->last_sync_ns, sdb__clock_now_ns());
+    if (db->options.flags & SDB_OPEN_NO_THREADS)
+        atomic_store(&db->last_sync_ns, sdb__clock_now_ns());
     if (sdb__share_was_overtaken(db)) status = SDB_END;
     if (status == SDB_OK) sdb__share_recovered(db);
     if (status == SDB_OK) status = sdb__replication_protect(db);
@@ -424,6 +426,8 @@ static sdb_status finish_open(sdb_db *db, bool in_memory, sdb_db **out_db)
     if (sdb__share_is_lazy_reader(db) &&
         (status == SDB_OK ? sdb__db_needs_owner(db) : status == SDB_CORRUPT))
         status = SDB_END;
+    if (status == SDB_OK && !db->readonly && !sdb__share_is_lazy_reader(db))
+        sdb__pager_watch_file(db->pager);
     if (status == SDB_OK) status = sdb__workers_start(db);
     if (status == SDB_OK) sdb__attached_recover(db);
     if (status == SDB_OK) status = sdb__keyspaces_tidy(db);
@@ -442,6 +446,13 @@ static enum io_access access_of(unsigned flags)
 {
     if (flags & SDB_OPEN_READONLY) return IO_ACCESS_READ;
     return flags & SDB_OPEN_MUST_EXIST ? IO_ACCESS_WRITE : IO_ACCESS_CREATE;
+}
+
+/* The default backend uses io_uring only on sdb's own threads. */
+static sdb_backend backend_of(const sdb_options *options)
+{
+    return options->backend == SDB_BACKEND_AUTO && (options->flags & SDB_OPEN_NO_THREADS)
+               ? SDB_BACKEND_POSIX : options->backend;
 }
 
 /*
@@ -463,7 +474,7 @@ static sdb_status open_once(struct io *io, const char *path, const sdb_options *
     if (status == SDB_OK && !io) {
         status = db->is_memory ? sdb__io_new_memory(db->allocator, &io)
                                : sdb__io_new_for_path(path, access_of(filled->flags),
-                                                      filled->backend, db->allocator, &io);
+                                                      backend_of(filled), db->allocator, &io);
         db->owns_io = status == SDB_OK;
     }
     if (status != SDB_OK) {

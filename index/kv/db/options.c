@@ -8,6 +8,7 @@
 #include "engine/base/memory_limit.h"
 #include "engine/base/processors.h"
 #include "engine/base/status.h"
+#include "engine/io/io_choice.h"
 #include "engine/platform/os.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/core/merge.h"
@@ -122,6 +123,7 @@ sdb_status sdb__options_fill(const sdb_options *given, sdb_options *out)
         return FAIL(SDB_INVALID, "options: archive_folder is a URL: use sdb_archive_open");
     if (!o.allocator->resize)
         return FAIL(SDB_INVALID, "options: the allocator has no resize function");
+    TRY(sdb__io_backend_from_environment(&o.backend));
     TRY(sdb__merge_judge_options(&o));
     *out = o;
     return SDB_OK;

@@ -71,7 +71,7 @@ static sdb_status watch_lull(struct lsm *lsm, struct lull *lull)
     if (put != lull->put_bytes) *lull = (struct lull){put, now};
     /* without threads it is who would put that merges */
     lsm->is_idle = atomic_load(&lsm->awaited) ||
-                   (lsm->keyspace->db->has_workers &&
+                   (atomic_load(&lsm->keyspace->db->tender.running) &&
                     now - lull->since_ns >= TEND_INTERVAL_MS * SDB_MS_NS);
     if (was_idle || !lsm->is_idle) return SDB_OK;
     lsm->owed_bytes = 0;

@@ -346,6 +346,7 @@ static sdb_status before_prepare(sdb_txn *txn, const char *id)
 
     if (!txn || !id) return FAIL(SDB_INVALID, "sdb_txn_prepare: an argument is NULL");
     TRY(sdb__db_alive(txn->db));
+    if (txn_has_ended(txn)) return txn_fail_ended();
     if (!(txn->flags & SDB_TXN_WRITE) || !txn->has_snapshot)
         return FAIL(SDB_INVALID, "a read-only transaction or a batch cannot be prepared");
     /* From the existence of this keyspace, data models know that they are not alone. */

@@ -51,8 +51,10 @@ static sdb_cursor *take_cursor(sdb_txn *txn, sdb_keyspace *keyspace)
         c->before = NULL;
         c->own.is_set = false;
     } else {
-        c = sdb__mem_zalloc(txn->db->allocator, 1, sizeof *c);
+        c = txn->closed ? txn->closed : sdb__mem_alloc(txn->db->allocator, sizeof *c);
         if (!c) return NULL;
+        if (c == txn->closed) txn->closed = c->after;
+        memset(c, 0, sizeof *c);
         sdb__scan_init(&c->scan, keyspace, &txn->snapshot);
     }
     c->scan.gaps = &txn->snapshot_gaps;
@@ -103,12 +105,10 @@ void sdb__cursor_omit_large(sdb_cursor *c)
     c->omits_large = c->scan.omits_large = true;
 }
 
-void sdb__cursor_free(sdb_cursor *c)
+static void free_buffers(sdb_cursor *c)
 {
-    const sdb_allocator *allocator;
+    const sdb_allocator *allocator = allocator_of(c);
 
-    if (!c) return;
-    allocator = allocator_of(c);
     sdb__scan_done(&c->scan);
     sdb__buffer_done(allocator, &c->key);
     sdb__buffer_done(allocator, &c->previous);
@@ -117,28 +117,61 @@ void sdb__cursor_free(sdb_cursor *c)
     sdb__buffer_done(allocator, &c->own.copy);
     sdb__dead_run_done(&c->run, allocator);
     sdb__bounds_done(&c->bounds, allocator);
-    sdb__mem_free(allocator, c);
+}
+
+/* Keeps the struct with its transaction, so that a later call on it can be refused. */
+static void keep_closed(sdb_txn *txn, sdb_cursor *c)
+{
+    free_buffers(c);
+    c->after = txn->closed;
+    txn->closed = c;
+}
+
+void sdb__cursors_free(sdb_txn *txn)
+{
+    if (txn->spare) keep_closed(txn, txn->spare);
+    txn->spare = NULL;
+    while (txn->closed) {
+        sdb_cursor *c = txn->closed;
+
+        txn->closed = c->after;
+        sdb__mem_free(txn->db->allocator, c);
+    }
+}
+
+static void close_orphan(sdb_cursor *c)
+{
+    sdb_db *db = c->keyspace->db;
+
+    sdb__keyspace_release(c->keyspace);
+    free_buffers(c);
+    sdb__mem_free(db->allocator, c);
+    db_leave(db);
 }
 
 void sdb_cursor_close(sdb_cursor *c)
 {
-    sdb_db *orphaned_in;
+    sdb_txn *txn;
 
-    if (!c || c->keyspace->db->inherited) return;
-    orphaned_in = c->txn ? NULL : c->keyspace->db;
+    if (!c || !c->keyspace || c->keyspace->db->inherited) return;
+    txn = c->txn;
     if (c->after) c->after->before = c->before;
     if (c->before)
         c->before->after = c->after;
-    else if (c->txn)
-        c->txn->cursors = c->after;
+    else if (txn)
+        txn->cursors = c->after;
     sdb__scan_rest(&c->scan);
     read_value_release(allocator_of(c), &c->value, SPARE_VALUE_MOST);
-    if (orphaned_in) sdb__keyspace_release(c->keyspace);
-    if (c->txn && !c->txn->spare)
-        c->txn->spare = c;
+    if (!txn) {
+        close_orphan(c);
+        return;
+    }
+    c->txn = NULL;
+    c->keyspace = NULL;
+    if (txn->spare)
+        keep_closed(txn, c);
     else
-        sdb__cursor_free(c);
-    if (orphaned_in) db_leave(orphaned_in);
+        txn->spare = c;
 }
 
 void sdb__cursors_unsettle(sdb_txn *txn)
@@ -447,7 +480,10 @@ uint64_t sdb__cursor_steps(const sdb_cursor *c)
 static sdb_status check_cursor(sdb_cursor *c)
 {
     if (!c) return FAIL(SDB_INVALID, "the cursor is NULL");
-    if (!c->txn) return FAIL(SDB_INVALID, "the cursor's transaction has ended: close the cursor");
+    if (!c->txn)
+        return FAIL(SDB_INVALID, "%s",
+                    c->keyspace ? "the cursor's transaction has ended: close the cursor"
+                                : "the cursor has been closed");
     return sdb__db_alive(c->txn->db);
 }
 

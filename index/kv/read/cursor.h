@@ -12,7 +12,7 @@ enum where { AT_START, AT_ENTRY, BEFORE_FIRST, BEHIND_LAST };
 struct sdb_cursor {
     sdb_txn *txn; /* NULL: it has ended */
     sdb_cursor *before, *after; /* the transaction's other cursors */
-    sdb_keyspace *keyspace;
+    sdb_keyspace *keyspace; /* NULL: the cursor has been closed */
     struct scan scan;
     sdb_status scan_status; /* of its last move */
     int direction;          /* in which the scan moves: 1, −1; 0: it stands nowhere */

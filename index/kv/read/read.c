@@ -299,8 +299,10 @@ sdb_status sdb__txn_may_read(sdb_txn *txn, const sdb_keyspace *keyspace)
 
     assert(sdb__thread_may_wait());
     TRY(sdb__db_alive(txn->db));
-    if (!txn->has_snapshot)
+    if (!txn->has_snapshot) {
+        if (txn_has_ended(txn)) return txn_fail_ended();
         return FAIL(SDB_INVALID, "a batch cannot read: begin the transaction with SDB_TXN_WRITE");
+    }
     if (keyspace->db != txn->db)
         return FAIL(SDB_INVALID,
                     "keyspace \"%s\" belongs to a different database than the transaction",

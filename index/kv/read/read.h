@@ -105,8 +105,8 @@ void sdb__cursors_orphan(sdb_txn *txn);
 /* For tests: about how many dead entries and versions a cursor has visited since it was opened. */
 uint64_t sdb__cursor_steps(const struct sdb_cursor *cursor);
 
-/* Frees a cursor that is nobody's any more. NULL is allowed. */
-void sdb__cursor_free(struct sdb_cursor *cursor);
+/* Frees the closed cursors that a transaction keeps. */
+void sdb__cursors_free(sdb_txn *txn);
 /*
  * Makes open cursors look anew, from where they stand, at their next step: changes were taken back,
  * so what they passed over may be there again.

@@ -419,7 +419,7 @@ sdb_status sdb__restore_with_warning(const char *backup, const char *path,
         return FAIL(SDB_INVALID, "sdb_restore: the backup and the destination must both be files");
     if (sdb_rados_is_url(backup))
         return FAIL(SDB_INVALID, "a database in Ceph is copied with 'sdb backup' or sdb_backup");
-    TRY(sdb__io_new_for_path(path, IO_ACCESS_CREATE, SDB_BACKEND_AUTO, &sdb__mem_default, &io));
+    TRY(sdb__io_new_for_path(path, IO_ACCESS_CREATE, SDB_BACKEND_POSIX, &sdb__mem_default, &io));
     status = restore_on(io, backup, path, options, out_result, out_warning);
     sdb__io_free(io);
     return status;

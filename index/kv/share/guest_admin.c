@@ -47,7 +47,10 @@ static sdb_status add_keyspace(sdb_db *db, uint32_t id, struct bytes name, bool 
     return SDB_OK;
 }
 
-/* Under keyspace_lock. A handle's `version` tells which reply listed it last. */
+/*
+ * Under keyspace_lock. A handle's `version` tells which reply listed it last.
+ * SDB_END: an id names another keyspace than before.
+ */
 static sdb_status take_catalog(sdb_db *db, struct wire_in *in, bool *out_is_full)
 {
     const uint64_t version = sdb__wire_get(in, UINT64_MAX);
@@ -67,6 +70,9 @@ static sdb_status take_catalog(sdb_db *db, struct wire_in *in, bool *out_is_full
             return sdb__wire_fail();
         if (!keyspace) TRY(add_keyspace(db, id, name, !dropped, &keyspace));
         if (keyspace->state->is_retired || keyspace_is_tombstone(keyspace)) continue;
+        if (!dropped && compare_keys(name, (struct bytes){(const uint8_t *)keyspace->name,
+                                                         strlen(keyspace->name)}) != 0)
+            return SDB_END;
         keyspace->state->version = listing;
         atomic_store(&keyspace->state->ttl_ms, ttl_ms);
         if (dropped) mark_dropped(keyspace, dropped);
@@ -95,6 +101,10 @@ static sdb_status read_catalog(sdb_db *db)
         (void)pthread_mutex_lock(&db->keyspace_lock);
         status = take_catalog(db, &call.in, &is_full);
         (void)pthread_mutex_unlock(&db->keyspace_lock);
+    }
+    if (status == SDB_END) {
+        status = sdb__guest_fail_history(db->guest);
+        sdb__guest_disconnect(db->guest, call.epoch);
     }
     status = sdb__call_end(&call, status);
     /* A full list has brought the names that the owner still keeps. */

@@ -21,7 +21,7 @@
 #include "index/kv/share/key_proof.h"
 #include "index/kv/share/share_guest.h"
 
-enum { PAUSE_FIRST_NS = 100000, PAUSE_MAX_NS = 5000000 };
+enum { PAUSE_FIRST_NS = 100000, PAUSE_MAX_NS = 5000000, TAKEOVERS_MAX = 1000 };
 
 static unsigned patience_ms = 450; /* after one CHANNEL_SLICE_MS */
 
@@ -627,13 +627,19 @@ static sdb_status reconnect(struct guest *guest)
     const uint64_t deadline_ns = sdb__clock_now_ns() + sdb__guest_timeout(guest) * SDB_MS_NS;
     uint64_t pause_ns = PAUSE_FIRST_NS;
     struct welcome welcome;
+    unsigned lost = 0;
 
     leave_session(guest);
     while (!guest->hosted) {
+        TRY(sdb__guest_check_history(guest));
+        sdb__guest_note_history(guest);
         sdb_status status = sdb__guest_find_owner(guest, &welcome);
 
         if (status != SDB_END) return status;
         status = open_engine(guest);
+        if (status == SDB_EXISTS && ++lost == TAKEOVERS_MAX)
+            return FAIL(SDB_BUSY, "%s: its owner has changed %d times during one call",
+                        guest->db->path, TAKEOVERS_MAX);
         if (status == SDB_BUSY && sdb__clock_now_ns() < deadline_ns)
             pause_longer(&pause_ns); /* a handle that does not share has come in between */
         else if (status != SDB_OK && status != SDB_EXISTS)

@@ -66,12 +66,15 @@ struct guest {
     pthread_cond_t changed;
     _Atomic uint64_t epoch;
     _Atomic bool is_connected;
+    bool is_overwritten; /* its file (guest_history.c) */
     struct link link;
     struct lane *lanes; /* idle ones */
     unsigned local_calls;
     uint64_t receipts; /* a bit for each receipt number that is in use */
     uint64_t nonce;
     struct guest_claim *claims; /* of all transactions */
+    uint8_t seen_database_id[16]; /* these two: guest_history.c */
+    uint64_t seen_commit;         /* 0: none */
 
     _Atomic uint64_t failures;   /* calls of sdb__guest_fail_all */
     _Atomic uint64_t own_ids_epoch; /* the last in which it took ids that no owner knows of */
@@ -134,6 +137,14 @@ SDB_MUST_USE sdb_status sdb__lazy_join(sdb_db *db, struct guest *guest);
 /* ---- share_shipping.c ---- */
 /* Gives a new owner the archive folder of a shipper that has been deposed. */
 SDB_MUST_USE sdb_status sdb__share_archive_for_shipper(sdb_db *db);
+
+/* ---- guest_history.c ---- */
+/* Notes which database the file holds, and how far its checkpoints have come. */
+void sdb__guest_note_history(struct guest *guest);
+/* SDB_IO, from then on, if the file no longer continues that. */
+SDB_MUST_USE sdb_status sdb__guest_check_history(struct guest *guest);
+/* Records that an owner contradicts what the handle knows of the file, and returns SDB_IO. */
+sdb_status sdb__guest_fail_history(struct guest *guest);
 
 /* ---- guest_connect.c ---- */
 SDB_MUST_USE sdb_status sdb__guest_new(sdb_db *db, struct guest **out_guest);

@@ -26,6 +26,7 @@
 #include "engine/base/invariant.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/pager/file_check.h"
 #include "engine/pager/pager_context.h"
 #include "index/kv/core/keyspace_hold.h"
 #include "index/kv/core/log_folder.h"
@@ -175,6 +176,9 @@ static void move_counters_to_board(sdb_db *db)
 
 static bool is_file_unchanged(const struct host *host)
 {
+    struct stat about;
+
+    if (fstat(host->fd, &about) == 0 && (uint64_t)about.st_size < host->held_bytes) return false;
     return sdb__file_stamp(host->fd) == host->file_stamp || MUTANT(outdated_lazy_reader_promoted);
 }
 
@@ -203,6 +207,7 @@ static bool take_unshared(struct host *host)
 {
     if (sdb__db_lock_file(host->db) != SDB_OK || !is_file_unchanged(host)) return false;
     host->has_place = false;
+    sdb__pager_watch_file(host->db->pager);
     return true;
 }
 
@@ -216,6 +221,7 @@ static bool promote(struct host *host)
     sdb__hold_end(host->fd);
     sdb__file_lock_show_pid(host->fd, F_WRLCK);
     sdb__pager_update_floor(db->pager);
+    sdb__pager_watch_file(db->pager);
     sdb__share_loaded(db);
     sdb__share_recovered(db);
     move_counters_to_board(db);

@@ -93,6 +93,7 @@ static sdb_status become_guest(sdb_db *db, struct guest *guest)
         status = open_bypassing(guest, &welcome.page_size);
     TRY(status);
     db->guest = guest;
+    sdb__guest_note_history(guest);
     if (db->options.flags & SDB_OPEN_MUST_MAKE)
         return FAIL(SDB_EXISTS, "%s already exists", db->path);
     TRY(sdb__db_unlock(db, false));
@@ -390,6 +391,7 @@ void sdb__share_ready(sdb_db *db)
     struct host *host = db->host;
 
     if (!host) return;
+    if (host->standby) sdb__guest_note_history(host->standby);
     host->is_lazy = host->may_own;
     if (host->may_own) {
         sdb__lazy_release_file(host);

@@ -14,7 +14,8 @@
  * STAGES
  *
  *   admit     Waits while the log is full or compaction is behind. Writes large values to extents,
- *             and reads the pages that will probably be needed.
+ *             and reads the pages that will probably be needed. A commit that will sync first
+ *             checks that the file is still the database. Validation does so once a millisecond.
  *   -- kind->enter takes any outer lock; then commit_lock is taken --
  *   validate  kind->validate looks for conflicts and computes the results of merges. The stage then
  *             reads the leaves that will change, so that a damaged page refuses the commit, and
@@ -108,9 +109,11 @@
 #include "index/kv/txn/commit.h"
 
 #include "engine/base/clock.h"
+#include "engine/base/inline.h"
 #include "engine/base/invariant.h"
 #include "engine/base/mutant.h"
 #include "engine/pager/dirty_extents.h"
+#include "engine/pager/file_check.h"
 #include "index/kv/core/latest_commit.h"
 #include "index/kv/core/merge.h"
 #include "index/kv/core/optional_log.h"
@@ -133,6 +136,21 @@ struct pipeline {
 static sdb_status as_write_failure(sdb_status status)
 {
     return status > SDB_OK ? sdb__status_add(SDB_READONLY, "not committed") : status;
+}
+
+static inline sdb_durability durability_of(const struct commit *c)
+{
+    return c->options->durability == SDB_DURABILITY_DEFAULT ? c->db->options.durability
+                                                            : c->options->durability;
+}
+
+/* No later open would find a commit in a file that has been overwritten, or has lost its name. */
+static APART sdb_status check_file(sdb_db *db)
+{
+    TRY(sdb__io_is_direct(db->file) ? sdb__pager_check_file_if_due(db->pager)
+                                    : sdb__pager_check_file(db->pager));
+    if (!sdb__pager_file_is_deleted(db->pager)) return SDB_OK;
+    return FAIL(SDB_READONLY, "%s was deleted or replaced while it was open", db->path);
 }
 
 /* ---- admit -------------------------------------------------------------------------------- */
@@ -198,6 +216,7 @@ static sdb_status admit(struct pipeline *p)
     const struct write_set *writes = p->commit->options->writes;
 
     TRY(sdb__commit_admit(db));
+    if (durability_of(p->commit) == SDB_DURABILITY_FULL && !db->is_memory) TRY(check_file(db));
     if (!writes) return SDB_OK;
     if (writes->count > QUIET_MOST && !db->shared && sdb__share_has_others(db))
         db_expect_readers(db);
@@ -225,6 +244,10 @@ static sdb_status validate(struct pipeline *p)
 
     TRY(db_may_commit(db));
     TRY(sdb__commit_set_time(db, writes));
+    if (db->commit_ms != db->file_checked_ms) {
+        TRY(check_file(db));
+        db->file_checked_ms = db->commit_ms;
+    }
     TRY(c->kind->validate(c));
     add_set(body, c->catalog);
     add_set(body, writes);
@@ -363,16 +386,17 @@ static void publish(const struct pipeline *p, sdb_status status)
 
 /* ---- sync --------------------------------------------------------------------------------- */
 
-/* Without threads, a commit with SDB_DURABILITY_GROUP syncs when the interval has passed. */
+/* Leaves the sync of a GROUP commit to a thread. Without one, it is due once per interval. */
 static bool is_group_sync_due(sdb_db *db)
 {
-    uint64_t now_ns;
+    uint64_t now_ns, last_ns;
 
     atomic_store(&db->group_waiting, true);
-    if (db->has_workers) return false;
-    now_ns = sdb__clock_now_ns();
-    if (now_ns - atomic_load(&db->last_sync_ns) < db->options.group_interval_ms * SDB_MS_NS)
+    if (db->has_workers && (MUTANT(group_commit_starts_no_timer) || sdb__worker_arm(&db->keeper)))
         return false;
+    now_ns = sdb__clock_now_ns();
+    last_ns = atomic_load(&db->last_sync_ns);
+    if (last_ns && now_ns - last_ns < db->options.group_interval_ms * SDB_MS_NS) return false;
     atomic_store(&db->last_sync_ns, now_ns);
     return true;
 }
@@ -381,12 +405,11 @@ static sdb_status sync_log(const struct pipeline *p)
 {
     sdb_db *db = p->commit->db;
     struct wal *wal = atomic_load_explicit(&db->wal, memory_order_acquire);
-    sdb_durability durability = p->commit->options->durability;
+    sdb_durability durability = durability_of(p->commit);
     sdb_status status;
 
     ASSERT_NOT_HELD(&db->commit_lock);
     if (!wal) return SDB_OK;
-    if (durability == SDB_DURABILITY_DEFAULT) durability = db->options.durability;
     if (durability == SDB_DURABILITY_GROUP && is_group_sync_due(db))
         durability = SDB_DURABILITY_FULL;
     status = durability == SDB_DURABILITY_FULL ? sdb__wal_sync(wal, p->lsn)

@@ -16,6 +16,7 @@ sdb_status sdb_savepoint_set(sdb_txn *txn, uint64_t *out_savepoint)
 {
     if (!txn || !out_savepoint)
         return FAIL(SDB_INVALID, "sdb_savepoint_set: an argument is NULL");
+    if (txn_has_ended(txn)) return txn_fail_ended();
     return txn_is_lent(txn) ? txn->owner->set_savepoint(txn->owner_context, out_savepoint)
                             : sdb__savepoint_set(txn, out_savepoint);
 }
@@ -46,6 +47,7 @@ sdb_status sdb__savepoint_rollback(sdb_txn *txn, uint64_t savepoint)
 sdb_status sdb_savepoint_rollback(sdb_txn *txn, uint64_t savepoint)
 {
     if (!txn) return FAIL(SDB_INVALID, "sdb_savepoint_rollback: txn is NULL");
+    if (txn_has_ended(txn)) return txn_fail_ended();
     return txn_is_lent(txn) ? txn->owner->roll_back_to(txn->owner_context, savepoint)
                             : sdb__savepoint_rollback(txn, savepoint);
 }

@@ -22,7 +22,7 @@
  *   was no longer so; what serializable ones write does not, given what they found.
  *
  * Invariants: I1 a batch has no snapshot and so never conflicts. I2 a transaction object is in
- *   idle_txns or the caller's, never both. I3 what a serializable transaction that may write
+ *   the pool or the caller's, never both. I3 what a serializable transaction that may write
  *   has been told of committed data, or of its absence, is in its read set when the call returns.
  * Costs: a short lock to begin, one to end, and one more for a snapshot that writes.
  * Source: backward validation, Kung & Robinson, TODS 1981; against versions, Neumann et al. 2015.
@@ -49,59 +49,30 @@
 #include "index/kv/core/txn_base.h"
 #include "index/kv/txn/priority_wait.h"
 #include "index/kv/txn/txn.h"
+#include "index/kv/txn/txn_pool.h"
 #include "index/kv/writeset/gaps.h"
 
-enum { IDLE_MOST = 16, IDLE_VALUE_BYTES = 65536 };
-
-static void txn_free(sdb_txn *txn)
-{
-    sdb__cursor_free(txn->spare);
-    sdb__writes_done(&txn->writes);
-    sdb__reads_done(&txn->reads);
-    read_value_release(txn->db->allocator, &txn->value, 0);
-    read_value_release(txn->db->allocator, &txn->before, 0);
-    sdb__mem_free(txn->db->allocator, txn);
-}
-
-void sdb__txns_done(sdb_db *db)
-{
-    while (db->idle_txns) {
-        sdb_txn *txn = db->idle_txns;
-
-        db->idle_txns = txn->next_idle;
-        txn_free(txn);
-    }
-}
+enum { IDLE_VALUE_BYTES = 65536 };
 
 /* An idle transaction, or a new one; counted as open. `reads`: with a snapshot. */
 static sdb_txn *txn_take(sdb_db *db, bool reads)
 {
-    static _Thread_local char me;
     sdb_txn *txn;
 
     (void)pthread_mutex_lock(&db->snapshot_lock);
-    if (db->user != &me && !maintenance_in_step(&db->maintenance)) {
+    const uintptr_t self = thread_self();
+
+    if (db->user != self && !maintenance_in_step(&db->maintenance)) {
         if (db->user) db_expect_readers(db);
-        db->user = &me;
+        db->user = self;
     }
-    txn = db->idle_txns;
-    if (txn) {
-        db->idle_txns = txn->next_idle;
-        db->idle_count--;
-    }
+    txn = txn_pool_take_locked(&db->txns, self);
     db_enter(db);
     if (txn && reads) sdb__snapshot_open_locked(db, &txn->snapshot);
     (void)pthread_mutex_unlock(&db->snapshot_lock);
     if (!txn) {
-        txn = sdb__mem_zalloc(db->allocator, 1, sizeof *txn);
+        txn = sdb__txn_new(db);
         if (!txn) return NULL;
-        txn->db = db;
-        sdb__writes_init(&txn->writes, db->allocator, false);
-        if (!db->is_memory)
-            sdb__writes_may_spill(&txn->writes, db->pager, db->options.txn_memory_bytes,
-                                  &db->spilled_bytes);
-        sdb__reads_init(&txn->reads, db->allocator);
-        txn->reads.defers = true;
         if (reads) sdb__snapshot_open(db, &txn->snapshot);
     }
     txn->has_snapshot = reads;
@@ -119,7 +90,7 @@ void sdb__txn_hold(sdb_txn *txn, uint64_t bytes)
 static void txn_put(sdb_db *db, sdb_txn *txn, bool may_have_committed)
 {
     const bool held_file = txn->holds_file;
-    bool kept = false;
+    sdb_txn *evicted;
     uint64_t limit = 0;
 
     if (txn->remote.ticket || txn->remote.has_claims) sdb__guest_end(txn, false);
@@ -138,16 +109,15 @@ static void txn_put(sdb_db *db, sdb_txn *txn, bool may_have_committed)
     (void)pthread_mutex_lock(&db->snapshot_lock);
     if (txn->has_snapshot) limit = sdb__snapshot_close_locked(db, &txn->snapshot);
     if (txn->numbers) sdb__numbers_end_locked(txn, may_have_committed);
-    if (db->idle_count < IDLE_MOST) {
-        txn->next_idle = db->idle_txns;
-        db->idle_txns = txn;
-        db->idle_count++;
-        kept = true;
-    }
+    txn->flags = 0; /* for txn_has_ended */
+    txn->has_snapshot = false;
+    txn->hooks = NULL;
+    txn->owner = NULL;
+    evicted = txn_pool_put_locked(&db->txns, txn, thread_self());
     (void)pthread_mutex_unlock(&db->snapshot_lock);
     if (limit) sdb__versions_prune(&db->versions, limit);
     if (held_file) sdb__share_end_read(db);
-    if (!kept) txn_free(txn);
+    if (evicted) sdb__txn_pool_retire(evicted);
 }
 
 /* Remembers what is read, as far as the commit will ask for it (I3). */
@@ -198,8 +168,7 @@ static inline sdb_status begin(sdb_db *db, unsigned flags, sdb_txn *like, sdb_tx
     txn->expiry.time_ms = time_ms;
     if (!txn->has_snapshot) txn->snapshot.now_ms = 0;
     txn->cursors = NULL;
-    txn->hooks = NULL;
-    txn->owner = NULL;
+    txn->hooks = NULL; /* a call on the ended transaction may have added one before it failed */
     txn->must_abort = false;
     txn->writes.indexed = !(flags & SDB_TXN_BATCH);
     begin_reads(txn);
@@ -266,7 +235,7 @@ void sdb_txn_abort(sdb_txn *txn)
     struct txn_hook *hooks;
     sdb_db *db;
 
-    if (!txn || txn->db->inherited) return;
+    if (!txn || txn_has_ended(txn) || txn->db->inherited) return;
     if (txn_is_lent(txn)) {
         if (!txn->owner->abort(txn->owner_context)) txn->must_abort = true;
         return;
@@ -282,11 +251,12 @@ void sdb_txn_abort(sdb_txn *txn)
 }
 
 /*
- * Frees what dropped keyspaces left, if nobody else will. The commit has succeeded: if that fails
- * it is put off, or the handle is dead.
+ * Frees expired values and what dropped keyspaces left, if nobody else will. The commit has
+ * succeeded: if that fails it is put off, or the handle is dead.
  */
-static sdb_status tidy(sdb_db *db)
+static inline sdb_status tidy(sdb_db *db, bool has_written)
 {
+    if (has_written && db_lacks_reaper(db)) sdb__reaper_stand_in(db);
     if (db->has_workers || atomic_load_explicit(&db->unfreed, memory_order_relaxed) == 0 ||
         db->guest)
         return SDB_OK;
@@ -351,9 +321,11 @@ static inline sdb_status finish(sdb_txn *txn, sdb_status status)
     if (txn->claims) sdb__claims_end(txn, 0, status != SDB_CONFLICT);
     if (hooks && status != SDB_OK) note_abort(txn);
     if (status == SDB_CONFLICT) sdb__txn_expiry_conflict(txn);
-    txn_put(db, txn, txn->writes.count > 0);
+    const bool has_written = txn->writes.count > 0;
+
+    txn_put(db, txn, has_written);
     if (hooks) sdb__txn_hooks_after(hooks, status == SDB_OK ? TXN_COMMITTED : TXN_ABORTED);
-    if (status == SDB_OK) status = tidy(db);
+    if (status == SDB_OK) status = tidy(db, has_written);
     db_leave(db);
     return status;
 }
@@ -414,6 +386,7 @@ sdb_status sdb_txn_commit(sdb_txn *txn)
     sdb_status status;
 
     if (!txn) return FAIL(SDB_INVALID, "sdb_txn_commit: txn is NULL");
+    if (txn_has_ended(txn)) return txn_fail_ended();
     if (txn_is_lent(txn)) return txn->owner->commit(txn->owner_context, NULL);
     status = before_commit(txn);
     if (status == SDB_OK) return sdb__txn_commit_with(txn, NULL);
@@ -556,7 +529,8 @@ sdb_status sdb__txn_may_change(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice k
         return FAIL(SDB_READONLY, "%s is open read-only", keyspace->db->path);
     if (db_is_follower(keyspace->db)) return sdb__replication_refuse(keyspace->db);
     if (txn && !(txn->flags & (SDB_TXN_WRITE | SDB_TXN_BATCH)))
-        return FAIL(SDB_READONLY, "the transaction is read-only");
+        return txn_has_ended(txn) ? txn_fail_ended()
+                                  : FAIL(SDB_READONLY, "the transaction is read-only");
     if (txn && txn->db != keyspace->db)
         return FAIL(SDB_INVALID,
                     "keyspace \"%s\" belongs to a different database than the transaction",
@@ -605,7 +579,7 @@ static sdb_status change_alone(sdb_db *db, const struct kv_op *op, bool is_large
         sdb__expiry_extend(&db->expiry, (struct deadline_range){op->time, op->time}, start_ms);
     if (may_renew) sdb__expiry_release(&db->expiry, &hold);
     sdb__writes_done(&writes);
-    if (status == SDB_OK) status = tidy(db);
+    if (status == SDB_OK) status = tidy(db, true);
     db_leave(db);
     return status;
 }

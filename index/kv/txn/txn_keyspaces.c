@@ -150,6 +150,7 @@ static sdb_status reserve_change(sdb_txn *txn, struct keyspace_changes **out_cha
     sdb_db *db = txn->db;
 
     TRY(sdb__db_alive(db));
+    if (txn_has_ended(txn)) return txn_fail_ended();
     if (!txn->has_snapshot) return catalog_refuse("it is a batch");
     if (!(txn->flags & SDB_TXN_WRITE)) return FAIL(SDB_READONLY, "the transaction is read-only");
     if (db_is_replicated(db) || db_is_follower(db) || txn->remote.is_replicated)
@@ -233,6 +234,7 @@ sdb_status sdb_txn_keyspace_open(sdb_txn *txn, const char *name, sdb_keyspace **
     if (!txn || !name || !out_keyspace)
         return FAIL(SDB_INVALID, "sdb_txn_keyspace_open: an argument is NULL");
     TRY(sdb__db_alive(txn->db));
+    if (txn_has_ended(txn)) return txn_fail_ended();
     if (!txn->has_snapshot) return FAIL(SDB_INVALID, "a batch has no snapshot of the keyspaces");
     const struct keyspace_changes *changes = changes_of(txn);
 

@@ -220,6 +220,7 @@ static sdb_status checkpoint_as_owner(sdb_db *db, enum checkpoint_kind kind, con
         if (kind == CHECKPOINT_PLAIN) return SDB_OK;
         TRY(sdb__recover_store(db));
     }
+    TRY(sdb__db_check_file(db));
     TRY(sdb__keyspaces_tidy(db));
     (void)pthread_mutex_lock(&db->checkpoint_lock);
     status = run_checkpoint(db, kind, name, &log_was_optional);
@@ -331,9 +332,6 @@ static sdb_status schedule_background(sdb_db *db)
 
     if ((wal && sdb__wal_wants_more(wal)) || sdb__pager_wants_memory(db->pager))
         (void)sdb__worker_wake(&db->keeper); /* otherwise they are made when they are needed */
-    if (atomic_load(&db->group_waiting) && !MUTANT(group_commit_starts_no_timer) &&
-        !sdb__worker_arm(&db->keeper))
-        TRY(sync_group(db));
     /* The compaction thread watches for a pause in the commits, and cannot start the other one. */
     (void)sdb__worker_arm(&db->tender);
     if (db->looking && !sdb__change_buffer_is_empty(db->pager))

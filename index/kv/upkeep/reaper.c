@@ -228,6 +228,12 @@ static sdb_status step_on(sdb_db *db, struct step *step)
     return status;
 }
 
+/* Whether the next step should follow at once. */
+static bool finds_much(const struct step *step)
+{
+    return step->looked && step->removed * 4 >= step->looked;
+}
+
 /* The earliest time at which there may be something to remove; UINT64_MAX: never. */
 static uint64_t next_due_ms(sdb_db *db)
 {
@@ -284,7 +290,7 @@ static sdb_status reap(void *context, bool woken)
         (void)pthread_mutex_lock(&db->reap_lock);
         status = step_on(db, &step);
         (void)pthread_mutex_unlock(&db->reap_lock);
-    } while (status == SDB_OK && step.removed * 4 >= step.looked && step.looked &&
+    } while (status == SDB_OK && finds_much(&step) &&
              sdb__clock_now_ns() - begun < INTERVAL_MS * ms_ns / 2);
     (void)sdb__background_result(db, SDB_BACKGROUND_EXPIRY, status);
     if (begun >= db->stale_after_ns && db_is_writable(db) && sdb__lsm_is_stale(db)) {
@@ -308,6 +314,24 @@ void sdb__reaper_start(sdb_db *db)
         return;
     if (!sdb__worker_start(&db->reaper, &reaping, db))
         atomic_store(&db->reaper_state, REAPER_NONE); /* the next commit tries it again */
+}
+
+/* While much has expired, each commit takes a step, so removal keeps up with any rate of puts. */
+void sdb__reaper_stand_in(sdb_db *db)
+{
+    struct step step = {0};
+
+    /* A replicated removal waits for other machines, and a step must not take reap_lock. */
+    if (!db->has_workers || db->guest || db_is_replicated(db) || !db_is_writable(db) ||
+        maintenance_in_step(&db->maintenance) || pthread_mutex_trylock(&db->reap_lock) != 0)
+        return;
+    const uint64_t now_ns = sdb__clock_now_ns();
+
+    if (now_ns >= db->reaping.next_step_ns) {
+        ASIDE(sdb__background_result(db, SDB_BACKGROUND_EXPIRY, step_on(db, &step)));
+        if (!finds_much(&step)) db->reaping.next_step_ns = now_ns + INTERVAL_MS * ms_ns;
+    }
+    (void)pthread_mutex_unlock(&db->reap_lock);
 }
 
 void sdb__reaper_stop(sdb_db *db)

@@ -8,6 +8,7 @@
  */
 #include "tests/engine/io/io_fixture.h"
 #include "engine/base/clock.h"
+#include "engine/io/io_choice.h"
 #include "tests/lib/suite.h"
 
 #include <errno.h>
@@ -250,6 +251,7 @@ static int check_no_ring_left(void)
     if (sdb__io_open(automatic, path, IO_OPEN_WRITE, &file) != SDB_OK) return 3;
     (void)unlink(path);
     exhaust();
+    sdb__io_allow_rings();
     if (sdb__io_queue_new(strict, 4, &queue) != SDB_INVALID || queue) return 4;
     if (sdb__io_queue_new(automatic, 4, &queue) != SDB_OK) return 5;
     ops[0] = ops[1] = op_of(file, IO_READ, &byte, 1, 0, 0); /* not cached: they ask for a ring */

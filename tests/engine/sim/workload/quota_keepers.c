@@ -44,7 +44,7 @@ static void keep_quota(struct worker *worker)
         is_ok = count < QUOTA ? SUCCEEDS(client, sdb_put(txn, quotas, bound, slice_of("", 0)))
                               : SUCCEEDS(client, sdb_del_range(txn, quotas, &range));
     if (is_ok) (void)CALL(client, sdb_txn_commit(txn));
-    else sdb_txn_abort(txn);
+    sdb_txn_abort(txn); /* after a commit, it must not hit the transaction of another thread */
 }
 
 static bool verify_quotas(void *model, struct client *client, uint64_t moment)

@@ -1,0 +1,206 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* test_changed_file.c: another program overwrites, truncates, replaces or deletes an open file. */
+#include <fcntl.h>
+#include <sdb/replace.h>
+#include <sdb/share.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "engine/base/clock.h"
+#include "tests/safety/safety_fixture.h"
+
+/* What the handle is when the file changes. */
+enum role { IDLE, WRITER, LAZY_READER, LAZY_WRITER, GUEST, ROLES };
+
+static sdb_db *owner; /* of a guest */
+
+/* As cp does: the target keeps its inode. */
+static void copy_file(const char *from, const char *to)
+{
+    const int in = open(from, O_RDONLY), out = open(to, O_WRONLY | O_CREAT | O_TRUNC, 0644);
+    char bytes[4096];
+
+    ck_assert(in >= 0 && out >= 0);
+    for (ssize_t size; (size = read(in, bytes, sizeof bytes)) != 0;)
+        ck_assert(size > 0 && write(out, bytes, (size_t)size) == size);
+    SYSTEM_OK(close(in) | close(out));
+}
+
+static void expect_same_bytes(const char *a, const char *b)
+{
+    FILE *x = fopen(a, "rb"), *y = fopen(b, "rb");
+    int byte;
+
+    ck_assert(x && y);
+    do {
+        byte = getc(x);
+        if (byte != getc(y)) ck_abort_msg("%s and %s differ at %ld", a, b, ftell(x));
+    } while (byte != EOF);
+    SYSTEM_OK(fclose(x) | fclose(y));
+}
+
+static void put_and_close(const char *path, const char *keyspace, const char *value)
+{
+    sdb_db *db = safety_open(path, 0);
+
+    kv_put_text(kv_keyspace(db, keyspace), "a", value);
+    OK(sdb_close(db));
+}
+
+/* Leaves an older copy of a.sdb in copy.sdb, or with `is_foreign` another database. */
+static sdb_db *open_as(enum role role, bool is_foreign)
+{
+    const bool is_lazy = role == LAZY_READER || role == LAZY_WRITER;
+    sdb_db *db;
+
+    put_and_close("a.sdb", "k", "old");
+    if (is_foreign) put_and_close("copy.sdb", "k", "old");
+    else copy_file("a.sdb", "copy.sdb");
+    put_and_close("a.sdb", "later", "1");
+    owner = role == GUEST ? safety_open("a.sdb", SDB_OPEN_SHARED) : NULL;
+    db = safety_open("a.sdb", is_lazy ? SDB_OPEN_SHARED | SDB_OPEN_LAZY
+                                      : owner ? SDB_OPEN_SHARED : 0);
+    if (role != IDLE && role != LAZY_READER) safety_put(db, "a", "new");
+    ck_assert(!sdb_is_overwritten(db));
+    return db;
+}
+
+static void close_all(sdb_db *db)
+{
+    ck_assert_int_ne(sdb_close(db), SDB_BUSY);
+    ck_assert_int_ne(sdb_close(owner), SDB_BUSY);
+}
+
+START_TEST(a_write_after_an_overwrite_fails_and_leaves_the_copy_whole)
+{
+    sdb_db *db = open_as((enum role)(_i % ROLES), _i >= ROLES);
+    sdb_keyspace *keyspace = kv_keyspace(db, "k"), *created;
+
+    copy_file("copy.sdb", "a.sdb");
+    SAYS(sdb_put(NULL, keyspace, TEXT("b"), TEXT("lost")), SDB_IO, "overwritten");
+    SAYS(sdb_keyspace_open(db, "new", 0, &created), SDB_IO, "overwritten");
+    ck_assert(sdb_is_overwritten(db));
+    close_all(db);
+    expect_same_bytes("a.sdb", "copy.sdb");
+    safety_expect("a.sdb", "a", "old");
+}
+END_TEST
+
+START_TEST(closing_after_an_overwrite_leaves_the_copy_whole)
+{
+    sdb_db *db = open_as((enum role)_i, false);
+
+    copy_file("copy.sdb", "a.sdb");
+    close_all(db);
+    expect_same_bytes("a.sdb", "copy.sdb");
+}
+END_TEST
+
+/* A commit that does not sync looks once a millisecond, as does a write of pages. */
+START_TEST(writes_without_a_sync_notice_an_overwrite)
+{
+    static const char large[64 * KIB];
+    sdb_db *db = open_as(WRITER, false);
+    sdb_txn *txn = kv_begin(db, SDB_TXN_WRITE);
+
+    sdb_txn_set_durability(txn, SDB_DURABILITY_NONE);
+    OK(sdb_put(txn, kv_keyspace(db, "k"), TEXT("b"), (sdb_slice){large, _i ? sizeof large : 1}));
+    copy_file("copy.sdb", "a.sdb");
+    sdb__clock_sleep_ns(2 * SDB_MS_NS);
+    SAYS(sdb_txn_commit(txn), SDB_IO, "overwritten");
+    close_all(db);
+    expect_same_bytes("a.sdb", "copy.sdb");
+}
+END_TEST
+
+/* Here the copy has more commits than the handle has seen, and its ids name other keyspaces. */
+START_TEST(a_copy_that_has_diverged_gets_no_write_into_a_wrong_keyspace)
+{
+    sdb_db *db = open_as(LAZY_READER, false);
+    sdb_keyspace *later = kv_keyspace(db, "later");
+
+    for (int i = 0; i < 3; i++) put_and_close("copy.sdb", "other", "kept");
+    copy_file("copy.sdb", "a.sdb");
+    SAYS(sdb_put(NULL, later, TEXT("a"), TEXT("wrong")), SDB_IO, "overwritten");
+    close_all(db);
+    db = safety_open("a.sdb", 0);
+    kv_expect(kv_keyspace(db, "other"), "a", "kept");
+    OK(sdb_close(db));
+}
+END_TEST
+
+START_TEST(a_write_after_a_truncation_fails)
+{
+    sdb_db *db = open_as((enum role)(_i % ROLES), false);
+    sdb_keyspace *keyspace = kv_keyspace(db, "k");
+    const off_t size = _i < ROLES ? 0 : 8 * KIB; /* the superblocks */
+    struct stat about;
+
+    SYSTEM_OK(truncate("a.sdb", size));
+    const sdb_status status = sdb_put(NULL, keyspace, TEXT("b"), TEXT("lost"));
+
+    ck_assert_msg(status == SDB_IO || status == SDB_CORRUPT, "%s", sdb_status_name(status));
+    close_all(db);
+    SYSTEM_OK(stat("a.sdb", &about));
+    ck_assert_int_eq(about.st_size, size);
+}
+END_TEST
+
+START_TEST(a_replaced_or_deleted_file_can_be_read_but_not_written)
+{
+    sdb_db *db = open_as((enum role)(_i % ROLES), false);
+    sdb_keyspace *keyspace = kv_keyspace(db, "k");
+
+    SYSTEM_OK(_i < ROLES ? rename("copy.sdb", "a.sdb") : unlink("a.sdb"));
+    SAYS(sdb_put(NULL, keyspace, TEXT("b"), TEXT("lost")), SDB_READONLY, "deleted or replaced");
+    kv_expect(kv_keyspace(db, "later"), "a", "1");
+    OK(sdb_close(db));
+    OK(sdb_close(owner));
+    if (_i < ROLES) safety_expect("a.sdb", "a", "old");
+}
+END_TEST
+
+START_TEST(a_renamed_file_keeps_its_commits)
+{
+    sdb_db *db = open_as((enum role)_i, false);
+
+    SYSTEM_OK(rename("a.sdb", "b.sdb"));
+    safety_put(db, "b", "kept");
+    OK(sdb_close(db));
+    OK(sdb_close(owner));
+    safety_expect("b.sdb", "b", "kept");
+}
+END_TEST
+
+START_TEST(a_damaged_superblock_is_not_taken_for_an_overwrite)
+{
+    static const char zeros[512];
+    sdb_db *db = open_as(WRITER, false);
+    const int fd = open("a.sdb", O_WRONLY);
+
+    ck_assert_int_eq(pwrite(fd, zeros, sizeof zeros, (off_t)_i * SUPERBLOCK_SIZE), sizeof zeros);
+    safety_put(db, "b", "kept");
+    OK(sdb_close(db));
+    SYSTEM_OK(close(fd));
+    safety_expect("a.sdb", "b", "kept");
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("changed file");
+    TCase *tests = safety_case(suite);
+
+    tcase_add_loop_test(tests, a_write_after_an_overwrite_fails_and_leaves_the_copy_whole, 0,
+                        2 * ROLES);
+    tcase_add_loop_test(tests, closing_after_an_overwrite_leaves_the_copy_whole, 0, ROLES);
+    tcase_add_loop_test(tests, writes_without_a_sync_notice_an_overwrite, 0, 2);
+    tcase_add_test(tests, a_copy_that_has_diverged_gets_no_write_into_a_wrong_keyspace);
+    tcase_add_loop_test(tests, a_write_after_a_truncation_fails, 0, 2 * ROLES);
+    tcase_add_loop_test(tests, a_replaced_or_deleted_file_can_be_read_but_not_written, 0,
+                        2 * ROLES);
+    tcase_add_loop_test(tests, a_renamed_file_keeps_its_commits, 0, ROLES);
+    tcase_add_loop_test(tests, a_damaged_superblock_is_not_taken_for_an_overwrite, 0, 2);
+    return kv_main(suite);
+}
