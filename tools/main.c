@@ -256,6 +256,7 @@ static int run_shell(struct tool *tool, struct word *words, size_t count)
     } else if (!done) {
         done = args_opening(tool, &args);
         if (!done) done = args_compatibility(tool, &args);
+        if (!done) done = args_backend(tool, &args);
         if (!done) done = keys_take(tool, &args);
         if (!done) done = lifetime_duration(tool, &args, OPTION_TIME_LIMIT, &tool->statement_ms);
         tool->force_sql = args_has(&args, OPTION_FORCE);
@@ -304,6 +305,7 @@ static int run(struct tool *tool, struct word *words, size_t count)
         return STATUS_DONE;
     }
     done = args_compatibility(tool, &args);
+    if (!done) done = args_backend(tool, &args);
     if (!done) done = keys_take(tool, &args);
     return done ? done : command->run(tool, &args);
 }

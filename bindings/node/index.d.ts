@@ -127,6 +127,8 @@ declare namespace Database {
   interface Options {
     readonly?: boolean;
     fileMustExist?: boolean;
+    /** 'posix' makes no io_uring system call, for a sandbox that forbids them; 'auto'. */
+    backend?: 'auto' | 'io_uring' | 'posix';
     /** Sets the SQL dialect, which is stored in the file. */
     dialect?: 'sqlite' | 'standard';
     /** '0.3' selects the behavior of release 0.3.0 where later releases contradict it; '0.4'. */

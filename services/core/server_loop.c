@@ -8,6 +8,7 @@
 #include "engine/base/processors.h"
 #include "engine/base/status.h"
 #include "engine/net/loop_threads.h"
+#include "index/kv/core/above.h"
 #include "services/core/server_parts.h"
 #include "services/core/settings.h"
 
@@ -40,10 +41,12 @@ sdb_status sdb__server_loop_init(sdb_server *server)
 {
     static const enum net_backend backends[] = {NET_BACKEND_AUTO, NET_BACKEND_URING,
                                                 NET_BACKEND_EPOLL};
+    enum net_backend backend = backends[sdb__setting_number(server, "event_loop")];
     const char *reason;
 
-    TRY(sdb__loop_new(server->allocator, backends[sdb__setting_number(server, "event_loop")],
-                      &server->loop));
+    if (backend == NET_BACKEND_AUTO && sdb__db_options(server->db)->backend == SDB_BACKEND_POSIX)
+        backend = NET_BACKEND_EPOLL;
+    TRY(sdb__loop_new(server->allocator, backend, &server->loop));
     reason = sdb__loop_fallback_reason(server->loop);
     if (reason)
         SERVER_LOG(server, LEVEL_INFO, "using epoll instead of io_uring",

@@ -42,7 +42,7 @@ static const struct setting core_settings[] = {
      "Sync before each reply to a write, or once a second", 0, 0, "always|everysec"},
     {"compatibility", SETTING_CHOICE, "0.4",
      "The release to follow where releases contradict each other", 0, 0, "0.3|0.4"},
-    {"event_loop", SETTING_CHOICE, "auto",
+    {"event_loop", SETTING_CHOICE, "epoll", /* a ring would interrupt the program's thread */
      "Back end of the event loop", 0, 0, "auto|io_uring|epoll"},
     {"io_threads", SETTING_COUNT, "0",
      "Threads for connections; 0: half the processors, at most 8", 0, NET_THREADS_MAX, NULL},

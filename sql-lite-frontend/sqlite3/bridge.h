@@ -18,6 +18,9 @@
 /* Call it before the first connection is opened. */
 void bridge_init(void);
 
+/* sqlite3_open_v2 with an I/O backend: "auto", "io_uring" or "posix". */
+int bridge_open(const char *name, sqlite3 **out, int flags, const char *vfs, const char *backend);
+
 /* Whether fork() has made the connection unusable. */
 bool bridge_is_inherited(sqlite3 *db);
 

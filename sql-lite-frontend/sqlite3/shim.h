@@ -138,6 +138,7 @@ struct sqlite3 {
     bool inherited;        /* unusable: it came through fork() (shim_fork.c) */
     int attach_code;       /* of an ATTACH that could not open its file; else SQLITE_OK */
     int flags;             /* of sqlite3_open_v2: ATTACH opens as the connection was */
+    sdb_backend backend;   /* of the files that it opens, unless their URIs choose */
     char *filename;        /* with its options (shim_uri.c); NULL: it has been replaced */
     sdb_encryption_key *key; /* from sqlite3_key; may be NULL */
     struct list_link listing; /* among the connections to files (shim_new_file.c) */

@@ -111,6 +111,7 @@ static bool is_unused_plain_file(const char *path)
     bool is_unused;
 
     options.flags = SDB_OPEN_READONLY | SDB_OPEN_SHARED | SDB_OPEN_EMPTY_OK;
+    options.backend = SDB_BACKEND_POSIX;
     if (sdb_open(path, &options, &plain) != SDB_OK) return false;
     is_unused = sdb_stat(plain, &stats) == SDB_OK && stats.commit_sequence == 0;
     return sdb_close(plain) == SDB_OK && is_unused;

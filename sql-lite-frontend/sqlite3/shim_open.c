@@ -14,8 +14,10 @@
 #include <sdb/backup.h>
 #include <sdb/convert.h>
 #include <sdb/locking.h>
+#include <sdb/replace.h>
 #include <sdb/share.h>
 
+#include "sql-lite-frontend/sqlite3/bridge.h"
 #include "sql-lite-frontend/sqlite3/shim_key.h"
 #include "engine/platform/os.h"
 #include "sql-lite-frontend/sqlite3/shim_reader.h"
@@ -106,6 +108,7 @@ static int open_database(sqlite3 *db, const struct place *place, const char *pat
 
     if (!d) return shim_note(db, SDB_NOMEM);
     options.encryption_key = place->key;
+    options.backend = place->backend ? place->backend : db->backend;
     /* many are opened for a moment, which needs no threads */
     if (place->memory) options.flags = SDB_OPEN_NO_THREADS;
     if (!place->memory) options.cache_most_bytes = CACHE_MOST_BYTES;
@@ -186,7 +189,7 @@ static int join_database(sqlite3 *db, const struct place *place, struct database
             code = shim_fail(db, SQLITE_CANTOPEN, "this in-memory database was in use during "
                              "fork(), so the child process cannot open it");
     for (; d && code == SQLITE_OK; d = d->next) {
-        if (!is_shared(d, place, name)) continue;
+        if (!is_shared(d, place, name) || sdb_is_overwritten(d->db)) continue;
         if (place->memory || !shim_has_moved(d)) break;
         code = release_path(db, d);
     }
@@ -225,6 +228,7 @@ static sdb_status open_image(const char *path, bool readonly, const sdb_encrypti
     if (!sdb_convert_is_sqlite(path)) {
         options.flags = SDB_OPEN_EMPTY_OK | (readonly ? SDB_OPEN_READONLY : SDB_OPEN_MUST_EXIST);
         options.cache_most_bytes = CACHE_MOST_BYTES;
+        options.backend = SDB_BACKEND_POSIX;
         return sdb_open(path, &options, out);
     }
     if (readonly) return sdb_convert_open(path, NULL, out);
@@ -462,6 +466,7 @@ static int open_connection(sqlite3 *db, const char *name, int flags, const char 
     struct place place;
     int code = shim_read_place(db, name ? name : "", flags, vfs, &place);
 
+    if (place.backend) db->backend = place.backend;
     if (code == SQLITE_OK) code = shim_take_uri_key(db, name, &place);
     if (code == SQLITE_OK) code = shim_open_main(db, &place);
     code = shim_open_locked(db, &place, code);
@@ -477,28 +482,6 @@ static int open_connection(sqlite3 *db, const char *name, int flags, const char 
     return code;
 }
 
-void shim_init_mutex(sqlite3 *db)
-{
-    pthread_mutexattr_t how;
-
-    (void)pthread_mutexattr_init(&how);
-    (void)pthread_mutexattr_settype(&how, PTHREAD_MUTEX_RECURSIVE);
-    (void)pthread_mutex_init(&db->mutex, &how);
-    (void)pthread_mutexattr_destroy(&how);
-}
-
-sqlite3 *shim_new_connection(void)
-{
-    sqlite3 *db = shim_new(sizeof *db);
-
-    if (!db) return NULL;
-    shim_init_mutex(db);
-    atomic_init(&db->forks, shim_forks);
-    db->wrong_at = -1;
-    db->instructions = INSTRUCTIONS_MOST;
-    return db;
-}
-
 int shim_open_private(sqlite3 *db, const char *schema, sqlite3 **out)
 {
     struct database *database = shim_database_named(db, schema);
@@ -509,6 +492,7 @@ int shim_open_private(sqlite3 *db, const char *schema, sqlite3 **out)
     if (!own) return shim_note(db, SDB_NOMEM);
     own->principal = db;
     own->readonly = db->readonly;
+    own->backend = db->backend;
     own->extended = db->extended;
     own->busy_ms = db->busy_ms;
     own->busy = db->busy;
@@ -526,7 +510,7 @@ int shim_open_private(sqlite3 *db, const char *schema, sqlite3 **out)
     return code;
 }
 
-int sqlite3_open_v2(const char *name, sqlite3 **out, int flags, const char *vfs)
+int bridge_open(const char *name, sqlite3 **out, int flags, const char *vfs, const char *backend)
 {
     const int access = flags & (SQLITE_OPEN_READONLY | SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE);
     sqlite3 *db;
@@ -537,9 +521,15 @@ int sqlite3_open_v2(const char *name, sqlite3 **out, int flags, const char *vfs)
     db->extended = flags & SQLITE_OPEN_EXRESCODE;
     if (access != SQLITE_OPEN_READONLY && (access & ~SQLITE_OPEN_CREATE) != SQLITE_OPEN_READWRITE)
         return shim_fail(db, SQLITE_MISUSE, sqlite3_errstr(SQLITE_MISUSE));
-    if (open_connection(db, name, flags, vfs) != SQLITE_OK)
+    if (shim_take_backend(db, backend, &db->backend) != SQLITE_OK ||
+        open_connection(db, name, flags, vfs) != SQLITE_OK)
         sqlite3_log(db->code, "%s", db->message);
     return shim_code(db);
+}
+
+int sqlite3_open_v2(const char *name, sqlite3 **out, int flags, const char *vfs)
+{
+    return bridge_open(name, out, flags, vfs, "auto");
 }
 
 int sqlite3_open(const char *name, sqlite3 **out)

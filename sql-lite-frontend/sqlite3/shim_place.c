@@ -11,6 +11,7 @@
 
 #include "sql-lite-frontend/sqlite3/shim_place.h"
 
+#include "engine/io/io_choice.h"
 #include "engine/text/uri_key.h"
 
 enum { ACCESS_FLAGS = SQLITE_OPEN_READONLY | SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE };
@@ -46,6 +47,12 @@ static int take_cache(sqlite3 *db, const char *value, int *flags)
     return SQLITE_OK;
 }
 
+int shim_take_backend(sqlite3 *db, const char *name, sdb_backend *out)
+{
+    if (io_parse_backend(name, out)) return SQLITE_OK;
+    return shim_failf(db, SQLITE_ERROR, "the backend must be " IO_BACKEND_NAMES ", got %s", name);
+}
+
 /* file:[//host]/path?option=value&...#... */
 static int read_uri(sqlite3 *db, const char *at, struct place *place, int *flags, const char **vfs)
 {
@@ -66,6 +73,8 @@ static int read_uri(sqlite3 *db, const char *at, struct place *place, int *flags
     for (at = shim_behind(place->name); *at && !code; at = shim_behind(shim_behind(at))) {
         if (strcmp(at, "mode") == 0) code = take_mode(db, shim_behind(at), flags);
         if (strcmp(at, "cache") == 0) code = take_cache(db, shim_behind(at), flags);
+        if (strcmp(at, "sdb_backend") == 0)
+            code = shim_take_backend(db, shim_behind(at), &place->backend);
         if (strcmp(at, "vfs") == 0) *vfs = shim_behind(at);
     }
     return code;

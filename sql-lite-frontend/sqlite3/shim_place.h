@@ -12,12 +12,14 @@ struct place {
     bool may_skip_locks; /* if the file system has none */
     bool is_attached;
     bool has_uri_key;    /* among the options of `name` */
+    sdb_backend backend; /* SDB_BACKEND_AUTO: the connection's */
     sqlite3_vfs *vfs;    /* NULL: the built-in one */
     const sdb_encryption_key *key; /* NULL: none */
 };
 
 /* `vfs` may be NULL. Errors are reported on `db` (shim_place.c). */
 int shim_read_place(sqlite3 *db, const char *name, int flags, const char *vfs, struct place *place);
+int shim_take_backend(sqlite3 *db, const char *name, sdb_backend *out);
 
 /* Whether the place is opened through a program's VFS (vfs/vfs_open.c). */
 bool shim_vfs_opens(const struct place *place);

@@ -168,6 +168,7 @@ int bridge_open_reader(sqlite3 *db, sqlite3 **out)
     if (shim_is_inherited(db)) return SQLITE_MISUSE;
     reader = shim_new_connection();
     if (!reader) return SQLITE_NOMEM;
+    reader->backend = db->backend;
     shim_lock(reader);
     code = connect_reader(db, reader);
     shim_unlock(reader);

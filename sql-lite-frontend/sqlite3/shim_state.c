@@ -31,7 +31,8 @@ static int code_of(sqlite3 *db, sdb_status status, const char *message)
     case SDB_BUSY: return SQLITE_BUSY;
     case SDB_CONFLICT: return shim_conflict_code(db);
     case SDB_READONLY:
-        return db->database && db->database->has_moved ? SQLITE_READONLY_DBMOVED : SQLITE_READONLY;
+        return (db->database && db->database->has_moved) || strstr(message, "deleted or replaced")
+                   ? SQLITE_READONLY_DBMOVED : SQLITE_READONLY;
     case SDB_CANCELLED: return SQLITE_INTERRUPT;
     case SDB_TIMEOUT: return SQLITE_INTERRUPT;
     case SDB_CONSTRAINT:
@@ -497,4 +498,26 @@ void *sqlite3_trace(sqlite3 *db, void (*fn)(void *, const char *), void *context
     db->told_context = context;
     shim_unlock(db);
     return before;
+}
+
+void shim_init_mutex(sqlite3 *db)
+{
+    pthread_mutexattr_t how;
+
+    (void)pthread_mutexattr_init(&how);
+    (void)pthread_mutexattr_settype(&how, PTHREAD_MUTEX_RECURSIVE);
+    (void)pthread_mutex_init(&db->mutex, &how);
+    (void)pthread_mutexattr_destroy(&how);
+}
+
+sqlite3 *shim_new_connection(void)
+{
+    sqlite3 *db = shim_new(sizeof *db);
+
+    if (!db) return NULL;
+    shim_init_mutex(db);
+    atomic_init(&db->forks, shim_forks);
+    db->wrong_at = -1;
+    db->instructions = INSTRUCTIONS_MOST;
+    return db;
 }

@@ -481,11 +481,22 @@ int args_compatibility(struct tool *tool, const struct args *args)
     return STATUS_DONE;
 }
 
+int args_backend(struct tool *tool, const struct args *args)
+{
+    static const char *const backends[] = {"auto", "io_uring", "posix", NULL};
+
+    if (!args_has(args, OPTION_BACKEND)) return STATUS_DONE;
+    const int choice = one_of(tool, args, OPTION_BACKEND, backends);
+
+    if (choice < 0) return STATUS_MISUSED;
+    tool->options.backend = (sdb_backend)choice;
+    return STATUS_DONE;
+}
+
 int args_opening(struct tool *tool, const struct args *args)
 {
     static const char *const levels[] = {"full", "group", "none", NULL};
     static const char *const packings[] = {"none", "lz4", NULL};
-    static const char *const backends[] = {"auto", "io_uring", "posix", NULL};
     sdb_options *options = &tool->options;
     uint64_t page_size = 0;
     int choice;
@@ -494,11 +505,6 @@ int args_opening(struct tool *tool, const struct args *args)
         choice = one_of(tool, args, OPTION_DURABILITY, levels);
         if (choice < 0) return STATUS_MISUSED;
         options->durability = (sdb_durability)(SDB_DURABILITY_FULL + choice);
-    }
-    if (args_has(args, OPTION_BACKEND)) {
-        choice = one_of(tool, args, OPTION_BACKEND, backends);
-        if (choice < 0) return STATUS_MISUSED;
-        options->backend = (sdb_backend)choice;
     }
     if (args_has(args, OPTION_LOG_COMPRESSION)) {
         choice = one_of(tool, args, OPTION_LOG_COMPRESSION, packings);

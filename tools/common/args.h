@@ -119,6 +119,8 @@ _Static_assert(OPTION_TOTAL <= 128, "an option_set has one bit for each option")
 
 #define ACCEPT(id) ((option_set)1 << OPTION_##id)
 /* How a database is opened. */
+/* For any command that opens a database. main applies them. */
+#define ACCEPT_FILE (ACCEPT(BACKEND) | ACCEPT(KEY_FILE))
 #define ACCEPT_OPENING                                                                             \
     (ACCEPT(DURABILITY) | ACCEPT(CACHE) | ACCEPT(TXN_MEMORY) | ACCEPT(LOG_COMPRESSION) |           \
      ACCEPT(PAGE_SIZE) | ACCEPT(READONLY) | ACCEPT(DISCARD_LOG) | ACCEPT(BACKEND) |                \
@@ -130,7 +132,7 @@ _Static_assert(OPTION_TOTAL <= 128, "an option_set has one bit for each option")
 /* How a client reaches a server. */
 #define ACCEPT_CLIENT (ACCEPT(TOKEN_FILE) | ACCEPT(TLS_CA) | ACCEPT_TLS)
 /* For an operand that is a file or the URL of a server. */
-#define ACCEPT_DATABASE (ACCEPT_CLIENT | ACCEPT(KEY_FILE))
+#define ACCEPT_DATABASE (ACCEPT_CLIENT | ACCEPT_FILE)
 
 #define ARGS_MAX         256
 #define ARGS_REPEATS_MAX 256
@@ -228,7 +230,9 @@ int args_number(const struct tool *tool, const struct args *args, enum option_id
                 uint64_t *out_number);
 int args_named_number(const struct tool *tool, const struct args *args, const char *name,
                       uint64_t least, uint64_t *out_number);
-/* Puts the options of ACCEPT_OPENING into tool->options. */
+/* Puts --backend into tool->options. */
+int args_backend(struct tool *tool, const struct args *args);
+/* Puts the other options of ACCEPT_OPENING into tool->options. */
 int args_opening(struct tool *tool, const struct args *args);
 
 /* Puts --compatibility into tool->compatibility. */

@@ -133,6 +133,7 @@ static int check_replaceable(const struct shell *shell, const char *file, const 
 
     if (S_ISREG(about->st_mode) && !about->st_size) return STATUS_DONE;
     options.flags = SDB_OPEN_READONLY | SDB_OPEN_MUST_EXIST;
+    options.backend = SDB_BACKEND_POSIX;
     if (sdb_file_is_encrypted(file)) options.encryption_key = shell->tool->options.encryption_key;
     status = sdb_open(file, &options, &db);
     if (status == SDB_OK) status = sdb_close(db);

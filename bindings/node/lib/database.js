@@ -27,6 +27,7 @@ const { Transactions } = require('./transactions');
 const BUSY_TIMEOUT_MS = 5000;
 const READERS = 8, READERS_MAX = 256;
 const OBJECT_GRACE_MS = 15 * 60_000;
+const BACKENDS = ['auto', 'io_uring', 'posix'];
 const DIALECTS = ['sqlite', 'standard'];
 const COMPATIBILITY_LEVELS = ['0.3', '0.4'];
 const VIRTUAL_TABLES = `SELECT name FROM pragma_table_list
@@ -63,6 +64,7 @@ function readSettings(source, options) {
       : check.choice(given.dialect, 'the option "dialect"', DIALECTS),
     compatibility: given.compatibility == null ? null
       : check.choice(given.compatibility, 'the option "compatibility"', COMPATIBILITY_LEVELS),
+    backend: check.choice(given.backend ?? 'auto', 'the option "backend"', BACKENDS),
     manualTransactions: check.flag(given, 'manualTransactions', true),
     mustExist: check.flag(given, 'fileMustExist'),
     fileAccess: !('fileAccess' in given) || check.flag(given, 'fileAccess'),
@@ -88,7 +90,7 @@ class Database {
     try {
       connection.call(Op.open, settings.file, Number(settings.readonly), Number(settings.mustExist),
         Number(settings.fileAccess), settings.timeout, settings.logger && 1, settings.image,
-        settings.key);
+        settings.key, settings.backend);
       const warning = !settings.image && connection.call(Op.checkArchive).string();
       if (warning) process.emitWarning(warning, { code: 'SDB_NOT_ARCHIVED' });
       if (settings.compatibility) {

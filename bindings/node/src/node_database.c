@@ -8,7 +8,7 @@
 
 enum { DBCONFIG_LOAD_EXTENSION = 1005 }; /* enables the C call, but not the SQL function */
 
-/* path, readonly, must exist, file access, timeout, verbose, image or NULL, key or NULL */
+/* path, readonly, must exist, file access, timeout, verbose, image and key or NULL, backend */
 static sdb_status open_database(struct session *s, struct wire_reader *in)
 {
     const char *path = take_string(in);
@@ -20,8 +20,8 @@ static sdb_status open_database(struct session *s, struct wire_reader *in)
     s->is_verbose = take_flag(in);
     image = take_bytes(in);
     key = take_bytes(in);
-    PROPAGATE(session_check(
-        s, sqlite3_open_v2(path, &s->db, readonly ? SQLITE_OPEN_READONLY : writable, NULL)));
+    PROPAGATE(session_check(s, bridge_open(path, &s->db, readonly ? SQLITE_OPEN_READONLY : writable,
+                                           NULL, take_string(in))));
     if (key.size) PROPAGATE(session_check(s, sqlite3_key(s->db, key.data, (int)key.size)));
     PROPAGATE(session_check(s, bridge_check_unlocked(s->db)));
     if (image.size)
@@ -171,6 +171,7 @@ static sdb_status check_replaceable(struct session *s, struct wire_reader *in)
     sdb_db *db;
 
     options.flags = SDB_OPEN_MUST_EXIST | SDB_OPEN_EMPTY_OK | SDB_OPEN_SQLITE_NAMES;
+    options.backend = SDB_BACKEND_POSIX;
     status = sdb_open(take_string(in), &options, &db);
     if (status == SDB_WRONG_KEY && sdb_is_encrypted(session_database(s))) return SDB_OK;
     return status == SDB_OK ? sdb_close(db) : status;

@@ -110,6 +110,15 @@ test('a long script is split only between statements', t => {
   throws(() => db.exec('DELETE FROM t\0 WHERE 0'), /NUL/);
 });
 
+test('the option backend overrides the environment, also for attached files', t => {
+  process.env.SDB_BACKEND = 'aio';
+  t.after(() => delete process.env.SDB_BACKEND);
+  throws(() => new Database(newPath()), /SDB_BACKEND must be/);
+  const db = open(t, newPath(), { backend: 'posix' }).exec('CREATE TABLE t(a)');
+  db.exec(`ATTACH '${newPath()}' AS other; CREATE TABLE other.t(a)`);
+  throws(() => new Database(newPath(), { backend: /** @type {any} */ ('aio') }), /"backend"/);
+});
+
 test("errors have SQLite's codes", t => {
   const db = open(t).exec('CREATE TABLE t(a UNIQUE, b REFERENCES t(a))');
   throws(() => db.exec('INSERT INTO t(a) VALUES (1), (1)'), {

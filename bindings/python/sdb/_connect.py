@@ -13,7 +13,7 @@ def connect(
     cached_statements: int = 128, uri: bool = False, *,
     autocommit: int = LEGACY_TRANSACTION_CONTROL, native_types: bool = True,
     file_access: bool = True, key: str | bytes | None = None, dialect: str | None = None,
-    compatibility: str | None = None, **extra: Any,
+    compatibility: str | None = None, backend: str = "auto", **extra: Any,
 ) -> Connection:
     """Open or create a database file, or ":memory:". The arguments are those of sqlite3.connect.
 
@@ -23,6 +23,7 @@ def connect(
     `key` is the passphrase or the 32-byte key of an encrypted database, and encrypts a new one.
     `dialect`, "sqlite" or "standard", is stored in the file. By default the file keeps its own.
     `compatibility="0.3"` selects the behavior of release 0.3.0 where later releases contradict it.
+    `backend="posix"` makes no io_uring system call, for a sandbox that forbids them.
     """
     for name, value, default in (
         ("timeout", timeout, 5.0),
@@ -37,6 +38,7 @@ def connect(
         ("key", key, None),
         ("dialect", dialect, None),
         ("compatibility", compatibility, None),
+        ("backend", backend, "auto"),
     ):
         if value != default:  # a factory need not accept every option
             extra[name] = value

@@ -64,8 +64,10 @@ class Connection(_native.Connection):
         cached_statements: int = 128, uri: bool = False, *,
         autocommit: int = LEGACY_TRANSACTION_CONTROL, native_types: bool = True,
         file_access: bool = True, key: str | bytes | None = None, dialect: str | None = None,
-        compatibility: str | None = None,
+        compatibility: str | None = None, backend: str = "auto",
     ) -> None:
+        if backend not in ("auto", "io_uring", "posix"):
+            raise ValueError(f"backend must be 'auto', 'io_uring' or 'posix', got {backend!r}")
         if compatibility not in (None, "0.3", "0.4"):
             raise ValueError(f"compatibility must be '0.3' or '0.4', got {compatibility!r}")
         if dialect not in (None, "sqlite", "standard"):
@@ -74,7 +76,7 @@ class Connection(_native.Connection):
         timeout_ms = int(min(max(timeout, 0) * 1000, 2**31 - 1))
         self._open(
             os.fsencode(database), uri, timeout_ms, check_same_thread, cached_statements,
-            detect_types, native_types, file_access,
+            detect_types, native_types, file_access, backend,
         )
         self.row_factory = None
         self.text_factory = str

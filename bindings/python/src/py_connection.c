@@ -73,16 +73,16 @@ static PyObject *connection_open(Connection *self, PyObject *args)
 {
     int flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE;
     int is_uri, timeout_ms, checks_thread, has_file_access, code;
-    const char *path;
+    const char *path, *backend;
     sqlite3 *db;
 
-    if (!PyArg_ParseTuple(args, "ypipiipp:connect", &path, &is_uri, &timeout_ms, &checks_thread,
+    if (!PyArg_ParseTuple(args, "ypipiipps:connect", &path, &is_uri, &timeout_ms, &checks_thread,
                           &self->cache_size, &self->detect_types, &self->native_types,
-                          &has_file_access) ||
+                          &has_file_access, &backend) ||
         !lock_and_close(self))
         return NULL;
     if (is_uri) flags |= SQLITE_OPEN_URI;
-    WITHOUT_GIL(code = sqlite3_open_v2(path, &db, flags, NULL));
+    WITHOUT_GIL(code = bridge_open(path, &db, flags, NULL, backend));
     if (code == SQLITE_OK) {
         connection_set_database(self, db);
         self->timeout_ms = timeout_ms;

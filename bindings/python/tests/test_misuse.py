@@ -6,6 +6,7 @@ import os
 import random
 import warnings
 import weakref
+from unittest import mock
 
 import sdb
 from support import IS_FULL, DatabaseTest, in_threads
@@ -35,6 +36,17 @@ class MisuseTest(DatabaseTest):
     def setUp(self):
         super().setUp()
         fill(self.db)
+
+    def test_the_backend_option_overrides_the_environment(self) -> None:
+        path = self.path + ".other"
+        with mock.patch.dict(os.environ, SDB_BACKEND="aio"):
+            with self.assertRaisesRegex(sdb.Error, "SDB_BACKEND must be"):
+                sdb.connect(path)
+            db = sdb.connect(path, backend="posix")
+        self.assertEqual(db.execute("SELECT 1").fetchall(), [(1,)])
+        db.close()
+        with self.assertRaisesRegex(ValueError, "backend must be"):
+            sdb.connect(path, backend="aio")
 
     def assert_all_refused(self, uses, message):
         for use in uses:

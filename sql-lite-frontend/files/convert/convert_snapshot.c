@@ -71,6 +71,7 @@ static sdb_status open_copy(struct conversion *c, const char *folder, sdb_db **o
 
     (void)snprintf(path, sizeof path, "%s/copy", folder);
     options.flags = SDB_OPEN_READONLY;
+    options.backend = SDB_BACKEND_POSIX;
     options.encryption_key = c->key;
     TRY(sdb__convert_to_file(c, path));
     TRY(sdb_open(path, &options, out_db));

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "index/kv/core/priority.h"
+#include "tests/safety/syscall_filter.h"
 #include "tests/sql/sqlite3/shim_fixture.h"
 
 enum { NOBODY = 65534 };
@@ -112,6 +113,70 @@ START_TEST(a_deleted_open_file_is_recreated_through_a_link)
     RUN(other, "CREATE TABLE t(a)");
     RETURNS(db, "CREATE TABLE u(a)", "attempt to write a readonly database");
     OK(access("a.db", F_OK));
+}
+END_TEST
+
+START_TEST(a_write_to_a_replaced_file_fails)
+{
+    OK(sqlite3_open("a.db", &db));
+    RUN(db, "CREATE TABLE t(a); VACUUM INTO 'b.db'; INSERT INTO t VALUES (1)");
+    OK(rename("b.db", "a.db"));
+    RETURNS(db, "INSERT INTO t VALUES (2)", "attempt to write a readonly database");
+    ck_assert_int_eq(sqlite3_extended_errcode(db), SQLITE_READONLY_DBMOVED);
+    RETURNS(db, "SELECT * FROM t", "1");
+}
+END_TEST
+
+/* In round 1, the old connection has written. */
+START_TEST(a_new_connection_gets_the_copy_that_has_overwritten_the_file)
+{
+    static char copy[1 << 20];
+    int fd;
+
+    OK(sqlite3_open("a.db", &db));
+    RUN(db, "CREATE TABLE t(a); INSERT INTO t VALUES (1)");
+    OK(sqlite3_close(db));
+    const ssize_t size = read(fd = open("a.db", O_RDWR), copy, sizeof copy);
+
+    OK(sqlite3_open("a.db", &db));
+    RUN(db, "INSERT INTO t VALUES (zeroblob(20000))");
+    if (!_i) OK(sqlite3_close(db) | sqlite3_open("a.db", &db));
+    RETURNS(db, "SELECT count(*) FROM t", "2");
+    ck_assert(ftruncate(fd, 0) == 0 && pwrite(fd, copy, (size_t)size, 0) == size);
+    OK(sqlite3_open("a.db", &other));
+    ck_assert_int_eq(sqlite3_exec(db, "INSERT INTO t VALUES (zeroblob(20000))", NULL, NULL, NULL),
+                     SQLITE_IOERR);
+    RUN(other, "INSERT INTO t VALUES (zeroblob(30000))");
+    OK(sqlite3_close(db) | sqlite3_close(other) | sqlite3_open("a.db", &db) | close(fd));
+    other = NULL;
+    RETURNS(db, "SELECT sum(length(a)) FROM t", "30001");
+    RETURNS(db, "PRAGMA integrity_check", "ok");
+}
+END_TEST
+
+/* The backend is chosen by the URI in round 0, and by the environment in round 1. */
+START_TEST(the_posix_backend_makes_no_io_uring_call)
+{
+    const pid_t child = fork();
+    sqlite3_int64 size;
+    int status;
+
+    if (child == 0) {
+        if (_i) OK(setenv("SDB_BACKEND", "posix", 1));
+        if (!kill_at_io_uring()) _exit(0);
+        OK(sqlite3_open(_i ? "a.db" : "file:a.db?sdb_backend=posix", &db));
+        RUN(db, "CREATE TABLE t(a); CREATE TEMP TABLE u(a); VACUUM; VACUUM INTO 'b.db';"
+                "ATTACH 'b.db' AS b; ATTACH '' AS c; INSERT INTO b.t VALUES (1)");
+        unsigned char *image = sqlite3_serialize(db, "b", &size, 0);
+
+        OK(sqlite3_deserialize(db, "main", image, size, size, SQLITE_DESERIALIZE_FREEONCLOSE));
+        RETURNS(db, "SELECT * FROM main.t", "1");
+        _exit(sqlite3_close(db));
+    }
+    ck_assert(waitpid(child, &status, 0) == child);
+    ck_assert_int_eq(status, 0);
+    ck_assert_int_eq(sqlite3_open("file:a.db?sdb_backend=aio", &db), SQLITE_ERROR);
+    ck_assert_str_eq(sqlite3_errmsg(db), "the backend must be auto, io_uring or posix, got aio");
 }
 END_TEST
 
@@ -510,6 +575,9 @@ int main(void)
     tcase_add_loop_test(cases, every_path_to_a_file_reaches_one_database, 0, 4);
     tcase_add_test(cases, one_relative_name_in_two_folders_is_two_databases);
     tcase_add_test(cases, a_deleted_open_file_is_recreated_through_a_link);
+    tcase_add_test(cases, a_write_to_a_replaced_file_fails);
+    tcase_add_loop_test(cases, a_new_connection_gets_the_copy_that_has_overwritten_the_file, 0, 2);
+    tcase_add_loop_test(cases, the_posix_backend_makes_no_io_uring_call, 0, 2);
     tcase_add_loop_test(cases, a_file_of_zero_bytes_is_an_empty_database, 0, 2);
     tcase_add_loop_test(cases, a_write_protected_database_opens_read_only, 0, 2);
     tcase_add_loop_test(cases, a_failed_insert_keeps_the_write_lock_of_its_transaction, 0, 2);

@@ -383,7 +383,7 @@ static const struct command objects_subcommands[] = {
      OBJECTS_DETAILS, ACCEPT_DATABASE, 2, 2, cmd_objects},
     {"objects drives", "FILE DRIVE...",
      "Set the folders that hold replicated and erasure-coded objects",
-     OBJECTS_DRIVES_DETAILS, ACCEPT(KEY_FILE), 2, 1 + SDB_OBJECT_DRIVES_MAX, cmd_objects},
+     OBJECTS_DRIVES_DETAILS, ACCEPT_FILE, 2, 1 + SDB_OBJECT_DRIVES_MAX, cmd_objects},
     {"objects claim", "DATABASE",
      "Make this copy of a database the owner of its drives, and run maintenance",
      OBJECTS_CLAIM_DETAILS, ACCEPT_OBJECTS, 1, 1, cmd_objects},

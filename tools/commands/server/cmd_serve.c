@@ -77,8 +77,10 @@ static int apply_options(const struct tool *tool, const struct args *args,
 static sdb_status read_config_file(const struct args *args, sdb_server_config **out_config)
 {
     const char *path = args_value(args, "config");
-    const sdb_status status = sdb_server_config_new(out_config);
+    sdb_status status = sdb_server_config_new(out_config);
 
+    /* The default, epoll, is for a program that io_uring must not interrupt. */
+    if (status == SDB_OK) status = sdb_server_config_set(*out_config, "event_loop", "auto");
     return status == SDB_OK && path ? sdb_server_config_read(*out_config, path) : status;
 }
 

@@ -130,7 +130,7 @@ static const struct command jobs_subcommands[] = {
     {"jobs delete", "DATABASE NAME", "Delete a job and its history",
      JOBS_DETAILS, ACCEPT_DATABASE, 2, 2, cmd_jobs},
     {"jobs work", "FILE", "Run the SQL and queue jobs that are due, without a server",
-     JOBS_WORK_DETAILS, ACCEPT(KEY_FILE), 1, 1, cmd_jobs},
+     JOBS_WORK_DETAILS, ACCEPT_FILE, 1, 1, cmd_jobs},
     {"jobs next", "CRON [ZONE]", "Print the next occurrences of a cron expression, in UTC",
      NULL, ACCEPT(JSON) | ACCEPT(LIMIT), 1, 2, cmd_jobs},
     {0},

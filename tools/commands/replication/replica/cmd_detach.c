@@ -48,7 +48,7 @@ static const struct command replica_subcommands[] = {
 #endif
     {"replica detach", "FILE",
      "Make the file of a replica or a cluster's member writable",
-     REPLICA_DETACH_DETAILS, ACCEPT(KEY_FILE), 1, 1, cmd_replica_detach},
+     REPLICA_DETACH_DETAILS, ACCEPT_FILE, 1, 1, cmd_replica_detach},
     {0},
 };
 
