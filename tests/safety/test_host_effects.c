@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "engine/base/clock.h"
+#include "engine/platform/os.h"
 #include "tests/safety/safety_fixture.h"
 #include "tests/safety/syscall_filter.h"
 
@@ -240,6 +241,24 @@ START_TEST(signal_handlers_and_the_mask_stay_as_they_are)
 }
 END_TEST
 
+static void exceed_file_size_limit(void)
+{
+    static const char value[MIB];
+    sdb_db *db = safety_open("a.sdb", 0);
+
+    safety_put(db, "a", "kept");
+    (void)signal(SIGXFSZ, SIG_IGN);
+    SYSTEM_OK(setrlimit(RLIMIT_FSIZE, &(struct rlimit){MIB / 2, MIB / 2}));
+    IS(sdb_put(NULL, kv_keyspace(db, "k"), TEXT("b"), (sdb_slice){value, sizeof value}), SDB_FULL);
+}
+
+START_TEST(the_file_size_limit_is_a_full_disk_if_its_signal_is_ignored)
+{
+    safety_in_child(exceed_file_size_limit);
+    safety_expect("a.sdb", "a", "kept");
+}
+END_TEST
+
 /* ---- system calls ------------------------------------------------------------------------- */
 
 static void work_without_io_uring(void)
@@ -376,9 +395,11 @@ int main(void)
     TCase *tests = safety_case(suite);
 
     tcase_add_loop_test(tests, no_call_of_the_program_is_interrupted, 0, 4);
-    tcase_add_loop_test(tests, threads_block_signals_and_end_with_the_database, 0, 2);
+    if (OS_IS_LINUX_PLATFORM) /* the other does not name its threads */
+        tcase_add_loop_test(tests, threads_block_signals_and_end_with_the_database, 0, 2);
     tcase_add_loop_test(tests, descriptors_are_closed_on_exec_and_with_the_database, 0, 2);
     tcase_add_test(tests, signal_handlers_and_the_mask_stay_as_they_are);
+    tcase_add_test(tests, the_file_size_limit_is_a_full_disk_if_its_signal_is_ignored);
     tcase_add_loop_test(tests, a_sandbox_can_forbid_system_calls, 0, 3);
     tcase_add_loop_test(tests, commits_do_the_work_of_threads_that_cannot_start, 0, 3);
     return kv_main(suite);

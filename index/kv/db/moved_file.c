@@ -18,6 +18,8 @@
 #include "index/kv/core/takeover.h"
 #include "index/kv/share/share_guest.h"
 
+enum { CHECKPOINTS_MAX = 1000 }; /* of one sdb_release_path */
+
 sdb_status sdb__db_set_path(sdb_db *db, const char *path, const char *name)
 {
     char *shown = sdb__mem_strdup(db->allocator, name);
@@ -62,7 +64,10 @@ sdb_status sdb_release_path(sdb_db *db)
                     db->path);
     sdb__share_pin(db);
     sdb__workers_stop(db);
-    while (!db->readonly) {
+    for (unsigned attempt = 0; !db->readonly; attempt++) {
+        if (attempt == CHECKPOINTS_MAX)
+            return FAIL(SDB_BUSY, "%s was moved, and other threads have written to it during %d "
+                        "checkpoints in a row", db->path, CHECKPOINTS_MAX);
         TRY(sdb__db_checkpoint(db, true));
         (void)pthread_mutex_lock(&db->commit_lock);
         db->readonly = !db->changed;

@@ -495,8 +495,9 @@ static sdb_status open_filled(struct io *io, const char *path, const sdb_options
                               struct log_shipper *shipper, sdb_db **out_db)
 {
     enum { REOPENS_MAX = 8 }; /* of a file that was replaced meanwhile */
+    enum { RESTARTS_MAX = 1000 };
     uint64_t until = UINT64_MAX, before;
-    unsigned reopens = 0;
+    unsigned reopens = 0, restarts = 0;
     bool discards = filled->flags & SDB_OPEN_DISCARD_LOG, in_memory = false;
     sdb_options options = *filled;
     sdb_status status;
@@ -507,6 +508,9 @@ static sdb_status open_filled(struct io *io, const char *path, const sdb_options
         status = open_once(io, path, &options, shipper, discards ? &until : NULL, in_memory,
                            out_db);
         if (status != SDB_END) continue;
+        if (++restarts == RESTARTS_MAX)
+            return FAIL(SDB_BUSY, "%s has changed during each of %d attempts to open it", path,
+                        RESTARTS_MAX);
         in_memory = !(options.flags & SDB_OPEN_LAZY);
         options.flags &= ~SDB_OPEN_LAZY;
     } while (status == SDB_END || (status == SDB_CORRUPT && until < before) ||

@@ -316,6 +316,48 @@ START_TEST(transfer_larger_than_a_piece_is_one_operation_of_its_chain)
 }
 END_TEST
 
+/* ---- threads that may not use a ring ---- */
+
+/* Round 0 reads by hints, and round 1 through the relay. The last read is beyond the end. */
+START_TEST(more_reads_than_the_depth_complete_without_a_ring_on_this_thread)
+{
+    enum { READS = 200, SIZE = 4096 };
+    static _Alignas(SIZE) unsigned char blocks[READS][SIZE];
+    static struct io_op ops[READS];
+    struct io_op *batch[READS];
+    struct io_queue *queue;
+    struct io_file *file;
+    struct io *io;
+    char path[] = "sdb-io-XXXXXX";
+    const int fd = mkstemp(path);
+    size_t done = 0;
+
+    for (size_t i = 0; i < READS; i++) memset(blocks[i], (int)i, SIZE);
+    ck_assert_int_eq(write(fd, blocks, sizeof blocks - SIZE), sizeof blocks - SIZE);
+    ck_assert_int_eq(fsync(fd) | posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED) | close(fd), 0);
+    memset(blocks, 0xff, sizeof blocks);
+    OK(sdb__io_new(SDB_BACKEND_AUTO, NULL, &io));
+    if (!_i || sdb__io_open(io, path, IO_OPEN_DIRECT, &file) != SDB_OK)
+        OK(sdb__io_open(io, path, 0, &file));
+    ck_assert_int_eq(unlink(path), 0);
+    OK(sdb__io_queue_new(io, 8, &queue));
+    for (size_t i = 0; i < READS; i++) {
+        ops[i] = op_of(file, IO_READ, blocks[i], SIZE, i * SIZE, 0);
+        batch[i] = &ops[i];
+    }
+    sdb__io_submit(queue, batch, READS / 2);
+    for (size_t i = READS / 2; i < READS; i++) sdb__io_submit(queue, &batch[i], 1);
+    for (size_t turn = 0; done < READS; turn++) done += sdb__io_wait(queue, batch, 7, turn % 3);
+    ck_assert_uint_eq(sdb__io_wait(queue, batch, READS, READS), 0);
+    for (size_t i = 0; i < READS - 1; i++)
+        ck_assert(ops[i].status == SDB_OK && ops[i].done == SIZE && blocks[i][SIZE - 1] == i);
+    ck_assert(ops[READS - 1].status == SDB_OK && ops[READS - 1].done == 0);
+    sdb__io_queue_free(queue);
+    sdb__io_close(file);
+    sdb__io_free(io);
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
     Suite *suite = suite_create("io_uring");
@@ -325,6 +367,8 @@ static Suite *make_suite(void)
     tcase_add_test(refusals, auto_falls_back_to_posix_and_says_why);
     tcase_add_test(refusals, queue_goes_on_by_plain_calls_when_the_kernel_changes_its_mind);
     tcase_add_test(refusals, queue_without_a_ring_works_by_plain_calls_if_it_may);
+    tcase_add_loop_test(refusals, more_reads_than_the_depth_complete_without_a_ring_on_this_thread,
+                        0, 2);
     if (!suite_is_quick_tsan()) /* it has one thread */
         tcase_add_test(large, transfer_larger_than_a_piece_is_one_operation_of_its_chain);
     tcase_set_timeout(refusals, 60);
