@@ -49,8 +49,9 @@ typedef struct sdb_allocator {
 /*
  * What a commit has survived when it returns. Every level survives the death of the process.
  *   FULL   it is on disk: power may fail at once.
- *   GROUP  power failure may cost the commits of the last `group_interval_ms`; with
- *          SDB_OPEN_NO_THREADS, those since the last call that committed so late or synced.
+ *   GROUP  power failure may cost the commits of the last `group_interval_ms`. With
+ *          SDB_OPEN_NO_THREADS, or if the system refuses a thread, a commit syncs once per
+ *          interval, so the last commits before a pause wait for the next one or for sdb_sync.
  *   NONE   power failure may cost what the operating system had not yet written.
  * Whatever the level, what is there after a failure is a prefix of the commits, each one whole.
  */
@@ -61,7 +62,12 @@ typedef enum sdb_durability {
     SDB_DURABILITY_NONE = 3
 } sdb_durability;
 
-/* Which I/O backend to use. AUTO is io_uring where the kernel lets us, otherwise POSIX. */
+/*
+ * Which I/O backend to use. AUTO is what the environment variable SDB_BACKEND names ("io_uring" or
+ * "posix"). Without it, only sdb's own threads use io_uring, if the kernel allows that. With URING
+ * the calling threads use it too, and the kernel may interrupt their system calls later. POSIX
+ * makes no io_uring call. See docs/engine/host.md.
+ */
 typedef enum sdb_backend {
     SDB_BACKEND_AUTO = 0,
     SDB_BACKEND_URING = 1, /* SDB_INVALID from sdb_open where it is missing or forbidden */

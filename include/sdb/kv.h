@@ -297,7 +297,11 @@ SDB_API SDB_MUST_USE sdb_status sdb_txn_begin(sdb_db *db, unsigned flags, sdb_tx
  */
 SDB_API SDB_MUST_USE sdb_status sdb_txn_commit(sdb_txn *txn);
 
-/* Ends the transaction without a trace. Its cursors must be closed before. NULL is allowed. */
+/*
+ * Ends the transaction without a trace. Its cursors must be closed before. NULL is allowed.
+ * It does nothing to a transaction that has ended, and other calls on one return SDB_INVALID. But
+ * the thread's next transaction may have the same address.
+ */
 SDB_API void sdb_txn_abort(sdb_txn *txn);
 
 /* Chooses this commit's durability instead of the database's. */
@@ -500,7 +504,7 @@ SDB_API SDB_MUST_USE sdb_status sdb_cursor_next(sdb_cursor *cursor, sdb_slice *o
 SDB_API SDB_MUST_USE sdb_status sdb_cursor_prev(sdb_cursor *cursor, sdb_slice *out_key,
                                                 sdb_slice *out_value);
 
-/* Closes the cursor. NULL is allowed. */
+/* Closes the cursor. NULL is allowed. The next cursor of its transaction may have its address. */
 SDB_API void sdb_cursor_close(sdb_cursor *cursor);
 
 /* How many keys the range holds, exactly, as this transaction sees it. Time grows with it. */
