@@ -303,7 +303,10 @@ sdb_status sdb__replay(sdb_db *db, struct replay *what)
     sdb__pager_lend(db->pager, BATCHES_COST * (uint64_t)r.limit_bytes);
     r.batches[0].allocator = r.batches[1].allocator = r.body.allocator = db->allocator;
     status = run(&r);
-    if (status == SDB_OK && !r.within) status = sdb__lsm_freeze_full(db);
+    /* Beside an owner that appends, the second read of a large body can end before the first. */
+    if (status == SDB_OK && r.within)
+        status = FAIL(SDB_CORRUPT, "the log in %s changed while it was read", what->folders[0]);
+    if (status == SDB_OK) status = sdb__lsm_freeze_full(db);
     sdb__recover_batch_done(&r.batches[0]);
     sdb__recover_batch_done(&r.batches[1]);
     sdb__body_done(&r.body);
