@@ -12,5 +12,7 @@ bool sdb__pager_is_pinned(struct pager *pager);
 
 /* Sets `is_backup` in memory, for the next checkpoint to store. None may be running. */
 void sdb__pager_mark_backup(struct pager *pager);
+/* The same for a new random `database_id`. That checkpoint must end the log. */
+void sdb__pager_renew_id(struct pager *pager);
 
 #endif

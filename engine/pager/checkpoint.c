@@ -240,6 +240,7 @@ static void set_superblock(struct pager *p, const struct superblock *superblock,
 {
     (void)pthread_mutex_lock(&p->map_lock);
     p->superblock = *superblock;
+    p->map.space.keeps_zeros &= superblock->is_erased;
     p->slot = slot;
     p->lame = false;
     (void)pthread_mutex_unlock(&p->map_lock);
@@ -403,6 +404,15 @@ void sdb__pager_mark_backup(struct pager *p)
     (void)pthread_mutex_unlock(&p->map_lock);
 }
 
+void sdb__pager_renew_id(struct pager *p)
+{
+    const uint64_t id[2] = {sdb__random_seed(), sdb__random_seed()};
+
+    (void)pthread_mutex_lock(&p->map_lock);
+    memcpy(p->superblock.database_id, id, sizeof p->superblock.database_id);
+    (void)pthread_mutex_unlock(&p->map_lock);
+}
+
 void sdb__pager_set_archive(struct pager *p, const struct archive_link *link)
 {
     (void)pthread_mutex_lock(&p->map_lock);
@@ -480,6 +490,7 @@ sdb_status sdb__pager_store_erasure(struct pager *p, bool owes_erasure, bool is_
     p->superblock.sequence = next.sequence;
     p->superblock.owes_erasure = owes_erasure;
     p->superblock.is_erased = is_erased;
+    p->map.space.keeps_zeros &= is_erased;
     p->slot ^= 1;
     (void)pthread_mutex_unlock(&p->map_lock);
     return SDB_OK;

@@ -118,6 +118,20 @@ sdb_status sdb__pool_find_padding(struct pager *p, uint64_t place, uint64_t size
 
 /* ---- free blocks -------------------------------------------------------------------------- */
 
+sdb_status sdb__pager_recall_erased(struct pager *p)
+{
+    sdb_status status;
+
+    if (!p->superblock.is_erased || p->superblock.owes_erasure || p->options.readonly)
+        return SDB_OK;
+    (void)pthread_mutex_lock(&p->map_lock);
+    p->map.space.keeps_zeros = !MUTANT(erased_blocks_reused_unnoticed);
+    /* A damaged superblock may have been the newer one, and have lacked the flag. */
+    status = p->lame ? SDB_OK : sdb__space_assume_erased(&p->map.space);
+    (void)pthread_mutex_unlock(&p->map_lock);
+    return status;
+}
+
 bool sdb__pager_has_retired_blocks(struct pager *p)
 {
     bool has;

@@ -19,6 +19,11 @@ bool sdb__pager_missed_scrub(struct pager *pager);
 /* Moves an extent of `size` bytes if the rest of its last block is not zero. Not at a cut. */
 SDB_MUST_USE sdb_status sdb__pager_erase_padding(struct pager *pager, uint64_t id, uint64_t size);
 
+/*
+ * After an open: if the file was closed with a complete erasure, its free blocks need no other. To
+ * keep that true across a crash, they are not used until a superblock without the flag is durable.
+ */
+SDB_MUST_USE sdb_status sdb__pager_recall_erased(struct pager *pager);
 /* True if a checkpoint may release blocks even though no page has changed. */
 bool sdb__pager_has_retired_blocks(struct pager *pager);
 /* True if, for lack of memory, unused blocks stay allocated until the next open. */
@@ -34,8 +39,8 @@ SDB_MUST_USE sdb_status sdb__pager_store_erasure(struct pager *pager, bool owes_
                                                  bool is_erased);
 
 /*
- * Shortens the file, zeroes its free blocks and syncs it. The first call reads all free blocks, and
- * later ones those that were freed since. Not during a checkpoint. SDB_IO is final for the pager.
+ * Shortens the file, zeroes its free blocks and syncs it. It reads only those that are not known to
+ * be erased. Not during a checkpoint. SDB_IO is final for the pager.
  * It also waits for the writes to allocated blocks, and returns SDB_END if one does not come.
  */
 SDB_MUST_USE sdb_status sdb__pager_erase_free(struct pager *pager);

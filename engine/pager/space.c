@@ -196,7 +196,8 @@ sdb_status sdb__space_take(struct space *space, uint64_t count, uint64_t *out_fi
     uint64_t step = whole ? SPACE_WHOLE : 1, *hopeless = &space->hopeless[whole];
 
     assert(count > 0);
-    if (!space->append && free_blocks >= count && (*hopeless == 0 || count < *hopeless)) {
+    if (!space->append && !space->keeps_zeros && free_blocks >= count &&
+        (*hopeless == 0 || count < *hopeless)) {
         if (space->cursor > space->end) space->cursor = 0;
         first = find_run(space, space->cursor, space->end, count, step);
         if (first == space->end && free_blocks >= space->end / LAP_PART) {
@@ -425,6 +426,16 @@ void sdb__space_give_erased(struct space *space, uint64_t first, uint64_t count)
     mark(space->erased.words, first, count, true);
     if (first + count > space->erased.end) space->erased.end = first + count;
     remove_blocks(&space->due, first, count);
+}
+
+sdb_status sdb__space_assume_erased(struct space *space)
+{
+    sdb__space_shrink(space);
+    TRY(reach(space->allocator, &space->erased.words, &space->erased.capacity, space->end));
+    for (uint64_t at = 0; at < space->end; at += BITS)
+        space->erased.words[at / BITS] = ~used_word(space, at / BITS) & mask_of(0, space->end - at);
+    space->erased.end = space->end;
+    return SDB_OK;
 }
 
 bool sdb__space_note_written(struct space *space, uint64_t first, uint64_t count)

@@ -47,6 +47,7 @@ struct space {
     uint64_t cursor;      /* next-fit: where the next search begins */
     uint64_t floor;       /* blocks below it are not given out; it may lie beyond `end` */
     bool append;          /* gaps are left alone, runs are taken at the end */
+    bool keeps_zeros;     /* the same, while the superblock says that all gaps are erased */
     /* no free run below `end` is as long as this; 0: not known. [1]: none that begins aligned */
     uint64_t hopeless[2];
     /* of each unit: at how many ends of checkpoints it was free, no block taken in between; up to
@@ -125,6 +126,9 @@ void sdb__space_give_hole(struct space *space, uint64_t first, uint64_t count);
 SDB_MUST_USE sdb_status sdb__space_take_unerased(struct space *space, uint64_t from, uint64_t most,
                                                  uint64_t *out_first, uint64_t *out_count);
 void sdb__space_give_erased(struct space *space, uint64_t first, uint64_t count);
+
+/* Notes that all free blocks before the last used one hold only zeros. */
+SDB_MUST_USE sdb_status sdb__space_assume_erased(struct space *space);
 
 /* A taken run has been overwritten. Returns false if that was known. */
 bool sdb__space_note_written(struct space *space, uint64_t first, uint64_t count);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * sdb/backup.h: incremental backup, and the log archive that a file remembers. sdb/db.h has the
- * full backup and the restore.
+ * sdb/backup.h: backups without deleted data, incremental backup, and the log archive that a file
+ * remembers. sdb/db.h has the backup of all pages, and the restore.
  */
 #ifndef SDB_BACKUP_H
 #define SDB_BACKUP_H
@@ -11,6 +11,28 @@
 #ifdef __cplusplus
 extern "C" {
 #endif
+
+/*
+ * Like sdb_backup, but the copy has no deleted or replaced data, and the database is only read, so
+ * its disk may be full. It copies entries instead of pages, merges the tables and indexes of the
+ * SQL schema that defer deletions, and trains compression dictionaries again. If that merging
+ * changes the copy, it is a new database, which sdb_restore and sdb_backup_incremental refuse.
+ * `progress` gets estimates, and may be NULL.
+ *   SDB_EXISTS  There is a file at `path`.
+ *   SDB_BUSY    A prepared transaction keeps a table or index from merging.
+ */
+SDB_API SDB_MUST_USE sdb_status sdb_backup_clean(sdb_db *db, const char *path,
+                                                 sdb_progress_fn progress, void *context);
+
+/* Returns `size` bytes of memory, which stay the caller's, or NULL. */
+typedef void *(*sdb_image_fn)(void *context, uint64_t size);
+
+/*
+ * Writes the bytes of such a copy to the memory that `allocate` returns, and uses no disk. It needs
+ * as much memory again while it runs. It may still fail after its one call of `allocate`.
+ */
+SDB_API SDB_MUST_USE sdb_status sdb_backup_to_memory(sdb_db *db, sdb_image_fn allocate,
+                                                     void *context);
 
 typedef struct sdb_backup_result {
     size_t size;           /* sizeof(sdb_backup_result), set by the caller */

@@ -361,8 +361,8 @@ typedef int (*sdb_progress_fn)(void *context, uint64_t done, uint64_t total);
 /*
  * Copies the database, as of one instant, to the new file `path` while readers and writers go on.
  * SDB_EXISTS if there is such a file. The copy is a complete database, synced to disk when the
- * call returns. `progress` may be NULL. SDB_FULL if the database's own disk has no room for a
- * checkpoint: close the database, open it again, and repeat the call.
+ * call returns. `progress` may be NULL. Its pages can have deleted data, and the call returns
+ * SDB_FULL if the database's disk has no room for a checkpoint. See also sdb_backup_clean.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_backup(sdb_db *db, const char *path, sdb_progress_fn progress,
                                            void *context);

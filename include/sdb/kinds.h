@@ -149,6 +149,13 @@ SDB_API SDB_MUST_USE sdb_status sdb_kinds_check(sdb_sql *sql, sdb_problem_fn pro
 SDB_API SDB_MUST_USE sdb_status sdb_kinds_vacuum(sdb_sql *sql);
 
 /*
+ * Erases what has been deleted from the database's files, whatever PRAGMA secure_delete says, and
+ * makes a checkpoint. It may read every page. If something delays the erasure, it still succeeds,
+ * and the connection gets a warning (sdb/hook.h) with the cause. Not in a transaction.
+ */
+SDB_API SDB_MUST_USE sdb_status sdb_kinds_erase(sdb_sql *sql);
+
+/*
  * Deletes all data of one kind, in a transaction of its own. SDB_INVALID: a transaction is open,
  * or the kind must be removed in another way, which the message names.
  */

@@ -404,21 +404,28 @@ static sdb_status merge_change(struct merger *m, sdb_slice key, sdb_slice value)
 }
 
 /* A centroid is a mean of earlier entries, and the first one is the first row's vector itself. */
+static sdb_status recenter(struct merger *m, size_t slot)
+{
+    struct ann_entries *entries = NULL;
+
+    TRY(read_entries(m, m->directory->ids[slot], &entries));
+    sdb__ann_mean(&m->clusterer, entries->codes, NULL, entries->count, m->centroid);
+    sdb__mem_free(m->store.allocator, entries);
+    if (memcmp(m->centroid, centroid_at(m, slot), m->store.shape.centroid_bytes) == 0)
+        return SDB_OK;
+    TRY(own_directory(m));
+    return set_centroid(m, slot, m->centroid);
+}
+
 static sdb_status recenter_shrunk(struct merger *m)
 {
     for (size_t slot = 0; m->shrunk.size && slot < m->directory->count; slot++) {
         const uint32_t id = m->directory->ids[slot];
-        struct ann_entries *entries = NULL;
         size_t at = 0;
 
         while (at < m->shrunk.size && memcmp(m->shrunk.data + at, &id, sizeof id) != 0)
             at += sizeof id;
-        if (at == m->shrunk.size) continue;
-        TRY(read_entries(m, id, &entries));
-        sdb__ann_mean(&m->clusterer, entries->codes, NULL, entries->count, m->centroid);
-        sdb__mem_free(m->store.allocator, entries);
-        TRY(own_directory(m));
-        TRY(set_centroid(m, slot, m->centroid));
+        if (at < m->shrunk.size) TRY(recenter(m, slot));
     }
     return SDB_OK;
 }
@@ -460,22 +467,79 @@ static sdb_status merge_changes(struct merger *m, sdb_cursor *cursor, enum model
     return sdb__ann_write_meta(&m->store, m->txn, &m->meta);
 }
 
+static struct merger new_merger(struct model *model, sdb_txn *txn)
+{
+    return (struct merger){.txn = txn, .store = {.model = model, .allocator = model->allocator,
+                                                 .keyspace = model->keyspace}};
+}
+
+static void end_merger(struct merger *m)
+{
+    const sdb_allocator *allocator = m->store.allocator;
+
+    sdb__ann_release_table(&m->store);
+    sdb__ann_unpin(&m->store, m->pinned);
+    sdb__ann_clusterer_done(&m->clusterer, allocator);
+    sdb__mem_free(allocator, m->own);
+    sdb__mem_free(allocator, m->code);
+    sdb__buffer_done(allocator, &m->store.value);
+    sdb__buffer_done(allocator, &m->shrunk);
+}
+
 sdb_status sdb__ann_merge_step(struct model *model, sdb_txn *txn, enum model_backlog *out_backlog)
 {
-    struct merger m = {.txn = txn, .store = {.model = model, .allocator = model->allocator,
-                                             .keyspace = model->keyspace}};
+    struct merger m = new_merger(model, txn);
     sdb_cursor *cursor;
     sdb_status status;
 
     TRY(sdb__ann_cursor(&m.store, txn, ann_tag_key(ANN_PENDING), &cursor));
     status = merge_changes(&m, cursor, out_backlog);
     sdb_cursor_close(cursor);
-    sdb__ann_release_table(&m.store);
-    sdb__ann_unpin(&m.store, m.pinned);
-    sdb__ann_clusterer_done(&m.clusterer, model->allocator);
-    sdb__mem_free(model->allocator, m.own);
-    sdb__mem_free(model->allocator, m.code);
-    sdb__buffer_done(model->allocator, &m.store.value);
-    sdb__buffer_done(model->allocator, &m.shrunk);
+    end_merger(&m);
     return status;
+}
+
+/* ---- secure delete ------------------------------------------------------------------------ */
+
+/* The partition ids of one step. `next` is the lowest one after them, or UINT64_MAX. */
+struct id_window {
+    uint64_t first, next;
+};
+
+static sdb_status recenter_window(struct merger *m, struct id_window *window)
+{
+    enum { WINDOW_IDS = 64 };
+
+    TRY(start_merger(m));
+    window->next = UINT64_MAX;
+    for (size_t slot = 0; slot < m->directory->count; slot++) {
+        const uint32_t id = m->directory->ids[slot];
+
+        if (id < window->first) continue;
+        if (id < window->first + WINDOW_IDS) TRY(recenter(m, slot));
+        else if (id < window->next) window->next = id;
+    }
+    return m->own ? sdb__ann_write_meta(&m->store, m->txn, &m->meta) : SDB_OK;
+}
+
+static sdb_status recenter_step(struct model *model, sdb_txn *txn, void *window)
+{
+    struct merger m = new_merger(model, txn);
+    const sdb_status status = recenter_window(&m, window);
+
+    end_merger(&m);
+    return status;
+}
+
+/* Nothing records which partitions lost a row while secure delete was off. */
+sdb_status sdb__ann_purge(struct model *model)
+{
+    struct id_window window = {0, 0};
+
+    TRY(sdb__model_maintain(model->keyspace, 0));
+    while (window.next != UINT64_MAX && sdb__erasure_is_thorough(model->db)) {
+        window = (struct id_window){window.next, UINT64_MAX};
+        TRY(sdb__model_run_as_step(model, recenter_step, &window));
+    }
+    return SDB_OK;
 }

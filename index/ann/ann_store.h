@@ -221,5 +221,6 @@ void sdb__ann_release_table(struct ann_store *store);
 
 /* The maintenance step (ann_merge.c). */
 sdb_status sdb__ann_merge_step(struct model *model, sdb_txn *txn, enum model_backlog *out_backlog);
+sdb_status sdb__ann_purge(struct model *model);
 
 #endif

@@ -15,6 +15,7 @@
 
 #include "engine/base/status.h"
 #include "index/btree/btree_erase.h"
+#include "index/btree/btree_inner.h"
 
 enum { CLONE_DEPTH_MAX = 128 }; /* of nodes, through all layers */
 
@@ -73,6 +74,8 @@ static sdb_status clone_references(struct btree_clone *c, struct node n, unsigne
 {
     const unsigned count = node_count(n);
 
+    if (!node_level(n) && (sdb__btree_has_stale_fence(n) || (depth && !count)))
+        c->has_remains = true;
     for (unsigned i = 0; node_level(n) && i < count; i++) {
         uint64_t child = node_child(n, i);
 

@@ -14,6 +14,7 @@ struct btree_clone {
     struct bulk bulk;                    /* all pages but the root, and the extents */
     struct buffer root, value;
     uint64_t pages_left; /* bounds the work on a damaged tree */
+    bool has_remains;    /* a separator or an empty layer may show a deleted key (btree_erase.h) */
 };
 
 /*

@@ -54,7 +54,8 @@ static sdb_status purge_entry(struct attachment *attachment)
     (void)pthread_mutex_lock(&db->commit_lock);
     commit = model->keyspace->state->last_user_commit + 1;
     (void)pthread_mutex_unlock(&db->commit_lock);
-    if (!db->guest && entry->purged_commit == commit) return SDB_OK;
+    if (!db->guest && entry->purged_commit == commit && !sdb__erasure_is_thorough(db))
+        return SDB_OK;
     status = find_committed_entry(model);
     if (status == SDB_END) return SDB_OK;
     if (status == SDB_OK)

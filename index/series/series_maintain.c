@@ -14,6 +14,7 @@
 
 #include "engine/base/heap_local.h"
 #include "engine/base/status.h"
+#include "index/kv/core/erasure.h"
 #include "index/kv/core/above.h"
 #include "index/series/series_fold.h"
 
@@ -25,7 +26,6 @@ struct series_state {
     _Atomic bool knows_weight;
     _Atomic uint64_t forced_id; /* a round must reach this id, whatever the weight */
     _Atomic unsigned purged_metrics; /* dropped ones that no chunk has any more */
-    _Atomic bool has_purged_catalog;
 };
 
 static enum model_backlog backlog_of(uint64_t weight)
@@ -360,7 +360,5 @@ static sdb_status purge_series(struct model *model)
     TRY(sdb__series_compact(model, NULL, NULL));
     TRY(sdb__series_purge_metrics(model, &purged));
     state->purged_metrics = purged;
-    if (!state->has_purged_catalog) TRY(sdb__series_remove_chunkless(model));
-    state->has_purged_catalog = true;
-    return SDB_OK;
+    return sdb__erasure_is_thorough(model->db) ? sdb__series_remove_chunkless(model) : SDB_OK;
 }

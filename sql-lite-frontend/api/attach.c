@@ -10,6 +10,7 @@
  *   two places: it would wait for its own commit.
  * Not here: which database a name means (resolve.c, ddl.c).
  */
+#include <sdb/backup.h>
 #include <sdb/encryption.h>
 #include <sdb/share.h>
 #include <string.h>
@@ -485,7 +486,8 @@ sdb_status sdb__vacuum_into(struct run *run, const char *name, const char *path)
     if (status == SDB_OK)
         status = sdb__db_remove_unused(
             sql->allocator, target, sdb_file_is_encrypted(target) ? main_key(sql) : NULL);
-    if (status == SDB_OK) status = sdb_backup(sql->databases[place].db, target, may_copy, &copying);
+    if (status == SDB_OK)
+        status = sdb_backup_clean(sql->databases[place].db, target, may_copy, &copying);
     if (status == SDB_OK && sql->hooks.omission)
         status = sdb__kind_calls.omitted(sql->databases[place].db, SDB_COPY_BACKUP,
                                          sql->hooks.omission, sql->hooks.omission_context);

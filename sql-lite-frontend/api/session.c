@@ -18,7 +18,9 @@
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/cache_size.h"
+#include "index/kv/core/erasure.h"
 #include "index/kv/core/txn_base.h"
+#include "sql-lite-frontend/api/clean_backup.h"
 #include "sql-lite-frontend/exec/blob_value.h"
 #include "sql-lite-frontend/method/uncommitted_rows.h"
 #include "sql-lite-frontend/pragma/catalog.h"
@@ -164,6 +166,7 @@ sdb_status sdb_sql_open(sdb_db *db, const sdb_sql_options *options, sdb_sql **ou
     if (sdb_is_inherited(db)) return fail_inherited();
     sql = sdb__mem_zalloc(sdb__db_allocator(db), 1, sizeof *sql);
     if (!sql) return SDB_NOMEM;
+    sdb__erasure_set_model_opener(sdb__sql_open_models);
     sql->own_allocator = *sdb__db_allocator(db);
     sql->allocator = sql->collations.arena.allocator = &sql->own_allocator;
     sql->spares = SPARE_BLOCKS_INIT;
@@ -459,8 +462,9 @@ static sdb_status vacuum(struct sdb_sql *sql, const char *name)
     for (const struct database *d = sql->databases; d < sql->databases + DATABASES_MOST; d++) {
         if (!d->name || sdb__name_compare(d->name, name) != 0) continue;
         TRY(sdb__database_may_write(d));
-        if (d->db) TRY(sdb__kinds_vacuum(sql, (int)(d - sql->databases)));
-        return d->db ? sdb_vacuum(d->db, 0, NULL, NULL) : SDB_OK; /* temp may not be there yet */
+        if (!d->db) return SDB_OK; /* temp may not be there yet */
+        TRY(sdb__kinds_vacuum(sql, (int)(d - sql->databases)));
+        return sdb__secure_delete_vacuum(sql, (int)(d - sql->databases), NULL, NULL);
     }
     return FAIL(SDB_INVALID, "unknown database %s", name);
 }

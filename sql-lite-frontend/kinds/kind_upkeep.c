@@ -4,6 +4,7 @@
 
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/kinds/kind_walk.h"
+#include "sql-lite-frontend/pragma/secure_delete.h"
 #include "sql-lite-frontend/schema/chunk_audit.h"
 
 enum { PROBLEMS_MAX = 100 /* for each keyspace */, PROBLEM_BYTES = 2048, POLL_ENTRIES = 1024 };
@@ -156,6 +157,14 @@ sdb_status sdb_kinds_vacuum(sdb_sql *sql)
         return FAIL(SDB_INVALID, "sdb_kinds_vacuum needs a connection without a transaction");
     TRY(sdb__database_may_write(&sql->databases[DATABASE_MAIN]));
     return sdb__kinds_vacuum(sql, DATABASE_MAIN);
+}
+
+sdb_status sdb_kinds_erase(sdb_sql *sql)
+{
+    if (!sql || session_is_open(sql))
+        return FAIL(SDB_INVALID, "sdb_kinds_erase needs a connection without a transaction");
+    TRY(sdb__database_may_write(&sql->databases[DATABASE_MAIN]));
+    return sdb__secure_delete_erase(sql, DATABASE_MAIN);
 }
 
 /* ---- drop --------------------------------------------------------------------------------- */

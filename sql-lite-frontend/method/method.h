@@ -277,8 +277,8 @@ struct method {
     void (*close)(struct instance *instance);
     /* For columns that follow another table's: must the instance be opened again? May be NULL. */
     bool (*is_outdated)(const struct instance *instance);
-    /* Opens the models (index/model) that `open` has left for later, for secure delete. */
-    sdb_status (*open_models)(struct instance *instance);
+    /* For secure delete: opens the model (index/model) of keyspaces[0], if `open` does not. */
+    sdb_status (*open_models)(sdb_keyspace *keyspace);
     /* DROP TABLE and ALTER TABLE RENAME TO, for state outside the keyspaces. `close` follows. */
     sdb_status (*drop)(struct instance *instance);
     sdb_status (*rename)(struct instance *instance, const char *name);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * secure_delete.c: PRAGMA secure_delete, and PRAGMA wal_checkpoint, which carries it out.
+ * secure_delete.c: PRAGMA secure_delete, and the erasures that statements and a close ask for.
  *
  * The engine purges the data models that are open in its handle. Deletions may also be left from
  * another process, so this file first opens every table and index that can have a model.
@@ -9,12 +9,15 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/erasure.h"
 #include "sql-lite-frontend/dml/matview/matview_store.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/parse/sql_text.h"
+#include "sql-lite-frontend/schema/session_calls.h"
 
 /* The temporary database is in memory, so it has a level but nothing to erase. */
 static bool is_erasure_user(const struct sdb_sql *sql, int place, uint8_t level)
@@ -54,19 +57,32 @@ static sdb_status open_instance_model(struct sdb_sql *sql, struct method_ref ref
 {
     const struct method_spec *spec = ref_spec(&ref);
     const struct method *method = spec ? sdb__method_of(sql, spec, ref.index != NULL) : NULL;
+    sdb_keyspace *keyspace = ref.index ? ref.index->keyspace : ref.table->keyspace;
     struct opened *opened;
-    sdb_status status;
 
     if (!method || !method->write || sdb__method_is_registered(sql, method->name)) return SDB_OK;
+    /* An instance may need a function that this connection lacks. */
+    if (method->open_models) return keyspace ? method->open_models(keyspace) : SDB_OK;
     TRY(sdb__instance_get(sql, &ref, false, &opened));
-    status = method->open_models ? method->open_models(&opened->instance) : SDB_OK;
     sdb__instance_put(opened);
-    return status;
+    return SDB_OK;
 }
 
-/* A table that fails to open, as for lack of its tokenizer, does not keep the others closed. */
+/* A table that fails to open does not keep the others closed. *failure keeps the first status. */
+static void try_instance_model(struct sdb_sql *sql, struct method_ref ref, sdb_status *failure)
+{
+    if (*failure != SDB_OK) {
+        ASIDE(open_instance_model(sql, ref));
+        return;
+    }
+    *failure = open_instance_model(sql, ref);
+    if (*failure != SDB_OK && *failure != SDB_NOMEM)
+        *failure = sdb__status_add(*failure, "cannot remove the deleted rows of \"%s\"",
+                                   ref.index ? ref.index->name : ref.table->name);
+}
+
 static sdb_status open_schema_models(struct sdb_sql *sql, const struct schema *schema, int place,
-                                     bool *out_has_all)
+                                     sdb_status *failure)
 {
     TRY(sdb__schema_parse(schema, NULL));
     for (const struct table *t = schema->tables; t; t = t->next) {
@@ -74,16 +90,14 @@ static sdb_status open_schema_models(struct sdb_sql *sql, const struct schema *s
         if (t->is_view && t->keyspace) TRY(sdb__matview_open_model(t->keyspace));
         for (const struct index *i = t->is_view ? t->indexes : NULL; i; i = i->next)
             TRY(sdb__matview_open_model(i->keyspace));
-        if (open_instance_model(sql, (struct method_ref){.table = t}) != SDB_OK)
-            *out_has_all = false;
+        try_instance_model(sql, (struct method_ref){.table = t}, failure);
         for (const struct index *i = t->indexes; i; i = i->next)
-            if (open_instance_model(sql, (struct method_ref){.table = t, .index = i}) != SDB_OK)
-                *out_has_all = false;
+            try_instance_model(sql, (struct method_ref){.table = t, .index = i}, failure);
     }
     return SDB_OK;
 }
 
-static sdb_status open_all_models(struct sdb_sql *sql, int place, bool *out_has_all)
+static sdb_status open_all_models(struct sdb_sql *sql, int place, sdb_status *failure)
 {
     struct schema *schema;
     sdb_status status;
@@ -91,23 +105,29 @@ static sdb_status open_all_models(struct sdb_sql *sql, int place, bool *out_has_
     TRY(sdb__session_look(sql));
     schema = sql->schema;
     schema->uses++; /* opening an instance may run statements */
-    status = open_schema_models(sql, schema, place, out_has_all);
+    status = open_schema_models(sql, schema, place, failure);
     sdb__schema_free(schema, sql->allocator);
     return status;
+}
+
+sdb_status sdb__secure_delete_open_models(struct sdb_sql *sql, int place)
+{
+    sdb_status failure = SDB_OK;
+
+    TRY(open_all_models(sql, place, &failure));
+    return failure;
 }
 
 /* A program may register its tokenizers later, so a table that fails to open is no error here. */
 sdb_status sdb__secure_delete_pragma(struct sdb_sql *sql, int place, uint8_t level)
 {
-    bool has_all;
-
     TRY(sdb__secure_delete_set(sql, place, level));
     for (int i = 0; i < DATABASES_MOST; i++) {
         const struct database *d = &sql->databases[i];
 
         if ((place == DATABASE_ANY || place == i) && is_erasure_user(sql, i, d->secure_delete) &&
             sdb__erasure_is_on(d->db))
-            ASIDE(open_all_models(sql, i, &has_all));
+            ASIDE(sdb__secure_delete_open_models(sql, i));
     }
     return SDB_OK;
 }
@@ -115,13 +135,13 @@ sdb_status sdb__secure_delete_pragma(struct sdb_sql *sql, int place, uint8_t lev
 static sdb_status checkpoint_database(struct sdb_sql *sql, int place)
 {
     sdb_db *db = sql->databases[place].db;
+    sdb_status failure = SDB_OK;
     enum erasure_delay delay;
-    bool has_all = true;
 
-    if (sdb__erasure_is_on(db)) TRY(open_all_models(sql, place, &has_all));
+    if (sdb__erasure_is_on(db)) TRY(open_all_models(sql, place, &failure));
     TRY(sdb__erasure_checkpoint(db, &delay));
     sql->databases[place].is_erasure_delayed =
-        sql->databases[place].secure_delete && (delay != DELAY_NONE || !has_all);
+        sql->databases[place].secure_delete && (delay != DELAY_NONE || failure != SDB_OK);
     return SDB_OK;
 }
 
@@ -158,12 +178,64 @@ bool sdb__checkpoint_is_busy(const struct sdb_sql *sql)
     return false;
 }
 
-/* A model that this handle has changed is open already, so a failure leaves none of its data. */
+/* ---- erasures without the setting --------------------------------------------------------- */
+
+static void warn_of_remains(struct sdb_sql *sql, const char *cause)
+{
+    char text[400];
+
+    (void)snprintf(text, sizeof text, "deleted data is not yet erased from the file: %s", cause);
+    sdb__session_calls.warn(sql, text);
+}
+
+/* A table that cannot be opened does not keep the others from being erased. */
+static sdb_status open_models_or_warn(struct sdb_sql *sql, int place)
+{
+    const sdb_status status = sdb__secure_delete_open_models(sql, place);
+
+    if (status == SDB_NOMEM || status == SDB_IO || status == SDB_CANCELLED) return status;
+    if (status != SDB_OK) warn_of_remains(sql, sdb_errmsg());
+    return SDB_OK;
+}
+
+sdb_status sdb__secure_delete_vacuum(struct sdb_sql *sql, int place, sdb_progress_fn progress,
+                                     void *context)
+{
+    enum erasure_delay delay = DELAY_NONE;
+
+    TRY(open_models_or_warn(sql, place));
+    TRY(sdb__vacuum_and_erase(sql->databases[place].db, progress, context, &delay));
+    if (delay != DELAY_NONE) warn_of_remains(sql, sdb__erasure_cause(delay));
+    return SDB_OK;
+}
+
+sdb_status sdb__secure_delete_erase(struct sdb_sql *sql, int place)
+{
+    sdb_db *db = sql->databases[place].db;
+    enum erasure_delay delay = DELAY_NONE;
+
+    if (strcmp(sdb_path(db), ":memory:") == 0) return SDB_OK;
+    TRY(open_models_or_warn(sql, place));
+    TRY(sdb__erasure_request(db, &delay));
+    TRY(sdb__erasure_purge(db, &delay));
+    TRY(sdb__erasure_finish(db, &delay));
+    if (delay != DELAY_NONE) warn_of_remains(sql, sdb__erasure_cause(delay));
+    return SDB_OK;
+}
+
+/* ---- closing ------------------------------------------------------------------------------ */
+
+/*
+ * The handle may stay open for other connections. What fails or is delayed here stays scheduled. A
+ * model that this handle has changed is open already, so a failure to open leaves none of its data.
+ */
 void sdb__secure_delete_before_close(struct sdb_sql *sql, int place)
 {
     const struct database *d = &sql->databases[place];
-    bool has_all;
+    enum erasure_delay delay;
 
-    if (d->db && sql->schema && sdb__erasure_is_due_at_close(d->db))
-        ASIDE(open_all_models(sql, place, &has_all));
+    if (!d->db || !sql->schema || !sdb__erasure_is_due_at_close(d->db)) return;
+    ASIDE(sdb__secure_delete_open_models(sql, place));
+    if (d->secure_delete && d->own_commits && !MUTANT(connection_close_does_not_erase))
+        ASIDE(sdb__erasure_checkpoint(d->db, &delay));
 }

@@ -14,8 +14,15 @@ enum { SECURE_DELETE_OFF, SECURE_DELETE_ON, SECURE_DELETE_FAST };
 SDB_MUST_USE sdb_status sdb__secure_delete_set(struct sdb_sql *sql, int place, uint8_t level);
 /* The same for the pragma. It also opens the models, so that sdb_checkpoint finds them. */
 SDB_MUST_USE sdb_status sdb__secure_delete_pragma(struct sdb_sql *sql, int place, uint8_t level);
-/* Before a database is detached or the connection closes, so that sdb_close finds all models. */
+/* Before a database is detached or the connection closes: erases what the connection deleted. */
 void sdb__secure_delete_before_close(struct sdb_sql *sql, int place);
+/* Opens all data models of a database. If some fail, it returns the first failure. */
+SDB_MUST_USE sdb_status sdb__secure_delete_open_models(struct sdb_sql *sql, int place);
+
+/* One erasure at any level, alone or within sdb_vacuum. A delay is reported as a warning. */
+SDB_MUST_USE sdb_status sdb__secure_delete_erase(struct sdb_sql *sql, int place);
+SDB_MUST_USE sdb_status sdb__secure_delete_vacuum(struct sdb_sql *sql, int place,
+                                                  sdb_progress_fn progress, void *context);
 
 /* PRAGMA wal_checkpoint for one database, all (DATABASE_ANY) or none (DATABASES_MOST). */
 SDB_MUST_USE sdb_status sdb__checkpoint_run(struct sdb_sql *sql, int place);

@@ -18,6 +18,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sdb/convert.h>
+#include <sdb/hook.h>
 #include <sdb/kinds.h>
 
 #include "sql-lite-frontend/sqlite3/shim.h"
@@ -504,6 +505,24 @@ static int copy_all(sqlite3_backup *b)
     return code;
 }
 
+static void warn_destination(void *db, const char *message)
+{
+    shim_warn(db, message);
+}
+
+/*
+ * The second page. The erasure removes the destination's old contents and the source's deleted
+ * rows, and its checkpoint makes the file complete without its log.
+ */
+static int commit_copy(const sqlite3_backup *b)
+{
+    const int code = shim_run_internal(b->writer, NULL, "COMMIT");
+
+    if (code != SQLITE_OK) return code;
+    sdb_sql_on_warning(b->writer->sql, warn_destination, b->to);
+    return shim_note(b->writer, sdb_kinds_erase(b->writer->sql));
+}
+
 /* ---- the interface ------------------------------------------------------------------------ */
 
 static void free_backup(sqlite3_backup *b)
@@ -591,7 +610,7 @@ int sqlite3_backup_step(sqlite3_backup *backup, int pages)
         if (pages == 1 && sqlite3_stricmp(b->schema, "main") == 0) return code;
     }
     if (b->writer && pages) {
-        b->code = report(b, b->writer, shim_run_internal(b->writer, NULL, "COMMIT"));
+        b->code = report(b, b->writer, commit_copy(b));
         close_writer(b);
         b->left--;
     }

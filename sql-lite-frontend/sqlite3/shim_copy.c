@@ -2,11 +2,12 @@
 /*
  * shim_copy.c: databases as bytes (sqlite3_serialize, sqlite3_deserialize).
  *
- * As bytes a database is a file of sdb's, made by sdb_backup. sqlite3_deserialize also takes the
- * bytes of a SQLite file.
+ * As bytes a database is a file of sdb's, made by sdb_backup_to_memory. sqlite3_deserialize also
+ * takes the bytes of a SQLite file.
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <sdb/backup.h>
 #include <sdb/convert.h>
 #include <sdb/kinds.h>
 #include <stdlib.h>
@@ -48,44 +49,29 @@ int shim_above_standard(int file)
     return moved;
 }
 
-static unsigned char *read_whole(const char *path, sqlite3_int64 *out_size)
-{
-    int file = shim_above_standard(open(path, O_RDONLY | O_CLOEXEC));
-    unsigned char *data = NULL;
-    struct stat about;
-    ssize_t got = 1;
-    off_t size = 0;
+struct image {
+    unsigned char *data;
+    sqlite3_int64 size;
+};
 
-    if (file < 0) return NULL;
-    if (fstat(file, &about) == 0) data = sqlite3_malloc64((sqlite3_uint64)about.st_size);
-    while (data && got > 0 && size < about.st_size) {
-        got = pread(file, data + size, (size_t)(about.st_size - size), size);
-        if (got > 0) size += got;
-    }
-    (void)close(file);
-    if (data && size == about.st_size) {
-        *out_size = size;
-        return data;
-    }
-    sqlite3_free(data);
-    return NULL;
+static void *allocate_image(void *context, uint64_t size)
+{
+    struct image *image = context;
+
+    *image = (struct image){sqlite3_malloc64(size), (sqlite3_int64)size};
+    return image->data;
 }
 
 static unsigned char *serialize_committed(sqlite3 *db, sdb_db *handle, sqlite3_int64 *out_size)
 {
-    char *folder = temporary_name("copy"), *path = NULL;
-    unsigned char *data = NULL;
+    struct image image = {NULL, 0};
 
-    if (folder && mkdtemp(folder)) {
-        path = sqlite3_mprintf("%s/copy", folder);
-        if (path && shim_note(db, sdb_backup(handle, path, NULL, NULL)) == SQLITE_OK)
-            data = read_whole(path, out_size);
-        if (path) (void)unlink(path);
-        (void)rmdir(folder);
+    if (shim_note(db, sdb_backup_to_memory(handle, allocate_image, &image)) != SQLITE_OK) {
+        sqlite3_free(image.data);
+        return NULL;
     }
-    sqlite3_free(path);
-    sqlite3_free(folder);
-    return data;
+    *out_size = image.size;
+    return image.data;
 }
 
 /* What a transaction sees is not in any set of pages, so its rows are copied first. */

@@ -82,4 +82,28 @@ mkdir b.sdb-wal
 run "$sdb" restore b.sdb x.sdb
 like "$status:$err" "1:*is not a backup: it is in use*" "a database with its log is no backup"
 rmdir b.sdb-wal
+
+# ---- deleted data -------------------------------------------------------------------------------
+"$sdb" d.sdb "CREATE VIRTUAL TABLE f USING fts5(v); INSERT INTO f VALUES ('swordfish'), ('kept');
+    DELETE FROM f WHERE rowid = 1" >/dev/null
+"$sdb" backup d.sdb pages.sdb >/dev/null
+ok "a backup of pages has the deleted row" grep -q ordfish pages.sdb
+run "$sdb" backup d.sdb clean.sdb --clean
+is "$status:$(grep -c ordfish clean.sdb):$("$sdb" clean.sdb "SELECT * FROM f('kept')")" 0:0:kept \
+    "a clean backup does not"
+run "$sdb" backup d.sdb clean.sdb --clean --incremental
+like "$status:$err" "2:*cannot be used together*" "and cannot be incremental"
+run "$sdb" export d.sdb d.dump --format dump
+"$sdb" import loaded.sdb d.dump --format dump >/dev/null
+is "$status:$(grep -c ordfish d.dump):$("$sdb" loaded.sdb "SELECT * FROM f('kept')")" 0:0:kept \
+    "nor does a binary dump"
+is "$("$sdb" d.sdb .dump | grep -c 'ordfish\|6f726466697368\|6F726466697368')" 0 "or an SQL dump"
+"$sdb" kv put d.sdb k a 1 --archive d-archive
+"$sdb" backup d.sdb merged.sdb --clean >/dev/null
+"$sdb" kv put d.sdb k a 2
+run "$sdb" restore merged.sdb rolled.sdb --archive d-archive
+like "$status:$err" "1:*has no log for the backup*" "a copy that was merged is not rolled forward"
+ok "the database was only read" grep -q ordfish d.sdb
+run "$sdb" vacuum d.sdb
+is "$status:$err:$(grep -c ordfish d.sdb)" 0::0 "a vacuum erases it"
 done_testing

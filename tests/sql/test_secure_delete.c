@@ -1,14 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * test_secure_delete.c: PRAGMA secure_delete in every kind of table and index.
+ * test_secure_delete.c: PRAGMA secure_delete, VACUUM and copies in every kind of table and index.
  *
  * The temporary table r has rows in groups g, each with a marker: as text t, and as an integer n
  * and a real x whose 4 bytes are the end of that. A case stores them, and then removes the odd
  * groups or all. Each case runs once with the setting off, which must leave markers in the files.
  */
+#include <sdb/backup.h>
+#include <sdb/hook.h>
+#include <sdb/kinds.h>
 #include <sdb/replication.h>
+#include <sdb/snapshot.h>
+#include <stdlib.h>
 
 #include "engine/base/bytes.h"
+#include "engine/base/clock.h"
+#include "index/kv/core/above.h"
+#include "index/kv/core/database.h"
+#include "sql-lite-frontend/api/clean_backup.h"
 #include "tests/index/kv/admin/byte_search.h"
 #include "tests/sql/sql_fixture.h"
 
@@ -37,6 +46,8 @@ static const struct secret_case cases[] = {
     {"indexes", TABLE("v", "", "t") "CREATE INDEX a ON t(v); "
      "CREATE INDEX b ON t(printf('%.300c', '-') || v); ANALYZE", DELETE_ODD, ODD_TEXTS},
     {"large values", TABLE("v", "", "iif(i % 20, t, " LARGE ")"), DELETE_ODD, ODD_TEXTS},
+    {"chunks", TABLE("v", "", "iif(i % 300, t, printf('%.300000c', '-') || t || "
+     "printf('%.300000c', '-'))"), DELETE_ODD, ODD_TEXTS},
     {"truncate", TABLE("v UNIQUE", "", "t || i"), "DELETE FROM t", ALL_TEXTS},
     {"drop table", TABLE("v UNIQUE", "", "t || i"), "DROP TABLE t", ALL_TEXTS},
     {"drop index", TABLE("v", "", "upper(t)") "CREATE INDEX a ON t(lower(v))", "DROP INDEX a",
@@ -91,8 +102,10 @@ static const struct secret_case cases[] = {
 
 enum { CASES = sizeof cases / sizeof *cases };
 enum ending {
-    BY_PRAGMA, BY_CALL, BY_CLOSE, AFTER_CRASH, ENABLED_LATE, LATE_BY_CALL, LATE_BY_CLOSE, ENDINGS,
-    NEVER = ENDINGS
+    BY_PRAGMA, BY_CALL, BY_CLOSE, BY_CLOSE_OF_ONE, BY_ITSELF, AFTER_CRASH, ENABLED_LATE,
+    LATE_BY_CALL, LATE_BY_CLOSE, ENDINGS,
+    /* With the setting off: */
+    NEVER = ENDINGS, BY_VACUUM, INTO_FILE, INTO_MEMORY, INTO_TABLES, INTO_DUMP, ALL_ENDINGS
 };
 
 static struct kv_folder folder;
@@ -168,10 +181,107 @@ static void crash(void)
     open_connection();
 }
 
+static void *allocate_image(void *image, uint64_t size)
+{
+    *(sdb_slice *)image = (sdb_slice){malloc(size), size};
+    return (void *)((sdb_slice *)image)->data;
+}
+
+static void save_image(const char *path)
+{
+    FILE *file = fopen(path, "wb");
+    sdb_slice image;
+
+    OK(sdb_backup_to_memory(db, allocate_image, &image));
+    ck_assert(file && fwrite(image.data, image.size, 1, file) == 1 && fclose(file) == 0);
+    free((void *)image.data);
+}
+
+/* As sqlite3_backup does. The files are read while the destination is open. */
+static void copy_tables(const struct kv_folder *to)
+{
+    sdb_sql *writer;
+    sdb_db *copy;
+
+    OK(sdb_open(kv_in(to, KV_PATH), sdb__db_options(db), &copy));
+    OK(sdb_sql_open(copy, NULL, &writer));
+    OK(sdb_sql_exec(writer, "BEGIN", NULL, NULL));
+    DO("BEGIN; SELECT 1 FROM sqlite_schema WHERE 0");
+    OK(sdb_kinds_copy_tables(sql, NULL, writer));
+    DO("COMMIT");
+    OK(sdb_sql_exec(writer, "COMMIT", NULL, NULL));
+    OK(sdb_kinds_erase(writer));
+    read_folder(to);
+    sdb_sql_close(writer);
+    OK(sdb_close(copy));
+}
+
+/* Writes the keys and values that a binary dump would have. */
+static void dump_entries(const char *path)
+{
+    char name[SDB_KEYSPACE_NAME_MAX + 1] = "";
+    FILE *file = fopen(path, "wb");
+    sdb_db *copy = NULL;
+
+    ck_assert_int_ge(sdb__sql_open_clean_copy(db, NULL, NULL, &copy), SDB_OK);
+    sdb_db *source = copy ? copy : db;
+    sdb_txn *txn = kv_begin(source, SDB_TXN_READ);
+
+    while (sdb_keyspace_next(source, name, name) == SDB_OK) {
+        sdb_slice key, value;
+        sdb_cursor *cursor;
+
+        OK(sdb_cursor_open(txn, kv_keyspace(source, name), NULL, &cursor));
+        while (sdb_cursor_next(cursor, &key, &value) == SDB_OK)
+            ck_assert((!key.size || fwrite(key.data, key.size, 1, file)) &&
+                      (!value.size || fwrite(value.data, value.size, 1, file)));
+        sdb_cursor_close(cursor);
+    }
+    sdb_txn_abort(txn);
+    OK(sdb_close(copy));
+    ck_assert_int_eq(fclose(file), 0);
+}
+
+/* Afterwards the connection is on the copy, unless that is a dump. */
+static void read_copy(enum ending ending)
+{
+    const uint64_t written = kv_stats(db).bytes_written;
+    struct kv_folder to;
+    char text[512];
+
+    kv_folder_make(&to);
+    (void)snprintf(text, sizeof text, "VACUUM INTO '%s'", kv_in(&to, KV_PATH));
+    if (ending == INTO_FILE) DO(text);
+    if (ending == INTO_MEMORY) save_image(kv_in(&to, KV_PATH));
+    if (ending == INTO_DUMP) dump_entries(kv_in(&to, KV_PATH));
+    if (ending == INTO_TABLES) copy_tables(&to);
+    else read_folder(&to);
+    ck_assert_uint_eq(kv_stats(db).bytes_written, written);
+    if (ending == INTO_DUMP) {
+        kv_folder_remove(&to);
+        return;
+    }
+    end_case();
+    folder = to;
+    open_connection();
+    kv_check_sound(db);
+}
+
+/* As if the last erasure had been long ago. */
+static void make_erasure_due(sdb_db *engine)
+{
+    engine->erasure.schedule.duration_ns = 0;
+    engine->erasure.schedule.ended_ns -= 60 * SDB_SECOND_NS;
+}
+
 static void read_after_ending(enum ending ending)
 {
-    const bool is_late = ending >= ENABLED_LATE && ending != NEVER;
+    const bool is_late = ending >= ENABLED_LATE && ending < NEVER;
 
+    if (ending >= INTO_FILE) {
+        read_copy(ending);
+        return;
+    }
     if (ending == AFTER_CRASH) crash();
     if (is_late) {
         close_connection();
@@ -184,8 +294,22 @@ static void read_after_ending(enum ending ending)
         open_connection();
         return;
     }
-    if (ending == BY_CALL || ending == LATE_BY_CALL) OK(sdb_checkpoint(db));
-    else GIVES("PRAGMA wal_checkpoint(TRUNCATE)", "0|0|0");
+    if (ending == BY_CLOSE_OF_ONE) {
+        sdb_sql *closing = sql;
+
+        OK(sdb_sql_open(db, NULL, &sql));
+        sdb_sql_close(closing);
+    } else if (ending == BY_ITSELF) {
+        make_erasure_due(db);
+        DO("PRAGMA user_version = 1");
+    } else if (ending == BY_VACUUM) {
+        DO("VACUUM");
+        ck_assert(!sdb__erasure_is_on(db));
+    } else if (ending == BY_CALL || ending == LATE_BY_CALL) {
+        OK(sdb_checkpoint(db));
+    } else {
+        GIVES("PRAGMA wal_checkpoint(TRUNCATE)", "0|0|0");
+    }
     read_folder(&folder);
 }
 
@@ -218,6 +342,73 @@ START_TEST(removed_values_are_gone_from_all_files)
 }
 END_TEST
 
+START_TEST(vacuum_and_copies_have_no_removed_values)
+{
+    enum { WAYS = ALL_ENDINGS - BY_VACUUM };
+
+    for (unsigned i = 0; i < suite_count(2, WAYS); i++)
+        run_case(&cases[_i], (enum ending)(BY_VACUUM + (i * 2 + (unsigned)_i) % WAYS));
+}
+END_TEST
+
+static void note_warning(void *last, const char *message)
+{
+    (void)snprintf(last, 200, "%s", message);
+}
+
+START_TEST(vacuum_warns_of_what_it_cannot_erase)
+{
+    char warning[200] = "";
+    sdb_txn *reader;
+
+    begin_case();
+    sdb_sql_on_warning(sql, note_warning, warning);
+    DO("CREATE TABLE t AS SELECT printf('%.3000c', '-') || 'sword' || 'fish' AS v");
+    OK(sdb_snapshot_make(db, "s"));
+    DO("VACUUM");
+    ck_assert(strstr(warning, "a named snapshot") && !sdb__erasure_is_on(db));
+    OK(sdb_snapshot_drop(db, "s"));
+    reader = kv_begin(db, SDB_TXN_READ);
+    DO("DELETE FROM t; VACUUM");
+    ck_assert(strstr(warning, "an open transaction"));
+    sdb_txn_abort(reader);
+    make_erasure_due(db);
+    DO("PRAGMA user_version = 1");
+    read_folder(&folder);
+    ck_assert(!folder_has("ordfish", 7) && !sdb__erasure_is_on(db));
+    end_case();
+}
+END_TEST
+
+/* The owner has no connection, so it has not opened the index by itself. */
+START_TEST(a_guests_deletions_are_erased_beside_the_owner)
+{
+    const sdb_options options = {.size = sizeof options, .flags = SDB_OPEN_SHARED};
+    sdb_db *owner;
+
+    kv_folder_make(&folder);
+    OK(sdb_open(kv_in(&folder, KV_PATH), &options, &owner));
+    OK(sdb_open(kv_in(&folder, KV_PATH), &options, &db));
+    OK(sdb_sql_open(db, NULL, &sql));
+    if (_i < 2) GIVES("PRAGMA secure_delete = ON", "1");
+    GIVES("CREATE VIRTUAL TABLE t USING fts5(v); INSERT INTO t VALUES ('swordfish'), ('kept');"
+          "PRAGMA wal_checkpoint; DELETE FROM t WHERE rowid = 1", "0|0|0");
+    if (_i == 0) sdb_sql_close(sql);
+    if (_i == 2) DO("VACUUM");
+    for (read_folder(&folder); _i == 1 && folder_has("ordfish", 7); read_folder(&folder)) {
+        make_erasure_due(owner);
+        (void)sdb__worker_wake(&owner->erasure.schedule.worker);
+        sdb__clock_sleep_ns(10 * SDB_MS_NS);
+    }
+    ck_assert(!folder_has("ordfish", 7) && folder_has("kept", 4));
+    ck_assert(sdb__erasure_is_on(owner) == (_i < 2));
+    if (_i) sdb_sql_close(sql);
+    OK(sdb_close(db));
+    OK(sdb_close(owner));
+    kv_folder_remove(&folder);
+}
+END_TEST
+
 START_TEST(the_pragma_opens_the_models_for_sdb_checkpoint)
 {
     for (unsigned i = 0; i < CASES; i++)
@@ -242,8 +433,9 @@ START_TEST(a_series_without_chunks_loses_its_tags)
             OK(sdb_del_range(txn, kv_keyspace(db, name), &(sdb_range){.prefix = TEXT("C")}));
         OK(sdb_txn_commit(txn));
     }
-    GIVES("INSERT INTO t VALUES ('2026-01-02', 'kept', 2); VACUUM;"
-          "SELECT series, row_count FROM series_stat('t')", "301|1");
+    DO("INSERT INTO t VALUES ('2026-01-02', 'kept', 2)");
+    OK(sdb_kinds_vacuum(sql));
+    GIVES("SELECT series, row_count FROM series_stat('t')", "301|1");
     GIVES("PRAGMA secure_delete = ON; PRAGMA wal_checkpoint; SELECT tag FROM t;"
           "SELECT series FROM series_stat('t'); PRAGMA integrity_check", "1;0|0|0;kept;1;ok");
     read_folder(&folder);
@@ -277,20 +469,25 @@ static void read_index_value(char prefix, uint8_t out[MARKER_SIZE])
 /* The first vector of an index also becomes its first centroid. */
 START_TEST(a_vector_leaves_neither_code_nor_centroid)
 {
+    static const enum ending endings[] = {NEVER,     BY_PRAGMA,   ENABLED_LATE, BY_VACUUM,
+                                          INTO_FILE, INTO_TABLES, INTO_DUMP};
     uint8_t code[MARKER_SIZE], centroid[MARKER_SIZE];
 
     begin_case();
-    if (_i) GIVES("PRAGMA secure_delete = ON", "1");
+    if (_i == 1) GIVES("PRAGMA secure_delete = ON", "1");
     DO("CREATE TABLE t(v VECTOR(64)) STRICT;"
        "CREATE INDEX a ON t USING vector(v) WITH (codes = 'stored');"
        "INSERT INTO t SELECT (SELECT json_group_array(sin(value * value * r.value)) FROM "
-       "generate_series(1, 64)) FROM generate_series(1, 9) AS r; VACUUM");
+       "generate_series(1, 64)) FROM generate_series(1, 9) AS r");
+    OK(sdb_kinds_vacuum(sql));
     read_index_value('e', code);
     read_index_value('c', centroid);
     GIVES("DELETE FROM t WHERE rowid = 1; PRAGMA wal_checkpoint; PRAGMA integrity_check",
           "0|0|0;ok");
-    read_folder(&folder);
+    if (_i > 1) OK(sdb_kinds_vacuum(sql)); /* which merges the deletion, and keeps the centroid */
+    read_after_ending(endings[_i]);
     ck_assert(folder_has(code, sizeof code) == !_i && folder_has(centroid, sizeof centroid) == !_i);
+    GIVES("PRAGMA integrity_check", "ok");
     end_case();
 }
 END_TEST
@@ -386,7 +583,10 @@ int main(void)
 
     tcase_set_timeout(tests, 120);
     tcase_add_loop_test(tests, removed_values_are_gone_from_all_files, 0, CASES);
-    tcase_add_loop_test(tests, a_vector_leaves_neither_code_nor_centroid, 0, 2);
+    tcase_add_loop_test(tests, a_vector_leaves_neither_code_nor_centroid, 0, 7);
+    tcase_add_loop_test(tests, vacuum_and_copies_have_no_removed_values, 0, CASES);
+    tcase_add_loop_test(tests, a_guests_deletions_are_erased_beside_the_owner, 0, 3);
+    tcase_add_test(tests, vacuum_warns_of_what_it_cannot_erase);
     tcase_add_loop_test(tests, the_fts5_setting_needs_no_pragma, 0, 3);
     tcase_add_test(tests, each_database_has_its_level);
     tcase_add_test(tests, a_delayed_erasure_is_busy);

@@ -53,7 +53,7 @@ void backup_report(const char *target, uint64_t bytes, double seconds, bool json
                      tool_duration(seconds));
 }
 
-int backup_to(struct tool *tool, sdb_db *db, const char *target, bool json)
+static int write_backup(struct tool *tool, sdb_db *db, const char *target, bool json, bool is_clean)
 {
     struct progress progress;
     struct stat facts;
@@ -61,13 +61,18 @@ int backup_to(struct tool *tool, sdb_db *db, const char *target, bool json)
     double seconds;
 
     progress_begin(&progress, "backing up", PROGRESS_BYTES);
-    status = sdb_backup(db, target, progress_report, &progress);
+    status = (is_clean ? sdb_backup_clean : sdb_backup)(db, target, progress_report, &progress);
     seconds = progress_end(&progress);
     if (status == SDB_CANCELLED) return tool_fail(tool, "interrupted; no backup was created");
     if (status != SDB_OK) return tool_fail_status(tool, status);
     if (stat(target, &facts) != 0) facts.st_size = (off_t)used_bytes(db);
     backup_report(target, (uint64_t)facts.st_size, seconds, json);
     return kinds_report_omitted(tool, db, SDB_COPY_BACKUP);
+}
+
+int backup_to(struct tool *tool, sdb_db *db, const char *target, bool json)
+{
+    return write_backup(tool, db, target, json, false);
 }
 
 static int update_backup(struct tool *tool, sdb_db *db, const char *target, bool json)
@@ -97,17 +102,22 @@ static int update_backup(struct tool *tool, sdb_db *db, const char *target, bool
 int cmd_backup(struct tool *tool, const struct args *args)
 {
     const bool is_incremental = args_has(args, OPTION_INCREMENTAL);
+    const bool is_clean = args_has(args, OPTION_CLEAN), json = args_has(args, OPTION_JSON);
+    const char *target = args->operand[1].text;
     sdb_db *db;
     int done = args_opening(tool, args);
 
+    if (!done && is_clean && is_incremental)
+        return tool_misuse(tool, "--clean and --incremental cannot be used together");
     if (!done && tool_is_url(args->operand[0].text))
-        return is_incremental ? tool_misuse(tool, "--incremental needs the database's file, not a "
-                                                  "URL; run it on the server's machine")
-                              : transfer_with_server(tool, args);
+        return is_incremental || is_clean
+                   ? tool_misuse(tool, "--%s needs the database's file, not a URL; run it on the "
+                                       "server's machine", is_clean ? "clean" : "incremental")
+                   : transfer_with_server(tool, args);
     if (!done) done = tool_open(tool, args->operand[0].text, TOOL_READ, &db);
     if (done) return done;
-    done = (is_incremental ? update_backup : backup_to)(tool, db, args->operand[1].text,
-                                                        args_has(args, OPTION_JSON));
+    done = is_incremental ? update_backup(tool, db, target, json)
+                          : write_backup(tool, db, target, json, is_clean);
     return tool_close(tool, db, done);
 }
 

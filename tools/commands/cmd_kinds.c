@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* cmd_kinds.c: `sdb kinds`, and the parts of other commands that walk the kinds of data. */
+#include <sdb/hook.h>
 #include <string.h>
 
+#include "sql-lite-frontend/api/clean_backup.h"
 #include "tools/commands/commands.h"
 
 static sdb_status connect_to(sdb_db *db, sdb_sql **out_sql)
@@ -43,17 +45,23 @@ sdb_status kinds_check(sdb_db *db, sdb_problem_fn report, void *context)
     return status;
 }
 
-sdb_status kinds_vacuum(sdb_db *db)
+sdb_status kinds_vacuum(sdb_db *db, sdb_progress_fn progress, void *context)
 {
     sdb_sql *sql = NULL;
     sdb_status status = connect_to(db, &sql);
 
     if (status == SDB_OK) status = sdb_kinds_vacuum(sql);
+    if (status == SDB_OK) {
+        sdb_sql_on_warning(sql, tool_warn, NULL);
+        status = sdb__sql_vacuum_and_erase(sql, progress, context);
+    } else if (status != SDB_CANCELLED) {
+        /* Merging needs space and the right to commit. The file can shrink without either. */
+        tool_note("sdb: warning: the segments of tables were not merged, and deleted data was not "
+                  "erased: %s", sdb_errmsg());
+        status = sdb_vacuum(db, 0, progress, context);
+    }
     sdb_sql_close(sql);
-    if (status == SDB_OK || status == SDB_CANCELLED) return status;
-    /* Merging needs space and the right to commit. The file can shrink without either. */
-    tool_note("sdb: warning: the segments of tables were not merged: %s", sdb_errmsg());
-    return SDB_OK;
+    return status;
 }
 
 static sdb_slice kind_cell(const char *text)

@@ -29,9 +29,9 @@ static int vacuum(struct tool *tool, sdb_db *db, const char *path, bool holes, b
     sdb_status status = sdb_stat(db, &before);
 
     progress_begin(&progress, "reclaiming space", PROGRESS_BYTES);
-    if (status == SDB_OK && !holes) status = kinds_vacuum(db);
     if (status == SDB_OK)
-        status = sdb_vacuum(db, holes ? SDB_VACUUM_HOLES : 0, progress_report, &progress);
+        status = holes ? sdb_vacuum(db, SDB_VACUUM_HOLES, progress_report, &progress)
+                       : kinds_vacuum(db, progress_report, &progress);
     seconds = progress_end(&progress);
     if (status == SDB_OK) status = sdb_stat(db, &after);
     if (status == SDB_CANCELLED)

@@ -116,7 +116,8 @@ int expire_show(const struct tool *tool, sdb_db *db, const struct args *args, bo
 int check_show(struct tool *tool, sdb_db *db, bool json);
 /* Verifies the contents of each kind of data. SDB_CORRUPT: it reported a problem. */
 sdb_status kinds_check(sdb_db *db, sdb_problem_fn report, void *context);
-sdb_status kinds_vacuum(sdb_db *db);
+/* What VACUUM does, with progress. */
+sdb_status kinds_vacuum(sdb_db *db, sdb_progress_fn progress, void *context);
 /* Warns of each kind of data that a finished copy lacks. */
 int kinds_report_omitted(const struct tool *tool, sdb_db *db, sdb_copy_format format);
 /* The sdb_omission_fn that prints such a warning. `context` is NULL, or a word for the copy. */

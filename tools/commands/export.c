@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include "index/kv/db/content_features.h"
+#include "sql-lite-frontend/api/clean_backup.h"
 #include "tools/formats/columns.h"
 #include "tools/commands/commands.h"
 #include "tools/commands/data.h"
@@ -402,13 +403,54 @@ static bool names_table(sdb_db *db, const char *name)
            query_has_table(db, name);
 }
 
+static int is_interrupted(void *context, uint64_t done, uint64_t total)
+{
+    (void)context;
+    (void)done;
+    (void)total;
+    return tool_interrupted();
+}
+
+/* The stored entries of some tables and indexes have deleted rows until they are merged. */
+static int open_clean_copy(struct export *job, const char *keyspace, sdb_db **out_copy)
+{
+    sdb_status status = SDB_END;
+
+    if (!keyspace || strcmp(sdb_kind_of_keyspace(keyspace), "tables") == 0)
+        status = sdb__sql_open_clean_copy(job->db, is_interrupted, NULL, out_copy);
+    if (status == SDB_OK) job->db = *out_copy;
+    if (status >= SDB_OK) return STATUS_DONE;
+    if (status != SDB_CORRUPT) return tool_fail_status(job->tool, status);
+    tool_note("sdb: warning: the export may include deleted rows: %s", sdb_errmsg());
+    return STATUS_DONE;
+}
+
+static int export_entries(struct export *job, const char *keyspace)
+{
+    sdb_stats stats = {.size = sizeof stats};
+    sdb_db *db = job->db, *copy = NULL;
+    int done = open_clean_copy(job, keyspace, &copy);
+    sdb_status status;
+
+    if (done) return done;
+    status = sdb_txn_begin(job->db, SDB_TXN_READ, &job->txn);
+    if (status == SDB_OK) status = sdb_stat(job->db, &stats);
+    job->may_expire = stats.expiring_keyspaces > 0;
+    if (status != SDB_OK)
+        done = tool_fail_status(job->tool, status);
+    else
+        done = keyspace ? export_one(job, keyspace) : export_all(job);
+    sdb_txn_abort(job->txn);
+    job->db = db;
+    status = sdb_close(copy);
+    return done || status == SDB_OK ? done : tool_fail_status(job->tool, status);
+}
+
 int export_from(struct tool *tool, sdb_db *db, const struct args *args, const char *keyspace,
                 const char *target)
 {
     struct export job = {.tool = tool, .args = args, .db = db, .target = target};
     const char *table = args_text(args, OPTION_TABLE);
-    sdb_stats stats = {.size = sizeof stats};
-    sdb_status status;
     double seconds;
     int done;
 
@@ -425,15 +467,7 @@ int export_from(struct tool *tool, sdb_db *db, const struct args *args, const ch
     }
     if (done) goto out;
     progress_begin(&job.progress, "exporting", PROGRESS_ROWS);
-    status = sdb_txn_begin(db, SDB_TXN_READ, &job.txn);
-    if (status == SDB_OK) status = sdb_stat(db, &stats);
-    job.may_expire = stats.expiring_keyspaces > 0;
-    if (status != SDB_OK)
-        done = tool_fail_status(tool, status);
-    else
-        done = keyspace ? export_one(&job, keyspace) : export_all(&job);
-    sdb_txn_abort(job.txn);
-    done = target_close(&job.to, done);
+    done = target_close(&job.to, export_entries(&job, keyspace));
     seconds = progress_end(&job.progress);
     if (!done) report(&job, seconds);
     if (!done) done = report_omitted(&job, keyspace);

@@ -124,7 +124,7 @@ static sdb_status serialize(struct session *s, struct wire_reader *in)
     image = sqlite3_serialize(s->db, schema, &size, 0);
     if (!image) {
         PROPAGATE(session_check(s, sqlite3_errcode(s->db)));
-        return sdb_call_fail(NULL, SDB_IO, "cannot copy the database through the temporary folder");
+        return sdb_call_fail(NULL, SDB_IO, "cannot copy the database");
     }
     put_blob(&s->reply, (sdb_slice){image, (size_t)size});
     sqlite3_free(image);

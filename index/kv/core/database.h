@@ -31,7 +31,7 @@
 #include "index/kv/writeset/readset.h"
 #include "index/kv/core/cache_size.h"
 #include "index/kv/core/commit_request.h"
-#include "index/kv/core/erasure.h"
+#include "index/kv/core/erasure_state.h"
 #include "index/kv/core/expiry_clock.h"
 #include "index/kv/core/keyspace.h"
 #include "index/kv/core/versions.h"
@@ -345,6 +345,11 @@ SDB_MUST_USE sdb_status sdb__db_open(struct io *io, const char *path, const sdb_
 /* A handle without file and backend, also on failure unless *out_db is untouched. */
 SDB_MUST_USE sdb_status sdb__db_new(const char *path, const sdb_options *options,
                                     sdb_db **out_db);
+/*
+ * Gives such a handle, which has a backend, a new file that continues from `first`. The file is no
+ * database before its first checkpoint. With `is_memory`, its blocks spill as those of an overlay.
+ */
+SDB_MUST_USE sdb_status sdb__db_begin_unstored(sdb_db *db, const struct superblock *first);
 /* Reads the catalog of the checkpoint that the pager begins with. */
 SDB_MUST_USE sdb_status sdb__db_load(sdb_db *db);
 struct pager_options sdb__db_pager_options(sdb_db *db);

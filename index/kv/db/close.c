@@ -45,12 +45,15 @@ sdb_status sdb__db_check_unused(sdb_db *db, uint64_t guest_txns)
     uint64_t open, opened;
     bool streaming;
 
-    sdb__maintenance_lock(&db->maintenance); /* a step's transaction does not count */
+    /* The transactions of an automatic erasure and of a step do not count. */
+    (void)pthread_mutex_lock(&db->erasure.schedule.lock);
+    sdb__maintenance_lock(&db->maintenance);
     (void)pthread_mutex_lock(&db->snapshot_lock);
     open = db->transaction_count - guest_txns;
     opened = db->opened;
     (void)pthread_mutex_unlock(&db->snapshot_lock);
     sdb__maintenance_unlock(&db->maintenance);
+    (void)pthread_mutex_unlock(&db->erasure.schedule.lock);
     if (open)
         return FAIL(SDB_BUSY, "%s: %" PRIu64 " transactions are still open: end them first (a "
                     "get queue counts as one)",

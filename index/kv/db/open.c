@@ -22,6 +22,7 @@
 #include "engine/base/status.h"
 #include "engine/io/overlay.h"
 #include "engine/pager/file_check.h"
+#include "engine/pager/pager_erase.h"
 #include "engine/remote/rados/rados_io.h"
 #include "index/btree/btree_erase.h"
 #include "index/btree/node_dense.h"
@@ -74,6 +75,7 @@ static void init_locks(sdb_db *db)
     sdb__worker_init(&db->keeper);
     sdb__worker_init(&db->reaper);
     sdb__worker_init(&db->tender);
+    sdb__erasure_schedule_init(&db->erasure.schedule);
     sdb__maintenance_init(&db->maintenance);
     sdb__cache_requests_init(db);
 }
@@ -81,6 +83,7 @@ static void init_locks(sdb_db *db)
 static void done_locks(sdb_db *db)
 {
     sdb__cache_requests_done(db);
+    sdb__erasure_schedule_done(&db->erasure.schedule);
     sdb__worker_done(&db->tender);
     sdb__worker_done(&db->reaper);
     sdb__worker_done(&db->keeper);
@@ -197,22 +200,50 @@ struct pager_options sdb__db_pager_options(sdb_db *db)
                                   .dense = &sdb__node_dense, .scrub = sdb__node_scrub};
 }
 
+/* Creates the pager and the catalog of an empty file, and stores nothing yet. */
+static sdb_status begin_database(sdb_db *db, const struct superblock *first, bool has_marker)
+{
+    struct pager_options options = sdb__db_pager_options(db);
+
+    options.discards_partial_file = has_marker; /* birth.h */
+    TRY(sdb__pager_create(&options, first, &db->pager));
+    db->catalog = (struct btree){.pager = db->pager, .id = CATALOG_TREE};
+    db->changed = true;
+    db->next_keyspace = CATALOG_TREE + 1;
+    return sdb__btree_make(db->pager, CATALOG_TREE, &db->catalog.root);
+}
+
 /* Writes an empty database into the empty file. */
 static sdb_status make_database(sdb_db *db)
 {
-    struct pager_options options = sdb__db_pager_options(db);
     struct superblock first = {.page_size = db->options.page_size};
     uint64_t id[2] = {sdb__random_seed(), sdb__random_seed()};
 
     memcpy(first.database_id, id, sizeof first.database_id);
-    options.discards_partial_file = true; /* birth.h */
     first.made_ms = sdb__pager_now_ms();
-    TRY(sdb__pager_create(&options, &first, &db->pager));
-    db->catalog = (struct btree){.pager = db->pager, .id = CATALOG_TREE};
-    TRY(sdb__btree_make(db->pager, CATALOG_TREE, &db->catalog.root));
-    db->changed = true;
-    db->next_keyspace = CATALOG_TREE + 1;
+    TRY(begin_database(db, &first, true));
     return sdb__db_checkpoint(db, true);
+}
+
+sdb_status sdb__db_begin_unstored(sdb_db *db, const struct superblock *first)
+{
+    int64_t holder;
+
+    TRY(resolve_paths(db));
+    TRY(sdb__io_open(db->io, db->real_path, IO_OPEN_WRITE | IO_OPEN_CREATE | IO_OPEN_NEW,
+                     &db->file));
+    TRY(sdb__io_lock(db->file, IO_LOCK_EXCLUSIVE, &holder));
+    TRY(sdb__birth_end(db->io, db->allocator, db->real_path)); /* of a file that has gone */
+    if (db->is_memory) TRY(sdb__overlay_begin(db->file));
+    TRY(sdb__db_unlock(db, true));
+    TRY(begin_database(db, first, false));
+    db->versions.pager = db->pager;
+    db->last_commit = first->commit;
+    atomic_store(&db->visible, first->commit);
+    db->lsn = first->lsn;
+    db->history = first->history;
+    db->restored_ms = first->restored_ms;
+    return SDB_OK;
 }
 
 /* Makes a database under its marker, which goes when the database is durable. */
@@ -294,6 +325,7 @@ static sdb_status open_database(sdb_db *db)
 
     TRY(sdb__pager_open(&options, &db->pager));
     TRY(sdb__db_load(db));
+    TRY(sdb__pager_recall_erased(db->pager));
     sdb__erasure_load(db);
     superblock = sdb__pager_superblock(db->pager);
     log_id = superblock->log_id;

@@ -40,10 +40,12 @@ static bool is_log_unread(sdb_db *db)
 
 void sdb__keyspace_copy_begin(struct keyspace_copy *copy, sdb_txn *from, sdb_txn *to)
 {
+    enum erasure_delay unused = DELAY_NONE;
     sdb_db *db = to->db;
 
     *copy = (struct keyspace_copy){.from = from, .to = to};
     if (!db->is_memory && (db_is_guest(db) || to->snapshot.commit)) return;
+    ASIDE(sdb__erasure_request(db, &unused)); /* saves the erasure after the copy a full pass */
     sdb__commit_lock(db);
     copy->may_skip_log = is_log_unread(db);
     (void)pthread_mutex_unlock(&db->commit_lock);
@@ -79,6 +81,7 @@ static sdb_status install_if_unread(struct keyspace_copy *copy, sdb_keyspace *ta
     copy->may_skip_log = is_log_unread(db);
     if (status == SDB_OK) status = copy->may_skip_log ? sdb__btree_clone_install(clone) : SDB_END;
     if (status == SDB_OK) db->changed = copy->has_skipped_log = true;
+    if (status == SDB_OK && clone->has_remains) sdb__erasure_note_tree(target);
     (void)pthread_mutex_unlock(&db->commit_lock);
     return status;
 }

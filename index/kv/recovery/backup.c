@@ -404,6 +404,19 @@ static sdb_status copy_checkpoint(const struct backup_job *job, const struct bac
     return status;
 }
 
+static sdb_status copy_pinned(const struct backup_job *job, struct backup_source *source)
+{
+    sdb_db *db = source->db;
+    sdb_status status;
+
+    TRY(sdb__leaked_reclaim(db));
+    if (!db->readonly) TRY(sdb__db_checkpoint(db, false));
+    sdb__pager_pin(db->pager, &source->superblock);
+    status = job->copy(job, source);
+    sdb__pager_unpin(db->pager);
+    return status;
+}
+
 static sdb_status run_on_checkpoint(sdb_db *db, const struct backup_job *job)
 {
     struct backup_source c = {.db = db};
@@ -415,22 +428,16 @@ static sdb_status run_on_checkpoint(sdb_db *db, const struct backup_job *job)
     if (strcmp(path, ":memory:") == 0)
         return FAIL(SDB_INVALID, "sdb_backup: the destination must be a file, not :memory:");
     TRY(sdb__db_alive(db));
-    c.io = db->io;
-    if ((db->parent ? db->parent : db)->owns_io) { /* its backend's paths are fixed by now */
+    c.io = job->io ? job->io : db->io;
+    if (!job->io && (db->parent ? db->parent : db)->owns_io) { /* its backend's paths are fixed */
         TRY(sdb__io_new_for_path(path, IO_ACCESS_CREATE, SDB_BACKEND_POSIX, db->allocator, &c.io));
         sdb__io_inherit_access(c.io, db->file);
     }
     status = sdb__io_resolve(c.io, db->allocator, path, 0, &target);
-    if (status == SDB_OK) status = sdb__leaked_reclaim(db);
-    if (status == SDB_OK && !db->readonly) status = sdb__db_checkpoint(db, false);
-    if (status == SDB_OK) {
-        sdb__pager_pin(db->pager, &c.superblock);
-        c.path = target;
-        status = job->copy(job, &c);
-        sdb__pager_unpin(db->pager);
-    }
+    c.path = target;
+    if (status == SDB_OK) status = job->only_reads ? job->copy(job, &c) : copy_pinned(job, &c);
     sdb__mem_free(db->allocator, target);
-    if (c.io != db->io) sdb__io_free(c.io);
+    if (c.io != db->io && c.io != job->io) sdb__io_free(c.io);
     return status;
 }
 
@@ -439,6 +446,10 @@ sdb_status sdb__backup_run(sdb_db *db, const struct backup_job *job)
     sdb_status status;
 
     if (!db || db->inherited) return run_on_checkpoint(db, job);
+    if (job->only_reads) { /* a lazy handle stays lazy */
+        status = db_reads_as_guest(db) ? SDB_END : run_on_checkpoint(db, job);
+        return status == SDB_END ? sdb__guest_backup(db, job) : status;
+    }
     if (!sdb__share_stay_local(db)) return sdb__guest_backup(db, job);
     status = run_on_checkpoint(db, job);
     db_leave(db);
@@ -449,8 +460,8 @@ sdb_status sdb__backup_run(sdb_db *db, const struct backup_job *job)
 
 sdb_status sdb_backup(sdb_db *db, const char *path, sdb_progress_fn progress, void *context)
 {
-    return sdb__backup_run(db,
-                           &(struct backup_job){copy_checkpoint, path, progress, context, NULL});
+    return sdb__backup_run(db, &(struct backup_job){copy_checkpoint, path, progress,
+                                                    .context = context});
 }
 
 sdb_status sdb__backup(sdb_db *db, const char *path, bool fresh, sdb_progress_fn progress,
@@ -466,6 +477,6 @@ sdb_status sdb__backup_with_key(sdb_db *db, const char *path, bool fresh,
 {
     struct copy how = {.fresh = fresh, .key = key};
 
-    return run_on_checkpoint(db,
-                             &(struct backup_job){copy_checkpoint, path, progress, context, &how});
+    return run_on_checkpoint(db, &(struct backup_job){copy_checkpoint, path, progress, context,
+                                                      .state = &how});
 }

@@ -22,6 +22,12 @@ struct backup_job {
     sdb_progress_fn progress;
     void *context; /* for `progress` */
     void *state;   /* for `copy` */
+    /*
+     * The job reads a snapshot of its own, so no checkpoint is made or pinned. It returns SDB_END
+     * if it finds that its source has become a guest.
+     */
+    bool only_reads;
+    struct io *io; /* of the backup; NULL: the one that `path` needs */
 };
 
 /* Makes a checkpoint and runs the job on it, with any kind of handle. */

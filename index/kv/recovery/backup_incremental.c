@@ -251,5 +251,5 @@ sdb_status sdb_backup_incremental(sdb_db *db, const char *path, sdb_progress_fn 
     if (out_result && out_result->size < sizeof out_result->size)
         return FAIL(SDB_INVALID, "sdb_backup_incremental: the result's size is not set");
     return sdb__backup_run(db, &(struct backup_job){update_backup, path, progress, context,
-                                                    out_result});
+                                                    .state = out_result});
 }

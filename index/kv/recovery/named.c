@@ -63,6 +63,7 @@ static sdb_status drop_snapshot(sdb_db *db, const char *name)
 
     if (status == SDB_OK) status = sdb__db_checkpoint_kind(db, CHECKPOINT_LET_GO, name);
     sdb__range_lock_free(lock);
+    if (status == SDB_OK) sdb__erasure_schedule(db);
     return status;
 }
 

@@ -264,14 +264,18 @@ static sdb_status try_view(sdb_db *db, struct file_view *view)
     return open_file_view(db, false, view);
 }
 
-/* The view must be ended in any case. */
-static sdb_status begin_view(sdb_db *db, struct file_view *view)
+/*
+ * The view must be ended in any case. With `only_reads` it replays the log, and asks for a
+ * checkpoint only if the owner keeps overtaking it with checkpoints of its own.
+ */
+static sdb_status begin_view(sdb_db *db, bool only_reads, struct file_view *view)
 {
-    enum { TRIES_MAX = 10 };
+    enum { TRIES_MAX = 10, REPLAY_TRIES = 3 };
 
     *view = (struct file_view){0};
     for (unsigned i = 0; i < TRIES_MAX; i++) {
-        const sdb_status status = try_view(db, view);
+        const sdb_status status =
+            only_reads && i < REPLAY_TRIES ? open_file_view(db, true, view) : try_view(db, view);
         /* A log to which the owner is appending can look corrupt for a moment. */
         const bool may_pass = status == SDB_CORRUPT && view->has_log && i + 1 < TRIES_MAX;
 
@@ -285,7 +289,7 @@ static sdb_status begin_view(sdb_db *db, struct file_view *view)
 sdb_status sdb__guest_backup(sdb_db *db, const struct backup_job *job)
 {
     struct file_view view;
-    sdb_status status = begin_view(db, &view);
+    sdb_status status = begin_view(db, job->only_reads, &view);
 
     if (status == SDB_OK) status = sdb__backup_run(view.db, job);
     end_view(db, &view);
@@ -296,7 +300,7 @@ sdb_status sdb__guest_check(sdb_db *db, sdb_problem_fn report, sdb_progress_fn p
                             void *context, sdb_check_result *out_result)
 {
     struct file_view view;
-    sdb_status status = begin_view(db, &view);
+    sdb_status status = begin_view(db, false, &view);
 
     if (status == SDB_OK) status = sdb_check(view.db, report, progress, context, out_result);
     end_view(db, &view);

@@ -251,12 +251,14 @@ void sdb_txn_abort(sdb_txn *txn)
 }
 
 /*
- * Frees expired values and what dropped keyspaces left, if nobody else will. The commit has
- * succeeded: if that fails it is put off, or the handle is dead.
+ * Erases deleted data, and frees expired values and what dropped keyspaces left, if no thread will.
+ * The commit has succeeded: if that fails it is put off, or the handle is dead.
  */
 static inline sdb_status tidy(sdb_db *db, bool has_written)
 {
     if (has_written && db_lacks_reaper(db)) sdb__reaper_stand_in(db);
+    if (atomic_load_explicit(&db->erasure.schedule.has_work, memory_order_relaxed))
+        sdb__erasure_run_if_due(db, has_written);
     if (db->has_workers || atomic_load_explicit(&db->unfreed, memory_order_relaxed) == 0 ||
         db->guest)
         return SDB_OK;
@@ -315,14 +317,13 @@ static sdb_status commit_reads(sdb_txn *txn, struct commit_options *with)
 static inline sdb_status finish(sdb_txn *txn, sdb_status status)
 {
     struct txn_hook *hooks = txn->hooks;
+    const bool has_written = txn->writes.count > 0;
     sdb_db *db = txn->db;
 
     /* after another failure than a conflict it may be committed all the same */
     if (txn->claims) sdb__claims_end(txn, 0, status != SDB_CONFLICT);
     if (hooks && status != SDB_OK) note_abort(txn);
     if (status == SDB_CONFLICT) sdb__txn_expiry_conflict(txn);
-    const bool has_written = txn->writes.count > 0;
-
     txn_put(db, txn, has_written);
     if (hooks) sdb__txn_hooks_after(hooks, status == SDB_OK ? TXN_COMMITTED : TXN_ABORTED);
     if (status == SDB_OK) status = tidy(db, has_written);

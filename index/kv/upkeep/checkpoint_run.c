@@ -346,6 +346,7 @@ sdb_status sdb__db_maybe_checkpoint(sdb_db *db)
 {
     sdb_status status;
 
+    if (atomic_load_explicit(&db->erasure.is_on, memory_order_relaxed)) sdb__erasure_schedule(db);
     if (db->has_workers) TRY(schedule_background(db));
     if (!is_due(db) || (db->has_workers && sdb__worker_wake(&db->checkpointer))) return SDB_OK;
     status = sdb__db_checkpoint(db, false);
@@ -533,12 +534,14 @@ sdb_status sdb__workers_start(sdb_db *db)
     sdb__worker_enable(&db->checkpointer, &checkpoints, db, 0);
     sdb__worker_enable(&db->keeper, &keeping, db, KEEPER_STACK_BYTES);
     db->has_workers = true;
+    sdb__erasure_enable_thread(db);
     return SDB_OK;
 }
 
 void sdb__workers_stop(sdb_db *db)
 {
     atomic_store(&db->closing, true); /* merges end, whoever makes them */
+    sdb__worker_stop(&db->erasure.schedule.worker);
     sdb__maintenance_stop(&db->maintenance);
     sdb__reaper_stop(db);             /* it may wake them */
     sdb__lsm_stop(db);

@@ -5,6 +5,7 @@
  * A guest purges the models that it has opened, and leaves the other steps to the owner. The owner
  * does not count a guest's users, so their request lasts until it closes.
  */
+#include "engine/base/clock.h"
 #include "engine/base/invariant.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
@@ -13,6 +14,10 @@
 #include "index/kv/core/replicating.h"
 #include "index/kv/core/sharing.h"
 #include "wal/wal_erase.h"
+
+enum requester { FOR_USER, FOR_GUEST_USER, FOR_SINGLE_REQUEST };
+
+static _Atomic(open_models_fn) model_opener;
 
 static void lock_superblock(sdb_db *db)
 {
@@ -40,16 +45,45 @@ static sdb_status store_flags(sdb_db *db, bool owes_erasure, bool is_erased)
 
 static void set_erasing(sdb_db *db, bool is_on)
 {
-    if (is_on && !db->erasure.is_on)
+    if (is_on && !db->erasure.is_on) {
         db->erasure.needs_full_pass =
             db->last_commit > 0 && !sdb__pager_superblock(db->pager)->is_erased;
+        sdb__erasure_restart_clock(db, 0);
+    }
     db->erasure.is_on = is_on;
     sdb__pager_set_erasing(db->pager, is_on);
 }
 
 void sdb__erasure_load(sdb_db *db)
 {
-    if (sdb__pager_superblock(db->pager)->owes_erasure) set_erasing(db, true);
+    struct erasure *e = &db->erasure;
+
+    if (!sdb__pager_superblock(db->pager)->owes_erasure) return;
+    set_erasing(db, true);
+    e->has_foreign_deletions = e->schedule.is_automatic = true;
+    e->schedule.has_work = !db->readonly;
+}
+
+void sdb__erasure_assume_scrubbed(sdb_db *db)
+{
+    set_erasing(db, true);
+    db->erasure.needs_full_pass = false;
+}
+
+/* Under both locks of the superblock. */
+static sdb_status turn_off(sdb_db *db)
+{
+    struct erasure *e = &db->erasure;
+    struct wal *wal = atomic_load(&db->wal);
+
+    assert(!e->has_guest_users);
+    TRY(store_flags(db, false, false));
+    set_erasing(db, false);
+    e->has_foreign_deletions = e->schedule.is_automatic = e->schedule.has_work = false;
+    sdb__buffer_done(db->allocator, &e->notes);
+    e->notes = (struct buffer){0};
+    if (wal) sdb__wal_resume_reuse(wal);
+    return SDB_OK;
 }
 
 /* ---- requests ----------------------------------------------------------------------------- */
@@ -70,29 +104,39 @@ static sdb_status refuse_if_unerasable(sdb_db *db)
                                             : "has a trained compression dictionary");
 }
 
-static sdb_status turn_on_locked(sdb_db *db, bool is_for_guest)
+/* SDB_END: a single request is useless, since it would only duplicate what snapshots hold. */
+static sdb_status turn_on_locked(sdb_db *db, enum requester requester)
 {
     const struct superblock *superblock = sdb__pager_superblock(db->pager);
+    struct erasure *e = &db->erasure;
 
-    TRY(refuse_if_unerasable(db));
+    if (requester != FOR_SINGLE_REQUEST) TRY(refuse_if_unerasable(db));
+    else if (superblock->kept_count) return SDB_END;
     set_erasing(db, true);
-    db->erasure.requests++;
-    db->erasure.has_guest_users |= is_for_guest;
+    e->requests++;
+    if (requester != FOR_SINGLE_REQUEST) e->schedule.is_automatic = true;
+    if (requester == FOR_GUEST_USER) e->has_foreign_deletions = e->has_guest_users = true;
     /* Without a log, the superblock that announces one will have the flag. */
     if (superblock->owes_erasure || !atomic_load(&db->wal)) return SDB_OK;
     return store_flags(db, true, false);
 }
 
-static sdb_status turn_on(sdb_db *db, bool is_for_guest)
+static sdb_status turn_on(sdb_db *db, enum requester requester)
 {
     sdb_status status;
 
     if (!sdb__share_hold_quietly(db)) return sdb__share_fail_deposed(db);
     lock_superblock(db);
-    status = turn_on_locked(db, is_for_guest);
+    status = turn_on_locked(db, requester);
     unlock_superblock(db);
     sdb__share_release(db);
     return status;
+}
+
+static void take_delay(uint64_t result, enum erasure_delay *delay)
+{
+    if (result != DELAY_NONE)
+        *delay = result < DELAY_KINDS ? (enum erasure_delay)result : DELAY_TRANSACTION;
 }
 
 /* SDB_INVALID: the owner cannot erase. */
@@ -103,9 +147,19 @@ static sdb_status ask_owner(sdb_db *db, bool runs, enum erasure_delay *delay)
 
     TRY(GUEST_ADMIN(db, ADMIN_ERASE, .a = runs, .result = &result));
     db->erasure.requested_epoch = epoch;
-    if (result != DELAY_NONE)
-        *delay = result < DELAY_KINDS ? (enum erasure_delay)result : DELAY_TRANSACTION;
+    take_delay(result, delay);
     return SDB_OK;
+}
+
+/* An owner of an older release treats this like a user's request, and may refuse it. */
+static sdb_status ask_owner_once(sdb_db *db, bool runs, enum erasure_delay *delay)
+{
+    uint64_t result = DELAY_NONE;
+    const sdb_status status = GUEST_ADMIN(db, ADMIN_ERASE, .a = runs, .b = 1, .result = &result);
+
+    take_delay(status == SDB_INVALID ? DELAY_OLD_OWNER : result, delay);
+    if (status != SDB_INVALID) return status;
+    return runs ? GUEST_ADMIN(db, ADMIN_CHECKPOINT) : SDB_OK;
 }
 
 static bool has_erasable_file(const sdb_db *db)
@@ -121,7 +175,7 @@ sdb_status sdb__erasure_acquire(sdb_db *db)
     TRY(sdb__db_alive(db));
     db->erasure.users++; /* first, so that a running erasure does not turn it off */
     if (has_erasable_file(db))
-        status = db_is_guest(db) ? ask_owner(db, false, &unused) : turn_on(db, false);
+        status = db_is_guest(db) ? ask_owner(db, false, &unused) : turn_on(db, FOR_USER);
     if (status != SDB_OK) db->erasure.users--;
     return status;
 }
@@ -140,6 +194,7 @@ sdb_status sdb__erasure_before_guest_commit(sdb_db *db)
     const uint64_t epoch = sdb__share_epoch(db);
 
     db->erasure.has_commits = true;
+    if (!maintenance_in_step(&db->maintenance)) db->erasure.schedule.has_work = true;
     if (db->erasure.requested_epoch == epoch) return SDB_OK;
     const sdb_status status = ask_owner(db, false, &unused);
 
@@ -168,7 +223,26 @@ bool sdb__erasure_is_due_at_close(sdb_db *db)
 
 /* ---- the steps ---------------------------------------------------------------------------- */
 
-static sdb_status purge_models(sdb_db *db, enum erasure_delay *delay)
+void sdb__erasure_set_model_opener(open_models_fn open_models)
+{
+    model_opener = open_models;
+}
+
+/* A model that fails to open is tried again by the next erasure. */
+static void open_foreign_models(sdb_db *db)
+{
+    const uint64_t version = atomic_load(&db->catalog_version) + 1;
+    const open_models_fn open_models = model_opener;
+    struct erasure *e = &db->erasure;
+    sdb_status status;
+
+    if (!open_models || db->guest || !e->has_foreign_deletions || e->models_version == version)
+        return;
+    ASIDE(status = open_models(db));
+    if (status == SDB_OK) e->models_version = version;
+}
+
+static sdb_status purge_open_models(sdb_db *db, enum erasure_delay *delay)
 {
     if (db_is_follower(db) || MUTANT(models_not_purged)) return SDB_OK;
     for (struct attachment *a = NULL; (a = sdb__attachment_hold_next(db, a)) != NULL;) {
@@ -185,6 +259,27 @@ static sdb_status purge_models(sdb_db *db, enum erasure_delay *delay)
         }
     }
     return SDB_OK;
+}
+
+sdb_status sdb__erasure_purge(sdb_db *db, enum erasure_delay *delay)
+{
+    db->erasure.thorough_purges++;
+    const sdb_status status = purge_open_models(db, delay);
+
+    db->erasure.thorough_purges--;
+    return status;
+}
+
+bool sdb__erasure_is_thorough(const sdb_db *db)
+{
+    return db->erasure.thorough_purges > 0;
+}
+
+static sdb_status purge_models(sdb_db *db, enum erasure_delay *delay)
+{
+    open_foreign_models(db);
+    return sdb__erasure_needs_full_pass(db) ? sdb__erasure_purge(db, delay)
+                                            : purge_open_models(db, delay);
 }
 
 static sdb_status stop_log_reuse(sdb_db *db, enum erasure_delay *delay)
@@ -248,29 +343,19 @@ static sdb_status erase_files(sdb_db *db, enum erasure_delay *delay)
 /* Ends the extra work once no connection needs it. `requests` is from before the erasure. */
 static sdb_status turn_off_if_unused(sdb_db *db, uint64_t requests)
 {
-    struct erasure *e = &db->erasure;
-    struct wal *wal = atomic_load(&db->wal);
+    const struct erasure *e = &db->erasure;
 
     if (e->users || e->has_guest_users || e->requests != requests || !e->is_on) return SDB_OK;
-    TRY(store_flags(db, false, false));
-    set_erasing(db, false);
-    sdb__buffer_done(db->allocator, &e->notes);
-    e->notes = (struct buffer){0};
-    if (wal) sdb__wal_resume_reuse(wal);
-    return SDB_OK;
+    return turn_off(db);
 }
 
-static sdb_status erase_as_owner(sdb_db *db, enum erasure_delay *delay)
+static sdb_status erase_trees_and_files(sdb_db *db, uint64_t requests, enum erasure_delay *delay)
 {
     struct erasure *e = &db->erasure;
     sdb_status status = SDB_OK;
-    uint64_t requests;
 
-    (void)pthread_mutex_lock(&db->commit_lock);
-    requests = e->users ? UINT64_MAX : e->requests;
-    (void)pthread_mutex_unlock(&db->commit_lock);
     TRY(stop_log_reuse(db, delay));
-    TRY(sdb__erase_trees(db, delay));
+    TRY(sdb__erase_trees(db, NULL, NULL, delay));
     TRY(sdb__db_checkpoint_kind(db, CHECKPOINT_FULL, NULL));
     lock_superblock(db);
     if (e->sequence != sdb__pager_superblock(db->pager)->sequence &&
@@ -284,45 +369,176 @@ static sdb_status erase_as_owner(sdb_db *db, enum erasure_delay *delay)
     return status;
 }
 
+/* False if the cause lasts until somebody acts, so that waiting for it is useless. */
+static bool is_passing(enum erasure_delay delay)
+{
+    return delay != DELAY_NONE && delay != DELAY_NAMED_SNAPSHOT && delay != DELAY_DAMAGE &&
+           delay != DELAY_MEMORY;
+}
+
+/* All steps, in an engine. SDB_END: the handle has become a guest during step 1. */
+static sdb_status erase_as_owner(sdb_db *db, enum erasure_delay *delay)
+{
+    struct erasure *e = &db->erasure;
+    const uint64_t begun_ns = sdb__clock_now_ns();
+    sdb_status status;
+    uint64_t requests;
+
+    e->schedule.running++;
+    e->schedule.has_work = false; /* first: a later commit may come too late for step 1 */
+    (void)pthread_mutex_lock(&db->commit_lock);
+    requests = e->users ? UINT64_MAX : e->requests;
+    (void)pthread_mutex_unlock(&db->commit_lock);
+    status = db_is_deferred(db) ? sdb__recover_store(db) : SDB_OK;
+    if (status == SDB_OK) status = purge_models(db, delay);
+    if (status == SDB_OK && db->guest) {
+        status = SDB_END;
+    } else if (status == SDB_OK && !sdb__share_hold_quietly(db)) {
+        status = sdb__share_fail_deposed(db);
+    } else if (status == SDB_OK) {
+        status = erase_trees_and_files(db, requests, delay);
+        sdb__share_release(db);
+    }
+    sdb__erasure_restart_clock(db, sdb__clock_now_ns() - begun_ns);
+    e->schedule.running--;
+    if (status != SDB_OK || is_passing(*delay)) sdb__erasure_schedule(db);
+    return status;
+}
+
+static sdb_status purge_as_guest(sdb_db *db, enum erasure_delay *delay)
+{
+    struct erasure_schedule *schedule = &db->erasure.schedule;
+    const uint64_t begun_ns = sdb__clock_now_ns();
+
+    schedule->running++;
+    schedule->has_work = false;
+    const sdb_status status = purge_open_models(db, delay);
+
+    sdb__erasure_restart_clock(db, sdb__clock_now_ns() - begun_ns);
+    schedule->running--;
+    return status;
+}
+
+static sdb_status erase_as_guest(sdb_db *db, enum erasure_delay *delay)
+{
+    sdb_status status;
+
+    TRY(purge_as_guest(db, delay));
+    db->erasure.has_commits = false;
+    status = ask_owner(db, true, delay);
+    if (status == SDB_INVALID) { /* it has become the owner since the request */
+        *delay = DELAY_CHANGE_STREAM;
+        status = GUEST_ADMIN(db, ADMIN_CHECKPOINT);
+    }
+    if (status != SDB_OK || *delay != DELAY_NONE) db->erasure.has_commits = true;
+    return status;
+}
+
 sdb_status sdb__erasure_checkpoint(sdb_db *db, enum erasure_delay *out_delay)
 {
     const bool is_guest = db_is_guest(db);
-    sdb_status status;
 
     *out_delay = DELAY_NONE;
     TRY(sdb__db_alive(db));
     if (!sdb__erasure_is_on(db))
         return is_guest ? GUEST_ADMIN(db, ADMIN_CHECKPOINT)
                         : sdb__db_checkpoint_kind(db, CHECKPOINT_FULL, NULL);
-    if (!is_guest && db_is_deferred(db)) TRY(sdb__recover_store(db));
-    TRY(purge_models(db, out_delay));
-    if (db_is_guest(db)) {
-        db->erasure.has_commits = false;
-        status = ask_owner(db, true, out_delay);
-        if (status == SDB_INVALID) { /* it has become the owner since the request */
-            *out_delay = DELAY_CHANGE_STREAM;
-            status = GUEST_ADMIN(db, ADMIN_CHECKPOINT);
-        }
-        if (status != SDB_OK || *out_delay != DELAY_NONE) db->erasure.has_commits = true;
-        return status;
+    const sdb_status status = is_guest ? SDB_END : erase_as_owner(db, out_delay);
+
+    return status == SDB_END ? erase_as_guest(db, out_delay) : status;
+}
+
+/* The steps of a guest are commits, after which the owner schedules the rest. */
+sdb_status sdb__erasure_run_automatic(sdb_db *db)
+{
+    enum erasure_delay delay = DELAY_NONE;
+
+    if (db->guest) return purge_as_guest(db, &delay);
+    if (!sdb__erasure_is_on(db)) {
+        db->erasure.schedule.has_work = false;
+        return SDB_OK;
     }
-    if (!sdb__share_hold_quietly(db)) return sdb__share_fail_deposed(db);
-    status = erase_as_owner(db, out_delay);
+    const sdb_status status = erase_as_owner(db, &delay);
+
+    return status == SDB_END ? SDB_OK : status;
+}
+
+sdb_status sdb__erasure_before_training(sdb_db *db)
+{
+    enum erasure_delay delay; /* a reader does not delay step 2, after which the pages are clean */
+
+    if (!sdb__erasure_is_on(db)) return SDB_OK;
+    (void)pthread_mutex_lock(&db->commit_lock);
+    const bool has_users = db->erasure.users || db->erasure.has_guest_users;
+
+    (void)pthread_mutex_unlock(&db->commit_lock);
+    if (!has_users) return sdb__erasure_checkpoint(db, &delay);
+    return FAIL(SDB_INVALID, "a dictionary cannot be trained while secure_delete is on, "
+                "because it would keep samples of deleted data");
+}
+
+/* ---- single requests ---------------------------------------------------------------------- */
+
+sdb_status sdb__erasure_request(sdb_db *db, enum erasure_delay *delay)
+{
+    TRY(sdb__db_alive(db));
+    if (!has_erasable_file(db)) return SDB_OK;
+    if (db_is_guest(db)) return ask_owner_once(db, false, delay);
+    if (db_is_deferred(db)) TRY(sdb__recover_store(db));
+    const sdb_status status = turn_on(db, FOR_SINGLE_REQUEST);
+
+    if (status != SDB_END) return status;
+    *delay = DELAY_NAMED_SNAPSHOT;
+    return SDB_OK;
+}
+
+sdb_status sdb__erasure_abandon(sdb_db *db)
+{
+    const struct erasure *e = &db->erasure;
+    sdb_status status = SDB_OK;
+
+    if (!sdb__share_hold_quietly(db)) return SDB_OK; /* the next owner completes it */
+    lock_superblock(db);
+    if (e->is_on && !e->schedule.is_automatic) status = turn_off(db);
+    unlock_superblock(db);
     sdb__share_release(db);
     return status;
 }
 
-sdb_status sdb__erasure_serve(sdb_db *db, bool runs, uint64_t *out_delay)
+sdb_status sdb__erasure_finish(sdb_db *db, enum erasure_delay *delay)
+{
+    enum erasure_delay own = DELAY_NONE;
+
+    if (!has_erasable_file(db)) return SDB_OK;
+    if (db_is_guest(db)) return ask_owner_once(db, true, delay);
+    TRY(sdb__erasure_request(db, delay));
+    TRY(sdb__erasure_checkpoint(db, &own));
+    if (own == DELAY_NONE) return SDB_OK;
+    *delay = own;
+    /* A change stream may keep the log for as long as the handle is open. */
+    if (!is_passing(own) || own == DELAY_CHANGE_STREAM) return sdb__erasure_abandon(db);
+    db->erasure.schedule.is_automatic = true;
+    sdb__erasure_schedule(db);
+    return SDB_OK;
+}
+
+sdb_status sdb__erasure_serve(sdb_db *db, bool runs, bool is_single, uint64_t *out_delay)
 {
     enum erasure_delay delay = DELAY_NONE;
 
-    TRY(turn_on(db, true));
-    if (runs) TRY(sdb__erasure_checkpoint(db, &delay));
+    if (is_single) {
+        TRY(runs ? sdb__erasure_finish(db, &delay) : sdb__erasure_request(db, &delay));
+    } else {
+        TRY(turn_on(db, FOR_GUEST_USER));
+        if (runs) TRY(sdb__erasure_checkpoint(db, &delay));
+    }
     *out_delay = delay;
     return SDB_OK;
 }
 
-sdb_status sdb__erasure_report(sdb_db *db, enum erasure_delay delay)
+/* ---- delays ------------------------------------------------------------------------------- */
+
+const char *sdb__erasure_cause(enum erasure_delay delay)
 {
     static const char *const causes[DELAY_KINDS] = {
         [DELAY_TRANSACTION] = "an open transaction can still read it",
@@ -333,11 +549,18 @@ sdb_status sdb__erasure_report(sdb_db *db, enum erasure_delay delay)
         [DELAY_DAMAGE] = "the database is damaged: run sdb check",
         [DELAY_MEMORY] = "memory was short: reopen the database",
         [DELAY_WRITE] = "an unfinished write has allocated its blocks",
-        [DELAY_UNSCRUBBED] = "some pages were written with their unused bytes"};
+        [DELAY_UNSCRUBBED] = "some pages were written with their unused bytes",
+        [DELAY_OLD_OWNER] = "the process that owns the file runs an older version of sdb"};
 
+    assert(delay > DELAY_NONE && delay < DELAY_KINDS);
+    return causes[delay];
+}
+
+sdb_status sdb__erasure_report(sdb_db *db, enum erasure_delay delay)
+{
     if (delay == DELAY_NONE || !db->erasure.users) return SDB_OK;
     return FAIL(SDB_BUSY, "%s: the checkpoint is complete, but deleted data is not yet erased, "
-                "because %s", db->path, causes[delay]);
+                "because %s", db->path, sdb__erasure_cause(delay));
 }
 
 /* ---- closing ------------------------------------------------------------------------------ */
@@ -353,11 +576,14 @@ sdb_status sdb__erasure_begin_close(sdb_db *db)
         status = sdb__erasure_checkpoint(db, &delay);
         return status == SDB_BUSY ? SDB_OK : status;
     }
+    (void)pthread_mutex_lock(&db->erasure.schedule.lock);
     status = purge_models(db, &delay);
     if (status == SDB_OK && sdb__share_hold_quietly(db)) {
-        status = sdb__erase_trees(db, &delay);
+        status = sdb__erase_trees(db, NULL, NULL, &delay);
         sdb__share_release(db);
     }
+    sdb__erasure_restart_clock(db, 0); /* an automatic one is needed only if the close is refused */
+    (void)pthread_mutex_unlock(&db->erasure.schedule.lock);
     (void)pthread_mutex_lock(&db->checkpoint_lock);
     db->erasure.is_closing = true;
     db->erasure.close_is_late = status != SDB_OK || delay != DELAY_NONE;

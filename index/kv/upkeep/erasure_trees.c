@@ -6,7 +6,8 @@
  * Beyond NOTES_BYTES_MAX, the keyspace is marked for a walk over all its leaves instead. An LSM
  * keyspace is marked for a compaction once a commit hides one of its older values.
  *
- * No key or value changes here, so nothing is logged, as in a vacuum.
+ * No key or value changes here, so nothing is logged, as in a vacuum. A rewritten page frees its
+ * old blocks only at a checkpoint, so a long walk makes some to keep the file from doubling.
  */
 #include <assert.h>
 
@@ -25,6 +26,17 @@
 #define NOTES_BYTES_MAX TUNABLE("erasure_notes_bytes", 4 << 20, 256)
 enum { RESERVE_ERASURE = 64, WAKING_NS = 50000 };
 enum { READER_POLLS = 50, READER_POLL_NS = 1000000 };
+
+enum { STEPS_PER_PAUSE = 64, GROWTH_MIN_BYTES = 1 << 20, GROWTH_SHARE = 16 };
+
+/* One run of step 2. */
+struct tree_pass {
+    sdb_db *db;
+    sdb_progress_fn progress;
+    void *context;
+    uint64_t steps;
+    uint64_t bytes_max; /* of used blocks and dirty pages, before a checkpoint is due; 0: not set */
+};
 
 /* The head of a note, which the bytes of its bounds follow. */
 struct note {
@@ -101,12 +113,44 @@ void sdb__erasure_note(sdb_keyspace *keyspace, const struct kv_op *op, struct bt
     }
 }
 
+void sdb__erasure_note_tree(sdb_keyspace *keyspace)
+{
+    ASSERT_HELD(&keyspace->db->commit_lock);
+    if (keyspace->db->erasure.is_on) mark_keyspace(keyspace, ERASE_WALK);
+}
+
+bool sdb__erasure_needs_full_pass(sdb_db *db)
+{
+    (void)pthread_mutex_lock(&db->commit_lock);
+    const bool is_needed = db->erasure.is_on && db->erasure.needs_full_pass;
+
+    (void)pthread_mutex_unlock(&db->commit_lock);
+    return is_needed;
+}
+
 /* ---- B+trees ------------------------------------------------------------------------------ */
 
+static sdb_status pause_pass(struct tree_pass *pass)
+{
+    sdb_db *db = pass->db;
+    struct pager_stats stats;
+    uint64_t bytes;
+
+    if (pass->progress && pass->progress(pass->context, 0, 0))
+        return FAIL(SDB_CANCELLED, "the vacuum was cancelled before it had erased deleted data");
+    sdb__pager_stats(db->pager, &stats);
+    bytes = stats.used_bytes + stats.dirty_pages * sdb__pager_page_size(db->pager);
+    if (!pass->bytes_max) pass->bytes_max = bytes + bytes / GROWTH_SHARE + GROWTH_MIN_BYTES;
+    if (bytes <= pass->bytes_max) return SDB_OK;
+    pass->bytes_max = 0;
+    return sdb__db_checkpoint(db, false);
+}
+
 /* `keyspace` is NULL for the catalog. */
-static sdb_status erase_span(sdb_db *db, sdb_keyspace *keyspace, struct btree_span span,
+static sdb_status erase_span(struct tree_pass *pass, sdb_keyspace *keyspace, struct btree_span span,
                              bool checks_pages)
 {
+    sdb_db *db = pass->db;
     struct btree_erasure e = {db->allocator, span, .checks_pages = checks_pages};
     sdb_status status = SDB_OK;
 
@@ -122,26 +166,29 @@ static sdb_status erase_span(sdb_db *db, sdb_keyspace *keyspace, struct btree_sp
         (void)pthread_mutex_unlock(&db->commit_lock);
         /* Otherwise this thread would have the lock again before a waiting commit is awake. */
         if (atomic_load(&db->commits_waiting)) sdb__clock_sleep_ns(WAKING_NS);
+        if (status == SDB_OK && ++pass->steps % STEPS_PER_PAUSE == 0) status = pause_pass(pass);
     }
     sdb__btree_erase_done(&e);
     return status == SDB_END ? SDB_OK : status;
 }
 
-static sdb_status erase_span_by_id(sdb_db *db, uint32_t id, struct btree_span span)
+static sdb_status erase_span_by_id(struct tree_pass *pass, uint32_t id, struct btree_span span)
 {
+    sdb_db *db = pass->db;
+
     (void)pthread_mutex_lock(&db->keyspace_lock);
     sdb_keyspace *keyspace = sdb__keyspace_by_id(db, id);
 
     if (keyspace) sdb__keyspace_hold(keyspace);
     (void)pthread_mutex_unlock(&db->keyspace_lock);
     if (!keyspace) return SDB_OK; /* its pages are free, and are erased as such */
-    const sdb_status status = erase_span(db, keyspace, span, false);
+    const sdb_status status = erase_span(pass, keyspace, span, false);
 
     sdb__keyspace_release(keyspace);
     return status;
 }
 
-static sdb_status erase_noted(sdb_db *db, const struct buffer *notes)
+static sdb_status erase_noted(struct tree_pass *pass, const struct buffer *notes)
 {
     for (size_t at = 0; at < notes->size;) {
         struct note note;
@@ -153,7 +200,7 @@ static sdb_status erase_noted(sdb_db *db, const struct buffer *notes)
         const struct btree_span span = {lower, note.upper_size == NOTE_ONE_KEY     ? &lower
                                                : note.upper_size == NOTE_UNBOUNDED ? NULL : &upper};
 
-        TRY(erase_span_by_id(db, note.keyspace_id, span));
+        TRY(erase_span_by_id(pass, note.keyspace_id, span));
         at += sizeof note + lower.size + upper.size;
     }
     return SDB_OK;
@@ -161,8 +208,9 @@ static sdb_status erase_noted(sdb_db *db, const struct buffer *notes)
 
 /* ---- keyspaces ---------------------------------------------------------------------------- */
 
-static sdb_status erase_keyspace(sdb_db *db, sdb_keyspace *keyspace, bool is_full_pass)
+static sdb_status erase_keyspace(struct tree_pass *pass, sdb_keyspace *keyspace, bool is_full_pass)
 {
+    sdb_db *db = pass->db;
     unsigned marks;
 
     (void)pthread_mutex_lock(&db->commit_lock);
@@ -175,27 +223,29 @@ static sdb_status erase_keyspace(sdb_db *db, sdb_keyspace *keyspace, bool is_ful
 
         if (!atomic_load(&keyspace->dropped)) TRY(status);
     }
-    return marks & ERASE_WALK ? erase_span(db, keyspace, (struct btree_span){0}, is_full_pass)
+    return marks & ERASE_WALK ? erase_span(pass, keyspace, (struct btree_span){0}, is_full_pass)
                               : SDB_OK;
 }
 
-static sdb_status erase_keyspaces(sdb_db *db, bool is_full_pass)
+static sdb_status erase_keyspaces(struct tree_pass *pass, bool is_full_pass)
 {
+    sdb_db *db = pass->db;
     sdb_keyspace *keyspace = NULL;
     sdb_status status = SDB_OK;
 
     while (status == SDB_OK && (keyspace = sdb__keyspace_hold_next(db, keyspace, NULL)) != NULL) {
         /* A deposed handle also lists the next owner's keyspaces, which have no tree here. */
         status = sdb__share_is_deposed(db) ? sdb__share_fail_deposed(db)
-                                           : erase_keyspace(db, keyspace, is_full_pass);
+                                           : erase_keyspace(pass, keyspace, is_full_pass);
     }
     sdb__keyspace_release(keyspace);
     return status;
 }
 
 /* May raise *commit, before which a snapshot can keep deleted data. */
-static sdb_status erase_all_noted(sdb_db *db, uint64_t *commit)
+static sdb_status erase_all_noted(struct tree_pass *pass, uint64_t *commit)
 {
+    sdb_db *db = pass->db;
     struct erasure *e = &db->erasure;
     bool is_full_pass, has_marks;
     struct buffer notes;
@@ -209,10 +259,10 @@ static sdb_status erase_all_noted(sdb_db *db, uint64_t *commit)
     e->notes = (struct buffer){0};
     e->needs_full_pass = e->has_marks = false;
     (void)pthread_mutex_unlock(&db->commit_lock);
-    if (is_full_pass || has_marks) status = erase_keyspaces(db, is_full_pass);
-    if (status == SDB_OK && !is_full_pass) status = erase_noted(db, &notes);
+    if (is_full_pass || has_marks) status = erase_keyspaces(pass, is_full_pass);
+    if (status == SDB_OK && !is_full_pass) status = erase_noted(pass, &notes);
     /* The catalog has the names of keyspaces, and its changes are not noted. */
-    if (status == SDB_OK) status = erase_span(db, NULL, (struct btree_span){0}, is_full_pass);
+    if (status == SDB_OK) status = erase_span(pass, NULL, (struct btree_span){0}, is_full_pass);
     /* A large value that became an old version before the pass reached it still has its padding. */
     if (is_full_pass) *commit = sdb__snapshot_visible(db);
     sdb__buffer_done(db->allocator, &notes);
@@ -254,8 +304,10 @@ static sdb_status release_unread(sdb_db *db, uint64_t commit, enum erasure_delay
     return SDB_OK;
 }
 
-sdb_status sdb__erase_trees(sdb_db *db, enum erasure_delay *delay)
+sdb_status sdb__erase_trees(sdb_db *db, sdb_progress_fn progress, void *context,
+                            enum erasure_delay *delay)
 {
+    struct tree_pass pass = {.db = db, .progress = progress, .context = context};
     sdb_status status;
     uint64_t commit;
     bool is_damaged;
@@ -264,7 +316,7 @@ sdb_status sdb__erase_trees(sdb_db *db, enum erasure_delay *delay)
     commit = sdb__snapshot_visible(db);
     sdb__maintenance_unlock(&db->maintenance);
     (void)pthread_mutex_lock(&db->merge_lock);
-    status = erase_all_noted(db, &commit);
+    status = erase_all_noted(&pass, &commit);
     is_damaged = status == SDB_CORRUPT; /* which must not prevent the checkpoint */
     if (status == SDB_OK || is_damaged) status = release_unread(db, commit, delay);
     if (is_damaged) *delay = DELAY_DAMAGE;

@@ -134,6 +134,7 @@ static sdb_status compact(struct repacking *p, sdb_keyspace *keyspace)
     sdb_status status;
 
     if (sdb__pager_held_end(p->db->pager) > 0) return SDB_OK; /* snapshots hold the old runs */
+    if (sdb__erasure_needs_full_pass(p->db)) return SDB_OK; /* which follows, and compacts it */
     status = sdb_compact(keyspace, 0, report, p);
     if (status == SDB_CORRUPT) return note_damage(p);
     return status == SDB_NOTFOUND ? SDB_OK : status; /* it has been dropped */

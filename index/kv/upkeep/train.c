@@ -264,9 +264,7 @@ sdb_status sdb_keyspace_train(sdb_keyspace *keyspace, size_t dictionary_bytes, u
     if (db_is_guest(keyspace->db))
         return GUEST_ADMIN(keyspace->db, ADMIN_TRAIN, .keyspace = keyspace, .a = dictionary_bytes,
                            .b = flags, .result = out_result);
-    if (keyspace->db->erasure.is_on)
-        return FAIL(SDB_INVALID, "a dictionary cannot be trained while secure_delete is on, "
-                    "because it would keep samples of deleted data");
+    TRY(sdb__erasure_before_training(keyspace->db));
     if (atomic_exchange(&keyspace->db->training, true))
         return FAIL(SDB_BUSY, "another dictionary is being trained");
     t.allocator = keyspace->db->allocator;

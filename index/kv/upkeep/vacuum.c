@@ -2,7 +2,8 @@
 /*
  * vacuum.c: the file made as small as what is in it.
  *
- * First the keyspaces are repacked into fewer pages (repack.c).
+ * First the keyspaces are repacked into fewer pages (repack.c). If an erasure is pending, its pass
+ * over the trees follows, so that the blocks which it frees are given back too.
  * Idea: what stands in the last blocks is moved into gaps from the beginning of the file on, and a
  * checkpoint makes that last; then the file is cut. Each step moves at most as many blocks as are
  * free, so there is room for all of it. Where gaps are too small for what should go there (packed
@@ -211,6 +212,18 @@ static sdb_status run(struct vacuum *v)
     return SDB_OK;
 }
 
+static sdb_status erase_trees_if_on(struct vacuum *v)
+{
+    enum erasure_delay delay = DELAY_NONE; /* the erasure that follows finds it again */
+    sdb_status status;
+
+    if (!sdb__erasure_is_on(v->db)) return SDB_OK;
+    if (!sdb__share_hold_quietly(v->db)) return sdb__share_fail_deposed(v->db);
+    status = sdb__erase_trees(v->db, v->progress, v->context, &delay);
+    sdb__share_release(v->db);
+    return status;
+}
+
 /* Repacking needs some room on the disk. Without it, the free space there is can still go back. */
 static sdb_status repack(struct vacuum *v)
 {
@@ -218,6 +231,7 @@ static sdb_status repack(struct vacuum *v)
 
     sdb__pager_place(v->db->pager, PAGER_PLACE_FIRST); /* so that few pages have to move again */
     status = sdb__db_repack(v->db, &v->passed, v->progress, v->context);
+    if (status == SDB_OK) status = erase_trees_if_on(v);
     if (status == SDB_OK || status == SDB_FULL) {
         v->is_short_of_room = status == SDB_FULL;
         status = sdb__db_checkpoint(v->db, false);
@@ -226,18 +240,25 @@ static sdb_status repack(struct vacuum *v)
     return status;
 }
 
-sdb_status sdb_vacuum(sdb_db *db, unsigned flags, sdb_progress_fn progress, void *context)
+/* The gaps of an erased file can be used only after a checkpoint (pager_erase.h). */
+static sdb_status checkpoint_first(sdb_db *db, unsigned flags)
+{
+    (void)pthread_mutex_lock(&db->checkpoint_lock);
+    (void)pthread_mutex_lock(&db->commit_lock);
+    if (!(flags & SDB_VACUUM_HOLES)) db->changed |= sdb__pager_superblock(db->pager)->is_erased;
+    (void)pthread_mutex_unlock(&db->commit_lock);
+    (void)pthread_mutex_unlock(&db->checkpoint_lock);
+    return sdb__db_checkpoint(db, false);
+}
+
+static sdb_status vacuum_engine(sdb_db *db, unsigned flags, sdb_progress_fn progress, void *context)
 {
     struct vacuum v = {.db = db, .progress = progress, .context = context};
     uint64_t holes;
 
-    if (!db) return FAIL(SDB_INVALID, "sdb_vacuum: db is NULL");
-    TRY(sdb__db_alive(db));
-    if (db->readonly) return FAIL(SDB_READONLY, "%s is open read-only", db->path);
-    if (db_is_guest(db)) return GUEST_ADMIN(db, ADMIN_VACUUM, .a = flags);
     if (db_is_deferred(db)) TRY(sdb__recover_store(db));
     TRY(sdb__leaked_reclaim(db));
-    TRY(sdb__db_checkpoint(db, false));
+    TRY(checkpoint_first(db, flags));
     if (flags & SDB_VACUUM_HOLES) return sdb__pager_punch(db->pager, HOLE_BYTES, &holes);
     TRY(repack(&v));
     TRY(run(&v));
@@ -249,4 +270,38 @@ sdb_status sdb_vacuum(sdb_db *db, unsigned flags, sdb_progress_fn progress, void
                 "%s: the vacuum skipped %" PRIu64
                 " moves of corrupt data and moved everything else: %s",
                 db->path, v.passed.count, v.passed.why);
+}
+
+static sdb_status vacuum_anywhere(sdb_db *db, unsigned flags, sdb_progress_fn progress,
+                                  void *context)
+{
+    if (db_is_guest(db)) return GUEST_ADMIN(db, ADMIN_VACUUM, .a = flags);
+    const sdb_status status = vacuum_engine(db, flags, progress, context);
+
+    if (status != SDB_OK) ASIDE(sdb__erasure_abandon(db)); /* or the close would resume it */
+    return status;
+}
+
+sdb_status sdb__vacuum_and_erase(sdb_db *db, sdb_progress_fn progress, void *context,
+                                 enum erasure_delay *delay)
+{
+    sdb_status purged = SDB_OK;
+
+    if (db->readonly) return FAIL(SDB_READONLY, "%s is open read-only", db->path);
+    TRY(sdb__erasure_request(db, delay));
+    if (!db->is_memory && *delay == DELAY_NONE) purged = sdb__erasure_purge(db, delay);
+    TRY(vacuum_anywhere(db, 0, progress, context));
+    /* The vacuum may have made the room that was missing. */
+    if (purged != SDB_OK) purged = sdb__erasure_purge(db, delay);
+    if (purged == SDB_OK) return sdb__erasure_finish(db, delay);
+    ASIDE(sdb__erasure_abandon(db));
+    return purged;
+}
+
+sdb_status sdb_vacuum(sdb_db *db, unsigned flags, sdb_progress_fn progress, void *context)
+{
+    if (!db) return FAIL(SDB_INVALID, "sdb_vacuum: db is NULL");
+    TRY(sdb__db_alive(db));
+    if (db->readonly) return FAIL(SDB_READONLY, "%s is open read-only", db->path);
+    return vacuum_anywhere(db, flags, progress, context);
 }

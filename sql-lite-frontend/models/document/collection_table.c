@@ -237,14 +237,9 @@ static sdb_status write_row(struct instance *instance, struct method_change *cha
 }
 
 /* A collection without a text index has an empty one. */
-static sdb_status open_text_model(struct instance *instance)
-{
-    return sdb__inv_open_model(instance->keyspaces[0]);
-}
-
 const struct method sdb__collection_method = {
     .name = "collection", .reads_buffer = true, .compression = SDB_COMPRESSION_LZ4,
-    .open = open_table, .close = close_table, .open_models = open_text_model,
+    .open = open_table, .close = close_table, .open_models = sdb__inv_open_model,
     .estimate = estimate, .plan = sdb__collection_plan, .start = sdb__collection_start,
     .next = sdb__collection_next, .close_cursor = sdb__collection_close_cursor, .write = write_row,
     .check = check, .rollback_to_mark = forget_catalog, .discard = forget_catalog,

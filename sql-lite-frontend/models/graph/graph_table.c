@@ -227,16 +227,11 @@ static sdb_status check_table(struct instance *instance, struct run *run, struct
     return sdb__graph_check(graph, &guard, NULL, NULL);
 }
 
-static sdb_status open_graph_model(struct instance *instance)
-{
-    return sdb__graph_open_model(instance->keyspaces[0]);
-}
-
 const struct method sdb__method_graph = {
     .name = "graph", .reads_buffer = true, .open = open_table, .close = sdb__graph_close_nothing,
     .estimate = estimate_rows, .plan = sdb__graph_rows_plan, .start = sdb__graph_rows_start,
     .next = sdb__graph_rows_next, .close_cursor = sdb__graph_rows_close, .write = write_change,
-    .check = check_table, .open_models = open_graph_model};
+    .check = check_table, .open_models = sdb__graph_open_model};
 
 static const sdb_table_copy graph_copy_steps = {
     .noun = "graph",

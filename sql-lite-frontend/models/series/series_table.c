@@ -419,11 +419,11 @@ static sdb_status series_check(struct instance *instance, struct run *run, struc
     return sdb__series_inspect(&view, true, sdb__series_stop, run, &stats);
 }
 
-static sdb_status series_open_model(struct instance *instance)
+static sdb_status series_open_model(sdb_keyspace *keyspace)
 {
     struct model *model;
 
-    return sdb__series_open(instance->keyspaces[0], &model);
+    return sdb__series_open(keyspace, &model);
 }
 
 const struct method sdb__method_series = {

@@ -290,11 +290,6 @@ static void discard(struct instance *instance)
     table->writer = NULL;
 }
 
-static sdb_status open_index_model(struct instance *instance)
-{
-    return sdb__inv_open_model(((const struct fts_table *)instance->self)->index.keyspace);
-}
-
 /*
  * reads_buffer: sdb__fts_reader flushes when it has to. A lookup by rowid does not, so a loop of
  * single-row updates does not write a segment for each row.
@@ -305,7 +300,7 @@ static sdb_status open_index_model(struct instance *instance)
     .find_function = sdb__fts_find_function, .call = sdb__fts_call, .calls_through_views = true,   \
     .free_call_state = sdb__fts_free_call_state, .check = check_table, .flush = flush,             \
     .mark = mark, .rollback_to_mark = rollback_to_mark, .release = release, .discard = discard,    \
-    .open_models = open_index_model
+    .open_models = sdb__inv_open_model
 
 const struct method sdb__fts5_method = {
     .convert = sdb__convert_fts5,

@@ -150,7 +150,8 @@ def sync_and_keyspace_export_name_what_they_lack():
 def vacuum_keeps_everything():
     for command in (["vacuum", "small.sdb"], ["small.sdb", "VACUUM"]):
         shutil.copy("all.sdb", "small.sdb")
-        assert sdb(*command)[1] == ""
+        notices = sdb(*command)[1].splitlines()
+        assert len(notices) == 1 and "a named snapshot may hold it" in notices[0], notices
         assert_whole("small.sdb", "backup")
         assert every_kind.items(SDB, "small.sdb") == ITEMS
 

@@ -1,0 +1,226 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* test_clean_copy.c: what sdb_backup_clean keeps of a key-value store, and what it leaves out. */
+#include <sdb/backup.h>
+#include <sdb/encryption.h>
+#include <sdb/kinds.h>
+#include <sdb/prepared.h>
+#include <sdb/share.h>
+#include <sdb/snapshot.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "index/kv/core/sharing.h"
+#include "tests/index/kv/admin/erasure_fixture.h"
+
+static struct kv_folder target;
+static char target_path[512];
+
+static void make_folders(void)
+{
+    make_folder();
+    kv_folder_make(&target);
+    (void)snprintf(target_path, sizeof target_path, "%s", kv_in(&target, KV_PATH));
+}
+
+static void remove_folders(void)
+{
+    remove_folder();
+    kv_folder_remove(&target);
+}
+
+static sdb_db *open_clean_copy(sdb_db *db)
+{
+    const uint64_t written = kv_stats(db).bytes_written;
+    sdb_options plain = options;
+    sdb_db *copy;
+
+    OK(sdb_backup_clean(db, target_path, NULL, NULL));
+    ck_assert_uint_eq(kv_stats(db).bytes_written, written);
+    read_folder(&target);
+    plain.archive_folder = NULL;
+    OK(sdb_open(target_path, &plain, &copy));
+    kv_check_sound(copy);
+    return copy;
+}
+
+static uint64_t expiry_of(sdb_keyspace *keyspace, const char *key)
+{
+    sdb_txn *txn = kv_begin(keyspace->db, SDB_TXN_READ);
+    uint64_t expiry;
+
+    OK(sdb_expiry_get(txn, keyspace, kv_slice(key), &expiry));
+    sdb_txn_abort(txn);
+    return expiry;
+}
+
+START_TEST(settings_expiries_and_prepared_transactions_are_kept)
+{
+    const sdb_keyspace_options wanted = {.size = sizeof wanted, .compression = SDB_COMPRESSION_LZ4,
+                                         .ttl_ms = 3600000, .engine = _i, .filter_prefix = 0};
+    sdb_keyspace_options got = SDB_KEYSPACE_OPTIONS_INIT;
+    sdb_db *db = open_database(false);
+    sdb_keyspace *keyspace;
+
+    OK(sdb_keyspace_make(db, "k", &wanted, &keyspace));
+    kv_put_text(keyspace, "expires", "later");
+    OK(sdb_put_expiring(NULL, keyspace, TEXT("stays"), TEXT("always"), 0));
+    OK(sdb_put_expiring(NULL, keyspace, TEXT("expired"), TEXT("swordfish"), 2));
+    sdb_txn *txn = kv_begin(db, SDB_TXN_WRITE);
+
+    OK(sdb_put(txn, keyspace, TEXT("prepared"), TEXT("yes")));
+    OK(sdb_txn_prepare(txn, "p"));
+    sdb_db *copy = open_clean_copy(db);
+    sdb_keyspace *copied = kv_keyspace(copy, "k");
+
+    ck_assert(!folder_has("ordfish", 7));
+    OK(sdb_keyspace_settings(copied, &got));
+    ck_assert(got.compression == wanted.compression && got.ttl_ms == wanted.ttl_ms &&
+              got.engine == wanted.engine);
+    ck_assert_uint_eq(expiry_of(copied, "expires"), expiry_of(keyspace, "expires"));
+    ck_assert_uint_eq(expiry_of(copied, "stays"), 0);
+    OK(sdb_prepared_commit(copy, "p"));
+    kv_expect(copied, "prepared", "yes");
+    OK(sdb_close(copy));
+    OK(sdb_close(db));
+}
+END_TEST
+
+enum source { OF_OWNER, OF_GUEST, OF_LAZY_READER, OF_SNAPSHOT, OF_ENCRYPTED, SOURCES };
+
+START_TEST(every_kind_of_handle_is_only_read)
+{
+    static const uint8_t bytes[SDB_RAW_KEY_BYTES] = {1};
+    sdb_encryption_key *key = NULL;
+
+    if (_i == OF_ENCRYPTED) OK(sdb_encryption_key_from_bytes(bytes, sizeof bytes, &key));
+    options.encryption_key = key;
+    options.flags = SDB_OPEN_SHARED;
+    sdb_db *owner = open_database(false), *source = owner;
+
+    put_marker(kv_keyspace(owner, "k"), 1);
+    OK(sdb_checkpoint(owner));
+    kv_put_text(kv_keyspace(owner, "k"), "key", "new");
+    if (_i == OF_GUEST) source = open_database(false);
+    if (_i == OF_SNAPSHOT) {
+        OK(sdb_snapshot_make(owner, "s"));
+        kv_put_text(kv_keyspace(owner, "k"), "key", "later");
+        OK(sdb_snapshot_open(owner, "s", &source));
+    }
+    if (_i == OF_LAZY_READER) {
+        OK(sdb_close(owner));
+        options.flags |= SDB_OPEN_LAZY;
+        owner = source = open_database(false);
+    }
+    sdb_db *copy = open_clean_copy(source);
+
+    ck_assert(!folder_has_marker(1) && folder_has("new", 3) == !key);
+    ck_assert(_i != OF_LAZY_READER || sdb__share_is_lazy_reader(source));
+    kv_expect(kv_keyspace(copy, "k"), "key", "new");
+    OK(sdb_close(copy));
+    if (source != owner) OK(sdb_close(source));
+    OK(sdb_close(owner));
+    sdb_encryption_key_free(key);
+}
+END_TEST
+
+START_TEST(the_copy_can_be_rolled_forward)
+{
+    char archive[512];
+
+    (void)snprintf(archive, sizeof archive, "%s", kv_in(&folder, "archive"));
+    options.archive_folder = archive;
+    const sdb_restore_options how = {.size = sizeof how, .archive_folder = archive};
+    sdb_db *db = open_database(false);
+
+    kv_put_text(kv_keyspace(db, "dropped"), "key", "gone");
+    OK(sdb_keyspace_drop(kv_keyspace(db, "dropped")));
+    kv_put_text(kv_keyspace(db, "k"), "early", "1");
+    OK(sdb_close(open_clean_copy(db)));
+    kv_put_text(kv_keyspace(db, "k"), "late", "2");
+    kv_put_text(kv_keyspace(db, "new"), "late", "3");
+    OK(sdb_close(db));
+    OK(sdb_restore(target_path, kv_in(&target, "restored"), &how, NULL));
+    OK(sdb_open(kv_in(&target, "restored"), NULL, &db));
+    kv_expect(kv_keyspace(db, "k"), "early", "1");
+    kv_expect(kv_keyspace(db, "k"), "late", "2");
+    kv_expect(kv_keyspace(db, "new"), "late", "3");
+    OK(sdb_close(db));
+}
+END_TEST
+
+static void put_documents(sdb_keyspace *keyspace, unsigned marker)
+{
+    sdb_txn *txn = kv_begin(keyspace->db, SDB_TXN_WRITE);
+    char key[16], value[1000] = "";
+
+    for (unsigned i = 0; i < 400; i++) {
+        for (unsigned at = 0; at + MARKER_SIZE < sizeof value; at += MARKER_SIZE)
+            make_marker(at == 16 * MARKER_SIZE ? marker : marker * 1000 + at, value + at);
+        (void)snprintf(key, sizeof key, "%06u", i);
+        MUST(sdb_put(txn, keyspace, kv_slice(key), (sdb_slice){value, sizeof value}));
+    }
+    OK(sdb_txn_commit(txn));
+}
+
+START_TEST(a_dictionary_is_trained_on_what_is_left)
+{
+    const sdb_keyspace_options zstd = {.size = sizeof zstd, .compression = SDB_COMPRESSION_ZSTD};
+    sdb_keyspace_stats stats = {.size = sizeof stats};
+    sdb_db *db = open_database(false);
+    sdb_keyspace *keyspace;
+
+    OK(sdb_keyspace_make(db, "k", &zstd, &keyspace));
+    put_documents(keyspace, 1);
+    OK(sdb_keyspace_train(keyspace, 4096, 0, NULL, NULL, NULL));
+    put_documents(keyspace, 2);
+    OK(sdb_backup(db, kv_in(&target, "pages"), NULL, NULL));
+    read_folder(&target);
+    ck_assert(folder_has_marker(1) && unlink(kv_in(&target, "pages")) == 0);
+    sdb_db *copy = open_clean_copy(db);
+
+    ck_assert(!folder_has_marker(1));
+    OK(sdb_keyspace_stat(kv_keyspace(copy, "k"), &stats));
+    ck_assert_uint_eq(stats.dictionaries, 1);
+    OK(sdb_close(copy));
+    OK(sdb_close(db));
+}
+END_TEST
+
+static int cancel_after(void *calls_left, uint64_t done, uint64_t total)
+{
+    ck_assert_uint_le(done, total);
+    return (*(unsigned *)calls_left)-- == 0;
+}
+
+START_TEST(a_failure_leaves_no_file_and_replaces_none)
+{
+    sdb_db *db = open_database(false);
+    sdb_status status = SDB_CANCELLED;
+
+    put_documents(kv_keyspace(db, "k"), 1);
+    for (unsigned calls = 0; status == SDB_CANCELLED; calls++) {
+        ck_assert_int_ne(access(target_path, F_OK), 0);
+        status = sdb_backup_clean(db, target_path, cancel_after, &(unsigned){calls});
+    }
+    OK(status);
+    IS(sdb_backup_clean(db, target_path, NULL, NULL), SDB_EXISTS);
+    ck_assert_int_eq(access(target_path, F_OK), 0);
+    OK(sdb_close(db));
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("clean copy");
+    TCase *cases = tcase_create("clean copy");
+
+    tcase_set_timeout(cases, 120);
+    tcase_add_checked_fixture(cases, make_folders, remove_folders);
+    tcase_add_loop_test(cases, settings_expiries_and_prepared_transactions_are_kept, 0, 2);
+    tcase_add_loop_test(cases, every_kind_of_handle_is_only_read, 0, SOURCES);
+    tcase_add_test(cases, the_copy_can_be_rolled_forward);
+    tcase_add_test(cases, a_dictionary_is_trained_on_what_is_left);
+    tcase_add_test(cases, a_failure_leaves_no_file_and_replaces_none);
+    suite_add_tcase(suite, cases);
+    return kv_main(suite);
+}

@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* test_sqlite3_copies.c: copies through SQLite's API are complete, and have no deleted rows. */
+#include <signal.h>
+#include <stdlib.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "tests/sql/sqlite3/shim_fixture.h"
+
+static char folder[] = "/tmp/sdb-copies-XXXXXX";
+static sqlite3 *db;
+
+static void setup(void)
+{
+    memcpy(folder + sizeof folder - 7, "XXXXXX", 6);
+    ck_assert(mkdtemp(folder) && chdir(folder) == 0);
+    OK(sqlite3_open("source", &db));
+    RUN(db, "CREATE TABLE t(v TEXT PRIMARY KEY); CREATE VIRTUAL TABLE f USING fts5(v);"
+            "INSERT INTO t VALUES ('swordfish'), ('kept'); INSERT INTO f SELECT v FROM t;"
+            "DELETE FROM t WHERE v <> 'kept'; DELETE FROM f WHERE v <> 'kept'");
+}
+
+static void teardown(void)
+{
+    OK(sqlite3_close(db));
+    ck_assert(unlink("source") == 0 && chdir("/") == 0 && rmdir(folder) == 0);
+}
+
+/* Takes over the image, which must be the database of setup() without its deleted row. */
+static sqlite3 *open_clean_image(unsigned char *image, sqlite3_int64 size)
+{
+    sqlite3 *copy;
+
+    ck_assert(image && !memmem(image, (size_t)size, "ordfish", 7));
+    OK(sqlite3_open(":memory:", &copy));
+    OK(sqlite3_deserialize(copy, "main", image, size, size, SQLITE_DESERIALIZE_FREEONCLOSE));
+    RETURNS(copy, "SELECT v FROM t; SELECT v FROM f('kept'); PRAGMA integrity_check",
+            "kept;kept;ok");
+    return copy;
+}
+
+START_TEST(a_finished_backup_is_in_its_file)
+{
+    enum { SIZE_MAX_BYTES = 4 << 20 };
+    unsigned char *image = sqlite3_malloc(SIZE_MAX_BYTES);
+    sqlite3 *to;
+
+    OK(sqlite3_open("target", &to));
+    if (_i == 1) RUN(to, "CREATE TABLE old AS SELECT 'sword' || 'fish' AS v");
+    if (_i == 2) RUN(db, "BEGIN; PRAGMA user_version = 1"); /* which is copied with SQL */
+    ck_assert_int_eq(back_up(db, to), SQLITE_DONE);
+    FILE *file = fopen("target", "rb");
+    const size_t size = fread(image, 1, SIZE_MAX_BYTES, file);
+
+    ck_assert(size < SIZE_MAX_BYTES && fclose(file) == 0);
+    OK(sqlite3_close(open_clean_image(image, (sqlite3_int64)size)));
+    OK(sqlite3_close(to));
+    ck_assert_int_eq(unlink("target"), 0);
+}
+END_TEST
+
+START_TEST(serializing_needs_no_room_on_any_disk)
+{
+    struct rlimit limit, before;
+    sqlite3_int64 size;
+    char expected[16];
+    int rows = 0;
+
+    RUN(db, "PRAGMA synchronous = OFF; CREATE TABLE big(b)");
+    ck_assert(signal(SIGXFSZ, SIG_IGN) != SIG_ERR && getrlimit(RLIMIT_FSIZE, &before) == 0);
+    limit = (struct rlimit){4 << 20, before.rlim_max};
+    ck_assert_int_eq(setrlimit(RLIMIT_FSIZE, &limit), 0);
+    while (!*query(db, "INSERT INTO big VALUES (randomblob(50000))")) rows++;
+    const int code = sqlite3_errcode(db);
+    unsigned char *image = sqlite3_serialize(db, "main", &size, 0);
+
+    ck_assert_int_eq(setrlimit(RLIMIT_FSIZE, &before), 0);
+    ck_assert_int_eq(code, SQLITE_FULL);
+    sqlite3 *copy = open_clean_image(image, size);
+
+    (void)snprintf(expected, sizeof expected, "%d", rows);
+    RETURNS(copy, "SELECT count(*) FROM big", expected);
+    OK(sqlite3_close(copy));
+}
+END_TEST
+
+static void return_argument(sqlite3_context *context, int count, sqlite3_value **values)
+{
+    (void)count;
+    sqlite3_result_value(context, values[0]);
+}
+
+static int compare_bytes(void *context, int size_a, const void *a, int size_b, const void *b)
+{
+    const int order = memcmp(a, b, (size_t)(size_a < size_b ? size_a : size_b));
+
+    (void)context;
+    return order ? order : size_a - size_b;
+}
+
+/* The copy is purged through a connection that has neither. */
+START_TEST(a_schema_may_use_the_programs_functions_and_collations)
+{
+    sqlite3_int64 size;
+
+    OK(sqlite3_create_function(db, "own", 1, SQLITE_UTF8 | SQLITE_DETERMINISTIC, NULL,
+                               return_argument, NULL, NULL));
+    OK(sqlite3_create_collation(db, "own", SQLITE_UTF8, NULL, compare_bytes));
+    RUN(db, "CREATE TABLE u(v TEXT COLLATE own CHECK (own(v) NOT NULL), w AS (own(v)) STORED);"
+            "CREATE INDEX a ON u(own(v)); CREATE INDEX b ON u USING fulltext(v, w);"
+            "CREATE VIEW view AS SELECT rowid AS id, own(v) AS v FROM u;"
+            "CREATE VIRTUAL TABLE g USING fts5(v, content = 'view', content_rowid = 'id');"
+            "CREATE VIRTUAL TABLE h USING fts4(content='view');"
+            "CREATE TABLE c(v TEXT COLLATE own CHECK (own(v) NOT NULL)) ENGINE = COLUMN;"
+            "INSERT INTO u VALUES ('swordfish'); INSERT INTO c SELECT v FROM u;"
+            "DELETE FROM u; DELETE FROM c");
+    unsigned char *image = sqlite3_serialize(db, "main", &size, 0);
+
+    ck_assert_msg(image, "%s", sqlite3_errmsg(db));
+    ck_assert(!memmem(image, (size_t)size, "ordfish", 7));
+    sqlite3_free(image);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("sqlite3 copies");
+    TCase *cases = tcase_create("sqlite3 copies");
+
+    tcase_set_timeout(cases, 120);
+    tcase_add_checked_fixture(cases, setup, teardown);
+    tcase_add_loop_test(cases, a_finished_backup_is_in_its_file, 0, 3);
+    tcase_add_test(cases, serializing_needs_no_room_on_any_disk);
+    tcase_add_test(cases, a_schema_may_use_the_programs_functions_and_collations);
+    suite_add_tcase(suite, cases);
+    return suite_run(suite);
+}
