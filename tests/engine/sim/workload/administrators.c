@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "index/kv/core/cache_size.h"
+#include "index/kv/core/erasure.h"
 #include "tests/engine/sim/workload/activities.h"
 #include "tests/engine/sim/workload/range_model.h"
 
@@ -16,17 +17,28 @@ struct task {
     bool (*run)(struct worker *worker);
 };
 
-static bool back_up(struct worker *worker)
+static bool back_up_with(struct worker *worker,
+                         sdb_status (*backup)(sdb_db *, const char *, sdb_progress_fn, void *))
 {
     const uint64_t moment = next_moment();
     char path[40];
     bool is_ok;
 
     (void)snprintf(path, sizeof path, "/backup/copy%" PRIu64, ++world->last_name);
-    is_ok = SUCCEEDS(worker->client, sdb_backup(worker->client->db, path, NULL, NULL)) &&
+    is_ok = SUCCEEDS(worker->client, backup(worker->client->db, path, NULL, NULL)) &&
             verify_file("a backup", path, sim_one_in(2) ? SDB_OPEN_READONLY : 0, moment);
     sim_machine_remove(sim_machine_self(), path);
     return is_ok;
+}
+
+static bool back_up(struct worker *worker)
+{
+    return back_up_with(worker, sdb_backup);
+}
+
+static bool back_up_clean(struct worker *worker)
+{
+    return back_up_with(worker, sdb_backup_clean);
 }
 
 /* After a failed update, the backup must still have what it had. */
@@ -88,6 +100,15 @@ static bool vacuum(struct worker *worker)
 
     if (status == SDB_CORRUPT && (world->faults & FAULT_DISK)) return false; /* unreadable data */
     return succeeds(worker->client, "sdb_vacuum", status);
+}
+
+static bool vacuum_and_erase(struct worker *worker)
+{
+    enum erasure_delay delay = DELAY_NONE;
+    const sdb_status status = sdb__vacuum_and_erase(worker->client->db, NULL, NULL, &delay);
+
+    if (status == SDB_CORRUPT && (world->faults & FAULT_DISK)) return false;
+    return succeeds(worker->client, "sdb__vacuum_and_erase", status);
 }
 
 static bool tend_keyspace(struct worker *worker)
@@ -162,6 +183,8 @@ static const struct task tasks[] = {
     {"checks", false, check},            {"surveys", false, survey},
     {"incremental_backups", false, back_up_incrementally},
     {"cache_resizes", false, resize_cache},
+    {"clean_backups", false, back_up_clean},
+    {"erasing_vacuums", true, vacuum_and_erase},
 };
 
 static void administer(struct worker *worker)
