@@ -36,6 +36,16 @@ void sdb__io_before_truncate(struct io_file *file, uint64_t bytes)
     atomic_fetch_add(&file->truncations, 1);
 }
 
+/* Some network file systems report no links for a file that has a name, so the inode decides. */
+static bool path_names_another(const struct io_file *file, const struct stat *opened)
+{
+    const struct posix_name name = sdb__posix_name(file->io, file->path);
+    struct stat named;
+
+    return fstatat(name.folder, name.path, &named, 0) == 0 &&
+           (named.st_dev != opened->st_dev || named.st_ino != opened->st_ino);
+}
+
 struct file_state sdb__io_file_state(const struct io_file *file)
 {
     const uint64_t truncations = atomic_load(&file->truncations);
@@ -43,11 +53,10 @@ struct file_state sdb__io_file_state(const struct io_file *file)
     struct stat about;
 
     if (fstat(posix_fd(file), &about) != 0) return (struct file_state){false, false};
-    /* Some network file systems report no links for a file that has a name. */
     return (struct file_state){
         .is_truncated = (uint64_t)about.st_size < min_bytes &&
                         atomic_load(&file->truncations) == truncations,
-        .is_deleted = about.st_nlink == 0 && !sdb__io_is_same_file(file, file->path)};
+        .is_replaced = about.st_nlink == 0 && path_names_another(file, &about)};
 }
 
 bool sdb__io_peek(const struct io_file *file, uint64_t offset, uint8_t out[IO_BLOCK])

@@ -7,7 +7,7 @@
 
 struct file_state {
     bool is_truncated; /* it is shorter than this handle has seen it or made it */
-    bool is_deleted;   /* it has no name left, so its contents end with its last handle */
+    bool is_replaced;  /* it has no name left, and another file has its path */
 };
 
 /* Starts to track the size, when this handle has become the file's only writer. */

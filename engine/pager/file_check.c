@@ -62,7 +62,7 @@ sdb_status sdb__pager_check_file(struct pager *p)
         return SDB_OK;
     const struct file_state state = sdb__io_file_state(file);
 
-    atomic_store(&p->watch.is_deleted, state.is_deleted);
+    atomic_store(&p->watch.is_replaced, state.is_replaced);
     /* The successor of a deposed owner writes superblocks of its own. */
     if ((state.is_truncated || has_lost_superblock(p)) && !lease_is_revoked(&file->io->lease))
         atomic_store(&p->watch.is_overwritten, true);
@@ -82,7 +82,7 @@ sdb_status sdb__pager_check_file_if_due(struct pager *p)
     return SDB_OK;
 }
 
-bool sdb__pager_file_is_deleted(const struct pager *p)
+bool sdb__pager_file_is_replaced(const struct pager *p)
 {
-    return atomic_load(&p->watch.is_deleted);
+    return atomic_load(&p->watch.is_replaced);
 }

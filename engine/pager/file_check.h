@@ -31,7 +31,7 @@ void sdb__pager_watch_file(struct pager *pager);
 SDB_MUST_USE sdb_status sdb__pager_check_file(struct pager *pager);
 /* The same at most once a millisecond, or 10 times a second with direct I/O, where it is slow. */
 SDB_MUST_USE sdb_status sdb__pager_check_file_if_due(struct pager *pager);
-/* Whether the last check has found the file without a name. */
-bool sdb__pager_file_is_deleted(const struct pager *pager);
+/* Whether the last check has found another file in the place of this one. */
+bool sdb__pager_file_is_replaced(const struct pager *pager);
 
 #endif

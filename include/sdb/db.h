@@ -207,6 +207,7 @@ typedef struct sdb_options {
      * checkpoint_bytes, at least 1 MiB. The files of the log may take four segments (each at most
      * a quarter of it, and 64 MiB) more. Here and for checkpoint_bytes, a merge into a large value
      * counts as 1/8 of that value, which a replay reads; all appends to one value count once.
+     * While the disk is short of space, a quarter of what is free takes the place of this limit.
      */
     uint64_t log_limit_bytes;
     sdb_cache_policy cache_policy; /* who leaves when the cache is full; default S3FIFO */

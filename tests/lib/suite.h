@@ -127,8 +127,10 @@ static inline size_t suite_stack_kib(void)
 #pragma weak sdb_errmsg
 static inline void suite_end_if_too_deep(void)
 {
-    if (suite_stack_kib() && sdb_errmsg && strstr(sdb_errmsg(), "for this thread's stack")) {
-        printf("a case has ended early: %s\n", sdb_errmsg());
+    const char *(*volatile message)(void) = sdb_errmsg;
+
+    if (suite_stack_kib() && message && strstr(message(), "for this thread's stack")) {
+        printf("a case has ended early: %s\n", message());
         (void)fflush(stdout);
         _exit(EXIT_SUCCESS);
     }

@@ -147,17 +147,31 @@ START_TEST(a_write_after_a_truncation_fails)
 }
 END_TEST
 
-START_TEST(a_replaced_or_deleted_file_can_be_read_but_not_written)
+START_TEST(a_replaced_file_can_be_read_but_not_written)
 {
-    sdb_db *db = open_as((enum role)(_i % ROLES), false);
+    sdb_db *db = open_as((enum role)_i, false);
     sdb_keyspace *keyspace = kv_keyspace(db, "k");
 
-    SYSTEM_OK(_i < ROLES ? rename("copy.sdb", "a.sdb") : unlink("a.sdb"));
+    SYSTEM_OK(rename("copy.sdb", "a.sdb"));
     SAYS(sdb_put(NULL, keyspace, TEXT("b"), TEXT("lost")), SDB_READONLY, "deleted or replaced");
     kv_expect(kv_keyspace(db, "later"), "a", "1");
     OK(sdb_close(db));
     OK(sdb_close(owner));
-    if (_i < ROLES) safety_expect("a.sdb", "a", "old");
+    safety_expect("a.sdb", "a", "old");
+}
+END_TEST
+
+START_TEST(a_deleted_file_serves_as_temporary_storage)
+{
+    sdb_db *db = open_as((enum role)_i, false);
+    sdb_keyspace *keyspace = kv_keyspace(db, "k");
+
+    SYSTEM_OK(unlink("a.sdb"));
+    kv_put_text(keyspace, "b", "kept");
+    OK(sdb_checkpoint(db));
+    kv_expect(keyspace, "b", "kept");
+    OK(sdb_close(db));
+    ck_assert_int_eq(access("a.sdb", F_OK), -1);
 }
 END_TEST
 
@@ -198,8 +212,8 @@ int main(void)
     tcase_add_loop_test(tests, writes_without_a_sync_notice_an_overwrite, 0, 2);
     tcase_add_test(tests, a_copy_that_has_diverged_gets_no_write_into_a_wrong_keyspace);
     tcase_add_loop_test(tests, a_write_after_a_truncation_fails, 0, 2 * ROLES);
-    tcase_add_loop_test(tests, a_replaced_or_deleted_file_can_be_read_but_not_written, 0,
-                        2 * ROLES);
+    tcase_add_loop_test(tests, a_replaced_file_can_be_read_but_not_written, 0, ROLES);
+    tcase_add_loop_test(tests, a_deleted_file_serves_as_temporary_storage, IDLE, WRITER + 1);
     tcase_add_loop_test(tests, a_renamed_file_keeps_its_commits, 0, ROLES);
     tcase_add_loop_test(tests, a_damaged_superblock_is_not_taken_for_an_overwrite, 0, 2);
     return kv_main(suite);

@@ -144,12 +144,15 @@ static inline sdb_durability durability_of(const struct commit *c)
                                                             : c->options->durability;
 }
 
-/* No later open would find a commit in a file that has been overwritten, or has lost its name. */
+/*
+ * A later open of the path would not find a commit in a file that has been overwritten or replaced.
+ * One that was only deleted stays writable, since programs use such files as temporary storage.
+ */
 static APART sdb_status check_file(sdb_db *db)
 {
     TRY(sdb__io_is_direct(db->file) ? sdb__pager_check_file_if_due(db->pager)
                                     : sdb__pager_check_file(db->pager));
-    if (!sdb__pager_file_is_deleted(db->pager)) return SDB_OK;
+    if (!sdb__pager_file_is_replaced(db->pager)) return SDB_OK;
     return FAIL(SDB_READONLY, "%s was deleted or replaced while it was open", db->path);
 }
 
