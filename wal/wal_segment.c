@@ -228,7 +228,7 @@ static uint64_t size_for(const struct wal *wal, uint64_t in_turn, uint64_t comin
     uint64_t holding = (coming / WAL_SEGMENT_LEAST + 2) * WAL_SEGMENT_LEAST;
 
     if (coming < in_turn) return in_turn;
-    return holding < wal->segment_bytes ? holding : wal->segment_bytes;
+    return holding < wal->usual_segment_bytes ? holding : wal->usual_segment_bytes;
 }
 
 /*

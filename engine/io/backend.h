@@ -86,6 +86,7 @@ struct io_file {
     struct cipher *cipher;      /* cipher.h; owned; NULL unless it is an encrypted database */
     _Atomic uint64_t min_bytes;   /* the size that this handle knows it to have (file_state.c) */
     _Atomic uint64_t truncations; /* by this handle */
+    _Atomic uint64_t last_write;  /* a sector that it has written, with its hash; 0: none */
 };
 
 struct io_queue {

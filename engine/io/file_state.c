@@ -4,27 +4,57 @@
  *
  * file->min_bytes is a lower bound of the size, and 0 while that is not tracked. It rises after a
  * write and falls before a truncation. A check that overlaps a truncation proves nothing.
+ * file->last_write is set after a write, and cleared before the handle changes that sector again.
  */
 #include "engine/io/file_state.h"
 
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <xxhash.h>
 
 #include "engine/io/backend.h"
+
+enum { SECTOR_BYTES = 512, HASH_BITS = 20 };
+
+/* A sector's number and hash in one word. 0 if the number does not fit. */
+static uint64_t sector_mark(uint64_t offset, const void *bytes)
+{
+    const uint64_t sector = offset / SECTOR_BYTES;
+
+    if (sector >> (64 - HASH_BITS)) return 0;
+    return sector << HASH_BITS | XXH3_64bits(bytes, SECTOR_BYTES) >> (64 - HASH_BITS);
+}
+
+static uint64_t offset_of_mark(uint64_t mark)
+{
+    return (mark >> HASH_BITS) * SECTOR_BYTES;
+}
 
 void sdb__io_track_size(struct io_file *file)
 {
     struct stat about;
 
+    atomic_store(&file->last_write, 0);
     if (!file->overlay && fstat(posix_fd(file), &about) == 0)
         atomic_store(&file->min_bytes, (uint64_t)about.st_size);
+}
+
+void sdb__io_before_change(const struct io_op *op)
+{
+    uint64_t mark = atomic_load(&op->file->last_write);
+
+    if (offset_of_mark(mark) + SECTOR_BYTES > op->offset &&
+        offset_of_mark(mark) < op->offset + op->size)
+        (void)atomic_compare_exchange_strong(&op->file->last_write, &mark, 0);
 }
 
 void sdb__io_after_write(const struct io_op *op)
 {
     uint64_t known = atomic_load_explicit(&op->file->min_bytes, memory_order_relaxed);
 
+    if (known && !op->file->overlay && op->done >= SECTOR_BYTES && op->offset % SECTOR_BYTES == 0)
+        atomic_store(&op->file->last_write, sector_mark(op->offset, op->memory));
     while (known && op->done && known < op->offset + op->done &&
            !atomic_compare_exchange_weak(&op->file->min_bytes, &known, op->offset + op->done))
         continue;
@@ -33,6 +63,7 @@ void sdb__io_after_write(const struct io_op *op)
 void sdb__io_before_truncate(struct io_file *file, uint64_t bytes)
 {
     if (bytes < atomic_load(&file->min_bytes)) atomic_store(&file->min_bytes, bytes);
+    atomic_store(&file->last_write, 0);
     atomic_fetch_add(&file->truncations, 1);
 }
 
@@ -57,6 +88,21 @@ struct file_state sdb__io_file_state(const struct io_file *file)
         .is_truncated = (uint64_t)about.st_size < min_bytes &&
                         atomic_load(&file->truncations) == truncations,
         .is_replaced = about.st_nlink == 0 && path_names_another(file, &about)};
+}
+
+bool sdb__io_has_lost_write(const struct io_file *file, uint64_t from)
+{
+    const uint64_t mark = atomic_load(&file->last_write), offset = offset_of_mark(mark);
+    _Alignas(IO_BLOCK) uint8_t block[IO_BLOCK];
+
+    if (!mark || offset < from || file->overlay) return false;
+    /* Twice, since the handle may write other bytes and then the same ones during one read. */
+    for (unsigned round = 0; round < 2; round++)
+        if (!sdb__io_peek(file, offset - offset % IO_BLOCK, block) ||
+            sector_mark(offset, block + offset % IO_BLOCK) == mark ||
+            atomic_load(&file->last_write) != mark)
+            return false;
+    return true;
 }
 
 bool sdb__io_peek(const struct io_file *file, uint64_t offset, uint8_t out[IO_BLOCK])

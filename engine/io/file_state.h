@@ -20,7 +20,14 @@ struct file_state sdb__io_file_state(const struct io_file *file);
  */
 bool sdb__io_peek(const struct io_file *file, uint64_t offset, uint8_t out[IO_BLOCK]);
 
+/*
+ * Whether the sector that this handle has written last now holds something else. That shows a copy
+ * of the same size that was put back. Sectors before `from` do not count. Any thread may call it.
+ */
+bool sdb__io_has_lost_write(const struct io_file *file, uint64_t from);
+
 /* For io.c. */
+void sdb__io_before_change(const struct io_op *op);
 void sdb__io_after_write(const struct io_op *op);
 void sdb__io_before_truncate(struct io_file *file, uint64_t bytes);
 

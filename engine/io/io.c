@@ -338,6 +338,7 @@ bool sdb__io_judge(struct io_op *op)
         op->error = EINVAL;
         return false;
     }
+    if (op->kind != IO_READ) sdb__io_before_change(op);
     return op->size > 0;
 }
 

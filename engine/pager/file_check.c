@@ -64,7 +64,9 @@ sdb_status sdb__pager_check_file(struct pager *p)
 
     atomic_store(&p->watch.is_replaced, state.is_replaced);
     /* The successor of a deposed owner writes superblocks of its own. */
-    if ((state.is_truncated || has_lost_superblock(p)) && !lease_is_revoked(&file->io->lease))
+    if ((state.is_truncated || has_lost_superblock(p) ||
+         sdb__io_has_lost_write(file, UINT64_C(2) * SUPERBLOCK_SIZE)) &&
+        !lease_is_revoked(&file->io->lease))
         atomic_store(&p->watch.is_overwritten, true);
     return atomic_load(&p->watch.is_overwritten) ? sdb__fail_overwritten(file->path) : SDB_OK;
 }

@@ -25,8 +25,8 @@ sdb_status sdb__fail_overwritten(const char *path);
 /* Turns the checks on, when the pager has become the only writer of its file. */
 void sdb__pager_watch_file(struct pager *pager);
 /*
- * SDB_IO, from then on, if the file has lost the pager's newest superblock or its end. Any thread
- * may call it. It takes map_lock, and makes two system calls.
+ * SDB_IO, from then on, if the file has lost the pager's newest superblock, its last write or its
+ * end. Any thread may call it. It takes map_lock, and makes two or three system calls.
  */
 SDB_MUST_USE sdb_status sdb__pager_check_file(struct pager *pager);
 /* The same at most once a millisecond, or 10 times a second with direct I/O, where it is slow. */

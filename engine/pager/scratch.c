@@ -7,11 +7,11 @@
 
 uint8_t *sdb__pager_scratch_take(struct pager *pager)
 {
-    const size_t page_size = pager->at.page_size;
+    const size_t page_size = pager->at.page_size, bytes = SCRATCH_PAGES * page_size + page_size / 8;
     uint8_t *scratch = atomic_exchange(&pager->scratch, NULL);
 
     if (scratch) return scratch;
-    return sdb__mem_alloc(pager->allocator, SCRATCH_PAGES * page_size + page_size / 8);
+    return sdb__mem_alloc(pager->allocator, bytes > SCRATCH_BYTES_MIN ? bytes : SCRATCH_BYTES_MIN);
 }
 
 void sdb__pager_scratch_return(struct pager *pager, uint8_t *scratch)

@@ -13,9 +13,12 @@
 
 struct pager;
 
-enum { SCRATCH_PAGES = 2 };
+enum { SCRATCH_PAGES = 2, SCRATCH_BYTES_MIN = 21 << 10 };
 
-/* Returns SCRATCH_PAGES pages and an eighth of one, uninitialized, or NULL if memory is short. */
+/*
+ * Returns SCRATCH_PAGES pages and an eighth of one, and at least SCRATCH_BYTES_MIN, uninitialized.
+ * NULL if memory is short.
+ */
 uint8_t *sdb__pager_scratch_take(struct pager *pager);
 /* NULL is allowed. */
 void sdb__pager_scratch_return(struct pager *pager, uint8_t *scratch);

@@ -29,25 +29,32 @@ struct regex_posix {
     struct regex *compiled;
 };
 
-/* regcomp recurses for each group, and along the operators that can match nothing. */
+/*
+ * regcomp recurses for each group, and along the operators that can match nothing. A pattern that
+ * would need more than the most is refused as too complex.
+ */
 static sdb_status check_stack_for_libc(const char *pattern)
 {
+    enum { GROUP_BYTES = 1024, OPERATOR_BYTES = 128, BYTES_MAX = 1536 << 10 };
     size_t bytes = 0;
 
-    for (; *pattern; pattern++) bytes += *pattern == '(' ? 1024 : strchr("|?*", *pattern) ? 128 : 0;
-    return stack_check(bytes, STACK_FOR_STORAGE);
+    for (; *pattern; pattern++)
+        bytes += *pattern == '(' ? GROUP_BYTES : strchr("|?*", *pattern) ? OPERATOR_BYTES : 0;
+    return stack_check(bytes < BYTES_MAX ? bytes : BYTES_MAX, STACK_FOR_STORAGE);
 }
 
 static sdb_status search_with_libc(struct regex_posix *r, const char *subject, bool *out_found)
 {
-    if (!r->has_posix) TRY(check_stack_for_libc((const char *)r->expanded.buffer.data));
     if (!r->has_posix) {
         const char *pattern = (const char *)r->expanded.buffer.data;
-        const char *limit = sdb__regex_exceeded_limit(pattern);
-        const int error = limit ? 0 : regcomp(&r->posix, pattern, REG_EXTENDED | REG_NOSUB);
         char reason[200];
 
+        TRY(check_stack_for_libc(pattern));
+        const char *limit = sdb__regex_exceeded_limit(pattern);
+
         if (limit) return FAIL(SDB_LIMIT, "the REGEXP pattern is too complex: %s", limit);
+        const int error = regcomp(&r->posix, pattern, REG_EXTENDED | REG_NOSUB);
+
         if (error) {
             (void)regerror(error, &r->posix, reason, sizeof reason);
             return FAIL(SDB_INVALID, "%.150s is not a valid regular expression: %s", r->pattern,
@@ -85,9 +92,10 @@ static sdb_status compile(struct regex_posix *r)
 
         status = sdb__regex_new(&sdb__mem_default, text, flags, &r->compiled);
     }
-    r->is_translated = status != SDB_NOMEM && !t->text.failed;
+    if (t->text.failed) status = SDB_NOMEM;
+    r->is_translated = status != SDB_NOMEM && status != SDB_LIMIT; /* of the stack */
     writer_done(&t->text);
-    return r->is_translated ? SDB_OK : SDB_NOMEM;
+    return r->is_translated ? SDB_OK : status;
 }
 
 static void forget_pattern(struct regex_posix *r)

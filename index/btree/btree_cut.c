@@ -34,6 +34,7 @@ enum { TIDY_MOST = 4 * DEPTH_MOST };
 
 /* The keys that a cut holds at once. */
 enum { ENTERED, LOWER, UPPER, CHILD_LOWER, CHILD_UPPER, ROOMS };
+_Static_assert(ROOMS * PART_ROOM <= SCRATCH_BYTES_MIN, "they fit in the pager's scratch");
 
 struct cutting {
     const struct btree *tree;
@@ -264,25 +265,27 @@ static sdb_status next_leaf(const struct btree *tree, struct bytes *key, unsigne
  * (`first`) from the first one of its layer. What fails here leaves room unused, no more.
  */
 static void tidy(const struct btree *tree, struct bytes key, unsigned depth, bool first,
-                 const struct bytes *bound)
+                 const struct bytes *upper)
 {
-    size_t outer = depth * btree_key_most(sdb__pager_page_size(tree->pager));
-    HEAP_LOCAL(uint8_t, whole, outer + PART_ROOM, sdb__pager_allocator(tree->pager));
-    struct bytes least = {whole, outer + 1}, at = first ? least : key;
+    const size_t key_most = btree_key_most(sdb__pager_page_size(tree->pager));
+    size_t outer = depth * key_most;
+    HEAP_LOCAL(uint8_t, whole, outer + (size_t)2 * PART_ROOM, sdb__pager_allocator(tree->pager));
+    struct bytes least = {whole, outer + 1}, at = first ? least : key, bound = {NULL, 0};
 
     if (!whole) return;
+    if (upper) bound = local_bound(key_most, *upper, depth, false, whole + outer + PART_ROOM);
     if (outer) memcpy(whole, key.data, outer);
     whole[outer] = 0; /* no key of a layer is less */
     for (unsigned i = 0; i < TIDY_MOST; i++) {
         if (sdb__btree_merge(tree, at, depth) != SDB_OK) return;
-        if (next_leaf(tree, &at, depth, bound, whole) != SDB_OK) break;
+        if (next_leaf(tree, &at, depth, upper ? &bound : NULL, whole) != SDB_OK) break;
     }
     whole[outer] = 0;
     ASIDE(sdb__btree_merge(tree, first ? least : key, depth));
 }
 
-/* The part of the cut that concerns the layer at that depth of the bounds (NULL: none). */
-static sdb_status cut_layer(struct cutting *c, unsigned depth, const struct bytes *lower,
+/* SDB_NOTFOUND: there is no such layer. */
+static sdb_status cut_paths(struct cutting *c, unsigned depth, const struct bytes *lower,
                             const struct bytes *upper)
 {
     const struct btree *tree = c->tree;
@@ -298,12 +301,26 @@ static sdb_status cut_layer(struct cutting *c, unsigned depth, const struct byte
         struct part part = {.rest = key, .room = room};
 
         status = sdb__btree_enter(tree, &part, depth, &root);
-        if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
+        if (status != SDB_OK) return status;
         status = cut_path(c, root, lower ? &low : NULL, upper ? &high : NULL, pass == 1);
         if (!c->diverged) break;
     }
-    if (status == SDB_OK) tidy(tree, key, depth, !lower, upper ? &high : NULL);
     return status;
+}
+
+/* The part of the cut that concerns the layer at that depth of the bounds (NULL: none). */
+static sdb_status cut_layer(struct cutting *c, unsigned depth, const struct bytes *lower,
+                            const struct bytes *upper)
+{
+    uint8_t *scratch = sdb__pager_scratch_take(c->tree->pager);
+
+    if (!scratch) return SDB_NOMEM;
+    for (size_t i = 0; i < ROOMS; i++) c->rooms[i] = scratch + i * PART_ROOM;
+    const sdb_status status = cut_paths(c, depth, lower, upper);
+
+    sdb__pager_scratch_return(c->tree->pager, scratch);
+    if (status == SDB_OK) tidy(c->tree, lower ? *lower : *upper, depth, !lower, upper);
+    return status == SDB_NOTFOUND ? SDB_OK : status;
 }
 
 /* Cuts off all that a tree holds. */
@@ -346,10 +363,6 @@ sdb_status sdb__btree_cut(const struct btree *tree, struct bytes lower, const st
     if (upper && compare_bytes(lower.data, lower.size, upper->data, upper->size) >= 0)
         return SDB_OK;
     if (lower.size == 0 && !upper) return cut_all(&c);
-    HEAP_LOCAL(uint8_t, rooms, (size_t)ROOMS * PART_ROOM, sdb__pager_allocator(tree->pager));
-
-    if (!rooms) return SDB_NOMEM;
-    for (size_t i = 0; i < ROOMS; i++) c.rooms[i] = rooms + i * PART_ROOM;
     TRY(cut_layer(&c, common, &lower, upper));
     for (unsigned depth = common + 1; depth <= low; depth++)
         TRY(cut_layer(&c, depth, &lower, NULL));

@@ -63,7 +63,12 @@ static inline uint32_t stmt_stack(const struct sdb_stmt *s)
 {
     const uint32_t stored = s->sql->schema ? s->sql->schema->parsed->stack_bytes : 0;
 
-    return s->parse.stack_bytes > stored ? s->parse.stack_bytes : stored;
+    if (stored <= s->parse.stack_bytes) return s->parse.stack_bytes;
+    const unsigned kind = s->parse.statement->kind;
+    const bool names_its_tables =
+        kind == STATEMENT_SELECT || (kind >= STATEMENT_BEGIN && kind <= STATEMENT_ROLLBACK_TO);
+
+    return names_its_tables ? s->parse.stack_bytes : stored;
 }
 
 #endif

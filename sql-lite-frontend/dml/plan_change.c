@@ -20,7 +20,6 @@
 #include "sql-lite-frontend/parse/extended.h"
 #include "sql-lite-frontend/schema/connection.h"
 #include "sql-lite-frontend/plan/plan_from.h"
-#include "sql-lite-frontend/resolve/schema_trust.h"
 #include "sql-lite-frontend/types/type_standard.h"
 
 /* The column that a name means; false: there is none. */
@@ -582,14 +581,6 @@ static void narrow_target(struct planner *planner, struct changer *c, struct sou
     target->reads_stored = !c->compares_results || !index;
 }
 
-static void skip_checks_with_side_effects(const struct schema *schema, struct writer *w)
-{
-    struct code **code = w->checks;
-
-    for (const struct check *check = w->table->checks; check; check = check->next, code++)
-        if (sdb__trust_skips_check(schema, w->table, check)) *code = NULL;
-}
-
 static bool may_clear_table(const struct planner *planner, const struct changer *c,
                             const struct change *change)
 {
@@ -630,7 +621,6 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
     narrow_target(planner, c, change->table, statement->name);
     c->writer = sdb__writer_new(planner, r, over, (enum conflict)change->conflict, change->upsert);
     if (!c->writer) return NULL;
-    if (c->kind == STATEMENT_VERIFY) skip_checks_with_side_effects(r->schema, c->writer);
     if (r->schema->stale_entries) sdb__results_plan_keeping(c->writer, r, over);
     if (c->kind < STATEMENT_DELETE) sdb__misread_times_warn(r->p, r->schema, c->writer->table);
     c->earlier = planner->changers;

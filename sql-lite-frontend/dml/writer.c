@@ -18,6 +18,7 @@
 #include "sql-lite-frontend/exec/blob_value.h"
 #include "sql-lite-frontend/exec/compile/compile.h"
 #include "sql-lite-frontend/method/instance.h"
+#include "sql-lite-frontend/resolve/schema_trust.h"
 #include "sql-lite-frontend/schema/chunks.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 #include "sql-lite-frontend/schema/time_keys.h"
@@ -75,8 +76,9 @@ static void compile_all(struct writer *w, struct resolver *r, struct select *ove
 {
     unsigned at = 0;
 
-    for (const struct check *c = w->table->checks; c; c = c->next)
-        w->checks[at++] = sdb__writer_compile_rule(w, r, over, c->expr);
+    for (const struct check *c = w->table->checks; c; c = c->next, at++)
+        if (!r->schema->sql->running_checks || !sdb__trust_skips_check(r->schema, w->table, c))
+            w->checks[at] = sdb__writer_compile_rule(w, r, over, c->expr);
     at = 0;
     for (const struct index *i = w->table->indexes; i; i = i->next, at++)
         if (i->where) w->wheres[at] = sdb__writer_compile(w, r, over, i->where);

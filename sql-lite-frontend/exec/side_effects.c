@@ -9,9 +9,7 @@
 
 static bool is_checking(const struct sdb_sql *sql)
 {
-    for (const struct sdb_stmt *s = sql->stmts; s; s = s->next)
-        if (s->is_check && (s->steps || s == sql->planning)) return true;
-    return false;
+    return sql->running_checks || (sql->planning && sql->planning->is_check);
 }
 
 sdb_status sdb__stored_call_begin(const struct stored_call *call)
@@ -29,10 +27,4 @@ sdb_status sdb__stored_call_begin(const struct stored_call *call)
                    "PRAGMA trusted_schema = OFF refuses such calls", caller, function->own.name);
     sdb_sql_warn(function->sql, message);
     return SDB_OK;
-}
-
-void sdb__run_mark_check(const struct run *run)
-{
-    for (struct sdb_stmt *s = run->sql->stmts; s; s = s->next)
-        if (&s->run == run) s->is_check = true;
 }

@@ -3,7 +3,7 @@
  * side_effects.h: calls from stored SQL to functions with SDB_FUNCTION_SIDE_EFFECTS.
  *
  * The resolver binds such a call to a copy of the function (resolve/schema_trust.h). Each time that
- * the copy is called, it reports a warning, or fails if a running statement checks a database.
+ * the copy is called, it reports a warning, or fails during a check of a database.
  * That is decided at run time, because a virtual table may keep a plan that it made earlier.
  */
 #ifndef SDB_SQL_EXEC_SIDE_EFFECTS_H
@@ -26,8 +26,5 @@ SDB_MUST_USE static inline sdb_status own_call_begin(const struct function *func
     return ((const struct own_function *)function)->is_stored_call
                ? sdb__stored_call_begin((const struct stored_call *)function) : SDB_OK;
 }
-
-/* Notes that the statement of `run` checks a database. */
-void sdb__run_mark_check(const struct run *run);
 
 #endif

@@ -73,7 +73,7 @@ struct sdb_stmt {
     const struct language *language; /* NULL: SQL */
     void *options;
     bool owns_options;
-    bool is_check; /* it checks a database, so stored SQL has no side effects (side_effects.h) */
+    bool is_check; /* it checks a database, so its planning has no side effects (side_effects.h) */
     struct stmt_warnings *warnings; /* NULL: it has never had one (exec/stmt_warnings.h) */
     const struct plan_input *inputs; /* in `arena`; a run plans again if one has changed */
 };

@@ -13,6 +13,7 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "engine/sync/stack.h"
 #include "sql-lite-frontend/parse/ast.h"
 #include "sql-lite-frontend/parse/sql_limit.h"
 #include "sql-lite-frontend/parse/token.h"
@@ -260,6 +261,14 @@ bool sdb__collation_of(const char *name, enum ordered_text *out);
 const char *sdb__collation_name(enum ordered_text collation);
 /* Is this a name of a row's number? */
 bool sdb__name_is_rowid(const char *name);
+
+/* Notes the stack that planning and running need, and fails if this thread lacks it. */
+static inline void parse_need_stack(struct parse *p, uint32_t bytes)
+{
+    if (bytes <= p->stack_bytes) return;
+    p->stack_bytes = bytes;
+    if (p->status == SDB_OK) p->status = stack_check(bytes, STACK_FOR_STORAGE);
+}
 
 /* Runs the grammar over the text of `p`, up to a semicolon or the end. In grammar.y. */
 void sdb__grammar_run(struct parse *p);

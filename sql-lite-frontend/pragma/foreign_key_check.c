@@ -158,7 +158,7 @@ static sdb_status check_open(struct op *op)
     return SDB_OK;
 }
 
-static sdb_status check_next(struct op *op, unsigned want)
+static sdb_status next_orphans(struct op *op, unsigned want)
 {
     struct check_op *c = (struct check_op *)op;
     sdb_status status;
@@ -168,6 +168,17 @@ static sdb_status check_next(struct op *op, unsigned want)
         TRY(open_next_query(c));
     }
     if (status == SDB_OK) sdb__op_copy(op, c->orphans);
+    return status;
+}
+
+static sdb_status check_next(struct op *op, unsigned want)
+{
+    struct sdb_sql *sql = ((struct check_op *)op)->schema->sql;
+
+    sql->running_checks++;
+    const sdb_status status = next_orphans(op, want);
+
+    sql->running_checks--;
     return status;
 }
 

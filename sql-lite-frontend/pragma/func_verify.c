@@ -13,7 +13,6 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/ddl/ddl.h"
 #include "sql-lite-frontend/ddl/method_ddl.h"
-#include "sql-lite-frontend/exec/side_effects.h"
 #include "sql-lite-frontend/pragma/settings.h"
 #include "sql-lite-frontend/resolve/stale_results.h"
 #include "sql-lite-frontend/dml/matview.h"
@@ -98,11 +97,12 @@ static sdb_status f_integrity(const struct call *call, const struct value *const
     if (args[0]->type == VALUE_TEXT && args[0]->size)
         name = sdb__string_keep(call->arena, args[0]->data, args[0]->size);
     if (!name) return SDB_NOMEM;
-    sdb__run_mark_check(call->run);
+    call->run->sql->running_checks++;
     if (!*name && sdb__value_truth(args[1]) == 1)
         status = verify_files(call->run->sql, &problems);
     call->run->is_quick_check = sdb__value_truth(args[1]) != 1;
     if (status == SDB_OK) status = verify_tables(call->run, name, &problems);
+    call->run->sql->running_checks--;
     *out = problems.buffer.size ? value_text(problems.buffer.data, problems.buffer.size)
                                 : value_text("ok", 2);
     if (status == SDB_OK) status = sdb__value_keep(call->arena, out);

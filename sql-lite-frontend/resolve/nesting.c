@@ -49,6 +49,28 @@ bool sdb__nesting_reach(struct resolver *r, struct nesting height, uint32_t at)
     return r->p->status == SDB_OK;
 }
 
+static uint32_t larger(uint32_t a, uint32_t b)
+{
+    return a > b ? a : b;
+}
+
+/* A subquery counts as one level, since its own depth was admitted where it was resolved. */
+static uint32_t stack_of_tree(const struct expr *x)
+{
+    uint32_t below;
+
+    if (!x) return 0;
+    below = larger(stack_of_tree(x->left), stack_of_tree(x->right));
+    for (const struct item *i = x->list.first; i; i = i->next)
+        below = larger(below, stack_of_tree(i->expr));
+    return below + (x->select ? STACK_PER_QUERY : stack_of_operation(x));
+}
+
+bool sdb__nesting_reach_copy(struct resolver *r, const struct expr *x, uint32_t at)
+{
+    return sdb__nesting_reach(r, (struct nesting){.stack_bytes = stack_of_tree(x)}, at);
+}
+
 struct nesting sdb__nesting_begin(struct resolver *r)
 {
     const struct nesting before = r->deepest;

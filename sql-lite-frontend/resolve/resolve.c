@@ -153,8 +153,9 @@ static bool is_plain(void *context, struct expr *x)
 }
 
 /* A name that the result gives to one of its columns. */
-static bool find_alias(struct parse *p, struct expr *x, const struct select *core)
+static bool find_alias(struct resolver *r, struct expr *x, const struct select *core)
 {
+    struct parse *p = r->p;
     uint32_t at = x->at;
 
     if (x->table) return false;
@@ -162,6 +163,7 @@ static bool find_alias(struct parse *p, struct expr *x, const struct select *cor
         if (i->name && i->expr != x && sdb__name_compare(i->name, x->name) == 0 &&
             (core->may_aggregate || core->may_window ||
              sdb__expr_walk(i->expr, is_plain, NULL))) {
+            if (!sdb__nesting_reach_copy(r, i->expr, at)) return true;
             struct item one = {.expr = i->expr}; /* planning rewrites each in its own way */
             const struct items copy = sdb__items_copy(p, &(struct items){&one, &one, 1});
 
@@ -220,7 +222,7 @@ static APART bool find_standard_alias(struct resolver *r, struct expr *x, struct
         (core->resolving_result || sdb__expr_is_group_term(core, &column)))
         return false;
     if (core->resolving_result && !may_copy_alias(r->p, earlier, x->at)) return true;
-    return find_alias(r->p, x, core);
+    return find_alias(r, x, core);
 }
 
 static void resolve_name(struct resolver *r, struct expr *x, struct select *core)
@@ -238,7 +240,7 @@ static void resolve_name(struct resolver *r, struct expr *x, struct select *core
         if (count && !x->table && x->kind == EXPR_COLUMN) merge_column(r, x, s, NULL);
         if (count) sdb__check_failed_column(r, x, s);
         if (count || find_column(r, x, s, true) ||
-            (!s->resolving_result && find_alias(r->p, x, s))) {
+            (!s->resolving_result && find_alias(r, x, s))) {
             sdb__with_reaches(core, s);
             return;
         }
@@ -337,14 +339,6 @@ static void resolve_operation(struct resolver *r, struct expr *x, struct select 
     sdb__resolve_in_scope(r, x, core);
     if (x->kind == EXPR_IN && x->column) x->kind = EXPR_ANY;
     if (r->p->status == SDB_OK) sdb__resolve_between(r->p, x, true);
-}
-
-static uint32_t stack_of_operation(const struct expr *x)
-{
-    const bool branches = x->kind == EXPR_CASE || x->kind == EXPR_IN ||
-                          (x->kind == EXPR_BINARY && x->op == OP_OR);
-
-    return branches ? STACK_PER_BRANCHING : STACK_PER_STEP;
 }
 
 static void resolve_expr(struct resolver *r, struct expr *x, struct select *core)

@@ -118,6 +118,17 @@ void sdb__resolve_select(struct resolver *r, struct select *select, struct selec
  * false: that is too deep, or p had failed.
  */
 bool sdb__nesting_reach(struct resolver *r, struct nesting height, uint32_t at);
+/* The same for the stack that a copy of a resolved expression takes at this place. */
+bool sdb__nesting_reach_copy(struct resolver *r, const struct expr *x, uint32_t at);
+
+static inline uint32_t stack_of_operation(const struct expr *x)
+{
+    const bool branches = x->kind == EXPR_CASE || x->kind == EXPR_IN ||
+                          (x->kind == EXPR_BINARY && x->op == OP_OR);
+
+    return branches ? STACK_PER_BRANCHING : STACK_PER_STEP;
+}
+
 /* Begins to measure what is resolved next; ends that, given what the first returned: its height. */
 struct nesting sdb__nesting_begin(struct resolver *r);
 struct nesting sdb__nesting_end(struct resolver *r, struct nesting before);

@@ -421,6 +421,7 @@ static sdb_status take_entry(struct schema *schema, int database, struct made *m
     parse_init(&p, &schema->parsed->arena, entry->text);
     if (before) {
         made->definition = before->definition;
+        made->stack_bytes = before->stack_bytes;
     } else if (entry->text) {
         TRY(sdb__parse_statement(p.arena, entry->text, strlen(entry->text), &p, &size));
         made->definition = p.statement->definition;
@@ -428,12 +429,15 @@ static sdb_status take_entry(struct schema *schema, int database, struct made *m
             return FAIL(SDB_CORRUPT, "its SQL text is not a definition of this type of object");
         if (entry->keyspace || strcmp(entry->kind, "table") == 0) { /* others are resolved */
             TRY(stack_check(p.stack_bytes, STACK_FOR_STORAGE));
+            made->stack_bytes = p.stack_bytes;
             if (p.stack_bytes > schema->parsed->stack_bytes)
                 schema->parsed->stack_bytes = p.stack_bytes;
         }
     }
     if (strcmp(entry->kind, "index") == 0) {
         TRY(take_index(schema, database, &p, made, before));
+        if (made->stack_bytes > made->index->table->stack_bytes)
+            made->index->table->stack_bytes = made->stack_bytes;
         made->index->id = entry->id;
         made->index->state = made->data_state;
         made->index->verdict.results = RESULTS_UNKNOWN;
@@ -445,6 +449,7 @@ static sdb_status take_entry(struct schema *schema, int database, struct made *m
     if (strcmp(entry->kind, "view") == 0 && !entry->keyspace != !made->definition->materialization)
         return FAIL(SDB_CORRUPT, "a materialized view must have a keyspace, and others must not");
     TRY(take_table(schema, database, &p, made, before));
+    made->table->stack_bytes = made->stack_bytes;
     made->table->keyspace = made->keyspace;
     made_set_table_state(made);
     made->table->verdict.results = RESULTS_UNKNOWN;

@@ -182,6 +182,7 @@ struct table {
     const char *name, *text;
     const char *schema;       /* what its database is called */
     uint32_t id;
+    uint32_t stack_bytes;     /* what a pass over its deepest definition or index takes */
     uint8_t database;         /* and its number */
     struct column *columns;   /* a view's: NULL */
     unsigned column_count;
@@ -272,7 +273,7 @@ struct parsed {
     struct arena arena;
     uint64_t whole; /* bytes, when all of a schema had been parsed */
     unsigned uses;
-    /* Of the deepest definition that writes evaluate. Each statement needs it. */
+    /* The most of any table. A statement needs it if it may meet tables that it does not name. */
     uint32_t stack_bytes;
 };
 
@@ -415,6 +416,7 @@ int sdb__table_column(const struct table *table, const char *name); /* ROWID - 1
 static inline bool schema_complete(struct parse *p, const struct schema *schema)
 {
     if (p->status == SDB_OK) p->status = sdb__schema_parse(schema, NULL);
+    parse_need_stack(p, schema->parsed->stack_bytes);
     return p->status == SDB_OK;
 }
 
@@ -425,7 +427,8 @@ static inline struct table *schema_use(struct parse *p, const struct schema *sch
     struct table *table = NULL;
 
     if (p->status == SDB_OK) p->status = sdb__schema_use(schema, database, name, &table);
-    return table;
+    if (table) parse_need_stack(p, table->stack_bytes);
+    return p->status == SDB_OK ? table : NULL;
 }
 
 /* What an entry says. */

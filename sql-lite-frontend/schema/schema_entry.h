@@ -22,6 +22,7 @@ struct made {
     bool is_nocase_unchecked;            /* its data may follow the old rule (migrate_keys.c) */
     uint8_t old_keys, nul_texts;         /* what a scan for that rule found (enum nocase_finding) */
     bool is_time_unchecked;              /* its keys may be old (time_keys.h) */
+    uint32_t stack_bytes;                /* what a pass over its definition takes */
     bool follows_time_table;             /* this or an earlier table may have a TIMESTAMP column */
 };
 

@@ -117,7 +117,8 @@ sdb_status sdb__has_later_column(const char *text, bool *out_has)
         *out_has |= sdb__column_has_mark(&p, c) ||
                     (d->strict && !d->is_standard && sdb__type_name_is_spatial(c->type));
     sdb__arena_done(&arena);
-    return status == SDB_LIMIT ? sdb__stack_fail() : status == SDB_NOMEM ? SDB_NOMEM : SDB_OK;
+    if (status == SDB_LIMIT) TRY(stack_check(p.stack_bytes, STACK_FOR_STORAGE));
+    return status == SDB_NOMEM ? SDB_NOMEM : SDB_OK;
 }
 
 bool sdb__standard_column_define(struct column *column)

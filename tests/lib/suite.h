@@ -121,16 +121,16 @@ static inline size_t suite_stack_kib(void)
 }
 
 /*
- * On a small stack, a case that nests deeply ends at the library's refusal, since it cannot get the
- * answer that it wants. Not every test links with the library.
+ * A case that nests deeply begins with NESTS_DEEPLY(). On a small stack, it then ends at the
+ * library's refusal, since it cannot get the answer that it wants.
  */
-#pragma weak sdb_errmsg
+__attribute__((weak)) const char *(*suite_deep_case_message)(void);
+#define NESTS_DEEPLY() (suite_deep_case_message = suite_stack_kib() ? sdb_errmsg : NULL)
+
 static inline void suite_end_if_too_deep(void)
 {
-    const char *(*volatile message)(void) = sdb_errmsg;
-
-    if (suite_stack_kib() && message && strstr(message(), "for this thread's stack")) {
-        printf("a case has ended early: %s\n", message());
+    if (suite_deep_case_message && strstr(suite_deep_case_message(), "for this thread's stack")) {
+        printf("a case has ended early: %s\n", suite_deep_case_message());
         (void)fflush(stdout);
         _exit(EXIT_SUCCESS);
     }

@@ -129,7 +129,10 @@ static const struct shape shapes[] = {
      " AS y')"},
     {"cypher list", 190, "SELECT cypher('RETURN ", "[", "1", "]", " AS y')"},
     {"cypher subquery", 60, "SELECT cypher('", "CALL { ", "RETURN 1 AS y", " } RETURN y", "')"},
-    {"cypher clauses", 190, "SELECT cypher('", "UNWIND [1] AS x# ", "RETURN 1 AS y", "", "')"},
+    {"cypher clauses", 990, "SELECT cypher('", "UNWIND [1] AS x# ", "RETURN 1 AS y", "", "')"},
+    {"cypher groups", 400, "SELECT cypher('UNWIND [1] AS x ", "WITH count(x) AS x ", "RETURN x", "",
+     "')"},
+    {"aliases", 240, STANDARD "SELECT b AS x1", ", x# + 1 AS x@", " FROM t", "", ""},
 };
 
 #endif

@@ -87,6 +87,31 @@ START_TEST(a_write_after_an_overwrite_fails_and_leaves_the_copy_whole)
 }
 END_TEST
 
+/* The copy has the newest superblock and the same size. Only a large value is missing. */
+START_TEST(a_copy_from_after_the_last_checkpoint_is_noticed)
+{
+    static const uint8_t zeros[4 << 20];
+    static uint8_t value[200 << 10];
+    sdb_db *db = safety_open("a.sdb", SDB_OPEN_KEEP_SPACE);
+    sdb_keyspace *keyspace = kv_keyspace(db, "k");
+    struct stat file, copy;
+
+    memset(value, 'v', sizeof value);
+    OK(sdb_put(NULL, keyspace, TEXT("room"), (sdb_slice){zeros, sizeof zeros}));
+    OK(sdb_checkpoint(db));
+    OK(sdb_del(NULL, keyspace, TEXT("room")));
+    OK(sdb_checkpoint(db));
+    copy_file("a.sdb", "copy.sdb");
+    OK(sdb_put(NULL, keyspace, TEXT("large"), (sdb_slice){value, sizeof value}));
+    SYSTEM_OK(stat("a.sdb", &file) | stat("copy.sdb", &copy));
+    ck_assert_int_eq(file.st_size, copy.st_size);
+    copy_file("copy.sdb", "a.sdb");
+    SAYS(sdb_put(NULL, keyspace, TEXT("b"), TEXT("lost")), SDB_IO, "overwritten");
+    ck_assert_int_ne(sdb_close(db), SDB_BUSY);
+    expect_same_bytes("a.sdb", "copy.sdb");
+}
+END_TEST
+
 START_TEST(closing_after_an_overwrite_leaves_the_copy_whole)
 {
     sdb_db *db = open_as((enum role)_i, false);
@@ -211,6 +236,7 @@ int main(void)
     tcase_add_loop_test(tests, closing_after_an_overwrite_leaves_the_copy_whole, 0, ROLES);
     tcase_add_loop_test(tests, writes_without_a_sync_notice_an_overwrite, 0, 2);
     tcase_add_test(tests, a_copy_that_has_diverged_gets_no_write_into_a_wrong_keyspace);
+    tcase_add_test(tests, a_copy_from_after_the_last_checkpoint_is_noticed);
     tcase_add_loop_test(tests, a_write_after_a_truncation_fails, 0, 2 * ROLES);
     tcase_add_loop_test(tests, a_replaced_file_can_be_read_but_not_written, 0, ROLES);
     tcase_add_loop_test(tests, a_deleted_file_serves_as_temporary_storage, IDLE, WRITER + 1);

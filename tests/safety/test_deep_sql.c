@@ -162,6 +162,27 @@ START_TEST(nesting_gets_its_answer_or_an_error)
 }
 END_TEST
 
+START_TEST(a_deep_table_leaves_the_others_readable)
+{
+    const struct shape check = {"", 0, "CREATE TABLE u(a CHECK (a = 0", "", "", " OR a = #", "))"};
+    struct session s = {.rest = "BEGIN; SELECT * FROM t; COMMIT; SELECT * FROM u"};
+
+    MUST(sdb_open(":memory:", NULL, &s.db));
+    MUST(sdb_sql_open(s.db, NULL, &s.sql));
+    MUST(sdb_sql_exec(s.sql, deep_schema, NULL, NULL));
+    MUST(sdb_sql_exec(s.sql, text_of(&check, 900), NULL, NULL));
+    while (*s.rest) {
+        const bool has_refusal = is_refused(&s, 128 * sdb__stack_scale(), prepare);
+
+        ck_assert_int_eq(has_refusal, !*s.rest);
+        ck_assert_int_eq(is_refused(&s, 128 * sdb__stack_scale(), run), !*s.rest);
+        sdb_stmt_free(s.stmt);
+    }
+    sdb_sql_close(s.sql);
+    MUST(sdb_close(s.db));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("deep_sql");
@@ -169,6 +190,7 @@ int main(void)
 
     tcase_set_timeout(cases, 20);
     tcase_add_loop_test(cases, nesting_gets_its_answer_or_an_error, 0, SHAPES);
+    tcase_add_test(cases, a_deep_table_leaves_the_others_readable);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

@@ -2,6 +2,7 @@
 /* test_ended_objects.c: calls on an ended transaction or a closed cursor fail or do nothing. */
 #include <pthread.h>
 #include <sdb/prepared.h>
+#include <sdb/replication.h>
 #include <sdb/txn.h>
 
 #include "tests/safety/safety_fixture.h"
@@ -40,6 +41,7 @@ START_TEST(an_ended_transaction_refuses_every_call)
     REFUSED(sdb_merge(txn, keyspace, SDB_MERGE_ADD, TEXT("b"), (sdb_slice){&one, sizeof one}));
     REFUSED(sdb_del(txn, keyspace, TEXT("a")));
     REFUSED(sdb_del_range(txn, keyspace, NULL));
+    REFUSED(sdb_txn_commit_async(txn, NULL, NULL));
     REFUSED(sdb_get(txn, keyspace, TEXT("a"), &value));
     REFUSED(sdb_count(txn, keyspace, NULL, &number));
     REFUSED(sdb_cursor_open(txn, keyspace, NULL, &cursor));
@@ -86,6 +88,47 @@ START_TEST(a_late_abort_spares_the_transaction_of_another_thread)
     OK(sdb_txn_commit(other));
     kv_expect(kv_keyspace(db, "k"), "b", "3");
     OK(sdb_close(db));
+}
+END_TEST
+
+enum { THREADS = 3 * IDLE_TXNS_MAX };
+
+struct late_abort {
+    sdb_db *db;
+    pthread_barrier_t ended, begun;
+};
+
+static void *end_and_abort_late(void *context)
+{
+    struct late_abort *shared = context;
+    sdb_txn *txn = kv_begin(shared->db, SDB_TXN_WRITE);
+
+    (void)pthread_barrier_wait(&shared->begun);
+    OK(sdb_txn_commit(txn));
+    (void)pthread_barrier_wait(&shared->ended);
+    (void)pthread_barrier_wait(&shared->begun);
+    sdb_txn_abort(txn);
+    return NULL;
+}
+
+START_TEST(late_aborts_of_more_threads_than_stay_idle_do_nothing)
+{
+    struct late_abort shared = {.db = safety_open("a.sdb", 0)};
+    pthread_t threads[THREADS];
+    sdb_txn *txns[THREADS];
+
+    SYSTEM_OK(pthread_barrier_init(&shared.ended, NULL, THREADS + 1));
+    SYSTEM_OK(pthread_barrier_init(&shared.begun, NULL, THREADS + 1));
+    for (unsigned i = 0; i < THREADS; i++)
+        SYSTEM_OK(pthread_create(&threads[i], NULL, end_and_abort_late, &shared));
+    (void)pthread_barrier_wait(&shared.begun);
+    (void)pthread_barrier_wait(&shared.ended);
+    for (unsigned i = 0; i < THREADS; i++) txns[i] = kv_begin(shared.db, SDB_TXN_WRITE);
+    (void)pthread_barrier_wait(&shared.begun);
+    for (unsigned i = 0; i < THREADS; i++) SYSTEM_OK(pthread_join(threads[i], NULL));
+    for (unsigned i = 0; i < THREADS; i++) OK(sdb_txn_commit(txns[i]));
+    SYSTEM_OK(pthread_barrier_destroy(&shared.ended) | pthread_barrier_destroy(&shared.begun));
+    OK(sdb_close(shared.db));
 }
 END_TEST
 
@@ -153,6 +196,7 @@ int main(void)
 
     tcase_add_loop_test(tests, an_ended_transaction_refuses_every_call, 0, 2 * ENDINGS);
     tcase_add_loop_test(tests, a_late_abort_spares_the_transaction_of_another_thread, 0, ENDINGS);
+    tcase_add_test(tests, late_aborts_of_more_threads_than_stay_idle_do_nothing);
     tcase_add_test(tests, more_transactions_than_stay_idle_can_be_ended_twice);
     tcase_add_test(tests, a_closed_cursor_refuses_to_move_and_can_be_closed_again);
     return kv_main(suite);

@@ -95,8 +95,9 @@ void shell_sql_close(struct shell *shell)
 {
     if (shell->sql && !shell->txn_reads) shell->txn = NULL; /* it was the connection's */
     /* .open and .restore replace the connection, which must not end the protection. */
-    if (shell->sql && !sdb_sql_feature(shell->sql, SDB_FEATURE_TRUSTED_SCHEMA, -1))
-        shell->tool->distrusts_schema = true;
+    if (shell->sql)
+        shell->tool->distrusts_schema =
+            !sdb_sql_feature(shell->sql, SDB_FEATURE_TRUSTED_SCHEMA, -1);
     shell_vtab_forget(shell);
     shell_extensions_close(shell);
     sdb_sql_close(shell->sql);

@@ -123,14 +123,16 @@ struct reaping {
 };
 
 /* Ended transactions (txn_pool.h). Under snapshot_lock. */
-enum { IDLE_TXNS_MAX = 32 };
+enum { IDLE_TXNS_MAX = 32, RESERVED_TXN_LISTS = 64 };
 struct txn_pool {
     size_t idle_count;
     struct idle_txn {
         uintptr_t thread; /* that has ended it */
         struct sdb_txn *txn;
     } idle[IDLE_TXNS_MAX]; /* oldest first */
-    struct sdb_txn *spent; /* older ones, without their buffers */
+    uint64_t evictions;    /* from `idle` */
+    /* Older ones, without their buffers: each thread's newest, by its hash, and all others. */
+    struct sdb_txn *reserved[RESERVED_TXN_LISTS], *spare;
 };
 
 /* What an earlier handle left behind, as found by sdb_open. */

@@ -58,7 +58,11 @@ struct sdb_txn {
     struct sdb_cursor *cursors; /* open ones */
     struct sdb_cursor *spare;   /* a closed one, for the next to open */
     struct sdb_cursor *closed;  /* the other closed ones, without their buffers */
-    struct sdb_txn *next_spent; /* txn_pool.h */
+    struct evicted_txn {        /* txn_pool.h */
+        struct sdb_txn *next;
+        uintptr_t thread; /* that has ended it */
+        uint64_t order;
+    } evicted;
     sdb_keyspace *claims;     /* the last one that it has claimed (claim.c) */
     bool numbers;             /* it has taken some (numbers.c) */
     struct read_value before; /* `value` of the sdb_get before: the next one's key may lie there */

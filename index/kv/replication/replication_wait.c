@@ -281,6 +281,7 @@ sdb_status sdb_txn_commit_async(sdb_txn *txn, sdb_outcome_fn done, void *context
     sdb_db *db;
 
     if (!txn) return FAIL(SDB_INVALID, "sdb_txn_commit_async: txn is NULL");
+    if (txn_has_ended(txn)) return txn_fail_ended();
     if (done && txn_is_lent(txn)) return sdb_txn_commit(txn);
     db = txn->db;
     /* A holder of priority waits for other members, and perhaps for this thread to reach them. */

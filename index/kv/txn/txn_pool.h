@@ -4,8 +4,9 @@
  *
  * It is reused, so that a transaction costs no allocation, and is freed only by sdb_close, so that
  * a call on an ended transaction can be refused. A thread gets back what it has ended itself.
- * Another thread gets it only when IDLE_TXNS_MAX are idle. Thus an abort that follows a commit
- * does not hit the transaction that another thread has begun in between.
+ * Another thread gets it only when IDLE_TXNS_MAX are idle, and never the last one that a thread has
+ * ended. Thus an abort that follows a commit cannot hit a transaction of another thread. That costs
+ * one transaction, without its buffers, for each thread id.
  */
 #ifndef SDB_INDEX_KV_TXN_TXN_POOL_H
 #define SDB_INDEX_KV_TXN_TXN_POOL_H
@@ -19,7 +20,7 @@ void sdb__txn_pool_retire(sdb_txn *txn);
 
 /* The slow paths of the next two. */
 sdb_txn *sdb__txn_pool_search_locked(struct txn_pool *pool, uintptr_t thread);
-sdb_txn *sdb__txn_pool_remove_locked(struct txn_pool *pool, size_t index);
+sdb_txn *sdb__txn_pool_evict_locked(struct txn_pool *pool);
 
 /* Returns an ended transaction for this thread, or NULL. */
 static inline sdb_txn *txn_pool_take_locked(struct txn_pool *pool, uintptr_t thread)
@@ -31,8 +32,7 @@ static inline sdb_txn *txn_pool_take_locked(struct txn_pool *pool, uintptr_t thr
 /* Returns the oldest one if that had to make room, and otherwise NULL. */
 static inline sdb_txn *txn_pool_put_locked(struct txn_pool *pool, sdb_txn *txn, uintptr_t thread)
 {
-    sdb_txn *oldest =
-        pool->idle_count == IDLE_TXNS_MAX ? sdb__txn_pool_remove_locked(pool, 0) : NULL;
+    sdb_txn *oldest = pool->idle_count == IDLE_TXNS_MAX ? sdb__txn_pool_evict_locked(pool) : NULL;
 
     pool->idle[pool->idle_count++] = (struct idle_txn){thread, txn};
     return oldest;

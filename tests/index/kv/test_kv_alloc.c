@@ -372,6 +372,42 @@ static void expect_state(struct script *s, uint64_t n)
     OK(sdb_close(db));
 }
 
+/* Once it is in the log, it must be applied without an allocation. */
+START_TEST(a_range_deletion_that_lacks_memory_leaves_the_handle_usable)
+{
+    struct script *s = calloc(1, sizeof *s);
+    const sdb_slice lower = TEXT("c"), upper = TEXT("f");
+    sdb_options options = kv_options(4096);
+
+    ck_assert_ptr_nonnull(s);
+    s->allocator = kv_ledger_allocator(&s->ledger);
+    options.allocator = &s->allocator;
+    options.flags |= SDB_OPEN_NO_THREADS;
+    atomic_store(&s->ledger.once, true);
+    for (long n = 0; n < 20; n++) {
+        sdb_keyspace *keyspace;
+        sdb_txn *txn;
+        sdb_db *db;
+
+        atomic_store(&s->ledger.left, 1000000);
+        OK(sdb_open(":memory:", &options, &db));
+        keyspace = kv_keyspace(db, "a");
+        for (char key = 'a'; key < 'u'; key++)
+            OK(sdb_put(NULL, keyspace, (sdb_slice){&key, 1}, TEXT("v")));
+        txn = kv_begin(db, SDB_TXN_WRITE);
+        OK(sdb_del_range(txn, keyspace, &(sdb_range){.lower = &lower, .upper = &upper}));
+        atomic_store(&s->ledger.left, n);
+        const sdb_status status = sdb_txn_commit(txn);
+
+        atomic_store(&s->ledger.left, 1000000);
+        if (status != SDB_NOMEM) OK(status);
+        OK(sdb_put(NULL, keyspace, lower, upper));
+        OK(sdb_close(db));
+    }
+    free(s);
+}
+END_TEST
+
 START_TEST(any_allocation_may_fail)
 {
     uint64_t n = (uint64_t)_i / 2 % 4, step = suite_count(28, 4);
@@ -408,6 +444,7 @@ int main(void)
     TCase *cases = tcase_create("memory");
 
     tcase_set_timeout(cases, 120);
+    tcase_add_test(cases, a_range_deletion_that_lacks_memory_leaves_the_handle_usable);
     tcase_add_loop_test(cases, any_allocation_may_fail, 0, 12);
     suite_add_tcase(suite, cases);
     return kv_main(suite);

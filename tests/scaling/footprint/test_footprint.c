@@ -188,6 +188,8 @@ static void run_without_threads(void)
     safety_drop_privileges(); /* the limit does not hold for root */
     SYSTEM_OK(setrlimit(RLIMIT_NPROC, &none));
     db = open_with(SDB_DURABILITY_GROUP);
+    safety_put(db, "a", "0");
+    SYSTEM_OK(usleep(3000)); /* the first commit after an interval syncs */
     safety_put(db, "a", "1");
     ck_assert(is_synced(db));
     OK(sdb_close(db));

@@ -249,6 +249,19 @@ START_TEST(a_check_skips_only_the_constraint_with_side_effects)
        "PRAGMA ignore_check_constraints = 0");
     GIVES("PRAGMA integrity_check", "CHECK constraint failed in t");
     GIVES("SELECT f(quick_check) FROM pragma_quick_check", "7");
+    DISTRUST();
+    GIVES("PRAGMA integrity_check", "CHECK constraint failed in t");
+}
+END_TEST
+
+START_TEST(stored_sql_may_act_on_the_result_of_a_check)
+{
+    define(SDB_FUNCTION_SIDE_EFFECTS);
+    DO("CREATE TABLE log(a); CREATE TRIGGER tell AFTER INSERT ON log BEGIN SELECT f(new.a); END;"
+       "CREATE VIEW report AS SELECT f(integrity_check) FROM pragma_integrity_check");
+    DO("INSERT INTO log SELECT * FROM pragma_integrity_check");
+    GIVES("SELECT * FROM report", "7");
+    ck_assert_int_eq(calls, 2);
 }
 END_TEST
 
@@ -387,6 +400,7 @@ int main(void)
     tcase_add_test(cases, only_a_stored_call_that_is_made_warns);
     tcase_add_loop_test(cases, a_check_has_no_side_effects, 0, STORED_COUNT);
     tcase_add_test(cases, a_check_skips_only_the_constraint_with_side_effects);
+    tcase_add_test(cases, stored_sql_may_act_on_the_result_of_a_check);
     tcase_add_test(cases, a_check_fails_if_an_index_has_side_effects);
     tcase_add_test(cases, untrusted_definitions_use_only_innocuous_modules);
     tcase_add_test(cases, a_stored_table_cannot_name_a_function_that_reads_files);

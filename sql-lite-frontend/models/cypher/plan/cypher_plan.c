@@ -11,6 +11,8 @@
 
 #define PLAN_BYTES_ALWAYS_ALLOWED (UINT64_C(64) << 20)
 
+enum { STACK_PER_OPERATOR = 320 }; /* each one calls its input */
+
 void *sdb__cy_add_op(struct cy_planner *p, void *op)
 {
     const uint64_t bytes = p->c->parse->arena->used_bytes;
@@ -19,6 +21,7 @@ void *sdb__cy_add_op(struct cy_planner *p, void *op)
     if (++p->operator_count > CY_OPERATORS_MAX)
         sdb__cy_stop(p->c, 0, CY_E_LIMIT, "the plan needs more than %d operators; split the "
                      "statement, or pass its data as a list to UNWIND", CY_OPERATORS_MAX);
+    sdb__cy_need_stack(p->c, 0, p->operator_count * (uint32_t)STACK_PER_OPERATOR);
     if (bytes > PLAN_BYTES_ALWAYS_ALLOWED && bytes > p->context->run->memory_most)
         sdb__cy_stop(p->c, 0, CY_E_LIMIT, "the plan needs more memory than memory_bytes allows");
     return op;

@@ -13,6 +13,13 @@ void sdb__cy_stop(struct cy_compiler *c, uint32_t at, enum cy_error error, const
     longjmp(c->escape, 1);
 }
 
+void sdb__cy_need_stack(struct cy_compiler *c, uint32_t at, uint32_t bytes)
+{
+    if (bytes > c->parse->stack_bytes) c->parse->stack_bytes = bytes;
+    if (!stack_admits(bytes, STACK_FOR_STORAGE))
+        sdb__cy_stop(c, at, CY_E_LIMIT, "the query is nested too deeply for this thread's stack");
+}
+
 void *sdb__cy_need(struct cy_compiler *c, void *pointer)
 {
     if (pointer && c->parse->status == SDB_OK) return pointer;

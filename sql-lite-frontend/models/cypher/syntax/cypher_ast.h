@@ -214,6 +214,8 @@ struct cy_compiler {
 /* Records an error in c->parse, and leaves the pass. */
 _Noreturn void sdb__cy_stop(struct cy_compiler *c, uint32_t at, enum cy_error error,
                             const char *format, ...) __attribute__((format(printf, 4, 5)));
+/* Notes the stack that the statement needs, and leaves the pass if this thread lacks it. */
+void sdb__cy_need_stack(struct cy_compiler *c, uint32_t at, uint32_t bytes);
 /* Returns `pointer`, or leaves the pass if it is NULL: the memory has run out. */
 void *sdb__cy_need(struct cy_compiler *c, void *pointer) __attribute__((returns_nonnull));
 /* Zeroed memory. */

@@ -5,7 +5,6 @@
  * A pattern predicate becomes an EXISTS subquery, and a pattern comprehension a COLLECT subquery.
  * Chains of AND, OR and XOR become one node, so their length does not count as depth.
  */
-#include "engine/sync/stack.h"
 #include "sql-lite-frontend/models/cypher/syntax/cypher_parser.h"
 
 enum precedence {
@@ -20,9 +19,7 @@ static void check_depth(struct cy_parser *p, unsigned depth)
         sdb__cy_stop(p->c, cy_peek(p, 0)->at, CY_E_LIMIT,
                      "expressions and subqueries may be nested at most %d levels deep",
                      CY_DEPTH_MAX);
-    if (!stack_admits((size_t)depth * STACK_PER_STEP, STACK_FOR_STORAGE))
-        sdb__cy_stop(p->c, cy_peek(p, 0)->at, CY_E_LIMIT,
-                     "the query is nested too deeply for this thread's stack");
+    sdb__cy_need_stack(p->c, cy_peek(p, 0)->at, depth * (uint32_t)STACK_PER_STEP);
 }
 
 void sdb__cy_descend(struct cy_parser *p)
