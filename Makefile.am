@@ -395,7 +395,7 @@ STACK_FOLDERS = engine/pager wal index crash safety sql models files
 STACK_KIB = 48
 stack_tests = $(filter-out $(OWN_STACK_TESTS) $(LARGE_FRAME_TESTS),\
   $(filter $(STACK_FOLDERS:%=tests/%/%),$(UNIT_TESTS)))
-check-stack:
+check-stack: all
 	+@export SDB_TEST_STACK=$(STACK_KIB); $(call run_tests,$(stack_tests))
 	+@export SDB_TEST_STACK=$$(($(STACK_KIB) + 80)); \
 	  $(call run_tests,$(filter $(LARGE_FRAME_TESTS),$(UNIT_TESTS)))

@@ -15,6 +15,7 @@
 
 #include "engine/base/heap_local.h"
 #include "engine/base/mutant.h"
+#include "engine/base/inline.h"
 #include "engine/base/status.h"
 #include "index/series/series_aliases.h"
 #include "index/kv/core/above.h"
@@ -81,22 +82,27 @@ static size_t next_chunk_size(size_t left, enum chunking chunking)
     return chunking == CHUNKS_GROWING && left > CHUNK_ROWS / 2 ? CHUNK_ROWS / 2 : left;
 }
 
+/* Not inlined, so that its key is not on the stack while a chunk is encoded. */
+static APART sdb_status put_encoded(struct series_fold *f, const struct fold_level *l, int64_t last)
+{
+    struct store_key k;
+
+    key_of_chunk(&k, l->level->id, partition_of(f, l, last), f->series.id, last);
+    return sdb_put(f->view->txn, f->view->model->keyspace, key_slice(&k),
+                   (sdb_slice){f->bytes.data, f->bytes.size});
+}
+
 /* Writes rows of one partition. */
 static sdb_status put_chunks(struct series_fold *f, const struct fold_level *l,
                              const struct series_rows *rows, enum chunking chunking)
 {
-    struct store_key k;
-
     for (size_t from = 0; from < rows->count;) {
         const size_t to = from + sdb__series_chunk_rows(rows, from,
                                                         next_chunk_size(rows->count - from,
                                                                         chunking));
-        const int64_t last = rows->times[to - 1];
 
         TRY(sdb__series_chunk_encode(&l->layout, rows, from, to, &f->bytes));
-        key_of_chunk(&k, l->level->id, partition_of(f, l, last), f->series.id, last);
-        TRY(sdb_put(f->view->txn, f->view->model->keyspace, key_slice(&k),
-                    (sdb_slice){f->bytes.data, f->bytes.size}));
+        TRY(put_encoded(f, l, rows->times[to - 1]));
         f->work += KEY_WORK + f->bytes.size;
         from = to;
     }

@@ -13,6 +13,7 @@
 #include <stdatomic.h>
 
 #include "engine/base/heap_local.h"
+#include "engine/base/inline.h"
 #include "engine/base/status.h"
 #include "index/kv/core/erasure.h"
 #include "index/kv/core/above.h"
@@ -117,18 +118,24 @@ static sdb_status set_position(struct step *s, sdb_slice series)
 /* Moves the position from a series to the smallest key after it. */
 static void pass_series(struct step *s) { s->position.data[s->position.size - 1] = 1; }
 
+static APART sdb_status seek_pending_series(struct step *s)
+{
+    sdb_slice key, series;
+    struct pending pending;
+    struct store_key k;
+
+    key_begin(&k, PREFIX_PENDING, position_of(s));
+    TRY(sdb__series_seek(&s->view, s->cursor, &k, 1, &key, NULL));
+    TRY(sdb__series_pending_parse(key, &series, &pending));
+    return set_position(s, series);
+}
+
 static sdb_status fold_all(struct step *s)
 {
     while (has_budget(s)) {
-        sdb_slice key, series;
-        struct pending pending;
-        struct store_key k;
         bool is_done;
 
-        key_begin(&k, PREFIX_PENDING, position_of(s));
-        TRY(sdb__series_seek(&s->view, s->cursor, &k, 1, &key, NULL));
-        TRY(sdb__series_pending_parse(key, &series, &pending));
-        TRY(set_position(s, series));
+        TRY(seek_pending_series(s));
         TRY(sdb__series_fold(&s->fold, position_of(s), s->view.progress.round_id, &is_done));
         if (is_done) pass_series(s);
         s->fold.work += KEY_WORK / 4;

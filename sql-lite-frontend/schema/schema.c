@@ -427,12 +427,8 @@ static sdb_status take_entry(struct schema *schema, int database, struct made *m
         made->definition = p.statement->definition;
         if (!defines(p.statement, entry->kind) || p.params)
             return FAIL(SDB_CORRUPT, "its SQL text is not a definition of this type of object");
-        if (entry->keyspace || strcmp(entry->kind, "table") == 0) { /* others are resolved */
-            TRY(stack_check(p.stack_bytes, STACK_FOR_STORAGE));
-            made->stack_bytes = p.stack_bytes;
-            if (p.stack_bytes > schema->parsed->stack_bytes)
-                schema->parsed->stack_bytes = p.stack_bytes;
-        }
+        if (entry->keyspace || strcmp(entry->kind, "table") == 0) /* others are resolved */
+            TRY(made_need_stack(made, schema->parsed, p.stack_bytes));
     }
     if (strcmp(entry->kind, "index") == 0) {
         TRY(take_index(schema, database, &p, made, before));

@@ -49,6 +49,14 @@ SDB_MUST_USE sdb_status sdb__entry_decode(sdb_slice key, sdb_slice value, struct
 /* Stores an entry with the state and marks that `made` has. */
 SDB_MUST_USE sdb_status sdb__schema_write(sdb_db *db, sdb_txn *txn, const struct made *made);
 
+/* Notes the stack that the definition of a table or index needs. Fails if this thread lacks it. */
+static inline sdb_status made_need_stack(struct made *made, struct parsed *parsed, uint32_t bytes)
+{
+    made->stack_bytes = bytes;
+    if (bytes > parsed->stack_bytes) parsed->stack_bytes = bytes;
+    return stack_check(bytes, STACK_FOR_STORAGE);
+}
+
 /* ---- schema_features.c -------------------------------------------------------------------- */
 
 /* Sets the feature bit for a definition that release 0.3.0 cannot read. `builtins`: NEW_NAMES. */

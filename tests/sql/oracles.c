@@ -641,6 +641,7 @@ static void share_soon(void)
 
 START_TEST(queries_that_must_agree_do)
 {
+    NESTS_DEEPLY();
     uint64_t first = suite_seed("oracles", 1);
     uint64_t schemas = kv_number("SCHEMAS", suite_counts(3, 8, 8));
 

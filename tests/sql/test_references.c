@@ -143,6 +143,7 @@ END_TEST
 
 START_TEST(a_long_chain_is_removed_or_refused)
 {
+    NESTS_DEEPLY();
     DO("CREATE TABLE node(id INTEGER PRIMARY KEY, up REFERENCES node ON DELETE CASCADE)");
     DO("CREATE INDEX ups ON node(up)");
     DO("WITH RECURSIVE n(i) AS (VALUES(1) UNION ALL SELECT i + 1 FROM n WHERE i < 2000) "

@@ -204,6 +204,7 @@ END_TEST
 
 START_TEST(more_levels_are_refused)
 {
+    NESTS_DEEPLY();
     BALKS(chain(_i, "SELECT a FROM @", _i ? 100 : 5000, "SELECT * FROM"),
           "queries are nested too deeply; the connection allows 100 levels");
 }
@@ -211,6 +212,7 @@ END_TEST
 
 START_TEST(what_is_deep_at_each_level_adds_up)
 {
+    NESTS_DEEPLY();
     const char *body = _i / 2 ? repeated("SELECT a FROM @", " UNION SELECT 1", 400)
                               : repeated("SELECT (SELECT 1 FROM @)", " + 0", 400);
 
@@ -220,6 +222,7 @@ END_TEST
 
 START_TEST(what_doubles_at_each_level_is_done_once_or_refused)
 {
+    NESTS_DEEPLY();
     DO("CREATE TABLE t(a)");
     DO(chain(false, "SELECT x.a FROM @ x, @ y", 90, "INSERT INTO t SELECT * FROM"));
     GIVES(chain(false, "SELECT (SELECT a FROM @) BETWEEN 1 AND 2 a", 3, "SELECT * FROM"), "1");

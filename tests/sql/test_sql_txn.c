@@ -396,6 +396,7 @@ static const char *const rewritten[] = {
 /* A plan takes its memory in few large pieces: a list that grows has them end at each step. */
 START_TEST(planning_may_run_out_of_memory_anywhere)
 {
+    NESTS_DEEPLY();
     static struct kv_ledger ledger = {.left = -1, .once = true};
     static sdb_allocator allocator;
     char text[4000] = "WITH p(a";

@@ -136,6 +136,7 @@ END_TEST
 /* In all of their orders they would be 20! plans. */
 START_TEST(many_triggers_that_change_their_own_table_are_planned_as_they_fire)
 {
+    NESTS_DEEPLY();
     char text[200];
 
     DO("CREATE TABLE p(a); INSERT INTO p VALUES (-1)");

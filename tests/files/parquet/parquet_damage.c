@@ -56,6 +56,7 @@ END_TEST
 
 START_TEST(inconsistent_schemas_and_levels_are_refused)
 {
+    NESTS_DEEPLY();
     static struct crafted_field deep[PARQUET_DEPTH_MAX + 2];
 
     for (unsigned i = 0; i < PARQUET_DEPTH_MAX; i++)

@@ -46,14 +46,16 @@ static void write_rows(sdb_db *db, unsigned generation)
 {
     sdb_keyspace *keyspace = kv_keyspace(db, "k");
     sdb_txn *txn = kv_begin(db, SDB_TXN_BATCH);
-    uint8_t value[ROW_BYTES];
+    uint8_t *value = malloc(ROW_BYTES); /* a check's callback has little stack left */
 
+    ck_assert_ptr_nonnull(value);
     if (generation % 3 == 2) OK(sdb_del_range(txn, keyspace, &(sdb_range){0}));
     for (uint8_t key = 0; key < (uint8_t)ROWS; key++) {
         const sdb_slice k = {&key, 1}, v = {value, make_row(key, generation, value)};
 
         MUST(v.size ? sdb_put(txn, keyspace, k, v) : sdb_del(txn, keyspace, k));
     }
+    free(value);
     OK(sdb_txn_commit(txn));
 }
 

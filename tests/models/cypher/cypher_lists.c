@@ -206,6 +206,7 @@ END_TEST
 
 START_TEST(foreach_runs_its_body_for_one_item_at_a_time)
 {
+    NESTS_DEEPLY();
     static char query[20000];
     char *end = stpcpy(query, "CREATE (n {v: 0}) ");
 

@@ -318,6 +318,7 @@ static void expect_limit(sdb_sql *sql, const char *before, const char *open, con
 
 START_TEST(nesting_is_limited)
 {
+    NESTS_DEEPLY();
     sdb_sql *sql = cypher_open(NULL);
 
     expect_limit(sql, "RETURN ", "(", "1", ")", "200 levels");

@@ -145,6 +145,7 @@ static const char *nest(const char *head, const char *middle, const char *tail, 
 
 START_TEST(limits_are_named)
 {
+    NESTS_DEEPLY();
     char text[6000];
 
     SUCCEEDS(insert(c, nest("{'a':", "1", "}", 100)));

@@ -324,6 +324,7 @@ END_TEST
 
 START_TEST(sharing_takes_none_of_the_48_stages)
 {
+    NESTS_DEEPLY();
 #define SORT "{'$sort':{'a':1}},"
     EXPECT(run_on_ranges("{'$unwind':'$a'}," FOUR(FOUR(SORT SORT) SORT SORT SORT) SORT SORT
                          "{'$limit':1}", 1), "{'a':0,'b':[1]}");

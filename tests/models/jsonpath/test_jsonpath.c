@@ -123,6 +123,7 @@ static int stop(void *context) { return ++*(int *)context > 3; }
 
 START_TEST(deep_and_explosive_queries_end)
 {
+    NESTS_DEEPLY();
     char query[2000], deep[300], text[2400];
     int calls = 0;
 

@@ -91,6 +91,7 @@ END_TEST
 
 START_TEST(documents_are_changed)
 {
+    NESTS_DEEPLY();
     GIVES("SELECT json_set('{\"a\":1}', '$.a', 'x', '$.b.c', json('[1]'))",
           "{\"a\":\"x\",\"b\":{\"c\":[1]}}");
     GIVES("SELECT json_insert('[1,2]', '$[#]', 3, '$[0]', 9), json_replace('[1,2]', '$[0]', 9, "
@@ -151,6 +152,7 @@ END_TEST
 
 START_TEST(what_is_too_deep_or_no_number_is_found)
 {
+    NESTS_DEEPLY();
     GIVES("SELECT json_error_position('{a: -}'), json_error_position('[7,.x]')", "5|4");
     GIVES("SELECT json_valid(t), json_valid(t, 2) FROM (SELECT format('%.*c%.*c', value, '[', "
           "value, ']') t FROM generate_series(1000, 1001))", "1|1;0|0");

@@ -284,6 +284,7 @@ END_TEST
 
 START_TEST(the_plans_of_a_cascade_count_towards_the_size_of_the_cache)
 {
+    NESTS_DEEPLY();
     DO("INSERT INTO tree SELECT value, value - 1, 0 FROM generate_series(3, 500)");
     for (int i = 0; i < 3; i++) {
         DO("BEGIN; DELETE FROM tree WHERE id = 1; ROLLBACK");

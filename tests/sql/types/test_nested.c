@@ -13,6 +13,7 @@ static void open_standard(void)
 
 START_TEST(literals_subscripts_and_casts)
 {
+    NESTS_DEEPLY();
     GIVES("SELECT [1, NULL], ARRAY[1.5, 2], [[], [true]], {'a': 1, b: ['x']}",
           "[1,null]|[1.5,2.0]|[[],[true]]|{\"a\":1,\"b\":[\"x\"]}");
     GIVES("SELECT l[1], l[-1], l[0], l[9], l[2:], l[:-2], l[3:1:-2], 'häl'[2:] "

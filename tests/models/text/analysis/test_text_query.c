@@ -211,6 +211,7 @@ static const char *repeat(const char *before, unsigned count, const char *middle
 
 START_TEST(depth_and_size_are_limited)
 {
+    NESTS_DEEPLY();
     static const char too_deep[] = "fts5 expression tree is too large (maximum depth 256)";
     static const char too_large[] = "fts5: query is too large (maximum 65536 terms)";
     struct text_query *query = parse(repeat("a NOT ", TEXT_QUERY_DEPTH_MAX, "b", ""));
