@@ -16,6 +16,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "engine/base/inline.h"
 #include "engine/base/invariant.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
@@ -200,16 +201,22 @@ sdb_status sdb__log_archive_describe(sdb_db *db, const struct superblock *superb
     return SDB_OK;
 }
 
+static APART void set_link(sdb_db *db, const char *location)
+{
+    struct archive_link link = {.features = db->archived_features};
+
+    memcpy(link.location, location, strlen(location));
+    memcpy(link.database, db->real_path, strlen(db->real_path));
+    sdb__pager_set_archive(db->pager, &link);
+}
+
 static sdb_status store_link(sdb_db *db)
 {
     const char *location = location_in_use(db);
-    struct archive_link link = {.features = db->archived_features};
     sdb_log_archive_info info;
 
     if (location && fits_link(db, location)) {
-        memcpy(link.location, location, strlen(location));
-        memcpy(link.database, db->real_path, strlen(db->real_path));
-        sdb__pager_set_archive(db->pager, &link);
+        set_link(db, location);
         return write_reference(db);
     }
     TRY(sdb__log_archive_describe(db, sdb__pager_superblock(db->pager), &info));
