@@ -147,6 +147,7 @@ sdb_status sdb__jsonb_of_text(const struct call *call, struct value text, struct
     size_t wrong;
 
     if (status != SDB_END) return status;
+    *out = (struct jsonb){0};
     text = text_to_nul(text);
     TRY(sdb__json5_read(call, text.data, text.size, &strict, &wrong));
     if (wrong != JSON5_GOOD) return sdb__json_malformed();

@@ -401,9 +401,9 @@ START_TEST(the_log_leaves_the_disk_to_the_data)
     ck_assert_int_eq(status, SDB_FULL);
     OK(sdb_stat(db, &stats));
     printf("%zu-byte values: %llu bytes of them, in %llu of pages and extents\n", size,
-           (unsigned long long)(rows * size), (unsigned long long)stats.used_bytes);
-    fflush(stdout);
-    ck_assert_uint_ge(stats.used_bytes, DISK / 4 * 3);
+           (unsigned long long)rows * size, (unsigned long long)stats.used_bytes);
+    (void)fflush(stdout);
+    ck_assert_uint_ge(stats.used_bytes, (uint64_t)DISK / 4 * 3);
     make_room(io);
     kv_check_sound(db);
     OK(sdb_close(db));
