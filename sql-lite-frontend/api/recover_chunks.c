@@ -112,7 +112,8 @@ static sdb_status list_wanted(struct chunk_repair *r, sdb_slice row, struct want
         const sdb_status status = sdb_get(r->audit.txn, w->keyspace, key, &chunk);
 
         if (status != SDB_NOTFOUND) TRY(status);
-        if (status == SDB_NOTFOUND || sdb__salvage_is_guessed(r->s, w->keyspace->tree.id, key))
+        if (status == SDB_NOTFOUND ||
+            sdb__salvage_trust(r->s, w->keyspace->tree.id, key, chunk) != SALVAGE_CURRENT)
             w->numbers[w->count++] = i;
         else
             w->digest -= sdb__chunk_digest(i, chunk);

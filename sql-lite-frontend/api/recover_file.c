@@ -189,6 +189,18 @@ static sdb_status copy_keyspaces(struct salvage *s, struct io *io, const char *p
     return sdb__salvage_copy(s, io, part);
 }
 
+/* Searches end quietly at their limit. That matters only if something is missing. */
+static sdb_status report_search_limit(struct salvage *s)
+{
+    char message[160];
+
+    if (s->trial_bytes < TRIAL_BYTES_MAX || !has_loss(s, NULL)) return SDB_OK;
+    (void)snprintf(message, sizeof message, "the searches and repairs stopped at their limit of %u "
+                   "GiB of work, so some of the missing data may still be in the file",
+                   (unsigned)(TRIAL_BYTES_MAX >> 30));
+    return sdb__salvage_report(s, (sdb_finding){SDB_FINDING_LOST, .message = message});
+}
+
 static sdb_status fill_part_file(struct salvage *s, struct io *io, const char *part)
 {
     char message[512];
@@ -207,6 +219,7 @@ static sdb_status fill_part_file(struct salvage *s, struct io *io, const char *p
                        sdb_errmsg());
         status = sdb__salvage_report(s, (sdb_finding){SDB_FINDING_UNCERTAIN, .message = message});
     }
+    if (status == SDB_OK) status = report_search_limit(s);
     if (status == SDB_OK) return sdb_close(db);
     ASIDE(sdb_close(db));
     return status;

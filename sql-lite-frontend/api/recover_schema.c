@@ -5,6 +5,9 @@
  * Entries that are invalid or lack their table are deleted. Missing keyspaces and constraint
  * indexes are created empty. A keyspace without an entry becomes the table lost_and_found_NAME_ID
  * if it holds rows, and otherwise moves to lost+found/.
+ *
+ * An entry that may be outdated or dropped is reported, and is used only if the data supports it.
+ * The text of each deleted entry goes to lost+found/sql/schema.
  */
 #include "sql-lite-frontend/api/recover_schema.h"
 
@@ -15,6 +18,9 @@
 #include "index/kv/core/database.h"
 #include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/method/instance.h"
+#include "sql-lite-frontend/schema/schema_entry.h"
+
+#define FOUND_DEFINITIONS LOST_AND_FOUND SCHEMA_KEYSPACE
 
 enum { ENTRY_TEXTS = 5, FOUND_COLUMNS_MAX = 2000, FOUND_NAME_ROOM = SDB_KEYSPACE_NAME_MAX + 32 };
 
@@ -151,22 +157,123 @@ static sdb_status save_entry(struct schema_repair *r, struct saved_entry saved)
     return r->entries ? SDB_OK : SDB_NOMEM;
 }
 
+/* SDB_INVALID: this is no record. */
+static sdb_status measure_record(void *context, sdb_slice key, sdb_slice value)
+{
+    struct schema_repair *r = context;
+    const uint8_t *data = value.data;
+    const struct value missing = {.type = VALUE_NULL};
+    struct value last, *at = &last;
+    unsigned count;
+    uint16_t wanted;
+
+    (void)key;
+    if (value.size < 2) return SDB_INVALID;
+    count = data[0] < 0x80 ? data[0] : (data[0] & 0x7fU) | (unsigned)data[1] << 7;
+    wanted = (uint16_t)(count - 1);
+    if (!count || count > FOUND_COLUMNS_MAX ||
+        !sdb__record_get_stored(value, &(struct record_columns){&wanted, 1, &missing, &at}))
+        return SDB_INVALID;
+    if (r->columns < count) r->columns = count;
+    return SDB_OK;
+}
+
+/* Whether the widest row has the table's columns. Fewer would also be so after ADD COLUMN. */
+static sdb_status compare_with_rows(struct schema_repair *r, const struct saved_entry *saved,
+                                    bool *out_fits)
+{
+    sdb_keyspace *rows;
+    sdb_status status =
+        sdb_keyspace_open(r->db, saved->entry.keyspace, SDB_KEYSPACE_MUST_EXIST, &rows);
+
+    r->columns = 0;
+    if (status == SDB_OK) status = sdb__recover_scan(r->db, rows, measure_record, r);
+    *out_fits = status != SDB_INVALID && (!r->columns || r->columns == saved->table->column_count);
+    return status == SDB_INVALID || status == SDB_NOTFOUND ? SDB_OK : status;
+}
+
+/* Says why an entry that may not be current is not to be used, or gives NULL. */
+static sdb_status find_objection(struct schema_repair *r, const struct saved_entry *saved,
+                                 enum salvage_trust trust, const char **out_objection)
+{
+    bool fits = true;
+
+    *out_objection = NULL;
+    if (trust == SALVAGE_REPLACED) {
+        *out_objection = "it seems to have been changed since";
+    } else if (!saved->entry.keyspace || (saved->table && saved->table->is_view)) {
+        *out_objection = "nothing confirms it";
+    } else if (saved->table && !saved->table->spec) {
+        TRY(compare_with_rows(r, saved, &fits));
+        if (!fits) *out_objection = "the rows have other columns";
+    }
+    return SDB_OK;
+}
+
+/* Deletes an entry, and saves its text, if it has any. */
+static sdb_status withhold_entry(struct schema_repair *r, sdb_slice key, const struct entry *e)
+{
+    char label[FOUND_NAME_ROOM];
+    sdb_keyspace *found;
+
+    TRY(sdb_del(r->txn, r->schema, key));
+    if (!e->kind || !e->name || !e->text) return SDB_OK;
+    (void)snprintf(label, sizeof label, "%.10s %.200s %u", e->kind, e->name, e->id);
+    TRY(sdb_keyspace_open(r->db, FOUND_DEFINITIONS, 0, &found));
+    return sdb_put(NULL, found, (sdb_slice){label, strlen(label)},
+                   (sdb_slice){e->text, strlen(e->text)});
+}
+
+/* Reports a valid entry that may not be current. SDB_END: it was withheld. */
+static sdb_status review_entry(struct schema_repair *r, sdb_slice key,
+                               const struct saved_entry *saved, enum salvage_trust trust)
+{
+    const struct entry *e = &saved->entry;
+    const char *objection;
+    char message[400], outcome[128] = "";
+
+    TRY(find_objection(r, saved, trust, &objection));
+    if (objection) {
+        TRY(withhold_entry(r, key, e));
+        (void)snprintf(outcome, sizeof outcome, "; it is not used, because %s%s", objection,
+                       e->text ? ", and its text is in " FOUND_DEFINITIONS : "");
+    }
+    (void)snprintf(message, sizeof message,
+                   "the definition of %s %.200s may be outdated or dropped%s", e->kind, e->name,
+                   outcome);
+    TRY(sdb__salvage_report(r->s, (sdb_finding){SDB_FINDING_UNCERTAIN, message,
+                                                .table = e->table}));
+    return objection ? SDB_END : SDB_OK;
+}
+
+/* Whether this is the entry with the schema version and the dialect. */
+static bool is_header(sdb_slice key, sdb_slice value)
+{
+    return key.size == 4 && !get_u32(key.data) &&
+           (value.size == 8 || sdb__schema_header_is_standard(key, value)) &&
+           get_u64(value.data) < INT64_MAX;
+}
+
 static sdb_status check_entry(void *context, sdb_slice key, sdb_slice value)
 {
     struct schema_repair *r = context;
     struct saved_entry saved = {.entry.id = key.size == 4 ? be32toh(get_u32(key.data)) : 0};
+    const enum salvage_trust trust = sdb__salvage_trust(r->s, r->schema->tree.id, key, value);
     sdb_status status = saved.entry.id ? decode_entry(r, value, &saved.entry) : SDB_CORRUPT;
-    char message[FOUND_NAME_ROOM];
+    char message[400];
 
-    if (key.size == 4 && !saved.entry.id && value.size == 8 && get_u64(value.data) < INT64_MAX)
-        return SDB_OK; /* the schema version */
+    if (is_header(key, value)) return SDB_OK;
     if (status == SDB_OK) status = validate_entry(r, &saved);
+    if (status == SDB_OK && trust != SALVAGE_CURRENT) status = review_entry(r, key, &saved, trust);
+    if (status == SDB_END) return SDB_OK;
     if (status == SDB_OK) status = save_entry(r, saved);
     if (status == SDB_OK || status == SDB_NOMEM || status == SDB_IO || status == SDB_FULL)
         return status;
-    TRY(sdb_del(r->txn, r->schema, key));
-    (void)snprintf(message, sizeof message, "the definition of %.200s is invalid or has no table",
-                   saved.entry.name ? saved.entry.name : "an object");
+    TRY(withhold_entry(r, key, &saved.entry));
+    (void)snprintf(message, sizeof message, "the definition of %.200s is invalid or has no table%s",
+                   saved.entry.name ? saved.entry.name : "an object",
+                   saved.entry.kind && saved.entry.name && saved.entry.text
+                       ? "; its text is in " FOUND_DEFINITIONS : "");
     return sdb__salvage_report(r->s, (sdb_finding){SDB_FINDING_LOST, .message = message});
 }
 
@@ -198,21 +305,7 @@ static sdb_status add_constraints(struct schema_repair *r, const struct saved_en
 /* SDB_INVALID: this is no row of a rowid table. */
 static sdb_status measure_row(void *context, sdb_slice key, sdb_slice value)
 {
-    struct schema_repair *r = context;
-    const uint8_t *data = value.data;
-    const struct value missing = {.type = VALUE_NULL};
-    struct value last, *at = &last;
-    unsigned count;
-    uint16_t wanted;
-
-    if (key.size != 8 || value.size < 2) return SDB_INVALID;
-    count = data[0] < 0x80 ? data[0] : (data[0] & 0x7fU) | (unsigned)data[1] << 7;
-    wanted = (uint16_t)(count - 1);
-    if (!count || count > FOUND_COLUMNS_MAX ||
-        !sdb__record_get_stored(value, &(struct record_columns){&wanted, 1, &missing, &at}))
-        return SDB_INVALID;
-    if (r->columns < count) r->columns = count;
-    return SDB_OK;
+    return key.size == 8 ? measure_record(context, key, value) : SDB_INVALID;
 }
 
 static sdb_status define_found_table(struct schema_repair *r, const char *keyspace)

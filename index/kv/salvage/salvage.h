@@ -63,6 +63,13 @@ struct salvage_pages {
     size_t count, capacity;
 };
 
+/* Whether a cell is part of the last checkpoint. */
+enum salvage_trust {
+    SALVAGE_CURRENT,
+    SALVAGE_UNCONFIRMED, /* no slot points to it, or its page may be an older image */
+    SALVAGE_REPLACED     /* it is from an older image, and its slot now describes another cell */
+};
+
 /*
  * A catalog entry. `order` sorts those of one keyspace in the order in which they are copied. For a
  * table of a bulk load, which has type 'c', it is the id of the load.
@@ -72,16 +79,19 @@ struct salvage_entry {
     uint32_t keyspace, packing;
     uint64_t order, root, filter_root, ttl_ms;
     uint32_t weight; /* of a tree whose entry was lost: among equal `order`, heavier is older */
+    enum salvage_trust trust;
     const char *name;
     const char *reason; /* for a name that sdb__salvage_name has supplied, which has no tree */
     struct bytes data; /* the first key of an LSM table, or a dictionary */
 };
 
-/* A key of SQL chunks whose value was read from a guessed address. */
+/* A schema entry that may not be current, or an SQL chunk that was read from a guessed address. */
 struct salvage_guess {
     const struct salvage_guess *next;
     uint32_t keyspace;
     struct bytes key;
+    uint64_t digest; /* of the value, which the log may replace */
+    enum salvage_trust trust;
 };
 
 struct salvage_map;
@@ -167,7 +177,6 @@ SDB_MUST_USE sdb_status sdb__salvage_survey(struct salvage *s);
  */
 SDB_MUST_USE sdb_status sdb__salvage_read_unowned(struct salvage *s, uint64_t block, uint8_t *to,
                                                   size_t size, uint64_t *out_place);
-bool sdb__salvage_is_guessed(const struct salvage *s, uint32_t keyspace, sdb_slice key);
 
 /* ---- salvage_dictionary.c ---- */
 /* Makes a dictionary that fails its checksum usable, if the damage can be located. */
@@ -204,7 +213,8 @@ struct salvage_tree {
     const char *keyspace; /* NULL: the catalog */
     enum salvage_content content;
     bool hides_older;     /* older trees of an LSM keyspace have been copied before it */
-    sdb_status (*visit)(void *context, struct bytes key, struct bytes value, uint64_t expiry);
+    sdb_status (*visit)(void *context, struct bytes key, struct bytes value, uint64_t expiry,
+                        enum salvage_trust trust);
     /* Only called with `hides_older`. *out_is_exact: no outdated value is left in the range. */
     sdb_status (*lose)(void *context, const struct salvage_tree *tree,
                        const struct salvage_loss *loss, bool *out_is_exact);
@@ -212,14 +222,18 @@ struct salvage_tree {
 };
 /* Visits the readable entries, and reports the ranges of the others. */
 SDB_MUST_USE sdb_status sdb__salvage_walk(struct salvage *s, const struct salvage_tree *tree);
+/* The trust of an entry of the SQL schema or of SQL chunks, as the copy has it. */
+enum salvage_trust sdb__salvage_trust(const struct salvage *s, uint32_t keyspace, sdb_slice key,
+                                      sdb_slice value);
 
 /* ---- salvage_cells.c ---- */
 /*
  * Adds the recognizable cells of damaged leaf `id` to `to`, an empty node with the leaf's fences.
- * *out_is_whole: it now has as many cells as the leaf had.
+ * `out_trusts` gets the trust of each slot. *out_is_whole: all cells of the leaf were found in it.
  */
 SDB_MUST_USE sdb_status sdb__salvage_cells(struct salvage *s, const struct salvage_tree *tree,
-                                           uint64_t id, struct node to, bool *out_is_whole);
+                                           uint64_t id, struct node to,
+                                           enum salvage_trust *out_trusts, bool *out_is_whole);
 /* Whether a damaged page has the header of leaf `id`, and slots that all point into the page. */
 bool sdb__salvage_has_slots(struct node n, uint64_t id);
 

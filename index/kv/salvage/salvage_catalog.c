@@ -108,10 +108,11 @@ static sdb_status list_entry(struct salvage *s, struct salvage_entry entry)
     return SDB_OK;
 }
 
-static sdb_status visit_entry(void *context, struct bytes key, struct bytes value, uint64_t expiry)
+static sdb_status visit_entry(void *context, struct bytes key, struct bytes value, uint64_t expiry,
+                              enum salvage_trust trust)
 {
     struct salvage *s = context;
-    struct salvage_entry entry = {0};
+    struct salvage_entry entry = {.trust = trust};
     const sdb_status status = key.size ? parse_entry(s, key, value, &entry) : SDB_CORRUPT;
 
     (void)expiry;

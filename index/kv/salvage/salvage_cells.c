@@ -5,6 +5,7 @@
  * One such leaf leads to far more data than it holds, and its cells have a known form, so they are
  * worth taking without a checksum. They are found through the slots. If those are damaged, each
  * offset of the page is tried. Lost cells of the catalog and the schema come from an older image.
+ * Only a slot shows that a cell has not been deleted or replaced, so each cell gets a trust.
  */
 #include "engine/base/status.h"
 #include "engine/pager/stored.h"
@@ -26,13 +27,14 @@ enum {
 struct found_cell {
     struct bytes key, payload;
     enum node_kind kind;
-    bool is_live; /* a slot of the damaged page points to it */
+    enum salvage_trust trust; /* SALVAGE_CURRENT: a slot of the damaged page points to it */
 };
 
 struct cell_search {
     struct salvage *s;
     const struct salvage_tree *tree;
     struct node page, to;
+    enum salvage_trust *trusts; /* of each slot of `to` */
     uint8_t *key; /* room for a page; it starts with the prefix of `to` */
 };
 
@@ -119,20 +121,22 @@ static bool is_schema_cell(const struct salvage *s, const struct found_cell *cel
             !utf8_is_valid(v[i].data, v[i].size))
             return false;
     }
-    return cell->is_live || v[3].type == VALUE_NULL || s->has_bad_catalog || has_keyspace(s, &v[3]);
+    return cell->trust == SALVAGE_CURRENT || v[3].type == VALUE_NULL || s->has_bad_catalog ||
+           has_keyspace(s, &v[3]);
 }
 
 /* Only the last chunk of several is small enough to be inline. */
 static bool is_chunk_cell(const struct salvage *s, const struct found_cell *cell)
 {
+    const bool is_live = cell->trust == SALVAGE_CURRENT;
     uint32_t number;
 
-    if (cell->key.size < 4 || (!cell->is_live && cell->key.size != ROWID_CHUNK_KEY_BYTES))
+    if (cell->key.size < 4 || (!is_live && cell->key.size != ROWID_CHUNK_KEY_BYTES))
         return false;
     number = be32toh(get_u32(cell->key.data + cell->key.size - 4));
     if (number >= CHUNK_NUMBERS) return false;
     if (cell->kind != NODE_INLINE) return is_extent_cell(s, cell);
-    return cell->payload.size && (cell->is_live || (number && cell->key.data[0] == 0x80));
+    return cell->payload.size && (is_live || (number && cell->key.data[0] == 0x80));
 }
 
 /* Adds a cell if it has the form of its tree, and lies between the fences. Returns whether so. */
@@ -148,9 +152,12 @@ static bool take_cell(struct cell_search *c, const struct found_cell *cell)
         (!node_is_last(c->to) && compare_keys(cell->key, node_upper(c->to)) >= 0))
         return false;
     slot = sdb__node_search(c->to, cell->key, &is_present);
-    if (!is_present && sdb__node_room(c->to) >= NODE_SLOT + NODE_VALUE_HEAD + cell->payload.size +
-                                                    cell->key.size - node_prefix_size(c->to))
-        sdb__node_insert(c->to, slot, cell->key, cell->kind, cell->payload);
+    if (is_present || sdb__node_room(c->to) < NODE_SLOT + NODE_VALUE_HEAD + cell->payload.size +
+                                                  cell->key.size - node_prefix_size(c->to))
+        return true;
+    memmove(c->trusts + slot + 1, c->trusts + slot, (node_count(c->to) - slot) * sizeof *c->trusts);
+    c->trusts[slot] = cell->trust;
+    sdb__node_insert(c->to, slot, cell->key, cell->kind, cell->payload);
     return true;
 }
 
@@ -164,10 +171,10 @@ static bool touches_blank_sector(struct node page, size_t from, size_t to)
 }
 
 /* Tries the cell at offset `at` whose suffix has `suffix` bytes. Returns its end, or 0. */
-static size_t try_cell(struct cell_search *c, size_t at, size_t suffix, bool is_live)
+static size_t try_cell(struct cell_search *c, size_t at, size_t suffix, enum salvage_trust trust)
 {
     const size_t prefix = node_prefix_size(c->to), payload = at + suffix + NODE_VALUE_HEAD;
-    struct found_cell cell = {{c->key, prefix + suffix}, .is_live = is_live};
+    struct found_cell cell = {{c->key, prefix + suffix}, .trust = trust};
     unsigned head;
 
     if (payload > c->page.size || prefix + suffix > c->page.size / 16) return 0;
@@ -204,7 +211,7 @@ static void follow_slots(struct cell_search *c)
         const struct bytes suffix = node_suffix(c->page, i);
 
         if (node_head(suffix) == get_u32(node_slot(c->page, i)))
-            (void)try_cell(c, (size_t)(suffix.data - c->page.data), suffix.size, true);
+            (void)try_cell(c, (size_t)(suffix.data - c->page.data), suffix.size, SALVAGE_CURRENT);
     }
 }
 
@@ -217,11 +224,19 @@ static void try_every_offset(struct cell_search *c)
     for (size_t at = NODE_HEADER, end = 0; at < c->page.size; at = end ? end : at + 1) {
         end = 0;
         for (size_t suffix = 0; !end && node_prefix_size(c->to) + suffix <= key_max; suffix++)
-            end = try_cell(c, at, suffix, false);
+            end = try_cell(c, at, suffix, SALVAGE_UNCONFIRMED);
     }
 }
 
-static bool has_slot_for(const struct cell_search *c, struct bytes key)
+/* ---- cells of an older image -------------------------------------------------------------- */
+
+static size_t cell_offset(struct node n, unsigned slot)
+{
+    return get_u16(node_slot(n, slot) + 4);
+}
+
+/* The slot of the damaged page that may be that of `key`, or the number of slots. */
+static unsigned find_slot(const struct cell_search *c, struct bytes key)
 {
     const size_t prefix = node_prefix_size(c->to);
 
@@ -229,31 +244,87 @@ static bool has_slot_for(const struct cell_search *c, struct bytes key)
         if (node_suffix(c->page, i).size == key.size - prefix &&
             get_u32(node_slot(c->page, i)) ==
                 node_head((struct bytes){key.data + prefix, key.size - prefix}))
-            return true;
-    return false;
+            return i;
+    return node_count(c->page);
+}
+
+/*
+ * Judges a payload whose cell was at `old_offset`, by the slot that its key has now. A cell that
+ * changes its size moves. Compaction moves unchanged cells too, but leaves no gap after them.
+ */
+static enum salvage_trust compare_with_slot(const struct cell_search *c, unsigned slot,
+                                            size_t old_offset, struct bytes payload)
+{
+    const size_t at = cell_offset(c->page, slot);
+    const size_t end = at + node_suffix(c->page, slot).size + NODE_VALUE_HEAD + payload.size;
+    size_t next = c->page.size - node_fence_bytes(c->to);
+
+    for (unsigned i = 0; i < node_count(c->page); i++)
+        if (cell_offset(c->page, i) > at && cell_offset(c->page, i) < next)
+            next = cell_offset(c->page, i);
+    return end == next || (end < next && at == old_offset) ? SALVAGE_UNCONFIRMED : SALVAGE_REPLACED;
+}
+
+/* The schema version, which each change increments, or 0 if the leaf does not have it. */
+static uint64_t schema_version(const struct cell_search *c, struct node leaf)
+{
+    static const uint8_t key[SCHEMA_KEY_BYTES];
+    enum node_kind kind;
+    struct bytes payload;
+
+    if (c->tree->content != SALVAGE_SCHEMA || !node_count(leaf) ||
+        compare_keys((struct bytes){c->key, sdb__node_key(leaf, 0, c->key)},
+                     (struct bytes){key, sizeof key}) != 0)
+        return 0;
+    payload = node_payload(leaf, 0, &kind);
+    return kind == NODE_INLINE && payload.size >= 8 ? get_u64(payload.data) : 0;
+}
+
+/* Reads the image with the highest schema version, or else the fullest. SDB_CORRUPT: none. */
+static sdb_status read_newest_image(struct cell_search *c, uint64_t id, struct node image)
+{
+    const struct salvage_page *best = NULL;
+    uint64_t best_version = 0;
+    struct salvage_pages images;
+
+    TRY(sdb__salvage_images(c->s, id, &images));
+    for (size_t i = 0; i < images.count; i++) {
+        const struct salvage_page *found = &images.items[i];
+        uint64_t version;
+        sdb_status status;
+
+        if (found->tree != c->tree->id || found->level) continue;
+        status = sdb__salvage_read_image(c->s, found->entry.place, image.data);
+        if (status == SDB_CORRUPT) continue;
+        TRY(status);
+        version = schema_version(c, image);
+        if (best && (version == best_version ? found->cells <= best->cells : version < best_version))
+            continue;
+        best = found;
+        best_version = version;
+    }
+    return best ? sdb__salvage_read_image(c->s, best->entry.place, image.data) : SDB_CORRUPT;
 }
 
 /* With `has_slots`, only cells that one of them may point to are taken. */
 static sdb_status take_from_older_image(struct cell_search *c, uint64_t id, bool has_slots,
                                         struct node image)
 {
-    const struct salvage_page *fullest = NULL;
-    struct salvage_pages images;
-    sdb_status status;
+    const sdb_status status = read_newest_image(c, id, image);
 
-    TRY(sdb__salvage_images(c->s, id, &images));
-    for (size_t i = 0; i < images.count; i++)
-        if (images.items[i].tree == c->tree->id && !images.items[i].level &&
-            (!fullest || images.items[i].cells > fullest->cells))
-            fullest = &images.items[i];
-    if (!fullest) return SDB_OK;
-    status = sdb__salvage_read_image(c->s, fullest->entry.place, image.data);
     if (status != SDB_OK) return status == SDB_CORRUPT ? SDB_OK : status;
     for (unsigned i = 0; i < node_count(image); i++) {
-        struct found_cell cell = {.key = {c->key, sdb__node_key(image, i, c->key)}};
+        struct found_cell cell = {.key = {c->key, sdb__node_key(image, i, c->key)},
+                                  .trust = SALVAGE_UNCONFIRMED};
 
         cell.payload = node_payload(image, i, &cell.kind);
-        if (!has_slots || has_slot_for(c, cell.key)) (void)take_cell(c, &cell);
+        if (has_slots) {
+            const unsigned slot = find_slot(c, cell.key);
+
+            if (slot == node_count(c->page)) continue;
+            cell.trust = compare_with_slot(c, slot, cell_offset(image, i), cell.payload);
+        }
+        (void)take_cell(c, &cell);
     }
     return SDB_OK;
 }
@@ -275,14 +346,14 @@ static sdb_status find_cells(struct cell_search *c, uint64_t id, bool *out_is_wh
 }
 
 sdb_status sdb__salvage_cells(struct salvage *s, const struct salvage_tree *tree, uint64_t id,
-                              struct node to, bool *out_is_whole)
+                              struct node to, enum salvage_trust *out_trusts, bool *out_is_whole)
 {
     uint8_t *memory = sdb__mem_alloc(s->options.allocator, (size_t)3 * to.size);
     sdb_status status;
 
     if (!memory) return SDB_NOMEM;
-    status = find_cells(&(struct cell_search){s, tree, {memory, to.size}, to, memory + to.size}, id,
-                        out_is_whole);
+    status = find_cells(&(struct cell_search){s, tree, {memory, to.size}, to, out_trusts,
+                                              memory + to.size}, id, out_is_whole);
     sdb__mem_free(s->options.allocator, memory);
     return status;
 }

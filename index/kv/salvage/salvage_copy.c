@@ -27,11 +27,13 @@ sdb_status sdb__salvage_apply(struct salvage_copy *c)
     return atomic_load(&c->db->lsm_due) ? sdb__lsm_work(c->db) : SDB_OK;
 }
 
-static sdb_status copy_cell(void *context, struct bytes key, struct bytes value, uint64_t expiry)
+static sdb_status copy_cell(void *context, struct bytes key, struct bytes value, uint64_t expiry,
+                            enum salvage_trust trust)
 {
     struct salvage_copy *c = context;
     struct kv_op op = {.code = OP_DEL, .keyspace = c->keyspace->tree.id, .key = key};
 
+    (void)trust;
     if (compare_keys(key, c->lower) < 0) return SDB_OK;
     c->cells++;
     if (expiry != EXPIRY_DELETED) {
@@ -115,6 +117,10 @@ static sdb_status create_keyspaces(struct salvage_copy *c)
         TRY(keyspace_named(c, entry->name)
                 ? create_nameless(c, entry->keyspace, entry->keyspace)
                 : create_keyspace(c, entry->keyspace, entry->name, entry->packing));
+        if (entry->trust != SALVAGE_CURRENT)
+            TRY(sdb__salvage_report(c->s, (sdb_finding){SDB_FINDING_UNCERTAIN,
+                "its catalog entry may be outdated, or the keyspace may have been dropped",
+                .keyspace = c->keyspace->name}));
     }
     return SDB_OK;
 }
@@ -288,6 +294,7 @@ sdb_status sdb__salvage_copy(struct salvage *s, struct io *io, const char *path)
         struct salvage_copy c = {.s = s, .log_until = log_until};
 
         s->finding_count = findings;
+        s->guesses = NULL;
         s->result = (sdb_recover_result){0};
         for (uint64_t id = 0; id < s->superblock.page_limit; id++) s->ids[id].is_visited = false;
         status = copy_once(&c, io, path);

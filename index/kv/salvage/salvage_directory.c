@@ -2,9 +2,10 @@
 /*
  * salvage_directory.c: finds the chunks of the page map without their directory.
  *
- * A chunk is a run of valid addresses. Its index follows from the id of any page that it points to.
- * A chunk of only extents, or an empty one, is a candidate for every index. Candidates are ranked
- * by how well they agree with what the pages that are known so far reference.
+ * A chunk is a run of valid addresses. Its index follows from the id of any page that it points to,
+ * and if there is such a page, the chunk may have one bad sector. A chunk of only extents, or an
+ * empty one, is a candidate for every index. Candidates are ranked by how well they agree with what
+ * the pages that are known so far reference.
  */
 #include <stdlib.h>
 
@@ -12,19 +13,32 @@
 #include "engine/pager/stored.h"
 #include "index/kv/salvage/salvage_rebuild.h"
 
-enum { CHUNK_IMAGES_MAX = 65536, CANDIDATES_MAX = 32, BLANK_CANDIDATES = 4 };
+enum { CHUNK_IMAGES_MAX = 65536, CANDIDATES_MAX = 32, BLANK_CANDIDATES = 4, BAD_SECTORS_MAX = 1 };
 
 /* ---- the scan ----------------------------------------------------------------------------- */
 
-static bool has_only_addresses(const struct salvage *s, const uint8_t *entries, uint64_t count)
+static bool has_only_addresses(const struct salvage *s, const uint8_t *sector)
 {
-    for (uint64_t i = 0; i < count; i++) {
-        const struct map_entry entry = stored_entry(entries, i);
+    for (uint64_t i = 0; i < SPACE_BLOCK / MAP_ENTRY_SIZE; i++) {
+        const struct map_entry entry = stored_entry(sector, i);
 
         if (entry.place ? !sdb__salvage_is_address(s, entry.place) : entry.checksum != 0)
             return false;
     }
     return true;
+}
+
+/* Zeroes the sectors in `size` bytes of s->map->chunk that have invalid entries, and counts them. */
+static unsigned clear_bad_sectors(struct salvage *s, size_t size)
+{
+    unsigned count = 0;
+
+    for (uint8_t *at = s->map->chunk; at < s->map->chunk + size; at += SPACE_BLOCK) {
+        if (has_only_addresses(s, at)) continue;
+        memset(at, 0, SPACE_BLOCK);
+        count++;
+    }
+    return count;
 }
 
 /* Reads the page of entry `slot` of s->map->chunk. *out_id is 0 if it cannot be decoded. */
@@ -65,11 +79,35 @@ static sdb_status identify_chunk(struct salvage *s, struct chunk_image *image)
     return SDB_OK;
 }
 
-static sdb_status check_first_block(struct salvage *s, uint64_t block)
+static sdb_status check_first_sectors(struct salvage *s, uint64_t block)
 {
-    TRY(sdb__salvage_read_raw(s, block * SPACE_BLOCK, s->map->chunk, SPACE_BLOCK));
-    return has_only_addresses(s, s->map->chunk, SPACE_BLOCK / MAP_ENTRY_SIZE) ? SDB_OK
-                                                                              : SDB_CORRUPT;
+    const size_t size = (size_t)(BAD_SECTORS_MAX + 1) * SPACE_BLOCK;
+
+    TRY(sdb__salvage_read_raw(s, block * SPACE_BLOCK, s->map->chunk, size));
+    return clear_bad_sectors(s, size) > BAD_SECTORS_MAX ? SDB_CORRUPT : SDB_OK;
+}
+
+/* Reads an image into s->map->chunk, and identifies it. SDB_CORRUPT: it is no usable chunk. */
+static sdb_status read_image(struct salvage *s, struct chunk_image *image)
+{
+    const uint64_t place = image->entry.place;
+    const size_t size = s->superblock.page_size;
+    unsigned bad_sectors;
+
+    TRY(s->seals ? sdb__salvage_chunk_seal(s, place, &image->seal)
+                 : check_first_sectors(s, place_first(place)));
+    TRY(sdb__salvage_read_entries(s, place, s->map->chunk));
+    bad_sectors = clear_bad_sectors(s, size);
+    image->is_blank = salvage_is_blank(s->map->chunk, size);
+    /* Only a checksum can choose a blank image, and an encrypted map has none. */
+    if (bad_sectors > BAD_SECTORS_MAX || (image->is_blank && (bad_sectors || s->seals)))
+        return SDB_CORRUPT;
+    if (s->seals) { /* only now is the search for a lost nonce worth its cost */
+        TRY(sdb__salvage_read_chunk(s, place, s->map->chunk));
+        bad_sectors = clear_bad_sectors(s, size);
+    }
+    TRY(identify_chunk(s, image));
+    return bad_sectors && image->index == CHUNK_INDEX_UNKNOWN ? SDB_CORRUPT : SDB_OK;
 }
 
 static sdb_status try_chunk(struct salvage *s, uint64_t block)
@@ -80,12 +118,7 @@ static sdb_status try_chunk(struct salvage *s, uint64_t block)
 
     if (map->image_count == CHUNK_IMAGES_MAX || !sdb__salvage_is_unused(s, image.entry.place))
         return SDB_CORRUPT;
-    TRY(s->seals ? sdb__salvage_run_seal(s, image.entry.place, &image.seal)
-                 : check_first_block(s, block));
-    TRY(sdb__salvage_read_chunk(s, image.entry.place, map->chunk));
-    if (!has_only_addresses(s, map->chunk, map->per_chunk)) return SDB_CORRUPT;
-    TRY(identify_chunk(s, &image));
-    image.is_blank = salvage_is_blank(map->chunk, s->superblock.page_size);
+    TRY(read_image(s, &image));
     if (image.index != CHUNK_INDEX_UNKNOWN || s->seals) {
         TRY(sdb__salvage_note_remains(s, image.entry.place));
     } else if (image.is_blank) {
@@ -112,7 +145,7 @@ static sdb_status try_old_directory(struct salvage *s, uint64_t block)
     if (s->seals) {
         size = s->superblock.chunks * MAP_ENTRY_SIZE;
         if (size > map->chunk_bytes) size = map->chunk_bytes;
-        TRY(sdb__salvage_decrypt_run(s, place, false, map->chunk, size));
+        TRY(sdb__salvage_decrypt_run(s, place, NONCE_DISTANCE_NONE, map->chunk, size));
     } else {
         TRY(sdb__salvage_read_raw(s, place_offset(place), map->chunk, size));
     }
@@ -160,7 +193,7 @@ struct directory_search {
 
 static sdb_status compare_with_references(struct salvage *s, uint64_t index, struct candidate *c)
 {
-    TRY(sdb__salvage_read_chunk(s, c->image->entry.place, s->map->chunk));
+    TRY(sdb__salvage_read_entries(s, c->image->entry.place, s->map->chunk));
     s->trial_bytes += s->map->chunk_bytes;
     c->is_outdated = c->image->index != CHUNK_INDEX_UNKNOWN;
     for (uint64_t slot = 0; slot < s->map->per_chunk; slot++) {
@@ -338,6 +371,7 @@ static sdb_status choose_images(struct directory_search *d)
         }
         TRY(sdb__salvage_read_chunk(s, stored_entry(map->directory, chunk->index).place,
                                     map->chunk));
+        (void)clear_bad_sectors(s, s->superblock.page_size); /* as when its checksum was taken */
         TRY(sdb__salvage_take_chunk(s, chunk->index, MAP_CHUNK_SOUND));
     }
     return SDB_OK;

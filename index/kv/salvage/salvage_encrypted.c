@@ -13,8 +13,7 @@
 
 enum {
     SEAL_SALT_BYTES = 16,
-    NONCE_DISTANCE_MAX = 2048, /* from a known nonce, in either direction */
-    KNOWN_NONCES_MAX = 64,     /* that are counted from, for a page whose seal is lost */
+    KNOWN_NONCES_MAX = 64, /* that are counted from, for a page whose seal is lost */
     DECRYPTION_COST_BYTES = 4096
 };
 
@@ -86,6 +85,14 @@ sdb_status sdb__salvage_run_seal(struct salvage *s, uint64_t place, struct page_
     return read_segment_seal(s, place, 0, out);
 }
 
+sdb_status sdb__salvage_chunk_seal(struct salvage *s, uint64_t place, struct page_seal *out)
+{
+    const sdb_status status = read_segment_seal(s, place, 0, out);
+
+    if (status != SDB_CORRUPT || place_bytes(place) <= SEGMENT_STORED_BYTES) return status;
+    return read_segment_seal(s, place, SEGMENT_STORED_BYTES, out);
+}
+
 /* Over a tenth of the bytes of entries and of seals are zeros, against 1 in 256 of random ones. */
 static bool is_map_data(const uint8_t *data, size_t size)
 {
@@ -96,8 +103,8 @@ static bool is_map_data(const uint8_t *data, size_t size)
 }
 
 /* Tries the nonces near those of the chunk's other segments, and last near the directory's. */
-static sdb_status guess_segment_nonce(struct salvage *s, uint64_t place, const uint8_t *stored,
-                                      struct page_seal *out)
+static sdb_status guess_segment_nonce(struct salvage *s, uint64_t place, unsigned distance,
+                                      const uint8_t *stored, struct page_seal *out)
 {
     uint8_t start[SPACE_BLOCK / 2];
 
@@ -108,7 +115,7 @@ static sdb_status guess_segment_nonce(struct salvage *s, uint64_t place, const u
                                 ? read_segment_seal(s, place, at, &known)
                                 : sdb__salvage_run_seal(s, s->superblock.directory_place, &known);
 
-        for (unsigned step = 1; status == SDB_OK && step <= 2 * NONCE_DISTANCE_MAX; step++) {
+        for (unsigned step = 1; status == SDB_OK && step <= 2 * distance; step++) {
             *out = nearby_nonce(known, step);
             if (!is_seal(out)) continue;
             status = try_nonce(s, stored, sizeof start, out, start);
@@ -119,21 +126,22 @@ static sdb_status guess_segment_nonce(struct salvage *s, uint64_t place, const u
     return SDB_CORRUPT;
 }
 
-static sdb_status decrypt_segment(struct salvage *s, uint64_t place, uint64_t at, bool is_map,
+static sdb_status decrypt_segment(struct salvage *s, uint64_t place, uint64_t at, unsigned distance,
                                   uint8_t *segment)
 {
     const size_t size = segment_bytes(place, at) - SEAL_BYTES;
     struct page_seal seal;
     sdb_status status = read_segment_seal(s, place, at, &seal);
 
-    if (status == SDB_OK || (status == SDB_CORRUPT && is_map))
+    if (status == SDB_OK || (status == SDB_CORRUPT && distance))
         TRY(sdb__salvage_read_raw(s, place_offset(place) + at, segment, size));
-    if (status == SDB_CORRUPT && is_map) status = guess_segment_nonce(s, place, segment, &seal);
+    if (status == SDB_CORRUPT && distance)
+        status = guess_segment_nonce(s, place, distance, segment, &seal);
     return status == SDB_OK ? sdb__salvage_decrypt(s, segment, size, &seal) : status;
 }
 
-sdb_status sdb__salvage_decrypt_run(struct salvage *s, uint64_t place, bool is_map, uint8_t *to,
-                                    size_t size)
+sdb_status sdb__salvage_decrypt_run(struct salvage *s, uint64_t place, unsigned distance,
+                                    uint8_t *to, size_t size)
 {
     uint8_t *segment = sdb__mem_alloc(s->options.allocator, SEGMENT_STORED_BYTES);
     sdb_status status = segment ? SDB_OK : SDB_NOMEM;
@@ -143,7 +151,7 @@ sdb_status sdb__salvage_decrypt_run(struct salvage *s, uint64_t place, bool is_m
          at += SEGMENT_STORED_BYTES, done += SEGMENT_DATA_BYTES) {
         const size_t held = segment_bytes(place, at) - SEAL_BYTES;
 
-        status = decrypt_segment(s, place, at, is_map, segment);
+        status = decrypt_segment(s, place, at, distance, segment);
         if (status == SDB_OK) memcpy(to + done, segment, held < size - done ? held : size - done);
         if (status == SDB_CORRUPT) status = SDB_OK;
     }

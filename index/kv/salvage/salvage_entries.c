@@ -234,19 +234,10 @@ sdb_status sdb__salvage_read_unowned(struct salvage *s, uint64_t block, uint8_t 
         if (status == SDB_CORRUPT) continue;
         TRY(status);
         s->trial_bytes += size;
-        return s->seals ? sdb__salvage_decrypt_run(s, *out_place, false, to, size)
+        return s->seals ? sdb__salvage_decrypt_run(s, *out_place, NONCE_DISTANCE_NONE, to, size)
                         : sdb__salvage_read_raw(s, place_offset(*out_place), to, size);
     }
     return SDB_END;
-}
-
-bool sdb__salvage_is_guessed(const struct salvage *s, uint32_t keyspace, sdb_slice key)
-{
-    for (const struct salvage_guess *guess = s->guesses; guess; guess = guess->next)
-        if (guess->keyspace == keyspace &&
-            compare_keys(guess->key, (struct bytes){key.data, key.size}) == 0)
-            return true;
-    return false;
 }
 
 /* ---- the chunk ---------------------------------------------------------------------------- */

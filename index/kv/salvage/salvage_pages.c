@@ -141,7 +141,8 @@ sdb_status sdb__salvage_extent(struct salvage *s, uint64_t id, uint64_t size, st
     s->ids[id].is_visited = true;
     TRY(sdb__buffer_reserve(s->options.allocator, to, (size_t)size));
     to->size = (size_t)size;
-    if (s->ids[id].has_no_tag) return sdb__salvage_decrypt_run(s, place, false, to->data, to->size);
+    if (s->ids[id].has_no_tag)
+        return sdb__salvage_decrypt_run(s, place, NONCE_DISTANCE_NONE, to->data, to->size);
     return sdb__salvage_read(s, &s->ids[id], to->data, to->size);
 }
 

@@ -9,6 +9,7 @@
 #include "index/kv/salvage/salvage_rebuild.h"
 
 #include <assert.h>
+#include <stdio.h>
 
 #include "engine/base/status.h"
 #include "engine/pager/stored.h"
@@ -96,8 +97,17 @@ sdb_status sdb__salvage_read_stored(struct salvage *s, struct map_entry entry, u
 
 sdb_status sdb__salvage_read_chunk(struct salvage *s, uint64_t place, uint8_t *to)
 {
-    if (s->seals) return sdb__salvage_decrypt_run(s, place, true, to, s->map->chunk_bytes);
+    if (s->seals)
+        return sdb__salvage_decrypt_run(s, place, NONCE_DISTANCE_MAX, to, s->map->chunk_bytes);
     return sdb__salvage_read_raw(s, place_offset(place), to, s->map->chunk_bytes);
+}
+
+sdb_status sdb__salvage_read_entries(struct salvage *s, uint64_t place, uint8_t *to)
+{
+    const size_t size = s->superblock.page_size;
+
+    if (s->seals) return sdb__salvage_decrypt_run(s, place, NONCE_DISTANCE_NEXT, to, size);
+    return sdb__salvage_read_raw(s, place_offset(place), to, size);
 }
 
 /* SDB_CORRUPT: an entry of s->map->chunk, which is not sound, cannot be used. */
@@ -191,7 +201,8 @@ sdb_status sdb__salvage_load_map(struct salvage *s, uint8_t *chunk)
     if (status != SDB_CORRUPT) TRY(status);
     map->has_bad_directory = status == SDB_CORRUPT;
     if (map->has_bad_directory && s->seals)
-        TRY(sdb__salvage_decrypt_run(s, super->directory_place, false, map->directory, size));
+        TRY(sdb__salvage_decrypt_run(s, super->directory_place, NONCE_DISTANCE_NONE,
+                                     map->directory, size));
     for (uint64_t index = 0; index < super->chunks; index++) TRY(load_stored_chunk(s, index));
     for (uint64_t id = 0; id < super->page_limit; id++)
         if (place_is_page(s->ids[id].entry.place)) s->total += 2;
@@ -337,6 +348,28 @@ static sdb_status confirm_with_superblock(struct salvage *s)
     return SDB_OK;
 }
 
+/*
+ * Every id below the page limit has been in use. So a guessed chunk that ends with unused ids may be
+ * an image from before they were allocated, and nothing that it leads to would show the loss.
+ */
+static sdb_status report_unaccounted_ids(struct salvage *s)
+{
+    uint64_t count = 0;
+    char message[160];
+
+    for (uint64_t index = 0; index < s->superblock.chunks; index++) {
+        if (s->map->states[index] <= MAP_CHUNK_DAMAGED) continue;
+        for (uint64_t end = chunk_end_id(s, index); end > 1 && end > index * s->map->per_chunk &&
+                                                    !s->ids[end - 1].entry.place; end--)
+            count++;
+    }
+    if (!count) return SDB_OK;
+    (void)snprintf(message, sizeof message, "the page map that was found lacks %llu of %llu pages "
+                   "and large values; unless they were free, their data is missing",
+                   (unsigned long long)count, (unsigned long long)s->superblock.page_limit - 1);
+    return sdb__salvage_report(s, (sdb_finding){SDB_FINDING_LOST, .message = message});
+}
+
 sdb_status sdb__salvage_rebuild_map(struct salvage *s,
                                     sdb_status (*read_catalog)(struct salvage *s))
 {
@@ -352,6 +385,7 @@ sdb_status sdb__salvage_rebuild_map(struct salvage *s,
     if (map->unsound) TRY(guess_entries(s, GUESS_CHANGED, read_catalog));
     s->is_rehearsal = s->is_scanned = false;
     forget_references(s);
+    TRY(report_unaccounted_ids(s));
     if (map->unsound)
         return sdb__salvage_report(s, (sdb_finding){SDB_FINDING_UNCERTAIN, .message =
             "the page map is damaged, and what was rebuilt of it could not be verified"});

@@ -22,6 +22,9 @@
 
 enum { OLD_CHUNKS_MAX = 4 };
 
+/* How far from a known nonce, in either direction, a lost one is searched for. */
+enum { NONCE_DISTANCE_NONE = 0, NONCE_DISTANCE_NEXT = 1, NONCE_DISTANCE_MAX = 2048 };
+
 enum chunk_state {
     MAP_CHUNK_SOUND,   /* its entries are the original ones */
     MAP_CHUNK_DAMAGED, /* it was read from its address, and fails its checksum */
@@ -36,7 +39,7 @@ struct chunk_image {
     uint32_t failures;      /* entries that overlap blocks in use, or fail their checksum */
     bool is_blank;          /* it has no entry */
     bool is_listed;         /* an older directory has it */
-    struct page_seal seal;  /* of its first segment, if it is encrypted */
+    struct page_seal seal;  /* of one of its segments, if it is encrypted */
 };
 
 /* Which of several versions of a page or extent is tried first. */
@@ -125,6 +128,8 @@ SDB_MUST_USE sdb_status sdb__salvage_rebuild_map(struct salvage *s,
                                                  sdb_status (*read_catalog)(struct salvage *s));
 /* Reads a chunk without verifying it. */
 SDB_MUST_USE sdb_status sdb__salvage_read_chunk(struct salvage *s, uint64_t place, uint8_t *to);
+/* The same for its entries only. It is cheap enough for blocks that may be anything else. */
+SDB_MUST_USE sdb_status sdb__salvage_read_entries(struct salvage *s, uint64_t place, uint8_t *to);
 /* Sets the ids of a chunk from s->map->chunk, and its state. */
 SDB_MUST_USE sdb_status sdb__salvage_take_chunk(struct salvage *s, uint64_t index,
                                                 enum chunk_state state);
@@ -176,12 +181,15 @@ SDB_MUST_USE sdb_status sdb__salvage_rebuild_chunk(struct salvage *s, uint64_t i
 /* These two decrypt without authentication. The first works in place. */
 SDB_MUST_USE sdb_status sdb__salvage_decrypt(struct salvage *s, uint8_t *data, size_t size,
                                              const struct page_seal *seal);
-/* With `is_map`, a lost nonce is guessed. A segment without a nonce reads as zeros. */
-SDB_MUST_USE sdb_status sdb__salvage_decrypt_run(struct salvage *s, uint64_t place, bool is_map,
-                                                 uint8_t *to, size_t size);
+/* A lost nonce of a chunk is guessed up to `distance`. A segment without one reads as zeros. */
+SDB_MUST_USE sdb_status sdb__salvage_decrypt_run(struct salvage *s, uint64_t place,
+                                                 unsigned distance, uint8_t *to, size_t size);
 /* Reads the seal of a run's first segment. SDB_CORRUPT: the bytes there cannot be a seal. */
 SDB_MUST_USE sdb_status sdb__salvage_run_seal(struct salvage *s, uint64_t place,
                                               struct page_seal *out);
+/* The same, but if that seal is lost, that of the second segment. */
+SDB_MUST_USE sdb_status sdb__salvage_chunk_seal(struct salvage *s, uint64_t place,
+                                                struct page_seal *out);
 /* Positive if `a` was written after `b`, negative if before, and 0 if their nonces do not tell. */
 int sdb__salvage_compare_seals(const struct page_seal *a, const struct page_seal *b);
 /* Finds the address or the seal of page `id`, whichever is lost. */

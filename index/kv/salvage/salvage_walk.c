@@ -18,6 +18,13 @@ struct key_span {
     bool is_last;
 };
 
+/* A page that is being visited. */
+struct walked_page {
+    struct node node;
+    uint8_t *fences;            /* room for two of its keys */
+    enum salvage_trust *trusts; /* of each slot */
+};
+
 struct tree_walk {
     struct salvage *s;
     const struct salvage_tree *tree;
@@ -90,13 +97,26 @@ static sdb_status report_lost(struct tree_walk *w, struct key_span span)
     return lose_span(w, span, 0, "a page is unreadable");
 }
 
-static sdb_status note_guessed_chunk(struct tree_walk *w, size_t key_size)
+static sdb_status note_guess(struct tree_walk *w, size_t key_size, struct bytes value,
+                             enum salvage_trust trust)
 {
     const struct salvage_guess guess = {w->s->guesses, w->tree->id,
-                                        {sdb__salvage_keep(w->s, w->key, key_size), key_size}};
+                                        {sdb__salvage_keep(w->s, w->key, key_size), key_size},
+                                        sdb__digest(value.data, value.size, 0), trust};
 
     w->s->guesses = sdb__salvage_keep(w->s, &guess, sizeof guess);
     return guess.key.data && w->s->guesses ? SDB_OK : SDB_NOMEM;
+}
+
+enum salvage_trust sdb__salvage_trust(const struct salvage *s, uint32_t keyspace, sdb_slice key,
+                                      sdb_slice value)
+{
+    for (const struct salvage_guess *guess = s->guesses; guess; guess = guess->next)
+        if (guess->keyspace == keyspace &&
+            compare_keys(guess->key, (struct bytes){key.data, key.size}) == 0 &&
+            guess->digest == sdb__digest(value.data, value.size, 0))
+            return guess->trust;
+    return SALVAGE_CURRENT;
 }
 
 /* Reads the extent of a cell into w->value. SDB_END: the cell is to be left out. */
@@ -108,7 +128,9 @@ static sdb_status read_large_value(struct tree_walk *w, struct bytes payload, st
     if (w->tree->content == SALVAGE_CHUNKS && id < w->s->superblock.page_limit &&
         w->s->ids[id].is_doubtful && (status == SDB_OK || status == SDB_CORRUPT)) {
         w->s->has_unowned_chunks = true; /* its row will confirm it, or be reported */
-        return status == SDB_OK ? note_guessed_chunk(w, key.prefix) : SDB_END;
+        if (status != SDB_OK) return SDB_END;
+        return note_guess(w, key.prefix, (struct bytes){w->value.data, w->value.size},
+                          SALVAGE_UNCONFIRMED);
     }
     /* A guessed address is only as good as the checks that the value will have to pass. */
     if (status == SDB_OK && w->s->ids[id].is_lost && w->tree->content == SALVAGE_OPAQUE)
@@ -123,7 +145,8 @@ static sdb_status read_large_value(struct tree_walk *w, struct bytes payload, st
     return status;
 }
 
-static sdb_status walk_cell(struct tree_walk *w, struct node n, unsigned slot, size_t prefix)
+static sdb_status walk_cell(struct tree_walk *w, struct node n, unsigned slot, size_t prefix,
+                            enum salvage_trust trust)
 {
     const size_t suffix = sdb__node_key(n, slot, w->key + prefix), size = prefix + suffix;
     const struct key_span one_key = {.prefix = size, .upper = {(const uint8_t *)"", 1}};
@@ -139,22 +162,26 @@ static sdb_status walk_cell(struct tree_walk *w, struct node n, unsigned slot, s
         const sdb_status status = read_large_value(w, value, one_key);
 
         if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
+        if (w->s->ids[get_u64(value.data)].is_doubtful && trust == SALVAGE_CURRENT)
+            trust = SALVAGE_UNCONFIRMED;
         value = (struct bytes){w->value.data, w->value.size};
     }
-    return w->tree->visit(w->tree->context, (struct bytes){w->key, size}, value, expiry);
+    if (w->tree->content == SALVAGE_SCHEMA && trust != SALVAGE_CURRENT)
+        TRY(note_guess(w, size, value, trust));
+    return w->tree->visit(w->tree->context, (struct bytes){w->key, size}, value, expiry, trust);
 }
 
-/* `fences` has room for two keys of the node. */
-static sdb_status walk_node(struct tree_walk *w, struct node n, size_t prefix, uint8_t *fences)
+static sdb_status walk_node(struct tree_walk *w, const struct walked_page *p, size_t prefix)
 {
-    uint8_t *upper = fences + n.size / 2;
+    const struct node n = p->node;
+    uint8_t *fences = p->fences, *upper = fences + n.size / 2;
 
     TRY(sdb__salvage_progress(w->s, 1));
     for (unsigned i = 0; i < node_count(n); i++) {
         struct key_span child = {prefix, {fences, 0}, node_upper(n), node_is_last(n)};
 
         if (!node_level(n)) {
-            TRY(walk_cell(w, n, i, prefix));
+            TRY(walk_cell(w, n, i, prefix, p->trusts[i]));
             continue;
         }
         child.lower.size = sdb__node_key(n, i, fences);
@@ -230,28 +257,27 @@ static bool has_unmapped_extent(const struct salvage *s, struct node n)
 }
 
 static sdb_status walk_damaged_leaf(struct tree_walk *w, uint64_t id, struct key_span span,
-                                    struct node n)
+                                    const struct walked_page *p)
 {
+    const struct node n = p->node;
     bool is_whole = false;
 
     sdb__node_init(n, 0, w->tree->id, id, span.lower, span.is_last ? NULL : &span.upper);
     if (w->tree->content != SALVAGE_OPAQUE && !span.prefix)
-        TRY(sdb__salvage_cells(w->s, w->tree, id, n, &is_whole));
+        TRY(sdb__salvage_cells(w->s, w->tree, id, n, p->trusts, &is_whole));
     w->s->has_unowned_chunks |= w->tree->content == SALVAGE_CHUNKS && !is_whole;
     if (!node_count(n)) return lose_span(w, span, id, "a page is unreadable");
-    if (is_whole)
+    if (!is_whole) TRY(lose_span(w, span, id, "a page is damaged; entries may be missing"));
+    if (is_whole || w->tree->keyspace) /* the catalog's two findings would have the same text */
         TRY(report_span(w, SDB_FINDING_UNCERTAIN, span,
-                        "a page is damaged; its entries were taken without a checksum"));
-    else
-        TRY(lose_span(w, span, id, "a page is damaged; some of its entries may be missing, and the "
-                                   "others were taken without a checksum"));
-    return walk_node(w, n, span.prefix, n.data + n.size);
+                        "entries of a damaged page were taken without a checksum"));
+    return walk_node(w, p, span.prefix);
 }
 
-/* `n` has room for two pages. */
 static sdb_status read_and_walk(struct tree_walk *w, uint64_t id, struct key_span span,
-                                bool is_leaf, struct node n)
+                                bool is_leaf, const struct walked_page *p)
 {
+    const struct node n = p->node;
     struct salvage_id *page = &w->s->ids[id];
     const sdb_status status = sdb__salvage_page(w->s, id, n.data);
 
@@ -259,7 +285,7 @@ static sdb_status read_and_walk(struct tree_walk *w, uint64_t id, struct key_spa
     page->is_visited = true;
     if (status == SDB_CORRUPT)
         return !is_leaf && has_children(w, span) ? walk_orphans(w, span)
-                                                 : walk_damaged_leaf(w, id, span, n);
+                                                 : walk_damaged_leaf(w, id, span, p);
     TRY(status);
     if (sdb__salvage_was_partial(w->s, id))
         TRY(lose_span(w, span, 0, "some entries depend on the damaged part of a dictionary"));
@@ -269,24 +295,30 @@ static sdb_status read_and_walk(struct tree_walk *w, uint64_t id, struct key_spa
     if (w->tree->content != SALVAGE_CHUNKS && has_unmapped_extent(w->s, n))
         TRY(report_span(w, SDB_FINDING_UNCERTAIN, span,
                         "large values were found through a damaged part of the page map"));
-    return walk_node(w, n, span.prefix, n.data + n.size);
+    for (unsigned i = 0; i < node_count(n); i++)
+        p->trusts[i] = page->is_doubtful ? SALVAGE_UNCONFIRMED : SALVAGE_CURRENT;
+    return walk_node(w, p, span.prefix);
 }
 
 static sdb_status walk_page(struct tree_walk *w, uint64_t id, struct key_span span, bool is_leaf)
 {
     const bool was_uncertain = w->is_uncertain;
-    struct node n = {.size = w->s->superblock.page_size};
+    const uint32_t size = w->s->superblock.page_size;
+    struct walked_page p = {.node.size = size};
     sdb_status status;
 
     if (id >= w->s->superblock.page_limit || w->s->ids[id].is_visited || w->depth == WALK_DEPTH_MAX)
         return report_lost(w, span);
-    n.data = sdb__mem_alloc(w->s->options.allocator, (size_t)2 * n.size);
-    if (!n.data) return SDB_NOMEM;
+    p.trusts = sdb__mem_alloc(w->s->options.allocator,
+                              size / NODE_SLOT * sizeof *p.trusts + (size_t)2 * size);
+    if (!p.trusts) return SDB_NOMEM;
+    p.node.data = (uint8_t *)(p.trusts + size / NODE_SLOT);
+    p.fences = p.node.data + size;
     w->depth++;
-    status = read_and_walk(w, id, span, is_leaf, n);
+    status = read_and_walk(w, id, span, is_leaf, &p);
     w->depth--;
     w->is_uncertain = was_uncertain;
-    sdb__mem_free(w->s->options.allocator, n.data);
+    sdb__mem_free(w->s->options.allocator, p.trusts);
     return status;
 }
 

@@ -178,6 +178,105 @@ def rows_outlive_their_schema_and_catalog():
     assert sdb("kv", "count", "new.sdb", f"lost+found/{tree}") == "1000"
 
 
+def recover_without_schema_sector(sector):
+    """Zeroes a sector of the schema's leaf, and returns the messages of the uncertain findings."""
+    data = read("a.sdb")
+    leaf, = holding(data, b"CREATE TABLE")
+    wipe(data, leaf._replace(offset=leaf.offset + 512 * sector, size=512))
+    return "\n".join(f["message"] for f in recover()["findings"] if f["type"] == "uncertain")
+
+
+def found_definitions():
+    return sdb("kv", "scan", "new.sdb", "lost+found/sql/schema")
+
+
+@case
+def dropped_triggers_and_views_stay_inactive():
+    sdb("a.sdb", "CREATE TABLE t(a); CREATE TABLE u(a); INSERT INTO u VALUES (1), (2);"
+        "CREATE VIEW v AS SELECT 1; CREATE TRIGGER wipe AFTER INSERT ON t BEGIN DELETE FROM u; END;"
+        "CREATE TABLE w(a)")
+    sdb("a.sdb", "DROP TRIGGER wipe; DROP VIEW v")
+    uncertain = recover_without_schema_sector(0)
+    for name in "table t", "table u", "table w", "view v", "trigger wipe":
+        assert f"{name} may be outdated or dropped" in uncertain, name
+    assert sdb("new.sdb", ".schema") == sdb("a.sdb", ".schema")
+    assert sdb("new.sdb", "INSERT INTO t VALUES (1); SELECT count(*) FROM u") == "2"
+    assert "DELETE FROM u" in found_definitions() and "SELECT 1" in found_definitions()
+
+
+@case
+def definitions_with_a_slot_stay_active():
+    sdb("a.sdb", f"CREATE TABLE first(a /* {'x' * 600} */); CREATE VIEW v AS SELECT 7")
+    assert "view v" not in recover_without_schema_sector(15)
+    assert sdb("new.sdb", "SELECT * FROM v") == "7"
+
+
+@case
+def an_outdated_definition_does_not_shift_columns():
+    for *changes, row in (("RENAME a TO aaaa", "DROP b", "1|3"),
+                          ("RENAME a TO aaaa", "RENAME b TO bbbb", "1|2|3"),
+                          ("RENAME a TO x", "DROP b; ALTER TABLE t RENAME c TO ccc", "1|3")):
+        sdb("a.sdb", "CREATE TABLE t(a,b,c); CREATE TABLE u(a); INSERT INTO t VALUES (1, 2, 3);"
+            "CREATE TABLE w(a); INSERT INTO w VALUES (4)")
+        for change in changes:
+            sdb("a.sdb", "ALTER TABLE t " + change)
+        assert "table t may be outdated or dropped" in recover_without_schema_sector(15)
+        assert sdb("new.sdb", ".schema t") == "", changes
+        assert sdb("new.sdb", "SELECT * FROM lost_and_found_t_1, w") == row + "|4"
+        assert "CREATE TABLE t(" in found_definitions()
+        os.remove("a.sdb")
+
+
+@case
+def an_unconfirmed_definition_must_have_the_columns_of_its_rows():
+    sdb("a.sdb", "CREATE TABLE t(a, b, c); INSERT INTO t VALUES (1, 2, 3)")
+    sdb("a.sdb", "ALTER TABLE t DROP b")
+    data = read("a.sdb")
+    wipe(data, *holding(data, b"CREATE TABLE"))
+    assert any("the rows have other columns" in f["message"] for f in recover()["findings"])
+    assert sdb("new.sdb", "SELECT * FROM lost_and_found_t_1") == "1|3"
+
+
+@case
+def a_definition_from_the_log_is_certain():
+    sdb("a.sdb", "CREATE TABLE t(a, b); INSERT INTO t VALUES (1, 2)")
+    sdb("a.sdb", "ALTER TABLE t ADD c DEFAULT 3",
+        ".system cp a.sdb crashed.sdb && cp -R a.sdb-wal bad.sdb-wal")
+    os.replace("crashed.sdb", "a.sdb")
+    assert "table t" not in recover_without_schema_sector(0)
+    assert sdb("new.sdb", "SELECT * FROM t") == "1|2|3"
+
+
+@case
+def the_dialect_outlives_a_repair():
+    sdb("a.sdb", "PRAGMA dialect = standard", "CREATE TABLE t(a TEXT)",
+        "INSERT INTO t VALUES ('marker')")
+    data = read("a.sdb")
+    wipe(data, *holding(data, b"marker"))
+    assert [f.get("table") for f in recover()["findings"]] == ["t"]
+    assert sdb("new.sdb", "PRAGMA dialect") == "standard"
+
+
+@case
+def a_catalog_entry_without_a_slot_is_reported():
+    sdb("kv", "put", "a.sdb", "things", "k", "v")
+    data = read("a.sdb")
+    wipe(data, with_role(data, "catalog")[0]._replace(size=512))
+    assert any((f["type"], f.get("keyspace")) == ("uncertain", "things") and
+               "dropped" in f["message"] for f in recover()["findings"])
+
+
+@case
+def the_limit_of_the_searches_is_reported():
+    sdb("a.sdb", "CREATE TABLE t(a);" + ROWS +
+        "INSERT INTO t SELECT printf('marker%1100s', '') FROM s")
+    data = read("a.sdb")
+    leaves = holding(data, b"marker")
+    for count in 1, 130:  # the search for a flipped bit hashes 512 MiB for each
+        wipe(data, *leaves[:count])
+        assert ("limit of 64 GiB" in recover()["findings"][-1]["message"]) == (count > 1)
+
+
 @case
 def rows_that_fit_two_tables_are_given_to_neither():
     sdb("a.sdb", "CREATE TABLE a(x); CREATE TABLE b(x); CREATE TABLE c(x, y);"

@@ -14,6 +14,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "index/kv/salvage/salvage.h"
 #include "tests/sql/damage/sector_files.h"
 
 enum { SECTOR = 512, RANGES_MAX = 256, BOUND_BYTES = 1024 };
@@ -310,12 +311,17 @@ static struct tally damage_kind(const char *file, struct blocks list, enum block
     return tally;
 }
 
-static struct blocks create_file(enum file_type type)
+static void use_encryption(void)
 {
     static const uint8_t secret[SDB_RAW_KEY_BYTES] = {1};
 
-    if (type == ENCRYPTED) OK(sdb_encryption_key_from_bytes(secret, sizeof secret, &key_of_file));
+    OK(sdb_encryption_key_from_bytes(secret, sizeof secret, &key_of_file));
     options.encryption_key = key_of_file;
+}
+
+static struct blocks create_file(enum file_type type)
+{
+    if (type == ENCRYPTED) use_encryption();
     write_every_block(path, &options, type == COMPRESSED, type == FRESH ? 0 : 4);
     return prepare();
 }
@@ -358,6 +364,101 @@ START_TEST(large_sectors_of_the_map_cost_little)
     free(list.items);
 }
 END_TEST
+
+/* ---- a lost directory --------------------------------------------------------------------- */
+
+static struct block first_block(struct blocks list, enum block_kind kind)
+{
+    size_t i = 0;
+
+    while (i < list.count && list.items[i].kind != kind) i++;
+    ck_assert_uint_lt(i, list.count);
+    return list.items[i];
+}
+
+static void zero_block(struct block block)
+{
+    static const uint8_t zeros[SECTOR];
+    const int file = open(bad_path, O_RDWR);
+
+    for (uint64_t i = 0; i < block.sectors; i++)
+        ck_assert(pwrite(file, zeros, SECTOR, (off_t)((block.first_sector + i) * SECTOR)) == SECTOR);
+    ck_assert_int_eq(close(file), 0);
+}
+
+/* In an encrypted chunk, sector 31 has the seal of the segment with the entries. */
+START_TEST(a_chunk_with_a_bad_sector_is_found_without_the_directory)
+{
+    static const unsigned sectors[] = {4, 0, 31};
+    const struct blocks list = create_file((enum file_type)_i);
+    const struct block chunk = first_block(list, BLOCK_MAP_CHUNK);
+
+    zero_block(first_block(list, BLOCK_DIRECTORY));
+    for (size_t i = 0; i < sizeof sectors / sizeof *sectors && sectors[i] < chunk.sectors; i++) {
+        struct outcome o;
+
+        (void)snprintf(trial_name, sizeof trial_name, "%s file, directory and sector %u of a chunk",
+                       file_names[_i], sectors[i]);
+        ck_assert(try_damage(chunk.first_sector + sectors[i], 1, true, &o));
+        ck_assert_msg(o.returned * 100 >= o.rows * 99, "%s: %llu of %llu rows returned", trial_name,
+                      (unsigned long long)o.returned, (unsigned long long)o.rows);
+    }
+    free(list.items);
+}
+END_TEST
+
+/* Writes an encrypted file with 100 values in one session, and loses its directory. */
+static struct blocks create_values_without_directory(size_t size, bool is_random)
+{
+    static uint8_t value[20000];
+    sdb_keyspace *keyspace;
+    struct blocks list;
+    sdb_db *db;
+
+    use_encryption();
+    OK(sdb_open(path, &options, &db));
+    keyspace = kv_keyspace(db, "values");
+    memset(value, 0, size);
+    for (uint32_t i = 0; i < 100; i++) {
+        if (is_random) kv_fill(value, size, 3 * (uint64_t)i);
+        OK(sdb_put(NULL, keyspace, (sdb_slice){&i, sizeof i}, (sdb_slice){value, size}));
+    }
+    OK(sdb_close(db));
+    list = prepare();
+    zero_block(first_block(list, BLOCK_DIRECTORY));
+    return list;
+}
+
+START_TEST(an_older_page_map_is_reported_as_a_loss)
+{
+    const struct blocks list = create_values_without_directory(1000, true);
+    struct outcome o = recover_and_compare();
+
+    ck_assert(o.returned == o.rows && !o.result.lost);
+    zero_block(first_block(list, BLOCK_MAP_CHUNK));
+    o = recover_and_compare();
+    ck_assert(o.returned < o.rows && o.result.lost);
+    free(list.items);
+}
+END_TEST
+
+/* The first segment of such a value has a seal where a chunk has one. Zeros are valid entries. */
+START_TEST(large_values_cause_no_search_for_nonces)
+{
+    const struct blocks list = create_values_without_directory(20000, _i);
+    struct salvage s = {.path = bad_path};
+
+    OK(sdb__options_fill(&options, &s.options));
+    OK(sdb__salvage_open(&s));
+    OK(sdb__salvage_catalog(&s));
+    ck_assert_uint_lt(s.trial_bytes, 10 * s.file_bytes);
+    sdb__salvage_done(&s);
+    ck_assert_uint_eq(recover_and_compare().returned, 100);
+    free(list.items);
+}
+END_TEST
+
+/* ---- other damage, and older files -------------------------------------------------------- */
 
 /* Changes a few bytes, or copies one sector over another, in the blocks that recovery parses. */
 static void mutate_block(int file, const struct block *block, uint64_t *state)
@@ -432,6 +533,10 @@ int main(void)
     tcase_set_timeout(cases, 1200);
     tcase_add_loop_test(cases, a_bad_sector_costs_about_the_rows_of_its_block, 0, FILE_TYPES);
     tcase_add_loop_test(cases, large_sectors_of_the_map_cost_little, 0, FILE_TYPES);
+    tcase_add_loop_test(cases, a_chunk_with_a_bad_sector_is_found_without_the_directory, 0,
+                        FILE_TYPES);
+    tcase_add_test(cases, an_older_page_map_is_reported_as_a_loss);
+    tcase_add_loop_test(cases, large_values_cause_no_search_for_nonces, 0, 2);
     tcase_add_loop_test(cases, fuzzed_metadata_gives_a_sound_copy, 0, FILE_TYPES);
     tcase_add_loop_test(cases, the_map_of_an_older_file_is_rebuilt, 0, 5);
     suite_add_tcase(suite, cases);
