@@ -205,7 +205,7 @@ static sdb_status adopt_orphans(struct salvage *s)
         const bool is_large = root->tree & LSM_LARGE;
         struct salvage_entry entry = {is_large ? 'b' : 'l', root->tree & ~LSM_LARGE,
                                       .order = is_large ? ORDER_MAIN + 1 : ORDER_RUN - 1,
-                                      .root = root->id,
+                                      .root = root->id, .trust = SALVAGE_UNCONFIRMED,
                                       .weight = tree_weight(root->level, root->cells)};
         sdb_status status;
 

@@ -298,7 +298,8 @@ static sdb_status read_newest_image(struct cell_search *c, uint64_t id, struct n
         if (status == SDB_CORRUPT) continue;
         TRY(status);
         version = schema_version(c, image);
-        if (best && (version == best_version ? found->cells <= best->cells : version < best_version))
+        if (best && (version < best_version ||
+                     (version == best_version && found->cells <= best->cells)))
             continue;
         best = found;
         best_version = version;

@@ -117,10 +117,24 @@ static sdb_status create_keyspaces(struct salvage_copy *c)
         TRY(keyspace_named(c, entry->name)
                 ? create_nameless(c, entry->keyspace, entry->keyspace)
                 : create_keyspace(c, entry->keyspace, entry->name, entry->packing));
-        if (entry->trust != SALVAGE_CURRENT)
-            TRY(sdb__salvage_report(c->s, (sdb_finding){SDB_FINDING_UNCERTAIN,
-                "its catalog entry may be outdated, or the keyspace may have been dropped",
-                .keyspace = c->keyspace->name}));
+    }
+    return SDB_OK;
+}
+
+/* An outdated entry may name a dropped keyspace, or LSM keys that have been deleted since. */
+static sdb_status report_unconfirmed_entries(struct salvage_copy *c)
+{
+    const sdb_keyspace *reported = NULL;
+
+    for (size_t i = 0; i < c->s->entry_count; i++) {
+        const sdb_keyspace *keyspace = sdb__keyspace_by_id(c->db, c->s->entries[i].keyspace);
+
+        if (c->s->entries[i].trust == SALVAGE_CURRENT || !keyspace || keyspace == reported)
+            continue;
+        TRY(sdb__salvage_report(c->s, (sdb_finding){SDB_FINDING_UNCERTAIN,
+            "its catalog entries may be outdated: it may have been dropped, or have deleted keys",
+            .keyspace = keyspace->name}));
+        reported = keyspace;
     }
     return SDB_OK;
 }
@@ -255,6 +269,7 @@ static sdb_status fill_database(struct salvage_copy *c)
     atomic_store(&c->db->visible, c->db->last_commit);
     sdb__pager_need_feature(c->db->pager, super->features & sql_features);
     TRY(create_keyspaces(c));
+    TRY(report_unconfirmed_entries(c));
     TRY(copy_entries(c));
     TRY(copy_orphans(c, false));
     TRY(sdb__salvage_replay(c));

@@ -28,7 +28,7 @@ static bool has_only_addresses(const struct salvage *s, const uint8_t *sector)
     return true;
 }
 
-/* Zeroes the sectors in `size` bytes of s->map->chunk that have invalid entries, and counts them. */
+/* Zeroes the sectors in `size` bytes of s->map->chunk with invalid entries, and counts them. */
 static unsigned clear_bad_sectors(struct salvage *s, size_t size)
 {
     unsigned count = 0;

@@ -349,8 +349,8 @@ static sdb_status confirm_with_superblock(struct salvage *s)
 }
 
 /*
- * Every id below the page limit has been in use. So a guessed chunk that ends with unused ids may be
- * an image from before they were allocated, and nothing that it leads to would show the loss.
+ * Every id below the page limit has been in use. So a guessed chunk that ends with unused ids may
+ * be an image from before they were allocated, and nothing that it leads to would show the loss.
  */
 static sdb_status report_unaccounted_ids(struct salvage *s)
 {

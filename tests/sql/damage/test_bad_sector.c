@@ -381,8 +381,8 @@ static void zero_block(struct block block)
     static const uint8_t zeros[SECTOR];
     const int file = open(bad_path, O_RDWR);
 
-    for (uint64_t i = 0; i < block.sectors; i++)
-        ck_assert(pwrite(file, zeros, SECTOR, (off_t)((block.first_sector + i) * SECTOR)) == SECTOR);
+    for (uint64_t at = block.first_sector; at < block.first_sector + block.sectors; at++)
+        ck_assert(pwrite(file, zeros, SECTOR, (off_t)(at * SECTOR)) == SECTOR);
     ck_assert_int_eq(close(file), 0);
 }
 
@@ -439,6 +439,42 @@ START_TEST(an_older_page_map_is_reported_as_a_loss)
     o = recover_and_compare();
     ck_assert(o.returned < o.rows && o.result.lost);
     free(list.items);
+}
+END_TEST
+
+static sdb_status run_sql(const char *file, const char *text)
+{
+    sdb_status status;
+    sdb_sql *sql;
+    sdb_db *db;
+
+    OK(sdb_open(file, &options, &db));
+    OK(sdb_sql_open(db, NULL, &sql));
+    status = sdb_sql_exec(sql, text, NULL, NULL);
+    sdb_sql_close(sql);
+    OK(sdb_close(db));
+    return status;
+}
+
+/* Of the last checkpoint, only the superblocks reach the damaged file. */
+START_TEST(an_older_page_map_activates_no_dropped_trigger)
+{
+    static uint8_t superblocks[SUPERBLOCK_SLOTS * SUPERBLOCK_SIZE];
+    FILE *from, *to;
+
+    use_encryption();
+    OK(run_sql(path, "CREATE TABLE t(a); INSERT INTO t VALUES (1), (2); CREATE TRIGGER refuse "
+                     "BEFORE INSERT ON t BEGIN SELECT RAISE(ABORT, 'refused'); END"));
+    copy_file(path, bad_path);
+    OK(run_sql(path, "DROP TRIGGER refuse; DELETE FROM t WHERE a = 2"));
+    from = fopen(path, "rb");
+    to = fopen(bad_path, "r+b");
+    ck_assert(from && to && fread(superblocks, sizeof superblocks, 1, from) == 1);
+    ck_assert(fwrite(superblocks, sizeof superblocks, 1, to) == 1);
+    ck_assert(fclose(from) == 0 && fclose(to) == 0);
+    OK(sdb_open(path, &options, &original));
+    ck_assert_uint_eq(recover_and_compare().wrong, 1); /* the deleted row, in an uncertain range */
+    OK(run_sql(copy_path, "INSERT INTO t VALUES (3)"));
 }
 END_TEST
 
@@ -536,6 +572,7 @@ int main(void)
     tcase_add_loop_test(cases, a_chunk_with_a_bad_sector_is_found_without_the_directory, 0,
                         FILE_TYPES);
     tcase_add_test(cases, an_older_page_map_is_reported_as_a_loss);
+    tcase_add_test(cases, an_older_page_map_activates_no_dropped_trigger);
     tcase_add_loop_test(cases, large_values_cause_no_search_for_nonces, 0, 2);
     tcase_add_loop_test(cases, fuzzed_metadata_gives_a_sound_copy, 0, FILE_TYPES);
     tcase_add_loop_test(cases, the_map_of_an_older_file_is_rebuilt, 0, 5);
