@@ -57,4 +57,38 @@ run sh -c '"$1" erased/e.sdb <script' sh "$sdb"
 is "$out" "1
 0|0|0" "the shell keeps no log from secure delete"
 like "$err" "*has been removed*" "and .changes reports the gap"
+
+mkdir vacuumed
+cat >script <<'END'
+CREATE TABLE t AS SELECT 'swordfish' AS a;
+DELETE FROM t;
+VACUUM;
+.system grep -rl swordfish vacuumed || true
+END
+run sh -c '"$1" vacuumed/e.sdb <script' sh "$sdb"
+is "$status:$out:$err" "0::" "the shell keeps no log from VACUUM"
+printf '%s\n' "put a before 1" "VACUUM;" "put a after 2" .changes >script
+run sh -c '"$1" t.sdb <script' sh "$sdb"
+like "$status:$err:$out" "0::*	put	a	before	1*	put	a	after	2" "and .changes misses nothing"
+
+# The outer shell is idle. It owns the file in the first run, and has only read in the second.
+cat >inner <<'END'
+PRAGMA secure_delete = ON;
+INSERT INTO t VALUES ('swordfish');
+DELETE FROM t;
+PRAGMA wal_checkpoint;
+.system grep -rl swordfish vacuumed || true
+END
+printf '%s\n' "INSERT INTO t VALUES (1);" ".system '$sdb' vacuumed/e.sdb <inner" >script
+run sh -c '"$1" vacuumed/e.sdb <script' sh "$sdb"
+is "$status:$out:$err" "0:1
+0|0|0:" "an idle shell that owns the file does not delay another's erasure"
+printf '%s\n' "SELECT * FROM t;" ".system '$sdb' vacuumed/e.sdb <inner" >script
+run sh -c '"$1" vacuumed/e.sdb <script' sh "$sdb"
+is "$status:$out:$err" "0:1
+0|0|0:" "nor one that has only read"
+
+printf '%s\n' ".system '$sdb' kv put u.sdb other k 5" .changes >script
+run sh -c '"$1" u.sdb <script' sh "$sdb"
+like "$status:$out" "0:*	put	other	k	5" "without an erasure, it keeps the log of another process"
 done_testing

@@ -33,7 +33,7 @@ struct shell {
     sdb_db *db;
     char *path;                          /* of the database; owned */
     sdb_changes *changes;                /* what .changes has still to print; may be NULL */
-    uint64_t changes_keep_bytes;         /* of log, for that stream */
+    struct bytebuf saved_changes;        /* what it prints first: read before a VACUUM */
     sdb_sql *sql;                        /* NULL: nobody has needed it yet */
     sdb_txn *txn;                        /* that `begin` began, or NULL; SQL's, but for reading */
     bool txn_reads;                      /* it was begun with `begin read` */
@@ -147,8 +147,8 @@ void shell_parameters_clear(struct shell *shell);
 /* .changes: begins to watch shell->db; ends it, before the database is closed; prints. */
 void shell_changes_begin(struct shell *shell);
 void shell_changes_end(struct shell *shell);
-/* Before a statement: has the stream keep no log while secure delete is on. */
-void shell_changes_follow_erasure(struct shell *shell);
+/* Before a VACUUM, which erases the log: reads the pending changes into memory. */
+void shell_changes_save(struct shell *shell);
 int shell_changes_run(struct shell *shell, const struct args *args);
 
 /* Runs the command that a reader has completed, or reports its error. */

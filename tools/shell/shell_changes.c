@@ -7,21 +7,28 @@
  *   .changes prints what was committed since, or since the last .changes; with --lsn it prints from
  *   any place that the log still has.
  * Invariants: I1 every commit that returned before the command is printed, each once. I2 at most
- *   KEEP_BYTES of log are kept for it that a checkpoint would have removed, and none while secure
- *   delete is on.
+ *   KEEP_BYTES of log are kept for it that a checkpoint would have removed, and none that an
+ *   erasure removes.
  * Costs: opening a database, nothing; memory grows neither with the number of commits nor with
- *   their size.
+ *   their size, except for at most SAVED_BYTES_MAX of changes from before a VACUUM.
  * Not here: following, which only the process that has the database open can do: in C.
  */
 #include <stdlib.h>
 #include <string.h>
 
-#include "index/kv/core/erasure.h"
+#include "index/kv/recovery/db_history.h"
 #include "tools/commands/commands.h"
 #include "tools/commands/data.h"
 #include "tools/shell/shell.h"
 
 #define KEEP_BYTES ((uint64_t)16 << 20)
+#define SAVED_BYTES_MAX ((size_t)64 << 20)
+
+/* In shell->saved_changes, where its key and value follow. */
+struct saved_change {
+    uint64_t commit, next_lsn;
+    sdb_change change;
+};
 
 static const struct render_column columns[] = {{"commit", true},    {"next_lsn", true},
                                                {"change", false},   {"keyspace", false},
@@ -29,41 +36,40 @@ static const struct render_column columns[] = {{"commit", true},    {"next_lsn",
 
 enum { COLUMNS = sizeof columns / sizeof *columns };
 
-static uint64_t log_bytes_to_keep(sdb_db *db)
-{
-    return sdb__erasure_is_on(db) ? 0 : KEEP_BYTES;
-}
-
 void shell_changes_begin(struct shell *shell)
 {
     shell->changes = NULL;
-    shell->changes_keep_bytes = log_bytes_to_keep(shell->db);
     /* What cannot have a stream says so when one is asked for. */
-    if (sdb_changes_open(shell->db, 0, shell->changes_keep_bytes, &shell->changes) != SDB_OK)
+    if (sdb__changes_open_yielding(shell->db, KEEP_BYTES, &shell->changes) != SDB_OK)
         shell->changes = NULL;
-}
-
-/* A stream whose position is gone cannot be reopened. It stays, so that .changes reports that. */
-void shell_changes_follow_erasure(struct shell *shell)
-{
-    sdb_changes *reopened;
-
-    if (!shell->changes) return;
-    const uint64_t keep_bytes = log_bytes_to_keep(shell->db);
-
-    if (keep_bytes == shell->changes_keep_bytes) return;
-    shell->changes_keep_bytes = keep_bytes;
-    if (sdb_changes_open(shell->db, sdb_changes_position(shell->changes), keep_bytes, &reopened) !=
-        SDB_OK)
-        return;
-    sdb_changes_close(shell->changes);
-    shell->changes = reopened;
 }
 
 void shell_changes_end(struct shell *shell)
 {
     sdb_changes_close(shell->changes);
     shell->changes = NULL;
+    bytebuf_done(&shell->saved_changes);
+}
+
+/* A stream that fails stays where it is, so .changes meets the failure and reports it. */
+void shell_changes_save(struct shell *shell)
+{
+    struct bytebuf *saved = &shell->saved_changes;
+    sdb_committed commit;
+
+    if (!shell->changes || sdb_sync(shell->db) != SDB_OK) return;
+    saved->limit = SAVED_BYTES_MAX;
+    while (!saved->failed && sdb_changes_next_part(shell->changes, 0, &commit) == SDB_OK) {
+        for (size_t i = 0; i < commit.count; i++) {
+            const sdb_change *c = &commit.changes[i];
+            const struct saved_change head = {commit.commit, commit.next_lsn, *c};
+
+            if (!bytebuf_reserve(saved, sizeof head + c->key.size + c->value.size)) break;
+            bytebuf_add(saved, &head, sizeof head);
+            bytebuf_add(saved, c->key.data, c->key.size);
+            bytebuf_add(saved, c->value.data, c->value.size);
+        }
+    }
 }
 
 /* What the change is called, in `out`. */
@@ -122,6 +128,32 @@ static bool print_change(struct render *render, const sdb_committed *commit,
                                                    value});
 }
 
+/* Prints and forgets the saved changes, of `only` (NULL: of all keyspaces). */
+static int print_saved(struct shell *shell, struct render *render, const char *only)
+{
+    const struct bytebuf *saved = &shell->saved_changes;
+    int done = STATUS_DONE;
+
+    for (size_t at = 0; at < saved->size && !done && !tool_interrupted();) {
+        struct saved_change head;
+        sdb_change *change = &head.change;
+
+        memcpy(&head, saved->data + at, sizeof head);
+        change->key.data = saved->data + at + sizeof head;
+        change->value.data = (const char *)change->key.data + change->key.size;
+        at += sizeof head + change->key.size + change->value.size;
+        if (only && strcmp(change->keyspace_name, only) != 0) continue;
+        if (!print_change(render, &(sdb_committed){.commit = head.commit,
+                                                   .next_lsn = head.next_lsn}, change))
+            done = STATUS_FAILED;
+    }
+    if (!done && saved->failed)
+        done = tool_fail(shell->tool, "VACUUM has erased further changes, which did not fit into "
+                         "memory (at most %zu MiB)", SAVED_BYTES_MAX >> 20);
+    bytebuf_done(&shell->saved_changes);
+    return done;
+}
+
 /* Prints what the stream has, of `only` (NULL: of all keyspaces). */
 static int print_all(struct shell *shell, sdb_changes *changes, const char *only)
 {
@@ -132,6 +164,7 @@ static int print_all(struct shell *shell, sdb_changes *changes, const char *only
 
     if (status != SDB_OK) return tool_fail_status(shell->tool, status);
     render_begin(&render, shell->mode, columns, COLUMNS, "change/changes", stdout);
+    if (changes == shell->changes) done = print_saved(shell, &render, only);
     while (!done && !tool_interrupted()) {
         status = sdb_changes_next_part(changes, 0, &commit);
         if (status != SDB_OK) break;

@@ -129,7 +129,6 @@ static int run_one(struct shell *shell, sdb_stmt *stmt)
     progress_begin(&shell->progress, "working", PROGRESS_ROWS);
     shell->worked = 0;
     shell->waits = shell->interactive;
-    shell_changes_follow_erasure(shell);
     while (good && !tool_interrupted() && (status = sdb_stmt_step(stmt)) == SDB_OK) {
         if (!sheet.fits) end_waiting(shell); /* a fitted table appears after its last row */
         good = sheet_row(&sheet);
@@ -260,6 +259,7 @@ int shell_sql(struct shell *shell, const char *text)
         text = move_to(shell->tool, text, reader_skip_comments(text));
         if (text == end) break;
         if (shell_vtab_before(shell, text)) return STATUS_FAILED;
+        if (strncasecmp(text, "vacuum", 6) == 0) shell_changes_save(shell);
         language = features_language(text, (size_t)(end - text));
         if (language) {
             done = run_language(shell, language, all, &text, end);

@@ -14,6 +14,7 @@
 #define TASK_BYTE (EXCLUSION_BYTE + 1)           /* a server runs a scheduled task */
 #define STREAM_BYTES (INT64_C(7) << 60)          /* plus the LSNs that a change stream keeps */
 #define STREAM_LSN_MAX (UINT64_C(1) << 59)
+#define YIELDING_STREAM_BYTES (INT64_C(5) << 60) /* the same if it yields to erasures */
 #define NAMED_HASHES (INT64_C(1) << 40)
 #define NAMED_BYTES (STREAM_BYTES - NAMED_HASHES) /* plus the hash of a snapshot's name */
 

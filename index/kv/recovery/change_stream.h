@@ -5,6 +5,7 @@
 
 #include "index/kv/core/sharing.h"
 #include "index/kv/recovery/db_history.h"
+#include "index/kv/recovery/shared_log.h"
 #include "index/kv/writeset/body.h"
 #include "wal/wal_stream.h"
 
@@ -16,6 +17,7 @@ struct sdb_changes {
     sdb_changes *next; /* in the database's list, under stream_lock */
     sdb_db *db;
     uint64_t keep_bytes;
+    enum stream_kind kind;
     _Atomic uint64_t place; /* what was dealt with ends here: the log is wanted from here on */
     uint64_t resume;        /* behind the commit given last */
     struct history_point point; /* at `resume`, unless its LSN is another */

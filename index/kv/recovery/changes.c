@@ -44,7 +44,7 @@ enum { OWNER_WAIT_MAX_MS = 250 }; /* nothing wakes a stream when its owner is de
 static sdb_status publish_place(sdb_changes *c)
 {
     const uint64_t bytes = c->keep_bytes < STREAM_LSN_MAX ? c->keep_bytes : STREAM_LSN_MAX;
-    const int64_t start = STREAM_BYTES + (int64_t)c->resume;
+    const int64_t start = stream_lock_base(c->kind) + (int64_t)c->resume;
     const int64_t size = (int64_t)bytes + PUBLISH_EVERY_BYTES;
 
     TRY(sdb__range_lock(c->db, &c->lock, F_RDLCK, start, size));
@@ -68,7 +68,8 @@ static sdb_status judge_place(sdb_changes *c, const uint64_t *given, uint64_t *f
     uint64_t end;
 
     if (db->inode && c->keep_bytes) { /* all of the log, until the place is known */
-        const sdb_status status = sdb__range_lock(db, &c->lock, F_RDLCK, STREAM_BYTES, 0);
+        const sdb_status status = sdb__range_lock(db, &c->lock, F_RDLCK, stream_lock_base(c->kind),
+                                                  (int64_t)STREAM_LSN_MAX);
 
         if (status != SDB_READONLY || db->guest) TRY(status);
     }
@@ -92,7 +93,7 @@ static sdb_status judge_place(sdb_changes *c, const uint64_t *given, uint64_t *f
 }
 
 static sdb_status open_changes(sdb_db *db, const uint64_t *given_lsn, uint64_t keep_bytes,
-                               sdb_changes **out_changes)
+                               enum stream_kind kind, sdb_changes **out_changes)
 {
     uint64_t from_lsn = 0;
     sdb_changes *c;
@@ -109,6 +110,7 @@ static sdb_status open_changes(sdb_db *db, const uint64_t *given_lsn, uint64_t k
     c->db = db;
     c->body.allocator = db->allocator;
     c->keep_bytes = keep_bytes;
+    c->kind = kind;
     (void)pthread_mutex_lock(&db->checkpoint_lock); /* nothing is trimmed meanwhile */
     status = judge_place(c, given_lsn, &from_lsn);
     if (status == SDB_OK) {
@@ -131,13 +133,18 @@ static sdb_status open_changes(sdb_db *db, const uint64_t *given_lsn, uint64_t k
 sdb_status sdb_changes_open(sdb_db *db, uint64_t from_lsn, uint64_t keep_bytes,
                             sdb_changes **out_changes)
 {
-    return open_changes(db, from_lsn ? &from_lsn : NULL, keep_bytes, out_changes);
+    return open_changes(db, from_lsn ? &from_lsn : NULL, keep_bytes, STREAM_FIRM, out_changes);
 }
 
 sdb_status sdb__changes_open_at(sdb_db *db, uint64_t lsn, uint64_t keep_bytes,
                                 sdb_changes **out_changes)
 {
-    return open_changes(db, &lsn, keep_bytes, out_changes);
+    return open_changes(db, &lsn, keep_bytes, STREAM_FIRM, out_changes);
+}
+
+sdb_status sdb__changes_open_yielding(sdb_db *db, uint64_t keep_bytes, sdb_changes **out_changes)
+{
+    return open_changes(db, NULL, keep_bytes, STREAM_YIELDING, out_changes);
 }
 
 uint64_t sdb_changes_position(const sdb_changes *c)

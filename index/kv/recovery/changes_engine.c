@@ -20,6 +20,7 @@ uint64_t sdb__changes_keep(sdb_db *db, uint64_t lsn)
     for (const sdb_changes *c = db->streams; c; c = c->next) {
         uint64_t place = atomic_load(&c->place);
 
+        if (!stream_keeps_log(db, c->kind)) continue;
         if (skipped && place + skipped == db->log_first) place = db->log_first;
         if (place < lsn && end - place <= c->keep_bytes) lsn = place;
     }

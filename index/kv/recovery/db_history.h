@@ -28,6 +28,9 @@ SDB_MUST_USE sdb_status sdb__history_read(sdb_db *db, struct history *out_histor
 /* Like sdb_changes_open, but an LSN of 0 is the start of the first log. */
 SDB_MUST_USE sdb_status sdb__changes_open_at(sdb_db *db, uint64_t lsn, uint64_t keep_bytes,
                                              sdb_changes **out_changes);
+/* A stream from the end of the log that never delays an erasure, and loses its position instead. */
+SDB_MUST_USE sdb_status sdb__changes_open_yielding(sdb_db *db, uint64_t keep_bytes,
+                                                   sdb_changes **out_changes);
 /* The point of sdb_changes_position. A stream opened before the log's end has only its LSN. */
 struct history_point sdb__changes_point(const sdb_changes *changes);
 

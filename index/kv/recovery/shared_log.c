@@ -29,21 +29,32 @@ struct segment_visit {
     char path[WAL_PATH_MAX], retained[WAL_PATH_MAX];
 };
 
-/* Returns where a stream starts that keeps some LSN of a range, or else `end`. */
-static uint64_t find_stream(sdb_db *db, uint64_t first, uint64_t end)
+/* Returns where a stream of a kind starts that has locked some LSN of a range, or else `end`. */
+static uint64_t find_lock(sdb_db *db, enum stream_kind kind, uint64_t first, uint64_t end)
 {
+    const int64_t base = stream_lock_base(kind);
     struct flock lock;
 
     if (first >= end || MUTANT(streams_of_others_ignored) ||
-        sdb__range_lock_find(db, STREAM_BYTES + (int64_t)first, (int64_t)(end - first), &lock) ||
-        lock.l_type == F_UNLCK || lock.l_start < STREAM_BYTES)
+        sdb__range_lock_find(db, base + (int64_t)first, (int64_t)(end - first), &lock) ||
+        lock.l_type == F_UNLCK || lock.l_start < base)
         return end;
-    return (uint64_t)(lock.l_start - STREAM_BYTES);
+    return (uint64_t)(lock.l_start - base);
+}
+
+/* Returns where a stream starts that keeps some LSN of a range, or else `end`. */
+static uint64_t find_stream(sdb_db *db, uint64_t first, uint64_t end)
+{
+    const uint64_t start = find_lock(db, STREAM_FIRM, first, end);
+
+    if (start < end || !stream_keeps_log(db, STREAM_YIELDING)) return start;
+    return find_lock(db, STREAM_YIELDING, first, end);
 }
 
 bool sdb__streams_exist(sdb_db *db)
 {
-    return db->inode && find_stream(db, 0, STREAM_LSN_MAX) < STREAM_LSN_MAX;
+    return db->inode && (find_lock(db, STREAM_FIRM, 0, STREAM_LSN_MAX) < STREAM_LSN_MAX ||
+                         find_lock(db, STREAM_YIELDING, 0, STREAM_LSN_MAX) < STREAM_LSN_MAX);
 }
 
 uint64_t sdb__streams_oldest(sdb_db *db, uint64_t lsn)

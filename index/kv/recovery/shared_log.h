@@ -13,7 +13,22 @@
 #define SDB_INDEX_KV_RECOVERY_SHARED_LOG_H
 
 #include "index/kv/core/database.h"
+#include "index/kv/core/range_lock.h"
 #include "wal/wal_stream.h"
+
+/* A firm stream delays an erasure. A yielding one keeps no log while an erasure is pending. */
+enum stream_kind { STREAM_FIRM, STREAM_YIELDING };
+
+/* Where the range locks of a kind begin. */
+static inline int64_t stream_lock_base(enum stream_kind kind)
+{
+    return kind == STREAM_FIRM ? STREAM_BYTES : YIELDING_STREAM_BYTES;
+}
+
+static inline bool stream_keeps_log(const sdb_db *db, enum stream_kind kind)
+{
+    return kind == STREAM_FIRM || db->guest || !db->erasure.is_on;
+}
 
 /* Lowers `lsn` to what the streams of any process keep. */
 uint64_t sdb__streams_oldest(sdb_db *db, uint64_t lsn);
