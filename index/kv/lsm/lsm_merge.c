@@ -81,6 +81,39 @@ static bool next_part(struct lsm_merge *m, const struct lsm_table *next)
     return true;
 }
 
+/* Ends the slice where a table begins, which is before its end so far. */
+static void shorten_slice(struct lsm_merge *m, struct bytes end)
+{
+    while (m->part_count > 1 && compare_keys(m->parts[m->part_count - 1].begin, end) >= 0)
+        m->part_count--;
+    m->parts[m->part_count - 1].end = end;
+    m->parts[m->part_count - 1].has_end = true;
+}
+
+/* Ends the slice before the first table of the oldest run in which no newer run has a key (I1). */
+static sdb_status spare_untouched_tables(struct lsm_merge *m)
+{
+    const struct lsm_run *oldest = run_of(m, m->count - 1);
+    const struct lsm_part *last = &m->parts[m->part_count - 1];
+
+    for (size_t i = m->kept + 1; i < oldest->count; i++) {
+        const struct bytes lower = lsm_lower(oldest->tables[i]);
+        struct bytes key;
+
+        if (last->has_end && compare_keys(lower, last->end) >= 0) break;
+        sdb__lsm_sources_seek(&m->parts[0].scan, lower, false);
+        const sdb_status status = find_begin(m, &key);
+
+        if (status != SDB_OK && status != SDB_END) return status;
+        if (status == SDB_END ||
+            (i + 1 < oldest->count && compare_keys(key, lsm_lower(oldest->tables[i + 1])) >= 0)) {
+            shorten_slice(m, lower);
+            break;
+        }
+    }
+    return SDB_OK;
+}
+
 /*
  * Chooses the slice: from the table of the oldest run that has the first key of the newer ones, or
  * would have it, until some tables have been gone through for each part. SDB_END: the newer ones
@@ -114,7 +147,7 @@ static sdb_status choose_slice(struct lsm_merge *m)
         }
         source->table++;
     }
-    return SDB_OK;
+    return spare_untouched_tables(m);
 }
 
 static bool needs_rewrite(const struct lsm_merge *m, const struct lsm_table *table)

@@ -7,6 +7,8 @@
 #include "engine/base/clock.h"
 #include "tests/index/kv/admin/erasure_fixture.h"
 
+enum { POLLS_MAX = 6000 };
+
 static void let_time_pass(sdb_db *db)
 {
     db->erasure.schedule.duration_ns = 0;
@@ -47,7 +49,10 @@ START_TEST(a_thread_erases_in_an_idle_program)
     OK(sdb_checkpoint(db));
     let_time_pass(db);
     put_marker(keyspace, 2);
-    while (is_in_files(1)) sdb__clock_sleep_ns(10 * SDB_MS_NS);
+    for (unsigned polls = 0; is_in_files(1); polls++) {
+        ck_assert_msg(polls < POLLS_MAX, "no thread has erased the value");
+        sdb__clock_sleep_ns(10 * SDB_MS_NS);
+    }
     OK(sdb_close(db));
 }
 END_TEST
@@ -164,6 +169,30 @@ START_TEST(the_first_erasure_after_an_open_costs_what_was_deleted)
 }
 END_TEST
 
+/* Two deletions that are far apart must not rewrite the tables between them either. */
+START_TEST(an_lsm_erasure_rewrites_only_the_tables_with_deletions)
+{
+    enum { ROWS = 8000 };
+    const uint64_t table_bytes = options.lsm_memory_bytes / 4;
+    char key[16];
+
+    create_erased_file(ROWS, SDB_ENGINE_LSM);
+    sdb_db *db = open_database(true);
+    sdb_keyspace *keyspace = kv_keyspace(db, "k");
+    sdb_keyspace_stats before = {.size = sizeof before}, after = before;
+
+    OK(sdb_keyspace_stat(keyspace, &before));
+    OK(sdb_del(NULL, keyspace, row_key(ROWS / 2, key)));
+    OK(sdb_del(NULL, keyspace, row_key(ROWS / 2 + 800, key)));
+    expect_erasure(db, 1);
+    OK(sdb_keyspace_stat(keyspace, &after));
+    ck_assert_uint_gt(after.merged_bytes, before.merged_bytes);
+    ck_assert_uint_lt(after.merged_bytes - before.merged_bytes, 3 * table_bytes);
+    kv_check_sound(db);
+    OK(sdb_close(db));
+}
+END_TEST
+
 /* No commit clears the superblock's flag here, so the spill must not use the erased blocks. */
 START_TEST(a_spill_without_a_commit_is_erased_by_a_later_writer)
 {
@@ -201,6 +230,7 @@ int main(void)
     tcase_add_loop_test(cases, a_delayed_erasure_is_tried_again, 0, 2);
     tcase_add_test(cases, with_the_setting_off_nothing_is_scheduled);
     tcase_add_loop_test(cases, the_first_erasure_after_an_open_costs_what_was_deleted, 0, 2);
+    tcase_add_test(cases, an_lsm_erasure_rewrites_only_the_tables_with_deletions);
     tcase_add_test(cases, a_spill_without_a_commit_is_erased_by_a_later_writer);
     suite_add_tcase(suite, cases);
     return kv_main(suite);
