@@ -150,8 +150,8 @@ SDB_API SDB_MUST_USE sdb_status sdb_kinds_vacuum(sdb_sql *sql);
 
 /*
  * Erases what has been deleted from the database's files, whatever PRAGMA secure_delete says, and
- * makes a checkpoint. It may read every page. If something delays the erasure, it still succeeds,
- * and the connection gets a warning (sdb/hook.h) with the cause. Not in a transaction.
+ * makes a checkpoint. It may read every page. It fails only if the checkpoint does. If the erasure
+ * is delayed or fails, the connection gets a warning (sdb/hook.h). Not in a transaction.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_kinds_erase(sdb_sql *sql);
 

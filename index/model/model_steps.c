@@ -56,6 +56,8 @@ static sdb_status step_locked(struct model *model, model_work_fn work, void *con
     tracking = sdb__model_untracked_begin(txn);
     status = work(model, txn, context);
     sdb__model_untracked_end(txn, tracking);
+    if (status == SDB_OK && txn->writes.count)
+        status = sdb__erasure_admit_step(&entry_of_model(model)->attachment, txn->writes.bytes);
     if (status != SDB_OK) {
         sdb_txn_abort(txn);
         return status;

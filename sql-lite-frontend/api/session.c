@@ -157,6 +157,12 @@ const struct session_calls sdb__session_calls = {
     .warn = sdb_sql_warn,
 };
 
+/* A program that opens no connection may still own a file in which others delete rows. */
+static __attribute__((constructor)) void offer_model_opener(void)
+{
+    sdb__erasure_set_model_opener(sdb__sql_open_models);
+}
+
 sdb_status sdb_sql_open(sdb_db *db, const sdb_sql_options *options, sdb_sql **out_sql)
 {
     struct sdb_sql *sql;
@@ -166,7 +172,6 @@ sdb_status sdb_sql_open(sdb_db *db, const sdb_sql_options *options, sdb_sql **ou
     if (sdb_is_inherited(db)) return fail_inherited();
     sql = sdb__mem_zalloc(sdb__db_allocator(db), 1, sizeof *sql);
     if (!sql) return SDB_NOMEM;
-    sdb__erasure_set_model_opener(sdb__sql_open_models);
     sql->own_allocator = *sdb__db_allocator(db);
     sql->allocator = sql->collations.arena.allocator = &sql->own_allocator;
     sql->spares = SPARE_BLOCKS_INIT;

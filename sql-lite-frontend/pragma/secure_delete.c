@@ -9,7 +9,6 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
@@ -213,12 +212,15 @@ sdb_status sdb__secure_delete_erase(struct sdb_sql *sql, int place)
 {
     sdb_db *db = sql->databases[place].db;
     enum erasure_delay delay = DELAY_NONE;
+    sdb_status status;
 
-    if (strcmp(sdb_path(db), ":memory:") == 0) return SDB_OK;
-    TRY(open_models_or_warn(sql, place));
-    TRY(sdb__erasure_request(db, &delay));
-    TRY(sdb__erasure_purge(db, &delay));
-    TRY(sdb__erasure_finish(db, &delay));
+    if (!sdb__erasure_is_possible(db)) return SDB_OK;
+    status = open_models_or_warn(sql, place);
+    if (status == SDB_OK) status = sdb__erase_once(db, NULL, NULL, &delay);
+    if (status != SDB_OK) {
+        warn_of_remains(sql, status == SDB_NOMEM ? sdb_status_text(status) : sdb_errmsg());
+        return sdb__erasure_plain_checkpoint(db);
+    }
     if (delay != DELAY_NONE) warn_of_remains(sql, sdb__erasure_cause(delay));
     return SDB_OK;
 }
@@ -232,10 +234,9 @@ sdb_status sdb__secure_delete_erase(struct sdb_sql *sql, int place)
 void sdb__secure_delete_before_close(struct sdb_sql *sql, int place)
 {
     const struct database *d = &sql->databases[place];
-    enum erasure_delay delay;
 
-    if (!d->db || !sql->schema || !sdb__erasure_is_due_at_close(d->db)) return;
-    ASIDE(sdb__secure_delete_open_models(sql, place));
-    if (d->secure_delete && d->own_commits && !MUTANT(connection_close_does_not_erase))
-        ASIDE(sdb__erasure_checkpoint(d->db, &delay));
+    if (!d->db || !sql->schema) return;
+    if (sdb__erasure_is_due_at_close(d->db)) ASIDE(sdb__secure_delete_open_models(sql, place));
+    if (d->own_commits && !MUTANT(connection_close_does_not_erase))
+        ASIDE(sdb__erasure_run_pending(d->db));
 }

@@ -19,8 +19,9 @@ void sdb__secure_delete_before_close(struct sdb_sql *sql, int place);
 /* Opens all data models of a database. If some fail, it returns the first failure. */
 SDB_MUST_USE sdb_status sdb__secure_delete_open_models(struct sdb_sql *sql, int place);
 
-/* One erasure at any level, alone or within sdb_vacuum. A delay is reported as a warning. */
+/* One erasure at any level. A delay or failure is a warning, unless its checkpoint fails. */
 SDB_MUST_USE sdb_status sdb__secure_delete_erase(struct sdb_sql *sql, int place);
+/* The same within sdb_vacuum, where only a delay is a warning. */
 SDB_MUST_USE sdb_status sdb__secure_delete_vacuum(struct sdb_sql *sql, int place,
                                                   sdb_progress_fn progress, void *context);
 

@@ -14,12 +14,9 @@
 #include <stdlib.h>
 
 #include "engine/base/bytes.h"
-#include "engine/base/clock.h"
 #include "index/kv/core/above.h"
-#include "index/kv/core/database.h"
 #include "sql-lite-frontend/api/clean_backup.h"
-#include "tests/index/kv/admin/byte_search.h"
-#include "tests/sql/sql_fixture.h"
+#include "tests/sql/secure_delete_fixture.h"
 
 enum { GROUPS = 8, ROWS = 2400 };
 
@@ -107,38 +104,6 @@ enum ending {
     /* With the setting off: */
     NEVER = ENDINGS, BY_VACUUM, INTO_FILE, INTO_MEMORY, INTO_TABLES, INTO_DUMP, ALL_ENDINGS
 };
-
-static struct kv_folder folder;
-static sdb_db *db;
-static sdb_sql *sql;
-
-static void open_connection(void)
-{
-    const sdb_options options = {.size = sizeof options, .flags = SDB_OPEN_NO_THREADS,
-                                 .page_size = 4096, .durability = SDB_DURABILITY_NONE,
-                                 .txn_memory_bytes = MIB};
-
-    OK(sdb_open(kv_in(&folder, KV_PATH), &options, &db));
-    OK(sdb_sql_open(db, NULL, &sql));
-}
-
-static void close_connection(void)
-{
-    sdb_sql_close(sql);
-    OK(sdb_close(db));
-}
-
-static void begin_case(void)
-{
-    kv_folder_make(&folder);
-    open_connection();
-}
-
-static void end_case(void)
-{
-    close_connection();
-    kv_folder_remove(&folder);
-}
 
 static void create_markers(void)
 {
@@ -267,13 +232,6 @@ static void read_copy(enum ending ending)
     kv_check_sound(db);
 }
 
-/* As if the last erasure had been long ago. */
-static void make_erasure_due(sdb_db *engine)
-{
-    engine->erasure.schedule.duration_ns = 0;
-    engine->erasure.schedule.ended_ns -= 60 * SDB_SECOND_NS;
-}
-
 static void read_after_ending(enum ending ending)
 {
     const bool is_late = ending >= ENABLED_LATE && ending < NEVER;
@@ -380,32 +338,54 @@ START_TEST(vacuum_warns_of_what_it_cannot_erase)
 }
 END_TEST
 
-/* The owner has no connection, so it has not opened the index by itself. */
-START_TEST(a_guests_deletions_are_erased_beside_the_owner)
+START_TEST(vacuum_warns_of_the_samples_in_a_dictionary)
 {
-    const sdb_options options = {.size = sizeof options, .flags = SDB_OPEN_SHARED};
-    sdb_db *owner;
+    const sdb_keyspace_options zstd = {.size = sizeof zstd, .compression = SDB_COMPRESSION_ZSTD};
+    char warning[200] = "";
+    sdb_keyspace *keyspace;
+
+    begin_case();
+    sdb_sql_on_warning(sql, note_warning, warning);
+    OK(sdb_keyspace_make(db, "k", &zstd, &keyspace));
+    for (unsigned i = 0; i < 20000; i++) {
+        char text[80];
+
+        (void)snprintf(text, sizeof text, "user %u lives at %u Example Street", i, i * 7919);
+        kv_put_text(keyspace, text, text);
+    }
+    OK(sdb_keyspace_train(keyspace, 0, 0, NULL, NULL, NULL));
+    DO("VACUUM");
+    ck_assert(strstr(warning, "a compression dictionary") && !sdb__erasure_is_on(db));
+    end_case();
+}
+END_TEST
+
+START_TEST(vacuum_leaves_only_the_log_of_an_archived_database)
+{
+    enum { IMAGE_BYTES_MAX = 4 << 20 };
+    sdb_options options = {.size = sizeof options};
+    struct kv_folder archive;
+    char warning[200] = "";
 
     kv_folder_make(&folder);
-    OK(sdb_open(kv_in(&folder, KV_PATH), &options, &owner));
+    kv_folder_make(&archive);
+    options.archive_folder = kv_in(&archive, "archive");
     OK(sdb_open(kv_in(&folder, KV_PATH), &options, &db));
     OK(sdb_sql_open(db, NULL, &sql));
-    if (_i < 2) GIVES("PRAGMA secure_delete = ON", "1");
+    sdb_sql_on_warning(sql, note_warning, warning);
     GIVES("CREATE VIRTUAL TABLE t USING fts5(v); INSERT INTO t VALUES ('swordfish'), ('kept');"
-          "PRAGMA wal_checkpoint; DELETE FROM t WHERE rowid = 1", "0|0|0");
-    if (_i == 0) sdb_sql_close(sql);
-    if (_i == 2) DO("VACUUM");
-    for (read_folder(&folder); _i == 1 && folder_has("ordfish", 7); read_folder(&folder)) {
-        make_erasure_due(owner);
-        (void)sdb__worker_wake(&owner->erasure.schedule.worker);
-        sdb__clock_sleep_ns(10 * SDB_MS_NS);
-    }
-    ck_assert(!folder_has("ordfish", 7) && folder_has("kept", 4));
-    ck_assert(sdb__erasure_is_on(owner) == (_i < 2));
-    if (_i) sdb_sql_close(sql);
-    OK(sdb_close(db));
-    OK(sdb_close(owner));
-    kv_folder_remove(&folder);
+          "PRAGMA wal_checkpoint; DELETE FROM t WHERE rowid = 1; VACUUM", "0|0|0");
+    FILE *file = fopen(kv_in(&folder, KV_PATH), "rb");
+    char *image = malloc(IMAGE_BYTES_MAX);
+
+    ck_assert(file && image);
+    const size_t size = fread(image, 1, IMAGE_BYTES_MAX, file);
+
+    ck_assert(size < IMAGE_BYTES_MAX && fclose(file) == 0 && !*warning);
+    ck_assert(memmem(image, size, "kept", 4) && !memmem(image, size, "ordfish", 7));
+    free(image);
+    end_case();
+    kv_folder_remove(&archive);
 }
 END_TEST
 
@@ -585,7 +565,8 @@ int main(void)
     tcase_add_loop_test(tests, removed_values_are_gone_from_all_files, 0, CASES);
     tcase_add_loop_test(tests, a_vector_leaves_neither_code_nor_centroid, 0, 7);
     tcase_add_loop_test(tests, vacuum_and_copies_have_no_removed_values, 0, CASES);
-    tcase_add_loop_test(tests, a_guests_deletions_are_erased_beside_the_owner, 0, 3);
+    tcase_add_test(tests, vacuum_warns_of_the_samples_in_a_dictionary);
+    tcase_add_test(tests, vacuum_leaves_only_the_log_of_an_archived_database);
     tcase_add_test(tests, vacuum_warns_of_what_it_cannot_erase);
     tcase_add_loop_test(tests, the_fts5_setting_needs_no_pragma, 0, 3);
     tcase_add_test(tests, each_database_has_its_level);

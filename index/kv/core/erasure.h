@@ -24,6 +24,7 @@
 #include <stdbool.h>
 #include <sdb/kv.h>
 
+struct attachment;
 struct btree_run;
 struct erasure_schedule;
 struct kv_op;
@@ -41,11 +42,18 @@ enum erasure_delay {
     DELAY_WRITE,
     DELAY_UNSCRUBBED,
     DELAY_OLD_OWNER,
+    DELAY_SPACE,
+    DELAY_DICTIONARY,
     DELAY_KINDS
 };
 
-/* ---- for the layers above (upkeep/erasure_request.c) -------------------------------------- */
+/* What a guest asks the owner to run (ADMIN_ERASE). Release 0.5.0 takes the third as the second. */
+enum erasure_run { RUN_NOTHING, RUN_ERASURE, RUN_PENDING };
 
+/* ---- for the layers above (upkeep/erasure_request.c, erasure_purge.c) --------------------- */
+
+/* False for a handle that is read-only or in memory, where all requests do nothing. */
+bool sdb__erasure_is_possible(const sdb_db *db);
 /* Turns it on for one user of the handle. SDB_INVALID names what rules the guarantee out. */
 SDB_MUST_USE sdb_status sdb__erasure_acquire(sdb_db *db);
 void sdb__erasure_release(sdb_db *db);
@@ -54,6 +62,13 @@ bool sdb__erasure_is_on(sdb_db *db);
 bool sdb__erasure_is_due_at_close(sdb_db *db);
 /* sdb_checkpoint, except that a delay is no error. */
 SDB_MUST_USE sdb_status sdb__erasure_checkpoint(sdb_db *db, enum erasure_delay *out_delay);
+/*
+ * Erases if any connection has it on, and something was removed or replaced since the last complete
+ * erasure. It does not wait for readers. What is delayed stays scheduled.
+ */
+SDB_MUST_USE sdb_status sdb__erasure_run_pending(sdb_db *db);
+/* A checkpoint without an erasure, unless the handle is a guest whose owner has it on. */
+SDB_MUST_USE sdb_status sdb__erasure_plain_checkpoint(sdb_db *db);
 
 /*
  * A single request, which is never refused. It leaves the log to replication or an archive, and
@@ -66,7 +81,14 @@ SDB_MUST_USE sdb_status sdb__erasure_finish(sdb_db *db, enum erasure_delay *dela
 /* A *thorough* step 1, which also covers what was deleted with the setting off. */
 SDB_MUST_USE sdb_status sdb__erasure_purge(sdb_db *db, enum erasure_delay *delay);
 bool sdb__erasure_is_thorough(const sdb_db *db);
-/* sdb_vacuum within a single request (upkeep/vacuum.c). */
+/*
+ * All of a single request, with a thorough purge. `shrink` may be NULL. It runs after the purge,
+ * and first too if the purge lacks room. Lack of room for the erasure is a delay, and no error.
+ */
+typedef sdb_status (*shrink_fn)(sdb_db *db, void *context);
+SDB_MUST_USE sdb_status sdb__erase_once(sdb_db *db, shrink_fn shrink, void *context,
+                                        enum erasure_delay *delay);
+/* The same around sdb_vacuum (upkeep/vacuum.c). */
 SDB_MUST_USE sdb_status sdb__vacuum_and_erase(sdb_db *db, sdb_progress_fn progress, void *context,
                                               enum erasure_delay *delay);
 /* Completes the sentence "deleted data remains, because ...". */
@@ -88,16 +110,34 @@ void sdb__erasure_assume_scrubbed(sdb_db *db);
 SDB_MUST_USE sdb_status sdb__erasure_abandon(sdb_db *db);
 /* Before a guest's commit: tells a new owner of the users. */
 SDB_MUST_USE sdb_status sdb__erasure_before_guest_commit(sdb_db *db);
+/* After it: schedules the purge of the guest's models, which the owner may be unable to open. */
+void sdb__erasure_after_guest_commit(sdb_db *db);
 /* SDB_INVALID if the engine has users. Otherwise runs the erasure that may be pending. */
 SDB_MUST_USE sdb_status sdb__erasure_before_training(sdb_db *db);
 /* ADMIN_ERASE. */
-SDB_MUST_USE sdb_status sdb__erasure_serve(sdb_db *db, bool runs, bool is_single,
+SDB_MUST_USE sdb_status sdb__erasure_serve(sdb_db *db, enum erasure_run run, bool is_single,
                                            uint64_t *out_delay);
 /* Before the handle stops its threads, and after its last checkpoint. Neither returns SDB_BUSY. */
 SDB_MUST_USE sdb_status sdb__erasure_begin_close(sdb_db *db);
 SDB_MUST_USE sdb_status sdb__erasure_end_close(sdb_db *db);
-/* An engine runs all steps, and a guest only step 1. No lock but the schedule's may be held. */
+/* No lock but the schedule's may be held. */
 SDB_MUST_USE sdb_status sdb__erasure_run_automatic(sdb_db *db);
+
+/* ---- upkeep/erasure_purge.c ----------------------------------------------------------------- */
+
+/* Step 1, alone and as sdb__erase_once runs it. Lack of room is a delay. */
+SDB_MUST_USE sdb_status sdb__erasure_purge_models(sdb_db *db, enum erasure_delay *delay);
+SDB_MUST_USE sdb_status sdb__erasure_purge_and_shrink(sdb_db *db, shrink_fn shrink, void *context,
+                                                      enum erasure_delay *delay);
+
+/* ---- upkeep/erasure_room.c ------------------------------------------------------------------ */
+
+/* The bytes that checkpoints can store beyond the dirty pages: in free blocks, or by growing. */
+SDB_MUST_USE sdb_status sdb__erasure_room(sdb_db *db, uint64_t *out_bytes);
+/* Purges a model. SDB_FULL: it has stopped before a step that no checkpoint could store. */
+SDB_MUST_USE sdb_status sdb__erasure_purge_within_room(struct attachment *attachment);
+/* Before a step commits `bytes`: returns SDB_FULL if such a purge must stop. */
+SDB_MUST_USE sdb_status sdb__erasure_admit_step(struct attachment *attachment, uint64_t bytes);
 
 /* ---- upkeep/erasure_schedule.c -------------------------------------------------------------- */
 
@@ -116,13 +156,19 @@ void sdb__erasure_run_if_due(sdb_db *db, bool has_written);
 
 /* Before an operation is applied while it is on. It may end the run. Under commit_lock. */
 void sdb__erasure_note(sdb_keyspace *keyspace, const struct kv_op *op, struct btree_run *run);
+/* After a value was replaced, also within its transaction. */
+void sdb__erasure_note_replaced(sdb_db *db, uint32_t keyspace_id);
 /* For a B+tree that has received separators of deleted keys. Under commit_lock. */
 void sdb__erasure_note_tree(sdb_keyspace *keyspace);
 /* True if step 2 will be a full pass, which also compacts every LSM keyspace. */
 bool sdb__erasure_needs_full_pass(sdb_db *db);
 
-/* Step 2. It may set *delay. `progress` may be NULL, and is only asked whether to cancel. */
-SDB_MUST_USE sdb_status sdb__erase_trees(sdb_db *db, sdb_progress_fn progress, void *context,
-                                         enum erasure_delay *delay);
+/*
+ * Step 2. It waits up to `wait_ms` for readers to end, and may set *delay. `progress` may be NULL,
+ * and is only asked whether to cancel.
+ */
+enum { ERASURE_READER_WAIT_MS = 50 };
+SDB_MUST_USE sdb_status sdb__erase_trees(sdb_db *db, unsigned wait_ms, sdb_progress_fn progress,
+                                         void *context, enum erasure_delay *delay);
 
 #endif

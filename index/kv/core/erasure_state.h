@@ -34,9 +34,12 @@ struct erasure {
     _Atomic bool is_on; /* it outlasts the users until an erasure is complete */
     _Atomic bool has_foreign_deletions; /* of guests or earlier handles, in models not open here */
     _Atomic uint64_t models_version;    /* 1 + catalog_version when all models were last opened */
-    bool has_guest_users, needs_full_pass;
+    _Atomic bool has_guest_users;
+    bool needs_full_pass;
     bool has_marks;    /* a keyspace has erase_marks */
     uint64_t requests; /* counts them, so that an erasure can tell if one came meanwhile */
+    _Atomic uint64_t removals; /* grows whenever something is left to erase */
+    uint64_t erased_removals, erased_spill_bytes; /* what the last complete erasure has covered */
     struct buffer notes;
     /* Under checkpoint_lock. */
     uint64_t sequence;  /* of the last superblock that an erasure stored */

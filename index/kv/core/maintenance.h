@@ -26,6 +26,8 @@ struct attachment {
     void (*free)(struct attachment *attachment);
     sdb_status (*schedule)(struct attachment *attachment, sdb_txn *txn); /* a step, after `txn` */
     sdb_status (*purge)(struct attachment *attachment); /* step 1 of an erasure (erasure.h) */
+    _Atomic unsigned bounded_purges;   /* running calls of sdb__erasure_purge_within_room */
+    _Atomic bool lacks_room_to_rewrite; /* set by them; no step of theirs may write */
 };
 
 enum { MAINTENANCE_NOT_STARTED, MAINTENANCE_STARTED, MAINTENANCE_STOPPED };

@@ -258,7 +258,7 @@ enum admin_op {
     ADMIN_COMPACT,       /* a: flags */
     ADMIN_TRAIN,         /* a: dictionary bytes; b: flags; sdb_train_result */
     ADMIN_SURVEY,        /* name: parent; a: tree; b: slot; struct page_survey */
-    ADMIN_ERASE,         /* no keyspace; a: runs now; b: a single request; enum erasure_delay */
+    ADMIN_ERASE,         /* no keyspace; a: enum erasure_run; b: a single request; the delay */
     ADMIN_OPS
 };
 

@@ -106,7 +106,9 @@ static sdb_status run_on_database(struct request *r, const struct admin *call,
     case ADMIN_SYNC: return sync_for_guest(r->session->host);
     case ADMIN_CHECKPOINT:
         return db->readonly ? sdb_checkpoint(db) : sdb__erasure_checkpoint(db, &delay);
-    case ADMIN_ERASE: return sdb__erasure_serve(db, call->a != 0, call->b != 0, &result->number);
+    case ADMIN_ERASE:
+        if (call->a > RUN_PENDING) return sdb__wire_fail();
+        return sdb__erasure_serve(db, (enum erasure_run)call->a, call->b != 0, &result->number);
     case ADMIN_STAT: return sdb_stat(db, &result->stats);
     case ADMIN_CONTENT_PAGES: result->number = sdb__db_content_pages(db, call->a); return SDB_OK;
     case ADMIN_TIDY: return sdb__db_tidy(db);

@@ -44,11 +44,18 @@ sdb_status sdb__apply_release(sdb_db *db, const struct btree_value *old)
     return SDB_OK;
 }
 
+static inline void note_replaced(sdb_db *db, uint32_t keyspace)
+{
+    if (atomic_load_explicit(&db->erasure.is_on, memory_order_relaxed))
+        sdb__erasure_note_replaced(db, keyspace);
+}
+
 /* Settles what becomes of the value that a key had. */
 static sdb_status leave_old(void *context, const struct btree_value *old)
 {
     struct change *c = context;
 
+    if (old) note_replaced(c->db, c->keyspace);
     if (c->keep && !MUTANT(version_forgotten))
         return sdb__versions_add(c->db, c->keyspace, c->key, c->commit, old);
     return sdb__apply_release(c->db, old);
@@ -246,7 +253,10 @@ apply_one(sdb_db *db, const struct kv_op *op, uint64_t commit, bool keep, struct
                                         op->value.size ? get_u32(op->value.data) : 0, commit);
     }
     if (op->code == OP_DROP && !prepared && MUTANT(drop_not_replayed)) return SDB_OK;
-    if (op->code == OP_DROP) return sdb__keyspace_apply_drop(db, op->keyspace, commit);
+    if (op->code == OP_DROP) {
+        note_replaced(db, op->keyspace);
+        return sdb__keyspace_apply_drop(db, op->keyspace, commit);
+    }
     keyspace = sdb__keyspace_by_id(db, op->keyspace);
     if (!keyspace || atomic_load(&keyspace->dropped))
         return FAIL(SDB_CORRUPT,
@@ -273,8 +283,10 @@ apply_one(sdb_db *db, const struct kv_op *op, uint64_t commit, bool keep, struct
     }
     if (atomic_load_explicit(&db->looking, memory_order_relaxed) && !op->time && !keyspace->lsm &&
         (!keep || MUTANT(buffered_put_leaves_no_version)) &&
-        sdb__btree_put_buffered(&keyspace->tree, op->key, op->value, run))
+        sdb__btree_put_buffered(&keyspace->tree, op->key, op->value, run)) {
+        note_replaced(db, op->keyspace); /* perhaps: the leaf was not read */
         return SDB_OK;
+    }
     TRY(place_value(db, op, prepared, sdb__pager_extent_write, &value));
     if (keyspace->lsm) return put_lsm(keyspace, &value, &change, run);
     return sdb__btree_put_run(&keyspace->tree, op->key, &value, leave_old, &change, run);
@@ -375,7 +387,8 @@ apply_scattered(sdb_db *db, const uint8_t **at, const uint8_t *end, uint64_t com
             if (!step || op->keyspace != tree->id || (op->code != OP_PUT && op->code != OP_DEL))
                 break;
             next += step;
-            if (!op->superseded) hints[count++].key = op->key;
+            if (op->superseded) note_replaced(db, op->keyspace);
+            else hints[count++].key = op->key;
         }
         if (count < GROUP_MIN) break;
         sdb__btree_run_end(run);
@@ -404,7 +417,10 @@ sdb_status sdb__apply_run(sdb_db *db, const uint8_t *ops, size_t size, uint64_t 
 
         if (!step) return bad_operation(db, commit);
         at += step;
-        if (op.superseded) continue;
+        if (op.superseded) {
+            note_replaced(db, op.keyspace); /* it is in the log */
+            continue;
+        }
         TRY(apply_one(db, &op, commit, keep, prepared, run));
         if (at == end || !run->tree) continue;
         jumps = run->leaf.id == leaf ? 0 : jumps + 1;

@@ -108,6 +108,7 @@ sdb_status sdb__apply_sorted(sdb_db *db, const struct write_set *w, uint64_t com
         return SDB_END;
     if (!placed) placed = sdb__writes_sort(w, &count);
     if (!placed) return SDB_END;
+    if (w->has_replaced) db->erasure.removals++; /* the log has what the list may leave out */
     status = apply_ranges(db, w, commit, keep);
     if (status == SDB_OK) status = apply_listed(db, placed, count, batch_bytes, commit, keep);
     if (placed != w->sorted) sdb__mem_free(db->allocator, placed);

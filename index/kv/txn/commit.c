@@ -199,6 +199,7 @@ static sdb_status write_extents(sdb_db *db, const struct write_set *w, bool are_
 static void drop_extents(sdb_db *db, const struct prepared *extents)
 {
     if (!extents->extents) return;
+    if (extents->next < extents->count) db->erasure.removals++;
     for (size_t i = extents->next; i < extents->count; i++)
         sdb__pager_extent_discard(db->pager, &extents->extents[i]);
     sdb__mem_free(db->allocator, extents->extents);

@@ -135,7 +135,9 @@ static sdb_status route_commit(sdb_db *db, struct commit_options *options)
     if (db->host ? !sdb__share_hold(db) : db->guest != NULL) {
         if (!db->guest) return sdb__share_fail_deposed(db);
         TRY(sdb__erasure_before_guest_commit(db));
-        return sdb__guest_commit(db, options);
+        status = sdb__guest_commit(db, options);
+        sdb__erasure_after_guest_commit(db);
+        return status;
     }
     status = commit_as_owner(db, options);
     if (db->host) sdb__share_release(db);

@@ -10,14 +10,12 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/pager/pager_erase.h"
-#include "index/kv/core/keyspace_hold.h"
+#include "engine/pager/superblock.h"
 #include "index/kv/core/replicating.h"
 #include "index/kv/core/sharing.h"
 #include "wal/wal_erase.h"
 
 enum requester { FOR_USER, FOR_GUEST_USER, FOR_SINGLE_REQUEST };
-
-static _Atomic(open_models_fn) model_opener;
 
 static void lock_superblock(sdb_db *db)
 {
@@ -48,6 +46,8 @@ static void set_erasing(sdb_db *db, bool is_on)
     if (is_on && !db->erasure.is_on) {
         db->erasure.needs_full_pass =
             db->last_commit > 0 && !sdb__pager_superblock(db->pager)->is_erased;
+        db->erasure.removals +=
+            db->erasure.needs_full_pass || sdb__pager_superblock(db->pager)->owes_erasure;
         sdb__erasure_restart_clock(db, 0);
     }
     db->erasure.is_on = is_on;
@@ -140,29 +140,29 @@ static void take_delay(uint64_t result, enum erasure_delay *delay)
 }
 
 /* SDB_INVALID: the owner cannot erase. */
-static sdb_status ask_owner(sdb_db *db, bool runs, enum erasure_delay *delay)
+static sdb_status ask_owner(sdb_db *db, enum erasure_run run, enum erasure_delay *delay)
 {
     const uint64_t epoch = sdb__share_epoch(db); /* if it changes, the next commit asks again */
     uint64_t result = DELAY_NONE;
 
-    TRY(GUEST_ADMIN(db, ADMIN_ERASE, .a = runs, .result = &result));
+    TRY(GUEST_ADMIN(db, ADMIN_ERASE, .a = run, .result = &result));
     db->erasure.requested_epoch = epoch;
     take_delay(result, delay);
     return SDB_OK;
 }
 
 /* An owner of an older release treats this like a user's request, and may refuse it. */
-static sdb_status ask_owner_once(sdb_db *db, bool runs, enum erasure_delay *delay)
+static sdb_status ask_owner_once(sdb_db *db, enum erasure_run run, enum erasure_delay *delay)
 {
     uint64_t result = DELAY_NONE;
-    const sdb_status status = GUEST_ADMIN(db, ADMIN_ERASE, .a = runs, .b = 1, .result = &result);
+    const sdb_status status = GUEST_ADMIN(db, ADMIN_ERASE, .a = run, .b = 1, .result = &result);
 
     take_delay(status == SDB_INVALID ? DELAY_OLD_OWNER : result, delay);
     if (status != SDB_INVALID) return status;
-    return runs ? GUEST_ADMIN(db, ADMIN_CHECKPOINT) : SDB_OK;
+    return run == RUN_ERASURE ? GUEST_ADMIN(db, ADMIN_CHECKPOINT) : SDB_OK;
 }
 
-static bool has_erasable_file(const sdb_db *db)
+bool sdb__erasure_is_possible(const sdb_db *db)
 {
     return !db->readonly && !db->is_memory;
 }
@@ -174,9 +174,10 @@ sdb_status sdb__erasure_acquire(sdb_db *db)
 
     TRY(sdb__db_alive(db));
     db->erasure.users++; /* first, so that a running erasure does not turn it off */
-    if (has_erasable_file(db))
-        status = db_is_guest(db) ? ask_owner(db, false, &unused) : turn_on(db, FOR_USER);
+    if (sdb__erasure_is_possible(db))
+        status = db_is_guest(db) ? ask_owner(db, RUN_NOTHING, &unused) : turn_on(db, FOR_USER);
     if (status != SDB_OK) db->erasure.users--;
+    else if (db->guest && !db->erasure.schedule.ended_ns) sdb__erasure_restart_clock(db, 0);
     return status;
 }
 
@@ -194,9 +195,8 @@ sdb_status sdb__erasure_before_guest_commit(sdb_db *db)
     const uint64_t epoch = sdb__share_epoch(db);
 
     db->erasure.has_commits = true;
-    if (!maintenance_in_step(&db->maintenance)) db->erasure.schedule.has_work = true;
     if (db->erasure.requested_epoch == epoch) return SDB_OK;
-    const sdb_status status = ask_owner(db, false, &unused);
+    const sdb_status status = ask_owner(db, RUN_NOTHING, &unused);
 
     if (status != SDB_INVALID) return status;
     db->erasure.requested_epoch = epoch; /* the next checkpoint reports it */
@@ -205,7 +205,7 @@ sdb_status sdb__erasure_before_guest_commit(sdb_db *db)
 
 bool sdb__erasure_is_on(sdb_db *db)
 {
-    if (!has_erasable_file(db)) return false;
+    if (!sdb__erasure_is_possible(db)) return false;
     return db->guest ? db->erasure.users || db->erasure.has_commits : db->erasure.is_on;
 }
 
@@ -222,65 +222,6 @@ bool sdb__erasure_is_due_at_close(sdb_db *db)
 }
 
 /* ---- the steps ---------------------------------------------------------------------------- */
-
-void sdb__erasure_set_model_opener(open_models_fn open_models)
-{
-    model_opener = open_models;
-}
-
-/* A model that fails to open is tried again by the next erasure. */
-static void open_foreign_models(sdb_db *db)
-{
-    const uint64_t version = atomic_load(&db->catalog_version) + 1;
-    const open_models_fn open_models = model_opener;
-    struct erasure *e = &db->erasure;
-    sdb_status status;
-
-    if (!open_models || db->guest || !e->has_foreign_deletions || e->models_version == version)
-        return;
-    ASIDE(status = open_models(db));
-    if (status == SDB_OK) e->models_version = version;
-}
-
-static sdb_status purge_open_models(sdb_db *db, enum erasure_delay *delay)
-{
-    if (db_is_follower(db) || MUTANT(models_not_purged)) return SDB_OK;
-    for (struct attachment *a = NULL; (a = sdb__attachment_hold_next(db, a)) != NULL;) {
-        const sdb_status status = a->purge(a);
-
-        if (status == SDB_END || status == SDB_CONFLICT || status == SDB_BUSY ||
-            status == SDB_LIMIT)
-            *delay = DELAY_MODEL;
-        else if (status == SDB_CORRUPT)
-            *delay = DELAY_DAMAGE;
-        else if (status != SDB_OK) {
-            sdb__keyspace_release(a->keyspace);
-            return status;
-        }
-    }
-    return SDB_OK;
-}
-
-sdb_status sdb__erasure_purge(sdb_db *db, enum erasure_delay *delay)
-{
-    db->erasure.thorough_purges++;
-    const sdb_status status = purge_open_models(db, delay);
-
-    db->erasure.thorough_purges--;
-    return status;
-}
-
-bool sdb__erasure_is_thorough(const sdb_db *db)
-{
-    return db->erasure.thorough_purges > 0;
-}
-
-static sdb_status purge_models(sdb_db *db, enum erasure_delay *delay)
-{
-    open_foreign_models(db);
-    return sdb__erasure_needs_full_pass(db) ? sdb__erasure_purge(db, delay)
-                                            : purge_open_models(db, delay);
-}
 
 static sdb_status stop_log_reuse(sdb_db *db, enum erasure_delay *delay)
 {
@@ -349,13 +290,33 @@ static sdb_status turn_off_if_unused(sdb_db *db, uint64_t requests)
     return turn_off(db);
 }
 
-static sdb_status erase_trees_and_files(sdb_db *db, uint64_t requests, enum erasure_delay *delay)
+static bool has_remains(sdb_db *db)
+{
+    const struct erasure *e = &db->erasure;
+
+    (void)pthread_mutex_lock(&db->commit_lock);
+    const bool has = e->removals != e->erased_removals || e->needs_full_pass || e->has_marks ||
+                     db->spilled_bytes != e->erased_spill_bytes;
+
+    (void)pthread_mutex_unlock(&db->commit_lock);
+    return has;
+}
+
+static sdb_status erase_trees_and_files(sdb_db *db, enum erasure_run run, uint64_t requests,
+                                        enum erasure_delay *delay)
 {
     struct erasure *e = &db->erasure;
     sdb_status status = SDB_OK;
 
+    (void)pthread_mutex_lock(&db->commit_lock);
+    const uint64_t removals = e->removals;
+    /* An open transaction may roll back later what it has spilled so far. */
+    const uint64_t spill_bytes =
+        db->transaction_count ? e->erased_spill_bytes : atomic_load(&db->spilled_bytes);
+
+    (void)pthread_mutex_unlock(&db->commit_lock);
     TRY(stop_log_reuse(db, delay));
-    TRY(sdb__erase_trees(db, NULL, NULL, delay));
+    TRY(sdb__erase_trees(db, run == RUN_PENDING ? 0 : ERASURE_READER_WAIT_MS, NULL, NULL, delay));
     TRY(sdb__db_checkpoint_kind(db, CHECKPOINT_FULL, NULL));
     lock_superblock(db);
     if (e->sequence != sdb__pager_superblock(db->pager)->sequence &&
@@ -364,7 +325,11 @@ static sdb_status erase_trees_and_files(sdb_db *db, uint64_t requests, enum eras
     (void)pthread_mutex_unlock(&db->commit_lock);
     if (status == SDB_OK) status = erase_files(db, delay);
     (void)pthread_mutex_lock(&db->commit_lock);
-    if (status == SDB_OK && *delay == DELAY_NONE) status = turn_off_if_unused(db, requests);
+    if (status == SDB_OK && *delay == DELAY_NONE) {
+        e->erased_removals = removals;
+        e->erased_spill_bytes = spill_bytes;
+        status = turn_off_if_unused(db, requests);
+    }
     unlock_superblock(db);
     return status;
 }
@@ -373,11 +338,11 @@ static sdb_status erase_trees_and_files(sdb_db *db, uint64_t requests, enum eras
 static bool is_passing(enum erasure_delay delay)
 {
     return delay != DELAY_NONE && delay != DELAY_NAMED_SNAPSHOT && delay != DELAY_DAMAGE &&
-           delay != DELAY_MEMORY;
+           delay != DELAY_MEMORY && delay != DELAY_DICTIONARY;
 }
 
 /* All steps, in an engine. SDB_END: the handle has become a guest during step 1. */
-static sdb_status erase_as_owner(sdb_db *db, enum erasure_delay *delay)
+static sdb_status erase_as_owner(sdb_db *db, enum erasure_run run, enum erasure_delay *delay)
 {
     struct erasure *e = &db->erasure;
     const uint64_t begun_ns = sdb__clock_now_ns();
@@ -390,13 +355,13 @@ static sdb_status erase_as_owner(sdb_db *db, enum erasure_delay *delay)
     requests = e->users ? UINT64_MAX : e->requests;
     (void)pthread_mutex_unlock(&db->commit_lock);
     status = db_is_deferred(db) ? sdb__recover_store(db) : SDB_OK;
-    if (status == SDB_OK) status = purge_models(db, delay);
+    if (status == SDB_OK) status = sdb__erasure_purge_models(db, delay);
     if (status == SDB_OK && db->guest) {
         status = SDB_END;
     } else if (status == SDB_OK && !sdb__share_hold_quietly(db)) {
         status = sdb__share_fail_deposed(db);
     } else if (status == SDB_OK) {
-        status = erase_trees_and_files(db, requests, delay);
+        status = erase_trees_and_files(db, run, requests, delay);
         sdb__share_release(db);
     }
     sdb__erasure_restart_clock(db, sdb__clock_now_ns() - begun_ns);
@@ -405,27 +370,14 @@ static sdb_status erase_as_owner(sdb_db *db, enum erasure_delay *delay)
     return status;
 }
 
-static sdb_status purge_as_guest(sdb_db *db, enum erasure_delay *delay)
-{
-    struct erasure_schedule *schedule = &db->erasure.schedule;
-    const uint64_t begun_ns = sdb__clock_now_ns();
-
-    schedule->running++;
-    schedule->has_work = false;
-    const sdb_status status = purge_open_models(db, delay);
-
-    sdb__erasure_restart_clock(db, sdb__clock_now_ns() - begun_ns);
-    schedule->running--;
-    return status;
-}
-
-static sdb_status erase_as_guest(sdb_db *db, enum erasure_delay *delay)
+/* The owner's part. A guest without users must not turn it on for good. */
+static sdb_status have_owner_erase(sdb_db *db, enum erasure_run run, enum erasure_delay *delay)
 {
     sdb_status status;
 
-    TRY(purge_as_guest(db, delay));
+    if (!sdb__erasure_is_on(db)) return ask_owner_once(db, run, delay);
     db->erasure.has_commits = false;
-    status = ask_owner(db, true, delay);
+    status = ask_owner(db, run, delay);
     if (status == SDB_INVALID) { /* it has become the owner since the request */
         *delay = DELAY_CHANGE_STREAM;
         status = GUEST_ADMIN(db, ADMIN_CHECKPOINT);
@@ -434,31 +386,82 @@ static sdb_status erase_as_guest(sdb_db *db, enum erasure_delay *delay)
     return status;
 }
 
+static sdb_status erase_as_guest(sdb_db *db, enum erasure_run run, enum erasure_delay *delay)
+{
+    struct erasure_schedule *schedule = &db->erasure.schedule;
+    const uint64_t begun_ns = sdb__clock_now_ns();
+    sdb_status status;
+
+    schedule->running++;
+    schedule->has_work = false;
+    status = sdb__erasure_purge_models(db, delay);
+    if (status != SDB_OK || is_passing(*delay)) sdb__erasure_after_guest_commit(db);
+    if (status == SDB_OK) status = have_owner_erase(db, run, delay);
+    sdb__erasure_restart_clock(db, sdb__clock_now_ns() - begun_ns);
+    schedule->running--;
+    return status;
+}
+
+sdb_status sdb__erasure_plain_checkpoint(sdb_db *db)
+{
+    return db_is_guest(db) ? GUEST_ADMIN(db, ADMIN_CHECKPOINT)
+                           : sdb__db_checkpoint_kind(db, CHECKPOINT_FULL, NULL);
+}
+
 sdb_status sdb__erasure_checkpoint(sdb_db *db, enum erasure_delay *out_delay)
 {
     const bool is_guest = db_is_guest(db);
 
     *out_delay = DELAY_NONE;
     TRY(sdb__db_alive(db));
-    if (!sdb__erasure_is_on(db))
-        return is_guest ? GUEST_ADMIN(db, ADMIN_CHECKPOINT)
-                        : sdb__db_checkpoint_kind(db, CHECKPOINT_FULL, NULL);
-    const sdb_status status = is_guest ? SDB_END : erase_as_owner(db, out_delay);
+    if (!sdb__erasure_is_on(db)) return sdb__erasure_plain_checkpoint(db);
+    const sdb_status status = is_guest ? SDB_END : erase_as_owner(db, RUN_ERASURE, out_delay);
 
-    return status == SDB_END ? erase_as_guest(db, out_delay) : status;
+    return status == SDB_END ? erase_as_guest(db, RUN_ERASURE, out_delay) : status;
 }
 
-/* The steps of a guest are commits, after which the owner schedules the rest. */
+/* A model may store a deletion as a new entry, so it is purged before the remains are counted. */
+static sdb_status erase_pending_as_owner(sdb_db *db, enum erasure_delay *delay)
+{
+    if (!sdb__erasure_is_due_at_close(db)) return SDB_OK;
+    if (!has_remains(db)) TRY(sdb__erasure_purge_models(db, delay));
+    if (db->guest) return SDB_END;
+    return has_remains(db) ? erase_as_owner(db, RUN_PENDING, delay) : SDB_OK;
+}
+
+/* Reads the file, because asking would make the guest take over from an owner that has gone. */
+static bool is_on_in_owner(sdb_db *db)
+{
+    struct superblock_pair pair;
+    sdb_status status;
+
+    ASIDE(status = sdb__superblock_look(db->io, db->file, &pair));
+    return status == SDB_OK && pair.slot[pair.newest].owes_erasure;
+}
+
+sdb_status sdb__erasure_run_pending(sdb_db *db)
+{
+    enum erasure_delay delay = DELAY_NONE;
+
+    TRY(sdb__db_alive(db));
+    if (!sdb__erasure_is_possible(db)) return SDB_OK;
+    const sdb_status status = db_reads_as_guest(db) ? SDB_END : erase_pending_as_owner(db, &delay);
+
+    if (status != SDB_END) return status;
+    if (!(db->erasure.users ? db->erasure.has_commits : is_on_in_owner(db))) return SDB_OK;
+    return erase_as_guest(db, RUN_PENDING, &delay);
+}
+
 sdb_status sdb__erasure_run_automatic(sdb_db *db)
 {
     enum erasure_delay delay = DELAY_NONE;
 
-    if (db->guest) return purge_as_guest(db, &delay);
+    if (db->guest) return erase_as_guest(db, RUN_PENDING, &delay);
     if (!sdb__erasure_is_on(db)) {
         db->erasure.schedule.has_work = false;
         return SDB_OK;
     }
-    const sdb_status status = erase_as_owner(db, &delay);
+    const sdb_status status = erase_as_owner(db, RUN_ERASURE, &delay);
 
     return status == SDB_END ? SDB_OK : status;
 }
@@ -482,8 +485,8 @@ sdb_status sdb__erasure_before_training(sdb_db *db)
 sdb_status sdb__erasure_request(sdb_db *db, enum erasure_delay *delay)
 {
     TRY(sdb__db_alive(db));
-    if (!has_erasable_file(db)) return SDB_OK;
-    if (db_is_guest(db)) return ask_owner_once(db, false, delay);
+    if (!sdb__erasure_is_possible(db)) return SDB_OK;
+    if (db_is_guest(db)) return ask_owner_once(db, RUN_NOTHING, delay);
     if (db_is_deferred(db)) TRY(sdb__recover_store(db));
     const sdb_status status = turn_on(db, FOR_SINGLE_REQUEST);
 
@@ -505,32 +508,63 @@ sdb_status sdb__erasure_abandon(sdb_db *db)
     return status;
 }
 
+static bool has_dictionary(sdb_db *db)
+{
+    (void)pthread_mutex_lock(&db->commit_lock);
+    const bool has = db->dict_count > 0;
+
+    (void)pthread_mutex_unlock(&db->commit_lock);
+    return has;
+}
+
 sdb_status sdb__erasure_finish(sdb_db *db, enum erasure_delay *delay)
 {
     enum erasure_delay own = DELAY_NONE;
 
-    if (!has_erasable_file(db)) return SDB_OK;
-    if (db_is_guest(db)) return ask_owner_once(db, true, delay);
+    if (!sdb__erasure_is_possible(db)) return SDB_OK;
+    if (db_is_guest(db)) return ask_owner_once(db, RUN_ERASURE, delay);
     TRY(sdb__erasure_request(db, delay));
     TRY(sdb__erasure_checkpoint(db, &own));
+    if (*delay == DELAY_NONE && has_dictionary(db)) *delay = DELAY_DICTIONARY;
     if (own == DELAY_NONE) return SDB_OK;
     *delay = own;
-    /* A change stream may keep the log for as long as the handle is open. */
-    if (!is_passing(own) || own == DELAY_CHANGE_STREAM) return sdb__erasure_abandon(db);
+    /* A change stream may keep the log, and the disk stay full, while the handle is open. */
+    if (!is_passing(own) || own == DELAY_CHANGE_STREAM || own == DELAY_SPACE)
+        return sdb__erasure_abandon(db);
     db->erasure.schedule.is_automatic = true;
     sdb__erasure_schedule(db);
     return SDB_OK;
 }
 
-sdb_status sdb__erasure_serve(sdb_db *db, bool runs, bool is_single, uint64_t *out_delay)
+sdb_status sdb__erase_once(sdb_db *db, shrink_fn shrink, void *context, enum erasure_delay *delay)
+{
+    sdb_status status;
+
+    TRY(sdb__erasure_request(db, delay));
+    status = sdb__erasure_purge_and_shrink(db, shrink, context, delay);
+    const bool is_finishing = status == SDB_OK;
+
+    if (is_finishing) status = sdb__erasure_finish(db, delay);
+    if (status == SDB_OK) return SDB_OK;
+    ASIDE(sdb__erasure_abandon(db)); /* or the close would resume it */
+    if (!is_finishing || status != SDB_FULL) return status;
+    *delay = DELAY_SPACE;
+    return sdb__erasure_plain_checkpoint(db);
+}
+
+sdb_status sdb__erasure_serve(sdb_db *db, enum erasure_run run, bool is_single, uint64_t *out_delay)
 {
     enum erasure_delay delay = DELAY_NONE;
 
-    if (is_single) {
-        TRY(runs ? sdb__erasure_finish(db, &delay) : sdb__erasure_request(db, &delay));
-    } else {
-        TRY(turn_on(db, FOR_GUEST_USER));
-        if (runs) TRY(sdb__erasure_checkpoint(db, &delay));
+    if (!is_single) TRY(turn_on(db, FOR_GUEST_USER));
+    if (run == RUN_PENDING) {
+        const sdb_status status = erase_pending_as_owner(db, &delay);
+
+        TRY(status == SDB_END ? sdb__share_fail_deposed(db) : status);
+    } else if (run == RUN_ERASURE) {
+        TRY(is_single ? sdb__erasure_finish(db, &delay) : sdb__erasure_checkpoint(db, &delay));
+    } else if (is_single) {
+        TRY(sdb__erasure_request(db, &delay));
     }
     *out_delay = delay;
     return SDB_OK;
@@ -550,7 +584,9 @@ const char *sdb__erasure_cause(enum erasure_delay delay)
         [DELAY_MEMORY] = "memory was short: reopen the database",
         [DELAY_WRITE] = "an unfinished write has allocated its blocks",
         [DELAY_UNSCRUBBED] = "some pages were written with their unused bytes",
-        [DELAY_OLD_OWNER] = "the process that owns the file runs an older version of sdb"};
+        [DELAY_OLD_OWNER] = "the process that owns the file runs an older version of sdb",
+        [DELAY_SPACE] = "the disk has no room to rewrite a table or index",
+        [DELAY_DICTIONARY] = "a compression dictionary may hold samples of it"};
 
     assert(delay > DELAY_NONE && delay < DELAY_KINDS);
     return causes[delay];
@@ -573,13 +609,13 @@ sdb_status sdb__erasure_begin_close(sdb_db *db)
 
     if (!sdb__erasure_is_due_at_close(db) || atomic_load(&db->dead)) return SDB_OK;
     if (db_is_guest(db)) {
-        status = sdb__erasure_checkpoint(db, &delay);
+        status = erase_as_guest(db, RUN_PENDING, &delay);
         return status == SDB_BUSY ? SDB_OK : status;
     }
     (void)pthread_mutex_lock(&db->erasure.schedule.lock);
-    status = purge_models(db, &delay);
+    status = sdb__erasure_purge_models(db, &delay);
     if (status == SDB_OK && sdb__share_hold_quietly(db)) {
-        status = sdb__erase_trees(db, NULL, NULL, &delay);
+        status = sdb__erase_trees(db, ERASURE_READER_WAIT_MS, NULL, NULL, &delay);
         sdb__share_release(db);
     }
     sdb__erasure_restart_clock(db, 0); /* an automatic one is needed only if the close is refused */

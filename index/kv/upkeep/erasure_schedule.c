@@ -6,7 +6,8 @@
  * log ago. It also waits for REST_FACTOR times the duration of the last one, which bounds its share
  * of the machine where every erasure is expensive.
  *
- * An engine has a thread for it. Without threads, and in a guest, the end of a transaction runs it.
+ * A thread runs it, or without threads the end of a transaction. A guest has a schedule too, while
+ * it has users and open models, because its owner may be a program that cannot open those.
  */
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
@@ -89,7 +90,7 @@ static sdb_status run_erasure_round(void *context, bool woken)
     struct erasure_schedule *s = &db->erasure.schedule;
 
     (void)woken;
-    if (atomic_load(&db->dead) || sdb__share_is_deposed(db)) return SDB_OK;
+    if (atomic_load(&db->dead) || (!db->guest && sdb__share_is_deposed(db))) return SDB_OK;
     erase_if_due(db);
     if (s->has_work) {
         const uint64_t left_ms = wait_ns(db) / SDB_MS_NS;
@@ -117,6 +118,14 @@ void sdb__erasure_schedule(sdb_db *db)
     if (!s->is_automatic || maintenance_in_step(&db->maintenance)) return;
     s->has_work = true;
     if (db->has_workers) (void)sdb__worker_arm(&s->worker);
+}
+
+void sdb__erasure_after_guest_commit(sdb_db *db)
+{
+    if (!db->erasure.users || !db->maintenance.attachments || maintenance_in_step(&db->maintenance))
+        return;
+    db->erasure.schedule.has_work = true;
+    if (!(db->options.flags & SDB_OPEN_NO_THREADS)) sdb__erasure_enable_thread(db);
 }
 
 void sdb__erasure_run_if_due(sdb_db *db, bool has_written)

@@ -25,7 +25,6 @@
 
 #define NOTES_BYTES_MAX TUNABLE("erasure_notes_bytes", 4 << 20, 256)
 enum { RESERVE_ERASURE = 64, WAKING_NS = 50000 };
-enum { READER_POLLS = 50, READER_POLL_NS = 1000000 };
 
 enum { STEPS_PER_PAUSE = 64, GROWTH_MIN_BYTES = 1 << 20, GROWTH_SHARE = 16 };
 
@@ -36,6 +35,7 @@ struct tree_pass {
     void *context;
     uint64_t steps;
     uint64_t bytes_max; /* of used blocks and dirty pages, before a checkpoint is due; 0: not set */
+    uint64_t dirty_max; /* the same for dirty pages alone, so that they fit the disk */
 };
 
 /* The head of a note, which the bytes of its bounds follow. */
@@ -53,6 +53,7 @@ static void mark_keyspace(sdb_keyspace *keyspace, uint8_t marks)
 {
     keyspace->state->erase_marks |= marks;
     keyspace->db->erasure.has_marks = true;
+    keyspace->db->erasure.removals++;
 }
 
 static void add_note(sdb_keyspace *keyspace, const struct kv_op *op)
@@ -98,6 +99,7 @@ void sdb__erasure_note(sdb_keyspace *keyspace, const struct kv_op *op, struct bt
     const bool is_delete = op->code == OP_DEL || op->code == OP_DELRANGE;
     const struct lsm *lsm = keyspace->lsm;
 
+    if (op->code != OP_PUT) sdb__erasure_note_replaced(keyspace->db, op->keyspace);
     if (!lsm) {
         if (is_delete || op->code == OP_REAP) add_note(keyspace, op);
         return;
@@ -111,6 +113,14 @@ void sdb__erasure_note(sdb_keyspace *keyspace, const struct kv_op *op, struct bt
                 (is_put && hides_older_value(keyspace, op->key, run)))) {
         mark_keyspace(keyspace, ERASE_COMPACT);
     }
+}
+
+/* Each commit of a guest replaces its receipt, which has no data. */
+void sdb__erasure_note_replaced(sdb_db *db, uint32_t keyspace_id)
+{
+    const sdb_keyspace *receipts = db->receipts;
+
+    if (!receipts || receipts->tree.id != keyspace_id) db->erasure.removals++;
 }
 
 void sdb__erasure_note_tree(sdb_keyspace *keyspace)
@@ -130,6 +140,23 @@ bool sdb__erasure_needs_full_pass(sdb_db *db)
 
 /* ---- B+trees ------------------------------------------------------------------------------ */
 
+/* Half of the room is left for the next step, the page map and concurrent commits. */
+static sdb_status limit_dirty_pages(struct tree_pass *pass)
+{
+    uint64_t room;
+
+    TRY(sdb__erasure_room(pass->db, &room));
+    pass->dirty_max = sdb__pager_dirty_bytes(pass->db->pager) + room / 2;
+    return SDB_OK;
+}
+
+static sdb_status checkpoint_pass(struct tree_pass *pass)
+{
+    pass->bytes_max = 0;
+    TRY(sdb__db_checkpoint(pass->db, false));
+    return limit_dirty_pages(pass);
+}
+
 static sdb_status pause_pass(struct tree_pass *pass)
 {
     sdb_db *db = pass->db;
@@ -141,9 +168,7 @@ static sdb_status pause_pass(struct tree_pass *pass)
     sdb__pager_stats(db->pager, &stats);
     bytes = stats.used_bytes + stats.dirty_pages * sdb__pager_page_size(db->pager);
     if (!pass->bytes_max) pass->bytes_max = bytes + bytes / GROWTH_SHARE + GROWTH_MIN_BYTES;
-    if (bytes <= pass->bytes_max) return SDB_OK;
-    pass->bytes_max = 0;
-    return sdb__db_checkpoint(db, false);
+    return bytes <= pass->bytes_max ? SDB_OK : checkpoint_pass(pass);
 }
 
 /* `keyspace` is NULL for the catalog. */
@@ -166,6 +191,8 @@ static sdb_status erase_span(struct tree_pass *pass, sdb_keyspace *keyspace, str
         (void)pthread_mutex_unlock(&db->commit_lock);
         /* Otherwise this thread would have the lock again before a waiting commit is awake. */
         if (atomic_load(&db->commits_waiting)) sdb__clock_sleep_ns(WAKING_NS);
+        if (status == SDB_OK && sdb__pager_dirty_bytes(db->pager) > pass->dirty_max)
+            status = checkpoint_pass(pass);
         if (status == SDB_OK && ++pass->steps % STEPS_PER_PAUSE == 0) status = pause_pass(pass);
     }
     sdb__btree_erase_done(&e);
@@ -274,20 +301,21 @@ static sdb_status erase_all_noted(struct tree_pass *pass, uint64_t *commit)
 }
 
 /* Short transactions get a moment to end. So does a guest's, whose end the owner learns later. */
-static bool await_newer_snapshots(sdb_db *db, uint64_t commit)
+static bool await_newer_snapshots(sdb_db *db, uint64_t commit, unsigned wait_ms)
 {
     for (unsigned i = 0;; i++) {
         if (!sdb__share_has_snapshot_before(db, commit) && sdb__snapshot_oldest(db) >= commit)
             return true;
-        if (i == READER_POLLS) return false;
-        sdb__clock_sleep_ns(READER_POLL_NS);
+        if (i == wait_ms) return false;
+        sdb__clock_sleep_ns(SDB_MS_NS);
     }
 }
 
 /* Frees the old values and trees that no reader needs, and has the next checkpoint drop them. */
-static sdb_status release_unread(sdb_db *db, uint64_t commit, enum erasure_delay *delay)
+static sdb_status release_unread(sdb_db *db, uint64_t commit, unsigned wait_ms,
+                                 enum erasure_delay *delay)
 {
-    const bool has_readers = !await_newer_snapshots(db, commit);
+    const bool has_readers = !await_newer_snapshots(db, commit, wait_ms);
 
     sdb__versions_prune(&db->versions, sdb__snapshot_oldest(db));
     TRY(sdb__keyspaces_tidy(db));
@@ -304,7 +332,7 @@ static sdb_status release_unread(sdb_db *db, uint64_t commit, enum erasure_delay
     return SDB_OK;
 }
 
-sdb_status sdb__erase_trees(sdb_db *db, sdb_progress_fn progress, void *context,
+sdb_status sdb__erase_trees(sdb_db *db, unsigned wait_ms, sdb_progress_fn progress, void *context,
                             enum erasure_delay *delay)
 {
     struct tree_pass pass = {.db = db, .progress = progress, .context = context};
@@ -312,13 +340,14 @@ sdb_status sdb__erase_trees(sdb_db *db, sdb_progress_fn progress, void *context,
     uint64_t commit;
     bool is_damaged;
 
+    TRY(limit_dirty_pages(&pass));
     sdb__maintenance_lock(&db->maintenance); /* no step has an older snapshot from now on */
     commit = sdb__snapshot_visible(db);
     sdb__maintenance_unlock(&db->maintenance);
     (void)pthread_mutex_lock(&db->merge_lock);
     status = erase_all_noted(&pass, &commit);
     is_damaged = status == SDB_CORRUPT; /* which must not prevent the checkpoint */
-    if (status == SDB_OK || is_damaged) status = release_unread(db, commit, delay);
+    if (status == SDB_OK || is_damaged) status = release_unread(db, commit, wait_ms, delay);
     if (is_damaged) *delay = DELAY_DAMAGE;
     (void)pthread_mutex_unlock(&db->merge_lock);
     return status;

@@ -219,7 +219,7 @@ static sdb_status erase_trees_if_on(struct vacuum *v)
 
     if (!sdb__erasure_is_on(v->db)) return SDB_OK;
     if (!sdb__share_hold_quietly(v->db)) return sdb__share_fail_deposed(v->db);
-    status = sdb__erase_trees(v->db, v->progress, v->context, &delay);
+    status = sdb__erase_trees(v->db, ERASURE_READER_WAIT_MS, v->progress, v->context, &delay);
     sdb__share_release(v->db);
     return status;
 }
@@ -282,20 +282,19 @@ static sdb_status vacuum_anywhere(sdb_db *db, unsigned flags, sdb_progress_fn pr
     return status;
 }
 
+static sdb_status shrink(sdb_db *db, void *context)
+{
+    const struct vacuum *v = context;
+
+    return vacuum_anywhere(db, 0, v->progress, v->context);
+}
+
 sdb_status sdb__vacuum_and_erase(sdb_db *db, sdb_progress_fn progress, void *context,
                                  enum erasure_delay *delay)
 {
-    sdb_status purged = SDB_OK;
-
     if (db->readonly) return FAIL(SDB_READONLY, "%s is open read-only", db->path);
-    TRY(sdb__erasure_request(db, delay));
-    if (!db->is_memory && *delay == DELAY_NONE) purged = sdb__erasure_purge(db, delay);
-    TRY(vacuum_anywhere(db, 0, progress, context));
-    /* The vacuum may have made the room that was missing. */
-    if (purged != SDB_OK) purged = sdb__erasure_purge(db, delay);
-    if (purged == SDB_OK) return sdb__erasure_finish(db, delay);
-    ASIDE(sdb__erasure_abandon(db));
-    return purged;
+    return sdb__erase_once(db, shrink, &(struct vacuum){.progress = progress, .context = context},
+                           delay);
 }
 
 sdb_status sdb_vacuum(sdb_db *db, unsigned flags, sdb_progress_fn progress, void *context)

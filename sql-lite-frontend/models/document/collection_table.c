@@ -236,7 +236,6 @@ static sdb_status write_row(struct instance *instance, struct method_change *cha
     return command ? run_command(table, command) : run_text_command(table, change->values);
 }
 
-/* A collection without a text index has an empty one. */
 const struct method sdb__collection_method = {
     .name = "collection", .reads_buffer = true, .compression = SDB_COMPRESSION_LZ4,
     .open = open_table, .close = close_table, .open_models = sdb__inv_open_model,

@@ -3,6 +3,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "tests/sql/sqlite3/shim_fixture.h"
@@ -84,6 +85,40 @@ START_TEST(serializing_needs_no_room_on_any_disk)
 }
 END_TEST
 
+static void note_warning(void *last, int code, const char *message)
+{
+    if (code == SQLITE_WARNING) (void)snprintf(last, 200, "%s", message);
+}
+
+START_TEST(a_backup_without_room_to_erase_succeeds_with_a_warning)
+{
+    struct rlimit limit, before;
+    static char warning[200];
+    struct stat source;
+    sqlite3 *to;
+
+    RUN(db, "INSERT INTO f SELECT 'word' || value || ' ' || hex(randomblob(8)) FROM "
+            "generate_series(1, 40000); INSERT INTO f(f) VALUES ('optimize'); VACUUM;"
+            "DELETE FROM f WHERE rowid = 77");
+    OK(sqlite3_config(SQLITE_CONFIG_LOG, note_warning, warning));
+    OK(sqlite3_open("target", &to));
+    ck_assert(signal(SIGXFSZ, SIG_IGN) != SIG_ERR && getrlimit(RLIMIT_FSIZE, &before) == 0);
+    ck_assert_int_eq(stat("source", &source), 0);
+    limit = (struct rlimit){(rlim_t)source.st_size / 10 * 13, before.rlim_max};
+    ck_assert_int_eq(setrlimit(RLIMIT_FSIZE, &limit), 0);
+    const int code = back_up(db, to), closed = sqlite3_close(to);
+
+    ck_assert_int_eq(setrlimit(RLIMIT_FSIZE, &before), 0);
+    ck_assert_int_eq(code, SQLITE_DONE);
+    ck_assert(closed == SQLITE_OK && access("target-wal", F_OK) != 0);
+    ck_assert_msg(strstr(warning, "not yet erased"), "%s", warning);
+    OK(sqlite3_open("target", &to));
+    RETURNS(to, "SELECT count(*) FROM f; PRAGMA integrity_check", "40000;ok");
+    OK(sqlite3_close(to));
+    ck_assert_int_eq(unlink("target"), 0);
+}
+END_TEST
+
 static void return_argument(sqlite3_context *context, int count, sqlite3_value **values)
 {
     (void)count;
@@ -130,6 +165,7 @@ int main(void)
     tcase_set_timeout(cases, 120);
     tcase_add_checked_fixture(cases, setup, teardown);
     tcase_add_loop_test(cases, a_finished_backup_is_in_its_file, 0, 3);
+    tcase_add_test(cases, a_backup_without_room_to_erase_succeeds_with_a_warning);
     tcase_add_test(cases, serializing_needs_no_room_on_any_disk);
     tcase_add_test(cases, a_schema_may_use_the_programs_functions_and_collations);
     suite_add_tcase(suite, cases);
