@@ -403,16 +403,27 @@ static sdb_status merge_change(struct merger *m, sdb_slice key, sdb_slice value)
     return sweep(m);
 }
 
-/* A centroid is a mean of earlier entries, and the first one is the first row's vector itself. */
-static sdb_status recenter(struct merger *m, size_t slot)
+/* Sets m->centroid to the mean of the partition's present entries. */
+static sdb_status compute_mean(struct merger *m, size_t slot)
 {
     struct ann_entries *entries = NULL;
 
     TRY(read_entries(m, m->directory->ids[slot], &entries));
     sdb__ann_mean(&m->clusterer, entries->codes, NULL, entries->count, m->centroid);
     sdb__mem_free(m->store.allocator, entries);
-    if (memcmp(m->centroid, centroid_at(m, slot), m->store.shape.centroid_bytes) == 0)
-        return SDB_OK;
+    return SDB_OK;
+}
+
+static bool is_centered(const struct merger *m, size_t slot)
+{
+    return memcmp(m->centroid, centroid_at(m, slot), m->store.shape.centroid_bytes) == 0;
+}
+
+/* A centroid is a mean of earlier entries, and the first one is the first row's vector itself. */
+static sdb_status recenter(struct merger *m, size_t slot)
+{
+    TRY(compute_mean(m, slot));
+    if (is_centered(m, slot)) return SDB_OK;
     TRY(own_directory(m));
     return set_centroid(m, slot, m->centroid);
 }
@@ -430,7 +441,7 @@ static sdb_status recenter_shrunk(struct merger *m)
     return SDB_OK;
 }
 
-static sdb_status start_merger(struct merger *m)
+static sdb_status load_directory(struct merger *m)
 {
     const struct ann_shape *shape = &m->store.shape;
 
@@ -441,6 +452,12 @@ static sdb_status start_merger(struct merger *m)
     m->code = sdb__mem_alloc(m->store.allocator, shape->code_bytes + shape->centroid_bytes);
     if (!m->code) return SDB_NOMEM;
     m->centroid = m->code + shape->code_bytes;
+    return SDB_OK;
+}
+
+static sdb_status start_merger(struct merger *m)
+{
+    TRY(load_directory(m));
     m->meta.stamp = sdb__model_next_id(m->store.model);
     m->erases = sdb__erasure_is_on(m->store.model->db);
     return SDB_OK;
@@ -542,4 +559,65 @@ sdb_status sdb__ann_purge(struct model *model)
         TRY(sdb__model_run_as_step(model, recenter_step, &window));
     }
     return SDB_OK;
+}
+
+/* A pending insertion hides nothing unless its row has an entry or an earlier change. */
+static sdb_status find_hiding_change(struct merger *m, sdb_cursor *cursor)
+{
+    int64_t previous = 0;
+
+    TRY(sdb__ann_read_meta(&m->store, m->txn, &m->meta));
+    for (bool is_first = true;; is_first = false) {
+        sdb_slice key, value;
+        uint32_t partition;
+
+        TRY(sdb_cursor_next(cursor, &key, &value));
+        TRY(sdb__ann_check_pending(&m->store, key, value));
+        const int64_t rowid = ann_key_rowid(key, 1);
+
+        if (!ann_is_insertion(&m->store, value.size) || (!is_first && rowid == previous))
+            return SDB_OK;
+        const sdb_status status = sdb__ann_read_location(&m->store, m->txn, rowid, &partition);
+
+        if (status != SDB_NOTFOUND) return status;
+        previous = rowid;
+    }
+}
+
+sdb_status sdb__ann_find_deleted(struct model *model, sdb_txn *txn)
+{
+    struct merger m = new_merger(model, txn);
+    sdb_cursor *cursor;
+
+    TRY(sdb__ann_cursor(&m.store, txn, ann_tag_key(ANN_PENDING), &cursor));
+    const sdb_status status = find_hiding_change(&m, cursor);
+
+    sdb_cursor_close(cursor);
+    end_merger(&m);
+    return status;
+}
+
+static sdb_status put_means(struct merger *m, model_put_fn put, void *context)
+{
+    TRY(load_directory(m));
+    for (size_t slot = 0; slot < m->directory->count; slot++) {
+        const struct ann_key key = ann_partition_key(ANN_CENTROID, m->directory->ids[slot]);
+
+        TRY(compute_mean(m, slot));
+        if (!is_centered(m, slot))
+            TRY(put(context, m->store.keyspace, ann_key_slice(&key),
+                    (sdb_slice){m->centroid, m->store.shape.centroid_bytes}));
+    }
+    return SDB_OK;
+}
+
+/* Centroids only guide a search, so the index is correct with any value of them. */
+sdb_status sdb__ann_recompute_centroids(struct model *model, sdb_txn *txn, model_put_fn put,
+                                        void *context)
+{
+    struct merger m = new_merger(model, txn);
+    const sdb_status status = put_means(&m, put, context);
+
+    end_merger(&m);
+    return status;
 }

@@ -189,7 +189,8 @@ static sdb_status read_last_stamp(sdb_txn *txn, sdb_keyspace *keyspace, uint64_t
 
 const struct model_type sdb__ann_model_type = {
     .name = "vector index", .state_size = sizeof(struct ann_shared), .last_id = read_last_stamp,
-    .step = sdb__ann_merge_step, .purge = sdb__ann_purge};
+    .step = sdb__ann_merge_step, .purge = sdb__ann_purge,
+    .find_deleted = sdb__ann_find_deleted, .recompute_hints = sdb__ann_recompute_centroids};
 
 /* ---- decoded forms ------------------------------------------------------------------------ */
 

@@ -222,5 +222,8 @@ void sdb__ann_release_table(struct ann_store *store);
 /* The maintenance step (ann_merge.c). */
 sdb_status sdb__ann_merge_step(struct model *model, sdb_txn *txn, enum model_backlog *out_backlog);
 sdb_status sdb__ann_purge(struct model *model);
+sdb_status sdb__ann_find_deleted(struct model *model, sdb_txn *txn);
+sdb_status sdb__ann_recompute_centroids(struct model *model, sdb_txn *txn, model_put_fn put,
+                                        void *context);
 
 #endif

@@ -10,7 +10,8 @@ sdb_status sdb__column_open(sdb_keyspace *keyspace, struct model **out_model)
     static const struct model_type type = {.name = "column table",
                                            .state_size = sizeof(struct column_state),
                                            .clear = sdb__column_clear_barriers,
-                                           .step = sdb__column_step, .purge = sdb__column_purge};
+                                           .step = sdb__column_step, .purge = sdb__column_purge,
+                                           .find_deleted = sdb__column_find_deleted};
 
     return sdb__model_open(keyspace, &type, out_model);
 }

@@ -181,6 +181,8 @@ SDB_MUST_USE sdb_status sdb__group_load_segment(const struct column_view *view, 
 
 sdb_status sdb__column_step(struct model *model, sdb_txn *txn, enum model_backlog *out_backlog);
 SDB_MUST_USE sdb_status sdb__column_purge(struct model *model);
+/* model_type.find_deleted (column_deleted.c). */
+SDB_MUST_USE sdb_status sdb__column_find_deleted(struct model *model, sdb_txn *txn);
 /*
  * Keeps merges below `first` until they can see what the transaction wrote. *out_is_set is false
  * if a merge has been there already, so that these rows cannot be a group.

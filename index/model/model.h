@@ -30,6 +30,9 @@ enum model_backlog {
 struct model;
 struct read_set;
 
+typedef sdb_status (*model_put_fn)(void *context, sdb_keyspace *keyspace, sdb_slice key,
+                                   sdb_slice value);
+
 /* A static description of a model. Every callback may be NULL. */
 struct model_type {
     const char *name;  /* for messages: "full-text index" */
@@ -54,6 +57,18 @@ struct model_type {
      * until the model is idle.
      */
     sdb_status (*purge)(struct model *model);
+    /*
+     * Only reads. SDB_OK: `txn` sees stored data of a deleted or replaced row or column, or cannot
+     * rule that out. SDB_END: it sees none, as after `purge`. A model with steps needs this.
+     */
+    sdb_status (*find_deleted)(struct model *model, sdb_txn *txn);
+    /*
+     * Only reads. Computes again the hints that deleted rows may have contributed to, such as
+     * centroids, and passes those that differ to `put`. The model must be correct with the old or
+     * the new value of each, also after any later commit, so that a copy can still replay the log.
+     */
+    sdb_status (*recompute_hints)(struct model *model, sdb_txn *txn, model_put_fn put,
+                                  void *context);
 };
 
 /* The shared part of one model in one keyspace. Valid as long as the handle (keyspace_hold.h). */

@@ -41,4 +41,11 @@ SDB_MUST_USE sdb_status sdb__series_remove_if_empty(struct series_fold *f, bool 
 /* Unregisters every series that has no main chunk, in as many steps as that takes. */
 SDB_MUST_USE sdb_status sdb__series_remove_chunkless(struct model *model);
 
+/* These only read. They return SDB_OK if they find something, and otherwise SDB_END. */
+SDB_MUST_USE sdb_status sdb__series_find_chunkless(struct series_fold *f);
+SDB_MUST_USE sdb_status sdb__series_find_dropped_metrics(const struct series_view *view,
+                                                         sdb_cursor *cursor);
+/* model_type.find_deleted (series_deleted.c). */
+SDB_MUST_USE sdb_status sdb__series_find_deleted(struct model *model, sdb_txn *txn);
+
 #endif

@@ -306,7 +306,8 @@ static sdb_status purge_series(struct model *model);
 const struct model_type sdb__series_type = {.name = "time series",
                                             .state_size = sizeof(struct series_state),
                                             .last_id = last_id, .step = step,
-                                            .purge = purge_series};
+                                            .purge = purge_series,
+                                            .find_deleted = sdb__series_find_deleted};
 
 /* ---- compaction on request ---------------------------------------------------------------- */
 

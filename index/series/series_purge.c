@@ -5,8 +5,9 @@
  * Decoding skips their sections, so a chunk is decoded and encoded again. Nothing stored says which
  * chunks are done: all are read, and those that change are written.
  */
+#include "engine/base/heap_local.h"
 #include "engine/base/status.h"
-#include "index/series/series_store.h"
+#include "index/series/series_fold.h"
 
 struct metric_purge {
     struct series_view view;
@@ -17,12 +18,21 @@ struct metric_purge {
     struct series_rows rows;
 };
 
-static sdb_status rewrite_chunk(struct metric_purge *p, const struct store_key *k, sdb_slice value)
+/* Encodes the next chunk from `k` on again, and sets `k` to its key. SDB_END: there is none. */
+static sdb_status encode_next_chunk(struct metric_purge *p, sdb_cursor *cursor, struct store_key *k,
+                                    bool *out_has_changed)
 {
     const struct series_view *view = &p->view;
+    struct series_chunk chunk;
+    sdb_slice key, value;
+
+    *out_has_changed = false;
+    TRY(sdb__series_seek(view, cursor, k, 1, &key, &value));
+    if (key.size != CHUNK_KEY_SIZE) return sdb__series_corrupt("a chunk has an invalid key");
+    memcpy(k->bytes, key.data, key.size);
+    k->size = key.size;
     const struct series_level *level =
         sdb__series_level(&view->config, (unsigned)k->bytes[1] << 8 | k->bytes[2]);
-    struct series_chunk chunk;
 
     if (!level) return SDB_OK; /* of a rollup that has been dropped */
     const struct series_layout layout = series_layout_of(&view->config, level);
@@ -31,10 +41,32 @@ static sdb_status rewrite_chunk(struct metric_purge *p, const struct store_key *
     TRY(sdb__series_chunk_copy(p->rows.allocator, value, &p->stored, &chunk));
     TRY(sdb__series_chunk_decode(&chunk, &layout, &p->rows, NULL));
     TRY(sdb__series_chunk_encode(&layout, &p->rows, 0, p->rows.count, &p->encoded));
-    if (p->encoded.size == value.size && memcmp(p->encoded.data, p->stored.data, value.size) == 0)
-        return SDB_OK;
-    return sdb_put(view->txn, view->model->keyspace, key_slice(k),
-                   (sdb_slice){p->encoded.data, p->encoded.size});
+    *out_has_changed =
+        p->encoded.size != value.size || memcmp(p->encoded.data, p->stored.data, value.size) != 0;
+    return SDB_OK;
+}
+
+static void end_metric_purge(struct metric_purge *p)
+{
+    sdb__buffer_done(p->rows.allocator, &p->stored);
+    sdb__buffer_done(p->rows.allocator, &p->encoded);
+    sdb__series_rows_done(&p->rows);
+}
+
+sdb_status sdb__series_find_dropped_metrics(const struct series_view *view, sdb_cursor *cursor)
+{
+    if (!view->config.dropped_count) return SDB_END;
+    HEAP_LOCAL(struct metric_purge, p, 1, view->model->allocator);
+    sdb_status status = SDB_OK;
+
+    if (!p) return SDB_NOMEM;
+    *p = (struct metric_purge){.view = *view, .rows.allocator = view->model->allocator};
+    key_begin(&p->next, PREFIX_CHUNK, (sdb_slice){NULL, 0});
+    for (bool has_changed = false; status == SDB_OK && !has_changed;
+         p->next.bytes[p->next.size++] = 0)
+        status = encode_next_chunk(p, cursor, &p->next, &has_changed);
+    end_metric_purge(p);
+    return status;
 }
 
 /* SDB_END after the last chunk. */
@@ -44,13 +76,12 @@ static sdb_status rewrite_some(struct metric_purge *p, sdb_cursor *cursor)
 
     *k = p->next;
     for (size_t bytes = 0; bytes < (size_t)MODEL_STEP_BYTES; bytes += p->stored.size + k->size) {
-        sdb_slice key, value;
+        bool has_changed;
 
-        TRY(sdb__series_seek(&p->view, cursor, k, 1, &key, &value));
-        if (key.size != CHUNK_KEY_SIZE) return sdb__series_corrupt("a chunk has an invalid key");
-        memcpy(k->bytes, key.data, key.size);
-        k->size = key.size;
-        TRY(rewrite_chunk(p, k, value));
+        TRY(encode_next_chunk(p, cursor, k, &has_changed));
+        if (has_changed)
+            TRY(sdb_put(p->view.txn, p->view.model->keyspace, key_slice(k),
+                        (sdb_slice){p->encoded.data, p->encoded.size}));
         k->bytes[k->size++] = 0; /* the next possible key */
     }
     return SDB_OK;
@@ -86,8 +117,6 @@ sdb_status sdb__series_purge_metrics(struct model *model, unsigned *dropped_coun
         status = sdb__model_run_as_step(model, purge_step, &p);
     } while (status == SDB_OK && !p.is_done);
     if (status == SDB_OK) *dropped_count = p.dropped_count;
-    sdb__series_rows_done(&p.rows);
-    sdb__buffer_done(model->allocator, &p.stored);
-    sdb__buffer_done(model->allocator, &p.encoded);
+    end_metric_purge(&p);
     return status;
 }

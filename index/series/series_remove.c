@@ -88,7 +88,7 @@ struct catalog_walk {
     bool is_done;
 };
 
-static sdb_status remove_if_chunkless(struct series_fold *f)
+static sdb_status find_any_chunk(struct series_fold *f)
 {
     const struct series_config *config = &f->view->config;
     struct store_key k;
@@ -98,20 +98,41 @@ static sdb_status remove_if_chunkless(struct series_fold *f)
 
         if (status != SDB_END) return status;
     }
-    return sdb__series_unregister(f->view, &f->series);
+    return SDB_END;
+}
+
+/* Reads the first series from `k` on. Its key stays in `k` while the cursor moves on. */
+static sdb_status read_next_series(struct series_fold *f, struct store_key *k)
+{
+    sdb_slice key, value;
+
+    TRY(sdb__series_seek(f->view, f->cursor, k, 1, &key, &value));
+    TRY(sdb__series_parse_ref(key, value, &f->series));
+    key_begin(k, PREFIX_SERIES, f->series.key);
+    f->series.key.data = k->bytes + 1;
+    return SDB_OK;
+}
+
+sdb_status sdb__series_find_chunkless(struct series_fold *f)
+{
+    struct store_key k;
+
+    for (key_begin(&k, PREFIX_SERIES, (sdb_slice){NULL, 0});; k.bytes[k.size++] = 0) {
+        TRY(read_next_series(f, &k));
+        const sdb_status status = find_any_chunk(f);
+
+        if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
+    }
 }
 
 /* Moves `k` past the series that it has examined. SDB_END after the last one. */
 static sdb_status remove_some(struct series_fold *f, struct store_key *k)
 {
     for (; f->work < (uint64_t)MODEL_STEP_BYTES; f->work += SEEK_WORK + k->size) {
-        sdb_slice key, value;
+        TRY(read_next_series(f, k));
+        const sdb_status status = find_any_chunk(f);
 
-        TRY(sdb__series_seek(f->view, f->cursor, k, 1, &key, &value));
-        TRY(sdb__series_parse_ref(key, value, &f->series));
-        key_begin(k, PREFIX_SERIES, f->series.key);
-        f->series.key.data = k->bytes + 1; /* the cursor moves on */
-        TRY(remove_if_chunkless(f));
+        TRY(status == SDB_END ? sdb__series_unregister(f->view, &f->series) : status);
         k->bytes[k->size++] = 0;
     }
     return SDB_OK;

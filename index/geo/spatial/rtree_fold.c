@@ -312,3 +312,28 @@ sdb_status sdb__rtree_purge(struct model *model)
 {
     return fold_every_run(model->state, model->keyspace);
 }
+
+static sdb_status find_tombstones(const struct rtree_io *io)
+{
+    sdb_status status = SDB_END;
+    struct rtree_view *view;
+
+    TRY(sdb__rtree_view(io, &view));
+    for (size_t i = 0; i < view->count; i++)
+        if (view->runs[i].tombstones.count) status = SDB_OK;
+    sdb__rtree_view_release(io->tree, view);
+    return status;
+}
+
+sdb_status sdb__rtree_find_deleted(struct model *model, sdb_txn *txn)
+{
+    struct rtree_io io = {.txn = txn};
+    struct rtree_shape shape;
+    sdb_status status;
+
+    TRY(sdb__rtree_read_shape(txn, model->keyspace, &shape));
+    TRY(sdb__rtree_open(model->keyspace, &shape, &io.tree));
+    status = find_tombstones(&io);
+    sdb__rtree_close(io.tree);
+    return status;
+}

@@ -297,6 +297,7 @@ SDB_MUST_USE sdb_status sdb__rtree_schedule(const struct rtree_io *io, uint64_t 
 SDB_MUST_USE sdb_status sdb__rtree_merge(const struct rtree_io *io, uint64_t first_id,
                                          size_t min_runs);
 SDB_MUST_USE sdb_status sdb__rtree_purge(struct model *model);
+SDB_MUST_USE sdb_status sdb__rtree_find_deleted(struct model *model, sdb_txn *txn);
 SDB_MUST_USE sdb_status sdb__rtree_step(struct model *model, sdb_txn *txn,
                                         enum model_backlog *out_backlog);
 

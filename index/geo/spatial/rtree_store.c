@@ -54,7 +54,7 @@ static sdb_status last_id(sdb_txn *txn, sdb_keyspace *keyspace, uint64_t *out_id
 
 const struct model_type sdb__rtree_model = {
     .name = "R-tree", .state_size = sizeof(struct rtree_shared), .last_id = last_id,
-    .step = sdb__rtree_step, .purge = sdb__rtree_purge};
+    .step = sdb__rtree_step, .purge = sdb__rtree_purge, .find_deleted = sdb__rtree_find_deleted};
 
 static bool is_valid_shape(const struct rtree_shape *shape)
 {

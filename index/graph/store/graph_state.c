@@ -171,9 +171,38 @@ static sdb_status fold_all_deltas(struct model *model)
     return sdb__graph_compact(model->db, model->keyspace);
 }
 
+static sdb_status find_removal(const struct graph *graph, sdb_cursor *cursor, unsigned prefix)
+{
+    struct adjacency_key delta;
+    sdb_slice key;
+
+    do {
+        TRY(sdb_cursor_next(cursor, &key, NULL));
+        TRY(sdb__adjacency_read_key(graph, key, prefix, &delta));
+    } while (delta.sequence % 2 == 0);
+    return SDB_OK;
+}
+
+static sdb_status find_removed_edge(struct model *model, sdb_txn *txn)
+{
+    sdb_status status = SDB_END;
+    struct graph *graph;
+
+    TRY(sdb__graph_attach(txn, model->keyspace, &graph));
+    for (uint8_t prefix = PREFIX_DELTA; prefix <= PREFIX_DELTA + 1 && status == SDB_END; prefix++) {
+        sdb_cursor *cursor;
+
+        TRY(sdb_cursor_open(txn, model->keyspace, &(sdb_range){.prefix = {&prefix, 1}}, &cursor));
+        status = find_removal(graph, cursor, prefix);
+        sdb_cursor_close(cursor);
+    }
+    return status;
+}
+
 static const struct model_type graph_type = {.name = "graph", .state_size = sizeof(void *),
                                              .clear = clear_model, .step = run_step,
-                                             .purge = fold_all_deltas};
+                                             .purge = fold_all_deltas,
+                                             .find_deleted = find_removed_edge};
 
 sdb_status sdb__graph_open_model(sdb_keyspace *keyspace)
 {

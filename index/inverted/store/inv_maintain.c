@@ -300,6 +300,29 @@ static sdb_status purge_deleted(struct model *model)
     return sdb__model_maintain(model->keyspace, 0);
 }
 
+static sdb_status note_presence(void *is_present, sdb_slice key)
+{
+    (void)key;
+    *(bool *)is_present = true;
+    return SDB_END;
+}
+
+/* The chunks of a replaced segment may have the documents that its merge has left out. */
+static sdb_status find_deleted(struct model *model, sdb_txn *txn)
+{
+    static const uint8_t prefix = INV_KEY_GARBAGE;
+    struct inv_view *view;
+    bool has_deleted = false;
+
+    TRY(sdb__inv_each_key(txn, model->keyspace, (sdb_slice){&prefix, 1}, note_presence,
+                          &has_deleted));
+    TRY(sdb__inv_view_open(model, txn, NULL, &view));
+    for (size_t i = 0; i < view->count; i++)
+        if (view->members[i].stored->tombstone_count) has_deleted = true;
+    sdb__inv_view_release(view);
+    return has_deleted ? SDB_OK : SDB_END;
+}
+
 static void clear(struct model *model)
 {
     prune_plans(model, NULL, 0);
@@ -328,7 +351,8 @@ static sdb_status last_id(sdb_txn *txn, sdb_keyspace *keyspace, uint64_t *out_id
 sdb_status sdb__inv_model_open(const struct inv_index *index, struct model **out_model)
 {
     static const struct model_type type = {"full-text index", sizeof(struct inv_shared), last_id,
-                                           clear, run_step, purge_deleted};
+                                           clear, run_step, purge_deleted,
+                                           .find_deleted = find_deleted};
 
     if (index->column_count == 0 || index->column_count > INV_COLUMNS_MAX)
         return FAIL(SDB_LIMIT, "a full-text index must have 1 to %d columns, got %u",

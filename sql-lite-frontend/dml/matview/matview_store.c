@@ -130,13 +130,63 @@ static sdb_status fold_step(struct model *model, sdb_txn *txn, enum model_backlo
     return status == SDB_END ? SDB_OK : status;
 }
 
+/*
+ * SDB_OK if a delta may subtract a row. One that adds more rows than it removes can do so only in
+ * the state of an aggregate, and only if its entry has an earlier part.
+ */
+static sdb_status check_delta(struct matview_writer *w, sdb_cursor *parts, sdb_slice pending)
+{
+    struct matview_entry delta = {0};
+    struct view_counter rows;
+    sdb_slice first, value;
+
+    if (pending.size <= PENDING_HEAD) return sdb__matview_corrupt();
+    const uint8_t *bytes = pending.data;
+
+    TRY(copy_into(w->allocator, &w->key,
+                  (sdb_slice){bytes + PENDING_HEAD, pending.size - PENDING_HEAD}));
+    sdb_status status = sdb_cursor_seek(parts, matview_slice(&w->key), &first, &value);
+
+    TRY(status == SDB_END ? sdb__matview_corrupt() : status);
+    TRY(sdb__buffer_append(w->allocator, &w->key, bytes + 1, ID_BYTES));
+    const bool is_first = first.size == w->key.size && !memcmp(first.data, w->key.data, first.size);
+
+    status = sdb__model_get(w->txn, w->model->keyspace, matview_slice(&w->key), &w->old);
+    TRY(status == SDB_NOTFOUND ? sdb__matview_corrupt() : status);
+    TRY(split_value(&w->old, &delta));
+    if (sdb__counters_rows(delta.counters) <= 0) return SDB_OK;
+    return is_first || (sdb__counters_next(&delta.counters, &rows) && !delta.counters.size)
+               ? SDB_END : SDB_OK;
+}
+
+static sdb_status find_subtraction(struct model *model, sdb_txn *txn)
+{
+    static const uint8_t tag = MATVIEW_PENDING;
+    struct matview_writer w = {.allocator = model->allocator, .txn = txn, .model = model};
+    sdb_cursor *pending = NULL, *parts = NULL;
+    sdb_status status = sdb_cursor_open(txn, model->keyspace, NULL, &parts);
+    sdb_slice key;
+
+    if (status == SDB_OK)
+        status = sdb_cursor_open(txn, model->keyspace, &(sdb_range){.prefix = {&tag, 1}}, &pending);
+    while (status == SDB_OK && (status = sdb_cursor_next(pending, &key, NULL)) == SDB_OK) {
+        status = check_delta(&w, parts, key);
+        if (status != SDB_END) break;
+        status = SDB_OK;
+    }
+    sdb_cursor_close(pending);
+    sdb_cursor_close(parts);
+    sdb__matview_writer_done(&w);
+    return status;
+}
+
 static sdb_status last_delta_id(sdb_txn *txn, sdb_keyspace *keyspace, uint64_t *out_id)
 {
     return sdb__model_scan_ids(txn, keyspace, MATVIEW_PENDING, out_id);
 }
 
 static const struct model_type view_model = {"materialized view", .last_id = last_delta_id,
-                                             .step = fold_step};
+                                             .step = fold_step, .find_deleted = find_subtraction};
 
 /* ---- writing ------------------------------------------------------------------------------ */
 
