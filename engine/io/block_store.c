@@ -114,6 +114,9 @@ int sdb__block_store_put(struct block_store *store, uint64_t offset, uint8_t *by
 {
     assert(offset % STORE_BLOCK == 0);
     if (!put_in_file(store, offset, bytes)) {
+        if (store->memory_limit && store->memory.present >= store->memory_limit &&
+            !is_in_memory(store, offset))
+            return ENOSPC;
         if (sdb__ram_image_prepare(&store->memory, offset, STORE_BLOCK) != SDB_OK) return ENOMEM;
         sdb__ram_image_write(&store->memory, bytes, STORE_BLOCK, offset);
     }

@@ -19,6 +19,7 @@ struct block_store {
     struct ram_image slots;  /* a uint32_t for each block: 1 + its position in the file, or 0 */
     uint32_t slot_count;
     uint32_t slot_limit; /* the file takes no further block beyond this */
+    uint64_t memory_limit; /* in blocks; 0: none */
     struct io *io;
     struct io_file *file;
     uint64_t end; /* of the last block */
@@ -32,7 +33,7 @@ void sdb__block_store_done(struct block_store *store);
 bool sdb__block_store_has(const struct block_store *store, uint64_t offset);
 /* The store must have the block. */
 int sdb__block_store_get(const struct block_store *store, uint64_t offset, uint8_t *out_bytes);
-/* Fails only with ENOMEM. The block's bytes are then undefined. */
+/* Fails only with ENOMEM, or ENOSPC at the memory limit. The block's bytes are then undefined. */
 int sdb__block_store_put(struct block_store *store, uint64_t offset, uint8_t *bytes);
 
 #endif

@@ -50,6 +50,11 @@ sdb_status sdb__overlay_begin(struct io_file *file)
     return SDB_OK;
 }
 
+void sdb__overlay_limit_memory(struct io_file *file, uint64_t bytes)
+{
+    file->overlay->blocks.memory_limit = bytes / STORE_BLOCK;
+}
+
 void sdb__overlay_seal(struct io_file *file)
 {
     file->overlay->state = OVERLAY_SEALED;

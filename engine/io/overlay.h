@@ -18,6 +18,8 @@ enum { OVERLAY_BLOCK = 4096 };
 
 /* The file may be open for reading only. */
 SDB_MUST_USE sdb_status sdb__overlay_begin(struct io_file *file);
+/* A write fails with SDB_FULL if it would keep more than this in memory. Call it before any. */
+void sdb__overlay_limit_memory(struct io_file *file, uint64_t bytes);
 /* From now on writes fail with SDB_FULL. */
 void sdb__overlay_seal(struct io_file *file);
 

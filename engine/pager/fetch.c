@@ -14,12 +14,15 @@
  */
 #include "engine/pager/fetch.h"
 
+#include <string.h>
+
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/pager/optimistic.h"
 #include "engine/pager/pool.h"
+#include "engine/pager/uncached.h"
 
 enum { FETCHING_PART = 4 }; /* of the frames, those that fetches may have at once */
 
@@ -144,17 +147,29 @@ static bool was_missed(struct pager *p, uint64_t id)
            !MUTANT(glanced_page_never_kept);
 }
 
+static _Thread_local bool bypasses_cache;
+
+void sdb__pager_bypass_cache(bool is_on)
+{
+    bypasses_cache = is_on;
+}
+
+bool sdb__pager_bypasses_cache(void)
+{
+    return bypasses_cache;
+}
+
 bool sdb__optimistic_glance(struct pager *p, uint64_t id, uint8_t *room,
                             struct optimistic *out_seen)
 {
     struct fetch f;
     uint64_t word;
 
-    if (!atomic_load_explicit(&p->is_full, memory_order_relaxed) ||
+    if ((!atomic_load_explicit(&p->is_full, memory_order_relaxed) && !bypasses_cache) ||
         id >= resident_word_limit(&p->at) || sdb__io_is_direct(p->options.file))
         return false;
     word = atomic_load_explicit(word_at(p, id), memory_order_acquire);
-    if ((word & (WORD_FRAME_MASK | WORD_EXCLUSIVE)) || was_missed(p, id) ||
+    if ((word & (WORD_FRAME_MASK | WORD_EXCLUSIVE)) || (!bypasses_cache && was_missed(p, id)) ||
         sdb__change_buffer_has(p, id))
         return false;
     f.id = id;
@@ -163,6 +178,20 @@ bool sdb__optimistic_glance(struct pager *p, uint64_t id, uint8_t *room,
     sdb__pool_count_miss(p);
     *out_seen = (struct optimistic){room, id, word, word_at(p, id)};
     return true;
+}
+
+sdb_status sdb__pager_copy_page(struct pager *p, uint64_t id, uint8_t *room)
+{
+    struct optimistic seen;
+    struct page page;
+
+    if (bypasses_cache && sdb__optimistic_glance(p, id, room, &seen) &&
+        sdb__optimistic_holds(p, &seen))
+        return SDB_OK;
+    TRY(sdb__pager_latch_shared(p, id, &page));
+    memcpy(room, page.data, p->at.page_size);
+    sdb__pager_unlatch_shared(p, &page);
+    return SDB_OK;
 }
 
 sdb_status sdb__fetch_begin(struct pager *p, uint64_t id, struct fetch *f,

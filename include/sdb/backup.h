@@ -13,11 +13,15 @@ extern "C" {
 #endif
 
 /*
- * Like sdb_backup, but the copy has no deleted or replaced data, and the database is only read, so
- * its disk may be full. It copies entries instead of pages, merges the tables and indexes of the
- * SQL schema that defer deletions, and trains compression dictionaries again. If that merging
- * changes the copy, it is a new database, which sdb_restore and sdb_backup_incremental refuse.
- * `progress` gets estimates, and may be NULL.
+ * Like sdb_backup, but the copy has no deleted or replaced data, and the database's disk may be
+ * full. Compression dictionaries are trained again. `progress` gets estimates, and may be NULL.
+ *
+ * Tables and indexes of the SQL schema that still store deleted rows are merged. If the database
+ * has a log archive, that happens in the database, so that the copy can be rolled forward.
+ * Otherwise the database is only read, and a copy that had to be merged is a new database, which
+ * sdb_restore and sdb_backup_incremental refuse.
+ *   SDB_END     The copy is complete, but may have deleted rows, because a database with an
+ *               archive could not be merged. sdb_errmsg has the cause.
  *   SDB_EXISTS  There is a file at `path`.
  *   SDB_BUSY    A prepared transaction keeps a table or index from merging.
  */
@@ -30,6 +34,7 @@ typedef void *(*sdb_image_fn)(void *context, uint64_t size);
 /*
  * Writes the bytes of such a copy to the memory that `allocate` returns, and uses no disk. It needs
  * as much memory again while it runs. It may still fail after its one call of `allocate`.
+ * SDB_END is as above.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_backup_to_memory(sdb_db *db, sdb_image_fn allocate,
                                                      void *context);

@@ -25,6 +25,7 @@
 #include <string.h>
 
 #include "engine/base/mem.h"
+#include "engine/pager/uncached.h"
 #include "index/btree/btree_inner.h"
 
 enum { WINDOW_FIRST = 4, IDS_MOST = READAHEAD_MOST + 1 };
@@ -116,6 +117,7 @@ static void look(const struct btree *tree, struct bytes key, bool before, struct
     bool begun;
 
     a->look_at = a->steps + a->window;
+    if (sdb__pager_bypasses_cache()) return;
     if (!a->ids) a->ids = sdb__mem_alloc(a->allocator, IDS_MOST * sizeof *a->ids);
     if (!a->ids) return; /* without memory nothing is read ahead */
     find_leaves(tree, key, before, a);

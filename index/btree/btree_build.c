@@ -21,6 +21,7 @@
 #include <string.h>
 
 #include "engine/base/status.h"
+#include "engine/pager/uncached.h"
 #include "index/btree/btree_inner.h"
 
 enum { BUILD_LEVELS = 16 }; /* more than 2^32 pages can need, with a dozen cells a node */
@@ -261,6 +262,26 @@ sdb_status sdb__btree_build_end(struct btree_build *b, struct btree *out_tree)
                                .plain = !b->leads_on};
     b->leads_on = false;
     return SDB_OK;
+}
+
+sdb_status sdb__btree_build_into(struct btree_build *b, const struct btree *target)
+{
+    struct pager *pager = target->pager;
+    struct btree built;
+    struct page root;
+
+    assert(target->id == b->id && !target->plain);
+    TRY(sdb__btree_build_end(b, &built));
+    TRY(sdb__bulk_write(b->bulk));
+    TRY(sdb__bulk_adopt(b->bulk));
+    TRY(sdb__pager_latch_exclusive(pager, target->root, &root));
+    assert(!node_count(node_of(target, &root)));
+    sdb_status status = sdb__pager_dirty(pager, &root);
+
+    if (status == SDB_OK) status = sdb__pager_copy_page(pager, built.root, root.data);
+    if (status == SDB_OK) put_u64(root.data + 24, root.id);
+    sdb__pager_unlatch_exclusive(pager, &root);
+    return status == SDB_OK ? sdb__pager_page_drop(pager, built.root) : status;
 }
 
 void sdb__btree_build_done(struct btree_build *b)

@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "engine/base/status.h"
+#include "engine/pager/uncached.h"
 #include "index/btree/btree_erase.h"
 #include "index/btree/btree_inner.h"
 
@@ -49,13 +50,10 @@ static sdb_status end_if_corrupt(sdb_status status)
 static sdb_status read_source_node(struct btree_clone *c, uint64_t id, struct clone_position at,
                                    struct node n)
 {
-    struct page page;
-
     if (at.depth == CLONE_DEPTH_MAX || !c->pages_left) return SDB_END;
     c->pages_left--;
-    TRY(end_if_corrupt(sdb__pager_latch_shared(c->source->pager, id, &page)));
-    memcpy(n.data, page.data, n.size);
-    sdb__pager_unlatch_shared(c->source->pager, &page);
+    if (c->poll) TRY(c->poll(c, n.size));
+    TRY(end_if_corrupt(sdb__pager_copy_page(c->source->pager, id, n.data)));
     return node_tree(n) == c->source->id && fits_position(n, at) ? SDB_OK : SDB_END;
 }
 
@@ -63,6 +61,7 @@ static sdb_status clone_extent(struct btree_clone *c, uint64_t *id, uint64_t siz
 {
     struct extent extent;
 
+    if (c->poll) TRY(c->poll(c, size));
     TRY(end_if_corrupt(sdb__pager_extent_find(c->source->pager, *id, size, &extent)));
     TRY(sdb__buffer_reserve(c->allocator, &c->value, (size_t)size));
     TRY(end_if_corrupt(sdb__pager_extent_read(c->source->pager, &extent, c->value.data)));

@@ -11,6 +11,8 @@
 struct btree_clone {
     const sdb_allocator *allocator;
     const struct btree *source, *target; /* the target is empty, and no other thread changes it */
+    /* Optional. Called before each page or extent is read. Any status but SDB_OK ends the copy. */
+    sdb_status (*poll)(struct btree_clone *clone, uint64_t bytes);
     struct bulk bulk;                    /* all pages but the root, and the extents */
     struct buffer root, value;
     uint64_t pages_left; /* bounds the work on a damaged tree */

@@ -17,6 +17,7 @@
 #include "engine/base/mem.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/pager/uncached.h"
 #include "index/btree/btree_inner.h"
 
 /*
@@ -132,7 +133,9 @@ static bool try_read(const struct btree *tree, struct btree_place place, struct 
 
     *out_status = prepare(tree, leaf, place.key, 0);
     if (*out_status != SDB_OK) return true;
-    if (!sdb__btree_see_leaf(tree, here, before, most && tree->plain ? leaf->page : NULL, &seen))
+    const bool may_bypass = most ? tree->plain : sdb__pager_bypasses_cache();
+
+    if (!sdb__btree_see_leaf(tree, here, before, may_bypass ? leaf->page : NULL, &seen))
         return false;
     n = seen_node(tree, &seen);
     if (seen.data == leaf->page) most = 0; /* it was read into the copy */

@@ -31,6 +31,7 @@
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/plan/sample.h"
 #include "sql-lite-frontend/pragma/secure_delete.h"
+#include "sql-lite-frontend/schema/session_calls.h"
 
 enum { TEMPORARY_CACHE = 16 * 1024 * 1024 }; /* bytes of pages at hand; the rest is packed away */
 
@@ -488,6 +489,10 @@ sdb_status sdb__vacuum_into(struct run *run, const char *name, const char *path)
             sql->allocator, target, sdb_file_is_encrypted(target) ? main_key(sql) : NULL);
     if (status == SDB_OK)
         status = sdb_backup_clean(sql->databases[place].db, target, may_copy, &copying);
+    if (status == SDB_END) {
+        sdb__session_calls.warn(sql, sdb_errmsg());
+        status = SDB_OK;
+    }
     if (status == SDB_OK && sql->hooks.omission)
         status = sdb__kind_calls.omitted(sql->databases[place].db, SDB_COPY_BACKUP,
                                          sql->hooks.omission, sql->hooks.omission_context);

@@ -4,13 +4,23 @@
  *
  * The key-value store copies the entries. Only the SQL schema tells which keyspaces are data
  * models, and which belong to a dropped table, so a private connection reads that of the copy.
+ *
+ * A model is purged only if it stores deleted data. A purge commits, after which the source's log
+ * no longer applies to the copy. So the models of a source with a log archive are purged in the
+ * source, before the copy begins, and never in the copy.
  */
 #include "sql-lite-frontend/api/clean_backup.h"
 
+#include <stdio.h>
+#include <string.h>
+
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "engine/pager/superblock.h"
-#include "index/kv/db/content_features.h"
+#include "index/kv/core/database.h"
+#include "index/kv/core/keyspace_hold.h"
 #include "index/kv/extras/clean_copy.h"
+#include "index/model/data_kind.h"
+#include "index/model/model_deleted.h"
 #include "sql-lite-frontend/pragma/secure_delete.h"
 
 static sdb_status open_models_with(sdb_db *db, const sdb_sql_options *options)
@@ -41,39 +51,196 @@ sdb_status sdb__sql_open_models(sdb_db *db)
     return open_models_with(db, &options);
 }
 
-/* As the first writer, the connection also drops the keyspaces that the schema does not name. */
-static sdb_status open_models_of_copy(sdb_db *copy)
+sdb_status sdb__sql_vacuum_and_erase(sdb_sql *sql, sdb_progress_fn progress, void *context)
 {
-    return open_models_with(copy, NULL);
+    return sdb__secure_delete_vacuum(sql, DATABASE_MAIN, progress, context);
+}
+
+/* ---- shared with dumps -------------------------------------------------------------------- */
+
+sdb_status sdb__sql_read_whole_schema(sdb_db *db, sdb_txn *txn, struct schema **out_schema)
+{
+    char name[] = "main";
+    const struct database databases[DATABASES_MOST] = {[DATABASE_MAIN] = {.name = name, .db = db}};
+    sdb_txn *const txns[DATABASES_MOST] = {[DATABASE_MAIN] = txn};
+
+    TRY(sdb__schema_read(databases, txns, 0, db->allocator, NULL, out_schema));
+    return sdb__schema_parse(*out_schema, NULL);
+}
+
+sdb_status sdb__sql_each_keyspace(sdb_db *db, keyspace_visit_fn visit, void *context)
+{
+    char name[SDB_KEYSPACE_NAME_MAX + 1] = "sql/";
+    sdb_status status;
+
+    while ((status = sdb_keyspace_next(db, name, name)) == SDB_OK && !strncmp(name, "sql/", 4)) {
+        sdb_keyspace *keyspace;
+
+        status = sdb__keyspace_open_held(db, name, SDB_KEYSPACE_MUST_EXIST, &keyspace);
+        if (status == SDB_NOTFOUND) continue; /* it has just been dropped */
+        TRY(status);
+        status = visit(context, keyspace);
+        sdb__keyspace_release(keyspace);
+        TRY(status);
+    }
+    return status < SDB_OK ? status : SDB_OK;
+}
+
+sdb_status sdb__sql_purge_model(sdb_keyspace *keyspace)
+{
+    const sdb_status status = sdb__model_purge(keyspace);
+
+    if (status != SDB_END && status != SDB_CONFLICT) return status;
+    return FAIL(SDB_BUSY, "an open or prepared transaction keeps a table or index from merging");
+}
+
+/* ---- purging ------------------------------------------------------------------------------ */
+
+struct purge {
+    bool is_archived;
+    char cause[300];  /* why the source could not be purged, or empty */
+    bool has_remains; /* the copy keeps deleted data, so that the archive applies to it */
+    struct unlogged_copy *copy;
+    struct schema *schema; /* of the copy */
+    bool has_orphans;
+};
+
+static sdb_status look_in(sdb_keyspace *keyspace, sdb_status (*find)(sdb_txn *, sdb_keyspace *))
+{
+    sdb_txn *txn;
+
+    TRY(sdb_txn_begin(keyspace->db, SDB_TXN_READ, &txn));
+    const sdb_status status = find(txn, keyspace);
+
+    sdb_txn_abort(txn);
+    return status;
+}
+
+static void note_cause(struct purge *p, const char *cause)
+{
+    (void)snprintf(p->cause, sizeof p->cause, "%.*s", (int)sizeof p->cause - 1, cause);
+}
+
+/* A model that fails does not keep the others from being purged. */
+static sdb_status purge_in_source(void *context, sdb_keyspace *keyspace)
+{
+    sdb_status status = look_in(keyspace, sdb__model_find_deleted);
+
+    if (status == SDB_OK) status = sdb__sql_purge_model(keyspace);
+    if (status < SDB_OK) note_cause(context, sdb_errmsg());
+    return SDB_OK;
+}
+
+/* What stays in the source is found in the copy, and reported with the cause. */
+static sdb_status prepare_source(sdb_db *db, struct purge *p)
+{
+    sdb_log_archive_info archive = {.size = sizeof archive};
+
+    TRY(sdb_log_archive_stat(db, &archive));
+    p->is_archived = archive.location[0] != 0;
+    if (!p->is_archived) return SDB_OK;
+    if (db->readonly || archive.warning[0]) { /* such commits would leave a gap in the archive */
+        note_cause(p, db->readonly ? "it is open read-only" : archive.warning);
+        return SDB_OK;
+    }
+    if (sdb__sql_open_models(db) != SDB_OK) note_cause(p, sdb_errmsg());
+    return sdb__sql_each_keyspace(db, purge_in_source, p);
+}
+
+static sdb_status note_orphan(void *context, sdb_keyspace *keyspace)
+{
+    struct purge *p = context;
+
+    if (!sdb__keyspace_is_orphan(p->schema, DATABASE_MAIN, keyspace->name)) return SDB_OK;
+    const sdb_status status = look_in(keyspace, sdb__kind_has_entries);
+
+    if (status == SDB_OK) p->has_orphans = true;
+    return status == SDB_END ? SDB_OK : status;
+}
+
+static sdb_status find_orphans(struct purge *p, sdb_db *db)
+{
+    sdb_txn *txn;
+
+    TRY(sdb_txn_begin(db, SDB_TXN_READ, &txn));
+    p->schema = NULL;
+    p->has_orphans = false;
+    sdb_status status = sdb__sql_read_whole_schema(db, txn, &p->schema);
+
+    if (status == SDB_OK) status = sdb__sql_each_keyspace(db, note_orphan, p);
+    sdb__schema_free(p->schema, db->allocator);
+    sdb_txn_abort(txn);
+    return status;
+}
+
+static sdb_status put_hint(void *copy, sdb_keyspace *keyspace, sdb_slice key, sdb_slice value)
+{
+    return sdb__unlogged_copy_put(copy, keyspace, key, value);
+}
+
+static sdb_status replace_hints(struct unlogged_copy *copy, sdb_keyspace *keyspace)
+{
+    sdb_txn *txn;
+
+    TRY(sdb_txn_begin(copy->to, SDB_TXN_READ, &txn));
+    const sdb_status status = sdb__model_recompute_hints(keyspace, txn, put_hint, copy);
+
+    sdb_txn_abort(txn);
+    return status == SDB_OK ? sdb__unlogged_copy_flush(copy) : status;
+}
+
+static sdb_status purge_in_copy(void *context, sdb_keyspace *keyspace)
+{
+    struct purge *p = context;
+    const sdb_status status = look_in(keyspace, sdb__model_find_deleted);
+
+    if (status < SDB_OK) return status;
+    if (status == SDB_OK && !p->is_archived) return sdb__sql_purge_model(keyspace);
+    if (status == SDB_OK) p->has_remains = true;
+    return replace_hints(p->copy, keyspace);
+}
+
+static sdb_status purge_copy(void *context, struct unlogged_copy *copy)
+{
+    struct purge *p = context;
+
+    if (MUTANT(copy_not_purged)) return SDB_OK;
+    p->copy = copy;
+    TRY(find_orphans(p, copy->to));
+    p->has_remains = p->has_orphans && p->is_archived;
+    /* The first connection that may write drops the orphans. */
+    TRY(p->has_orphans && !p->is_archived ? open_models_with(copy->to, NULL)
+                                          : sdb__sql_open_models(copy->to));
+    return sdb__sql_each_keyspace(copy->to, purge_in_copy, p);
+}
+
+static sdb_status report_remains(const struct purge *p)
+{
+    if (!p->has_remains) return SDB_OK;
+    return FAIL(SDB_END, "the copy may have deleted rows: to keep it valid for the log archive, "
+                "they must be removed in the database itself, but %s",
+                p->cause[0] ? p->cause : "they were deleted while the copy was being prepared");
 }
 
 sdb_status sdb_backup_clean(sdb_db *db, const char *path, sdb_progress_fn progress, void *context)
 {
+    struct purge purge = {0};
+
     if (!db) return FAIL(SDB_INVALID, "sdb_backup_clean: db is NULL");
-    return sdb__clean_copy_to_file(
-        db, path, &(struct clean_copy_options){open_models_of_copy, progress, context});
+    TRY(prepare_source(db, &purge));
+    TRY(sdb__clean_copy_to_file(
+        db, path, &(struct clean_copy_options){purge_copy, &purge, progress, context}));
+    return report_remains(&purge);
 }
 
 sdb_status sdb_backup_to_memory(sdb_db *db, sdb_image_fn allocate, void *context)
 {
+    struct purge purge = {0};
+
     if (!db || !allocate) return FAIL(SDB_INVALID, "sdb_backup_to_memory: an argument is NULL");
-    return sdb__clean_copy_to_memory(
-        db, allocate, context, &(struct clean_copy_options){.open_models = open_models_of_copy});
-}
-
-sdb_status sdb__sql_open_clean_copy(sdb_db *db, sdb_progress_fn progress, void *context,
-                                    sdb_db **out_copy)
-{
-    const uint32_t with_models = FEATURE_SQL_METHODS | FEATURE_SQL_ENGINES | FEATURE_SQL_STANDARD;
-    uint32_t features;
-
-    TRY(sdb__db_content_features(db, &features));
-    if (!(features & with_models)) return SDB_END;
-    return sdb__clean_copy_open(
-        db, &(struct clean_copy_options){open_models_of_copy, progress, context}, out_copy);
-}
-
-sdb_status sdb__sql_vacuum_and_erase(sdb_sql *sql, sdb_progress_fn progress, void *context)
-{
-    return sdb__secure_delete_vacuum(sql, DATABASE_MAIN, progress, context);
+    TRY(prepare_source(db, &purge));
+    TRY(sdb__clean_copy_to_memory(
+        db, allocate, context,
+        &(struct clean_copy_options){.purge = purge_copy, .purge_context = &purge}));
+    return report_remains(&purge);
 }

@@ -4,16 +4,25 @@
 #define SDB_SQL_API_CLEAN_BACKUP_H
 
 #include <sdb/sql.h>
+#include <stdbool.h>
+
+struct schema;
 
 /* Opens the data models of the database's tables and indexes, and changes nothing. */
 SDB_MUST_USE sdb_status sdb__sql_open_models(sdb_db *db);
 
-/*
- * For a dump of stored entries: opens a temporary copy whose entries have no deleted rows
- * (index/kv/extras/clean_copy.h). SDB_END: those of `db` have none either.
- */
-SDB_MUST_USE sdb_status sdb__sql_open_clean_copy(sdb_db *db, sdb_progress_fn progress,
-                                                 void *context, sdb_db **out_copy);
+/* The schema that `txn` sees, parsed. Free *out_schema also after a failure. */
+SDB_MUST_USE sdb_status sdb__sql_read_whole_schema(sdb_db *db, sdb_txn *txn,
+                                                   struct schema **out_schema);
+/* Visits the keyspaces that belong to SQL, until a visit returns another status than SDB_OK. */
+typedef sdb_status (*keyspace_visit_fn)(void *context, sdb_keyspace *keyspace);
+SDB_MUST_USE sdb_status sdb__sql_each_keyspace(sdb_db *db, keyspace_visit_fn visit, void *context);
+/* sdb__model_purge, but SDB_BUSY with a message if a transaction is in the way. */
+SDB_MUST_USE sdb_status sdb__sql_purge_model(sdb_keyspace *keyspace);
+
+/* True for a keyspace of a table or index, and of one that the schema lacks (session.c). */
+bool sdb__keyspace_has_rows(const char *name);
+bool sdb__keyspace_is_orphan(const struct schema *schema, int database, const char *name);
 
 /* What VACUUM of the main database does after sdb_kinds_vacuum, with the progress of sdb_vacuum. */
 SDB_MUST_USE sdb_status sdb__sql_vacuum_and_erase(sdb_sql *sql, sdb_progress_fn progress,

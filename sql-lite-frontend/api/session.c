@@ -55,12 +55,17 @@ static bool is_known(const struct schema *schema, int database, const char *name
 }
 
 /* Is a keyspace of a table or an index? Only they have a number behind their name. */
-static bool has_rows(const char *name)
+bool sdb__keyspace_has_rows(const char *name)
 {
     return strncmp(name, "sql/", 4) == 0 && strchr(name + 4, '/');
 }
 
-/* The next one that is. */
+bool sdb__keyspace_is_orphan(const struct schema *schema, int database, const char *name)
+{
+    return sdb__keyspace_has_rows(name) && !is_known(schema, database, name);
+}
+
+/* The next keyspace of a table or an index. */
 static sdb_status next_keyspace(sdb_db *db, char name[SDB_KEYSPACE_NAME_MAX + 1])
 {
     sdb_status status;
@@ -68,14 +73,14 @@ static sdb_status next_keyspace(sdb_db *db, char name[SDB_KEYSPACE_NAME_MAX + 1]
     do {
         status = sdb_keyspace_next(db, name, name);
         if (status == SDB_OK && strncmp(name, "sql/", 4) != 0) status = SDB_END;
-    } while (status == SDB_OK && !has_rows(name));
+    } while (status == SDB_OK && !sdb__keyspace_has_rows(name));
     return status;
 }
 
 /* Extra keyspaces are created after their owner and dropped before it, so they need no count. */
 static bool is_owner(const char *name)
 {
-    return has_rows(name) && !name[owner_length(name)];
+    return sdb__keyspace_has_rows(name) && !name[owner_length(name)];
 }
 
 /* Has a database as many of them as the schema names? All of those are there. */

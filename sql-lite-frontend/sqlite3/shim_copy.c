@@ -65,8 +65,10 @@ static void *allocate_image(void *context, uint64_t size)
 static unsigned char *serialize_committed(sqlite3 *db, sdb_db *handle, sqlite3_int64 *out_size)
 {
     struct image image = {NULL, 0};
+    const sdb_status status = sdb_backup_to_memory(handle, allocate_image, &image);
 
-    if (shim_note(db, sdb_backup_to_memory(handle, allocate_image, &image)) != SQLITE_OK) {
+    if (status == SDB_END) shim_warn(db, sdb_errmsg());
+    if (shim_note(db, status == SDB_END ? SDB_OK : status) != SQLITE_OK) {
         sqlite3_free(image.data);
         return NULL;
     }

@@ -98,12 +98,25 @@ run "$sdb" export d.sdb d.dump --format dump
 is "$status:$(grep -c ordfish d.dump):$("$sdb" loaded.sdb "SELECT * FROM f('kept')")" 0:0:kept \
     "nor does a binary dump"
 is "$("$sdb" d.sdb .dump | grep -c 'ordfish\|6f726466697368\|6F726466697368')" 0 "or an SQL dump"
-"$sdb" kv put d.sdb k a 1 --archive d-archive
+"$sdb" kv put d.sdb k a 1
 "$sdb" backup d.sdb merged.sdb --clean >/dev/null
-"$sdb" kv put d.sdb k a 2
+"$sdb" kv put d.sdb k a 2 --archive d-archive
 run "$sdb" restore merged.sdb rolled.sdb --archive d-archive
-like "$status:$err" "1:*has no log for the backup*" "a copy that was merged is not rolled forward"
+like "$status:$err" "1:*has no log for the backup*is a new database if deleted rows*" \
+    "a copy that was merged is not rolled forward"
+run "$sdb" backup d.sdb merged.sdb --incremental
+like "$status:$err" "1:*is not a backup of*is a new database if deleted rows*" "or updated"
+"$sdb" archive forget d.sdb >/dev/null
 ok "the database was only read" grep -q ordfish d.sdb
 run "$sdb" vacuum d.sdb
 is "$status:$err:$(grep -c ordfish d.sdb)" 0::0 "a vacuum erases it"
+
+"$sdb" kv put logged.sdb k a 1 --archive a-archive
+"$sdb" logged.sdb "CREATE VIRTUAL TABLE f USING fts5(v); INSERT INTO f VALUES ('swordfish'), ('kept');
+    DELETE FROM f WHERE rowid = 1" >/dev/null
+run "$sdb" backup logged.sdb a-base.sdb --clean
+is "$status:$err:$(grep -c ordfish a-base.sdb)" 0::0 "an archived database is merged in place"
+"$sdb" logged.sdb "INSERT INTO f VALUES ('later')"
+run "$sdb" restore a-base.sdb a-rolled.sdb --archive a-archive
+is "$status:$("$sdb" a-rolled.sdb "SELECT * FROM f('later')")" 0:later "and its copy rolls forward"
 done_testing

@@ -64,7 +64,8 @@ static int write_backup(struct tool *tool, sdb_db *db, const char *target, bool 
     status = (is_clean ? sdb_backup_clean : sdb_backup)(db, target, progress_report, &progress);
     seconds = progress_end(&progress);
     if (status == SDB_CANCELLED) return tool_fail(tool, "interrupted; no backup was created");
-    if (status != SDB_OK) return tool_fail_status(tool, status);
+    if (status == SDB_END) tool_note("sdb: warning: %s", sdb_errmsg());
+    else if (status != SDB_OK) return tool_fail_status(tool, status);
     if (stat(target, &facts) != 0) facts.st_size = (off_t)used_bytes(db);
     backup_report(target, (uint64_t)facts.st_size, seconds, json);
     return kinds_report_omitted(tool, db, SDB_COPY_BACKUP);
@@ -99,6 +100,19 @@ static int update_backup(struct tool *tool, sdb_db *db, const char *target, bool
     return kinds_report_omitted(tool, db, SDB_COPY_BACKUP);
 }
 
+/* A clean backup removes the deleted rows of an archived database in that database. */
+static int reopen_if_archived(struct tool *tool, const char *path, sdb_db **db)
+{
+    sdb_log_archive_info archive = {.size = sizeof archive};
+
+    if (sdb_log_archive_stat(*db, &archive) != SDB_OK || !archive.location[0] ||
+        archive.warning[0] || access(path, W_OK) != 0)
+        return STATUS_DONE;
+    const int done = tool_close(tool, *db, STATUS_DONE);
+
+    return done ? done : tool_open(tool, path, TOOL_WRITE, db);
+}
+
 int cmd_backup(struct tool *tool, const struct args *args)
 {
     const bool is_incremental = args_has(args, OPTION_INCREMENTAL);
@@ -115,6 +129,7 @@ int cmd_backup(struct tool *tool, const struct args *args)
                                        "server's machine", is_clean ? "clean" : "incremental")
                    : transfer_with_server(tool, args);
     if (!done) done = tool_open(tool, args->operand[0].text, TOOL_READ, &db);
+    if (!done && is_clean) done = reopen_if_archived(tool, args->operand[0].text, &db);
     if (done) return done;
     done = is_incremental ? update_backup(tool, db, target, json)
                           : write_backup(tool, db, target, json, is_clean);

@@ -15,7 +15,7 @@
 #include <string.h>
 
 #include "index/kv/db/content_features.h"
-#include "sql-lite-frontend/api/clean_backup.h"
+#include "sql-lite-frontend/api/clean_dump.h"
 #include "tools/formats/columns.h"
 #include "tools/commands/commands.h"
 #include "tools/commands/data.h"
@@ -41,7 +41,9 @@ struct export
     char separator;
     struct columns columns;
     struct dump_writer dump;
-    sdb_keyspace *keyspace; /* that is walked */
+    struct clean_dump *clean;
+    sdb_keyspace *keyspace; /* that is walked, */
+    sdb_txn *reader;        /* and in which transaction */
     struct bytebuf out; /* text on its way to the file */
     struct target to;
     struct progress progress;
@@ -128,7 +130,7 @@ static int add_entry(struct export *job, sdb_slice key, sdb_slice value)
     int done = STATUS_DONE;
 
     if (job->may_expire && (job->format == FORMAT_DUMP || !job->has_expiries)) {
-        sdb_status status = sdb_expiry_get(job->txn, job->keyspace, key, &expiry_ms);
+        sdb_status status = sdb_expiry_get(job->reader, job->keyspace, key, &expiry_ms);
 
         if (status != SDB_OK) return tool_fail_status(job->tool, status);
         if (expiry_ms) job->has_expiries = true;
@@ -159,11 +161,14 @@ static int walk(struct export *job, sdb_keyspace *keyspace, bool values, entry_f
 {
     sdb_slice key, value = {NULL, 0};
     sdb_cursor *cursor;
-    sdb_status status = sdb_cursor_open(job->txn, keyspace, NULL, &cursor);
+    sdb_status status;
     int done = STATUS_DONE;
 
-    if (status != SDB_OK) return tool_fail_status(job->tool, status);
+    job->reader = job->txn;
     job->keyspace = keyspace;
+    sdb__clean_dump_redirect(job->clean, &job->reader, &job->keyspace);
+    status = sdb_cursor_open(job->reader, job->keyspace, NULL, &cursor);
+    if (status != SDB_OK) return tool_fail_status(job->tool, status);
     for (uint64_t count = 0; !done; count++) {
         if (count % POLL == 0) {
             if (tool_interrupted()) done = tool_fail(job->tool, "interrupted");
@@ -412,38 +417,32 @@ static int is_interrupted(void *context, uint64_t done, uint64_t total)
 }
 
 /* The stored entries of some tables and indexes have deleted rows until they are merged. */
-static int open_clean_copy(struct export *job, const char *keyspace, sdb_db **out_copy)
+static int leave_out_deleted(struct export *job, const char *keyspace)
 {
-    sdb_status status = SDB_END;
+    const sdb_status status =
+        sdb__clean_dump_open(job->db, job->txn, keyspace, is_interrupted, NULL, &job->clean);
 
-    if (!keyspace || strcmp(sdb_kind_of_keyspace(keyspace), "tables") == 0)
-        status = sdb__sql_open_clean_copy(job->db, is_interrupted, NULL, out_copy);
-    if (status == SDB_OK) job->db = *out_copy;
-    if (status >= SDB_OK) return STATUS_DONE;
-    if (status != SDB_CORRUPT) return tool_fail_status(job->tool, status);
-    tool_note("sdb: warning: the export may include deleted rows: %s", sdb_errmsg());
+    if (status == SDB_OK) return STATUS_DONE;
+    if (status != SDB_CORRUPT && status != SDB_FULL) return tool_fail_status(job->tool, status);
+    tool_note("sdb: warning: the export may include deleted rows: %s",
+              status == SDB_FULL ? "TMPDIR has no room to remove them" : sdb_errmsg());
     return STATUS_DONE;
 }
 
 static int export_entries(struct export *job, const char *keyspace)
 {
     sdb_stats stats = {.size = sizeof stats};
-    sdb_db *db = job->db, *copy = NULL;
-    int done = open_clean_copy(job, keyspace, &copy);
-    sdb_status status;
+    sdb_status status = sdb_txn_begin(job->db, SDB_TXN_READ, &job->txn);
 
-    if (done) return done;
-    status = sdb_txn_begin(job->db, SDB_TXN_READ, &job->txn);
     if (status == SDB_OK) status = sdb_stat(job->db, &stats);
     job->may_expire = stats.expiring_keyspaces > 0;
-    if (status != SDB_OK)
-        done = tool_fail_status(job->tool, status);
-    else
-        done = keyspace ? export_one(job, keyspace) : export_all(job);
+    int done =
+        status == SDB_OK ? leave_out_deleted(job, keyspace) : tool_fail_status(job->tool, status);
+
+    if (!done) done = keyspace ? export_one(job, keyspace) : export_all(job);
+    sdb__clean_dump_close(job->clean);
     sdb_txn_abort(job->txn);
-    job->db = db;
-    status = sdb_close(copy);
-    return done || status == SDB_OK ? done : tool_fail_status(job->tool, status);
+    return done;
 }
 
 int export_from(struct tool *tool, sdb_db *db, const struct args *args, const char *keyspace,

@@ -234,7 +234,6 @@ sdb_status sdb__db_begin_unstored(sdb_db *db, const struct superblock *first)
                      &db->file));
     TRY(sdb__io_lock(db->file, IO_LOCK_EXCLUSIVE, &holder));
     TRY(sdb__birth_end(db->io, db->allocator, db->real_path)); /* of a file that has gone */
-    if (db->is_memory) TRY(sdb__overlay_begin(db->file));
     TRY(sdb__db_unlock(db, true));
     TRY(begin_database(db, first, false));
     db->versions.pager = db->pager;

@@ -2,9 +2,9 @@
 /*
  * clean_copy.c: a copy of the entries that one snapshot sees, as a database of its own.
  *
- * Pages cannot be copied, because their unused bytes, their separators and the older runs of an LSM
- * keyspace have deleted data. So the entries are applied to a new file, as in log replay. Data
- * models also keep deleted rows in live entries until they merge, and are then purged in the copy.
+ * The file cannot be copied as it is, because the unused bytes of its pages, their separators and
+ * the older runs of an LSM keyspace have deleted data. So each keyspace is written again
+ * (unlogged_copy.c). Data models also keep deleted rows in live entries, which the caller purges.
  *
  * The copy has the keyspace ids, the commit number and the log position of its source, and is a
  * backup like that of sdb_backup. If a purge commits, the source's log no longer applies to it, so
@@ -17,11 +17,12 @@
 #include "index/kv/extras/clean_copy.h"
 
 #include "engine/base/invariant.h"
-#include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/io/overlay.h"
 #include "engine/pager/backup_mark.h"
 #include "engine/pager/pager_erase.h"
 #include "engine/pager/space.h"
+#include "engine/platform/tunable.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/catalog_change.h"
 #include "index/kv/core/keyspace_hold.h"
@@ -33,10 +34,11 @@
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/recovery/backup.h"
 
-enum { COPY_CACHE_BYTES = 8 << 20, COPY_LOG_BYTES = 16 << 20, ENTRY_BATCH_BYTES = 256 << 10 };
+enum { COPY_CACHE_BYTES = 8 << 20, COPY_LOG_BYTES = 16 << 20 };
+#define TEMPORARY_MEMORY_BYTES TUNABLE("temporary_db_memory_bytes", 256 << 20, 2 << 20)
 enum { FREE_SHARE = 16 }; /* a copy with more free space than this part of it is vacuumed */
 
-#define IMAGE_PATH "image"
+#define IMAGE_PATH "/image"
 
 /* A keyspace of the source, with the settings that it had at the snapshot. */
 struct copied_keyspace {
@@ -48,15 +50,15 @@ struct copied_keyspace {
 struct clean_copy {
     const struct clean_copy_options *options;
     const sdb_allocator *allocator;
-    bool is_temporary;
-    sdb_txn *txn; /* on the source */
+    struct backup_source target; /* only its io and path */
+    sdb_txn *txn;                /* on the source */
     struct superblock position; /* of its snapshot */
     struct copied_keyspace *keyspaces;
     size_t keyspace_count, keyspace_capacity;
     uint32_t next_keyspace;
     sdb_db *db; /* the copy */
-    struct write_set batch;
-    uint64_t done_bytes, total_bytes;
+    struct unlogged_copy fill;
+    uint64_t total_bytes;
 };
 
 /* ---- the snapshot ------------------------------------------------------------------------- */
@@ -154,100 +156,67 @@ static void end_reading(struct clean_copy *c)
 
 /* ---- entries ------------------------------------------------------------------------------ */
 
-static sdb_status report_copied(struct clean_copy *c)
+static sdb_status report_copied(void *context, uint64_t done_bytes)
 {
+    struct clean_copy *c = context;
     const struct clean_copy_options *o = c->options;
 
-    if (c->total_bytes < c->done_bytes) c->total_bytes = c->done_bytes; /* it was compressed */
-    if (!o->progress || !o->progress(o->context, c->done_bytes, c->total_bytes)) return SDB_OK;
+    if (c->total_bytes < done_bytes) c->total_bytes = done_bytes; /* it is only an estimate */
+    if (!o->progress || !o->progress(o->context, done_bytes, c->total_bytes)) return SDB_OK;
     return FAIL(SDB_CANCELLED, "the backup was cancelled");
-}
-
-static sdb_status store_batch(struct clean_copy *c)
-{
-    sdb_db *db = c->db;
-    sdb_status status = SDB_OK;
-
-    (void)pthread_mutex_lock(&db->commit_lock);
-    for (const struct write_chunk *at = c->batch.first; at && status == SDB_OK; at = at->next)
-        status = sdb__apply(db, at->data, at->used, db->last_commit, false, NULL);
-    db->changed = true;
-    (void)pthread_mutex_unlock(&db->commit_lock);
-    c->done_bytes += c->batch.bytes;
-    sdb__writes_reset(&c->batch);
-    TRY(status);
-    if (atomic_load(&db->lsm_due)) TRY(sdb__lsm_work(db));
-    return report_copied(c);
-}
-
-static sdb_status copy_from_cursor(struct clean_copy *c, sdb_keyspace *source, sdb_cursor *cursor)
-{
-    const bool may_expire = sdb__keyspace_may_expire(source);
-    struct kv_op put = {.code = OP_PUT, .keyspace = source->tree.id};
-    sdb_slice key, value;
-    sdb_status status;
-
-    while ((status = sdb_cursor_next(cursor, &key, &value)) == SDB_OK) {
-        if (may_expire) TRY(sdb_expiry_get(c->txn, source, key, &put.time));
-        put.key = bytes_of(key);
-        put.value = bytes_of(value);
-        TRY(sdb__writes_add_timed(&c->batch, &put, false));
-        if (c->batch.bytes >= ENTRY_BATCH_BYTES) TRY(store_batch(c));
-    }
-    return status == SDB_END ? store_batch(c) : status;
 }
 
 static sdb_status copy_one_keyspace(struct clean_copy *c, const struct copied_keyspace *k)
 {
     const struct bytes name = {(const uint8_t *)k->source->name, strlen(k->source->name)};
     sdb_db *db = c->db;
-    sdb_cursor *cursor;
     sdb_status status;
 
     (void)pthread_mutex_lock(&db->commit_lock);
     status = sdb__keyspace_apply_make(db, k->id, name, k->packing, db->last_commit);
-    if (status == SDB_OK)
-        status = sdb__keyspace_apply_ttl(sdb__keyspace_by_id(db, k->id), k->ttl_ms);
+    sdb_keyspace *target = sdb__keyspace_by_id(db, k->id);
+
+    if (status == SDB_OK) status = sdb__keyspace_apply_ttl(target, k->ttl_ms);
     (void)pthread_mutex_unlock(&db->commit_lock);
     TRY(status);
-    TRY(sdb_cursor_open(c->txn, k->source, NULL, &cursor));
-    status = copy_from_cursor(c, k->source, cursor);
-    sdb_cursor_close(cursor);
-    return status;
+    return sdb__unlogged_copy_keyspace(&c->fill, k->source, target);
 }
 
-static sdb_status create_copy(struct clean_copy *c, const struct backup_source *source)
+static sdb_options options_of_copy(const sdb_db *source, uint32_t page_size)
 {
-    const sdb_options *like = &source->db->options;
-    sdb_options options = SDB_OPTIONS_INIT, filled;
+    return (sdb_options){.size = sizeof(sdb_options), .allocator = source->allocator,
+                         .flags = SDB_OPEN_NO_THREADS | SDB_OPEN_KEEP_SPACE |
+                                  (source->options.flags & SDB_OPEN_SQLITE_NAMES),
+                         .page_size = page_size, .cache_bytes = COPY_CACHE_BYTES,
+                         .checkpoint_bytes = COPY_LOG_BYTES, .durability = SDB_DURABILITY_NONE,
+                         .encryption_key = source->options.encryption_key};
+}
+
+static sdb_status create_copy(struct clean_copy *c, const sdb_db *source)
+{
+    sdb_options options = options_of_copy(source, c->position.page_size), filled;
 
     options.allocator = c->allocator;
-    options.flags = SDB_OPEN_NO_THREADS | SDB_OPEN_KEEP_SPACE |
-                    (like->flags & SDB_OPEN_SQLITE_NAMES);
-    options.page_size = c->position.page_size;
-    options.cache_bytes = COPY_CACHE_BYTES;
-    options.checkpoint_bytes = COPY_LOG_BYTES;
-    options.durability = SDB_DURABILITY_NONE;
-    options.encryption_key = like->encryption_key;
     TRY(sdb__options_fill(&options, &filled));
-    TRY(sdb__db_new(source->path, &filled, &c->db));
-    c->db->io = source->io;
-    c->db->is_memory = c->is_temporary;
+    TRY(sdb__db_new(c->target.path, &filled, &c->db));
+    c->db->io = c->target.io;
     return sdb__db_begin_unstored(c->db, &c->position);
 }
 
-static sdb_status fill_copy(struct clean_copy *c, const struct backup_source *source)
+static sdb_status fill_copy(struct clean_copy *c, sdb_db *source)
 {
     uint32_t features;
 
-    TRY(begin_reading(c, source->db));
-    TRY(sdb__db_content_features(source->db, &features));
+    TRY(begin_reading(c, source));
+    TRY(sdb__db_content_features(source, &features));
     TRY(create_copy(c, source));
     sdb__pager_need_feature(c->db->pager, features);
     /* A split leaves bytes behind of entries that a purge may remove. */
-    sdb__pager_set_erasing(c->db->pager, !c->is_temporary);
+    sdb__pager_set_erasing(c->db->pager, true);
     c->db->next_keyspace = c->next_keyspace;
-    TRY(report_copied(c));
+    c->fill.from = c->txn;
+    c->fill.to = c->db;
+    TRY(report_copied(c, c->fill.done_bytes));
     for (size_t i = 0; i < c->keyspace_count; i++) TRY(copy_one_keyspace(c, &c->keyspaces[i]));
     return sdb__prepared_load(c->db);
 }
@@ -258,19 +227,20 @@ static sdb_status require_no_delay(enum erasure_delay delay)
 {
     if (delay == DELAY_NONE) return SDB_OK;
     return FAIL(delay == DELAY_DAMAGE ? SDB_CORRUPT : delay == DELAY_MEMORY ? SDB_NOMEM : SDB_BUSY,
-                "the copy would have deleted data, because %s",
-                delay == DELAY_MODEL ? "a prepared transaction keeps a table or index from merging"
-                                     : sdb__erasure_cause(delay));
+                "the copy would have deleted data, because %s", sdb__erasure_cause(delay));
 }
 
-static sdb_status purge_copy(struct clean_copy *c)
+static sdb_status purge_nothing(struct attachment *attachment)
 {
-    enum erasure_delay delay = DELAY_NONE;
+    (void)attachment;
+    return SDB_OK;
+}
 
-    if (MUTANT(copy_not_purged)) return SDB_OK;
-    TRY(c->options->open_models(c->db));
-    TRY(sdb__erasure_purge(c->db, &delay));
-    return require_no_delay(delay);
+/* The erasures that follow would also merge the models that have no deleted data, and so commit. */
+static void exempt_models_from_erasure(sdb_db *db)
+{
+    for (struct attachment *a = NULL; (a = sdb__attachment_hold_next(db, a)) != NULL;)
+        a->purge = purge_nothing;
 }
 
 /* Entries that differ from those of the other members must not claim a place in their log. */
@@ -279,8 +249,8 @@ static sdb_status leave_replication(struct clean_copy *c)
     const sdb_keyspace *keyspace = atomic_load(&c->db->replication_keyspace);
 
     if (!keyspace) return SDB_OK;
-    TRY(sdb__writes_add_range(&c->batch, keyspace->tree.id, (struct bytes){NULL, 0}, NULL));
-    return store_batch(c);
+    TRY(sdb__writes_add_range(&c->fill.batch, keyspace->tree.id, (struct bytes){NULL, 0}, NULL));
+    return sdb__unlogged_copy_flush(&c->fill);
 }
 
 /* The source's dictionaries have samples of data that may be deleted by now. */
@@ -323,7 +293,8 @@ static sdb_status erase_copy(struct clean_copy *c)
     sdb_db *db = c->db;
 
     sdb__erasure_assume_scrubbed(db);
-    TRY(purge_copy(c));
+    TRY(c->options->purge(c->options->purge_context, &c->fill));
+    exempt_models_from_erasure(db);
     const bool has_changed = db->last_commit != c->position.commit;
 
     if (has_changed) TRY(leave_replication(c));
@@ -334,26 +305,26 @@ static sdb_status erase_copy(struct clean_copy *c)
         if (!has_dictionaries(c)) sdb__erasure_assume_scrubbed(db); /* so the close says so */
     }
     TRY(vacuum_if_sparse(db));
-    c->done_bytes = c->total_bytes;
-    TRY(report_copied(c));
+    TRY(report_copied(c, c->total_bytes));
+    assert(has_changed || db->last_commit == c->position.commit);
     if (has_changed) sdb__pager_renew_id(db->pager);
     return SDB_OK;
 }
 
-/* ---- the three targets -------------------------------------------------------------------- */
+/* ---- the targets -------------------------------------------------------------------------- */
 
-static void remove_copy(const struct backup_source *source, unsigned flags)
+static void remove_copy(const struct backup_source *target, unsigned flags)
 {
-    ASIDE(sdb__log_folders_remove(source->io, source->path, flags));
-    ASIDE(sdb__io_remove(source->io, source->path));
-    ASIDE(sdb__io_parent_sync(source->io, source->path));
+    ASIDE(sdb__log_folders_remove(target->io, target->path, flags));
+    ASIDE(sdb__io_remove(target->io, target->path));
+    ASIDE(sdb__io_parent_sync(target->io, target->path));
 }
 
-/* Leaves c->db open only if it is temporary and complete. */
-static sdb_status write_clean_copy(const struct backup_job *job, const struct backup_source *source)
+/* SDB_END: `source` has become a guest, and nothing was written. */
+static sdb_status write_clean_copy(void *context, sdb_db *source)
 {
-    const unsigned flags = source->db->options.flags & SDB_OPEN_SQLITE_NAMES;
-    struct clean_copy *c = job->state;
+    const unsigned flags = source->options.flags & SDB_OPEN_SQLITE_NAMES;
+    struct clean_copy *c = context;
     sdb_status status;
 
     c->keyspace_count = 0;
@@ -362,32 +333,32 @@ static sdb_status write_clean_copy(const struct backup_job *job, const struct ba
     const bool has_file = c->db && c->db->file;
 
     if (status == SDB_OK) status = sdb__db_checkpoint(c->db, true);
-    if (status == SDB_OK) status = c->is_temporary ? purge_copy(c) : erase_copy(c);
-    if (status == SDB_OK && c->is_temporary) return SDB_OK;
+    if (status == SDB_OK) status = erase_copy(c);
     if (status == SDB_OK) status = sdb_close(c->db);
     else if (c->db) sdb__db_free(c->db);
     c->db = NULL;
-    if (status == SDB_OK) status = sdb__io_parent_sync(source->io, source->path);
-    if (status != SDB_OK && has_file) remove_copy(source, flags);
+    if (status == SDB_OK) status = sdb__io_parent_sync(c->target.io, c->target.path);
+    if (status != SDB_OK && has_file) remove_copy(&c->target, flags);
     return status;
 }
 
-/* `io` is NULL for the backend that `path` needs. `out_copy` is NULL unless it is temporary. */
-static sdb_status make_clean_copy(sdb_db *db, struct io *io, const char *path,
-                                  const struct clean_copy_options *options, sdb_db **out_copy)
+static sdb_status make_clean_copy(const struct backup_source *target,
+                                  const struct clean_copy_options *options)
 {
+    sdb_db *db = target->db;
     struct clean_copy *c = sdb__mem_zalloc(db->allocator, 1, sizeof *c);
     sdb_status status;
 
     if (!c) return SDB_NOMEM;
     c->options = options;
     c->allocator = db->allocator;
-    c->is_temporary = out_copy != NULL;
-    sdb__writes_init(&c->batch, c->allocator, false);
-    status = sdb__backup_run(db, &(struct backup_job){.copy = write_clean_copy, .path = path,
-                                                      .state = c, .only_reads = true, .io = io});
-    if (status == SDB_OK && out_copy) *out_copy = c->db;
-    sdb__writes_done(&c->batch);
+    c->target = *target;
+    c->fill.poll = report_copied;
+    c->fill.context = c;
+    sdb__writes_init(&c->fill.batch, c->allocator, false);
+    status = db_reads_as_guest(db) ? SDB_END : write_clean_copy(c, db); /* a lazy one stays lazy */
+    if (status == SDB_END) status = sdb__guest_read_file(db, write_clean_copy, c);
+    sdb__writes_done(&c->fill.batch);
     sdb__mem_free(db->allocator, c->keyspaces);
     sdb__mem_free(db->allocator, c);
     return status;
@@ -396,7 +367,13 @@ static sdb_status make_clean_copy(sdb_db *db, struct io *io, const char *path,
 sdb_status sdb__clean_copy_to_file(sdb_db *db, const char *path,
                                    const struct clean_copy_options *options)
 {
-    return make_clean_copy(db, NULL, path, options, NULL);
+    struct backup_source target;
+
+    TRY(sdb__backup_target_open(db, path, &target));
+    const sdb_status status = make_clean_copy(&target, options);
+
+    sdb__backup_target_close(&target);
+    return status;
 }
 
 static sdb_status read_image(struct io *io, struct io_file *file, sdb_image_fn allocate,
@@ -423,8 +400,10 @@ sdb_status sdb__clean_copy_to_memory(sdb_db *db, sdb_image_fn allocate, void *co
     sdb_status status;
     struct io *io;
 
+    TRY(sdb__db_alive(db));
     TRY(sdb__io_new_memory(db->allocator, &io));
-    status = make_clean_copy(db, io, IMAGE_PATH, options, NULL);
+    status = make_clean_copy(&(struct backup_source){.db = db, .io = io, .path = IMAGE_PATH},
+                             options);
     if (status == SDB_OK) status = sdb__io_open(io, IMAGE_PATH, 0, &file);
     if (status == SDB_OK) status = read_image(io, file, allocate, context);
     sdb__io_close(file);
@@ -432,15 +411,25 @@ sdb_status sdb__clean_copy_to_memory(sdb_db *db, sdb_image_fn allocate, void *co
     return status;
 }
 
-sdb_status sdb__clean_copy_open(sdb_db *db, const struct clean_copy_options *options,
-                                sdb_db **out_copy)
+sdb_status sdb__temporary_db_open(sdb_db *like, sdb_db **out_db)
 {
-    sdb_status status;
-    struct io *io;
+    sdb_stats stats = {.size = sizeof stats};
+    uint32_t features;
+    sdb_db *db;
 
-    TRY(sdb__io_new_memory(db->allocator, &io));
-    status = make_clean_copy(db, io, IMAGE_PATH, options, out_copy);
-    if (status == SDB_OK) (*out_copy)->owns_io = true;
-    else sdb__io_free(io);
-    return status;
+    TRY(sdb_stat(like, &stats));
+    TRY(sdb__db_content_features(like, &features));
+    const sdb_options options = options_of_copy(like, (uint32_t)stats.page_size);
+
+    TRY(sdb_open(":memory:", &options, &db));
+    const sdb_status status = sdb__overlay_begin(db->file);
+
+    if (status != SDB_OK) {
+        ASIDE(sdb_close(db));
+        return status;
+    }
+    sdb__overlay_limit_memory(db->file, (uint64_t)TEMPORARY_MEMORY_BYTES);
+    sdb__pager_need_feature(db->pager, features);
+    *out_db = db;
+    return SDB_OK;
 }

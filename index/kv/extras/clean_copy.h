@@ -5,11 +5,16 @@
 
 #include <sdb/backup.h>
 
-#include "index/kv/core/erasure.h"
+#include "index/kv/extras/unlogged_copy.h"
 
 struct clean_copy_options {
-    open_models_fn open_models; /* is called on the copy, so that its models can be purged */
-    sdb_progress_fn progress;   /* may be NULL */
+    /*
+     * Removes what the data models of the complete copy, `copy->to`, still store of deleted data.
+     * If it commits anything, the copy becomes a new database.
+     */
+    sdb_status (*purge)(void *purge_context, struct unlogged_copy *copy);
+    void *purge_context;
+    sdb_progress_fn progress; /* may be NULL */
     void *context;
 };
 
@@ -18,11 +23,12 @@ SDB_MUST_USE sdb_status sdb__clean_copy_to_file(sdb_db *db, const char *path,
                                                 const struct clean_copy_options *options);
 SDB_MUST_USE sdb_status sdb__clean_copy_to_memory(sdb_db *db, sdb_image_fn allocate, void *context,
                                                   const struct clean_copy_options *options);
+
 /*
- * Opens a temporary copy whose keys and values have no deleted data. It is in the temporary folder
- * as far as that has room, and otherwise in memory. Close it with sdb_close, before `db`.
+ * Opens an empty database with the page size, key and features of `like`. It is in the temporary
+ * folder as far as that has room, and then takes up to 256 MiB of memory. Beyond that, writes fail
+ * with SDB_FULL. Close it with sdb_close, before `like`.
  */
-SDB_MUST_USE sdb_status sdb__clean_copy_open(sdb_db *db, const struct clean_copy_options *options,
-                                             sdb_db **out_copy);
+SDB_MUST_USE sdb_status sdb__temporary_db_open(sdb_db *like, sdb_db **out_db);
 
 #endif

@@ -34,6 +34,7 @@
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/takeover.h"
 #include "index/kv/extras/load_record.h"
+#include "index/kv/extras/unlogged_copy.h"
 #include "index/kv/lsm/lsm_build.h"
 #include "index/kv/core/range.h"
 #include "index/kv/core/replicating.h"
@@ -329,6 +330,18 @@ sdb_status sdb_load_commit(sdb_load *load)
     if (load->keyspace->db->inherited) return sdb__db_alive(load->keyspace->db);
     status = commit(load);
     if (status == SDB_NOTFOUND) status = sdb__status_add(SDB_CONFLICT, "nothing was loaded");
+    end(load, status == SDB_OK);
+    return status;
+}
+
+sdb_status sdb__load_apply_unlogged(sdb_load *load)
+{
+    sdb_db *db = load->keyspace->db;
+    sdb_status status = sdb__lsm_build_finish(&load->build);
+
+    assert(!load->logged && !load->writes.count);
+    if (status == SDB_OK) status = add_load(load);
+    if (status == SDB_OK) status = sdb__apply_unlogged(db, &load->writes);
     end(load, status == SDB_OK);
     return status;
 }

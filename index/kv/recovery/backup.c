@@ -417,10 +417,14 @@ static sdb_status copy_pinned(const struct backup_job *job, struct backup_source
     return status;
 }
 
-static sdb_status run_on_checkpoint(sdb_db *db, const struct backup_job *job)
+void sdb__backup_target_close(struct backup_source *source)
 {
-    struct backup_source c = {.db = db};
-    const char *path = job->path;
+    sdb__mem_free(source->db->allocator, (char *)source->path);
+    if (source->io != source->db->io) sdb__io_free(source->io);
+}
+
+sdb_status sdb__backup_target_open(sdb_db *db, const char *path, struct backup_source *out)
+{
     char *target = NULL;
     sdb_status status;
 
@@ -428,16 +432,26 @@ static sdb_status run_on_checkpoint(sdb_db *db, const struct backup_job *job)
     if (strcmp(path, ":memory:") == 0)
         return FAIL(SDB_INVALID, "sdb_backup: the destination must be a file, not :memory:");
     TRY(sdb__db_alive(db));
-    c.io = job->io ? job->io : db->io;
-    if (!job->io && (db->parent ? db->parent : db)->owns_io) { /* its backend's paths are fixed */
-        TRY(sdb__io_new_for_path(path, IO_ACCESS_CREATE, SDB_BACKEND_POSIX, db->allocator, &c.io));
-        sdb__io_inherit_access(c.io, db->file);
+    *out = (struct backup_source){.db = db, .io = db->io};
+    if ((db->parent ? db->parent : db)->owns_io) { /* its backend's paths are fixed */
+        TRY(sdb__io_new_for_path(path, IO_ACCESS_CREATE, SDB_BACKEND_POSIX, db->allocator,
+                                 &out->io));
+        sdb__io_inherit_access(out->io, db->file);
     }
-    status = sdb__io_resolve(c.io, db->allocator, path, 0, &target);
-    c.path = target;
-    if (status == SDB_OK) status = job->only_reads ? job->copy(job, &c) : copy_pinned(job, &c);
-    sdb__mem_free(db->allocator, target);
-    if (c.io != db->io && c.io != job->io) sdb__io_free(c.io);
+    status = sdb__io_resolve(out->io, db->allocator, path, 0, &target);
+    out->path = target;
+    if (status != SDB_OK) sdb__backup_target_close(out);
+    return status;
+}
+
+static sdb_status run_on_checkpoint(sdb_db *db, const struct backup_job *job)
+{
+    struct backup_source source;
+
+    TRY(sdb__backup_target_open(db, job->path, &source));
+    const sdb_status status = copy_pinned(job, &source);
+
+    sdb__backup_target_close(&source);
     return status;
 }
 
@@ -446,10 +460,6 @@ sdb_status sdb__backup_run(sdb_db *db, const struct backup_job *job)
     sdb_status status;
 
     if (!db || db->inherited) return run_on_checkpoint(db, job);
-    if (job->only_reads) { /* a lazy handle stays lazy */
-        status = db_reads_as_guest(db) ? SDB_END : run_on_checkpoint(db, job);
-        return status == SDB_END ? sdb__guest_backup(db, job) : status;
-    }
     if (!sdb__share_stay_local(db)) return sdb__guest_backup(db, job);
     status = run_on_checkpoint(db, job);
     db_leave(db);

@@ -8,6 +8,11 @@
 
 #include "engine/pager/superblock.h"
 
+/* Ends the refusal of a backup that belongs to no known database. */
+#define BACKUP_MERGED_HINT                                                                         \
+    "; a copy from VACUUM INTO, sqlite3_serialize or backup --clean is a new database if "         \
+    "deleted rows had to be merged out of it"
+
 /* A pinned checkpoint, and where its backup goes. */
 struct backup_source {
     sdb_db *db; /* reads the file; for a guest, this is not the program's handle */
@@ -22,13 +27,19 @@ struct backup_job {
     sdb_progress_fn progress;
     void *context; /* for `progress` */
     void *state;   /* for `copy` */
-    /*
-     * The job reads a snapshot of its own, so no checkpoint is made or pinned. It returns SDB_END
-     * if it finds that its source has become a guest.
-     */
-    bool only_reads;
-    struct io *io; /* of the backup; NULL: the one that `path` needs */
 };
+
+/* Sets all but the superblock, for a backup of `db` at `path`. The second call frees that. */
+SDB_MUST_USE sdb_status sdb__backup_target_open(sdb_db *db, const char *path,
+                                                struct backup_source *out);
+void sdb__backup_target_close(struct backup_source *source);
+
+/*
+ * Calls `read` with a handle that has a guest's file and log open for reading. It asks the owner
+ * for no checkpoint, unless the owner keeps making its own (share/guest_admin.c).
+ */
+SDB_MUST_USE sdb_status sdb__guest_read_file(sdb_db *db, sdb_status (*read)(void *, sdb_db *),
+                                             void *context);
 
 /* Makes a checkpoint and runs the job on it, with any kind of handle. */
 SDB_MUST_USE sdb_status sdb__backup_run(sdb_db *db, const struct backup_job *job);

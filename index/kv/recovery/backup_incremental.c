@@ -45,7 +45,8 @@ static sdb_status check_old_backup(struct backup_update *u)
 
     if (memcmp(old->database_id, now->database_id, sizeof old->database_id) != 0 ||
         old->page_size != now->page_size)
-        return FAIL(SDB_INVALID, "%s is not a backup of %s", u->path, u->db->path);
+        return FAIL(SDB_INVALID, "%s is not a backup of %s" BACKUP_MERGED_HINT, u->path,
+                    u->db->path);
     if (!old->is_backup || old->kept_count)
         return FAIL(SDB_INVALID, "%s is not a backup, or has been changed since it was made: back "
                     "up to a new file", u->path);

@@ -21,6 +21,7 @@
 #include "engine/remote/rados/rados_io.h"
 #include "engine/text/timestamp.h"
 #include "index/kv/core/database.h"
+#include "index/kv/recovery/backup.h"
 #include "index/kv/recovery/db_history.h"
 #include "index/kv/recovery/restore_plan.h"
 #include "index/kv/verify/verify.h"
@@ -106,8 +107,8 @@ static sdb_status make_plan(struct restore *r, struct cipher *cipher)
     TRY(sdb__timeline_load(&r->timeline));
     TRY(sdb__restore_plan(&r->timeline, &r->options, &r->plan));
     if (r->archive_folder && !r->timeline.has_database && r->plan.last == r->timeline.logs)
-        return FAIL(SDB_NOTFOUND, "the archive %s has no log for the backup %s", r->archive_folder,
-                    r->backup);
+        return FAIL(SDB_NOTFOUND, "the archive %s has no log for the backup %s" BACKUP_MERGED_HINT,
+                    r->archive_folder, r->backup);
     return SDB_OK;
 }
 

@@ -264,18 +264,15 @@ static sdb_status try_view(sdb_db *db, struct file_view *view)
     return open_file_view(db, false, view);
 }
 
-/*
- * The view must be ended in any case. With `only_reads` it replays the log, and asks for a
- * checkpoint only if the owner keeps overtaking it with checkpoints of its own.
- */
-static sdb_status begin_view(sdb_db *db, bool only_reads, struct file_view *view)
+/* The view must be ended in any case. The first `replays` tries ask for no checkpoint. */
+static sdb_status begin_view(sdb_db *db, unsigned replays, struct file_view *view)
 {
-    enum { TRIES_MAX = 10, REPLAY_TRIES = 3 };
+    enum { TRIES_MAX = 10 };
 
     *view = (struct file_view){0};
     for (unsigned i = 0; i < TRIES_MAX; i++) {
         const sdb_status status =
-            only_reads && i < REPLAY_TRIES ? open_file_view(db, true, view) : try_view(db, view);
+            i < replays ? open_file_view(db, true, view) : try_view(db, view);
         /* A log to which the owner is appending can look corrupt for a moment. */
         const bool may_pass = status == SDB_CORRUPT && view->has_log && i + 1 < TRIES_MAX;
 
@@ -289,9 +286,20 @@ static sdb_status begin_view(sdb_db *db, bool only_reads, struct file_view *view
 sdb_status sdb__guest_backup(sdb_db *db, const struct backup_job *job)
 {
     struct file_view view;
-    sdb_status status = begin_view(db, job->only_reads, &view);
+    sdb_status status = begin_view(db, 0, &view);
 
     if (status == SDB_OK) status = sdb__backup_run(view.db, job);
+    end_view(db, &view);
+    return status;
+}
+
+sdb_status sdb__guest_read_file(sdb_db *db, sdb_status (*read)(void *, sdb_db *), void *context)
+{
+    enum { REPLAY_TRIES = 3 };
+    struct file_view view;
+    sdb_status status = begin_view(db, REPLAY_TRIES, &view);
+
+    if (status == SDB_OK) status = read(context, view.db);
     end_view(db, &view);
     return status;
 }
@@ -300,7 +308,7 @@ sdb_status sdb__guest_check(sdb_db *db, sdb_problem_fn report, sdb_progress_fn p
                             void *context, sdb_check_result *out_result)
 {
     struct file_view view;
-    sdb_status status = begin_view(db, false, &view);
+    sdb_status status = begin_view(db, 0, &view);
 
     if (status == SDB_OK) status = sdb_check(view.db, report, progress, context, out_result);
     end_view(db, &view);

@@ -186,6 +186,70 @@ START_TEST(a_dictionary_is_trained_on_what_is_left)
 }
 END_TEST
 
+enum { ENTRIES = 8000 };
+enum filling { BY_PAGES, OF_LSM, WITH_EXPIRY, WITH_STALE_KEYS, WHILE_WRITTEN, FILLINGS };
+
+static sdb_slice numbered_key(unsigned i, char key[static 64])
+{
+    char marker[MARKER_SIZE + 1];
+
+    make_marker(i / 100 % 2, marker);
+    return (sdb_slice){key, (size_t)snprintf(key, 64, "%03u%s%03u", i / 100, marker, i % 100)};
+}
+
+static sdb_keyspace *put_numbered(sdb_db *db, enum filling filling)
+{
+    const sdb_keyspace_options settings = {.size = sizeof settings, .engine = filling == OF_LSM,
+                                           .ttl_ms = filling == WITH_EXPIRY ? 3600000 : 0};
+    static const char value[9000];
+    sdb_keyspace *keyspace;
+    char key[64];
+
+    OK(sdb_keyspace_make(db, "k", &settings, &keyspace));
+    for (unsigned i = 0; i < ENTRIES; i++)
+        MUST(sdb_put(NULL, keyspace, numbered_key(i, key),
+                     (sdb_slice){value, i % 500 ? 400 : sizeof value}));
+    for (unsigned i = 0; filling == WITH_STALE_KEYS && i < ENTRIES; i++)
+        if (i / 100 % 2) MUST(sdb_del(NULL, keyspace, numbered_key(i, key)));
+    return keyspace;
+}
+
+static int delete_last_key(void *keyspace, uint64_t done, uint64_t total)
+{
+    char key[64];
+
+    (void)total;
+    return done && sdb_del(NULL, keyspace, numbered_key(ENTRIES - 1, key)) < SDB_OK;
+}
+
+START_TEST(the_snapshot_is_copied_past_the_cache)
+{
+    uint64_t count;
+
+    options.cache_bytes = 64 * MIB;
+    sdb_db *db = open_database(false), *copy;
+
+    (void)put_numbered(db, _i);
+    OK(sdb_close(db));
+    db = open_database(false);
+    OK(sdb_backup_clean(db, target_path, _i == WHILE_WRITTEN ? delete_last_key : NULL,
+                        kv_keyspace(db, "k")));
+    /* The expiry of each key is a lookup of its own. */
+    if (_i != WITH_EXPIRY) ck_assert_uint_lt(kv_stats(db).cache_bytes, MIB);
+    read_folder(&target);
+    ck_assert(folder_has_marker(1) == (_i != WITH_STALE_KEYS));
+    OK(sdb_open(target_path, &options, &copy));
+    kv_check_sound(copy);
+    sdb_txn *txn = kv_begin(copy, SDB_TXN_READ);
+
+    OK(sdb_count(txn, kv_keyspace(copy, "k"), NULL, &count));
+    ck_assert_uint_eq(count, _i == WITH_STALE_KEYS ? ENTRIES / 2 : ENTRIES);
+    sdb_txn_abort(txn);
+    OK(sdb_close(copy));
+    OK(sdb_close(db));
+}
+END_TEST
+
 static int cancel_after(void *calls_left, uint64_t done, uint64_t total)
 {
     ck_assert_uint_le(done, total);
@@ -220,6 +284,7 @@ int main(void)
     tcase_add_loop_test(cases, every_kind_of_handle_is_only_read, 0, SOURCES);
     tcase_add_test(cases, the_copy_can_be_rolled_forward);
     tcase_add_test(cases, a_dictionary_is_trained_on_what_is_left);
+    tcase_add_loop_test(cases, the_snapshot_is_copied_past_the_cache, 0, FILLINGS);
     tcase_add_test(cases, a_failure_leaves_no_file_and_replaces_none);
     suite_add_tcase(suite, cases);
     return kv_main(suite);
