@@ -21,9 +21,9 @@ extern "C" {
  * Otherwise the database is only read, and a copy that had to be merged is a new database, which
  * sdb_restore and sdb_backup_incremental refuse.
  *   SDB_END     The copy is complete, but may have deleted rows, because a database with an
- *               archive could not be merged. sdb_errmsg has the cause.
+ *               archive could not be merged, or a prepared transaction is in the way. sdb_errmsg
+ *               has the cause.
  *   SDB_EXISTS  There is a file at `path`.
- *   SDB_BUSY    A prepared transaction keeps a table or index from merging.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_backup_clean(sdb_db *db, const char *path,
                                                  sdb_progress_fn progress, void *context);

@@ -98,8 +98,8 @@ sdb_status sdb__sql_purge_model(sdb_keyspace *keyspace)
 
 struct purge {
     bool is_archived;
-    char cause[300];  /* why the source could not be purged, or empty */
-    bool has_remains; /* the copy keeps deleted data, so that the archive applies to it */
+    char cause[300];  /* why a model could not be purged, or empty */
+    bool has_remains; /* the copy keeps deleted data */
     struct unlogged_copy *copy;
     struct schema *schema; /* of the copy */
     bool has_orphans;
@@ -192,11 +192,17 @@ static sdb_status replace_hints(struct unlogged_copy *copy, sdb_keyspace *keyspa
 static sdb_status purge_in_copy(void *context, sdb_keyspace *keyspace)
 {
     struct purge *p = context;
-    const sdb_status status = look_in(keyspace, sdb__model_find_deleted);
+    sdb_status status = look_in(keyspace, sdb__model_find_deleted);
 
     if (status < SDB_OK) return status;
-    if (status == SDB_OK && !p->is_archived) return sdb__sql_purge_model(keyspace);
-    if (status == SDB_OK) p->has_remains = true;
+    if (status == SDB_OK) {
+        if (!p->is_archived) {
+            status = sdb__sql_purge_model(keyspace);
+            if (status != SDB_BUSY) return status;
+            note_cause(p, sdb_errmsg());
+        }
+        p->has_remains = true;
+    }
     return replace_hints(p->copy, keyspace);
 }
 
@@ -217,6 +223,8 @@ static sdb_status purge_copy(void *context, struct unlogged_copy *copy)
 static sdb_status report_remains(const struct purge *p)
 {
     if (!p->has_remains) return SDB_OK;
+    if (!p->is_archived)
+        return FAIL(SDB_END, "the copy may have deleted rows, because %s", p->cause);
     return FAIL(SDB_END, "the copy may have deleted rows: to keep it valid for the log archive, "
                 "they must be removed in the database itself, but %s",
                 p->cause[0] ? p->cause : "they were deleted while the copy was being prepared");

@@ -130,8 +130,7 @@ static sdb_status purge_copied_models(const struct clean_dump *d)
 
         if (!target || d->replaced[i].treatment != PURGE) continue;
         if (!atomic_load(&target->state->attachment))
-            return opened != SDB_OK ? opened
-                                    : FAIL(SDB_BUSY, "the schema changed during the dump: repeat it");
+            return opened != SDB_OK ? opened : FAIL(SDB_BUSY, "the schema changed during the dump");
         TRY(sdb__sql_purge_model(target));
     }
     return SDB_OK;

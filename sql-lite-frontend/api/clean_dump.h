@@ -10,7 +10,7 @@ struct clean_dump;
 /*
  * Prepares to read the keyspace `name` as the read transaction `txn` sees it, or all if that is
  * NULL. *out_dump is NULL if none needs cleaning. `progress` may be NULL, and can only cancel.
- * SDB_FULL: the temporary folder has no room (sdb__temporary_db_open).
+ * SDB_FULL: the temporary folder has no room (sdb__temporary_db_open). `txn` outlasts a failure.
  */
 SDB_MUST_USE sdb_status sdb__clean_dump_open(sdb_db *db, sdb_txn *txn, const char *name,
                                              sdb_progress_fn progress, void *context,

@@ -112,11 +112,16 @@ run "$sdb" vacuum d.sdb
 is "$status:$err:$(grep -c ordfish d.sdb)" 0::0 "a vacuum erases it"
 
 "$sdb" kv put logged.sdb k a 1 --archive a-archive
-"$sdb" logged.sdb "CREATE VIRTUAL TABLE f USING fts5(v); INSERT INTO f VALUES ('swordfish'), ('kept');
-    DELETE FROM f WHERE rowid = 1" >/dev/null
+"$sdb" logged.sdb "CREATE VIRTUAL TABLE f USING fts5(v);
+    INSERT INTO f VALUES ('swordfish'), ('kept'); DELETE FROM f WHERE rowid = 1" >/dev/null
 run "$sdb" backup logged.sdb a-base.sdb --clean
 is "$status:$err:$(grep -c ordfish a-base.sdb)" 0::0 "an archived database is merged in place"
 "$sdb" logged.sdb "INSERT INTO f VALUES ('later')"
 run "$sdb" restore a-base.sdb a-rolled.sdb --archive a-archive
 is "$status:$("$sdb" a-rolled.sdb "SELECT * FROM f('later')")" 0:later "and its copy rolls forward"
+run "$sdb" -readonly logged.sdb "VACUUM INTO 'a-clean.sdb'"
+is "$status:$err" 0: "a read-only source needs no merge while nothing is deleted"
+"$sdb" logged.sdb "DELETE FROM f WHERE v = 'kept'"
+run "$sdb" -readonly logged.sdb "VACUUM INTO 'a-warned.sdb'"
+like "$status:$err" "0:*the copy may have deleted rows*read-only*" "and otherwise gets a warning"
 done_testing

@@ -423,7 +423,7 @@ static int leave_out_deleted(struct export *job, const char *keyspace)
         sdb__clean_dump_open(job->db, job->txn, keyspace, is_interrupted, NULL, &job->clean);
 
     if (status == SDB_OK) return STATUS_DONE;
-    if (status != SDB_CORRUPT && status != SDB_FULL) return tool_fail_status(job->tool, status);
+    if (status == SDB_CANCELLED || status == SDB_NOMEM) return tool_fail_status(job->tool, status);
     tool_note("sdb: warning: the export may include deleted rows: %s",
               status == SDB_FULL ? "TMPDIR has no room to remove them" : sdb_errmsg());
     return STATUS_DONE;

@@ -84,7 +84,7 @@ static const struct tool_option table[OPTION_TOTAL] = {
     [OPTION_PARTIAL] = {"partial", NULL, .help = "if commits are missing, restore those before"},
     [OPTION_INCREMENTAL] = {"incremental", NULL,
                             .help = "update TARGET, copying only what has changed"},
-    [OPTION_CLEAN] = {"clean", NULL, .help = "leave out deleted data, and only read FILE"},
+    [OPTION_CLEAN] = {"clean", NULL, .help = "leave out deleted data"},
     [OPTION_SNAPSHOT] = {"snapshot", "NAME", .help = "read from a named snapshot"},
     [OPTION_LSN] = {"lsn", "LSN", .help = "start at this log position, a next_lsn printed earlier"},
     [OPTION_CSV] = {"csv", NULL,

@@ -36,9 +36,18 @@ static bool back_up(struct worker *worker)
     return back_up_with(worker, sdb_backup);
 }
 
+/* A copy that reports deleted rows is complete too. */
+static sdb_status write_clean_backup(sdb_db *db, const char *path, sdb_progress_fn progress,
+                                     void *context)
+{
+    const sdb_status status = sdb_backup_clean(db, path, progress, context);
+
+    return status == SDB_END ? SDB_OK : status;
+}
+
 static bool back_up_clean(struct worker *worker)
 {
-    return back_up_with(worker, sdb_backup_clean);
+    return back_up_with(worker, write_clean_backup);
 }
 
 /* After a failed update, the backup must still have what it had. */

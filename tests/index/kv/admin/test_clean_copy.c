@@ -226,7 +226,7 @@ START_TEST(the_snapshot_is_copied_past_the_cache)
 {
     uint64_t count;
 
-    options.cache_bytes = 64 * MIB;
+    options.cache_bytes = UINT64_C(64) * MIB;
     sdb_db *db = open_database(false), *copy;
 
     (void)put_numbered(db, _i);

@@ -31,7 +31,7 @@ static const struct {
     {"CREATE TABLE t(v); CREATE MATERIALIZED VIEW m AS SELECT v, sum(v) FROM t GROUP BY v",
      "INSERT INTO t SELECT i FROM r", "DELETE FROM t WHERE v = 2"}};
 
-enum { MODELS = sizeof models / sizeof *models, FTS = 2, VECTORS = 3 };
+enum { MODELS = sizeof models / sizeof *models, COLUMNS = 0, FTS = 2, VECTORS = 3 };
 
 static struct kv_folder folder;
 static char archive[512], base[512];
@@ -164,6 +164,16 @@ START_TEST(deleted_rows_of_a_read_only_archived_database_are_reported)
 }
 END_TEST
 
+START_TEST(a_prepared_load_that_prevents_a_merge_is_reported)
+{
+    fill(COLUMNS, NULL);
+    DO(models[COLUMNS].remove);
+    DO("BEGIN; INSERT INTO t SELECT value FROM generate_series(1, 100000); "
+       "PREPARE TRANSACTION 'p'");
+    SAYS(sdb_backup_clean(db, base, NULL, NULL), SDB_END, "prepared transaction");
+}
+END_TEST
+
 static sdb_keyspace *keyspace_of(const char *object)
 {
     char name[SDB_KEYSPACE_NAME_MAX + 1] = "", prefix[32];
@@ -265,6 +275,7 @@ int main(void)
     tcase_add_test(cases, a_guest_merges_the_archived_database);
     tcase_add_loop_test(cases, deleted_rows_of_a_read_only_archived_database_are_reported, 0,
                         MODELS);
+    tcase_add_test(cases, a_prepared_load_that_prevents_a_merge_is_reported);
     tcase_add_test(cases, a_centroid_keeps_no_deleted_vector);
     tcase_add_loop_test(cases, a_dump_copies_only_what_has_deleted_rows, 0, MODELS);
     tcase_add_test(cases, a_temporary_database_takes_bounded_memory);
