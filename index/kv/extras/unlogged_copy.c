@@ -15,10 +15,11 @@
 #include "engine/pager/uncached.h"
 #include "index/btree/btree_build.h"
 #include "index/btree/btree_clone.h"
+#include "index/kv/core/above.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/txn_state.h"
 #include "index/kv/lsm/lsm.h"
-#include "index/kv/read/read.h"
+#include "index/kv/read/cursor.h"
 #include "index/kv/txn/txn.h"
 
 enum { POLL_BYTES = 256 << 10 };
@@ -122,6 +123,16 @@ static sdb_status clone_pages(struct keyspace_fill *f)
 
 /* ---- bulk loads --------------------------------------------------------------------------- */
 
+static sdb_status read_expiry(const sdb_cursor *cursor, sdb_slice key, uint64_t *out_expiry)
+{
+    const struct scan *scan = &cursor->scan;
+
+    assert(cursor->on_scan);
+    if (scan->remote) return sdb_expiry_get(cursor->txn, cursor->keyspace, key, out_expiry);
+    *out_expiry = sdb__scan_value_expiry(scan_is_stacked(scan) ? sdb__lsm_scan_at(scan) : scan);
+    return SDB_OK;
+}
+
 static sdb_status add_entries_of(struct keyspace_fill *f, sdb_cursor *cursor, add_entry_fn add)
 {
     const bool may_expire = sdb__keyspace_may_expire(f->source);
@@ -130,7 +141,7 @@ static sdb_status add_entries_of(struct keyspace_fill *f, sdb_cursor *cursor, ad
     sdb_status status;
 
     while ((status = sdb_cursor_next(cursor, &key, &value)) == SDB_OK) {
-        if (may_expire) TRY(sdb_expiry_get(f->copy->from, f->source, key, &put.time));
+        if (may_expire) TRY(read_expiry(cursor, key, &put.time));
         put.key = bytes_of(key);
         put.value = bytes_of(value);
         TRY(add(f, &put));

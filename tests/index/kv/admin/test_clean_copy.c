@@ -187,7 +187,9 @@ START_TEST(a_dictionary_is_trained_on_what_is_left)
 END_TEST
 
 enum { ENTRIES = 8000 };
-enum filling { BY_PAGES, OF_LSM, WITH_EXPIRY, WITH_STALE_KEYS, WHILE_WRITTEN, FILLINGS };
+enum filling {
+    BY_PAGES, OF_LSM, WITH_EXPIRY, LSM_EXPIRY, WITH_STALE_KEYS, WHILE_WRITTEN, FILLINGS
+};
 
 static sdb_slice numbered_key(unsigned i, char key[static 64])
 {
@@ -199,8 +201,9 @@ static sdb_slice numbered_key(unsigned i, char key[static 64])
 
 static sdb_keyspace *put_numbered(sdb_db *db, enum filling filling)
 {
-    const sdb_keyspace_options settings = {.size = sizeof settings, .engine = filling == OF_LSM,
-                                           .ttl_ms = filling == WITH_EXPIRY ? 3600000 : 0};
+    const sdb_keyspace_options settings = {
+        .size = sizeof settings, .engine = filling == OF_LSM || filling == LSM_EXPIRY,
+        .ttl_ms = filling == WITH_EXPIRY || filling == LSM_EXPIRY ? 3600000 : 0};
     static const char value[9000];
     sdb_keyspace *keyspace;
     char key[64];
@@ -234,8 +237,7 @@ START_TEST(the_snapshot_is_copied_past_the_cache)
     db = open_database(false);
     OK(sdb_backup_clean(db, target_path, _i == WHILE_WRITTEN ? delete_last_key : NULL,
                         kv_keyspace(db, "k")));
-    /* The expiry of each key is a lookup of its own. */
-    if (_i != WITH_EXPIRY) ck_assert_uint_lt(kv_stats(db).cache_bytes, MIB);
+    ck_assert_uint_lt(kv_stats(db).cache_bytes, MIB);
     read_folder(&target);
     ck_assert(folder_has_marker(1) == (_i != WITH_STALE_KEYS));
     OK(sdb_open(target_path, &options, &copy));
@@ -245,6 +247,14 @@ START_TEST(the_snapshot_is_copied_past_the_cache)
     OK(sdb_count(txn, kv_keyspace(copy, "k"), NULL, &count));
     ck_assert_uint_eq(count, _i == WITH_STALE_KEYS ? ENTRIES / 2 : ENTRIES);
     sdb_txn_abort(txn);
+    for (unsigned i = 0; i < ENTRIES; i += 50) {
+        char key[64];
+
+        (void)numbered_key(i, key);
+        if (_i == WITH_EXPIRY || _i == LSM_EXPIRY)
+            ck_assert_uint_eq(expiry_of(kv_keyspace(copy, "k"), key),
+                              expiry_of(kv_keyspace(db, "k"), key));
+    }
     OK(sdb_close(copy));
     OK(sdb_close(db));
 }

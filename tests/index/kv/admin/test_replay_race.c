@@ -41,7 +41,8 @@ static void crash_after_large_commit(void)
     struct kv_folder crashed;
 
     for (unsigned i = 0; i < ENTRIES; i++) {
-        for (unsigned at = 0; at < 32; at++) make_marker(32 * i + at, value + at * MARKER_SIZE);
+        for (unsigned at = 0; at < 32; at++)
+            make_marker(32 * i + at, value + (size_t)at * MARKER_SIZE);
         (void)snprintf(key, sizeof key, "%06u", i);
         MUST(sdb_put(txn, keyspace, kv_slice(key), kv_slice(value)));
     }
