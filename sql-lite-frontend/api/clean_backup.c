@@ -18,6 +18,7 @@
 #include "engine/base/status.h"
 #include "index/kv/core/database.h"
 #include "index/kv/core/keyspace_hold.h"
+#include "index/kv/core/log_archive.h"
 #include "index/kv/extras/clean_copy.h"
 #include "index/model/data_kind.h"
 #include "index/model/model_deleted.h"
@@ -135,10 +136,11 @@ static sdb_status purge_in_source(void *context, sdb_keyspace *keyspace)
 static sdb_status prepare_source(sdb_db *db, struct purge *p)
 {
     sdb_log_archive_info archive = {.size = sizeof archive};
+    const sdb_status status = sdb__log_archive_find_own(db);
 
+    if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
+    p->is_archived = true;
     TRY(sdb_log_archive_stat(db, &archive));
-    p->is_archived = archive.location[0] != 0;
-    if (!p->is_archived) return SDB_OK;
     if (db->readonly || archive.warning[0]) { /* such commits would leave a gap in the archive */
         note_cause(p, db->readonly ? "it is open read-only" : archive.warning);
         return SDB_OK;

@@ -124,4 +124,6 @@ is "$status:$err" 0: "a read-only source needs no merge while nothing is deleted
 "$sdb" logged.sdb "DELETE FROM f WHERE v = 'kept'"
 run "$sdb" -readonly logged.sdb "VACUUM INTO 'a-warned.sdb'"
 like "$status:$err" "0:*the copy may have deleted rows*read-only*" "and otherwise gets a warning"
+run "$sdb" -readonly a-warned.sdb "VACUUM INTO 'a-public.sdb'"
+is "$status:$err:$(grep -c kept a-public.sdb)" 0::0 "a copy has no archive of its own to keep"
 done_testing

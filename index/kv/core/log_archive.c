@@ -168,6 +168,15 @@ static bool fits_link(const sdb_db *db, const char *location)
            strlen(db->real_path) < ARCHIVE_LINK_PATH_BYTES;
 }
 
+sdb_status sdb__log_archive_find_own_in(sdb_db *db, const struct superblock *superblock)
+{
+    struct archive_link link;
+
+    if (!db->readonly && location_in_use(db)) return SDB_OK;
+    TRY(find_link(db, superblock, &link));
+    return link.location[0] && strcmp(link.database, db->real_path) == 0 ? SDB_OK : SDB_END;
+}
+
 sdb_status sdb__log_archive_describe(sdb_db *db, const struct superblock *superblock,
                                      sdb_log_archive_info *out_info)
 {

@@ -31,6 +31,14 @@ struct superblock;
 SDB_MUST_USE sdb_status sdb__log_archive_describe(sdb_db *db, const struct superblock *superblock,
                                                   sdb_log_archive_info *out_info);
 
+/*
+ * SDB_OK if the database has an archive, even one that commits do not reach now. SDB_END if it has
+ * none, or is a copy that only remembers that of its original. The second takes its superblock.
+ */
+SDB_MUST_USE sdb_status sdb__log_archive_find_own(sdb_db *db);
+SDB_MUST_USE sdb_status sdb__log_archive_find_own_in(sdb_db *db,
+                                                     const struct superblock *superblock);
+
 /* Durably clears the remembered archive. The handle has no threads, and is closed next. */
 SDB_MUST_USE sdb_status sdb__log_archive_clear(sdb_db *db);
 

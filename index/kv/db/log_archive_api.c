@@ -7,36 +7,46 @@
 #include "index/kv/core/log_archive.h"
 #include "index/kv/core/sharing.h"
 
-/* A guest has no current page map, but the file has the owner's superblock. */
-static sdb_status describe_as_guest(sdb_db *db, sdb_log_archive_info *out_info)
+/* A guest has no current page map, but the file has the owner's superblock. SDB_END: none. */
+static sdb_status read_newest_superblock(sdb_db *db, struct superblock *out)
 {
     struct superblock_pair pair;
     uint64_t size;
 
+    TRY(sdb__db_alive(db));
+    if (!db_reads_as_guest(db)) {
+        sdb__pager_pin(db->pager, out);
+        sdb__pager_unpin(db->pager);
+        return SDB_OK;
+    }
     TRY(sdb__io_size(db->file, &size));
-    if (size == 0) return SDB_OK;
+    if (size == 0) return SDB_END;
     TRY(sdb__superblock_look(db->io, db->file, &pair));
-    return sdb__log_archive_describe(db, &pair.slot[pair.newest], out_info);
+    *out = pair.slot[pair.newest];
+    return SDB_OK;
 }
 
-static sdb_status describe_as_owner(sdb_db *db, sdb_log_archive_info *out_info)
+sdb_status sdb__log_archive_find_own(sdb_db *db)
 {
     struct superblock superblock;
 
-    sdb__pager_pin(db->pager, &superblock);
-    sdb__pager_unpin(db->pager);
-    return sdb__log_archive_describe(db, &superblock, out_info);
+    if (db->parent) db = db->parent;
+    TRY(read_newest_superblock(db, &superblock));
+    return sdb__log_archive_find_own_in(db, &superblock);
 }
 
 sdb_status sdb_log_archive_stat(sdb_db *db, sdb_log_archive_info *out_info)
 {
     sdb_log_archive_info info = {.size = sizeof info};
+    struct superblock superblock;
 
     if (!db || !out_info || out_info->size < sizeof out_info->size)
         return FAIL(SDB_INVALID, "sdb_log_archive_stat: an argument is NULL, or has no size");
     if (db->parent) db = db->parent;
-    TRY(sdb__db_alive(db));
-    TRY(db_reads_as_guest(db) ? describe_as_guest(db, &info) : describe_as_owner(db, &info));
+    const sdb_status status = read_newest_superblock(db, &superblock);
+
+    if (status != SDB_END)
+        TRY(status == SDB_OK ? sdb__log_archive_describe(db, &superblock, &info) : status);
     sdb__mem_give(out_info, &info, sizeof info);
     return SDB_OK;
 }
