@@ -15,7 +15,7 @@
 
 #include "engine/base/bytes.h"
 #include "index/kv/core/above.h"
-#include "sql-lite-frontend/api/clean_backup.h"
+#include "sql-lite-frontend/api/clean_dump.h"
 #include "tests/sql/secure_delete_fixture.h"
 
 enum { GROUPS = 8, ROWS = 2400 };
@@ -186,24 +186,25 @@ static void dump_entries(const char *path)
 {
     char name[SDB_KEYSPACE_NAME_MAX + 1] = "";
     FILE *file = fopen(path, "wb");
-    sdb_db *copy = NULL;
+    sdb_txn *txn = kv_begin(db, SDB_TXN_READ);
+    struct clean_dump *dump;
 
-    ck_assert_int_ge(sdb__sql_open_clean_copy(db, NULL, NULL, &copy), SDB_OK);
-    sdb_db *source = copy ? copy : db;
-    sdb_txn *txn = kv_begin(source, SDB_TXN_READ);
-
-    while (sdb_keyspace_next(source, name, name) == SDB_OK) {
+    OK(sdb__clean_dump_open(db, txn, NULL, NULL, NULL, &dump));
+    while (sdb_keyspace_next(db, name, name) == SDB_OK) {
+        sdb_keyspace *keyspace = kv_keyspace(db, name);
+        sdb_txn *reader = txn;
         sdb_slice key, value;
         sdb_cursor *cursor;
 
-        OK(sdb_cursor_open(txn, kv_keyspace(source, name), NULL, &cursor));
+        sdb__clean_dump_redirect(dump, &reader, &keyspace);
+        OK(sdb_cursor_open(reader, keyspace, NULL, &cursor));
         while (sdb_cursor_next(cursor, &key, &value) == SDB_OK)
             ck_assert((!key.size || fwrite(key.data, key.size, 1, file)) &&
                       (!value.size || fwrite(value.data, value.size, 1, file)));
         sdb_cursor_close(cursor);
     }
+    sdb__clean_dump_close(dump);
     sdb_txn_abort(txn);
-    OK(sdb_close(copy));
     ck_assert_int_eq(fclose(file), 0);
 }
 
