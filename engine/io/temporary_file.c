@@ -6,16 +6,17 @@
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
-static bool open_in(struct io *io, const char *folder, struct io_file **out_file)
+static bool open_at(struct io *io, const char *folder, int folder_size, struct io_file **out_file)
 {
     char path[PATH_MAX];
     sdb_status status;
     int fd;
 
-    if (!folder || folder[0] != '/' ||
-        snprintf(path, sizeof path, "%s/sdb-spill-XXXXXX", folder) >= (int)sizeof path)
+    if (snprintf(path, sizeof path, "%.*s/sdb-spill-XXXXXX", folder_size, folder) >=
+        (int)sizeof path)
         return false;
     fd = mkostemp(path, O_CLOEXEC);
     if (fd < 0) return false;
@@ -23,6 +24,17 @@ static bool open_in(struct io *io, const char *folder, struct io_file **out_file
     status = sdb__io_open(io, path, IO_OPEN_WRITE, out_file);
     (void)unlink(path);
     return status == SDB_OK;
+}
+
+static bool open_in(struct io *io, const char *folder, struct io_file **out_file)
+{
+    return folder && folder[0] == '/' &&
+           open_at(io, folder, (int)strnlen(folder, PATH_MAX), out_file);
+}
+
+bool sdb__io_open_temporary_beside(struct io *io, const char *path, struct io_file **out_file)
+{
+    return path[0] == '/' && open_at(io, path, (int)(strrchr(path, '/') - path), out_file);
 }
 
 bool sdb__io_open_temporary(struct io *io, struct io_file **out_file)

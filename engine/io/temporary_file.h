@@ -10,5 +10,7 @@
  * opened it meanwhile. `io` is a POSIX backend. False if none of these directories is writable.
  */
 bool sdb__io_open_temporary(struct io *io, struct io_file **out_file);
+/* The same in the directory of `path`, which is absolute. `io` is a native backend. */
+bool sdb__io_open_temporary_beside(struct io *io, const char *path, struct io_file **out_file);
 
 #endif

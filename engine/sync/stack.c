@@ -7,6 +7,7 @@
 
 static _Thread_local struct os_stack stack;
 static _Thread_local bool is_asked;
+static _Thread_local unsigned refusals;
 
 size_t sdb__stack_scale(void)
 {
@@ -34,8 +35,14 @@ bool sdb__stack_has(size_t bytes)
     return has_below(here, bytes);
 }
 
+unsigned sdb__stack_refusals(void)
+{
+    return refusals;
+}
+
 sdb_status sdb__stack_fail(void)
 {
+    refusals++;
     return FAIL(SDB_LIMIT, "nested too deeply for this thread's stack of %zu KiB; use a thread "
                 "with a larger stack", (size_t)(stack.high - stack.low) >> 10);
 }

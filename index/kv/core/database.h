@@ -219,6 +219,7 @@ struct sdb_db {
     _Atomic uint64_t checkpoint_lsn; /* the log that a crash would replay begins here */
     _Atomic uint64_t log_budget;     /* log_limit_bytes, or less for lack of space (log_budget.h) */
     _Atomic uint64_t log_budget_lsn; /* where it is measured again */
+    struct io_file *disk_reserve;    /* disk_reserve.h; usually NULL */
     _Atomic bool log_full;           /* a commit has found the log at its limit */
     _Atomic bool group_waiting;      /* GROUP commits that are not durable yet */
     _Atomic uint64_t last_sync_ns;   /* GROUP without threads */

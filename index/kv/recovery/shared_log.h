@@ -25,9 +25,14 @@ static inline int64_t stream_lock_base(enum stream_kind kind)
     return kind == STREAM_FIRM ? STREAM_BYTES : YIELDING_STREAM_BYTES;
 }
 
+/* A yielding stream gives way to an erasure, and to a lack of disk space. */
 static inline bool stream_keeps_log(const sdb_db *db, enum stream_kind kind)
 {
-    return kind == STREAM_FIRM || db->guest || !db->erasure.is_on;
+    enum { SHORT_BUDGET = 4 << 20 };
+    const uint64_t budget = db->log_budget;
+    const bool lacks_space = budget && budget < SHORT_BUDGET && budget < db->options.log_limit_bytes;
+
+    return kind == STREAM_FIRM || db->guest || !(db->erasure.is_on || lacks_space);
 }
 
 /* Lowers `lsn` to what the streams of any process keep. */

@@ -33,6 +33,7 @@
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/two_phase.h"
 #include "index/kv/lsm/lsm.h"
+#include "index/kv/upkeep/disk_reserve.h"
 #include "index/kv/upkeep/log_budget.h"
 
 enum { GIVE_BACK_MOST = 256 * 1024 * 1024 }; /* bytes of holes that a checkpoint makes */
@@ -224,6 +225,10 @@ static sdb_status checkpoint_as_owner(sdb_db *db, enum checkpoint_kind kind, con
     TRY(sdb__keyspaces_tidy(db));
     (void)pthread_mutex_lock(&db->checkpoint_lock);
     status = run_checkpoint(db, kind, name, &log_was_optional);
+    if (status == SDB_FULL && sdb__disk_reserve_spend(db, kind == CHECKPOINT_LAST))
+        status = run_checkpoint(db, kind, name, &(bool){false});
+    else if (status == SDB_OK && kind != CHECKPOINT_LAST)
+        sdb__disk_reserve_adjust(db);
     if (status == SDB_OK && kind == CHECKPOINT_FULL)
         status = mark_log_optional(db);
     else if (log_was_optional)

@@ -14,6 +14,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
+#include "engine/sync/stack.h"
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/files/convert/conversion.h"
 #include "sql-lite-frontend/parse/parse.h"
@@ -235,6 +236,7 @@ static sdb_status create_object(struct conversion *c, const struct source_object
 static sdb_status copy_object(struct conversion *c, struct source_object *o)
 {
     struct arena arena = {.allocator = c->file->allocator};
+    const unsigned refusals = sdb__stack_refusals();
     sdb_status status = sdb__convert_poll(c);
 
     o->is_done = true;
@@ -242,7 +244,8 @@ static sdb_status copy_object(struct conversion *c, struct source_object *o)
     sdb__arena_done(&arena);
     if (status == SDB_OK || status == SDB_CANCELLED) return status;
     if (status == SDB_CONSTRAINT) status = sdb__status_add(SDB_CORRUPT, "the file is damaged");
-    if (status != SDB_INVALID && status != SDB_LIMIT)
+    /* What is too deep for this thread is not unsupported, so it must not be left out. */
+    if ((status != SDB_INVALID && status != SDB_LIMIT) || sdb__stack_refusals() != refusals)
         return sdb__status_add(status, "%.40s \"%.100s\"", o->type, o->name);
     if (sdb__convert_skips(c, o->type, o->name)) return SDB_OK;
     return sdb__status_add(SDB_INVALID, "unsupported %.40s \"%.100s\"", o->type, o->name);

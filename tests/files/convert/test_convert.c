@@ -4,6 +4,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "engine/sync/stack.h"
+#include "engine/sync/stack.h"
 #include "tests/files/convert/convert_fixture.h"
 
 static uint64_t seed;
@@ -251,6 +253,42 @@ START_TEST(unsupported_objects_are_refused_or_reported)
 }
 END_TEST
 
+static void *open_converted(void *out_status)
+{
+    const sdb_convert_options lenient = {.size = sizeof lenient,
+                                         .flags = SDB_CONVERT_SKIP_UNSUPPORTED};
+
+    *(sdb_status *)out_status = sdb_convert_open("a.db", &lenient, &db);
+    return NULL;
+}
+
+/* A small stack gets a thread, and a medium one that is still too small gets an error. */
+START_TEST(a_deep_definition_is_never_left_out)
+{
+    const size_t kib = (_i ? 320 : 128) * sdb__stack_scale();
+    sqlite3_str *text = sqlite3_str_new(NULL);
+    sdb_status status;
+    char *script;
+
+    sqlite3_str_appendall(text, "CREATE TABLE deep(a CHECK (a = 0");
+    for (int i = 1; i < 900; i++) sqlite3_str_appendf(text, " OR a = %d", i);
+    sqlite3_str_appendall(text, ")); INSERT INTO deep VALUES (7)");
+    script = sqlite3_str_finish(text);
+    ck_assert_int_eq(sqlite3_open("a.db", &lite), SQLITE_OK);
+    ck_assert_int_eq(sqlite3_exec(lite, script, NULL, NULL, NULL), SQLITE_OK);
+    ck_assert_int_eq(sqlite3_close(lite), SQLITE_OK);
+    sqlite3_free(script);
+    suite_call_on_stack(kib, open_converted, &status);
+    ck_assert_int_eq(status, _i ? SDB_LIMIT : SDB_OK);
+    if (_i) return;
+    OK(sdb_sql_open(db, NULL, &sql));
+    NESTS_DEEPLY();
+    OK(sdb_sql_exec(sql, "SELECT a FROM deep", NULL, NULL));
+    sdb_sql_close(sql);
+    OK(sdb_close(db));
+}
+END_TEST
+
 START_TEST(a_forged_definition_is_not_run)
 {
     lite_script("a.db", "CREATE TABLE t(a); PRAGMA writable_schema = ON;"
@@ -313,6 +351,7 @@ int main(void)
     tcase_add_loop_test(cases, full_text_indexes_are_equal, 0, (int)suite_count(6, 18));
     tcase_add_test(cases, rtrees_are_equal);
     tcase_add_loop_test(cases, unsupported_objects_are_refused_or_reported, 0, 5);
+    tcase_add_loop_test(cases, a_deep_definition_is_never_left_out, 0, 2);
     tcase_add_test(cases, a_forged_definition_is_not_run);
     tcase_add_loop_test(cases, only_committed_changes_are_kept, 0, 2);
     tcase_add_loop_test(cases, a_live_writer_is_not_seen, 0, 2);
