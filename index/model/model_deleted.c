@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* model_deleted.c: finds and removes the deleted data of one data model. */
+/* model_deleted.c: finds the deleted data of one data model. */
 #include "index/model/model_deleted.h"
 
 #include <assert.h>
@@ -23,18 +23,6 @@ sdb_status sdb__model_find_deleted(sdb_txn *txn, sdb_keyspace *keyspace)
     assert(model->type->find_deleted);
     TRY(sdb__kind_has_entries(txn, keyspace)); /* its creation may not have committed */
     return model->type->find_deleted(model, txn);
-}
-
-sdb_status sdb__model_purge(sdb_keyspace *keyspace)
-{
-    struct attachment *attachment = atomic_load(&keyspace->state->attachment);
-
-    assert(attachment);
-    keyspace->db->erasure.thorough_purges++;
-    const sdb_status status = attachment->purge(attachment);
-
-    keyspace->db->erasure.thorough_purges--;
-    return status;
 }
 
 bool sdb__model_has_hints(sdb_keyspace *keyspace)

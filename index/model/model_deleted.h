@@ -11,8 +11,6 @@
 
 /* Only reads. SDB_OK: `txn` may see deleted data in the keyspace. SDB_END: it sees none. */
 SDB_MUST_USE sdb_status sdb__model_find_deleted(sdb_txn *txn, sdb_keyspace *keyspace);
-/* Removes it, in ordinary commits. SDB_END: another transaction is in the way. */
-SDB_MUST_USE sdb_status sdb__model_purge(sdb_keyspace *keyspace);
 
 bool sdb__model_has_hints(sdb_keyspace *keyspace);
 SDB_MUST_USE sdb_status sdb__model_recompute_hints(sdb_keyspace *keyspace, sdb_txn *txn,

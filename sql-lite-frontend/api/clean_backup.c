@@ -11,6 +11,7 @@
  */
 #include "sql-lite-frontend/api/clean_backup.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -87,9 +88,17 @@ sdb_status sdb__sql_each_keyspace(sdb_db *db, keyspace_visit_fn visit, void *con
     return status < SDB_OK ? status : SDB_OK;
 }
 
+static struct attachment *attachment_of(sdb_keyspace *keyspace)
+{
+    struct attachment *attachment = atomic_load(&keyspace->state->attachment);
+
+    assert(attachment);
+    return attachment;
+}
+
 sdb_status sdb__sql_purge_model(sdb_keyspace *keyspace)
 {
-    const sdb_status status = sdb__model_purge(keyspace);
+    const sdb_status status = sdb__erasure_purge_thoroughly(attachment_of(keyspace));
 
     if (status != SDB_END && status != SDB_CONFLICT) return status;
     return FAIL(SDB_BUSY, "an open or prepared transaction keeps a table or index from merging");
@@ -188,7 +197,7 @@ static sdb_status replace_hints(struct unlogged_copy *copy, sdb_keyspace *keyspa
     const sdb_status status = sdb__model_recompute_hints(keyspace, txn, put_hint, copy);
 
     sdb_txn_abort(txn);
-    return status == SDB_OK ? sdb__unlogged_copy_flush(copy) : status;
+    return status == SDB_OK ? sdb__flush_unlogged(copy->to, &copy->batch) : status;
 }
 
 static sdb_status purge_in_copy(void *context, sdb_keyspace *keyspace)

@@ -17,7 +17,7 @@ SDB_MUST_USE sdb_status sdb__sql_read_whole_schema(sdb_db *db, sdb_txn *txn,
 /* Visits the keyspaces that belong to SQL, until a visit returns another status than SDB_OK. */
 typedef sdb_status (*keyspace_visit_fn)(void *context, sdb_keyspace *keyspace);
 SDB_MUST_USE sdb_status sdb__sql_each_keyspace(sdb_db *db, keyspace_visit_fn visit, void *context);
-/* sdb__model_purge, but SDB_BUSY with a message if a transaction is in the way. */
+/* Purges the open model of a copy. SDB_BUSY with a message: a transaction is in the way. */
 SDB_MUST_USE sdb_status sdb__sql_purge_model(sdb_keyspace *keyspace);
 
 /* True for a keyspace of a table or index, and of one that the schema lacks (session.c). */

@@ -117,7 +117,7 @@ static sdb_status copy_if_needed(void *context, sdb_keyspace *source)
     TRY(sdb__unlogged_copy_keyspace(&d->copy, source, target));
     if (!r || r->treatment != REPLACE_HINTS) return SDB_OK;
     TRY(sdb__model_recompute_hints(source, d->copy.from, put_hint, d));
-    return sdb__unlogged_copy_flush(&d->copy);
+    return sdb__flush_unlogged(d->copy.to, &d->copy.batch);
 }
 
 /* The models that were left empty may fail to open, which matters only if a needed one does. */

@@ -65,18 +65,6 @@ bool sdb__keyspace_is_orphan(const struct schema *schema, int database, const ch
     return sdb__keyspace_has_rows(name) && !is_known(schema, database, name);
 }
 
-/* The next keyspace of a table or an index. */
-static sdb_status next_keyspace(sdb_db *db, char name[SDB_KEYSPACE_NAME_MAX + 1])
-{
-    sdb_status status;
-
-    do {
-        status = sdb_keyspace_next(db, name, name);
-        if (status == SDB_OK && strncmp(name, "sql/", 4) != 0) status = SDB_END;
-    } while (status == SDB_OK && !sdb__keyspace_has_rows(name));
-    return status;
-}
-
 /* Extra keyspaces are created after their owner and dropped before it, so they need no count. */
 static bool is_owner(const char *name)
 {
@@ -102,26 +90,32 @@ static sdb_status sweep_keyspace(sdb_db *db, sdb_keyspace *keyspace)
     return sdb_keyspace_drop(keyspace);
 }
 
+struct orphan_sweep {
+    const struct schema *schema;
+    int database;
+    sdb_db *db;
+    uint32_t mark;
+};
+
+static sdb_status drop_if_orphan(void *context, sdb_keyspace *keyspace)
+{
+    const struct orphan_sweep *s = context;
+
+    if (!sdb__keyspace_is_orphan(s->schema, s->database, sdb_keyspace_name(keyspace)) ||
+        !(sdb__keyspace_is_before(keyspace, s->mark) || MUTANT(new_keyspace_swept)))
+        return SDB_OK;
+    const sdb_status status = sweep_keyspace(s->db, keyspace);
+
+    return status == SDB_NOTFOUND ? SDB_OK : status; /* another connection has dropped it */
+}
+
 sdb_status sdb__session_sweep(struct sdb_sql *sql, int database, uint32_t mark)
 {
-    char name[SDB_KEYSPACE_NAME_MAX + 1] = "sql/";
-    sdb_db *db = sql->databases[database].db;
-    sdb_keyspace *keyspace;
-    sdb_status status;
+    struct orphan_sweep sweep = {sql->schema, database, sql->databases[database].db, mark};
 
     if (is_swept(sql, database) || MUTANT(keyspace_of_nobody_stays)) return SDB_OK;
     TRY(sdb__schema_parse(sql->schema, NULL)); /* of a damaged one nothing is dropped */
-    while ((status = next_keyspace(db, name)) == SDB_OK) {
-        if (is_known(sql->schema, database, name)) continue;
-        status = sdb__keyspace_open_held(db, name, SDB_KEYSPACE_MUST_EXIST, &keyspace);
-        if (status == SDB_OK) {
-            if (sdb__keyspace_is_before(keyspace, mark) || MUTANT(new_keyspace_swept))
-                status = sweep_keyspace(db, keyspace);
-            sdb__keyspace_release(keyspace);
-        }
-        if (status != SDB_NOTFOUND) TRY(status); /* who came next may have dropped it */
-    }
-    return status == SDB_END || status == SDB_OK ? SDB_OK : status;
+    return sdb__sql_each_keyspace(sweep.db, drop_if_orphan, &sweep);
 }
 
 void sdb__session_settle(struct sdb_sql *sql)

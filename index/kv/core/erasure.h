@@ -78,8 +78,11 @@ SDB_MUST_USE sdb_status sdb__erasure_plain_checkpoint(sdb_db *db);
  */
 SDB_MUST_USE sdb_status sdb__erasure_request(sdb_db *db, enum erasure_delay *delay);
 SDB_MUST_USE sdb_status sdb__erasure_finish(sdb_db *db, enum erasure_delay *delay);
-/* A *thorough* step 1, which also covers what was deleted with the setting off. */
-SDB_MUST_USE sdb_status sdb__erasure_purge(sdb_db *db, enum erasure_delay *delay);
+/*
+ * A *thorough* purge of one model, which also covers what was deleted with the setting off. It may
+ * fill the disk. SDB_END: another transaction is in the way.
+ */
+SDB_MUST_USE sdb_status sdb__erasure_purge_thoroughly(struct attachment *attachment);
 bool sdb__erasure_is_thorough(const sdb_db *db);
 /*
  * All of a single request, with a thorough purge. `shrink` may be NULL. It runs after the purge,
@@ -104,7 +107,10 @@ void sdb__erasure_set_model_opener(open_models_fn open_models);
 SDB_MUST_USE sdb_status sdb__erasure_report(sdb_db *db, enum erasure_delay delay);
 /* Resumes an erasure that the superblock says is owed. */
 void sdb__erasure_load(sdb_db *db);
-/* A single request without a full pass, for a new file whose pages were all written scrubbed. */
+/*
+ * A single request for a new file whose pages were all written scrubbed, and whose models the
+ * caller purges. The handle's erasures then begin at step 2, without a full pass.
+ */
 void sdb__erasure_assume_scrubbed(sdb_db *db);
 /* Withdraws the single requests of an engine. */
 SDB_MUST_USE sdb_status sdb__erasure_abandon(sdb_db *db);
@@ -134,8 +140,9 @@ SDB_MUST_USE sdb_status sdb__erasure_purge_and_shrink(sdb_db *db, shrink_fn shri
 
 /* The bytes that checkpoints can store beyond the dirty pages: in free blocks, or by growing. */
 SDB_MUST_USE sdb_status sdb__erasure_room(sdb_db *db, uint64_t *out_bytes);
-/* Purges a model. SDB_FULL: it has stopped before a step that no checkpoint could store. */
-SDB_MUST_USE sdb_status sdb__erasure_purge_within_room(struct attachment *attachment);
+/* Purges a model. SDB_FULL: it has stopped before a step whose log or pages might not fit. */
+SDB_MUST_USE sdb_status sdb__erasure_purge_within_room(struct attachment *attachment,
+                                                       bool is_thorough);
 /* Before a step commits `bytes`: returns SDB_FULL if such a purge must stop. */
 SDB_MUST_USE sdb_status sdb__erasure_admit_step(struct attachment *attachment, uint64_t bytes);
 

@@ -37,6 +37,7 @@ struct erasure {
     _Atomic bool has_guest_users;
     bool needs_full_pass;
     bool has_marks;    /* a keyspace has erase_marks */
+    bool is_purged;    /* erasures begin at step 2; set before other threads use the handle */
     uint64_t requests; /* counts them, so that an erasure can tell if one came meanwhile */
     _Atomic uint64_t removals; /* grows whenever something is left to erase */
     uint64_t erased_removals, erased_spill_bytes; /* what the last complete erasure has covered */

@@ -230,19 +230,6 @@ static sdb_status require_no_delay(enum erasure_delay delay)
                 "the copy would have deleted data, because %s", sdb__erasure_cause(delay));
 }
 
-static sdb_status purge_nothing(struct attachment *attachment)
-{
-    (void)attachment;
-    return SDB_OK;
-}
-
-/* The erasures that follow would also merge the models that have no deleted data, and so commit. */
-static void exempt_models_from_erasure(sdb_db *db)
-{
-    for (struct attachment *a = NULL; (a = sdb__attachment_hold_next(db, a)) != NULL;)
-        a->purge = purge_nothing;
-}
-
 /* Entries that differ from those of the other members must not claim a place in their log. */
 static sdb_status leave_replication(struct clean_copy *c)
 {
@@ -250,7 +237,7 @@ static sdb_status leave_replication(struct clean_copy *c)
 
     if (!keyspace) return SDB_OK;
     TRY(sdb__writes_add_range(&c->fill.batch, keyspace->tree.id, (struct bytes){NULL, 0}, NULL));
-    return sdb__unlogged_copy_flush(&c->fill);
+    return sdb__flush_unlogged(c->db, &c->fill.batch);
 }
 
 /* The source's dictionaries have samples of data that may be deleted by now. */
@@ -292,9 +279,9 @@ static sdb_status erase_copy(struct clean_copy *c)
     enum erasure_delay delay = DELAY_NONE;
     sdb_db *db = c->db;
 
+    /* Step 1 would also merge the models that have no deleted data, and so commit. */
     sdb__erasure_assume_scrubbed(db);
     TRY(c->options->purge(c->options->purge_context, &c->fill));
-    exempt_models_from_erasure(db);
     const bool has_changed = db->last_commit != c->position.commit;
 
     if (has_changed) TRY(leave_replication(c));

@@ -21,6 +21,7 @@
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/txn_state.h"
 #include "index/kv/db/content_features.h"
+#include "index/kv/extras/unlogged_copy.h"
 #include "index/kv/read/read.h"
 #include "index/kv/recovery/shared_log.h"
 #include "index/kv/txn/commit.h"
@@ -51,21 +52,11 @@ void sdb__keyspace_copy_begin(struct keyspace_copy *copy, sdb_txn *from, sdb_txn
     (void)pthread_mutex_unlock(&db->commit_lock);
 }
 
-/* Whether the source's tree has exactly what the snapshot sees. Any later change has a version. */
-static bool is_unchanged(const struct keyspace_copy *copy, const sdb_keyspace *source)
-{
-    return MUTANT(changed_tree_cloned) ||
-           !sdb__versions_touched(&source->db->versions, source->tree.id, (struct bytes){NULL, 0},
-                                  NULL, copy->from->snapshot.commit);
-}
-
 static bool may_copy_pages(const struct keyspace_copy *copy, const sdb_keyspace *source,
                            const sdb_keyspace *target)
 {
-    return copy->may_skip_log && !reads_as_guest(source, &copy->from->snapshot) && !source->lsm &&
-           !target->lsm && !sdb__txn_has_changed(copy->from) &&
-           sdb__pager_page_size(source->db->pager) == sdb__pager_page_size(target->db->pager) &&
-           is_unchanged(copy, source);
+    return copy->may_skip_log && !target->lsm && !sdb__txn_has_changed(copy->from) &&
+           sdb__may_clone_tree(copy->from, source, target);
 }
 
 /* SDB_END: the log cannot be skipped any more. */
@@ -98,7 +89,8 @@ static sdb_status copy_tree_pages(struct keyspace_copy *copy, sdb_keyspace *sour
     if (!sdb__share_hold(db)) return SDB_END;
     status = sdb__btree_clone_write(&clone);
     if (status == SDB_OK)
-        status = is_unchanged(copy, source) ? install_if_unread(copy, target, &clone) : SDB_END;
+        status = may_copy_pages(copy, source, target) ? install_if_unread(copy, target, &clone)
+                                                      : SDB_END;
     sdb__btree_clone_done(&clone);
     sdb__share_release(db);
     return status;

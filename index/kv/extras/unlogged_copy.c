@@ -11,6 +11,7 @@
  */
 #include "index/kv/extras/unlogged_copy.h"
 
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/pager/uncached.h"
 #include "index/btree/btree_build.h"
@@ -60,19 +61,19 @@ sdb_status sdb__apply_unlogged(sdb_db *db, const struct write_set *writes)
     return status;
 }
 
-sdb_status sdb__unlogged_copy_flush(struct unlogged_copy *copy)
+sdb_status sdb__flush_unlogged(sdb_db *db, struct write_set *writes)
 {
-    const sdb_status status = sdb__apply_unlogged(copy->to, &copy->batch);
+    const sdb_status status = sdb__apply_unlogged(db, writes);
 
-    sdb__writes_reset(&copy->batch);
+    sdb__writes_reset(writes);
     TRY(status);
-    return atomic_load(&copy->to->lsm_due) ? sdb__lsm_work(copy->to) : SDB_OK;
+    return atomic_load(&db->lsm_due) ? sdb__lsm_work(db) : SDB_OK;
 }
 
 static sdb_status add_to_batch(struct unlogged_copy *copy, const struct kv_op *put)
 {
     TRY(sdb__writes_add_timed(&copy->batch, put, false));
-    return copy->batch.bytes < POLL_BYTES ? SDB_OK : sdb__unlogged_copy_flush(copy);
+    return copy->batch.bytes < POLL_BYTES ? SDB_OK : sdb__flush_unlogged(copy->to, &copy->batch);
 }
 
 sdb_status sdb__unlogged_copy_put(struct unlogged_copy *copy, sdb_keyspace *target, sdb_slice key,
@@ -86,14 +87,20 @@ sdb_status sdb__unlogged_copy_put(struct unlogged_copy *copy, sdb_keyspace *targ
 /* ---- pages -------------------------------------------------------------------------------- */
 
 /* Any change after the snapshot has a version. */
+bool sdb__may_clone_tree(const sdb_txn *from, const sdb_keyspace *source,
+                         const sdb_keyspace *target)
+{
+    if (reads_as_guest(source, &from->snapshot) || source->lsm ||
+        sdb__pager_page_size(source->db->pager) != sdb__pager_page_size(target->db->pager))
+        return false;
+    return MUTANT(changed_tree_cloned) ||
+           !sdb__versions_touched(&source->db->versions, source->tree.id, (struct bytes){NULL, 0},
+                                  NULL, from->snapshot.commit);
+}
+
 static bool is_clone_usable(const struct keyspace_fill *f)
 {
-    const sdb_keyspace *source = f->source;
-    const struct snapshot *snapshot = &f->copy->from->snapshot;
-
-    return !f->clone.has_remains && !reads_as_guest(source, snapshot) &&
-           !sdb__versions_touched(&source->db->versions, source->tree.id, (struct bytes){NULL, 0},
-                                  NULL, snapshot->commit);
+    return !f->clone.has_remains && sdb__may_clone_tree(f->copy->from, f->source, f->target);
 }
 
 static sdb_status poll_clone(struct btree_clone *clone, uint64_t bytes)
@@ -111,9 +118,7 @@ static sdb_status clone_pages(struct keyspace_fill *f)
 
     f->clone = (struct btree_clone){.allocator = db->allocator, .source = &f->source->tree,
                                     .target = &f->target->tree, .poll = poll_clone};
-    if (!is_clone_usable(f) || f->source->lsm || sdb__keyspace_may_expire(f->source) ||
-        sdb__pager_page_size(f->source->db->pager) != sdb__pager_page_size(db->pager))
-        return SDB_END;
+    if (!is_clone_usable(f) || sdb__keyspace_may_expire(f->source)) return SDB_END;
     status = sdb__btree_clone_write(&f->clone);
     if (status == SDB_OK)
         status = is_clone_usable(f) ? sdb__btree_clone_install(&f->clone) : SDB_END;
@@ -240,5 +245,5 @@ sdb_status sdb__unlogged_copy_keyspace(struct unlogged_copy *copy, sdb_keyspace 
     status = target->lsm ? load_run(&f) : clone_pages(&f);
     if (status == SDB_END) status = build_tree(&f);
     sdb__pager_bypass_cache(false);
-    return status == SDB_OK ? sdb__unlogged_copy_flush(copy) : status;
+    return status == SDB_OK ? sdb__flush_unlogged(copy->to, &copy->batch) : status;
 }

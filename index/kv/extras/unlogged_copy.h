@@ -24,14 +24,19 @@ struct unlogged_copy {
 /* Copies all entries to an empty keyspace. The source's leaves do not enter its cache. */
 SDB_MUST_USE sdb_status sdb__unlogged_copy_keyspace(struct unlogged_copy *copy,
                                                     sdb_keyspace *source, sdb_keyspace *target);
-/* Puts one entry. It may stay in the batch until sdb__unlogged_copy_flush. */
+/* Puts one entry. It may stay in the batch until sdb__flush_unlogged. */
 SDB_MUST_USE sdb_status sdb__unlogged_copy_put(struct unlogged_copy *copy, sdb_keyspace *target,
                                                sdb_slice key, sdb_slice value);
-SDB_MUST_USE sdb_status sdb__unlogged_copy_flush(struct unlogged_copy *copy);
+
+/* True if `source` is a local B+tree that has exactly what `from` sees, in pages that fit. */
+bool sdb__may_clone_tree(const sdb_txn *from, const sdb_keyspace *source,
+                         const sdb_keyspace *target);
 
 /* Applies operations as a part of the last commit. */
 SDB_MUST_USE sdb_status sdb__apply_unlogged(sdb_db *db, const struct write_set *writes);
 /* The same for a bulk load without large values, which it ends (load.c). */
 SDB_MUST_USE sdb_status sdb__load_apply_unlogged(sdb_load *load);
+/* Applies and resets a batch, and does the LSM work that is then due. */
+SDB_MUST_USE sdb_status sdb__flush_unlogged(sdb_db *db, struct write_set *writes);
 
 #endif

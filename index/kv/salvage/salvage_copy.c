@@ -12,20 +12,12 @@
 #include "engine/pager/archive_mark.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/dict.h"
+#include "index/kv/extras/unlogged_copy.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/recovery/db_history.h"
 #include "index/kv/salvage/salvage_copy.h"
 
 enum { COPY_BATCH_BYTES = 256 * 1024 };
-
-sdb_status sdb__salvage_apply(struct salvage_copy *c)
-{
-    for (const struct write_chunk *chunk = c->writes.first; chunk; chunk = chunk->next)
-        TRY(sdb__apply(c->db, chunk->data, chunk->used, c->db->last_commit, false, NULL));
-    sdb__writes_reset(&c->writes);
-    c->db->changed = true;
-    return atomic_load(&c->db->lsm_due) ? sdb__lsm_work(c->db) : SDB_OK;
-}
 
 static sdb_status copy_cell(void *context, struct bytes key, struct bytes value, uint64_t expiry,
                             enum salvage_trust trust)
@@ -43,7 +35,7 @@ static sdb_status copy_cell(void *context, struct bytes key, struct bytes value,
         c->s->result.entries++;
     }
     TRY(sdb__writes_add_timed(&c->writes, &op, false));
-    return c->writes.bytes < COPY_BATCH_BYTES ? SDB_OK : sdb__salvage_apply(c);
+    return c->writes.bytes < COPY_BATCH_BYTES ? SDB_OK : sdb__flush_unlogged(c->db, &c->writes);
 }
 
 /* SQL verifies both again: a definition must parse, and chunks must match their row's digest. */
@@ -66,7 +58,7 @@ sdb_status sdb__salvage_copy_tree(struct salvage_copy *c, struct salvage_tree tr
     tree.context = c;
     c->lower = lower;
     TRY(sdb__salvage_walk(c->s, &tree));
-    return sdb__salvage_apply(c);
+    return sdb__flush_unlogged(c->db, &c->writes);
 }
 
 static sdb_keyspace *keyspace_named(const struct salvage_copy *c, const char *name)
@@ -234,7 +226,7 @@ static sdb_status save_withdrawn(struct salvage_copy *c)
         }
         TRY(sdb__writes_add_timed(&c->writes, &(struct kv_op){.code = OP_PUT,
             .keyspace = c->keyspace->tree.id, .key = w->key, .value = w->value}, false));
-        TRY(sdb__salvage_apply(c));
+        TRY(sdb__flush_unlogged(c->db, &c->writes));
     }
     return SDB_OK;
 }
@@ -246,7 +238,7 @@ static sdb_status forget_replication(struct salvage_copy *c)
 
     if (!keyspace) return SDB_OK;
     TRY(sdb__writes_add_range(&c->writes, keyspace->tree.id, (struct bytes){0}, NULL));
-    TRY(sdb__salvage_apply(c));
+    TRY(sdb__flush_unlogged(c->db, &c->writes));
     return sdb__salvage_report(c->s, (sdb_finding){SDB_FINDING_OMITTED, .message =
         "the replication position: the new database is not a cluster member or a replica"});
 }

@@ -25,9 +25,6 @@ struct salvage_copy {
     const struct salvage_withdrawn *withdrawn; /* in the arena, grouped by keyspace */
 };
 
-/* Applies and resets c->writes. */
-SDB_MUST_USE sdb_status sdb__salvage_apply(struct salvage_copy *c);
-
 /* salvage_lsm.c: the `lose` callback of a tree. The context is the salvage_copy. */
 SDB_MUST_USE sdb_status sdb__salvage_withdraw_older(void *context, const struct salvage_tree *tree,
                                                     const struct salvage_loss *loss,

@@ -11,6 +11,7 @@
  */
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/kv/extras/unlogged_copy.h"
 #include "index/kv/salvage/salvage_copy.h"
 #include "index/lsm/node_filter.h"
 
@@ -153,7 +154,7 @@ sdb_status sdb__salvage_withdraw_older(void *context, const struct salvage_tree 
                                        const struct salvage_loss *loss, bool *out_is_exact)
 {
     struct withdrawal w = {context, .loss = loss};
-    sdb_status status = sdb__salvage_apply(w.c);
+    sdb_status status = sdb__flush_unlogged(w.c->db, &w.c->writes);
 
     if (status != SDB_OK) return status;
     status = choose_rule(&w, tree);

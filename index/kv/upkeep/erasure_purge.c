@@ -26,16 +26,14 @@ static void open_foreign_models(sdb_db *db)
     if (status == SDB_OK) e->models_version = version;
 }
 
-typedef sdb_status (*purge_fn)(struct attachment *attachment);
-
 /* A model without room does not keep the others from being purged. SDB_FULL is returned last. */
-static sdb_status purge_open_models(sdb_db *db, purge_fn purge, enum erasure_delay *delay)
+static sdb_status purge_open_models(sdb_db *db, bool is_thorough, enum erasure_delay *delay)
 {
     sdb_status result = SDB_OK;
 
     if (db_is_follower(db) || MUTANT(models_not_purged)) return SDB_OK;
     for (struct attachment *a = NULL; (a = sdb__attachment_hold_next(db, a)) != NULL;) {
-        const sdb_status status = purge(a);
+        const sdb_status status = sdb__erasure_purge_within_room(a, is_thorough);
 
         if (status == SDB_END || status == SDB_CONFLICT || status == SDB_BUSY ||
             status == SDB_LIMIT)
@@ -52,23 +50,15 @@ static sdb_status purge_open_models(sdb_db *db, purge_fn purge, enum erasure_del
     return result;
 }
 
-static sdb_status purge_thoroughly(sdb_db *db, purge_fn purge, enum erasure_delay *delay)
+sdb_status sdb__erasure_purge_thoroughly(struct attachment *attachment)
 {
-    db->erasure.thorough_purges++;
-    const sdb_status status = purge_open_models(db, purge, delay);
+    struct erasure *e = &attachment->keyspace->db->erasure;
 
-    db->erasure.thorough_purges--;
+    e->thorough_purges++;
+    const sdb_status status = attachment->purge(attachment);
+
+    e->thorough_purges--;
     return status;
-}
-
-static sdb_status purge_at_any_cost(struct attachment *attachment)
-{
-    return attachment->purge(attachment);
-}
-
-sdb_status sdb__erasure_purge(sdb_db *db, enum erasure_delay *delay)
-{
-    return purge_thoroughly(db, purge_at_any_cost, delay);
 }
 
 static sdb_status delay_if_full(sdb_status status, enum erasure_delay *delay)
@@ -85,24 +75,22 @@ bool sdb__erasure_is_thorough(const sdb_db *db)
 
 sdb_status sdb__erasure_purge_models(sdb_db *db, enum erasure_delay *delay)
 {
-    const purge_fn purge = sdb__erasure_purge_within_room;
-
+    if (db->erasure.is_purged) return SDB_OK;
     open_foreign_models(db);
-    return delay_if_full(!db->guest && sdb__erasure_needs_full_pass(db)
-                             ? purge_thoroughly(db, purge, delay)
-                             : purge_open_models(db, purge, delay), delay);
+    const bool is_thorough = !db->guest && sdb__erasure_needs_full_pass(db);
+
+    return delay_if_full(purge_open_models(db, is_thorough, delay), delay);
 }
 
 sdb_status sdb__erasure_purge_and_shrink(sdb_db *db, shrink_fn shrink, void *context,
                                          enum erasure_delay *delay)
 {
-    const purge_fn purge = sdb__erasure_purge_within_room;
     sdb_status status = SDB_OK;
 
-    if (!db->is_memory && *delay == DELAY_NONE) status = purge_thoroughly(db, purge, delay);
+    if (!db->is_memory && *delay == DELAY_NONE) status = purge_open_models(db, true, delay);
     if (shrink && status != SDB_OK) { /* which may make the room that was missing */
         TRY(shrink(db, context));
-        status = purge_thoroughly(db, purge, delay);
+        status = purge_open_models(db, true, delay);
     }
     if (shrink && status == SDB_OK) return shrink(db, context);
     return delay_if_full(status, delay);

@@ -68,6 +68,7 @@ void sdb__erasure_assume_scrubbed(sdb_db *db)
 {
     set_erasing(db, true);
     db->erasure.needs_full_pass = false;
+    db->erasure.is_purged = true;
 }
 
 /* Under both locks of the superblock. */

@@ -81,7 +81,7 @@ static sdb_status can_rewrite(sdb_keyspace *keyspace, bool *out_fits)
     return SDB_OK;
 }
 
-sdb_status sdb__erasure_purge_within_room(struct attachment *attachment)
+sdb_status sdb__erasure_purge_within_room(struct attachment *attachment, bool is_thorough)
 {
     sdb_keyspace *keyspace = attachment->keyspace;
     const struct erasure *e = &keyspace->db->erasure;
@@ -92,7 +92,7 @@ sdb_status sdb__erasure_purge_within_room(struct attachment *attachment)
     if (status != SDB_OK) return atomic_load(&keyspace->dropped) ? SDB_OK : status;
     attachment->lacks_room_to_rewrite = !fits;
     attachment->bounded_purges++;
-    status = attachment->purge(attachment);
+    status = (is_thorough ? sdb__erasure_purge_thoroughly : attachment->purge)(attachment);
     attachment->bounded_purges--;
     return status;
 }
