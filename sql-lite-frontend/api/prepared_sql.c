@@ -32,6 +32,7 @@ sdb_status sdb__txns_prepare(struct sdb_sql *sql, sdb_txn **txns, const char *id
     if (status == SDB_OK) {
         status = sdb_txn_prepare(txns[DATABASE_MAIN], id);
         txns[DATABASE_MAIN] = NULL;
+        sql->databases[DATABASE_MAIN].has_two_phase = true;
     }
     sdb__txns_abort(txns);
     if (status == SDB_OK || status == SDB_IN_DOUBT || status == SDB_IO) sdb__txns_keep_loose(sql);
@@ -61,6 +62,8 @@ sdb_status sdb__session_finish_prepared(struct sdb_sql *sql, const char *id, boo
     TRY(sdb__session_may_write(sql));
     TRY(sdb__database_may_write(&sql->databases[DATABASE_MAIN]));
     status = commits ? sdb_prepared_commit(db, id) : sdb_prepared_abort(db, id);
-    if (status == SDB_OK) ASIDE(sweep(sql, db));
-    return status == SDB_NOTFOUND ? SDB_INVALID : status;
+    if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_INVALID : status;
+    sql->databases[DATABASE_MAIN].has_two_phase = true;
+    ASIDE(sweep(sql, db));
+    return SDB_OK;
 }

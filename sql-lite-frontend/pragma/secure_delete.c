@@ -237,6 +237,6 @@ void sdb__secure_delete_before_close(struct sdb_sql *sql, int place)
 
     if (!d->db || !sql->schema) return;
     if (sdb__erasure_is_due_at_close(d->db)) ASIDE(sdb__secure_delete_open_models(sql, place));
-    if (d->own_commits && !MUTANT(connection_close_does_not_erase))
+    if ((d->own_commits || d->has_two_phase) && !MUTANT(connection_close_does_not_erase))
         ASIDE(sdb__erasure_run_pending(d->db));
 }

@@ -333,6 +333,7 @@ struct database {
     bool is_extra;   /* PRAGMA synchronous was told EXTRA, which is FULL */
     uint8_t secure_delete;   /* PRAGMA secure_delete: 0, 1, or 2 for FAST */
     bool is_erasure_delayed; /* by the last PRAGMA wal_checkpoint */
+    bool has_two_phase;      /* the connection has prepared a transaction, or finished one */
     sdb_durability durability; /* that it stands for; DEFAULT: it was told nothing */
     uint64_t cache_bytes; /* its request for PRAGMA cache_size (cache_size.h) */
     bool has_cache_request;

@@ -339,6 +339,29 @@ START_TEST(vacuum_warns_of_what_it_cannot_erase)
 }
 END_TEST
 
+/* The handle stays open. In round 1, another connection has prepared the transaction. */
+START_TEST(a_close_erases_a_prepared_transaction_that_was_rolled_back)
+{
+    begin_case();
+    GIVES("PRAGMA secure_delete = ON", "1");
+    GIVES("CREATE TABLE t(v); PRAGMA wal_checkpoint", "0|0|0");
+    sdb_sql *first = sql;
+
+    OK(sdb_sql_open(db, NULL, &sql));
+    DO("BEGIN; INSERT INTO t VALUES ('sword' || 'fish'); PREPARE TRANSACTION 'p'");
+    if (_i) {
+        sdb_sql_close(sql);
+        OK(sdb_sql_open(db, NULL, &sql));
+    }
+    DO("ROLLBACK PREPARED 'p'");
+    sdb_sql_close(sql);
+    sql = first;
+    read_folder(&folder);
+    ck_assert(!folder_has("ordfish", 7));
+    end_case();
+}
+END_TEST
+
 START_TEST(vacuum_warns_of_the_samples_in_a_dictionary)
 {
     const sdb_keyspace_options zstd = {.size = sizeof zstd, .compression = SDB_COMPRESSION_ZSTD};
@@ -570,6 +593,7 @@ int main(void)
     tcase_add_test(tests, vacuum_leaves_only_the_log_of_an_archived_database);
     tcase_add_test(tests, vacuum_warns_of_what_it_cannot_erase);
     tcase_add_loop_test(tests, the_fts5_setting_needs_no_pragma, 0, 3);
+    tcase_add_loop_test(tests, a_close_erases_a_prepared_transaction_that_was_rolled_back, 0, 2);
     tcase_add_test(tests, each_database_has_its_level);
     tcase_add_test(tests, a_delayed_erasure_is_busy);
     tcase_add_test(tests, the_pragma_opens_the_models_for_sdb_checkpoint);
