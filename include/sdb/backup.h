@@ -31,13 +31,15 @@ SDB_API SDB_MUST_USE sdb_status sdb_backup_clean(sdb_db *db, const char *path,
 /* Returns `size` bytes of memory, which stay the caller's, or NULL. */
 typedef void *(*sdb_image_fn)(void *context, uint64_t size);
 
+enum { SDB_BACKUP_READONLY = 1 }; /* never commit to the database, as if it were open read-only */
+
 /*
  * Writes the bytes of such a copy to the memory that `allocate` returns, and uses no disk. It needs
  * as much memory again while it runs. It may still fail after its one call of `allocate`.
- * SDB_END is as above.
+ * `flags` is 0 or SDB_BACKUP_READONLY. SDB_END is as above.
  */
-SDB_API SDB_MUST_USE sdb_status sdb_backup_to_memory(sdb_db *db, sdb_image_fn allocate,
-                                                     void *context);
+SDB_API SDB_MUST_USE sdb_status sdb_backup_to_memory(sdb_db *db, unsigned flags,
+                                                     sdb_image_fn allocate, void *context);
 
 typedef struct sdb_backup_result {
     size_t size;           /* sizeof(sdb_backup_result), set by the caller */

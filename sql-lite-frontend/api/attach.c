@@ -25,6 +25,7 @@
 #include "index/kv/core/turns.h"
 #include "index/kv/db/remove_unused.h"
 #include "sql-lite-frontend/api/attach_key.h"
+#include "sql-lite-frontend/api/clean_backup.h"
 #include "sql-lite-frontend/exec/inherited.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/method/kind_list.h"
@@ -488,7 +489,8 @@ sdb_status sdb__vacuum_into(struct run *run, const char *name, const char *path)
         status = sdb__db_remove_unused(
             sql->allocator, target, sdb_file_is_encrypted(target) ? main_key(sql) : NULL);
     if (status == SDB_OK)
-        status = sdb_backup_clean(sql->databases[place].db, target, may_copy, &copying);
+        status = sdb__backup_clean(sql->databases[place].db, !sql->databases[place].is_readonly,
+                                   target, may_copy, &copying);
     if (status == SDB_END) {
         sdb__session_calls.warn(sql, sdb_errmsg());
         status = SDB_OK;

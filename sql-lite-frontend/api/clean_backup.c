@@ -96,12 +96,15 @@ static struct attachment *attachment_of(sdb_keyspace *keyspace)
     return attachment;
 }
 
-sdb_status sdb__sql_purge_model(sdb_keyspace *keyspace)
+static sdb_status busy_if_blocked(sdb_status status)
 {
-    const sdb_status status = sdb__erasure_purge_thoroughly(attachment_of(keyspace));
-
     if (status != SDB_END && status != SDB_CONFLICT) return status;
     return FAIL(SDB_BUSY, "an open or prepared transaction keeps a table or index from merging");
+}
+
+sdb_status sdb__sql_purge_model(sdb_keyspace *keyspace)
+{
+    return busy_if_blocked(sdb__erasure_purge_thoroughly(attachment_of(keyspace)));
 }
 
 /* ---- purging ------------------------------------------------------------------------------ */
@@ -131,18 +134,19 @@ static void note_cause(struct purge *p, const char *cause)
     (void)snprintf(p->cause, sizeof p->cause, "%.*s", (int)sizeof p->cause - 1, cause);
 }
 
-/* A model that fails does not keep the others from being purged. */
+/* A model that fails or lacks room does not keep the others from being purged. */
 static sdb_status purge_in_source(void *context, sdb_keyspace *keyspace)
 {
     sdb_status status = look_in(keyspace, sdb__model_find_deleted);
 
-    if (status == SDB_OK) status = sdb__sql_purge_model(keyspace);
+    if (status == SDB_OK)
+        status = busy_if_blocked(sdb__erasure_purge_within_room(attachment_of(keyspace), true));
     if (status < SDB_OK) note_cause(context, sdb_errmsg());
     return SDB_OK;
 }
 
 /* What stays in the source is found in the copy, and reported with the cause. */
-static sdb_status prepare_source(sdb_db *db, struct purge *p)
+static sdb_status prepare_source(sdb_db *db, bool may_write, struct purge *p)
 {
     sdb_log_archive_info archive = {.size = sizeof archive};
     const sdb_status status = sdb__log_archive_find_own(db);
@@ -150,8 +154,12 @@ static sdb_status prepare_source(sdb_db *db, struct purge *p)
     if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
     p->is_archived = true;
     TRY(sdb_log_archive_stat(db, &archive));
-    if (db->readonly || archive.warning[0]) { /* such commits would leave a gap in the archive */
-        note_cause(p, db->readonly ? "it is open read-only" : archive.warning);
+    if (db->readonly || !may_write) {
+        note_cause(p, "it is open read-only");
+        return SDB_OK;
+    }
+    if (archive.warning[0]) { /* such commits would leave a gap in the archive */
+        note_cause(p, archive.warning);
         return SDB_OK;
     }
     if (sdb__sql_open_models(db) != SDB_OK) note_cause(p, sdb_errmsg());
@@ -241,23 +249,31 @@ static sdb_status report_remains(const struct purge *p)
                 p->cause[0] ? p->cause : "they were deleted while the copy was being prepared");
 }
 
-sdb_status sdb_backup_clean(sdb_db *db, const char *path, sdb_progress_fn progress, void *context)
+sdb_status sdb__backup_clean(sdb_db *db, bool may_write, const char *path, sdb_progress_fn progress,
+                             void *context)
 {
     struct purge purge = {0};
 
-    if (!db) return FAIL(SDB_INVALID, "sdb_backup_clean: db is NULL");
-    TRY(prepare_source(db, &purge));
+    TRY(prepare_source(db, may_write, &purge));
     TRY(sdb__clean_copy_to_file(
         db, path, &(struct clean_copy_options){purge_copy, &purge, progress, context}));
     return report_remains(&purge);
 }
 
-sdb_status sdb_backup_to_memory(sdb_db *db, sdb_image_fn allocate, void *context)
+sdb_status sdb_backup_clean(sdb_db *db, const char *path, sdb_progress_fn progress, void *context)
+{
+    if (!db) return FAIL(SDB_INVALID, "sdb_backup_clean: db is NULL");
+    return sdb__backup_clean(db, true, path, progress, context);
+}
+
+sdb_status sdb_backup_to_memory(sdb_db *db, unsigned flags, sdb_image_fn allocate, void *context)
 {
     struct purge purge = {0};
 
     if (!db || !allocate) return FAIL(SDB_INVALID, "sdb_backup_to_memory: an argument is NULL");
-    TRY(prepare_source(db, &purge));
+    if (flags & ~(unsigned)SDB_BACKUP_READONLY)
+        return FAIL(SDB_INVALID, "sdb_backup_to_memory: unknown flags 0x%x", flags);
+    TRY(prepare_source(db, !(flags & SDB_BACKUP_READONLY), &purge));
     TRY(sdb__clean_copy_to_memory(
         db, allocate, context,
         &(struct clean_copy_options){.purge = purge_copy, .purge_context = &purge}));

@@ -8,6 +8,10 @@
 
 struct schema;
 
+/* sdb_backup_clean for a connection, which may be read-only. */
+SDB_MUST_USE sdb_status sdb__backup_clean(sdb_db *db, bool may_write, const char *path,
+                                          sdb_progress_fn progress, void *context);
+
 /* Opens the data models of the database's tables and indexes, and changes nothing. */
 SDB_MUST_USE sdb_status sdb__sql_open_models(sdb_db *db);
 

@@ -10,6 +10,7 @@
 #include <sdb/backup.h>
 #include <sdb/convert.h>
 #include <sdb/kinds.h>
+#include <sdb/locking.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -62,10 +63,13 @@ static void *allocate_image(void *context, uint64_t size)
     return image->data;
 }
 
-static unsigned char *serialize_committed(sqlite3 *db, sdb_db *handle, sqlite3_int64 *out_size)
+static unsigned char *serialize_committed(sqlite3 *db, const char *schema, sdb_db *handle,
+                                          sqlite3_int64 *out_size)
 {
     struct image image = {NULL, 0};
-    const sdb_status status = sdb_backup_to_memory(handle, allocate_image, &image);
+    const bool may_write = !sqlite3_db_readonly(db, schema) && !sdb_sql_is_query_only(db->sql);
+    const sdb_status status =
+        sdb_backup_to_memory(handle, may_write ? 0 : SDB_BACKUP_READONLY, allocate_image, &image);
 
     if (status == SDB_END) shim_warn(db, sdb_errmsg());
     if (shim_note(db, status == SDB_END ? SDB_OK : status) != SQLITE_OK) {
@@ -89,7 +93,7 @@ static unsigned char *serialize_rows(sqlite3 *db, const char *schema, const sdb_
         (!place.key || shim_reopen(copy, &place) == SQLITE_OK))
         backup = sqlite3_backup_init(copy, "main", db, schema);
     if (backup && sqlite3_backup_step(backup, -1) == SQLITE_DONE)
-        data = serialize_committed(db, copy->database->db, out_size);
+        data = serialize_committed(db, schema, copy->database->db, out_size);
     else
         (void)shim_fail(db, sqlite3_extended_errcode(copy), sqlite3_errmsg(copy));
     (void)sqlite3_backup_finish(backup);
@@ -126,7 +130,7 @@ static unsigned char *serialize_transaction(sqlite3 *db, const char *schema, sdb
     if (shim_note(db, find_physical_kind(db, schema, &kind)) != SQLITE_OK) return NULL;
     if (!kind) return serialize_rows(db, schema, handle, out_size);
     if (sqlite3_txn_state(db, schema) != STATE_WRITING)
-        return serialize_committed(db, handle, out_size);
+        return serialize_committed(db, schema, handle, out_size);
     (void)shim_failf(db, SQLITE_ERROR, "cannot serialize a database with %s inside a write "
                      "transaction; commit first", kind);
     return NULL;
@@ -155,7 +159,7 @@ unsigned char *sqlite3_serialize(sqlite3 *db, const char *schema, sqlite3_int64 
     if (name && handle && store_blob_writes(db) == SQLITE_OK &&
         shim_note(db, sdb_kinds_require_local(handle)) == SQLITE_OK)
         data = sdb_sql_txn(db->sql) ? serialize_transaction(db, name, handle, out_size)
-                                    : serialize_committed(db, handle, out_size);
+                                    : serialize_committed(db, name, handle, out_size);
     shim_unlock(db);
     if (!(flags & SQLITE_SERIALIZE_NOCOPY)) return data;
     sqlite3_free(data); /* the image is never contiguous in memory: only its size is returned */

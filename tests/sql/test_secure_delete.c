@@ -157,7 +157,7 @@ static void save_image(const char *path)
     FILE *file = fopen(path, "wb");
     sdb_slice image;
 
-    OK(sdb_backup_to_memory(db, allocate_image, &image));
+    OK(sdb_backup_to_memory(db, 0, allocate_image, &image));
     ck_assert(file && fwrite(image.data, image.size, 1, file) == 1 && fclose(file) == 0);
     free((void *)image.data);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_clean_backup.c: when a copy from VACUUM INTO stays a backup, and what a dump copies. */
 #include <sdb/backup.h>
+#include <sdb/hook.h>
 #include <stdlib.h>
 
 #include "engine/io/overlay.h"
@@ -32,6 +33,7 @@ static const struct {
      "INSERT INTO t SELECT i FROM r", "DELETE FROM t WHERE v = 2"}};
 
 enum { MODELS = sizeof models / sizeof *models, COLUMNS = 0, FTS = 2, VECTORS = 3 };
+enum { ROOMS = 9, WARNING_BYTES = 600 };
 
 static struct kv_folder folder;
 static char archive[512], base[512];
@@ -164,6 +166,127 @@ START_TEST(deleted_rows_of_a_read_only_archived_database_are_reported)
 }
 END_TEST
 
+static int always_reads_only(void *context, const sdb_db *handle)
+{
+    (void)context;
+    (void)handle;
+    return 1;
+}
+
+static void note_warning(void *last, const char *message)
+{
+    (void)snprintf(last, WARNING_BYTES, "%s", message);
+}
+
+START_TEST(a_read_only_connection_does_not_merge_the_archived_database)
+{
+    const sdb_sql_options options = {.size = sizeof options, .reads_only = always_reads_only,
+                                     .asks_about_main = 1};
+    char warning[WARNING_BYTES] = "";
+
+    fill(FTS, archive);
+    DO(models[FTS].remove);
+    sdb_sql_close(sql);
+    OK(sdb_sql_open(db, &options, &sql));
+    sdb_sql_on_warning(sql, note_warning, warning);
+    const uint64_t commit = db->last_commit;
+
+    vacuum_into_base();
+    ck_assert_uint_eq(db->last_commit, commit);
+    ck_assert(strstr(warning, "read-only"));
+}
+END_TEST
+
+static void *allocate_image(void *out_image, uint64_t size)
+{
+    return *(void **)out_image = malloc(size);
+}
+
+/* A file with a full-text index of one segment, a deleted row in it, and gaps. */
+static struct io *disk_with_index(const sdb_options *options)
+{
+    struct io *io = kv_disk(1);
+
+    db = kv_open(io, options);
+    OK(sdb_sql_open(db, NULL, &sql));
+    DO("CREATE TABLE gap AS SELECT randomblob(1000) FROM generate_series(1, 1400)");
+    OK(sdb_checkpoint(db));
+    DO("CREATE TABLE o(a); CREATE VIRTUAL TABLE t USING fts5(v); INSERT INTO t SELECT "
+       "'word' || value || ' ' || hex(randomblob(16)) FROM generate_series(1, 30000)");
+    DO("INSERT INTO t VALUES ('last'); INSERT INTO t(t) VALUES ('optimize')");
+    OK(sdb_checkpoint(db));
+    DO("DELETE FROM t WHERE rowid = 30001; DROP TABLE gap");
+    close_file();
+    return io;
+}
+
+static void leave_free(struct io *io, uint64_t bytes)
+{
+    const uint64_t capacity = UINT64_C(1024) * MIB;
+
+    sdb__sim_set_faults(io, &(struct sim_faults){.capacity = capacity});
+    db = kv_open(io, &(sdb_options){.size = sizeof(sdb_options), .flags = SDB_OPEN_READONLY});
+    const uint64_t used = capacity - sdb__io_free_space(db->file);
+
+    OK(sdb_close(db));
+    sdb__sim_set_faults(io, &(struct sim_faults){.capacity = used + bytes});
+}
+
+/* Even rounds run VACUUM. Odd ones copy a database whose archive is on the same disk. */
+START_TEST(a_purge_leaves_room_for_the_log)
+{
+    static const unsigned free_kib[ROOMS] = {300, 600, 1000, 1500, 2200, 2600, 3000, 5000, 30000};
+    const sdb_options options = {.size = sizeof options,
+                                 .flags = SDB_OPEN_NO_THREADS | SDB_OPEN_KEEP_SPACE,
+                                 .archive_folder = _i % 2 ? "archive" : NULL};
+    struct io *io = disk_with_index(&options);
+    char warning[WARNING_BYTES] = "";
+    void *image = NULL;
+
+    leave_free(io, (uint64_t)free_kib[_i / 2] * KIB);
+    db = kv_open(io, &options);
+    OK(sdb_sql_open(db, NULL, &sql));
+    sdb_sql_on_warning(sql, note_warning, warning);
+    if (_i % 2) {
+        const sdb_status status = sdb_backup_to_memory(db, 0, allocate_image, &image);
+
+        if (status == SDB_END) note_warning(warning, sdb_errmsg());
+        else OK(status);
+        free(image);
+    } else {
+        DO("VACUUM");
+    }
+    if (_i / 2 == ROOMS - 1) ck_assert_str_eq(warning, "");
+    else if (_i / 2 == 0 || *warning) ck_assert_msg(strstr(warning, "no room"), "%s", warning);
+    close_file();
+    db = kv_open(io, &options);
+    OK(sdb_sql_open(db, NULL, &sql));
+    GIVES("INSERT INTO o VALUES (1); SELECT count(*) FROM t('word7')", "1");
+    close_file();
+    sdb__io_free(io);
+    open_file(KV_PATH, 0, NULL); /* for teardown */
+}
+END_TEST
+
+/* A new handle does not know that the gaps are holes. The free space can fill the holes. */
+START_TEST(holes_are_no_room_for_a_purge)
+{
+    const sdb_options options = {.size = sizeof options, .flags = SDB_OPEN_NO_THREADS};
+    struct io *io = disk_with_index(&options);
+
+    db = kv_open(io, &options);
+    OK(sdb_vacuum(db, SDB_VACUUM_HOLES, NULL, NULL));
+    OK(sdb_close(db));
+    leave_free(io, (uint64_t)(1800 + 150 * _i) * KIB);
+    db = kv_open(io, &options);
+    OK(sdb_sql_open(db, NULL, &sql));
+    GIVES("VACUUM; INSERT INTO o VALUES (1); SELECT count(*) FROM t('word7')", "1");
+    close_file();
+    sdb__io_free(io);
+    open_file(KV_PATH, 0, NULL); /* for teardown */
+}
+END_TEST
+
 START_TEST(a_prepared_load_that_prevents_a_merge_is_reported)
 {
     fill(COLUMNS, NULL);
@@ -275,6 +398,9 @@ int main(void)
     tcase_add_test(cases, a_guest_merges_the_archived_database);
     tcase_add_loop_test(cases, deleted_rows_of_a_read_only_archived_database_are_reported, 0,
                         MODELS);
+    tcase_add_test(cases, a_read_only_connection_does_not_merge_the_archived_database);
+    tcase_add_loop_test(cases, a_purge_leaves_room_for_the_log, 0, 2 * ROOMS);
+    tcase_add_loop_test(cases, holes_are_no_room_for_a_purge, 0, 8);
     tcase_add_test(cases, a_prepared_load_that_prevents_a_merge_is_reported);
     tcase_add_test(cases, a_centroid_keeps_no_deleted_vector);
     tcase_add_loop_test(cases, a_dump_copies_only_what_has_deleted_rows, 0, MODELS);

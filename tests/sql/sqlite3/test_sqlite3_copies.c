@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_sqlite3_copies.c: copies through SQLite's API are complete, and have no deleted rows. */
+#include <ftw.h>
+#include <sdb/kv.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/resource.h>
@@ -157,6 +159,52 @@ START_TEST(a_schema_may_use_the_programs_functions_and_collations)
 }
 END_TEST
 
+static int remove_entry(const char *path, const struct stat *facts, int kind, struct FTW *walk)
+{
+    (void)facts;
+    (void)kind;
+    (void)walk;
+    return remove(path);
+}
+
+static uint64_t last_commit_of_source(void)
+{
+    sdb_stats stats = {.size = sizeof stats};
+    sdb_db *handle;
+
+    OK(sdb_open("source", NULL, &handle));
+    OK(sdb_stat(handle, &stats));
+    OK(sdb_close(handle));
+    return stats.commit_sequence;
+}
+
+START_TEST(a_read_only_connection_serializes_without_a_commit)
+{
+    const sdb_options options = {.size = sizeof options, .archive_folder = "archive"};
+    sdb_keyspace *keyspace;
+    sqlite3_int64 size;
+    sdb_db *handle;
+
+    OK(sqlite3_close(db));
+    OK(sdb_open("source", &options, &handle));
+    OK(sdb_keyspace_open(handle, "k", 0, &keyspace)); /* after a commit, the file remembers it */
+    OK(sdb_close(handle));
+    const uint64_t commit = last_commit_of_source();
+
+    OK(sqlite3_open_v2("source", &db, _i ? SQLITE_OPEN_READWRITE : SQLITE_OPEN_READONLY, NULL));
+    if (_i) RUN(db, "PRAGMA query_only = ON");
+    unsigned char *image = sqlite3_serialize(db, "main", &size, 0);
+
+    ck_assert_msg(image, "%s", sqlite3_errmsg(db));
+    sqlite3_free(image);
+    OK(sqlite3_close(db));
+    db = NULL;
+    ck_assert_uint_eq(last_commit_of_source(), commit);
+    ck_assert_int_eq(nftw("archive", remove_entry, 4, FTW_DEPTH | FTW_PHYS), 0);
+    ck_assert_int_eq(unlink("source-archref"), 0);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("sqlite3 copies");
@@ -166,6 +214,7 @@ int main(void)
     tcase_add_checked_fixture(cases, setup, teardown);
     tcase_add_loop_test(cases, a_finished_backup_is_in_its_file, 0, 3);
     tcase_add_test(cases, a_backup_without_room_to_erase_succeeds_with_a_warning);
+    tcase_add_loop_test(cases, a_read_only_connection_serializes_without_a_commit, 0, 2);
     tcase_add_test(cases, serializing_needs_no_room_on_any_disk);
     tcase_add_test(cases, a_schema_may_use_the_programs_functions_and_collations);
     suite_add_tcase(suite, cases);
