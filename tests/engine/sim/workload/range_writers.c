@@ -190,8 +190,8 @@ static void commit_in_two_phases(struct writer *w, sdb_txn *txn, struct version 
     version->is_surely_prepared = true;
     sim_count("prepared transactions");
     client_sleep(w->client, sim_scale(SIM_US, SIM_SECOND));
-    (void)finish_prepared(w, version, !sim_one_in(4));
-    w->is_current = version->confirmed_moment != 0;
+    /* A reader on another member may confirm a commit that is still in doubt on this one. */
+    w->is_current = finish_prepared(w, version, !sim_one_in(4)) && version->confirmed_moment != 0;
 }
 
 static bool add_head(struct writer *w, sdb_txn *txn, struct version *version)
