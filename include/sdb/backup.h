@@ -7,6 +7,7 @@
 #define SDB_BACKUP_H
 
 #include <sdb/db.h>
+#include <sdb/kv.h>
 
 #ifdef __cplusplus
 extern "C" {
@@ -40,6 +41,13 @@ enum { SDB_BACKUP_READONLY = 1 }; /* never commit to the database, as if it were
  */
 SDB_API SDB_MUST_USE sdb_status sdb_backup_to_memory(sdb_db *db, unsigned flags,
                                                      sdb_image_fn allocate, void *context);
+
+/*
+ * Opens a private copy of the bytes of a database file, in memory. `options` may be NULL, and must
+ * not share or archive it. Changes end with the handle.
+ */
+SDB_API SDB_MUST_USE sdb_status sdb_open_image(sdb_slice image, const sdb_options *options,
+                                               sdb_db **out_db);
 
 typedef struct sdb_backup_result {
     size_t size;           /* sizeof(sdb_backup_result), set by the caller */

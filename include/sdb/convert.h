@@ -32,7 +32,7 @@ typedef struct sdb_convert_options {
     unsigned flags;           /* SDB_CONVERT_... */
     sdb_progress_fn progress; /* gets pages of the SQLite file; nonzero cancels */
     void (*skipped)(void *context, const char *message);
-    void *context;            /* for both; another thread may call them if the stack is small */
+    void *context;            /* for both callbacks */
 } sdb_convert_options;
 
 enum { SDB_CONVERT_SUFFIX_MAX = 16 };

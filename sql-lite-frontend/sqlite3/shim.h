@@ -420,9 +420,10 @@ void shim_collations_forget(sqlite3 *db);
 void shim_let_go(sqlite3 *db);
 /*
  * Replaces a database of the connection with the content of a temporary file in sdb's or SQLite's
- * format. On success it owns the path and the file. A failure changes nothing.
+ * format. On success it owns the path and the file. A failure changes nothing. If `temporary` is
+ * NULL, the content is `image`, in sdb's format.
  */
-int shim_replace(sqlite3 *db, const char *schema, char *temporary, bool readonly);
+int shim_replace(sqlite3 *db, const char *schema, char *temporary, sdb_slice image, bool readonly);
 /* Before a statement, if main is a copy of a SQLite file: opens the file again if it changed. */
 int shim_refresh_copy(sqlite3 *db);
 /* Main or an attached database; NULL for temp and unknown names. */

@@ -291,15 +291,29 @@ static int read_memory(void *data, void *to, int size, sqlite3_int64 offset)
     return SQLITE_OK;
 }
 
+/* Whether an image for which the disk has had no room can be opened in memory instead. */
+static bool may_stay_in_memory(const sqlite3 *db, sdb_slice image)
+{
+    static const char sqlite_magic[] = "SQLite format 3";
+    const int error = db->system_error;
+
+    return (error == ENOSPC || error == EDQUOT || error == EFBIG) && !db->key &&
+           image.size >= sizeof sqlite_magic &&
+           memcmp(image.data, sqlite_magic, sizeof sqlite_magic) != 0;
+}
+
 static int load_image(sqlite3 *db, const char *schema, unsigned char *data, sqlite3_int64 size,
                       bool readonly)
 {
+    const sdb_slice image = {data, (size_t)size};
     char *path = NULL;
+
+    db->system_error = 0;
     int code = shim_write_image(db, read_memory, data, size, &path);
 
-    if (!path) return code;
-    code = shim_replace(db, schema, path, readonly);
-    if (code == SQLITE_OK) return code;
+    if (!path && !may_stay_in_memory(db, image)) return code;
+    code = shim_replace(db, schema, path, image, readonly);
+    if (code == SQLITE_OK || !path) return code;
     (void)unlink(path);
     sqlite3_free(path);
     return code;

@@ -618,8 +618,11 @@ static int replace_attached(sqlite3 *db, const char *schema, struct database *d)
     return code;
 }
 
-int shim_replace(sqlite3 *db, const char *schema, char *temporary, bool readonly)
+int shim_replace(sqlite3 *db, const char *schema, char *temporary, sdb_slice image, bool readonly)
 {
+    const sdb_options in_memory = {
+        .size = sizeof in_memory,
+        .flags = SDB_OPEN_NO_THREADS | (readonly ? SDB_OPEN_READONLY : 0)};
     const bool is_main = shim_database_named(db, schema) == db->database;
     const bool was_readonly = db->readonly;
     struct database *d = new_database();
@@ -628,7 +631,8 @@ int shim_replace(sqlite3 *db, const char *schema, char *temporary, bool readonly
     if (!d) return shim_note(db, SDB_NOMEM);
     d->readonly = readonly;
     if (is_main) db->readonly = false;
-    code = shim_note_open(db, open_image(temporary, readonly, db->key, &d->db));
+    code = shim_note_open(db, temporary ? open_image(temporary, readonly, db->key, &d->db)
+                                        : sdb_open_image(image, &in_memory, &d->db));
     if (code == SQLITE_OK) code = is_main ? replace_main(db, d) : replace_attached(db, schema, d);
     if (code != SQLITE_OK) {
         db->readonly = was_readonly;

@@ -20,8 +20,19 @@ fi
     echo "SELECT count(*) FROM t;"
 } >fill.sql
 # shellcheck disable=SC2016 # the inner shell expands it
-run unshare -rm sh -c 'mount -t tmpfs -o size=32m tmpfs small && "$1" small/t.sdb <fill.sql' sh "$sdb"
+run unshare -rm sh -c 'mount -t tmpfs -o size=32m tmpfs small &&
+    "$1" small/t.sdb <fill.sql' sh "$sdb"
 like "$err" "*No space left*" "the rows do not all fit"
 is "$(echo "$out" | sed -n 1p)" 1 "most of the disk holds data"
 is "$(echo "$out" | sed -n 2p)" 1 "after a deletion, the same connection writes again"
+
+head -n 602 fill.sql >first.sql
+{
+    echo "DELETE FROM t WHERE rowid < 10000;"
+    tail -n 4 fill.sql
+} >second.sql
+# shellcheck disable=SC2016 # the inner shell expands it
+run unshare -rm sh -c 'mount -t tmpfs -o size=32m tmpfs small &&
+    "$1" small/t.sdb <first.sql 2>/dev/null; "$1" small/t.sdb <second.sql' sh "$sdb"
+is "$status:$out$err" 0:1 "so does the next process"
 done_testing

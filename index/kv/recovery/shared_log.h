@@ -30,9 +30,9 @@ static inline bool stream_keeps_log(const sdb_db *db, enum stream_kind kind)
 {
     enum { SHORT_BUDGET = 4 << 20 };
     const uint64_t budget = db->log_budget;
-    const bool lacks_space = budget && budget < SHORT_BUDGET && budget < db->options.log_limit_bytes;
+    const bool is_short = budget && budget < SHORT_BUDGET && budget < db->options.log_limit_bytes;
 
-    return kind == STREAM_FIRM || db->guest || !(db->erasure.is_on || lacks_space);
+    return kind == STREAM_FIRM || db->guest || !(db->erasure.is_on || is_short);
 }
 
 /* Lowers `lsn` to what the streams of any process keep. */

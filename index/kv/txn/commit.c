@@ -220,6 +220,8 @@ static sdb_status admit(struct pipeline *p)
     const struct write_set *writes = p->commit->options->writes;
 
     TRY(sdb__commit_admit(db));
+    if (atomic_load_explicit(&db->is_disk_full, memory_order_relaxed) && writes)
+        TRY(as_write_failure(sdb__db_admit_on_full_disk(db, writes)));
     if (durability_of(p->commit) == SDB_DURABILITY_FULL && !db->is_memory) TRY(check_file(db));
     if (!writes) return SDB_OK;
     if (writes->count > QUIET_MOST && !db->shared && sdb__share_has_others(db))

@@ -229,6 +229,8 @@ static sdb_status checkpoint_as_owner(sdb_db *db, enum checkpoint_kind kind, con
         status = run_checkpoint(db, kind, name, &(bool){false});
     else if (status == SDB_OK && kind != CHECKPOINT_LAST)
         sdb__disk_reserve_adjust(db);
+    if (status == SDB_OK || (status == SDB_FULL && db->disk_reserve))
+        db->is_disk_full = status == SDB_FULL;
     if (status == SDB_OK && kind == CHECKPOINT_FULL)
         status = mark_log_optional(db);
     else if (log_was_optional)
@@ -432,6 +434,17 @@ static sdb_status make_room(sdb_db *db, char why[WORKER_WHY])
     status = sdb__db_checkpoint_kind(db, CHECKPOINT_FULL, NULL);
     (void)snprintf(why, WORKER_WHY, "%s", sdb_errmsg());
     return status;
+}
+
+/* More pages would keep even the last checkpoint from succeeding, and so the next open. */
+sdb_status sdb__db_admit_on_full_disk(sdb_db *db, const struct write_set *writes)
+{
+    char why[WORKER_WHY];
+    sdb_status status = sdb__disk_reserve_spend_on_deletions(db, writes);
+
+    if (status != SDB_END) return status;
+    status = make_room(db, why);
+    return status == SDB_FULL ? FAIL(SDB_FULL, "%s", why) : sdb__db_alive(db);
 }
 
 sdb_status sdb__db_wait_for_log(sdb_db *db)

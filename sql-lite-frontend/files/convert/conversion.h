@@ -60,6 +60,10 @@ SDB_MUST_USE sdb_status sdb__convert_poll(struct conversion *c);
 
 /* sdb__convert_copy into a new database file, which is closed and durable if this succeeds. */
 SDB_MUST_USE sdb_status sdb__convert_to_file(struct conversion *c, const char *path);
+/* Calls `copy`, on another thread if this one has little stack (convert_thread.c). */
+typedef sdb_status (*convert_fn)(struct conversion *c, const char *path);
+SDB_MUST_USE sdb_status sdb__convert_on_large_stack(struct conversion *c, const char *path,
+                                                    convert_fn copy);
 
 /* ---- convert_rows.c ----------------------------------------------------------------------- */
 

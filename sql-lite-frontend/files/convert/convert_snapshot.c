@@ -6,16 +6,13 @@
 #include <unistd.h>
 
 #include "engine/base/status.h"
-#include "engine/base/thread.h"
 #include "engine/io/backend.h"
-#include "engine/sync/stack.h"
 #include "index/kv/db/moved_file.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/files/convert/conversion.h"
 #include "sql-lite-frontend/files/convert/convert_folder.h"
 
 enum { LOG_BYTES = 16 << 20 }; /* between checkpoints, which bounds the extra disk space */
-enum { SMALL_STACK_BYTES = 256 << 10, LARGE_STACK_BYTES = 4 << 20 };
 
 static sdb_status copy_to_file(struct conversion *c, const char *path)
 {
@@ -35,39 +32,9 @@ static sdb_status copy_to_file(struct conversion *c, const char *path)
     return status;
 }
 
-struct copy_task {
-    struct conversion *conversion;
-    const char *path;
-    sdb_status status;
-    int error;
-    char message[1024];
-};
-
-static void *run_copy_task(void *context)
-{
-    struct copy_task *task = context;
-
-    sdb__thread_introduce("sdb-convert", false);
-    task->status = copy_to_file(task->conversion, task->path);
-    task->error = sdb_errno();
-    (void)snprintf(task->message, sizeof task->message, "%s", sdb_errmsg());
-    return NULL;
-}
-
-/* It creates a database and runs SQL, perhaps within a statement, so it needs a large stack. */
 sdb_status sdb__convert_to_file(struct conversion *c, const char *path)
 {
-    struct copy_task task = {.conversion = c, .path = path};
-    pthread_t thread;
-
-    if (sdb__stack_has(SMALL_STACK_BYTES)) return copy_to_file(c, path);
-    if (!sdb__thread_start_small(&thread, LARGE_STACK_BYTES * sdb__stack_scale(), run_copy_task,
-                                 &task))
-        return sdb__stack_has(STACK_FOR_STORAGE + STACK_FOR_STORAGE) ? copy_to_file(c, path)
-                                                                     : sdb__stack_fail();
-    (void)pthread_join(thread, NULL);
-    if (task.status == SDB_OK) return SDB_OK;
-    return sdb__status_system(task.error, FAIL(task.status, "%s", task.message));
+    return sdb__convert_on_large_stack(c, path, copy_to_file);
 }
 
 static sdb_status open_snapshot(struct sqlite_file *file)

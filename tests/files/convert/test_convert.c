@@ -5,7 +5,6 @@
 #include <unistd.h>
 
 #include "engine/sync/stack.h"
-#include "engine/sync/stack.h"
 #include "tests/files/convert/convert_fixture.h"
 
 static uint64_t seed;
@@ -253,19 +252,27 @@ START_TEST(unsupported_objects_are_refused_or_reported)
 }
 END_TEST
 
+static int cancel_on_other_thread(void *caller, uint64_t done, uint64_t total)
+{
+    (void)done, (void)total;
+    return !pthread_equal(*(pthread_t *)caller, pthread_self());
+}
+
 static void *open_converted(void *out_status)
 {
-    const sdb_convert_options lenient = {.size = sizeof lenient,
+    pthread_t self = pthread_self();
+    const sdb_convert_options lenient = {.size = sizeof lenient, .context = &self,
+                                         .progress = cancel_on_other_thread,
                                          .flags = SDB_CONVERT_SKIP_UNSUPPORTED};
 
-    *(sdb_status *)out_status = sdb_convert_open("a.db", &lenient, &db);
+    *(sdb_status *)out_status = db ? sdb_convert_into("a.db", db, &lenient)
+                                   : sdb_convert_open("a.db", &lenient, &db);
     return NULL;
 }
 
-/* A small stack gets a thread, and a medium one that is still too small gets an error. */
+/* A conversion to a file gets a thread. One into the caller's handle gets an error. */
 START_TEST(a_deep_definition_is_never_left_out)
 {
-    const size_t kib = (_i ? 320 : 128) * sdb__stack_scale();
     sqlite3_str *text = sqlite3_str_new(NULL);
     sdb_status status;
     char *script;
@@ -278,12 +285,13 @@ START_TEST(a_deep_definition_is_never_left_out)
     ck_assert_int_eq(sqlite3_exec(lite, script, NULL, NULL, NULL), SQLITE_OK);
     ck_assert_int_eq(sqlite3_close(lite), SQLITE_OK);
     sqlite3_free(script);
-    suite_call_on_stack(kib, open_converted, &status);
+    db = NULL;
+    if (_i) OK(sdb_open(":memory:", NULL, &db));
+    suite_call_on_stack(128 * sdb__stack_scale(), open_converted, &status);
     ck_assert_int_eq(status, _i ? SDB_LIMIT : SDB_OK);
-    if (_i) return;
     OK(sdb_sql_open(db, NULL, &sql));
     NESTS_DEEPLY();
-    OK(sdb_sql_exec(sql, "SELECT a FROM deep", NULL, NULL));
+    if (!_i) OK(sdb_sql_exec(sql, "SELECT a FROM deep", NULL, NULL));
     sdb_sql_close(sql);
     OK(sdb_close(db));
 }

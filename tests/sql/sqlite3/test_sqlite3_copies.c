@@ -77,12 +77,15 @@ START_TEST(serializing_needs_no_room_on_any_disk)
     const int code = sqlite3_errcode(db);
     unsigned char *image = sqlite3_serialize(db, "main", &size, 0);
 
-    ck_assert_int_eq(setrlimit(RLIMIT_FSIZE, &before), 0);
-    ck_assert_int_eq(code, SQLITE_FULL);
+    limit.rlim_cur = 1 << 20; /* so the image is opened in memory */
+    ck_assert_int_eq(setrlimit(RLIMIT_FSIZE, &limit), 0);
     sqlite3 *copy = open_clean_image(image, size);
 
+    ck_assert_int_eq(setrlimit(RLIMIT_FSIZE, &before), 0);
+    ck_assert_int_eq(code, SQLITE_FULL);
     (void)snprintf(expected, sizeof expected, "%d", rows);
     RETURNS(copy, "SELECT count(*) FROM big", expected);
+    RETURNS(copy, "DELETE FROM big WHERE rowid > 1; VACUUM; PRAGMA integrity_check", "ok");
     OK(sqlite3_close(copy));
 }
 END_TEST
