@@ -7,7 +7,6 @@ mkdir small
 if ! unshare -rm mount -t tmpfs tmpfs small 2>/dev/null; then
     skip "cannot mount a small file system"
     done_testing
-    exit
 fi
 {
     echo ".bail off"
