@@ -270,6 +270,14 @@ static void *open_converted(void *out_status)
     return NULL;
 }
 
+static void *create_in_sqlite(void *script)
+{
+    ck_assert_int_eq(sqlite3_open("a.db", &lite), SQLITE_OK);
+    ck_assert_int_eq(sqlite3_exec(lite, script, NULL, NULL, NULL), SQLITE_OK);
+    ck_assert_int_eq(sqlite3_close(lite), SQLITE_OK);
+    return NULL;
+}
+
 /* A conversion to a file gets a thread. One into the caller's handle gets an error. */
 START_TEST(a_deep_definition_is_never_left_out)
 {
@@ -281,9 +289,7 @@ START_TEST(a_deep_definition_is_never_left_out)
     for (int i = 1; i < 900; i++) sqlite3_str_appendf(text, " OR a = %d", i);
     sqlite3_str_appendall(text, ")); INSERT INTO deep VALUES (7)");
     script = sqlite3_str_finish(text);
-    ck_assert_int_eq(sqlite3_open("a.db", &lite), SQLITE_OK);
-    ck_assert_int_eq(sqlite3_exec(lite, script, NULL, NULL, NULL), SQLITE_OK);
-    ck_assert_int_eq(sqlite3_close(lite), SQLITE_OK);
+    suite_call_on_stack(8192, create_in_sqlite, script);
     sqlite3_free(script);
     db = NULL;
     if (_i) OK(sdb_open(":memory:", NULL, &db));
