@@ -19,8 +19,19 @@ inserts()
     yes "INSERT INTO t SELECT randomblob(500) FROM generate_series(1, $2);" | head -n "$1"
 }
 
+# between COMMAND: has the shell run a command between two statements.
+between()
+{
+    printf '.once "|cat >/dev/null; %s"\nSELECT 1;\n' "$1"
+}
+
+# Another program fills the disk, since a database that does so itself can still be closed.
 "$sdb" disk/a.sdb "CREATE TABLE t(a)"
-inserts 100 100 | "$sdb" disk/a.sdb 2>errors
+{
+    inserts 3 100
+    between "cat /dev/zero >disk/filler 2>&-; true"
+    inserts 100 100
+} | "$sdb" disk/a.sdb 2>errors
 like "$(cat errors)" "*No space left on device*" "a full disk is named"
 ok "the log could not be checkpointed" test -d disk/a.sdb-wal
 run "$sdb" disk/a.sdb "SELECT count(*) FROM t"
@@ -36,12 +47,6 @@ mount -o remount,rw,size=32m disk
 is "$("$sdb" disk/a.sdb "INSERT INTO t VALUES(1); SELECT count(*) - 1 FROM t")" "$rows" \
     "with room it can be written again"
 umount disk
-
-# between COMMAND: has the shell run a command between two statements.
-between()
-{
-    printf '.once "|cat >/dev/null; %s"\nSELECT 1;\n' "$1"
-}
 
 truncate -s 128M image
 if ! mkfs.btrfs -q image >/dev/null 2>&1 || ! mount -o loop image disk 2>/dev/null; then
