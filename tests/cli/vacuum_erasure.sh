@@ -41,5 +41,6 @@ with_room 400 "$sdb" v.sdb "PRAGMA secure_delete = ON; PRAGMA wal_checkpoint"
 is "$status:$out:$err" "0:1
 1|0|0:" "secure delete is delayed without room, and the close succeeds"
 run "$sdb" v.sdb "PRAGMA secure_delete = ON; PRAGMA wal_checkpoint; PRAGMA integrity_check"
-is "$(echo "$out" | paste -s -d ' ' -):$(grep -c ordfish v.sdb)" "1 0|0|0 ok:0" "it goes on when there is room"
+is "$(echo "$out" | paste -s -d ' ' -):$(grep -c ordfish v.sdb)" "1 0|0|0 ok:0" \
+    "it goes on when there is room"
 done_testing

@@ -172,7 +172,7 @@ sdb_status rig_free(struct rig *rig, uint64_t id)
 
 void rig_expect(struct rig *rig, const uint64_t *versions, uint64_t id)
 {
-    uint8_t wanted[PAGE_SIZE_MOST];
+    uint8_t *wanted;
     struct page page;
 
     if (versions[id] == 0) {
@@ -180,10 +180,13 @@ void rig_expect(struct rig *rig, const uint64_t *versions, uint64_t id)
         return;
     }
     OK(sdb__pager_latch_shared(rig->pager, id, &page));
+    wanted = malloc(rig->page_size); /* callers have large frames, and may run on a small stack */
+    if (!wanted) abort();
     rig_fill(wanted, rig->page_size, id, versions[id]);
     ck_assert_msg(memcmp(page.data, wanted, rig->page_size) == 0,
                   "page %llu has version %llu, not %llu", (unsigned long long)id,
                   (unsigned long long)get_u64(page.data + 8), (unsigned long long)versions[id]);
+    free(wanted);
     sdb__pager_unlatch_shared(rig->pager, &page);
 }
 
