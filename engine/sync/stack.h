@@ -26,7 +26,7 @@ bool sdb__stack_has(size_t bytes);
 /* Returns SDB_LIMIT, with a message that names the stack's size. */
 sdb_status sdb__stack_fail(void) __attribute__((cold));
 
-/* How often this thread has called that, for a caller that treats other limits as bad input. */
+/* Counts this thread's calls of sdb__stack_fail, to tell them from other causes of SDB_LIMIT. */
 unsigned sdb__stack_refusals(void);
 
 /* For the pass that first meets some nesting: `bytes` is the most that any pass takes for it. */

@@ -31,7 +31,7 @@ struct regex_posix {
 
 /*
  * regcomp recurses for each group, and along the operators that can match nothing. A pattern that
- * would need more than the most is refused as too complex.
+ * would need more than BYTES_MAX is refused as too complex.
  */
 static sdb_status check_stack_for_libc(const char *pattern)
 {

@@ -34,7 +34,10 @@ SDB_MUST_USE sdb_status sdb__btree_build_add(struct btree_build *b, struct bytes
                                              enum node_kind kind, struct bytes payload);
 /* Makes what there is no page for yet, and the root. */
 SDB_MUST_USE sdb_status sdb__btree_build_end(struct btree_build *b, struct btree *out_tree);
-/* Ends the tree, adopts its pages, and makes it the content of an empty one that nobody uses. */
+/*
+ * Finishes the bulk load, adds its pages to the page map, and copies its root into `target`, which
+ * must be an empty B+tree that no other thread uses.
+ */
 SDB_MUST_USE sdb_status sdb__btree_build_into(struct btree_build *b, const struct btree *target);
 /* Frees memory. */
 void sdb__btree_build_done(struct btree_build *b);
