@@ -131,8 +131,8 @@ declare namespace Database {
     backend?: 'auto' | 'io_uring' | 'posix';
     /** Sets the SQL dialect, which is stored in the file. */
     dialect?: 'sqlite' | 'standard';
-    /** '0.3' selects the behavior of release 0.3.0 where later releases contradict it; '0.4'. */
-    compatibility?: '0.3' | '0.4';
+    /** Keeps behaviors of an earlier release: '0.3', '0.4.0', or a list of names; '0.4', none. */
+    compatibility?: '0.3' | '0.4' | '0.4.0' | (string & {});
     /** Whether BEGIN or SAVEPOINT may leave a transaction open, which all tasks share; true. */
     manualTransactions?: boolean;
     /** Whether SQL may use COPY, read_csv and the other file functions; true. */

@@ -84,8 +84,9 @@ typedef struct sdb_sql_options {
     int (*reads_only)(void *context, const sdb_db *db);
     int asks_about_main; /* nonzero: `reads_only` is asked about the main database too */
     /*
-     * "0.3": where release 0.4.0 changed a correct behavior of 0.3.0, keep the earlier one
-     * (docs/sql.md). Default: "0.4". Any other text is SDB_INVALID. It need not outlive the call.
+     * The behaviors of earlier releases to keep: "0.3", "0.4.0", or a list of their names
+     * (docs/upgrading.md). Default: "0.4", which keeps none. An unknown name is SDB_INVALID. The
+     * text need not outlive the call.
      */
     const char *compatibility;
 } sdb_sql_options;
@@ -107,7 +108,7 @@ SDB_API SDB_MUST_USE sdb_status sdb_sql_open(sdb_db *db, const sdb_sql_options *
                                              sdb_sql **out_sql);
 /* Rolls back any transaction. Free its statements and close its blobs first. NULL is allowed. */
 SDB_API void sdb_sql_close(sdb_sql *sql);
-/* Returns the static text "0.3" or "0.4", as the options or PRAGMA compatibility have set it. */
+/* Returns that option as static text: "0.3", "0.4", "0.4.0", or "custom" for any other set. */
 SDB_API const char *sdb_sql_compatibility(const sdb_sql *sql);
 
 /*

@@ -9,6 +9,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
+#include "engine/legacy/behaviors.h"
 #include "engine/net/loop_threads.h"
 #include "engine/text/duration.h"
 #include "services/core/server_parts.h"
@@ -40,8 +41,8 @@ static const struct setting core_settings[] = {
      "Origins, separated by commas, whose web pages may call the server", 0, 0, NULL},
     {"durability", SETTING_CHOICE, "always",
      "Sync before each reply to a write, or once a second", 0, 0, "always|everysec"},
-    {"compatibility", SETTING_CHOICE, "0.4",
-     "The release to follow where releases contradict each other", 0, 0, "0.3|0.4"},
+    {"compatibility", SETTING_BEHAVIORS, "0.4",
+     "Behaviors of earlier releases to keep: 0.3, 0.4.0, or a list of names", 0, 0, NULL},
     {"event_loop", SETTING_CHOICE, "epoll", /* a ring would interrupt the program's thread */
      "Back end of the event loop", 0, 0, "auto|io_uring|epoll"},
     {"io_threads", SETTING_COUNT, "0",
@@ -193,6 +194,7 @@ static sdb_status parse_value(const struct setting *setting, const char *text, u
         if (parse_choice(text, setting->choices, out_number)) return SDB_OK;
         return FAIL(SDB_INVALID, "%s must be one of %s, got '%.80s'", setting->name,
                     setting->choices, text);
+    case SETTING_BEHAVIORS: return sdb__legacy_parse(setting->name, text, out_number);
     case SETTING_COUNT: return parse_number(setting, text, "a whole number", out_number);
     case SETTING_BYTES:
         return parse_number(setting, text, "a size such as 4096, 64K or 16MiB", out_number);
@@ -393,9 +395,9 @@ uint64_t sdb__setting_number(const sdb_server *server, const char *name)
     return number_of(declared_entry(server->parts->config, name));
 }
 
-bool sdb__setting_follows_0_3(const sdb_server *server)
+bool sdb__setting_is_legacy(const sdb_server *server, unsigned behavior)
 {
-    return strcmp(sdb__setting_text(server, "compatibility"), "0.3") == 0;
+    return legacy_has(sdb__setting_number(server, "compatibility"), behavior);
 }
 
 /* ---- the config file ---------------------------------------------------------------------- */

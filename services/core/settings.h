@@ -11,7 +11,8 @@ enum setting_type {
     SETTING_COUNT,
     SETTING_BYTES,    /* with an optional unit, such as 64K or 16MiB */
     SETTING_DURATION, /* with a unit: ms, s, m, h or d; as a number, milliseconds */
-    SETTING_CHOICE    /* one of `choices`; as a number, its position */
+    SETTING_CHOICE,   /* one of `choices`; as a number, its position */
+    SETTING_BEHAVIORS /* as a number, a set of engine/legacy/behaviors.h */
 };
 
 struct setting {
@@ -29,8 +30,8 @@ struct setting {
  */
 const char *sdb__setting_text(const sdb_server *server, const char *name);
 uint64_t sdb__setting_number(const sdb_server *server, const char *name);
-/* Whether the setting `compatibility` is 0.3. */
-bool sdb__setting_follows_0_3(const sdb_server *server);
+/* Whether the setting `compatibility` includes an `enum legacy_behavior`. */
+bool sdb__setting_is_legacy(const sdb_server *server, unsigned behavior);
 
 /* Creates a config with the settings of the core and of `services`, which ends with NULL. */
 sdb_status sdb__config_new(const sdb_allocator *allocator, const struct service *const *services,

@@ -29,8 +29,8 @@
 /* These only report. Their argument names a table or an index, or limits the rows. */
 static const char listing_pragmas[] =
     "collation_list, compile_options, foreign_key_check, foreign_key_list, function_list, "
-    "index_info, index_list, index_xinfo, integrity_check, module_list, pragma_list, quick_check, "
-    "table_engine, table_info, table_list, table_xinfo";
+    "index_info, index_list, index_xinfo, integrity_check, legacy_behaviors, module_list, "
+    "pragma_list, quick_check, table_engine, table_info, table_list, table_xinfo";
 /* These may be read but not set. */
 static const char readable_pragmas[] =
     "auto_vacuum, compatibility, encoding, foreign_keys, freelist_count, journal_mode, "
@@ -217,13 +217,12 @@ static sdb_status set_up(sdb_server *server, struct sql_connection *connection)
     sdb_sql_options sql_options = SDB_SQL_OPTIONS_INIT;
 
     sql_options.memory_bytes = sdb__setting_number(server, "sql.memory");
+    sql_options.compatibility = sdb__setting_text(server, "compatibility");
     sdb__cache_keep_default(server->db); /* one client must not slow the others down */
     TRY(sdb_sql_open(server->db, &sql_options, &connection->sql));
     connection->server = server;
     connection->warnings.allocator = server->allocator;
     sdb_sql_on_warning(connection->sql, sdb__warnings_collect, &connection->warnings);
-    if (sdb__setting_follows_0_3(server))
-        TRY(sdb__sql_run(connection, "PRAGMA compatibility = '0.3'"));
     if (options->prepare_sql) TRY(options->prepare_sql(options->context, connection->sql));
     TRY(sdb_sql_define(connection->sql, &functions[0]));
     TRY(sdb_sql_define(connection->sql, &functions[1]));

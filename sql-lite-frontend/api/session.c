@@ -33,6 +33,7 @@
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/plan/sample.h"
 #include "sql-lite-frontend/pragma/secure_delete.h"
+#include "sql-lite-frontend/pragma/compatibility_setting.h"
 #include "sql-lite-frontend/pragma/settings.h"
 #include "sql-lite-frontend/schema/chunks.h"
 

@@ -11,6 +11,7 @@
  *
  * Invariant: a statement is retried at most once, and only if it has returned and written no row.
  */
+#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/api/stmt_plan.h"
 
 bool sdb__stmt_should_retry(struct sdb_stmt *s, sdb_status status, uint64_t effects)
@@ -23,9 +24,8 @@ bool sdb__stmt_should_retry(struct sdb_stmt *s, sdb_status status, uint64_t effe
         return false;
     assert(!planner->retry.is_second_plan);
     if (planner->retry.reads_pipe) return false;
-    /* Release 0.3.0 called the program's functions again, whatever they did. */
-    if (!s->is_planned || s->language || (effects != s->sql->effects && !session_is_0_3(s->sql)))
-        return false;
+    if (!s->is_planned || s->language) return false;
+    if (effects != s->sql->effects && !legacy(s->sql, LEGACY_REPEATED_CALLS)) return false;
     s->avoids_vectors = true;
     return true;
 }

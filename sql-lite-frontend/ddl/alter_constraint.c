@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "engine/base/status.h"
+#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/ddl/column_types.h"
 #include "sql-lite-frontend/ddl/ddl.h"
 #include "sql-lite-frontend/ddl/rebuild.h"
@@ -431,7 +432,8 @@ static sdb_status alter_type(struct sdb_stmt *stmt, const struct table *table, c
     TRY(sdb__parse_statement(&stmt->arena, text, strlen(text), &p, &size));
     TRY(sdb__column_types_declare(&p, &text, (unsigned)conversion.column,
                                   (unsigned)conversion.column + 1,
-                                  added.is_standard && !session_is_0_3(stmt->sql)));
+                                  added.is_standard &&
+                                      !legacy(stmt->sql, LEGACY_ALTER_TABLE_RULES)));
     return sdb__rebuild_table(stmt, table, text, &conversion);
 }
 

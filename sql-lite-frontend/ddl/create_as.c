@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "engine/base/status.h"
+#include "engine/legacy/behaviors.h"
 #include "engine/text/embedding.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/format_level.h"
@@ -62,7 +63,7 @@ static bool is_declared_vector(const struct fact *column)
 static void add_standard_type(const struct sdb_sql *sql, struct sql_text *text,
                               const struct fact *column)
 {
-    if (is_declared_vector(column) && !session_is_0_3(sql)) {
+    if (is_declared_vector(column) && !legacy(sql, LEGACY_CTAS_VECTOR_BLOB)) {
         sdb__text_add(text, " ");
         sdb__text_add(text, column->type);
     } else if (column->strict.flags & TYPE_DOMAINS ||
@@ -84,7 +85,7 @@ static sdb_status choose_typed_options(const struct sdb_sql *sql, sdb_db *db,
     sdb_status status;
 
     *out_options = " TYPED";
-    if (session_is_0_3(sql)) return SDB_OK;
+    if (legacy(sql, LEGACY_CTAS_CHECKED)) return SDB_OK;
     status = sdb__db_need_feature(db, FEATURE_UNCHECKED_TABLES);
     if (status == SDB_OK) *out_options = " TYPED, UNCHECKED";
     return status == SDB_INVALID ? SDB_OK : status;

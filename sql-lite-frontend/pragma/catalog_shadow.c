@@ -8,6 +8,7 @@
  */
 #include "sql-lite-frontend/pragma/catalog_shadow.h"
 
+#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/schema/connection.h"
@@ -95,9 +96,11 @@ const struct shadow_table *sdb__shadow_listed(struct parse *p, const struct sche
 
     if (!sql || !session_is_open(sql) || !p->statement || p->statement->kind != STATEMENT_SELECT)
         return NULL;
-    return sql->pragmas.bears_mistakes || (session_is_0_3(sql) ? is_dump_query(p)
-                                                       : looks_up_definitions(p->statement->select))
-               ? shadows_of(p, schema, owner) : NULL;
+    const bool is_wanted = sql->pragmas.bears_mistakes ||
+                           (legacy(sql, LEGACY_HIDDEN_SHADOW_TABLES)
+                                ? is_dump_query(p) : looks_up_definitions(p->statement->select));
+
+    return is_wanted ? shadows_of(p, schema, owner) : NULL;
 }
 
 struct table *sdb__shadow_definition(struct parse *p, const struct schema *schema, int database,

@@ -1,23 +1,26 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* compatibility_setting.c: the connection option that selects the behavior of release 0.3.0. */
-#include <string.h>
+/* compatibility_setting.c: the connection option that selects behaviors of earlier releases. */
+#include "sql-lite-frontend/pragma/compatibility_setting.h"
 
 #include "engine/base/status.h"
-#include "sql-lite-frontend/pragma/settings.h"
 #include "sql-lite-frontend/schema/connection.h"
 
 sdb_status sdb__compatibility_set(struct sdb_sql *sql, const char *name)
 {
-    const bool is_0_3 = name && strcmp(name, "0.3") == 0;
+    uint64_t set;
 
-    if (!is_0_3 && (!name || strcmp(name, "0.4") != 0))
-        return FAIL(SDB_INVALID, "compatibility must be '0.3' or '0.4'");
-    if (is_0_3 != sql->pragmas.is_0_3) sql->settings++;
-    sql->pragmas.is_0_3 = is_0_3;
+    TRY(sdb__legacy_parse("compatibility", name ? name : "", &set));
+    if (set != sql->pragmas.legacy) sql->settings++;
+    sql->pragmas.legacy = set;
     return SDB_OK;
+}
+
+bool sdb__compatibility_has(const sdb_sql *sql, enum legacy_behavior behavior)
+{
+    return legacy(sql, behavior);
 }
 
 const char *sdb_sql_compatibility(const sdb_sql *sql)
 {
-    return sql->pragmas.is_0_3 ? "0.3" : "0.4";
+    return sdb__legacy_set_name(sql->pragmas.legacy);
 }

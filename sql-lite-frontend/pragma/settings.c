@@ -22,6 +22,7 @@
 #include "sql-lite-frontend/ddl/ddl.h"
 #include "sql-lite-frontend/method/kind_list.h"
 #include "sql-lite-frontend/pragma/catalog.h"
+#include "sql-lite-frontend/pragma/compatibility_setting.h"
 #include "sql-lite-frontend/pragma/handlers.h"
 #include "sql-lite-frontend/pragma/secure_delete.h"
 #include "sql-lite-frontend/parse/sql_text.h"
@@ -493,6 +494,7 @@ static sdb_status set_locking(struct sdb_sql *sql, const struct statement *pragm
     X(journal_mode, ANSWERS, WORD("wal"))                                                          \
     X(journal_size_limit, OF_DATABASE | ANSWERS, FIGURE(LOG_BYTES), .set = set_maximum)            \
     X(legacy_alter_table, 0, SWITCH(renames_alone))                                                \
+    X(legacy_behaviors, LISTS, .tell = NULL)                                                       \
     X(locking_mode, OF_DATABASE | ANSWERS | WHEN_RUN, .tell = tell_locking, .set = set_locking)    \
     X(max_page_count, OF_DATABASE | ANSWERS, .tell = tell_quota, .set = set_quota)                 \
     X(mmap_size, ANSWERS, FIXED(0))                                                                \

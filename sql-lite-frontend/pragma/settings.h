@@ -15,8 +15,6 @@ SDB_MUST_USE sdb_status sdb__setting_read(const struct run *run, int64_t place, 
 /* That, or another one that is told when a PRAGMA runs; NULL: there is none (settings.c). */
 SDB_MUST_USE sdb_status sdb__setting_tell(const struct run *run, int64_t place, sdb_slice name,
                                           struct value *out);
-/* Sets the option `compatibility` (pragma/compatibility_setting.c). `name` may be NULL. */
-SDB_MUST_USE sdb_status sdb__compatibility_set(struct sdb_sql *sql, const char *name);
 /* Does a PRAGMA change one that is kept? */
 bool sdb__session_keeps(const struct statement *pragma);
 /* PRAGMA (settings.c) changes a setting of the connection, or of the database; what it answers. */

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "engine/base/status.h"
+#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/schema/connection.h"
@@ -118,8 +119,8 @@ sdb_status sdb__misread_times_refuse(struct sdb_stmt *stmt, const struct definit
     struct sdb_sql *sql = stmt->sql;
     const struct table *table;
 
-    if (sql->depth || sql->loads_dump || stmt->ignores_dialect || session_is_0_3(sql) ||
-        (!d->columns && !d->constraints.first))
+    if (sql->depth || sql->loads_dump || stmt->ignores_dialect ||
+        legacy(sql, LEGACY_TIME_AS_NUMBER) || (!d->columns && !d->constraints.first))
         return SDB_OK;
     table = sdb__schema_table(sql->schema, d->database, d->name);
     if (!table || !has_time_column(table)) return SDB_OK;

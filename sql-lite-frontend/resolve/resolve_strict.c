@@ -44,9 +44,11 @@ static struct typing typing_of(const struct resolver *r)
     if (r->is_definition || r->has_digit_booleans)
         return (struct typing){r->p, TYPING_DEFINITION,
                                .has_digit_booleans = r->has_digit_booleans};
-    return (struct typing){r->p, resolver_is_stored(r) ? TYPING_STORED : TYPING_STATEMENT, false,
-                           !r->is_materialized && r->schema && session_is_0_3(r->schema->sql),
-                           r->is_maintained, r->is_maintained};
+    const struct sdb_sql *sql = r->schema && !r->is_materialized ? r->schema->sql : NULL;
+
+    return (struct typing){r->p, resolver_is_stored(r) ? TYPING_STORED : TYPING_STATEMENT,
+                           .keeps_results = r->is_maintained, .is_maintained = r->is_maintained,
+                           .legacy = sql ? sql->pragmas.legacy : 0};
 }
 
 bool sdb__select_is_returned(const struct parse *p, const struct select *core)
@@ -185,7 +187,7 @@ static APART void apply_standard_rules(struct resolver *r, struct expr *x)
     struct typing of_operands = t;
     const struct expr written = *x;
 
-    of_operands.is_0_3 = typing_of(r).is_0_3;
+    of_operands.legacy = typing_of(r).legacy;
     sdb__standard_operands(&of_operands, x);
     apply_type_rules(r, t, x);
     sdb__standard_result(&t, x, &written);

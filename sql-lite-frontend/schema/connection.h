@@ -139,12 +139,12 @@ struct migration_state {
 
 /* The settings that can change a query. Readers copy and compare its bytes (reader_profile.h). */
 struct sql_pragmas {
+    uint64_t legacy;                /* compatibility: a set of engine/legacy/behaviors.h */
     unsigned disabled;              /* a bit for each sdb_feature that is off */
     uint8_t real_digits;            /* fp_digits; 0: the default of 15 */
     uint8_t disabled_optimizations; /* enum optimization */
     bool references;                /* foreign_keys */
     bool has_set_references;        /* otherwise `references` follows the dialect */
-    bool is_0_3;                    /* compatibility = '0.3' */
     bool allows_any_order;          /* row_order = any */
     bool exact_like;                /* case_sensitive_like */
     bool ignores_checks;            /* ignore_check_constraints */
@@ -258,10 +258,10 @@ static inline bool session_has_sqlite_order(const struct sdb_sql *sql)
     return !session_has(sql, SDB_FEATURE_STANDARD_ORDER);
 }
 
-/* Whether the connection keeps the behavior of 0.3.0. Stored results must not depend on it. */
-static inline bool session_is_0_3(const struct sdb_sql *sql)
+/* Whether the connection has an `enum legacy_behavior`. Stored results must not depend on it. */
+static inline bool legacy(const struct sdb_sql *sql, unsigned behavior)
 {
-    return sql && sql->pragmas.is_0_3;
+    return sql && sql->pragmas.legacy >> behavior & 1;
 }
 
 /* The statement that is being planned reads a database. DATABASE_ANY stands for main. */

@@ -9,6 +9,7 @@
  */
 #include <math.h>
 
+#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/types/type_operand.h"
 #include "sql-lite-frontend/types/type_param.h"
@@ -22,7 +23,8 @@ struct comparison {
 static enum operand_check check_of(const struct comparison *c)
 {
     if (!c->orders) return OPERAND_ACCEPTED;
-    return c->t->is_0_3 ? OPERAND_REFUSED_IN_0_3 : OPERAND_REFUSED;
+    return legacy_has(c->t->legacy, LEGACY_STORAGE_CLASS_ORDER) ? OPERAND_NUMBER_REFUSED
+                                                                : OPERAND_REFUSED;
 }
 
 void sdb__type_condition(struct parse *p, struct expr **at)

@@ -159,7 +159,7 @@ static sdb_status call_operand_conversion(const struct call *call, const struct 
     status = convert_operand_value(call->arena, how->type, out);
     if (status != SDB_END) return status;
     if (how->check == OPERAND_REFUSED ||
-        (how->check == OPERAND_REFUSED_IN_0_3 && mixes_time_and_number(how->type, out)))
+        (how->check == OPERAND_NUMBER_REFUSED && mixes_time_and_number(how->type, out)))
         return refuse_operand(how->type, out);
     return SDB_OK;
 }
@@ -283,7 +283,7 @@ void sdb__operand_for_integer(struct parse *p, struct expr **at, bool compares)
 #define OPERAND_CONVERSIONS(text, type)                                                            \
     {OPERAND_CONVERSION(text, type, OPERAND_ACCEPTED),                                             \
      OPERAND_CONVERSION(text, type, OPERAND_REFUSED),                                              \
-     OPERAND_CONVERSION(text, type, OPERAND_REFUSED_IN_0_3)}
+     OPERAND_CONVERSION(text, type, OPERAND_NUMBER_REFUSED)}
 
 void sdb__operand_convert(struct parse *p, struct expr **at, struct strict type,
                           enum operand_check check)
@@ -332,10 +332,10 @@ void sdb__operand_order_with_number(struct parse *p, struct expr **time, struct 
 {
     static const struct operand_conversion orders[] = {
         {{.name = "order", 2, 2, PURE, order_with_number}, STRICT_REAL, OPERAND_REFUSED},
-        {{.name = "order", 2, 2, PURE, order_with_number}, STRICT_REAL, OPERAND_REFUSED_IN_0_3}};
+        {{.name = "order", 2, 2, PURE, order_with_number}, STRICT_REAL, OPERAND_NUMBER_REFUSED}};
 
     assert(check != OPERAND_ACCEPTED);
-    *time = sdb__expr_internal_call(p, &orders[check == OPERAND_REFUSED_IN_0_3].function, *time,
+    *time = sdb__expr_internal_call(p, &orders[check == OPERAND_NUMBER_REFUSED].function, *time,
                                     strict_of(STRICT_ANY));
     if (p->status != SDB_OK) return;
     (*time)->list = sdb__parse_add(p, (*time)->list, *number, (struct token){0});

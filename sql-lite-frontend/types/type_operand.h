@@ -15,7 +15,7 @@
 enum operand_check {
     OPERAND_ACCEPTED,       /* it is a test for equality */
     OPERAND_REFUSED,        /* unless it stands for a missing bound, like the 0 in ifnull(day, 0) */
-    OPERAND_REFUSED_IN_0_3, /* only a time beside a number is refused, which was wrong then too */
+    OPERAND_NUMBER_REFUSED, /* only a time beside a number is refused */
     OPERAND_CHECKS
 };
 

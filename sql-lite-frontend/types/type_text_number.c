@@ -3,6 +3,7 @@
 #include "sql-lite-frontend/types/type_text_number.h"
 
 #include "engine/base/status.h"
+#include "engine/legacy/behaviors.h"
 #include "engine/text/json.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/types/type_nested.h"
@@ -231,8 +232,9 @@ void sdb__text_number_pair(const struct typing *t, const struct expr *x, struct 
 
     assert(*at && *other);
     if (expr_is_typed(*at) || expr_is_typed(*other)) return;
-    if (t->is_0_3 && ((has_column_affinity(*at) && is_bound_constant(*other)) ||
-                      (has_column_affinity(*other) && is_bound_constant(*at))))
+    if (legacy_has(t->legacy, LEGACY_PARAMETER_AFFINITY) &&
+        ((has_column_affinity(*at) && is_bound_constant(*other)) ||
+         (has_column_affinity(*other) && is_bound_constant(*at))))
         return; /* the column's affinity converts the parameter, as in SQLite */
     sdb__type_param_storage(t->p, *at);
     sdb__type_param_storage(t->p, *other);

@@ -22,9 +22,9 @@ struct typing {
     struct parse *p;
     enum typing_origin origin;
     bool has_digit_booleans; /* only :: turns a BOOLEAN into the text true or false */
-    bool is_0_3;             /* the connection asks for that release, and no result is stored */
     bool keeps_results;      /* of an index, constraint, generated column or maintained view */
     bool is_maintained;      /* the expression belongs to a maintained view */
+    uint64_t legacy;         /* the connection's behaviors, or none if a result is stored */
 };
 
 /*

@@ -10,6 +10,7 @@
  * Not here: what options mean, except those that open a database.
  */
 #include "tools/common/args.h"
+#include "engine/legacy/behaviors.h"
 #include "tools/common/tool_feature.h"
 
 #include <assert.h>
@@ -138,8 +139,8 @@ static const struct tool_option table[OPTION_TOTAL] = {
                        .help = "certificates to trust for servers and nodes, in PEM"},
     [OPTION_TIME_LIMIT] = {"time-limit", "DURATION|none",
                            .help = "time limit per statement, such as 500ms or 30s"},
-    [OPTION_COMPATIBILITY] = {"compatibility", "0.3|0.4",
-                              .help = "0.3: keep the results and output of release 0.3.0"},
+    [OPTION_COMPATIBILITY] = {"compatibility", "0.3|0.4.0|NAMES",
+                              .help = "keep behaviors of an earlier release"},
     [OPTION_VERSION] = {"version", NULL, .help = "print the version"},
     [OPTION_HELP] = {"help", NULL, .help = "print this help"},
 };
@@ -471,13 +472,12 @@ static int take_size(const struct tool *tool, const struct args *args, enum opti
 
 int args_compatibility(struct tool *tool, const struct args *args)
 {
-    static const char *const releases[] = {"0.3", "0.4", NULL};
-
     if (!args_has(args, OPTION_COMPATIBILITY)) return STATUS_DONE;
-    if (one_of(tool, args, OPTION_COMPATIBILITY, releases) < 0) return STATUS_MISUSED;
     tool->compatibility = args_text(args, OPTION_COMPATIBILITY);
-    if (tool_is_0_3(tool) && args->count && tool_is_url(args->operand[0].text))
-        return tool_misuse(tool, "--compatibility 0.3 needs a file; a server has its own "
+    if (sdb__legacy_parse("--compatibility", tool->compatibility, &tool->legacy) != SDB_OK)
+        return tool_misuse(tool, "%s", sdb_errmsg());
+    if (tool->legacy && args->count && tool_is_url(args->operand[0].text))
+        return tool_misuse(tool, "--compatibility needs a file; a server has its own "
                            "setting compatibility");
     return STATUS_DONE;
 }

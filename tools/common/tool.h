@@ -34,6 +34,7 @@ struct tool {
     tool_open_fn *open_archived; /* opens the database in that case */
     uint64_t statement_ms; /* that one of SQL may take in the shell; 0: any time */
     const char *compatibility; /* for sdb_sql_options; NULL: the default */
+    uint64_t legacy;           /* its set of behaviors (engine/legacy/behaviors.h) */
     const char *snapshot; /* the one to read; NULL: the database as it is */
     bool force_sql;       /* the shell was started with --force: sql/ keyspaces may change */
     bool distrusts_schema; /* the shell's next connection starts with trusted_schema off */
@@ -59,12 +60,6 @@ void tool_note(const char *format, ...) __attribute__((format(printf, 1, 2)));
 void tool_warn(void *context, const char *message);
 /* Reports an object that is left out of a copy of an SQLite file. It ignores `context`. */
 void tool_note_skipped(void *context, const char *message);
-
-/* Whether --compatibility asks for the output of release 0.3.0. */
-static inline bool tool_is_0_3(const struct tool *tool)
-{
-    return tool->compatibility && strcmp(tool->compatibility, "0.3") == 0;
-}
 
 /* Whether an operand names a server instead of a file. */
 bool tool_is_url(const char *text);

@@ -13,6 +13,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "sql-lite-frontend/pragma/compatibility_setting.h"
 #include "tools/commands/commands.h"
 #include "tools/common/tool_feature.h"
 #include "tools/shell/shell.h"
@@ -124,7 +125,7 @@ static int run_one(struct shell *shell, sdb_stmt *stmt)
     bool good = true;
 
     if (status != SDB_OK) return tool_fail_status(shell->tool, status);
-    shell->style.has_raw_vectors = strcmp(sdb_sql_compatibility(shell->sql), "0.3") == 0;
+    shell->style.has_raw_vectors = sdb__compatibility_has(shell->sql, LEGACY_RAW_MARKDOWN_VECTORS);
     if (sdb_stmt_columns(stmt)) sheet_begin(&sheet, &shell->style, stmt, stdout);
     progress_begin(&shell->progress, "working", PROGRESS_ROWS);
     shell->worked = 0;

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/legacy/behaviors.h"
 #include "tools/shell/shell.h"
 
 enum { DEFAULT_MAX_ROWS = 40 };
@@ -29,7 +30,7 @@ void shell_style_begin(struct shell *shell, bool terminal)
         sheet_choose(&shell->style, SHEET_COLUMN);
         (void)snprintf(shell->style.null, sizeof shell->style.null, "NULL");
     }
-    shell->style.fits = terminal && !tool_is_0_3(shell->tool);
+    shell->style.fits = terminal && !legacy_has(shell->tool->legacy, LEGACY_COLUMN_MODE);
     shell->style.max_rows = DEFAULT_MAX_ROWS;
     shell->style.start_program = shell_program;
     shell->mode = facts_like(&shell->style);

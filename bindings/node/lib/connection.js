@@ -51,8 +51,10 @@ class Connection extends Session {
   receivers = new Receivers(this);
   /** How long a job waits for another task's transaction. */
   timeout = 0;
-  /** The option compatibility is '0.3'. */
-  follows03 = false;
+  /** The behaviors that the option compatibility selects. @type {ReadonlySet<unknown>} */
+  legacy = new Set();
+  /** Whether they include untyped_parameters. */
+  bindsBlobs = false;
   isInCallback = false;
   isUnsafe = false;
   bigints = false;

@@ -29,7 +29,8 @@ const READERS = 8, READERS_MAX = 256;
 const OBJECT_GRACE_MS = 15 * 60_000;
 const BACKENDS = ['auto', 'io_uring', 'posix'];
 const DIALECTS = ['sqlite', 'standard'];
-const COMPATIBILITY_LEVELS = ['0.3', '0.4'];
+const COMPATIBILITY_RULE = 'the option "compatibility" must be one of 0.3, 0.4, 0.4.0, or a list '
+  + 'of the names in PRAGMA legacy_behaviors';
 const VIRTUAL_TABLES = `SELECT name FROM pragma_table_list
   WHERE schema = 'main' AND type = 'virtual' ORDER BY name`;
 
@@ -62,8 +63,7 @@ function readSettings(source, options) {
     name, file, image, memory, readonly, snapshotReads, key: readKey(given.key),
     dialect: given.dialect == null ? null
       : check.choice(given.dialect, 'the option "dialect"', DIALECTS),
-    compatibility: given.compatibility == null ? null
-      : check.choice(given.compatibility, 'the option "compatibility"', COMPATIBILITY_LEVELS),
+    compatibility: given.compatibility ?? null,
     backend: check.choice(given.backend ?? 'auto', 'the option "backend"', BACKENDS),
     manualTransactions: check.flag(given, 'manualTransactions', true),
     mustExist: check.flag(given, 'fileMustExist'),
@@ -80,6 +80,19 @@ function setDialect(connection, /** @type {string} */ dialect) {
   connection.call(Op.exec, `PRAGMA dialect = ${dialect}`);
 }
 
+/** @param {Connection} connection @param {unknown} value */
+function setCompatibility(connection, value) {
+  if (typeof value !== 'string' || value.includes('\0')) throw new TypeError(COMPATIBILITY_RULE);
+  try {
+    connection.call(Op.exec, `PRAGMA compatibility = '${value.replaceAll("'", "''")}'`);
+  } catch (cause) {
+    throw new TypeError(COMPATIBILITY_RULE, { cause });
+  }
+  const query = 'SELECT name FROM pragma_legacy_behaviors WHERE enabled';
+  connection.legacy = new Set(new Statement(null, connection, query).pluck().all());
+  connection.bindsBlobs = connection.legacy.has('untyped_parameters');
+}
+
 // Not private fields, because programs wrap a Database in a Proxy to open it lazily.
 const CONNECTION = Symbol(), TRANSACTIONS = Symbol();
 
@@ -93,9 +106,7 @@ class Database {
         settings.key, settings.backend);
       const warning = !settings.image && connection.call(Op.checkArchive).string();
       if (warning) process.emitWarning(warning, { code: 'SDB_NOT_ARCHIVED' });
-      if (settings.compatibility) {
-        connection.call(Op.exec, `PRAGMA compatibility = '${settings.compatibility}'`);
-      }
+      if (settings.compatibility !== null) setCompatibility(connection, settings.compatibility);
       if (settings.dialect) setDialect(connection, settings.dialect);
     } catch (error) {
       connection.close();
@@ -103,7 +114,6 @@ class Database {
     }
     connection.callbacks.logger = settings.logger;
     connection.allowsManualTransactions = settings.manualTransactions;
-    connection.follows03 = settings.compatibility === '0.3';
     connection.timeout = settings.timeout;
     connection.readers.max = settings.readers;
     connection.scheduler.snapshotReads = settings.snapshotReads;

@@ -22,7 +22,7 @@ def connect(
     Without `file_access`, SQL cannot use COPY, read_csv or the other file functions.
     `key` is the passphrase or the 32-byte key of an encrypted database, and encrypts a new one.
     `dialect`, "sqlite" or "standard", is stored in the file. By default the file keeps its own.
-    `compatibility="0.3"` selects the behavior of release 0.3.0 where later releases contradict it.
+    `compatibility` keeps behaviors of an earlier release: "0.3", "0.4.0", or a list of names.
     `backend="posix"` makes no io_uring system call, for a sandbox that forbids them.
     """
     for name, value, default in (

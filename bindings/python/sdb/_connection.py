@@ -68,8 +68,6 @@ class Connection(_native.Connection):
     ) -> None:
         if backend not in ("auto", "io_uring", "posix"):
             raise ValueError(f"backend must be 'auto', 'io_uring' or 'posix', got {backend!r}")
-        if compatibility not in (None, "0.3", "0.4"):
-            raise ValueError(f"compatibility must be '0.3' or '0.4', got {compatibility!r}")
         if dialect not in (None, "sqlite", "standard"):
             raise ValueError(f"dialect must be 'sqlite' or 'standard', got {dialect!r}")
         self._init_state()
@@ -80,13 +78,15 @@ class Connection(_native.Connection):
         )
         self.row_factory = None
         self.text_factory = str
-        self._follows_0_3 = compatibility == "0.3"
+        self._legacy: frozenset[str] = frozenset()
+        self._binds_untyped = False
         try:
             if key is not None:
                 self._unlock(key)
             _native.check_archive(self)
             if compatibility is not None:
-                _services.read(self, f"PRAGMA compatibility = '{compatibility}'")
+                self._legacy = _services.set_compatibility(self, compatibility)
+                self._binds_untyped = "untyped_parameters" in self._legacy
             if dialect is not None and self.dialect != dialect:  # setting it is a write
                 _services.read(self, f"PRAGMA dialect = {dialect}")
         except BaseException:
@@ -216,12 +216,12 @@ class Connection(_native.Connection):
         if (owner and owner is not self._owner and not self._is_managed
                 and all(scope.owner is not owner for scope in self._scopes) and owner.leave()):
             self._refuse_tasks_of(owner)
-        if self._writers and not (self._is_managed or self._follows_0_3):
+        if self._writers and not (self._is_managed or "unscoped_blocks" in self._legacy):
             self._writers.check_not_committed()
 
     def __enter__(self: C) -> C:
         self._keep_transaction_open()
-        if self._follows_0_3:
+        if "unscoped_blocks" in self._legacy:
             return self
         if self._writers:
             self._writers.forget_commits()  # they precede the block
@@ -270,7 +270,8 @@ class Connection(_native.Connection):
     def _set_managed(self, is_managed: bool) -> None:
         """Record whether a framework will call commit() or rollback(), as `with db:` does."""
         self._is_managed = is_managed
-        self._joins_models = not self._follows_0_3 and (is_managed or bool(self._scopes))
+        self._joins_models = ("unscoped_blocks" not in self._legacy
+                              and (is_managed or bool(self._scopes)))
 
     def _is_joining(self) -> bool:
         """Return whether the caller's writes to all models belong in the implicit transaction."""
@@ -294,7 +295,7 @@ class Connection(_native.Connection):
             return
         if not (is_explicit_begin or (self._writers and self._writers.has_just_added(task))):
             self._note_writer()
-        if task and not self._follows_0_3:
+        if task and "unscoped_blocks" not in self._legacy:
             if is_explicit_begin or (self._scopes and (scope := self._scope()) and scope.owner):
                 self._owner = _tasks.Owner(task)
 
@@ -307,7 +308,7 @@ class Connection(_native.Connection):
     def _admit(self) -> None:
         """Refuse a call that must not use the connection now. See check_task in py_guard.c."""
         self._has_refused_tasks = False  # first, because another thread may be setting it
-        if self._follows_0_3:
+        if "unscoped_blocks" in self._legacy:
             return
         if self._rolled_back:
             self._has_refused_tasks = True
@@ -325,7 +326,7 @@ class Connection(_native.Connection):
         del self._owner  # unlike None, this lets the next task that writes claim the transaction
 
     def _check_control(self) -> None:
-        if self._owner and self._follows_0_3:
+        if self._owner and "unscoped_blocks" in self._legacy:
             self._owner.admit()  # a savepoint in a stranger's block could be lost after its end
         elif self._owner and not self._is_managed:
             self._owner.check_control()
@@ -340,7 +341,8 @@ class Connection(_native.Connection):
         changed. With `immediate`, the block takes the write lock first, and others wait.
         A nested block is a savepoint.
         """
-        return Block(lambda: self._transaction(serializable, immediate), self._follows_0_3)
+        return Block(lambda: self._transaction(serializable, immediate),
+                     "async_callbacks" in self._legacy)
 
     @contextmanager
     def _transaction(self: C, serializable: bool, immediate: bool) -> Iterator[C]:
@@ -433,7 +435,7 @@ class Connection(_native.Connection):
         and at least 5 attempts. A transaction that keeps losing gets priority over other writers,
         and from the fourth attempt on it also takes the write lock.
         """
-        checked = function if self._follows_0_3 else _tasks.refusing_async(function)
+        checked = function if "async_callbacks" in self._legacy else _tasks.refusing_async(function)
         with self._hold():
             self._join()
             retries = Retries(0 if self.in_transaction else timeout)  # a savepoint cannot retry
@@ -595,7 +597,7 @@ class Connection(_native.Connection):
         Columns are matched by name. A missing table is created as a standard or STRICT table, and
         as a column table with `columnar`. Outside a transaction, the call commits.
         """
-        with _frames.reading(data, may_be_drained=self._follows_0_3) as stream:
+        with _frames.reading(data, may_be_drained="drained_readers" in self._legacy) as stream:
             return _native.arrow_insert(self, table, stream, create, columnar)
 
     # ---- the rest of sqlite3's interface ----

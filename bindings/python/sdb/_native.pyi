@@ -26,7 +26,7 @@ class Connection:
     _begin: str | None
     _blocks: int
     _joins_models: bool
-    _follows_0_3: bool
+    _binds_untyped: bool
     _has_task_writers: bool
     _has_refused_tasks: bool
     _drops_until: int

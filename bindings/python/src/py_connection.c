@@ -376,7 +376,7 @@ static PyMemberDef connection_members[] = {
     {"_begin", T_OBJECT, offsetof(Connection, begin), 0, NULL},
     {"_blocks", T_UINT, offsetof(Connection, blocks), 0, NULL},
     {"_joins_models", T_BOOL, offsetof(Connection, joins_models), 0, NULL},
-    {"_follows_0_3", T_BOOL, offsetof(Connection, follows_0_3), 0, NULL},
+    {"_binds_untyped", T_BOOL, offsetof(Connection, binds_untyped), 0, NULL},
     {"_has_task_writers", T_BOOL, offsetof(Connection, has_task_writers), 0, NULL},
     {"_has_refused_tasks", T_BOOL, offsetof(Connection, has_refused_tasks), 0, NULL},
     {"_join_until", T_ULONG, offsetof(Connection, join_until), 0, NULL},

@@ -26,7 +26,7 @@ static PyObject *reader_open(PyObject *Py_UNUSED(self), PyObject *args)
     reader->detect_types = parent->detect_types;
     reader->native_types = parent->native_types;
     reader->timeout_ms = parent->timeout_ms;
-    reader->follows_0_3 = parent->follows_0_3;
+    reader->binds_untyped = parent->binds_untyped;
     connection_set_database(reader, db);
     return Py_NewRef(Py_None);
 }

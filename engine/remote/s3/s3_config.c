@@ -7,6 +7,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
+#include "engine/legacy/behaviors.h"
 #include "engine/text/ascii_text.h"
 
 enum {
@@ -103,7 +104,7 @@ static sdb_status choose_variants(const struct s3_profile *profile, struct s3_co
 {
     static const char dual_stack[] = "AWS_USE_DUALSTACK_ENDPOINT";
 
-    if (config->follows_0_3) return SDB_OK;
+    if (config->is_legacy) return SDB_OK;
     TRY(sdb__s3_choose_flag("AWS_USE_FIPS_ENDPOINT", profile->fips, &config->uses_fips));
     TRY(sdb__s3_choose_flag(dual_stack, profile->dual_stack, &config->sts_uses_dual_stack));
     TRY(sdb__s3_choose_flag(dual_stack, s3_first(profile->s3_dual_stack, profile->dual_stack),
@@ -240,14 +241,16 @@ static sdb_status choose_rules(struct s3_config *config)
 {
     const char *order = s3_first(s3_variable("SDB_S3_CREDENTIAL_ORDER"), "sdb");
     const char *release = s3_first(s3_variable("SDB_S3_COMPATIBILITY"), "0.4");
+    uint64_t behaviors;
 
     config->follows_botocore = !strcmp(order, "botocore");
-    config->follows_0_3 = !strcmp(release, "0.3");
     if (!config->follows_botocore && strcmp(order, "sdb") != 0)
         return FAIL(SDB_INVALID, "SDB_S3_CREDENTIAL_ORDER must be sdb or botocore");
-    if (!config->follows_0_3 && strcmp(release, "0.4") != 0)
-        return FAIL(SDB_INVALID, "SDB_S3_COMPATIBILITY must be 0.3 or 0.4");
-    if (!config->follows_0_3 || !config->follows_botocore) return SDB_OK;
+    if (sdb__legacy_parse("SDB_S3_COMPATIBILITY", release, &behaviors) != SDB_OK)
+        return FAIL(SDB_INVALID, "SDB_S3_COMPATIBILITY must be 0.3 or 0.4, or another value of the "
+                    "option compatibility");
+    config->is_legacy = legacy_has(behaviors, LEGACY_S3_CREDENTIALS);
+    if (!config->is_legacy || !config->follows_botocore) return SDB_OK;
     return FAIL(SDB_INVALID, "SDB_S3_COMPATIBILITY=0.3 excludes SDB_S3_CREDENTIAL_ORDER=botocore");
 }
 
@@ -255,7 +258,7 @@ static sdb_status choose_profile(struct arena *arena, const sdb_s3_options *opti
                                  struct s3_profile *profile, struct s3_config *config)
 {
     const char *name = s3_variable("AWS_PROFILE");
-    const char *older = config->follows_0_3 ? NULL : s3_variable("AWS_DEFAULT_PROFILE");
+    const char *older = config->is_legacy ? NULL : s3_variable("AWS_DEFAULT_PROFILE");
 
     name = config->follows_botocore ? s3_first(older, name) : s3_first(name, older);
     name = s3_first(options->profile, name);

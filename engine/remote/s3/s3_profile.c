@@ -125,7 +125,7 @@ static void merge_section(struct s3_profile *profile, struct s3_profile *section
         if (!*field) *field = *field_of(defaults, setting);
         if (*field) *field_of(profile, setting) = *field;
     }
-    if (profile->follows_0_3) {
+    if (profile->is_legacy) {
         keys = profile->keys;
     } else if (section->keys.id || (section->keys.secret && !keys.id)) {
         keys = section->keys;
@@ -140,7 +140,7 @@ static void merge_section(struct s3_profile *profile, struct s3_profile *section
 /* Release 0.3.0 ignored a blank value, a line in [DEFAULT], and one above the first section. */
 static bool is_ignored(const struct s3_profile *profile, bool is_in_section, const char *value)
 {
-    return profile->follows_0_3 && (!is_in_section || !*value);
+    return profile->is_legacy && (!is_in_section || !*value);
 }
 
 sdb_status sdb__s3_parse_profile(char *text, size_t size, const char *name, enum s3_section kind,
@@ -170,7 +170,7 @@ sdb_status sdb__s3_parse_profile(char *text, size_t size, const char *name, enum
         if (*line == '[') {
             line = profile->follows_botocore ? line + 1 : trim(line + 1);
             target = !strcmp(line, "DEFAULT") ? &defaults : NULL;
-            if (!names_section(line, name, kind, !profile->follows_0_3)) continue;
+            if (!names_section(line, name, kind, !profile->is_legacy)) continue;
             if (profile->follows_botocore) section = (struct s3_profile){0};
             if (kind != S3_CREDENTIALS_SECTION) key_ids = 0;
             section.is_found = true;
@@ -250,7 +250,7 @@ static sdb_status load_from_path(struct arena *arena, const char *path, const ch
         if (!path) return SDB_NOMEM;
     }
     status = sdb__s3_read_text(arena, path, &text, &size);
-    if (status == SDB_NOTFOUND && needs_shell && !profile->follows_0_3)
+    if (status == SDB_NOTFOUND && needs_shell && !profile->is_legacy)
         profile->unexpanded_path = path;
     if (status == SDB_OK) status = sdb__s3_parse_profile(text, size, name, kind, profile);
     return status < 0 ? sdb__status_add(status, "cannot read %.200s", path) : SDB_OK;
@@ -295,12 +295,12 @@ sdb_status sdb__s3_load_profile(struct arena *arena, const struct s3_config *con
     const char *name = config->source.profile, *configured_id;
 
     profile->follows_botocore = config->follows_botocore;
-    profile->follows_0_3 = config->follows_0_3;
+    profile->is_legacy = config->is_legacy;
     TRY(load_section(arena, name, S3_PROFILE_SECTION, profile));
     configured_id = profile->keys.id;
     TRY(load_section(arena, name, S3_CREDENTIALS_SECTION, profile));
     profile->has_shared_keys = profile->keys.id != configured_id;
-    if (profile->follows_0_3) profile->login = NULL;
+    if (profile->is_legacy) profile->login = NULL;
     if (!profile->services) return SDB_OK;
     profile->is_found = false;
     TRY(load_section(arena, profile->services, S3_SERVICES_SECTION, profile));

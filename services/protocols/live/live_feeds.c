@@ -9,10 +9,11 @@
  * Checkpoints remove the log that no stream needs. So that a client can reconnect, two anchor
  * streams stay open at earlier positions, and the older is replaced every ws.feed_resume. A
  * replicated database has them even without a feed, because a client may come from another node,
- * unless the setting `compatibility` is 0.3.
+ * unless the setting `compatibility` includes local_feed_log.
  */
 #include <sdb/replication.h>
 
+#include "engine/legacy/behaviors.h"
 #include "services/core/log.h"
 #include "services/core/settings.h"
 #include "services/protocols/live/feed_reader.h"
@@ -335,7 +336,8 @@ void sdb__feeds_init(struct live_service *service)
     feeds->max_count = sdb__setting_number(service->server, "ws.max_feeds");
     feeds->keep_bytes = sdb__setting_number(service->server, "ws.feed_log");
     feeds->resume_ns = sdb__setting_number(service->server, "ws.feed_resume") * NET_MS;
-    feeds->keeps_log_for_others = feeds->max_count && !sdb__setting_follows_0_3(service->server);
+    feeds->keeps_log_for_others =
+        feeds->max_count && !sdb__setting_is_legacy(service->server, LEGACY_LOCAL_FEED_LOG);
     feeds->job = (struct job){.run = read_batch, .done = finish_batch, .context = service};
     feeds->timer = (struct net_timer){.run = start_batch, .context = service};
     schedule(service, 0);

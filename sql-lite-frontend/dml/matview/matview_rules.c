@@ -6,6 +6,7 @@
  * connection and at any time. Otherwise a delete could not subtract what the insert has added.
  */
 #include "engine/base/ascii.h"
+#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/dml/matview/matview_query.h"
 #include "sql-lite-frontend/func/analytics/list_members.h"
@@ -64,7 +65,7 @@ static bool check_connection_call(void *context, struct expr *x)
         sdb__matview_refuse(&c->p, "LIKE under PRAGMA case_sensitive_like", "");
     /* This is not among the rules for a stored view, whose tables must stay writable. */
     if (sdb__name_compare(x->name, "time_bucket_gapfill") == 0 && !c->sql->loads_dump &&
-        !session_is_0_3(c->sql))
+        !legacy(c->sql, LEGACY_UNCHECKED_VIEWS))
         sdb__matview_refuse(&c->p, "gap filling", "");
     return c->p.status == SDB_OK;
 }

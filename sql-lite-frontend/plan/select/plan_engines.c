@@ -170,7 +170,7 @@ static const char *endless_source(const struct engine_choice *c, const struct so
     return NULL;
 }
 
-static bool has_order_of_0_3(const struct engine_choice *c, const struct source *s)
+static bool has_legacy_row_order(const struct engine_choice *c, const struct source *s)
 {
     const struct select *core = c->core;
 
@@ -195,7 +195,7 @@ static void classify_source(struct engine_choice *c, unsigned i)
     else if (has_vectors || sdb__vector_reads_source(c->planner, s))
         c->vectors |= source_bit(i);
     if (endless) note_source(c, i, &c->excluded, endless);
-    if (has_order_of_0_3(c, s)) forbid_whole(c, "the row order of release 0.3.0");
+    if (has_legacy_row_order(c, s)) forbid_whole(c, "the row order of release 0.3.0");
     if (!s->table) return;
     (void)sdb__estimate_rows(s->table);
     if (has_vectors) return;

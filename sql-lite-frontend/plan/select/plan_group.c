@@ -9,6 +9,7 @@
 
 #include <string.h>
 
+#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/batch/typed_query.h"
 #include "sql-lite-frontend/exec/spool.h"
 #include "sql-lite-frontend/plan/expr_effects.h"
@@ -307,7 +308,7 @@ static struct op *plan_row_groups(struct planner *planner, struct op *child, str
 
     for (unsigned i = 0; i < by.count; i++) saves_memory &= !by.aggregates[i].order_count;
     by.holds_all = saves_memory &&
-                   (planner->retry.is_second_plan || session_is_0_3(planner->run->sql));
+                   (planner->retry.is_second_plan || legacy(planner->run->sql, LEGACY_OPEN_GROUPS));
     planner->retry.holds_rows |= saves_memory && !by.holds_all;
     return by.holds_all ? sdb__op_stream_group(planner, child, &by)
                         : plan_sorted_groups(planner, child, by);
