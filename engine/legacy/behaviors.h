@@ -36,6 +36,7 @@ enum { IN_0_3 = 1, IN_0_4_0 = 2 };
     X(LEGACY_REPEATED_CALLS, "repeated_calls", IN_0_3)                                             \
     X(LEGACY_OPEN_GROUPS, "open_groups", IN_0_3)                                                   \
     X(LEGACY_RATE_OF_TEXT, "rate_of_text", IN_0_3 | IN_0_4_0)                                      \
+    X(LEGACY_FEWER_WARNINGS, "fewer_warnings", IN_0_4_0)                                           \
     /* files */                                                                                    \
     X(LEGACY_PARQUET_MIXED_TYPES, "parquet_mixed_types", IN_0_3)                                   \
     X(LEGACY_ARROW_INFERRED_TYPES, "arrow_inferred_types", IN_0_3)                                 \
